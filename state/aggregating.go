@@ -60,6 +60,7 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 	}
 	f.fresh = c.agg.Init // never called for a []byte
 	c.base.adopt(f.place, &f)
+	serveSingle(c.base.f, &f, c.agg.Result)
 	c.base.f.Detail = c.agg.Kind()
 	c.combines = strings.Contains(c.base.f.Detail, "reduce") || strings.Contains(c.base.f.Detail, "ranking(")
 	c.flat = c.base.place.class == byt

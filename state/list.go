@@ -22,6 +22,7 @@ func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
 	r.declare(c.f, o, func() (err error) {
 		if *repr, err = representationOf[T](o); err == nil {
 			c.adopt(repr.place, repr)
+			serveList(c.f, repr)
 		}
 		return err
 	})

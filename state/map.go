@@ -28,6 +28,7 @@ func MapIn[K comparable, V any](r *Registry, name string, opts ...Option) Map[K,
 		}
 		if *repr, err = representationOf[V](o); err == nil {
 			c.adopt(repr.place, repr)
+			serveMap(c.f, &c.key, repr)
 		}
 		return err
 	})

@@ -94,6 +94,7 @@ func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *sin
 	r.declare(c.base.f, o, func() (err error) {
 		if c.repr, err = representationOf[T](o); err == nil {
 			c.base.adopt(c.repr.place, &c.repr)
+			serveSingle(c.base.f, &c.repr, func(v *T) (T, bool) { return *v, true })
 		}
 		return err
 	})

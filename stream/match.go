@@ -48,6 +48,7 @@ func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern
 	f := operator.NewKeyedFactory(operator.RegistryStates(spec.registry), func(sides operator.Sides) operator.KeyedOperator[K] {
 		return &matchOp[K, T, Out]{Outputs: operator.NewOutputs[Out](sides), spec: spec, emit: emit}
 	})
+	f.Reads = nil // Partial matches mean nothing outside the operator.
 	spec.finish(j, set, f, reflect.TypeFor[T](), reflect.TypeFor[pattern.Match[T]]())
 	return from[Out](j, j.add(n))
 }

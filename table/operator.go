@@ -106,6 +106,9 @@ func addKeyed[K comparable](d declaration, n *graph.Node, newOperator func() key
 		Migration: "stream.MigrateRecords",
 		Complete:  "the table is complete only for the rows that change after the restore; start with --fresh to compute all rows",
 	})
+	if !n.Served {
+		f.Reads = nil
+	}
 	n.Keyed, n.Stateful, n.Body = true, true, f
 	d.Add(n)
 	return f

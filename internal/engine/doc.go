@@ -2,6 +2,7 @@
 //
 //   - coord: the checkpoint coordinator, the ledger and the choice of the snapshot to restore.
 //   - graph: the operators and edges of a job, and their division into stages.
+//   - liveread: reads of keyed state from outside the job.
 //   - master: recovery, enumerators and committers.
 //   - reprocess: the event times at which one job replaces another.
 //   - stage: the loop of a subtask, with batches, watermarks, barriers and back-pressure.

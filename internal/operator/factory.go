@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -17,6 +18,8 @@ type Factory struct {
 	// AcceptSide returns an error for a tag to which the operator never emits. If
 	// AcceptSide is nil, every tag is accepted.
 	AcceptSide func(tag string) error
+	// Reads is nil if the operator has no state for live reads.
+	Reads *liveread.Target
 
 	states      States
 	sides       Sides
@@ -32,6 +35,7 @@ var _ interface {
 	stage.RestoreChecker
 	stage.RestoreNoter
 	stage.StateDeclarer
+	liveread.Factory
 } = (*Factory)(nil)
 
 // KeyedOperator is an operator that embeds Keyed[K].
@@ -39,6 +43,7 @@ type KeyedOperator[K comparable] interface {
 	stage.Operator
 	stage.Interruptible
 	stage.PanicContext
+	stage.Readable
 	keyed() *Keyed[K]
 }
 
@@ -46,7 +51,7 @@ type KeyedOperator[K comparable] interface {
 // subtask and attempt, with the side outputs that the job has declared.
 func NewKeyedFactory[K comparable](states States, newOperator func(Sides) KeyedOperator[K]) *Factory {
 	return &Factory{
-		states: states, sides: Sides{},
+		states: states, sides: Sides{}, Reads: liveread.NewTarget[K](states.fields),
 		checkStates: func(op *snapshot.Operator) error { return checkKeyed[K](states, op.ID, op.KeyFormat, op.States) },
 		newOperator: func(s Sides) stage.Operator { return newOperator(s) },
 	}
@@ -81,6 +86,9 @@ func (f *Factory) DeclareSide(tag string, newSide func() Side) error {
 
 // Registry returns the declarations of a user function, or nil for a built-in operator.
 func (f *Factory) Registry() *state.Registry { return f.states.registry }
+
+// ReadTarget implements liveread.Factory.
+func (f *Factory) ReadTarget() *liveread.Target { return f.Reads }
 
 // NewOperator implements stage.Factory.
 func (f *Factory) NewOperator() stage.Operator { return f.newOperator(f.sides) }

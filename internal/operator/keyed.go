@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -110,6 +111,21 @@ func (k *Keyed[K]) requireIntact() {
 
 // Len returns the number of keys in memory.
 func (k *Keyed[K]) Len() int { return k.store.Len() }
+
+// Peek implements stage.Readable.
+func (k *Keyed[K]) Peek(item liveread.Item) (any, error) {
+	for i, f := range k.config.States.fields {
+		if f.Name != item.State {
+			continue
+		}
+		pieces, err := k.store.Peek(item.Key.(K), item.Hash, i)
+		if err != nil || len(pieces) == 0 {
+			return nil, err
+		}
+		return f.Decode(pieces)
+	}
+	return nil, nil // An operator may omit a state that it does not need in this run.
+}
 
 // eachKeyBatch is the number of keys that EachKey looks up together.
 const eachKeyBatch = 256

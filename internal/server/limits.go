@@ -25,6 +25,7 @@ const (
 	maxAPIRequests     = 64
 	maxWaitingRequests = 8
 	maxPublicRequests  = 32
+	maxReadRequests    = 64 // of each of the two kinds
 	// maxConnections exceeds the sum of those limits, so that there is always room for a probe.
 	maxConnections = 256
 )
@@ -38,9 +39,11 @@ const (
 // limitRequests serves mux, and responds with 429 to a request above the limit of its class.
 func limitRequests(mux *http.ServeMux, conns *connections, warner *limitWarner) http.Handler {
 	slots := map[routeClass]chan struct{}{
-		apiRoute:     make(chan struct{}, maxAPIRequests),
-		waitingRoute: make(chan struct{}, maxWaitingRequests),
-		publicRoute:  make(chan struct{}, maxPublicRequests),
+		apiRoute:           make(chan struct{}, maxAPIRequests),
+		waitingRoute:       make(chan struct{}, maxWaitingRequests),
+		publicRoute:        make(chan struct{}, maxPublicRequests),
+		readRoute:          make(chan struct{}, maxReadRequests),
+		committedReadRoute: make(chan struct{}, maxReadRequests),
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		class := classify(mux, r)

@@ -3,6 +3,8 @@ package server
 import (
 	"net/http"
 	"strconv"
+
+	"github.com/weirstream/weir/internal/engine/liveread"
 )
 
 func (s *Server) report(*http.Request) (any, error) {
@@ -12,6 +14,11 @@ func (s *Server) report(*http.Request) (any, error) {
 	doc.ID, doc.Name, doc.State = s.id, st.Job, s.state(st)
 	doc.SavepointDir, doc.Inspection = s.Checkpoints.SavepointDir, s.Inspection
 	doc.FailedRecord = s.failedRecord(doc.LastCheckpoint)
+	for i, o := range doc.Operators {
+		if target, err := liveread.Find(s.Job.Plan(), o.ID); err == nil {
+			doc.Operators[i].ReadableStates = target.States()
+		}
+	}
 	return doc, nil
 }
 

@@ -45,7 +45,7 @@ type Config struct {
 	Job Job
 	// Recorder provides the documents under /weir. The default is a recorder without a job.
 	Recorder *observe.Recorder
-	// Inspection allows samples of records and CPU profiles.
+	// Inspection allows samples of records, live reads and CPU profiles.
 	Inspection bool
 	// Cancel ends the job without a snapshot. It does not block.
 	Cancel func()
@@ -153,6 +153,7 @@ func (s *Server) Register(mux *http.ServeMux) {
 		{"GET", "/weir/attempts", s.attempts},
 		{"GET", "/weir/sample", s.sample},
 		{"GET", "/weir/profile", s.profile},
+		{"GET", "/weir/state/{operator}", s.keyState},
 	} {
 		for _, prefix := range []string{"", "/v1"} {
 			mux.Handle(r.method+" "+prefix+r.path, s.jsonHandler(r.handle))

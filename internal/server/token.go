@@ -18,6 +18,9 @@ const (
 	apiRoute routeClass = iota
 	// waitingRoute is a route of the API whose requests wait for many seconds.
 	waitingRoute
+	// readRoute and committedReadRoute are live reads, of which the second waits for a checkpoint.
+	readRoute
+	committedReadRoute
 	// publicRoute and probeRoute need no token.
 	publicRoute
 	probeRoute
@@ -33,6 +36,11 @@ func classify(mux *http.ServeMux, r *http.Request) routeClass {
 		return publicRoute
 	case "GET /weir/sample", "GET /v1/weir/sample", "GET /weir/profile", "GET /v1/weir/profile":
 		return waitingRoute
+	case "GET /weir/state/{operator}", "GET /v1/weir/state/{operator}":
+		if committed, _ := isCommittedRead(r); committed { // The handler reports an invalid value.
+			return committedReadRoute
+		}
+		return readRoute
 	}
 	return apiRoute
 }

@@ -11,7 +11,7 @@
 //   - killmatrix: jobs that are killed and recovered.
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
-//   - load: inputs that are loaded first.
+//   - load: inputs that are loaded first, and live reads.
 //   - patterns: pattern matching.
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - tables: tables.

@@ -49,3 +49,11 @@ type Frame struct {
 	Value    int64   `json:"value"`
 	Children []Frame `json:"children"`
 }
+
+// KeyState is the response of GET /weir/state/{operator}.
+type KeyState struct {
+	// Found is true if States is not empty.
+	Found bool `json:"found"`
+	// States has the value of each requested state in which the key has one.
+	States map[string]any `json:"states"`
+}

@@ -343,6 +343,28 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "409": {$ref: "#/components/responses/Conflict"}
         "429": {$ref: "#/components/responses/Busy"}
+  /weir/state/{operator}:
+    get:
+      operationId: getKeyState
+      tags: [weir]
+      summary: The state of one key
+      description: >-
+        Reads the keyed state of an operator, or a row of a served table, whose state is named `rows`. The answer is
+        403 if `inspection` is false in `/weir/status`.
+      parameters:
+        - {name: operator, in: path, required: true, description: The `id` of an operator with `readable-states` in `/weir/status`., schema: {type: string}}
+        - {name: key, in: query, required: true, description: "A string or a number as it is, bytes in hexadecimal, or a struct as JSON.", schema: {type: string}}
+        - {name: state, in: query, description: The state to read. The default is all readable states., schema: {type: string}}
+        - {name: committed, in: query, description: "If true, waits for the next checkpoint and returns its values.", schema: {type: boolean, default: false}}
+        - {name: wait, in: query, description: The longest wait in milliseconds., schema: {type: integer, minimum: 1, maximum: 50000, default: 30000}}
+      responses:
+        "200": {description: The values., content: {application/json: {schema: {$ref: "#/components/schemas/KeyState"}}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "503": {description: "The job is not running or is loading, or `wait` has passed.", content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}}
   /weir/profile:
     get:
       operationId: getProfile
@@ -440,12 +462,12 @@ components:
     Forbidden:
       description: >-
         The request is cross-origin, names a foreign host on a loopback address, names a path outside
-        `http.savepoint-dirs`, or asks for a sample or a profile that the job does not serve.
+        `http.savepoint-dirs`, or asks for a sample, a profile or state that the job does not serve.
       content:
         application/json: {schema: {$ref: "#/components/schemas/Errors"}}
         text/plain: {schema: {type: string}}
     NotFound:
-      description: The job, operation or edge is unknown.
+      description: The job, operation, edge, operator or state is unknown.
       content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}
     Conflict:
       description: >-
@@ -965,6 +987,7 @@ components:
         name: {type: string}
         kind: {type: string}
         role: {type: string, enum: [source, operator, sink]}
+        readable-states: {type: array, items: {type: string}, description: The states that `/weir/state` can read.}
         stage: {type: string, description: The id of the operator's stage.}
         site: {type: string, description: "The location in the job's program, such as `job.go:12`."}
         records-in: {type: integer, format: int64}
@@ -1090,6 +1113,12 @@ components:
         edge: {type: string}
         type: {type: string, description: "The Go type of the first record, or empty if there is no record."}
         records: {type: array, items: {$ref: "#/components/schemas/SampleRecord"}}
+    KeyState:
+      type: object
+      required: [found, states]
+      properties:
+        found: {type: boolean, description: True if `states` is not empty.}
+        states: {type: object, additionalProperties: {}, description: The value of each requested state in which the key has one.}
     SampleRecord:
       type: object
       required: [subtask, text, truncated]

@@ -25,7 +25,7 @@ type Report struct {
 	CheckpointInterval int64 `json:"checkpoint-interval"`
 	// SavepointDir is the default directory for savepoints, or "".
 	SavepointDir string `json:"savepoint-directory"`
-	// Inspection is true if the server answers /weir/sample and /weir/profile.
+	// Inspection is true if the server answers /weir/sample, /weir/state and /weir/profile.
 	Inspection bool `json:"inspection"`
 	// FailedRecord is the AttemptFailure.Record of the last failure, until a checkpoint completes.
 	FailedRecord string `json:"failed-record,omitempty"`
@@ -135,6 +135,8 @@ type OperatorReport struct {
 	RecordsSkipped int64   `json:"records-skipped"`
 	Watermark      *int64  `json:"watermark,omitempty"`
 	WatermarkLag   *int64  `json:"watermark-lag,omitempty"`
+	// ReadableStates are the states that /weir/state can read.
+	ReadableStates []string `json:"readable-states,omitempty"`
 	// MemoryBytes is the memory that the operator's keyed state uses.
 	MemoryBytes *int64 `json:"memory-bytes,omitempty"`
 	// StateBytes is the stored size of the operator's state in the last completed checkpoint.

@@ -56,6 +56,8 @@ type Node struct {
 	Asynchronous bool
 	// Load is how the operator depends on the initial load of its inputs.
 	Load Load
+	// Served is true if the operator exists for live reads. It ends a stream as a sink does.
+	Served bool
 	// Calls describes an Asynchronous operator.
 	Calls Calls
 	// ResultKeyHash is set for a keyed operator whose results, of a type T, contain their key. It is a

@@ -44,7 +44,7 @@ func (g *Graph) Warnings() []string {
 	}
 	var out []string
 	for _, n := range g.Nodes {
-		if n.Role != Sink && !consumed[n] {
+		if n.Role != Sink && !n.Served && !consumed[n] {
 			out = append(out, fmt.Sprintf("%s: nothing consumes the output of %s %q; end the stream with a sink, or remove it",
 				site(n), kind(n), n.Label()))
 		}
@@ -108,7 +108,7 @@ func (v *validation) roles(nodes []*Node) {
 	if sources == 0 {
 		v.addf("the job has no source; begin a stream with stream.From or stream.FromSlice")
 	}
-	if sinks == 0 {
+	if sinks == 0 && !slices.ContainsFunc(nodes, func(n *Node) bool { return n.Served }) {
 		v.addf("the job has no sink; end a stream with stream.To or stream.Print")
 	}
 }

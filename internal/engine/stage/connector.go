@@ -24,9 +24,12 @@ func connectorOf(n *graph.Node) any {
 	return nil
 }
 
-// InProcess reports whether n is a connector that works only if the whole job runs in one process.
+// InProcess reports whether n works only if the whole job runs in one process.
 // reason says why, as a clause such as "it keeps its records in memory".
 func InProcess(n *graph.Node) (reason string, ok bool) {
+	if n.Served {
+		return "it answers live reads (table.To can write the table to a database instead)", true
+	}
 	if c, bound := connectorOf(n).(connector.ProcessBound); bound {
 		return c.InProcess()
 	}

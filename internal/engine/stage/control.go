@@ -22,6 +22,9 @@ func (t *Task) barrier(b *Barrier) error {
 	for _, w := range t.Outputs {
 		w.Control(Element{Kind: CheckpointBarrier, Barrier: b})
 	}
+	if t.reads != nil {
+		t.reads.Barrier(t.reads.subtask, b.ID)
+	}
 	parts, err := t.freeze(b)
 	if err != nil {
 		return err
@@ -105,6 +108,9 @@ func (t *Task) handleMessage(l message) error {
 		return nil
 	case l.event != nil:
 		return t.source.Event(*l.event)
+	case l.read != nil:
+		l.read()
+		return nil
 	case l.drain:
 		return t.drain()
 	case l.aborted != 0:
@@ -112,6 +118,9 @@ func (t *Task) handleMessage(l message) error {
 		if t.aligning == l.aborted {
 			t.unblock()
 		}
+	}
+	if id := max(l.complete, l.aborted); t.reads != nil && id != 0 {
+		t.reads.Ended(id, l.complete != 0)
 	}
 	for _, op := range t.Operators {
 		var err error

@@ -2,6 +2,7 @@ package stage
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
@@ -37,7 +38,8 @@ type initialLoad struct {
 	// delivered is true for each input that is loaded, and drained for each that never will be.
 	delivered, drained []bool
 	// complete is true once the source or all inputs are loaded. passed is true once the chain is.
-	complete, passed bool
+	complete bool
+	passed   atomic.Bool
 	// second is the first operator's dependency on its second input, until that input is loaded.
 	second graph.Load
 	// overtaken is true if a record of the first input has arrived meanwhile.
@@ -46,7 +48,7 @@ type initialLoad struct {
 
 // Loaded reports whether the operator has received the initial load of all its inputs. Its node needs
 // graph.LoadAwaited. In EndInput it is false only if a drain has ended the load early.
-func (c *Context) Loaded() bool { return c.task.initial.passed }
+func (c *Context) Loaded() bool { return c.task.initial.passed.Load() }
 
 func (t *Task) prepareLoad() {
 	l := &t.initial
@@ -56,13 +58,25 @@ func (t *Task) prepareLoad() {
 	}
 	if l.second == graph.LoadSecondFirst {
 		t.holding = true
-		t.Contexts[0].Metrics.SetGauge(GaugeID{Name: WaitingGauge}, 1)
+		t.showWaiting(true)
+	}
+}
+
+// showWaiting publishes whether the task pauses its first input.
+func (t *Task) showWaiting(waits bool) {
+	gauge := connector.UnknownGauge
+	if waits {
+		gauge = 1
+	}
+	t.Contexts[0].Metrics.SetGauge(GaugeID{Name: WaitingGauge}, gauge)
+	if t.Reads != nil {
+		t.Reads.Waiting[t.ID].Store(waits)
 	}
 }
 
 // owesLoaded reports whether the task has yet to pass on the end of the load.
 func (t *Task) owesLoaded() bool {
-	return !t.initial.passed && t.Contexts[0].Load != graph.LoadIgnored
+	return !t.initial.passed.Load() && t.Contexts[0].Load != graph.LoadIgnored
 }
 
 // inputLoaded notes that an input has delivered its load.
@@ -76,7 +90,7 @@ func (t *Task) inputLoaded(input int) {
 		}
 	}
 	if l.second == graph.LoadSecondFirst {
-		t.Contexts[0].Metrics.SetGauge(GaugeID{Name: WaitingGauge}, connector.UnknownGauge)
+		t.showWaiting(false)
 		t.holdSources(false)
 	}
 	l.second = graph.LoadIgnored
@@ -129,7 +143,7 @@ func (t *Task) passLoaded() (passed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	l.passed = true
+	l.passed.Store(true)
 	for _, w := range t.Outputs {
 		w.Control(Element{Kind: Loaded})
 	}

@@ -14,6 +14,7 @@ type message struct {
 	committed int64
 	event     *SourceEvent
 	drain     bool
+	read      func()
 }
 
 // mailbox is a queue of control messages. Any goroutine may post; only the task takes.

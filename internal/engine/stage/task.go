@@ -50,6 +50,8 @@ type TaskConfig struct {
 	// For graph.LoadSecondFirst, the host has closed Upstream on behalf of the task.
 	Gate     *Gate
 	Upstream []GateControl
+	// Reads is nil if the host offers no live reads.
+	Reads *ReadConfig
 	// BufferTimeout bounds how long a record waits for its batch to fill.
 	BufferTimeout time.Duration
 	// WatermarkInterval is the period of source watermarks; 0 is after each batch.
@@ -88,6 +90,8 @@ type Task struct {
 	// holding is true while the task keeps Upstream closed.
 	holding bool
 	initial initialLoad
+	// reads is nil unless the task answers live reads.
+	reads *liveReads
 	// aborted is the first failure of the task. Once it is set, no batch and no barrier is passed on.
 	aborted error
 	// firingSince is when processing-time timers began to take every step; zero if they do not.
@@ -211,11 +215,14 @@ func (t *Task) open() error {
 	t.resumeAdvance()
 	t.start = time.Now()
 	t.last, t.lastFlush, t.lastWatermark = t.start, t.start, t.start
-	_, err := t.passLoaded() // A restored load precedes the first barrier.
-	return err
+	if _, err := t.passLoaded(); err != nil { // A restored load precedes the first barrier.
+		return err
+	}
+	return t.attachReads()
 }
 
 func (t *Task) close(failed func(*Context, error)) {
+	t.detachReads()
 	t.holdSources(false)
 	for i, op := range t.Operators {
 		if err := closeOperator(op); err != nil {
@@ -453,7 +460,7 @@ func (t *Task) processingTime() (did bool, err error) {
 
 // finish ends the input of the chain.
 func (t *Task) finish() error {
-	t.initial.passed = t.initial.complete
+	t.initial.passed.Store(t.initial.complete)
 	err := t.each(func(op Operator) error {
 		if err := op.EndInput(); err != nil {
 			return err

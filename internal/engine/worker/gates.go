@@ -2,6 +2,7 @@ package worker
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -13,16 +14,21 @@ type gates struct {
 	// own is indexed by source subtask, and upstream by pausing subtask.
 	own      map[stage.TaskID]*stage.Gate
 	upstream map[stage.TaskID][]stage.GateControl
+	// waiting is stage.ReadConfig.Waiting.
+	waiting map[stage.TaskID]*atomic.Bool
 }
 
 func newGates(p *graph.Plan) gates {
-	g := gates{own: map[stage.TaskID]*stage.Gate{}, upstream: map[stage.TaskID][]stage.GateControl{}}
+	g := gates{own: map[stage.TaskID]*stage.Gate{}, upstream: map[stage.TaskID][]stage.GateControl{}, waiting: map[stage.TaskID]*atomic.Bool{}}
 	for _, s := range p.Stages {
 		if !s.Head().Asynchronous && s.Head().Load != graph.LoadSecondFirst {
 			continue
 		}
 		for i := range s.Parallelism {
 			id := stage.TaskID{Stage: s.ID, Subtask: i}
+			if s.Head().Load == graph.LoadSecondFirst {
+				g.waiting[id] = new(atomic.Bool)
+			}
 			for _, source := range UpstreamSources(graph.Task{Stage: s, Subtask: i}) {
 				if g.own[source] == nil {
 					g.own[source] = &stage.Gate{}

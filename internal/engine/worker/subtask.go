@@ -73,7 +73,9 @@ type Subtask struct {
 // writing of snapshots. An ID may be used again once its previous subtask has ended.
 func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, error) {
 	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.filesOf(c.ID)}
+	var reads *stage.ReadConfig
 	if c.Peers == nil {
+		reads = &stage.ReadConfig{Checkpoints: w.cfg.Checkpoint.Enabled(), Waiting: w.gates.waiting}
 		c.Peers = &Peers{Alignment: &w.alignment, Gate: w.gates.own[c.ID], Upstream: w.gates.upstream[c.ID]}
 		if s.stage.Head().Load == graph.LoadSecondFirst { // No subtask of a region runs before all are built.
 			for _, g := range c.Peers.Upstream {
@@ -84,7 +86,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	task := stage.TaskConfig{
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Load: c.Load,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
-		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(),
+		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads,
 	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {

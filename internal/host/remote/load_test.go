@@ -6,14 +6,16 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 )
 
 func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
-	f, orders, table := newFixture(t), newFeed(500).release(500), newFeed(500).release(200)
+	f, orders, prices := newFixture(t), newFeed(500).release(500), newFeed(500).release(200)
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		index := func(r record) int64 { return r.Index }
-		rows := read(j, "table", table)
+		rows := read(j, "table", prices)
 		both := stream.Connect(stream.KeyBy(read(j, "orders", orders), index), stream.KeyBy(rows, index))
 		joined := stream.LatestJoin(both, "join", stream.KeepForever, func(_, row record) record { return row }, stream.WaitForValue(0), stream.LoadFirst())
 		return stream.Union(labeled(rows, "table"), labeled(joined, "joined"))
@@ -27,7 +29,18 @@ func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
 	e = f.start()
 	e.checkpoint()
 	f.wantRows("joined", nil)
-	table.release(table.end)
+	prices.release(prices.end)
 	e.finish()
 	f.wantRows("joined", records(orders.end))
+}
+
+func TestCheckRefusesLiveReads(t *testing.T) {
+	f := newFixture(t)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		in := read(j, "in", newFeed(0))
+		table.Serve(table.Latest(stream.KeyBy(in, record.key), "latest"), "view", nil)
+		return in
+	})
+	_, err := f.job.Check()
+	expect.Error(t, err, `operator "view" cannot run on a cluster: it answers live reads`)
 }

@@ -105,6 +105,10 @@ type Field struct {
 
 	// Type is the Go type of the values, or nil if the user does not choose it.
 	Type reflect.Type
+	// Decode converts the result of heap.Store.Peek to a value of the type Result, or to nil if an
+	// aggregator has no result. Both are nil if live reads cannot read the state.
+	Decode func(pieces [][]byte) (any, error)
+	Result reflect.Type
 	// Migration names the option that converts the values of a built-in operator. It is empty for the
 	// states of a user's function.
 	Migration string

@@ -1,6 +1,7 @@
 package spill
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -11,6 +12,17 @@ import (
 
 // ScanFunc calls found with each row of a snapshot whose key begins with prefix, in order.
 type ScanFunc func(prefix []byte, found func(key, value []byte) error) error
+
+// ScanOf returns the ScanFunc with which Export reads the collection from the current rows of a table.
+func (h StoredHead) ScanOf(t Table, group int) ScanFunc {
+	return func(prefix []byte, found func(key, value []byte) error) (err error) {
+		scanErr := t.Scan(prefix, rowKey(nil, group, h.id+1, nil), func(key, value []byte) bool {
+			err = found(key, value)
+			return err == nil
+		})
+		return cmp.Or(err, scanErr)
+	}
+}
 
 // labeledKeyBytes is the size of the label and the index in a key of the shape Runs or Timeline.
 const labeledKeyBytes = 16

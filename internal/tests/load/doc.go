@@ -1,2 +1,2 @@
-// Package load tests stream.LoadFirst in whole jobs, with each kind of source.
+// Package load tests stream.LoadFirst and live reads in whole jobs.
 package load

@@ -58,6 +58,15 @@ export const getAttempts = () => answer(client.GET("/weir/attempts", within()));
 export const getHistory = (since: number) => answer(client.GET("/weir/history", { params: { query: { since } }, ...within() }));
 export const getSample = (edge: string, records: number, wait: number) =>
   answer(client.GET("/weir/sample", { params: { query: { edge, records, wait } }, ...within(wait) }));
+/** Returns the text of the response, because parsing would round large numbers. */
+export const getKeyState = (operator: string, query: { key: string; state: string; committed: boolean }, wait = 50_000) =>
+  answer(
+    client.GET("/weir/state/{operator}", {
+      params: { path: { operator }, query: { ...query, wait } },
+      parseAs: "text",
+      ...within(wait),
+    }),
+  );
 export const getProfile = (duration: number) =>
   answer(client.GET("/weir/profile", { params: { query: { duration } }, ...within(duration) }));
 

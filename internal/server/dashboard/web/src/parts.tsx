@@ -130,8 +130,8 @@ export function Table({ columns, rows }: { columns: string[]; rows: { key: strin
 export function InspectionOff() {
   return (
     <Empty>
-      Samples and profiles are off, because the job listens on an address other than loopback and has no token. Set{" "}
-      <code>WEIR_HTTP_TOKEN</code> and restart the job to turn them on.
+      Samples and profiles are off, and so are key look-ups, because the job listens on an address other than loopback and has no
+      token. Set <code>WEIR_HTTP_TOKEN</code> and restart the job to turn them on.
     </Empty>
   );
 }

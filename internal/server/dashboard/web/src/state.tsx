@@ -2,6 +2,7 @@ import type { Report } from "./api";
 import { Chart } from "./chart";
 import * as format from "./format";
 import type { Timeline } from "./history";
+import { Lookup } from "./lookup";
 import { Bar, Card, Empty, Table } from "./parts";
 import { linkTo } from "./route";
 
@@ -41,6 +42,7 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
       <Card title="State over time">
         {timeline && <Chart timeline={timeline} lines={lines} format={format.bytes} height={240} />}
       </Card>
+      <Lookup report={report} />
     </div>
   );
 }

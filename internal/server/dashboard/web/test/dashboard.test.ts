@@ -62,6 +62,20 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.screenshot("broker-gone");
   });
 
+  scenario("looks up a key", "healthy", {}, async (d) => {
+    await d.showsHealth(/^Healthy: .* last checkpoint/);
+    await d.open("State");
+    const key = d.page.getByLabel("Key", { exact: true });
+    await key.fill("unknown");
+    await key.press("Enter");
+    await d.shows(".empty", "The key has no value.");
+    await d.page.getByLabel("At the next checkpoint").check();
+    await key.fill("user-1");
+    await key.press("Enter");
+    await d.shows("pre", /"last-page": "\/page\/\d+"/);
+    await d.screenshot("key-lookup");
+  });
+
   scenario("names a slow operator", "slow-operator", {}, async (d) => {
     await d.showsHealth(/^Falling behind: enrich is busy \d+ % on subtask \d$/);
     await d.shows(".health .summary code", "enrich");

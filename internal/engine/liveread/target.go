@@ -1,0 +1,146 @@
+package liveread
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+)
+
+// Target is an operator whose state can be read. It does not change once the job is built.
+type Target struct {
+	*Router
+	// ParseKey converts a key from the text of codec.ParseText.
+	ParseKey func(text string) (Item, error)
+
+	// states has the type of each readable state.
+	states  map[string]reflect.Type
+	keyType reflect.Type
+	// hasher is a keygroup.Hasher of keyType.
+	hasher any
+}
+
+// NewTarget returns the target of an operator with keys of type K, or nil if no field can be read.
+func NewTarget[K comparable](fields []*entry.Field) *Target {
+	hasher, hashErr := keygroup.NewHasher[K]()
+	encoding, err := keygroup.NewEncoding[K]()
+	states := readable(fields)
+	if len(states) == 0 || hashErr != nil || err != nil { // KeyBy reports the errors.
+		return nil
+	}
+	t := &Target{Router: &Router{}, states: states, keyType: reflect.TypeFor[K](), hasher: hasher}
+	t.ParseKey = func(text string) (Item, error) {
+		encoded, err := codec.ParseText(encoding.Format(), text)
+		if err != nil {
+			return Item{}, err
+		}
+		key, err := encoding.Decode(encoded)
+		return Item{Key: key, Hash: hasher.Hash(key)}, err
+	}
+	return t
+}
+
+func readable(fields []*entry.Field) map[string]reflect.Type {
+	states := map[string]reflect.Type{}
+	for _, f := range fields {
+		if f.Decode != nil {
+			states[f.Name] = f.Result
+		}
+	}
+	return states
+}
+
+// Factory is an operator factory that may have a Target.
+type Factory interface{ ReadTarget() *Target }
+
+// TargetOf returns the target of a node, or nil. The contents of windows cannot be read.
+func TargetOf(n *graph.Node) *Target {
+	if f, ok := n.Body.(Factory); ok && n.Windows == nil {
+		return f.ReadTarget()
+	}
+	return nil
+}
+
+// Find returns the target of an operator.
+func Find(p *graph.Plan, operator string) (*Target, error) {
+	var others []string
+	for _, s := range p.Stages { // A keyed operator heads its stage.
+		if t := TargetOf(s.Head()); t != nil && s.ID == operator {
+			return t, nil
+		} else if t != nil {
+			others = append(others, s.ID)
+		}
+	}
+	return nil, fmt.Errorf("the job has no operator %q with readable keyed state; the readable operators are %q", operator, others)
+}
+
+// States returns the sorted names of the readable states.
+func (t *Target) States() []string {
+	return slices.Sorted(maps.Keys(t.states))
+}
+
+// CheckState returns an error unless a state can be read.
+func (t *Target) CheckState(name string) error {
+	if t.states[name] == nil {
+		return fmt.Errorf("the operator has no readable state %q; its readable states are %q", name, t.States())
+	}
+	return nil
+}
+
+// itemsOf checks the types of a read. A nil target is that of a job that is not built yet.
+func itemsOf[V any, K comparable](t *Target, state string, keys ...K) ([]Item, error) {
+	if t == nil {
+		return nil, errNotRunning
+	}
+	if err := t.CheckState(state); err != nil {
+		return nil, err
+	}
+	hasher, ok := t.hasher.(keygroup.Hasher[K])
+	if want := reflect.TypeFor[V](); !ok || want != t.states[state] {
+		return nil, fmt.Errorf("state %q has keys of type %v and is read as %v, but the call has the types %v and %v",
+			state, t.keyType, t.states[state], reflect.TypeFor[K](), want)
+	}
+	items := make([]Item, len(keys))
+	for i, key := range keys {
+		items[i] = Item{key, hasher.Hash(key), state}
+	}
+	return items, nil
+}
+
+// Get is Router.Current with types.
+func Get[V any, K comparable](ctx context.Context, t *Target, state string, key K) (v V, found bool, err error) {
+	items, err := itemsOf[V](t, state, key)
+	if err != nil {
+		return v, false, err
+	}
+	values, err := t.Current(ctx, items)
+	if err == nil {
+		v, found = values[0].(V)
+	}
+	return v, found, err
+}
+
+// GetCommitted is Router.Committed with types. The result has the keys that have a value.
+func GetCommitted[V any, K comparable](ctx context.Context, t *Target, state string, keys []K) (map[K]V, error) {
+	items, err := itemsOf[V](t, state, keys...)
+	if err != nil {
+		return nil, err
+	}
+	values, err := t.Committed(ctx, items)
+	if err != nil {
+		return nil, err
+	}
+	found := map[K]V{}
+	for i, value := range values {
+		if v, ok := value.(V); ok {
+			found[keys[i]] = v
+		}
+	}
+	return found, nil
+}

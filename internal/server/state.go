@@ -1,0 +1,97 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/liveread"
+	"github.com/weirstream/weir/internal/server/sampling"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/state"
+)
+
+var readWait = parameter{"wait", "milliseconds", 30_000, 50_000}
+
+// keyState answers a live read.
+func (s *Server) keyState(r *http.Request) (any, error) {
+	if !s.Inspection {
+		return nil, inspectionRefused("its state")
+	}
+	wait, err := readWait.of(r)
+	if err != nil {
+		return nil, err
+	}
+	committed, err := isCommittedRead(r)
+	if err != nil {
+		return nil, httpErrorf(http.StatusBadRequest, "the parameter committed must be true or false")
+	}
+	target, err := liveread.Find(s.Job.Plan(), r.PathValue("operator"))
+	if err != nil {
+		return nil, httpErrorf(http.StatusNotFound, "%v", err)
+	}
+	items, err := requestedItems(r, target)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), time.Duration(wait)*time.Millisecond)
+	defer cancel()
+	read := target.Current
+	if committed {
+		read = target.Committed
+	}
+	values, err := read(ctx, items)
+	if err != nil {
+		return nil, httpErrorf(readStatus(err), "%v", err)
+	}
+	doc := rest.KeyState{States: map[string]any{}}
+	for i, v := range values {
+		if v != nil {
+			doc.Found, doc.States[items[i].State] = true, sampling.StateJSON(v)
+		}
+	}
+	return doc, nil
+}
+
+func isCommittedRead(r *http.Request) (bool, error) {
+	return strconv.ParseBool(cmp.Or(r.URL.Query().Get("committed"), "false"))
+}
+
+func requestedItems(r *http.Request, target *liveread.Target) (items []liveread.Item, err error) {
+	query := r.URL.Query()
+	if len(query["key"]) != 1 {
+		return nil, httpErrorf(http.StatusBadRequest, "the parameter key must be given once, as for weir inspect --key")
+	}
+	item, err := target.ParseKey(query.Get("key"))
+	if err != nil {
+		return nil, httpErrorf(http.StatusBadRequest, "key=%s: %v", printable.Excerpt(query.Get("key")), err)
+	}
+	states := target.States()
+	if name := query.Get("state"); name != "" {
+		if err := target.CheckState(name); err != nil {
+			return nil, httpErrorf(http.StatusNotFound, "%v", err)
+		}
+		states = []string{name}
+	}
+	for _, item.State = range states {
+		items = append(items, item)
+	}
+	return items, nil
+}
+
+func readStatus(err error) int {
+	switch {
+	case errors.Is(err, state.ErrNotReady), errors.Is(err, context.DeadlineExceeded):
+		return http.StatusServiceUnavailable
+	case errors.Is(err, state.ErrTooManyReads):
+		return http.StatusTooManyRequests
+	case errors.Is(err, liveread.ErrNoCheckpoints), errors.Is(err, heap.ErrTooLarge):
+		return http.StatusBadRequest
+	}
+	return http.StatusInternalServerError
+}

@@ -1,0 +1,98 @@
+package heap
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/spill"
+)
+
+// MaxPeekBytes bounds the collection that Peek copies, and thereby the pause of the stage.
+const MaxPeekBytes = 1 << 20
+
+// ErrTooLarge is the error of Peek for a collection above MaxPeekBytes.
+var ErrTooLarge = errors.New("the collection is larger than 1 MiB, which is the limit of a live read; read it from a snapshot with weir inspect")
+
+// Peek returns a copy of the unexpired value of a key in the field with an index, in the snapshot
+// encoding. A collection may have several pieces, and an absent value has none. Peek changes nothing:
+// it neither creates, caches nor marks an entry. No batch may be in progress.
+func (s *Store[K]) Peek(key K, hash uint32, field int) ([][]byte, error) {
+	s.one[0] = key
+	s.encode(s.one[:])
+	return s.core.peek(hash, field)
+}
+
+func (c *core) peek(hash uint32, field int) (found [][]byte, err error) {
+	defer func() { c.keys = encodedKeys{} }()
+	f, g := c.fields[field], keygroup.Group(hash, c.max)
+	var value, heads []byte
+	if p := c.find(c.table(hash), hash, 0); p != nil {
+		value, heads, err = c.peekEntry(p, f)
+	} else if c.cache.tier != nil && c.cache.groups[g-c.groups.First].partial {
+		value, heads, err = c.peekRow(append(appendPrefix(nil, g, hash), c.batchKey(0)...), field)
+	}
+	size := 0
+	add := func(piece []byte) (err error) {
+		if size += len(piece); f.Collection != nil && size > MaxPeekBytes {
+			return ErrTooLarge
+		}
+		if f.Prune != nil {
+			piece, err = f.Prune(nil, piece, c.now())
+		}
+		if piece != nil {
+			found = append(found, piece)
+		}
+		return err
+	}
+	for err == nil && len(heads) > 0 {
+		var h spill.StoredHead
+		if h, heads, err = spill.CutHead(heads); err == nil && h.Field == field {
+			err = c.peekSpilled(g, h, value, add)
+			return found, err
+		}
+	}
+	if err == nil && value != nil {
+		err = add(value)
+	}
+	return found, err
+}
+
+// peekEntry returns the value of a field, or nil, and the heads of the entry's spilled collections.
+func (c *core) peekEntry(p unsafe.Pointer, f *entry.Field) (value, heads []byte, err error) {
+	v := c.arena.View()
+	if f.Exceeds(p, v, MaxPeekBytes) {
+		return nil, nil, ErrTooLarge
+	}
+	if f.Has(p) {
+		value, err = f.Append([]byte{}, p, v)
+	}
+	if err == nil && f.Spilled(p) > 0 {
+		heads, err = c.fields[len(c.states)].Append(nil, p, v)
+	}
+	return value, heads, err
+}
+
+// peekRow is peekEntry for a key that is not cached.
+func (c *core) peekRow(key []byte, field int) (value, heads []byte, err error) {
+	err = c.cache.tier.Fetch([][]byte{key}, func(_ int, row []byte) error {
+		r := RowReader{fields: c.fields, layout: c.states}
+		_, stored, err := r.parse(row)
+		value, heads = bytes.Clone(r.values[field]), bytes.Clone(stored)
+		return err
+	})
+	return value, heads, err
+}
+
+// peekSpilled passes copies of the pieces of a spilled collection to add.
+func (c *core) peekSpilled(group int, h spill.StoredHead, tail []byte, add func([]byte) error) error {
+	table := c.cache.tier.Elements()
+	var w snapshot.PieceWriter
+	w.Reset(func(piece []byte) error { return add(bytes.Clone(piece)) })
+	err := h.Export(&w, h.ScanOf(table, group), group, &c.states[h.Field], tail)
+	return cmp.Or(err, w.Flush(), table.Idle())
+}
