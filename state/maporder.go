@@ -67,13 +67,13 @@ func (t *table) keyAt(s *slot, i int) []byte {
 }
 
 // changedOrder returns the order that a change of a map must update, or nil. It drops an order whose
-// updates have cost as much as sorting again.
+// updates have cost as much as sorting again. In a large map, each step of a search misses the CPU cache.
 func (t *table) changedOrder(s *slot) *keyOrder {
 	o := t.orderOf(s)
 	if o == nil {
 		return nil
 	}
-	if o.changes++; o.changes-o.used > int(s.count)/2 && !t.isWalking() {
+	if o.changes++; o.changes-o.used > minOrdered/2+int(s.count)/64 && !t.isWalking() {
 		delete(t.orders, s.index)
 		return nil
 	}
