@@ -111,6 +111,10 @@ func (e *enumerator) discovered(result any, err error) error {
 		e.ctx.Logger().Warn("kafka has deleted all records before the start position, and perhaps later records, so the first results may be incomplete; start at a time within the topic's retention",
 			"position", e.config.start.String(), "partitions", d.truncated)
 	}
+	if e.config.table && slices.ContainsFunc(d.found, func(s Split) bool { return e.known[partition{s.Topic, 0}].Topic != "" }) {
+		e.ctx.Logger().Warn("a topic of the table has new partitions, so keys move between partitions and an old row can replace a newer row; " +
+			"write the rows to a new topic and start with --fresh")
+	}
 	for _, s := range d.found {
 		if e.has(s.partition()) {
 			d.done = nil

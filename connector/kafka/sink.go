@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -17,6 +18,8 @@ type TopicSink[T any] struct {
 	values    codec.Codec[T]
 	key       func(T) []byte
 	tombstone func(T) bool
+	// newFn, if set, creates the fn of each subtask.
+	newFn func(context.Context) Encoder[T]
 }
 
 // SinkOption is an option of sinks. ClientOptions are SinkOptions, too.
@@ -124,8 +127,9 @@ func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 func (s *TopicSink[T]) withContext(ctx connector.SinkContext) *TopicSink[T] {
 	bound := *s
 	bound.config.applyTopicKey(ctx.Context())
-	if b, ok := s.values.(codec.ContextBinder[T]); ok {
-		bound.values = b.WithContext(ctx.Context())
+	bound.values = bindCodec(ctx.Context(), s.values)
+	if s.newFn != nil {
+		bound.fn = s.newFn(ctx.Context())
 	}
 	return &bound
 }

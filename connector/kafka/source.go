@@ -40,6 +40,7 @@ type sourceConfig struct {
 	tombstones      tombstonePolicy
 	undecodable     func(Record, error) error // nil: fail
 	skip            bool
+	table           bool                    // the records are the rows of a table
 	ownBudget       *jobcontext.FetchBudget // for a host that provides no budget
 	err             error
 }

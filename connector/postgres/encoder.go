@@ -51,15 +51,15 @@ func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 	invalid := func(err error) (*rowEncoder, error) {
 		return nil, fatalf("cannot write records of type %v to table %s: %w", c.fields.typ, d.table.name, err)
 	}
-	names, err := c.fields.match(d.table)
+	record, names, err := c.matchFields(d)
 	if err != nil {
 		return invalid(err)
 	}
-	e := &rowEncoder{layout: layout{names: names}, table: d.table.name, record: c.fields.typ, hasDeadLetters: d.deadLetters != nil, deletes: c.deletes}
+	e := &rowEncoder{layout: layout{names: names}, table: d.table.name, record: record.typ, hasDeadLetters: d.deadLetters != nil, deletes: c.deletes}
 	e.key = e.layout.positions(d.key)
 	targets, err := d.table.targets(names)
 	errs := []error{err}
-	for i, f := range c.fields.fields {
+	for i, f := range record.fields {
 		value, err := newValueEncoder(f.typ, targets[i].typ)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("field %s has the type %v, which does not fit column %q of type %s; %w", f.goName, f.typ, names[i], targets[i].declared, err))

@@ -28,6 +28,7 @@ const (
 	upsertMode       mode = "postgres.UpsertSink"
 	twoPhaseMode     mode = "postgres.TwoPhaseSink"
 	multiMode        mode = "postgres.MultiSink"
+	tableMode        mode = "postgres.TableSink"
 	insertTargetMode mode = "postgres.InsertInto"
 	upsertTargetMode mode = "postgres.UpsertInto"
 )
@@ -45,6 +46,8 @@ type config struct {
 	ignoreConflicts bool
 	// deletes reports whether the record at a pointer is a deletion. It may be nil.
 	deletes func(record unsafe.Pointer) bool
+	// upsertType is the record type of a TableSink, whose fields describe only the value.
+	upsertType reflect.Type
 	// targets holds the tables of a MultiSink, which has no table and no fields itself.
 	targets     []*config
 	markerTable tableName
@@ -86,7 +89,9 @@ func (c *config) tableNames() (names []string) {
 	return names
 }
 
-func (c *config) upserts() bool { return c.mode == upsertMode || c.mode == upsertTargetMode }
+func (c *config) upserts() bool {
+	return c.mode == upsertMode || c.mode == upsertTargetMode || c.mode == tableMode
+}
 
 // copies reports whether the table is written with COPY.
 func (c *config) copies() bool { return !c.upserts() && !c.ignoreConflicts }
@@ -113,7 +118,7 @@ func (c *config) only(option string, modes ...mode) {
 // sinkOption returns an option that applies to every sink, but not to a target.
 func sinkOption(name string, apply Option) Option {
 	return func(c *config) {
-		c.only(name, writeAheadMode, upsertMode, twoPhaseMode, multiMode)
+		c.only(name, writeAheadMode, upsertMode, twoPhaseMode, multiMode, tableMode)
 		apply(c)
 	}
 }
@@ -151,13 +156,13 @@ func IgnoreJobConfig() Option {
 	return sinkOption("IgnoreJobConfig", func(c *config) { c.ignoreJobConfig = true })
 }
 
-// Key names the columns that identify a record in errors and dead letters. For [UpsertSink] and
+// Key names the columns that identify a record in errors and dead letters. For [UpsertSink], [TableSink] and
 // [UpsertInto], they also select the row to update or delete, and must have a unique index.
 // The default is the primary key.
 func Key(columns ...string) Option {
 	columns = slices.Clone(columns)
 	return func(c *config) {
-		c.only("Key", writeAheadMode, upsertMode, twoPhaseMode, insertTargetMode, upsertTargetMode)
+		c.only("Key", writeAheadMode, upsertMode, twoPhaseMode, insertTargetMode, upsertTargetMode, tableMode)
 		c.key = columns
 		if len(columns) == 0 {
 			c.invalid("postgres.Key needs at least one column")
@@ -235,11 +240,11 @@ func BatchDelay(d time.Duration) Option {
 	}
 }
 
-// LogOptions configures the write-ahead log of [Sink] and [MultiSink], for example with
+// LogOptions configures the write-ahead log of [Sink], [MultiSink] and [TableSink], for example with
 // [writeahead.MaxBacklog]. [writeahead.DeadLetter] has no effect; use [DeadLetterTable].
 func LogOptions(opts ...writeahead.Option) Option {
 	return func(c *config) {
-		c.only("LogOptions", writeAheadMode, multiMode)
+		c.only("LogOptions", writeAheadMode, multiMode, tableMode)
 		c.logOptions = append(c.logOptions, opts...)
 	}
 }

@@ -1,0 +1,170 @@
+package kafka
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+)
+
+// Debezium is the part of a Debezium change event that [DebeziumSource] reads. It omits the member
+// before, which may lack columns.
+type Debezium[V any] struct {
+	// Op is "r" for a row of the snapshot, "c" for an insertion, "u" for an update and "d" for a deletion.
+	Op string `json:"op" avro:"op"`
+	// After is the row after the change.
+	After *V `json:"after" avro:"after"`
+}
+
+// DebeziumSource returns a source for table.From that reads the change events of one database table:
+//
+//	kafka.DebeziumSource("orders", codec.JSON[Key](), codec.JSON[kafka.Debezium[Order]]())
+//
+// K is a struct with the columns of the primary key. With codec.JSON, keys and values may have the
+// wrapper of schemas.enable=true. For Avro, pass codecs of registry.Avro. The options are those of
+// [TableSource].
+//
+// These records are undecodable: a record without a key, a JSON key with a column that K lacks, a value
+// that is not a change event, a truncation, and a row in which a field of V holds Debezium's default
+// placeholder for an unavailable value.
+func DebeziumSource[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[Debezium[V]], opts ...SourceOption) *TopicSource[connector.Upsert[K, V]] {
+	return newTableSource(topic, keys != nil && values != nil, opts, func(ctx context.Context) upsertDecoder[K, V] {
+		return newDebeziumDecoder(ctx, keys, values).decode
+	})
+}
+
+type debeziumDecoder[K comparable, V any] struct {
+	key      *partDecoder[K]
+	value    *partDecoder[Debezium[V]]
+	wrappers codec.Codec[schemaWrapper]
+	// keysMatch is true once a key has passed checkKeyColumns.
+	keysMatch bool
+}
+
+func newDebeziumDecoder[K comparable, V any](ctx context.Context, keys codec.Codec[K], values codec.Codec[Debezium[V]]) *debeziumDecoder[K, V] {
+	return &debeziumDecoder[K, V]{
+		key: newPartDecoder(ctx, keys, keySchemaHeader), value: newPartDecoder(ctx, values, valueSchemaHeader),
+		wrappers: codec.JSON[schemaWrapper](),
+	}
+}
+
+func (d *debeziumDecoder[K, V]) decode(r *kgo.Record) (u connector.Upsert[K, V], err error) {
+	// The value comes first, because a truncation has no key.
+	if u.Value, err = d.decodeRow(r); err != nil {
+		return u, err
+	}
+	data := r.Key
+	if d.key.isJSON() {
+		data = unwrap(d.wrappers, data)
+	}
+	var zero K
+	if u.Key, err = d.key.decodeKey(r, data); err == nil && d.key.isJSON() && (!d.keysMatch || u.Key == zero) {
+		err = checkKeyColumns(data, u.Key)
+		d.keysMatch = err == nil && u.Key != zero
+	}
+	return u, err
+}
+
+// decodeRow returns nil for a deletion.
+func (d *debeziumDecoder[K, V]) decodeRow(r *kgo.Record) (*V, error) {
+	data := r.Value
+	if d.value.isJSON() {
+		data = unwrap(d.wrappers, data)
+	}
+	if d.value.isNull(data) {
+		return nil, nil
+	}
+	event, err := d.value.decode(r, data)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("read the Debezium envelope: %w", err)
+	case event.Op == "d":
+		return nil, nil
+	case event.After == nil || event.Op != "c" && event.Op != "r" && event.Op != "u":
+		return nil, envelopeError(event.Op)
+	case containsPlaceholder(data) && holdsPlaceholder(event.After):
+		return nil, errPlaceholder
+	}
+	return event.After, nil
+}
+
+func envelopeError(op string) error {
+	switch op {
+	case "":
+		return errors.New(`the value is not a Debezium envelope, because it has no "op"; read a topic of plain rows with kafka.TableSource`)
+	case "c", "r", "u":
+		return fmt.Errorf(`the Debezium envelope has the "op" %q, but no row in "after"; check the connector's transformations`, op)
+	case "t":
+		return errors.New("the database table was truncated, and the event does not list the deleted rows; write a new snapshot to an empty topic and start with --fresh")
+	}
+	return fmt.Errorf(`the Debezium envelope has the "op" %q; only c, r, u and d change a row`, op)
+}
+
+// schemaWrapper is what Kafka Connect's JSON converter writes with schemas.enable=true.
+type schemaWrapper struct {
+	Schema  *struct{}       `json:"schema"`
+	Payload json.RawMessage `json:"payload"`
+}
+
+// unwrap returns the payload of a schemaWrapper, and any other data unchanged.
+func unwrap(wrappers codec.Codec[schemaWrapper], data []byte) []byte {
+	first := bytes.TrimLeft(data, "{ \t\r\n")
+	if !bytes.HasPrefix(first, []byte(`"schema"`)) && !bytes.HasPrefix(first, []byte(`"payload"`)) {
+		return data
+	}
+	w, err := wrappers.Decode(data)
+	// A column of a key may be named payload.
+	if err != nil || len(w.Payload) == 0 || w.Schema == nil && w.Payload[0] != '{' && w.Payload[0] != 'n' {
+		return data
+	}
+	return w.Payload
+}
+
+// checkKeyColumns returns an error if decoding has lost a column of a key, which would merge rows.
+func checkKeyColumns(data []byte, key any) error {
+	var columns, kept map[string]any
+	encoded, _ := json.Marshal(key) // Only keys that are objects can be compared.
+	_, _ = json.Unmarshal(data, &columns), json.Unmarshal(encoded, &kept)
+	if columns == nil || kept == nil {
+		return nil
+	}
+	names, allNull := slices.Collect(maps.Keys(kept)), true
+	for name, v := range columns {
+		allNull = allNull && v == nil
+		omittable := v == nil || v == "" || v == 0.0 || v == false
+		if !omittable && !slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
+			return fmt.Errorf("the key has the column %q, for which %T has no field; add a field with the tag json:%[1]q", name, key)
+		}
+	}
+	if allNull {
+		return errNoKey
+	}
+	return nil
+}
+
+// Debezium writes the placeholder for a large value that an update has not changed. JSON has bytes in Base64.
+const (
+	placeholder       = "__debezium_unavailable_value"
+	placeholderBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
+)
+
+var errPlaceholder = errors.New("the row holds the placeholder " + placeholder + " in place of a large value that the update has not changed; " +
+	"run ALTER TABLE … REPLICA IDENTITY FULL in PostgreSQL, or remove the column's field from the row type")
+
+func containsPlaceholder(data []byte) bool {
+	return bytes.Contains(data, []byte(placeholder)) || bytes.Contains(data, []byte(placeholderBase64))
+}
+
+// holdsPlaceholder reports whether the placeholder of a record is the value of a field of its row.
+func holdsPlaceholder(row any) bool {
+	data, err := json.Marshal(row)
+	return err != nil || bytes.Contains(data, []byte(`"`+placeholder+`"`)) || bytes.Contains(data, []byte(`"`+placeholderBase64+`"`))
+}

@@ -1,0 +1,146 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/jsonloss"
+	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/health"
+)
+
+// TableSource returns a source for table.From that reads a compacted topic. A record sets the row of
+// its key, and a tombstone or the null of JSON deletes it. A record without a key is undecodable.
+// All records of a key must be in one partition. The options are those of [Source], except for the two
+// about tombstones.
+func TableSource[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SourceOption) *TopicSource[connector.Upsert[K, V]] {
+	return newTableSource(topic, keys != nil && values != nil, opts, func(ctx context.Context) upsertDecoder[K, V] {
+		key, value := newPartDecoder(ctx, keys, keySchemaHeader), newPartDecoder(ctx, values, valueSchemaHeader)
+		return func(r *kgo.Record) (u connector.Upsert[K, V], err error) {
+			if u.Key, err = key.decodeKey(r, r.Key); err != nil || value.isNull(r.Value) {
+				return u, err
+			}
+			u.Value = new(V)
+			*u.Value, err = value.decode(r, r.Value)
+			return u, err
+		}
+	})
+}
+
+// upsertDecoder decodes the records of one subtask.
+type upsertDecoder[K comparable, V any] func(*kgo.Record) (connector.Upsert[K, V], error)
+
+func newTableSource[K comparable, V any](topic string, hasCodecs bool, opts []SourceOption,
+	newDecoder func(context.Context) upsertDecoder[K, V]) *TopicSource[connector.Upsert[K, V]] {
+	s := &TopicSource[connector.Upsert[K, V]]{config: newSourceConfig(topic, opts)}
+	s.config.asTable(hasCodecs)
+	s.decode = func(c connector.Counter) decoding[connector.Upsert[K, V]] {
+		decode := newDecoder(c.Context())
+		return decoding[connector.Upsert[K, V]]{copies: true, one: func(r *kgo.Record, into *splitreader.Batch[connector.Upsert[K, V]], end int64) error {
+			u, err := decode(r)
+			if err == nil {
+				into.Append(u, millis(r), end)
+			}
+			return err
+		}}
+	}
+	return s
+}
+
+func (c *sourceConfig) asTable(hasCodecs bool) {
+	switch c.table = true; {
+	case !hasCodecs:
+		c.err = invalid("kafka source: a codec is nil; pass a codec for the keys and one for the values")
+	case c.tombstones != failTombstones:
+		c.err = invalid("kafka source: a tombstone deletes a row of a table; remove kafka.SkipTombstones and kafka.DecodeTombstones")
+	}
+}
+
+// partDecoder decodes the keys or the values of records.
+type partDecoder[T any] struct {
+	codec codec.Codec[T]
+	// header may hold the schema id. It is empty unless the codec uses a registry.
+	header string
+	buffer []byte
+	// sampler is nil unless the codec is for JSON.
+	sampler *jsonloss.Sampler
+}
+
+func newPartDecoder[T any](ctx context.Context, c codec.Codec[T], header string) *partDecoder[T] {
+	d := &partDecoder[T]{codec: bindCodec(ctx, c)}
+	if usesRegistry(c) {
+		d.header = header
+	}
+	if c.Format().ID == codec.JSON[struct{}]().Format().ID {
+		d.sampler = new(jsonloss.Sampler)
+		d.sampler.Start(reflect.TypeFor[T](), func(message string) { health.Logger(ctx).Warn(message) })
+	}
+	return d
+}
+
+func bindCodec[T any](ctx context.Context, c codec.Codec[T]) codec.Codec[T] {
+	if b, ok := c.(codec.ContextBinder[T]); ok {
+		return b.WithContext(ctx)
+	}
+	return c
+}
+
+func (d *partDecoder[T]) isJSON() bool { return d.sampler != nil }
+
+// isNull reports whether data is absent or the null of JSON, which would decode as the zero value.
+func (d *partDecoder[T]) isNull(data []byte) bool {
+	return data == nil || d.isJSON() && string(data) == "null"
+}
+
+func (d *partDecoder[T]) decode(r *kgo.Record, data []byte) (T, error) {
+	if d.header != "" {
+		data = withSchemaID(&d.buffer, r.Headers, d.header, data)
+	}
+	v, err := d.codec.Decode(data)
+	if err == nil {
+		d.sampler.Observe(data)
+	}
+	return v, err
+}
+
+var errNoKey = errors.New("the record has no key, which a row of a table needs; produce the records with keys " +
+	"(for Debezium, give the table a primary key or set message.key.columns), or read the topic with kafka.Source and table.Latest")
+
+func (d *partDecoder[T]) decodeKey(r *kgo.Record, data []byte) (key T, err error) {
+	if d.isNull(data) {
+		return key, errNoKey
+	}
+	if key, err = d.decode(r, data); err != nil {
+		err = fmt.Errorf("key: %w", err)
+	}
+	return key, err
+}
+
+// TableSink returns a sink for table.To that writes each row under its key, and a tombstone for a
+// deletion. The topic should be compacted. The options are those of [Sink], but the default delivery is
+// ExactlyOnce("weir-table-" + topic), which needs checkpoints.
+func TableSink[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SinkOption) *TopicSink[connector.Upsert[K, V]] {
+	s := &TopicSink[connector.Upsert[K, V]]{config: newSinkConfig(topic, opts)}
+	if s.config.deliveryOption == "" {
+		s.config.delivery, s.config.prefix = connector.ExactlyOnce, "weir-table-"+topic
+	}
+	if topic == "" || keys == nil || values == nil {
+		s.config.err = invalid("kafka sink: kafka.TableSink needs a topic, a codec for the keys and one for the values")
+	}
+	s.newFn = func(ctx context.Context) Encoder[connector.Upsert[K, V]] {
+		keys, values := bindCodec(ctx, keys), bindCodec(ctx, values)
+		return func(u connector.Upsert[K, V], r *Record) (err error) {
+			// An empty encoding must not become nil, which is no key or a tombstone.
+			if r.Key, err = keys.Append([]byte{}, u.Key); err == nil && u.Value != nil {
+				r.Value, err = values.Append([]byte{}, *u.Value)
+			}
+			return err
+		}
+	}
+	return s
+}

@@ -1,0 +1,67 @@
+package postgres
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/connector/writeahead"
+)
+
+// TableSink returns a sink for table.To that upserts and deletes rows exactly once. It works like [Sink]:
+// one transaction holds all changes of a checkpoint.
+//
+// K fills the primary key, or the columns of [Key]. It is a single value for a key of one column, or a
+// struct whose fields fill exactly the key's columns; otherwise the job ends at its start. V is a struct
+// whose fields fill the other columns. A field of V for a column of the key is not read.
+func TableSink[K comparable, V any](table string, opts ...Option) connector.Sink[connector.Upsert[K, V], writeahead.Committable] {
+	c := newConfig(tableMode, reflect.TypeFor[V](), table, opts)
+	c.upsertType = reflect.TypeFor[connector.Upsert[K, V]]()
+	c.deletes = func(record unsafe.Pointer) bool { return (*connector.Upsert[K, V])(record).Value == nil }
+	return writeAheadSink[connector.Upsert[K, V]]{&rowLog{config: c}}
+}
+
+// matchFields returns the fields of the records, and the name of each field's column.
+func (c *config) matchFields(d *destination) (*recordType, []string, error) {
+	valueNames, err := c.fields.match(d.table)
+	if err != nil || c.upsertType == nil || len(d.key) == 0 { // newRowEncoder reports a missing key.
+		return c.fields, valueNames, err
+	}
+	key, value := c.upsertType.Field(0), c.upsertType.Field(1)
+	fields, names, err := keyFields(key, d)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(d.key))) {
+		return nil, nil, fmt.Errorf("the table's key is (%s), but the key type %v fills (%s); change one of them, or name the columns of a unique index with postgres.Key",
+			quoteAll(d.key), key.Type, quoteAll(names))
+	}
+	for i, f := range c.fields.fields {
+		if !slices.Contains(d.key, valueNames[i]) {
+			f.pointers = slices.Concat([]uintptr{value.Offset}, f.pointers)
+			fields, names = append(fields, f), append(names, valueNames[i])
+		}
+	}
+	return &recordType{typ: c.upsertType, fields: fields}, names, nil
+}
+
+// keyFields matches the key of an upsert, which is at offset 0.
+func keyFields(key reflect.StructField, d *destination) ([]field, []string, error) {
+	if !isFlattened(key.Type) {
+		return []field{{goName: key.Name, name: columns.FieldOf(key, d.key[0]), typ: key.Type}}, []string{d.key[0]}, nil
+	}
+	for f := range key.Type.Fields() {
+		if !f.IsExported() && !f.Anonymous {
+			return nil, nil, fmt.Errorf("the field %s of the key type %v is unexported, so different keys would share a row; export it", f.Name, key.Type)
+		}
+	}
+	r, err := newRecordType(key.Type)
+	if err != nil {
+		return nil, nil, err
+	}
+	names, err := r.match(d.table)
+	return r.fields, names, err
+}
