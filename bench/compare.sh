@@ -6,6 +6,7 @@
 #   bench/compare.sh [JOB ...]      default: all synthetic jobs; "kafka" is all
 #                                   Kafka jobs, "state" compares lsm with RocksDB
 #   bench/compare.sh orders [JOB ...]
+#   bench/compare.sh tables [plain] [mini-batch]
 #
 # Three groups of the default run have other baselines, and can be named as jobs: "timely"
 # compares with timely dataflow and needs cargo, "windows" compares long sliding windows with
@@ -21,6 +22,9 @@
 # orders compares lsm with RocksDB on the jobs of bench/orders, and fails unless both
 # finish with equal sums. RECORDS and KEYS replace the sizes of every job, and
 # TIME_LIMIT is the number of seconds that one run may take (default 900).
+#
+# tables compares bench/tables with Flink SQL in the given modes (default: both), and fails
+# unless the results are equal. KEYS is the number of orders, and RECORDS that of changes.
 #
 # PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
@@ -209,8 +213,25 @@ compare_orders() { # [JOB ...]
   return $status
 }
 
-if [ "${1:-}" = orders ]; then
-  compare_orders "${@:2}"
+compare_tables() { # [MODE ...]
+  local mode flink weir k=${KEYS:-1000000} n=${RECORDS:-10000000}
+  [ $# -gt 0 ] || set -- plain mini-batch
+  go build -o "$bin/tables" ./tables
+  printf '| Flink SQL | Flink M/s | Weir M/s | ratio | CPU µs/record Flink / Weir | Weir peak resident MB |\n|---|---|---|---|---|---|\n'
+  for _ in $(seq "${PAIRS:-1}"); do
+    for mode; do
+      flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin" ./flink/run.sh tables "$k" "$n" "$mode")
+      weir=$("$bin/tables" -orders "$k" -changes "$n")
+      [ "$(anchor digest <<< "$flink")" = "$(anchor digest <<< "$weir")" ] || { echo "the results differ: Flink $flink, Weir $weir" >&2; return 1; }
+      awk -v m="$mode" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" \
+        -v fc="$(anchor cpu <<< "$flink")" -v wc="$(anchor cpu <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" \
+        'BEGIN { printf "| %s | %.3f | %.3f | %.1f× | %.1f / %.1f | %d |\n", m, f/1e6, w/1e6, w/f, fc, wc, rss }'
+    done
+  done
+}
+
+if [[ ${1:-} == @(orders|tables) ]]; then
+  "compare_$1" "${@:2}"
   exit
 fi
 go build -o "$bin/rate" ./rate

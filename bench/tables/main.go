@@ -1,0 +1,85 @@
+// Command tables measures the query of examples/revenue on generated changes, with a checkpoint every
+// five seconds. "bench/compare.sh tables" compares it with Flink SQL.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/pprof"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
+)
+
+func main() {
+	orders := flag.Int64("orders", 1e6, "number of orders, a multiple of 20; there are a tenth as many customers")
+	changes := flag.Int64("changes", 1e7, "number of changes after the insertions, even")
+	backend := flag.String("backend", "heap", "heap or lsm")
+	profile := flag.String("cpuprofile", "", "file for a CPU profile")
+	flag.Parse()
+	if err := run(*orders, *changes, stream.StateBackend(*backend), *profile); err != nil {
+		fmt.Fprintln(os.Stderr, "tables:", err)
+		os.Exit(1)
+	}
+}
+
+func run(orders, changes int64, backend stream.StateBackend, profile string) error {
+	if orders <= 0 || orders%20 != 0 || changes < 0 || changes%2 != 0 {
+		return errors.New("-orders must be a positive multiple of 20, and -changes must be even")
+	}
+	if profile != "" {
+		f, err := os.Create(profile)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if err := pprof.StartCPUProfile(f); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
+	}
+	dir, err := os.MkdirTemp("", "tables")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	var mu sync.Mutex
+	result := map[string]revenue{}
+	record := func(c table.Change[string, revenue]) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		if delete(result, c.Key); c.New != nil {
+			result[c.Key] = *c.New
+		}
+		return true
+	}
+	n, start := orders+orders/10+changes, time.Now()
+	err = runner.Run(context.Background(), "tables", func(j *stream.Job) {
+		j.Parallelism(2)
+		j.StateBackend(backend)
+		j.Checkpoints(checkpoint.Options{Dir: dir, Interval: 5 * time.Second})
+		events := stream.From(j, "source", datagen.Source(n, func(i int64) event { return generate(i, orders, n/2) }))
+		stream.To(stream.Map(table.Changes(query(events), "changes"), record), "out", connector.Discard[bool]())
+	})
+	var use syscall.Rusage
+	if err := errors.Join(err, syscall.Getrusage(syscall.RUSAGE_SELF, &use)); err != nil {
+		return err
+	}
+	if runtime.GOOS == "darwin" {
+		use.Maxrss >>= 10 // The unit is bytes instead of KiB.
+	}
+	fmt.Printf("regions=%d digest=%d rss=%dMB cpu=%.2fus rate=%.0f/s\n", len(result), digest(result), use.Maxrss/1024,
+		float64(use.Utime.Nano()+use.Stime.Nano())/1e3/float64(n), float64(n)/time.Since(start).Seconds())
+	return nil
+}
