@@ -134,6 +134,7 @@ step_sinks() {
   prepare_sinks
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
+  real_tests ./internal/tests/tables ^TestReal "WEIR_POSTGRES=$work/postgres"
   # The campaigns mostly wait, so three run at once.
   concurrently 'sink_matrix RandomMoments|Stops postgres-'{write-ahead,two-phase,upsert}
   concurrently 'sink_matrix RandomMoments|Stops files'{,-s3}
@@ -146,6 +147,7 @@ step_sinks_all() {
   prepare_kafka
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -race -skip=^TestRealSlow"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
+  WEIR_POSTGRES=$work/postgres go test -count=1 -parallel=2 ./internal/tests/tables -seeds 20 -members 1000000
   concurrently 'sink_matrix Random|EveryPoint|Stops|Paused postgres-'{write-ahead,two-phase,upsert}
   for mode in write-ahead two-phase upsert; do
     sink_matrix ServerCrashes "postgres-$mode"

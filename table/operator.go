@@ -31,7 +31,7 @@ func declare(j *stream.Job, id, kind string, opts []stream.Option, inputs ...gra
 	}
 	n := &graph.Node{ID: id, Kind: kind, Role: graph.Operator, Inputs: inputs}
 	d := declaration{builder().Declare(j, n, opts), j, n}
-	if d.HasFailuresTo() {
+	if d.HasFailuresTo() && kind != enrichKind {
 		d.Failf("FailuresTo does not apply to a table, which has no side outputs; use the key bad-records.ID.dir")
 	}
 	return d

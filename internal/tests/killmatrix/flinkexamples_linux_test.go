@@ -58,7 +58,7 @@ func TestFlinkExamples(t *testing.T) {
 	}
 	f := startFlink(t)
 	for _, p := range programs {
-		if p.Name() == "quickstart" {
+		if p.Name() == "quickstart" || p.Name() == "revenue" { // Live reads need a job in one process.
 			continue
 		}
 		t.Run(p.Name(), func(t *testing.T) {

@@ -1,0 +1,91 @@
+//go:build long
+
+package tables
+
+import (
+	"flag"
+	"math"
+	"sync/atomic"
+	"testing"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/table"
+)
+
+var members = flag.Int64("members", 100_000, "the size of the large group and of the large set of referring rows")
+
+// countingCodec counts each row that is read from state or written to it.
+type countingCodec struct {
+	codec.Codec[item]
+	work *atomic.Int64
+}
+
+func (c countingCodec) Append(dst []byte, i item) ([]byte, error) {
+	c.work.Add(1)
+	return c.Codec.Append(dst, i)
+}
+
+func (c countingCodec) Decode(src []byte) (item, error) {
+	c.work.Add(1)
+	return c.Codec.Decode(src)
+}
+
+// countingAggregator counts merges. It hides the retraction, so each change updates the tree.
+type countingAggregator struct {
+	agg.Aggregator[item, []byte, item]
+	work *atomic.Int64
+}
+
+func (a countingAggregator) Merge(acc, other *[]byte) error {
+	a.work.Add(1)
+	return a.Aggregator.Merge(acc, other)
+}
+
+// workPerChange returns the work for one change among n orders of one customer, which form one group.
+func workPerChange(t *testing.T, n int64, retracts bool) float64 {
+	var work atomic.Int64
+	inferred, err := codec.For[item]()
+	must(t, err)
+	counted, a := stream.RecordCodec[item](countingCodec{inferred, &work}), totals(item.n)
+	if !retracts {
+		a = countingAggregator{a, &work}
+	}
+	h := streamtest.NewConnected(t, func(orders, customers stream.Stream[item]) stream.Stream[change] {
+		orders = stream.FlatMap(orders, func(i item, emit func(item)) {
+			emit(i)
+			for id := int64(1); i.Text == "all" && id < n; id++ {
+				emit(item{ID: id, Ref: 1, N: id})
+			}
+		})
+		joined := table.JoinOn(latest(orders, "orders"), latest(customers, "customers"), "on", item.reference, inner, counted)
+		return table.Changes(table.GroupBy(joined, "totals", item.ref, a, counted), "changes")
+	})
+	h.PushSecond(item{ID: 1})
+	h.Push(item{ID: n, Ref: 1, N: n, Text: "all"}, item{ID: n, Deleted: true})
+	if loaded := work.Swap(0); loaded > 20*n {
+		t.Errorf("loading %d rows takes %d steps", n, loaded)
+	}
+	const rounds = 100
+	for i := range int64(rounds) { // Each round deletes the largest row.
+		h.Push(item{ID: -i, Ref: 1}, item{ID: 1 + i*n/rounds/2, Ref: 1}, item{ID: n - 1 - i, Deleted: true})
+	}
+	all := h.Take()
+	if last := all[len(all)-1].New; last.ID != n-1 || last.N != n-1-rounds {
+		t.Errorf("the group of %d rows ends as %+v", n, last)
+	}
+	return float64(work.Load()) / (3 * rounds)
+}
+
+func TestWorkPerChangeIsLogarithmic(t *testing.T) {
+	const few = 1000
+	for _, retracts := range []bool{false, true} {
+		small, large := workPerChange(t, few, retracts), workPerChange(t, *members, retracts)
+		t.Logf("retracts: %t; %.1f steps with %d rows, %.1f with %d", retracts, small, few, large, *members)
+		if large > small*math.Log(float64(*members))/math.Log(few) {
+			t.Error("the work grows faster than the logarithm")
+		}
+	}
+}

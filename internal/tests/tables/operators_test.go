@@ -1,0 +1,246 @@
+//go:build long
+
+package tables
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/golden"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/savepoint"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/table"
+)
+
+type upsert = table.Upsert[int64, item]
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantRows(t *testing.T, upserts []upsert, want rows) {
+	t.Helper()
+	got := rows{}
+	for _, u := range upserts {
+		if delete(got, u.Key); u.Value != nil {
+			got[u.Key] = *u.Value
+		}
+	}
+	if diff := difference(got, want); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func grouped(a agg.Aggregator[item, []byte, item], group func(item) int64) func(stream.Stream[item]) stream.Stream[change] {
+	return func(s stream.Stream[item]) stream.Stream[change] {
+		return table.Changes(table.GroupBy(latest(s, "orders"), "totals", group, a), "changes")
+	}
+}
+
+func TestUpdateWithinAGroupIsOneStep(t *testing.T) {
+	h := streamtest.New(t, grouped(totals(item.n), item.ref))
+	h.Push(item{ID: 1, N: 5}, item{ID: 1, N: 5}, item{ID: 1, N: 3}, item{ID: 2, Deleted: true}, item{ID: 1, Deleted: true})
+	first, second := &item{ID: 1, Ref: 5, N: 5}, &item{ID: 1, Ref: 3, N: 3}
+	h.Expect(change{New: first}, change{Old: first, New: second}, change{Old: second})
+}
+
+func TestChangedFunctionsRetractWhatWasAdded(t *testing.T) {
+	h := streamtest.New(t, grouped(totals(item.n), item.ref))
+	h.Push(item{ID: 1, N: 5, Text: "a"}, item{ID: 2, N: 7, Text: "b"})
+	stored, old := streamtest.From(h.Snapshot()), &item{ID: 2, Ref: 12, N: 7}
+
+	h = streamtest.New(t, grouped(totals(func(i item) int64 { return 100 * i.N }), item.id), stored)
+	h.Push(item{ID: 1, N: 6})
+	h.Expect(change{Old: old, New: &item{ID: 1, Ref: 700, N: 700}}, change{Key: 1, New: &item{ID: 1, Ref: 600, N: 600}})
+
+	h = streamtest.New(t, grouped(agg.ReduceEncoded(concat, codec.JSON[item]()), item.ref), stored)
+	h.Snapshot()
+	h.Expect(change{Old: old, New: &item{ID: 1, N: 5, Text: "ab"}})
+}
+
+func TestFloatsAreNeverSubtracted(t *testing.T) {
+	type key struct {
+		name string
+		n    int8
+	}
+	h := streamtest.New(t, func(s stream.Stream[item]) stream.Stream[table.Change[int64, float64]] {
+		rows := table.Latest(stream.KeyBy(s, func(i item) key { return key{i.Text, int8(i.ID)} }), "rows")
+		return table.Changes(table.GroupBy(rows, "sums", item.ref, agg.SumFloat(item.n)), "changes")
+	})
+	for _, n := range []int64{1 << 60, 1} {
+		for id := range int64(200) {
+			h.Push(item{ID: id, Text: strings.Repeat("x", int(id%3)), N: n})
+		}
+	}
+	if all := h.Take(); *all[len(all)-1].New != 200 {
+		t.Errorf("the sum is %v, want 200", *all[len(all)-1].New)
+	}
+}
+
+func TestDeletedRowsLeaveNoState(t *testing.T) {
+	h := streamtest.New(t, func(s stream.Stream[item]) stream.Stream[change] {
+		orders := latest(s, "orders")
+		return table.Changes(table.GroupBy(table.LeftJoinOn(orders, orders, "on", item.reference, left), "totals", item.ref, totals(item.n)), "changes")
+	}, streamtest.Parallelism(2))
+	h.Push(newHistory(1).changes(rows{}, 400, 100, 2)...)
+	h.Rescale(3)
+	for id := range int64(100) {
+		h.Push(item{ID: 100 - id, Deleted: true})
+	}
+	for _, name := range strings.Fields("orders/rows reference sent left right newest group totals/rows head total partials stale changes/rows") {
+		if keys := streamtest.Keys[int64](h, name); len(keys) > 0 {
+			t.Errorf("state %s still has the keys %v", name, keys)
+		}
+	}
+}
+
+func TestEnrichWaitsForTheTableAndPassesEventTime(t *testing.T) {
+	orders, prices := streamtest.NewSource[item](t), streamtest.NewSource[item](t)
+	for n := range int64(20001) {
+		prices.Push(item{ID: 1, Ref: n})
+	}
+	orders.PushAt(time.UnixMilli(5), item{Ref: 1}, item{Ref: 2})
+	orders.Watermark(time.UnixMilli(1000)) // The prices have no watermark.
+	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
+		enriched := table.Enrich(stream.KeyBy(orders.Stream(j, "orders"), item.ref), latest(prices.Stream(j, "in"), "prices"), "enrich", left)
+		return stream.Process(stream.KeyBy(enriched, item.ref), "delay", func(r *state.Registry) *delay { return &delay{state.EventTimers(r)} })
+	}, streamtest.Parallelism(2))
+	job.Expect(item{Ref: 20000, N: 5}, item{Ref: -1, N: 5})
+}
+
+// delay emits the key and the event time of a record when the watermark has passed it.
+type delay struct{ timers state.Timers }
+
+func (d *delay) Process(ctx *stream.Ctx[int64, item], _ item) error {
+	at, _ := ctx.Time()
+	return d.timers.Set(at)
+}
+
+func (*delay) OnTimer(ctx *stream.Ctx[int64, item], at time.Time) error {
+	ctx.Emit(item{Ref: ctx.Key(), N: at.UnixMilli()})
+	return nil
+}
+
+func TestToWritesEachChangedKeyOncePerCheckpoint(t *testing.T) {
+	in, once, immediate := streamtest.NewSource[item](t), collect.NewExactlyOnce[upsert](), collect.New[upsert]()
+	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
+		s := in.Stream(j, "in")
+		orders := latest(s, "orders")
+		table.To(orders, "once", once)
+		table.To(orders, "immediate", immediate, table.Immediately())
+		return s
+	})
+	in.Push(item{ID: 1, N: 1}, item{ID: 1, N: 2}, item{ID: 2}, item{ID: 3}, item{ID: 3, Deleted: true})
+	must(t, immediate.Wait(t.Context(), 2))
+	job.Checkpoint()
+	in.Push(item{ID: 1, N: 3}, item{ID: 1, N: 2}, item{ID: 2, Deleted: true})
+	in.End()
+	job.Wait()
+	if got := once.Values(); !reflect.DeepEqual(got, []upsert{{Key: 1, Value: &item{ID: 1, N: 2}}, {Key: 2, Value: &item{ID: 2}}, {Key: 2}}) {
+		t.Errorf("the sink has received %v", got)
+	}
+	wantRows(t, immediate.Values(), rows{1: {ID: 1, N: 2}})
+}
+
+func TestARowThatIsSetAsideHasNoResult(t *testing.T) {
+	failAt := func(n int64, i item) item {
+		if i.N == n {
+			panic("bad row")
+		}
+		return i
+	}
+	var in []item
+	for id := range int64(6) {
+		in = append(in, item{ID: id, Ref: 1, N: 10}, item{ID: id, Ref: 1, N: id})
+	}
+	out := collect.New[upsert]()
+	build := func(j *stream.Job) {
+		orders := latest(stream.FromSlice(j, "in", in), "orders")
+		mapped := table.Map(orders, func(_ int64, i item) item { return failAt(0, i) }, stream.ID("map"))
+		joined := table.JoinOn(mapped, orders, "on", func(i item) (int64, bool) { return failAt(1, i).reference() }, func(a, _ item) item { return failAt(2, a) })
+		table.To(table.GroupBy(joined, "totals", func(i item) int64 { return failAt(3, i).Ref }, totals(func(i item) int64 { return failAt(4, i).N })), "out", out)
+	}
+	expect.Error(t, runner.Run(t.Context(), "bad", build), "bad row", "bad-records.map.dir")
+	opts := []runner.Option{runner.WithOption("execution.checkpointing.dir", t.TempDir()), runner.WithOption("execution.checkpointing.interval", "1s")}
+	for _, id := range []string{"map", "on-references", "on", "totals-groups"} {
+		opts = append(opts, runner.WithOption("bad-records."+id+".dir", t.TempDir()))
+	}
+	must(t, runner.Run(t.Context(), "bad", build, opts...))
+	wantRows(t, out.Values(), rows{1: {ID: 1, Ref: 5, N: 5}})
+}
+
+func TestMistakesAreRefused(t *testing.T) {
+	j := stream.NewJob("mistakes")
+	s := stream.KeyBy(stream.FromSlice(j, "in", []item{{}}), item.id)
+	orders := table.Latest(s, "orders", stream.DeleteWhen(func(int) bool { return true }), stream.FailuresTo(stream.NewTag[stream.Failure[item]]("bad")))
+	table.Filter(orders, nil, stream.Parallelism(2))
+	table.GroupBy[int64, int64, item, []byte, item](orders, "totals", item.ref, nil, table.Immediately())
+	_, err := j.Build()
+	expect.Error(t, err, "operators_test.go:", "DeleteWhen needs a func(tables.item) bool", "FailuresTo does not apply", "table-filter is nil",
+		"Parallelism does not apply", "the aggregator is nil", "table.Immediately is an option of table.To")
+
+	expect.Error(t, runner.Run(t.Context(), "unaligned", func(j *stream.Job) {
+		j.Checkpoints(checkpoint.Options{Dir: t.TempDir(), Interval: time.Second, Mode: checkpoint.AtLeastOnce})
+		table.To(latest(stream.FromSlice(j, "in", []item{{}}), "orders"), "out", collect.New[upsert]())
+	}), "at-least-once mode")
+}
+
+// The savepoint was taken during the initial load, so the sinks have received nothing before it.
+func TestGoldenSavepoint(t *testing.T) {
+	d, gate, sinks := database{rows{}, rows{}}, jobtest.NewGate(), map[string]*collect.Sink[upsert]{}
+	var script []jobtest.Item[item]
+	for n := range int64(70) {
+		if n == 60 {
+			script = append(script, jobtest.Hold[item](gate))
+		}
+		i := item{ID: 1 + n*7%50, Ref: 1 + n%9/7, N: n * 377 % 1000, Text: fmt.Sprint(n)}
+		script, d.orders[i.ID], d.customers[i.ID] = append(script, jobtest.R(i, n)), i, i
+	}
+	build := func(j *stream.Job) {
+		orders := latest(jobtest.Script(j, "in", script...), "orders")
+		for name, result := range queries(orders, orders) {
+			sinks[name] = collect.New[upsert]()
+			table.To(result, name+"-out", sinks[name])
+		}
+		stream.To(table.Changes(orders, "changes"), "end", connector.Discard[change]())
+	}
+	path := golden.Copy(t, "testdata/v1", func() string { return jobtest.StopAtGate(t, embedded.Options{MaxParallelism: 2}, gate, build) })
+	gate.Open()
+	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path}, build)
+	for name, want := range d.results() {
+		if wantRows(t, sinks[name].Values(), want); len(want) == 0 {
+			t.Errorf("%s is empty", name)
+		}
+	}
+
+	s, err := savepoint.Open(t.Context(), path)
+	must(t, err)
+	for _, name := range [][2]string{{"orders", "rows"}, {"on", "left"}, {"revenue", "rows"}, {"on-out-rows", "pending"}} {
+		n := 0
+		for e, err := range s.Entries(t.Context(), name[0], name[1]) {
+			if must(t, err); strings.Contains(fmt.Sprint(e.Value), "Text") {
+				n++
+			}
+		}
+		if n != 50 {
+			t.Errorf("state %v has %d readable rows, want 50", name, n)
+		}
+	}
+}
