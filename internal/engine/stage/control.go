@@ -10,6 +10,9 @@ import (
 // barrier, and then freezes the state.
 func (t *Task) barrier(b *Barrier) error {
 	begin := time.Now()
+	if _, err := t.passLoaded(); err != nil { // The last poll of a source may have completed its load.
+		return err
+	}
 	err := t.each(func(op Operator) error {
 		if err := op.PrepareSnapshot(b); err != nil {
 			return err

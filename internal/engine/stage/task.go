@@ -212,7 +212,11 @@ func (t *Task) open() error {
 			return err
 		}
 	}
-	t.resumeAdvance()
+	if t.resumeAdvance(); t.wm == math.MaxInt64 { // A table has no timers that a barrier would have to overtake.
+		if err := t.advance(); err != nil {
+			return err
+		}
+	}
 	t.start = time.Now()
 	t.last, t.lastFlush, t.lastWatermark = t.start, t.start, t.start
 	if _, err := t.passLoaded(); err != nil { // A restored load precedes the first barrier.
