@@ -6,6 +6,7 @@
 //   - [Join] and [LeftJoin] join by primary key, and [JoinOn] and [LeftJoinOn] by foreign key.
 //   - [Enrich] looks up a row for each record of a stream.
 //   - [To] writes a table to a sink, and [Changes] returns its changes as a stream.
+//   - [Serve] lets the program read rows through a [View].
 //
 // At every checkpoint, and when the input ends, each table equals its query over the input so far.
 // Between checkpoints a table can have intermediate values. Tables have no event time, hold back no

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -45,7 +46,7 @@ type debeziumDecoder[K comparable, V any] struct {
 	key      *partDecoder[K]
 	value    *partDecoder[Debezium[V]]
 	wrappers codec.Codec[schemaWrapper]
-	// keysMatch is true once a key has passed checkKeyColumns.
+	// keysMatch is true once checkKeyColumns has found a field for each column.
 	keysMatch bool
 }
 
@@ -67,8 +68,7 @@ func (d *debeziumDecoder[K, V]) decode(r *kgo.Record) (u connector.Upsert[K, V],
 	}
 	var zero K
 	if u.Key, err = d.key.decodeKey(r, data); err == nil && d.key.isJSON() && (!d.keysMatch || u.Key == zero) {
-		err = checkKeyColumns(data, u.Key)
-		d.keysMatch = err == nil && u.Key != zero
+		d.keysMatch, err = checkKeyColumns(data, u.Key)
 	}
 	return u, err
 }
@@ -128,26 +128,29 @@ func unwrap(wrappers codec.Codec[schemaWrapper], data []byte) []byte {
 	return w.Payload
 }
 
-// checkKeyColumns returns an error if decoding has lost a column of a key, which would merge rows.
-func checkKeyColumns(data []byte, key any) error {
+// checkKeyColumns returns an error if decoding has lost a column of a key, which would merge rows. A
+// column that is zero may have a field that encoding omits, so it only makes matched false.
+func checkKeyColumns(data []byte, key any) (matched bool, _ error) {
 	var columns, kept map[string]any
 	encoded, _ := json.Marshal(key) // Only keys that are objects can be compared.
 	_, _ = json.Unmarshal(data, &columns), json.Unmarshal(encoded, &kept)
 	if columns == nil || kept == nil {
-		return nil
+		return true, nil
 	}
-	names, allNull := slices.Collect(maps.Keys(kept)), true
+	names, allNull, matched := slices.Collect(maps.Keys(kept)), true, true
 	for name, v := range columns {
 		allNull = allNull && v == nil
-		omittable := v == nil || v == "" || v == 0.0 || v == false
-		if !omittable && !slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
-			return fmt.Errorf("the key has the column %q, for which %T has no field; add a field with the tag json:%[1]q", name, key)
+		if slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
+			continue
+		}
+		if matched = false; v != nil && !reflect.ValueOf(v).IsZero() {
+			return false, fmt.Errorf("the key has the column %q, for which %T has no field; add a field with the tag json:%[1]q", name, key)
 		}
 	}
 	if allNull {
-		return errNoKey
+		return false, errNoKey
 	}
-	return nil
+	return matched, nil
 }
 
 // Debezium writes the placeholder for a large value that an update has not changed. JSON has bytes in Base64.

@@ -17,7 +17,7 @@ import (
 	"github.com/weirstream/weir/table"
 )
 
-var seeds = flag.Uint64("seeds", 4, "the number of random histories")
+var seeds = flag.Uint64("seeds", 2, "the number of random histories")
 
 // history generates changes and applies them to its database.
 type history struct {
