@@ -2,10 +2,14 @@ package remote
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 
 const (
@@ -18,12 +22,38 @@ const (
 // grant is a consumer's permission for one channel: the producer may begin a step while it has sent
 // fewer than Consumed+Window records, in batches of at most Batch records. It replaces earlier grants.
 type grant struct {
-	Edge     int   `json:"e"`
-	From     int   `json:"f"`
-	To       int   `json:"t"`
-	Consumed int64 `json:"c"`
-	Window   int64 `json:"w"`
-	Batch    int64 `json:"b"`
+	Edge, From, To          int
+	Consumed, Window, Batch int64
+}
+
+// grantList is encoded as varints in Base64. A wide edge has several grants per channel and second, which
+// would overload the master as JSON objects.
+type grantList []grant
+
+func (l grantList) MarshalText() ([]byte, error) {
+	var data []byte
+	for _, g := range l {
+		for _, v := range [...]int64{int64(g.Edge), int64(g.From), int64(g.To), g.Consumed, g.Window, g.Batch} {
+			data = binary.AppendUvarint(data, uint64(v))
+		}
+	}
+	return base64.StdEncoding.AppendEncode(nil, data), nil
+}
+
+func (l *grantList) UnmarshalText(text []byte) error {
+	data, err := base64.StdEncoding.AppendDecode(nil, text)
+	for err == nil && len(data) > 0 {
+		var fields [6]int64
+		for i := range fields {
+			v, n := binary.Uvarint(data)
+			if n <= 0 {
+				return fmt.Errorf("%w: a grant is incomplete", frame.ErrMalformed)
+			}
+			fields[i], data = int64(v), data[n:]
+		}
+		*l = append(*l, grant{int(fields[0]), int(fields[1]), int(fields[2]), fields[3], fields[4], fields[5]})
+	}
+	return err
 }
 
 // firstGrant returns the grant that both ends of a channel assume at the start.

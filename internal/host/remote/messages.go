@@ -30,7 +30,7 @@ type command struct {
 	Limit *int64         `json:",omitzero"`
 	Pause *bool          `json:",omitzero"`
 	// Grants are those of the subtask's consumers.
-	Grants []grant `json:",omitzero"`
+	Grants grantList `json:",omitzero"`
 	// Close ends the subtask after the last snapshot. It answers with Closed.
 	Close bool `json:",omitzero"`
 }
@@ -52,7 +52,7 @@ type report struct {
 	Frontier  *frontier.Change `json:",omitzero"`
 	Alignment *alignmentChange `json:",omitzero"`
 	// Grants are for the subtask's producers.
-	Grants []grant `json:",omitzero"`
+	Grants grantList `json:",omitzero"`
 	// Hold is true while an asynchronous operator needs its sources to pause.
 	Hold *bool `json:",omitzero"`
 	// Progress has an entry for each operator that takes part in event time.

@@ -69,6 +69,7 @@ func TestScale(t *testing.T) {
 		}
 		e.await("the records were counted", func() bool { return counted.Load() == 5*step })
 	})
+	m.measure("checkpoint", e.checkpoint)
 	m.measure("no records", func() { backoff.Sleep(f.ctx, 10*time.Second) })
 	m.logSizes()
 	m.measure("restart and first checkpoint", func() {

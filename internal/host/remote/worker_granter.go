@@ -15,6 +15,9 @@ const (
 	// maxGrowth bounds a budget by the most records that the subtask has consumed in measurementTime.
 	// The first records prove little, because operators can buffer them.
 	maxGrowth = 10
+	// lastingRecords is the number of records per channel that count for that bound without decay.
+	// Otherwise light traffic on a wide edge would need a grant for each record.
+	lastingRecords = 8
 	// fastBudget is the budget from which windows are unlimited, until the budget has halved. The
 	// host's buffers hold fewer records, and a fast job then does not depend on the master.
 	fastBudget = 100_000
@@ -87,11 +90,15 @@ func (g *granter) update(now time.Time, worked time.Duration, batch int64) (gran
 	// A fast stage ahead of a slow stage feels no back-pressure until a burst is already in flight.
 	budget = min(budget, records/filled*outputWindows, maxGrowth*g.peak)
 	g.fast = budget >= fastBudget || g.fast && budget >= fastBudget/2
+	// If the budget far exceeds the traffic, each channel counts as having had a few more records, so
+	// that single records do not change the windows.
+	prior := min(2, max(0, budget/maxGrowth-records)/channels)
 	for _, in := range g.inputs {
 		next := in.granted
 		next.Consumed, next.Window, next.Batch = in.consumed.seen, unlimited, unlimited
 		if !g.fast {
-			next.Window = minWindow + int64(budget*(equalShare/channels+(1-equalShare)*in.consumed.recent/records))
+			traffic := (in.consumed.recent + prior) / (records + prior*channels)
+			next.Window = minWindow + int64(budget*(equalShare/channels+(1-equalShare)*traffic))
 			next.Batch = min(batch, next.Window/2)
 		}
 		if next.supersedes(in.granted) {
@@ -107,13 +114,15 @@ func (g *granter) measure(now time.Time, worked time.Duration) (records, filled 
 	decay := math.Exp(-float64(now.Sub(g.measured)) / float64(measurementTime))
 	worked = max(worked, g.worked) // stage.Load can miss a step for a moment.
 	g.measured, g.worked, g.recentWork = now, worked, g.recentWork*decay+(worked-g.worked).Seconds()
+	var lasting int64
 	for _, in := range g.inputs {
 		records += in.consumed.measure(decay)
+		lasting += min(in.consumed.seen, lastingRecords)
 	}
 	for _, out := range g.outputs {
 		filled = max(filled, out.sent.measure(decay)/float64(out.window.Load()))
 	}
-	g.peak = max(g.peak, records)
+	g.peak = max(g.peak, records, float64(lasting))
 	return records, filled
 }
 

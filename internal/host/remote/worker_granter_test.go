@@ -2,6 +2,7 @@ package remote
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 )
@@ -105,4 +106,30 @@ func TestLoansLastUntilTheBarrierHasPassed(t *testing.T) {
 	if after := borrow(1); before != 0 || steady != 11 || late < 1000 || after != 0 {
 		t.Errorf("the loans were %d before the barrier, %d and %d while it was expected, and %d after it", before, steady, late, after)
 	}
+}
+
+func TestLightTrafficOnAWideEdgeNeedsFewGrants(t *testing.T) {
+	c := newConsumer(100)
+	for i := range 4000 {
+		c.consume(1, time.Microsecond, append(make([]int64, i%100), 1)...)
+	}
+	if c.messages > 1000 {
+		t.Errorf("4,000 records have caused %d messages", c.messages)
+	}
+}
+
+func FuzzGrantList(f *testing.F) {
+	for _, seed := range []string{"AQIDBAUG", "AQID", "////", "?"} {
+		f.Add([]byte(seed))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var first, second grantList
+		if first.UnmarshalText(text) != nil {
+			return
+		}
+		text, _ = first.MarshalText()
+		if err := second.UnmarshalText(text); err != nil || !slices.Equal(first, second) {
+			t.Errorf("%v has become %v; %v", first, second, err)
+		}
+	})
 }
