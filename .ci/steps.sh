@@ -305,7 +305,7 @@ step_flink_oldest() {
   prepare_flink
   FLINK_VERSION=$oldest scripts/flink/flink.sh install
   build_kill_matrix
-  FLINK_VERSION=$oldest WEIR_FLINK=1 kill_matrix 'Flink(Kills|JobManagerKills|ApplicationMode|Upgrade)$' -flink-kills 10 -jobmanager-kills 2
+  FLINK_VERSION=$oldest WEIR_FLINK=1 kill_matrix 'Flink(Kills|JobManagerKills|ApplicationMode|Upgrade|Health|Autoscaling)$' -flink-kills 10 -jobmanager-kills 2
 }
 
 step_flink_parity() {

@@ -23,14 +23,20 @@ func (s *Server) report(*http.Request) (any, error) {
 }
 
 func (s *Server) history(r *http.Request) (any, error) {
-	var since int64
-	if text := r.URL.Query().Get("since"); text != "" {
-		var err error
-		if since, err = strconv.ParseInt(text, 10, 64); err != nil {
-			return nil, httpErrorf(http.StatusBadRequest, "since=%s: must be a time in milliseconds since the epoch", text)
-		}
+	since, err := sinceParameter(r)
+	if err != nil {
+		return nil, err
 	}
 	return s.Recorder.History(since), nil
+}
+
+func sinceParameter(r *http.Request) (since int64, err error) {
+	if text := r.URL.Query().Get("since"); text != "" {
+		if since, err = strconv.ParseInt(text, 10, 64); err != nil {
+			return 0, httpErrorf(http.StatusBadRequest, "since=%s: must be a time in milliseconds since the epoch", text)
+		}
+	}
+	return since, nil
 }
 
 func (s *Server) snapshots(*http.Request) (any, error) { return s.Recorder.Snapshots(), nil }

@@ -188,30 +188,37 @@ func httpErrorf(code int, format string, args ...any) error {
 // redacted.
 func (s *Server) jsonHandler(handle func(*http.Request) (any, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
-		doc, err := handle(r)
-		code := http.StatusOK
-		var p *httpError
-		switch {
-		case errors.As(err, &p):
-			code, doc = p.code, rest.Errors{Errors: []string{p.text}}
-		case err != nil:
-			code, doc = http.StatusInternalServerError, rest.Errors{Errors: []string{err.Error()}}
-		case r.Method != http.MethodGet:
-			code = http.StatusAccepted
-		}
-		data, err := json.Marshal(doc)
-		if err != nil {
-			s.Logger.Error("encoding a response", "path", r.URL.Path, "error", err)
-			code, data = http.StatusInternalServerError, []byte(`{"errors":["the response cannot be encoded as JSON"]}`)
-		}
-		w.Header().Set("Content-Type", "application/json; charset=UTF-8")
-		w.WriteHeader(code)
-		_, err = w.Write([]byte(redact.Text(string(data))))
-		if st, ok := doc.(rest.TriggerStatus); ok && err == nil && st.Done() {
+		if st, ok := respond(w, r, handle, s.Logger).(rest.TriggerStatus); ok && st.Done() {
 			s.ops.seen(r.PathValue("trigger"))
 		}
 	})
+}
+
+// respond writes the result of handle. It returns the document, or nil if it could not be written.
+func respond(w http.ResponseWriter, r *http.Request, handle func(*http.Request) (any, error), log *slog.Logger) any {
+	r.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
+	doc, err := handle(r)
+	code := http.StatusOK
+	var p *httpError
+	switch {
+	case errors.As(err, &p):
+		code, doc = p.code, rest.Errors{Errors: []string{p.text}}
+	case err != nil:
+		code, doc = http.StatusInternalServerError, rest.Errors{Errors: []string{err.Error()}}
+	case r.Method != http.MethodGet:
+		code = http.StatusAccepted
+	}
+	data, err := json.Marshal(doc)
+	if err != nil {
+		log.Error("encoding a response", "path", r.URL.Path, "error", err)
+		code, data = http.StatusInternalServerError, []byte(`{"errors":["the response cannot be encoded as JSON"]}`)
+	}
+	w.Header().Set("Content-Type", "application/json; charset=UTF-8")
+	w.WriteHeader(code)
+	if _, err := w.Write([]byte(redact.Text(string(data)))); err != nil {
+		return nil
+	}
+	return doc
 }
 
 // readBody decodes the JSON body of a request into doc, and leaves doc unchanged if there is no

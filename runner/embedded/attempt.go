@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
@@ -195,7 +196,7 @@ func (a *attempt) work() error {
 	a.master.StartEnumerators(a.spawn)
 	recorded := a.master.Attempt()
 	a.job.m.recordRestore(recorded)
-	a.job.recorder.AttemptRuns(a.number(), restoredPath(recorded))
+	a.job.recorder.AttemptRuns(a.number(), observe.RestoredPath(recorded))
 	var from int64
 	if recorded.Restored != nil {
 		from = recorded.Restored.ID

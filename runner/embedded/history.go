@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -125,14 +126,6 @@ func (m *metrics) recordRestore(a *coord.Attempt) {
 	m.restored++
 	m.lastRestored = &RestoredStatus{
 		ID: a.Restored.ID, Savepoint: a.Restored.Kind == snapshot.Savepoint,
-		Path: restoredPath(a), Time: time.Now(),
+		Path: observe.RestoredPath(a), Time: time.Now(),
 	}
-}
-
-// restoredPath returns the path of the snapshot that an attempt restored, or "".
-func restoredPath(a *coord.Attempt) string {
-	if a.Restored == nil {
-		return ""
-	}
-	return a.RestoredBlobs.String() + "/" + a.RestoredDir
 }

@@ -3,12 +3,11 @@ package embedded
 import (
 	"context"
 	"errors"
+	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/observe"
-	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // attachRecorder makes the job report to the recorder of ctx, or to one of its own. It returns a
@@ -23,22 +22,19 @@ func (j *Job) attachRecorder(ctx context.Context) context.Context {
 func (j *Job) observedState() observe.State {
 	j.mu.Lock()
 	a := j.current
-	s := observe.State{
-		Phase: observe.Phase(j.state), Started: j.started, Restarts: j.restarts, Plan: j.plan,
-		CheckpointInterval: j.opts.Checkpoint.Interval, Bounded: isBounded(j.graph),
-	}
+	s := observe.NewState(observe.Phase(j.state), j.plan, j.opts.Checkpoint.Interval, j.health)
+	s.Started, s.Restarts, s.RecordsIn, s.RecordsOut = j.started, j.restarts, j.done.in, j.done.out
 	if j.failure != nil {
 		s.Failure = j.failure.Error()
 	}
-	counts := j.done
 	j.mu.Unlock()
-	s.RecordsLate, s.RecordsSkipped, s.Retries = j.health.Dropped(health.Late), j.health.Dropped(health.Skipped), j.health.Problems()
-	s.Late, s.Skipped = j.health.DroppedByOperator(health.Late), j.health.DroppedByOperator(health.Skipped)
 	if a != nil {
-		s.Memory, s.CommitLags = j.pool.Usage(), a.coordinator.CommitLags()
-		counts.add(a.counts())
-		w := a.wiring.Load()
-		s.Attempt, s.Metrics, s.Loads, s.Pending = a.number(), w.metrics, w.loads, a.coordinator.Status().Pending
+		s.Memory = j.pool.Usage()
+		w, loads, now := a.wiring.Load(), map[stage.TaskID]*observe.Load{}, time.Now()
+		for id, load := range w.loads {
+			loads[id] = new(observe.ReadLoad(load, now))
+		}
+		s.AddAttempt(a.number(), a.coordinator, w.metrics, loads)
 		if stalls := j.stalls.Load(); stalls != nil {
 			s.Stalls = *stalls
 		}
@@ -47,12 +43,5 @@ func (j *Job) observedState() observe.State {
 			s.Phase, s.Failure = observe.Restarting, redact.Text(cause.Error())
 		}
 	}
-	s.RecordsIn, s.RecordsOut = counts.in, counts.out
 	return s
-}
-
-// isBounded reports whether all sources end, which is when the automatic mode chooses batch.
-func isBounded(g *graph.Graph) bool {
-	bounded, _ := IsBatch(g, stream.Automatic) // That mode has no error.
-	return bounded
 }

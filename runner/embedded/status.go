@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -110,19 +111,8 @@ func (r *recordCounts) add(o recordCounts) { r.in, r.out = r.in+o.in, r.out+o.ou
 
 // counts sums what the sources and sinks of the attempt have counted.
 func (a *attempt) counts() recordCounts {
-	w := a.wiring.Load()
-	var c recordCounts
-	for _, n := range a.job.graph.Nodes {
-		for _, m := range w.metrics[n.ID] {
-			switch {
-			case n.Role == graph.Source:
-				c.in += m.RecordsOut.Load()
-			case n.WritesResults():
-				c.out += m.RecordsOut.Load()
-			}
-		}
-	}
-	return c
+	in, out := observe.CountRecords(a.job.graph.Nodes, a.wiring.Load().metrics)
+	return recordCounts{in: in, out: out}
 }
 
 // Status returns the job's current status. It may be called from any goroutine at any time.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
@@ -28,6 +29,14 @@ func (r *Recorder) AttemptRuns(number int64, restored string) {
 		a.Number, a.State, a.Restored = number, "running", restored
 		r.runningSince = r.now().UnixMilli()
 	})
+}
+
+// RestoredPath returns the path of the snapshot that an attempt has restored, or "".
+func RestoredPath(a *coord.Attempt) string {
+	if a.Restored == nil {
+		return ""
+	}
+	return a.RestoredBlobs.String() + "/" + a.RestoredDir
 }
 
 // RegionFailed records an error that restarts only a region.

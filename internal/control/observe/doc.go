@@ -3,7 +3,8 @@
 //
 // A job has one [Recorder]. The host attaches a function that returns the job's [State], calls
 // [Recorder.Tick] once a second, and reports attempts and snapshots as they happen. Any goroutine may
-// ask for documents at any time, also before the job has started and after it has ended.
+// ask for documents at any time, also before the job has started and after it has ended. On a cluster,
+// the master of each attempt has a recorder, and passes its [Summary] to clients through the cluster.
 //
 // # Invariants
 //

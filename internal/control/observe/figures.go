@@ -127,7 +127,7 @@ func sourceSplits(source *graph.Node, subtasks []*stage.Metrics) []rest.SplitRep
 	for subtask, m := range subtasks {
 		first := len(splits)
 		for id, v := range m.Gauges() {
-			if id.Name == pendingGauge && id.Split != "" {
+			if id.Name == PendingGauge && id.Split != "" {
 				splits = append(splits, rest.SplitReport{Source: source.ID, ID: id.Split, Subtask: subtask, Pending: &v})
 			}
 		}

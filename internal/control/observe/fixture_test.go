@@ -38,11 +38,10 @@ func newFixture(t *testing.T) *fixture {
 
 func (f *fixture) beginAttempt() {
 	f.job.Phase, f.job.Attempt = Running, f.job.Attempt+1
-	f.job.Metrics, f.job.Loads = map[string][]*stage.Metrics{}, map[stage.TaskID]*stage.Load{}
+	f.job.Metrics, f.job.Loads = map[string][]*stage.Metrics{}, map[stage.TaskID]*Load{}
 	for _, s := range f.job.Plan.Stages {
 		for i := range subtasks {
-			load := &stage.Load{}
-			load.Idle.Add(1) // The task is open.
+			load := &Load{Idle: 1} // The task is open.
 			f.job.Loads[stage.TaskID{Stage: s.ID, Subtask: i}] = load
 			for _, n := range s.Nodes {
 				f.job.Metrics[n.ID] = append(f.job.Metrics[n.ID], &stage.Metrics{})
@@ -68,7 +67,7 @@ var steady = second{records: [subtasks]int64{21_000, 21_000, 21_000, 21_012}, bu
 
 func (f *fixture) run(seconds int, s second) {
 	m := f.job.Metrics
-	lagGauge := stage.GaugeID{Name: pendingGauge, Split: "clicks-2"}
+	lagGauge := stage.GaugeID{Name: PendingGauge, Split: "clicks-2"}
 	for range seconds {
 		f.clock = f.clock.Add(time.Second)
 		for i, n := range s.records {
@@ -77,7 +76,7 @@ func (f *fixture) run(seconds int, s second) {
 			m["clicks"][0].Tap(stage.TapID{Consumer: "p99"}).Records.Add(n)
 			m["p99"][i].RecordsIn.Add(n)
 			m["rows"][i].Watermark.Store(f.clock.Add(-s.lag).UnixMilli())
-			f.job.Loads[stage.TaskID{Stage: "p99", Subtask: i}].Busy.Add(int64(s.busy[i] * 1e9))
+			f.job.Loads[stage.TaskID{Stage: "p99", Subtask: i}].Busy += time.Duration(s.busy[i] * 1e9)
 		}
 		f.job.RecordsLate += s.late
 		f.job.Late = map[string]int64{"p99": f.job.RecordsLate}

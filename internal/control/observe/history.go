@@ -3,6 +3,7 @@ package observe
 import (
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/internal/control/rest"
@@ -15,8 +16,9 @@ const (
 	maxAge     = time.Hour
 )
 
-// history holds the series of a job. The zero value is empty.
-type history struct {
+// History holds the series of a job. The zero value is empty. It is safe for concurrent use.
+type History struct {
+	mu sync.Mutex
 	// series only grows, and index gives the position of each series in it and in a point.
 	series []seriesID
 	index  map[seriesID]int
@@ -32,7 +34,10 @@ type point struct {
 	values []float64
 }
 
-func (h *history) add(r *rest.Report) {
+// Add adds a point with the figures of a report.
+func (h *History) Add(r *rest.Report) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	if len(h.fine) > 0 && r.Time <= h.fine[len(h.fine)-1].time {
 		h.dropAfter(r.Time) // The wall clock was set back.
 	}
@@ -63,7 +68,7 @@ func (h *history) add(r *rest.Report) {
 	}
 }
 
-func (h *history) dropAfter(millis int64) {
+func (h *History) dropAfter(millis int64) {
 	later := func(p point) bool { return p.time >= millis }
 	h.coarse, h.fine = slices.DeleteFunc(h.coarse, later), slices.DeleteFunc(h.fine, later)
 }
@@ -100,10 +105,13 @@ func eachValue(r *rest.Report, fn func(seriesID, float64)) {
 }
 
 // History returns the points after since, in milliseconds since the epoch.
-func (r *Recorder) History(since int64) rest.History {
-	r.mu.Lock()
-	series, points := slices.Clone(r.history.series), slices.Concat(r.history.coarse, r.history.fine)
-	r.mu.Unlock()
+func (r *Recorder) History(since int64) rest.History { return r.history.Since(since) }
+
+// Since is as Recorder.History.
+func (h *History) Since(since int64) rest.History {
+	h.mu.Lock()
+	series, points := slices.Clone(h.series), slices.Concat(h.coarse, h.fine)
+	h.mu.Unlock()
 	points = slices.DeleteFunc(points, func(p point) bool { return p.time <= since })
 	doc := rest.History{Times: make([]int64, len(points)), Series: make([]rest.Series, len(series))}
 	for i, id := range series {

@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
-// pendingGauge is the gauge in which a source reports the records that it has yet to read.
-const pendingGauge = "pendingRecords"
+// PendingGauge is the gauge in which a source reports the records that it has yet to read.
+const PendingGauge = "pendingRecords"
 
 // reading holds the counters of a job at one moment. It does not change.
 type reading struct {
@@ -65,13 +65,14 @@ func read(s State, now time.Time) *reading {
 		}
 		for i, m := range s.Metrics[st.ID] {
 			load := s.Loads[stage.TaskID{Stage: st.ID, Subtask: i}]
-			t := taskReading{records: m.RecordsIn.Load(), watermark: m.Watermark.Load(), working: load.Working(), operator: load.Operator.Load()}
+			t := taskReading{
+				busy: load.Busy, backPressured: load.BackPressured, working: load.Working, operator: load.Operator,
+				records: m.RecordsIn.Load(), watermark: m.Watermark.Load(),
+			}
 			if st.Head().Role == graph.Source {
 				t.records = m.RecordsOut.Load()
 			}
-			var idle time.Duration
-			t.busy, idle, t.backPressured = load.Times(now)
-			if t.busy+idle+t.backPressured == 0 && !t.working { // A task counts its time once it is open.
+			if load.Total() == 0 && !t.working { // A task counts its time once it is open.
 				r.opening = st.Nodes[t.operator].ID
 			}
 			r.tasks[st.ID] = append(r.tasks[st.ID], t)
@@ -101,7 +102,7 @@ func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 		}
 		o.watermark = lowest(o.watermark, wm)
 		for id, v := range m.Gauges() {
-			if id.Name == pendingGauge {
+			if id.Name == PendingGauge {
 				r.pending = sum(r.pending, v)
 			}
 		}

@@ -28,7 +28,7 @@ type Recorder struct {
 	read func() State
 	// readings are those of the ticks within trendWindow, the oldest first.
 	readings []*reading
-	history  history
+	history  History
 	// snapshots are those that have ended, and attempts all attempts, both the oldest first.
 	snapshots []coord.Notice
 	attempts  []rest.Attempt
@@ -77,14 +77,14 @@ func (r *Recorder) state() State {
 	return read()
 }
 
-// Tick takes a reading and adds a point to the history. One goroutine calls it, once a second.
+// Tick takes a reading and adds a point to the history. One goroutine calls it, every 1 to 5 seconds.
 func (r *Recorder) Tick() {
 	s := r.state()
 	now := read(s, r.now())
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	report := r.figures(s, now)
-	r.history.add(&report)
+	r.history.Add(&report)
 	r.readings = slices.DeleteFunc(r.readings, func(old *reading) bool {
 		return old.attempt != now.attempt || now.at.Sub(old.at) > trendWindow || old.at.After(now.at)
 	})

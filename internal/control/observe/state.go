@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
@@ -48,7 +49,7 @@ type State struct {
 	Memory memory.Usage
 	// Metrics, by operator and subtask, and Loads are nil unless an attempt is running.
 	Metrics map[string][]*stage.Metrics
-	Loads   map[stage.TaskID]*stage.Load
+	Loads   map[stage.TaskID]*Load
 	// Retries are the operations that keep failing, and Stalls the stalls of event time.
 	Retries []health.Problem
 	Stalls  []stall.Stall
@@ -57,3 +58,57 @@ type State struct {
 	// CommitLags is the result of coord.Coordinator.CommitLags.
 	CommitLags map[string]time.Duration
 }
+
+// NewState returns the state of a job without a running attempt, with the retries and drops of monitor.
+func NewState(phase Phase, plan *graph.Plan, checkpointInterval time.Duration, monitor *health.Monitor) State {
+	return State{
+		Phase: phase, Plan: plan, CheckpointInterval: checkpointInterval, Retries: monitor.Problems(),
+		RecordsLate: monitor.Dropped(health.Late), Late: monitor.DroppedByOperator(health.Late),
+		RecordsSkipped: monitor.Dropped(health.Skipped), Skipped: monitor.DroppedByOperator(health.Skipped),
+		Bounded: !slices.ContainsFunc(plan.Stages, func(s *graph.Stage) bool {
+			source, ok := s.Head().Body.(stage.SourceFactory)
+			return ok && !source.Bounded()
+		}),
+	}
+}
+
+// AddAttempt adds the running attempt, and adds its records to the counts.
+func (s *State) AddAttempt(number int64, c *coord.Coordinator, metrics map[string][]*stage.Metrics, loads map[stage.TaskID]*Load) {
+	s.Attempt, s.Metrics, s.Loads, s.Pending, s.CommitLags = number, metrics, loads, c.Status().Pending, c.CommitLags()
+	for _, of := range s.Plan.Stages {
+		in, out := CountRecords(of.Nodes, metrics)
+		s.RecordsIn, s.RecordsOut = s.RecordsIn+in, s.RecordsOut+out
+	}
+}
+
+// CountRecords returns the records that the sources among nodes have read, and that the sinks have written.
+func CountRecords(nodes []*graph.Node, metrics map[string][]*stage.Metrics) (in, out int64) {
+	for _, n := range nodes {
+		for _, m := range metrics[n.ID] {
+			switch {
+			case n.Role == graph.Source:
+				in += m.RecordsOut.Load()
+			case n.WritesResults():
+				out += m.RecordsOut.Load()
+			}
+		}
+	}
+	return in, out
+}
+
+// Load is a stage.Load at one moment.
+type Load struct {
+	Busy, Idle, BackPressured time.Duration
+	// If Working is true, the subtask was running the operator at the position Operator of its chain.
+	Working  bool
+	Operator int32
+}
+
+// ReadLoad returns the value of l at the time now.
+func ReadLoad(l *stage.Load, now time.Time) Load {
+	busy, idle, backPressured := l.Times(now)
+	return Load{busy, idle, backPressured, l.Working(), l.Operator.Load()}
+}
+
+// Total returns the sum of the times.
+func (l Load) Total() time.Duration { return l.Busy + l.Idle + l.BackPressured }

@@ -911,6 +911,7 @@ components:
         checkpoint-interval: {type: integer, format: int64, description: "Milliseconds between checkpoints, or 0 without periodic checkpoints."}
         savepoint-directory: {type: string, description: "The default directory for savepoints, or empty."}
         failed-record: {type: string, description: "The beginning of the record that caused the last failure, until a checkpoint completes. Present only where samples are allowed."}
+        flink-dashboard: {type: string, description: "The link to the job in Flink's dashboard. Present only if the `weir` tool describes a job on Flink."}
         inspection: {type: boolean, description: True if the job serves `/weir/sample` and `/weir/profile`.}
         stages: {type: array, items: {$ref: "#/components/schemas/StageReport"}, description: In topological order.}
         operators: {type: array, items: {$ref: "#/components/schemas/OperatorReport"}, description: In topological order.}

@@ -27,6 +27,8 @@ type Report struct {
 	SavepointDir string `json:"savepoint-directory"`
 	// Inspection is true if the server answers /weir/sample, /weir/state and /weir/profile.
 	Inspection bool `json:"inspection"`
+	// FlinkDashboard is the link to the job in Flink's dashboard, or "" unless the job runs on Flink.
+	FlinkDashboard string `json:"flink-dashboard,omitempty"`
 	// FailedRecord is the AttemptFailure.Record of the last failure, until a checkpoint completes.
 	FailedRecord string `json:"failed-record,omitempty"`
 	// Stages and Operators are in topological order.

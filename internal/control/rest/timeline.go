@@ -78,7 +78,8 @@ type Attempts struct {
 
 // Attempt describes one attempt to run the job.
 type Attempt struct {
-	// Number is 0 if the attempt ended before the ledger gave it a number.
+	// Number is 0 if the attempt ended before the ledger gave it a number. For an earlier attempt on
+	// Flink, Number is 0 and Started is None.
 	Number  int64  `json:"number"`
 	Started int64  `json:"started"`
 	Ended   *int64 `json:"ended,omitempty"`

@@ -76,8 +76,12 @@ func Serves(ctx context.Context, c *rest.Client) bool {
 // jobDetails is the part of GET /jobs/:jobid that Weir reads. rest.Job cannot hold the response,
 // because Flink writes "NaN" for unknown metrics.
 type jobDetails struct {
-	State    rest.JobState `json:"state"`
-	Vertices []vertex      `json:"vertices"`
+	State rest.JobState `json:"state"`
+	Name  string        `json:"name"`
+	// StartTime and Now are read from the JobManager's clock, which is also the master's.
+	StartTime int64    `json:"start-time"`
+	Now       int64    `json:"now"`
+	Vertices  []vertex `json:"vertices"`
 }
 
 type vertex struct {
@@ -85,6 +89,13 @@ type vertex struct {
 	Name      string `json:"name"`
 	Status    string `json:"status"`
 	StartTime int64  `json:"start-time"`
+}
+
+func (v vertex) isMaster() bool { return strings.Contains(v.Name, masterVertex) }
+
+func (j jobDetails) waitsForSlots() bool {
+	return j.State == "CREATED" || j.State == rest.Running &&
+		slices.ContainsFunc(j.Vertices, func(v vertex) bool { return v.Status == "CREATED" && v.StartTime <= 0 || v.Status == "SCHEDULED" })
 }
 
 func jobPath(id string) string { return "/jobs/" + url.PathEscape(id) }
@@ -104,7 +115,7 @@ func (c Client) ActiveJobs(ctx context.Context) ([]rest.JobSummary, error) {
 func (c Client) IsForeign(ctx context.Context, id string) (bool, error) {
 	var job jobDetails
 	err := c.get(ctx, jobPath(id), &job)
-	return len(job.Vertices) > 0 && !slices.ContainsFunc(job.Vertices, func(v vertex) bool { return strings.Contains(v.Name, masterVertex) }), err
+	return len(job.Vertices) > 0 && !slices.ContainsFunc(job.Vertices, vertex.isMaster), err
 }
 
 // Find returns the id of the one Weir job with this name that has not ended.

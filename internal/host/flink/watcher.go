@@ -144,12 +144,20 @@ func (w *Watcher) Poll(ctx context.Context) ([]Event, error) {
 	w.noteWaiting(ctx, job)
 	if ended(job.State) {
 		w.status.State = job.State
-		if s := checkpoints.Latest.Savepoint; job.State == rest.Finished && s != nil && s.Type == "SYNC_SAVEPOINT" {
-			w.status.StopSavepoint = WeirSavepoint(s.Path)
+		if job.State == rest.Finished {
+			w.status.StopSavepoint = stopSavepoint(checkpoints)
 		}
 	}
 	w.noteRecords(ctx, job)
 	return w.events, nil
+}
+
+// stopSavepoint returns the path of Weir's savepoint if the job's last savepoint is that of a stop, or "".
+func stopSavepoint(doc rest.Checkpoints) string {
+	if s := doc.Latest.Savepoint; s != nil && s.Type == "SYNC_SAVEPOINT" {
+		return WeirSavepoint(s.Path)
+	}
+	return ""
 }
 
 func (w *Watcher) emit(e Event) {
@@ -262,9 +270,7 @@ func (w *Watcher) noteCheckpoints(doc rest.Checkpoints, until int64) {
 
 // noteWaiting warns once for each time that the job waits for slots.
 func (w *Watcher) noteWaiting(ctx context.Context, job jobDetails) {
-	waits := job.State == "CREATED" || job.State == rest.Running &&
-		slices.ContainsFunc(job.Vertices, func(v vertex) bool { return v.Status == "CREATED" && v.StartTime <= 0 || v.Status == "SCHEDULED" })
-	if !waits {
+	if !job.waitsForSlots() {
 		w.waiting = 0
 		return
 	}

@@ -59,6 +59,8 @@ type fixture struct {
 	checkpoints, savepoints *bucket
 	job                     remote.Job
 	host                    testhost.Config
+	// byStage overrides the parallelism of each stage, unless it is nil.
+	byStage []int
 	// inSlot changes the job of one child, unless it is nil.
 	inSlot func(slot int, job *remote.Job)
 }
@@ -143,6 +145,7 @@ func (f *fixture) start() *execution {
 	var err error
 	c.Plan, err = testhost.PlanOf(job)
 	f.must(err)
+	copy(c.Plan.Parallelism, f.byStage)
 	c.Launch = testhost.Goroutines(func(slot int) remote.Job {
 		own := job
 		if inSlot != nil {

@@ -117,7 +117,7 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 	m.ready, m.closed = make(chan struct{}, subtasks), make(chan struct{}, subtasks)
 	m.grants = newGrantRouter()
 	m.carriers = &carriers{host: m, out: s.out, log: m.log}
-	m.shared, m.metrics = newSharedTime(m.links), newMasterMetrics(job.Graph, id.stages, m.begin.parallelism, m.log)
+	m.shared, m.metrics = newSharedTime(m.links), newMasterMetrics(&m.job, id.stages, m.begin.parallelism, m.health, m.log)
 	return m, nil
 }
 
@@ -129,7 +129,8 @@ func (m *masterAttempt) run() error {
 	defer m.running.Wait()
 	defer m.carriers.close()
 	defer m.cancel(errAttemptEnded)
-	m.running.Go(func() { watchHealth(m.ctx, m.health, m.sendMetrics) })
+	m.running.Go(func() { watchHealth(m.ctx, m.health, func() {}) })
+	m.running.Go(func() { m.metrics.publish(m.ctx, m.sendMetrics) })
 	blobs, err := m.openCheckpoints()
 	if err != nil {
 		return err
@@ -196,6 +197,7 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 	if err := m.connect(); err != nil {
 		return err
 	}
+	m.warnOfRebalancing()
 	m.broadcast(command{Start: s})
 	if err := m.await(m.ctx, m.ready); err != nil {
 		return err
@@ -204,10 +206,22 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 	return nil
 }
 
+// warnOfRebalancing reports the edges that keep the order of their records in the job's own plan, but
+// not at the parallelisms that the cluster has chosen.
+func (m *masterAttempt) warnOfRebalancing() {
+	for _, e := range Edges(m.master.Plan()) {
+		if e.Partition != e.Edge.Partition && e.Producer.Parallelism == e.Consumer.Parallelism {
+			m.log.Warn("the cluster runs two connected stages at different parallelisms, so their records are rebalanced and lose their order; "+
+				"if the order matters, give both vertices the same parallelism and exclude them from autoscaling",
+				"from", e.From.ID, "to", e.To.ID)
+		}
+	}
+}
+
 // coordinate runs the subtasks, the enumerators and the coordinator until the job ends or the attempt fails.
 func (m *masterAttempt) coordinate() error {
 	c := m.master.Coordinator()
-	m.metrics.coordinator.Store(c)
+	m.metrics.runs(m.master.Attempt(), m.master.Plan(), c)
 	m.broadcast(command{Run: true})
 	m.master.StartEnumerators(m.spawn)
 	m.running.Go(func() { m.shared.run(m.ctx) })

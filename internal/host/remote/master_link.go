@@ -136,7 +136,7 @@ func (l *link) handle(r *report) error {
 	case r.Opened != nil:
 		m.savepoints.opened(r.Opened)
 	case r.Progress != nil:
-		m.metrics.update(l.id.Subtask, r.Progress)
+		m.metrics.update(l.id, r.Progress)
 	default:
 		m.shared.handle(l, r)
 	}

@@ -54,10 +54,9 @@ type report struct {
 	// Grants are for the subtask's producers.
 	Grants grantList `json:",omitzero"`
 	// Hold is true while an asynchronous operator needs its sources to pause.
-	Hold *bool `json:",omitzero"`
-	// Progress has an entry for each operator that takes part in event time.
-	Progress map[string]progress `json:",omitzero"`
-	Closed   bool                `json:",omitzero"`
+	Hold     *bool     `json:",omitzero"`
+	Progress *progress `json:",omitzero"`
+	Closed   bool      `json:",omitzero"`
 }
 
 // start describes an attempt to its subtasks.

@@ -17,8 +17,15 @@ const metricsInterval = time.Second
 // gauges builds the body of a Metrics frame.
 type gauges frame.Body
 
+// hostMetric is the operator of the metrics that replace those of the host's own task.
+const hostMetric = ""
+
 func (g *gauges) add(operator, name string, value int64) {
-	*g = gauges(frame.Body(*g).Text(operator).Text(name).Int(value))
+	*g = gauges(frame.Body(*g).Text(operator).Text(name).Bool(false).Int(value))
+}
+
+func (g *gauges) addText(operator, name, value string) {
+	*g = gauges(frame.Body(*g).Text(operator).Text(name).Bool(true).Text(value))
 }
 
 // addOperator adds all metrics of an operator in one subtask.
@@ -51,10 +58,4 @@ func watchHealth(ctx context.Context, monitor *health.Monitor, also func()) {
 		monitor.Check()
 		also()
 	}
-}
-
-// progress is what the master needs to find out whether the event time of an operator stands still.
-type progress struct {
-	RecordsIn, Watermark int64
-	Slowest              *stage.SlowestSplit `json:",omitzero"`
 }

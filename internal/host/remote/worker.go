@@ -34,10 +34,10 @@ func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) er
 	}()
 	var running sync.WaitGroup
 	defer running.Wait()
-	monitor := health.NewMonitor(w.log)
-	serving, cancel := context.WithCancel(health.NewContext(jobcontext.WithSeparateProcesses(ctx), monitor))
+	w.health = health.NewMonitor(w.log)
+	serving, cancel := context.WithCancel(health.NewContext(jobcontext.WithSeparateProcesses(ctx), w.health))
 	defer cancel()
-	running.Go(func() { watchHealth(serving, monitor, memory.NewBallast(budget).Check) })
+	running.Go(func() { watchHealth(serving, w.health, memory.NewBallast(budget).Check) })
 	running.Go(func() {
 		<-serving.Done()
 		_ = l.Close() // Closing only ends Accept.
@@ -61,6 +61,7 @@ type workers struct {
 	budget int64
 	log    *slog.Logger
 	opener *location.Opener
+	health *health.Monitor
 
 	mu sync.Mutex
 	// attempts has more than one entry only while the subtasks of a failed attempt are ending.

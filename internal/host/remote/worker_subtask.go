@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -51,6 +52,7 @@ type builtSubtask struct {
 	outputs *outputs
 	peers   *peers
 	metrics map[string]*stage.Metrics
+	pool    *memory.Pool
 }
 
 // serve runs the subtask of one connection, and returns when the host has closed the connection.
@@ -105,6 +107,7 @@ func (s *subtask) work(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
+	defer s.startMetrics(ctx, progressEvery(begin.Parallelism))()
 	attempt := s.workers.join(ctx, begin)
 	defer s.workers.leave(attempt)
 	if attempt.err != nil {
@@ -125,7 +128,6 @@ func (s *subtask) work(ctx context.Context) error {
 	var reporting sync.WaitGroup
 	defer reporting.Wait()
 	defer b.WaitForSnapshots()
-	reporting.Go(func() { s.sendMetrics(ctx, b) })
 	reporting.Go(func() { b.peers.run(ctx) })
 	horizon := grantHorizon(attempt.plan, s.workers.job.BufferTimeout)
 	reporting.Go(func() { b.inputs.grant(ctx, grantInterval(attempt.plan), horizon, b.outputs.lender.channels) })
@@ -140,7 +142,7 @@ func (s *subtask) work(ctx context.Context) error {
 
 func (s *subtask) build(ctx context.Context, a *workerAttempt) (*builtSubtask, error) {
 	of := a.plan.Stages[s.index]
-	b := &builtSubtask{metrics: map[string]*stage.Metrics{}}
+	b := &builtSubtask{metrics: map[string]*stage.Metrics{}, pool: a.pool}
 	for _, n := range of.Nodes {
 		b.metrics[n.ID] = &stage.Metrics{}
 	}

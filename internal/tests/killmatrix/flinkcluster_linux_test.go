@@ -38,6 +38,8 @@ type flinkCluster struct {
 	dir string
 	// urls has the REST address of each JobManager.
 	urls []string
+	// jobSettings are the options of Flink with which runJar starts a job.
+	jobSettings map[string]string
 }
 
 func needFlink(t *testing.T) {

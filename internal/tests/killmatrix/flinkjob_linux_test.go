@@ -142,7 +142,7 @@ func (c *campaign) runJar(f *flinkCluster, file, savepoint string, arguments ...
 	must(form.Close())
 	var uploaded struct{ Filename string }
 	must(send(http.MethodPost, f.urls[0]+"/jars/upload", form.FormDataContentType(), &body, eventTimeout, &uploaded))
-	request, err := json.Marshal(map[string]any{"savepointPath": savepoint, "programArgsList": arguments})
+	request, err := json.Marshal(map[string]any{"savepointPath": savepoint, "programArgsList": arguments, "flinkConfiguration": f.jobSettings})
 	must(err)
 	var started struct{ JobID string }
 	must(send(http.MethodPost, f.urls[0]+"/jars/"+path.Base(uploaded.Filename)+"/run", "application/json", bytes.NewReader(request), eventTimeout, &started))

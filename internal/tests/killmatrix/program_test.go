@@ -33,6 +33,8 @@ type program struct {
 	filled string
 	// badRate, if not 0, selects a job with bad records that reads this many records per second.
 	badRate float64
+	// problem, if not empty, selects a job of buildUnhealthy.
+	problem string
 }
 
 // main does not return.
@@ -65,6 +67,7 @@ func takeKillPoint(role string) {
 func (p *program) define(f *flag.FlagSet) {
 	p.job.define(f)
 	f.Float64Var(&p.badRate, "bad-rate", 0, "run a job with bad records at this rate instead")
+	f.StringVar(&p.problem, "problem", "", "run a job with this problem instead")
 	f.Int64Var(&p.bulk, "bulk", 0, "run a job that stores this many keys instead")
 	f.StringVar(&p.filled, "filled", "", "file to create when all keys are stored")
 }
@@ -76,6 +79,10 @@ const (
 )
 
 func (p *program) build(s *stream.Job) {
+	if p.problem != "" {
+		buildUnhealthy(s, p.problem)
+		return
+	}
 	if p.badRate != 0 {
 		p.buildWithBadRecords(s)
 		return

@@ -61,6 +61,7 @@ type Host struct {
 	cfg       Config
 	traffic   trafficCounters
 	injecting sync.Mutex
+	gauges    sync.Map
 
 	mu       sync.Mutex
 	current  *attempt

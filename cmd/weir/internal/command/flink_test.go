@@ -15,6 +15,8 @@ func TestCommandsOnFlink(t *testing.T) {
 			`{"jid":"other","name":"java","state":"RUNNING"}]}`,
 		"GET /jobs/J":               `{"state":"CANCELED","vertices":[{"name":"Source: Weir -> master","metrics":{"accumulated-busy-time":"NaN"}}]}`,
 		"GET /jobs/J/config":        `{}`,
+		"GET /jobs/J/exceptions":    `{}`,
+		"GET /jobs/J/metrics":       `[]`,
 		"GET /jobs/other":           `{"vertices":[{"name":"Map"}]}`,
 		"GET /jobs/J/checkpoints":   `{"summary":{"state_size":{"p50":"NaN"}}}`,
 		"POST /jobs/J/savepoints":   `{"request-id":"T"}`,
@@ -38,7 +40,7 @@ func TestCommandsOnFlink(t *testing.T) {
 		want string
 	}{
 		{"list", exitDone, "pages"},
-		{"status", exitFailed, "open Flink's dashboard at " + server.URL + "/#/job/running/J"},
+		{"status", exitDone, "on Flink at " + server.URL + "/#/job/running/J"},
 		{"savepoint pages /data", exitDone, "/data/savepoint-1-weir\n"},
 		{"checkpoint pages", exitFailed, "IOException: full"},
 		{"stop pages", exitFailed, "weir stop JOB --savepoint DIR"},

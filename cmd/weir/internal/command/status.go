@@ -121,8 +121,7 @@ func fetchStatus(ctx context.Context, j runningJob) jobStatus {
 		return s
 	}
 	if j.onFlink {
-		s.err = fmt.Errorf("job %s runs on a Flink cluster, which does not serve Weir's status: open Flink's dashboard at %s", j.Name, flink.Client{Client: j.client}.Dashboard(j.ID))
-		return s
+		return fetchFlinkStatus(ctx, j)
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
@@ -138,6 +137,15 @@ func fetchStatus(ctx context.Context, j runningJob) jobStatus {
 		s.err = fmt.Errorf("query the status of job %s at %s: %w", j.Name, j.url, err)
 	}
 	return s
+}
+
+func fetchFlinkStatus(ctx context.Context, j runningJob) jobStatus {
+	summary, err := flink.Client{Client: j.client}.Summary(ctx, j.ID)
+	if err != nil {
+		return jobStatus{job: j, err: fmt.Errorf("query the status of job %s at %s: %w", j.Name, j.url, err)}
+	}
+	raw, err := json.Marshal(summary.Report)
+	return jobStatus{job: j, report: summary.Report, raw: raw, err: err}
 }
 
 // statusErrors joins the errors of the jobs that gave no report.

@@ -47,7 +47,7 @@ func writeStatus(b *strings.Builder, s jobStatus, width int) {
 	}
 	b.WriteString("\n")
 	writeWrapped(b, "", describeProcess(r, s.job.client.Address()), width)
-	if s.standsBy() {
+	if s.standsBy() || s.job.onFlink && len(r.Operators) == 0 {
 		return
 	}
 	writeWrapped(b, "", describeTotals(r), width)
@@ -87,6 +87,9 @@ func describeProcess(r *rest.Report, url string) string {
 	}
 	if r.Restarts > 0 {
 		parts = append(parts, humanize.Count(r.Restarts, "restart"))
+	}
+	if r.FlinkDashboard != "" {
+		return strings.Join(append(parts, "on Flink at "+r.FlinkDashboard), ", ")
 	}
 	return strings.Join(append(parts, "dashboard at "+strings.TrimSuffix(url, "/")+"/"), ", ")
 }

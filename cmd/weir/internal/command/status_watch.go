@@ -122,6 +122,8 @@ func (w *watcher) pollOne(ctx context.Context) (statuses []jobStatus, notice str
 func (w *watcher) follow(ctx context.Context) jobStatus {
 	if w.goneSince.IsZero() {
 		switch s := fetchStatus(ctx, w.last.job); {
+		case s.job.onFlink && s.report.State.Ended() && w.last.report.State.Ended():
+			// A cluster keeps answering for a job that has ended, so the search begins once the end was shown.
 		case s.err == nil && s.report.ID == w.last.job.ID && !s.standsBy():
 			return s
 		case s.err != nil && !errors.Is(s.err, syscall.ECONNREFUSED):

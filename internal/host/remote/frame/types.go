@@ -1,7 +1,7 @@
 package frame
 
 // Version is the version of the protocol.
-const Version = 1
+const Version = 2
 
 // Type is the type of a frame.
 type Type uint8
@@ -31,7 +31,8 @@ const (
 	// Control is a piece of a message between the master and a subtask: stage index, subtask, and
 	// further fields. The host relays the frame unchanged.
 	Control Type = 8
-	// Metrics is a list of gauges: operator, name and value, repeated.
+	// Metrics is a list of gauges: operator, name, 1 for a text and 0 for an integer, and the value,
+	// repeated. An empty operator stands for the host's own metric of that name.
 	Metrics Type = 9
 	// Failed ends the attempt: 1 if a restart is pointless and otherwise 0, message.
 	Failed Type = 10

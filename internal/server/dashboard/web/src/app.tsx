@@ -101,6 +101,11 @@ function Header({ report, live, children }: { report?: Report; live: boolean; ch
           {format.plural(report.restarts, "restart")}
         </span>
       )}
+      {report?.["flink-dashboard"] && (
+        <span class="note">
+          on <a href={report["flink-dashboard"]}>Flink</a>, which delays the figures by some seconds
+        </span>
+      )}
       <div class="buttons">
         {children}
         <ThemeButton />

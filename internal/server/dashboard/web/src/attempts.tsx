@@ -10,17 +10,22 @@ export function Attempts({ attempts, now }: { attempts: Attempt[]; now: number }
     <div class="panel">
       {attempts.map((a) => (
         <Card
-          key={a.started}
+          key={a.started < 0 ? a.ended : a.started}
           title={
             <>
-              Attempt {a.number || "without a number"} <Badge level={levels[a.state] ?? "info"}>{a.state}</Badge>
+              {a.started < 0 ? "Earlier attempt" : `Attempt ${a.number || "without a number"}`}{" "}
+              <Badge level={levels[a.state] ?? "info"}>{a.state}</Badge>
             </>
           }
-          note={[
-            `Started at ${format.time(a.started)}`,
-            `${a.ended ? "ended after" : "running for"} ${format.duration(Math.max((a.ended ?? now) - a.started, 0))}`,
-            a.restored ? `restored ${a.restored}` : "no snapshot restored",
-          ].join(" · ")}
+          note={
+            a.started < 0
+              ? "Flink keeps only its error"
+              : [
+                  `Started at ${format.time(a.started)}`,
+                  `${a.ended ? "ended after" : "running for"} ${format.duration(Math.max((a.ended ?? now) - a.started, 0))}`,
+                  a.restored ? `restored ${a.restored}` : "no snapshot restored",
+                ].join(" · ")
+          }
         >
           {a.failures.map((failure) => (
             <div key={failure.time} class="failure">

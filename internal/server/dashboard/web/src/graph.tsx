@@ -6,7 +6,7 @@ import { Badge, Bar, nameOf } from "./parts";
 import { linkTo, type Route } from "./route";
 import { Viewport } from "./viewport";
 
-/** The plan of a process never changes, so the graph is laid out once. */
+/** The graph is laid out once, so another plan needs another key. */
 export function Graph({ report, selected }: { report: Report; selected: Route }) {
   const [layout] = useState(() => layOut(report));
   const { width, height } = layout;

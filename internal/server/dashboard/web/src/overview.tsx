@@ -4,7 +4,7 @@ import { ProfileCard, useProfiler } from "./flame";
 import { Graph } from "./graph";
 import type { Timeline } from "./history";
 import { OperatorCard } from "./operator";
-import { Card, Legend } from "./parts";
+import { Card, Empty, Legend } from "./parts";
 import type { Route } from "./route";
 import { SampleCard } from "./sample";
 
@@ -26,6 +26,7 @@ export function Overview({
   const edge = report.edges.find((e) => e.id === route.edge);
   const operator = edge ? undefined : (report.operators.find((o) => o.id === (route.operator ?? suspect)) ?? report.operators[0]);
   const running = live && report.state === "RUNNING";
+  if (report.operators.length === 0) return <Empty>The job does not report its graph at the moment.</Empty>;
   return (
     <div class="columns">
       <Card
@@ -33,12 +34,24 @@ export function Overview({
         note="Select an operator for its details, or a rate for live records."
         aside={<Legend entries={{ busy: "busy", backpressured: "back-pressured" }} />}
       >
-        <Graph key={report.operators.length} report={report} selected={{ operator: operator?.id, edge: edge?.id }} />
+        <Graph
+          key={report.stages.map((s) => s.subtasks.length).join()}
+          report={report}
+          selected={{ operator: operator?.id, edge: edge?.id }}
+        />
       </Card>
       <div class="panel">
         {edge && <SampleCard key={edge.id} report={report} edge={edge} running={running} />}
         {operator && <OperatorCard report={report} operator={operator} timeline={timeline} />}
-        {operator && <ProfileCard operator={operator} profiler={profiler} allowed={report.inspection} running={running} />}
+        {operator && (
+          <ProfileCard
+            operator={operator}
+            profiler={profiler}
+            allowed={report.inspection}
+            onFlink={"flink-dashboard" in report}
+            running={running}
+          />
+        )}
       </div>
     </div>
   );

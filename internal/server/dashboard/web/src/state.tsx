@@ -35,7 +35,7 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
     <div class="grid">
       <Card
         title="State per operator"
-        note={`${format.bytes(total)} stored in the last completed checkpoint; ${memory} of memory in use`}
+        note={`${format.bytes(total)} stored in the last completed checkpoint; ${memory} of memory in use${"flink-dashboard" in report ? " in the fullest worker" : ""}`}
       >
         <Table columns={["Operator", "Kind", ">Stored", ">In memory", ""]} rows={rows} />
       </Card>

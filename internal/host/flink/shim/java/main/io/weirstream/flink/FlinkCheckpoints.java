@@ -8,6 +8,7 @@ import org.apache.flink.api.common.JobID;
 import org.apache.flink.core.execution.SavepointFormatType;
 import org.apache.flink.core.fs.Path;
 import org.apache.flink.runtime.checkpoint.CheckpointCoordinator;
+import org.apache.flink.runtime.checkpoint.CheckpointPlanCalculator;
 import org.apache.flink.runtime.checkpoint.CheckpointProperties;
 import org.apache.flink.runtime.checkpoint.PendingCheckpoint;
 import org.apache.flink.runtime.checkpoint.SavepointType;
@@ -50,7 +51,19 @@ record FlinkCheckpoints(OperatorCoordinator.Context context) {
 
     /** Begins a checkpoint. The future fails if the checkpoint does. */
     CompletableFuture<?> trigger() {
-        return context.getCheckpointCoordinator().triggerCheckpoint(false);
+        CheckpointCoordinator coordinator = context.getCheckpointCoordinator();
+        return checkTasks(coordinator).thenCompose(running -> coordinator.triggerCheckpoint(false));
+    }
+
+    /** Fails unless all tasks run. A trigger makes the same check, but counts a failed checkpoint. */
+    private static CompletableFuture<?> checkTasks(CheckpointCoordinator coordinator) {
+        try {
+            Field calculator = CheckpointCoordinator.class.getDeclaredField("checkpointPlanCalculator");
+            calculator.setAccessible(true);
+            return ((CheckpointPlanCalculator) calculator.get(coordinator)).calculateCheckpointPlan();
+        } catch (ReflectiveOperationException e) {
+            return CompletableFuture.failedFuture(e);
+        }
     }
 
     /** Describes a checkpoint for which Flink is asking the operator coordinators. */

@@ -1,8 +1,14 @@
 package io.weirstream.flink;
 
+import java.lang.reflect.Field;
+import java.util.Map;
 import org.apache.flink.api.common.operators.MailboxExecutor;
 import org.apache.flink.metrics.Counter;
+import org.apache.flink.metrics.Gauge;
+import org.apache.flink.metrics.Metric;
 import org.apache.flink.runtime.memory.OpaqueMemoryResource;
+import org.apache.flink.runtime.metrics.MetricRegistry;
+import org.apache.flink.runtime.metrics.groups.AbstractMetricGroup;
 import org.apache.flink.streaming.runtime.tasks.StreamTask;
 import org.apache.flink.streaming.runtime.tasks.mailbox.TaskMailbox;
 
@@ -29,6 +35,25 @@ record FlinkTask(StreamTask<?, ?> task) {
     /** Fails the task. Any thread may call it. */
     void fail(Throwable cause) {
         task.getEnvironment().failExternally(cause);
+    }
+
+    /** Replaces a gauge of the task, for the REST API and all reporters. */
+    void replaceGauge(String name, Gauge<Object> gauge) {
+        AbstractMetricGroup<?> group = task.getEnvironment().getMetricGroup();
+        try {
+            Field metrics = AbstractMetricGroup.class.getDeclaredField("metrics");
+            Field registry = AbstractMetricGroup.class.getDeclaredField("registry");
+            metrics.setAccessible(true);
+            registry.setAccessible(true);
+            synchronized (group) {
+                if (((Map<?, ?>) metrics.get(group)).remove(name) instanceof Metric own) {
+                    ((MetricRegistry) registry.get(group)).unregister(own, name, group);
+                }
+                group.gauge(name, gauge);
+            }
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException("cannot replace Flink's gauge " + name, e);
+        }
     }
 
     Counter recordsIn() {

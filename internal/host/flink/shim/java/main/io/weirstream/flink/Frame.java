@@ -10,7 +10,7 @@ import org.apache.flink.runtime.operators.coordination.OperatorEvent;
  * between a coordinator and its operator, as an event.
  */
 record Frame(int type, byte[] body) implements OperatorEvent {
-    static final int VERSION = 1;
+    static final int VERSION = 2;
 
     static final int HELLO = 1;
     static final int ELEMENT = 2;

@@ -2,15 +2,20 @@ package io.weirstream.flink;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.functions.Partitioner;
 import org.apache.flink.api.common.typeinfo.PrimitiveArrayTypeInfo;
 import org.apache.flink.api.common.typeinfo.TypeInformation;
+import org.apache.flink.api.dag.Transformation;
 import org.apache.flink.api.java.functions.KeySelector;
 import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.PipelineOptions;
+import org.apache.flink.runtime.jobgraph.JobVertexID;
 import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.datastream.SingleOutputStreamOperator;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
+import org.apache.flink.streaming.api.graph.StreamGraphHasherV2;
 import org.apache.flink.util.OutputTag;
 
 /** Builds the Flink job from the plan in the jar. */
@@ -27,6 +32,7 @@ public final class Main {
         StreamExecutionEnvironment env =
                 StreamExecutionEnvironment.getExecutionEnvironment(settings(plan));
         addStages(plan, addMaster(plan, env));
+        applyOverrides(env);
         env.execute(plan.name());
     }
 
@@ -39,7 +45,8 @@ public final class Main {
         c.setString("pipeline.operator-chaining.enabled", "true");
         // Weir asks for each checkpoint, but without an interval Flink would not align barriers.
         c.setString("execution.checkpointing.interval", "3650d");
-        c.setString("execution.checkpointing.min-pause", "0s");
+        // Flink 2.3 begins its first periodic checkpoint after this pause. It delays no other kind.
+        c.setString("execution.checkpointing.min-pause", "365d");
         c.setString("execution.checkpointing.mode", "EXACTLY_ONCE");
         c.setString("execution.checkpointing.unaligned.enabled", "false");
         c.setString("execution.checkpointing.checkpoints-after-tasks-finish", "false");
@@ -94,6 +101,30 @@ public final class Main {
                 operator.setMaxParallelism(stage.maxParallelism());
             }
             added.add(operator);
+        }
+    }
+
+    /** Applies the parallelisms that the autoscaler has chosen. Flink 2.3 itself ignores that option. */
+    private static void applyOverrides(StreamExecutionEnvironment env) throws WeirFailure {
+        Map<String, String> overrides = env.getConfiguration().get(PipelineOptions.PARALLELISM_OVERRIDES);
+        if (overrides.isEmpty()) {
+            return;
+        }
+        Map<Integer, byte[]> ids =
+                new StreamGraphHasherV2().traverseStreamGraphAndGenerateHashes(env.getStreamGraph(false));
+        for (Transformation<?> stage : env.getTransformations()) {
+            byte[] id = ids.get(stage.getId());
+            String value = id == null ? null : overrides.get(new JobVertexID(id).toHexString());
+            if (value == null) {
+                continue;
+            }
+            int limit = stage.getMaxParallelism() > 0 ? stage.getMaxParallelism() : Transformation.UPPER_BOUND_MAX_PARALLELISM;
+            if (!value.matches("[1-9][0-9]{0,4}") || Integer.parseInt(value) > limit) {
+                throw new WeirFailure(
+                        "%s gives the vertex \"%s\" the parallelism %s: use a number from 1 to %d"
+                                .formatted(PipelineOptions.PARALLELISM_OVERRIDES.key(), stage.getName(), value, limit));
+            }
+            stage.setParallelism(Integer.parseInt(value));
         }
     }
 

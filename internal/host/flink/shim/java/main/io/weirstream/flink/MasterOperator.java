@@ -31,7 +31,7 @@ final class MasterOperator extends AbstractStreamOperator<byte[]>
         // Flink 1.20 has no constructor that takes the parameters.
         setProcessingTimeService(parameters.getProcessingTimeService());
         setup(parameters.getContainingTask(), parameters.getStreamConfig(), parameters.getOutput());
-        gauges = new Gauges(getMetricGroup());
+        gauges = new Gauges(getMetricGroup(), new FlinkTask(parameters.getContainingTask()));
     }
 
     @Override

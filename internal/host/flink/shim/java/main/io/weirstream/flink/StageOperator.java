@@ -96,7 +96,7 @@ final class StageOperator extends AbstractStreamOperator<byte[]>
         connection = worker.getResourceHandle().connect();
         int subtask = getRuntimeContext().getTaskInfo().getIndexOfThisSubtask();
         write(Frame.of(Frame.HELLO, Frame.VERSION, plan.fingerprint(), stage, subtask));
-        Gauges gauges = new Gauges(getMetricGroup());
+        Gauges gauges = new Gauges(getMetricGroup(), task);
         reader = new Thread(() -> read(gauges), "Weir reader " + getOperatorName() + " " + subtask);
         reader.setDaemon(true);
         reader.start();

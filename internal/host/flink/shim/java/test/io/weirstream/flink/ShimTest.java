@@ -120,7 +120,7 @@ final class ShimTest {
         JobPlan plan =
                 read(
                         """
-                        protocol=1
+                        protocol=2
                         args=1
                         arg.0=größe
                         stages=1
@@ -138,7 +138,7 @@ final class ShimTest {
         equal(List.of(new JobPlan.Stage("a", "a -> b", "two\nlines", 2, 0)), plan.stages());
         equal(List.of(new JobPlan.Edge(3, 4)), plan.edges());
         equal(Map.of("restart-strategy.type", "none"), plan.flinkSettings());
-        fails(IOException.class, "another version", () -> read("protocol=2"));
+        fails(IOException.class, "another version", () -> read("protocol=0"));
     }
 
     void testChildThatDiesIsExplainedAndRemoved() throws Exception {

@@ -1,0 +1,83 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/host/flink"
+	"github.com/weirstream/weir/internal/server"
+	"github.com/weirstream/weir/internal/server/dashboard"
+)
+
+const dashboardUsage = `Usage: weir dashboard JOB [flags]
+
+Print the URL of a job's dashboard. JOB is a job name, id or id prefix.
+
+A job on Flink serves no HTTP, so this command serves its dashboard on 127.0.0.1
+until Ctrl-C. Every user of this machine can open that dashboard and stop the job.
+The charts begin when the command starts.
+`
+
+// dashboardRefresh is the pause between two queries of the cluster.
+const dashboardRefresh = 2 * time.Second
+
+func (p *Program) dashboard(ctx context.Context, args []string) error {
+	f := newFlags(dashboardUsage)
+	var where addressFlag
+	where.declare(f)
+	port := f.Uint("port", 0, "")
+	f.describe("port", "N", "For a job on Flink: the local port. Default: a free port.")
+	operands, proceed, err := f.parse(p.Stdout, args)
+	switch {
+	case err != nil || !proceed:
+		return err
+	case len(operands) != 1:
+		return misuse("expected one job name or id, as shown by weir list")
+	case *port > math.MaxUint16:
+		return misuse("--port %d: must be at most %d", *port, math.MaxUint16)
+	}
+	j, err := p.findJob(ctx, where, operands[0], true)
+	if err != nil {
+		return err
+	}
+	announce := func(address string) error {
+		if f.output == "json" {
+			return p.writeJSON(map[string]string{"url": address + "/"})
+		}
+		_, err := fmt.Fprintln(p.Stdout, address+"/")
+		return err
+	}
+	if !j.onFlink {
+		return announce(j.client.Address())
+	}
+	return p.serveDashboard(ctx, j, *port, announce)
+}
+
+// serveDashboard serves the dashboard of a job on Flink until ctx ends.
+func (p *Program) serveDashboard(ctx context.Context, j runningJob, port uint, announce func(address string) error) error {
+	job := server.NewFlinkJob(flink.Client{Client: j.client}, j.ID, j.Name)
+	if err := job.Refresh(ctx); err != nil {
+		return fmt.Errorf("query the status of job %s at %s: %w", j.Name, j.url, err)
+	}
+	listener, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
+	if err != nil {
+		return fmt.Errorf("serve the dashboard: %w; choose another --port", err)
+	}
+	mux, log := http.NewServeMux(), slog.New(slog.NewTextHandler(p.Stderr, nil))
+	dashboard.Register(mux)
+	job.Register(mux, log)
+	fmt.Fprintf(p.Stderr, "Serving the dashboard of job %s until Ctrl-C.\n", j.Name)
+	endpoint := server.Serve(listener, mux, server.Access{}, log)
+	err = announce(endpoint.URL())
+	for err == nil && backoff.Sleep(ctx, dashboardRefresh) {
+		_ = job.Refresh(ctx) // The page shows the error.
+	}
+	return errors.Join(err, endpoint.Close())
+}

@@ -1,0 +1,89 @@
+package remote_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/stream"
+)
+
+// awaitReport waits until the master publishes a report that satisfies the condition.
+func (e *execution) awaitReport(what string, condition func(rest.Report) bool) (r rest.Report) {
+	e.Helper()
+	var last string
+	e.await(what, func() bool {
+		text, _ := e.MasterGauge("job", "summary").(string)
+		if text == last {
+			return false
+		}
+		s, err := observe.DecodeSummary(text)
+		e.must(err)
+		last, r = text, s.Report
+		return condition(r)
+	})
+	return r
+}
+
+func TestMasterDiagnosesItsWorkers(t *testing.T) {
+	f, in := newFixture(t), newFeed(1000).release(500)
+	f.countAndSum(in)
+	e := f.start()
+	e.awaitRows(counts, 500)
+	var retries []*health.Retry
+	in.change(func() {
+		for _, r := range in.readers {
+			r.SetGauge("pendingRecords", "", 7)
+			retry := health.NewRetry(r.Context(), "fetching")
+			retry.Failed("db:1", errors.New("refused"))
+			retries = append(retries, retry)
+		}
+	})
+	retrying := func(x rest.Finding) bool { return x.Rule == "retrying" }
+	r := e.awaitReport("the retries", func(r rest.Report) bool {
+		return retrying(r.Health) && r.Totals.RecordsIn == 500 && r.Totals.Pending != nil && *r.Totals.Pending == 14
+	})
+	if !strings.HasPrefix(r.Health.Summary, "Blocked: fetching at db:1 in `in` has been failing for ") || slices.ContainsFunc(r.Findings, retrying) {
+		t.Errorf("health %+v, findings %+v", r.Health, r.Findings)
+	}
+	e.await("the gauges", func() bool {
+		return e.MasterGauge("job", "health_level") == int64(3) && e.MasterGauge("job", "pendingRecords") == int64(14) && e.MasterGauge("", "numRecordsIn") == int64(500)
+	})
+	for _, retry := range retries {
+		retry.Succeeded()
+	}
+	in.release(600)
+	e.awaitReport("the recovery", func(r rest.Report) bool {
+		return !retrying(r.Health) && r.Edges[0].Rate > 0 && r.Totals.MemoryBytes > 0 && r.LastCheckpoint != nil
+	})
+}
+
+// rebalanceWarnings counts the warnings about rebalanced records.
+type rebalanceWarnings struct{ atomic.Int32 }
+
+func (w *rebalanceWarnings) Write(line []byte) (int, error) {
+	w.Add(int32(strings.Count(string(line), "lose their order")))
+	return len(line), nil
+}
+
+func TestEachStageHasItsOwnParallelism(t *testing.T) {
+	f := newFixture(t)
+	var warnings rebalanceWarnings
+	f.job.Logger = slog.New(slog.NewTextHandler(&warnings, nil))
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		return count(stream.AsyncMap(read(j, "in", newFeed(500).release(500)), "call", func(_ context.Context, r record) (record, error) { return r, nil }))
+	})
+	f.byStage = []int{1, 3, 2}
+	f.start().finish()
+	f.wantRows(counts, countsOf(500))
+	if n := warnings.Load(); n != 1 {
+		t.Errorf("%d warnings, want one for the edge to the asynchronous operator", n)
+	}
+}

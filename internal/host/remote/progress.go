@@ -1,0 +1,93 @@
+package remote
+
+import (
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/memory"
+)
+
+// progressEvery returns the number of metrics intervals between two reports of progress. It grows with
+// the job, because all reports pass through the one master.
+func progressEvery(parallelism map[string]int) int {
+	const reportsPerInterval, longest = 50, 5
+	subtasks := 0
+	for _, n := range parallelism {
+		subtasks += n
+	}
+	return min(1+subtasks/reportsPerInterval, longest)
+}
+
+// progress is the part of an observe.State that one subtask knows. Until the subtask is built, only
+// Retries is set.
+type progress struct {
+	// Retries are those of the subtask's operators, and those of its process that have no operator.
+	Retries   []health.Problem `json:",omitzero"`
+	Operators map[string]operatorProgress
+	Load      observe.Load
+	// Memory is that of the whole process, without ByOperator.
+	Memory memory.Usage
+}
+
+// operatorProgress is a copy of the stage.Metrics of an operator, with its drops and its memory.
+type operatorProgress struct {
+	In, Out, Late, Watermark int64               `json:",omitzero"`
+	Slowest                  *stage.SlowestSplit `json:",omitzero"`
+	Counters                 map[string]int64    `json:",omitempty"`
+	Gauges                   []gaugeValue        `json:",omitzero"`
+	Taps                     []tapCount          `json:",omitzero"`
+	DroppedLate, Skipped     int64               `json:",omitzero"`
+	// Memory is nil for an operator without keyed state.
+	Memory *int64 `json:",omitzero"`
+}
+
+type gaugeValue struct {
+	stage.GaugeID
+	Value int64
+}
+
+type tapCount struct {
+	stage.TapID
+	Records int64
+}
+
+// copyMetrics returns the metrics of the operator n of g.
+func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgress {
+	p := operatorProgress{
+		In: m.RecordsIn.Load(), Out: m.RecordsOut.Load(), Late: m.Late.Load(), Watermark: m.Watermark.Load(),
+		Slowest: m.Slowest.Load(), Counters: map[string]int64{},
+	}
+	m.Each(func(name string, value int64) { p.Counters[name] = value })
+	for id, value := range m.Gauges() {
+		p.Gauges = append(p.Gauges, gaugeValue{id, value})
+	}
+	for _, consumer := range g.Nodes {
+		for port, in := range consumer.Inputs {
+			if id := (stage.TapID{Consumer: consumer.ID, Port: port}); in.From == n {
+				p.Taps = append(p.Taps, tapCount{id, m.Tap(id).Records.Load()})
+			}
+		}
+	}
+	return p
+}
+
+// metrics is the inverse of copyMetrics.
+func (p operatorProgress) metrics() *stage.Metrics {
+	m := &stage.Metrics{}
+	m.RecordsIn.Store(p.In)
+	m.RecordsOut.Store(p.Out)
+	m.Late.Store(p.Late)
+	m.Watermark.Store(p.Watermark)
+	m.Slowest.Store(p.Slowest)
+	for name, value := range p.Counters {
+		m.Counter(name).Store(value)
+	}
+	for _, g := range p.Gauges {
+		m.SetGauge(g.GaugeID, g.Value)
+	}
+	for _, t := range p.Taps {
+		m.Tap(t.TapID).Records.Store(t.Records)
+	}
+	return m
+}
