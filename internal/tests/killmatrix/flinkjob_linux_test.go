@@ -105,9 +105,11 @@ func (f *flinkCluster) submit(t *testing.T, program, checkpointDir string, flags
 // abandon cancels a job that is still running, so that the next test finds the slots free and
 // nothing writes to the directories of this test while they are removed.
 func (j *flinkJob) abandon() {
-	if j.Failed() || len(j.cluster.children("")) > 0 {
+	// A job that restarts has no children for a moment.
+	active := func() bool { return !slices.Contains([]string{"", "FINISHED", "CANCELED", "FAILED"}, j.state()) }
+	if j.Failed() || len(j.cluster.children("")) > 0 || active() {
 		_ = j.cluster.call(http.MethodPatch, "/jobs/"+j.id+"?mode=cancel", nil, nil) // The job may have ended.
-		eventually(func() bool { return len(j.cluster.children("")) == 0 })
+		eventually(func() bool { return len(j.cluster.children("")) == 0 && !active() })
 	}
 }
 
