@@ -55,7 +55,7 @@ export function Lookup({ report }: { report: Report }) {
           </button>
         </form>
       ) : (
-        <InspectionOff />
+        <InspectionOff onFlink={"flink-dashboard" in report} />
       )}
       <Problem error={result.error} />
       {result.states === "" && <Empty>The key has no value.</Empty>}
