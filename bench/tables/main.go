@@ -27,14 +27,15 @@ func main() {
 	changes := flag.Int64("changes", 1e7, "number of changes after the insertions, even")
 	backend := flag.String("backend", "heap", "heap or lsm")
 	profile := flag.String("cpuprofile", "", "file for a CPU profile")
+	reads := flag.Int("reads", 0, "measure the cost and the latency of this many live reads per second")
 	flag.Parse()
-	if err := run(*orders, *changes, stream.StateBackend(*backend), *profile); err != nil {
+	if err := run(*orders, *changes, stream.StateBackend(*backend), *profile, *reads); err != nil {
 		fmt.Fprintln(os.Stderr, "tables:", err)
 		os.Exit(1)
 	}
 }
 
-func run(orders, changes int64, backend stream.StateBackend, profile string) error {
+func run(orders, changes int64, backend stream.StateBackend, profile string, reads int) error {
 	if orders <= 0 || orders%20 != 0 || changes < 0 || changes%2 != 0 {
 		return errors.New("-orders must be a positive multiple of 20, and -changes must be even")
 	}
@@ -48,6 +49,9 @@ func run(orders, changes int64, backend stream.StateBackend, profile string) err
 			return err
 		}
 		defer pprof.StopCPUProfile()
+	}
+	if reads > 0 {
+		return compareReads(orders, changes, backend, reads)
 	}
 	dir, err := os.MkdirTemp("", "tables")
 	if err != nil {

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"runtime"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
+)
+
+// liveSource has an empty initial load, so that the view answers during the whole run.
+type liveSource struct{ *datagen.Sequence[event] }
+
+type liveReader struct {
+	connector.Reader[event, datagen.Split]
+}
+
+func (s liveSource) NewReader(ctx connector.ReaderContext) (connector.Reader[event, datagen.Split], error) {
+	r, err := s.Sequence.NewReader(ctx)
+	return liveReader{r}, err
+}
+
+func (liveReader) InitialBacklog() (int64, bool) { return 0, true }
+
+// compareReads runs the saturated job three times each without and with reads, and compares the medians.
+func compareReads(orders, changes int64, backend stream.StateBackend, perSecond int) error {
+	var rates [2][]float64
+	for i := range 6 {
+		rate, err := runServed(orders, changes, backend, i%2*perSecond)
+		if err != nil {
+			return err
+		}
+		rates[i%2] = append(rates[i%2], rate)
+	}
+	slices.Sort(rates[0])
+	slices.Sort(rates[1])
+	fmt.Printf("%d reads/s cost %.1f %% of the rate\n", perSecond, 100*(1-rates[1][1]/rates[0][1]))
+	return nil
+}
+
+func runServed(orders, changes int64, backend stream.StateBackend, perSecond int) (rate float64, err error) {
+	dir, err := os.MkdirTemp("", "tables")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	runtime.GC()
+	n, start, cpu, view := orders+orders/10+changes, time.Now(), cpuTime(), table.NewView[string, revenue]()
+	job, err := runner.Start(context.Background(), "tables", func(j *stream.Job) {
+		j.Parallelism(2)
+		j.StateBackend(backend)
+		j.Checkpoints(checkpoint.Options{Dir: dir, Interval: 5 * time.Second})
+		source := liveSource{datagen.Source(n, func(i int64) event { return generate(i, orders, n/2) })}
+		table.Serve(query(stream.From(j, "source", source)), "view", view)
+	})
+	if err != nil {
+		return 0, err
+	}
+	var r reads
+	if perSecond > 0 {
+		r.issue(view, time.Second/time.Duration(perSecond), job.Done())
+	}
+	if err := errors.Join(job.Wait(), r.err); err != nil {
+		return 0, err
+	}
+	seconds := time.Since(start).Seconds()
+	fmt.Printf("rate=%.0f/s cpu=%.2fus reads=%.0f/s", float64(n)/seconds, float64(cpuTime()-cpu)/1e3/float64(n), float64(len(r.took))/seconds)
+	if len(r.took) > 0 {
+		fmt.Printf(" refused=%d p50=%v p99=%v p99-from-due=%v", r.refused, percentile(r.took, 50), percentile(r.took, 99), percentile(r.sinceDue, 99))
+	}
+	fmt.Println()
+	return float64(n) / seconds, nil
+}
+
+// reads holds the latencies of the answered reads. sinceDue includes the wait of the caller for a core.
+type reads struct {
+	mu             sync.Mutex
+	took, sinceDue []time.Duration
+	refused        int
+	err            error
+}
+
+// issue starts one read per interval, each on its own goroutine, so that slow reads do not lower the load.
+func (r *reads) issue(view *table.View[string, revenue], interval time.Duration, done <-chan struct{}) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	names := regionNames()
+	for i, start := 0, time.Now(); ; i++ {
+		due := start.Add(time.Duration(i) * interval)
+		select {
+		case <-done:
+			return
+		default:
+			time.Sleep(time.Until(due))
+		}
+		running.Go(func() { r.read(view, names[i%regions], due) })
+	}
+}
+
+func (r *reads) read(view *table.View[string, revenue], key string, due time.Time) {
+	begin := time.Now()
+	_, _, err := view.Get(context.Background(), key)
+	end := time.Now()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch {
+	case err == nil:
+		r.took, r.sinceDue = append(r.took, end.Sub(begin)), append(r.sinceDue, end.Sub(due))
+	case errors.Is(err, state.ErrTooManyReads):
+		r.refused++
+	case !errors.Is(err, state.ErrNotReady):
+		r.err = err
+	}
+}
+
+func percentile(all []time.Duration, p int) time.Duration {
+	slices.Sort(all)
+	return all[len(all)*p/100].Round(time.Microsecond)
+}
+
+// cpuTime returns the CPU time of the process in nanoseconds.
+func cpuTime() int64 {
+	var use syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &use) // It fails only for invalid arguments.
+	return use.Utime.Nano() + use.Stime.Nano()
+}
