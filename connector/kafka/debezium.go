@@ -90,7 +90,7 @@ func (d *debeziumDecoder[K, V]) decodeRow(r *kgo.Record) (*V, error) {
 		return nil, nil
 	case event.After == nil || event.Op != "c" && event.Op != "r" && event.Op != "u":
 		return nil, envelopeError(event.Op)
-	case containsPlaceholder(data) && holdsPlaceholder(event.After):
+	case holdsPlaceholder(data, event.After):
 		return nil, errPlaceholder
 	}
 	return event.After, nil
@@ -153,21 +153,31 @@ func checkKeyColumns(data []byte, key any) (matched bool, _ error) {
 	return matched, nil
 }
 
-// Debezium writes the placeholder for a large value that an update has not changed. JSON has bytes in Base64.
+// Debezium writes the placeholder for a large value that an update has not changed. The form depends on
+// the column: bytes are in Base64, an array of UUIDs has the placeholder's hash, and an array of numbers
+// has one element for each byte.
 const (
 	placeholder       = "__debezium_unavailable_value"
 	placeholderBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
+	placeholderUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
+	// These two are the first ten numbers, in JSON and in Avro.
+	placeholderNumbers = "[95,95,100,101,98,101,122,105,117,109,"
+	placeholderVarints = "\xbe\x01\xbe\x01\xc8\x01\xca\x01\xc4\x01\xca\x01\xf4\x01\xd2\x01\xea\x01\xda\x01"
 )
 
 var errPlaceholder = errors.New("the row holds the placeholder " + placeholder + " in place of a large value that the update has not changed; " +
 	"run ALTER TABLE … REPLICA IDENTITY FULL in PostgreSQL, or remove the column's field from the row type")
 
-func containsPlaceholder(data []byte) bool {
-	return bytes.Contains(data, []byte(placeholder)) || bytes.Contains(data, []byte(placeholderBase64))
+func containsAny(data []byte, texts ...string) bool {
+	return slices.ContainsFunc(texts, func(s string) bool { return bytes.Contains(data, []byte(s)) })
 }
 
-// holdsPlaceholder reports whether the placeholder of a record is the value of a field of its row.
-func holdsPlaceholder(row any) bool {
-	data, err := json.Marshal(row)
-	return err != nil || bytes.Contains(data, []byte(`"`+placeholder+`"`)) || bytes.Contains(data, []byte(`"`+placeholderBase64+`"`))
+// holdsPlaceholder reports whether the placeholder is the value of a field of row, which stems from data.
+func holdsPlaceholder(data []byte, row any) bool {
+	if !containsAny(data, placeholder, placeholderBase64, placeholderUUID, placeholderNumbers, placeholderVarints) {
+		return false
+	}
+	const hstore = `"{\"` + placeholder + `\":`
+	fields, err := json.Marshal(row)
+	return err != nil || containsAny(fields, `"`+placeholder+`"`, `"`+placeholderBase64+`"`, `["`+placeholderUUID+`"]`, placeholderNumbers, hstore)
 }

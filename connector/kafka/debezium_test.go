@@ -16,6 +16,7 @@ func describeEvent(t *testing.T, key, value string) string {
 	type row struct {
 		Name  string
 		Photo []byte
+		List  []any
 	}
 	d := newDebeziumDecoder(t.Context(), codec.JSON[id](), codec.JSON[Debezium[row]]())
 	u, err := d.decode(&kgo.Record{Key: append([]byte(nil), key...), Value: append([]byte(nil), value...)})
@@ -58,6 +59,9 @@ func TestDebeziumEvents(t *testing.T) {
 		{"", `{"op":"t"}`, "was truncated"},
 		{key, `{"op":"u","after":{"name":"` + placeholder + `"}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"photo":"` + base64.StdEncoding.EncodeToString([]byte(placeholder)) + `"}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"list":` + strings.ReplaceAll(fmt.Sprint([]byte(placeholder)), " ", ",") + `}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"list":["` + placeholderUUID + `"]}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"name":"{\"` + placeholder + `\":\"` + placeholder + `\"}"}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"name":"ann","unread":"` + placeholder + `"}}`, "set 1 ann"},
 	} {
 		if got := describeEvent(t, c[0], c[1]); !strings.Contains(got, c[2]) {

@@ -26,7 +26,9 @@ func TableSource[K comparable, V any](topic string, keys codec.Codec[K], values 
 				return u, err
 			}
 			u.Value = new(V)
-			*u.Value, err = value.decode(r, r.Value)
+			if *u.Value, err = value.decode(r, r.Value); err == nil && holdsPlaceholder(r.Value, u.Value) {
+				err = errPlaceholder // Debezium's ExtractNewRecordState passes it on.
+			}
 			return u, err
 		}
 	})
