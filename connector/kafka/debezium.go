@@ -6,10 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
@@ -43,16 +40,14 @@ func DebeziumSource[K comparable, V any](topic string, keys codec.Codec[K], valu
 }
 
 type debeziumDecoder[K comparable, V any] struct {
-	key      *partDecoder[K]
+	key      *keyDecoder[K]
 	value    *partDecoder[Debezium[V]]
 	wrappers codec.Codec[schemaWrapper]
-	// keysMatch is true once checkKeyColumns has found a field for each column.
-	keysMatch bool
 }
 
 func newDebeziumDecoder[K comparable, V any](ctx context.Context, keys codec.Codec[K], values codec.Codec[Debezium[V]]) *debeziumDecoder[K, V] {
 	return &debeziumDecoder[K, V]{
-		key: newPartDecoder(ctx, keys, keySchemaHeader), value: newPartDecoder(ctx, values, valueSchemaHeader),
+		key: newKeyDecoder(ctx, keys, true), value: newPartDecoder(ctx, values, valueSchemaHeader),
 		wrappers: codec.JSON[schemaWrapper](),
 	}
 }
@@ -66,10 +61,7 @@ func (d *debeziumDecoder[K, V]) decode(r *kgo.Record) (u connector.Upsert[K, V],
 	if d.key.isJSON() {
 		data = unwrap(d.wrappers, data)
 	}
-	var zero K
-	if u.Key, err = d.key.decodeKey(r, data); err == nil && d.key.isJSON() && (!d.keysMatch || u.Key == zero) {
-		d.keysMatch, err = checkKeyColumns(data, u.Key)
-	}
+	u.Key, err = d.key.decodeKey(r, data)
 	return u, err
 }
 
@@ -126,31 +118,6 @@ func unwrap(wrappers codec.Codec[schemaWrapper], data []byte) []byte {
 		return data
 	}
 	return w.Payload
-}
-
-// checkKeyColumns returns an error if decoding has lost a column of a key, which would merge rows. A
-// column that is zero may have a field that encoding omits, so it only makes matched false.
-func checkKeyColumns(data []byte, key any) (matched bool, _ error) {
-	var columns, kept map[string]any
-	encoded, _ := json.Marshal(key) // Only keys that are objects can be compared.
-	_, _ = json.Unmarshal(data, &columns), json.Unmarshal(encoded, &kept)
-	if columns == nil || kept == nil {
-		return true, nil
-	}
-	names, allNull, matched := slices.Collect(maps.Keys(kept)), true, true
-	for name, v := range columns {
-		allNull = allNull && v == nil
-		if slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {
-			continue
-		}
-		if matched = false; v != nil && !reflect.ValueOf(v).IsZero() {
-			return false, fmt.Errorf("the key has the column %q, for which %T has no field; add a field with the tag json:%[1]q", name, key)
-		}
-	}
-	if allNull {
-		return false, errNoKey
-	}
-	return matched, nil
 }
 
 // Debezium writes the placeholder for a large value that an update has not changed. The form depends on

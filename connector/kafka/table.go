@@ -2,8 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,12 +13,13 @@ import (
 )
 
 // TableSource returns a source for table.From that reads a compacted topic. A record sets the row of
-// its key, and a tombstone or the null of JSON deletes it. A record without a key is undecodable.
+// its key, and a tombstone or the null of JSON deletes it. A record without a key, a JSON key with a
+// member that K lacks, and a row with Debezium's placeholder for an unavailable value are undecodable.
 // All records of a key must be in one partition. The options are those of [Source], except for the two
 // about tombstones.
 func TableSource[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SourceOption) *TopicSource[connector.Upsert[K, V]] {
 	return newTableSource(topic, keys != nil && values != nil, opts, func(ctx context.Context) upsertDecoder[K, V] {
-		key, value := newPartDecoder(ctx, keys, keySchemaHeader), newPartDecoder(ctx, values, valueSchemaHeader)
+		key, value := newKeyDecoder(ctx, keys, false), newPartDecoder(ctx, values, valueSchemaHeader)
 		return func(r *kgo.Record) (u connector.Upsert[K, V], err error) {
 			if u.Key, err = key.decodeKey(r, r.Key); err != nil || value.isNull(r.Value) {
 				return u, err
@@ -108,19 +107,6 @@ func (d *partDecoder[T]) decode(r *kgo.Record, data []byte) (T, error) {
 		d.sampler.Observe(data)
 	}
 	return v, err
-}
-
-var errNoKey = errors.New("the record has no key, which a row of a table needs; produce the records with keys " +
-	"(for Debezium, give the table a primary key or set message.key.columns), or read the topic with kafka.Source and table.Latest")
-
-func (d *partDecoder[T]) decodeKey(r *kgo.Record, data []byte) (key T, err error) {
-	if d.isNull(data) {
-		return key, errNoKey
-	}
-	if key, err = d.decode(r, data); err != nil {
-		err = fmt.Errorf("key: %w", err)
-	}
-	return key, err
 }
 
 // TableSink returns a sink for table.To that writes each row under its key, and a tombstone for a

@@ -1,0 +1,97 @@
+//go:build long
+
+package tables
+
+import (
+	"bytes"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sr"
+	"github.com/twmb/franz-go/pkg/sr/srfake"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/kafka/registry"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+)
+
+// topic is the topic "rows" on a broker of its own.
+type topic struct {
+	*testing.T
+	addr   string
+	client *kgo.Client
+	admin  *kadm.Client
+}
+
+func newTopic(t *testing.T, policy string) topic {
+	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
+	must(t, err)
+	t.Cleanup(fake.Close)
+	client, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.DefaultProduceTopic("rows"))
+	must(t, err)
+	t.Cleanup(client.Close)
+	admin := kadm.NewClient(client)
+	_, err = admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": &policy, "delete.retention.ms": new("3600000")}, "rows")
+	must(t, err)
+	return topic{t, fake.ListenAddrs()[0], client, admin}
+}
+
+func (t topic) put(r *kgo.Record) { must(t.T, t.client.ProduceSync(t.Context(), r).FirstErr()) }
+
+type primaryKey struct{ ID int64 }
+
+// read reads the topic to its end, and returns the job's log.
+func (t topic) read(keys codec.Codec[primaryKey], start kafka.Position) (string, error) {
+	var log bytes.Buffer
+	source := kafka.TableSource("rows", keys, codec.JSON[item](), kafka.Brokers(t.addr), kafka.StartAt(start), kafka.Until(kafka.Latest()))
+	err := runner.Run(t.Context(), "read", func(j *stream.Job) {
+		stream.To(stream.From(j, "in", source), "out", connector.Discard[connector.Upsert[primaryKey, item]]())
+	}, runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+	return log.String(), err
+}
+
+func (t topic) wantWarning(keys codec.Codec[primaryKey], start kafka.Position, text string, want bool) {
+	t.Helper()
+	log, err := t.read(keys, start)
+	if must(t.T, err); strings.Contains(log, text) != want {
+		t.Errorf("the log should have %q: %t\n%s", text, want, log)
+	}
+}
+
+func TestPlainRowsThatWouldBeMisreadAreRefused(t *testing.T) {
+	t.Parallel()
+	for _, c := range [][3]string{
+		{`{"id":1,"tenant":2}`, "{}", `the column "tenant"`},
+		{`{"schema":{},"payload":{"id":2}}`, "{}", "schemas.enable=false"},
+		{`{"id":1}`, `{"text":"__debezium_unavailable_value"}`, "REPLICA IDENTITY FULL"},
+	} {
+		rows := newTopic(t, "compact")
+		rows.put(kgo.KeyStringRecord(`{}`, "{}"))
+		rows.put(kgo.KeyStringRecord(`{"id":1}`, "{}"))
+		rows.put(kgo.KeyStringRecord(c[0], c[1]))
+		_, err := rows.read(codec.JSON[primaryKey](), kafka.Earliest())
+		expect.Error(t, err, "at offset 2", c[2])
+	}
+}
+
+func TestWarningAboutMergedAvroKeys(t *testing.T) {
+	t.Parallel()
+	rows, fake := newTopic(t, "compact"), srfake.New()
+	defer fake.Close()
+	fake.SeedSchema("rows-key", 1, 1, sr.Schema{Schema: `{"type":"record","name":"Key","fields":[{"name":"id","type":"int"},{"name":"tenant","type":"int"}]}`})
+	r, err := registry.New(sr.URLs(fake.URL()))
+	must(t, err)
+	keys, err := registry.Avro[primaryKey](r)
+	must(t, err)
+	for _, tenant := range []byte{2, 2, 4} {
+		rows.put(&kgo.Record{Key: []byte{0, 0, 0, 0, 1, 2, tenant}})
+		rows.wantWarning(keys, kafka.Earliest(), "the same primary key", tenant == 4)
+	}
+}
