@@ -83,7 +83,7 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 		return int(a.number) - int(b.number)
 	})
 	found.found, err = d.splits(ctx, topics, parts, started)
-	if err == nil && !started && d.config.start.kind == timestamp {
+	if err == nil && !started && (d.config.start.kind == timestamp || d.config.table) {
 		found.truncated, err = resolver{adm: d.adm}.truncated(ctx, found.found)
 	}
 	return found, err

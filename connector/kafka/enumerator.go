@@ -107,7 +107,10 @@ func (e *enumerator) discovered(result any, err error) error {
 	if err := e.checkTopics(d); err != nil {
 		return err
 	}
-	if len(d.truncated) > 0 {
+	if len(d.truncated) > 0 && e.config.table {
+		e.ctx.Logger().Warn("kafka has deleted the oldest records of the table's topic, so the table may lack rows; set cleanup.policy=compact, and write all rows again",
+			"partitions", d.truncated)
+	} else if len(d.truncated) > 0 {
 		e.ctx.Logger().Warn("kafka has deleted all records before the start position, and perhaps later records, so the first results may be incomplete; start at a time within the topic's retention",
 			"position", e.config.start.String(), "partitions", d.truncated)
 	}

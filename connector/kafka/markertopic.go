@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,19 +87,11 @@ func (m markerTopic) warnOfFewReplicas(ctx context.Context, log *slog.Logger, ou
 }
 
 func (m markerTopic) checkPolicy(ctx context.Context, adm *kadm.Client) error {
-	described, err := adm.DescribeTopicConfigs(ctx, m.name)
+	settings, err := topicSettings(ctx, adm, m.name)
 	if err != nil {
 		return err
 	}
-	topic, err := described.On(m.name, nil)
-	if err = errors.Join(err, topic.Err); err != nil {
-		return err
-	}
-	var policy string
-	if i := slices.IndexFunc(topic.Configs, func(c kadm.Config) bool { return c.Key == "cleanup.policy" }); i >= 0 {
-		policy = topic.Configs[i].MaybeValue()
-	}
-	if policy != "compact" {
+	if policy := settings["cleanup.policy"]; policy != "compact" {
 		return connector.Fatal(fmt.Errorf("it has cleanup.policy=%s, so retention would delete markers and output would be repeated; "+
 			"set cleanup.policy=compact on the topic, or choose another topic with kafka.MarkerTopic", policy))
 	}

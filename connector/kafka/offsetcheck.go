@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // MissingOffsetError reports that the next offset of a source does not exist, because retention has
@@ -83,7 +87,40 @@ func (a offsetChecker) checkOnce(ctx context.Context, splits []Split) ([]Split, 
 			return nil, err
 		}
 	}
+	for _, s := range admitted {
+		if a.config.table && starts[s.partition()] < s.Next && s.Next < stable[s.partition()] {
+			a.checkTombstones(ctx, s)
+		}
+	}
 	return admitted, nil
+}
+
+// checkTombstones warns if compaction may have removed unread tombstones of a table's split.
+func (a offsetChecker) checkTombstones(ctx context.Context, s Split) {
+	log := health.Logger(a.counter.Context())
+	switch kept, err := a.tombstonesKeptFrom(ctx, s.partition()); {
+	case ctx.Err() != nil:
+	case err != nil:
+		log.Warn("the source cannot check whether the table has missed deletions; allow DescribeConfigs on the topic", "topic", s.Topic, "error", err)
+	case s.Next < kept:
+		log.Warn("the table resumes at records that are compacted or older than delete.retention.ms, so it may keep deleted rows; "+
+			"if the job was stopped or behind for that long, empty the destination and start with --fresh",
+			"partition", s.partition().String(), "offset", s.Next)
+	}
+}
+
+// tombstonesKeptFrom returns the offset from which no tombstone is old enough to be removed.
+func (a offsetChecker) tombstonesKeptFrom(ctx context.Context, p partition) (int64, error) {
+	settings, err := topicSettings(ctx, a.adm, p.topic)
+	if err != nil || !strings.Contains(settings["cleanup.policy"], "compact") {
+		return 0, err
+	}
+	retention, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64)
+	if err != nil {
+		return 0, fmt.Errorf("delete.retention.ms: %w", err)
+	}
+	offsets, err := resolver{adm: a.adm}.after(ctx, time.Now().UnixMilli()-retention, []partition{p})
+	return offsets[p], err
 }
 
 // reposition applies the MissingOffset policy to a split whose next offset does not exist. A split

@@ -201,3 +201,17 @@ func (ts *targets) readLimits(name string) (l limits, unreadable, err error) {
 	}
 	return parseLimits(settings, ts.apis.isKafka4()), unreadable, nil
 }
+
+// topicSettings returns the settings of a topic by name. It does not retry.
+func topicSettings(ctx context.Context, adm *kadm.Client, name string) (map[string]string, error) {
+	described, err := adm.DescribeTopicConfigs(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	topic, err := described.On(name, nil)
+	settings := map[string]string{}
+	for _, c := range topic.Configs {
+		settings[c.Key] = c.MaybeValue()
+	}
+	return settings, errors.Join(err, topic.Err)
+}

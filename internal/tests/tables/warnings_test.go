@@ -4,9 +4,12 @@ package tables
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -20,6 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 )
 
 // topic is the topic "rows" on a broker of its own.
@@ -94,4 +98,69 @@ func TestWarningAboutMergedAvroKeys(t *testing.T) {
 		rows.put(&kgo.Record{Key: []byte{0, 0, 0, 0, 1, 2, tenant}})
 		rows.wantWarning(keys, kafka.Earliest(), "the same primary key", tenant == 4)
 	}
+}
+
+func TestWarningsAboutRemovedRecords(t *testing.T) {
+	t.Parallel()
+	keys, now := codec.JSON[primaryKey](), time.Now()
+	for _, policy := range []string{"compact", "delete"} {
+		rows := newTopic(t, policy)
+		times := []time.Time{now.Add(-3 * time.Hour), now.Add(-2 * time.Hour), now}
+		for _, at := range times {
+			rows.put(&kgo.Record{Key: []byte(`{"id":1}`), Timestamp: at})
+		}
+		for offset, at := range times {
+			rows.wantWarning(keys, kafka.Timestamp(at), "may keep deleted rows", offset == 1 && policy == "compact")
+		}
+		if policy == "delete" {
+			rows.wantWarning(keys, kafka.Earliest(), "may lack rows", false)
+			_, err := rows.admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "rows", At: 1}}.Offsets())
+			must(t, err)
+			rows.wantWarning(keys, kafka.Earliest(), "may lack rows", true)
+		}
+	}
+}
+
+type lineWriter func(line string)
+
+func (w lineWriter) Write(line []byte) (int, error) {
+	w(string(line))
+	return len(line), nil
+}
+
+// runUntil runs a table job that calls onRow for each row, until the job logs the text.
+func (t topic) runUntil(text string, onRow func(), opts ...runner.Option) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	log := slog.New(slog.NewTextHandler(lineWriter(func(line string) {
+		if strings.Contains(line, text) {
+			cancel()
+		}
+	}), nil))
+	source := kafka.TableSource("rows", codec.JSON[int64](), codec.JSON[item](), kafka.Brokers(t.addr), kafka.DiscoverEvery(20*time.Millisecond))
+	err := runner.Run(ctx, "warn", func(j *stream.Job) {
+		table.To(table.Filter(table.From(j, "in", source), func(int64, item) bool {
+			onRow()
+			return true
+		}), "out", connector.Discard[upsert]())
+	}, append(opts, runner.WithLogger(log))...)
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		t.Errorf("the job has not logged %q, and has ended with %v", text, err)
+	}
+}
+
+func TestWarningsOfARunningTable(t *testing.T) {
+	t.Parallel()
+	rows := newTopic(t, "compact")
+	rows.put(kgo.KeyStringRecord("1", "{}"))
+	rows.runUntil("takes no periodic checkpoints", func() {})
+	rows.runUntil("has new partitions", func() {
+		if _, err := rows.admin.CreatePartitions(t.Context(), 1, "rows"); err != nil {
+			t.Error(err)
+		}
+	})
+	dir := runner.WithOption("execution.checkpointing.dir", t.TempDir())
+	rows.runUntil("takes no periodic checkpoints", func() {}, dir)
+	rows.runUntil("starts without state", func() {}, dir, runner.WithFresh())
 }
