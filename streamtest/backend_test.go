@@ -216,3 +216,15 @@ func TestLateRecordsAndCountersWithTwoInputs(t *testing.T) {
 		}
 	})
 }
+
+func TestLSMSnapshotsPassThroughSeveralHarnesses(t *testing.T) {
+	opts := []streamtest.Option{streamtest.Backend(stream.LSM)}
+	for round := range 4 {
+		h, _ := holding(t, opts...)
+		for _, key := range []string{"a", "b", "c"} {
+			h.PushAt(at(1), key)
+			h.Expect(fmt.Sprint(key, round+1))
+			opts = append(opts[:1], streamtest.From(h.Snapshot()))
+		}
+	}
+}

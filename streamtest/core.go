@@ -141,7 +141,10 @@ func (c *core) guarded(do func() error) error {
 // start starts an attempt, from the snapshot if it is not nil.
 func (c *core) start(from *Snapshot) {
 	c.t.Helper()
-	c.starts++
+	if c.starts++; from != nil {
+		// The names of shared files hold the attempt, and must differ from those in another harness's snapshot.
+		c.starts = max(c.starts, from.attempt+1)
+	}
 	o := embedded.SteppedOptions{
 		Parallelism: c.opts.parallelism, MaxParallelism: c.opts.maxParallelism, Attempt: c.starts,
 		Blobs: c.blobs, Now: func() int64 { return c.clock.millis }, Logger: logger(c.t),

@@ -10,6 +10,8 @@ type Snapshot struct {
 	// of a Harness fills both elements.
 	ended [2]bool
 	clock clock
+	// attempt is the number of the attempt that took the snapshot.
+	attempt int64
 }
 
 // Snapshot takes a snapshot by sending a barrier through all operators. The harness keeps running,
@@ -23,7 +25,7 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 		stored, err = h.core.run.Snapshot(h.core.snapshots)
 		return err
 	})
-	s := &Snapshot{stored: *stored, clock: h.core.clock}
+	s := &Snapshot{stored: *stored, clock: h.core.clock, attempt: h.core.starts}
 	for i := range s.ended {
 		s.ended[i] = h.core.inputs[min(i, len(h.core.inputs)-1)].ended
 	}
