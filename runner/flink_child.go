@@ -13,6 +13,8 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -141,6 +143,13 @@ func (p *program) prepareChild(shipped *shippedJob) (*job, error) {
 		return nil, err
 	}
 	return j, j.configErr
+}
+
+// mayUseKafka is false if the program was built without the Kafka client. The job's graph cannot
+// prove that, because a connector may wrap another. Some build tools record no modules.
+func mayUseKafka(build *debug.BuildInfo, known bool) bool {
+	return !known || len(build.Deps) == 0 ||
+		slices.ContainsFunc(build.Deps, func(m *debug.Module) bool { return m.Path == "github.com/twmb/franz-go" })
 }
 
 func (p *program) serveChild(ctx context.Context, role, dir string, memory int64, shipped *shippedJob) error {

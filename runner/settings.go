@@ -100,7 +100,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 		values.Apply(config.Code, codeEntries(described.Options())),
 		values.Apply(config.Code, s.calls),
 		values.Apply(config.Flag, s.flags),
-		values.ClusterEnviron(s.clusterEnviron, sinkIDs(g)))
+		values.ClusterEnviron(s.clusterEnviron, sinkIDs(g), mayUseKafka(debug.ReadBuildInfo())))
 	values.Resolve()
 	parallelism := runtime.GOMAXPROCS(0)
 	if s.onFlink {

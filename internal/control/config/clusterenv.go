@@ -15,11 +15,12 @@ func SecretFile(key string) string {
 }
 
 // ClusterEnviron applies the variables of a Flink cluster. Call it after the job's own layers, of
-// which the variables override only File. sinks holds the ids of the job's sinks.
+// which the variables override only File. sinks holds the ids of the job's sinks. mayUseKafka is false
+// only if the job certainly has no Kafka connector.
 //
 // All jobs of the cluster share the variables, so a variable that this job does not use is ignored
 // with a warning. Only an invalid value of an option that applies to the job is an error.
-func (s *Set) ClusterEnviron(environ, sinks []string) error {
+func (s *Set) ClusterEnviron(environ, sinks []string, mayUseKafka bool) error {
 	own := maps.Clone(s.values)
 	var entries []Entry
 	var errs []error
@@ -31,6 +32,8 @@ func (s *Set) ClusterEnviron(environ, sinks []string) error {
 		o := s.variables[name]
 		if reason := s.unusedOnCluster(name, o, sinks); reason != "" {
 			s.warnIgnored(name, reason)
+		} else if !mayUseKafka && strings.HasPrefix(o.Key, "kafka.") && !o.accepts(text) {
+			s.warnIgnored(name, "its value is invalid, and this program has no Kafka connector")
 		} else if layer := own[o.Key].Origin.Layer; layer == Default || layer == File {
 			entries = append(entries, Entry{Key: spelling(o, name), Text: text, Where: name})
 			errs = append(errs, s.checkVariable(o))
@@ -39,6 +42,12 @@ func (s *Set) ClusterEnviron(environ, sinks []string) error {
 	errs = append(errs, s.Apply(Environment, entries))
 	s.dropUnusedCredentials(own)
 	return errors.Join(errs...)
+}
+
+func (o *Option) accepts(text string) bool {
+	text = strings.TrimSpace(text)
+	_, err := o.Kind.parse(text)
+	return err == nil || o.special(text) != nil
 }
 
 func (s *Set) warnIgnored(variable, reason string) {

@@ -19,7 +19,7 @@ func onCluster(job, cluster string) (*Set, error) {
 		key, text, _ := strings.Cut(word, "=")
 		environ = append(environ, Env(key)+"="+text)
 	}
-	err := errors.Join(s.Apply(File, entries), s.ClusterEnviron(environ, []string{"out"}))
+	err := errors.Join(s.Apply(File, entries), s.ClusterEnviron(environ, []string{"out"}, true))
 	_, kafkaErr := s.Kafka()
 	return s, errors.Join(err, kafkaErr, s.CheckPostgres())
 }
@@ -75,6 +75,19 @@ func TestNoCombinationOfCredentialsStopsAJobWithoutThem(t *testing.T) {
 					t.Fatalf("%s: TLS is %t: %v", cluster, k.TLS, err)
 				}
 			}
+		}
+	}
+}
+
+func TestAnInvalidKafkaVariableStopsOnlyAJobWithKafka(t *testing.T) {
+	for _, key := range []string{KafkaProtocol, KafkaMechanism, KafkaBrokers, KafkaSourceMemory} {
+		environ := []string{Env(key) + "=a:b:c"}
+		if New().ClusterEnviron(environ, nil, true) == nil {
+			t.Errorf("a job with Kafka accepts %s", environ)
+		}
+		s := New()
+		if err := s.ClusterEnviron(environ, nil, false); err != nil || len(s.Warnings()) != 1 {
+			t.Errorf("%s without Kafka: %v; warnings: %q", environ, err, s.Warnings())
 		}
 	}
 }
