@@ -196,3 +196,24 @@ func TestStateMovesBetweenTheEmbeddedRunnerAndTheHost(t *testing.T) {
 		})
 	}
 }
+
+func TestTheClustersSavepointOverridesRestoreWithAWarning(t *testing.T) {
+	f, in := newFixture(t), newFeed(1000).release(250)
+	f.countAndSum(in)
+	e := f.start()
+	e.checkpoint()
+	f.must(e.Request(frame.Stop, savepointURL))
+	e.finish()
+
+	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	f.must(err)
+	defer log.Close()
+	f.job.Logger, f.job.Restore.Path = slog.New(slog.NewTextHandler(log, nil)), "save://bucket/other"
+	f.host.JobID, f.host.Savepoint = "second", savepointURL
+	in.release(in.end)
+	f.start().finish()
+	f.wantCountsAndSums(in.end)
+	if text, _ := os.ReadFile(log.Name()); !bytes.Contains(text, []byte("ignored=save://bucket/other savepoint="+savepointURL)) {
+		t.Errorf("the log does not name both savepoints:\n%s", text)
+	}
+}

@@ -110,7 +110,8 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 	}
 	m.job, m.log = job, job.Logger.With("job", job.Graph.Job)
 	if m.begin.recorded == 0 && replaced && (asked.Path != "" || asked.Fresh) {
-		m.log.Warn("ignoring -s and --fresh, because the cluster restores a savepoint or an earlier run of this job", "savepoint", m.begin.restored.savepoint)
+		m.log.Warn("ignoring --restore (-s) and --fresh, because the cluster restores a savepoint or an earlier run of this job; to apply them, start a new Flink job without a savepoint",
+			"ignored", asked.Path, "savepoint", m.begin.restored.savepoint, "rewind", job.Restore.Rewind)
 	}
 	m.health = health.NewMonitor(m.log)
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
