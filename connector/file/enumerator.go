@@ -135,6 +135,11 @@ func (e *enumerator) discovered(result any, err error) error {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
 	}
 	e.awaitAssignment(result.(listing), quiet)
+	if !e.started && e.config.every > 0 && len(e.writing) > 0 {
+		e.ctx.Logger().Warn("file source postpones files that were modified within the file.QuietFor period; "+
+			"they are not part of the initial load, so stream.LoadFirst and tables do not wait for them",
+			"files", len(e.writing), "where", e.config.withStorage(e.config.where()))
+	}
 	e.started, e.ready = true, true
 	return e.serveWaiting()
 }
