@@ -29,6 +29,12 @@ func (p *Plan) trackLoads() {
 			}
 		}
 	}
+	// Live reads wait in every stage whose sources are all awaited. This adds no awaited source.
+	for _, s := range p.Stages {
+		if len(s.Inputs) > 0 && !slices.ContainsFunc(s.Inputs, func(e CrossEdge) bool { return e.From.Load != LoadAwaited }) {
+			s.Load = LoadAwaited
+		}
+	}
 }
 
 // inputSources returns the sources of the node's first or second input.

@@ -28,7 +28,7 @@ type Stage struct {
 	// Outputs are the edges out of the stage, by consumer and port.
 	Outputs []CrossEdge
 	// Load is LoadAwaited or LoadWatched if an operator in or after the stage depends in that way on the
-	// stage's initial load.
+	// stage's initial load. It is also LoadAwaited if all inputs of the stage have that value.
 	Load Load
 }
 

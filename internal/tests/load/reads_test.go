@@ -266,3 +266,20 @@ func TestViewInAHarness(t *testing.T) {
 	_, err := view.GetCommitted(t.Context(), 1)
 	expect.Error(t, err, "needs checkpoints")
 }
+
+func TestStateBehindALoadingTableIsNotReady(t *testing.T) {
+	in, gate := streamtest.NewSource[int](t), jobtest.NewGate()
+	s := serve(t, func(j *stream.Job) {
+		prices := table.Latest(byKey(stream.Union(heldPrices(j, gate), in.Stream(j, "in"))), "latest")
+		table.Serve(prices, "view", nil)
+		changed := stream.Map(table.Changes(prices, "changes"), func(c table.Change[int, int]) int { return *c.New })
+		stream.To(stream.Reduce(byKey(changed), "highest", func(a, b int) int { return max(a, b) }), "out", collect.New[int]())
+	})
+	<-gate.Reached()
+	if _, err := s.Checkpoint(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.wantResponse("highest?key=2", 503, "initial load")
+	gate.Open()
+	wantFirstAnswer(t, 11, func() (int, bool, error) { return runner.Value[int](t.Context(), s.Handle, "highest", "value", 1) })
+}
