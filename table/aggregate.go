@@ -68,7 +68,7 @@ type openGroup[Acc any] struct {
 	exact bool
 }
 
-func (o *aggregateOp[K, G, V, Acc, R]) declare(r *state.Registry) {
+func (o *aggregateOp[K, G, V, Acc, R]) DeclareStates(r *state.Registry) {
 	o.rows = state.MapIn[K, V](r, "rows", o.stored...)
 	r.Fields()[0].SetDetail(o.kind, func(stored string) ([]change.Note, error) {
 		return []change.Note{change.Info.Notef("the aggregate changes from %s to %s, so all groups are computed again", stored, o.kind)}, nil

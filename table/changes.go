@@ -29,8 +29,10 @@ type changesOp[K comparable, V any] struct {
 	rows   storedRows[V]
 }
 
-func (o *changesOp[K, V]) declare(r *state.Registry) { o.rows = newStoredRows[V](r, "rows", o.stored) }
-func (o *changesOp[K, V]) Input() any                { return inputOf(&o.keyed, o.apply) }
+func (o *changesOp[K, V]) DeclareStates(r *state.Registry) {
+	o.rows = newStoredRows[V](r, "rows", o.stored)
+}
+func (o *changesOp[K, V]) Input() any { return inputOf(&o.keyed, o.apply) }
 
 func (o *changesOp[K, V]) apply(key K, _ uint32, in *row[K, V]) error {
 	old, changed, err := o.rows.replace(in.value())

@@ -35,7 +35,7 @@ type enrichOp[K comparable, A, B, R any] struct {
 	rows   storedRows[B]
 }
 
-func (o *enrichOp[K, A, B, R]) declare(r *state.Registry) {
+func (o *enrichOp[K, A, B, R]) DeclareStates(r *state.Registry) {
 	o.rows = newStoredRows[B](r, "rows", o.stored)
 }
 func (o *enrichOp[K, A, B, R]) Input() any { return o }

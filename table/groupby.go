@@ -58,7 +58,7 @@ type groupsOp[K, G comparable, V any] struct {
 	group state.Value[G]
 }
 
-func (o *groupsOp[K, G, V]) declare(r *state.Registry) {
+func (o *groupsOp[K, G, V]) DeclareStates(r *state.Registry) {
 	o.group = state.ValueIn[G](r, "group", keyOptions[G]()...)
 }
 

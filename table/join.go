@@ -67,7 +67,7 @@ type joinOp[K comparable, A, B, R any] struct {
 	right  storedRows[B]
 }
 
-func (o *joinOp[K, A, B, R]) declare(r *state.Registry) {
+func (o *joinOp[K, A, B, R]) DeclareStates(r *state.Registry) {
 	o.left, o.right = newStoredRows[A](r, "left", o.joiner.storedA), newStoredRows[B](r, "right", o.joiner.storedB)
 }
 

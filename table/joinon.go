@@ -84,7 +84,7 @@ type referencesOp[K, F comparable, A, B, R any] struct {
 	stamp     int64
 }
 
-func (o *referencesOp[K, F, A, B, R]) declare(r *state.Registry) {
+func (o *referencesOp[K, F, A, B, R]) DeclareStates(r *state.Registry) {
 	o.reference, o.sent = state.ValueIn[F](r, "reference", keyOptions[F]()...), state.ValueIn[int64](r, "sent")
 }
 
@@ -138,7 +138,7 @@ type matchOp[K, F comparable, A, B, R any] struct {
 	visited A
 }
 
-func (o *matchOp[K, F, A, B, R]) declare(r *state.Registry) {
+func (o *matchOp[K, F, A, B, R]) DeclareStates(r *state.Registry) {
 	o.left, o.right = state.MapIn[K, A](r, "left", o.joiner.storedA...), newStoredRows[B](r, "right", o.joiner.storedB)
 }
 
@@ -212,8 +212,10 @@ type resultsOp[K comparable, R any] struct {
 	newest state.Value[newest]
 }
 
-func (o *resultsOp[K, R]) declare(r *state.Registry) { o.newest = state.ValueIn[newest](r, "newest") }
-func (o *resultsOp[K, R]) Input() any                { return inputOf(&o.keyed, o.apply) }
+func (o *resultsOp[K, R]) DeclareStates(r *state.Registry) {
+	o.newest = state.ValueIn[newest](r, "newest")
+}
+func (o *resultsOp[K, R]) Input() any { return inputOf(&o.keyed, o.apply) }
 
 func (o *resultsOp[K, R]) apply(_ K, _ uint32, in *answer[K, R]) error {
 	n, err := o.newest.Get()

@@ -77,15 +77,15 @@ func second(e graph.Edge) graph.Edge {
 // keyedOperator is an operator that embeds keyed.
 type keyedOperator[K comparable] interface {
 	operator.KeyedOperator[K]
-	// declare declares the states, when the job is built and in each subtask.
-	declare(r *state.Registry)
-	prepare(declared *state.Registry, declare func(*state.Registry), sides operator.Sides)
+	// DeclareStates declares the states, when the job is built and in each subtask.
+	DeclareStates(r *state.Registry)
+	BindStates(declared *state.Registry, declare func(*state.Registry), sides operator.Sides)
 }
 
 // addKeyed adds a node with a keyed operator to the job.
 func addKeyed[K comparable](d declaration, n *graph.Node, newOperator func() keyedOperator[K]) *operator.Factory {
 	declared := state.NewRegistry(n.ID)
-	newOperator().declare(declared)
+	newOperator().DeclareStates(declared)
 	if _, err := keygroup.NewHasher[K](); err != nil {
 		d.Failf("operator %q: %w", n.ID, err)
 	} else if err := declared.Err(); err != nil {
@@ -93,7 +93,7 @@ func addKeyed[K comparable](d declaration, n *graph.Node, newOperator func() key
 	}
 	f := operator.NewKeyedFactory(operator.RegistryStates(declared), func(sides operator.Sides) operator.KeyedOperator[K] {
 		o := newOperator()
-		o.prepare(declared, o.declare, sides)
+		o.BindStates(declared, o.DeclareStates, sides)
 		return o
 	})
 	f.AcceptSide = func(tag string) error {
@@ -123,7 +123,7 @@ type keyed[K comparable, Out any] struct {
 	run int64
 }
 
-func (o *keyed[K, Out]) prepare(declared *state.Registry, declare func(*state.Registry), sides operator.Sides) {
+func (o *keyed[K, Out]) BindStates(declared *state.Registry, declare func(*state.Registry), sides operator.Sides) {
 	o.Outputs, o.registry, o.run = operator.NewOutputs[Out](sides), declared.Bind(&o.Cursor), rand.Int64()|1
 	declare(o.registry)
 }

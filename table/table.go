@@ -94,7 +94,7 @@ type latestOp[K comparable, In, V any] struct {
 	rows   storedRows[V]
 }
 
-func (o *latestOp[K, In, V]) declare(r *state.Registry) {
+func (o *latestOp[K, In, V]) DeclareStates(r *state.Registry) {
 	o.rows = newStoredRows[V](r, "rows", o.stored)
 }
 func (o *latestOp[K, In, V]) Input() any { return inputOf(&o.keyed, o.apply) }

@@ -60,7 +60,7 @@ type publishOp[K comparable, V any] struct {
 	search bool
 }
 
-func (o *publishOp[K, V]) declare(r *state.Registry) {
+func (o *publishOp[K, V]) DeclareStates(r *state.Registry) {
 	o.published, o.pending = newStoredRows[V](r, "rows", o.spec.stored), newStoredRows[V](r, "pending", o.spec.stored)
 	o.changed, o.unpublished = state.ValueIn[bool](r, "changed"), state.UnionListIn[bool](r, "unpublished")
 }

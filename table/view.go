@@ -62,7 +62,7 @@ type serveOp[K comparable, V any] struct {
 	rows   storedRows[V]
 }
 
-func (o *serveOp[K, V]) declare(r *state.Registry) {
+func (o *serveOp[K, V]) DeclareStates(r *state.Registry) {
 	o.rows = newStoredRows[V](r, servedState, o.stored)
 }
 func (o *serveOp[K, V]) Input() any { return inputOf(&o.keyed, o.apply) }

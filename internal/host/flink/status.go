@@ -89,7 +89,7 @@ func (c Client) currentAttempt(ctx context.Context, id string, job jobDetails, f
 			return job.describe(observe.Suspended, ""), nil
 		}
 		return job.describe(observe.Finished, ""), Explain(err)
-	case job.State == rest.Canceled || job.State == "CANCELLING": //nolint:misspell // The state is Flink's.
+	case job.State == rest.Canceled || job.State == "CANCELLING":
 		return job.describe(observe.Canceled, ""), nil
 	case job.State == rest.Failed || job.State == "FAILING":
 		return job.describe(observe.Failed, last.Message), nil

@@ -38,7 +38,7 @@ type service struct {
 func serve(t *testing.T, build func(*stream.Job), opts ...runner.Option) service {
 	t.Helper()
 	urls := make(chan string, 1)
-	log := slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+	log := slog.New(slog.NewTextHandler(new(strings.Builder), &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == "url" && len(urls) == 0 {
 			urls <- a.Value.String()
 		}
