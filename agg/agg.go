@@ -16,9 +16,13 @@ package agg
 // method must not keep acc or other after it returns. A result may point into the accumulator: if
 // the types make that possible, the engine passes Result a copy that the result may keep.
 //
-// An Aggregator may have two optional methods. Err() error reports invalid constructor arguments
+// An Aggregator may have three optional methods. Err() error reports invalid constructor arguments
 // when the job is built. Skipped(*Acc) int64 returns the number of inputs, such as NaN, that an
-// accumulator has ignored.
+// accumulator has ignored. Commutative() bool reports whether the result is the same for every order
+// of the records and of the merges. If it is, tumbling and sliding event-time windows without a
+// trigger may add records to partial accumulators before the shuffle, which relieves a hot key.
+// Counts, integer sums, Min, Max, Distinct and quantiles are commutative, and so are Fields and Pair
+// of these.
 //
 // Snapshots store the schemas of the types inside the accumulators of this package. That includes a
 // wrapper that holds such an Aggregator in a field and returns its Kind. Any other flat accumulator
@@ -30,8 +34,8 @@ type Aggregator[In, Acc, Out any] interface {
 	// Add folds one record into acc. An error fails the task.
 	Add(acc *Acc, in In) error
 	// Merge folds other into acc. It must not modify other. In a window, other holds later records
-	// than acc. Merge must be associative, because the engine may group the merges of a window in
-	// any way; it need not be commutative.
+	// than acc, unless the aggregator is commutative. Merge must be associative, because the engine may
+	// group the merges of a window in any way; it need not be commutative.
 	Merge(acc, other *Acc) error
 	// Result returns the result and must not modify acc. ok is false if there is no result, as for
 	// the average of no values.

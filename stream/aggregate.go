@@ -84,6 +84,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w
 	}
 	_, states, err := spec.newPanes()
 	d.check(err)
+	spec.aggregateBeforeShuffle(d.set.Inputs)
 	f := operator.NewKeyedFactory(states, func(sides operator.Sides) operator.KeyedOperator[K] {
 		return &aggregateOp[K, In, Acc, Mid, Out]{Outputs: operator.NewOutputs[Out](sides), spec: spec}
 	})
@@ -91,7 +92,8 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w
 }
 
 // AggregateAll is Aggregate for a stream without keys. The operator has one subtask, which receives
-// all records. For a large stream, aggregate by key first.
+// all records, unless they are aggregated before the shuffle; see [agg.Aggregator]. Otherwise aggregate
+// a large stream by key first.
 func AggregateAll[In, Acc, Mid, Out any](s Stream[In], id string, w window.Assigner,
 	a agg.Aggregator[In, Acc, Mid], emit func(w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
 	var keyed func(NoKey, window.Span, Mid) Out

@@ -23,3 +23,12 @@ func Key(hash, hot, keys uint64) int64 {
 // Scattered permutes [0, keys) so that consecutive numbers end up far apart. The multiplier is a
 // prime, and keys must not be a multiple of it.
 func Scattered(i, keys uint64) int64 { return int64(i * 2654435761 % keys) }
+
+// Single names the distribution of SingleKey.
+const Single = "single"
+
+// SingleKey maps 90 % of the hashes to the key 0, and the others evenly to [0, keys).
+func SingleKey(hash, keys uint64) int64 {
+	cold := (921 - int64(hash>>54)) >> 63 // A branch would cost more than the uniform generator does.
+	return int64(hash%keys) & cold
+}

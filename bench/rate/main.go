@@ -58,7 +58,7 @@ func main() {
 	flag.Int64Var(&f.keys, "keys", 1_000_000, "number of keys")
 	flag.Int64Var(&f.perMilli, "per-ms", 1000, "records per millisecond of event time; lower values cover a longer time span")
 	flag.IntVar(&f.parallelism, "parallelism", 2, "subtasks per operator")
-	flag.StringVar(&f.dist, "dist", "uniform", "key distribution: uniform, hot (90 % of the records on 1 % of the keys) or fixed (all records on 1 % of the keys)")
+	flag.StringVar(&f.dist, "dist", "uniform", "key distribution: uniform, hot (90 % of the records on 1 % of the keys), single (90 % on one key) or fixed (all records on 1 % of the keys)")
 	flag.BoolVar(&f.fill, "fill", false, "write each key once first; -records and the rate then count only the updates that follow")
 	flag.IntVar(&f.valueBytes, "value-bytes", 8, "size of the keyed job's state value: 8 or 100")
 	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "time between checkpoints (default: none; for Kafka jobs 1s, or 970ms with -rate)")
@@ -123,7 +123,7 @@ func run(ctx context.Context, f flags) error {
 	if strings.HasPrefix(f.job, "kafka-") {
 		return runKafka(ctx, f)
 	}
-	w := &workload{job: f.job, n: f.records, keys: f.keys, perMilli: f.perMilli, parallelism: f.parallelism, hot: dist.Hot[f.dist], fill: f.fill, valueBytes: f.valueBytes}
+	w := &workload{job: f.job, n: f.records, keys: f.keys, perMilli: f.perMilli, parallelism: f.parallelism, hot: dist.Hot[f.dist], single: f.dist == dist.Single, fill: f.fill, valueBytes: f.valueBytes}
 	j := stream.NewJob("rate-" + f.job)
 	if err := w.build(j); err != nil {
 		return err

@@ -32,8 +32,8 @@ func (f *flags) validate(extra []string) error {
 		return fmt.Errorf("-records %d: the first third is warm-up, so each of %d subtasks needs at least 3 records", f.records, f.parallelism)
 	case f.interval < 0:
 		return errors.New("-checkpoint-interval must not be negative")
-	case !known:
-		return fmt.Errorf("invalid -dist %q: want uniform, hot or fixed", f.dist)
+	case !known && f.dist != dist.Single:
+		return fmt.Errorf("invalid -dist %q: want uniform, hot, single or fixed", f.dist)
 	case f.valueBytes != 8 && f.valueBytes != wideBytes:
 		return fmt.Errorf("invalid -value-bytes %d: want 8 or %d", f.valueBytes, wideBytes)
 	case isKafka && !slices.Contains(kafkaJobs, f.job):

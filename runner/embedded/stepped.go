@@ -298,6 +298,8 @@ func (f *fifo) HasRoom() bool { return true }
 func (f *fifo) BatchLimit() int { return math.MaxInt }
 
 // BatchCapacity implements stage.Channel.
+func (f *fifo) Rejoined() int64 { return 0 }
+
 func (f *fifo) BatchCapacity(full int) int { return full }
 
 // Throttled implements stage.Channel.

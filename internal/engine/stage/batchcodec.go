@@ -100,6 +100,42 @@ func NewBatchCodec(g *graph.Graph, e graph.CrossEdge) (BatchCodec, error) {
 	for t, custom := range g.WireCodecs {
 		customs[t] = custom.(wire.Custom)
 	}
+	records, err := newBatchCodec(name, source, customs)
+	aggregating, ok := source.(interface{ partials() batchSource })
+	if err != nil || !ok {
+		return records, err
+	}
+	// Keys and accumulators need no codec of the user.
+	partials, err := newBatchCodec(name, aggregating.partials(), nil)
+	return aggregatingCodec{records, partials}, err
+}
+
+// aggregatingCodec holds the codecs of the records and of the partial aggregates of an AggregatingEdge.
+// A batch begins with the index of its codec.
+type aggregatingCodec [2]BatchCodec
+
+func (c aggregatingCodec) Signature() string { return c[0].Signature() + " or " + c[1].Signature() }
+
+func (c aggregatingCodec) Append(dst []byte, b Batch) ([]byte, error) {
+	var index byte
+	if HoldsPartials(b) {
+		index = 1
+	}
+	out, err := c[index].Append(append(dst, index), b)
+	if err != nil {
+		return dst, err
+	}
+	return out, nil
+}
+
+func (c aggregatingCodec) Decode(src []byte) (Batch, error) {
+	if len(src) == 0 || int(src[0]) >= len(c) {
+		return nil, fmt.Errorf("%w: invalid kind of batch", wire.ErrMalformed)
+	}
+	return c[src[0]].Decode(src[1:])
+}
+
+func newBatchCodec(name string, source batchSource, customs map[reflect.Type]wire.Custom) (BatchCodec, error) {
 	c := &batchCodec{edge: name, take: source.batches()}
 	c.typ = reflect.TypeOf(c.take())
 	times, _ := c.typ.Elem().FieldByName("Times")

@@ -40,4 +40,5 @@
 // timers fire, and async.go lets a barrier pass while an operator is not ready.
 // initialload.go tracks the end of the initial load, and pauses the input that waits for it.
 // badrecord.go names the record on which an operator fails, and divert.go sends it to an output.
+// preaggregate.go aggregates records before the shuffle.
 package stage

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -60,6 +61,10 @@ type HashEdge[K comparable, T any] struct {
 
 // NewWriter implements EdgeFactory.
 func (e HashEdge[K, T]) NewWriter(_ graph.Partition, targets []Channel, _, maxParallelism int) (Writer, error) {
+	return e.newWriter(targets, maxParallelism)
+}
+
+func (e HashEdge[K, T]) newWriter(targets []Channel, maxParallelism int) (*hashWriter[K, T], error) {
 	h, err := keygroup.NewHasher[K]()
 	if err != nil {
 		return nil, err
@@ -90,7 +95,7 @@ type hashWriter[K comparable, T any] struct {
 	limit  int
 	keys   []K
 	hashes []uint32
-	// groups has room for one more element than keys, which scatter reads but does not use.
+	// groups has room for one more element than a batch, which scatter reads but does not use.
 	groups []uint16
 }
 
@@ -109,19 +114,42 @@ func (w *hashWriter[K, T]) Receiver() any { return w }
 
 // Receive implements Receiver.
 func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
+	if err := w.hashKeys(b); err != nil {
+		return err
+	}
+	w.route(b, w.keys, w.hashes)
+	w.releaseKeys()
+	return nil
+}
+
+// hashKeys fills w.keys and w.hashes.
+func (w *hashWriter[K, T]) hashKeys(b *Rows[T]) error {
 	n := len(b.Vals)
 	if cap(w.keys) < n {
-		w.keys, w.hashes, w.groups = make([]K, n), make([]uint32, n), make([]uint16, n+1)
+		w.keys, w.hashes = make([]K, n), make([]uint32, n)
 	}
-	w.keys, w.hashes, w.groups = w.keys[:n], w.hashes[:n], w.groups[:n]
+	w.keys, w.hashes = w.keys[:n], w.hashes[:n]
 	if err := w.computeKeys(b); err != nil {
 		return err
 	}
 	w.hasher.HashAll(w.keys, w.hashes)
-	keygroup.Groups(w.hashes, len(w.laneOf), w.groups)
+	return nil
+}
+
+func (w *hashWriter[K, T]) releaseKeys() {
+	if w.free.pointers {
+		clear(w.keys)
+	}
+}
+
+// route copies each record into the batch of its target, and pushes the batches that become full.
+func (w *hashWriter[K, T]) route(b *Rows[T], keys []K, hashes []uint32) {
+	n := len(b.Vals)
+	w.groups = slices.Grow(w.groups[:0], n+1)[:n]
+	keygroup.Groups(hashes, len(w.laneOf), w.groups)
 	for i := 0; i < n; {
 		var l *lane
-		switch i, l = w.scatter(b, i); {
+		switch i, l = w.scatter(b, keys, hashes, i); {
 		case l == nil:
 		case l.limit == 0:
 			w.begin(l)
@@ -129,10 +157,6 @@ func (w *hashWriter[K, T]) Receive(b *Rows[T]) error {
 			w.push(l)
 		}
 	}
-	if w.free.pointers {
-		clear(w.keys)
-	}
-	return nil
 }
 
 // extractKeys computes the keys from the record *at on, and leaves the last record that it has tried
@@ -154,9 +178,9 @@ func (w *hashWriter[K, T]) extractKeys(vals []T, at *int) {
 // The loop calls nothing, so that its variables stay in registers. It loads addresses before its
 // stores, and the lane one record ahead, because a processor that does not speculate past stores
 // would otherwise wait for each of these loads in turn.
-func (w *hashWriter[K, T]) scatter(b *Rows[T], from int) (next int, stopped *lane) {
+func (w *hashWriter[K, T]) scatter(b *Rows[T], keys []K, hashes []uint32, from int) (next int, stopped *lane) {
 	vals, laneOf := b.Vals, w.laneOf
-	times, keys, hashes, following := b.Times[:len(vals)], w.keys[:len(vals)], w.hashes[:len(vals)], w.groups[1:len(vals)+1]
+	times, keys, hashes, following := b.Times[:len(vals)], keys[:len(vals)], hashes[:len(vals)], w.groups[1:len(vals)+1]
 	nextLane := laneOf[w.groups[from]]
 	for i := uint(from); i < uint(len(vals)); i++ {
 		l := nextLane

@@ -13,6 +13,7 @@ type recordingChannel struct{ elements []Element }
 
 func (l *recordingChannel) Push(e Element)             { l.elements = append(l.elements, e) }
 func (l *recordingChannel) BatchLimit() int            { return batchMax }
+func (l *recordingChannel) Rejoined() int64            { return 0 }
 func (l *recordingChannel) BatchCapacity(full int) int { return full }
 func (l *recordingChannel) Throttled() bool            { return false }
 func (l *recordingChannel) HasRoom() bool              { return len(l.elements) < 3 }

@@ -100,6 +100,8 @@ type Channel interface {
 	// Throttled reports whether, since the last call, the channel has lacked room because
 	// of the time that the consumer needs for the queued records.
 	Throttled() bool
+	// Rejoined returns the consumer's last argument of RejoinInput.Rejoin, or 0.
+	Rejoined() int64
 }
 
 // Input is the consumer's end.

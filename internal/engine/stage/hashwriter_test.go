@@ -19,6 +19,7 @@ type checkingChannel struct {
 	want   []string
 }
 
+func (c *checkingChannel) Rejoined() int64       { return 0 }
 func (c *checkingChannel) BatchCapacity(int) int { return 20 }
 
 func (c *checkingChannel) BatchLimit() int {

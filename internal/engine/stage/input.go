@@ -91,6 +91,7 @@ func (t *Task) pollInputs() (outcome, error) {
 }
 
 func (t *Task) receive(ch int, e Element) error {
+	t.rejoiners[ch].observe(t.Inputs[ch], e, t.combiner.Watermark())
 	switch e.Kind {
 	case Data:
 		if t.initial.second != graph.LoadIgnored {

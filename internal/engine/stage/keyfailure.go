@@ -96,6 +96,9 @@ type screen[K comparable, T any] struct {
 	to      KeyedReceiver[K, T]
 }
 
+// Partials implements PartialInput. The producer has checked the records of a partial aggregate.
+func (s *screen[K, T]) Partials() any { return s.to.(PartialInput).Partials() }
+
 var errUnstableKey = errors.New("the key function has failed or returned the zero key at first, and then returned another key; make it deterministic")
 
 // ReceiveKeyed implements KeyedReceiver. The task owns b, so the bad records are removed in place.

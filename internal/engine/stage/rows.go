@@ -80,6 +80,9 @@ func (b *KeyedRows[K, T]) Keyed() bool { return true }
 
 // DeliverTo implements Batch.
 func (b *KeyedRows[K, T]) DeliverTo(receiver any) error {
+	if b.holdsPartials() {
+		receiver = receiver.(PartialInput).Partials()
+	}
 	r, ok := receiver.(KeyedReceiver[K, T])
 	if !ok {
 		return fmt.Errorf("keyed batch of %T by %T cannot be delivered to %T", b.Vals, b.Keys, receiver)

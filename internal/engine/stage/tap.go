@@ -43,6 +43,9 @@ type Connection struct {
 	// The edge is Consumer.Inputs[Port].
 	Consumer *graph.Node
 	Port     int
+	// Restored is the time up to which windows may have fired in any subtask of Consumer before a
+	// restore, or math.MinInt64.
+	Restored int64
 }
 
 // connection is a Connection with the type of its records.

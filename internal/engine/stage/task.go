@@ -66,19 +66,20 @@ type TaskConfig struct {
 // call the Post methods.
 type Task struct {
 	TaskConfig
-	mail     mailbox
-	deferred []message // taken from mail but not handled yet
-	source   Source
-	heads    []any // the receiver of each input
-	blocked  []bool
-	ended    []bool
-	kept     []keptElement // by input: see readAhead
-	combiner *watermark.Combiner
-	align    *aligner
-	aligning int64
-	expected []expectedBarrier
-	next     int // input polled next
-	pacer    *Pacer
+	mail      mailbox
+	deferred  []message // taken from mail but not handled yet
+	source    Source
+	heads     []any // the receiver of each input
+	blocked   []bool
+	ended     []bool
+	kept      []keptElement // by input: see readAhead
+	rejoiners []rejoiner    // by input
+	combiner  *watermark.Combiner
+	align     *aligner
+	aligning  int64
+	expected  []expectedBarrier
+	next      int // input polled next
+	pacer     *Pacer
 	// interruptible is the first operator, or nil if it does not implement the interface.
 	interruptible Interruptible
 	// endAware is the first operator, or nil if it does not implement the interface. finalPending is
@@ -123,7 +124,7 @@ func NewTask(c TaskConfig) *Task {
 	t := &Task{TaskConfig: c, wm: math.MinInt64, align: newAligner(len(c.Inputs))}
 	t.mail.waker = c.Waker
 	t.blocked, t.ended, t.kept = make([]bool, len(c.Inputs)), make([]bool, len(c.Inputs)), make([]keptElement, len(c.Inputs))
-	t.combiner = watermark.NewCombiner(len(c.Inputs))
+	t.combiner, t.rejoiners = watermark.NewCombiner(len(c.Inputs)), make([]rejoiner, len(c.Inputs))
 	if s, ok := c.Operators[0].(Source); ok && len(c.Inputs) == 0 {
 		t.source = s
 		s.OnActive(func() { t.idleNext = false; t.setIdle(false) })

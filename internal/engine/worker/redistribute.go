@@ -148,6 +148,22 @@ func (r *Restored) restoreExpiry(n *graph.Node, op *snapshot.Operator, out *stag
 	out.Expiry = x
 }
 
+// firedThrough returns an upper bound for the restored watermark and expiry of every subtask of n.
+func (r *Restored) firedThrough(n *graph.Node) int64 {
+	bound := int64(math.MinInt64)
+	if op := r.Operator(n.ID); op != nil {
+		for _, s := range op.Subtasks {
+			if s.Watermark != nil {
+				bound = max(bound, *s.Watermark)
+			}
+			if s.Expiry != nil {
+				bound = max(bound, s.Expiry.Removed)
+			}
+		}
+	}
+	return bound
+}
+
 // heldWatermark returns the watermark of an asynchronous subtask, and whether the subtask must pass it
 // on. It must if any subtask has held one back, because the next stage takes the minimum.
 //

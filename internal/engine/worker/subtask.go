@@ -107,6 +107,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		in := to.Inputs[port]
 		tap := c.Metrics[in.From.ID].Tap(stage.TapID{Consumer: to.ID, Port: port})
 		edge := stage.Connection{Receiver: receiver, Tap: tap, From: contexts[in.From], To: contexts[to], Consumer: to, Port: port}
+		edge.Restored = c.From.firedThrough(to)
 		var err error
 		if out := edge.From.FailureOutput(in.Tag); out != nil {
 			err = out.Connect(edge)

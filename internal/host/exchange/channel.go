@@ -61,6 +61,7 @@ type Channel struct {
 	intake       *stage.Intake
 	abort        <-chan struct{}
 	width, depth int
+	rejoined     atomic.Int64
 
 	mu   sync.Mutex
 	ring []stage.Element
@@ -164,6 +165,12 @@ func (c *Channel) Throttled() bool {
 	c.throttled = false
 	return throttled
 }
+
+// Rejoin implements stage.RejoinInput.
+func (c *Channel) Rejoin(idles int64) { c.rejoined.Store(idles) }
+
+// Rejoined implements stage.Channel.
+func (c *Channel) Rejoined() int64 { return c.rejoined.Load() }
 
 // count adds or removes one batch.
 func (c *Channel) count(batches, records int) {

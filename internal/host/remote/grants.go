@@ -24,6 +24,8 @@ const (
 type grant struct {
 	Edge, From, To          int
 	Consumed, Window, Batch int64
+	// Rejoined is the value for stage.Channel.Rejoined.
+	Rejoined int64
 }
 
 // grantList is encoded as varints in Base64. A wide edge has several grants per channel and second, which
@@ -33,7 +35,7 @@ type grantList []grant
 func (l grantList) MarshalText() ([]byte, error) {
 	var data []byte
 	for _, g := range l {
-		for _, v := range [...]int64{int64(g.Edge), int64(g.From), int64(g.To), g.Consumed, g.Window, g.Batch} {
+		for _, v := range [...]int64{int64(g.Edge), int64(g.From), int64(g.To), g.Consumed, g.Window, g.Batch, g.Rejoined} {
 			data = binary.AppendUvarint(data, uint64(v))
 		}
 	}
@@ -43,7 +45,7 @@ func (l grantList) MarshalText() ([]byte, error) {
 func (l *grantList) UnmarshalText(text []byte) error {
 	data, err := base64.StdEncoding.AppendDecode(nil, text)
 	for err == nil && len(data) > 0 {
-		var fields [6]int64
+		var fields [7]int64
 		for i := range fields {
 			v, n := binary.Uvarint(data)
 			if n <= 0 {
@@ -51,7 +53,7 @@ func (l *grantList) UnmarshalText(text []byte) error {
 			}
 			fields[i], data = int64(v), data[n:]
 		}
-		*l = append(*l, grant{int(fields[0]), int(fields[1]), int(fields[2]), fields[3], fields[4], fields[5]})
+		*l = append(*l, grant{int(fields[0]), int(fields[1]), int(fields[2]), fields[3], fields[4], fields[5], fields[6]})
 	}
 	return err
 }

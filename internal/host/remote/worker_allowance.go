@@ -23,10 +23,12 @@ type allowance struct {
 	sent tally
 	// until is the number of sent records at which the channel has no room.
 	until, window, batch atomic.Int64
+	rejoined             atomic.Int64
 }
 
 func (a *allowance) apply(g grant) {
 	a.window.Store(g.Window)
+	a.rejoined.Store(g.Rejoined)
 	a.batch.Store(g.Batch)
 	a.until.Store(g.Consumed + g.Window)
 }

@@ -45,6 +45,7 @@ func (t *tally) measure(decay float64) float64 {
 // account is the consumer's record of one channel.
 type account struct {
 	consumed tally
+	rejoined atomic.Int64
 	granted  grant
 }
 
@@ -81,8 +82,14 @@ func (in *inputs) grant(ctx context.Context, interval, horizon time.Duration, ou
 // update returns the grants that are worth a message. batch is the size that the task wants.
 func (g *granter) update(now time.Time, worked time.Duration, batch int64) (grants []grant) {
 	records, filled := g.measure(now, worked)
-	if records == 0 {
-		return nil
+	if records == 0 { // There is no rate from which to compute windows.
+		for _, in := range g.inputs {
+			if rejoined := in.rejoined.Load(); rejoined != in.granted.Rejoined {
+				in.granted.Rejoined = rejoined
+				grants = append(grants, in.granted)
+			}
+		}
+		return grants
 	}
 	channels := float64(len(g.inputs))
 	// A connector with a high cost per call needs whole batches, however low its rate is.
@@ -96,6 +103,7 @@ func (g *granter) update(now time.Time, worked time.Duration, batch int64) (gran
 	for _, in := range g.inputs {
 		next := in.granted
 		next.Consumed, next.Window, next.Batch = in.consumed.seen, unlimited, unlimited
+		next.Rejoined = in.rejoined.Load()
 		if !g.fast {
 			traffic := (in.consumed.recent + prior) / (records + prior*channels)
 			next.Window = minWindow + int64(budget*(equalShare/channels+(1-equalShare)*traffic))
@@ -130,5 +138,5 @@ func (g *granter) measure(now time.Time, worked time.Duration) (records, filled 
 // once the last window is consumed, so a producer does not wait for an idle consumer.
 func (g grant) supersedes(last grant) bool {
 	used := g.Consumed - last.Consumed
-	return used >= (last.Window+3)/4 || g.Window < last.Window/2 || used > 0 && g.Window > 2*last.Window
+	return used >= (last.Window+3)/4 || g.Window < last.Window/2 || used > 0 && g.Window > 2*last.Window || g.Rejoined != last.Rejoined
 }

@@ -133,3 +133,21 @@ func FuzzGrantList(f *testing.F) {
 		}
 	})
 }
+
+func TestAGrantConfirmsThatAChannelHasRejoined(t *testing.T) {
+	for _, records := range []int64{0, 50_000} {
+		c, q := newConsumer(1), &queue{inputs: &inputs{}}
+		c.inputs[0] = &q.account
+		c.consume(5, time.Microsecond, records)
+		q.Rejoin(3)
+		text, _ := grantList(c.update(c.measured, c.worked, 1)).MarshalText()
+		var grants grantList
+		if err := grants.UnmarshalText(text); err != nil || len(grants) != 1 {
+			t.Fatalf("after %d records: got the grants %v, and the error %v", records, grants, err)
+		}
+		var ch channel
+		if ch.allowance.apply(grants[0]); ch.Rejoined() != 3 {
+			t.Errorf("after %d records: Rejoined returns %d, want 3", records, ch.Rejoined())
+		}
+	}
+}

@@ -153,6 +153,12 @@ func (q *queue) pushBatches(codec stage.BatchCodec, payload []byte, size int) er
 	return nil
 }
 
+// Rejoin implements stage.RejoinInput. The next grant carries the value.
+func (q *queue) Rejoin(idles int64) {
+	q.account.rejoined.Store(idles)
+	notify(q.inputs.consumed)
+}
+
 func (q *queue) Poll() (stage.Element, bool) {
 	in := q.inputs
 	if in.current != nil {

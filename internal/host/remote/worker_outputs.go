@@ -130,7 +130,7 @@ type channel struct {
 	header frame.Header
 	width  int
 	edge   *graph.CrossEdge
-	// limit is the number of records that fit into batchBytes, going by the edge's last batch.
+	// limit is the number of records that fit into batchBytes, going by the edge's last batch of records.
 	limit     *int
 	allowance allowance
 	// throttled is the next result of Throttled.
@@ -148,6 +148,8 @@ func (c *channel) HasRoom() bool {
 }
 
 func (c *channel) BatchLimit() int { return int(min(int64(*c.limit), c.allowance.batchLimit())) }
+
+func (c *channel) Rejoined() int64 { return c.allowance.rejoined.Load() }
 
 func (c *channel) Throttled() (throttled bool) {
 	throttled, c.throttled = c.throttled, false
@@ -212,7 +214,7 @@ func (c *channel) encode(e stage.Element) (body []byte, err error) {
 	switch e.Kind {
 	case stage.Data:
 		defer e.Batch.Recycle()
-		if body, err = c.codec.Append(c.body[:0], e.Batch); err == nil {
+		if body, err = c.codec.Append(c.body[:0], e.Batch); err == nil && !stage.HoldsPartials(e.Batch) {
 			*c.limit = int(max(1, min(batchBytes*int64(e.Batch.Len())/int64(len(body)), batchBytes)))
 		}
 		return body, err

@@ -1,0 +1,154 @@
+package stage
+
+import (
+	"math"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// appender adds size bytes per record, and takes delay for that.
+type appender struct {
+	size  int
+	delay time.Duration
+}
+
+func (appender) Init(*[]byte) {}
+
+func (a appender) Add(acc *[]byte, _ float64) error {
+	if a.delay > 0 {
+		<-time.After(a.delay)
+	}
+	*acc = append(*acc, make([]byte, a.size)...)
+	return nil
+}
+
+// tallyChannel counts what a writer sends. It is also the consumer's end.
+type tallyChannel struct {
+	recordingChannel
+	queue
+	limit, plain, aggregated int
+	rejoined                 int64
+}
+
+func (c *tallyChannel) BatchLimit() int    { return c.limit }
+func (c *tallyChannel) Rejoin(idles int64) { c.rejoined = idles }
+func (c *tallyChannel) Rejoined() int64    { return c.rejoined }
+
+func (c *tallyChannel) Push(e Element) {
+	switch b := e.Batch.(type) {
+	case nil:
+		c.queue = append(c.queue, e)
+		return
+	case *KeyedRows[float64, Partial[[]byte]]:
+		for _, p := range b.Vals {
+			c.aggregated += int(p.Records)
+		}
+	default:
+		c.plain += b.Len()
+	}
+	e.Batch.Recycle()
+}
+
+// aggregateKeys passes n records to a new writer, and does not flush it.
+func aggregateKeys(t *testing.T, a appender, c *tallyChannel, n int, key func(i int) float64) Writer {
+	edge := AggregatingEdge[float64, float64, []byte]{Windows: window.Tumbling(time.Second), Aggregator: a}
+	edge.Key = func(v float64) float64 { return v }
+	w, err := edge.NewWriter(graph.Hash, []Channel{c}, 0, 128)
+	b := &Rows[float64]{Vals: make([]float64, 100), Times: make([]int64, 100)}
+	for first := 0; first < n && err == nil; first += len(b.Vals) {
+		for i := range b.Vals {
+			b.Vals[i] = key(first + i)
+		}
+		err = w.Receiver().(Receiver[float64]).Receive(b)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return w
+}
+
+func TestWriterAggregatesOnlyIfItPays(t *testing.T) {
+	const n = 1_000_000
+	for name, c := range map[string]struct {
+		key   func(i int) float64
+		delay time.Duration
+		pays  bool
+	}{
+		"few keys":      {key: func(i int) float64 { return float64(i % 1000) }, pays: true},
+		"hot key":       {key: func(i int) float64 { return float64(i * (i % 3 / 2)) }, pays: true},
+		"later hot key": {key: func(i int) float64 { return float64(min(i, 50_000)) }, pays: true},
+		"unique keys":   {key: func(i int) float64 { return float64(i) }},
+		"NaN":           {key: func(int) float64 { return math.NaN() }},
+		"slow function": {key: func(int) float64 { return 0 }, delay: time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ch := &tallyChannel{limit: math.MaxInt}
+			aggregateKeys(t, appender{delay: c.delay}, ch, n, c.key).Control(Element{Kind: CheckpointBarrier})
+			if ch.plain+ch.aggregated != n || c.pays && ch.plain > n/10 || !c.pays && ch.aggregated > n/10 {
+				t.Errorf("%s: %d records were aggregated, and %d were not", name, ch.aggregated, ch.plain)
+			}
+		})
+	}
+}
+
+func TestWriterHoldsBackLittle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const n = minPause/100*100 + 2000
+		for limit, size := range map[int]int{10: 0, math.MaxInt: maxPartialBytes / 100} {
+			ch := &tallyChannel{limit: limit}
+			aggregateKeys(t, appender{size: size}, ch, n, func(i int) float64 { return float64(i) })
+			if held := n - ch.plain - ch.aggregated; held > 100 {
+				t.Errorf("the writer holds %d accumulators of %d bytes at a batch limit of %d", held, size, limit)
+			}
+		}
+	})
+}
+
+// While a producer believes that it has rejoined, the consumer's watermark must not exceed its own.
+func TestRejoinedProducerHoldsBackTheConsumer(t *testing.T) {
+	r, combiner, resumed := rand.New(rand.NewPCG(1, 2)), watermark.NewCombiner(3), 0
+	var channels [3]struct {
+		tallyChannel
+		producer  idleness
+		consumer  rejoiner
+		watermark int64
+	}
+	for range 20_000 {
+		i := r.IntN(len(channels))
+		c := &channels[i]
+		switch r.IntN(16) {
+		case 0:
+			c.producer.sent++
+			c.Push(Element{Kind: Idle})
+		case 1, 2:
+			c.Push(Element{Kind: Active})
+		case 3, 4, 5:
+			c.watermark = max(c.watermark, max(combiner.Watermark(), 0)+r.Int64N(20)-10)
+			c.Push(Element{Kind: Watermark, Time: c.watermark})
+		default:
+			e, _ := c.Poll()
+			switch c.consumer.observe(c, e, combiner.Watermark()); e.Kind {
+			case Idle:
+				combiner.SetIdle(i)
+			case Active:
+				combiner.SetActive(i)
+			case Watermark:
+				combiner.Advance(i, e.Time)
+			}
+		}
+		if c.producer.sent > 0 && c.producer.rejoined([]Channel{c}) {
+			if resumed++; combiner.Watermark() > c.watermark {
+				t.Fatalf("the consumer is at %d, and the producer at %d", combiner.Watermark(), c.watermark)
+			}
+		}
+	}
+	if resumed == 0 {
+		t.Error("no producer has rejoined")
+	}
+}
