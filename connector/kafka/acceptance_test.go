@@ -20,6 +20,9 @@ func TestAcceptance(t *testing.T) {
 			c.put(topic, int32(p), vals...)
 			want = append(want, vals...)
 		}
+		// The in-process broker starts a goroutine after each request, which waits for the next one.
+		// The suite would report that goroutine as a leak if this client refreshed its metadata.
+		c.client.Close()
 		connectortest.TestSource(t, connectortest.SourceSuite[string, Split, Enumeration]{
 			New: func() connector.Source[string, Split, Enumeration] {
 				return Source(topic, text{}, Until(Latest()), c.brokers())
