@@ -100,7 +100,7 @@ func (c *core) borrow() *scratch {
 	defer c.mu.Unlock()
 	last := len(c.spare) - 1
 	if last < 0 {
-		return &scratch{}
+		return &scratch{value: []byte{}} // An empty value must not be nil, which means that it has expired.
 	}
 	s := c.spare[last]
 	c.spare = c.spare[:last]
@@ -238,6 +238,7 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 	s, words, count := f.scratch, int(f.core.size/8), 0
 	data, size := s.data[:0], field.Format.Size
 	touched, limit := []*entry.Field{field}, f.core.BufferBytes()
+	width := 0 // The bytes that the length of the previous value took. The next value is probably similar.
 	for i := 0; i < len(s.entries); i += words {
 		if field.Touch != nil && i%(prefetchEntries*words) == 0 {
 			f.prefetch(touched, i)
@@ -250,14 +251,16 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 			s.data = data
 			return f.largeSection(field, st, patched, since, w)
 		}
-		if size > 0 && field.Prune == nil {
+		if field.Prune == nil {
 			count++
 			data = f.appendKey(data, e)
 			before := len(data)
-			if data, err = field.Append(data, e, f.view); err != nil {
+			if data, err = field.Append(slices.Grow(data, width)[:before+width], e, f.view); err != nil {
 				return err
 			}
-			if err := checkSize(field, len(data)-before); err != nil {
+			if size <= 0 {
+				data, width = snapshot.SetItemLength(data, before, width)
+			} else if err := checkSize(field, len(data)-before); err != nil {
 				return err
 			}
 			continue

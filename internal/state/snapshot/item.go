@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // errItem is wrapped by the errors of Item.
@@ -17,6 +18,19 @@ func AppendItem(dst []byte, size int, item []byte) []byte {
 		dst = binary.AppendUvarint(dst, uint64(len(item)))
 	}
 	return append(dst, item...)
+}
+
+// SetItemLength makes an item without a fixed size of the bytes dst[at+width:], by replacing the width
+// bytes before them with their length. It returns the width of that length. The bytes move only if the two
+// widths differ.
+func SetItemLength(dst []byte, at, width int) ([]byte, int) {
+	var length [binary.MaxVarintLen64]byte
+	n := binary.PutUvarint(length[:], uint64(len(dst)-at-width))
+	if n != width {
+		return slices.Replace(dst, at, at+width, length[:n]...), n
+	}
+	copy(dst[at:], length[:n])
+	return dst, n
 }
 
 // Item reads the first item of src, as written by AppendItem with the same size. item and rest
