@@ -37,7 +37,7 @@ type GroupWriter struct {
 	parts       []part
 	open        bool
 	// skipChunks is the number of further chunks of the section to store without trying to compress
-	// them. It doubles with misses, the number of consecutive attempts that did not shrink a chunk.
+	// them. It doubles with misses, the number of consecutive attempts that saved too little.
 	skipChunks, misses int
 }
 
@@ -215,9 +215,14 @@ func (g *GroupWriter) chunk(raw []byte) {
 	g.out.flushIfLarge()
 }
 
-// maxSkipShift caps the backoff for incompressible data: after consecutive misses the writer skips
-// compression for 1, 2, 4, 8, 16 and again 16 chunks.
-const maxSkipShift = 4
+const (
+	// An attempt with S2 is a miss if it saves less than 1/minSavingShare of the bytes. Such data costs
+	// the most time to compress, more than writing the saved bytes would.
+	minSavingShare = 3
+	// maxSkipShift caps the backoff: after consecutive misses the writer skips compression for 4, 8, 16
+	// and again 16 chunks.
+	maxSkipShift = 4
+)
 
 // compress writes the stored encoding of raw into the spare capacity of the output buffer, after
 // room for the chunk header, and returns its length and compression. The buffer's length does not
@@ -232,13 +237,15 @@ func (g *GroupWriter) compress(raw []byte) (int, Compression) {
 			g.skipChunks--
 			break
 		}
-		if n := len(s2.Encode(room, raw)); n < worth {
+		n := len(s2.Encode(room, raw))
+		if n <= len(raw)-len(raw)/minSavingShare {
 			g.misses = 0
-			return n, S2
-		}
-		if len(raw) == fastChunk { // a shorter chunk is too small a sample
-			g.skipChunks = 1 << min(g.misses, maxSkipShift)
+		} else if len(raw) == fastChunk { // a shorter chunk is too small a sample
+			g.skipChunks = 1 << min(2+g.misses, maxSkipShift)
 			g.misses++
+		}
+		if n < worth {
+			return n, S2
 		}
 	case Zstd:
 		if packed := g.encoder().EncodeAll(raw, room[:0]); len(packed) < worth {

@@ -200,6 +200,22 @@ func TestCompressionBacksOffAndResumes(t *testing.T) {
 	equalGroups(t, got, mixed)
 }
 
+func TestCompressionBacksOffFromSmallSavings(t *testing.T) {
+	for repeated, compressed := range map[int]bool{32: false, 64: true} { // Bytes of each 128.
+		raw := make([]byte, 100*fastChunk)
+		rng := rand.New(rand.NewPCG(1, 2))
+		for i := range raw {
+			if i%128 >= repeated {
+				raw[i] = byte(rng.Uint32())
+			}
+		}
+		data, _ := writeFile(t, S2, map[int][]section{1: {{SectionHeader{Operator: "op", State: countState}, raw}}})
+		if len(data) < len(raw)*95/100 != compressed {
+			t.Errorf("with %d repeated bytes of 128, the file has %d of %d bytes", repeated, len(data), len(raw))
+		}
+	}
+}
+
 func TestReadOperator(t *testing.T) {
 	content := sample(2*maxChunk + 5)
 	data, file := writeFile(t, S2, content)
