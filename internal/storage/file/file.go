@@ -126,7 +126,7 @@ func (b *Blobs) writeAndPublish(ctx context.Context, final string, write func(io
 		return err
 	}
 	defer os.Remove(temp) // A rename has already removed it; a link or a failure has not.
-	err = write(f)
+	err = write(&writebackWriter{file: f})
 	killpoint.Tear("file.torn", final, f)
 	if err == nil {
 		err = b.sys.sync(f)
