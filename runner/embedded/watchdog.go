@@ -21,17 +21,18 @@ func (j *Job) startWatchdog() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
-		stalls := stall.NewDetector(j.log)
 		limit := memory.Limit()
 		if bound := worker.LSMProcessMemory(j.opts.LSMMemory); j.opts.StateBackend == LSM && (limit == 0 || bound < limit) {
 			limit = bound
 		}
-		ballast := memory.NewBallast(limit)
+		memory.HoldBallast(ctx, limit)
+	})
+	running.Go(func() {
+		stalls := stall.NewDetector(j.log)
 		for backoff.Sleep(ctx, watchdogInterval) {
 			j.health.Check()
 			j.checkEventTime(stalls)
 			j.recorder.Tick()
-			ballast.Check()
 		}
 	})
 	return func() {

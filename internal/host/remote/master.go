@@ -130,7 +130,7 @@ func (m *masterAttempt) run() error {
 	defer m.running.Wait()
 	defer m.carriers.close()
 	defer m.cancel(errAttemptEnded)
-	m.running.Go(func() { watchHealth(m.ctx, m.health, func() {}) })
+	m.running.Go(func() { watchHealth(m.ctx, m.health) })
 	m.running.Go(func() { m.metrics.publish(m.ctx, m.sendMetrics) })
 	blobs, err := m.openCheckpoints()
 	if err != nil {

@@ -51,11 +51,10 @@ func (g *gauges) addCustom(operator string, m *stage.Metrics) {
 	}
 }
 
-// watchHealth logs the monitor's warnings and calls also, until ctx ends.
-func watchHealth(ctx context.Context, monitor *health.Monitor, also func()) {
+// watchHealth logs the monitor's warnings until ctx ends.
+func watchHealth(ctx context.Context, monitor *health.Monitor) {
 	defer monitor.Flush()
 	for backoff.Sleep(ctx, metricsInterval) {
 		monitor.Check()
-		also()
 	}
 }

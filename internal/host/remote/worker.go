@@ -37,7 +37,8 @@ func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) er
 	w.health = health.NewMonitor(w.log)
 	serving, cancel := context.WithCancel(health.NewContext(jobcontext.WithSeparateProcesses(ctx), w.health))
 	defer cancel()
-	running.Go(func() { watchHealth(serving, w.health, memory.NewBallast(budget).Check) })
+	running.Go(func() { watchHealth(serving, w.health) })
+	running.Go(func() { memory.HoldBallast(serving, budget) })
 	running.Go(func() {
 		<-serving.Done()
 		_ = l.Close() // Closing only ends Accept.

@@ -1,16 +1,21 @@
 package memory
 
 import (
+	"context"
 	"os"
+	"runtime"
 	"runtime/metrics"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/backoff"
 )
 
 const (
 	// maxBallast is the size of a ballast, unless that exceeds 1/ballastShare of a memory limit.
 	maxBallast   = 32 << 20
 	ballastShare = 32
-	// frequentCycles is the number of collections between two calls of Check that is too high.
-	frequentCycles = 20
+	// frequentCycles is the number of collections between two checks that is too high.
+	frequentCycles = 10
 )
 
 // Ballast keeps the garbage collector from running continuously on a small heap.
@@ -18,23 +23,25 @@ const (
 // The collector runs whenever the heap has doubled. State is not on the heap, so a job may have a
 // live heap of a few megabytes while it decodes hundreds of megabytes per second. A Ballast then
 // holds an unused allocation, which raises the threshold without changing a setting of the process.
-// It does nothing if the environment sets GOGC. One goroutine owns a Ballast, and the allocation is
-// freed with it.
+// It does nothing if the environment sets GOGC.
 type Ballast struct {
 	cycles uint64
 	limit  int64
 	held   []byte
 }
 
-// NewBallast returns a ballast that holds nothing yet. limit is the result of Limit.
-func NewBallast(limit int64) *Ballast { return &Ballast{cycles: readCollector().cycles, limit: limit} }
-
-// Check allocates the ballast if the heap is small and was collected often since the last call. Call
-// it about once per second.
-func (b *Ballast) Check() {
-	if b.held == nil && os.Getenv("GOGC") == "" {
+// HoldBallast allocates a ballast once the heap is small and is collected often, and holds it until ctx ends.
+// limit is the result of Limit. The first checks come early, so that short jobs gain too.
+func HoldBallast(ctx context.Context, limit int64) {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	b := &Ballast{cycles: readCollector().cycles, limit: limit}
+	for wait := time.Second / 4; b.held == nil && backoff.Sleep(ctx, wait); wait = min(2*wait, time.Second) {
 		b.observe(readCollector())
 	}
+	<-ctx.Done()
+	runtime.KeepAlive(b.held)
 }
 
 func (b *Ballast) observe(c collector) {

@@ -26,7 +26,8 @@ func TestBallast(t *testing.T) {
 }
 
 func TestBallastCountsCollectionsPerCheck(t *testing.T) {
-	b, c := NewBallast(0), readCollector()
+	c := readCollector()
+	b := Ballast{cycles: c.cycles}
 	c.live = 0
 	for range 3 {
 		c.cycles += frequentCycles / 2
