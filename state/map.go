@@ -83,7 +83,7 @@ func (m *Map[K, V]) Put(k K, v V) error {
 	}
 	if c.place.class == inline {
 		*(*V)(unsafe.Add(e, c.table.val)) = v
-	} else if err := m.repr.put(unsafe.Add(e, c.table.val), a, true, v); err != nil {
+	} else if err := m.repr.put(unsafe.Add(e, c.table.val), a, true, &v); err != nil {
 		return err
 	}
 	if c.table.timed {

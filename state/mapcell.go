@@ -26,6 +26,9 @@ func (c *mapCell[K]) find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err e
 		return -1, nil, nil
 	}
 	if c.key.native {
+		if c.slot(p).count >= minPrefetched {
+			c.table.prefetchUpcoming(c.f, *(*uint64)(unsafe.Pointer(&k)))
+		}
 		i, e = c.table.findWord(c.slot(p), c.cur.Arena, *(*uint64)(unsafe.Pointer(&k)))
 		return i, e, nil
 	}

@@ -31,11 +31,32 @@ func (m mapEntries) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.Vi
 			w.Added(len(entries) / int(t.stride))
 			return
 		}
-		for ; len(entries) > 0; entries = entries[t.stride:] {
+		for i := 0; len(entries) > 0; i, entries = i+1, entries[t.stride:] {
+			if t.release != nil && i%touchedEntries == 0 {
+				m.touch(entries, v)
+			}
 			w.Buf = t.appendEntry(w.Buf, start(entries), &m.place, v)
 			w.Added(1)
 		}
 	})
+}
+
+// touchedEntries is the number of entries whose blocks are prefetched together.
+const touchedEntries = 32
+
+// touch prefetches the blocks of the first entries. The blocks of a map are scattered over the arena.
+func (m mapEntries) touch(entries []byte, v memory.View) {
+	t := m.table
+	spans := make([]memory.Span, 0, 2*touchedEntries)
+	for i := 0; i < touchedEntries && len(entries) > 0; i, entries = i+1, entries[t.stride:] {
+		if t.keyBytes == 0 {
+			spans = append(spans, byteStringAt(start(entries[t.key:])).span())
+		}
+		if m.place.class != inline {
+			spans = append(spans, m.place.span(start(entries[t.val:])))
+		}
+	}
+	v.TouchSpans(spans)
 }
 
 // bytes implements entry.Collection.Bytes.

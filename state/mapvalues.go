@@ -51,7 +51,7 @@ func (m *Map[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
 	if c.place.class > block {
 		byteStringAt(at).init(a, b, len(b))
 	} else {
-		err = m.repr.put(at, a, false, v)
+		err = m.repr.put(at, a, false, &v)
 	}
 	c.f.Grown(p)
 	return err

@@ -135,16 +135,16 @@ func accumulatorRepresentation[Acc any]() (representation[Acc], error) {
 
 // put stores v in a slot. held is true if the slot already holds a value. On an error, that value
 // is unchanged.
-func (f *representation[T]) put(p unsafe.Pointer, a *memory.Arena, held bool, v T) error {
+func (f *representation[T]) put(p unsafe.Pointer, a *memory.Arena, held bool, v *T) error {
 	switch f.place.class {
 	case inline:
-		*(*T)(p) = v
+		*(*T)(p) = *v
 		return nil
 	case block:
-		*(*T)(f.place.writable(p, a, held)) = v
+		*(*T)(f.place.writable(p, a, held)) = *v
 		return nil
 	}
-	b, err := f.bytes(&v)
+	b, err := f.bytes(v)
 	if err != nil {
 		return err
 	}

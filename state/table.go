@@ -124,7 +124,7 @@ func (t *table) entry(base unsafe.Pointer, i int) unsafe.Pointer {
 	return unsafe.Add(base, small+uintptr(i)*t.stride)
 }
 
-func base(s *slot, a *memory.Arena) unsafe.Pointer { return start(a.Bytes(s.entries, 1)) }
+func base(s *slot, a *memory.Arena) unsafe.Pointer { return a.At(s.entries) }
 
 // at returns the i-th entry of a map.
 func (t *table) at(s *slot, a *memory.Arena, i int) unsafe.Pointer { return t.in(s, base(s, a), a, i) }
@@ -139,10 +139,10 @@ func (t *table) in(s *slot, b unsafe.Pointer, a *memory.Arena, i int) unsafe.Poi
 
 // find returns the position of the key's entry and the entry, or -1.
 func (t *table) find(s *slot, a *memory.Arena, k key) (int, unsafe.Pointer) {
-	b := base(s, a)
 	if s.index != 0 {
 		return t.findIndexed(s, a, k)
 	}
+	b := base(s, a)
 	for half := 0; half < int(s.count); half += 8 {
 		hits := matches(*(*uint64)(unsafe.Add(b, half)), k.hash)
 		for ; hits != 0; hits &= hits - 1 {
@@ -161,7 +161,7 @@ func (t *table) find(s *slot, a *memory.Arena, k key) (int, unsafe.Pointer) {
 // findWord is find for a key that is a word.
 func (t *table) findWord(s *slot, a *memory.Arena, w uint64) (int, unsafe.Pointer) {
 	if s.index != 0 {
-		return t.find(s, a, t.wordKey(w))
+		return t.findIndexed(s, a, t.wordKey(w))
 	}
 	hi, lo := bits.Mul64(w^t.mul1, t.mul2)
 	b, n := base(s, a), int(s.count)
@@ -201,13 +201,13 @@ type index struct {
 }
 
 func indexOf(s *slot, a *memory.Arena) index {
-	n := bits.Len(uint(a.Cap(s.index)/4)) - 1
-	return index{unsafe.Slice((*uint32)(start(a.Bytes(s.index, 4<<n))), 1<<n), n}
+	n := (bits.Len(uint(a.Cap(s.index))) - 3) & 63
+	return index{unsafe.Slice((*uint32)(a.At(s.index)), 1<<n), n}
 }
 
-func (x index) home(hash uint64) int      { return int(hash >> (64 - x.bits)) }
+func (x index) home(hash uint64) int      { return int(hash >> (-x.bits & 63)) }
 func (x index) next(c int) int            { return (c + 1) & (len(x.cells) - 1) }
-func (x index) mask() uint32              { return 1<<x.bits - 1 }
+func (x index) mask() uint32              { return uint32(len(x.cells) - 1) }
 func (x index) tag(hash uint64) uint32    { return uint32(hash) &^ x.mask() }
 func (x index) position(cell uint32) int  { return int(cell&x.mask()) - 1 }
 func (x index) set(c, i int, hash uint64) { x.cells[c] = x.tag(hash) | uint32(i+1) }

@@ -145,7 +145,7 @@ func (c *single[T]) set(v T) error {
 	if p == nil {
 		return ErrNoKey
 	}
-	if err := c.repr.put(c.base.slot(p), c.base.cur.Arena, c.base.f.Has(p), v); err != nil {
+	if err := c.repr.put(c.base.slot(p), c.base.cur.Arena, c.base.f.Has(p), &v); err != nil {
 		return err
 	}
 	c.base.written(p)

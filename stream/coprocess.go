@@ -64,6 +64,7 @@ func (in coInput[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
+	operator.ShowRecords(&o.Keyed, b.Vals)
 	for i := range b.Vals {
 		o.Tick(i)
 		o.Seek(i)

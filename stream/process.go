@@ -91,6 +91,7 @@ func (o *keyedProcess[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) er
 		return err
 	}
 	vals := b.Vals
+	operator.ShowRecords(&o.Keyed, vals)
 	keys, times := b.Keys[:len(vals)], b.Times[:len(vals)]
 	o.Context.Current.InTry = true
 	for i := range vals {

@@ -33,6 +33,9 @@ type batch[K comparable] struct {
 	keys   []K
 	hashes []uint32
 	ahead  heap.Lookahead
+	// records is the first of the records, each of recordSize bytes, or nil without ShowRecords.
+	records    unsafe.Pointer
+	recordSize uintptr
 }
 
 // BeginBatch starts a batch, whose slices have equal lengths, and fires the overdue timers of its
@@ -141,10 +144,27 @@ func (k *Keyed[K]) tickAt(i int) {
 // Seek makes the key of the batch's record i the current key.
 func (k *Keyed[K]) Seek(i int) { k.Cursor.P = k.batch.entries[i-k.batch.first] }
 
+// ShowRecords lets the states of k prefetch for the later records of the batch that has begun.
+func ShowRecords[K comparable, T any](k *Keyed[K], records []T) {
+	k.batch.records, k.batch.recordSize = unsafe.Pointer(unsafe.SliceData(records)), unsafe.Sizeof(records[0])
+	if k.Cursor.Upcoming == nil {
+		k.Cursor.Upcoming = k.upcoming
+	}
+}
+
+// upcoming implements entry.Cursor.Upcoming.
+func (k *Keyed[K]) upcoming() (records unsafe.Pointer, size uintptr, entries []unsafe.Pointer) {
+	b, i := &k.batch, k.Context.Current.Index
+	if b.records == nil || uint(i-b.first) >= uint(len(b.entries)) {
+		return nil, 0, nil
+	}
+	return unsafe.Add(b.records, uintptr(i)*b.recordSize), b.recordSize, b.entries[i-b.first:]
+}
+
 // EndBatch ends the batch. It need not be called after an error, which ends the task.
 func (k *Keyed[K]) EndBatch() {
 	k.requireIntact()
 	b := &k.batch
-	k.running, b.entries, b.keys, b.hashes = noUserCode, nil, nil, nil
+	k.running, b.entries, b.keys, b.hashes, b.records = noUserCode, nil, nil, nil, nil
 	k.store.Release()
 }

@@ -19,8 +19,9 @@ func (p *Plan) NewDecoder() *Decoder { return &Decoder{plan: p} }
 
 // Decode has the contract of Plan.Decode.
 func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
-	r := reader{src: src, arena: d.free}
-	r.expected = math.MaxInt
+	// The fields are copied one by one, because a wide load stalls on the narrow stores before it.
+	var r reader
+	r.src, r.block, r.low, r.high, r.expected = src, d.free.block, d.free.low, d.free.high, math.MaxInt
 	d.free.high = d.free.low // An unmarshaler could use d again, or panic, while r holds the block.
 	var end int
 	if d.plan.onHeap {
@@ -28,6 +29,6 @@ func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
 	} else {
 		end = r.read(d.plan.root, 0, v, 0)
 	}
-	d.free = r.arena
+	d.free.block, d.free.low, d.free.high = r.block, r.low, r.high
 	return end == len(src)
 }

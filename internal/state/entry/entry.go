@@ -138,6 +138,10 @@ type Cursor struct {
 	LargeMaps bool
 	// Diverts is true if the operator continues after a failure of user code.
 	Diverts bool
+	// Upcoming is nil, or returns the memory of the batch's records and the entries of their keys, both from
+	// the current record on. A record has size bytes, and there may be fewer entries than records, or none.
+	// The results may be used only to prefetch.
+	Upcoming func() (records unsafe.Pointer, size uintptr, entries []unsafe.Pointer)
 }
 
 // Domain is a time domain of timers.

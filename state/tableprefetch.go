@@ -1,0 +1,63 @@
+package state
+
+import (
+	"encoding/binary"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+)
+
+// A lookup in a large map misses the CPU cache twice, in the index and in the entry, and only the user's
+// function knows the next map key. That key is often a field of the record, though. If the current record
+// contains the current map key, the same bytes of later records are taken as their map keys. A wrong guess
+// only prefetches the wrong memory.
+const (
+	// The cell of the index is prefetched cellLead records ahead, and the entry entryLead records ahead.
+	cellLead, entryLead = 6, 3
+	// searchedBytes bounds the part of a record in which the map key is searched.
+	searchedBytes = 128
+	// A map with fewer entries than minPrefetched probably stays in the cache.
+	minPrefetched = 1 << 15
+)
+
+// prefetchUpcoming prefetches for the lookups of later records. The current record looks up the key w.
+func (t *table) prefetchUpcoming(f *entry.Field, w uint64) {
+	if !memory.CanPrefetch || t.cur.Upcoming == nil {
+		return
+	}
+	first, size, entries := t.cur.Upcoming()
+	if len(entries) <= cellLead {
+		return
+	}
+	records := unsafe.Slice((*byte)(first), (cellLead+1)*size)
+	for at := uintptr(0); at+8 <= min(size, searchedBytes); at += 8 {
+		if binary.NativeEndian.Uint64(records[at:]) == w {
+			memory.Prefetch([]uintptr{
+				t.addressOf(f, entries[cellLead], binary.NativeEndian.Uint64(records[at+cellLead*size:]), false),
+				t.addressOf(f, entries[entryLead], binary.NativeEndian.Uint64(records[at+entryLead*size:]), true),
+			}, 16)
+			return
+		}
+	}
+}
+
+// addressOf returns the address of the home cell of w in the map of the state entry p. If follow is true, it
+// reads the index and returns the address of the probable entry instead. It returns p if there is none.
+func (t *table) addressOf(f *entry.Field, p unsafe.Pointer, w uint64, follow bool) uintptr {
+	s, a := (*slot)(f.At(p)), t.cur.Arena
+	if !f.Has(p) || !s.paged() {
+		return uintptr(p)
+	}
+	x, hash := indexOf(s, a), t.wordKey(w).hash
+	c := x.home(hash)
+	if !follow {
+		return uintptr(unsafe.Pointer(&x.cells[c]))
+	}
+	for ; x.cells[c] != 0; c = x.next(c) {
+		if x.cells[c]&^x.mask() == x.tag(hash) {
+			return uintptr(t.inPages(base(s, a), a, x.position(x.cells[c])))
+		}
+	}
+	return uintptr(p)
+}
