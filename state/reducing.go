@@ -44,7 +44,10 @@ func (s *Reducing[T]) Add(v T) error {
 }
 
 // Get returns the value, the zero T if nothing was added.
-func (s *Reducing[T]) Get() (T, error) { return s.c.get() }
+func (s *Reducing[T]) Get() (T, error) {
+	p, err := s.c.get()
+	return *p, err
+}
 
 // Lookup returns the value, and false if nothing was added.
 func (s *Reducing[T]) Lookup() (T, bool, error) { return s.c.lookup() }

@@ -23,14 +23,17 @@ func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
 }
 
 // Get returns the value, the zero T if there is none.
-func (v *Value[T]) Get() (T, error) { return v.getOr(v.c.getFunc) }
+func (v *Value[T]) Get() (T, error) {
+	p, err := v.getOr(v.c.getFunc)
+	return *p, err
+}
 
 // getOr and setOr take the general path as a parameter, because the compiler assigns a low inlining
 // cost to calling a parameter. Get and Set are then just small enough to be inlined into the caller;
 // check that with -gcflags=-m after a change.
-func (v *Value[T]) getOr(general func() (T, error)) (T, error) {
+func (v *Value[T]) getOr(general func() (*T, error)) (*T, error) {
 	if p := *v.direct; p != nil && *(*uint32)(unsafe.Add(p, entry.BitsOffset))&v.f.Bit != 0 {
-		return *(*T)(unsafe.Add(p, v.f.Off)), nil
+		return (*T)(unsafe.Add(p, v.f.Off)), nil
 	}
 	return general()
 }
@@ -84,8 +87,11 @@ type single[T any] struct {
 	base singleCell
 	repr representation[T]
 	// getFunc and setFunc are the methods get and set, for Value.
-	getFunc func() (T, error)
+	getFunc func() (*T, error)
 	setFunc func(T) error
+	// decoded is the result of the last get. A struct that is returned by value is copied once per inlined
+	// call, and each copy stalls the processor.
+	decoded T
 }
 
 func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *single[T] {
@@ -101,12 +107,13 @@ func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *sin
 	return c
 }
 
-func (c *single[T]) get() (v T, err error) {
-	if c.repr.decoder != nil && c.base.decodeCurrent(c.repr.decoder, unsafe.Pointer(&v)) {
-		return v, nil
+// get returns the address of the value, which is valid until the next call.
+func (c *single[T]) get() (_ *T, err error) {
+	c.decoded = *new(T)
+	if c.repr.decoder == nil || !c.base.decodeCurrent(c.repr.decoder, unsafe.Pointer(&c.decoded)) {
+		c.decoded, _, err = c.lookup()
 	}
-	v, _, err = c.lookup()
-	return v, err
+	return &c.decoded, err
 }
 
 func (c *single[T]) lookup() (v T, ok bool, err error) {

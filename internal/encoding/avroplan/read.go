@@ -180,17 +180,32 @@ func (r *reader) readLongs(i int, at *[]int64) int {
 	}
 	list := unsafe.Slice((*int64)(r.aligned(8*n)), n)
 	*at = list
+	for ; len(list) >= 4 && i+8 <= len(src); list = list[4:] {
+		w := binary.LittleEndian.Uint64(src[i:])
+		if w&(w>>8)&0x8080808080808080 != 0 {
+			break // A number has more than two bytes.
+		}
+		list[0], w, i = shortLong(w, i)
+		list[1], w, i = shortLong(w, i)
+		list[2], w, i = shortLong(w, i)
+		list[3], _, i = shortLong(w, i)
+	}
 	for k := range list {
-		// Numbers of one and of two bytes take the same branch, because they often alternate.
 		if i >= 0 && i+1 < len(src) && src[i]&src[i+1] < 0x80 {
-			first, second := uint64(src[i]), uint64(src[i+1])
-			u := first&0x7f | second<<7&-(first>>7)
-			list[k], i = int64(u>>1)^-int64(u&1), i+1+int(first>>7)
+			list[k], _, i = shortLong(uint64(src[i])|uint64(src[i+1])<<8, i)
 		} else {
 			list[k], i = long(src, i)
 		}
 	}
 	return endOfList(src, i, n)
+}
+
+// shortLong takes a number of one or two bytes from w, which holds the bytes at position i. It has no
+// branch, because the two lengths often alternate.
+func shortLong(w uint64, i int) (v int64, rest uint64, end int) {
+	more := w >> 7 & 1
+	u := w&0x7f | w>>1&0x3f80&-more
+	return int64(u>>1) ^ -int64(u&1), w >> 8 >> (w >> 4 & 8), i + 1 + int(more)
 }
 
 func (r *reader) readList(s *step, i int, at unsafe.Pointer, depth int) int {
