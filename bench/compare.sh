@@ -5,6 +5,7 @@
 #
 #   bench/compare.sh [JOB ...]      default: all synthetic jobs; "kafka" is all
 #                                   Kafka jobs, "state" compares lsm with RocksDB
+#   bench/compare.sh production [JOB ...]
 #   bench/compare.sh orders [JOB ...]
 #   bench/compare.sh tables [plain] [mini-batch]
 #
@@ -18,6 +19,8 @@
 # 1 and 8 GB), which are written once and then updated with the uniform and the hot
 # distribution. The first size also runs with a checkpoint every second. UPDATES is the
 # number of updates.
+#
+# production compares jobs with state in memory and with checkpoints; see production.sh.
 #
 # orders compares lsm with RocksDB on the jobs of bench/orders, and fails unless both
 # finish with equal sums. RECORDS and KEYS replace the sizes of every job, and
@@ -169,8 +172,26 @@ compare_state() {
   done
 }
 
+# compare_sums describes the sums in two outputs of a job of bench/orders, and fails if they differ.
+compare_sums() { # JOB RECORDS KEYS FLINK WEIR
+  local sum expected
+  [[ $4 == *" finished "* ]] || { echo "Flink did not finish"; return 1; }
+  [[ $5 == *" finished "* ]] || { echo "Weir did not finish"; return 1; }
+  expected=$(anchor sum <<< "$4") sum=$(anchor sum <<< "$5")
+  if [ "$sum" = "$expected" ]; then
+    echo "$sum, equal"
+  elif [ "$1" = pattern ] && (((sum - expected) ** 2 <= 1 + 5 * $2 / (2 * $3))); then
+    # A customer has records with the same timestamp in both source subtasks about 2.5 RECORDS/KEYS
+    # times. Each engine matches such records in their order of arrival.
+    echo "$sum, Flink $expected: within the effect of ties"
+  else
+    echo "$sum, but Flink has $expected"
+    return 1
+  fi
+}
+
 orders_pair() { # JOB
-  local n k flink weir sums expected limit=${TIME_LIMIT:-900}
+  local n k flink weir sums limit=${TIME_LIMIT:-900}
   case $1 in
     index | buffer)   n=4000000 k=10000 ;;
     sessions | join)  n=3000000 k=100000 ;;
@@ -184,20 +205,7 @@ orders_pair() { # JOB
     ./flink/run.sh "orders-$1" "$n" "$k" rocksdb "$limit" 2>"$bin/log") || cat "$bin/log" >&2
   rm -rf "$bin/flink"
   weir=$("$bin/orders" -job "$1" -records "$n" -keys "$k" -backend lsm -memory 256mb -limit "${limit}s") || true
-  sums=$(anchor sum <<< "$weir") expected=$(anchor sum <<< "$flink")
-  if [[ $flink != *" finished "* ]]; then
-    sums="Flink did not finish" status=1
-  elif [[ $weir != *" finished "* ]]; then
-    sums="Weir did not finish" status=1
-  elif [ "$sums" = "$expected" ]; then
-    sums="$sums, equal"
-  elif [ "$1" = pattern ] && (((sums - expected) ** 2 <= 1 + 5 * n / (2 * k))); then
-    # A customer has records with the same timestamp in both source subtasks about 2.5 n/k
-    # times. Each engine matches such records in their order of arrival.
-    sums="$sums, Flink $expected: within the effect of ties"
-  else
-    sums="$sums, but Flink has $expected" status=1
-  fi
+  sums=$(compare_sums "$1" "$n" "$k" "$flink" "$weir") || status=1
   awk -v j="$1" -v n="$n" -v k="$k" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" -v s="$sums" \
     'BEGIN { printf "| %s | %d | %d | %.3f | %.3f | %s | %d | %s |\n", j, n, k, f/1e6, w/1e6, f ? sprintf("%.1f×", w/f) : "–", rss, s }'
 }
@@ -235,6 +243,11 @@ if [[ ${1:-} == @(orders|tables) ]]; then
   exit
 fi
 go build -o "$bin/rate" ./rate
+if [ "${1:-}" = production ]; then
+  . ./production.sh
+  compare_production "${@:2}"
+  exit
+fi
 if [ "${1:-}" = state ]; then
   compare_state
   exit
