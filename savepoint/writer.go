@@ -283,6 +283,10 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 	if err := change.Refusal(p.notes); err != nil {
 		return err
 	}
+	if strings.HasPrefix(p.op.Kind, "table") && (p.write != nil || len(p.dropped) > 0) {
+		slog.WarnContext(ctx, "the edit of a table's operator does not reach the operators after it, which keep their own rows; "+
+			"drop those operators, so that the restore fills them again, and empty their destinations", "operator", p.op.ID)
+	}
 	for _, n := range p.notes {
 		if n.Kind == change.Warning {
 			slog.WarnContext(ctx, change.WarningMessage, "note", n.Text)

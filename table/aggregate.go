@@ -49,8 +49,6 @@ type aggregateOp[K, G comparable, V, Acc, R any] struct {
 	open   []openGroup[Acc]
 	keys   []G
 	hashes []uint32
-	// recompute is true if all results stem from another kind of aggregator.
-	recompute bool
 }
 
 // groupHead is the stored bookkeeping of a group.
@@ -85,7 +83,9 @@ func (o *aggregateOp[K, G, V, Acc, R]) Open(c *stage.Context) (err error) {
 		o.retract = r.Retraction()
 	}
 	o.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[R]())
-	_, o.recompute = o.ChangedDetail("rows")
+	if _, otherKind := o.ChangedDetail("rows"); otherKind {
+		o.repeat = true
+	}
 	o.folder, err = newFolder(o.agg, o.rows, o.registry.Fields()[0])
 	o.tree = foldtree.Updater{Rows: o.folder, Nodes: &o.partials}
 	return err
@@ -181,20 +181,16 @@ func (o *aggregateOp[K, G, V, Acc, R]) Flush() error {
 		return o.finish(group, &o.open[next-1])
 	})
 	o.open, o.keys, o.hashes = o.open[:0], o.keys[:0], o.hashes[:0]
-	if err == nil && o.recompute {
-		o.recompute = false
-		g := new(openGroup[Acc])
-		err = o.EachKey(func(group G) error {
-			if err := o.load(g); err != nil {
-				return err
-			}
-			return o.finish(group, g)
-		})
-	}
 	if err != nil {
 		return o.Fail(err)
 	}
-	return o.Outputs.Flush()
+	return o.flushRows(func(group G) error {
+		g := new(openGroup[Acc])
+		if err := o.load(g); err != nil {
+			return err
+		}
+		return o.finish(group, g)
+	})
 }
 
 // finish emits the result of the current group and stores g.

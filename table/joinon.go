@@ -48,6 +48,7 @@ func addJoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id st
 	direct := matched
 	direct.From, direct.Tag = references, directTag
 	results := d.helper("results", matched, direct)
+	references.Rows, d.node.Rows, results.Rows = graph.DerivedRows, graph.DerivedRows, graph.DerivedRows
 	addKeyed(d, results, func() keyedOperator[K] { return &resultsOp[K, R]{} })
 	return Table[K, R]{a.job, results}
 }

@@ -26,7 +26,7 @@ func transform[K comparable, A, B any](t Table[K, A], kind string, given bool, o
 	if d.node.Parallelism != 0 {
 		d.Failf("Parallelism does not apply to a %s, which keeps the changes of a key in order by running with its input", kind)
 	}
-	d.node.Parallelism, d.node.Body = t.node.Parallelism, f
+	d.node.Parallelism, d.node.Body, d.node.Rows = t.node.Parallelism, f, graph.DerivedRows
 	d.Add(d.node)
 	return Table[K, B]{t.job, d.node}
 }

@@ -121,6 +121,8 @@ type keyed[K comparable, Out any] struct {
 	registry *state.Registry
 	// run identifies this instance of the operator in state that a restore makes invalid. It is not 0.
 	run int64
+	// repeat is true until the operator has applied stage.Restore.RepeatRows.
+	repeat bool
 }
 
 func (o *keyed[K, Out]) BindStates(declared *state.Registry, declare func(*state.Registry), sides operator.Sides) {
@@ -132,8 +134,20 @@ func (o *keyed[K, Out]) Open(c *stage.Context) error {
 	if err := o.registry.Err(); err != nil {
 		return err
 	}
+	o.repeat = c.Restore != nil && c.Restore.RepeatRows
 	o.Main.CountInto(&c.Metrics.RecordsOut)
 	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(o.registry)})
+}
+
+// flushRows is the Flush of an operator with graph.StoredRows. emitRow emits the row of the current key.
+func (o *keyed[K, Out]) flushRows(emitRow func(K) error) error {
+	if o.repeat {
+		o.repeat = false
+		if err := o.EachKey(emitRow); err != nil {
+			return o.Fail(err)
+		}
+	}
+	return o.Outputs.Flush()
 }
 
 var errUnaligned = errors.New("a table cannot be restored correctly from a checkpoint in at-least-once mode; use the mode EXACTLY_ONCE, which is the default")

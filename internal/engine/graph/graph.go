@@ -56,6 +56,8 @@ type Node struct {
 	Asynchronous bool
 	// Load is how the operator depends on the initial load of its inputs.
 	Load Load
+	// Rows is how the operator emits a table.
+	Rows Rows
 	// Served is true if the operator exists for live reads. It ends a stream as a sink does.
 	Served bool
 	// Calls describes an Asynchronous operator.

@@ -81,6 +81,8 @@ func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (not
 		case !ok:
 		case r.Operator(n.ID) != nil:
 			notes = append(notes, c.RestoreNotes(r.Operator(n.ID))...)
+		case missesRecords(n, m) && len(n.TableInputs()) > 0:
+			notes = append(notes, change.Info.Notef("operator %q is not in the snapshot: it receives all rows of its tables", n.ID))
 		case missesRecords(n, m):
 			notes = append(notes, change.Incomplete.Notef(newOperatorNote+"; %s", n.ID, c.Completeness(progress(m))))
 		}

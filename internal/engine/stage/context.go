@@ -133,6 +133,9 @@ type Restore struct {
 	Ended bool
 	// Loaded is true if all subtasks of a source had emitted the initial load.
 	Loaded bool
+	// RepeatRows is true if a table has a new consumer. An operator with graph.StoredRows then emits all
+	// its rows in its first Flush, which precedes the end of the load and every barrier.
+	RepeatRows bool
 	// Published is nil unless the operator is a sink.
 	Published *snapshot.Published
 	// States are the stored keyed states, and KeyFormat is the format of their keys.

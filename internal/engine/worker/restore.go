@@ -3,6 +3,7 @@ package worker
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -34,6 +35,8 @@ type Restored struct {
 	// snapshot if that is another job, because that may be a mistake.
 	name    string
 	dropped []string
+	// repeatRows holds stage.Restore.RepeatRows by operator.
+	repeatRows map[string]bool
 }
 
 // RestoreOptions control how NewRestored matches a snapshot with a job.
@@ -79,7 +82,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 			r.sourcesKnown = false
 		}
 	}
-	return r, errors.Join(errs...)
+	return r, errors.Join(append(errs, r.matchTables(g))...)
 }
 
 // Operator returns the part of a stored operator that the job restores. It returns nil
@@ -89,6 +92,12 @@ func (r *Restored) Operator(id string) *snapshot.Operator {
 		return nil
 	}
 	return r.ops[id]
+}
+
+// Loaded reports whether all subtasks of a source had emitted the initial load.
+func (r *Restored) Loaded(source string) bool {
+	op := r.Operator(source)
+	return op != nil && len(op.Subtasks) > 0 && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.Loaded })
 }
 
 // Dropped returns human-readable names of the operators and states that

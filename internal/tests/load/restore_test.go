@@ -3,10 +3,8 @@
 package load
 
 import (
-	"bytes"
 	"io"
 	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -50,19 +48,24 @@ func TestGoldenSavepointHasAFinishedLoad(t *testing.T) {
 	start(path)
 }
 
-func TestViewThatIsAddedToAJobWithStateWarns(t *testing.T) {
-	gate := jobtest.NewGate()
-	prices := func(j *stream.Job) table.Table[int, int] {
-		latest := table.Latest(byKey(heldPrices(j, gate)), "latest")
-		table.Serve(latest, "old", nil)
-		return latest
-	}
-	path := jobtest.StopAtGate(t, embedded.Options{}, gate, func(j *stream.Job) { prices(j) })
-	gate.Open()
-	var log bytes.Buffer
-	jobtest.Run(t, embedded.Options{RestorePath: path, Logger: warningsTo(&log)}, func(j *stream.Job) { table.Serve(prices(j), "new", nil) })
-	if want := `\"new\" is not in the snapshot`; !strings.Contains(log.String(), want) {
-		t.Errorf("the warnings lack %s:\n%s", want, &log)
+// The rows exceed what the queues hold, so repeating them waits for the view.
+func TestAddedViewAnswersOnlyWithAllRows(t *testing.T) {
+	const rows = 100_000
+	in, view, added := streamtest.NewSource[int](t), table.NewView[int, int](), false
+	in.Push(below(rows)...)
+	job := streamtest.Start(t, func(j *stream.Job) numbers {
+		s := in.Stream(j, "in")
+		latest := table.Latest(stream.KeyBy(s, func(n int) int { return n }), "latest")
+		if table.Serve(latest, "old", nil); added {
+			table.Serve(latest, "new", view)
+		}
+		return stream.Filter(s, func(int) bool { return false })
+	})
+	job.Stop()
+	added = true
+	job.Restore()
+	for key := 1; key < rows; key += rows / 50 {
+		wantFirstAnswer(t, key, func() (int, bool, error) { return view.Get(t.Context(), key) })
 	}
 }
 

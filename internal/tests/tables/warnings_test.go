@@ -21,9 +21,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/internal/testutil/expect"
-	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -149,25 +147,6 @@ func (t topic) runUntil(text string, onRow func(), opts ...runner.Option) {
 	}, append(opts, runner.WithLogger(log))...)
 	if !errors.Is(ctx.Err(), context.Canceled) {
 		t.Errorf("the job has not logged %q, and has ended with %v", text, err)
-	}
-}
-
-func TestWarningAboutAnAddedSink(t *testing.T) {
-	t.Parallel()
-	gate, ids := jobtest.NewGate(), []string{"first"}
-	build := func(j *stream.Job) {
-		orders := latest(jobtest.Script(j, "in", jobtest.R(item{}, 0), jobtest.Hold[item](gate)), "orders")
-		for _, id := range ids {
-			table.To(orders, id, connector.Discard[upsert]())
-		}
-	}
-	path := jobtest.StopAtGate(t, embedded.Options{}, gate, build)
-	gate.Open()
-	ids = append(ids, "second")
-	var log bytes.Buffer
-	jobtest.Run(t, embedded.Options{RestorePath: path, Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))}, build)
-	if !strings.Contains(log.String(), "only for the rows that change after the restore") {
-		t.Errorf("the warnings are:\n%s", &log)
 	}
 }
 
