@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // enumerator discovers files and assigns one split per request.
@@ -37,6 +38,8 @@ type enumerator struct {
 	done    func()
 	writing map[string]bool
 	backlog int
+	// loading is true while an awaited initial load lacks files of the first listing.
+	loading bool
 }
 
 // listing is the result of one discovery.
@@ -63,6 +66,7 @@ func (e *enumerator) Start() error {
 	e.retry = connector.NewRetry(e.ctx.Context(), "listing files")
 	switch {
 	case e.config.every > 0:
+		e.loading = jobcontext.LoadFrom(e.ctx.Context()) == jobcontext.LoadPending
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started:
@@ -135,10 +139,9 @@ func (e *enumerator) discovered(result any, err error) error {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
 	}
 	e.awaitAssignment(result.(listing), quiet)
-	if !e.started && e.config.every > 0 && len(e.writing) > 0 {
-		e.ctx.Logger().Warn("file source postpones files that were modified within the file.QuietFor period; "+
-			"they are not part of the initial load, so stream.LoadFirst and tables do not wait for them",
-			"files", len(e.writing), "where", e.config.withStorage(e.config.where()))
+	if e.loading = e.loading && len(e.writing) > 0; e.loading && !e.ready {
+		e.ctx.Logger().Warn("the initial load waits for files that were modified within the file.QuietFor period; move a file that never stops changing out of the source",
+			"files", len(e.writing), "first", slices.Min(slices.Collect(maps.Keys(e.writing))))
 	}
 	e.started, e.ready = true, true
 	return e.serveWaiting()
@@ -235,6 +238,8 @@ func (e *enumerator) serveWaiting() error {
 			if err := e.ctx.NoMoreSplits(subtask); err != nil {
 				return err
 			}
+		case e.loading: // An empty assignment would end the reader's load.
+			still = append(still, subtask)
 		default:
 			// A reader that has no file must not hold back event time.
 			if err := e.ctx.Assign(subtask); err != nil {

@@ -93,7 +93,7 @@ func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	if err := e.AddSplitsBack([]Split{back.split}, subtask); err != nil {
 		return err
 	}
-	return e.ctx.Assign(subtask) // A reader that has no splits left must not hold back the watermark.
+	return e.endAssignment(subtask)
 }
 
 // forget removes the given partitions, which must be unassigned. It also removes returned splits of

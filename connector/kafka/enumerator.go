@@ -124,6 +124,7 @@ func (e *enumerator) discovered(result any, err error) error {
 			continue // The split of a deleted topic with this name still exists. The next discovery retries.
 		}
 		e.addKnown(Identity{s.Topic, s.TopicID, s.Partition})
+		e.warnIfNotAwaited(s)
 		if e.ready {
 			e.ctx.Logger().Info("kafka source found a new partition", "topic", s.Topic, "partition", s.Partition)
 		}
@@ -224,18 +225,28 @@ func (e *enumerator) assignTo(subtask int) error {
 		}
 		return mine
 	})
-	// Once the partitions are known, an empty assignment is sent too: a reader without partitions
-	// must not hold back the watermark.
-	if len(own) > 0 || e.ready {
+	if len(own) > 0 {
 		if err := e.ctx.Assign(subtask, own...); err != nil {
 			return err
 		}
+	}
+	if err := e.endAssignment(subtask); err != nil {
+		return err
 	}
 	// In an unbounded source, a reader without splits keeps running, so that checkpoints continue.
 	if e.ready && e.bounded() {
 		return e.ctx.NoMoreSplits(subtask)
 	}
 	return nil
+}
+
+// endAssignment sends an empty assignment once the partitions are known. The reader can then finish its
+// initial load, and holds back no watermark if it has no partitions.
+func (e *enumerator) endAssignment(subtask int) error {
+	if !e.ready {
+		return nil
+	}
+	return e.ctx.Assign(subtask)
 }
 
 // owner returns the subtask that reads a partition. The partitions of a topic are distributed

@@ -1,5 +1,7 @@
 package kafka
 
+import "github.com/weirstream/weir/internal/base/jobcontext"
+
 // InitialBacklog implements connector.LoadReporter. The load of an unbounded source ends at the high
 // watermarks that the reader has seen first. The last stable offsets would leave out the committed
 // records that follow an open transaction.
@@ -45,4 +47,15 @@ func (p *probe) initialBacklog(splits []Split) (offsets int64) {
 		offsets += max(0, end-s.Next)
 	}
 	return offsets
+}
+
+// warnIfNotAwaited warns about the first split of a topic that is found too late for an awaited load.
+func (e *enumerator) warnIfNotAwaited(s Split) {
+	if !e.started || s.Partition != 0 {
+		return
+	}
+	if load := jobcontext.LoadFrom(e.ctx.Context()); load == jobcontext.LoadRestored || load == jobcontext.LoadPending && e.ready {
+		e.ctx.Logger().Warn("a new topic is not part of the initial load, so joins, views and table sinks do not wait for its backlog; "+
+			"to wait for a topic, read it with a source of its own, or start with --fresh", "topic", s.Topic)
+	}
 }

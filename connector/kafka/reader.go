@@ -23,7 +23,7 @@ type reader[T any] struct {
 	group   *groupCommitter // nil without a group
 	probe   *probe
 	deleted *sync.Map // shared with the fetcher; see poller.deleted
-	// assigned is true once the first assignment has arrived, which has all known partitions of the reader.
+	// assigned is true once an empty assignment has arrived, which follows the partitions of a discovery.
 	assigned bool
 
 	read    map[partition]Split    // ended splits included
@@ -77,7 +77,7 @@ func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
 }
 
 func (r *reader[T]) AddSplits(splits []Split) error {
-	r.assigned = true
+	r.assigned = r.assigned || len(splits) == 0
 	r.trackOffsets(splits)
 	return r.Reader.AddSplits(splits)
 }

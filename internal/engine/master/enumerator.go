@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
@@ -34,6 +35,7 @@ type enumerator struct {
 	// startTime is nil unless --start-at applies to the source.
 	startTime     *jobcontext.StartTime
 	startPosition jobcontext.StartPosition
+	load          jobcontext.Load
 
 	// running is true while run executes. awaited counts the calls for which a
 	// barrier is waiting.
@@ -79,6 +81,17 @@ func newEnumerator(id string, factory stage.SourceFactory, s Source, readers []L
 	return e
 }
 
+// loadOf returns the status of the initial load of a source's stage.
+func (m *Master) loadOf(s *graph.Stage) jobcontext.Load {
+	switch {
+	case s.Load != graph.LoadAwaited:
+		return jobcontext.LoadNotAwaited
+	case m.restored.Loaded(s.Head().ID):
+		return jobcontext.LoadRestored
+	}
+	return jobcontext.LoadPending
+}
+
 // post queues work for the enumerator's goroutine.
 func (e *enumerator) post(f func() error) {
 	e.mu.Lock()
@@ -97,6 +110,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	e.running.Store(true)
 	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
+	ctx = jobcontext.WithLoad(ctx, e.load)
 	e.ctx = jobcontext.WithStartPosition(jobcontext.WithStartTime(ctx, e.startTime), &e.startPosition)
 	defer func() {
 		cancel()

@@ -107,7 +107,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		n := s.Head()
 		if factory, ok := n.Body.(stage.SourceFactory); ok {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
-			m.enumerators[n.ID].startTime = m.startTime(n)
+			m.enumerators[n.ID].startTime, m.enumerators[n.ID].load = m.startTime(n), m.loadOf(s)
 		}
 	}
 	m.coordinator, err = coord.New(coord.Config{

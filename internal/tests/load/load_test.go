@@ -25,12 +25,10 @@ import (
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
-	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
-	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -241,26 +239,5 @@ func TestMistakesAreBuildErrors(t *testing.T) {
 		stream.Print(apply(stream.FromSlice(j, "a", below(1)), stream.FromSlice(j, "b", below(1))), "")
 		_, err := j.Build()
 		expect.Error(t, err, want)
-	}
-}
-
-func TestFileThatIsTooNewForTheLoadIsReported(t *testing.T) {
-	dir, view := t.TempDir(), table.NewView[int, int]()
-	if err := os.WriteFile(filepath.Join(dir, "prices"), []byte("1\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var log bytes.Buffer
-	h, err := runner.Start(t.Context(), "files", func(j *stream.Job) {
-		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
-		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
-	}, runner.WithLogger(warningsTo(&log)), runner.WithOption("execution.checkpointing.dir", t.TempDir()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	await(t, "the load ends", func() bool { _, _, err := view.Get(t.Context(), 1); return err == nil })
-	h.Cancel()
-	<-h.Done()
-	if got := strings.Count(log.String(), "not part of the initial load"); got != 1 {
-		t.Errorf("got %d warnings, want 1:\n%s", got, &log)
 	}
 }

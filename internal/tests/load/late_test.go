@@ -1,0 +1,105 @@
+//go:build long
+
+package load
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// logCount counts the lines of a log that have a text.
+type logCount struct {
+	text string
+	atomic.Int64
+}
+
+func (c *logCount) Write(line []byte) (int, error) {
+	c.Add(int64(strings.Count(string(line), c.text)))
+	return len(line), nil
+}
+
+// startIn runs a job with a checkpoint directory. stop takes a checkpoint and ends the job.
+func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job)) (h *runner.Handle, stop func()) {
+	t.Helper()
+	h, err := runner.Start(t.Context(), "late", build, runner.WithParallelism(1), runner.WithLogger(warningsTo(log)), runner.WithOption("execution.checkpointing.dir", dir))
+	must(t, err)
+	t.Cleanup(func() { <-h.Done() })
+	return h, func() {
+		_, err := h.Checkpoint(t.Context())
+		must(t, err)
+		h.Cancel()
+		<-h.Done()
+	}
+}
+
+func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
+	dir, view, log := t.TempDir(), table.NewView[int, int](), &logCount{text: "file.QuietFor"}
+	path := filepath.Join(dir, "prices")
+	must(t, os.WriteFile(path, []byte("1\n"), 0o600))
+	h, _ := startIn(t, t.TempDir(), log, func(j *stream.Job) {
+		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
+		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
+	})
+	await(t, "the source warns", func() bool { return log.Load() == 1 })
+	_, err := h.Checkpoint(t.Context())
+	must(t, err)
+	if _, _, err := view.Get(t.Context(), 1); !errors.Is(err, state.ErrNotReady) {
+		t.Errorf("got %v, want ErrNotReady", err)
+	}
+	must(t, os.Chtimes(path, time.Time{}, time.Now().Add(-2*time.Hour)))
+	wantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
+}
+
+func TestTopicThatIsAddedAtARestore(t *testing.T) {
+	broker, dir, view, log := kafkatest.Start(t), t.TempDir(), table.NewView[int, int](), &logCount{text: "not part of the initial load"}
+	for _, topic := range []string{"1", "2", "3"} {
+		broker.CreateTopic(topic, 1)
+		broker.Produce(topic, topic)
+	}
+	var read atomic.Int64
+	start := func(added ...string) (stop func()) {
+		_, stop = startIn(t, dir, log, func(j *stream.Job) {
+			in := stream.From(j, "prices", kafka.Source("1", codec.JSON[int](), kafka.Brokers(broker.Addr()), kafka.Topics(added...)))
+			stream.To(stream.Map(in, func(n int) int { read.Add(1); return n }), "out", connector.Discard[int]())
+			if len(added) > 0 {
+				table.Serve(table.Latest(byKey(in), "latest"), "view", view)
+			}
+		})
+		return stop
+	}
+	stop := start() // Without a view, the snapshot has positions but no finished load.
+	await(t, "the first topic is read", func() bool { return read.Load() == 1 })
+	stop()
+
+	stop = start("2")
+	wantFirstAnswer(t, 2, func() (int, bool, error) { return view.Get(t.Context(), 2) })
+	stop()
+
+	start("2", "3")
+	await(t, "the third topic is read", func() bool { return read.Load() >= 3 })
+	if got := log.Load(); got != 1 {
+		t.Errorf("got %d warnings, want one about the third topic", got)
+	}
+}
