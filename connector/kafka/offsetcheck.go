@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -101,7 +99,7 @@ func (a offsetChecker) checkTombstones(ctx context.Context, s Split) {
 	switch kept, err := a.tombstonesKeptFrom(ctx, s.partition()); {
 	case ctx.Err() != nil:
 	case err != nil:
-		log.Warn("the source cannot check whether the table has missed deletions; allow DescribeConfigs on the topic", "topic", s.Topic, "error", err)
+		log.Warn(uncheckedTombstones, "topic", s.Topic, "error", err)
 	case s.Next < kept:
 		log.Warn("the table resumes at records that are compacted or older than delete.retention.ms, so it may keep deleted rows; "+
 			"if the job was stopped or behind for that long, empty the destination and start with --fresh",
@@ -111,13 +109,9 @@ func (a offsetChecker) checkTombstones(ctx context.Context, s Split) {
 
 // tombstonesKeptFrom returns the offset from which no tombstone is old enough to be removed.
 func (a offsetChecker) tombstonesKeptFrom(ctx context.Context, p partition) (int64, error) {
-	settings, err := topicSettings(ctx, a.adm, p.topic)
-	if err != nil || !strings.Contains(settings["cleanup.policy"], "compact") {
+	retention, err := tombstoneRetention(ctx, a.adm, p.topic)
+	if err != nil || retention >= time.Now().UnixMilli() {
 		return 0, err
-	}
-	retention, err := strconv.ParseInt(settings["delete.retention.ms"], 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("delete.retention.ms: %w", err)
 	}
 	offsets, err := resolver{adm: a.adm}.after(ctx, time.Now().UnixMilli()-retention, []partition{p})
 	return offsets[p], err

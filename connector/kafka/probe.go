@@ -73,6 +73,8 @@ type progress struct {
 	// transactions and compacted batches. deliverable is true if a record at emptyTo is.
 	emptyTo     int64
 	deliverable bool
+	// samples begins with the newest end that a table has reached, or with its first position.
+	samples []endSample
 }
 
 const unknownOffset = -1
@@ -84,7 +86,7 @@ func newProbe(c *sourceConfig, cl *kgo.Client, m meter) *probe {
 // watch adds a partition, or resets it after its position has jumped.
 func (p *probe) watch(s Split) {
 	p.mu.Lock()
-	p.partitions[s.partition()] = &progress{Split: s, id: s.SplitID(), movedAt: time.Now(), readable: unknownOffset}
+	p.partitions[s.partition()] = &progress{Split: s, id: s.SplitID(), movedAt: time.Now(), readable: unknownOffset, samples: []endSample{{s.Next, time.Now()}}}
 	p.mu.Unlock()
 	if p.stop == nil {
 		var ctx context.Context
@@ -230,6 +232,9 @@ func (p *probe) round(ctx context.Context) *probeError {
 				pr.endAt, pr.readable = time.Time{}, unknownOffset
 			}
 		})
+	}
+	if p.config.table {
+		p.checkTableLag(ctx, began)
 	}
 	p.mu.Lock()
 	fetchErr := p.fetchErr
