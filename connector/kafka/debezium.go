@@ -121,15 +121,20 @@ func unwrap(wrappers codec.Codec[schemaWrapper], data []byte) []byte {
 }
 
 // Debezium writes the placeholder for a large value that an update has not changed. The form depends on
-// the column: bytes are in Base64, an array of UUIDs has the placeholder's hash, and an array of numbers
+// the column: bytes are in Base64 or hex, an array of UUIDs has the placeholder's hash, and an array of numbers
 // has one element for each byte.
 const (
 	placeholder       = "__debezium_unavailable_value"
 	placeholderBase64 = "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ=="
+	placeholderHex    = "5f5f646562657a69756d5f756e617661696c61626c655f76616c7565"
 	placeholderUUID   = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 	// These two are the first ten numbers, in JSON and in Avro.
 	placeholderNumbers = "[95,95,100,101,98,101,122,105,117,109,"
 	placeholderVarints = "\xbe\x01\xbe\x01\xc8\x01\xca\x01\xc4\x01\xca\x01\xf4\x01\xd2\x01\xea\x01\xda\x01"
+	// These three are the first four floating-point numbers, in JSON and, without the leading zeros, in Avro.
+	placeholderDecimals = "[95.0,95.0,100.0,101.0,"
+	placeholderFloats   = "\xbe\x42\x00\x00\xbe\x42\x00\x00\xc8\x42\x00\x00\xca\x42"
+	placeholderDoubles  = "\xc0\x57\x40\x00\x00\x00\x00\x00\xc0\x57\x40\x00\x00\x00\x00\x00\x00\x59\x40\x00\x00\x00\x00\x00\x40\x59\x40"
 )
 
 var errPlaceholder = errors.New("the row holds the placeholder " + placeholder + " in place of a large value that the update has not changed; " +
@@ -141,10 +146,12 @@ func containsAny(data []byte, texts ...string) bool {
 
 // holdsPlaceholder reports whether the placeholder is the value of a field of row, which stems from data.
 func holdsPlaceholder(data []byte, row any) bool {
-	if !containsAny(data, placeholder, placeholderBase64, placeholderUUID, placeholderNumbers, placeholderVarints) {
+	if !containsAny(data, placeholder, placeholderBase64, placeholderHex, placeholderUUID,
+		placeholderNumbers, placeholderVarints, placeholderDecimals, placeholderFloats, placeholderDoubles) {
 		return false
 	}
 	const hstore = `"{\"` + placeholder + `\":`
 	fields, err := json.Marshal(row)
-	return err != nil || containsAny(fields, `"`+placeholder+`"`, `"`+placeholderBase64+`"`, `["`+placeholderUUID+`"]`, placeholderNumbers, hstore)
+	return err != nil || containsAny(fields, `"`+placeholder+`"`, `"`+placeholderBase64+`"`, `"`+placeholderHex+`"`,
+		`["`+placeholderUUID+`"]`, placeholderNumbers, hstore)
 }

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"encoding/base64"
+	"encoding/binary"
 	"fmt"
 	"strings"
 	"testing"
@@ -60,12 +61,27 @@ func TestDebeziumEvents(t *testing.T) {
 		{key, `{"op":"u","after":{"name":"` + placeholder + `"}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"photo":"` + base64.StdEncoding.EncodeToString([]byte(placeholder)) + `"}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"list":` + strings.ReplaceAll(fmt.Sprint([]byte(placeholder)), " ", ",") + `}}`, "REPLICA IDENTITY FULL"},
+		{key, fmt.Sprintf(`{"op":"u","after":{"name":"%x"}}`, placeholder), "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"name":"` + base64.URLEncoding.EncodeToString([]byte(placeholder)) + `"}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"list":` + strings.ReplaceAll(fmt.Sprint([]byte(placeholder)), " ", ".0,") + `}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"list":["` + placeholderUUID + `"]}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"name":"{\"` + placeholder + `\":\"` + placeholder + `\"}"}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"name":"ann","unread":"` + placeholder + `"}}`, "set 1 ann"},
 	} {
 		if got := describeEvent(t, c[0], c[1]); !strings.Contains(got, c[2]) {
 			t.Errorf("key %s, value %s: got %q, want %q", c[0], c[1], got, c[2])
+		}
+	}
+}
+
+func TestPlaceholderInAvroFloats(t *testing.T) {
+	floats, doubles := make([]float32, len(placeholder)), make([]float64, len(placeholder))
+	for i, c := range placeholder {
+		floats[i], doubles[i] = float32(c), float64(c)
+	}
+	for _, array := range []any{floats, doubles} {
+		if data, err := binary.Append(nil, binary.LittleEndian, array); err != nil || !holdsPlaceholder(data, array) {
+			t.Errorf("the placeholder in a %T is not found (error: %v)", array, err)
 		}
 	}
 }
