@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,14 +27,14 @@ type keyDecoder[K comparable] struct {
 	log *slog.Logger
 	// needsColumn is true if a JSON object with only nulls is no key.
 	needsColumn bool
-	// columns is the highest number of members of a JSON key that had a field for each member, or -1.
-	columns int
+	// columns has the quoted names of the last JSON key that had a field for each member.
+	columns [][]byte
 	// sample holds the first keys of a registry's codec as they have arrived. It is nil after the warning.
 	sample map[K]string
 }
 
 func newKeyDecoder[K comparable](ctx context.Context, c codec.Codec[K], needsColumn bool) *keyDecoder[K] {
-	d := &keyDecoder[K]{partDecoder: newPartDecoder(ctx, c, keySchemaHeader), log: health.Logger(ctx), needsColumn: needsColumn, columns: -1}
+	d := &keyDecoder[K]{partDecoder: newPartDecoder(ctx, c, keySchemaHeader), log: health.Logger(ctx), needsColumn: needsColumn}
 	if usesRegistry(c) {
 		d.sample = map[K]string{}
 	}
@@ -56,13 +57,24 @@ func (d *keyDecoder[K]) decodeKey(r *kgo.Record, data []byte) (key K, err error)
 	if !d.isJSON() {
 		return key, nil
 	}
-	if n := bytes.Count(data, []byte(`":`)); n > d.columns || key == *new(K) {
+	if !d.hasKnownColumns(data) || key == *new(K) {
 		var matched bool
 		if matched, err = checkKeyColumns(data, key, d.needsColumn); matched {
-			d.columns = max(d.columns, n)
+			d.columns = memberName.FindAll(bytes.Clone(data), -1)
 		}
 	}
 	return key, err
+}
+
+var memberName = regexp.MustCompile(`"[^"]*":`)
+
+// hasKnownColumns reports whether a JSON key has exactly the members d.columns.
+func (d *keyDecoder[K]) hasKnownColumns(data []byte) bool {
+	if len(d.columns) == 0 {
+		return bytes.IndexByte(data, '{') < 0
+	}
+	return bytes.Count(data, []byte(`":`)) == len(d.columns) &&
+		!slices.ContainsFunc(d.columns, func(name []byte) bool { return !bytes.Contains(data, name) })
 }
 
 // compareWithSample warns if two different keys of one schema decode as the same key.
