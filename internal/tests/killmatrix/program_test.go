@@ -35,6 +35,8 @@ type program struct {
 	badRate float64
 	// problem, if not empty, selects a job of buildUnhealthy.
 	problem string
+	// tables, if not empty, selects the job with tables, which reads the files in this directory.
+	tables string
 }
 
 // main does not return.
@@ -68,6 +70,7 @@ func (p *program) define(f *flag.FlagSet) {
 	p.job.define(f)
 	f.Float64Var(&p.badRate, "bad-rate", 0, "run a job with bad records at this rate instead")
 	f.StringVar(&p.problem, "problem", "", "run a job with this problem instead")
+	f.StringVar(&p.tables, "tables", "", "run a job with tables on this directory instead")
 	f.Int64Var(&p.bulk, "bulk", 0, "run a job that stores this many keys instead")
 	f.StringVar(&p.filled, "filled", "", "file to create when all keys are stored")
 }
@@ -81,6 +84,10 @@ const (
 func (p *program) build(s *stream.Job) {
 	if p.problem != "" {
 		buildUnhealthy(s, p.problem)
+		return
+	}
+	if p.tables != "" {
+		buildTables(s, p.tables)
 		return
 	}
 	if p.badRate != 0 {
