@@ -184,13 +184,15 @@ func (o *aggregateOp[K, G, V, Acc, R]) Flush() error {
 	if err != nil {
 		return o.Fail(err)
 	}
-	return o.flushRows(func(group G) error {
-		g := new(openGroup[Acc])
-		if err := o.load(g); err != nil {
-			return err
-		}
-		return o.finish(group, g)
-	})
+	return o.flushRows(o)
+}
+
+func (o *aggregateOp[K, G, V, Acc, R]) RepeatRow(group G) error {
+	g := new(openGroup[Acc])
+	if err := o.load(g); err != nil {
+		return err
+	}
+	return o.finish(group, g)
 }
 
 // finish emits the result of the current group and stores g.

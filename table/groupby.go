@@ -38,7 +38,7 @@ func GroupBy[K, G comparable, V, Acc, R any](t Table[K, V], id string, group fun
 
 	d.node.Inputs = []graph.Edge{hashEdge(groups, func(m member[K, G, V]) G { return m.Group })}
 	d.node.Options = map[string]string{"aggregate": kind}
-	groups.Rows, d.node.Rows = graph.DerivedRows, graph.StoredRows
+	groups.Rows = graph.DerivedRows
 	stored := rowOptions[V](d)
 	addKeyed(d, d.node, func() keyedOperator[G] { return &aggregateOp[K, G, V, Acc, R]{agg: a, kind: kind, stored: stored} })
 	return Table[G, R]{t.job, d.node}

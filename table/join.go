@@ -2,7 +2,6 @@ package table
 
 import (
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -56,7 +55,6 @@ func (j *joiner[A, B, R]) join(c *stage.Context, a *A, b *B) (result R, deleted 
 func addJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string, j joiner[A, B, R], opts []stream.Option) Table[K, R] {
 	d := declare(a.job, id, "table-join", opts, a.byKey(), second(b.byKey()))
 	j.takeOptions(d)
-	d.node.Rows = graph.StoredRows
 	addKeyed(d, d.node, func() keyedOperator[K] { return &joinOp[K, A, B, R]{joiner: j} })
 	return Table[K, R]{a.job, d.node}
 }
@@ -98,18 +96,18 @@ func (o *joinOp[K, A, B, R]) applyRight(key K, _ uint32, in *row[K, B]) error {
 	return o.emitJoined(key, a, in.value())
 }
 
-func (o *joinOp[K, A, B, R]) Flush() error {
-	return o.flushRows(func(key K) error {
-		a, err := o.left.get()
-		if a == nil {
-			return err
-		}
-		b, err := o.right.get()
-		if err != nil {
-			return err
-		}
-		return o.emitJoined(key, a, b)
-	})
+func (o *joinOp[K, A, B, R]) Flush() error { return o.flushRows(o) }
+
+func (o *joinOp[K, A, B, R]) RepeatRow(key K) error {
+	a, err := o.left.get()
+	if a == nil {
+		return err
+	}
+	b, err := o.right.get()
+	if err != nil {
+		return err
+	}
+	return o.emitJoined(key, a, b)
 }
 
 func (o *joinOp[K, A, B, R]) emitJoined(key K, a *A, b *B) error {

@@ -106,6 +106,9 @@ func addKeyed[K comparable](d declaration, n *graph.Node, newOperator func() key
 		Migration: "stream.MigrateRecords",
 		Complete:  "the table is complete only for the rows that change after the restore; start with --fresh to compute all rows",
 	})
+	if _, ok := newOperator().(repeater[K]); ok {
+		n.Rows = graph.StoredRows
+	}
 	if !n.Served {
 		f.Reads = nil
 	}
@@ -139,11 +142,17 @@ func (o *keyed[K, Out]) Open(c *stage.Context) error {
 	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: operator.RegistryStates(o.registry)})
 }
 
-// flushRows is the Flush of an operator with graph.StoredRows. emitRow emits the row of the current key.
-func (o *keyed[K, Out]) flushRows(emitRow func(K) error) error {
+// repeater is an operator with graph.StoredRows.
+type repeater[K comparable] interface {
+	// RepeatRow emits the row of the current key.
+	RepeatRow(K) error
+}
+
+// flushRows is the Flush of a repeater.
+func (o *keyed[K, Out]) flushRows(r repeater[K]) error {
 	if o.repeat {
 		o.repeat = false
-		if err := o.EachKey(emitRow); err != nil {
+		if err := o.EachKey(r.RepeatRow); err != nil {
 			return o.Fail(err)
 		}
 	}

@@ -82,7 +82,6 @@ func Latest[K comparable, V any](s stream.Keyed[K, V], id string, opts ...stream
 
 func addLatest[K comparable, In, V any](d declaration, n *graph.Node, value func(*In) *V) Table[K, V] {
 	stored := rowOptions[V](d)
-	n.Rows = graph.StoredRows
 	addKeyed(d, n, func() keyedOperator[K] { return &latestOp[K, In, V]{value: value, stored: stored} })
 	return Table[K, V]{d.job, n}
 }
@@ -100,14 +99,14 @@ func (o *latestOp[K, In, V]) DeclareStates(r *state.Registry) {
 }
 func (o *latestOp[K, In, V]) Input() any { return inputOf(&o.keyed, o.apply) }
 
-func (o *latestOp[K, In, V]) Flush() error {
-	return o.flushRows(func(key K) error {
-		v, err := o.rows.get()
-		if v != nil {
-			o.emit(row[K, V]{Key: key, Value: *v})
-		}
-		return err
-	})
+func (o *latestOp[K, In, V]) Flush() error { return o.flushRows(o) }
+
+func (o *latestOp[K, In, V]) RepeatRow(key K) error {
+	v, err := o.rows.get()
+	if v != nil {
+		o.emit(row[K, V]{Key: key, Value: *v})
+	}
+	return err
 }
 
 // Overdue implements stage.Interruptible. It makes the stage begin with the final watermark, so that a
