@@ -2,6 +2,7 @@
 // embedded runner:
 //
 //	go run ./rate -job keyed -records 40000000 -keys 1000000 -parallelism 2 -json
+//	go run ./rate -job keyed -scale
 //	go run ./rate -job kafka-load -records 5000000 -keys 10000 -bootstrap-servers localhost:9092
 //	go run ./rate -job kafka-copy -records 5000000 -keys 10000 -bootstrap-servers localhost:9092
 //	go run ./rate -job kafka-copy -rate 100000 -records 3000000 -bootstrap-servers localhost:9092
@@ -38,13 +39,13 @@ import (
 
 type flags struct {
 	job, dist, dir, cpuProfile string
-	backend                    string
+	backend, contention        string
 	records, keys, memory      int64
 	perMilli                   int64
 	parallelism, valueBytes    int
 	fill                       bool
 	interval                   time.Duration
-	batch, json                bool
+	batch, json, scale         bool
 	kafka                      kafkaFlags
 	// given holds the names of the flags that were set on the command line.
 	given   []string
@@ -71,13 +72,21 @@ func main() {
 	flag.BoolVar(&f.batch, "batch", false, "run in batch mode")
 	flag.StringVar(&f.cpuProfile, "cpuprofile", "", "write a CPU profile to this file")
 	flag.BoolVar(&f.json, "json", false, "print one JSON object as the last line")
+	flag.StringVar(&f.contention, "contention", "", "write mutex and block profiles to `prefix`.mutex and prefix.block")
+	flag.BoolVar(&f.scale, "scale", false, "print a table for the parallelisms 1, 2, 4 and so on, each on as many cores, up to -parallelism (default: all cores); -records is per core, and checkpoints default to 1s")
 	f.kafka.declare()
 	flag.Parse()
 	ctx, stop := untilSignal(context.Background())
 	defer stop()
 	flag.Visit(func(g *flag.Flag) { f.given = append(f.given, g.Name) })
 	err := f.validate(flag.Args())
-	if err == nil {
+	switch {
+	case err != nil:
+	case f.scale:
+		err = scale(ctx, f, os.Args[1:])
+	case f.contention != "":
+		err = withContentionProfiles(f.contention, func() error { return run(ctx, f) })
+	default:
 		err = run(ctx, f)
 	}
 	if err != nil {

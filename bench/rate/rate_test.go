@@ -63,6 +63,7 @@ func TestValidate(t *testing.T) {
 		{name: "load", job: "kafka-load", change: given("job", "records", "keys", "bootstrap-servers")},
 		{name: "arguments", job: "keyed", extra: []string{"true"}, want: `"true"`},
 		{name: "delivery", job: "kafka-copy", change: func(f *flags) { f.kafka.delivery = "once" }, want: `-delivery "once"`},
+		{name: "one profile of several runs", job: "keyed", change: func(f *flags) { f.scale, f.cpuProfile = true, "cpu" }, want: "several runs"},
 		{name: "hot keys of Kafka", job: "kafka-copy", change: func(f *flags) { f.dist = "hot" }, want: "uniform"},
 	} {
 		f := validFlags(c.job)

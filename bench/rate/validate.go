@@ -30,6 +30,8 @@ func (f *flags) validate(extra []string) error {
 		return errors.New("-records, -keys, -per-ms and -parallelism must be positive")
 	case !isKafka && f.records/3 < int64(f.parallelism):
 		return fmt.Errorf("-records %d: the first third is warm-up, so each of %d subtasks needs at least 3 records", f.records, f.parallelism)
+	case f.scale && (f.json || f.dir != "" || f.cpuProfile != "" || f.contention != ""):
+		return errors.New("-scale makes several runs; use -json, -checkpoint-dir, -cpuprofile and -contention with a single run")
 	case f.interval < 0:
 		return errors.New("-checkpoint-interval must not be negative")
 	case !known && f.dist != dist.Single:
@@ -68,7 +70,7 @@ func (f *flags) whyIgnored(name string, isKafka bool) string {
 		return unless(f.job == "kafka-window", "it is for kafka-window")
 	case name == "per-ms":
 		return unless(slices.Contains(timedJobs, f.job), "it is for "+strings.Join(timedJobs, ", "))
-	case name == "fill":
+	case name == "fill" || name == "scale":
 		return unless(!isKafka, "it is for synthetic jobs")
 	case name == "value-bytes":
 		return unless(f.job == "keyed", "it is for keyed")
