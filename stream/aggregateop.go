@@ -69,7 +69,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) Open(c *stage.Context) error {
 	o.drops = newWindowDrops(c, o.late != nil && o.late.Connected())
 	_, o.skips = o.spec.agg.(interface{ Skipped(*Acc) int64 })
 	o.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Mid]())
-	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: states, OnTimer: o.onTimer, Windowed: true})
+	return o.OpenKeyed(c, operator.KeyedConfig[K]{States: states, OnTimer: o.onTimer, Windowed: true, Folds: true})
 }
 
 // Snapshot implements stage.Operator.
@@ -88,10 +88,10 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 	vals, inline := b.Vals, o.panes.Inline()
 	times := b.Times[:len(vals)]
 	o.onTime = window.Span{}
-	for i := range vals {
+	for i := 0; i < len(vals); i++ {
 		o.Tick(i)
 		o.Seek(i)
-		if ts := times[i]; o.onTime.Start <= ts && ts < o.onTime.End {
+		if o.isOnTime(times[i]) {
 			if acc := inline.Find(o.Cursor.P, o.onTime.Start); acc != nil {
 				if err := o.spec.agg.Add((*Acc)(acc), vals[i]); err != nil {
 					return o.FailKey(err)
@@ -103,12 +103,35 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) ReceiveKeyed(b *stage.KeyedRows[K, I
 				continue
 			}
 		}
-		if err := o.add(b.Keys[i], vals[i], times[i]); err != nil {
+		err := o.add(b.Keys[i], vals[i], times[i])
+		if err == nil && o.Repeats(i+1) && o.Repeats(i+2) && o.isOnTime(times[i]) {
+			i, err = o.addRun(vals, times, i)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	o.EndBatch()
 	return o.Main.Err()
+}
+
+func (o *aggregateOp[K, In, Acc, Mid, Out]) isOnTime(ts int64) bool {
+	return o.onTime.Start <= ts && ts < o.onTime.End
+}
+
+// addRun adds the records after the record i for as long as they have its key and slice, and returns
+// the last of them. It opens the accumulator only once.
+func (o *aggregateOp[K, In, Acc, Mid, Out]) addRun(vals []In, times []int64, i int) (last int, err error) {
+	acc := o.panes.At(o.onTime.Start)
+	for o.Repeats(i+1) && o.isOnTime(times[i+1]) {
+		i++
+		o.Tick(i)
+		if err := o.spec.agg.Add(acc, vals[i]); err != nil {
+			return i, o.FailKey(err)
+		}
+	}
+	o.panes.Keep()
+	return i, nil
 }
 
 // add is the general path for a record of the current key.
@@ -126,12 +149,11 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) add(key K, v In, ts int64) error {
 		return nil
 	}
 	marked := o.marks != nil && !o.marks.Needless(o.firstDue) && o.mark(start)
-	had := o.panes.Len()
 	if err := o.spec.agg.Add(o.panes.At(start), v); err != nil {
 		return o.FailKey(err)
 	}
 	o.panes.Keep()
-	if o.panes.Len() != had && !marked {
+	if o.panes.Added() && !marked {
 		o.schedule(start)
 	}
 	if o.lateness > 0 && o.Watermark >= start {
@@ -216,7 +238,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) due(start int64) (at int64, ok bool)
 	if after < math.MaxInt64 {
 		after++ // windows that end at wm+1 have fired
 	}
-	if end, ok := o.windows.EndAfter(start, after); ok {
+	if end, ok := o.panes.EndAfter(start, after); ok {
 		return end - 1, true
 	}
 	return o.expiry, o.lateness > 0
@@ -273,8 +295,8 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) countSkipped(key K, w window.Span, a
 // onTimer fires the window whose last millisecond is at, drops the expired slices, and sets the
 // key's next timer.
 func (o *aggregateOp[K, In, Acc, Mid, Out]) onTimer(key K, _ entry.Domain, at int64) error {
-	if end, ok := o.windows.FirstEnd(at); ok && end == at+1 {
-		if err := o.emitWindow(key, o.windows.Ending(end)); err != nil {
+	if o.panes.EndsAt(at) {
+		if err := o.emitWindow(key, o.windows.Ending(at+1)); err != nil {
 			return err
 		}
 	}

@@ -62,12 +62,11 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) merge(partial *Acc, ts int64) error 
 		o.locate(start)
 	}
 	marked := o.marks != nil && !o.marks.Needless(o.firstDue) && o.mark(start)
-	had := o.panes.Len()
 	if err := o.spec.agg.Merge(o.panes.At(start), partial); err != nil {
 		return err
 	}
 	o.panes.Keep()
-	if o.panes.Len() != had && !marked {
+	if o.panes.Added() && !marked {
 		o.schedule(start)
 	}
 	return nil

@@ -103,20 +103,55 @@ type flatMapper[A, B any] struct {
 	// One of f and try is set.
 	f   func(A, func(B))
 	try func(A, func(B)) error
+	// at is the event time of the current record.
+	at int64
 }
 
 func (m *flatMapper[A, B]) Input() any { return m }
 
 func (m *flatMapper[A, B]) Receive(b *stage.Rows[A]) error {
-	var at int64
-	emit := func(v B) { m.Out.Emit(v, at) }
-	return operator.EachRecord(&m.Base, b, m.Out, func(i int) error {
-		if at = b.Times[i]; m.try != nil {
-			return m.try(b.Vals[i], emit)
+	emit := m.Out.EmitAt(&m.at)
+	if m.try != nil || m.Context.Diverts() {
+		return operator.EachRecord(&m.Base, b, m.Out, func(i int) error {
+			if m.at = b.Times[i]; m.try != nil {
+				return m.try(b.Vals[i], emit)
+			}
+			m.f(b.Vals[i], emit)
+			return nil
+		})
+	}
+	m.CountIn(len(b.Vals))
+	m.EnterUserCode()
+	m.Out.BeginInput(b.Origin)
+	m.expand(b.Vals, b.Times, emit)
+	m.LeaveUserCode()
+	return m.Out.EndInput()
+}
+
+// expand calls f with each record. Go passes a large argument through a temporary copy, and the
+// processor stalls if it reads that copy at once. Each record is therefore copied one call ahead.
+func (m *flatMapper[A, B]) expand(vals []A, times []int64, emit func(B)) {
+	begin := func(i int) {
+		m.Context.Current.Index, m.at = i, times[i]
+		m.Out.NextInput()
+	}
+	var even, odd A
+	for i := 0; i <= len(vals); i += 2 {
+		if i < len(vals) {
+			even = vals[i]
 		}
-		m.f(b.Vals[i], emit)
-		return nil
-	})
+		if i > 0 {
+			begin(i - 1)
+			m.f(odd, emit)
+		}
+		if i+1 < len(vals) {
+			odd = vals[i+1]
+		}
+		if i < len(vals) {
+			begin(i)
+			m.f(even, emit)
+		}
+	}
 }
 
 // Filter passes on the records for which keep returns true.

@@ -231,16 +231,23 @@ func (s *Splits[T]) Ahead() int64 { return s.ahead }
 // timestamp of the whole batch.
 func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, step *Step) int64 {
 	lowest, highest := End, None
-	for _, t := range times {
+	rest := times
+	for ; len(rest) >= 4; rest = rest[4:] { // The inner comparisons do not wait for each other.
+		lowest = min(lowest, min(min(rest[0], rest[1]), min(rest[2], rest[3])))
+		highest = max(highest, max(max(rest[0], rest[1]), max(rest[2], rest[3])))
+	}
+	for _, t := range rest {
 		lowest, highest = min(lowest, t), max(highest, t)
 	}
 	limit := s.strategy.limit(wall)
 	var cut bool
-	switch {
+	switch g, isBounded := sp.generator.(*bounded[T]); {
 	case sp.generator == nil:
 		step.Taken = len(vals)
 	case lowest == None || highest > limit:
 		step.Taken, cut = offerUpTo(sp.generator, vals, times, limit)
+	case isBounded: // The generator would only look for the highest time again.
+		step.Taken, g.highest = len(vals), max(g.highest, highest)
 	default:
 		step.Taken, cut = callGenerator(sp.generator, vals, times)
 	}

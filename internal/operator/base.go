@@ -10,6 +10,7 @@ import (
 // Base implements stage.Operator with methods that do nothing, and stage.PanicContext.
 // An operator embeds Base and overrides the methods that it needs.
 type Base struct {
+	_ stage.Padding
 	// Context is set by Open.
 	Context *stage.Context
 	// running stays set after a panic or an error, so that the message can name the operator.

@@ -1,9 +1,12 @@
 package operator
 
 import (
+	"math"
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // If the store is much larger than the CPU cache, a batch is bound in chunks of chunkRecords. While
@@ -16,6 +19,8 @@ const (
 	spanLead = 4
 	// With a tier, the growth of the bound entries is checked every growthRecords records.
 	growthRecords = 16
+	// The strings of records are prefetched stringRecords at a time, and as many records ahead.
+	stringRecords = 4
 )
 
 // batch is the position of a keyed operator in its current batch.
@@ -23,8 +28,8 @@ type batch[K comparable] struct {
 	// entries has the entries of the bound records, of which the first has the index first.
 	entries []unsafe.Pointer
 	first   int
-	// nextTick is the index at which Tick next does work: the lower of nextClock and nextPrefetch.
-	nextTick, nextClock, nextPrefetch int
+	// nextTick is the index at which Tick next does work: the lowest of the other three.
+	nextTick, nextClock, nextPrefetch, nextStrings int
 
 	// If prefetches is false, the records before end are bound, and their growth is checked at nextPrefetch.
 	prefetches bool
@@ -36,6 +41,11 @@ type batch[K comparable] struct {
 	// records is the first of the records, each of recordSize bytes, or nil without ShowRecords.
 	records    unsafe.Pointer
 	recordSize uintptr
+	// keyStrings and recordStrings are what the batch refers to. keyOffsets locates the strings of a key.
+	keyStrings, recordStrings memory.Strings
+	keyOffsets                []uintptr
+	// repeated backs entries if all keys are equal.
+	repeated []unsafe.Pointer
 }
 
 // BeginBatch starts a batch, whose slices have equal lengths, and fires the overdue timers of its
@@ -47,10 +57,13 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 	}
 	b, overdue := &k.batch, k.due.overdue()
 	b.keys, b.hashes = keys, hashes
+	k.beginStrings()
 	if b.prefetches = !overdue && len(keys) > chunkRecords && k.store.LookAhead(&b.ahead, hashes); b.prefetches {
+		b.keyStrings.Prefetch(0, chunkRecords)
 		k.bindChunk(0)
 		b.nextPrefetch = 0
 	} else {
+		b.keyStrings.Prefetch(0, len(keys))
 		k.bindLimited(0)
 	}
 	if overdue {
@@ -60,15 +73,37 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 		k.store.Tick()
 	}
 	b.nextClock = k.store.Pace()
-	b.nextTick = min(b.nextClock, b.nextPrefetch)
+	b.nextTick = min(b.nextClock, b.nextPrefetch, b.nextStrings)
 	return nil
+}
+
+// beginStrings prepares the prefetching of strings. An operator with little in its arena does not store
+// the strings of its records, and may never read them.
+func (k *Keyed[K]) beginStrings() {
+	b := &k.batch
+	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys, b.keyOffsets), math.MaxInt
+	records, ok := k.Context.Current.Batch.(interface{ Strings() memory.Strings })
+	if ok && !k.config.Folds && k.Cursor.Arena.Live() > 1<<20 {
+		if b.recordStrings = records.Strings(); !b.recordStrings.Empty() {
+			b.nextStrings = 0
+		}
+	}
 }
 
 // bindLimited looks up the entries from the record first on, as many as the store can hold at once.
 func (k *Keyed[K]) bindLimited(first int) {
 	b := &k.batch
 	k.running = noUserCode
-	b.end = first + k.bind(b.keys[first:], b.hashes[first:])
+	if unsafe.Sizeof(b.keys[0]) == 0 && first < len(b.keys) { // The type has only one key.
+		k.bind(b.keys[:1], b.hashes)
+		b.repeated = slices.Grow(b.repeated[:0], len(b.keys))[:len(b.keys)-first]
+		for i := range b.repeated {
+			b.repeated[i] = b.entries[0]
+		}
+		b.entries, b.end = b.repeated, len(b.keys)
+	} else {
+		b.end = first + k.bind(b.keys[first:], b.hashes[first:])
+	}
 	if b.first, b.nextPrefetch = first, b.end; k.Context.Tier != nil {
 		b.nextPrefetch = min(first+growthRecords, b.end)
 	}
@@ -124,6 +159,10 @@ func (k *Keyed[K]) tickAt(i int) {
 	if i == b.nextClock {
 		b.nextClock += k.store.Tick()
 	}
+	if i == b.nextStrings {
+		b.nextStrings += stringRecords
+		b.recordStrings.Prefetch(b.nextStrings, stringRecords)
+	}
 	switch {
 	case i != b.nextPrefetch:
 	case !b.prefetches && (i == b.end || k.store.HasGrown()):
@@ -135,10 +174,13 @@ func (k *Keyed[K]) tickAt(i int) {
 			k.bindChunk(i)
 		}
 		b.ahead.Prefetch(i+chunkRecords, prefetchRecords)
+		if !b.keyStrings.Empty() {
+			b.keyStrings.Prefetch(i+chunkRecords, prefetchRecords)
+		}
 		k.store.PrefetchSpans(i-b.first+spanLead, prefetchRecords)
 		b.nextPrefetch += prefetchRecords
 	}
-	b.nextTick = min(b.nextClock, b.nextPrefetch)
+	b.nextTick = min(b.nextClock, b.nextPrefetch, b.nextStrings)
 }
 
 // Seek makes the key of the batch's record i the current key.
@@ -159,6 +201,13 @@ func (k *Keyed[K]) upcoming() (records unsafe.Pointer, size uintptr, entries []u
 		return nil, 0, nil
 	}
 	return unsafe.Add(b.records, uintptr(i)*b.recordSize), b.recordSize, b.entries[i-b.first:]
+}
+
+// Repeats reports whether a later record i has the current key and needs no
+// work of Tick. Pointers into the key's state then stay valid.
+func (k *Keyed[K]) Repeats(i int) bool {
+	b := &k.batch
+	return i != b.nextTick && i-b.first < len(b.entries) && b.entries[i-b.first] == k.Cursor.P
 }
 
 // EndBatch ends the batch. It need not be called after an error, which ends the task.

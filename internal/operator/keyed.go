@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/printable"
@@ -10,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
 )
 
@@ -27,6 +29,8 @@ type KeyedConfig[K comparable] struct {
 	// watermark does not wait for its key's overdue timers, because it is in none of their
 	// windows. TimerLimit does not apply, because such timers always come to an end.
 	Windowed bool
+	// Folds is true if the operator stores accumulators instead of records. It affects only speed.
+	Folds bool
 }
 
 // Keyed is the part that all operators with keyed state share. See the package comment.
@@ -81,6 +85,7 @@ func (k *Keyed[K]) OpenKeyed(c *stage.Context, config KeyedConfig[K]) (err error
 		return err
 	}
 	k.config, k.fire = config, k.fireTimer
+	k.batch.keyOffsets = memory.StringOffsets(reflect.TypeFor[K]())
 	k.eventTimers = slices.Contains(config.States.timers, entry.EventTime)
 	if r := config.States.registry; r != nil {
 		r.BindGroups(groupsOf(c), c.MaxParallelism)

@@ -40,7 +40,7 @@ type batchSource interface {
 }
 
 func (HashEdge[K, T]) batches() func() Batch {
-	free := &freeList[KeyedRows[K, T]]{pointers: hasPointers[T]() || hasPointers[K](), max: maxFreeDecoded}
+	free := newKeyedFreeList[K, T](maxFreeDecoded)
 	return func() Batch {
 		if b := free.take(); b != nil {
 			return b

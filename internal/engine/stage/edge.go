@@ -71,9 +71,9 @@ func (e HashEdge[K, T]) newWriter(targets []Channel, maxParallelism int) (*hashW
 	}
 	w := &hashWriter[K, T]{
 		channels: targets, key: e.Key, hasher: h,
-		lanes: make([]lane, len(targets)), laneOf: make([]*lane, maxParallelism),
+		lanes: make([]lane, len(targets)+2*spareLanes)[spareLanes:][:len(targets)], laneOf: make([]*lane, maxParallelism),
 		open: make([]*KeyedRows[K, T], len(targets)), limit: targets[0].BatchCapacity(BatchLimit[T]()),
-		free: &freeList[KeyedRows[K, T]]{pointers: hasPointers[T]() || hasPointers[K](), max: freeLimit(targets)},
+		free: newKeyedFreeList[K, T](freeLimit(targets)),
 	}
 	for group, t := range keygroup.Table(len(targets), maxParallelism) {
 		w.laneOf[group], w.lanes[t].target = &w.lanes[t], int(t)
@@ -109,6 +109,9 @@ type lane struct {
 	n, limit uintptr
 	target   int
 }
+
+// spareLanes is the number of unused lanes that serve as Padding on each side of a writer's lanes.
+const spareLanes = int(unsafe.Sizeof(Padding{})/unsafe.Sizeof(lane{})) + 1
 
 func (w *hashWriter[K, T]) Receiver() any { return w }
 

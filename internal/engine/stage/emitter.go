@@ -8,6 +8,7 @@ import (
 // Emitter collects an operator's records into batches and passes them to its receivers. Create it
 // with NewEmitter; the zero value passes on each record at once.
 type Emitter[T any] struct {
+	_     Padding
 	rows  Rows[T]
 	limit int
 	to    []Receiver[T]
@@ -58,6 +59,17 @@ func (e *Emitter[T]) Emit(v T, time int64) {
 	e.rows.Times = append(e.rows.Times, time)
 	if len(e.rows.Vals) >= e.limit {
 		e.pass()
+	}
+}
+
+// EmitAt returns a function that is Emit with the event time *time. It copies each record only once.
+func (e *Emitter[T]) EmitAt(time *int64) func(T) {
+	return func(v T) {
+		e.rows.Vals = append(e.rows.Vals, v)
+		e.rows.Times = append(e.rows.Times, *time)
+		if len(e.rows.Vals) >= e.limit {
+			e.pass()
+		}
 	}
 }
 

@@ -50,6 +50,7 @@ type Intake struct {
 	queued atomic.Int64
 	// queues is the number of these queues. It is constant once the task runs.
 	queues int
+	_      Padding
 }
 
 // AddQueue registers a queue into the task. It is called before any task runs.

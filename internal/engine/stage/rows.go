@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // batchBytes bounds the size of a batch; batchMin and batchMax its records.
@@ -12,6 +14,10 @@ const (
 	batchMin   = 256
 	batchMax   = 1024
 )
+
+// Padding keeps what a subtask writes often out of the cache lines of other subtasks, whose
+// objects are allocated next to it. Processors load lines in pairs.
+type Padding [128]byte
 
 // BatchLimit returns the number of records in a full batch of T.
 func BatchLimit[T any]() int {
@@ -101,6 +107,14 @@ func (b *KeyedRows[K, T]) Recycle() {
 	b.freeList.put(b)
 }
 
+// Strings returns the strings of the records, if the batch has come through an edge.
+func (b *KeyedRows[K, T]) Strings() memory.Strings {
+	if b.freeList == nil {
+		return memory.Strings{}
+	}
+	return memory.StringsOf(b.Vals, b.freeList.strings)
+}
+
 // freeList keeps the batches of one edge for reuse. Batches are taken by the
 // producer and put back by consumers.
 type freeList[B any] struct {
@@ -111,6 +125,14 @@ type freeList[B any] struct {
 	// pointers is true if records or keys contain pointers, which an unused batch must not keep
 	// alive.
 	pointers bool
+	// strings is the result of memory.StringOffsets for the records of keyed batches.
+	strings []uintptr
+}
+
+func newKeyedFreeList[K comparable, T any](limit int) *freeList[KeyedRows[K, T]] {
+	return &freeList[KeyedRows[K, T]]{
+		max: limit, pointers: hasPointers[T]() || hasPointers[K](), strings: memory.StringOffsets(reflect.TypeFor[T]()),
+	}
 }
 
 // hasPointers reports whether a T holds a pointer.

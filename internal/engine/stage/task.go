@@ -249,6 +249,8 @@ const (
 func (t *Task) loop(ctx context.Context) error {
 	t.timer = time.NewTimer(time.Hour)
 	defer t.timer.Stop()
+	// All tasks share ctx.Done(), so a select on it would take one common lock for every wait.
+	defer context.AfterFunc(ctx, t.Waker.Wake)()
 	preparedToWait := false
 	t.pacer.start(time.Now())
 	for {
@@ -297,13 +299,13 @@ func (t *Task) loop(ctx context.Context) error {
 			preparedToWait = true
 			continue // Check for work once more before waiting.
 		}
-		t.wait(ctx, o)
+		t.wait(o)
 		preparedToWait, t.streak = false, false
 	}
 }
 
 // wait sleeps until woken, or until a timer is due.
-func (t *Task) wait(ctx context.Context, o outcome) {
+func (t *Task) wait(o outcome) {
 	now := time.Now()
 	counter := t.Load.counter(o)
 	t.Load.begin(counter, now)
@@ -314,7 +316,6 @@ func (t *Task) wait(ctx context.Context, o outcome) {
 	select {
 	case <-t.Waker.C:
 	case <-t.timer.C:
-	case <-ctx.Done():
 	}
 	t.Waker.CancelWait()
 	t.last = time.Now()

@@ -8,6 +8,7 @@ type Waker struct {
 	// C receives at least one value after a Wake that follows PrepareWait.
 	C      chan struct{}
 	asleep atomic.Bool
+	_      Padding
 }
 
 // NewWaker returns a waker.

@@ -41,6 +41,7 @@ type Producer struct {
 	Waker *stage.Waker
 	// records counts all queued records, and excess the weights of the batches beyond each channel's depth.
 	records, excess atomic.Int64
+	_               stage.Padding
 }
 
 // overdrawn reports whether the overdraft is exhausted.
@@ -62,6 +63,9 @@ type Channel struct {
 	abort        <-chan struct{}
 	width, depth int
 	rejoined     atomic.Int64
+	// length is a copy of n. A task checks all its channels in each step, and a lock would take
+	// their cache lines away from the other ends.
+	length atomic.Int64
 
 	mu   sync.Mutex
 	ring []stage.Element
@@ -127,6 +131,7 @@ func (c *Channel) Push(e stage.Element) {
 	}
 	c.ring[(c.head+c.n)%len(c.ring)] = e
 	c.n++
+	c.length.Store(int64(c.n))
 	if e.Kind == stage.Data {
 		c.count(1, e.Batch.Len())
 	}
@@ -143,6 +148,9 @@ func (c *Channel) grow() {
 
 // HasRoom implements stage.Channel.
 func (c *Channel) HasRoom() bool {
+	if n := int(c.length.Load()); n == 0 || n < c.depth && !c.intake.Full() {
+		return true
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.refused = !c.hasRoom()
@@ -186,25 +194,25 @@ func (c *Channel) count(batches, records int) {
 // BatchLimit implements stage.Channel. In an overdraft the batches grow with the
 // queues: a barrier waits for all their records anyway, and small batches cost more.
 func (c *Channel) BatchLimit() int {
+	if c.length.Load() < Bound {
+		return c.intake.BatchLimit()
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.n >= Bound {
-		return max(c.intake.BatchLimit(), c.records*c.width/Bound)
-	}
-	return c.intake.BatchLimit()
+	return max(c.intake.BatchLimit(), c.records*c.width/Bound)
 }
 
 // Poll implements stage.Input.
 func (c *Channel) Poll() (stage.Element, bool) {
-	c.mu.Lock()
-	if c.n == 0 {
-		c.mu.Unlock()
+	if c.length.Load() == 0 {
 		return stage.Element{}, false
 	}
+	c.mu.Lock()
 	e := c.ring[c.head]
 	c.ring[c.head] = stage.Element{}
 	c.head = (c.head + 1) % len(c.ring)
 	c.n--
+	c.length.Store(int64(c.n))
 	if e.Kind == stage.Data {
 		c.count(-1, -e.Batch.Len())
 	}

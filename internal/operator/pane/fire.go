@@ -150,7 +150,7 @@ func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
 		return 0, false
 	}
 	base, n := s.slices(p, s.cur.Arena)
-	if end, ok = s.windows.EndAfter(*startOf(s.slice(base, 0)), after); ok {
+	if end, ok = s.EndAfter(*startOf(s.slice(base, 0)), after); ok {
 		return end, true
 	}
 	i := 1
@@ -161,7 +161,7 @@ func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
 		})
 	}
 	for ; i < n; i++ {
-		if end, ok = s.windows.EndAfter(*startOf(s.slice(base, i)), after); ok {
+		if end, ok = s.EndAfter(*startOf(s.slice(base, i)), after); ok {
 			return end, true
 		}
 	}
@@ -189,7 +189,10 @@ func (s *Store[Acc]) Expire(watermark int64) {
 	}
 	base, n := s.slices(p, a)
 	k := 0
-	for ; k < n && s.windows.Late(*startOf(s.slice(base, k)), watermark, s.lateness); k++ {
+	for ; k < n; k++ {
+		if e := s.ends(*startOf(s.slice(base, k))); !e.ok || (window.Span{End: e.last}).Expiry(s.lateness) > watermark {
+			break
+		}
 	}
 	switch {
 	case k == n:

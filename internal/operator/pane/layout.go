@@ -107,7 +107,7 @@ func copyBytes(to, from unsafe.Pointer, n uintptr) {
 
 // initAcc sets the accumulator of a new slice to the empty accumulator.
 func (s *Store[Acc]) initAcc(r unsafe.Pointer) *Acc {
-	if s.flat {
+	if s.added = true; s.flat {
 		s.open = bytesRefOf(r)
 		*s.open = bytesRef{}
 		*bytesOf(&s.acc) = s.spare[:0]

@@ -23,13 +23,18 @@ func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([
 	h := s.headOf(p)
 	dst = binary.AppendUvarint(dst, uint64(h.count))
 	if isTree(h) {
-		for r := range sequence.All(h.block, v, s.size) {
-			dst = s.appendSlices(dst, r, 1, v)
-		}
-		return dst, nil
+		return s.appendTree(dst, h, v), nil
 	}
 	base, n := s.slicesIn(h, v)
 	return s.appendSlices(dst, base, n, v), nil
+}
+
+// appendTree is a function of its own because its loop moves the variables to the heap.
+func (s *Store[Acc]) appendTree(dst []byte, h *head, v memory.View) []byte {
+	for r := range sequence.All(h.block, v, s.size) {
+		dst = s.appendSlices(dst, r, 1, v)
+	}
+	return dst
 }
 
 // appendSlices encodes an array of n slices.

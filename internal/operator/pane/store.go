@@ -61,6 +61,9 @@ type Store[Acc any] struct {
 	inline int
 	// span is the slice that was located last.
 	span window.Span
+	// added is the result of Added.
+	added     bool
+	knownEnds [64]windowEnds
 	// partials is nil if all windows have few slices. Then no key has a cache.
 	partials *partials
 	// newestLoaded is the latest start of a slice that the field has loaded, for any key.
@@ -118,6 +121,9 @@ func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 		Size:   headSize + max(uintptr(s.inline)*s.size, unsafe.Sizeof(uint64(0))),
 		Append: s.appendField, Load: s.load, Clear: s.clear, Touch: s.touch,
 	}
+	if !s.flat {
+		s.field.Span = s.blockSpan
+	}
 	if c.Convert != nil {
 		s.field.Convert = s.conversion
 	}
@@ -163,7 +169,7 @@ func (s *Store[Acc]) Locate(ts int64) (slice window.Span, ok bool) {
 // change. A new slice has an empty accumulator. Call Keep after the change.
 func (s *Store[Acc]) At(start int64) *Acc {
 	p, a := s.cur.P, s.cur.Arena
-	if !s.field.Has(p) {
+	if s.added = false; !s.field.Has(p) {
 		return s.initAcc(s.insert(p, a, 0, start))
 	}
 	if h := s.headOf(p); s.partials != nil && h.block != 0 {
@@ -190,6 +196,9 @@ func (s *Store[Acc]) At(start int64) *Acc {
 	return (*Acc)(unsafe.Add(r, startSize))
 }
 
+// Added reports whether the last call of At has added a slice.
+func (s *Store[Acc]) Added() bool { return s.added }
+
 // Keep stores the changes to the accumulator that At returned.
 func (s *Store[Acc]) Keep() {
 	if s.flat {
@@ -210,6 +219,15 @@ func (s *Store[Acc]) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Poin
 		return nil, int(h.count)
 	}
 	return unsafe.Add(a.At(h.block), uintptr(*dropped(h))*s.size), int(h.count)
+}
+
+// blockSpan implements entry.Field.Span for accumulators of a fixed size.
+func (l *locator) blockSpan(p unsafe.Pointer, _ bool) memory.Span {
+	h := (*head)(l.field.At(p))
+	if h.block == 0 || isTree(h) {
+		return memory.Span{}
+	}
+	return memory.Span{Block: h.block, Len: int(*dropped(h)+h.count) * int(l.size), Ends: true}
 }
 
 // dropped returns the count of dropped slices at the front of the block. The field must have a

@@ -55,13 +55,10 @@ func (c *core) bind(hashes []uint32) {
 		if c.usage.arrays > cachedTables {
 			c.touch()
 		}
-		switch c.keyLayout {
-		case keyWord:
+		if c.keyLayout == keyWord {
 			grown = c.probeWords(hashes)
-		case keyText:
-			grown = c.probeTexts(hashes)
-		default:
-			grown = c.probeFixed(hashes)
+		} else {
+			grown = c.probeKeys(hashes)
 		}
 		if c.cache.tier != nil {
 			grown = c.admit(hashes)
@@ -207,27 +204,23 @@ func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
 	return left
 }
 
-// probeTexts and probeFixed are like probeWords, without rounds. After a growth the home positions
-// may be stale and are not read.
-func (c *core) probeTexts(hashes []uint32) (grown bool) {
-	texts := c.keys.texts[:len(c.ptrs)]
+// probeKeys is probeWords for the other layouts, without rounds. It compares a key only at the first
+// position that has the key's hash.
+func (c *core) probeKeys(hashes []uint32) (grown bool) {
 	for i, p := range c.ptrs {
 		h := hashes[i]
-		if !grown && *entry.Hash(p) == h && *entry.Bits(p)&entry.Used != 0 && c.isText(p, texts[i]) {
-			continue
+		if grown || *entry.Hash(p) != h { // After a growth the home positions may be stale.
+			t := &c.tables[int(c.batch[i])-c.groups.First]
+			for pos, n := t.home(h), 0; n < maxProbe; pos, n = (pos+1)&t.mask, n+1 {
+				if p = c.at(t, pos); *entry.Hash(p) == h || *entry.Bits(p)&entry.Used == 0 {
+					break
+				}
+			}
+			c.ptrs[i] = p
 		}
-		grown = c.findOrInsert(i, h) || grown
-	}
-	return grown
-}
-
-func (c *core) probeFixed(hashes []uint32) (grown bool) {
-	for i, p := range c.ptrs {
-		h := hashes[i]
-		if !grown && *entry.Hash(p) == h && *entry.Bits(p)&entry.Used != 0 && c.isFixed(p, i) {
-			continue
+		if *entry.Bits(p)&entry.Used == 0 || !c.is(p, i) {
+			grown = c.findOrInsert(i, h) || grown
 		}
-		grown = c.findOrInsert(i, h) || grown
 	}
 	return grown
 }

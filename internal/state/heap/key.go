@@ -78,11 +78,10 @@ func (c *core) is(p unsafe.Pointer, i int) bool {
 	case keyText:
 		return c.isText(p, c.keys.texts[i])
 	}
-	return c.isFixed(p, i)
-}
-
-func (c *core) isFixed(p unsafe.Pointer, i int) bool {
 	n := c.keyBytes
+	if n == 16 { // Pairs of numbers and UUIDs are compared without a call.
+		return *(*[16]byte)(keyAt(p)) == [16]byte(c.keys.fixed[i*16:])
+	}
 	return unsafe.String((*byte)(keyAt(p)), n) == string(c.keys.fixed[i*n:(i+1)*n])
 }
 

@@ -298,6 +298,9 @@ func (s *Store[K]) Entries() []unsafe.Pointer { return s.core.ptrs }
 // Key returns the key of the current entry. There must be a current entry. The caller may keep the
 // key.
 func (s *Store[K]) Key() K {
+	if s.inMemory && s.core.keyLayout != keyText {
+		return *(*K)(keyAt(s.core.cur.P))
+	}
 	k, err := s.encoding.Decode(s.core.encodedKey(s.core.cur.P, s.core.arena.View()))
 	if err != nil {
 		panic(fmt.Errorf("state of operator %q: %w", s.core.operator, err)) // the entry was made from a K

@@ -92,6 +92,10 @@ func (h Hasher[K]) HashAll(keys []K, out []uint32) {
 		hashAll8(unsafe.Slice((*[8]byte)(p), len(keys)), out)
 	case mode4:
 		hashAll4(unsafe.Slice((*[4]byte)(p), len(keys)), out)
+	case modeMemory:
+		for i := range keys {
+			out[i] = uint32(xxh3.Hash(unsafe.Slice((*byte)(unsafe.Pointer(&keys[i])), unsafe.Sizeof(keys[i]))))
+		}
 	default:
 		for i := range keys {
 			out[i] = h.Hash(keys[i])

@@ -2,6 +2,8 @@
 
 package memory
 
+import "unsafe"
+
 // CanPrefetch is true if Prefetch has an effect on this platform.
 const CanPrefetch = true
 
@@ -10,3 +12,9 @@ const CanPrefetch = true
 //
 //go:noescape
 func Prefetch(addresses []uintptr, size uintptr)
+
+// prefetchStrings starts to load up to most bytes of each of n > 0 strings, whose headers are stride
+// bytes apart.
+//
+//go:noescape
+func prefetchStrings(header unsafe.Pointer, stride uintptr, n, most int)

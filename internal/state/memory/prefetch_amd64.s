@@ -27,3 +27,31 @@ line:
 
 done:
 	RET
+
+// func prefetchStrings(header unsafe.Pointer, stride uintptr, n, most int)
+TEXT ·prefetchStrings(SB), NOSPLIT, $0-32
+	MOVQ header+0(FP), SI
+	MOVQ stride+8(FP), R8
+	MOVQ n+16(FP), CX
+	MOVQ most+24(FP), R9
+
+string:
+	MOVQ    (SI), AX
+	MOVQ    8(SI), DX
+	TESTQ   DX, DX
+	JZ      next
+	CMPQ    DX, R9
+	CMOVQGT R9, DX
+	PREFETCHT0 -1(AX)(DX*1)
+
+line:
+	PREFETCHT0 (AX)
+	ADDQ       $64, AX
+	SUBQ       $64, DX
+	JG         line
+
+next:
+	ADDQ R8, SI
+	DECQ CX
+	JNZ  string
+	RET
