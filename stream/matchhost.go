@@ -17,7 +17,7 @@ type matchHost[T any] struct {
 	matchState
 	// A record waits for the watermark in waiting, and moves to captured if a step captures it.
 	waiting  *timeline.Records[T]
-	captured state.Map[cep.RecordID, T]
+	captured deferredMap[cep.RecordID, T]
 	steps    []cep.Step
 	// current is the record that is being matched.
 	current *T
@@ -26,15 +26,23 @@ type matchHost[T any] struct {
 	rejected bool
 }
 
+const waitingState = "waiting records"
+
 func (h *matchHost[T]) declare(r *state.Registry, cursor *entry.Cursor, spec *matchSpec) {
 	h.matchState.declare(r, spec)
-	h.waiting = timeline.Declare[T](r, cursor, timeline.Config{Name: "waiting records"}, spec.records...)
-	h.captured = state.MapIn[cep.RecordID, T](r, "captured records", spec.records...)
+	h.waiting = timeline.Declare[T](r, cursor, timeline.Config{Name: waitingState, Waits: true}, spec.records...)
+	h.captured.stored = state.MapIn[cep.RecordID, T](r, "captured records", spec.records...)
 	h.declareLarge(r)
+	for _, f := range r.Fields() {
+		f.ForTimers = f.Name != waitingState
+	}
 }
 
 // Record reads a captured record. pattern.Captures calls it.
 func (h *matchHost[T]) Record(id cep.RecordID) T {
+	if !h.waiting.Immutable { // The caller may change the record, so it needs a decoded copy.
+		h.check(h.captured.Flush())
+	}
 	v, found, err := h.captured.Get(id)
 	h.require(found, err)
 	return v
@@ -42,7 +50,9 @@ func (h *matchHost[T]) Record(id cep.RecordID) T {
 
 // KeepRecord implements cep.Host.
 func (h *matchHost[T]) KeepRecord(id cep.RecordID, uses int32) {
-	h.check(h.captured.Put(id, *h.current))
+	if h.check(h.captured.Put(id, *h.current)); h.rejected { // A side output has received the record.
+		h.check(h.captured.Flush())
+	}
 	h.check(h.uses.Put(id, uses))
 }
 

@@ -17,8 +17,8 @@ import (
 )
 
 // matchOp is the operator of Match. A key has at most one timer: at its earliest waiting record or
-// deadline, or else at the end of the input if it holds matches. Each timer handles exactly its own
-// millisecond, so the results do not depend on the steps in which the watermark advances.
+// deadline, or else at the end of the input if it holds matches. Each millisecond is handled
+// separately, so the results do not depend on the steps in which the watermark advances.
 type matchOp[K comparable, T, Out any] struct {
 	operator.Keyed[K]
 	operator.Outputs[Out]
@@ -150,12 +150,47 @@ func (o *matchOp[K, T, Out]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	return part, err
 }
 
-// onTimer ends the partial matches whose deadline has come, matches the records of the timer's time,
-// and sets the key's next timer.
+// matchesAhead bounds the later times that one timer handles, so that barriers can pass between timers.
+const matchesAhead = 16
+
+// onTimer handles the timer's time and sets the key's next timer. While the key's state is loaded, it also
+// handles the next times that are due, unless they can have a result. Such a time waits for its own timer,
+// so that the results of all keys are emitted in time order.
 func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
-	m := o.matcher
-	o.key, o.resultTime = key, at
+	m, waiting := o.matcher, o.waiting.Line
 	o.load(&m.Progress)
+	for n := 0; o.err == nil; n++ {
+		o.matchAt(key, at)
+		next, ok := nextMatchTimer(m, waiting)
+		if !ok {
+			break
+		}
+		if n == matchesAhead || next > o.sent || o.shed != nil || m.CanEmit(next) || hasTie(waiting) {
+			o.SetTimer(entry.EventTime, next)
+			break
+		}
+		at = next
+	}
+	o.check(o.captured.Flush())
+	if o.store(&m.Progress, at); o.err != nil {
+		return o.FailKey(o.err)
+	}
+	return nil
+}
+
+// hasTie reports whether the first two records have the same time.
+func hasTie(waiting *timeline.Timeline) bool {
+	if waiting.Len() < 2 {
+		return false
+	}
+	first := waiting.First().Time
+	return waiting.Next().Time == first
+}
+
+// matchAt ends the partial matches whose deadline has come, and matches the records of a time.
+func (o *matchOp[K, T, Out]) matchAt(key K, at int64) {
+	m := o.matcher
+	o.key, o.resultTime, o.Context.Current.Timer = key, at, at
 	m.Expire(at)
 	waiting := o.waiting.Line
 	for id, it := (cep.RecordID{Time: at}), waiting.First(); it != nil && it.Time == at; it = waiting.First() {
@@ -180,14 +215,6 @@ func (o *matchOp[K, T, Out]) onTimer(key K, _ entry.Domain, at int64) error {
 		o.resultTime = o.sent + 1
 		m.Finish()
 	}
-	o.store(&m.Progress, at)
-	if next, ok := nextMatchTimer(m, waiting); ok {
-		o.SetTimer(entry.EventTime, next)
-	}
-	if o.err != nil {
-		return o.FailKey(o.err)
-	}
-	return nil
 }
 
 // nextMatchTimer returns the time of a key's timer, given its progress in m and its waiting records.

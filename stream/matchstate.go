@@ -13,9 +13,9 @@ import (
 type matchState struct {
 	partials state.List[cep.Partial]
 	held     state.List[cep.Held]
-	captures state.Map[cep.CaptureID, cep.Capture]
+	captures deferredMap[cep.CaptureID, cep.Capture]
 	// uses counts the captures and run entries of each record.
-	uses state.Map[cep.RecordID, int32]
+	uses deferredMap[cep.RecordID, int32]
 	// matched is the time up to which records have been matched. It is set while there are partial
 	// matches, because the operator's watermark does not survive the end of the input.
 	matched state.Value[int64]
@@ -38,8 +38,8 @@ func (s *matchState) declare(r *state.Registry, spec *matchSpec) {
 	fields := r.Fields()
 	fields[len(fields)-1].SetDetail(spec.pattern, spec.changedFrom)
 	s.held = state.ListIn[cep.Held](r, "held matches")
-	s.captures = state.MapIn[cep.CaptureID, cep.Capture](r, "captures")
-	s.uses = state.MapIn[cep.RecordID, int32](r, "record uses")
+	s.captures.stored = state.MapIn[cep.CaptureID, cep.Capture](r, "captures")
+	s.uses.stored = state.MapIn[cep.RecordID, int32](r, "record uses")
 	s.matched = state.ValueIn[int64](r, "matched until")
 	state.EventTimers(r)
 }
@@ -104,6 +104,8 @@ func hasMoreThanPartials(p *cep.Progress) bool { return len(p.Held)+len(p.Groups
 
 // store writes the key's progress after the records up to a time. It follows load.
 func (s *matchState) store(p *cep.Progress, at int64) {
+	s.check(s.captures.Flush())
+	s.check(s.uses.Flush())
 	switch {
 	case len(p.Partials)+len(p.Groups) > 0:
 		s.check(s.matched.Set(at))

@@ -93,5 +93,5 @@ func newTemporalSpec(j *Job, set *settings, left bool, retention time.Duration, 
 func declareTemporalStates[A, B any](s *temporalSpec, r *state.Registry, cur *entry.Cursor) (*timeline.Records[A], *timeline.Records[B]) {
 	state.EventTimers(r)
 	versions := timeline.Config{Name: "versions", Detail: fmt.Sprintf("(retention %v)", s.retention), Changed: s.changedFrom, Note: timeline.Flag, NoteName: "Deleted"}
-	return timeline.Declare[A](r, cur, timeline.Config{Name: "records"}, s.records[0]...), timeline.Declare[B](r, cur, versions, s.records[1]...)
+	return timeline.Declare[A](r, cur, timeline.Config{Name: "records", Waits: true}, s.records[0]...), timeline.Declare[B](r, cur, versions, s.records[1]...)
 }

@@ -90,8 +90,8 @@ func (a *windowAggregate[K, In, Acc, Mid, Out]) read(row int) *Acc {
 	return &a.other
 }
 
-func (a *windowAggregate[K, In, Acc, Mid, Out]) store(row int, v In) error {
-	err := a.spec.agg.Add(a.write(row), v)
+func (a *windowAggregate[K, In, Acc, Mid, Out]) store(row int, v *In) error {
+	err := a.spec.agg.Add(a.write(row), *v)
 	a.keep(row)
 	return err
 }

@@ -233,8 +233,8 @@ func (h *windowHost) earliestTimes(n int) []int64 {
 type windowInput[K comparable, In any] struct {
 	op    *windowOp[K]
 	index int
-	// store adds a record to a row.
-	store func(row int, v In) error
+	// store adds a record to a row. It must not keep or change *v, which belongs to the batch.
+	store func(row int, v *In) error
 	// late is nil without a side output for late records.
 	late  *stage.Emitter[In]
 	drops windowDrops
@@ -245,7 +245,7 @@ type windowInput[K comparable, In any] struct {
 }
 
 // newWindowInput returns the next input of the host's operator.
-func newWindowInput[K comparable, In any](h *windowHost, store func(row int, v In) error) *windowInput[K, In] {
+func newWindowInput[K comparable, In any](h *windowHost, store func(row int, v *In) error) *windowInput[K, In] {
 	spec := h.spec.Windows.Spec()
 	in := &windowInput[K, In]{index: len(h.inputs), store: store, gap: spec.Gap}
 	in.op, _ = h.op.(*windowOp[K])
@@ -262,7 +262,7 @@ func (in *windowInput[K, In]) Open(c *stage.Context) {
 }
 
 // AddTo implements windowing.Input.
-func (in *windowInput[K, In]) AddTo(row int) error { return in.store(row, *in.record) }
+func (in *windowInput[K, In]) AddTo(row int) error { return in.store(row, in.record) }
 
 // Record implements windowing.Input.
 func (in *windowInput[K, In]) Record() any { return in.record }
@@ -273,11 +273,17 @@ func (in *windowInput[K, In]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
 	if err := o.begin(b.Keys, b.Hashes, b.Times); err != nil {
 		return err
 	}
+	engine := o.host.engine
+	shortcut := engine.HasShortcut()
 	for i := range b.Vals {
 		o.Tick(i)
 		o.Seek(i)
-		if err := in.add(b, i); err != nil {
-			return err
+		if !shortcut || engine.Shortcut(b.Times[i]) == nil {
+			if err := in.add(b, i); err != nil {
+				return err
+			}
+		} else if err := in.store(engine.LastRow(), &b.Vals[i]); err != nil {
+			return o.FailKey(err)
 		}
 	}
 	o.EndBatch()

@@ -14,9 +14,7 @@ import (
 // of the next records, prefetchRecords at a time.
 const (
 	chunkRecords    = 64
-	prefetchRecords = 4 // a divisor of chunkRecords
-	// The arena blocks of a record are prefetched at least spanLead records before it.
-	spanLead = 4
+	prefetchRecords = heap.PrefetchStep // a divisor of chunkRecords
 	// With a tier, the growth of the bound entries is checked every growthRecords records.
 	growthRecords = 16
 	// The strings of records are prefetched stringRecords at a time, and as many records ahead.
@@ -60,6 +58,7 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 	k.beginStrings()
 	if b.prefetches = !overdue && len(keys) > chunkRecords && k.store.LookAhead(&b.ahead, hashes); b.prefetches {
 		b.keyStrings.Prefetch(0, chunkRecords)
+		b.ahead.Prefetch(0, chunkRecords)
 		k.bindChunk(0)
 		b.nextPrefetch = 0
 	} else {
@@ -138,7 +137,6 @@ func (k *Keyed[K]) bindChunk(first int) {
 	end := min(first+chunkRecords, len(b.keys))
 	k.running = noUserCode
 	k.store.BindChunk(b.keys[first:end], b.hashes[first:end])
-	k.store.PrefetchSpans(0, spanLead)
 	b.entries, b.first = k.store.Entries(), first
 	k.running = keyedCode
 }
@@ -177,7 +175,7 @@ func (k *Keyed[K]) tickAt(i int) {
 		if !b.keyStrings.Empty() {
 			b.keyStrings.Prefetch(i+chunkRecords, prefetchRecords)
 		}
-		k.store.PrefetchSpans(i-b.first+spanLead, prefetchRecords)
+		k.store.PrefetchBlocks(i - b.first)
 		b.nextPrefetch += prefetchRecords
 	}
 	b.nextTick = min(b.nextClock, b.nextPrefetch, b.nextStrings)

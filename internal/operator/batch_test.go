@@ -3,10 +3,14 @@ package operator
 import (
 	"log/slog"
 	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
@@ -78,5 +82,64 @@ func TestBatchInChunks(t *testing.T) {
 	}
 	if memory.CanPrefetch && chunked < batches/10 {
 		t.Errorf("only %d batches were bound in chunks", chunked)
+	}
+}
+
+// A large store finds the entries of its timers between the callbacks. The advance is interrupted at any
+// timer, references are stale, and removals move the entries.
+func TestTimersOfALargeStore(t *testing.T) {
+	const keys, times = 40_000, 3000
+	pool := memory.NewPool(0)
+	defer pool.Close()
+	var k Keyed[string]
+	registry := state.NewRegistry("op").Bind(&k.Cursor)
+	owner := state.ListIn[string](registry, "owner")
+	state.EventTimers(registry)
+	rng, want, last := rand.New(rand.NewPCG(1, 2)), map[string]int64{}, int64(0)
+	var done []string
+	err := k.OpenKeyed(&stage.Context{
+		Context: t.Context(), Operator: "op", Parallelism: 1, MaxParallelism: 16, Pool: pool,
+		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics),
+	}, KeyedConfig[string]{States: RegistryStates(registry), OnTimer: func(key string, _ entry.Domain, at int64) error {
+		if got := slices.Collect(owner.All()); want[key] != at || at < last || !slices.Equal(got, []string{key}) {
+			t.Fatalf("key %q with the state %q fires at %d after %d, want %d", key, got, at, last, want[key])
+		}
+		if last = at; rng.IntN(3) == 0 {
+			want[key] += rng.Int64N(50)
+			k.SetTimer(entry.EventTime, want[key])
+			return nil
+		}
+		done = append(done, key)
+		return owner.Clear()
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer k.Close()
+	hasher, err := keygroup.NewHasher[string]()
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, hashes := make([]string, keys), make([]uint32, keys)
+	for i := range all {
+		all[i] = strings.Repeat(strconv.Itoa(i)+",", 1+i%9)
+	}
+	hasher.HashAll(all, hashes)
+	err = k.VisitKeys(all, hashes, func(key string) error {
+		replaced := rng.Int64N(times)
+		k.SetTimer(entry.EventTime, replaced)
+		k.Cursor.Timers.Delete(entry.EventTime, replaced)
+		want[key] = rng.Int64N(times)
+		k.SetTimer(entry.EventTime, want[key])
+		return owner.Update([]string{key})
+	})
+	for wm := int64(0); wm < 2*times; wm += rng.Int64N(100) {
+		for more := true; more && err == nil; {
+			more, err = k.Advance(wm, 1+rng.IntN(400))
+		}
+	}
+	slices.Sort(all)
+	if slices.Sort(done); err != nil || !slices.Equal(done, all) || k.Len() != 0 {
+		t.Errorf("%d of %d keys have fired and %d remain (error: %v)", len(done), keys, k.Len(), err)
 	}
 }

@@ -95,6 +95,22 @@ func (m *Matcher) deadline(first RecordID) int64 {
 	return min(first.Time, math.MaxInt64-m.program.Within) + m.program.Within
 }
 
+// CanEmit reports whether Expire(now), followed by Accept for one record, may pass a result to the host.
+func (m *Matcher) CanEmit(now int64) bool {
+	waiting := m.program.first
+	for i := range m.Partials {
+		waiting |= m.Partials[i].Waiting
+	}
+	if waiting&m.program.final != 0 || len(m.Held)+len(m.Groups) > 0 {
+		return true
+	}
+	if !m.timeouts {
+		return false
+	}
+	at, ok := m.Deadline()
+	return ok && at <= now
+}
+
 // Expire ends the partial matches whose deadline is at or before now. The caller calls it at each
 // Deadline, before it passes the records of that time to Accept.
 func (m *Matcher) Expire(now int64) {

@@ -26,6 +26,8 @@ type Program struct {
 	after []successors
 	// greedy is the set of the greedy steps that have a choice of how many records to capture.
 	greedy uint64
+	// final holds endBit and the steps whose capture can complete a match.
+	final uint64
 }
 
 // successors describes what may follow a step that has captured enough records.
@@ -51,9 +53,13 @@ func Compile(b Builder) (*Program, []error) {
 	}
 	p := &Program{Steps: b.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(b.steps))}
 	p.skipTo, p.first = p.StepNamed(b.skipTo), successorsOf(b.steps, -1).steps
+	p.final = endBit
 	for i, s := range b.steps {
 		if !s.Link.negated() {
 			p.after[i] = successorsOf(b.steps, i)
+		}
+		if p.after[i].endsAtOnce() {
+			p.final |= 1 << i
 		}
 		if s.Greedy && s.Min < s.Max {
 			p.greedy |= 1 << i

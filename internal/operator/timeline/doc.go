@@ -4,7 +4,7 @@
 // A timeline is a B+ tree in the arena. Each record is encoded once into a segment (segment.go),
 // and the tree holds only its time, one more number (the note) and its location. Adding a
 // record and finding a time take O(log n) with 64 items per node, in any order of arrival. Records
-// are removed only from the front, and without being decoded.
+// are removed only from the front, and without being decoded. A key with a single record usually has no node.
 //
 // With the lsm backend, a large timeline moves to disk (spilled.go).
 //

@@ -25,7 +25,7 @@ const (
 	Number NoteKind = 8
 )
 
-// Config describes a timeline. All of it but Changed is stored in snapshots.
+// Config describes a timeline. All of it but Changed and Waits is stored in snapshots.
 type Config struct {
 	Name string
 	// Detail describes the parameters of the operator. Changed, if it is not nil, checks a snapshot
@@ -35,6 +35,8 @@ type Config struct {
 	// Note is the kind of the notes, and NoteName is their field in the keys of the stored map.
 	Note     NoteKind
 	NoteName string
+	// Waits is true if a timer reads each record once, and false if later records read it. It affects only speed.
+	Waits bool
 }
 
 // keyHead is the size of the time and the sequence number with which each stored key begins.
@@ -52,10 +54,10 @@ func (c Config) keyFormat() codec.Format {
 }
 
 func newTimeline(cur *entry.Cursor, c Config) *Timeline {
-	l := &Timeline{cur: cur, note: c.Note}
+	l := &Timeline{cur: cur, note: c.Note, waits: c.Waits}
 	l.field = &entry.Field{
 		Name: c.Name, Key: c.keyFormat(), Size: unsafe.Sizeof(tree{}),
-		Append: l.appendTo, Load: l.load, Clear: l.clear, Span: l.span,
+		Append: l.appendTo, Load: l.load, Clear: l.clear, Span: l.span, Prefetch: l.prefetch,
 		Collection: &entry.Collection{Shape: entry.Timeline, Write: l.write, Extend: l.extend, Bytes: l.bytes},
 		Touch:      func(p unsafe.Pointer, v memory.View) byte { return l.field.TouchSpans([]unsafe.Pointer{p}, v) },
 	}
@@ -80,15 +82,13 @@ func (l *Timeline) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.Vie
 	t := l.tree(p)
 	var time int64
 	var seq uint64
-	eachLeaf(v, t.root, t.height, func(items []Item) {
-		for _, it := range items {
-			if it.Time != time {
-				time, seq = it.Time, 0
-			}
-			w.Buf = snapshot.AppendItem(l.appendKey(w.Buf, it, seq), l.field.ItemSize, it.frozen(v))
-			w.Added(1)
-			seq++
+	t.each(v, func(it Item) {
+		if it.Time != time {
+			time, seq = it.Time, 0
 		}
+		w.Buf = snapshot.AppendItem(l.appendKey(w.Buf, it, seq), l.field.ItemSize, it.frozen(v))
+		w.Added(1)
+		seq++
 	})
 }
 
@@ -97,11 +97,9 @@ func (l *Timeline) bytes(p unsafe.Pointer, v memory.View, limit int) int {
 	t := l.tree(p)
 	n := int(t.count) * itemSize
 	if n <= limit {
-		eachLeaf(v, t.root, t.height, func(items []Item) {
-			for _, it := range items {
-				start, end := it.bounds()
-				n += end - start
-			}
+		t.each(v, func(it Item) {
+			start, end := it.bounds()
+			n += end - start
 		})
 	}
 	return n

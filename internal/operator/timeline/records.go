@@ -40,7 +40,7 @@ func Declare[T any](r *state.Registry, cur *entry.Cursor, c Config, opts ...stat
 	values := state.EncodedMapIn[T](r, l.field, opts...)
 	l.field.SetDetail(c.Detail, c.Changed)
 	immutable := alias.Immutable(t)
-	return &Records[T]{Line: l, Immutable: immutable, values: values, shares: immutable && t.Size() <= maxCached}
+	return &Records[T]{Line: l, Immutable: immutable, values: values, shares: immutable && !c.Waits && t.Size() <= maxCached}
 }
 
 // Add adds a copy of *v after the records with the same or an earlier time.

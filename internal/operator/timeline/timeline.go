@@ -19,8 +19,11 @@ type Timeline struct {
 	cur   *entry.Cursor
 	field *entry.Field
 	note  NoteKind
+	waits bool
 	// path is the position, from the leaf at index 0 up to the root.
 	path [maxDepth]step
+	// single stands for the leaf of a tree that has no root.
+	single [1]Item
 	// cached holds the location of each record in the cache of Records, or the zero location.
 	cached [cacheSlots]location
 	// added is the record that was added last.
@@ -60,7 +63,12 @@ func (l *Timeline) From(time int64) *Item {
 		return nil
 	}
 	t, a := l.tree(p), l.cur.Arena
-	items := nodeAt(a, t.root).items()
+	items := l.single[:]
+	if t.root == 0 {
+		items[0] = t.single()
+	} else {
+		items = nodeAt(a, t.root).items()
+	}
 	for level := t.height; level > 0; level-- {
 		i := from(items[1:], time)
 		l.path[level] = step{items, i}
@@ -103,6 +111,7 @@ func (l *Timeline) SetNote(note int64) *Item {
 		return l.setNoteOnDisk(note)
 	}
 	t := l.tree(l.cur.P)
+	t.needRoot(l.cur.Arena)
 	h := &t.root
 	var it *Item
 	for level := int(t.height); level >= 0; level-- {
@@ -129,7 +138,7 @@ func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limi
 		return
 	}
 	t := l.tree(p)
-	if t.remove(a, through, limit); t.root == 0 {
+	if t.remove(a, through, limit); t.count == 0 {
 		*entry.Bits(p) &^= l.field.Bit
 	}
 }
@@ -150,7 +159,9 @@ func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, reco
 		return fmt.Errorf("a record takes %d bytes; a join stores at most %d per record", len(record), math.MaxInt32)
 	}
 	t := l.tree(p)
-	if !l.field.Has(p) {
+	if l.field.Has(p) {
+		t.needRoot(a)
+	} else {
 		*t = tree{}
 	}
 	at := t.tail.store(a, record, t.count)
@@ -164,11 +175,34 @@ func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, reco
 	return nil
 }
 
-// span returns the root, which every access reads.
+// span returns the root, which every access reads, or else the start of the single record.
 func (l *Timeline) span(p unsafe.Pointer, _ bool) memory.Span {
 	t, items := l.tree(p), 2
+	if t.root == 0 {
+		return memory.Span{Block: t.tail.block, Len: min(int(t.tail.used), segmentHead+1), Skip: segmentHead}
+	}
 	if t.height == 0 {
 		items = int(t.count)
 	}
 	return memory.Span{Block: t.root, Len: nodeHead + items*itemSize}
+}
+
+// prefetch implements entry.Field.Prefetch. It loads the records that will be read, and the room for a
+// new record.
+func (l *Timeline) prefetch(p unsafe.Pointer, a *memory.Arena, timer int64) {
+	const firstRecords = 4
+	switch t, firing := l.tree(p), timer != entry.NoTimer; {
+	case t.root == 0:
+		if firing == l.waits {
+			a.View().PrefetchRange(t.tail.block, 0, int(t.tail.used))
+		}
+	case firing && l.waits && t.height == 0:
+		for _, it := range nodeAt(a, t.root).items()[:min(t.count, firstRecords)] {
+			start, end := it.bounds()
+			a.View().PrefetchRange(it.block, start, end-start+1)
+		}
+	case !firing && t.tail.block != 0:
+		start, end := l.added.bounds()
+		a.View().PrefetchRange(t.tail.block, int(t.tail.used), end-start+1)
+	}
 }

@@ -152,6 +152,35 @@ func compareWithSlice(t *testing.T, next func(int64, *rand.Rand) int64) {
 	}
 }
 
+// A single record moves to a root, or is removed, while a snapshot reads it.
+func TestSingleRecord(t *testing.T) {
+	for _, value := range []string{"", "a", strings.Repeat("a", maxSegment)} {
+		first, other := record{5, 0, value}, record{3, 0, "b"}
+		for i, c := range []struct {
+			change func(*rig)
+			want   []record
+		}{
+			{func(r *rig) { r.add(t, other) }, []record{other, first}},
+			{func(r *rig) { r.Line.First(); r.Line.SetNote(7) }, []record{{5, 7, value}}},
+			{func(r *rig) { r.Line.RemoveThrough(4) }, []record{first}},
+			{func(r *rig) { r.Line.RemoveThrough(5); r.add(t, other) }, []record{other}},
+		} {
+			r := newRig(t, Number)
+			r.add(t, first)
+			if hasRoot := r.Line.tree(r.cur.P).root != 0; hasRoot != (len(value) == maxSegment) || r.Line.From(6) != nil {
+				t.Errorf("a record of %d bytes: has a root: %v; found after its time: %v", len(value), hasRoot, r.Line.From(6))
+			}
+			f := &frozen{*(*[8]uint64)(r.cur.P), r.cur.Arena.Freeze(), []record{first}}
+			c.change(r)
+			r.thaw(t, f)
+			got := r.all(t)
+			if r.Line.RemoveThrough(math.MaxInt64); !slices.Equal(got, c.want) || r.cur.Arena.Live() != 0 {
+				t.Errorf("case %d: got %v, want %v; %d bytes remain", i, got, c.want, r.cur.Arena.Live())
+			}
+		}
+	}
+}
+
 // Times that descend towards a full leaf must not each get a leaf of their own.
 func TestNodesStayHalfFull(t *testing.T) {
 	r := newRig(t, NoNote)

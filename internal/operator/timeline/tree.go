@@ -18,6 +18,8 @@ func child(time int64, h memory.Handle) Item { return Item{Time: time, location:
 
 const (
 	fanout = 64
+	// firstItems is the room of the root that replaces a single record.
+	firstItems = 4
 	// maxDepth is more than the number of levels that fit into an arena.
 	maxDepth = 10
 	itemSize = int(unsafe.Sizeof(Item{}))
@@ -90,17 +92,33 @@ func from(items []Item, t int64) int {
 
 // tree is the part of a timeline that is stored in the key's entry.
 type tree struct {
+	// root is 0 for a single record without a note, which has the time below and is alone in the tail.
 	root memory.Handle
 	// height is the number of levels above the leaves.
 	height uint32
 	count  uint32
 	tail   tail
+	time   int64
 }
 
-// add inserts a record after all records with the same time.
+// single returns the record of a tree that has no root.
+func (t *tree) single() Item {
+	return Item{Time: t.time, location: location{t.tail.block, segmentHead<<16 | uint32(t.tail.used-segmentHead)}}
+}
+
+// needRoot moves a single record to a root.
+func (t *tree) needRoot(a *memory.Arena) {
+	if t.root == 0 {
+		t.root = newNode(a, firstItems, t.single())
+	}
+}
+
+// add inserts a record after all records with the same time. The tree must be empty or have a root.
 func (t *tree) add(a *memory.Arena, it Item) {
 	if t.count++; t.root == 0 {
-		t.root = newNode(a, 2, it)
+		if t.time = it.Time; it != t.single() {
+			t.root = newNode(a, 2, it)
+		}
 		return
 	}
 	if sibling := insert(a, &t.root, t.height, it, true); sibling.block != 0 {
@@ -164,9 +182,15 @@ func split(a *memory.Arena, h *memory.Handle, i int, it Item, last bool) (siblin
 	return sibling
 }
 
-// remove removes the first records, up to and including a time and at most limit of them. A tree
-// that becomes empty has no root.
+// remove removes the first records, up to and including a time and at most limit of them, which is positive.
 func (t *tree) remove(a *memory.Arena, through int64, limit uint32) {
+	if t.root == 0 {
+		if t.time <= through {
+			a.Free(t.tail.block)
+			t.count = 0
+		}
+		return
+	}
 	t.count -= t.removeBelow(a, &t.root, t.height, through, limit)
 	for t.root != 0 && t.height > 0 {
 		items := nodeAt(a, t.root).items()
@@ -206,6 +230,19 @@ func (t *tree) removeBelow(a *memory.Arena, h *memory.Handle, height uint32, thr
 		}
 	}
 	return removed
+}
+
+// each calls fn with each record, in order.
+func (t *tree) each(v memory.View, fn func(Item)) {
+	if t.root == 0 {
+		fn(t.single())
+		return
+	}
+	eachLeaf(v, t.root, t.height, func(items []Item) {
+		for _, it := range items {
+			fn(it)
+		}
+	})
 }
 
 // eachLeaf calls fn with the items of each leaf below a node, in order.

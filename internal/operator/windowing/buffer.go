@@ -1,9 +1,8 @@
 package windowing
 
 import (
-	"encoding/binary"
 	"fmt"
-	"math"
+	"math/bits"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
@@ -29,11 +28,11 @@ type Buffer struct {
 	windows *Table
 	// offset is that of the input's Run in the accumulators of windows.
 	offset uintptr
-	// runs has a row for each run with records. Its span starts at the id, and its bytes are the
-	// records as items of a snapshot. The bytes are only appended to, so a pending snapshot needs
-	// no copy.
+	// runs has a row for each run with records. Its span starts at the id, and its accumulator is a chain.
 	runs    *Table
 	loading bufferLoad
+	// lastSize is the size of the record that was added last.
+	lastSize int
 }
 
 const recordKeySize = 16
@@ -41,17 +40,16 @@ const recordKeySize = 16
 // maxCopied is the size in bytes up to which a merge copies a run.
 const maxCopied = 4 << 10
 
-// maxRunBytes keeps the length of a run within a bytesRef, and within an int on any platform.
-const maxRunBytes = math.MaxInt32 / 2
-
 func newBuffer(name string, windows *Table, input int) *Buffer {
-	t := &Table{cur: windows.cur, rowSize: spanSize + unsafe.Sizeof(bytesRef{}), inline: true}
+	t := &Table{cur: windows.cur, rowSize: spanSize + unsafe.Sizeof(chain{}), inline: true, chained: true}
 	b := &Buffer{windows: windows, offset: uintptr(input) * unsafe.Sizeof(Run{}), runs: t}
 	t.field = &entry.Field{
 		Name: name, Key: codec.Format{ID: "struct", Version: 1, Schema: "struct{Run int64; Index int64}", Size: recordKeySize},
 		Size: headSize + t.rowSize, Append: b.appendField, Load: b.load, Clear: t.clear,
 		Collection: &entry.Collection{Shape: entry.Runs, Write: b.writeRecords, Extend: b.extend, Bytes: b.size},
 	}
+	t.enablePrefetch()
+	t.field.Prefetch = b.prefetch
 	return b
 }
 
@@ -127,19 +125,28 @@ func (b *Buffer) eachOfRow(row int, fn func(record []byte) bool) {
 			}
 		}
 	}
+	var room [usualBlocks]bytesRef
+	v := b.runs.cur.Arena.View()
 	for i, end := b.find(row, row+1); i < end; i++ {
-		for rest := b.runs.ReadBytes(i); len(rest) > 0; {
-			var record []byte
-			if record, rest, _ = snapshot.Item(rest, f.ItemSize); !fn(record) { // appendRecord wrote the items.
-				return
+		for _, block := range b.run(i).blocks(v, &room) {
+			for rest := block.items(v); len(rest) > 0; {
+				var record []byte
+				if record, rest, _ = snapshot.Item(rest, f.ItemSize); !fn(record) { // appendRecord wrote the items.
+					return
+				}
 			}
 		}
 	}
 }
 
-// open returns the last run of a row for an append. It creates a run if the row has none in memory.
-func (b *Buffer) open(row int) *bytesRef {
-	id, end := b.ids(row, row+1)
+// run returns the records of a row of runs, for reading only.
+func (b *Buffer) run(i int) *chain { return (*chain)(b.runs.Read(i)) }
+
+// open returns the last run of a row, given the range of its ids. It creates a run if the row has none in memory.
+func (b *Buffer) open(id, end int64) *chain {
+	if r := b.runs.onlyRow(); r != nil && r.Start >= id && r.Start < end {
+		return (*chain)(unsafe.Add(unsafe.Pointer(r), spanSize))
+	}
 	i := b.runs.search(end) - 1
 	if i < 0 || b.runs.span(i).Start < id {
 		if i++; b.spilled() > 0 {
@@ -147,34 +154,29 @@ func (b *Buffer) open(row int) *bytesRef {
 		}
 		b.runs.insert(i, window.Span{Start: id, End: id + 1})
 	}
-	return (*bytesRef)(b.runs.Write(i))
+	return (*chain)(b.runs.Write(i))
 }
 
 func (b *Buffer) add(row int, record []byte) error {
-	b.write(row).Records++
-	err := b.appendRecord(b.open(row), b.runs.cur.Arena, record)
+	w := b.windows.writableRow(row)
+	run := (*Run)(unsafe.Add(w, spanSize+b.offset))
+	run.Records++
+	b.lastSize = len(record)
+	err := b.appendRecord(b.open(run.ID, (*window.Span)(w).End), b.runs.cur.Arena, record)
 	b.runs.field.Grown(b.runs.cur.P)
 	return err
 }
 
-func (b *Buffer) appendRecord(r *bytesRef, a *memory.Arena, record []byte) error {
-	err := r.reserve(a, len(record)+binary.MaxVarintLen32)
+func (b *Buffer) appendRecord(c *chain, a *memory.Arena, record []byte) error {
+	n, size := len(record), b.runs.field.ItemSize
+	if size == 0 {
+		n += (bits.Len(uint(n)|1) + 6) / 7 // The length precedes the record as a uvarint.
+	}
+	to, err := c.extend(a, n)
 	if err == nil {
-		r.len = uint32(len(snapshot.AppendItem(r.bytes(a), b.runs.field.ItemSize, record)))
+		snapshot.AppendItem(to[:0], size, record)
 	}
 	return err
-}
-
-// reserve makes room for n more bytes.
-func (r *bytesRef) reserve(a *memory.Arena, n int) error {
-	used := int(r.len)
-	if n > maxRunBytes-used {
-		return fmt.Errorf("the records of one key and window exceed %d bytes; use the lsm backend, stream.Aggregate, shorter windows or more keys", maxRunBytes)
-	}
-	if r.block == 0 || used+n > a.Cap(r.block) {
-		r.replace(a, r.bytes(a), 2*used+n)
-	}
-	return nil
 }
 
 // merge appends the records of the next row to those of a row.
@@ -189,15 +191,17 @@ func (b *Buffer) merge(row int) error {
 		return nil
 	}
 	i, end := b.find(row+1, row+2)
-	if end != i+1 || len(b.runs.ReadBytes(i)) > maxCopied {
+	if end != i+1 || b.run(i).bytes > maxCopied {
 		return nil
 	}
-	records, a := b.runs.ReadBytes(i), b.runs.cur.Arena
-	r := b.open(row)
-	if err := r.reserve(a, len(records)); err != nil {
+	records, a := *b.run(i), b.runs.cur.Arena
+	to, err := b.open(b.ids(row, row+1)).extend(a, int(records.bytes))
+	if err != nil {
 		return err
 	}
-	r.len = uint32(len(append(r.bytes(a), records...)))
+	for _, block := range records.blocks(a.View(), new([usualBlocks]bytesRef)) {
+		to = to[copy(to, block.items(a.View())):]
+	}
 	b.release(row+1, row+2)
 	return nil
 }

@@ -32,7 +32,7 @@ func (b *Buffer) writeRecords(w *snapshot.PieceWriter, p unsafe.Pointer, v memor
 // size implements entry.Collection.Bytes.
 func (b *Buffer) size(p unsafe.Pointer, v memory.View, limit int) (n int) {
 	for row := range b.runs.rowsOf(p, v) {
-		if n += int((*bytesRef)(unsafe.Add(row, spanSize)).len); n > limit {
+		if n += int((*chain)(unsafe.Add(row, spanSize)).bytes); n > limit {
 			break
 		}
 	}
@@ -45,14 +45,13 @@ func (b *Buffer) size(p unsafe.Pointer, v memory.View, limit int) (n int) {
 // eachItem calls fn with each record that an entry has in memory, including the length that precedes it.
 func (b *Buffer) eachItem(p unsafe.Pointer, v memory.View, fn func(id, index int64, item []byte)) {
 	for row := range b.runs.rowsOf(p, v) {
-		id, r := (*window.Span)(row).Start, (*bytesRef)(unsafe.Add(row, spanSize))
-		if r.block == 0 {
-			continue
-		}
-		for index, items := int64(0), v.Bytes(r.block, int(r.len)); len(items) > 0; index++ {
-			_, rest, _ := snapshot.Item(items, b.runs.field.ItemSize) // appendRecord wrote the items.
-			fn(id, index, items[:len(items)-len(rest)])
-			items = rest
+		id, index := (*window.Span)(row).Start, int64(0)
+		for _, block := range (*chain)(unsafe.Add(row, spanSize)).blocks(v, new([usualBlocks]bytesRef)) {
+			for items := block.items(v); len(items) > 0; index++ {
+				_, rest, _ := snapshot.Item(items, b.runs.field.ItemSize) // appendRecord wrote the items.
+				fn(id, index, items[:len(items)-len(rest)])
+				items = rest
+			}
 		}
 	}
 }
@@ -62,7 +61,7 @@ type bufferLoad struct {
 	// next is the key that continues the last run. That run is in memory if runs is not 0.
 	next Run
 	runs int
-	last *bytesRef
+	last *chain
 }
 
 // load implements entry.Field.Load.
@@ -87,7 +86,7 @@ func (b *Buffer) extend(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _
 			return fmt.Errorf("record %d of run %d is out of order", index, id)
 		}
 		if l.next = (Run{id, index + 1}); begins || l.runs == 0 {
-			l.last = (*bytesRef)(unsafe.Add(t.insertIn(p, a, l.runs, window.Span{Start: id, End: id + 1}), spanSize))
+			l.last = (*chain)(unsafe.Add(t.insertIn(p, a, l.runs, window.Span{Start: id, End: id + 1}), spanSize))
 			l.runs++
 		}
 		return b.appendRecord(l.last, a, record)

@@ -182,6 +182,9 @@ func (e *Engine) Shortcut(ts int64) unsafe.Pointer {
 	return unsafe.Add(row, spanSize)
 }
 
+// LastRow returns the index of the row whose accumulator Shortcut has returned.
+func (e *Engine) LastRow() int { return int(e.Table.head(e.Table.cur.P).count) - 1 }
+
 // Add adds a record with the event time ts to its windows, and fires those that are due. gap is the
 // record's session gap in milliseconds.
 func (e *Engine) Add(in Input, ts, gap int64) (Outcome, error) {

@@ -13,8 +13,6 @@ type Records[T any] struct {
 	// Buffer is a named field, because embedding would compile each of its methods for every T.
 	Buffer *Buffer
 	values entry.Values[T]
-	// adding is the record being encoded. A local variable would escape to the heap.
-	adding T
 }
 
 // NewRecords declares the state of the input with an index, 0 or 1. windows is the engine's table.
@@ -23,10 +21,9 @@ func NewRecords[T any](r *state.Registry, name string, windows *Table, input int
 	return &Records[T]{Buffer: b, values: state.EncodedMapIn[T](r, b.runs.field, opts...)}
 }
 
-// Add appends a record to a row.
-func (s *Records[T]) Add(row int, v T) error {
-	s.adding = v
-	encoded, err := s.values.Encode(&s.adding)
+// Add appends a copy of *v to a row.
+func (s *Records[T]) Add(row int, v *T) error {
+	encoded, err := s.values.Encode(v)
 	if err != nil {
 		return err
 	}

@@ -29,6 +29,8 @@ type Table struct {
 	layout  *fixed.Layout
 	rowSize uintptr
 	inline  bool
+	// chained is true for the runs of a Buffer, whose accumulators are chains.
+	chained bool
 	// spare is the buffer for a flat accumulator that has no block yet.
 	spare []byte
 	// check validates the span of a stored row. It may be nil.
@@ -84,6 +86,14 @@ func (t *Table) row(i int) unsafe.Pointer {
 	return t.rowIn(h, a, i)
 }
 
+// onlyRow returns the row that is stored in the entry, or nil. It may be changed in place.
+func (t *Table) onlyRow() *window.Span {
+	if h := t.head(t.cur.P); t.field.Has(t.cur.P) && h.block == 0 {
+		return (*window.Span)(unsafe.Add(unsafe.Pointer(h), headSize))
+	}
+	return nil
+}
+
 // writableRow is row for a change. It copies a block that a pending snapshot reads.
 func (t *Table) writableRow(i int) unsafe.Pointer {
 	h, a := t.head(t.cur.P), t.cur.Arena
@@ -110,12 +120,17 @@ func (t *Table) setSpan(i int, w window.Span) { *(*window.Span)(t.writableRow(i)
 // search returns the index of the first row whose end is greater than ts, or the number of rows.
 func (t *Table) search(ts int64) int {
 	low, high := 0, t.len()
-	if high > sequence.Few && t.head(t.cur.P).tree {
-		return t.tree(t.head(t.cur.P), t.cur.Arena).Search(func(row unsafe.Pointer) bool { return (*window.Span)(row).End > ts })
+	if high == 0 {
+		return 0
 	}
+	h, a := t.head(t.cur.P), t.cur.Arena
+	if h.tree {
+		return t.tree(h, a).Search(func(row unsafe.Pointer) bool { return (*window.Span)(row).End > ts })
+	}
+	first := t.rowIn(h, a, 0)
 	// Records arrive roughly in order, so the last row is tried first.
 	for mid := high - 1; low < high; mid = int(uint(low+high) / 2) {
-		if t.span(mid).End > ts {
+		if (*window.Span)(unsafe.Add(first, uintptr(mid)*t.rowSize)).End > ts {
 			high = mid
 		} else {
 			low = mid + 1
@@ -292,7 +307,11 @@ func (t *Table) freeBytes(h *head, a *memory.Arena, i, j int) {
 		} else {
 			row = t.rowIn(h, a, i)
 		}
-		a.Free((*bytesRef)(unsafe.Add(row, spanSize)).block)
+		if acc := unsafe.Add(row, spanSize); t.chained {
+			(*chain)(acc).free(a)
+		} else {
+			a.Free((*bytesRef)(acc).block)
+		}
 	}
 }
 

@@ -45,6 +45,7 @@ func newTable(cur *entry.Cursor, acc reflect.Type) (*Table, error) {
 	if t.inline = t.rowSize <= maxInline; t.inline {
 		t.field.Size += t.rowSize
 	}
+	t.enablePrefetch()
 	return t, nil
 }
 

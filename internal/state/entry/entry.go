@@ -2,6 +2,7 @@ package entry
 
 import (
 	"fmt"
+	"math"
 	"reflect"
 	"unsafe"
 
@@ -102,6 +103,11 @@ type Field struct {
 	// Span, if not nil, returns what Touch prefetches, without reading the arena. The backend may
 	// then call TouchSpans for many entries. frozen is true if p belongs to a snapshot.
 	Span func(p unsafe.Pointer, frozen bool) memory.Span
+	// Prefetch, if not nil, starts to load the further blocks that the next access will need. It requires
+	// Span, and may read that span. timer is the time of the timer that makes the access, or NoTimer.
+	Prefetch func(p unsafe.Pointer, a *memory.Arena, timer int64)
+	// ForTimers is true if records do not access the blocks of the field, so they prefetch nothing.
+	ForTimers bool
 
 	// Type is the Go type of the values, or nil if the user does not choose it.
 	Type reflect.Type
@@ -113,6 +119,9 @@ type Field struct {
 	// states of a user's function.
 	Migration string
 }
+
+// NoTimer is the argument of Field.Prefetch for an access by a record.
+const NoTimer = math.MinInt64
 
 // Cursor points at the current entry. The backend sets P before each call of user code, and the
 // state handles read it. One goroutine owns the cursor.

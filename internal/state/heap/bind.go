@@ -29,7 +29,7 @@ func (s *Store[K]) BindSome(keys []K, hashes []uint32) int {
 	}
 }
 
-// BindChunk is Bind for a caller that calls PrefetchSpans as it works through the keys.
+// BindChunk is Bind for a caller that calls PrefetchBlocks as it works through the keys.
 func (s *Store[K]) BindChunk(keys []K, hashes []uint32) { s.bind(keys, hashes, true) }
 
 func (s *Store[K]) bind(keys []K, hashes []uint32, skipSpans bool) {
@@ -100,13 +100,13 @@ func (c *core) touch() {
 const cachedArena = 128 << 10
 
 // touchFields prefetches the arena blocks of the batch's fields. If skipSpans is true, it omits the
-// fields that PrefetchSpans covers.
+// fields that PrefetchBlocks covers.
 func (c *core) touchFields(skipSpans bool) {
 	if c.arena.Live() <= cachedArena {
 		return
 	}
 	for _, f := range c.touched {
-		if !skipSpans || f.Span == nil {
+		if !f.ForTimers && (!skipSpans || f.Span == nil) {
 			c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
 		}
 	}

@@ -75,5 +75,5 @@ func (s *Store[K]) DropProcessingTimers() int { return s.core.DropProcessingTime
 // LookAhead prepares the prefetching of a batch, and reports whether that is worthwhile.
 func (s *Store[K]) LookAhead(l *Lookahead, hashes []uint32) bool { return s.core.LookAhead(l, hashes) }
 
-// PrefetchSpans starts to load the arena blocks of some bound keys.
-func (s *Store[K]) PrefetchSpans(from, n int) { s.core.PrefetchSpans(from, n) }
+// PrefetchBlocks starts to load the arena blocks of the bound keys that follow key i.
+func (s *Store[K]) PrefetchBlocks(i int) { s.core.PrefetchBlocks(i) }

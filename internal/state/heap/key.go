@@ -137,6 +137,21 @@ func (c *core) encodedKey(p unsafe.Pointer, v memory.View) []byte {
 	return v.Bytes(r.block, int(r.length))
 }
 
+// keyText returns a copy of the current key, which is a string. Short keys share an allocation, because
+// every timer needs its key. textBlock bounds the memory that a retained key keeps alive.
+func (c *core) keyText() string {
+	const textBlock = 256
+	key := c.encodedKey(c.cur.P, c.arena.View())
+	if len(key) == 0 || len(key) > shortText {
+		return string(key)
+	}
+	if len(key) > cap(c.texts)-len(c.texts) {
+		c.texts = make([]byte, 0, textBlock)
+	}
+	c.texts = append(c.texts, key...)
+	return unsafe.String(&c.texts[len(c.texts)-len(key)], len(key))
+}
+
 // secondary is the hash that gives the entry's secondary home.
 func (c *core) secondary(p unsafe.Pointer) uint32 {
 	return uint32(maphash.Bytes(c.seed, c.encodedKey(p, c.arena.View())))

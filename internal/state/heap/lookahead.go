@@ -1,9 +1,12 @@
 package heap
 
 import (
+	"math/bits"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
-	"unsafe"
 )
 
 const (
@@ -12,7 +15,7 @@ const (
 	cachedTables  = 512 << 10
 	uncachedState = 4 << 20
 	// maxPrefetch bounds the bytes that are prefetched for one key.
-	maxPrefetch = 256
+	maxPrefetch = 384
 )
 
 // Lookahead holds the home positions of keys that will be bound later. Bind waits for its cache
@@ -50,16 +53,85 @@ func (l *Lookahead) Prefetch(from, n int) {
 	}
 }
 
-// PrefetchSpans starts to load the arena blocks of n bound keys, beginning at index from, or fewer at
-// the end.
-func (c *core) PrefetchSpans(from, n int) {
-	for _, f := range c.touched {
-		for i := from; f.Span != nil && i < min(from+n, len(c.ptrs)); i++ {
-			if p := c.ptrs[i]; f.Has(p) {
-				c.arena.PrefetchSpan(f.Span(p, false))
-			}
+// PrefetchStep is the number of records or timers for which memory is prefetched at once. The CPU waits
+// when more than about 20 cache lines are in flight.
+const PrefetchStep = 4
+
+// A lead is the number of records or timers between a prefetch and the use of its memory. Each prefetch
+// reads the memory of the prefetch with the next greater lead.
+const (
+	homeLead  = 4 * PrefetchStep // the home position of a timer
+	probeLead = 3 * PrefetchStep // the next positions, if the home has another key
+	spanLead  = 2 * PrefetchStep // entry.Field.Span
+	blockLead = PrefetchStep     // entry.Field.Prefetch
+)
+
+// PrefetchBlocks starts to load the arena blocks of the bound keys that follow key i. Call it for each
+// multiple of PrefetchStep.
+func (c *core) PrefetchBlocks(i int) {
+	if c.recordSpans == 0 || c.arena.Live() <= cachedArena {
+		return
+	}
+	for j, end := ahead(i, spanLead, i == 0, len(c.ptrs)); j < end; j++ {
+		c.prefetchSpans(c.ptrs[j], c.recordSpans)
+	}
+	for j, end := ahead(i, blockLead, i == 0, len(c.ptrs)); j < end && len(c.layered) > 0; j++ {
+		c.prefetchLayers(c.ptrs[j], entry.NoTimer)
+	}
+}
+
+// ahead returns the range of the PrefetchStep indexes from i+lead on, below limit. The first range starts at i.
+func ahead(i, lead int, first bool, limit int) (from, to int) {
+	if to = min(i+lead+PrefetchStep, limit); first {
+		return i, to
+	}
+	return i + lead, to
+}
+
+// prefetchSpans starts to load the spans of a set of fields, given as their presence bits.
+func (c *core) prefetchSpans(p unsafe.Pointer, fields uint32) {
+	for set := *entry.Bits(p) & fields; set != 0; set &= set - 1 {
+		c.arena.PrefetchSpan(c.fields[bits.TrailingZeros32(set)].Span(p, false))
+	}
+}
+
+func (c *core) prefetchLayers(p unsafe.Pointer, timer int64) {
+	for _, f := range c.layered {
+		if f.Has(p) {
+			f.Prefetch(p, c.arena, timer)
 		}
 	}
+}
+
+// resolveAhead is resolve for a few timers at a time, so that the cache misses overlap with the callbacks. It
+// finds the entries of later references before d.due[d.next] is handled.
+func (c *core) resolveAhead(d *domain, first bool) {
+	for i, end := ahead(d.next, homeLead, first, len(d.due)); i < end; i++ {
+		r := d.due[i]
+		d.entries[i] = c.at(&c.tables[r.where&^displacedRef], c.start(r))
+		memory.Prefetch([]uintptr{uintptr(d.entries[i])}, min(c.size+entry.HeaderSize, maxPrefetch))
+	}
+	for i, end := ahead(d.next, probeLead, first, len(d.due)); i < end; i++ {
+		if p := d.entries[i]; holdsOther(p, d.due[i].hash) {
+			memory.Prefetch([]uintptr{uintptr(p) + c.size}, c.pairBytes())
+		}
+	}
+	for i, end := ahead(d.next, spanLead, first, len(d.due)); i < end; i++ {
+		p := c.lookup(d, d.due[i], c.start(d.due[i]))
+		if d.entries[i] = p; p != nil {
+			c.prefetchSpans(p, c.timerSpans)
+		}
+	}
+	for i, end := ahead(d.next, blockLead, first, len(d.due)); i < end; i++ {
+		if p := d.entries[i]; p != nil {
+			c.prefetchLayers(p, d.due[i].at)
+		}
+	}
+}
+
+// holdsOther reports whether a position holds a key with another hash.
+func holdsOther(p unsafe.Pointer, hash uint32) bool {
+	return *entry.Bits(p)&entry.Used != 0 && *entry.Hash(p) != hash
 }
 
 // prefetches reports whether the store is large enough to gain from prefetching.

@@ -114,6 +114,10 @@ type core struct {
 	touched, expiring []*entry.Field
 	perRecord         int
 	now               func() int64
+	// layered are the fields with a Prefetch function. recordSpans and timerSpans are the presence bits of
+	// the fields whose Span is prefetched for a record and for a timer.
+	layered                 []*entry.Field
+	recordSpans, timerSpans uint32
 	// pace is how many records pass between two readings of the clock.
 	pace int
 
@@ -142,6 +146,8 @@ type core struct {
 	usage   usage
 	oneWord [1]uint64
 	oneText [1]string
+	// texts is the block from which keyText takes its results.
+	texts []byte
 
 	snapshots
 }
@@ -264,6 +270,14 @@ func (c *core) registerFields(fields []*entry.Field) error {
 		if f.Touch != nil {
 			c.touched = append(c.touched, f)
 		}
+		if f.Prefetch != nil {
+			c.layered = append(c.layered, f)
+		}
+		if f.Span != nil {
+			if c.timerSpans |= f.Bit; !f.ForTimers {
+				c.recordSpans |= f.Bit
+			}
+		}
 		if f.Patcher != nil {
 			c.maps = append(c.maps, f)
 		}
@@ -300,6 +314,10 @@ func (s *Store[K]) Entries() []unsafe.Pointer { return s.core.ptrs }
 func (s *Store[K]) Key() K {
 	if s.inMemory && s.core.keyLayout != keyText {
 		return *(*K)(keyAt(s.core.cur.P))
+	}
+	if s.text {
+		text := s.core.keyText()
+		return *(*K)(unsafe.Pointer(&text))
 	}
 	k, err := s.encoding.Decode(s.core.encodedKey(s.core.cur.P, s.core.arena.View()))
 	if err != nil {

@@ -37,6 +37,9 @@ type domain struct {
 	due     []ref
 	next    int
 	entries []unsafe.Pointer
+	// If gradual is true, resolveAhead fills entries, beginning at the index resumed.
+	gradual bool
+	resumed int
 	// loaded is true for each due reference whose rows were loaded from the tier.
 	loaded []bool
 }
@@ -206,6 +209,9 @@ func (c *core) nextDue(d *domain, to int64) (r ref, p unsafe.Pointer, ok bool) {
 		return ref{}, nil, false
 	}
 	i := d.next
+	if d.gradual && (i-d.resumed)%PrefetchStep == 0 {
+		c.resolveAhead(d, i == d.resumed)
+	}
 	r, p = d.due[i], d.entries[i]
 	d.next++
 	if p != nil && !d.hasRef(p, r.at) {
@@ -229,6 +235,10 @@ func (c *core) isDue(d *domain, to int64) bool {
 // those of bind.
 func (c *core) resolve(d *domain) {
 	d.entries = resize(d.entries, len(d.due))
+	d.gradual = c.timerSpans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
+	if d.resumed = d.next; d.gradual {
+		return
+	}
 	for i := d.next; i < len(d.due); i++ {
 		r := d.due[i]
 		t := &c.tables[r.where&^displacedRef]

@@ -147,6 +147,7 @@ func (w *wheel) spread(s *slot) {
 	all := *s
 	*s = slot{}
 	for all.head != 0 {
+		w.chunks.prefetch(w.chunks.links[all.head])
 		for i := range all.n {
 			r := *w.chunks.ref(all.head, i)
 			w.place(r, bias(r.at))
@@ -248,6 +249,7 @@ func (c *chunks) take(next uint32) uint32 {
 	}
 	k := c.free
 	c.free, c.links[k] = c.links[k], next
+	c.prefetch(c.free)
 	return k
 }
 
@@ -256,6 +258,13 @@ func (c *chunks) release(k uint32) uint32 {
 	next := c.links[k]
 	c.links[k], c.free = c.free, k
 	return next
+}
+
+// prefetch starts to load a chunk, unless k is 0.
+func (c *chunks) prefetch(k uint32) {
+	if k != 0 {
+		memory.Prefetch([]uintptr{uintptr(c.bases[k])}, uintptr(chunkBytes))
+	}
 }
 
 func (c *chunks) ref(k, i uint32) *ref {

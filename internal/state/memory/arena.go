@@ -26,6 +26,10 @@ const (
 	headerBytes = 8
 	// classes is enough for blocks of 2^32 units.
 	classes = 4 * 32
+	// In an arena of more than cachedBytes, a free block is rarely in the CPU cache. Alloc then prefetches
+	// up to freshBytes of the block that it will return next.
+	cachedBytes = 1 << 20
+	freshBytes  = 256
 )
 
 // header precedes every block. Only the arena's owner reads or writes it.
@@ -148,6 +152,9 @@ func (a *Arena) Alloc(n int) Handle {
 	h := a.free[class]
 	if h != 0 {
 		a.unlink(h, class)
+		if next := a.free[class]; next != 0 && a.extent > cachedBytes {
+			a.View().PrefetchRange(next, 0, min(n+1, freshBytes))
+		}
 	} else {
 		if a.left < units {
 			a.refill(class, units)

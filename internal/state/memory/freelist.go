@@ -18,6 +18,10 @@ const (
 	sweepCredit = 8
 	// An arena of up to keptBytes returns nothing to the pool when it empties.
 	keptBytes = 1 << 20
+	// An arena that fills again within refillCalls calls of Tidy must then stay small for that many calls
+	// before it returns memory. A call that finds the arena unchanged counts as idleCalls.
+	refillCalls = 1 << 14
+	idleCalls   = 1 << 8
 )
 
 // links is the start of a free block. prev is undefined for the first block of a list.
@@ -31,6 +35,28 @@ type sweeper struct {
 	freed uint64
 	// peak is the highest number of live units that Tidy has seen since it last began a round.
 	peak uint64
+	// last is the number of live units at the previous call of Tidy. shrunkFrom is the peak before the
+	// recent rounds, and 0 if there were none.
+	last, shrunkFrom uint64
+	// smallFor counts the calls since the arena has shrunk. refills is true if it grew back in time.
+	smallFor int
+	refills  bool
+}
+
+// hasShrunk reports whether a round should begin. The state that waits for a watermark shrinks and grows
+// with each watermark, and a round for each would visit every block.
+func (s *sweeper) hasShrunk(live uint64) bool {
+	if s.smallFor++; live == s.last {
+		s.smallFor += idleCalls
+	}
+	s.peak, s.last = max(s.peak, live), live
+	switch {
+	case live >= max(s.peak, s.shrunkFrom)/2:
+		s.smallFor, s.shrunkFrom, s.refills = 0, 0, s.refills || s.shrunkFrom > 0
+	case s.smallFor > refillCalls:
+		s.smallFor, s.shrunkFrom, s.refills = 0, 0, false
+	}
+	return live < s.peak/2 && !s.refills
 }
 
 func (a *Arena) links(h Handle) *links { return (*links)(a.data(h)) }
@@ -173,8 +199,8 @@ func (a *Arena) Tidy(limit int) {
 		return
 	}
 	s := &a.sweeper
-	if s.peak = max(s.peak, a.live); a.live < s.peak/2 && len(a.pending) == 0 {
-		s.peak, s.owed = a.live, len(a.runs)
+	if s.hasShrunk(a.live) && len(a.pending) == 0 {
+		s.shrunkFrom, s.peak, s.owed = max(s.shrunkFrom, s.peak), a.live, len(a.runs)
 	}
 	if s.owed == 0 && a.Needed() <= limit {
 		return

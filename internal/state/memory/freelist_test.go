@@ -60,3 +60,29 @@ func TestEmptiedArenaReturnsItsMemory(t *testing.T) {
 		t.Errorf("the empty arena keeps %d of %d bytes", n, full)
 	}
 }
+
+func TestRefillingArenaKeepsItsMemoryUntilItIsIdle(t *testing.T) {
+	pool := NewPool(0)
+	defer pool.Close()
+	a, blocks := NewArena(pool), make([]Handle, 5000)
+	for round := range 4 {
+		for i := range blocks {
+			blocks[i] = a.Alloc(1000)
+			a.Tidy(math.MaxInt)
+		}
+		full := pool.InUse()
+		for _, h := range blocks {
+			a.Free(h)
+			a.Tidy(math.MaxInt)
+		}
+		if kept := pool.InUse() == full; kept != (round > 0) {
+			t.Errorf("round %d: the arena keeps %d of %d bytes", round, pool.InUse(), full)
+		}
+	}
+	for range 100 {
+		a.Tidy(math.MaxInt)
+	}
+	if n := pool.InUse(); n > keptBytes {
+		t.Errorf("the idle arena keeps %d bytes", n)
+	}
+}

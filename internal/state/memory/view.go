@@ -145,6 +145,8 @@ type Span struct {
 	Block Handle
 	// Ends is true if only the first and the last byte are needed.
 	Ends bool
+	// Skip is the number of bytes at the start that a snapshot must not read.
+	Skip uint8
 }
 
 // maxTouched is the number of bytes at the start of a span that are prefetched.
@@ -163,6 +165,11 @@ func (a *Arena) PrefetchSpan(s Span) {
 	}
 }
 
+// PrefetchRange starts to load n > 0 bytes of a block from an offset on. They may exceed the block.
+func (v View) PrefetchRange(h Handle, offset, n int) {
+	Prefetch([]uintptr{uintptr(v.data(h)) + uintptr(offset)}, uintptr(min(n, maxTouched)))
+}
+
 // TouchSpans prefetches spans and returns the sum of the bytes that it loads. The first cache line
 // of a span also holds the block's header. Of a long span it loads only the start; the processor
 // prefetches the rest by itself while it is read in order.
@@ -176,7 +183,7 @@ func (v View) TouchSpans(spans []Span) (sum byte) {
 		lines := room[:0]
 		for ; len(spans) > 0 && len(lines)+most/line < len(room); spans = spans[1:] {
 			s := spans[0]
-			if s.Len == 0 {
+			if s.Len <= int(s.Skip) {
 				continue
 			}
 			n, step := min(s.Len, most), line
@@ -184,13 +191,13 @@ func (v View) TouchSpans(spans []Span) (sum byte) {
 				n, step = s.Len, s.Len
 			}
 			if invariants.Enabled { // The owner may change the bytes between those that are loaded.
-				for at := 0; at < n; at += step {
+				for at := int(s.Skip); at < n; at += step {
 					v.checkRead(s.Block, at, at+1)
 				}
 				v.checkRead(s.Block, n-1, n)
 			}
 			b := unsafe.Slice((*byte)(v.data(s.Block)), n)
-			for at := 0; at < n; at += step {
+			for at := int(s.Skip); at < n; at += step {
 				lines = append(lines, &b[at])
 			}
 			lines = append(lines, &b[n-1])

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testutil/ceptest"
@@ -95,4 +96,46 @@ func compareWithModel(t *testing.T, seed uint64) {
 	if p.Within > 0 {
 		h.expectNoState()
 	}
+}
+
+// One watermark makes many records of each key due, so timers match ahead of their time. The first seed has
+// enough keys for the store to prefetch.
+func TestOneWatermarkKeepsTheResultsOfAllKeysInTimeOrder(t *testing.T) {
+	for seed := range uint64(150) {
+		r, keys := rand.New(rand.NewPCG(seed, 1)), 6
+		p, perKey := ceptest.Random(r), 7
+		if seed == 0 {
+			keys, perKey = 12_000, 3
+		}
+		h := newHarness(t, p.Build(), p.Within > 0 && seed%2 == 0, streamtest.Parallelism(1), streamtest.Backend(stream.Heap))
+		const watermark = 1000
+		var want []string
+		for k := range keys {
+			var records []timed
+			for i := range perKey {
+				e := timed{event{Key: k, ID: k*perKey + i, Kind: r.IntN(ceptest.Kinds), Value: r.IntN(8)}, r.Int64N(16)}
+				h.PushAt(at(e.at), e.event)
+				records = append(records, e)
+			}
+			matches, _ := expected(p, records, watermark)
+			want = append(want, matches...)
+		}
+		h.Watermark(at(watermark))
+		h.End()
+		got := h.takeMatches()
+		for _, texts := range [][]string{got, h.takeTimedOut()} {
+			if !slices.IsSortedFunc(texts, func(a, b string) int { return timeOf(a) - timeOf(b) }) {
+				t.Fatalf("seed %d: the results are not in time order: %q", seed, texts)
+			}
+		}
+		slices.Sort(got)
+		slices.Sort(want)
+		equal(t, fmt.Sprintf("seed %d", seed), got, want...)
+	}
+}
+
+// timeOf returns the time in a result of withTime.
+func timeOf(text string) int {
+	n, _ := strconv.Atoi(text[strings.LastIndex(text, "@")+1:])
+	return n
 }
