@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
+	"github.com/weirstream/weir/watermark"
 )
 
 func must(t *testing.T, err error) {
@@ -78,10 +79,12 @@ func TestTopicThatIsAddedAtARestore(t *testing.T) {
 		broker.CreateTopic(topic, 1)
 		broker.Produce(topic, topic)
 	}
+	// With AwaitDiscovery, a discovery takes much longer than reading a restored split.
+	times := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) }).AwaitDiscovery()
 	var read atomic.Int64
 	start := func(added ...string) (stop func()) {
 		_, stop = startIn(t, dir, log, func(j *stream.Job) {
-			in := stream.From(j, "prices", kafka.Source("1", codec.JSON[int](), kafka.Brokers(broker.Addr()), kafka.Topics(added...)))
+			in := stream.From(j, "prices", kafka.Source("1", codec.JSON[int](), kafka.Brokers(broker.Addr()), kafka.Topics(added...)), times)
 			stream.To(stream.Map(in, func(n int) int { read.Add(1); return n }), "out", connector.Discard[int]())
 			if len(added) > 0 {
 				table.Serve(table.Latest(byKey(in), "latest"), "view", view)
