@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/state/tableinputs"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/storage"
@@ -121,7 +122,14 @@ func (w *Writer) Rename(operator, id string) error {
 		return fmt.Errorf("operator %q cannot be renamed: %w", operator, err)
 	}
 	p.op.ID = id
+	w.replaceTableInput(operator, id)
 	return nil
+}
+
+func (w *Writer) replaceTableInput(from, to string) {
+	for _, p := range w.ops {
+		tableinputs.Replace(&p.op, from, to)
+	}
 }
 
 // Drop removes an operator and all its state. It returns ErrCommittables for a sink with output
@@ -135,6 +143,7 @@ func (w *Writer) Drop(operator string) error {
 		return fmt.Errorf("operator %q cannot be dropped: %w", operator, err)
 	}
 	w.ops = slices.DeleteFunc(w.ops, func(o *plannedOperator) bool { return o == p })
+	w.replaceTableInput(operator, operator+" (dropped)") // Another table may take the id.
 	return nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/tableinputs"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -82,10 +83,19 @@ type keyedOperator[K comparable] interface {
 	BindStates(declared *state.Registry, declare func(*state.Registry), sides operator.Sides)
 }
 
+// declareStates declares the states of o, and the list with which a restore detects other inputs.
+func declareStates[K comparable](r *state.Registry, o keyedOperator[K], inputs []*graph.Node) {
+	o.DeclareStates(r)
+	ids := state.OperatorListIn[string](r, tableinputs.Name)
+	for _, in := range inputs {
+		ids.Add(in.ID)
+	}
+}
+
 // addKeyed adds a node with a keyed operator to the job.
 func addKeyed[K comparable](d declaration, n *graph.Node, newOperator func() keyedOperator[K]) *operator.Factory {
 	declared := state.NewRegistry(n.ID)
-	newOperator().DeclareStates(declared)
+	declareStates(declared, newOperator(), nil)
 	if _, err := keygroup.NewHasher[K](); err != nil {
 		d.Failf("operator %q: %w", n.ID, err)
 	} else if err := declared.Err(); err != nil {
@@ -93,7 +103,7 @@ func addKeyed[K comparable](d declaration, n *graph.Node, newOperator func() key
 	}
 	f := operator.NewKeyedFactory(operator.RegistryStates(declared), func(sides operator.Sides) operator.KeyedOperator[K] {
 		o := newOperator()
-		o.BindStates(declared, o.DeclareStates, sides)
+		o.BindStates(declared, func(r *state.Registry) { declareStates(r, o, n.TableInputs()) }, sides)
 		return o
 	})
 	f.AcceptSide = func(tag string) error {
@@ -166,6 +176,16 @@ func (o *keyed[K, Out]) PrepareSnapshot(b *stage.Barrier) error {
 		return o.Fail(connector.Fatal(errUnaligned))
 	}
 	return nil
+}
+
+func (o *keyed[K, Out]) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	lists, err := o.registry.SnapshotLists()
+	if err != nil {
+		return stage.Part{}, o.Fail(err)
+	}
+	part, err := o.Keyed.Snapshot(b)
+	part.Lists = lists
+	return part, err
 }
 
 func (o *keyed[K, Out]) emit(v Out) { o.Main.Emit(v, connector.NoTimestamp) }

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -40,6 +41,8 @@ func Immediately() stream.Option {
 // maxChangedKeys is the number of changed keys beyond which publishOp searches its state for them.
 const maxChangedKeys = 1 << 20
 
+const unpublishedState = "unpublished"
+
 type publishSpec struct {
 	stored                            []state.Option
 	immediate, exactlyOnce, unbounded bool
@@ -62,19 +65,18 @@ type publishOp[K comparable, V any] struct {
 
 func (o *publishOp[K, V]) DeclareStates(r *state.Registry) {
 	o.published, o.pending = newStoredRows[V](r, "rows", o.spec.stored), newStoredRows[V](r, "pending", o.spec.stored)
-	o.changed, o.unpublished = state.ValueIn[bool](r, "changed"), state.UnionListIn[bool](r, "unpublished")
+	o.changed, o.unpublished = state.ValueIn[bool](r, "changed"), state.UnionListIn[bool](r, unpublishedState)
 }
 
 func (o *publishOp[K, V]) Open(c *stage.Context) error {
 	if c.Subtask == 0 && !c.Stepped {
 		o.spec.warn(c)
 	}
-	if err := o.keyed.Open(c); err != nil || c.Restore == nil {
-		return err
-	}
-	err := o.registry.RestoreLists(c.Restore.Lists)
-	o.search = o.unpublished.Len() > 0
-	return err
+	// Registry.RestoreLists would also replace the list of inputs.
+	o.search = c.Restore != nil && slices.ContainsFunc(c.Restore.Lists, func(l snapshot.ListState) bool {
+		return l.Name == unpublishedState && len(l.Items) > 0
+	})
+	return o.keyed.Open(c)
 }
 
 func (s *publishSpec) warn(c *stage.Context) {
@@ -151,13 +153,7 @@ func (o *publishOp[K, V]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	if o.unpublished.Clear(); o.hasChanges() {
 		o.unpublished.Add(true)
 	}
-	lists, err := o.registry.SnapshotLists()
-	if err != nil {
-		return stage.Part{}, o.Fail(err)
-	}
-	part, err := o.keyed.Snapshot(b)
-	part.Lists = lists
-	return part, err
+	return o.keyed.Snapshot(b)
 }
 
 func (o *publishOp[K, V]) EndInput() error {

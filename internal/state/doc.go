@@ -11,4 +11,5 @@
 //   - sequence: trees for the long sorted arrays of one key, such as timers and windows.
 //   - snapshot: the stored format of snapshots, and the redistribution of operator state.
 //   - spill: the elements of collections that exceed memory, as rows of the tier.
+//   - tableinputs: the stored ids of the tables that an operator reads.
 package state

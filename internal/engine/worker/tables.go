@@ -6,10 +6,11 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/tableinputs"
 )
 
 // matchTables finds the tables that must repeat their rows for a new operator. It refuses a stored
-// operator that reads a new table, because that table would never delete the rows of the former input.
+// operator that reads another table, because that table would never delete the rows of the former input.
 func (r *Restored) matchTables(g *graph.Graph) error {
 	isNew := func(n *graph.Node) bool { return r.ops[n.ID] == nil || len(r.ops[n.ID].States) == 0 }
 	var errs []error
@@ -21,11 +22,23 @@ func (r *Restored) matchTables(g *graph.Graph) error {
 				r.repeatRows[in.ID] = true
 			}
 		}
-		if i := slices.IndexFunc(inputs, isNew); i >= 0 && !isNew(n) {
-			errs = append(errs, fmt.Errorf("%s holds rows of operator %q, but not of its input %q, so obsolete rows would stay: "+
-				"give new ids to that operator and the tables after it and pass --allow-non-restored-state, or start with --fresh; "+
-				"in both cases empty the destinations of those tables first", r.name, n.ID, inputs[i].ID))
+		if isNew(n) {
+			continue
+		}
+		var ids []string
+		for _, in := range inputs {
+			ids = append(ids, in.ID)
+		}
+		stored, known := tableinputs.Stored(r.ops[n.ID])
+		if i := slices.IndexFunc(inputs, isNew); i >= 0 {
+			errs = append(errs, fmt.Errorf("%s holds rows of operator %q, but not of its input %q, %s", r.name, n.ID, inputs[i].ID, obsoleteRows))
+		} else if known && !slices.Equal(stored, ids) {
+			errs = append(errs, fmt.Errorf("%s holds rows of operator %q from the tables %q, but it now reads %q, %s", r.name, n.ID, stored, ids, obsoleteRows))
 		}
 	}
 	return errors.Join(errs...)
 }
+
+const obsoleteRows = "so obsolete rows would stay: " +
+	"give new ids to that operator and the tables after it and pass --allow-non-restored-state, or start with --fresh; " +
+	"in both cases empty the destinations of those tables first"

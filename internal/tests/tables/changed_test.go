@@ -3,8 +3,11 @@
 package tables
 
 import (
+	"fmt"
 	"log/slog"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,6 +20,7 @@ import (
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
 )
 
@@ -68,10 +72,106 @@ func TestAddedOperatorsReceiveAllRows(t *testing.T) {
 
 func TestStoredOperatorOnANewTableIsRefused(t *testing.T) {
 	s := stop(t, serveOrders)
-	job := jobtest.Job(t, embedded.Options{RestorePath: s.path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, s.job(func(orders items) {
+	err := s.restore(t, s.path, func(orders items) {
 		serveOrders(table.Filter(table.GroupBy(orders, "totals", item.ref, totals(item.n)), isLarge))
-	}))
-	expect.Error(t, job.Run(t.Context()), `operator "view", but not of its input "totals"`)
+	})
+	expect.Error(t, err, `operator "view", but not of its input "totals"`)
+}
+
+// twoTables returns a job that passes the orders, and their totals with the given id, to use.
+func twoTables(id string, use func(orders, sums items)) func(items) {
+	return func(orders items) {
+		sums := table.GroupBy(orders, id, item.ref, totals(item.n))
+		table.Serve(sums, "sums", nil)
+		use(orders, sums)
+	}
+}
+
+func (s *stopped) restore(t *testing.T, path string, build func(items)) error {
+	o := embedded.Options{Parallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}
+	return jobtest.Job(t, o, s.job(build)).Run(t.Context())
+}
+
+func consume(a, b items) {
+	serveOrders(table.Filter(a, isLarge))
+	table.To(a, "out", connector.Discard[upsert]())
+	table.Serve(table.Join(a, b, "key", inner), "key-view", nil)
+	table.Serve(table.JoinOn(a, b, "on", item.reference, inner), "on-view", nil)
+}
+
+func TestStoredOperatorOnAnotherStoredTableIsRefused(t *testing.T) {
+	s := stop(t, twoTables("totals", consume))
+	err := s.restore(t, s.path, twoTables("totals", func(a, b items) { consume(b, a) }))
+	expect.Error(t, err, `"view" from the tables ["orders"], but it now reads ["totals"]`)
+	for _, id := range []string{"out-rows", "key", "on", "on-references"} {
+		expect.Error(t, err, `"`+id+`" from the tables`)
+	}
+}
+
+func TestRenamedTableKeepsItsConsumers(t *testing.T) {
+	s := stop(t, twoTables("totals", consume))
+	from, err := savepoint.Open(t.Context(), s.path)
+	must(t, err)
+	for _, id := range []string{"first", "second"} { // The first writer must not change the open snapshot.
+		w, path := savepoint.From(from), filepath.Join(t.TempDir(), id)
+		must(t, w.Rename("totals", id))
+		must(t, w.Rename("totals-groups", id+"-groups"))
+		must(t, w.Write(t.Context(), path))
+		must(t, s.restore(t, path, twoTables(id, consume)))
+	}
+}
+
+func TestTableThatTakesTheIDOfADroppedTableIsRefused(t *testing.T) {
+	s, path := stop(t, serveOrders), filepath.Join(t.TempDir(), "edited")
+	from, err := savepoint.Open(t.Context(), s.path)
+	must(t, err)
+	w := savepoint.From(from)
+	must(t, w.Drop("orders"))
+	must(t, savepoint.Bootstrap(w, "orders", func(r *state.Registry) state.Value[item] { return state.ValueIn[item](r, "rows") },
+		func(*savepoint.Keys[int64], state.Value[item]) error { return nil }))
+	must(t, w.Write(t.Context(), path))
+	expect.Error(t, s.restore(t, path, serveOrders), `["orders (dropped)"]`)
+}
+
+// Each round adds consumers to all queries and crashes before their first checkpoint. The mirrors of
+// the earlier rounds report any repeated change.
+func TestRepeatedRowsSurviveCrashesAndRescaling(t *testing.T) {
+	t.Parallel()
+	h, in := newHistory(1), streamtest.NewSource[item](t)
+	d, mirrors := database{h.orders, h.orders}, []*mirror{newMirror(t, database{})}
+	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
+		j.MaxParallelism(4)
+		s := in.Stream(j, "in")
+		orders := latest(s, "orders")
+		all := queries(orders, orders)
+		for _, name := range slices.Sorted(maps.Keys(all)) {
+			for i, m := range mirrors {
+				m.attachAs(fmt.Sprint(name, i), name, all[name])
+			}
+		}
+		return s
+	})
+	const changes = 300
+	in.Push(h.changes(h.orders, changes, 60, 9)...)
+	job.Next(changes)
+	job.Checkpoint()
+	mirrors[0].check(d)
+	for _, backend := range []stream.StateBackend{stream.LSM, stream.Heap} {
+		mirrors = append(mirrors, newMirror(t, database{}))
+		in.Push(h.changes(h.orders, changes, h.size, 9)...)
+		for _, parallelism := range []int{3, 2} {
+			job.Crash()
+			for _, m := range mirrors {
+				m.rollBack()
+			}
+			job.Restore(streamtest.Parallelism(parallelism), streamtest.Backend(backend))
+		}
+		job.Next(changes)
+		job.Checkpoint()
+		for _, m := range mirrors {
+			m.check(d)
+		}
+	}
 }
 
 func TestEditedTableFillsTheOperatorsThatAreDropped(t *testing.T) {

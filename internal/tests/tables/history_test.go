@@ -105,8 +105,10 @@ func newMirror(t *testing.T, d database) *mirror {
 	return &mirror{t: t, current: d.results(), checkpointed: d.results()}
 }
 
-func (m *mirror) attach(name string, t items) {
-	stream.To(stream.Filter(table.Changes(t, name+"-changes"), func(c change) bool {
+func (m *mirror) attach(name string, t items) { m.attachAs(name, name, t) }
+
+func (m *mirror) attachAs(id, name string, t items) {
+	stream.To(stream.Filter(table.Changes(t, id+"-changes"), func(c change) bool {
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		old, had := m.current[name][c.Key]
@@ -117,7 +119,7 @@ func (m *mirror) attach(name string, t items) {
 			m.current[name][c.Key] = *c.New
 		}
 		return false
-	}), name+"-end", connector.Discard[change]())
+	}), id+"-end", connector.Discard[change]())
 }
 
 func (m *mirror) check(d database) {
