@@ -80,9 +80,10 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 		s := &steps[k]
 		at := unsafe.Add(base, s.offset)
 		var n int
-		switch s.op {
+		switch s.op { // The common steps avoid a jump table; see program.write.
 		case opInt64:
 			*(*int64)(at), i = long(src, i)
+			continue
 		case opString:
 			if n = shortCount(src, i); n > 0 {
 				i++
@@ -93,12 +94,16 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 				*(*string)(at) = unsafe.String(r.clone(src[i:i+n]), n)
 				i += n
 			}
+			continue
 		case opBool:
 			if i >= len(src) || src[i] > 1 {
 				return declined
 			}
 			*(*bool)(at) = src[i] == 1
 			i++
+			continue
+		}
+		switch s.op {
 		case opInt8, opInt16, opInt32, opUint8, opUint16, opUint32, opUint63:
 			i = readNarrow(s.op, src, i, at)
 		case opFloat32:

@@ -33,14 +33,21 @@ func (p *program) write(dst []byte, base unsafe.Pointer, depth int) (_ []byte, o
 	for n := range steps {
 		s := &steps[n]
 		at := unsafe.Add(base, s.offset)
+		// The common steps have a switch of their own, which is too small for a jump table. Some CPUs
+		// mispredict every indirect jump whose target changes.
 		switch s.op {
 		case opInt64:
 			dst = appendLong(dst, *(*int64)(at))
+			continue
 		case opString:
 			v := *(*string)(at)
 			dst = append(appendLong(dst, int64(len(v))), v...)
+			continue
 		case opBool:
 			dst = append(dst, *(*byte)(at))
+			continue
+		}
+		switch s.op {
 		case opInt8:
 			dst = appendLong(dst, int64(*(*int8)(at)))
 		case opInt16:

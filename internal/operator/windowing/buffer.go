@@ -68,7 +68,7 @@ func (b *Buffer) find(i, j int) (from, to int) {
 // Exceeds reports whether the encoded records of the rows from i to j-1 take more than limit bytes.
 func (b *Buffer) Exceeds(i, j, limit int) bool {
 	for ; i < j && limit >= 0; i++ {
-		b.eachOfRow(i, func(record []byte) bool {
+		b.eachOfRow(i, b.read(i).Records, func(record []byte) bool {
 			limit -= len(record) + 1
 			return limit >= 0
 		})
@@ -97,12 +97,8 @@ func (b *Buffer) Count(i, j int) (n int) {
 // finds more or fewer records than a row counts.
 func (b *Buffer) each(i, j int, fn func(record []byte) bool) error {
 	for ; i < j; i++ {
-		want, found, more := b.read(i).Records, int64(0), true
-		b.eachOfRow(i, func(record []byte) bool {
-			found++
-			more = found > want || fn(record)
-			return more
-		})
+		want := b.read(i).Records
+		found, more := b.eachOfRow(i, want, fn)
 		if !more {
 			break
 		}
@@ -113,14 +109,15 @@ func (b *Buffer) each(i, j int, fn func(record []byte) bool) error {
 	return nil
 }
 
-func (b *Buffer) eachOfRow(row int, fn func(record []byte) bool) {
+// eachOfRow counts the records of a row and calls fn with the first n of them, until fn returns false.
+func (b *Buffer) eachOfRow(row int, n int64, fn func(record []byte) bool) (found int64, more bool) {
 	f := b.runs.field
 	if b.spilled() > 0 {
 		for rows := b.onDisk(row, row+1); rows.Next(); {
-			for _, rest := snapshot.OpenPiece(rows.Row().Piece); len(rest) > 0; {
+			for _, rest := snapshot.OpenPiece(rows.Row().Piece); len(rest) > 0; found++ {
 				var e snapshot.Element
-				if e, rest = f.Spill.Cut(rest); !fn(e.Value) {
-					return
+				if e, rest = f.Spill.Cut(rest); found < n && !fn(e.Value) {
+					return found, false
 				}
 			}
 		}
@@ -129,14 +126,15 @@ func (b *Buffer) eachOfRow(row int, fn func(record []byte) bool) {
 	v := b.runs.cur.Arena.View()
 	for i, end := b.find(row, row+1); i < end; i++ {
 		for _, block := range b.run(i).blocks(v, &room) {
-			for rest := block.items(v); len(rest) > 0; {
+			for rest := block.items(v); len(rest) > 0; found++ {
 				var record []byte
-				if record, rest, _ = snapshot.Item(rest, f.ItemSize); !fn(record) { // appendRecord wrote the items.
-					return
+				if record, rest, _ = snapshot.Item(rest, f.ItemSize); found < n && !fn(record) { // appendRecord wrote the items.
+					return found, false
 				}
 			}
 		}
 	}
+	return found, true
 }
 
 // run returns the records of a row of runs, for reading only.

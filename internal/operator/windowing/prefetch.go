@@ -11,13 +11,16 @@ import (
 // enablePrefetch makes the backend prefetch the rows that are not stored in the entry.
 func (t *Table) enablePrefetch() {
 	t.field.Touch = func(p unsafe.Pointer, v memory.View) byte { return t.field.TouchSpans([]unsafe.Pointer{p}, v) }
-	t.field.Span = func(p unsafe.Pointer, _ bool) memory.Span {
-		h := t.head(p)
-		if h.block == 0 || h.tree {
-			return memory.Span{}
-		}
-		return memory.Span{Block: h.block, Len: int(h.first+h.count) * int(t.rowSize)}
+	t.field.Span = t.rowsSpan
+}
+
+// rowsSpan implements entry.Field.Span.
+func (t *Table) rowsSpan(p unsafe.Pointer, _ bool) memory.Span {
+	h := t.head(p)
+	if h.block == 0 || h.tree {
+		return memory.Span{}
 	}
+	return memory.Span{Block: h.block, Len: int(h.first+h.count) * int(t.rowSize)}
 }
 
 // prefetch implements entry.Field.Prefetch. A timer reads the first run, and most records are appended

@@ -72,9 +72,8 @@ func (c *core) PrefetchBlocks(i int) {
 	if c.recordSpans == 0 || c.arena.Live() <= cachedArena {
 		return
 	}
-	for j, end := ahead(i, spanLead, i == 0, len(c.ptrs)); j < end; j++ {
-		c.prefetchSpans(c.ptrs[j], c.recordSpans)
-	}
+	from, to := ahead(i, spanLead, i == 0, len(c.ptrs))
+	c.prefetchSpans(c.ptrs[from:to], c.recordSpans)
 	for j, end := ahead(i, blockLead, i == 0, len(c.ptrs)); j < end && len(c.layered) > 0; j++ {
 		c.prefetchLayers(c.ptrs[j], entry.NoTimer)
 	}
@@ -85,13 +84,22 @@ func ahead(i, lead int, first bool, limit int) (from, to int) {
 	if to = min(i+lead+PrefetchStep, limit); first {
 		return i, to
 	}
-	return i + lead, to
+	return min(i+lead, to), to
 }
 
-// prefetchSpans starts to load the spans of a set of fields, given as their presence bits.
-func (c *core) prefetchSpans(p unsafe.Pointer, fields uint32) {
-	for set := *entry.Bits(p) & fields; set != 0; set &= set - 1 {
-		c.arena.PrefetchSpan(c.fields[bits.TrailingZeros32(set)].Span(p, false))
+// prefetchSpans starts to load the spans of a set of fields, given as their presence bits. An entry may
+// be nil. It goes field by field, so that the CPU predicts the calls.
+func (c *core) prefetchSpans(entries []unsafe.Pointer, fields uint32) {
+	for ; fields != 0; fields &= fields - 1 {
+		f := c.fields[bits.TrailingZeros32(fields)]
+		for _, p := range entries {
+			if p == nil || !f.Has(p) {
+				continue
+			}
+			if s := f.Span(p, false); s.Len > 0 {
+				c.arena.PrefetchSpan(s)
+			}
+		}
 	}
 }
 
@@ -116,12 +124,14 @@ func (c *core) resolveAhead(d *domain, first bool) {
 			memory.Prefetch([]uintptr{uintptr(p) + c.size}, c.pairBytes())
 		}
 	}
-	for i, end := ahead(d.next, spanLead, first, len(d.due)); i < end; i++ {
-		p := c.lookup(d, d.due[i], c.start(d.due[i]))
-		if d.entries[i] = p; p != nil {
-			c.prefetchSpans(p, c.timerSpans)
+	from, to := ahead(d.next, spanLead, first, len(d.due))
+	var present uint32
+	for i := from; i < to; i++ {
+		if d.entries[i] = c.lookup(d, d.due[i], c.start(d.due[i])); d.entries[i] != nil {
+			present |= *entry.Bits(d.entries[i])
 		}
 	}
+	c.prefetchSpans(d.entries[from:to], c.timerSpans&present)
 	for i, end := ahead(d.next, blockLead, first, len(d.due)); i < end; i++ {
 		if p := d.entries[i]; p != nil {
 			c.prefetchLayers(p, d.due[i].at)

@@ -161,6 +161,9 @@ func (a *Arena) Alloc(n int) Handle {
 		}
 		h = Handle(a.next)
 		a.next, a.left = a.next+units, a.left-units
+		if a.left > 0 && a.extent > cachedBytes {
+			a.View().PrefetchRange(Handle(a.next), 0, freshBytes)
+		}
 	}
 	*a.header(h) = header{a.epoch, units}
 	a.live += uint64(units)
