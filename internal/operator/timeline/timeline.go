@@ -201,6 +201,14 @@ func (l *Timeline) prefetch(p unsafe.Pointer, a *memory.Arena, timer int64) {
 			start, end := it.bounds()
 			a.View().PrefetchRange(it.block, start, end-start+1)
 		}
+	case firing && t.height == 0: // A removal changes the start of each segment.
+		var last memory.Handle
+		for _, it := range nodeAt(a, t.root).items() {
+			if it.block != last {
+				a.View().PrefetchRange(it.block, 0, 1)
+			}
+			last = it.block
+		}
 	case !firing && t.tail.block != 0:
 		start, end := l.added.bounds()
 		a.View().PrefetchRange(t.tail.block, int(t.tail.used), end-start+1)
