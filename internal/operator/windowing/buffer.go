@@ -76,6 +76,9 @@ func (b *Buffer) Exceeds(i, j, limit int) bool {
 	return limit < 0
 }
 
+// tight reports whether the memory is a cache, in which unused room displaces other keys.
+func (b *Buffer) tight() bool { return b.runs.field.Spill != nil }
+
 // spilled returns the number of the current key's records that are on disk.
 func (b *Buffer) spilled() int { return b.runs.field.Spilled(b.runs.cur.P) }
 
@@ -170,7 +173,7 @@ func (b *Buffer) appendRecord(c *chain, a *memory.Arena, record []byte) error {
 	if size == 0 {
 		n += (bits.Len(uint(n)|1) + 6) / 7 // The length precedes the record as a uvarint.
 	}
-	to, err := c.extend(a, n)
+	to, err := c.extend(a, n, b.tight())
 	if err == nil {
 		snapshot.AppendItem(to[:0], size, record)
 	}
@@ -193,7 +196,7 @@ func (b *Buffer) merge(row int) error {
 		return nil
 	}
 	records, a := *b.run(i), b.runs.cur.Arena
-	to, err := b.open(b.ids(row, row+1)).extend(a, int(records.bytes))
+	to, err := b.open(b.ids(row, row+1)).extend(a, int(records.bytes), b.tight())
 	if err != nil {
 		return err
 	}

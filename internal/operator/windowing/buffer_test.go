@@ -83,3 +83,16 @@ func TestBufferAgainstSlices(t *testing.T) {
 	}
 	thaw()
 }
+
+func TestTightChainWastesLittle(t *testing.T) {
+	pool := memory.NewPool(0)
+	defer pool.Close()
+	a := memory.NewArena(pool)
+	defer a.Close()
+	var c chain
+	for range 1000 {
+		if _, err := c.extend(a, 150, true); err != nil || a.Live() > int(c.bytes)*7/4 {
+			t.Fatalf("%d bytes of records take %d bytes (error: %v)", c.bytes, a.Live(), err)
+		}
+	}
+}

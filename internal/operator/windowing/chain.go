@@ -22,7 +22,7 @@ type chain struct {
 
 const (
 	linkSize = int(unsafe.Sizeof(bytesRef{}))
-	// A new block triples the room of a short chain. From steadyBlock bytes on, it adds 1/growthShare.
+	// Blocks grow quickly up to steadyBlock bytes. A larger block adds 1/growthShare to its chain.
 	steadyBlock = 4<<10 - 16
 	growthShare = 8
 	// maxRunBytes keeps the length of a run within a uint32, and within an int on any platform.
@@ -31,14 +31,19 @@ const (
 	usualBlocks = 24
 )
 
-// extend adds n > 0 bytes, which the caller must fill with items.
-func (c *chain) extend(a *memory.Arena, n int) ([]byte, error) {
+// extend adds n > 0 bytes, which the caller must fill with items. If tight is true, a short chain grows
+// by half instead of tripling.
+func (c *chain) extend(a *memory.Arena, n int, tight bool) ([]byte, error) {
 	held := int(c.bytes)
 	if n > maxRunBytes-held {
 		return nil, fmt.Errorf("the records of one key and window exceed %d bytes; use the lsm backend, stream.Aggregate, shorter windows or more keys", maxRunBytes)
 	}
 	if n > int(c.room) {
-		h := a.Alloc(linkSize + max(n, min(2*held, steadyBlock), held/growthShare))
+		room := 2 * held
+		if tight {
+			room = (held/n/2 + 1) * n
+		}
+		h := a.Alloc(linkSize + max(n, min(room, steadyBlock), held/growthShare))
 		*(*bytesRef)(a.At(h)) = c.last
 		c.last, c.room = bytesRef{h, uint32(linkSize)}, uint32(a.Cap(h)-linkSize)
 	}
