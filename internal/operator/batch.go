@@ -19,6 +19,8 @@ const (
 	growthRecords = 16
 	// The strings of records are prefetched stringRecords at a time, and as many records ahead.
 	stringRecords = 4
+	// An operator with at most storingArena bytes in its arena may never read the strings of its records.
+	storingArena = 1 << 20
 )
 
 // batch is the position of a keyed operator in its current batch.
@@ -76,13 +78,12 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 	return nil
 }
 
-// beginStrings prepares the prefetching of strings. An operator with little in its arena does not store
-// the strings of its records, and may never read them.
+// beginStrings prepares the prefetching of strings.
 func (k *Keyed[K]) beginStrings() {
 	b := &k.batch
 	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys, b.keyOffsets), math.MaxInt
 	records, ok := k.Context.Current.Batch.(interface{ Strings() memory.Strings })
-	if ok && !k.config.Folds && k.Cursor.Arena.Live() > 1<<20 {
+	if ok && !k.config.Folds && k.Cursor.Arena.Live() > storingArena {
 		if b.recordStrings = records.Strings(); !b.recordStrings.Empty() {
 			b.nextStrings = 0
 		}
