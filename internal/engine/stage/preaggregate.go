@@ -289,6 +289,6 @@ func (r *round) end(flat bool, targets int) {
 	if (saves || hot) && r.slow < slowSteps {
 		*r = round{nextPause: minPause}
 	} else {
-		*r = round{pause: r.nextPause, nextPause: min(4*r.nextPause, maxPause)}
+		*r = round{pause: r.nextPause, nextPause: min(16*r.nextPause, maxPause)}
 	}
 }
