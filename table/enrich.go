@@ -20,7 +20,7 @@ func Enrich[K comparable, A, B, R any](s stream.Keyed[K, A], t Table[K, B], id s
 	if len(edges) == 0 {
 		d.Failf("operator %q: its stream is the zero Keyed; create it with stream.KeyBy", id)
 	}
-	d.node.Load = graph.LoadSecondFirst
+	d.node.Load, d.node.Lookup = graph.LoadSecondFirst, true
 	stored := rowOptions[B](d)
 	addKeyed(d, d.node, func() keyedOperator[K] { return &enrichOp[K, A, B, R]{f: f, stored: stored} })
 	return streamOf[R](t.job, d.node)

@@ -24,7 +24,10 @@ const (
 )
 
 // Sources returns the sources upstream of the node, each once.
-func (n *Node) Sources() []*Node {
+func (n *Node) Sources() []*Node { return n.sources(true) }
+
+// sources follows the second input of a Lookup only if lookedUp is true.
+func (n *Node) sources(lookedUp bool) []*Node {
 	var sources []*Node
 	seen := map[*Node]bool{}
 	var visit func(*Node)
@@ -37,7 +40,9 @@ func (n *Node) Sources() []*Node {
 			sources = append(sources, n)
 		}
 		for _, e := range n.Inputs {
-			visit(e.From)
+			if lookedUp || !n.Lookup || !e.Second {
+				visit(e.From)
+			}
 		}
 	}
 	visit(n)

@@ -56,6 +56,9 @@ type Node struct {
 	Asynchronous bool
 	// Load is how the operator depends on the initial load of its inputs.
 	Load Load
+	// Lookup is true if only the records of the first input cause results. An operator after it then need
+	// not pause the sources of the second input.
+	Lookup bool
 	// Rows is how the operator emits a table.
 	Rows Rows
 	// Served is true if the operator exists for live reads. It ends a stream as a sink does.

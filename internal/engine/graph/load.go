@@ -37,11 +37,11 @@ func (p *Plan) trackLoads() {
 	}
 }
 
-// inputSources returns the sources of the node's first or second input.
+// inputSources returns the sources that the node pauses for its first input, or awaits for its second input.
 func (n *Node) inputSources(second bool) (sources []*Node) {
 	for _, e := range n.Inputs {
 		if e.Second == second {
-			sources = append(sources, e.From.Sources()...)
+			sources = append(sources, e.From.sources(second)...)
 		}
 	}
 	return sources

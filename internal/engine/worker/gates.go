@@ -74,6 +74,9 @@ func collectSources(found []stage.TaskID, t graph.Task, seen map[graph.Task]bool
 		return append(found, stage.TaskID{Stage: t.Stage.ID, Subtask: t.Subtask})
 	}
 	for _, e := range t.Stage.Inputs {
+		if e.Edge.Second && t.Stage.Head().Lookup {
+			continue
+		}
 		for from := range e.From.Parallelism {
 			if e.Partition != graph.Forward || from == t.Subtask {
 				found = collectSources(found, graph.Task{Stage: e.From, Subtask: from}, seen)

@@ -125,6 +125,22 @@ func TestEnrichWaitsForTheTableAndPassesEventTime(t *testing.T) {
 	job.Expect(item{Ref: 20000, N: 5}, item{Ref: -1, N: 5})
 }
 
+func TestEnrichTwiceFromOneTable(t *testing.T) {
+	orders, rows := streamtest.NewSource[item](t), streamtest.NewSource[item](t)
+	for n := range int64(20001) {
+		rows.Push(item{ID: 1, Ref: 2}, item{ID: 2, Ref: n})
+	}
+	orders.Push(item{Ref: 1})
+	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
+		s, links := orders.Stream(j, "orders"), latest(rows.Stream(j, "in"), "links")
+		for _, id := range []string{"first", "second"} {
+			s = table.Enrich(stream.KeyBy(s, item.ref), links, id, func(_ item, row *item) item { return *row })
+		}
+		return s
+	}, streamtest.Parallelism(2))
+	job.Expect(item{ID: 2, Ref: 20000})
+}
+
 // delay emits the key and the event time of a record when the watermark has passed it.
 type delay struct{ timers state.Timers }
 
