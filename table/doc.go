@@ -1,7 +1,7 @@
 // Package table joins and aggregates data that changes. A [Table] has at most one row for each primary
 // key. When a row is updated or deleted, every table that is derived from it follows.
 //
-//   - [From] reads a table from a source, and [Latest] makes one from a stream.
+//   - [From] reads a table from a source, and [Latest] and [FromEdits] make one from a stream.
 //   - [Map], [Filter] and [GroupBy] transform one table.
 //   - [Join] and [LeftJoin] join by primary key, and [JoinOn] and [LeftJoinOn] by foreign key.
 //   - [Enrich] looks up a row for each record of a stream.

@@ -1,0 +1,110 @@
+package table
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+// Edit is a record of a connector that can also delete rows without knowing their keys; see FromEdits.
+type Edit[K comparable, V any] struct {
+	Kind EditKind
+	// Generation identifies one reading of the whole table. A connector that reads the table again sets
+	// the rows with a new generation, and then emits Prune.
+	Generation uint32
+	Key        K
+	Value      V
+}
+
+// EditKind is the operation of an Edit.
+type EditKind uint8
+
+const (
+	// Set sets the row of Key to Value, and stores Generation with it.
+	Set EditKind = iota
+	// Delete deletes the row of Key.
+	Delete
+	// Truncate deletes all rows.
+	Truncate
+	// Prune deletes the rows whose last Set had another Generation.
+	Prune
+)
+
+func (e *Edit[K, V]) appliesToAll() bool { return e.Kind == Truncate || e.Kind == Prune }
+
+// FromEdits returns the table that results from a stream of edits. The edits of one subtask apply in
+// their order. Edits of different subtasks have an order only if a checkpoint is between them.
+// Truncate and Prune visit every row, and a checkpoint waits for them.
+func FromEdits[K comparable, V any](s stream.Stream[Edit[K, V]], id string, opts ...stream.Option) Table[K, V] {
+	key := func(e Edit[K, V]) K { return e.Key }
+	job, edges := builder().KeyedInput(stream.KeyBy(s, key))
+	for i := range edges {
+		edges[i].Body = stage.BroadcastHashEdge[K, Edit[K, V]]{HashEdge: stage.HashEdge[K, Edit[K, V]]{Key: key}, ToAll: (*Edit[K, V]).appliesToAll}
+	}
+	d := declare(job.(*stream.Job), id, "table", opts, edges...)
+	stored := rowOptions[V](d)
+	addKeyed(d, d.node, func() keyedOperator[K] {
+		return &editOp[K, V]{latestOp: latestOp[K, V, V]{value: func(v *V) *V { return v }, stored: stored}}
+	})
+	return Table[K, V]{d.job, d.node}
+}
+
+// editOp stores the rows of FromEdits.
+type editOp[K comparable, V any] struct {
+	latestOp[K, V, V]
+	generation state.Value[uint32]
+	// newest is the generation of the last Set. generations counts how often it has changed, from the first Set on.
+	newest      uint32
+	generations int
+}
+
+func (o *editOp[K, V]) DeclareStates(r *state.Registry) {
+	o.latestOp.DeclareStates(r)
+	o.generation = state.ValueIn[uint32](r, "generation")
+}
+
+func (o *editOp[K, V]) Input() any { return o }
+
+// ReceiveKeyed implements stage.KeyedReceiver.
+func (o *editOp[K, V]) ReceiveKeyed(b *stage.KeyedRows[K, Edit[K, V]]) error {
+	if len(b.Vals) != 1 || !b.Vals[0].appliesToAll() {
+		return inputOf(&o.keyed, o.edit).ReceiveKeyed(b)
+	}
+	e := &b.Vals[0]
+	if e.Kind == Prune && o.Context.Restore == nil && o.generations == 1 && e.Generation == o.newest {
+		return nil // The first load has nothing to prune.
+	}
+	err := o.EachKey(func(key K) error {
+		if generation, err := o.generation.Get(); err != nil || e.Kind == Prune && generation == e.Generation {
+			return err
+		}
+		o.emit(row[K, V]{Key: key, Deleted: true})
+		return cmp.Or(o.generation.Clear(), o.rows.set(nil))
+	})
+	if err != nil {
+		return o.Fail(err)
+	}
+	return o.Main.Err()
+}
+
+func (o *editOp[K, V]) edit(key K, hash uint32, e *Edit[K, V]) (err error) {
+	var value *V
+	switch e.Kind {
+	case Set:
+		if o.generations == 0 || e.Generation != o.newest {
+			o.newest, o.generations = e.Generation, o.generations+1
+		}
+		value, err = &e.Value, o.generation.Set(e.Generation)
+	case Delete:
+		err = o.generation.Clear()
+	default:
+		err = fmt.Errorf("the edit has the invalid kind %d", e.Kind)
+	}
+	if err != nil {
+		return err
+	}
+	return o.apply(key, hash, value)
+}
