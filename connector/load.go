@@ -28,3 +28,8 @@ func InitialBacklog(reader any) (records int64, ok bool) {
 	}
 	return 0, false
 }
+
+// Reloader is an optional interface of a [Source] that may repeat its initial load after a restore. If
+// MayReload returns true, checkpoints do not store that the source is loaded, and each attempt asks the
+// [LoadReporter] again. A source that wraps another source forwards the method.
+type Reloader interface{ MayReload() bool }

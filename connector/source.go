@@ -116,6 +116,16 @@ type Enumerator[S Split, E any] interface {
 	Close() error
 }
 
+// RetentionListener is an optional interface of an [Enumerator] whose system deletes the input that the
+// source acknowledges, as a replication slot does. Acknowledging the newest checkpoint would make the
+// older checkpoints useless. An enumerator that wraps another enumerator forwards the method.
+type RetentionListener interface {
+	// OldestRetained follows each CheckpointComplete with the oldest checkpoint that the job keeps,
+	// which may belong to an earlier attempt. Savepoints do not count, so the source must still refuse
+	// to restore a position whose input is gone.
+	OldestRetained(checkpoint int64) error
+}
+
 // EnumeratorContext gives an [Enumerator] access to the engine. Its methods must be called on the
 // enumerator's goroutine unless their documentation says otherwise.
 type EnumeratorContext[S Split] interface {

@@ -155,7 +155,7 @@ func (j *Job) add(n *graph.Node) *graph.Node {
 }
 
 // builders lists the packages that call stream on behalf of the user.
-var builders = []string{"weirstream/weir/stream.", "weirstream/weir/streamtest.", "weirstream/weir/table."}
+var builders = []string{"weirstream/weir/stream.", "weirstream/weir/streamtest.", "weirstream/weir/table.", "weirstream/weir/connector/postgres."}
 
 // site returns the file and line of the first caller outside the builders.
 func site() string {

@@ -87,6 +87,11 @@ func (b sourceFactory[T, S, E]) ReassignSplits() bool {
 	return ok && r.ReassignSplits()
 }
 
+func (b sourceFactory[T, S, E]) mayReload() bool {
+	r, ok := b.src.(connector.Reloader)
+	return ok && r.MayReload()
+}
+
 // CheckRestore implements stage.RestoreChecker.
 func (b sourceFactory[T, S, E]) CheckRestore(op *snapshot.Operator) error {
 	if err := b.checkStored(op); err != nil {
@@ -186,6 +191,14 @@ func (e *enumerator[S, E]) Start() error                      { return e.inner.S
 func (e *enumerator[S, E]) AddReader(subtask int) error       { return e.inner.AddReader(subtask) }
 func (e *enumerator[S, E]) CheckpointComplete(id int64) error { return e.inner.CheckpointComplete(id) }
 func (e *enumerator[S, E]) Close() error                      { return e.inner.Close() }
+
+// OldestRetained implements connector.RetentionListener.
+func (e *enumerator[S, E]) OldestRetained(id int64) error {
+	if l, ok := e.inner.(connector.RetentionListener); ok {
+		return l.OldestRetained(id)
+	}
+	return nil
+}
 
 func (e *enumerator[S, E]) AddSplitsBack(encoded [][]byte, subtask int) error {
 	splits, err := e.decode(encoded)

@@ -267,7 +267,7 @@ func (o *sourceOp[T, S, E]) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	f := o.codec.Format()
 	p := stage.Part{SplitFormat: &f, Splits: make([][]byte, len(splits))}
 	// A bounded source ends again after a restore, and its load includes the results of that end.
-	p.Loaded = o.load.done && !o.factory.src.Bounded()
+	p.Loaded = o.load.done && !o.factory.src.Bounded() && !o.factory.mayReload()
 	for i, s := range splits {
 		if p.Splits[i], err = o.codec.Append(nil, s); err != nil {
 			return stage.Part{}, o.Fail(fmt.Errorf("split %q: %w", s.SplitID(), err))

@@ -262,6 +262,14 @@ func (e *enumerator[T]) CheckpointComplete(checkpoint int64) error {
 	return e.fail(e.inner.CheckpointComplete(checkpoint))
 }
 
+// OldestRetained implements connector.RetentionListener for the current source.
+func (e *enumerator[T]) OldestRetained(checkpoint int64) error {
+	if e.inner == nil {
+		return nil
+	}
+	return e.fail(e.inner.OldestRetained(checkpoint))
+}
+
 func (e *enumerator[T]) Close() error {
 	var err error
 	if e.member != nil {

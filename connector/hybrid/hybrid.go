@@ -88,6 +88,16 @@ func (s *Source[T]) CanRewind() bool {
 	return true
 }
 
+// MayReload implements [connector.Reloader] for the last source, unless that is created at the switch.
+func (s *Source[T]) MayReload() bool {
+	last, ok := s.members[s.last()].(fixed[T])
+	if !ok {
+		return false
+	}
+	r, ok := last.source.connector().(connector.Reloader)
+	return ok && r.MayReload()
+}
+
 // ReassignSplits implements [connector.SplitReassigner]. It returns true if any source reassigns
 // its splits, or is created at the switch and therefore might. The splits of the other sources
 // still go to the readers as they would without reassignment.

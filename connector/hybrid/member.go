@@ -38,6 +38,7 @@ type memberEnumerator interface {
 	HandleSplitRequest(subtask int, host string) error
 	HandleSourceEvent(subtask int, event any) error
 	CheckpointComplete(checkpoint int64) error
+	connector.RetentionListener
 	Close() error
 
 	addSplitsBack(splits []Split, subtask int) error
@@ -188,6 +189,13 @@ func (e typedEnumerator[T, S, E]) snapshot(checkpoint int64) (*State, error) {
 	c := e.source.EnumeratorCodec()
 	data, err := c.Append(nil, v)
 	return &State{c.Format().ID, data, avroSchema(c.Format()), avroSchema(e.source.SplitCodec().Format())}, err
+}
+
+func (e typedEnumerator[T, S, E]) OldestRetained(checkpoint int64) error {
+	if l, ok := e.Enumerator.(connector.RetentionListener); ok {
+		return l.OldestRetained(checkpoint)
+	}
+	return nil
 }
 
 func (e typedEnumerator[T, S, E]) handOver() ([]byte, error) {

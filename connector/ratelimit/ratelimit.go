@@ -65,6 +65,12 @@ func (s *Source[T, S, E]) NewEnumerator(ctx connector.EnumeratorContext[S], rest
 	return s.source.NewEnumerator(ctx, restored)
 }
 
+// MayReload implements [connector.Reloader] for the wrapped source.
+func (s *Source[T, S, E]) MayReload() bool {
+	r, ok := s.source.(connector.Reloader)
+	return ok && r.MayReload()
+}
+
 // NewReader creates a reader of the wrapped source and limits its rate.
 func (s *Source[T, S, E]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, S], error) {
 	share, err := s.limiter.Join(ctx)

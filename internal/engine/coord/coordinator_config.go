@@ -26,8 +26,9 @@ type Host interface {
 	Drain()
 	// CheckpointComplete and CheckpointAborted notify the tasks. After CheckpointComplete returns,
 	// and before the next Trigger, the snapshot writers must know that later checkpoints may refer
-	// to the files of this checkpoint and to no others (see snapshot.Uploads).
-	CheckpointComplete(id int64)
+	// to the files of this checkpoint and to no others (see snapshot.Uploads). oldest is the oldest
+	// retained checkpoint.
+	CheckpointComplete(id, oldest int64)
 	CheckpointAborted(id int64)
 	// Committed notifies the tasks that the transactions of the checkpoints up to id are committed
 	// and that no completed checkpoint lists them any more.

@@ -109,7 +109,11 @@ func (c *Core) complete(p *pending) {
 		c.completed = append(c.completed, p.id)
 	}
 	c.uncommitted = append(c.uncommitted, p.id)
-	c.do(NotifyComplete{p.id})
+	oldest := p.id
+	if len(c.completed) > 0 {
+		oldest = c.completed[0]
+	}
+	c.do(NotifyComplete{p.id, oldest})
 	if p.reusable > c.reusable {
 		c.reusable = p.reusable
 		c.do(NotifyCommitted{p.reusable})

@@ -169,8 +169,9 @@ type (
 	Mark struct{ ID int64 }
 	// Commit commits the committables up to the completed checkpoint ID.
 	Commit struct{ ID int64 }
-	// NotifyComplete tells the tasks that a checkpoint is completed.
-	NotifyComplete struct{ ID int64 }
+	// NotifyComplete tells the tasks that a checkpoint is completed. Oldest is the oldest checkpoint
+	// that remains, or ID if there is none.
+	NotifyComplete struct{ ID, Oldest int64 }
 	// NotifyCommitted tells the tasks that no completed checkpoint needs the
 	// transactions of checkpoints up to ID any more.
 	NotifyCommitted struct{ ID int64 }

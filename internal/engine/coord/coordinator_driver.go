@@ -180,7 +180,7 @@ func (d *driver) perform(action Action) {
 	case Commit:
 		d.commit(a.ID)
 	case NotifyComplete:
-		d.completed(a.ID)
+		d.completed(a.ID, a.Oldest)
 		if time.Since(d.swept) >= sweepPause {
 			d.sweepSinks()
 		}
@@ -339,14 +339,14 @@ func (d *driver) forget(b *barrier) {
 	}
 }
 
-func (d *driver) completed(id int64) {
+func (d *driver) completed(id, oldest int64) {
 	killpoint.Reach("complete.begin")
 	b := d.published[id]
 	if b.Kind == snapshot.Checkpoint {
 		delete(d.published, id)
 	}
 	d.succeeded(b)
-	d.cfg.Host.CheckpointComplete(id)
+	d.cfg.Host.CheckpointComplete(id, oldest)
 	killpoint.Reach("complete.notified")
 }
 

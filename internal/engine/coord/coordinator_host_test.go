@@ -163,9 +163,9 @@ func putFile(ctx context.Context, blobs storage.Blobs, dir, name string) (snapsh
 	return f, err
 }
 
-func (j *job) CheckpointComplete(id int64) { j.say("complete %d", id) }
-func (j *job) CheckpointAborted(id int64)  { j.say("aborted %d", id) }
-func (j *job) Committed(id int64)          { j.say("committed %d", id) }
+func (j *job) CheckpointComplete(id, _ int64) { j.say("complete %d", id) }
+func (j *job) CheckpointAborted(id int64)     { j.say("aborted %d", id) }
+func (j *job) Committed(id int64)             { j.say("committed %d", id) }
 
 func (j *job) wantEvents(want ...string) {
 	j.t.Helper()

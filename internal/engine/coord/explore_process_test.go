@@ -350,7 +350,7 @@ func (p *proc) Trigger(b *stage.Barrier, _ func(string, []byte, codec.Format, er
 }
 
 // CheckpointComplete and CheckpointAborted implement Host.
-func (p *proc) CheckpointComplete(id int64) {
+func (p *proc) CheckpointComplete(id, _ int64) {
 	for _, t := range p.tasks {
 		if t.uploads != nil {
 			t.uploads.Complete(id)

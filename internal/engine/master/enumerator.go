@@ -32,6 +32,8 @@ type enumerator struct {
 	// back holds the restored splits that the enumerator must reassign, indexed by the subtask that
 	// had them.
 	back [][][]byte
+	// checkpoint takes an additional checkpoint.
+	checkpoint func(context.Context)
 	// startTime is nil unless --start-at applies to the source.
 	startTime     *jobcontext.StartTime
 	startPosition jobcontext.StartPosition
@@ -111,6 +113,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
 	ctx = jobcontext.WithLoad(ctx, e.load)
+	ctx = jobcontext.WithCheckpointRequests(ctx, func() { e.calls.Go(func() { e.checkpoint(e.ctx) }) })
 	e.ctx = jobcontext.WithStartPosition(jobcontext.WithStartTime(ctx, e.startTime), &e.startPosition)
 	defer func() {
 		cancel()
@@ -220,12 +223,18 @@ func (e *enumerator) release(done func()) {
 	})
 }
 
-func (e *enumerator) complete(id int64) {
+func (e *enumerator) complete(id, oldest int64) {
 	e.post(func() error {
 		if e.assigned != nil {
 			e.assigned.complete(id)
 		}
-		return e.inner.CheckpointComplete(id)
+		if err := e.inner.CheckpointComplete(id); err != nil {
+			return err
+		}
+		if l, ok := e.inner.(connector.RetentionListener); ok {
+			return l.OldestRetained(oldest)
+		}
+		return nil
 	})
 }
 

@@ -78,12 +78,12 @@ func (h coordinatorHost) Drain() {
 }
 
 // CheckpointComplete implements coord.Host.
-func (h coordinatorHost) CheckpointComplete(id int64) {
+func (h coordinatorHost) CheckpointComplete(id, oldest int64) {
 	for _, link := range *h.links.Load() {
 		link.PostComplete(id)
 	}
 	for _, e := range h.enumerators {
-		e.complete(id)
+		e.complete(id, oldest)
 	}
 }
 

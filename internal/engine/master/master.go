@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -108,6 +109,9 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		if factory, ok := n.Body.(stage.SourceFactory); ok {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
 			m.enumerators[n.ID].startTime, m.enumerators[n.ID].load = m.startTime(n), m.loadOf(s)
+			m.enumerators[n.ID].checkpoint = func(ctx context.Context) {
+				_, _ = m.coordinator.Trigger(ctx, coord.Request{Kind: snapshot.Checkpoint}) // The coordinator reports a failed checkpoint.
+			}
 		}
 	}
 	m.coordinator, err = coord.New(coord.Config{
