@@ -160,9 +160,16 @@ step_sinks_all() {
 
 step_postgres_services() {
   prepare_sinks
-  real_tests ./connector/postgres ^TestRealSlow "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=8"
+  real_tests ./connector/postgres ^TestRealSlow "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlowSource -parallel=8"
   concurrently 'sink_matrix Random|EveryPoint|Stops|Pause postgres-'{write-ahead,multi,two-phase,upsert}' -pooled'
   concurrently 'sink_matrix ReplicaIsPromoted postgres-'{write-ahead,multi}
+  stop_servers
+}
+
+step_postgres_source() {
+  scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  real_tests ./connector/postgres ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
+  real_tests ./cmd/weir/internal/command ^TestRealSlots "WEIR_POSTGRES=$work/postgres"
   stop_servers
 }
 

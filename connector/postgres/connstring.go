@@ -21,10 +21,10 @@ import (
 const defaultConnectTimeout = 10 * time.Second
 
 var (
-	errNoURL = connector.Fatal(errors.New("the PostgreSQL sink has no connection string: " +
+	errNoURL = connector.Fatal(errors.New("the PostgreSQL connector has no connection string: " +
 		"set the key postgres.url (environment variable WEIR_POSTGRES_URL) or postgres.url-file, or use the option postgres.URL"))
 	// errInvalidURL omits the parser's message, which can quote a part of the password.
-	errInvalidURL = connector.Fatal(errors.New("the connection string of the PostgreSQL sink is invalid (it is not shown, because it may contain a password): " +
+	errInvalidURL = connector.Fatal(errors.New("the connection string of the PostgreSQL connector is invalid (it is not shown, because it may contain a password): " +
 		"write postgres://USER:PASSWORD@HOST:PORT/DATABASE with special characters percent-encoded, or host=HOST user=USER password='PASSWORD' dbname=DATABASE; " +
 		"also check the names and values of its parameters, and that the files it names can be read"))
 

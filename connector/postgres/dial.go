@@ -62,7 +62,7 @@ func (d *dialer) dial(ctx context.Context, onNotice pgconn.NoticeHandler) (conn 
 	if d.primary.Load() != nil && (config == nil || rotates && hasClass(err, "28")) {
 		// A rotation does not change the server and the files at the same moment. The cause is not
 		// wrapped, because it would end the job.
-		return nil, errors.New(err.Error() + "; the sink reads its credentials again for each try")
+		return nil, errors.New(err.Error() + "; the job reads its credentials again for each try")
 	}
 	return conn, err
 }
@@ -146,6 +146,12 @@ func tryFirst(c *pgx.ConnConfig, address string) {
 
 // close closes the connection, which may be nil.
 func (c *connection) close() {
+	if c != nil {
+		closePgConn(c.PgConn())
+	}
+}
+
+func closePgConn(c *pgconn.PgConn) {
 	if c == nil {
 		return
 	}
@@ -153,7 +159,7 @@ func (c *connection) close() {
 	defer cancel()
 	_ = c.Close(ctx) // The socket is closed even after an error.
 	select {
-	case <-c.PgConn().CleanupDone():
+	case <-c.CleanupDone():
 	case <-ctx.Done():
 	}
 }

@@ -1,10 +1,11 @@
-// Package postgres writes records to tables of PostgreSQL 13 or later.
+// Package postgres reads and writes tables of PostgreSQL.
 //
-// There are four sinks:
+// [Open] and [Table] follow tables through logical replication, from version 14 on. The sinks need version 13:
 //
 //   - [Sink] inserts each record exactly once. It needs no server setting.
 //   - [MultiSink] inserts, updates and deletes rows of several tables in one transaction, exactly once.
 //   - [UpsertSink] inserts, updates or deletes by key, at least once, without waiting for a checkpoint.
+//   - [TableSink] keeps a table equal to a table of the job, exactly once.
 //   - [TwoPhaseSink] inserts each record exactly once with PREPARE TRANSACTION.
 //
 // # Columns

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
-// The SQLSTATE codes that the sinks handle individually.
+// The SQLSTATE codes that the connectors handle individually.
 const (
 	featureNotSupported   = "0A000"
 	cardinalityViolation  = "21000"
@@ -22,6 +22,7 @@ const (
 	invalidParameterValue = "22023"
 	foreignKeyViolation   = "23503"
 	uniqueViolation       = "23505"
+	readOnlyTransaction   = "25006"
 	insufficientPrivilege = "42501"
 	undefinedObject       = "42704"
 	duplicateObject       = "42710"
@@ -73,7 +74,7 @@ func markFatal(err error) error {
 	case hasClass(err, "28", "3D"):
 		return fatalf("%w; correct the user, the password or the database in the connection string, or the server's pg_hba.conf", err)
 	case sqlState(err) == insufficientPrivilege:
-		return fatalf("%w; grant the privilege to the sink's role", err)
+		return fatalf("%w; grant the privilege to the job's role", err)
 	case sqlState(err) == sequenceExhausted:
 		return fatalf("%w; %s", err, sequenceRemedy)
 	case hasClass(err, "0A", "22", "23", "3F", "42", "54", "P0"):
@@ -81,6 +82,8 @@ func markFatal(err error) error {
 	}
 	return err
 }
+
+func isFatal(err error) bool { return errors.Is(err, connector.ErrFatal) }
 
 func fatalf(format string, args ...any) error { return connector.Fatal(fmt.Errorf(format, args...)) }
 

@@ -1,12 +1,14 @@
 package postgres_test
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 )
 
 // CREATE TABLE orders (id bigint PRIMARY KEY, customer_name text NOT NULL, note text)
@@ -23,4 +25,14 @@ func ExampleSink() {
 		orders := stream.FromSlice(job, "orders", []Order{{ID: 1, CustomerName: "ann"}})
 		stream.To(orders, "table", postgres.Sink[Order]("orders"))
 	})
+}
+
+func ExampleTable() {
+	type Customer struct{ Region string }
+	j := stream.NewJob("regions")
+	customers := postgres.Table[int64, Customer](postgres.Open(j, "db"), "customers")
+	table.Serve(customers, "regions", table.NewView[int64, Customer]())
+	_, err := j.Build()
+	fmt.Println(err)
+	// Output: <nil>
 }

@@ -26,7 +26,7 @@ func applyClientParameters(c *pgx.ConnConfig) error {
 	// Ignoring one of these parameters would make the connection less secure than the user has asked.
 	for _, name := range []string{"gssencmode", "requirepeer", "requiressl", "sslcrl", "sslcrldir"} {
 		if value := take(name); value != "" && value != "0" && value != "disable" && value != "prefer" {
-			return fatalf("the PostgreSQL sink does not support the parameter %s of the connection string; remove it, and use sslmode=verify-full", name)
+			return fatalf("the PostgreSQL connector does not support the parameter %s of the connection string; remove it, and use sslmode=verify-full", name)
 		}
 	}
 

@@ -20,7 +20,7 @@ const (
 	defaultBatchDelay  = time.Second
 )
 
-// mode is the name of the constructor of a sink or a target.
+// mode is the name of the constructor of a source, a sink or a target.
 type mode string
 
 const (
@@ -31,9 +31,10 @@ const (
 	tableMode        mode = "postgres.TableSink"
 	insertTargetMode mode = "postgres.InsertInto"
 	upsertTargetMode mode = "postgres.UpsertInto"
+	sourceMode       mode = "postgres.Open"
 )
 
-// Option is an option of a sink or a [Target]. An invalid option, or an option that does not apply,
+// Option is an option of a source, a sink or a [Target]. An invalid option, or an option that does not apply,
 // ends the job at its start.
 type Option func(*config)
 
@@ -123,37 +124,45 @@ func sinkOption(name string, apply Option) Option {
 	}
 }
 
+// connectionOption returns an option that applies to the source and to every sink.
+func connectionOption(name string, apply Option) Option {
+	return func(c *config) {
+		c.only(name, writeAheadMode, upsertMode, twoPhaseMode, multiMode, tableMode, sourceMode)
+		apply(c)
+	}
+}
+
 // URL sets the connection string, as a URL (postgres://user:password@host/database) or as keywords
 // and values (host=db user=me). As in libpq, the PG* environment variables and the password file
 // supply what the string omits.
 //
-// Without this option, or if dsn is empty, the sink uses the key postgres.url or postgres.url-file of
+// Without this option, or if dsn is empty, the connector uses the key postgres.url or postgres.url-file of
 // the job's configuration. If both are set, the option overrides the configuration file and the
 // environment, and the command line overrides the option.
 func URL(dsn string) Option {
-	return sinkOption("URL", func(c *config) {
+	return connectionOption("URL", func(c *config) {
 		if dsn != "" {
 			c.url = func() string { return dsn }
 		}
 	})
 }
 
-// Password makes a sink call fn for the password of each new connection, for short-lived tokens such
+// Password makes a connector call fn for the password of each new connection, for short-lived tokens such
 // as those of IAM authentication. The result replaces the password of the connection string. Subtasks
-// call fn concurrently, and ctx ends after the connect_timeout (10 seconds by default). The sink reports
+// call fn concurrently, and ctx ends after the connect_timeout (10 seconds by default). The job reports
 // an error of fn and tries again, unless the error wraps [connector.ErrFatal].
 func Password(fn func(ctx context.Context) (string, error)) Option {
-	return sinkOption("Password", func(c *config) {
+	return connectionOption("Password", func(c *config) {
 		if c.password = fn; fn == nil {
 			c.invalid("the function of postgres.Password is nil")
 		}
 	})
 }
 
-// IgnoreJobConfig makes a sink ignore the keys postgres.url and postgres.url-file, even on the command
+// IgnoreJobConfig makes a connector ignore the keys postgres.url and postgres.url-file, even on the command
 // line. Use it with [URL] for a second database.
 func IgnoreJobConfig() Option {
-	return sinkOption("IgnoreJobConfig", func(c *config) { c.ignoreJobConfig = true })
+	return connectionOption("IgnoreJobConfig", func(c *config) { c.ignoreJobConfig = true })
 }
 
 // Key names the columns that identify a record in errors and dead letters. For [UpsertSink], [TableSink] and

@@ -106,13 +106,17 @@ type privateServer struct {
 	dir string
 }
 
-func newPrivateServer(t *testing.T) *privateServer {
-	serverDir(t)
+func freePort(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	must(t, listener.Close())
+	return strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
+}
+
+func newPrivateServer(t *testing.T) *privateServer {
+	serverDir(t)
 	s := &privateServer{t, t.TempDir()}
-	s.run("start", strconv.Itoa(listener.Addr().(*net.TCPAddr).Port))
+	s.run("start", freePort(t))
 	t.Cleanup(func() { s.run("remove") })
 	return s
 }

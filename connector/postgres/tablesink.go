@@ -48,7 +48,7 @@ func (c *config) matchFields(d *destination) (*recordType, []string, error) {
 	return &recordType{typ: c.upsertType, fields: fields}, names, nil
 }
 
-// keyFields matches the key of an upsert, which is at offset 0.
+// keyFields matches the fields of a key, whose offsets count from the start of the key.
 func keyFields(key reflect.StructField, d *destination) ([]field, []string, error) {
 	if !isFlattened(key.Type) {
 		return []field{{goName: key.Name, name: columns.FieldOf(key, d.key[0]), typ: key.Type}}, []string{d.key[0]}, nil

@@ -154,3 +154,13 @@ groups:
         annotations:
           summary: The state of {{ $labels.weir_job }} uses {{ $value | humanizePercentage }} of its memory budget.
           description: '"weir status" names the largest operator and the time left. The job fails at 100%.'
+
+      - alert: WeirRetainedWAL
+        expr: |
+          weir_source_value{name="retainedWALBytes"} >= ignoring (name) weir_source_value{name="retainedWALLimitBytes"} / 2
+          or (weir_source_value{name="retainedWALBytes"} >= 4 * 2^30 unless ignoring (name) weir_source_value{name="retainedWALLimitBytes"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: PostgreSQL keeps {{ $value | humanize1024 }}B of its log for {{ $labels.weir_job }}.
+          description: The slot advances with checkpoints. Check that the job keeps up, that checkpoints complete, and that no transaction stays open.

@@ -285,3 +285,30 @@ tests:
       - expr: *firing
         eval_time: 10m
         exp_samples: [{labels: '{alertname="WeirStateNearBudget", weir_job="visits"}', value: 1}]
+
+  - name: a database without a limit retains its log
+    interval: 1m
+    input_series:
+      - {series: 'weir_job_state{state="running", job="pods", instance="a", weir_job="visits"}', values: 1x20}
+      - {series: 'weir_source_value{name="retainedWALBytes", operator="db", job="pods", instance="a", weir_job="visits"}', values: 4e9x9 5e9x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="WeirRetainedWAL", weir_job="visits"}', value: 1}]
+
+  - name: a database with a limit retains its log
+    interval: 1m
+    input_series:
+      - {series: 'weir_job_state{state="running", job="pods", instance="a", weir_job="visits"}', values: 1x20}
+      - {series: 'weir_source_value{name="retainedWALBytes", operator="db", job="pods", instance="a", weir_job="visits"}', values: 9e9x9 1e10x10}
+      - {series: 'weir_source_value{name="retainedWALLimitBytes", operator="db", job="pods", instance="a", weir_job="visits"}', values: 2e10x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="WeirRetainedWAL", weir_job="visits"}', value: 1}]

@@ -1,6 +1,7 @@
-// Command revenue follows the tables customers and orders through Debezium, and serves the revenue of
-// each region from the job's state.
+// Command revenue follows the tables customers and orders, directly in PostgreSQL or through Debezium,
+// and serves the revenue of each region from the job's state.
 //
+//	go run ./examples/revenue run --listen localhost:8080 --postgres postgres://localhost/shop
 //	go run ./examples/revenue run --listen localhost:8080 -Dkafka.bootstrap.servers=localhost:9092
 //	curl localhost:8080/revenue/north
 //
@@ -20,6 +21,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -57,10 +59,20 @@ func (o order) customer() (key, bool) {
 func (s sale) region() string { return s.Region }
 func (s sale) cents() int64   { return s.Cents }
 
-func build(j *stream.Job, view *table.View[string, revenue]) {
+// read returns the tables of a database, or those of Kafka if url is empty.
+func read(j *stream.Job, url string) (table.Table[key, customer], table.Table[key, order]) {
+	if url != "" {
+		db := postgres.Open(j, "db", postgres.URL(url))
+		return postgres.Table[key, customer](db, "customers"), postgres.Table[key, order](db, "orders")
+	}
 	keys := codec.JSON[key]()
 	customers := table.From(j, "customers", kafka.DebeziumSource("customers", keys, codec.JSON[kafka.Debezium[customer]]()))
 	orders := table.From(j, "orders", kafka.DebeziumSource("orders", keys, codec.JSON[kafka.Debezium[order]]()))
+	return customers, orders
+}
+
+func build(j *stream.Job, url string, view *table.View[string, revenue]) {
+	customers, orders := read(j, url)
 	sales := table.JoinOn(orders, customers, "sales", order.customer, func(o order, c customer) sale {
 		return sale{c.Region, o.Cents}
 	})
@@ -89,10 +101,11 @@ func handler(view *table.View[string, revenue]) http.Handler {
 }
 
 func main() {
+	var url string
 	view := table.NewView[string, revenue]()
 	server := &http.Server{Handler: handler(view), ReadHeaderTimeout: 10 * time.Second}
 	runner.Main("revenue", func(j *stream.Job) {
-		build(j, view)
+		build(j, url, view)
 		if slices.Contains(os.Args, "run") { // The commands graph and check also build the job.
 			go func() {
 				fmt.Fprintln(os.Stderr, "revenue: --listen:", server.ListenAndServe())
@@ -101,5 +114,6 @@ func main() {
 		}
 	}, runner.Flags(func(f *flag.FlagSet) {
 		f.StringVar(&server.Addr, "listen", "localhost:8080", "`address` at which to serve /revenue/REGION")
+		f.StringVar(&url, "postgres", "", "read the tables from the database at this `URL` instead of Kafka")
 	}))
 }

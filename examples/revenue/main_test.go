@@ -57,7 +57,7 @@ func TestRevenueFollowsTheTopics(t *testing.T) {
 	}
 	dir := t.TempDir()
 	start := func(parallelism int) *runner.Handle {
-		h, err := runner.Start(ctx, "revenue", func(j *stream.Job) { build(j, view) }, runner.WithParallelism(parallelism),
+		h, err := runner.Start(ctx, "revenue", func(j *stream.Job) { build(j, "", view) }, runner.WithParallelism(parallelism),
 			runner.WithOption("kafka.bootstrap.servers", broker.Addr()), runner.WithOption("execution.checkpointing.dir", dir))
 		must(err)
 		return h

@@ -35,6 +35,7 @@ func (j *Job) observedState() observe.State {
 			loads[id] = new(observe.ReadLoad(load, now))
 		}
 		s.AddAttempt(a.number(), a.coordinator, w.metrics, loads)
+		s.Enumerators = w.enumeratorMetrics
 		if stalls := j.stalls.Load(); stalls != nil {
 			s.Stalls = *stalls
 		}

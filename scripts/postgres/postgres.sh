@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A real PostgreSQL server for tests.
+# A real PostgreSQL server for tests, with logical replication enabled.
 #
 #   postgres.sh install             installs Debian's package, unless a server is found
 #   postgres.sh start DIR [PORT]    creates a cluster, starts it and prints its URL
@@ -108,6 +108,9 @@ port = $2
 unix_socket_directories = ''
 max_connections = 200
 max_prepared_transactions = 200
+wal_level = logical
+max_replication_slots = 50
+max_wal_senders = 50
 END
 }
 

@@ -1,4 +1,4 @@
-// Package retry is the retry loop of the sinks. It reports failed tries in the job's log and status.
+// Package retry is the retry loop of the connectors. It reports failed tries in the job's log and status.
 package retry
 
 import (

@@ -12,6 +12,10 @@ type Postgres struct {
 	// OverridesCode is true if the setting comes from a layer of the configuration that
 	// takes precedence over the job's code.
 	OverridesCode bool
+	// SlotName replaces the job's name in the names of replication slots, unless it is empty.
+	SlotName string
+	// Snapshot is the value of the key postgres.snapshot.
+	Snapshot int
 }
 
 type postgresKey struct{}

@@ -28,6 +28,8 @@ const (
 	slowCommit       = 30 * time.Second
 	// Opening the operators is a warning after slowOpen.
 	slowOpen = time.Minute
+	// A database's retained log is a warning from largeWAL bytes on, or from half of its limit if it has one.
+	largeWAL = 4 << 30
 )
 
 // facts is the input of the diagnosis.
@@ -55,7 +57,7 @@ func (f *facts) diagnose() {
 	switch f.state.Phase {
 	case Running:
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(),
-			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.drops())
+			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.retainedWAL(), f.drops())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:

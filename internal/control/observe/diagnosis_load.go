@@ -8,9 +8,12 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
-// gauge sums a gauge over the subtasks of an operator.
+// gauge sums a gauge over the subtasks and the enumerator of an operator.
 func (f *facts) gauge(operator, name string) (total int64) {
 	for _, m := range f.state.Metrics[operator] {
+		total += m.Gauge(name)
+	}
+	if m := f.state.Enumerators[operator]; m != nil {
 		total += m.Gauge(name)
 	}
 	return total

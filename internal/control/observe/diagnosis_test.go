@@ -179,3 +179,16 @@ func TestLoadShowsItsProgress(t *testing.T) {
 	f.run(1, second{})
 	f.wantHealth("loading", "Loading: `"+source+"` has read 1,200 records, and about 800 remain")
 }
+
+func TestRetainedWALIsAWarning(t *testing.T) {
+	f := newFixture(t)
+	source := f.state().Plan.Stages[0].ID
+	m := f.state().Metrics[source][0]
+	m.SetGauge(stage.GaugeID{Name: health.RetainedWALGauge}, 5<<30)
+	f.run(1, second{})
+	f.wantHealth("retained-wal", "Retaining WAL: the database keeps 5.0 GiB for `"+source+"`")
+	m.SetGauge(stage.GaugeID{Name: health.RetainedWALGauge}, 1<<30)
+	m.SetGauge(stage.GaugeID{Name: health.WALLimitGauge}, 2<<30)
+	f.run(1, second{})
+	f.wantHealth("retained-wal", "Retaining WAL: the database keeps 1.0 GiB for `"+source+"`, and invalidates the slot at 2.0 GiB")
+}

@@ -47,6 +47,8 @@ type State struct {
 	Late, Skipped map[string]int64
 	// Memory is zero unless an attempt is running.
 	Memory memory.Usage
+	// Enumerators has the metrics of each source's enumerator, unless Metrics includes them.
+	Enumerators map[string]*stage.Metrics
 	// Metrics, by operator and subtask, and Loads are nil unless an attempt is running.
 	Metrics map[string][]*stage.Metrics
 	Loads   map[stage.TaskID]*Load

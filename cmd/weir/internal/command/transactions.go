@@ -234,7 +234,7 @@ func (p *Program) confirmAndEnd(ctx context.Context, t transactionFlags, tool *k
 	if missing := t.missing(todo, commit); missing != "" {
 		return fmt.Errorf("refused, and %w: add %s to accept the consequences, or select other transactions", errNothingDone, missing)
 	}
-	if !t.yes && !p.confirmed(ctx, len(todo), commit) {
+	if !t.yes && !p.confirmed(ctx, verb(commit)+" "+humanize.Count(len(todo), "transaction")) {
 		return errNothingDone
 	}
 	return p.end(ctx, t, tool, todo, commit)
@@ -320,8 +320,8 @@ func (t transactionFlags) missing(all []txnInfo, commit bool) string {
 
 // confirmed prompts the user and reports whether the answer is yes. A signal counts as no; the
 // goroutine that reads the answer then ends with the process.
-func (p *Program) confirmed(ctx context.Context, n int, commit bool) bool {
-	fmt.Fprintf(p.Stderr, "%s %s? [y/N] ", verb(commit), humanize.Count(n, "transaction"))
+func (p *Program) confirmed(ctx context.Context, action string) bool {
+	fmt.Fprintf(p.Stderr, "%s? [y/N] ", action)
 	answers := make(chan string, 1)
 	go func() {
 		answer, _ := bufio.NewReader(p.Stdin).ReadString('\n')

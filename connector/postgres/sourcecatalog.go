@@ -1,0 +1,199 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// describedTable is a table of the job as the server's catalog describes it now.
+type describedTable struct {
+	*table
+	schema  tableSchema
+	decoder *rowDecoder
+	// attached holds the partitions that may have had rows before they became partitions.
+	attached []uint32
+	// identity is not nil if the log may lack keys or values. The error has the SQL that corrects that.
+	identity error
+}
+
+// VACUUM FULL can update the attribute of a column that has a default, so that column has the version
+// of its default, which ALTER COLUMN TYPE creates again.
+const sourceColumnsQuery = `SELECT a.attnum, a.atttypid, coalesce('default ' || d.oid, a.xmin::text),
+	array(SELECT e.oid || ':' || e.enumlabel FROM pg_enum e WHERE e.enumtypid = wanted.base),
+	a.attlen = -1, a.attgenerated <> '', has_column_privilege(a.attrelid, a.attnum, 'SELECT')
+	FROM unnest($2::text[], $3::oid[]) WITH ORDINALITY wanted(name, base, position)
+	JOIN pg_attribute a ON a.attrelid = $1::oid AND a.attname = wanted.name
+	LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum ORDER BY wanted.position`
+
+// relationsQuery takes no lock on the relations. Its last column is true if ATTACH PARTITION may have
+// run: that statement updates all attributes except the system's, whereas CREATE TABLE writes them together.
+const relationsQuery = `WITH RECURSIVE tree(oid, attached) AS (
+		SELECT $1::oid, '' UNION ALL SELECT i.inhrelid, i.xmin::text FROM pg_inherits i JOIN tree ON i.inhparent = tree.oid)
+	SELECT c.oid, format('%s.%I', c.relnamespace::regnamespace, c.relname), c.relfilenode, tree.attached,
+		c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND (c.relispartition OR c.oid = $1::oid),
+		c.reltoastrelid <> 0, c.relreplident = 'f',
+		EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND (c.relreplident = 'd' OR indisreplident)),
+		EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate),
+		coalesce((SELECT min(o.opcnamespace::regnamespace::text) FROM pg_index i JOIN pg_opclass o ON o.oid = ANY (i.indclass)
+			WHERE indrelid = c.oid AND indisprimary AND NOT pg_opclass_is_visible(o.oid)), ''),
+		NOT EXISTS (SELECT FROM pg_attribute a, pg_attribute s
+			WHERE a.attrelid = c.oid AND a.attnum > 0 AND s.attrelid = c.oid AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin)
+	FROM tree JOIN pg_class c USING (oid) ORDER BY c.oid <> $1::oid, c.oid`
+
+// describe returns a fatal error if the source cannot read the table.
+func (t *sourceTable) describe(ctx context.Context, conn *connection) (*describedTable, error) {
+	found, err := describeTable(ctx, conn, t.name)
+	switch {
+	case err != nil:
+		return nil, err
+	case found.kind != "r" && found.kind != "p":
+		return nil, fatalf("%s is not a table, so the log does not have its changes; read the tables on which it depends", found.name)
+	case len(found.primaryKey) == 0:
+		return nil, fatalf("table %s has no primary key; run: ALTER TABLE %[1]s ADD PRIMARY KEY (COLUMN);", found.name)
+	case found.rowSecurity:
+		return nil, fatalf("row-level security would hide rows of table %s; run: ALTER ROLE %s BYPASSRLS;", found.name, quote(conn.Config().User))
+	}
+	d := &describedTable{table: found, schema: tableSchema{Name: t.name.String(), Key: found.primaryKey}}
+	if d.decoder, err = newRowDecoder(t, found); err != nil {
+		return nil, fatalf("table %s: %w", found.name, err)
+	}
+	large, err := d.describeColumns(ctx, conn)
+	if err != nil {
+		return nil, err
+	}
+	return d, d.describeRelations(ctx, conn, large)
+}
+
+// describeColumns returns the columns outside the key whose values the server may store apart from the row.
+func (d *describedTable) describeColumns(ctx context.Context, conn *connection) (large []string, _ error) {
+	var names []string
+	var bases []uint32
+	for _, f := range d.decoder.fields {
+		base := f.column.typ
+		if base.element != nil {
+			base = *base.element
+		}
+		names, bases = append(names, f.column.name), append(bases, base.oid)
+	}
+	var c columnSchema
+	var variable, generated, readable bool
+	rows, _ := conn.Query(ctx, sourceColumnsQuery, d.oid, names, bases)
+	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.Labels, &variable, &generated, &readable}, func() error {
+		f := d.decoder.fields[len(d.schema.Columns)]
+		c.Field, c.Name = f.name, f.column.name
+		switch d.schema.Columns = append(d.schema.Columns, c); {
+		case generated:
+			return fatalf(`column %q of table %s is generated, so the log omits it; compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.name)
+		case !readable:
+			return fatalf("the role may not read table %s; run: GRANT SELECT ON %[1]s TO %s;", d.name, quote(conn.Config().User))
+		case variable && !slices.Contains(d.primaryKey, c.Name):
+			large = append(large, c.Name)
+		}
+		return nil
+	})
+	return large, err
+}
+
+func (d *describedTable) describeRelations(ctx context.Context, conn *connection, large []string) error {
+	var r relationSchema
+	var hiddenSchema string
+	var logged, toasts, full, keyed, deferrable, attached bool
+	rows, _ := conn.Query(ctx, relationsQuery, d.oid)
+	_, err := pgx.ForEachRow(rows, []any{&r.OID, &r.Name, &r.File, &r.Attached, &logged, &toasts, &full, &keyed, &deferrable, &hiddenSchema, &attached}, func() error {
+		if d.schema.Relations = append(d.schema.Relations, r); attached {
+			d.attached = append(d.attached, r.OID)
+		}
+		var reason string
+		switch {
+		case !logged:
+			return fatalf("the source cannot follow %s, which is unlogged, is foreign or inherits from %s without being a partition; use ordinary tables and partitions", r.Name, d.name)
+		case deferrable:
+			return fatalf("the primary key of table %s is deferrable, so two rows can have one key within a transaction; create the key again as NOT DEFERRABLE", r.Name)
+		case hiddenSchema != "": // The bounds of a range would be compared as another type than ORDER BY uses.
+			return fatalf("the operators for the primary key of table %s are in schema %s; add it to search_path in the connection string, and grant USAGE on it", r.Name, hiddenSchema)
+		case r.File == 0 || full:
+			return nil
+		case !keyed:
+			reason = "the primary key"
+		case toasts && len(large) > 0:
+			reason = "large unchanged values of " + quoteAll(large)
+		default:
+			return nil
+		}
+		d.identity = errors.Join(d.identity, fatalf("the log would omit %s of table %s; run: ALTER TABLE %[2]s REPLICA IDENTITY FULL;", reason, r.Name))
+		return nil
+	})
+	return err
+}
+
+// catalog describes the tables of the job and their publication at one moment.
+type catalog struct {
+	tables []*describedTable
+	// tableOf has the table of each relation.
+	tableOf map[uint32]*describedTable
+	// publicationVersion is empty if there is no publication. complete is true if its options pass all changes.
+	publicationVersion string
+	complete           bool
+}
+
+// readCatalog reports the problems of all tables together. With such problems, it also returns the other tables.
+func (s *source) readCatalog(ctx context.Context, conn *connection, publication string) (c catalog, _ error) {
+	c.tableOf = map[uint32]*describedTable{}
+	var problems error
+	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.RepeatableRead}, func(pgx.Tx) error {
+		for _, t := range s.declared {
+			d, err := t.describe(ctx, conn)
+			if isFatal(err) {
+				problems = errors.Join(problems, err)
+				continue
+			}
+			if err != nil {
+				return err
+			}
+			for _, r := range d.schema.Relations {
+				if c.tableOf[r.OID] != nil {
+					return fatalf("two calls of postgres.Table read %s; read it once, and use the result twice", r.Name)
+				}
+				c.tableOf[r.OID] = d
+			}
+			c.tables = append(c.tables, d)
+		}
+		return c.readPublication(ctx, conn, publication)
+	})
+	return c, errors.Join(problems, err)
+}
+
+// PostgreSQL 14 has no row filters and column lists, so the query reads them through JSON. With
+// publish_via_partition_root, the log would omit the TRUNCATE of a partition.
+const publicationQuery = `SELECT p.oid || '.' || p.xmin, pubinsert AND pubupdate AND pubdelete AND pubtruncate AND NOT pubviaroot AND NOT puballtables
+		AND to_jsonb(r) ->> 'prqual' IS NULL AND to_jsonb(r) ->> 'prattrs' IS NULL, coalesce(r.prrelid, 0), coalesce(r.oid, 0)
+	FROM pg_publication p LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid WHERE p.pubname = $1`
+
+func (c *catalog) readPublication(ctx context.Context, conn *connection, name string) error {
+	var complete bool
+	var relation, membership uint32
+	c.complete = true
+	rows, _ := conn.Query(ctx, publicationQuery, name)
+	_, err := pgx.ForEachRow(rows, []any{&c.publicationVersion, &complete, &relation, &membership}, func() error {
+		if t := c.tableOf[relation]; t != nil && t.oid == relation {
+			t.schema.Membership = membership
+		}
+		c.complete = c.complete && complete
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("look up publication %s: %w", name, err)
+	}
+	return nil
+}
+
+func (c *catalog) schemas() (all []tableSchema) {
+	for _, t := range c.tables {
+		all = append(all, t.schema)
+	}
+	return all
+}

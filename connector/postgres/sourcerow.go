@@ -1,0 +1,126 @@
+package postgres
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/connector"
+	tables "github.com/weirstream/weir/table"
+)
+
+// editAllocator hides the types of a table's edits.
+type editAllocator interface {
+	// next returns a new *table.Edit, and its address.
+	next(kind tables.EditKind, generation uint32) (any, unsafe.Pointer)
+}
+
+type editSlab[K comparable, V any] struct{ free []tables.Edit[K, V] }
+
+func (s *editSlab[K, V]) next(kind tables.EditKind, generation uint32) (any, unsafe.Pointer) {
+	if len(s.free) == 0 {
+		s.free = make([]tables.Edit[K, V], 32)
+	}
+	e := &s.free[0]
+	s.free, e.Kind, e.Generation = s.free[1:], kind, generation
+	return e, unsafe.Pointer(e)
+}
+
+// rowDecoder turns the texts of a row into an edit. Only one goroutine may use it.
+type rowDecoder struct {
+	table *sourceTable
+	// Both columns and fields begin with the keyLength elements for the primary key.
+	columns   []string
+	fields    []fieldDecoder
+	keyLength int
+	edits     editAllocator
+}
+
+type fieldDecoder struct {
+	// name and offset locate the field in an edit, and place is its index in the decoder's columns.
+	name   string
+	offset uintptr
+	place  int
+	column column
+	parse  parseFunc
+}
+
+func newRowDecoder(declared *sourceTable, t *table) (*rowDecoder, error) {
+	keys, keyNames, err := keyFields(declared.key, &destination{table: t, key: t.primaryKey})
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Equal(slices.Sorted(slices.Values(keyNames)), slices.Sorted(slices.Values(t.primaryKey))) {
+		return nil, fmt.Errorf("the primary key is (%s), but the key type %v has (%s); use a struct with one field for each column of the key",
+			quoteAll(t.primaryKey), declared.key.Type, quoteAll(keyNames))
+	}
+	valueNames, err := declared.fields.match(t)
+	if err != nil {
+		return nil, err
+	}
+	d := &rowDecoder{table: declared, columns: slices.Clone(t.primaryKey), keyLength: len(keys), edits: declared.newEdits()}
+	names, parsers := slices.Concat(keyNames, valueNames), parsers{pgtype.NewMap()}
+	for i, f := range slices.Concat(keys, declared.fields.fields) {
+		c, part := t.columns[slices.Index(t.columnNames(), names[i])], declared.value
+		if i < d.keyLength {
+			part = declared.key
+		}
+		parse := parsers.nullable(f.typ, c.typ)
+		switch kind := f.typ.Kind(); {
+		case len(f.pointers) > 0:
+			return nil, fmt.Errorf("field %s is reached through a pointer to a struct; use the struct itself", f.goName)
+		case parse == nil:
+			return nil, fmt.Errorf("field %s of type %v cannot hold column %q of type %s; change the type of the field, or implement sql.Scanner", f.goName, f.typ, c.name, c.declared)
+		case i < d.keyLength && (kind == reflect.Float32 || kind == reflect.Float64):
+			return nil, fmt.Errorf("a %v could round different values of column %q to one key; use a string", f.typ, c.name)
+		case !slices.Contains(d.columns, c.name):
+			d.columns = append(d.columns, c.name)
+		}
+		d.fields = append(d.fields, fieldDecoder{part.Name + "." + f.goName, part.Offset + f.offset, slices.Index(d.columns, c.name), c, parse})
+	}
+	return d, nil
+}
+
+// add appends an edit to a batch. row has the text of each column, and is nil for an edit of all rows. A
+// row with a bad value is deleted, so that its previous value does not stay if the row is set aside.
+func (d *rowDecoder) add(b *fetched, kind tables.EditKind, generation uint32, row [][]byte) {
+	var fields []fieldDecoder
+	switch kind {
+	case tables.Set:
+		fields = d.fields
+	case tables.Delete:
+		fields = d.fields[:d.keyLength]
+	}
+	edit, address := d.edits.next(kind, generation)
+	for i := range fields {
+		f := &fields[i]
+		if err := f.parse(row[f.place], unsafe.Add(address, f.offset)); err != nil {
+			if b.bad = append(b.bad, undecodable{len(b.ends), d.badRecord(row, f, err)}); i >= d.keyLength {
+				d.add(b, tables.Delete, 0, row)
+			}
+			return
+		}
+	}
+	b.records = append(b.records, sourceRecord{d.table.index, edit})
+}
+
+func (d *rowDecoder) badRecord(row [][]byte, f *fieldDecoder, cause error) connector.BadRecord {
+	var key []string
+	texts := map[string]*string{}
+	for i, name := range d.columns {
+		if texts[name] = nil; row[i] != nil {
+			texts[name] = new(string(row[i]))
+		}
+		if i < d.keyLength {
+			key = append(key, string(row[i]))
+		}
+	}
+	return connector.BadRecord{
+		Record: texts, Key: strings.Join(key, ", "), EventTime: connector.NoTimestamp,
+		Err: fmt.Errorf("column %q of table %s does not fit its field: %w", f.column.name, d.table.name, cause),
+	}
+}

@@ -1,0 +1,173 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/internal/base/health"
+)
+
+// This file finds the events after which the log does not lead to the rows of the database.
+
+var errRestartNeeded = errors.New("the job takes no periodic checkpoints, so its slot is temporary, and its next start reads all rows again")
+
+// refuse adds the remedy to the reason why changes may be missing.
+func (o *origin) refuse(format string, args ...any) error {
+	cause := fmt.Sprintf(format, args...)
+	if o.Temporary {
+		return fmt.Errorf("%s; %w", cause, errRestartNeeded)
+	}
+	return fatalf("%s; the job could miss changes, so it needs a new snapshot: start it with -Dpostgres.snapshot=%d, which reads all rows again and deletes the rows that have gone",
+		cause, o.Snapshot+1)
+}
+
+// verifyCatalog compares the catalog with o, and records harmless changes in o.
+func (s *source) verifyCatalog(ctx context.Context, conn *connection, o *origin) (catalog, error) {
+	c, err := s.readCatalog(ctx, conn, o.Publication)
+	if err != nil {
+		return c, err
+	}
+	if c.publicationVersion != o.PublicationVersion || !c.complete {
+		return c, o.refuse("publication %s was dropped or altered", o.Publication)
+	}
+	for _, t := range c.tables {
+		i := slices.IndexFunc(o.Tables, func(old tableSchema) bool { return old.Name == t.schema.Name })
+		if i < 0 {
+			return c, o.refuse("table %s is new in the job", t.name)
+		}
+		if difference := o.Tables[i].difference(&t.schema); difference != "" {
+			return c, o.refuse("table %s: %s", t.name, difference)
+		}
+		if err := o.verifyNewPartitions(ctx, conn, &o.Tables[i], t); err != nil {
+			return c, err
+		}
+		if t.identity != nil { // The job fails only when a change really lacks a value.
+			health.WarnOnce(ctx, t.identity.Error())
+		}
+	}
+	o.Tables = c.schemas()
+	return c, nil
+}
+
+func (t *tableSchema) relation(oid uint32) *relationSchema {
+	if i := slices.IndexFunc(t.Relations, func(r relationSchema) bool { return r.OID == oid }); i >= 0 {
+		return &t.Relations[i]
+	}
+	return nil
+}
+
+// difference describes a change that invalidates the stored rows, or returns "".
+func (t *tableSchema) difference(now *tableSchema) string {
+	if t.Membership != now.Membership {
+		return "it was replaced, or removed from the publication"
+	}
+	if !slices.Equal(t.Key, now.Key) {
+		return "its primary key has changed"
+	}
+	rewritten := false
+	for _, old := range t.Relations {
+		r := now.relation(old.OID)
+		if r == nil || r.Attached != old.Attached {
+			return fmt.Sprintf("partition %s was dropped or detached", old.Name)
+		}
+		rewritten = rewritten || r.File != old.File
+	}
+	for _, c := range now.Columns {
+		i := slices.IndexFunc(t.Columns, func(old columnSchema) bool { return old.Field == c.Field && old.Name == c.Name })
+		if i < 0 {
+			return fmt.Sprintf("the stored rows were read without column %q in %s", c.Name, c.Field)
+		}
+		switch old := t.Columns[i]; {
+		case old.Number != c.Number:
+			return fmt.Sprintf("column %q was replaced", c.Name)
+		case old.Type != c.Type || rewritten && old.Version != c.Version:
+			return fmt.Sprintf("column %q was altered", c.Name)
+		case slices.ContainsFunc(old.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
+			return fmt.Sprintf("a value of the enum of column %q was renamed", c.Name)
+		}
+	}
+	return ""
+}
+
+func (o *origin) verifyNewPartitions(ctx context.Context, conn *connection, old *tableSchema, t *describedTable) error {
+	for _, oid := range t.attached {
+		if old.relation(oid) != nil {
+			continue
+		}
+		var filled bool
+		if err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_partition_tree($1::oid) WHERE pg_relation_size(relid) > 0)`, oid).Scan(&filled); err != nil {
+			return err
+		}
+		if filled {
+			return o.refuse("table %s: partition %s was attached and is not empty", t.name, t.schema.relation(oid).Name)
+		}
+	}
+	return nil
+}
+
+// verifySlot checks that a slot has all changes from a position on, and returns the process that uses the
+// slot, or 0. The server itself would skip to the slot's position without an error.
+func (o *origin) verifySlot(ctx context.Context, conn *connection, slot string, from pglogrepl.LSN) (process uint32, _ error) {
+	var confirmed pglogrepl.LSN
+	var invalid bool
+	err := conn.QueryRow(ctx, `SELECT coalesce(confirmed_flush_lsn, pg_current_wal_lsn())::text, coalesce(active_pid, 0),
+		wal_status IS NOT DISTINCT FROM 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL
+		FROM pg_replication_slots s WHERE slot_name = $1 AND database = current_database() AND plugin = 'pgoutput'`, slot).Scan(&confirmed, &process, &invalid)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		err = o.refuse("replication slot %s does not exist on %s: it was dropped or lost in a failover, or the job's name or postgres.slot-name has changed", slot, conn.address)
+	case err != nil:
+	case invalid:
+		err = o.refuse("the server has invalidated replication slot %s, for example because of max_slot_wal_keep_size", slot)
+	case confirmed > from:
+		err = o.refuse("replication slot %s is at %s, after the job's position %s: the restored state is too old, or the slot was recreated or used by another job", o.Slot, confirmed, from)
+	}
+	return process, err
+}
+
+// verifyServer checks that the server's history includes everything that the job has read, and records
+// the server's timeline in o.
+func (o *origin) verifyServer(ctx context.Context, conn *pgconn.PgConn, at logPosition) error {
+	server, err := pglogrepl.IdentifySystem(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if server.SystemID != o.System {
+		return o.refuse("the server has the system identifier %s, but the job has read from %s", server.SystemID, o.System)
+	}
+	end := server.XLogPos
+	if server.Timeline != o.Timeline {
+		if !at.Loaded || server.Timeline < o.Timeline {
+			return o.refuse("the server has changed from timeline %d to %d, and may lack rows that the job has read", o.Timeline, server.Timeline)
+		}
+		history, err := pglogrepl.TimelineHistory(ctx, conn, server.Timeline)
+		if err != nil {
+			return err
+		}
+		end = timelineEnd(string(history.Content), o.Timeline)
+	}
+	if read := max(at.LSN, at.Commit+1); read > end {
+		return o.refuse("the job has read the log up to %s, but the server has it only up to %s, as after a failover to a lagging standby", read, end)
+	}
+	o.Timeline = server.Timeline
+	return nil
+}
+
+// timelineEnd returns the position at which a history leaves a timeline, or 0 if it lacks the timeline.
+func timelineEnd(history string, timeline int32) pglogrepl.LSN {
+	for line := range strings.Lines(history) {
+		if fields := strings.Fields(line); len(fields) >= 2 && fields[0] == strconv.Itoa(int(timeline)) {
+			end, _ := pglogrepl.ParseLSN(fields[1]) // It is 0 after an error.
+			return end
+		}
+	}
+	return 0
+}
