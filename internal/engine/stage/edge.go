@@ -97,6 +97,8 @@ type hashWriter[K comparable, T any] struct {
 	hashes []uint32
 	// groups has room for one more element than a batch, which scatter reads but does not use.
 	groups []uint16
+	// lastSize is the number of records in the last batch that was pushed.
+	lastSize uintptr
 }
 
 // lane is the write position in the open batch of one target. The columns of the batch get their
@@ -216,13 +218,21 @@ func (w *hashWriter[K, T]) begin(l *lane) {
 	l.vals, l.times = unsafe.Pointer(unsafe.SliceData(o.Vals)), unsafe.Pointer(unsafe.SliceData(o.Times))
 	l.keys, l.hashes = unsafe.Pointer(unsafe.SliceData(o.Keys)), unsafe.Pointer(unsafe.SliceData(o.Hashes))
 	l.limit = uintptr(min(cap(o.Vals), cap(o.Times), cap(o.Keys), cap(o.Hashes), w.channels[l.target].BatchLimit()))
+	if n := min(l.limit, w.lastSize); !w.free.pointers {
+		// The batch is still in the cache of its last consumer. Clearing whole cache lines takes them
+		// over much faster than the single stores of scatter would.
+		clear(o.Vals[:n])
+		clear(o.Times[:n])
+		clear(o.Keys[:n])
+		clear(o.Hashes[:n])
+	}
 }
 
 func (w *hashWriter[K, T]) push(l *lane) {
 	t, n := l.target, l.n
 	o := w.open[t]
 	o.Vals, o.Times, o.Keys, o.Hashes = o.Vals[:n], o.Times[:n], o.Keys[:n], o.Hashes[:n]
-	w.open[t], *l = nil, lane{target: t}
+	w.open[t], *l, w.lastSize = nil, lane{target: t}, n
 	w.channels[t].Push(Element{Kind: Data, Batch: o})
 }
 
