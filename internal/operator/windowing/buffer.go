@@ -170,7 +170,7 @@ func (b *Buffer) add(row int, record []byte) error {
 
 func (b *Buffer) appendRecord(c *chain, a *memory.Arena, record []byte) error {
 	n, size := len(record), b.runs.field.ItemSize
-	if size == 0 {
+	if size <= 0 {
 		n += (bits.Len(uint(n)|1) + 6) / 7 // The length precedes the record as a uvarint.
 	}
 	to, err := c.extend(a, n, b.tight())

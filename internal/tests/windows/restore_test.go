@@ -114,6 +114,19 @@ func TestRecordCodec(t *testing.T) {
 	h.Expect("k[0,13)[1 2 3]")
 }
 
+// unsized declares a varying size as -1 instead of 0.
+type unsized struct{ codec.Codec[rec] }
+
+func (unsized) Format() codec.Format { return codec.Format{ID: "unsized", Version: 1, Size: -1} }
+
+func TestRecordCodecWithNegativeSize(t *testing.T) {
+	h := newRig(t, coGroup, window.Session(5*ms), stream.RecordCodec[rec](unsized{codec.JSON[rec]()}))
+	h.push(1, 0)
+	h.push(2, 4)
+	h.End()
+	h.Expect("k[0,9)[1 2]")
+}
+
 func TestProcessingTimeWindowsFireInBatchMode(t *testing.T) {
 	w := window.Sliding(3*time.Hour, time.Hour, window.ProcessingTime())
 	for _, opts := range [][]stream.Option{nil, {stream.Trigger(window.EarlyProcessingTime(ms))}} {
