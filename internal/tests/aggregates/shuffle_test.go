@@ -142,6 +142,28 @@ func runOnTestHost(t *testing.T, savepoint string, build func(*stream.Job)) {
 	check(t, testhost.New(testhost.Config{Plan: plan, Launch: launch, JobID: "test", Savepoint: savepoint}).Run(t.Context()))
 }
 
+// operatorsAtGate runs a job to its end, and returns the status of its operators after the records
+// before the gate. A job that has ended reports no operators.
+func operatorsAtGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(*stream.Job)) []embedded.OperatorStatus {
+	t.Helper()
+	o.Checkpoint.Dir = checkpoint.Memory
+	job, done := jobtest.Job(t, o, build), make(chan error, 1)
+	go func() { done <- job.Run(t.Context()) }()
+	select {
+	case <-gate.Reached():
+	case err := <-done:
+		t.Fatalf("the job ended before the gate: %v", err)
+	}
+	_, err := job.Savepoint(t.Context(), t.TempDir()) // The barrier follows all records.
+	operators := job.Status().Operators
+	gate.Open()
+	check(t, errors.Join(err, <-done))
+	if len(operators) == 0 {
+		t.Fatal("the job reports no operators")
+	}
+	return operators
+}
+
 func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 	const ms, n = time.Millisecond, 12_000
 	shapes := []window.Assigner{window.Tumbling(20 * ms), window.Sliding(50*ms, 20*ms), window.Sliding(15*ms, 20*ms)}
@@ -163,7 +185,9 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 				return
 			}
 			o := embedded.Options{Parallelism: 1 + r.IntN(3), RestorePath: path, CheckWire: r.IntN(2) == 0}
-			for _, op := range jobtest.Run(t, o, build).Status().Operators {
+			end := jobtest.NewGate()
+			items = append(items, jobtest.Hold[bid](end))
+			for _, op := range operatorsAtGate(t, o, end, build) {
 				early := op.Counters["recordsPreAggregated"]
 				if op.Kind == "aggregate" && (op.RecordsIn != n || early > 0 != strings.HasSuffix(op.ID, "1")) {
 					t.Errorf("%s has received %d of %d records, and %d as partial aggregates", op.ID, op.RecordsIn, n, early)
