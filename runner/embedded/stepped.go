@@ -297,9 +297,10 @@ func (f *fifo) HasRoom() bool { return true }
 // BatchLimit implements stage.Channel.
 func (f *fifo) BatchLimit() int { return math.MaxInt }
 
-// BatchCapacity implements stage.Channel.
+// Rejoined implements stage.Channel.
 func (f *fifo) Rejoined() int64 { return 0 }
 
+// BatchCapacity implements stage.Channel.
 func (f *fifo) BatchCapacity(full int) int { return full }
 
 // Throttled implements stage.Channel.
