@@ -16,7 +16,7 @@ type describedTable struct {
 	decoder *rowDecoder
 	// attached holds the partitions that may have had rows before they became partitions.
 	attached []uint32
-	// identity is not nil if the log may lack keys or values. The error has the SQL that corrects that.
+	// identity is not nil if the log may lack keys or values, or if publishing breaks updates. The error has the remedy.
 	identity error
 }
 
@@ -29,13 +29,22 @@ const sourceColumnsQuery = `SELECT a.attnum, a.atttypid, coalesce('default ' || 
 	JOIN pg_attribute a ON a.attrelid = $1::oid AND a.attname = wanted.name
 	LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum ORDER BY wanted.position`
 
+// fullIdentityObstacle describes why the server would reject updates and deletions of the published
+// relation c with REPLICA IDENTITY FULL, or is empty. All columns of an identity must be published.
+const fullIdentityObstacle = `coalesce(
+	(SELECT 'the virtual generated column ' || min(attname::text) FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v' AND NOT attisdropped),
+	(SELECT 'publication ' || min(p.pubname::text) || ', which omits columns' FROM pg_publication p
+		LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid IN (c.oid, $1::oid)
+		WHERE c.relreplident <> 'f' AND (pubupdate OR pubdelete) AND (puballtables OR r.oid IS NOT NULL) AND (to_jsonb(r) ->> 'prattrs' IS NOT NULL
+			OR to_jsonb(p) ->> 'pubgencols' = 'n' AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 's'))), '')`
+
 // relationsQuery takes no lock on the relations. Its last column is true if ATTACH PARTITION may have
 // run: that statement updates all attributes except the system's, whereas CREATE TABLE writes them together.
 const relationsQuery = `WITH RECURSIVE tree(oid, attached) AS (
 		SELECT $1::oid, '' UNION ALL SELECT i.inhrelid, i.xmin::text FROM pg_inherits i JOIN tree ON i.inhparent = tree.oid)
 	SELECT c.oid, format('%s.%I', c.relnamespace::regnamespace, c.relname), c.relfilenode, tree.attached,
 		c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND (c.relispartition OR c.oid = $1::oid),
-		c.reltoastrelid <> 0, c.relreplident = 'f',
+		c.reltoastrelid <> 0, c.relreplident = 'f', ` + fullIdentityObstacle + `,
 		EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND (c.relreplident = 'd' OR indisreplident)),
 		EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate),
 		coalesce((SELECT min(o.opcnamespace::regnamespace::text) FROM pg_index i JOIN pg_opclass o ON o.oid = ANY (i.indclass)
@@ -100,10 +109,10 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *connection) 
 
 func (d *describedTable) describeRelations(ctx context.Context, conn *connection, large []string) error {
 	var r relationSchema
-	var hiddenSchema string
+	var hiddenSchema, obstacle string
 	var logged, toasts, full, keyed, deferrable, attached bool
 	rows, _ := conn.Query(ctx, relationsQuery, d.oid)
-	_, err := pgx.ForEachRow(rows, []any{&r.OID, &r.Name, &r.File, &r.Attached, &logged, &toasts, &full, &keyed, &deferrable, &hiddenSchema, &attached}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&r.OID, &r.Name, &r.File, &r.Attached, &logged, &toasts, &full, &obstacle, &keyed, &deferrable, &hiddenSchema, &attached}, func() error {
 		if d.schema.Relations = append(d.schema.Relations, r); attached {
 			d.attached = append(d.attached, r.OID)
 		}
@@ -115,8 +124,9 @@ func (d *describedTable) describeRelations(ctx context.Context, conn *connection
 			return fatalf("the primary key of table %s is deferrable, so two rows can have one key within a transaction; create the key again as NOT DEFERRABLE", r.Name)
 		case hiddenSchema != "": // The bounds of a range would be compared as another type than ORDER BY uses.
 			return fatalf("the operators for the primary key of table %s are in schema %s; add it to search_path in the connection string, and grant USAGE on it", r.Name, hiddenSchema)
-		case r.File == 0 || full:
+		case r.File == 0 || full && obstacle == "":
 			return nil
+		case full:
 		case !keyed:
 			reason = "the primary key"
 		case toasts && len(large) > 0:
@@ -124,7 +134,12 @@ func (d *describedTable) describeRelations(ctx context.Context, conn *connection
 		default:
 			return nil
 		}
-		d.identity = errors.Join(d.identity, fatalf("the log would omit %s of table %s; run: ALTER TABLE %[2]s REPLICA IDENTITY FULL;", reason, r.Name))
+		problem := fatalf("the log would omit %s of table %s; run: ALTER TABLE %[2]s REPLICA IDENTITY FULL;", reason, r.Name)
+		if obstacle != "" {
+			problem = fatalf("the server would reject updates of table %s if it is published with REPLICA IDENTITY FULL, because of %s; "+
+				"remove that cause, or use REPLICA IDENTITY DEFAULT and read no column that can be large", r.Name, obstacle)
+		}
+		d.identity = errors.Join(d.identity, problem)
 		return nil
 	})
 	return err
@@ -170,6 +185,7 @@ func (s *source) readCatalog(ctx context.Context, conn *connection, publication 
 // PostgreSQL 14 has no row filters and column lists, so the query reads them through JSON. With
 // publish_via_partition_root, the log would omit the TRUNCATE of a partition.
 const publicationQuery = `SELECT p.oid || '.' || p.xmin, pubinsert AND pubupdate AND pubdelete AND pubtruncate AND NOT pubviaroot AND NOT puballtables
+		AND to_jsonb(p) ->> 'pubgencols' IS DISTINCT FROM 'n'
 		AND to_jsonb(r) ->> 'prqual' IS NULL AND to_jsonb(r) ->> 'prattrs' IS NULL, coalesce(r.prrelid, 0), coalesce(r.oid, 0)
 	FROM pg_publication p LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid WHERE p.pubname = $1`
 

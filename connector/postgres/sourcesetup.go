@@ -18,6 +18,8 @@ import (
 const (
 	minSourceVersion    = 140000
 	failoverSlotVersion = 170000
+	// From this version on, an unpublished generated column makes updates fail with REPLICA IDENTITY FULL.
+	generatedColumnsVersion = 180000
 )
 
 var errOpenTransactions = errors.New("a new replication slot waits for the transactions that were open before it; look for them in pg_stat_activity and pg_prepared_xacts")
@@ -127,7 +129,7 @@ func (s *setup) identifyServer(ctx context.Context) error {
 func (s *setup) publish(ctx context.Context) (err error) {
 	name := s.origin.Publication
 	if !s.catalog.complete {
-		return fatalf("publication %s has options, filters or column lists with which the source could miss changes; run: DROP PUBLICATION %[1]s;", name)
+		return fatalf("publication %s has options, filters or column lists with which the source could miss changes or make updates fail; run: DROP PUBLICATION %[1]s;", name)
 	}
 	var missing []string
 	for _, t := range s.catalog.tables {
@@ -142,6 +144,9 @@ func (s *setup) publish(ctx context.Context) (err error) {
 	sql := fmt.Sprintf("ALTER PUBLICATION %s ADD TABLE %s", name, strings.Join(missing, ", "))
 	if s.catalog.publicationVersion == "" {
 		sql = fmt.Sprintf("CREATE PUBLICATION %s FOR TABLE %s", name, strings.Join(missing, ", "))
+		if s.version >= generatedColumnsVersion {
+			sql += " WITH (publish_generated_columns = stored)"
+		}
 	}
 	switch _, err = s.conn.Exec(ctx, sql); sqlState(err) {
 	case insufficientPrivilege, readOnlyTransaction:
