@@ -43,6 +43,7 @@ const fullIdentityObstacle = `coalesce(
 const relationsQuery = `WITH RECURSIVE tree(oid, attached) AS (
 		SELECT $1::oid, '' UNION ALL SELECT i.inhrelid, i.xmin::text FROM pg_inherits i JOIN tree ON i.inhparent = tree.oid)
 	SELECT c.oid, format('%s.%I', c.relnamespace::regnamespace, c.relname), c.relfilenode, tree.attached,
+		coalesce(k.oid, 0), coalesce((SELECT relfilenode FROM pg_class WHERE oid = k.conindid), 0),
 		c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND (c.relispartition OR c.oid = $1::oid),
 		c.reltoastrelid <> 0, c.relreplident = 'f', ` + fullIdentityObstacle + `,
 		EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND (c.relreplident = 'd' OR indisreplident)),
@@ -51,7 +52,7 @@ const relationsQuery = `WITH RECURSIVE tree(oid, attached) AS (
 			WHERE indrelid = c.oid AND indisprimary AND NOT pg_opclass_is_visible(o.oid)), ''),
 		NOT EXISTS (SELECT FROM pg_attribute a, pg_attribute s
 			WHERE a.attrelid = c.oid AND a.attnum > 0 AND s.attrelid = c.oid AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin)
-	FROM tree JOIN pg_class c USING (oid) ORDER BY c.oid <> $1::oid, c.oid`
+	FROM tree JOIN pg_class c USING (oid) LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p' ORDER BY c.oid <> $1::oid, c.oid`
 
 // describe returns a fatal error if the source cannot read the table.
 func (t *sourceTable) describe(ctx context.Context, conn *connection) (*describedTable, error) {
@@ -112,7 +113,8 @@ func (d *describedTable) describeRelations(ctx context.Context, conn *connection
 	var hiddenSchema, obstacle string
 	var logged, toasts, full, keyed, deferrable, attached bool
 	rows, _ := conn.Query(ctx, relationsQuery, d.oid)
-	_, err := pgx.ForEachRow(rows, []any{&r.OID, &r.Name, &r.File, &r.Attached, &logged, &toasts, &full, &obstacle, &keyed, &deferrable, &hiddenSchema, &attached}, func() error {
+	targets := []any{&r.OID, &r.Name, &r.File, &r.Attached, &r.KeyConstraint, &r.KeyFile, &logged, &toasts, &full, &obstacle, &keyed, &deferrable, &hiddenSchema, &attached}
+	_, err := pgx.ForEachRow(rows, targets, func() error {
 		if d.schema.Relations = append(d.schema.Relations, r); attached {
 			d.attached = append(d.attached, r.OID)
 		}

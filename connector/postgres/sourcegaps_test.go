@@ -4,6 +4,8 @@ package postgres
 
 import (
 	"testing"
+
+	tables "github.com/weirstream/weir/table"
 )
 
 // PostgreSQL 18 rejects updates if the replica identity has a generated column that is not published.
@@ -26,4 +28,17 @@ func TestRealSourceRecommendsNoIdentityThatBreaksUpdates(t *testing.T) {
 	f.exec("CREATE PUBLICATION " + f.schema + " FOR TABLE items (id, name)")
 	defer f.exec("DROP PUBLICATION " + f.schema)
 	f.start().wantRefused("would reject updates", "publication "+f.schema)
+}
+
+// The log cannot tell apart two rows that have had the same key.
+func TestRealSourceRefusesARecreatedKey(t *testing.T) {
+	f := newFollower(newDB(t, followedItems+"; CREATE TABLE words (word varchar(5) PRIMARY KEY)"))
+	f.extend = func(db *Database) { tables.Serve(Table[string, struct{}](db, "words"), "words", nil) }
+	f.start().wantLoaded().stop()
+	f.exec("REINDEX TABLE CONCURRENTLY items")
+	f.exec("ALTER TABLE words ALTER word TYPE varchar(9)")
+	f.start().wantLoaded().stop()
+	f.exec(`ALTER TABLE items DROP CONSTRAINT items_pkey; INSERT INTO items VALUES (1, 'copy');
+		DELETE FROM items WHERE name = 'copy'; ALTER TABLE items ADD PRIMARY KEY (id)`)
+	f.start().wantNewSnapshot("primary key")
 }

@@ -93,6 +93,10 @@ type relationSchema struct {
 	File uint32 `json:"file"`
 	// Attached is the transaction that has made the relation a partition.
 	Attached string `json:"attached,omitempty"`
+	// KeyConstraint and KeyFile both change when the primary key is created again. A longer varchar
+	// changes only the constraint, and REINDEX changes only the file of the index.
+	KeyConstraint uint32 `json:"keyConstraint,omitempty"`
+	KeyFile       uint32 `json:"keyFile,omitempty"`
 }
 
 func (s split) SplitID() string {

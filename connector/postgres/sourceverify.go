@@ -72,13 +72,14 @@ func (t *tableSchema) difference(now *tableSchema) string {
 	if !slices.Equal(t.Key, now.Key) {
 		return "its primary key has changed"
 	}
-	rewritten := false
+	var rewritten, rekeyed bool
 	for _, old := range t.Relations {
 		r := now.relation(old.OID)
 		if r == nil || r.Attached != old.Attached {
 			return fmt.Sprintf("partition %s was dropped or detached", old.Name)
 		}
 		rewritten = rewritten || r.File != old.File
+		rekeyed = rekeyed || r.KeyConstraint != old.KeyConstraint && r.KeyFile != old.KeyFile
 	}
 	for _, c := range now.Columns {
 		i := slices.IndexFunc(t.Columns, func(old columnSchema) bool { return old.Field == c.Field && old.Name == c.Name })
@@ -93,6 +94,9 @@ func (t *tableSchema) difference(now *tableSchema) string {
 		case slices.ContainsFunc(old.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
 			return fmt.Sprintf("a value of the enum of column %q was renamed", c.Name)
 		}
+	}
+	if rekeyed {
+		return "its primary key was created again, so two rows may have had the same key"
 	}
 	return ""
 }
