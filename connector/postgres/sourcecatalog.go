@@ -14,7 +14,7 @@ type describedTable struct {
 	*table
 	schema  tableSchema
 	decoder *rowDecoder
-	// attached holds the partitions that may have had rows before they became partitions.
+	// attached holds the partitions that may have had rows before they became partitions, or while they were unlogged.
 	attached []uint32
 	// identity is not nil if the log may lack keys or values, or if publishing breaks updates. The error has the remedy.
 	identity error
@@ -115,7 +115,7 @@ func (d *describedTable) describeRelations(ctx context.Context, conn *connection
 	rows, _ := conn.Query(ctx, relationsQuery, d.oid)
 	targets := []any{&r.OID, &r.Name, &r.File, &r.Attached, &r.KeyConstraint, &r.KeyFile, &logged, &toasts, &full, &obstacle, &keyed, &deferrable, &hiddenSchema, &attached}
 	_, err := pgx.ForEachRow(rows, targets, func() error {
-		if d.schema.Relations = append(d.schema.Relations, r); attached {
+		if d.schema.Relations = append(d.schema.Relations, r); attached || r.File != 0 && r.File != r.OID {
 			d.attached = append(d.attached, r.OID)
 		}
 		var reason string

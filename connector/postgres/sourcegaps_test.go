@@ -3,6 +3,8 @@
 package postgres
 
 import (
+	"log/slog"
+	"strings"
 	"testing"
 
 	tables "github.com/weirstream/weir/table"
@@ -41,4 +43,17 @@ func TestRealSourceRefusesARecreatedKey(t *testing.T) {
 	f.exec(`ALTER TABLE items DROP CONSTRAINT items_pkey; INSERT INTO items VALUES (1, 'copy');
 		DELETE FROM items WHERE name = 'copy'; ALTER TABLE items ADD PRIMARY KEY (id)`)
 	f.start().wantNewSnapshot("primary key")
+}
+
+func TestRealSourceNoticesPartitionsThatWereUnlogged(t *testing.T) {
+	var log strings.Builder
+	f := newFollower(newDB(t, partitionedItems))
+	f.options.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	f.start().wantLoaded().stop()
+	f.exec("ALTER TABLE low SET UNLOGGED; ALTER TABLE low SET LOGGED")
+	if f.start().wantLoaded().stop(); !strings.Contains(log.String(), "low was rewritten") {
+		t.Errorf("the log has no warning: %s", &log)
+	}
+	f.exec("CREATE UNLOGGED TABLE next PARTITION OF items DEFAULT; INSERT INTO items VALUES (25, ''); ALTER TABLE next SET LOGGED")
+	f.start().wantNewSnapshot("next was attached or rewritten")
 }

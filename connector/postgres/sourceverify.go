@@ -49,6 +49,7 @@ func (s *source) verifyCatalog(ctx context.Context, conn *connection, o *origin)
 		if err := o.verifyNewPartitions(ctx, conn, &o.Tables[i], t); err != nil {
 			return c, err
 		}
+		o.warnOfRewrittenPartition(ctx, &o.Tables[i], t)
 		if t.identity != nil { // The job fails only when a change really lacks a value.
 			health.WarnOnce(ctx, t.identity.Error())
 		}
@@ -111,10 +112,22 @@ func (o *origin) verifyNewPartitions(ctx context.Context, conn *connection, old 
 			return err
 		}
 		if filled {
-			return o.refuse("table %s: partition %s was attached and is not empty", t.name, t.schema.relation(oid).Name)
+			return o.refuse("table %s: partition %s was attached or rewritten, and is not empty", t.name, t.schema.relation(oid).Name)
 		}
 	}
 	return nil
+}
+
+// warnOfRewrittenPartition covers SET UNLOGGED followed by SET LOGGED, which the server allows for the
+// partitions of a published table. The catalog does not tell that apart from harmless statements.
+func (o *origin) warnOfRewrittenPartition(ctx context.Context, old *tableSchema, t *describedTable) {
+	for _, r := range old.Relations {
+		if r.OID != t.oid && t.schema.relation(r.OID).File != r.File {
+			health.Logger(ctx).Warn(fmt.Sprintf("partition %s was rewritten, which is harmless after TRUNCATE or VACUUM FULL; "+
+				"if a partition has been unlogged, changes are missing: start the job with -Dpostgres.snapshot=%d", r.Name, o.Snapshot+1))
+			return
+		}
+	}
 }
 
 // verifySlot checks that a slot has all changes from a position on, and returns the process that uses the
