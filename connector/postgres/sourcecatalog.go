@@ -94,7 +94,7 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *connection) 
 	rows, _ := conn.Query(ctx, sourceColumnsQuery, d.oid, names, bases)
 	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.Labels, &variable, &generated, &readable}, func() error {
 		f := d.decoder.fields[len(d.schema.Columns)]
-		c.Field, c.Name = f.name, f.column.name
+		c.Field, c.Name, c.Members = f.name, f.column.name, f.members()
 		switch d.schema.Columns = append(d.schema.Columns, c); {
 		case generated:
 			return fatalf(`column %q of table %s is generated, so the log omits it; compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.name)

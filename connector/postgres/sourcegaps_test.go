@@ -57,3 +57,18 @@ func TestRealSourceNoticesPartitionsThatWereUnlogged(t *testing.T) {
 	f.exec("CREATE UNLOGGED TABLE next PARTITION OF items DEFAULT; INSERT INTO items VALUES (25, ''); ALTER TABLE next SET LOGGED")
 	f.start().wantNewSnapshot("next was attached or rewritten")
 }
+
+func TestRealSourceRefusesNewFieldsOfADocument(t *testing.T) {
+	f := newFollower(newDB(t, followedItems+`; CREATE TABLE docs (id int PRIMARY KEY, doc jsonb); ALTER TABLE docs REPLICA IDENTITY FULL;
+		INSERT INTO docs VALUES (1, '[{"A": 1, "B": 2}]')`))
+	{
+		type part struct{ A int }
+		type row struct{ Doc []part }
+		f.extend = func(db *Database) { tables.Serve(Table[int, row](db, "docs"), "docs", nil) }
+	}
+	f.start().wantLoaded().stop()
+	type part struct{ A, B int }
+	type row struct{ Doc []part }
+	f.extend = func(db *Database) { tables.Serve(Table[int, row](db, "docs"), "docs", nil) }
+	f.start().wantNewSnapshot("without Value.Doc.B")
+}

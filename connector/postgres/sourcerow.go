@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -46,6 +47,7 @@ type fieldDecoder struct {
 	offset uintptr
 	place  int
 	column column
+	typ    reflect.Type
 	parse  parseFunc
 }
 
@@ -80,9 +82,39 @@ func newRowDecoder(declared *sourceTable, t *table) (*rowDecoder, error) {
 		case !slices.Contains(d.columns, c.name):
 			d.columns = append(d.columns, c.name)
 		}
-		d.fields = append(d.fields, fieldDecoder{part.Name + "." + f.goName, part.Offset + f.offset, slices.Index(d.columns, c.name), c, parse})
+		d.fields = append(d.fields, fieldDecoder{part.Name + "." + f.goName, part.Offset + f.offset, slices.Index(d.columns, c.name), c, f.typ, parse})
 	}
 	return d, nil
+}
+
+// members returns the paths of the nested fields if the column has JSON, whose other members are dropped.
+func (f *fieldDecoder) members() []string {
+	if oid := cmp.Or(f.column.typ.element, &f.column.typ).oid; oid != pgtype.JSONOID && oid != pgtype.JSONBOID {
+		return nil
+	}
+	return memberPaths(f.typ, f.name, nil)
+}
+
+// memberPaths does not enter the types in outer again.
+func memberPaths(t reflect.Type, path string, outer []reflect.Type) (paths []string) {
+	if slices.Contains(outer, t) {
+		return nil
+	}
+	switch outer = append(outer, t); t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return memberPaths(t.Elem(), path, outer)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if tag := f.Tag.Get("json"); tag != "-" && (f.IsExported() || f.Anonymous) {
+				member := path + "." + f.Name
+				if name, _, _ := strings.Cut(tag, ","); name != "" {
+					member += "(" + name + ")"
+				}
+				paths = append(append(paths, member), memberPaths(f.Type, member, outer)...)
+			}
+		}
+	}
+	return paths
 }
 
 // add appends an edit to a batch. row has the text of each column, and is nil for an edit of all rows. A

@@ -84,6 +84,8 @@ type columnSchema struct {
 	Version string `json:"version"`
 	// Labels has OID:LABEL for each value of an enum.
 	Labels []string `json:"labels,omitempty"`
+	// Members has the path of each nested field that a JSON document fills.
+	Members []string `json:"members,omitempty"`
 }
 
 type relationSchema struct {

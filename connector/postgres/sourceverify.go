@@ -95,6 +95,11 @@ func (t *tableSchema) difference(now *tableSchema) string {
 		case slices.ContainsFunc(old.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
 			return fmt.Sprintf("a value of the enum of column %q was renamed", c.Name)
 		}
+		for _, member := range c.Members {
+			if !slices.Contains(t.Columns[i].Members, member) {
+				return "the stored rows were read without " + member
+			}
+		}
 	}
 	if rekeyed {
 		return "its primary key was created again, so two rows may have had the same key"
