@@ -24,9 +24,12 @@ type logDecoder struct {
 	relations map[uint32]*logRelation
 	// at is the position of the last mark.
 	at logPosition
+	// repeating is true until the server has sent the transaction at.Last again. A server whose files were
+	// restored has the same slot and timeline, so only its transactions show that its history differs.
+	repeating bool
 
-	// commit is 0 between transactions. changes counts the changes of the transaction so far.
-	commit      pglogrepl.LSN
+	// commit is zero between transactions. changes counts the changes of the transaction so far.
+	commit      commitStamp
 	transaction uint32
 	changes     int64
 
@@ -55,14 +58,22 @@ func (d *logDecoder) mark() {
 	d.markedBytes, d.openBytes = d.markedBytes+d.openBytes, 0
 }
 
-func (d *logDecoder) isBetweenTransactions() bool { return d.commit == 0 && d.at.Commit == 0 }
+func (d *logDecoder) isBetweenTransactions() bool { return d.commit.LSN == 0 && d.at.Commit == 0 }
 
 // skipTo moves past a part of the log that has no changes of the tables, so that quiet tables retain no log.
-func (d *logDecoder) skipTo(position pglogrepl.LSN) {
+func (d *logDecoder) skipTo(position pglogrepl.LSN) error {
+	if d.repeating && d.commit.LSN == 0 && position > d.at.Last.LSN {
+		return d.refuseHistory()
+	}
 	if d.isBetweenTransactions() && position > d.at.LSN {
 		d.at.LSN = position
 		d.mark()
 	}
+	return nil
+}
+
+func (d *logDecoder) refuseHistory() error {
+	return d.origin.refuse("the server's log before %s differs from the log that the job has read, as on a server that was restored from a backup", d.at.LSN)
 }
 
 // endLoad deletes the rows of earlier snapshots.
@@ -83,7 +94,7 @@ func (d *logDecoder) divideIfLarge(changes, size int) (first bool) {
 	if d.changes-d.at.Changes <= int64(changes) && d.openBytes <= size {
 		return false
 	}
-	d.at.Commit, d.at.Changes = d.commit, d.changes
+	d.at.Commit, d.at.Changes = d.commit.LSN, d.changes
 	d.mark()
 	return first
 }
@@ -114,18 +125,19 @@ func (d *logDecoder) decode(message []byte) error {
 	in := &messageReader{rest: message}
 	switch kind := pglogrepl.MessageType(in.byte()); kind {
 	case pglogrepl.MessageTypeBegin:
-		d.commit = in.lsn()
-		in.take(8)
-		if d.transaction = in.uint32(); in.err == nil && d.at.Commit != 0 && d.at.Commit != d.commit {
-			return d.origin.refuse("the job has read a part of the transaction at %s, but the log continues with the transaction at %s", d.at.Commit, d.commit)
-		}
+		return d.decodeBegin(in)
 	case pglogrepl.MessageTypeCommit:
-		in.take(9)
-		d.at, d.commit, d.changes = logPosition{LSN: in.lsn(), Loaded: d.at.Loaded}, 0, 0
-		d.mark()
+		if in.take(9); !d.repeating {
+			d.at = logPosition{LSN: in.lsn(), Loaded: d.at.Loaded, Last: d.commit}
+			d.mark()
+		}
+		d.commit, d.changes, d.repeating = commitStamp{}, 0, false
 	case pglogrepl.MessageTypeRelation:
 		return d.decodeRelation(in)
 	case pglogrepl.MessageTypeInsert, pglogrepl.MessageTypeUpdate, pglogrepl.MessageTypeDelete, pglogrepl.MessageTypeTruncate:
+		if d.repeating {
+			return nil
+		}
 		if d.changes++; d.changes <= d.at.Changes {
 			return nil
 		}
@@ -140,13 +152,27 @@ func (d *logDecoder) decode(message []byte) error {
 	return in.err
 }
 
+func (d *logDecoder) decodeBegin(in *messageReader) error {
+	d.commit, d.transaction = commitStamp{in.lsn(), in.uint64()}, in.uint32()
+	switch {
+	case in.err != nil || d.repeating && d.commit == d.at.Last:
+	case d.repeating || d.commit.LSN < d.at.LSN:
+		return d.refuseHistory()
+	case d.at.Commit != 0 && d.at.Commit != d.commit.LSN:
+		return d.origin.refuse("the job has read a part of the transaction at %s, but the log continues with the transaction at %s", d.at.Commit, d.commit.LSN)
+	}
+	return in.err
+}
+
 func (d *logDecoder) decodeRelation(in *messageReader) (err error) {
 	oid := in.uint32()
 	r := &logRelation{name: tableName{in.string(), in.string()}.String()}
 	if in.take(1); in.err != nil {
 		return in.err
 	}
-	d.relations[oid] = r
+	if d.relations[oid] = r; d.repeating && d.catalog.tableOf[oid] == nil {
+		return nil // The table is not in the job, and may have been dropped.
+	}
 	if r.table, err = d.findTable(oid, r.name); r.table == nil || err != nil {
 		return err
 	}

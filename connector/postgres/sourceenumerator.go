@@ -125,7 +125,7 @@ func (e *enumerator) begin() error {
 	ranges := e.ranges
 	e.prepare("checking the replication slot", func(ctx context.Context, _ *connector.Retry) ([]split, error) {
 		return append(ranges, split{Log: &log}), e.admin.briefly(ctx, func(ctx context.Context) (err error) {
-			if _, err = log.Origin.verifySlot(ctx, e.admin.connection, log.Origin.Slot, log.At.LSN); err == nil {
+			if _, _, err = log.Origin.verifySlot(ctx, e.admin.connection, log.Origin.Slot, log.At.LSN); err == nil {
 				_, err = e.verifyCatalog(ctx, e.admin.connection, &log.Origin)
 			}
 			return err

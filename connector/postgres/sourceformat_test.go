@@ -49,6 +49,7 @@ func FuzzSplit(f *testing.F) {
 const (
 	relationMessage = "R\x00\x00\x00\x01s\x00items\x00f\x00\x02\x01id\x00\x00\x00\x00\x17----\x01name\x00\x00\x00\x00\x19----"
 	beginMessage    = "B\x00\x00\x00\x00\x00\x00\x00\x10------------"
+	laterMessage    = "B\x00\x00\x00\x00\x00\x00\x00\x20------------"
 	updateMessage   = "U\x00\x00\x00\x01O\x00\x02t\x00\x00\x00\x011t\x00\x00\x00\x01aN\x00\x02t\x00\x00\x00\x012u"
 	nullMessage     = "I\x00\x00\x00\x01N\x00\x02t\x00\x00\x00\x013n"
 	commitMessage   = "C---------\x00\x00\x00\x00\x00\x00\x00\x20--------"
@@ -70,7 +71,7 @@ func decodeMessages(t *testing.T, messages ...string) *logDecoder {
 }
 
 func TestBadRowIsDeletedWithItsTransaction(t *testing.T) {
-	d := decodeMessages(t, beginMessage, relationMessage, updateMessage, commitMessage, beginMessage, nullMessage)
+	d := decodeMessages(t, beginMessage, relationMessage, updateMessage, commitMessage, laterMessage, nullMessage)
 	if first := d.take(); !slices.Equal(first.ends, []int{2}) || first.bad[0].end != 1 || d.take() != nil {
 		t.Errorf("the first batch is %+v", first)
 	}

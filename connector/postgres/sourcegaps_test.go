@@ -4,6 +4,7 @@ package postgres
 
 import (
 	"log/slog"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -71,4 +72,28 @@ func TestRealSourceRefusesNewFieldsOfADocument(t *testing.T) {
 	type row struct{ Doc []part }
 	f.extend = func(db *Database) { tables.Serve(Table[int, row](db, "docs"), "docs", nil) }
 	f.start().wantNewSnapshot("without Value.Doc.B")
+}
+
+// A copy of the server's files has the slot, the system identifier and the timeline of the original.
+func TestRealSourceRefusesARestoredDisk(t *testing.T) {
+	const advance = "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000))"
+	server, backup := newPrivateServer(t), t.TempDir()
+	db := newDBOn(t, server.dir, followedItems)
+	offline := func(script string) {
+		server.run("stop")
+		must(t, exec.Command("sh", "-ec", script, "sh", server.dir+"/data", backup).Run())
+		server.restart(db)
+	}
+	f := newFollower(db).start().wantLoaded()
+	f.stop()
+	offline(`cp -a "$1/." "$2/data"`)
+	f.start().apply("INSERT INTO items VALUES (20, 'undone')")
+	f.stop()
+	for _, sql := range []string{"", "INSERT INTO items VALUES (21, 'missed')"} {
+		offline(`rm -r "$1"/*; cp -a "$2/data/." "$1/"`)
+		f.exec(sql)
+		f.exec(advance)
+		f.start().wantRefused("restored from a backup")
+	}
+	f.wantNewSnapshot("restored from a backup")
 }

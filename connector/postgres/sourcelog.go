@@ -82,7 +82,7 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		}
 	}
 	slot := o.Slot
-	process, err := o.verifySlot(ctx, queries.connection, slot, at.LSN)
+	process, _, err := o.verifySlot(ctx, queries.connection, slot, at.LSN)
 	switch {
 	case err != nil:
 	case s.copied:
@@ -95,13 +95,16 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		return err
 	}
 	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names '" + o.Publication + "'"}}
-	if err := pglogrepl.StartReplication(ctx, s.conn, slot, at.LSN, options); err != nil {
+	// The server starts at the slot's position if that is later.
+	if err := pglogrepl.StartReplication(ctx, s.conn, slot, at.Last.LSN, options); err != nil {
 		return err
 	}
 	// Only now can no other client move the slot.
-	if process, err = o.verifySlot(ctx, queries.connection, slot, at.LSN); err != nil {
+	process, confirmed, err := o.verifySlot(ctx, queries.connection, slot, at.LSN)
+	if err != nil {
 		return err
 	}
+	s.decoder.repeating = confirmed <= at.Last.LSN
 	if process != s.conn.PID() {
 		return errors.New("the replication connection has ended, or has reached another server than the connection for queries")
 	}
@@ -187,8 +190,8 @@ func (s *logStream) handle(ctx context.Context, data []byte) (err error) {
 		in.take(16)
 		err = d.decode(in.rest)
 	case pglogrepl.PrimaryKeepaliveMessageByteID:
-		d.skipTo(position)
-		if in.take(8); in.byte() != 0 {
+		err = d.skipTo(position)
+		if in.take(8); err == nil && in.byte() != 0 {
 			err = s.sendStatus(0, false)
 		}
 	}
@@ -203,7 +206,7 @@ func (s *logStream) handle(ctx context.Context, data []byte) (err error) {
 	}
 	if first := d.divideIfLarge(s.reader.wholeChanges, s.reader.wholeBytes); first {
 		s.reader.ctx.Count("transactionsDivided", 1)
-		s.reader.ctx.Logger().Warn("a transaction is too large to be held in memory, so a checkpoint may contain a part of it", "commit", d.commit.String())
+		s.reader.ctx.Logger().Warn("a transaction is too large to be held in memory, so a checkpoint may contain a part of it", "commit", d.commit.LSN.String())
 	}
 	if d.isFull() {
 		return s.deliver(ctx)

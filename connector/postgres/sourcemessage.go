@@ -31,7 +31,8 @@ func (r *messageReader) take(n int) []byte {
 func (r *messageReader) byte() byte         { return r.take(1)[0] }
 func (r *messageReader) uint16() int        { return int(binary.BigEndian.Uint16(r.take(2))) }
 func (r *messageReader) uint32() uint32     { return binary.BigEndian.Uint32(r.take(4)) }
-func (r *messageReader) lsn() pglogrepl.LSN { return pglogrepl.LSN(binary.BigEndian.Uint64(r.take(8))) }
+func (r *messageReader) uint64() uint64     { return binary.BigEndian.Uint64(r.take(8)) }
+func (r *messageReader) lsn() pglogrepl.LSN { return pglogrepl.LSN(r.uint64()) }
 
 func (r *messageReader) string() string {
 	s := string(r.take(bytes.IndexByte(r.rest, 0)))

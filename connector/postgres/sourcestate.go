@@ -63,6 +63,15 @@ type logPosition struct {
 	Commit  pglogrepl.LSN `json:"commit,omitempty"`
 	Changes int64         `json:"changes,omitempty"`
 	Loaded  bool          `json:"loaded,omitempty"`
+	// Last is the last transaction before LSN that the server has sent, if there is one.
+	Last commitStamp `json:"last,omitzero"`
+}
+
+// commitStamp tells a transaction apart from those in another history of the server.
+type commitStamp struct {
+	LSN pglogrepl.LSN `json:"lsn"`
+	// Time is in microseconds since the year 2000.
+	Time uint64 `json:"time"`
 }
 
 type tableSchema struct {

@@ -136,9 +136,8 @@ func (o *origin) warnOfRewrittenPartition(ctx context.Context, old *tableSchema,
 }
 
 // verifySlot checks that a slot has all changes from a position on, and returns the process that uses the
-// slot, or 0. The server itself would skip to the slot's position without an error.
-func (o *origin) verifySlot(ctx context.Context, conn *connection, slot string, from pglogrepl.LSN) (process uint32, _ error) {
-	var confirmed pglogrepl.LSN
+// slot, or 0, and the slot's position. The server itself would skip to that position without an error.
+func (o *origin) verifySlot(ctx context.Context, conn *connection, slot string, from pglogrepl.LSN) (process uint32, confirmed pglogrepl.LSN, _ error) {
 	var invalid bool
 	err := conn.QueryRow(ctx, `SELECT coalesce(confirmed_flush_lsn, pg_current_wal_lsn())::text, coalesce(active_pid, 0),
 		wal_status IS NOT DISTINCT FROM 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL
@@ -152,7 +151,7 @@ func (o *origin) verifySlot(ctx context.Context, conn *connection, slot string, 
 	case confirmed > from:
 		err = o.refuse("replication slot %s is at %s, after the job's position %s: the restored state is too old, or the slot was recreated or used by another job", o.Slot, confirmed, from)
 	}
-	return process, err
+	return process, confirmed, err
 }
 
 // verifyServer checks that the server's history includes everything that the job has read, and records
