@@ -76,7 +76,7 @@ func (e *enumerator) takeBack(splits []split) {
 	for _, s := range splits {
 		if s.Log != nil {
 			e.log = s.Log
-		} else if e.find(s.Range.Table) != nil {
+		} else {
 			e.ranges = append(e.ranges, s)
 		}
 	}
@@ -122,7 +122,8 @@ func (e *enumerator) begin() error {
 	}
 	log := *e.log
 	log.Origin.Slot = e.slot
-	ranges := e.ranges
+	// The ranges of a removed table leave the state together with its entry in the origin.
+	ranges := slices.DeleteFunc(slices.Clone(e.ranges), func(s split) bool { return e.find(s.Range.Table) == nil })
 	e.prepare("checking the replication slot", func(ctx context.Context, _ *connector.Retry) ([]split, error) {
 		return append(ranges, split{Log: &log}), e.admin.briefly(ctx, func(ctx context.Context) (err error) {
 			if _, _, err = log.Origin.verifySlot(ctx, e.admin.connection, log.Origin.Slot, log.At.LSN); err == nil {

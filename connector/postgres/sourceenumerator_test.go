@@ -42,3 +42,13 @@ func TestLogWaitsForACheckpointAfterTheLastRange(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise a job that declares the table again would take it for completely read.
+func TestRangesOfARemovedTableStayUntilTheCatalogIsChecked(t *testing.T) {
+	e := &enumerator{source: newSource(nil)}
+	restored := unassigned{{Range: &keyRange{Table: "removed"}}, {Log: new(logSplit)}}
+	e.takeBack(restored)
+	if stored, err := e.Snapshot(1); err != nil || !slices.Equal(stored, restored) {
+		t.Errorf("the state is %v, error %v", stored, err)
+	}
+}
