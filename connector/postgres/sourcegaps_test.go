@@ -75,7 +75,7 @@ func TestRealSourceRefusesNewFieldsOfADocument(t *testing.T) {
 }
 
 // A copy of the server's files has the slot, the system identifier and the timeline of the original.
-func TestRealSourceRefusesARestoredDisk(t *testing.T) {
+func TestRealSlowSourceRefusesARestoredDisk(t *testing.T) {
 	const advance = "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000))"
 	server, backup := newPrivateServer(t), t.TempDir()
 	db := newDBOn(t, server.dir, followedItems)
