@@ -9,10 +9,10 @@
 production_workload() { # JOB
   case $1 in
     totals)        echo Flink 20000000 100000 ;;
-    join)          echo Flink 7000000 100000 ;;
-    sessions)      echo Flink 6000000 100000 ;;
-    buffer)        echo Flink 12000000 10000 ;;
-    pattern)       echo Flink 4000000 100000 ;;
+    join)          echo Flink 8000000 100000 ;;
+    sessions)      echo Flink 7000000 100000 ;;
+    buffer)        echo Flink 18600000 10000 ;; # A window fires just before the warm-up ends.
+    pattern)       echo Flink 5000000 100000 ;;
     index)         echo Flink 5000000 10000 ;;
     profile)       echo Flink 50000000 100000 ;;
     bigmap)        echo Flink 36000000 4000000 ;;
