@@ -116,7 +116,8 @@ func (w *aggregatingWriter[K, T, Acc]) Receive(b *Rows[T]) error {
 		return err
 	}
 	w.rows = slices.Grow(w.rows[:0], n)[:n]
-	for from, to := 0, 0; from < n; from = to {
+	var to int
+	for from := 0; from < n; from = to {
 		if len(w.table.keys) == 0 {
 			w.capacity = partialCapacity(w.channels)
 		}
