@@ -216,6 +216,8 @@ func (c *mapCell[K]) initKey(o options) error {
 	kc, err := codecOf[K](o.keyCodec)
 	if err == nil {
 		c.key, err = newMapKey(kc)
+		c.key.size = max(c.key.size, 0) // A negative size also means that the size varies.
+		c.key.format.Size = c.key.size
 	}
 	return err
 }

@@ -79,6 +79,7 @@ func representationOf[T any](o options) (representation[T], error) {
 		return representation[T]{}, err
 	}
 	f, err := newRepresentation(given)
+	f.place.format.Size = max(f.place.format.Size, 0) // A negative size also means that the size varies.
 	if err != nil {
 		return f, err
 	}
