@@ -368,7 +368,7 @@ with_broker() { # v1|v2|kafka3 PORT FUNCTION
 
 kafka_tests() {
   real_tests ./connector/kafka '^Test.*$/^real$'
-  real_tests ./cmd/weir/internal/command '^Test.*$/^real$'
+  real_tests ./cmd/weir/internal/command '^Test.*$/^real$' "GOFLAGS=$GOFLAGS -skip=^TestRealSlots" # That test needs PostgreSQL.
   real_tests ./internal/tests/replace '^Test(Rebuilt|DryRunBeside)/^real$'
   real_tests ./examples/kafkaexactlyonce ^TestReal
   go run ./examples/quickstart --records 200000 --bootstrap-servers "$WEIR_KAFKA"
