@@ -34,11 +34,13 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// backloggedSource reports pending records, as the Kafka source does.
+// backloggedSource reports the gauges of the Kafka source and of the PostgreSQL source.
 type backloggedSource struct{ *datagen.Sequence[int64] }
 
 func (s backloggedSource) NewReader(ctx connector.ReaderContext) (connector.Reader[int64, datagen.Split], error) {
 	ctx.SetGauge("pendingRecords", "0", 5)
+	ctx.SetGauge("retainedWALBytes", "", 1<<20)
+	ctx.SetGauge("retainedWALLimitBytes", "", 1<<30)
 	return s.Sequence.NewReader(ctx)
 }
 
