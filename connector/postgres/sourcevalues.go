@@ -100,12 +100,7 @@ func (c parsers) value(t reflect.Type, from sqlType) parseFunc {
 	case is(pgtype.IntervalOID) && t == durationType:
 		return parseDuration
 	case is(pgtype.TimestamptzOID, pgtype.TimestampOID, pgtype.DateOID) && kind == reflect.Struct && t.ConvertibleTo(timeType):
-		parse := c.driver(timeType, from.oid)
-		return func(text []byte, p unsafe.Pointer) error {
-			err := parse(text, p)
-			*(*time.Time)(p) = (*time.Time)(p).UTC()
-			return err
-		}
+		return timeParser(c.driver(timeType, from.oid))
 	case is(pgtype.BoolOID) && kind == reflect.Bool:
 		return func(text []byte, p unsafe.Pointer) error {
 			*(*bool)(p) = string(text) == "t"
@@ -125,6 +120,24 @@ func (c parsers) value(t reflect.Type, from sqlType) parseFunc {
 		return c.array(t, *from.element)
 	}
 	return nil
+}
+
+// timeParser rewrites a usual timestamp as RFC 3339, for which package time has a fast parser. general
+// parses the other texts, such as dates and years before 1 or after 9999.
+func timeParser(general parseFunc) parseFunc {
+	var rewritten []byte
+	return func(text []byte, p unsafe.Pointer) error {
+		t := (*time.Time)(p)
+		if len(text) >= len(time.DateTime) && text[len(time.DateOnly)] == ' ' {
+			rewritten = append(append(rewritten[:0], bytes.TrimSuffix(text, []byte("+00"))...), 'Z')
+			if rewritten[len(time.DateOnly)] = 'T'; t.UnmarshalText(rewritten) == nil {
+				return nil
+			}
+		}
+		err := general(text, p)
+		*t = t.UTC()
+		return err
+	}
 }
 
 func textParser(kind reflect.Kind) parseFunc {
