@@ -17,6 +17,8 @@ import (
 	"slices"
 	"syscall"
 	"time"
+
+	"github.com/weirstream/weir/bench/internal/process"
 )
 
 const (
@@ -82,30 +84,18 @@ func showPollCost(ctx context.Context, j *job, p *poller) error {
 	if _, err := j.rate(ctx, pollInterval, p); err != nil { // The records in flight are processed.
 		return err
 	}
-	before, err := cpuTime()
-	if err != nil {
-		return err
-	}
+	before := process.CPUTime()
 	p.received = 0
 	for range idlePolls {
 		if err := p.poll(ctx); err != nil {
 			return err
 		}
 	}
-	after, err := cpuTime()
-	if err != nil {
-		return err
-	}
+	after := process.CPUTime()
 	perPoll := (after - before) / idlePolls
 	fmt.Printf("one poll: %d bytes, %.2f ms of CPU in server and client together, %.3f %% of a core\n",
 		p.received/idlePolls, perPoll.Seconds()*1e3, 100*perPoll.Seconds()/pollInterval.Seconds())
 	return nil
-}
-
-func cpuTime() (time.Duration, error) {
-	var u syscall.Rusage
-	err := syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), err
 }
 
 // geometricMean returns the geometric mean of at least two values, and two standard errors of it.

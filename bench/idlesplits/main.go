@@ -14,9 +14,9 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/runner/embedded"
@@ -76,20 +76,12 @@ func measure(splits int, d time.Duration) (cost, error) {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)
-	begin, used := time.Now(), cpuTime()
+	begin, used := time.Now(), process.CPUTime()
 	time.Sleep(d)
-	c := cost{int64(m.HeapAlloc), (cpuTime() - used).Seconds() / time.Since(begin).Seconds()}
+	c := cost{int64(m.HeapAlloc), (process.CPUTime() - used).Seconds() / time.Since(begin).Seconds()}
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) {
 		return c, err
 	}
 	return c, nil
-}
-
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

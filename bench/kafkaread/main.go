@@ -15,12 +15,12 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"runtime/pprof"
 	"slices"
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
+
+	"github.com/weirstream/weir/bench/internal/process"
 )
 
 // setup holds the parameters of a comparison.
@@ -96,19 +96,15 @@ func (s *setup) compare(ctx context.Context, size int, n int64) error {
 func (s *setup) cost(ctx context.Context, r reader, topic string, size, pair int, n int64) (float64, error) {
 	runtime.GC() // do not charge this reader for the previous reader's garbage
 	if s.profiles != "" {
-		f, err := os.Create(filepath.Join(s.profiles, fmt.Sprintf("%s-%d-%d.prof", r.name, size, pair)))
+		stopProfile, err := process.Profile(filepath.Join(s.profiles, fmt.Sprintf("%s-%d-%d.prof", r.name, size, pair)))
 		if err != nil {
 			return 0, err
 		}
-		defer f.Close()
-		if err := pprof.StartCPUProfile(f); err != nil {
-			return 0, err
-		}
-		defer pprof.StopCPUProfile()
+		defer stopProfile()
 	}
-	before := cpuTime()
+	before := process.CPUTime()
 	got, err := r.read(ctx, s.servers, topic, n)
-	used := cpuTime() - before
+	used := process.CPUTime() - before
 	if err == nil && got != n {
 		err = fmt.Errorf("read %d records from %s, want %d", got, topic, n)
 	}
@@ -119,12 +115,4 @@ func (s *setup) cost(ctx context.Context, r reader, topic string, size, pair int
 func median(of []float64) float64 {
 	sorted := slices.Sorted(slices.Values(of))
 	return sorted[len(sorted)/2]
-}
-
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

@@ -15,6 +15,8 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/weirstream/weir/bench/internal/process"
 )
 
 type flags struct {
@@ -78,11 +80,12 @@ func (f flags) validate(args []string) error {
 // result is the outcome of a query. Rates are in events per second. Flink, Equal and Rows are set
 // only in a comparison.
 type result struct {
-	Weir   float64 `json:"weir"`
-	Flink  float64 `json:"flink,omitempty"`
-	Equal  *bool   `json:"equal,omitempty"`
-	Events int64   `json:"events"`
-	Rows   int64   `json:"rows,omitempty"`
+	Weir    float64 `json:"weir"`
+	PeakRSS int64   `json:"peak_rss_bytes"`
+	Flink   float64 `json:"flink,omitempty"`
+	Equal   *bool   `json:"equal,omitempty"`
+	Events  int64   `json:"events"`
+	Rows    int64   `json:"rows,omitempty"`
 }
 
 type report struct {
@@ -133,9 +136,10 @@ func measure(ctx context.Context, f flags, q query, out io.Writer) (result, erro
 	if err != nil {
 		return result{}, err
 	}
+	peak := process.PeakMemory()
 	if !f.compare {
-		fmt.Fprintf(out, "%-4s Weir %6.2f M events/s\n", q.name, rate/1e6)
-		return result{Weir: rate, Events: w.events}, nil
+		fmt.Fprintf(out, "%-4s Weir %6.2f M events/s, peak %d MB\n", q.name, rate/1e6, peak>>20)
+		return result{Weir: rate, PeakRSS: peak, Events: w.events}, nil
 	}
 	flinkRate, want, err := w.onFlink(ctx)
 	if err != nil {
@@ -149,6 +153,6 @@ func measure(ctx context.Context, f flags, q query, out io.Writer) (result, erro
 	if !equal {
 		verdict = fmt.Sprintf("DIFFERENT RESULTS: Weir has %v, Flink has %v", got, want)
 	}
-	fmt.Fprintf(out, "%-4s Weir %6.2f, Flink %6.2f M events/s, ratio %5.2f, %s\n", q.name, rate/1e6, flinkRate/1e6, rate/flinkRate, verdict)
-	return result{Weir: rate, Flink: flinkRate, Equal: &equal, Events: w.events, Rows: got.rows}, nil
+	fmt.Fprintf(out, "%-4s Weir %6.2f, Flink %6.2f M events/s, ratio %5.2f, peak %d MB, %s\n", q.name, rate/1e6, flinkRate/1e6, rate/flinkRate, peak>>20, verdict)
+	return result{Weir: rate, PeakRSS: peak, Flink: flinkRate, Equal: &equal, Events: w.events, Rows: got.rows}, nil
 }

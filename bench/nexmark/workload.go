@@ -2,18 +2,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"runtime/pprof"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/connector/nexmark"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
@@ -36,19 +35,13 @@ func (w workload) run(ctx context.Context, out *collector) error {
 }
 
 // rate returns the events per second of a whole run, including the start of the job.
-func (w workload) rate(ctx context.Context, cpuProfile string) (_ float64, err error) {
-	debug.FreeOSMemory()
-	if cpuProfile != "" {
-		file, createErr := os.Create(cpuProfile)
-		if createErr != nil {
-			return 0, createErr
-		}
-		defer func() { err = errors.Join(err, file.Close()) }()
-		if err := pprof.StartCPUProfile(file); err != nil {
-			return 0, err
-		}
-		defer pprof.StopCPUProfile()
+func (w workload) rate(ctx context.Context, cpuProfile string) (float64, error) {
+	process.ResetPeakMemory()
+	stopProfile, err := process.Profile(cpuProfile)
+	if err != nil {
+		return 0, err
 	}
+	defer stopProfile()
 	begin := time.Now()
 	err = w.run(ctx, nil)
 	return float64(w.events) / time.Since(begin).Seconds(), err

@@ -10,14 +10,13 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime"
-	"runtime/pprof"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
@@ -59,17 +58,11 @@ func run(o options) error {
 	if o.records <= 0 || o.records%parallelism != 0 || o.keys == 0 {
 		return errors.New("-records must be positive and even, and -keys must be positive")
 	}
-	if o.profile != "" {
-		f, err := os.Create(o.profile)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if err := pprof.StartCPUProfile(f); err != nil {
-			return err
-		}
-		defer pprof.StopCPUProfile()
+	stopProfile, err := process.Profile(o.profile)
+	if err != nil {
+		return err
 	}
+	defer stopProfile()
 	dir, err := os.MkdirTemp("", "orders")
 	if err != nil {
 		return err
@@ -112,13 +105,6 @@ func measure(ctx context.Context, o options, dir string) error {
 	} else if err != nil {
 		return err
 	}
-	var use syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &use); err != nil {
-		return err
-	}
-	if runtime.GOOS == "darwin" {
-		use.Maxrss >>= 10 // The unit is bytes instead of KiB.
-	}
-	fmt.Printf("%s %s keys=%d %s sum=%d rss=%dMB written=%dMB rate=%.0f/s\n", o.job, o.backend, o.keys, outcome, sum.Load(), use.Maxrss/1024, use.Oublock/2048, rate)
+	fmt.Printf("%s %s keys=%d %s sum=%d rss=%dMB written=%dMB rate=%.0f/s\n", o.job, o.backend, o.keys, outcome, sum.Load(), process.PeakMemory()>>20, process.Written()>>20, rate)
 	return nil
 }

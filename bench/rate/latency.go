@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/stream"
@@ -53,7 +54,7 @@ func (k *kafkaJob) latency(ctx context.Context) error {
 	if k.kafka.delivery == "at-least-once" {
 		k.sink = append(k.sink, kafka.Client(kgo.WithHooks(acknowledged{l})))
 	}
-	profiled, err := profile(k.cpuProfile)
+	profiled, err := process.Profile(k.cpuProfile)
 	if err != nil {
 		return err
 	}

@@ -24,13 +24,13 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"runtime/pprof"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/bench/dist"
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/runner/embedded"
@@ -157,21 +157,21 @@ func measure(ctx context.Context, f flags, j *stream.Job, n int64) (result, time
 		return result{}, time.Time{}, err
 	}
 	defer cleanup()
-	stop, err := profile(f.cpuProfile)
+	stop, err := process.Profile(f.cpuProfile)
 	if err != nil {
 		return result{}, time.Time{}, err
 	}
 	defer stop()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	cpu, begin := cpuTime(), time.Now()
+	cpu, begin := process.CPUTime(), time.Now()
 	ctx, abort := f.monitor.withBrokerTimeout(ctx)
 	defer abort(nil)
 	if err := job.Run(ctx); err != nil {
 		return result{}, time.Time{}, cmp.Or(context.Cause(ctx), err)
 	}
 	end := time.Now()
-	cpu = cpuTime() - cpu
+	cpu = process.CPUTime() - cpu
 	runtime.ReadMemStats(&after)
 	if err := checkRecordCount(job.Status().RecordsIn, n); err != nil {
 		return result{}, time.Time{}, err
@@ -180,7 +180,7 @@ func measure(ctx context.Context, f flags, j *stream.Job, n int64) (result, time
 		Job: f.job, Records: n, begin: begin,
 		RecordsPerSecond: float64(n) / end.Sub(begin).Seconds(),
 		CPUPerRecord:     float64(cpu.Nanoseconds()) / 1e3 / float64(n),
-		PeakRSS:          peakRSS(),
+		PeakRSS:          process.PeakMemory(),
 		AllocsPerRecord:  float64(after.Mallocs-before.Mallocs) / float64(n),
 		Checkpoints:      checkpoints(),
 		BatchGapP999US:   float64(job.BatchGap(0.999).Nanoseconds()) / 1e3,
@@ -232,21 +232,6 @@ func prepare(f flags, j *stream.Job) (*embedded.Job, func() []checkpointResult, 
 		return nil, nil, nil, err
 	}
 	return job, checkpoints, cleanup, nil
-}
-
-// profile starts a CPU profile unless file is empty, and returns a function that stops the profile.
-func profile(file string) (func(), error) {
-	if file == "" {
-		return func() {}, nil
-	}
-	p, err := os.Create(file)
-	if err != nil {
-		return nil, err
-	}
-	if err := pprof.StartCPUProfile(p); err != nil {
-		return nil, errors.Join(err, p.Close())
-	}
-	return func() { pprof.StopCPUProfile(); p.Close() }, nil
 }
 
 // options returns the runner's options, a function that lists the completed checkpoints, and a
@@ -302,20 +287,4 @@ func show(r result, asJSON bool) error {
 		fmt.Println(" ", w)
 	}
 	return nil
-}
-
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
-
-func peakRSS() int64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0
-	}
-	return u.Maxrss << 10
 }

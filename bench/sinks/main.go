@@ -9,11 +9,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime/pprof"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/weirstream/weir/bench/internal/process"
 )
 
 // settings are the flags, and the size of the current run.
@@ -68,17 +69,11 @@ func benchmark(ctx context.Context) error {
 	if *pairs < 1 || s.records < 0 || s.parallelism < 0 {
 		return errors.New("-pairs, -records and -parallelism must be positive")
 	}
-	if *profile != "" {
-		out, err := os.Create(*profile)
-		if err != nil {
-			return err
-		}
-		defer out.Close()
-		if err := pprof.StartCPUProfile(out); err != nil {
-			return err
-		}
-		defer pprof.StopCPUProfile()
+	stopProfile, err := process.Profile(*profile)
+	if err != nil {
+		return err
 	}
+	defer stopProfile()
 	for name := range strings.SplitSeq(*names, ",") {
 		c, ok := comparisons()[name]
 		if !ok {

@@ -41,12 +41,12 @@ func crash(ctx context.Context, f flags) error {
 	return errors.Join(err, second.kill())
 }
 
-type process struct {
+type childProcess struct {
 	cmd *exec.Cmd
 	out io.Reader
 }
 
-func spawn(ctx context.Context, f flags, role string) (*process, error) {
+func spawn(ctx context.Context, f flags, role string) (*childProcess, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -59,10 +59,10 @@ func spawn(ctx context.Context, f flags, role string) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &process{cmd, out}, cmd.Start()
+	return &childProcess{cmd, out}, cmd.Start()
 }
 
-func (p *process) awaitReady() error {
+func (p *childProcess) awaitReady() error {
 	for s := bufio.NewScanner(p.out); s.Scan(); {
 		if s.Text() == ready {
 			return nil
@@ -73,7 +73,7 @@ func (p *process) awaitReady() error {
 }
 
 // kill sends SIGKILL and waits for the process to exit.
-func (p *process) kill() error {
+func (p *childProcess) kill() error {
 	if err := p.cmd.Process.Kill(); err != nil {
 		return err
 	}

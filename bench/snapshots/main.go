@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/bench/dist"
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -189,7 +190,7 @@ func (m measurement) String() string {
 }
 
 func (f *flags) show(m measurement) {
-	m.PeakRSS = peakRSS()
+	m.PeakRSS = process.PeakMemory()
 	if f.json {
 		b, _ := json.Marshal(m) // numbers and strings only
 		fmt.Println(string(b))
@@ -305,12 +306,4 @@ func (r *running) fill(ctx context.Context, f flags, c *control, begin time.Time
 	took := time.Since(begin).Seconds()
 	f.show(measurement{What: "fill", Seconds: took, PerSecond: float64(f.keys) / took})
 	return r.checkpoint(ctx, f, c, measurement{What: "checkpoint, the first"})
-}
-
-func peakRSS() int64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		return 0
-	}
-	return u.Maxrss << 10
 }

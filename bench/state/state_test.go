@@ -4,10 +4,10 @@ package state
 
 import (
 	"io"
-	"syscall"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -105,20 +105,12 @@ func (c *counter) write(f *heap.Frozen) (int64, error) {
 	return size, err
 }
 
-func cpu() time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		panic(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
-
 // BenchmarkSnapshot writes a million keys with 8-byte keys and values.
 func BenchmarkSnapshot(b *testing.B) {
 	c := newCounter(b)
 	b.ReportAllocs()
 	b.ResetTimer()
-	begin := cpu()
+	begin := process.CPUTime()
 	var size int64
 	for range b.N {
 		n, err := c.write(c.store.Freeze())
@@ -127,7 +119,7 @@ func BenchmarkSnapshot(b *testing.B) {
 		}
 		size = n
 	}
-	b.ReportMetric(float64((cpu()-begin).Microseconds())/1e3/float64(b.N), "cpu-ms/Mkeys")
+	b.ReportMetric(float64((process.CPUTime()-begin).Microseconds())/1e3/float64(b.N), "cpu-ms/Mkeys")
 	b.ReportMetric(float64(size)/keys, "bytes/key")
 }
 

@@ -8,12 +8,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"runtime"
-	"runtime/pprof"
 	"sync"
-	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
@@ -39,17 +37,11 @@ func run(orders, changes int64, backend stream.StateBackend, profile string, rea
 	if orders <= 0 || orders%20 != 0 || changes < 0 || changes%2 != 0 {
 		return errors.New("-orders must be a positive multiple of 20, and -changes must be even")
 	}
-	if profile != "" {
-		f, err := os.Create(profile)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if err := pprof.StartCPUProfile(f); err != nil {
-			return err
-		}
-		defer pprof.StopCPUProfile()
+	stopProfile, err := process.Profile(profile)
+	if err != nil {
+		return err
 	}
+	defer stopProfile()
 	if reads > 0 {
 		return compareReads(orders, changes, backend, reads)
 	}
@@ -76,14 +68,10 @@ func run(orders, changes int64, backend stream.StateBackend, profile string, rea
 		events := stream.From(j, "source", datagen.Source(n, func(i int64) event { return generate(i, orders, n/2) }))
 		stream.To(stream.Map(table.Changes(query(events), "changes"), record), "out", connector.Discard[bool]())
 	})
-	var use syscall.Rusage
-	if err := errors.Join(err, syscall.Getrusage(syscall.RUSAGE_SELF, &use)); err != nil {
+	if err != nil {
 		return err
 	}
-	if runtime.GOOS == "darwin" {
-		use.Maxrss >>= 10 // The unit is bytes instead of KiB.
-	}
-	fmt.Printf("regions=%d digest=%d rss=%dMB cpu=%.2fus rate=%.0f/s\n", len(result), digest(result), use.Maxrss/1024,
-		float64(use.Utime.Nano()+use.Stime.Nano())/1e3/float64(n), float64(n)/time.Since(start).Seconds())
+	fmt.Printf("regions=%d digest=%d rss=%dMB cpu=%.2fus rate=%.0f/s\n", len(result), digest(result), process.PeakMemory()>>20,
+		float64(process.CPUTime())/1e3/float64(n), float64(n)/time.Since(start).Seconds())
 	return nil
 }

@@ -8,9 +8,9 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
@@ -57,7 +57,7 @@ func runServed(orders, changes int64, backend stream.StateBackend, perSecond int
 	}
 	defer os.RemoveAll(dir)
 	runtime.GC()
-	n, start, cpu, view := orders+orders/10+changes, time.Now(), cpuTime(), table.NewView[string, revenue]()
+	n, start, cpu, view := orders+orders/10+changes, time.Now(), process.CPUTime(), table.NewView[string, revenue]()
 	job, err := runner.Start(context.Background(), "tables", func(j *stream.Job) {
 		j.Parallelism(2)
 		j.StateBackend(backend)
@@ -76,7 +76,7 @@ func runServed(orders, changes int64, backend stream.StateBackend, perSecond int
 		return 0, err
 	}
 	seconds := time.Since(start).Seconds()
-	fmt.Printf("rate=%.0f/s cpu=%.2fus reads=%.0f/s", float64(n)/seconds, float64(cpuTime()-cpu)/1e3/float64(n), float64(len(r.took))/seconds)
+	fmt.Printf("rate=%.0f/s cpu=%.2fus reads=%.0f/s", float64(n)/seconds, float64(process.CPUTime()-cpu)/1e3/float64(n), float64(len(r.took))/seconds)
 	if len(r.took) > 0 {
 		fmt.Printf(" refused=%d p50=%v p99=%v p99-from-due=%v", r.refused, percentile(r.took, 50), percentile(r.took, 99), percentile(r.sinceDue, 99))
 	}
@@ -128,11 +128,4 @@ func (r *reads) read(view *table.View[string, revenue], key string, due time.Tim
 func percentile(all []time.Duration, p int) time.Duration {
 	slices.Sort(all)
 	return all[len(all)*p/100].Round(time.Microsecond)
-}
-
-// cpuTime returns the CPU time of the process in nanoseconds.
-func cpuTime() int64 {
-	var use syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &use) // It fails only for invalid arguments.
-	return use.Utime.Nano() + use.Stime.Nano()
 }
