@@ -1,5 +1,5 @@
 // Command pgsource compares the PostgreSQL source with COPY and pg_recvlogical, and measures the delay
-// from a commit to a live read. The job serves a table and takes a checkpoint every five seconds.
+// from a commit to a live read. The job stores a table and takes a checkpoint every five seconds.
 // "bench/pgsource/run.sh" starts a server for it.
 package main
 
@@ -11,21 +11,20 @@ import (
 	"io"
 	"os"
 	"os/exec"
-	"runtime"
-	"runtime/pprof"
 	"slices"
-	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/connector/postgres"
 )
 
 type benchmark struct {
 	url, dir                      string
 	rows, changes, perTransaction int64
-	parallelism                   int
+	serveAll                      bool
+	parallelism, pairs            int
 	conn                          *pgx.Conn
 }
 
@@ -36,6 +35,8 @@ func main() {
 	flag.Int64Var(&b.changes, "changes", 1e6, "updates in the log, at most -rows")
 	flag.Int64Var(&b.perTransaction, "transaction", 10, "updates per transaction")
 	flag.IntVar(&b.parallelism, "parallelism", 2, "parallelism of the job")
+	flag.IntVar(&b.pairs, "pairs", 3, "runs of COPY and of the snapshot")
+	flag.BoolVar(&b.serveAll, "serve-all", false, "serve every row, which stores the table a second time")
 	profile := flag.String("cpuprofile", "", "file for a CPU profile")
 	flag.Parse()
 	if err := b.run(context.Background(), *profile); err != nil {
@@ -45,20 +46,14 @@ func main() {
 }
 
 func (b *benchmark) run(ctx context.Context, profile string) (err error) {
-	if b.url == "" || b.perTransaction < 1 || b.changes < 1 || b.changes > b.rows {
-		return errors.New("pass -postgres, a positive -transaction, and -changes from 1 to -rows")
+	if b.url == "" || b.pairs < 1 || b.perTransaction < 1 || b.changes < 1 || b.changes > b.rows {
+		return errors.New("pass -postgres, positive -pairs and -transaction, and -changes from 1 to -rows")
 	}
-	if profile != "" {
-		f, err := os.Create(profile)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		if err := pprof.StartCPUProfile(f); err != nil {
-			return err
-		}
-		defer pprof.StopCPUProfile()
+	stopProfile, err := process.Profile(profile)
+	if err != nil {
+		return err
 	}
+	defer stopProfile()
 	if b.dir, err = os.MkdirTemp("", "pgsource"); err != nil {
 		return err
 	}
@@ -67,8 +62,13 @@ func (b *benchmark) run(ctx context.Context, profile string) (err error) {
 		return err
 	}
 	defer b.conn.Close(ctx)
-	if err := b.snapshot(ctx); err != nil {
+	if err := b.fill(ctx); err != nil {
 		return err
+	}
+	for range b.pairs {
+		if err := b.snapshot(ctx); err != nil {
+			return err
+		}
 	}
 	return b.log(ctx)
 }
@@ -82,15 +82,19 @@ func (b *benchmark) exec(ctx context.Context, statements ...string) error {
 	return nil
 }
 
-// snapshot measures from the start of the job until the source has emitted all rows, and until the first live
-// read, which also waits for a checkpoint of all rows.
-func (b *benchmark) snapshot(ctx context.Context) error {
-	err := b.exec(ctx, fmt.Sprintf(`CREATE TABLE orders WITH (autovacuum_enabled = off) AS SELECT i id, 'customer-' || i %% 100000 customer, i %% 9973 cents,
+func (b *benchmark) fill(ctx context.Context) error {
+	return b.exec(ctx, fmt.Sprintf(`CREATE TABLE orders WITH (autovacuum_enabled = off) AS SELECT i id, 'customer-' || i %% 100000 customer, i %% 9973 cents,
 		now() + i * interval '1 ms' AS at, md5(i::text) note FROM generate_series(1, %d::bigint) i`, b.rows),
 		"ALTER TABLE orders ADD PRIMARY KEY (id), REPLICA IDENTITY FULL", "VACUUM ANALYZE orders", "CHECKPOINT")
-	if err != nil {
+}
+
+// snapshot measures from the start of a new job until the source has emitted all rows, and until the first live
+// read, which also waits for a checkpoint of all rows.
+func (b *benchmark) snapshot(ctx context.Context) error {
+	if err := os.RemoveAll(b.dir); err != nil {
 		return err
 	}
+	process.ResetPeakMemory()
 	begin := time.Now()
 	if _, err := b.conn.PgConn().CopyTo(ctx, io.Discard, "COPY orders TO STDOUT"); err != nil {
 		return err
@@ -168,21 +172,10 @@ func (b *benchmark) delay(ctx context.Context, j *job) error {
 
 // compare starts a measurement, which the result prints.
 func compare(baseline string, rows int64, baselineTime time.Duration) func(phase string) {
-	begin := time.Now()
-	before, _ := usage()
+	begin, before := time.Now(), process.CPUTime()
 	return func(phase string) {
 		took, n := time.Since(begin).Seconds(), float64(rows)
-		cpu, peak := usage()
 		fmt.Printf("%s: %s=%.0f/s weir=%.0f/s ratio=%.2f cpu=%.2fus rss=%dMB\n",
-			phase, baseline, n/baselineTime.Seconds(), n/took, baselineTime.Seconds()/took, (cpu-before).Seconds()*1e6/n, peak>>10)
+			phase, baseline, n/baselineTime.Seconds(), n/took, baselineTime.Seconds()/took, (process.CPUTime()-before).Seconds()*1e6/n, process.PeakMemory()>>20)
 	}
-}
-
-func usage() (cpu time.Duration, peakKiB int64) {
-	var use syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &use) // The arguments are valid.
-	if runtime.GOOS == "darwin" {
-		use.Maxrss >>= 10 // The unit is bytes instead of KiB.
-	}
-	return time.Duration(use.Utime.Nano() + use.Stime.Nano()), use.Maxrss
 }
