@@ -18,7 +18,7 @@ func (s *Store[Acc]) insert(p unsafe.Pointer, a *memory.Arena, i int, start int6
 	}
 	base, n := s.slices(p, a)
 	switch {
-	case base == nil || n-i > sequence.MaxShift:
+	case base == nil || n-i > s.maxShift:
 		return s.insertInTree(h, a, base, i, start)
 	case h.block == 0 && n == s.inline:
 		base = s.move(h, a, base, n, max(4, 2*n))

@@ -59,6 +59,8 @@ type Store[Acc any] struct {
 	layout *fixed.Layout
 	// inline is how many slices fit in the entry.
 	inline int
+	// maxShift is how many slices an insertion may shift before the slices move to a tree.
+	maxShift int
 	// span is the slice that was located last.
 	span window.Span
 	// added is the result of Added.
@@ -110,7 +112,7 @@ func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 		schema = l.String()
 		s.layout, s.size = l, startSize+(t.Size()+7)&^7
 	}
-	s.inline = inline(c.Windows, s.lateness, s.size)
+	s.inline, s.maxShift = inline(c.Windows, s.lateness, s.size), maxShift(c.Windows, s.size)
 	if s.partials = newPartials(c.Windows); s.partials != nil {
 		s.partials.merge = s.mergeBytes
 	}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// MaxShift is the largest number of items that one change may shift in an array.
+	// MaxShift is the usual limit on the number of items that one change may shift in an array.
 	MaxShift = 256
 	// Few is the number of items at which a tree becomes an array again.
 	Few = 16
