@@ -103,7 +103,7 @@ func (f *fixture) runWithRequests(purposes ...frame.Purpose) {
 }
 
 // wantIntactCheckpoints checks that each retained checkpoint has all its files. A fenced master can
-// leave a _metadata behind that has never completed, and whose shared files its successor deletes.
+// leave a _metadata behind that has never completed, and whose files its successor deletes.
 func (f *fixture) wantIntactCheckpoints(in *feed) {
 	f.Helper()
 	blobs := storage.Sub(f.checkpoints.blobs, "bucket/jobs")
@@ -114,7 +114,7 @@ func (f *fixture) wantIntactCheckpoints(in *feed) {
 	for _, d := range dirs {
 		m, err := snapshot.Load(f.ctx, blobs, d.Dir)
 		f.must(err)
-		if _, ok := in.completed.Load(d.ID); ok || m.Kind == snapshot.Final {
+		if _, ok := in.completed.Load([2]int64{m.Attempt, d.ID}); ok || m.Kind == snapshot.Final {
 			f.wantIntact(blobs, d.Dir)
 		} else if snapshot.Verify(f.ctx, blobs, d.Dir, m) != nil {
 			f.Logf("%s of attempt %d has never completed, and lacks files", d.Dir, m.Attempt)

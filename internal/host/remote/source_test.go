@@ -36,7 +36,8 @@ type feed struct {
 	splits     int
 	// padding is the size of a text in each split.
 	padding int
-	// completed has the ID of each checkpoint of whose completion an enumerator was notified.
+	// completed has the attempt and the ID of each checkpoint of whose completion an enumerator was
+	// notified. A fenced master and its successor can use the same ID.
 	completed sync.Map
 
 	mu       sync.Mutex
@@ -136,7 +137,7 @@ func (e *enumerator) discover() error {
 }
 
 func (e *enumerator) CheckpointComplete(id int64) error {
-	e.feed.completed.Store(id, true)
+	e.feed.completed.Store([2]int64{e.ctx.Config().Attempt, id}, true)
 	return nil
 }
 
