@@ -72,11 +72,14 @@ func (e *enumerator) Start() (err error) {
 	return err
 }
 
+// takeBack forgets the tables and fields that the job does not declare. The next checkpoint lacks their
+// values, even if it precedes the first connection, so a job that declares them again must read them again.
 func (e *enumerator) takeBack(splits []split) {
 	for _, s := range splits {
 		if s.Log != nil {
-			e.log = s.Log
-		} else {
+			e.log = new(*s.Log)
+			e.log.Origin.Tables = e.declaredPart(s.Log.Origin.Tables)
+		} else if e.find(s.Range.Table) != nil {
 			e.ranges = append(e.ranges, s)
 		}
 	}
@@ -122,8 +125,7 @@ func (e *enumerator) begin() error {
 	}
 	log := *e.log
 	log.Origin.Slot = e.slot
-	// The ranges of a removed table leave the state together with its entry in the origin.
-	ranges := slices.DeleteFunc(slices.Clone(e.ranges), func(s split) bool { return e.find(s.Range.Table) == nil })
+	ranges := slices.Clone(e.ranges)
 	e.prepare("checking the replication slot", func(ctx context.Context, _ *connector.Retry) ([]split, error) {
 		return append(ranges, split{Log: &log}), e.admin.briefly(ctx, func(ctx context.Context) (err error) {
 			if _, _, err = log.Origin.verifySlot(ctx, e.admin.connection, log.Origin.Slot, log.At.LSN); err == nil {

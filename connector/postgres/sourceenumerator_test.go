@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"log/slog"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -43,12 +44,20 @@ func TestLogWaitsForACheckpointAfterTheLastRange(t *testing.T) {
 	}
 }
 
-// Otherwise a job that declares the table again would take it for completely read.
-func TestRangesOfARemovedTableStayUntilTheCatalogIsChecked(t *testing.T) {
+// Otherwise a job that declares them again would take them for completely read.
+func TestRemovedTablesAndFieldsLeaveTheStateAtOnce(t *testing.T) {
 	e := &enumerator{source: newSource(nil)}
-	restored := unassigned{{Range: &keyRange{Table: "removed"}}, {Log: new(logSplit)}}
-	e.takeBack(restored)
-	if stored, err := e.Snapshot(1); err != nil || !slices.Equal(stored, restored) {
-		t.Errorf("the state is %v, error %v", stored, err)
+	addTable[int, struct{ Doc struct{ A int } }](e.source, "kept")
+	log := func(all ...tableSchema) split { return split{Log: &logSplit{Origin: origin{Tables: all}}} }
+	kept := func(columns ...columnSchema) tableSchema {
+		return tableSchema{Name: `"kept"`, Columns: append(columns, columnSchema{Field: "Key.Key"})}
+	}
+	doc := func(members ...string) columnSchema { return columnSchema{Field: "Value.Doc", Members: members} }
+	e.takeBack([]split{
+		{Range: &keyRange{Table: "removed"}},
+		log(tableSchema{Name: "removed"}, kept(doc("Value.Doc.A", "Value.Doc.B"), columnSchema{Field: "Value.Removed"})),
+	})
+	if stored, err := e.Snapshot(1); err != nil || !reflect.DeepEqual(stored, unassigned{log(kept(doc("Value.Doc.A")))}) {
+		t.Errorf("the state has the ranges %v and the log %+v, error %v", e.ranges, e.log, err)
 	}
 }

@@ -3,6 +3,8 @@
 package postgres
 
 import (
+	"context"
+	"errors"
 	"log/slog"
 	"os/exec"
 	"strings"
@@ -96,4 +98,19 @@ func TestRealSlowSourceRefusesARestoredDisk(t *testing.T) {
 		f.start().wantRefused("restored from a backup")
 	}
 	f.wantNewSnapshot("restored from a backup")
+}
+
+func TestRealSourceRefusesATableThatACheckpointHasDropped(t *testing.T) {
+	f := newFollower(newDB(t, followedItems+"; CREATE TABLE more (id int PRIMARY KEY); INSERT INTO more VALUES (1)"))
+	more := func(db *Database) { tables.Serve(Table[int, struct{}](db, "more"), "more", nil) }
+	f.extend, f.options.AllowNonRestoredState = more, true
+	f.start().wantLoaded().stop()
+	f.extend = func(db *Database) {
+		db.source.password = func(context.Context) (string, error) { return "", errors.New("no password yet") }
+	}
+	f.start()
+	await(t, "a checkpoint", func() bool { _, err := f.job.Checkpoint(t.Context()); return err == nil })
+	f.kill()
+	f.extend = more
+	f.start().wantNewSnapshot("is new in the job")
 }

@@ -58,6 +58,28 @@ func (s *source) verifyCatalog(ctx context.Context, conn *connection, o *origin)
 	return c, nil
 }
 
+// declaredPart returns a copy of stored without the tables, fields and members that the job does not declare.
+func (s *source) declaredPart(stored []tableSchema) (part []tableSchema) {
+	for _, t := range stored {
+		declared := s.find(t.Name)
+		if declared == nil {
+			continue
+		}
+		var paths []string
+		prefix := declared.value.Name + "."
+		for _, f := range declared.fields.fields {
+			paths = append(append(paths, prefix+f.goName), memberPaths(f.typ, prefix+f.goName, nil)...)
+		}
+		removed := func(path string) bool { return strings.HasPrefix(path, prefix) && !slices.Contains(paths, path) }
+		t.Columns = slices.DeleteFunc(slices.Clone(t.Columns), func(c columnSchema) bool { return removed(c.Field) })
+		for i, c := range t.Columns {
+			t.Columns[i].Members = slices.DeleteFunc(slices.Clone(c.Members), removed)
+		}
+		part = append(part, t)
+	}
+	return part
+}
+
 func (t *tableSchema) relation(oid uint32) *relationSchema {
 	if i := slices.IndexFunc(t.Relations, func(r relationSchema) bool { return r.OID == oid }); i >= 0 {
 		return &t.Relations[i]
