@@ -5,9 +5,7 @@ package postgres
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"os/exec"
-	"strings"
 	"testing"
 
 	tables "github.com/weirstream/weir/table"
@@ -49,14 +47,12 @@ func TestRealSourceRefusesARecreatedKey(t *testing.T) {
 }
 
 func TestRealSourceNoticesPartitionsThatWereUnlogged(t *testing.T) {
-	var log strings.Builder
 	f := newFollower(newDB(t, partitionedItems))
-	f.options.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	log := f.recordLog()
 	f.start().wantLoaded().stop()
 	f.exec("ALTER TABLE low SET UNLOGGED; ALTER TABLE low SET LOGGED")
-	if f.start().wantLoaded().stop(); !strings.Contains(log.String(), "low was rewritten") {
-		t.Errorf("the log has no warning: %s", &log)
-	}
+	f.start().wantLoaded().stop()
+	log.want(1, "low was rewritten")
 	f.exec("CREATE UNLOGGED TABLE next PARTITION OF items DEFAULT; INSERT INTO items VALUES (25, ''); ALTER TABLE next SET LOGGED")
 	f.start().wantNewSnapshot("next was attached or rewritten")
 }
@@ -113,4 +109,25 @@ func TestRealSourceRefusesATableThatACheckpointHasDropped(t *testing.T) {
 	f.kill()
 	f.extend = more
 	f.start().wantNewSnapshot("is new in the job")
+}
+
+// startWaiting starts the job within an open transaction of f, for which the new slot waits.
+func (f *follower) startWaiting() {
+	f.exec("BEGIN; SELECT pg_current_xact_id()")
+	f.start()
+	await(f.t, "the slot", func() bool { all := f.slots(); return len(all) > 0 && all[0].State == "active" })
+}
+
+func TestRealSourcePartitionsChangeDuringTheSnapshot(t *testing.T) {
+	f := newFollower(newDB(t, partitionedItems+"; CREATE TABLE guest (LIKE items); INSERT INTO guest VALUES (25, 'leaves')"))
+	f.extend = func(db *Database) { db.source.rangeBytes = 2048 }
+	log := f.recordLog(beforeRanges, afterRanges)
+	f.startWaiting()
+	f.exec("CREATE TABLE early PARTITION OF items FOR VALUES FROM (30) TO (35); INSERT INTO items VALUES (30, 'before the slot'); COMMIT")
+	log.inPause(func() {
+		f.exec("CREATE TABLE late PARTITION OF items FOR VALUES FROM (35) TO (40); INSERT INTO items VALUES (35, 'after the slot')")
+		f.exec("ALTER TABLE items ATTACH PARTITION guest DEFAULT")
+	})
+	log.inPause(func() { f.exec("ALTER TABLE items DETACH PARTITION guest") })
+	f.wantLoaded()
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -168,4 +169,53 @@ func (f *follower) wantNewSnapshot(cause string) {
 	f.exec("DELETE FROM items WHERE id IN (3, 13)")
 	f.settings.Snapshot, f.options.Parallelism = 2, 3
 	f.start().wantLoaded()
+}
+
+// The enumerator logs these messages before the first range and, in a parallel snapshot, after the last range.
+const beforeRanges, afterRanges = "reading from PostgreSQL", "the snapshot is read"
+
+// followerLog records the log of a follower, and blocks the writer of each message in pauses, in order.
+type followerLog struct {
+	f      *follower
+	text   strings.Builder
+	pauses []string
+	paused chan chan struct{}
+}
+
+func (f *follower) recordLog(pauses ...string) *followerLog {
+	l := &followerLog{f: f, pauses: pauses, paused: make(chan chan struct{}, len(pauses))}
+	f.options.Logger = slog.New(slog.NewTextHandler(l, nil))
+	return l
+}
+
+func (l *followerLog) Write(line []byte) (int, error) {
+	if len(l.pauses) > 0 && strings.Contains(string(line), l.pauses[0]) {
+		resume := make(chan struct{})
+		l.pauses = l.pauses[1:]
+		l.paused <- resume
+		select {
+		case <-resume:
+		case <-l.f.t.Context().Done():
+		}
+	}
+	return l.text.Write(line)
+}
+
+// inPause calls fn during the next pause.
+func (l *followerLog) inPause(fn func()) {
+	select {
+	case resume := <-l.paused:
+		defer close(resume)
+		fn()
+	case <-l.f.ended:
+		l.f.t.Fatalf("the job has ended: %v", l.f.err)
+	}
+}
+
+// want checks how often the log has a text. The job must have ended.
+func (l *followerLog) want(count int, text string) {
+	l.f.t.Helper()
+	if got := strings.Count(l.text.String(), text); got != count {
+		l.f.t.Errorf("the log has %q %d times, want %d: %s", text, got, count, &l.text)
+	}
 }

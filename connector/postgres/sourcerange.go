@@ -101,7 +101,14 @@ func (s *rangeScan) query() (sql string, parameters [][]byte) {
 	}
 	bound(">", s.rest.After)
 	bound("<=", s.rest.Until)
-	return fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", quoteAll(s.table.decoder.columns), s.table.name, conditions, key, s.rows), parameters
+	from := s.table.name.String()
+	if s.table.kind == "r" {
+		from = "ONLY " + from
+	} else if s.rest.Partitions != "" {
+		parameters = append(parameters, []byte(s.rest.Partitions))
+		conditions += fmt.Sprintf(" AND tableoid = ANY ($%d)", len(parameters))
+	}
+	return fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", quoteAll(s.table.decoder.columns), from, conditions, key, s.rows), parameters
 }
 
 func (s *rangeScan) readPage(ctx context.Context) (*fetched, error) {

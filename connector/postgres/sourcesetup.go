@@ -55,12 +55,34 @@ func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []spli
 		}
 	}
 	address := s.conn.address
-	defer time.AfterFunc(time.Second, func() { report.Failed(address, errOpenTransactions) }).Stop()
+	waiting := time.AfterFunc(time.Second, func() { report.Failed(address, errOpenTransactions) })
 	from, err := s.createSlot(ctx)
 	if err == nil {
 		err = s.awaitOpenTransactions(ctx)
 	}
+	if waiting.Stop(); err == nil {
+		err = s.conn.briefly(ctx, func(ctx context.Context) error { return s.recordPartitions(ctx, splits) })
+	}
 	return append(splits, split{Log: &logSplit{s.origin, logPosition{LSN: from}}}), err
+}
+
+// recordPartitions reads the catalog again, because the log omits the rows from before the slot was ready.
+func (s *setup) recordPartitions(ctx context.Context, ranges []split) error {
+	c, err := s.verifyCatalog(ctx, s.conn.connection, &s.origin)
+	partitions := map[string]string{}
+	for _, t := range c.tables {
+		var oids []string
+		for _, r := range t.schema.Relations {
+			oids = append(oids, fmt.Sprint(r.OID))
+		}
+		if t.kind == "p" {
+			partitions[t.schema.Name] = "{" + strings.Join(oids, ",") + "}"
+		}
+	}
+	for _, r := range ranges {
+		r.Range.Partitions = partitions[r.Range.Table]
+	}
+	return err
 }
 
 // check reports all problems together.

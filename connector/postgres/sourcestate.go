@@ -35,6 +35,9 @@ type keyRange struct {
 	// After is exclusive and Until inclusive. Each has the text of the key's columns, or is nil.
 	After []string `json:"after,omitempty"`
 	Until []string `json:"until,omitempty"`
+	// Partitions is an SQL array with the OIDs of a partitioned table and its partitions when the slot was
+	// ready. The range omits later partitions: the log has their rows, unless the rows were attached with them.
+	Partitions string `json:"partitions,omitempty"`
 }
 
 type logSplit struct {
