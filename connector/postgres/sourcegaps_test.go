@@ -82,8 +82,9 @@ func TestRealSlowSourceRefusesARestoredDisk(t *testing.T) {
 		must(t, exec.Command("sh", "-ec", script, "sh", server.dir+"/data", backup).Run())
 		server.restart(db)
 	}
-	f := newFollower(db).start().wantLoaded()
-	f.stop()
+	f := newFollower(db)
+	log := f.recordLog()
+	f.start().wantLoaded().stop()
 	offline(`cp -a "$1/." "$2/data"`)
 	f.start().apply("INSERT INTO items VALUES (20, 'undone')")
 	f.stop()
@@ -94,6 +95,20 @@ func TestRealSlowSourceRefusesARestoredDisk(t *testing.T) {
 		f.start().wantRefused("restored from a backup")
 	}
 	f.wantNewSnapshot("restored from a backup")
+	f.stop()
+	log.want(0, "has restarted")
+
+	f.settings.Snapshot, f.extend = 3, func(db *Database) { db.source.rangeBytes = 2048 }
+	log = f.recordLog(beforeRanges, afterRanges)
+	f.start()
+	log.inPause(func() {
+		offline(`rm -r "$2/data"; cp -a "$1/." "$2/data"`)
+		f.exec("INSERT INTO items VALUES (22, 'undone')")
+	})
+	log.inPause(func() { offline(`rm -r "$1"/*; cp -a "$2/data/." "$1/"`) })
+	f.rows()
+	f.stop()
+	log.want(1, "restored from a backup, rows may be wrong: start the job with -Dpostgres.snapshot=4")
 }
 
 func TestRealSourceRefusesATableThatACheckpointHasDropped(t *testing.T) {

@@ -77,6 +77,9 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		return err
 	}
 	if !at.Loaded {
+		if err := o.recordServerStart(ctx, queries.connection); err != nil {
+			return err
+		}
 		if s.loadEnd, err = queries.flushLog(ctx); err != nil {
 			return err
 		}

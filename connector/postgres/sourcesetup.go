@@ -38,7 +38,7 @@ type setup struct {
 
 // run returns the splits of the snapshot and of the log.
 func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []split, err error) {
-	s.origin.Generation = rand.Uint32()
+	s.origin.Generation, s.origin.ServerStart = rand.Uint32(), ""
 	for _, step := range []func(context.Context) error{s.check, s.publish} {
 		if err := s.conn.briefly(ctx, step); err != nil {
 			return nil, err
@@ -143,7 +143,7 @@ func (s *setup) identifyServer(ctx context.Context) error {
 	defer closePgConn(conn)
 	server, err := pglogrepl.IdentifySystem(ctx, conn)
 	s.origin.System, s.origin.Timeline = server.SystemID, server.Timeline
-	return err
+	return errors.Join(err, s.origin.recordServerStart(ctx, s.conn.connection))
 }
 
 // publish adds the missing tables to the publication. It removes no table, because copies of the job

@@ -57,6 +57,8 @@ type origin struct {
 	Publication        string        `json:"publication"`
 	PublicationVersion string        `json:"publicationVersion"`
 	Tables             []tableSchema `json:"tables"`
+	// ServerStart is the time at which the server that has answered the snapshot's queries was started.
+	ServerStart string `json:"serverStart,omitempty"`
 }
 
 // logPosition follows the transactions whose commit begins before LSN, and the first Changes changes of

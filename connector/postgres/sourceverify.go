@@ -29,6 +29,11 @@ func (o *origin) refuse(format string, args ...any) error {
 		cause, o.Snapshot+1)
 }
 
+// warn reports an event that the server does not tell apart from a harmful event, which is the condition.
+func (o *origin) warn(ctx context.Context, event, condition string) {
+	health.Logger(ctx).Warn(fmt.Sprintf("%s; if %s, rows may be wrong: start the job with -Dpostgres.snapshot=%d", event, condition, o.Snapshot+1))
+}
+
 // verifyCatalog compares the catalog with o, and records harmless changes in o.
 func (s *source) verifyCatalog(ctx context.Context, conn *connection, o *origin) (catalog, error) {
 	c, err := s.readCatalog(ctx, conn, o.Publication)
@@ -150,8 +155,7 @@ func (o *origin) verifyNewPartitions(ctx context.Context, conn *connection, old 
 func (o *origin) warnOfRewrittenPartition(ctx context.Context, old *tableSchema, t *describedTable) {
 	for _, r := range old.Relations {
 		if r.OID != t.oid && t.schema.relation(r.OID).File != r.File {
-			health.Logger(ctx).Warn(fmt.Sprintf("partition %s was rewritten, which is harmless after TRUNCATE or VACUUM FULL; "+
-				"if a partition has been unlogged, changes are missing: start the job with -Dpostgres.snapshot=%d", r.Name, o.Snapshot+1))
+			o.warn(ctx, "partition "+r.Name+" was rewritten, which is harmless after TRUNCATE or VACUUM FULL", "a partition has been unlogged")
 			return
 		}
 	}
@@ -202,6 +206,17 @@ func (o *origin) verifyServer(ctx context.Context, conn *pgconn.PgConn, at logPo
 	}
 	o.Timeline = server.Timeline
 	return nil
+}
+
+// recordServerStart warns of a restart during the load. Until the job has read the log up to the end of
+// the snapshot, no transaction shows whether the server still has the rows that its queries have returned.
+func (o *origin) recordServerStart(ctx context.Context, conn *connection) error {
+	before := o.ServerStart
+	err := conn.QueryRow(ctx, `SELECT pg_postmaster_start_time()::text`).Scan(&o.ServerStart)
+	if before != "" && before != o.ServerStart {
+		o.warn(ctx, "the server has restarted during the initial load, which is harmless by itself", "its files were restored from a backup")
+	}
+	return err
 }
 
 // timelineEnd returns the position at which a history leaves a timeline, or 0 if it lacks the timeline.
