@@ -61,6 +61,8 @@ type enumerator struct {
 	handOver  int64
 	slot      string
 	temporary bool
+	// mayHaveSlot is true if the restored state has the slot, or if the job has asked the server to create it.
+	mayHaveSlot bool
 	// admin owns a temporary slot until the reader has copied it. monitor reads the slot's gauges.
 	admin, monitor sourceConn
 }
@@ -111,7 +113,7 @@ func (e *enumerator) begin() error {
 	number := max(1, jobcontext.PostgresFrom(e.ctx.Context()).Snapshot)
 	hasSlot := e.log != nil && !e.log.Origin.Temporary
 	continues := hasSlot && number <= e.log.Origin.Snapshot
-	if hasSlot && e.log.Origin.Slot != e.slot {
+	if e.mayHaveSlot = hasSlot && e.log.Origin.Slot == e.slot; hasSlot && !e.mayHaveSlot {
 		e.ctx.Logger().Warn("the restored state belongs to another replication slot, which remains; if no job needs it, run: weir postgres-slots drop "+e.log.Origin.Slot, "slot", e.slot)
 	}
 	switch dry := connector.IsDryRun(e.ctx.Context()); {
@@ -143,7 +145,11 @@ func (e *enumerator) newSnapshot(number int) {
 		e.slot = temporarySlot(e.slot)
 	}
 	s.origin.Slot = e.slot
-	e.prepare("creating the replication slot", s.run)
+	e.prepare("creating the replication slot", func(ctx context.Context, report *connector.Retry) ([]split, error) {
+		splits, err := s.run(ctx, report)
+		e.mayHaveSlot = e.mayHaveSlot || s.requested
+		return splits, err
+	})
 }
 
 // prepare replaces the unassigned splits with the result of fn, and starts to assign them.
@@ -260,8 +266,8 @@ func (e *enumerator) OldestRetained(checkpoint int64) error {
 }
 
 func (e *enumerator) Close() error {
-	if e.ready && !e.temporary {
-		e.ctx.Logger().Warn("the server keeps its log for the replication slot until the job continues; if it never will, run: weir postgres-slots drop " + e.slot)
+	if (e.ready || e.mayHaveSlot) && !e.temporary {
+		e.ctx.Logger().Warn("the server keeps its log as long as the replication slot exists; if the job will never continue, run: weir postgres-slots drop " + e.slot)
 	}
 	e.admin.disconnect()
 	e.monitor.disconnect()

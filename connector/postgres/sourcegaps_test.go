@@ -146,3 +146,21 @@ func TestRealSourcePartitionsChangeDuringTheSnapshot(t *testing.T) {
 	log.inPause(func() { f.exec("ALTER TABLE items DETACH PARTITION guest") })
 	f.wantLoaded()
 }
+
+func TestRealSourceWarnsOfItsSlotIfItEndsBeforeReading(t *testing.T) {
+	const remedy = "weir postgres-slots drop"
+	f := newFollower(newDB(t, ""))
+	log := f.recordLog()
+	f.start().wantRefused("does not exist")
+	log.want(0, remedy)
+	f.exec(followedItems)
+	f.startWaiting()
+	f.kill()
+	f.exec("COMMIT")
+	log.want(1, remedy)
+	f.start().wantLoaded().stop()
+	f.exec("ALTER TABLE items ALTER id TYPE bigint")
+	log = f.recordLog()
+	f.start().wantRefused("was altered")
+	log.want(1, remedy)
+}

@@ -34,6 +34,8 @@ type setup struct {
 	catalog catalog
 	// replaces is true if the slot exists.
 	replaces bool
+	// requested is true once the server may have created the slot.
+	requested bool
 }
 
 // run returns the splits of the snapshot and of the log.
@@ -198,6 +200,7 @@ func (s *setup) createSlot(ctx context.Context) (from pglogrepl.LSN, err error) 
 	if s.version >= failoverSlotVersion && !s.origin.Temporary {
 		failover = ", failover => true"
 	}
+	s.requested = true
 	err = s.conn.QueryRow(ctx, `SELECT lsn::text FROM pg_create_logical_replication_slot($1, 'pgoutput', $2`+failover+`)`, s.origin.Slot, s.origin.Temporary).Scan(&from)
 	return from, err
 }
