@@ -58,6 +58,8 @@ func TestRealSourceFollowsPartitions(t *testing.T) {
 // SLOT stands for the name of the slot and the publication.
 func TestRealSourceRefusesToMissChanges(t *testing.T) {
 	const enum = "CREATE TYPE e AS ENUM ('a'); CREATE TABLE items (id int PRIMARY KEY, name e); INSERT INTO items VALUES (1, 'a'), (3, 'a')"
+	const composite = `CREATE TYPE e AS ENUM ('a'); CREATE TYPE c AS (n int, e e[]); CREATE TABLE items (id int PRIMARY KEY, name c);
+		ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items VALUES (1, '(1,{a})')`
 	for _, c := range []struct {
 		cause, setup, change string
 		stopped              bool
@@ -71,6 +73,9 @@ func TestRealSourceRefusesToMissChanges(t *testing.T) {
 		{`"name" was altered`, followedItems, "ALTER TABLE items ALTER name TYPE text USING upper(name)", false},
 		{`"id" was altered`, followedItems, "ALTER TABLE items ALTER id TYPE bigint; DELETE FROM items WHERE id = 1", false},
 		{"was renamed", enum, "ALTER TYPE e RENAME VALUE 'a' TO 'b'", false},
+		{"was renamed", enum, "ALTER TYPE e RENAME VALUE 'a' TO 'b'; ALTER TYPE e RENAME VALUE 'b' TO 'a'", true},
+		{"was renamed", composite, "ALTER TYPE e RENAME VALUE 'a' TO 'b'", false},
+		{"composite type", composite, "ALTER TYPE c DROP ATTRIBUTE n", false},
 		{"omits a value", followedItems + ";" + toastItem, "ALTER TABLE items REPLICA IDENTITY DEFAULT; UPDATE items SET other = 1; ALTER TABLE items REPLICA IDENTITY FULL", false},
 		{"low was truncated", partitionedItems, "TRUNCATE low", false},
 		{"low was dropped", partitionedItems, "DROP TABLE low", false},

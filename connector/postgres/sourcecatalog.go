@@ -14,16 +14,25 @@ type describedTable struct {
 	*table
 	schema  tableSchema
 	decoder *rowDecoder
+	enums   []enumColumn
 	// attached holds the partitions that may have had rows before they became partitions, or while they were unlogged.
 	attached []uint32
 	// identity is not nil if the log may lack keys or values, or if publishing breaks updates. The error has the remedy.
 	identity error
 }
 
+// typeLabels selects columnSchema.Labels for the type wanted.base and all types within it.
+const typeLabels = `WITH RECURSIVE part(oid) AS (SELECT wanted.base UNION
+		SELECT unnest(ARRAY[t.typbasetype, t.typelem] || array(SELECT atttypid FROM pg_attribute WHERE attrelid = t.typrelid)
+			|| array(SELECT rngsubtype FROM pg_range WHERE t.oid IN (rngtypid, rngmultitypid))) FROM part, LATERAL (SELECT * FROM pg_type WHERE oid = part.oid LIMIT 1) t)
+	SELECT e.oid || '.' || e.xmin || ':' || e.enumlabel FROM pg_enum e WHERE e.enumtypid = ANY (array(TABLE part))
+	UNION ALL SELECT t.oid || ':' || array(SELECT attnum FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0 AND NOT attisdropped ORDER BY 1)::text
+		FROM pg_type t WHERE t.oid = ANY (array(TABLE part)) AND t.typtype = 'c'`
+
 // VACUUM FULL can update the attribute of a column that has a default, so that column has the version
 // of its default, which ALTER COLUMN TYPE creates again.
 const sourceColumnsQuery = `SELECT a.attnum, a.atttypid, coalesce('default ' || d.oid, a.xmin::text),
-	array(SELECT e.oid || ':' || e.enumlabel FROM pg_enum e WHERE e.enumtypid = wanted.base),
+	array(` + typeLabels + `), (SELECT typtype = 'e' FROM pg_type WHERE oid = wanted.base),
 	a.attlen = -1, a.attgenerated <> '', has_column_privilege(a.attrelid, a.attnum, 'SELECT')
 	FROM unnest($2::text[], $3::oid[]) WITH ORDINALITY wanted(name, base, position)
 	JOIN pg_attribute a ON a.attrelid = $1::oid AND a.attname = wanted.name
@@ -90,11 +99,14 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *connection) 
 		names, bases = append(names, f.column.name), append(bases, base.oid)
 	}
 	var c columnSchema
-	var variable, generated, readable bool
+	var enum, variable, generated, readable bool
 	rows, _ := conn.Query(ctx, sourceColumnsQuery, d.oid, names, bases)
-	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.Labels, &variable, &generated, &readable}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.Labels, &enum, &variable, &generated, &readable}, func() error {
 		f := d.decoder.fields[len(d.schema.Columns)]
 		c.Field, c.Name, c.Members = f.name, f.column.name, f.members()
+		if enum {
+			d.enums = append(d.enums, newEnumColumn(&f, &c))
+		}
 		switch d.schema.Columns = append(d.schema.Columns, c); {
 		case generated:
 			return fatalf(`column %q of table %s is generated, so the log omits it; compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.name)

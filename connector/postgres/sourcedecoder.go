@@ -21,7 +21,9 @@ type logDecoder struct {
 	catalog catalog
 	// findTable returns nil for a relation that the job does not read. It may replace catalog.
 	findTable func(relation uint32, name string) (*describedTable, error)
-	relations map[uint32]*logRelation
+	// checkCatalog replaces catalog.
+	checkCatalog func() error
+	relations    map[uint32]*logRelation
 	// at is the position of the last mark.
 	at logPosition
 	// repeating is true until the server has sent the transaction at.Last again. A server whose files were
@@ -226,10 +228,11 @@ func (d *logDecoder) decodeChange(kind pglogrepl.MessageType, in *messageReader)
 	case deletes || old != nil && !slices.EqualFunc(old[:key], r.row[:key], bytes.Equal):
 		rows.add(d.batch, tables.Delete, 0, old)
 	}
-	if !deletes {
-		rows.add(d.batch, tables.Set, d.origin.Generation, r.row)
+	if deletes {
+		return nil
 	}
-	return nil
+	rows.add(d.batch, tables.Set, d.origin.Generation, r.row)
+	return d.verifyLabels(r)
 }
 
 func (d *logDecoder) decodeTruncate(in *messageReader) error {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"os/exec"
 	"testing"
+	"time"
 
 	tables "github.com/weirstream/weir/table"
 )
@@ -163,4 +164,29 @@ func TestRealSourceWarnsOfItsSlotIfItEndsBeforeReading(t *testing.T) {
 	log = f.recordLog()
 	f.start().wantRefused("was altered")
 	log.want(1, remedy)
+}
+
+func TestRealSourceNoticesNewEnumValuesThatWereRenamed(t *testing.T) {
+	for _, c := range []struct{ typ, kept, renamed string }{{"e", "a: b", "old"}, {"e[]", `{{"a: b"},{NULL}}`, "{NULL,old}"}} {
+		t.Run(c.typ, func(t *testing.T) {
+			t.Parallel()
+			f := newFollower(newDB(t, "CREATE TYPE e AS ENUM (); CREATE TABLE items (id int PRIMARY KEY, name "+c.typ+"); ALTER TABLE items REPLICA IDENTITY FULL"))
+			f.extend = func(db *Database) { db.source.catalogPeriod = time.Hour }
+			log := f.recordLog()
+			f.start().wantLoaded().apply("ALTER TYPE e ADD VALUE 'a: b'", "INSERT INTO items VALUES (1, '"+c.kept+"')")
+			addUseRename := func(label string) {
+				f.stop()
+				f.exec("ALTER TYPE e ADD VALUE 'old'")
+				f.exec("UPDATE items SET name = '" + c.renamed + "'; ALTER TYPE e RENAME VALUE 'old' TO '" + label + "'")
+			}
+			addUseRename("new")
+			f.start().wantNewSnapshot("its enum was renamed")
+			addUseRename("newer")
+			log.want(0, "has new values")
+			f.exec("ALTER TYPE e ADD VALUE 'old'")
+			f.start().rows()
+			f.stop()
+			log.want(1, "has new values")
+		})
+	}
 }

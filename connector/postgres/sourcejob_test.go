@@ -137,7 +137,7 @@ func (f *follower) rows() (rows []string) {
 	return rows
 }
 
-const itemRows = "SELECT id || ' ' || name FROM items ORDER BY id"
+const itemRows = "SELECT id || ' ' || name::text FROM items ORDER BY id"
 
 // wantLoaded checks that the first answers of the job equal the table.
 func (f *follower) wantLoaded() *follower {

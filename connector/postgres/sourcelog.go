@@ -154,6 +154,7 @@ func (s *logStream) findTable(ctx context.Context, relation uint32, name string)
 // read returns only with an error.
 func (s *logStream) read(ctx context.Context) error {
 	s.decoder.findTable = func(relation uint32, name string) (*describedTable, error) { return s.findTable(ctx, relation, name) }
+	s.decoder.checkCatalog = func() error { return s.reader.conn.briefly(ctx, s.checkCatalog) }
 	s.decoder.mark()
 	s.lastHeard = time.Now()
 	// A context that can end would be watched again for each message.

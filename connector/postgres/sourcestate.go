@@ -96,7 +96,7 @@ type columnSchema struct {
 	Type   uint32 `json:"type"`
 	// Version changes with ALTER COLUMN TYPE, but not with VACUUM FULL or TRUNCATE.
 	Version string `json:"version"`
-	// Labels has OID:LABEL for each value of an enum.
+	// Labels has OID.XMIN:LABEL for each value of an enum, and OID:{ATTNUM,…} for each composite type, at any depth.
 	Labels []string `json:"labels,omitempty"`
 	// Members has the path of each nested field that a JSON document fills.
 	Members []string `json:"members,omitempty"`

@@ -55,6 +55,7 @@ func (s *source) verifyCatalog(ctx context.Context, conn *connection, o *origin)
 			return c, err
 		}
 		o.warnOfRewrittenPartition(ctx, &o.Tables[i], t)
+		o.warnOfReusedNames(ctx, &o.Tables[i], t)
 		if t.identity != nil { // The job fails only when a change really lacks a value.
 			health.WarnOnce(ctx, t.identity.Error())
 		}
@@ -92,6 +93,10 @@ func (t *tableSchema) relation(oid uint32) *relationSchema {
 	return nil
 }
 
+func (c *columnSchema) hasSameNames(other columnSchema) bool {
+	return c.Field == other.Field && c.Name == other.Name
+}
+
 // difference describes a change that invalidates the stored rows, or returns "".
 func (t *tableSchema) difference(now *tableSchema) string {
 	if t.Membership != now.Membership {
@@ -110,7 +115,7 @@ func (t *tableSchema) difference(now *tableSchema) string {
 		rekeyed = rekeyed || r.KeyConstraint != old.KeyConstraint && r.KeyFile != old.KeyFile
 	}
 	for _, c := range now.Columns {
-		i := slices.IndexFunc(t.Columns, func(old columnSchema) bool { return old.Field == c.Field && old.Name == c.Name })
+		i := slices.IndexFunc(t.Columns, c.hasSameNames)
 		if i < 0 {
 			return fmt.Sprintf("the stored rows were read without column %q in %s", c.Name, c.Field)
 		}
@@ -120,7 +125,7 @@ func (t *tableSchema) difference(now *tableSchema) string {
 		case old.Type != c.Type || rewritten && old.Version != c.Version:
 			return fmt.Sprintf("column %q was altered", c.Name)
 		case slices.ContainsFunc(old.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
-			return fmt.Sprintf("a value of the enum of column %q was renamed", c.Name)
+			return fmt.Sprintf("a value of the enum of column %q was renamed, or its composite type was altered", c.Name)
 		}
 		for _, member := range c.Members {
 			if !slices.Contains(t.Columns[i].Members, member) {
@@ -157,6 +162,18 @@ func (o *origin) warnOfRewrittenPartition(ctx context.Context, old *tableSchema,
 		if r.OID != t.oid && t.schema.relation(r.OID).File != r.File {
 			o.warn(ctx, "partition "+r.Name+" was rewritten, which is harmless after TRUNCATE or VACUUM FULL", "a partition has been unlogged")
 			return
+		}
+	}
+}
+
+// warnOfReusedNames covers names that may have had another meaning between two checks.
+func (o *origin) warnOfReusedNames(ctx context.Context, old *tableSchema, t *describedTable) {
+	for i, c := range t.schema.Columns {
+		before := old.Columns[slices.IndexFunc(old.Columns, c.hasSameNames)]
+		// verifyLabels misses nested enums, and a new value that has taken the label of another new value.
+		verified := slices.ContainsFunc(t.enums, func(e enumColumn) bool { return e.place == t.decoder.fields[i].place })
+		if added := len(c.Labels) - len(before.Labels); added > 1 || added == 1 && !verified {
+			o.warn(ctx, fmt.Sprintf("the enum of column %q of table %s has new values, which is harmless by itself", c.Name, t.name), "a new value was also renamed")
 		}
 	}
 }
