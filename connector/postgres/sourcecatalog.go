@@ -32,6 +32,7 @@ const typeLabels = `WITH RECURSIVE part(oid) AS (SELECT wanted.base UNION
 // VACUUM FULL can update the attribute of a column that has a default, so that column has the version
 // of its default, which ALTER COLUMN TYPE creates again.
 const sourceColumnsQuery = `SELECT a.attnum, a.atttypid, coalesce('default ' || d.oid, a.xmin::text),
+	a.xmin || '.' || (SELECT xmin FROM pg_type WHERE oid = (SELECT reltype FROM pg_class WHERE oid = $1::oid)),
 	array(` + typeLabels + `), (SELECT typtype = 'e' FROM pg_type WHERE oid = wanted.base),
 	a.attlen = -1, a.attgenerated <> '', has_column_privilege(a.attrelid, a.attnum, 'SELECT')
 	FROM unnest($2::text[], $3::oid[]) WITH ORDINALITY wanted(name, base, position)
@@ -101,7 +102,7 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *connection) 
 	var c columnSchema
 	var enum, variable, generated, readable bool
 	rows, _ := conn.Query(ctx, sourceColumnsQuery, d.oid, names, bases)
-	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.Labels, &enum, &variable, &generated, &readable}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.NameVersion, &c.Labels, &enum, &variable, &generated, &readable}, func() error {
 		f := d.decoder.fields[len(d.schema.Columns)]
 		c.Field, c.Name, c.Members = f.name, f.column.name, f.members()
 		if enum {

@@ -190,3 +190,25 @@ func TestRealSourceNoticesNewEnumValuesThatWereRenamed(t *testing.T) {
 		})
 	}
 }
+
+func TestRealSourceWarnsOfChangesThatWereUndone(t *testing.T) {
+	f := newFollower(newDB(t, partitionedItems+"; ALTER TABLE items ALTER name SET DEFAULT ''"))
+	f.start().wantLoaded().stop()
+	for _, c := range []struct {
+		warnings int
+		change   string
+	}{
+		{0, "ALTER TABLE items ADD more int; CREATE INDEX ON items (name); ANALYZE items; CREATE TABLE last PARTITION OF items FOR VALUES FROM (30) TO (40)"},
+		{1, `ALTER TABLE items RENAME name TO old; ALTER TABLE items ADD name varchar(50); UPDATE items SET name = 'undone';
+			ALTER TABLE items DROP name; ALTER TABLE items RENAME old TO name`},
+		{1, "ALTER TABLE items RENAME TO old; ALTER TABLE old RENAME TO items"},
+		{1, `BEGIN; CREATE TABLE next PARTITION OF items DEFAULT; INSERT INTO items VALUES (25, 'undone'); COMMIT;
+			ALTER TABLE items DETACH PARTITION next; TRUNCATE next; ALTER TABLE items ATTACH PARTITION next DEFAULT`},
+	} {
+		log := f.recordLog()
+		f.exec(c.change)
+		f.start().rows()
+		f.stop()
+		log.want(c.warnings, "rows may be wrong")
+	}
+}

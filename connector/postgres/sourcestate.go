@@ -96,6 +96,8 @@ type columnSchema struct {
 	Type   uint32 `json:"type"`
 	// Version changes with ALTER COLUMN TYPE, but not with VACUUM FULL or TRUNCATE.
 	Version string `json:"version"`
+	// NameVersion changes when the column or its table is renamed, and with some harmless statements.
+	NameVersion string `json:"nameVersion,omitempty"`
 	// Labels has OID.XMIN:LABEL for each value of an enum, and OID:{ATTNUM,…} for each composite type, at any depth.
 	Labels []string `json:"labels,omitempty"`
 	// Members has the path of each nested field that a JSON document fills.

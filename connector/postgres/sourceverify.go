@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -156,11 +157,12 @@ func (o *origin) verifyNewPartitions(ctx context.Context, conn *connection, old 
 }
 
 // warnOfRewrittenPartition covers SET UNLOGGED followed by SET LOGGED, which the server allows for the
-// partitions of a published table. The catalog does not tell that apart from harmless statements.
+// partitions of a published table, and a new partition that was truncated while it was detached.
 func (o *origin) warnOfRewrittenPartition(ctx context.Context, old *tableSchema, t *describedTable) {
-	for _, r := range old.Relations {
-		if r.OID != t.oid && t.schema.relation(r.OID).File != r.File {
-			o.warn(ctx, "partition "+r.Name+" was rewritten, which is harmless after TRUNCATE or VACUUM FULL", "a partition has been unlogged")
+	for _, r := range t.schema.Relations {
+		before := cmp.Or(old.relation(r.OID), &relationSchema{File: r.OID}) // The first file has the number of its relation.
+		if r.OID != t.oid && r.File != 0 && r.File != before.File {
+			o.warn(ctx, "partition "+r.Name+" was rewritten, which is harmless after TRUNCATE or VACUUM FULL", "a partition has been unlogged or detached")
 			return
 		}
 	}
@@ -168,13 +170,18 @@ func (o *origin) warnOfRewrittenPartition(ctx context.Context, old *tableSchema,
 
 // warnOfReusedNames covers names that may have had another meaning between two checks.
 func (o *origin) warnOfReusedNames(ctx context.Context, old *tableSchema, t *describedTable) {
+	var altered bool
 	for i, c := range t.schema.Columns {
 		before := old.Columns[slices.IndexFunc(old.Columns, c.hasSameNames)]
+		altered = altered || before.NameVersion != c.NameVersion
 		// verifyLabels misses nested enums, and a new value that has taken the label of another new value.
 		verified := slices.ContainsFunc(t.enums, func(e enumColumn) bool { return e.place == t.decoder.fields[i].place })
 		if added := len(c.Labels) - len(before.Labels); added > 1 || added == 1 && !verified {
 			o.warn(ctx, fmt.Sprintf("the enum of column %q of table %s has new values, which is harmless by itself", c.Name, t.name), "a new value was also renamed")
 		}
+	}
+	if altered {
+		o.warn(ctx, fmt.Sprintf("table %s was altered, and still has the columns that the job reads", t.name), "another column or table has had one of their names in the meantime")
 	}
 }
 
