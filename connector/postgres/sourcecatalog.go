@@ -104,7 +104,7 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *connection) 
 	rows, _ := conn.Query(ctx, sourceColumnsQuery, d.oid, names, bases)
 	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.NameVersion, &c.Labels, &enum, &variable, &generated, &readable}, func() error {
 		f := d.decoder.fields[len(d.schema.Columns)]
-		c.Field, c.Name, c.Members = f.name, f.column.name, f.members()
+		c.Field, c.Name, c.Members, c.Conversions = f.name, f.column.name, f.members(), f.conversions()
 		if enum {
 			d.enums = append(d.enums, newEnumColumn(&f, &c))
 		}

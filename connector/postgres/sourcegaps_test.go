@@ -73,6 +73,23 @@ func TestRealSourceRefusesNewFieldsOfADocument(t *testing.T) {
 	f.start().wantNewSnapshot("without Value.Doc.B")
 }
 
+func TestRealSourceRefusesRoundedValuesInAWiderField(t *testing.T) {
+	f := newFollower(newDB(t, followedItems+"; CREATE TABLE prices (id int PRIMARY KEY, n int, price float8); INSERT INTO prices VALUES (1, 1, 0.1)"))
+	f.extend = servePrices[int32, float32]
+	f.start().wantLoaded().stop()
+	f.extend = servePrices[*int64, float32]
+	f.start().wantLoaded().stop()
+	f.extend = servePrices[*int64, float64]
+	f.start().wantNewSnapshot("Value.Price as float32, not as float64")
+}
+
+func servePrices[N, P any](db *Database) {
+	tables.Serve(Table[int, struct {
+		N     N
+		Price P
+	}](db, "prices"), "prices", nil)
+}
+
 // A copy of the server's files has the slot, the system identifier and the timeline of the original.
 func TestRealSlowSourceRefusesARestoredDisk(t *testing.T) {
 	const advance = "SELECT pg_logical_emit_message(true, 'test', repeat('x', 1000000))"

@@ -87,22 +87,58 @@ func newRowDecoder(declared *sourceTable, t *table) (*rowDecoder, error) {
 	return d, nil
 }
 
-// members returns the paths of the nested fields if the column has JSON, whose other members are dropped.
-func (f *fieldDecoder) members() []string {
-	if oid := cmp.Or(f.column.typ.element, &f.column.typ).oid; oid != pgtype.JSONOID && oid != pgtype.JSONBOID {
-		return nil
-	}
-	return memberPaths(f.typ, f.name, nil)
+func (f *fieldDecoder) hasJSON() bool {
+	oid := cmp.Or(f.column.typ.element, &f.column.typ).oid
+	return oid == pgtype.JSONOID || oid == pgtype.JSONBOID
 }
 
-// memberPaths does not enter the types in outer again.
-func memberPaths(t reflect.Type, path string, outer []reflect.Type) (paths []string) {
-	if slices.Contains(outer, t) {
+// members returns the paths of the nested fields if the column has JSON, whose other members are dropped.
+func (f *fieldDecoder) members() []string {
+	if !f.hasJSON() {
 		return nil
+	}
+	return memberPaths(f.typ, f.name)
+}
+
+func memberPaths(t reflect.Type, root string) (paths []string) {
+	visitTypes(t, root, nil, func(path string, _ reflect.Type) {
+		if path != root {
+			paths = append(paths, path)
+		}
+	})
+	return slices.Compact(paths)
+}
+
+// conversions returns columnSchema.Conversions. It omits the size of an integer and a pointer that only
+// admits NULL, because neither changes a value that was read without an error.
+func (f *fieldDecoder) conversions() map[string]string {
+	all := map[string]string{}
+	visitTypes(f.typ, f.name, nil, func(path string, t reflect.Type) {
+		word := t.Kind().String()
+		switch {
+		case implements(t, scannerType) || implements(t, textUnmarshalerType) || f.hasJSON() && implements(t, jsonUnmarshalerType):
+			word = t.String()
+		case t.Kind() >= reflect.Int && t.Kind() <= reflect.Uint64:
+			word = "integer"
+		case t.Kind() == reflect.Pointer && (len(all) == 0 || !f.hasJSON()): // Within a document, every type takes null.
+			if e := t.Elem(); e.Kind() != reflect.Slice && e.Kind() != reflect.Map && !implements(e, scannerType) {
+				return
+			}
+		}
+		all[path] = strings.TrimSpace(all[path] + " " + word)
+	})
+	return all
+}
+
+// visitTypes visits t and the types within it. An element has the path of its container. The named
+// types in outer are not entered again.
+func visitTypes(t reflect.Type, path string, outer []reflect.Type, visit func(string, reflect.Type)) {
+	if visit(path, t); t.Name() != "" && slices.Contains(outer, t) {
+		return
 	}
 	switch outer = append(outer, t); t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-		return memberPaths(t.Elem(), path, outer)
+		visitTypes(t.Elem(), path, outer, visit)
 	case reflect.Struct:
 		for f := range t.Fields() {
 			if tag := f.Tag.Get("json"); tag != "-" && (f.IsExported() || f.Anonymous) {
@@ -110,11 +146,10 @@ func memberPaths(t reflect.Type, path string, outer []reflect.Type) (paths []str
 				if name, _, _ := strings.Cut(tag, ","); name != "" {
 					member += "(" + name + ")"
 				}
-				paths = append(append(paths, member), memberPaths(f.Type, member, outer)...)
+				visitTypes(f.Type, member, outer, visit)
 			}
 		}
 	}
-	return paths
 }
 
 // add appends an edit to a batch. row has the text of each column, and is nil for an edit of all rows. A

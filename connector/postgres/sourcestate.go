@@ -102,6 +102,8 @@ type columnSchema struct {
 	Labels []string `json:"labels,omitempty"`
 	// Members has the path of each nested field that a JSON document fills.
 	Members []string `json:"members,omitempty"`
+	// Conversions describes the Go type of the field and of each nested field, by path.
+	Conversions map[string]string `json:"conversions,omitempty"`
 }
 
 type relationSchema struct {

@@ -1,6 +1,9 @@
 package postgres
 
 import (
+	"database/sql"
+	"net"
+	"reflect"
 	"testing"
 	"time"
 	"unsafe"
@@ -30,4 +33,36 @@ func FuzzTimestamp(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestChangedTypesOfFields(t *testing.T) {
+	type renamed string
+	type tree struct{ Next *tree }
+	for _, c := range []struct {
+		oid      uint32
+		old, now any
+		refused  bool
+	}{
+		{pgtype.Int8OID, int32(0), new(int64), false},
+		{pgtype.Int8ArrayOID, []int32{}, []*int64{}, false},
+		{pgtype.TextOID, "", renamed(""), false},
+		{pgtype.DateOID, time.Time{}, new(time.Time), false},
+		{pgtype.JSONBOID, tree{}, new(tree), false},
+		{pgtype.JSONBOID, struct{ A, B int32 }{}, struct{ A int64 }{}, false},
+		{pgtype.Float8ArrayOID, []float32{}, []float64{}, true},
+		{pgtype.TextOID, []byte{}, "", true},
+		{pgtype.TextOID, []byte{}, new([]byte), true},
+		{pgtype.TextOID, []byte{}, net.IP{}, true},
+		{pgtype.Int8OID, sql.NullInt32{}, sql.NullInt64{}, true},
+		{pgtype.JSONBOID, struct{ A int }{}, struct{ A *int }{}, true},
+		{pgtype.JSONBOID, struct{ A float32 }{}, struct{ A float64 }{}, true},
+	} {
+		schema := func(v any) *tableSchema {
+			f := fieldDecoder{name: "Value.F", typ: reflect.TypeOf(v), column: column{typ: sqlType{oid: c.oid}}}
+			return &tableSchema{Columns: []columnSchema{{Members: f.members(), Conversions: f.conversions()}}}
+		}
+		if got := schema(c.old).difference(schema(c.now)); (got != "") != c.refused {
+			t.Errorf("from %T to %T, the difference is %q", c.old, c.now, got)
+		}
+	}
 }

@@ -75,7 +75,7 @@ func (s *source) declaredPart(stored []tableSchema) (part []tableSchema) {
 		var paths []string
 		prefix := declared.value.Name + "."
 		for _, f := range declared.fields.fields {
-			paths = append(append(paths, prefix+f.goName), memberPaths(f.typ, prefix+f.goName, nil)...)
+			paths = append(append(paths, prefix+f.goName), memberPaths(f.typ, prefix+f.goName)...)
 		}
 		removed := func(path string) bool { return strings.HasPrefix(path, prefix) && !slices.Contains(paths, path) }
 		t.Columns = slices.DeleteFunc(slices.Clone(t.Columns), func(c columnSchema) bool { return removed(c.Field) })
@@ -131,6 +131,11 @@ func (t *tableSchema) difference(now *tableSchema) string {
 		for _, member := range c.Members {
 			if !slices.Contains(t.Columns[i].Members, member) {
 				return "the stored rows were read without " + member
+			}
+		}
+		for path, conversion := range c.Conversions {
+			if old, known := t.Columns[i].Conversions[path]; known && old != conversion {
+				return fmt.Sprintf("the stored rows were read with %s as %s, not as %s", path, old, conversion)
 			}
 		}
 	}
