@@ -229,3 +229,20 @@ func TestRealSourceWarnsOfChangesThatWereUndone(t *testing.T) {
 		log.want(c.warnings, "rows may be wrong")
 	}
 }
+
+func TestRealSourceWarnsOfAPartitionThatWasEmptiedWhileDetached(t *testing.T) {
+	f := newFollower(newDB(t, partitionedItems))
+	log := f.recordLog()
+	f.start().wantLoaded().stop()
+	f.exec("CREATE TABLE unused (LIKE items); CREATE TABLE next PARTITION OF items DEFAULT; INSERT INTO items VALUES (25, 'undone')")
+	f.exec("ALTER TABLE items DETACH PARTITION next; DELETE FROM next")
+	await(t, "an empty file", func() bool {
+		f.exec("VACUUM ANALYZE next, unused")
+		return f.texts("SELECT pg_relation_size('next')::text")[0] == "0"
+	})
+	f.exec("ALTER TABLE items ATTACH PARTITION next DEFAULT; ALTER TABLE items ATTACH PARTITION unused FOR VALUES FROM (30) TO (40)")
+	f.start().rows()
+	f.stop()
+	log.want(1, "next is empty, but has had rows")
+	log.want(1, "rows may be wrong")
+}

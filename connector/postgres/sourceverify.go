@@ -150,12 +150,17 @@ func (o *origin) verifyNewPartitions(ctx context.Context, conn *connection, old 
 		if old.relation(oid) != nil {
 			continue
 		}
-		var filled bool
-		if err := conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_partition_tree($1::oid) WHERE pg_relation_size(relid) > 0)`, oid).Scan(&filled); err != nil {
+		var filled, emptied bool // The free space map remains when VACUUM has removed all pages.
+		err := conn.QueryRow(ctx, `SELECT coalesce(sum(pg_relation_size(relid)), 0) > 0, coalesce(sum(pg_relation_size(relid, 'fsm')), 0) > 0
+			FROM pg_partition_tree($1::oid)`, oid).Scan(&filled, &emptied)
+		if err != nil {
 			return err
 		}
 		if filled {
 			return o.refuse("table %s: partition %s was attached or rewritten, and is not empty", t.name, t.schema.relation(oid).Name)
+		}
+		if emptied {
+			o.warn(ctx, "the new partition "+t.schema.relation(oid).Name+" is empty, but has had rows", "it has been detached from "+t.name.String())
 		}
 	}
 	return nil
