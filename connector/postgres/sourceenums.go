@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -26,6 +27,28 @@ func newEnumColumn(f *fieldDecoder, c *columnSchema) enumColumn {
 		e.arrays = pgtype.NewMap()
 	}
 	return e
+}
+
+// keepsLabels reports whether now has all entries of old; both are columnSchema.Labels. ADD VALUE BEFORE
+// can renumber the other values of an enum, so their versions count only if no value is new.
+func keepsLabels(old, now []string) bool {
+	if len(now) > len(old) {
+		old, now = withoutVersions(old), withoutVersions(now)
+	}
+	return countMissing(old, now) == 0
+}
+
+func withoutVersions(entries []string) (plain []string) {
+	for _, entry := range entries {
+		id, label, _ := strings.Cut(entry, ":")
+		oid, _, _ := strings.Cut(id, ".")
+		plain = append(plain, oid+":"+label)
+	}
+	return plain
+}
+
+func countMissing(entries, from []string) int {
+	return len(slices.DeleteFunc(slices.Clone(entries), func(entry string) bool { return slices.Contains(from, entry) }))
 }
 
 // knows reports whether the catalog has had all labels in the text of a value.

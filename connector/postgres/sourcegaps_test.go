@@ -5,6 +5,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"testing"
 	"time"
@@ -206,6 +207,20 @@ func TestRealSourceNoticesNewEnumValuesThatWereRenamed(t *testing.T) {
 			log.want(1, "has new values")
 		})
 	}
+}
+
+// The server renumbers an enum when no float4 is left between the positions of two values.
+func TestRealSourceFollowsARenumberedEnum(t *testing.T) {
+	f := newFollower(newDB(t, "CREATE TYPE e AS ENUM ('a', 'other'); CREATE TABLE items (id int PRIMARY KEY, name e)"))
+	log := f.recordLog()
+	f.start().wantLoaded()
+	for i := range 25 {
+		f.apply(fmt.Sprintf("ALTER TYPE e ADD VALUE '%d' BEFORE 'other'", i), fmt.Sprintf("INSERT INTO items VALUES (%d, '%[1]d')", i))
+	}
+	f.stop()
+	log.want(1, "has new values")
+	f.exec("ALTER TYPE e ADD VALUE 'new'; ALTER TYPE e RENAME VALUE '0' TO 'zero'")
+	f.start().wantNewSnapshot("was renamed")
 }
 
 func TestRealSourceWarnsOfChangesThatWereUndone(t *testing.T) {

@@ -125,7 +125,7 @@ func (t *tableSchema) difference(now *tableSchema) string {
 			return fmt.Sprintf("column %q was replaced", c.Name)
 		case old.Type != c.Type || rewritten && old.Version != c.Version:
 			return fmt.Sprintf("column %q was altered", c.Name)
-		case slices.ContainsFunc(old.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
+		case !keepsLabels(old.Labels, c.Labels):
 			return fmt.Sprintf("a value of the enum of column %q was renamed, or its composite type was altered", c.Name)
 		}
 		for _, member := range c.Members {
@@ -185,9 +185,10 @@ func (o *origin) warnOfReusedNames(ctx context.Context, old *tableSchema, t *des
 		before := old.Columns[slices.IndexFunc(old.Columns, c.hasSameNames)]
 		altered = altered || before.NameVersion != c.NameVersion
 		// verifyLabels misses nested enums, and a new value that has taken the label of another new value.
+		// A renumbered value counts as added, because it looks the same as a value that was renamed and renamed back.
 		verified := slices.ContainsFunc(t.enums, func(e enumColumn) bool { return e.place == t.decoder.fields[i].place })
-		if added := len(c.Labels) - len(before.Labels); added > 1 || added == 1 && !verified {
-			o.warn(ctx, fmt.Sprintf("the enum of column %q of table %s has new values, which is harmless by itself", c.Name, t.name), "a new value was also renamed")
+		if added := countMissing(c.Labels, before.Labels); added > 1 || added == 1 && !verified {
+			o.warn(ctx, fmt.Sprintf("the enum of column %q of table %s has new values, which is harmless by itself", c.Name, t.name), "a value was also renamed")
 		}
 	}
 	if altered {
