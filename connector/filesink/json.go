@@ -2,6 +2,7 @@ package filesink
 
 import (
 	"bytes"
+	"encoding/json"
 	"reflect"
 	"unicode/utf8"
 
@@ -24,8 +25,8 @@ func JSONLines[T any]() Format[T] {
 		if err != nil {
 			return nil, err
 		}
-		// The escape is legitimate if the record itself contains it, for example in a json.RawMessage.
-		if bytes.Contains(extended[len(dst):], replacement) && jsonloss.HasInvalidString(reflect.ValueOf(record)) {
+		// U+FFFD is legitimate if the record itself contains it, for example in a json.RawMessage.
+		if hasReplacement(extended[len(dst):]) && jsonloss.HasInvalidString(reflect.ValueOf(record)) {
 			return nil, errInvalidUTF8
 		}
 		if dynamic {
@@ -57,10 +58,20 @@ func JSONLines[T any]() Format[T] {
 	return f
 }
 
-// replacement is what the JSON encoders write in place of a byte that is not valid UTF-8.
-var replacement = []byte(`\ufffd`)
+// standardReplacement is what encoding/json writes in place of a byte that is not valid UTF-8: the
+// escape of U+FFFD until Go 1.26, and the character itself since Go 1.27.
+var standardReplacement = func() []byte {
+	quoted, _ := json.Marshal("\xff") // Every string can be encoded.
+	return bytes.Trim(quoted, `"`)
+}()
+
+// hasReplacement reports whether an encoder of codec.JSON may have replaced an invalid byte. Unlike
+// jsonloss.HasReplacement, it ignores a character that only the user's marshaler can have written.
+func hasReplacement(data []byte) bool {
+	return bytes.Contains(data, []byte(`\ufffd`)) || bytes.Contains(data, standardReplacement)
+}
 
 // plainJSONLines reports whether the encoding of n records needs no check of each record.
 func plainJSONLines(lines []byte, n int) bool {
-	return bytes.Count(lines, []byte{'\n'}) == n && utf8.Valid(lines) && !bytes.Contains(lines, replacement)
+	return bytes.Count(lines, []byte{'\n'}) == n && utf8.Valid(lines) && !hasReplacement(lines)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/types/known/durationpb"
@@ -43,7 +44,8 @@ func TestLineKeepsAllContent(t *testing.T) {
 			r.EventTime = connector.NoTimestamp
 		}
 		want = `{"version":1,"job":"j","operator":"parse","error":"bad",` + want + "}"
-		if got, err := encodeLine("j", r); got != want || err != nil {
+		// Since Go 1.27, encoding/json does not escape the replacement of an invalid byte.
+		if got, err := encodeLine("j", r); strings.ReplaceAll(got, "\ufffd", `\ufffd`) != want || err != nil {
 			t.Errorf("got  %s, %v\nwant %s", got, err, want)
 		}
 	}
