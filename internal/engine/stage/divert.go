@@ -65,7 +65,8 @@ func (c *Context) Diverts() bool { return c.failureOutputs != nil }
 
 // Try calls f, which runs user code for the current record or timer. If the operator diverts and the user
 // code fails, Try diverts the record and returns nil. The operator must be able to continue after a panic
-// of f.
+// of f. If the user code has recovered a failure of the engine, Try returns that failure, because the
+// operator's state may no longer be accessible.
 func (c *Context) Try(f func() error) error { return c.try(f, c.Divert) }
 
 func (c *Context) try(f func() error, divert func(BadRecord) error) (err error) {
@@ -74,6 +75,9 @@ func (c *Context) try(f func() error, divert func(BadRecord) error) (err error) 
 		err = c.callOrDivert(f, divert)
 	} else {
 		err = f()
+	}
+	if err == nil {
+		err = c.Aborted()
 	}
 	c.Current.InTry = outer || err != nil
 	return err
