@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -179,23 +180,23 @@ func TestChainPrefetchesDeltas(t *testing.T) {
 	files := putChain(t, blobs, sampleChain()...)
 	c, err := OpenChain(t.Context(), blobs, "", files, anyGroup)
 	check(t, err)
-	opened := blobs.reads
+	opened := blobs.reads.Load()
 	for _, g := range c.Groups() {
 		_, err := c.ReadOperator(t.Context(), g, "op")
 		check(t, err)
 	}
-	if n := blobs.reads - opened; n != 2 {
+	if n := blobs.reads.Load() - opened; n != 2 {
 		t.Errorf("%d reads for 4 key groups, want only the 2 necessary reads of the base file", n)
 	}
 }
 
 type counting struct {
 	storage.Blobs
-	reads int
+	reads atomic.Int64
 }
 
 func (c *counting) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
-	c.reads++
+	c.reads.Add(1)
 	return c.Blobs.GetRange(ctx, name, off, n)
 }
 

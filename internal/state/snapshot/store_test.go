@@ -9,6 +9,7 @@ import (
 	"path"
 	"reflect"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -408,11 +409,14 @@ func hex32(v uint32) string {
 // widest records the longest range that is read of a blob.
 type widest struct {
 	storage.Blobs
+	mu    sync.Mutex
 	bytes int64
 }
 
 func (w *widest) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
+	w.mu.Lock()
 	w.bytes = max(w.bytes, n)
+	w.mu.Unlock()
 	return w.Blobs.GetRange(ctx, name, off, n)
 }
 
