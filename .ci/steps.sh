@@ -80,7 +80,7 @@ step_race() {
 
 step_race_all() {
   local packages
-  packages=$(go list ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/tests/killmatrix -e /internal/tests/layout -e /internal/state/lsm \
+  packages=$(go list -race ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/tests/killmatrix -e /internal/tests/layout -e /internal/state/lsm \
     -e '/weir/storage/' -e /cmd/weir/storages/)
   # shellcheck disable=SC2086 # The variable is a list of words.
   go test -race -timeout 20m $packages
