@@ -87,7 +87,7 @@ cluster.registration.error-delay: 500 ms
 cluster.registration.refused-registration-delay: 500 ms
 metrics.fetcher.update-interval: 1 s
 web.refresh-interval: 200 ms
-web.checkpoints.history: 100
+web.checkpoints.history: 10000
 taskmanager.load-balance.mode: SLOTS
 CONF
   if [[ $1 == taskmanager-* ]]; then

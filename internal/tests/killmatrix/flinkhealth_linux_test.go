@@ -93,11 +93,26 @@ func (j *flinkJob) metric(v flinkVertex, suffix string) (sum float64) {
 	return sum
 }
 
+// wantNoFailedCheckpoints accepts a checkpoint that a later checkpoint has overtaken. Flink counts it as
+// failed, and can cause that itself, because it handles acknowledgements on several threads.
 func (j *flinkJob) wantNoFailedCheckpoints() {
 	j.Helper()
-	var doc struct{ Counts struct{ Failed int } }
-	if j.get("/checkpoints", &doc); doc.Counts.Failed > 0 {
-		j.Errorf("Flink counts %d failed checkpoints", doc.Counts.Failed)
+	var doc struct {
+		Counts  struct{ Failed int }
+		History []struct {
+			Failure string `json:"failure_message"`
+		}
+	}
+	j.get("/checkpoints", &doc)
+	failures := map[string]int{}
+	for _, c := range doc.History {
+		if c.Failure != "" {
+			failures[c.Failure]++
+		}
+	}
+	// A checkpoint that Flink could not begin is counted, but is not in the history.
+	if doc.Counts.Failed > failures["Checkpoint has been subsumed."] {
+		j.Errorf("Flink counts %d failed checkpoints; its history has these failures: %v", doc.Counts.Failed, failures)
 	}
 }
 
