@@ -67,7 +67,11 @@ func (e *RefusedError) Error() string { return e.Text }
 // maxResponseBytes limits the size of a response. A job has at most a few hundred vertices.
 const maxResponseBytes = 64 << 20
 
-// Call sends a request, with body as JSON unless it is nil, and decodes the response into out.
+// maxReads is how often Call sends a GET request that Flink cancels.
+const maxReads = 10
+
+// Call sends a request, with body as JSON unless it is nil, and decodes the response into out. It
+// repeats a GET request that Flink has canceled.
 func (c *Client) Call(ctx context.Context, method, path string, body, out any) error {
 	var sent io.Reader
 	if body != nil {
@@ -79,7 +83,24 @@ func (c *Client) Call(ctx context.Context, method, path string, body, out any) e
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return c.Send(ctx, method, path, "application/json", sent, out)
+	for reads := 1; ; reads++ {
+		err := c.Send(ctx, method, path, "application/json", sent, out)
+		if method != http.MethodGet || !canceledByFlink(err) {
+			return err
+		}
+		if reads == maxReads {
+			return &RefusedError{Code: http.StatusInternalServerError, Text: fmt.Sprintf(
+				"Flink has canceled %d requests for %s%s, probably because its JobManager is overloaded; try again, or raise the cluster's web.refresh-interval",
+				reads, c.base, path)}
+		}
+	}
+}
+
+// canceledByFlink reports whether Flink has canceled a request. Flink cancels a read of a job that is
+// pending for longer than web.refresh-interval as soon as another client asks for that job.
+func canceledByFlink(err error) bool {
+	refused, ok := errors.AsType[*RefusedError](err)
+	return ok && refused.Code == http.StatusInternalServerError && strings.Contains(refused.Text, "java.util.concurrent.CancellationException")
 }
 
 // Send sends a request with a body of any type and decodes the response into out. Only ctx limits

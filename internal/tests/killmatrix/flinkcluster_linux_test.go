@@ -3,12 +3,10 @@
 package killmatrix
 
 import (
-	"bytes"
-	"encoding/json"
+	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,6 +17,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/control/rest"
 )
 
 var flinkPort = flag.Int("flink-port", 19910, "first of the four ports of the Flink clusters")
@@ -140,45 +140,20 @@ func (f *flinkCluster) children(role string) (found []flinkChild) {
 // call sends a request to the first JobManager that answers it. It encodes a request that is not
 // nil, and decodes the answer into a response that is not nil.
 func (f *flinkCluster) call(method, path string, request, response any) error {
-	var body []byte
-	if request != nil {
-		var err error
-		if body, err = json.Marshal(request); err != nil {
-			return err
-		}
-	}
 	var errs []error
 	for _, url := range f.urls {
-		err := send(method, url+path, "application/json", bytes.NewReader(body), 5*time.Second, response)
-		if err == nil {
+		client, err := rest.NewClient(url)
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		err = client.Call(ctx, method, path, request, &response)
+		if cancel(); err == nil {
 			return nil
 		}
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
-}
-
-func send(method, url, contentType string, body io.Reader, timeout time.Duration, response any) error {
-	req, err := http.NewRequest(method, url, body)
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", contentType)
-	resp, err := (&http.Client{Timeout: timeout}).Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	data, err := io.ReadAll(resp.Body)
-	switch {
-	case err != nil:
-		return err
-	case resp.StatusCode >= http.StatusMultipleChoices:
-		return fmt.Errorf("%s %s: %s: %.3000s", method, url, resp.Status, data)
-	case response == nil:
-		return nil
-	}
-	return json.Unmarshal(data, response)
 }
 
 // awaitTaskManagers waits until both TaskManagers are registered and running.

@@ -5,6 +5,7 @@ package killmatrix
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -20,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 )
@@ -142,12 +144,16 @@ func (c *campaign) runJar(f *flinkCluster, file, savepoint string, arguments ...
 	_, err = part.Write(jar)
 	must(err)
 	must(form.Close())
+	client, err := rest.NewClient(f.urls[0])
+	must(err)
+	ctx, cancel := context.WithTimeout(c.Context(), eventTimeout)
+	defer cancel()
 	var uploaded struct{ Filename string }
-	must(send(http.MethodPost, f.urls[0]+"/jars/upload", form.FormDataContentType(), &body, eventTimeout, &uploaded))
+	must(client.Send(ctx, http.MethodPost, "/jars/upload", form.FormDataContentType(), &body, &uploaded))
 	request, err := json.Marshal(map[string]any{"savepointPath": savepoint, "programArgsList": arguments, "flinkConfiguration": f.jobSettings})
 	must(err)
 	var started struct{ JobID string }
-	must(send(http.MethodPost, f.urls[0]+"/jars/"+path.Base(uploaded.Filename)+"/run", "application/json", bytes.NewReader(request), eventTimeout, &started))
+	must(client.Send(ctx, http.MethodPost, "/jars/"+path.Base(uploaded.Filename)+"/run", "application/json", bytes.NewReader(request), &started))
 	j := &flinkJob{T: c.T, cluster: f, id: started.JobID, checkpointDir: c.checkpointDir}
 	c.Cleanup(j.abandon)
 	return j
