@@ -15,7 +15,7 @@ import (
 // To writes a table to a sink, such as kafka.TableSink or postgres.TableSink. It writes nothing until
 // the sources of t have delivered their initial load. Then it writes each changed key once per
 // checkpoint and at the end of the input, so the sink never receives an intermediate value. See
-// Immediately for lower latency.
+// Immediately for lower latency. A dry run takes no checkpoints, so it implies Immediately.
 //
 // Only an exactly-once sink is certain to equal the table after a failure. To never deletes a row that
 // the job has not seen, so begin with an empty destination.
@@ -69,6 +69,7 @@ func (o *publishOp[K, V]) DeclareStates(r *state.Registry) {
 }
 
 func (o *publishOp[K, V]) Open(c *stage.Context) error {
+	o.spec.immediate = o.spec.immediate || connector.IsDryRun(c.Context)
 	if c.Subtask == 0 && !c.Stepped {
 		o.spec.warn(c)
 	}

@@ -3,6 +3,8 @@
 package tables
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -173,6 +176,23 @@ func TestToWritesEachChangedKeyOncePerCheckpoint(t *testing.T) {
 		t.Errorf("the sink has received %v", got)
 	}
 	wantRows(t, immediate.Values(), rows{1: {ID: 1, N: 2}})
+}
+
+// A dry run takes no checkpoint, and its input need not end.
+func TestToWritesDuringADryRun(t *testing.T) {
+	in, out := streamtest.NewSource[item](t), collect.New[upsert]()
+	in.Push(item{ID: 1, N: 2})
+	job := jobtest.Job(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+		table.To(latest(in.Stream(j, "in"), "orders"), "out", out)
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	ended := make(chan error)
+	go func() { ended <- job.Run(jobcontext.WithDryRun(ctx)) }()
+	err := out.Wait(ctx, 1)
+	job.Suspend()
+	must(t, errors.Join(err, <-ended))
+	wantRows(t, out.Values(), rows{1: {ID: 1, N: 2}})
 }
 
 func TestARowThatIsSetAsideHasNoResult(t *testing.T) {
