@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/stream"
@@ -75,6 +76,8 @@ func runHistories(t *testing.T, newObserver func(*testing.T) observer) {
 				}
 				return in
 			}, streamtest.Parallelism(3))
+			// Under the race detector, Pebble takes a stack trace for each lookup in a file.
+			job.SetTimeout(5 * time.Minute)
 			for round := range 16 {
 				a, b := h.next()
 				orders.Push(a...)
