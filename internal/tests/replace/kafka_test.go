@@ -100,7 +100,9 @@ func onBrokers(t *testing.T, test func(*testing.T, *cluster)) {
 }
 
 func newCluster(t *testing.T, broker string) *cluster {
-	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(50*time.Millisecond))
+	// A broker learns of a new topic some time after the controller has created it.
+	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(1000))
 	must(t, err)
 	t.Cleanup(client.Close)
 	c := &cluster{kafkaJob{Broker: broker, In: rand.Text(), Out: rand.Text(), PerCheckpoint: 1000}, t, t.TempDir(), client, kadm.NewClient(client)}
