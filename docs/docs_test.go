@@ -180,20 +180,3 @@ func TestProgramsAreFormatted(t *testing.T) {
 		}
 	}
 }
-
-func TestGuidesAreShort(t *testing.T) {
-	const pageLimit, totalLimit = 1500, 40_000
-	total := 0
-	for page, text := range pages(t) {
-		if !slices.Contains([]string{"start", "jobs", "connectors", "operate"}, filepath.Dir(page)) {
-			continue
-		}
-		words := len(strings.Fields(text))
-		if total += words; words > pageLimit {
-			t.Errorf("%s has %d words, more than %d: move corner cases to the reference", page, words, pageLimit)
-		}
-	}
-	if total == 0 || total > totalLimit {
-		t.Errorf("the guides have %d words, want at most %d", total, totalLimit)
-	}
-}

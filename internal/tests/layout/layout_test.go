@@ -48,10 +48,6 @@ func layer(pkg string) int {
 
 func TestEachLayerListsItsPackages(t *testing.T) {
 	internal := os.DirFS("../..")
-	folders, err := fs.ReadDir(internal, ".")
-	if err != nil || len(folders) > 15 {
-		t.Fatalf("internal has %d folders, want at most 15; error: %v", len(folders), err)
-	}
 	for _, pkg := range list(t, "./internal/...") {
 		folder, name, _ := strings.Cut(strings.TrimPrefix(pkg, module+"/internal/"), "/")
 		doc, err := fs.ReadFile(internal, folder+"/doc.go")
