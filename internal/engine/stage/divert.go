@@ -84,7 +84,7 @@ func (c *Context) try(f func() error, divert func(BadRecord) error) (err error) 
 }
 
 func (c *Context) callOrDivert(f func() error, divert func(BadRecord) error) error {
-	err := CallUser(f, false)
+	err := callUser(f, false, c.runsForKey())
 	if err == nil || !c.CausedByRecord(err) {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 // the first failure of the task, whatever user code has made of it.
 func (t *Task) recovered(err *error) {
 	if p := recover(); p != nil && t.aborted == nil {
-		_, inEngine := panicSite()
+		_, inEngine := panicSite(t.runsForKey())
 		t.aborted = t.panicked(p, inEngine)
 	}
 	t.aborted = cmp.Or(t.aborted, *err)
@@ -75,3 +75,6 @@ func closeOperator(op Operator) (err error) {
 	}()
 	return op.Close()
 }
+
+// runsForKey reports whether an operator of the chain is working on a key.
+func (t *Task) runsForKey() bool { return slices.ContainsFunc(t.Contexts, (*Context).runsForKey) }

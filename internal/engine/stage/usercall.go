@@ -2,22 +2,21 @@ package stage
 
 import (
 	"fmt"
-	"path"
-	"runtime"
 	"runtime/debug"
-	"slices"
-	"strings"
 )
 
 // CallUser calls f and returns a panic of user code as an error, with the stack trace or with only the
-// line. It does not recover a panic of the engine.
-func CallUser(f func() error, withStack bool) (err error) {
+// line. It does not recover a panic of the engine. f must not change keyed state; see Context.Try.
+func CallUser(f func() error, withStack bool) error { return callUser(f, withStack, false) }
+
+// callUser is CallUser for an f that may change keyed state if keyed is true.
+func callUser(f func() error, withStack, keyed bool) (err error) {
 	returned := false
 	defer func() {
 		if returned {
 			return
 		}
-		site, inEngine := panicSite()
+		site, inEngine := panicSite(keyed)
 		if inEngine {
 			return
 		}
@@ -35,30 +34,4 @@ func CallUser(f func() error, withStack bool) (err error) {
 	err = f()
 	returned = true
 	return err
-}
-
-const module = "github.com/weirstream/weir/"
-
-// enginePackages are the prefixes of the functions whose panic may leave state or a batch half changed.
-var enginePackages = []string{
-	module + "internal/engine/", module + "internal/operator", module + "internal/state/",
-	module + "state.", module + "stream.", module + "agg.", "github.com/cockroachdb/pebble",
-}
-
-// panicSite returns the line outside the runtime that has raised the current panic, and whether that
-// line belongs to the engine. Only a deferred function may call it.
-func panicSite() (site string, inEngine bool) {
-	var pcs [32]uintptr
-	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
-	for raised := false; ; {
-		f, more := frames.Next()
-		raised = raised || f.Function == "runtime.gopanic"
-		if raised && !strings.HasPrefix(f.Function, "runtime.") && !strings.HasPrefix(f.Function, "internal/") {
-			inEngine = slices.ContainsFunc(enginePackages, func(p string) bool { return strings.HasPrefix(f.Function, p) })
-			return fmt.Sprintf("%s:%d", path.Base(f.File), f.Line), inEngine && !strings.HasSuffix(f.File, "_test.go")
-		}
-		if !more {
-			return "", true
-		}
-	}
 }
