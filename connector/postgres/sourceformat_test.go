@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/golden"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -32,6 +33,34 @@ func TestStoredSplits(t *testing.T) {
 		data[0]++
 		_, err = s.SplitCodec().Decode(data)
 		expect.Error(t, err, "version 1")
+	}
+}
+
+// The stored splits have every member of version 1.
+func TestGoldenSplitsKeepEveryMember(t *testing.T) {
+	items := tableSchema{
+		Name: `"items"`, Membership: 16401, Key: []string{"id"},
+		Columns: []columnSchema{{
+			Field: "Value.Doc", Name: "doc", Number: 2, Type: 3802, Version: "default 16390", NameVersion: "740.739",
+			Labels: []string{"16382.738:a"}, Members: []string{"Value.Doc.City(city)"}, Conversions: map[string]string{"Value.Doc.City": "string"},
+		}},
+		Relations: []relationSchema{{OID: 16391, Name: "public.low", File: 16392, Attached: "741", KeyConstraint: 21, KeyFile: 22}},
+	}
+	want := unassigned{
+		{Range: &keyRange{Table: `"items"`, Number: 1, Generation: 7, After: []string{"4"}, Until: []string{"9"}, Partitions: "{16391}"}},
+		{Log: &logSplit{
+			Origin: origin{
+				Snapshot: 2, Generation: 7, System: "7455000000000000001", Timeline: 3, Slot: "weir_shop_db_0a1b2c3d_abcdef", Temporary: true,
+				Publication: "weir_shop_db_0a1b2c3d", PublicationVersion: "16400.750", Tables: []tableSchema{items}, ServerStart: "2026-03-01 10:00:00+00",
+			},
+			At: logPosition{LSN: 1<<32 + 16, Commit: 1<<32 + 256, Changes: 5, Loaded: true, Last: commitStamp{LSN: 1 << 32, Time: 820000000000000}},
+		}},
+	}
+	c := newSource(nil).EnumeratorCodec()
+	current, err := c.Append(nil, want)
+	must(t, err)
+	if got, err := c.Decode(golden.File(t, "testdata/source-members-v1.bin", current)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v; want %s", got, err, current)
 	}
 }
 

@@ -5,6 +5,7 @@
 //   - expect: assertions on errors.
 //   - foldertest: the folders of the file sink on a storage that escapes names.
 //   - golden: checked-in snapshots.
+//   - goldenjob: jobs that resume from checked-in savepoints.
 //   - jobtest: whole jobs in tests.
 //   - prototest: Protobuf messages without generated code.
 //   - released: the lists of released names.

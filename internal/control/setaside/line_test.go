@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/testutil/golden"
 )
 
 type panicking struct{ N int }
@@ -48,5 +49,26 @@ func TestLineKeepsAllContent(t *testing.T) {
 		if got, err := encodeLine("j", r); strings.ReplaceAll(got, "\ufffd", `\ufffd`) != want || err != nil {
 			t.Errorf("got  %s, %v\nwant %s", got, err, want)
 		}
+	}
+}
+
+// Programs of users read these lines, so the encoder must keep writing them.
+func TestGoldenLines(t *testing.T) {
+	var lines strings.Builder
+	for _, r := range []stage.BadRecord{
+		{Value: &struct{ A, b int }{1, 2}, Partner: &struct{ A, b int }{3, 4}, Key: "k", EventTime: 1500},
+		{Value: new(&durationpb.Duration{Seconds: 5}), Partner: new(&durationpb.Duration{Seconds: 6}), EventTime: connector.NoTimestamp},
+		{Data: []byte("{"), Split: "s", Position: "p", EventTime: connector.NoTimestamp},
+		{Data: []byte{0xff}, EventTime: connector.NoTimestamp},
+	} {
+		r.Operator, r.Err = "parse", errors.New("bad")
+		line, err := encodeLine("j", r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		lines.WriteString(line + "\n")
+	}
+	if stored := golden.File(t, "testdata/lines-1.jsonl", []byte(lines.String())); lines.String() != string(stored) {
+		t.Errorf("got\n%swant\n%s", &lines, stored)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/golden"
 )
 
 // The files hold sampleRecords in ledger format 1. They are never rewritten.
@@ -23,9 +24,9 @@ func TestGoldenLedgerRecords(t *testing.T) {
 }
 
 func TestGoldenReprocessRecord(t *testing.T) {
-	const stored = `{"version": 1, "kind": "restored", "attempt": 1, "reprocess": {"start_at": 0, "sources": ["in"], "publish_from": 7}}`
-	want := snapshot.Reprocess{StartAt: new(int64(0)), Sources: []string{"in"}, PublishFrom: new(int64(7))}
-	if got, err := parseRecord(withChecksum([]byte(stored + "\n"))); err != nil || !reflect.DeepEqual(got.Reprocess, want) {
-		t.Errorf("got %+v, %v", got, err)
+	want := Record{Version: 1, Kind: "restored", Attempt: 1,
+		Reprocess: snapshot.Reprocess{StartAt: new(int64(0)), Sources: []string{"in"}, PublishFrom: new(int64(7)), Derived: true}}
+	if got, err := parseRecord(golden.File(t, "testdata/golden/reprocess1", encodeRecord(t, want))); err != nil || !reflect.DeepEqual(*got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }

@@ -29,6 +29,25 @@ func TestGoldenSnapshots(t *testing.T) {
 	}
 }
 
+// The snapshot has the optional members that were added to version 3.
+func TestGoldenOptionalMembers(t *testing.T) {
+	want := func() *Metadata {
+		m := sampleMetadata3(maxInline + 4)
+		m.Reprocess = Reprocess{StartAt: new(int64(1)), Sources: []string{"in"}, PublishFrom: new(int64(2)), Derived: true}
+		op := &m.Operators[0]
+		op.StartPosition, op.JSONMembers = "earliest", map[string][]string{"total": {"Items[].Price,pointer int32"}}
+		s := &op.Subtasks[0]
+		s.MaxEventTime, s.Loaded, s.Expiry = new(int64(3)), true, &Expiry{Closed: 4, Removed: 5}
+		s.Published = &Published{Newest: 6, Watermark: 7, Lag: 8, Untimed: true, Idle: true}
+		return m
+	}
+	dir := filepath.Join("testdata", "v3", "members")
+	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
+		storeMetadata(t, file.New(dir), Zstd, want())
+	}
+	golden(t, file.New(dir), want())
+}
+
 func golden(t *testing.T, blobs storage.Blobs, want *Metadata) {
 	t.Helper()
 	m, groups, err := restore(t, blobs)

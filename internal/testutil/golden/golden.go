@@ -26,3 +26,19 @@ func Copy(t testing.TB, dir string, take func() string) string {
 	}
 	return copied
 }
+
+// File returns the content of a checked-in file. If the file is missing and -write-golden is set, it
+// first stores current.
+func File(t testing.TB, path string, current []byte) []byte {
+	t.Helper()
+	if _, err := os.Stat(path); os.IsNotExist(err) && *write {
+		if err := os.WriteFile(path, current, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stored, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return stored
+}
