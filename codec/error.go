@@ -3,6 +3,8 @@ package codec
 import (
 	"errors"
 	"fmt"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // DecodeError reports that bytes are not a valid value of a format.
@@ -18,7 +20,7 @@ type DecodeError struct {
 
 // Error returns the format, the offset and the cause.
 func (e *DecodeError) Error() string {
-	return fmt.Sprintf("decode %s: at byte %d: %v", e.Format, e.Offset, e.Err)
+	return fmt.Sprintf("decode %s: at byte %d: %v", e.Format, e.Offset, printable.Cause(e.Err))
 }
 
 // Unwrap returns Err.

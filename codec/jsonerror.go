@@ -61,12 +61,7 @@ type rewordedError struct {
 func (e *rewordedError) Error() string { return e.message }
 func (e *rewordedError) Unwrap() error { return e.cause }
 
-func shorten(message string) string {
-	if len(message) <= maxJSONMessage {
-		return message
-	}
-	return strings.ToValidUTF8(message[:maxJSONMessage], "") + "…"
-}
+func shorten(message string) string { return printable.Head(message, maxJSONMessage) }
 
 // numberRemedy returns a hint that names the field type that accepts the rejected number, or "".
 func numberRemedy(e *stdjson.UnmarshalTypeError) string {

@@ -51,7 +51,9 @@ func (e *RecordError) Identity() string {
 }
 
 // Error returns the identity of the record and the cause.
-func (e *RecordError) Error() string { return fmt.Sprintf("cannot write %s: %v", e.Identity(), e.Err) }
+func (e *RecordError) Error() string {
+	return fmt.Sprintf("cannot write %s: %v", e.Identity(), printable.Cause(e.Err))
+}
 
 // Unwrap returns Err.
 func (e *RecordError) Unwrap() error { return e.Err }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // SkippedCounter is the name of the counter of the records that a connector skips. The job logs a
@@ -28,7 +29,7 @@ type Counter interface {
 // Commit returns.
 func ReportSkipped(c Counter, n int64, record string, cause error) {
 	if drops := health.DropsOf(c.Context(), health.Skipped); drops.NeedsExample() {
-		drops.SetExample(record, fmt.Sprint(cause))
+		drops.SetExample(record, fmt.Sprint(printable.Cause(cause)))
 	}
 	c.Count(SkippedCounter, n)
 }

@@ -94,7 +94,7 @@ func (e *dryRunEngine) Suspend() {
 
 func (e *dryRunEngine) fail(cause error) error {
 	err := fmt.Errorf("dry run: %w", cause)
-	e.failure.Store(new(redact.Text(err.Error())))
+	e.failure.Store(new(redact.Message(err.Error())))
 	return err
 }
 

@@ -57,7 +57,7 @@ func (p *program) submit(inv *invocation) int {
 		return exitDone
 	case err != nil:
 		l := f.line("detached", status)
-		l.Error = redact.Text(err.Error())
+		l.Error = redact.Message(err.Error())
 		f.write(l)
 		p.report("cannot follow the job", err)
 		return exitFailed
@@ -90,7 +90,7 @@ const staleRates = 15 * time.Second
 
 func (f *follower) note(format string, args ...any) {
 	if !f.quiet && f.json == nil {
-		fmt.Fprintf(f.screen, "%s: %s\n", f.program.name, redact.Text(fmt.Sprintf(format, args...)))
+		fmt.Fprintf(f.screen, "%s: %s\n", f.program.name, redact.Message(fmt.Sprintf(format, args...)))
 	}
 }
 
@@ -130,7 +130,7 @@ func (f *follower) event(e flink.Event) {
 		return
 	}
 	l := f.line(string(e.Kind), e.Status)
-	l.Checkpoint, l.CheckpointMS, l.Error = e.Checkpoint, float64(e.Duration)/1e6, redact.Text(e.Text)
+	l.Checkpoint, l.CheckpointMS, l.Error = e.Checkpoint, float64(e.Duration)/1e6, redact.Message(e.Text)
 	f.write(l)
 	switch e.Kind {
 	case flink.Started:
@@ -166,7 +166,7 @@ func (f *follower) end(s flink.Status) int {
 	l := f.line("end", s)
 	failure := cmp.Or(s.Failure, "Flink reports no cause; see the JobManager's log")
 	if s.State == rest.Failed {
-		l.Error = redact.Text(failure)
+		l.Error = redact.Message(failure)
 	}
 	l.Savepoint = s.StopSavepoint
 	f.write(l)

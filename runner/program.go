@@ -129,7 +129,7 @@ func (p *program) withFlags(command string, args []string, do func(*invocation) 
 
 // misuse reports an invalid command line and returns exitUsage.
 func (p *program) misuse(command, format string, args ...any) int {
-	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, printable.Text(redact.Text(fmt.Sprintf(format, args...))))
+	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, printable.Text(redact.Message(fmt.Sprintf(format, args...))))
 	fmt.Fprintf(p.stderr, "Try: %s\n", strings.TrimSpace(p.name+" help "+command))
 	return exitUsage
 }
@@ -172,7 +172,7 @@ func (p *program) environment() []string {
 
 // report prints an error to stderr. A multi-line error is indented below the heading.
 func (p *program) report(what string, err error) {
-	text := printable.Text(strings.TrimSpace(redact.Text(err.Error())))
+	text := printable.Text(strings.TrimSpace(redact.Message(err.Error())))
 	if strings.Contains(text, "\n") {
 		text = "\n  " + strings.ReplaceAll(text, "\n", "\n  ")
 	} else {

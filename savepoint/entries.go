@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -83,7 +84,7 @@ func (s *Snapshot) EntriesOf(ctx context.Context, operator, state, key string) i
 		}
 		encoded, err := codec.ParseText(*op.KeyFormat, key)
 		if err != nil {
-			return nil, fmt.Errorf("operator %q, key %s: %w", operator, key, err)
+			return nil, fmt.Errorf("operator %q, key %s: %w", operator, printable.Value(key), err)
 		}
 		if err := keygroup.Check(1, op.MaxParallelism); err != nil {
 			return nil, fmt.Errorf("operator %q: %w", operator, err)
@@ -146,7 +147,7 @@ func (s *Snapshot) keyedEntries(ctx context.Context, op *snapshot.Operator, stat
 			d = s.newEntryDecoder(op, raw.state)
 		}
 		if more, err := d.decode(raw, yield); err != nil {
-			yield(Entry{}, fmt.Errorf("operator %q, state %q, key group %d, key %v: %w", op.ID, state, raw.group, d.key(raw.key), err))
+			yield(Entry{}, fmt.Errorf("operator %q, state %q, key group %d, key %s: %w", op.ID, state, raw.group, printable.Value(d.key(raw.key)), err))
 			return
 		} else if !more {
 			return

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -213,7 +214,7 @@ func (s *store[K, S]) visit(group int, only []K, fn func(K, S) error) error {
 	for _, k := range keys {
 		s.Select(k)
 		if err := fn(k, s.handles); err != nil {
-			return fmt.Errorf("key %v: %w", k, err)
+			return fmt.Errorf("key %s: %w", printable.Value(k), err)
 		}
 	}
 	s.store.Release()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -244,7 +245,7 @@ func (m *broadcastMap[K, V]) encode() ([][]byte, error) {
 		}
 		all = snapshot.AppendItem(all, m.keys.size, key)
 		if value, err = m.values.codec.Append(value[:0], p.val); err != nil {
-			return nil, fmt.Errorf("encode the value of key %v: %w", p.key, err)
+			return nil, fmt.Errorf("encode the value of key %s: %w", printable.Value(p.key), err)
 		}
 		if size > 0 && len(value) != size {
 			return nil, fmt.Errorf("the codec of %s declares a size of %d bytes but wrote %d", typeName[V](), size, len(value))
@@ -301,18 +302,18 @@ func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (re
 	}
 	value, rest, err := snapshot.Item(data, conv.size)
 	if err != nil {
-		return nil, fmt.Errorf("value of key %v: %w", k, err)
+		return nil, fmt.Errorf("value of key %s: %w", printable.Value(k), err)
 	}
 	v, err := decodeStored(&m.values, conv, value)
 	if err != nil {
-		return nil, fmt.Errorf("decode the value of key %v: %w", k, err)
+		return nil, fmt.Errorf("decode the value of key %s: %w", printable.Value(k), err)
 	}
 	key, err := m.keys.bytes(k) // the stored bytes may not be canonical
 	if err != nil {
 		return nil, err
 	}
 	if _, ok := m.index[string(key)]; ok {
-		return nil, fmt.Errorf("duplicate key %v", k)
+		return nil, fmt.Errorf("duplicate key %s", printable.Value(k))
 	}
 	m.put(key, k, v)
 	return rest, nil

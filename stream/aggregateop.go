@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/operator"
@@ -262,7 +263,7 @@ func (o *aggregateOp[K, In, Acc, Mid, Out]) refire(key K, ts int64) error {
 func (o *aggregateOp[K, In, Acc, Mid, Out]) emitWindow(key K, w window.Span) error {
 	acc, ok, err := o.panes.Window(w)
 	if err != nil {
-		return o.Fail(fmt.Errorf("key %s, window %v: %w", o.Key(), w, err))
+		return o.Fail(fmt.Errorf("key %s, window %v: %w", printable.Value(o.Key()), w, err))
 	}
 	if !ok {
 		return nil

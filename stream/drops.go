@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windowing"
@@ -39,7 +40,7 @@ func (d windowDrops) describeGap(key any, ts int64) {
 }
 
 func (d windowDrops) describeLeftOut(key any, w window.Span) {
-	d.skipped.SetExample(fmt.Sprintf("key %v in window %v", key, w), "the aggregate leaves out values that are not numbers")
+	d.skipped.SetExample(fmt.Sprintf("key %s in window %v", printable.Value(key), w), "the aggregate leaves out values that are not numbers")
 }
 
 // reportReopening counts and logs the records of a batch that reopen expired windows.
@@ -78,7 +79,7 @@ func describeRecord(key any, ts int64) string {
 	if key == (NoKey{}) {
 		return "a record " + at
 	}
-	return fmt.Sprintf("key %v %s", key, at)
+	return fmt.Sprintf("key %s %s", printable.Value(key), at)
 }
 
 // requireTime returns a graph.Failures.CheckTime with the error of each input for a missing event time.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windowing"
@@ -158,7 +159,7 @@ func (o *windowOp[K]) CountUnfired(w window.Span, n int64) {
 func (h *windowHost) describeUnfired(key any, w window.Span) {
 	records, cause := "records", "the window was removed before its trigger fired for them; use a trigger that also fires at the end of the window"
 	if key != (NoKey{}) {
-		records = fmt.Sprintf("key %v", key)
+		records = "key " + printable.Value(key)
 	}
 	switch {
 	case w != window.Forever():

@@ -152,7 +152,7 @@ func (r *row[T]) set(fields []string, quoted []int, count int) error {
 			text = ""
 		}
 		if err := c.set(text); err != nil {
-			return fmt.Errorf("column %s: %w%s", c.name, err, nullAdvice(text))
+			return fmt.Errorf("column %s: %w%s", c.name, printable.Cause(err), nullAdvice(text))
 		}
 	}
 	return nil

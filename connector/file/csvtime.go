@@ -184,7 +184,7 @@ func (p *timeParser) local(wall time.Time, abbreviation string) (time.Time, erro
 	case readings == 1:
 		return found, nil
 	case abbreviation != "":
-		return wall, fmt.Errorf("ends with %q, which is not an offset; file.TimeZone sets the zone that an abbreviation belongs to", abbreviation)
+		return wall, fmt.Errorf("ends with %s, which is not an offset; file.TimeZone sets the zone that an abbreviation belongs to", printable.Excerpt(abbreviation))
 	}
 	return wall, fmt.Errorf("is skipped or repeated by a change of the clocks in %s (file.TimeZone); write it with an offset", p.zone)
 }

@@ -44,7 +44,7 @@ type ReadError struct {
 
 // Error returns the path and the cause.
 func (e *ReadError) Error() string {
-	return fmt.Sprintf("file source: %s: %v", printable.Line(e.Path), e.Err)
+	return fmt.Sprintf("file source: %s: %v", printable.Line(e.Path), printable.Cause(e.Err))
 }
 
 // Unwrap returns the cause.
@@ -63,7 +63,7 @@ type UndecodableError struct {
 
 // Error returns the path, the position, the cause and the options that skip such records.
 func (e *UndecodableError) Error() string {
-	return fmt.Sprintf("file source: cannot decode the record of %s at position %d: %v; use file.SkipUndecodable or file.OnUndecodable to skip such records", printable.Line(e.Path), e.Position, e.Err)
+	return fmt.Sprintf("file source: cannot decode the record of %s at position %d: %v; use file.SkipUndecodable or file.OnUndecodable to skip such records", printable.Line(e.Path), e.Position, printable.Cause(e.Err))
 }
 
 // Unwrap returns the decoder's error.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // Debezium is the part of a Debezium change event that [DebeziumSource] reads. It omits the member
@@ -97,7 +98,7 @@ func envelopeError(op string) error {
 	case "t":
 		return errors.New("the database table was truncated, and the event does not list the deleted rows; write a new snapshot to an empty topic and start with --fresh")
 	}
-	return fmt.Errorf(`the Debezium envelope has the "op" %q; only c, r, u and d change a row`, op)
+	return fmt.Errorf(`the Debezium envelope has the "op" %s; only c, r, u and d change a row`, printable.Excerpt(op))
 }
 
 // schemaWrapper is what Kafka Connect's JSON converter writes with schemas.enable=true.

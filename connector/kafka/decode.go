@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // Decoder converts a record into any number of elements. It calls emit for each element, with a
@@ -115,7 +116,7 @@ type UndecodableError struct {
 }
 
 func (e *UndecodableError) Error() string {
-	return fmt.Sprintf("cannot decode record %s[%d] at offset %d: %v; to skip such records, use kafka.SkipUndecodable or kafka.OnUndecodable", e.Topic, e.Partition, e.Offset, e.Err)
+	return fmt.Sprintf("cannot decode record %s[%d] at offset %d: %v; to skip such records, use kafka.SkipUndecodable or kafka.OnUndecodable", e.Topic, e.Partition, e.Offset, printable.Cause(e.Err))
 }
 
 // Unwrap returns the decoder's error.

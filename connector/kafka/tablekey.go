@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // maxSampledKeys is the number of keys that a keyDecoder remembers.
@@ -109,7 +110,7 @@ func checkKeyColumns(data []byte, key any, needsColumn bool) (matched bool, _ er
 			return false, errors.New("the key has the schema wrapper of Kafka Connect; set schemas.enable=false for both converters, or read change events with kafka.DebeziumSource")
 		}
 		if matched = false; v != nil && !reflect.ValueOf(v).IsZero() {
-			return false, fmt.Errorf("the key has the column %q, for which %T has no field; add a field with the tag json:%[1]q", name, key)
+			return false, fmt.Errorf("the key has the column %s, for which %T has no field; add a field with the tag json:%[1]s", printable.Excerpt(name), key)
 		}
 	}
 	if allNull && needsColumn {

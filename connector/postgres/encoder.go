@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
@@ -128,7 +129,7 @@ func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err
 			err = errors.New("the key of an upsert must not be NULL")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("field %s for column %q of table %s: %w", c.goName, e.layout.names[i], e.table, err)
+			return nil, fmt.Errorf("field %s for column %q of table %s: %w", c.goName, e.layout.names[i], e.table, printable.Cause(err))
 		}
 		if !null {
 			binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))

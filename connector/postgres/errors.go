@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // The SQLSTATE codes that the connectors handle individually.
@@ -87,12 +88,15 @@ func isFatal(err error) bool { return errors.Is(err, connector.ErrFatal) }
 
 func fatalf(format string, args ...any) error { return connector.Fatal(fmt.Errorf(format, args...)) }
 
+// maxDetail limits the bytes of a server's explanation, which may list a whole row.
+const maxDetail = 500
+
 // withDetail adds the server's detail, such as the conflicting key, to its message.
 func withDetail(err error) error {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Detail != "" {
-		return fmt.Errorf("%w: %.500s", err, strings.TrimSuffix(e.Detail, "."))
+		return fmt.Errorf("%w: %s", printable.Cause(err), printable.Head(strings.TrimSuffix(e.Detail, "."), maxDetail))
 	}
-	return err
+	return printable.Cause(err)
 }
 
 // withRecordRemedy adds the remedy to the error of a bad record.

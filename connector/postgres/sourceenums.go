@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // enumColumn is a column of an enum or of an array of an enum. The log has the label that a value had when
@@ -77,7 +79,7 @@ func (d *logDecoder) verifyLabels(r *logRelation) error {
 			return err
 		}
 		if r.table = d.catalog.tableOf[r.table.oid]; !r.table.enums[i].knows(r.row[place]) {
-			return d.origin.refuse("table %s: column %q has %.100q in the log, but a value of its enum was renamed", r.name, r.table.decoder.columns[place], r.row[place])
+			return d.origin.refuse("table %s: column %q has %s in the log, but a value of its enum was renamed", r.name, r.table.decoder.columns[place], printable.Excerpt(r.row[place]))
 		}
 	}
 	return nil

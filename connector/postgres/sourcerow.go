@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/printable"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -188,6 +189,6 @@ func (d *rowDecoder) badRecord(row [][]byte, f *fieldDecoder, cause error) conne
 	}
 	return connector.BadRecord{
 		Record: texts, Key: strings.Join(key, ", "), EventTime: connector.NoTimestamp,
-		Err: fmt.Errorf("column %q of table %s does not fit its field: %w", f.column.name, d.table.name, cause),
+		Err: fmt.Errorf("column %q of table %s does not fit its field: %w", f.column.name, d.table.name, printable.Cause(cause)),
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // docs/internals/format/postgres-source.md specifies the types of this file.
@@ -131,7 +132,7 @@ func (s split) Position() string {
 	if s.Log != nil {
 		return fmt.Sprintf("LSN %s of slot %s", s.Log.At.LSN, s.Log.Origin.Slot)
 	}
-	return fmt.Sprintf("keys after %q", s.Range.After)
+	return "keys after " + printable.Value(fmt.Sprintf("%q", s.Range.After))
 }
 
 func (s split) validate() error {

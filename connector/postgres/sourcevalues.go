@@ -17,6 +17,8 @@ import (
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // parseFunc stores the value of a column's text in the zero value at p. It does not keep the text.
@@ -177,7 +179,7 @@ func (l integerLayout) parse(text []byte, p unsafe.Pointer) (err error) {
 		if whole, fraction, found := bytes.Cut(text, []byte(".")); found && len(bytes.Trim(fraction, "0")) == 0 {
 			return l.parse(whole, p)
 		}
-		return fmt.Errorf("%.40s is not an integer in the range of the field's type; use another type", text)
+		return fmt.Errorf("%s is not an integer in the range of the field's type; use another type", printable.Value(string(text)))
 	case l.size == 8:
 		*(*uint64)(p) = n
 	case l.size == 4:
@@ -196,7 +198,7 @@ func parseDuration(text []byte, p unsafe.Pointer) error {
 		return err
 	}
 	if v.Months != 0 || math.Abs(float64(v.Days)*secondsPerDay*1e9+float64(v.Microseconds)*1e3) >= math.MaxInt64 {
-		return fmt.Errorf("the interval %s has months or is too long for a time.Duration; use a string", text)
+		return fmt.Errorf("the interval %s has months or is too long for a time.Duration; use a string", printable.Value(string(text)))
 	}
 	*(*time.Duration)(p) = time.Duration(v.Days)*24*time.Hour + time.Duration(v.Microseconds)*time.Microsecond
 	return nil

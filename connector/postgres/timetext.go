@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // timeTextAppender makes the result of MarshalText follow the rules for a time.Time. The server
@@ -29,11 +31,11 @@ func timeTextAppender(inner appendFunc, to sqlType) appendFunc {
 		var hasOffset, ok bool
 		switch t, hasOffset, ok = parseTime(string(text)); {
 		case isTimeOfDay && ok:
-			return dst, false, fmt.Errorf("the column cannot store the date of %s", text)
+			return dst, false, fmt.Errorf("the column cannot store the date of %s", printable.Value(string(text)))
 		case isTimeOfDay, to.oid == pgtype.TimestamptzOID && !hasOffset, !ok && !bytes.Contains(text, []byte(":")):
 			return out, false, nil // The server discards nothing.
 		case !ok:
-			return dst, false, fmt.Errorf("the column might discard a part of %q; return RFC 3339 from MarshalText, or use time.Time", text)
+			return dst, false, fmt.Errorf("the column might discard a part of %s; return RFC 3339 from MarshalText, or use time.Time", printable.Excerpt(text))
 		}
 		if encoded, _, err = e.append(encoded[:0], unsafe.Pointer(&t)); err != nil {
 			return dst, false, err

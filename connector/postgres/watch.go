@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 const (
@@ -109,8 +110,8 @@ func explainDeadlock(canceled error) error {
 	if len(lines) == 1 || len(lines) == 2 && strings.Contains(lines[1], "COPY") {
 		return errSameCheckpoint
 	}
-	return fatalf("a trigger or a foreign key needs a row that another subtask has locked for the same checkpoint, so both would wait forever (%.500s); "+
-		"use postgres.Sink, which writes a checkpoint in one transaction", strings.Join(lines, "; "))
+	return fatalf("a trigger or a foreign key needs a row that another subtask has locked for the same checkpoint, so both would wait forever (%s); "+
+		"use postgres.Sink, which writes a checkpoint in one transaction", printable.Head(strings.Join(lines, "; "), maxDetail))
 }
 
 // probeUntil probes until done is closed. It returns early with backendGone if it has closed the

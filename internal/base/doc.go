@@ -10,5 +10,5 @@
 //   - jobcontext: the settings that a host passes to connectors in a context.
 //   - killpoint: labelled points at which a test kills or pauses the process.
 //   - printable: safe and short excerpts of users' data.
-//   - redact: removal of secrets from text.
+//   - redact: removal of secrets from messages, and the bound on their length.
 package base

@@ -94,7 +94,7 @@ func snapshotStatus(n coord.Notice) SnapshotStatus {
 	}
 	s.Ended = s.Triggered.Add(n.Duration)
 	if n.Err != nil {
-		s.State, s.Failure = SnapshotFailed, redact.Text(n.Err.Error())
+		s.State, s.Failure = SnapshotFailed, redact.Message(n.Err.Error())
 	}
 	return s
 }

@@ -41,7 +41,7 @@ func (j *Job) observedState() observe.State {
 		}
 		// A failed attempt remains current until all its code has returned.
 		if cause := context.Cause(a.ctx); cause != nil && a.parent.Err() == nil && !errors.Is(cause, errDone) && !errors.Is(cause, errSuspended) {
-			s.Phase, s.Failure = observe.Restarting, redact.Text(cause.Error())
+			s.Phase, s.Failure = observe.Restarting, redact.Message(cause.Error())
 		}
 	}
 	return s

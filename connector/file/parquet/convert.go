@@ -208,7 +208,7 @@ func unmarshalText(dst reflect.Value, s string) error {
 
 // unfit reports the error of a foreign parser, which may quote the whole value.
 func unfit(v []byte, t reflect.Type, cause error) error {
-	return fmt.Errorf("%s cannot be read into %s: %.200s", printable.Excerpt(v), t, printable.Line(cause.Error()))
+	return fmt.Errorf("%s cannot be read into %s: %s", printable.Excerpt(v), t, printable.Line(printable.Cause(cause).Error()))
 }
 
 func setBytes(dst reflect.Value, v []byte) error {

@@ -87,9 +87,6 @@ func (d *Decoder) Decode(src []byte, v any) (rest []byte, memory int64, err erro
 	return rest, memory, nil
 }
 
-// maxCause limits the bytes of a cause, which may quote a whole value.
-const maxCause = 2000
-
 // explain names the column of an error as the writer does.
 func (d *Decoder) explain(err error) error {
 	where := ""
@@ -105,8 +102,5 @@ func (d *Decoder) explain(err error) error {
 			err = fmt.Errorf("a value of Avro type %s does not fit Go type %v; change the type of the field", e.AvroType, e.GoType)
 		}
 	}
-	if text := err.Error(); len(text) > maxCause {
-		err = errors.New(printable.Excerpt(text))
-	}
-	return fmt.Errorf("%s%w", where, err)
+	return fmt.Errorf("%s%w", where, printable.Cause(err))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // payloadDecoder decodes the payloads of one schema, or holds the reason why it cannot.
@@ -91,7 +92,7 @@ func (f *framing[T]) requestDecoder(ctx context.Context, id schemaID, warn func(
 	if d.decode, err = f.encoding.Decoder(s.Schema, imports, warn); errors.Is(err, payload.ErrSchema) {
 		return d, r.refused(r.describeRequest(what), err, "check the schema in the registry")
 	} else if err != nil {
-		d.err = fmt.Errorf("schema %v of the registry: %w", id, err)
+		d.err = fmt.Errorf("schema %v of the registry: %w", id, printable.Cause(err))
 	}
 	return d, nil
 }

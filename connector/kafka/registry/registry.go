@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/avroread"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 )
 
@@ -143,7 +144,7 @@ func (r *Registry) get(ctx context.Context, id schemaID) (*avroread.Schema, erro
 	}
 	parsed, err := avroread.Parse(texts...)
 	if err != nil {
-		return nil, r.refused(fmt.Sprintf("schema registry at %s: get schema %v", r.urls(), id), err, "check sr.URLs, and the schema in the registry")
+		return nil, r.refused(fmt.Sprintf("schema registry at %s: get schema %v", r.urls(), id), printable.Cause(err), "check sr.URLs, and the schema in the registry")
 	}
 	return parsed, nil
 }
@@ -207,7 +208,7 @@ func (r *Registry) refused(where string, err error, remedy string) error {
 
 // describe adds the HTTP status to an error response, whose own text is arbitrary.
 func describe(answer *sr.ResponseError) error {
-	return fmt.Errorf("%d %s: %w", answer.StatusCode, http.StatusText(answer.StatusCode), answer)
+	return fmt.Errorf("%d %s: %w", answer.StatusCode, http.StatusText(answer.StatusCode), printable.Cause(answer))
 }
 
 func (r *Registry) urls() string {

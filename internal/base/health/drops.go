@@ -82,7 +82,7 @@ func (d *Drops) SetExample(record, cause string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.described.Swap(true) {
-		d.record, d.cause = redact.Text(record), redact.Text(cause)
+		d.record, d.cause = redact.Message(record), redact.Message(cause)
 	}
 }
 

@@ -52,7 +52,7 @@ func (r *Retry) Failed(address string, cause error) {
 	if m == nil || r.ctx.Err() != nil {
 		return
 	}
-	address, text, now := redact.URL(address), redact.Text(fmt.Sprint(cause)), time.Now()
+	address, text, now := redact.URL(address), redact.Message(fmt.Sprint(cause)), time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f, ok := m.failing[r]

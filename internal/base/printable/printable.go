@@ -1,4 +1,5 @@
-// Package printable makes users' data safe and short enough for a terminal or a message.
+// Package printable makes users' data safe and short enough for a terminal or a message. Where it
+// cuts a text, it first masks the secrets of URLs, which could not be recognized afterwards.
 package printable
 
 import (
@@ -8,23 +9,86 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/base/redact"
 )
 
-// excerptBytes is the longest part of a value that a message quotes.
-const excerptBytes = 80
+// The limits in bytes. docs/reference/limits.md states them.
+const (
+	// excerptBytes is the longest part of a value that a message quotes.
+	excerptBytes = 80
+	// A cause keeps longer quotations, because they may be paths or URLs.
+	causeQuoteBytes = 300
+	causeLineBytes  = 1024
+)
 
 // Excerpt returns the beginning of a value as a quoted Go string. If the value is longer,
 // its length follows.
 func Excerpt[S ~string | ~[]byte](value S) string {
-	if len(value) <= excerptBytes {
-		return strconv.Quote(string(value))
-	}
-	n := excerptBytes
-	for n > excerptBytes-utf8.UTFMax && !utf8.RuneStart(value[n]) {
-		n--
-	}
-	return fmt.Sprintf("%q… (%d bytes)", string(value[:n]), len(value))
+	return excerpt(string(value[:min(len(value), excerptBytes+redact.Lookahead)]), len(value))
 }
+
+func excerpt(start string, length int) string {
+	if length <= excerptBytes {
+		return strconv.Quote(start)
+	}
+	return fmt.Sprintf("%q… (%d bytes)", redact.Prefix(start, excerptBytes), length)
+}
+
+// Value is like Excerpt for a key or another value that a message shows without quotes, as fmt.Sprint does.
+func Value(v any) string { return Line(Head(fmt.Sprint(v), excerptBytes)) }
+
+// Head returns s, or its first n bytes and an ellipsis. It is for text other than a value, such as a
+// server's explanation.
+func Head(s string, n int) string {
+	if len(s) <= n {
+		return s
+	}
+	return redact.Prefix(s, n) + "…"
+}
+
+// Cause shortens the error of a library, a server or a user's function, which may contain its whole
+// input. A long quotation becomes an Excerpt, and a line that is still long loses its middle. The result
+// wraps err, or is err if nothing changes.
+func Cause(err error) error {
+	text := fmt.Sprint(err) // Sprint recovers a panic of the Error method.
+	if len(text) <= causeQuoteBytes {
+		return err
+	}
+	if short := redact.Shorten(shortenQuotations(text), causeLineBytes); short != text {
+		return &shortened{short, err}
+	}
+	return err
+}
+
+func shortenQuotations(s string) string {
+	var out strings.Builder
+	for {
+		i := strings.IndexByte(s, '"')
+		if i < 0 {
+			break
+		}
+		quoted, err := strconv.QuotedPrefix(s[i:])
+		if err != nil {
+			break
+		}
+		out.WriteString(s[:i])
+		s = s[i+len(quoted):]
+		if value, _ := strconv.Unquote(quoted); len(value) > causeQuoteBytes {
+			quoted = Excerpt(value)
+		}
+		out.WriteString(quoted)
+	}
+	return out.String() + s
+}
+
+type shortened struct {
+	text  string
+	cause error
+}
+
+func (e *shortened) Error() string { return e.text }
+func (e *shortened) Unwrap() error { return e.cause }
 
 // Line escapes, as Go does in a string, every character that could change the state of a
 // terminal or the order of its text, and every byte that is not UTF-8.

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 )
 
-// Logger returns a logger that applies Text to messages and attribute values and
+// Logger returns a logger that applies Message to messages and attribute values and
 // passes them to l. It returns l if l does that already.
 func Logger(l *slog.Logger) *slog.Logger {
 	if _, ok := l.Handler().(handler); ok {
@@ -18,7 +18,7 @@ func Logger(l *slog.Logger) *slog.Logger {
 type handler struct{ slog.Handler }
 
 func (h handler) Handle(ctx context.Context, r slog.Record) error {
-	clean := slog.NewRecord(r.Time, r.Level, Text(r.Message), r.PC)
+	clean := slog.NewRecord(r.Time, r.Level, Message(r.Message), r.PC)
 	r.Attrs(func(a slog.Attr) bool {
 		clean.AddAttrs(attr(a))
 		return true
@@ -40,16 +40,16 @@ func attrs(all []slog.Attr) []slog.Attr {
 	return clean
 }
 
-// attr keeps the type of a value that has no secret.
+// attr keeps the type of a value that is short and has no secret.
 func attr(a slog.Attr) slog.Attr {
 	switch a.Value = a.Value.Resolve(); a.Value.Kind() {
 	case slog.KindGroup:
 		a.Value = slog.GroupValue(attrs(a.Value.Group())...)
 	case slog.KindString:
-		a.Value = slog.StringValue(Text(a.Value.String()))
+		a.Value = slog.StringValue(Message(a.Value.String()))
 	case slog.KindAny:
 		text := fmt.Sprintf("%+v", a.Value.Any())
-		if clean := Text(text); clean != text {
+		if clean := Message(text); clean != text {
 			a.Value = slog.StringValue(clean)
 		}
 	}

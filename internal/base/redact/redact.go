@@ -5,6 +5,9 @@
 // (which is then a token), and the values of query parameters whose names denote
 // secrets. It also finds them in a URL that is nested in a query, percent-encoded
 // or not.
+//
+// Message, Error and Logger also bound the length of a message. They are for messages and
+// configuration only: users' data, such as records and state, is never changed.
 package redact
 
 import (
@@ -126,14 +129,14 @@ func parameters(s string, length func(string) int) string {
 	}
 }
 
-// Error returns an error with the message of err without its secrets, which wraps
-// err. It returns err itself if that is nil or its message has no secret.
+// Error returns an error that wraps err and applies Message to its text. It returns err
+// itself if that is nil or its text would not change.
 func Error(err error) error {
 	if err == nil {
 		return nil
 	}
 	text := err.Error()
-	if clean := Text(text); clean != text {
+	if clean := Message(text); clean != text {
 		return &redacted{clean, err}
 	}
 	return err

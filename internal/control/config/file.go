@@ -10,6 +10,8 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/goccy/go-yaml/lexer"
 	"github.com/goccy/go-yaml/parser"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // ReadFile applies a YAML file as the File layer. Keys may be dotted, nested or a mix of both.
@@ -61,7 +63,7 @@ func parseYAML(name string, data []byte, ignored func(key string) bool) (entries
 	}
 	tree, err := parser.Parse(tokens, 0, parser.AllowDuplicateMapKey())
 	if err != nil {
-		return nil, fmt.Errorf("%s: invalid YAML: %.300s", name, syntaxError(err))
+		return nil, fmt.Errorf("%s: invalid YAML: %s", name, printable.Head(syntaxError(err), 300))
 	}
 	w := &walker{name: name, lines: map[string]int{}, ignored: ignored}
 	for _, d := range tree.Docs {

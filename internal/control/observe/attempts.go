@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -73,7 +74,7 @@ func (r *Recorder) changeAttempt(change func(*rest.Attempt)) {
 
 // addFailure replaces the list of failures, because documents share it.
 func (r *Recorder) addFailure(a *rest.Attempt, err error, region bool) {
-	newest := []rest.AttemptFailure{{Time: r.now().UnixMilli(), Region: region, Message: err.Error()}}
+	newest := []rest.AttemptFailure{{Time: r.now().UnixMilli(), Region: region, Message: redact.Message(err.Error())}}
 	if bad, ok := errors.AsType[*stage.RecordError](err); ok {
 		newest[0].Record = bad.Content
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 )
@@ -257,12 +258,8 @@ func plain(text string) string { return strings.ReplaceAll(text, "`", "'") }
 
 // firstLine returns the beginning of an error message.
 func firstLine(text string) string {
-	const maxRunes = 200
-	line, _, _ := strings.Cut(plain(text), "\n")
-	if runes := []rune(line); len(runes) > maxRunes {
-		return string(runes[:maxRunes]) + "…"
-	}
-	return line
+	line, _, _ := strings.Cut(text, "\n")
+	return plain(printable.Head(line, 200))
 }
 
 // recordRate returns a rate with three significant digits, as in "84,000 records/s".

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -63,7 +64,7 @@ func describeSnapshot(plan *graph.Plan, n coord.Notice) rest.Snapshot {
 		Stages: []rest.SnapshotStage{},
 	}
 	if n.Err != nil {
-		doc.State, doc.Failure = "failed", n.Err.Error()
+		doc.State, doc.Failure = "failed", redact.Message(n.Err.Error())
 	}
 	millis := func(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 	for _, s := range plan.Stages {

@@ -42,7 +42,7 @@ type line struct {
 func encodeLine(job string, r stage.BadRecord) (string, error) {
 	l := line{
 		Version: 1, Job: job, Operator: r.Operator,
-		Error: validText(redact.Text(fmt.Sprint(r.Err))), // Sprint recovers a panic of the Error method.
+		Error: validText(redact.Message(fmt.Sprint(r.Err))), // Sprint recovers a panic of the Error method.
 		Key:   validText(r.Key), Split: validText(r.Split), Position: validText(r.Position), EventTime: encodeTime(r.EventTime),
 	}
 	l.Record, l.RecordDump, l.RecordProtobuf = encodeValue(r.Value)

@@ -3,6 +3,8 @@ package schema
 import (
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // Kind is the type of a Node.
@@ -99,10 +101,7 @@ const maxText = 240
 func (s *Schema) String() string {
 	b := &strings.Builder{}
 	s.Root.unboxed().write(b)
-	if text := b.String(); len(text) <= maxText {
-		return text
-	}
-	return strings.ToValidUTF8(b.String()[:maxText], "") + "…"
+	return printable.Head(b.String(), maxText)
 }
 
 func (n *Node) String() string { return (&Schema{Root: n}).String() }

@@ -47,7 +47,7 @@ func (s *recovery) recordRefusal(ctx context.Context, err error) {
 	if !Fatal(err) || errors.Is(err, ErrFinished) || fenced(err) || s.claim.Attempt == 0 {
 		return
 	}
-	n := refusedStart{Attempt: s.claim.Attempt, Lineage: s.claim.Lineage, Time: s.Now(), Why: redact.Text(whyRefused(err))}
+	n := refusedStart{Attempt: s.claim.Attempt, Lineage: s.claim.Lineage, Time: s.Now(), Why: redact.Message(whyRefused(err))}
 	var loss *LossError
 	if errors.As(err, &loss) {
 		n.Losses = &loss.Snapshot

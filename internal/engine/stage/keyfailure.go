@@ -72,7 +72,7 @@ func (w *hashWriter[K, T]) computeKeys(b *Rows[T]) error {
 		return nil
 	}
 	if i := slices.Index(b.Times, connector.NoTimestamp); i >= 0 {
-		return w.fail(b, i, fmt.Errorf("key %s: %w", keyText(w.keys[i]), w.checkTime(connector.NoTimestamp)), true)
+		return w.fail(b, i, fmt.Errorf("key %s: %w", printable.Value(w.keys[i]), w.checkTime(connector.NoTimestamp)), true)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -62,7 +63,7 @@ func (t *Task) panicked(p any, inEngine bool) error {
 func describe(operator string, w PanicContext, forKey bool) string {
 	text := fmt.Sprintf("operator %q", operator)
 	if key := w.Key(); forKey && key != "" {
-		text += ", key " + key
+		text += ", key " + printable.Value(key)
 	}
 	return text
 }

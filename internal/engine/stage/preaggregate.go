@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/window"
 )
@@ -161,7 +162,7 @@ func (w *aggregatingWriter[K, T, Acc]) aggregate(b *Rows[T], from, to int) error
 	if err := CallUser(func() error { return w.add(b.Vals[:to], b.Times, &at) }, true); err != nil {
 		// The screen finds only the records that also fail with an empty accumulator.
 		divertible := causedByRecord(err) && !w.passesScreen(&Rows[T]{Vals: b.Vals[at : at+1]})
-		return w.fail(b, at, fmt.Errorf("key %s: %w", keyText(w.keys[at]), err), divertible)
+		return w.fail(b, at, fmt.Errorf("key %s: %w", printable.Value(w.keys[at]), err), divertible)
 	}
 	w.round.added(to-from, time.Since(began))
 	w.table.measure(w.rows[from:to])

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // Exact returns a decoder that also fails where decode changes a value: where it rounds a number, cuts
@@ -47,7 +49,7 @@ func (c *Checker) keeps(t reflect.Type, stored any) error {
 		}
 	case json.Number:
 		if (kind == reflect.Float32 || kind == reflect.Float64) && rounds(string(v), t.Bits()) {
-			return changedError(t, "number "+string(v))
+			return changedError(t, "number "+printable.Value(v))
 		}
 	case []any:
 		if kind == reflect.Array && t.Len() != len(v) {

@@ -79,7 +79,7 @@ func (r *controlReader) receive(f *frame.Fields, out any) (bool, error) {
 func isFatal(err error) bool { return coord.Fatal(err) || errors.Is(err, state.ErrIncompatible) }
 
 func newFailure(id int64, err error) *failure {
-	return &failure{ID: id, Message: redact.Text(err.Error()), Fatal: isFatal(err)}
+	return &failure{ID: id, Message: redact.Message(err.Error()), Fatal: isFatal(err)}
 }
 
 func failedBody(err error) frame.Body {

@@ -242,7 +242,7 @@ func (c *carriers) answered(a *carrier, err error) {
 }
 
 func (c *carriers) refuse(a *carrier, err error) {
-	c.out.Send(frame.Refused, frame.Body{}.Int(a.id).Text(redact.Text(err.Error())))
+	c.out.Send(frame.Refused, frame.Body{}.Int(a.id).Text(redact.Message(err.Error())))
 }
 
 // ended handles the end of a snapshot. A savepoint ends only with the answer to its request, which
@@ -272,7 +272,7 @@ func (c *carriers) release(match func(*carrier) bool, err error) {
 		}
 		message := ""
 		if err != nil {
-			message = redact.Text(fmt.Sprintf("Weir's snapshot %d: %v", l.barrier, err))
+			message = redact.Message(fmt.Sprintf("Weir's snapshot %d: %v", l.barrier, err))
 		}
 		c.out.Send(frame.Release, frame.Body{}.Int(l.id).Text(message))
 		return true

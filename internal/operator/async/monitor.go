@@ -70,7 +70,7 @@ func (m *monitor) flush() {
 	m.unlogged = 0
 	m.mu.Unlock()
 	if n > 0 {
-		m.log.Warn("asynchronous calls failed and were retried", "retries", n, "cause", redact.Text(fmt.Sprint(cause)))
+		m.log.Warn("asynchronous calls failed and were retried", "retries", n, "cause", redact.Message(fmt.Sprint(cause)))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -122,7 +123,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 		return nil, err
 	}
 	if g := keygroup.Group(hash, c.max); g != group {
-		return nil, fmt.Errorf("key %v belongs to group %d", c.decoder.decodedKey(), g)
+		return nil, fmt.Errorf("key %v belongs to group %d", printable.Value(c.decoder.decodedKey()), g)
 	}
 	c.decoder.bindDecodedKey()
 	p := c.find(c.table(hash), hash, 0)
@@ -132,13 +133,13 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 		c.preserveEntry(p)
 	}
 	if f.Has(p) {
-		return nil, fmt.Errorf("key %v occurs twice", c.decoder.decodedKey())
+		return nil, fmt.Errorf("key %v occurs twice", printable.Value(c.decoder.decodedKey()))
 	}
 	if value, err = conv.value(value); err == nil {
 		err = f.Load(value, conv.of.TTL, p, c.arena, c.cur.Now)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("key %v: %w", c.decoder.decodedKey(), err)
+		return nil, fmt.Errorf("key %v: %w", printable.Value(c.decoder.decodedKey()), err)
 	}
 	if d, ok := domainOf(f.Kind); ok && f.Has(p) {
 		c.index(&c.domains[d], p)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -94,7 +95,7 @@ func (c *core) restoreValue(f *entry.Field, conv *converter, key, value []byte) 
 	if f == l.last && f.Collection != nil {
 		load = f.Collection.Extend
 	} else if l.loaded&f.Bit != 0 {
-		return fmt.Errorf("key %v occurs twice", c.decoder.decodedKey())
+		return fmt.Errorf("key %v occurs twice", printable.Value(c.decoder.decodedKey()))
 	}
 	l.loaded, l.last = l.loaded|f.Bit, f
 	if value, err = conv.value(value); err == nil {
@@ -102,7 +103,7 @@ func (c *core) restoreValue(f *entry.Field, conv *converter, key, value []byte) 
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("key %v: %w", c.decoder.decodedKey(), err)
+		return fmt.Errorf("key %v: %w", printable.Value(c.decoder.decodedKey()), err)
 	case f.Spilled(l.p) > 0:
 		f.Spill.Flush(l.p)
 	default:
@@ -119,10 +120,10 @@ func (c *core) beginKey(key []byte) error {
 		return err
 	}
 	if g := keygroup.Group(hash, c.max); g != l.group {
-		return fmt.Errorf("key %v belongs to group %d", c.decoder.decodedKey(), g)
+		return fmt.Errorf("key %v belongs to group %d", printable.Value(c.decoder.decodedKey()), g)
 	}
 	if l.p != nil && cmp.Or(cmp.Compare(hash, *entry.Hash(l.p)), bytes.Compare(key, l.key)) < 0 {
-		return fmt.Errorf("key %v occurs twice or is out of order", c.decoder.decodedKey())
+		return fmt.Errorf("key %v occurs twice or is out of order", printable.Value(c.decoder.decodedKey()))
 	}
 	if err := c.endKey(); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -144,7 +145,7 @@ func (c *core) advanceSection(q *storedSection) (err error) {
 	}
 	if q.hash = keygroup.HashEncoded(q.head); before.head != nil && before.compare(q) >= 0 {
 		_, err := c.decoder.decodeKey(q.head)
-		return cmp.Or(err, fmt.Errorf("key %v occurs twice or is out of order", c.decoder.decodedKey()))
+		return cmp.Or(err, fmt.Errorf("key %v occurs twice or is out of order", printable.Value(c.decoder.decodedKey())))
 	}
 	return nil
 }
