@@ -16,10 +16,10 @@ import (
 // logical type by which this package reads them.
 const timeProperty = "weir.time"
 
-// ConvertingEpochs returns a schema with the encoding of s that writes the epoch types of
+// convertingEpochs returns a schema with the encoding of s that writes the epoch types of
 // package codec in the unit of their columns, which is the inverse of reading them. It is
 // only for encoding values of type t: register s, not the result.
-func ConvertingEpochs(s *avro.Schema, t reflect.Type) (*avro.Schema, error) {
+func convertingEpochs(s *avro.Schema, t reflect.Type) (*avro.Schema, error) {
 	if !mayHoldEpoch(t, map[reflect.Type]bool{}) {
 		return s, nil
 	}

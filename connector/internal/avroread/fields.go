@@ -48,7 +48,8 @@ func indirect(t reflect.Type) reflect.Type {
 type field struct {
 	columns.Field
 	typ     reflect.Type
-	depth   int // of embedding
+	index   []int // as for reflect.Value.FieldByIndex
+	depth   int   // of embedding
 	tagged  bool
 	inline  bool
 	lost    bool // a value such as time.Time that the library flattens to no fields
@@ -131,7 +132,7 @@ func flatten(t reflect.Type) (fields []field) {
 	for _, m := range walk.Members(t) {
 		if isField(m) {
 			f := parseTag(m.StructField)
-			f.depth = len(m.Index)
+			f.index, f.depth = m.Index, len(m.Index)
 			f.lost = indirect(m.Type).Kind() == reflect.Struct && (m.Anonymous && !f.tagged || !m.Anonymous && f.inline)
 			fields = append(fields, f)
 		}

@@ -3,7 +3,7 @@
 // Parse reads a writer's schema and keeps only what decides the meaning of the bytes.
 // NewDecoder matches it with a Go type and derives a schema of the same encoding that
 // has the names and logical types of that Go type. The Avro library decodes with that one.
-// ConvertingEpochs makes writing follow the same units of time as reading.
+// A Writer follows the same units of time as reading, and reports the values that its schema rounds.
 package avroread
 
 import (

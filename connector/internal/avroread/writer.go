@@ -1,6 +1,7 @@
 package avroread
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -10,10 +11,48 @@ import (
 	"github.com/weirstream/weir/internal/base/printable"
 )
 
-// WriterFor returns the schema that encodes values of t with the last text; the texts before it
+// Writer encodes the values of one Go type. It is safe for concurrent use.
+type Writer struct {
+	schema *avro.Schema
+	// rounding is nil if the schema cannot round a value of the type.
+	rounding roundingCheck
+}
+
+// InferredWriter returns the writer for a schema that was inferred from the type, whose tags have chosen
+// the precision.
+func InferredWriter(s *avro.Schema) *Writer { return &Writer{schema: s} }
+
+// NewWriter returns the writer of values of t with a given schema. The schema must not refer to others.
+func NewWriter(s *avro.Schema, t reflect.Type) (*Writer, error) {
+	parsed, _ := Parse(s.String()) // A schema that only the library accepts can still be written.
+	return newWriter(s, parsed, t)
+}
+
+func newWriter(s *avro.Schema, parsed *Schema, t reflect.Type) (*Writer, error) {
+	s, err := convertingEpochs(s, t)
+	if err != nil || parsed == nil {
+		return &Writer{schema: s}, err
+	}
+	return &Writer{s, newRoundingCheck(parsed.root, reflect.PointerTo(t), "")}, nil
+}
+
+// Append appends the value to which pointer points. The first value that a column rounds causes a warning
+// in the log of ctx, and a finite number that would become infinite is an error.
+func (w *Writer) Append(ctx context.Context, dst []byte, pointer any) ([]byte, error) {
+	out, err := w.schema.AppendEncode(dst, pointer)
+	if err == nil && w.rounding != nil {
+		err = w.rounding(ctx, reflect.ValueOf(pointer))
+	}
+	if err != nil {
+		return nil, printable.Cause(err)
+	}
+	return out, nil
+}
+
+// WriterFor returns the writer that encodes values of t with the last text; the texts before it
 // define the named types that it refers to. It returns an error if a struct and its record differ
 // in the names of their fields, because the library would omit the field or fail for every value.
-func WriterFor(t reflect.Type, texts ...string) (*avro.Schema, error) {
+func WriterFor(t reflect.Type, texts ...string) (*Writer, error) {
 	parsed, err := Parse(texts...)
 	if err != nil {
 		return nil, err
@@ -28,7 +67,7 @@ func WriterFor(t reflect.Type, texts ...string) (*avro.Schema, error) {
 			return nil, err
 		}
 	}
-	return ConvertingEpochs(s, t)
+	return newWriter(s, parsed, t)
 }
 
 // writeCheck holds the result for each part of a schema that is checked or being checked.

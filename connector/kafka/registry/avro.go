@@ -38,6 +38,11 @@ import (
 // field, as it does where a struct embeds time.Time. A field that is shadowed by a field of the
 // enclosing struct is omitted without an error.
 //
+// A schema that is not inferred may be less precise than T: a float or double column rounds numbers,
+// and a column of times or dates cuts a time.Time or time.Duration to its unit. The first value that
+// each column changes causes a warning in the job's log. A number beyond the range of its column is an
+// error, and so is a decimal with more places than its column.
+//
 // A record is undecodable if its bytes or its id are wrong, or if its schema is not Avro or is
 // incompatible with T. A failure of the registry returns an error that wraps codec.ErrUnavailable.
 // The error is also connector.ErrFatal if the registry refuses the login or the schema that is
@@ -57,8 +62,8 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	if err := avroread.Check(reflect.TypeFor[T]()); err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", reflect.TypeFor[T](), err)
 	}
-	if c.encoder = c.writer; c.config.schema != "" {
-		if c.encoder, err = avroread.ConvertingEpochs(c.writer, reflect.TypeFor[T]()); err != nil {
+	if c.encoder = avroread.InferredWriter(c.writer); c.config.schema != "" {
+		if c.encoder, err = avroread.NewWriter(c.writer, reflect.TypeFor[T]()); err != nil {
 			return nil, fmt.Errorf("writer schema for %s: %w", reflect.TypeFor[T](), err)
 		}
 	}
@@ -133,8 +138,8 @@ func recordName(name string) string {
 type avroCodec[T any] struct {
 	registry *Registry
 	config   config
-	writer   *avro.Schema // the schema that is registered
-	encoder  *avro.Schema // the schema that is written, with the conversion of epoch times; set before prefix
+	writer   *avro.Schema     // the schema that is registered
+	encoder  *avroread.Writer // set before prefix
 
 	prefix atomic.Pointer[[]byte] // the header of written records; nil until the schema has an id
 
@@ -224,7 +229,7 @@ func (c *avroCodec[T]) encode(by caller, dst []byte, v T) ([]byte, error) {
 			return dst, err
 		}
 	}
-	out, err := c.encoder.AppendEncode(append(dst, *prefix...), &v)
+	out, err := c.encoder.Append(by.context(), append(dst, *prefix...), &v)
 	if err != nil {
 		return dst, fmt.Errorf("encode avro: %w", err)
 	}

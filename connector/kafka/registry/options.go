@@ -27,7 +27,7 @@ func Subject(name string) Option { return func(c *config) { c.subject = name } }
 // Schema sets the schema to write with, instead of a schema inferred from the type. For Avro, the
 // type needs a field for each field of the schema. codec.Timestamp and the epoch types of codec are
 // converted to the unit of a timestamp or date column; a value that is more precise than the column
-// is an error.
+// is an error. [Avro] lists the values that are rounded with a warning.
 func Schema(text string) Option { return func(c *config) { c.schema = text } }
 
 // LookUp makes the codec write only with a schema that the subject already has. By default, the
