@@ -2,6 +2,7 @@ package codec
 
 import (
 	"encoding/json"
+	"errors"
 	"math"
 	"net/netip"
 	"reflect"
@@ -178,9 +179,26 @@ func FuzzUntyped(f *testing.F) {
 	})
 }
 
+func TestParseTextOfAUUID(t *testing.T) {
+	b, err := ParseText(Format{ID: "bytes16", Version: 1}, "30313233-3435-3637-3839-616263646566")
+	if err != nil || string(b) != "0123456789abcdef" {
+		t.Errorf("got %q, %v", b, err)
+	}
+}
+
+func TestErrorsQuoteAnExcerpt(t *testing.T) {
+	huge := strings.Repeat("x", 20_000)
+	_, key := ParseText(Format{ID: "int64", Version: 1}, huge)
+	for _, err := range []error{key, &DecodeError{Err: key}, &DecodeError{Err: errors.New(huge)}} {
+		if len(err.Error()) > 1100 {
+			t.Errorf("got %.1200v", err)
+		}
+	}
+}
+
 func TestParseTextOfStructs(t *testing.T) {
 	f := Format{ID: "struct{string;int32}", Version: 1, Schema: "struct{From string; To int32}"}
-	for _, text := range []string{`["a",7]`, `{"To":7,"From":"a"}`} {
+	for _, text := range []string{`["a",7]`, `{"To":7,"From":"a"}`, `{"t_o":7,"from":"a"}`} {
 		if b, err := ParseText(f, text); err != nil || string(b) != "\x01a\x07\x00\x00\x00" {
 			t.Errorf("%s is %q, %v", text, b, err)
 		}

@@ -8,13 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
+
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // ParseText converts a key from text to its encoding in the key format f of a snapshot. A string is
 // taken literally, a number or bool is written as in Go, and bytes are hexadecimal. A struct or
 // array is JSON: either an array of its parts in order, such as [1,"a"], or, if the format has
-// field names, an object such as {"N":1,"Name":"a"}.
+// field names, an object such as {"N":1,"Name":"a"}. A name may differ from its field in case,
+// underscores and hyphens, as order_id does from OrderID. Sixteen bytes may be written as a UUID.
 func ParseText(f Format, text string) ([]byte, error) {
 	if f.ID == "string" && f.Version == 1 {
 		return []byte(text), nil
@@ -33,7 +38,7 @@ func ParseText(f Format, text string) ([]byte, error) {
 	}
 	b, err := l.encode(nil, v)
 	if err != nil {
-		return nil, fmt.Errorf("not a key of format %s: %w", f.ID, err)
+		return nil, fmt.Errorf("not a key of format %s: %w", f.ID, printable.Cause(err))
 	}
 	return b, nil
 }
@@ -46,19 +51,39 @@ func (l *layout) partsOf(v any) ([]any, error) {
 	}
 	object, ok := v.(map[string]any)
 	if !ok || l.id != "struct" {
-		return nil, fmt.Errorf("%v is not an array of parts", v)
+		return nil, fmt.Errorf("%v is not an array of parts", printable.Value(v))
 	}
 	if len(object) != len(l.fields) {
 		return nil, fmt.Errorf("got %d fields, want %d", len(object), len(l.fields))
 	}
 	parts := make([]any, len(l.fields))
 	for i, f := range l.fields {
-		if parts[i], ok = object[f.name]; !ok {
+		if parts[i], ok = l.member(object, f.name); !ok {
 			return nil, fmt.Errorf("field %s is missing", f.name)
 		}
 	}
 	return parts, nil
 }
+
+// member returns the member with the name of a field, or else with another spelling that no other field
+// shares. The object has as many members as l has fields, so two such members leave a field missing.
+func (l *layout) member(object map[string]any, field string) (any, bool) {
+	if v, ok := object[field]; ok {
+		return v, true
+	}
+	matches := func(name string) bool { return strings.EqualFold(separators.Replace(name), separators.Replace(field)) }
+	if slices.ContainsFunc(l.fields, func(f layoutField) bool { return f.name != field && matches(f.name) }) {
+		return nil, false
+	}
+	for name, v := range object {
+		if matches(name) {
+			return v, true
+		}
+	}
+	return nil, false
+}
+
+var separators = strings.NewReplacer("_", "", "-", "")
 
 // encode is the inverse of decode. v is a decoded JSON value or a string.
 func (l *layout) encode(dst []byte, v any) ([]byte, error) {
@@ -87,12 +112,15 @@ func (l *layout) encode(dst []byte, v any) ([]byte, error) {
 	case "string":
 		s, ok := v.(string)
 		if !ok {
-			return nil, fmt.Errorf("%v is not a string", v)
+			return nil, fmt.Errorf("%v is not a string", printable.Value(v))
 		}
 		return append(binary.AppendUvarint(dst, uint64(len(s))), s...), nil
 	}
 	text := fmt.Sprint(v)
 	if l.id == "bytes" {
+		if len(text) == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-' {
+			text = text[:8] + text[9:13] + text[14:18] + text[19:23] + text[24:]
+		}
 		b, err := hex.DecodeString(text)
 		if err == nil && len(b) != l.n {
 			err = fmt.Errorf("got %d bytes, want %d", len(b), l.n)

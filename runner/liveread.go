@@ -16,7 +16,8 @@ import (
 //
 // operator is the operator's id, and name is the name of the state. K is the operator's key type. V is
 // the type of a value or reducing state, the result type of an aggregating state, []T for a list, and
-// map[K]V for a map. Other types, unknown names and a collection above 1 MiB are errors.
+// map[K]V for a map. Other types, unknown names and a collection above 1 MiB are errors, and so is a
+// value that does not fit into the free memory of the process.
 //
 // The value can be ahead of the sinks, and a failure can undo it. The read changes nothing, and renews
 // no time to live. It waits for the current step of the key's subtask, or until ctx ends, so the job's

@@ -15,7 +15,9 @@ import (
 //
 // While the job is starting, restoring, loading or standing by, and after its end, the error of a read
 // wraps state.ErrNotReady. It wraps state.ErrTooManyReads if too many reads are waiting, and the cause of
-// ctx if that ends first. The job's own functions must not read a view; they use Enrich.
+// ctx if that ends first. A read of large rows waits while other reads hold the memory that it needs, and
+// fails if the rows do not fit into the free memory of the process. The job's own functions must not
+// read a view; they use Enrich.
 type View[K comparable, V any] struct {
 	router liveread.Router
 	// target is nil before Serve.

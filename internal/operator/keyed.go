@@ -123,7 +123,7 @@ func (k *Keyed[K]) Peek(item liveread.Item) (any, error) {
 		if f.Name != item.State {
 			continue
 		}
-		pieces, err := k.store.Peek(item.Key.(K), item.Hash, i)
+		pieces, err := k.store.Peek(item.Key.(K), item.Hash, i, item.Admit)
 		if err != nil || len(pieces) == 0 {
 			return nil, err
 		}
@@ -199,7 +199,9 @@ func (k *Keyed[K]) Key() string {
 // FailKey wraps an error with the operator's id, the subtask and the current key.
 func (k *Keyed[K]) FailKey(err error) error { return k.Fail(k.withKey(err)) }
 
-func (k *Keyed[K]) withKey(err error) error { return fmt.Errorf("key %s: %w", k.Key(), err) }
+func (k *Keyed[K]) withKey(err error) error {
+	return fmt.Errorf("key %s: %w", printable.Value(k.Key()), err)
+}
 
 // Snapshot freezes the keyed state and the timers, and adds the watermark.
 func (k *Keyed[K]) Snapshot(*stage.Barrier) (stage.Part, error) {

@@ -10,7 +10,8 @@
 //
 // Snapshots, stops and disposals run asynchronously, each under a trigger id. A request
 // that repeats a known id never starts a second operation. Results are kept for at least
-// five minutes. Secrets in URLs are redacted from all JSON responses.
+// five minutes. Secrets in URLs are masked in all JSON responses, except in users' data: state,
+// samples and failed records.
 //
 // # Other packages of this layer
 //

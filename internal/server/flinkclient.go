@@ -10,7 +10,7 @@ import (
 // newFailure returns a failure that both Weir's and Flink's client can read.
 func newFailure(class string, err error) *rest.Failure {
 	// The redaction of the response cannot find secrets in base64.
-	throwable := serializedThrowable("weir."+class, redact.Text(err.Error()))
+	throwable := serializedThrowable("weir."+class, redact.Message(err.Error()))
 	return &rest.Failure{Class: class, StackTrace: err.Error(), SerializedThrowable: throwable}
 }
 

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/liveread"
 )
 
@@ -33,7 +34,7 @@ func (s *Server) history(r *http.Request) (any, error) {
 func sinceParameter(r *http.Request) (since int64, err error) {
 	if text := r.URL.Query().Get("since"); text != "" {
 		if since, err = strconv.ParseInt(text, 10, 64); err != nil {
-			return 0, httpErrorf(http.StatusBadRequest, "since=%s: must be a time in milliseconds since the epoch", text)
+			return 0, httpErrorf(http.StatusBadRequest, "since=%s: must be a time in milliseconds since the epoch", printable.Excerpt(text))
 		}
 	}
 	return since, nil

@@ -7,10 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
+	"regexp"
+	"strings"
 	"sync"
 	"time"
 
@@ -184,8 +187,7 @@ func httpErrorf(code int, format string, args ...any) error {
 	return &httpError{code, fmt.Sprintf(format, args...)}
 }
 
-// jsonHandler adapts a handler so that its result or error is written as JSON, with secrets
-// redacted.
+// jsonHandler adapts a handler so that its result or error is written as JSON.
 func (s *Server) jsonHandler(handle func(*http.Request) (any, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if st, ok := respond(w, r, handle, s.Logger).(rest.TriggerStatus); ok && st.Done() {
@@ -202,23 +204,51 @@ func respond(w http.ResponseWriter, r *http.Request, handle func(*http.Request) 
 	var p *httpError
 	switch {
 	case errors.As(err, &p):
-		code, doc = p.code, rest.Errors{Errors: []string{p.text}}
+		code, doc = p.code, rest.Errors{Errors: []string{redact.Message(p.text)}}
 	case err != nil:
-		code, doc = http.StatusInternalServerError, rest.Errors{Errors: []string{err.Error()}}
+		code, doc = http.StatusInternalServerError, rest.Errors{Errors: []string{redact.Message(err.Error())}}
 	case r.Method != http.MethodGet:
 		code = http.StatusAccepted
+	}
+	w.Header().Set("Content-Type", "application/json; charset=UTF-8")
+	if state, ok := doc.(stateResponse); ok {
+		if state.writeTo(w) != nil {
+			return nil
+		}
+		return doc
 	}
 	data, err := json.Marshal(doc)
 	if err != nil {
 		log.Error("encoding a response", "path", r.URL.Path, "error", err)
 		code, data = http.StatusInternalServerError, []byte(`{"errors":["the response cannot be encoded as JSON"]}`)
 	}
-	w.Header().Set("Content-Type", "application/json; charset=UTF-8")
 	w.WriteHeader(code)
-	if _, err := w.Write([]byte(redact.Text(string(data)))); err != nil {
+	if _, err := io.WriteString(w, maskSecrets(doc, string(data))); err != nil {
 		return nil
 	}
 	return doc
+}
+
+// recordMember matches the members with the content of a failed record. It cannot match inside a string,
+// where quotes are escaped.
+var recordMember = regexp.MustCompile(`[{,]"(?:failed-)?record":"(?:[^"\\]|\\.)*"`)
+
+// maskSecrets masks the secrets in the JSON of a document, except in users' data. Masking is the default,
+// so that a new member cannot leak a secret.
+func maskSecrets(doc any, text string) string {
+	switch doc.(type) {
+	case rest.Sample:
+		return text
+	case rest.Report, rest.Attempts:
+		var out strings.Builder
+		done := 0
+		for _, record := range recordMember.FindAllStringIndex(text, -1) {
+			out.WriteString(redact.Text(text[done:record[0]]) + text[record[0]:record[1]])
+			done = record[1]
+		}
+		return out.String() + redact.Text(text[done:])
+	}
+	return redact.Text(text)
 }
 
 // readBody decodes the JSON body of a request into doc, and leaves doc unchanged if there is no

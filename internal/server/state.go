@@ -1,15 +1,19 @@
 package server
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/printable"
-	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/server/sampling"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -45,17 +49,43 @@ func (s *Server) keyState(r *http.Request) (any, error) {
 	if committed {
 		read = target.Committed
 	}
-	values, err := read(ctx, items)
+	// The extra copy allows for a decoded value that is larger than its encoding.
+	claim := &liveread.Claim{Copies: 1, Extra: sampling.StateJSONMemory}
+	values, err := read(ctx, claim, items)
 	if err != nil {
+		claim.Release()
 		return nil, httpErrorf(readStatus(err), "%v", err)
 	}
-	doc := rest.KeyState{States: map[string]any{}}
+	doc := stateResponse{map[string]any{}, claim}
 	for i, v := range values {
 		if v != nil {
-			doc.Found, doc.States[items[i].State] = true, sampling.StateJSON(v)
+			doc.states[items[i].State] = v
 		}
 	}
 	return doc, nil
+}
+
+// stateResponse is a rest.KeyState that is encoded while it is sent, because its values may be large.
+type stateResponse struct {
+	states map[string]any
+	claim  *liveread.Claim
+}
+
+// writeTo writes the document and releases the memory of its values.
+func (s stateResponse) writeTo(w io.Writer) error {
+	defer s.claim.Release()
+	out := bufio.NewWriter(w)
+	fmt.Fprintf(out, `{"found":%t,"states":{`, len(s.states) > 0)
+	for i, name := range slices.Sorted(maps.Keys(s.states)) {
+		if i > 0 {
+			fmt.Fprint(out, ",")
+		}
+		sampling.WriteStateJSON(out, name)
+		fmt.Fprint(out, ":")
+		sampling.WriteStateJSON(out, s.states[name])
+	}
+	fmt.Fprint(out, "}}")
+	return out.Flush()
 }
 
 func isCommittedRead(r *http.Request) (bool, error) {
@@ -92,6 +122,8 @@ func readStatus(err error) int {
 		return http.StatusTooManyRequests
 	case errors.Is(err, liveread.ErrNoCheckpoints), errors.Is(err, heap.ErrTooLarge):
 		return http.StatusBadRequest
+	case errors.Is(err, liveread.ErrNoMemory):
+		return http.StatusInsufficientStorage
 	}
 	return http.StatusInternalServerError
 }

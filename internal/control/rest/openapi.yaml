@@ -350,10 +350,11 @@ paths:
       summary: The state of one key
       description: >-
         Reads the keyed state of an operator, or a row of a served table, whose state is named `rows`. The answer is
-        403 if `inspection` is false in `/weir/status`.
+        403 if `inspection` is false in `/weir/status`. Nothing in a value is masked. A read of a large value waits
+        while other reads hold the memory that it needs.
       parameters:
         - {name: operator, in: path, required: true, description: The `id` of an operator with `readable-states` in `/weir/status`., schema: {type: string}}
-        - {name: key, in: query, required: true, description: "A string or a number as it is, bytes in hexadecimal, or a struct as JSON.", schema: {type: string}}
+        - {name: key, in: query, required: true, description: "A string or a number as it is, bytes in hexadecimal or as a UUID, a struct as JSON, or the key type's own text or JSON.", schema: {type: string}}
         - {name: state, in: query, description: The state to read. The default is all readable states., schema: {type: string}}
         - {name: committed, in: query, description: "If true, waits for the next checkpoint and returns its values.", schema: {type: boolean, default: false}}
         - {name: wait, in: query, description: The longest wait in milliseconds., schema: {type: integer, minimum: 1, maximum: 50000, default: 30000}}
@@ -365,6 +366,7 @@ paths:
         "404": {$ref: "#/components/responses/NotFound"}
         "429": {$ref: "#/components/responses/Busy"}
         "503": {description: "The job is not running or is loading, or `wait` has passed.", content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}}
+        "507": {description: The values do not fit into the free memory of the process., content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}}
   /weir/profile:
     get:
       operationId: getProfile

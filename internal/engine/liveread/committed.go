@@ -1,7 +1,6 @@
 package liveread
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ var ErrNoCheckpoints = errors.New("a committed read needs checkpoints, but the j
 // committedRead is a read that waits for a checkpoint.
 type committedRead struct {
 	items []Item
+	claim *Claim
 	// owners has the subtask of each item.
 	owners []*Subtask
 	done   chan answer
@@ -29,27 +29,31 @@ type partialAnswer struct {
 }
 
 // Committed returns the values that items have in one checkpoint, when that checkpoint is complete. Its
-// barrier reaches the subtasks after the call.
-func (r *Router) Committed(ctx context.Context, items []Item) ([]any, error) {
+// barrier reaches the subtasks after the call. It charges their memory to claim.
+func (r *Router) Committed(ctx context.Context, claim *Claim, items []Item) ([]any, error) {
 	if len(items) == 0 {
 		return nil, nil
 	}
 	if len(items) > maxKeys {
 		return nil, fmt.Errorf("the read has %d keys, and the limit is %d; divide it", len(items), maxKeys)
 	}
-	c := &committedRead{items: items, done: make(chan answer, 1), partial: map[int64]*partialAnswer{}}
+	return claim.run(ctx, func() answer { return r.atNextCheckpoint(ctx, claim, items) })
+}
+
+func (r *Router) atNextCheckpoint(ctx context.Context, claim *Claim, items []Item) answer {
+	c := &committedRead{items: items, claim: claim, done: make(chan answer, 1), partial: map[int64]*partialAnswer{}}
 	for _, item := range items {
 		s, err := r.owner(item.Hash)
 		switch {
 		case err != nil:
-			return nil, err
+			return answer{err: err}
 		case !s.Checkpoints:
-			return nil, ErrNoCheckpoints
+			return answer{err: ErrNoCheckpoints}
 		}
 		c.owners = append(c.owners, s)
 	}
 	if !r.add(c) {
-		return nil, errTooMany
+		return answer{err: errTooMany}
 	}
 	defer r.remove(c)
 	// The subtasks of a keyed operator are in one region, so they end together.
@@ -82,14 +86,13 @@ func (r *Router) Barrier(s *Subtask, checkpoint int64) {
 	for _, c := range reads {
 		for i, owner := range c.owners {
 			if owner == s {
-				value, err := s.peek(c.items[i])
-				r.note(c, checkpoint, i, value, err)
+				r.note(c, checkpoint, i, s.peek(c.items[i], c.claim))
 			}
 		}
 	}
 }
 
-func (r *Router) note(c *committedRead, checkpoint int64, item int, value any, err error) {
+func (r *Router) note(c *committedRead, checkpoint int64, item int, read result) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := c.partial[checkpoint]
@@ -97,7 +100,8 @@ func (r *Router) note(c *committedRead, checkpoint int64, item int, value any, e
 		a = &partialAnswer{answer: answer{values: make([]any, len(c.items))}}
 		c.partial[checkpoint] = a
 	}
-	a.values[item], a.err, a.read = value, cmp.Or(a.err, err), a.read+1
+	a.set(item, read)
+	a.read++
 }
 
 // Ended answers the reads of a checkpoint that is complete, or forgets those of one that is aborted.
@@ -108,6 +112,8 @@ func (r *Router) Ended(checkpoint int64, complete bool) {
 		if a := c.partial[checkpoint]; complete && a != nil && a.read == len(c.items) {
 			c.done <- a.answer
 			delete(r.committed, c)
+		} else if a != nil {
+			c.claim.forget(a.bytes)
 		}
 		delete(c.partial, checkpoint)
 	}

@@ -10,5 +10,7 @@
 //     against the limit until the subtask has taken it, even if its caller has left.
 //   - A committed read is repeated at each barrier, and answered by the first completed checkpoint at
 //     whose barrier all its keys were read.
+//   - A value is copied only if the read's Claim covers it. A subtask never waits for memory: it reports the
+//     size, and the caller waits, holding nothing, and repeats the read.
 //   - A failed read never fails the job.
 package liveread

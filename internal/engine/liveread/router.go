@@ -1,12 +1,14 @@
 package liveread
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/state"
 )
@@ -28,6 +30,9 @@ type Item struct {
 	Key   any
 	Hash  uint32
 	State string
+	// Admit is set for Subtask.Peek, which calls it with the stored size of a value before it copies the
+	// value, and returns its error.
+	Admit func(bytes int) error
 }
 
 // Subtask is the end of a Router in one subtask.
@@ -47,16 +52,29 @@ type Subtask struct {
 	waiting atomic.Int32
 }
 
-func (s *Subtask) peek(item Item) (value any, err error) {
+// peek reads an item, and charges its memory to c. If that memory is not at hand, the result has the
+// bytes that the item needs, and short is true.
+func (s *Subtask) peek(item Item, c *Claim) (r result) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("its codec or aggregator panicked: %v", p)
+			r.err = fmt.Errorf("its codec or aggregator panicked: %v", p)
 		}
-		if err != nil {
-			err = fmt.Errorf("state %q: %w", item.State, err)
+		if r.short {
+			r.err = nil
+		} else if r.err != nil {
+			r.err = fmt.Errorf("state %q: %w", item.State, printable.Cause(r.err))
 		}
 	}()
-	return s.Peek(item)
+	item.Admit = func(stored int) error {
+		bytes := int64(stored) * (copies + c.Copies)
+		if r.bytes += bytes; !c.take(bytes) {
+			r.short = true
+			return ErrNoMemory
+		}
+		return nil
+	}
+	r.value, r.err = s.Peek(item)
+	return r
 }
 
 // Router passes reads to the subtasks of one operator, in all attempts. The zero value is ready, and it
@@ -115,28 +133,48 @@ func (r *Router) owner(hash uint32) (*Subtask, error) {
 	return s, nil
 }
 
+// result is the outcome of reading one item.
+type result struct {
+	value any
+	err   error
+	bytes int64
+	short bool
+}
+
 // answer has a value, or nil, for each item of a read.
 type answer struct {
 	values []any
 	err    error
+	// bytes is the memory that the values need. If short is true, the claim did not cover it, and values
+	// are missing.
+	bytes int64
+	short bool
 }
 
-// Current returns the values of one or more items, which all have the same key.
-func (r *Router) Current(ctx context.Context, items []Item) ([]any, error) {
+func (a *answer) set(item int, r result) {
+	a.values[item], a.err, a.bytes, a.short = r.value, cmp.Or(a.err, r.err), a.bytes+r.bytes, a.short || r.short
+}
+
+// Current returns the values of one or more items, which all have the same key. It charges their memory to c.
+func (r *Router) Current(ctx context.Context, c *Claim, items []Item) ([]any, error) {
+	return c.run(ctx, func() answer { return r.current(ctx, c, items) })
+}
+
+func (r *Router) current(ctx context.Context, c *Claim, items []Item) answer {
 	s, err := r.owner(items[0].Hash)
 	if err != nil {
-		return nil, err
+		return answer{err: err}
 	}
 	if s.waiting.Add(1) > maxWaiting {
 		s.waiting.Add(-1)
-		return nil, errTooMany
+		return answer{err: errTooMany}
 	}
 	done := make(chan answer, 1)
 	read := func() {
 		s.waiting.Add(-1)
-		a := answer{make([]any, len(items)), context.Cause(ctx)}
+		a := answer{values: make([]any, len(items)), err: context.Cause(ctx)}
 		for i := 0; i < len(items) && a.err == nil; i++ {
-			a.values[i], a.err = s.peek(items[i])
+			a.set(i, s.peek(items[i], c))
 		}
 		done <- a
 	}
@@ -148,13 +186,13 @@ func (r *Router) Current(ctx context.Context, items []Item) ([]any, error) {
 	return s.await(ctx, done, "the subtask, which may be blocked in a function or a sink")
 }
 
-func (s *Subtask) await(ctx context.Context, done <-chan answer, what string) ([]any, error) {
+func (s *Subtask) await(ctx context.Context, done <-chan answer, what string) answer {
 	select {
 	case a := <-done:
-		return a.values, a.err
+		return a
 	case <-s.Context.Done():
-		return nil, errNotRunning
+		return answer{err: errNotRunning}
 	case <-ctx.Done():
-		return nil, fmt.Errorf("waiting for %s: %w", what, context.Cause(ctx))
+		return answer{err: fmt.Errorf("waiting for %s: %w", what, context.Cause(ctx))}
 	}
 }

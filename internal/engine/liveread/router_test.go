@@ -44,8 +44,8 @@ func newRig(t *testing.T) *rig {
 func (r *rig) startCommitted(t *testing.T) <-chan answer {
 	done := make(chan answer, 1)
 	go func() {
-		values, err := r.Committed(t.Context(), r.items)
-		done <- answer{values, err}
+		values, err := r.Committed(t.Context(), new(Claim), r.items)
+		done <- answer{values: values, err: err}
 	}()
 	synctest.Wait()
 	return done
@@ -87,7 +87,7 @@ func TestWaitingReadsAreBounded(t *testing.T) {
 		abandoned, cancel := context.WithCancel(t.Context())
 		cancel()
 		wantCurrent := func(want error) {
-			_, err := r.Current(abandoned, r.items[:1])
+			_, err := r.Current(abandoned, new(Claim), r.items[:1])
 			expect.ErrorIs(t, err, want)
 		}
 		for range maxWaiting {
@@ -104,6 +104,6 @@ func TestWaitingReadsAreBounded(t *testing.T) {
 func TestPanicFailsOnlyTheRead(t *testing.T) {
 	r := newRig(t)
 	r.value, r.subtasks[0].Post = -1, nil
-	_, err := r.Current(t.Context(), r.items[:1])
+	_, err := r.Current(t.Context(), new(Claim), r.items[:1])
 	expect.Error(t, err, "panicked")
 }

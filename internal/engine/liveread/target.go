@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -16,14 +17,16 @@ import (
 // Target is an operator whose state can be read. It does not change once the job is built.
 type Target struct {
 	*Router
-	// ParseKey converts a key from the text of codec.ParseText.
-	ParseKey func(text string) (Item, error)
 
 	// states has the type of each readable state.
 	states  map[string]reflect.Type
 	keyType reflect.Type
 	// hasher is a keygroup.Hasher of keyType.
 	hasher any
+	// keyFormat is the encoding that decodeKey reads. hashKey takes a key of keyType.
+	keyFormat codec.Format
+	decodeKey func(encoded []byte) (any, error)
+	hashKey   func(key any) uint32
 }
 
 // NewTarget returns the target of an operator with keys of type K, or nil if no field can be read.
@@ -34,15 +37,9 @@ func NewTarget[K comparable](fields []*entry.Field) *Target {
 	if len(states) == 0 || hashErr != nil || err != nil { // KeyBy reports the errors.
 		return nil
 	}
-	t := &Target{Router: &Router{}, states: states, keyType: reflect.TypeFor[K](), hasher: hasher}
-	t.ParseKey = func(text string) (Item, error) {
-		encoded, err := codec.ParseText(encoding.Format(), text)
-		if err != nil {
-			return Item{}, err
-		}
-		key, err := encoding.Decode(encoded)
-		return Item{Key: key, Hash: hasher.Hash(key)}, err
-	}
+	t := &Target{Router: &Router{}, states: states, keyType: reflect.TypeFor[K](), hasher: hasher, keyFormat: encoding.Format()}
+	t.decodeKey = func(encoded []byte) (any, error) { return encoding.Decode(encoded) }
+	t.hashKey = func(key any) uint32 { return hasher.Hash(key.(K)) }
 	return t
 }
 
@@ -77,7 +74,7 @@ func Find(p *graph.Plan, operator string) (*Target, error) {
 			others = append(others, s.ID)
 		}
 	}
-	return nil, fmt.Errorf("the job has no operator %q with readable keyed state; the readable operators are %q", operator, others)
+	return nil, fmt.Errorf("the job has no operator %s with readable keyed state; the readable operators are %q", printable.Excerpt(operator), others)
 }
 
 // States returns the sorted names of the readable states.
@@ -88,7 +85,7 @@ func (t *Target) States() []string {
 // CheckState returns an error unless a state can be read.
 func (t *Target) CheckState(name string) error {
 	if t.states[name] == nil {
-		return fmt.Errorf("the operator has no readable state %q; its readable states are %q", name, t.States())
+		return fmt.Errorf("the operator has no readable state %s; its readable states are %q", printable.Excerpt(name), t.States())
 	}
 	return nil
 }
@@ -108,9 +105,16 @@ func itemsOf[V any, K comparable](t *Target, state string, keys ...K) ([]Item, e
 	}
 	items := make([]Item, len(keys))
 	for i, key := range keys {
-		items[i] = Item{key, hasher.Hash(key), state}
+		items[i] = Item{Key: key, Hash: hasher.Hash(key), State: state}
 	}
 	return items, nil
+}
+
+// readOnce reads for a caller in Go, who owns the values and their memory from then on.
+func readOnce(ctx context.Context, read func(context.Context, *Claim, []Item) ([]any, error), items []Item) ([]any, error) {
+	var c Claim
+	defer c.Release()
+	return read(ctx, &c, items)
 }
 
 // Get is Router.Current with types.
@@ -119,7 +123,7 @@ func Get[V any, K comparable](ctx context.Context, t *Target, state string, key 
 	if err != nil {
 		return v, false, err
 	}
-	values, err := t.Current(ctx, items)
+	values, err := readOnce(ctx, t.Current, items)
 	if err == nil {
 		v, found = values[0].(V)
 	}
@@ -132,7 +136,7 @@ func GetCommitted[V any, K comparable](ctx context.Context, t *Target, state str
 	if err != nil {
 		return nil, err
 	}
-	values, err := t.Committed(ctx, items)
+	values, err := readOnce(ctx, t.Committed, items)
 	if err != nil {
 		return nil, err
 	}

@@ -15,25 +15,19 @@ import (
 // maxStateDepth ends the walk through a value that a codec of the user has made cyclic.
 const maxStateDepth = 100
 
-// StateJSON returns a value of a state in a form that encoding/json accepts. It follows that package,
-// except where state can hold more: unexported fields are included, and NaN, the infinities, complex
-// numbers and all map keys become strings.
-func StateJSON(value any) any { return jsonOf(reflect.ValueOf(value), 0) }
-
+// jsonOf returns a value of a state in a form that encoding/json accepts; see WriteStateJSON.
 func jsonOf(original reflect.Value, depth int) any {
 	if !original.IsValid() || depth > maxStateDepth {
 		return nil
 	}
-	p := reflect.New(original.Type()) // Unexported fields and pointer methods need an address.
-	v := p.Elem()
-	v.Set(original)
+	v := copyOf(original)
 	if m, ok := v.Interface().(proto.Message); ok {
 		if data, err := protojson.Marshal(m); err == nil {
 			return json.RawMessage(data)
 		}
 	}
 	if !hidesFields(v.Type(), map[reflect.Type]bool{}) {
-		if data, err := json.Marshal(p.Interface()); err == nil {
+		if data, err := json.Marshal(v.Addr().Interface()); err == nil {
 			return json.RawMessage(data)
 		}
 	}
@@ -52,15 +46,42 @@ func jsonOf(original reflect.Value, depth int) any {
 			members[memberName(jsonOf(key, depth+1))] = jsonOf(value, depth+1)
 		}
 	case reflect.Struct:
-		for f, value := range v.Fields() {
-			if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "-" && f.Name != "_" {
-				members[cmp.Or(name, f.Name)] = jsonOf(reflect.NewAt(f.Type, value.Addr().UnsafePointer()).Elem(), depth+1)
-			}
+		for name, value := range allFields(v) {
+			members[name] = jsonOf(value, depth+1)
 		}
 	default:
 		return fmt.Sprint(v)
 	}
 	return members
+}
+
+// copyOf returns a shallow copy with an address, which unexported fields and pointer methods need.
+func copyOf(original reflect.Value) reflect.Value {
+	v := reflect.New(original.Type()).Elem()
+	v.Set(original)
+	return v
+}
+
+// exposed returns a field of an addressable struct so that it can be read and set, even if it is unexported.
+func exposed(field reflect.Value) reflect.Value {
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
+}
+
+// allFields returns the fields of an addressable struct by their names in JSON, including unexported fields.
+func allFields(v reflect.Value) map[string]reflect.Value {
+	fields := map[string]reflect.Value{}
+	for f, value := range v.Fields() {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "-" && f.Name != "_" {
+			fields[cmp.Or(name, f.Name)] = exposed(value)
+		}
+	}
+	return fields
+}
+
+// marshals reports whether a type has its own method for JSON or text.
+func marshals(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 // memberName returns a string as it is, and any other result of jsonOf as JSON.
@@ -74,8 +95,7 @@ func memberName(key any) (name string) {
 
 // hidesFields reports whether encoding/json would omit unexported fields within a value of type t.
 func hidesFields(t reflect.Type, seen map[reflect.Type]bool) bool {
-	p := reflect.PointerTo(t)
-	if seen[t] || p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) {
+	if seen[t] || marshals(t) {
 		return false
 	}
 	seen[t] = true

@@ -1,7 +1,6 @@
 package sampling
 
 import (
-	"encoding/json"
 	"math"
 	"testing"
 	"time"
@@ -19,8 +18,8 @@ func TestStateJSONOmitsNothing(t *testing.T) {
 		`{"{\"x\":1,\"y\":2}":3}`: map[point]int{{1, 2}: 3},
 		`{"a":{"at":"0001-01-01T00:00:00Z","n":9223372036854775807}}`: map[string]tagged{"a": {math.MaxInt64, time.Time{}}},
 	} {
-		if got, err := json.Marshal(StateJSON(value)); err != nil || string(got) != want {
-			t.Errorf("got %s, %v; want %s", got, err, want)
+		if got := stateJSON(t, value); got != want {
+			t.Errorf("got %s, want %s", got, want)
 		}
 	}
 }

@@ -21,32 +21,41 @@ var ErrTooLarge = errors.New("the collection is larger than 1 MiB, which is the 
 // Peek returns a copy of the unexpired value of a key in the field with an index, in the snapshot
 // encoding. A collection may have several pieces, and an absent value has none. Peek changes nothing:
 // it neither creates, caches nor marks an entry. No batch may be in progress.
-func (s *Store[K]) Peek(key K, hash uint32, field int) ([][]byte, error) {
+//
+// Peek calls admit with the size of a single value before it copies the value, and with the size of
+// each piece of a collection. An error of admit ends the call.
+func (s *Store[K]) Peek(key K, hash uint32, field int, admit func(bytes int) error) ([][]byte, error) {
 	s.one[0] = key
 	s.encode(s.one[:])
-	return s.core.peek(hash, field)
+	return s.core.peek(hash, field, admit)
 }
 
-func (c *core) peek(hash uint32, field int) (found [][]byte, err error) {
+func (c *core) peek(hash uint32, field int, admit func(int) error) (found [][]byte, err error) {
 	defer func() { c.keys = encodedKeys{} }()
 	f, g := c.fields[field], keygroup.Group(hash, c.max)
 	var value, heads []byte
 	if p := c.find(c.table(hash), hash, 0); p != nil {
-		value, heads, err = c.peekEntry(p, f)
+		value, heads, err = c.peekEntry(p, f, admit)
 	} else if c.cache.tier != nil && c.cache.groups[g-c.groups.First].partial {
-		value, heads, err = c.peekRow(append(appendPrefix(nil, g, hash), c.batchKey(0)...), field)
+		value, heads, err = c.peekRow(append(appendPrefix(nil, g, hash), c.batchKey(0)...), field, admit)
 	}
 	size := 0
 	add := func(piece []byte) (err error) {
-		if size += len(piece); f.Collection != nil && size > MaxPeekBytes {
-			return ErrTooLarge
+		pruned := piece[:0] // A single value is kept whole or not at all, so it needs no second copy.
+		if f.Collection != nil {
+			if size += len(piece); size > MaxPeekBytes {
+				return ErrTooLarge
+			}
+			if pruned, err = nil, admit(len(piece)); err != nil {
+				return err
+			}
 		}
 		if f.Prune != nil {
-			piece, err = f.Prune(nil, piece, c.now())
+			if piece, err = f.Prune(pruned, piece, c.now()); len(piece) == 0 {
+				return err
+			}
 		}
-		if piece != nil {
-			found = append(found, piece)
-		}
+		found = append(found, piece)
 		return err
 	}
 	for err == nil && len(heads) > 0 {
@@ -63,12 +72,19 @@ func (c *core) peek(hash uint32, field int) (found [][]byte, err error) {
 }
 
 // peekEntry returns the value of a field, or nil, and the heads of the entry's spilled collections.
-func (c *core) peekEntry(p unsafe.Pointer, f *entry.Field) (value, heads []byte, err error) {
+func (c *core) peekEntry(p unsafe.Pointer, f *entry.Field, admit func(int) error) (value, heads []byte, err error) {
 	v := c.arena.View()
 	if f.Exceeds(p, v, MaxPeekBytes) {
 		return nil, nil, ErrTooLarge
 	}
-	if f.Has(p) {
+	if f.Has(p) && f.Collection == nil {
+		size := int(f.Size)
+		if f.Span != nil {
+			size += f.Span(p, false).Len
+		}
+		err = admit(size)
+	}
+	if err == nil && f.Has(p) {
 		value, err = f.Append([]byte{}, p, v)
 	}
 	if err == nil && f.Spilled(p) > 0 {
@@ -78,14 +94,20 @@ func (c *core) peekEntry(p unsafe.Pointer, f *entry.Field) (value, heads []byte,
 }
 
 // peekRow is peekEntry for a key that is not cached.
-func (c *core) peekRow(key []byte, field int) (value, heads []byte, err error) {
+func (c *core) peekRow(key []byte, field int, admit func(int) error) (value, heads []byte, err error) {
+	var refused error // It is kept apart from the errors of the tier.
 	err = c.cache.tier.Fetch([][]byte{key}, func(_ int, row []byte) error {
 		r := RowReader{fields: c.fields, layout: c.states}
 		_, stored, err := r.parse(row)
-		value, heads = bytes.Clone(r.values[field]), bytes.Clone(stored)
+		if err == nil && c.fields[field].Collection == nil {
+			refused = admit(len(r.values[field]))
+		}
+		if err == nil && refused == nil {
+			value, heads = bytes.Clone(r.values[field]), bytes.Clone(stored)
+		}
 		return err
 	})
-	return value, heads, err
+	return value, heads, cmp.Or(err, refused)
 }
 
 // peekSpilled passes copies of the pieces of a spilled collection to add.

@@ -34,6 +34,10 @@ func TestPeekChangesNothing(t *testing.T) {
 	s.Release()
 	s.Freeze().Release()
 	before := *meta
+	refusal := errors.New("refused")
+	if pieces, err := s.Peek(1, 1, 0, func(int) error { return refusal }); pieces != nil || !errors.Is(err, refusal) {
+		t.Errorf("a value that is not admitted gives %q, %v", pieces, err)
+	}
 	for _, c := range []struct {
 		now, key int64
 		field    int
@@ -41,7 +45,7 @@ func TestPeekChangesNothing(t *testing.T) {
 	}{{9, 1, 0, "a"}, {9, 2, 0, nil}, {11, 1, 0, nil}, {11, 1, 1, ""}} {
 		now = c.now
 		var got any
-		pieces, err := s.Peek(c.key, uint32(c.key), c.field)
+		pieces, err := s.Peek(c.key, uint32(c.key), c.field, func(int) error { return nil })
 		if len(pieces) > 0 {
 			got, err = r.Fields()[c.field].Decode(pieces)
 		}

@@ -13,6 +13,19 @@ import (
 // limit of its control groups if that is less. It returns 0 if the limit is unknown.
 func Limit() int64 { return limitUnder("/") }
 
+// Free returns the bytes that the process can still allocate: the part of Limit that it does not use,
+// or the machine's available memory if that is less. known is false if the system does not report them.
+func Free() (bytes int64, known bool) { return freeUnder("/") }
+
+func freeUnder(root string) (bytes int64, known bool) {
+	limit := limitUnder(root)
+	bytes = limit - number(filepath.Join(root, "proc/self/status"), "RssAnon:")<<10
+	if available := number(filepath.Join(root, "proc/meminfo"), "MemAvailable:") << 10; available > 0 {
+		bytes = min(bytes, available)
+	}
+	return max(bytes, 0), limit > 0
+}
+
 // limitUnder computes Limit from the files under the directory root.
 func limitUnder(root string) int64 {
 	limit := total(filepath.Join(root, "proc/meminfo"))

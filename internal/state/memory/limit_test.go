@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -77,6 +78,23 @@ func TestLimit(t *testing.T) {
 		}
 		if got := limitUnder(root); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
+		}
+	}
+}
+
+func TestFree(t *testing.T) {
+	root := t.TempDir()
+	if _, known := freeUnder(root); known {
+		t.Error("the free memory is known without any file")
+	}
+	for available, want := range map[string]int64{"900": 700 << 10, "200": 200 << 10} {
+		if err := errors.Join(os.MkdirAll(filepath.Join(root, "proc/self"), 0o700),
+			os.WriteFile(filepath.Join(root, "proc/meminfo"), []byte("MemTotal: 1000 kB\nMemAvailable: "+available+" kB\n"), 0o600),
+			os.WriteFile(filepath.Join(root, "proc/self/status"), []byte("RssAnon:\t  300 kB\n"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		if got, known := freeUnder(root); got != want || !known {
+			t.Errorf("got %d, %t; want %d", got, known, want)
 		}
 	}
 }

@@ -1,0 +1,102 @@
+//go:build long
+
+package load
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+)
+
+type documentKey struct {
+	Number int `json:"order_id"`
+}
+
+type document struct {
+	Key  documentKey
+	Body string
+}
+
+// shelf stores each document, or fails with its error.
+type shelf struct {
+	last state.Value[document]
+	err  error
+}
+
+func (s *shelf) Process(ctx *stream.Ctx[documentKey, int], d document) error {
+	ctx.Emit(0)
+	return errors.Join(s.err, s.last.Set(d))
+}
+
+func shelve(t *testing.T, err error, documents ...document) func(*stream.Job) {
+	in := streamtest.NewSource[document](t)
+	in.Push(documents...)
+	return func(j *stream.Job) {
+		keyed := stream.KeyBy(in.Stream(j, "in"), func(d document) documentKey { return d.Key })
+		stream.To(stream.Process(keyed, "op", func(r *state.Registry) *shelf {
+			return &shelf{state.ValueIn[document](r, "last"), err}
+		}), "out", collect.New[int]())
+	}
+}
+
+func TestRESTTakesAKeyWithItsJSONNamesAndReturnsTheStoredText(t *testing.T) {
+	const text = "https://ann:pw@shop.example/list?sort_key=price&pageToken=CAoQAA;hotkey=F5"
+	s := serve(t, shelve(t, nil, document{documentKey{1}, text}))
+	await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
+	want, _ := json.Marshal(text)
+	s.wantResponse("op?key="+url.QueryEscape(`{"order_id":1}`), 200, string(want))
+}
+
+func TestReadOfALargeValueNeedsLittleMemory(t *testing.T) {
+	const size = 20_000_000 // Its copies exceed the pool of small reads.
+	for _, backend := range []string{"heap", "lsm"} {
+		s := serve(t, shelve(t, nil, document{documentKey{1}, strings.Repeat("01234<6789", size/10)}),
+			runner.WithOption("execution.checkpointing.interval", "1 h"), runner.WithOption("state.backend.type", backend),
+			runner.WithOption("state.backend.lsm.dir", t.TempDir()))
+		await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
+		if got, _, err := runner.Value[document](t.Context(), s.Handle, "op", "last", documentKey{1}); err != nil || len(got.Body) != size {
+			t.Errorf("%s: got %d bytes, %v", backend, len(got.Body), err)
+		}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		response, err := http.Get(s.url + "/weir/state/op?key=[1]")
+		if err != nil {
+			t.Fatal(err)
+		}
+		n, err := io.Copy(io.Discard, response.Body)
+		runtime.ReadMemStats(&after)
+		expect.ErrorIs(t, errors.Join(err, response.Body.Close()), nil)
+		allocated := after.TotalAlloc - before.TotalAlloc
+		if t.Logf("%s: allocated %d bytes", backend, allocated); n < size || allocated > 5*size {
+			t.Errorf("%s: the response has the status %d and %d bytes", backend, response.StatusCode, n)
+		}
+		s.Cancel()
+		<-s.Done()
+	}
+}
+
+func TestHugeErrorOfAFunctionIsBounded(t *testing.T) {
+	var log strings.Builder
+	huge := errors.New(strings.Repeat("x", 1<<20))
+	h, err := runner.Start(t.Context(), "huge", shelve(t, huge, document{}),
+		runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))), runner.WithOption("restart-strategy.type", "none"))
+	if err == nil {
+		err = h.Wait()
+	}
+	if expect.ErrorIs(t, err, huge); len(err.Error()) > 10_000 || log.Len() > 50_000 {
+		t.Errorf("the error has %d bytes, and the log %d", len(err.Error()), log.Len())
+	}
+}
