@@ -51,6 +51,7 @@ var tagReaders = map[string]string{
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
+	"internal/engine/liveread":    "refuses the JSON of a key that cannot set a field with the tag json:\"-\"",
 	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
 }
 
