@@ -25,8 +25,9 @@ package agg
 // of these.
 //
 // Snapshots store the schemas of the types inside the accumulators of this package. That includes a
-// wrapper that holds such an Aggregator in a field and returns its Kind. Any other flat accumulator
-// is opaque: change its Kind when its encoding changes.
+// wrapper that holds such an Aggregator in a field and returns its Kind. If the wrapper adds bytes to the
+// accumulator, a restore cannot convert these types. Any other flat accumulator is opaque: change its
+// Kind when its encoding changes.
 type Aggregator[In, Acc, Out any] interface {
 	// Init sets acc to the empty accumulator. On entry, acc holds the zero value or the bytes of a
 	// former accumulator truncated to length 0.

@@ -5,6 +5,7 @@ package agg
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -27,8 +28,8 @@ func uncheckedNote(t reflect.Type) []change.Note {
 type recordConversion func(dst, src []byte, revised bool) ([]byte, error)
 
 // recordSchema describes records of type t.
-func recordSchema(f codec.Format, t reflect.Type) accschema.Schema {
-	return accschema.Schema{Records: f, Members: schema.JSONMembers(f.ID, t)}
+func recordSchema(f codec.Format, t reflect.Type, revised bool) accschema.Schema {
+	return accschema.Schema{Records: f, Members: schema.JSONMembers(f.ID, t), Revised: revised}
 }
 
 // resolveRecords returns the codec that reads the stored records.
@@ -69,7 +70,7 @@ func (r recordCodec[T]) from(stored accschema.Schema, id string) (convert record
 }
 
 func (r encoded[T]) AccumulatorSchema() accschema.Schema {
-	return recordSchema(r.codec.Format(), reflect.TypeFor[T]())
+	return recordSchema(r.codec.Format(), reflect.TypeFor[T](), r.codec.revised())
 }
 
 func (r encoded[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
@@ -78,12 +79,22 @@ func (r encoded[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversio
 		return entry.Conversion{Notes: notes}, err
 	}
 	return entry.Conversion{Notes: notes, Append: func(dst, src []byte) ([]byte, error) {
-		return convert(append(dst, r.tag()), src[1:], src[0] == revisedValue)
+		return convertEncoded(append(dst, r.tag()), src, convert)
 	}}, nil
 }
 
+var errEncoded = errors.New("the accumulator is not a valid encoded record")
+
+// convertEncoded appends the converted record of an accumulator of ReduceEncoded.
+func convertEncoded(dst, src []byte, convert recordConversion) ([]byte, error) {
+	if src[0] != plainValue && src[0] != revisedValue {
+		return dst, errEncoded
+	}
+	return convert(dst, src[1:], src[0] == revisedValue)
+}
+
 func (t *topN[T]) AccumulatorSchema() accschema.Schema {
-	return recordSchema(t.codec.Format(), reflect.TypeFor[T]())
+	return recordSchema(t.codec.Format(), reflect.TypeFor[T](), t.codec.revised())
 }
 
 func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
@@ -116,7 +127,7 @@ func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion,
 
 func (r *ranking[T]) AccumulatorSchema() (s accschema.Schema) {
 	if r.err == nil {
-		s = recordSchema(r.codec.Format(), reflect.TypeFor[T]())
+		s = recordSchema(r.codec.Format(), reflect.TypeFor[T](), false)
 	}
 	return s
 }

@@ -1,6 +1,7 @@
 package agg_test
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/accschema"
 )
 
 type stamped struct {
@@ -76,5 +78,61 @@ func TestResultPanicsIfItCannotDecode(t *testing.T) {
 			}()
 			result()
 		})
+	}
+}
+
+// framed inherits the Kind of an aggregator. A restore cannot see whether it stores that aggregator's bytes.
+type framed[In, Out any] struct {
+	agg.Aggregator[In, []byte, Out]
+}
+
+// wantKept checks the restore of a wrapper's accumulators from a snapshot without a schema.
+func wantKept[In, Out any](t *testing.T, a agg.Aggregator[In, []byte, Out], in In) {
+	t.Helper()
+	conv, err := accschema.ConvertText(framed[In, Out]{a}, a.Kind(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, first := range []byte{0, 1, 2, 7} {
+		stored := append([]byte{first}, *holding(t, a, in)...)
+		if conv.Same() {
+			continue
+		}
+		if got, err := conv.Append(nil, stored); err != nil || !bytes.Equal(got, stored) {
+			t.Errorf("%s: %x becomes %x, error %v", a.Kind(), stored, got, err)
+		}
+	}
+}
+
+func TestWrapperWithAnInheritedKindKeepsItsBytes(t *testing.T) {
+	concat := agg.ReduceEncoded(func(a, b string) string { return a + b }, text{})
+	top := agg.TopN(2, func(string) float64 { return 0 }, text{})
+	wantKept(t, concat, "x")
+	wantKept(t, top, "x")
+	wantKept(t, agg.Pair(top, agg.Count[string]()), "x")
+	wantKept(t, agg.Fields(agg.Into(func(r *struct{ Top []string }) *[]string { return &r.Top }, top)), "x")
+
+	// The records of a revised codec are still converted for a wrapper that adds nothing.
+	old, _ := codec.Lossy[stamped]()
+	current, _ := codec.For[stamped]()
+	wantKept(t, topOf(current), stamped{X: 7})
+	conv, err := accschema.ConvertText(framed[stamped, stamped]{lastOf(current)}, lastOf(old).Kind(), "")
+	if err != nil || conv.Same() {
+		t.Fatalf("no conversion; error: %v", err)
+	}
+	if got, err := conv.Append(nil, *holding(t, lastOf(old), stamped{X: 7})); err != nil || !bytes.Equal(got, *holding(t, lastOf(current), stamped{X: 7})) {
+		t.Errorf("got %x, %v", got, err)
+	}
+}
+
+func TestWrapperWithOwnBytesIsNotConvertedToAnotherType(t *testing.T) {
+	a := framed[string, string]{agg.ReduceEncoded(func(a, b string) string { return a + b }, text{})}
+	stored := strings.Replace(accschema.Text(a), `"id":"string"`, `"id":"bytes"`, 1)
+	conv, err := accschema.ConvertText(a, a.Kind(), stored)
+	if err == nil {
+		_, err = conv.Append(nil, []byte("\x07\"x\""))
+	}
+	if err == nil || !strings.Contains(err.Error(), "a Kind of its own") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -3,10 +3,12 @@
 package accschema
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/codec"
@@ -35,7 +37,17 @@ type Schema struct {
 	Parts []Schema `json:"parts,omitempty"`
 	// Wraps describes the aggregators inside a user's aggregator of another Kind.
 	Wraps []Schema `json:"wraps,omitempty"`
+	// Revised is true if the codec of the records differs from that of earlier releases; see codec.Lossy.
+	// It is not stored.
+	Revised bool `json:"-"`
 }
+
+func (s Schema) hasRevised() bool {
+	return s.Revised || slices.ContainsFunc(s.Parts, Schema.hasRevised)
+}
+
+// describes reports whether a stored schema has more than a Kind.
+func (s Schema) describes() bool { return s.Records != codec.Format{} || s.Parts != nil }
 
 // Describer is an aggregator whose []byte accumulator holds types that the user chooses.
 type Describer interface {
@@ -54,8 +66,8 @@ type Aggregator interface{ Kind() string }
 const maxWrappers = 8
 
 // find returns the Describer of an aggregator, or nil. A wrapper hides the methods of Describer, so
-// find also searches the fields of a for an aggregator of the same Kind: equal Kinds declare that
-// the accumulators are interchangeable. If it finds only other Kinds, the result is opaque.
+// find also searches the fields of a for an aggregator of the same Kind. If it finds only other Kinds,
+// the result is opaque.
 func find(a Aggregator, depth int) Describer {
 	if d, ok := a.(Describer); ok {
 		return d
@@ -81,7 +93,11 @@ func find(a Aggregator, depth int) Describer {
 			continue
 		}
 		if inner.Kind() == a.Kind() {
-			return d
+			switch d.(type) {
+			case opaque, inherited:
+				return d
+			}
+			return inherited{d}
 		}
 		s := d.AccumulatorSchema()
 		s.Kind = inner.Kind()
@@ -93,6 +109,41 @@ func find(a Aggregator, depth int) Describer {
 	return wrapped
 }
 
+// inherited is the Describer of a wrapper with the Kind of the aggregator that it wraps. Most such wrappers
+// store that aggregator's bytes, but a wrapper may also inherit the Kind and have an encoding of its own.
+type inherited struct{ Describer }
+
+func (w inherited) ConvertAccumulator(stored Schema) (entry.Conversion, error) {
+	conv, err := w.Describer.ConvertAccumulator(stored)
+	if err != nil || conv.Same() {
+		return conv, err
+	}
+	convert := conv.Append
+	conv.Append = func(dst, src []byte) ([]byte, error) {
+		out, err := convert(dst, src)
+		if err != nil {
+			return dst, fmt.Errorf("%w; if your aggregator wraps another and adds bytes to its accumulator, give your aggregator a Kind of its own and a migration", err)
+		}
+		return out, nil
+	}
+	return conv, nil
+}
+
+// unchanged returns the conversion for a wrapper whose Kind has not changed, from a snapshot without a
+// schema. The wrapper can read the stored bytes in any encoding, so they are kept. Only records of a revised
+// codec are converted where that is possible, so that the schema of the next snapshot is true of them.
+func (w inherited) unchanged(conv entry.Conversion) entry.Conversion {
+	if !w.AccumulatorSchema().hasRevised() {
+		return entry.Conversion{Notes: conv.Notes}
+	}
+	return entry.Conversion{Notes: conv.Notes, Append: func(dst, src []byte) ([]byte, error) {
+		if out, err := conv.Append(dst, src); err == nil {
+			return out, nil
+		}
+		return append(dst, src...), nil
+	}}
+}
+
 // opaque is the Describer of a wrapper with its own Kind. Only the wrapper knows where its bytes hold the
 // wrapped accumulators, so their schemas can be compared but their values cannot be converted.
 type opaque []Schema
@@ -100,7 +151,8 @@ type opaque []Schema
 func (o opaque) AccumulatorSchema() Schema { return Schema{Wraps: o} }
 
 func (o opaque) ConvertAccumulator(stored Schema) (conv entry.Conversion, _ error) {
-	if !reflect.DeepEqual(stored.Wraps, []Schema(o)) {
+	before, _ := json.Marshal(stored.Wraps) // A Schema has only strings and integers.
+	if now, _ := json.Marshal(o); !bytes.Equal(before, now) {
 		conv.Notes = []change.Note{change.Warning.Notef("the aggregator has its own Kind and wraps an aggregator whose schema has changed or is not in the snapshot, " +
 			"so the type cannot be checked; if its fields have changed, the values are wrong: restore with the old type")}
 	}
@@ -141,6 +193,9 @@ func Convert(a Aggregator, stored Schema) (entry.Conversion, error) {
 		return entry.Conversion{}, nil
 	}
 	conv, err := d.ConvertAccumulator(stored)
+	if w, ok := d.(inherited); ok && !conv.Same() && stored.Kind == a.Kind() && !stored.describes() {
+		conv = w.unchanged(conv)
+	}
 	if err != nil || conv.Same() {
 		return conv, err
 	}
