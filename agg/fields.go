@@ -2,7 +2,6 @@ package agg
 
 import (
 	"errors"
-	"fmt"
 	"reflect"
 	"unsafe"
 
@@ -121,7 +120,7 @@ func (a *fieldsAggregator[In, R]) Add(acc *[]byte, in In) error {
 	}
 	for i, add := range a.adds {
 		if err := add(f.accs[i], in); err != nil {
-			return fmt.Errorf("field %s: %w", s.members[i].name, err)
+			return s.addFailed(acc, f.accs, i, err)
 		}
 	}
 	*acc = s.store(*acc, f.accs)

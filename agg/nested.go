@@ -143,8 +143,13 @@ func convertPair(dst, src []byte, parts []entry.Conversion) ([]byte, error) {
 		return dst, err
 	}
 	second, err = converted(parts[1], second)
+	return joinPair(dst, first, second), err
+}
+
+// joinPair appends the accumulator of a pair with two encoded parts.
+func joinPair(dst, first, second []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(first)))
-	return append(append(dst, first...), second...), err
+	return append(append(dst, first...), second...)
 }
 
 // converted returns a stored part in the current format.

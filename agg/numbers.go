@@ -37,8 +37,7 @@ func (count[T]) Result(acc *int64) (int64, bool) { return *acc, true }
 func (count[T]) Kind() string                    { return "count" }
 
 // Sum adds the integers that of returns for the records, in an int64 regardless of their type. If
-// the sum or a partial sum overflows, the task fails with ErrOverflow.
-// SumWrapping and SumFloat never fail.
+// the sum overflows, the task fails with ErrOverflow. SumWrapping and SumFloat never fail.
 func Sum[T any, N Integer](of func(T) N) Aggregator[T, int64, int64] { return sum[T, N]{of} }
 
 type sum[T any, N Integer] struct{ of func(T) N }

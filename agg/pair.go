@@ -77,13 +77,16 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) Add(acc *[]byte, in In) error {
 	if err := p.openOrInit(*acc, f); err != nil {
 		return err
 	}
-	if err := p.a.Add(&f.a, in); err != nil {
-		return err
+	part, err := 0, p.a.Add(&f.a, in)
+	if err == nil {
+		part, err = 1, p.b.Add(&f.b, in)
 	}
-	if err := p.b.Add(&f.b, in); err != nil {
-		return err
+	if err == nil || p.right.layout == nil && errors.Is(err, ErrOverflow) { // A flat part may have changed in place; see splittable.
+		*acc = p.store(*acc, &f.a, &f.b)
 	}
-	*acc = p.store(*acc, &f.a, &f.b)
+	if err != nil {
+		return &partError{index: part, err: err}
+	}
 	return nil
 }
 

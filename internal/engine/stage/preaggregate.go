@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -18,6 +19,8 @@ import (
 //   - It aggregates a record only if no window of the record can have fired at the consumer. The
 //     consumer's watermark is at most the writer's last watermark or a restored watermark, except
 //     after an idle status; see rejoin.go. All other records travel unchanged.
+//   - It keeps the order of the records of a key and slice, and begins new partial aggregates if a sum
+//     overflows. The consumer's sum therefore overflows only if it would also do so without the writer.
 //   - It works in rounds. After a round that was not worth its cost, it pauses.
 const (
 	roundRecords = 1 << 18
@@ -111,6 +114,7 @@ func (w *aggregatingWriter[K, T, Acc]) setConnection(edge Connection) {
 func (w *aggregatingWriter[K, T, Acc]) Receive(b *Rows[T]) error {
 	n := len(b.Vals)
 	if w.round.pauses(n) || !w.idleness.rejoined(w.channels) || w.diverts() && !w.passesScreen(b) {
+		w.sendPartials()
 		return w.hashWriter.Receive(b)
 	}
 	if err := w.hashKeys(b); err != nil {
@@ -159,13 +163,42 @@ func (w *aggregatingWriter[K, T, Acc]) aggregate(b *Rows[T], from, to int) error
 		w.sendRest(b, from, to)
 	}
 	at, began := from, time.Now()
-	if err := CallUser(func() error { return w.add(b.Vals[:to], b.Times, &at) }, true); err != nil {
+	rows := w.rows[from:to]
+	add := func(to int) error { return CallUser(func() error { return w.add(b.Vals[:to], b.Times, &at) }, true) }
+	err := add(to)
+	for rest := remainder(w.edge.Aggregator, err); rest != nil; rest = remainder(w.edge.Aggregator, err) {
+		w.sendPartials()
+		rows = w.rows[at:to]
+		w.table.findRows(w.keys[at:to], w.hashes[at:to], b.Times[at:to], rows)
+		if err = add(at + 1); err != nil {
+			break
+		}
+		p := &w.table.partials[rows[0]]
+		rest(unsafe.Pointer(&p.Acc))
+		p.Records, at = 0, at+1 // The previous partial aggregate has counted the record.
+		err = add(to)
+	}
+	if err != nil {
 		// The screen finds only the records that also fail with an empty accumulator.
 		divertible := causedByRecord(err) && !w.passesScreen(&Rows[T]{Vals: b.Vals[at : at+1]})
 		return w.fail(b, at, fmt.Errorf("key %s: %w", printable.Value(w.keys[at]), err), divertible)
 	}
 	w.round.added(to-from, time.Since(began))
-	w.table.measure(w.rows[from:to])
+	w.table.measure(rows)
+	return nil
+}
+
+// remainder returns nil unless err is an overflow after which a new partial aggregate can continue.
+// agg/overflow.go describes the result.
+func remainder(aggregator any, err error) func(acc unsafe.Pointer) {
+	if err == nil {
+		return nil
+	}
+	if a, ok := aggregator.(interface {
+		Remainder(error) func(unsafe.Pointer)
+	}); ok {
+		return a.Remainder(err)
+	}
 	return nil
 }
 
