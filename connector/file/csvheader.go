@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -215,13 +216,38 @@ func (s *csvScanner) withoutHeader(separators [][]byte, fields []column) header 
 		}
 		return most
 	}
-	// With a wrong separator every record fits one column, so that count proves nothing.
-	if m != n && m > 0 && (n <= 1 || fitting(n) == 0) && fitting(m) > 0 {
+	// With a wrong separator every record fits one column, so only the values can decide against that count.
+	if m != n && m > 0 && fitting(m) > 0 && (n == 0 || fitting(n) == 0 || n == 1 && s.fillsImplicit(separators, fields, written, m)) {
 		found, n = written, m
 	}
 	h := s.positional(separators, n)
 	h.found = found
 	return h
+}
+
+// fillsImplicit reports whether a separator splits one of the first records into n values that are valid
+// for the implicit fields at these positions.
+func (s *csvScanner) fillsImplicit(separators [][]byte, fields []column, at []int, n int) bool {
+	parser := newCellParser(s.config, func(string) {})
+	valid := func() bool {
+		for i, f := range fields {
+			if !f.implicit || at[i] == columns.Missing {
+				continue
+			}
+			if set, err := parser.setterOf(reflect.New(f.typ).Elem()); err != nil || trySet(set, s.fields[at[i]]) != nil {
+				return false
+			}
+		}
+		return true
+	}
+	for _, s.comma = range separators {
+		for offset, records := 0, 0; records < maxTitleLines && offset < maxTitleBytes && s.scan(offset, n) == nil; offset, records = s.end, records+1 {
+			if s.count == n && valid() {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // positions numbers the n fields that are present.
@@ -348,19 +374,21 @@ func (h *header) match(fields []column) (err error) {
 	for i, f := range fields {
 		wanted[i] = f.Field
 	}
-	if h.found, err = columns.Match(wanted, h.names, "csv"); err != nil {
+	if h.found, err = matchColumns(fields, h.names); err != nil {
 		h.matched = len(fields) // This is the header, but it is ambiguous.
 		return err
 	}
-	required := ""
+	required, missing := "", false
 	for i, at := range h.found {
 		if at != columns.Missing {
 			h.matched++
-		} else if !fields[i].optional && required == "" {
+			continue
+		}
+		if missing = missing || !fields[i].implicit; !fields[i].optional && required == "" {
 			required = fields[i].Name
 		}
 	}
-	if i := slices.IndexFunc(h.names, func(n string) bool { return !utf8.ValidString(n) }); i >= 0 && h.matched < len(fields) {
+	if i := slices.IndexFunc(h.names, func(n string) bool { return !utf8.ValidString(n) }); i >= 0 && missing {
 		return fmt.Errorf("header: %w", notUTF8(h.names[i]))
 	}
 	if err := columns.RequireAny(h.found, wanted, h.names, "csv"); err != nil {
@@ -370,4 +398,34 @@ func (h *header) match(fields []column) (err error) {
 		return fmt.Errorf("the header has no column %q, only %s; name the column in the field's csv tag, or mark the field csv:\"%s,optional\"", required, columns.List(h.names), required)
 	}
 	return nil
+}
+
+// matchColumns is columns.Match, except that an implicit field takes only a column that the other fields
+// leave, and has no column if its match is ambiguous.
+func matchColumns(fields []column, names []string) ([]int, error) {
+	wanted, explicit := make([]columns.Field, len(fields)), make([]columns.Field, len(fields))
+	for i, f := range fields {
+		if wanted[i] = f.Field; !f.implicit {
+			explicit[i] = f.Field
+		}
+	}
+	found, err := columns.Match(explicit, names, "csv") // A field without a name matches no column.
+	if err != nil {
+		return columns.Match(wanted, names, "csv") // An implicit field may take one of two candidates.
+	}
+	for i, f := range fields {
+		if !f.implicit {
+			continue
+		}
+		free := slices.Clone(names)
+		for _, at := range found {
+			if at != columns.Missing {
+				free[at] = ""
+			}
+		}
+		if at, err := columns.Match(wanted[i:i+1], free, "csv"); err == nil {
+			found[i] = at[0]
+		}
+	}
+	return found, nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
@@ -21,8 +22,9 @@ type column struct {
 	// unwritten is true if filesink.CSV omits the field, because it is hidden from JSON.
 	unwritten bool
 	// implicit is true for an embedded value and for a field that Go hides. filesink.CSV writes such
-	// a field. Other files may lack the column, which causes a warning.
+	// a field. Other files may lack the column or use its name for other data, which causes a warning.
 	implicit bool
+	typ      reflect.Type
 }
 
 // columnsOf finds the columns of a struct.
@@ -34,7 +36,7 @@ func columnsOf[T any]() ([]column, error) {
 	var all []column
 	members := columns.Walk{Tag: "csv", Naming: columns.AnyTag, Pointers: columns.UnexportedPointers, IsValue: isTextValue}.Members(t)
 	for _, f := range members {
-		c := column{Field: columns.FieldOf(f.StructField, f.TagName), index: f.Index, unwritten: isUnwritten(t, f.Index)}
+		c := column{Field: columns.FieldOf(f.StructField, f.TagName), index: f.Index, typ: f.Type, unwritten: isUnwritten(t, f.Index)}
 		visible, _ := t.FieldByName(f.Name)
 		hidden := !slices.Equal(visible.Index, f.Index)
 		c.implicit = hidden || !f.IsExported() || f.Anonymous && !f.Tagged && f.Type.Kind() == reflect.Struct
@@ -119,9 +121,13 @@ func bind[T any](fields []column, h header, parser *cellParser) (*row[T], error)
 		}
 		field := v.FieldByIndex(fields[i].index)
 		// An embedded field of an unexported type can be set only through its address.
-		set, err := parser.setterOf(reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem())
+		field = reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
+		set, err := parser.setterOf(field)
 		if err != nil {
 			return nil, err
+		}
+		if fields[i].implicit {
+			set = parser.orZero(set, field, fields[i].Name, v.Type())
 		}
 		name := fields[i].Name
 		if h.names != nil {
@@ -137,6 +143,28 @@ func bind[T any](fields []column, h header, parser *cellParser) (*row[T], error)
 		r.cells = append(r.cells, cell{at, strings.Clone(name), set, holdsString(field.Type())})
 	}
 	return r, nil
+}
+
+// orZero returns the setter of an implicit field. The program has not asked for the column, so a value
+// that set refuses leaves the field zero and causes a warning.
+func (c *cellParser) orZero(set func(string) error, field reflect.Value, name string, record reflect.Type) func(string) error {
+	warned := false
+	return func(text string) error {
+		if trySet(set, text) == nil {
+			return nil
+		}
+		if field.SetZero(); !warned {
+			warned = true
+			c.warn(fmt.Sprintf("file source finds CSV values that are invalid for the embedded field %s of %s, which stays zero in these records; "+
+				"exclude the field with csv:\"-\", or name its column in a csv tag to make such records undecodable", name, record))
+		}
+		return nil
+	}
+}
+
+func trySet(set func(string) error, text string) (err error) {
+	defer badrecord.Recover(&err)
+	return set(text)
 }
 
 // set fills the struct from a record of count fields. quoted lists the columns in quotes.

@@ -74,3 +74,25 @@ func TestZstdWindowErrorNamesTheLimit(t *testing.T) {
 	const windowOf256MiB = "\x28\xb5\x2f\xfd\x00\x90\x11\x00\x00a\n"
 	expect.Error(t, fails(t, source(Lines(), windowOf256MiB)), "128 MiB")
 }
+
+// A program that embeds a type has not asked for the column with the name of that type.
+func TestCSVColumnWithTheNameOfAnEmbeddedType(t *testing.T) {
+	type visit struct {
+		time.Time
+		User string
+	}
+	for _, content := range []string{"user,time\na,10:15\n", "user,time\na,\n", "user,time,TIME\na,1,2\n", "time,user,time\n1,a,2\n", "user,caf\xe9\na,1\n"} {
+		want(t, read(t, source(CSV[visit](), content)), visit{User: "a"})
+		expect.Error(t, errors.New(warningsOf(t, source(CSV[visit](), content))), "field Time", "stays zero")
+	}
+	filled := visit{time.Date(2026, 3, 4, 10, 15, 0, 0, time.UTC), "a"}
+	want(t, read(t, source(CSV[visit](), "user,time\na,2026-03-04T10:15:00Z\nb,10:15\n")), filled, visit{User: "b"})
+	want(t, read(t, source(CSV[visit](NoHeader()), "2026-03-04T10:15:00Z;a\n")), filled)
+	want(t, read(t, source(CSV[visit](NoHeader()), "a;b\n")), visit{User: "a;b"})
+
+	type named struct {
+		time.Time
+		TIME string `json:"clock"`
+	}
+	want(t, read(t, source(CSV[named](), "Time\n10:15\n")), named{TIME: "10:15"})
+}
