@@ -161,6 +161,17 @@ func (c *avroCodec[T]) Format() codec.Format { return codec.Format{ID: "registry
 func (c *avroCodec[T]) Decode(src []byte) (T, error) { return c.decode(caller{}, src) }
 
 func (c *avroCodec[T]) decode(by caller, src []byte) (v T, err error) {
+	if v, err = c.decodeFramed(by, src); err != nil {
+		err = decodeAfterHeader(src, false, err, func(data []byte) (err error) {
+			v, err = c.decodeFramed(by, data)
+			return err
+		})
+	}
+	return v, err
+}
+
+// decodeFramed decodes a schema id and the value that follows it.
+func (c *avroCodec[T]) decodeFramed(by caller, src []byte) (v T, err error) {
 	id, size, err := parseSchemaID(src)
 	if err != nil {
 		return v, undecodable(0, err)

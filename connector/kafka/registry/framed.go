@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/sr"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
@@ -74,7 +76,18 @@ func (c framedCodec[T]) Format() codec.Format {
 	return codec.Format{ID: "registry-" + c.encoding.Name, Version: 1}
 }
 
-func (c framedCodec[T]) Decode(src []byte) (T, error) {
+func (c framedCodec[T]) Decode(src []byte) (v T, err error) {
+	if v, err = c.decodeFramed(src); err != nil {
+		err = decodeAfterHeader(src, c.encoding.Type == sr.TypeProtobuf, err, func(data []byte) (err error) {
+			v, err = c.decodeFramed(data)
+			return err
+		})
+	}
+	return v, err
+}
+
+// decodeFramed decodes a schema id and the value that follows it.
+func (c framedCodec[T]) decodeFramed(src []byte) (T, error) {
 	var zero T
 	id, offset, err := parseSchemaID(src)
 	if err != nil {

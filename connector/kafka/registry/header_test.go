@@ -47,11 +47,27 @@ func TestSchemaIDInAHeader(t *testing.T) {
 				t.Errorf("header %x: got %+v, %v", id, got, err)
 			}
 		}
+		// The header is copied from another record, whose schema may be unknown or of Protobuf.
+		copied := []string{string(prefix(2)), guidPrefix, string(prefix(9)), string(prefix(9)) + "\x00", string(prefix(9)) + "\x04\x00\x02"}
+		for _, id := range copied {
+			data := append(prefix(2), c.payload...)
+			r := kafka.Record{Key: data, Headers: []kafka.Header{{Key: "__key_schema_id", Value: []byte(id)}}}
+			if got, err := values.Decode(r.KeyWithSchemaID()); got != want || err != nil {
+				t.Errorf("copied header %x: the key is %v, %v", id, got, err)
+			}
+			r.Key = data[:len(data)-1]
+			if _, err := values.Decode(r.KeyWithSchemaID()); err == nil || !strings.Contains(err.Error(), "schema id header") {
+				t.Errorf("copied header %x: a truncated key gives %v", id, err)
+			}
+			if err := b.client.ProduceSync(t.Context(), &kgo.Record{Topic: "in", Value: data, Headers: []kgo.RecordHeader{{Key: "__value_schema_id", Value: []byte(id)}}}).FirstErr(); err != nil {
+				t.Fatal(err)
+			}
+		}
 		run, err := connectortest.StartSource(kafka.Source("in", values, kafka.Brokers(b.servers...), kafka.Until(kafka.Latest()), kafka.SkipUndecodable()), 1, nil, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := run.Run(limit(t)); err != nil || !slices.Equal(run.Values(), []order{want, want, want}) {
+		if err := run.Run(limit(t)); err != nil || !slices.Equal(run.Values(), slices.Repeat([]order{want}, 3+len(copied))) {
 			t.Errorf("got %v, %v", run.Values(), err)
 		}
 		run.Close()

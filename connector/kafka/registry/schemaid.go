@@ -6,9 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
 )
 
 // The sizes of the magic byte 0 with a number, and of the magic byte 1 with a GUID.
@@ -33,6 +38,52 @@ func parseSchemaID(src []byte) (id schemaID, size int, err error) {
 		return schemaID{guid: [16]byte(src[1:]), isGUID: true}, guidHeaderSize, nil
 	}
 	return id, 0, fmt.Errorf("not in the schema registry wire format: the record or its schema id header begins with %x, not with 0 and a four-byte schema id or with 1 and a GUID", src[:min(len(src), headerSize)])
+}
+
+// decodeAfterHeader is for a record on which decode has failed with the error first. Package kafka puts the
+// schema id of a header before the data. A program that copies headers leaves such a header on data that has
+// its own id, so the function calls decode for that data. It returns nil if decode succeeds.
+//
+// A header of Protobuf has message indexes after the id. isProtobuf selects whether that is tried first.
+func decodeAfterHeader(src []byte, isProtobuf bool, first error, decode func(src []byte) error) error {
+	_, size, err := parseSchemaID(src)
+	if err != nil || errors.Is(first, codec.ErrUnavailable) {
+		return first
+	}
+	candidates := [][]byte{src[size:], afterIndexes(src[size:])}
+	if isProtobuf {
+		slices.Reverse(candidates)
+	}
+	result := first
+	for _, data := range candidates {
+		id, _, err := parseSchemaID(data)
+		if err != nil || !id.isGUID && (id.number == 0 || id.number > math.MaxInt32) {
+			continue
+		}
+		switch err := decode(data); {
+		case err == nil:
+			return nil
+		case errors.Is(err, connector.ErrFatal): // The bytes may be no id, so they must not end the job.
+		case errors.Is(err, codec.ErrUnavailable):
+			return err
+		default:
+			result = fmt.Errorf("%w; if the record has a schema id header, its data may have the schema id %v, but: %s", first, id, err.Error())
+		}
+	}
+	return result
+}
+
+// afterIndexes returns the bytes after the message indexes of Protobuf, or nil if src begins otherwise.
+func afterIndexes(src []byte) []byte {
+	count, size := binary.Varint(src)
+	for ; size > 0 && count > 0; count-- {
+		src = src[size:]
+		_, size = binary.Varint(src)
+	}
+	if size <= 0 || count < 0 {
+		return nil
+	}
+	return src[size:]
 }
 
 func (id schemaID) String() string {

@@ -156,6 +156,21 @@ func TestIndexCountedWithoutMapEntries(t *testing.T) {
 	wantRead(t, s.URL(), record(t, registerText(t, s.URL(), ""), "\x04\x00\x00", want), want)
 }
 
+// Package kafka puts a header before the data, even if the data has its own schema id.
+func TestCopiedHeaderBeforeASchemaID(t *testing.T) {
+	url := newFake(t).URL()
+	id := registerText(t, url, "")
+	for name, s := range samples {
+		data := record(t, id, s.indexes, sample(t, name))
+		for _, indexes := range []string{"", "\x00", "\x02\x02", s.indexes} {
+			for _, headerID := range []int{id, 999} {
+				header := append(binary.BigEndian.AppendUint32([]byte{0}, uint32(headerID)), indexes...)
+				wantRead(t, url, append(header, data...), sample(t, name))
+			}
+		}
+	}
+}
+
 func TestOneofsAndMaps(t *testing.T) {
 	const joint, asMap = `oneof o { string a = 1; string b = 2; }`, `map<string, string> items = 1;`
 	file := func(fields string) string { return `syntax = "proto3"; message M {` + fields + `}` }
