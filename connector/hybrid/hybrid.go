@@ -34,7 +34,7 @@ func New[T any, S connector.Split, E any](first connector.Source[T, S, E]) *Sour
 // Then returns a new chain with next appended to s. Every source but the last must be bounded.
 func Then[T any, S connector.Split, E any](s *Source[T], next connector.Source[T, S, E]) *Source[T] {
 	chain := s.with(fixed[T]{eraseTypes(next)})
-	if len(s.members) == 0 || timestamps.Of(s) == timestamps.Absent {
+	if use := timestamps.Of(s); len(s.members) == 0 || use == timestamps.Absent || use == timestamps.AbsentOrEmpty {
 		chain.timestampUse = timestamps.Declare(chain, timestamps.Of(next))
 	}
 	return chain

@@ -3,4 +3,4 @@ package avro
 import "github.com/weirstream/weir/internal/eventtime/timestamps"
 
 // Timestamps implements timestamps.Format.
-func (format[T]) Timestamps() timestamps.Use { return timestamps.Absent }
+func (format[T]) Timestamps() timestamps.Use { return timestamps.AbsentOrEmpty }

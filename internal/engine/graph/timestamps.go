@@ -12,7 +12,7 @@ import (
 type untimed struct {
 	// source is a source of such records, or nil if none is known.
 	source *Node
-	// certain is true if the stream has no other records, and no function can have removed them all.
+	// certain is true if the stream has such records and no others, and no function can have removed them all.
 	certain bool
 }
 
@@ -40,8 +40,8 @@ func (u untimedOutputs) input(n *Node, second bool) untimed {
 func (u untimedOutputs) output(n *Node) untimed {
 	switch n.Kind {
 	case "source":
-		if !n.AssignsTimestamps && declaredTimestamps(n) == timestamps.Absent {
-			return untimed{n, true}
+		if use := declaredTimestamps(n); !n.AssignsTimestamps && (use == timestamps.Absent || use == timestamps.AbsentOrEmpty) {
+			return untimed{n, use == timestamps.Absent}
 		}
 	case "map", "async-map", "dedupe", "reduce", "running-aggregate", "running-top":
 		return u.input(n, false)

@@ -34,14 +34,15 @@ func TestBuildRefusesOnlyJobsWhoseRecordsAllLackATimestamp(t *testing.T) {
 		"refused": {
 			plain,
 			func() recs { return stream.From(j, "in", bare, watermark.Monotonous[rec](nil)) },
-			func() recs { return stream.From(j, "in", file.Source("in", file.CSV[rec]())) },
-			func() recs { return stream.From(j, "in", file.Source("in", file.LinesOf(codec.JSON[rec]()))) },
 			func() recs { return stream.From(j, "in", ratelimit.Limit(hybrid.Then(hybrid.New(bare), bare), nil)) },
 			func() recs {
 				return stream.Map(stream.Dedupe(keyed(plain()), "first", time.Hour), func(v rec) rec { return v })
 			},
 		},
 		"warned": {
+			// A job works if its files are empty.
+			func() recs { return stream.From(j, "in", file.Source("in", file.CSV[rec]())) },
+			func() recs { return stream.From(j, "in", file.Source("in", file.LinesOf(codec.JSON[rec]()))) },
 			func() recs { return stream.Filter(plain(), func(rec) bool { return false }) },
 			func() recs { return stream.Union(other("more"), plain()) },
 		},
