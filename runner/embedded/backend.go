@@ -18,6 +18,21 @@ const (
 	LSM Backend = "lsm"
 )
 
+// budgetLimit returns the limit against which the budget of the state is validated. A job can work with a
+// budget that exceeds only limit, such as memory.high, so that is a warning. Each limit is 0 if it is unknown.
+func (o *Options) budgetLimit(limit, hardLimit int64) int64 {
+	key, budget := "state.backend.heap.memory", o.HeapMemory
+	if o.StateBackend == LSM {
+		key, budget = "state.backend.lsm.memory", o.LSMMemory
+	}
+	if limit <= 0 || budget <= limit || hardLimit > 0 && budget > hardLimit {
+		return limit
+	}
+	o.Logger.Warn("the budget of the state exceeds memory.high or the limit of an enclosing control group, so the kernel may throttle or end the process; lower the budget",
+		"key", key, "bytes", budget, "limit", limit)
+	return hardLimit
+}
+
 // resolveBackend sets the defaults of the state backend's options and validates them. limit is the
 // process's memory limit in bytes, or 0 if it is unknown.
 func (o *Options) resolveBackend(limit int64) error {

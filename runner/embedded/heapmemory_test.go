@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"log/slog"
 	"math"
 	"strings"
 	"testing"
@@ -38,5 +39,24 @@ func TestMemoryOfHeap(t *testing.T) {
 	o = Options{StateBackend: LSM, LSMMemory: 9 * gb}
 	if err := o.resolveBackend(8 * gb); err == nil || !strings.Contains(err.Error(), "state.backend.lsm.memory is 9663676416 bytes, but the memory limit of this process is 8589934592 bytes") {
 		t.Errorf("lsm with more memory than is available: %v", err)
+	}
+}
+
+func TestBudgetAboveASoftLimitIsAWarning(t *testing.T) {
+	t.Parallel()
+	for budget, want := range map[int64]string{4: "accepted", 6: "warned", 9: "refused"} {
+		for _, o := range []Options{{HeapMemory: budget}, {StateBackend: LSM, LSMMemory: budget}} {
+			var log strings.Builder
+			o.Logger = slog.New(slog.NewTextHandler(&log, nil))
+			got := "accepted"
+			if err := o.resolveBackend(o.budgetLimit(5, 8)); err != nil {
+				got = "refused"
+			} else if strings.Contains(log.String(), "memory.high") {
+				got = "warned"
+			}
+			if got != want {
+				t.Errorf("a budget of %d for %s is %s, want %s", budget, o.StateBackend, got, want)
+			}
+		}
 	}
 }

@@ -95,7 +95,8 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 		errs = append(errs, o.Checkpoint.Validate())
 	}
 	o.Restart = checkpoint.DefaultRestart(o.Restart, o.Checkpoint.Interval > 0)
-	errs = append(errs, o.Restart.Validate(), checkSinks(g, o.Checkpoint), checkStandby(o), checkFailover(o.Failover), o.resolveBackend(memory.Limit()))
+	errs = append(errs, o.Restart.Validate(), checkSinks(g, o.Checkpoint), checkStandby(o), checkFailover(o.Failover),
+		o.resolveBackend(o.budgetLimit(memory.Limit(), memory.HardLimit())))
 	plan, err := g.Plan(o.Parallelism, o.MaxParallelism)
 	if err == nil && o.CheckWire {
 		err = checkWireTypes(g, o)

@@ -11,14 +11,17 @@ import (
 
 // Limit returns the bytes of memory that the process may use: the machine's memory, or the lowest
 // limit of its control groups if that is less. It returns 0 if the limit is unknown.
-func Limit() int64 { return limitUnder("/") }
+func Limit() int64 { return limitUnder("/", false) }
+
+// HardLimit is Limit without memory.high, and without the limits of groups that the process cannot see.
+func HardLimit() int64 { return limitUnder("/", true) }
 
 // Free returns the bytes that the process can still allocate: the part of Limit that it does not use,
 // or the machine's available memory if that is less. known is false if the system does not report them.
 func Free() (bytes int64, known bool) { return freeUnder("/") }
 
 func freeUnder(root string) (bytes int64, known bool) {
-	limit := limitUnder(root)
+	limit := limitUnder(root, false)
 	bytes = limit - number(filepath.Join(root, "proc/self/status"), "RssAnon:")<<10
 	if available := number(filepath.Join(root, "proc/meminfo"), "MemAvailable:") << 10; available > 0 {
 		bytes = min(bytes, available)
@@ -26,10 +29,13 @@ func freeUnder(root string) (bytes int64, known bool) {
 	return max(bytes, 0), limit > 0
 }
 
-// limitUnder computes Limit from the files under the directory root.
-func limitUnder(root string) int64 {
+// limitUnder computes Limit or HardLimit from the files under the directory root.
+func limitUnder(root string, hard bool) int64 {
 	limit := total(filepath.Join(root, "proc/meminfo"))
 	for _, name := range groupLimits(filepath.Join(root, "proc/self/cgroup")) {
+		if base := filepath.Base(name); hard && (base == "memory.high" || base == "memory.stat") {
+			continue
+		}
 		if n := groupLimit(filepath.Join(root, "sys/fs/cgroup", name)); n > 0 && (n < limit || limit == 0) {
 			limit = n
 		}

@@ -76,8 +76,12 @@ func TestLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := limitUnder(root); got != c.want {
+		if got := limitUnder(root, false); got != c.want {
 			t.Errorf("%s: %d, want %d", c.name, got, c.want)
+		}
+		hard, ok := map[string]int64{"memory.high of a container": 5000, "memory.high of an ancestor": 0, "a hidden ancestor, version 1": 1000 << 10}[c.name]
+		if got := limitUnder(root, true); ok && got != hard || !ok && got != c.want {
+			t.Errorf("%s: the hard limit is %d", c.name, got)
 		}
 	}
 }
