@@ -13,6 +13,7 @@
 //   - layout: the layers and the dependencies.
 //   - load: inputs that are loaded first, and live reads.
 //   - patterns: pattern matching.
+//   - promises: programs that work on a release.
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
