@@ -110,6 +110,19 @@ func TestWriterHoldsBackLittle(t *testing.T) {
 	})
 }
 
+// A record that overtakes a partial aggregate could make the consumer's sum overflow.
+func TestWriterSendsPartialsBeforeABatchThatItPassesOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const n = minPause/100*100 + 2000
+		ch := &tallyChannel{limit: math.MaxInt}
+		w := aggregateKeys(t, appender{}, ch, n, func(int) float64 { return 0 }).(*aggregatingWriter[float64, float64, []byte])
+		w.round.pause = 1 // A bad record has the same effect on its batch.
+		if err := w.Receive(&Rows[float64]{Vals: []float64{0}, Times: []int64{0}}); err != nil || ch.aggregated == 0 {
+			t.Errorf("the writer still holds its partial aggregate; error: %v", err)
+		}
+	})
+}
+
 // While a producer believes that it has rejoined, the consumer's watermark must not exceed its own.
 func TestRejoinedProducerHoldsBackTheConsumer(t *testing.T) {
 	r, combiner, resumed := rand.New(rand.NewPCG(1, 2)), watermark.NewCombiner(3), 0
