@@ -3,7 +3,6 @@ package file
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/printable"
@@ -20,19 +19,6 @@ type reworded struct {
 
 func (e *reworded) Error() string { return e.message }
 func (e *reworded) Unwrap() error { return e.cause }
-
-// shorten cuts the middle out of a long message: a decoder may quote all of its input.
-func shorten(err error) error {
-	const keep = 500
-	if err == nil {
-		return nil
-	}
-	message := err.Error()
-	if len(message) <= 2*keep {
-		return err
-	}
-	return &reworded{strings.ToValidUTF8(message[:keep]+" … "+message[len(message)-keep/2:], ""), err}
-}
 
 // ReadError reports that a source failed to read a file.
 type ReadError struct {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/printable"
 )
 
 // Format decodes the bytes of a file into records of type T.
@@ -93,7 +94,7 @@ func (p *Part) ReaderAt() (ReaderAtCloser, error) {
 // the returned error. Call it within Read, after the earlier records and before the later records are
 // appended, and move the batch's End past the record.
 func (p *Part) Undecodable(position int64, raw []byte, err error) error {
-	return p.undecodable(position, raw, shorten(err))
+	return p.undecodable(position, raw, printable.Cause(err))
 }
 
 // Warn logs a warning with the name of the file. A subtask logs each message once, however
