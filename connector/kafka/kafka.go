@@ -110,8 +110,8 @@ type client struct {
 	err error
 }
 
-// idleTimeout is how long an unused connection stays open. A client of an exactly-once
-// sink writes in every third checkpoint interval. Brokers wait 10 minutes by default.
+// idleTimeout is how long an unused connection stays open. Some clients send requests only
+// once per checkpoint interval. Brokers wait 10 minutes by default.
 const idleTimeout = 9 * time.Minute
 
 func newClientConfig() client {

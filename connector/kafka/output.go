@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/weirstream/weir/connector"
 )
 
@@ -46,7 +45,6 @@ type clientOptions struct {
 	requestBytes  int
 	linger        time.Duration
 	createsTopics bool
-	maxVersions   *kversion.Versions
 	partitioner   kgo.Partitioner
 }
 
@@ -67,7 +65,6 @@ func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 		requestBytes:  int(cl.OptValue(kgo.BrokerMaxWriteBytes).(int32)),
 		linger:        cl.OptValue(kgo.ProducerLinger).(time.Duration),
 		createsTopics: cl.OptValue(kgo.AllowAutoTopicCreation).(bool),
-		maxVersions:   cl.OptValue(kgo.MaxVersions).(*kversion.Versions),
 		partitioner:   cl.OptValue(kgo.RecordPartitioner).(kgo.Partitioner),
 	}
 	return o, nil

@@ -22,14 +22,14 @@ type participant[T any] struct {
 	encode encode[T]
 }
 
-// transactor writes the transactions of one subtask. Each transactional id has its own
-// client, which initializes the id for each transaction: that gives a new epoch in every
-// protocol version. Closing a client does not end its transaction.
+// transactor writes the transactions of one subtask. Each transaction has its own client, which
+// initializes the id: that gives a new epoch in every protocol version. The committer ends the
+// transaction, and the client library has no call that forgets a transaction, so the client is
+// closed at the pre-commit. Closing a client does not end its transaction.
 type transactor struct {
 	txnOutput
 	ctx     connector.SinkContext
 	current *openTxn // the transaction being written
-	idle    map[string]idleProducer
 }
 
 // txnOutput is an output whose producers write in transactions.
@@ -64,7 +64,7 @@ func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]
 	if err != nil {
 		return nil, err
 	}
-	p := &transactor{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, ctx: ctx, idle: map[string]idleProducer{}}
+	p := &transactor{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, ctx: ctx}
 	if err := p.check(); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
@@ -150,7 +150,7 @@ func (p *transactor) Begin(_ context.Context, name twophase.Name) (Transaction, 
 // open begins the current transaction on the brokers.
 func (p *transactor) open(id string) (err error) {
 	killpoint.Reach("kafka.open")
-	if p.current.producer, err = p.beginProducer(id); err != nil {
+	if p.current.producer, _, err = p.beginProducer(id); err != nil {
 		return err
 	}
 	p.current.opened = time.Now()
@@ -239,7 +239,7 @@ func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transactio
 			return Transaction{}, false, err
 		}
 	}
-	p.park(txn)
+	p.release()
 	return txn, true, nil
 }
 
@@ -289,10 +289,6 @@ func (p *transactor) release() {
 func (p *transactor) Close() error {
 	if p.current != nil {
 		p.release()
-	}
-	for id, idle := range p.idle {
-		idle.close()
-		delete(p.idle, id)
 	}
 	p.txnClient.close()
 	p.close()

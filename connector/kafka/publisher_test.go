@@ -88,9 +88,9 @@ func TestPublishComparesTheMarker(t *testing.T) {
 	j.wantPublished("a")
 }
 
-// If a partition has forgotten a producer, the library initializes the transactional id again and
-// repeats the records. Another process may have published them since the marker was read.
-func TestPublisherNoticesThatTheLibraryReinitializes(t *testing.T) {
+// If a partition has forgotten a producer, the batch must fail. If the library initialized the
+// transactional id again and repeated the records, another process could have published them already.
+func TestPublisherFailsIfAPartitionHasForgottenItsProducer(t *testing.T) {
 	parallel(t)
 	j := newLogJob(newCluster(t))
 	stored := append(j.store(j.sink(), 1, "a"), j.store(j.sink(), 1, "b")...)
@@ -111,7 +111,7 @@ func TestPublisherNoticesThatTheLibraryReinitializes(t *testing.T) {
 		return failure
 	}})
 	j.mustWrite(j.publish(&s, stored))
-	expect.Error(t, failure, "the producer was reinitialized")
+	expect.Error(t, failure, "UNKNOWN_PRODUCER_ID")
 	j.wantPublished("a", "b")
 }
 

@@ -89,7 +89,7 @@ func (s *publishSession) claim(key writeahead.Key) (err error) {
 		return err
 	}
 	partitioner := kgo.RecordPartitioner(markerPartitioner{s.markers.name, s.targets.options.partitioner})
-	if s.producer, s.identity, err = s.beginNewProducer(id, partitioner); err != nil {
+	if s.producer, s.identity, err = s.beginProducer(id, partitioner); err != nil {
 		return err
 	}
 	killpoint.Reach("kafkalog.fenced")

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,13 +20,30 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 )
 
-func TestCheckpointsReuseConnections(t *testing.T) {
+// countedConn counts itself as open until it is closed.
+type countedConn struct {
+	net.Conn
+	closed func()
+}
+
+func (c countedConn) Close() error {
+	c.closed()
+	return c.Conn.Close()
+}
+
+// Each transactional id is used many times.
+func TestExactlyOnceKeepsCommitting(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
-		var dialed atomic.Int64
+		var dialed, open atomic.Int64
 		j := newJob(c, Client(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, host)
+			if err != nil {
+				return nil, err
+			}
 			dialed.Add(1)
-			return new(net.Dialer).DialContext(ctx, network, host)
+			open.Add(1)
+			return countedConn{conn, sync.OnceFunc(func() { open.Add(-1) })}, nil
 		})))
 		w := watch(c)
 		j.start(1, nil)
@@ -38,50 +56,22 @@ func TestCheckpointsReuseConnections(t *testing.T) {
 			}
 			j.write(2)
 			txn := j.decode(j.full())[0].Txn
-			// The epochs must be the same as with a new client, because outcome depends on them.
+			// The function outcome depends on these epochs.
 			if old, ok := last[txn.ID]; ok && (txn.ProducerID != old.ProducerID || txn.Epoch != old.Epoch+1+txn.EndTxn-endTxnV1) {
 				t.Fatalf("%v follows %v", txn, old)
 			}
 			last[txn.ID] = txn
 		}
-		// A client may still open its second connection for metadata.
-		if n := dialed.Load() - before; n > 6 {
-			t.Errorf("%d checkpoints opened %d connections", checkpoints, n)
+		n := dialed.Load() - before
+		t.Logf("%d checkpoints opened %d connections", checkpoints, n)
+		if n > 4*checkpoints || open.Load() > 10 || len(last) > 3 {
+			t.Errorf("%d checkpoints used %d ids and opened %d connections; %d are still open", checkpoints, len(last), n, open.Load())
 		}
 		if n := len(w.ended()); c.fake != nil && n != warmUp+checkpoints {
 			t.Errorf("%d EndTxn requests, want one for each checkpoint", n)
 		}
 		j.wantExact(j.counts)
 	})
-}
-
-func TestIdleClientThatHasFailedIsReplaced(t *testing.T) {
-	parallel(t)
-	j := newJob(newCluster(t))
-	j.start(1, nil)
-	for range 8 {
-		j.write(1)
-		j.full()
-		for _, idle := range j.parts[0].idle {
-			idle.produced.refused(kerr.SaslAuthenticationFailed)
-		}
-	}
-	j.wantExact([]int{8})
-}
-
-func TestIdleClientsAreBounded(t *testing.T) {
-	parallel(t)
-	j := newJob(newCluster(t))
-	j.start(1, nil)
-	for range maxIdleProducers + 2 {
-		j.write(1)
-		j.checkpoint() // Without commits, each transaction needs another id.
-	}
-	if n := len(j.parts[0].idle); n != maxIdleProducers {
-		t.Errorf("%d idle clients", n)
-	}
-	j.full()
-	j.wantExact(j.counts)
 }
 
 func TestOpenTransactionOfAnEarlierReleaseIsSwept(t *testing.T) {
