@@ -39,12 +39,12 @@ type txnOutput struct {
 }
 
 // startTransactional is start, and also checks the transaction timeout.
-func (p *txnOutput) startTransactional() error {
+func (p *txnOutput) startTransactional(f feature) error {
 	cl, err := p.txnClient.client(p.ctx.Context(), endTxnV2)
 	if err != nil {
 		return err
 	}
-	if err := p.start(cl, featureTransactions); err != nil {
+	if err := p.start(cl, f); err != nil {
 		return err
 	}
 	return p.checkTimeout(cl)
@@ -79,7 +79,7 @@ func (p *transactor) check() error {
 	if p.ctx.Lineage() == "" {
 		return invalid("kafka sink: exactly-once needs the lineage of the job")
 	}
-	if err := p.startTransactional(); err != nil {
+	if err := p.startTransactional(featureTwoPhase); err != nil {
 		return err
 	}
 	if least := p.ctx.CheckpointInterval() + p.ctx.CheckpointTimeout(); p.config.timeout < least && p.ctx.Subtask() == 0 {

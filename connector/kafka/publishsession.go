@@ -72,7 +72,7 @@ func newPublishSession(ctx context.Context, committer connector.CommitterContext
 }
 
 func (s *publishSession) connect() error {
-	if err := s.startTransactional(); err != nil {
+	if err := s.startTransactional(featureTransactions); err != nil {
 		return err
 	}
 	s.markers = markerTopic{s.config.markerTopic, &s.config.client, s.targets.admin}

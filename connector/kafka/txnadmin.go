@@ -187,10 +187,13 @@ func (e *txnClient) list(ctx context.Context, states []string) (kadm.ListedTrans
 	adm := kadm.NewClient(cl)
 	var listed kadm.ListedTransactions
 	err = e.retryOnAllBrokers(ctx, "listed their transactions", func() (err error) {
-		if err := e.check(ctx, endTxnV1); err != nil {
-			return err
+		apis, err := requestAPIs(ctx, cl)
+		if err == nil {
+			err = apis.check(featureTwoPhase)
 		}
-		listed, err = adm.ListTransactions(ctx, nil, states)
+		if err == nil {
+			listed, err = adm.ListTransactions(ctx, nil, states)
+		}
 		return err
 	})
 	return listed, err

@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,9 +29,10 @@ var (
 	featureSource       = feature{"a Kafka source", "3.0", []apiVersion{{kmsg.Fetch, 4}, {kmsg.ListOffsets, 2}}}
 	featureSink         = feature{"a Kafka sink", "3.0", []apiVersion{{kmsg.Produce, 3}}}
 	featureTransactions = feature{"exactly-once delivery", "3.0", []apiVersion{
-		{kmsg.Produce, 3}, {kmsg.InitProducerID, 0}, {kmsg.AddPartitionsToTxn, 0}, {kmsg.EndTxn, 0},
-		{kmsg.DescribeTransactions, 0}, {kmsg.ListTransactions, 0},
+		{kmsg.Produce, 3}, {kmsg.InitProducerID, 0}, {kmsg.AddPartitionsToTxn, 0}, {kmsg.EndTxn, 0}, {kmsg.DescribeTransactions, 0},
 	}}
+	// featureTwoPhase also finds the open transactions of earlier attempts.
+	featureTwoPhase       = feature{"exactly-once delivery", "3.0", slices.Concat(featureTransactions.needs, []apiVersion{{kmsg.ListTransactions, 0}})}
 	featureTransactionsV2 = feature{"a transaction that was written with transaction.version 2", "4.0", []apiVersion{{kmsg.EndTxn, endTxnV2}}}
 )
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -51,12 +52,31 @@ func TestBrokerWithoutTransactionRequestsIsRefused(t *testing.T) {
 		committer.Sweep(ctx.Ctx, func() error { return nil }),
 		committer.Commit(ctx.Ctx, []committable{{Txn: Transaction{ID: "p-1", EndTxn: endTxnV1}}}),
 	} {
-		expect.Error(t, err, c.servers[0], "exactly-once delivery needs Kafka 3.0 or newer", "ListTransactions")
+		expect.Error(t, err, c.servers[0], "exactly-once delivery needs Kafka 3.0 or newer", "DescribeTransactions")
 		wantFatal(t, err, true)
 	}
 	// This broker has all that the other deliveries need.
 	c.mustWrite(writeBatches(c, Sink(topic, text{}, c.brokers()), &connectortest.Context{}, []string{"a"}))
 	wantValues(t, c.values(topic), "a")
+}
+
+func TestOnlyExactlyOnceNeedsListTransactions(t *testing.T) {
+	parallel(t)
+	versions := kversion.V3_8_0()
+	versions.SetMaxKeyVersion(int16(kmsg.ListTransactions), -1)
+	j := newLogJob(newCluster(t, kfake.MaxVersions(versions)))
+	j.mustWrite(j.publish(j.sink(), j.store(j.sink(), 1, "a")))
+	j.wantPublished("a")
+
+	sink := Sink(j.topic, text{}, ExactlyOnce("p"), j.brokers())
+	committer, err := sink.NewCommitter(j.attempt())
+	j.mustWrite(err)
+	defer committer.Close()
+	_, ofWriter := sink.NewWriter(j.attempt())
+	for _, err := range []error{ofWriter, committer.Sweep(j.deadline(), func() error { return nil })} {
+		expect.Error(t, err, "does not support ListTransactions")
+		wantFatal(t, err, true)
+	}
 }
 
 func TestBrokerWithoutRecordBatchesIsRefused(t *testing.T) {
