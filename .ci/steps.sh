@@ -53,6 +53,19 @@ step_newest_go() {
   step_test
 }
 
+# A user's module may select newer dependencies than go.mod names. The copy includes uncommitted
+# changes. The upgrade may raise the go line, and the go command then downloads that toolchain.
+step_newest_deps() {
+  local copy=$work/newest-deps file
+  mkdir -p "$copy"
+  git ls-files -z --cached --others --exclude-standard |
+    while IFS= read -r -d '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
+    tar -c --null -T - | tar -x -C "$copy"
+  go -C "$copy" get -u ./...
+  go -C "$copy" mod tidy # The tests need checksums that go get does not add.
+  go -C "$copy" test ./connector/...
+}
+
 # The tag checks every access to state memory; see internal/state/memory.
 step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -ldflags=-w -run 'Invariants|Model|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
