@@ -45,6 +45,7 @@ func (c *chunk) done(r *kgo.Record, err error) {
 		c.lastIdentity, c.acked = now, true
 	}
 	if c.pending.Add(-1) == 0 {
+		c.tracker.chunkDone(c.records)
 		c.pool.put(c)
 	}
 }

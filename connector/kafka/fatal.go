@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
 )
@@ -46,8 +47,8 @@ func (c *client) refused(err error) error {
 }
 
 // isPermanent reports whether retrying cannot help: the brokers returned a non-retriable error
-// code, or the TLS or SASL handshake was rejected.
+// code, the TLS or SASL handshake was rejected, or the client is closed.
 func isPermanent(err error) bool {
 	answer := (*kerr.Error)(nil)
-	return errors.As(err, &answer) && !answer.Retriable || handshakeRemedy(err) != ""
+	return errors.As(err, &answer) && !answer.Retriable || handshakeRemedy(err) != "" || errors.Is(err, kgo.ErrClientClosed)
 }

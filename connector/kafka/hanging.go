@@ -21,8 +21,8 @@ import (
 // hangingCheck finds and ends hanging transactions: those that have ended at their coordinator but
 // are still open in a partition.
 //
-// Kafka 4.4.0 writes no control record to a partition that has no leader when a transaction ends.
-// The partition's records then share the outcome of the producer's next transaction there. The
+// From 4.3.0 on, Kafka writes no control record to a partition that has no leader when a transaction
+// ends. The partition's records then share the outcome of the producer's next transaction there. The
 // repair is therefore an empty transaction with the right outcome, before any other use of the id.
 type hangingCheck struct {
 	txnClient *txnClient

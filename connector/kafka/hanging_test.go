@@ -3,8 +3,6 @@
 package kafka
 
 import (
-	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"strings"
@@ -257,16 +255,8 @@ func testLeaderlessPartition(t *testing.T) {
 			j := newLogJob(c)
 			j.topic = c.topicOnBroker3()
 			s := j.sink(Client(kgo.MaxVersions(versions)))
-			stored, p := j.store(s, 1, "a"), j.publisher(s)
-			ctx, crash := context.WithCancel(t.Context())
-			crashing := *s
-			crashing.log = logSinkOf(publishFunc{j.publisher(s), func(_ context.Context, b *logBatch) error {
-				j.wantMarker(p, 0)
-				j.mustWrite(errors.Join(p.session.produceRecords(b), p.session.produceMarker(b.Marker)))
-				crash()
-				return context.Canceled
-			}})
-			expect.Error(t, j.committer(&crashing, j.attempt()).Commit(ctx, stored), "canceled")
+			stored := j.store(s, 1, "a")
+			p := j.crashInPublish(s, stored, j.produceAll)
 			whileDown = append(whileDown, func() {
 				j.mustWrite(p.session.producer.client.EndTransaction(j.deadline(), outcome))
 				c.awaitState(p.session.transaction().ID, state)
@@ -277,6 +267,47 @@ func testLeaderlessPartition(t *testing.T) {
 				wantValues(t, c.committed(j.topic), "a")
 			})
 		}
+	}
+
+	// Each publisher commits, and crashes between the two requests of the repair.
+	for _, markerHangs := range []bool{false, true} {
+		j := newLogJob(c)
+		hanging := c.topicOnBroker3()
+		if markerHangs {
+			output := j.topic
+			j.topic, j.markers = hanging, hanging
+			j.configure("cleanup.policy", "compact")
+			j.topic = output
+		} else {
+			j.topic = hanging
+		}
+		stored := j.store(j.sink(), 1, "a")
+		s := j.crashInPublish(j.sink(), stored, j.produceAll).session
+		id := s.transaction().ID
+		whileDown = append(whileDown, func() {
+			j.mustWrite(s.producer.client.EndTransaction(j.deadline(), kgo.TryCommit))
+			c.awaitState(id, "CompleteCommit")
+		})
+		afterwards = append(afterwards, func() {
+			if !c.blocked(hanging) {
+				t.Log("these brokers do not lose the commit")
+				return
+			}
+			d, err := s.txnClient.describe(j.deadline(), id)
+			j.mustWrite(err)
+			cl, err := s.txnClient.client(j.deadline(), endTxnV1)
+			j.mustWrite(err)
+			_, err = cl.Request(j.deadline(), &kmsg.AddPartitionsToTxnRequest{
+				TransactionalID: id, ProducerID: d.ProducerID, ProducerEpoch: d.ProducerEpoch,
+				Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: hanging, Partitions: []int32{0}}},
+			})
+			j.mustWrite(err)
+			c.awaitState(id, "Ongoing")
+			err = j.publish(j.sink(), stored)
+			t.Log(err)
+			expect.Error(t, err, "was committed only in part", "but not in "+hanging+"[0]")
+			wantFatal(t, err, true)
+		})
 	}
 
 	run := func(command string, leader int32, steps []func()) {

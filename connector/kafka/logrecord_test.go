@@ -59,30 +59,36 @@ func FuzzLogRecord(f *testing.F) {
 }
 
 func TestStoredMarker(t *testing.T) {
-	data := storedFile(t, "marker-v1.json")
-	if m, err := decodeMarker(data); m != 7_000_002 || err != nil {
-		t.Errorf("decoded %d: %v", m, err)
-	}
-	if got, err := encodeMarker(7_000_002, "orders"); err != nil || !bytes.Equal(got, data) {
-		t.Errorf("encoded %s: %v", got, err)
+	for name, want := range map[string]markerValue{
+		"marker-v1.json":         {Version: 1, Marker: 7_000_002, Job: "orders"},
+		"marker-v1-offsets.json": {Version: 1, Marker: 7_000_002, Job: "orders", Previous: 6_000_001, Offsets: lastOffsets{"large-orders": {0: 41, 2: 17}}},
+	} {
+		data := storedFile(t, name)
+		if got, err := decodeMarker(data); !reflect.DeepEqual(got, want) || err != nil {
+			t.Errorf("%s: decoded %+v: %v", name, got, err)
+		}
+		if got, err := encodeMarker(want); err != nil || !bytes.Equal(got, data) {
+			t.Errorf("%s: encoded %s: %v", name, got, err)
+		}
 	}
 	for _, invalid := range []string{"", "null", `{"version":1}`, `{"version":1,"marker":-1}`, `{"marker":1}`} {
 		if m, err := decodeMarker([]byte(invalid)); err == nil {
-			t.Errorf("decoded %q as %d", invalid, m)
+			t.Errorf("decoded %q as %+v", invalid, m)
 		}
 	}
 }
 
 func FuzzMarkerRecord(f *testing.F) {
 	f.Add(storedFile(f, "marker-v1.json"))
+	f.Add(storedFile(f, "marker-v1-offsets.json"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, err := decodeMarker(data)
 		if err != nil || data == nil {
 			return
 		}
-		again, _ := encodeMarker(m, "")
-		if back, err := decodeMarker(again); err != nil || back != m {
-			t.Errorf("%d came back as %d: %v", m, back, err)
+		again, _ := encodeMarker(m)
+		if back, err := decodeMarker(again); err != nil || back.Marker != m.Marker {
+			t.Errorf("%+v came back as %+v: %v", m, back, err)
 		}
 	})
 }

@@ -17,27 +17,31 @@ type markerValue struct {
 	Marker  writeahead.Marker `json:"marker"`
 	// Job helps operators to find the owner of a marker. The sink does not read it.
 	Job string `json:"job"`
+	// Previous is the marker that the batch has replaced, and Offsets locates the batch's records. Both
+	// are optional, and only publishSession.checkLastBatch uses them.
+	Previous writeahead.Marker `json:"previous,omitempty"`
+	Offsets  lastOffsets       `json:"offsets,omitempty"`
 }
 
-func encodeMarker(m writeahead.Marker, job string) ([]byte, error) {
-	return json.Marshal(markerValue{markerVersion, m, job})
+func encodeMarker(v markerValue) ([]byte, error) {
+	v.Version = markerVersion
+	return json.Marshal(v)
 }
 
-// decodeMarker returns 0 for nil, which is a tombstone or the absence of a record.
-func decodeMarker(data []byte) (writeahead.Marker, error) {
+// decodeMarker returns the marker 0 for nil, which is a tombstone.
+func decodeMarker(data []byte) (v markerValue, err error) {
 	if data == nil {
-		return 0, nil
+		return v, nil
 	}
-	var v markerValue
 	switch err := json.Unmarshal(data, &v); {
 	case err != nil:
-		return 0, err
+		return markerValue{}, err
 	case v.Version != markerVersion:
-		return 0, fmt.Errorf("it has version %d, and this version of Weir reads version %d", v.Version, markerVersion)
+		return markerValue{}, fmt.Errorf("it has version %d, and this version of Weir reads version %d", v.Version, markerVersion)
 	case v.Marker < 1:
-		return 0, errors.New("its marker is missing or not positive")
+		return markerValue{}, errors.New("its marker is missing or not positive")
 	}
-	return v.Marker, nil
+	return v, nil
 }
 
 // writeAheadID returns the transactional id that publishes under a key. Its last part is not a

@@ -25,6 +25,8 @@ type produceTracker struct {
 	err      error
 	acked    bool
 	identity producerIdentity
+	// offsets is nil unless the offsets of acknowledged records are needed.
+	offsets lastOffsets
 }
 
 // producer is a client with the tracker of its records.
@@ -119,11 +121,22 @@ func (p *produceTracker) producedBy() (producerIdentity, bool) {
 	return p.identity, p.acked
 }
 
-// forgetIdentity prepares for the next transaction, which has another epoch.
-func (p *produceTracker) forgetIdentity() {
+// beginBatch prepares for a transaction of a write-ahead sink, which may have another epoch than
+// the previous one. The returned offsets are complete, and may be read, after a successful flush.
+func (p *produceTracker) beginBatch() lastOffsets {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.acked = false
+	p.acked, p.offsets = false, lastOffsets{}
+	return p.offsets
+}
+
+// chunkDone is called when all records of a chunk have their results.
+func (p *produceTracker) chunkDone(records []kgo.Record) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.offsets != nil && p.err == nil {
+		p.offsets.add(records)
+	}
 }
 
 // produce passes a chunk to the client, and blocks while the client's buffer is full. The caller

@@ -53,7 +53,8 @@ func (p *publisher) inSession(ctx context.Context, fn func(*publishSession) erro
 		if p.session, err = newPublishSession(ctx, p.committer, p.config); err != nil {
 			return err
 		}
-		p.hanging.txnClient = p.session.txnClient
+		// The check replaces its client after a network error, and the session must keep its own.
+		p.hanging.txnClient = newTxnClient(&p.session.config.client)
 		p.session.hanging, p.session.topics = &p.hanging, p.topics
 	}
 	stop := context.AfterFunc(ctx, p.session.cancel)

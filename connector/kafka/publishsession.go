@@ -48,6 +48,10 @@ type publishSession struct {
 	marker   writeahead.Marker
 	// opened is when the current transaction got its first record, or zero if it has none.
 	opened time.Time
+	// offsets locates the records of the current transaction.
+	offsets lastOffsets
+	// warnedOfSize is true once a marker has been too large for its offsets.
+	warnedOfSize bool
 }
 
 // publishContext lets an output work for a committer.
@@ -79,9 +83,9 @@ func (s *publishSession) connect() error {
 	return s.markers.ensure(s.ctx.Context(), s.config.topic)
 }
 
-// claim initializes the transactional id of a key with a new producer, and then reads the marker.
-// The initialization fences all other producers of the id, and returns only when their last
-// transaction is committed or aborted.
+// claim initializes the transactional id of a key with a new producer, and then reads and checks
+// the marker. The initialization fences all other producers of the id, and returns only when their
+// last transaction is committed or aborted.
 func (s *publishSession) claim(key writeahead.Key) (err error) {
 	s.closeProducer()
 	ctx, id := s.ctx.Context(), writeAheadID(s.config.prefix, key)
@@ -102,8 +106,11 @@ func (s *publishSession) claim(key writeahead.Key) (err error) {
 	if repaired {
 		return s.claim(key) // A new epoch fences delayed requests of the repair.
 	}
-	s.marker, err = s.markers.read(ctx, key)
-	return err
+	var search markerSearch
+	if s.marker, search, err = s.markers.read(ctx, key); err != nil {
+		return err
+	}
+	return s.checkLastBatch(ctx, search)
 }
 
 // transaction returns the current transaction, with all topics that it may have written to.
@@ -146,6 +153,7 @@ func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
 
 // produceRecords returns when all records of the batch are acknowledged.
 func (s *publishSession) produceRecords(b *writeahead.Batch[*kgo.Record]) error {
+	s.offsets = s.producer.produced.beginBatch()
 	c, size := s.chunks.get(), 0
 	err := b.Encoded(s.ctx.Context(), func(data []byte, timestamp int64) error {
 		r := c.add()
@@ -213,7 +221,15 @@ func (s *publishSession) addTopic(topic string) error {
 // produceMarker is the last step before the commit, because an open transaction delays the
 // compaction of the shared marker topic.
 func (s *publishSession) produceMarker(m writeahead.Marker) error {
-	value, err := encodeMarker(m, s.job)
+	value, err := encodeMarker(markerValue{Marker: m, Job: s.job, Previous: s.marker, Offsets: s.offsets})
+	if limit := int(s.targets.options.batchBytes(s.markers.name)); len(value) > limit-requestOverhead {
+		if !s.warnedOfSize {
+			s.warnedOfSize = true
+			s.ctx.Logger().Warn("a batch has too many partitions for their offsets to fit into its marker, so the sink cannot detect a partial commit; write to fewer partitions, or raise kgo.ProducerBatchMaxBytes in kafka.Client and the marker topic's max.message.bytes",
+				"bytes", len(value), "limit", limit)
+		}
+		value, err = encodeMarker(markerValue{Marker: m, Job: s.job})
+	}
 	if err != nil {
 		return err
 	}
@@ -278,7 +294,6 @@ func (s *publishSession) beginNext() bool {
 		return false
 	}
 	s.identity = now
-	s.producer.produced.forgetIdentity()
 	return s.producer.client.BeginTransaction() == nil
 }
 
@@ -329,6 +344,7 @@ func (s *publishSession) closeProducer() {
 func (s *publishSession) close() {
 	s.closeProducer()
 	s.txnClient.close()
+	s.hanging.txnClient.close()
 	s.output.close()
 	s.cancel()
 }

@@ -130,7 +130,7 @@ func (j *logJob) publishWith(s *WriteAheadSink[string], committables []writeahea
 func (j *logJob) pausedBeforeCommit(pause func()) func(*publisher, *logBatch) error {
 	return func(p *publisher, b *logBatch) error {
 		return p.inSession(j.deadline(), func(s *publishSession) error {
-			j.mustWrite(errors.Join(s.produceRecords(b), s.produceMarker(b.Marker)))
+			j.produceAll(s, b)
 			pause()
 			if err := s.commit(); err != nil {
 				return s.addRemedy(err)
@@ -138,6 +138,32 @@ func (j *logJob) pausedBeforeCommit(pause func()) func(*publisher, *logBatch) er
 			return nil
 		})
 	}
+}
+
+// crashInPublish commits in a new attempt that calls try instead of Publish and then ends. It returns
+// the publisher, whose session is as try has left it.
+func (j *logJob) crashInPublish(s *WriteAheadSink[string], committables []writeahead.Committable, try func(*publishSession, *logBatch)) *publisher {
+	j.Helper()
+	p := j.publisher(s)
+	ctx, crash := context.WithCancel(j.deadline())
+	defer crash()
+	crashing := *s
+	crashing.log = logSinkOf(publishFunc{j.publisher(s), func(_ context.Context, b *logBatch) error {
+		j.wantMarker(p, b.Previous)
+		try(p.session, b)
+		crash()
+		return context.Canceled
+	}})
+	if err := j.committer(&crashing, j.attempt()).Commit(ctx, committables); !errors.Is(err, context.Canceled) {
+		j.Fatalf("got %v, want the crash", err)
+	}
+	return p
+}
+
+// produceAll writes the records and the marker of a batch, and leaves the transaction open.
+func (j *logJob) produceAll(s *publishSession, b *logBatch) {
+	j.Helper()
+	j.mustWrite(errors.Join(s.produceRecords(b), s.produceMarker(b.Marker)))
 }
 
 // wantPublished checks the committed values of the job's topic once no transaction is open in it.
@@ -180,7 +206,7 @@ func (c *cluster) setting(topic, key string) string {
 // markerRecord returns a record of the marker topic.
 func (j *logJob) markerRecord(key string, m writeahead.Marker) *kgo.Record {
 	j.Helper()
-	value, err := encodeMarker(m, "orders")
+	value, err := encodeMarker(markerValue{Marker: m, Job: "orders"})
 	j.mustWrite(err)
 	return &kgo.Record{Topic: j.markers, Key: []byte(key), Value: value}
 }

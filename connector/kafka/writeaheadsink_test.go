@@ -3,6 +3,7 @@
 package kafka
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
@@ -45,7 +46,9 @@ func TestWriteAheadKeepsEveryField(t *testing.T) {
 		wantValues(t, c.records(j.topic), "0 k= @1000", "0 k deleted")
 		wantValues(t, c.records(other), "2 k=elsewhere @1000 h:x g:")
 		markers := c.fetch(j.markers)
-		if len(markers) != 1 || string(markers[0].Key) != j.key.Lineage+".out" || string(markers[0].Value) != `{"version":1,"marker":1000001,"job":"orders"}` {
+		offsets, err := json.Marshal(lastOffsets{j.topic: {0: 1}, other: {2: 0}})
+		j.mustWrite(err)
+		if len(markers) != 1 || string(markers[0].Key) != j.key.Lineage+".out" || string(markers[0].Value) != `{"version":1,"marker":1000001,"job":"orders","offsets":`+string(offsets)+"}" {
 			t.Errorf("the marker topic holds %q", c.records(j.markers))
 		}
 		if policy := c.setting(j.markers, "cleanup.policy"); policy != "compact" {
