@@ -98,7 +98,8 @@ func (c *cluster) topic(partitions int32) string {
 
 func (c *cluster) create(name string, partitions int32) {
 	c.Helper()
-	if _, err := c.adm.CreateTopic(c.Context(), partitions, 1, nil, name); err != nil {
+	// Many tests write timestamps of 1970, which a real broker would delete at its next retention check.
+	if _, err := c.adm.CreateTopic(c.Context(), partitions, 1, map[string]*string{"retention.ms": new("-1")}, name); err != nil {
 		c.Fatal(err)
 	}
 }
