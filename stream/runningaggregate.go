@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/state"
 )
 
@@ -36,7 +37,7 @@ func RunningAggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id st
 	return addRunning(j, set, func(e *runningEnv) runningFold[K, In, Out] {
 		counted := a
 		if skips, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
-			counted = &runningSkipCounter[In, Acc, Mid]{a, skips.Skipped, &e.skipped}
+			counted = &runningSkipCounter[In, Acc, Mid]{Aggregator: a, skipped: skips.Skipped, total: &e.skipped}
 		}
 		return &runningAggregateFold[K, In, Acc, Mid, Out]{
 			state.AggregatingIn(e.registry, "accumulator", counted, slices.Concat(set.migrations, e.ttl)...), emit,
@@ -64,6 +65,7 @@ func (r *runningAggregateFold[K, In, Acc, Mid, Out]) Result(key K, out *Out, _ b
 
 // runningSkipCounter is an aggregator that adds to total the values that it leaves out.
 type runningSkipCounter[In, Acc, Mid any] struct {
+	_ accschema.SameBytes
 	agg.Aggregator[In, Acc, Mid]
 	skipped func(*Acc) int64
 	total   *int64

@@ -62,6 +62,10 @@ type Describer interface {
 // Aggregator is an agg.Aggregator of any types.
 type Aggregator interface{ Kind() string }
 
+// SameBytes is the type of the first field of a wrapper in Weir itself, which stores exactly the bytes of
+// the aggregator that it wraps. A restore can check all accumulators of such a wrapper.
+type SameBytes struct{}
+
 // maxWrappers ends the search of find in an aggregator that refers to itself.
 const maxWrappers = 8
 
@@ -95,6 +99,9 @@ func find(a Aggregator, depth int) Describer {
 		if inner.Kind() == a.Kind() {
 			switch d.(type) {
 			case opaque, inherited:
+				return d
+			}
+			if v.Field(0).Type() == reflect.TypeFor[SameBytes]() {
 				return d
 			}
 			return inherited{d}

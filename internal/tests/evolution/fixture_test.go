@@ -49,6 +49,8 @@ type run struct {
 	mu sync.Mutex
 	// seen counts how often the job has shown record 1.
 	seen int
+	// onlyRunning omits the windows of aggregates, whose error would hide that of the running aggregate.
+	onlyRunning bool
 }
 
 // see fails the test unless each value is one of the two records.
@@ -106,11 +108,14 @@ func codecOf[T any]() codec.Codec[T] {
 func aggregates[T comparable, Acc, R any](a agg.Aggregator[T, Acc, R], records func(R) []T) func(*run) {
 	return func(r *run) {
 		in, emit := keyed[T](r), func(_ int, _ window.Span, result R) int { return see(r, records(result)...) }
-		discard(stream.Union(
-			stream.Aggregate(in, "slices", window.Tumbling(time.Hour), a, emit),
-			stream.Aggregate(in, "sessions", window.Session(time.Hour), a, emit),
-			stream.RunningAggregate(in, "running", a, func(k int, result R) int { return emit(k, window.Span{}, result) }, stream.TimeToLive(1e6*time.Hour)),
-		))
+		all := stream.RunningAggregate(in, "running", a, func(k int, result R) int { return emit(k, window.Span{}, result) }, stream.TimeToLive(1e6*time.Hour))
+		if !r.onlyRunning {
+			all = stream.Union(
+				stream.Aggregate(in, "slices", window.Tumbling(time.Hour), a, emit),
+				stream.Aggregate(in, "sessions", window.Session(time.Hour), a, emit),
+				all)
+		}
+		discard(all)
 	}
 }
 

@@ -36,9 +36,11 @@ func TestGoldenAccumulatorsWithoutSchema(t *testing.T) {
 	if log := restoreNested[reordered](t, stop(t, path, nested[original]())); strings.Contains(log, unchecked) {
 		t.Errorf("want no warning:\n%s", log)
 	}
-	err := (&run{t: t}).finish(embedded.Options{RestorePath: path}, nested[added]())
-	if err == nil || !strings.Contains(err.Error(), "restore with the old declaration") {
-		t.Errorf("got %v, want a refusal of the longer type", err)
+	for _, onlyRunning := range []bool{false, true} {
+		err := (&run{t: t, onlyRunning: onlyRunning}).finish(embedded.Options{RestorePath: path, AllowNonRestoredState: onlyRunning}, nested[added]())
+		if err == nil || !strings.Contains(err.Error(), "restore with the old declaration") {
+			t.Errorf("got %v, want a refusal of the longer type", err)
+		}
 	}
 }
 
