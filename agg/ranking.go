@@ -101,7 +101,7 @@ func (r *ranking[T]) frame() *rankingFrame[T] {
 
 // decoderOf returns the fast path of an Avro codec, or nil.
 func decoderOf(c any) *avroplan.Decoder {
-	if c, ok := c.(interface{ AvroPlan() *avroplan.Plan }); ok && c.AvroPlan() != nil {
+	if c, ok := c.(avroplan.Planned); ok && c.AvroPlan() != nil {
 		return c.AvroPlan().NewDecoder()
 	}
 	return nil

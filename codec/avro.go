@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -37,18 +38,18 @@ import (
 //
 // The error names the part of T that Avro cannot represent.
 func Avro[T any]() (Codec[T], error) {
-	c, err := losslessAvroCoder(goTypeOf[T]())
+	c, err := losslessAvroCoder(avrotype.Of[T]())
 	return codecOf[T](c), err
 }
 
-func losslessAvroCoder(g goType) (*coder, error) {
-	asElement := reflect.SliceOf(g.typ) // A root with text methods is boxed, like an element.
+func losslessAvroCoder(g avrotype.Type) (*coder, error) {
+	asElement := reflect.SliceOf(g.Go) // A root with text methods is boxed, like an element.
 	old, err := lossyAvroCoder(g)
 	loss := marshaler.AvroLoss(asElement)
 	if loss == "" || err == nil && marshaler.VisibleAvroLoss(asElement) == "" {
 		return old, err
 	}
-	return fieldwiseCoder(g.typ, old, "LossyAvro", strings.TrimPrefix(loss, "[]"))
+	return fieldwiseCoder(g.Go, old, "LossyAvro", strings.TrimPrefix(loss, "[]"))
 }
 
 // LossyAvro returns the codec that Avro returned in releases that took a marshaler
@@ -59,25 +60,25 @@ func losslessAvroCoder(g goType) (*coder, error) {
 // Use it to read exactly what those releases wrote, or to keep writing for consumers
 // that expect it. Fields that were not written decode as zero.
 func LossyAvro[T any]() (Codec[T], error) {
-	c, err := lossyAvroCoder(goTypeOf[T]())
+	c, err := lossyAvroCoder(avrotype.Of[T]())
 	return codecOf[T](c), err
 }
 
-func lossyAvroCoder(g goType) (*coder, error) {
-	shape, err := inspect(g.typ)
+func lossyAvroCoder(g avrotype.Type) (*coder, error) {
+	shape, err := inspect(g.Go)
 	if err != nil {
 		return nil, err
 	}
 	c, err := avroCoder(g, shape)
-	if err != nil || marshaler.VisibleAvroLoss(reflect.SliceOf(g.typ)) == "" {
+	if err != nil || marshaler.VisibleAvroLoss(reflect.SliceOf(g.Go)) == "" {
 		return c, err
 	}
 	return c.guard(), nil
 }
 
 // avroCoder returns the coder of the Avro library for a type that inspect has accepted.
-func avroCoder(g goType, shape *shape) (_ *coder, err error) {
-	t := g.typ
+func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
+	t := g.Go
 	if shape.needsJSON != "" {
 		return nil, fmt.Errorf("no Avro schema for %s: %s", t, shape.needsJSON)
 	}
@@ -88,10 +89,10 @@ func avroCoder(g goType, shape *shape) (_ *coder, err error) {
 	options := customTypes(shape.tagged == "")
 	var library avroLibrary
 	if t.Kind() != reflect.Struct || isTextual(t) || t == timeType {
-		library.box = g.box
-		library.schema, err = inferSchema(g.schemaOfBox, boxName, options)
+		library.box = g.Box
+		library.schema, err = inferSchema(g.SchemaOfBox, boxName, options)
 	} else {
-		library.schema, err = inferSchema(g.schemaOf, recordName(t.Name()), options)
+		library.schema, err = inferSchema(g.SchemaOf, recordName(t.Name()), options)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
@@ -132,14 +133,7 @@ func checkSchema(text string) error {
 	return err
 }
 
-// boxName is the name of both the record and the field of a box in a schema.
-const boxName = "value"
-
-// box wraps a type that is not a record in a record. The wrapper adds no bytes to the encoding
-// or to the value in memory.
-type box[T any] struct {
-	V T `avro:"value"`
-}
+const boxName = avrotype.BoxName
 
 // avroLibrary is the reference that calls the Avro library.
 type avroLibrary struct {

@@ -9,7 +9,8 @@ import (
 
 // coder is a codec without a type parameter. The compiler instantiates all generic code that a
 // constructor could reach, whatever the type is. For, Avro and JSON therefore make their choices
-// in code that is compiled once, and only the adapters in typed.go are generic.
+// in code that is compiled once, and only the adapters in typed.go are generic. Package state uses coders
+// without an adapter; see erased.go.
 //
 // A coder has at most one fast path. A fast path does not retain the address of the value, which
 // can stay on the stack. It either gives the result of the reference or declines.

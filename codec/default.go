@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -34,8 +35,8 @@ import (
 // channels or functions. Give such types a custom codec, or omit the field deliberately with the
 // tag avro:"-".
 func For[T any]() (Codec[T], error) {
-	t := goTypeOf[T]()
-	if c, ok := predeclared(t.typ).(Codec[T]); ok {
+	t := avrotype.Of[T]()
+	if c, ok := predeclared(t.Go).(Codec[T]); ok {
 		return c, nil
 	}
 	c, err := defaultCoder(t)
@@ -43,8 +44,8 @@ func For[T any]() (Codec[T], error) {
 }
 
 // defaultCoder is For for a type other than time.Time.
-func defaultCoder(g goType) (*coder, error) {
-	t := g.typ
+func defaultCoder(g avrotype.Type) (*coder, error) {
+	t := g.Go
 	switch c := scalarCoder(t); {
 	case c != nil:
 		return c, nil
@@ -76,8 +77,8 @@ func defaultLoss(t reflect.Type, shape *shape) string {
 }
 
 // libraryCoder returns the coder of the Avro library, or of JSON if the shape needs it.
-func libraryCoder(g goType, shape *shape) (*coder, error) {
-	t := g.typ
+func libraryCoder(g avrotype.Type, shape *shape) (*coder, error) {
+	t := g.Go
 	switch {
 	case shape.needsJSON != "" && shape.avroOnlyTag != "":
 		return nil, fmt.Errorf("no default codec for %s: %s, which only applies to Avro, but the type is stored as JSON: %s; "+

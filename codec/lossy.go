@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"reflect"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
 // Lossy returns the codec that For returned in releases that took a marshaler
@@ -17,8 +19,8 @@ import (
 // refuses: give it to state.Migrate or Migrate as the old codec. Fields that were
 // not stored decode as zero.
 func Lossy[T any]() (Codec[T], error) {
-	t := goTypeOf[T]()
-	if c, ok := predeclared(t.typ).(Codec[T]); ok {
+	t := avrotype.Of[T]()
+	if c, ok := predeclared(t.Go).(Codec[T]); ok {
 		return c, nil
 	}
 	c, err := lossyCoder(t)
@@ -26,8 +28,8 @@ func Lossy[T any]() (Codec[T], error) {
 }
 
 // lossyCoder is Lossy for a type other than time.Time.
-func lossyCoder(g goType) (*coder, error) {
-	t := g.typ
+func lossyCoder(g avrotype.Type) (*coder, error) {
+	t := g.Go
 	switch c := scalarCoder(t); {
 	case c != nil:
 		return c, nil

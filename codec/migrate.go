@@ -111,7 +111,7 @@ func (m migrating[Old, New]) Resolve(stored Format) (Codec[New], error) {
 }
 
 func (m migrating[Old, New]) convertingFrom(old Codec[Old]) Codec[New] {
-	return withDecoder[New]{m.Codec, func(src []byte) (v New, err error) {
+	return &withDecoder[New]{m.Codec, func(src []byte) (v New, err error) {
 		was, err := old.Decode(src)
 		if err != nil {
 			return v, err

@@ -50,35 +50,92 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 		if err != nil {
 			return nil, err
 		}
-		return withDecoder[T]{c, old.Decode, change.NotesOf(old)}, nil
+		return &withDecoder[T]{c, old.Decode, change.NotesOf(old)}, nil
+	}
+	decode, notes, err := newCoder(reflect.TypeOf((*T)(nil)).Elem(), wanted, referenceFuncs{
+		func(dst []byte, v any) ([]byte, error) { return c.Append(dst, *v.(*T)) },
+		func(src []byte, v any) (err error) {
+			*v.(*T), err = c.Decode(src)
+			return err
+		},
+	}).resolve(stored)
+	switch {
+	case err != nil:
+		return nil, err
+	case decode == nil:
+		return c, nil
+	}
+	return &withDecoder[T]{c, func(src []byte) (v T, err error) {
+		err = decode(src, &v)
+		return v, err
+	}, notes}, nil
+}
+
+// decoder decodes into the zero value to which v points.
+type decoder func(src []byte, v any) error
+
+// referenceFuncs is a reference that consists of two functions.
+type referenceFuncs struct {
+	appendFunc func(dst []byte, v any) ([]byte, error)
+	decodeFunc decoder
+}
+
+func (r referenceFuncs) append(dst []byte, v any) ([]byte, error) { return r.appendFunc(dst, v) }
+func (r referenceFuncs) decode(src []byte, v any) error           { return r.decodeFunc(src, v) }
+
+// decode is DecodeInto as a decoder.
+func (c *coder) decode(src []byte, v any) error {
+	return c.DecodeInto(src, reflect.ValueOf(v).UnsafePointer())
+}
+
+// resolve applies the rules of Resolve. The decoder is nil if c reads the stored format as it is.
+func (c *coder) resolve(stored Format) (decoder, []change.Note, error) {
+	wanted := c.format
+	if stored == wanted {
+		return nil, nil, nil
+	}
+	if lossy := c.lossyFor(stored); lossy != nil {
+		decode, notes, err := lossy.resolve(stored)
+		if decode == nil && err == nil {
+			decode = lossy.decode
+		}
+		return decode, notes, err
 	}
 	if stored.ID == "json" && stored.Version == 1 && wanted.ID == "avro" {
-		return withDecoder[T]{c, jsonfields.Exact(JSON[T]().Decode), nil}, nil
+		return exactJSON(c.typ), nil, nil
 	}
 	if wanted.ID == "json" && wanted.Version == 1 && hasFields(stored) {
-		return resolveToJSON(c, stored)
+		return c.resolveToJSON(stored)
 	}
-	from, to, err := parseSchemas(stored, wanted, reflect.TypeFor[T]())
-	if err != nil {
-		return nil, incompatible(stored, wanted, err)
-	}
-	if !from.Known() || !to.Known() {
-		return nil, incompatible(stored, wanted, nil)
+	from, to, err := parseSchemas(stored, wanted, c.typ)
+	if err != nil || !from.Known() || !to.Known() {
+		return nil, nil, incompatible(stored, wanted, err)
 	}
 	conv, err := schema.Convert(from, to, nil)
 	switch {
 	case err != nil:
-		return nil, incompatible(stored, wanted, err)
+		return nil, nil, incompatible(stored, wanted, err)
 	case conv.Same:
-		return c, nil
+		return nil, nil, nil
 	}
-	return withDecoder[T]{c, func(src []byte) (v T, err error) {
+	return func(src []byte, v any) error {
 		b, err := conv.Append(nil, src)
 		if err != nil {
-			return v, &DecodeError{Format: stored.ID, Offset: len(src), Err: err}
+			return &DecodeError{Format: stored.ID, Offset: len(src), Err: err}
 		}
-		return c.Decode(b)
-	}, conv.Notes}, nil
+		return c.decode(b, v)
+	}, conv.Notes, nil
+}
+
+// exactJSON returns a decoder of JSON that also fails where it would change a value.
+func exactJSON(t reflect.Type) decoder {
+	c, checker := jsonCoder(t), jsonfields.NewChecker(t)
+	return func(src []byte, v any) error {
+		if err := c.decode(src, v); err != nil {
+			return err
+		}
+		return checker.Exact(t, src)
+	}
 }
 
 // parseSchemas parses the schemas of a stored format and of the wanted format of t.
@@ -94,15 +151,17 @@ func parseSchemas(stored, wanted Format, t reflect.Type) (from, to *schema.Schem
 
 // withDecoder is a codec whose Decode is replaced.
 type withDecoder[T any] struct {
-	Codec[T]
+	codec  Codec[T]
 	decode func(src []byte) (T, error)
 	notes  []change.Note
 }
 
 // ConversionNotes is for change.NotesOf.
-func (r withDecoder[T]) ConversionNotes() []change.Note { return slices.Clip(r.notes) }
+func (r *withDecoder[T]) ConversionNotes() []change.Note { return slices.Clip(r.notes) }
 
-func (r withDecoder[T]) Decode(src []byte) (T, error) { return r.decode(src) }
+func (r *withDecoder[T]) Format() Format                         { return r.codec.Format() }
+func (r *withDecoder[T]) Append(dst []byte, v T) ([]byte, error) { return r.codec.Append(dst, v) }
+func (r *withDecoder[T]) Decode(src []byte) (T, error)           { return r.decode(src) }
 
 func incompatible(stored, wanted Format, cause error) error {
 	if cause != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
@@ -12,28 +13,28 @@ func hasFields(f Format) bool { return f.ID == "avro" || f.ID == "struct" || f.I
 
 // resolveToJSON is Resolve for a JSON codec and a stored format that has fields. The values pass
 // through the fieldwise encoding, which has a schema even for the types that For stores as JSON.
-func resolveToJSON[T any](c Codec[T], stored Format) (Codec[T], error) {
-	exact, conv, err := fieldwiseConversion(stored, reflect.TypeFor[T]())
+func (c *coder) resolveToJSON(stored Format) (decoder, []change.Note, error) {
+	exact, conv, err := fieldwiseConversion(stored, c.typ)
 	if err != nil {
-		return nil, incompatible(stored, c.Format(), err)
+		return nil, nil, incompatible(stored, c.format, err)
 	}
-	return withDecoder[T]{c, func(src []byte) (v T, err error) {
+	return func(src []byte, v any) error {
 		b, err := conv.Append(nil, src)
 		if err == nil {
-			err = exact.decode(b, &v)
+			err = exact.decode(b, v)
 		}
 		if err == nil {
-			b, err = c.Append(nil, v)
+			b, err = c.AppendFrom(nil, reflect.ValueOf(v).UnsafePointer())
 		}
 		if err != nil {
-			return v, err
+			return err
 		}
-		again, err := c.Decode(b)
-		if err == nil && !exact.decodesTo(&again, &v) {
+		again := reflect.New(c.typ).Interface()
+		if err = c.decode(b, again); err == nil && !exact.decodesTo(again, v) {
 			err = errLostInJSON
 		}
-		return v, err
-	}, conv.Notes}, nil
+		return err
+	}, conv.Notes, nil
 }
 
 var errLostInJSON = errors.New(`the type is now stored as JSON, which would lose a part of a stored value, such as a string that is not UTF-8 ` +

@@ -1,29 +1,14 @@
 package codec
 
 import (
-	"reflect"
 	"slices"
 	"unsafe"
-
-	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 )
 
 // Every job compiles this file again for each of its types. Pointer receivers and the absence of
 // embedding keep the compiler from generating wrappers for the methods.
-
-// goType is a type with the functions that the Avro library only offers with a type parameter.
-type goType struct {
-	typ reflect.Type
-	// box is the type box[T].
-	box                   reflect.Type
-	schemaOf, schemaOfBox func(...avro.SchemaOpt) (*avro.Schema, error)
-}
-
-func goTypeOf[T any]() goType {
-	return goType{reflect.TypeOf((*T)(nil)).Elem(), reflect.TypeOf((*box[T])(nil)).Elem(), avro.SchemaFor[T], avro.SchemaFor[box[T]]}
-}
 
 // codecOf returns c, which may be nil, as a codec with the optional methods that it supports.
 func codecOf[T any](c *coder) Codec[T] {
@@ -44,28 +29,12 @@ type typed[T any] coder
 func (c *typed[T]) Format() Format { return c.format }
 
 func (c *typed[T]) Append(dst []byte, v T) ([]byte, error) {
-	if out, ok := (*coder)(c).appendFast(dst, unsafe.Pointer(&v)); ok {
-		return out, nil
-	}
-	own := v // Only this copy moves to the heap.
-	return c.reference.append(dst, &own)
+	return (*coder)(c).AppendFrom(dst, unsafe.Pointer(&v))
 }
 
-func (c *typed[T]) Decode(src []byte) (T, error) {
-	var v T
-	if (*coder)(c).decodeFast(src, unsafe.Pointer(&v)) {
-		return v, nil
-	}
-	return c.decodeByReference(src)
-}
-
-// decodeByReference is separate because it moves the value to the heap.
-func (c *typed[T]) decodeByReference(src []byte) (T, error) {
-	var v, zero T
-	if err := c.reference.decode(src, &v); err != nil {
-		return zero, err
-	}
-	return v, nil
+func (c *typed[T]) Decode(src []byte) (v T, err error) {
+	err = (*coder)(c).DecodeInto(src, unsafe.Pointer(&v))
+	return v, err
 }
 
 // Lossy returns the codec that earlier releases used for T if it differs from c, and otherwise
@@ -76,40 +45,32 @@ func (c *typed[T]) Lossy() Codec[T] { return codecOf[T](c.lossy) }
 // be read through it, and nil otherwise. Package state also uses it.
 func (c *typed[T]) LossyFor(stored Format) Codec[T] { return codecOf[T]((*coder)(c).lossyFor(stored)) }
 
-// AvroPlan returns the Avro plan that may be used in place of c, or nil. It is for package state.
-func (c *typed[T]) AvroPlan() *avroplan.Plan {
-	if c.guarded {
-		return nil
-	}
-	return c.avro
-}
+// AvroPlan implements avroplan.Planned.
+func (c *typed[T]) AvroPlan() *avroplan.Plan { return (*coder)(c).AvroPlan() }
 
 // batched adapts a coder to BatchDecoder[T].
 type batched[T any] coder
 
 func (c *batched[T]) Format() Format { return c.format }
 
-// Append and Decode call a JSON plan directly, which saves two calls and a copy of the value.
+// Append and Decode call a JSON plan directly, which saves two calls.
 func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) {
 	if c.json == nil {
-		return (*typed[T])(c).Append(dst, v)
+		return (*coder)(c).AppendFrom(dst, unsafe.Pointer(&v))
 	}
 	if out, ok := c.json.write(dst, unsafe.Pointer(&v)); ok {
 		return out, nil
 	}
-	own := v
-	return c.reference.append(dst, &own)
+	return (*coder)(c).appendByReference(dst, unsafe.Pointer(&v))
 }
 
-func (c *batched[T]) Decode(src []byte) (T, error) {
+func (c *batched[T]) Decode(src []byte) (v T, err error) {
 	if c.json == nil {
-		return (*typed[T])(c).Decode(src)
+		err = (*coder)(c).DecodeInto(src, unsafe.Pointer(&v))
+	} else if !c.json.decode(src, unsafe.Pointer(&v)) {
+		err = (*coder)(c).decodeByReference(src, unsafe.Pointer(&v))
 	}
-	var v T
-	if c.json.decode(src, unsafe.Pointer(&v)) {
-		return v, nil
-	}
-	return (*typed[T])(c).decodeByReference(src)
+	return v, err
 }
 
 func (c *batched[T]) DecodeBatch(dst []T, srcs [][]byte) ([]T, error) {

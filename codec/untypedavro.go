@@ -13,7 +13,7 @@ func untypedAvro(schema string) (Decoder, bool) {
 		return nil, false
 	}
 	root := s.Root()
-	// See box.
+	// See avrotype.Type.Box.
 	boxed := root.Type == "record" && root.Name == "value" && len(root.Fields) == 1 && root.Fields[0].Name == "value"
 	order := avroOrder{named: map[string]*avro.SchemaNode{}}
 	order.collect(root, 0)

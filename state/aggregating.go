@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/reduction"
@@ -51,16 +52,21 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 	if o.codec != nil {
 		return errAccumulatorCodec
 	}
-	f, err := accumulatorRepresentation[Acc]()
-	if err != nil {
+	var err error
+	if c.base.representation, err = accumulatorRepresentation(anycodec.TypeOf[Acc]()); err != nil {
 		return err
 	}
 	if err := o.migrations.check(reflect.TypeFor[Acc]()); err != nil {
 		return err
 	}
-	f.fresh = c.agg.Init // never called for a []byte
-	c.base.adopt(f.place, &f)
-	serveSingle(c.base.f, &f, c.agg.Result)
+	c.base.fresh = func(acc unsafe.Pointer) { c.agg.Init((*Acc)(acc)) } // never called for a []byte
+	c.base.adopt()
+	c.base.serve(reflect.TypeFor[Out](), func(acc unsafe.Pointer) any {
+		if out, ok := c.agg.Result((*Acc)(acc)); ok {
+			return out
+		}
+		return nil
+	})
 	c.base.f.Detail = c.agg.Kind()
 	c.combines = strings.Contains(c.base.f.Detail, "reduce") || strings.Contains(c.base.f.Detail, "ranking(")
 	c.flat = c.base.place.class == byt
@@ -79,7 +85,7 @@ func (c *singleCell) describeContents(a accschema.Aggregator) {
 			return c.convert(stored)
 		}
 		conv, err := accschema.MigrateOrConvert(a, stored.Detail, stored.Format.Schema, func() (entry.Conversion, error) {
-			m, err := c.values.accumulator(stored.Format, false, c.migrations)
+			m, err := c.accumulator(stored.Format, false, c.migrations)
 			return entry.Conversion{Append: m.append, Notes: m.notes}, err
 		})
 		return conversion{append: conv.Append, notes: conv.Notes}.field(stored.TTL, conv.Append), err
@@ -199,15 +205,10 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 		out, ok = c.result(p, a)
 		return out, ok, nil
 	}
-	at := timeAt(c.base.f.At(p))
-	if c.base.ttl.visible(*at, c.base.cur.Now) {
+	if !c.base.isHidden(*timeAt(c.base.f.At(p))) {
 		out, ok = c.result(p, a)
 	}
-	if c.base.ttl.expired(*at, c.base.cur.Now) {
-		c.base.clear(p, a)
-	} else if c.base.ttl.onRead {
-		*at = c.base.cur.Now
-	}
+	c.base.read(p)
 	return out, ok, nil
 }
 

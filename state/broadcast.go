@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -86,7 +89,7 @@ func (b *Broadcast[K, V]) Put(k K, v V) error {
 	if err := b.m.checkWritable(); err != nil {
 		return err
 	}
-	if nilable(reflect.TypeFor[V]()) && isNil(&v) {
+	if nilable(reflect.TypeFor[V]()) && isNil(unsafe.Pointer(&v)) {
 		return b.m.failed(ErrNil)
 	}
 	key, err := b.m.keys.bytes(k)
@@ -129,7 +132,7 @@ type broadcastMap[K comparable, V any] struct {
 	name       string
 	reg        *Registry
 	keys       mapKey[K]
-	values     representation[V]
+	values     representation
 	migrations migrations
 	// index maps encoded keys to positions in entries.
 	index map[string]int
@@ -150,15 +153,11 @@ type broadcastEntry[K comparable, V any] struct {
 
 func (m *broadcastMap[K, V]) init(o options) error {
 	var err error
-	if m.values, err = operatorRepresentation[V](o); err != nil {
+	if m.values, err = operatorRepresentation(anycodec.TypeOf[V](), o); err != nil {
 		return err
 	}
 	m.migrations = o.migrations
-	kc, err := codecOf[K](o.keyCodec)
-	if err != nil {
-		return err
-	}
-	m.keys, err = newMapKey(kc)
+	m.keys, err = newMapKey[K](o.keyCodec)
 	m.reset(0)
 	return err
 }
@@ -244,11 +243,11 @@ func (m *broadcastMap[K, V]) encode() ([][]byte, error) {
 			return nil, err
 		}
 		all = snapshot.AppendItem(all, m.keys.size, key)
-		if value, err = m.values.codec.Append(value[:0], p.val); err != nil {
+		if value, err = m.values.codec.Append(value[:0], erased.Borrow(unsafe.Pointer(&p.val))); err != nil {
 			return nil, fmt.Errorf("encode the value of key %s: %w", printable.Value(p.key), err)
 		}
 		if size > 0 && len(value) != size {
-			return nil, fmt.Errorf("the codec of %s declares a size of %d bytes but wrote %d", typeName[V](), size, len(value))
+			return nil, fmt.Errorf("the codec of %s declares a size of %d bytes but wrote %d", m.values.typ, size, len(value))
 		}
 		all = snapshot.AppendItem(all, size, value)
 	}
@@ -304,7 +303,8 @@ func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (re
 	if err != nil {
 		return nil, fmt.Errorf("value of key %s: %w", printable.Value(k), err)
 	}
-	v, err := decodeStored(&m.values, conv, value)
+	var v V
+	err = m.values.decodeStored(conv, value, unsafe.Pointer(&v))
 	if err != nil {
 		return nil, fmt.Errorf("decode the value of key %s: %w", printable.Value(k), err)
 	}

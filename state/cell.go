@@ -6,7 +6,7 @@ import (
 	"math"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -21,9 +21,8 @@ type cell struct {
 	cur *entry.Cursor
 	f   *entry.Field
 	ttl ttl
-	// place and values describe the values, list elements or map values.
-	place  placement
-	values converter
+	// representation describes the values, list elements or map values.
+	representation
 	// migrations convert older types to the type of the values.
 	migrations migrations
 }
@@ -110,9 +109,8 @@ type singleCell struct {
 	at uintptr
 }
 
-// adopt completes the field for a representation.
-func (c *singleCell) adopt(place placement, values converter) {
-	c.place, c.values = place, values
+// adopt completes the field for the representation.
+func (c *singleCell) adopt() {
 	c.f.Format, c.f.Type = c.place.format, c.place.typ
 	if c.ttl.on() {
 		c.at = timeSize
@@ -134,11 +132,71 @@ func (c *singleCell) adopt(place placement, values converter) {
 
 func (c *singleCell) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.f.At(p), c.at) }
 
-// decodeCurrent is a shortcut that decodes the value of the current key into the zero value at v. If
-// it reports false, the caller must discard that value and take the general path.
-func (c *singleCell) decodeCurrent(d *avroplan.Decoder, v unsafe.Pointer) bool {
+// newSingle declares a Value or a Reducing.
+func newSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, opts []Option) *singleCell {
+	o := collect(opts)
+	c := &singleCell{cell: r.cell(o)}
+	c.f = &entry.Field{Name: name, Kind: kind, TTL: o.ttl.on()}
+	r.declare(c.f, o, func() (err error) {
+		if c.representation, err = representationOf(typ, o); err == nil {
+			c.adopt()
+			c.serve(typ.Reflect, typ.Value)
+		}
+		return err
+	})
+	return c
+}
+
+// lookup reads the value of the current key into the zero value *v, and reports whether there is one.
+func (c *singleCell) lookup(v unsafe.Pointer) (ok bool, err error) {
 	p := c.cur.P
-	return p != nil && c.f.Has(p) && !c.ttl.on() && d.Decode(byteStringAt(c.slot(p)).bytes(c.cur.Arena), v)
+	switch {
+	case p == nil:
+		return false, ErrNoKey
+	case !c.f.Has(p):
+		return false, nil
+	case c.ttl.on():
+		return c.lookupTimed(p, v)
+	case c.decoder != nil: // This shortcut saves two calls.
+		if c.decoder.Decode(byteStringAt(c.slot(p)).bytes(c.cur.Arena), v) {
+			return true, nil
+		}
+		c.typ.Clear(v, 1)
+	}
+	err = c.get(c.slot(p), c.cur.Arena, v)
+	return err == nil, err
+}
+
+func (c *singleCell) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
+	if ok = !c.isHidden(*timeAt(c.f.At(p))); ok {
+		if err := c.get(c.slot(p), c.cur.Arena, v); err != nil {
+			return false, err
+		}
+	}
+	c.read(p)
+	return ok, nil
+}
+
+// read applies the effects of a read on the time to live.
+func (c *singleCell) read(p unsafe.Pointer) {
+	if at := timeAt(c.f.At(p)); c.ttl.expired(*at, c.cur.Now) {
+		c.clear(p, c.cur.Arena)
+	} else if c.ttl.onRead {
+		*at = c.cur.Now
+	}
+}
+
+// set stores *v for the current key.
+func (c *singleCell) set(v unsafe.Pointer) error {
+	p := c.cur.P
+	if p == nil {
+		return ErrNoKey
+	}
+	if err := c.put(c.slot(p), c.cur.Arena, c.f.Has(p), v); err != nil {
+		return err
+	}
+	c.written(p)
+	return nil
 }
 
 // written marks the value as present and updates its time of last access.

@@ -11,11 +11,10 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
-	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/oldcodec"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -28,24 +27,18 @@ type conversion struct {
 	notes  []change.Note
 }
 
-// converter is the part of a representation that converts stored values.
-type converter interface {
-	from(stored codec.Format, chain migrations) (conversion, error)
-	accumulator(stored codec.Format, same bool, chain migrations) (conversion, error)
-}
-
 // from returns the conversion from the stored format to the format of f. chain holds the user's
 // migrations.
-func (f *representation[T]) from(stored codec.Format, chain migrations) (conversion, error) {
+func (f *representation) from(stored codec.Format, chain migrations) (conversion, error) {
 	if isFormat(stored, f.place.format) {
 		return conversion{size: f.place.format.Size}, nil
 	}
-	t := reflect.TypeFor[T]()
+	t := f.typ.Reflect
 	m := chain.last(t)
 	if m == nil {
 		return f.resolved(stored)
 	}
-	own := differences(stored, f.place.format, f.codec)
+	own := f.differences(stored)
 	nearest, err := schema.Nearest(stored.ID, append(own, chain.differences(t, stored)...))
 	if err != nil {
 		return conversion{}, err
@@ -65,41 +58,34 @@ func (f *representation[T]) from(stored codec.Format, chain migrations) (convers
 }
 
 // resolved is like from, but ignores the user's migrations.
-func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
-	if r, ok := f.codec.(codec.Resolver[T]); ok {
-		c, err := r.Resolve(stored)
-		if err != nil {
-			return conversion{}, err
+func (f *representation) resolved(stored codec.Format) (conversion, error) {
+	if f.codec != nil {
+		if _, lossy := f.codec.LossyFormat(stored); lossy || f.codec.OwnRules {
+			c, err := f.throughCodec(stored)
+			if err == nil && !f.codec.OwnRules {
+				c.notes = append(c.notes, change.Note{Text: lossyNote})
+			}
+			return c, err
 		}
-		return f.readWith(c, stored), nil
-	}
-	if oldcodec.For(f.codec, stored) != nil {
-		old, err := codec.Resolve(f.codec, stored)
-		if err != nil {
-			return conversion{}, err
-		}
-		c := f.readWith(old, stored)
-		c.notes = append(c.notes, change.Note{Text: lossyNote})
-		return c, nil
 	}
 	if stored.ID == "json" && stored.Version == 1 {
-		return f.through(0, jsonfields.Exact(codec.JSON[T]().Decode)), nil
+		return f.through(0, f.typ.ExactJSON()), nil
 	}
 	from, to, err := parseSchemas(stored, f.place.format)
 	if err != nil {
 		return conversion{}, err
 	}
 	if from.Known() && f.place.format.ID == "json" {
-		old, err := codec.Resolve(f.codec, stored)
+		c, err := f.throughCodec(stored)
 		if err != nil {
-			return conversion{}, f.withJSONReason(err)
+			err = f.withJSONReason(err)
 		}
-		return f.readWith(old, stored), nil
+		return c, err
 	}
 	if !from.Known() || !to.Known() {
 		return conversion{}, f.withJSONReason(errNoConversion)
 	}
-	conv, err := schema.Convert(from, to.Annotate(reflect.TypeFor[T]()), f.freshBytes())
+	conv, err := schema.Convert(from, to.Annotate(f.typ.Reflect), f.freshBytes())
 	if err != nil {
 		return conversion{}, err
 	}
@@ -110,20 +96,24 @@ func (f *representation[T]) resolved(stored codec.Format) (conversion, error) {
 	return c, nil
 }
 
-// readWith converts with a codec that reads the stored format.
-func (f *representation[T]) readWith(old codec.Codec[T], stored codec.Format) conversion {
-	c := f.through(sizeOf(stored, f.place.format), old.Decode)
-	c.notes = change.NotesOf(old)
-	return c
+// throughCodec converts with codec.Resolve.
+func (f *representation) throughCodec(stored codec.Format) (conversion, error) {
+	decode, notes, err := f.codec.Resolve(stored)
+	if err != nil {
+		return conversion{}, err
+	}
+	c := f.through(sizeOf(stored, f.place.format), decode)
+	c.notes = notes
+	return c, nil
 }
 
 const lossyNote = "an earlier release stored only a part of each value, because its type embeds a field; the fields that it lost are zero"
 
 var errNoConversion = errors.New("no conversion rule applies to these formats")
 
-// withJSONReason returns cause. If T is stored as JSON, it adds the reason.
-func (f *representation[T]) withJSONReason(cause error) error {
-	if _, err := codec.Avro[T](); err != nil && f.place.format.ID == "json" {
+// withJSONReason returns cause. If the type is stored as JSON, it adds the reason.
+func (f *representation) withJSONReason(cause error) error {
+	if err := f.typ.AvroError(); err != nil && f.place.format.ID == "json" {
 		return fmt.Errorf("%w (%w)", cause, err)
 	}
 	return cause
@@ -159,23 +149,23 @@ func sizeOf(stored, wanted codec.Format) int {
 
 // freshBytes returns the encoding of an empty accumulator, which supplies the values of fields that
 // the snapshot lacks. It returns nil for other values.
-func (f *representation[T]) freshBytes() []byte {
+func (f *representation) freshBytes() []byte {
 	if f.fresh == nil || f.place.layout == nil {
 		return nil
 	}
-	var v T
-	f.fresh(&v)
-	return f.place.layout.Append(nil, unsafe.Pointer(&v))
+	v := f.typ.New()
+	f.fresh(v)
+	return f.place.layout.Append(nil, v)
 }
 
 // through converts by decoding and encoding again.
-func (f *representation[T]) through(size int, decode func([]byte) (T, error)) conversion {
+func (f *representation) through(size int, decode anycodec.Decoder) conversion {
 	return conversion{size: size, append: func(dst, src []byte) ([]byte, error) {
-		v, err := decode(src)
-		if err != nil {
+		v := f.typ.New()
+		if err := decode(src, v); err != nil {
 			return dst, err
 		}
-		b, err := f.canonical(&v)
+		b, err := f.canonical(v)
 		return append(dst, b...), err
 	}}
 }
@@ -209,25 +199,25 @@ func (c *singleCell) convert(stored snapshot.State) (entry.Conversion, error) {
 	if stored.TTL && format.Size > 0 {
 		format.Size -= timeSize
 	}
-	conv, err := c.values.accumulator(format, stored.Detail == c.f.Detail, c.migrations)
+	conv, err := c.accumulator(format, stored.Detail == c.f.Detail, c.migrations)
 	return conv.field(stored.TTL, func(dst, src []byte) ([]byte, error) { return conv.append(dst, src) }), err
 }
 
 // accumulator is like from, for an accumulator. same is true if an aggregator of the same Kind
 // stored it.
-func (f *representation[T]) accumulator(stored codec.Format, same bool, chain migrations) (conversion, error) {
+func (f *representation) accumulator(stored codec.Format, same bool, chain migrations) (conversion, error) {
 	if stored.ID == "bytes" {
 		stored.Schema = "" // A migration receives the bytes, whatever they contain.
 	}
 	if same {
 		return f.from(stored, chain)
 	}
-	t := reflect.TypeFor[T]()
+	t := f.typ.Reflect
 	old := chain.differences(t, stored)
 	// The current type may have the same format as an old type. The Kind distinguishes those two,
 	// but it cannot distinguish two old types.
 	if i := slices.IndexFunc(old, (*schema.Difference).IsEmpty); i < 0 {
-		own := differences(stored, f.place.format, f.codec)
+		own := f.differences(stored)
 		nearest, err := schema.Nearest(stored.ID, append(own, old...))
 		if err != nil && len(old) > 0 {
 			return conversion{}, fmt.Errorf("%w without a migration: %w", accschema.ErrOtherAggregator, err)
@@ -249,7 +239,15 @@ var errAmbiguousMigrations = errors.New("several old types of its migrations hav
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts ...Option) (size int, conv entry.Conversion, err error) {
-	f, err := accumulatorRepresentation[Acc]()
+	var init func(unsafe.Pointer)
+	if fresh != nil {
+		init = func(acc unsafe.Pointer) { fresh((*Acc)(acc)) }
+	}
+	return accumulatorConversion(anycodec.TypeOf[Acc](), stored, same, init, opts)
+}
+
+func accumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(unsafe.Pointer), opts []Option) (size int, conv entry.Conversion, err error) {
+	f, err := accumulatorRepresentation(typ)
 	if err != nil {
 		return 0, conv, err
 	}
@@ -287,7 +285,7 @@ func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)
 }
 
 func (c *listCell) convert(stored snapshot.State) (entry.Conversion, error) {
-	conv, err := c.values.from(stored.Format, c.migrations)
+	conv, err := c.from(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
@@ -301,7 +299,7 @@ func (c *mapCell[K]) convert(stored snapshot.State) (entry.Conversion, error) {
 	if err != nil {
 		return entry.Conversion{}, err
 	}
-	conv, err := c.values.from(stored.Format, c.migrations)
+	conv, err := c.from(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}

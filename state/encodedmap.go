@@ -3,6 +3,8 @@ package state
 import (
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -13,26 +15,33 @@ import (
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func EncodedMapIn[T any](r *Registry, f *entry.Field, opts ...Option) entry.Values[T] {
-	o, e := collect(opts), new(encodedValues[T])
+	return entry.Values[T]{Encoding: newEncodedMap(r, f, anycodec.TypeOf[T](), opts)}
+}
+
+func newEncodedMap(r *Registry, f *entry.Field, typ *anycodec.Type, opts []Option) entry.Encoding {
+	o, e := collect(opts), new(encodedValues)
 	f.Kind = entry.Map
 	r.declare(f, o, func() (err error) {
-		if e.repr, err = representationOf[T](o); err == nil {
-			adoptEncodedMap(f, e.repr.place, &e.repr, o.migrations)
+		if e.representation, err = representationOf(typ, o); err == nil {
+			e.adopt(f, o.migrations)
 		}
 		return err
 	})
 	return e
 }
 
-// adoptEncodedMap completes the field for a representation.
-func adoptEncodedMap(f *entry.Field, place placement, values converter, chain migrations) {
-	f.Format, f.Type = place.format, place.typ
-	f.Format.Size, f.ItemSize = 0, place.format.Size
+// encodedValues implements entry.Encoding.
+type encodedValues struct{ representation }
+
+// adopt completes the field for the representation.
+func (e *encodedValues) adopt(f *entry.Field, chain migrations) {
+	f.Format, f.Type = e.place.format, e.place.typ
+	f.Format.Size, f.ItemSize = 0, e.place.format.Size
 	f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
 		if !entry.SameFormat(stored.Key, f.Key) {
 			return entry.Conversion{}, errMapKey
 		}
-		conv, err := values.from(stored.Format, chain)
+		conv, err := e.from(stored.Format, chain)
 		if err != nil {
 			return entry.Conversion{}, err
 		}
@@ -42,20 +51,6 @@ func adoptEncodedMap(f *entry.Field, place placement, values converter, chain mi
 	}
 }
 
-// encodedValues implements entry.Values.
-type encodedValues[T any] struct{ repr representation[T] }
-
-func (e *encodedValues[T]) Encode(v *T) ([]byte, error) {
-	return e.repr.canonical(v)
-}
-
-func (e *encodedValues[T]) Decode(src []byte, v *T) (err error) {
-	f := &e.repr
-	if f.place.layout != nil {
-		return f.place.layout.Load(unsafe.Pointer(v), src)
-	}
-	if f.decoder == nil || !f.decoder.Decode(src, unsafe.Pointer(v)) {
-		*v, err = f.decode(src, nil)
-	}
-	return err
-}
+func (e *encodedValues) Type() *erased.Type                        { return e.typ.Type }
+func (e *encodedValues) Encode(v unsafe.Pointer) ([]byte, error)   { return e.canonical(v) }
+func (e *encodedValues) Decode(src []byte, v unsafe.Pointer) error { return e.stored(src, nil, v) }

@@ -4,29 +4,32 @@ import (
 	"iter"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // List is a handle on one list per key. A list that was never written is empty, and an empty list
 // takes no storage. With the lsm backend, a list can be larger than memory; read such a list with All.
-type List[T any] struct {
-	c    *listCell
-	repr *representation[T]
-}
+type List[T any] struct{ c *listCell }
 
 // ListIn declares a list state.
 func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
+	return List[T]{newList(r, name, anycodec.TypeOf[T](), opts)}
+}
+
+func newList(r *Registry, name string, typ *anycodec.Type, opts []Option) *listCell {
 	o := collect(opts)
-	c, repr := &listCell{cell: r.cell(o)}, new(representation[T])
+	c := &listCell{cell: r.cell(o)}
 	c.f = &entry.Field{Name: name, Kind: entry.List, TTL: o.ttl.on(), Size: listSlotSize}
 	r.declare(c.f, o, func() (err error) {
-		if *repr, err = representationOf[T](o); err == nil {
-			c.adopt(repr.place, repr)
-			serveList(c.f, repr)
+		if c.representation, err = representationOf(typ, o); err == nil {
+			c.adopt()
+			c.serve()
 		}
 		return err
 	})
-	return List[T]{c, repr}
+	return c
 }
 
 // Add appends v. It takes constant time on average, however long the list is.
@@ -41,7 +44,7 @@ func (l *List[T]) Add(v T) error {
 		c.f.Grown(p)
 		return nil
 	}
-	b, err := l.repr.bytes(&v)
+	b, err := c.bytes(erased.Borrow(unsafe.Pointer(&v)))
 	if err == nil {
 		c.pushEncoded(p, c.cur.Arena, c.cur.Now, b)
 		c.f.Grown(p)
@@ -65,7 +68,7 @@ func (l *List[T]) write(vs []T, replace bool) error {
 	}
 	c.buf = c.buf[:0]
 	for i := 0; i < len(vs) && !c.raw; i++ {
-		b, err := l.repr.bytes(&vs[i])
+		b, err := c.bytes(erased.Borrow(unsafe.Pointer(&vs[i])))
 		if err != nil {
 			return err
 		}
@@ -113,7 +116,7 @@ func (l *List[T]) Get() ([]T, error) {
 		var err error
 		if c.raw {
 			vs[i] = *(*T)(start(b))
-		} else if vs[i], err = l.repr.decode(b, c.cur.Arena); err != nil {
+		} else if err = c.decode(b, c.cur.Arena, unsafe.Pointer(&vs[i])); err != nil {
 			if c.err = err; i == 0 {
 				return nil, err
 			}
@@ -132,7 +135,7 @@ func (l *List[T]) All() iter.Seq[T] {
 
 // each calls yield for every element of the current list.
 func (l *List[T]) each(yield func(T) bool) {
-	c, repr := l.c, l.repr // The loop may assign another state to *l.
+	c := l.c // The loop may assign another state to *l.
 	p := c.startRead(false)
 	if p == nil {
 		return
@@ -141,7 +144,8 @@ func (l *List[T]) each(yield func(T) bool) {
 	gen := c.gen
 	off, end := c.unread(p)
 	if c.f.Spilled(p) > 0 && !c.eachOnDisk(p, func(b []byte) bool {
-		v, err := repr.stored(b, c.cur.Arena)
+		var v T
+		err := c.stored(b, c.cur.Arena, erased.Borrow(unsafe.Pointer(&v)))
 		if err != nil {
 			c.err = err
 		}
@@ -159,7 +163,7 @@ func (l *List[T]) each(yield func(T) bool) {
 		var err error
 		if c.raw {
 			v = *(*T)(start(b))
-		} else if v, err = repr.decode(b, c.cur.Arena); err != nil {
+		} else if err = c.decode(b, c.cur.Arena, erased.Borrow(unsafe.Pointer(&v))); err != nil {
 			c.err = err
 			return
 		}

@@ -42,9 +42,8 @@ type listSlot struct {
 
 const listSlotSize = unsafe.Sizeof(listSlot{})
 
-// adopt completes the field for a representation.
-func (c *listCell) adopt(place placement, values converter) {
-	c.place, c.values = place, values
+// adopt completes the field for the representation.
+func (c *listCell) adopt() {
 	c.raw = c.place.layout != nil
 	c.stride = int(c.place.mem)
 	if c.ttl.on() {

@@ -3,6 +3,7 @@ package state
 import (
 	"errors"
 	"reflect"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -40,48 +41,52 @@ func eachStored(f *entry.Field, pieces [][]byte, fn func(key, value []byte) erro
 	return nil
 }
 
-// serveSingle lets live reads decode a state with one value per key.
-func serveSingle[T, Out any](f *entry.Field, repr *representation[T], result func(*T) (Out, bool)) {
-	f.Result = reflect.TypeFor[Out]()
-	f.Decode = func(pieces [][]byte) (out any, err error) {
-		err = eachStored(f, pieces, func(_, value []byte) error {
-			v, err := repr.stored(value, nil)
-			if err != nil {
+// serve lets live reads decode the state. result converts a value to the type t, or returns nil if the
+// value gives no result.
+func (c *singleCell) serve(t reflect.Type, result func(v unsafe.Pointer) any) {
+	c.f.Result = t
+	c.f.Decode = func(pieces [][]byte) (out any, err error) {
+		err = eachStored(c.f, pieces, func(_, value []byte) error {
+			v := c.typ.New()
+			if err := c.stored(value, nil, v); err != nil {
 				return err
 			}
-			if r, ok := result(&v); ok {
-				out = r
-			}
+			out = result(v)
 			return nil
 		})
 		return out, err
 	}
 }
 
-func serveList[T any](f *entry.Field, repr *representation[T]) {
-	f.Result = reflect.TypeFor[[]T]()
-	f.Decode = func(pieces [][]byte) (any, error) {
-		var list []T
-		err := eachStored(f, pieces, func(_, value []byte) error {
-			v, err := repr.stored(value, nil)
-			list = append(list, v)
-			return err
+func (c *listCell) serve() {
+	c.f.Result = reflect.SliceOf(c.typ.Reflect)
+	c.f.Decode = func(pieces [][]byte) (any, error) {
+		list := reflect.New(c.f.Result).Elem()
+		err := eachStored(c.f, pieces, func(_, value []byte) error {
+			n := list.Len()
+			list.Grow(1)
+			list.SetLen(n + 1)
+			return c.stored(value, nil, list.Index(n).Addr().UnsafePointer())
 		})
-		return list, err
+		return list.Interface(), err
 	}
 }
 
-func serveMap[K comparable, V any](f *entry.Field, keys *mapKey[K], repr *representation[V]) {
-	f.Result = reflect.TypeFor[map[K]V]()
-	f.Decode = func(pieces [][]byte) (any, error) {
-		entries := map[K]V{}
-		err := eachStored(f, pieces, func(key, value []byte) error {
-			k, err := keys.decode(key)
-			if err == nil {
-				entries[k], err = repr.stored(value, nil)
+// serveMap is serve for a map. key decodes a value of the type keys.
+func (c *cell) serveMap(keys reflect.Type, key func(encoded []byte) (reflect.Value, error)) {
+	c.f.Result = reflect.MapOf(keys, c.typ.Reflect)
+	c.f.Decode = func(pieces [][]byte) (any, error) {
+		entries, v := reflect.MakeMap(c.f.Result), reflect.New(c.typ.Reflect)
+		err := eachStored(c.f, pieces, func(encoded, value []byte) error {
+			k, err := key(encoded)
+			if err != nil {
+				return err
 			}
+			v.Elem().SetZero()
+			err = c.stored(value, nil, v.UnsafePointer())
+			entries.SetMapIndex(k, v.Elem())
 			return err
 		})
-		return entries, err
+		return entries.Interface(), err
 	}
 }

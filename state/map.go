@@ -2,8 +2,11 @@ package state
 
 import (
 	"iter"
+	"reflect"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -12,27 +15,27 @@ import (
 //
 // Map keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and
 // +0.
-type Map[K comparable, V any] struct {
-	c    *mapCell[K]
-	repr *representation[V]
-}
+type Map[K comparable, V any] struct{ c *mapCell[K] }
 
 // MapIn declares a map state.
 func MapIn[K comparable, V any](r *Registry, name string, opts ...Option) Map[K, V] {
+	return Map[K, V]{newMap[K](r, name, anycodec.TypeOf[V](), opts)}
+}
+
+func newMap[K comparable](r *Registry, name string, values *anycodec.Type, opts []Option) *mapCell[K] {
 	o := collect(opts)
-	c, repr := &mapCell[K]{cell: r.cell(o)}, new(representation[V])
+	c := &mapCell[K]{cell: r.cell(o)}
 	c.f = &entry.Field{Name: name, Kind: entry.Map, TTL: o.ttl.on(), Size: mapSlotSize}
 	r.declare(c.f, o, func() (err error) {
 		if err = c.initKey(o); err != nil {
 			return err
 		}
-		if *repr, err = representationOf[V](o); err == nil {
-			c.adopt(repr.place, repr)
-			serveMap(c.f, &c.key, repr)
+		if c.representation, err = representationOf(values, o); err == nil {
+			c.adopt()
 		}
 		return err
 	})
-	return Map[K, V]{c, repr}
+	return c
 }
 
 // Get returns the value of k, and false if there is none.
@@ -45,18 +48,19 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
 	i, e, err := c.find(p, k)
 	if i < 0 {
 		if c.f.Spilled(p) > 0 {
-			return m.getSpilled(p, k)
+			ok, err = c.getSpilled(p, k, erased.Borrow(unsafe.Pointer(&v)))
 		}
-		return v, false, err
+		return v, ok, err
 	}
 	c.lastRead = i + 1
 	if c.table.timed {
-		return m.getTimed(c.slot(p), i, e)
+		ok, err = c.getTimed(c.slot(p), i, e, erased.Borrow(unsafe.Pointer(&v)))
+		return v, ok, err
 	}
 	if c.place.class == inline {
 		return *(*V)(unsafe.Add(e, c.table.val)), true, nil
 	}
-	v, err = m.repr.get(unsafe.Add(e, c.table.val), c.cur.Arena)
+	err = c.get(unsafe.Add(e, c.table.val), c.cur.Arena, erased.Borrow(unsafe.Pointer(&v)))
 	return v, err == nil, err
 }
 
@@ -75,7 +79,7 @@ func (m *Map[K, V]) Put(k K, v V) error {
 		return err
 	}
 	if i < 0 {
-		return m.insert(p, k, v)
+		return c.insert(p, k, erased.Borrow(unsafe.Pointer(&v)))
 	}
 	s, a := c.slot(p), c.cur.Arena
 	if s.paged() || !a.Writable(s.entries) {
@@ -83,7 +87,7 @@ func (m *Map[K, V]) Put(k K, v V) error {
 	}
 	if c.place.class == inline {
 		*(*V)(unsafe.Add(e, c.table.val)) = v
-	} else if err := m.repr.put(unsafe.Add(e, c.table.val), a, true, &v); err != nil {
+	} else if err := c.put(unsafe.Add(e, c.table.val), a, true, erased.Borrow(unsafe.Pointer(&v))); err != nil {
 		return err
 	}
 	if c.table.timed {
@@ -111,9 +115,10 @@ func (m *Map[K, V]) Update(k K, change func(v *V, found bool) error) error {
 		return err
 	}
 	handle := *m // change may assign another state to *m.
-	p := handle.repr.borrow(v)
+	p := (*V)(handle.c.borrow())
+	*p = v
 	err = change(p, found)
-	if v = handle.repr.giveBack(p); err != nil {
+	if v, *p, handle.c.spare = *p, *new(V), unsafe.Pointer(p); err != nil {
 		return err
 	}
 	return handle.Put(k, v)
@@ -176,22 +181,22 @@ func (m *Map[K, V]) IsEmpty() (bool, error) {
 // The first iteration sorts the keys. A large map then keeps their order, so an iteration that stops
 // early takes logarithmic time.
 func (m *Map[K, V]) All() iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { m.each(nil, yield) }
+	return func(yield func(K, V) bool) { eachEntry(m.c, nil, yield) }
 }
 
 // From iterates, as All does, over the entries whose key is k or comes after it.
 func (m *Map[K, V]) From(k K) iter.Seq2[K, V] {
-	return func(yield func(K, V) bool) { m.each(&k, yield) }
+	return func(yield func(K, V) bool) { eachEntry(m.c, &k, yield) }
 }
 
 // Keys iterates over the keys, as All does.
 func (m *Map[K, V]) Keys() iter.Seq[K] {
-	return func(yield func(K) bool) { m.each(nil, func(k K, _ V) bool { return yield(k) }) }
+	return func(yield func(K) bool) { eachEntry(m.c, nil, func(k K, _ V) bool { return yield(k) }) }
 }
 
 // Values iterates over the values, as All does.
 func (m *Map[K, V]) Values() iter.Seq[V] {
-	return func(yield func(V) bool) { m.each(nil, func(_ K, v V) bool { return yield(v) }) }
+	return func(yield func(V) bool) { eachEntry(m.c, nil, func(_ K, v V) bool { return yield(v) }) }
 }
 
 // Err returns the error that ended the last iteration early, or nil. It is ErrNoKey or a codec
@@ -212,19 +217,15 @@ type mapCell[K comparable] struct {
 	err      error
 }
 
-func (c *mapCell[K]) initKey(o options) error {
-	kc, err := codecOf[K](o.keyCodec)
-	if err == nil {
-		c.key, err = newMapKey(kc)
-		c.key.size = max(c.key.size, 0) // A negative size also means that the size varies.
-		c.key.format.Size = c.key.size
-	}
+func (c *mapCell[K]) initKey(o options) (err error) {
+	c.key, err = newMapKey[K](o.keyCodec)
+	c.key.size = max(c.key.size, 0) // A negative size also means that the size varies.
+	c.key.format.Size = c.key.size
 	return err
 }
 
-// adopt completes the field for a representation, after initKey.
-func (c *mapCell[K]) adopt(place placement, values converter) {
-	c.place, c.values = place, values
+// adopt completes the field for the representation, after initKey.
+func (c *mapCell[K]) adopt() {
 	c.layOut()
 	c.f.Format, c.f.Key, c.f.Type = c.place.format, c.key.format, c.place.typ
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
@@ -235,6 +236,10 @@ func (c *mapCell[K]) adopt(place placement, values converter) {
 	c.f.Append = all.appendTo
 	c.f.Collection = &entry.Collection{Shape: entry.Sorted, Order: c.key.order, Write: all.write, Extend: c.extend, Bytes: all.bytes, Busy: c.table.isWalking}
 	c.prefetch(c.span)
+	c.serveMap(reflect.TypeFor[K](), func(encoded []byte) (reflect.Value, error) {
+		k, err := c.key.decode(encoded)
+		return reflect.ValueOf(&k).Elem(), err
+	})
 	if c.ttl.on() {
 		c.f.Expire = c.expire
 		c.f.Prune = c.ttl.pruneElements(c.key.size, c.place.format.Size)

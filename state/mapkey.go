@@ -10,10 +10,11 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
-	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
 // mapKey describes how the keys of a map are stored in its entries. Keys are canonically encoded.
@@ -21,7 +22,7 @@ import (
 // byteString otherwise.
 type mapKey[K comparable] struct {
 	enc   keygroup.Encoding[K]
-	codec codec.Codec[K] // overrides enc unless nil
+	codec *anycodec.Codec // overrides enc unless nil
 	// size is the encoded size, or 0 if it varies. word is true if it is 1 to 8 bytes.
 	size int
 	word bool
@@ -37,16 +38,19 @@ type mapKey[K comparable] struct {
 	scratch []byte
 }
 
-func newMapKey[K comparable](c codec.Codec[K]) (mapKey[K], error) {
+func newMapKey[K comparable](c *anycodec.Codec) (mapKey[K], error) {
 	t, given := reflect.TypeFor[K](), c != nil
+	if err := checkCodec(c, t); err != nil {
+		return mapKey[K]{}, err
+	}
 	if !given && containsEnum(t) {
 		var err error
-		if c, err = codec.For[K](); err != nil {
+		if c, err = anycodec.TypeOf[K]().Default(); err != nil {
 			return mapKey[K]{}, fmt.Errorf("map keys: %w", err)
 		}
 	}
 	if c != nil {
-		f := c.Format()
+		f := c.Format
 		return mapKey[K]{codec: c, size: f.Size, word: f.Size > 0 && f.Size <= 8, nilable: nilable(t), copiesInput: given && alias.HasPointers(t), format: f}, nil
 	}
 	enc, err := keygroup.NewEncoding[K]()
@@ -95,15 +99,15 @@ func (m *mapKey[K]) bytes(k K) ([]byte, error) {
 	if m.codec == nil {
 		b = m.enc.Append(b, k)
 	} else {
-		if m.nilable && isNil(&k) {
+		if m.nilable && isNil(unsafe.Pointer(&k)) {
 			return nil, ErrNil
 		}
 		var err error
-		if b, err = m.codec.Append(b, k); err != nil {
+		if b, err = m.codec.Append(b, erased.Borrow(unsafe.Pointer(&k))); err != nil {
 			return nil, fmt.Errorf("state: encode a map key: %w", err)
 		}
 		if m.size > 0 && len(b) != m.size {
-			return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", typeName[K](), m.size, len(b))
+			return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", m.codec.Values, m.size, len(b))
 		}
 	}
 	m.scratch = b
@@ -183,7 +187,7 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 		b = bytes.Clone(b)
 	}
 	if m.codec != nil {
-		k, err = m.codec.Decode(b)
+		err = m.codec.Decode(b, erased.Borrow(unsafe.Pointer(&k)))
 	} else {
 		k, err = m.enc.Decode(b)
 	}
@@ -196,18 +200,25 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 // from returns the conversion of stored keys to the keys of the map. Only keys written by
 // codec.Lossy need a conversion.
 func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
-	lossy := oldcodec.For(m.codec, stored)
-	if lossy == nil || !sameKeys(stored, lossy.Format()) {
-		if !sameKeys(stored, m.format) {
-			return conversion{}, errMapKey
+	return convertKeys(m.codec, stored, m.format, m.size)
+}
+
+// convertKeys is mapKey.from. c may be nil.
+func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (conversion, error) {
+	if c != nil {
+		if lossy, ok := c.LossyFormat(stored); ok && sameKeys(stored, lossy) {
+			decode, _, err := c.Resolve(lossy)
+			return conversion{size: lossy.Size, notes: []change.Note{{Text: "keys: " + lossyNote}}, append: func(dst, src []byte) ([]byte, error) {
+				k := reflect.New(c.Values).UnsafePointer()
+				if err := decode(src, k); err != nil {
+					return dst, fmt.Errorf("decode a map key: %w", err)
+				}
+				return c.Append(dst, k)
+			}}, err
 		}
-		return conversion{size: m.size}, nil
 	}
-	return conversion{size: lossy.Format().Size, notes: []change.Note{{Text: "keys: " + lossyNote}}, append: func(dst, src []byte) ([]byte, error) {
-		k, err := lossy.Decode(src)
-		if err != nil {
-			return dst, fmt.Errorf("decode a map key: %w", err)
-		}
-		return m.codec.Append(dst, k)
-	}}, nil
+	if !sameKeys(stored, wanted) {
+		return conversion{}, errMapKey
+	}
+	return conversion{size: size}, nil
 }

@@ -90,12 +90,12 @@ func (d *diskMap) each(p unsafe.Pointer, from []byte, yield func(key, value []by
 	}
 }
 
-func (m *Map[K, V]) getSpilled(p unsafe.Pointer, k K) (v V, ok bool, err error) {
-	b, ok, err := m.c.findSpilled(p, k)
+func (c *mapCell[K]) getSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) (ok bool, err error) {
+	b, ok, err := c.findSpilled(p, k)
 	if ok {
-		v, err = m.repr.stored(b, m.c.cur.Arena)
+		err = c.stored(b, c.cur.Arena, v)
 	}
-	return v, ok && err == nil, err
+	return ok && err == nil, err
 }
 
 func (c *mapCell[K]) findSpilled(p unsafe.Pointer, k K) (value []byte, ok bool, err error) {
@@ -106,29 +106,27 @@ func (c *mapCell[K]) findSpilled(p unsafe.Pointer, k K) (value []byte, ok bool, 
 	return value, ok, err
 }
 
-func (m *Map[K, V]) putSpilled(p unsafe.Pointer, k K, v V) error {
-	value, err := m.repr.canonical(&v)
+func (c *mapCell[K]) putSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) error {
+	value, err := c.canonical(v)
 	if err != nil {
 		return err
 	}
-	key, err := m.c.key.bytes(k)
+	key, err := c.key.bytes(k)
 	if err == nil {
-		m.c.disk.put(p, key, value)
+		c.disk.put(p, key, value)
 	}
 	return err
 }
 
-func (m *Map[K, V]) eachSpilled(p unsafe.Pointer, from []byte, yield func(K, V) bool) {
-	c, repr := m.c, m.repr
+func (c *mapCell[K]) eachSpilled(p unsafe.Pointer, from []byte, v unsafe.Pointer, yield func(K) bool) {
 	c.disk.each(p, from, func(key, value []byte) bool {
-		var v V
 		k, err := c.key.stored(key, c.cur.Arena)
 		if err == nil {
-			v, err = repr.stored(value, c.cur.Arena)
+			err = c.stored(value, c.cur.Arena, v)
 		}
 		if err != nil {
 			c.err = err
 		}
-		return err == nil && yield(k, v)
+		return err == nil && yield(k)
 	})
 }

@@ -3,34 +3,33 @@ package state
 import (
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
-// This file holds the operations of a map that need the type of its values.
+// This file holds the operations of a map that read or write its values.
 
 // getTimed is Get for an entry that may have expired.
-func (m *Map[K, V]) getTimed(s *slot, i int, e unsafe.Pointer) (v V, ok bool, err error) {
-	c := m.c
+func (c *mapCell[K]) getTimed(s *slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
 	a, at := c.cur.Arena, *timeAt(e)
 	if c.ttl.visible(at, c.cur.Now) {
-		if v, err = m.repr.get(unsafe.Add(e, c.table.val), a); err != nil {
-			return v, false, err
+		if err = c.get(unsafe.Add(e, c.table.val), a, v); err != nil {
+			return false, err
 		}
 		ok = true
 	}
 	c.read(s, i, e)
-	return v, ok, nil
+	return ok, nil
 }
 
 // insert adds a key that has no value yet. On an error the map is unchanged.
-func (m *Map[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
-	c := m.c
+func (c *mapCell[K]) insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error) {
 	if c.f.Spilled(p) > 0 {
-		return m.putSpilled(p, k, v)
+		return c.putSpilled(p, k, v)
 	}
 	var b []byte
 	if c.place.class > block {
-		if b, err = m.repr.bytes(&v); err != nil {
+		if b, err = c.bytes(v); err != nil {
 			return err
 		}
 	}
@@ -51,17 +50,25 @@ func (m *Map[K, V]) insert(p unsafe.Pointer, k K, v V) (err error) {
 	if c.place.class > block {
 		byteStringAt(at).init(a, b, len(b))
 	} else {
-		err = m.repr.put(at, a, false, &v)
+		err = c.put(at, a, false, v)
 	}
 	c.f.Grown(p)
 	return err
 }
 
-// each calls yield for the entries of the current map in key order. A non-nil from is the lowest
+// eachEntry calls yield for the entries of the current map in key order. A non-nil from is the lowest
 // key to visit.
-func (m *Map[K, V]) each(from *K, yield func(K, V) bool) {
-	handle := *m // The loop may assign another state to *m.
-	c := handle.c
+func eachEntry[K comparable, V any](c *mapCell[K], from *K, yield func(K, V) bool) {
+	var v V
+	c.each(from, erased.Borrow(unsafe.Pointer(&v)), func(k K) bool {
+		value := v
+		v = *new(V)
+		return yield(k, value)
+	})
+}
+
+// each is eachEntry with each value in *v, which is zero at the start and after each call of yield.
+func (c *mapCell[K]) each(from *K, v unsafe.Pointer, yield func(K) bool) {
 	p := c.cur.P
 	c.err = nil
 	if p == nil {
@@ -75,7 +82,7 @@ func (m *Map[K, V]) each(from *K, yield func(K, V) bool) {
 		}
 	}
 	if c.f.Spilled(p) > 0 {
-		m.eachSpilled(p, first, yield)
+		c.eachSpilled(p, first, v, yield)
 		return
 	}
 	if c.f.Has(p) && c.table.timed && !c.ttl.lenient && c.table.orderOf(c.slot(p)) == nil {
@@ -92,33 +99,32 @@ func (m *Map[K, V]) each(from *K, yield func(K, V) bool) {
 		if !more {
 			return
 		}
-		k, v, ok, err := handle.visit(p, i)
+		k, ok, err := c.visit(p, i, v)
 		if err != nil {
 			c.err = err
 			return
 		}
-		if ok && !yield(k, v) {
+		if ok && !yield(k) {
 			return
 		}
 	}
 }
 
 // visit reads the i-th entry.
-func (m *Map[K, V]) visit(p unsafe.Pointer, i int) (k K, v V, ok bool, err error) {
-	c := m.c
+func (c *mapCell[K]) visit(p unsafe.Pointer, i int, v unsafe.Pointer) (k K, ok bool, err error) {
 	s, a, t := c.slot(p), c.cur.Arena, &c.table
 	e := t.at(s, a, i)
 	if !t.timed || c.ttl.visible(*timeAt(e), c.cur.Now) {
 		if k, err = c.key.get(unsafe.Add(e, t.key), t, a); err != nil {
-			return k, v, false, err
+			return k, false, err
 		}
-		if v, err = m.repr.get(unsafe.Add(e, t.val), a); err != nil {
-			return k, v, false, err
+		if err = c.get(unsafe.Add(e, t.val), a, v); err != nil {
+			return k, false, err
 		}
 		ok = true
 	}
 	if t.timed {
 		c.read(s, i, e)
 	}
-	return k, v, ok, nil
+	return k, ok, nil
 }

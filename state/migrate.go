@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
-	"github.com/weirstream/weir/internal/state/oldcodec"
+	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
 // Migrate lets a state restore values that were stored as a different type. convert turns a stored
@@ -42,30 +43,19 @@ func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Ol
 			o.err = errors.New("the function given to Migrate is nil")
 			return
 		}
-		m := &migration[Old, New]{convert: convert}
+		m := &migration{old: anycodec.TypeOf[Old](), to: reflect.TypeFor[New](), convert: func(from, to unsafe.Pointer) (err error) {
+			*(*New)(to), err = convert(*(*Old)(from))
+			return err
+		}}
 		if len(old) > 0 {
-			m.codec = old[0]
+			m.codec = anycodec.Of(old[0])
 		}
 		o.migrations = append(o.migrations, m)
 	}
 }
 
-// migrator is a migration without its types.
-type migrator interface {
-	types() (from, to reflect.Type)
-	// format returns the format of the old type in keyed state or in operator state, or the zero
-	// Format if it has none. differences compares a stored format with it.
-	format(keyed bool) codec.Format
-	differences(stored codec.Format) []*schema.Difference
-	// reader returns a function that decodes stored values into the new type, and the conversion
-	// from the stored format to the old type.
-	reader(stored codec.Format, chain migrations) (decode func([]byte) (any, error), before conversion, err error)
-	// ofAccumulators returns the same migration for an old type that was stored as an accumulator.
-	ofAccumulators() migrator
-}
-
 // migrations is the migration chain of a state.
-type migrations []migrator
+type migrations []*migration
 
 // check returns an error unless the migrations form one chain that ends in t.
 func (ms migrations) check(t reflect.Type) error {
@@ -74,7 +64,7 @@ func (ms migrations) check(t reflect.Type) error {
 		if from == to {
 			return fmt.Errorf("a migration returns %v for an argument of the same type %v: give the old format a type of its own", to, from)
 		}
-		others := slices.ContainsFunc(ms, func(o migrator) bool { f, _ := o.types(); return f == to })
+		others := slices.ContainsFunc(ms, func(o *migration) bool { f, _ := o.types(); return f == to })
 		if to != t && !others {
 			return fmt.Errorf("a migration returns %v, but the state holds %v", to, t)
 		}
@@ -91,7 +81,7 @@ func (ms migrations) check(t reflect.Type) error {
 }
 
 // last returns the migration that produces t, or nil if there is none.
-func (ms migrations) last(t reflect.Type) migrator {
+func (ms migrations) last(t reflect.Type) *migration {
 	for _, m := range ms {
 		if _, to := m.types(); to == t {
 			return m
@@ -128,18 +118,17 @@ func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.
 	return append(m.differences(stored), ms.without(t).differences(old, stored)...)
 }
 
-// differences compares the stored format with the format of T. If c was created by codec.Migrate,
-// it compares with every format that c reads. c may be nil.
-func differences[T any](stored, wanted codec.Format, c codec.Codec[T]) []*schema.Difference {
-	if m, ok := c.(interface {
-		Differences(codec.Format) []*schema.Difference
-	}); ok {
-		return m.Differences(stored)
+// differences compares the stored format with the format of f. If codec.Migrate has created the codec, it
+// compares with every format that the codec reads.
+func (f *representation) differences(stored codec.Format) []*schema.Difference {
+	if c := f.codec; c != nil && c.Differences != nil {
+		return c.Differences(stored)
+	} else if c != nil {
+		if lossy, ok := c.LossyFormat(stored); ok {
+			return []*schema.Difference{differ(stored, lossy, f.typ.Reflect).Former()}
+		}
 	}
-	if lossy := oldcodec.For(c, stored); lossy != nil {
-		return []*schema.Difference{differ(stored, lossy.Format(), reflect.TypeFor[T]()).Former()}
-	}
-	return []*schema.Difference{differ(stored, wanted, reflect.TypeFor[T]())}
+	return []*schema.Difference{differ(stored, f.place.format, f.typ.Reflect)}
 }
 
 func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
@@ -156,104 +145,88 @@ func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
 // ofAccumulators is the same chain for accumulators, which store enumerations by number.
 func (ms migrations) ofAccumulators() (chain migrations) {
 	for _, m := range ms {
-		chain = append(chain, m.ofAccumulators())
+		own := *m
+		own.accumulators = true
+		chain = append(chain, &own)
 	}
 	return chain
 }
 
 // without returns the chain without the migration that produces t.
 func (ms migrations) without(t reflect.Type) migrations {
-	return slices.DeleteFunc(slices.Clone(ms), func(m migrator) bool { _, to := m.types(); return to == t })
+	return slices.DeleteFunc(slices.Clone(ms), func(m *migration) bool { _, to := m.types(); return to == t })
 }
 
-type migration[Old, New any] struct {
-	convert func(Old) (New, error)
-	codec   codec.Codec[Old]
-	// accumulators is true if Old was stored as an accumulator.
+// migration is the value of Migrate.
+type migration struct {
+	old     *anycodec.Type
+	to      reflect.Type
+	convert func(from, to unsafe.Pointer) error
+	// codec is nil if the old type had the default representation.
+	codec *anycodec.Codec
+	// accumulators is true if the old type was stored as an accumulator.
 	accumulators bool
 }
 
-func (m *migration[Old, New]) ofAccumulators() migrator {
-	return &migration[Old, New]{convert: m.convert, codec: m.codec, accumulators: true}
-}
-
-// repr returns the representation in which Old was stored. A non-nil c overrides the default codec.
-func (m *migration[Old, New]) repr(c codec.Codec[Old]) (representation[Old], error) {
+// repr returns the representation in which the old type was stored. A non-nil c overrides the default codec.
+func (m *migration) repr(c *anycodec.Codec) (representation, error) {
 	if m.accumulators && m.codec == nil {
-		if f, err := accumulatorRepresentation[Old](); err == nil {
+		if f, err := accumulatorRepresentation(m.old); err == nil {
 			return f, nil
 		}
 	}
-	return newRepresentation(c)
+	return newRepresentation(m.old, c)
 }
 
-func (*migration[Old, New]) types() (from, to reflect.Type) {
-	return reflect.TypeFor[Old](), reflect.TypeFor[New]()
-}
+func (m *migration) types() (from, to reflect.Type) { return m.old.Reflect, m.to }
 
-func (m *migration[Old, New]) format(keyed bool) codec.Format { return m.reprIn(keyed).place.format }
+// format returns the format of the old type in keyed state or in operator state, or the zero Format if it
+// has none.
+func (m *migration) format(keyed bool) codec.Format { return m.reprIn(keyed).place.format }
 
-// reprIn returns the representation of Old in keyed state or in operator state.
-func (m *migration[Old, New]) reprIn(keyed bool) representation[Old] {
+// reprIn returns the representation of the old type in keyed state or in operator state.
+func (m *migration) reprIn(keyed bool) representation {
 	c := m.codec
 	if c == nil && !keyed {
-		c, _ = codec.For[Old]() // a type without a codec cannot have been in operator state
+		c, _ = m.old.Default() // a type without a codec cannot have been in operator state
 	}
-	f, _ := m.repr(c) // reader reports the error
+	f, _ := m.repr(c) // migrated reports the error
 	return f
 }
 
-func (m *migration[Old, New]) differences(stored codec.Format) []*schema.Difference {
-	keyed := stored.ID != m.format(false).ID // the encoding identifies the kind of state
-	f := m.reprIn(keyed)
-	return differences(stored, f.place.format, f.codec)
+// differences compares a stored format with the format of the old type.
+func (m *migration) differences(stored codec.Format) []*schema.Difference {
+	f := m.reprIn(stored.ID != m.format(false).ID) // the encoding identifies the kind of state
+	return f.differences(stored)
 }
 
-func (m *migration[Old, New]) reader(stored codec.Format, chain migrations) (func([]byte) (any, error), conversion, error) {
-	f, err := m.repr(m.codec)
+// migrated converts by a migration to the type of f.
+func (f *representation) migrated(stored codec.Format, m *migration, chain migrations) (conversion, error) {
+	old, err := m.repr(m.codec)
 	if err != nil {
-		return nil, conversion{}, fmt.Errorf("migration from %s: %w", typeName[Old](), err)
+		return conversion{}, fmt.Errorf("migration from %s: %w", m.old, err)
 	}
-	c, err := f.from(stored, chain.without(reflect.TypeFor[New]()))
-	if err != nil {
-		return nil, c, err
-	}
-	var b []byte
-	return func(src []byte) (any, error) {
-		if c.append != nil {
-			if b, err = c.append(b[:0], src); err != nil {
-				return nil, err
-			}
-			src = b
-		}
-		was, err := f.stored(src, nil)
-		if err != nil {
-			return nil, err
-		}
-		is, err := m.convert(was)
-		if err != nil {
-			return nil, fmt.Errorf("migrate %s to %s: %w", typeName[Old](), typeName[New](), err)
-		}
-		return is, nil
-	}, c, nil
-}
-
-// migrated converts by a migration to T.
-func (f *representation[T]) migrated(stored codec.Format, m migrator, chain migrations) (conversion, error) {
-	decode, before, err := m.reader(stored, chain)
+	before, err := old.from(stored, chain.without(m.to))
 	if err != nil {
 		return conversion{}, err
 	}
-	c := f.through(before.size, func(src []byte) (T, error) {
-		v, err := decode(src)
-		if err != nil {
-			var zero T
-			return zero, err
+	var b []byte
+	c := f.through(before.size, func(src []byte, v unsafe.Pointer) (err error) {
+		if before.append != nil {
+			if b, err = before.append(b[:0], src); err != nil {
+				return err
+			}
+			src = b
 		}
-		is, _ := v.(T) // nil stays nil
-		return is, nil
+		was := m.old.New()
+		if err := old.stored(src, nil, was); err != nil {
+			return err
+		}
+		if err := m.convert(was, v); err != nil {
+			return fmt.Errorf("migrate %s to %s: %w", m.old, m.to, err)
+		}
+		return nil
 	})
-	old, _ := m.types()
-	c.notes = append(slices.Clip(before.notes), change.Migrated.Notef("it is migrated from %v", old))
+	c.notes = append(slices.Clip(before.notes), change.Migrated.Notef("it is migrated from %v", m.old))
 	return c, nil
 }

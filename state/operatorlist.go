@@ -5,9 +5,12 @@ import (
 	"iter"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -37,61 +40,64 @@ func UnionListIn[T any](r *Registry, name string, opts ...Option) UnionList[T] {
 }
 
 // elements implements the methods of OperatorList and UnionList.
-type elements[T any] struct{ l *operatorList[T] }
+type elements[T any] struct{ items *[]T }
 
 func elementsIn[T any](r *Registry, name string, kind snapshot.ListKind, opts []Option) elements[T] {
-	l := &operatorList[T]{name: name, kind: kind}
-	var err error
-	o := collect(opts)
-	l.repr, err = operatorRepresentation[T](o)
-	l.migrations = o.migrations
-	r.declareOperatorState(name, l, err)
-	return elements[T]{l}
+	return elements[T]{(*[]T)(unsafe.Pointer(newOperatorList(r, name, kind, anycodec.TypeOf[T](), opts)))}
 }
 
 // Get returns a copy of the elements in order, nil if there are none.
 func (s *elements[T]) Get() []T {
-	if len(s.l.items) == 0 {
+	if len(*s.items) == 0 {
 		return nil
 	}
-	return slices.Clone(s.l.items)
+	return slices.Clone(*s.items)
 }
 
 // All iterates over the elements in order, as they are when it starts.
-func (s *elements[T]) All() iter.Seq[T] { return slices.Values(s.l.items) }
+func (s *elements[T]) All() iter.Seq[T] { return slices.Values(*s.items) }
 
 // Len returns the number of elements.
-func (s *elements[T]) Len() int { return len(s.l.items) }
+func (s *elements[T]) Len() int { return len(*s.items) }
 
 // Add appends elements.
-func (s *elements[T]) Add(vs ...T) { s.l.items = append(s.l.items, vs...) }
+func (s *elements[T]) Add(vs ...T) { *s.items = append(*s.items, vs...) }
 
 // Update replaces the elements by a copy of vs.
-func (s *elements[T]) Update(vs []T) { s.l.items = slices.Clone(vs) }
+func (s *elements[T]) Update(vs []T) { *s.items = slices.Clone(vs) }
 
 // Clear removes all elements.
-func (s *elements[T]) Clear() { s.l.items = nil }
+func (s *elements[T]) Clear() { *s.items = nil }
 
-type operatorList[T any] struct {
+type operatorList struct {
 	name       string
 	kind       snapshot.ListKind
-	repr       representation[T]
+	repr       representation
 	migrations migrations
-	items      []T
+	items      erased.Slice
 }
 
-func (l *operatorList[T]) describe() snapshot.ListState {
+// newOperatorList declares a list and returns the address of its elements.
+func newOperatorList(r *Registry, name string, kind snapshot.ListKind, typ *anycodec.Type, opts []Option) *erased.Slice {
+	o := collect(opts)
+	repr, err := operatorRepresentation(typ, o)
+	l := &operatorList{name: name, kind: kind, repr: repr, migrations: o.migrations}
+	r.declareOperatorState(name, l, err)
+	return &l.items
+}
+
+func (l *operatorList) describe() snapshot.ListState {
 	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.repr.place.format}
 }
 
-func (l *operatorList[T]) encode() ([][]byte, error) {
-	items := make([][]byte, 0, len(l.items))
-	nilable := nilable(reflect.TypeFor[T]())
-	for i := range l.items {
-		if nilable && isNil(&l.items[i]) {
+func (l *operatorList) encode() ([][]byte, error) {
+	items := make([][]byte, 0, l.items.Len)
+	for i := range l.items.Len {
+		v := l.repr.typ.At(l.items, i)
+		if l.repr.nilable && isNil(v) {
 			return nil, fmt.Errorf("element %d: %w", i, ErrNil)
 		}
-		b, err := l.repr.codec.Append(nil, l.items[i])
+		b, err := l.repr.codec.Append(nil, v)
 		if err != nil {
 			return nil, fmt.Errorf("encode element %d: %w", i, err)
 		}
@@ -100,25 +106,24 @@ func (l *operatorList[T]) encode() ([][]byte, error) {
 	return items, nil
 }
 
-func (l *operatorList[T]) valueType() reflect.Type { return l.repr.place.typ }
+func (l *operatorList) valueType() reflect.Type { return l.repr.place.typ }
 
-func (l *operatorList[T]) check(_, value codec.Format) ([]change.Note, error) {
+func (l *operatorList) check(_, value codec.Format) ([]change.Note, error) {
 	conv, err := l.repr.from(value, l.migrations)
 	return conv.notes, err
 }
 
-func (l *operatorList[T]) decode(stored snapshot.ListState) error {
+func (l *operatorList) decode(stored snapshot.ListState) error {
 	conv, err := l.repr.from(stored.Format, l.migrations)
 	if err != nil {
 		return err
 	}
-	l.items = make([]T, 0, len(stored.Items))
+	l.items = l.repr.typ.Make(len(stored.Items))
 	for i, b := range stored.Items {
-		v, err := decodeStored(&l.repr, conv, b)
-		if err != nil {
+		l.items.Len++
+		if err := l.repr.decodeStored(conv, b, l.repr.typ.At(l.items, i)); err != nil {
 			return fmt.Errorf("decode element %d: %w", i, err)
 		}
-		l.items = append(l.items, v)
 	}
 	return nil
 }

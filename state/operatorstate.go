@@ -1,13 +1,16 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -45,42 +48,36 @@ func (r *Registry) declareOperatorState(name string, s operatorState, err error)
 
 // operatorRepresentation returns the representation of an operator state's values, which always
 // uses a codec.
-func operatorRepresentation[T any](o options) (f representation[T], err error) {
+func operatorRepresentation(typ *anycodec.Type, o options) (f representation, err error) {
 	if o.err != nil {
 		return f, o.err
 	}
 	if o.ttl.on() {
 		return f, errors.New("operator state has no time to live")
 	}
-	if err := o.migrations.check(reflect.TypeFor[T]()); err != nil {
+	if err := cmp.Or(o.migrations.check(typ.Reflect), checkCodec(o.codec, typ.Reflect)); err != nil {
 		return f, err
 	}
-	c, err := codecOf[T](o.codec)
-	if err == nil && c == nil {
-		if c, err = codec.For[T](); err != nil {
-			err = fmt.Errorf("values of type %s cannot be encoded: %w", typeName[T](), err)
+	c := o.codec
+	if c == nil {
+		if c, err = typ.Default(); err != nil {
+			return f, fmt.Errorf("values of type %s cannot be encoded: %w", typ, err)
 		}
 	}
-	if err == nil {
-		err = o.migrations.distinct(reflect.TypeFor[T](), c.Format(), false)
-	}
-	if err != nil {
+	if err := o.migrations.distinct(typ.Reflect, c.Format, false); err != nil {
 		return f, err
 	}
-	return newRepresentation(c)
+	return newRepresentation(typ, c)
 }
 
-// decodeStored decodes a value of an operator state.
-func decodeStored[T any](f *representation[T], c conversion, src []byte) (T, error) {
+// decodeStored decodes a value of an operator state into the zero value *v.
+func (f *representation) decodeStored(c conversion, src []byte, v unsafe.Pointer) (err error) {
 	if c.append != nil {
-		b, err := c.append(nil, src)
-		if err != nil {
-			var zero T
-			return zero, err
+		if src, err = c.append(nil, src); err != nil {
+			return err
 		}
-		src = b
 	}
-	return f.codec.Decode(f.input(src))
+	return f.codec.Decode(f.input(src), v)
 }
 
 // SnapshotLists encodes the operator states in declaration order. Later changes to the states do

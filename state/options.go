@@ -3,9 +3,11 @@ package state
 import (
 	"fmt"
 	"math"
+	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
 // Option configures a state when it is declared.
@@ -13,8 +15,8 @@ type Option func(*options)
 
 type options struct {
 	ttl ttl
-	// codec and keyCodec hold a codec.Codec of the state's type; nil is the default.
-	codec, keyCodec any
+	// codec and keyCodec are nil for the default.
+	codec, keyCodec *anycodec.Codec
 	migrations      migrations
 	err             error
 }
@@ -23,13 +25,13 @@ type options struct {
 // representation that the package comment describes. Every access then encodes or decodes, even for
 // a T that would be stored inline by default.
 func Codec[T any](c codec.Codec[T]) Option {
-	return func(o *options) { o.codec = c }
+	return func(o *options) { o.codec = anycodec.Of(c) }
 }
 
 // KeyCodec sets the codec for the keys of a map state. Equal keys must have equal encodings. It is
 // required for key types that contain pointers or interfaces.
 func KeyCodec[K comparable](c codec.Codec[K]) Option {
-	return func(o *options) { o.keyCodec = c }
+	return func(o *options) { o.keyCodec = anycodec.Of(c) }
 }
 
 // TTLOption configures when a time to live restarts, whether expired values are visible, or how
@@ -143,14 +145,10 @@ func collect(opts []Option) options {
 	return o
 }
 
-// codecOf returns the codec of T among the options, nil if there is none.
-func codecOf[T any](given any) (codec.Codec[T], error) {
-	if given == nil {
-		return nil, nil
+// checkCodec returns an error unless the codec of an option, which may be nil, is a codec of t.
+func checkCodec(c *anycodec.Codec, t reflect.Type) error {
+	if c != nil && c.Values != t {
+		return fmt.Errorf("the given codec has type %T, which is not a codec of %s", c.Given, t)
 	}
-	c, ok := given.(codec.Codec[T])
-	if !ok {
-		return nil, fmt.Errorf("the given codec has type %T, which is not a codec of %s", given, typeName[T]())
-	}
-	return c, nil
+	return nil
 }

@@ -1,13 +1,17 @@
 package state
 
 import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/reduction"
 )
 
 // Reducing is a handle on one value per key, into which added values are folded.
 type Reducing[T any] struct {
-	c      *single[T]
+	c      *singleCell
 	reduce func(a, b T) T
 }
 
@@ -17,40 +21,44 @@ func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...
 	if reduce == nil {
 		r.fail(name, errNoReduce)
 	}
-	return Reducing[T]{newSingle[T](r, name, entry.Reducing, collect(opts)), reduce}
+	return Reducing[T]{newSingle(r, name, entry.Reducing, anycodec.TypeOf[T](), opts), reduce}
 }
 
 // Add folds v into the value of the current key. If there is no value, v becomes the value.
 func (s *Reducing[T]) Add(v T) error {
-	c := s.c
-	p := c.base.cur.P
+	c, added := s.c, erased.Borrow(unsafe.Pointer(&v))
+	p := c.cur.P
 	if p == nil {
 		return ErrNoKey
 	}
-	if !c.base.f.Has(p) || c.base.ttl.on() && !c.base.ttl.visible(*timeAt(c.base.f.At(p)), c.base.cur.Now) {
-		return c.set(v)
+	if !c.f.Has(p) || c.ttl.on() && !c.ttl.visible(*timeAt(c.f.At(p)), c.cur.Now) {
+		return c.set(added)
 	}
-	old, err := c.repr.get(c.base.slot(p), c.base.cur.Arena)
-	if err != nil {
+	var old T
+	if err := c.get(c.slot(p), c.cur.Arena, erased.Borrow(unsafe.Pointer(&old))); err != nil {
 		return err
 	}
-	if !c.base.cur.Diverts { // The caller may recover its own panic.
-		return c.set(s.reduce(old, v))
+	if !c.cur.Diverts { // The caller may recover its own panic.
+		v = s.reduce(old, v)
+		return c.set(added)
 	}
 	returned := false
 	defer reduction.CheckStored(&returned, func() { s.reduce(old, old) })
 	v, returned = s.reduce(old, v), true
-	return c.set(v)
+	return c.set(added)
 }
 
 // Get returns the value, the zero T if nothing was added.
 func (s *Reducing[T]) Get() (T, error) {
-	p, err := s.c.get()
-	return *p, err
+	v, _, err := s.Lookup()
+	return v, err
 }
 
 // Lookup returns the value, and false if nothing was added.
-func (s *Reducing[T]) Lookup() (T, bool, error) { return s.c.lookup() }
+func (s *Reducing[T]) Lookup() (v T, ok bool, err error) {
+	ok, err = s.c.lookup(erased.Borrow(unsafe.Pointer(&v)))
+	return v, ok, err
+}
 
 // Clear removes the value.
-func (s *Reducing[T]) Clear() error { return s.c.base.remove() }
+func (s *Reducing[T]) Clear() error { return s.c.remove() }

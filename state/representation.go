@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -18,13 +20,13 @@ import (
 // ErrNil is returned for an attempt to store a nil pointer or a nil interface in state.
 var ErrNil = errors.New("state: nil cannot be kept; use Clear or leave it out")
 
-// representation moves values of T into and out of slots of state memory.
-//
-// It and the other generic types of this package hold their parts without type parameters in named
-// fields. Embedding would compile a wrapper of each promoted method for every T.
-type representation[T any] struct {
+// representation moves values of one type into and out of slots of state memory. No method keeps the
+// address of a value, so the typed handles pass their variables with erased.Borrow.
+type representation struct {
 	place placement
-	codec codec.Codec[T]
+	typ   *anycodec.Type
+	// codec is nil unless the class is coded.
+	codec *anycodec.Codec
 	// plan and decoder are the fast path of codec, or nil. They are set only for the values of a
 	// keyed state, which one goroutine uses.
 	plan    *avroplan.Plan
@@ -35,65 +37,56 @@ type representation[T any] struct {
 	// nilable values are pointers or interfaces.
 	nilable bool
 	// fresh initializes an empty accumulator. It is nil for other values.
-	fresh func(*T)
+	fresh func(unsafe.Pointer)
 	// scratch is where values are encoded, on the owner's goroutine only.
 	scratch []byte
 	// spare is a zero variable for the next Update, or nil.
-	spare *T
+	spare unsafe.Pointer
 }
 
-// newRepresentation chooses the representation of T. A non-nil c overrides the default.
-func newRepresentation[T any](c codec.Codec[T]) (representation[T], error) {
-	t := reflect.TypeFor[T]()
-	nilable := nilable(t)
+// newRepresentation chooses the representation of a type. A non-nil c overrides the default.
+func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, error) {
+	t := typ.Reflect
+	f := representation{typ: typ, codec: c, nilable: nilable(t)}
 	if c != nil {
-		return representation[T]{place: inByteString(t, coded, c.Format()), codec: c, copiesInput: alias.HasPointers(t), nilable: nilable}, nil
+		f.place, f.copiesInput = inByteString(t, coded, c.Format), alias.HasPointers(t)
+		return f, nil
 	}
-	if !containsEnum(t) {
-		if place, err := inMemoryLayout(t); err == nil {
-			return representation[T]{place: place}, nil
-		}
+	if place, err := inMemoryLayout(t); err == nil && !containsEnum(t) {
+		f.place = place
+		return f, nil
 	}
 	switch {
 	case t.Kind() == reflect.String:
-		return representation[T]{place: inByteString(t, str, codec.Format{ID: "string", Version: 1})}, nil
+		f.place = inByteString(t, str, codec.Format{ID: "string", Version: 1})
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !isEnum(t.Elem()):
-		return representation[T]{place: inByteString(t, byt, codec.Format{ID: "bytes", Version: 1})}, nil
+		f.place = inByteString(t, byt, codec.Format{ID: "bytes", Version: 1})
 	case t.Kind() == reflect.Interface:
-		return representation[T]{}, fmt.Errorf("values of the interface type %v cannot be decoded; name a concrete type or give a Codec", t)
+		return f, fmt.Errorf("values of the interface type %v cannot be decoded; name a concrete type or give a Codec", t)
+	default:
+		var err error
+		if f.codec, err = typ.Default(); err != nil {
+			return f, fmt.Errorf("values of type %v cannot be encoded: %w", t, err)
+		}
+		f.place = inByteString(t, coded, f.codec.Format)
 	}
-	c, err := codec.For[T]()
-	if err != nil {
-		return representation[T]{}, fmt.Errorf("values of type %v cannot be encoded: %w", t, err)
-	}
-	return representation[T]{place: inByteString(t, coded, c.Format()), codec: c, nilable: nilable}, nil
+	return f, nil
 }
 
 // representationOf chooses the representation of a keyed state's values from its options.
-func representationOf[T any](o options) (representation[T], error) {
-	given, err := codecOf[T](o.codec)
-	if err != nil {
-		return representation[T]{}, err
+func representationOf(typ *anycodec.Type, o options) (representation, error) {
+	if err := cmp.Or(checkCodec(o.codec, typ.Reflect), o.migrations.check(typ.Reflect)); err != nil {
+		return representation{typ: typ}, err
 	}
-	if err := o.migrations.check(reflect.TypeFor[T]()); err != nil {
-		return representation[T]{}, err
-	}
-	f, err := newRepresentation(given)
+	f, err := newRepresentation(typ, o.codec)
 	f.place.format.Size = max(f.place.format.Size, 0) // A negative size also means that the size varies.
 	if err != nil {
 		return f, err
 	}
-	f.plan, f.decoder = planOf(f.codec)
-	return f, o.migrations.distinct(reflect.TypeFor[T](), f.place.format, true)
-}
-
-// planOf returns the plan of an Avro codec of package codec and a new decoder for it. For any other
-// codec, including a wrapper, both are nil.
-func planOf(c any) (*avroplan.Plan, *avroplan.Decoder) {
-	if c, ok := c.(interface{ AvroPlan() *avroplan.Plan }); ok && c.AvroPlan() != nil {
-		return c.AvroPlan(), c.AvroPlan().NewDecoder()
+	if f.codec != nil && f.codec.Plan != nil {
+		f.plan, f.decoder = f.codec.Plan, f.codec.Plan.NewDecoder()
 	}
-	return nil, nil
+	return f, o.migrations.distinct(typ.Reflect, f.place.format, true)
 }
 
 // isEnum reports whether t is an integer type with text marshaling. Such values are stored by name,
@@ -123,26 +116,22 @@ func containsEnum(t reflect.Type) bool {
 
 // accumulatorRepresentation returns the representation of accumulators. They keep their Go memory
 // layout, so enumerations in them are stored by number.
-func accumulatorRepresentation[Acc any]() (representation[Acc], error) {
-	if reflect.TypeFor[Acc]() == reflect.TypeFor[[]byte]() {
-		return newRepresentation[Acc](nil)
+func accumulatorRepresentation(typ *anycodec.Type) (representation, error) {
+	if typ.Reflect == reflect.TypeFor[[]byte]() {
+		return newRepresentation(typ, nil)
 	}
-	place, err := inMemoryLayout(reflect.TypeFor[Acc]())
+	place, err := inMemoryLayout(typ.Reflect)
 	if err != nil {
 		err = fmt.Errorf("accumulator: %w; keep it in a []byte", err)
 	}
-	return representation[Acc]{place: place}, err
+	return representation{place: place, typ: typ}, err
 }
 
-// put stores v in a slot. held is true if the slot already holds a value. On an error, that value
+// put stores *v in a slot. held is true if the slot already holds a value. On an error, that value
 // is unchanged.
-func (f *representation[T]) put(p unsafe.Pointer, a *memory.Arena, held bool, v *T) error {
-	switch f.place.class {
-	case inline:
-		*(*T)(p) = *v
-		return nil
-	case block:
-		*(*T)(f.place.writable(p, a, held)) = *v
+func (f *representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v unsafe.Pointer) error {
+	if f.place.class <= block {
+		f.typ.Set(f.place.writable(p, a, held), v)
 		return nil
 	}
 	b, err := f.bytes(v)
@@ -157,55 +146,54 @@ func (f *representation[T]) put(p unsafe.Pointer, a *memory.Arena, held bool, v 
 	return nil
 }
 
-// bytes returns the bytes to store in a byteString for v. They are valid until the next call.
-func (f *representation[T]) bytes(v *T) ([]byte, error) {
+// bytes returns the bytes to store in a byteString for *v. They are valid until the next call.
+func (f *representation) bytes(v unsafe.Pointer) ([]byte, error) {
 	switch f.place.class {
 	case str:
-		s := *(*string)(unsafe.Pointer(v))
+		s := *(*string)(v)
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
 	case byt:
-		return *(*[]byte)(unsafe.Pointer(v)), nil
+		return *(*[]byte)(v), nil
 	}
 	if f.nilable && isNil(v) {
 		return nil, ErrNil
 	}
 	if f.plan != nil {
-		if b, ok := f.plan.Append(f.scratch[:0], unsafe.Pointer(v)); ok {
+		if b, ok := f.plan.Append(f.scratch[:0], v); ok {
 			if cap(b) > cap(f.scratch) && cap(b) <= maxScratch {
 				f.scratch = b
 			}
 			return b, nil
 		}
 	}
-	b, err := f.codec.Append(f.scratch[:0], *v)
+	b, err := f.codec.Append(f.scratch[:0], v)
 	if err != nil {
-		return nil, fmt.Errorf("state: encode a %s: %w", typeName[T](), err)
+		return nil, fmt.Errorf("state: encode a %s: %w", f.typ, err)
 	}
 	if cap(b) <= maxScratch {
 		f.scratch = b
 	}
 	if f.place.format.Size > 0 && len(b) != f.place.format.Size {
-		return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", typeName[T](), f.place.format.Size, len(b))
+		return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", f.typ, f.place.format.Size, len(b))
 	}
 	return b, nil
 }
 
 // canonical is like bytes, but returns the snapshot encoding for every class.
-func (f *representation[T]) canonical(v *T) ([]byte, error) {
+func (f *representation) canonical(v unsafe.Pointer) ([]byte, error) {
 	if f.place.layout == nil {
 		return f.bytes(v)
 	}
-	f.scratch = f.place.layout.Append(f.scratch[:0], unsafe.Pointer(v))
+	f.scratch = f.place.layout.Append(f.scratch[:0], v)
 	return f.scratch, nil
 }
 
-// stored is the inverse of canonical. a is as for failOnPanic.
-func (f *representation[T]) stored(src []byte, a *memory.Arena) (v T, err error) {
+// stored is the inverse of canonical. Its arguments are those of decode.
+func (f *representation) stored(src []byte, a *memory.Arena, v unsafe.Pointer) error {
 	if f.place.layout == nil {
-		return f.decode(src, a)
+		return f.decode(src, a, v)
 	}
-	err = f.place.layout.Load(unsafe.Pointer(&v), src)
-	return v, err
+	return f.place.layout.Load(v, src)
 }
 
 // maxScratch is the largest buffer kept for the next encoding, in bytes.
@@ -216,30 +204,28 @@ func nilable(t reflect.Type) bool {
 }
 
 // isNil reports whether a value of a nilable type is nil.
-func isNil[T any](v *T) bool { return *(*unsafe.Pointer)(unsafe.Pointer(v)) == nil }
+func isNil(v unsafe.Pointer) bool { return *(*unsafe.Pointer)(v) == nil }
 
-// decode is the inverse of bytes; the value does not alias b. a is as for failOnPanic.
-func (f *representation[T]) decode(b []byte, a *memory.Arena) (T, error) {
-	if f.decoder != nil {
-		var v T
-		if f.decoder.Decode(b, unsafe.Pointer(&v)) {
-			return v, nil
+// decode is the inverse of bytes. It sets the zero value *v, which does not alias b. a is as for failOnPanic.
+func (f *representation) decode(b []byte, a *memory.Arena, v unsafe.Pointer) error {
+	switch {
+	case f.decoder != nil:
+		if f.decoder.Decode(b, v) {
+			return nil
 		}
-	}
-	switch f.place.class {
-	case str:
-		s := string(b)
-		return *(*T)(unsafe.Pointer(&s)), nil
-	case byt:
-		c := append(make([]byte, 0, len(b)), b...)
-		return *(*T)(unsafe.Pointer(&c)), nil
+		f.typ.Clear(v, 1)
+	case f.place.class == str:
+		*(*string)(v) = string(b)
+		return nil
+	case f.place.class == byt:
+		*(*[]byte)(v) = append(make([]byte, 0, len(b)), b...)
+		return nil
 	}
 	defer failOnPanic(a)
-	v, err := f.codec.Decode(f.input(b))
-	if err != nil {
-		return v, fmt.Errorf("%w a %s: %w", entry.ErrDecode, typeName[T](), err)
+	if err := f.codec.Decode(f.input(b), v); err != nil {
+		return fmt.Errorf("%w a %s: %w", entry.ErrDecode, f.typ, err)
 	}
-	return v, nil
+	return nil
 }
 
 // failOnPanic makes the panic of a decoder a failure of the store, which user code cannot recover. a is nil
@@ -258,39 +244,32 @@ func failOnPanic(a *memory.Arena) {
 }
 
 // input returns the stored bytes to pass to the codec, copied if necessary.
-func (f *representation[T]) input(b []byte) []byte {
+func (f *representation) input(b []byte) []byte {
 	if f.copiesInput {
 		return bytes.Clone(b)
 	}
 	return b
 }
 
-// borrow returns a variable that holds v. It allocates only for the first call and for nested calls.
-func (f *representation[T]) borrow(v T) *T {
-	p := f.spare
-	if f.spare = nil; p == nil {
-		p = new(T)
+// borrow returns a zero variable. It allocates only for the first call and for nested calls.
+func (f *representation) borrow() (p unsafe.Pointer) {
+	if p, f.spare = f.spare, nil; p == nil {
+		return f.typ.New()
 	}
-	*p = v
 	return p
 }
 
-// giveBack ends the use of a borrowed variable and returns its value.
-func (f *representation[T]) giveBack(p *T) (v T) {
-	v, *p = *p, v
-	f.spare = p
-	return v
-}
-
-// get reads the value that a slot holds.
-func (f *representation[T]) get(p unsafe.Pointer, a *memory.Arena) (T, error) {
+// get reads the value that a slot holds into the zero value *v.
+func (f *representation) get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer) error {
 	switch f.place.class {
 	case inline:
-		return *(*T)(p), nil
+		f.typ.Set(v, p)
 	case block:
-		return *(*T)(f.place.blockAt(p, a)), nil
+		f.typ.Set(v, f.place.blockAt(p, a))
+	default:
+		return f.decode(byteStringAt(p).bytes(a), a, v)
 	}
-	return f.decode(byteStringAt(p).bytes(a), a)
+	return nil
 }
 
 var errTruncated = errors.New("the stored value is truncated")
@@ -298,5 +277,3 @@ var errTruncated = errors.New("the stored value is truncated")
 func start(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
 
 func align8(n uintptr) uintptr { return (n + 7) &^ 7 }
-
-func typeName[T any]() string { return reflect.TypeFor[T]().String() }

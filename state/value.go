@@ -3,6 +3,8 @@ package state
 import (
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -16,15 +18,23 @@ type Value[T any] struct {
 }
 
 // ValueIn declares a value state.
+//
+//go:noinline
 func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
-	c := newSingle[T](r, name, entry.Value, collect(opts))
-	c.getFunc, c.setFunc = c.get, c.set
-	return Value[T]{c.base.directEntry(), c.base.f, c}
+	c := newSingle(r, name, entry.Value, anycodec.TypeOf[T](), opts)
+	s := &single[T]{cell: c}
+	s.get = func() (*T, error) {
+		s.decoded = *new(T)
+		_, err := c.lookup(unsafe.Pointer(&s.decoded))
+		return &s.decoded, err
+	}
+	s.set = func(v T) error { return c.set(erased.Borrow(unsafe.Pointer(&v))) }
+	return Value[T]{c.directEntry(), c.f, s}
 }
 
 // Get returns the value, the zero T if there is none.
 func (v *Value[T]) Get() (T, error) {
-	p, err := v.getOr(v.c.getFunc)
+	p, err := v.getOr(v.c.get)
 	return *p, err
 }
 
@@ -39,15 +49,16 @@ func (v *Value[T]) getOr(general func() (*T, error)) (*T, error) {
 }
 
 // Lookup returns the value, and false if there is none.
-func (v *Value[T]) Lookup() (T, bool, error) {
+func (v *Value[T]) Lookup() (value T, ok bool, err error) {
 	if p := *v.direct; p != nil && v.f.Has(p) {
 		return *(*T)(v.f.At(p)), true, nil
 	}
-	return v.c.lookup()
+	ok, err = v.c.cell.lookup(erased.Borrow(unsafe.Pointer(&value)))
+	return value, ok, err
 }
 
 // Set sets the value.
-func (v *Value[T]) Set(value T) error { return v.setOr(value, v.c.setFunc) }
+func (v *Value[T]) Set(value T) error { return v.setOr(value, v.c.set) }
 
 func (v *Value[T]) setOr(value T, general func(T) error) error {
 	if p := *v.direct; p != nil {
@@ -71,90 +82,26 @@ func (v *Value[T]) Update(change func(value *T) error) error {
 		return err
 	}
 	handle := *v // change may assign another state to *v.
-	p := handle.c.repr.borrow(value)
+	p := (*T)(handle.c.cell.borrow())
+	*p = value
 	err = change(p)
-	if value = handle.c.repr.giveBack(p); err != nil {
+	if value, *p, handle.c.cell.spare = *p, *new(T), unsafe.Pointer(p); err != nil {
 		return err
 	}
 	return handle.Set(value)
 }
 
 // Clear removes the value.
-func (v *Value[T]) Clear() error { return v.c.base.remove() }
+func (v *Value[T]) Clear() error { return v.c.cell.remove() }
 
-// single is what the copies of a Value or Reducing handle share.
+// single is what the copies of a Value share.
 type single[T any] struct {
-	base singleCell
-	repr representation[T]
-	// getFunc and setFunc are the methods get and set, for Value.
-	getFunc func() (*T, error)
-	setFunc func(T) error
+	// The compiler would instantiate a method for each instantiation of the type, so get and set are
+	// closures. get returns the address of the value, which is valid until the next call.
+	get func() (*T, error)
+	set func(T) error
 	// decoded is the result of the last get. A struct that is returned by value is copied once per inlined
 	// call, and each copy stalls the processor.
 	decoded T
-}
-
-func newSingle[T any](r *Registry, name string, kind entry.Kind, o options) *single[T] {
-	c := &single[T]{base: singleCell{cell: r.cell(o)}}
-	c.base.f = &entry.Field{Name: name, Kind: kind, TTL: o.ttl.on()}
-	r.declare(c.base.f, o, func() (err error) {
-		if c.repr, err = representationOf[T](o); err == nil {
-			c.base.adopt(c.repr.place, &c.repr)
-			serveSingle(c.base.f, &c.repr, func(v *T) (T, bool) { return *v, true })
-		}
-		return err
-	})
-	return c
-}
-
-// get returns the address of the value, which is valid until the next call.
-func (c *single[T]) get() (_ *T, err error) {
-	c.decoded = *new(T)
-	if c.repr.decoder == nil || !c.base.decodeCurrent(c.repr.decoder, unsafe.Pointer(&c.decoded)) {
-		c.decoded, _, err = c.lookup()
-	}
-	return &c.decoded, err
-}
-
-func (c *single[T]) lookup() (v T, ok bool, err error) {
-	p := c.base.cur.P
-	if p == nil {
-		return v, false, ErrNoKey
-	}
-	if !c.base.f.Has(p) {
-		return v, false, nil
-	}
-	if c.base.ttl.on() {
-		return c.lookupTimed(p)
-	}
-	v, err = c.repr.get(c.base.slot(p), c.base.cur.Arena)
-	return v, err == nil, err
-}
-
-func (c *single[T]) lookupTimed(p unsafe.Pointer) (v T, ok bool, err error) {
-	a, at := c.base.cur.Arena, timeAt(c.base.f.At(p))
-	if c.base.ttl.visible(*at, c.base.cur.Now) {
-		if v, err = c.repr.get(c.base.slot(p), a); err != nil {
-			return v, false, err
-		}
-		ok = true
-	}
-	if c.base.ttl.expired(*at, c.base.cur.Now) {
-		c.base.clear(p, a)
-	} else if c.base.ttl.onRead {
-		*at = c.base.cur.Now
-	}
-	return v, ok, nil
-}
-
-func (c *single[T]) set(v T) error {
-	p := c.base.cur.P
-	if p == nil {
-		return ErrNoKey
-	}
-	if err := c.repr.put(c.base.slot(p), c.base.cur.Arena, c.base.f.Has(p), &v); err != nil {
-		return err
-	}
-	c.base.written(p)
-	return nil
+	cell    *singleCell
 }

@@ -13,24 +13,16 @@ import (
 	"github.com/weirstream/weir/internal/base/printable"
 )
 
-// Exact returns a decoder that also fails where decode changes a value: where it rounds a number, cuts
-// or pads a list, or reads null as zero. Members that T lacks are not checked.
-func Exact[T any](decode func([]byte) (T, error)) func([]byte) (T, error) {
-	t := reflect.TypeFor[T]()
-	c := NewChecker(t)
-	return func(src []byte) (T, error) {
-		v, err := decode(src)
-		if err != nil {
-			return v, err
-		}
-		var stored any
-		d := json.NewDecoder(bytes.NewReader(src))
-		d.UseNumber()
-		if err := d.Decode(&stored); err != nil {
-			return v, err
-		}
-		return v, c.keeps(t, stored)
+// Exact returns an error if decoding src into t, the type of c, changes a value: if it rounds a number, cuts
+// or pads a list, or reads null as zero. Members that t lacks are not checked.
+func (c *Checker) Exact(t reflect.Type, src []byte) error {
+	var stored any
+	d := json.NewDecoder(bytes.NewReader(src))
+	d.UseNumber()
+	if err := d.Decode(&stored); err != nil {
+		return err
 	}
+	return c.keeps(t, stored)
 }
 
 // keeps returns an error if t, the type of c, changes a part of the stored value.

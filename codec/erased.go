@@ -1,0 +1,92 @@
+package codec
+
+import (
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/gotype/erased"
+)
+
+// This file holds what package anycodec uses in place of generic code. That package describes the
+// contracts. No method keeps the address of a value, which may be on the stack.
+
+// Coders returns the constructors of coders.
+func (instant) Coders() any { return coders{} }
+
+type coders struct{}
+
+func (coders) Default(t avrotype.Type) (any, error) { return defaultCoder(t) }
+
+func (coders) AvroError(t avrotype.Type) error {
+	_, err := losslessAvroCoder(t)
+	return err
+}
+
+func (coders) ExactJSON(t reflect.Type) func([]byte, unsafe.Pointer) error {
+	return onHeap(t, exactJSON(t))
+}
+
+func (c *coder) Format() Format { return c.format }
+
+func (c *coder) AvroPlan() *avroplan.Plan {
+	if c.guarded {
+		return nil
+	}
+	return c.avro
+}
+
+func (c *coder) AppendFrom(dst []byte, v unsafe.Pointer) ([]byte, error) {
+	if out, ok := c.appendFast(dst, v); ok {
+		return out, nil
+	}
+	return c.appendByReference(dst, v)
+}
+
+func (c *coder) DecodeInto(src []byte, v unsafe.Pointer) error {
+	if c.decodeFast(src, v) {
+		return nil
+	}
+	return c.decodeByReference(src, v)
+}
+
+func (c *coder) ResolveInto(stored Format) (func([]byte, unsafe.Pointer) error, []change.Note, error) {
+	decode, notes, err := c.resolve(stored)
+	if decode == nil {
+		return c.DecodeInto, nil, err
+	}
+	return onHeap(c.typ, decode), notes, nil
+}
+
+func (c *coder) LossyFormat(stored Format) (Format, bool) {
+	if lossy := c.lossyFor(stored); lossy != nil {
+		return lossy.format, true
+	}
+	return Format{}, false
+}
+
+// appendByReference passes the reference a copy of the value on the heap, because a marshaler may keep its
+// receiver.
+func (c *coder) appendByReference(dst []byte, v unsafe.Pointer) ([]byte, error) {
+	own := reflect.New(c.typ)
+	own.Elem().Set(reflect.NewAt(c.typ, erased.Borrow(v)).Elem())
+	return c.reference.append(dst, own.Interface())
+}
+
+// decodeByReference leaves the zero value at v after an error.
+func (c *coder) decodeByReference(src []byte, v unsafe.Pointer) error {
+	own, to := reflect.New(c.typ), reflect.NewAt(c.typ, erased.Borrow(v)).Elem()
+	if err := c.reference.decode(src, own.Interface()); err != nil {
+		to.SetZero()
+		return err
+	}
+	to.Set(own.Elem())
+	return nil
+}
+
+// onHeap returns decode for a value of the type t that may be on the stack.
+func onHeap(t reflect.Type, decode decoder) func([]byte, unsafe.Pointer) error {
+	return (&coder{typ: t, reference: referenceFuncs{decodeFunc: decode}}).decodeByReference
+}

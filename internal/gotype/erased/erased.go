@@ -1,0 +1,131 @@
+// Package erased lets code without type parameters handle the values of a user's type.
+//
+// Go compiles a generic function again for each type, in each package that uses it, so every job pays for
+// the generic code of Weir at every build. The engine therefore passes a record as an unsafe.Pointer and a
+// batch as a Slice, together with their Type. Only the loops that call a user's function convert them
+// back. docs/internals/generic-code.md has the rules.
+package erased
+
+import (
+	"fmt"
+	"reflect"
+	"unsafe"
+)
+
+// Type describes a type T. It is immutable. Two descriptions of one type have equal Reflect fields.
+type Type struct {
+	Reflect reflect.Type
+	Size    uintptr
+	// Pointers is true if a T holds a pointer.
+	Pointers bool
+
+	// Pointer returns p as a *T.
+	Pointer func(p unsafe.Pointer) any
+	// Set assigns *src to *dst. It keeps neither address.
+	Set func(dst, src unsafe.Pointer)
+	// Append appends n values that begin at first.
+	Append func(s *Slice, first unsafe.Pointer, n int)
+	// Clear zeroes n values that begin at first.
+	Clear func(first unsafe.Pointer, n int)
+
+	// nilPointer is (*T)(nil).
+	nilPointer any
+}
+
+// Of returns the description of T.
+//
+//go:noinline
+func Of[T any]() *Type {
+	return complete(&Type{
+		nilPointer: (*T)(nil),
+		Pointer:    func(p unsafe.Pointer) any { return (*T)(p) },
+		Set:        func(dst, src unsafe.Pointer) { *(*T)(dst) = *(*T)(src) },
+		Clear:      func(first unsafe.Pointer, n int) { clear(unsafe.Slice((*T)(first), n)) },
+		Append: func(s *Slice, first unsafe.Pointer, n int) {
+			if values := (*[]T)(unsafe.Pointer(s)); n == 1 {
+				*values = append(*values, *(*T)(first))
+			} else {
+				*values = append(*values, unsafe.Slice((*T)(first), n)...)
+			}
+		},
+	})
+}
+
+func complete(t *Type) *Type {
+	t.Reflect = reflect.TypeOf(t.nilPointer).Elem()
+	t.Size, t.Pointers = t.Reflect.Size(), holdsPointers(t.Reflect)
+	return t
+}
+
+func holdsPointers(t reflect.Type) bool {
+	switch t.Kind() {
+	case reflect.Array:
+		return t.Len() > 0 && holdsPointers(t.Elem())
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if holdsPointers(f.Type) {
+				return true
+			}
+		}
+		return false
+	}
+	return t.Kind() > reflect.Complex128
+}
+
+func (t *Type) String() string { return t.Reflect.String() }
+
+// Require panics unless nilPointer is a nil *T. Typed code calls it before it converts a Slice.
+func (t *Type) Require(nilPointer any) {
+	if t.nilPointer != nilPointer {
+		panic(fmt.Sprintf("values of the type %v are used as %v", t, reflect.TypeOf(nilPointer).Elem()))
+	}
+}
+
+// New allocates a zero value.
+func (t *Type) New() unsafe.Pointer { return reflect.New(t.Reflect).UnsafePointer() }
+
+// Value returns a copy of *p.
+func (t *Type) Value(p unsafe.Pointer) any { return reflect.ValueOf(t.Pointer(p)).Elem().Interface() }
+
+// Slice has the memory layout of a []T.
+type Slice struct {
+	First    unsafe.Pointer
+	Len, Cap int
+}
+
+// Make allocates an empty slice with a capacity.
+func (t *Type) Make(capacity int) Slice {
+	return Slice{reflect.MakeSlice(reflect.SliceOf(t.Reflect), 0, capacity).UnsafePointer(), 0, capacity}
+}
+
+// At returns the address of s[i].
+func (t *Type) At(s Slice, i int) unsafe.Pointer {
+	if uint(i) >= uint(s.Len) {
+		panic("erased: index out of range")
+	}
+	return unsafe.Add(s.First, uintptr(i)*t.Size)
+}
+
+// Sub returns s[from:to:to].
+func (t *Type) Sub(s Slice, from, to int) Slice {
+	if from == to {
+		return Slice{} // A pointer must not point past its allocation.
+	}
+	t.At(s, to-1)
+	return Slice{t.At(s, from), to - from, to - from}
+}
+
+// Empty sets the length of a slice to 0, and releases what its values point to.
+func (t *Type) Empty(s *Slice) {
+	if t.Pointers {
+		t.Clear(s.First, s.Len)
+	}
+	s.Len = 0
+}
+
+// Borrow returns p, but hides from the compiler where it is passed, so that a variable can stay on the
+// stack although a function value receives its address. The receiver must not keep the address.
+func Borrow(p unsafe.Pointer) unsafe.Pointer {
+	address := uintptr(p)
+	return *(*unsafe.Pointer)(unsafe.Pointer(&address))
+}

@@ -1,0 +1,145 @@
+// Package anycodec holds codecs without their type parameter. With it, state needs no generic code of
+// package codec for the types that have the default codec.
+package anycodec
+
+import (
+	"reflect"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/oldcodec"
+)
+
+// Type is a type whose values can be given the default codec.
+type Type struct {
+	*erased.Type
+	avro avrotype.Type
+}
+
+// TypeOf returns the description of T.
+//
+//go:noinline
+func TypeOf[T any]() *Type { return &Type{erased.Of[T](), avrotype.Of[T]()} }
+
+// Decoder decodes exactly src into the zero value at v, and does not keep that address. After an error the
+// caller must discard the value.
+type Decoder = func(src []byte, v unsafe.Pointer) error
+
+// Codec is a codec.Codec of one type.
+type Codec struct {
+	// Given is the codec that Of has received, or nil. Values is its type of values.
+	Given  any
+	Values reflect.Type
+	Format codec.Format
+	// Append does not keep the address v.
+	Append func(dst []byte, v unsafe.Pointer) ([]byte, error)
+	Decode Decoder
+	// Plan may be used in place of Append and Decode, unless it is nil.
+	Plan *avroplan.Plan
+
+	// Resolve is codec.Resolve. OwnRules is true if the codec is a codec.Resolver.
+	Resolve  func(stored codec.Format) (Decoder, []change.Note, error)
+	OwnRules bool
+	// LossyFormat returns the format of the codec through which the stored format must be read, if there
+	// is one; see oldcodec.For.
+	LossyFormat func(stored codec.Format) (codec.Format, bool)
+	// Differences is nil unless codec.Migrate has created the codec. It compares a stored format with each
+	// format that the codec reads.
+	Differences func(stored codec.Format) []*schema.Difference
+}
+
+// Of returns c without its type, or nil if c is nil.
+//
+//go:noinline
+func Of[T any](c codec.Codec[T]) *Codec {
+	if c == nil {
+		return nil
+	}
+	_, ownRules := c.(codec.Resolver[T])
+	return withOptionalMethods(&Codec{
+		Given: c, Values: reflect.TypeOf((*T)(nil)).Elem(), Format: c.Format(), Decode: decoderOf(c), OwnRules: ownRules,
+		Append: func(dst []byte, v unsafe.Pointer) ([]byte, error) { return c.Append(dst, *(*T)(v)) },
+		Resolve: func(stored codec.Format) (Decoder, []change.Note, error) {
+			resolved, err := codec.Resolve(c, stored)
+			return decoderOf(resolved), change.NotesOf(resolved), err
+		},
+		LossyFormat: func(stored codec.Format) (codec.Format, bool) {
+			if lossy := oldcodec.For(c, stored); lossy != nil {
+				return lossy.Format(), true
+			}
+			return codec.Format{}, false
+		},
+	})
+}
+
+//go:noinline
+func decoderOf[T any](c codec.Codec[T]) Decoder {
+	return func(src []byte, v unsafe.Pointer) (err error) {
+		*(*T)(v), err = c.Decode(src)
+		return err
+	}
+}
+
+func withOptionalMethods(c *Codec) *Codec {
+	if planned, ok := c.Given.(avroplan.Planned); ok {
+		c.Plan = planned.AvroPlan()
+	}
+	if m, ok := c.Given.(migrating); ok {
+		c.Differences = m.Differences
+	}
+	return c
+}
+
+// migrating is a result of codec.Migrate.
+type migrating interface {
+	Differences(stored codec.Format) []*schema.Difference
+}
+
+// coder is the unexported type codec.coder.
+type coder interface {
+	avroplan.Planned
+	Format() codec.Format
+	AppendFrom(dst []byte, v unsafe.Pointer) ([]byte, error)
+	DecodeInto(src []byte, v unsafe.Pointer) error
+	ResolveInto(stored codec.Format) (Decoder, []change.Note, error)
+	LossyFormat(stored codec.Format) (codec.Format, bool)
+}
+
+// coders is the unexported type codec.coders.
+type coders interface {
+	Default(avrotype.Type) (coder any, err error)
+	AvroError(avrotype.Type) error
+	ExactJSON(reflect.Type) Decoder
+}
+
+// library returns the constructors of package codec that take no type parameter. They have no public
+// name, so a codec hands them out.
+func library() coders { return codec.Time().(interface{ Coders() any }).Coders().(coders) }
+
+// Default is codec.For.
+func (t *Type) Default() (*Codec, error) {
+	if t.Reflect == reflect.TypeFor[time.Time]() {
+		return Of(codec.Time()), nil
+	}
+	found, err := library().Default(t.avro)
+	if err != nil {
+		return nil, err
+	}
+	c := found.(coder)
+	return &Codec{
+		Values: t.Reflect, Format: c.Format(), Append: c.AppendFrom, Decode: c.DecodeInto, Plan: c.AvroPlan(),
+		Resolve: c.ResolveInto, LossyFormat: c.LossyFormat,
+	}, nil
+}
+
+// AvroError returns the error of codec.Avro.
+func (t *Type) AvroError() error { return library().AvroError(t.avro) }
+
+// ExactJSON returns the decoder of codec.JSON. It also fails where it would change a value.
+func (t *Type) ExactJSON() Decoder { return library().ExactJSON(t.Reflect) }
