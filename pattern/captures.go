@@ -11,11 +11,11 @@ import (
 // returns are the caller's to keep. Its methods panic if the pattern has no step of the given name.
 type Captures[T any] cep.Chain
 
-// recordReader is implemented by the host of the matcher.
+// recordReader is the result of cep.Host.Records.
 type recordReader[T any] interface{ Record(cep.RecordID) T }
 
 func (c Captures[T]) record(id cep.RecordID) T {
-	return cep.Chain(c).Host().(recordReader[T]).Record(id)
+	return cep.Chain(c).Host().Records().(recordReader[T]).Record(id)
 }
 
 // All returns the records of a step in event-time order, or nil if the step has captured none.

@@ -282,7 +282,7 @@ func (d *declared[S]) unkeyed(sub snapshot.Subtask, fn func(int, S) error) ([]sn
 
 // noteConversions records the effects of reading the stored states with the declarations of an edit.
 func (p *plannedOperator) noteConversions(r *state.Registry) {
-	p.notes = append(p.notes, operator.NewUnkeyedFactory(operator.RegistryStates(r), nil).RestoreNotes(&p.op)...)
+	p.notes = append(p.notes, operator.RestoreNotes(r, &p.op)...)
 }
 
 // listMembers stores the members of the JSON states among fields, so that a restore notices changed types.

@@ -1,9 +1,8 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/function"
 	"github.com/weirstream/weir/state"
 )
 
@@ -27,52 +26,11 @@ type CoProcessor[K comparable, A, B, Out any] interface {
 // EndInput runs when both streams have ended. The constructor, the hooks, side outputs and
 // the options are those of Process. LoadFirst reads the backlog of the second stream first.
 func CoProcess[K comparable, A, B, Out any, P CoProcessor[K, A, B, Out]](c Connected[Keyed[K, A], Keyed[K, B]], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
-	j := c.first.stream.job
-	n := &graph.Node{ID: id, Kind: "co-process", Keyed: true, Inputs: twoInputs(keyedEdges(c.first), keyedEdges(c.second))}
-	spec := declareFunction[K, Out](j, n, newP, opts)
-	n.Body = operator.NewKeyedFactory(spec.states(), func(sides operator.Sides) operator.KeyedOperator[K] {
-		op := &coProcess[K, A, B, Out, P]{}
-		op.function = newFunction[K, Out](spec, sides)
-		return op
-	})
-	return from[Out](j, j.add(n))
-}
-
-// coProcess is the operator of CoProcess.
-type coProcess[K comparable, A, B, Out any, P CoProcessor[K, A, B, Out]] struct {
-	keyedFunction[K, Out, P]
-}
-
-func (o *coProcess[K, A, B, Out, P]) Input() any {
-	return coInput[K, A, Out, P]{&o.keyedFunction, P.ProcessFirst}
-}
-
-// SecondInput implements stage.TwoInput.
-func (o *coProcess[K, A, B, Out, P]) SecondInput() any {
-	return coInput[K, B, Out, P]{&o.keyedFunction, P.ProcessSecond}
-}
-
-// coInput passes the records of one input to a method of the function.
-type coInput[K comparable, In, Out, P any] struct {
-	op     *keyedFunction[K, Out, P]
-	method func(P, *Ctx[K, Out], In) error
-}
-
-// ReceiveKeyed implements stage.KeyedReceiver.
-func (in coInput[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
-	o := in.op
-	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
-		return err
-	}
-	operator.ShowRecords(&o.Keyed, b.Vals)
-	for i := range b.Vals {
-		o.Tick(i)
-		o.Seek(i)
-		o.ctx.key, o.ctx.time = b.Keys[i], b.Times[i]
-		if err := o.Context.Try(func() error { return in.method(o.fn, &o.ctx, b.Vals[i]) }); err != nil {
-			return o.FailKey(err)
-		}
-	}
-	o.EndBatch()
-	return o.ctx.out.Main.Err()
+	call := begin(id, "co-process", opts, c.first.input(), c.second.input())
+	return Stream[Out](function.Process(call, erased.Of[Out](), newP != nil, func(r *state.Registry) function.Instance {
+		fn := newP(r)
+		ctx, f := bind[K, Out](fn)
+		f.In = [2]function.Method{method(ctx, fn, P.ProcessFirst), method(ctx, fn, P.ProcessSecond)}
+		return f
+	}))
 }

@@ -2,30 +2,22 @@ package stream
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/function"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // Ctx gives a process function the current key and time, and emits its records. It is valid only
 // during the call that receives it.
 type Ctx[K comparable, Out any] struct {
-	op   *stage.Context
-	out  operator.Outputs[Out]
+	call function.Call
 	key  K
-	time int64
-	// watermark points into the operator.
-	watermark *int64
-	domain    TimeDomain
-	// eachKey implements EachKey. It is nil where EachKey is not allowed.
-	eachKey func(func(K) error) error
-	// skipped counts the records for side outputs without a consumer, nil before the first.
-	skipped *health.Drops
 }
 
 // TimeDomain is the clock that a timer follows.
@@ -42,70 +34,52 @@ const (
 func (c *Ctx[K, Out]) Key() K { return c.key }
 
 // Emit emits a record with the event time of the input record, or with the time of the timer.
-func (c *Ctx[K, Out]) Emit(v Out) { c.out.Main.Emit(v, c.time) }
+func (c *Ctx[K, Out]) Emit(v Out) { (*stage.Out[Out])(c.call.Out).Emit(v, c.call.Time) }
 
 // EmitAt emits a record with the given event time.
-func (c *Ctx[K, Out]) EmitAt(v Out, at time.Time) { c.out.Main.Emit(v, at.UnixMilli()) }
+func (c *Ctx[K, Out]) EmitAt(v Out, at time.Time) {
+	(*stage.Out[Out])(c.call.Out).Emit(v, at.UnixMilli())
+}
 
 // Time returns the event time of the input record or the time of the timer;
 // ok is false if the record has none.
 func (c *Ctx[K, Out]) Time() (at time.Time, ok bool) {
-	return time.UnixMilli(c.time).UTC(), c.time != connector.NoTimestamp
+	return time.UnixMilli(c.call.Time).UTC(), c.call.Time != connector.NoTimestamp
 }
 
 // Millis returns the result of Time in milliseconds since the epoch, or math.MinInt64 if the record
 // has no event time.
-func (c *Ctx[K, Out]) Millis() int64 { return c.time }
+func (c *Ctx[K, Out]) Millis() int64 { return c.call.Time }
 
 // Watermark returns the operator's current watermark in milliseconds since the epoch. It is
 // math.MinInt64 before the first watermark, and watermark.End once the input has ended.
-func (c *Ctx[K, Out]) Watermark() int64 { return *c.watermark }
+func (c *Ctx[K, Out]) Watermark() int64 { return c.call.Op.Watermark }
 
 // ProcessingTime returns the current wall-clock time.
-func (c *Ctx[K, Out]) ProcessingTime() time.Time { return time.UnixMilli(c.op.Now()).UTC() }
+func (c *Ctx[K, Out]) ProcessingTime() time.Time {
+	return time.UnixMilli(c.call.Op.Context.Now()).UTC()
+}
 
 // Domain returns the domain of the timer that fires. It is meaningful only in OnTimer.
-func (c *Ctx[K, Out]) Domain() TimeDomain { return c.domain }
+func (c *Ctx[K, Out]) Domain() TimeDomain {
+	if c.call.Domain == entry.ProcessingTime {
+		return ProcessingTime
+	}
+	return EventTime
+}
 
 // Context returns a context that is canceled when the attempt ends.
-func (c *Ctx[K, Out]) Context() context.Context { return c.op.Context }
+func (c *Ctx[K, Out]) Context() context.Context { return c.call.Op.Context.Context }
 
 // EmitTo emits a record to a side output. Without a consumer the record is
 // dropped, and the job logs a rate-limited warning.
 func EmitTo[K comparable, Out, T any](c *Ctx[K, Out], tag Tag[T], v T) {
-	var out any = c.out.Sides[tag.name]
-	if out == nil {
-		out = c.op.FailureOutput(tag.name)
-	}
-	switch e := out.(type) {
-	case *stage.Emitter[T]:
-		e.Emit(v, c.time)
-	case nil:
-		c.skip(tag.name)
-	case interface{ Emit(T, int64) }: // The tag is that of FailuresTo.
-		e.Emit(v, c.time)
-	default:
-		err := fmt.Errorf("operator %q emits %T to tag %q, whose consumer expects another type", c.op.Operator, v, tag.name)
-		c.op.Abort(err)
-		panic(err)
-	}
-}
-
-// skip reports a record for a side output that nothing consumes.
-func (c *Ctx[K, Out]) skip(tag string) {
-	if c.skipped == nil {
-		c.skipped = health.DropsOf(c.op.Context, health.Skipped)
-	}
-	if c.skipped.NeedsExample() {
-		c.skipped.SetExample(describeRecord(c.key, c.time), fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", tag))
-	}
-	c.skipped.Add(1)
+	c.call.EmitTo(tag.name, erased.Borrow(unsafe.Pointer(&v)), (*T)(nil))
 }
 
 // Runtime describes the subtask in which a function runs. The hooks Initialize and Open receive it.
 type Runtime struct {
-	op       *stage.Context
-	restored bool
+	op *stage.Context
 }
 
 // Subtask returns the index of this subtask, from 0 to Parallelism()-1.
@@ -124,7 +98,7 @@ func (r *Runtime) Logger() *slog.Logger { return r.op.Logger }
 func (r *Runtime) Context() context.Context { return r.op.Context }
 
 // IsRestored reports whether the operator's state was restored from a snapshot.
-func (r *Runtime) IsRestored() bool { return r.restored }
+func (r *Runtime) IsRestored() bool { return r.op.Restore != nil }
 
 // Counter returns a function that adds to a named counter of the operator.
 func (r *Runtime) Counter(name string) func(n int64) {

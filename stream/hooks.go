@@ -5,44 +5,65 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/function"
 )
 
-// hooks holds the optional methods of a user function, which Process documents. A missing hook is
-// nil.
-type hooks[K comparable, Out any] struct {
-	initialize interface{ Initialize(*Runtime) error }
-	open       interface{ Open(*Runtime) error }
-	onTimer    interface {
+// bind returns a function with a new context, and finds its hooks. The caller sets the record loops.
+//
+//go:noinline
+func bind[K comparable, Out any](fn any) (*Ctx[K, Out], function.Instance) {
+	ctx := &new(struct {
+		_   stage.Padding
+		ctx Ctx[K, Out]
+		_   stage.Padding
+	}).ctx
+	h := function.Hooks{Function: fn}
+	if f, ok := fn.(interface {
 		OnTimer(*Ctx[K, Out], time.Time) error
+	}); ok {
+		h.OnTimer = func(at time.Time) error { return f.OnTimer(ctx, at) }
 	}
-	snapshot interface{ Snapshot() error }
-	endInput interface{ EndInput(*Ctx[K, Out]) error }
-	close    interface{ Close() error }
+	if f, ok := fn.(interface{ EndInput(*Ctx[K, Out]) error }); ok {
+		h.EndInput = func() error { return f.EndInput(ctx) }
+	}
+	return ctx, function.Instance{Hooks: completeHooks(h, reflect.TypeOf(ctx)), Call: &ctx.call, Key: unsafe.Pointer(&ctx.key)}
 }
 
-// hooksOf finds the hooks of a function. A method with the name of a hook but another signature is
-// an error, because it would never be called.
-func hooksOf[K comparable, Out any](fn any) (hooks[K, Out], error) {
-	var h hooks[K, Out]
-	var errs []error
-	errs = append(errs,
-		hook(fn, "Initialize", &h.initialize),
-		hook(fn, "Open", &h.open),
-		hook(fn, "OnTimer", &h.onTimer),
-		hook(fn, "Snapshot", &h.snapshot),
-		hook(fn, "EndInput", &h.endInput),
-		hook(fn, "Close", &h.close),
+// completeHooks adds the hooks that take no context, and sets Err. ctx is the type of the context.
+func completeHooks(h function.Hooks, ctx reflect.Type) function.Hooks {
+	fn := h.Function
+	if f, ok := fn.(interface{ Initialize(*Runtime) error }); ok {
+		h.Initialize = func(c *stage.Context) error { return f.Initialize(&Runtime{c}) }
+	}
+	if f, ok := fn.(interface{ Open(*Runtime) error }); ok {
+		h.Open = func(c *stage.Context) error { return f.Open(&Runtime{c}) }
+	}
+	if f, ok := fn.(interface{ Snapshot() error }); ok {
+		h.Snapshot = f.Snapshot
+	}
+	if f, ok := fn.(interface{ Close() error }); ok {
+		h.Close = f.Close
+	}
+	runtime := reflect.TypeFor[*Runtime]()
+	h.Err = errors.Join(
+		checkHook(fn, "Initialize", h.Initialize != nil, runtime),
+		checkHook(fn, "Open", h.Open != nil, runtime),
+		checkHook(fn, "OnTimer", h.OnTimer != nil, ctx, reflect.TypeFor[time.Time]()),
+		checkHook(fn, "Snapshot", h.Snapshot != nil),
+		checkHook(fn, "EndInput", h.EndInput != nil, ctx),
+		checkHook(fn, "Close", h.Close != nil),
 	)
-	return h, errors.Join(errs...)
+	return h
 }
 
-func hook[I any](fn any, name string, to *I) error {
-	if i, ok := fn.(I); ok {
-		*to = i
-		return nil
-	}
+// checkHook returns an error if a hook was not found although a method has its name, because that method
+// would never be called.
+func checkHook(fn any, name string, found bool, parameters ...reflect.Type) error {
 	v := reflect.ValueOf(fn)
-	if !v.IsValid() {
+	if found || !v.IsValid() {
 		return nil
 	}
 	if !v.MethodByName(name).IsValid() {
@@ -51,7 +72,6 @@ func hook[I any](fn any, name string, to *I) error {
 		}
 		return nil
 	}
-	want, _ := reflect.TypeFor[I]().MethodByName(name)
 	return fmt.Errorf("method %s of %T has the name of a hook but the type %v; the hook must be %v",
-		name, fn, v.MethodByName(name).Type(), want.Type)
+		name, fn, v.MethodByName(name).Type(), reflect.FuncOf(parameters, []reflect.Type{reflect.TypeFor[error]()}, false))
 }

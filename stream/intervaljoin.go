@@ -1,15 +1,9 @@
 package stream
 
 import (
-	"fmt"
-	"reflect"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/change"
-	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/operator/timeline"
-	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/state"
+	joins "github.com/weirstream/weir/internal/operator/join"
 )
 
 // IntervalJoin joins each record a of the first stream with each record b of the second stream that
@@ -33,7 +27,7 @@ import (
 // RecordCodec and MigrateRecords.
 func IntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, lower, upper time.Duration,
 	join func(a A, b B) Out, opts ...Option) Stream[Out] {
-	return addIntervalJoin(c, id, intervalKind{name: "inner"}, lower, upper, innerJoinFunction(join), opts)
+	return Stream[Out](joins.Interval(begin(id, "interval-join", opts, c.first.input(), c.second.input()), lower, upper, joins.Inner(join)))
 }
 
 // LeftIntervalJoin is IntervalJoin, but also calls join once, with nil for b, for each record of
@@ -45,27 +39,27 @@ func IntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K,
 // watermark finds all its partners. Late records give no result. join may keep the pointer.
 func LeftIntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, lower, upper time.Duration,
 	join func(a A, b *B) Out, opts ...Option) Stream[Out] {
-	return addIntervalJoin(c, id, intervalKind{"left", [2]bool{true, false}}, lower, upper, leftJoinFunction(join), opts)
+	return Stream[Out](joins.Interval(begin(id, "interval-join", opts, c.first.input(), c.second.input()), lower, upper, joins.Left(join)))
 }
 
 // RightIntervalJoin is LeftIntervalJoin for the records of the second stream that find no partner.
 // Their results have the record's time + max(-lower, 0) + 1 ms.
 func RightIntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, lower, upper time.Duration,
 	join func(a *A, b B) Out, opts ...Option) Stream[Out] {
-	return addIntervalJoin(c, id, intervalKind{"right", [2]bool{false, true}}, lower, upper, rightJoinFunction(join), opts)
+	return Stream[Out](joins.Interval(begin(id, "interval-join", opts, c.first.input(), c.second.input()), lower, upper, joins.Right(join)))
 }
 
 // FullIntervalJoin is both LeftIntervalJoin and RightIntervalJoin. At most one of a and b is nil.
 func FullIntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, lower, upper time.Duration,
 	join func(a *A, b *B) Out, opts ...Option) Stream[Out] {
-	return addIntervalJoin(c, id, intervalKind{"full", [2]bool{true, true}}, lower, upper, fullJoinFunction(join), opts)
+	return Stream[Out](joins.Interval(begin(id, "interval-join", opts, c.first.input(), c.second.input()), lower, upper, joins.Full(join)))
 }
 
 // ExclusiveLower excludes the lower bound of an interval join, which raises it by a millisecond.
-func ExclusiveLower() Option { return specificOption{name: "ExclusiveLower", owners: "interval joins"} }
+func ExclusiveLower() Option { return option{Name: "ExclusiveLower", Owners: "interval joins"} }
 
 // ExclusiveUpper excludes the upper bound of an interval join, which lowers it by a millisecond.
-func ExclusiveUpper() Option { return specificOption{name: "ExclusiveUpper", owners: "interval joins"} }
+func ExclusiveUpper() Option { return option{Name: "ExclusiveUpper", Owners: "interval joins"} }
 
 // KeepFirstTime gives each result of an interval join the event time of its record of the first stream,
 // so that a following join or window measures from that record. An unmatched record of the second
@@ -74,110 +68,4 @@ func ExclusiveUpper() Option { return specificOption{name: "ExclusiveUpper", own
 // So that no result is late, the watermark that the join passes on is behind by max(upper, 0) + 1 ms,
 // and in a right or full join by at least -lower + 1 ms. If a restore adds the option, results whose
 // times are at or before the restored watermark can be late for the operators that follow.
-func KeepFirstTime() Option { return specificOption{name: "KeepFirstTime", owners: "interval joins"} }
-
-// intervalKind is one of the four kinds of interval join.
-type intervalKind struct {
-	name string
-	// outer is true for an input whose unmatched records are emitted.
-	outer [2]bool
-}
-
-// intervalSpec is the declaration of an interval join. All subtasks share it.
-type intervalSpec struct {
-	intervalKind
-	// lower and upper are inclusive, in milliseconds.
-	lower, upper  int64
-	keepFirstTime bool
-	// records holds the state options of each input, and lateTags its tag for late records or "".
-	records  [2][]state.Option
-	lateTags [2]string
-	registry *state.Registry
-}
-
-func addIntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, kind intervalKind,
-	lower, upper time.Duration, join joinFunction[A, B, Out], opts []Option) Stream[Out] {
-	j, n := c.first.stream.job, joinNode(id, "interval-join", keyedEdges(c.first), keyedEdges(c.second))
-	set := applyWithLateOutput(j, n, opts)
-	checkJoinFunction(j, n, join == nil)
-	a, b := reflect.TypeFor[A](), reflect.TypeFor[B]()
-	spec := newIntervalSpec(j, set, kind, lower, upper, a, b)
-	checkStorable[A](set, 0)
-	checkStorable[B](set, 1)
-	declareIntervalStates[A, B](spec, spec.registry, nil)
-	if err := spec.registry.Err(); err != nil {
-		j.failf(n.Site, "%w", err)
-	}
-	f := operator.NewKeyedFactory(operator.RegistryStates(spec.registry), func(sides operator.Sides) operator.KeyedOperator[K] {
-		op := &intervalJoinOp[K, A, B, Out]{spec: spec, join: join()}
-		op.Outputs = operator.NewOutputs[Out](sides)
-		return op
-	})
-	spec.lateTags = set.declareLateInputs(j, f, a, b)
-	f.SetEvolution(spec.evolution())
-	n.Body = f
-	return from[Out](j, j.add(n))
-}
-
-// newIntervalSpec checks the arguments of an interval join and describes them in its node.
-func newIntervalSpec(j *Job, set *settings, kind intervalKind, lower, upper time.Duration, first, second reflect.Type) *intervalSpec {
-	n := set.Node
-	s := &intervalSpec{
-		intervalKind: kind, lower: joinMillis(j, n, "the lower bound", lower), upper: joinMillis(j, n, "the upper bound", upper),
-		records: [2][]state.Option{set.recordOptions(first), set.recordOptions(second)}, registry: state.NewRegistry(n.ID),
-	}
-	if _, ok := set.take("ExclusiveLower"); ok {
-		s.lower++
-	}
-	if _, ok := set.take("ExclusiveUpper"); ok {
-		s.upper--
-	}
-	if lower > upper {
-		j.failf(n.Site, "operator %q: the lower bound %v is after the upper bound %v", n.ID, lower, upper)
-	} else if s.lower > s.upper {
-		j.failf(n.Site, "operator %q: with exclusive bounds, no millisecond is between %v and %v; widen the interval", n.ID, lower, upper)
-	}
-	requireJoinEventTime(j, n)
-	n.Options = map[string]string{"join": kind.name, "interval": s.interval()}
-	if _, s.keepFirstTime = set.take("KeepFirstTime"); s.keepFirstTime {
-		if n.WatermarkDelay = max(s.upper, 0) + 1; s.outer[1] {
-			n.WatermarkDelay = max(n.WatermarkDelay, 1-s.lower)
-		}
-		n.Options["watermark delay"] = (time.Duration(n.WatermarkDelay) * time.Millisecond).String()
-	}
-	return s
-}
-
-// resultTime returns the event time of a result. own is the time of the first or only record, and
-// other is the time of the partner, or the time at which an unmatched record expires.
-func (s *intervalSpec) resultTime(own, other int64) int64 {
-	if s.keepFirstTime {
-		return own
-	}
-	return max(own, other)
-}
-
-func (s *intervalSpec) interval() string {
-	return fmt.Sprintf("[%v, %v]", time.Duration(s.lower)*time.Millisecond, time.Duration(s.upper)*time.Millisecond)
-}
-
-// state describes the buffered records of an input.
-func (s *intervalSpec) state(input int) timeline.Config {
-	c := timeline.Config{Name: joinInputNames[input], Detail: fmt.Sprintf("(%s interval join %s)", s.name, s.interval())}
-	c.Changed = func(detail string) ([]change.Note, error) {
-		notes, err := s.changedFrom(detail)
-		if input > 0 { // One note describes both inputs.
-			notes = nil
-		}
-		return notes, err
-	}
-	if s.outer[input] {
-		c.Note, c.NoteName = timeline.Flag, "Matched"
-	}
-	return c
-}
-
-func declareIntervalStates[A, B any](s *intervalSpec, r *state.Registry, cur *entry.Cursor) (*timeline.Records[A], *timeline.Records[B]) {
-	state.EventTimers(r)
-	return timeline.Declare[A](r, cur, s.state(0), s.records[0]...), timeline.Declare[B](r, cur, s.state(1), s.records[1]...)
-}
+func KeepFirstTime() Option { return option{Name: "KeepFirstTime", Owners: "interval joins"} }

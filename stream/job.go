@@ -1,33 +1,19 @@
 package stream
 
 import (
-	"errors"
-	"fmt"
-	"path/filepath"
-	"reflect"
-	"runtime"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/operator/declare"
 )
 
 // Job collects a job's graph and the options that are set in code. It is not safe for concurrent
 // use.
 type Job struct {
-	extensible
-	name  string
-	nodes []*graph.Node
-	errs  []error
-	opts  JobOptions
-	// specific holds the settings of the operators that were given a specificOption.
-	specific []*settings
-	// failureTags holds the side outputs that FailuresTo has declared.
-	failureTags map[output]failureTag
-	// wireCodecs is graph.Graph.WireCodecs.
-	wireCodecs map[reflect.Type]any
+	handle
+	name string
+	opts JobOptions
 }
 
 // JobOptions holds the options that are set in code; a zero value means unset. These options take
@@ -111,63 +97,16 @@ func (j *Job) Options() JobOptions { return j.opts }
 
 // Build validates the job and returns its graph, which programs should treat as opaque. The error
 // joins all mistakes, each with its file and line.
-func (j *Job) Build() (*graph.Graph, error) {
-	g := &graph.Graph{Job: j.name, Nodes: j.nodes, WireCodecs: j.wireCodecs}
-	errs := append([]error(nil), j.errs...)
-	for _, s := range j.specific {
-		errs = append(errs, s.untaken()...)
-	}
-	if err := g.Validate(); err != nil {
-		errs = append(errs, err)
-	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
-	}
-	return g, nil
-}
+func (j *Job) Build() (*graph.Graph, error) { return j.declared().Build(j.name) }
 
-// failf records a build error with the call site in the user's program.
-func (j *Job) failf(site, format string, args ...any) {
-	j.refuseZero(site)
-	j.errs = append(j.errs, fmt.Errorf("%s: %w", site, fmt.Errorf(format, args...)))
-}
+// handle is an alias, so that the embedded field is unexported.
+type handle = declare.Handle[optionConverter]
 
-// refuseZero panics if j is nil. That is the job of a zero Stream, which has nowhere to record an
-// error for Build.
-func (j *Job) refuseZero(site string) {
+// declared returns the nodes of the job, or nil if j is nil.
+func (j *Job) declared() *declare.Job {
 	if j == nil {
-		panic(fmt.Sprintf("%s: a zero Stream or Keyed is used: streams come from stream.From and from transformations", site))
+		return nil
 	}
-}
-
-// add appends a node whose options have been applied.
-func (j *Job) add(n *graph.Node) *graph.Node {
-	j.refuseZero(n.Site)
-	if n.ID == "" && !n.Stateful { // State is matched by id, so the id of a stateful node is never generated.
-		n.ID = fmt.Sprintf("%s-%d", n.Kind, len(j.nodes)+1)
-	}
-	if n.Name == "" {
-		n.Name = n.ID
-	}
-	j.enableFailureOutputs(n)
-	j.nodes = append(j.nodes, n)
-	return n
-}
-
-// builders lists the packages that call stream on behalf of the user.
-var builders = []string{"weirstream/weir/stream.", "weirstream/weir/streamtest.", "weirstream/weir/table.", "weirstream/weir/connector/postgres."}
-
-// site returns the file and line of the first caller outside the builders.
-func site() string {
-	pc := make([]uintptr, 16)
-	frames := runtime.CallersFrames(pc[:runtime.Callers(2, pc)])
-	for {
-		f, more := frames.Next()
-		if !slices.ContainsFunc(builders, func(p string) bool { return strings.Contains(f.Function, p) }) || strings.HasSuffix(f.File, "_test.go") {
-			return fmt.Sprintf("%s:%d", filepath.Base(f.File), f.Line)
-		}
-		if !more {
-			return "unknown"
-		}
-	}
+	declared, _ := declare.Open(j)
+	return declared
 }

@@ -1,16 +1,10 @@
 package stream
 
 import (
-	"fmt"
-	"reflect"
-	"strconv"
-
-	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/internal/operator"
-	"github.com/weirstream/weir/internal/operator/cep"
-	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/match"
 	"github.com/weirstream/weir/pattern"
-	"github.com/weirstream/weir/state"
 )
 
 // Match detects a pattern in the records of each key, and emits the result of emit for each match.
@@ -32,25 +26,7 @@ import (
 // conditions apply to the records that have not been matched yet, and Within to the stored partial matches.
 func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern[T],
 	emit func(key K, m pattern.Match[T]) Out, opts ...Option) Stream[Out] {
-	j, n := s.stream.job, &graph.Node{
-		ID: id, Kind: "match", Role: graph.Operator, Stateful: true, Keyed: true, Inputs: keyedEdges(s),
-		EventTime: graph.UsesEventTime, Failures: graph.Failures{CheckTime: requireTime(errMatchNeedsTime)},
-	}
-	set := applyWithLateOutput(j, n, opts)
-	spec := newMatchSpec(j, set, cep.Builder(p), reflect.TypeFor[T]())
-	if emit == nil {
-		j.failf(n.Site, "operator %q: emit is nil", n.ID)
-	}
-	checkStorable[T](set, 0)
-	// Every record meets the first condition, but only after the partial matches may have captured it.
-	addCheck(n, 0, func(v *T) error { spec.program.Steps[0].Is.(func(T) bool)(*v); return nil })
-	new(matchHost[T]).declare(spec.registry, new(entry.Cursor), spec)
-	f := operator.NewKeyedFactory(operator.RegistryStates(spec.registry), func(sides operator.Sides) operator.KeyedOperator[K] {
-		return &matchOp[K, T, Out]{Outputs: operator.NewOutputs[Out](sides), spec: spec, emit: emit}
-	})
-	f.Reads = nil // Partial matches mean nothing outside the operator.
-	spec.finish(j, set, f, reflect.TypeFor[T](), reflect.TypeFor[pattern.Match[T]]())
-	return from[Out](j, j.add(n))
+	return Stream[Out](match.Add(begin(id, "match", opts, s.input()), p, emit))
 }
 
 // TimedOutTo is an option of Match. It sends each partial match that reaches the limit of
@@ -72,99 +48,12 @@ func TimedOutTo[T any](tag Tag[pattern.Match[T]]) Option {
 func ShedTo[T any](tag Tag[pattern.Match[T]]) Option { return matchSideOption("ShedTo", tag) }
 
 func matchSideOption[T any](name string, tag Tag[pattern.Match[T]]) Option {
-	return specificOption{name: name, owners: "Match", value: matchSide{
-		tag.name, reflect.TypeFor[pattern.Match[T]](), operator.NewSide[pattern.Match[T]],
-	}}
-}
-
-// matchSide is the value of TimedOutTo and ShedTo.
-type matchSide struct {
-	tag     string
-	records reflect.Type
-	side    func() operator.Side
+	return option{Name: name, Owners: "Match", Value: declare.Side{Tag: tag.name, Records: erased.Of[pattern.Match[T]]()}}
 }
 
 // MaxPartialMatches is an option of Match. It sets how many partial matches one key may have,
 // including the complete matches that wait because of a skip strategy. Beyond n the job fails, unless
 // ShedTo is given. The default is 1,000,000, and n must be positive.
 func MaxPartialMatches(n int) Option {
-	return specificOption{name: "MaxPartialMatches", owners: "Match", value: n}
-}
-
-const defaultMaxPartialMatches = 1_000_000
-
-// matchSpec is the declaration of a Match. All subtasks share it.
-type matchSpec struct {
-	// program is nil if the pattern is invalid. pattern is its description.
-	program *cep.Program
-	pattern string
-	limit   int
-	lateTag string
-	// timeouts and shed are zero without the options TimedOutTo and ShedTo.
-	timeouts, shed matchSide
-	// records holds the options of the state of records.
-	records  []state.Option
-	registry *state.Registry
-}
-
-// newMatchSpec checks the pattern and takes the options. Mistakes are recorded in the job.
-func newMatchSpec(j *Job, set *settings, p cep.Builder, records reflect.Type) *matchSpec {
-	n := set.Node
-	program, errs := cep.Compile(p)
-	for _, err := range errs {
-		j.failf(n.Site, "operator %q: invalid pattern: %w", n.ID, err)
-	}
-	s := &matchSpec{
-		program: program, pattern: p.String(), limit: defaultMaxPartialMatches, lateTag: set.lateTag,
-		records: set.recordOptions(records), registry: state.NewRegistry(n.ID),
-	}
-	if v, ok := set.take("MaxPartialMatches"); ok {
-		if s.limit = v.(int); s.limit <= 0 {
-			j.failf(n.Site, "operator %q: MaxPartialMatches(%d): the limit must be positive", n.ID, s.limit)
-		}
-	}
-	if v, ok := set.take("TimedOutTo"); ok {
-		s.timeouts = v.(matchSide)
-	}
-	if v, ok := set.take("ShedTo"); ok {
-		s.shed = v.(matchSide)
-	}
-	n.Options = map[string]string{"pattern": s.pattern, "max partial matches": strconv.Itoa(s.limit)}
-	return s
-}
-
-// finish checks the declared states, declares the side outputs and completes the node.
-func (s *matchSpec) finish(j *Job, set *settings, f *operator.Factory, records, matches reflect.Type) {
-	n := set.Node
-	if err := s.registry.Err(); err != nil {
-		j.failf(n.Site, "%w", err)
-	}
-	f.SetEvolution(s.evolution())
-	n.Body, f.AcceptSide = f, s.acceptSide
-	set.declareLate(j, f, records)
-	s.timeouts.declare(j, n, f, "TimedOutTo", matches)
-	s.shed.declare(j, n, f, "ShedTo", matches)
-	if s.timeouts.records == matches && s.program != nil && s.program.Within == 0 {
-		j.failf(n.Site, "operator %q: TimedOutTo is given, but no partial match times out; add Within to the pattern", n.ID)
-	}
-}
-
-// declare declares the side output, if the option is given.
-func (t matchSide) declare(j *Job, n *graph.Node, f *operator.Factory, option string, matches reflect.Type) {
-	if t.side == nil {
-		return
-	}
-	if t.records != matches {
-		j.failf(n.Site, "operator %q: the tag of %s has the type %v, but the matches have the type %v", n.ID, option, t.records, matches)
-	} else if err := f.DeclareSide(t.tag, t.side); err != nil {
-		j.failf(n.Site, "operator %q: %s: %w", n.ID, option, err)
-	}
-}
-
-// acceptSide refuses tags to which nothing would ever be emitted.
-func (s *matchSpec) acceptSide(tag string) error {
-	if tag != s.lateTag && tag != s.timeouts.tag && tag != s.shed.tag {
-		return fmt.Errorf("nothing is emitted to tag %q: pass the tag to LateTo, TimedOutTo or ShedTo", tag)
-	}
-	return nil
+	return option{Name: "MaxPartialMatches", Owners: "Match", Value: n}
 }

@@ -21,7 +21,7 @@ func TestWindowOptionsOfAnOperatorWithoutWindows(t *testing.T) {
 	m := stream.Map(s, func(v int) int { return v }, stream.AllowedLateness(time.Second))
 	stream.To(m, "out", connector.Discard[int](), stream.LateTo(stream.NewTag[int]("late")))
 	_, err := j.Build()
-	if err == nil || strings.Count(err.Error(), "options of windows and of some other stateful operators; none applies") != 2 {
+	if err == nil || strings.Count(err.Error(), " is an option of windows") != 2 {
 		t.Errorf("%v; want a refusal of both", err)
 	}
 }

@@ -1,8 +1,11 @@
 package stream
 
 import (
+	"unsafe"
+
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/declare"
 )
 
 // PartitionBy sends each record of s to the subtask of the consumer whose index partition returns.
@@ -12,17 +15,19 @@ import (
 // The stream has no keys, so keyed state needs KeyBy instead. A later KeyBy, Rebalance, Broadcast or
 // ToOne replaces this partitioning.
 func PartitionBy[T any](s Stream[T], partition func(v T, subtasks int) int) Stream[T] {
-	at := site()
+	in := s.input()
+	edge := stage.CustomEdge{
+		SpreadEdge: stage.SpreadEdge{Records: in.Records}, Site: declare.Site(),
+		Partition: func(v unsafe.Pointer, subtasks int) int { return partition(*(*T)(v), subtasks) },
+	}
 	if partition == nil {
-		s.job.failf(at, "PartitionBy: the function is nil")
+		in.Job().Failf(edge.Site, "PartitionBy: the function is nil")
 	}
-	out := with(s, graph.Custom)
-	for i := range out.inputs {
-		out.inputs[i].custom = stage.CustomEdge[T]{Partition: partition, Site: at}
-	}
-	return out
+	return Stream[T](in.Partition(graph.Custom, edge))
 }
 
 // ToOne sends all records of s to subtask 0 of the consumer. It does not change the consumer's
 // parallelism: the other subtasks run and receive watermarks, but no records.
-func ToOne[T any](s Stream[T]) Stream[T] { return with(s, graph.Global) }
+func ToOne[T any](s Stream[T]) Stream[T] {
+	return Stream[T](declare.Stream(s).Partition(graph.Global, nil))
+}

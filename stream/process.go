@@ -1,9 +1,13 @@
 package stream
 
 import (
-	"github.com/weirstream/weir/internal/engine/graph"
+	"unsafe"
+
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/function"
 	"github.com/weirstream/weir/state"
 )
 
@@ -39,27 +43,13 @@ type NoKey struct{}
 // had run in only some and the parallelism has changed, it runs in all subtasks, so a
 // function should remove from its state what EndInput has emitted.
 func Process[K comparable, In, Out any, P Processor[K, In, Out]](s Keyed[K, In], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
-	j, n := s.stream.job, &graph.Node{ID: id, Kind: "process", Keyed: true, Inputs: keyedEdges(s)}
-	spec := declareFunction[K, Out](j, n, newP, opts)
-	n.Body = operator.NewKeyedFactory(spec.states(), func(sides operator.Sides) operator.KeyedOperator[K] {
-		op := &keyedProcess[K, In, Out, P]{}
-		op.function = newFunction[K, Out](spec, sides)
-		return op
-	})
-	return from[Out](j, j.add(n))
+	return addProcess[K, In, Out](begin(id, "process", opts, s.input()), newP)
 }
 
 // ProcessUnkeyed applies a function to a stream without keys. The function may declare
 // operator state, but no keyed state and no timers. Its hooks are those of Process.
 func ProcessUnkeyed[In, Out any, P Processor[NoKey, In, Out]](s Stream[In], id string, newP func(*state.Registry) P, opts ...Option) Stream[Out] {
-	n := &graph.Node{ID: id, Kind: "process", Inputs: edges(s)}
-	spec := declareFunction[NoKey, Out](s.job, n, newP, opts)
-	n.Body = operator.NewUnkeyedFactory(spec.states(), func(sides operator.Sides) stage.Operator {
-		op := &unkeyedProcess[In, Out, P]{}
-		op.function = newFunction[NoKey, Out](spec, sides)
-		return op
-	})
-	return from[Out](s.job, s.job.add(n))
+	return addProcess[NoKey, In, Out](begin(id, "process", opts, s.input()), newP)
 }
 
 // TimerLimit is an option of a function with timers. It bounds the timers that
@@ -72,52 +62,39 @@ func ProcessUnkeyed[In, Out any, P Processor[NoKey, In, Out]](s Stream[In], id s
 // Beyond n such timers in one round of firing the job fails. The default is one
 // million plus 100 for each key. n must be positive.
 func TimerLimit(n int64) Option {
-	return option(func(s *settings) { s.timerLimit = &n })
+	return option{Name: "TimerLimit", Owners: "a function on a keyed stream", Value: n}
 }
 
-// keyedProcess is the operator of Process.
-type keyedProcess[K comparable, In, Out any, P Processor[K, In, Out]] struct {
-	keyedFunction[K, Out, P]
+// addProcess implements Process and ProcessUnkeyed.
+//
+//go:noinline
+func addProcess[K comparable, In, Out any, P Processor[K, In, Out]](c *declare.Call, newP func(*state.Registry) P) Stream[Out] {
+	return Stream[Out](function.Process(c, erased.Of[Out](), newP != nil, func(r *state.Registry) function.Instance {
+		fn := newP(r)
+		ctx, f := bind[K, Out](fn)
+		f.In[0] = method(ctx, fn, P.Process)
+		return f
+	}))
 }
 
-func (o *keyedProcess[K, In, Out, P]) Input() any { return o }
-
-// ReceiveKeyed implements stage.KeyedReceiver.
-func (o *keyedProcess[K, In, Out, P]) ReceiveKeyed(b *stage.KeyedRows[K, In]) error {
-	if o.Context.Diverts() {
-		return coInput[K, In, Out, P]{&o.keyedFunction, P.Process}.ReceiveKeyed(b)
+// method returns the record loops of one method of fn.
+//
+//go:noinline
+func method[K comparable, In, Out, P any](ctx *Ctx[K, Out], fn P, process func(P, *Ctx[K, Out], In) error) function.Method {
+	return function.Method{
+		Record: func(v unsafe.Pointer) error { return process(fn, ctx, *(*In)(v)) },
+		Batch: func(k *operator.Keyed, rows *stage.Rows) error {
+			vals := stage.Vals[In](rows)
+			keys, times := stage.Keys[K](rows)[:len(vals)], rows.Times[:len(vals)]
+			for i := range vals {
+				k.Tick(i)
+				k.Seek(i)
+				ctx.key, ctx.call.Time = keys[i], times[i]
+				if err := process(fn, ctx, vals[i]); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
 	}
-	if err := o.BeginBatch(b.Keys, b.Hashes, b.Times); err != nil {
-		return err
-	}
-	vals := b.Vals
-	operator.ShowRecords(&o.Keyed, vals)
-	keys, times := b.Keys[:len(vals)], b.Times[:len(vals)]
-	o.Context.Current.InTry = true
-	for i := range vals {
-		o.Tick(i)
-		o.Seek(i)
-		o.ctx.key, o.ctx.time = keys[i], times[i]
-		if err := o.fn.Process(&o.ctx, vals[i]); err != nil {
-			return o.FailKey(err)
-		}
-	}
-	o.Context.Current.InTry = false
-	o.EndBatch()
-	return o.ctx.out.Main.Err()
-}
-
-// unkeyedProcess is the operator of ProcessUnkeyed.
-type unkeyedProcess[In, Out any, P Processor[NoKey, In, Out]] struct {
-	unkeyedFunction[Out, P]
-}
-
-func (o *unkeyedProcess[In, Out, P]) Input() any { return o }
-
-// Receive implements stage.Receiver.
-func (o *unkeyedProcess[In, Out, P]) Receive(b *stage.Rows[In]) error {
-	return operator.EachRecord(&o.Base, b, o.ctx.out.Main, func(i int) error {
-		o.ctx.time = b.Times[i]
-		return o.fn.Process(&o.ctx, b.Vals[i])
-	})
 }

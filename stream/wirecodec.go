@@ -1,12 +1,12 @@
 package stream
 
 import (
-	"fmt"
 	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/wire"
+	"github.com/weirstream/weir/internal/operator/declare"
 )
 
 // WireCodec sets how values of type T travel between the processes of a job, as on Flink. It applies
@@ -21,27 +21,15 @@ import (
 // A nil codec and a second codec for one type are build errors.
 func WireCodec[T any](j *Job, c codec.Codec[T]) {
 	if c == nil {
-		j.failf(site(), "WireCodec: the codec is nil")
+		j.declared().Failf(declare.Site(), "WireCodec: the codec is nil")
 		return
 	}
-	j.addWireCodec(reflect.TypeFor[T](), c.Format(), wire.Custom{
-		Site:   site(),
+	j.declared().AddWireCodec(reflect.TypeFor[T](), c.Format(), wire.Custom{
+		Site:   declare.Site(),
 		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return c.Append(dst, *(*T)(p)) },
 		Decode: func(src []byte, p unsafe.Pointer) (err error) {
 			*(*T)(p), err = c.Decode(src)
 			return err
 		},
 	})
-}
-
-func (j *Job) addWireCodec(t reflect.Type, f codec.Format, c wire.Custom) {
-	if first, ok := j.wireCodecs[t].(wire.Custom); ok {
-		j.failf(c.Site, "WireCodec: type %v already has a codec from %s; remove one of the calls", t, first.Site)
-		return
-	}
-	if j.wireCodecs == nil {
-		j.wireCodecs = map[reflect.Type]any{}
-	}
-	c.Format = fmt.Sprintf("%q version %d", f.ID, f.Version)
-	j.wireCodecs[t] = c
 }

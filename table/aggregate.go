@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/foldtree"
 	"github.com/weirstream/weir/state"
 )
@@ -28,7 +30,7 @@ const (
 // accumulators. The tree is updated only then. Until then the changed keys are listed as stale, and a
 // tree with so many stale keys that building it again is as cheap is dropped.
 type aggregateOp[K, G comparable, V, Acc, R any] struct {
-	keyed[G, row[G, R]]
+	k       *keyed
 	agg     agg.Aggregator[V, Acc, R]
 	retract func(*Acc, V) bool
 	kind    string
@@ -66,40 +68,35 @@ type openGroup[Acc any] struct {
 	exact bool
 }
 
-func (o *aggregateOp[K, G, V, Acc, R]) DeclareStates(r *state.Registry) {
-	o.rows = state.MapIn[K, V](r, "rows", o.stored...)
-	r.Fields()[0].SetDetail(o.kind, func(stored string) ([]change.Note, error) {
+func (o *aggregateOp[K, G, V, Acc, R]) bind(k *keyed) {
+	o.k = k
+	o.rows = state.MapIn[K, V](k.Registry, "rows", o.stored...)
+	k.Registry.Fields()[0].SetDetail(o.kind, func(stored string) ([]change.Note, error) {
 		return []change.Note{change.Info.Notef("the aggregate changes from %s to %s, so all groups are computed again", stored, o.kind)}, nil
 	})
-	o.head, o.total = state.ValueIn[groupHead](r, "head"), state.ValueIn[[]byte](r, "total")
-	o.partials, o.stale = state.MapIn[int64, []byte](r, "partials"), state.ListIn[K](r, "stale", keyOptions[K]()...)
+	o.head, o.total = state.ValueIn[groupHead](k.Registry, "head"), state.ValueIn[[]byte](k.Registry, "total")
+	o.partials, o.stale = state.MapIn[int64, []byte](k.Registry, "partials"), state.ListIn[K](k.Registry, "stale", keyOptions[K]()...)
+	apply := loop(k, o.apply)
+	k.In[0].Receive = func(rows *stage.Rows) error {
+		if err := apply(rows); err != nil || len(o.open) < maxOpenGroups {
+			return err
+		}
+		return k.Flush()
+	}
+	k.open, k.flush, k.repeatRow = o.start, o.flush, o.repeatRow
 }
 
-func (o *aggregateOp[K, G, V, Acc, R]) Open(c *stage.Context) (err error) {
-	if err := o.keyed.Open(c); err != nil {
-		return err
-	}
+func (o *aggregateOp[K, G, V, Acc, R]) start() (err error) {
 	if r, ok := o.agg.(interface{ Retraction() func(*Acc, V) bool }); ok {
 		o.retract = r.Retraction()
 	}
 	o.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[R]())
-	if _, otherKind := o.ChangedDetail("rows"); otherKind {
-		o.repeat = true
+	if _, otherKind := o.k.ChangedDetail("rows"); otherKind {
+		o.k.repeat = true
 	}
-	o.folder, err = newFolder(o.agg, o.rows, o.registry.Fields()[0])
+	o.folder, err = newFolder(o.agg, o.rows, o.k.Registry.Fields()[0])
 	o.tree = foldtree.Updater{Rows: o.folder, Nodes: &o.partials}
 	return err
-}
-
-func (o *aggregateOp[K, G, V, Acc, R]) Input() any {
-	in := inputOf(&o.keyed, o.apply)
-	in.done = func() error {
-		if len(o.open) >= maxOpenGroups {
-			return o.Flush()
-		}
-		return nil
-	}
-	return in
 }
 
 func (o *aggregateOp[K, G, V, Acc, R]) apply(group G, hash uint32, in *member[K, G, V]) error {
@@ -156,9 +153,9 @@ func (o *aggregateOp[K, G, V, Acc, R]) load(g *openGroup[Acc]) (err error) {
 	switch g.head, err = o.head.Get(); {
 	case err != nil:
 		return err
-	case g.head.Run != o.run:
+	case g.head.Run != o.k.run:
 		rows, err := o.rows.Len()
-		g.head.Run, g.head.Rows, g.exact = o.run, int64(rows), g.exact && rows == 0
+		g.head.Run, g.head.Rows, g.exact = o.k.run, int64(rows), g.exact && rows == 0
 		o.folder.init(&g.total)
 		return cmp.Or(err, o.total.Clear(), o.dropTree(&g.head))
 	case g.exact:
@@ -173,21 +170,22 @@ func (o *aggregateOp[K, G, V, Acc, R]) dropTree(h *groupHead) error {
 	return cmp.Or(o.partials.Clear(), o.stale.Clear())
 }
 
-// Flush emits the result of each group that has changed. The stage calls it before every barrier.
-func (o *aggregateOp[K, G, V, Acc, R]) Flush() error {
+// flush emits the result of each group that has changed. The stage calls it before every barrier.
+func (o *aggregateOp[K, G, V, Acc, R]) flush() error {
 	next := 0
-	err := o.VisitKeys(o.keys, o.hashes, func(group G) error {
+	err := o.k.VisitKeys(erased.SliceOf(o.keys), o.hashes, func(group unsafe.Pointer) error {
 		next++
-		return o.finish(group, &o.open[next-1])
+		return o.finish(*(*G)(group), &o.open[next-1])
 	})
 	o.open, o.keys, o.hashes = o.open[:0], o.keys[:0], o.hashes[:0]
 	if err != nil {
-		return o.Fail(err)
+		return o.k.Fail(err)
 	}
-	return o.flushRows(o)
+	return nil
 }
 
-func (o *aggregateOp[K, G, V, Acc, R]) RepeatRow(group G) error {
+func (o *aggregateOp[K, G, V, Acc, R]) repeatRow(p unsafe.Pointer) error {
+	group := *(*G)(p)
 	g := new(openGroup[Acc])
 	if err := o.load(g); err != nil {
 		return err
@@ -198,7 +196,7 @@ func (o *aggregateOp[K, G, V, Acc, R]) RepeatRow(group G) error {
 // finish emits the result of the current group and stores g.
 func (o *aggregateOp[K, G, V, Acc, R]) finish(group G, g *openGroup[Acc]) error {
 	if g.head.Rows == 0 {
-		o.emit(row[G, R]{Key: group, Deleted: true})
+		emit(o.k, row[G, R]{Key: group, Deleted: true})
 		return cmp.Or(o.head.Clear(), o.total.Clear(), o.dropTree(&g.head))
 	}
 	if !g.exact {
@@ -211,7 +209,7 @@ func (o *aggregateOp[K, G, V, Acc, R]) finish(group G, g *openGroup[Acc]) error 
 		total = alias.Copy(total)
 	}
 	result, ok := o.agg.Result(total)
-	o.emit(row[G, R]{group, result, !ok})
+	emit(o.k, row[G, R]{group, result, !ok})
 	if o.retract == nil {
 		g.total = *new(Acc) // The accumulator may be large.
 		return o.head.Set(g.head)

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -17,27 +18,27 @@ type Change[K comparable, V any] struct {
 // The stream includes the initial load and intermediate values, which can differ between runs. To
 // publishes neither.
 func Changes[K comparable, V any](t Table[K, V], id string, opts ...stream.Option) stream.Stream[Change[K, V]] {
-	d := declare(t.job, id, "table-changes", opts, t.byKey())
-	stored := rowOptions[V](d)
-	addKeyed(d, d.node, func() keyedOperator[K] { return &changesOp[K, V]{stored: stored} })
-	return streamOf[Change[K, V]](t.job, d.node)
+	c := begin(id, "table-changes", opts, t.byKey())
+	stored := rowOptions[V](c)
+	return stream.Stream[Change[K, V]](addKeyed(c, erased.Of[Change[K, V]](), func() logic { return &changesOp[K, V]{stored: stored} }))
 }
 
 type changesOp[K comparable, V any] struct {
-	keyed[K, Change[K, V]]
+	k      *keyed
 	stored []state.Option
 	rows   storedRows[V]
 }
 
-func (o *changesOp[K, V]) DeclareStates(r *state.Registry) {
-	o.rows = newStoredRows[V](r, "rows", o.stored)
+func (o *changesOp[K, V]) bind(k *keyed) {
+	o.k = k
+	o.rows = newStoredRows[V](k.Registry, "rows", o.stored)
+	k.In[0].Receive = loop(k, o.apply)
 }
-func (o *changesOp[K, V]) Input() any { return inputOf(&o.keyed, o.apply) }
 
 func (o *changesOp[K, V]) apply(key K, _ uint32, in *row[K, V]) error {
 	old, changed, err := o.rows.replace(in.value())
 	if changed {
-		o.emit(Change[K, V]{key, copyOf(old), copyOf(in.value())})
+		emit(o.k, Change[K, V]{key, copyOf(old), copyOf(in.value())})
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package table
 import (
 	"cmp"
 	"fmt"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/state"
@@ -39,17 +40,14 @@ func (e *Edit[K, V]) appliesToAll() bool { return e.Kind == Truncate || e.Kind =
 // their order. Edits of different subtasks have an order only if a checkpoint is between them.
 // Truncate and Prune visit every row, and a checkpoint waits for them.
 func FromEdits[K comparable, V any](s stream.Stream[Edit[K, V]], id string, opts ...stream.Option) Table[K, V] {
-	key := func(e Edit[K, V]) K { return e.Key }
-	job, edges := builder().KeyedInput(stream.KeyBy(s, key))
-	for i := range edges {
-		edges[i].Body = stage.BroadcastHashEdge[K, Edit[K, V]]{HashEdge: stage.HashEdge[K, Edit[K, V]]{Key: key}, ToAll: (*Edit[K, V]).appliesToAll}
+	c := begin(id, "table", opts, inputOf(stream.KeyBy(s, func(e Edit[K, V]) K { return e.Key })))
+	for i := range c.Inputs {
+		c.Inputs[i].Body = stage.BroadcastHashEdge{HashEdge: c.In[0].Edge, ToAll: func(e unsafe.Pointer) bool { return (*Edit[K, V])(e).appliesToAll() }}
 	}
-	d := declare(job.(*stream.Job), id, "table", opts, edges...)
-	stored := rowOptions[V](d)
-	addKeyed(d, d.node, func() keyedOperator[K] {
+	stored := rowOptions[V](c)
+	return addTable[K, V](c, func() logic {
 		return &editOp[K, V]{latestOp: latestOp[K, V, V]{value: func(v *V) *V { return v }, stored: stored}}
 	})
-	return Table[K, V]{d.job, d.node}
 }
 
 // editOp stores the rows of FromEdits.
@@ -61,33 +59,33 @@ type editOp[K comparable, V any] struct {
 	generations int
 }
 
-func (o *editOp[K, V]) DeclareStates(r *state.Registry) {
-	o.latestOp.DeclareStates(r)
-	o.generation = state.ValueIn[uint32](r, "generation")
+func (o *editOp[K, V]) bind(k *keyed) {
+	o.latestOp.bind(k)
+	o.generation = state.ValueIn[uint32](k.Registry, "generation")
+	edit := loop(k, o.edit)
+	k.In[0].Receive = func(rows *stage.Rows) error {
+		if edits := stage.Vals[Edit[K, V]](rows); len(edits) == 1 && edits[0].appliesToAll() {
+			return o.editAll(&edits[0])
+		}
+		return edit(rows)
+	}
 }
 
-func (o *editOp[K, V]) Input() any { return o }
-
-// ReceiveKeyed implements stage.KeyedReceiver.
-func (o *editOp[K, V]) ReceiveKeyed(b *stage.KeyedRows[K, Edit[K, V]]) error {
-	if len(b.Vals) != 1 || !b.Vals[0].appliesToAll() {
-		return inputOf(&o.keyed, o.edit).ReceiveKeyed(b)
-	}
-	e := &b.Vals[0]
-	if e.Kind == Prune && o.Context.Restore == nil && o.generations == 1 && e.Generation == o.newest {
+func (o *editOp[K, V]) editAll(e *Edit[K, V]) error {
+	if e.Kind == Prune && o.k.Context.Restore == nil && o.generations == 1 && e.Generation == o.newest {
 		return nil // The first load has nothing to prune.
 	}
-	err := o.EachKey(func(key K) error {
+	err := o.k.EachKey(func(key unsafe.Pointer) error {
 		if generation, err := o.generation.Get(); err != nil || e.Kind == Prune && generation == e.Generation {
 			return err
 		}
-		o.emit(row[K, V]{Key: key, Deleted: true})
+		emit(o.k, row[K, V]{Key: *(*K)(key), Deleted: true})
 		return cmp.Or(o.generation.Clear(), o.rows.set(nil))
 	})
 	if err != nil {
-		return o.Fail(err)
+		return o.k.Fail(err)
 	}
-	return o.Main.Err()
+	return o.k.Main.Err()
 }
 
 func (o *editOp[K, V]) edit(key K, hash uint32, e *Edit[K, V]) (err error) {

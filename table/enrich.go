@@ -3,6 +3,7 @@ package table
 import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -14,46 +15,36 @@ import (
 // both. Afterwards a record sees the changes that have arrived before it; for the row at the record's
 // event time, use stream.TemporalJoin. Enrich stores the rows of t, and also accepts stream.FailuresTo.
 func Enrich[K comparable, A, B, R any](s stream.Keyed[K, A], t Table[K, B], id string, f func(A, *B) R, opts ...stream.Option) stream.Stream[R] {
-	_, edges := builder().KeyedInput(s)
-	d := declare(t.job, id, enrichKind, opts, append(edges, second(t.byKey()))...)
-	d.require(f != nil)
-	if len(edges) == 0 {
-		d.Failf("operator %q: its stream is the zero Keyed; create it with stream.KeyBy", id)
-	}
-	d.node.Load, d.node.Lookup = graph.LoadSecondFirst, true
-	stored := rowOptions[B](d)
-	addKeyed(d, d.node, func() keyedOperator[K] { return &enrichOp[K, A, B, R]{f: f, stored: stored} })
-	return streamOf[R](t.job, d.node)
+	c := begin(id, enrichKind, opts, inputOf(s), t.byKey())
+	require(c, f != nil)
+	c.Load, c.Lookup = graph.LoadSecondFirst, true
+	stored := rowOptions[B](c)
+	return stream.Stream[R](addKeyed(c, erased.Of[R](), func() logic { return &enrichOp[K, A, B, R]{f: f, stored: stored} }))
 }
 
 const enrichKind = "table-enrich"
 
 type enrichOp[K comparable, A, B, R any] struct {
-	keyed[K, R]
+	k      *keyed
 	f      func(A, *B) R
 	stored []state.Option
 	rows   storedRows[B]
 }
 
-func (o *enrichOp[K, A, B, R]) DeclareStates(r *state.Registry) {
-	o.rows = newStoredRows[B](r, "rows", o.stored)
-}
-func (o *enrichOp[K, A, B, R]) Input() any { return o }
-
-func (o *enrichOp[K, A, B, R]) SecondInput() any {
-	return inputOf(&o.keyed, func(_ K, _ uint32, in *row[K, B]) error { return o.rows.set(in.value()) })
+func (o *enrichOp[K, A, B, R]) bind(k *keyed) {
+	o.k = k
+	o.rows = newStoredRows[B](k.Registry, "rows", o.stored)
+	k.In[0].Receive = k.Loop(o.enrich)
+	k.In[1].Receive = loop(k, func(_ K, _ uint32, in *row[K, B]) error { return o.rows.set(in.value()) })
 }
 
-// ReceiveKeyed implements stage.KeyedReceiver for the stream.
-func (o *enrichOp[K, A, B, R]) ReceiveKeyed(batch *stage.KeyedRows[K, A]) error {
-	return inputOf(&o.keyed, func(_ K, _ uint32, a *A) error {
-		b, err := o.rows.get()
-		if err != nil {
-			return err
-		}
-		return o.Context.Try(func() error {
-			o.Main.Emit(o.f(*a, copyOf(b)), batch.Times[o.Context.Current.Index])
-			return nil
-		})
-	}).ReceiveKeyed(batch)
+func (o *enrichOp[K, A, B, R]) enrich(rows *stage.Rows, i int) error {
+	b, err := o.rows.get()
+	if err != nil {
+		return err
+	}
+	return o.k.Context.Try(func() error {
+		(*stage.Out[R])(o.k.Main).Emit(o.f(*(*A)(rows.Val(i)), copyOf(b)), rows.Times[i])
+		return nil
+	})
 }

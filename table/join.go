@@ -1,8 +1,11 @@
 package table
 
 import (
+	"unsafe"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -27,11 +30,11 @@ type joiner[A, B, R any] struct {
 	storedA, storedB []state.Option
 }
 
-func (j *joiner[A, B, R]) takeOptions(d declaration) {
-	d.require(j.inner != nil || j.left != nil)
-	j.storedA, j.storedB = rowOptions[A](d), rowOptions[B](d)
-	if d.node.Options = map[string]string{"join": "inner"}; j.left != nil {
-		d.node.Options["join"] = "left"
+func (j *joiner[A, B, R]) takeOptions(c *declare.Call) {
+	require(c, j.inner != nil || j.left != nil)
+	j.storedA, j.storedB = rowOptions[A](c), rowOptions[B](c)
+	if c.Describe("join", "inner"); j.left != nil {
+		c.Describe("join", "left")
 	}
 }
 
@@ -53,26 +56,24 @@ func (j *joiner[A, B, R]) join(c *stage.Context, a *A, b *B) (result R, deleted 
 }
 
 func addJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string, j joiner[A, B, R], opts []stream.Option) Table[K, R] {
-	d := declare(a.job, id, "table-join", opts, a.byKey(), second(b.byKey()))
-	j.takeOptions(d)
-	addKeyed(d, d.node, func() keyedOperator[K] { return &joinOp[K, A, B, R]{joiner: j} })
-	return Table[K, R]{a.job, d.node}
+	c := begin(id, "table-join", opts, a.byKey(), b.byKey())
+	j.takeOptions(c)
+	return addTable[K, R](c, func() logic { return &joinOp[K, A, B, R]{joiner: j} })
 }
 
 // joinOp joins by primary key.
 type joinOp[K comparable, A, B, R any] struct {
-	keyed[K, row[K, R]]
+	k      *keyed
 	joiner joiner[A, B, R]
 	left   storedRows[A]
 	right  storedRows[B]
 }
 
-func (o *joinOp[K, A, B, R]) DeclareStates(r *state.Registry) {
-	o.left, o.right = newStoredRows[A](r, "left", o.joiner.storedA), newStoredRows[B](r, "right", o.joiner.storedB)
+func (o *joinOp[K, A, B, R]) bind(k *keyed) {
+	o.k = k
+	o.left, o.right = newStoredRows[A](k.Registry, "left", o.joiner.storedA), newStoredRows[B](k.Registry, "right", o.joiner.storedB)
+	k.In[0].Receive, k.In[1].Receive, k.repeatRow = loop(k, o.applyLeft), loop(k, o.applyRight), o.repeatRow
 }
-
-func (o *joinOp[K, A, B, R]) Input() any       { return inputOf(&o.keyed, o.applyLeft) }
-func (o *joinOp[K, A, B, R]) SecondInput() any { return inputOf(&o.keyed, o.applyRight) }
 
 func (o *joinOp[K, A, B, R]) applyLeft(key K, _ uint32, in *row[K, A]) error {
 	if _, changed, err := o.left.replace(in.value()); !changed {
@@ -96,9 +97,8 @@ func (o *joinOp[K, A, B, R]) applyRight(key K, _ uint32, in *row[K, B]) error {
 	return o.emitJoined(key, a, in.value())
 }
 
-func (o *joinOp[K, A, B, R]) Flush() error { return o.flushRows(o) }
-
-func (o *joinOp[K, A, B, R]) RepeatRow(key K) error {
+func (o *joinOp[K, A, B, R]) repeatRow(p unsafe.Pointer) error {
+	key := *(*K)(p)
 	a, err := o.left.get()
 	if a == nil {
 		return err
@@ -111,9 +111,9 @@ func (o *joinOp[K, A, B, R]) RepeatRow(key K) error {
 }
 
 func (o *joinOp[K, A, B, R]) emitJoined(key K, a *A, b *B) error {
-	result, deleted, err := o.joiner.join(o.Context, a, b)
+	result, deleted, err := o.joiner.join(o.k.Context, a, b)
 	if err == nil {
-		o.emit(row[K, R]{key, result, deleted})
+		emit(o.k, row[K, R]{key, result, deleted})
 	}
 	return err
 }

@@ -6,7 +6,8 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -31,26 +32,20 @@ func LeftJoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id s
 // answers with results, and resultsOp drops the answers that a later answer from another subtask has
 // overtaken.
 func addJoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id string, ref func(A) (F, bool), j joiner[A, B, R], opts []stream.Option) Table[K, R] {
-	d := declare(a.job, id, "table-join-on", opts)
-	d.require(ref != nil)
-	j.takeOptions(d)
+	c := begin(id, "table-join-on", opts, a.byKey())
+	require(c, ref != nil)
+	j.takeOptions(c)
 
-	references := d.helper("references", a.byKey())
-	f := addKeyed(d, references, func() keyedOperator[K] { return &referencesOp[K, F, A, B, R]{ref: ref, joiner: j} })
-	if err := f.DeclareSide(directTag, operator.NewSide[answer[K, R]]); err != nil {
-		d.Failf("%w", err)
-	}
+	direct := declare.Side{Tag: directTag, Records: erased.Of[answer[K, R]]()}
+	references := c.Helper("references", c.In[0])
+	subscriptions := addKeyed(references, erased.Of[subscription[K, F, A]](), func() logic { return &referencesOp[K, F, A, B, R]{ref: ref, joiner: j} }, direct)
 
-	d.node.Inputs = []graph.Edge{hashEdge(references, func(s subscription[K, F, A]) F { return s.Reference }), second(b.byKey())}
-	addKeyed(d, d.node, func() keyedOperator[F] { return &matchOp[K, F, A, B, R]{joiner: j} })
+	c.SetInputs(declare.KeyBy(subscriptions, func(s subscription[K, F, A]) F { return s.Reference }), b.byKey())
+	matched := addKeyed(c, direct.Records, func() logic { return &matchOp[K, F, A, B, R]{joiner: j} })
 
-	matched := hashEdge(d.node, func(a answer[K, R]) K { return a.Row.Key })
-	direct := matched
-	direct.From, direct.Tag = references, directTag
-	results := d.helper("results", matched, direct)
-	references.Rows, d.node.Rows, results.Rows = graph.DerivedRows, graph.DerivedRows, graph.DerivedRows
-	addKeyed(d, results, func() keyedOperator[K] { return &resultsOp[K, R]{} })
-	return Table[K, R]{a.job, results}
+	results := c.Helper("results", declare.KeyBy(matched.Union(subscriptions.Side(direct)), func(a answer[K, R]) K { return a.Row.Key }))
+	references.Rows, c.Rows, results.Rows = graph.DerivedRows, graph.DerivedRows, graph.DerivedRows
+	return addTable[K, R](results, func() logic { return &resultsOp[K, R]{} })
 }
 
 // directTag is the output of referencesOp for deletions and for rows that refer to nothing.
@@ -76,25 +71,20 @@ type answer[K comparable, R any] struct {
 }
 
 type referencesOp[K, F comparable, A, B, R any] struct {
-	keyed[K, subscription[K, F, A]]
+	k         *keyed
 	ref       func(A) (F, bool)
 	joiner    joiner[A, B, R]
-	direct    *stage.Emitter[answer[K, R]]
+	direct    *stage.Out[answer[K, R]]
 	reference state.Value[F]
 	sent      state.Value[int64]
 	stamp     int64
 }
 
-func (o *referencesOp[K, F, A, B, R]) DeclareStates(r *state.Registry) {
-	o.reference, o.sent = state.ValueIn[F](r, "reference", keyOptions[F]()...), state.ValueIn[int64](r, "sent")
+func (o *referencesOp[K, F, A, B, R]) bind(k *keyed) {
+	o.k = k
+	o.reference, o.sent = state.ValueIn[F](k.Registry, "reference", keyOptions[F]()...), state.ValueIn[int64](k.Registry, "sent")
+	o.direct, k.In[0].Receive = (*stage.Out[answer[K, R]])(k.Sides[directTag]), loop(k, o.apply)
 }
-
-func (o *referencesOp[K, F, A, B, R]) Open(c *stage.Context) error {
-	o.direct = o.Sides[directTag].(*stage.Emitter[answer[K, R]])
-	return o.keyed.Open(c)
-}
-
-func (o *referencesOp[K, F, A, B, R]) Input() any { return inputOf(&o.keyed, o.apply) }
 
 func (o *referencesOp[K, F, A, B, R]) apply(key K, _ uint32, in *row[K, A]) error {
 	var (
@@ -102,7 +92,7 @@ func (o *referencesOp[K, F, A, B, R]) apply(key K, _ uint32, in *row[K, A]) erro
 		to     F
 		refers bool
 	)
-	err := o.Context.Try(func() error {
+	err := o.k.Context.Try(func() error {
 		if !in.Deleted {
 			to, refers = o.ref(in.Value)
 			a = &in.Value
@@ -115,13 +105,13 @@ func (o *referencesOp[K, F, A, B, R]) apply(key K, _ uint32, in *row[K, A]) erro
 		return cmp.Or(err, errOld, errSent)
 	}
 	if referred && (!refers || old != to) {
-		o.emit(subscription[K, F, A]{Reference: old, Row: row[K, A]{Key: key, Deleted: true}})
+		emit(o.k, subscription[K, F, A]{Reference: old, Row: row[K, A]{Key: key, Deleted: true}})
 	}
 	if o.stamp++; refers {
-		o.emit(subscription[K, F, A]{to, *in, o.stamp})
+		emit(o.k, subscription[K, F, A]{to, *in, o.stamp})
 		return cmp.Or(o.reference.Set(to), o.sent.Set(sent+1))
 	}
-	result, deleted, err := o.joiner.join(o.Context, a, nil)
+	result, deleted, err := o.joiner.join(o.k.Context, a, nil)
 	if err != nil {
 		return err
 	}
@@ -131,7 +121,7 @@ func (o *referencesOp[K, F, A, B, R]) apply(key K, _ uint32, in *row[K, A]) erro
 
 // matchOp stores each right row with the left rows that refer to it.
 type matchOp[K, F comparable, A, B, R any] struct {
-	keyed[F, answer[K, R]]
+	k      *keyed
 	joiner joiner[A, B, R]
 	left   state.Map[K, A]
 	right  storedRows[B]
@@ -139,12 +129,11 @@ type matchOp[K, F comparable, A, B, R any] struct {
 	visited A
 }
 
-func (o *matchOp[K, F, A, B, R]) DeclareStates(r *state.Registry) {
-	o.left, o.right = state.MapIn[K, A](r, "left", o.joiner.storedA...), newStoredRows[B](r, "right", o.joiner.storedB)
+func (o *matchOp[K, F, A, B, R]) bind(k *keyed) {
+	o.k = k
+	o.left, o.right = state.MapIn[K, A](k.Registry, "left", o.joiner.storedA...), newStoredRows[B](k.Registry, "right", o.joiner.storedB)
+	k.In[0].Receive, k.In[1].Receive = loop(k, o.subscribe), loop(k, o.applyRight)
 }
-
-func (o *matchOp[K, F, A, B, R]) Input() any       { return inputOf(&o.keyed, o.subscribe) }
-func (o *matchOp[K, F, A, B, R]) SecondInput() any { return inputOf(&o.keyed, o.applyRight) }
 
 func (o *matchOp[K, F, A, B, R]) subscribe(_ F, route uint32, in *subscription[K, F, A]) error {
 	if in.Row.Deleted {
@@ -175,9 +164,9 @@ func (o *matchOp[K, F, A, B, R]) applyRight(_ F, route uint32, in *row[F, B]) er
 }
 
 func (o *matchOp[K, F, A, B, R]) answer(key K, a *A, b *B, stamp int64, route uint32) error {
-	result, deleted, err := o.joiner.join(o.Context, a, b)
+	result, deleted, err := o.joiner.join(o.k.Context, a, b)
 	if err == nil {
-		o.emit(answer[K, R]{Row: row[K, R]{key, result, deleted}, Stamp: stamp, Route: route})
+		emit(o.k, answer[K, R]{Row: row[K, R]{key, result, deleted}, Stamp: stamp, Route: route})
 	}
 	return err
 }
@@ -209,22 +198,23 @@ func (n *newest) admit(run, stamp, sent int64, route uint32, direct bool) bool {
 }
 
 type resultsOp[K comparable, R any] struct {
-	keyed[K, row[K, R]]
+	k      *keyed
 	newest state.Value[newest]
 }
 
-func (o *resultsOp[K, R]) DeclareStates(r *state.Registry) {
-	o.newest = state.ValueIn[newest](r, "newest")
+func (o *resultsOp[K, R]) bind(k *keyed) {
+	o.k = k
+	o.newest = state.ValueIn[newest](k.Registry, "newest")
+	k.In[0].Receive = loop(k, o.apply)
 }
-func (o *resultsOp[K, R]) Input() any { return inputOf(&o.keyed, o.apply) }
 
 func (o *resultsOp[K, R]) apply(_ K, _ uint32, in *answer[K, R]) error {
 	n, err := o.newest.Get()
 	if err != nil {
 		return err
 	}
-	if n.admit(o.run, in.Stamp, in.Sent, in.Route, in.Direct) {
-		o.emit(in.Row)
+	if n.admit(o.k.run, in.Stamp, in.Sent, in.Route, in.Direct) {
+		emit(o.k, in.Row)
 	}
 	if !n.Subscribed && n.Awaited == 0 {
 		return o.newest.Clear()

@@ -3,10 +3,13 @@ package table
 import (
 	"cmp"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -22,20 +25,19 @@ import (
 //
 // The sink has the id, and the operator ID-rows stores the rows.
 func To[K comparable, V, C any](t Table[K, V], id string, sink connector.Sink[Upsert[K, V], C], opts ...stream.Option) {
-	d := declare(t.job, id, "table-sink", opts)
-	n := d.helper("rows", t.byKey())
-	n.Load = graph.LoadAwaited
-	spec := publishSpec{stored: rowOptions[V](d), exactlyOnce: sink.Delivery() == connector.ExactlyOnce}
-	_, spec.immediate = d.Take("table.Immediately")
-	spec.unbounded = slices.ContainsFunc(n.Sources(), func(s *graph.Node) bool { return s.Options["bounded"] != "true" })
-	addKeyed(d, n, func() keyedOperator[K] { return &publishOp[K, V]{spec: spec} })
-	stream.To(streamOf[Upsert[K, V]](t.job, n), id, sink, d.connectorOptions()...)
+	c := begin(id, "table-sink", opts, t.byKey())
+	rows := c.Helper("rows", c.In[0])
+	rows.Load = graph.LoadAwaited
+	spec := publishSpec{stored: rowOptions[V](c), exactlyOnce: sink.Delivery() == connector.ExactlyOnce, immediate: c.TakeFlag("table.Immediately")}
+	spec.unbounded = slices.ContainsFunc(rows.Sources(), func(s *graph.Node) bool { return s.Options["bounded"] != "true" })
+	upserts := addKeyed(rows, erased.Of[Upsert[K, V]](), func() logic { return &publishOp[K, V]{spec: spec} })
+	stream.To(stream.Stream[Upsert[K, V]](upserts), id, sink, connectorOptions(c)...)
 }
 
 // Immediately makes To write the changes after the initial load within the job's buffer timeout,
 // including intermediate values. An exactly-once sink still shows them only after the next checkpoint.
 func Immediately() stream.Option {
-	return builder().Option("table.Immediately", "table.To", nil).(stream.Option)
+	return options().Wrap(declare.Option{Name: "table.Immediately", Owners: "table.To"}).(stream.Option)
 }
 
 // maxChangedKeys is the number of changed keys beyond which publishOp searches its state for them.
@@ -50,7 +52,7 @@ type publishSpec struct {
 
 // publishOp collects the changes for a sink.
 type publishOp[K comparable, V any] struct {
-	keyed[K, Upsert[K, V]]
+	k    *keyed
 	spec publishSpec
 	// A key that has changed has its new row in pending, unless the row is deleted.
 	published, pending storedRows[V]
@@ -63,12 +65,16 @@ type publishOp[K comparable, V any] struct {
 	search bool
 }
 
-func (o *publishOp[K, V]) DeclareStates(r *state.Registry) {
-	o.published, o.pending = newStoredRows[V](r, "rows", o.spec.stored), newStoredRows[V](r, "pending", o.spec.stored)
-	o.changed, o.unpublished = state.ValueIn[bool](r, "changed"), state.UnionListIn[bool](r, unpublishedState)
+func (o *publishOp[K, V]) bind(k *keyed) {
+	o.k = k
+	o.published, o.pending = newStoredRows[V](k.Registry, "rows", o.spec.stored), newStoredRows[V](k.Registry, "pending", o.spec.stored)
+	o.changed, o.unpublished = state.ValueIn[bool](k.Registry, "changed"), state.UnionListIn[bool](k.Registry, unpublishedState)
+	k.In[0].Receive = loop(k, o.apply)
+	k.open, k.flush, k.prepareSnapshot, k.snapshot, k.endInput = o.open, o.flush, o.publish, o.snapshot, o.endInput
 }
 
-func (o *publishOp[K, V]) Open(c *stage.Context) error {
+func (o *publishOp[K, V]) open() error {
+	c := o.k.Context
 	o.spec.immediate = o.spec.immediate || connector.IsDryRun(c.Context)
 	if c.Subtask == 0 && !c.Stepped {
 		o.spec.warn(c)
@@ -77,7 +83,7 @@ func (o *publishOp[K, V]) Open(c *stage.Context) error {
 	o.search = c.Restore != nil && slices.ContainsFunc(c.Restore.Lists, func(l snapshot.ListState) bool {
 		return l.Name == unpublishedState && len(l.Items) > 0
 	})
-	return o.keyed.Open(c)
+	return nil
 }
 
 func (s *publishSpec) warn(c *stage.Context) {
@@ -88,8 +94,6 @@ func (s *publishSpec) warn(c *stage.Context) {
 		c.Logger.Warn("the table starts without state, so rows that an earlier run has written may stay in the destination although they are obsolete; empty the destination before a fresh start")
 	}
 }
-
-func (o *publishOp[K, V]) Input() any { return inputOf(&o.keyed, o.apply) }
 
 func (o *publishOp[K, V]) apply(key K, hash uint32, in *row[K, V]) error {
 	listed, err := o.changed.Get()
@@ -103,20 +107,20 @@ func (o *publishOp[K, V]) apply(key K, hash uint32, in *row[K, V]) error {
 // publish emits the changed keys if the table is loaded.
 func (o *publishOp[K, V]) publish() (err error) {
 	switch {
-	case !o.Context.Loaded():
+	case !o.k.Context.Loaded():
 		return nil
 	case o.search:
-		err = o.EachKey(o.publishKey)
+		err = o.k.EachKey(o.publishKey)
 	default:
-		err = o.VisitKeys(o.keys, o.hashes, o.publishKey)
+		err = o.k.VisitKeys(erased.SliceOf(o.keys), o.hashes, o.publishKey)
 	}
 	if o.keys, o.hashes, o.search = o.keys[:0], o.hashes[:0], false; err != nil {
-		return o.Fail(err)
+		return o.k.Fail(err)
 	}
 	return nil
 }
 
-func (o *publishOp[K, V]) publishKey(key K) error {
+func (o *publishOp[K, V]) publishKey(key unsafe.Pointer) error {
 	if changed, err := o.changed.Get(); !changed {
 		return err
 	}
@@ -127,39 +131,29 @@ func (o *publishOp[K, V]) publishKey(key K) error {
 	_, differs, err := o.published.replace(v)
 	// Any other sink may hold a value from after the restored checkpoint.
 	if differs || !o.spec.exactlyOnce {
-		o.emit(Upsert[K, V]{Key: key, Value: copyOf(v)})
+		emit(o.k, Upsert[K, V]{Key: *(*K)(key), Value: copyOf(v)})
 	}
 	return cmp.Or(err, o.changed.Clear(), o.pending.set(nil))
 }
 
 func (o *publishOp[K, V]) hasChanges() bool { return o.search || len(o.keys) > 0 }
 
-func (o *publishOp[K, V]) Flush() error {
+func (o *publishOp[K, V]) flush() error {
 	if o.spec.immediate {
-		if err := o.publish(); err != nil {
-			return err
-		}
+		return o.publish()
 	}
-	return o.Outputs.Flush()
+	return nil
 }
 
-func (o *publishOp[K, V]) PrepareSnapshot(b *stage.Barrier) error {
-	if err := o.keyed.PrepareSnapshot(b); err != nil {
-		return err
-	}
-	return o.publish()
-}
-
-func (o *publishOp[K, V]) Snapshot(b *stage.Barrier) (stage.Part, error) {
+func (o *publishOp[K, V]) snapshot() {
 	if o.unpublished.Clear(); o.hasChanges() {
 		o.unpublished.Add(true)
 	}
-	return o.keyed.Snapshot(b)
 }
 
-func (o *publishOp[K, V]) EndInput() error {
-	if !o.Context.Loaded() && o.hasChanges() {
-		o.Context.Logger.Warn("the table is not written, because the job was drained before the end of the initial load")
+func (o *publishOp[K, V]) endInput() error {
+	if !o.k.Context.Loaded() && o.hasChanges() {
+		o.k.Context.Logger.Warn("the table is not written, because the job was drained before the end of the initial load")
 	}
-	return cmp.Or(o.publish(), o.keyed.EndInput())
+	return o.publish()
 }

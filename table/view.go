@@ -48,25 +48,26 @@ const servedState = "rows"
 // REST API. view may be nil if only that route is needed. A job that serves a table needs no sink, and
 // cannot run on Flink. It fails if the view is serving another table or another running job.
 func Serve[K comparable, V any](t Table[K, V], id string, view *View[K, V], opts ...stream.Option) {
-	d := declare(t.job, id, "table-view", opts, t.byKey())
-	d.node.Load, d.node.Served = graph.LoadAwaited, true
-	stored := rowOptions[V](d)
-	f := addKeyed(d, d.node, func() keyedOperator[K] { return &serveOp[K, V]{stored: stored} })
-	if view != nil && f.Reads != nil { // Reads is nil after a build error.
+	c := begin(id, "table-view", opts, t.byKey())
+	c.Load, c.Served = graph.LoadAwaited, true
+	stored := rowOptions[V](c)
+	addKeyed(c, c.In[0].Records, func() logic { return &serveOp[K, V]{stored: stored} })
+	if f := c.Factory; view != nil && f.Reads != nil { // Reads is nil after a build error.
 		f.Reads.Router = &view.router
 		view.target.Store(f.Reads)
 	}
 }
 
 type serveOp[K comparable, V any] struct {
-	keyed[K, row[K, V]]
+	k      *keyed
 	stored []state.Option
 	rows   storedRows[V]
 }
 
-func (o *serveOp[K, V]) DeclareStates(r *state.Registry) {
-	o.rows = newStoredRows[V](r, servedState, o.stored)
+func (o *serveOp[K, V]) bind(k *keyed) {
+	o.k = k
+	o.rows = newStoredRows[V](k.Registry, servedState, o.stored)
+	k.In[0].Receive = loop(k, o.apply)
 }
-func (o *serveOp[K, V]) Input() any { return inputOf(&o.keyed, o.apply) }
 
 func (o *serveOp[K, V]) apply(_ K, _ uint32, in *row[K, V]) error { return o.rows.set(in.value()) }

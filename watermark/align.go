@@ -32,45 +32,57 @@ const alignInterval = time.Second
 //
 // group must not be empty. drift must be a whole number of milliseconds and not negative.
 func (s Strategy[T]) Align(group string, drift time.Duration) Strategy[T] {
+	return Strategy[T]{config: s.config.clone().withAlign(group, drift)}
+}
+
+func (c *config) withAlign(group string, drift time.Duration) *config {
 	var err error
-	s.align.Group = group
-	s.align.Drift, err = millis("drift of a watermark alignment", drift)
-	if s.align.Interval == 0 {
-		s.align.Interval = alignInterval.Milliseconds()
+	c.align.Group = group
+	c.align.Drift, err = millis("drift of a watermark alignment", drift)
+	if c.align.Interval == 0 {
+		c.align.Interval = alignInterval.Milliseconds()
 	}
 	switch {
 	case err != nil:
 	case group == "":
 		err = fmt.Errorf("a watermark alignment needs the name of a group")
-	case s.generate == nil:
+	case c.generate == nil:
 		err = fmt.Errorf("watermark alignment %q: the strategy makes no watermarks; begin with watermark.Bounded, Monotonous or Custom", group)
 	}
-	return s.failed(err)
+	return c.failed(err)
 }
 
 // AlignInterval sets the longest time between two comparisons of a group's watermarks. They are
 // also compared whenever a watermark has advanced by the drift. The default is 1 s. Call it after
 // Align.
 func (s Strategy[T]) AlignInterval(d time.Duration) Strategy[T] {
+	return Strategy[T]{config: s.config.clone().withAlignInterval(d)}
+}
+
+func (c *config) withAlignInterval(d time.Duration) *config {
 	var err error
-	if s.align.Interval, err = millis("interval of a watermark alignment", d); err == nil && d == 0 {
+	if c.align.Interval, err = millis("interval of a watermark alignment", d); err == nil && d == 0 {
 		err = fmt.Errorf("interval 0s of a watermark alignment: it must be positive")
 	}
-	return s.failed(err)
+	return c.failed(err)
 }
 
 // AlignUnalignedSplits accepts a source whose readers cannot pause individual splits. The source is
 // then aligned as a whole, by the minimum watermark of its splits. Without this option, such a
 // source fails as soon as one of its splits is ahead. Call it after Align.
 func (s Strategy[T]) AlignUnalignedSplits() Strategy[T] {
-	s.align.UnalignedSplits = true
-	return s
+	return Strategy[T]{config: s.config.clone().withAlignUnalignedSplits()}
+}
+
+func (c *config) withAlignUnalignedSplits() *config {
+	c.align.UnalignedSplits = true
+	return c
 }
 
 // Alignment returns the settings made by Align and its options.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) Alignment() Alignment { return s.align }
+func (s Strategy[T]) Alignment() Alignment { return s.config.orZero().align }
 
 // Align calls change with the ids of the splits that have moved ahead of limit and of the splits
 // that are no longer ahead. It reports each transition once. A single split is never paused,

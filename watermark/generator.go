@@ -3,6 +3,8 @@ package watermark
 import (
 	"math"
 	"time"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Generator derives the watermarks of one split from its records. The engine calls it from one
@@ -18,10 +20,38 @@ type Generator[T any] interface {
 	Current() int64
 }
 
-// bounded trails the greatest timestamp by bound and a millisecond.
-type bounded[T any] struct{ highest, bound int64 }
+// generator is a Generator without its type.
+type generator interface {
+	OnBatch(vals erased.Slice, times []int64) (taken int, forward bool)
+	Current() int64
+}
 
-func (g *bounded[T]) OnBatch(_ []T, times []int64) (int, bool) {
+// custom is the generator of a Generator.
+type custom[T any] struct{ g Generator[T] }
+
+func (c *custom[T]) Current() int64 { return c.g.Current() }
+
+func (c *custom[T]) OnBatch(vals erased.Slice, times []int64) (int, bool) {
+	return c.g.OnBatch(erased.Values[T](vals), times)
+}
+
+// generatorsOf returns nil if create is nil. Its result returns nil if create does.
+func generatorsOf[T any](create func() Generator[T]) func() generator {
+	if create == nil {
+		return nil
+	}
+	return func() generator {
+		if g := create(); g != nil {
+			return &custom[T]{g}
+		}
+		return nil
+	}
+}
+
+// bounded trails the greatest timestamp by bound and a millisecond.
+type bounded struct{ highest, bound int64 }
+
+func (g *bounded) OnBatch(_ erased.Slice, times []int64) (int, bool) {
 	h := g.highest
 	for _, t := range times {
 		h = max(h, t)
@@ -30,7 +60,7 @@ func (g *bounded[T]) OnBatch(_ []T, times []int64) (int, bool) {
 	return len(times), false
 }
 
-func (g *bounded[T]) Current() int64 {
+func (g *bounded) Current() int64 {
 	if g.highest <= math.MinInt64+g.bound {
 		return None
 	}

@@ -58,7 +58,7 @@ func (s *Splits[T]) wakeLagging() {
 	s.combined.recompute(false)
 }
 
-func (s *Splits[T]) tick(sp *split[T], passed int64) {
+func (s *Splits[T]) tick(sp *split, passed int64) {
 	timeout := max(s.strategy.idle, s.strategy.wallLag)
 	switch {
 	case timeout == 0:
@@ -79,7 +79,7 @@ func (s *Splits[T]) tick(sp *split[T], passed int64) {
 }
 
 // confirm moves the clock of a split to the time of its reader's last confirmation.
-func (sp *split[T]) confirm(at time.Time, timeout int64) {
+func (sp *split) confirm(at time.Time, timeout int64) {
 	if at.IsZero() || sp.confirmed.IsZero() {
 		sp.quiet, sp.confirmed = 0, at
 		return

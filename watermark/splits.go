@@ -3,6 +3,9 @@ package watermark
 import (
 	"slices"
 	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Splits computes the watermark of one source subtask from the records of its splits. It is not
@@ -17,16 +20,16 @@ import (
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 type Splits[T any] struct {
-	strategy Strategy[T]
+	strategy *config
 	combined Combiner
-	splits   map[string]*split[T]
-	order    []*split[T]
+	splits   map[string]*split
+	order    []*split
 	// busy holds the splits that are not idle, so that idle splits cost no time.
-	busy []*split[T]
+	busy []*split
 	free []int
-	last *split[T]
+	last *split
 	// placeholder occupies channel 0 while the subtask has no splits.
-	placeholder *split[T]
+	placeholder *split
 	// withoutSplits is how long the subtask has had no splits, in milliseconds. It differs from the
 	// quiet time of placeholder, which includes that of the last split.
 	withoutSplits int64
@@ -48,10 +51,10 @@ type Splits[T any] struct {
 }
 
 // split tracks the generator and the quiet time of one split.
-type split[T any] struct {
+type split struct {
 	id        string
 	channel   int
-	generator Generator[T]
+	generator generator
 	paused    bool
 	// quiet is in milliseconds. sawRecords is true if records arrived since the last tick.
 	quiet      int64
@@ -68,10 +71,10 @@ type split[T any] struct {
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func NewSplits[T any](s Strategy[T]) *Splits[T] {
 	return &Splits[T]{
-		strategy:    s,
+		strategy:    s.config.orZero(),
 		combined:    *NewCombiner(1),
-		splits:      map[string]*split[T]{},
-		placeholder: &split[T]{sawRecords: true},
+		splits:      map[string]*split{},
+		placeholder: &split{sawRecords: true},
 		reported:    None,
 		limit:       End,
 	}
@@ -120,13 +123,13 @@ func (s *Splits[T]) Release(id string) {
 	}
 	s.raise(sp)
 	if len(s.order) == 1 {
-		*s.placeholder, s.withoutSplits = split[T]{quiet: sp.quiet, sawRecords: sp.sawRecords}, 0
+		*s.placeholder, s.withoutSplits = split{quiet: sp.quiet, sawRecords: sp.sawRecords}, 0
 		s.combined.channels[0] = s.combined.channels[sp.channel]
 	}
 	s.combined.leave(sp.channel)
 	s.free = append(s.free, sp.channel)
 	delete(s.splits, id)
-	isIt := func(o *split[T]) bool { return o == sp }
+	isIt := func(o *split) bool { return o == sp }
 	s.order, s.busy = slices.DeleteFunc(s.order, isIt), slices.DeleteFunc(s.busy, isIt)
 	s.last = nil
 }
@@ -141,7 +144,7 @@ func (s *Splits[T]) Pause(id string) { s.get(id).paused = true }
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s *Splits[T]) Resume(id string) { s.get(id).paused = false }
 
-func (s *Splits[T]) get(id string) *split[T] {
+func (s *Splits[T]) get(id string) *split {
 	if s.last != nil && s.last.id == id {
 		return s.last
 	}
@@ -153,8 +156,8 @@ func (s *Splits[T]) get(id string) *split[T] {
 	return sp
 }
 
-func (s *Splits[T]) add(id string) *split[T] {
-	sp := &split[T]{id: id, channel: len(s.combined.channels), sawRecords: true}
+func (s *Splits[T]) add(id string) *split {
+	sp := &split{id: id, channel: len(s.combined.channels), sawRecords: true}
 	if n := len(s.free); n > 0 {
 		sp.channel, s.free = s.free[n-1], s.free[:n-1]
 	} else {
@@ -207,7 +210,7 @@ func (s *Splits[T]) OnBatch(id string, vals []T, times []int64, wall int64) Step
 		s.reportedIdle, step.Active = false, true
 	}
 	times = times[:len(vals)]
-	highest := s.offer(sp, vals, times, wall, &step)
+	highest := s.offer(sp, erased.SliceOf(vals), times, wall, &step)
 	if s.limit < End && !sp.paused && sp.generator != nil && sp.generator.Current() > s.limit {
 		step.Forward = true // otherwise the split could run far ahead before the next interval
 	}
@@ -229,7 +232,7 @@ func (s *Splits[T]) Ahead() int64 { return s.ahead }
 
 // offer passes the records that may advance the watermark to the generator. It returns the highest
 // timestamp of the whole batch.
-func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, step *Step) int64 {
+func (s *Splits[T]) offer(sp *split, vals erased.Slice, times []int64, wall int64, step *Step) int64 {
 	lowest, highest := End, None
 	rest := times
 	for ; len(rest) >= 4; rest = rest[4:] { // The inner comparisons do not wait for each other.
@@ -241,13 +244,13 @@ func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, ste
 	}
 	limit := s.strategy.limit(wall)
 	var cut bool
-	switch g, isBounded := sp.generator.(*bounded[T]); {
+	switch g, isBounded := sp.generator.(*bounded); {
 	case sp.generator == nil:
-		step.Taken = len(vals)
+		step.Taken = vals.Len
 	case lowest == None || highest > limit:
-		step.Taken, cut = offerUpTo(sp.generator, vals, times, limit)
+		step.Taken, cut = offerUpTo(sp.generator, vals, s.strategy.size, times, limit)
 	case isBounded: // The generator would only look for the highest time again.
-		step.Taken, g.highest = len(vals), max(g.highest, highest)
+		step.Taken, g.highest = vals.Len, max(g.highest, highest)
 	default:
 		step.Taken, cut = callGenerator(sp.generator, vals, times)
 	}
@@ -256,7 +259,7 @@ func (s *Splits[T]) offer(sp *split[T], vals []T, times []int64, wall int64, ste
 }
 
 // offerUpTo passes to g each run of records whose timestamps are set and at most limit.
-func offerUpTo[T any](g Generator[T], vals []T, times []int64, limit int64) (taken int, forward bool) {
+func offerUpTo(g generator, vals erased.Slice, size uintptr, times []int64, limit int64) (taken int, forward bool) {
 	shown := func(t int64) bool { return t != None && t <= limit }
 	for i := 0; i < len(times); {
 		if !shown(times[i]) {
@@ -267,7 +270,7 @@ func offerUpTo[T any](g Generator[T], vals []T, times []int64, limit int64) (tak
 		for j < len(times) && shown(times[j]) {
 			j++
 		}
-		n, forward := callGenerator(g, vals[i:j], times[i:j])
+		n, forward := callGenerator(g, erased.Slice{First: unsafe.Add(vals.First, uintptr(i)*size), Len: j - i, Cap: j - i}, times[i:j])
 		if forward {
 			return i + n, true
 		}
@@ -278,10 +281,10 @@ func offerUpTo[T any](g Generator[T], vals []T, times []int64, limit int64) (tak
 
 // callGenerator calls g.OnBatch and enforces its contract: at least one record is consumed, and
 // leaving records unconsumed implies forward.
-func callGenerator[T any](g Generator[T], vals []T, times []int64) (taken int, forward bool) {
+func callGenerator(g generator, vals erased.Slice, times []int64) (taken int, forward bool) {
 	taken, forward = g.OnBatch(vals, times)
-	taken = min(max(taken, 1), len(vals))
-	return taken, forward || taken < len(vals)
+	taken = min(max(taken, 1), vals.Len)
+	return taken, forward || taken < vals.Len
 }
 
 // Advance computes the output from the splits' generators and idle clocks, and returns the change
@@ -300,7 +303,7 @@ func (s *Splits[T]) Advance() Change {
 		for _, sp := range s.busy {
 			s.idleIfQuiet(sp)
 		}
-		s.busy = slices.DeleteFunc(s.busy, func(sp *split[T]) bool { return s.combined.channels[sp.channel].state == idle })
+		s.busy = slices.DeleteFunc(s.busy, func(sp *split) bool { return s.combined.channels[sp.channel].state == idle })
 	}
 	c := Change{s.combined.output > s.reported, s.combined.idle != s.reportedIdle}
 	s.reported, s.reportedIdle = s.combined.output, s.combined.idle
@@ -309,14 +312,14 @@ func (s *Splits[T]) Advance() Change {
 
 // raise copies the watermark of a split's generator to its channel. The value is capped below End,
 // because a generator must not end event time.
-func (s *Splits[T]) raise(sp *split[T]) {
+func (s *Splits[T]) raise(sp *split) {
 	if sp.generator != nil {
 		s.combined.raise(sp.channel, min(sp.generator.Current(), End-1))
 	}
 }
 
 // idleIfQuiet marks a split as idle if it has been quiet for the idle timeout.
-func (s *Splits[T]) idleIfQuiet(sp *split[T]) {
+func (s *Splits[T]) idleIfQuiet(sp *split) {
 	if !sp.sawRecords && sp.quiet >= s.strategy.idle {
 		s.combined.SetIdle(sp.channel)
 	}

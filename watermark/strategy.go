@@ -2,18 +2,32 @@ package watermark
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"math"
 	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Strategy assigns timestamps to records of type T and generates the watermarks of a source. The
 // zero value keeps the source's timestamps and generates no watermarks. A Strategy is immutable:
 // its methods return a modified copy. Invalid arguments are reported when the job is built.
 type Strategy[T any] struct {
-	assign   func(T) time.Time
-	assignAt func(v T, source int64) int64
-	generate func() Generator[T]
+	_ [0]*T
+	// config is nil in the zero value. Nothing else in a Strategy or a Splits depends on T, so the engine uses
+	// both with the type argument struct{}, and passes the records as an erased.Slice.
+	config *config
+}
+
+// config is a Strategy without its type. It is not changed once a Strategy refers to it.
+type config struct {
+	// assign replaces the source timestamps of the records. It is nil if they keep them.
+	assign   func(vals erased.Slice, times []int64)
+	generate func() generator
+	// size is the size of a record. Only a generator of the user needs it.
+	size     uintptr
 	bound    time.Duration
 	idle     int64
 	maxAhead int64
@@ -28,12 +42,39 @@ type Strategy[T any] struct {
 	err  error
 }
 
+// clone returns a copy of c, which may be nil.
+//
+//go:noinline
+func (c *config) clone() *config { return new(*cmp.Or(c, &config{})) }
+
+// orZero returns c for reading, or the zero config if c is nil.
+func (c *config) orZero() *config {
+	if c == nil {
+		return c.clone()
+	}
+	return c
+}
+
+//go:noinline
+func assignTimes[T any](assign func(T) time.Time) func(erased.Slice, []int64) {
+	if assign == nil {
+		return nil
+	}
+	return func(records erased.Slice, times []int64) {
+		vals := erased.Values[T](records)
+		times = times[:len(vals)]
+		for i := range vals {
+			times[i] = toMillis(assign(vals[i]))
+		}
+	}
+}
+
 // Monotonous returns a strategy for splits whose timestamps never decrease. The watermark is one
 // millisecond behind the greatest timestamp. A smaller timestamp is tolerated, but its record may
 // be late. See Bounded for assign.
 func Monotonous[T any](assign func(T) time.Time) Strategy[T] {
 	s := Bounded(0, assign)
-	s.name = "monotonous"
+	s.config.name = "monotonous"
 	return s
 }
 
@@ -44,10 +85,14 @@ func Monotonous[T any](assign func(T) time.Time) Strategy[T] {
 // assign returns the event time of a record, or the zero Time if the record has none. If assign is
 // nil, records keep the timestamp that the source gave them.
 func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
+	return Strategy[T]{config: newBounded(d, assignTimes(assign))}
+}
+
+func newBounded(d time.Duration, assign func(erased.Slice, []int64)) *config {
 	bound, err := millis("out-of-orderness", d)
-	return Strategy[T]{
+	return &config{
 		assign:   assign,
-		generate: func() Generator[T] { return &bounded[T]{highest: None, bound: bound} },
+		generate: func() generator { return &bounded{highest: None, bound: bound} },
 		bound:    d,
 		name:     fmt.Sprintf("bounded(%v)", d),
 		err:      err,
@@ -57,25 +102,38 @@ func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
 // Custom returns a strategy that calls generator once per split to create the split's Generator.
 // See Bounded for assign.
 func Custom[T any](generator func() Generator[T], assign func(T) time.Time) Strategy[T] {
-	s := Strategy[T]{assign: assign, generate: generator, name: "custom"}
+	c := &config{assign: assignTimes(assign), generate: generatorsOf(generator), size: unsafe.Sizeof(*new(T)), name: "custom"}
 	if generator == nil {
-		s.err = fmt.Errorf("watermark.Custom: the generator function is nil")
+		c.err = errors.New("watermark.Custom: the generator function is nil")
 	}
-	return s
+	return Strategy[T]{config: c}
 }
 
 // NoEventTime returns a strategy for an input that takes no part in event time, such as a stream of
 // rules. The input never holds back the windows and timers of the other inputs, whether or not it
 // has records. Its records keep the timestamps of the source. An operator with windows or
 // event-time timers needs another input that has event time.
-func NoEventTime[T any]() Strategy[T] { return Strategy[T]{excluded: true, name: "no event time"} }
+func NoEventTime[T any]() Strategy[T] {
+	return Strategy[T]{config: &config{excluded: true, name: "no event time"}}
+}
 
 // WithTimestamps replaces the timestamp assigner with a function that also receives the source's
 // timestamp, or None if there is none. assign returns milliseconds since the epoch, or None for a
 // record without event time.
+//
+//go:noinline
 func (s Strategy[T]) WithTimestamps(assign func(v T, source int64) int64) Strategy[T] {
-	s.assign, s.assignAt = nil, assign
-	return s
+	c := s.config.clone()
+	if c.assign = nil; assign != nil {
+		c.assign = func(records erased.Slice, times []int64) {
+			vals := erased.Values[T](records)
+			times = times[:len(vals)]
+			for i := range vals {
+				times[i] = assign(vals[i], times[i])
+			}
+		}
+	}
+	return Strategy[T]{config: c}
 }
 
 // Idle excludes a split from the minimum once it has had nothing to read for d. Without Idle, a
@@ -86,11 +144,15 @@ func (s Strategy[T]) WithTimestamps(assign func(v T, source int64) int64) Strate
 // connector.CatchUpReporter, the timeout runs while the reader is polled and returns no record of
 // the split.
 func (s Strategy[T]) Idle(d time.Duration) Strategy[T] {
+	return Strategy[T]{config: s.config.clone().withIdle(d)}
+}
+
+func (c *config) withIdle(d time.Duration) *config {
 	var err error
-	if s.idle, err = millis("idle timeout", d); err == nil && d == 0 {
+	if c.idle, err = millis("idle timeout", d); err == nil && d == 0 {
 		err = fmt.Errorf("idle timeout 0s: it must be positive")
 	}
-	return s.failed(err)
+	return c.failed(err)
 }
 
 // FollowWallClock closes the last windows of a quiet input. Once a split has had
@@ -100,11 +162,15 @@ func (s Strategy[T]) Idle(d time.Duration) Strategy[T] {
 // records arrive. The option replaces Idle and cannot be combined with it. lag is a
 // positive whole number of milliseconds.
 func (s Strategy[T]) FollowWallClock(lag time.Duration) Strategy[T] {
+	return Strategy[T]{config: s.config.clone().withFollowWallClock(lag)}
+}
+
+func (c *config) withFollowWallClock(lag time.Duration) *config {
 	var err error
-	if s.wallLag, err = millis("watermark.FollowWallClock", lag); err == nil && lag == 0 {
+	if c.wallLag, err = millis("watermark.FollowWallClock", lag); err == nil && lag == 0 {
 		err = fmt.Errorf("watermark.FollowWallClock 0s: the lag must be positive")
 	}
-	return s.failed(err).needsGenerator("FollowWallClock")
+	return c.failed(err).needsGenerator("FollowWallClock")
 }
 
 // AwaitDiscovery advances event time only as far as the source's last discovery
@@ -113,32 +179,38 @@ func (s Strategy[T]) FollowWallClock(lag time.Duration) Strategy[T] {
 // holds for the input as a whole. Results are delayed by up to the discovery
 // interval, and event time stands still while discovery fails.
 func (s Strategy[T]) AwaitDiscovery() Strategy[T] {
-	s.awaitDiscovery = true
-	return s.needsGenerator("AwaitDiscovery")
+	return Strategy[T]{config: s.config.clone().withAwaitDiscovery()}
 }
 
-func (s Strategy[T]) needsGenerator(option string) Strategy[T] {
-	if s.generate != nil {
-		return s
+func (c *config) withAwaitDiscovery() *config {
+	c.awaitDiscovery = true
+	return c.needsGenerator("AwaitDiscovery")
+}
+
+func (c *config) needsGenerator(option string) *config {
+	if c.generate != nil {
+		return c
 	}
-	return s.failed(fmt.Errorf("watermark.%s: the strategy makes no watermarks; begin with watermark.Bounded, Monotonous or Custom", option))
+	return c.failed(fmt.Errorf("watermark.%s: the strategy makes no watermarks; begin with watermark.Bounded, Monotonous or Custom", option))
 }
 
 // MaxAhead prevents records that are more than d ahead of the wall clock from advancing the
 // watermark, so that one absurd timestamp cannot make all other records late. The records
 // themselves are still emitted. By default there is no limit.
 func (s Strategy[T]) MaxAhead(d time.Duration) Strategy[T] {
-	var err error
-	s.maxAhead, err = millis("watermark.MaxAhead", d)
-	s.limited = true
-	return s.failed(err)
+	return Strategy[T]{config: s.config.clone().withMaxAhead(d)}
 }
 
-func (s Strategy[T]) failed(err error) Strategy[T] {
-	if s.err == nil {
-		s.err = err
-	}
-	return s
+func (c *config) withMaxAhead(d time.Duration) *config {
+	var err error
+	c.maxAhead, err = millis("watermark.MaxAhead", d)
+	c.limited = true
+	return c.failed(err)
+}
+
+func (c *config) failed(err error) *config {
+	c.err = cmp.Or(c.err, err)
+	return c
 }
 
 func millis(what string, d time.Duration) (int64, error) {
@@ -154,32 +226,37 @@ func millis(what string, d time.Duration) (int64, error) {
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) TimestampsOnly() Strategy[T] {
-	return Strategy[T]{assign: s.assign, assignAt: s.assignAt, err: s.err}
+	c := s.config.orZero()
+	return Strategy[T]{config: &config{assign: c.assign, err: c.err}}
 }
 
 // Err returns an error if the strategy was created with invalid arguments or conflicting options.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) Err() error {
-	if s.err == nil && s.idle > 0 && s.wallLag > 0 {
+func (s Strategy[T]) Err() error { return s.config.orZero().check() }
+
+func (c *config) check() error {
+	if c.err == nil && c.idle > 0 && c.wallLag > 0 {
 		return fmt.Errorf("watermark.FollowWallClock and Idle exclude each other, because an idle split has no watermark: remove Idle")
 	}
-	return s.err
+	return c.err
 }
 
 // String describes the strategy and its options, as the graph command shows them.
-func (s Strategy[T]) String() string {
-	text := cmp.Or(s.name, "none")
+func (s Strategy[T]) String() string { return s.config.orZero().describe() }
+
+func (c *config) describe() string {
+	text := cmp.Or(c.name, "none")
 	option := func(set bool, name string, ms int64) {
 		if set {
 			text += fmt.Sprintf(" %s(%v)", name, time.Duration(ms)*time.Millisecond)
 		}
 	}
-	option(s.idle > 0, "idle", s.idle)
-	option(s.wallLag > 0, "follow-wall-clock", s.wallLag)
-	option(s.limited, "max-ahead", s.maxAhead)
-	option(s.align.Group != "", "align:"+s.align.Group, s.align.Drift)
-	if s.awaitDiscovery {
+	option(c.idle > 0, "idle", c.idle)
+	option(c.wallLag > 0, "follow-wall-clock", c.wallLag)
+	option(c.limited, "max-ahead", c.maxAhead)
+	option(c.align.Group != "", "align:"+c.align.Group, c.align.Drift)
+	if c.awaitDiscovery {
 		text += " await-discovery"
 	}
 	return text
@@ -188,62 +265,56 @@ func (s Strategy[T]) String() string {
 // HasEventTime returns false for NoEventTime and true for all other strategies.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) HasEventTime() bool { return !s.excluded }
+func (s Strategy[T]) HasEventTime() bool { return !s.config.orZero().excluded }
 
 // AssignsTimestamps reports whether the strategy has a timestamp function.
-func (s Strategy[T]) AssignsTimestamps() bool { return s.assign != nil || s.assignAt != nil }
+func (s Strategy[T]) AssignsTimestamps() bool { return s.config.orZero().assign != nil }
 
 // OutOfOrderness returns the argument d of Bounded, and 0 for all other strategies.
-func (s Strategy[T]) OutOfOrderness() time.Duration { return s.bound }
+func (s Strategy[T]) OutOfOrderness() time.Duration { return s.config.orZero().bound }
 
 // AwaitsDiscovery reports whether AwaitDiscovery was called.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) AwaitsDiscovery() bool { return s.awaitDiscovery }
+func (s Strategy[T]) AwaitsDiscovery() bool { return s.config.orZero().awaitDiscovery }
 
 // WallClockLag returns the lag of FollowWallClock in milliseconds, or 0 if it is not set.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) WallClockLag() int64 { return s.wallLag }
+func (s Strategy[T]) WallClockLag() int64 { return s.config.orZero().wallLag }
 
 // Generates reports whether the strategy generates watermarks. The zero Strategy does not.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) Generates() bool { return s.generate != nil }
+func (s Strategy[T]) Generates() bool { return s.config.orZero().generate != nil }
 
 // IdleTimeout returns the idle timeout in milliseconds, or 0 if it is not set.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s Strategy[T]) IdleTimeout() int64 { return s.idle }
+func (s Strategy[T]) IdleTimeout() int64 { return s.config.orZero().idle }
 
 // Assign returns the event time of v, or None if it has none. source is the timestamp that the
 // source gave to v.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
+//
+//go:noinline
 func (s Strategy[T]) Assign(v T, source int64) int64 {
-	switch {
-	case s.assignAt != nil:
-		return s.assignAt(v, source)
-	case s.assign != nil:
-		return toMillis(s.assign(v))
-	}
-	return source
+	times := []int64{source}
+	s.AssignAll([]T{v}, times)
+	return times[0]
 }
 
 // AssignAll replaces the source timestamps in times with the event times of vals.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (s Strategy[T]) AssignAll(vals []T, times []int64) {
-	times = times[:len(vals)]
-	switch {
-	case s.assignAt != nil:
-		for i := range vals {
-			times[i] = s.assignAt(vals[i], times[i])
-		}
-	case s.assign != nil:
-		for i := range vals {
-			times[i] = toMillis(s.assign(vals[i]))
-		}
+	s.config.assignAll(erased.SliceOf(vals), times)
+}
+
+func (c *config) assignAll(vals erased.Slice, times []int64) {
+	if c != nil && c.assign != nil {
+		c.assign(vals, times)
 	}
 }
 
@@ -256,11 +327,11 @@ func toMillis(t time.Time) int64 {
 
 // limit is the latest timestamp that may move the watermark at the given wall
 // clock.
-func (s *Strategy[T]) limit(wall int64) int64 {
-	if !s.limited {
+func (c *config) limit(wall int64) int64 {
+	if !c.limited {
 		return math.MaxInt64
 	}
-	return after(wall, s.maxAhead)
+	return after(wall, c.maxAhead)
 }
 
 // after is t + d, at most the largest time; d is not negative.

@@ -69,12 +69,12 @@ func Session(gap time.Duration, opts ...Option) Assigner {
 // The function must be safe for concurrent use. Its result is truncated to milliseconds, and a gap
 // of less than a millisecond fails the job.
 func SessionBy[T any](gap func(T) time.Duration, opts ...Option) Assigner {
-	return sessionBy(gap, reflect.TypeFor[T](), opts)
+	return sessionBy(func(v any) time.Duration { return gap(*v.(*T)) }, gap != nil, reflect.TypeFor[T](), opts)
 }
 
-func sessionBy(gap any, records reflect.Type, opts []Option) Assigner {
+func sessionBy(gap func(any) time.Duration, given bool, records reflect.Type, opts []Option) Assigner {
 	return newOther(windowkind.Session, opts, func(a *shape) error {
-		if reflect.ValueOf(gap).IsNil() {
+		if !given {
 			return errors.New("the gap function of SessionBy is nil")
 		}
 		a.spec.GapOf, a.spec.Records = gap, records

@@ -2,17 +2,22 @@ package operator
 
 import (
 	"fmt"
-	"math"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
-// Base implements stage.Operator with methods that do nothing, and stage.PanicContext.
-// An operator embeds Base and overrides the methods that it needs.
+// Base implements stage.Operator and stage.PanicContext for an operator without state. An operator embeds
+// Base, sets the functions of In no later than in Open, and overrides the methods that it needs.
 type Base struct {
 	_ stage.Padding
 	// Context is set by Open.
 	Context *stage.Context
+	// In holds the receivers of the first and the second input.
+	In [2]stage.Receiver
+	// Main is the main output, or nil for a sink. Sides holds the output of each declared tag.
+	Main  *stage.Emitter
+	Sides map[string]*stage.Emitter
 	// running stays set after a panic or an error, so that the message can name the operator.
 	running userCode
 }
@@ -61,13 +66,32 @@ func (b *Base) Running() (running, forKey bool) {
 func (b *Base) Key() string { return "" }
 
 // Input implements stage.Operator.
-func (b *Base) Input() any { return nil }
+func (b *Base) Input(second bool) *stage.Receiver {
+	if second {
+		return &b.In[1]
+	}
+	return &b.In[0]
+}
 
 // Connect implements stage.Operator.
-func (b *Base) Connect(string, any) error { return nil }
+func (b *Base) Connect(tag string, r *stage.Receiver) error {
+	if tag == "" {
+		return b.Main.Connect(r)
+	}
+	s, ok := b.Sides[tag]
+	if !ok {
+		return fmt.Errorf("no side output %q", tag)
+	}
+	return s.Connect(r)
+}
 
 // Open sets b.Context.
-func (b *Base) Open(c *stage.Context) error { b.Context = c; return nil }
+func (b *Base) Open(c *stage.Context) error {
+	if b.Context = c; b.Main != nil {
+		b.Main.CountInto(&c.Metrics.RecordsOut)
+	}
+	return nil
+}
 
 // Advance implements stage.Operator.
 func (b *Base) Advance(int64, int) (bool, error) { return false, nil }
@@ -79,7 +103,20 @@ func (b *Base) ProcessingTime(int64, int) (bool, error) { return false, nil }
 func (b *Base) NextProcessingTime() (int64, bool) { return 0, false }
 
 // Flush implements stage.Operator.
-func (b *Base) Flush() error { return nil }
+func (b *Base) Flush() error {
+	if b.Main == nil {
+		return nil
+	}
+	if err := b.Main.Flush(); err != nil {
+		return err
+	}
+	for _, s := range b.Sides {
+		if err := s.Flush(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // PrepareSnapshot implements stage.Operator.
 func (b *Base) PrepareSnapshot(*stage.Barrier) error { return nil }
@@ -102,36 +139,29 @@ func (b *Base) EndInput() error { return nil }
 // Close implements stage.Operator.
 func (b *Base) Close() error { return nil }
 
-// Stateless is a Base with one output.
-type Stateless[Out any] struct {
-	Base
-	Out *stage.Emitter[Out]
+// Stateless is the factory of an operator without state.
+type Stateless struct {
+	Out *erased.Type
+	// NewLoop returns the receiver of one subtask.
+	NewLoop func(*Base) func(*stage.Rows) error
 }
 
-// NewStateless returns a Stateless whose output has no receivers yet.
-func NewStateless[Out any]() Stateless[Out] { return Stateless[Out]{Out: stage.NewEmitter[Out]()} }
-
-// Connect implements stage.Operator.
-func (s *Stateless[Out]) Connect(_ string, receiver any) error { return s.Out.Connect(receiver) }
-
-// Open implements stage.Operator.
-func (s *Stateless[Out]) Open(c *stage.Context) error {
-	s.Out.CountInto(&c.Metrics.RecordsOut)
-	return s.Base.Open(c)
+// NewOperator implements stage.Factory.
+func (s Stateless) NewOperator() stage.Operator {
+	b := &Base{Main: stage.NewEmitter(s.Out)}
+	b.In[0].Receive = s.NewLoop(b)
+	return b
 }
-
-// Flush implements stage.Operator.
-func (s *Stateless[Out]) Flush() error { return s.Out.Flush() }
 
 // EachRecord is the record loop of an operator without keys. It runs call as user code with the index of
-// each record of b, and names or diverts the record on which call fails. What call emits to out inherits
+// each record of rows, and names or diverts the record on which call fails. What call emits to Main inherits
 // the origin of the record.
-func EachRecord[In, Out any](o *Base, b *stage.Rows[In], out *stage.Emitter[Out], call func(i int) error) (err error) {
-	c := o.Context
-	o.CountIn(len(b.Vals))
-	o.EnterUserCode()
-	out.BeginInput(b.Origin)
-	for i := range b.Vals {
+func (b *Base) EachRecord(rows *stage.Rows, call func(i int) error) (err error) {
+	c, out := b.Context, b.Main
+	b.CountIn(rows.Len())
+	b.EnterUserCode()
+	out.BeginInput(rows.Origin)
+	for i := range rows.Len() {
 		c.Current.Index = i
 		if out.NextInput(); c.Diverts() {
 			err = c.Try(func() error { return call(i) })
@@ -139,29 +169,9 @@ func EachRecord[In, Out any](o *Base, b *stage.Rows[In], out *stage.Emitter[Out]
 			err = call(i)
 		}
 		if err != nil {
-			return o.Fail(err)
+			return b.Fail(err)
 		}
 	}
-	o.LeaveUserCode()
+	b.LeaveUserCode()
 	return out.EndInput()
-}
-
-// Unkeyed is a Base that tracks the watermark.
-type Unkeyed struct {
-	Base
-	// Watermark is the operator's event time in milliseconds, math.MinInt64 before the
-	// first watermark. Operators only read it.
-	Watermark int64
-}
-
-// Open implements stage.Operator.
-func (u *Unkeyed) Open(c *stage.Context) error {
-	u.Watermark = math.MinInt64
-	return u.Base.Open(c)
-}
-
-// Advance implements stage.Operator.
-func (u *Unkeyed) Advance(wm int64, _ int) (bool, error) {
-	u.Watermark = wm
-	return false, nil
 }

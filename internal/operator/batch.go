@@ -5,6 +5,8 @@ import (
 	"slices"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -24,7 +26,7 @@ const (
 )
 
 // batch is the position of a keyed operator in its current batch.
-type batch[K comparable] struct {
+type batch struct {
 	// entries has the entries of the bound records, of which the first has the index first.
 	entries []unsafe.Pointer
 	first   int
@@ -35,7 +37,7 @@ type batch[K comparable] struct {
 	prefetches bool
 	end        int
 	// keys and hashes are those of the whole batch.
-	keys   []K
+	keys   erased.Slice
 	hashes []uint32
 	ahead  heap.Lookahead
 	// records is the first of the records, each of recordSize bytes, or nil without ShowRecords.
@@ -48,23 +50,24 @@ type batch[K comparable] struct {
 	repeated []unsafe.Pointer
 }
 
-// BeginBatch starts a batch, whose slices have equal lengths, and fires the overdue timers of its
-// keys. From here until EndBatch, a panic is attributed to the current key.
-func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
-	k.CountIn(len(keys))
+// BeginBatch starts a batch, and fires the overdue timers of its keys. times is rows.Times, unless the
+// operator calls Observe. From here until EndBatch, a panic is attributed to the current key.
+func (k *Keyed) BeginBatch(rows *stage.Rows, times []int64) error {
+	keys, hashes := rows.Keys, rows.Hashes
+	k.CountIn(keys.Len)
 	if latest := k.Observe(times); k.eventTimers && k.guard != nil {
 		k.guard.latest = max(k.guard.latest, latest)
 	}
 	b, overdue := &k.batch, k.due.overdue()
 	b.keys, b.hashes = keys, hashes
 	k.beginStrings()
-	if b.prefetches = !overdue && len(keys) > chunkRecords && k.store.LookAhead(&b.ahead, hashes); b.prefetches {
+	if b.prefetches = !overdue && keys.Len > chunkRecords && k.store.LookAhead(&b.ahead, hashes); b.prefetches {
 		b.keyStrings.Prefetch(0, chunkRecords)
 		b.ahead.Prefetch(0, chunkRecords)
 		k.bindChunk(0)
 		b.nextPrefetch = 0
 	} else {
-		b.keyStrings.Prefetch(0, len(keys))
+		b.keyStrings.Prefetch(0, keys.Len)
 		k.bindLimited(0)
 	}
 	if overdue {
@@ -79,11 +82,10 @@ func (k *Keyed[K]) BeginBatch(keys []K, hashes []uint32, times []int64) error {
 }
 
 // beginStrings prepares the prefetching of strings.
-func (k *Keyed[K]) beginStrings() {
+func (k *Keyed) beginStrings() {
 	b := &k.batch
-	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys, b.keyOffsets), math.MaxInt
-	records, ok := k.Context.Current.Batch.(interface{ Strings() memory.Strings })
-	if ok && !k.config.Folds && k.Cursor.Arena.Live() > storingArena {
+	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys.First, k.keys.Size, b.keys.Len, b.keyOffsets), math.MaxInt
+	if records := k.Context.Current.Batch; records != nil && !k.Folds && k.Cursor.Arena.Live() > storingArena {
 		if b.recordStrings = records.Strings(); !b.recordStrings.Empty() {
 			b.nextStrings = 0
 		}
@@ -91,18 +93,18 @@ func (k *Keyed[K]) beginStrings() {
 }
 
 // bindLimited looks up the entries from the record first on, as many as the store can hold at once.
-func (k *Keyed[K]) bindLimited(first int) {
+func (k *Keyed) bindLimited(first int) {
 	b := &k.batch
 	k.running = noUserCode
-	if unsafe.Sizeof(b.keys[0]) == 0 && first < len(b.keys) { // The type has only one key.
-		k.bind(b.keys[:1], b.hashes)
-		b.repeated = slices.Grow(b.repeated[:0], len(b.keys))[:len(b.keys)-first]
+	if k.keys.Size == 0 && first < b.keys.Len { // The type has only one key.
+		k.bind(k.keys.Sub(b.keys, 0, 1), b.hashes)
+		b.repeated = slices.Grow(b.repeated[:0], b.keys.Len)[:b.keys.Len-first]
 		for i := range b.repeated {
 			b.repeated[i] = b.entries[0]
 		}
-		b.entries, b.end = b.repeated, len(b.keys)
+		b.entries, b.end = b.repeated, b.keys.Len
 	} else {
-		b.end = first + k.bind(b.keys[first:], b.hashes[first:])
+		b.end = first + k.bind(k.keys.Sub(b.keys, first, b.keys.Len), b.hashes[first:])
 	}
 	if b.first, b.nextPrefetch = first, b.end; k.Context.Tier != nil {
 		b.nextPrefetch = min(first+growthRecords, b.end)
@@ -110,12 +112,12 @@ func (k *Keyed[K]) bindLimited(first int) {
 }
 
 // fireAllOverdue fires the overdue timers of all keys of the batch. It ends with the first records bound.
-func (k *Keyed[K]) fireAllOverdue(times []int64) error {
+func (k *Keyed) fireAllOverdue(times []int64) error {
 	for b := &k.batch; ; k.bindLimited(b.end) {
 		if err := k.fireOverdue(times[b.first:b.end]); err != nil {
 			return err
 		}
-		if b.end == len(b.keys) {
+		if b.end == b.keys.Len {
 			if b.first > 0 {
 				k.bindLimited(0)
 			}
@@ -125,19 +127,19 @@ func (k *Keyed[K]) fireAllOverdue(times []int64) error {
 }
 
 // bind looks up the entries of the first keys, as many as the store can hold, and returns their number.
-func (k *Keyed[K]) bind(keys []K, hashes []uint32) int {
-	n := k.store.BindSome(keys, hashes)
+func (k *Keyed) bind(keys erased.Slice, hashes []uint32) int {
+	n := k.store.bindSome(keys, hashes)
 	k.batch.entries, k.batch.first = k.store.Entries(), 0
 	k.running = keyedCode
 	return n
 }
 
 // bindChunk looks up the entries of the chunk that begins at the record first.
-func (k *Keyed[K]) bindChunk(first int) {
+func (k *Keyed) bindChunk(first int) {
 	b := &k.batch
-	end := min(first+chunkRecords, len(b.keys))
+	end := min(first+chunkRecords, b.keys.Len)
 	k.running = noUserCode
-	k.store.BindChunk(b.keys[first:end], b.hashes[first:end])
+	k.store.bindChunk(k.keys.Sub(b.keys, first, end), b.hashes[first:end])
 	b.entries, b.first = k.store.Entries(), first
 	k.running = keyedCode
 }
@@ -145,14 +147,14 @@ func (k *Keyed[K]) bindChunk(first int) {
 // Tick must be called for every record of a batch, in order, and before Seek(i). It makes the record
 // the current one for failures, looks up further entries, and keeps the clock of the TTL current during a slow batch. Tick and Seek are separate
 // so that both are inlined.
-func (k *Keyed[K]) Tick(i int) {
+func (k *Keyed) Tick(i int) {
 	if k.Context.Current.Index = i; i == k.batch.nextTick {
 		k.tick(i)
 	}
 }
 
 // tickAt does the work of Tick.
-func (k *Keyed[K]) tickAt(i int) {
+func (k *Keyed) tickAt(i int) {
 	k.requireIntact()
 	b := &k.batch
 	if i == b.nextClock {
@@ -183,18 +185,18 @@ func (k *Keyed[K]) tickAt(i int) {
 }
 
 // Seek makes the key of the batch's record i the current key.
-func (k *Keyed[K]) Seek(i int) { k.Cursor.P = k.batch.entries[i-k.batch.first] }
+func (k *Keyed) Seek(i int) { k.Cursor.P = k.batch.entries[i-k.batch.first] }
 
 // ShowRecords lets the states of k prefetch for the later records of the batch that has begun.
-func ShowRecords[K comparable, T any](k *Keyed[K], records []T) {
-	k.batch.records, k.batch.recordSize = unsafe.Pointer(unsafe.SliceData(records)), unsafe.Sizeof(records[0])
+func (k *Keyed) ShowRecords(rows *stage.Rows) {
+	k.batch.records, k.batch.recordSize = rows.Vals.First, rows.Layout.Records.Size
 	if k.Cursor.Upcoming == nil {
 		k.Cursor.Upcoming = k.upcoming
 	}
 }
 
 // upcoming implements entry.Cursor.Upcoming.
-func (k *Keyed[K]) upcoming() (records unsafe.Pointer, size uintptr, entries []unsafe.Pointer) {
+func (k *Keyed) upcoming() (records unsafe.Pointer, size uintptr, entries []unsafe.Pointer) {
 	b, i := &k.batch, k.Context.Current.Index
 	if b.records == nil || uint(i-b.first) >= uint(len(b.entries)) {
 		return nil, 0, nil
@@ -204,15 +206,34 @@ func (k *Keyed[K]) upcoming() (records unsafe.Pointer, size uintptr, entries []u
 
 // Repeats reports whether a later record i has the current key and needs no
 // work of Tick. Pointers into the key's state then stay valid.
-func (k *Keyed[K]) Repeats(i int) bool {
+func (k *Keyed) Repeats(i int) bool {
 	b := &k.batch
 	return i != b.nextTick && i-b.first < len(b.entries) && b.entries[i-b.first] == k.Cursor.P
 }
 
 // EndBatch ends the batch. It need not be called after an error, which ends the task.
-func (k *Keyed[K]) EndBatch() {
+func (k *Keyed) EndBatch() {
 	k.requireIntact()
 	b := &k.batch
-	k.running, b.entries, b.keys, b.hashes, b.records = noUserCode, nil, nil, nil, nil
+	k.running, b.entries, b.keys, b.hashes, b.records = noUserCode, nil, erased.Slice{}, nil, nil
 	k.store.Release()
+}
+
+// Loop returns a record loop that calls handle for each record, with the record's key as the current key.
+// An operator writes a loop of its own only where one more call per record would show.
+func (k *Keyed) Loop(handle func(rows *stage.Rows, i int) error) func(*stage.Rows) error {
+	return func(rows *stage.Rows) error {
+		if err := k.BeginBatch(rows, rows.Times); err != nil {
+			return err
+		}
+		for i := range rows.Len() {
+			k.Tick(i)
+			k.Seek(i)
+			if err := handle(rows, i); err != nil {
+				return k.FailKey(err)
+			}
+		}
+		k.EndBatch()
+		return k.Main.Err()
+	}
 }

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"errors"
 	"log/slog"
 	"math/rand/v2"
 	"slices"
@@ -8,36 +9,59 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/testutil/batchtest"
 	"github.com/weirstream/weir/state"
 )
+
+// plain is a keyed operator whose states a test declares.
+type plain struct {
+	Keyed
+	states func(*state.Registry)
+}
+
+func (p *plain) DeclareStates(r *state.Registry) (States, error) {
+	p.states(r)
+	return RegistryStates(r), nil
+}
+
+func openPlain(t *testing.T, keys *KeyType, now func() int64, states func(*state.Registry)) *Keyed {
+	t.Helper()
+	f, err := NewFactory("op", keys, erased.Of[int](), func() Stateful { return &plain{states: states} })
+	if err != nil {
+		t.Fatal(err)
+	}
+	op, pool := f.NewOperator().(*plain), memory.NewPool(0)
+	t.Cleanup(func() {
+		if err := errors.Join(op.Close(), pool.Close()); err != nil {
+			t.Error(err)
+		}
+	})
+	err = op.Open(&stage.Context{
+		Context: t.Context(), Operator: "op", Parallelism: 1, MaxParallelism: 16, Pool: pool,
+		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics), Now: now,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &op.Keyed
+}
 
 // A large store binds a batch in chunks. Keys repeat across the chunks of a batch, while insertions
 // and removals move their entries, and the clock of the TTL shares Tick with the chunks.
 func TestBatchInChunks(t *testing.T) {
 	const keys, batches, largest = 150_000, 1000, 1024
-	pool := memory.NewPool(0)
-	defer pool.Close()
-	var k Keyed[int64]
-	registry := state.NewRegistry("op").Bind(&k.Cursor)
-	count := state.ValueIn[int64](registry, "count", state.TTL(time.Hour))
+	var count state.Value[int64]
 	var clock int64
-	err := k.OpenKeyed(&stage.Context{
-		Context: t.Context(), Operator: "op", Parallelism: 1, MaxParallelism: 16, Pool: pool,
-		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics), Now: func() int64 { return clock / 50 },
-	}, KeyedConfig[int64]{States: RegistryStates(registry)})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer k.Close()
-	hasher, err := keygroup.NewHasher[int64]()
-	if err != nil {
-		t.Fatal(err)
-	}
+	k := openPlain(t, KeyTypeOf[int64](), func() int64 { return clock / 50 }, func(r *state.Registry) {
+		count = state.ValueIn[int64](r, "count", state.TTL(time.Hour))
+	})
 	rng, want, chunked := rand.New(rand.NewPCG(1, 2)), map[int64]int64{}, 0
 	for range batches {
 		batch := make([]int64, 1+rng.IntN(largest))
@@ -46,17 +70,16 @@ func TestBatchInChunks(t *testing.T) {
 				batch[i] = batch[rng.IntN(i+1)]
 			}
 		}
-		hashes := make([]uint32, len(batch))
-		hasher.HashAll(batch, hashes)
-		if err := k.BeginBatch(batch, hashes, make([]int64, len(batch))); err != nil {
+		rows := batchtest.Keyed(batch, make([]int64, len(batch)), func(key int64) int64 { return key })
+		if err := k.BeginBatch(rows, rows.Times); err != nil {
 			t.Fatal(err)
 		}
 		for i, key := range batch {
 			k.Tick(i)
 			k.Seek(i)
 			n, err := count.Get()
-			if err != nil || n != want[key] || k.store.Key() != key {
-				t.Fatalf("key %d: the entry of key %d has the count %d, want %d (error: %v)", key, k.store.Key(), n, want[key], err)
+			if err != nil || n != want[key] || k.CurrentKey() != key {
+				t.Fatalf("key %d: the entry of key %d has the count %d, want %d (error: %v)", key, k.CurrentKey(), n, want[key], err)
 			}
 			if lag := clock/50 - k.Cursor.Now; lag > 3 {
 				t.Fatalf("the clock of the TTL is %d ms behind", lag)
@@ -89,18 +112,15 @@ func TestBatchInChunks(t *testing.T) {
 // timer, references are stale, and removals move the entries.
 func TestTimersOfALargeStore(t *testing.T) {
 	const keys, times = 40_000, 3000
-	pool := memory.NewPool(0)
-	defer pool.Close()
-	var k Keyed[string]
-	registry := state.NewRegistry("op").Bind(&k.Cursor)
-	owner := state.ListIn[string](registry, "owner")
-	state.EventTimers(registry)
+	var owner state.List[string]
+	k := openPlain(t, KeyTypeOf[string](), nil, func(r *state.Registry) {
+		owner = state.ListIn[string](r, "owner")
+		state.EventTimers(r)
+	})
 	rng, want, last := rand.New(rand.NewPCG(1, 2)), map[string]int64{}, int64(0)
 	var done []string
-	err := k.OpenKeyed(&stage.Context{
-		Context: t.Context(), Operator: "op", Parallelism: 1, MaxParallelism: 16, Pool: pool,
-		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics),
-	}, KeyedConfig[string]{States: RegistryStates(registry), OnTimer: func(key string, _ entry.Domain, at int64) error {
+	k.OnTimer = func(p unsafe.Pointer, _ entry.Domain, at int64) error {
+		key := *(*string)(p)
 		if got := slices.Collect(owner.All()); want[key] != at || at < last || !slices.Equal(got, []string{key}) {
 			t.Fatalf("key %q with the state %q fires at %d after %d, want %d", key, got, at, last, want[key])
 		}
@@ -111,11 +131,7 @@ func TestTimersOfALargeStore(t *testing.T) {
 		}
 		done = append(done, key)
 		return owner.Clear()
-	}})
-	if err != nil {
-		t.Fatal(err)
 	}
-	defer k.Close()
 	hasher, err := keygroup.NewHasher[string]()
 	if err != nil {
 		t.Fatal(err)
@@ -125,7 +141,8 @@ func TestTimersOfALargeStore(t *testing.T) {
 		all[i] = strings.Repeat(strconv.Itoa(i)+",", 1+i%9)
 	}
 	hasher.HashAll(all, hashes)
-	err = k.VisitKeys(all, hashes, func(key string) error {
+	err = k.VisitKeys(erased.SliceOf(all), hashes, func(p unsafe.Pointer) error {
+		key := *(*string)(p)
 		replaced := rng.Int64N(times)
 		k.SetTimer(entry.EventTime, replaced)
 		k.Cursor.Timers.Delete(entry.EventTime, replaced)

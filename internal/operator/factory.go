@@ -3,11 +3,11 @@ package operator
 import (
 	"errors"
 	"fmt"
-	"reflect"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
@@ -15,16 +15,19 @@ import (
 // Factory creates the subtasks of an operator with state, and answers the questions that a
 // host asks before it restores a snapshot.
 type Factory struct {
-	// AcceptSide returns an error for a tag to which the operator never emits. If
-	// AcceptSide is nil, every tag is accepted.
-	AcceptSide func(tag string) error
 	// Reads is nil if the operator has no state for live reads.
 	Reads *liveread.Target
 
-	states      States
-	sides       Sides
-	checkStates func(op *snapshot.Operator) error
-	newOperator func(Sides) stage.Operator
+	// declared is the registry in which the states were declared when the job was built.
+	declared *state.Registry
+	states   States
+	// keys is nil if the operator has only operator state.
+	keys  *KeyType
+	out   *erased.Type
+	sides map[string]*erased.Type
+	// noMoreSides is the argument of CloseSides, or empty.
+	noMoreSides string
+	newOperator func() Stateful
 	// evolution is nil for a function of the user.
 	evolution *Evolution
 }
@@ -38,51 +41,51 @@ var _ interface {
 	liveread.Factory
 } = (*Factory)(nil)
 
-// KeyedOperator is an operator that embeds Keyed[K].
-type KeyedOperator[K comparable] interface {
-	stage.Operator
-	stage.Interruptible
-	stage.PanicContext
-	stage.Readable
-	keyed() *Keyed[K]
+// NewFactory returns the factory of an operator whose main output has records of the type out. keys is nil
+// unless the operator embeds Keyed. newOperator is called once now, and once per subtask and attempt. The
+// factory is usable even if there is an error, which names the operator.
+func NewFactory(id string, keys *KeyType, out *erased.Type, newOperator func() Stateful) (*Factory, error) {
+	f := &Factory{declared: state.NewRegistry(id), keys: keys, out: out, sides: map[string]*erased.Type{}, newOperator: newOperator}
+	probe := f.newStateful()
+	probe.unkeyed().Registry = f.declared
+	var err error
+	if f.states, err = probe.DeclareStates(f.declared); err != nil {
+		err = fmt.Errorf("operator %q: %w", id, err)
+	}
+	if keys != nil {
+		f.Reads = keys.newTarget(f.states.fields)
+	}
+	return f, errors.Join(f.declared.Err(), err)
 }
 
-// NewKeyedFactory returns the factory of a keyed operator. newOperator is called once per
-// subtask and attempt, with the side outputs that the job has declared.
-func NewKeyedFactory[K comparable](states States, newOperator func(Sides) KeyedOperator[K]) *Factory {
-	return &Factory{
-		states: states, sides: Sides{}, Reads: liveread.NewTarget[K](states.fields),
-		checkStates: func(op *snapshot.Operator) error { return checkKeyed[K](states, op.ID, op.KeyFormat, op.States) },
-		newOperator: func(s Sides) stage.Operator { return newOperator(s) },
+func (f *Factory) newStateful() Stateful {
+	o := f.newOperator()
+	u := o.unkeyed()
+	u.self, u.factory, u.Main, u.Sides = o, f, stage.NewEmitter(f.out), make(map[string]*stage.Emitter, len(f.sides))
+	for tag, records := range f.sides {
+		u.Sides[tag] = stage.NewEmitter(records)
 	}
-}
-
-// NewUnkeyedFactory is NewKeyedFactory for an operator that has only operator state.
-func NewUnkeyedFactory(states States, newOperator func(Sides) stage.Operator) *Factory {
-	return &Factory{
-		states: states, sides: Sides{}, newOperator: newOperator,
-		// No keyed state is declared, so the check refuses any that is stored.
-		checkStates: func(op *snapshot.Operator) error { return states.check(op.ID, op.States) },
-	}
+	return o
 }
 
 // DeclareSide adds a side output while the job is built. Declaring a tag again with the same
 // record type has no effect.
-func (f *Factory) DeclareSide(tag string, newSide func() Side) error {
-	if f.AcceptSide != nil {
-		if err := f.AcceptSide(tag); err != nil {
-			return err
-		}
-	}
-	if tag == "" {
+func (f *Factory) DeclareSide(tag string, records *erased.Type) error {
+	switch declared, ok := f.sides[tag]; {
+	case tag == "":
 		return errors.New("a tag needs a name")
-	}
-	if declared, ok := f.sides[tag]; ok && reflect.TypeOf(declared()) != reflect.TypeOf(newSide()) {
+	case !ok && f.noMoreSides != "":
+		return fmt.Errorf("nothing is emitted to tag %q: %s", tag, f.noMoreSides)
+	case ok && declared.Reflect != records.Reflect:
 		return fmt.Errorf("tag %q is used with two types", tag)
 	}
-	f.sides[tag] = newSide
+	f.sides[tag] = records
 	return nil
 }
+
+// CloseSides makes DeclareSide refuse further tags, for a reason. A built-in operator calls it, because it
+// emits only to the tags of its options.
+func (f *Factory) CloseSides(reason string) { f.noMoreSides = reason }
 
 // Registry returns the declarations of a user function, or nil for a built-in operator.
 func (f *Factory) Registry() *state.Registry { return f.states.registry }
@@ -91,14 +94,21 @@ func (f *Factory) Registry() *state.Registry { return f.states.registry }
 func (f *Factory) ReadTarget() *liveread.Target { return f.Reads }
 
 // NewOperator implements stage.Factory.
-func (f *Factory) NewOperator() stage.Operator { return f.newOperator(f.sides) }
+func (f *Factory) NewOperator() stage.Operator { return f.newStateful() }
 
 // CheckRestore implements stage.RestoreChecker.
 func (f *Factory) CheckRestore(op *snapshot.Operator) error {
-	if err := errors.Join(f.checkLists(op), f.checkStates(op)); err != nil {
+	if err := errors.Join(f.checkLists(op), f.checkKeyed(op)); err != nil {
 		return err
 	}
 	return change.Refusal(f.RestoreNotes(op))
+}
+
+func (f *Factory) checkKeyed(op *snapshot.Operator) error {
+	if f.keys == nil { // No keyed state is declared, so the check refuses any that is stored.
+		return f.states.check(op.ID, op.States)
+	}
+	return f.keys.check(f.states, op.ID, op.KeyFormat, op.States)
 }
 
 // checkLists checks the operator state. It returns only the first error, because all

@@ -25,8 +25,8 @@ type keyedPart struct {
 }
 
 // newKeyedPart freezes a store and adds raw state, which is frozen already.
-func newKeyedPart[K comparable](s *heap.Store[K], raw []state.RawPart) keyedPart {
-	p := keyedPart{Frozen: s.Freeze(), states: slices.Clone(s.States()), key: s.KeyFormat(), raw: raw, chain: s.Chain()}
+func newKeyedPart(s *store, key codec.Format, raw []state.RawPart) keyedPart {
+	p := keyedPart{Frozen: s.Freeze(), states: slices.Clone(s.States()), key: key, raw: raw, chain: s.Chain()}
 	for _, r := range raw {
 		p.states = append(p.states, r.State)
 	}

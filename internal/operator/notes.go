@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"fmt"
+	"github.com/weirstream/weir/state"
 	"math"
 	"slices"
 
@@ -13,7 +14,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// Evolution describes how a built-in operator handles a change of the job.
+// Evolution describes how a built-in operator handles a change of the job. docs/reference/changes.md lists
+// the rules of each operator.
 type Evolution struct {
 	// Migration names the option that converts the stored types, such as "stream.MigrateRecords".
 	Migration string
@@ -23,6 +25,21 @@ type Evolution struct {
 	// Complete replaces the default sentence that states which results are complete. With
 	// CompleteFrom, it has a %s for the time.
 	Complete string
+}
+
+// The options that a refusal recommends.
+const (
+	MigrateRecords     = "stream.MigrateRecords"
+	MigrateAccumulator = "stream.MigrateAccumulator"
+)
+
+// ErrOtherOperator refuses a state whose Detail the operator does not know.
+const ErrOtherOperator entry.Refusal = "another kind of operator has stored it; " + change.Rebuild
+
+// BoundedEvolution describes an operator whose results depend on the records of at most span
+// milliseconds before them.
+func BoundedEvolution(span int64) Evolution {
+	return Evolution{Migration: MigrateRecords, CompleteFrom: func(latest int64) int64 { return Shift(latest, span+1) }}
 }
 
 // SetEvolution declares the operator as built-in, while the job is built.
@@ -74,6 +91,11 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 	return all
 }
 
+// RestoreNotes describes how the stored states of an operator would be converted to the states of r.
+func RestoreNotes(r *state.Registry, op *snapshot.Operator) []change.Note {
+	return (&Factory{states: RegistryStates(r)}).RestoreNotes(op)
+}
+
 // storedState returns a keyed state, or the formats of an operator state.
 func storedState(op *snapshot.Operator, name string) (snapshot.State, bool) {
 	if i := slices.IndexFunc(op.States, func(s snapshot.State) bool { return s.Name == name }); i >= 0 {
@@ -113,7 +135,7 @@ func (f *Factory) completeness(stored []snapshot.Subtask, delay int64) string {
 
 // Observe notes the event times of a batch. Only an operator that passes other times to BeginBatch
 // must call it.
-func (k *Keyed[K]) Observe(times []int64) (latest int64) {
+func (k *Keyed) Observe(times []int64) (latest int64) {
 	latest = math.MinInt64
 	for ; len(times) >= 4; times = times[4:] { // The inner comparisons do not wait for each other.
 		latest = max(latest, max(max(times[0], times[1]), max(times[2], times[3])))
@@ -126,7 +148,7 @@ func (k *Keyed[K]) Observe(times []int64) (latest int64) {
 }
 
 // storedMaxEventTime returns the value of snapshot.Subtask.MaxEventTime.
-func (k *Keyed[K]) storedMaxEventTime() *int64 {
+func (k *Keyed) storedMaxEventTime() *int64 {
 	switch r := k.Context.Restore; {
 	case r != nil && r.MaxEventTime != nil:
 		return new(max(*r.MaxEventTime, k.maxEventTime))
@@ -140,13 +162,13 @@ func (k *Keyed[K]) storedMaxEventTime() *int64 {
 
 // ChangedDetail returns the Detail with which a state was restored, and whether the job declares
 // another Detail. An operator whose timers depend on the Detail must then set them again.
-func (k *Keyed[K]) ChangedDetail(state string) (stored string, changed bool) {
+func (k *Keyed) ChangedDetail(state string) (stored string, changed bool) {
 	if k.Context.Restore == nil {
 		return "", false
 	}
 	for _, s := range k.Context.Restore.States {
 		if s.Name == state {
-			return s.Detail, slices.ContainsFunc(k.config.States.fields, func(f *entry.Field) bool { return f.Name == state && f.Detail != s.Detail })
+			return s.Detail, slices.ContainsFunc(k.states.fields, func(f *entry.Field) bool { return f.Name == state && f.Detail != s.Detail })
 		}
 	}
 	return "", false

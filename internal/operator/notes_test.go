@@ -7,7 +7,7 @@ import (
 )
 
 func TestMaxEventTimeStaysUnknownUntilTheWatermarkAdvances(t *testing.T) {
-	var k Keyed[int]
+	var k Keyed
 	k.Context, k.Watermark = &stage.Context{Restore: &stage.Restore{Watermark: new(int64(50))}}, 50
 	k.Observe([]int64{60})
 	if got := k.storedMaxEventTime(); got != nil {

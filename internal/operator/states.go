@@ -1,14 +1,10 @@
 package operator
 
 import (
-	"fmt"
 	"slices"
 
-	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
-	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
@@ -54,24 +50,4 @@ func (s States) check(operator string, stored []snapshot.State) error {
 		return s.registry.Check(stored)
 	}
 	return state.CheckFields(operator, s.layout(), stored)
-}
-
-// checkKeyed is States.check for an operator with keys of type K. It also compares the stored
-// key format, which may be nil.
-func checkKeyed[K comparable](s States, operator string, key *codec.Format, stored []snapshot.State) error {
-	if len(stored) == 0 {
-		return nil
-	}
-	want, err := heap.KeyFormat[K]()
-	if err != nil {
-		return fmt.Errorf("operator %q: %w", operator, err)
-	}
-	if key == nil {
-		key = &codec.Format{}
-	}
-	if !keygroup.CompatibleKeys(*key, want) {
-		return fmt.Errorf("operator %q: %w: it is stored with keys of type %s, but the job has keys of type %s: a key type cannot change; %s",
-			operator, state.ErrIncompatible, key.Describe(), want.Describe(), change.Rebuild)
-	}
-	return s.check(operator, stored)
 }

@@ -13,10 +13,10 @@ import (
 // openStore creates the keyed state of a subtask and restores it from the snapshot, if there
 // is one. If the restore fails, openStore returns the store with the error, and the caller
 // must close the store.
-func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states States) (*heap.Store[K], error) {
+func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states States) (*store, error) {
 	restores := c.Restore != nil && c.Restore.Keyed != nil && len(c.Restore.States) > 0
 	if restores {
-		if err := checkKeyed[K](states, c.Operator, &c.Restore.KeyFormat, c.Restore.States); err != nil {
+		if err := keys.check(states, c.Operator, &c.Restore.KeyFormat, c.Restore.States); err != nil {
 			return nil, err
 		}
 	}
@@ -24,7 +24,7 @@ func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states Stat
 		Operator: c.Operator, Fields: states.layout(), Cursor: cursor, MaxParallelism: c.MaxParallelism,
 		Range: groupsOf(c), Pool: c.Pool, Clock: c.Now, Incremental: c.Incremental,
 	}
-	s, err := newStore[K](c, &options)
+	s, err := newStore(c, keys, &options)
 	if err != nil || !restores {
 		return s, err
 	}
@@ -35,10 +35,10 @@ func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states Stat
 		}
 	}()
 	if !options.Filled { // Otherwise the tier consists of the snapshot's files.
-		err = c.Restore.Keyed(groupsOf(c), rawLoader{s.Loader(), states})
+		err = c.Restore.Keyed(groupsOf(c), rawLoader{s.Core, states})
 	}
 	if err == nil {
-		err = finishRestore(s, c.Restore)
+		err = finishRestore(s, keys, c.Restore)
 	}
 	returned = true
 	return s, err
@@ -46,9 +46,9 @@ func openStore[K comparable](c *stage.Context, cursor *entry.Cursor, states Stat
 
 // newStore creates a store and its LSM tier, if it has one. If no store results, even because
 // a codec panics, newStore closes the tier: the end of the attempt waits for that.
-func newStore[K comparable](c *stage.Context, o *heap.Options) (s *heap.Store[K], err error) {
+func newStore(c *stage.Context, keys *KeyType, o *heap.Options) (s *store, err error) {
 	if c.Tier == nil {
-		return heap.New[K](*o)
+		return keys.newStore(*o)
 	}
 	if err := c.Tier(o); err != nil {
 		return nil, fmt.Errorf("operator %q: %w", c.Operator, err)
@@ -58,7 +58,7 @@ func newStore[K comparable](c *stage.Context, o *heap.Options) (s *heap.Store[K]
 			o.Tier.Close()
 		}
 	}()
-	return heap.New[K](*o)
+	return keys.newStore(*o)
 }
 
 // rawLoader passes raw state to the registry instead of the store.
@@ -75,8 +75,8 @@ func (l rawLoader) RestoreSection(group int, st snapshot.State, count int, data 
 }
 
 // finishRestore ends a restore. If it can, the next checkpoint adds a delta to the restored files.
-func finishRestore[K comparable](s *heap.Store[K], r *stage.Restore) error {
-	if chain := s.Chain(); chain != nil && r.Chain != nil && r.KeyFormat == s.KeyFormat() {
+func finishRestore(s *store, keys *KeyType, r *stage.Restore) error {
+	if chain := s.Chain(); chain != nil && r.Chain != nil && r.KeyFormat == keys.format {
 		chain.ResumeFrom(r.Chain, r.States)
 	}
 	return s.Restored()

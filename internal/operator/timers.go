@@ -6,21 +6,33 @@ import (
 )
 
 // SetTimer sets a timer for the current key at a time in milliseconds.
-func (k *Keyed[K]) SetTimer(domain entry.Domain, at int64) { k.Cursor.Timers.Set(domain, at) }
+func (k *Keyed) SetTimer(domain entry.Domain, at int64) { k.Cursor.Timers.Set(domain, at) }
+
+// Schedule moves the current key's one timer in a domain to at, unless the timer is earlier.
+func (k *Keyed) Schedule(domain entry.Domain, at int64) {
+	next, set := k.NextTimer(domain)
+	if set && next <= at {
+		return
+	}
+	if set {
+		k.Cursor.Timers.Delete(domain, next)
+	}
+	k.SetTimer(domain, at)
+}
 
 // NextTimer returns the time of the current key's earliest timer in a domain.
-func (k *Keyed[K]) NextTimer(domain entry.Domain) (at int64, ok bool) {
+func (k *Keyed) NextTimer(domain entry.Domain) (at int64, ok bool) {
 	return k.store.NextTimer(domain)
 }
 
 // LaterTimers returns the current key's timers in a domain after the earliest one, in ascending order.
 // The result is for reading only, and valid until the key's state or timers change.
-func (k *Keyed[K]) LaterTimers(domain entry.Domain) sequence.Int64s {
+func (k *Keyed) LaterTimers(domain entry.Domain) sequence.Int64s {
 	return k.store.LaterTimers(domain)
 }
 
 // Advance implements stage.Operator.
-func (k *Keyed[K]) Advance(wm int64, budget int) (more bool, err error) {
+func (k *Keyed) Advance(wm int64, budget int) (more bool, err error) {
 	k.Announce(wm)
 	k.beginTimers(entry.EventTime, wm)
 	_, more, err = k.store.AdvanceEventTime(wm, budget, k.fire)
@@ -32,7 +44,7 @@ func (k *Keyed[K]) Advance(wm int64, budget int) (more bool, err error) {
 }
 
 // ProcessingTime implements stage.Operator.
-func (k *Keyed[K]) ProcessingTime(now int64, budget int) (more bool, err error) {
+func (k *Keyed) ProcessingTime(now int64, budget int) (more bool, err error) {
 	if k.Context.Batch { // In batch mode these timers fire only after the input has ended.
 		k.store.SealProcessingTimers()
 	}
@@ -44,10 +56,10 @@ func (k *Keyed[K]) ProcessingTime(now int64, budget int) (more bool, err error) 
 }
 
 // NextProcessingTime implements stage.Operator.
-func (k *Keyed[K]) NextProcessingTime() (int64, bool) { return k.store.NextProcessingTimer() }
+func (k *Keyed) NextProcessingTime() (int64, bool) { return k.store.NextProcessingTimer() }
 
 // EndInput drops the remaining processing-time timers, and counts and logs them.
-func (k *Keyed[K]) EndInput() error {
+func (k *Keyed) EndInput() error {
 	if n := k.store.DropProcessingTimers(); n > 0 {
 		k.Context.Metrics.Counter("processingTimersDropped").Add(int64(n))
 		k.Context.Logger.Info("processing-time timers do not fire, because the input has ended", "timers", n)
@@ -56,7 +68,7 @@ func (k *Keyed[K]) EndInput() error {
 }
 
 // beginTimers prepares fireTimer for the timers of a domain up to a time.
-func (k *Keyed[K]) beginTimers(domain entry.Domain, upTo int64) {
+func (k *Keyed) beginTimers(domain entry.Domain, upTo int64) {
 	k.domain, k.running, k.Context.Current.InTimer = domain, keyedCode, true
 	if k.guard != nil {
 		k.guard.begin(&k.Cursor, domain, upTo)
@@ -64,7 +76,7 @@ func (k *Keyed[K]) beginTimers(domain entry.Domain, upTo int64) {
 }
 
 // endTimers undoes beginTimers. more is true if timers are still due.
-func (k *Keyed[K]) endTimers(more bool) {
+func (k *Keyed) endTimers(more bool) {
 	k.Context.Current.InTimer = false
 	if k.guard != nil {
 		k.guard.end(&k.Cursor, more)
@@ -72,20 +84,21 @@ func (k *Keyed[K]) endTimers(more bool) {
 }
 
 // fireTimer runs the operator's callback for a timer of the store's current entry.
-func (k *Keyed[K]) fireTimer(at int64) error {
+func (k *Keyed) fireTimer(at int64) error {
 	if k.timersToTick--; k.timersToTick <= 0 {
 		k.timersToTick = k.store.Tick()
 	}
-	k.timerKey, k.Context.Current.Timer = k.store.Key(), at
+	k.store.loadKey(k.timerKey)
+	k.Context.Current.Timer = at
 	if k.guard == nil {
-		return k.config.OnTimer(k.timerKey, k.domain, at)
+		return k.OnTimer(k.timerKey, k.domain, at)
 	}
 	newest := k.Watermark
 	if k.domain == entry.EventTime {
 		k.Watermark = k.due.firing(at, newest)
 	}
 	k.guard.firing = at
-	err := k.config.OnTimer(k.timerKey, k.domain, at)
+	err := k.OnTimer(k.timerKey, k.domain, at)
 	k.requireIntact()
 	if k.Watermark = newest; err != nil {
 		return err
@@ -97,10 +110,10 @@ func (k *Keyed[K]) fireTimer(at int64) error {
 }
 
 // fireOverdue fires the overdue event timers of the bound keys, whose records have these times.
-func (k *Keyed[K]) fireOverdue(times []int64) error {
+func (k *Keyed) fireOverdue(times []int64) error {
 	k.beginTimers(entry.EventTime, k.Watermark)
 	for i, ts := range times {
-		if k.config.Windowed && ts > k.Watermark {
+		if k.Windowed && ts > k.Watermark {
 			continue
 		}
 		k.Seek(k.batch.first + i)
@@ -114,7 +127,7 @@ func (k *Keyed[K]) fireOverdue(times []int64) error {
 }
 
 // fireCurrentKey fires the event timers of the current key up to and including the watermark.
-func (k *Keyed[K]) fireCurrentKey() error {
+func (k *Keyed) fireCurrentKey() error {
 	for {
 		at, ok := k.store.NextTimer(entry.EventTime)
 		if !ok || at > k.Watermark {

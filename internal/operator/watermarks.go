@@ -9,7 +9,7 @@ import (
 // at or before its watermark that have not fired yet.
 
 // Announce implements stage.Interruptible.
-func (k *Keyed[K]) Announce(wm int64) {
+func (k *Keyed) Announce(wm int64) {
 	if wm <= k.Watermark {
 		return
 	}
@@ -19,16 +19,16 @@ func (k *Keyed[K]) Announce(wm int64) {
 }
 
 // Overdue implements stage.Interruptible.
-func (k *Keyed[K]) Overdue() (wm int64, overdue bool) { return k.Watermark, k.due.overdue() }
+func (k *Keyed) Overdue() (wm int64, overdue bool) { return k.Watermark, k.due.overdue() }
 
 // restoreWatermark applies the watermark of the snapshot. An operator without windows needs
 // the watermark only to finish an advance that the snapshot has interrupted.
-func (k *Keyed[K]) restoreWatermark() error {
+func (k *Keyed) restoreWatermark() error {
 	c, r := k.Context, k.Context.Restore
 	if r == nil || r.Watermark == nil {
 		return nil
 	}
-	if !k.config.Windowed {
+	if !k.Windowed {
 		if r.Interrupted && !c.Batch {
 			k.Announce(*r.Watermark)
 		}
@@ -49,9 +49,9 @@ func (k *Keyed[K]) restoreWatermark() error {
 // storedWatermark returns the watermark for a snapshot, or nil if there is none. The final
 // watermark is never stored. A windowed operator that has reached it stores no watermark, so
 // that the records of a later run are not late.
-func (k *Keyed[K]) storedWatermark() *int64 {
+func (k *Keyed) storedWatermark() *int64 {
 	wm := k.Watermark
-	if wm == math.MaxInt64 && !k.config.Windowed && k.due.known {
+	if wm == math.MaxInt64 && !k.Windowed && k.due.known {
 		wm = k.due.last
 	}
 	if wm == math.MinInt64 || wm == math.MaxInt64 {

@@ -1,9 +1,14 @@
 package graph
 
+import (
+	"reflect"
+	"unsafe"
+)
+
 // Failures describes what a node does with the records on which it fails. With the zero value, such
 // a record fails the attempt.
 type Failures struct {
-	// Outputs holds the side outputs of stream.FailuresTo by tag, each a func() stage.FailureOutput.
+	// Outputs holds the side outputs of stream.FailuresTo by tag, each a func() *stage.FailureOutput.
 	Outputs map[string]any
 	// SetAside is true if a chained sink consumes the output stage.SetAsideTag.
 	SetAside bool
@@ -20,10 +25,15 @@ type Failures struct {
 	// CheckTime returns the error of a keyed node for a record with an event time, on the input 0 or 1.
 	// It is nil if the node accepts every time.
 	CheckTime func(input int, millis int64) error
-	// Checks are for keyed nodes that cannot continue after their function has failed. For each input it
-	// holds nil, or a func(*T) error that runs the function for a record without changing state. Checks
-	// run only if the node diverts.
-	Checks [2]any
+	// Checks are for keyed nodes that cannot continue after their function has failed. It has one
+	// element for each input. Checks run only if the node diverts.
+	Checks [2]Check
+}
+
+// Check runs the functions of a node for a record without changing state. The zero value checks nothing.
+type Check struct {
+	Records reflect.Type
+	Run     func(record unsafe.Pointer) error
 }
 
 // Diverts reports whether bad records go to an output instead of failing the attempt.

@@ -65,9 +65,8 @@ type Node struct {
 	Served bool
 	// Calls describes an Asynchronous operator.
 	Calls Calls
-	// ResultKeyHash is set for a keyed operator whose results, of a type T, contain their key. It is a
-	// func(T) uint32 that returns the hash of that key.
-	ResultKeyHash any
+	// ResultsHaveKeys is true for a keyed operator whose results have the type and the keys of its records.
+	ResultsHaveKeys bool
 	// WatermarkDelay is subtracted from the watermarks that leave the node's stage, except the final one.
 	// It is in milliseconds. A node with a delay heads its stage, and its main output leaves the stage.
 	WatermarkDelay int64

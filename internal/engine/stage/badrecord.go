@@ -111,7 +111,7 @@ const NoRecord = -1
 type Current struct {
 	// Batch is the batch that the operator has received, and nil between batches. Only a source sets it
 	// itself.
-	Batch Records
+	Batch *Rows
 	// Index is the record of Batch, or NoRecord. The record loop of the operator stores it.
 	Index int
 	// Timer is the time of the timer that fires, if InTimer is true.
@@ -130,13 +130,8 @@ type Stored struct {
 	EventTime      int64
 }
 
-// Records is a batch that describes its records.
-type Records interface {
-	describe(i int) BadRecord
-}
-
-func (b *Rows[T]) describe(i int) BadRecord {
-	r := BadRecord{Value: &b.Vals[i], EventTime: b.Times[i]}
+func (b *Rows) describe(i int) BadRecord {
+	r := BadRecord{Value: b.Layout.Records.Pointer(b.Val(i)), EventTime: b.Times[i]}
 	if b.Origin != nil {
 		r.Split, r.Position = b.Origin.Locate(i)
 	}

@@ -18,7 +18,7 @@ type ticking struct {
 	snapshot func() (Part, error)
 }
 
-func (o *ticking) Input() any                        { return o }
+func (o *ticking) Input(bool) *Receiver              { return &Receiver{} }
 func (o *ticking) Open(*Context) error               { return nil }
 func (o *ticking) Close() error                      { return nil }
 func (o *ticking) Flush() error                      { return nil }

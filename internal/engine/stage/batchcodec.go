@@ -7,9 +7,11 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/wire"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 const (
@@ -33,56 +35,23 @@ type BatchCodec interface {
 	Signature() string
 }
 
-// batchSource is an EdgeFactory that creates the batches of a BatchCodec.
-type batchSource interface {
-	// batches returns a function that returns an empty batch, which may be a recycled one.
-	batches() func() Batch
-}
-
-func (HashEdge[K, T]) batches() func() Batch {
-	free := newKeyedFreeList[K, T](maxFreeDecoded)
-	return func() Batch {
-		if b := free.take(); b != nil {
-			return b
-		}
-		return &KeyedRows[K, T]{freeList: free}
-	}
-}
-
-func (SpreadEdge[T]) batches() func() Batch {
-	free := &freeList[Rows[T]]{pointers: hasPointers[T](), max: maxFreeDecoded}
-	return func() Batch {
-		if b := free.take(); b != nil {
-			return b
-		}
-		return &Rows[T]{freeList: free}
-	}
-}
-
-func (CustomEdge[T]) batches() func() Batch { return SpreadEdge[T]{}.batches() }
-
-// RecordType returns the type of the records on an edge.
-func RecordType(e graph.Edge) reflect.Type {
-	vals, _ := reflect.TypeOf(e.Body.(batchSource).batches()()).Elem().FieldByName("Vals")
-	return vals.Type.Elem()
-}
-
-// batchCodec reaches the columns of a batch by reflection, once per batch, so that jobs compile no
-// generic code for it. A batch is its count, its times, and then its other columns.
+// batchCodec encodes a batch as its count, its times, its hashes and keys if it is keyed, and its records.
 type batchCodec struct {
 	// edge names the edge in errors.
-	edge  string
-	typ   reflect.Type
-	take  func() Batch
-	times []int
-	// columns are the hashes and keys of a keyed batch, and the records.
+	edge string
+	free *freeList
+	// columns are in the order of Rows.columns.
 	columns []wireColumn
 }
 
 type wireColumn struct {
-	// field is the index sequence of the column in the batch.
-	field []int
+	typ   *erased.Type
 	codec *wire.Codec
+}
+
+// columns returns the columns of a batch after its times. Unless it is keyed, only the last is used.
+func (b *Rows) columns() [3]*erased.Slice {
+	return [3]*erased.Slice{(*erased.Slice)(unsafe.Pointer(&b.Hashes)), &b.Keys, &b.Vals}
 }
 
 // NewBatchCodec returns a codec for the edge e of g. It fails if the keys or the records of the edge
@@ -92,7 +61,7 @@ func NewBatchCodec(g *graph.Graph, e graph.CrossEdge) (BatchCodec, error) {
 	if e.Edge.Tag != "" {
 		name += fmt.Sprintf(" for side output %q", e.Edge.Tag)
 	}
-	source, ok := e.Edge.Body.(batchSource)
+	source, ok := e.Edge.Body.(EdgeFactory)
 	if !ok {
 		return nil, fmt.Errorf("%s is a %T, which cannot cross processes", name, e.Edge.Body)
 	}
@@ -100,13 +69,13 @@ func NewBatchCodec(g *graph.Graph, e graph.CrossEdge) (BatchCodec, error) {
 	for t, custom := range g.WireCodecs {
 		customs[t] = custom.(wire.Custom)
 	}
-	records, err := newBatchCodec(name, source, customs)
-	aggregating, ok := source.(interface{ partials() batchSource })
+	records, err := newBatchCodec(name, source.Layout(), customs)
+	aggregating, ok := source.(*AggregatingEdge)
 	if err != nil || !ok {
 		return records, err
 	}
 	// Keys and accumulators need no codec of the user.
-	partials, err := newBatchCodec(name, aggregating.partials(), nil)
+	partials, err := newBatchCodec(name, aggregating.partials.layout, nil)
 	return aggregatingCodec{records, partials}, err
 }
 
@@ -135,25 +104,21 @@ func (c aggregatingCodec) Decode(src []byte) (Batch, error) {
 	return c[src[0]].Decode(src[1:])
 }
 
-func newBatchCodec(name string, source batchSource, customs map[reflect.Type]wire.Custom) (BatchCodec, error) {
-	c := &batchCodec{edge: name, take: source.batches()}
-	c.typ = reflect.TypeOf(c.take())
-	times, _ := c.typ.Elem().FieldByName("Times")
-	c.times = times.Index
-	for _, column := range []string{"Hashes", "Keys", "Vals"} {
-		f, ok := c.typ.Elem().FieldByName(column)
-		if !ok {
-			continue
-		}
+func newBatchCodec(name string, layout *Layout, customs map[reflect.Type]wire.Custom) (BatchCodec, error) {
+	c, types := &batchCodec{edge: name, free: &freeList{layout: layout, max: maxFreeDecoded}}, []*erased.Type{layout.Records}
+	if layout.Keys != nil {
+		types = []*erased.Type{erased.Of[uint32](), layout.Keys, layout.Records}
+	}
+	for i, t := range types {
 		applied := customs
-		if column == "Hashes" {
+		if i == 0 && layout.Keys != nil {
 			applied = nil // A codec of the user for uint32 is not meant for hashes.
 		}
-		codec, err := wire.Compile(f.Type.Elem(), applied)
+		codec, err := wire.Compile(t.Reflect, applied)
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot send its records to another process: %w; %s", name, err, wireRemedy(err))
 		}
-		c.columns = append(c.columns, wireColumn{f.Index, codec})
+		c.columns = append(c.columns, wireColumn{t, codec})
 	}
 	return c, nil
 }
@@ -178,53 +143,54 @@ func (c *batchCodec) Signature() string {
 	return s
 }
 
-func (c *batchCodec) Append(dst []byte, b Batch) ([]byte, error) {
-	v, n := reflect.ValueOf(b), b.Len()
-	if v.Type() != c.typ || n > maxWireRecords {
-		return dst, fmt.Errorf("%s cannot send a %T of %d records", c.edge, b, n)
+func (c *batchCodec) Append(dst []byte, batch Batch) ([]byte, error) {
+	b, ok := batch.(*Rows)
+	if !ok || !b.Layout.equals(c.free.layout) || b.Len() > maxWireRecords {
+		return dst, fmt.Errorf("%s cannot send a batch of another type or of %d records", c.edge, batch.Len())
 	}
-	v = v.Elem()
-	out := appendTimes(binary.AppendUvarint(dst, uint64(n)), (*c.timesOf(v))[:n])
-	for _, column := range c.columns {
+	out, all := appendTimes(binary.AppendUvarint(dst, uint64(b.Len())), b.Times), b.columns()
+	for i, values := range all[len(all)-len(c.columns):] {
 		var err error
-		if out, err = column.codec.Append(out, v.FieldByIndex(column.field).UnsafePointer(), n); err != nil {
+		if out, err = c.columns[i].codec.Append(out, values.First, b.Len()); err != nil {
 			return dst, fmt.Errorf("%s cannot send a record: %w", c.edge, err)
 		}
 	}
 	return out, nil
 }
 
-func (c *batchCodec) timesOf(batch reflect.Value) *[]int64 {
-	return (*[]int64)(batch.FieldByIndex(c.times).Addr().UnsafePointer())
+func (l *Layout) equals(o *Layout) bool {
+	return l.Records.Reflect == o.Records.Reflect && (l.Keys == nil) == (o.Keys == nil) && (l.Keys == nil || l.Keys.Reflect == o.Keys.Reflect)
 }
 
 func (c *batchCodec) Decode(src []byte) (Batch, error) {
-	b := c.take()
-	if err := c.fill(reflect.ValueOf(b).Elem(), src); err != nil {
+	b := c.free.take()
+	if err := c.fill(b, src); err != nil {
 		b.Recycle()
 		return nil, fmt.Errorf("%s cannot receive a batch: %w", c.edge, err)
 	}
 	return b, nil
 }
 
-func (c *batchCodec) fill(batch reflect.Value, src []byte) (err error) {
+func (c *batchCodec) fill(b *Rows, src []byte) (err error) {
 	count, size := binary.Uvarint(src)
 	if size <= 0 || count > maxWireRecords {
 		return fmt.Errorf("%w: invalid number of records", wire.ErrMalformed)
 	}
-	n, times := int(count), c.timesOf(batch)
-	*times = slices.Grow(*times, n)[:n]
-	if src, err = decodeTimes(src[size:], *times); err != nil {
+	n, all := int(count), b.columns()
+	b.Times = slices.Grow(b.Times, n)[:n]
+	if src, err = decodeTimes(src[size:], b.Times); err != nil {
 		return err
 	}
-	for _, column := range c.columns {
+	for i, values := range all[len(all)-len(c.columns):] {
+		column := c.columns[i]
 		if n*column.codec.MinSize() > len(src) {
 			return fmt.Errorf("%w: it ends early", wire.ErrMalformed)
 		}
-		v := batch.FieldByIndex(column.field)
-		v.Grow(n)
-		v.SetLen(n)
-		if src, err = column.codec.Decode(src, v.UnsafePointer(), n); err != nil {
+		if values.Cap < n {
+			*values = column.typ.Make(max(n, 2*values.Cap))
+		}
+		values.Len = n
+		if src, err = column.codec.Decode(src, values.First, n); err != nil {
 			return err
 		}
 	}

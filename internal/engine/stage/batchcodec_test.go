@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/encoding/wire"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 func wireEdge(body EdgeFactory) graph.CrossEdge {
@@ -27,16 +28,24 @@ func batchCodecOf(t testing.TB, body EdgeFactory) BatchCodec {
 	return c
 }
 
-func keyedBatch(times ...int64) *KeyedRows[string, []int] {
-	b := &KeyedRows[string, []int]{Rows: Rows[[]int]{Times: times}}
+var listEdge = NewHashEdge(func(v []int) string { return strings.Repeat("k", v[0]) })
+
+func keyedBatch(times ...int64) *Rows {
+	var vals [][]int
 	for i := range times {
-		b.Vals, b.Keys, b.Hashes = append(b.Vals, []int{i}), append(b.Keys, strings.Repeat("k", i)), append(b.Hashes, uint32(i))
+		vals = append(vals, []int{i})
 	}
+	return keyedRows(listEdge, vals, times)
+}
+
+func keyedRows[T any](e *HashEdge, vals []T, times []int64) *Rows {
+	b := rowsOf(vals, times)
+	b.Layout, b.Keys, b.Hashes = e.Layout(), e.keysOf(b), e.Hashes(b.Vals)
 	return b
 }
 
 func TestBatchesArriveEqual(t *testing.T) {
-	sender, receiver := batchCodecOf(t, HashEdge[string, []int]{}), batchCodecOf(t, HashEdge[string, []int]{})
+	sender, receiver := batchCodecOf(t, listEdge), batchCodecOf(t, listEdge)
 	for _, times := range [][]int64{{5, 5}, {math.MaxUint16, 0, 9}, {-1, math.MaxUint16}, {math.MaxInt64, math.MinInt64, 0}, {math.MinInt64}} {
 		want := keyedBatch(times...)
 		data, err := sender.Append([]byte("head"), want)
@@ -53,20 +62,20 @@ func TestBatchesArriveEqual(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := *b.(*KeyedRows[string, []int])
-		if got.freeList = nil; !reflect.DeepEqual(&got, want) {
-			t.Errorf("got %v, want %v", got, want)
+		columns := func(b *Rows) []any { return []any{Vals[[]int](b), b.Times, Keys[string](b), b.Hashes} }
+		if got := columns(b.(*Rows)); !reflect.DeepEqual(got, columns(want)) {
+			t.Errorf("got %v, want %v", got, columns(want))
 		}
 		b.Recycle()
 	}
-	if _, err := sender.Append(nil, &Rows[int]{}); err == nil {
+	if _, err := sender.Append(nil, rows(0)); err == nil {
 		t.Error("a batch of another edge is accepted")
 	}
 }
 
 func TestRefusalNamesEdgeFieldAndRemedy(t *testing.T) {
 	type order struct{ Extra map[string]any }
-	_, err := NewBatchCodec(&graph.Graph{}, wireEdge(CustomEdge[order]{}))
+	_, err := NewBatchCodec(&graph.Graph{}, wireEdge(SpreadEdge{erased.Of[order]()}))
 	const want = `main.go:12: the edge from "parse" (main.go:10) to "count" cannot send its records to another process: ` +
 		`in type stage.order, Extra[] (interface {}) is an interface; ` +
 		`remove that field, or give interface {} or stage.order a codec with stream.WireCodec(job, codec)`
@@ -76,7 +85,7 @@ func TestRefusalNamesEdgeFieldAndRemedy(t *testing.T) {
 }
 
 func FuzzBatchCodec(f *testing.F) {
-	c := batchCodecOf(f, HashEdge[string, []int]{})
+	c := batchCodecOf(f, listEdge)
 	for _, b := range []Batch{keyedBatch(), keyedBatch(1, 2), keyedBatch(1, 1<<40)} {
 		data, err := c.Append(nil, b)
 		if err != nil {
@@ -97,10 +106,11 @@ func FuzzBatchCodec(f *testing.F) {
 }
 
 func BenchmarkBatchCodec(b *testing.B) {
-	c, rows := batchCodecOf(b, HashEdge[int64, int64]{}), &KeyedRows[int64, int64]{}
-	for i := range int64(batchMax) {
-		rows.Vals, rows.Times, rows.Keys, rows.Hashes = append(rows.Vals, i), append(rows.Times, i), append(rows.Keys, i), append(rows.Hashes, 0)
+	edge, numbers := NewHashEdge(func(v int64) int64 { return v }), make([]int64, batchMax)
+	for i := range numbers {
+		numbers[i] = int64(i)
 	}
+	c, rows := batchCodecOf(b, edge), keyedRows(edge, numbers, numbers)
 	var data []byte
 	b.ReportAllocs()
 	for b.Loop() {

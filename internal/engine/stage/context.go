@@ -84,7 +84,7 @@ type Context struct {
 	task    *Task
 	running PanicContext
 	// failureOutputs holds the connected outputs for bad records by tag. It is nil if there are none.
-	failureOutputs map[string]FailureOutput
+	failureOutputs map[string]*FailureOutput
 }
 
 // Config returns the job's settings that a connector may read.

@@ -3,13 +3,16 @@ package stage
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
+	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -22,39 +25,44 @@ const FailedCounter = "numRecordsFailed"
 
 // FailureOutput is a side output for the bad records of one type. It passes on each record at once,
 // so it needs no flush.
-type FailureOutput interface {
-	Connect(receiver any) error
-	// Accepts reports whether value, as in BadRecord, points to a record of the output's type.
-	Accepts(value any) bool
-	Send(r BadRecord) error
+type FailureOutput struct {
+	*Emitter
+	// accepted is the type of the BadRecord.Value that the output takes, or nil for all types.
+	accepted reflect.Type
+	wrap     func(BadRecord) unsafe.Pointer
 }
 
-// setAsideOutput is the FailureOutput of SetAsideTag.
-type setAsideOutput struct{ Emitter[BadRecord] }
+// NewFailureOutput returns an output for the bad records whose Value points to a record of a type. wrap
+// converts each to a value of the type failures.
+func NewFailureOutput(records reflect.Type, failures *erased.Type, wrap func(BadRecord) unsafe.Pointer) *FailureOutput {
+	o := &FailureOutput{Emitter: NewEmitter(failures), wrap: wrap}
+	if o.limit = 1; records != nil {
+		o.accepted = reflect.PointerTo(records)
+	}
+	return o
+}
 
-func (*setAsideOutput) Accepts(any) bool { return true }
-
-func (o *setAsideOutput) Send(r BadRecord) error {
-	o.Emit(r, r.EventTime)
-	return o.Flush()
+func (o *FailureOutput) send(r BadRecord) error {
+	o.Emit(o.wrap(r), r.EventTime)
+	return o.Err()
 }
 
 // FailureOutput returns the output with a tag, or nil if the tag is not for bad records. The host
 // connects such an output in place of the operator.
-func (c *Context) FailureOutput(tag string) FailureOutput {
+func (c *Context) FailureOutput(tag string) *FailureOutput {
 	if o, ok := c.failureOutputs[tag]; ok {
 		return o
 	}
-	var o FailureOutput
-	if create, ok := c.Failures.Outputs[tag].(func() FailureOutput); ok {
+	var o *FailureOutput
+	if create, ok := c.Failures.Outputs[tag].(func() *FailureOutput); ok {
 		o = create()
 	} else if tag == SetAsideTag && c.Failures.SetAside {
-		o = &setAsideOutput{}
+		o = NewFailureOutput(nil, erased.Of[BadRecord](), func(r BadRecord) unsafe.Pointer { return unsafe.Pointer(&r) })
 	} else {
 		return nil
 	}
 	if c.failureOutputs == nil {
-		c.failureOutputs = map[string]FailureOutput{}
+		c.failureOutputs = map[string]*FailureOutput{}
 	}
 	c.failureOutputs[tag] = o
 	return o
@@ -124,7 +132,7 @@ func causedByRecord(err error) bool {
 // stage's goroutine, after Open and not between PrepareSnapshot and the end of Snapshot.
 func (c *Context) Divert(r BadRecord) error {
 	for tag, o := range c.failureOutputs {
-		if tag != SetAsideTag && o.Accepts(r.Value) {
+		if tag != SetAsideTag && o.accepted == reflect.TypeOf(r.Value) {
 			return c.divertTo(tag, r)
 		}
 	}
@@ -144,7 +152,7 @@ func (c *Context) divertTo(tag string, r BadRecord) error {
 	} else {
 		c.Metrics.Counter(FailedCounter).Add(1)
 	}
-	return out.Send(r)
+	return out.send(r)
 }
 
 // reportSetAside counts and logs a record as a sink does for a dead letter.

@@ -1,10 +1,13 @@
 package stage
 
 import (
+	"reflect"
 	"slices"
 	"testing"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/keygroup"
 )
 
@@ -27,22 +30,23 @@ func lines(n int) ([]*recordingChannel, []Channel) {
 	return ls, cs
 }
 
-func rows(n int) *Rows[int] {
-	b := &Rows[int]{}
+func rowsOf[T any](vals []T, times []int64) *Rows {
+	return &Rows{Layout: &Layout{Records: erased.Of[T]()}, Vals: erased.SliceOf(vals), Times: times}
+}
+
+func rows(n int) *Rows {
+	vals, times := make([]int, n), make([]int64, n)
 	for i := range n {
-		b.Vals, b.Times = append(b.Vals, i), append(b.Times, int64(i*10))
+		vals[i], times[i] = i, int64(i*10)
 	}
-	return b
+	return rowsOf(vals, times)
 }
 
 // vals returns the records of all pushed batches.
 func (l *recordingChannel) vals() (vals []int) {
 	for _, e := range l.elements {
-		switch b := e.Batch.(type) {
-		case *Rows[int]:
-			vals = append(vals, b.Vals...)
-		case *KeyedRows[int64, int]:
-			vals = append(vals, b.Vals...)
+		if b, ok := e.Batch.(*Rows); ok {
+			vals = append(vals, Vals[int](b)...)
 		}
 	}
 	return vals
@@ -51,12 +55,12 @@ func (l *recordingChannel) vals() (vals []int) {
 func TestHashEdgeSendsAKeyToTheOwnerOfItsGroup(t *testing.T) {
 	const p, groups, n = 3, 128, 5000
 	ls, cs := lines(p)
-	w, err := HashEdge[int64, int]{Key: func(v int) int64 { return int64(v % 97) }}.NewWriter(graph.Hash, cs, 0, groups)
+	w, err := NewHashEdge(func(v int) int64 { return int64(v % 97) }).NewWriter(graph.Hash, cs, 0, groups)
 	if err != nil {
 		t.Fatal(err)
 	}
 	in := rows(n)
-	if err := w.Receiver().(Receiver[int]).Receive(in); err != nil {
+	if err := w.Receiver().Receive(in); err != nil {
 		t.Fatal(err)
 	}
 	w.Control(Element{Kind: Watermark, Time: 7})
@@ -71,20 +75,20 @@ func TestHashEdgeSendsAKeyToTheOwnerOfItsGroup(t *testing.T) {
 			t.Errorf("subtask %d: the watermark does not come last: %+v", i, last)
 		}
 		for _, e := range l.elements[:len(l.elements)-1] {
-			b := e.Batch.(*KeyedRows[int64, int])
-			if len(b.Vals) > BatchLimit[int]() {
-				t.Errorf("a batch of %d records", len(b.Vals))
+			b := e.Batch.(*Rows)
+			if b.Len() > BatchLimit(erased.Of[int]()) {
+				t.Errorf("a batch of %d records", b.Len())
 			}
-			for k, v := range b.Vals {
+			for k, v := range Vals[int](b) {
 				key := int64(v % 97)
-				if b.Keys[k] != key || b.Hashes[k] != h.Hash(key) || b.Times[k] != int64(v*10) {
-					t.Fatalf("record %d travels with key %d, hash %d, time %d", v, b.Keys[k], b.Hashes[k], b.Times[k])
+				if Keys[int64](b)[k] != key || b.Hashes[k] != h.Hash(key) || b.Times[k] != int64(v*10) {
+					t.Fatalf("record %d travels with key %d, hash %d, time %d", v, Keys[int64](b)[k], b.Hashes[k], b.Times[k])
 				}
 				if owner := keygroup.Subtask(keygroup.Group(h.Hash(key), groups), p, groups); owner != i {
 					t.Fatalf("key %d went to subtask %d, its group belongs to %d", key, i, owner)
 				}
 			}
-			total += len(b.Vals)
+			total += b.Len()
 		}
 		if !slices.IsSorted(l.vals()) {
 			t.Errorf("subtask %d: records changed their order", i)
@@ -107,11 +111,11 @@ func TestSpreadEdges(t *testing.T) {
 		{graph.Broadcast, 3, func(_ int, vals []int) bool { return len(vals) == n }},
 	} {
 		ls, cs := lines(c.targets)
-		w, err := SpreadEdge[int]{}.NewWriter(c.partition, cs, 0, 128)
+		w, err := SpreadEdge{erased.Of[int]()}.NewWriter(c.partition, cs, 0, 128)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := w.Receiver().(Receiver[int]).Receive(rows(n)); err != nil {
+		if err := w.Receiver().Receive(rows(n)); err != nil {
 			t.Fatal(err)
 		}
 		w.Flush()
@@ -135,11 +139,11 @@ func TestSpreadEdges(t *testing.T) {
 func TestBatchesAreReused(t *testing.T) {
 	_, cs := lines(1)
 	l := cs[0].(*recordingChannel)
-	w, err := HashEdge[int64, int]{Key: func(v int) int64 { return int64(v) }}.NewWriter(graph.Hash, cs, 0, 128)
+	w, err := NewHashEdge(func(v int) int64 { return int64(v) }).NewWriter(graph.Hash, cs, 0, 128)
 	if err != nil {
 		t.Fatal(err)
 	}
-	in, r := rows(BatchLimit[int]()), w.Receiver().(Receiver[int])
+	in, r := rows(BatchLimit(erased.Of[int]())), w.Receiver()
 	n := testing.AllocsPerRun(100, func() {
 		if err := r.Receive(in); err != nil {
 			t.Fatal(err)
@@ -154,28 +158,25 @@ func TestBatchesAreReused(t *testing.T) {
 	}
 }
 
-type sink struct{ got []int }
-
-func (s *sink) Receive(b *Rows[int]) error { s.got = append(s.got, b.Vals...); return nil }
-
 func TestEmitterKeepsTheOrderOfEmittedAndPassed(t *testing.T) {
-	e, s := NewEmitter[int](), &sink{}
-	if err := e.Connect("not a receiver"); err == nil {
-		t.Error("a string was connected")
+	var got []int
+	e, passed := NewEmitter(erased.Of[int]()), rows(2)
+	if err := e.Connect(&Receiver{records: reflect.TypeFor[string]()}); err == nil {
+		t.Error("a receiver of strings was connected")
 	}
-	if err := e.Connect(s); err != nil {
+	if err := e.Connect(&Receiver{Receive: func(b *Rows) error { got = append(got, Vals[int](b)...); return nil }}); err != nil {
 		t.Fatal(err)
 	}
-	e.Emit(-1, 0)
-	if err := e.Pass(rows(2)); err != nil {
+	OutOf[int](e).Emit(-1, 0)
+	if err := e.Pass(passed.Vals, passed.Times, nil); err != nil {
 		t.Fatal(err)
 	}
-	e.Emit(-2, 0)
+	e.Emit(unsafe.Pointer(new(-2)), 0)
 	if err := e.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	if want := []int{-1, 0, 1, -2}; !slices.Equal(s.got, want) {
-		t.Errorf("got %v, want %v", s.got, want)
+	if want := []int{-1, 0, 1, -2}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

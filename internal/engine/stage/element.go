@@ -64,13 +64,13 @@ type Barrier struct {
 	Carrier, Completed int64
 }
 
-// Batch is a batch of records with its types erased.
+// Batch is a batch of records in a channel. Outside tests it is a *Rows.
 type Batch interface {
 	Len() int
 	// Keyed reports whether each record has a key.
 	Keyed() bool
-	// DeliverTo hands the batch to a typed receiver of the consumer.
-	DeliverTo(receiver any) error
+	// DeliverTo hands the batch to the consumer.
+	DeliverTo(*Receiver) error
 	// Recycle returns the batch to the free list of its edge. The caller must not use it
 	// afterwards.
 	Recycle()

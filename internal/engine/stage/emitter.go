@@ -3,111 +3,121 @@ package stage
 import (
 	"fmt"
 	"sync/atomic"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
-// Emitter collects an operator's records into batches and passes them to its receivers. Create it
-// with NewEmitter; the zero value passes on each record at once.
-type Emitter[T any] struct {
+// Emitter collects an operator's records into batches and passes them to its receivers.
+type Emitter struct {
 	_     Padding
-	rows  Rows[T]
+	rows  Rows
 	limit int
-	to    []Receiver[T]
+	to    []*Receiver
 	out   *atomic.Int64
 	err   error
 
-	pointers bool
-	origin   expansion
+	// passed is the batch of Pass.
+	passed Rows
+	origin expansion
 }
 
-// NewEmitter returns an emitter without receivers.
-func NewEmitter[T any]() *Emitter[T] {
-	n := BatchLimit[T]()
-	return &Emitter[T]{limit: n, pointers: hasPointers[T](), rows: Rows[T]{Vals: make([]T, 0, n), Times: make([]int64, 0, n)}}
+// NewEmitter returns an emitter without receivers. Its batch grows on demand.
+func NewEmitter(records *erased.Type) *Emitter {
+	return &Emitter{limit: BatchLimit(records), rows: Rows{Layout: &Layout{Records: records}}}
 }
 
-// Connect adds a receiver. It must be a Receiver[T], or a Connection to one.
-func (e *Emitter[T]) Connect(receiver any) error {
-	c, tapped := receiver.(Connection)
-	if tapped {
-		receiver = c.Receiver
-	}
-	r, ok := receiver.(Receiver[T])
-	if !ok {
-		var t T
-		return fmt.Errorf("output of %T cannot be connected to %T", t, receiver)
-	}
-	if tapped {
-		if w, ok := r.(interface{ setConnection(Connection) }); ok {
-			w.setConnection(c)
-		}
-		r = &connection[T]{c, r}
+// Records returns the type of the records.
+func (e *Emitter) Records() *erased.Type { return e.rows.Layout.Records }
+
+// Connect adds a receiver.
+func (e *Emitter) Connect(r *Receiver) error {
+	if r.records != nil && r.records != e.Records().Reflect {
+		return fmt.Errorf("output of %v cannot be connected to an input of %v", e.Records(), r.records)
 	}
 	e.to = append(e.to, r)
 	return nil
 }
 
 // CountInto makes the emitter count what it emits.
-func (e *Emitter[T]) CountInto(n *atomic.Int64) { e.out = n }
+func (e *Emitter) CountInto(n *atomic.Int64) { e.out = n }
 
-// Connected reports whether the emitter has a receiver.
-func (e *Emitter[T]) Connected() bool { return len(e.to) > 0 }
+// Connected reports whether the emitter has a receiver. e may be nil.
+func (e *Emitter) Connected() bool { return e != nil && len(e.to) > 0 }
 
-// Emit appends a record, and passes the batch on if it is full. A receiver's error is kept for
+// Emit appends a copy of *v, and passes the batch on if it is full. A receiver's error is kept for
 // Flush and Err.
-func (e *Emitter[T]) Emit(v T, time int64) {
-	e.rows.Vals = append(e.rows.Vals, v)
-	e.rows.Times = append(e.rows.Times, time)
-	if len(e.rows.Vals) >= e.limit {
+func (e *Emitter) Emit(v unsafe.Pointer, time int64) {
+	e.Records().Append(&e.rows.Vals, v, 1)
+	if e.rows.Times = append(e.rows.Times, time); len(e.rows.Times) >= e.limit {
 		e.pass()
 	}
 }
 
+// Out is an Emitter of records of the type T.
+type Out[T any] Emitter
+
+// OutOf returns e with its type. It panics unless the records have the type T.
+func OutOf[T any](e *Emitter) *Out[T] {
+	e.Records().Require((*T)(nil))
+	return (*Out[T])(e)
+}
+
+// Emit is that method of Emitter.
+func (o *Out[T]) Emit(v T, time int64) {
+	vals := (*[]T)(unsafe.Pointer(&o.rows.Vals))
+	*vals = append(*vals, v)
+	if o.rows.Times = append(o.rows.Times, time); len(*vals) >= o.limit {
+		(*Emitter)(o).pass()
+	}
+}
+
 // EmitAt returns a function that is Emit with the event time *time. It copies each record only once.
-func (e *Emitter[T]) EmitAt(time *int64) func(T) {
+func EmitAt[T any](e *Emitter, time *int64) func(T) {
+	e.Records().Require((*T)(nil))
+	vals := (*[]T)(unsafe.Pointer(&e.rows.Vals))
 	return func(v T) {
-		e.rows.Vals = append(e.rows.Vals, v)
-		e.rows.Times = append(e.rows.Times, *time)
-		if len(e.rows.Vals) >= e.limit {
+		*vals = append(*vals, v)
+		if e.rows.Times = append(e.rows.Times, *time); len(*vals) >= e.limit {
 			e.pass()
 		}
 	}
 }
 
 // Err returns the first error of a receiver.
-func (e *Emitter[T]) Err() error { return e.err }
+func (e *Emitter) Err() error { return e.err }
 
 // Flush passes on the collected records.
-func (e *Emitter[T]) Flush() error {
-	if len(e.rows.Vals) > 0 {
+func (e *Emitter) Flush() error {
+	if e.rows.Vals.Len > 0 {
 		e.pass()
 	}
 	return e.err
 }
 
-// Pass flushes the collected records and then passes b on without copying it.
-func (e *Emitter[T]) Pass(b *Rows[T]) error {
-	if err := e.Flush(); err != nil || len(b.Vals) == 0 {
+// Pass flushes the collected records and then passes on these records without copying them.
+func (e *Emitter) Pass(vals erased.Slice, times []int64, origin Origin) error {
+	if err := e.Flush(); err != nil || vals.Len == 0 {
 		return err
 	}
-	e.deliver(b)
+	e.passed = Rows{Layout: e.rows.Layout, Vals: vals, Times: times, Origin: origin}
+	e.deliver(&e.passed)
+	e.passed = Rows{}
 	return e.err
 }
 
-func (e *Emitter[T]) pass() {
+func (e *Emitter) pass() {
 	e.deliver(&e.rows)
-	e.origin.passed += len(e.rows.Vals)
-	if e.pointers {
-		clear(e.rows.Vals)
-	}
-	e.rows.Vals, e.rows.Times = e.rows.Vals[:0], e.rows.Times[:0]
+	e.origin.passed += e.rows.Vals.Len
+	e.rows.empty()
 }
 
-func (e *Emitter[T]) deliver(b *Rows[T]) {
+func (e *Emitter) deliver(b *Rows) {
 	if e.err != nil {
 		return
 	}
 	if e.out != nil {
-		e.out.Add(int64(len(b.Vals)))
+		e.out.Add(int64(b.Vals.Len))
 	}
 	for _, r := range e.to {
 		if err := r.Receive(b); err != nil {

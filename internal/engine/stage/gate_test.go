@@ -13,7 +13,7 @@ type endless struct {
 	rest, polls int
 }
 
-func (s *endless) Input() any                          { return nil }
+func (s *endless) Input(bool) *Receiver                { return &Receiver{} }
 func (s *endless) OnActive(func())                     {}
 func (s *endless) NextProcessingTime() (int64, bool)   { return 0, false }
 func (s *endless) Loaded() bool                        { return true }

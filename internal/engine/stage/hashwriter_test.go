@@ -28,14 +28,14 @@ func (c *checkingChannel) BatchLimit() int {
 }
 
 func (c *checkingChannel) Push(e Element) {
-	b := e.Batch.(*KeyedRows[string, string])
+	b := e.Batch.(*Rows)
 	n := b.Len()
-	if n == 0 || n > min(c.limit, 20, len(c.want)) || !slices.Equal(b.Vals, c.want[:n]) {
-		c.t.Fatalf("got %q at a limit of %d, want the start of %q", b.Vals, c.limit, c.want)
+	if n == 0 || n > min(c.limit, 20, len(c.want)) || !slices.Equal(Vals[string](b), c.want[:n]) {
+		c.t.Fatalf("got %q at a limit of %d, want the start of %q", Vals[string](b), c.limit, c.want)
 	}
-	for i, v := range b.Vals {
-		if b.Keys[i] != "k"+v || b.Hashes[i] != keygroup.HashEncoded([]byte("k"+v)) || strconv.FormatInt(b.Times[i], 10) != v {
-			c.t.Fatalf("record %s has key %s, hash %d and time %d", v, b.Keys[i], b.Hashes[i], b.Times[i])
+	for i, v := range Vals[string](b) {
+		if Keys[string](b)[i] != "k"+v || b.Hashes[i] != keygroup.HashEncoded([]byte("k"+v)) || strconv.FormatInt(b.Times[i], 10) != v {
+			c.t.Fatalf("record %s has key %s, hash %d and time %d", v, Keys[string](b)[i], b.Hashes[i], b.Times[i])
 		}
 	}
 	c.want, c.limit = c.want[n:], 0
@@ -50,20 +50,21 @@ func TestHashWriterFollowsTheLimitsOfItsChannels(t *testing.T) {
 		checks[i] = checkingChannel{t: t, random: random}
 		targets[i] = &checks[i]
 	}
-	w, err := HashEdge[string, string]{Key: func(v string) string { return "k" + v }}.NewWriter(graph.Hash, targets, 0, groups)
+	w, err := NewHashEdge(func(v string) string { return "k" + v }).NewWriter(graph.Hash, targets, 0, groups)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for range 500 {
-		var in Rows[string]
+		var vals []string
+		var times []int64
 		for range random.IntN(100) {
 			at := random.Int64N(1000)
 			v := strconv.FormatInt(at, 10)
-			in.Vals, in.Times = append(in.Vals, v), append(in.Times, at)
+			vals, times = append(vals, v), append(times, at)
 			c := &checks[keygroup.Subtask(keygroup.Group(keygroup.HashEncoded([]byte("k"+v)), groups), p, groups)]
 			c.want = append(c.want, v)
 		}
-		if err := w.Receiver().(Receiver[string]).Receive(&in); err != nil {
+		if err := w.Receiver().Receive(rowsOf(vals, times)); err != nil {
 			t.Fatal(err)
 		}
 		flush := random.IntN(4) == 0

@@ -103,7 +103,7 @@ func (t *Task) receive(ch int, e Element) error {
 			t.pacer.Handled(e.Batch.Len())
 		}
 		current := &t.Contexts[0].Current
-		current.Batch, _ = e.Batch.(Records)
+		current.Batch, _ = e.Batch.(*Rows)
 		current.Index = NoRecord
 		err := e.Batch.DeliverTo(t.heads[ch])
 		current.Batch = nil

@@ -43,7 +43,7 @@ func (c *consumer) checkTime(millis int64) error {
 }
 
 // fail returns the consumer's error for the record i of b.
-func (c *consumer) fail(b Records, i int, err error, divertible bool) error {
+func (c *consumer) fail(b *Rows, i int, err error, divertible bool) error {
 	if c.node == nil {
 		return err
 	}
@@ -58,63 +58,71 @@ func keyText(key any) string { return printable.Line(fmt.Sprint(key)) }
 
 // computeKeys fills w.keys. It also reports a missing event time for the consumer, because only this
 // stage knows the position of the record.
-func (w *hashWriter[K, T]) computeKeys(b *Rows[T]) error {
-	diverts := w.diverts()
-	for at := 0; at < len(b.Vals); at++ {
-		if err := CallUser(func() error { w.extractKeys(b.Vals, &at); return nil }, !diverts); err != nil {
+func (w *hashWriter) computeKeys(b *Rows) error {
+	diverts, keys := w.diverts(), w.edge.layout.Keys
+	for w.at = 0; w.at < b.Len(); w.at++ {
+		if err := CallUser(func() error { w.edge.extract(b, w.keys, &w.at); return nil }, !diverts); err != nil {
 			if !diverts {
-				return w.fail(b, at, keyFailure(err), causedByRecord(err))
+				return w.fail(b, w.at, keyFailure(err), causedByRecord(err))
 			}
-			clear(w.keys[at : at+1])
+			keys.Clear(keys.At(w.keys, w.at), 1)
 		}
 	}
 	if diverts || b.Origin == nil || w.node == nil || w.node.Failures.CheckTime == nil {
 		return nil
 	}
 	if i := slices.Index(b.Times, connector.NoTimestamp); i >= 0 {
-		return w.fail(b, i, fmt.Errorf("key %s: %w", printable.Value(w.keys[i]), w.checkTime(connector.NoTimestamp)), true)
+		return w.fail(b, i, w.withKey(i, w.checkTime(connector.NoTimestamp)), true)
 	}
 	return nil
 }
 
-// ScreenedEdge is an EdgeFactory whose consumer needs a screen in front of its receiver if it diverts.
-type ScreenedEdge interface {
-	// Screen returns a receiver for a port of n that passes only the good records to receiver.
-	Screen(c *Context, n *graph.Node, port int, receiver any) any
+// withKey adds the key of the record i of the current batch to an error.
+func (w *hashWriter) withKey(i int, err error) error {
+	keys := w.edge.layout.Keys
+	return fmt.Errorf("key %s: %w", printable.Value(keys.Value(keys.At(w.keys, i))), err)
 }
 
-// Screen implements ScreenedEdge.
-func (e HashEdge[K, T]) Screen(c *Context, n *graph.Node, port int, receiver any) any {
-	return &screen[K, T]{consumer: consumer{n, port}, context: c, key: e.Key, to: receiver.(KeyedReceiver[K, T])}
+// screenedEdge is an EdgeFactory whose consumer needs a screen in front of its receiver if it diverts.
+type screenedEdge interface {
+	// screen returns a receiver for a port of n that passes only the good records to r.
+	screen(c *Context, n *graph.Node, port int, r *Receiver) *Receiver
+}
+
+func (e *HashEdge) screen(c *Context, n *graph.Node, port int, r *Receiver) *Receiver {
+	s := &screen{consumer: consumer{n, port}, context: c, edge: e, to: r}
+	// The producer has checked the records of a partial aggregate.
+	return &Receiver{Receive: s.receive, Partials: func(b *Rows) error { return r.Partials(b) }}
 }
 
 // screen diverts the records that fail a check before a keyed operator changes any state for them.
-type screen[K comparable, T any] struct {
+type screen struct {
 	consumer
 	context *Context
-	key     func(T) K
-	to      KeyedReceiver[K, T]
+	edge    *HashEdge
+	to      *Receiver
 }
-
-// Partials implements PartialInput. The producer has checked the records of a partial aggregate.
-func (s *screen[K, T]) Partials() any { return s.to.(PartialInput).Partials() }
 
 var errUnstableKey = errors.New("the key function has failed or returned the zero key at first, and then returned another key; make it deterministic")
 
-// ReceiveKeyed implements KeyedReceiver. The task owns b, so the bad records are removed in place.
-func (s *screen[K, T]) ReceiveKeyed(b *KeyedRows[K, T]) error {
-	good := 0
-	for i := range b.Vals {
+// receive removes the bad records in place, because the task owns b.
+func (s *screen) receive(b *Rows) error {
+	records, keys, good := b.Layout.Records, b.Layout.Keys, 0
+	for i := range b.Len() {
 		hasKey := false
 		err := CallUser(func() error { return s.check(b, i, &hasKey) }, false)
 		if err == nil {
-			b.Vals[good], b.Times[good], b.Keys[good], b.Hashes[good] = b.Vals[i], b.Times[i], b.Keys[i], b.Hashes[i]
+			if good < i {
+				records.Set(b.Val(good), b.Val(i))
+				keys.Set(b.Key(good), b.Key(i))
+				b.Times[good], b.Hashes[good] = b.Times[i], b.Hashes[i]
+			}
 			good++
 			continue
 		}
 		r := b.describe(i)
 		if r.Err = keyFailure(err); hasKey {
-			r.Key, r.Err = keyText(b.Keys[i]), err
+			r.Key, r.Err = keyText(keys.Value(b.Key(i))), err
 		}
 		if !errors.Is(err, errUnstableKey) && s.context.CausedByRecord(err) {
 			err = s.context.Divert(r)
@@ -124,25 +132,26 @@ func (s *screen[K, T]) ReceiveKeyed(b *KeyedRows[K, T]) error {
 		}
 		s.context.Metrics.RecordsIn.Add(1)
 	}
-	clear(b.Vals[good:])
-	clear(b.Keys[good:])
-	b.Vals, b.Times, b.Keys, b.Hashes = b.Vals[:good], b.Times[:good], b.Keys[:good], b.Hashes[:good]
+	if bad := b.Len() - good; bad > 0 {
+		records.Clear(b.Val(good), bad)
+		keys.Clear(b.Key(good), bad)
+		b.Vals.Len, b.Keys.Len, b.Times, b.Hashes = good, good, b.Times[:good], b.Hashes[:good]
+	}
 	if good == 0 {
 		return nil
 	}
-	return s.to.ReceiveKeyed(b)
+	return s.to.Receive(b)
 }
 
 // check returns the error of the record i. It sets *hasKey once the key is known to be valid.
-func (s *screen[K, T]) check(b *KeyedRows[K, T], i int, hasKey *bool) error {
-	var zero K
-	if b.Keys[i] == zero && s.key(b.Vals[i]) != zero {
+func (s *screen) check(b *Rows, i int, hasKey *bool) error {
+	if !s.edge.confirmZero(b.Key(i), b.Val(i)) {
 		return errUnstableKey
 	}
 	*hasKey = true
 	err := s.checkTime(b.Times[i])
-	if check, ok := s.context.Failures.Checks[s.input()].(func(*T) error); ok && err == nil {
-		return check(&b.Vals[i])
+	if check := s.context.Failures.Checks[s.input()]; check.Run != nil && err == nil {
+		return check.Run(b.Val(i))
 	}
 	return err
 }
@@ -157,10 +166,8 @@ func (c *Context) failsScreen(r BadRecord) bool {
 		return true
 	}
 	record := reflect.ValueOf(r.Value)
-	return slices.ContainsFunc(c.Failures.Checks[:], func(check any) bool {
-		return check != nil && reflect.TypeOf(check).In(0) == record.Type() && CallUser(func() error {
-			err, _ := reflect.ValueOf(check).Call([]reflect.Value{record})[0].Interface().(error)
-			return err
-		}, false) != nil
+	return slices.ContainsFunc(c.Failures.Checks[:], func(check graph.Check) bool {
+		return check.Run != nil && check.Records == record.Type().Elem() &&
+			CallUser(func() error { return check.Run(record.UnsafePointer()) }, false) != nil
 	})
 }

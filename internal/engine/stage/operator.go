@@ -17,10 +17,11 @@ type Factory interface {
 // chain. The other methods follow in any order, EndInput at most once. Close is always last, even
 // if Open failed or was not called.
 type Operator interface {
-	// Input returns the Receiver or KeyedReceiver of the operator's input, or nil for a source.
-	Input() any
+	// Input returns the receiver of the operator's first or second input. An operator with a second input
+	// heads its stage.
+	Input(second bool) *Receiver
 	// Connect adds a receiver of the output with the tag ("" is the main one).
-	Connect(tag string, receiver any) error
+	Connect(tag string, r *Receiver) error
 	Open(c *Context) error
 	// Advance moves event time to wm and fires at most budget timers or windows. If more is true,
 	// the stage calls Advance again with the same wm.
@@ -46,12 +47,6 @@ type Operator interface {
 	EndInput() error
 	// Close releases everything, also after a failure.
 	Close() error
-}
-
-// TwoInput is an operator with a second input. It heads its stage.
-type TwoInput interface {
-	// SecondInput returns the Receiver or KeyedReceiver of the second input.
-	SecondInput() any
 }
 
 // Interruptible is a keyed operator that accepts records and barriers between two calls

@@ -40,7 +40,7 @@ func (e *expansion) Locate(i int) (split, position string) {
 
 // BeginInput makes the emitted records inherit the origin of an input batch, which may be nil.
 // NextInput must precede each record of that batch, and EndInput must follow the last.
-func (e *Emitter[T]) BeginInput(from Origin) {
+func (e *Emitter) BeginInput(from Origin) {
 	e.origin = expansion{from: from, starts: e.origin.starts[:0]}
 	if from != nil {
 		e.rows.Origin = &e.origin
@@ -48,13 +48,13 @@ func (e *Emitter[T]) BeginInput(from Origin) {
 }
 
 // NextInput attributes the records emitted from now on to the next input record.
-func (e *Emitter[T]) NextInput() {
-	e.origin.starts = append(e.origin.starts, e.origin.passed+len(e.rows.Vals))
+func (e *Emitter) NextInput() {
+	e.origin.starts = append(e.origin.starts, e.origin.passed+e.rows.Vals.Len)
 }
 
 // EndInput passes on the records that have an origin, because an origin is valid only as long as its
 // batch. It returns the first error of a receiver.
-func (e *Emitter[T]) EndInput() error {
+func (e *Emitter) EndInput() error {
 	if e.rows.Origin == nil {
 		return e.err
 	}

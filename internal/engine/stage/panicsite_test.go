@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"errors"
 	"path"
 	"runtime"
 	"slices"
@@ -54,7 +55,7 @@ func TestPanicOfALibraryUnderTheEngineIsNotRecovered(t *testing.T) {
 		}
 	}()
 	notAPointer := BadRecord{Value: 1}
-	_ = callUser(func() error { notAPointer.content(); return nil }, false, true)
+	_ = callUser(func() error { return errors.New(notAPointer.content()) }, false, true)
 }
 
 func TestPanicOfALibraryUnderTheUserIsAnError(t *testing.T) {

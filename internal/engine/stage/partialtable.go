@@ -4,6 +4,7 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/window"
 )
 
@@ -18,10 +19,10 @@ const (
 )
 
 // partialTable holds the partial aggregates of a writer in columns, in the order of their first records.
-type partialTable[K comparable, Acc any] struct {
+type partialTable struct {
 	windows window.Assigner
-	init    func(*Acc)
-	// flat is true if Acc is a []byte.
+	init    func(acc unsafe.Pointer)
+	// flat is true if the accumulator is a []byte.
 	flat bool
 	// fired is the time up to which windows may have fired at a consumer.
 	fired int64
@@ -29,25 +30,24 @@ type partialTable[K comparable, Acc any] struct {
 	recent [2]window.Span
 
 	// slots is an open-addressing index. A slot holds a row plus one, so 0 stands for noRow.
-	slots    *[1 << 16]uint16
-	keys     []K
-	hashes   []uint32
-	partials []Partial[Acc]
-	// times holds the latest event time of each row, which also identifies the row's slice.
-	times []int64
+	slots *[1 << 16]uint16
+	// rows holds a Partial per row. The time of a row is its latest, which also identifies the row's slice.
+	rows Rows
+	// zero points to a zero Partial.
+	zero unsafe.Pointer
 	// slotOf and sizes hold the slot of each row and the measured size of its flat accumulator.
 	slotOf []uint16
 	sizes  []int
 	bytes  int
 }
 
-func (t *partialTable[K, Acc]) advance(watermark int64) {
+func (t *partialTable) advance(watermark int64) {
 	t.fired, t.recent = max(t.fired, watermark), [2]window.Span{}
 }
 
 // step returns the number of records to add between two checks of the bounds.
-func (t *partialTable[K, Acc]) step() int {
-	if t.flat || unsafe.Sizeof(t.partials[0]) > maxPartialBytes/batchMax {
+func (t *partialTable) step() int {
+	if t.flat || t.rows.Layout.Records.Size > maxPartialBytes/batchMax {
 		return 64
 	}
 	return batchMax
@@ -55,15 +55,16 @@ func (t *partialTable[K, Acc]) step() int {
 
 // findRows stores the row of each record, which it adds if necessary. It returns the number of records
 // that get noRow because they must travel unchanged.
-func (t *partialTable[K, Acc]) findRows(keys []K, hashes []uint32, times []int64, rows []uint16) (skipped int) {
+func findRows[K comparable](t *partialTable, keyColumn erased.Slice, hashes []uint32, times []int64, rows []uint16) (skipped int) {
 	if t.slots == nil {
 		t.slots = new([1 << 16]uint16)
 	}
+	keys := erased.Values[K](keyColumn)
 	for i := 0; ; i++ {
-		if i = t.findKnown(keys, hashes, times, rows, i); i == len(keys) {
+		if i = findKnown(t, keys, hashes, times, rows, i); i == len(keys) {
 			return skipped
 		}
-		if rows[i] = t.find(keys[i], hashes[i], times[i]); rows[i] == noRow {
+		if rows[i] = findRow(t, keys[i], hashes[i], times[i]); rows[i] == noRow {
 			skipped++
 		}
 	}
@@ -71,10 +72,10 @@ func (t *partialTable[K, Acc]) findRows(keys []K, hashes []uint32, times []int64
 
 // findKnown handles the records from i on that are in the most recent slice and whose row is in their
 // first slot. It returns the first other record. Its loop keeps its variables in registers.
-func (t *partialTable[K, Acc]) findKnown(keys []K, hashes []uint32, times []int64, rows []uint16, i int) int {
+func findKnown[K comparable](t *partialTable, keys []K, hashes []uint32, times []int64, rows []uint16, i int) int {
 	hashes, times, rows = hashes[:len(keys)], times[:len(keys)], rows[:len(keys)]
 	start, length := t.recent[0].Start, uint64(t.recent[0].End-t.recent[0].Start)
-	slots, known, knownTimes, offset := t.slots, t.keys, t.times[:len(t.keys)], slotOffset(start)
+	slots, known, knownTimes, offset := t.slots, erased.Values[K](t.rows.Keys), t.rows.Times[:t.rows.Keys.Len], slotOffset(start)
 	for ; uint(i) < uint(len(keys)); i++ {
 		row := slots[uint16(hashes[i])+offset] - 1
 		if uint64(times[i]-start) >= length || int(row) >= len(known) || uint64(knownTimes[row]-start) >= length || known[row] != keys[i] {
@@ -90,7 +91,7 @@ func slotOffset(start int64) uint16 { return uint16(uint64(start) * 0x9E3779B97F
 
 func within(s window.Span, ts int64) bool { return s.Start <= ts && ts < s.End }
 
-func (t *partialTable[K, Acc]) find(key K, hash uint32, ts int64) (row uint16) {
+func findRow[K comparable](t *partialTable, key K, hash uint32, ts int64) (row uint16) {
 	slice := t.recent[0]
 	if !within(slice, ts) {
 		if slice = t.recent[1]; !within(slice, ts) {
@@ -101,48 +102,50 @@ func (t *partialTable[K, Acc]) find(key K, hash uint32, ts int64) (row uint16) {
 		}
 		t.recent = [2]window.Span{slice, t.recent[0]}
 	}
+	keys := (*[]K)(unsafe.Pointer(&t.rows.Keys))
 	slot := uint16(hash) + slotOffset(slice.Start)
 	for probes := 1; t.slots[slot] != 0; slot, probes = slot+1, probes+1 {
-		if row = t.slots[slot] - 1; t.keys[row] == key && within(slice, t.times[row]) {
+		if row = t.slots[slot] - 1; (*keys)[row] == key && within(slice, t.rows.Times[row]) {
 			return row
 		}
 		if probes == maxProbes {
 			break
 		}
 	}
-	row = uint16(len(t.keys))
-	t.slots[slot] = row + 1
-	t.keys = append(t.keys, key)
-	t.hashes = append(t.hashes, hash)
-	t.times = append(t.times, ts)
-	t.slotOf = append(t.slotOf, slot)
-	t.partials = append(t.partials, Partial[Acc]{})
-	t.bytes += int(unsafe.Sizeof(t.partials[0]))
-	t.init(&t.partials[row].Acc)
-	return row
+	*keys = append(*keys, key)
+	return t.addRow(slot, hash, ts)
+}
+
+// addRow completes the row whose key has been appended.
+func (t *partialTable) addRow(slot uint16, hash uint32, ts int64) uint16 {
+	r, row := &t.rows, t.rows.Len()
+	t.slots[slot], t.slotOf = uint16(row+1), append(t.slotOf, slot)
+	r.Hashes, r.Times = append(r.Hashes, hash), append(r.Times, ts)
+	r.Layout.Records.Append(&r.Vals, t.zero, 1)
+	t.bytes += int(r.Layout.Records.Size)
+	t.init(r.Val(row))
+	return uint16(row)
 }
 
 // measure updates bytes after records have been added to the rows.
-func (t *partialTable[K, Acc]) measure(rows []uint16) {
+func (t *partialTable) measure(rows []uint16) {
 	if !t.flat {
 		return
 	}
-	t.sizes = append(t.sizes, make([]int, len(t.keys)-len(t.sizes))...)
+	t.sizes = append(t.sizes, make([]int, t.rows.Len()-len(t.sizes))...)
 	for _, row := range rows {
 		if row != noRow {
-			size := cap(*(*[]byte)(unsafe.Pointer(&t.partials[row].Acc)))
+			size := cap(*(*[]byte)(t.rows.Val(int(row))))
 			t.bytes, t.sizes[row] = t.bytes+size-t.sizes[row], size
 		}
 	}
 }
 
 // reset removes all rows. The bytes of flat accumulators belong to the consumers.
-func (t *partialTable[K, Acc]) reset() {
+func (t *partialTable) reset() {
 	for _, slot := range t.slotOf {
 		t.slots[slot] = 0
 	}
-	clear(t.keys)
-	clear(t.partials)
-	t.keys, t.hashes, t.partials, t.times = t.keys[:0], t.hashes[:0], t.partials[:0], t.times[:0]
+	t.rows.empty()
 	t.slotOf, t.sizes, t.bytes = t.slotOf[:0], t.sizes[:0], 0
 }

@@ -1,14 +1,14 @@
 package stage
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"time"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/window"
 )
 
@@ -36,86 +36,111 @@ const (
 )
 
 // Partial is the aggregate of some records of one key and slice. Its event time is their latest.
+// A pointer to a Partial is also a pointer to its accumulator.
 type Partial[Acc any] struct {
 	Acc     Acc
 	Records int64
 }
 
-func (*Partial[Acc]) partial() {}
-
-func (*KeyedRows[K, T]) holdsPartials() bool {
-	_, ok := any((*T)(nil)).(interface{ partial() })
-	return ok
+// PartialRecords returns the address of the field Records of a Partial of the type t.
+func PartialRecords(t *erased.Type, partial unsafe.Pointer) *int64 {
+	return (*int64)(unsafe.Add(partial, t.Size-8))
 }
 
 // HoldsPartials reports whether a batch holds partial aggregates instead of records.
 func HoldsPartials(b Batch) bool {
-	keyed, ok := b.(interface{ holdsPartials() bool })
-	return ok && keyed.holdsPartials()
-}
-
-// PartialInput is the receiver at the end of an AggregatingEdge.
-type PartialInput interface {
-	// Partials returns the KeyedReceiver of the partial aggregates.
-	Partials() any
+	rows, ok := b.(*Rows)
+	return ok && rows.Layout.Partials
 }
 
 // AggregatingEdge is a HashEdge to an aggregate of tumbling or sliding event-time windows whose result
-// does not depend on the order of the records. Acc is pointer-free or a []byte.
-type AggregatingEdge[K comparable, T, Acc any] struct {
-	HashEdge[K, T]
-	Windows    window.Assigner
-	Aggregator interface {
-		Init(*Acc)
-		Add(*Acc, T) error
-	}
+// does not depend on the order of the records.
+type AggregatingEdge struct {
+	*HashEdge
+	partials *HashEdge
+	windows  window.Assigner
+	// aggregator is the agg.Aggregator, for its optional methods.
+	aggregator any
+	init       func(acc unsafe.Pointer)
+	findRows   func(t *partialTable, keys erased.Slice, hashes []uint32, times []int64, rows []uint16) (skipped int)
+	// add adds the records in [w.at, to) to their rows, and leaves the last record that it has tried in w.at.
+	add func(w *aggregatingWriter, b *Rows, to int) error
 }
 
-func (AggregatingEdge[K, T, Acc]) partials() batchSource { return HashEdge[K, Partial[Acc]]{} }
+// NewAggregatingEdge returns an edge in place of e, which has the types K and T. Acc is pointer-free or a []byte.
+//
+//go:noinline
+func NewAggregatingEdge[K comparable, T, Acc, Out any](e *HashEdge, windows window.Assigner, a agg.Aggregator[T, Acc, Out]) *AggregatingEdge {
+	partials := &HashEdge{layout: keyedLayout(e.layout.Keys, erased.Of[Partial[Acc]]()), scatter: scatter[K, Partial[Acc]]}
+	partials.layout.Partials = true
+	return &AggregatingEdge{
+		HashEdge: e, partials: partials, windows: windows, aggregator: a, findRows: findRows[K],
+		init: func(acc unsafe.Pointer) { a.Init((*Acc)(acc)) },
+		add: func(w *aggregatingWriter, b *Rows, to int) error {
+			vals, partials := Vals[T](b)[:to], erased.Values[Partial[Acc]](w.table.rows.Vals)
+			for i := uint(w.at); i < uint(len(vals)); i++ {
+				row := w.rows[i]
+				if row == noRow {
+					continue
+				}
+				p, latest := &partials[row], &w.table.rows.Times[row]
+				w.at, *latest = int(i), max(*latest, b.Times[i])
+				p.Records++
+				if err := a.Add(&p.Acc, vals[i]); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	}
+}
 
 // NewWriter implements EdgeFactory.
-func (e AggregatingEdge[K, T, Acc]) NewWriter(_ graph.Partition, targets []Channel, _, maxParallelism int) (Writer, error) {
-	records, err := e.newWriter(targets, maxParallelism)
-	if err != nil {
-		return nil, err
+func (e *AggregatingEdge) NewWriter(_ graph.Partition, targets []Channel, _, maxParallelism int) (Writer, error) {
+	w := &aggregatingWriter{
+		hashWriter: e.newWriter(targets, maxParallelism), partials: e.partials.newWriter(targets, maxParallelism), aggregating: e,
+		rest: Rows{Layout: e.layout}, round: round{pause: minPause, nextPause: minPause},
 	}
-	partials, err := HashEdge[K, Partial[Acc]]{}.newWriter(targets, maxParallelism)
-	w := &aggregatingWriter[K, T, Acc]{hashWriter: records, edge: e, partials: partials}
-	w.table = partialTable[K, Acc]{windows: e.Windows, init: e.Aggregator.Init, flat: hasPointers[Acc](), fired: math.MinInt64}
-	w.round = round{pause: minPause, nextPause: minPause}
-	return w, err
+	layout := e.partials.layout
+	w.table = partialTable{
+		windows: e.windows, init: e.init, flat: layout.Records.Pointers, fired: math.MinInt64, rows: Rows{Layout: layout}, zero: layout.Records.New(),
+	}
+	return w, e.err
 }
 
-type aggregatingWriter[K comparable, T, Acc any] struct {
-	*hashWriter[K, T]
-	edge     AggregatingEdge[K, T, Acc]
-	partials *hashWriter[K, Partial[Acc]]
-	table    partialTable[K, Acc]
-	round    round
-	idleness idleness
+type aggregatingWriter struct {
+	*hashWriter
+	aggregating *AggregatingEdge
+	partials    *hashWriter
+	table       partialTable
+	round       round
+	idleness    idleness
 	// capacity is the number of partial aggregates at which the table is sent.
 	capacity int
 	// rows holds the table's row for each record of the current batch, or noRow.
 	rows []uint16
+	// at is the record that is being added.
+	at int
 	// rest holds the records with noRow.
-	rest KeyedRows[K, T]
+	rest Rows
 }
 
-func (w *aggregatingWriter[K, T, Acc]) Receiver() any { return w }
+func (w *aggregatingWriter) Receiver() *Receiver {
+	return &Receiver{Receive: w.receive, connected: w.setConnection}
+}
 
-func (w *aggregatingWriter[K, T, Acc]) setConnection(edge Connection) {
+func (w *aggregatingWriter) setConnection(edge Connection) {
 	w.consumer.setConnection(edge)
 	if w.table.advance(edge.Restored); edge.From.Stepped { // A stepped task must not depend on the clock.
 		w.round.pause = math.MaxInt64
 	}
 }
 
-// Receive implements Receiver.
-func (w *aggregatingWriter[K, T, Acc]) Receive(b *Rows[T]) error {
-	n := len(b.Vals)
+func (w *aggregatingWriter) receive(b *Rows) error {
+	n := b.Len()
 	if w.round.pauses(n) || !w.idleness.rejoined(w.channels) || w.diverts() && !w.passesScreen(b) {
 		w.sendPartials()
-		return w.hashWriter.Receive(b)
+		return w.hashWriter.receive(b)
 	}
 	if err := w.hashKeys(b); err != nil {
 		return err
@@ -123,14 +148,14 @@ func (w *aggregatingWriter[K, T, Acc]) Receive(b *Rows[T]) error {
 	w.rows = slices.Grow(w.rows[:0], n)[:n]
 	var to int
 	for from := 0; from < n; from = to {
-		if len(w.table.keys) == 0 {
+		if w.table.rows.Len() == 0 {
 			w.capacity = partialCapacity(w.channels)
 		}
 		to = min(from+w.table.step(), n)
 		if err := w.aggregate(b, from, to); err != nil {
 			return err
 		}
-		if len(w.table.keys) >= w.capacity || w.table.bytes >= maxPartialBytes {
+		if w.table.rows.Len() >= w.capacity || w.table.bytes >= maxPartialBytes {
 			w.sendPartials()
 		}
 	}
@@ -143,12 +168,12 @@ func (w *aggregatingWriter[K, T, Acc]) Receive(b *Rows[T]) error {
 }
 
 // passesScreen reports whether the consumer would divert no record of b because of a user function.
-func (w *aggregatingWriter[K, T, Acc]) passesScreen(b *Rows[T]) bool {
-	check := w.node.Failures.Checks[0].(func(*T) error)
+func (w *aggregatingWriter) passesScreen(b *Rows) bool {
+	check, zero := w.node.Failures.Checks[0].Run, w.edge.layout.Keys.New()
 	return CallUser(func() error {
-		for i := range b.Vals {
-			w.key(b.Vals[i])
-			if err := check(&b.Vals[i]); err != nil {
+		for i := range b.Len() {
+			w.edge.confirmZero(zero, b.Val(i)) // This calls the key function.
+			if err := check(b.Val(i)); err != nil {
 				return err
 			}
 		}
@@ -156,32 +181,38 @@ func (w *aggregatingWriter[K, T, Acc]) passesScreen(b *Rows[T]) bool {
 	}, false) == nil
 }
 
+// findRows fills w.rows for the records in [from, to).
+func (w *aggregatingWriter) findRows(b *Rows, from, to int) (skipped int) {
+	return w.aggregating.findRows(&w.table, w.edge.layout.Keys.Sub(w.keys, from, to), w.hashes[from:to], b.Times[from:to], w.rows[from:to])
+}
+
 // aggregate adds the records of b in [from, to) to the table, or sends them on.
-func (w *aggregatingWriter[K, T, Acc]) aggregate(b *Rows[T], from, to int) error {
-	if skipped := w.table.findRows(w.keys[from:to], w.hashes[from:to], b.Times[from:to], w.rows[from:to]); skipped > 0 {
+func (w *aggregatingWriter) aggregate(b *Rows, from, to int) error {
+	if skipped := w.findRows(b, from, to); skipped > 0 {
 		w.round.skipped += skipped
 		w.sendRest(b, from, to)
 	}
-	at, began := from, time.Now()
-	rows := w.rows[from:to]
-	add := func(to int) error { return CallUser(func() error { return w.add(b.Vals[:to], b.Times, &at) }, true) }
+	w.at = from
+	began, rows := time.Now(), w.rows[from:to]
+	add := func(to int) error { return CallUser(func() error { return w.aggregating.add(w, b, to) }, true) }
 	err := add(to)
-	for rest := remainder(w.edge.Aggregator, err); rest != nil; rest = remainder(w.edge.Aggregator, err) {
+	for rest := remainder(w.aggregating.aggregator, err); rest != nil; rest = remainder(w.aggregating.aggregator, err) {
 		w.sendPartials()
-		rows = w.rows[at:to]
-		w.table.findRows(w.keys[at:to], w.hashes[at:to], b.Times[at:to], rows)
-		if err = add(at + 1); err != nil {
+		rows = w.rows[w.at:to]
+		w.findRows(b, w.at, to)
+		if err = add(w.at + 1); err != nil {
 			break
 		}
-		p := &w.table.partials[rows[0]]
-		rest(unsafe.Pointer(&p.Acc))
-		p.Records, at = 0, at+1 // The previous partial aggregate has counted the record.
+		p := w.table.rows.Val(int(rows[0]))
+		rest(p)
+		*PartialRecords(w.table.rows.Layout.Records, p) = 0 // The previous partial aggregate has counted the record.
+		w.at++
 		err = add(to)
 	}
 	if err != nil {
 		// The screen finds only the records that also fail with an empty accumulator.
-		divertible := causedByRecord(err) && !w.passesScreen(&Rows[T]{Vals: b.Vals[at : at+1]})
-		return w.fail(b, at, fmt.Errorf("key %s: %w", printable.Value(w.keys[at]), err), divertible)
+		divertible := causedByRecord(err) && !w.passesScreen(b.part(w.at, w.at+1))
+		return w.fail(b, w.at, w.withKey(w.at, err), divertible)
 	}
 	w.round.added(to-from, time.Since(began))
 	w.table.measure(rows)
@@ -202,62 +233,42 @@ func remainder(aggregator any, err error) func(acc unsafe.Pointer) {
 	return nil
 }
 
-// add adds the records from *at on to their rows, and leaves the last record that it has tried in *at.
-//
-//go:noinline
-func (w *aggregatingWriter[K, T, Acc]) add(vals []T, times []int64, at *int) error {
-	for i := uint(*at); i < uint(len(vals)); i++ {
-		row := w.rows[i]
-		if row == noRow {
-			continue
-		}
-		p, latest := &w.table.partials[row], &w.table.times[row]
-		*at, *latest = int(i), max(*latest, times[i])
-		p.Records++
-		if err := w.edge.Aggregator.Add(&p.Acc, vals[i]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (w *aggregatingWriter[K, T, Acc]) sendRest(b *Rows[T], from, to int) {
-	r := &w.rest
-	r.Vals, r.Times, r.Keys, r.Hashes = r.Vals[:0], r.Times[:0], r.Keys[:0], r.Hashes[:0]
+func (w *aggregatingWriter) sendRest(b *Rows, from, to int) {
+	r, keys := &w.rest, w.edge.layout.Keys
 	for i := from; i < to; i++ {
 		if w.rows[i] == noRow {
-			r.Vals, r.Times = append(r.Vals, b.Vals[i]), append(r.Times, b.Times[i])
-			r.Keys, r.Hashes = append(r.Keys, w.keys[i]), append(r.Hashes, w.hashes[i])
+			r.add(b, i, 1)
+			keys.Append(&r.Keys, keys.At(w.keys, i), 1)
+			r.Hashes = append(r.Hashes, w.hashes[i])
 		}
 	}
-	w.route(&r.Rows, r.Keys, r.Hashes)
-	clear(r.Vals)
-	clear(r.Keys)
+	w.route(r, r.Keys, r.Hashes)
+	r.empty()
 }
 
-func (w *aggregatingWriter[K, T, Acc]) sendPartials() {
-	t := &w.table
-	if len(t.keys) == 0 {
+func (w *aggregatingWriter) sendPartials() {
+	r := &w.table.rows
+	if r.Len() == 0 {
 		return
 	}
 	var most int64
-	for i := range t.partials {
-		most = max(most, t.partials[i].Records)
+	for i := range r.Len() {
+		most = max(most, *PartialRecords(r.Layout.Records, r.Val(i)))
 	}
-	w.round.partials += len(t.keys)
+	w.round.partials += r.Len()
 	w.round.hottest += int(most) - 1
 	w.hashWriter.Flush()
-	w.partials.route(&Rows[Partial[Acc]]{Vals: t.partials, Times: t.times}, t.keys, t.hashes)
+	w.partials.route(r, r.Keys, r.Hashes)
 	w.partials.Flush()
-	t.reset()
+	w.table.reset()
 }
 
-func (w *aggregatingWriter[K, T, Acc]) Flush() {
+func (w *aggregatingWriter) Flush() {
 	w.hashWriter.Flush()
 	w.sendPartials()
 }
 
-func (w *aggregatingWriter[K, T, Acc]) Control(e Element) {
+func (w *aggregatingWriter) Control(e Element) {
 	w.Flush()
 	switch e.Kind {
 	case Watermark:

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"github.com/weirstream/weir/agg"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 // appender adds size bytes per record, and takes delay for that.
 type appender struct {
+	agg.Aggregator[float64, []byte, int]
 	size  int
 	delay time.Duration
 }
@@ -41,12 +43,12 @@ func (c *tallyChannel) Rejoin(idles int64) { c.rejoined = idles }
 func (c *tallyChannel) Rejoined() int64    { return c.rejoined }
 
 func (c *tallyChannel) Push(e Element) {
-	switch b := e.Batch.(type) {
-	case nil:
+	switch b, _ := e.Batch.(*Rows); {
+	case b == nil:
 		c.queue = append(c.queue, e)
 		return
-	case *KeyedRows[float64, Partial[[]byte]]:
-		for _, p := range b.Vals {
+	case HoldsPartials(b):
+		for _, p := range Vals[Partial[[]byte]](b) {
 			c.aggregated += int(p.Records)
 		}
 	default:
@@ -57,15 +59,15 @@ func (c *tallyChannel) Push(e Element) {
 
 // aggregateKeys passes n records to a new writer, and does not flush it.
 func aggregateKeys(t *testing.T, a appender, c *tallyChannel, n int, key func(i int) float64) Writer {
-	edge := AggregatingEdge[float64, float64, []byte]{Windows: window.Tumbling(time.Second), Aggregator: a}
-	edge.Key = func(v float64) float64 { return v }
+	edge := NewAggregatingEdge[float64, float64, []byte, int](NewHashEdge(func(v float64) float64 { return v }), window.Tumbling(time.Second), a)
 	w, err := edge.NewWriter(graph.Hash, []Channel{c}, 0, 128)
-	b := &Rows[float64]{Vals: make([]float64, 100), Times: make([]int64, 100)}
-	for first := 0; first < n && err == nil; first += len(b.Vals) {
-		for i := range b.Vals {
-			b.Vals[i] = key(first + i)
+	vals := make([]float64, 100)
+	b := rowsOf(vals, make([]int64, 100))
+	for first := 0; first < n && err == nil; first += len(vals) {
+		for i := range vals {
+			vals[i] = key(first + i)
 		}
-		err = w.Receiver().(Receiver[float64]).Receive(b)
+		err = w.Receiver().Receive(b)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -115,9 +117,9 @@ func TestWriterSendsPartialsBeforeABatchThatItPassesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const n = minPause/100*100 + 2000
 		ch := &tallyChannel{limit: math.MaxInt}
-		w := aggregateKeys(t, appender{}, ch, n, func(int) float64 { return 0 }).(*aggregatingWriter[float64, float64, []byte])
+		w := aggregateKeys(t, appender{}, ch, n, func(int) float64 { return 0 }).(*aggregatingWriter)
 		w.round.pause = 1 // A bad record has the same effect on its batch.
-		if err := w.Receive(&Rows[float64]{Vals: []float64{0}, Times: []int64{0}}); err != nil || ch.aggregated == 0 {
+		if err := w.receive(rowsOf([]float64{0}, []int64{0})); err != nil || ch.aggregated == 0 {
 			t.Errorf("the writer still holds its partial aggregate; error: %v", err)
 		}
 	})

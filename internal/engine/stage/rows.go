@@ -1,10 +1,11 @@
 package stage
 
 import (
-	"fmt"
 	"reflect"
 	"sync"
+	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -19,160 +20,152 @@ const (
 // objects are allocated next to it. Processors load lines in pairs.
 type Padding [128]byte
 
-// BatchLimit returns the number of records in a full batch of T.
-func BatchLimit[T any]() int {
-	n := batchBytes / max(int(reflect.TypeFor[T]().Size()), 1)
-	return min(max(n, batchMin), batchMax)
+// BatchLimit returns the number of records in a full batch.
+func BatchLimit(records *erased.Type) int {
+	return min(max(batchBytes/max(int(records.Size), 1), batchMin), batchMax)
+}
+
+// Layout holds the types of a batch's columns. It is immutable.
+type Layout struct {
+	Records *erased.Type
+	// Keys is nil unless the batch is on a keyed edge.
+	Keys *erased.Type
+	// Partials is true if the records are partial aggregates; see AggregatingEdge.
+	Partials bool
+	// strings is the result of memory.StringOffsets for the records of a keyed edge.
+	strings []uintptr
+}
+
+func keyedLayout(keys, records *erased.Type) *Layout {
+	return &Layout{Records: records, Keys: keys, strings: memory.StringOffsets(records.Reflect)}
 }
 
 // Rows is a batch of records with their event times in milliseconds. Between chained operators a
 // batch is valid only during the call that passes it, and the receiver must neither change nor keep
 // it.
-type Rows[T any] struct {
-	Vals  []T
-	Times []int64
+type Rows struct {
+	Layout *Layout
+	Vals   erased.Slice
+	Times  []int64
 	// Origin is nil outside the stage of a source.
 	Origin Origin
-
-	freeList *freeList[Rows[T]]
-}
-
-// Receiver takes the batches of an operator's input.
-type Receiver[T any] interface {
-	Receive(b *Rows[T]) error
-}
-
-// KeyedRows is a batch on a keyed edge: with the key of each record and its
-// hash, computed once.
-type KeyedRows[K comparable, T any] struct {
-	Rows[T]
-	Keys   []K
+	// Keys and Hashes hold the key of each record and its hash, computed once. They are empty unless the
+	// batch is on a keyed edge.
+	Keys   erased.Slice
 	Hashes []uint32
 
-	freeList *freeList[KeyedRows[K, T]]
+	freeList *freeList
 }
 
-// KeyedReceiver takes the batches of a keyed input.
-type KeyedReceiver[K comparable, T any] interface {
-	ReceiveKeyed(b *KeyedRows[K, T]) error
+// Vals returns the records of b. It panics unless they have the type T.
+func Vals[T any](b *Rows) []T {
+	b.Layout.Records.Require((*T)(nil))
+	return *(*[]T)(unsafe.Pointer(&b.Vals))
 }
 
-// Len is the number of records.
-func (b *Rows[T]) Len() int { return len(b.Vals) }
+// Keys returns the keys of b. It panics unless they have the type K.
+func Keys[K comparable](b *Rows) []K {
+	b.Layout.Keys.Require((*K)(nil))
+	return *(*[]K)(unsafe.Pointer(&b.Keys))
+}
+
+// Val returns the address of the record i.
+func (b *Rows) Val(i int) unsafe.Pointer { return b.Layout.Records.At(b.Vals, i) }
+
+// Key returns the address of the key of the record i.
+func (b *Rows) Key(i int) unsafe.Pointer { return b.Layout.Keys.At(b.Keys, i) }
+
+// Receiver takes the batches of an operator's input. Its functions may be set as late as in Operator.Open.
+type Receiver struct {
+	Receive func(*Rows) error
+	// Partials takes the partial aggregates of an AggregatingEdge. It is nil for other inputs.
+	Partials func(*Rows) error
+
+	// records is the type that the receiver expects, or nil if that is not known.
+	records reflect.Type
+	// connected, unless it is nil, tells a Writer about its edge.
+	connected func(Connection)
+}
+
+// Len implements Batch.
+func (b *Rows) Len() int { return b.Vals.Len }
 
 // Keyed implements Batch.
-func (b *Rows[T]) Keyed() bool { return false }
+func (b *Rows) Keyed() bool { return b.Layout.Keys != nil }
 
 // DeliverTo implements Batch.
-func (b *Rows[T]) DeliverTo(receiver any) error {
-	r, ok := receiver.(Receiver[T])
-	if !ok {
-		return fmt.Errorf("batch of %T cannot be delivered to %T", b.Vals, receiver)
+func (b *Rows) DeliverTo(r *Receiver) error {
+	if b.Layout.Partials {
+		return r.Partials(b)
 	}
 	return r.Receive(b)
 }
 
 // Recycle implements Batch.
-func (b *Rows[T]) Recycle() {
-	if b.freeList.pointers {
-		clear(b.Vals) // release what records point to
-	}
-	b.Vals, b.Times = b.Vals[:0], b.Times[:0]
+func (b *Rows) Recycle() {
+	b.empty()
 	b.freeList.put(b)
 }
 
-// Keyed implements Batch.
-func (b *KeyedRows[K, T]) Keyed() bool { return true }
-
-// DeliverTo implements Batch.
-func (b *KeyedRows[K, T]) DeliverTo(receiver any) error {
-	if b.holdsPartials() {
-		receiver = receiver.(PartialInput).Partials()
+// empty removes all records, and releases what they point to.
+func (b *Rows) empty() {
+	if b.Layout.Records.Empty(&b.Vals); b.Layout.Keys != nil {
+		b.Layout.Keys.Empty(&b.Keys)
 	}
-	r, ok := receiver.(KeyedReceiver[K, T])
-	if !ok {
-		return fmt.Errorf("keyed batch of %T by %T cannot be delivered to %T", b.Vals, b.Keys, receiver)
-	}
-	return r.ReceiveKeyed(b)
+	b.Times, b.Hashes = b.Times[:0], b.Hashes[:0]
 }
 
-// Recycle implements Batch.
-func (b *KeyedRows[K, T]) Recycle() {
-	if b.freeList.pointers {
-		clear(b.Vals)
-		clear(b.Keys)
-	}
-	b.Vals, b.Times = b.Vals[:0], b.Times[:0]
-	b.Keys, b.Hashes = b.Keys[:0], b.Hashes[:0]
-	b.freeList.put(b)
+// add appends n records of another batch, beginning at from, without their keys.
+func (b *Rows) add(other *Rows, from, n int) {
+	b.Layout.Records.Append(&b.Vals, other.Val(from), n)
+	b.Times = append(b.Times, other.Times[from:from+n]...)
 }
 
-// Strings returns the strings of the records, if the batch has come through an edge.
-func (b *KeyedRows[K, T]) Strings() memory.Strings {
-	if b.freeList == nil {
-		return memory.Strings{}
-	}
-	return memory.StringsOf(b.Vals, b.freeList.strings)
+// part returns the records in [from, to), without their origin and their keys.
+func (b *Rows) part(from, to int) *Rows {
+	return &Rows{Layout: b.Layout, Vals: b.Layout.Records.Sub(b.Vals, from, to), Times: b.Times[from:to]}
+}
+
+// Strings returns the strings of the records, if the batch has come through a keyed edge.
+func (b *Rows) Strings() memory.Strings {
+	return memory.StringsOf(b.Vals.First, b.Layout.Records.Size, b.Vals.Len, b.Layout.strings)
 }
 
 // freeList keeps the batches of one edge for reuse. Batches are taken by the
 // producer and put back by consumers.
-type freeList[B any] struct {
+type freeList struct {
+	layout *Layout
+	// capacity is that of a new batch, and max bounds the length of free.
+	capacity, max int
+
 	mu   sync.Mutex
-	free []*B
-	// max bounds the length of free.
-	max int
-	// pointers is true if records or keys contain pointers, which an unused batch must not keep
-	// alive.
-	pointers bool
-	// strings is the result of memory.StringOffsets for the records of keyed batches.
-	strings []uintptr
+	free []*Rows
 }
 
-func newKeyedFreeList[K comparable, T any](limit int) *freeList[KeyedRows[K, T]] {
-	return &freeList[KeyedRows[K, T]]{
-		max: limit, pointers: hasPointers[T]() || hasPointers[K](), strings: memory.StringOffsets(reflect.TypeFor[T]()),
-	}
+// newFreeList returns the list of a writer. Its bound covers the few batches that circulate in each
+// channel of a wide edge, so that the steady state allocates nothing.
+func newFreeList(layout *Layout, targets []Channel) *freeList {
+	return &freeList{layout: layout, capacity: targets[0].BatchCapacity(BatchLimit(layout.Records)), max: max(256, 4*len(targets))}
 }
 
-// hasPointers reports whether a T holds a pointer.
-func hasPointers[T any]() bool {
-	return pointersIn(reflect.TypeFor[T]())
-}
-
-func pointersIn(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return t.Len() > 0 && pointersIn(t.Elem())
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if pointersIn(t.Field(i).Type) {
-				return true
-			}
-		}
-		return false
-	default:
-		return t.Kind() > reflect.Complex128
-	}
-}
-
-// freeLimit bounds the batches that a writer keeps after a burst. It covers the few batches
-// that circulate in each channel of a wide edge, so that the steady state allocates nothing.
-func freeLimit(targets []Channel) int { return max(256, 4*len(targets)) }
-
-func (l *freeList[B]) take() *B {
+// take returns an empty batch.
+func (l *freeList) take() *Rows {
 	l.mu.Lock()
-	defer l.mu.Unlock()
-	n := len(l.free)
-	if n == 0 {
-		return nil
+	if n := len(l.free); n > 0 {
+		b := l.free[n-1]
+		l.free = l.free[:n-1]
+		l.mu.Unlock()
+		return b
 	}
-	b := l.free[n-1]
-	l.free = l.free[:n-1]
+	l.mu.Unlock()
+	b := &Rows{Layout: l.layout, Vals: l.layout.Records.Make(l.capacity), Times: make([]int64, 0, l.capacity), freeList: l}
+	if keys := l.layout.Keys; keys != nil {
+		b.Keys, b.Hashes = keys.Make(l.capacity), make([]uint32, 0, l.capacity)
+	}
 	return b
 }
 
-func (l *freeList[B]) put(b *B) {
+func (l *freeList) put(b *Rows) {
 	l.mu.Lock()
 	if len(l.free) < l.max {
 		l.free = append(l.free, b)

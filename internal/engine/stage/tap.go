@@ -33,10 +33,10 @@ func (t *Tap) Watch(w Watcher) (stop func(), ok bool) {
 	return func() { t.watcher.CompareAndSwap(&w, nil) }, true
 }
 
-// Connection is an edge with its tap. Operator.Connect accepts it in place of a receiver.
+// Connection is an edge with its tap.
 type Connection struct {
 	// Receiver is the Receiver of the consumer, or of the Writer of an edge that leaves the stage.
-	Receiver any
+	Receiver *Receiver
 	Tap      *Tap
 	// From and To are the operators at both ends. To is nil if the edge leaves the stage.
 	From, To *Context
@@ -48,15 +48,23 @@ type Connection struct {
 	Restored int64
 }
 
-// connection is a Connection with the type of its records.
-type connection[T any] struct {
-	Connection
-	receiver Receiver[T]
+// Tapped returns the receiver to which the host connects the producer.
+func (c *Connection) Tapped() *Receiver {
+	if c.Receiver.connected != nil {
+		c.Receiver.connected(*c)
+	}
+	r := &Receiver{Receive: c.receive}
+	if c.Consumer != nil {
+		if edge, ok := c.Consumer.Inputs[c.Port].Body.(EdgeFactory); ok {
+			r.records = edge.Layout().Records.Reflect
+		}
+	}
+	return r
 }
 
-// Receive implements Receiver. It may run on the stack of the producer's user code, which could recover
+// receive may run on the stack of the producer's user code, which could recover
 // a panic of the consumer. It therefore never panics, and any failure aborts the task.
-func (c *connection[T]) Receive(b *Rows[T]) (err error) {
+func (c *Connection) receive(b *Rows) (err error) {
 	if err := c.From.Aborted(); err != nil {
 		return err
 	}
@@ -67,20 +75,20 @@ func (c *connection[T]) Receive(b *Rows[T]) (err error) {
 	if ctx := c.From.Context; ctx != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.Tap.Records.Add(int64(len(b.Vals)))
+	c.Tap.Records.Add(int64(b.Len()))
 	if w := c.Tap.watcher.Load(); w != nil {
-		for i := range b.Vals {
-			if !(*w)(b.Vals[i], b.Times[i]) {
+		for i, time := range b.Times {
+			if !(*w)(b.Layout.Records.Value(b.Val(i)), time) {
 				break
 			}
 		}
 	}
 	if c.To == nil {
-		return c.receiver.Receive(b)
+		return c.Receiver.Receive(b)
 	}
 	c.To.enter()
 	c.To.Current.Batch, c.To.Current.Index = b, NoRecord
-	err = c.receiver.Receive(b)
+	err = c.Receiver.Receive(b)
 	c.To.Current.Batch = nil
 	c.From.enter()
 	return err

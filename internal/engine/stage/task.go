@@ -69,7 +69,7 @@ type Task struct {
 	mail      mailbox
 	deferred  []message // taken from mail but not handled yet
 	source    Source
-	heads     []any // the receiver of each input
+	heads     []*Receiver // the receiver of each input
 	blocked   []bool
 	ended     []bool
 	kept      []keptElement // by input: see readAhead
@@ -150,21 +150,15 @@ func NewTask(c TaskConfig) *Task {
 }
 
 // receivers returns the receiver of each input.
-func receivers(c *TaskConfig) []any {
-	heads := make([]any, len(c.Inputs))
-	first := c.Operators[0].Input()
-	two, _ := c.Operators[0].(TwoInput)
+func receivers(c *TaskConfig) []*Receiver {
+	heads := make([]*Receiver, len(c.Inputs))
 	for i := range heads {
-		heads[i] = first
-		second := two != nil && i < len(c.Second) && c.Second[i]
-		if second {
-			heads[i] = two.SecondInput()
-		}
-		if c.Contexts[0].Diverts() {
+		second := i < len(c.Second) && c.Second[i]
+		if heads[i] = c.Operators[0].Input(second); c.Contexts[0].Diverts() {
 			// All edges of one input have the same key function.
 			port := slices.IndexFunc(c.Head.Inputs, func(e graph.Edge) bool { return e.Second == second })
-			if edge, ok := c.Head.Inputs[port].Body.(ScreenedEdge); ok {
-				heads[i] = edge.Screen(c.Contexts[0], c.Head, port, heads[i])
+			if edge, ok := c.Head.Inputs[port].Body.(screenedEdge); ok {
+				heads[i] = edge.screen(c.Contexts[0], c.Head, port, heads[i])
 			}
 		}
 	}

@@ -12,7 +12,7 @@ type waiting struct {
 	at int64
 }
 
-func (w *waiting) Input() any                        { return nil }
+func (w *waiting) Input(bool) *Receiver              { return &Receiver{} }
 func (w *waiting) NextProcessingTime() (int64, bool) { return w.at, true }
 
 func TestSleepDurationWithDistantTimers(t *testing.T) {

@@ -103,16 +103,16 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		ops[n], contexts[n] = op, opCtx
 		task.Operators, task.Contexts = append(task.Operators, op), append(task.Contexts, opCtx)
 	}
-	connect := func(to *graph.Node, port int, receiver any) error {
+	connect := func(to *graph.Node, port int, receiver *stage.Receiver) error {
 		in := to.Inputs[port]
 		tap := c.Metrics[in.From.ID].Tap(stage.TapID{Consumer: to.ID, Port: port})
-		edge := stage.Connection{Receiver: receiver, Tap: tap, From: contexts[in.From], To: contexts[to], Consumer: to, Port: port}
+		edge := &stage.Connection{Receiver: receiver, Tap: tap, From: contexts[in.From], To: contexts[to], Consumer: to, Port: port}
 		edge.Restored = c.From.firedThrough(to)
 		var err error
 		if out := edge.From.FailureOutput(in.Tag); out != nil {
-			err = out.Connect(edge)
+			err = out.Connect(edge.Tapped())
 		} else {
-			err = ops[in.From].Connect(in.Tag, edge)
+			err = ops[in.From].Connect(in.Tag, edge.Tapped())
 		}
 		if err != nil {
 			return fmt.Errorf("%s -> %s: %w", in.From.ID, to.ID, err)
@@ -120,7 +120,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		return nil
 	}
 	for _, n := range s.stage.Nodes[1:] {
-		if err := connect(n, 0, ops[n].Input()); err != nil {
+		if err := connect(n, 0, ops[n].Input(false)); err != nil {
 			return nil, err
 		}
 	}

@@ -24,7 +24,7 @@ type Spec struct {
 	Processing bool
 	// Partial is true if incomplete windows fire at the end of the input.
 	Partial bool
-	// Gap is the gap of sessions in milliseconds. It is 0 if GapOf, a func(Records) time.Duration,
+	// Gap is the gap of sessions in milliseconds. It is 0 if GapOf, a func(any) time.Duration of a *Records,
 	// returns the gap of each record.
 	Gap     int64
 	GapOf   any

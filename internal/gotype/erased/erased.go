@@ -74,9 +74,12 @@ func holdsPointers(t reflect.Type) bool {
 
 func (t *Type) String() string { return t.Reflect.String() }
 
+// Is reports whether nilPointer is a nil *T.
+func (t *Type) Is(nilPointer any) bool { return t.nilPointer == nilPointer }
+
 // Require panics unless nilPointer is a nil *T. Typed code calls it before it converts a Slice.
 func (t *Type) Require(nilPointer any) {
-	if t.nilPointer != nilPointer {
+	if !t.Is(nilPointer) {
 		panic(fmt.Sprintf("values of the type %v are used as %v", t, reflect.TypeOf(nilPointer).Elem()))
 	}
 }
@@ -129,3 +132,9 @@ func Borrow(p unsafe.Pointer) unsafe.Pointer {
 	address := uintptr(p)
 	return *(*unsafe.Pointer)(unsafe.Pointer(&address))
 }
+
+// SliceOf returns s without its type.
+func SliceOf[T any](s []T) Slice { return Slice{unsafe.Pointer(unsafe.SliceData(s)), len(s), cap(s)} }
+
+// Values is the inverse of SliceOf.
+func Values[T any](s Slice) []T { return *(*[]T)(unsafe.Pointer(&s)) }

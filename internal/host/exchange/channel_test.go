@@ -5,13 +5,14 @@ import (
 	"testing/synctest"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/testutil/batchtest"
 )
 
 // data is an element without records, to which only the element bound applies.
 func data(n int64) stage.Element { return batch(n, 0) }
 
 func batch(n int64, records int) stage.Element {
-	return stage.Element{Kind: stage.Data, Time: n, Batch: &stage.Rows[int]{Vals: make([]int, records)}}
+	return stage.Element{Kind: stage.Data, Time: n, Batch: batchtest.Rows(make([]int, records), nil)}
 }
 
 func TestOrderAndRoom(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/testutil/batchtest"
 )
 
 // fastChannel is a channel into a consumer whose intake sets no limit.
@@ -31,36 +33,32 @@ func allocatedRecords(t *testing.T, edge stage.EdgeFactory, p graph.Partition, w
 	if err != nil {
 		t.Fatal(err)
 	}
-	in := &stage.Rows[int]{Vals: make([]int, 16), Times: make([]int64, 16)}
+	vals := make([]int, 16)
+	in := batchtest.Rows(vals, make([]int64, 16))
 	for next := 0; w.HasRoom(); {
-		for i := range in.Vals {
-			in.Vals[i] = next
+		for i := range vals {
+			vals[i] = next
 			next++
 		}
-		if err := w.Receiver().(stage.Receiver[int]).Receive(in); err != nil {
+		if err := w.Receiver().Receive(in); err != nil {
 			t.Fatal(err)
 		}
 	}
 	w.Flush()
 	for _, c := range targets {
 		for e, ok := c.(fastChannel).Poll(); ok; e, ok = c.(fastChannel).Poll() {
-			switch b := e.Batch.(type) {
-			case *stage.Rows[int]:
-				records += cap(b.Vals)
-			case *stage.KeyedRows[int, int]:
-				records += cap(b.Vals)
-			}
+			records += e.Batch.(*stage.Rows).Vals.Cap
 		}
 	}
 	return records
 }
 
 func TestTheMemoryOfAProducerDoesNotGrowWithTheEdge(t *testing.T) {
-	full := stage.BatchLimit[int]()
+	full := stage.BatchLimit(erased.Of[int]())
 	for p, edge := range map[graph.Partition]stage.EdgeFactory{
-		graph.Hash:      stage.HashEdge[int, int]{Key: func(v int) int { return v }},
-		graph.Rebalance: stage.SpreadEdge[int]{},
-		graph.Broadcast: stage.SpreadEdge[int]{},
+		graph.Hash:      stage.NewHashEdge(func(v int) int { return v }),
+		graph.Rebalance: stage.SpreadEdge{Records: erased.Of[int]()},
+		graph.Broadcast: stage.SpreadEdge{Records: erased.Of[int]()},
 	} {
 		for _, width := range []int{1, 2, 3, 4, 7, 16, 64, 256} {
 			if got := allocatedRecords(t, edge, p, width); got < Bound*full || got > subtaskBatches*full {

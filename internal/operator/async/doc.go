@@ -1,4 +1,4 @@
-// Package async is the part of stream.AsyncMap that needs no type parameter: the queue of records,
+// Package async holds the operator of stream.AsyncMap, with its queue of records,
 // the goroutines that call the user's function, retries and timeouts.
 //
 // A record waits until a slot is free, runs on a goroutine of its own, is resolved, and is emitted.

@@ -31,6 +31,8 @@ type Host interface {
 	// called when one of them is removed, and removes the record with the last.
 	KeepRecord(id RecordID, uses int32)
 	ReleaseRecord(id RecordID)
+	// Records returns the reader of the stored records, which package pattern defines.
+	Records() any
 	// Clear removes all captures, runs and records.
 	Clear()
 

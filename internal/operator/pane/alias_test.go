@@ -8,7 +8,7 @@ import (
 
 func TestMergeThatAdoptsTheOtherAccumulatorLeavesSlicesIntact(t *testing.T) {
 	t.Parallel()
-	sum := Config[[]byte]{Name: "w", Kind: "sum", Init: func(*[]byte) {}, Merge: func(acc, other *[]byte) error {
+	sum := typedConfig[[]byte]{Name: "w", Kind: "sum", Init: func(*[]byte) {}, Merge: func(acc, other *[]byte) error {
 		if len(*acc) == 0 {
 			*acc = *other
 		} else {

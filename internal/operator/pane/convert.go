@@ -13,7 +13,7 @@ import (
 const errWindows entry.Refusal = "the windows of an operator cannot change; " + change.Rebuild
 
 // conversion implements entry.Field.Convert.
-func (s *Store[Acc]) conversion(stored snapshot.State) (entry.Conversion, error) {
+func (s *Store) conversion(stored snapshot.State) (entry.Conversion, error) {
 	if stored.Format.ID != s.field.Format.ID || stored.Format.Version != s.field.Format.Version {
 		return entry.Conversion{}, fmt.Errorf("unknown format %s, version %d, of window slices", stored.Format.ID, stored.Format.Version)
 	}
@@ -31,7 +31,7 @@ func (s *Store[Acc]) conversion(stored snapshot.State) (entry.Conversion, error)
 }
 
 // convertSlices converts the accumulators of a key.
-func (s *Store[Acc]) convertSlices(dst, src []byte, size int, conv entry.Conversion) ([]byte, error) {
+func (s *Store) convertSlices(dst, src []byte, size int, conv entry.Conversion) ([]byte, error) {
 	count, k := binary.Uvarint(src)
 	if k <= 0 || count > uint64(len(src)) {
 		return dst, errShort

@@ -8,7 +8,7 @@ type windowEnds struct {
 }
 
 // ends returns the window ends of a time. All keys ask for the same few times, so the store caches them.
-func (s *Store[Acc]) ends(at int64) *windowEnds {
+func (s *Store) ends(at int64) *windowEnds {
 	e := &s.knownEnds[uint64(at)*0x9E3779B97F4A7C15>>58]
 	if e.at != at || !e.ok {
 		e.at = at
@@ -19,13 +19,13 @@ func (s *Store[Acc]) ends(at int64) *windowEnds {
 }
 
 // EndsAt reports whether at is the last millisecond of a window.
-func (s *Store[Acc]) EndsAt(at int64) bool {
+func (s *Store) EndsAt(at int64) bool {
 	e := s.ends(at)
 	return e.ok && e.first == at+1
 }
 
 // EndAfter is that method of window.Assigner for the start of a slice.
-func (s *Store[Acc]) EndAfter(start, after int64) (end int64, ok bool) {
+func (s *Store) EndAfter(start, after int64) (end int64, ok bool) {
 	switch e := s.ends(start); {
 	case !e.ok || after >= e.last:
 		return 0, false

@@ -11,7 +11,7 @@ import (
 )
 
 // Len returns the number of slices of the current key.
-func (s *Store[Acc]) Len() int {
+func (s *Store) Len() int {
 	if !s.field.Has(s.cur.P) {
 		return 0
 	}
@@ -21,7 +21,7 @@ func (s *Store[Acc]) Len() int {
 // Window returns the accumulator of a window of the current key, merged from its slices in time
 // order. The window must not have expired, and the caller must not change the accumulator. ok is
 // false if the window holds no record. err is the error of Merge when it is applied slice by slice.
-func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
+func (s *Store) Window(span window.Span) (acc unsafe.Pointer, ok bool, err error) {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
 		return nil, false, nil
@@ -38,7 +38,7 @@ func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 		return s.read(s.slice(base, i), a), true, nil
 	}
 	if s.partials != nil && s.mergeParts(&run{base, n, s.size, s.flat, a, &s.locator}, i, span) {
-		return &s.merged, true, nil
+		return s.merged, true, nil
 	}
 	s.reset()
 	for ; i < n && *startOf(s.slice(base, i)) < span.End; i++ {
@@ -46,12 +46,12 @@ func (s *Store[Acc]) Window(span window.Span) (acc *Acc, ok bool, err error) {
 			return nil, false, err
 		}
 	}
-	return &s.merged, true, nil
+	return s.merged, true, nil
 }
 
 // mergeParts computes merged from partial aggregates and reports whether it did. It does not for a
 // window of few slices, or if Merge fails: a partial sum may overflow although the window does not.
-func (s *Store[Acc]) mergeParts(r *run, i int, span window.Span) bool {
+func (s *Store) mergeParts(r *run, i int, span window.Span) bool {
 	if !s.partials.serves(r, i, span) {
 		return false
 	}
@@ -71,59 +71,58 @@ func (s *Store[Acc]) mergeParts(r *run, i int, span window.Span) bool {
 }
 
 // fold merges other into merged.
-func (s *Store[Acc]) fold(other *Acc) error {
-	err := s.merge(&s.merged, other)
+func (s *Store) fold(other unsafe.Pointer) error {
+	err := s.merge(s.merged, other)
 	// A Merge into an empty accumulator may adopt the bytes of the other one. The
 	// next Merge, or the next window, would then write into that slice's state.
-	if s.flat && alias.Within(*bytesOf(&s.merged), *bytesOf(other)) {
-		*bytesOf(&s.merged) = bytes.Clone(*bytesOf(&s.merged))
+	if s.flat && alias.Within(*bytesOf(s.merged), *bytesOf(other)) {
+		*bytesOf(s.merged) = bytes.Clone(*bytesOf(s.merged))
 	}
 	return err
 }
 
 // mergeBytes implements partials.merge.
-func (s *Store[Acc]) mergeBytes(acc, other []byte) ([]byte, error) {
+func (s *Store) mergeBytes(acc, other []byte) ([]byte, error) {
 	if !s.flat {
-		return acc, s.merge((*Acc)(unsafe.Pointer(unsafe.SliceData(acc))), s.view(other))
+		return acc, s.merge(unsafe.Pointer(unsafe.SliceData(acc)), s.view(other))
 	}
-	*bytesOf(&s.acc) = acc
-	err := s.merge(&s.acc, s.view(other))
-	return *bytesOf(&s.acc), err
+	*bytesOf(s.acc) = acc
+	err := s.merge(s.acc, s.view(other))
+	return *bytesOf(s.acc), err
 }
 
 // view returns the accumulator that is stored in b, for reading only.
-func (s *Store[Acc]) view(b []byte) *Acc {
+func (s *Store) view(b []byte) unsafe.Pointer {
 	if s.flat {
-		*bytesOf(&s.other) = b[:len(b):len(b)]
-		return &s.other
+		*bytesOf(s.other) = b[:len(b):len(b)]
+		return s.other
 	}
-	return (*Acc)(unsafe.Pointer(unsafe.SliceData(b)))
+	return unsafe.Pointer(unsafe.SliceData(b))
 }
 
 // reset makes merged an empty accumulator.
-func (s *Store[Acc]) reset() {
+func (s *Store) reset() {
 	if s.flat {
-		b := bytesOf(&s.merged)
+		b := bytesOf(s.merged)
 		*b = (*b)[:0]
 	} else {
-		var zero Acc
-		s.merged = zero
+		s.zero(s.merged)
 	}
-	s.init(&s.merged)
+	s.init(s.merged)
 }
 
 // read returns the accumulator of a slice, for reading only.
-func (s *Store[Acc]) read(r unsafe.Pointer, a *memory.Arena) *Acc {
+func (s *Store) read(r unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
 	if s.flat {
 		return s.view(bytesRefOf(r).bytes(a))
 	}
-	return (*Acc)(unsafe.Add(r, startSize))
+	return unsafe.Add(r, startSize)
 }
 
 // Each calls fn with the start and the accumulator of each slice of the
 // current key that starts in span, in ascending order. fn must not change them
 // or the entry; its error ends the iteration and is returned.
-func (s *Store[Acc]) Each(span window.Span, fn func(start int64, acc *Acc) error) error {
+func (s *Store) Each(span window.Span, fn func(start int64, acc unsafe.Pointer) error) error {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
 		return nil
@@ -144,7 +143,7 @@ func (s *Store[Acc]) Each(span window.Span, fn func(start int64, acc *Acc) error
 // NextEnd returns the earliest window end greater than after among the windows that hold a record
 // of the current key. ok is false if there is no such window. The cost does not depend on the
 // distance between the end and after.
-func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
+func (s *Store) NextEnd(after int64) (end int64, ok bool) {
 	p := s.cur.P
 	if !s.field.Has(p) {
 		return 0, false
@@ -170,7 +169,7 @@ func (s *Store[Acc]) NextEnd(after int64) (end int64, ok bool) {
 
 // NextExpiry returns the watermark at which Expire will drop the oldest slice of the current key.
 // ok is false if the key has no slice.
-func (s *Store[Acc]) NextExpiry() (watermark int64, ok bool) {
+func (s *Store) NextExpiry() (watermark int64, ok bool) {
 	p := s.cur.P
 	if !s.field.Has(p) {
 		return 0, false
@@ -182,7 +181,7 @@ func (s *Store[Acc]) NextExpiry() (watermark int64, ok bool) {
 
 // Expire drops the slices of the current key whose windows have all expired at
 // the watermark, and clears the field when none is left.
-func (s *Store[Acc]) Expire(watermark int64) {
+func (s *Store) Expire(watermark int64) {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
 		return
@@ -204,7 +203,7 @@ func (s *Store[Acc]) Expire(watermark int64) {
 }
 
 // release frees the bytes of the first n slices.
-func (s *Store[Acc]) release(base unsafe.Pointer, n int, a *memory.Arena) {
+func (s *Store) release(base unsafe.Pointer, n int, a *memory.Arena) {
 	if !s.flat {
 		return
 	}

@@ -15,7 +15,7 @@ type Inline struct {
 }
 
 // Inline returns the shortcut for the store, whose field must be planned.
-func (s *Store[Acc]) Inline() Inline {
+func (s *Store) Inline() Inline {
 	if s.flat {
 		return Inline{}
 	}

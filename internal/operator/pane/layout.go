@@ -10,7 +10,7 @@ import (
 
 // insert makes room for a slice at index i, in an entry that may lack the
 // field, and returns it with its start set and its accumulator undefined.
-func (s *Store[Acc]) insert(p unsafe.Pointer, a *memory.Arena, i int, start int64) unsafe.Pointer {
+func (s *Store) insert(p unsafe.Pointer, a *memory.Arena, i int, start int64) unsafe.Pointer {
 	h := s.headOf(p)
 	if !s.field.Has(p) {
 		*h = head{}
@@ -36,13 +36,13 @@ func (s *Store[Acc]) insert(p unsafe.Pointer, a *memory.Arena, i int, start int6
 }
 
 // room returns how many slices fit in the block after the dropped slices.
-func (s *Store[Acc]) room(h *head, a *memory.Arena) int {
+func (s *Store) room(h *head, a *memory.Arena) int {
 	return int(uintptr(a.Cap(h.block))/s.size) - int(*dropped(h))
 }
 
 // extend makes room after the n slices of a full block. It moves them to the front of the block if
 // enough slices were dropped there to justify the copy, and otherwise to a larger block.
-func (s *Store[Acc]) extend(h *head, a *memory.Arena, base unsafe.Pointer, n int) unsafe.Pointer {
+func (s *Store) extend(h *head, a *memory.Arena, base unsafe.Pointer, n int) unsafe.Pointer {
 	if int(*dropped(h)) < n/4+1 || !a.Writable(h.block) {
 		return s.move(h, a, base, n, n+n/2+1)
 	}
@@ -53,7 +53,7 @@ func (s *Store[Acc]) extend(h *head, a *memory.Arena, base unsafe.Pointer, n int
 }
 
 // move copies n slices from base to a new block with a capacity of room slices.
-func (s *Store[Acc]) move(h *head, a *memory.Arena, base unsafe.Pointer, n, room int) unsafe.Pointer {
+func (s *Store) move(h *head, a *memory.Arena, base unsafe.Pointer, n, room int) unsafe.Pointer {
 	block := a.Alloc(int(uintptr(room) * s.size))
 	to := a.At(block)
 	copyBytes(to, base, uintptr(n)*s.size)
@@ -64,7 +64,7 @@ func (s *Store[Acc]) move(h *head, a *memory.Arena, base unsafe.Pointer, n, room
 
 // copyOnWrite replaces a block that a pending snapshot reads with a copy, and returns the copy of
 // slice r.
-func (s *Store[Acc]) copyOnWrite(h *head, a *memory.Arena, base, r unsafe.Pointer) unsafe.Pointer {
+func (s *Store) copyOnWrite(h *head, a *memory.Arena, base, r unsafe.Pointer) unsafe.Pointer {
 	off := uintptr(r) - uintptr(base)
 	return unsafe.Add(s.move(h, a, base, int(h.count), s.room(h, a)), off)
 }
@@ -72,7 +72,7 @@ func (s *Store[Acc]) copyOnWrite(h *head, a *memory.Arena, base, r unsafe.Pointe
 // dropFirst removes the entry's first k slices. k must be less than their number, and their bytes
 // must already be freed. Slices that remain in a block are not shifted, because a batch job drops
 // the slices of its whole input one by one.
-func (s *Store[Acc]) dropFirst(p unsafe.Pointer, a *memory.Arena, k int) {
+func (s *Store) dropFirst(p unsafe.Pointer, a *memory.Arena, k int) {
 	h := s.headOf(p)
 	if isTree(h) {
 		s.tree(h, a).Remove(0, k)
@@ -106,26 +106,32 @@ func copyBytes(to, from unsafe.Pointer, n uintptr) {
 }
 
 // initAcc sets the accumulator of a new slice to the empty accumulator.
-func (s *Store[Acc]) initAcc(r unsafe.Pointer) *Acc {
+func (s *Store) initAcc(r unsafe.Pointer) unsafe.Pointer {
 	if s.added = true; s.flat {
 		s.open = bytesRefOf(r)
 		*s.open = bytesRef{}
-		*bytesOf(&s.acc) = s.spare[:0]
-		s.init(&s.acc)
-		return &s.acc
+		*bytesOf(s.acc) = s.spare[:0]
+		s.init(s.acc)
+		return s.acc
 	}
-	acc := (*Acc)(unsafe.Add(r, startSize))
-	var zero Acc
-	*acc = zero
+	acc := unsafe.Add(r, startSize)
+	s.zero(acc)
 	s.init(acc)
 	return acc
 }
 
+// zero clears an accumulator that is not flat. Most have a few words, for which a loop is faster than a call.
+func (s *Store) zero(acc unsafe.Pointer) {
+	for at := uintptr(0); at < s.size-startSize; at += 8 {
+		*(*uint64)(unsafe.Add(acc, at)) = 0
+	}
+}
+
 // bytesOf returns a flat accumulator as the []byte that it is.
-func bytesOf[Acc any](acc *Acc) *[]byte { return (*[]byte)(unsafe.Pointer(acc)) }
+func bytesOf(acc unsafe.Pointer) *[]byte { return (*[]byte)(acc) }
 
 // openFlat returns the accumulator of a flat slice, to be changed in place.
-func (s *Store[Acc]) openFlat(r unsafe.Pointer, a *memory.Arena) *Acc {
+func (s *Store) openFlat(r unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
 	t := bytesRefOf(r)
 	if t.block != 0 && !a.Writable(t.block) {
 		old := *t
@@ -133,17 +139,17 @@ func (s *Store[Acc]) openFlat(r unsafe.Pointer, a *memory.Arena) *Acc {
 		a.Free(old.block)
 	}
 	s.open = t
-	*bytesOf(&s.acc) = t.bytes(a)
+	*bytesOf(s.acc) = t.bytes(a)
 	if t.block == 0 {
-		*bytesOf(&s.acc) = s.spare[:0]
+		*bytesOf(s.acc) = s.spare[:0]
 	}
-	return &s.acc
+	return s.acc
 }
 
 // keep stores the bytes of the open slice, which may have outgrown their block.
-func (s *Store[Acc]) keep(a *memory.Arena) {
-	t, b := s.open, *bytesOf(&s.acc)
-	*bytesOf(&s.acc) = nil
+func (s *Store) keep(a *memory.Arena) {
+	t, b := s.open, *bytesOf(s.acc)
+	*bytesOf(s.acc) = nil
 	if t.block != 0 && cap(b) > 0 && unsafe.SliceData(b) == unsafe.SliceData(a.Bytes(t.block, 1)) {
 		t.len = uint32(len(b))
 		return

@@ -27,33 +27,33 @@ type wide struct {
 }
 
 // log is a flat accumulator: every value, 8 bytes each.
-var logConfig = Config[[]byte]{
+var logConfig = typedConfig[[]byte]{
 	Name: "w", Kind: "log", Init: func(*[]byte) {},
 	Merge: func(acc, other *[]byte) error { *acc = append(*acc, *other...); return nil },
 }
 
-var sumConfig = Config[int64]{
+var sumConfig = typedConfig[int64]{
 	Name: "w", Kind: "sum", Init: func(*int64) {},
 	Merge: func(acc, other *int64) error { *acc += *other; return nil },
 }
 
-var wideConfig = Config[wide]{
+var wideConfig = typedConfig[wide]{
 	Name: "w", Kind: "wide", Init: func(a *wide) { a.Seen = true },
 	Merge: func(acc, other *wide) error { acc.Sum, acc.N = acc.Sum+other.Sum, acc.N+other.N; return nil },
 }
 
 // key is one entry with its store, outside of any backend.
 type key[Acc any] struct {
-	*Store[Acc]
+	*typedStore[Acc]
 	cur  entry.Cursor
 	mem  []uint64
 	pool *memory.Pool
 }
 
-func newKey[Acc any](t testing.TB, c Config[Acc], w window.Assigner, lateness time.Duration) *key[Acc] {
+func newKey[Acc any](t testing.TB, c typedConfig[Acc], w window.Assigner, lateness time.Duration) *key[Acc] {
 	t.Helper()
 	c.Windows, c.Lateness = w, lateness
-	s, err := New(c)
+	s, err := newTyped(c)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func newKey[Acc any](t testing.TB, c Config[Acc], w window.Assigner, lateness ti
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := &key[Acc]{Store: s, mem: make([]uint64, size/8), pool: memory.NewPool(0)}
+	k := &key[Acc]{typedStore: s, mem: make([]uint64, size/8), pool: memory.NewPool(0)}
 	for i := range k.mem {
 		k.mem[i] = 0xABABABABABABABAB
 	}
@@ -98,7 +98,7 @@ func (k *key[Acc]) encode(t testing.TB, mem []uint64, v memory.View) []byte {
 
 // subject is one kind of accumulator in the model test.
 type subject[Acc any] struct {
-	config Config[Acc]
+	config typedConfig[Acc]
 	add    func(acc *Acc, v int64)
 	// matches reports whether acc is the result of adding vs.
 	matches func(acc *Acc, vs []int64) bool
@@ -409,11 +409,11 @@ func TestRefusedConfigs(t *testing.T) {
 		part     string
 	}{{window.Tumbling(0), 0, "window size"}, {window.Tumbling(ms), -ms, "allowed lateness -1ms"}, {window.Tumbling(ms), 1, "whole number"}} {
 		c.Windows, c.Lateness = x.w, x.lateness
-		if _, err := New(c); err == nil || !strings.Contains(err.Error(), x.part) {
+		if _, err := newTyped(c); err == nil || !strings.Contains(err.Error(), x.part) {
 			t.Errorf("error %v, want one that contains %q", err, x.part)
 		}
 	}
-	if _, err := New(Config[string]{Windows: window.Tumbling(ms)}); err == nil || !strings.Contains(err.Error(), "keep it in a []byte") {
+	if _, err := newTyped(typedConfig[string]{Windows: window.Tumbling(ms)}); err == nil || !strings.Contains(err.Error(), "keep it in a []byte") {
 		t.Errorf("accumulator with a pointer: %v", err)
 	}
 }
@@ -481,14 +481,14 @@ func benchAdd(b *testing.B, w window.Assigner, disorder int64) {
 	b.ReportAllocs()
 	ts := int64(1_700_000_000_000)
 	for b.Loop() {
-		addBatch(k.Store, ts, offsets)
+		addBatch(k.typedStore, ts, offsets)
 		ts += 1024
 		k.Expire(ts - disorder)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/record")
 }
 
-func addBatch(s *Store[int64], ts int64, offsets []int64) {
+func addBatch(s *typedStore[int64], ts int64, offsets []int64) {
 	for i, off := range offsets {
 		slice, ok := s.Locate(ts + int64(i) - off)
 		start := slice.Start

@@ -17,14 +17,14 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-func configOf[Acc, Out any](a agg.Aggregator[int64, Acc, Out]) Config[Acc] {
-	return Config[Acc]{Name: "w", Kind: a.Kind(), Init: a.Init, Merge: a.Merge}
+func configOf[Acc, Out any](a agg.Aggregator[int64, Acc, Out]) typedConfig[Acc] {
+	return typedConfig[Acc]{Name: "w", Kind: a.Kind(), Init: a.Init, Merge: a.Merge}
 }
 
 // affine is the function x -> Mul*x + Add. Composition is associative but not commutative.
 type affine struct{ Mul, Add int64 }
 
-var affineConfig = Config[affine]{
+var affineConfig = typedConfig[affine]{
 	Name: "w", Kind: "affine",
 	// Init is not neutral, so an additional empty accumulator would change the result.
 	Init: func(a *affine) { *a = affine{3, 1} },
@@ -71,7 +71,7 @@ func TestPartialsMatchThePlainMerge(t *testing.T) {
 
 // comparePlain drives a key with partial aggregates and a key without them as the operator does,
 // with disorder, late records, pauses, restores and pending snapshots.
-func comparePlain[Acc any](t *testing.T, seed uint64, c Config[Acc], add func(*Acc, int64), result func(*Acc) any) {
+func comparePlain[Acc any](t *testing.T, seed uint64, c typedConfig[Acc], add func(*Acc, int64), result func(*Acc) any) {
 	r := rand.New(rand.NewPCG(seed, 9))
 	slide := 1 + r.Int64N(5)
 	size, lateness := slide*(17+r.Int64N(70))+r.Int64N(slide), r.Int64N(3)*r.Int64N(40*slide)
@@ -214,7 +214,7 @@ func TestOverflowOfPartialAggregates(t *testing.T) {
 
 func TestRoundingDoesNotDependOnTheCache(t *testing.T) {
 	t.Parallel()
-	c := Config[float64]{Init: func(*float64) {}, Merge: func(a, o *float64) error { *a += *o; return nil }}
+	c := typedConfig[float64]{Init: func(*float64) {}, Merge: func(a, o *float64) error { *a += *o; return nil }}
 	w := window.Sliding(100*ms, ms)
 	sums := func(restore bool) (all []float64) {
 		k, r := newKey(t, c, w, 0), rand.New(rand.NewPCG(1, 2))

@@ -19,7 +19,7 @@ import (
 var errShort = errors.New("the value is truncated")
 
 // appendField implements entry.Field.Append.
-func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (s *Store) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	h := s.headOf(p)
 	dst = binary.AppendUvarint(dst, uint64(h.count))
 	if isTree(h) {
@@ -30,7 +30,7 @@ func (s *Store[Acc]) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([
 }
 
 // appendTree is a function of its own because its loop moves the variables to the heap.
-func (s *Store[Acc]) appendTree(dst []byte, h *head, v memory.View) []byte {
+func (s *Store) appendTree(dst []byte, h *head, v memory.View) []byte {
 	for r := range sequence.All(h.block, v, s.size) {
 		dst = s.appendSlices(dst, r, 1, v)
 	}
@@ -38,7 +38,7 @@ func (s *Store[Acc]) appendTree(dst []byte, h *head, v memory.View) []byte {
 }
 
 // appendSlices encodes an array of n slices.
-func (s *Store[Acc]) appendSlices(dst []byte, base unsafe.Pointer, n int, v memory.View) []byte {
+func (s *Store) appendSlices(dst []byte, base unsafe.Pointer, n int, v memory.View) []byte {
 	for i := range n {
 		r := s.slice(base, i)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(*startOf(r)))
@@ -56,7 +56,7 @@ func (s *Store[Acc]) appendSlices(dst []byte, base unsafe.Pointer, n int, v memo
 }
 
 // slicesIn is like slices but reads through a view. The slices must not be in a tree.
-func (s *Store[Acc]) slicesIn(h *head, v memory.View) (base unsafe.Pointer, n int) {
+func (s *Store) slicesIn(h *head, v memory.View) (base unsafe.Pointer, n int) {
 	n = int(h.count)
 	if h.block == 0 {
 		return unsafe.Add(unsafe.Pointer(h), headSize), n
@@ -66,7 +66,7 @@ func (s *Store[Acc]) slicesIn(h *head, v memory.View) (base unsafe.Pointer, n in
 }
 
 // load implements entry.Field.Load.
-func (s *Store[Acc]) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+func (s *Store) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
 	count, k := binary.Uvarint(src)
 	if k <= 0 || count > uint64(len(src)) {
 		return fmt.Errorf("window slices: %w", errShort)
@@ -90,9 +90,9 @@ func (s *Store[Acc]) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena,
 // MaybeLoaded reports whether the current key's slice that starts at start may come from a snapshot.
 // It is false for slices that are newer than all that the backend has loaded so far. A backend that
 // keeps its state on disk also loads the slices that it has evicted.
-func (s *Store[Acc]) MaybeLoaded(start int64) bool { return start <= s.newestLoaded }
+func (s *Store) MaybeLoaded(start int64) bool { return start <= s.newestLoaded }
 
-func (s *Store[Acc]) loadSlices(src []byte, count int, p unsafe.Pointer, a *memory.Arena) ([]byte, error) {
+func (s *Store) loadSlices(src []byte, count int, p unsafe.Pointer, a *memory.Arena) ([]byte, error) {
 	last := int64(math.MinInt64)
 	for i := range count {
 		if len(src) < startSize {
@@ -116,10 +116,9 @@ func (s *Store[Acc]) loadSlices(src []byte, count int, p unsafe.Pointer, a *memo
 }
 
 // fill decodes a stored accumulator into a new slice.
-func (s *Store[Acc]) fill(r unsafe.Pointer, acc []byte, a *memory.Arena) error {
+func (s *Store) fill(r unsafe.Pointer, acc []byte, a *memory.Arena) error {
 	if !s.flat {
-		var zero Acc
-		*(*Acc)(unsafe.Add(r, startSize)) = zero
+		s.zero(unsafe.Add(r, startSize))
 		return s.layout.Load(unsafe.Add(r, startSize), acc)
 	}
 	*bytesRefOf(r) = bytesRef{}
@@ -130,7 +129,7 @@ func (s *Store[Acc]) fill(r unsafe.Pointer, acc []byte, a *memory.Arena) error {
 }
 
 // cut splits the first accumulator off src.
-func (s *Store[Acc]) cut(src []byte) (acc, rest []byte, err error) {
+func (s *Store) cut(src []byte) (acc, rest []byte, err error) {
 	var n, k int
 	if s.flat {
 		var long uint64
@@ -149,7 +148,7 @@ func (s *Store[Acc]) cut(src []byte) (acc, rest []byte, err error) {
 }
 
 // clear implements entry.Field.Clear.
-func (s *Store[Acc]) clear(p unsafe.Pointer, a *memory.Arena) {
+func (s *Store) clear(p unsafe.Pointer, a *memory.Arena) {
 	h := s.headOf(p)
 	if h.block != 0 {
 		s.partials.free(cacheOf(h), a)
@@ -168,7 +167,7 @@ func (s *Store[Acc]) clear(p unsafe.Pointer, a *memory.Arena) {
 
 // touch implements entry.Field.Touch. It prefetches the newest slice, to which the next record most
 // likely belongs.
-func (s *Store[Acc]) touch(p unsafe.Pointer, v memory.View) byte {
+func (s *Store) touch(p unsafe.Pointer, v memory.View) byte {
 	h := s.headOf(p)
 	if h.block == 0 && !s.flat || isTree(h) {
 		return 0

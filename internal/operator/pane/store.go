@@ -25,21 +25,22 @@ const (
 
 // Config describes the windows of an operator. All fields except Lateness, Schema and Convert are
 // required.
-type Config[Acc any] struct {
+type Config struct {
 	// Name is the name of the state.
 	Name    string
 	Windows window.Assigner
 	// Lateness is how long a window is kept after its end.
 	Lateness time.Duration
-	// Kind, Init and Merge come from the agg.Aggregator.
-	Kind  string
-	Init  func(acc *Acc)
-	Merge func(acc, other *Acc) error
+	// Accumulator, Kind, Init and Merge come from the agg.Aggregator.
+	Accumulator reflect.Type
+	Kind        string
+	Init        func(acc unsafe.Pointer)
+	Merge       func(acc, other unsafe.Pointer) error
 	// Schema describes the contents of a []byte accumulator; see package accschema.
 	Schema string
-	// Convert returns the conversion from stored accumulators of another format to Acc, and the
+	// Convert returns the conversion from stored accumulators of another format, and the
 	// size of a stored accumulator, or 0 if it varies. kind is the Kind of the aggregator that
-	// stored them. Convert is nil if Acc has only one format.
+	// stored them. Convert is nil if the accumulator has only one format.
 	Convert func(stored codec.Format, kind string) (size int, conv entry.Conversion, err error)
 }
 
@@ -47,12 +48,12 @@ type Config[Acc any] struct {
 // current key, and only the goroutine that owns the cursor may call them.
 //
 // A returned pointer to an accumulator is valid until the next method call.
-type Store[Acc any] struct {
+type Store struct {
 	locator
 	windows  window.Assigner
 	lateness int64
-	init     func(*Acc)
-	merge    func(acc, other *Acc) error
+	init     func(unsafe.Pointer)
+	merge    func(acc, other unsafe.Pointer) error
 	convert  func(stored codec.Format, kind string) (int, entry.Conversion, error)
 	// flat is true if the accumulator is a []byte. Other accumulators have a fixed layout.
 	flat   bool
@@ -74,7 +75,7 @@ type Store[Acc any] struct {
 	// open is the flat slice whose bytes acc holds. spare is a buffer for the first bytes of a new
 	// flat slice. other and merged are scratch values of Window.
 	open               *bytesRef
-	acc, other, merged Acc
+	acc, other, merged unsafe.Pointer
 	spare              []byte
 }
 
@@ -91,15 +92,15 @@ type bytesRef struct {
 }
 
 // New returns a store, which is usable once its field is planned and Bind has been called. It fails
-// if the windows or the lateness are invalid, or if Acc is neither pointer-free nor []byte.
-func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
-	s := &Store[Acc]{windows: c.Windows, lateness: c.Lateness.Milliseconds(), init: c.Init, merge: c.Merge, convert: c.Convert}
+// if the windows or the lateness are invalid, or if the accumulator is neither pointer-free nor []byte.
+func New(c Config) (*Store, error) {
+	s := &Store{windows: c.Windows, lateness: c.Lateness.Milliseconds(), init: c.Init, merge: c.Merge, convert: c.Convert}
 	if err := errors.Join(c.Windows.Err(), checkLateness(c.Lateness)); err != nil {
 		return nil, err
 	}
 	s.newestLoaded = math.MinInt64
 	schema := "bytes"
-	if t := reflect.TypeFor[Acc](); t == reflect.TypeFor[[]byte]() {
+	if t := c.Accumulator; t == reflect.TypeFor[[]byte]() {
 		s.flat, s.size = true, startSize+unsafe.Sizeof(bytesRef{})
 		if c.Schema != "" {
 			schema += " " + c.Schema
@@ -111,6 +112,11 @@ func New[Acc any](c Config[Acc]) (*Store[Acc], error) {
 		}
 		schema = l.String()
 		s.layout, s.size = l, startSize+(t.Size()+7)&^7
+	}
+	for _, scratch := range []*unsafe.Pointer{&s.acc, &s.other, &s.merged} {
+		if *scratch = unsafe.Pointer(new([]byte)); !s.flat {
+			*scratch = unsafe.Pointer(unsafe.SliceData(make([]uint64, s.size/8)))
+		}
 	}
 	s.inline, s.maxShift = inline(c.Windows, s.lateness, s.size), maxShift(c.Windows, s.size)
 	if s.partials = newPartials(c.Windows); s.partials != nil {
@@ -151,13 +157,13 @@ func inline(w window.Assigner, lateness int64, size uintptr) int {
 }
 
 // Field returns the state field to pass to the backend.
-func (s *Store[Acc]) Field() *entry.Field { return s.field }
+func (s *Store) Field() *entry.Field { return s.field }
 
 // Bind sets the cursor. Call it after the field is planned.
-func (s *Store[Acc]) Bind(cur *entry.Cursor) { s.cur = cur }
+func (s *Store) Bind(cur *entry.Cursor) { s.cur = cur }
 
 // Locate returns the slice of ts; ok is as for window.Assigner.Slice.
-func (s *Store[Acc]) Locate(ts int64) (slice window.Span, ok bool) {
+func (s *Store) Locate(ts int64) (slice window.Span, ok bool) {
 	if s.span.Start <= ts && ts < s.span.End {
 		return s.span, true
 	}
@@ -169,7 +175,7 @@ func (s *Store[Acc]) Locate(ts int64) (slice window.Span, ok bool) {
 
 // At returns the accumulator of the current key's slice that starts at start, for the caller to
 // change. A new slice has an empty accumulator. Call Keep after the change.
-func (s *Store[Acc]) At(start int64) *Acc {
+func (s *Store) At(start int64) unsafe.Pointer {
 	p, a := s.cur.P, s.cur.Arena
 	if s.added = false; !s.field.Has(p) {
 		return s.initAcc(s.insert(p, a, 0, start))
@@ -195,24 +201,24 @@ func (s *Store[Acc]) At(start int64) *Acc {
 	if s.flat {
 		return s.openFlat(r, a)
 	}
-	return (*Acc)(unsafe.Add(r, startSize))
+	return unsafe.Add(r, startSize)
 }
 
 // Added reports whether the last call of At has added a slice.
-func (s *Store[Acc]) Added() bool { return s.added }
+func (s *Store) Added() bool { return s.added }
 
 // Keep stores the changes to the accumulator that At returned.
-func (s *Store[Acc]) Keep() {
+func (s *Store) Keep() {
 	if s.flat {
 		s.keep(s.cur.Arena)
 	}
 }
 
 // headOf returns the head of the entry's field.
-func (s *Store[Acc]) headOf(p unsafe.Pointer) *head { return (*head)(s.field.At(p)) }
+func (s *Store) headOf(p unsafe.Pointer) *head { return (*head)(s.field.At(p)) }
 
 // slices returns the slices of an entry that has the field. base is nil if they are in a tree.
-func (s *Store[Acc]) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Pointer, n int) {
+func (s *Store) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Pointer, n int) {
 	h := s.headOf(p)
 	if h.block == 0 {
 		return unsafe.Add(unsafe.Pointer(h), headSize), int(h.count)
@@ -249,7 +255,7 @@ func bytesRefOf(r unsafe.Pointer) *bytesRef { return (*bytesRef)(unsafe.Add(r, s
 // search returns the index of the first slice that does not start before start, and whether that
 // slice starts exactly there. Records arrive roughly in order, so it checks the newest slices
 // first.
-func (s *Store[Acc]) search(base unsafe.Pointer, n int, start int64) (i int, found bool) {
+func (s *Store) search(base unsafe.Pointer, n int, start int64) (i int, found bool) {
 	if base == nil {
 		return s.searchTree(n, start)
 	}

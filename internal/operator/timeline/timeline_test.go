@@ -18,7 +18,7 @@ import (
 
 // rig is one key with a timeline of strings.
 type rig struct {
-	*Records[string]
+	*Records
 	cur entry.Cursor
 }
 
@@ -37,7 +37,9 @@ func newRig(t testing.TB, note NoteKind) *rig {
 		}
 	})
 	registry := state.NewRegistry("join")
-	r.Records = Declare[string](registry, &r.cur, Config{Name: "records", Note: note, NoteName: "Note"})
+	r.Records = Declare(&r.cur, Config{Name: "records", Note: note, NoteName: "Note"}, func(f *entry.Field) entry.Encoding {
+		return state.EncodedMapIn[string](registry, f).Encoding
+	})
 	if _, err := entry.Plan(8, registry.Fields()); err != nil || registry.Err() != nil {
 		t.Fatal(err, registry.Err())
 	}
@@ -45,19 +47,19 @@ func newRig(t testing.TB, note NoteKind) *rig {
 }
 
 func (r *rig) add(t testing.TB, v record) {
-	if err := r.Add(v.time, v.note, &v.value); err != nil {
+	if err := r.Add(v.time, v.note, unsafe.Pointer(&v.value)); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // read returns up to n records from a time on.
 func (r *rig) read(t testing.TB, from int64, n int) (all []record) {
-	for it := r.Line.From(from); it != nil && len(all) < n; it = r.Line.Next() {
+	for it := r.Timeline.From(from); it != nil && len(all) < n; it = r.Timeline.Next() {
 		v, err := r.Get(it)
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, record{it.Time, it.Note, *v})
+		all = append(all, record{it.Time, it.Note, *(*string)(v)})
 	}
 	return all
 }
@@ -65,7 +67,7 @@ func (r *rig) read(t testing.TB, from int64, n int) (all []record) {
 func (r *rig) all(t testing.TB) []record { return r.read(t, math.MinInt64, math.MaxInt) }
 
 func (r *rig) load(src []byte) error {
-	return r.Line.load(src, false, r.cur.P, r.cur.Arena, 0)
+	return r.Timeline.load(src, false, r.cur.P, r.cur.Arena, 0)
 }
 
 // frozen is a pending snapshot of a rig, and the records that it must hold.
@@ -76,7 +78,7 @@ type frozen struct {
 }
 
 func (r *rig) thaw(t *testing.T, f *frozen) {
-	b, err := r.Line.appendTo(nil, unsafe.Pointer(&f.entry), f.view)
+	b, err := r.Timeline.appendTo(nil, unsafe.Pointer(&f.entry), f.view)
 	r.cur.Arena.Thaw(f.view)
 	restored := newRig(t, Number)
 	if err != nil || restored.load(b) != nil || !slices.Equal(restored.all(t), f.want) {
@@ -113,7 +115,7 @@ func compareWithSlice(t *testing.T, next func(int64, *rand.Rand) int64) {
 		}
 		r.add(t, v)
 		model = slices.Insert(model, index(v.time+1), v)
-		height = max(height, r.Line.tree(r.cur.P).height)
+		height = max(height, r.Timeline.tree(r.cur.P).height)
 		at := model[rng.IntN(len(model))].time + rng.Int64N(3) - 1
 		switch k, want := rng.IntN(1000), model[index(at):]; {
 		case k < 100:
@@ -121,11 +123,11 @@ func compareWithSlice(t *testing.T, next func(int64, *rand.Rand) int64) {
 				t.Fatalf("step %d: from %d: got %v", i, at, got)
 			}
 		case k < 130:
-			for n, it := 0, r.Line.From(at); it != nil && n < 70; n, it = n+1, r.Line.Next() {
-				want[n].note = r.Line.SetNote(i).Note
+			for n, it := 0, r.Timeline.From(at); it != nil && n < 70; n, it = n+1, r.Timeline.Next() {
+				want[n].note = r.Timeline.SetNote(i).Note
 			}
 		case k < 200:
-			r.Line.RemoveFirst()
+			r.Timeline.RemoveFirst()
 			model = model[1:]
 		case k < 202:
 			pending = append(pending, &frozen{*(*[8]uint64)(r.cur.P), r.cur.Arena.Freeze(), slices.Clone(model)})
@@ -133,21 +135,21 @@ func compareWithSlice(t *testing.T, next func(int64, *rand.Rand) int64) {
 			r.thaw(t, pending[0])
 			pending = pending[1:]
 		case k < 215 && (i < 2000 || i > 9000):
-			r.Line.RemoveThrough(at)
+			r.Timeline.RemoveThrough(at)
 			model = model[index(at+1):]
 		}
-		if r.Line.Len() != len(model) {
-			t.Fatalf("step %d: %d records, want %d", i, r.Line.Len(), len(model))
+		if r.Timeline.Len() != len(model) {
+			t.Fatalf("step %d: %d records, want %d", i, r.Timeline.Len(), len(model))
 		}
 	}
 	if !slices.Equal(r.all(t), model) || height < 2 {
 		t.Errorf("the records differ, or the height of %d leaves inner splits untested", height)
 	}
-	r.Line.RemoveThrough(math.MaxInt64)
+	r.Timeline.RemoveThrough(math.MaxInt64)
 	for _, f := range pending {
 		r.thaw(t, f)
 	}
-	if live := r.cur.Arena.Live(); live != 0 || r.Line.First() != nil {
+	if live := r.cur.Arena.Live(); live != 0 || r.Timeline.First() != nil {
 		t.Errorf("an empty timeline holds %d bytes", live)
 	}
 }
@@ -161,20 +163,20 @@ func TestSingleRecord(t *testing.T) {
 			want   []record
 		}{
 			{func(r *rig) { r.add(t, other) }, []record{other, first}},
-			{func(r *rig) { r.Line.First(); r.Line.SetNote(7) }, []record{{5, 7, value}}},
-			{func(r *rig) { r.Line.RemoveThrough(4) }, []record{first}},
-			{func(r *rig) { r.Line.RemoveThrough(5); r.add(t, other) }, []record{other}},
+			{func(r *rig) { r.Timeline.First(); r.Timeline.SetNote(7) }, []record{{5, 7, value}}},
+			{func(r *rig) { r.Timeline.RemoveThrough(4) }, []record{first}},
+			{func(r *rig) { r.Timeline.RemoveThrough(5); r.add(t, other) }, []record{other}},
 		} {
 			r := newRig(t, Number)
 			r.add(t, first)
-			if hasRoot := r.Line.tree(r.cur.P).root != 0; hasRoot != (len(value) == maxSegment) || r.Line.From(6) != nil {
-				t.Errorf("a record of %d bytes: has a root: %v; found after its time: %v", len(value), hasRoot, r.Line.From(6))
+			if hasRoot := r.Timeline.tree(r.cur.P).root != 0; hasRoot != (len(value) == maxSegment) || r.Timeline.From(6) != nil {
+				t.Errorf("a record of %d bytes: has a root: %v; found after its time: %v", len(value), hasRoot, r.Timeline.From(6))
 			}
 			f := &frozen{*(*[8]uint64)(r.cur.P), r.cur.Arena.Freeze(), []record{first}}
 			c.change(r)
 			r.thaw(t, f)
 			got := r.all(t)
-			if r.Line.RemoveThrough(math.MaxInt64); !slices.Equal(got, c.want) || r.cur.Arena.Live() != 0 {
+			if r.Timeline.RemoveThrough(math.MaxInt64); !slices.Equal(got, c.want) || r.cur.Arena.Live() != 0 {
 				t.Errorf("case %d: got %v, want %v; %d bytes remain", i, got, c.want, r.cur.Arena.Live())
 			}
 		}
@@ -201,21 +203,21 @@ func FuzzLoad(f *testing.F) {
 		r := newRig(f, note)
 		r.add(f, record{5, 0, "b"})
 		r.add(f, record{-1, min(int64(note), 1), "a"})
-		b, _ := r.Line.appendTo(nil, r.cur.P, r.cur.Arena.View())
+		b, _ := r.Timeline.appendTo(nil, r.cur.P, r.cur.Arena.View())
 		f.Add(b)
 		f.Add(b[:len(b)-1])
 	}
 	f.Fuzz(func(t *testing.T, src []byte) {
 		for _, note := range []NoteKind{NoNote, Flag, Number} {
 			r := newRig(t, note)
-			if r.load(src) != nil || r.Line.Len() == 0 {
+			if r.load(src) != nil || r.Timeline.Len() == 0 {
 				if live := r.cur.Arena.Live(); live != 0 {
 					t.Fatalf("%d bytes are in use without a record", live)
 				}
 				continue
 			}
 			want := r.all(t)
-			b, _ := r.Line.appendTo(nil, r.cur.P, r.cur.Arena.View())
+			b, _ := r.Timeline.appendTo(nil, r.cur.P, r.cur.Arena.View())
 			if err := r.load(bytes.Clone(b)); err != nil || !slices.Equal(r.all(t), want) {
 				t.Fatalf("the records %v do not survive a snapshot (error %v)", want, err)
 			}
@@ -232,9 +234,9 @@ func BenchmarkAddOutOfOrder(b *testing.B) {
 	}
 	v := "record"
 	for i := int64(kept); b.Loop(); i++ {
-		if err := r.Add(i-rng.Int64N(kept/2), 0, &v); err != nil {
+		if err := r.Add(i-rng.Int64N(kept/2), 0, unsafe.Pointer(&v)); err != nil {
 			b.Fatal(err)
 		}
-		r.Line.RemoveFirst()
+		r.Timeline.RemoveFirst()
 	}
 }

@@ -3,26 +3,30 @@ package windowing
 import (
 	"cmp"
 	"fmt"
+	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/state"
 )
 
 // Records stores the records of one input.
-type Records[T any] struct {
-	// Buffer is a named field, because embedding would compile each of its methods for every T.
-	Buffer *Buffer
-	values entry.Values[T]
+type Records struct {
+	*Buffer
+	values entry.Encoding
 }
 
-// NewRecords declares the state of the input with an index, 0 or 1. windows is the engine's table.
-func NewRecords[T any](r *state.Registry, name string, windows *Table, input int, opts []state.Option) *Records[T] {
+// NewRecords declares the state of the input with an index, 0 or 1. windows is the engine's table, and
+// declare is state.EncodedMapIn.
+func NewRecords(name string, windows *Table, input int, declare func(*entry.Field) entry.Encoding) *Records {
 	b := newBuffer(name, windows, input)
-	return &Records[T]{Buffer: b, values: state.EncodedMapIn[T](r, b.runs.field, opts...)}
+	return &Records{Buffer: b, values: declare(b.runs.field)}
 }
+
+// Type returns the type of the records.
+func (s *Records) Type() *erased.Type { return s.values.Type() }
 
 // Add appends a copy of *v to a row.
-func (s *Records[T]) Add(row int, v *T) error {
+func (s *Records) Add(row int, v unsafe.Pointer) error {
 	encoded, err := s.values.Encode(v)
 	if err != nil {
 		return err
@@ -31,19 +35,23 @@ func (s *Records[T]) Add(row int, v *T) error {
 }
 
 // Get returns the records of the rows from i to j-1 in a new slice, or nil if there are none.
-func (s *Records[T]) Get(i, j int) (records []T, err error) {
+func (s *Records) Get(i, j int) (records erased.Slice, err error) {
 	n := s.Buffer.Count(i, j)
 	if n == 0 {
-		return nil, nil
+		return records, nil
 	}
-	records = make([]T, 0, n)
+	t := s.Type()
+	records = t.Make(n)
 	miscounted := s.Buffer.each(i, j, func(encoded []byte) bool {
-		records = records[:len(records)+1]
-		err = s.values.Decode(encoded, &records[len(records)-1])
+		if records.Len == n { // The miscount is reported below.
+			return true
+		}
+		records.Len++
+		err = s.values.Decode(encoded, t.At(records, records.Len-1))
 		return err == nil
 	})
 	if err = cmp.Or(err, miscounted); err != nil {
-		return nil, err
+		return erased.Slice{}, err
 	}
 	return records, nil
 }
@@ -51,15 +59,15 @@ func (s *Records[T]) Get(i, j int) (records []T, err error) {
 // Each calls fn with each record of the rows from i to j-1, until fn returns false. The pointer is valid
 // during the call, and a copy of the value belongs to fn. fn may call Each again, but must not add records.
 // User code may be on the stack, so a record that cannot be decoded is a failure of the store.
-func (s *Records[T]) Each(i, j int, fn func(*T) bool) {
-	v := new(T)
+func (s *Records) Each(i, j int, fn func(unsafe.Pointer) bool) {
+	v := s.Type().New()
 	s.Buffer.eachDecoded(i, j, func(encoded []byte) error {
-		*v = *new(T)
+		s.Type().Clear(v, 1)
 		return s.values.Decode(encoded, v)
 	}, func() bool { return fn(v) })
 }
 
-// eachDecoded is the part of Records.Each that does not depend on the type.
+// eachDecoded calls decode and then fn for each record. It makes a failure of decode one of the store.
 func (b *Buffer) eachDecoded(i, j int, decode func([]byte) error, fn func() bool) {
 	var failed error
 	decoding := false

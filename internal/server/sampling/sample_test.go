@@ -10,19 +10,20 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // fakeEdge is an edge whose records the test emits.
 type fakeEdge struct {
 	taps     []*stage.Tap
-	emitters []*stage.Emitter[int]
+	emitters []*stage.Emitter
 }
 
 func newFakeEdge(t *testing.T, subtasks int) *fakeEdge {
-	e := &fakeEdge{}
+	e, discard := &fakeEdge{}, &stage.Receiver{Receive: func(*stage.Rows) error { return nil }}
 	for range subtasks {
-		tap, emitter := &stage.Tap{}, stage.NewEmitter[int]()
-		if err := emitter.Connect(stage.Connection{Receiver: e, Tap: tap, From: &stage.Context{}}); err != nil {
+		tap, emitter := &stage.Tap{}, stage.NewEmitter(erased.Of[int]())
+		if err := emitter.Connect((&stage.Connection{Receiver: discard, Tap: tap, From: &stage.Context{}}).Tapped()); err != nil {
 			t.Fatal(err)
 		}
 		e.taps, e.emitters = append(e.taps, tap), append(e.emitters, emitter)
@@ -31,15 +32,14 @@ func newFakeEdge(t *testing.T, subtasks int) *fakeEdge {
 }
 
 func (e *fakeEdge) Taps(string) ([]*stage.Tap, bool) { return e.taps, true }
-func (e *fakeEdge) Receive(*stage.Rows[int]) error   { return nil }
 
 // emit sends one batch of the numbers from 0 to n-1.
 func (e *fakeEdge) emit(subtask, n int) {
-	batch := stage.Rows[int]{Vals: make([]int, n), Times: make([]int64, n)}
+	vals, times := make([]int, n), make([]int64, n)
 	for i := range n {
-		batch.Vals[i], batch.Times[i] = i, connector.NoTimestamp
+		vals[i], times[i] = i, connector.NoTimestamp
 	}
-	_ = e.emitters[subtask].Pass(&batch) // Receive does not fail.
+	_ = e.emitters[subtask].Pass(erased.SliceOf(vals), times, nil) // Receive does not fail.
 }
 
 // start calls Sample in the background. It returns a function that waits for the result.

@@ -1,6 +1,8 @@
 package heap
 
 import (
+	"unsafe"
+
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/sequence"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -8,6 +10,12 @@ import (
 
 // These methods do not depend on the key's type. Each calls the method of core with the
 // same name, which states the contract.
+
+// Core is the part of a Store that does not depend on the key's type.
+type Core = core
+
+// Core returns that part, which code without a type parameter can use.
+func (s *Store[K]) Core() *Core { return &s.core }
 
 // Release ends the current batch.
 func (s *Store[K]) Release() { s.core.Release() }
@@ -77,3 +85,9 @@ func (s *Store[K]) LookAhead(l *Lookahead, hashes []uint32) bool { return s.core
 
 // PrefetchBlocks starts to load the arena blocks of the bound keys that follow key i.
 func (s *Store[K]) PrefetchBlocks(i int) { s.core.PrefetchBlocks(i) }
+
+// Entries returns the entry of each key of the batch.
+func (s *Store[K]) Entries() []unsafe.Pointer { return s.core.Entries() }
+
+// Close frees the store's memory and closes its tier.
+func (s *Store[K]) Close() { s.core.Close() }

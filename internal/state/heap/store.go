@@ -192,7 +192,7 @@ func (c *core) abandon() {
 		return
 	}
 	c.cache.tier = nil
-	c.close()
+	c.Close()
 }
 
 // init initializes the store for keys in the format f.
@@ -307,7 +307,7 @@ func (s *Store[K]) Seek(i int) { s.core.cur.P = s.core.ptrs[i] }
 
 // Entries returns the entry that Seek makes current for each key of the batch. The caller must not
 // change the slice, which is valid until the batch ends.
-func (s *Store[K]) Entries() []unsafe.Pointer { return s.core.ptrs }
+func (c *core) Entries() []unsafe.Pointer { return c.ptrs }
 
 // Key returns the key of the current entry. There must be a current entry. The caller may keep the
 // key.
@@ -346,9 +346,7 @@ func (s *Store[K]) Lookup(key K, hash uint32) bool {
 
 // Close frees the store's memory and closes its tier. If snapshots are still unreleased, this
 // happens when the last of them is released. The store must not be used afterwards.
-func (s *Store[K]) Close() { s.core.close() }
-
-func (c *core) close() {
+func (c *core) Close() {
 	c.cur.P, c.cur.Arena, c.cur.Timers = nil, nil, nil
 	if c.load.rows != nil { // A restore has failed.
 		c.load.rows.Abort()

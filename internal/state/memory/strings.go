@@ -33,9 +33,10 @@ type Strings struct {
 	offsets []uintptr
 }
 
-// StringsOf returns the strings of values. offsets is nil or the result of StringOffsets for T.
-func StringsOf[T any](values []T, offsets []uintptr) Strings {
-	return Strings{unsafe.Pointer(unsafe.SliceData(values)), unsafe.Sizeof(values[0]), len(values), offsets}
+// StringsOf returns the strings of n values of a size that begin at first. offsets is nil or the result of
+// StringOffsets for their type.
+func StringsOf(first unsafe.Pointer, size uintptr, n int, offsets []uintptr) Strings {
+	return Strings{first, size, n, offsets}
 }
 
 // Empty reports whether Prefetch has no effect.

@@ -20,7 +20,8 @@ func TestStringsOfNestedStructs(t *testing.T) {
 	if want := []uintptr{unsafe.Offsetof(v.Text), unsafe.Offsetof(v.Inner) + unsafe.Offsetof(v.Inner.Data)}; !slices.Equal(offsets, want) {
 		t.Errorf("got the offsets %v, want %v", offsets, want)
 	}
-	s := StringsOf([][]byte{nil, {1}, make([]byte, 4096)}, []uintptr{0})
+	values := [][]byte{nil, {1}, make([]byte, 4096)}
+	s := StringsOf(unsafe.Pointer(&values[0]), unsafe.Sizeof(values[0]), len(values), []uintptr{0})
 	for from := range 5 {
 		s.Prefetch(from, 1<<30) // A read beyond the values would crash.
 	}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/testutil/batchtest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -38,7 +38,7 @@ func newDriver(t *testing.T, join joiner) *driver {
 		check(t, d.op.Close())
 		check(t, pool.Close())
 	})
-	check(t, d.op.Connect("", d))
+	check(t, d.op.Connect("", &stage.Receiver{Receive: d.receive}))
 	check(t, d.op.Open(&stage.Context{
 		Context: t.Context(), Operator: "join", Parallelism: 1, MaxParallelism: 2, Pool: pool,
 		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics), Now: func() int64 { return 0 },
@@ -46,22 +46,19 @@ func newDriver(t *testing.T, join joiner) *driver {
 	return d
 }
 
-// Receive implements stage.Receiver.
-func (d *driver) Receive(b *stage.Rows[string]) error {
+func (d *driver) receive(b *stage.Rows) error {
+	vals := stage.Vals[string](b)
 	for i, ts := range b.Times {
 		if ts < d.sent || ts == d.sent && !d.atRecord {
-			return fmt.Errorf("the result %s at %d follows the watermark %d", b.Vals[i], ts, d.sent)
+			return fmt.Errorf("the result %s at %d follows the watermark %d", vals[i], ts, d.sent)
 		}
-		d.results = append(d.results, timed(b.Vals[i], ts))
+		d.results = append(d.results, timed(vals[i], ts))
 	}
 	return nil
 }
 
 func (d *driver) push(input int, v rec) {
-	hasher, err := keygroup.NewHasher[int64]()
-	check(d.t, err)
-	to := []any{d.op.Input(), d.op.(stage.TwoInput).SecondInput()}[input]
-	b := &stage.KeyedRows[int64, rec]{Rows: stage.Rows[rec]{Vals: []rec{v}, Times: []int64{v.At}}, Keys: []int64{v.Key}, Hashes: []uint32{hasher.Hash(v.Key)}}
+	to, b := d.op.Input(input == 1), batchtest.Keyed([]rec{v}, []int64{v.At}, func(v rec) int64 { return v.Key })
 	d.atRecord = true
 	check(d.t, b.DeliverTo(to))
 	check(d.t, d.op.Flush())

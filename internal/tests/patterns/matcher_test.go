@@ -99,6 +99,7 @@ func (h *host) RemoveRun(id cep.RunID)                      { h.runs.remove(id) 
 func (h *host) Member(s cep.Slot) cep.Member                { return h.members.get(s) }
 func (h *host) SetMember(s cep.Slot, v cep.Member)          { h.members.put(s, v) }
 func (h *host) RemoveMember(s cep.Slot)                     { h.members.remove(s) }
+func (h *host) Records() any                                { return h }
 func (h *host) Record(id cep.RecordID) event                { return h.records.get(id) }
 func (h *host) Matched(c cep.Chain)                         { h.addResult("", c) }
 func (h *host) TimedOut(c cep.Chain)                        { h.addResult("timed out: ", c) }

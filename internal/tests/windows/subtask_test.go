@@ -16,9 +16,9 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/batchtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -28,8 +28,7 @@ import (
 type subtask struct {
 	t      testing.TB
 	op     stage.Operator
-	inputs []stage.KeyedReceiver[string, rec]
-	hasher keygroup.Hasher[string]
+	inputs []*stage.Receiver
 	now    int64
 	out    []string
 }
@@ -49,18 +48,16 @@ func newSubtask(t testing.TB, op operator, w window.Assigner, opts ...stream.Opt
 	check(t, err)
 	n := g.Nodes[len(g.Nodes)-2]
 	s.op = n.Body.(stage.Factory).NewOperator()
-	s.inputs = append(s.inputs, s.op.Input().(stage.KeyedReceiver[string, rec]))
+	s.inputs = append(s.inputs, s.op.Input(false))
 	if len(n.Inputs) == 2 {
-		s.inputs = append(s.inputs, s.op.(stage.TwoInput).SecondInput().(stage.KeyedReceiver[string, rec]))
+		s.inputs = append(s.inputs, s.op.Input(true))
 	}
-	s.hasher, err = keygroup.NewHasher[string]()
-	check(t, err)
 	pool := memory.NewPool(0)
 	t.Cleanup(func() {
 		check(t, s.op.Close())
 		pool.Close()
 	})
-	check(t, s.op.Connect("", s))
+	check(t, s.op.Connect("", batchtest.Collect(&s.out)))
 	check(t, s.op.Open(&stage.Context{
 		Context: t.Context(), Operator: "windows", Parallelism: 1, MaxParallelism: 1, Pool: pool,
 		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics), Now: func() int64 { return s.now },
@@ -68,25 +65,24 @@ func newSubtask(t testing.TB, op operator, w window.Assigner, opts ...stream.Opt
 	return s
 }
 
-// Receive implements stage.Receiver.
-func (s *subtask) Receive(b *stage.Rows[string]) error {
-	s.out = append(s.out, b.Vals...)
-	return nil
-}
-
 // batches returns a batch for each input.
-func (s *subtask) batches(records []rec, times []int64) []stage.KeyedRows[string, rec] {
-	batches := make([]stage.KeyedRows[string, rec], len(s.inputs))
-	for i, r := range records {
-		b := &batches[int(r.ID)%len(batches)]
-		b.Vals, b.Times, b.Keys, b.Hashes = append(b.Vals, r), append(b.Times, times[i]), append(b.Keys, r.Key), append(b.Hashes, s.hasher.Hash(r.Key))
+func (s *subtask) batches(records []rec, times []int64) (batches []*stage.Rows) {
+	for input := range s.inputs {
+		var vals []rec
+		var at []int64
+		for i, r := range records {
+			if int(r.ID)%len(s.inputs) == input {
+				vals, at = append(vals, r), append(at, times[i])
+			}
+		}
+		batches = append(batches, batchtest.Keyed(vals, at, keyOf))
 	}
 	return batches
 }
 
 func (s *subtask) send(records []rec, times []int64) {
 	for i, b := range s.batches(records, times) {
-		check(s.t, s.inputs[i].ReceiveKeyed(&b))
+		check(s.t, s.inputs[i].Receive(b))
 	}
 }
 
@@ -243,14 +239,14 @@ func BenchmarkRecord(b *testing.B) {
 			for i := range records {
 				records[i].Key = fmt.Sprint(r.IntN([]int{4, 4, 4, 1000}[i%4]))
 			}
-			batch := &s.batches(records, make([]int64, len(records)))[0]
+			batch := s.batches(records, make([]int64, len(records)))[0]
 			b.ReportAllocs()
 			b.ResetTimer()
 			for n := 0; n < b.N; n += len(records) {
 				for i := range batch.Times {
 					batch.Times[i] = int64(n+i) / 10
 				}
-				check(b, s.inputs[0].ReceiveKeyed(batch))
+				check(b, s.inputs[0].Receive(batch))
 				s.advance(int64(n)/10 - 4000)
 				s.out = s.out[:0]
 			}

@@ -274,7 +274,7 @@ func (r *run[K]) age(c *content) {
 
 func (r *run[K]) window(c *content, v int64) {
 	start := v % 5 * slide
-	*r.panes.At(start) += v
+	*(*int64)(r.panes.At(start)) += v
 	r.panes.Keep()
 	if c.Panes == nil {
 		c.Panes = map[int64]int64{}

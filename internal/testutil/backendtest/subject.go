@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/operator/pane"
@@ -46,7 +48,7 @@ type subject[K comparable] struct {
 	recent  state.Map[int64, string]
 	reduced state.Reducing[int64]
 	sum     state.Aggregating[int64, int64, int64]
-	panes   *pane.Store[int64]
+	panes   *pane.Store
 }
 
 func newSubject[K comparable](t testing.TB, b Backend, r keygroup.Range, now *int64, stored []*Stored) *subject[K] {
@@ -64,8 +66,9 @@ func newSubject[K comparable](t testing.TB, b Backend, r keygroup.Range, now *in
 	add := agg.Sum(func(v int64) int64 { return v })
 	s.sum = state.AggregatingIn[int64](reg, "sum", add)
 	var err error
-	if s.panes, err = pane.New(pane.Config[int64]{Name: "windows", Windows: window.Tumbling(slide * time.Millisecond),
-		Kind: add.Kind(), Init: add.Init, Merge: add.Merge}); err != nil {
+	if s.panes, err = pane.New(pane.Config{Name: "windows", Windows: window.Tumbling(slide * time.Millisecond),
+		Kind: add.Kind(), Accumulator: reflect.TypeFor[int64](), Init: func(acc unsafe.Pointer) { add.Init((*int64)(acc)) },
+		Merge: func(acc, other unsafe.Pointer) error { return add.Merge((*int64)(acc), (*int64)(other)) }}); err != nil {
 		t.Fatal(err)
 	}
 	fields := append(slices.Clone(reg.Fields()), s.panes.Field(), heap.NewTimerField(entry.EventTime), heap.NewTimerField(entry.ProcessingTime))
@@ -216,7 +219,7 @@ func (s *subject[K]) read() *content {
 			if c.Panes == nil {
 				c.Panes = map[int64]int64{}
 			}
-			c.Panes[start] = *acc
+			c.Panes[start] = *(*int64)(acc)
 		}
 	}
 	return c

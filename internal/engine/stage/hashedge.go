@@ -1,0 +1,235 @@
+package stage
+
+import (
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/keygroup"
+)
+
+// HashEdge sends all records of a key to one subtask. It is immutable.
+type HashEdge struct {
+	layout *Layout
+	// hash is nil if the type of the keys is invalid, which err then explains.
+	hash func(keys erased.Slice, hashes []uint32)
+	err  error
+
+	// extract computes the keys from the record *at on, and leaves the last record that it has tried in *at.
+	extract func(b *Rows, keys erased.Slice, at *int)
+	scatter func(w *hashWriter, b *Rows, keys erased.Slice, hashes []uint32, from int) (next int, stopped *lane)
+	// confirmZero reports whether a key is not zero, or the key function returns it again for its record.
+	confirmZero func(key, record unsafe.Pointer) bool
+}
+
+// NewHashEdge returns the edge of a key function.
+//
+//go:noinline
+func NewHashEdge[K comparable, T any](key func(T) K) *HashEdge {
+	e := &HashEdge{layout: keyedLayout(erased.Of[K](), erased.Of[T]()), scatter: scatter[K, T]}
+	e.hash, e.err = hashAll[K]()
+	e.extract = func(b *Rows, to erased.Slice, at *int) {
+		vals := Vals[T](b)
+		key, keys := key, erased.Values[K](to)[:len(vals)]
+		for i := uint(*at); i < uint(len(vals)); i++ {
+			*at = int(i)
+			keys[i] = key(vals[i])
+		}
+	}
+	e.confirmZero = func(k, v unsafe.Pointer) bool {
+		var zero K
+		return *(*K)(k) != zero || key(*(*T)(v)) == zero
+	}
+	return e
+}
+
+//go:noinline
+func hashAll[K comparable]() (func(erased.Slice, []uint32), error) {
+	h, err := keygroup.NewHasher[K]()
+	return func(keys erased.Slice, hashes []uint32) { h.HashAll(erased.Values[K](keys), hashes) }, err
+}
+
+// Err returns an error if the type of the keys is invalid.
+func (e *HashEdge) Err() error { return e.err }
+
+// Layout implements EdgeFactory.
+func (e *HashEdge) Layout() *Layout { return e.layout }
+
+// Hashes returns the hash of the key of each record. It calls the key function.
+func (e *HashEdge) Hashes(records erased.Slice) []uint32 {
+	keys, hashes := e.keysOf(&Rows{Layout: e.layout, Vals: records}), make([]uint32, records.Len)
+	e.hash(keys, hashes)
+	return hashes
+}
+
+func (e *HashEdge) keysOf(b *Rows) erased.Slice {
+	keys := e.layout.Keys.Make(b.Len())
+	keys.Len = keys.Cap
+	e.extract(b, keys, new(int))
+	return keys
+}
+
+// NewWriter implements EdgeFactory.
+func (e *HashEdge) NewWriter(_ graph.Partition, targets []Channel, _, maxParallelism int) (Writer, error) {
+	return e.newWriter(targets, maxParallelism), e.err
+}
+
+func (e *HashEdge) newWriter(targets []Channel, maxParallelism int) *hashWriter {
+	w := &hashWriter{
+		channels: targets, edge: e, open: make([]*Rows, len(targets)), free: newFreeList(e.layout, targets),
+		lanes: make([]lane, len(targets)+2*spareLanes)[spareLanes:][:len(targets)], laneOf: make([]*lane, maxParallelism),
+	}
+	for group, t := range keygroup.Table(len(targets), maxParallelism) {
+		w.laneOf[group], w.lanes[t].target = &w.lanes[t], int(t)
+	}
+	return w
+}
+
+type hashWriter struct {
+	channels
+	consumer
+	edge *HashEdge
+	// open and lanes are indexed by target, and laneOf by key group.
+	open   []*Rows
+	lanes  []lane
+	laneOf []*lane
+	free   *freeList
+	// keys and hashes are those of the current batch, and at is the record whose key is being computed.
+	keys   erased.Slice
+	hashes []uint32
+	at     int
+	// groups has room for one more element than a batch, which scatter reads but does not use.
+	groups []uint16
+	// lastSize is the number of records in the last batch that was pushed.
+	lastSize uintptr
+}
+
+// lane is the write position in the open batch of one target. The columns of the batch get their
+// length when it is pushed.
+type lane struct {
+	// vals, times, keys and hashes point to the first element of each column.
+	vals, times, keys, hashes unsafe.Pointer
+	// The batch holds n records and is pushed at limit, which is at most the capacity of the
+	// columns. Both are 0 if no batch is open.
+	n, limit uintptr
+	target   int
+}
+
+// spareLanes is the number of unused lanes that serve as Padding on each side of a writer's lanes.
+const spareLanes = int(unsafe.Sizeof(Padding{})/unsafe.Sizeof(lane{})) + 1
+
+func (w *hashWriter) Receiver() *Receiver {
+	return &Receiver{Receive: w.receive, connected: w.setConnection}
+}
+
+func (w *hashWriter) receive(b *Rows) error {
+	if err := w.hashKeys(b); err != nil {
+		return err
+	}
+	w.route(b, w.keys, w.hashes)
+	w.releaseKeys()
+	return nil
+}
+
+// hashKeys fills w.keys and w.hashes.
+func (w *hashWriter) hashKeys(b *Rows) error {
+	n := b.Len()
+	if w.keys.Cap < n {
+		w.keys, w.hashes = w.edge.layout.Keys.Make(n), make([]uint32, n)
+	}
+	w.keys.Len, w.hashes = n, w.hashes[:n]
+	if err := w.computeKeys(b); err != nil {
+		return err
+	}
+	w.edge.hash(w.keys, w.hashes)
+	return nil
+}
+
+func (w *hashWriter) releaseKeys() { w.edge.layout.Keys.Empty(&w.keys) }
+
+// route copies each record into the batch of its target, and pushes the batches that become full.
+func (w *hashWriter) route(b *Rows, keys erased.Slice, hashes []uint32) {
+	n := b.Len()
+	w.groups = slices.Grow(w.groups[:0], n+1)[:n]
+	keygroup.Groups(hashes, len(w.laneOf), w.groups)
+	for i := 0; i < n; {
+		var l *lane
+		switch i, l = w.edge.scatter(w, b, keys, hashes, i); {
+		case l == nil:
+		case l.limit == 0:
+			w.begin(l)
+		default:
+			w.push(l)
+		}
+	}
+}
+
+// scatter copies the records of b, starting at from, into their lanes. It stops at a lane that has
+// no open batch or has become full, and returns that lane and the first record that it has not
+// copied.
+//
+// The loop calls nothing, so that its variables stay in registers. It loads addresses before its
+// stores, and the lane one record ahead, because a processor that does not speculate past stores
+// would otherwise wait for each of these loads in turn.
+func scatter[K comparable, T any](w *hashWriter, b *Rows, keyColumn erased.Slice, hashes []uint32, from int) (next int, stopped *lane) {
+	vals, laneOf := Vals[T](b), w.laneOf
+	times, keys, hashes, following := b.Times[:len(vals)], erased.Values[K](keyColumn)[:len(vals)], hashes[:len(vals)], w.groups[1:len(vals)+1]
+	nextLane := laneOf[w.groups[from]]
+	for i := uint(from); i < uint(len(vals)); i++ {
+		l := nextLane
+		nextLane = laneOf[following[i]]
+		n, limit := l.n, l.limit
+		if n >= limit {
+			return int(i), l
+		}
+		val, time := (*T)(unsafe.Add(l.vals, n*unsafe.Sizeof(vals[0]))), (*int64)(unsafe.Add(l.times, n*8))
+		key, hash := (*K)(unsafe.Add(l.keys, n*unsafe.Sizeof(keys[0]))), (*uint32)(unsafe.Add(l.hashes, n*4))
+		l.n = n + 1
+		*val = vals[i]
+		*time = times[i]
+		*key = keys[i]
+		*hash = hashes[i]
+		if n+1 == limit {
+			return int(i) + 1, l
+		}
+	}
+	return len(vals), nil
+}
+
+func (w *hashWriter) begin(l *lane) {
+	o := w.free.take()
+	w.open[l.target] = o
+	l.vals, l.times = o.Vals.First, unsafe.Pointer(unsafe.SliceData(o.Times))
+	l.keys, l.hashes = o.Keys.First, unsafe.Pointer(unsafe.SliceData(o.Hashes))
+	l.limit = uintptr(min(w.free.capacity, w.channels[l.target].BatchLimit()))
+	if n, records, keys := int(min(l.limit, w.lastSize)), o.Layout.Records, o.Layout.Keys; !records.Pointers && !keys.Pointers {
+		// The batch is still in the cache of its last consumer. Clearing whole cache lines takes them
+		// over much faster than the single stores of scatter would.
+		records.Clear(l.vals, n)
+		clear(o.Times[:n])
+		keys.Clear(l.keys, n)
+		clear(o.Hashes[:n])
+	}
+}
+
+func (w *hashWriter) push(l *lane) {
+	t, n := l.target, int(l.n)
+	o := w.open[t]
+	o.Vals.Len, o.Times, o.Keys.Len, o.Hashes = n, o.Times[:n], n, o.Hashes[:n]
+	w.open[t], *l, w.lastSize = nil, lane{target: t}, l.n
+	w.channels[t].Push(Element{Kind: Data, Batch: o})
+}
+
+func (w *hashWriter) Flush() {
+	for t, o := range w.open {
+		if o != nil {
+			w.push(&w.lanes[t])
+		}
+	}
+}
+
+func (w *hashWriter) Control(e Element) {
+	w.Flush()
+	w.control(e)
+}

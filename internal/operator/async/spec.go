@@ -1,0 +1,163 @@
+package async
+
+import (
+	"fmt"
+	"reflect"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/state"
+)
+
+// Retry has the fields of stream.AsyncRetry.
+type Retry struct {
+	Attempts        int
+	Delay, MaxDelay time.Duration
+	If              func(error) bool
+}
+
+// FailureTag is the value of stream.AsyncFailuresTo.
+type FailureTag struct {
+	// Side has records of the type stream.AsyncFailure[T], and Input is T.
+	declare.Side
+	Input reflect.Type
+	// Wrap returns a new stream.AsyncFailure[T].
+	Wrap func(record unsafe.Pointer, o Outcome) unsafe.Pointer
+}
+
+// spec is the declaration of the operator. All subtasks share it.
+type spec struct {
+	config Config
+	// failures is zero without the option stream.AsyncFailuresTo.
+	failures FailureTag
+	// keys computes the keys of the records. It is nil if they are unknown.
+	keys *stage.HashEdge
+
+	in *anycodec.Type
+	// newItem copies a record. If catch is true, a panic of the user's function is an error.
+	newItem func(v unsafe.Pointer, millis int64, catch bool) item
+	// declareList declares the state that holds the records.
+	declareList func(*state.Registry) recordList
+}
+
+// add takes the options and adds the operator to the job.
+func (s *spec) add(c *declare.Call, out *erased.Type) declare.Stream {
+	s.takeOptions(c)
+	c.Asynchronous, c.Calls.Ordered = true, !s.config.Unordered
+	c.CheckStorable(0, s.in)
+	if s.keys, s.config.Keyed = c.In[0].Edge, c.In[0].Edge != nil; s.keys == nil {
+		s.keys = upstreamKeys(c.Inputs)
+	}
+	c.Unkeyed(out, func() operator.Stateful { return &asyncOp{spec: s} })
+	f := c.Factory
+	if f.Registry().Err() != nil {
+		c.Failf("AsyncMap stores its input in snapshots, with the codec of stream.RecordCodec if that is given")
+	}
+	if s.keys != nil {
+		c.Calls.KeyHashes = func(lists []snapshot.ListState) ([]uint32, error) { return s.storedHashes(f.Registry(), lists) }
+	}
+	if s.failures.Wrap != nil {
+		if err := f.DeclareSide(s.failures.Tag, s.failures.Records); err != nil {
+			c.Failf("AsyncFailuresTo: %w", err)
+		}
+	}
+	f.CloseSides("pass the tag to the option AsyncFailuresTo")
+	f.SetEvolution(operator.Evolution{Migration: operator.MigrateRecords, Complete: "results are complete for the records that arrive after the restore"})
+	return c.Add()
+}
+
+func (s *spec) takeOptions(call *declare.Call) {
+	s.config = Config{Limit: 100, Timeout: 20 * time.Second, Attempts: 1, Unordered: call.TakeFlag("AsyncUnordered")}
+	c := &s.config
+	if v, ok := call.Take("AsyncLimit"); ok {
+		if c.Limit = v.(int); c.Limit < 1 {
+			call.Failf("AsyncLimit(%d): the limit must be at least 1", c.Limit)
+		}
+	}
+	if v, ok := call.Take("AsyncTimeout"); ok {
+		if c.Timeout = v.(time.Duration); c.Timeout <= 0 {
+			call.Failf("AsyncTimeout(%v): the timeout must be positive", c.Timeout)
+		}
+	}
+	if v, ok := call.Take("AsyncRetry"); ok {
+		if err := v.(Retry).configure(c); err != nil {
+			call.Failf("AsyncRetry: %w", err)
+		}
+	}
+	if v, ok := call.Take("AsyncFailuresTo"); ok {
+		if s.failures = v.(FailureTag); s.failures.Input != s.in.Reflect {
+			call.Failf("the tag of AsyncFailuresTo is for records of type %v, but the records have the type %v", s.failures.Input, s.in)
+		}
+	}
+	call.Describe("limit", c.Limit)
+	call.Describe("ordered", !c.Unordered)
+	call.Describe("timeout", c.Timeout)
+	call.Describe("attempts", c.Attempts)
+}
+
+// configure sets the retry options of c, with their defaults. c.Timeout must be set.
+func (r Retry) configure(c *Config) error {
+	if r.Delay == 0 {
+		r.Delay = 100 * time.Millisecond
+		if r.MaxDelay > 0 {
+			r.Delay = min(r.Delay, r.MaxDelay)
+		}
+	}
+	if r.MaxDelay == 0 {
+		r.MaxDelay = max(r.Delay, 5*time.Second)
+	}
+	c.Attempts, c.Delay, c.MaxDelay, c.Retryable = r.Attempts, r.Delay, r.MaxDelay, r.If
+	switch {
+	case r.Attempts < 1:
+		return fmt.Errorf("the field Attempts is %d, but it includes the first call and must be at least 1", r.Attempts)
+	case r.Delay < 0:
+		return fmt.Errorf("the Delay %v is negative", r.Delay)
+	case r.MaxDelay < r.Delay:
+		return fmt.Errorf("the MaxDelay %v is shorter than the Delay %v", r.MaxDelay, r.Delay)
+	case r.Attempts > 1 && c.Timeout > 0 && r.Delay >= c.Timeout:
+		return fmt.Errorf("the Delay %v leaves no time for a retry within the timeout of %v; shorten it or raise AsyncTimeout", r.Delay, c.Timeout)
+	}
+	return nil
+}
+
+// upstreamKeys returns the edge into the keyed operator whose results arrive unchanged through these edges,
+// or nil if the keys of those results are unknown.
+func upstreamKeys(in []graph.Edge) *stage.HashEdge {
+	for ; len(in) == 1 && in[0].Partition == graph.Forward && in[0].Tag == ""; in = in[0].From.Inputs {
+		if n := in[0].From; n.ResultsHaveKeys {
+			return n.Inputs[0].Body.(*stage.HashEdge)
+		} else if n.Kind != "filter" {
+			break
+		}
+	}
+	return nil
+}
+
+// declareState declares the records and their event times. The lists have the same length, and hold elements
+// only during a snapshot or a restore.
+func (s *spec) declareState(r *state.Registry) (recordList, state.OperatorList[int64]) {
+	return s.declareList(r), state.OperatorListIn[int64](r, "event-times")
+}
+
+// storedHashes implements graph.Calls.KeyHashes.
+func (s *spec) storedHashes(declared *state.Registry, lists []snapshot.ListState) ([]uint32, error) {
+	r := declared.Bind(new(entry.Cursor))
+	records, _ := s.declareState(r)
+	if err := r.RestoreLists(lists); err != nil {
+		return nil, err
+	}
+	if !s.config.Keyed {
+		// The key function was written for the input of the operator upstream. If it panics on a result,
+		// the keys are unknown.
+		defer func() { _ = recover() }()
+	}
+	return s.keys.Hashes(records.get()), nil
+}

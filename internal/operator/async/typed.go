@@ -1,0 +1,66 @@
+package async
+
+import (
+	"context"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/state"
+)
+
+// item is a record in the queue, with the place for its result.
+type item interface {
+	Record
+	parts() (in, out unsafe.Pointer, millis int64)
+}
+
+// recordList is a state.OperatorList without its type.
+type recordList struct {
+	get   func() erased.Slice
+	add   func(v unsafe.Pointer)
+	clear func()
+}
+
+// Add implements stream.AsyncMap and stream.KeyedAsyncMap.
+//
+//go:noinline
+func Add[A, B any](c *declare.Call, f func(context.Context, A) (B, error)) declare.Stream {
+	c.Require(f != nil, "its function")
+	s := &spec{in: anycodec.TypeOf[A]()}
+	options := c.RecordOptions(s.in.Reflect)
+	s.declareList = func(r *state.Registry) recordList {
+		l := state.OperatorListIn[A](r, "records", options...)
+		return recordList{func() erased.Slice { return erased.SliceOf(l.Get()) }, func(v unsafe.Pointer) { l.Add(*(*A)(v)) }, func() { l.Clear() }}
+	}
+	catching := func(ctx context.Context, v A) (out B, err error) {
+		err = stage.CallUser(func() (err error) { out, err = f(ctx, v); return err }, false)
+		return out, err
+	}
+	s.newItem = func(v unsafe.Pointer, millis int64, catch bool) item {
+		r := &typedItem[A, B]{f: f, in: *(*A)(v), millis: millis}
+		if catch {
+			r.f = catching
+		}
+		return r
+	}
+	return s.add(c, erased.Of[B]())
+}
+
+type typedItem[A, B any] struct {
+	f      func(context.Context, A) (B, error)
+	in     A
+	out    B
+	millis int64
+}
+
+func (r *typedItem[A, B]) Invoke(ctx context.Context) (err error) {
+	r.out, err = r.f(ctx, r.in)
+	return err
+}
+
+func (r *typedItem[A, B]) parts() (in, out unsafe.Pointer, millis int64) {
+	return unsafe.Pointer(&r.in), unsafe.Pointer(&r.out), r.millis
+}

@@ -1,0 +1,118 @@
+package declare
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/state"
+)
+
+// Option is a stream.Option. The zero value stands for nil.
+type Option struct {
+	// Apply changes the call. It is nil for an option that only some operators accept. Such an option has
+	// the other fields, and is a mistake unless the operator takes it.
+	Apply func(*Call)
+
+	// Name is the function that has created the option, and Owners describes the operators that accept it,
+	// to complete the sentence "NAME is an option of OWNERS".
+	Name, Owners string
+	Value        any
+	// Neutral is true if the value has no effect, so that every operator accepts it.
+	Neutral bool
+}
+
+// Side is a side output.
+type Side struct {
+	Tag     string
+	Records *erased.Type
+}
+
+// Take removes the options with a name and returns the value of the last one.
+func (c *Call) Take(name string) (value any, ok bool) {
+	o, ok := c.take(name)
+	return o.Value, ok
+}
+
+// TakeFlag removes the options with a name, and reports whether one is in effect.
+func (c *Call) TakeFlag(name string) bool {
+	o, ok := c.take(name)
+	return ok && !o.Neutral
+}
+
+// TakeLateness takes stream.AllowedLateness.
+func (c *Call) TakeLateness() time.Duration {
+	v, _ := c.Take("AllowedLateness")
+	d, _ := v.(time.Duration)
+	return d
+}
+
+// TakeMigrations takes the options stream.MigrateAccumulator.
+func (c *Call) TakeMigrations() (opts []state.Option) {
+	for _, o := range c.takeIf(func(o Option) bool { return o.Name == "MigrateAccumulator" }) {
+		opts = append(opts, o.Value.(state.Option))
+	}
+	return opts
+}
+
+// TakeLoadFirst applies stream.LoadFirst.
+func (c *Call) TakeLoadFirst() {
+	if c.TakeFlag("LoadFirst") {
+		c.Load = graph.LoadSecondFirst
+	}
+}
+
+func (c *Call) take(name string) (last Option, ok bool) {
+	for _, last = range c.takeIf(func(o Option) bool { return o.Name == name }) {
+		ok = true
+	}
+	return last, ok
+}
+
+// takeIf removes the options that match and returns them in the order given.
+func (c *Call) takeIf(match func(Option) bool) (taken []Option) {
+	c.options = slices.DeleteFunc(c.options, func(o Option) bool {
+		if !match(o) {
+			return false
+		}
+		taken = append(taken, o)
+		return true
+	})
+	return taken
+}
+
+// untaken returns an error for each option that the operator has not taken.
+func (c *Call) untaken() (errs []error) {
+	for _, o := range c.options {
+		if !o.Neutral {
+			errs = append(errs, fmt.Errorf("%s: %s is an option of %s; it does not apply to this %s", c.Site, o.Name, o.Owners, c.Kind))
+		}
+	}
+	return errs
+}
+
+// Predicate is a func(T) bool of the user.
+type Predicate struct {
+	Given any
+	Holds func(v unsafe.Pointer) bool
+}
+
+// TakeDeleteWhen takes stream.DeleteWhen for the records of an input, and returns its function or nil. stream
+// names the input in a message.
+func (c *Call) TakeDeleteWhen(input int, stream string) func(unsafe.Pointer) bool {
+	v, ok := c.Take("DeleteWhen")
+	if !ok {
+		return nil
+	}
+	p := v.(Predicate)
+	if f, records := reflect.ValueOf(p.Given), c.In[input].Records; f.Type().In(0) != records.Reflect {
+		c.Failf("the function of DeleteWhen has the type %T, but %s has the type %v", p.Given, stream, records)
+	} else {
+		c.Require(!f.IsNil(), "the function of DeleteWhen")
+	}
+	return p.Holds
+}

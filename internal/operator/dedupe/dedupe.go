@@ -1,0 +1,171 @@
+// Package dedupe holds the operator of stream.Dedupe.
+package dedupe
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"sync/atomic"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// spec is the declaration of the operator. All subtasks share it.
+type spec struct {
+	ttl       time.Duration
+	eventTime bool
+	lateTag   string
+	// lateness is the value of stream.AllowedLateness in milliseconds.
+	lateness int64
+}
+
+// Add implements stream.Dedupe.
+func Add(c *declare.Call, ttl time.Duration) declare.Stream {
+	s, lateness := &spec{ttl: ttl.Truncate(time.Millisecond), eventTime: c.TakeFlag("DedupeInEventTime")}, c.TakeLateness()
+	if c.Describe("time to live", s.ttl); ttl < time.Millisecond {
+		c.Failf("a time to live of %v is too short; give at least a millisecond", ttl)
+	}
+	switch s.lateness = c.Millis("the allowed lateness", lateness); {
+	case lateness == 0:
+	case lateness < 0:
+		c.Failf("the allowed lateness %v must not be negative", lateness)
+	case !s.eventTime:
+		c.Failf("no record is late on the wall clock; add DedupeInEventTime or remove AllowedLateness")
+	default:
+		c.Describe("allowed lateness", lateness)
+	}
+	if c.Describe("clock", "processing time"); s.eventTime {
+		c.Describe("clock", "event time")
+		c.EventTime, c.Failures.CheckTime = graph.UsesEventTime, operator.RequireTime(errNoTime)
+	}
+	c.ResultsHaveKeys = true
+	c.Keyed(c.In[0].Records, func() operator.Stateful { return &dedupeOp{spec: s} })
+	if s.lateTag = c.DeclareLate()[0]; s.lateTag != "" && !s.eventTime {
+		c.Failf("no record is late on the wall clock; add DedupeInEventTime or remove LateTo")
+	}
+	c.Factory.SetEvolution(s.evolution())
+	return c.Add()
+}
+
+func (s *spec) evolution() operator.Evolution {
+	if !s.eventTime {
+		return operator.Evolution{Migration: operator.MigrateRecords, Complete: fmt.Sprintf("duplicates can pass for %v after the restore", s.ttl)}
+	}
+	return operator.BoundedEvolution(s.ttl.Milliseconds())
+}
+
+// changedFrom is an entry.DetailRule.
+func (s *spec) changedFrom(detail string) ([]change.Note, error) {
+	stored, err := time.ParseDuration(strings.TrimPrefix(detail, "ttl "))
+	switch {
+	case err != nil:
+		return nil, operator.ErrOtherOperator
+	case stored < s.ttl:
+		return []change.Note{change.Incomplete.Notef("the time to live grows from %v to %v, so duplicates of forgotten records can pass", stored, s.ttl)}, nil
+	}
+	return []change.Note{change.Info.Notef("the time to live shrinks from %v to %v", stored, s.ttl)}, nil
+}
+
+// dedupeOp is the operator of Dedupe. Its Watermark, which snapshots store, is that of its input less
+// the allowed lateness. It never decreases, so a raised lateness admits no duplicate of a forgotten key.
+type dedupeOp struct {
+	operator.Keyed
+	spec       *spec
+	filter     *filter
+	duplicates *atomic.Int64
+	late       operator.Late
+}
+
+func (o *dedupeOp) DeclareStates(r *state.Registry) (operator.States, error) {
+	o.filter, o.In[0].Receive, o.OnTimer = o.spec.newFilter(r), o.receive, o.onTimer
+	// A record after the watermark need not wait for overdue timers: it is too far from the times
+	// that they remove.
+	o.Windowed = o.spec.eventTime
+	return operator.RegistryStates(r), nil
+}
+
+func (o *dedupeOp) Open(c *stage.Context) error {
+	err := o.Keyed.Open(c)
+	if o.duplicates = c.Metrics.Counter("duplicatesDropped"); o.spec.eventTime {
+		o.late = o.NewLate(o.spec.lateTag, "the watermark, less the allowed lateness, had reached %s; raise the bound of the watermark strategy, "+
+			"pass stream.AllowedLateness to Dedupe, or keep such records with stream.LateTo and stream.SideOutput")
+	}
+	if _, changed := o.ChangedDetail("passed"); err != nil || !changed {
+		return err
+	}
+	return o.EachKey(func(unsafe.Pointer) error { // The time to live has changed.
+		for at, ok := o.NextTimer(entry.EventTime); ok; at, ok = o.NextTimer(entry.EventTime) {
+			o.Cursor.Timers.Delete(entry.EventTime, at)
+		}
+		return o.filter.reindex(o.Watermark)
+	})
+}
+
+// Announce implements stage.Interruptible.
+func (o *dedupeOp) Announce(wm int64) { o.Keyed.Announce(o.spec.lessLateness(wm)) }
+
+// Advance implements stage.Operator.
+func (o *dedupeOp) Advance(wm int64, budget int) (more bool, err error) {
+	return o.Keyed.Advance(o.spec.lessLateness(wm), budget)
+}
+
+func (s *spec) lessLateness(wm int64) int64 {
+	if wm == math.MaxInt64 {
+		return wm
+	}
+	return operator.Shift(wm, -s.lateness)
+}
+
+func (o *dedupeOp) receive(b *stage.Rows) error {
+	if err := o.BeginBatch(b, b.Times); err != nil {
+		return err
+	}
+	var duplicates int64
+	for i, ts := range b.Times {
+		o.Tick(i)
+		o.Seek(i)
+		var first bool
+		var err error
+		switch {
+		case !o.spec.eventTime:
+			first, err = o.filter.firstOnWallClock()
+		case ts == connector.NoTimestamp:
+			err = errNoTime
+		case ts <= o.Watermark:
+			o.late.Add(b.Val(i), ts, o.Watermark)
+			continue
+		default:
+			first, err = o.filter.firstAt(ts)
+		}
+		if err != nil {
+			return o.FailKey(err)
+		}
+		if first {
+			o.Main.Emit(b.Val(i), ts)
+		} else {
+			duplicates++
+		}
+	}
+	o.EndBatch()
+	o.duplicates.Add(duplicates)
+	return o.Main.Err()
+}
+
+var errNoTime = fmt.Errorf("%w %s", window.ErrNoTimestamp, operator.NoTimestampRemedy)
+
+func (o *dedupeOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
+	if err := o.filter.forget(at); err != nil {
+		return o.FailKey(err)
+	}
+	return nil
+}

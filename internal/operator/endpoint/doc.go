@@ -1,0 +1,5 @@
+// Package endpoint holds the operators that run the sources and the sinks of a job.
+//
+// NewSource and NewSink take a connector apart. Only the calls that pass records depend on their type,
+// and only the codecs depend on the types of splits and committables.
+package endpoint

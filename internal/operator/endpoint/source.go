@@ -1,0 +1,300 @@
+package endpoint
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/watermark"
+)
+
+// sourceOp drives a source's reader.
+type sourceOp struct {
+	operator.Base
+	factory *Source
+	// strategy and splits take the records as a []struct{} with their address; see watermark.Strategy.
+	strategy watermark.Strategy[struct{}]
+	splits   *watermark.Splits[struct{}]
+	// reader is nil until it has been created.
+	reader         *reader
+	host           connectorContext
+	active         func()
+	align          aligner
+	ahead          int64 // the records that the counter recordsAhead already includes
+	warnedNoSplits bool  // true once the warning about a reader without splits has been logged
+
+	// rest holds the records of the last batch that follow a punctuated watermark.
+	rest   stage.Rows
+	origin polledOrigin
+	status connector.Status
+
+	hold     holdTracker
+	clock    pollClock
+	cost     stage.CallCost
+	shared   sharedTime
+	newSplit newSplits
+	load     sourceLoad
+}
+
+func (o *sourceOp) OnActive(f func()) { o.active = f }
+
+// Join makes the subtask a member of its alignment and of its source's frontier.
+func (o *sourceOp) Join(c *stage.Context) {
+	if c.Batch {
+		o.strategy = o.strategy.TimestampsOnly()
+	}
+	o.load.begin(c)
+	o.align.join(c, o.strategy.Alignment())
+	o.shared.join(c, o.strategy.AwaitsDiscovery(), o.strategy.WallClockLag())
+}
+
+func (o *sourceOp) Open(c *stage.Context) error {
+	if err := o.Base.Open(c); err != nil {
+		return err
+	}
+	o.rest.Layout = &stage.Layout{Records: o.factory.records}
+	limit := stage.BatchLimit(o.factory.records)
+	if c.PollLimit > 0 {
+		limit = min(limit, c.PollLimit)
+	}
+	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
+	o.splits = watermark.NewSplits(o.strategy)
+	o.host = newConnectorContext(c)
+	r, err := o.factory.newReader(readerContext{o.host}, limit)
+	if err != nil {
+		return o.Fail(err)
+	}
+	o.reader = r
+	if reporter, ok := r.untypedReader.(connector.CatchUpReporter); ok {
+		o.splits.Confirm(reporter.CaughtUp)
+	}
+	if err := r.Start(); err != nil {
+		return o.Fail(err)
+	}
+	if c.Restore == nil {
+		return nil
+	}
+	if err := o.factory.checkSplits(c.Restore.SplitFormat); err != nil {
+		return o.Fail(err)
+	}
+	return o.addSplits(c.Restore.Splits)
+}
+
+func (o *sourceOp) addSplits(encoded [][]byte) error {
+	if len(encoded) == 0 {
+		return nil
+	}
+	ids, add, err := o.factory.prepareSplits(o.reader.untypedReader, encoded)
+	if err != nil {
+		return o.Fail(err)
+	}
+	for _, id := range ids {
+		o.addSplit(id)
+	}
+	if err := o.resumeSplits(); err != nil {
+		return err
+	}
+	if err := add(); err != nil {
+		return o.Fail(err)
+	}
+	return nil
+}
+
+// addSplit makes a split take part in the source's watermark.
+func (o *sourceOp) addSplit(id string) {
+	o.splits.Add(id)
+	o.newSplit.add(id, o.Context.Frontier.Emitted())
+}
+
+func (o *sourceOp) Event(e stage.SourceEvent) error {
+	o.shared.seq = max(o.shared.seq, e.Seq)
+	var err error
+	switch {
+	case e.Splits != nil:
+		if len(e.Splits) == 0 {
+			o.splits.Unassigned()
+			return o.assignNothing()
+		}
+		return o.addSplits(e.Splits)
+	case e.NoMoreSplits:
+		err = o.reader.NoMoreSplits()
+	default:
+		err = o.reader.HandleEvent(e.Custom)
+	}
+	if err != nil {
+		return o.Fail(err)
+	}
+	return nil
+}
+
+func (o *sourceOp) Poll() (connector.Status, bool, error) {
+	st, forward, err := o.poll()
+	if st == connector.End {
+		o.align.leave()
+		o.shared.leave()
+		o.load.finish(o.Context)
+	}
+	return st, forward, err
+}
+
+func (o *sourceOp) poll() (connector.Status, bool, error) {
+	if o.rest.Len() > 0 {
+		return o.pass(o.status)
+	}
+	if held, err := o.isHeld(); held || err != nil {
+		return connector.Nothing, false, err
+	}
+	o.reader.Reset()
+	o.reader.Limit(o.Context.Pacer.PollLimit())
+	o.EnterUserCode()
+	begin := o.clock.now()
+	o.host.bad.Begin()
+	st, err := o.reader.poll()
+	end := o.clock.now()
+	if err := o.host.bad.End(err); err != nil {
+		return st, false, o.Fail(err)
+	}
+	for _, id := range o.reader.OpenedSplits() {
+		o.addSplit(id)
+	}
+	n := o.reader.vals.Len
+	o.clock.add(begin, end, n == 0 && st != connector.More)
+	st = o.hold.polled(st, n)
+	if n == 0 {
+		o.LeaveUserCode()
+		forward := o.finishSplits()
+		return st, forward, nil
+	}
+	if len(*o.reader.times) != n {
+		return st, false, o.Fail(fmt.Errorf("reader returned %d records with %d timestamps", n, len(*o.reader.times)))
+	}
+	o.cost.Observe(o.Context.Pacer, n, end-begin)
+	if err := o.assignTimes(); err != nil || o.rest.Len() == 0 {
+		o.LeaveUserCode()
+		return st, o.finishSplits(), err
+	}
+	if id := o.reader.SplitID(); o.newSplit.watches(id) {
+		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted())
+	}
+	return o.pass(st)
+}
+
+// pass emits the records up to the point at which the split's watermark must be forwarded.
+func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
+	n, forward := o.rest.Len(), false
+	o.EnterUserCode() // the watermark generator
+	if o.strategy.Generates() {
+		step := o.splits.OnBatch(o.reader.SplitID(), erased.Values[struct{}](o.rest.Vals), o.rest.Times, o.Context.Now())
+		if step.Active {
+			o.active()
+		}
+		n, forward = step.Taken, step.Forward
+	}
+	o.LeaveUserCode()
+	records := o.factory.records
+	err := o.Main.Pass(records.Sub(o.rest.Vals, 0, n), o.rest.Times[:n], &o.origin)
+	o.Context.Pacer.Handled(n)
+	o.rest.Vals, o.rest.Times = records.Sub(o.rest.Vals, n, o.rest.Len()), o.rest.Times[n:]
+	o.origin.passed += n
+	o.status = st
+	if o.rest.Len() > 0 {
+		return connector.More, forward, err
+	}
+	return st, o.finishSplits() || forward, err
+}
+
+func (o *sourceOp) finishSplits() bool {
+	ids := o.reader.FinishedSplits()
+	for _, id := range ids {
+		o.splits.Release(id)
+		o.newSplit.remove(id)
+		o.Context.Metrics.DropGauges(id)
+	}
+	return len(ids) > 0
+}
+
+func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
+	if !o.strategy.HasEventTime() {
+		return watermark.End, false
+	}
+	o.EnterUserCode() // the reader's CaughtUp and the watermark generators
+	o.splits.Tick(o.clock.polled.Milliseconds(), !backPressured && !o.align.wasHeld && !o.hold.heldAll())
+	if o.shared.wallLag > 0 {
+		o.splits.FollowWallClock(o.Context.Now())
+	}
+	o.splits.Advance()
+	o.LeaveUserCode()
+	o.newSplit.warn(false)
+	o.align.report(now, o.splits.Watermark(), o.splits.Idle())
+	if !o.warnedNoSplits && o.splits.Waiting() >= time.Minute {
+		o.warnedNoSplits = true
+		o.Context.Logger.Warn("a reader without splits holds back event time; if it is to get no split, its enumerator must call Assign without splits, or NoMoreSplits")
+	}
+	if n := o.splits.Ahead(); n > o.ahead {
+		o.Context.Metrics.Counter("recordsAhead").Add(n - o.ahead)
+		o.ahead = n
+	}
+	return o.shared.advance(o.splits)
+}
+
+func (o *sourceOp) Pending() bool { return o.rest.Len() > 0 }
+
+func (o *sourceOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	p, err := o.factory.snapshotSplits(o.reader.untypedReader, b.ID, o.host.bad.End)
+	if err != nil {
+		return stage.Part{}, o.Fail(err)
+	}
+	// A bounded source ends again after a restore, and its load includes the results of that end.
+	p.Loaded = o.load.done && !o.factory.Bounded() && !o.factory.mayReload()
+	return p, nil
+}
+
+func (o *sourceOp) CheckpointComplete(id int64) error {
+	if err := o.reader.CheckpointComplete(id); err != nil {
+		return o.Fail(err)
+	}
+	return nil
+}
+
+func (o *sourceOp) Close() error {
+	o.align.leave()
+	o.newSplit.warn(true)
+	if o.reader == nil {
+		return nil
+	}
+	if err := o.reader.Close(); err != nil {
+		return o.Fail(err)
+	}
+	return nil
+}
+
+// readerContext is a connector.ReaderContext over an operator's context.
+type readerContext struct{ connectorContext }
+
+func (r readerContext) Logger() *slog.Logger { return r.c.Logger }
+func (r readerContext) Subtask() int         { return r.c.Subtask }
+func (r readerContext) Parallelism() int     { return r.c.Parallelism }
+func (r readerContext) Wake()                { r.c.Wake() }
+func (r readerContext) SendEvent(event any) {
+	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Event: event})
+}
+
+func (r readerContext) RequestSplit() {
+	r.c.ToEnumerator(stage.ReaderMessage{Subtask: r.c.Subtask, Request: true, Host: r.Host()})
+}
+
+func (r readerContext) Host() string {
+	host, _ := os.Hostname()
+	return host
+}
+
+func (r readerContext) Config() connector.Config { return r.c.Config() }
+
+func (r readerContext) SetGauge(name, split string, value int64) {
+	r.c.Metrics.SetGauge(stage.GaugeID{Name: name, Split: split}, value)
+}

@@ -1,0 +1,115 @@
+package endpoint
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/alignment"
+	"github.com/weirstream/weir/watermark"
+)
+
+// aligner is a source subtask's side of watermark alignment. It does nothing if the source is not
+// aligned.
+type aligner struct {
+	watermark.Alignment
+	member alignment.Member
+	// limit is the alignment limit with which the splits were last compared.
+	limit int64
+	// dueSplits is true if splits may have advanced since that comparison.
+	dueSplits bool
+	// reportedWatermark is the last reported watermark, and reportedAt is the time of that
+	// report. Both are valid if known is true.
+	reportedWatermark, reportedAt int64
+	known                         bool
+	// held is true while the source is not read. wasHeld is true if it was held at any time since
+	// the last watermark.
+	held, wasHeld bool
+}
+
+func (a *aligner) join(c *stage.Context, to watermark.Alignment) {
+	a.Alignment = to
+	if to.Group != "" && c.Alignment != nil {
+		a.member = c.Alignment.Join(to.Group, to.Drift, c.Wake)
+		a.limit, a.dueSplits = a.member.Limit(), true
+	}
+}
+
+// report sends the watermark to the group once per interval, and whenever it has advanced by the
+// drift, because other sources may then have reached their limit.
+func (a *aligner) report(now, watermark int64, idle bool) {
+	a.wasHeld, a.dueSplits = a.held, true
+	if a.member == nil || !idle && watermark == connector.NoTimestamp {
+		return
+	}
+	if a.known && now-a.reportedAt < a.Interval && watermark < addCapped(a.reportedWatermark, a.Drift) {
+		return
+	}
+	a.reportedAt, a.known = now, true
+	a.send(watermark, idle)
+}
+
+func (a *aligner) send(watermark int64, idle bool) {
+	a.reportedWatermark = watermark
+	a.member.Report(watermark, idle)
+}
+
+func (a *aligner) leave() {
+	if a.member != nil {
+		a.member.Leave()
+	}
+}
+
+// isHeld reports whether the source must wait for other sources. It also pauses the splits that are
+// ahead.
+func (o *sourceOp) isHeld() (bool, error) {
+	a := &o.align
+	if a.member == nil || o.load.awaited(o.Context) { // The other sources may be waiting for the load.
+		return false, nil
+	}
+	own := o.splits.Watermark()
+	if limit := a.member.Limit(); limit != a.limit || a.dueSplits {
+		a.limit, a.dueSplits = limit, false
+		if err := o.alignSplits(min(limit, addCapped(own, a.Drift))); err != nil {
+			return false, err
+		}
+	}
+	before := a.held
+	if a.held = own > a.limit; a.held && !before {
+		a.send(own, false) // others may be waiting for it
+	}
+	a.wasHeld = a.wasHeld || a.held
+	return a.held, nil
+}
+
+// addCapped returns t + d, capped at math.MaxInt64. d must not be negative.
+func addCapped(t, d int64) int64 {
+	if t > math.MaxInt64-d {
+		return math.MaxInt64
+	}
+	return t + d
+}
+
+// resumeSplits resumes all splits until the next comparison. Whether a reader can pause a split may
+// depend on its other splits.
+func (o *sourceOp) resumeSplits() error {
+	if o.align.member == nil {
+		return nil
+	}
+	o.align.dueSplits = true
+	return o.alignSplits(watermark.End)
+}
+
+// alignSplits pauses the splits that are ahead of the slowest split of all sources.
+func (o *sourceOp) alignSplits(limit int64) error {
+	err := o.splits.Align(limit, o.reader.PauseSplits)
+	switch {
+	case err == nil || errors.Is(err, errors.ErrUnsupported) && o.align.UnalignedSplits:
+		return nil
+	case errors.Is(err, errors.ErrUnsupported):
+		err = fmt.Errorf("watermark alignment %q: %w: the reader cannot pause single splits; accept that with AlignUnalignedSplits, or read one split per subtask", o.align.Group, err)
+	}
+	return o.Fail(connector.Fatal(err))
+}

@@ -1,0 +1,124 @@
+package endpoint
+
+import (
+	"fmt"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Source is the stage.SourceFactory of a connector.Source.
+type Source struct {
+	splitSource
+	connector interface{ Bounded() bool }
+	records   *erased.Type
+	// strategy is a strategy for the records; see watermark.Strategy.
+	strategy  watermark.Strategy[struct{}]
+	newReader func(c connector.ReaderContext, limit int) (*reader, error)
+}
+
+// reader is a connector.Reader and its connector.Output without the type of the records.
+type reader struct {
+	untypedReader
+	output
+	poll func() (connector.Status, error)
+	// vals and times point to those fields of the output.
+	vals  *erased.Slice
+	times *[]int64
+}
+
+type untypedReader interface {
+	Start() error
+	NoMoreSplits() error
+	HandleEvent(event any) error
+	CheckpointComplete(checkpoint int64) error
+	PauseSplits(pause, resume []string) error
+	Close() error
+}
+
+type output interface {
+	Reset()
+	Limit(n int)
+	SplitID() string
+	Position(i int) string
+	OpenedSplits() []string
+	FinishedSplits() []string
+}
+
+// NewSource returns the factory of a source.
+//
+//go:noinline
+func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], strategy watermark.Strategy[T]) *Source {
+	return &Source{
+		splitSource: &enumeration[S, E]{src}, connector: src, records: erased.Of[T](),
+		strategy: *(*watermark.Strategy[struct{}])(unsafe.Pointer(&strategy)),
+		newReader: func(c connector.ReaderContext, limit int) (*reader, error) {
+			r, err := src.NewReader(c)
+			out := connector.NewOutput[T](limit)
+			return &reader{r, out, func() (connector.Status, error) { return r.Poll(out) }, (*erased.Slice)(unsafe.Pointer(&out.Vals)), &out.Times}, err
+		},
+	}
+}
+
+// Records returns the type of the records.
+func (s *Source) Records() *erased.Type { return s.records }
+
+// Describe sets the fields of the source's node that depend on the connector and the strategy. It returns
+// the error of the strategy.
+func (s *Source) Describe(n *graph.Node) error {
+	n.AssignsTimestamps, n.OutOfOrderness = s.strategy.AssignsTimestamps(), s.strategy.OutOfOrderness()
+	n.Options = map[string]string{"bounded": fmt.Sprint(s.Bounded()), "watermarks": s.strategy.String()}
+	switch {
+	case !s.strategy.HasEventTime():
+		n.EventTime = graph.NoEventTime
+	case s.strategy.Generates():
+		n.EventTime = graph.MakesWatermarks
+	case s.Bounded():
+		n.EventTime = graph.HoldsUntilEnd
+	default:
+		n.EventTime = graph.HoldsForever
+	}
+	return s.strategy.Err()
+}
+
+// NewOperator implements stage.Factory.
+func (s *Source) NewOperator() stage.Operator {
+	return &sourceOp{Base: operator.Base{Main: stage.NewEmitter(s.records)}, factory: s, strategy: s.strategy}
+}
+
+// Bounded implements stage.SourceFactory.
+func (s *Source) Bounded() bool { return s.connector.Bounded() }
+
+// Connector implements stage.ConnectorFactory.
+func (s *Source) Connector() any { return s.connector }
+
+// CanRewind implements connector.Rewinder.
+func (s *Source) CanRewind() bool {
+	r, ok := s.connector.(connector.Rewinder)
+	return !ok || r.CanRewind()
+}
+
+// ReassignSplits implements connector.SplitReassigner.
+func (s *Source) ReassignSplits() bool {
+	r, ok := s.connector.(connector.SplitReassigner)
+	return ok && r.ReassignSplits()
+}
+
+func (s *Source) mayReload() bool {
+	r, ok := s.connector.(connector.Reloader)
+	return ok && r.MayReload()
+}
+
+// CheckRestore implements stage.RestoreChecker.
+func (s *Source) CheckRestore(op *snapshot.Operator) error {
+	if err := s.checkStored(op); err != nil {
+		return fmt.Errorf("operator %q: %w", op.ID, err)
+	}
+	return nil
+}

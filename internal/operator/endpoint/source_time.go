@@ -1,0 +1,79 @@
+package endpoint
+
+import (
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/watermark"
+)
+
+// sharedTime is a source subtask's side of the source's frontier.
+type sharedTime struct {
+	ctx *stage.Context
+	// awaitDiscovery and wallLag are the options of the strategy that depend on discovery.
+	awaitDiscovery bool
+	wallLag        time.Duration
+
+	// seq is the number of the last event from the enumerator.
+	seq      int64
+	reported frontier.Report
+	// emitted is the watermark that the subtask has passed on.
+	emitted int64
+}
+
+func (s *sharedTime) join(c *stage.Context, awaitDiscovery bool, wallLagMillis int64) {
+	*s = sharedTime{
+		ctx: c, awaitDiscovery: awaitDiscovery, wallLag: time.Duration(wallLagMillis) * time.Millisecond,
+		emitted: watermark.None,
+	}
+	c.Frontier.Join(c.Subtask, awaitDiscovery || wallLagMillis > 0)
+}
+
+// advance reports the event time of the subtask's splits, and returns the event
+// time that the subtask passes on.
+func (s *sharedTime) advance(splits *watermark.Splits[struct{}]) (wm int64, idle bool) {
+	f := s.ctx.Frontier
+	id, lowest, active := splits.Slowest()
+	slowest := stage.SlowestSplit{ID: id, Watermark: lowest}
+	wm, idle = splits.Watermark(), splits.Idle()
+	if !s.awaitDiscovery {
+		s.emitted = max(s.emitted, wm)
+	}
+	if r := (frontier.Report{Lowest: lowest, Emitted: s.emitted, Idle: !active, Seq: s.seq}); r != s.reported {
+		s.reported = r
+		f.Report(s.ctx.Subtask, r)
+	}
+	if s.awaitDiscovery {
+		wm, slowest.AwaitsDiscovery, idle = f.Released()
+		if slowest.AwaitsDiscovery {
+			slowest.Watermark, active = wm, true
+		}
+	}
+	if idle && s.wallLag > 0 {
+		// No split is left whose watermark could follow the wall clock.
+		if at := f.QuietAt(s.wallLag); !at.IsZero() {
+			wm, idle = at.Add(-s.wallLag).UnixMilli()-1, false
+		}
+	}
+	s.emitted = max(s.emitted, wm)
+	s.publish(slowest, active)
+	return s.emitted, idle
+}
+
+// publish stores the slowest split in the metrics, for the warning about event
+// time that stands still.
+func (s *sharedTime) publish(slowest stage.SlowestSplit, active bool) {
+	published := &s.ctx.Metrics.Slowest
+	if !active {
+		published.Store(nil)
+	} else if old := published.Load(); old == nil || *old != slowest {
+		published.Store(new(slowest))
+	}
+}
+
+// leave is called when the input of the subtask has ended.
+func (s *sharedTime) leave() {
+	s.ctx.Frontier.Leave(s.ctx.Subtask)
+	s.ctx.Metrics.Slowest.Store(nil)
+}

@@ -1,0 +1,91 @@
+package function
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// Call is the part of a stream.Ctx that has no type parameter.
+type Call struct {
+	// Time is that of the current record or timer, in milliseconds. Domain is that of the last timer.
+	Time   int64
+	Domain entry.Domain
+	// Out is Op.Main.
+	Out *stage.Emitter
+	Op  *operator.Unkeyed
+
+	// keyed is nil on a stream without keys. key is Instance.Key.
+	keyed *operator.Keyed
+	key   unsafe.Pointer
+	// mayVisit is true where EachKey is allowed.
+	mayVisit bool
+	// skipped counts the records for side outputs without a consumer, nil before the first.
+	skipped *health.Drops
+}
+
+func (c *Call) setKey(key unsafe.Pointer) { c.keyed.Keys().Set(c.key, key) }
+
+func (c *Call) clearKey() {
+	if c.keyed != nil {
+		c.keyed.Keys().Clear(c.key, 1)
+	}
+}
+
+var errEachKey = errors.New("EachKey can be called only in ProcessBroadcast of a function on a keyed stream, and calls cannot be nested")
+
+// EachKey implements that method of stream.Ctx.
+func (c *Call) EachKey(fn func() error) error {
+	if !c.mayVisit {
+		return errEachKey
+	}
+	c.mayVisit = false
+	defer func() { c.mayVisit = true }()
+	c.keyed.EndVisit()
+	err := c.keyed.EachKey(func(key unsafe.Pointer) error {
+		c.setKey(key)
+		return fn()
+	})
+	c.clearKey()
+	return err
+}
+
+// EmitTo implements stream.EmitTo. nilPointer is (*T)(nil) for the type T of the record.
+func (c *Call) EmitTo(tag string, record unsafe.Pointer, nilPointer any) {
+	out := c.Op.Sides[tag]
+	if out == nil {
+		failures := c.Op.Context.FailureOutput(tag)
+		if failures == nil {
+			c.skip(tag)
+			return
+		}
+		out = failures.Emitter
+	}
+	if !out.Records().Is(nilPointer) {
+		err := fmt.Errorf("operator %q emits %v to tag %q, whose consumer expects another type", c.Op.Context.Operator, reflect.TypeOf(nilPointer).Elem(), tag)
+		c.Op.Context.Abort(err)
+		panic(err)
+	}
+	out.Emit(record, c.Time)
+}
+
+// skip reports a record for a side output that nothing consumes.
+func (c *Call) skip(tag string) {
+	if c.skipped == nil {
+		c.skipped = health.DropsOf(c.Op.Context.Context, health.Skipped)
+	}
+	if c.skipped.NeedsExample() {
+		var key any
+		if c.keyed != nil {
+			key = c.keyed.Keys().Value(c.key)
+		}
+		c.skipped.SetExample(operator.DescribeRecord(key, c.Time), fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", tag))
+	}
+	c.skipped.Add(1)
+}

@@ -1,0 +1,208 @@
+package function
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+)
+
+// Map returns the operator of stream.Map.
+//
+//go:noinline
+func Map[A, B any](f func(A) B) operator.Stateless {
+	return operator.Stateless{Out: erased.Of[B](), NewLoop: func(o *operator.Base) func(*stage.Rows) error {
+		var results []B
+		return func(b *stage.Rows) error {
+			in := stage.Vals[A](b)
+			if o.Context.Diverts() {
+				return o.EachRecord(b, func(i int) error {
+					result := f(in[i])
+					o.Main.Emit(erased.Borrow(unsafe.Pointer(&result)), b.Times[i])
+					return nil
+				})
+			}
+			o.CountIn(len(in))
+			if cap(results) < len(in) {
+				results = make([]B, len(in))
+			}
+			out, f, current := results[:len(in)], f, &o.Context.Current
+			o.EnterUserCode()
+			for i := range in {
+				current.Index = i
+				out[i] = f(in[i])
+			}
+			o.LeaveUserCode()
+			return o.Main.Pass(erased.SliceOf(out), b.Times, b.Origin)
+		}
+	}}
+}
+
+// TryMap returns the operator of stream.TryMap.
+//
+//go:noinline
+func TryMap[A, B any](f func(A) (B, error)) operator.Stateless {
+	return operator.Stateless{Out: erased.Of[B](), NewLoop: func(o *operator.Base) func(*stage.Rows) error {
+		out := stage.OutOf[B](o.Main)
+		return func(b *stage.Rows) error {
+			in := stage.Vals[A](b)
+			return o.EachRecord(b, func(i int) error {
+				v, err := f(in[i])
+				if err == nil {
+					out.Emit(v, b.Times[i])
+				}
+				return err
+			})
+		}
+	}}
+}
+
+// TryFlatMap returns the operator of stream.TryFlatMap.
+//
+//go:noinline
+func TryFlatMap[A, B any](f func(A, func(B)) error) operator.Stateless {
+	return operator.Stateless{Out: erased.Of[B](), NewLoop: func(o *operator.Base) func(*stage.Rows) error {
+		at := &new(currentTime).millis
+		emit := stage.EmitAt[B](o.Main, at)
+		return func(b *stage.Rows) error {
+			in := stage.Vals[A](b)
+			return o.EachRecord(b, func(i int) error {
+				*at = b.Times[i]
+				return f(in[i], emit)
+			})
+		}
+	}}
+}
+
+// currentTime is the event time of a subtask's current record.
+type currentTime struct {
+	_      stage.Padding
+	millis int64
+	_      stage.Padding
+}
+
+// FlatMap returns the operator of stream.FlatMap.
+//
+//go:noinline
+func FlatMap[A, B any](f func(A, func(B))) operator.Stateless {
+	return operator.Stateless{Out: erased.Of[B](), NewLoop: func(o *operator.Base) func(*stage.Rows) error {
+		at := &new(currentTime).millis
+		emit := stage.EmitAt[B](o.Main, at)
+		return func(b *stage.Rows) error {
+			in := stage.Vals[A](b)
+			if o.Context.Diverts() {
+				return o.EachRecord(b, func(i int) error {
+					*at = b.Times[i]
+					f(in[i], emit)
+					return nil
+				})
+			}
+			o.CountIn(len(in))
+			o.EnterUserCode()
+			o.Main.BeginInput(b.Origin)
+			// Go passes a large argument through a temporary copy, and the processor stalls if it reads that
+			// copy at once. Each record is therefore copied one call ahead.
+			var even, odd A
+			for i := 0; i <= len(in); i += 2 {
+				if i < len(in) {
+					even = in[i]
+				}
+				if i > 0 {
+					beginRecord(o, b, i-1, at)
+					f(odd, emit)
+				}
+				if i+1 < len(in) {
+					odd = in[i+1]
+				}
+				if i < len(in) {
+					beginRecord(o, b, i, at)
+					f(even, emit)
+				}
+			}
+			o.LeaveUserCode()
+			return o.Main.EndInput()
+		}
+	}}
+}
+
+func beginRecord(o *operator.Base, b *stage.Rows, i int, at *int64) {
+	o.Context.Current.Index, *at = i, b.Times[i]
+	o.Main.NextInput()
+}
+
+// Filter returns the operator of stream.Filter.
+//
+//go:noinline
+func Filter[T any](keep func(T) bool) operator.Stateless {
+	return filter{
+		keeps: func(v unsafe.Pointer) bool { return keep(*(*T)(v)) },
+		choose: func(b *stage.Rows, indexes []int32, current *int) (n int) {
+			in, keep := stage.Vals[T](b), keep
+			for i := range in { // The loop has no branch that depends on a record.
+				*current, indexes[n] = i, int32(i)
+				if keep(in[i]) {
+					n++
+				}
+			}
+			return n
+		},
+		gather: func(b *stage.Rows, indexes []int32, vals erased.Slice, times []int64) {
+			in, out := stage.Vals[T](b), erased.Values[T](vals)[:len(indexes)]
+			inTimes, times := b.Times[:len(in)], times[:len(indexes)]
+			for to, from := range indexes {
+				out[to], times[to] = in[from], inTimes[from]
+			}
+		},
+	}.operator(erased.Of[T]())
+}
+
+// filter holds the typed parts of a Filter.
+type filter struct {
+	keeps func(record unsafe.Pointer) bool
+	// choose stores the indexes of the records to keep, and returns their number.
+	choose func(b *stage.Rows, indexes []int32, current *int) int
+	// gather copies the records with these indexes.
+	gather func(b *stage.Rows, indexes []int32, vals erased.Slice, times []int64)
+}
+
+func (f filter) operator(records *erased.Type) operator.Stateless {
+	return operator.Stateless{Out: records, NewLoop: func(o *operator.Base) func(*stage.Rows) error {
+		return (&filterLoop{filter: f, op: o}).receive
+	}}
+}
+
+// filterLoop is a Filter in one subtask.
+type filterLoop struct {
+	filter
+	op    *operator.Base
+	vals  erased.Slice
+	times []int64
+	kept  stage.Selection
+}
+
+func (l *filterLoop) receive(b *stage.Rows) error {
+	o := l.op
+	if o.Context.Diverts() {
+		return o.EachRecord(b, func(i int) error {
+			if l.keeps(b.Val(i)) {
+				o.Main.Emit(b.Val(i), b.Times[i])
+			}
+			return nil
+		})
+	}
+	o.CountIn(b.Len())
+	if n := b.Len(); l.vals.Cap < n {
+		l.vals, l.times, l.kept.Indexes = b.Layout.Records.Make(n), make([]int64, n), make([]int32, n)
+	}
+	o.EnterUserCode()
+	n := l.choose(b, l.kept.Indexes, &o.Context.Current.Index)
+	o.LeaveUserCode()
+	l.vals.Len = n
+	l.gather(b, l.kept.Indexes[:n], l.vals, l.times)
+	var origin stage.Origin
+	if l.kept.From = b.Origin; b.Origin != nil {
+		origin = &l.kept
+	}
+	return o.Main.Pass(l.vals, l.times[:n], origin)
+}

@@ -1,0 +1,3 @@
+// Package join holds the operators of the interval joins, the temporal joins and the latest joins of package
+// stream. They store their records in package timeline.
+package join

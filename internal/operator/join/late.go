@@ -1,0 +1,28 @@
+package join
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+)
+
+// lateInput handles the records of one input of a join in event time that are late or have no event time.
+type lateInput struct {
+	operator.Late
+	input int
+}
+
+func newLateInput(o *operator.Keyed, input int, tags [2]string) lateInput {
+	return lateInput{o.NewLate(tags[input], "it arrived on the "+declare.InputNames[input]+" stream after the watermark %s; "+
+		"raise the bound of the watermark strategy, or keep such records with stream."+declare.LateOptions[input]+" and stream.SideOutput"), input}
+}
+
+func (l *lateInput) reject(v unsafe.Pointer, ts, watermark int64) error {
+	if ts == connector.NoTimestamp {
+		return declare.NoTimestamp(l.input)
+	}
+	l.Add(v, ts, watermark)
+	return nil
+}

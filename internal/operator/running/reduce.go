@@ -1,0 +1,63 @@
+package running
+
+import (
+	"bytes"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/reduction"
+	"github.com/weirstream/weir/state"
+)
+
+// Reduce implements stream.Reduce.
+//
+//go:noinline
+func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
+	c.Require(f != nil, "the reduce function")
+	c.ResultsHaveKeys = true
+	records := c.In[0].Records
+	immutable := alias.Immutable(records.Reflect) // If it is true, f cannot change anything that a T refers to.
+	return add(c, records, operator.MigrateRecords, c.RecordOptions(records.Reflect), func(e *env) fold {
+		value, out := state.ValueIn[T](e.registry, "value", e.options...), stage.OutOf[T](e.out)
+		var latest T // the value after the last add
+		reduce := func(old T, v *T) {
+			returned := false
+			defer reduction.CheckStored(&returned, func() {
+				a, _ := value.Get() // f may have changed old. add has read the value without an error.
+				b, _ := value.Get()
+				f(a, b)
+			})
+			latest, returned = f(old, *v), true
+		}
+		return fold{
+			add: func(v unsafe.Pointer) (bool, error) {
+				old, ok, err := value.Lookup()
+				if err != nil {
+					return false, err
+				}
+				if !ok {
+					latest = *(*T)(v)
+				} else if reduce(old, (*T)(v)); immutable && sameMemory(unsafe.Pointer(&old), unsafe.Pointer(&latest), records.Size) {
+					return true, nil // f has returned the stored value, which need not be encoded again.
+				}
+				return true, value.Set(latest)
+			},
+			emit: func(_ unsafe.Pointer, at int64, ok bool) (err error) {
+				if !ok {
+					latest, ok, err = value.Lookup()
+				}
+				if ok {
+					out.Emit(latest, at)
+				}
+				return err
+			},
+		}
+	})
+}
+
+func sameMemory(a, b unsafe.Pointer, size uintptr) bool {
+	return bytes.Equal(unsafe.Slice((*byte)(a), size), unsafe.Slice((*byte)(b), size))
+}

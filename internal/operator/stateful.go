@@ -1,0 +1,54 @@
+package operator
+
+import (
+	"math"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/state"
+)
+
+// Stateful is an operator that embeds Unkeyed or Keyed.
+type Stateful interface {
+	stage.Operator
+	// DeclareStates declares the operator's states in r. It is called once when the job is built, on an
+	// operator that has no Context and is never opened, and once in each subtask, by the Open of the kit.
+	DeclareStates(r *state.Registry) (States, error)
+	unkeyed() *Unkeyed
+}
+
+// Unkeyed is a Base with operator state and a watermark.
+type Unkeyed struct {
+	Base
+	// Registry is the argument of DeclareStates.
+	Registry *state.Registry
+	// Watermark is the operator's event time in milliseconds, math.MinInt64 before the first
+	// watermark. During an event timer of an operator without windows, it is the watermark
+	// that made the timer due. Operators only read it.
+	Watermark int64
+
+	self    Stateful
+	factory *Factory
+}
+
+func (u *Unkeyed) unkeyed() *Unkeyed { return u }
+
+// Open calls DeclareStates.
+func (u *Unkeyed) Open(c *stage.Context) error {
+	_, err := u.declare(c, new(entry.Cursor))
+	return err
+}
+
+func (u *Unkeyed) declare(c *stage.Context, cur *entry.Cursor) (States, error) {
+	u.Watermark, u.Registry = math.MinInt64, u.factory.declared.Bind(cur)
+	if err := u.Base.Open(c); err != nil {
+		return States{}, err
+	}
+	return u.self.DeclareStates(u.Registry)
+}
+
+// Advance implements stage.Operator.
+func (u *Unkeyed) Advance(wm int64, _ int) (bool, error) {
+	u.Watermark = wm
+	return false, nil
+}
