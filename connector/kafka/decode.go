@@ -42,8 +42,8 @@ const (
 
 // ValueWithSchemaID returns the value as the codecs of package registry decode it. If the record has
 // the header __value_schema_id and its value is not nil, the result is a copy of the value that
-// begins with the header's schema id. Otherwise the result is Value. Call it in a [Decoder];
-// [Source] and [WithUndecodable] read the header themselves.
+// begins with the header's schema id. Otherwise, or if the value already begins with that id, the
+// result is Value. Call it in a [Decoder]; [Source] and [WithUndecodable] read the header themselves.
 func (r *Record) ValueWithSchemaID() []byte {
 	return withSchemaID(new([]byte), r.Headers, valueSchemaHeader, r.Value)
 }
@@ -53,7 +53,8 @@ func (r *Record) KeyWithSchemaID() []byte {
 	return withSchemaID(new([]byte), r.Headers, keySchemaHeader, r.Key)
 }
 
-// withSchemaID returns data, or joins the last header of a name and data in the buffer.
+// withSchemaID returns data, or joins the last header of a name and data in the buffer. Data that begins
+// with the header's schema id is complete: a program has copied the header from another record.
 func withSchemaID[H Header | kgo.RecordHeader](buffer *[]byte, headers []H, name string, data []byte) []byte {
 	const numberSize, guidSize = 5, 17 // Each includes the magic byte.
 	for _, header := range slices.Backward(headers) {
@@ -61,8 +62,14 @@ func withSchemaID[H Header | kgo.RecordHeader](buffer *[]byte, headers []H, name
 		if h.Key != name || len(h.Value) == 0 || data == nil {
 			continue
 		}
-		if len(h.Value) < numberSize || h.Value[0] != 0 && len(h.Value) < guidSize {
+		size := guidSize
+		if h.Value[0] == 0 {
+			size = numberSize
+		}
+		if len(h.Value) < size {
 			data = nil // The data must not complete a truncated id, which the codec has to refuse.
+		} else if bytes.HasPrefix(data, h.Value[:size]) {
+			return data
 		}
 		*buffer = append(append((*buffer)[:0], h.Value...), data...)
 		return *buffer
