@@ -1,73 +1,66 @@
 package splitreader
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
-// core implements connector.Reader on top of fetchers. E is the type of the fetched elements, T the
-// type of the emitted records, and St the state kept for each split.
-type core[E, T any, S connector.Split, St any] struct {
+// core is a reader without type parameters, so that a job does not compile it again for each type
+// of record. It emits the batches of its fetchers and tracks the state of each split.
+type core struct {
 	ctx      connector.ReaderContext
 	options  options
-	fetchers fetchers[E, S]
-	hooks    emitter[E, T, S, St]
+	fetchers fetchers
+	hooks    hooks
 
 	order  []string // split ids, in the order in which they were added
-	splits map[string]*activeSplit[E, S, St]
+	splits map[string]*activeSplit
 	noMore bool
 
-	current fetchedBatch[E, S]   // the batch being emitted; its Batch is nil if there is no such batch
-	parked  []fetchedBatch[E, S] // batches of paused splits
+	current fetchedBatch   // the batch being emitted; its field anyBatch is nil if there is no such batch
+	parked  []fetchedBatch // batches of paused splits
 }
 
-// emitter is the part in which Reader and StatefulReader differ.
-type emitter[E, T any, S connector.Split, St any] interface {
-	initial(s S) St
-	split(id string, st *St) S
+// hooks are the part in which Reader and StatefulReader differ. A state is a pointer.
+type hooks struct {
+	initial func(s connector.Split) (state any)
+	split   func(id string, state any) connector.Split
 	// emit emits as much of b as fits into out, starting at b.emitted, and advances the state. It
 	// reports whether the batch is exhausted.
-	emit(b *Batch[E], st *St, out *connector.Output[T]) (done bool, err error)
+	emit func(b *anyBatch, state any, out *anyOutput) (done bool, err error)
 }
 
-type activeSplit[E any, S connector.Split, St any] struct {
-	state  St
+type activeSplit struct {
+	state  any
 	paused bool
-	from   *fetcher[E, S]
+	from   *fetcher
 }
 
-func newCore[E, T any, S connector.Split, St any](ctx connector.ReaderContext, open func() (SplitReader[E, S], error), m Model[S], hooks emitter[E, T, S, St], opts []Option) *core[E, T, S, St] {
+func newCore(ctx connector.ReaderContext, elements *erased.Type, open func() (*client, error), m Model[connector.Split], opts []Option) *core {
 	o := options{capacity: 2, closeTimeout: 30 * time.Second}
 	for _, opt := range opts {
 		opt(&o)
 	}
-	return &core[E, T, S, St]{
-		ctx: ctx, options: o, hooks: hooks,
-		fetchers: fetchers[E, S]{
-			model: m, open: open, queue: make(chan fetchedBatch[E, S], o.capacity), wake: ctx.Wake, log: ctx.Logger, running: map[string]*fetcher[E, S]{},
+	return &core{
+		ctx: ctx, options: o,
+		fetchers: fetchers{
+			elements: elements, model: m, open: open, queue: make(chan fetchedBatch, o.capacity), wake: ctx.Wake, log: ctx.Logger, running: map[string]*fetcher{},
 		},
-		splits: map[string]*activeSplit[E, S, St]{},
+		splits: map[string]*activeSplit{},
 	}
 }
 
-// Start prepares the reader to receive splits.
-func (r *core[E, T, S, St]) Start() error {
-	r.fetchers.start(r.ctx.Context())
-	return nil
-}
-
-// AddSplits adds splits to be read.
-func (r *core[E, T, S, St]) AddSplits(splits []S) error {
+func (r *core) addSplits(splits []connector.Split) error {
 	for _, s := range splits {
 		id := s.SplitID()
 		if r.splits[id] != nil {
 			return fmt.Errorf("split %s was assigned to a reader that already has it; an enumerator must remember which splits it has assigned, also in its snapshot", id)
 		}
-		r.splits[id] = &activeSplit[E, S, St]{state: r.hooks.initial(s)}
+		r.splits[id] = &activeSplit{state: r.hooks.initial(s)}
 		r.order = append(r.order, id)
 	}
 	for i, f := range r.fetchers.add(splits) {
@@ -76,15 +69,7 @@ func (r *core[E, T, S, St]) AddSplits(splits []S) error {
 	return nil
 }
 
-// NoMoreSplits records that the input ends with the current splits.
-func (r *core[E, T, S, St]) NoMoreSplits() error {
-	r.noMore = true
-	return nil
-}
-
-// Poll emits the next batch, or as much of it as fits into out. It returns the error of any fetcher
-// that has failed.
-func (r *core[E, T, S, St]) Poll(out *connector.Output[T]) (connector.Status, error) {
+func (r *core) poll(out *anyOutput) (connector.Status, error) {
 	if err := r.fetchers.err(); err != nil {
 		return connector.Nothing, err
 	}
@@ -106,20 +91,20 @@ func (r *core[E, T, S, St]) Poll(out *connector.Output[T]) (connector.Status, er
 }
 
 // emit emits from the current batch, and recycles the batch when it is exhausted.
-func (r *core[E, T, S, St]) emit(out *connector.Output[T]) error {
+func (r *core) emit(out *anyOutput) error {
 	b := r.current
-	if done, err := r.hooks.emit(b.Batch, &r.splits[b.Split].state, out); err != nil || !done {
+	if done, err := r.hooks.emit(b.anyBatch, r.splits[b.Split].state, out); err != nil || !done {
 		return err
 	}
 	if b.Finished {
 		r.finish(b.Split, out)
 	}
-	r.current = fetchedBatch[E, S]{}
-	b.from.recycle(b.Batch)
+	r.current = fetchedBatch{}
+	b.from.recycle(b.anyBatch)
 	return nil
 }
 
-func (r *core[E, T, S, St]) finish(id string, out *connector.Output[T]) {
+func (r *core) finish(id string, out *anyOutput) {
 	out.FinishSplit(id)
 	r.fetchers.finished(r.splits[id].from)
 	delete(r.splits, id)
@@ -130,8 +115,8 @@ func (r *core[E, T, S, St]) finish(id string, out *connector.Output[T]) {
 }
 
 // next selects a current batch if necessary, and reports whether a batch is available.
-func (r *core[E, T, S, St]) next() bool {
-	if r.current.Batch != nil {
+func (r *core) next() bool {
+	if r.current.anyBatch != nil {
 		return true
 	}
 	for i, b := range r.parked {
@@ -160,44 +145,30 @@ func (r *core[E, T, S, St]) next() bool {
 
 // park adds n to a fetcher's count of parked batches. A fetcher that cannot pause splits is stopped
 // while the count is at or above the capacity.
-func (r *core[E, T, S, St]) park(f *fetcher[E, S], n int) {
+func (r *core) park(f *fetcher, n int) {
 	held := f.parked >= r.options.capacity
 	f.parked += n
 	if hold := f.parked >= r.options.capacity; hold != held {
-		f.change(func(c *changes[S]) { c.hold = &hold })
+		f.change(func(c *changes) { c.hold = &hold })
 	}
 }
 
-func (r *core[E, T, S, St]) paused(id string) bool {
+func (r *core) paused(id string) bool {
 	s := r.splits[id]
 	return s != nil && s.paused
 }
 
-// Snapshot returns the splits that have not finished, with their positions,
-// in the order they were added.
-func (r *core[E, T, S, St]) Snapshot(int64) ([]S, error) {
-	splits := make([]S, 0, len(r.order))
+func (r *core) snapshot() []connector.Split {
+	splits := make([]connector.Split, 0, len(r.order))
 	for _, id := range r.order {
-		splits = append(splits, r.hooks.split(id, &r.splits[id].state))
+		splits = append(splits, r.hooks.split(id, r.splits[id].state))
 	}
-	return splits, nil
+	return splits
 }
 
-// PauseSplits pauses and resumes splits. It ignores the ids of finished splits. If a running split
-// would have to wait for a paused split, it resumes all splits and returns [errors.ErrUnsupported];
-// see [Pauser].
-func (r *core[E, T, S, St]) PauseSplits(pauseIDs, resumeIDs []string) error {
-	r.pause(pauseIDs, resumeIDs)
-	if r.wouldStall() {
-		r.pause(nil, r.order)
-		return errors.ErrUnsupported
-	}
-	return nil
-}
-
-func (r *core[E, T, S, St]) pause(pauseIDs, resumeIDs []string) {
-	told := map[*fetcher[E, S]]*pause{}
-	of := func(f *fetcher[E, S]) *pause {
+func (r *core) pause(pauseIDs, resumeIDs []string) {
+	told := map[*fetcher]*pause{}
+	of := func(f *fetcher) *pause {
 		if told[f] == nil {
 			told[f] = &pause{}
 		}
@@ -217,13 +188,13 @@ func (r *core[E, T, S, St]) pause(pauseIDs, resumeIDs []string) {
 			p.resume = append(p.resume, id)
 		}
 	}
-	if b := r.current; b.Batch != nil && r.paused(b.Split) {
+	if b := r.current; b.anyBatch != nil && r.paused(b.Split) {
 		r.parked = slices.Insert(r.parked, 0, b)
 		r.park(b.from, +1)
-		r.current = fetchedBatch[E, S]{}
+		r.current = fetchedBatch{}
 	}
 	for f, p := range told {
-		f.change(func(c *changes[S]) { c.pauses = append(c.pauses, *p) })
+		f.change(func(c *changes) { c.pauses = append(c.pauses, *p) })
 	}
 	if len(resumeIDs) > 0 {
 		r.ctx.Wake()
@@ -232,8 +203,8 @@ func (r *core[E, T, S, St]) pause(pauseIDs, resumeIDs []string) {
 
 // wouldStall reports whether a fetcher that cannot pause individual splits has both paused and
 // running splits.
-func (r *core[E, T, S, St]) wouldStall() bool {
-	first := map[*fetcher[E, S]]bool{}
+func (r *core) wouldStall() bool {
+	first := map[*fetcher]bool{}
 	for _, s := range r.splits {
 		if !s.from.cannotPause.Load() {
 			continue
@@ -246,29 +217,15 @@ func (r *core[E, T, S, St]) wouldStall() bool {
 	return false
 }
 
-// CaughtUp implements connector.CatchUpReporter. ok is false unless the SplitReader
-// is a CatchUpReporter or is still being opened.
-func (r *core[E, T, S, St]) CaughtUp(split string) (at time.Time, ok bool) {
-	s := r.splits[split]
-	if s == nil {
+func (r *core) caughtUp(split string) (at time.Time, ok bool) {
+	switch s := r.splits[split]; {
+	case s == nil:
 		return time.Time{}, false
-	}
-	if !s.from.opened.Load() {
+	case !s.from.opened.Load():
 		return time.Time{}, true
-	}
-	reporter, ok := s.from.reader.(CatchUpReporter[S])
-	if !ok {
+	case s.from.reader.caughtUp == nil:
 		return time.Time{}, false
+	default:
+		return s.from.reader.caughtUp(r.hooks.split(split, s.state)), true
 	}
-	return reporter.CaughtUp(r.hooks.split(split, &s.state)), true
 }
-
-// HandleEvent ignores events.
-func (r *core[E, T, S, St]) HandleEvent(any) error { return nil }
-
-// CheckpointComplete does nothing.
-func (r *core[E, T, S, St]) CheckpointComplete(int64) error { return nil }
-
-// Close stops the fetchers, which close their SplitReaders, and waits for them up to the
-// [CloseTimeout]. A reader created by [New] closes its SplitReader even if it was never started.
-func (r *core[E, T, S, St]) Close() error { return r.fetchers.close(r.options.closeTimeout) }

@@ -5,26 +5,39 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
+
+// client is a SplitReader without the types of its elements and splits.
+type client struct {
+	io.Closer    // The SplitReader itself.
+	fetch        func(ctx context.Context, into *anyBatch) error
+	handleSplits func(added []connector.Split) error
+	// caughtUp is nil unless the SplitReader is a CatchUpReporter.
+	caughtUp func(connector.Split) time.Time
+}
 
 // fetcher runs one SplitReader on its own goroutine. The reader controls it through change and
 // recycle, and receives its batches from a queue that all fetchers share.
-type fetcher[E any, S connector.Split] struct {
-	open  func() (SplitReader[E, S], error)
-	queue chan<- fetchedBatch[E, S]
-	wake  func()
-	fail  func(error)
-	free  chan *Batch[E]
+type fetcher struct {
+	elements *erased.Type
+	open     func() (*client, error)
+	queue    chan<- fetchedBatch
+	wake     func()
+	fail     func(error)
+	free     chan *anyBatch
 
 	mu        sync.Mutex
-	pending   changes[S]
+	pending   changes
 	interrupt context.CancelFunc // cancels the fetch in progress
 
 	changed chan struct{}
@@ -34,7 +47,7 @@ type fetcher[E any, S connector.Split] struct {
 	opened atomic.Bool
 
 	// Owned by Run.
-	reader SplitReader[E, S]
+	reader *client
 	paused map[string]bool // has an entry for each unfinished split
 	active int             // number of splits that are not paused
 	held   bool
@@ -47,37 +60,38 @@ type fetcher[E any, S connector.Split] struct {
 }
 
 // fetchedBatch is a batch together with the fetcher that produced it.
-type fetchedBatch[E any, S connector.Split] struct {
-	*Batch[E]
-	from *fetcher[E, S]
+type fetchedBatch struct {
+	*anyBatch
+	from *fetcher
 }
 
 // changes holds the updates that the fetcher applies between two fetches.
-type changes[S connector.Split] struct {
-	added  []S
+type changes struct {
+	added  []connector.Split
 	pauses []pause // in order
 	hold   *bool
 }
 
 type pause struct{ pause, resume []string }
 
-func (c *changes[S]) empty() bool { return len(c.added) == 0 && len(c.pauses) == 0 && c.hold == nil }
+func (c *changes) empty() bool { return len(c.added) == 0 && len(c.pauses) == 0 && c.hold == nil }
 
-func newFetcher[E any, S connector.Split](open func() (SplitReader[E, S], error), queue chan<- fetchedBatch[E, S], wake func(), fail func(error)) *fetcher[E, S] {
-	return &fetcher[E, S]{
-		open:    open,
-		queue:   queue,
-		wake:    wake,
-		fail:    fail,
-		free:    make(chan *Batch[E], cap(queue)+2),
-		changed: make(chan struct{}, 1),
-		paused:  map[string]bool{},
+func newFetcher(elements *erased.Type, open func() (*client, error), queue chan<- fetchedBatch, wake func(), fail func(error)) *fetcher {
+	return &fetcher{
+		elements: elements,
+		open:     open,
+		queue:    queue,
+		wake:     wake,
+		fail:     fail,
+		free:     make(chan *anyBatch, cap(queue)+2),
+		changed:  make(chan struct{}, 1),
+		paused:   map[string]bool{},
 	}
 }
 
 // change updates the pending changes and interrupts the fetch in progress. It may be called from
 // any goroutine.
-func (f *fetcher[E, S]) change(apply func(*changes[S])) {
+func (f *fetcher) change(apply func(*changes)) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	apply(&f.pending)
@@ -92,12 +106,14 @@ func (f *fetcher[E, S]) change(apply func(*changes[S])) {
 
 // Run opens the SplitReader, fetches until ctx ends or a fetch fails, and then closes the
 // SplitReader. It returns only the error of Close; other errors go to f.fail.
-func (f *fetcher[E, S]) Run(ctx context.Context) error {
+func (f *fetcher) Run(ctx context.Context) error {
 	err := guard(func() (err error) {
-		f.reader, err = f.open()
-		_, pauses := f.reader.(Pauser)
-		f.cannotPause.Store(err == nil && !pauses)
-		return err
+		if f.reader, err = f.open(); err != nil {
+			return err
+		}
+		_, pauses := f.reader.Closer.(Pauser)
+		f.cannotPause.Store(!pauses)
+		return nil
 	})
 	if err != nil {
 		f.fail(err)
@@ -110,7 +126,7 @@ func (f *fetcher[E, S]) Run(ctx context.Context) error {
 	return guard(f.reader.Close)
 }
 
-func (f *fetcher[E, S]) fetchAll(ctx context.Context) error {
+func (f *fetcher) fetchAll(ctx context.Context) error {
 	for ctx.Err() == nil {
 		if err := f.apply(); err != nil {
 			return err
@@ -122,7 +138,7 @@ func (f *fetcher[E, S]) fetchAll(ctx context.Context) error {
 			}
 			continue
 		}
-		b := f.batch()
+		b := f.emptyBatch()
 		if err := f.fetch(ctx, b); err != nil {
 			return err
 		}
@@ -136,15 +152,15 @@ func (f *fetcher[E, S]) fetchAll(ctx context.Context) error {
 }
 
 // isIdle reports whether there is currently nothing to fetch.
-func (f *fetcher[E, S]) isIdle() bool {
+func (f *fetcher) isIdle() bool {
 	return f.active == 0 || f.held && f.cannotPause.Load()
 }
 
 // apply passes the pending changes to the SplitReader.
-func (f *fetcher[E, S]) apply() error {
+func (f *fetcher) apply() error {
 	f.mu.Lock()
 	c := f.pending
-	f.pending = changes[S]{}
+	f.pending = changes{}
 	f.mu.Unlock()
 	for _, s := range c.added {
 		f.paused[s.SplitID()] = false
@@ -159,11 +175,11 @@ func (f *fetcher[E, S]) apply() error {
 	}
 	return guard(func() error {
 		if len(c.added) > 0 {
-			if err := f.reader.HandleSplits(c.added); err != nil {
+			if err := f.reader.handleSplits(c.added); err != nil {
 				return err
 			}
 		}
-		if p, ok := f.reader.(Pauser); ok {
+		if p, ok := f.reader.Closer.(Pauser); ok {
 			for _, c := range c.pauses {
 				p.PauseSplits(c.pause, c.resume)
 			}
@@ -172,7 +188,7 @@ func (f *fetcher[E, S]) apply() error {
 	})
 }
 
-func (f *fetcher[E, S]) setPaused(ids []string, paused bool) {
+func (f *fetcher) setPaused(ids []string, paused bool) {
 	for _, id := range ids {
 		was, ok := f.paused[id]
 		if !ok || was == paused {
@@ -188,7 +204,7 @@ func (f *fetcher[E, S]) setPaused(ids []string, paused bool) {
 }
 
 // fetch calls Fetch once. An interrupted fetch is not an error.
-func (f *fetcher[E, S]) fetch(ctx context.Context, b *Batch[E]) error {
+func (f *fetcher) fetch(ctx context.Context, b *anyBatch) error {
 	fetching, cancel := context.WithCancel(ctx)
 	defer cancel()
 	f.mu.Lock()
@@ -198,7 +214,7 @@ func (f *fetcher[E, S]) fetch(ctx context.Context, b *Batch[E]) error {
 	}
 	f.mu.Unlock()
 
-	err := guard(func() error { return f.reader.Fetch(fetching, b) })
+	err := guard(func() error { return f.reader.fetch(fetching, b) })
 
 	f.mu.Lock()
 	f.interrupt = nil
@@ -206,11 +222,11 @@ func (f *fetcher[E, S]) fetch(ctx context.Context, b *Batch[E]) error {
 	if err != nil && fetching.Err() != nil && errors.Is(err, context.Canceled) {
 		err = nil
 	}
-	return cmp.Or(err, b.check(), f.check(b))
+	return cmp.Or(err, checkBatch(b), f.check(b))
 }
 
 // check returns an error if b belongs to a split that the SplitReader never had or has finished.
-func (f *fetcher[E, S]) check(b *Batch[E]) error {
+func (f *fetcher) check(b *anyBatch) error {
 	if _, ok := f.paused[b.Split]; ok || b.Split == "" {
 		return nil
 	}
@@ -218,30 +234,30 @@ func (f *fetcher[E, S]) check(b *Batch[E]) error {
 		len(b.Vals), b.Split, slices.Sorted(maps.Keys(f.paused)))
 }
 
-func (f *fetcher[E, S]) batch() *Batch[E] {
+func (f *fetcher) emptyBatch() *anyBatch {
 	select {
 	case b := <-f.free:
 		return b
 	default:
-		return &Batch[E]{}
+		return &anyBatch{}
 	}
 }
 
-func (f *fetcher[E, S]) handOver(ctx context.Context, b *Batch[E]) {
+func (f *fetcher) handOver(ctx context.Context, b *anyBatch) {
 	if b.Split == "" {
 		f.recycle(b)
 		return
 	}
 	select {
-	case f.queue <- fetchedBatch[E, S]{b, f}:
+	case f.queue <- fetchedBatch{b, f}:
 		f.wake()
 	case <-ctx.Done():
 	}
 }
 
 // recycle makes a batch available for reuse. It may be called from any goroutine.
-func (f *fetcher[E, S]) recycle(b *Batch[E]) {
-	b.reset()
+func (f *fetcher) recycle(b *anyBatch) {
+	resetBatch(b, f.elements)
 	select {
 	case f.free <- b:
 	default:

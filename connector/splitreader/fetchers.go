@@ -5,24 +5,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // fetchers starts and stops the fetchers of a reader according to its Model. Except for fail and
 // closed, its methods are called on the reader's goroutine.
-type fetchers[E any, S connector.Split] struct {
-	model Model[S]
-	open  func() (SplitReader[E, S], error)
+type fetchers struct {
+	elements *erased.Type
+	model    Model[connector.Split]
+	open     func() (*client, error)
 	// own is the SplitReader passed to New, or nil if the reader opens SplitReaders on demand.
-	own     SplitReader[E, S]
-	queue   chan fetchedBatch[E, S]
+	own     io.Closer
+	queue   chan fetchedBatch
 	wake    func()
 	log     func() *slog.Logger
-	running map[string]*fetcher[E, S]
+	running map[string]*fetcher
 
 	ctx  context.Context
 	stop context.CancelFunc // nil before start
@@ -34,15 +37,15 @@ type fetchers[E any, S connector.Split] struct {
 	closing error // errors from closing SplitReaders at shutdown
 }
 
-func (m *fetchers[E, S]) start(ctx context.Context) {
+func (m *fetchers) start(ctx context.Context) {
 	m.ctx, m.stop = context.WithCancel(ctx)
 	if m.own != nil {
 		m.run("")
 	}
 }
 
-func (m *fetchers[E, S]) run(name string) *fetcher[E, S] {
-	f := newFetcher(m.open, m.queue, m.wake, m.fail)
+func (m *fetchers) run(name string) *fetcher {
+	f := newFetcher(m.elements, m.open, m.queue, m.wake, m.fail)
 	f.name = name
 	ctx, cancel := context.WithCancel(m.ctx)
 	f.retire = cancel
@@ -56,7 +59,7 @@ func (m *fetchers[E, S]) run(name string) *fetcher[E, S] {
 	return f
 }
 
-func (m *fetchers[E, S]) fail(err error) {
+func (m *fetchers) fail(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.failure = cmp.Or(m.failure, err)
@@ -65,7 +68,7 @@ func (m *fetchers[E, S]) fail(err error) {
 
 // closed records that closing a SplitReader failed. Before shutdown this is only logged: the splits
 // of that SplitReader have been read, so no data is lost.
-func (m *fetchers[E, S]) closed(err error) {
+func (m *fetchers) closed(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ctx.Err() == nil {
@@ -76,16 +79,16 @@ func (m *fetchers[E, S]) closed(err error) {
 }
 
 // err returns the first failure of any fetcher, or nil.
-func (m *fetchers[E, S]) err() error {
+func (m *fetchers) err() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.failure
 }
 
 // add passes splits to their fetchers and returns the fetcher of each split.
-func (m *fetchers[E, S]) add(splits []S) []*fetcher[E, S] {
-	added := map[*fetcher[E, S]][]S{}
-	of := make([]*fetcher[E, S], len(splits))
+func (m *fetchers) add(splits []connector.Split) []*fetcher {
+	added := map[*fetcher][]connector.Split{}
+	of := make([]*fetcher, len(splits))
 	for i, s := range splits {
 		name := m.model.name(s)
 		f := m.running[name]
@@ -96,14 +99,14 @@ func (m *fetchers[E, S]) add(splits []S) []*fetcher[E, S] {
 		of[i], added[f] = f, append(added[f], s)
 	}
 	for f, splits := range added {
-		f.change(func(c *changes[S]) { c.added = append(c.added, splits...) })
+		f.change(func(c *changes) { c.added = append(c.added, splits...) })
 	}
 	return of
 }
 
 // finished records that a split of f has finished. It stops f after its last split, unless the
 // model keeps fetchers.
-func (m *fetchers[E, S]) finished(f *fetcher[E, S]) {
+func (m *fetchers) finished(f *fetcher) {
 	if f.splits--; f.splits == 0 && !m.model.keep {
 		delete(m.running, f.name)
 		f.retire()
@@ -111,7 +114,7 @@ func (m *fetchers[E, S]) finished(f *fetcher[E, S]) {
 }
 
 // close stops all fetchers and waits for them up to timeout. It may be called more than once.
-func (m *fetchers[E, S]) close(timeout time.Duration) error {
+func (m *fetchers) close(timeout time.Duration) error {
 	if m.stop == nil {
 		if m.own == nil {
 			return nil

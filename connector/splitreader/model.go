@@ -16,6 +16,8 @@ type Model[S any] struct {
 
 // OneFetcher returns the model with one fetcher for all splits. Use it if the client reads many
 // splits at once, as Kafka's does, or if one client is enough.
+//
+//go:noinline
 func OneFetcher[S any]() Model[S] {
 	return Model[S]{name: func(S) string { return "" }, keep: true}
 }

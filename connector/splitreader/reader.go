@@ -4,48 +4,68 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Reader implements [connector.Reader] on top of SplitReaders. A source can embed it and override
 // individual methods.
-type Reader[T any, S Split[S]] struct{ *core[T, T, S, S] }
+type Reader[T any, S Split[S]] struct {
+	*control
+	*typed[T, S]
+}
 
 // New creates a reader that uses r for all splits. The reader takes ownership of r and closes it in
 // Close.
+//
+//go:noinline
 func New[T any, S Split[S]](ctx connector.ReaderContext, r SplitReader[T, S], opts ...Option) *Reader[T, S] {
 	open := func() (SplitReader[T, S], error) { return r, nil }
 	own := NewWith(ctx, open, OneFetcher[S](), opts...)
-	own.fetchers.own = r
+	own.core.fetchers.own = r
 	return own
 }
 
 // NewWith creates a reader with as many SplitReaders as the model requires. open creates one
 // SplitReader; it is called on the fetcher's goroutine and may block.
 func NewWith[T any, S Split[S]](ctx connector.ReaderContext, open func() (SplitReader[T, S], error), m Model[S], opts ...Option) *Reader[T, S] {
-	p := positions[T, S]{ctx, &polled{}}
+	c := coreOf(ctx, open, m, opts)
+	c.hooks = positionHooks[S](c)
+	return &Reader[T, S]{&control{c}, &typed[T, S]{c}}
+}
+
+// positionHooks returns the hooks of a Reader, which uses the split itself as the state.
+//
+//go:noinline
+func positionHooks[S Split[S]](c *core) hooks {
+	p := &positions{ctx: c.ctx, records: c.fetchers.elements, advance: func(state any, position, epoch int64) {
+		s := state.(*S)
+		*s = (*s).At(position, epoch)
+	}}
 	p.last.position = p.last.describe
-	return &Reader[T, S]{newCore[T, T, S, S](ctx, open, m, p, opts)}
+	return hooks{
+		initial: func(s connector.Split) any { return new(s.(S)) },
+		split:   func(_ string, state any) connector.Split { return *state.(*S) },
+		emit:    p.emit,
+	}
 }
 
-// positions is the emitter of Reader. It emits records as they were fetched, and uses the split
-// itself as the state.
-type positions[T any, S Split[S]] struct {
-	ctx  connector.ReaderContext
-	last *polled
+// positions emits records as they were fetched, and advances their split.
+type positions struct {
+	ctx     connector.ReaderContext
+	records *erased.Type
+	advance func(state any, position, epoch int64)
+	last    polled
 }
 
-func (positions[T, S]) initial(s S) S          { return s }
-func (positions[T, S]) split(_ string, s *S) S { return *s }
-
-func (p positions[T, S]) emit(b *Batch[T], s *S, out *connector.Output[T]) (done bool, err error) {
-	from, to, n := b.emitted, b.cut(out.Room()), len(b.Vals)
+func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err error) {
+	from, to, n := b.emitted, cutBatch(b, out.Room()), len(b.Vals)
 	for ; len(b.bad) > 0 && (to == n || b.bad[0].before < to); b.bad = b.bad[1:] {
 		b.bad[0].Split = b.Split
 		if err := connector.SetAside(p.ctx.Context(), b.bad[0].BadRecord); err != nil {
 			return false, err
 		}
 	}
-	if l := p.last; len(b.Ends) > 0 {
+	if l := &p.last; len(b.Ends) > 0 {
 		l.first, l.ends, l.epoch, l.name = len(out.Vals), append(l.ends[:0], b.Ends[from:to]...), b.Epoch, b.Position
 		out.SetPositions(l.position)
 	}
@@ -57,14 +77,13 @@ func (p positions[T, S]) emit(b *Batch[T], s *S, out *connector.Output[T]) (done
 		b.Times, out.Times = out.Times, b.Times
 	default:
 		out.SetSplit(b.Split)
-		out.Vals = append(out.Vals, b.Vals[from:to]...)
-		out.Times = append(out.Times, b.Times[from:to]...)
+		copyRecords(out, b, from, to, p.records)
 	}
 	if b.emitted = to; to < n {
-		*s = (*s).At(b.Ends[to-1], b.Epoch)
+		p.advance(state, b.Ends[to-1], b.Epoch)
 		return false, nil
 	}
-	*s = (*s).At(b.End, b.Epoch)
+	p.advance(state, b.End, b.Epoch)
 	return true, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/jobcontext"
@@ -29,11 +30,11 @@ func TestInputIsSetAsideInThePollThatMovesPastIt(t *testing.T) {
 			seen = append(seen, int(r.Data[0]))
 			return nil
 		}})
-		hooks, s := New[int, split](engine{ctx: ctx}, newScript()).hooks, split{id: "s"}
+		hooks, s := New[int, split](engine{ctx: ctx}, newScript()).core.hooks, split{id: "s"}
 		for done := false; !done; {
 			out := connector.NewOutput[int](1 + mix>>size)
 			var err error
-			if done, err = hooks.emit(&b, &s, out); err != nil {
+			if done, err = hooks.emit((*anyBatch)(unsafe.Pointer(&b)), &s, (*anyOutput)(unsafe.Pointer(out))); err != nil {
 				t.Fatal(err)
 			}
 			seen = append(seen, out.Vals...)

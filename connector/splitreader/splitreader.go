@@ -10,7 +10,6 @@ package splitreader
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/connector"
@@ -113,45 +112,6 @@ func (b *Batch[T]) Append(v T, millis, end int64) {
 	b.Times = append(b.Times, millis)
 	b.Ends = append(b.Ends, end)
 	b.End = end
-}
-
-// check rejects a malformed batch, which would otherwise lose records or fail far from its cause.
-func (b *Batch[T]) check() error {
-	switch n := len(b.Vals); {
-	case b.Split == "" && (n > 0 || b.Finished || len(b.bad) > 0):
-		return fmt.Errorf("a SplitReader fetched %d records without naming their split; set Batch.Split", n)
-	case len(b.Times) != n || len(b.Ends) != 0 && len(b.Ends) != n:
-		return fmt.Errorf("a SplitReader fetched %d records of split %s with %d timestamps and %d ends; give Vals, Times and Ends the same length, or use Batch.Append", n, b.Split, len(b.Times), len(b.Ends))
-	}
-	return nil
-}
-
-// maxKept is the largest capacity, in records, that a recycled batch retains.
-const maxKept = 16 << 10
-
-// reset empties the batch. It clears the whole capacity of Vals, because the slice may have been
-// swapped with an Output's slice that still references old values.
-func (b *Batch[T]) reset() {
-	if cap(b.Vals) > maxKept {
-		*b = Batch[T]{}
-		return
-	}
-	clear(b.Vals[:cap(b.Vals)])
-	*b = Batch[T]{Vals: b.Vals[:0], Times: b.Times[:0], Ends: b.Ends[:0]}
-}
-
-// cut returns the index at which the next emission ends, if the output has room for that many
-// records.
-func (b *Batch[T]) cut(room int) int {
-	n := len(b.Vals)
-	if len(b.Ends) == 0 || n-b.emitted <= room {
-		return n
-	}
-	at := b.emitted + max(room, 1)
-	for at < n && b.Ends[at] == b.Ends[at-1] {
-		at++
-	}
-	return at
 }
 
 type options struct {

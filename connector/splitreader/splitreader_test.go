@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"go.uber.org/goleak"
 )
 
@@ -357,12 +358,12 @@ func TestSteadyStateReusesBatches(t *testing.T) {
 		h.feed <- b
 		h.out.Reset()
 		for {
-			if h.reader.next() {
+			if h.reader.core.next() {
 				break
 			}
 			<-h.engine.wake
 		}
-		seen[&h.reader.current.Vals[0]] = true
+		seen[&erased.Values[int](erased.SliceOf(h.reader.core.current.Vals))[0]] = true
 		h.want(connector.More, "a", b.Vals...)
 	}
 	if len(seen) > 5 {

@@ -2,8 +2,10 @@ package splitreader
 
 import (
 	"fmt"
+	"unsafe"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Hooks define how a [StatefulReader] turns fetched elements into records and tracks the state of a
@@ -25,7 +27,8 @@ type Hooks[E, T any, S connector.Split, State any] struct {
 // open window of a change log, a schema or a count. It ignores the End, Ends and Epoch of each
 // [Batch].
 type StatefulReader[E, T any, S connector.Split, State any] struct {
-	*core[E, T, S, State]
+	*control
+	*typed[T, S]
 }
 
 // NewStateful is like [NewWith], but creates a [StatefulReader]. It returns an error if a hook is
@@ -34,15 +37,22 @@ func NewStateful[E, T any, S connector.Split, State any](ctx connector.ReaderCon
 	if h.Initial == nil || h.Emit == nil || h.Split == nil {
 		return nil, fmt.Errorf("splitreader: NewStateful needs the hooks Initial, Emit and Split")
 	}
-	return &StatefulReader[E, T, S, State]{newCore[E, T, S, State](ctx, open, m, stateful[E, T, S, State](h), opts)}, nil
+	c := coreOf(ctx, open, m, opts)
+	c.hooks = hooks{
+		initial: func(s connector.Split) any { return new(h.Initial(s.(S))) },
+		split:   func(id string, state any) connector.Split { return h.Split(id, state.(*State)) },
+		emit: stateful(func(b *anyBatch, from, to int, state any, out *anyOutput) error {
+			elements := erased.Values[E](erased.SliceOf(b.Vals))
+			return h.Emit(elements[from:to], b.Times[from:to], state.(*State), (*connector.Output[T])(unsafe.Pointer(out)))
+		}).emit,
+	}
+	return &StatefulReader[E, T, S, State]{&control{c}, &typed[T, S]{c}}, nil
 }
 
-type stateful[E, T any, S connector.Split, State any] Hooks[E, T, S, State]
+// stateful passes the elements of a batch between two indexes to Hooks.Emit.
+type stateful func(b *anyBatch, from, to int, state any, out *anyOutput) error
 
-func (h stateful[E, T, S, State]) initial(s S) State            { return h.Initial(s) }
-func (h stateful[E, T, S, State]) split(id string, st *State) S { return h.Split(id, st) }
-
-func (h stateful[E, T, S, State]) emit(b *Batch[E], st *State, out *connector.Output[T]) (done bool, err error) {
+func (convert stateful) emit(b *anyBatch, state any, out *anyOutput) (done bool, err error) {
 	if len(b.bad) > 0 {
 		return false, connector.Fatal(fmt.Errorf("split %s: a StatefulReader cannot move its state past the input of Batch.SetAside; call connector.SetAside in Hooks.Emit", b.Split))
 	}
@@ -50,7 +60,7 @@ func (h stateful[E, T, S, State]) emit(b *Batch[E], st *State, out *connector.Ou
 	to := min(len(b.Vals), from+max(1, out.Room()))
 	if from < to {
 		out.SetSplit(b.Split)
-		if err := h.Emit(b.Vals[from:to], b.Times[from:to], st, out); err != nil {
+		if err := convert(b, from, to, state, out); err != nil {
 			return false, fmt.Errorf("split %s: %w", b.Split, err)
 		}
 	}

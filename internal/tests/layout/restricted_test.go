@@ -14,6 +14,7 @@ var unsafeUsers = map[string]string{
 	"connector/filesink":          "reads CSV cells by offset; with reflection, BenchmarkCSV takes 1.12 times as long",
 	"connector/postgres":          "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
 	"connector/kafka":             "StringKey promises not to copy the key",
+	"connector/splitreader":       "passes batches and outputs to a core without the type of their records",
 	"internal/encoding/avroplan":  "reads and writes fields by offset at every access to state",
 	"internal/encoding/fixed":     "copies pointer-free values to and from state memory",
 	"internal/encoding/wire":      "encodes the records that pass between processes, including unexported fields",

@@ -1,0 +1,66 @@
+package splitreader
+
+import (
+	"fmt"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
+)
+
+// opaque stands for the type of the records in code that is compiled only once. A []opaque has the
+// address, the length and the capacity of the real slice. It may be shortened or swapped, but its
+// elements can only be reached through an erased.Type.
+type opaque struct{}
+
+// The memory layouts of a Batch and an Output do not depend on the type of their records.
+type (
+	anyBatch  = Batch[opaque]
+	anyOutput = connector.Output[opaque]
+)
+
+// checkBatch rejects a malformed batch, which would otherwise lose records or fail far from its cause.
+func checkBatch(b *anyBatch) error {
+	switch n := len(b.Vals); {
+	case b.Split == "" && (n > 0 || b.Finished || len(b.bad) > 0):
+		return fmt.Errorf("a SplitReader fetched %d records without naming their split; set Batch.Split", n)
+	case len(b.Times) != n || len(b.Ends) != 0 && len(b.Ends) != n:
+		return fmt.Errorf("a SplitReader fetched %d records of split %s with %d timestamps and %d ends; give Vals, Times and Ends the same length, or use Batch.Append", n, b.Split, len(b.Times), len(b.Ends))
+	}
+	return nil
+}
+
+// maxKept is the largest capacity, in records, that a recycled batch retains.
+const maxKept = 16 << 10
+
+// resetBatch empties a batch. It clears the whole capacity of Vals, because the slice may have been
+// swapped with an Output's slice that still references old values.
+func resetBatch(b *anyBatch, elements *erased.Type) {
+	if cap(b.Vals) > maxKept {
+		*b = anyBatch{}
+		return
+	}
+	elements.Clear(erased.SliceOf(b.Vals).First, cap(b.Vals))
+	*b = anyBatch{Vals: b.Vals[:0], Times: b.Times[:0], Ends: b.Ends[:0]}
+}
+
+// cutBatch returns the index at which the next emission ends, if the output has room for that many
+// records.
+func cutBatch(b *anyBatch, room int) int {
+	n := len(b.Vals)
+	if len(b.Ends) == 0 || n-b.emitted <= room {
+		return n
+	}
+	at := b.emitted + max(room, 1)
+	for at < n && b.Ends[at] == b.Ends[at-1] {
+		at++
+	}
+	return at
+}
+
+// copyRecords appends the records of b between two different indexes to out.
+func copyRecords(out *anyOutput, b *anyBatch, from, to int, records *erased.Type) {
+	part := records.Sub(erased.SliceOf(b.Vals), from, to)
+	records.Append((*erased.Slice)(unsafe.Pointer(&out.Vals)), part.First, part.Len)
+	out.Times = append(out.Times, b.Times[from:to]...)
+}
