@@ -110,7 +110,7 @@ func Pooled() Option { return func(o *options) { o.pooled = true } }
 
 // Sink returns an exactly-once sink that writes with the protocol p.
 func Sink[T, C any](p Protocol[T, C], opts ...Option) connector.Sink[T, Committable[C]] {
-	s := sink[T, C]{protocol: p}
+	s := &sink[T, C]{protocol: p}
 	for _, opt := range opts {
 		opt(&s.options)
 	}
@@ -122,21 +122,21 @@ type sink[T, C any] struct {
 	options  options
 }
 
-func (s sink[T, C]) Delivery() connector.Delivery { return connector.ExactlyOnce }
+func (s *sink[T, C]) Delivery() connector.Delivery { return connector.ExactlyOnce }
 
-func (s sink[T, C]) CommittableCodec() codec.Codec[Committable[C]] {
+func (s *sink[T, C]) CommittableCodec() codec.Codec[Committable[C]] {
 	return committableCodec[C]{s.protocol.HandleCodec()}
 }
 
-func (s sink[T, C]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Committable[C]], error) {
+func (s *sink[T, C]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, Committable[C]], error) {
 	p, err := s.protocol.NewParticipant(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &writer[T, C]{ctx: ctx, participant: p, slots: slots{pooled: s.options.pooled}}, nil
+	return &writer[T, C]{p, transactions[C]{ctx: ctx, participant: p, slots: slots{pooled: s.options.pooled}}}, nil
 }
 
-func (s sink[T, C]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[Committable[C]], error) {
+func (s *sink[T, C]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[Committable[C]], error) {
 	c, err := s.protocol.NewCoordinator(ctx)
 	if err != nil {
 		return nil, err

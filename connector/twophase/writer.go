@@ -11,11 +11,42 @@ import (
 // abortTimeout bounds the abort of the open transaction when the writer closes.
 const abortTimeout = 10 * time.Second
 
-// writer adapts a Participant to connector.Writer. A transaction lasts from the first record after
-// a barrier to the next barrier.
+// writer adapts a Participant to connector.Writer. Only its method Write needs the type of the records.
 type writer[T, C any] struct {
-	ctx         connector.SinkContext
 	participant Participant[T, C]
+	core        transactions[C]
+}
+
+func (w *writer[T, C]) Write(vals []T, times []int64) error {
+	if len(vals) == 0 {
+		return nil
+	}
+	if !w.core.open {
+		if err := w.core.begin(); err != nil {
+			return err
+		}
+	}
+	return w.participant.Write(w.core.txn, vals, times)
+}
+
+func (w *writer[T, C]) Flush(ctx context.Context) error { return w.core.flush(ctx) }
+
+func (w *writer[T, C]) PreCommit(checkpoint int64) ([]Committable[C], error) {
+	return w.core.preCommit(checkpoint)
+}
+
+func (w *writer[T, C]) Committed(checkpoint int64) error {
+	w.core.slots.committed(checkpoint)
+	return nil
+}
+
+func (w *writer[T, C]) Close() error { return w.core.close() }
+
+// transactions begins and ends the transactions of one subtask. A transaction lasts from the first
+// record after a barrier to the next barrier.
+type transactions[C any] struct {
+	ctx         connector.SinkContext
+	participant transactor[C]
 	slots       slots
 
 	open bool
@@ -23,19 +54,16 @@ type writer[T, C any] struct {
 	txn  C
 }
 
-func (w *writer[T, C]) Write(vals []T, times []int64) error {
-	if len(vals) == 0 {
-		return nil
-	}
-	if !w.open {
-		if err := w.begin(); err != nil {
-			return err
-		}
-	}
-	return w.participant.Write(w.txn, vals, times)
+// transactor is the part of a Participant that does not depend on the type of the records.
+type transactor[C any] interface {
+	Begin(ctx context.Context, name Name) (C, error)
+	Flush(ctx context.Context, txn C) error
+	PreCommit(ctx context.Context, txn C) (C, bool, error)
+	Abort(ctx context.Context, txn C) error
+	Close() error
 }
 
-func (w *writer[T, C]) begin() error {
+func (w *transactions[C]) begin() error {
 	w.name = Name{
 		Lineage:  w.ctx.Lineage(),
 		Attempt:  w.ctx.Attempt(),
@@ -53,7 +81,7 @@ func (w *writer[T, C]) begin() error {
 	return nil
 }
 
-func (w *writer[T, C]) Flush(ctx context.Context) error {
+func (w *transactions[C]) flush(ctx context.Context) error {
 	if !w.open {
 		return nil
 	}
@@ -63,7 +91,7 @@ func (w *writer[T, C]) Flush(ctx context.Context) error {
 	return err
 }
 
-func (w *writer[T, C]) PreCommit(checkpoint int64) ([]Committable[C], error) {
+func (w *transactions[C]) preCommit(checkpoint int64) ([]Committable[C], error) {
 	if !w.open {
 		return nil, nil
 	}
@@ -81,12 +109,7 @@ func (w *writer[T, C]) PreCommit(checkpoint int64) ([]Committable[C], error) {
 	return []Committable[C]{{Attempt: w.ctx.Attempt(), Checkpoint: checkpoint, Txn: txn}}, nil
 }
 
-func (w *writer[T, C]) Committed(checkpoint int64) error {
-	w.slots.committed(checkpoint)
-	return nil
-}
-
-func (w *writer[T, C]) Close() error {
+func (w *transactions[C]) close() error {
 	if w.open {
 		w.open = false
 		// The attempt's context may have ended already.
