@@ -67,11 +67,11 @@ func decodeAll(c sourceConfig, tombstones tombstonePolicy, together bool, s Spli
 	if !together {
 		d.many = nil
 	}
-	f := &fetcher[visit]{poller: &poller{config: &c, meter: counter}, decode: d, warning: splitreader.PanicWarning{Log: slog.New(slog.DiscardHandler)}}
+	f := &fetcher{poller: &poller{config: &c, meter: counter}, decode: d, warning: splitreader.PanicWarning{Log: slog.New(slog.DiscardHandler)}}
 	r := &activeSplit{Split: s}
 	for len(records) > 0 {
 		var into splitreader.Batch[visit]
-		n, err := f.decodeRecords(r, records, &into)
+		n, err := f.decodeRecords(r, records, eraseBatch(&into))
 		if err != nil {
 			got.Err, _, _ = strings.Cut(err.Error(), "\n") // without the stack
 			break
@@ -150,10 +150,10 @@ func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
 	var kept []Record
 	c := sourceConfig{undecodable: func(r Record, _ error) error { kept = append(kept, r); return nil }}
 	d := decodeValues(codec.JSON[visit](), failTombstones, &connectortest.Context{})
-	f := &fetcher[visit]{poller: &poller{config: &c, meter: &connectortest.Context{}}, decode: d}
+	f := &fetcher{poller: &poller{config: &c, meter: &connectortest.Context{}}, decode: d}
 	rec := &kgo.Record{Value: []byte("bad"), Key: []byte("key"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}}
 	memory := rec.Value
-	n, err := f.decodeRecords(&activeSplit{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, &splitreader.Batch[visit]{})
+	n, err := f.decodeRecords(&activeSplit{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, &elementBatch{})
 	if n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
@@ -167,8 +167,8 @@ func TestErrorNamesTheUndecodableRecord(t *testing.T) {
 	parallel(t)
 	records := []*kgo.Record{{Offset: 4, Value: []byte(`{"n":1}`)}, {Offset: 5, Value: []byte(`{"n":"x"}`)}, {Offset: 6, Value: []byte(`{}`)}}
 	var c sourceConfig
-	f := &fetcher[visit]{poller: &poller{config: &c}, decode: decodeValues(codec.JSON[visit](), failTombstones, nil)}
-	_, err := f.decodeRecords(&activeSplit{Split: Split{Topic: "t", Stop: NoStop}}, records, &splitreader.Batch[visit]{})
+	f := &fetcher{poller: &poller{config: &c}, decode: decodeValues(codec.JSON[visit](), failTombstones, nil)}
+	_, err := f.decodeRecords(&activeSplit{Split: Split{Topic: "t", Stop: NoStop}}, records, &elementBatch{})
 	bad := (*UndecodableError)(nil)
 	if !errors.As(err, &bad) || bad.Offset != 5 {
 		t.Errorf("got %v, want the record at offset 5", err)

@@ -12,7 +12,8 @@ import (
 func inFlight(t *testing.T, home *chunkPool, p *produceTracker, n int) *chunk {
 	t.Helper()
 	c := home.get()
-	err := Sink("t", codec.Int64()).encode().batch(c, make([]int64, n), make([]int64, n))
+	s := Sink("t", codec.Int64())
+	err := newEncoder(t.Context(), s).batch(c, &s.config, eraseValues(make([]int64, n)), make([]int64, n))
 	if err != nil || len(c.records) != n {
 		t.Fatalf("%d records, error %v", len(c.records), err)
 	}

@@ -131,7 +131,7 @@ type confirmingCommitter struct {
 
 // givenCoordinator is a protocol for a committer whose coordinator exists already.
 type givenCoordinator struct {
-	protocol[[]byte]
+	protocol
 	coordinator *coordinator
 }
 

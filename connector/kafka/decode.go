@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -77,8 +78,21 @@ func withSchemaID[H Header | kgo.RecordHeader](buffer *[]byte, headers []H, name
 	return data
 }
 
+// formatted is a codec of any type.
+type formatted interface{ Format() codec.Format }
+
+// newSampler returns nil unless c is the JSON codec of the type t.
+func newSampler(ctx func() context.Context, c formatted, t reflect.Type) *jsonloss.Sampler {
+	if c == nil || c.Format().ID != codec.JSON[struct{}]().Format().ID {
+		return nil
+	}
+	s := new(jsonloss.Sampler)
+	s.Start(t, func(message string) { health.Logger(ctx()).Warn(message) })
+	return s
+}
+
 // usesRegistry reports whether a codec has a format of package registry.
-func usesRegistry[T any](c codec.Codec[T]) bool {
+func usesRegistry(c formatted) bool {
 	return c != nil && slices.Contains([]string{"registry-avro", "registry-json", "registry-protobuf"}, c.Format().ID)
 }
 
@@ -139,15 +153,13 @@ func recordName(r *kgo.Record) string {
 	return fmt.Sprintf("%s[%d] at offset %d", r.Topic, r.Partition, r.Offset)
 }
 
-// decode appends the elements of a record to a batch. end is the offset after the record.
-type decode[T any] func(r *kgo.Record, into *splitreader.Batch[T], end int64) error
-
-// decoding holds the decode functions of a source.
-type decoding[T any] struct {
-	one decode[T]
-	// many decodes several values in one call. It is nil if the codec cannot do that. Nil values
-	// are passed to many only if tombstones is true, and otherwise to the field one.
-	many       codec.BatchDecoder[T]
+// decoding holds the decode functions of a source. Only they know the type of the elements.
+type decoding struct {
+	// one appends the elements of a record to a batch. end is the offset after the record.
+	one func(r *kgo.Record, into *elementBatch, end int64) error
+	// many is splitreader.DecodeTogether. It is nil if the codec cannot decode several values in one call.
+	// Nil values are passed to many only if tombstones is true, and otherwise to the field one.
+	many       func(into *elementBatch, values [][]byte, w *splitreader.PanicWarning) (bool, error)
 	tombstones bool
 	// copies is true if elements do not alias records, so that fetch buffers may be reused.
 	copies bool
@@ -157,64 +169,73 @@ type decoding[T any] struct {
 
 // decodeValues decodes the values of records with a codec. A codec.Viewer decodes without copying.
 // Its elements alias the fetch buffer, so copies is false and the client does not reuse the buffer.
-func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, counter connector.Counter) decoding[T] {
+//
+//go:noinline
+func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, counter connector.Counter) decoding {
 	if b, ok := values.(codec.ContextBinder[T]); ok {
 		values = b.WithContext(counter.Context())
 	}
-	// codec.Bytes decodes nil as an empty slice, which would turn a tombstone into a value.
-	nilTombstones := tombstones == decodeTombstones && values != nil && values.Format().ID == codec.Bytes().Format().ID
-	d := decoding[T]{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true}
+	d, nilTombstones := newValueDecoding(values, reflect.TypeFor[T](), tombstones, counter)
 	readsHeader := usesRegistry(values)
 	if v, ok := values.(codec.Viewer[T]); ok && !readsHeader {
 		values, d.copies = v.View(), false
 	}
-	if values != nil && values.Format().ID == codec.JSON[struct{}]().Format().ID {
-		d.sampler = new(jsonloss.Sampler)
-		d.sampler.Start(reflect.TypeFor[T](), func(message string) { health.Logger(counter.Context()).Warn(message) })
-	}
-	if !readsHeader {
-		d.many, _ = values.(codec.BatchDecoder[T])
+	if c, ok := values.(codec.BatchDecoder[T]); ok && !readsHeader {
+		d.many = func(into *elementBatch, values [][]byte, w *splitreader.PanicWarning) (bool, error) {
+			return splitreader.DecodeTogether(c, batchOf[T](into), values, w)
+		}
 	}
 	var buffer []byte
-	d.one = func(r *kgo.Record, into *splitreader.Batch[T], end int64) error {
-		switch {
-		case r.Value != nil:
-		case nilTombstones:
-			var tombstone T
-			into.Append(tombstone, millis(r), end)
-			return nil
-		case tombstones == skipTombstones:
-			counter.Count("tombstonesSkipped", 1)
-			connector.ReportSkipped(counter, 1, recordName(r), errTombstoneSkipped)
-			return nil
-		case tombstones == failTombstones:
-			return errTombstone
+	d.one = func(r *kgo.Record, into *elementBatch, end int64) (err error) {
+		var v T
+		if value := r.Value; value != nil || d.tombstones {
+			if readsHeader {
+				value = withSchemaID(&buffer, r.Headers, valueSchemaHeader, value)
+			}
+			if v, err = values.Decode(value); err != nil {
+				return err
+			}
+			d.sampler.Observe(r.Value)
+		} else if !nilTombstones {
+			return tombstones.reject(r, counter)
 		}
-		value := r.Value
-		if readsHeader {
-			value = withSchemaID(&buffer, r.Headers, valueSchemaHeader, value)
-		}
-		v, err := values.Decode(value)
-		if err != nil {
-			return err
-		}
-		d.sampler.Observe(r.Value)
-		into.Append(v, millis(r), end)
+		batchOf[T](into).Append(v, millis(r), end)
 		return nil
 	}
 	return d
 }
 
+// newValueDecoding returns a decoding without its functions. nilTombstones is true if a tombstone
+// becomes the zero value without a call of the codec.
+func newValueDecoding(values formatted, t reflect.Type, tombstones tombstonePolicy, counter connector.Counter) (d decoding, nilTombstones bool) {
+	// codec.Bytes decodes nil as an empty slice, which would turn a tombstone into a value.
+	nilTombstones = tombstones == decodeTombstones && values != nil && values.Format().ID == codec.Bytes().Format().ID
+	sampler := newSampler(func() context.Context { return counter.Context() }, values, t)
+	return decoding{tombstones: tombstones == decodeTombstones && !nilTombstones, copies: true, sampler: sampler}, nilTombstones
+}
+
+// reject skips a tombstone or returns its error.
+func (p tombstonePolicy) reject(r *kgo.Record, counter connector.Counter) error {
+	if p == failTombstones {
+		return errTombstone
+	}
+	counter.Count("tombstonesSkipped", 1)
+	connector.ReportSkipped(counter, 1, recordName(r), errTombstoneSkipped)
+	return nil
+}
+
 // decodeRecords decodes records with the user's Decoder.
-func decodeRecords[T any](fn Decoder[T]) decoding[T] {
+//
+//go:noinline
+func decodeRecords[T any](fn Decoder[T]) decoding {
 	var (
 		record Record
 		batch  *splitreader.Batch[T]
 		behind int64
 	)
 	emit := func(v T, millis int64) { batch.Append(v, millis, behind) }
-	return decoding[T]{one: func(r *kgo.Record, into *splitreader.Batch[T], end int64) error {
-		batch, behind = into, end
+	return decoding{one: func(r *kgo.Record, into *elementBatch, end int64) error {
+		batch, behind = batchOf[T](into), end
 		record.fill(r)
 		return fn(&record, emit)
 	}}

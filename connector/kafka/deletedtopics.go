@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/weirstream/weir/connector/splitreader"
 )
 
 // toleratesDeletion reports whether the source continues if a topic is deleted. That is the case if
@@ -18,6 +20,10 @@ type splitReturned struct{ split Split }
 
 // AppendEvent implements [connector.EventCodec].
 func (s *TopicSource[T]) AppendEvent(dst []byte, event any) ([]byte, error) {
+	return appendEvent(dst, event)
+}
+
+func appendEvent(dst []byte, event any) ([]byte, error) {
 	back, ok := event.(splitReturned)
 	if !ok {
 		return dst, fmt.Errorf("kafka source: an event of type %T is not its own: %w", event, errors.ErrUnsupported)
@@ -26,7 +32,9 @@ func (s *TopicSource[T]) AppendEvent(dst []byte, event any) ([]byte, error) {
 }
 
 // DecodeEvent implements [connector.EventCodec].
-func (s *TopicSource[T]) DecodeEvent(src []byte) (any, error) {
+func (s *TopicSource[T]) DecodeEvent(src []byte) (any, error) { return decodeEvent(src) }
+
+func decodeEvent(src []byte) (any, error) {
 	split, err := splitCodec{}.Decode(src)
 	if err != nil {
 		return nil, err
@@ -70,9 +78,11 @@ func (f *poller) dropDeletedTopics(err error) bool {
 	return true
 }
 
+func (r *reader) onFinished() splitreader.Option { return splitreader.OnFinished(r.finished) }
+
 // finished is called when all fetched records of an ended split have been emitted. If the split's
 // topic was deleted, it returns the split to the enumerator.
-func (r *reader[T]) finished(id string) {
+func (r *reader) finished(id string) {
 	gone, ok := r.deleted.LoadAndDelete(id)
 	if !ok {
 		return

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/internal/gotype/dump"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Encoder converts an element into a record. On entry, r has the sink's topic, the event time as
@@ -29,11 +31,59 @@ type Encoder[T any] func(v T, r *Record) error
 // "recordsSkipped".
 var ErrSkip = errors.New("skip this element")
 
-// encode converts batches of elements into records.
-type encode[T any] interface {
-	// batch fills an empty chunk with one record for each element. The record of an
-	// element that cannot be encoded is listed in the chunk's failures.
-	batch(into *chunk, vals []T, times []int64) error
+// encoder converts the elements of one subtask into records. It has either value or record, which
+// receive the address of an element and return a panic as an error.
+type encoder struct {
+	elements *erased.Type
+	// value sets the key of r and appends the value to buf.
+	value func(v unsafe.Pointer, r *kgo.Record, buf []byte) (grown []byte, isTombstone bool, err error)
+	// record calls the user's Encoder.
+	record func(v unsafe.Pointer, r *Record) error
+	ends   []int
+}
+
+// newEncoder returns the encoder of a sink, with its codec bound to the context of a subtask.
+//
+//go:noinline
+func newEncoder[T any](ctx context.Context, s *TopicSink[T]) *encoder {
+	e, fn := &encoder{elements: erased.Of[T]()}, s.fn
+	if s.newFn != nil {
+		fn = s.newFn(ctx)
+	}
+	if fn != nil {
+		e.record = func(v unsafe.Pointer, r *Record) (err error) {
+			defer badrecord.Recover(&err)
+			return fn(*(*T)(v), r)
+		}
+		return e
+	}
+	key, tombstone, values := s.key, s.tombstone, bindCodec(ctx, s.values)
+	e.value = func(v unsafe.Pointer, r *kgo.Record, buf []byte) (grown []byte, isTombstone bool, err error) {
+		defer badrecord.Recover(&err)
+		if key != nil {
+			r.Key = key(*(*T)(v))
+		}
+		if tombstone != nil && tombstone(*(*T)(v)) {
+			return nil, true, nil
+		}
+		grown, err = values.Append(buf, *(*T)(v))
+		return grown, false, err
+	}
+	return e
+}
+
+// batch fills an empty chunk with one record for each element. The record of an element that cannot
+// be encoded is listed in the chunk's failures. With a dead-letter topic, its value is the printed element.
+func (e *encoder) batch(into *chunk, c *sinkConfig, vals []opaque, times []int64) error {
+	if e.record != nil {
+		return e.encodeRecords(into, c, vals, times)
+	}
+	return e.encodeValues(into, c, vals, times)
+}
+
+// at returns the address of an element.
+func (e *encoder) at(vals []opaque, i int) unsafe.Pointer {
+	return e.elements.At(erased.SliceOf(vals), i)
 }
 
 // encodeFailure is an element that was not encoded.
@@ -56,30 +106,19 @@ func (c *chunk) noteFailure(err error) error {
 	return nil
 }
 
-// valueEncoder encodes elements as record values with a codec.
-type valueEncoder[T any] struct {
-	topic     string
-	key       func(T) []byte
-	values    codec.Codec[T]
-	tombstone func(T) bool
-	// printFailures makes the printed element the value of a record that was not encoded.
-	printFailures bool
-	ends          []int
-}
-
-// noValue is the end of a record's value in valueEncoder.ends if the value is nil.
+// noValue is the end of a record's value in encoder.ends if the value is nil.
 const noValue = -1
 
-func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
+func (e *encoder) encodeValues(into *chunk, c *sinkConfig, vals []opaque, times []int64) error {
 	buf, ends := into.values, e.ends[:0]
 	if buf == nil {
 		buf = []byte{} // A slice of a nil buffer would turn an empty value into a tombstone.
 	}
-	raw := isByteSlice(reflect.TypeFor[T]())
+	raw := isByteSlice(e.elements.Reflect)
 	for i := range vals {
-		r := into.add()
-		r.Topic, r.Partition, r.Timestamp = e.topic, -1, timeOf(times[i])
-		grown, isTombstone, err := e.encodeOne(r, buf, &vals[i])
+		v, r := e.at(vals, i), into.add()
+		r.Topic, r.Partition, r.Timestamp = c.topic, -1, timeOf(times[i])
+		grown, isTombstone, err := e.value(v, r, buf)
 		switch {
 		case isTombstone:
 			ends = append(ends, noValue)
@@ -88,12 +127,12 @@ func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 			if err := into.noteFailure(err); err != nil {
 				return err
 			}
-			if e.printFailures {
-				buf = appendElement(buf, vals[i])
+			if c.deadLetterTopic != "" {
+				buf = appendElement(buf, e.elements.Value(v))
 			}
 		case len(grown) > len(buf):
 			buf = grown
-		case raw && *(*[]byte)(unsafe.Pointer(&vals[i])) == nil:
+		case raw && *(*[]byte)(v) == nil:
 			ends = append(ends, noValue)
 			continue
 		}
@@ -107,19 +146,6 @@ func (e *valueEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 		}
 	}
 	return nil
-}
-
-// encodeOne sets the key of r and appends the value to buf.
-func (e *valueEncoder[T]) encodeOne(r *kgo.Record, buf []byte, v *T) (grown []byte, isTombstone bool, err error) {
-	defer badrecord.Recover(&err)
-	if e.key != nil {
-		r.Key = e.key(*v)
-	}
-	if e.tombstone != nil && e.tombstone(*v) {
-		return nil, true, nil
-	}
-	grown, err = e.values.Append(buf, *v)
-	return grown, false, err
 }
 
 func isByteSlice(t reflect.Type) bool {
@@ -138,21 +164,14 @@ func StringKey[T any](key func(T) string) func(T) []byte {
 	}
 }
 
-// recordEncoder encodes elements with the user's Encoder.
-type recordEncoder[T any] struct {
-	topic string
-	fn    Encoder[T]
-	// printFailures has the same meaning as in valueEncoder.
-	printFailures bool
-}
-
 var errNoTopic = errors.New("the record has no topic; pass a topic to the sink or set it in the encoder")
 
-func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
+func (e *encoder) encodeRecords(into *chunk, c *sinkConfig, vals []opaque, times []int64) error {
 	var r Record
 	for i := range vals {
-		r = Record{Topic: e.topic, Partition: -1, Timestamp: timeOf(times[i])}
-		err := e.encodeOne(&vals[i], &r)
+		r = Record{Topic: c.topic, Partition: -1, Timestamp: timeOf(times[i])}
+		v := e.at(vals, i)
+		err := e.record(v, &r)
 		k := into.add()
 		k.Topic, k.Partition, k.Key, k.Value, k.Timestamp = r.Topic, r.Partition, r.Key, r.Value, r.Timestamp
 		for _, h := range r.Headers {
@@ -163,19 +182,14 @@ func (e *recordEncoder[T]) batch(into *chunk, vals []T, times []int64) error {
 			continue
 		case err == nil:
 			err = errNoTopic
-		case e.printFailures && !errors.Is(err, ErrSkip):
-			k.Value = appendElement(nil, vals[i])
+		case c.deadLetterTopic != "" && !errors.Is(err, ErrSkip):
+			k.Value = appendElement(nil, e.elements.Value(v))
 		}
 		if err := into.noteFailure(err); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func (e *recordEncoder[T]) encodeOne(v *T, r *Record) (err error) {
-	defer badrecord.Recover(&err)
-	return e.fn(*v, r)
 }
 
 // timeOf converts an event time to a Kafka timestamp. For a missing or negative event time it

@@ -19,7 +19,6 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/engine/coord"
 	weirsnapshot "github.com/weirstream/weir/internal/state/snapshot"
@@ -345,7 +344,7 @@ func (s *stage) transactions(dir string) map[int]Transaction {
 	found := map[int]Transaction{}
 	for _, op := range m.Operators {
 		for _, c := range op.Committables {
-			v, err := twophase.Sink(protocol[string]{}).CommittableCodec().Decode(c.Data)
+			v, err := committableCodec().Decode(c.Data)
 			if err != nil {
 				s.Fatal(err)
 			}

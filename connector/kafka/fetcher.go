@@ -25,11 +25,10 @@ const batchRecords = 1024
 // may wait in the reader.
 const batchBytes = 256 << 10
 
-// fetcher implements splitreader's SplitReader. It polls the client and decodes the records into
-// batches, each from one split.
-type fetcher[T any] struct {
+// fetcher polls the client and decodes the records into batches, each from one split.
+type fetcher struct {
 	*poller
-	decode decoding[T]
+	decode decoding
 	values [][]byte // scratch space for batch decoding
 	single int      // how many of the next records are decoded one by one
 
@@ -41,11 +40,11 @@ type fetcher[T any] struct {
 	warning splitreader.PanicWarning
 }
 
-func newFetcher[T any](c *sourceConfig, cl consumer, d decoding[T], m meter, log *slog.Logger) *fetcher[T] {
-	return &fetcher[T]{poller: newPoller(c, cl, m), decode: d, warning: splitreader.PanicWarning{Log: log}}
+func newFetcher(c *sourceConfig, cl consumer, d decoding, m meter, log *slog.Logger) *fetcher {
+	return &fetcher{poller: newPoller(c, cl, m), decode: d, warning: splitreader.PanicWarning{Log: log}}
 }
 
-func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) error {
+func (f *fetcher) Fetch(ctx context.Context, into *elementBatch) error {
 	for {
 		if f.decodeNext(into); into.Split != "" {
 			return nil
@@ -86,14 +85,14 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 }
 
 // report returns an empty batch for a split that has ended or was repositioned.
-func (f *fetcher[T]) report(into *splitreader.Batch[T]) {
+func (f *fetcher) report(into *elementBatch) {
 	r := f.toReport[0]
 	f.toReport = f.toReport[1:]
 	f.finishBatch(r, into)
 }
 
 // finishBatch sets the split and position of a batch, and removes the split if it has ended.
-func (f *fetcher[T]) finishBatch(r *activeSplit, into *splitreader.Batch[T]) {
+func (f *fetcher) finishBatch(r *activeSplit, into *elementBatch) {
 	into.Split, into.End, into.Epoch = r.id, r.Next, int64(r.LeaderEpoch)
 	into.Position = offsetPosition
 	if n := len(into.Vals); n > 0 {
@@ -113,7 +112,7 @@ func (f *fetcher[T]) finishBatch(r *activeSplit, into *splitreader.Batch[T]) {
 }
 
 // decodeNext decodes at most one batch from the polled records.
-func (f *fetcher[T]) decodeNext(into *splitreader.Batch[T]) {
+func (f *fetcher) decodeNext(into *elementBatch) {
 	for len(f.undecoded) > 0 && f.failed == nil {
 		l := &f.undecoded[0]
 		r := f.splits[l.part]
@@ -170,7 +169,7 @@ func oneBatch(records []*kgo.Record, limit int) []*kgo.Record {
 }
 
 // decodeRecords decodes records of one split and returns how many it has consumed.
-func (f *fetcher[T]) decodeRecords(r *activeSplit, records []*kgo.Record, into *splitreader.Batch[T]) (taken int, err error) {
+func (f *fetcher) decodeRecords(r *activeSplit, records []*kgo.Record, into *elementBatch) (taken int, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &UndecodableError{r.Topic, r.Partition, records[taken].Offset, fmt.Errorf("the kafka.OnUndecodable function panicked: %v\n%s", p, debug.Stack())}
@@ -212,7 +211,7 @@ func (f *fetcher[T]) decodeRecords(r *activeSplit, records []*kgo.Record, into *
 // decodeTogether batch-decodes the leading records that need no special handling, and returns their
 // number. If any of them is undecodable, it returns 0 and arranges for all of them to be decoded
 // one by one.
-func (f *fetcher[T]) decodeTogether(r *activeSplit, records []*kgo.Record, first bool, into *splitreader.Batch[T]) (int, error) {
+func (f *fetcher) decodeTogether(r *activeSplit, records []*kgo.Record, first bool, into *elementBatch) (int, error) {
 	if f.decode.many == nil || f.single > 0 {
 		return 0, nil
 	}
@@ -233,7 +232,7 @@ func (f *fetcher[T]) decodeTogether(r *activeSplit, records []*kgo.Record, first
 	if n == 0 {
 		return 0, nil
 	}
-	if ok, err := splitreader.DecodeTogether(f.decode.many, into, f.values, &f.warning); err != nil {
+	if ok, err := f.decode.many(into, f.values, &f.warning); err != nil {
 		return 0, fmt.Errorf("kafka source: %s from offset %d: %w", r.partition(), records[0].Offset, err)
 	} else if !ok {
 		f.single = n
@@ -250,7 +249,7 @@ func (f *fetcher[T]) decodeTogether(r *activeSplit, records []*kgo.Record, first
 }
 
 // decodeRecord decodes a record, and applies the source's policy if it is undecodable.
-func (f *fetcher[T]) decodeRecord(rec *kgo.Record, into *splitreader.Batch[T]) error {
+func (f *fetcher) decodeRecord(rec *kgo.Record, into *elementBatch) error {
 	before := len(into.Vals)
 	err := f.decodeGuarded(rec, into)
 	if err == nil {
@@ -281,7 +280,7 @@ func (f *fetcher[T]) decodeRecord(rec *kgo.Record, into *splitreader.Batch[T]) e
 	return nil
 }
 
-func (f *fetcher[T]) decodeGuarded(rec *kgo.Record, into *splitreader.Batch[T]) (err error) {
+func (f *fetcher) decodeGuarded(rec *kgo.Record, into *elementBatch) (err error) {
 	defer badrecord.Recover(&err)
 	return f.decode.one(rec, into, rec.Offset+1)
 }

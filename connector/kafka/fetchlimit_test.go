@@ -43,7 +43,7 @@ func (c *cluster) fill(topic string, partitions int32, n int, value []byte, batc
 // limited is a fetcher with a budget. It checks that each offset arrives once and in order.
 type limited struct {
 	*cluster
-	*fetcher[int64]
+	*fetcher
 	ids  []string
 	next map[string]int64
 	// total counts the records that were read, and peak is the most bytes that waited for decoding.
@@ -80,7 +80,7 @@ func newLimited(c *cluster, budget int64, topics ...string) *limited {
 func (l *limited) step() string {
 	l.Helper()
 	var b splitreader.Batch[int64]
-	if err := l.Fetch(l.deadline(), &b); err != nil {
+	if err := l.Fetch(l.deadline(), eraseBatch(&b)); err != nil {
 		l.Fatalf("at %v: %v", l.next, err)
 	}
 	for _, offset := range b.Vals {

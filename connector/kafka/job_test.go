@@ -16,8 +16,6 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
-type committable = twophase.Committable[Transaction]
-
 // job is a minimal engine that runs only a sink. Each subtask writes increasing numbers, and
 // snapshots hold the counts and the committables.
 type job struct {
@@ -31,7 +29,7 @@ type job struct {
 	last    int64 // checkpoint
 
 	sink      connector.Sink[string, committable]
-	parts     []*participant[string]
+	parts     []*participant
 	writers   []connector.Writer[string, committable]
 	committer connector.Committer[committable]
 	counts    []int
@@ -60,16 +58,24 @@ func newJob(c *cluster, opts ...SinkOption) *job {
 
 // recording notes the participants, so that a test can crash them.
 type recording struct {
-	protocol[string]
-	job *job
+	protocol
+	sink *TopicSink[string]
+	job  *job
 }
 
 func (r recording) NewParticipant(ctx connector.SinkContext) (twophase.Participant[string, Transaction], error) {
-	p, err := newParticipant(ctx, &r.sink.config, r.sink.encode())
+	p, err := newParticipant(ctx, &r.sink.config, newEncoder(ctx.Context(), r.sink))
 	if err == nil {
 		r.job.parts = append(r.job.parts, p)
 	}
-	return p, err
+	return textParticipant{p}, err
+}
+
+// textParticipant is a participant whose encoder takes strings.
+type textParticipant struct{ *participant }
+
+func (p textParticipant) Write(txn Transaction, vals []string, times []int64) error {
+	return p.participant.Write(txn, eraseValues(vals), times)
 }
 
 func (j *job) context(subtask, parallelism int) *connectortest.Context {
@@ -93,7 +99,7 @@ func (j *job) tryStart(parallelism int, from *snapshot) error {
 	if j.encoder != nil {
 		s = SinkFunc(j.topic, j.encoder, j.opts...)
 	}
-	j.sink = twophase.Sink(recording{protocol[string]{s}, j}, twophase.Pooled())
+	j.sink = twophase.Sink(recording{protocol{config: &s.config}, s, j}, twophase.Pooled())
 	j.counts, j.pending = make([]int, parallelism), nil
 	var err error
 	newCommitter := s.NewCommitter

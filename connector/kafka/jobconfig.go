@@ -70,10 +70,10 @@ func (c *client) hasLogin() bool {
 	return len(mechanisms) > 0
 }
 
-// withJobConfig returns a copy of the source whose client has the job's settings.
-func (s *TopicSource[T]) withJobConfig(ctx context.Context) *TopicSource[T] {
-	complete := *s
-	complete.config.client = *s.config.client.withJobConfig(ctx)
+// withJobConfig returns a copy of c whose client has the job's settings.
+func (c *sourceConfig) withJobConfig(ctx context.Context) *sourceConfig {
+	complete := *c
+	complete.client = *c.client.withJobConfig(ctx)
 	return &complete
 }
 

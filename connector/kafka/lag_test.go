@@ -13,7 +13,7 @@ import (
 // lag reads a partition with its own fetcher.
 type lag struct {
 	*cluster
-	fetcher *fetcher[string]
+	fetcher *fetcher
 	meter   connectortest.Context
 	id      string
 	next    int64
@@ -49,7 +49,7 @@ func newLag(c *cluster, topic string, opts ...SourceOption) *lag {
 func (l *lag) fetch(end int64) {
 	l.Helper()
 	var into splitreader.Batch[string]
-	if err := l.fetcher.Fetch(l.deadline(), &into); err != nil {
+	if err := l.fetcher.Fetch(l.deadline(), eraseBatch(&into)); err != nil {
 		l.Fatal(err)
 	}
 	if got, _ := l.meter.Gauge("pendingRecords", l.id); got != end-into.End+int64(len(into.Vals)) {

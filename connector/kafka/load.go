@@ -5,8 +5,8 @@ import "github.com/weirstream/weir/internal/base/jobcontext"
 // InitialBacklog implements connector.LoadReporter. The load of an unbounded source ends at the high
 // watermarks that the reader has seen first. The last stable offsets would leave out the committed
 // records that follow an open transaction.
-func (r *reader[T]) InitialBacklog() (records int64, ok bool) {
-	splits, err := r.Reader.Snapshot(0)
+func (r *reader) InitialBacklog() (records int64, ok bool) {
+	splits, err := r.splitReader.Snapshot(0)
 	if err != nil || !r.assigned {
 		return -1, true
 	}

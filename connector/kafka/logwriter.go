@@ -9,65 +9,53 @@ import (
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
-// logWriter is the writer of a WriteAheadSink.
-type logWriter[T any] struct {
-	*appender
-	encode encode[T]
-}
-
-func (w *logWriter[T]) Write(vals []T, times []int64) error {
-	c, err := prepare(w.output, w.encode, vals, times)
-	if err != nil {
-		return err
-	}
-	return w.appendChunk(c)
-}
-
-// appender appends checked records to the write-ahead log. Its client only looks up topics.
-type appender struct {
+// logWriter appends checked records to the write-ahead log. Its client only looks up topics.
+type logWriter struct {
 	*writeahead.Writer[*kgo.Record]
-	output *output
-	admin  *kgo.Client
+	output  *output
+	encoder *encoder
+	admin   *kgo.Client
 	// records and timestamps are reused for each chunk.
 	records    []*kgo.Record
 	timestamps []int64
 }
 
-func openAppender(ctx connector.SinkContext, c *sinkConfig, log *writeahead.Sink[*kgo.Record]) (*appender, error) {
-	if err := c.check(); err != nil {
-		return nil, err
-	}
+func openLogWriter(ctx connector.SinkContext, c *sinkConfig, e *encoder, log *writeahead.Sink[*kgo.Record]) (*logWriter, error) {
 	o, err := newOutput(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	a := &appender{output: o}
-	if a.admin, err = o.config.open(); err != nil {
+	w := &logWriter{output: o, encoder: e}
+	if w.admin, err = o.config.open(); err != nil {
 		return nil, err
 	}
-	if a.Writer, err = log.OpenWriter(ctx); err != nil {
-		a.admin.Close()
+	if w.Writer, err = log.OpenWriter(ctx); err != nil {
+		w.admin.Close()
 		return nil, err
 	}
-	if err := o.start(a.admin, featureTransactions); err != nil {
-		return nil, errors.Join(err, a.Close())
+	if err := o.start(w.admin, featureTransactions); err != nil {
+		return nil, errors.Join(err, w.Close())
 	}
-	return a, nil
+	return w, nil
 }
 
-// appendChunk copies the records to the log and returns the chunk to its pool.
-func (a *appender) appendChunk(c *chunk) error {
-	defer a.output.chunks.put(c)
-	a.records, a.timestamps = a.records[:0], a.timestamps[:0]
+// Write encodes the elements and copies their records to the log.
+func (w *logWriter) Write(vals []opaque, times []int64) error {
+	c, err := w.output.prepare(w.encoder, vals, times)
+	if err != nil {
+		return err
+	}
+	defer w.output.chunks.put(c)
+	w.records, w.timestamps = w.records[:0], w.timestamps[:0]
 	for i := range c.records {
 		r := &c.records[i]
-		a.records, a.timestamps = append(a.records, r), append(a.timestamps, timestampOf(r))
+		w.records, w.timestamps = append(w.records, r), append(w.timestamps, timestampOf(r))
 	}
-	return a.Write(a.records, a.timestamps)
+	return w.Writer.Write(w.records, w.timestamps)
 }
 
-func (a *appender) Close() error {
-	a.output.close()
-	a.admin.Close()
-	return a.Writer.Close()
+func (w *logWriter) Close() error {
+	w.output.close()
+	w.admin.Close()
+	return w.Writer.Close()
 }

@@ -115,13 +115,13 @@ func (o *output) close() {
 }
 
 // prepare encodes a batch and returns the records to produce.
-func prepare[T any](o *output, e encode[T], vals []T, times []int64) (*chunk, error) {
+func (o *output) prepare(e *encoder, vals []opaque, times []int64) (*chunk, error) {
 	if o.failed != nil {
 		return nil, o.failed
 	}
 	c := o.chunks.get()
-	if o.failed = e.batch(c, vals, times); o.failed == nil {
-		o.failed = o.checkChunk(c, func(i int) (any, int64) { return vals[i], times[i] })
+	if o.failed = e.batch(c, o.config, vals, times); o.failed == nil {
+		o.failed = o.checkChunk(c, func(i int) (any, int64) { return e.elements.Value(e.at(vals, i)), times[i] })
 	}
 	if o.failed != nil {
 		o.chunks.put(c)

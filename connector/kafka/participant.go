@@ -16,19 +16,14 @@ import (
 	"github.com/weirstream/weir/internal/base/killpoint"
 )
 
-// participant encodes the elements of one subtask and passes them to a transactor.
-type participant[T any] struct {
-	*transactor
-	encode encode[T]
-}
-
-// transactor writes the transactions of one subtask. Each transaction has its own client, which
+// participant writes the transactions of one subtask. Each transaction has its own client, which
 // initializes the id: that gives a new epoch in every protocol version. The committer ends the
 // transaction, and the client library has no call that forgets a transaction, so the client is
 // closed at the pre-commit. Closing a client does not end its transaction.
-type transactor struct {
+type participant struct {
 	txnOutput
 	ctx     connector.SinkContext
+	encoder *encoder
 	current *openTxn // the transaction being written
 }
 
@@ -59,20 +54,20 @@ type openTxn struct {
 	warned    bool
 }
 
-func newParticipant[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*participant[T], error) {
+func newParticipant(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*participant, error) {
 	o, err := newOutput(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	p := &transactor{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, ctx: ctx}
+	p := &participant{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, ctx: ctx, encoder: e}
 	if err := p.check(); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
-	return &participant[T]{p, e}, nil
+	return p, nil
 }
 
 // check detects at startup the settings that would later cause a failure or data loss.
-func (p *transactor) check() error {
+func (p *participant) check() error {
 	if p.ctx.CheckpointInterval() <= 0 {
 		return invalid("kafka sink: exactly-once needs checkpoints: set a checkpoint interval, or choose kafka.AtLeastOnce")
 	}
@@ -141,14 +136,14 @@ func (p *txnOutput) checkTimeout(cl *kgo.Client) error {
 
 // Begin sends no request. Beginning a Kafka transaction initializes its id, and the elements may
 // all be skipped, so that is deferred to the first record.
-func (p *transactor) Begin(_ context.Context, name twophase.Name) (Transaction, error) {
+func (p *participant) Begin(_ context.Context, name twophase.Name) (Transaction, error) {
 	id := transactionalID(p.config.prefix, name)
 	p.current = &openTxn{opened: time.Now(), topics: map[string]struct{}{}}
 	return Transaction{ID: id, Opened: p.current.opened, Timeout: p.config.timeout}, nil
 }
 
 // open begins the current transaction on the brokers.
-func (p *transactor) open(id string) (err error) {
+func (p *participant) open(id string) (err error) {
 	killpoint.Reach("kafka.open")
 	if p.current.producer, _, err = p.beginProducer(id); err != nil {
 		return err
@@ -158,13 +153,13 @@ func (p *transactor) open(id string) (err error) {
 	return nil
 }
 
-func (p *participant[T]) Write(txn Transaction, vals []T, times []int64) error {
+func (p *participant) Write(txn Transaction, vals []opaque, times []int64) error {
 	if p.current.producer != nil {
 		if err := p.explain(p.current.produced.failure()); err != nil {
 			return err
 		}
 	}
-	c, err := prepare(p.output, p.encode, vals, times)
+	c, err := p.prepare(p.encoder, vals, times)
 	if err != nil {
 		return err
 	}
@@ -172,7 +167,7 @@ func (p *participant[T]) Write(txn Transaction, vals []T, times []int64) error {
 }
 
 // writeChunk produces encoded records, and opens the transaction at the first record.
-func (p *transactor) writeChunk(txn Transaction, c *chunk) error {
+func (p *participant) writeChunk(txn Transaction, c *chunk) error {
 	l := p.current
 	if len(c.records) == 0 {
 		p.chunks.put(c)
@@ -194,7 +189,7 @@ func (p *transactor) writeChunk(txn Transaction, c *chunk) error {
 }
 
 // warnIfOld warns once if half of the transaction's timeout has passed without a checkpoint.
-func (p *transactor) warnIfOld(txn Transaction) {
+func (p *participant) warnIfOld(txn Transaction) {
 	l := p.current
 	if age := time.Since(l.opened); !l.warned && age > p.config.timeout/2 {
 		l.warned = true
@@ -203,7 +198,7 @@ func (p *transactor) warnIfOld(txn Transaction) {
 	}
 }
 
-func (p *transactor) Flush(ctx context.Context, _ Transaction) error {
+func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 	if p.current.producer == nil {
 		return p.failed
 	}
@@ -212,7 +207,7 @@ func (p *transactor) Flush(ctx context.Context, _ Transaction) error {
 
 // PreCommit flushes the transaction and leaves it open. Kafka has no prepare request: once all
 // records are acknowledged, any process can commit with the producer id and epoch.
-func (p *transactor) PreCommit(ctx context.Context, txn Transaction) (Transaction, bool, error) {
+func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transaction, bool, error) {
 	l := p.current
 	if err := p.Flush(ctx, txn); err != nil {
 		return Transaction{}, false, err
@@ -249,7 +244,7 @@ const identityTimeout = time.Second
 
 // Abort aborts a transaction that was not pre-committed. It closes the producer first, so that no
 // more records can be added.
-func (p *transactor) Abort(ctx context.Context, txn Transaction) error {
+func (p *participant) Abort(ctx context.Context, txn Transaction) error {
 	wrote, known := p.writtenBy(ctx)
 	p.release()
 	if !known {
@@ -266,7 +261,7 @@ func (p *transactor) Abort(ctx context.Context, txn Transaction) error {
 
 // writtenBy returns the producer id and epoch of the open transaction. If no record has been
 // acknowledged yet, it asks the client, because records may be in flight.
-func (p *transactor) writtenBy(ctx context.Context) (wrote producerIdentity, known bool) {
+func (p *participant) writtenBy(ctx context.Context) (wrote producerIdentity, known bool) {
 	if p.current.producer == nil {
 		return wrote, false
 	}
@@ -279,14 +274,14 @@ func (p *transactor) writtenBy(ctx context.Context) (wrote producerIdentity, kno
 	return producerIdentity{id, epoch}, err == nil && id >= 0
 }
 
-func (p *transactor) release() {
+func (p *participant) release() {
 	if p.current.producer != nil {
 		p.current.close()
 	}
 	p.current = nil
 }
 
-func (p *transactor) Close() error {
+func (p *participant) Close() error {
 	if p.current != nil {
 		p.release()
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
-// poller is the part of a fetcher that does not depend on the element type. It assigns
-// partitions to the client, polls records and handles the errors of partitions.
+// poller is the part of a fetcher that does not decode. It assigns partitions to the client, polls
+// records and handles the errors of partitions.
 type poller struct {
 	config  *sourceConfig
 	client  *kgo.Client

@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/connector/twophase"
 )
 
 // produceTracker tracks the results of the records passed to a client. The client continues after a
@@ -172,13 +171,13 @@ func flush(ctx context.Context, cl *kgo.Client, p *produceTracker) error {
 const closeTimeout = 10 * time.Second
 
 // writer writes outside of transactions.
-type writer[T any] struct {
+type writer struct {
 	*output
 	*producer
-	encode encode[T]
+	encoder *encoder
 }
 
-func newWriter[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*writer[T], error) {
+func newWriter(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*writer, error) {
 	o, err := newOutput(ctx, c)
 	if err != nil {
 		return nil, err
@@ -192,14 +191,14 @@ func newWriter[T any](ctx connector.SinkContext, c *sinkConfig, e encode[T]) (*w
 		pr.close()
 		return nil, err
 	}
-	return &writer[T]{o, pr, e}, nil
+	return &writer{o, pr, e}, nil
 }
 
-func (w *writer[T]) Write(vals []T, times []int64) error {
+func (w *writer) Write(vals []opaque, times []int64) error {
 	if err := w.explain(w.produced.failure()); err != nil {
 		return err
 	}
-	c, err := prepare(w.output, w.encode, vals, times)
+	c, err := w.prepare(w.encoder, vals, times)
 	if err != nil {
 		return err
 	}
@@ -207,22 +206,22 @@ func (w *writer[T]) Write(vals []T, times []int64) error {
 	return nil
 }
 
-func (w *writer[T]) Flush(ctx context.Context) error {
+func (w *writer) Flush(ctx context.Context) error {
 	if w.config.delivery == connector.None {
 		return w.explain(w.produced.failure())
 	}
 	return w.explain(flush(ctx, w.client, &w.produced))
 }
 
-func (w *writer[T]) PreCommit(int64) ([]twophase.Committable[Transaction], error) {
+func (w *writer) PreCommit(int64) ([]committable, error) {
 	return nil, w.explain(w.produced.failure())
 }
 
-func (w *writer[T]) Committed(int64) error { return nil }
+func (w *writer) Committed(int64) error { return nil }
 
 // Close closes the client. With NoGuarantee, Flush does not wait, so Close first waits up to
 // closeTimeout for the records in flight.
-func (w *writer[T]) Close() error {
+func (w *writer) Close() error {
 	defer w.output.close()
 	defer w.producer.close()
 	if w.config.delivery != connector.None || w.ctx.Context().Err() != nil || w.failed != nil {

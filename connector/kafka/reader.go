@@ -12,13 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
 // reader extends splitreader.Reader with offset commits to a consumer group.
-type reader[T any] struct {
-	*splitreader.Reader[T, Split]
+type reader struct {
+	splitReader
 	ctx     connector.ReaderContext
 	group   *groupCommitter // nil without a group
 	probe   *probe
@@ -30,6 +29,18 @@ type reader[T any] struct {
 	pending map[int64]kadm.Offsets // by checkpoint
 }
 
+// splitReader is the part of a splitreader.Reader that does not depend on the type of the elements.
+type splitReader interface {
+	Start() error
+	AddSplits(splits []Split) error
+	NoMoreSplits() error
+	HandleEvent(event any) error
+	Snapshot(checkpoint int64) ([]Split, error)
+	PauseSplits(pause, resume []string) error
+	CaughtUp(split string) (time.Time, bool)
+	Close() error
+}
+
 // consumer is a client that fetches.
 type consumer struct {
 	*kgo.Client
@@ -38,53 +49,42 @@ type consumer struct {
 	limiter *fetchLimiter // may be nil
 }
 
-// newReader returns a reader that fetches with cl. committer commits offsets, and is nil without a
-// group. It is a separate client because the fetcher closes cl.
-func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, cl consumer, committer *kgo.Client, d decoding[T]) *reader[T] {
-	f := newFetcher(c, cl, d, ctx, ctx.Logger())
-	r := &reader[T]{ctx: ctx, probe: f.probe, deleted: &f.deleted, read: map[partition]Split{}, pending: map[int64]kadm.Offsets{}}
-	r.Reader = splitreader.New(ctx, f, splitreader.OnFinished(r.finished))
+// newReader returns a reader without its splitReader. committer commits offsets, and is nil without
+// a group. It is a separate client because the fetcher closes its own.
+func newReader(ctx connector.ReaderContext, f *fetcher, committer *kgo.Client) *reader {
+	r := &reader{ctx: ctx, probe: f.probe, deleted: &f.deleted, read: map[partition]Split{}, pending: map[int64]kadm.Offsets{}}
 	if committer != nil {
 		r.group = &groupCommitter{
-			group: c.group, client: committer, adm: kadm.NewClient(committer), log: ctx.Logger(), count: ctx.Count,
+			group: f.config.group, client: committer, adm: kadm.NewClient(committer), log: ctx.Logger(), count: ctx.Count,
 			next: make(chan kadm.Offsets, 1), done: make(chan struct{}),
 		}
 	}
 	return r
 }
 
-func (r *reader[T]) Start() error {
+func (r *reader) Start() error {
 	if r.group != nil {
 		r.group.start(r.ctx.Context())
 	}
-	return r.Reader.Start()
-}
-
-func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
-	before := len(out.Vals)
-	status, err := r.Reader.Poll(out)
-	if n := len(out.Vals) - before; n > 0 {
-		r.probe.emitted(out.SplitID(), n)
-	}
-	return status, err
+	return r.splitReader.Start()
 }
 
 // CaughtUp implements connector.CatchUpReporter. A reader without partitions is not
 // idle until the enumerator has reached the brokers and has none for it.
-func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
-	at, _ := r.Reader.CaughtUp(split)
+func (r *reader) CaughtUp(split string) (time.Time, bool) {
+	at, _ := r.splitReader.CaughtUp(split)
 	return at, true
 }
 
-func (r *reader[T]) AddSplits(splits []Split) error {
+func (r *reader) AddSplits(splits []Split) error {
 	r.assigned = r.assigned || len(splits) == 0
 	r.trackOffsets(splits)
-	return r.Reader.AddSplits(splits)
+	return r.splitReader.AddSplits(splits)
 }
 
 // trackOffsets records the positions to commit to the group. A split that starts after its stop
 // offset is never read, and must not change the group's offset.
-func (r *reader[T]) trackOffsets(splits []Split) {
+func (r *reader) trackOffsets(splits []Split) {
 	for _, s := range splits {
 		if !s.startsAfterStop() {
 			r.read[s.partition()] = s
@@ -92,8 +92,8 @@ func (r *reader[T]) trackOffsets(splits []Split) {
 	}
 }
 
-func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
-	splits, err := r.Reader.Snapshot(checkpoint)
+func (r *reader) Snapshot(checkpoint int64) ([]Split, error) {
+	splits, err := r.splitReader.Snapshot(checkpoint)
 	if err != nil || r.group == nil {
 		return splits, err
 	}
@@ -111,7 +111,7 @@ func (r *reader[T]) Snapshot(checkpoint int64) ([]Split, error) {
 
 // CheckpointComplete commits the offsets of the checkpoint to the group, and discards the offsets
 // of earlier checkpoints.
-func (r *reader[T]) CheckpointComplete(checkpoint int64) error {
+func (r *reader) CheckpointComplete(checkpoint int64) error {
 	offsets := r.pending[checkpoint]
 	maps.DeleteFunc(r.pending, func(n int64, _ kadm.Offsets) bool { return n <= checkpoint })
 	if len(offsets) == 0 {
@@ -121,11 +121,11 @@ func (r *reader[T]) CheckpointComplete(checkpoint int64) error {
 	return nil
 }
 
-func (r *reader[T]) Close() error {
+func (r *reader) Close() error {
 	if r.group != nil {
 		r.group.close()
 	}
-	return r.Reader.Close()
+	return r.splitReader.Close()
 }
 
 const (

@@ -123,26 +123,6 @@ func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 	return &changed
 }
 
-// withContext returns the sink with its codec and dead-letter topic bound to the context of a subtask.
-func (s *TopicSink[T]) withContext(ctx connector.SinkContext) *TopicSink[T] {
-	bound := *s
-	bound.config.applyTopicKey(ctx.Context())
-	bound.values = bindCodec(ctx.Context(), s.values)
-	if s.newFn != nil {
-		bound.fn = s.newFn(ctx.Context())
-	}
-	return &bound
-}
-
-// encode returns the encoder of one subtask.
-func (s *TopicSink[T]) encode() encode[T] {
-	topic, printFailures := s.config.topic, s.config.deadLetterTopic != ""
-	if s.fn != nil {
-		return &recordEncoder[T]{topic: topic, fn: s.fn, printFailures: printFailures}
-	}
-	return &valueEncoder[T]{topic: topic, key: s.key, values: s.values, tombstone: s.tombstone, printFailures: printFailures}
-}
-
 func newSinkConfig(topic string, opts []SinkOption) sinkConfig {
 	c := sinkConfig{client: newClientConfig(), topic: topic, delivery: connector.AtLeastOnce, timeout: defaultTransactionTimeout}
 	for _, o := range opts {
@@ -202,7 +182,7 @@ func (s *TopicSink[T]) Delivery() connector.Delivery { return s.config.delivery 
 
 // CommittableCodec returns the codec that stores committables in snapshots.
 func (s *TopicSink[T]) CommittableCodec() codec.Codec[twophase.Committable[Transaction]] {
-	return s.transactions().CommittableCodec()
+	return committableCodec()
 }
 
 // NewWriter creates the writer of one subtask. It waits for the brokers, up to the StartTimeout,
@@ -211,36 +191,56 @@ func (s *TopicSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T,
 	if err := s.config.check(); err != nil {
 		return nil, err
 	}
-	if s.config.delivery == connector.ExactlyOnce {
-		return s.transactions().NewWriter(ctx)
+	w, err := s.config.openWriter(ctx, newEncoder(ctx.Context(), s))
+	if err != nil {
+		return nil, err
 	}
-	return newWriter(ctx, &s.config, s.withContext(ctx).encode())
+	return &typedWriter[T]{w}, nil
 }
 
 // NewCommitter creates the committer. It returns nil unless the sink has ExactlyOnce.
 func (s *TopicSink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Committer[twophase.Committable[Transaction]], error) {
-	if err := s.config.check(); err != nil {
+	return s.config.openCommitter(ctx)
+}
+
+// committable is a pre-committed transaction in a checkpoint.
+type committable = twophase.Committable[Transaction]
+
+func (c *sinkConfig) openWriter(ctx connector.SinkContext, e *encoder) (connector.Writer[opaque, committable], error) {
+	if c.delivery == connector.ExactlyOnce {
+		return twophase.Sink(protocol{c, e}, twophase.Pooled()).NewWriter(ctx)
+	}
+	return newWriter(ctx, c, e)
+}
+
+func (c *sinkConfig) openCommitter(ctx connector.CommitterContext) (connector.Committer[committable], error) {
+	if err := c.check(); err != nil {
 		return nil, err
 	}
-	if s.config.delivery != connector.ExactlyOnce {
+	if c.delivery != connector.ExactlyOnce {
 		return nil, nil
 	}
-	return newConfirmingCommitter(ctx, &s.config)
+	return newConfirmingCommitter(ctx, c)
 }
 
-func (s *TopicSink[T]) transactions() connector.Sink[T, twophase.Committable[Transaction]] {
-	return twophase.Sink(protocol[T]{s}, twophase.Pooled())
-}
+// committableCodec is not inlined, so that a job does not compile the generic code of package twophase.
+//
+//go:noinline
+func committableCodec() codec.Codec[committable] { return twophase.Sink(protocol{}).CommittableCodec() }
 
 // protocol adapts the sink to twophase.Protocol.
-type protocol[T any] struct{ sink *TopicSink[T] }
-
-func (p protocol[T]) HandleCodec() codec.Codec[Transaction] { return transactionCodec{} }
-
-func (p protocol[T]) NewParticipant(ctx connector.SinkContext) (twophase.Participant[T, Transaction], error) {
-	return newParticipant(ctx, &p.sink.config, p.sink.withContext(ctx).encode())
+type protocol struct {
+	config *sinkConfig
+	// encoder belongs to one subtask. A coordinator does not need it.
+	encoder *encoder
 }
 
-func (p protocol[T]) NewCoordinator(ctx connector.CommitterContext) (twophase.Coordinator[Transaction], error) {
-	return newCoordinator(ctx, &p.sink.config)
+func (p protocol) HandleCodec() codec.Codec[Transaction] { return transactionCodec{} }
+
+func (p protocol) NewParticipant(ctx connector.SinkContext) (twophase.Participant[opaque, Transaction], error) {
+	return newParticipant(ctx, p.config, p.encoder)
+}
+
+func (p protocol) NewCoordinator(ctx connector.CommitterContext) (twophase.Coordinator[Transaction], error) {
+	return newCoordinator(ctx, p.config)
 }

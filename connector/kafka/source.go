@@ -10,13 +10,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
 // TopicSource reads topics. It implements connector.Source.
 type TopicSource[T any] struct {
+	// The field ties the source to the type of the elements that decode appends.
+	_      [0]*T
 	config sourceConfig
-	decode func(connector.Counter) decoding[T]
+	decode func(connector.Counter) decoding
 }
 
 // SourceOption is an option of Source and SourceFunc. ClientOptions are
@@ -57,9 +60,11 @@ const (
 // timestamp of a record becomes its source timestamp. By default the source starts at the earliest
 // record, is unbounded, and reads only committed records. topic may be empty if Topics or Pattern
 // is given.
+//
+//go:noinline
 func Source[T any](topic string, values codec.Codec[T], opts ...SourceOption) *TopicSource[T] {
 	s := &TopicSource[T]{config: newSourceConfig(topic, opts)}
-	s.decode = func(counter connector.Counter) decoding[T] {
+	s.decode = func(counter connector.Counter) decoding {
 		return decodeValues(values, s.config.tombstones, counter)
 	}
 	if values == nil {
@@ -70,9 +75,11 @@ func Source[T any](topic string, values codec.Codec[T], opts ...SourceOption) *T
 
 // SourceFunc is like Source, but decodes with a function that receives whole records and may emit
 // any number of elements for each.
+//
+//go:noinline
 func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *TopicSource[T] {
 	s := &TopicSource[T]{config: newSourceConfig(topic, opts)}
-	s.decode = func(connector.Counter) decoding[T] { return decodeRecords(fn) }
+	s.decode = func(connector.Counter) decoding { return decodeRecords(fn) }
 	if fn == nil {
 		s.config.err = invalid("kafka source: the decoder is nil; pass a function to kafka.SourceFunc")
 	}
@@ -205,39 +212,55 @@ func (s *TopicSource[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enu
 
 // NewEnumerator creates the enumerator. It does not connect.
 func (s *TopicSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
-	if s.config.err != nil {
-		return nil, s.config.err
+	return s.config.openEnumerator(ctx, restored)
+}
+
+func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
+	if c.err != nil {
+		return nil, c.err
 	}
-	s = s.withJobConfig(ctx.Context())
-	s.config.chooseStart(ctx.Context(), ctx.Logger(), restored != nil && restored.Started)
-	cl, err := s.config.client.open()
+	c = c.withJobConfig(ctx.Context())
+	c.chooseStart(ctx.Context(), ctx.Logger(), restored != nil && restored.Started)
+	cl, err := c.open()
 	if err != nil {
 		return nil, err
 	}
-	return newEnumerator(ctx, &s.config, cl, restored), nil
+	return newEnumerator(ctx, c, cl, restored), nil
 }
 
 // NewReader creates the reader of one subtask. It does not connect.
 func (s *TopicSource[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, Split], error) {
-	if s.config.err != nil {
-		return nil, s.config.err
-	}
-	s = s.withJobConfig(ctx.Context())
-	d := s.decode(ctx)
-	refused, refuse := context.WithCancelCause(context.Background())
-	hooks := kgo.WithHooks(&refusalHook{onPermanent: refuse, grace: s.config.refusalGrace})
-	cl, limiter, err := s.config.openConsumer(s.config.fetchBudget(ctx.Context()), pools(d.copies), hooks)
+	r, f, err := s.config.openReader(ctx, s.decode)
 	if err != nil {
 		return nil, err
 	}
+	splits := splitreader.New(ctx, &typedFetcher[T]{f}, r.onFinished())
+	r.splitReader = splits
+	return &typedReader[T]{r, splits}, nil
+}
+
+// openReader returns a reader and its fetcher. The caller must join them with a splitReader.
+func (c *sourceConfig) openReader(ctx connector.ReaderContext, decode func(connector.Counter) decoding) (*reader, *fetcher, error) {
+	if c.err != nil {
+		return nil, nil, c.err
+	}
+	c = c.withJobConfig(ctx.Context())
+	d := decode(ctx)
+	refused, refuse := context.WithCancelCause(context.Background())
+	hooks := kgo.WithHooks(&refusalHook{onPermanent: refuse, grace: c.refusalGrace})
+	cl, limiter, err := c.openConsumer(c.fetchBudget(ctx.Context()), pools(d.copies), hooks)
+	if err != nil {
+		return nil, nil, err
+	}
 	var committer *kgo.Client
-	if s.config.group != "" {
-		if committer, err = s.config.client.open(); err != nil {
+	if c.group != "" {
+		if committer, err = c.open(); err != nil {
 			cl.Close()
-			return nil, err
+			return nil, nil, err
 		}
 	}
-	return newReader(ctx, &s.config, consumer{cl, refused, limiter}, committer, d), nil
+	f := newFetcher(c, consumer{cl, refused, limiter}, d, ctx, ctx.Logger())
+	return newReader(ctx, f, committer), f, nil
 }
 
 // reads reports whether the source's topics or pattern include a topic.

@@ -8,8 +8,6 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
-	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/base/health"
 )
 
 // TableSource returns a source for table.From that reads a compacted topic. A record sets the row of
@@ -40,12 +38,12 @@ func newTableSource[K comparable, V any](topic string, hasCodecs bool, opts []So
 	newDecoder func(context.Context) upsertDecoder[K, V]) *TopicSource[connector.Upsert[K, V]] {
 	s := &TopicSource[connector.Upsert[K, V]]{config: newSourceConfig(topic, opts)}
 	s.config.asTable(hasCodecs)
-	s.decode = func(c connector.Counter) decoding[connector.Upsert[K, V]] {
+	s.decode = func(c connector.Counter) decoding {
 		decode := newDecoder(c.Context())
-		return decoding[connector.Upsert[K, V]]{copies: true, one: func(r *kgo.Record, into *splitreader.Batch[connector.Upsert[K, V]], end int64) error {
+		return decoding{copies: true, one: func(r *kgo.Record, into *elementBatch, end int64) error {
 			u, err := decode(r)
 			if err == nil {
-				into.Append(u, millis(r), end)
+				batchOf[connector.Upsert[K, V]](into).Append(u, millis(r), end)
 			}
 			return err
 		}}
@@ -77,10 +75,7 @@ func newPartDecoder[T any](ctx context.Context, c codec.Codec[T], header string)
 	if usesRegistry(c) {
 		d.header = header
 	}
-	if c.Format().ID == codec.JSON[struct{}]().Format().ID {
-		d.sampler = new(jsonloss.Sampler)
-		d.sampler.Start(reflect.TypeFor[T](), func(message string) { health.Logger(ctx).Warn(message) })
-	}
+	d.sampler = newSampler(func() context.Context { return ctx }, c, reflect.TypeFor[T]())
 	return d
 }
 

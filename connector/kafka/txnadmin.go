@@ -131,7 +131,7 @@ func (t *Transactions) Abort(ctx context.Context, txn Transaction) error {
 // DecodeCommittable decodes a committable from a snapshot. It returns false if f is not the format
 // of this package's sinks.
 func DecodeCommittable(f codec.Format, data []byte) (c twophase.Committable[Transaction], ok bool, err error) {
-	committables := new(TopicSink[[]byte]).CommittableCodec()
+	committables := committableCodec()
 	if own := committables.Format(); f.ID != own.ID {
 		return c, false, nil
 	} else if f.Version > own.Version {

@@ -231,7 +231,7 @@ func TestOldTransactionsAreLogged(t *testing.T) {
 	var log bytes.Buffer
 	ctx := j.context(0, 1)
 	ctx.Log = slog.New(slog.NewTextHandler(&log, nil))
-	p, err := newParticipant(ctx, &sinkConfig{client: j.parts[0].config.client, topic: j.topic, prefix: "weir.test", timeout: time.Minute}, j.parts[0].encode)
+	p, err := newParticipant(ctx, &sinkConfig{client: j.parts[0].config.client, topic: j.topic, prefix: "weir.test", timeout: time.Minute}, j.parts[0].encoder)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -242,7 +242,7 @@ func TestOldTransactionsAreLogged(t *testing.T) {
 	}
 	for _, age := range []time.Duration{0, 29 * time.Second, 31 * time.Second, 40 * time.Second} {
 		p.current.opened = time.Now().Add(-age)
-		if err := p.Write(txn, []string{"0:1"}, []int64{now()}); err != nil {
+		if err := p.Write(txn, eraseValues([]string{"0:1"}), []int64{now()}); err != nil {
 			t.Fatal(err)
 		}
 		want := 0

@@ -139,15 +139,15 @@ func TestTwoRefusedLoginsFailNoStep(t *testing.T) {
 		_, err := c.Open(ctx.Ctx, []string{"l"})
 		return err
 	}))
-	var p *participant[string]
+	var p *participant
 	step("start", func() (err error) {
-		p, err = newParticipant(ctx, &sink.config, sink.encode())
+		p, err = newParticipant(ctx, &sink.config, newEncoder(ctx.Ctx, sink))
 		return err
 	})
 	defer p.Close()
 	txn, _ := p.Begin(ctx.Ctx, twophase.Name{Lineage: "l", Operator: "out"})
 	step("begin", func() error { return p.open(txn.ID) })
-	c.mustWrite(p.Write(txn, []string{"a"}, []int64{now()}))
+	c.mustWrite(p.Write(txn, eraseValues([]string{"a"}), []int64{now()}))
 	txn, _, err := p.PreCommit(ctx.Ctx, txn)
 	c.mustWrite(err)
 	step("inspect", withCommitter(func(c *coordinator) error { return c.Inspect(ctx.Ctx, txn) }))
@@ -160,6 +160,6 @@ func TestRecordThatFailsByOneRefusedLoginIsNotFatal(t *testing.T) {
 	parallel(t)
 	c, login, _ := loginCluster(t)
 	w := c.writer(Sink("t", text{}, c.brokers(), login), &connectortest.Context{})
-	w.(*writer[string]).produced.done(&kgo.Record{Topic: "t"}, fmt.Errorf("metadata: %w", kerr.SaslAuthenticationFailed))
+	w.(*typedWriter[string]).core.(*writer).produced.done(&kgo.Record{Topic: "t"}, fmt.Errorf("metadata: %w", kerr.SaslAuthenticationFailed))
 	wantFatal(t, w.Flush(c.deadline()), false)
 }

@@ -82,11 +82,14 @@ func (s *WriteAheadSink[T]) CommittableCodec() codec.Codec[writeahead.Committabl
 // NewWriter creates the writer of one subtask. It waits for the brokers, up to the StartTimeout,
 // and checks their version and the topics.
 func (s *WriteAheadSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, writeahead.Committable], error) {
-	a, err := openAppender(ctx, &s.topics.config, s.log)
+	if err := s.topics.config.check(); err != nil {
+		return nil, err
+	}
+	w, err := openLogWriter(ctx, &s.topics.config, newEncoder(ctx.Context(), &s.topics), s.log)
 	if err != nil {
 		return nil, err
 	}
-	return &logWriter[T]{a, s.topics.withContext(ctx).encode()}, nil
+	return &typedLogWriter[T]{w}, nil
 }
 
 // NewCommitter creates the committer, which connects at its first use. It then checks the

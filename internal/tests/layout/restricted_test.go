@@ -13,7 +13,7 @@ var unsafeUsers = map[string]string{
 	"codec":                       "runs the JSON plans, and passes values to plans without moving them to the heap",
 	"connector/filesink":          "reads CSV cells by offset; with reflection, BenchmarkCSV takes 1.12 times as long",
 	"connector/postgres":          "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
-	"connector/kafka":             "StringKey promises not to copy the key",
+	"connector/kafka":             "passes elements to cores without their type, and StringKey promises not to copy the key",
 	"connector/splitreader":       "passes batches and outputs to a core without the type of their records",
 	"internal/encoding/avroplan":  "reads and writes fields by offset at every access to state",
 	"internal/encoding/fixed":     "copies pointer-free values to and from state memory",
