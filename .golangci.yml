@@ -54,7 +54,7 @@ linters:
         linters: [revive]
       # The prebuilt linter reports methods of generic types as unused. The step
       # "unused" of the full tier checks these packages with a newer version.
-      - path: ^(connector/(connectortest|filesink|funcsink|hybrid|kafka|postgres|splitreader|writeahead)/|internal/operator/[^/]*$)
+      - path: ^(connector/(connectortest|filesink|funcsink|hybrid|kafka|postgres|splitreader|writeahead)/)
         linters: [unused]
       # These names are deprecated for jobs. The engine and its tests still use them.
       - text: "SA1019: .*internal part of the engine"

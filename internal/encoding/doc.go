@@ -2,6 +2,7 @@
 // it.
 //
 //   - avroplan: Avro through offsets that are computed once per type.
+//   - avrotype: the calls of the Avro library that need a type parameter.
 //   - errorcopy: an error as plain data, for JSON and for other processes.
 //   - fixed: pointer-free values as little-endian bytes.
 //   - protoshape: compatibility between two versions of a Protobuf message.

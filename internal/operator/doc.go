@@ -1,31 +1,32 @@
-// Package operator is the kit from which the operators of package stream are built. It
-// connects an operator to its stage, to a state backend and to snapshots, so that an
-// operator contains only its own logic. Package table adds its operators to a job through Builder.
+// Package operator is the kit from which the operators of the packages stream and table are built. It
+// connects an operator to its stage, to a state backend and to snapshots, so that an operator contains
+// only its own logic. The kit does not depend on the type of the records; see docs/internals/generic-code.md.
 //
 // An operator embeds one of these types:
 //
-//   - Base does nothing in any method of stage.Operator. Sources and sinks embed it.
-//   - Stateless adds one output.
-//   - Unkeyed adds the current watermark.
+//   - Base has the inputs and outputs, and does nothing in the other methods of stage.Operator. Sources and
+//     sinks embed it, and Stateless makes an operator from it and a record loop.
+//   - Unkeyed adds operator state and the current watermark.
 //   - Keyed adds the store of keyed state, both timer domains, the clock of the TTL, the
 //     key for error messages, and snapshots.
 //
 // # Writing a keyed operator
 //
-// A keyed operator embeds Keyed and Outputs, and supplies three things:
+// Package declare adds the operator to a job. The operator embeds Keyed and implements DeclareStates, in
+// which it supplies three things:
 //
-//  1. Its States. NewKeyedFactory takes them and implements the restore checks. A built-in
-//     operator also calls Factory.SetEvolution, and stores its parameters with entry.Field.SetDetail.
-//  2. A timer callback, which the operator's Open passes to Keyed.OpenKeyed.
-//  3. A record loop for each input: BeginBatch, then Tick and Seek for each record, then
-//     EndBatch. The loop belongs to the operator so that the compiler can inline it.
+//  1. Its States, from which the Factory derives the restore checks. A built-in operator also calls
+//     Factory.SetEvolution, and stores its parameters with entry.Field.SetDetail.
+//  2. Keyed.OnTimer.
+//  3. A receiver in Base.In for each input. Keyed.Loop makes one. A hot loop calls BeginBatch, then Tick and
+//     Seek for each record, and then EndBatch itself, so that the compiler can inline these calls.
 //
 // Base.Fail names the current record. Where the operator can continue after a failure of user code, it
 // calls that code through stage.Context.Try, which may divert the record. Elsewhere it declares a check
 // in graph.Failures.
 //
-// An operator that overrides Snapshot, EndInput or Close must also call that method of
-// Keyed. The window aggregate in package stream is a complete example.
+// An operator that overrides Open, Flush, Snapshot, EndInput or Close must also call that method of
+// Keyed. Package dedupe is a complete example.
 //
 // # Invariants
 //
@@ -35,17 +36,30 @@
 //     callback. State and timers can be used only while a key is current.
 //   - A key's event timers up to the watermark fire before a record of that key that could
 //     affect them, even if a barrier has interrupted the advance.
-//   - The factory and OpenKeyed apply the same checks to a snapshot, so a restore that
+//   - The factory and Keyed.Open apply the same checks to a snapshot, so a restore that
 //     passes the factory's check cannot be refused later for its declarations.
 //   - Close releases the store even after a failed Open, because state memory outlives
 //     an attempt.
 //
 // # Other packages of this layer
 //
-//   - async: the queue, retries and timeouts of asynchronous calls.
-//   - cep: pattern matching on the records of one key.
+// These add operators to a job:
+//
+//   - declare: the nodes of a job, options, call sites and mistakes.
+//   - endpoint: sources and sinks.
+//   - function: maps, filters and process functions.
+//   - windowed: windows.
+//   - running: results after each record.
+//   - dedupe: the removal of duplicates.
+//   - join: interval joins, temporal joins and latest joins.
+//   - match: patterns.
+//   - async: asynchronous calls, with their queue, retries and timeouts.
+//
+// These hold the algorithms and the state of one key:
+//
+//   - cep: pattern matching.
 //   - foldtree: partial aggregates over rows that change.
 //   - pane: tumbling and sliding windows as slices.
-//   - timeline: the records of a key in time order.
+//   - timeline: records in time order.
 //   - windowing: sessions, triggers and all other windows.
 package operator

@@ -1,6 +1,7 @@
 // Package state is the layer of keyed state and the files that store it.
 //
 //   - accschema: the schemas of the types inside []byte accumulators.
+//   - anycodec: codecs without their type parameter.
 //   - entry: the memory layout of the state of one key.
 //   - heap: the backend in memory, with timers and copy-on-write snapshots.
 //   - keygroup: hashes of keys, and their division into key groups.

@@ -1,6 +1,7 @@
 // Package testutil is the layer of the packages that only tests import.
 //
 //   - backendtest: the acceptance suite of state backends.
+//   - batchtest: batches for an operator or an edge outside a job.
 //   - ceptest: random patterns.
 //   - expect: assertions on errors.
 //   - foldertest: the folders of the file sink on a storage that escapes names.

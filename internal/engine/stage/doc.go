@@ -3,6 +3,9 @@
 // know their host. Batches, watermarks, barriers and control messages come in; batches,
 // watermarks, barriers and the parts of snapshots go out.
 //
+// A batch is a Rows, which has no type parameter. A loop that calls a user's function converts it with Vals
+// and Keys.
+//
 // # Order of calls
 //
 // A host creates each operator with its Factory, connects the chain and the Writer of each

@@ -7,6 +7,9 @@ import (
 	"testing"
 )
 
+// untyped is the reason of the packages that need unsafe only for package erased.
+const untyped = "handles records without their type; see docs/internals/generic-code.md"
+
 // unsafeUsers has the reason of each package that may import unsafe.
 var unsafeUsers = map[string]string{
 	"agg":                         "uses accumulators in place in state memory",
@@ -35,6 +38,22 @@ var unsafeUsers = map[string]string{
 	"state":                       "reads and writes typed values in state memory",
 	"stream":                      "passes typed records and accumulators to the untyped code of the engine",
 	"table":                       "encodes accumulators in their fixed layout",
+
+	"internal/encoding/avrotype":    untyped,
+	"internal/engine/graph":         untyped,
+	"internal/gotype/erased":        untyped,
+	"internal/operator/async":       untyped,
+	"internal/operator/declare":     untyped,
+	"internal/operator/dedupe":      untyped,
+	"internal/operator/endpoint":    untyped,
+	"internal/operator/function":    untyped,
+	"internal/operator/join":        untyped,
+	"internal/operator/match":       untyped,
+	"internal/operator/running":     untyped,
+	"internal/operator/windowed":    untyped,
+	"internal/state/anycodec":       untyped,
+	"internal/testutil/backendtest": untyped,
+	"watermark":                     untyped,
 }
 
 // tagReaders has the reason of each package that may read struct tags.
