@@ -164,8 +164,37 @@ func likeLibrary[T any](t *testing.T, content []byte) {
 				}
 			}
 		}
+		if row, ok := any(want[i]).(map[string]any); ok {
+			asReleased(row)
+		}
 		if !reflect.DeepEqual(got[i], want[i]) {
 			t.Fatalf("row %d\n got %#v\nwant %#v", i, got[i], want[i])
 		}
 	}
+}
+
+// asReleased changes the unsigned integers in a row of parquet-go to the signed types that they had in its
+// version 0.32, which earlier releases used.
+func asReleased(row map[string]any) {
+	for name, v := range row {
+		switch v := v.(type) {
+		case map[string]any:
+			asReleased(v)
+		case uint32:
+			row[name] = int32(v)
+		case *uint32:
+			row[name] = signed[int32](v)
+		case uint64:
+			row[name] = int64(v)
+		case *uint64:
+			row[name] = signed[int64](v)
+		}
+	}
+}
+
+func signed[S int32 | int64, U uint32 | uint64](v *U) *S {
+	if v == nil {
+		return nil
+	}
+	return new(S(*v))
 }

@@ -237,7 +237,7 @@ func (g *GroupWriter) compress(raw []byte) (int, Compression) {
 			g.skipChunks--
 			break
 		}
-		n := len(s2.Encode(room, raw))
+		n := len(s2.Encode(room, raw)) //nolint:staticcheck // The stored format is S2, whichever format its authors now prefer.
 		if n <= len(raw)-len(raw)/minSavingShare {
 			g.misses = 0
 		} else if len(raw) == fastChunk { // a shorter chunk is too small a sample
