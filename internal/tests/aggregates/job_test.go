@@ -110,7 +110,7 @@ func TestMistakesAreBuildErrors(t *testing.T) {
 		"add DedupeInEventTime":       func(in bids) bids { return stream.Dedupe(byKey(in), "d", time.Hour, stream.LateTo(late)) },
 		"LateTo is missing":           func(in bids) bids { return stream.SideOutput(inEventTime(in, time.Hour), late) },
 		"has no side outputs":         func(in bids) bids { return stream.SideOutput(highest(in), late) },
-		"running-aggregate has none":  func(in bids) bids { return summary(in, stream.LateTo(late)) },
+		"does not apply to this running-aggregate":  func(in bids) bids { return summary(in, stream.LateTo(late)) },
 		"top 0: it must be at least":  func(in bids) bids { return top(in, 0) },
 		"ranks the records is nil":    func(in bids) bids { return stream.RunningTopFunc(byKey(in), "t", 1, nil, topNote) },
 		"PartitionBy: the function i": func(in bids) bids { return stream.PartitionBy(in, nil) },

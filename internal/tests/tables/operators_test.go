@@ -229,7 +229,7 @@ func TestMistakesAreRefused(t *testing.T) {
 	table.Filter(orders, nil, stream.Parallelism(2))
 	table.GroupBy[int64, int64, item, []byte, item](orders, "totals", item.ref, nil, table.Immediately())
 	_, err := j.Build()
-	expect.Error(t, err, "operators_test.go:", "DeleteWhen needs a func(tables.item) bool", "FailuresTo does not apply", "table-filter is nil",
+	expect.Error(t, err, "operators_test.go:", "but the stream has the type tables.item", "FailuresTo does not apply", "table-filter is nil",
 		"Parallelism does not apply", "the aggregator is nil", "table.Immediately is an option of table.To")
 
 	expect.Error(t, runner.Run(t.Context(), "unaligned", func(j *stream.Job) {
