@@ -40,6 +40,14 @@ step_test() {
   go -C "$thirdparty" test -count=1 ./... # The test cache misses changes to the tool that these tests build.
 }
 
+# The clients of the storages take minutes to compile, and few changes affect them.
+step_test_quick() {
+  local packages
+  packages=$(go list ./... | grep -v -e /weir/storage/ -e /cmd/weir/storages/ -e /deploy/example -e /internal/tests/killmatrix)
+  # shellcheck disable=SC2086 # The variable is a list of words.
+  GOFLAGS=$user_goflags go test -ldflags=-w $packages
+}
+
 # This is the test command of the README. It fails if a test without the tag long needs a
 # file with the tag.
 step_test_plain() { GOFLAGS=$user_goflags go test ./...; }

@@ -16,7 +16,7 @@ func TestBlame(t *testing.T) {
 	avro := runtime.Frame{Function: "github.com/twmb/avro.decode", File: "/modules/avro/decode.go"}
 	inlined := weir("agg/sum.go")
 	inlined.Function = "main.build.Sum[...].func1"
-	table, loop := weir("table/joinon.go"), weir("stream/map.go")
+	table, loop := weir("table/joinon.go"), weir("internal/operator/function/stateless.go")
 
 	type stack = []runtime.Frame
 	cases := []struct {
