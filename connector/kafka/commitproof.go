@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // Witness makes each transaction write a proof of its commit that outlives the transaction: a
@@ -29,7 +31,7 @@ func Witness() SinkOption {
 
 // writeCommitProof adds the proof to a transaction that is flushed and has written to a topic.
 func (e *txnClient) writeCommitProof(ctx context.Context, t Transaction) error {
-	ctx, cancel := e.config.withStartTimeout(ctx)
+	ctx, cancel := e.config.WithStartTimeout(ctx)
 	defer cancel()
 	cl, err := e.client(ctx, t.EndTxn)
 	if err != nil {
@@ -47,7 +49,7 @@ func (e *txnClient) writeCommitProof(ctx context.Context, t Transaction) error {
 			return kerr.ErrorForCode(resp.ErrorCode)
 		})
 		if err != nil {
-			return fmt.Errorf("kafka sink: add the group of kafka.Witness to transaction %s: %w", t.ID, markFatal(err))
+			return fmt.Errorf("kafka sink: add the group of kafka.Witness to transaction %s: %w", t.ID, client.MarkFatal(err))
 		}
 	}
 	req := kmsg.NewPtrTxnOffsetCommitRequest()
@@ -69,7 +71,7 @@ func (e *txnClient) writeCommitProof(ctx context.Context, t Transaction) error {
 		return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 	})
 	if err != nil {
-		return fmt.Errorf("kafka sink: write the kafka.Witness offset of transaction %s: %w", t.ID, markFatal(err))
+		return fmt.Errorf("kafka sink: write the kafka.Witness offset of transaction %s: %w", t.ID, client.MarkFatal(err))
 	}
 	return nil
 }
@@ -90,7 +92,7 @@ func (e *txnClient) hasCommitProof(ctx context.Context, t Transaction) bool {
 	if len(t.Topics) == 0 {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, client.RequestTimeout)
 	defer cancel()
 	// Do not require stable offsets: the next transaction of the id may be open.
 	req := kmsg.NewPtrOffsetFetchRequest()

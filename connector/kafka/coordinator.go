@@ -25,7 +25,7 @@ type coordinator struct {
 }
 
 func newCoordinator(ctx connector.CommitterContext, c *sinkConfig) (*coordinator, error) {
-	return &coordinator{ctx: ctx, config: c, txnClient: newTxnClient(&c.client)}, nil
+	return &coordinator{ctx: ctx, config: c, txnClient: newTxnClient(&c.Config)}, nil
 }
 
 // Commit calls RecoverAndCommit, so that normal operation and recovery share one code path.
@@ -46,14 +46,14 @@ func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error
 
 // Inspect implements twophase.Inspector.
 func (c *coordinator) Inspect(ctx context.Context, t Transaction) error {
-	ctx, cancel := c.config.withStartTimeout(ctx)
+	ctx, cancel := c.config.WithStartTimeout(ctx)
 	defer cancel()
 	return c.txnClient.inspect(ctx, t)
 }
 
 // Open lists the open transactions of the lineages, regardless of their prefix.
 func (c *coordinator) Open(ctx context.Context, lineages []string) ([]twophase.Open[Transaction], error) {
-	ctx, cancel := c.config.withStartTimeout(ctx)
+	ctx, cancel := c.config.WithStartTimeout(ctx)
 	defer cancel()
 	found, err := c.txnClient.find(ctx, []string{"Ongoing"}, func(_ string, name twophase.Name) bool { return slices.Contains(lineages, name.Lineage) })
 	if err != nil {
@@ -82,7 +82,7 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 				"transaction", t.ID, "error", err)
 		}
 	}
-	ctx, cancel := c.config.withStartTimeout(ctx)
+	ctx, cancel := c.config.WithStartTimeout(ctx)
 	defer cancel()
 	return c.txnClient.abort(ctx, t)
 }
@@ -96,7 +96,7 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 // attempt, the transactions in that attempt's snapshot are resolved by now, and an id with an open
 // transaction no longer shows the outcome of its earlier transactions.
 func (c *coordinator) fence(ctx context.Context, id string) error {
-	ctx, cancel := c.config.withStartTimeout(ctx)
+	ctx, cancel := c.config.WithStartTimeout(ctx)
 	defer cancel()
 	cl, err := c.txnClient.client(ctx, endTxnV1)
 	if err != nil {

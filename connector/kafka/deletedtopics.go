@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -46,10 +47,10 @@ func decodeEvent(src []byte) (any, error) {
 // source tolerates that. It reports whether it has handled err.
 func (f *poller) dropDeletedTopics(err error) bool {
 	var topics []string
-	missing, recreated := (*missingTopicError)(nil), (*recreatedError)(nil)
+	missing, recreated := (*client.MissingTopicError)(nil), (*recreatedError)(nil)
 	switch {
 	case errors.As(err, &missing):
-		topics = missing.topics
+		topics = missing.Topics
 	case errors.As(err, &recreated):
 		topics = []string{recreated.topic}
 	}

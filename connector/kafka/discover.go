@@ -15,14 +15,9 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
-const (
-	retryPause = 250 * time.Millisecond
-	// topicGrace is how long a new topic may take to become known to all brokers.
-	topicGrace = 5 * time.Second
-	// metadataLag is how old the metadata that a discovery sees may be. It covers the
-	// client's cache and the time that a change takes to reach all brokers.
-	metadataLag = 500 * time.Millisecond
-)
+// metadataLag is how old the metadata that a discovery sees may be. It covers the
+// client's cache and the time that a change takes to reach all brokers.
+const metadataLag = 500 * time.Millisecond
 
 // discovery is the result of one round of partition discovery.
 type discovery struct {
@@ -46,7 +41,7 @@ type discoverer struct {
 // discoverAtStart repeats discover until all topics exist, up to the StartTimeout.
 func (d discoverer) discoverAtStart(ctx context.Context, known map[partition]Identity, started bool) (*discovery, error) {
 	var found *discovery
-	err := d.config.await(ctx, "discovering Kafka partitions", func(ctx context.Context) (err error) {
+	err := d.config.Await(ctx, "discovering Kafka partitions", func(ctx context.Context) (err error) {
 		found, err = d.discover(ctx, known, started)
 		return err
 	})
@@ -139,7 +134,7 @@ func (d discoverer) list(ctx context.Context) (topics map[string]kadm.TopicDetai
 			}
 		}
 		if len(missing) > 0 {
-			return nil, false, &missingTopicError{d.config.addresses(), missing}
+			return nil, false, d.config.MissingTopics(missing...)
 		}
 	}
 	if d.config.pattern != nil {
@@ -158,57 +153,4 @@ func (d discoverer) list(ctx context.Context) (topics map[string]kadm.TopicDetai
 		}
 	}
 	return topics, complete, nil
-}
-
-// missingTopicError names topics that do not exist.
-type missingTopicError struct {
-	servers string
-	topics  []string
-}
-
-// Is reports whether target is connector.ErrFatal. The connector has already waited for the topic.
-func (e *missingTopicError) Is(target error) bool { return target == connector.ErrFatal }
-
-func (e *missingTopicError) Error() string {
-	return fmt.Sprintf("kafka at %s has no topic %s; create it or correct its name", e.servers, strings.Join(e.topics, ", "))
-}
-
-// retry calls try until it succeeds, fails permanently, or the StartTimeout expires.
-func retry(ctx context.Context, c *client, try func(context.Context) error) error {
-	began := time.Now()
-	bounded, cancel := c.withStartTimeout(ctx)
-	defer cancel()
-	var last error
-	for {
-		err := try(bounded)
-		if err == nil {
-			return nil
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if missing := (*missingTopicError)(nil); errors.As(err, &missing) {
-			if time.Since(began) >= min(topicGrace, c.startTimeout) {
-				return err
-			}
-		} else if errors.Is(err, connector.ErrFatal) {
-			return err
-		} else if isPermanent(err) {
-			return c.refused(err)
-		}
-		if bounded.Err() == nil || last == nil {
-			last = err
-		}
-		if !backoff.Sleep(bounded, retryPause) {
-			return c.unreachable(c.startTimeout, last)
-		}
-	}
-}
-
-// explain adds the state of the connections to the error of a request that has timed out.
-func (c *client) explain(waited time.Duration, err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return c.unreachable(waited, err)
-	}
-	return err
 }

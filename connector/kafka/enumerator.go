@@ -9,7 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // enumerator discovers partitions and assigns them to readers. Each partition has one owner, which
@@ -28,7 +30,7 @@ type enumerator struct {
 	assigned   map[partition]bool // partitions that a reader has
 	missing    map[string]bool    // topics that were missing in the last discovery
 	// retry reports failed periodic discoveries. failing is true if the last discovery failed.
-	retry   retrier
+	retry   client.Retrier
 	failing bool
 }
 
@@ -70,7 +72,7 @@ func (e *enumerator) Start() error {
 	if period > 0 {
 		e.discoverer.rounds = connector.NewDiscovery(e.ctx.Context())
 	}
-	e.retry = e.config.newRetrier(e.ctx.Context(), "discovering Kafka partitions")
+	e.retry = e.config.NewRetrier(e.ctx.Context(), "discovering Kafka partitions")
 	e.ctx.CallAsync(e.discover, e.discovered, 0, period)
 	return nil
 }
@@ -79,22 +81,22 @@ func (e *enumerator) Start() error {
 // fields that it reads, and the two never run concurrently.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
 	if !e.ready {
-		if _, err := e.config.checkBroker(ctx, e.client, featureSource); err != nil {
+		if _, err := checkBroker(ctx, &e.config.Config, e.client, featureSource); err != nil {
 			return nil, err
 		}
 		return e.discoverer.discoverAtStart(ctx, e.known, e.started)
 	}
-	bounded, cancel := e.config.withStartTimeout(ctx)
+	bounded, cancel := e.config.WithStartTimeout(ctx)
 	defer cancel()
 	var found *discovery
-	err := e.retry.send(bounded, func(ctx context.Context) (err error) {
+	err := e.retry.Send(bounded, func(ctx context.Context) (err error) {
 		found, err = e.discoverer.discover(ctx, e.known, e.started)
 		return err
 	})
 	if err != nil {
-		e.retry.failed(err)
+		e.retry.Failed(err)
 	} else {
-		e.retry.end()
+		e.retry.End()
 	}
 	return found, err
 }
@@ -147,8 +149,8 @@ func (e *enumerator) discovered(result any, err error) error {
 // failed handles a failed discovery. Once the source is running, a failure is only logged, unless a
 // topic is missing twice in a row.
 func (e *enumerator) failed(err error) error {
-	missing := (*missingTopicError)(nil)
-	if !e.ready || errors.As(err, &missing) && e.missedAgain(missing.topics) {
+	missing := (*client.MissingTopicError)(nil)
+	if !e.ready || errors.As(err, &missing) && e.missedAgain(missing.Topics) {
 		return fmt.Errorf("kafka source: %w", err)
 	}
 	if e.ctx.Context().Err() == nil && !e.failing {
@@ -196,7 +198,7 @@ func (e *enumerator) checkTopics(d *discovery) error {
 	}
 	e.forget(forgotten)
 	if e.missedAgain(missing) {
-		return fmt.Errorf("kafka source: while reading: %w", &missingTopicError{e.config.addresses(), missing})
+		return fmt.Errorf("kafka source: while reading: %w", e.config.MissingTopics(missing...))
 	}
 	return nil
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/engine/coord"
 	weirsnapshot "github.com/weirstream/weir/internal/state/snapshot"
@@ -360,8 +361,8 @@ func (s *stage) commit(dir, subtask string) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	config := newClientConfig()
-	config.servers = s.servers
+	config := client.NewConfig()
+	config.Servers = s.servers
 	e := newTxnClient(&config)
 	defer e.close()
 	if err := e.end(s.deadline(), s.transactions(dir)[n], true); err != nil {

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // fault responds to the next n requests of a kind with the result of answer, or closes the
@@ -142,7 +144,7 @@ func (c *cluster) timeOutAfterFaults(key kmsg.Key, answer func(kmsg.Request) kms
 	var seen atomic.Int64
 	fault(c.fake, key, -1, func(req kmsg.Request) kmsg.Response {
 		if seen.Add(1) == 4 {
-			cancel(errStartTimeout)
+			cancel(client.ErrStartTimeout)
 		}
 		return answer(req)
 	})

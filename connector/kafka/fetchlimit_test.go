@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
@@ -53,7 +54,7 @@ type limited struct {
 func newLimited(c *cluster, budget int64, topics ...string) *limited {
 	c.Helper()
 	src := SourceFunc(topics[0], func(r *Record, emit func(int64, int64)) error { emit(r.Offset, 0); return nil }, c.brokers())
-	cl, limiter, err := src.config.openConsumer(jobcontext.NewFetchBudget(budget, 0), pools(true))
+	cl, limiter, err := fetch.Open(&src.config.Config, jobcontext.NewFetchBudget(budget, 0), append(src.config.consumerOptions(), fetch.Pools(true))...)
 	if err != nil {
 		c.Fatal(err)
 	}
@@ -209,37 +210,6 @@ func TestRandomPausesLoseNothing(t *testing.T) {
 			l.step()
 		}
 	})
-}
-
-func TestEveryBrokerGetsATurn(t *testing.T) {
-	const brokers, room, unreachable = 10, 3, 4
-	turns, now, served := newBrokerTurns(), time.Unix(1, 0), map[int32]int{}
-	for turn := range 100 {
-		free := room
-		for b := range int32(brokers) { // The brokers always answer in this order.
-			if turns.waiting[b] || b == unreachable && turn > 0 {
-				continue
-			}
-			if turns.observe(b, free > 0, now); free > 0 {
-				served[b]++
-			}
-			free--
-		}
-		now = now.Add(turnLength)
-		turns.advance(now)
-	}
-	for b := range int32(brokers) {
-		if b != unreachable && served[b] < 20 {
-			t.Fatalf("turns by broker: %v", served)
-		}
-	}
-	for range brokers {
-		now = now.Add(turnLength)
-		turns.advance(now)
-	}
-	if len(turns.waiting) > 0 {
-		t.Errorf("brokers wait although there is no backlog: %v", turns.waiting)
-	}
 }
 
 func TestReadersOfAllSourcesShareTheBudget(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 )
 
 const (
@@ -137,7 +139,7 @@ func (c *sourceConfig) parseFetch(s Split, from int64, p *kmsg.FetchResponseTopi
 	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: from, IsolationLevel: isolation, Topic: s.Topic, Partition: s.Partition,
 	}, p, &scanDecompressor{Decompressor: kgo.DefaultDecompressor()}, nil)
-	if isRefused(found) {
+	if fetch.IsRefused(found) {
 		found.Err = nil
 	}
 	return found, next
@@ -151,7 +153,7 @@ type scanDecompressor struct {
 
 func (d *scanDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
 	if d.bytes >= scanDecompressed {
-		return nil, errNoRoom
+		return nil, fetch.ErrNoRoom
 	}
 	out, err := d.Decompressor.Decompress(src, codec)
 	d.bytes += len(out)

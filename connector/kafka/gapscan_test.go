@@ -154,7 +154,7 @@ func TestFailure53ScanLeavesRecordsToTheClient(t *testing.T) {
 			{5, 7, false}, {6, 7, false}, // open
 		} {
 			src := Source(topic, text{}, c.brokers())
-			cl, err := src.config.client.open(src.config.consumerOptions()...)
+			cl, err := src.config.Config.Open(src.config.consumerOptions()...)
 			if err != nil {
 				t.Fatal(err)
 			}

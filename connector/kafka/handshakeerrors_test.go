@@ -316,27 +316,3 @@ func TestRefusedWhileRunning(t *testing.T) {
 		want(t, c, tool.Commit(c.deadline(), Transaction{ID: "p-1", ProducerID: 1, EndTxn: endTxnV2}))
 	})
 }
-
-// One refusal may come from a broker that is starting.
-func TestOneRefusalIsNotFatal(t *testing.T) {
-	parallel(t)
-	refuse := kerr.SaslAuthenticationFailed
-	var told []error
-	r := &refusalHook{onPermanent: func(err error) { told = append(told, err) }, grace: func() time.Duration { return 0 }}
-	one, two := kgo.BrokerMetadata{Host: "one", Port: 9092}, kgo.BrokerMetadata{Host: "two", Port: 9092}
-	for _, c := range []struct {
-		broker kgo.BrokerMetadata
-		err    error
-	}{{one, refuse}, {one, refuse}, {two, refuse}, {one, nil}, {one, refuse}, {one, refuse}, {two, io.EOF}, {two, refuse}} {
-		r.OnBrokerConnect(c.broker, 0, nil, c.err)
-	}
-	if len(told) > 0 {
-		t.Errorf("told of %v", told)
-	}
-	r.OnBrokerConnect(one, 0, nil, refuse)
-	if len(told) != 1 {
-		t.Fatalf("told of %v", told)
-	}
-	expect.Error(t, told[0], "kafka broker one:9092 refuses connections")
-	wantFatal(t, told[0], true)
-}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
@@ -80,7 +81,7 @@ func transactionalIDs(txns []Transaction) []string {
 // that needed a repair. outcome is how the transactions have ended. No producer may write with their
 // epochs during the call. It waits for partitions that have no leader.
 func (h *hangingCheck) confirm(ctx context.Context, in kadm.TopicsSet, outcome kgo.TransactionEndTry, txns ...Transaction) (repaired bool, err error) {
-	delay := backoff.New(minPause, h.txnClient.config.maxPause)
+	delay := backoff.New(minPause, h.txnClient.config.MaxPause)
 	for repairs := 0; len(txns) > 0; repairs++ {
 		// A former leader reports an ended transaction as open until the client finds the new leader.
 		if repairs > 0 && !delay.Wait(ctx) {
@@ -151,7 +152,7 @@ func (h *hangingCheck) confirmLastCommit(ctx context.Context, id string, topics 
 // to write. That usually takes a few milliseconds after a commit.
 func (h *hangingCheck) awaitCoordinators(ctx context.Context, ids ...string) (described kadm.DescribedTransactions, err error) {
 	err = h.request(ctx, func(ctx context.Context, cl *kgo.Client) (err error) {
-		for delay := backoff.New(2*time.Millisecond, retryPause); ; {
+		for delay := backoff.New(2*time.Millisecond, client.RetryPause); ; {
 			if described, err = kadm.NewClient(cl).DescribeTransactions(ctx, ids...); err != nil {
 				return err
 			}
@@ -255,7 +256,7 @@ func (h *hangingCheck) request(ctx context.Context, send func(context.Context, *
 	if err != nil || h.disabled {
 		return err
 	}
-	for tries, delay := 1, backoff.New(minPause, h.txnClient.config.maxPause); ; tries++ {
+	for tries, delay := 1, backoff.New(minPause, h.txnClient.config.MaxPause); ; tries++ {
 		err = h.txnClient.retryRequest(ctx, checkingPartitions, func(ctx context.Context) error {
 			return h.txnClient.query(ctx, func(cl *kgo.Client) error { return send(ctx, cl) })
 		})
@@ -265,8 +266,8 @@ func (h *hangingCheck) request(ctx context.Context, send func(context.Context, *
 	}
 	switch {
 	case err == nil:
-	case ctx.Err() != nil || handshakeRemedy(err) != "":
-		return fmt.Errorf("kafka sink: %s: %w", checkingPartitions, markFatal(err))
+	case ctx.Err() != nil || client.HandshakeRemedy(err) != "":
+		return fmt.Errorf("kafka sink: %s: %w", checkingPartitions, client.MarkFatal(err))
 	default:
 		h.disabled = true
 		h.log.Warn("the sink cannot check that its commits reach all partitions, so a commit while a partition has no leader can lose records; the check needs the request DescribeProducers and the permission Read on the sink's topics",

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -120,7 +121,7 @@ func TestHangingCommitIsNotRepairedForever(t *testing.T) {
 // A broker that is shutting down still answers for its former partitions, but receives no control records.
 func TestFormerLeaderDoesNotFailACommit(t *testing.T) {
 	parallel(t)
-	j := newJob(newCluster(t, v1(), kfake.NumBrokers(2)), ClientOption{func(c *client) { c.maxPause = time.Second }})
+	j := newJob(newCluster(t, v1(), kfake.NumBrokers(2)), ClientOption{func(c *client.Config) { c.MaxPause = time.Second }})
 	j.mustWrite(j.fake.MoveTopicPartition(j.topic, 0, 0))
 	j.start(1, nil)
 	j.write(1)

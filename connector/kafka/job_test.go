@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
@@ -343,4 +344,4 @@ func twophaseName(j *job, slot int) twophase.Name {
 }
 
 // quick shortens the backoff between retries.
-var quick = ClientOption{func(c *client) { c.maxPause = minPause }}
+var quick = ClientOption{func(c *client.Config) { c.MaxPause = minPause }}

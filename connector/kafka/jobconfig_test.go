@@ -109,7 +109,7 @@ func TestPrecedenceOfCodeAndJobConfig(t *testing.T) {
 			Mechanism: jobcontext.Plain, Username: "config", Password: func() string { return "p" },
 		})
 		config := Sink("t", text{}, test.opts...).config.withJobConfig(ctx)
-		cl, err := config.open() // It does not connect.
+		cl, err := config.Open() // It does not connect.
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -118,8 +118,8 @@ func TestPrecedenceOfCodeAndJobConfig(t *testing.T) {
 			logins = append(logins, m.Name())
 		}
 		cl.Close()
-		if config.addresses() != test.brokers || strings.Join(logins, " ") != test.loginsBy {
-			t.Errorf("got %s and %q, want %s and %q", config.addresses(), logins, test.brokers, test.loginsBy)
+		if config.Addresses() != test.brokers || strings.Join(logins, " ") != test.loginsBy {
+			t.Errorf("got %s and %q, want %s and %q", config.Addresses(), logins, test.brokers, test.loginsBy)
 		}
 	}
 }

@@ -22,7 +22,7 @@ type lag struct {
 func newLag(c *cluster, topic string, opts ...SourceOption) *lag {
 	c.Helper()
 	src := Source(topic, text{}, append(opts, c.brokers())...)
-	cl, err := src.config.client.open(src.config.consumerOptions()...)
+	cl, err := src.config.Config.Open(src.config.consumerOptions()...)
 	if err != nil {
 		c.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func openLogWriter(ctx connector.SinkContext, c *sinkConfig, e *encoder, log *wr
 		return nil, err
 	}
 	w := &logWriter{output: o, encoder: e}
-	if w.admin, err = o.config.open(); err != nil {
+	if w.admin, err = o.config.Open(); err != nil {
 		return nil, err
 	}
 	if w.Writer, err = log.OpenWriter(ctx); err != nil {

@@ -30,8 +30,8 @@ func (m markerTopic) read(ctx context.Context, key writeahead.Key) (writeahead.M
 
 func (m markerTopic) search(ctx context.Context, key string) (search markerSearch, err error) {
 	var readers []partitionReader
-	err = m.config.await(ctx, "looking up the Kafka marker topic", func(ctx context.Context) (err error) {
-		readers, err = m.config.locatePartitions(ctx, m.admin, m.name, func(p int32) bool { return p == markerPartition })
+	err = m.config.Await(ctx, "looking up the Kafka marker topic", func(ctx context.Context) (err error) {
+		readers, err = locatePartitions(ctx, m.config, m.admin, m.name, func(p int32) bool { return p == markerPartition })
 		if err == nil && len(readers) == 0 {
 			return kerr.UnknownTopicOrPartition
 		}

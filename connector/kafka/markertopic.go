@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // markerPartition holds all markers, so that adding partitions to the topic moves none of them.
@@ -23,7 +24,7 @@ const markerSegmentBytes = "67108864"
 // markerTopic is the topic that holds the markers of write-ahead sinks.
 type markerTopic struct {
 	name   string
-	config *client
+	config *client.Config
 	admin  *kgo.Client
 }
 
@@ -31,7 +32,7 @@ type markerTopic struct {
 // waits up to the StartTimeout.
 func (m markerTopic) ensure(ctx context.Context, output string) error {
 	adm := kadm.NewClient(m.admin)
-	return m.explain(m.config.await(ctx, "checking the Kafka marker topic", func(ctx context.Context) error {
+	return m.explain(m.config.Await(ctx, "checking the Kafka marker topic", func(ctx context.Context) error {
 		err := m.checkPolicy(ctx, adm)
 		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return err
@@ -57,7 +58,7 @@ func (m markerTopic) create(ctx context.Context, adm *kadm.Client, output string
 	}
 	settings["segment.bytes"] = new(markerSegmentBytes)
 	created, err := adm.CreateTopic(ctx, 1, replicas, settings, m.name)
-	if isPermanent(err) && !errors.Is(err, kerr.TopicAlreadyExists) {
+	if client.IsPermanent(err) && !errors.Is(err, kerr.TopicAlreadyExists) {
 		// Some services refuse segment.bytes, and their error codes differ.
 		delete(settings, "segment.bytes")
 		created, err = adm.CreateTopic(ctx, 1, replicas, settings, m.name)
@@ -106,7 +107,7 @@ func (m markerTopic) explain(err error) error {
 	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		err = fmt.Errorf("%w; allow Read, Write and DescribeConfigs on the topic, and also Create unless the topic exists", err)
 	}
-	return fmt.Errorf("kafka sink: marker topic %s: %w", m.name, markFatal(err))
+	return fmt.Errorf("kafka sink: marker topic %s: %w", m.name, client.MarkFatal(err))
 }
 
 // markerPartitioner sends markers to markerPartition even if kafka.Client has set a partitioner

@@ -49,7 +49,7 @@ type offsetChecker struct {
 
 // check returns the splits with the offsets to read from. It retries up to the StartTimeout.
 func (a offsetChecker) check(ctx context.Context, splits []Split) (admitted []Split, err error) {
-	err = a.config.await(ctx, "checking Kafka offsets", func(ctx context.Context) (err error) {
+	err = a.config.Await(ctx, "checking Kafka offsets", func(ctx context.Context) (err error) {
 		admitted, err = a.checkOnce(ctx, splits)
 		return err
 	})
@@ -158,7 +158,7 @@ func (a offsetChecker) checkTopics(ctx context.Context, splits []Split) error {
 		}
 	}
 	if len(missing) > 0 {
-		return &missingTopicError{a.config.addresses(), missing}
+		return a.config.MissingTopics(missing...)
 	}
 	for _, s := range splits {
 		id := [16]byte(listed[s.Topic].ID)

@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // outputContext is the part of a connector.SinkContext that an output uses.
@@ -53,9 +55,9 @@ func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 	c = c.withJobConfig(ctx.Context())
 	o := &output{ctx: ctx, config: c, stopWatch: func() {}}
 	o.targets = targets{ctx: ctx, config: c, known: map[string]*target{}}
-	o.stalls.config, o.stalls.chunks = &c.client, &o.chunks
+	o.stalls.config, o.stalls.chunks = &c.Config, &o.chunks
 	// Options are opaque, so their values are read from a client that is never used.
-	cl, err := c.openWith(o.producerDefaults(), nil)
+	cl, err := c.OpenWith(o.producerDefaults(), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +86,7 @@ func (o *output) producerDefaults() []kgo.Opt {
 // start checks the broker and the topics, and begins to watch for stalls. The client
 // admin must stay open as long as the output.
 func (o *output) start(admin *kgo.Client, f feature) error {
-	apis, err := o.config.checkBroker(o.ctx.Context(), admin, f)
+	apis, err := checkBroker(o.ctx.Context(), &o.config.Config, admin, f)
 	if err != nil {
 		return fmt.Errorf("kafka sink: %w", err)
 	}
@@ -143,25 +145,25 @@ func (o *output) explain(err error) error {
 }
 
 func (o *output) diagnose(failure *produceError) error {
-	if handshakeRemedy(failure) != "" {
+	if client.HandshakeRemedy(failure) != "" {
 		// The client library fails buffered records at the first refused connection. Only
 		// further refusals make that fatal.
-		r := o.config.newRetrier(o.ctx.Context(), "connecting to Kafka")
-		defer r.end()
-		ctx, cancel := o.config.withStartTimeout(o.ctx.Context())
+		r := o.config.NewRetrier(o.ctx.Context(), "connecting to Kafka")
+		defer r.End()
+		ctx, cancel := o.config.WithStartTimeout(o.ctx.Context())
 		defer cancel()
-		if err := r.try(ctx, o.targets.admin.Ping); handshakeRemedy(err) != "" {
-			return fmt.Errorf("kafka sink: %w", o.config.refused(err))
+		if err := r.Try(ctx, o.targets.admin.Ping); client.HandshakeRemedy(err) != "" {
+			return fmt.Errorf("kafka sink: %w", o.config.Refused(err))
 		}
 		return failure
 	}
 	t := o.targets.known[failure.topic]
 	if t == nil {
-		return markFatal(failure) // The record is a marker.
+		return client.MarkFatal(failure) // The record is a marker.
 	}
 	advice := adviceFor(failure, t)
 	if advice == "" {
-		return markFatal(failure)
+		return client.MarkFatal(failure)
 	}
 	current, _, err := o.targets.readLimits(t.name)
 	switch {

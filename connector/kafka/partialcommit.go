@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -72,7 +73,7 @@ func (s *publishSession) checkLastBatch(ctx context.Context, search markerSearch
 	id := writeAheadID(s.config.prefix, s.key)
 	d, err := s.txnClient.describe(ctx, id)
 	if err != nil {
-		return fmt.Errorf("kafka sink: describe transaction %s: %w", id, markFatal(err))
+		return fmt.Errorf("kafka sink: describe transaction %s: %w", id, client.MarkFatal(err))
 	}
 	if (producerIdentity{d.ProducerID, d.ProducerEpoch}) != s.identity {
 		return fmt.Errorf("kafka sink: another process of the job has used the transactional id %s while this process read the marker; nothing is lost", id)
@@ -88,8 +89,8 @@ func (s *publishSession) checkLastBatch(ctx context.Context, search markerSearch
 // of the writer's record at its offset. It omits a partition that no longer holds the record.
 func (s *publishSession) sortByOutcome(ctx context.Context, topic string, offsets map[int32]int64, writer producerIdentity, committed, discarded *kadm.TopicsSet) error {
 	var readers []partitionReader
-	err := s.config.await(ctx, "looking up a Kafka topic", func(ctx context.Context) (err error) {
-		readers, err = s.config.locatePartitions(ctx, s.targets.admin, topic, func(p int32) bool { _, ok := offsets[p]; return ok })
+	err := s.config.Await(ctx, "looking up a Kafka topic", func(ctx context.Context) (err error) {
+		readers, err = locatePartitions(ctx, &s.config.Config, s.targets.admin, topic, func(p int32) bool { _, ok := offsets[p]; return ok })
 		return err
 	})
 	if err != nil {

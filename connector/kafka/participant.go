@@ -11,7 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/killpoint"
 )
@@ -59,7 +61,7 @@ func newParticipant(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*part
 	if err != nil {
 		return nil, err
 	}
-	p := &participant{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, ctx: ctx, encoder: e}
+	p := &participant{txnOutput: txnOutput{o, newTxnClient(&o.config.Config)}, ctx: ctx, encoder: e}
 	if err := p.check(); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
@@ -109,7 +111,7 @@ func (e *TransactionTimeoutError) Error() string {
 // checkTimeout compares the transaction timeout with the brokers' maximum. If the maximum cannot be
 // read, the first transaction detects a violation.
 func (p *txnOutput) checkTimeout(cl *kgo.Client) error {
-	ctx, cancel := p.config.withStartTimeout(p.ctx.Context())
+	ctx, cancel := p.config.WithStartTimeout(p.ctx.Context())
 	defer cancel()
 	adm := kadm.NewClient(cl)
 	brokers, err := adm.ListBrokers(ctx)
@@ -219,7 +221,7 @@ func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transacti
 	wrote, _ := l.produced.producedBy()
 	id, epoch, err := l.client.ProducerID(ctx)
 	if err != nil {
-		return Transaction{}, false, fmt.Errorf("kafka sink: get the producer id of transaction %s: %w", txn.ID, markFatal(err))
+		return Transaction{}, false, fmt.Errorf("kafka sink: get the producer id of transaction %s: %w", txn.ID, client.MarkFatal(err))
 	}
 	if now := (producerIdentity{id, epoch}); now != wrote {
 		return Transaction{}, false, errIdentity(wrote, now)
@@ -253,7 +255,7 @@ func (p *participant) Abort(ctx context.Context, txn Transaction) error {
 	// Try only once: a job that is ending does not wait for unreachable brokers.
 	apis, err := requestAPIs(ctx, p.targets.admin)
 	if err != nil {
-		return p.config.refused(err)
+		return p.config.Refused(err)
 	}
 	txn.ProducerID, txn.Epoch, txn.EndTxn = wrote.id, wrote.epoch, apis.endTxnVersion()
 	return p.txnClient.abort(ctx, txn)

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // partitionReader reads a partition from its leader. It sends its own fetch requests, because the
@@ -20,7 +22,7 @@ import (
 // fetch would stop at the open transaction of any other sink. If that sink belongs to the same job,
 // it would end its transaction only after this reader has finished.
 type partitionReader struct {
-	config *client
+	config *client.Config
 	admin  *kgo.Client
 	split  Split
 	leader int32
@@ -31,7 +33,7 @@ type partitionReader struct {
 // locatePartitions returns a reader for each of the partitions that exists, and so none for a
 // deleted topic. It does not retry. The high watermarks come from ListOffsets, which a new leader
 // refuses until its high watermark has caught up; a fetch could report an older value.
-func (c *client) locatePartitions(ctx context.Context, admin *kgo.Client, topic string, wanted func(partition int32) bool) (readers []partitionReader, err error) {
+func locatePartitions(ctx context.Context, c *client.Config, admin *kgo.Client, topic string, wanted func(partition int32) bool) (readers []partitionReader, err error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
 	resp, err := req.RequestWith(ctx, admin)
@@ -137,7 +139,7 @@ func (r *partitionReader) outcomeAt(ctx context.Context, offset int64, writer pr
 // response below the high watermark never means that there are no more records.
 func (r *partitionReader) fetch(ctx context.Context, from int64) (p *kmsg.FetchResponseTopicPartition, err error) {
 	var refusal error
-	err = r.config.await(ctx, "reading the Kafka topic "+r.split.Topic, func(ctx context.Context) error {
+	err = r.config.Await(ctx, "reading the Kafka topic "+r.split.Topic, func(ctx context.Context) error {
 		req := (&sourceConfig{readUncommitted: true}).scanRequest(1)
 		req.Topics = append(req.Topics, scanTopic(r.split, from))
 		if from < r.end {

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 )
 
 // PauseSplits implements splitreader.Pauser.
@@ -50,9 +52,9 @@ func (f *poller) hold(r *activeSplit, l fetched) {
 	}
 	var size int64
 	for _, rec := range l.records {
-		size += payloadBytes(rec) + recordOverhead
+		size += payloadBytes(rec) + fetch.RecordOverhead
 	}
-	if f.limiter != nil && others > 0 && others+size > allowance(f.limiter.budget) {
+	if f.limiter != nil && others > 0 && others+size > f.limiter.HeldLimit() {
 		f.rewind(r)
 		return
 	}

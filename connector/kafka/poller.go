@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
@@ -38,8 +41,8 @@ type poller struct {
 	deleted   sync.Map            // splits of deleted topics, by id, until the reader returns them
 
 	// limiter is nil if the user has set the size of fetches.
-	limiter *fetchLimiter
-	turns   brokerTurns
+	limiter *fetch.Limiter
+	turns   fetch.Turns
 	// The client does not fetch a partition that the reader has paused, or whose broker waits for its turn.
 	paused, outOfTurn map[partition]bool
 
@@ -85,7 +88,7 @@ func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
 		splits:  map[partition]*activeSplit{},
 		byID:    map[string]partition{},
 		suspect: map[string]struct{}{},
-		limiter: cl.limiter, turns: newBrokerTurns(), paused: map[partition]bool{}, outOfTurn: map[partition]bool{},
+		limiter: cl.limiter, turns: fetch.NewTurns(), paused: map[partition]bool{}, outOfTurn: map[partition]bool{},
 	}
 }
 
@@ -108,7 +111,7 @@ func (f *poller) start(ctx context.Context) error {
 		return nil
 	}
 	if err == nil && f.limiter != nil {
-		err = f.limiter.start(ctx, f.config, len(f.byID))
+		err = f.limiter.Start(ctx, &f.config.Config, len(f.byID))
 	}
 	if err != nil {
 		return fmt.Errorf("kafka source: %w", err)
@@ -148,20 +151,20 @@ func (f *poller) stop(p partition) {
 // connections, at the end of a turn, and after quietPeriod if a split is bounded, because such a
 // split may end without further records.
 func (f *poller) poll(ctx context.Context) {
-	ctx, cancel := withCancelOn(ctx, f.refused)
+	ctx, cancel := client.WithCancelOn(ctx, f.refused)
 	defer cancel()
 	if f.bounded {
 		ctx, cancel = context.WithTimeout(ctx, quietPeriod)
 		defer cancel()
 	}
-	if len(f.turns.waiting) > 0 {
-		ctx, cancel = context.WithTimeout(ctx, turnLength)
+	if len(f.turns.Waiting) > 0 {
+		ctx, cancel = context.WithTimeout(ctx, fetch.TurnLength)
 		defer cancel()
 	}
 	fetches := f.client.PollFetches(ctx)
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		part := partition{p.Topic, p.Partition}
-		if isRefused(p.FetchPartition) {
+		if fetch.IsRefused(p.FetchPartition) {
 			p.Err = nil
 		}
 		if p.Err == nil {
@@ -180,7 +183,7 @@ func (f *poller) poll(ctx context.Context) {
 		}
 	})
 	if f.limiter != nil {
-		f.limiter.lagging.Store(f.countLagging())
+		f.limiter.SetLagging(f.countLagging())
 		f.takeTurns(fetches)
 	}
 }
@@ -193,9 +196,6 @@ func (f *poller) countLagging() (n int64) {
 	}
 	return n
 }
-
-// isRefused reports whether a partition's first batch was not decompressed for lack of room.
-func isRefused(p kgo.FetchPartition) bool { return errors.Is(p.Err, errNoRoom) }
 
 // isCorrupt reports whether the broker or the client could not read a batch. The client
 // has no type for such errors, but unlike those of the network they come with an answer
@@ -248,12 +248,12 @@ func (f *poller) fail(p partition, err error) {
 	if lost := (*kgo.ErrDataLoss)(nil); errors.As(err, &lost) {
 		err = fmt.Errorf("the log was truncated below the offset already read, possibly by an unclean leader election: %w", err)
 	}
-	f.failed = fmt.Errorf("kafka source: %s: %w", p, markFatal(err))
+	f.failed = fmt.Errorf("kafka source: %s: %w", p, client.MarkFatal(err))
 }
 
 func isTransient(err error) bool {
 	lost := (*kgo.ErrDataLoss)(nil)
-	return !isPermanent(err) && !errors.As(err, &lost) && !errors.Is(err, kgo.ErrClientClosed) // for example, a network error
+	return !client.IsPermanent(err) && !errors.As(err, &lost) && !errors.Is(err, kgo.ErrClientClosed) // for example, a network error
 }
 
 // verifyTopics checks whether the suspect topics were deleted or recreated.
@@ -268,14 +268,14 @@ func (f *poller) verifyTopics(ctx context.Context) error {
 	if len(splits) == 0 {
 		return nil
 	}
-	err := f.config.await(ctx, "checking Kafka topics", func(ctx context.Context) error { return f.checker.checkTopics(ctx, splits) })
+	err := f.config.Await(ctx, "checking Kafka topics", func(ctx context.Context) error { return f.checker.checkTopics(ctx, splits) })
 	if f.dropDeletedTopics(err) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("kafka source: while reading: %w", err)
 	}
-	backoff.Sleep(ctx, retryPause) // The topics exist, but the broker's metadata is stale.
+	backoff.Sleep(ctx, client.RetryPause) // The topics exist, but the broker's metadata is stale.
 	return nil
 }
 
@@ -283,4 +283,37 @@ func (f *poller) Close() error {
 	f.probe.close()
 	f.client.Close()
 	return nil
+}
+
+// takeTurns reports a poll to f.turns, and pauses the partitions of the brokers that must wait.
+func (f *poller) takeTurns(fetches kgo.Fetches) {
+	now := time.Now()
+	for i := range fetches {
+		var from partition
+		served := false
+		fetches[i : i+1].EachPartition(func(p kgo.FetchTopicPartition) {
+			if len(p.Records) > 0 || fetch.IsRefused(p.FetchPartition) {
+				from, served = partition{p.Topic, p.Partition}, served || len(p.Records) > 0
+			}
+		})
+		if from.topic != "" {
+			f.turns.Observe(f.leaderOf(from), served, now)
+		}
+	}
+	if !f.turns.Advance(now) {
+		return
+	}
+	clear(f.outOfTurn)
+	for p := range f.splits {
+		if f.turns.Waiting[f.leaderOf(p)] {
+			f.outOfTurn[p] = true
+		}
+	}
+	f.applyPauses(slices.Collect(maps.Keys(f.splits)))
+}
+
+// leaderOf returns the leader of a partition, or -1 if it is unknown.
+func (f *poller) leaderOf(p partition) int32 {
+	leader, _, _ := f.client.PartitionLeader(p.topic, p.number)
+	return leader
 }

@@ -246,7 +246,7 @@ func (p *probe) round(ctx context.Context) *probeError {
 	case stableFailure != nil:
 		return stableFailure
 	case fetchErr != nil:
-		return &probeError{p.config.addresses(), fetchErr}
+		return &probeError{p.config.Addresses(), fetchErr}
 	}
 	return p.inspectStuck(ctx)
 }
@@ -285,12 +285,12 @@ func (p *probe) listEnds(ctx context.Context, parts []progress, stable bool) (ma
 	ends := make(map[partition]int64, len(parts))
 	var failure *probeError
 	for _, shard := range p.client.RequestSharded(ctx, req) {
-		address := p.config.addresses()
+		address := p.config.Addresses()
 		if shard.Meta.Host != "" {
 			address = net.JoinHostPort(shard.Meta.Host, strconv.Itoa(int(shard.Meta.Port)))
 		}
 		if shard.Err != nil {
-			failure = &probeError{address, p.config.explain(probeTimeout, shard.Err)}
+			failure = &probeError{address, p.config.Explain(probeTimeout, shard.Err)}
 			continue
 		}
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
@@ -322,7 +322,7 @@ func (p *probe) inspectStuck(ctx context.Context) *probeError {
 		from := max(pr.Next, pr.emptyTo)
 		emptyTo, deliverable, err := p.scan(ctx, pr.Split, from)
 		if err != nil {
-			failure = &probeError{p.config.addresses(), fmt.Errorf("%s at offset %d: %w", pr.partition(), from, err)}
+			failure = &probeError{p.config.Addresses(), fmt.Errorf("%s at offset %d: %w", pr.partition(), from, err)}
 			continue
 		}
 		p.update(pr.partition(), func(now *progress) {

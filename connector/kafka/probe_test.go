@@ -31,7 +31,7 @@ type probed struct {
 func newProbed(c *cluster, topic string) *probed {
 	c.Helper()
 	config := &Source(topic, text{}, c.brokers()).config
-	cl, err := config.open(append(config.consumerOptions(), kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()))...)
+	cl, err := config.Open(append(config.consumerOptions(), kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()))...)
 	if err != nil {
 		c.Fatal(err)
 	}

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // produceTracker tracks the results of the records passed to a client. The client continues after a
@@ -39,7 +41,7 @@ func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
 	pr := &producer{}
 	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context()) //nolint:fatcontext // It derives from the sink's context, not from itself.
 	var err error
-	pr.client, err = o.config.openWith(o.producerDefaults(), append(opts, kgo.WithHooks(&refusalHook{onPermanent: pr.produced.refused, grace: o.config.refusalGrace})))
+	pr.client, err = o.config.OpenWith(o.producerDefaults(), append(opts, o.config.OnRefusal(pr.produced.refused)))
 	if err != nil {
 		pr.produced.stop()
 		return nil, err
@@ -156,13 +158,13 @@ func produce(cl *kgo.Client, c *chunk, p *produceTracker) {
 
 // flush waits until all produced records are acknowledged, and returns the first failure.
 func flush(ctx context.Context, cl *kgo.Client, p *produceTracker) error {
-	ctx, cancel := withCancelOn(ctx, p.ctx)
+	ctx, cancel := client.WithCancelOn(ctx, p.ctx)
 	defer cancel()
 	if err := cl.Flush(ctx); err != nil {
 		if first := p.failure(); first != nil {
 			return first
 		}
-		return fmt.Errorf("kafka sink: flush: %w", markFatal(err))
+		return fmt.Errorf("kafka sink: flush: %w", client.MarkFatal(err))
 	}
 	return p.failure()
 }

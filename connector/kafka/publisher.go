@@ -54,7 +54,7 @@ func (p *publisher) inSession(ctx context.Context, fn func(*publishSession) erro
 			return err
 		}
 		// The check replaces its client after a network error, and the session must keep its own.
-		p.hanging.txnClient = newTxnClient(&p.session.config.client)
+		p.hanging.txnClient = newTxnClient(&p.session.config.Config)
 		p.session.hanging, p.session.topics = &p.hanging, p.topics
 	}
 	stop := context.AfterFunc(ctx, p.session.cancel)

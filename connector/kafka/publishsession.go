@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/killpoint"
 )
@@ -72,14 +73,14 @@ func newPublishSession(ctx context.Context, committer connector.CommitterContext
 		cancel()
 		return nil, err
 	}
-	return &publishSession{txnOutput: txnOutput{o, newTxnClient(&o.config.client)}, job: committer.Job(), cancel: cancel}, nil
+	return &publishSession{txnOutput: txnOutput{o, newTxnClient(&o.config.Config)}, job: committer.Job(), cancel: cancel}, nil
 }
 
 func (s *publishSession) connect() error {
 	if err := s.startTransactional(featureTransactions); err != nil {
 		return err
 	}
-	s.markers = markerTopic{s.config.markerTopic, &s.config.client, s.targets.admin}
+	s.markers = markerTopic{s.config.markerTopic, &s.config.Config, s.targets.admin}
 	return s.markers.ensure(s.ctx.Context(), s.config.topic)
 }
 
@@ -264,13 +265,13 @@ func (s *publishSession) commit() error {
 		return errIdentity(s.identity, now)
 	}
 	if err == nil {
-		r := s.config.newRetrier(ctx, "committing a Kafka transaction")
-		defer r.end()
-		err = r.send(ctx, func(ctx context.Context) error { return s.producer.client.EndTransaction(ctx, kgo.TryCommit) })
+		r := s.config.NewRetrier(ctx, "committing a Kafka transaction")
+		defer r.End()
+		err = r.Send(ctx, func(ctx context.Context) error { return s.producer.client.EndTransaction(ctx, kgo.TryCommit) })
 	}
 	if err != nil {
 		// A refused login is not fatal here: the next session finds out whether it is permanent.
-		return fmt.Errorf("kafka sink: commit transaction %s at %s: %w", writeAheadID(s.config.prefix, s.key), s.config.addresses(), err)
+		return fmt.Errorf("kafka sink: commit transaction %s at %s: %w", writeAheadID(s.config.prefix, s.key), s.config.Addresses(), err)
 	}
 	return nil
 }
@@ -287,7 +288,7 @@ func (s *publishSession) currentIdentity(ctx context.Context) (now producerIdent
 // epoch, but the library initializes the id again when the cluster changes its protocol. An
 // initialization by another process in between would raise the epoch further.
 func (s *publishSession) beginNext() bool {
-	ctx, cancel := context.WithTimeout(s.producer.produced.ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(s.producer.produced.ctx, client.RequestTimeout)
 	defer cancel()
 	now, err := s.currentIdentity(ctx)
 	if step := int(now.epoch) - int(s.identity.epoch); err != nil || now.id != s.identity.id || step < 0 || step > 1 {

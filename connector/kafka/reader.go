@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
@@ -46,7 +48,7 @@ type consumer struct {
 	*kgo.Client
 	// refused is canceled, with the cause, when a broker permanently refuses connections.
 	refused context.Context
-	limiter *fetchLimiter // may be nil
+	limiter *fetch.Limiter // may be nil
 }
 
 // newReader returns a reader without its splitReader. committer commits offsets, and is nil without
@@ -179,7 +181,7 @@ func (g *groupCommitter) send(ctx context.Context, offsets kadm.Offsets) {
 		if answer, err = g.adm.CommitOffsets(bounded, g.group, offsets); err == nil {
 			err = answer.Error()
 		}
-		if err == nil || !kerr.IsRetriable(err) || !backoff.Sleep(bounded, retryPause) {
+		if err == nil || !kerr.IsRetriable(err) || !backoff.Sleep(bounded, client.RetryPause) {
 			break
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 )
 
@@ -30,7 +31,7 @@ type sinkOption func(*sinkConfig)
 func (o sinkOption) sink(c *sinkConfig) { o(c) }
 
 type sinkConfig struct {
-	client
+	client.Config
 	topic    string
 	delivery connector.Delivery
 	prefix   string
@@ -50,8 +51,8 @@ type sinkConfig struct {
 // check returns the error of an invalid option, or of options that contradict each other.
 func (c *sinkConfig) check() error {
 	switch {
-	case c.err != nil:
-		return c.err
+	case c.Err != nil:
+		return c.Err
 	case !c.writeAhead && c.markerTopic != "":
 		return invalid("kafka sink: kafka.MarkerTopic has no effect without WriteAhead; call WriteAhead on the sink, or remove the option")
 	case !c.writeAhead:
@@ -90,10 +91,10 @@ func Sink[T any](topic string, values codec.Codec[T], opts ...SinkOption) *Topic
 func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
 	s := &TopicSink[T]{config: newSinkConfig(topic, opts), key: key, values: values}
 	if values == nil {
-		s.config.err = invalid("kafka sink: the codec is nil; pass a codec for the values")
+		s.config.Err = invalid("kafka sink: the codec is nil; pass a codec for the values")
 	}
 	if topic == "" {
-		s.config.err = invalid("kafka sink: no topic; pass the name of the topic to write to")
+		s.config.Err = invalid("kafka sink: no topic; pass the name of the topic to write to")
 	}
 	return s
 }
@@ -103,7 +104,7 @@ func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], o
 func SinkFunc[T any](topic string, fn Encoder[T], opts ...SinkOption) *TopicSink[T] {
 	s := &TopicSink[T]{config: newSinkConfig(topic, opts), fn: fn}
 	if fn == nil {
-		s.config.err = invalid("kafka sink: the encoder is nil; pass a function to kafka.SinkFunc")
+		s.config.Err = invalid("kafka sink: the encoder is nil; pass a function to kafka.SinkFunc")
 	}
 	return s
 }
@@ -118,13 +119,13 @@ func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 	changed := *s
 	changed.tombstone = deleted
 	if s.key == nil {
-		changed.config.err = invalid("kafka sink: TombstoneIf needs a sink with keys; use kafka.KeyedSink")
+		changed.config.Err = invalid("kafka sink: TombstoneIf needs a sink with keys; use kafka.KeyedSink")
 	}
 	return &changed
 }
 
 func newSinkConfig(topic string, opts []SinkOption) sinkConfig {
-	c := sinkConfig{client: newClientConfig(), topic: topic, delivery: connector.AtLeastOnce, timeout: defaultTransactionTimeout}
+	c := sinkConfig{Config: client.NewConfig(), topic: topic, delivery: connector.AtLeastOnce, timeout: defaultTransactionTimeout}
 	for _, o := range opts {
 		o.sink(&c)
 	}
@@ -155,7 +156,7 @@ func ExactlyOnce(prefix string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.delivery, c.deliveryOption, c.prefix = connector.ExactlyOnce, "ExactlyOnce", prefix
 		if prefix == "" {
-			c.err = invalid("kafka sink: ExactlyOnce needs a prefix for transactional ids")
+			c.Err = invalid("kafka sink: ExactlyOnce needs a prefix for transactional ids")
 		}
 	})
 }
@@ -172,7 +173,7 @@ func TransactionTimeout(d time.Duration) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.timeout = d
 		if d < time.Millisecond {
-			c.err = invalid(fmt.Sprintf("kafka sink: invalid transaction timeout of %v: kafka.TransactionTimeout must be at least 1ms", d))
+			c.Err = invalid(fmt.Sprintf("kafka sink: invalid transaction timeout of %v: kafka.TransactionTimeout must be at least 1ms", d))
 		}
 	})
 }

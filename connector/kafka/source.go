@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
@@ -31,7 +34,7 @@ type sourceOption func(*sourceConfig)
 func (o sourceOption) source(c *sourceConfig) { o(c) }
 
 type sourceConfig struct {
-	client
+	client.Config
 	topics          []string
 	pattern         *regexp.Regexp
 	start           Position
@@ -87,7 +90,7 @@ func SourceFunc[T any](topic string, fn Decoder[T], opts ...SourceOption) *Topic
 }
 
 func newSourceConfig(topic string, opts []SourceOption) sourceConfig {
-	c := sourceConfig{client: newClientConfig(), discovery: 5 * time.Second, ownBudget: jobcontext.NewFetchBudget(0, 0)}
+	c := sourceConfig{Config: client.NewConfig(), discovery: 5 * time.Second, ownBudget: jobcontext.NewFetchBudget(0, 0)}
 	if topic != "" {
 		c.topics = []string{topic}
 	}
@@ -221,7 +224,7 @@ func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], re
 	}
 	c = c.withJobConfig(ctx.Context())
 	c.chooseStart(ctx.Context(), ctx.Logger(), restored != nil && restored.Started)
-	cl, err := c.open()
+	cl, err := c.Open()
 	if err != nil {
 		return nil, err
 	}
@@ -247,14 +250,13 @@ func (c *sourceConfig) openReader(ctx connector.ReaderContext, decode func(conne
 	c = c.withJobConfig(ctx.Context())
 	d := decode(ctx)
 	refused, refuse := context.WithCancelCause(context.Background())
-	hooks := kgo.WithHooks(&refusalHook{onPermanent: refuse, grace: c.refusalGrace})
-	cl, limiter, err := c.openConsumer(c.fetchBudget(ctx.Context()), pools(d.copies), hooks)
+	cl, limiter, err := fetch.Open(&c.Config, c.fetchBudget(ctx.Context()), append(c.consumerOptions(), fetch.Pools(d.copies), c.OnRefusal(refuse))...)
 	if err != nil {
 		return nil, nil, err
 	}
 	var committer *kgo.Client
 	if c.group != "" {
-		if committer, err = c.open(); err != nil {
+		if committer, err = c.Open(); err != nil {
 			cl.Close()
 			return nil, nil, err
 		}
@@ -266,12 +268,6 @@ func (c *sourceConfig) openReader(ctx connector.ReaderContext, decode func(conne
 // reads reports whether the source's topics or pattern include a topic.
 func (c *sourceConfig) reads(topic string) bool {
 	return slices.Contains(c.topics, topic) || c.pattern != nil && c.pattern.MatchString(topic)
-}
-
-// consumerDefaults limits the wait of a fetch, because a newly assigned partition is not fetched
-// until the fetch in flight has returned.
-func consumerDefaults() []kgo.Opt {
-	return []kgo.Opt{kgo.FetchMaxWait(500 * time.Millisecond), kgo.FetchMaxBytes(defaultFetchBytes), kgo.FetchMaxPartitionBytes(defaultPartitionBytes)}
 }
 
 // readable returns the offset up to which the source's isolation level allows reading.

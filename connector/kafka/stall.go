@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"regexp"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
@@ -24,7 +24,7 @@ const stallInterval = 500 * time.Millisecond
 // library retries without limit and has no hook for it. So the watch looks at the age of
 // the oldest unacknowledged batch, and takes the cause from the library's hooks and log.
 type stallWatch struct {
-	config *client
+	config *client.Config
 	chunks *chunkPool
 	// stalled turns the library's debug log on. Only that log has the retriable
 	// answers of brokers, such as NOT_ENOUGH_REPLICAS.
@@ -48,8 +48,8 @@ func (w *stallWatch) run(ctx context.Context, linger time.Duration) {
 		switch {
 		case stalled && cause != nil:
 			report.Failed(address, cause)
-		case stalled && age >= slowRequest:
-			report.Failed(w.config.addresses(), fmt.Errorf("the brokers have not acknowledged records for %v", age.Round(time.Second)))
+		case stalled && age >= client.SlowRequest:
+			report.Failed(w.config.Addresses(), fmt.Errorf("the brokers have not acknowledged records for %v", age.Round(time.Second)))
 		default:
 			report.Succeeded()
 		}
@@ -74,21 +74,17 @@ func (w *stallWatch) note(address string, cause error) {
 	w.address, w.cause, w.causeAt = address, cause, time.Now()
 }
 
-func addressOf(broker kgo.BrokerMetadata) string {
-	return net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
-}
-
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (w *stallWatch) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err != nil {
-		w.note(addressOf(broker), err)
+		w.note(client.AddressOf(broker), err)
 	}
 }
 
 // OnBrokerE2E implements kgo.HookBrokerE2E.
 func (w *stallWatch) OnBrokerE2E(broker kgo.BrokerMetadata, _ int16, e2e kgo.BrokerE2E) {
 	if err := e2e.Err(); err != nil {
-		w.note(addressOf(broker), err)
+		w.note(client.AddressOf(broker), err)
 	}
 }
 
@@ -107,17 +103,17 @@ var retriedAnswer = regexp.MustCompile(`retrying@-?\d+,\d+\((.*?)\)}`)
 func (w *stallWatch) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	warning := level <= kgo.LogLevelWarn
 	if warning {
-		w.config.connLog.Log(level, msg, keyvals...)
+		w.config.ConnLog.Log(level, msg, keyvals...)
 	}
 	for i := 1; i < len(keyvals); i += 2 {
 		switch value := keyvals[i].(type) {
 		case error:
 			if warning {
-				w.note(w.config.addresses(), value)
+				w.note(w.config.Addresses(), value)
 			}
 		case string:
 			if m := retriedAnswer.FindStringSubmatch(value); m != nil {
-				w.note(w.config.addresses(), errors.New(m[1]))
+				w.note(w.config.Addresses(), errors.New(m[1]))
 			}
 		}
 	}

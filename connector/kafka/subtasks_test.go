@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 )
 
 // TestSubtasksShareTheClientsOptions is for the race detector: the client library modifies values
@@ -36,7 +38,7 @@ func TestSubtasksShareTheClientsOptions(t *testing.T) {
 		})
 		wg.Go(func() {
 			<-start
-			cl, err := source.config.openWith(consumerDefaults(), source.config.consumerOptions())
+			cl, err := source.config.OpenWith(fetch.Defaults(), source.config.consumerOptions())
 			if err == nil {
 				cl.Close()
 			}

@@ -113,7 +113,7 @@ func TableSink[K comparable, V any](topic string, keys codec.Codec[K], values co
 		s.config.delivery, s.config.prefix = connector.ExactlyOnce, "weir-table-"+topic
 	}
 	if topic == "" || keys == nil || values == nil {
-		s.config.err = invalid("kafka sink: kafka.TableSink needs a topic, a codec for the keys and one for the values")
+		s.config.Err = invalid("kafka sink: kafka.TableSink needs a topic, a codec for the keys and one for the values")
 	}
 	s.newFn = func(ctx context.Context) Encoder[connector.Upsert[K, V]] {
 		keys, values := bindCodec(ctx, keys), bindCodec(ctx, values)

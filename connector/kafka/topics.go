@@ -11,7 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // requestOverhead is more than a produce request needs besides its one batch.
@@ -140,7 +142,7 @@ func (ts *targets) add(name string, partitions int32) (*target, error) {
 
 // countPartitions returns the number of partitions of a topic, or why the topic is missing.
 func (ts *targets) countPartitions(name string, wait bool) (partitions int32, missing, err error) {
-	err = ts.config.await(ts.ctx.Context(), "looking up a Kafka topic", func(ctx context.Context) error {
+	err = ts.config.Await(ts.ctx.Context(), "looking up a Kafka topic", func(ctx context.Context) error {
 		listed, err := kadm.NewClient(ts.admin).ListTopics(ctx, name)
 		if err != nil {
 			return err
@@ -153,7 +155,7 @@ func (ts *targets) countPartitions(name string, wait bool) (partitions int32, mi
 			partitions = notCreatedYet
 			return nil
 		case unknown:
-			if missing = (&missingTopicError{ts.config.addresses(), []string{name}}); wait {
+			if missing = ts.config.MissingTopics(name); wait {
 				return missing
 			}
 			return nil
@@ -173,13 +175,13 @@ func (ts *targets) countPartitions(name string, wait bool) (partitions int32, mi
 // the defaults and the reason. The error is a failure to reach the brokers.
 func (ts *targets) readLimits(name string) (l limits, unreadable, err error) {
 	settings := map[string]string{}
-	err = ts.config.await(ts.ctx.Context(), "reading the settings of a Kafka topic", func(ctx context.Context) error {
+	err = ts.config.Await(ts.ctx.Context(), "reading the settings of a Kafka topic", func(ctx context.Context) error {
 		if !ts.apis.supports(kmsg.DescribeConfigs) {
 			unreadable = errors.New("the broker does not support DescribeConfigs")
 			return nil
 		}
 		described, err := kadm.NewClient(ts.admin).DescribeTopicConfigs(ctx, name)
-		if isPermanent(err) && handshakeRemedy(err) == "" {
+		if client.IsPermanent(err) && client.HandshakeRemedy(err) == "" {
 			unreadable = err // The brokers deny the request, not the connection.
 			return nil
 		}

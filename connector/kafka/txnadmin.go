@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
@@ -56,14 +57,14 @@ func (t ListedTransaction) Outcome(saved Transaction) string {
 // Transactions lists, commits and aborts the transactions of exactly-once sinks, for administrative
 // tools. It never initializes a transactional id. It is not safe for concurrent use.
 type Transactions struct {
-	config    client
+	config    client.Config
 	txnClient *txnClient
 }
 
 // NewTransactions returns a Transactions. It does not connect. If an option is invalid, each method
 // returns that error.
 func NewTransactions(opts ...ClientOption) *Transactions {
-	t := &Transactions{config: newClientConfig()}
+	t := &Transactions{config: client.NewConfig()}
 	for _, o := range opts {
 		o.apply(&t.config)
 	}
@@ -79,7 +80,7 @@ func (t *Transactions) Close() { t.txnClient.close() }
 // waits up to the StartTimeout for all brokers to respond, and returns an error instead of an
 // incomplete list.
 func (t *Transactions) List(ctx context.Context, ended bool, keep func(prefix string, name twophase.Name) bool) ([]ListedTransaction, error) {
-	ctx, cancel := t.config.withStartTimeout(ctx)
+	ctx, cancel := t.config.WithStartTimeout(ctx)
 	defer cancel()
 	states := []string{"Ongoing", "PrepareCommit", "PrepareAbort"}
 	if ended {
@@ -115,7 +116,7 @@ func newListed(d kadm.DescribedTransaction, version int16) ListedTransaction {
 // connector.ErrTransactionLost if the transaction was aborted, and connector.ErrTransactionUnknown
 // if its outcome cannot be determined.
 func (t *Transactions) Commit(ctx context.Context, txn Transaction) error {
-	ctx, cancel := t.config.withStartTimeout(ctx)
+	ctx, cancel := t.config.WithStartTimeout(ctx)
 	defer cancel()
 	return t.txnClient.commit(ctx, txn, func(time.Duration, error) {})
 }
@@ -123,7 +124,7 @@ func (t *Transactions) Commit(ctx context.Context, txn Transaction) error {
 // Abort aborts a transaction if it is still open, waiting up to the StartTimeout. It never aborts a
 // later transaction with the same transactional id.
 func (t *Transactions) Abort(ctx context.Context, txn Transaction) error {
-	ctx, cancel := t.config.withStartTimeout(ctx)
+	ctx, cancel := t.config.WithStartTimeout(ctx)
 	defer cancel()
 	return t.txnClient.abort(ctx, txn)
 }
@@ -202,31 +203,31 @@ func (e *txnClient) list(ctx context.Context, states []string) (kadm.ListedTrans
 // retryOnAllBrokers repeats a request that goes to all brokers until every broker has responded.
 func (e *txnClient) retryOnAllBrokers(ctx context.Context, what string, ask func() error) error {
 	r := e.newRetrier(ctx, "listing Kafka transactions")
-	defer r.end()
+	defer r.End()
 	var last error
 	for {
-		err := r.try(ctx, func(context.Context) error { return ask() })
+		err := r.Try(ctx, func(context.Context) error { return ask() })
 		if err == nil {
 			return nil
 		}
-		if isPermanent(err) {
-			return e.config.refused(err)
+		if client.IsPermanent(err) {
+			return e.config.Refused(err)
 		}
 		if ctx.Err() != nil && last != nil {
 			err = last // The end of the context has cut this request short, which hides the cause.
 		}
-		if last = err; backoff.Sleep(ctx, retryPause) {
+		if last = err; backoff.Sleep(ctx, client.RetryPause) {
 			continue
 		}
-		interrupted := e.config.interrupted(ctx, err)
+		interrupted := e.config.Interrupted(ctx, err)
 		answer := (*kerr.Error)(nil)
 		switch {
 		case interrupted != nil:
 			return interrupted
 		case !errors.As(err, &answer):
-			return e.config.unreachable(e.config.startTimeout, err)
+			return e.config.Unreachable(e.config.StartTimeout, err)
 		default:
-			return fmt.Errorf("not all brokers at %s %s within %v, and an incomplete list must not be used: %w", e.config.addresses(), what, e.config.startTimeout, err)
+			return fmt.Errorf("not all brokers at %s %s within %v, and an incomplete list must not be used: %w", e.config.Addresses(), what, e.config.StartTimeout, err)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -149,18 +150,18 @@ func TestInterruptedListOfTransactions(t *testing.T) {
 // If the caller's context ends before the response arrives, the error does not blame the brokers.
 func TestInterruptedOrSlow(t *testing.T) {
 	parallel(t)
-	config := newClientConfig()
-	for want, cause := range map[string]error{"": errStartTimeout, "was interrupted: the signal; before that: no route": errors.New("the signal")} {
+	config := client.NewConfig()
+	for want, cause := range map[string]error{"": client.ErrStartTimeout, "was interrupted: the signal; before that: no route": errors.New("the signal")} {
 		ctx, cancel := context.WithCancelCause(t.Context())
 		cancel(cause)
-		err := config.interrupted(ctx, errors.New("no route"))
+		err := config.Interrupted(ctx, errors.New("no route"))
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want) || !errors.Is(err, cause)) {
 			t.Errorf("%v: got %v, want %q", cause, err, want)
 		}
 	}
-	ctx, cancel := config.withStartTimeout(t.Context())
+	ctx, cancel := config.WithStartTimeout(t.Context())
 	defer cancel()
-	if err := config.interrupted(ctx, nil); err != nil {
+	if err := config.Interrupted(ctx, nil); err != nil {
 		t.Errorf("before the end: %v", err)
 	}
 }
@@ -231,7 +232,7 @@ func TestOldTransactionsAreLogged(t *testing.T) {
 	var log bytes.Buffer
 	ctx := j.context(0, 1)
 	ctx.Log = slog.New(slog.NewTextHandler(&log, nil))
-	p, err := newParticipant(ctx, &sinkConfig{client: j.parts[0].config.client, topic: j.topic, prefix: "weir.test", timeout: time.Minute}, j.parts[0].encoder)
+	p, err := newParticipant(ctx, &sinkConfig{Config: j.parts[0].config.Config, topic: j.topic, prefix: "weir.test", timeout: time.Minute}, j.parts[0].encoder)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -270,7 +271,7 @@ func TestFailingCommitIsLogged(t *testing.T) {
 	held := j.pending[0].Txn
 	held.Opened = time.Now().Add(-31 * time.Second)
 	e := newTxnClientOf(c, t)
-	e.config.warnAfter = time.Nanosecond
+	e.config.WarnAfter = time.Nanosecond
 	asked := 0
 	c.fake.ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.fake.KeepControl()

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
@@ -25,35 +26,32 @@ const (
 	endTxnV2 int16 = 5
 )
 
-const (
-	// requestTimeout bounds one request. A request that times out is sent again.
-	requestTimeout = 15 * time.Second
-	minPause       = 20 * time.Millisecond
-)
+// minPause is the first pause between two tries of a request.
+const minPause = 20 * time.Millisecond
 
 // txnClient commits, aborts and describes transactions by their saved producer id and epoch. Its
 // clients have no transactional id, so they cannot initialize that id, which would abort the
 // transaction to be committed. It is not safe for concurrent use.
 type txnClient struct {
-	config *client
+	config *client.Config
 	v1, v2 *kgo.Client
 	// checked is the newest protocol, as a version of EndTxn, that the brokers are known to support.
 	checked int16
 }
 
-func newTxnClient(c *client) *txnClient { return &txnClient{config: c} }
+func newTxnClient(c *client.Config) *txnClient { return &txnClient{config: c} }
 
-// newRetrier is client.newRetrier with the job's configuration. A committer learns that
+// newRetrier is client.NewRetrier with the job's configuration. A committer learns that
 // configuration only from the context of its first call.
-func (e *txnClient) newRetrier(ctx context.Context, operation string) retrier {
-	e.config = e.config.withJobConfig(ctx)
-	return e.config.newRetrier(ctx, operation)
+func (e *txnClient) newRetrier(ctx context.Context, operation string) client.Retrier {
+	e.config = e.config.WithJobConfig(ctx)
+	return e.config.NewRetrier(ctx, operation)
 }
 
 // client returns the client that sends EndTxn in the protocol of the version. With the
 // first protocol it sends the newest version that the broker has; Kafka 3.7 has only 3.
 func (e *txnClient) client(ctx context.Context, version int16) (*kgo.Client, error) {
-	e.config = e.config.withJobConfig(ctx)
+	e.config = e.config.WithJobConfig(ctx)
 	cl := &e.v2
 	if version <= endTxnV1 {
 		cl = &e.v1
@@ -67,7 +65,7 @@ func (e *txnClient) client(ctx context.Context, version int16) (*kgo.Client, err
 		most.SetMaxKeyVersion(int16(kmsg.EndTxn), version)
 		most.SetMaxKeyVersion(int16(kmsg.TxnOffsetCommit), version) // the same protocol in the same version
 		most.SetMaxKeyVersion(int16(kmsg.AddPartitionsToTxn), 3)    // Later versions are for brokers.
-		opened, err := e.config.openWith([]kgo.Opt{kgo.RetryTimeoutFn(libraryRetryTimeout)}, []kgo.Opt{kgo.MinVersions(least), kgo.MaxVersions(most)})
+		opened, err := e.config.OpenWith([]kgo.Opt{kgo.RetryTimeoutFn(libraryRetryTimeout)}, []kgo.Opt{kgo.MinVersions(least), kgo.MaxVersions(most)})
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +146,7 @@ func (e *txnClient) version(ctx context.Context) (int16, error) {
 		return 0, err
 	}
 	var apis brokerAPIs
-	err = e.config.await(ctx, "reading Kafka's transaction.version", func(ctx context.Context) (err error) {
+	err = e.config.Await(ctx, "reading Kafka's transaction.version", func(ctx context.Context) (err error) {
 		apis, err = requestAPIs(ctx, cl)
 		return err
 	})
@@ -164,7 +162,7 @@ func (e *txnClient) end(ctx context.Context, t Transaction, commit bool) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, client.RequestTimeout)
 	defer cancel()
 	if err := e.check(ctx, t.EndTxn); err != nil {
 		return err
@@ -184,8 +182,8 @@ func (e *txnClient) end(ctx context.Context, t Transaction, commit bool) error {
 // request, or ctx ends. Retrying is safe because EndTxn is idempotent.
 func (e *txnClient) commit(ctx context.Context, t Transaction, warn func(age time.Duration, err error)) error {
 	r := e.newRetrier(ctx, "committing a Kafka transaction")
-	defer r.end()
-	next := time.Now().Add(e.config.warnAfter)
+	defer r.End()
+	next := time.Now().Add(e.config.WarnAfter)
 	remind := func(err error) {
 		if now := time.Now(); now.After(next) {
 			next = now.Add(warnEvery)
@@ -193,20 +191,20 @@ func (e *txnClient) commit(ctx context.Context, t Transaction, warn func(age tim
 		}
 	}
 	var last error
-	for delay := backoff.New(minPause, e.config.maxPause); ; {
-		err := r.try(ctx, func(ctx context.Context) error { return e.end(ctx, t, true) })
+	for delay := backoff.New(minPause, e.config.MaxPause); ; {
+		err := r.Try(ctx, func(ctx context.Context) error { return e.end(ctx, t, true) })
 		switch {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("commit of transaction %s did not complete: %w", t, e.config.retryError(ctx, cmp.Or(last, err)))
+			return fmt.Errorf("commit of transaction %s did not complete: %w", t, e.config.RetryError(ctx, cmp.Or(last, err)))
 		case isTxnEnded(err):
 			again, err := e.resolve(ctx, t, err)
 			if !again {
 				return err
 			}
-		case isPermanentTxnError(err):
-			return fmt.Errorf("commit of transaction %s: %w", t, e.config.refused(err))
+		case client.IsPermanentTxnError(err):
+			return fmt.Errorf("commit of transaction %s: %w", t, e.config.Refused(err))
 		}
 		last = err
 		remind(err)
@@ -231,23 +229,17 @@ func isTxnEnded(err error) bool {
 	return false
 }
 
-// isPermanentTxnError reports whether retrying a transactional request cannot help. Unlike
-// isPermanent, it treats CONCURRENT_TRANSACTIONS as retriable.
-func isPermanentTxnError(err error) bool {
-	return isPermanent(err) && !errors.Is(err, kerr.ConcurrentTransactions) || errors.Is(err, connector.ErrFatal)
-}
-
 // retryRequest repeats a request while it fails with a transient error, until ctx ends.
 func (e *txnClient) retryRequest(ctx context.Context, operation string, request func(context.Context) error) error {
 	r := e.newRetrier(ctx, operation)
-	defer r.end()
-	for delay := backoff.New(minPause, e.config.maxPause); ; {
-		err := r.try(ctx, func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer r.End()
+	for delay := backoff.New(minPause, e.config.MaxPause); ; {
+		err := r.Try(ctx, func(ctx context.Context) error {
+			ctx, cancel := context.WithTimeout(ctx, client.RequestTimeout)
 			defer cancel()
 			return request(ctx)
 		})
-		if err == nil || isTxnEnded(err) || isPermanentTxnError(err) {
+		if err == nil || isTxnEnded(err) || client.IsPermanentTxnError(err) {
 			return err
 		}
 		if !delay.Wait(ctx) {
@@ -301,13 +293,13 @@ func (e *txnClient) inspect(ctx context.Context, t Transaction) error {
 	became, d, err := e.lookUpOutcome(ctx, t)
 	switch {
 	case ctx.Err() != nil:
-		return e.config.retryError(ctx, err)
+		return e.config.RetryError(ctx, err)
 	case became == outcomeCommitted || became == outcomeOpen:
 		return nil
 	case errors.Is(err, kerr.TransactionalIDNotFound):
 		return fmt.Errorf("%w: %s: %s", connector.ErrTransactionUnknown, t, e.unknownIDCause())
 	case err != nil:
-		return fmt.Errorf("outcome of transaction %s: %w", t, markFatal(err))
+		return fmt.Errorf("outcome of transaction %s: %w", t, client.MarkFatal(err))
 	case became == outcomeAborted:
 		return fmt.Errorf("%w; %s", lostError(t, d, time.Now()), lostAdvice)
 	}
@@ -316,7 +308,7 @@ func (e *txnClient) inspect(ctx context.Context, t Transaction) error {
 
 // unknownIDCause lists the possible reasons why the brokers do not know a transactional id.
 func (e *txnClient) unknownIDCause() string {
-	return fmt.Sprintf("the brokers at %s do not know the transactional id: they have forgotten it, or the transaction was written to a different cluster", e.config.addresses())
+	return fmt.Sprintf("the brokers at %s do not know the transactional id: they have forgotten it, or the transaction was written to a different cluster", e.config.Addresses())
 }
 
 // lostAdvice ends the message about an aborted transaction.
@@ -400,25 +392,25 @@ func (e *txnClient) describe(ctx context.Context, id string) (d kadm.DescribedTr
 // abort aborts exactly this transaction, if it is still open.
 func (e *txnClient) abort(ctx context.Context, t Transaction) error {
 	r := e.newRetrier(ctx, "aborting a Kafka transaction")
-	defer r.end()
+	defer r.End()
 	var last error
-	for delay := backoff.New(minPause, e.config.maxPause); ; {
-		err := r.try(ctx, func(ctx context.Context) error { return e.end(ctx, t, false) })
+	for delay := backoff.New(minPause, e.config.MaxPause); ; {
+		err := r.Try(ctx, func(ctx context.Context) error { return e.end(ctx, t, false) })
 		switch {
 		case err == nil:
 			return nil
 		case ctx.Err() != nil:
-			return fmt.Errorf("abort of transaction %s did not complete: %w", t.ID, e.config.retryError(ctx, cmp.Or(last, err)))
+			return fmt.Errorf("abort of transaction %s did not complete: %w", t.ID, e.config.RetryError(ctx, cmp.Or(last, err)))
 		case isTxnEnded(err):
 			d, err := e.describe(ctx, t.ID)
 			if err != nil && !errors.Is(err, kerr.TransactionalIDNotFound) {
-				return fmt.Errorf("abort of transaction %s: %w", t.ID, markFatal(err))
+				return fmt.Errorf("abort of transaction %s: %w", t.ID, client.MarkFatal(err))
 			}
 			if err != nil || outcome(t, d) != outcomeOpen {
 				return nil // An id that the broker has forgotten has no open transaction.
 			}
-		case isPermanentTxnError(err):
-			return fmt.Errorf("abort of transaction %s: %w", t.ID, e.config.refused(err))
+		case client.IsPermanentTxnError(err):
+			return fmt.Errorf("abort of transaction %s: %w", t.ID, e.config.Refused(err))
 		}
 		last = err
 		delay.Wait(ctx)

@@ -28,7 +28,7 @@ func (p *txnOutput) beginProducer(id string, opts ...kgo.Opt) (pr *producer, ide
 		if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
 			err = fmt.Errorf("%w; allow Write on the transactional ids with the prefix %q", err, p.config.prefix+".")
 		}
-		return nil, identity, fmt.Errorf("kafka sink: begin transaction %s: %w", id, p.config.refused(err))
+		return nil, identity, fmt.Errorf("kafka sink: begin transaction %s: %w", id, p.config.Refused(err))
 	}
 	return pr, identity, nil
 }

@@ -16,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 )
 
@@ -123,7 +125,7 @@ func TestTwoRefusedLoginsFailNoStep(t *testing.T) {
 	// step runs something that opens a connection.
 	step := func(name string, do func() error) {
 		t.Helper()
-		refuse.Store(refusedInARow - 1)
+		refuse.Store(client.RefusedInARow - 1)
 		if err := do(); err != nil || refuse.Load() != 0 {
 			t.Fatalf("%s: %v, with %d refusals left", name, err, refuse.Load())
 		}
@@ -162,4 +164,14 @@ func TestRecordThatFailsByOneRefusedLoginIsNotFatal(t *testing.T) {
 	w := c.writer(Sink("t", text{}, c.brokers(), login), &connectortest.Context{})
 	w.(*typedWriter[string]).core.(*writer).produced.done(&kgo.Record{Topic: "t"}, fmt.Errorf("metadata: %w", kerr.SaslAuthenticationFailed))
 	wantFatal(t, w.Flush(c.deadline()), false)
+}
+
+func TestAcceptedLoginStartsTheGracePeriod(t *testing.T) {
+	parallel(t)
+	c, login, _ := loginCluster(t)
+	sink := Sink("t", text{}, c.brokers(), login)
+	c.writer(sink, &connectortest.Context{})
+	if sink.config.RefusalGrace() == 0 {
+		t.Error("the next attempt would not wait for a restarting broker")
+	}
 }

@@ -51,7 +51,7 @@ func DeadLetterTopic(topic string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.skipUnwritable, c.deadLetterTopic = true, topic
 		if topic == "" || topic == c.topic {
-			c.err = invalid("kafka sink: kafka.DeadLetterTopic needs a topic name that differs from the sink's topic")
+			c.Err = invalid("kafka sink: kafka.DeadLetterTopic needs a topic name that differs from the sink's topic")
 		}
 	})
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 )
 
 // feature is something that the connector does, with the oldest version of each request
@@ -98,8 +100,8 @@ func (b brokerAPIs) check(f feature) error {
 
 // checkBroker waits for a broker, up to the StartTimeout, and fails fatally if the broker
 // does not support the feature.
-func (c *client) checkBroker(ctx context.Context, cl *kgo.Client, f feature) (apis brokerAPIs, err error) {
-	err = c.await(ctx, "connecting to Kafka", func(ctx context.Context) (err error) {
+func checkBroker(ctx context.Context, c *client.Config, cl *kgo.Client, f feature) (apis brokerAPIs, err error) {
+	err = c.Await(ctx, "connecting to Kafka", func(ctx context.Context) (err error) {
 		if apis, err = requestAPIs(ctx, cl); err != nil {
 			return err
 		}

@@ -86,7 +86,7 @@ func TestBrokerWithoutRecordBatchesIsRefused(t *testing.T) {
 	expect.Error(t, err, "a Kafka sink needs Kafka 3.0 or newer", "Produce v3")
 	wantFatal(t, err, true)
 
-	_, err = Source("t", text{}, c.brokers()).config.checkBroker(c.deadline(), c.client, featureSource)
+	_, err = checkBroker(c.deadline(), &Source("t", text{}, c.brokers()).config.Config, c.client, featureSource)
 	expect.Error(t, err, "a Kafka source needs Kafka 3.0 or newer", "Fetch v4")
 	wantFatal(t, err, true)
 }

@@ -66,7 +66,7 @@ func MarkerTopic(name string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.markerTopic = name
 		if name == "" {
-			c.err = invalid("kafka sink: kafka.MarkerTopic needs a topic name")
+			c.Err = invalid("kafka sink: kafka.MarkerTopic needs a topic name")
 		}
 	})
 }

@@ -169,7 +169,7 @@ func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
 // heavy lists the only packages that may import each heavy dependency, apart from tests, examples
 // and bench.
 var heavy = map[string][]string{
-	"github.com/twmb/franz-go":            {"connector/kafka", "connector/kafka/registry", "connector/kafka/registry/internal/payload", "connector/kafka/registry/protoschema", "internal/devbroker"},
+	"github.com/twmb/franz-go":            {"connector/kafka", "connector/kafka/internal/client", "connector/kafka/internal/fetch", "connector/kafka/registry", "connector/kafka/registry/internal/payload", "connector/kafka/registry/protoschema", "internal/devbroker"},
 	"github.com/twmb/avro":                {"codec", "connector/internal/avroread", "connector/file/avro", "connector/kafka/registry"},
 	"github.com/goccy/go-yaml":            {"internal/control/config"},
 	"github.com/zeebo/xxh3":               {"internal/state/keygroup", "agg"},

@@ -1,4 +1,4 @@
-package kafka
+package fetch
 
 import (
 	"bytes"
@@ -6,21 +6,23 @@ import (
 	"errors"
 	"maps"
 	"math"
+	"reflect"
 	"sync"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
+// RecordOverhead is the memory of a fetched record without its key, value and headers.
+var RecordOverhead = int64(reflect.TypeFor[kgo.Record]().Size()) + 8
+
 const (
-	// recordOverhead is the memory of a fetched record without its key, value and headers.
-	recordOverhead = int64(unsafe.Sizeof(kgo.Record{})) + 8
 	// The default sizes of fetches differ by one byte from the client's, which distinguishes them
 	// from sizes that the user has set.
 	defaultFetchBytes     = 50<<20 - 1
@@ -32,11 +34,20 @@ const (
 	abandonedAfter = time.Second
 )
 
-// errNoRoom makes the client drop the rest of a partition's response. The client keeps its
+// ErrNoRoom makes the client drop the rest of a partition's response. The client keeps its
 // position before the refused batch, and fetches that batch again.
-var errNoRoom = errors.New("no memory for another record batch")
+var ErrNoRoom = errors.New("no memory for another record batch")
 
-// fetchLimiter bounds the records in the client of one reader.
+// IsRefused reports whether a partition's first batch was not decompressed for lack of room.
+func IsRefused(p kgo.FetchPartition) bool { return errors.Is(p.Err, ErrNoRoom) }
+
+// partition identifies a partition of a topic.
+type partition struct {
+	topic  string
+	number int32
+}
+
+// Limiter bounds the records in the client of one reader.
 //
 // The client decompresses whole responses, one from each broker, before they are polled. The limiter
 // therefore sizes the requests by the memory that earlier responses have needed. If that estimate is
@@ -44,7 +55,7 @@ var errNoRoom = errors.New("no memory for another record batch")
 //
 // The client calls the hooks concurrently. They must never wait for a poll, because changes of the
 // assignment wait for them.
-type fetchLimiter struct {
+type Limiter struct {
 	budget       *jobcontext.FetchBudget
 	client       *kgo.Client
 	decompressor kgo.Decompressor
@@ -58,7 +69,7 @@ type fetchLimiter struct {
 	large sync.Mutex
 
 	mu sync.Mutex
-	// started is true after start. byPartition is true if only the sizes of partitions may be limited.
+	// started is true after Start. byPartition is true if only the sizes of partitions may be limited.
 	started, byPartition bool
 	// parsing holds, by broker, the responses that the client has not buffered yet.
 	parsing map[int32]response
@@ -83,38 +94,50 @@ type response struct {
 // client, polled, and held for paused splits.
 func allowance(b *jobcontext.FetchBudget) int64 { return max(1, b.Share()/3) }
 
-// openConsumer opens a client whose memory is bounded by budget. The limiter is nil if the user has
+// Defaults returns the options that the user may change. They limit the wait of a fetch, because a newly
+// assigned partition is not fetched until the fetch in flight has returned.
+func Defaults() []kgo.Opt {
+	return []kgo.Opt{kgo.FetchMaxWait(500 * time.Millisecond), kgo.FetchMaxBytes(defaultFetchBytes), kgo.FetchMaxPartitionBytes(defaultPartitionBytes)}
+}
+
+// Open opens a client whose memory is bounded by budget. The limiter is nil if the user has
 // set kgo.FetchMaxBytes: with a fixed size, refused batches would be fetched many times.
-func (c *sourceConfig) openConsumer(budget *jobcontext.FetchBudget, opts ...kgo.Opt) (*kgo.Client, *fetchLimiter, error) {
-	defaults, opts := consumerDefaults(), append(c.consumerOptions(), opts...)
-	plain, err := c.openWith(defaults, opts)
+func Open(c *client.Config, budget *jobcontext.FetchBudget, opts ...kgo.Opt) (*kgo.Client, *Limiter, error) {
+	defaults := Defaults()
+	plain, err := c.OpenWith(defaults, opts)
 	if err != nil || plain.OptValue(kgo.FetchMaxBytes).(int32) != defaultFetchBytes {
 		return plain, nil, err
 	}
-	l := &fetchLimiter{
+	l := &Limiter{
 		budget: budget, decompressor: plain.OptValue(kgo.WithDecompressor).(kgo.Decompressor),
 		minBytes:       int64(plain.OptValue(kgo.FetchMinBytes).(int32)),
 		partitionBytes: int64(plain.OptValue(kgo.FetchMaxPartitionBytes).(int32)),
 		parsing:        map[int32]response{}, brokers: map[int32]time.Time{}, brokerOf: map[partition]int32{}, expansion: initialExpansion,
 	}
 	plain.Close() // Only a client shows the values of the user's options. It has not connected.
-	cl, err := c.openWith(append(defaults, fairFetches()...), append(opts, kgo.WithDecompressor(l), kgo.WithHooks(l)))
+	cl, err := c.OpenWith(append(defaults, fairFetches()...), append(opts, kgo.WithDecompressor(l), kgo.WithHooks(l)))
 	return cl, l, err
 }
 
+// HeldLimit returns how much memory the records of paused splits may take.
+func (l *Limiter) HeldLimit() int64 { return allowance(l.budget) }
+
+// SetLagging sets the number of the reader's partitions that have a backlog.
+func (l *Limiter) SetLagging(partitions int64) { l.lagging.Store(partitions) }
+
 // OnNewClient implements kgo.HookNewClient.
-func (l *fetchLimiter) OnNewClient(cl *kgo.Client) {
+func (l *Limiter) OnNewClient(cl *kgo.Client) {
 	l.client = cl
 	l.budget.Join()
 }
 
-// start must precede each assignment of partitions to the client. The first call sizes the first
+// Start must precede each assignment of partitions to the client. The first call sizes the first
 // requests, which are small because the numbers of readers and brokers are not known yet.
-func (l *fetchLimiter) start(ctx context.Context, c *sourceConfig, partitions int) error {
+func (l *Limiter) Start(ctx context.Context, c *client.Config, partitions int) error {
 	if l.partitions.Store(int64(partitions)); l.started {
 		return nil
 	}
-	return c.await(ctx, "identifying the Kafka cluster", func(ctx context.Context) error {
+	return c.Await(ctx, "identifying the Kafka cluster", func(ctx context.Context) error {
 		metadata, err := kadm.NewClient(l.client).BrokerMetadata(ctx)
 		if err != nil {
 			return err
@@ -130,11 +153,11 @@ func (l *fetchLimiter) start(ctx context.Context, c *sourceConfig, partitions in
 }
 
 // OnClientClosed implements kgo.HookClientClosed.
-func (l *fetchLimiter) OnClientClosed(*kgo.Client) { l.budget.Leave() }
+func (l *Limiter) OnClientClosed(*kgo.Client) { l.budget.Leave() }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite. A new fetch ends the broker's previous response,
 // which may have had only aborted records.
-func (l *fetchLimiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+func (l *Limiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	if key != kmsg.Fetch.Int16() {
 		return
 	}
@@ -145,13 +168,13 @@ func (l *fetchLimiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int
 }
 
 // Decompress implements kgo.Decompressor.
-func (l *fetchLimiter) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+func (l *Limiter) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
 	if !l.batchesAreSmall() {
 		l.large.Lock()
 		defer l.large.Unlock()
 	}
 	if l.used() >= allowance(l.budget) {
-		return nil, errNoRoom
+		return nil, ErrNoRoom
 	}
 	out, err := l.decompressor.Decompress(src, codec)
 	if err == nil && oversized(cap(out), len(out)) {
@@ -161,17 +184,17 @@ func (l *fetchLimiter) Decompress(src []byte, codec kgo.CompressionCodecType) ([
 }
 
 // batchesAreSmall reports whether a batch from each broker may be decompressed at the same time.
-func (l *fetchLimiter) batchesAreSmall() bool {
+func (l *Limiter) batchesAreSmall() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.batch.memory > 0 && l.batch.memory*int64(len(l.brokers)) <= allowance(l.budget)/2
 }
 
 // used returns the memory of the records in the client.
-func (l *fetchLimiter) used() int64 {
+func (l *Limiter) used() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	n := l.client.BufferedFetchBytes() + l.client.BufferedFetchRecords()*recordOverhead
+	n := l.client.BufferedFetchBytes() + l.client.BufferedFetchRecords()*RecordOverhead
 	for _, r := range l.parsing {
 		if time.Since(r.lastBatch) < abandonedAfter {
 			n += r.memory
@@ -181,11 +204,11 @@ func (l *fetchLimiter) used() int64 {
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
-func (l *fetchLimiter) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string, number int32, m kgo.FetchBatchMetrics) {
+func (l *Limiter) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string, number int32, m kgo.FetchBatchMetrics) {
 	if m.NumRecords == 0 {
 		return // The batch is refused, empty or before the position.
 	}
-	wire, memory := wireBytes(m), int64(m.UncompressedBytes)+int64(m.NumRecords)*recordOverhead
+	wire, memory := wireBytes(m), int64(m.UncompressedBytes)+int64(m.NumRecords)*RecordOverhead
 	if m.CompressionType != 0 {
 		memory += wire
 	}
@@ -206,7 +229,7 @@ func wireBytes(m kgo.FetchBatchMetrics) int64 {
 
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered. The client buffers a response as a
 // whole, and then counts its records itself.
-func (l *fetchLimiter) OnFetchRecordBuffered(r *kgo.Record) {
+func (l *Limiter) OnFetchRecordBuffered(r *kgo.Record) {
 	if p := l.completed.Load(); p != nil && p.number == r.Partition && p.topic == r.Topic {
 		return
 	}
@@ -218,7 +241,7 @@ func (l *fetchLimiter) OnFetchRecordBuffered(r *kgo.Record) {
 }
 
 // completeLocked sizes the next requests by the response of a broker.
-func (l *fetchLimiter) completeLocked(broker int32) {
+func (l *Limiter) completeLocked(broker int32) {
 	r, ok := l.parsing[broker]
 	if !ok {
 		return
@@ -234,7 +257,7 @@ func (l *fetchLimiter) completeLocked(broker int32) {
 }
 
 // requestLocked limits later responses to total bytes from all brokers, as far as the user's options allow.
-func (l *fetchLimiter) requestLocked(total int64) {
+func (l *Limiter) requestLocked(total int64) {
 	perBroker := total / int64(max(1, len(l.brokers)))
 	// Small parts of many partitions keep their event times close. A part has several batches,
 	// because the broker fills it up with a truncated batch.

@@ -1,4 +1,4 @@
-package kafka
+package client
 
 import (
 	"cmp"
@@ -9,26 +9,16 @@ import (
 	"os"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
-// OAuthBearer logs in by SASL/OAUTHBEARER, which is also how Amazon MSK accepts IAM
-// identities. The function returns a valid token. It is called for each login, from
-// any goroutine, so it should cache the token. If it fails, the login is retried like
-// a connection that has failed.
-func OAuthBearer(token func(ctx context.Context) (string, error)) ClientOption {
-	if token == nil {
-		return ClientOption{func(c *client) { c.err = invalid("kafka.OAuthBearer needs a function that returns a token") }}
-	}
-	return Client(kgo.SASL(oauthMechanism(token)))
-}
-
-func oauthMechanism(token func(context.Context) (string, error)) sasl.Mechanism {
+// OAuthMechanism returns a login by OAUTHBEARER that is retried if token fails.
+func OAuthMechanism(token func(context.Context) (string, error)) sasl.Mechanism {
 	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		text, err := token(ctx)
 		if err != nil {
@@ -67,7 +57,7 @@ func saslMechanism(s *jobcontext.Kafka) (sasl.Mechanism, error) {
 	}
 	switch s.Mechanism {
 	case jobcontext.OAuthBearer:
-		return oauthMechanism(secret), nil
+		return OAuthMechanism(secret), nil
 	case jobcontext.ScramSHA256:
 		return scram.Sha256(scramAuth), nil
 	case jobcontext.ScramSHA512:

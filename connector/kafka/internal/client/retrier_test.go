@@ -1,10 +1,9 @@
-//go:build long
-
-package kafka
+package client
 
 import (
 	"context"
 	"errors"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestRefusedLoginsAreFatalOnlyIfTheyLast(t *testing.T) {
@@ -23,16 +22,16 @@ func TestRefusedLoginsAreFatalOnlyIfTheyLast(t *testing.T) {
 		refusing, end time.Duration
 		fatal         bool
 	}{
-		"first start":       {false, time.Hour, 2 * retryPause, true},
+		"first start":       {false, time.Hour, 2 * RetryPause, true},
 		"restarting broker": {true, 10 * time.Second, 10 * time.Second, false},
 		"revoked password":  {true, time.Hour, maxRefusalGrace, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c, start := newClientConfig(), time.Now()
+			c, start := NewConfig(), time.Now()
 			if test.loggedIn {
 				c.logins.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, nil)
 			}
-			err := c.await(t.Context(), "testing", func(context.Context) error {
+			err := c.Await(t.Context(), "testing", func(context.Context) error {
 				if time.Since(start) < test.refusing {
 					return kerr.SaslAuthenticationFailed
 				}
@@ -47,9 +46,9 @@ func TestRefusedLoginsAreFatalOnlyIfTheyLast(t *testing.T) {
 
 func TestRefusedConnectionsAreReportedOnlyIfTheyLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, start, reported := newClientConfig(), time.Now(), false
+		c, start, reported := NewConfig(), time.Now(), false
 		c.logins.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, nil)
-		r := &refusalHook{onPermanent: func(error) { reported = true }, grace: c.refusalGrace}
+		r := &refusalHook{onPermanent: func(error) { reported = true }, grace: c.RefusalGrace}
 		for !reported && backoff.Sleep(t.Context(), time.Second) {
 			r.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, kerr.SaslAuthenticationFailed)
 		}
@@ -59,12 +58,27 @@ func TestRefusedConnectionsAreReportedOnlyIfTheyLast(t *testing.T) {
 	})
 }
 
-func TestAcceptedLoginStartsTheGracePeriod(t *testing.T) {
-	parallel(t)
-	c, login, _ := loginCluster(t)
-	sink := Sink("t", text{}, c.brokers(), login)
-	c.writer(sink, &connectortest.Context{})
-	if sink.config.refusalGrace() == 0 {
-		t.Error("the next attempt would not wait for a restarting broker")
+// One refusal may come from a broker that is starting.
+func TestOneRefusalIsNotFatal(t *testing.T) {
+	refuse := kerr.SaslAuthenticationFailed
+	var told []error
+	r := &refusalHook{onPermanent: func(err error) { told = append(told, err) }, grace: func() time.Duration { return 0 }}
+	one, two := kgo.BrokerMetadata{Host: "one", Port: 9092}, kgo.BrokerMetadata{Host: "two", Port: 9092}
+	for _, c := range []struct {
+		broker kgo.BrokerMetadata
+		err    error
+	}{{one, refuse}, {one, refuse}, {two, refuse}, {one, nil}, {one, refuse}, {one, refuse}, {two, io.EOF}, {two, refuse}} {
+		r.OnBrokerConnect(c.broker, 0, nil, c.err)
+	}
+	if len(told) > 0 {
+		t.Errorf("told of %v", told)
+	}
+	r.OnBrokerConnect(one, 0, nil, refuse)
+	if len(told) != 1 {
+		t.Fatalf("told of %v", told)
+	}
+	expect.Error(t, told[0], "kafka broker one:9092 refuses connections")
+	if !errors.Is(told[0], connector.ErrFatal) {
+		t.Errorf("%v is not fatal", told[0])
 	}
 }

@@ -1,4 +1,4 @@
-package kafka
+package fetch
 
 import (
 	"sync"
@@ -6,10 +6,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// pools returns the option that makes a consumer reuse memory. Record slices are always reused.
+// Pools returns the option that makes a consumer reuse memory. Record slices are always reused.
 // Decompression buffers are reused if unpacked is true, which requires that elements do not alias
 // them.
-func pools(unpacked bool) kgo.Opt {
+func Pools(unpacked bool) kgo.Opt {
 	if unpacked {
 		return kgo.WithPools(&recordPool{}, &bytePool{})
 	}

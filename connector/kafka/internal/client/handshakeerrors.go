@@ -1,4 +1,4 @@
-package kafka
+package client
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,10 +17,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// handshakeRemedy returns the remedy for an error that a TLS or SASL misconfiguration of the client
+// HandshakeRemedy returns the remedy for an error that a TLS or SASL misconfiguration of the client
 // or the listener has caused. It returns "" for other errors, including ambiguous errors: a broker
 // that closes a connection without a response may just be shutting down.
-func handshakeRemedy(err error) string {
+func HandshakeRemedy(err error) string {
 	if _, ok := errors.AsType[credentialsError](err); ok {
 		return "" // The cause concerns the provider of the credentials, not a broker.
 	}
@@ -81,10 +82,10 @@ func isPermanentAlert(err error) bool {
 	return false
 }
 
-// refusedInARow is how many consecutive connections a broker must refuse before the refusal counts
+// RefusedInARow is how many consecutive connections a broker must refuse before the refusal counts
 // as permanent. A single refusal may come from a broker that is starting and has not loaded its
 // users yet.
-const refusedInARow = 3
+const RefusedInARow = 3
 
 // maxRefusalGrace is how long a restarting broker may take to load its users.
 const maxRefusalGrace = 15 * time.Second
@@ -99,14 +100,14 @@ func (l *logins) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Co
 	}
 }
 
-// refusalGrace returns how long refusals must last to be permanent. It is zero until the
+// RefusalGrace returns how long refusals must last to be permanent. It is zero until the
 // settings have worked once, so that a wrong password fails the first start promptly. It
 // is less than the StartTimeout, which would otherwise turn the refusal into a restart.
-func (c *client) refusalGrace() time.Duration {
+func (c *Config) RefusalGrace() time.Duration {
 	if !c.logins.accepted.Load() {
 		return 0
 	}
-	return min(maxRefusalGrace, c.startTimeout/2)
+	return min(maxRefusalGrace, c.StartTimeout/2)
 }
 
 // refusalSeries is a series of consecutive refusals.
@@ -120,7 +121,7 @@ func (s *refusalSeries) add(grace time.Duration) bool {
 	if s.count++; s.count == 1 {
 		s.since = time.Now()
 	}
-	return s.count >= refusedInARow && time.Since(s.since) >= grace
+	return s.count >= RefusedInARow && time.Since(s.since) >= grace
 }
 
 // refusalHook detects brokers that permanently refuse connections. For fetch and produce requests,
@@ -133,32 +134,43 @@ type refusalHook struct {
 	inARow map[string]refusalSeries
 }
 
+// OnRefusal returns the option that makes a client call onPermanent, possibly more than once, when a
+// broker permanently refuses connections.
+func (c *Config) OnRefusal(onPermanent func(error)) kgo.Opt {
+	return kgo.WithHooks(&refusalHook{onPermanent: onPermanent, grace: c.RefusalGrace})
+}
+
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (r *refusalHook) OnBrokerConnect(broker kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	address := addressOf(broker)
+	address := AddressOf(broker)
 	r.mu.Lock()
 	if r.inARow == nil {
 		r.inARow = map[string]refusalSeries{}
 	}
 	var series refusalSeries
 	permanent := false
-	if handshakeRemedy(err) != "" {
+	if HandshakeRemedy(err) != "" {
 		series = r.inARow[address]
 		permanent = series.add(r.grace())
 	}
 	r.inARow[address] = series
 	r.mu.Unlock()
 	if permanent {
-		r.onPermanent(fmt.Errorf("kafka broker %s refuses connections: %w", address, markFatal(err)))
+		r.onPermanent(fmt.Errorf("kafka broker %s refuses connections: %w", address, MarkFatal(err)))
 	}
 }
 
-// withCancelOn returns a child of ctx that is also canceled when refused ends.
-func withCancelOn(ctx, refused context.Context) (context.Context, context.CancelFunc) {
+// WithCancelOn returns a child of ctx that is also canceled when refused ends.
+func WithCancelOn(ctx, refused context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
 	stop := context.AfterFunc(refused, cancel)
 	return ctx, func() {
 		stop()
 		cancel()
 	}
+}
+
+// AddressOf returns the address of a broker as HOST:PORT.
+func AddressOf(broker kgo.BrokerMetadata) string {
+	return net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port)))
 }

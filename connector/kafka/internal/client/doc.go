@@ -1,0 +1,6 @@
+// Package client opens the franz-go clients of the Kafka connector and explains their failures.
+//
+// A [Config] holds the addresses, the TLS and SASL settings and the timeouts that sources, sinks and
+// tools share. [Config.Await] and [Retrier] repeat requests and report their failures to the job.
+// [MarkFatal] decides which errors no restart can cure, and adds the remedy for a refused handshake.
+package client
