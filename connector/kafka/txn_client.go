@@ -41,7 +41,7 @@ type txnClient struct {
 
 func newTxnClient(c *client.Config) *txnClient { return &txnClient{config: c} }
 
-// newRetrier is client.NewRetrier with the job's configuration. A committer learns that
+// newRetrier is Config.NewRetrier with the job's configuration. A committer learns that
 // configuration only from the context of its first call.
 func (e *txnClient) newRetrier(ctx context.Context, operation string) client.Retrier {
 	e.config = e.config.WithJobConfig(ctx)
