@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/jsonplan"
 )
 
 // coder is a codec without a type parameter. The compiler instantiates all generic code that a
@@ -16,7 +17,7 @@ import (
 // can stay on the stack. It either gives the result of the reference or declines.
 type coder struct {
 	avro   *avroplan.Plan
-	json   *plan
+	json   *jsonplan.Plan
 	scalar scalarKind
 	// guarded is true if a panic during decoding becomes an error.
 	guarded bool
@@ -47,7 +48,7 @@ func (c *coder) appendFast(dst []byte, v unsafe.Pointer) ([]byte, bool) {
 	case c.avro != nil:
 		return c.avro.Append(dst, v)
 	case c.json != nil:
-		return c.json.write(dst, v)
+		return c.json.Append(dst, v)
 	}
 	return c.appendScalar(dst, v)
 }
@@ -61,7 +62,7 @@ func (c *coder) decodeFast(src []byte, v unsafe.Pointer) bool {
 	case c.avro != nil:
 		return c.avro.Decode(src, v)
 	case c.json != nil:
-		return c.json.decode(src, v)
+		return c.json.Decode(src, v)
 	}
 	return c.decodeScalar(src, v)
 }
@@ -71,7 +72,7 @@ func (c *coder) decodeFast(src []byte, v unsafe.Pointer) bool {
 func (c *coder) decodeBatch(srcs [][]byte, first unsafe.Pointer) error {
 	for i, src := range srcs {
 		at := unsafe.Add(first, uintptr(i)*c.size)
-		if c.json != nil && c.json.read(src, at) || c.scalar != notScalar && c.decodeScalar(src, at) {
+		if c.json != nil && c.json.Read(src, at) || c.scalar != notScalar && c.decodeScalar(src, at) {
 			continue
 		}
 		v := reflect.NewAt(c.typ, at)
@@ -81,7 +82,7 @@ func (c *coder) decodeBatch(srcs [][]byte, first unsafe.Pointer) error {
 		}
 	}
 	if c.json != nil {
-		c.json.copyStrings(first, len(srcs), c.size)
+		c.json.CopyStrings(first, len(srcs), c.size)
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"reflect"
 
 	"github.com/goccy/go-json"
+
+	"github.com/weirstream/weir/internal/encoding/jsonplan"
 )
 
 // JSON returns a codec that encodes and decodes like encoding/json, including struct tags,
@@ -29,8 +31,8 @@ import (
 func JSON[T any]() Codec[T] { return (*batched[T])(jsonCoder(reflect.TypeOf((*T)(nil)).Elem())) }
 
 func jsonCoder(t reflect.Type) *coder {
-	c := newCoder(t, Format{ID: "json", Version: 1}, jsonLibrary{standard: needsStandard(reflect.PointerTo(t))})
-	c.json = planFor(t)
+	c := newCoder(t, Format{ID: "json", Version: 1}, jsonLibrary{standard: jsonplan.NeedsStandard(reflect.PointerTo(t))})
+	c.json = jsonplan.Compile(t, fieldTypes)
 	return c
 }
 

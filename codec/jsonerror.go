@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/encoding/jsonplan"
 )
 
 const (
@@ -119,14 +120,14 @@ func failingMember(src []byte, decode func([]byte) error, message string) string
 	var before, after string
 	for len(path) < maxSearchedDepth && len(before) < maxSearchedPath {
 		name, value := findMember(src, func(name string, value []byte) bool {
-			err := decode(fmt.Appendf(nil, "%s{%s:%s}%s", before, appendText(nil, name), value, after))
+			err := decode(fmt.Appendf(nil, "%s{%s:%s}%s", before, jsonplan.AppendString(nil, name), value, after))
 			return err != nil && err.Error() == message
 		})
 		if value == nil {
 			break
 		}
 		path, src = append(path, name), value
-		before, after = before+"{"+string(appendText(nil, name))+":", after+"}"
+		before, after = before+"{"+string(jsonplan.AppendString(nil, name))+":", after+"}"
 	}
 	return strings.Join(path, ".")
 }

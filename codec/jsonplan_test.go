@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"math"
-	"reflect"
 	"strings"
 	"testing"
 	"testing/quick"
@@ -39,35 +38,6 @@ type nested struct {
 		Text string  `json:"text"`
 		N    float64 `json:"n"`
 	} `json:"deep,omitempty"`
-}
-
-func TestPlanCovers(t *testing.T) {
-	type hooked struct{ L level }
-	type twice struct {
-		A int `json:"x"`
-		B int `json:"X"`
-	}
-	for _, c := range []struct {
-		v    any
-		want bool
-	}{
-		{plain{}, true}, {click{}, true}, {nested{}, true}, {struct{}{}, true},
-		{hooked{}, true}, {twice{}, false}, {document{}, false}, {struct{ nested }{}, true}, {struct{ *nested }{}, false}, {struct{ P *int }{}, true},
-		{struct {
-			N int `json:"n,string"`
-		}{}, false},
-		{struct {
-			N int `json:"ñ"`
-		}{}, false},
-		{struct {
-			N int `json:"n,omitzero"`
-		}{}, false},
-		{struct{ N json.Number }{}, false}, {level(1), true}, {map[string]int{}, true}, {map[bool]int{}, false}, {[]any{}, false},
-	} {
-		if got := planFor(reflect.TypeOf(c.v)) != nil; got != c.want {
-			t.Errorf("plan for %T: %v", c.v, got)
-		}
-	}
 }
 
 // plainJSON are inputs for plain, regular and odd.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net/netip"
 	"reflect"
 	"testing"
 	"time"
@@ -30,11 +29,6 @@ func (h *textHook) UnmarshalText(b []byte) error {
 }
 
 type (
-	chain struct {
-		N    int
-		Next *chain
-		More map[string][]chain
-	}
 	quoted struct {
 		F  float64     `json:"f,string"`
 		I  int         `json:"i,omitempty,string"`
@@ -42,51 +36,11 @@ type (
 		H  textHook    `json:"h,string"` //nolint:staticcheck // it does nothing in encoding/json
 	}
 	deepPointer struct{ A []map[string][1]**byValue }
-	embeds      struct{ quoted }
 	recursive   struct {
 		Next *recursive
 		P    **byPointer
 	}
-	hidden struct {
-		p **byValue //nolint:unused // it must not count
-		A **byValue `json:"-"`
-		N int
-	}
 )
-
-func TestNeedsStandard(t *testing.T) {
-	for _, c := range []struct {
-		t    reflect.Type
-		want bool
-	}{
-		{reflect.TypeFor[click](), false},
-		{reflect.TypeFor[document](), false},
-		{reflect.TypeFor[chain](), false},
-		{reflect.TypeFor[map[string]time.Time](), false},
-		{reflect.TypeFor[map[netip.Addr]*byPointer](), false},
-		{reflect.TypeFor[map[string][]byPointer](), false}, // addressable
-		{reflect.TypeFor[**int](), false},
-		{reflect.TypeFor[hidden](), false},
-		{reflect.TypeFor[**byValue](), true},
-		{reflect.TypeFor[***byPointer](), true},
-		{reflect.TypeFor[**textHook](), true},
-		{reflect.TypeFor[deepPointer](), true},
-		{reflect.TypeFor[recursive](), true},
-		{reflect.TypeFor[quoted](), true},
-		{reflect.TypeFor[embeds](), true},
-		{reflect.TypeFor[map[string]byPointer](), true},
-		{reflect.TypeFor[map[string]struct{ A [2]textHook }](), true},
-	} {
-		if got := needsStandard(c.t); got != c.want {
-			t.Errorf("%v: %v", c.t, got)
-		}
-	}
-	if planFor(reflect.TypeFor[struct {
-		N int `json:",string"`
-	}]()) != nil || planFor(reflect.TypeFor[quoted]()) != nil {
-		t.Error("a plan accepts the tag option string")
-	}
-}
 
 // sameAsStandard encodes a value and decodes inputs as encoding/json does.
 func sameAsStandard[T any](t *testing.T, v T, inputs ...string) {

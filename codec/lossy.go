@@ -60,7 +60,7 @@ func (c *coder) guard() *coder {
 // decodeGuarded declines after a panic, which the reference then reports.
 func (c *coder) decodeGuarded(src []byte, v unsafe.Pointer) (ok bool) {
 	defer func() { _ = recover() }()
-	return c.avro != nil && c.avro.Decode(src, v) || c.json != nil && c.json.decode(src, v)
+	return c.avro != nil && c.avro.Decode(src, v) || c.json != nil && c.json.Decode(src, v)
 }
 
 // guarded is the reference of a guarded coder.

@@ -58,7 +58,7 @@ func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) {
 	if c.json == nil {
 		return (*coder)(c).AppendFrom(dst, unsafe.Pointer(&v))
 	}
-	if out, ok := c.json.write(dst, unsafe.Pointer(&v)); ok {
+	if out, ok := c.json.Append(dst, unsafe.Pointer(&v)); ok {
 		return out, nil
 	}
 	return (*coder)(c).appendByReference(dst, unsafe.Pointer(&v))
@@ -67,7 +67,7 @@ func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) {
 func (c *batched[T]) Decode(src []byte) (v T, err error) {
 	if c.json == nil {
 		err = (*coder)(c).DecodeInto(src, unsafe.Pointer(&v))
-	} else if !c.json.decode(src, unsafe.Pointer(&v)) {
+	} else if !c.json.Decode(src, unsafe.Pointer(&v)) {
 		err = (*coder)(c).decodeByReference(src, unsafe.Pointer(&v))
 	}
 	return v, err

@@ -5,6 +5,7 @@
 //   - avrotype: the calls of the Avro library that need a type parameter.
 //   - errorcopy: an error as plain data, for JSON and for other processes.
 //   - fixed: pointer-free values as little-endian bytes.
+//   - jsonplan: JSON through offsets that are computed once per type.
 //   - protoshape: compatibility between two versions of a Protobuf message.
 //   - schema: schema evolution of stored values.
 //   - varint: a bounds-checked reader for the splits and committables of connectors.

@@ -13,13 +13,14 @@ const untyped = "handles records without their type; see docs/internals/generic-
 // unsafeUsers has the reason of each package that may import unsafe.
 var unsafeUsers = map[string]string{
 	"agg":                         "uses accumulators in place in state memory",
-	"codec":                       "runs the JSON plans, and passes values to plans without moving them to the heap",
+	"codec":                       "passes values to plans without moving them to the heap",
 	"connector/filesink":          "reads CSV cells by offset; with reflection, BenchmarkCSV takes 1.12 times as long",
 	"connector/postgres":          "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
 	"connector/kafka":             "passes elements to cores without their type, and StringKey promises not to copy the key",
 	"connector/splitreader":       "passes batches and outputs to a core without the type of their records",
 	"internal/encoding/avroplan":  "reads and writes fields by offset at every access to state",
 	"internal/encoding/fixed":     "copies pointer-free values to and from state memory",
+	"internal/encoding/jsonplan":  "reads and writes the fields of every JSON record by offset",
 	"internal/encoding/wire":      "encodes the records that pass between processes, including unexported fields",
 	"internal/engine/stage":       "scatters the records of a keyed edge in a loop that must fit into registers",
 	"internal/gotype/alias":       "compares the addresses of accumulators",
@@ -67,6 +68,7 @@ var tagReaders = map[string]string{
 	"connector/postgres":          "ignores excluded fields when it checks a promoted method",
 	"internal/control/setaside":   "ignores the fields that JSON omits from a bad record",
 	"internal/encoding/avroplan":  "follows the rules of the Avro library",
+	"internal/encoding/jsonplan":  "follows the rules of encoding/json",
 	"internal/encoding/schema":    "adds aliases and defaults to a stored schema",
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",

@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 import (
 	"encoding/binary"
@@ -14,20 +14,21 @@ import (
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
-// write appends the value at base. It returns false if the plan does not handle the value.
-func (p *plan) write(dst []byte, base unsafe.Pointer) ([]byte, bool) {
+// Append appends the value at base. It returns false if the plan does not handle the value; the caller
+// must then discard the returned slice.
+func (p *Plan) Append(dst []byte, base unsafe.Pointer) ([]byte, bool) {
 	if p.onHeap {
 		own := reflect.New(p.root.typ)
 		own.Elem().Set(typewalk.ValueAt(p.root.typ, base))
 		base = own.UnsafePointer()
 	}
-	if object := p.root.nested; object != nil {
-		return object.write(dst, base, 0)
+	if o := p.root.nested; o != nil {
+		return o.write(dst, base, 0)
 	}
 	return p.root.write(dst, base, 0)
 }
 
-func (p *objectPlan) write(dst []byte, base unsafe.Pointer, depth int) ([]byte, bool) {
+func (p *object) write(dst []byte, base unsafe.Pointer, depth int) ([]byte, bool) {
 	dst = append(dst, '{')
 	more := false
 	for n := range p.fields {
@@ -49,7 +50,7 @@ func (p *objectPlan) write(dst []byte, base unsafe.Pointer, depth int) ([]byte, 
 }
 
 // empty reports whether omitempty omits the field. A struct is never empty.
-func (f *planField) empty(at unsafe.Pointer) bool {
+func (f *field) empty(at unsafe.Pointer) bool {
 	switch f.kind {
 	case reflect.String:
 		return *(*string)(at) == ""
@@ -76,13 +77,13 @@ func (f *planField) empty(at unsafe.Pointer) bool {
 	return loadInt(f.kind, at) == 0
 }
 
-func (f *planField) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
+func (f *field) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 	if f.indirect {
 		return f.writeIndirect(dst, at, depth+1)
 	}
 	switch f.kind {
 	case reflect.String:
-		return appendText(dst, *(*string)(at)), true
+		return AppendString(dst, *(*string)(at)), true
 	case reflect.Bool:
 		return strconv.AppendBool(dst, *(*bool)(at)), true
 	case reflect.Float32:
@@ -90,7 +91,7 @@ func (f *planField) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, boo
 	case reflect.Float64:
 		return appendFloat(dst, *(*float64)(at), 64)
 	case reflect.Struct:
-		if f.fieldType == timestampField || f.fieldType == timeField { // Both have the same layout.
+		if f.parse != nil { // It has the layout of time.Time.
 			return appendTimestamp(dst, *(*time.Time)(at))
 		}
 		return f.nested.write(dst, at, depth)
@@ -129,8 +130,8 @@ func loadUint(kind reflect.Kind, at unsafe.Pointer) uint64 {
 	return *(*uint64)(at)
 }
 
-// appendText appends a string in quotes.
-func appendText(dst []byte, s string) []byte {
+// AppendString appends a string in quotes.
+func AppendString(dst []byte, s string) []byte {
 	if !verbatim(s) {
 		b, err := stdjson.Marshal(s)
 		if err != nil {

@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 import (
 	"encoding"
@@ -9,24 +9,24 @@ import (
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
-// plan is the fast path that writes and reads a value as JSON through offsets. Types without a
-// plan, and any unusual input, fall back to the JSON library.
+// Plan is the fast path that writes and reads a value as JSON through offsets. It is safe for
+// concurrent use.
 //
 // These invariants keep a plan correct and its memory accesses valid:
 //
 //   - A plan gives the result of the library or declines. It has no errors of its own.
-//   - The address given to a planField points to a value of exactly its type. Offsets and kinds come
+//   - The address given to a field points to a value of exactly its type. Offsets and kinds come
 //     from that type; the input only selects among the fields.
 //   - The target of reading is zero, so a pointer, slice or map that is not nil means a repeated
 //     member. After a plan declines, the library starts from a zero value.
-//   - Only the strings in texts may alias the input, and copyStrings runs before user code receives
+//   - Only the strings in texts may alias the input, and CopyStrings runs before user code receives
 //     the value. The bytes of a copied string never change.
 //   - Targets of pointers and elements of slices are allocated with their own types, so the garbage
 //     collector scans them.
-//   - A hook may keep its receiver, so it never receives an address on the stack.
-type plan struct {
-	root *planField
-	// texts holds the offsets of the strings that read leaves pointing into its input: the root,
+//   - A hook may keep its receiver, so it never receives an address on the stack. A Parser may.
+type Plan struct {
+	root *field
+	// texts holds the offsets of the strings that Read leaves pointing into its input: the root,
 	// or the fields of the root and of its nested structs.
 	texts []uintptr
 	// onHeap is true if a hook receives an address within the root value. The plan then works on
@@ -34,15 +34,15 @@ type plan struct {
 	onHeap bool
 }
 
-// objectPlan is the plan of a struct. It includes the fields of embedded structs.
-type objectPlan struct {
-	fields []planField
+// object is the plan of a struct. It includes the fields of embedded structs.
+type object struct {
+	fields []field
 	// lengths has bit n set if some name has n bytes.
 	lengths uint64
 }
 
-// maxPlanDepth is the nesting of pointers, lists and maps beyond which a plan declines.
-const maxPlanDepth = 200
+// maxDepth is the nesting of pointers, lists and maps beyond which a plan declines.
+const maxDepth = 200
 
 // hook identifies the methods that encode and decode a type.
 type hook uint8
@@ -53,20 +53,21 @@ const (
 	jsonMethods
 )
 
-// planField is the plan of a struct field. Without offset and name it is the plan of a root, an
+// field is the plan of a struct field. Without offset and name it is the plan of a root, an
 // element, a key or the target of a pointer.
-type planField struct {
+type field struct {
 	offset    uintptr
 	kind      reflect.Kind
 	omitEmpty bool
-	fieldType fieldType
 	hook      hook
 	// indirect is true for hooks, pointers, lists and maps.
 	indirect bool
-	index    int // in the objectPlan
+	index    int // in the object
 	name     string
 	member   string // "name":
-	nested   *objectPlan
+	nested   *object
+	// parse is set for time.Time and for the types of Parsers.
+	parse Parser
 	// word holds the first 8 bytes of member. mask selects the bytes in use if member is shorter.
 	word, mask uint64
 
@@ -74,18 +75,18 @@ type planField struct {
 	size uintptr
 	// elem is for the target of a pointer, the element of a list or the value of a map. It is nil
 	// for a slice that is written in base64.
-	elem *planField
+	elem *field
 	// key and entries are for a map.
-	key     *planField
+	key     *field
 	entries typewalk.MapEntries
 }
 
-var jsonHooks = []reflect.Type{
+var hooks = []reflect.Type{
 	reflect.TypeFor[stdjson.Marshaler](), reflect.TypeFor[stdjson.Unmarshaler](),
 	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
 }
 
-func (p *objectPlan) add(f planField) {
+func (p *object) add(f field) {
 	f.index = len(p.fields)
 	for i := range min(8, len(f.member)) {
 		f.word |= uint64(f.member[i]) << (8 * i)
@@ -106,8 +107,8 @@ func isPlainName(name string) bool {
 	return len(name) > 0 && len(name) < 64
 }
 
-func hasJSONHook(t reflect.Type) bool {
-	for _, h := range jsonHooks {
+func hasHook(t reflect.Type) bool {
+	for _, h := range hooks {
 		if reflect.PointerTo(t).Implements(h) {
 			return true
 		}
@@ -117,7 +118,7 @@ func hasJSONHook(t reflect.Type) bool {
 
 // find returns the field with an ASCII name, or nil. ok is false if the name may match a field
 // case-insensitively, which the library must handle.
-func (p *objectPlan) find(name []byte) (f *planField, ok bool) {
+func (p *object) find(name []byte) (f *field, ok bool) {
 	if len(name) >= 64 || p.lengths&(1<<len(name)) == 0 {
 		return nil, true
 	}
@@ -148,9 +149,9 @@ func equalIgnoringCaseBit(a string, b []byte) bool {
 	return true
 }
 
-// copyStrings copies the strings of n consecutive values of the given size into one block of
+// CopyStrings copies the strings of n consecutive values of the given size into one block of
 // memory, so that they no longer alias the input.
-func (p *plan) copyStrings(base unsafe.Pointer, n int, size uintptr) {
+func (p *Plan) CopyStrings(base unsafe.Pointer, n int, size uintptr) {
 	if len(p.texts) == 0 {
 		return
 	}

@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 import (
 	"encoding/binary"
@@ -15,46 +15,46 @@ import (
 // maxNesting is the depth of unknown members beyond which decoding falls back to the library.
 const maxNesting = 32
 
-// jsonReader is the state of decoding one value.
-type jsonReader struct {
+// reader is the state of decoding one value.
+type reader struct {
 	// depth is the number of pointers, lists and maps around the current position.
 	depth int
 	// block holds the strings within them. It only grows into its spare capacity.
 	block []byte
 }
 
-// read decodes src into the zero value at base, which must be on the heap if p.onHeap is set. The
-// strings in p.texts alias src. It returns false for any input that it does not handle, valid or
-// not; the caller must then discard the partly written value.
-func (p *plan) read(src []byte, base unsafe.Pointer) bool {
-	var r jsonReader
+// Read decodes src into the zero value at base, which must be on the heap. Strings of the value alias
+// src until CopyStrings runs. Read returns false for any input that it does not handle, valid or not;
+// the caller must then discard the partly written value.
+func (p *Plan) Read(src []byte, base unsafe.Pointer) bool {
+	var r reader
 	i := skipSpace(src, 0)
-	if object := p.root.nested; object != nil { // Most records are structs, and this saves a call for them.
-		i = object.object(&r, src, i, base)
+	if o := p.root.nested; o != nil { // Most records are structs, and this saves a call for them.
+		i = o.read(&r, src, i, base)
 	} else {
 		i = p.root.value(&r, src, i, base)
 	}
 	return i > 0 && skipSpace(src, i) == len(src)
 }
 
-// decode is like read, but accepts any address and copies the strings.
-func (p *plan) decode(src []byte, base unsafe.Pointer) (ok bool) {
+// Decode is like Read, but accepts any address and copies the strings.
+func (p *Plan) Decode(src []byte, base unsafe.Pointer) (ok bool) {
 	if p.onHeap {
 		own := reflect.New(p.root.typ)
-		ok = p.read(src, own.UnsafePointer())
+		ok = p.Read(src, own.UnsafePointer())
 		typewalk.ValueAt(p.root.typ, base).Set(own.Elem())
 	} else {
-		ok = p.read(src, base)
+		ok = p.Read(src, base)
 	}
 	if ok {
-		p.copyStrings(base, 1, 0)
+		p.CopyStrings(base, 1, 0)
 	}
 	return ok
 }
 
-// object reads an object at position i. Like the other parsing functions of a plan, it returns
+// read reads an object at position i. Like the other parsing functions of a plan, it returns
 // the position after the value, or 0 to fall back to the library.
-func (p *objectPlan) object(r *jsonReader, src []byte, i int, base unsafe.Pointer) int {
+func (p *object) read(r *reader, src []byte, i int, base unsafe.Pointer) int {
 	if i >= len(src) || src[i] != '{' {
 		return 0
 	}
@@ -64,7 +64,7 @@ func (p *objectPlan) object(r *jsonReader, src []byte, i int, base unsafe.Pointe
 	expected := 0
 	for {
 		// Members mostly come in the order of the fields.
-		var f *planField
+		var f *field
 		if expected < len(p.fields) && p.fields[expected].begins(src, i) {
 			f = &p.fields[expected]
 			i += len(f.member)
@@ -88,7 +88,7 @@ func (p *objectPlan) object(r *jsonReader, src []byte, i int, base unsafe.Pointe
 }
 
 // begins reports whether the field's quoted name and a colon start at position i.
-func (f *planField) begins(src []byte, i int) bool {
+func (f *field) begins(src []byte, i int) bool {
 	n := len(f.member)
 	if n <= 8 && i+8 <= len(src) {
 		return binary.LittleEndian.Uint64(src[i:])&f.mask == f.word
@@ -98,7 +98,7 @@ func (f *planField) begins(src []byte, i int) bool {
 
 // member reads a member name and its colon. It returns the field, or nil if the name is unknown,
 // and the position after the colon.
-func (p *objectPlan) member(src []byte, i int) (*planField, int) {
+func (p *object) member(src []byte, i int) (*field, int) {
 	if i >= len(src) || src[i] != '"' {
 		return nil, 0
 	}
@@ -114,7 +114,7 @@ func (p *objectPlan) member(src []byte, i int) (*planField, int) {
 }
 
 // value reads the value of a field.
-func (f *planField) value(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {
+func (f *field) value(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	if i >= len(src) {
 		return 0
 	}
@@ -123,8 +123,8 @@ func (f *planField) value(r *jsonReader, src []byte, i int, at unsafe.Pointer) i
 		return f.readIndirect(r, src, i, at)
 	case c == 'n':
 		return literal(src, i, "null")
-	case f.fieldType != plainField:
-		return f.fieldType.read(src, i, at)
+	case f.parse != nil:
+		return f.parse.read(src, i, at)
 	case f.kind == reflect.String:
 		if c != '"' {
 			return 0
@@ -149,14 +149,14 @@ func (f *planField) value(r *jsonReader, src []byte, i int, at unsafe.Pointer) i
 		}
 		return literal(src, i, "false")
 	case f.kind == reflect.Struct:
-		return f.nested.object(r, src, i, at)
+		return f.nested.read(r, src, i, at)
 	case f.kind == reflect.Float32 || f.kind == reflect.Float64:
 		return f.float(src, i, at)
 	}
 	return f.integer(src, i, at)
 }
 
-func (f *planField) integer(src []byte, i int, at unsafe.Pointer) int {
+func (f *field) integer(src []byte, i int, at unsafe.Pointer) int {
 	negative := src[i] == '-'
 	if negative {
 		i++
@@ -223,7 +223,7 @@ func storeUint(kind reflect.Kind, v uint64, at unsafe.Pointer, end int) int {
 	return end
 }
 
-func (f *planField) float(src []byte, i int, at unsafe.Pointer) int {
+func (f *field) float(src []byte, i int, at unsafe.Pointer) int {
 	end := number(src, i)
 	if end == 0 {
 		return 0

@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 import (
 	"encoding"
@@ -11,31 +11,32 @@ import (
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
-// jsonCompiler builds the plan of a type. Its maps end the walk of recursive types.
-type jsonCompiler struct {
-	objects map[reflect.Type]*objectPlan
-	values  map[reflect.Type]*planField
+// compiler builds the plan of a type. Its maps end the walk of recursive types.
+type compiler struct {
+	objects map[reflect.Type]*object
+	values  map[reflect.Type]*field
+	parsers Parsers
 	// refused is true if the type gets no plan.
 	refused bool
 }
 
-// planFor returns the plan of a type, or nil if the type needs the library.
-func planFor(t reflect.Type) *plan {
-	c := &jsonCompiler{objects: map[reflect.Type]*objectPlan{}, values: map[reflect.Type]*planField{}}
+// Compile returns the plan of a type, or nil if the type needs the library.
+func Compile(t reflect.Type, parsers Parsers) *Plan {
+	c := &compiler{objects: map[reflect.Type]*object{}, values: map[reflect.Type]*field{}, parsers: parsers}
 	root := c.value(t)
 	// Among the types that need encoding/json are those with hooks that it cannot call.
-	if c.refused || needsStandard(reflect.PointerTo(t)) {
+	if c.refused || NeedsStandard(reflect.PointerTo(t)) {
 		return nil
 	}
-	return &plan{root: root, texts: root.appendTexts(nil, 0), onHeap: hooksInPlace(t)}
+	return &Plan{root: root, texts: root.appendTexts(nil, 0), onHeap: c.hooksInPlace(t)}
 }
 
-func (c *jsonCompiler) refuseIf(condition bool) { c.refused = c.refused || condition }
+func (c *compiler) refuseIf(condition bool) { c.refused = c.refused || condition }
 
-func (c *jsonCompiler) value(t reflect.Type) *planField {
+func (c *compiler) value(t reflect.Type) *field {
 	f := c.values[t]
 	if f == nil {
-		f = new(planField)
+		f = new(field)
 		c.values[t] = f
 		c.describe(f, t)
 	}
@@ -43,55 +44,56 @@ func (c *jsonCompiler) value(t reflect.Type) *planField {
 }
 
 // describe sets the parts of f that depend on its type.
-func (c *jsonCompiler) describe(f *planField, t reflect.Type) {
-	f.typ, f.kind, f.size, f.fieldType = t, t.Kind(), t.Size(), fieldTypeOf(t)
+func (c *compiler) describe(f *field, t reflect.Type) {
+	f.typ, f.kind, f.size, f.parse = t, t.Kind(), t.Size(), c.parser(t)
 	switch f.kind {
 	case reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer,
 		reflect.Complex64, reflect.Complex128, reflect.Uintptr:
 		c.refused = true
 	}
 	switch {
-	case f.fieldType != plainField:
-	case hasJSONHook(t):
+	case f.parse != nil:
+	case hasHook(t):
 		f.indirect, f.hook = true, c.hook(t)
 	case f.kind == reflect.Struct:
 		f.nested = c.object(t)
-	case f.kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !hasJSONHook(t.Elem()):
+	case f.kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !hasHook(t.Elem()):
 		f.indirect = true
 	case f.kind == reflect.Pointer, f.kind == reflect.Slice, f.kind == reflect.Array:
 		c.refuseIf(f.kind == reflect.Pointer && t.Name() != "") // It lacks the methods of its target.
 		f.indirect, f.elem = true, c.value(t.Elem())
 	case f.kind == reflect.Map:
 		f.indirect, f.key, f.elem = true, c.key(t.Key()), c.value(t.Elem())
-		f.entries = typewalk.NewMapEntries(t, !mayReferToItself(t.Key()) && !mayReferToItself(t.Elem()))
+		f.entries = typewalk.NewMapEntries(t, !c.mayReferToItself(t.Key()) && !c.mayReferToItself(t.Elem()))
 	default:
 		c.refuseIf(t == reflect.TypeFor[stdjson.Number]())
 	}
 }
 
-func fieldTypeOf(t reflect.Type) fieldType {
+func (c *compiler) parser(t reflect.Type) Parser {
 	if t == timeType {
-		return timeField
+		return parseTime
 	}
-	return fieldTypes[t]
+	return c.parsers[t]
 }
 
 // hook refuses a type that has hooks of different kinds for the two directions.
-func (c *jsonCompiler) hook(t reflect.Type) hook {
+func (c *compiler) hook(t reflect.Type) hook {
 	p := reflect.PointerTo(t)
 	marshals, unmarshals := p.Implements(reflect.TypeFor[stdjson.Marshaler]()), p.Implements(reflect.TypeFor[stdjson.Unmarshaler]())
+	textual := p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) && p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
 	// encoding/json does not look for the promoted unmarshalers of a struct without a name.
-	c.refuseIf(t.Name() == "" || marshals != unmarshals || !marshals && !isTextual(t))
+	c.refuseIf(t.Name() == "" || marshals != unmarshals || !marshals && !textual)
 	if marshals {
 		return jsonMethods
 	}
 	return textMethods
 }
 
-func (c *jsonCompiler) key(t reflect.Type) *planField {
+func (c *compiler) key(t reflect.Type) *field {
 	switch f := c.value(t); {
 	case t == timeType:
-	case hasJSONHook(t): // A string is written as it is, but read by its hook.
+	case hasHook(t): // A string is written as it is, but read by its hook.
 		c.refuseIf(f.hook != textMethods || f.kind == reflect.String || !t.Implements(reflect.TypeFor[encoding.TextMarshaler]()))
 	default:
 		c.refuseIf(f.kind != reflect.String && (f.kind < reflect.Int || f.kind > reflect.Uint64))
@@ -99,10 +101,10 @@ func (c *jsonCompiler) key(t reflect.Type) *planField {
 	return c.value(t)
 }
 
-func (c *jsonCompiler) object(t reflect.Type) *objectPlan {
+func (c *compiler) object(t reflect.Type) *object {
 	p := c.objects[t]
 	if p == nil {
-		p = new(objectPlan)
+		p = new(object)
 		c.objects[t] = p
 		c.addFields(p, t, 0)
 	}
@@ -111,14 +113,14 @@ func (c *jsonCompiler) object(t reflect.Type) *objectPlan {
 
 // addFields adds the fields of the struct at an offset. It refuses names that differ at most in
 // case, so that no field shadows another.
-func (c *jsonCompiler) addFields(p *objectPlan, t reflect.Type, offset uintptr) {
+func (c *compiler) addFields(p *object, t reflect.Type, offset uintptr) {
 	for f := range t.Fields() {
 		tag := f.Tag.Get("json")
 		name, options, _ := strings.Cut(tag, ",")
 		switch {
 		case tag == "-" || !f.IsExported() && !f.Anonymous:
 			continue
-		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && !hasJSONHook(f.Type):
+		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && !hasHook(f.Type):
 			c.addFields(p, f.Type, offset+f.Offset)
 			continue
 		case f.Anonymous:
@@ -127,46 +129,48 @@ func (c *jsonCompiler) addFields(p *objectPlan, t reflect.Type, offset uintptr) 
 		if name == "" {
 			name = f.Name
 		}
-		field := planField{offset: offset + f.Offset, name: name, member: `"` + name + `":`, omitEmpty: options == "omitempty"}
-		c.refuseIf(!isPlainName(name) || options != "" && !field.omitEmpty)
-		c.refuseIf(slices.ContainsFunc(p.fields, func(other planField) bool { return strings.EqualFold(other.name, name) }))
+		added := field{offset: offset + f.Offset, name: name, member: `"` + name + `":`, omitEmpty: options == "omitempty"}
+		c.refuseIf(!isPlainName(name) || options != "" && !added.omitEmpty)
+		c.refuseIf(slices.ContainsFunc(p.fields, func(other field) bool { return strings.EqualFold(other.name, name) }))
 		if c.refused {
 			return
 		}
-		c.describe(&field, f.Type)
-		p.add(field)
+		c.describe(&added, f.Type)
+		p.add(added)
 	}
 }
 
 // appendTexts appends the offsets of the strings in a value that no pointer, list or map contains.
-func (f *planField) appendTexts(texts []uintptr, offset uintptr) []uintptr {
+func (f *field) appendTexts(texts []uintptr, offset uintptr) []uintptr {
 	switch {
 	case f.kind == reflect.String && !f.indirect:
 		return append(texts, offset)
 	case f.nested != nil:
 		for i := range f.nested.fields {
-			field := &f.nested.fields[i]
-			texts = field.appendTexts(texts, offset+field.offset)
+			inner := &f.nested.fields[i]
+			texts = inner.appendTexts(texts, offset+inner.offset)
 		}
 	}
 	return texts
 }
 
 // mayReferToItself reports whether a hook could store an address within a value of t in that value.
-func mayReferToItself(t reflect.Type) bool { return hooksInPlace(t) && alias.HasPointers(t) }
+func (c *compiler) mayReferToItself(t reflect.Type) bool {
+	return c.hooksInPlace(t) && alias.HasPointers(t)
+}
 
 // hooksInPlace reports whether a plan may pass an address within a value of t to a hook.
-func hooksInPlace(t reflect.Type) bool {
+func (c *compiler) hooksInPlace(t reflect.Type) bool {
 	switch {
-	case fieldTypeOf(t) != plainField:
+	case c.parser(t) != nil:
 		return false
-	case hasJSONHook(t):
+	case hasHook(t):
 		return true
 	case t.Kind() == reflect.Array:
-		return hooksInPlace(t.Elem())
+		return c.hooksInPlace(t.Elem())
 	case t.Kind() == reflect.Struct:
 		for f := range t.Fields() {
-			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && hooksInPlace(f.Type) {
+			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && c.hooksInPlace(f.Type) {
 				return true
 			}
 		}

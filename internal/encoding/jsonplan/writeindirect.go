@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 import (
 	"bytes"
@@ -13,11 +13,11 @@ import (
 )
 
 // writeIndirect appends a pointer, a list, a map or a value with a hook.
-func (f *planField) writeIndirect(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
+func (f *field) writeIndirect(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 	switch {
 	case f.hook != noHook:
 		return f.writeHooked(dst, at)
-	case depth > maxPlanDepth:
+	case depth > maxDepth:
 		return dst, false
 	case f.kind == reflect.Array:
 		return f.elem.writeList(dst, at, f.typ.Len(), depth)
@@ -34,7 +34,7 @@ func (f *planField) writeIndirect(dst []byte, at unsafe.Pointer, depth int) ([]b
 	return f.elem.writeList(dst, list.Data, list.Len, depth)
 }
 
-func (f *planField) writeList(dst []byte, first unsafe.Pointer, n, depth int) (_ []byte, ok bool) {
+func (f *field) writeList(dst []byte, first unsafe.Pointer, n, depth int) (_ []byte, ok bool) {
 	dst = append(dst, '[')
 	for i := range uintptr(n) {
 		if i > 0 {
@@ -51,7 +51,7 @@ func (f *planField) writeList(dst []byte, first unsafe.Pointer, n, depth int) (_
 type memberSpan struct{ start, colon, end int }
 
 // writeMap appends the entries in the order of iteration, and then sorts them by their keys.
-func (f *planField) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok bool) {
+func (f *field) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok bool) {
 	n := typewalk.MapLen(at)
 	if n == 0 {
 		return append(dst, "{}"...), true
@@ -88,7 +88,7 @@ func (f *planField) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte
 
 // writeKey appends a map key. If the key will be sorted, it declines escapes, which would change
 // the order.
-func (f *planField) writeKey(dst []byte, at unsafe.Pointer, sorted bool) (_ []byte, ok bool) {
+func (f *field) writeKey(dst []byte, at unsafe.Pointer, sorted bool) (_ []byte, ok bool) {
 	if f.isIntegerKey() {
 		dst, ok = f.write(append(dst, '"'), at, 0)
 		return append(dst, '"'), ok
@@ -116,13 +116,13 @@ func sortMembers(dst []byte, first int, spans []memberSpan) (_ []byte, ok bool) 
 	return dst[:len(unsorted)], true
 }
 
-// writeHooked calls a marshaler. plan.onHeap ensures that at points into the heap.
-func (f *planField) writeHooked(dst []byte, at unsafe.Pointer) ([]byte, bool) {
+// writeHooked calls a marshaler. Plan.onHeap ensures that at points into the heap.
+func (f *field) writeHooked(dst []byte, at unsafe.Pointer) ([]byte, bool) {
 	v := reflect.NewAt(f.typ, typewalk.Hide(at)).Interface()
 	if f.hook == jsonMethods {
 		b, err := stdjson.Marshal(v) // It validates, compacts and escapes the result of the hook.
 		return append(dst, b...), err == nil
 	}
 	b, err := v.(encoding.TextMarshaler).MarshalText()
-	return appendText(dst, unsafe.String(unsafe.SliceData(b), len(b))), err == nil
+	return AppendString(dst, unsafe.String(unsafe.SliceData(b), len(b))), err == nil
 }

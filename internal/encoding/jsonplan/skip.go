@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 // skip validates the value of an unknown member at position i, as strictly as encoding/json. It
 // returns the position after the value, or 0 to fall back to the library.

@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 import (
 	"bytes"
@@ -19,7 +19,7 @@ const maxTextBlock = 512
 
 // keep returns a copy of text. rest is the length of the remaining input, which bounds the total
 // length of the strings that are still to come.
-func (r *jsonReader) keep(text []byte, rest int) []byte {
+func (r *reader) keep(text []byte, rest int) []byte {
 	if len(text) == 0 {
 		return nil
 	}
@@ -31,11 +31,11 @@ func (r *jsonReader) keep(text []byte, rest int) []byte {
 }
 
 // readIndirect reads a pointer, a list, a map or a value with a hook.
-func (f *planField) readIndirect(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {
+func (f *field) readIndirect(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	switch {
 	case f.hook != noHook:
 		return f.readHooked(src, i, at)
-	case r.depth == maxPlanDepth:
+	case r.depth == maxDepth:
 		return 0
 	case f.kind != reflect.Array && *(*unsafe.Pointer)(at) != nil:
 		return 0 // The member is repeated, and the library merges the two values.
@@ -72,7 +72,7 @@ func firstElement(src []byte, i int, opening, closing byte) (at int, more bool) 
 	return i, true
 }
 
-func (f *planField) readSlice(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {
+func (f *field) readSlice(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	list := (*typewalk.SliceHeader)(at)
 	list.Data = unsafe.Pointer(new([0]uint64))
 	i, more := firstElement(src, i, '[', ']')
@@ -90,7 +90,7 @@ func (f *planField) readSlice(r *jsonReader, src []byte, i int, at unsafe.Pointe
 }
 
 // guessCount estimates how many elements of a list remain in src after n have been read.
-func (f *planField) guessCount(src []byte, n int) int {
+func (f *field) guessCount(src []byte, n int) int {
 	if n > 0 || f.indirect || f.kind == reflect.Struct {
 		return min(4, int(256/(f.size+1)))
 	}
@@ -105,7 +105,7 @@ func (f *planField) guessCount(src []byte, n int) int {
 	return n
 }
 
-func (f *planField) readArray(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {
+func (f *field) readArray(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	n, length := 0, f.typ.Len()
 	i, more := firstElement(src, i, '[', ']')
 	for ; more && n < length; i, more = nextElement(src, i, ']') {
@@ -120,7 +120,7 @@ func (f *planField) readArray(r *jsonReader, src []byte, i int, at unsafe.Pointe
 	return i
 }
 
-func (f *planField) readMap(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {
+func (f *field) readMap(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	m := reflect.MakeMap(f.typ)
 	*(*unsafe.Pointer)(at) = m.UnsafePointer()
 	i, more := firstElement(src, i, '{', '}')
@@ -147,9 +147,9 @@ func (f *planField) readMap(r *jsonReader, src []byte, i int, at unsafe.Pointer)
 }
 
 // isIntegerKey reports whether the map key f is a number, which JSON puts in quotes.
-func (f *planField) isIntegerKey() bool { return f.kind <= reflect.Uint64 && f.hook == noHook }
+func (f *field) isIntegerKey() bool { return f.kind <= reflect.Uint64 && f.hook == noHook }
 
-func (f *planField) readKey(r *jsonReader, src []byte, i int, at unsafe.Pointer) int {
+func (f *field) readKey(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	switch {
 	case i+1 >= len(src) || src[i] != '"':
 		return 0
@@ -180,8 +180,8 @@ func readBase64(src []byte, i int, at *[]byte) int {
 }
 
 // readHooked calls an unmarshaler with a copy of its input, which it may retain or change.
-// plan.onHeap ensures that at points into the heap.
-func (f *planField) readHooked(src []byte, i int, at unsafe.Pointer) int {
+// Plan.onHeap ensures that at points into the heap.
+func (f *field) readHooked(src []byte, i int, at unsafe.Pointer) int {
 	v := reflect.NewAt(f.typ, typewalk.Hide(at)).Interface()
 	if f.hook == jsonMethods {
 		end := skip(src, i, maxNesting)

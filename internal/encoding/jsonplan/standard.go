@@ -1,4 +1,4 @@
-package codec
+package jsonplan
 
 import (
 	"encoding"
@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// needsStandard reports whether values of t must use encoding/json, because goccy/go-json behaves
+// NeedsStandard reports whether values of t must use encoding/json, because goccy/go-json behaves
 // differently for them. A hook is a JSON or text marshaler or unmarshaler.
 //
 //   - For a pointer to a pointer to a type with hooks, it writes an address or crashes.
@@ -16,7 +16,7 @@ import (
 //   - It calls hooks with pointer receivers on map keys and values, which are not addressable.
 //
 // The dynamic types of interfaces cannot be checked here.
-func needsStandard(t reflect.Type) bool { return standardWalk{}.needs(t, true) }
+func NeedsStandard(t reflect.Type) bool { return standardWalk{}.needs(t, true) }
 
 // standardWalk is the set of visited types, which ends the walk of recursive types.
 type standardWalk map[standardVisit]bool
@@ -38,7 +38,7 @@ func (w standardWalk) needs(t reflect.Type, addressable bool) bool {
 	switch t.Kind() {
 	case reflect.Pointer:
 		inner := t.Elem()
-		return inner.Kind() == reflect.Pointer && hasJSONHook(pointerTarget(inner)) || w.needs(inner, true)
+		return inner.Kind() == reflect.Pointer && hasHook(pointerTarget(inner)) || w.needs(inner, true)
 	case reflect.Slice:
 		return w.needs(t.Elem(), true)
 	case reflect.Array:
