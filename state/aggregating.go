@@ -158,12 +158,12 @@ func (c *aggregate[In, Acc, Out]) combine(acc *Acc, held bool, v In) (err error)
 }
 
 func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) (err error) {
-	t := byteStringAt(c.base.slot(p))
+	t := memory.ByteStringAt(c.base.slot(p))
 	if !held {
-		t.init(a, nil, 0)
+		t.Init(a, nil, 0)
 	}
 	b := (*[]byte)(unsafe.Pointer(&c.acc))
-	*b = t.open(a)
+	*b = t.Open(a)
 	if !held {
 		c.agg.Init(&c.acc)
 	}
@@ -172,7 +172,7 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 		if failed {
 			*b = c.before
 		}
-		t.close(a, *b)
+		t.Close(a, *b)
 		*b = nil
 		c.finishAdd(p, held, failed)
 	}()
@@ -220,7 +220,7 @@ func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out
 	case block:
 		acc = (*Acc)(c.base.place.blockAt(c.base.slot(p), a))
 	default:
-		*(*[]byte)(unsafe.Pointer(acc)) = byteStringAt(c.base.slot(p)).bytes(a)
+		*(*[]byte)(unsafe.Pointer(acc)) = memory.ByteStringAt(c.base.slot(p)).Bytes(a)
 	}
 	if c.detach {
 		acc = alias.Copy(acc)

@@ -309,19 +309,3 @@ func TestAccumulatorWithNames(t *testing.T) {
 	equals(t, "found", has, true)
 	equals(t, "result", got, level(7))
 }
-
-// The index of a map is at most half full at any size, however the arena rounds up its block.
-func TestMapIndexIsAtMostHalfFull(t *testing.T) {
-	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] { return MapIn[int64, int64](r, "m") })
-	s.seek(0)
-	for k := range int64(70_000) {
-		ok(t, h.Put(k, k))
-		m := h.c.slot(s.cur.P)
-		if m.index == 0 {
-			continue
-		}
-		if cells := len(indexOf(m, s.cur.Arena).cells); 2*int(m.count) > cells {
-			t.Fatalf("%d entries in %d cells", m.count, cells)
-		}
-	}
-}

@@ -158,7 +158,7 @@ func (c *singleCell) lookup(v unsafe.Pointer) (ok bool, err error) {
 	case c.ttl.on():
 		return c.lookupTimed(p, v)
 	case c.decoder != nil: // This shortcut saves two calls.
-		if c.decoder.Decode(byteStringAt(c.slot(p)).bytes(c.cur.Arena), v) {
+		if c.decoder.Decode(memory.ByteStringAt(c.slot(p)).Bytes(c.cur.Arena), v) {
 			return true, nil
 		}
 		c.typ.Clear(v, 1)

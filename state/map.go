@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/hashmap"
 )
 
 // Map is a handle on one map per key. A map that was never written is empty, and an empty map takes
@@ -53,14 +54,14 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
 		return v, ok, err
 	}
 	c.lastRead = i + 1
-	if c.table.timed {
+	if c.maps.Timed {
 		ok, err = c.getTimed(c.slot(p), i, e, erased.Borrow(unsafe.Pointer(&v)))
 		return v, ok, err
 	}
 	if c.place.class == inline {
-		return *(*V)(unsafe.Add(e, c.table.val)), true, nil
+		return *(*V)(unsafe.Add(e, c.maps.ValueOffset)), true, nil
 	}
-	err = c.get(unsafe.Add(e, c.table.val), c.cur.Arena, erased.Borrow(unsafe.Pointer(&v)))
+	err = c.get(unsafe.Add(e, c.maps.ValueOffset), c.cur.Arena, erased.Borrow(unsafe.Pointer(&v)))
 	return v, err == nil, err
 }
 
@@ -82,17 +83,17 @@ func (m *Map[K, V]) Put(k K, v V) error {
 		return c.insert(p, k, erased.Borrow(unsafe.Pointer(&v)))
 	}
 	s, a := c.slot(p), c.cur.Arena
-	if s.paged() || !a.Writable(s.entries) {
-		e = c.table.own(s, a, i, e)
+	if !s.Writable(a) {
+		e = c.maps.Own(s, a, i, e)
 	}
 	if c.place.class == inline {
-		*(*V)(unsafe.Add(e, c.table.val)) = v
-	} else if err := c.put(unsafe.Add(e, c.table.val), a, true, erased.Borrow(unsafe.Pointer(&v))); err != nil {
+		*(*V)(unsafe.Add(e, c.maps.ValueOffset)) = v
+	} else if err := c.put(unsafe.Add(e, c.maps.ValueOffset), a, true, erased.Borrow(unsafe.Pointer(&v))); err != nil {
 		return err
 	}
-	if c.table.timed {
+	if c.maps.Timed {
 		if c.isHidden(*timeAt(e)) {
-			c.table.hideFromWalks(s, i)
+			c.maps.HideFromWalks(s, i)
 		}
 		*timeAt(e) = c.cur.Now
 	}
@@ -146,7 +147,7 @@ func (m *Map[K, V]) Clear() error {
 	p, err := m.c.current()
 	if err == nil && m.c.f.Has(p) {
 		m.c.f.Clear(p, m.c.cur.Arena)
-		m.c.forgetWalks(m.c.slot(p))
+		m.c.maps.ForgetWalks(m.c.slot(p))
 	} else if err == nil {
 		m.c.clearOnDisk(p)
 	}
@@ -206,8 +207,8 @@ func (m *Map[K, V]) Err() error { return m.c.err }
 // mapCell is the storage of a map state.
 type mapCell[K comparable] struct {
 	cell
-	table table
-	key   mapKey[K]
+	maps hashmap.Maps
+	key  mapKey[K]
 	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
 	plain bool
 	// lastRead is one more than the position that the last Get found, or 0. It is only a hint: the
@@ -230,11 +231,11 @@ func (c *mapCell[K]) adopt() {
 	c.f.Format, c.f.Key, c.f.Type = c.place.format, c.key.format, c.place.typ
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Load, c.f.Clear = c.load, c.clear
-	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.table}
-	c.disk.cell, c.table.order = &c.cell, c.key.order
-	all := mapEntries{&c.cell, &c.table, c.plain}
+	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.maps}
+	c.disk.cell = &c.cell
+	all := mapEntries{&c.cell, &c.maps, c.plain}
 	c.f.Append = all.appendTo
-	c.f.Collection = &entry.Collection{Shape: entry.Sorted, Order: c.key.order, Write: all.write, Extend: c.extend, Bytes: all.bytes, Busy: c.table.isWalking}
+	c.f.Collection = &entry.Collection{Shape: entry.Sorted, Order: c.key.order, Write: all.write, Extend: c.extend, Bytes: all.bytes, Busy: c.maps.IsWalking}
 	c.prefetch(c.span)
 	c.serveMap(reflect.TypeFor[K](), func(encoded []byte) (reflect.Value, error) {
 		k, err := c.key.decode(encoded)
@@ -247,20 +248,16 @@ func (c *mapCell[K]) adopt() {
 }
 
 func (c *mapCell[K]) layOut() {
-	t := &c.table
-	t.cur, t.timed = c.cur, c.ttl.on()
-	if t.timed {
-		t.key = timeSize
+	config := hashmap.Config{
+		Cursor: c.cur, Timed: c.ttl.on(), KeySize: c.key.size, ValueSize: c.place.slot,
+		Order: c.key.order, Signed: c.key.signed,
 	}
-	t.val = t.key + c.key.slot()
-	t.stride = t.val + c.place.slot
-	t.word, t.keyBytes = c.key.word, c.key.size
 	if c.key.size == 0 || c.place.class != inline {
-		t.release = c.releaseEntry
+		config.Release = c.releaseEntry
 	}
-	t.layOutPages()
-	t.seedHash()
-	// A byteString has no fixed size, and sizes that are not a multiple of 8 are padded.
+	t := &c.maps
+	t.Init(config)
+	// A memory.ByteString has no fixed size, and sizes that are not a multiple of 8 are padded.
 	c.plain = c.place.class == inline && c.place.layout.Plain() &&
-		uintptr(c.key.size)+uintptr(c.place.layout.Size()) == t.stride-t.key
+		uintptr(c.key.size)+uintptr(c.place.layout.Size()) == t.Stride-t.KeyOffset
 }

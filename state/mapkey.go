@@ -13,13 +13,16 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/hashmap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
+var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
+
 // mapKey describes how the keys of a map are stored in its entries. Keys are canonically encoded.
 // They are stored in a word if they fit, as plain bytes if their length is fixed, and as a
-// byteString otherwise.
+// memory.ByteString otherwise.
 type mapKey[K comparable] struct {
 	enc   keygroup.Encoding[K]
 	codec *anycodec.Codec // overrides enc unless nil
@@ -65,32 +68,24 @@ func newMapKey[K comparable](c *anycodec.Codec) (mapKey[K], error) {
 	return k, nil
 }
 
-// slot is the size of a key in an entry.
-func (m *mapKey[K]) slot() uintptr {
-	if m.size == 0 {
-		return byteStringSize
-	}
-	return align8(uintptr(m.size))
-}
-
-// key returns the table's lookup key for k. It is valid until the next call.
-func (m *mapKey[K]) key(t *table, k K) (key, error) {
+// key returns the lookup key for k. It is valid until the next call.
+func (m *mapKey[K]) key(t *hashmap.Maps, k K) (hashmap.Key, error) {
 	if m.native {
-		return t.wordKey(*(*uint64)(unsafe.Pointer(&k))), nil
+		return t.WordKey(*(*uint64)(unsafe.Pointer(&k))), nil
 	}
 	if m.text {
 		s := *(*string)(unsafe.Pointer(&k))
-		return t.bytesKey(unsafe.Slice(unsafe.StringData(s), len(s))), nil
+		return t.BytesKey(unsafe.Slice(unsafe.StringData(s), len(s))), nil
 	}
 	return m.encoded(t, k)
 }
 
-func (m *mapKey[K]) encoded(t *table, k K) (key, error) {
+func (m *mapKey[K]) encoded(t *hashmap.Maps, k K) (hashmap.Key, error) {
 	b, err := m.bytes(k)
 	if err != nil {
-		return key{}, err
+		return hashmap.Key{}, err
 	}
-	return m.tableKey(t, b), nil
+	return m.lookupKey(t, b), nil
 }
 
 // bytes returns the canonical encoding of k. It is valid until the next call.
@@ -114,24 +109,24 @@ func (m *mapKey[K]) bytes(k K) ([]byte, error) {
 	return b, nil
 }
 
-// tableKey returns the table's lookup key for an encoded key.
-func (m *mapKey[K]) tableKey(t *table, b []byte) key {
+// lookupKey returns the lookup key for an encoded key.
+func (m *mapKey[K]) lookupKey(t *hashmap.Maps, b []byte) hashmap.Key {
 	if !m.word {
-		return t.bytesKey(b)
+		return t.BytesKey(b)
 	}
 	var w [8]byte
 	copy(w[:], b)
-	return t.wordKey(binary.LittleEndian.Uint64(w[:]))
+	return t.WordKey(binary.LittleEndian.Uint64(w[:]))
 }
 
-// load returns the table's lookup key for a key from a snapshot.
-func (m *mapKey[K]) load(t *table, b []byte) (key, error) {
+// load returns the lookup key for a key from a snapshot.
+func (m *mapKey[K]) load(t *hashmap.Maps, b []byte) (hashmap.Key, error) {
 	if m.native || m.text || m.codec != nil {
-		return m.tableKey(t, b), nil
+		return m.lookupKey(t, b), nil
 	}
 	k, err := m.decode(b)
 	if err != nil {
-		return key{}, err
+		return hashmap.Key{}, err
 	}
 	return m.key(t, k) // b may not be canonical
 }
@@ -139,12 +134,12 @@ func (m *mapKey[K]) load(t *table, b []byte) (key, error) {
 // drop frees the memory that an entry's key owns.
 func (m *mapKey[K]) drop(at unsafe.Pointer, a *memory.Arena) {
 	if m.size == 0 {
-		byteStringAt(at).drop(a)
+		memory.ByteStringAt(at).Drop(a)
 	}
 }
 
 // get reads a key from an entry.
-func (m *mapKey[K]) get(at unsafe.Pointer, t *table, a *memory.Arena) (K, error) {
+func (m *mapKey[K]) get(at unsafe.Pointer, t *hashmap.Maps, a *memory.Arena) (K, error) {
 	if m.codec != nil {
 		defer failOnPanic(a)
 	}
@@ -155,25 +150,13 @@ func (m *mapKey[K]) get(at unsafe.Pointer, t *table, a *memory.Arena) (K, error)
 		var w [8]byte
 		return m.decode(m.wordBytes(&w, at))
 	}
-	return m.decode(t.keyView(at, a))
+	return m.decode(t.KeyView(at, a))
 }
 
 // stored is get for an encoded key.
 func (m *mapKey[K]) stored(b []byte, a *memory.Arena) (K, error) {
 	defer failOnPanic(a)
 	return m.decode(b)
-}
-
-// rank returns the rank of an entry's key.
-func (m *mapKey[K]) rank(at unsafe.Pointer, t *table, a *memory.Arena) uint64 {
-	switch {
-	case m.signed:
-		return keygroup.SignedRank(*(*int64)(at))
-	case m.word:
-		var w [8]byte
-		return m.order.Rank(m.wordBytes(&w, at))
-	}
-	return m.order.Rank(t.keyView(at, a))
 }
 
 // wordBytes copies the word at address at to w and returns the encoded key.

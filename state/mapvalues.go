@@ -5,15 +5,17 @@ import (
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/hashmap"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // This file holds the operations of a map that read or write its values.
 
 // getTimed is Get for an entry that may have expired.
-func (c *mapCell[K]) getTimed(s *slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
+func (c *mapCell[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
 	a, at := c.cur.Arena, *timeAt(e)
 	if c.ttl.visible(at, c.cur.Now) {
-		if err = c.get(unsafe.Add(e, c.table.val), a, v); err != nil {
+		if err = c.get(unsafe.Add(e, c.maps.ValueOffset), a, v); err != nil {
 			return false, err
 		}
 		ok = true
@@ -33,22 +35,22 @@ func (c *mapCell[K]) insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error)
 			return err
 		}
 	}
-	key, err := c.key.key(&c.table, k)
+	key, err := c.key.key(&c.maps, k)
 	if err != nil {
 		return err
 	}
 	s, a := c.slot(p), c.cur.Arena
 	if !c.f.Has(p) {
-		*s = slot{}
+		*s = hashmap.Slot{}
 	}
-	e := c.table.insert(s, a, key)
+	e := c.maps.Insert(s, a, key)
 	*entry.Bits(p) |= c.f.Bit
-	if c.table.timed {
+	if c.maps.Timed {
 		*timeAt(e) = c.cur.Now
 	}
-	at := unsafe.Add(e, c.table.val)
+	at := unsafe.Add(e, c.maps.ValueOffset)
 	if c.place.class > block {
-		byteStringAt(at).init(a, b, len(b))
+		memory.ByteStringAt(at).Init(a, b, len(b))
 	} else {
 		err = c.put(at, a, false, v)
 	}
@@ -85,17 +87,17 @@ func (c *mapCell[K]) each(from *K, v unsafe.Pointer, yield func(K) bool) {
 		c.eachSpilled(p, first, v, yield)
 		return
 	}
-	if c.f.Has(p) && c.table.timed && !c.ttl.lenient && c.table.orderOf(c.slot(p)) == nil {
+	if c.f.Has(p) && c.maps.Timed && !c.ttl.lenient && !c.maps.KeepsOrder(c.slot(p)) {
 		c.dropExpired(p)
 	}
 	if !c.f.Has(p) {
 		return
 	}
-	w := c.table.startWalk(c.slot(p))
-	defer w.end()
-	c.plan(w, first)
+	w := c.maps.StartWalk(c.slot(p))
+	defer w.End()
+	c.maps.Plan(w, first)
 	for c.cur.P == p && c.f.Has(p) {
-		i, more := c.table.step(w)
+		i, more := c.maps.Step(w)
 		if !more {
 			return
 		}
@@ -112,18 +114,18 @@ func (c *mapCell[K]) each(from *K, v unsafe.Pointer, yield func(K) bool) {
 
 // visit reads the i-th entry.
 func (c *mapCell[K]) visit(p unsafe.Pointer, i int, v unsafe.Pointer) (k K, ok bool, err error) {
-	s, a, t := c.slot(p), c.cur.Arena, &c.table
-	e := t.at(s, a, i)
-	if !t.timed || c.ttl.visible(*timeAt(e), c.cur.Now) {
-		if k, err = c.key.get(unsafe.Add(e, t.key), t, a); err != nil {
+	s, a, t := c.slot(p), c.cur.Arena, &c.maps
+	e := t.At(s, a, i)
+	if !t.Timed || c.ttl.visible(*timeAt(e), c.cur.Now) {
+		if k, err = c.key.get(unsafe.Add(e, t.KeyOffset), t, a); err != nil {
 			return k, false, err
 		}
-		if err = c.get(unsafe.Add(e, t.val), a, v); err != nil {
+		if err = c.get(unsafe.Add(e, t.ValueOffset), a, v); err != nil {
 			return k, false, err
 		}
 		ok = true
 	}
-	if t.timed {
+	if t.Timed {
 		c.read(s, i, e)
 	}
 	return k, ok, nil

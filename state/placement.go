@@ -20,10 +20,10 @@ const (
 	// block values are too large to be inline. The slot holds the handle of an arena block that
 	// contains the value.
 	block
-	// str and byt are strings and byte slices, stored as a byteString.
+	// str and byt are strings and byte slices, stored as a memory.ByteString.
 	str
 	byt
-	// coded values are encoded by a codec and stored as a byteString.
+	// coded values are encoded by a codec and stored as a memory.ByteString.
 	coded
 )
 
@@ -44,9 +44,9 @@ type placement struct {
 	typ    reflect.Type
 }
 
-// inByteString returns the placement of values that are stored as a byteString.
+// inByteString returns the placement of values that are stored as a memory.ByteString.
 func inByteString(t reflect.Type, c class, format codec.Format) placement {
-	return placement{class: c, slot: byteStringSize, format: format, typ: t}
+	return placement{class: c, slot: memory.ByteStringSize, format: format, typ: t}
 }
 
 // inMemoryLayout returns the placement of a pointer-free type in its Go memory layout.
@@ -96,7 +96,7 @@ func (f *placement) drop(p unsafe.Pointer, a *memory.Arena) {
 	case block:
 		a.Free(*(*memory.Handle)(p))
 	default:
-		byteStringAt(p).drop(a)
+		memory.ByteStringAt(p).Drop(a)
 	}
 }
 
@@ -108,7 +108,7 @@ func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 	case block:
 		return f.layout.Append(dst, start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
 	}
-	return append(dst, byteStringAt(p).frozen(v)...)
+	return append(dst, memory.ByteStringAt(p).Frozen(v)...)
 }
 
 // appendItem is append with the length in front, unless it is fixed.
@@ -116,7 +116,7 @@ func (f *placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []by
 	if f.format.Size > 0 {
 		return f.append(dst, p, v)
 	}
-	return snapshot.AppendItem(dst, 0, byteStringAt(p).frozen(v))
+	return snapshot.AppendItem(dst, 0, memory.ByteStringAt(p).Frozen(v))
 }
 
 // load decodes exactly src into a slot that is empty.
@@ -125,7 +125,7 @@ func (f *placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
 		return fmt.Errorf("invalid length of %d bytes: a %s takes %d", len(src), f.typ, f.format.Size)
 	}
 	if f.layout == nil {
-		byteStringAt(p).init(a, src, len(src))
+		memory.ByteStringAt(p).Init(a, src, len(src))
 		return nil
 	}
 	to := f.writable(p, a, false)
@@ -141,5 +141,5 @@ func (f *placement) span(p unsafe.Pointer) memory.Span {
 	if f.class == block {
 		return memory.Span{Block: *(*memory.Handle)(p), Len: int(f.mem)}
 	}
-	return byteStringAt(p).span()
+	return memory.ByteStringAt(p).Span()
 }

@@ -139,14 +139,14 @@ func (f *representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v uns
 		return err
 	}
 	if held {
-		byteStringAt(p).set(a, b)
+		memory.ByteStringAt(p).Set(a, b)
 	} else {
-		byteStringAt(p).init(a, b, len(b))
+		memory.ByteStringAt(p).Init(a, b, len(b))
 	}
 	return nil
 }
 
-// bytes returns the bytes to store in a byteString for *v. They are valid until the next call.
+// bytes returns the bytes to store in a memory.ByteString for *v. They are valid until the next call.
 func (f *representation) bytes(v unsafe.Pointer) ([]byte, error) {
 	switch f.place.class {
 	case str:
@@ -267,7 +267,7 @@ func (f *representation) get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer
 	case block:
 		f.typ.Set(v, f.place.blockAt(p, a))
 	default:
-		return f.decode(byteStringAt(p).bytes(a), a, v)
+		return f.decode(memory.ByteStringAt(p).Bytes(a), a, v)
 	}
 	return nil
 }

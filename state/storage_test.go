@@ -7,7 +7,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 )
@@ -32,33 +31,6 @@ func rounds(t *testing.T, s *store, sub subject, r *rand.Rand) {
 	sub.use(empty)
 }
 
-func TestMapShrinks(t *testing.T) {
-	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] { return MapIn[int64, int64](r, "m") })
-	s.seek(0)
-	const many, few = 100_000, 100
-	for k := range int64(many) {
-		ok(t, h.Put(k, -k))
-	}
-	for k := range int64(many) {
-		if k%(many/few) != 0 {
-			ok(t, h.Remove(k))
-		}
-	}
-	slot := h.c.slot(s.cur.P)
-	if room := h.c.table.capacity(slot, s.cur.Arena); room > 16*few {
-		t.Errorf("room for %d entries is kept for %d", room, few)
-	}
-	if cells := s.cur.Arena.Cap(slot.index) / 4; cells > 64*few {
-		t.Errorf("an index of %d cells is kept for %d", cells, few)
-	}
-	for k := int64(0); k < many; k += many / few {
-		v, found, err := h.Get(k)
-		ok(t, err)
-		equals(t, "found", found, true)
-		equals(t, "value", v, -k)
-	}
-}
-
 // A map that has shrunk may still be stored in pages, and must then grow in pages.
 func TestMapInPagesGrowsAfterShrinking(t *testing.T) {
 	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] { return MapIn[int64, int64](r, "m") })
@@ -76,7 +48,7 @@ func TestMapInPagesGrowsAfterShrinking(t *testing.T) {
 				ok(t, h.Remove(k))
 			}
 		}
-		equals(t, "in pages", h.c.slot(s.cur.P).paged(), true)
+		equals(t, "in pages", h.c.slot(s.cur.P).Paged(), true)
 	}
 }
 
@@ -223,28 +195,4 @@ func TestLoadRejectsInvalidValues(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestByteStringMovesBetweenInlineAndArena(t *testing.T) {
-	s, _ := newStore(t, 1, func(r *Registry) Value[string] { return ValueIn[string](r, "v") })
-	a := s.cur.Arena
-	var x byteString
-	p := byteStringAt(unsafe.Pointer(&x))
-	p.init(a, nil, 0)
-	long := make([]byte, 1000)
-	for i := range long {
-		long[i] = byte(i)
-	}
-	for _, n := range []int{0, 1, maxShort, maxShort + 1, 1000, 24, 23, 500, 3, 0, 100} {
-		p.set(a, long[:n])
-		equals(t, "set", string(p.bytes(a)), string(long[:n]))
-		b := p.open(a)
-		b = append(b, 'x')
-		p.close(a, b)
-		equals(t, "appended", string(p.bytes(a)), string(long[:n])+"x")
-		b = p.open(a)
-		p.close(a, b[1:]) // a part of itself
-		equals(t, "cut", string(p.bytes(a)), (string(long[:n]) + "x")[1:])
-	}
-	p.drop(a)
 }

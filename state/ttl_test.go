@@ -230,14 +230,14 @@ func TestLargeMapExpiresInParts(t *testing.T) {
 		ok(t, h.Put(k*7919%n, k))
 	}
 	visits := 0
-	for m := h.c.slot(s.cur.P); m.count != young; visits++ {
-		before := int(m.count)
+	for m := h.c.slot(s.cur.P); m.Count != young; visits++ {
+		before := int(m.Count)
 		s.expire()
-		if gone := before - int(m.count); gone > n/16 {
+		if gone := before - int(m.Count); gone > n/16 {
 			t.Fatalf("visit %d removed %d entries at once", visits, gone)
 		}
 		if visits > 100 {
-			t.Fatalf("%d entries are left, want %d", m.count, young)
+			t.Fatalf("%d entries are left, want %d", m.Count, young)
 		}
 	}
 	for k, v := range h.All() {

@@ -3,6 +3,7 @@
 //   - accschema: the schemas of the types inside []byte accumulators.
 //   - anycodec: codecs without their type parameter.
 //   - entry: the memory layout of the state of one key.
+//   - hashmap: the hash maps of state.Map, in arenas.
 //   - heap: the backend in memory, with timers and copy-on-write snapshots.
 //   - keygroup: hashes of keys, and their division into key groups.
 //   - lsm: the tier on local disk, below heap.

@@ -4,7 +4,8 @@
 // are anonymous mappings with huge pages advised; elsewhere, and under the race detector, they come
 // from the Go heap. An Arena divides such runs into blocks with 32-bit handles, which state entries
 // store instead of pointers. A Budget divides a memory limit among the caches of the LSM backend;
-// it only counts and allocates nothing. A Ballast makes up for the small Go heap that results.
+// it only counts and allocates nothing. A Ballast makes up for the small Go heap that results. A
+// ByteString stores bytes inline or in a block.
 //
 // # Order of calls
 //

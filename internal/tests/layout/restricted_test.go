@@ -31,6 +31,7 @@ var unsafeUsers = map[string]string{
 	"internal/operator/timeline":  "stores a tree of records in state memory",
 	"internal/operator/windowing": "stores windows in state memory",
 	"internal/state/entry":        "defines the fields of an entry in state memory",
+	"internal/state/hashmap":      "stores the entries of map states in the arena",
 	"internal/state/heap":         "stores its hash tables in state memory",
 	"internal/state/keygroup":     "hashes the key of every record by field offsets",
 	"internal/state/sequence":     "keeps its nodes in the arena",

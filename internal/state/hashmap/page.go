@@ -1,4 +1,4 @@
-package state
+package hashmap
 
 import (
 	"unsafe"
@@ -30,18 +30,13 @@ type directoryHead struct {
 
 func headOf(directory unsafe.Pointer) *directoryHead { return (*directoryHead)(directory) }
 
-func (s *slot) paged() bool { return s.sweep&pagedBit != 0 }
-
-// layOutPages chooses the number of entries per page.
-func (t *table) layOutPages() {
-	for t.pageShift = 3; t.stride<<(t.pageShift+1) <= pageBytes; t.pageShift++ {
-	}
-}
+// Paged reports whether the entries are stored in pages.
+func (s *Slot) Paged() bool { return s.sweep&pagedBit != 0 }
 
 // perPage is the number of entries of a page, a power of 2.
-func (t *table) perPage() int { return 1 << t.pageShift }
+func (t *Maps) perPage() int { return 1 << t.pageShift }
 
-func (t *table) pageSize() int { return int(t.stride) << t.pageShift }
+func (t *Maps) pageSize() int { return int(t.Stride) << t.pageShift }
 
 // pageCount returns the address of a directory's page count.
 func pageCount(directory unsafe.Pointer) *uint32 { return &headOf(directory).pages }
@@ -52,14 +47,14 @@ func page(directory unsafe.Pointer, k int) *memory.Handle {
 }
 
 // inPages returns the i-th entry of the map with a directory.
-func (t *table) inPages(directory unsafe.Pointer, a *memory.Arena, i int) unsafe.Pointer {
+func (t *Maps) inPages(directory unsafe.Pointer, a *memory.Arena, i int) unsafe.Pointer {
 	h := *page(directory, i>>t.pageShift)
-	return unsafe.Add(a.At(h), uintptr(i&(t.perPage()-1))*t.stride)
+	return unsafe.Add(a.At(h), uintptr(i&(t.perPage()-1))*t.Stride)
 }
 
 // ownPage makes the page of the i-th entry, e, writable, logs the write and returns the entry.
-func (t *table) ownPage(s *slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Pointer {
-	if t.logs(s, a) {
+func (t *Maps) ownPage(s *Slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Pointer {
+	if t.Logs(s, a) {
 		t.logWrite(s, a, i)
 	}
 	k := i >> t.pageShift
@@ -76,7 +71,7 @@ func (t *table) ownPage(s *slot, a *memory.Arena, i int, e unsafe.Pointer) unsaf
 }
 
 // ownDirectory makes the directory writable, with room for more pages.
-func (t *table) ownDirectory(s *slot, a *memory.Arena, more int) {
+func (t *Maps) ownDirectory(s *Slot, a *memory.Arena, more int) {
 	used := int(headSize) + int(handleSize)*int(*pageCount(base(s, a)))
 	size := used + int(handleSize)*more
 	if a.Writable(s.entries) && size <= a.Cap(s.entries) {
@@ -92,28 +87,28 @@ func (t *table) ownDirectory(s *slot, a *memory.Arena, more int) {
 }
 
 // toPages moves the entries of a block to pages.
-func (t *table) toPages(s *slot, a *memory.Arena) {
+func (t *Maps) toPages(s *Slot, a *memory.Arena) {
 	old := s.entries
 	s.entries = a.Alloc(int(headSize + 8*handleSize))
 	s.sweep |= pagedBit
 	*headOf(base(s, a)) = directoryHead{log: changeLog{from: t.interval() + 1}}
 	t.cur.LargeMaps = true
 	b := start(a.Bytes(old, 1))
-	for i := 0; i < int(s.count); i += t.perPage() {
+	for i := 0; i < int(s.Count); i += t.perPage() {
 		t.addPage(s, a)
-		n := min(t.perPage(), int(s.count)-i) * int(t.stride)
-		copy(unsafe.Slice((*byte)(t.at(s, a, i)), n), unsafe.Slice((*byte)(t.entry(b, i)), n))
+		n := min(t.perPage(), int(s.Count)-i) * int(t.Stride)
+		copy(unsafe.Slice((*byte)(t.At(s, a, i)), n), unsafe.Slice((*byte)(t.entry(b, i)), n))
 	}
 	a.Free(old)
 }
 
 // toBlock moves the entries of pages to a block for n of them.
-func (t *table) toBlock(s *slot, a *memory.Arena, n int) {
-	block := a.Alloc(small + n*int(t.stride))
+func (t *Maps) toBlock(s *Slot, a *memory.Arena, n int) {
+	block := a.Alloc(small + n*int(t.Stride))
 	b := start(a.Bytes(block, 1))
-	for i := 0; i < int(s.count); i += t.perPage() {
-		n := min(t.perPage(), int(s.count)-i) * int(t.stride)
-		copy(unsafe.Slice((*byte)(t.entry(b, i)), n), unsafe.Slice((*byte)(t.at(s, a, i)), n))
+	for i := 0; i < int(s.Count); i += t.perPage() {
+		n := min(t.perPage(), int(s.Count)-i) * int(t.Stride)
+		copy(unsafe.Slice((*byte)(t.entry(b, i)), n), unsafe.Slice((*byte)(t.At(s, a, i)), n))
 	}
 	t.freePages(s, a)
 	s.entries = block
@@ -121,7 +116,7 @@ func (t *table) toBlock(s *slot, a *memory.Arena, n int) {
 }
 
 // addPage appends an empty page.
-func (t *table) addPage(s *slot, a *memory.Arena) {
+func (t *Maps) addPage(s *Slot, a *memory.Arena) {
 	k := int(*pageCount(base(s, a)))
 	if int(headSize)+int(handleSize)*(k+1) > a.Cap(s.entries) {
 		t.ownDirectory(s, a, k+1)
@@ -134,8 +129,8 @@ func (t *table) addPage(s *slot, a *memory.Arena) {
 
 // dropPages frees the unused pages at the end, except for one spare page. It moves a map that has
 // become small back into one block.
-func (t *table) dropPages(s *slot, a *memory.Arena) {
-	n := int(s.count)
+func (t *Maps) dropPages(s *Slot, a *memory.Arena) {
+	n := int(s.Count)
 	used := (n + t.perPage() - 1) >> t.pageShift
 	for int(*pageCount(base(s, a))) > used+1 {
 		t.ownDirectory(s, a, 0)
@@ -143,7 +138,7 @@ func (t *table) dropPages(s *slot, a *memory.Arena) {
 		*pageCount(d)--
 		a.Free(*page(d, int(*pageCount(d))))
 	}
-	if 4*n*int(t.stride) <= maxBlockBytes {
+	if 4*n*int(t.Stride) <= maxBlockBytes {
 		t.toBlock(s, a, max(2*n, small))
 		t.reindex(s, a, 4*max(n, small))
 	} else if 16*n < len(indexOf(s, a).cells) {
@@ -152,7 +147,7 @@ func (t *table) dropPages(s *slot, a *memory.Arena) {
 }
 
 // freePages frees all pages, the log and the directory.
-func (t *table) freePages(s *slot, a *memory.Arena) {
+func (t *Maps) freePages(s *Slot, a *memory.Arena) {
 	d := base(s, a)
 	for k := range int(*pageCount(d)) {
 		a.Free(*page(d, k))
@@ -163,10 +158,10 @@ func (t *table) freePages(s *slot, a *memory.Arena) {
 	s.entries = 0
 }
 
-// runs calls fn with each contiguous run of a map's entries in a snapshot.
-func (t *table) runs(s *slot, v memory.View, fn func(entries []byte)) {
-	n, stride := int(s.count), int(t.stride)
-	if !s.paged() {
+// Runs calls fn with each contiguous run of a map's entries in a snapshot.
+func (t *Maps) Runs(s *Slot, v memory.View, fn func(entries []byte)) {
+	n, stride := int(s.Count), int(t.Stride)
+	if !s.Paged() {
 		fn(v.Range(s.entries, small, small+n*stride)) // An insert changes the hash bytes in place.
 		return
 	}

@@ -1,15 +1,18 @@
-package state
+package hashmap
 
 import (
 	"cmp"
 	"slices"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// walk is an iteration, in key order, over the entries that a map had at its start.
-type walk struct {
+// Walk is an iteration, in key order, over the entries that a map had at its start.
+type Walk struct {
 	// s is the map, or nil while no iteration is in progress.
-	s *slot
+	s *Slot
 	// order lists the entries by their initial positions. The entries before next have been
 	// visited.
 	order []ranked
@@ -33,36 +36,37 @@ const (
 	maxWalk = 1 << 16
 )
 
-// startWalk returns a walk that does not visit anything yet.
-func (t *table) startWalk(s *slot) *walk {
+// StartWalk returns a walk that does not visit anything yet.
+func (t *Maps) StartWalk(s *Slot) *Walk {
 	for _, w := range t.walks {
 		if w.s == nil {
 			w.s = s
 			return w
 		}
 	}
-	w := &walk{s: s}
+	w := &Walk{s: s}
 	t.walks = append(t.walks, w)
 	return w
 }
 
-// isWalking reports whether an iteration is in progress.
-func (t *table) isWalking() bool {
-	return slices.ContainsFunc(t.walks, func(w *walk) bool { return w.s != nil })
+// IsWalking reports whether an iteration is in progress.
+func (t *Maps) IsWalking() bool {
+	return slices.ContainsFunc(t.walks, func(w *Walk) bool { return w.s != nil })
 }
 
-func (w *walk) end() {
+// End ends the iteration. The walk must not be used afterwards.
+func (w *Walk) End() {
 	added := len(w.cursor.added)
 	w.s, w.next, w.cursor.of = nil, 0, nil
 	clear(w.cursor.added)
 	w.order, w.now, w.was = w.order[:0], w.now[:0], w.was[:0]
 	if cap(w.order) > maxWalk || added > minOrdered {
-		*w = walk{}
+		*w = Walk{}
 	}
 }
 
 // step returns the position of the next entry, and false when there is none.
-func (w *walk) step() (i int, ok bool) {
+func (w *Walk) step() (i int, ok bool) {
 	for ; w.next < len(w.order); w.next++ {
 		at := w.order[w.next].at
 		if len(w.now) > 0 {
@@ -77,14 +81,14 @@ func (w *walk) step() (i int, ok bool) {
 }
 
 // inserted records that a new entry is at position i.
-func (w *walk) inserted(i int) {
+func (w *Walk) inserted(i int) {
 	if i < len(w.was) {
 		w.was[i] = gone
 	}
 }
 
 // removed records that the entry at i was removed and the entry at last moved there.
-func (w *walk) removed(i, last int) {
+func (w *Walk) removed(i, last int) {
 	if added := w.cursor.added; len(added) > 0 {
 		added[i] = added[last]
 		delete(added, last)
@@ -108,7 +112,7 @@ func (w *walk) removed(i, last int) {
 }
 
 // original returns the initial position of the entry that is now at i.
-func (w *walk) original(i int) uint32 {
+func (w *Walk) original(i int) uint32 {
 	if i >= len(w.was) {
 		return gone
 	}
@@ -116,7 +120,7 @@ func (w *walk) original(i int) uint32 {
 }
 
 // startTracking initializes now and was for the initial positions.
-func (w *walk) startTracking() {
+func (w *Walk) startTracking() {
 	n := int(w.known())
 	for i := range n {
 		w.now, w.was = append(w.now, uint32(i)), append(w.was, uint32(i))
@@ -124,7 +128,7 @@ func (w *walk) startTracking() {
 }
 
 // known returns one more than the highest initial position in order.
-func (w *walk) known() uint32 {
+func (w *Walk) known() uint32 {
 	most := uint32(0)
 	for _, r := range w.order {
 		most = max(most, r.at+1)
@@ -132,16 +136,15 @@ func (w *walk) known() uint32 {
 	return most
 }
 
-// plan decides which entries an iteration visits. A non-nil from is the lowest key to include.
-func (c *mapCell[K]) plan(w *walk, from []byte) {
-	t := &c.table
+// Plan decides which entries an iteration visits. A non-nil from is the lowest key to include.
+func (t *Maps) Plan(w *Walk, from []byte) {
 	if t.orderOf(w.s) == nil {
-		if w.s.count < minOrdered {
-			c.visitInOrder(w, from)
+		if w.s.Count < minOrdered {
+			t.visitInOrder(w, from)
 			return
 		}
-		w.order = slices.Grow(w.order, int(w.s.count))
-		c.visitInOrder(w, nil)
+		w.order = slices.Grow(w.order, int(w.s.Count))
+		t.visitInOrder(w, nil)
 		t.keepOrder(w.s, w.order)
 		w.order = w.order[:0]
 	}
@@ -150,18 +153,18 @@ func (c *mapCell[K]) plan(w *walk, from []byte) {
 
 // visitInOrder fills a walk with the entries of a map in key order. A non-nil from is the lowest
 // key to include.
-func (c *mapCell[K]) visitInOrder(w *walk, from []byte) {
-	s, a, t := w.s, c.cur.Arena, &c.table
-	order := &c.key.order
+func (t *Maps) visitInOrder(w *Walk, from []byte) {
+	s, a := w.s, t.cur.Arena
+	order := &t.order
 	least := uint64(0)
 	if from != nil {
 		least = order.Rank(from)
 	}
 	exact, b := order.Exact(), base(s, a)
 	sorted, last := exact, uint64(0)
-	for i := range int(s.count) {
+	for i := range int(s.Count) {
 		e := t.in(s, b, a, i)
-		rank := c.key.rank(unsafe.Add(e, t.key), t, a)
+		rank := t.rank(e, a)
 		if rank < least || from != nil && rank == least && !exact && order.Compare(t.encodedKey(e, a, &t.words[0]), from) < 0 {
 			continue
 		}
@@ -174,15 +177,32 @@ func (c *mapCell[K]) visitInOrder(w *walk, from []byte) {
 	case exact:
 		slices.SortFunc(w.order, func(x, y ranked) int { return cmp.Compare(x.rank, y.rank) })
 	default:
-		slices.SortFunc(w.order, func(x, y ranked) int { return c.compareRanked(s, x, y) })
+		slices.SortFunc(w.order, func(x, y ranked) int { return t.compareRanked(s, x, y) })
 	}
 }
 
 // compareRanked orders two entries of a map.
-func (c *mapCell[K]) compareRanked(s *slot, x, y ranked) int {
+func (t *Maps) compareRanked(s *Slot, x, y ranked) int {
 	if x.rank != y.rank {
 		return cmp.Compare(x.rank, y.rank)
 	}
-	a, t := c.cur.Arena, &c.table
-	return c.key.order.Compare(t.encodedKey(t.at(s, a, int(x.at)), a, &t.words[0]), t.encodedKey(t.at(s, a, int(y.at)), a, &t.words[1]))
+	a := t.cur.Arena
+	return t.order.Compare(t.encodedKey(t.At(s, a, int(x.at)), a, &t.words[0]), t.encodedKey(t.At(s, a, int(y.at)), a, &t.words[1]))
+}
+
+// rank returns the rank of an entry's key.
+func (t *Maps) rank(e unsafe.Pointer, a *memory.Arena) uint64 {
+	if t.signed {
+		return keygroup.SignedRank(*(*int64)(unsafe.Add(e, t.KeyOffset)))
+	}
+	return t.order.Rank(t.encodedKey(e, a, &t.words[0]))
+}
+
+// ForgetWalks ends the iterations over a map that is cleared.
+func (t *Maps) ForgetWalks(s *Slot) {
+	for _, w := range t.walks {
+		if w.s == s {
+			w.next, w.cursor.of = len(w.order), nil
+		}
+	}
 }

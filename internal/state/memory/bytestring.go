@@ -1,57 +1,57 @@
-package state
+package memory
 
 import (
 	"encoding/binary"
 	"unsafe"
-
-	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// byteString is a variable-length string of bytes in state memory. Up to maxShort bytes are stored
+// ByteString is a variable-length string of bytes in state memory. Up to maxShort bytes are stored
 // inline, and longer strings in an arena block. The zero value is empty and owns no memory.
 //
 //	byte 0       the length, or isLong
 //	bytes 1-23   the bytes, if short
 //	bytes 4-7    the handle, if long
 //	bytes 8-15   the length, if long
-type byteString [byteStringSize]byte
+type ByteString [ByteStringSize]byte
 
 const (
-	byteStringSize = 24
-	maxShort       = byteStringSize - 1
+	// ByteStringSize is the size of a ByteString in bytes.
+	ByteStringSize = 24
+	maxShort       = ByteStringSize - 1
 	isLong         = 0xFF
 )
 
-func byteStringAt(p unsafe.Pointer) *byteString { return (*byteString)(p) }
+// ByteStringAt returns the ByteString at an address.
+func ByteStringAt(p unsafe.Pointer) *ByteString { return (*ByteString)(p) }
 
-func (t *byteString) long() bool            { return t[0] == isLong }
-func (t *byteString) handle() memory.Handle { return memory.Handle(binary.NativeEndian.Uint32(t[4:])) }
-func (t *byteString) len() int              { return int(binary.NativeEndian.Uint64(t[8:])) }
+func (t *ByteString) long() bool     { return t[0] == isLong }
+func (t *ByteString) handle() Handle { return Handle(binary.NativeEndian.Uint32(t[4:])) }
+func (t *ByteString) len() int       { return int(binary.NativeEndian.Uint64(t[8:])) }
 
-func (t *byteString) setLong(h memory.Handle, n int) {
+func (t *ByteString) setLong(h Handle, n int) {
 	t[0] = isLong
 	binary.NativeEndian.PutUint32(t[4:], uint32(h))
 	binary.NativeEndian.PutUint64(t[8:], uint64(n))
 }
 
-// bytes returns a view of the bytes that is valid until the next change.
-func (t *byteString) bytes(a *memory.Arena) []byte {
+// Bytes returns a view of the bytes that is valid until the next change.
+func (t *ByteString) Bytes(a *Arena) []byte {
 	if t.long() {
 		return a.Bytes(t.handle(), t.len())
 	}
 	return t[1 : 1+t[0]]
 }
 
-// frozen is bytes for a snapshot.
-func (t *byteString) frozen(v memory.View) []byte {
+// Frozen is Bytes for a snapshot.
+func (t *ByteString) Frozen(v View) []byte {
 	if t.long() {
 		return v.Bytes(t.handle(), t.len())
 	}
 	return t[1 : 1+t[0]]
 }
 
-// set replaces the bytes with a copy of b, which must not alias t.
-func (t *byteString) set(a *memory.Arena, b []byte) {
+// Set replaces the bytes with a copy of b, which must not alias t.
+func (t *ByteString) Set(a *Arena, b []byte) {
 	if t.long() {
 		h := t.handle()
 		if len(b) > maxShort && fits(len(b), a.Cap(h)) && a.Writable(h) {
@@ -61,15 +61,15 @@ func (t *byteString) set(a *memory.Arena, b []byte) {
 		}
 		a.Free(h)
 	}
-	t.init(a, b, len(b))
+	t.Init(a, b, len(b))
 }
 
 // fits reports whether n bytes fit into a block without wasting most of it.
 func fits(n, block int) bool { return n <= block && block <= 4*n+64 }
 
-// init stores a copy of b in t, which must own no memory. If b needs a block, the block has a
+// Init stores a copy of b in t, which must own no memory. If b needs a block, the block has a
 // capacity of at least room bytes.
-func (t *byteString) init(a *memory.Arena, b []byte, room int) {
+func (t *ByteString) Init(a *Arena, b []byte, room int) {
 	if len(b) <= maxShort {
 		t[0] = byte(len(b))
 		copy(t[1:], b)
@@ -80,11 +80,11 @@ func (t *byteString) init(a *memory.Arena, b []byte, room int) {
 	t.setLong(h, len(b))
 }
 
-// open returns the bytes as a slice that may be changed, and appended to
-// within its capacity; close must follow.
-func (t *byteString) open(a *memory.Arena) []byte {
+// Open returns the bytes as a slice that may be changed, and appended to
+// within its capacity; Close must follow.
+func (t *ByteString) Open(a *Arena) []byte {
 	if !t.long() {
-		return t[1 : 1+t[0] : byteStringSize]
+		return t[1 : 1+t[0] : ByteStringSize]
 	}
 	h, n := t.handle(), t.len()
 	if !a.Writable(h) {
@@ -97,8 +97,8 @@ func (t *byteString) open(a *memory.Arena) []byte {
 	return a.Bytes(h, n)
 }
 
-// close stores b, the possibly modified or reallocated result of open.
-func (t *byteString) close(a *memory.Arena, b []byte) {
+// Close stores b, the possibly modified or reallocated result of Open.
+func (t *ByteString) Close(a *Arena, b []byte) {
 	switch {
 	case !t.long() && sameStart(b, t[1:]):
 		t[0] = byte(len(b))
@@ -112,7 +112,7 @@ func (t *byteString) close(a *memory.Arena, b []byte) {
 			t[0] = byte(copy(short[:], b))
 			copy(t[1:], short[:])
 		} else {
-			t.init(a, b, len(b)+len(b)/2)
+			t.Init(a, b, len(b)+len(b)/2)
 		}
 		if had {
 			a.Free(old)
@@ -124,17 +124,17 @@ func sameStart(a, b []byte) bool {
 	return cap(a) > 0 && unsafe.SliceData(a) == unsafe.SliceData(b)
 }
 
-// drop frees the block, if there is one.
-func (t *byteString) drop(a *memory.Arena) {
+// Drop frees the block, if there is one.
+func (t *ByteString) Drop(a *Arena) {
 	if t.long() {
 		a.Free(t.handle())
 	}
 }
 
-// span returns the bytes in the block, if there is one.
-func (t *byteString) span() memory.Span {
+// Span returns the bytes in the block, if there is one.
+func (t *ByteString) Span() Span {
 	if t.long() {
-		return memory.Span{Block: t.handle(), Len: t.len()}
+		return Span{Block: t.handle(), Len: t.len()}
 	}
-	return memory.Span{}
+	return Span{}
 }

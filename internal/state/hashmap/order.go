@@ -1,4 +1,4 @@
-package state
+package hashmap
 
 import (
 	"slices"
@@ -28,15 +28,18 @@ type keyOrder struct {
 type place struct{ chunk, at int }
 
 // orderOf returns the order of a map, or nil.
-func (t *table) orderOf(s *slot) *keyOrder {
+func (t *Maps) orderOf(s *Slot) *keyOrder {
 	if len(t.orders) == 0 {
 		return nil
 	}
 	return t.orders[s.index]
 }
 
+// KeepsOrder reports whether a map keeps its key order, so that an iteration need not sort it.
+func (t *Maps) KeepsOrder(s *Slot) bool { return t.orderOf(s) != nil }
+
 // keepOrder stores the order of a map, given all its entries.
-func (t *table) keepOrder(s *slot, sorted []ranked) {
+func (t *Maps) keepOrder(s *Slot, sorted []ranked) {
 	o := &keyOrder{}
 	for part := range slices.Chunk(sorted, orderChunk/2) {
 		chunk := make([]uint32, len(part))
@@ -52,28 +55,28 @@ func (t *table) keepOrder(s *slot, sorted []ranked) {
 }
 
 // seek returns the place of the first entry that compares with key as at least least, which is 0 or 1.
-func (t *table) seek(s *slot, o *keyOrder, key []byte, least int) place {
+func (t *Maps) seek(s *Slot, o *keyOrder, key []byte, least int) place {
 	a := t.cur.Arena
 	reached := func(i uint32) bool {
-		return t.order.Compare(t.encodedKey(t.at(s, a, int(i)), a, &t.words[1]), key) >= least
+		return t.order.Compare(t.encodedKey(t.At(s, a, int(i)), a, &t.words[1]), key) >= least
 	}
 	c := sort.Search(len(o.chunks)-1, func(c int) bool { return reached(o.chunks[c][len(o.chunks[c])-1]) })
 	return place{c, sort.Search(len(o.chunks[c]), func(i int) bool { return reached(o.chunks[c][i]) })}
 }
 
 // keyAt returns the encoded key of the i-th entry, which is valid until the next call.
-func (t *table) keyAt(s *slot, i int) []byte {
-	return t.encodedKey(t.at(s, t.cur.Arena, i), t.cur.Arena, &t.words[0])
+func (t *Maps) keyAt(s *Slot, i int) []byte {
+	return t.encodedKey(t.At(s, t.cur.Arena, i), t.cur.Arena, &t.words[0])
 }
 
 // changedOrder returns the order that a change of a map must update, or nil. It drops an order whose
 // updates have cost as much as sorting again. In a large map, each step of a search misses the CPU cache.
-func (t *table) changedOrder(s *slot) *keyOrder {
+func (t *Maps) changedOrder(s *Slot) *keyOrder {
 	o := t.orderOf(s)
 	if o == nil {
 		return nil
 	}
-	if o.changes++; o.changes-o.used > minOrdered/2+int(s.count)/64 && !t.isWalking() {
+	if o.changes++; o.changes-o.used > minOrdered/2+int(s.Count)/64 && !t.IsWalking() {
 		delete(t.orders, s.index)
 		return nil
 	}
@@ -81,7 +84,7 @@ func (t *table) changedOrder(s *slot) *keyOrder {
 }
 
 // orderInsert adds the new i-th entry to the order.
-func (t *table) orderInsert(s *slot, i int) {
+func (t *Maps) orderInsert(s *Slot, i int) {
 	o := t.changedOrder(s)
 	if o == nil {
 		return
@@ -91,16 +94,16 @@ func (t *table) orderInsert(s *slot, i int) {
 	if o.chunks[p.chunk] = chunk; len(chunk) == orderChunk {
 		o.chunks = slices.Replace(o.chunks, p.chunk, p.chunk+1, slices.Clone(chunk[:orderChunk/2]), slices.Clone(chunk[orderChunk/2:]))
 	}
-	t.hideFromWalks(s, i)
+	t.HideFromWalks(s, i)
 }
 
 // orderRemove updates the order before the i-th entry is removed and the last entry takes its position.
-func (t *table) orderRemove(s *slot, i int) {
+func (t *Maps) orderRemove(s *Slot, i int) {
 	o := t.changedOrder(s)
 	if o == nil {
 		return
 	}
-	p, last := t.seek(s, o, t.keyAt(s, i), 0), t.seek(s, o, t.keyAt(s, int(s.count)-1), 0)
+	p, last := t.seek(s, o, t.keyAt(s, i), 0), t.seek(s, o, t.keyAt(s, int(s.Count)-1), 0)
 	o.chunks[last.chunk][last.at] = uint32(i)
 	if o.chunks[p.chunk] = slices.Delete(o.chunks[p.chunk], p.at, p.at+1); len(o.chunks[p.chunk]) == 0 && len(o.chunks) > 1 {
 		o.chunks = slices.Delete(o.chunks, p.chunk, p.chunk+1)
@@ -121,7 +124,7 @@ type orderCursor struct {
 }
 
 // follow starts an iteration along the order of its map. A non-nil from is the lowest key to visit.
-func (t *table) follow(w *walk, from []byte) {
+func (t *Maps) follow(w *Walk, from []byte) {
 	o := t.orderOf(w.s)
 	o.used, w.cursor = o.changes, orderCursor{of: o, changes: o.changes, last: w.cursor.last, added: w.cursor.added}
 	if from != nil {
@@ -129,8 +132,8 @@ func (t *table) follow(w *walk, from []byte) {
 	}
 }
 
-// hideFromWalks makes the walks that follow the order of a map skip its i-th entry.
-func (t *table) hideFromWalks(s *slot, i int) {
+// HideFromWalks makes the walks that follow the order of a map skip its i-th entry.
+func (t *Maps) HideFromWalks(s *Slot, i int) {
 	for _, w := range t.walks {
 		if c := &w.cursor; w.s == s && c.of != nil {
 			if c.added == nil {
@@ -141,8 +144,8 @@ func (t *table) hideFromWalks(s *slot, i int) {
 	}
 }
 
-// step returns the position of an iteration's next entry, and false when there is none.
-func (t *table) step(w *walk) (i int, ok bool) {
+// Step returns the position of an iteration's next entry, and false when there is none.
+func (t *Maps) Step(w *Walk) (i int, ok bool) {
 	c := &w.cursor
 	if c.of == nil {
 		return w.step()

@@ -1,4 +1,4 @@
-package state
+package hashmap
 
 import (
 	"encoding/binary"
@@ -17,12 +17,12 @@ const (
 	cellLead, entryLead = 6, 3
 	// searchedBytes bounds the part of a record in which the map key is searched.
 	searchedBytes = 128
-	// A map with fewer entries than minPrefetched probably stays in the cache.
-	minPrefetched = 1 << 15
+	// A map with fewer entries than MinPrefetched probably stays in the cache.
+	MinPrefetched = 1 << 15
 )
 
-// prefetchUpcoming prefetches for the lookups of later records. The current record looks up the key w.
-func (t *table) prefetchUpcoming(f *entry.Field, w uint64) {
+// PrefetchUpcoming prefetches for the lookups of later records. The current record looks up the key w.
+func (t *Maps) PrefetchUpcoming(f *entry.Field, w uint64) {
 	if !memory.CanPrefetch || t.cur.Upcoming == nil {
 		return
 	}
@@ -44,12 +44,12 @@ func (t *table) prefetchUpcoming(f *entry.Field, w uint64) {
 
 // addressOf returns the address of the home cell of w in the map of the state entry p. If follow is true, it
 // reads the index and returns the address of the probable entry instead. It returns p if there is none.
-func (t *table) addressOf(f *entry.Field, p unsafe.Pointer, w uint64, follow bool) uintptr {
-	s, a := (*slot)(f.At(p)), t.cur.Arena
-	if !f.Has(p) || !s.paged() {
+func (t *Maps) addressOf(f *entry.Field, p unsafe.Pointer, w uint64, follow bool) uintptr {
+	s, a := (*Slot)(f.At(p)), t.cur.Arena
+	if !f.Has(p) || !s.Paged() {
 		return uintptr(p)
 	}
-	x, hash := indexOf(s, a), t.wordKey(w).hash
+	x, hash := indexOf(s, a), t.WordKey(w).hash
 	c := x.home(hash)
 	if !follow {
 		return uintptr(unsafe.Pointer(&x.cells[c]))
@@ -60,4 +60,17 @@ func (t *table) addressOf(f *entry.Field, p unsafe.Pointer, w uint64, follow boo
 		}
 	}
 	return uintptr(p)
+}
+
+// Span returns the memory to prefetch, which is all of a small map. In a larger map, the needed cache lines
+// depend on a map key that is not known yet, except for the header of the index.
+func (t *Maps) Span(s *Slot, frozen bool) memory.Span {
+	switch {
+	case s.index == 0:
+		return memory.Span{Block: s.entries, Len: small + int(s.Count)*int(t.Stride)}
+	case frozen:
+		return memory.Span{}
+	default:
+		return memory.Span{Block: s.index, Len: 1}
+	}
 }

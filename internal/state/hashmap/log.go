@@ -1,14 +1,15 @@
-package state
+package hashmap
 
 import (
 	"encoding/binary"
+	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // A map that is stored in pages logs its changes if the backend asks for them, so that a snapshot
-// can store a patch instead of the whole map (tablepatch.go). An interval is the time between two
+// can store a patch instead of the whole map. An interval is the time between two
 // snapshots and has the number of the first of them.
 //
 // The log is an arena block of records in the order of their intervals. It is read from its end:
@@ -63,7 +64,7 @@ func cutRecord(log []byte) (rest []byte, r logRecord) {
 	return log[:first], r
 }
 
-func logOf(s *slot, a *memory.Arena) *changeLog { return &headOf(a.At(s.entries)).log }
+func logOf(s *Slot, a *memory.Arena) *changeLog { return &headOf(a.At(s.entries)).log }
 
 // bytes returns the records.
 func (l *changeLog) bytes(v memory.View) []byte {
@@ -81,20 +82,20 @@ func (l *changeLog) reset(a *memory.Arena, from uint32) {
 }
 
 // interval returns the current interval, or 0 if the backend needs no changes.
-func (t *table) interval() uint32 {
+func (t *Maps) interval() uint32 {
 	if n := t.cur.Snapshots; n != nil {
 		return *n
 	}
 	return 0
 }
 
-// logs reports whether the changes of a map in pages are being logged. Without Cursor.Snapshots
+// Logs reports whether the changes of a map in pages are being logged. Without Cursor.Snapshots
 // they never are, because from is then 1.
-func (t *table) logs(s *slot, a *memory.Arena) bool { return logOf(s, a).from <= t.interval() }
+func (t *Maps) Logs(s *Slot, a *memory.Arena) bool { return logOf(s, a).from <= t.interval() }
 
-// logWrite logs that position i is written. The caller must check t.logs first. The directory may
+// logWrite logs that position i is written. The caller must check t.Logs first. The directory may
 // move.
-func (t *table) logWrite(s *slot, a *memory.Arena, i int) {
+func (t *Maps) logWrite(s *Slot, a *memory.Arena, i int) {
 	at, bit := i/8, byte(1)<<(i%8)
 	if l := logOf(s, a); l.interval == t.interval() && l.marks != 0 && at < a.Cap(l.marks) && a.Bytes(l.marks, at+1)[at]&bit != 0 {
 		return
@@ -104,7 +105,7 @@ func (t *table) logWrite(s *slot, a *memory.Arena, i int) {
 		return
 	}
 	if l.marks == 0 || at >= a.Cap(l.marks) {
-		h := a.Alloc(int(s.count)/4 + 1)
+		h := a.Alloc(int(s.Count)/4 + 1)
 		marks := a.Bytes(h, a.Cap(h))
 		clear(marks)
 		if l.marks != 0 {
@@ -116,17 +117,17 @@ func (t *table) logWrite(s *slot, a *memory.Arena, i int) {
 	a.Bytes(l.marks, at+1)[at] |= bit
 }
 
-// logRemoval logs the removal of a key, which is encoded as an item. The caller must check t.logs
+// LogRemoval logs the removal of a key, which is encoded as an item. The caller must check t.Logs
 // first. The directory may move.
-func (t *table) logRemoval(s *slot, a *memory.Arena, key []byte) {
+func (t *Maps) LogRemoval(s *Slot, a *memory.Arena, key []byte) {
 	t.appendRecord(s, a, key, removalBit|uint32(len(key)))
 }
 
 // appendRecord appends a record and returns the log. If the interval has too many changes, it ends
 // logging until the next interval and returns nil.
-func (t *table) appendRecord(s *slot, a *memory.Arena, key []byte, word uint32) *changeLog {
+func (t *Maps) appendRecord(s *Slot, a *memory.Arena, key []byte, word uint32) *changeLog {
 	t.ownDirectory(s, a, 0)
-	l, now, most := logOf(s, a), t.interval(), s.count/logShare
+	l, now, most := logOf(s, a), t.interval(), s.Count/logShare
 	if l.interval != now {
 		l.endInterval(a)
 		l.interval = now
@@ -187,3 +188,62 @@ func (l *changeLog) move(a *memory.Arena, records []byte, size int) {
 	a.Free(l.block)
 	l.block, l.used = h, uint32(len(records))
 }
+
+// frozenHead returns the directory of a map in pages, for a snapshot.
+func frozenHead(s *Slot, v memory.View) *directoryHead { return headOf(start(v.Bytes(s.entries, 1))) }
+
+// Changes returns the number of changes of a map since a snapshot, and its number of entries. Both are equal
+// if the log does not reach back that far, and are 0 if the map is not stored in pages.
+func (s *Slot) Changes(v memory.View, since uint32) (changed, total int) {
+	if !s.Paged() {
+		return 0, 0
+	}
+	l := &frozenHead(s, v).log
+	if total = int(s.Count); l.from > since {
+		return total, total
+	}
+	for log := l.bytes(v); len(log) > 0 && changed < total; changed++ {
+		var r logRecord
+		if log, r = cutRecord(log); r.interval < since {
+			break
+		}
+	}
+	return changed, total
+}
+
+// Changed returns the keys that were removed since a snapshot, as items, and the ascending positions that
+// were written. The log must reach back that far.
+func (s *Slot) Changed(v memory.View, since uint32) (removed [][]byte, written []uint32) {
+	for log := frozenHead(s, v).log.bytes(v); len(log) > 0; {
+		var r logRecord
+		if log, r = cutRecord(log); r.interval < since {
+			break
+		}
+		if r.key != nil {
+			removed = append(removed, r.key)
+		} else if r.position < s.Count {
+			written = append(written, r.position)
+		}
+	}
+	slices.Sort(written)
+	return removed, slices.Compact(written)
+}
+
+// FrozenAt returns the i-th entry of a map in pages, for a snapshot.
+func (t *Maps) FrozenAt(s *Slot, v memory.View, i int) unsafe.Pointer {
+	first := start(v.Bytes(*page(unsafe.Pointer(frozenHead(s, v)), i>>t.pageShift), 1))
+	return unsafe.Add(first, uintptr(i&(t.perPage()-1))*t.Stride)
+}
+
+// StartLog starts the log of a map in pages that equals its stored version. It reports false if the backend
+// needs no changes.
+func (t *Maps) StartLog(s *Slot, a *memory.Arena) bool {
+	if t.cur.Snapshots == nil {
+		return false
+	}
+	logOf(s, a).from = t.interval()
+	return true
+}
+
+// ResetLog discards the log of a map in pages, and stops logging until the next interval.
+func (t *Maps) ResetLog(s *Slot, a *memory.Arena) { logOf(s, a).reset(a, t.interval()+1) }

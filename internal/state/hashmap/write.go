@@ -1,4 +1,4 @@
-package state
+package hashmap
 
 import (
 	"math/bits"
@@ -7,9 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// own makes the i-th entry, e, writable and returns it.
-func (t *table) own(s *slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Pointer {
-	if s.paged() {
+// Own makes the i-th entry, e, writable and returns it.
+func (t *Maps) Own(s *Slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Pointer {
+	if s.Paged() {
 		return t.ownPage(s, a, i, e)
 	}
 	if a.Writable(s.entries) {
@@ -19,22 +19,22 @@ func (t *table) own(s *slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Po
 	return t.entry(base(s, a), i)
 }
 
-func (t *table) ownAt(s *slot, a *memory.Arena, i int) { t.own(s, a, i, t.at(s, a, i)) }
+func (t *Maps) ownAt(s *Slot, a *memory.Arena, i int) { t.Own(s, a, i, t.At(s, a, i)) }
 
 // capacity returns the number of entries that fit into the block or the pages.
-func (t *table) capacity(s *slot, a *memory.Arena) int {
-	if s.paged() {
+func (t *Maps) capacity(s *Slot, a *memory.Arena) int {
+	if s.Paged() {
 		return int(*pageCount(base(s, a))) << t.pageShift
 	}
-	return (a.Cap(s.entries) - small) / int(t.stride)
+	return (a.Cap(s.entries) - small) / int(t.Stride)
 }
 
 // resize moves the entries to a block for n of them.
-func (t *table) resize(s *slot, a *memory.Arena, n int) {
-	size := small + n*int(t.stride)
+func (t *Maps) resize(s *Slot, a *memory.Arena, n int) {
+	size := small + n*int(t.Stride)
 	h := a.Alloc(size)
-	if s.count > 0 {
-		used := small + int(s.count)*int(t.stride)
+	if s.Count > 0 {
+		used := small + int(s.Count)*int(t.Stride)
 		copy(a.Bytes(h, used), a.Bytes(s.entries, used))
 	}
 	if s.entries != 0 {
@@ -43,19 +43,19 @@ func (t *table) resize(s *slot, a *memory.Arena, n int) {
 	s.entries = h
 }
 
-// insert appends an entry for a key that has none and returns it; its value
+// Insert appends an entry for a key that has none and returns it; its value
 // slot is empty and its time undefined.
-func (t *table) insert(s *slot, a *memory.Arena, k key) unsafe.Pointer {
-	i := int(s.count)
+func (t *Maps) Insert(s *Slot, a *memory.Arena, k Key) unsafe.Pointer {
+	i := int(s.Count)
 	t.grow(s, a)
 	if s.index != 0 {
 		indexOf(s, a).insert(i, k.hash)
 	} else {
 		*(*byte)(unsafe.Add(base(s, a), i)) = byte(k.hash >> 56)
 	}
-	s.count++
-	t.unswept++
-	if s.paged() && t.logs(s, a) {
+	s.Count++
+	t.Unswept++
+	if s.Paged() && t.Logs(s, a) {
 		t.logWrite(s, a, i)
 	}
 	for _, w := range t.walks {
@@ -63,14 +63,14 @@ func (t *table) insert(s *slot, a *memory.Arena, k key) unsafe.Pointer {
 			w.inserted(i)
 		}
 	}
-	e := t.at(s, a, i)
-	switch at := unsafe.Add(e, t.key); {
+	e := t.At(s, a, i)
+	switch at := unsafe.Add(e, t.KeyOffset); {
 	case t.word:
 		*(*uint64)(at) = k.word
-	case t.keyBytes > 0:
-		copy(unsafe.Slice((*byte)(at), t.keyBytes), k.bytes)
+	case t.KeyBytes > 0:
+		copy(unsafe.Slice((*byte)(at), t.KeyBytes), k.bytes)
 	default:
-		byteStringAt(at).init(a, k.bytes, len(k.bytes))
+		memory.ByteStringAt(at).Init(a, k.bytes, len(k.bytes))
 	}
 	if len(t.orders) > 0 {
 		t.orderInsert(s, i)
@@ -80,14 +80,14 @@ func (t *table) insert(s *slot, a *memory.Arena, k key) unsafe.Pointer {
 }
 
 // grow makes room for one more entry, in the block and in the index.
-func (t *table) grow(s *slot, a *memory.Arena) {
-	n := int(s.count)
+func (t *Maps) grow(s *Slot, a *memory.Arena) {
+	n := int(s.Count)
 	switch {
 	case s.entries == 0:
 		t.resize(s, a, 4)
 	case n < t.capacity(s, a):
-	case s.paged() || n >= small && 2*n*int(t.stride) > maxBlockBytes:
-		if !s.paged() {
+	case s.Paged() || n >= small && 2*n*int(t.Stride) > maxBlockBytes:
+		if !s.Paged() {
 			t.toPages(s, a)
 		}
 		if n == t.capacity(s, a) {
@@ -105,7 +105,7 @@ func (t *table) grow(s *slot, a *memory.Arena) {
 }
 
 // reindex makes a new index of at least the given number of cells.
-func (t *table) reindex(s *slot, a *memory.Arena, cells int) {
+func (t *Maps) reindex(s *Slot, a *memory.Arena, cells int) {
 	order := t.orderOf(s)
 	delete(t.orders, s.index)
 	a.Free(s.index)
@@ -114,40 +114,40 @@ func (t *table) reindex(s *slot, a *memory.Arena, cells int) {
 	}
 	x, b := indexOf(s, a), base(s, a)
 	clear(x.cells)
-	for i := range int(s.count) {
+	for i := range int(s.Count) {
 		x.insert(i, t.keyOf(t.in(s, b, a, i), a).hash)
 	}
 }
 
-// remove removes the i-th entry; the last takes its place.
-func (t *table) remove(s *slot, a *memory.Arena, i int) {
+// Remove removes the i-th entry; the last takes its place.
+func (t *Maps) Remove(s *Slot, a *memory.Arena, i int) {
 	t.ownAt(s, a, i)
-	t.ownAt(s, a, int(s.count)-1) // a later insert will overwrite this position
-	if s.paged() && t.logs(s, a) {
-		t.removed = t.appendKey(t.removed[:0], t.at(s, a, i), a.View())
-		t.logRemoval(s, a, t.removed)
+	t.ownAt(s, a, int(s.Count)-1) // a later insert will overwrite this position
+	if s.Paged() && t.Logs(s, a) {
+		t.removed = t.AppendKey(t.removed[:0], t.At(s, a, i), a.View())
+		t.LogRemoval(s, a, t.removed)
 	}
 	if s.index != 0 {
 		t.orderRemove(s, i)
-		hashAt := func(i int) uint64 { return t.keyOf(t.at(s, a, i), a).hash }
+		hashAt := func(i int) uint64 { return t.keyOf(t.At(s, a, i), a).hash }
 		x := indexOf(s, a)
 		x.remove(x.cellOf(i, hashAt(i)), hashAt)
 	}
 	if t.release != nil {
-		t.release(t.at(s, a, i), a)
+		t.release(t.At(s, a, i), a)
 	}
-	s.count--
+	s.Count--
 	for _, w := range t.walks {
 		if w.s == s {
-			w.removed(i, int(s.count))
+			w.removed(i, int(s.Count))
 		}
 	}
-	t.move(s, a, int(s.count), i)
+	t.move(s, a, int(s.Count), i)
 	t.shrink(s, a)
 }
 
 // move moves the entry at from to the hole at to.
-func (t *table) move(s *slot, a *memory.Arena, from, to int) {
+func (t *Maps) move(s *Slot, a *memory.Arena, from, to int) {
 	if from == to {
 		return
 	}
@@ -160,13 +160,13 @@ func (t *table) move(s *slot, a *memory.Arena, from, to int) {
 	} else {
 		*(*byte)(unsafe.Add(b, to)) = *(*byte)(unsafe.Add(b, from))
 	}
-	copy(unsafe.Slice((*byte)(dst), t.stride), unsafe.Slice((*byte)(src), t.stride))
+	copy(unsafe.Slice((*byte)(dst), t.Stride), unsafe.Slice((*byte)(src), t.Stride))
 }
 
 // shrink frees memory when most of the capacity is unused.
-func (t *table) shrink(s *slot, a *memory.Arena) {
-	n := int(s.count)
-	if s.paged() {
+func (t *Maps) shrink(s *Slot, a *memory.Arena) {
+	n := int(s.Count)
+	if s.Paged() {
 		t.dropPages(s, a)
 		return
 	}
@@ -177,16 +177,16 @@ func (t *table) shrink(s *slot, a *memory.Arena) {
 	t.reindex(s, a, 4*n)
 }
 
-// drop frees all memory that a map owns.
-func (t *table) drop(s *slot, a *memory.Arena) {
-	if t.release != nil && s.count > 0 {
+// Drop frees all memory that a map owns.
+func (t *Maps) Drop(s *Slot, a *memory.Arena) {
+	if t.release != nil && s.Count > 0 {
 		b := base(s, a)
-		for i := range int(s.count) {
+		for i := range int(s.Count) {
 			t.release(t.in(s, b, a, i), a)
 		}
 	}
 	switch {
-	case s.paged():
+	case s.Paged():
 		t.freePages(s, a)
 	case s.entries != 0:
 		a.Free(s.entries)
@@ -195,5 +195,5 @@ func (t *table) drop(s *slot, a *memory.Arena) {
 		delete(t.orders, s.index)
 		a.Free(s.index)
 	}
-	*s = slot{}
+	*s = Slot{}
 }

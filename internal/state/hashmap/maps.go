@@ -1,0 +1,310 @@
+package hashmap
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"math/bits"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Maps implements the hash maps of one map state. Each map is identified by its Slot. Call Init before any
+// other method. Callers may change only the field Unswept.
+type Maps struct {
+	// KeyOffset and ValueOffset are offsets within an entry, and Stride is the size of an entry.
+	KeyOffset, ValueOffset, Stride uintptr
+	// Timed is true if each entry begins with the time of its last access.
+	Timed bool
+	// pageShift is the binary logarithm of the number of entries of a page.
+	pageShift uint8
+	// A key is stored as an 8-byte word if word is true. signed is Config.Signed.
+	word, signed bool
+	// KeyBytes is the encoded size of a key. It is 0 if keys are stored as a memory.ByteString.
+	KeyBytes int
+	// release frees the memory that an entry owns. It is nil if entries own none.
+	release func(e unsafe.Pointer, a *memory.Arena)
+
+	seed       maphash.Seed
+	mul1, mul2 uint64
+	// walks holds the iterations in progress and finished iterations for reuse.
+	walks []*Walk
+	// orders holds the key order of some maps, by the handle of their index.
+	orders map[memory.Handle]*keyOrder
+	order  keygroup.Order
+	// words are scratch buffers for comparing keys of at most 8 bytes.
+	words [2][8]byte
+	cur   *entry.Cursor
+	// removed is a scratch buffer for the key of a removed entry.
+	removed []byte
+	// Unswept counts the insertions and expiries that have not paid for a scan for expired entries yet.
+	Unswept int
+}
+
+// small is how many entries a map without index holds.
+const small = 16
+
+// Slot is the part of a map that is stored in the key's entry. The zero value is an empty map.
+type Slot struct {
+	entries memory.Handle
+	// Count is the number of entries.
+	Count uint32
+	index memory.Handle
+	// sweep holds the position that the scan for expired entries has reached, and pagedBit.
+	sweep uint32
+}
+
+// Writable reports whether the entries may be changed in place without a call of Maps.Own.
+func (s *Slot) Writable(a *memory.Arena) bool { return !s.Paged() && a.Writable(s.entries) }
+
+// Sweep returns the position that the scan for expired entries has reached.
+func (s *Slot) Sweep() int { return int(s.sweep &^ pagedBit) }
+
+// SetSweep sets the result of Sweep.
+func (s *Slot) SetSweep(at int) { s.sweep = s.sweep&pagedBit | uint32(at) }
+
+// Key is a lookup key: a hash with either a word or bytes.
+type Key struct {
+	hash  uint64
+	word  uint64
+	bytes []byte
+}
+
+// Config describes the entries of the maps.
+type Config struct {
+	Cursor *entry.Cursor
+	// Timed reserves 8 bytes at the start of each entry for the time of its last access.
+	Timed bool
+	// KeySize is the encoded size of a key, or 0 if it varies. A key of 1 to 8 bytes is stored as a word.
+	KeySize int
+	// ValueSize is the size of a value's slot, a multiple of 8.
+	ValueSize uintptr
+	// Order is the order of iteration. Signed is true if a key's word is its value as an int64.
+	Order  keygroup.Order
+	Signed bool
+	// Release frees the memory that an entry owns. It is nil if entries own none.
+	Release func(e unsafe.Pointer, a *memory.Arena)
+}
+
+// Init lays out the entries and chooses a random hash function.
+func (t *Maps) Init(c Config) {
+	*t = Maps{
+		Timed: c.Timed, KeyBytes: c.KeySize, word: c.KeySize > 0 && c.KeySize <= 8, signed: c.Signed,
+		release: c.Release, order: c.Order, cur: c.Cursor, seed: maphash.MakeSeed(),
+	}
+	if c.Timed {
+		t.KeyOffset = 8
+	}
+	t.ValueOffset = t.KeyOffset + memory.ByteStringSize
+	if c.KeySize > 0 {
+		t.ValueOffset = t.KeyOffset + uintptr(c.KeySize+7)&^7
+	}
+	t.Stride = t.ValueOffset + c.ValueSize
+	for t.pageShift = 3; t.Stride<<(t.pageShift+1) <= pageBytes; t.pageShift++ {
+	}
+	t.mul1 = maphash.Bytes(t.seed, []byte{1})
+	t.mul2 = maphash.Bytes(t.seed, []byte{2}) | 1
+}
+
+// OwnsMemory reports whether entries may refer to blocks of their own.
+func (t *Maps) OwnsMemory() bool { return t.release != nil }
+
+// WordKey returns the lookup key for a key that is stored as a word.
+func (t *Maps) WordKey(w uint64) Key {
+	hi, lo := bits.Mul64(w^t.mul1, t.mul2)
+	return Key{hash: hi ^ lo, word: w}
+}
+
+// BytesKey returns the lookup key for a key that is not stored as a word. It refers to b.
+func (t *Maps) BytesKey(b []byte) Key {
+	return Key{hash: maphash.Bytes(t.seed, b), bytes: b}
+}
+
+// keyOf reads the key of an entry.
+func (t *Maps) keyOf(e unsafe.Pointer, a *memory.Arena) Key {
+	at := unsafe.Add(e, t.KeyOffset)
+	if t.word {
+		return t.WordKey(*(*uint64)(at))
+	}
+	return t.BytesKey(t.KeyView(at, a))
+}
+
+// KeyView returns the bytes of the key at an address. The key must not be a word.
+func (t *Maps) KeyView(at unsafe.Pointer, a *memory.Arena) []byte {
+	if t.KeyBytes > 0 {
+		return unsafe.Slice((*byte)(at), t.KeyBytes)
+	}
+	return memory.ByteStringAt(at).Bytes(a)
+}
+
+// encodedKey returns the encoded key of an entry, in w if it is a word.
+func (t *Maps) encodedKey(e unsafe.Pointer, a *memory.Arena, w *[8]byte) []byte {
+	at := unsafe.Add(e, t.KeyOffset)
+	if t.word {
+		binary.LittleEndian.PutUint64(w[:], *(*uint64)(at))
+		return w[:t.KeyBytes]
+	}
+	return t.KeyView(at, a)
+}
+
+func (t *Maps) same(e unsafe.Pointer, a *memory.Arena, k Key) bool {
+	at := unsafe.Add(e, t.KeyOffset)
+	if t.word {
+		return *(*uint64)(at) == k.word
+	}
+	return string(t.KeyView(at, a)) == string(k.bytes)
+}
+
+// entry returns the i-th entry of a block.
+func (t *Maps) entry(base unsafe.Pointer, i int) unsafe.Pointer {
+	return unsafe.Add(base, small+uintptr(i)*t.Stride)
+}
+
+func base(s *Slot, a *memory.Arena) unsafe.Pointer { return a.At(s.entries) }
+
+// At returns the i-th entry of a map.
+func (t *Maps) At(s *Slot, a *memory.Arena, i int) unsafe.Pointer { return t.in(s, base(s, a), a, i) }
+
+// in is At for a map whose base is b.
+func (t *Maps) in(s *Slot, b unsafe.Pointer, a *memory.Arena, i int) unsafe.Pointer {
+	if s.Paged() {
+		return t.inPages(b, a, i)
+	}
+	return t.entry(b, i)
+}
+
+// Find returns the position of the key's entry and the entry, or -1.
+func (t *Maps) Find(s *Slot, a *memory.Arena, k Key) (int, unsafe.Pointer) {
+	if s.index != 0 {
+		return t.findIndexed(s, a, k)
+	}
+	b := base(s, a)
+	for half := 0; half < int(s.Count); half += 8 {
+		hits := matches(*(*uint64)(unsafe.Add(b, half)), k.hash)
+		for ; hits != 0; hits &= hits - 1 {
+			i := half + bits.TrailingZeros64(hits)>>3
+			if i >= int(s.Count) {
+				break
+			}
+			if e := t.entry(b, i); t.same(e, a, k) {
+				return i, e
+			}
+		}
+	}
+	return -1, nil
+}
+
+// FindWord is Find for a key that is a word.
+func (t *Maps) FindWord(s *Slot, a *memory.Arena, w uint64) (int, unsafe.Pointer) {
+	if s.index != 0 {
+		return t.findIndexed(s, a, t.WordKey(w))
+	}
+	hi, lo := bits.Mul64(w^t.mul1, t.mul2)
+	b, n := base(s, a), int(s.Count)
+	for half := 0; half < n; half += 8 {
+		hits := matches(*(*uint64)(unsafe.Add(b, half)), hi^lo)
+		for ; hits != 0; hits &= hits - 1 {
+			i := half + bits.TrailingZeros64(hits)>>3
+			if i >= n {
+				break
+			}
+			if e := t.entry(b, i); *(*uint64)(unsafe.Add(e, t.KeyOffset)) == w {
+				return i, e
+			}
+		}
+	}
+	return -1, nil
+}
+
+var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
+
+// matches returns a word with the top bit set in each byte of tags that equals the top byte of
+// hash. It can report false positives.
+func matches(tags, hash uint64) uint64 {
+	const lows, tops = 0x0101010101010101, 0x8080808080808080
+	if !littleEndian {
+		tags = bits.ReverseBytes64(tags)
+	}
+	x := tags ^ (hash>>56)*lows
+	return (x - lows) &^ x & tops
+}
+
+// index is a view of a map's index. An element is 0, or a position plus 1 in
+// its low bits and bits of the hash above them.
+type index struct {
+	cells []uint32
+	bits  int
+}
+
+func indexOf(s *Slot, a *memory.Arena) index {
+	n := (bits.Len(uint(a.Cap(s.index))) - 3) & 63
+	return index{unsafe.Slice((*uint32)(a.At(s.index)), 1<<n), n}
+}
+
+func (x index) home(hash uint64) int      { return int(hash >> (-x.bits & 63)) }
+func (x index) next(c int) int            { return (c + 1) & (len(x.cells) - 1) }
+func (x index) mask() uint32              { return uint32(len(x.cells) - 1) }
+func (x index) tag(hash uint64) uint32    { return uint32(hash) &^ x.mask() }
+func (x index) position(cell uint32) int  { return int(cell&x.mask()) - 1 }
+func (x index) set(c, i int, hash uint64) { x.cells[c] = x.tag(hash) | uint32(i+1) }
+
+// findIndexed is Find for a map with an index.
+func (t *Maps) findIndexed(s *Slot, a *memory.Arena, k Key) (int, unsafe.Pointer) {
+	x, b := indexOf(s, a), base(s, a)
+	tag := x.tag(k.hash)
+	for c := x.home(k.hash); x.cells[c] != 0; c = x.next(c) {
+		if x.cells[c]&^x.mask() == tag {
+			i := x.position(x.cells[c])
+			if e := t.in(s, b, a, i); t.same(e, a, k) {
+				return i, e
+			}
+		}
+	}
+	return -1, nil
+}
+
+// cellOf returns the cell that holds position i, whose key has the hash.
+func (x index) cellOf(i int, hash uint64) int {
+	c := x.home(hash)
+	for x.position(x.cells[c]) != i {
+		c = x.next(c)
+	}
+	return c
+}
+
+func (x index) insert(i int, hash uint64) {
+	c := x.home(hash)
+	for x.cells[c] != 0 {
+		c = x.next(c)
+	}
+	x.set(c, i, hash)
+}
+
+// remove empties cell c by backward-shift deletion, so that all other cells stay reachable.
+func (x index) remove(c int, hashAt func(i int) uint64) {
+	for n := x.next(c); x.cells[n] != 0; n = x.next(n) {
+		home := x.home(hashAt(x.position(x.cells[n])))
+		if (n-home)&(len(x.cells)-1) >= (n-c)&(len(x.cells)-1) {
+			x.cells[c] = x.cells[n]
+			c = n
+		}
+	}
+	x.cells[c] = 0
+}
+
+// AppendKey appends the key of an entry as an item.
+func (t *Maps) AppendKey(dst []byte, e unsafe.Pointer, v memory.View) []byte {
+	switch at := unsafe.Add(e, t.KeyOffset); {
+	case t.word:
+		return binary.LittleEndian.AppendUint64(dst, *(*uint64)(at))[:len(dst)+t.KeyBytes]
+	case t.KeyBytes > 0:
+		return append(dst, unsafe.Slice((*byte)(at), t.KeyBytes)...)
+	default:
+		return snapshot.AppendItem(dst, 0, memory.ByteStringAt(at).Frozen(v))
+	}
+}
+
+func start(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
