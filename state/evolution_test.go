@@ -79,8 +79,9 @@ func evolveKeyed[Old, New any](t *testing.T, was []Old, is []New, timedThen, tim
 func evolveOperatorState[Old, New any](t *testing.T, was []Old, is []New, opts []Option) {
 	t.Helper()
 	old, now := NewRegistry("op"), NewRegistry("op")
-	OperatorListIn[Old](old, "list").l.items = was
-	UnionListIn[Old](old, "union").l.items = was
+	oldList, oldUnion := OperatorListIn[Old](old, "list"), UnionListIn[Old](old, "union")
+	oldList.Update(was)
+	oldUnion.Update(was)
 	m := BroadcastIn[string, Old](old, "broadcast")
 	old.AllowBroadcast(true)
 	for i, v := range was {

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/codec"
@@ -116,8 +117,8 @@ func formEqual[T any](t *testing.T, v T) {
 	s, h := newStore(t, 1, func(r *Registry) Value[T] { return ValueIn[T](r, "v") })
 	s.seek(0)
 	ok(t, h.Set(v))
-	equals(t, "format of "+typeName[T](), s.reg.Fields()[0].Format, c.Format())
-	equals(t, "stored "+typeName[T](), s.snapshot(t).values[0]["v"], want)
+	equals(t, "format of "+reflect.TypeFor[T]().String(), s.reg.Fields()[0].Format, c.Format())
+	equals(t, "stored "+reflect.TypeFor[T]().String(), s.snapshot(t).values[0]["v"], want)
 }
 
 func TestStoredFormats(t *testing.T) {
