@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -108,7 +109,7 @@ func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion,
 	}
 	return entry.Conversion{Notes: notes, Append: func(dst, src []byte) (_ []byte, err error) {
 		if !validTop(src) {
-			return dst, errTop
+			return dst, accformat.ErrTop
 		}
 		if src = t.trim(src); convert == nil {
 			return append(dst, src...), nil
@@ -164,28 +165,28 @@ func (r *ranking[T]) ConvertAccumulator(stored accschema.Schema) (conv entry.Con
 }
 
 // reinsert builds a new list of the stored records, because their fields determine the order of ties.
-func (r *ranking[T]) reinsert(stored rankList, old codec.Codec[T]) (rankList, error) {
-	entries, err := stored.entries()
+func (r *ranking[T]) reinsert(stored accformat.Ranking, old codec.Codec[T]) (accformat.Ranking, error) {
+	entries, err := stored.Entries()
 	if err != nil {
 		return nil, err
 	}
-	list := make(rankList, rankHeader)
-	list.skip(stored.skipped())
+	list, _ := accformat.OpenRanking(nil) // An empty accumulator is valid.
+	list.Skip(stored.Skipped())
 	f := r.frame()
 	defer f.release()
 	for _, e := range entries {
-		if f.candidate, err = old.Decode(e.record); err != nil {
+		if f.candidate, err = old.Decode(e.Record); err != nil {
 			return nil, err
 		}
 		if f.buf, err = r.codec.Append(f.buf[:0], f.candidate); err != nil {
 			return nil, err
 		}
-		at, ok, err := list.position(r.n, e.score, f)
+		at, ok, err := list.Position(r.n, e.Score, f)
 		if err != nil {
 			return nil, err
 		}
 		if ok {
-			list = list.insert(r.n, at, e.score, f.buf)
+			list = list.Insert(r.n, at, e.Score, f.buf)
 		}
 	}
 	return list, nil

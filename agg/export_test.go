@@ -8,9 +8,6 @@ const (
 	BinsHeader = binsHeader
 )
 
-var (
-	AppendScore = appendScore
-	RankingKind = rankingKind
-)
+var RankingKind = rankingKind
 
 func Bins(accuracy float64) int { return int(newScale(accuracy).bins) }

@@ -1,13 +1,13 @@
 package agg
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -102,17 +102,15 @@ func partSizes(parts []accschema.Schema) (sizes []int, _ error) {
 func (c *fieldConversion) split(src []byte) ([][]byte, error) {
 	parts := make([][]byte, len(c.sizes))
 	for i, size := range c.sizes {
-		length, capacity := uint64(size), uint64(size)
+		ok := size <= len(src)
 		if size == flatPart {
-			if len(src) < flatHeader {
-				return nil, errFields
-			}
-			length, capacity, src = uint64(binary.LittleEndian.Uint32(src)), uint64(binary.LittleEndian.Uint32(src[4:])), src[flatHeader:]
+			parts[i], src, ok = accformat.CutFlat(src)
+		} else if ok {
+			parts[i], src = src[:size], src[size:]
 		}
-		if length > capacity || capacity > uint64(len(src)) {
+		if !ok {
 			return nil, errFields
 		}
-		parts[i], src = src[:length], src[capacity:]
 	}
 	if len(src) > 0 {
 		return nil, errFields
@@ -132,10 +130,11 @@ func (c *fieldConversion) append(dst, src []byte) ([]byte, error) {
 		} else if part, err = converted(c.conversions[i], parts[c.sources[i]]); err != nil {
 			return dst, fmt.Errorf("field %s: %w", m.name, err)
 		}
-		if m.layout == nil { // The capacity equals the length.
-			dst = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(dst, uint32(len(part))), uint32(len(part)))
+		if m.layout == nil {
+			dst = accformat.AppendFlat(dst, part, len(part))
+		} else {
+			dst = append(dst, part...)
 		}
-		dst = append(dst, part...)
 	}
 	return dst, nil
 }

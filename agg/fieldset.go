@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/accformat"
 )
 
 // fieldSet is the part of Fields that has no type parameters.
@@ -32,9 +34,6 @@ type fieldMember struct {
 	// argument is the member's index among the arguments of Fields.
 	argument int
 }
-
-// flatHeader is the size of the length and the capacity (uint32 each) of a flat member.
-const flatHeader = 8
 
 var errFields = errors.New("the accumulator is not a valid list of fields")
 
@@ -122,14 +121,11 @@ func (s *fieldSet) open(src []byte, accs []unsafe.Pointer) error {
 			src = src[size:]
 			continue
 		}
-		if len(src) < flatHeader {
+		member, rest, ok := accformat.CutFlat(src)
+		if !ok {
 			return errFields
 		}
-		length, capacity := uint64(binary.LittleEndian.Uint32(src)), uint64(binary.LittleEndian.Uint32(src[4:]))
-		if src = src[flatHeader:]; length > capacity || capacity > uint64(len(src)) {
-			return errFields
-		}
-		*(*[]byte)(accs[i]), src = src[:length:capacity], src[capacity:]
+		*(*[]byte)(accs[i]), src = member, rest
 	}
 	if len(src) > 0 {
 		return errFields
@@ -147,7 +143,7 @@ func (s *fieldSet) openOrInit(acc *[]byte, accs []unsafe.Pointer) error {
 		if m.layout != nil {
 			size += m.layout.Size()
 		} else {
-			size += flatHeader
+			size += accformat.FlatHeader
 		}
 	}
 	*acc = slices.Grow(*acc, size)[:size]
@@ -176,7 +172,7 @@ func (s *fieldSet) store(dst []byte, accs []unsafe.Pointer) []byte {
 			return s.rebuild(dst, accs, i, at)
 		}
 		binary.LittleEndian.PutUint32(dst[at:], uint32(len(b)))
-		if at += flatHeader; len(b) > 0 && &b[0] != &dst[at] {
+		if at += accformat.FlatHeader; len(b) > 0 && &b[0] != &dst[at] {
 			copy(dst[at:], b)
 		}
 		at += capacity
@@ -192,7 +188,7 @@ func (s *fieldSet) rebuild(old []byte, accs []unsafe.Pointer, first, at int) []b
 		if m.layout != nil {
 			size += m.layout.Size()
 		} else {
-			size += flatHeader + flatCapacity(len(*(*[]byte)(accs[first+i])))
+			size += accformat.FlatHeader + flatCapacity(len(*(*[]byte)(accs[first+i])))
 		}
 	}
 	dst := append(make([]byte, 0, size), old[:at]...)
@@ -202,9 +198,8 @@ func (s *fieldSet) rebuild(old []byte, accs []unsafe.Pointer, first, at int) []b
 			continue
 		}
 		b := *(*[]byte)(accs[first+i])
-		dst = binary.LittleEndian.AppendUint32(dst, uint32(len(b)))
-		dst = binary.LittleEndian.AppendUint32(dst, uint32(flatCapacity(len(b))))
-		dst = append(dst, b...)[:len(dst)+flatCapacity(len(b))]
+		capacity := flatCapacity(len(b))
+		dst = accformat.AppendFlat(dst, b, capacity)[:len(dst)+accformat.FlatHeader+capacity]
 	}
 	return dst
 }

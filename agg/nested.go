@@ -1,7 +1,6 @@
 package agg
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"reflect"
@@ -11,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -135,7 +135,7 @@ func (l nestedList) pairConversion(stored accschema.Schema, kind string, reverse
 }
 
 func convertPair(dst, src []byte, parts []entry.Conversion) ([]byte, error) {
-	first, second, err := splitPair(src)
+	first, second, err := accformat.SplitPair(src)
 	if err != nil {
 		return dst, err
 	}
@@ -143,13 +143,7 @@ func convertPair(dst, src []byte, parts []entry.Conversion) ([]byte, error) {
 		return dst, err
 	}
 	second, err = converted(parts[1], second)
-	return joinPair(dst, first, second), err
-}
-
-// joinPair appends the accumulator of a pair with two encoded parts.
-func joinPair(dst, first, second []byte) []byte {
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(first)))
-	return append(append(dst, first...), second...)
+	return accformat.JoinPair(dst, first, second), err
 }
 
 // converted returns a stored part in the current format.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/accformat"
 )
 
 // A partial aggregate begins at zero, so its sum can overflow although the window's sum does not. The
@@ -100,7 +102,7 @@ func (l nestedList) pairRemainder(err error) func(unsafe.Pointer) {
 			return
 		}
 		acc := (*[]byte)(p)
-		first, second, _ := splitPair(*acc) // Add has just written the accumulator.
+		first, second, _ := accformat.SplitPair(*acc) // Add has just written the accumulator.
 		parts := [2][]byte{first, second}
 		if failed == 1 {
 			parts[0] = l[0].empty()
@@ -109,6 +111,6 @@ func (l nestedList) pairRemainder(err error) func(unsafe.Pointer) {
 			parts[failed] = slices.Clone(parts[failed])
 			inner(unsafe.Pointer(&parts[failed]))
 		}
-		*acc = joinPair(nil, parts[0], parts[1])
+		*acc = accformat.JoinPair(nil, parts[0], parts[1])
 	}
 }

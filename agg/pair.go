@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/accformat"
 )
 
 // Both is the result of Pair. FirstOK and SecondOK report whether the respective aggregator has a
@@ -19,8 +20,6 @@ type Both[A, B any] struct {
 	Second            B
 	FirstOK, SecondOK bool
 }
-
-var errPair = errors.New("the accumulator is not a valid pair")
 
 // Pair computes two aggregates of one input. It has a result if at least one of the two has a
 // result. The accumulator is a []byte that holds both accumulators. Pairs may be nested.
@@ -34,10 +33,6 @@ func Pair[In, AccA, OutA, AccB, OutB any](a Aggregator[In, AccA, OutA], b Aggreg
 	}
 	return &pair[In, AccA, OutA, AccB, OutB]{a: a, b: b, left: left, right: right, err: err}
 }
-
-// The accumulator of a pair is empty before the first record. Afterwards it is a uint32 with the
-// length of the first part, followed by the two parts.
-const pairHeader = 4
 
 type pair[In, AccA, OutA, AccB, OutB any] struct {
 	a      Aggregator[In, AccA, OutA]
@@ -125,7 +120,7 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) openOrInit(acc []byte, f *frame[AccA,
 // open decodes both accumulators. Flat accumulators are views of src. The capacity of the first is
 // limited, so that it cannot grow into the second.
 func (p *pair[In, AccA, OutA, AccB, OutB]) open(src []byte, a *AccA, b *AccB) error {
-	first, second, err := splitPair(src)
+	first, second, err := accformat.SplitPair(src)
 	if err != nil {
 		return err
 	}
@@ -135,27 +130,15 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) open(src []byte, a *AccA, b *AccB) er
 	return p.right.open(b, second)
 }
 
-func splitPair(src []byte) (first, second []byte, err error) {
-	if len(src) < pairHeader {
-		return nil, nil, errPair
-	}
-	n := uint64(binary.LittleEndian.Uint32(src))
-	if n > uint64(len(src)-pairHeader) {
-		return nil, nil, errPair
-	}
-	end := pairHeader + int(n)
-	return src[pairHeader:end:end], src[end:], nil
-}
-
 // store writes both accumulators. It writes in place if the first kept its size and no flat
 // accumulator has moved, and to new memory otherwise.
 func (p *pair[In, AccA, OutA, AccB, OutB]) store(dst []byte, a *AccA, b *AccB) []byte {
 	sizeA, sizeB := p.left.size(a), p.right.size(b)
-	end := pairHeader + sizeA
+	end := accformat.PairHeader + sizeA
 	if len(dst) >= end && int(binary.LittleEndian.Uint32(dst)) == sizeA && cap(dst) >= end+sizeB &&
-		p.left.within(a, dst[pairHeader:]) && p.right.within(b, dst[end:]) {
+		p.left.within(a, dst[accformat.PairHeader:]) && p.right.within(b, dst[end:]) {
 		dst = dst[:end+sizeB]
-		p.left.write(dst[pairHeader:end], a)
+		p.left.write(dst[accformat.PairHeader:end], a)
 		p.right.write(dst[end:], b)
 		return dst
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/gotype/tiebreak"
+	"github.com/weirstream/weir/internal/state/accformat"
 )
 
 // Top keeps the n records with the greatest scores. The result is in descending order of score.
@@ -26,10 +27,10 @@ import (
 // another type of score.
 func Top[T any, S cmp.Ordered](n int, score func(T) S) Aggregator[T, []byte, []T] {
 	kind := reflect.TypeFor[S]().Kind()
-	r := newRanking[T](n, scoreName(kind), score == nil)
+	r := newRanking[T](n, accformat.ScoreName(kind), score == nil)
 	r.score = func(dst []byte, v T) ([]byte, bool) {
 		s := score(v)
-		return appendScore(dst, kind, unsafe.Pointer(&s)), s == s
+		return accformat.AppendScore(dst, kind, unsafe.Pointer(&s)), s == s
 	}
 	return r
 }
@@ -121,16 +122,16 @@ func (f *rankingFrame[T]) decode(v *T, src []byte) (err error) {
 	return err
 }
 
-// outranks implements contender.
-func (f *rankingFrame[T]) outranks(record []byte) (bool, error) {
+// Outranks implements accformat.Contender.
+func (f *rankingFrame[T]) Outranks(record []byte) (bool, error) {
 	if f.encoded != nil {
 		if err := f.decode(&f.candidate, f.encoded); err != nil {
-			return false, err
+			return false, unreadable("top", err)
 		}
 		f.encoded = nil
 	}
 	if err := f.decode(&f.stored, record); err != nil {
-		return false, err
+		return false, unreadable("top", err)
 	}
 	if f.r.compare != nil {
 		if c := f.r.compare(f.candidate, f.stored); c != 0 {
@@ -144,10 +145,10 @@ func (r *ranking[T]) Err() error     { return r.err }
 func (r *ranking[T]) Kind() string   { return r.kind }
 func (*ranking[T]) Init(acc *[]byte) { *acc = (*acc)[:0] }
 
-func (*ranking[T]) Skipped(acc *[]byte) int64 { return rankList(*acc).skipped() }
+func (*ranking[T]) Skipped(acc *[]byte) int64 { return accformat.Ranking(*acc).Skipped() }
 
 func (r *ranking[T]) Add(acc *[]byte, in T) error {
-	list, err := openRankList(*acc)
+	list, err := accformat.OpenRanking(*acc)
 	if err != nil {
 		return err
 	}
@@ -158,11 +159,11 @@ func (r *ranking[T]) Add(acc *[]byte, in T) error {
 	if r.score != nil {
 		var ok bool
 		if f.buf, ok = r.score(f.buf, in); !ok {
-			list.skip(1)
+			list.Skip(1)
 			return nil
 		}
 	}
-	at, ok, err := list.position(r.n, f.buf, f)
+	at, ok, err := list.Position(r.n, f.buf, f)
 	if !ok {
 		return err
 	}
@@ -171,37 +172,37 @@ func (r *ranking[T]) Add(acc *[]byte, in T) error {
 	if err != nil {
 		return fmt.Errorf("top %d: %w", r.n, err)
 	}
-	f.buf, *acc = buf, list.insert(r.n, at, buf[:end], buf[end:])
+	f.buf, *acc = buf, list.Insert(r.n, at, buf[:end], buf[end:])
 	return nil
 }
 
 func (r *ranking[T]) Merge(acc, other *[]byte) error {
-	entries, err := rankList(*other).entries()
+	entries, err := accformat.Ranking(*other).Entries()
 	if err != nil || len(*other) == 0 {
 		return err
 	}
-	list, err := openRankList(*acc)
+	list, err := accformat.OpenRanking(*acc)
 	if err != nil {
 		return err
 	}
-	list.skip(rankList(*other).skipped())
+	list.Skip(accformat.Ranking(*other).Skipped())
 	f := r.frame()
 	defer f.release()
 	for _, e := range entries {
-		f.encoded = e.record
-		at, ok, err := list.position(r.n, e.score, f)
+		f.encoded = e.Record
+		at, ok, err := list.Position(r.n, e.Score, f)
 		if !ok {
 			*acc = list
 			return err
 		}
-		list = list.insert(r.n, at, e.score, e.record)
+		list = list.Insert(r.n, at, e.Score, e.Record)
 	}
 	*acc = list
 	return nil
 }
 
 func (r *ranking[T]) Result(acc *[]byte) ([]T, bool) {
-	entries, err := rankList(*acc).entries()
+	entries, err := accformat.Ranking(*acc).Entries()
 	if err != nil {
 		panic(unreadable(r.kind, err))
 	}
@@ -210,7 +211,7 @@ func (r *ranking[T]) Result(acc *[]byte) ([]T, bool) {
 	}
 	out := make([]T, len(entries))
 	for i, e := range entries {
-		if out[i], err = r.codec.Decode(e.record); err != nil {
+		if out[i], err = r.codec.Decode(e.Record); err != nil {
 			panic(unreadable(r.kind, err))
 		}
 	}

@@ -2,12 +2,12 @@ package agg
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/accformat"
 )
 
 // TopN keeps the n records with the greatest scores, encoded by c. The result is in descending
@@ -33,8 +33,6 @@ const (
 	entryHeader = 12
 	revisedBit  = 1 << 31
 )
-
-var errTop = errors.New("the accumulator is not a valid top-N list")
 
 type topN[T any] struct {
 	n     int
@@ -89,7 +87,7 @@ func (t *topN[T]) withHeader(b []byte) ([]byte, error) {
 		return append(b, make([]byte, topHeader)...), nil
 	}
 	if !validTop(b) {
-		return nil, errTop
+		return nil, accformat.ErrTop
 	}
 	return b, nil
 }
@@ -145,7 +143,7 @@ func (t *topN[T]) trim(b []byte) []byte {
 func (t *topN[T]) Merge(acc, other *[]byte) error {
 	o := *other
 	if !validTop(o) {
-		return errTop
+		return accformat.ErrTop
 	}
 	if len(o) == 0 {
 		return nil
@@ -171,7 +169,7 @@ func (t *topN[T]) Merge(acc, other *[]byte) error {
 func (t *topN[T]) Result(acc *[]byte) ([]T, bool) {
 	b := *acc
 	if !validTop(b) {
-		panic(unreadable(t.Kind(), errTop))
+		panic(unreadable(t.Kind(), accformat.ErrTop))
 	}
 	if len(b) <= topHeader {
 		return nil, false

@@ -1,5 +1,6 @@
 // Package state is the layer of keyed state and the files that store it.
 //
+//   - accformat: the stored formats of rankings, pairs and the members of agg.Fields.
 //   - accschema: the schemas of the types inside []byte accumulators.
 //   - anycodec: codecs without their type parameter.
 //   - entry: the memory layout of the state of one key.

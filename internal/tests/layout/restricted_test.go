@@ -30,6 +30,7 @@ var unsafeUsers = map[string]string{
 	"internal/operator/pane":      "stores slices of windows in state memory",
 	"internal/operator/timeline":  "stores a tree of records in state memory",
 	"internal/operator/windowing": "stores windows in state memory",
+	"internal/state/accformat":    "encodes the scores of rankings without a type parameter",
 	"internal/state/entry":        "defines the fields of an entry in state memory",
 	"internal/state/hashmap":      "stores the entries of map states in the arena",
 	"internal/state/heap":         "stores its hash tables in state memory",

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/binary"
 	"encoding/hex"
 	"math"
 	"slices"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -71,11 +71,11 @@ func readDistinct(precision string, src []byte) (r codec.Record, ok bool) {
 // readPair decodes the parts of a pair. A part of a fixed size, whose kind has no arguments, is
 // stored before a part that grows.
 func readPair(kinds []string, src []byte) (r codec.Record, ok bool) {
-	if len(kinds) != 2 || len(src) < 4 || uint64(binary.LittleEndian.Uint32(src)) > uint64(len(src)-4) {
+	first, second, err := accformat.SplitPair(src)
+	if len(kinds) != 2 || err != nil {
 		return nil, false
 	}
-	size := 4 + binary.LittleEndian.Uint32(src)
-	parts := [][]byte{src[4:size], src[size:]}
+	parts := [][]byte{first, second}
 	if strings.Contains(kinds[0], "(") && !strings.Contains(kinds[1], "(") {
 		slices.Reverse(parts)
 	}
@@ -102,11 +102,11 @@ func readFields(members string, src []byte) (r codec.Record, ok bool) {
 			}
 			value, src = decodeOrKeep(layout, src[:size]), src[size:]
 		} else {
-			length, capacity, rest, ok := cutSizes(src)
-			if !ok || length > capacity || capacity > uint64(len(rest)) {
+			flat, rest, ok := accformat.CutFlat(src)
+			if !ok {
 				return nil, false
 			}
-			value, src = readAccumulator(kind, rest[:length]), rest[capacity:]
+			value, src = readAccumulator(kind, flat), rest
 		}
 		r = append(r, codec.Field{Name: name, Value: hexIfBytes(value)})
 	}
@@ -116,55 +116,21 @@ func readFields(members string, src []byte) (r codec.Record, ok bool) {
 // readRanking returns the entries of a ranking, the highest first. arguments are the size, the type
 // of the score and the format of the records.
 func readRanking(arguments []string, src []byte) (entries []any, ok bool) {
-	const skippedSize, headerSize = 8, 12
-	if len(arguments) != 3 || len(src) < headerSize {
+	ranked, err := accformat.Ranking(src).Entries()
+	if len(arguments) != 3 || len(src) == 0 || err != nil {
 		return nil, false
 	}
-	count := binary.LittleEndian.Uint32(src[skippedSize:])
 	entries = []any{}
-	for src = src[headerSize:]; len(src) > 0; {
-		score, record, rest, ok := cutSizes(src)
-		if !ok || score+record > uint64(len(rest)) {
-			return nil, false
-		}
+	for _, e := range ranked {
 		var entry codec.Record
 		if arguments[1] != "func" {
-			entry = codec.Record{{Name: "score", Value: hexIfBytes(readScore(arguments[1], rest[:score]))}}
+			entry = codec.Record{{Name: "score", Value: hexIfBytes(accformat.ReadScore(arguments[1], e.Score))}}
 		}
 		// A format with a schema is stored with only a checksum of it, and has no decoder.
-		value := decodeOrKeep(codec.Format{ID: arguments[2], Version: 1}, rest[score:score+record])
-		entries, src = append(entries, append(entry, codec.Field{Name: "record", Value: hexIfBytes(value)})), rest[score+record:]
+		value := decodeOrKeep(codec.Format{ID: arguments[2], Version: 1}, e.Record)
+		entries = append(entries, append(entry, codec.Field{Name: "record", Value: hexIfBytes(value)}))
 	}
-	slices.Reverse(entries)
-	return entries, uint64(len(entries)) == uint64(count)
-}
-
-func readScore(kind string, src []byte) any {
-	const sign = 1 << 63
-	if kind == "string" {
-		return string(src)
-	}
-	if len(src) != 8 {
-		return src
-	}
-	switch bits := binary.BigEndian.Uint64(src); {
-	case kind == "int":
-		return int64(bits ^ sign)
-	case kind == "uint":
-		return bits
-	case bits&sign == 0:
-		return math.Float64frombits(^bits)
-	default:
-		return math.Float64frombits(bits ^ sign)
-	}
-}
-
-// cutSizes reads two uint32 from the start of src.
-func cutSizes(src []byte) (first, second uint64, rest []byte, ok bool) {
-	if len(src) < 8 {
-		return 0, 0, nil, false
-	}
-	return uint64(binary.LittleEndian.Uint32(src)), uint64(binary.LittleEndian.Uint32(src[4:])), src[8:], true
+	return entries, true
 }
 
 // decodeOrKeep returns the decoded value, or src if it cannot be decoded.

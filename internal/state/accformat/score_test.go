@@ -1,0 +1,27 @@
+package accformat
+
+import (
+	"bytes"
+	"math"
+	"reflect"
+	"testing"
+	"unsafe"
+)
+
+func TestScoresKeepTheirOrder(t *testing.T) {
+	for _, ascending := range []any{
+		[]int{math.MinInt, -1, 0, math.MaxInt}, []int8{-128, -1, 0, 127}, []int16{-300, 0, 300}, []int32{-1 << 20, 0, 1 << 20},
+		[]int64{math.MinInt64, 1 << 60, 1<<60 + 1}, []uint{0, math.MaxUint}, []uint8{0, 255}, []uint16{1, 256}, []uint32{1, 1 << 31},
+		[]uint64{1, 1 << 63}, []float32{-2, -1, 0, 1}, []float64{math.Inf(-1), -1e-320, math.Copysign(0, -1), 1e-320, math.Inf(1)},
+		[]string{"", "a", "aa", "b"},
+	} {
+		var before []byte
+		for i, v := range reflect.ValueOf(ascending).Seq2() {
+			score := AppendScore(nil, v.Kind(), unsafe.Pointer(v.UnsafeAddr()))
+			if i.Int() > 0 && bytes.Compare(before, score) >= 0 {
+				t.Errorf("%T: %v is not above the previous score", ascending, v)
+			}
+			before = score
+		}
+	}
+}
