@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // Field is a field of a struct that can take a column.
@@ -25,12 +26,11 @@ func FieldOf(f reflect.StructField, name string) Field {
 	if name == "" {
 		name = f.Name
 	}
-	tag := f.Tag.Get("json")
-	if tag == "-" {
+	tag := jsonfields.TagOf(f)
+	if tag.Excluded {
 		return Field{Name: name}
 	}
-	json, _, _ := strings.Cut(tag, ",")
-	return Field{Name: name, JSON: json}
+	return Field{Name: name, JSON: tag.Name}
 }
 
 // Missing is the index of the column of a field that has none.

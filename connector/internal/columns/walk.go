@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // Walk lists the fields of a struct that are columns. Its fields are the ways in which the formats
@@ -60,7 +62,7 @@ type Member struct {
 }
 
 // HiddenFromJSON reports whether the field has the tag json:"-" and no tag of the format.
-func (m Member) HiddenFromJSON() bool { return !m.Tagged && m.Tag.Get("json") == "-" }
+func (m Member) HiddenFromJSON() bool { return !m.Tagged && jsonfields.TagOf(m.StructField).Excluded }
 
 // Members returns the exported and the embedded fields of the struct t that are neither excluded
 // nor flattened, in order. It includes the fields that Go hides behind a field of the same name.

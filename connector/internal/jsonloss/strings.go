@@ -5,8 +5,9 @@ import (
 	"encoding"
 	"encoding/json"
 	"reflect"
-	"strings"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // HasReplacement reports whether JSON text contains U+FFFD, which replaces bytes that are not valid
@@ -82,12 +83,11 @@ func (w stringWalk) keyHasInvalid(key reflect.Value, allFields bool) bool {
 // itself, without calling the marshaling methods of that struct.
 func (w stringWalk) fieldsHaveInvalid(v reflect.Value, allFields bool) bool {
 	for f, value := range v.Fields() {
-		tag := f.Tag.Get("json")
-		if tag == "-" || !allFields && !f.IsExported() && !f.Anonymous {
+		tag := jsonfields.TagOf(f)
+		if tag.Excluded || !allFields && !jsonfields.Reachable(f) {
 			continue
 		}
-		name, _, _ := strings.Cut(tag, ",")
-		if embedded := reflect.Indirect(value); !allFields && f.Anonymous && name == "" && embedded.Kind() == reflect.Struct {
+		if embedded := reflect.Indirect(value); !allFields && f.Anonymous && tag.Name == "" && embedded.Kind() == reflect.Struct {
 			if w.firstVisit(value, false) && w.fieldsHaveInvalid(embedded, false) {
 				return true
 			}

@@ -6,9 +6,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"strings"
 
 	"github.com/weirstream/weir/internal/encoding/errorcopy"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -58,10 +58,11 @@ func (w *jsonTypeWalk) check(t reflect.Type, path string) error {
 	case reflect.Pointer:
 		return w.check(t.Elem(), path)
 	case reflect.Struct:
-		if isOpaque(t) {
+		fields, opaque := jsonFields(t)
+		if opaque {
 			return errNoJSON(path, t, opaqueReason)
 		}
-		for _, f := range jsonFields(t) {
+		for _, f := range fields {
 			if err := w.check(f.Type, path+"."+f.Name); err != nil {
 				return err
 			}
@@ -83,40 +84,16 @@ func isMarshaler(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
-// jsonFields returns the fields of a struct that JSON writes, including those of embedded structs.
-func jsonFields(t reflect.Type) []reflect.StructField {
-	fields, _ := collectJSONFields(t, nil, map[reflect.Type]bool{})
-	return fields
-}
-
-// isOpaque reports whether a struct holds data, but only in unexported fields.
-func isOpaque(t reflect.Type) bool {
-	fields, excluded := collectJSONFields(t, nil, map[reflect.Type]bool{})
-	return len(fields) == 0 && !excluded && t.Size() > 0
-}
-
-// collectJSONFields also reports whether a tag excludes a field.
-func collectJSONFields(t reflect.Type, index []int, seen map[reflect.Type]bool) (fields []reflect.StructField, excluded bool) {
-	seen[t] = true
-	for f := range t.Fields() {
-		f.Index = append(index[:len(index):len(index)], f.Index...)
-		inner := f.Type
-		if inner.Kind() == reflect.Pointer {
-			inner = inner.Elem()
-		}
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		switch embedded := f.Anonymous && inner.Kind() == reflect.Struct; {
-		case f.Tag.Get("json") == "-":
-			excluded = true
-		case errorcopy.IsFailureCause(t, f.Name): // The field ErrText has the message.
-		case embedded && name == "":
-			if !seen[inner] {
-				promoted, innerExcluded := collectJSONFields(inner, f.Index, seen)
-				fields, excluded = append(fields, promoted...), excluded || innerExcluded
-			}
-		case embedded || f.IsExported():
-			fields = append(fields, f)
+// jsonFields returns the fields of a struct that JSON writes, including those of embedded structs. opaque is
+// true if the struct holds data, but only in unexported fields.
+func jsonFields(t reflect.Type) (fields []reflect.StructField, opaque bool) {
+	excluded := false
+	for _, m := range jsonfields.All(t) {
+		excluded = excluded || m.Excluded
+		// The field ErrText has the message of a failure's cause.
+		if !m.Excluded && !errorcopy.IsFailureCause(m.Owner, m.Field.Name) {
+			fields = append(fields, m.Field)
 		}
 	}
-	return fields, excluded
+	return fields, len(fields) == 0 && !excluded && t.Size() > 0
 }

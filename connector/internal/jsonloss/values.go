@@ -26,7 +26,7 @@ func (c *Checker) info(t reflect.Type) *typeInfo {
 	}
 	info := &typeInfo{marshaler: isMarshaler(t), addressed: marshalsJSON(t), asContent: checkEmbedding(t)}
 	if t.Kind() == reflect.Struct {
-		info.opaque, info.fields = isOpaque(t), jsonFields(t)
+		info.fields, info.opaque = jsonFields(t)
 	}
 	c.types.Store(t, info)
 	return info

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/protoshape"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/dump"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // line is the JSON encoding of a bad record.
@@ -161,7 +162,7 @@ func (w cycleWalk) finds(v reflect.Value) bool {
 		}
 	case reflect.Struct:
 		for f, value := range v.Fields() {
-			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && w.finds(value) {
+			if jsonfields.Reachable(f) && w.finds(value) {
 				return true
 			}
 		}

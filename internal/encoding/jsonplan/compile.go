@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -115,12 +116,12 @@ func (c *compiler) object(t reflect.Type) *object {
 // case, so that no field shadows another.
 func (c *compiler) addFields(p *object, t reflect.Type, offset uintptr) {
 	for f := range t.Fields() {
-		tag := f.Tag.Get("json")
-		name, options, _ := strings.Cut(tag, ",")
+		tag := jsonfields.TagOf(f)
+		name, options := tag.Name, tag.Options
 		switch {
-		case tag == "-" || !f.IsExported() && !f.Anonymous:
+		case !jsonfields.Reachable(f):
 			continue
-		case f.Anonymous && tag == "" && f.Type.Kind() == reflect.Struct && !hasHook(f.Type):
+		case f.Anonymous && tag == (jsonfields.Tag{}) && f.Type.Kind() == reflect.Struct && !hasHook(f.Type):
 			c.addFields(p, f.Type, offset+f.Offset)
 			continue
 		case f.Anonymous:
@@ -170,7 +171,7 @@ func (c *compiler) hooksInPlace(t reflect.Type) bool {
 		return c.hooksInPlace(t.Elem())
 	case t.Kind() == reflect.Struct:
 		for f := range t.Fields() {
-			if (f.IsExported() || f.Anonymous) && f.Tag.Get("json") != "-" && c.hooksInPlace(f.Type) {
+			if jsonfields.Reachable(f) && c.hooksInPlace(f.Type) {
 				return true
 			}
 		}

@@ -4,8 +4,8 @@ import (
 	"encoding"
 	stdjson "encoding/json"
 	"reflect"
-	"slices"
-	"strings"
+
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // NeedsStandard reports whether values of t must use encoding/json, because goccy/go-json behaves
@@ -46,22 +46,13 @@ func (w standardWalk) needs(t reflect.Type, addressable bool) bool {
 	case reflect.Map:
 		return w.needs(t.Key(), false) || w.needs(t.Elem(), false)
 	case reflect.Struct:
-		for i := range t.NumField() {
-			if w.fieldNeeds(t.Field(i), addressable) {
+		for f := range t.Fields() {
+			if jsonfields.Reachable(f) && (jsonfields.TagOf(f).Quoted() || w.needs(f.Type, addressable)) {
 				return true
 			}
 		}
 	}
 	return false
-}
-
-func (w standardWalk) fieldNeeds(f reflect.StructField, addressable bool) bool {
-	tag := f.Tag.Get("json")
-	if tag == "-" || !f.IsExported() && !f.Anonymous {
-		return false
-	}
-	_, options, _ := strings.Cut(tag, ",")
-	return slices.Contains(strings.Split(options, ","), "string") || w.needs(f.Type, addressable)
 }
 
 // pointerTarget returns the type at the end of a chain of pointers.

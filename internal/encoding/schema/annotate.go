@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // Annotate annotates s with information that only the Go type has: field aliases from avro tags, fields
@@ -77,7 +79,7 @@ func (a *annotator) record(n *Node, t reflect.Type, outer []string) {
 		if other != "" && other != stored {
 			field.aliases = append(field.aliases, other)
 		}
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); a.json && name != "" {
+		if name := jsonfields.TagOf(f).Name; a.json && name != "" {
 			field.aliases = append(field.aliases, name)
 		}
 		if !a.avro {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -115,7 +116,7 @@ func coveredByJSON(t reflect.Type) bool {
 	case t.Kind() == reflect.Struct:
 		for f := range t.Fields() {
 			visible := f.IsExported() || f.Anonymous && f.Type.Kind() == reflect.Struct
-			if f.Name != "_" && (!visible || f.Tag.Get("json") == "-" || !coveredByJSON(f.Type)) {
+			if f.Name != "_" && (!visible || jsonfields.TagOf(f).Excluded || !coveredByJSON(f.Type)) {
 				return false
 			}
 		}

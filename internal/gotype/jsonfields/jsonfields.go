@@ -1,8 +1,9 @@
-// Package jsonfields lists the fields of a struct as encoding/json names them, and finds the fields
-// that a document leaves zero by mistake.
+// Package jsonfields parses the json tag, lists the fields of a struct as encoding/json names them, and
+// finds the fields that a document leaves zero by mistake.
 package jsonfields
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -10,36 +11,41 @@ import (
 
 // Member is a field as encoding/json names it.
 type Member struct {
-	Name   string
+	Name string
+	// Field is declared by the struct Owner. Its Index is the path from the outermost struct.
 	Field  reflect.StructField
+	Owner  reflect.Type
 	Quoted bool // The tag has the option string.
-	depth  int  // The number of embedded structs around the field.
+	// Excluded is true for a field with the tag json:"-", which only All returns.
+	Excluded bool
 }
 
 // Of returns the fields of a struct and of the structs that it embeds,
 // including hidden ones.
-func Of(t reflect.Type, outer ...reflect.Type) []Member {
+func Of(t reflect.Type) []Member {
+	return slices.DeleteFunc(All(t), func(m Member) bool { return m.Excluded })
+}
+
+// All is like Of, but also returns the fields that a tag excludes.
+func All(t reflect.Type) []Member { return appendMembers(nil, t, nil, nil) }
+
+// appendMembers appends the fields of t, which is embedded in the structs outer at the path index.
+func appendMembers(members []Member, t reflect.Type, index []int, outer []reflect.Type) []Member {
 	if slices.Contains(outer, t) {
-		return nil
+		return members
 	}
-	var members []Member
 	for f := range t.Fields() {
-		tag, inner := f.Tag.Get("json"), f.Type
-		name, options, _ := strings.Cut(tag, ",")
+		f.Index = slices.Concat(index, f.Index)
+		tag, inner := TagOf(f), f.Type
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
 		}
-		embedded := f.Anonymous && inner.Kind() == reflect.Struct
-		switch {
-		case tag == "-" || !f.IsExported() && !embedded:
-			continue
-		case name == "" && embedded:
-			members = append(members, Of(inner, append(outer, t)...)...)
-			continue
-		case name == "":
-			name = f.Name
+		switch embedded := f.Anonymous && inner.Kind() == reflect.Struct; {
+		case embedded && tag.Name == "":
+			members = appendMembers(members, inner, f.Index, append(outer, t))
+		case embedded || f.IsExported() || tag.Excluded:
+			members = append(members, Member{cmp.Or(tag.Name, f.Name), f, t, tag.Quoted(), tag.Excluded})
 		}
-		members = append(members, Member{name, f, slices.Contains(strings.Split(options, ","), "string"), len(outer)})
 	}
 	return members
 }
@@ -56,7 +62,7 @@ func TypeOf(members []Member, property string) reflect.Type {
 	}
 	best := members[at]
 	for _, m := range members {
-		if m.Name == best.Name && m.depth < best.depth {
+		if m.Name == best.Name && len(m.Field.Index) < len(best.Field.Index) {
 			best = m
 		}
 	}

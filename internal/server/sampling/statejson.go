@@ -6,10 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"strings"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // maxStateDepth ends the walk through a value that a codec of the user has made cyclic.
@@ -71,7 +72,7 @@ func exposed(field reflect.Value) reflect.Value {
 func allFields(v reflect.Value) map[string]reflect.Value {
 	fields := map[string]reflect.Value{}
 	for f, value := range v.Fields() {
-		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "-" && f.Name != "_" {
+		if name := jsonfields.TagOf(f).Name; name != "-" && f.Name != "_" {
 			fields[cmp.Or(name, f.Name)] = exposed(value)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -263,12 +262,11 @@ func membersOf(v reflect.Value) map[string]reflect.Value {
 // that shares its name with another or has the option string, because only encoding/json knows its outcome.
 func detachLarge(v reflect.Value, uses map[string]int, members map[string]reflect.Value, depth int) {
 	for f, field := range v.Fields() {
-		tag, field := f.Tag.Get("json"), exposed(field)
-		if tag == "-" || sizeOf(field) <= pieceBytes {
+		tag, field := jsonfields.TagOf(f), exposed(field)
+		if tag.Excluded || sizeOf(field) <= pieceBytes {
 			continue
 		}
-		name, options, _ := strings.Cut(tag, ",")
-		if inner := reflect.Indirect(field); f.Anonymous && name == "" && inner.Kind() == reflect.Struct {
+		if inner := reflect.Indirect(field); f.Anonymous && tag.Name == "" && inner.Kind() == reflect.Struct {
 			if field.Kind() == reflect.Pointer {
 				inner = copyOf(inner)
 				field.Set(inner.Addr())
@@ -276,7 +274,7 @@ func detachLarge(v reflect.Value, uses map[string]int, members map[string]reflec
 			if depth < maxStateDepth {
 				detachLarge(inner, uses, members, depth+1)
 			}
-		} else if name = cmp.Or(name, f.Name); uses[name] == 1 && !strings.Contains(options, "string") {
+		} else if name := cmp.Or(tag.Name, f.Name); uses[name] == 1 && !tag.Quoted() {
 			members[name] = copyOf(field)
 			field.SetZero()
 		}

@@ -66,16 +66,12 @@ var tagReaders = map[string]string{
 	"connector/file/parquet":      "follows the tag options of parquet-go",
 	"connector/internal/avroread": "reads the aliases and defaults of the tag avro",
 	"connector/internal/columns":  "lists the columns of a struct for all connectors",
-	"connector/internal/jsonloss": "finds the fields that encoding/json would lose",
 	"connector/postgres":          "ignores excluded fields when it checks a promoted method",
-	"internal/control/setaside":   "ignores the fields that JSON omits from a bad record",
 	"internal/encoding/avroplan":  "follows the rules of the Avro library",
-	"internal/encoding/jsonplan":  "follows the rules of encoding/json",
 	"internal/encoding/schema":    "adds aliases and defaults to a stored schema",
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
-	"internal/engine/liveread":    "refuses the JSON of a key that cannot set a field with the tag json:\"-\"",
 	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
 }
 
