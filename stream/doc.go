@@ -36,7 +36,7 @@
 //   - [RunningAggregate]: [TimeToLive], [MigrateAccumulator].
 //   - [Dedupe]: [DedupeInEventTime], and with it [AllowedLateness] and [LateTo].
 //
-// Compute a result for each window. All take [Trigger] and [AllowedLateness]:
+// Compute a result for each window. All take [Trigger], [AllowedLateness] and [KeepWindowsClosed]:
 //
 //   - [Aggregate], [AggregateAll]: [LateTo], [MigrateAccumulator].
 //   - [Apply], [ApplySeq], [ApplyAll], which store all records: [LateTo].
@@ -47,7 +47,7 @@
 //   - [IntervalJoin], [LeftIntervalJoin], [RightIntervalJoin], [FullIntervalJoin]: [ExclusiveLower],
 //     [ExclusiveUpper], [KeepFirstTime], [LateFirstTo], [LateSecondTo].
 //   - [TemporalJoin], [LeftTemporalJoin]: [DeleteWhen], [LateFirstTo], [LateSecondTo].
-//   - [LatestJoin], [LeftLatestJoin]: [DeleteWhen], [WaitForValue].
+//   - [LatestJoin], [LeftLatestJoin]: [DeleteWhen], [WaitForValue], [LoadFirst].
 //
 // Detect a sequence of records:
 //
@@ -57,6 +57,7 @@
 //
 //   - With keys and timers, [Process], [CoProcess], [KeyedBroadcastProcess]: [TimerLimit].
 //   - Without keys: [ProcessUnkeyed], [BroadcastProcess].
+//   - Those with two inputs also take [LoadFirst].
 //
 // # Building and running
 //
@@ -65,6 +66,9 @@
 //
 // Sources, sinks and operators with state have an id, which matches them with their part of
 // a snapshot. An id must be unique in the job and stay the same from one run to the next.
+//
+// On Flink, records travel between processes. Most types need nothing for that; a type that holds
+// an interface, a function, a channel or a lock needs a [WireCodec].
 //
 // # Rules for user functions
 //
