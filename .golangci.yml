@@ -63,7 +63,7 @@ linters:
       - path: ^(examples|bench)/
         linters: [forbidigo]
       # In a synctest bubble sleeping moves the virtual clock.
-      - path: ^(internal/engine/coord|connector/ratelimit)/.*_test\.go$
+      - path: ^(internal/engine/(coord|recovery)|connector/ratelimit)/.*_test\.go$
         text: time.Sleep
         linters: [forbidigo]
 formatters:

@@ -86,7 +86,7 @@ step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
   ./connector/{collect,funcsink,ratelimit,splitreader,twophase,writeahead}
-  ./internal/engine/{coord,master,stage,worker} ./internal/host/{exchange,lease,remote}
+  ./internal/engine/{coord,master,recovery,stage,worker} ./internal/host/{exchange,lease,remote}
   ./internal/{server,server/sampling,state/memory,storage,tests/async}
   ./runner/...
 )

@@ -12,8 +12,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/control/config"
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 // duplicateSignalWindow is the time within which a repeated signal counts as the same signal. A
@@ -129,7 +129,7 @@ func (p *program) supervise(x *execution, r *reporter) int {
 func nextStart(id int64, err error) string {
 	lost := errors.Is(err, connector.ErrTransactionLost) || errors.Is(err, connector.ErrTransactionUnknown)
 	switch {
-	case id == 0 || errors.Is(err, coord.ErrRefused) || errors.Is(err, coord.ErrFenced):
+	case id == 0 || errors.Is(err, recovery.ErrRefused) || errors.Is(err, recovery.ErrFenced):
 		return ""
 	case lost:
 		return fmt.Sprintf("A restart retries the commits of checkpoint %d. If a transaction is lost, the restart is refused and lists your options.\n", id)

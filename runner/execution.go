@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/observe"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )
@@ -131,7 +131,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	defer stop()
 	ctx = observe.NewContext(ctx, x.recorder)
 	err = redact.Error(x.engine.Run(jobcontext.WithPostgres(jobcontext.WithKafka(ctx, x.kafka), x.postgres)))
-	if errors.Is(err, coord.ErrFinished) {
+	if errors.Is(err, recovery.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
 		finishedBefore, err = true, nil
 	}

@@ -22,8 +22,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -205,7 +205,7 @@ func TestExitCodes(t *testing.T) {
 			return nil
 		}},
 		{name: "finished before", code: exitDone, want: "already finished in an earlier run, nothing to do; use --fresh to start from scratch",
-			body: func(context.Context, *fakeEngine) error { return fmt.Errorf("start: %w", coord.ErrFinished) }},
+			body: func(context.Context, *fakeEngine) error { return fmt.Errorf("start: %w", recovery.ErrFinished) }},
 		{name: "failed", code: exitFailed, want: "test-job: the job failed: operator \"x\": boom\nA restart resumes from checkpoint 7.\n",
 			body: func(_ context.Context, e *fakeEngine) error {
 				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
@@ -219,12 +219,12 @@ func TestExitCodes(t *testing.T) {
 		{name: "refused", code: exitFailed, want: "test-job: the job failed: start refused: choose\n", not: "A restart",
 			body: func(_ context.Context, e *fakeEngine) error {
 				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
-				return fmt.Errorf("%w: choose", coord.ErrRefused)
+				return fmt.Errorf("%w: choose", recovery.ErrRefused)
 			}},
 		{name: "fenced", code: exitFailed, want: "the job was started again elsewhere", not: "A restart",
 			body: func(_ context.Context, e *fakeEngine) error {
 				e.opts.OnEvent(embedded.Event{Kind: embedded.CheckpointCompleted, Checkpoint: 7})
-				return coord.ErrFenced
+				return recovery.ErrFenced
 			}},
 		{name: "several errors", code: exitFailed, want: "test-job: the job failed:\n  one\n  two\n",
 			body: func(context.Context, *fakeEngine) error { return errors.Join(errors.New("one"), errors.New("two")) }},

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 func TestRunStopsWhenContextEnds(t *testing.T) {
@@ -30,7 +30,7 @@ func TestRunReturnsTheJobsError(t *testing.T) {
 	if err := run(t.Context(), "j", buildPipe, options{}, maker); !errors.Is(err, boom) {
 		t.Errorf("got %v", err)
 	}
-	maker, _ = fake(func(context.Context, *fakeEngine) error { return coord.ErrFinished })
+	maker, _ = fake(func(context.Context, *fakeEngine) error { return recovery.ErrFinished })
 	if err := run(t.Context(), "j", buildPipe, options{}, maker); err != nil {
 		t.Errorf("a job that finished before: %v", err)
 	}

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/redact"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 )
@@ -16,8 +16,8 @@ import (
 // openNewest opens the newest snapshot of the job in dir, which is the job's directory or a checkpoint
 // directory. It returns noSnapshot if dir holds no job.
 func openNewest(ctx context.Context, blobs storage.Blobs, dir string, noSnapshot error) (*Snapshot, error) {
-	o := coord.InspectOptions{Blobs: below(blobs, dir), OpenPath: externalOpener(blobs)}
-	switch jobs, own, err := coord.Jobs(ctx, o.Blobs); {
+	o := recovery.InspectOptions{Blobs: below(blobs, dir), OpenPath: externalOpener(blobs)}
+	switch jobs, own, err := recovery.Jobs(ctx, o.Blobs); {
 	case err != nil:
 		return nil, fmt.Errorf("%w; look for a job there: %w", noSnapshot, err)
 	case own && path.Base(dir) != ".":
@@ -30,7 +30,7 @@ func openNewest(ctx context.Context, blobs storage.Blobs, dir string, noSnapshot
 		o.Job = jobs[0]
 	}
 	var s *Snapshot
-	t, err := coord.OpenNewest(ctx, o, func(blobs storage.Blobs, dir string) (err error) {
+	t, err := recovery.OpenNewest(ctx, o, func(blobs storage.Blobs, dir string) (err error) {
 		s, err = load(ctx, blobs, dir)
 		return err
 	})
@@ -52,7 +52,7 @@ func below(blobs storage.Blobs, dir string) storage.Blobs {
 func externalOpener(blobs storage.Blobs) func(string) (storage.Blobs, string, error) {
 	return func(where string) (storage.Blobs, string, error) {
 		if !location.IsURL(where) {
-			return coord.OpenLocal(strings.TrimPrefix(where, "file://"))
+			return recovery.OpenLocal(strings.TrimPrefix(where, "file://"))
 		}
 		if dir, ok := strings.CutPrefix(location.Join(where), location.Join(blobs.String())+"/"); ok {
 			return blobs, dir, nil

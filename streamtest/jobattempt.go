@@ -10,8 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -62,7 +62,7 @@ func startAttempt(g *graph.Graph, o embedded.Options, notify func()) (a *attempt
 	go func() {
 		defer close(a.done)
 		// A crash may come too late to keep the job from finishing.
-		if err := a.engine.Run(ctx); !errors.Is(err, coord.ErrFinished) {
+		if err := a.engine.Run(ctx); !errors.Is(err, recovery.ErrFinished) {
 			a.err = err
 		}
 	}()

@@ -21,7 +21,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	weirsnapshot "github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -159,18 +159,18 @@ func (s *stage) visible() string {
 	return strings.Join(slices.Sorted(slices.Values(run.Values())), " ")
 }
 
-// reportResult summarizes how a process has ended. The tests of internal/engine/coord check the full
+// reportResult summarizes how a process has ended. The tests of internal/engine/recovery check the full
 // error texts.
 func (s *stage) reportResult(done string, err error) {
 	switch {
 	case err == nil:
 		s.say("%s", done)
-	case errors.Is(err, coord.ErrRefused):
+	case errors.Is(err, recovery.ErrRefused):
 		s.Log(err)
 		s.say("refused")
-	case errors.Is(err, coord.ErrFenced):
+	case errors.Is(err, recovery.ErrFenced):
 		s.say("fenced")
-	case errors.Is(err, coord.ErrFinished):
+	case errors.Is(err, recovery.ErrFinished):
 		s.say("already finished")
 	default:
 		s.Errorf("%v, want what a script can expect", err)

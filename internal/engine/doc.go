@@ -1,9 +1,10 @@
 // Package engine is the layer that runs one attempt of a job, on any host.
 //
-//   - coord: the checkpoint coordinator, the ledger and the choice of the snapshot to restore.
+//   - coord: the checkpoint coordinator.
 //   - graph: the operators and edges of a job, and their division into stages.
 //   - liveread: reads of keyed state from outside the job.
-//   - master: recovery, enumerators and committers.
+//   - master: the start of an attempt, enumerators and committers.
+//   - recovery: the ledger and the choice of the snapshot to restore.
 //   - reprocess: the event times at which one job replaces another.
 //   - stage: the loop of a subtask, with batches, watermarks, barriers and back-pressure.
 //   - stall: the detection of event time that does not advance.

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/runner/embedded"
@@ -75,7 +76,7 @@ func (j *fakeJob) StopWithSavepoint(ctx context.Context, dir string) (string, er
 	return j.take(ctx, "stop", dir)
 }
 func (j *fakeJob) Dispose(ctx context.Context, path string) error {
-	return coord.Dispose(ctx, location.NewOpener(), path)
+	return recovery.Dispose(ctx, location.NewOpener(), path)
 }
 func (j *fakeJob) SavepointWith(ctx context.Context, o embedded.SavepointOptions) (string, error) {
 	what := "savepoint"
@@ -382,7 +383,7 @@ func TestTriggers(t *testing.T) {
 
 func TestFailures(t *testing.T) {
 	for class, err := range map[string]error{
-		"uncommitted": &coord.UncommittedError{ID: 3, Path: "/sp/3", Err: errors.New("broker away")},
+		"uncommitted": &recovery.UncommittedError{ID: 3, Path: "/sp/3", Err: errors.New("broker away")},
 		"ending":      coord.ErrStopping, "timeout": fmt.Errorf("savepoint 3: %w", coord.ErrTimeout), "error": errors.New("disk full"),
 	} {
 		h := newHarness(t)

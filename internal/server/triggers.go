@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -136,7 +137,7 @@ func failure(err error) *rest.Failure {
 		return nil
 	}
 	class := "error"
-	var uncommitted *coord.UncommittedError
+	var uncommitted *recovery.UncommittedError
 	switch {
 	case errors.As(err, &uncommitted):
 		class = rest.ClassUncommitted
@@ -202,5 +203,5 @@ func (s *Server) needs(path string) bool {
 			return false
 		}
 	}
-	return coord.SameLocation(h.LastRestored.Path, path)
+	return recovery.SameLocation(h.LastRestored.Path, path)
 }

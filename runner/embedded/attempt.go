@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/storage"
@@ -68,7 +69,7 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 	}
 	a.master = master.New(master.Config{
 		Graph: j.graph, Plan: o.planOptions(), Checkpoint: o.Checkpoint,
-		Start: coord.StartOptions{
+		Start: recovery.StartOptions{
 			Blobs: blobs, RestorePath: o.RestorePath, OpenPath: a.openPath,
 			Claim: o.Claim, Rewind: o.Rewind, Fresh: o.Fresh, Nth: o.Nth, AcceptLoss: o.AcceptLoss,
 			After: after, Host: hostname(), PID: os.Getpid(), Process: j.process, Now: wallMillis, Logger: o.Logger,
@@ -89,7 +90,7 @@ func (a *attempt) number() int64 {
 
 // openPath opens the snapshot at a path that the user or the ledger names.
 func (a *attempt) openPath(path string) (storage.Blobs, string, error) {
-	return coord.OpenPath(a.ctx, a.job.opener)(path)
+	return recovery.OpenPath(a.ctx, a.job.opener)(path)
 }
 
 // run runs the attempt, and returns nil if the job has finished or was suspended. starting is
@@ -239,12 +240,12 @@ func (a *attempt) discardUnfinished() {
 
 // reportOutcome emits the event for the way in which the job ended. For a canceled job it returns
 // the cause instead.
-func (a *attempt) reportOutcome(o coord.Outcome) error {
+func (a *attempt) reportOutcome(o recovery.Outcome) error {
 	kind := Finished
 	switch o {
-	case coord.Canceled:
+	case recovery.Canceled:
 		return context.Cause(a.parent)
-	case coord.Stopped:
+	case recovery.Stopped:
 		kind = Suspended
 		a.job.markStopped()
 		if h := a.master.Handover(); h != nil {
@@ -290,7 +291,7 @@ func supervise(ctx context.Context, run func(context.Context) error, fail func(e
 // next attempt would restore the same state.
 func (a *attempt) fail(err error) {
 	if errors.Is(err, state.ErrIncompatible) {
-		err = coord.AsFatal(err)
+		err = recovery.AsFatal(err)
 	}
 	a.cancel(err)
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
@@ -66,7 +66,7 @@ func (s shape) chaos(t *testing.T, w *writer, scripts [][]jobtest.Item[string], 
 		} else {
 			r.cancel()
 		}
-		var uncommitted *coord.UncommittedError
+		var uncommitted *recovery.UncommittedError
 		if err := r.result(); err != nil && suspend && !errors.As(err, &uncommitted) {
 			t.Fatalf("run %d: %v", i, err)
 		}
@@ -79,7 +79,7 @@ func (s shape) chaos(t *testing.T, w *writer, scripts [][]jobtest.Item[string], 
 		Checkpoint: checkpoint.Options{Interval: ms, TolerableFailures: checkpoint.Unlimited},
 	}, s.job(w, scripts, 0))
 	// The run before may have been cancelled at its very end.
-	if err := r.result(); err != nil && !(errors.Is(err, coord.ErrFinished) && r.job.Status().Restarts == 0) {
+	if err := r.result(); err != nil && !(errors.Is(err, recovery.ErrFinished) && r.job.Status().Restarts == 0) {
 		t.Fatal(err)
 	}
 }

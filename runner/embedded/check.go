@@ -3,9 +3,9 @@ package embedded
 import (
 	"context"
 
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/location"
 )
@@ -35,7 +35,7 @@ func CheckRestore(ctx context.Context, g *graph.Graph, o Options) (*RestoreCheck
 	o.ensureDefaults()
 	opener := location.NewOpener(o.Schemes...)
 	defer opener.Close()
-	blobs, dir, err := coord.OpenPath(ctx, opener)(o.RestorePath)
+	blobs, dir, err := recovery.OpenPath(ctx, opener)(o.RestorePath)
 	if err != nil {
 		return nil, err
 	}

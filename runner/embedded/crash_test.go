@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -140,7 +141,7 @@ func (c *crashJob) launch(t *testing.T, blobs storage.Blobs, s *steps, paralleli
 func (c *crashJob) finish(t *testing.T, blobs storage.Blobs, parallelism int, when string) {
 	t.Helper()
 	c.openAll()
-	if err := c.run(t, blobs, unlimited(), parallelism); err != nil && !errors.Is(err, coord.ErrFinished) {
+	if err := c.run(t, blobs, unlimited(), parallelism); err != nil && !errors.Is(err, recovery.ErrFinished) {
 		t.Fatalf("%s: the following run: %v", when, err)
 	}
 	c.check(t, when)

@@ -12,7 +12,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -56,7 +56,7 @@ func TestDrain(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(path, "_committed")); err != nil {
 		t.Error(err)
 	}
-	if err := launch(t, dir, embedded.Options{}, build).result(); !errors.Is(err, coord.ErrFinished) {
+	if err := launch(t, dir, embedded.Options{}, build).result(); !errors.Is(err, recovery.ErrFinished) {
 		t.Errorf("the same command: %v", err)
 	}
 	gate.Open()

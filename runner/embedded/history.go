@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -117,7 +118,7 @@ func (m *metrics) remember(n coord.Notice) {
 }
 
 // recordRestore records the snapshot that an attempt restored, if there is one.
-func (m *metrics) recordRestore(a *coord.Attempt) {
+func (m *metrics) recordRestore(a *recovery.Attempt) {
 	if a.Restored == nil {
 		return
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -195,7 +196,7 @@ func (j *Job) run(ctx context.Context) error {
 		j.event(Event{Kind: Suspended})
 		j.setState("finished", nil)
 		return nil
-	case errors.Is(err, coord.ErrFinished):
+	case errors.Is(err, recovery.ErrFinished):
 		j.setState("finished", nil)
 		return err
 	case err == nil:
@@ -242,12 +243,12 @@ func (j *Job) runAttempts(ctx context.Context, blobs storage.Blobs) error {
 			j.markStopped()
 			j.event(Event{Kind: Suspended, Attempt: a.number()})
 			return nil
-		case errors.Is(err, coord.ErrFinished) && j.Status().Restarts > 0:
+		case errors.Is(err, recovery.ErrFinished) && j.Status().Restarts > 0:
 			// An earlier attempt of this process finished the job, and only the storage's reply was
 			// lost.
 			j.event(Event{Kind: Finished, Attempt: a.number()})
 			return nil
-		case err == nil || ctx.Err() != nil || coord.Fatal(err):
+		case err == nil || ctx.Err() != nil || recovery.Fatal(err):
 			return err
 		}
 		if a.master.Attempt() != nil {
@@ -327,7 +328,7 @@ func (j *Job) attempt(parent context.Context, a *attempt) error {
 	err := a.run(parent, starting)
 	j.endAttempt(a)
 	failure := err
-	if parent.Err() != nil || errors.Is(err, errSuspended) || errors.Is(err, coord.ErrFinished) {
+	if parent.Err() != nil || errors.Is(err, errSuspended) || errors.Is(err, recovery.ErrFinished) {
 		failure = nil
 	}
 	j.recorder.AttemptEnded(a.number(), redact.Error(failure))

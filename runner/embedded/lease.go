@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/lease"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -101,7 +101,7 @@ func (l *jobLease) hold() {
 			default:
 				// The claim may be from a successor that has just taken the lease. Hold then returns before
 				// the next call, with an error that names the successor.
-				suspected = errors.Is(l.checkLedger(), coord.ErrFenced)
+				suspected = errors.Is(l.checkLedger(), recovery.ErrFenced)
 			}
 		})
 		if lost == nil || fenced {
@@ -121,18 +121,18 @@ func (l *jobLease) hold() {
 // ledger too and reports the failure.
 func (l *jobLease) endIfFenced(lost error) bool {
 	err := l.checkLedger()
-	if !errors.Is(err, coord.ErrFenced) {
+	if !errors.Is(err, recovery.ErrFenced) {
 		return false
 	}
 	if lost != nil && l.job.opts.Standby {
 		err = fmt.Errorf("%w: %w, because this process was paused or could not reach the storage, or because that process was started without --standby; "+
-			"start this process again to make it the standby", coord.ErrFenced, lost)
+			"start this process again to make it the standby", recovery.ErrFenced, lost)
 	}
 	l.job.fence(err)
 	return true
 }
 
-// checkLedger returns coord.ErrFenced if the job must end. It leaves an attempt that is starting
+// checkLedger returns recovery.ErrFenced if the job must end. It leaves an attempt that is starting
 // alone: that attempt reads the ledger itself, and its claim may be about to fence the other process.
 func (l *jobLease) checkLedger() error {
 	a, restarting := l.job.phase()
@@ -149,7 +149,7 @@ func (l *jobLease) checkLedger() error {
 		return a.master.Attempt().StillNewest(ctx)
 	}
 	if _, restarting = l.job.phase(); restarting {
-		return coord.ErrFenced
+		return recovery.ErrFenced
 	}
 	return nil
 }

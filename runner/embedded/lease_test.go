@@ -15,7 +15,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/lease"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -104,7 +104,7 @@ func TestRule16StandbyOnAURL(t *testing.T) {
 		standby.wait(embedded.Started)
 		last := b.standby()
 		b.finish(standby)
-		if err := last.result(); !errors.Is(err, coord.ErrFinished) {
+		if err := last.result(); !errors.Is(err, recovery.ErrFinished) {
 			b.Errorf("the standby of a finished job ended with %v", err)
 		}
 	})
@@ -126,7 +126,7 @@ func TestRule16LeaderThatLosesTheLeaseEnds(t *testing.T) {
 					b.Errorf("resumed from %d, want %d", e.Checkpoint, chk)
 				}
 				b.wantState(leader, "failed")
-				if err := leader.result(); !errors.Is(err, coord.ErrFenced) || errors.Is(err, lease.ErrLost) != o.Standby || leader.job.Status().Restarts != 0 {
+				if err := leader.result(); !errors.Is(err, recovery.ErrFenced) || errors.Is(err, lease.ErrLost) != o.Standby || leader.job.Status().Restarts != 0 {
 					b.Errorf("the leader ended with %v after %d restarts", err, leader.job.Status().Restarts)
 				}
 				b.finish(standby)

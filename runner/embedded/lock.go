@@ -10,7 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -99,12 +99,12 @@ func removeStale(ctx context.Context, dir staleRemover, job string, log *slog.Lo
 			log.Warn("could not remove the temporary files of a killed process", "error", err)
 		}
 	}
-	remove(job, coord.LedgerName)
+	remove(job, recovery.LedgerName)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		defer cancel()
-		remove(path.Join(job, coord.LedgerName), "")
+		remove(path.Join(job, recovery.LedgerName), "")
 	}()
 	return func() {
 		backoff.Sleep(ctx, cleanupWait)

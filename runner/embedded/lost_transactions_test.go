@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -81,7 +81,7 @@ func TestSnapshotNamesExactlyOnceSinks(t *testing.T) {
 	r.reach(hold)
 	r.checkpoint()
 	r.kill()
-	look, err := coord.Inspect(t.Context(), coord.InspectOptions{Job: "test", Blobs: file.New(dir)})
+	look, err := recovery.Inspect(t.Context(), recovery.InspectOptions{Job: "test", Blobs: file.New(dir)})
 	if err != nil || !slices.Equal(look.ExactlyOnceSinks, []string{"exact"}) {
 		t.Errorf("%v: exactly-once sinks %v", err, look.ExactlyOnceSinks)
 	}
@@ -125,7 +125,7 @@ func TestLostTransactions(t *testing.T) {
 			for range 2 { // as a supervisor would restart it
 				err := launch(t, dir, embedded.Options{}, build).result()
 				expect.Error(t, err, "start refused", "chk-2", "1 lost", "subtask 0, checkpoint 2", "timed out", "source in, 0 from", "-s "+dir+"/test/chk-1 --rewind: this is exact", "--accept-loss 2")
-				if !errors.Is(err, coord.ErrRefused) {
+				if !errors.Is(err, recovery.ErrRefused) {
 					t.Errorf("got %v", err)
 				}
 			}

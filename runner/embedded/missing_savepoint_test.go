@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -48,7 +48,7 @@ func TestRule03FinalSavepointIsMissing(t *testing.T) {
 			gate.Open()
 			err = launch(t, dir, embedded.Options{}, build).result()
 			expect.Error(t, err, "the ledger names "+path, "it is missing", "put it back", "-s "+filepath.Join(dir, "test", "chk-1"), "--fresh")
-			if !errors.Is(err, coord.ErrRefused) {
+			if !errors.Is(err, recovery.ErrRefused) {
 				t.Errorf("got %v, want a refusal", err)
 			}
 			want(t, "output", out.Values(), "a")

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/host/exchange"
@@ -101,7 +102,7 @@ func (r *region) renew() {
 func (l *regionRun) fail(err error) {
 	l.failed.Do(func() {
 		a := l.region.attempt
-		if !l.region.restartsAlone || a.ctx.Err() != nil || coord.Fatal(err) || errors.Is(err, state.ErrIncompatible) {
+		if !l.region.restartsAlone || a.ctx.Err() != nil || recovery.Fatal(err) || errors.Is(err, state.ErrIncompatible) {
 			a.fail(err)
 			return
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -125,7 +125,7 @@ func regionChaos(t *testing.T, seed uint64) {
 			}
 		}
 		restarts += r.job.Status().Restarts
-		if r.job.Status().State == "finished" || errors.Is(err, coord.ErrFinished) {
+		if r.job.Status().State == "finished" || errors.Is(err, recovery.ErrFinished) {
 			break
 		}
 		if err != nil && r.ctx.Err() == nil {

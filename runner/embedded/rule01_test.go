@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
@@ -100,7 +100,7 @@ func TestRule01TwoZombies(t *testing.T) {
 		if third != nil {
 			<-third
 		}
-		if err := c.run(t, blobs, unlimited(), 2); err != nil && !errors.Is(err, coord.ErrFinished) {
+		if err := c.run(t, blobs, unlimited(), 2); err != nil && !errors.Is(err, recovery.ErrFinished) {
 			t.Fatalf("%s: the last run: %v", when, err)
 		}
 		c.checkOutput(t, when)
@@ -117,7 +117,7 @@ func TestRule01KilledRepeatedly(t *testing.T) {
 		for range 1 + r.IntN(6) {
 			s := killedAt(1+r.IntN(60), r.IntN(2) == 0)
 			err := c.run(t, blobs, s, 1+r.IntN(3))
-			if err != nil && !s.hasHalted() && !errors.Is(err, coord.ErrFinished) {
+			if err != nil && !s.hasHalted() && !errors.Is(err, recovery.ErrFinished) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		}

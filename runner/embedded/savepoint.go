@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -74,7 +75,7 @@ func (j *Job) savepoint(ctx context.Context, r coord.Request) (path string, err 
 		}
 	}
 	result, err := j.take(ctx, r)
-	var uncommitted *coord.UncommittedError
+	var uncommitted *recovery.UncommittedError
 	if errors.As(err, &uncommitted) {
 		return uncommitted.Path, err
 	}
@@ -97,9 +98,9 @@ func (j *Job) Dispose(ctx context.Context, path string) error {
 		}
 	}
 	if blobs == nil {
-		return coord.Dispose(ctx, j.opener, path)
+		return recovery.Dispose(ctx, j.opener, path)
 	}
-	return coord.Dispose(ctx, j.opener, path, coord.Directory{Blobs: blobs})
+	return recovery.Dispose(ctx, j.opener, path, recovery.Directory{Blobs: blobs})
 }
 
 // take asks the running attempt for a snapshot and waits for it.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -57,8 +57,8 @@ func TestDisposeKeepsForeignFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		// The job that wrote it has been dropped.
-		dropped := coord.Directory{Blobs: mem.New(), ReplacesHome: true}
-		if err := coord.Dispose(t.Context(), location.NewOpener(), outer, dropped); err != nil {
+		dropped := recovery.Directory{Blobs: mem.New(), ReplacesHome: true}
+		if err := recovery.Dispose(t.Context(), location.NewOpener(), outer, dropped); err != nil {
 			t.Fatal(err)
 		}
 		left, err := filepath.Glob(filepath.Join(outer, "*"))

@@ -5,14 +5,14 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 // CheckRunning returns an error if a job of one of the processes has restored the
 // savepoint at path and has completed no checkpoint since, because a restart of that
 // job reads the savepoint again.
 //
-// Call it before coord.Dispose, which checks the jobs whose checkpoint directory is known.
+// Call it before recovery.Dispose, which checks the jobs whose checkpoint directory is known.
 //
 // A process that does not list its jobs is starting or ending, or its address is
 // wrong. unreachable is called for it, and an error that it returns ends the check.
@@ -43,7 +43,7 @@ func CheckRunning(ctx context.Context, processes []Entry, credentials rest.Crede
 				return fmt.Errorf("ask job %s whether it needs the savepoint: %w", j.Name, err)
 			}
 			from, done := c.Latest.Restored, c.Latest.Completed
-			if from != nil && coord.SameLocation(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
+			if from != nil && recovery.SameLocation(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
 				return fmt.Errorf("%s is not deleted: the running job %s was restored from it and has completed no checkpoint since, so a restart needs it. Keep it until that job has completed a checkpoint", path, j.Name)
 			}
 		}

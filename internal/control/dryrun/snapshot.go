@@ -8,7 +8,7 @@ import (
 	"io"
 	"path"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -51,7 +51,7 @@ func (d Dir) CopySnapshot(ctx context.Context, p Production) (original string, e
 
 // open calls read with the snapshot, and again if the job has deleted its newest snapshot meanwhile.
 func (p Production) open(ctx context.Context, opener *location.Opener, read func(blobs storage.Blobs, dir string) error) error {
-	openPath := coord.OpenPath(ctx, opener)
+	openPath := recovery.OpenPath(ctx, opener)
 	if p.RestorePath != "" {
 		blobs, dir, err := openPath(p.RestorePath)
 		if err != nil {
@@ -64,7 +64,7 @@ func (p Production) open(ctx context.Context, opener *location.Opener, read func
 		return err
 	}
 	found := false
-	t, err := coord.OpenNewest(ctx, coord.InspectOptions{Job: p.Job, Blobs: checkpoints, OpenPath: openPath}, func(blobs storage.Blobs, dir string) error {
+	t, err := recovery.OpenNewest(ctx, recovery.InspectOptions{Job: p.Job, Blobs: checkpoints, OpenPath: openPath}, func(blobs storage.Blobs, dir string) error {
 		err := read(blobs, dir)
 		found = err == nil
 		return err

@@ -6,7 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
 
@@ -33,7 +33,7 @@ func (r *Recorder) AttemptRuns(number int64, restored string) {
 }
 
 // RestoredPath returns the path of the snapshot that an attempt has restored, or "".
-func RestoredPath(a *coord.Attempt) string {
+func RestoredPath(a *recovery.Attempt) string {
 	if a.Restored == nil {
 		return ""
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -75,7 +76,7 @@ func (u *universe) checkExact(root string) {
 }
 
 // checkEnded checks that no open transaction is left to block readers.
-func (u *universe) checkEnded(a *Attempt) {
+func (u *universe) checkEnded(a *recovery.Attempt) {
 	if a == nil {
 		return
 	}
@@ -95,9 +96,9 @@ func (u *universe) checkEnded(a *Attempt) {
 // failure.
 func (u *universe) checkEnd(p *proc) {
 	switch err := p.err; {
-	case err == nil && p.c.Status().Outcome == Finished, errors.Is(err, ErrFinished):
+	case err == nil && p.c.Status().Outcome == recovery.Finished, errors.Is(err, recovery.ErrFinished):
 		u.checkExact(p.root)
-	case err == nil, errors.Is(err, ErrFenced), errors.Is(err, errStorage), errors.Is(err, ErrRefused) && p.refusable && p.attempt == nil:
+	case err == nil, errors.Is(err, recovery.ErrFenced), errors.Is(err, errStorage), errors.Is(err, recovery.ErrRefused) && p.refusable && p.attempt == nil:
 	default:
 		u.violated("process %d ends with: %v", p.number, err)
 	}
@@ -114,11 +115,11 @@ func (u *universe) written(root, at string, data []byte) error {
 		u.metas[at] = m
 		u.tooEarly(m)
 	case path.Base(at) == snapshot.MarkerName:
-		if m := u.metas[path.Join(path.Dir(at), snapshot.MetadataName)]; m != nil && isMarkerOf(data, refOf(m, "")) {
+		if m := u.metas[path.Join(path.Dir(at), snapshot.MetadataName)]; m != nil && snapshot.IsMarkerOf(data, m.Lineage, m.Attempt, m.ID) {
 			u.checkCommitted(at, m)
 		}
 	case isLedger(at):
-		r, err := parseRecord(data)
+		r, err := recovery.ParseRecord(data)
 		if err != nil {
 			return err
 		}
@@ -137,9 +138,9 @@ func (l *durableState) decode(data []byte) (*snapshot.Metadata, error) {
 }
 
 // recorded tracks rewinds and checks that a ledger record is true.
-func (u *universe) recorded(root string, r Record) {
+func (u *universe) recorded(root string, r recovery.Record) {
 	n, copied := u.copied[root]
-	first := !slices.ContainsFunc(u.records[root][n:], func(r Record) bool { return r.Kind == RestoredRecord })
+	first := !slices.ContainsFunc(u.records[root][n:], func(r recovery.Record) bool { return r.Kind == recovery.RestoredRecord })
 	u.records[root] = append(u.records[root], r)
 	var at string
 	if r.Snapshot != nil {
@@ -150,9 +151,9 @@ func (u *universe) recorded(root string, r Record) {
 	}
 	u.say("  attempt %d %s %s", r.Attempt, r.Kind, at)
 	switch {
-	case r.Kind == StoppedRecord && r.Snapshot != nil:
+	case r.Kind == recovery.StoppedRecord && r.Snapshot != nil:
 		u.checkCommitted("the stopped record of "+at, u.metas[at])
-	case r.Kind == RestoredRecord && (r.Explicit || first && copied):
+	case r.Kind == recovery.RestoredRecord && (r.Explicit || first && copied):
 		o := u.outputs[root]
 		var to []int
 		if m := u.metas[at]; m != nil {
@@ -243,7 +244,7 @@ func (u *universe) aborting(id string, t kafkaTxn) {
 // live reports whether recovery may resume from a snapshot.
 func (u *universe) live(m *snapshot.Metadata) bool {
 	for _, records := range u.records {
-		if h := newHistory(records); h.isLive(refOf(m, "")) {
+		if recovery.IsLive(records, recovery.RefOf(m, "")) {
 			return true
 		}
 	}
@@ -274,7 +275,7 @@ func (u *universe) deleting(root, at string) {
 		}
 		return
 	}
-	h := newHistory(u.records[root])
+	final := recovery.FinalSnapshot(u.records[root])
 	newer := false
 	var listed []handle
 	for other, n := range u.metas {
@@ -282,8 +283,7 @@ func (u *universe) deleting(root, at string) {
 			continue
 		}
 		listed = append(listed, handles(n)...)
-		final := h.final[h.running].Snapshot
-		newer = newer || n.ID > m.ID && (n.Kind != snapshot.Savepoint || final != nil && final.same(refOf(n, "")))
+		newer = newer || n.ID > m.ID && (n.Kind != snapshot.Savepoint || final != nil && final.Same(recovery.RefOf(n, "")))
 	}
 	if !newer {
 		u.violated("the newest live snapshot %s is deleted", at)
@@ -301,7 +301,7 @@ func (u *universe) named(m *snapshot.Metadata) bool {
 	for _, records := range u.records {
 		named := false
 		for _, r := range records {
-			if r.Kind == RestoredRecord && r.Explicit && r.Snapshot != nil && r.Snapshot.same(refOf(m, "")) {
+			if r.Kind == recovery.RestoredRecord && r.Explicit && r.Snapshot != nil && r.Snapshot.Same(recovery.RefOf(m, "")) {
 				named = !r.Claim
 			}
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -39,7 +40,7 @@ type command struct {
 }
 
 func (c command) String() string {
-	return strings.TrimSpace(RestoreRequest{Path: c.from, Rewind: c.rewind, Fresh: c.fresh}.String() + " " + c.script)
+	return strings.TrimSpace(recovery.RestoreRequest{Path: c.from, Rewind: c.rewind, Fresh: c.fresh}.String() + " " + c.script)
 }
 
 // proc is one attempt. It runs the real recovery, driver and core, with tasks that read a sequence
@@ -58,7 +59,7 @@ type proc struct {
 	// history hashes the process's observations and the order of its steps.
 	history uint64
 
-	attempt *Attempt
+	attempt *recovery.Attempt
 	c       *Coordinator
 	d       *driver
 	tasks   []*task
@@ -114,29 +115,23 @@ func (p *proc) main() {
 
 func (p *proc) start() (err error) {
 	ctx := context.Background()
-	o := StartOptions{
+	o := recovery.StartOptions{
 		Job: "job", Blobs: blobsOf{p.u, p.root}, RestorePath: p.from, Rewind: p.rewind, Fresh: p.fresh, Claim: p.claim, ExactlyOnceSinks: true,
-		OpenPath: p.open, Host: "host", PID: p.number, Now: midnight, Logger: discard, without: p.u.off.rules,
+		OpenPath: p.open, Host: "host", PID: p.number, Now: midnight, Logger: discard, Without: p.u.off.rules,
 		NewLineage: func() string {
 			p.u.lineages++
 			return "L" + strconv.Itoa(p.u.lineages)
 		},
 	}
-	s, err := newRecovery(o)
-	if err != nil {
-		return err
-	}
 	// A fiber must not start goroutines.
-	s.ledger.tuning = ledgerTuning{summaryEvery: 1 << 20}
+	o.SummaryEvery = 1 << 20
 	if p.u.sc.summaries {
-		s.ledger.tuning.summaryEvery = 1
+		o.SummaryEvery = 1
 	}
 	if p.u.off.has(recordBeforeCommit) {
-		if err := p.resolveEarly(ctx, s); err != nil {
-			return err
-		}
+		o.Prepare = p.resolveEarly
 	}
-	if p.attempt, err = s.run(ctx); err != nil {
+	if p.attempt, err = recovery.Start(ctx, o); err != nil {
 		return err
 	}
 	committer := p.committer(p.attempt)
@@ -147,16 +142,17 @@ func (p *proc) start() (err error) {
 }
 
 // resolveEarly breaks a rule by committing before the restored record is in the ledger.
-func (p *proc) resolveEarly(ctx context.Context, s *recovery) error {
-	if err := s.begin(ctx); err != nil {
-		return err
+func (p *proc) resolveEarly(ctx context.Context, a *recovery.Attempt) (map[string]stage.Committer, error) {
+	var data [][]byte
+	if a.Restored != nil {
+		for _, op := range a.Restored.Operators {
+			for _, c := range slices.SortedStableFunc(slices.Values(op.Committables), recovery.CompareCommittables) {
+				data = append(data, c.Data)
+			}
+		}
 	}
-	from, err := s.choose(ctx)
-	if err != nil {
-		return err
-	}
-	a := s.attempt(from)
-	return p.committer(a).Commit(ctx, payloads(a.open["rows"]))
+	committer := p.committer(a)
+	return map[string]stage.Committer{"rows": committer}, committer.Commit(ctx, data)
 }
 
 var (
@@ -174,7 +170,7 @@ func (p *proc) sink() connector.Sink[int, twophase.Committable[handle]] {
 	return twophase.Sink[int, handle](kafkaSink{p.u, p.root}, twophase.Pooled())
 }
 
-func (p *proc) committer(a *Attempt) stage.Committer {
+func (p *proc) committer(a *recovery.Attempt) stage.Committer {
 	c, err := p.sink().NewCommitter(sinkContext{p, a, 0})
 	if err != nil {
 		panic(err) // kafkaSink never returns an error here
@@ -404,7 +400,7 @@ func (b bytesCommitter) Close() error { return b.inner.Close() }
 // sinkContext is the context that a writer and a committer receive.
 type sinkContext struct {
 	p       *proc
-	attempt *Attempt
+	attempt *recovery.Attempt
 	subtask int
 }
 

@@ -9,13 +9,15 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 var showBroken = flag.Bool("explore.broken", false, "print the executions that break without a rule")
 
 // switches selects the disabled rules, both in the real code and in the model.
 type switches struct {
-	rules rules
+	rules recovery.Rules
 	model modelRules
 }
 
@@ -74,32 +76,32 @@ func deviates(path string, names ...string) func(*fiber) bool {
 }
 
 var neededRules = []needed{
-	{"fence records", []switches{{rules: fenceRecords}}, scenario{
+	{"fence records", []switches{{rules: recovery.FenceRecords}}, scenario{
 		commands: []command{{script: "rcrS"}, {script: "r"}}, budget: budget{pauses: 2},
 	}},
-	{"void by attempt", []switches{{rules: supersedeByAttempt}}, scenario{
+	{"void by attempt", []switches{{rules: recovery.SupersedeByAttempt}}, scenario{
 		commands: []command{{script: "rcrc"}, {script: "r"}}, budget: budget{pauses: 1, crashes: 1},
 	}},
-	{"follow the final snapshot", []switches{{rules: followFinal}}, scenario{
+	{"follow the final snapshot", []switches{{rules: recovery.FollowFinal}}, scenario{
 		commands: []command{{script: "rcrS"}, {}},
 	}},
-	{"follow what was restored", []switches{{rules: followRestored}}, scenario{
+	{"follow what was restored", []switches{{rules: recovery.FollowRestored}}, scenario{
 		setup: []command{{script: "rcrS"}}, commands: []command{{from: stopped, script: "r"}}, finishers: []command{{from: stopped}},
 	}},
-	{"ask before a rewind", []switches{{rules: askBeforeRewind}}, scenario{
+	{"ask before a rewind", []switches{{rules: recovery.AskBeforeRewind}}, scenario{
 		retained: 3, setup: []command{{script: "rcrcx"}}, commands: []command{{from: chk1, refusable: true}}, finishers: []command{{}},
 	}},
-	{"refuse void snapshots", []switches{{rules: refuseSuperseded}}, scenario{
+	{"refuse void snapshots", []switches{{rules: recovery.RefuseSuperseded}}, scenario{
 		commands: []command{
 			{script: "rcrc"}, {script: "r"},
 			{from: "/weir/job/chk-2", rewind: true, refusable: true, after: there("/weir/job/chk-2/_metadata")},
 		},
 		budget: budget{pauses: 1, crashes: 1}, only: deviates(chk1+"/_metadata", "records", "task", "main"),
 	}},
-	{"refuse what is being deleted", []switches{{rules: refuseDeleted}}, scenario{
+	{"refuse what is being deleted", []switches{{rules: recovery.RefuseDeleted}}, scenario{
 		commands: []command{{script: "rcrcr"}, {from: chk1, rewind: true, script: "r", refusable: true}}, budget: budget{pauses: 2},
 	}},
-	{"refuse savepoints without mark", []switches{{rules: refuseUnmarked}}, scenario{
+	{"refuse savepoints without mark", []switches{{rules: recovery.RefuseUnmarked}}, scenario{
 		commands: []command{
 			{script: "rcrsr"},
 			{root: "/copy", from: stopped, script: "r", refusable: true, after: there(stopped + "/_metadata")},
@@ -113,10 +115,10 @@ var neededRules = []needed{
 		},
 		budget: budget{crashes: 1},
 	}},
-	{"prove commits by the ledger", []switches{{rules: proveByLedger}}, scenario{
+	{"prove commits by the ledger", []switches{{rules: recovery.ProveByLedger}}, scenario{
 		retained: 5, records: 6, setup: []command{{script: "rcrcrcrcrx"}}, commands: []command{{from: chk1, rewind: true}},
 	}},
-	{"prove commits by descendants", []switches{{rules: proveByDescent}}, scenario{
+	{"prove commits by descendants", []switches{{rules: recovery.ProveByDescent}}, scenario{
 		concurrent: 2, commands: []command{{script: "rcrCrC"}, {script: "rc"}},
 		budget: budget{pauses: 1, crashes: 1, holds: 1}, only: deviates(chk1+"/_metadata", "store", "commits"),
 	}},
@@ -141,15 +143,15 @@ var neededRules = []needed{
 	{"ids of one's own attempt", []switches{{model: ownIDs}}, scenario{
 		commands: []command{{script: "rcr"}, {script: "rc"}}, budget: budget{pauses: 2},
 	}},
-	{"a lineage of its own for a copy", []switches{{rules: lineageByPlace}}, scenario{
+	{"a lineage of its own for a copy", []switches{{rules: recovery.LineageByPlace}}, scenario{
 		setup:    []command{{script: "rcx"}},
 		commands: []command{{script: "rcr"}, {root: "/copy", copies: "/weir", script: "r"}}, budget: budget{pauses: 1},
 	}},
-	{"leave what others opened", []switches{{rules: leaveOthers}}, scenario{
+	{"leave what others opened", []switches{{rules: recovery.LeaveOthers}}, scenario{
 		setup:    []command{{script: "rcx"}, {root: "/copy", copies: "/weir", fresh: true, script: "rx"}},
 		commands: []command{{script: "rcr"}, {root: "/copy", script: "r"}}, budget: budget{pauses: 1},
 	}},
-	{"keep what another snapshot refers to", []switches{{rules: countReferences}}, scenario{
+	{"keep what another snapshot refers to", []switches{{rules: recovery.CountReferences}}, scenario{
 		shared: true, commands: []command{{script: "rcrc"}}, budget: budget{crashes: 1},
 	}},
 	{"refer to files of completed checkpoints", []switches{{model: shareCompleted}}, scenario{

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -27,7 +28,7 @@ type durableState struct {
 
 	// metas and records hold the decoded blobs, by path and by root.
 	metas   map[string]*snapshot.Metadata
-	records map[string][]Record
+	records map[string][]recovery.Record
 	// outputs holds each job's output, by root.
 	outputs map[string]output
 	// copied counts the records that came with a copy, by root.
@@ -39,7 +40,7 @@ type durableState struct {
 func newDurableState() *durableState {
 	return &durableState{
 		blobs: map[string][]byte{}, brokers: newBrokers(), metas: map[string]*snapshot.Metadata{},
-		records: map[string][]Record{}, outputs: map[string]output{}, copied: map[string]int{}, decoded: map[string]*snapshot.Metadata{},
+		records: map[string][]recovery.Record{}, outputs: map[string]output{}, copied: map[string]int{}, decoded: map[string]*snapshot.Metadata{},
 	}
 }
 
@@ -162,7 +163,7 @@ func (b blobsOf) Get(_ context.Context, name string) ([]byte, error) {
 	path := b.path(name)
 	_, there := b.u.blobs[path]
 	mayChange := !there || !isLedger(name)
-	if strings.HasSuffix(name, "/ledger/"+summaryName) {
+	if strings.HasSuffix(name, "/ledger/"+recovery.SummaryName) {
 		mayChange = b.u.sc.summaries
 	}
 	if mayChange {

@@ -101,7 +101,7 @@ var explorations = []scenario{
 	},
 }
 
-// The explorer is a model checker. It runs the real recovery (newRecovery, recovery.run,
+// The explorer is a model checker. It runs the real recovery (recovery.Start and
 // ResolveSinks), the real driver and Core, and the real writer and committer of package twophase,
 // and controls the order of all their steps. Only the environment is modeled:
 //

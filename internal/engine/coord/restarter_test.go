@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 // failure is one test case: the times in seconds at which the attempt began and failed, the random
@@ -64,28 +65,28 @@ func TestRestarts(t *testing.T) {
 
 func TestFatal(t *testing.T) {
 	for _, err := range []error{
-		ErrFinished, ErrRefused, ErrFenced, connector.ErrTransactionLost, connector.ErrTransactionUnknown,
-		AsFatal(errors.New("bad state")), &UncommittedError{Err: errors.New("x")},
+		recovery.ErrFinished, recovery.ErrRefused, recovery.ErrFenced, connector.ErrTransactionLost, connector.ErrTransactionUnknown,
+		recovery.AsFatal(errors.New("bad state")), &recovery.UncommittedError{Err: errors.New("x")},
 	} {
-		if !Fatal(fmt.Errorf("job: %w", err)) {
+		if !recovery.Fatal(fmt.Errorf("job: %w", err)) {
 			t.Errorf("not fatal: %v", err)
 		}
 	}
 	reset := errors.New("connection reset")
 	lost := &connector.CommitError{Err: fmt.Errorf("transaction x: %w", fmt.Errorf("aborted: %w: %w", connector.ErrTransactionLost, reset))}
-	if !Fatal(fmt.Errorf("commit: %w", errors.Join(lost, lost))) {
+	if !recovery.Fatal(fmt.Errorf("commit: %w", errors.Join(lost, lost))) {
 		t.Error("two losses are not fatal")
 	}
 	for _, err := range []error{nil, reset, errors.Join(lost, reset), errors.Join(&connector.CommitError{Index: 1, Err: reset}, lost)} {
-		if Fatal(err) {
+		if recovery.Fatal(err) {
 			t.Errorf("a transient error is fatal: %v", err)
 		}
 	}
-	if AsFatal(nil) != nil {
+	if recovery.AsFatal(nil) != nil {
 		t.Error("AsFatal(nil) is not nil")
 	}
 	cause := errors.New("cause")
-	if !errors.Is(AsFatal(cause), cause) {
+	if !errors.Is(recovery.AsFatal(cause), cause) {
 		t.Error("AsFatal hides the cause")
 	}
 }

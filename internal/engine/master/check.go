@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/base/change"
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -82,7 +82,7 @@ func (c *Findings) checkSinks(ctx context.Context, g *graph.Graph, m *snapshot.M
 		if len(op.Committables) == 0 || sinks[op.ID] {
 			continue
 		}
-		if committed, err := coord.IsCommitted(ctx, blobs, dir, m); err != nil {
+		if committed, err := recovery.IsCommitted(ctx, blobs, dir, m); err != nil {
 			c.refuse(err)
 		} else if !committed {
 			c.refuse(fmt.Errorf("operator %q: the snapshot holds %d committables of this sink, which the job no longer has; the restore is refused unless they are known to be committed: start the job with the sink once and suspend it, then remove the sink",

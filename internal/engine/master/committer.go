@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -20,7 +20,7 @@ import (
 
 // openCommitters creates the committers of the sinks that have one. After an error,
 // Close closes those that were created.
-func (m *Master) openCommitters(ctx context.Context, attempt *coord.Attempt) error {
+func (m *Master) openCommitters(ctx context.Context, attempt *recovery.Attempt) error {
 	m.committers = map[string]stage.Committer{}
 	now := m.cfg.Start.Now
 	if now == nil {
@@ -79,7 +79,7 @@ func (m *Master) Close() {
 // committerContext implements connector.CommitterContext and connector.StorageContext.
 type committerContext struct {
 	cfg     *Config
-	attempt *coord.Attempt
+	attempt *recovery.Attempt
 	op      string
 	skipped *health.Drops
 }

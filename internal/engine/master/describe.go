@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/worker"
 )
 
-// describer implements coord.Describer. It asks the job's connectors for human-readable
+// describer implements recovery.Describer. It asks the job's connectors for human-readable
 // descriptions of splits and committables, which only they can decode.
 type describer struct{ factories map[string]any }
 
@@ -18,7 +18,7 @@ func newDescriber(g *graph.Graph) describer {
 	return d
 }
 
-// Split implements coord.Describer.
+// Split implements recovery.Describer.
 func (d describer) Split(operator string, data []byte) (id, position string) {
 	b, ok := d.factories[operator].(stage.SplitDescriber)
 	if !ok {
@@ -32,7 +32,7 @@ func (d describer) Split(operator string, data []byte) (id, position string) {
 	return id, position
 }
 
-// Committable implements coord.Describer.
+// Committable implements recovery.Describer.
 func (d describer) Committable(operator string, data []byte) (text string) {
 	b, ok := d.factories[operator].(stage.CommittableDescriber)
 	if !ok {

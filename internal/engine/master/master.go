@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/base/buildinfo"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
@@ -27,7 +28,7 @@ type Config struct {
 	Checkpoint checkpoint.Options
 	// Start holds the checkpoint storage, the user's restore request and the identity of
 	// the process. The master sets Job, ExactlyOnceSinks, Reprocess, Prepare and Describer.
-	Start coord.StartOptions
+	Start recovery.StartOptions
 	// Observe wraps each storage through which snapshots are read or written, so that
 	// the host can measure progress.
 	Observe func(storage.Blobs) storage.Blobs
@@ -53,7 +54,7 @@ type Master struct {
 	cfg Config
 
 	// Recover sets these fields.
-	attempt    *coord.Attempt
+	attempt    *recovery.Attempt
 	plan       *graph.Plan
 	restored   *worker.Restored
 	committers map[string]stage.Committer
@@ -73,7 +74,7 @@ func New(c Config) *Master { return &Master{cfg: c} }
 
 // Attempt returns the attempt as recorded in the ledger. It is nil before Recover, and
 // if Recover failed before it recorded the attempt.
-func (m *Master) Attempt() *coord.Attempt { return m.attempt }
+func (m *Master) Attempt() *recovery.Attempt { return m.attempt }
 
 // Plan returns the stages of the attempt. It is valid once Recover has succeeded.
 func (m *Master) Plan() *graph.Plan { return m.plan }

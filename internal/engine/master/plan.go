@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/change"
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -33,7 +33,7 @@ func (o PlanOptions) stages(g *graph.Graph) (*graph.Plan, error) {
 // Plan divides the job into stages and validates it against the snapshot from. If from
 // is nil, the job starts from scratch and the Restored is nil. Otherwise the caller must
 // set the location of the Restored. All incompatibilities are returned together, as one
-// fatal error (see coord.Fatal). Dropped and converted states are logged.
+// fatal error (see recovery.Fatal). Dropped and converted states are logged.
 func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logger) (*graph.Plan, *worker.Restored, error) {
 	plan, err := o.stages(g)
 	if err != nil || from == nil {
@@ -44,7 +44,7 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 		err = errors.Join(err, checkOperators(r, g), adoptMaxParallelism(r, plan, o.MaxParallelism))
 	}
 	if err != nil {
-		return nil, nil, coord.AsFatal(err)
+		return nil, nil, recovery.AsFatal(err)
 	}
 	if dropped := r.Dropped(); len(dropped) > 0 {
 		log.Warn("dropping state that the job does not declare, because --allow-non-restored-state is set", "snapshot", from.ID, "dropped", dropped)

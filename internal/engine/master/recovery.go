@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
@@ -16,22 +16,22 @@ import (
 // Recover claims the ledger, chooses and loads the snapshot to resume from, validates
 // the job against it, and records the attempt. It then commits the snapshot's
 // committables and aborts the transactions that earlier attempts left open. Errors are
-// those of coord.Start and of the committers. coord.Fatal reports whether a restart is
+// those of recovery.Start and of the committers. recovery.Fatal reports whether a restart is
 // pointless.
 func (m *Master) Recover(ctx context.Context) error {
 	o := m.cfg.Start
 	o.Job, o.ExactlyOnceSinks, o.Describer = m.cfg.Graph.Job, hasExactlyOnceSink(m.cfg.Graph), newDescriber(m.cfg.Graph)
 	o.Reprocess = m.cfg.Graph.Reprocess
 	loaded := false
-	o.Prepare = func(_ context.Context, chosen *coord.Attempt) (map[string]stage.Committer, error) {
+	o.Prepare = func(_ context.Context, chosen *recovery.Attempt) (map[string]stage.Committer, error) {
 		loaded = true
 		err := m.prepare(ctx, chosen)
 		return m.committers, err
 	}
-	attempt, err := coord.Start(ctx, o)
+	attempt, err := recovery.Start(ctx, o)
 	if err != nil {
 		if o.RestorePath != "" && !loaded {
-			return coord.AsFatal(err) // the user named the snapshot and must learn that it failed
+			return recovery.AsFatal(err) // the user named the snapshot and must learn that it failed
 		}
 		return err
 	}
@@ -44,7 +44,7 @@ func (m *Master) Recover(ctx context.Context) error {
 
 // prepare plans the job for the chosen snapshot and creates the committers. It runs
 // before the choice is recorded, so an incompatible job leaves the restore point as it is.
-func (m *Master) prepare(ctx context.Context, chosen *coord.Attempt) error {
+func (m *Master) prepare(ctx context.Context, chosen *recovery.Attempt) error {
 	err := worker.Guard(func() (err error) {
 		m.plan, m.restored, err = Plan(m.cfg.Graph, chosen.Restored, m.cfg.Plan, m.cfg.Logger)
 		return err
@@ -53,7 +53,7 @@ func (m *Master) prepare(ctx context.Context, chosen *coord.Attempt) error {
 		return err
 	}
 	if chosen.Reprocess, err = reprocess.Resolve(m.cfg.Graph, chosen.Reprocess, chosen.Restored != nil, m.cfg.Logger); err != nil {
-		return fmt.Errorf("%w: %w", coord.ErrRefused, err)
+		return fmt.Errorf("%w: %w", recovery.ErrRefused, err)
 	}
 	return m.openCommitters(ctx, chosen)
 }

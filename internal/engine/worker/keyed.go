@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/lsm"
@@ -113,5 +113,5 @@ func fatalIfCorrupt(err error) error {
 	if !isCorrupt(err) {
 		return err
 	}
-	return coord.AsFatal(coord.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
+	return recovery.AsFatal(recovery.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
 }

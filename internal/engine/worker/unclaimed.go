@@ -11,7 +11,7 @@ import (
 
 // claim returns the part of a stored operator that the job restores, or nil if it restores nothing.
 // n is the job's node with the same ID, or nil. State that the job does not declare is removed if
-// drop is true, and is an error otherwise. Committables are left to coord.Attempt.ResolveSinks,
+// drop is true, and is an error otherwise. Committables are left to recovery.Attempt.ResolveSinks,
 // which knows whether they are committed.
 func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snapshot.Operator, error) {
 	const choices = "or start with --allow-non-restored-state, which drops the state permanently"

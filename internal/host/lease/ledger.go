@@ -9,7 +9,7 @@ import (
 	"path"
 	"strconv"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -23,17 +23,17 @@ type ledgerTail struct {
 	// last is the number of the last record that was read.
 	last int
 	// claim is the newest claim. Its Attempt is 0 if there is none.
-	claim coord.Record
+	claim recovery.Record
 	// stopped is true if the attempt of claim has recorded its end.
 	stopped bool
 }
 
 func newLedgerTail(blobs storage.Blobs, job string) *ledgerTail {
-	return &ledgerTail{blobs: blobs, dir: path.Join(job, coord.LedgerName)}
+	return &ledgerTail{blobs: blobs, dir: path.Join(job, recovery.LedgerName)}
 }
 
 // read returns the record with a number, and whether it exists.
-func (t *ledgerTail) read(ctx context.Context, number int) (r coord.Record, found bool, err error) {
+func (t *ledgerTail) read(ctx context.Context, number int) (r recovery.Record, found bool, err error) {
 	data, err := t.blobs.Get(ctx, path.Join(t.dir, fmt.Sprintf("%010d", number)))
 	if errors.Is(err, storage.ErrNotFound) {
 		return r, false, nil
@@ -42,7 +42,7 @@ func (t *ledgerTail) read(ctx context.Context, number int) (r coord.Record, foun
 		return r, false, err
 	}
 	if json.NewDecoder(bytes.NewReader(data)).Decode(&r) != nil {
-		r = coord.Record{}
+		r = recovery.Record{}
 	}
 	return r, true, nil
 }
@@ -51,7 +51,7 @@ func (t *ledgerTail) read(ctx context.Context, number int) (r coord.Record, foun
 func (t *ledgerTail) seek(ctx context.Context) error {
 	number := 0
 	err := t.blobs.List(ctx, t.dir+"/", func(name string, _ int64) error {
-		if n, err := strconv.Atoi(path.Base(name)); err == nil && coord.IsRecord(path.Base(name)) {
+		if n, err := strconv.Atoi(path.Base(name)); err == nil && recovery.IsRecord(path.Base(name)) {
 			number = max(number, n)
 		}
 		return nil
@@ -64,7 +64,7 @@ func (t *ledgerTail) seek(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !found || r.Kind == coord.ClaimRecord {
+		if !found || r.Kind == recovery.ClaimRecord {
 			break
 		}
 	}
@@ -86,9 +86,9 @@ func (t *ledgerTail) advance(ctx context.Context) error {
 		}
 		t.last++
 		switch {
-		case r.Kind == coord.ClaimRecord:
+		case r.Kind == recovery.ClaimRecord:
 			t.claim, t.stopped = r, false
-		case r.Kind == coord.StoppedRecord && r.Attempt == t.claim.Attempt:
+		case r.Kind == recovery.StoppedRecord && r.Attempt == t.claim.Attempt:
 			t.stopped = true
 		}
 	}

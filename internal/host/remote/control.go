@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/internal/base/redact"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/state"
 )
@@ -76,7 +76,7 @@ func (r *controlReader) receive(f *frame.Fields, out any) (bool, error) {
 }
 
 // isFatal reports whether the next attempt would fail in the same way, or needs a decision by the user.
-func isFatal(err error) bool { return coord.Fatal(err) || errors.Is(err, state.ErrIncompatible) }
+func isFatal(err error) bool { return recovery.Fatal(err) || errors.Is(err, state.ErrIncompatible) }
 
 func newFailure(id int64, err error) *failure {
 	return &failure{ID: id, Message: redact.Message(err.Error()), Fatal: isFatal(err)}

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/storage"
@@ -33,7 +34,7 @@ func ServeMaster(ctx context.Context, conn net.Conn, job Job) error {
 	defer s.close()
 	m, err := newMasterAttempt(s, job)
 	if err != nil {
-		s.refuse(coord.AsFatal(err))
+		s.refuse(recovery.AsFatal(err))
 		return err
 	}
 	defer m.closeStorages()
@@ -42,7 +43,7 @@ func ServeMaster(ctx context.Context, conn net.Conn, job Job) error {
 	switch {
 	case err == nil:
 		s.out.Send(frame.Finished, frame.Body{}.Int(m.carriers.finish()))
-	case coord.FencedBy(err, m.begin.jobID):
+	case recovery.FencedBy(err, m.begin.jobID):
 		// The cluster knows which of its masters is the leader, and restarts only that one.
 		s.out.Send(frame.Failed, failedBody(errors.New(err.Error())))
 	default:
@@ -59,8 +60,8 @@ type masterAttempt struct {
 	out    *frame.Writer
 	opener *location.Opener
 	health *health.Monitor
-	// expected is as in coord.StartOptions.
-	expected coord.Claimant
+	// expected is as in recovery.StartOptions.
+	expected recovery.Claimant
 	// links has the subtasks by stage index and subtask.
 	links    [][]*link
 	carriers *carriers
@@ -143,7 +144,7 @@ func (m *masterAttempt) run() error {
 	if recorded := m.master.Attempt(); recorded != nil {
 		m.out.Send(frame.Recorded, frame.Body{}.Int(recorded.Number))
 	}
-	if errors.Is(err, coord.ErrFinished) {
+	if errors.Is(err, recovery.ErrFinished) {
 		m.log.Info("nothing to do", "reason", err)
 		return nil
 	}
@@ -163,7 +164,7 @@ func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 	r := m.job.Restore
 	return master.Config{
 		Graph: m.job.Graph, Plan: m.job.planOptions(m.begin.parallelism), Checkpoint: m.job.Checkpoint,
-		Start: coord.StartOptions{
+		Start: recovery.StartOptions{
 			Blobs: blobs, RestorePath: r.Path, OpenPath: m.openPath, Claim: r.Claim, Rewind: r.Rewind, Fresh: r.Fresh,
 			Nth: r.Nth, AcceptLoss: r.AcceptLoss, After: m.begin.after(), Expected: m.expected, Process: m.begin.jobID,
 			Now: wallMillis, Logger: m.job.Logger,
@@ -230,7 +231,7 @@ func (m *masterAttempt) coordinate() error {
 	m.carriers.start()
 	err := c.Run(m.ctx)
 	if err == nil {
-		if h := m.master.Handover(); h != nil && c.Status().Outcome == coord.Stopped {
+		if h := m.master.Handover(); h != nil && c.Status().Outcome == recovery.Stopped {
 			m.log.Info("the job has stopped", "published", h.Message)
 		}
 		m.closeSubtasks()

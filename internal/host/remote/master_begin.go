@@ -1,6 +1,6 @@
 package remote
 
-import "github.com/weirstream/weir/internal/engine/coord"
+import "github.com/weirstream/weir/internal/engine/recovery"
 
 // begin is the content of frame.Begin.
 type begin struct {
@@ -29,8 +29,8 @@ func (b begin) after() int64 {
 }
 
 // request combines the user's request with what the cluster knows about the job. expected is as in
-// coord.StartOptions.
-func (b begin) request(r Restore) (_ Restore, expected coord.Claimant) {
+// recovery.StartOptions.
+func (b begin) request(r Restore) (_ Restore, expected recovery.Claimant) {
 	switch {
 	case b.after() > 0:
 		// The ledger has recorded the request. --fresh would apply again to a job that has just finished.
@@ -38,7 +38,7 @@ func (b begin) request(r Restore) (_ Restore, expected coord.Claimant) {
 	case b.restored.savepoint != "":
 		r.Path, r.Fresh = b.restored.savepoint, false
 	case r.Path == "" && !r.Fresh:
-		expected = coord.Claimant{Attempt: b.restored.attempt, Process: b.restored.jobID}
+		expected = recovery.Claimant{Attempt: b.restored.attempt, Process: b.restored.jobID}
 	}
 	return r, expected
 }

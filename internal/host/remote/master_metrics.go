@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
 )
@@ -75,7 +76,7 @@ func newMasterMetrics(job *Job, stages []*graph.Stage, parallelism map[string]in
 }
 
 // runs records that the subtasks of an attempt run.
-func (m *masterMetrics) runs(a *coord.Attempt, plan *graph.Plan, c *coord.Coordinator) {
+func (m *masterMetrics) runs(a *recovery.Attempt, plan *graph.Plan, c *coord.Coordinator) {
 	m.recorder.AttemptRuns(a.Number, observe.RestoredPath(a))
 	m.mu.Lock()
 	defer m.mu.Unlock()

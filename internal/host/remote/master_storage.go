@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 )
@@ -47,7 +47,7 @@ func (m *masterAttempt) removeStale(blobs storage.Blobs) {
 type storedAt struct{ storage, dir string }
 
 func (m *masterAttempt) openPath(path string) (storage.Blobs, string, error) {
-	blobs, dir, err := coord.OpenPath(m.ctx, m.opener)(path)
+	blobs, dir, err := recovery.OpenPath(m.ctx, m.opener)(path)
 	if err == nil {
 		m.paths.Store(storedAt{blobs.String(), dir}, path)
 	}

@@ -3,6 +3,7 @@ package remote
 import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -75,7 +76,7 @@ type start struct {
 
 // restorePoint locates the snapshot that an attempt restores.
 type restorePoint struct {
-	// Path is as in coord.StartOptions.OpenPath. If it is empty, Dir is in the checkpoint storage.
+	// Path is as in recovery.StartOptions.OpenPath. If it is empty, Dir is in the checkpoint storage.
 	Path, Dir string
 	// ID and Completed identify the snapshot.
 	ID, Completed int64
@@ -136,10 +137,10 @@ type failure struct {
 
 func (f *failure) Error() string { return f.Message }
 
-// err returns an error for which coord.Fatal has the same result as for the original error.
+// err returns an error for which recovery.Fatal has the same result as for the original error.
 func (f *failure) err() error {
 	if f.Fatal {
-		return coord.AsFatal(f)
+		return recovery.AsFatal(f)
 	}
 	return f
 }

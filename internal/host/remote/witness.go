@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -32,6 +32,6 @@ func (w *witness) confirm(ctx context.Context, blobs storage.Blobs, what string)
 		return fmt.Errorf("%s %s: %w", what, blobs, err)
 	}
 	host, _ := os.Hostname() // The message is useful without the name.
-	return coord.AsFatal(fmt.Errorf("%s %s is not shared: the worker on %s does not see the file %s that the master has written; use a URL, or mount the same directory on all machines of the cluster",
+	return recovery.AsFatal(fmt.Errorf("%s %s is not shared: the worker on %s does not see the file %s that the master has written; use a URL, or mount the same directory on all machines of the cluster",
 		what, blobs, host, w.Name))
 }

@@ -10,9 +10,9 @@ import (
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/jobcontext"
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -173,7 +173,7 @@ func (w *workers) load(ctx context.Context, checkpoints storage.Blobs, p *restor
 	}
 	blobs, dir = checkpoints, p.Dir
 	if p.Path != "" {
-		blobs, dir, err = coord.OpenPath(ctx, w.opener)(p.Path)
+		blobs, dir, err = recovery.OpenPath(ctx, w.opener)(p.Path)
 	}
 	if err == nil {
 		m, err = snapshot.Load(ctx, blobs, dir)

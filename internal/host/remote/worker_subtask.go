@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/host/remote/frame"
@@ -60,7 +60,7 @@ func (w *workers) serve(ctx context.Context, conn net.Conn) {
 	socket := openSocket(ctx, conn)
 	s, err := w.accept(socket)
 	if err != nil {
-		socket.refuse(coord.AsFatal(err))
+		socket.refuse(recovery.AsFatal(err))
 		socket.close()
 		return
 	}

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/storage"
@@ -97,9 +97,9 @@ func (v *victim) main(args []string) int {
 	switch {
 	case err == nil && j.Status().State == "suspended":
 		return exitStopped
-	case err == nil, errors.Is(err, coord.ErrFinished):
+	case err == nil, errors.Is(err, recovery.ErrFinished):
 		return exitFinished
-	case errors.Is(err, coord.ErrFenced):
+	case errors.Is(err, recovery.ErrFenced):
 		return exitFenced
 	case errors.Is(err, errCanceled):
 		return exitCanceled

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 const checkpointsUsage = `Usage: weir checkpoints DIR [flags]
@@ -45,7 +45,7 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	p = p.redacting()
 	if f.output == "json" {
 		err = p.writeJSON(struct {
-			Jobs []*coord.Timeline `json:"jobs"`
+			Jobs []*recovery.Timeline `json:"jobs"`
 		}{lines})
 	} else {
 		for i, t := range lines {
@@ -61,7 +61,7 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	return err
 }
 
-func corruptPaths(lines []*coord.Timeline) (paths []string) {
+func corruptPaths(lines []*recovery.Timeline) (paths []string) {
 	for _, t := range lines {
 		for _, s := range t.Snapshots {
 			if s.Corruption != "" {
@@ -72,7 +72,7 @@ func corruptPaths(lines []*coord.Timeline) (paths []string) {
 	return paths
 }
 
-// attemptEndWording rewords coord.TimelineAttempt.End for the text output. The JSON
+// attemptEndWording rewords recovery.TimelineAttempt.End for the text output. The JSON
 // output keeps the original values, because programs may compare them.
 var attemptEndWording = strings.NewReplacer(
 	"runs, or ended without a word", "running or crashed, or ended without a record",
@@ -85,7 +85,7 @@ var attemptEndWording = strings.NewReplacer(
 	" stands, not all of its commits are known to have returned", " is durable, but not all of its commits are confirmed",
 )
 
-func writeTimeline(w io.Writer, t *coord.Timeline) {
+func writeTimeline(w io.Writer, t *recovery.Timeline) {
 	sinks := "none in any snapshot"
 	if len(t.ExactlyOnceSinks) > 0 {
 		sinks = strings.Join(t.ExactlyOnceSinks, ", ")
@@ -127,7 +127,7 @@ func writeTimeline(w io.Writer, t *coord.Timeline) {
 	writeLosses(w, t.Losses)
 }
 
-func writeLosses(w io.Writer, losses []coord.AcceptedLoss) {
+func writeLosses(w io.Writer, losses []recovery.AcceptedLoss) {
 	if len(losses) == 0 {
 		return
 	}
@@ -141,28 +141,28 @@ func writeLosses(w io.Writer, losses []coord.AcceptedLoss) {
 }
 
 // nextStart describes what a restart without flags would do. It completes the sentence "A restart
-// …". The values of coord.NextStep are part of the JSON output, so the text output has its own
+// …". The values of recovery.NextStep are part of the JSON output, so the text output has its own
 // wording for them.
-func nextStart(n coord.NextStart) string {
+func nextStart(n recovery.NextStart) string {
 	switch n.Step {
-	case coord.Resumes:
+	case recovery.Resumes:
 		if n.Last != 0 {
 			return fmt.Sprintf("resumes from %s, where attempt %d was refused (see below): an operator must decide how to continue.", n.From, n.Last)
 		}
 		return fmt.Sprintf("resumes from %s.", n.From)
-	case coord.IsRefused, coord.WasCanceled:
+	case recovery.IsRefused, recovery.WasCanceled:
 		return "is refused: " + n.Reason
-	case coord.Undetermined:
+	case recovery.Undetermined:
 		return fmt.Sprintf("resumes from %s if it can read it; the snapshot cannot be inspected from here: %s", n.From, n.Reason)
-	case coord.HasFinished:
+	case recovery.HasFinished:
 		return "has nothing left to do: " + n.Reason
-	case coord.StartsEmpty:
+	case recovery.StartsEmpty:
 		return "starts with empty state."
 	}
 	return string(n.Step) + "."
 }
 
-func restoredFrom(a coord.TimelineAttempt) string {
+func restoredFrom(a recovery.TimelineAttempt) string {
 	switch {
 	case !a.Chose:
 		return "-"
@@ -172,7 +172,7 @@ func restoredFrom(a coord.TimelineAttempt) string {
 	return a.From.Path
 }
 
-func committables(s coord.TimelineSnapshot) string {
+func committables(s recovery.TimelineSnapshot) string {
 	switch {
 	case s.Committables == 0 && s.Corruption != "" && s.Kind == "":
 		return "-"
@@ -184,7 +184,7 @@ func committables(s coord.TimelineSnapshot) string {
 	return fmt.Sprintf("%d, %d pending", s.Committables, len(s.Open))
 }
 
-func snapshotStatus(s coord.TimelineSnapshot) string {
+func snapshotStatus(s recovery.TimelineSnapshot) string {
 	switch {
 	case s.Corruption != "":
 		return "corrupt"
@@ -197,7 +197,7 @@ func snapshotStatus(s coord.TimelineSnapshot) string {
 }
 
 // restoreFlags returns the flags that restore the snapshot, or "-" if it cannot be restored.
-func restoreFlags(s coord.TimelineSnapshot) string {
+func restoreFlags(s recovery.TimelineSnapshot) string {
 	switch {
 	case s.Next:
 		return "no flags needed"
@@ -207,7 +207,7 @@ func restoreFlags(s coord.TimelineSnapshot) string {
 	return "-"
 }
 
-func snapshotNotes(s coord.TimelineSnapshot) (notes []string) {
+func snapshotNotes(s recovery.TimelineSnapshot) (notes []string) {
 	note := func(what, text string) {
 		if text != "" {
 			notes = append(notes, what+": "+text)

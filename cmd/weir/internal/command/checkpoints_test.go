@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -24,11 +24,11 @@ func committable(checkpoint int64, data string) snapshot.Committable {
 // history creates a job that was rewound and so has a superseded snapshot.
 func history(t *testing.T) *dir {
 	d := newDir(t)
-	d.start(coord.StartOptions{})
+	d.start(recovery.StartOptions{})
 	d.publish(1, opaque, committable(1, "a"))
 	d.publish(2, opaque, committable(2, "b"))
 	d.publish(3, opaque, committable(3, "c"))
-	d.start(coord.StartOptions{RestorePath: filepath.Join(d.root, "pages", "chk-2"), Rewind: true})
+	d.start(recovery.StartOptions{RestorePath: filepath.Join(d.root, "pages", "chk-2"), Rewind: true})
 	d.publish(4, opaque, committable(4, "d"))
 	d.publish(5, opaque, committable(4, "d"), committable(5, "e"))
 	if err := os.MkdirAll(filepath.Join(d.root, "pages", "chk-6"), 0o755); err != nil {
@@ -114,8 +114,8 @@ func TestCheckpointsFindsCorruption(t *testing.T) {
 
 func TestCheckpointsOfSeveralJobs(t *testing.T) {
 	d := newDir(t)
-	d.start(coord.StartOptions{})
-	if _, err := coord.Start(t.Context(), coord.StartOptions{Job: "other", Blobs: d.blobs}); err != nil {
+	d.start(recovery.StartOptions{})
+	if _, err := recovery.Start(t.Context(), recovery.StartOptions{Job: "other", Blobs: d.blobs}); err != nil {
 		t.Fatal(err)
 	}
 	weir(t, "", "checkpoints", d.root).want(t, exitDone, "Job other", "Job pages", "A restart starts with empty state.")
@@ -128,8 +128,8 @@ func TestCheckpointsOfJobsWithMisleadingNames(t *testing.T) {
 	for _, name := range []string{"chk-loader", "chk-5", "ledger"} {
 		t.Run(name, func(t *testing.T) {
 			d := newDir(t)
-			d.start(coord.StartOptions{})
-			if _, err := coord.Start(t.Context(), coord.StartOptions{Job: name, Blobs: d.blobs}); err != nil {
+			d.start(recovery.StartOptions{})
+			if _, err := recovery.Start(t.Context(), recovery.StartOptions{Job: name, Blobs: d.blobs}); err != nil {
 				t.Fatal(err)
 			}
 			own := filepath.Join(d.root, name)
@@ -177,10 +177,10 @@ func TestWrongUsage(t *testing.T) {
 
 func TestCheckpointsRedactsExternalSnapshotURL(t *testing.T) {
 	d := newDir(t)
-	d.start(coord.StartOptions{})
+	d.start(recovery.StartOptions{})
 	d.publish(1, opaque)
 	other := newDir(t)
-	if _, err := coord.Start(t.Context(), coord.StartOptions{
+	if _, err := recovery.Start(t.Context(), recovery.StartOptions{
 		Job: "pages", Blobs: file.New(other.root), RestorePath: "test://b/sp?role=r&role_external_id=SECRET",
 		OpenPath: func(string) (storage.Blobs, string, error) { return file.New(d.root), "pages/chk-1", nil },
 	}); err != nil {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -209,8 +209,8 @@ func TestStopWithDrain(t *testing.T) {
 	if s := l.job.Status().State; s != "finished" {
 		t.Errorf("the job is %s", s)
 	}
-	line, err := coord.Inspect(t.Context(), coord.InspectOptions{Job: "test", Blobs: file.New(m.dir), OpenPath: coord.OpenLocal})
-	if err != nil || line.Next.Step != coord.HasFinished {
+	line, err := recovery.Inspect(t.Context(), recovery.InspectOptions{Job: "test", Blobs: file.New(m.dir), OpenPath: recovery.OpenLocal})
+	if err != nil || line.Next.Step != recovery.HasFinished {
 		t.Errorf("next: %+v, %v", line.Next, err)
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -40,7 +40,7 @@ func (p *Program) openDirectory(ctx context.Context, dir, job string) (*director
 	if err != nil {
 		return nil, err
 	}
-	d := &directory{openPath: coord.OpenPath(ctx, p.opener)}
+	d := &directory{openPath: recovery.OpenPath(ctx, p.opener)}
 	if location.IsURL(abs) {
 		err = d.findRemote(ctx, p.opener, abs)
 	} else {
@@ -72,7 +72,7 @@ func (d *directory) findLocal(ctx context.Context, abs string) error {
 		return nil
 	}
 	d.blobs = file.New(abs)
-	d.jobs, _, err = coord.Jobs(ctx, d.blobs)
+	d.jobs, _, err = recovery.Jobs(ctx, d.blobs)
 	if err != nil {
 		return fmt.Errorf("look for jobs in %s: %w", abs, err)
 	}
@@ -83,7 +83,7 @@ func (d *directory) findRemote(ctx context.Context, p storageOpener, where strin
 	if d.blobs, err = p.Open(ctx, where); err != nil {
 		return err
 	}
-	jobs, own, err := coord.Jobs(ctx, d.blobs)
+	jobs, own, err := recovery.Jobs(ctx, d.blobs)
 	if err != nil {
 		return fmt.Errorf("look for jobs in %s: %w", d.blobs, err)
 	}
@@ -108,19 +108,19 @@ func isJob(dir string) bool {
 		switch {
 		case !e.IsDir():
 			return false
-		case e.Name() == coord.LedgerName:
+		case e.Name() == recovery.LedgerName:
 			records, err := os.ReadDir(sub)
-			return err == nil && slices.ContainsFunc(records, func(r os.DirEntry) bool { return coord.IsRecord(r.Name()) && !r.IsDir() })
+			return err == nil && slices.ContainsFunc(records, func(r os.DirEntry) bool { return recovery.IsRecord(r.Name()) && !r.IsDir() })
 		}
-		return coord.IsCheckpoint(e.Name()) && !isJob(sub)
+		return recovery.IsCheckpoint(e.Name()) && !isJob(sub)
 	})
 }
 
 // inspect returns the timelines of the selected jobs.
-func (d *directory) inspect(ctx context.Context, verify bool) ([]*coord.Timeline, error) {
-	all := make([]*coord.Timeline, 0, len(d.jobs))
+func (d *directory) inspect(ctx context.Context, verify bool) ([]*recovery.Timeline, error) {
+	all := make([]*recovery.Timeline, 0, len(d.jobs))
 	for _, job := range d.jobs {
-		t, err := coord.Inspect(ctx, coord.InspectOptions{Job: job, Blobs: d.blobs, OpenPath: d.openPath, Verify: verify})
+		t, err := recovery.Inspect(ctx, recovery.InspectOptions{Job: job, Blobs: d.blobs, OpenPath: d.openPath, Verify: verify})
 		if err != nil {
 			return nil, fmt.Errorf("job %s in %s: %w", job, d.blobs, err)
 		}
@@ -139,7 +139,7 @@ func (d *directory) claimants(ctx context.Context) (map[string][]string, error) 
 	}
 	all := map[string][]string{}
 	for _, job := range jobs {
-		lineages, err := coord.Lineages(ctx, d.blobs, job)
+		lineages, err := recovery.Lineages(ctx, d.blobs, job)
 		if err != nil {
 			return nil, err
 		}
@@ -153,7 +153,7 @@ func (d *directory) claimants(ctx context.Context) (map[string][]string, error) 
 // allJobs returns every job in the checkpoint directory, selected or not.
 func (d *directory) allJobs(ctx context.Context) (jobs []string, err error) {
 	if _, local := d.blobs.(*file.Blobs); !local {
-		jobs, _, err = coord.Jobs(ctx, d.blobs)
+		jobs, _, err = recovery.Jobs(ctx, d.blobs)
 		return jobs, err
 	}
 	entries, err := os.ReadDir(d.blobs.String())

@@ -7,7 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/rest"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/flink"
 )
 
@@ -33,15 +33,15 @@ func (p *Program) dispose(ctx context.Context, r *request, d disposeFlags) error
 	if err := p.checkRunning(ctx, r.addressFlag, path); err != nil {
 		return err
 	}
-	var dirs []coord.Directory
+	var dirs []recovery.Directory
 	if d.checkpoints != "" {
 		dir, err := p.openDirectory(ctx, d.checkpoints, "")
 		if err != nil {
 			return err
 		}
-		dirs = append(dirs, coord.Directory{Blobs: dir.blobs, Jobs: dir.jobs, ReplacesHome: true})
+		dirs = append(dirs, recovery.Directory{Blobs: dir.blobs, Jobs: dir.jobs, ReplacesHome: true})
 	}
-	if err := coord.Dispose(ctx, p.opener, path, dirs...); err != nil {
+	if err := recovery.Dispose(ctx, p.opener, path, dirs...); err != nil {
 		return err
 	}
 	if r.output == "json" {

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/runner"
@@ -39,7 +39,7 @@ type dir struct {
 	*testing.T
 	root     string
 	blobs    *file.Blobs
-	attempt  *coord.Attempt
+	attempt  *recovery.Attempt
 	clock    int64
 	lineages int
 }
@@ -55,15 +55,15 @@ func (d *dir) now() int64 {
 	return d.clock
 }
 
-func (d *dir) start(o coord.StartOptions) {
+func (d *dir) start(o recovery.StartOptions) {
 	d.Helper()
-	o.Job, o.Blobs, o.Now, o.Host, o.ExactlyOnceSinks, o.OpenPath = "pages", d.blobs, d.now, "host-7", true, coord.OpenLocal
+	o.Job, o.Blobs, o.Now, o.Host, o.ExactlyOnceSinks, o.OpenPath = "pages", d.blobs, d.now, "host-7", true, recovery.OpenLocal
 	o.PID = 100 + int(d.clock/1000%10)
 	o.NewLineage = func() string {
 		d.lineages++
 		return fmt.Sprintf("lin%d", d.lineages)
 	}
-	a, err := coord.Start(d.Context(), o)
+	a, err := recovery.Start(d.Context(), o)
 	if err != nil {
 		d.Fatal(err)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/redact"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/storage"
@@ -28,8 +28,8 @@ func (p *Program) openSnapshotOrNewest(ctx context.Context, path string) (*savep
 		return nil, fmt.Errorf("%s has %d jobs (%s): pass the directory of one job, such as %s",
 			dir.blobs, len(dir.jobs), strings.Join(dir.jobs, ", "), location.Join(dir.blobs.String(), dir.jobs[0]))
 	}
-	o := coord.InspectOptions{Job: dir.jobs[0], Blobs: dir.blobs, OpenPath: dir.openPath}
-	t, err := coord.OpenNewest(ctx, o, func(blobs storage.Blobs, name string) (err error) {
+	o := recovery.InspectOptions{Job: dir.jobs[0], Blobs: dir.blobs, OpenPath: dir.openPath}
+	t, err := recovery.OpenNewest(ctx, o, func(blobs storage.Blobs, name string) (err error) {
 		s, err = savepoint.OpenIn(ctx, blobs, name, decoders()...)
 		return err
 	})

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
@@ -57,9 +57,9 @@ func expectOpens(t *testing.T, path, want string) {
 
 func TestInspectNeedsOneJob(t *testing.T) {
 	d := newDir(t)
-	d.start(coord.StartOptions{})
+	d.start(recovery.StartOptions{})
 	d.publish(1, codec.Format{})
-	if _, err := coord.Start(t.Context(), coord.StartOptions{Job: "other", Blobs: d.blobs}); err != nil {
+	if _, err := recovery.Start(t.Context(), recovery.StartOptions{Job: "other", Blobs: d.blobs}); err != nil {
 		t.Fatal(err)
 	}
 	weir(t, "", "inspect", d.root).want(t, exitFailed, "has 2 jobs (other, pages): pass the directory of one job")

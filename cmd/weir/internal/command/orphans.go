@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/flink"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -104,7 +104,7 @@ func withoutFlinksPart(ctx context.Context, blobs storage.Blobs) (dirs []string,
 // restorePoints holds what the jobs of a checkpoint directory would resume from.
 type restorePoints struct {
 	// byJob has nil for a job without a restore point. It is incomplete if err is not nil.
-	byJob map[string]*coord.Ref
+	byJob map[string]*recovery.Ref
 	err   error
 }
 
@@ -113,9 +113,9 @@ func (p *Program) restorePoints(ctx context.Context, checkpoints string) restore
 	if err != nil {
 		return restorePoints{err: err}
 	}
-	points := restorePoints{byJob: map[string]*coord.Ref{}}
+	points := restorePoints{byJob: map[string]*recovery.Ref{}}
 	for _, job := range dir.jobs {
-		switch t, err := coord.Inspect(ctx, coord.InspectOptions{Job: job, Blobs: dir.blobs, OpenPath: dir.openPath}); {
+		switch t, err := recovery.Inspect(ctx, recovery.InspectOptions{Job: job, Blobs: dir.blobs, OpenPath: dir.openPath}); {
 		case err != nil:
 			points.err = fmt.Errorf("job %s in %s: %w", job, dir.blobs, err)
 		case t.Next.Ledger:

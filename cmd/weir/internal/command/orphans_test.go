@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -31,8 +31,8 @@ func TestOrphans(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	home.start(coord.StartOptions{RestorePath: needed})
-	other.start(coord.StartOptions{RestorePath: neededByOther})
+	home.start(recovery.StartOptions{RestorePath: needed})
+	other.start(recovery.StartOptions{RestorePath: neededByOther})
 	before := saved.tree() + home.tree()
 
 	r := weir(t, "", "savepoint", "--orphans", saved.root)

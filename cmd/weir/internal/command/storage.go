@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -22,7 +22,7 @@ type storageOpener struct {
 	stderr io.Writer
 }
 
-// Open implements coord.Opener.
+// Open implements recovery.Opener.
 func (p storageOpener) Open(ctx context.Context, where string) (storage.Blobs, error) {
 	if err := p.checkScheme(where); err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func directoryOf(normalized string) string {
 
 // open opens the snapshot at a directory or URL. Unlike savepoint.OpenIn, it refuses the directory of a job.
 func (p *Program) open(ctx context.Context, path string) (*savepoint.Snapshot, error) {
-	blobs, dir, err := coord.OpenPath(ctx, p.opener)(path)
+	blobs, dir, err := recovery.OpenPath(ctx, p.opener)(path)
 	if err == nil {
 		_, err = snapshot.Load(ctx, blobs, dir)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/jobcontext"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 const transactionsUsage = `Usage: weir kafka-transactions list|commit|abort [flags]
@@ -98,7 +98,7 @@ type txnScan struct {
 	// entries are the transactions that the flags select.
 	entries []txnInfo
 	listed  []kafka.ListedTransaction
-	lines   []*coord.Timeline
+	lines   []*recovery.Timeline
 }
 
 // find returns the transactions that the flags select. locked is true if this process holds the
@@ -260,7 +260,7 @@ func (p *Program) writeCommitMarkers(ctx context.Context, dir *directory, found 
 	for _, l := range found.listed {
 		state[l.ID] = l
 	}
-	unproven := func(o coord.OpenCommittable) bool {
+	unproven := func(o recovery.OpenCommittable) bool {
 		txn, ours, err := transactionOf(o)
 		return err != nil || !ours || !committed[identityOf(txn)] && state[txn.ID].Outcome(txn) != "committed"
 	}
@@ -269,7 +269,7 @@ func (p *Program) writeCommitMarkers(ctx context.Context, dir *directory, found 
 			if !slices.Contains(dir.jobs, t.Job) || s.External || len(s.Open) == 0 || slices.ContainsFunc(s.Open, unproven) {
 				continue
 			}
-			if err := coord.MarkCommitted(ctx, dir.blobs, s.Ref, p.Now()); err != nil {
+			if err := recovery.MarkCommitted(ctx, dir.blobs, s.Ref, p.Now()); err != nil {
 				return fmt.Errorf("mark snapshot %s as committed: %w", s.Path, err)
 			}
 			fmt.Fprintf(p.Stderr, "All transactions of snapshot %s are committed: wrote its commit marker.\n", s.Path)

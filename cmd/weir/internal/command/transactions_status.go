@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/twophase"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
 // txnStatus classifies a transaction by the contents of the job's directory. The values appear in
@@ -36,7 +36,7 @@ type txnInfo struct {
 	runs      bool
 	// snapshot is the snapshot that lists the transaction, or nil. saved is the transaction as that
 	// snapshot stores it.
-	snapshot *coord.TimelineSnapshot
+	snapshot *recovery.TimelineSnapshot
 	saved    *kafka.Transaction
 	// why is the reason if the status is unclear.
 	why string
@@ -55,7 +55,7 @@ type snapshotTxn struct {
 	txn  kafka.Transaction
 	name twophase.Name
 	job  string
-	snap *coord.TimelineSnapshot
+	snap *recovery.TimelineSnapshot
 }
 
 // identity distinguishes successive transactions that share a transactional id.
@@ -72,7 +72,7 @@ type txnIndex struct {
 	held map[identity]snapshotTxn
 	// jobs maps each lineage with an attempt in the ledger to its job. unclaimed does the same for
 	// the lineages that snapshots name; it is used for lineages that jobs lacks.
-	jobs, unclaimed map[string]*coord.Timeline
+	jobs, unclaimed map[string]*recovery.Timeline
 	// unreadable holds, by job, the reason why some of its snapshots are unknown. uncertain holds
 	// the reason why it is unknown which snapshots are restorable.
 	unreadable, uncertain map[string]string
@@ -85,19 +85,19 @@ type txnIndex struct {
 // newTxnIndex indexes the transactions that snapshots list and that are not known to be committed.
 // If several snapshots list a transaction, a restorable snapshot takes precedence, and then the
 // newest. runs holds the jobs that are running.
-func newTxnIndex(lines []*coord.Timeline, claimants map[string][]string, runs map[string]bool) *txnIndex {
+func newTxnIndex(lines []*recovery.Timeline, claimants map[string][]string, runs map[string]bool) *txnIndex {
 	r := &txnIndex{
-		held: map[identity]snapshotTxn{}, jobs: map[string]*coord.Timeline{}, unclaimed: map[string]*coord.Timeline{},
+		held: map[identity]snapshotTxn{}, jobs: map[string]*recovery.Timeline{}, unclaimed: map[string]*recovery.Timeline{},
 		unreadable: map[string]string{}, uncertain: map[string]string{}, runs: runs, claimants: claimants, given: lines != nil,
 	}
 	for _, t := range copiesFirst(lines) {
 		for _, a := range t.Attempts {
 			r.jobs[a.Lineage] = t
 		}
-		if t.Next.Step == coord.Undetermined {
+		if t.Next.Step == recovery.Undetermined {
 			r.unreadable[t.Job] = "the job's restore point cannot be inspected: " + t.Next.Reason
 		}
-		if t.Next.Step == coord.IsRefused {
+		if t.Next.Step == recovery.IsRefused {
 			why, _, _ := strings.Cut(t.Next.Reason, ". ")
 			r.unreadable[t.Job] = "recovery of the job is refused: " + why
 			if t.Next.Ledger {
@@ -120,9 +120,9 @@ func newTxnIndex(lines []*coord.Timeline, claimants map[string][]string, runs ma
 
 // copiesFirst sorts renamed copies of a job before the other jobs. Later timelines overwrite
 // earlier ones in the index, so a lineage maps to the job that wrote it.
-func copiesFirst(lines []*coord.Timeline) []*coord.Timeline {
+func copiesFirst(lines []*recovery.Timeline) []*recovery.Timeline {
 	lines = slices.Clone(lines)
-	slices.SortStableFunc(lines, func(a, b *coord.Timeline) int {
+	slices.SortStableFunc(lines, func(a, b *recovery.Timeline) int {
 		return -cmp.Compare(min(len(a.WrittenAs), 1), min(len(b.WrittenAs), 1))
 	})
 	return lines
@@ -130,7 +130,7 @@ func copiesFirst(lines []*coord.Timeline) []*coord.Timeline {
 
 // startedElsewhere returns the directory in which the job was last started. It returns "" if that
 // is the inspected directory, or if the two cannot be compared.
-func startedElsewhere(t *coord.Timeline) string {
+func startedElsewhere(t *recovery.Timeline) string {
 	if len(t.Attempts) == 0 {
 		return ""
 	}
@@ -149,7 +149,7 @@ func resolved(path string) string {
 	return filepath.Clean(path)
 }
 
-func (r *txnIndex) addSnapshot(job string, s *coord.TimelineSnapshot) {
+func (r *txnIndex) addSnapshot(job string, s *recovery.TimelineSnapshot) {
 	if s.Corruption != "" && s.Kind == "" {
 		r.unreadable[job] = fmt.Sprintf("snapshot %s cannot be read: %s", s.Path, s.Corruption)
 	}
@@ -172,7 +172,7 @@ func (r *txnIndex) addSnapshot(job string, s *coord.TimelineSnapshot) {
 }
 
 // transactionOf decodes a committable. ours is false if it is not from a Kafka sink.
-func transactionOf(o coord.OpenCommittable) (t kafka.Transaction, ours bool, err error) {
+func transactionOf(o recovery.OpenCommittable) (t kafka.Transaction, ours bool, err error) {
 	if o.Format == nil {
 		return t, false, nil
 	}
@@ -240,8 +240,8 @@ func (r *txnIndex) classify(e *txnInfo, alive bool) {
 
 // notOurs returns the reason why the transaction may belong to another directory, of which this
 // directory is a copy. It returns "" if the transaction belongs to this job.
-func notOurs(t *coord.Timeline, n twophase.Name) string {
-	of := func(a coord.TimelineAttempt) bool { return a.Lineage == n.Lineage && a.Attempt == n.Attempt }
+func notOurs(t *recovery.Timeline, n twophase.Name) string {
+	of := func(a recovery.TimelineAttempt) bool { return a.Lineage == n.Lineage && a.Attempt == n.Attempt }
 	i := slices.IndexFunc(t.Attempts, of)
 	switch now := filepath.Dir(t.Directory); {
 	case i < 0:

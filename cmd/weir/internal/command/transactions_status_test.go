@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
 )
@@ -32,7 +32,7 @@ func TestTransactionsSeenFromACopy(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
 		old := d.copyOf(filepath.Join(t.TempDir(), "weir"))
-		d.start(coord.StartOptions{})
+		d.start(recovery.StartOptions{})
 		w := b.writer(d.attempt, 0)
 		b.write(w, "of attempt 2")
 		d.publish(2, b.sink().CommittableCodec().Format(), b.precommit(w, 2))
@@ -49,7 +49,7 @@ func TestTransactionsSeenFromACopy(t *testing.T) {
 
 		// Starting the copy ends neither transaction.
 		started := old.copyOf(filepath.Join(t.TempDir(), "weir"))
-		started.start(coord.StartOptions{})
+		started.start(recovery.StartOptions{})
 		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", started.root).want(t, exitFailed, "unclear: attempt 1 ran in "+d.root+", but this is "+started.root, "add --accept-loss")
 		b.run("", d, "abort", "--yes", "--id", ofTwo, "--checkpoint-dir", started.root).want(t, exitFailed, "unclear: this ledger has no attempt 2 of its lineage", "add --accept-loss")
 
@@ -123,10 +123,10 @@ func TestManualCommitWithoutLedger(t *testing.T) {
 			t.Fatal(err)
 		}
 		path := filepath.Join(d.root, "pages", "chk-1")
-		begin := func() (*coord.Attempt, error) {
-			return coord.Start(t.Context(), coord.StartOptions{Job: "pages", Blobs: d.blobs, RestorePath: path, ExactlyOnceSinks: true, OpenPath: coord.OpenLocal})
+		begin := func() (*recovery.Attempt, error) {
+			return recovery.Start(t.Context(), recovery.StartOptions{Job: "pages", Blobs: d.blobs, RestorePath: path, ExactlyOnceSinks: true, OpenPath: recovery.OpenLocal})
 		}
-		if _, err := begin(); !errors.Is(err, coord.ErrRefused) {
+		if _, err := begin(); !errors.Is(err, recovery.ErrRefused) {
 			t.Fatalf("recovery from an uncommitted snapshot: %v", err)
 		}
 		b.run("", d, "list", "--job", "pages", "--checkpoint-dir", d.root).want(t, exitDone, "Lineage "+d.attempt.Lineage+", job pages",

@@ -24,7 +24,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/twophase"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -89,7 +89,7 @@ func (b *broker) sink() *kafka.TopicSink[string] {
 }
 
 // writer makes the writer of a subtask of the attempt.
-func (b *broker) writer(a *coord.Attempt, subtask int) writer {
+func (b *broker) writer(a *recovery.Attempt, subtask int) writer {
 	b.Helper()
 	w, err := b.sink().NewWriter(&connectortest.Context{
 		Ctx: b.Context(), LineageID: a.Lineage, AttemptNumber: a.Number, OperatorID: "rows", SubtaskIndex: subtask, SubtaskCount: 2, Interval: time.Second, Timeout: time.Second,
@@ -127,7 +127,7 @@ func (b *broker) precommit(w writer, id int64) snapshot.Committable {
 func crashed(b *broker) (d *dir, listed, left string) {
 	d = newDir(b.T)
 	d.lineages = int(time.Now().UnixNano() % 1e9) // many tests share the broker
-	d.start(coord.StartOptions{})
+	d.start(recovery.StartOptions{})
 	w0, w1 := b.writer(d.attempt, 0), b.writer(d.attempt, 1)
 	b.write(w0, "kept")
 	d.publish(1, b.sink().CommittableCodec().Format(), b.precommit(w0, 1))
@@ -260,7 +260,7 @@ func TestTransactionsOfADeadJob(t *testing.T) {
 		b.run("", d, "list", "--all").want(t, exitDone, "CompleteCommit", "CompleteAbort")
 
 		// Recovery finds the transaction committed.
-		d.start(coord.StartOptions{})
+		d.start(recovery.StartOptions{})
 		c, err := b.sink().NewCommitter(&connectortest.Context{LineageID: d.attempt.Lineage, AttemptNumber: d.attempt.Number, OperatorID: "rows"})
 		if err != nil {
 			t.Fatal(err)
@@ -311,7 +311,7 @@ func TestUnclearTransactions(t *testing.T) {
 		b.run("", d, "abort", "--yes", "--id", listed, "--checkpoint-dir", d.root).want(t, exitFailed, "snapshot pages/chk-1 cannot be read", "add --accept-loss")
 		other := newDir(t)
 		other.lineages = 1e9 + 7
-		other.start(coord.StartOptions{})
+		other.start(recovery.StartOptions{})
 		b.run("", d, "list", "--checkpoint-dir", other.root).want(t, exitDone, "its lineage belongs to no job in the directory")
 		b.run("", d, "list", "--prefix", "pages").want(t, exitDone, "No transaction of an exactly-once sink is open")
 		b.run("", d, "list", "--prefix", "pages.out").want(t, exitDone, listed)

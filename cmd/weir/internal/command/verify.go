@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -67,7 +67,7 @@ func (p *Program) verify(ctx context.Context, args []string) error {
 }
 
 func (p *Program) verifyOne(ctx context.Context, path string) (*savepoint.Report, error) {
-	blobs, dir, err := coord.OpenPath(ctx, p.opener)(path)
+	blobs, dir, err := recovery.OpenPath(ctx, p.opener)(path)
 	if err != nil {
 		return nil, err
 	}

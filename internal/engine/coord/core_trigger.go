@@ -1,0 +1,183 @@
+package coord
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// trigger sends the barriers that are due.
+func (c *Core) trigger() {
+	switch {
+	case !c.started || c.cancel != notCanceled || len(c.down) > 0:
+		return
+	case c.stop != nil:
+		c.triggerStop()
+		return
+	case c.draining != nil:
+		return
+	}
+	if c.followUpWanted() && c.now >= c.retryAt {
+		c.send(&pending{kind: snapshot.Checkpoint})
+	}
+	if len(c.queue) > 0 && c.slotFree() {
+		c.send(&pending{kind: snapshot.Checkpoint, tokens: c.queue})
+		c.queue = nil
+	}
+	if at, ok := c.periodicAt(); ok && c.now >= at {
+		c.send(&pending{kind: snapshot.Checkpoint})
+		c.due = c.now + c.opt.Interval
+	}
+}
+
+// send triggers p under the next id.
+func (c *Core) send(p *pending) {
+	p.id, p.triggered = c.next, c.now
+	c.next++
+	p.waiting = map[stage.TaskID]bool{}
+	for t := range c.tasks {
+		p.waiting[t] = true
+	}
+	c.pending = append(c.pending, p)
+	c.do(Trigger{Path: p.path, Barrier: &stage.Barrier{
+		ID: p.id, Kind: p.kind, Native: p.native, Stop: p.stop, AtLeastOnce: c.opt.AtLeastOnce, Triggered: c.now,
+	}})
+}
+
+// slotFree reports whether MaxConcurrent permits another checkpoint.
+func (c *Core) slotFree() bool {
+	n := 0
+	for _, p := range c.pending {
+		if p.kind != snapshot.Savepoint {
+			n++
+		}
+	}
+	return n < c.opt.MaxConcurrent
+}
+
+// periodicAt returns the time of the next periodic checkpoint. ok is false if periodic checkpoints
+// are disabled or are waiting for something other than time.
+func (c *Core) periodicAt() (at int64, ok bool) {
+	if c.opt.Interval == 0 || !c.slotFree() || len(c.uncommitted) >= maxUncommitted {
+		return 0, false
+	}
+	return max(c.due, c.pauseUntil), true
+}
+
+// followUpWanted reports whether a savepoint needs a later checkpoint to commit its committables,
+// and no such checkpoint is in progress.
+func (c *Core) followUpWanted() bool {
+	var newest int64
+	for _, p := range c.unmarked {
+		if !p.marking {
+			newest = p.id
+		}
+	}
+	return newest > 0 && !slices.ContainsFunc(c.uncommitted, func(id int64) bool { return id > newest }) &&
+		!slices.ContainsFunc(c.pending, func(p *pending) bool { return p.id > newest && p.kind != snapshot.Savepoint })
+}
+
+// expire fails the snapshots whose time is up.
+func (c *Core) expire() {
+	for _, p := range slices.Clone(c.pending) {
+		if len(p.waiting) > 0 && c.now >= p.triggered+c.opt.Timeout && !c.ended {
+			c.failed(p, fmt.Errorf("%w after %d ms: no acknowledgement from %s", ErrTimeout, c.now-p.triggered, c.missing(p)), true)
+		}
+	}
+}
+
+func (c *Core) missing(p *pending) string {
+	var names []string
+	for t := range p.waiting {
+		names = append(names, taskName(t))
+	}
+	slices.Sort(names)
+	if len(names) > 3 {
+		return fmt.Sprintf("%s and %d more", names[0], len(names)-1)
+	}
+	return fmt.Sprint(names)
+}
+
+// failed aborts a failed snapshot, and fails the attempt if that exceeds the tolerated failures.
+// discard must be false if the snapshot's _metadata may exist.
+func (c *Core) failed(p *pending, reason error, discard bool) {
+	c.abort(p, reason, discard)
+	if p.plainSavepoint() || c.cancel != notCanceled {
+		return
+	}
+	c.failures++
+	c.retryAt = c.now + retryPause
+	switch tolerable := c.opt.TolerableFailures; {
+	case p.stop && p.kind == snapshot.Savepoint:
+		c.fail(recovery.WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason), "the job was not stopped: it restarts from its last checkpoint if its restart strategy permits"))
+	case p.stop && c.stop.failed():
+		c.fail(fmt.Errorf("the final snapshot failed %d times: %w", suspendTries, reason))
+	case tolerable >= 0 && c.failures > tolerable:
+		c.fail(c.tooManyFailures(p, reason))
+	}
+}
+
+// abort removes a pending snapshot, notifies the tasks and answers its requests with reason.
+func (c *Core) abort(p *pending, reason error, discard bool) {
+	c.remove(p)
+	if discard {
+		c.do(Discard{p.id})
+	}
+	c.do(NotifyAborted{p.id, reason})
+	c.reply(p.tokens, 0, fmt.Errorf("%s %d: %w", p.kind, p.id, reason))
+	if s := c.stop; s != nil && s.snapshot == p {
+		s.snapshot, s.phase = nil, stopWanted
+	}
+}
+
+// setTimer requests a Tick for the next timeout, retry or periodic checkpoint.
+func (c *Core) setTimer() {
+	var at int64
+	earliest := func(t int64) {
+		if at == 0 || t < at {
+			at = t
+		}
+	}
+	for _, p := range c.pending {
+		if len(p.waiting) > 0 {
+			earliest(p.triggered + c.opt.Timeout)
+		}
+	}
+	if c.started && c.cancel == notCanceled && len(c.down) == 0 {
+		if s := c.stop; s != nil {
+			if s.phase == stopWanted {
+				earliest(c.retryAt)
+			}
+		} else if c.draining == nil {
+			if t, ok := c.periodicAt(); ok {
+				earliest(t)
+			}
+			if c.followUpWanted() {
+				earliest(c.retryAt)
+			}
+		}
+	}
+	if at != c.timer {
+		c.timer = at
+		c.do(SetTimer{at})
+	}
+}
+
+// tooManyFailures is the error of an attempt whose checkpoints have failed more often
+// than it tolerates. It recommends tolerating more only where that can help.
+func (c *Core) tooManyFailures(p *pending, reason error) error {
+	err := fmt.Errorf("%s %d failed: %w", p.kind, p.id, reason)
+	counts := fmt.Sprintf(" (failures in a row: %d, tolerated: %d", c.failures, c.opt.TolerableFailures)
+	switch {
+	case recovery.Fatal(reason) || errors.Is(reason, recovery.ErrLedgerGone):
+		return err
+	case errors.Is(reason, ErrTimeout):
+		return recovery.WithSuffix(err, counts+"). A barrier waits behind the records before it, so look for back-pressure first: "+
+			"speed up the busiest operator or raise its parallelism. If writing the state takes this long, raise execution.checkpointing.timeout")
+	}
+	return recovery.WithSuffix(err, counts+"; execution.checkpointing.tolerable-failed-checkpoints raises the limit)")
+}

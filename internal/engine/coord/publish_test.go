@@ -1,0 +1,47 @@
+package coord
+
+import (
+	"context"
+	"testing"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// The coordinator does not block while another goroutine, such as a sink's sweep, holds the
+// ledger's lock during a storage request. Only the queued write waits.
+func TestPublishDoesNotWaitForTheLedger(t *testing.T) {
+	blobs := &onGet{Blobs: newStore()}
+	j := prepare(t, blobs, checkpoint.Options{})
+	d := newDriver(j.c)
+	d.ctx = t.Context()
+	d.barriers[1] = &barrier{
+		Barrier: &stage.Barrier{ID: 1, Kind: snapshot.Checkpoint}, target: target{blobs: j.blobs, dir: "job/chk-1"},
+		acks: map[stage.TaskID]Ack{source: j.part(source, 1)},
+	}
+	blobs.gets = func() { d.publish(Publish{ID: 1}) } // never returns if it waits for the lock
+	if err := j.attempt.StillNewest(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	d.records.wait()
+	m := j.load("job/chk-1")
+	if want := j.attempt.LedgerID; m.Ledger != want || want == "" {
+		t.Errorf("the snapshot names ledger %q, want %q", m.Ledger, want)
+	}
+}
+
+// onGet runs a callback before the next read.
+type onGet struct {
+	storage.Blobs
+	gets func()
+}
+
+func (o *onGet) Get(ctx context.Context, name string) ([]byte, error) {
+	if do := o.gets; do != nil {
+		o.gets = nil
+		do()
+	}
+	return o.Blobs.Get(ctx, name)
+}
