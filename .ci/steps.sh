@@ -190,6 +190,7 @@ step_postgres_services() {
 step_postgres_source() {
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
   real_tests ./connector/postgres ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
+  real_tests ./connector/postgres/internal/logical ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres"
   real_tests ./cmd/weir/internal/command ^TestRealSlots "WEIR_POSTGRES=$work/postgres"
   stop_servers
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 )
 
 // Behind a pooler, a new attempt cannot end the idle connection of a paused writer. It records its
@@ -27,12 +29,12 @@ func attemptRows(o owner) (keys []string, attempts []int64) {
 
 // findAttempts returns the marker table, and whether the session must record its attempt there. A direct
 // connection must do so only if another attempt has used a pooler, so it needs no usable marker table.
-func (s *session) findAttempts(ctx context.Context, keys []string) (markers tableName, needed bool, _ error) {
-	t, err := describeTable(ctx, s.conn, s.config.table)
+func (s *session) findAttempts(ctx context.Context, keys []string) (markers catalog.TableName, needed bool, _ error) {
+	t, err := catalog.Describe(ctx, s.conn, s.config.table)
 	if err == nil {
-		markers = s.config.markerTable.orSchema(t.name.schema)
+		markers = s.config.markerTable.OrSchema(t.Name.Schema)
 	}
-	if s.conn.pooled {
+	if s.conn.Pooled {
 		return markers, true, err
 	}
 	var readable bool
@@ -42,7 +44,7 @@ func (s *session) findAttempts(ctx context.Context, keys []string) (markers tabl
 	if readable {
 		err = s.conn.QueryRow(ctx, fmt.Sprintf(`SELECT EXISTS (SELECT FROM %s WHERE key = ANY ($1::text[]))`, markers), keys).Scan(&needed)
 	}
-	if errors.Is(err, errNoTable) || hasClass(err, "42") {
+	if errors.Is(err, catalog.ErrNoTable) || client.HasClass(err, "42") {
 		err = nil // checkDestinations reports the tables that the sink needs.
 	}
 	return markers, needed, err
@@ -57,7 +59,7 @@ func (s *session) recordAttempt(ctx context.Context) error {
 		return err
 	}
 	err = markerTable(c.mode).ensure(ctx, s, markers)
-	if c.mode == upsertMode && errors.Is(markFatal(err), connector.ErrFatal) {
+	if c.mode == upsertMode && errors.Is(client.MarkFatal(err), connector.ErrFatal) {
 		o.Logger().Warn("the sink has connected through a pooler and cannot use its marker table, so a paused process of an earlier attempt could overwrite newer rows", "error", err)
 		return nil
 	}

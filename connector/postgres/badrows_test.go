@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 )
 
 // strictTable rejects rows in every way that the server has.
@@ -126,7 +127,7 @@ func TestRealExhaustedSequenceMakesNoDeadLetters(t *testing.T) {
 		for _, typ := range []string{"integer", "bigint"} {
 			db := newDB(t, itemsTable+"; ALTER TABLE items ADD n serial; ALTER SEQUENCE items_n_seq AS "+typ+" RESTART 2147483646")
 			t.Run(typ, func(t *testing.T) {
-				wantFatal(t, mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead")).write(items(1, 2, 3)...), sequenceRemedy)
+				wantFatal(t, mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead")).write(items(1, 2, 3)...), client.SequenceRemedy)
 			})
 			db.expect("SELECT key FROM dead")
 		}

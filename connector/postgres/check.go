@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
@@ -15,12 +17,12 @@ const minServerVersion = 130000
 type destination struct {
 	// config is the configuration of the table.
 	config *config
-	table  *table
+	table  *catalog.Table
 	// key holds the columns that identify a record. It may be empty.
 	key     []string
-	markers tableName
+	markers catalog.TableName
 	// deadLetters is nil if a bad record ends the job.
-	deadLetters *tableName
+	deadLetters *catalog.TableName
 	// maxPrepared is the server's max_prepared_transactions.
 	maxPrepared int
 	// warnedOfCascade is true once the publisher has reported an omitted deletion.
@@ -41,20 +43,20 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 	case err != nil:
 		return nil, fmt.Errorf("read the server's settings: %w", err)
 	case version < minServerVersion:
-		return nil, fatalf("the server %s has PostgreSQL %d; the sink needs version 13 or later", s.address, version/10000)
+		return nil, client.Fatalf("the server %s has PostgreSQL %d; the sink needs version 13 or later", s.address, version/10000)
 	case readOnly:
-		return nil, fatalf("the server %s is read-only: it is a standby, or default_transaction_read_only is on; "+
+		return nil, client.Fatalf("the server %s is read-only: it is a standby, or default_transaction_read_only is on; "+
 			"connect to the primary server, or list all servers and add target_session_attrs=read-write to the connection string", s.address)
 	case c.mode == twoPhaseMode && d.maxPrepared == 0:
-		return nil, fatalf("max_prepared_transactions is 0 on the server %s, so PREPARE TRANSACTION is disabled; "+
+		return nil, client.Fatalf("max_prepared_transactions is 0 on the server %s, so PREPARE TRANSACTION is disabled; "+
 			"set it to at least twice the sink's parallelism and restart the server, or use postgres.Sink, which needs no setting", s.address)
 	}
 	if warn && !fsync {
 		s.owner.Logger().Warn("fsync is off on the PostgreSQL server, so a crash of its machine can lose committed rows", "server", s.address)
 	}
-	if warn && len(s.conn.ignored) > 0 {
+	if warn && len(s.conn.Ignored) > 0 {
 		s.owner.Logger().Warn("the PostgreSQL sink ignores parameters of the connection string, because it tries the hosts in order and detects a lost connection by itself; remove them",
-			"parameters", s.conn.ignored)
+			"parameters", s.conn.Ignored)
 	}
 	if warn {
 		if err := s.warnOfUnproven(ctx); err != nil {
@@ -62,7 +64,7 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 		}
 	}
 	for _, target := range c.tables() {
-		t, err := describeTable(ctx, s.conn, target.table)
+		t, err := catalog.Describe(ctx, s.conn, target.table)
 		if err == nil {
 			err = target.checkTable(ctx, s, t)
 		}
@@ -72,32 +74,32 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 		if err != nil {
 			return nil, err
 		}
-		if warn && t.unlogged {
-			s.owner.Logger().Warn("the table is unlogged, so a crash of the PostgreSQL server empties it; use ALTER TABLE … SET LOGGED", "table", t.name.String())
+		if warn && t.Unlogged {
+			s.owner.Logger().Warn("the table is unlogged, so a crash of the PostgreSQL server empties it; use ALTER TABLE … SET LOGGED", "table", t.Name.String())
 		}
 		key := target.key
 		if key == nil {
-			key = t.primaryKey
+			key = t.PrimaryKey
 		}
 		all = append(all, &destination{config: target, table: t, key: key})
 	}
-	schema := all[0].table.name.schema
+	schema := all[0].table.Name.Schema
 	if c.mode != upsertMode {
-		d.markers = c.markerTable.orSchema(schema)
+		d.markers = c.markerTable.OrSchema(schema)
 		if err := markerTable(c.mode).ensure(ctx, s, d.markers); err != nil {
 			return nil, err
 		}
 	}
 	deadLetters, keys := c.deadLetterTable, jobcontext.BadRecordsFrom(ctx)
 	if text := keys.Table.Use(); text != "" {
-		name, err := parseTableName(text)
+		name, err := catalog.ParseTableName(text)
 		if err != nil {
-			return nil, fatalf("bad-records.%s.table: %w", keys.Operator, err)
+			return nil, client.Fatalf("bad-records.%s.table: %w", keys.Operator, err)
 		}
 		deadLetters = &name
 	}
 	if deadLetters != nil {
-		d.deadLetters = new(deadLetters.orSchema(schema))
+		d.deadLetters = new(deadLetters.OrSchema(schema))
 		if err := deadLetterTable().ensure(ctx, s, *d.deadLetters); err != nil {
 			return nil, err
 		}
@@ -108,41 +110,41 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 	return all, nil
 }
 
-func (c *config) checkTable(ctx context.Context, s *session, t *table) error {
+func (c *config) checkTable(ctx context.Context, s *session, t *catalog.Table) error {
 	switch {
-	case t.kind != "r" && t.kind != "p":
-		return fatalf("%s is not a table; write to an ordinary or a partitioned table", t.name)
-	case len(t.insertRules) > 0:
-		return t.refuseRules(t.insertRules)
-	case !c.copies() && len(t.updateRules) > 0:
-		return t.refuseRules(t.updateRules)
-	case c.ignoreConflicts && t.deferrable:
-		return fatalf("table %s has a deferrable unique or exclusion constraint, with which the server cannot ignore conflicts; make it NOT DEFERRABLE, or remove postgres.IgnoreConflicts", t.name)
+	case t.Kind != "r" && t.Kind != "p":
+		return client.Fatalf("%s is not a table; write to an ordinary or a partitioned table", t.Name)
+	case len(t.InsertRules) > 0:
+		return t.RefuseRules(t.InsertRules)
+	case !c.copies() && len(t.UpdateRules) > 0:
+		return t.RefuseRules(t.UpdateRules)
+	case c.ignoreConflicts && t.Deferrable:
+		return client.Fatalf("table %s has a deferrable unique or exclusion constraint, with which the server cannot ignore conflicts; make it NOT DEFERRABLE, or remove postgres.IgnoreConflicts", t.Name)
 	case c.deletes != nil:
-		return checkPrivileges(ctx, s, t.name, "SELECT", "INSERT", "UPDATE", "DELETE")
+		return checkPrivileges(ctx, s, t.Name, "SELECT", "INSERT", "UPDATE", "DELETE")
 	case c.upserts():
-		return checkPrivileges(ctx, s, t.name, "SELECT", "INSERT", "UPDATE")
-	case t.rowSecurity && c.copies():
-		return fatalf("table %s has row-level security, with which the server refuses COPY; use a role with BYPASSRLS, or postgres.UpsertSink", t.name)
+		return checkPrivileges(ctx, s, t.Name, "SELECT", "INSERT", "UPDATE")
+	case t.RowSecurity && c.copies():
+		return client.Fatalf("table %s has row-level security, with which the server refuses COPY; use a role with BYPASSRLS, or postgres.UpsertSink", t.Name)
 	}
-	return checkPrivileges(ctx, s, t.name, "INSERT")
+	return checkPrivileges(ctx, s, t.Name, "INSERT")
 }
 
 // checkOrder checks that t can be written after the earlier tables. Two tables that refer to each other
 // may have either order.
-func checkOrder(earlier []*destination, t *table) error {
+func checkOrder(earlier []*destination, t *catalog.Table) error {
 	for _, d := range earlier {
 		switch {
-		case d.table.oid == t.oid:
-			return fatalf("postgres.MultiSink has two targets for table %s; emit all its rows from one target", t.name)
-		case d.table.refersTo(t) && !t.refersTo(d.table):
-			return fatalf("table %s has a foreign key to table %s, which postgres.MultiSink would write later; list %[2]s first", d.table.name, t.name)
+		case d.table.OID == t.OID:
+			return client.Fatalf("postgres.MultiSink has two targets for table %s; emit all its rows from one target", t.Name)
+		case d.table.RefersTo(t) && !t.RefersTo(d.table):
+			return client.Fatalf("table %s has a foreign key to table %s, which postgres.MultiSink would write later; list %[2]s first", d.table.Name, t.Name)
 		}
 	}
 	return nil
 }
 
-func checkPrivileges(ctx context.Context, s *session, name tableName, privileges ...string) error {
+func checkPrivileges(ctx context.Context, s *session, name catalog.TableName, privileges ...string) error {
 	var role string
 	var missing []string
 	err := s.conn.QueryRow(ctx, `SELECT current_user::text, array(SELECT p FROM unnest($2::text[]) p WHERE NOT has_table_privilege($1::text, p))`,
@@ -151,7 +153,7 @@ func checkPrivileges(ctx context.Context, s *session, name tableName, privileges
 		return fmt.Errorf("look up the privileges on table %s: %w", name, err)
 	}
 	if len(missing) > 0 {
-		return fatalf("the sink's role lacks privileges on table %s; run GRANT %s ON %s TO %s", name, strings.Join(missing, ", "), name, quote(role))
+		return client.Fatalf("the sink's role lacks privileges on table %s; run GRANT %s ON %s TO %s", name, strings.Join(missing, ", "), name, catalog.Quote(role))
 	}
 	return nil
 }
@@ -166,25 +168,25 @@ type ownTable struct {
 }
 
 // ensure creates the table if it does not exist, and checks it.
-func (o ownTable) ensure(ctx context.Context, s *session, name tableName) error {
-	t, err := describeTable(ctx, s.conn, name)
-	if errors.Is(err, errNoTable) {
+func (o ownTable) ensure(ctx context.Context, s *session, name catalog.TableName) error {
+	t, err := catalog.Describe(ctx, s.conn, name)
+	if errors.Is(err, catalog.ErrNoTable) {
 		create := fmt.Sprintf("CREATE TABLE %s (%s)", name, o.definition)
 		_, err = s.exec(ctx, create)
-		switch code := sqlState(err); {
-		case code == insufficientPrivilege || hasClass(err, "3F"):
-			return fatalf("create table %s: %w; choose another table with postgres.%s, or run %s and grant %s on it to the sink's role",
+		switch code := client.SQLState(err); {
+		case code == client.InsufficientPrivilege || client.HasClass(err, "3F"):
+			return client.Fatalf("create table %s: %w; choose another table with postgres.%s, or run %s and grant %s on it to the sink's role",
 				name, err, o.option, create, strings.Join(o.privileges, ", "))
-		case err != nil && code != uniqueViolation && code != duplicateTable && code != duplicateObject: // Another session may have created it.
+		case err != nil && code != client.UniqueViolation && code != client.DuplicateTable && code != client.DuplicateObject: // Another session may have created it.
 			return fmt.Errorf("create table %s: %w", name, err)
 		}
-		t, err = describeTable(ctx, s.conn, name)
+		t, err = catalog.Describe(ctx, s.conn, name)
 	}
 	if err != nil {
 		return err
 	}
-	if _, err := t.targets(o.columns); err != nil {
-		return fatalf("table %s does not have the columns that the sink needs (%s); choose another table with postgres.%s", name, o.definition, o.option)
+	if _, err := t.Targets(o.columns); err != nil {
+		return client.Fatalf("table %s does not have the columns that the sink needs (%s); choose another table with postgres.%s", name, o.definition, o.option)
 	}
 	return checkPrivileges(ctx, s, name, o.privileges...)
 }
@@ -208,10 +210,10 @@ func (d *destination) checkIndex(ctx context.Context, s *session) error {
 		LATERAL (SELECT array(SELECT a.attname::text FROM unnest(i.indkey[0:i.indnkeyatts-1]) k
 			LEFT JOIN pg_attribute a ON a.attrelid = i.indrelid AND a.attnum = k) AS names) c
 		WHERE indrelid = to_regclass($1) AND indisunique AND indisvalid AND indpred IS NULL AND names @> $2::text[] AND names <@ $2::text[]`,
-		d.table.name.String(), d.key).Scan(&usable)
+		d.table.Name.String(), d.key).Scan(&usable)
 	if err == nil && !usable {
-		return fatalf("an upsert needs a unique index on exactly the columns (%[2]s) that is neither partial nor deferrable; "+
-			"run CREATE UNIQUE INDEX ON %[1]s (%[2]s) and drop a deferrable constraint on them, or name other columns with postgres.Key", d.table.name, quoteAll(d.key))
+		return client.Fatalf("an upsert needs a unique index on exactly the columns (%[2]s) that is neither partial nor deferrable; "+
+			"run CREATE UNIQUE INDEX ON %[1]s (%[2]s) and drop a deferrable constraint on them, or name other columns with postgres.Key", d.table.Name, catalog.QuoteAll(d.key))
 	}
 	return err
 }

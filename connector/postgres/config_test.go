@@ -1,14 +1,13 @@
 package postgres
 
 import (
-	"crypto/tls"
-	"fmt"
 	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
@@ -26,29 +25,9 @@ func TestPrecedenceOfConnectionStrings(t *testing.T) {
 		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code")}, "configured"},
 		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code"), IgnoreJobConfig()}, "code"},
 	} {
-		got, _, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).connectionString(jobcontext.WithPostgres(t.Context(), c.settings))
+		got, _, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).ConnectionString(jobcontext.WithPostgres(t.Context(), c.settings))
 		if got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("got %q and %v, want %q", got, err, c.want)
-		}
-	}
-}
-
-func TestMalformedConnectionStringsShowNoPassword(t *testing.T) {
-	for _, dsn := range []string{
-		"postgres://me:hunter2@db:port/app", "postgres://me:1/hunter2@db/app", "postgres://me:a@hunter2@db/app", "postgres://me:%hunter2@db",
-		"postgres://me:1?hunter2=@db", "host=db password='hunter2", "host=db password=a hunter2", "host=db user= password=hunter2",
-		"host=db password=hunter2 sslmode=no", "jdbc:postgresql://me:hunter2@db/app?ssl=true", "host=postgres://me:hunter2@db",
-		"host=db,user=me,password=hunter2", "host=db;user=me;pwd=hunter2", "host=db,me:hunter2@db", "host=db user=me;pwd=hunter2", "host=/run,/run;pwd=hunter2",
-	} {
-		_, err := parseConnectionString(dsn)
-		wantFatal(t, err, "is invalid")
-		if strings.Contains(fmt.Sprintf("%v %#v", err, err), "hunter2") {
-			t.Errorf("%s: %v", dsn, err)
-		}
-	}
-	for _, dsn := range []string{"postgres://me:a%40b@db/app?sslmode=disable", "host=db password='a@b'", "host=/run/db@main,db password=a@b"} {
-		if c, err := parseConnectionString(dsn); err != nil || c.Password != "a@b" {
-			t.Errorf("%s: %v", dsn, err)
 		}
 	}
 }
@@ -89,27 +68,8 @@ func TestCompareAttempt(t *testing.T) {
 		want    int
 	}{{long, 9, -1}, {long, 10, 0}, {long, 1 << 62, 1}, {long + "y", 1, 0}, {"former", 3, -1}, {"former", 4, 0}, {"", 1, 0}} {
 		name := applicationName(c.lineage, c.attempt, pooledPrefix+"12345678")
-		if got := compareAttempt(name, o); got != c.want || len(name) > maxIdentifierBytes {
+		if got := compareAttempt(name, o); got != c.want || len(name) > catalog.MaxIdentifierBytes {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}
-	}
-}
-
-func TestParametersOfLibpq(t *testing.T) {
-	c, err := parseConnectionString("host=a,b hostaddr=127.0.0.1,127.0.0.2 sslmode=verify-full ssl_min_protocol_version=TLSv1.3 keepalives=0")
-	must(t, err)
-	tryFirst(c, joinAddress("127.0.0.2", c.Port))
-	if c.Host != "127.0.0.2" || c.TLSConfig.ServerName != "b" || c.TLSConfig.MinVersion != tls.VersionTLS13 || c.Fallbacks[0].Host != "127.0.0.1" {
-		t.Errorf("got the host %s with %+v", c.Host, c.TLSConfig)
-	}
-	for _, dsn := range []string{"host=/run hostaddr=127.0.0.1 sslmode=require", "postgres:///app?host=/run&hostaddr=127.0.0.1&sslmode=require"} {
-		if c, err := parseConnectionString(dsn); err != nil || c.Host != "127.0.0.1" || c.TLSConfig == nil {
-			t.Errorf("%s does not use TLS: %v", dsn, err)
-		}
-	}
-	for _, parameter := range []string{"gssencmode=require", "sslcrl=file", "keepalives_idle=x", "hostaddr=name", "hostaddr=::1,::1", "ssl_max_protocol_version=3"} {
-		name, _, _ := strings.Cut(parameter, "=")
-		_, err := parseConnectionString("host=db " + parameter)
-		wantFatal(t, err, name)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 )
 
@@ -62,11 +63,11 @@ func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error
 
 func (c *coordinator) commit(ctx context.Context, t Transaction) (outcome, err error) {
 	_, err = c.session.exec(ctx, "COMMIT PREPARED "+t.id.literal())
-	if err == nil && c.session.conn.asynchronous {
+	if err == nil && c.session.conn.Asynchronous {
 		// The statement cannot run in a transaction, so it has not waited for the standbys.
 		return nil, awaitStandbys(ctx, c.session, t.markers)
 	}
-	if sqlState(err) != undefinedObject {
+	if client.SQLState(err) != client.UndefinedObject {
 		return nil, explainEnd(t, err)
 	}
 	if outcome, err = c.outcome(ctx, t); outcome != nil || err != nil {
@@ -78,11 +79,11 @@ func (c *coordinator) commit(ctx context.Context, t Transaction) (outcome, err e
 
 // explainEnd adds the remedy to an error of COMMIT PREPARED or ROLLBACK PREPARED.
 func explainEnd(t Transaction, err error) error {
-	switch sqlState(err) {
-	case insufficientPrivilege:
-		return fatalf("end the prepared transaction %s: %w; connect with the role that has prepared it, which pg_prepared_xacts shows", t, err)
-	case featureNotSupported:
-		return fatalf("end the prepared transaction %s: %w; connect to the database %q, in which it was prepared", t, err, t.database)
+	switch client.SQLState(err) {
+	case client.InsufficientPrivilege:
+		return client.Fatalf("end the prepared transaction %s: %w; connect with the role that has prepared it, which pg_prepared_xacts shows", t, err)
+	case client.FeatureNotSupported:
+		return client.Fatalf("end the prepared transaction %s: %w; connect to the database %q, in which it was prepared", t, err, t.database)
 	}
 	return err
 }
@@ -90,7 +91,7 @@ func explainEnd(t Transaction, err error) error {
 // checkLast detects after a reconnect that the server has lost commits. A server that has the last
 // commit has all earlier commits. A pooler can change the server without a reconnect.
 func (c *coordinator) checkLast(ctx context.Context) error {
-	if c.lastConnection == 0 || c.lastConnection == c.session.connects && !c.session.conn.pooled {
+	if c.lastConnection == 0 || c.lastConnection == c.session.connects && !c.session.conn.Pooled {
 		return nil
 	}
 	prepared, outcome, err := c.inspect(ctx, c.last)
@@ -99,7 +100,7 @@ func (c *coordinator) checkLast(ctx context.Context) error {
 	}
 	if outcome != nil {
 		// The outcome is not wrapped, because it is not that of the transaction being committed.
-		return fatalf("the server has gone backwards and lost committed rows, as after an asynchronous failover (%s); "+
+		return client.Fatalf("the server has gone backwards and lost committed rows, as after an asynchronous failover (%s); "+
 			"recover the server to its newest state, or restore a snapshot from before the loss with -s and --rewind", outcome.Error())
 	}
 	if err == nil {
@@ -115,7 +116,7 @@ func (c *coordinator) outcome(ctx context.Context, t Transaction) (outcome, err 
 	var status, database string
 	conn := c.session.conn
 	err = conn.QueryRow(ctx, `SELECT coalesce(pg_xact_status($1::text::xid8), '')`, strconv.FormatUint(t.xid, 10)).Scan(&status)
-	if sqlState(err) == invalidParameterValue {
+	if client.SQLState(err) == client.InvalidParameterValue {
 		status = inFuture
 	} else if err != nil {
 		return nil, err
@@ -131,7 +132,7 @@ func (c *coordinator) outcome(ctx context.Context, t Transaction) (outcome, err 
 	case proof == t.id.checkpoint, proof > t.id.checkpoint && status != "aborted":
 		return nil, nil
 	case database != t.database:
-		return nil, fatalf("the transaction %s was prepared in the database %q, but the sink is connected to %q; correct the connection string", t, t.database, database)
+		return nil, client.Fatalf("the transaction %s was prepared in the database %q, but the sink is connected to %q; correct the connection string", t, t.database, database)
 	case status == "aborted":
 		return fmt.Errorf("%w: the prepared transaction %s was rolled back, by ROLLBACK PREPARED or in a failover", connector.ErrTransactionLost, t), nil
 	case status == inFuture:
@@ -186,7 +187,7 @@ func (c *coordinator) Open(ctx context.Context, lineages []string) (open []twoph
 
 func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error {
 	return c.retry(ctx, "rolling back a prepared transaction in PostgreSQL", func() (_, err error) {
-		if _, err = c.session.exec(ctx, "ROLLBACK PREPARED "+t.id.literal()); sqlState(err) == undefinedObject {
+		if _, err = c.session.exec(ctx, "ROLLBACK PREPARED "+t.id.literal()); client.SQLState(err) == client.UndefinedObject {
 			return nil, nil
 		}
 		return nil, explainEnd(t, err)

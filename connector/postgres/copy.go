@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 )
 
 const (
@@ -24,7 +25,7 @@ var errCopyEnded = errors.New("the server has ended the COPY")
 // format of their columns. Otherwise it converts them to text, which also suits a column whose type
 // has changed since the rows were encoded.
 func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int64, err error) {
-	sql := fmt.Sprintf("COPY %s (%s) FROM STDIN", t.table.name, quoteAll(t.layout.names))
+	sql := fmt.Sprintf("COPY %s (%s) FROM STDIN", t.table.Name, catalog.QuoteAll(t.layout.names))
 	header, trailer, appendRow := "", "", t.textAppender()
 	if t.isBinary() {
 		sql, header, trailer = sql+" (FORMAT binary)", binaryCopyHeader, binaryCopyTrailer
@@ -40,7 +41,7 @@ func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int
 		result <- err
 	}()
 	piece := []byte(header)
-	t.session.conn.socket.streaming.Store(true)
+	t.session.conn.Socket.Streaming.Store(true)
 	sourceErr := rows(func(row []byte) (err error) {
 		sent++
 		if piece, err = appendRow(piece, row); err == nil && len(piece) >= sendBytes {
@@ -52,7 +53,7 @@ func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int
 	if sourceErr == nil {
 		_, sourceErr = writer.Write(append(piece, trailer...))
 	}
-	t.session.conn.socket.streaming.Store(false)
+	t.session.conn.Socket.Streaming.Store(false)
 	writer.CloseWithError(sourceErr)
 	if err := <-result; err != nil && (sourceErr == nil || errors.Is(sourceErr, errCopyEnded)) {
 		return 0, err
@@ -62,7 +63,7 @@ func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int
 
 func (t *transaction) isBinary() bool {
 	for i, w := range t.layout.types {
-		if !w.isBinaryOf(t.targets[i].typ) {
+		if !w.IsBinaryOf(t.targets[i].Type) {
 			return false
 		}
 	}
@@ -81,7 +82,7 @@ func (t *transaction) textAppender() func(dst, row []byte) ([]byte, error) {
 			if value == nil {
 				dst = append(dst, copyNull...)
 			} else {
-				text = t.layout.types[i].appendText(text[:0], value)
+				text = t.layout.types[i].AppendText(text[:0], value)
 				dst = appendEscaped(dst, text)
 			}
 			dst = append(dst, '\t')

@@ -12,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
@@ -120,13 +122,13 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 		d.first = e
 	}
 	var at string
-	if t := time.UnixMilli(eventTime); eventTime != connector.NoTimestamp && inTimeRange(t) {
-		at = string(appendTime(nil, t, timestampAfterYear))
+	if t := time.UnixMilli(eventTime); eventTime != connector.NoTimestamp && column.InTimeRange(t) {
+		at = string(column.AppendTime(nil, t, column.TimestampAfterYear))
 	}
 	// The row may have been rejected because the database's encoding lacks one of its characters.
 	isUTF8 := d.session.conn.PgConn().ParameterStatus("server_encoding") == "UTF8"
 	o := d.session.owner
-	for i, value := range []string{o.Job(), o.Operator(), d.destination.table.name.String(), b.cause.Error(), b.key, at, b.record} {
+	for i, value := range []string{o.Job(), o.Operator(), d.destination.table.Name.String(), b.cause.Error(), b.key, at, b.record} {
 		if value = storable(value); !isUTF8 {
 			value = asciiOnly(value)
 		}
@@ -160,7 +162,7 @@ func (d *deadLetters) flush(ctx context.Context) error {
 	}
 	name := d.destination.deadLetters
 	err := d.session.watch(ctx, func() error {
-		_, err := d.session.conn.PgConn().CopyFrom(ctx, bytes.NewReader(d.pending), fmt.Sprintf("COPY %s (%s) FROM STDIN", name, quoteAll(deadLetterTable().columns)))
+		_, err := d.session.conn.PgConn().CopyFrom(ctx, bytes.NewReader(d.pending), fmt.Sprintf("COPY %s (%s) FROM STDIN", name, catalog.QuoteAll(deadLetterTable().columns)))
 		return err
 	})
 	if d.pending = d.pending[:0]; err != nil {

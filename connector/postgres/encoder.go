@@ -11,6 +11,9 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/dump"
 )
@@ -22,7 +25,7 @@ const maxRowBytes = 256 << 20
 // rowEncoder encodes the records of one writer.
 type rowEncoder struct {
 	layout layout
-	table  tableName
+	table  catalog.TableName
 	record reflect.Type
 	// columns has the order of the layout.
 	columns []columnEncoder
@@ -34,13 +37,13 @@ type rowEncoder struct {
 	prefix []byte
 	// describe returns the current description of the table. described is true if it was called after the
 	// current batch of records had arrived.
-	describe  func(context.Context, tableName) (*table, error)
+	describe  func(context.Context, catalog.TableName) (*catalog.Table, error)
 	described bool
 }
 
 type columnEncoder struct {
-	field
-	value valueEncoder
+	column.Field
+	value column.ValueEncoder
 	// base is the type for which value encodes.
 	base string
 	// isKey is true for the key of an upsert, which refuses NULL: a unique index does not match NULLs.
@@ -50,27 +53,27 @@ type columnEncoder struct {
 // newRowEncoder matches the fields with the columns. Its errors are fatal.
 func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 	invalid := func(err error) (*rowEncoder, error) {
-		return nil, fatalf("cannot write records of type %v to table %s: %w", c.fields.typ, d.table.name, err)
+		return nil, client.Fatalf("cannot write records of type %v to table %s: %w", c.fields.Type, d.table.Name, err)
 	}
 	record, names, err := c.matchFields(d)
 	if err != nil {
 		return invalid(err)
 	}
-	e := &rowEncoder{layout: layout{names: names}, table: d.table.name, record: record.typ, hasDeadLetters: d.deadLetters != nil, deletes: c.deletes}
+	e := &rowEncoder{layout: layout{names: names}, table: d.table.Name, record: record.Type, hasDeadLetters: d.deadLetters != nil, deletes: c.deletes}
 	e.key = e.layout.positions(d.key)
-	targets, err := d.table.targets(names)
+	targets, err := d.table.Targets(names)
 	errs := []error{err}
-	for i, f := range record.fields {
-		value, err := newValueEncoder(f.typ, targets[i].typ)
+	for i, f := range record.Fields {
+		value, err := column.NewValueEncoder(f.Type, targets[i].Type)
 		if err != nil {
-			errs = append(errs, fmt.Errorf("field %s has the type %v, which does not fit column %q of type %s; %w", f.goName, f.typ, names[i], targets[i].declared, err))
+			errs = append(errs, fmt.Errorf("field %s has the type %v, which does not fit column %q of type %s; %w", f.GoName, f.Type, names[i], targets[i].Declared, err))
 		}
-		e.layout.types = append(e.layout.types, value.wire)
-		e.columns = append(e.columns, columnEncoder{f, value, targets[i].base, c.upserts() && slices.Contains(e.key, i)})
+		e.layout.types = append(e.layout.types, value.Wire)
+		e.columns = append(e.columns, columnEncoder{f, value, targets[i].Base, c.upserts() && slices.Contains(e.key, i)})
 	}
 	switch {
 	case e.key == nil && len(d.key) > 0 && (c.key != nil || c.upserts()):
-		errs = append(errs, fmt.Errorf("the key is (%s), but the fields fill only the columns (%s); add a field, or name other columns with postgres.Key", quoteAll(d.key), quoteAll(names)))
+		errs = append(errs, fmt.Errorf("the key is (%s), but the fields fill only the columns (%s); add a field, or name other columns with postgres.Key", catalog.QuoteAll(d.key), catalog.QuoteAll(names)))
 	case e.key == nil && c.upserts():
 		errs = append(errs, errors.New("the table has no primary key; add one, or name the columns of a unique index with postgres.Key"))
 	}
@@ -122,14 +125,14 @@ func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err
 		dst = binary.BigEndian.AppendUint32(dst, nullLength)
 		start, null := len(dst), true
 		var err error
-		if p := c.in(record); p != nil && (!deletes || c.isKey) {
-			dst, null, err = c.value.append(dst, p)
+		if p := c.In(record); p != nil && (!deletes || c.isKey) {
+			dst, null, err = c.value.Append(dst, p)
 		}
 		if err == nil && null && c.isKey {
 			err = errors.New("the key of an upsert must not be NULL")
 		}
 		if err != nil {
-			return nil, fmt.Errorf("field %s for column %q of table %s: %w", c.goName, e.layout.names[i], e.table, printable.Cause(err))
+			return nil, fmt.Errorf("field %s for column %q of table %s: %w", c.GoName, e.layout.names[i], e.table, printable.Cause(err))
 		}
 		if !null {
 			binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
@@ -146,15 +149,15 @@ func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err
 func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
 	texts := make([]*string, len(e.columns))
 	for i, c := range e.columns {
-		p := c.in(record)
+		p := c.In(record)
 		if p == nil {
 			continue
 		}
 		switch value, null, err := c.encodeGuarded(p); {
 		case err != nil:
-			texts[i] = new(describeField(reflect.NewAt(c.typ, p).Elem()))
+			texts[i] = new(describeField(reflect.NewAt(c.Type, p).Elem()))
 		case !null:
-			texts[i] = new(string(c.value.wire.appendText(nil, value)))
+			texts[i] = new(string(c.value.Wire.AppendText(nil, value)))
 		}
 	}
 	return texts
@@ -162,7 +165,7 @@ func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
 
 func (c *columnEncoder) encodeGuarded(field unsafe.Pointer) (value []byte, null bool, err error) {
 	defer badrecord.Recover(&err)
-	return c.value.append(nil, field)
+	return c.value.Append(nil, field)
 }
 
 // describeField returns a text with all data of a field, including the data behind its pointers.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
 	"github.com/weirstream/weir/runner/embedded"
@@ -19,7 +20,9 @@ import (
 
 // The tests of this file wait for real timeouts, so only the full tier runs them.
 
-func (db *testDB) address() string { return joinAddress(db.conn.Config().Host, db.conn.Config().Port) }
+func (db *testDB) address() string {
+	return client.JoinAddress(db.conn.Config().Host, db.conn.Config().Port)
+}
 
 func TestRealSlowSilentFailover(t *testing.T) {
 	t.Parallel()
@@ -35,9 +38,9 @@ func testSilentFailover(t *testing.T, m mode, fault string) {
 	if fault == "pooler" {
 		db = newPooledDB(t)
 	}
-	config, err := parseConnectionString(db.url)
+	config, err := client.ParseConnectionString(db.url)
 	must(t, err)
-	server := joinAddress(config.Host, config.Port)
+	server := client.JoinAddress(config.Host, config.Port)
 	proxy := tcpproxy.New(t, server)
 	url := URL(strings.Replace(db.url, server, proxy.Address+","+server, 1))
 	var generated atomic.Int64

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
@@ -82,7 +83,7 @@ func (b backend) hasPrefix(prefix string) bool {
 
 // otherBackends lists the other server processes in the database that have the names of Weir's sinks.
 // The unproven processes may belong to other clients.
-func otherBackends(ctx context.Context, conn *connection) (proven, unproven []backend, _ error) {
+func otherBackends(ctx context.Context, conn *client.Connection) (proven, unproven []backend, _ error) {
 	var b backend
 	rows, _ := conn.Query(ctx, `SELECT pid, application_name, `+transactionStart+` FROM pg_stat_activity
 		WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name LIKE 'weir:%'`)
@@ -123,14 +124,14 @@ func (s *session) isStale(b backend) bool { return compareAttempt(b.Name, s.owne
 //
 // A transaction in a pool gets two seconds to end by itself, because the server cannot check and signal
 // atomically. If the transaction ended between the two, the signal would reach the pool's next client.
-func (s *session) terminate(ctx context.Context, conn *connection, backends []backend) (left []backend, _ error) {
+func (s *session) terminate(ctx context.Context, conn *client.Connection, backends []backend) (left []backend, _ error) {
 	for _, b := range backends {
 		pooled, signaled := b.hasPrefix(pooledPrefix), false
 		// The name is checked again, because the process id may have been reused.
 		err := conn.QueryRow(ctx, `SELECT CASE WHEN $3::bool AND xact_start > now() - interval '2 s' THEN false ELSE pg_terminate_backend(pid) END
 			FROM pg_stat_activity WHERE pid = $1 AND application_name = $2 AND (NOT $3 OR `+transactionStart+` = $4)`, b.PID, b.Name, pooled, b.Began).Scan(&signaled)
 		switch {
-		case errors.Is(err, pgx.ErrNoRows) || sqlState(err) == insufficientPrivilege:
+		case errors.Is(err, pgx.ErrNoRows) || client.SQLState(err) == client.InsufficientPrivilege:
 			continue
 		case err != nil:
 			return nil, err
@@ -156,7 +157,7 @@ func (s *session) fence(ctx context.Context) error {
 	stale := slices.DeleteFunc(backends, func(b backend) bool { return b.Name != s.name() && !s.isStale(b) })
 	report := connector.NewRetry(ctx, "ending the PostgreSQL sessions of earlier attempts")
 	defer report.Succeeded()
-	pause := backoff.New(minRetryPause/4, probeInterval/4)
+	pause := backoff.New(client.MinRetryPause/4, probeInterval/4)
 	for first := true; ; first = false {
 		if stale, err = s.terminate(ctx, s.conn, stale); err != nil || len(stale) == 0 {
 			return err

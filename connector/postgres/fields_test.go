@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 )
 
 func TestNoFieldIsOmittedSilently(t *testing.T) {
@@ -83,11 +85,11 @@ func TestNoFieldIsOmittedSilently(t *testing.T) {
 		}{}, "error"},
 	} {
 		got := []string{"error"}
-		r, err := newRecordType(reflect.TypeOf(c.record))
+		r, err := column.NewRecordType(reflect.TypeOf(c.record))
 		if err == nil {
 			got = nil
-			for _, f := range r.fields {
-				got = append(got, f.goName)
+			for _, f := range r.Fields {
+				got = append(got, f.GoName)
 			}
 		}
 		if strings.Join(got, " ") != c.want {

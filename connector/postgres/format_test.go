@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 )
 
 func stored(t testing.TB, name string) []byte {
@@ -34,7 +36,7 @@ func TestStoredRows(t *testing.T) {
 		t.Errorf("the widened value is %s", *texts[0])
 	}
 	e := sampleEncoder(t)
-	row, err := e.appendRow(nil, unsafe.Pointer(&sample{7, "seven", time.Unix(epochSeconds+1, 5e8), nil}))
+	row, err := e.appendRow(nil, unsafe.Pointer(&sample{7, "seven", time.Unix(column.EpochSeconds+1, 5e8), nil}))
 	if err != nil || !bytes.Equal(row, stored(t, "row-v1.bin")) || e.layout.format() != format {
 		t.Errorf("the encoder writes %q in the format %v, error %v", row, e.layout.format(), err)
 	}
@@ -81,7 +83,7 @@ func FuzzTables(f *testing.F) {
 
 func TestStoredTransaction(t *testing.T) {
 	got, err := transactionCodec{}.Decode(stored(t, "transaction-v1.json"))
-	want := Transaction{transactionID{"k3f9", "totals", 2, 1, 17}, 4294968030, "app", tableName{"public", "weir_markers"}}
+	want := Transaction{transactionID{"k3f9", "totals", 2, 1, 17}, 4294968030, "app", catalog.TableName{"public", "weir_markers"}}
 	if err != nil || got != want {
 		t.Errorf("got %#v and %v", got, err)
 	}
@@ -123,7 +125,7 @@ func FuzzTransaction(f *testing.F) {
 }
 
 func BenchmarkAppendRow(b *testing.B) {
-	e, record := sampleEncoder(b), sample{7, "a product with a name", time.Unix(epochSeconds+1, 5e8), nil}
+	e, record := sampleEncoder(b), sample{7, "a product with a name", time.Unix(column.EpochSeconds+1, 5e8), nil}
 	var row []byte
 	var err error
 	for b.Loop() {

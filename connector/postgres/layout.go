@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 )
 
 const (
@@ -29,7 +30,7 @@ var errCorruptRow = errors.New("an encoded row is corrupt")
 // values, and each value after its length. See docs/internals/format/postgres.md.
 type layout struct {
 	names []string
-	types []wireType
+	types []column.WireType
 }
 
 // storedColumn is an element of the schema of a row format.
@@ -41,7 +42,7 @@ type storedColumn struct {
 func (l *layout) format() codec.Format {
 	stored := make([]storedColumn, len(l.names))
 	for i, name := range l.names {
-		stored[i] = storedColumn{name, wireTypes[l.types[i]].name}
+		stored[i] = storedColumn{name, column.WireTypes[l.types[i]].Name}
 	}
 	schema, _ := json.Marshal(stored) // Strings cannot fail.
 	return codec.Format{ID: rowFormatID, Version: rowFormatVersion, Schema: string(schema)}
@@ -60,9 +61,9 @@ func parseLayout(f codec.Format) (*layout, error) {
 	}
 	l := &layout{}
 	for _, c := range stored {
-		w := wireText
-		for wireTypes[w].name != c.Type {
-			if w++; int(w) == len(wireTypes) {
+		w := column.WireText
+		for column.WireTypes[w].Name != c.Type {
+			if w++; int(w) == len(column.WireTypes) {
 				return nil, fmt.Errorf("column %q has the unknown encoding %q", c.Name, c.Type)
 			}
 		}
@@ -157,7 +158,7 @@ func (l *layout) values(buffer [][]byte, row []byte) ([][]byte, error) {
 		return nil, errCorruptRow
 	}
 	for i, v := range values {
-		if v != nil && !l.types[i].valid(v) {
+		if v != nil && !l.types[i].Valid(v) {
 			return nil, errCorruptRow
 		}
 	}
@@ -170,7 +171,7 @@ func (l *layout) texts(row []byte) ([]*string, error) {
 	texts := make([]*string, len(values))
 	for i, v := range values {
 		if v != nil {
-			texts[i] = new(string(l.types[i].appendText(nil, v)))
+			texts[i] = new(string(l.types[i].AppendText(nil, v)))
 		}
 	}
 	return texts, err

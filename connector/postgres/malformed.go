@@ -6,12 +6,13 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 )
 
 // mayBeInputError reports whether err has a code with which some types, such as ltree, tsvector and
 // hstore, reject malformed text. The same codes report a broken trigger or a fault of the server.
 func mayBeInputError(err error) bool {
-	return hasClass(err, "0A", "3F", "42") || sqlState(err) == internalError
+	return client.HasClass(err, "0A", "3F", "42") || client.SQLState(err) == client.InternalError
 }
 
 var errMalformed = errors.New("a value is malformed")
@@ -21,7 +22,7 @@ var errMalformed = errors.New("a value is malformed")
 // rolls back to the savepoint of trySend.
 func (t *transaction) hasMalformedValue(ctx context.Context, rows rowSource) (bool, error) {
 	for i, w := range t.layout.types {
-		if w.isBinaryOf(t.targets[i].typ) {
+		if w.IsBinaryOf(t.targets[i].Type) {
 			continue
 		}
 		// The cast itself fails if the role may not use the schema of the type.
@@ -52,7 +53,7 @@ func (t *transaction) castColumn(ctx context.Context, column int, rows rowSource
 			return connector.Fatal(err)
 		}
 		if value := values[column]; value != nil {
-			texts = append(texts, string(t.layout.types[column].appendText(nil, value)))
+			texts = append(texts, string(t.layout.types[column].AppendText(nil, value)))
 		}
 		if size += len(row); size >= chunkBytes {
 			err = t.cast(ctx, column, texts)
@@ -72,7 +73,7 @@ func (t *transaction) cast(ctx context.Context, column int, texts []string) erro
 		return err
 	}
 	err := t.session.watch(ctx, func() error {
-		_, err := t.session.conn.Exec(ctx, fmt.Sprintf("SELECT count(v::%s) FROM unnest($1::text[]) v", t.targets[column].base), texts)
+		_, err := t.session.conn.Exec(ctx, fmt.Sprintf("SELECT count(v::%s) FROM unnest($1::text[]) v", t.targets[column].Base), texts)
 		return err
 	})
 	if isRowError(err) || mayBeInputError(err) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -23,7 +24,7 @@ func markerTable(m mode) ownTable {
 // readMarker returns the marker once the synchronous standbys have it. A commit whose wait for them
 // was interrupted is visible on the primary server, so readMarker commits a change of the marker's
 // row, which waits for all earlier commits.
-func readMarker(ctx context.Context, s *session, markers tableName, key writeahead.Key) (writeahead.Marker, error) {
+func readMarker(ctx context.Context, s *session, markers catalog.TableName, key writeahead.Key) (writeahead.Marker, error) {
 	var marker int64
 	err := s.transact(ctx, func() error {
 		return s.conn.QueryRow(ctx, fmt.Sprintf(`WITH touched AS (UPDATE %s SET updated_at = now() WHERE key = $1 RETURNING marker)
@@ -35,7 +36,7 @@ func readMarker(ctx context.Context, s *session, markers tableName, key writeahe
 // awaitStandbys returns when the synchronous standbys have all visible commits. The server waits
 // only for a transaction that has written, so awaitStandbys inserts and deletes a row of its own. A
 // prepared transaction may have locked any existing row.
-func awaitStandbys(ctx context.Context, s *session, markers tableName) error {
+func awaitStandbys(ctx context.Context, s *session, markers catalog.TableName) error {
 	return s.transact(ctx, func() error {
 		_, err := s.conn.Exec(ctx, fmt.Sprintf(`INSERT INTO %s (key, marker, job, updated_at) VALUES ($1, 0, $2, now())`, markers), s.name(), s.owner.Job())
 		if err == nil {
@@ -46,7 +47,7 @@ func awaitStandbys(ctx context.Context, s *session, markers tableName) error {
 }
 
 // advanceMarker replaces the marker in the open transaction, and fails if it is not previous.
-func advanceMarker(ctx context.Context, s *session, markers tableName, key writeahead.Key, previous, next writeahead.Marker) error {
+func advanceMarker(ctx context.Context, s *session, markers catalog.TableName, key writeahead.Key, previous, next writeahead.Marker) error {
 	sql := `UPDATE %s SET marker = $2, job = $3, updated_at = now() WHERE key = $1 AND marker = $4`
 	if previous == 0 {
 		sql = `INSERT INTO %s AS m (key, marker, job, updated_at) VALUES ($1, $2, $3, now())
@@ -65,7 +66,7 @@ func advanceMarker(ctx context.Context, s *session, markers tableName, key write
 // insertProof adds a row to the open transaction that proves its commit. It deletes the rows of the
 // writer's committed transactions, which the new row covers. Rows that a prepared transaction is
 // deleting are skipped, so that the writer does not wait for that transaction.
-func insertProof(ctx context.Context, s *session, markers tableName, id transactionID) error {
+func insertProof(ctx context.Context, s *session, markers catalog.TableName, id transactionID) error {
 	_, err := s.conn.Exec(ctx, fmt.Sprintf(`WITH covered AS (
 			DELETE FROM %[1]s WHERE key IN (SELECT key FROM %[1]s WHERE key LIKE $1 FOR UPDATE SKIP LOCKED))
 		INSERT INTO %[1]s (key, marker, job, updated_at) VALUES ($2, $3, $4, now())`, markers),
@@ -77,7 +78,7 @@ func insertProof(ctx context.Context, s *session, markers tableName, id transact
 }
 
 // newestProof returns the checkpoint of the newest committed transaction of the writer of id, or -1.
-func newestProof(ctx context.Context, s *session, markers tableName, id transactionID) (checkpoint int64, err error) {
+func newestProof(ctx context.Context, s *session, markers catalog.TableName, id transactionID) (checkpoint int64, err error) {
 	var exists bool
 	if err := s.conn.QueryRow(ctx, `SELECT to_regclass($1) IS NOT NULL`, markers.String()).Scan(&exists); err != nil || !exists {
 		return -1, err

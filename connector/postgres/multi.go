@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -56,7 +57,7 @@ func newTarget[T, R any](m mode, table string, rows func(T, func(R)), opts []Opt
 // The [MarkerTable] and the [DeadLetterTable] are in the schema of the first target, unless their names
 // have a schema. A bad row does not affect the other rows of its record.
 func MultiSink[T any](targets []Target[T], opts ...Option) connector.Sink[T, writeahead.Committable] {
-	c := &config{mode: multiMode, markerTable: tableName{name: defaultMarkerTable}}
+	c := &config{mode: multiMode, markerTable: catalog.TableName{Name: defaultMarkerTable}}
 	if len(targets) == 0 {
 		c.invalid("there is no target; pass at least one")
 	}

@@ -11,6 +11,9 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -39,10 +42,10 @@ const (
 type Option func(*config)
 
 type config struct {
-	dialer
+	client.Dialer
 	mode            mode
-	table           tableName
-	fields          *recordType
+	table           catalog.TableName
+	fields          *column.RecordType
 	key             []string
 	ignoreConflicts bool
 	// deletes reports whether the record at a pointer is a deletion. It may be nil.
@@ -51,9 +54,9 @@ type config struct {
 	upsertType reflect.Type
 	// targets holds the tables of a MultiSink, which has no table and no fields itself.
 	targets     []*config
-	markerTable tableName
+	markerTable catalog.TableName
 	// deadLetterTable is nil if a bad record ends the job.
-	deadLetterTable *tableName
+	deadLetterTable *catalog.TableName
 	batchSize       int
 	batchDelay      time.Duration
 	logOptions      []writeahead.Option
@@ -63,10 +66,10 @@ type config struct {
 }
 
 func newConfig(m mode, record reflect.Type, table string, opts []Option) *config {
-	c := &config{mode: m, markerTable: tableName{name: defaultMarkerTable}, batchSize: defaultBatchSize, batchDelay: defaultBatchDelay}
+	c := &config{mode: m, markerTable: catalog.TableName{Name: defaultMarkerTable}, batchSize: defaultBatchSize, batchDelay: defaultBatchDelay}
 	c.table = c.parseTable(table)
 	var err error
-	if c.fields, err = newRecordType(record); err != nil {
+	if c.fields, err = column.NewRecordType(record); err != nil {
 		c.invalid("%w", err)
 	}
 	for _, o := range opts {
@@ -101,8 +104,8 @@ func (c *config) invalid(format string, args ...any) {
 	c.err = errors.Join(c.err, connector.Fatal(fmt.Errorf("%s: %w", c.mode, fmt.Errorf(format, args...))))
 }
 
-func (c *config) parseTable(text string) tableName {
-	name, err := parseTableName(text)
+func (c *config) parseTable(text string) catalog.TableName {
+	name, err := catalog.ParseTableName(text)
 	if err != nil {
 		c.invalid("%w", err)
 	}
@@ -142,7 +145,7 @@ func connectionOption(name string, apply Option) Option {
 func URL(dsn string) Option {
 	return connectionOption("URL", func(c *config) {
 		if dsn != "" {
-			c.url = func() string { return dsn }
+			c.URL = func() string { return dsn }
 		}
 	})
 }
@@ -153,7 +156,7 @@ func URL(dsn string) Option {
 // an error of fn and tries again, unless the error wraps [connector.ErrFatal].
 func Password(fn func(ctx context.Context) (string, error)) Option {
 	return connectionOption("Password", func(c *config) {
-		if c.password = fn; fn == nil {
+		if c.Password = fn; fn == nil {
 			c.invalid("the function of postgres.Password is nil")
 		}
 	})
@@ -162,7 +165,7 @@ func Password(fn func(ctx context.Context) (string, error)) Option {
 // IgnoreJobConfig makes a connector ignore the keys postgres.url and postgres.url-file, even on the command
 // line. Use it with [URL] for a second database.
 func IgnoreJobConfig() Option {
-	return connectionOption("IgnoreJobConfig", func(c *config) { c.ignoreJobConfig = true })
+	return connectionOption("IgnoreJobConfig", func(c *config) { c.IgnoreJobConfig = true })
 }
 
 // Key names the columns that identify a record in errors and dead letters. For [UpsertSink], [TableSink] and
@@ -188,8 +191,8 @@ func DeleteWhen[T any](fn func(record T) bool) Option {
 		switch t := reflect.TypeFor[T](); {
 		case fn == nil:
 			c.invalid("the function of postgres.DeleteWhen is nil")
-		case c.fields != nil && c.fields.typ != t:
-			c.invalid("the function of postgres.DeleteWhen takes %v, but the records have the type %v", t, c.fields.typ)
+		case c.fields != nil && c.fields.Type != t:
+			c.invalid("the function of postgres.DeleteWhen takes %v, but the records have the type %v", t, c.fields.Type)
 		}
 		c.deletes = func(record unsafe.Pointer) bool { return fn(*(*T)(record)) }
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 )
 
 // transactionID is the global identifier of a prepared transaction. Its text has fewer than 130
@@ -57,7 +58,7 @@ type Transaction struct {
 	// xid is the result of pg_current_xact_id.
 	xid      uint64
 	database string
-	markers  tableName
+	markers  catalog.TableName
 }
 
 // String returns the transaction's identifier in pg_prepared_xacts.
@@ -79,7 +80,7 @@ func (transactionCodec) Format() codec.Format {
 }
 
 func (transactionCodec) Append(dst []byte, t Transaction) ([]byte, error) {
-	data, err := json.Marshal(storedTransaction{t.id.String(), t.xid, t.database, t.markers.schema, t.markers.name})
+	data, err := json.Marshal(storedTransaction{t.id.String(), t.xid, t.database, t.markers.Schema, t.markers.Name})
 	return append(dst, data...), err
 }
 
@@ -92,5 +93,5 @@ func (transactionCodec) Decode(src []byte) (Transaction, error) {
 	if !ok || s.XID == 0 || s.MarkerTable == "" {
 		return Transaction{}, errors.New("decode a prepared transaction of PostgreSQL: its gid, its xid or its marker table is invalid")
 	}
-	return Transaction{id, s.XID, s.Database, tableName{s.MarkerSchema, s.MarkerTable}}, nil
+	return Transaction{id, s.XID, s.Database, catalog.TableName{s.MarkerSchema, s.MarkerTable}}, nil
 }

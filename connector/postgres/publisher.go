@@ -8,13 +8,15 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
 // publisher implements writeahead.Publisher. The kit repeats its calls after an error.
 type publisher struct {
 	session      *session
-	markers      tableName
+	markers      catalog.TableName
 	destinations []*destination
 }
 
@@ -35,7 +37,7 @@ func (p *publisher) Marker(ctx context.Context, key writeahead.Key) (m writeahea
 }
 
 func unreadableLog(cause error) error {
-	return fatalf("cannot read the write-ahead log: %w; run the previous version of the job until it has published the log, and suspend it", cause)
+	return client.Fatalf("cannot read the write-ahead log: %w; run the previous version of the job until it has published the log, and suspend it", cause)
 }
 
 func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[[]byte]) error {
@@ -74,7 +76,7 @@ func (l loggedTable) rows(ctx context.Context, b *writeahead.Batch[[]byte], d *d
 			case !ok:
 				return nil
 			case isDeletion(row) && !d.config.upserts():
-				return unreadableLog(fmt.Errorf("it has deletions for table %s, into which the sink only inserts", d.table.name))
+				return unreadableLog(fmt.Errorf("it has deletions for table %s, into which the sink only inserts", d.table.Name))
 			}
 			return fn(row, eventTime)
 		})
@@ -95,16 +97,16 @@ func writeTables(ctx context.Context, t *transaction, b *writeahead.Batch[[]byte
 		}
 		t.reportChangedDates(d)
 		rows := tables[0].rows(ctx, b, d)
-		if d.config.upserts() && slices.ContainsFunc(all[1:], func(later *destination) bool { return later.table.refersTo(d.table) }) {
+		if d.config.upserts() && slices.ContainsFunc(all[1:], func(later *destination) bool { return later.table.RefersTo(d.table) }) {
 			rows = deletions.takeFrom(rows, t.keyAppender())
 		}
 		if err := writeRows(ctx, t, rows); err != nil {
 			return err
 		}
-		if deletions.rewritten && t.table.cascades && !d.warnedOfCascade {
+		if deletions.rewritten && t.table.Cascades && !d.warnedOfCascade {
 			d.warnedOfCascade = true
 			t.session.owner.Logger().Warn("a key was deleted and written again in one checkpoint, so its row is only updated and ON DELETE does not change the rows that refer to it; "+
-				"delete those rows with postgres.DeleteWhen", "table", t.table.name.String())
+				"delete those rows with postgres.DeleteWhen", "table", t.table.Name.String())
 		}
 	}
 	if err := writeTables(ctx, t, b, all[1:], tables[1:]); err != nil || deletions.rows.len() == 0 {

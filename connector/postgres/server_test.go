@@ -21,6 +21,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/health"
 )
@@ -70,7 +71,7 @@ func (db *testDB) connect() *pgx.Conn {
 	return conn
 }
 
-func closeConn(conn *pgx.Conn) { (&connection{Conn: conn}).close() }
+func closeConn(conn *pgx.Conn) { (&client.Connection{Conn: conn}).CloseAndWait() }
 
 func (db *testDB) exec(sql string) {
 	db.t.Helper()

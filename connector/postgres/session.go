@@ -7,17 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/retry"
-)
-
-const (
-	minRetryPause = 20 * time.Millisecond
-	maxRetryPause = 5 * time.Second
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 )
 
 // owner is the part that a SinkContext and a CommitterContext have in common.
@@ -40,9 +36,9 @@ type session struct {
 	address string
 	// token identifies the session in its name.
 	token string
-	conn  *connection
+	conn  *client.Connection
 	// attempts is the table in which the current connection has recorded the attempt, or nil.
-	attempts *tableName
+	attempts *catalog.TableName
 	// connects counts the connections so far.
 	connects int
 	// stopsIfFenced is true if the session must not reconnect while a newer attempt is connected.
@@ -58,24 +54,24 @@ func (c *config) newSession(ctx context.Context, o owner) (*session, error) {
 	if c.err != nil {
 		return nil, c.err
 	}
-	settings, _, err := c.settings(ctx)
+	settings, _, err := c.Settings(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return &session{owner: o, config: c, address: joinAddress(settings.Host, settings.Port), token: rand.Text()[:8]}, nil
+	return &session{owner: o, config: c, address: client.JoinAddress(settings.Host, settings.Port), token: rand.Text()[:8]}, nil
 }
 
 // name returns the application_name of the session's transactions, and of a direct connection.
 func (s *session) name() string {
 	prefix := directPrefix
-	if s.conn.pooled {
+	if s.conn.Pooled {
 		prefix = pooledPrefix
 	}
 	return applicationName(s.owner.Lineage(), s.owner.Attempt(), prefix+s.token)
 }
 
 func (s *session) connect(ctx context.Context) (err error) {
-	s.conn, err = s.config.dial(ctx, func(_ *pgconn.PgConn, n *pgconn.Notice) {
+	s.conn, err = s.config.Dial(ctx, func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if n.Routine == "SyncRepWaitForLSN" && n.SeverityUnlocalized == "WARNING" {
 			s.unreplicated.Store(true)
 		}
@@ -83,9 +79,9 @@ func (s *session) connect(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.address, s.attempts = s.conn.address, nil
+	s.address, s.attempts = s.conn.Address, nil
 	return s.watch(ctx, func() (err error) {
-		if !s.conn.pooled {
+		if !s.conn.Pooled {
 			_, err = s.exec(ctx, "SET application_name = '"+s.name()+"'")
 		}
 		if err == nil && (s.config.mode == upsertMode || s.config.mode == twoPhaseMode) && s.owner.Lineage() != "" {
@@ -138,13 +134,13 @@ func (s *session) try(ctx context.Context, fn func() error) (err error) {
 	if err != nil {
 		s.close()
 	}
-	return markFatal(err)
+	return client.MarkFatal(err)
 }
 
 // retry repeats try until it succeeds or fails permanently, or ctx ends. The operation is a phrase
 // such as "writing to PostgreSQL".
 func (s *session) retry(ctx context.Context, operation string, fn func() error) error {
-	loop := retry.Loop{Operation: operation, Address: s.address, First: minRetryPause, Limit: maxRetryPause}
+	loop := retry.Loop{Operation: operation, Address: s.address, First: client.MinRetryPause, Limit: client.MaxRetryPause}
 	return loop.Do(ctx, func(*connector.Retry) (bool, error) {
 		err := s.try(ctx, fn)
 		return errors.Is(err, connector.ErrFatal) || errors.Is(err, errFenced) || errors.Is(err, errDateChanged), err
@@ -175,7 +171,7 @@ func (s *session) end(ctx context.Context, sql, want string) error {
 }
 
 func (s *session) close() {
-	s.conn.close()
+	s.conn.CloseAndWait()
 	s.conn = nil
 	s.watcher.disconnect()
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/connector/file/parquet"
 	"github.com/weirstream/weir/connector/filesink"
 	"github.com/weirstream/weir/connector/kafka/registry"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/gotype/dump"
 )
 
@@ -99,12 +100,12 @@ func checkShape[T any](t *testing.T, record T, wantFields string, refused refusa
 			t.Errorf("%T as %s: got %s, %v", record, name, dump.Value(got), err)
 		}
 	}
-	r, err := newRecordType(reflect.TypeFor[T]())
+	r, err := column.NewRecordType(reflect.TypeFor[T]())
 	must(t, err)
 	var fields []string
-	for _, f := range r.fields {
-		value := reflect.NewAt(f.typ, f.in(reflect.ValueOf(&record).UnsafePointer())).Elem()
-		fields = append(fields, f.goName+"="+dump.Value(value.Interface()))
+	for _, f := range r.Fields {
+		value := reflect.NewAt(f.Type, f.In(reflect.ValueOf(&record).UnsafePointer())).Elem()
+		fields = append(fields, f.GoName+"="+dump.Value(value.Interface()))
 	}
 	if got := strings.Join(fields, " "); got != wantFields {
 		t.Errorf("%T in PostgreSQL: got %s, want %s", record, got, wantFields)

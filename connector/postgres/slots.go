@@ -1,40 +1,13 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/connector/postgres/internal/logical"
 )
-
-var (
-	slotPattern = regexp.MustCompile(`^weir_[a-z0-9_]{1,58}$`)
-	notInSlot   = regexp.MustCompile(`[^a-z0-9]+`)
-)
-
-// slotName returns the name of a source's slot and publication. It does not depend on the job's state,
-// so a job that has lost its checkpoints replaces its slot instead of leaving it behind. The databases
-// of a server share the names of slots.
-func (s *source) slotName(ctx context.Context, job connector.Config) (string, error) {
-	settings, _, err := s.settings(ctx)
-	if err != nil {
-		return "", err
-	}
-	name := cmp.Or(jobcontext.PostgresFrom(ctx).SlotName, job.Job) + "\x00" + job.Operator
-	hash := sha256.Sum256([]byte(name + "\x00" + cmp.Or(settings.Database, settings.User)))
-	return fmt.Sprintf("weir_%.34s_%x", notInSlot.ReplaceAllString(strings.ToLower(name), "_"), hash[:4]), nil
-}
-
-// temporarySlot returns a new name that begins with slot. A result of slotName has room for two calls.
-func temporarySlot(slot string) string { return slot + "_" + strings.ToLower(rand.Text()[:6]) }
 
 // Slot describes the replication slot of a source.
 type Slot struct {
@@ -49,28 +22,14 @@ type Slot struct {
 	_ struct{}
 }
 
-// withConnection calls fn with a connection. It does not retry.
-func withConnection(ctx context.Context, opts []Option, fn func(*sourceConn) error) error {
-	s := newSource(opts)
-	if s.err != nil {
-		return s.err
-	}
-	conn := &sourceConn{dialer: &s.dialer}
-	defer conn.disconnect()
-	if err := conn.connect(ctx); err != nil {
-		return err
-	}
-	return fn(conn)
-}
-
 // Slots lists the slots that sources have created in a database, by name. The options are [URL] and [Password].
 func Slots(ctx context.Context, opts ...Option) (slots []Slot, err error) {
-	err = withConnection(ctx, opts, func(conn *sourceConn) (err error) {
+	err = newSource(opts).WithConnection(ctx, func(conn *logical.Conn) (err error) {
 		rows, _ := conn.Query(ctx, `SELECT coalesce(slot_name, pubname)::text,
 			CASE WHEN slot_name IS NULL THEN 'absent' WHEN active THEN 'active' WHEN wal_status = 'lost' THEN 'lost' ELSE 'inactive' END,
 			coalesce(pg_current_wal_lsn() - restart_lsn, 0)::bigint
 			FROM (SELECT * FROM pg_replication_slots WHERE database = current_database()) s FULL JOIN pg_publication ON pubname = slot_name
-			WHERE coalesce(slot_name, pubname) ~ $1 ORDER BY 1`, slotPattern.String())
+			WHERE coalesce(slot_name, pubname) ~ $1 ORDER BY 1`, logical.SlotPattern.String())
 		slots, err = pgx.CollectRows(rows, pgx.RowToStructByPos[Slot])
 		return err
 	})
@@ -80,14 +39,14 @@ func Slots(ctx context.Context, opts ...Option) (slots []Slot, err error) {
 // DropSlot drops a slot that [Slots] lists, and its publication. The job can then continue only with a new
 // snapshot. It is an error if neither exists, or if a job is reading the log.
 func DropSlot(ctx context.Context, name string, opts ...Option) error {
-	return withConnection(ctx, opts, func(conn *sourceConn) error {
+	return newSource(opts).WithConnection(ctx, func(conn *logical.Conn) error {
 		var exists, published, active bool
 		err := conn.QueryRow(ctx, `SELECT coalesce(bool_or(slot_name = $1), false), coalesce(bool_or(active), false), EXISTS (SELECT FROM pg_publication WHERE pubname = $1)
 			FROM pg_replication_slots WHERE database = current_database() AND starts_with(slot_name, $1)`, name).Scan(&exists, &active, &published)
 		switch {
 		case err != nil:
 			return err
-		case !slotPattern.MatchString(name) || !exists && !published:
+		case !logical.SlotPattern.MatchString(name) || !exists && !published:
 			return fmt.Errorf("the database has no replication slot of Weir with the name %q; list the slots to find the name", name)
 		case active:
 			return fmt.Errorf("a job is using replication slot %s; stop the job first", name)

@@ -21,6 +21,8 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/funcsink"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/connector/postgres/internal/logical"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -49,7 +51,7 @@ func TestRealSourceFollowsChanges(t *testing.T) {
 
 func TestRealSourceFollowsPartitions(t *testing.T) {
 	f := newFollower(newDB(t, partitionedItems))
-	f.extend = func(db *Database) { db.source.rangeBytes = 2048 } // The load needs a requested checkpoint.
+	f.extend = func(db *Database) { db.source.RangeBytes = 2048 } // The load needs a requested checkpoint.
 	f.start().wantLoaded().apply("UPDATE items SET id = 19 WHERE id = 1", "UPDATE items SET id = 18 WHERE id = 11",
 		"CREATE TABLE next PARTITION OF items FOR VALUES FROM (20) TO (30); INSERT INTO items VALUES (25, 'new')",
 		"TRUNCATE items; INSERT INTO items VALUES (26, 'last')")
@@ -144,11 +146,11 @@ func TestRealSourceComparesKeysAsTheirIndexDoes(t *testing.T) {
 	db := newDB(t, `CREATE EXTENSION IF NOT EXISTS citext SCHEMA public; CREATE TABLE words (word public.citext PRIMARY KEY);
 		INSERT INTO words SELECT CASE i % 2 WHEN 0 THEN upper(md5(i::text)) ELSE md5(i::text) END FROM generate_series(1, 2000) i`)
 	hidden := newSourceOf[string, struct{}](db, "words")
-	_, err := hidden.declared[0].describe(t.Context(), &connection{Conn: db.conn})
+	_, err := hidden.Tables[0].Describe(t.Context(), &client.Connection{Conn: db.conn})
 	wantFatal(t, err, "schema public", "search_path")
 	db.url += ",public"
 	s := newSourceOf[string, struct{}](db, "words")
-	s.rangeBytes = 32 << 10
+	s.RangeBytes = 32 << 10
 	if got := len(setsOf[string, struct{}](db.runSource(s, nil))); got != 2000 {
 		t.Errorf("the source has read %d of 2000 rows", got)
 	}
@@ -209,24 +211,24 @@ func TestRealSourceTemporarySlots(t *testing.T) {
 	dry.start().wantRefused("--checkpoint-interval")
 }
 
-type sourceRun = connectortest.SourceRun[sourceRecord, split, unassigned]
+type sourceRun = connectortest.SourceRun[logical.Record, logical.Split, logical.Unassigned]
 
 // runSource runs a source with one reader until it is loaded.
-func (db *testDB) runSource(s *source, from *connectortest.SourceSnapshot) *sourceRun {
+func (db *testDB) runSource(s *logical.Source, from *connectortest.SourceSnapshot) *sourceRun {
 	ctx, cancel := context.WithTimeout(db.t.Context(), 2*time.Minute)
 	db.t.Cleanup(cancel)
 	run, err := connectortest.StartSource(s, 1, from, &connectortest.Context{Ctx: ctx, JobName: db.schema, Interval: time.Hour})
 	must(db.t, err)
 	db.t.Cleanup(func() { must(db.t, run.Close()) })
 	run.Batch = 1
-	must(db.t, run.Until(ctx, func() bool { return run.Reader(0).(*sourceReader).loaded }))
+	must(db.t, run.Until(ctx, func() bool { return run.Reader(0).(*logical.Reader).Loaded() }))
 	return run
 }
 
-func newSourceOf[K comparable, V any](db *testDB, name string) *source {
+func newSourceOf[K comparable, V any](db *testDB, name string) *logical.Source {
 	db.dropSlotsAtEnd()
 	s := newSource([]Option{URL(db.url)})
-	addTable[K, V](s, name)
+	logical.AddTable[K, V](s, name)
 	return s
 }
 
@@ -242,7 +244,7 @@ func setsOf[K comparable, V any](run *sourceRun) (rows []V) {
 func TestRealSourceDividesOnlyLargeTransactions(t *testing.T) {
 	db := newDB(t, followedItems+"; TRUNCATE items")
 	s := newSourceOf[int, item](db, "items")
-	s.wholeChanges = 4
+	s.WholeChanges = 4
 	run := db.runSource(s, nil)
 	await(t, "the gauge", func() bool { n, _ := run.Context.Gauge(health.RetainedWALGauge, ""); return n > 0 })
 	run.Forget()
@@ -297,7 +299,7 @@ func TestRealSourceReadsWhatTheSinkWrites(t *testing.T) {
 	must(t, mustStart(newJob(t), Sink[row]("every", URL(db.url))).write(rows...))
 	db.url += "&datestyle=German&timezone=Asia/Kolkata&bytea_output=escape&extra_float_digits=-5&intervalstyle=iso_8601"
 	s := newSourceOf[key, row](db, "every")
-	s.rangeBytes = 2048
+	s.RangeBytes = 2048
 	run := db.runSource(s, nil)
 	db.exec("UPDATE every SET flag = flag")
 	must(t, run.Count(run.Context.Ctx, 5))
@@ -312,7 +314,7 @@ func TestRealSourceOnTheFlinkHost(t *testing.T) {
 	var published sync.Map
 	j := stream.NewJob(db.schema)
 	source := Open(j, "db", URL(db.url))
-	source.source.rangeBytes = 2048
+	source.source.RangeBytes = 2048
 	tables.To(Table[int, item](source, "items"), "out", funcsink.New(func(_ context.Context, batch []connector.Upsert[int, item]) error {
 		for _, u := range batch {
 			published.Store(u.Key, u.Value != nil)

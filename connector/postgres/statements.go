@@ -11,6 +11,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 )
 
 // insertNewRows inserts the rows that conflict with no other row, and returns the number of the others.
@@ -35,16 +37,16 @@ func (t *transaction) changeRows(ctx context.Context, source rowSource) (omitted
 	var key, updates []string
 	for i, c := range t.targets {
 		if slices.Contains(t.key, i) {
-			key = append(key, c.name)
+			key = append(key, c.Name)
 		} else {
-			updates = append(updates, fmt.Sprintf("%[1]s = EXCLUDED.%[1]s", quote(c.name)))
+			updates = append(updates, fmt.Sprintf("%[1]s = EXCLUDED.%[1]s", catalog.Quote(c.Name)))
 		}
 	}
 	if len(updates) == 0 {
-		_, err := t.insertRows(ctx, upserts, fmt.Sprintf("(%s) DO NOTHING", quoteAll(key)))
+		_, err := t.insertRows(ctx, upserts, fmt.Sprintf("(%s) DO NOTHING", catalog.QuoteAll(key)))
 		return 0, err // DO NOTHING does not count the rows that exist.
 	}
-	return t.insertRows(ctx, upserts, fmt.Sprintf("(%s) DO UPDATE SET %s", quoteAll(key), strings.Join(updates, ", ")))
+	return t.insertRows(ctx, upserts, fmt.Sprintf("(%s) DO UPDATE SET %s", catalog.QuoteAll(key), strings.Join(updates, ", ")))
 }
 
 // netChanges returns all deletions, and the last row of each key unless that row is a deletion, because
@@ -81,7 +83,7 @@ func (t *transaction) keyAppender() func(dst, row []byte) ([]byte, error) {
 		}
 		for _, at := range t.key {
 			if values[at] == nil {
-				return nil, fatalf("a row for table %s has no value for the key column %q; keep the previous key until the write-ahead log is published", t.table.name, t.layout.names[at])
+				return nil, client.Fatalf("a row for table %s has no value for the key column %q; keep the previous key until the write-ahead log is published", t.table.Name, t.layout.names[at])
 			}
 			dst = append(binary.AppendUvarint(dst, uint64(len(values[at]))), values[at]...)
 		}
@@ -95,10 +97,10 @@ func (t *transaction) insertRows(ctx context.Context, rows [][]byte, onConflict 
 	var all []int
 	var casts []string
 	for i, c := range t.targets {
-		all, casts = append(all, i), append(casts, fmt.Sprintf("u.%s::%s", quote(c.name), c.base))
+		all, casts = append(all, i), append(casts, fmt.Sprintf("u.%s::%s", catalog.Quote(c.Name), c.Base))
 	}
 	stored, err := t.execWithRows(ctx, fmt.Sprintf("INSERT INTO %s AS target (%s) SELECT %s FROM %s ON CONFLICT %s",
-		t.table.name, quoteAll(t.layout.names), strings.Join(casts, ", "), t.unnest(all), onConflict), rows, all)
+		t.table.Name, catalog.QuoteAll(t.layout.names), strings.Join(casts, ", "), t.unnest(all), onConflict), rows, all)
 	return int64(len(rows)) - stored, err
 }
 
@@ -106,14 +108,14 @@ func (t *transaction) deleteRows(ctx context.Context, rows [][]byte) error {
 	var conditions []string
 	for _, at := range t.key {
 		c := t.targets[at]
-		typ := c.base
-		switch c.typ.oid {
+		typ := c.Base
+		switch c.Type.OID {
 		case pgtype.NumericOID, pgtype.TimestampOID, pgtype.TimestamptzOID, pgtype.TimeOID, pgtype.TimetzOID, pgtype.IntervalOID:
-			typ = c.declared // The insert has rounded the key to the column's precision.
+			typ = c.Declared // The insert has rounded the key to the column's precision.
 		}
-		conditions = append(conditions, fmt.Sprintf("target.%[1]s::%[2]s = u.%[1]s::%[3]s", quote(c.name), c.base, typ))
+		conditions = append(conditions, fmt.Sprintf("target.%[1]s::%[2]s = u.%[1]s::%[3]s", catalog.Quote(c.Name), c.Base, typ))
 	}
-	_, err := t.execWithRows(ctx, fmt.Sprintf("DELETE FROM %s AS target USING %s WHERE %s", t.table.name, t.unnest(t.key), strings.Join(conditions, " AND ")), rows, t.key)
+	_, err := t.execWithRows(ctx, fmt.Sprintf("DELETE FROM %s AS target USING %s WHERE %s", t.table.Name, t.unnest(t.key), strings.Join(conditions, " AND ")), rows, t.key)
 	return err
 }
 
@@ -123,7 +125,7 @@ func (t *transaction) unnest(columns []int) string {
 	for i, at := range columns {
 		parameters, names = append(parameters, fmt.Sprintf("$%d::text[]", i+1)), append(names, t.layout.names[at])
 	}
-	return fmt.Sprintf("unnest(%s) AS u(%s)", strings.Join(parameters, ", "), quoteAll(names))
+	return fmt.Sprintf("unnest(%s) AS u(%s)", strings.Join(parameters, ", "), catalog.QuoteAll(names))
 }
 
 // execWithRows runs a statement with one array of texts for each of the columns, unless there are no rows.
@@ -152,7 +154,7 @@ func (t *transaction) execWithRows(ctx context.Context, sql string, rows [][]byt
 		for i, at := range columns {
 			array := binary.BigEndian.AppendUint32(arrays[i], nullLength)
 			if start := len(array); values[at] != nil {
-				array = t.layout.types[at].appendText(array, values[at])
+				array = t.layout.types[at].AppendText(array, values[at])
 				binary.BigEndian.PutUint32(array[start-4:], uint32(len(array)-start))
 			}
 			arrays[i] = array

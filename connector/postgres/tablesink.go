@@ -7,7 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
@@ -25,43 +26,25 @@ func TableSink[K comparable, V any](table string, opts ...Option) connector.Sink
 }
 
 // matchFields returns the fields of the records, and the name of each field's column.
-func (c *config) matchFields(d *destination) (*recordType, []string, error) {
-	valueNames, err := c.fields.match(d.table)
+func (c *config) matchFields(d *destination) (*column.RecordType, []string, error) {
+	valueNames, err := c.fields.Match(d.table)
 	if err != nil || c.upsertType == nil || len(d.key) == 0 { // newRowEncoder reports a missing key.
 		return c.fields, valueNames, err
 	}
 	key, value := c.upsertType.Field(0), c.upsertType.Field(1)
-	fields, names, err := keyFields(key, d)
+	fields, names, err := column.KeyFields(key, d.table, d.key)
 	if err != nil {
 		return nil, nil, err
 	}
 	if !slices.Equal(slices.Sorted(slices.Values(names)), slices.Sorted(slices.Values(d.key))) {
 		return nil, nil, fmt.Errorf("the table's key is (%s), but the key type %v fills (%s); change one of them, or name the columns of a unique index with postgres.Key",
-			quoteAll(d.key), key.Type, quoteAll(names))
+			catalog.QuoteAll(d.key), key.Type, catalog.QuoteAll(names))
 	}
-	for i, f := range c.fields.fields {
+	for i, f := range c.fields.Fields {
 		if !slices.Contains(d.key, valueNames[i]) {
-			f.pointers = slices.Concat([]uintptr{value.Offset}, f.pointers)
+			f.Pointers = slices.Concat([]uintptr{value.Offset}, f.Pointers)
 			fields, names = append(fields, f), append(names, valueNames[i])
 		}
 	}
-	return &recordType{typ: c.upsertType, fields: fields}, names, nil
-}
-
-// keyFields matches the fields of a key, whose offsets count from the start of the key.
-func keyFields(key reflect.StructField, d *destination) ([]field, []string, error) {
-	if !isFlattened(key.Type) {
-		return []field{{goName: key.Name, name: columns.FieldOf(key, d.key[0]), typ: key.Type}}, []string{d.key[0]}, nil
-	}
-	for f := range key.Type.Fields() {
-		if !f.IsExported() && !f.Anonymous {
-			return nil, nil, fmt.Errorf("the field %s of the key type %v is unexported, so different keys would share a row; export it", f.Name, key.Type)
-		}
-	}
-	r, err := newRecordType(key.Type)
-	if err != nil {
-		return nil, nil, err
-	}
-	names, err := r.match(d.table)
-	return r.fields, names, err
+	return &column.RecordType{Type: c.upsertType, Fields: fields}, names, nil
 }

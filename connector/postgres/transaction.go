@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/jobcontext"
 )
 
@@ -17,22 +19,22 @@ type transaction struct {
 	session *session
 	// config is the configuration of the table.
 	config *config
-	table  *table
+	table  *catalog.Table
 	layout *layout
 	// targets holds the column of each value, and key the positions of the key's columns.
-	targets []column
+	targets []catalog.Column
 	key     []int
 	// ignored counts the rows that IgnoreConflicts has omitted. omitted counts the other rows that the server
 	// has accepted but not stored, and omittedFrom is the table of the last of those.
 	ignored, omitted int64
-	omittedFrom      tableName
+	omittedFrom      catalog.TableName
 	deadLetters      deadLetters
 }
 
 // begin begins a transaction that writes to the table of d.
 func begin(ctx context.Context, s *session, d *destination, l *layout) (*transaction, error) {
 	if err := s.begin(ctx); err != nil {
-		return nil, fmt.Errorf("begin a transaction on table %s: %w", d.table.name, err)
+		return nil, fmt.Errorf("begin a transaction on table %s: %w", d.table.Name, err)
 	}
 	if err := s.checkAttempt(ctx); err != nil {
 		return nil, err
@@ -50,22 +52,22 @@ func (t *transaction) use(ctx context.Context, d *destination, l *layout) (err e
 	if t.layout == l {
 		return nil
 	}
-	name := d.table.name
+	name := d.table.Name
 	if _, err := t.session.exec(ctx, fmt.Sprintf("LOCK TABLE ONLY %s IN ROW EXCLUSIVE MODE", name)); err != nil {
 		return fmt.Errorf("lock table %s: %w", name, err)
 	}
-	if t.table, err = describeTable(ctx, t.session.conn, name); err != nil {
+	if t.table, err = catalog.Describe(ctx, t.session.conn, name); err != nil {
 		return err
 	}
-	if err := t.table.refuseRules(t.table.insertRules); err != nil {
+	if err := t.table.RefuseRules(t.table.InsertRules); err != nil {
 		return err
 	}
 	t.config, t.layout, t.key, t.deadLetters.destination = d.config, l, l.positions(d.key), d
-	if t.targets, err = t.table.targets(l.names); err == nil && t.key == nil && t.config.upserts() {
-		err = fmt.Errorf("the rows lack the key (%s)", quoteAll(d.key))
+	if t.targets, err = t.table.Targets(l.names); err == nil && t.key == nil && t.config.upserts() {
+		err = fmt.Errorf("the rows lack the key (%s)", catalog.QuoteAll(d.key))
 	}
 	if err != nil {
-		return fatalf("the table has changed since the rows were encoded with the columns (%s), and must accept those rows until they are written: %w", quoteAll(l.names), err)
+		return client.Fatalf("the table has changed since the rows were encoded with the columns (%s), and must accept those rows until they are written: %w", catalog.QuoteAll(l.names), err)
 	}
 	return nil
 }
@@ -126,7 +128,7 @@ func (t *transaction) writeRange(ctx context.Context, rows *rowBuffer, from, to 
 		t.ignored++
 		return nil
 	}
-	if sqlState(rejection) == numericOutOfRange {
+	if client.SQLState(rejection) == client.NumericOutOfRange {
 		if err := t.checkSequences(ctx); err != nil {
 			return err
 		}
@@ -135,13 +137,13 @@ func (t *transaction) writeRange(ctx context.Context, rows *rowBuffer, from, to 
 	if err != nil {
 		return connector.Fatal(err)
 	}
-	cause := fmt.Errorf("table %s rejects the row: %w", t.table.name, withDetail(rejection))
-	switch code := sqlState(rejection); {
+	cause := fmt.Errorf("table %s rejects the row: %w", t.table.Name, client.WithDetail(rejection))
+	switch code := client.SQLState(rejection); {
 	case isDeletion(rows.row(from)):
-		cause = fmt.Errorf("table %s rejects the deletion: %w", t.table.name, withDetail(rejection))
-	case code == uniqueViolation && t.config.copies():
+		cause = fmt.Errorf("table %s rejects the deletion: %w", t.table.Name, client.WithDetail(rejection))
+	case code == client.UniqueViolation && t.config.copies():
 		cause = fmt.Errorf("%w (postgres.IgnoreConflicts omits such rows, for example after --rewind)", cause)
-	case code == foreignKeyViolation && t.session.config.mode != multiMode:
+	case code == client.ForeignKeyViolation && t.session.config.mode != multiMode:
 		cause = fmt.Errorf("%w (if the job writes both tables, use one postgres.MultiSink)", cause)
 	}
 	return t.deadLetters.add(ctx, t.layout.badRow(texts, t.key, cause), rows.times[from])
@@ -170,7 +172,7 @@ func (t *transaction) trySend(ctx context.Context, rows rowSource) (rejection, e
 		if t.config.ignoreConflicts {
 			t.ignored += omitted
 		} else if omitted > 0 {
-			t.omitted, t.omittedFrom = t.omitted+omitted, t.table.name
+			t.omitted, t.omittedFrom = t.omitted+omitted, t.table.Name
 		}
 		_, err = s.exec(ctx, "RELEASE weir")
 	case rejected:
@@ -178,7 +180,7 @@ func (t *transaction) trySend(ctx context.Context, rows rowSource) (rejection, e
 		_, err = s.exec(ctx, "ROLLBACK TO weir; RELEASE weir")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("write to table %s: %w", t.table.name, withDetail(err))
+		return nil, fmt.Errorf("write to table %s: %w", t.table.Name, client.WithDetail(err))
 	}
 	return rejection, nil
 }
@@ -192,7 +194,7 @@ func (t *transaction) end(ctx context.Context, sql, wantTag string) error {
 		return err
 	}
 	if err := t.session.end(ctx, sql, wantTag); err != nil {
-		return fmt.Errorf("end the transaction on table %s: %w", t.table.name, err)
+		return fmt.Errorf("end the transaction on table %s: %w", t.table.Name, err)
 	}
 	t.deadLetters.report(ctx)
 	if t.ignored > 0 {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
 )
 
@@ -104,11 +106,11 @@ func (c *config) openParticipant(ctx connector.SinkContext) (*participant, error
 	}
 	if have, need := w.destination.maxPrepared, 2*ctx.Parallelism(); have < need {
 		w.session.close()
-		return nil, fatalf("max_prepared_transactions is %d on the server %s, and the sink needs two transactions for each of its %d subtasks; "+
+		return nil, client.Fatalf("max_prepared_transactions is %d on the server %s, and the sink needs two transactions for each of its %d subtasks; "+
 			"set it to at least %d and restart the server, lower the parallelism, or use postgres.Sink", have, w.session.address, ctx.Parallelism(), need)
 	}
 	p := &participant{tableWriter: w}
-	w.encoder.describe = func(ctx context.Context, name tableName) (*table, error) {
+	w.encoder.describe = func(ctx context.Context, name catalog.TableName) (*catalog.Table, error) {
 		if p.open != nil {
 			return p.open.table, nil // The transaction has locked the table.
 		}
@@ -149,7 +151,7 @@ func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 	// Earlier rows of the transaction are no longer in memory, so an error fails the attempt.
 	defer p.buffer.reset()
 	if err := p.open.write(ctx, &p.buffer); err != nil {
-		return notePrepared(markFatal(err))
+		return notePrepared(client.MarkFatal(err))
 	}
 	return p.open.deadLetters.setAside(ctx)
 }
@@ -182,11 +184,11 @@ func (p *participant) PreCommit(ctx context.Context, _ Transaction) (Transaction
 	if err == nil {
 		err = p.open.end(ctx, "PREPARE TRANSACTION "+t.id.literal(), "PREPARE TRANSACTION")
 	}
-	if sqlState(err) == outOfMemory {
+	if client.SQLState(err) == client.OutOfMemory {
 		err = fmt.Errorf("%w; raise max_prepared_transactions, or roll back the transactions of abandoned jobs in pg_prepared_xacts", err)
 	}
 	if err != nil {
-		return Transaction{}, false, markFatal(err)
+		return Transaction{}, false, client.MarkFatal(err)
 	}
 	p.open = nil
 	return t, true, nil

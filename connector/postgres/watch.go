@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/printable"
 )
 
@@ -40,12 +41,12 @@ type watcher struct {
 	// waitsForCaller, if not nil, reports whether a prepared transaction can be committed only after
 	// the watched statement has ended. The server cannot detect this deadlock.
 	waitsForCaller func(gid string) bool
-	conn           *connection
+	conn           *client.Connection
 	running, eager bool
 }
 
 func (w *watcher) disconnect() {
-	w.conn.close()
+	w.conn.CloseAndWait()
 	w.conn = nil
 }
 
@@ -84,7 +85,7 @@ func (s *session) watch(ctx context.Context, fn func() error) (err error) {
 		if !w.eager {
 			w.disconnect()
 		}
-		if found == statementCanceled && sqlState(err) == queryCanceled {
+		if found == statementCanceled && client.SQLState(err) == client.QueryCanceled {
 			err = explainDeadlock(err)
 		}
 		if found == backendGone && err != nil {
@@ -110,8 +111,8 @@ func explainDeadlock(canceled error) error {
 	if len(lines) == 1 || len(lines) == 2 && strings.Contains(lines[1], "COPY") {
 		return errSameCheckpoint
 	}
-	return fatalf("a trigger or a foreign key needs a row that another subtask has locked for the same checkpoint, so both would wait forever (%s); "+
-		"use postgres.Sink, which writes a checkpoint in one transaction", printable.Head(strings.Join(lines, "; "), maxDetail))
+	return client.Fatalf("a trigger or a foreign key needs a row that another subtask has locked for the same checkpoint, so both would wait forever (%s); "+
+		"use postgres.Sink, which writes a checkpoint in one transaction", printable.Head(strings.Join(lines, "; "), client.MaxDetail))
 }
 
 // probeUntil probes until done is closed. It returns early with backendGone if it has closed the
@@ -124,8 +125,8 @@ func (s *session) probeUntil(ctx context.Context, done <-chan struct{}) finding 
 	}
 	report := connector.NewRetry(ctx, "waiting for PostgreSQL")
 	defer report.Succeeded()
-	socket := s.conn.socket
-	calls, lastActive := socket.calls.Load(), time.Now()
+	socket := s.conn.Socket
+	calls, lastActive := socket.Calls.Load(), time.Now()
 	for previous := backendBusy; ; interval = min(2*interval, probeInterval) {
 		select {
 		case <-done:
@@ -133,7 +134,7 @@ func (s *session) probeUntil(ctx context.Context, done <-chan struct{}) finding 
 		case <-time.After(interval):
 		}
 		found, cause := s.probe(ctx)
-		if n := socket.calls.Load(); n != calls || !socket.waits() || found == backendBusy {
+		if n := socket.Calls.Load(); n != calls || !socket.Waits() || found == backendBusy {
 			calls, lastActive = n, time.Now()
 		}
 		silence := time.Since(lastActive)
@@ -172,7 +173,7 @@ func (s *session) probe(ctx context.Context) (_ finding, cause error) {
 	}
 	if w.conn == nil {
 		var err error
-		if w.conn, err = s.config.dial(ctx, nil); err != nil {
+		if w.conn, err = s.config.Dial(ctx, nil); err != nil {
 			return failed(err)
 		}
 	}

@@ -11,12 +11,15 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
 )
 
 // describe describes a table outside a transaction. It waits for a server that is unreachable.
-func (s *session) describe(ctx context.Context, name tableName) (t *table, err error) {
+func (s *session) describe(ctx context.Context, name catalog.TableName) (t *catalog.Table, err error) {
 	err = s.retry(ctx, "looking up a table in PostgreSQL", func() (err error) {
-		t, err = describeTable(ctx, s.conn, name)
+		t, err = catalog.Describe(ctx, s.conn, name)
 		return err
 	})
 	return t, err
@@ -24,7 +27,7 @@ func (s *session) describe(ctx context.Context, name tableName) (t *table, err e
 
 // dependsOnColumn reports whether a wider column might accept a value that could not be encoded.
 func dependsOnColumn(err error) bool {
-	return !badrecord.IsPanic(err) && !errors.Is(err, errNUL) && !errors.Is(err, errInvalidUTF8)
+	return !badrecord.IsPanic(err) && !errors.Is(err, column.ErrNUL) && !errors.Is(err, column.ErrInvalidUTF8)
 }
 
 // followTable adapts the encoder to the columns whose types have changed. The layout stays the same,
@@ -38,18 +41,18 @@ func (e *rowEncoder) followTable(ctx context.Context) error {
 		return err
 	}
 	e.described = true
-	for _, current := range t.columns {
-		i := slices.Index(e.layout.names, current.name)
-		if i < 0 || e.columns[i].base == current.base {
+	for _, current := range t.Columns {
+		i := slices.Index(e.layout.names, current.Name)
+		if i < 0 || e.columns[i].base == current.Base {
 			continue
 		}
 		c, w := &e.columns[i], e.layout.types[i]
-		value, err := newValueEncoder(c.typ, current.typ)
+		value, err := column.NewValueEncoder(c.Type, current.Type)
 		if err != nil {
-			return fatalf("column %q of table %s has changed to the type %s, which does not fit field %s of type %v; %w", current.name, t.name, current.declared, c.goName, c.typ, err)
+			return client.Fatalf("column %q of table %s has changed to the type %s, which does not fit field %s of type %v; %w", current.Name, t.Name, current.Declared, c.GoName, c.Type, err)
 		}
-		if w == wireText || wireTypes[w].size > 0 {
-			c.value, c.base = widened(c.value, value), current.base
+		if w == column.WireText || column.WireTypes[w].Size > 0 {
+			c.value, c.base = widened(c.value, value), current.Base
 		}
 	}
 	return nil
@@ -61,11 +64,11 @@ func isDate(base string) bool { return base == "date" || base == "date[]" }
 
 // checkDates returns errDateChanged if a column has changed from or to a date. The encoder cannot follow
 // that change: a date lacks the time zone of its midnight, and a key must not have two encodings.
-func (e *rowEncoder) checkDates(t *table) error {
-	for _, current := range t.columns {
-		i := slices.Index(e.layout.names, current.name)
-		if i >= 0 && isDate(e.columns[i].base) != isDate(current.base) && e.columns[i].typ != reflect.TypeFor[string]() {
-			return fmt.Errorf("column %q of table %s has changed from %s to %s; %w", current.name, t.name, e.columns[i].base, current.declared, errDateChanged)
+func (e *rowEncoder) checkDates(t *catalog.Table) error {
+	for _, current := range t.Columns {
+		i := slices.Index(e.layout.names, current.Name)
+		if i >= 0 && isDate(e.columns[i].base) != isDate(current.Base) && e.columns[i].Type != reflect.TypeFor[string]() {
+			return fmt.Errorf("column %q of table %s has changed from %s to %s; %w", current.Name, t.Name, e.columns[i].base, current.Declared, errDateChanged)
 		}
 	}
 	return nil
@@ -75,40 +78,38 @@ func (e *rowEncoder) checkDates(t *table) error {
 // writers describe the table again. The logged rows cannot be encoded again.
 func (t *transaction) reportChangedDates(d *destination) {
 	for i, current := range t.targets {
-		wasDate := t.layout.types[i] == wireDate
-		if t.layout.types[i] == wireText {
-			at := slices.IndexFunc(d.table.columns, func(c column) bool { return c.name == current.name })
+		wasDate := t.layout.types[i] == column.WireDate
+		if t.layout.types[i] == column.WireText {
+			at := slices.IndexFunc(d.table.Columns, func(c catalog.Column) bool { return c.Name == current.Name })
 			if at < 0 {
 				continue
 			}
-			wasDate = isDate(d.table.columns[at].base)
+			wasDate = isDate(d.table.Columns[at].Base)
 		}
-		if wasDate != isDate(current.base) && !slices.Contains(d.changedDates, current.name) {
-			d.changedDates = append(d.changedDates, current.name)
+		if wasDate != isDate(current.Base) && !slices.Contains(d.changedDates, current.Name) {
+			d.changedDates = append(d.changedDates, current.Name)
 			t.session.config.dateChanges.Add(1)
 			t.session.owner.Logger().Warn("a column has changed from or to a date, and the server converts the rows in the write-ahead log: a date becomes midnight in the server's time zone, "+
-				"and a timestamp loses its time of day; check the rows since the change, and suspend the job before such a change", "table", t.table.name.String(), "column", current.name)
+				"and a timestamp loses its time of day; check the rows since the change, and suspend the job before such a change", "table", t.table.Name.String(), "column", current.Name)
 		}
 	}
 }
 
-// widened returns an encoder that uses wide for the values that narrow rejects; see wireType.isWidened.
+// widened returns an encoder that uses wide for the values that narrow rejects; see WireType.isWidened.
 // Equal values keep equal encodings.
-func widened(narrow, wide valueEncoder) valueEncoder {
+func widened(narrow, wide column.ValueEncoder) column.ValueEncoder {
 	var buffer []byte
-	return valueEncoder{narrow.wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		out, null, err := narrow.append(dst, p)
+	return column.ValueEncoder{narrow.Wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		out, null, err := narrow.Append(dst, p)
 		if err == nil {
 			return out, null, nil
 		}
-		if buffer, null, err = wide.append(buffer[:0], p); err != nil || null {
+		if buffer, null, err = wide.Append(buffer[:0], p); err != nil || null {
 			return dst, null, err
 		}
-		return wide.wire.appendText(append(dst, make([]byte, wireTypes[narrow.wire].size)...), buffer), false, nil
+		return wide.Wire.AppendText(append(dst, make([]byte, column.WireTypes[narrow.Wire].Size)...), buffer), false, nil
 	}}
 }
-
-const sequenceRemedy = "change the column and its sequence to bigint, or raise the sequence's limit, and start the job again"
 
 // checkSequences fails if a sequence has passed the range of the column that it fills. The server
 // reports that with the same error as a value of a row that is out of range.
@@ -121,7 +122,7 @@ func (t *transaction) checkSequences(ctx context.Context) error {
 			JOIN pg_class c ON c.oid = d.refobjid JOIN pg_namespace n ON n.oid = c.relnamespace
 			WHERE f.adrelid = $1::oid AND a.attname <> ALL ($2::text[]) AND a.attlen IN (2, 4)
 			AND (SELECT abs(last_value) FROM pg_sequences WHERE schemaname = n.nspname AND sequencename = c.relname) >= 2 ^ (8 * a.attlen - 1)`,
-			t.table.oid, t.layout.names).Scan(&name)
+			t.table.OID, t.layout.names).Scan(&name)
 	})
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil
@@ -129,5 +130,5 @@ func (t *transaction) checkSequences(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return fatalf("the sequence of column %q of table %s has passed the column's range; %s", name, t.table.name, sequenceRemedy)
+	return client.Fatalf("the sequence of column %q of table %s has passed the column's range; %s", name, t.table.Name, client.SequenceRemedy)
 }

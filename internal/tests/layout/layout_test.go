@@ -178,7 +178,7 @@ var heavy = map[string][]string{
 	"github.com/prometheus/client_golang": {"runner", "runner/embedded"},
 	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/server/sampling", "internal/encoding/protoshape", "internal/testutil/prototest"},
 	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/testutil/prototest"},
-	"github.com/jackc":                    {"connector/postgres"},
+	"github.com/jackc":                    {"connector/postgres", "connector/postgres/internal/catalog", "connector/postgres/internal/client", "connector/postgres/internal/column", "connector/postgres/internal/logical"},
 	"golang.org/x/term":                   {"runner", "cmd/weir/internal/command"},
 	"github.com/cockroachdb/pebble":       {"internal/state/lsm"},
 	"github.com/aws":                      {"storage/s3"},

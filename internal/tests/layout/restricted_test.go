@@ -15,7 +15,6 @@ var unsafeUsers = map[string]string{
 	"agg":                         "uses accumulators in place in state memory",
 	"codec":                       "passes values to plans without moving them to the heap",
 	"connector/filesink":          "reads CSV cells by offset; with reflection, BenchmarkCSV takes 1.12 times as long",
-	"connector/postgres":          "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
 	"connector/kafka":             "passes elements to cores without their type, and StringKey promises not to copy the key",
 	"connector/splitreader":       "passes batches and outputs to a core without the type of their records",
 	"internal/encoding/avroplan":  "reads and writes fields by offset at every access to state",
@@ -57,6 +56,10 @@ var unsafeUsers = map[string]string{
 	"internal/state/anycodec":       untyped,
 	"internal/testutil/backendtest": untyped,
 	"watermark":                     untyped,
+
+	"connector/postgres":                  "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
+	"connector/postgres/internal/column":  "encodes those columns",
+	"connector/postgres/internal/logical": "writes the columns of each row into an edit by offset",
 }
 
 // tagReaders has the reason of each package that may read struct tags.
@@ -66,13 +69,15 @@ var tagReaders = map[string]string{
 	"connector/file/parquet":      "follows the tag options of parquet-go",
 	"connector/internal/avroread": "reads the aliases and defaults of the tag avro",
 	"connector/internal/columns":  "lists the columns of a struct for all connectors",
-	"connector/postgres":          "ignores excluded fields when it checks a promoted method",
 	"internal/encoding/avroplan":  "follows the rules of the Avro library",
 	"internal/encoding/schema":    "adds aliases and defaults to a stored schema",
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
 	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
+
+	"connector/postgres/internal/column":  "ignores excluded fields when it checks a promoted method",
+	"connector/postgres/internal/logical": "lists the members of a JSON column that a struct takes",
 }
 
 func importsUnsafe(n ast.Node) bool {

@@ -1,0 +1,207 @@
+package column
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"math/bits"
+	"reflect"
+	"strconv"
+	"time"
+	"unsafe"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+)
+
+// scalarEncoder encodes booleans, numbers and times. It returns errNoConversion for other types.
+func scalarEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
+	switch kind := t.Kind(); {
+	case t == DurationType && to.OID == pgtype.IntervalOID:
+		return ValueEncoder{WireText, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+			return appendInterval(dst, *(*time.Duration)(p)), false, nil
+		}}, nil
+	case kind == reflect.Struct && t.ConvertibleTo(TimeType):
+		return timeEncoder(to)
+	case kind == reflect.Bool && to.OID == pgtype.BoolOID:
+		return ValueEncoder{wireBool, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+			return append(dst, *(*byte)(p)), false, nil
+		}}, nil
+	case kind == reflect.Float32 || kind == reflect.Float64:
+		return floatEncoder(t, to)
+	case kind >= reflect.Int && kind <= reflect.Uint64:
+		return integerEncoder(IntegerLayout{t.Size(), kind <= reflect.Int64}, to)
+	}
+	return ValueEncoder{}, errNoConversion
+}
+
+// appendInterval appends H:MM:SS.ffffff. Before version 15, the server rejects a number of
+// microseconds that needs more than 32 bits.
+func appendInterval(dst []byte, d time.Duration) []byte {
+	if d = d.Truncate(time.Microsecond); d < 0 {
+		dst, d = append(dst, '-'), -d
+	}
+	dst = strconv.AppendInt(dst, int64(d/time.Hour), 10)
+	return time.Time{}.Add(d%time.Hour).AppendFormat(dst, ":04:05.000000")
+}
+
+// IntegerLayout describes a Go integer type.
+type IntegerLayout struct {
+	Size   uintptr
+	Signed bool
+}
+
+// read returns the integer at p. If huge is true, the integer is uint64(n).
+func (l IntegerLayout) read(p unsafe.Pointer) (n int64, huge bool) {
+	switch l.Size {
+	case 8:
+		n = *(*int64)(p)
+		return n, n < 0 && !l.Signed
+	case 4:
+		n = int64(*(*int32)(p))
+	case 2:
+		n = int64(*(*int16)(p))
+	default:
+		n = int64(*(*int8)(p))
+	}
+	if !l.Signed {
+		n &= 1<<(8*l.Size) - 1
+	}
+	return n, false
+}
+
+func appendInteger(dst []byte, n int64, huge bool) []byte {
+	if huge {
+		return strconv.AppendUint(dst, uint64(n), 10)
+	}
+	return strconv.AppendInt(dst, n, 10)
+}
+
+func integerEncoder(l IntegerLayout, to catalog.Type) (ValueEncoder, error) {
+	switch to.OID {
+	case pgtype.Int2OID:
+		return l.toInteger(wireInt2), nil
+	case pgtype.Int4OID:
+		return l.toInteger(wireInt4), nil
+	case pgtype.Int8OID:
+		return l.toInteger(wireInt8), nil
+	case pgtype.Float4OID:
+		return l.toFloat(wireFloat4, 24), nil
+	case pgtype.Float8OID:
+		return l.toFloat(wireFloat8, 53), nil
+	case pgtype.NumericOID:
+		return ValueEncoder{WireText, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+			n, huge := l.read(p)
+			return appendInteger(dst, n, huge), false, nil
+		}}, nil
+	}
+	return ValueEncoder{}, errNoConversion
+}
+
+func (l IntegerLayout) toInteger(w WireType) ValueEncoder {
+	size := WireTypes[w].Size
+	unused := uint(64 - 8*size)
+	return ValueEncoder{w, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		n, huge := l.read(p)
+		if huge || n<<unused>>unused != n {
+			return dst, false, fmt.Errorf("%s is out of the column's range", appendInteger(nil, n, huge))
+		}
+		return binary.BigEndian.AppendUint64(dst, uint64(n)<<unused)[:len(dst)+size], false, nil
+	}}
+}
+
+// toFloat encodes the integers that fit into the given number of significant bits.
+func (l IntegerLayout) toFloat(w WireType, precision int) ValueEncoder {
+	return ValueEncoder{w, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		n, huge := l.read(p)
+		magnitude, sign := uint64(n), 1.0
+		if n < 0 && !huge {
+			magnitude, sign = -magnitude, -1
+		}
+		if bits.Len64(magnitude)-bits.TrailingZeros64(magnitude) > precision {
+			return dst, false, fmt.Errorf("the column would round %s", appendInteger(nil, n, huge))
+		}
+		return appendBinaryFloat(dst, sign*float64(magnitude), w), false, nil
+	}}
+}
+
+func appendBinaryFloat(dst []byte, f float64, w WireType) []byte {
+	if w == wireFloat4 {
+		return binary.BigEndian.AppendUint32(dst, math.Float32bits(float32(f)))
+	}
+	return binary.BigEndian.AppendUint64(dst, math.Float64bits(f))
+}
+
+func floatEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
+	size := t.Bits()
+	var w WireType
+	switch to.OID {
+	case pgtype.Float4OID:
+		w = wireFloat4
+	case pgtype.Float8OID:
+		w = wireFloat8
+	case pgtype.NumericOID:
+		w = WireText
+	default:
+		return ValueEncoder{}, errNoConversion
+	}
+	return ValueEncoder{w, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		var f float64
+		if size == 32 {
+			f = float64(*(*float32)(p))
+		} else {
+			f = *(*float64)(p)
+		}
+		switch {
+		case w == WireText:
+			return appendFloat(dst, f, size), false, nil
+		case w == wireFloat4 && float64(float32(f)) != f && !math.IsNaN(f):
+			return dst, false, fmt.Errorf("the column would round %v; use float32 for the field, or double precision for the column", f)
+		}
+		return appendBinaryFloat(dst, f, w), false, nil
+	}}, nil
+}
+
+var errTimeRange = errors.New("the time is outside the years 4713 BC to 294276")
+
+// InTimeRange reports whether the server can store t.
+func InTimeRange(t time.Time) bool { return t.Unix() >= minSeconds && t.Unix() < maxSeconds }
+
+func timeEncoder(to catalog.Type) (ValueEncoder, error) {
+	switch to.OID {
+	case pgtype.TimestamptzOID:
+		return ValueEncoder{wireTimestamptz, appendTimestamp}, nil
+	case pgtype.TimestampOID:
+		return ValueEncoder{wireTimestamp, appendTimestamp}, nil
+	case pgtype.DateOID:
+		return ValueEncoder{WireDate, appendDate}, nil
+	}
+	return ValueEncoder{}, errNoConversion
+}
+
+func appendTimestamp(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	t := *(*time.Time)(p)
+	if !InTimeRange(t) {
+		return dst, false, errTimeRange
+	}
+	return binary.BigEndian.AppendUint64(dst, uint64((t.Unix()-EpochSeconds)*1e6+int64(t.Nanosecond()/1e3))), false, nil
+}
+
+// appendDate accepts midnight in UTC or in the time's own location.
+func appendDate(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	t := *(*time.Time)(p)
+	if !InTimeRange(t) {
+		return dst, false, errTimeRange
+	}
+	seconds := t.Unix()
+	if seconds%SecondsPerDay != 0 {
+		_, offset := t.Zone()
+		seconds += int64(offset)
+	}
+	if seconds%SecondsPerDay != 0 || t.Nanosecond() != 0 {
+		return dst, false, fmt.Errorf("a date cannot store the time of day of %v; truncate the time to midnight", t)
+	}
+	return binary.BigEndian.AppendUint32(dst, uint32((seconds-EpochSeconds)/SecondsPerDay)), false, nil
+}

@@ -1,0 +1,8 @@
+// Package logical is the source of package postgres, which follows tables through logical replication.
+//
+// The source creates a slot, reads the tables in ranges of keys, and then reads the log from the slot's
+// first position. Each row of a range is at least as new as that position, and each change in the log is
+// a whole row. The tables are therefore exact once the log has passed the end of the last range's query.
+//
+// docs/internals/format/postgres-source.md specifies the stored state.
+package logical

@@ -1,0 +1,276 @@
+package logical
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/jobcontext"
+)
+
+const (
+	// logSubtask reads the log.
+	logSubtask = 0
+	// maxRangeReaders bounds the concurrent queries of a snapshot.
+	maxRangeReaders = 8
+	slotGaugePeriod = 5 * time.Second
+)
+
+// sourceEvent passes between the enumerator and the reader of the log.
+type sourceEvent struct {
+	// OldestRetained is a checkpoint, for the reader.
+	OldestRetained int64
+	// Copied tells the enumerator that the reader has its own copy of the slot.
+	Copied bool
+}
+
+// AppendEvent implements connector.EventCodec.
+func (*Source) AppendEvent(dst []byte, event any) ([]byte, error) {
+	data, err := json.Marshal(event)
+	return append(dst, data...), err
+}
+
+// DecodeEvent implements connector.EventCodec.
+func (*Source) DecodeEvent(src []byte) (any, error) {
+	var e sourceEvent
+	err := json.Unmarshal(src, &e)
+	return e, err
+}
+
+// enumerator assigns one range at a time to each reader, and then the log. A reader requests a split
+// when it has finished its range. A restore returns all splits, so no progress is stored here.
+//
+// A change must not overtake a row of the snapshot. If another reader than logSubtask has read a range in
+// this attempt, the log therefore waits for a checkpoint that has begun after the last range.
+type enumerator struct {
+	*Source
+	ctx connector.EnumeratorContext[Split]
+	// ranges and log are unassigned.
+	ranges []Split
+	log    *logSplit
+	// reading holds the subtasks that have a range.
+	reading map[int]bool
+	// ready is true once splits may be assigned.
+	begun, ready bool
+	// unordered is true while the log must wait for the checkpoint handOver, which is 0 until it begins.
+	unordered bool
+	handOver  int64
+	slot      string
+	temporary bool
+	// mayHaveSlot is true if the restored state has the slot, or if the job has asked the server to create it.
+	mayHaveSlot bool
+	// admin owns a temporary slot until the reader has copied it. monitor reads the slot's gauges.
+	admin, monitor Conn
+}
+
+func (e *enumerator) Start() (err error) {
+	e.admin.dialer, e.monitor.dialer = e.Dialer, e.Dialer
+	e.temporary = e.ctx.Config().CheckpointInterval == 0
+	e.slot, err = e.slotName(e.ctx.Context(), e.ctx.Config())
+	return err
+}
+
+// takeBack forgets the tables and fields that the job does not declare. The next checkpoint lacks their
+// values, even if it precedes the first connection, so a job that declares them again must read them again.
+func (e *enumerator) takeBack(splits []Split) {
+	for _, s := range splits {
+		if s.Log != nil {
+			e.log = new(*s.Log)
+			e.log.Origin.Tables = e.declaredPart(s.Log.Origin.Tables)
+		} else if e.find(s.Range.Table) != nil {
+			e.ranges = append(e.ranges, s)
+		}
+	}
+}
+
+func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
+	if e.begun && e.temporary {
+		return errors.Join(errors.New("a reader has failed"), errRestartNeeded)
+	}
+	e.takeBack(splits)
+	e.handOver = 0
+	return nil
+}
+
+func (e *enumerator) AddReader(subtask int) error {
+	delete(e.reading, subtask)
+	if !e.begun {
+		e.begun = true
+		return e.begin()
+	}
+	if e.ready && e.log == nil && subtask != logSubtask {
+		return e.ctx.Assign(subtask)
+	}
+	return e.assign()
+}
+
+// begin continues the restored splits, or starts a new snapshot.
+func (e *enumerator) begin() error {
+	number := max(1, jobcontext.PostgresFrom(e.ctx.Context()).Snapshot)
+	hasSlot := e.log != nil && !e.log.Origin.Temporary
+	continues := hasSlot && number <= e.log.Origin.Snapshot
+	if e.mayHaveSlot = hasSlot && e.log.Origin.Slot == e.slot; hasSlot && !e.mayHaveSlot {
+		e.ctx.Logger().Warn("the restored state belongs to another replication slot, which remains; if no job needs it, run: weir postgres-slots drop "+e.log.Origin.Slot, "slot", e.slot)
+	}
+	switch dry := connector.IsDryRun(e.ctx.Context()); {
+	case dry && (!continues || !e.log.At.Loaded):
+		return client.Fatalf("a dry run changes nothing in the database, so it needs a checkpoint of a job that has finished its initial load; it then reads a temporary copy of that job's replication slot")
+	case hasSlot && e.temporary && !dry:
+		return client.Fatalf("replication slot %s advances only with checkpoints, so the server would keep its log forever; set --checkpoint-interval", e.log.Origin.Slot)
+	case !continues:
+		e.newSnapshot(number)
+		return nil
+	}
+	log := *e.log
+	log.Origin.Slot = e.slot
+	ranges := slices.Clone(e.ranges)
+	e.prepare("checking the replication slot", func(ctx context.Context, _ *connector.Retry) ([]Split, error) {
+		return append(ranges, Split{Log: &log}), e.admin.briefly(ctx, func(ctx context.Context) (err error) {
+			if _, _, err = log.Origin.verifySlot(ctx, e.admin.Connection, log.Origin.Slot, log.At.LSN); err == nil {
+				_, err = e.verifyCatalog(ctx, e.admin.Connection, &log.Origin)
+			}
+			return err
+		})
+	})
+	return nil
+}
+
+func (e *enumerator) newSnapshot(number int) {
+	s := &setup{Source: e.Source, conn: &e.admin, origin: origin{Snapshot: number, Publication: e.slot, Temporary: e.temporary}}
+	if e.temporary {
+		e.slot = temporarySlot(e.slot)
+	}
+	s.origin.Slot = e.slot
+	e.prepare("creating the replication slot", func(ctx context.Context, report *connector.Retry) ([]Split, error) {
+		splits, err := s.run(ctx, report)
+		e.mayHaveSlot = e.mayHaveSlot || s.requested
+		return splits, err
+	})
+}
+
+// prepare replaces the unassigned splits with the result of fn, and starts to assign them.
+func (e *enumerator) prepare(operation string, fn func(context.Context, *connector.Retry) ([]Split, error)) {
+	var splits []Split
+	e.ctx.CallAsync(func(ctx context.Context) (any, error) {
+		if !e.temporary {
+			defer e.admin.disconnect()
+		}
+		return nil, e.admin.retry(ctx, operation, func(report *connector.Retry) (err error) {
+			splits, err = fn(ctx, report)
+			return err
+		})
+	}, func(_ any, err error) error {
+		if err != nil {
+			return err
+		}
+		e.ranges, e.ready = nil, true
+		e.takeBack(splits)
+		e.ctx.Logger().Info("reading from PostgreSQL", "slot", e.slot, "position", e.log.At.LSN.String(), "unread_ranges", len(e.ranges))
+		e.ctx.CallAsync(e.measureSlot, func(any, error) error { return nil }, 0, slotGaugePeriod)
+		return e.assign()
+	}, 0, 0)
+}
+
+// measureSlot sets the gauges of the slot. It removes them after an error, which the readers report.
+func (e *enumerator) measureSlot(ctx context.Context) (_ any, err error) {
+	retained, limit := connector.UnknownGauge, connector.UnknownGauge
+	ctx, cancel := context.WithTimeout(ctx, slowAnswer)
+	defer cancel()
+	if e.monitor.Connection == nil {
+		err = e.monitor.connect(ctx)
+	}
+	if err == nil {
+		err = e.monitor.QueryRow(ctx, `SELECT coalesce(max(pg_current_wal_lsn() - restart_lsn)::bigint, $3),
+			coalesce(nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size')), -1), $3)
+			FROM pg_replication_slots WHERE slot_name = $1 OR $2 AND starts_with(slot_name, $1)`, e.slot, e.temporary, connector.UnknownGauge).Scan(&retained, &limit)
+	}
+	if err != nil {
+		e.monitor.disconnect()
+	}
+	e.ctx.SetGauge(health.RetainedWALGauge, "", retained)
+	e.ctx.SetGauge(health.WALLimitGauge, "", limit)
+	return nil, err
+}
+
+func (e *enumerator) HandleSplitRequest(subtask int, _ string) error {
+	delete(e.reading, subtask)
+	if e.rangesDone() && e.unordered {
+		e.ctx.Logger().Info("the snapshot is read; the log follows after a checkpoint")
+		connector.RequestCheckpoint(e.ctx.Context())
+	}
+	return e.assign()
+}
+
+func (e *enumerator) rangesDone() bool { return len(e.ranges) == 0 && len(e.reading) == 0 }
+
+func (e *enumerator) assign() error {
+	readers := e.ctx.Readers()
+	if !e.ready || len(readers) < e.ctx.Parallelism() {
+		return nil
+	}
+	// One reader reads small tables sooner than a checkpoint completes.
+	parallel := e.unordered || !e.temporary && slices.ContainsFunc(e.ranges, func(s Split) bool { return s.Range.Number > 0 })
+	for _, subtask := range readers {
+		if len(e.ranges) == 0 || e.reading[subtask] || subtask >= maxRangeReaders || subtask != logSubtask && !parallel {
+			continue
+		}
+		if err := e.ctx.Assign(subtask, e.ranges[0]); err != nil {
+			return err
+		}
+		e.ranges, e.reading[subtask], e.unordered = e.ranges[1:], true, e.unordered || subtask != logSubtask
+	}
+	if e.log == nil || !e.rangesDone() || e.unordered {
+		return nil
+	}
+	err := e.ctx.Assign(logSubtask, Split{Log: e.log})
+	e.log = nil
+	for _, subtask := range readers[1:] {
+		err = errors.Join(err, e.ctx.Assign(subtask))
+	}
+	return err
+}
+
+func (e *enumerator) HandleSourceEvent(_ int, event any) error {
+	if event.(sourceEvent).Copied {
+		e.admin.disconnect()
+	}
+	return nil
+}
+
+func (e *enumerator) Snapshot(checkpoint int64) (Unassigned, error) {
+	if e.unordered && e.handOver == 0 && e.rangesDone() {
+		e.handOver = checkpoint
+	}
+	splits := append(Unassigned{}, e.ranges...)
+	if e.log != nil {
+		splits = append(splits, Split{Log: e.log})
+	}
+	return splits, nil
+}
+
+func (e *enumerator) CheckpointComplete(checkpoint int64) error {
+	if e.handOver == 0 || checkpoint < e.handOver {
+		return nil
+	}
+	e.unordered, e.handOver = false, 0
+	return e.assign()
+}
+
+// OldestRetained implements connector.RetentionListener.
+func (e *enumerator) OldestRetained(checkpoint int64) error {
+	return e.ctx.SendEvent(logSubtask, sourceEvent{OldestRetained: checkpoint})
+}
+
+func (e *enumerator) Close() error {
+	if (e.ready || e.mayHaveSlot) && !e.temporary {
+		e.ctx.Logger().Warn("the server keeps its log as long as the replication slot exists; if the job will never continue, run: weir postgres-slots drop " + e.slot)
+	}
+	e.admin.disconnect()
+	e.monitor.disconnect()
+	return nil
+}

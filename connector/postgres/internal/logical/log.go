@@ -1,0 +1,281 @@
+package logical
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/base/backoff"
+)
+
+const (
+	statusPeriod = 250 * time.Millisecond
+	// The server sends each change in a packet of its own. A pause after a read of fewer than smallRead
+	// bytes saves both sides a system call for each change.
+	smallRead  = 8 << 10
+	smallPause = 500 * time.Microsecond
+)
+
+var errStreamEnded = errors.New("the server has ended the replication stream")
+
+// logStream is one replication connection.
+type logStream struct {
+	reader *Reader
+	conn   *pgconn.PgConn
+	report *connector.Retry
+	// resume follows the last batch that the reader has got.
+	resume *logSplit
+	// copied is true if the stream reads a temporary copy of the slot, which no checkpoint needs.
+	copied  bool
+	decoder logDecoder
+	// loadEnd is after the last query of the snapshot.
+	loadEnd pglogrepl.LSN
+	// received is the position up to which the server has sent its log.
+	received pglogrepl.LSN
+	// heard is true if a message has arrived since the last tick.
+	heard                          bool
+	lastHeard, lastCheck, nextTick time.Time
+}
+
+func (r *Reader) followLog(ctx context.Context, resume logSplit) error {
+	r.conn.disconnect() // The session has the settings for ranges.
+	return r.conn.retry(ctx, "reading the log of PostgreSQL", func(report *connector.Retry) error {
+		s := &logStream{reader: r, report: report, resume: &resume, copied: resume.Origin.Temporary || connector.IsDryRun(ctx)}
+		defer func() { client.ClosePgConn(s.conn) }()
+		if err := r.conn.briefly(ctx, s.open); err != nil {
+			return err
+		}
+		socket := s.conn.Conn()
+		defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // This ends a read.
+		err := s.read(ctx)
+		if client.HasClass(err, "22", "42") {
+			return resume.Origin.refuse("the server cannot decode its log: %v", err)
+		}
+		return err
+	})
+}
+
+func (s *logStream) open(ctx context.Context) (err error) {
+	queries, at := &s.reader.conn, s.resume.At
+	s.decoder = logDecoder{origin: s.resume.Origin, at: at, relations: map[uint32]*logRelation{}, batch: new(fetched)}
+	o := &s.decoder.origin
+	if s.conn, err = queries.dialReplication(ctx); err != nil {
+		return err
+	}
+	if err := o.verifyServer(ctx, s.conn, at); err != nil {
+		return err
+	}
+	if err := s.checkCatalog(ctx); err != nil {
+		return err
+	}
+	if !at.Loaded {
+		if err := o.recordServerStart(ctx, queries.Connection); err != nil {
+			return err
+		}
+		if s.loadEnd, err = queries.flushLog(ctx); err != nil {
+			return err
+		}
+	}
+	slot := o.Slot
+	process, _, err := o.verifySlot(ctx, queries.Connection, slot, at.LSN)
+	switch {
+	case err != nil:
+	case s.copied:
+		slot = temporarySlot(slot)
+		_, err = s.conn.Exec(ctx, fmt.Sprintf("SELECT pg_copy_logical_replication_slot('%s', '%s', true)", o.Slot, slot)).ReadAll()
+	case process != 0:
+		err = errSlotInUse(slot, process)
+	}
+	if err != nil {
+		return err
+	}
+	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names '" + o.Publication + "'"}}
+	// The server starts at the slot's position if that is later.
+	if err := pglogrepl.StartReplication(ctx, s.conn, slot, at.Last.LSN, options); err != nil {
+		return err
+	}
+	// Only now can no other client move the slot.
+	process, confirmed, err := o.verifySlot(ctx, queries.Connection, slot, at.LSN)
+	if err != nil {
+		return err
+	}
+	s.decoder.repeating = confirmed <= at.Last.LSN
+	if process != s.conn.PID() {
+		return errors.New("the replication connection has ended, or has reached another server than the connection for queries")
+	}
+	if s.copied {
+		s.reader.ctx.SendEvent(sourceEvent{Copied: true})
+	}
+	return nil
+}
+
+func (s *logStream) checkCatalog(ctx context.Context) (err error) {
+	s.decoder.catalog, err = s.reader.verifyCatalog(ctx, s.reader.conn.Connection, &s.decoder.origin)
+	s.lastCheck = time.Now()
+	return err
+}
+
+// findTable returns the table of a relation in the log, or nil if the job does not read it.
+func (s *logStream) findTable(ctx context.Context, relation uint32, name string) (t *describedTable, _ error) {
+	d, queries := &s.decoder, &s.reader.conn
+	if t = d.catalog.tableOf[relation]; t != nil {
+		return t, nil
+	}
+	err := queries.briefly(ctx, func(ctx context.Context) error {
+		var invisible, published bool
+		err := queries.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_locks WHERE transactionid = $1::text::xid)`, fmt.Sprint(d.transaction)).Scan(&invisible)
+		if err == nil {
+			err = queries.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_publication_tables WHERE pubname = $1
+				AND (schemaname, tablename) = (SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $2::oid))`,
+				d.origin.Publication, relation).Scan(&published)
+		}
+		if err == nil {
+			err = s.checkCatalog(ctx)
+		}
+		switch t = d.catalog.tableOf[relation]; {
+		case err != nil || t != nil || published:
+			return err
+		case invisible:
+			return fmt.Errorf("the transaction that has created %s is not visible yet; it may wait for a synchronous standby", name)
+		}
+		return d.origin.refuse("the log has changes of %s, which may be a partition that was dropped or detached", name)
+	})
+	return t, err
+}
+
+// read returns only with an error.
+func (s *logStream) read(ctx context.Context) error {
+	s.decoder.findTable = func(relation uint32, name string) (*describedTable, error) { return s.findTable(ctx, relation, name) }
+	s.decoder.checkCatalog = func() error { return s.reader.conn.briefly(ctx, s.checkCatalog) }
+	s.decoder.mark()
+	s.lastHeard = time.Now()
+	// A context that can end would be watched again for each message.
+	err, unwatched := s.tick(ctx), context.Background()
+	for size := 0; err == nil; {
+		var message pgproto3.BackendMessage
+		message, err = s.conn.ReceiveMessage(unwatched)
+		switch m := message.(type) {
+		case *pgproto3.CopyData:
+			size += len(m.Data)
+			err = s.handle(ctx, m.Data)
+		case *pgproto3.ErrorResponse:
+			err = pgconn.ErrorResponseToPgError(m)
+		case *pgproto3.CopyDone, *pgproto3.CommandComplete:
+			err = errStreamEnded
+		case nil:
+			if errors.Is(err, os.ErrDeadlineExceeded) {
+				err = s.tick(ctx)
+			}
+		}
+		if err == nil && s.conn.Frontend().ReadBufferLen() == 0 {
+			if err = s.deliver(ctx); size < smallRead {
+				backoff.Sleep(ctx, smallPause)
+			}
+			size = 0
+		}
+	}
+	return err
+}
+
+func (s *logStream) handle(ctx context.Context, data []byte) (err error) {
+	d, in := &s.decoder, messageReader{rest: data}
+	s.heard = true
+	kind, position := in.byte(), in.lsn()
+	switch s.received = max(s.received, position); kind {
+	case pglogrepl.XLogDataByteID:
+		in.take(16)
+		err = d.decode(in.rest)
+	case pglogrepl.PrimaryKeepaliveMessageByteID:
+		err = d.skipTo(position)
+		if in.take(8); err == nil && in.byte() != 0 {
+			err = s.sendStatus(0, false)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if !d.at.Loaded && d.isBetweenTransactions() && d.at.LSN >= s.loadEnd {
+		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
+			return err
+		}
+		d.endLoad()
+	}
+	if first := d.divideIfLarge(s.reader.WholeChanges, s.reader.wholeBytes); first {
+		s.reader.ctx.Count("transactionsDivided", 1)
+		s.reader.ctx.Logger().Warn("a transaction is too large to be held in memory, so a checkpoint may contain a part of it", "commit", d.commit.LSN.String())
+	}
+	if d.isFull() {
+		return s.deliver(ctx)
+	}
+	return nil
+}
+
+// deliver passes the finished records to the reader, and keeps the connection alive while it waits.
+func (s *logStream) deliver(ctx context.Context) error {
+	b := s.decoder.take()
+	for b != nil {
+		select {
+		case s.reader.batches <- b:
+			*s.resume = *b.splitAt(len(b.ends) - 1).Log
+			s.reader.ctx.Wake()
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(time.Until(s.nextTick)):
+			s.heard = true
+			if err := s.tick(ctx); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// tick does the periodic work, and makes a read end when that work is due again.
+func (s *logStream) tick(ctx context.Context) error {
+	switch silence := time.Since(s.lastHeard); {
+	case s.heard:
+		s.heard, s.lastHeard = false, time.Now()
+		s.report.Succeeded()
+	case silence > lostAnswer:
+		return errNoAnswer
+	case silence > slowAnswer:
+		s.report.Failed(s.reader.conn.Address, errNoAnswer)
+	}
+	if time.Since(s.lastCheck) >= s.reader.CatalogPeriod {
+		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
+			return err
+		}
+	}
+	released := pglogrepl.LSN(s.reader.released.Load())
+	if s.copied {
+		released = s.resume.At.LSN
+	}
+	s.nextTick = time.Now().Add(statusPeriod)
+	// A server that shuts down waits until the last status has flushed everything, or has no flush position.
+	return errors.Join(s.sendStatus(released, false), s.sendStatus(0, true), s.conn.Conn().SetReadDeadline(s.nextTick))
+}
+
+// sendStatus advances the slot to flushed, unless that is 0. The function of pglogrepl would replace 0
+// with the received position.
+func (s *logStream) sendStatus(flushed pglogrepl.LSN, wantsReply bool) error {
+	data := []byte{pglogrepl.StandbyStatusUpdateByteID}
+	for _, n := range [...]uint64{uint64(s.received), uint64(flushed), 0, uint64(time.Now().UnixMicro() - column.EpochSeconds*1e6)} {
+		data = binary.BigEndian.AppendUint64(data, n)
+	}
+	if data = append(data, 0); wantsReply {
+		data[len(data)-1] = 1
+	}
+	s.conn.Frontend().Send(&pgproto3.CopyData{Data: data})
+	return s.conn.Frontend().Flush()
+}
