@@ -3,7 +3,7 @@ package connector
 import (
 	"context"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // RequestCheckpoint asks for a checkpoint before the next periodic one, for an [Enumerator] that cannot

@@ -3,7 +3,7 @@ package connector
 import (
 	"context"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // IsDryRun reports whether the job runs with --dry-run, possibly beside the production job. ctx must

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // BadRecord is input that a source can never decode, or a record that a sink can never write.

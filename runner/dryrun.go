@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/dryrun"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/runner/embedded"
 )
 

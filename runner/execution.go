@@ -10,11 +10,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
 )

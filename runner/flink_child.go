@@ -20,11 +20,11 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/host/remote"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // childGrace is the time that a child has to end after its standard input has closed.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // enumerator discovers files and assigns one split per request.

@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/retry"
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // function is the user's function with its options.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 func TestTopicKeyReleasesTheLog(t *testing.T) {

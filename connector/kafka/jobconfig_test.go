@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"

@@ -22,7 +22,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // Record is a Kafka record. The Record passed to a Decoder is valid only during the call, but the

@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // TopicSource reads topics. It implements connector.Source.

@@ -18,7 +18,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // fill writes n records with one value to each partition, in batches of about batch bytes.

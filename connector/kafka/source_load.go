@@ -1,6 +1,6 @@
 package kafka
 
-import "github.com/weirstream/weir/internal/base/jobcontext"
+import "github.com/weirstream/weir/internal/jobcontext"
 
 // InitialBacklog implements connector.LoadReporter. The load of an unbounded source ends at the high
 // watermarks that the reader has seen first. The last stable offsets would leave out the committed

@@ -8,7 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 const minServerVersion = 130000

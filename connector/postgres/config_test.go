@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 func TestPrecedenceOfConnectionStrings(t *testing.T) {

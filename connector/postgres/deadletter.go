@@ -14,7 +14,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 func deadLetterTable() ownTable {

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"

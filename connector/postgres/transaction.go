@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 var errOmitted = errors.New("a BEFORE trigger has returned NULL, so the table has not stored the row; " +

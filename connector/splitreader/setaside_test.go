@@ -9,7 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // The test tries every mix of good and bad input in a batch, with every size of a poll.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"

@@ -7,7 +7,6 @@
 //   - health: reports of progress, retries and dropped records, with rate-limited warnings.
 //   - humanize: numbers, sizes and times as text.
 //   - invariants: the build tag that switches on expensive checks.
-//   - jobcontext: the settings that a host passes to connectors in a context.
 //   - killpoint: labelled points at which a test kills or pauses the process.
 //   - printable: safe and short excerpts of users' data.
 //   - redact: removal of secrets from messages, and the bound on their length.

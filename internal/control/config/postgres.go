@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // The keys of the PostgreSQL connector.

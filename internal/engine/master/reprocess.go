@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/reprocess"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // ConnectorRecords applies the Failures of a node to one reader, writer or committer.

@@ -37,7 +37,7 @@ var folderOwners = []struct {
 	{userCode, []string{"internal/tests/", "internal/testutil/"}},
 	{libraryCode, []string{
 		"checkpoint/", "codec/", "connector/", "storage/", "watermark/", "window/",
-		"internal/base/", "internal/encoding/", "internal/gotype/",
+		"internal/base/", "internal/encoding/", "internal/gotype/", "internal/jobcontext/",
 	}},
 	{operatorCode, []string{"stream/", "table/", "internal/engine/stage/"}},
 	{engineCode, []string{"agg/", "pattern/", "savepoint/", "state/", "internal/"}},

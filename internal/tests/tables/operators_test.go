@@ -16,7 +16,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"

@@ -3,8 +3,8 @@ package command
 import (
 	"errors"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // kafkaFlags are the flags that describe the connection to Kafka.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 const listSlotsUsage = `Usage: weir postgres-slots list [flags]

@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/base/humanize"
-	"github.com/weirstream/weir/internal/base/jobcontext"
 	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 const transactionsUsage = `Usage: weir kafka-transactions list|commit|abort [flags]

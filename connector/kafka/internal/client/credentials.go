@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // OAuthMechanism returns a login by OAUTHBEARER that is retried if token fails.

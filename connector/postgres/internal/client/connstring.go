@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 const defaultConnectTimeout = 10 * time.Second

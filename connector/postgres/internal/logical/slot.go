@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/base/jobcontext"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 var (
