@@ -12,4 +12,4 @@ import (
 //
 // Call it on the enumerator's goroutine. ctx must derive from EnumeratorContext.Context; with any other
 // context the call does nothing.
-func RequestCheckpoint(ctx context.Context) { jobcontext.RequestCheckpoint(ctx) }
+func RequestCheckpoint(ctx context.Context) { jobcontext.From(ctx).RequestCheckpoint() }

@@ -13,4 +13,4 @@ import (
 // A dry run opens no sink and takes no checkpoint, so CheckpointComplete is never called. A source
 // must not change or occupy anything else that the production job uses, such as a subscription or a
 // replication slot. A source that cannot read without doing so must return a [Fatal] error.
-func IsDryRun(ctx context.Context) bool { return jobcontext.DryRun(ctx) }
+func IsDryRun(ctx context.Context) bool { return jobcontext.From(ctx).DryRun }

@@ -43,5 +43,5 @@ func SetAside(ctx context.Context, r BadRecord) error {
 	if ctx.Err() != nil || errors.Is(r.Err, ErrFatal) || errors.Is(r.Err, codec.ErrUnavailable) {
 		return r.Err
 	}
-	return jobcontext.BadRecordsFrom(ctx).SetAside(ctx, jobcontext.BadRecord(r))
+	return jobcontext.From(ctx).BadRecords.SetAside(ctx, jobcontext.BadRecord(r))
 }

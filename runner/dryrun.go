@@ -84,7 +84,7 @@ func (e *dryRunEngine) Run(ctx context.Context) (err error) {
 	}
 	e.log.Warn("dry run: the job opens no sink, takes no checkpoint and serves no HTTP, but its own functions still make their calls to other systems",
 		"from", from, "results", string(e.dir))
-	return e.engine.Run(jobcontext.WithDryRun(ctx))
+	return e.engine.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true }))
 }
 
 func (e *dryRunEngine) Suspend() {

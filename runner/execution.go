@@ -130,7 +130,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	stop := context.AfterFunc(x.canceled, func() { cancel(ErrCanceled) })
 	defer stop()
 	ctx = observe.NewContext(ctx, x.recorder)
-	err = redact.Error(x.engine.Run(jobcontext.WithPostgres(jobcontext.WithKafka(ctx, x.kafka), x.postgres)))
+	err = redact.Error(x.engine.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka, v.Postgres = x.kafka, x.postgres })))
 	if errors.Is(err, recovery.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
 		finishedBefore, err = true, nil

@@ -12,7 +12,7 @@ func TestKafkaPasswordReachesTheJobButNoOutput(t *testing.T) {
 	for _, command := range []string{"run --log-level debug", "graph", "graph --output json"} {
 		var password string
 		maker, _ := fake(func(ctx context.Context, _ *fakeEngine) error {
-			password = jobcontext.KafkaFrom(ctx).Password()
+			password = jobcontext.From(ctx).Kafka.Password()
 			return nil
 		})
 		h := newHarness(buildPipe, maker)

@@ -19,7 +19,7 @@ func TestPostgresURLReachesTheJobButNoOutput(t *testing.T) {
 		var url string
 		var overridesCode bool
 		maker, _ := fake(func(ctx context.Context, _ *fakeEngine) error {
-			s := jobcontext.PostgresFrom(ctx)
+			s := jobcontext.From(ctx).Postgres
 			url, overridesCode = s.URL(), s.OverridesCode
 			return nil
 		})
@@ -39,7 +39,7 @@ func TestPostgresURLReachesTheJobButNoOutput(t *testing.T) {
 func TestPostgresURLFile(t *testing.T) {
 	var got jobcontext.Postgres
 	maker, _ := fake(func(ctx context.Context, _ *fakeEngine) error {
-		got = jobcontext.PostgresFrom(ctx)
+		got = jobcontext.From(ctx).Postgres
 		return nil
 	})
 	if code := newHarness(buildPipe, maker).run([]string{"run", "-Dpostgres.url-file=url"}); code != exitDone || got.URLFile != "url" || !got.OverridesCode {

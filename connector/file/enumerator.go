@@ -66,7 +66,7 @@ func (e *enumerator) Start() error {
 	e.retry = connector.NewRetry(e.ctx.Context(), "listing files")
 	switch {
 	case e.config.every > 0:
-		e.loading = jobcontext.LoadFrom(e.ctx.Context()) == jobcontext.LoadPending
+		e.loading = jobcontext.From(e.ctx.Context()).Load == jobcontext.LoadPending
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started:

@@ -85,7 +85,7 @@ func (c *config) divert(ctx context.Context, counters counter, e *connector.Reco
 		e.Err = badrecord.WithRemedy(ctx, fmt.Errorf("%w; correct the cause, or set funcsink.DeadLetter", e.Err))
 		return e
 	}
-	if err := jobcontext.BadRecordsFrom(ctx).CheckLimit(1); err != nil {
+	if err := jobcontext.From(ctx).BadRecords.CheckLimit(1); err != nil {
 		return fmt.Errorf("%w; the last cause: %w", err, e.Err)
 	}
 	identity, cause := e.Identity(), e.Err

@@ -47,7 +47,7 @@ func (f *function[T]) send(ctx context.Context, counters counter, b *batch[T]) (
 		return f.write(ctx, records)
 	}
 	reject := func(position int, cause error) error {
-		if f.deadLetter == nil && jobcontext.BadRecordsFrom(ctx).HasDir {
+		if f.deadLetter == nil && jobcontext.From(ctx).BadRecords.HasDir {
 			cause = errors.New(cause.Error()) // Reject blames the record, even with a fatal cause.
 		}
 		return f.divert(ctx, counters, connector.NewRecordError(b.records[position], b.times[position], f.recordKey, cause))

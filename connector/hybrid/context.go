@@ -43,7 +43,9 @@ func (c *innerContext) end(now bool) error {
 }
 
 // Context hides --start-at, because each member must begin where the previous member has ended.
-func (c *innerContext) Context() context.Context { return jobcontext.WithStartTime(c.ctx, nil) }
+func (c *innerContext) Context() context.Context {
+	return jobcontext.With(c.ctx, func(v *jobcontext.Values) { v.StartTime = nil })
+}
 
 func (c *innerContext) Logger() *slog.Logger       { return c.outer.Logger() }
 func (c *innerContext) Parallelism() int           { return c.outer.Parallelism() }

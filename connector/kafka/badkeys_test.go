@@ -19,7 +19,7 @@ func TestTopicKeyReleasesTheLog(t *testing.T) {
 	commit := func(topic string, limit error) error {
 		keys := &jobcontext.BadRecords{Operator: "out", InCommitter: true, CheckLimit: func(int64) error { return limit }}
 		keys.Topic.Value = topic
-		return j.committer(j.sink(), j.attempt()).Commit(jobcontext.WithBadRecords(j.deadline(), keys), stored)
+		return j.committer(j.sink(), j.attempt()).Commit(jobcontext.With(j.deadline(), func(v *jobcontext.Values) { v.BadRecords = keys }), stored)
 	}
 	wantRecordError(t, commit("", nil), "L", 1000, "bad-records.out.topic")
 	exceeded := connector.Fatal(errors.New("too many"))

@@ -24,7 +24,7 @@ func (c *sinkConfig) withJobConfig(ctx context.Context) *sinkConfig {
 
 // fetchBudget returns the budget that a reader shares with the other readers.
 func (c *sourceConfig) fetchBudget(ctx context.Context) *jobcontext.FetchBudget {
-	if s := jobcontext.KafkaFrom(ctx); s != nil && s.Fetches != nil {
+	if s := jobcontext.From(ctx).Kafka; s != nil && s.Fetches != nil {
 		return s.Fetches
 	}
 	return c.ownBudget
@@ -32,7 +32,7 @@ func (c *sourceConfig) fetchBudget(ctx context.Context) *jobcontext.FetchBudget 
 
 // applyTopicKey applies the key bad-records.ID.topic.
 func (c *sinkConfig) applyTopicKey(ctx context.Context) {
-	keys := jobcontext.BadRecordsFrom(ctx)
+	keys := jobcontext.From(ctx).BadRecords
 	switch topic := keys.Topic.Use(); topic {
 	case "":
 	case c.topic, c.markerTopic:

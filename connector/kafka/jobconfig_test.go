@@ -104,9 +104,11 @@ func TestPrecedenceOfCodeAndJobConfig(t *testing.T) {
 		{[]SinkOption{inCode, login}, true, "config:1", "SCRAM-SHA-512"},
 		{[]SinkOption{inCode, IgnoreJobConfig()}, true, "code:1", ""},
 	} {
-		ctx := jobcontext.WithKafka(t.Context(), &jobcontext.Kafka{
-			Brokers: []string{"config:1"}, BrokersOverrideCode: test.flag,
-			Mechanism: jobcontext.Plain, Username: "config", Password: func() string { return "p" },
+		ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) {
+			v.Kafka = &jobcontext.Kafka{
+				Brokers: []string{"config:1"}, BrokersOverrideCode: test.flag,
+				Mechanism: jobcontext.Plain, Username: "config", Password: func() string { return "p" },
+			}
 		})
 		config := Sink("t", text{}, test.opts...).config.withJobConfig(ctx)
 		cl, err := config.Open() // It does not connect.
@@ -135,7 +137,7 @@ func TestUnusableFilesOfTheJobConfigAreFatal(t *testing.T) {
 		"kafka.sasl.token-file":          {Mechanism: jobcontext.OAuthBearer, TokenFile: empty},
 	} {
 		c := newCluster(t)
-		ctx := jobcontext.WithKafka(c.deadline(), s)
+		ctx := jobcontext.With(c.deadline(), func(v *jobcontext.Values) { v.Kafka = s })
 		sink := Sink("t", text{}, ExactlyOnce("p"), c.brokers())
 		_, ofWriter := sink.NewWriter(&connectortest.Context{Ctx: ctx})
 		for _, err := range []error{ofWriter, c.transactions().Commit(ctx, Transaction{EndTxn: endTxnV1})} {
@@ -196,7 +198,9 @@ func TestTokenFileIsReadAtEachLogin(t *testing.T) {
 	parallel(t)
 	c := newCluster(t)
 	token, file := acceptToken(c), writeFile(t, "first")
-	ctx := jobcontext.WithKafka(c.deadline(), &jobcontext.Kafka{Mechanism: jobcontext.OAuthBearer, TokenFile: file})
+	ctx := jobcontext.With(c.deadline(), func(v *jobcontext.Values) {
+		v.Kafka = &jobcontext.Kafka{Mechanism: jobcontext.OAuthBearer, TokenFile: file}
+	})
 	w, err := Sink(c.topic(1), text{}, c.brokers()).NewWriter(&connectortest.Context{Ctx: ctx})
 	c.mustWrite(err)
 	defer w.Close()

@@ -107,7 +107,7 @@ func (o *output) checkChunk(c *chunk, element func(i int) (any, int64)) error {
 	clear(c.records[kept:])
 	c.records = c.records[:kept]
 	if outcome.report(o.ctx); outcome.skipped > 0 {
-		return jobcontext.BadRecordsFrom(o.ctx.Context()).CheckLimit(0)
+		return jobcontext.From(o.ctx.Context()).BadRecords.CheckLimit(0)
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (o *output) reject(r *kgo.Record, cause error, outcome *checkCounts) (keep 
 	onPurpose := errors.Is(cause, ErrSkip)
 	if !onPurpose && !o.config.skipUnwritable {
 		const remedy = "to continue without such records, use kafka.SkipUnwritable or kafka.DeadLetterTopic"
-		keys, setting := jobcontext.BadRecordsFrom(o.ctx.Context()), jobcontext.DirSetting
+		keys, setting := jobcontext.From(o.ctx.Context()).BadRecords, jobcontext.DirSetting
 		if keys.InCommitter {
 			setting = jobcontext.TopicSetting
 		}

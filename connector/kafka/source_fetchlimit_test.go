@@ -215,7 +215,7 @@ func TestRandomPausesLoseNothing(t *testing.T) {
 func TestReadersOfAllSourcesShareTheBudget(t *testing.T) {
 	parallel(t)
 	c, budget := newCluster(t), jobcontext.NewFetchBudget(0, 16*600)
-	ctx := &connectortest.Context{Ctx: jobcontext.WithKafka(t.Context(), &jobcontext.Kafka{Fetches: budget})}
+	ctx := &connectortest.Context{Ctx: jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.Kafka = &jobcontext.Kafka{Fetches: budget} })}
 	a, b := Source(c.topic(1), text{}, c.brokers()), Source(c.topic(1), text{}, c.brokers(), IgnoreJobConfig())
 	for i, src := range []*TopicSource[string]{a, a, b} {
 		r, err := connectortest.StartSource(src, 1, nil, ctx)

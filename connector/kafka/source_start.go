@@ -12,7 +12,7 @@ import (
 // source has stored positions.
 func (c *sourceConfig) chooseStart(ctx context.Context, log *slog.Logger, resumes bool) {
 	const ignored = "kafka source resumes from its snapshot and ignores kafka.StartAt; to read from that position, start with --fresh or give the source another id"
-	first, now := jobcontext.StartPositionFrom(ctx), c.start.identity()
+	first, now := jobcontext.From(ctx).StartPosition, c.start.identity()
 	switch was := first.Get(); {
 	case !resumes:
 		first.Set(now)
@@ -22,7 +22,7 @@ func (c *sourceConfig) chooseStart(ctx context.Context, log *slog.Logger, resume
 	case was != now:
 		log.Warn("the start position has changed, but the "+ignored, "position", now, "first_position", was)
 	}
-	if at, ok := jobcontext.UseStartTime(ctx); ok && !resumes {
+	if at, ok := jobcontext.From(ctx).StartTime.Use(); ok && !resumes {
 		c.start = Timestamp(at)
 		log.Info("kafka source begins at --start-at, less the out-of-orderness of its watermark strategy", "position", c.start.String())
 	}

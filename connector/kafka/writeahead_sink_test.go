@@ -78,7 +78,7 @@ func TestWriteAheadUsesTheJobConfig(t *testing.T) {
 	stored := j.store(j.sink(), 1, "a")
 	// The configuration overrides the address of another broker, which has neither topic.
 	s := j.sink(newCluster(t).brokers())
-	ctx := jobcontext.WithKafka(j.deadline(), &jobcontext.Kafka{Brokers: j.servers, BrokersOverrideCode: true})
+	ctx := jobcontext.With(j.deadline(), func(v *jobcontext.Values) { v.Kafka = &jobcontext.Kafka{Brokers: j.servers, BrokersOverrideCode: true} })
 	j.mustWrite(j.committer(s, j.attempt()).Commit(ctx, stored))
 	j.wantPublished("a")
 }

@@ -90,7 +90,7 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 			return nil, err
 		}
 	}
-	deadLetters, keys := c.deadLetterTable, jobcontext.BadRecordsFrom(ctx)
+	deadLetters, keys := c.deadLetterTable, jobcontext.From(ctx).BadRecords
 	if text := keys.Table.Use(); text != "" {
 		name, err := catalog.ParseTableName(text)
 		if err != nil {

@@ -25,7 +25,7 @@ func TestPrecedenceOfConnectionStrings(t *testing.T) {
 		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code")}, "configured"},
 		{jobcontext.Postgres{URL: configured, OverridesCode: true}, []Option{URL("code"), IgnoreJobConfig()}, "code"},
 	} {
-		got, _, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).ConnectionString(jobcontext.WithPostgres(t.Context(), c.settings))
+		got, _, err := newConfig(upsertMode, reflect.TypeFor[item](), "t", c.opts).ConnectionString(jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.Postgres = c.settings }))
 		if got != c.want || (err != nil) != (c.want == "") {
 			t.Errorf("got %q and %v, want %q", got, err, c.want)
 		}

@@ -109,13 +109,13 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 	}
 	if d.destination.deadLetters == nil {
 		// A committer can set a row aside exactly once only in its own transaction.
-		if keys := jobcontext.BadRecordsFrom(ctx); !keys.HasDir || keys.InCommitter {
+		if keys := jobcontext.From(ctx).BadRecords; !keys.HasDir || keys.InCommitter {
 			return withRecordRemedy(ctx, e)
 		}
 		d.refused = append(d.refused, connector.BadRecord{Data: []byte(b.record), Key: b.key, EventTime: eventTime, Err: b.cause})
 		return nil
 	}
-	if err := jobcontext.BadRecordsFrom(ctx).CheckLimit(d.count + 1); err != nil {
+	if err := jobcontext.From(ctx).BadRecords.CheckLimit(d.count + 1); err != nil {
 		return fmt.Errorf("%w; the last cause: %w", err, b.cause)
 	}
 	if d.count++; d.first == nil {

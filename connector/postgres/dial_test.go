@@ -39,7 +39,7 @@ func TestRealRotatedPassword(t *testing.T) {
 			case "passfile":
 				prefix, opts = "*:*:*:*:", []Option{URL(url + "&passfile=" + file)}
 			case "url-file":
-				prefix, j.base.Ctx = url+"&password=", jobcontext.WithPostgres(j.base.Ctx, jobcontext.Postgres{URLFile: file})
+				prefix, j.base.Ctx = url+"&password=", jobcontext.With(j.base.Ctx, func(v *jobcontext.Values) { v.Postgres = jobcontext.Postgres{URLFile: file} })
 				_, err := start(j, Sink[item]("items"))
 				wantFatal(t, err, "postgres.url-file", file)
 			case "function":

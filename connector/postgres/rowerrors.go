@@ -32,7 +32,7 @@ func isRowError(err error) bool {
 // withRecordRemedy adds the remedy to the error of a bad record.
 func withRecordRemedy(ctx context.Context, e *connector.RecordError) error {
 	e.Err = fmt.Errorf("%w; correct the cause, or set postgres.DeadLetterTable to continue without the record", e.Err)
-	if keys := jobcontext.BadRecordsFrom(ctx); keys.InCommitter {
+	if keys := jobcontext.From(ctx).BadRecords; keys.InCommitter {
 		e.Err = keys.WithRemedy(e.Err, jobcontext.TableSetting)
 	} else {
 		e.Err = badrecord.WithRemedy(ctx, e.Err)

@@ -85,9 +85,9 @@ func (f *follower) start() *follower {
 			f.extend(db)
 		}
 	})
-	ctx, cancel := context.WithTimeout(jobcontext.WithPostgres(f.t.Context(), f.settings), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(jobcontext.With(f.t.Context(), func(v *jobcontext.Values) { v.Postgres = f.settings }), 3*time.Minute)
 	if f.cancel = cancel; f.dry {
-		ctx = jobcontext.WithDryRun(ctx)
+		ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true })
 	}
 	go func() {
 		f.err = f.job.Run(ctx)

@@ -108,7 +108,9 @@ func runVictim(t *testing.T, fields string) {
 	must(t, jobtest.Job(t, embedded.Options{
 		Parallelism: v.parallelism, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: v.dir, Interval: 100 * time.Millisecond},
 		Logger: slog.New(slog.NewTextHandler(&v, nil)), OnEvent: v.observe,
-	}, v.build).Run(jobcontext.WithPostgres(t.Context(), jobcontext.Postgres{URL: func() string { return v.url }, SlotName: v.slot, Snapshot: v.snapshot})))
+	}, v.build).Run(jobcontext.With(t.Context(), func(c *jobcontext.Values) {
+		c.Postgres = jobcontext.Postgres{URL: func() string { return v.url }, SlotName: v.slot, Snapshot: v.snapshot}
+	})))
 }
 
 func (db *testDB) pgbench(args ...string) *exec.Cmd {

@@ -187,7 +187,7 @@ func (t *transaction) trySend(ctx context.Context, rows rowSource) (rejection, e
 
 // end writes the pending dead letters and ends the transaction as session.end does.
 func (t *transaction) end(ctx context.Context, sql, wantTag string) error {
-	if err := jobcontext.BadRecordsFrom(ctx).CheckLimit(t.deadLetters.count + t.omitted); err != nil {
+	if err := jobcontext.From(ctx).BadRecords.CheckLimit(t.deadLetters.count + t.omitted); err != nil {
 		return err
 	}
 	if err := t.deadLetters.flush(ctx); err != nil {

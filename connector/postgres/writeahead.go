@@ -90,7 +90,7 @@ func (l *rowLog) describe(ctx connector.SinkContext) ([]*destination, error) {
 }
 
 func (l *rowLog) openWriter(ctx connector.SinkContext) (*logWriter, error) {
-	jobcontext.BadRecordsFrom(ctx.Context()).Table.Use() // The shared description includes the key.
+	jobcontext.From(ctx.Context()).BadRecords.Table.Use() // The shared description includes the key.
 	w := &logWriter{ctx: ctx.Context(), dateChanges: l.config.dateChanges.Load()}
 	all, err := l.describe(ctx)
 	if err != nil {

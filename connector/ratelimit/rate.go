@@ -75,7 +75,7 @@ func (r *Rate) Join(ctx connector.ReaderContext) (Share, error) {
 		return nil, r.err
 	}
 	s := &share{rate: r, wake: ctx.Wake, last: time.Now(), processes: 1}
-	if jobcontext.SeparateProcesses(ctx.Context()) {
+	if jobcontext.From(ctx.Context()).SeparateProcesses {
 		s.processes = ctx.Parallelism()
 	}
 	r.shares[s] = struct{}{}

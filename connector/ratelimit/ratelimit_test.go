@@ -117,7 +117,7 @@ func TestRateIsSharedByReadersWithRecords(t *testing.T) {
 type separateContext struct{ readerContext }
 
 func (separateContext) Context() context.Context {
-	return jobcontext.WithSeparateProcesses(context.Background())
+	return jobcontext.With(context.Background(), func(v *jobcontext.Values) { v.SeparateProcesses = true })
 }
 
 func TestRateIsDividedBetweenProcesses(t *testing.T) {

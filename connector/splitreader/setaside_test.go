@@ -26,10 +26,12 @@ func TestInputIsSetAsideInThePollThatMovesPastIt(t *testing.T) {
 		}
 		b.Split, b.End = "s", size
 		var seen []int
-		ctx := jobcontext.WithBadRecords(t.Context(), &jobcontext.BadRecords{SetAside: func(_ context.Context, r jobcontext.BadRecord) error {
-			seen = append(seen, int(r.Data[0]))
-			return nil
-		}})
+		ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) {
+			v.BadRecords = &jobcontext.BadRecords{SetAside: func(_ context.Context, r jobcontext.BadRecord) error {
+				seen = append(seen, int(r.Data[0]))
+				return nil
+			}}
+		})
 		hooks, s := New[int, split](engine{ctx: ctx}, newScript()).core.hooks, split{id: "s"}
 		for done := false; !done; {
 			out := connector.NewOutput[int](1 + mix>>size)

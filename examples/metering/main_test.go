@@ -107,8 +107,9 @@ func TestRealMetering(t *testing.T) {
 	must(err)
 
 	o, checkpoints := options{topic: name, table: "hourly_usage"}, t.TempDir()
-	configured := jobcontext.WithKafka(ctx, &jobcontext.Kafka{Brokers: brokers})
-	configured = jobcontext.WithPostgres(configured, jobcontext.Postgres{URL: func() string { return url }})
+	configured := jobcontext.With(ctx, func(v *jobcontext.Values) {
+		v.Kafka, v.Postgres.URL = &jobcontext.Kafka{Brokers: brokers}, func() string { return url }
+	})
 	run := func(parallelism int, events []usage, want ...string) {
 		t.Helper()
 		for _, e := range events {

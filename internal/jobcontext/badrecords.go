@@ -48,24 +48,6 @@ func (k *SinkKey) Use() string {
 // Ignored reports whether the key is set and Use has not been called.
 func (k *SinkKey) Ignored() bool { return k.Value != "" && !k.used.Load() }
 
-type badRecordsKey struct{}
-
-// WithBadRecords returns a context that carries b.
-func WithBadRecords(ctx context.Context, b *BadRecords) context.Context {
-	return context.WithValue(ctx, badRecordsKey{}, b)
-}
-
-// BadRecordsFrom returns the value of WithBadRecords. Outside a job, the result has no keys and no limit.
-func BadRecordsFrom(ctx context.Context) *BadRecords {
-	if b, ok := ctx.Value(badRecordsKey{}).(*BadRecords); ok {
-		return b
-	}
-	return &BadRecords{
-		SetAside:   func(_ context.Context, r BadRecord) error { return r.Err },
-		CheckLimit: func(int64) error { return nil },
-	}
-}
-
 // The settings for WithRemedy.
 const (
 	DirSetting   = "dir=DIRECTORY"

@@ -1,7 +1,6 @@
-// Package jobcontext carries settings from the host to connectors: the kafka.* and postgres.*
-// options of the job's configuration, what happens to bad records, and whether the subtasks of an
-// operator share a process.
+// Package jobcontext carries settings from the host and the engine to connectors: the kafka.* and
+// postgres.* options of the job's configuration, what happens to bad records, and how a source starts.
 //
-// The host puts the settings into the context of everything that the job runs. The package imports
+// A context holds all of them as one [Values], which [From] reads and [With] extends. The package imports
 // no client library, so a job links only the clients that it uses.
 package jobcontext

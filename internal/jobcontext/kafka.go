@@ -1,7 +1,5 @@
 package jobcontext
 
-import "context"
-
 // The SASL mechanisms that the configuration can select.
 const (
 	Plain       = "PLAIN"
@@ -36,17 +34,4 @@ type Kafka struct {
 
 	// Fetches is shared by all sources, whichever cluster they read. It may be nil.
 	Fetches *FetchBudget
-}
-
-type kafkaKey struct{}
-
-// WithKafka returns a context that carries s. The caller must not change s afterwards.
-func WithKafka(ctx context.Context, s *Kafka) context.Context {
-	return context.WithValue(ctx, kafkaKey{}, s)
-}
-
-// KafkaFrom returns the settings that ctx carries, or nil.
-func KafkaFrom(ctx context.Context) *Kafka {
-	s, _ := ctx.Value(kafkaKey{}).(*Kafka)
-	return s
 }

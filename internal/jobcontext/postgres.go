@@ -1,7 +1,5 @@
 package jobcontext
 
-import "context"
-
 // Postgres describes how to reach a database. The zero value sets nothing.
 type Postgres struct {
 	// URL returns the connection string. It is nil if none is set. It is a function so
@@ -16,17 +14,4 @@ type Postgres struct {
 	SlotName string
 	// Snapshot is the value of the key postgres.snapshot.
 	Snapshot int
-}
-
-type postgresKey struct{}
-
-// WithPostgres returns a context that carries s.
-func WithPostgres(ctx context.Context, s Postgres) context.Context {
-	return context.WithValue(ctx, postgresKey{}, s)
-}
-
-// PostgresFrom returns the settings that ctx carries, or the zero value.
-func PostgresFrom(ctx context.Context) Postgres {
-	s, _ := ctx.Value(postgresKey{}).(Postgres)
-	return s
 }

@@ -1,7 +1,6 @@
 package jobcontext
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 )
@@ -12,20 +11,12 @@ type StartTime struct {
 	used atomic.Bool
 }
 
-// Ignored reports whether the source has not called UseStartTime.
+// Ignored reports whether the source has not called Use.
 func (s *StartTime) Ignored() bool { return !s.used.Load() }
 
-type startTimeKey struct{}
-
-// WithStartTime returns the context of an enumerator. If s is nil, the source keeps its own start.
-func WithStartTime(ctx context.Context, s *StartTime) context.Context {
-	return context.WithValue(ctx, startTimeKey{}, s)
-}
-
-// UseStartTime returns the time at which a source without stored positions must begin. A source that
-// can begin at a time calls it when it creates its enumerator.
-func UseStartTime(ctx context.Context) (at time.Time, ok bool) {
-	s, _ := ctx.Value(startTimeKey{}).(*StartTime)
+// Use returns the time at which a source without stored positions must begin. A source that can begin at
+// a time calls it when it creates its enumerator. If s is nil, the source keeps its own start.
+func (s *StartTime) Use() (at time.Time, ok bool) {
 	if s == nil {
 		return time.Time{}, false
 	}
@@ -34,29 +25,21 @@ func UseStartTime(ctx context.Context) (at time.Time, ok bool) {
 }
 
 // StartPosition describes the start position that the job's code gave a source at its first start.
-// Snapshots store the text. It is safe for concurrent use.
+// Snapshots store the text. It is safe for concurrent use. A nil StartPosition is always unknown.
 type StartPosition struct{ text atomic.Value }
 
 // Set replaces the text.
-func (p *StartPosition) Set(text string) { p.text.Store(text) }
+func (p *StartPosition) Set(text string) {
+	if p != nil {
+		p.text.Store(text)
+	}
+}
 
 // Get returns the text, or "" if the position is unknown.
 func (p *StartPosition) Get() string {
+	if p == nil {
+		return ""
+	}
 	text, _ := p.text.Load().(string)
 	return text
-}
-
-type startPositionKey struct{}
-
-// WithStartPosition returns the context of an enumerator.
-func WithStartPosition(ctx context.Context, p *StartPosition) context.Context {
-	return context.WithValue(ctx, startPositionKey{}, p)
-}
-
-// StartPositionFrom returns the value of WithStartPosition, or an unknown position outside a job.
-func StartPositionFrom(ctx context.Context) *StartPosition {
-	if p, ok := ctx.Value(startPositionKey{}).(*StartPosition); ok {
-		return p
-	}
-	return new(StartPosition)
 }

@@ -50,7 +50,7 @@ func causedByRecord(cause error) bool {
 // SetsAside reports whether the key applies to a record. hasHandler is true if the connector has a
 // handler or a dead-letter output.
 func SetsAside(ctx context.Context, cause error, hasHandler bool) bool {
-	return jobcontext.BadRecordsFrom(ctx).HasDir && causedByRecord(cause) && (!hasHandler || IsPanic(cause))
+	return jobcontext.From(ctx).BadRecords.HasDir && causedByRecord(cause) && (!hasHandler || IsPanic(cause))
 }
 
 // WithRemedy adds the key to cause, if the key would set the record aside.
@@ -58,7 +58,7 @@ func WithRemedy(ctx context.Context, cause error) error {
 	if !causedByRecord(cause) {
 		return cause
 	}
-	return jobcontext.BadRecordsFrom(ctx).WithRemedy(cause, jobcontext.DirSetting)
+	return jobcontext.From(ctx).BadRecords.WithRemedy(cause, jobcontext.DirSetting)
 }
 
 // Divert handles the bad record of a sink, unless the sink's own options decide about the record.

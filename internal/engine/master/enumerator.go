@@ -112,9 +112,10 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	e.running.Store(true)
 	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
-	ctx = jobcontext.WithLoad(ctx, e.load)
-	ctx = jobcontext.WithCheckpointRequests(ctx, func() { e.calls.Go(func() { e.checkpoint(e.ctx) }) })
-	e.ctx = jobcontext.WithStartPosition(jobcontext.WithStartTime(ctx, e.startTime), &e.startPosition)
+	e.ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
+		v.Load, v.StartTime, v.StartPosition = e.load, e.startTime, &e.startPosition
+		v.RequestCheckpoint = func() { e.calls.Go(func() { e.checkpoint(e.ctx) }) }
+	})
 	defer func() {
 		cancel()
 		e.calls.Wait()

@@ -62,7 +62,7 @@ func NewCommitterRecords(n *graph.Node, committer connector.CommitterContext, no
 
 // Bind returns the context to pass to the connector.
 func (c *ConnectorRecords) Bind(ctx context.Context) context.Context {
-	return jobcontext.WithBadRecords(ctx, &c.BadRecords)
+	return jobcontext.With(ctx, func(v *jobcontext.Values) { v.BadRecords = &c.BadRecords })
 }
 
 // Begin precedes a call in which the connector may set records aside.

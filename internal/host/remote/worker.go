@@ -35,7 +35,7 @@ func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) er
 	var running sync.WaitGroup
 	defer running.Wait()
 	w.health = health.NewMonitor(w.log)
-	serving, cancel := context.WithCancel(health.NewContext(jobcontext.WithSeparateProcesses(ctx), w.health))
+	serving, cancel := context.WithCancel(health.NewContext(jobcontext.With(ctx, func(v *jobcontext.Values) { v.SeparateProcesses = true }), w.health))
 	defer cancel()
 	running.Go(func() { watchHealth(serving, w.health) })
 	running.Go(func() { memory.HoldBallast(serving, budget) })

@@ -188,7 +188,7 @@ func TestToWritesDuringADryRun(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	ended := make(chan error)
-	go func() { ended <- job.Run(jobcontext.WithDryRun(ctx)) }()
+	go func() { ended <- job.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true })) }()
 	err := out.Wait(ctx, 1)
 	job.Suspend()
 	must(t, errors.Join(err, <-ended))

@@ -47,7 +47,7 @@ func (d *postgresFlags) bind(ctx context.Context, environ []string) (_ context.C
 	if d.url == "" && settings.URL == nil && settings.URLFile == "" {
 		return nil, misuse("name the database with --url, --config or WEIR_POSTGRES_URL")
 	}
-	return jobcontext.WithPostgres(ctx, settings), nil
+	return jobcontext.With(ctx, func(v *jobcontext.Values) { v.Postgres = settings }), nil
 }
 
 func (p *Program) listSlots(ctx context.Context, args []string) error {

@@ -85,7 +85,7 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 	if err != nil {
 		return usageError{err}
 	}
-	ctx, t.servers = jobcontext.WithKafka(ctx, settings), strings.Join(settings.Brokers, ",")
+	ctx, t.servers = jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka = settings }), strings.Join(settings.Brokers, ",")
 	p = p.redacting()
 	if command == "list" {
 		return p.listTransactions(ctx, t)

@@ -16,7 +16,7 @@ import (
 // change c, which all subtasks share. If the settings are unusable, opening a client
 // of the result fails.
 func (c *Config) WithJobConfig(ctx context.Context) *Config {
-	s := jobcontext.KafkaFrom(ctx)
+	s := jobcontext.From(ctx).Kafka
 	if s == nil || c.Configured || c.Err != nil {
 		return c
 	}

@@ -35,7 +35,7 @@ var (
 
 // ConnectionString applies the precedence of the job's configuration and the option URL.
 func (d *Dialer) ConnectionString(ctx context.Context) (dsn string, fromFile bool, _ error) {
-	s := jobcontext.PostgresFrom(ctx)
+	s := jobcontext.From(ctx).Postgres
 	switch configured := !d.IgnoreJobConfig && (d.URL == nil || s.OverridesCode); {
 	case configured && s.URL != nil:
 		return s.URL(), false, nil

@@ -62,7 +62,7 @@ func (e onePhaseEnumerator) AddReader(subtask int) error {
 type copyingContext struct{ connector.ReaderContext }
 
 func (c copyingContext) Context() context.Context {
-	return jobcontext.WithDryRun(c.ReaderContext.Context())
+	return jobcontext.With(c.ReaderContext.Context(), func(v *jobcontext.Values) { v.DryRun = true })
 }
 
 func (s onePhase) NewReader(ctx connector.ReaderContext) (connector.Reader[Record, Split], error) {

@@ -111,7 +111,7 @@ func (e *enumerator) AddReader(subtask int) error {
 
 // begin continues the restored splits, or starts a new snapshot.
 func (e *enumerator) begin() error {
-	number := max(1, jobcontext.PostgresFrom(e.ctx.Context()).Snapshot)
+	number := max(1, jobcontext.From(e.ctx.Context()).Postgres.Snapshot)
 	hasSlot := e.log != nil && !e.log.Origin.Temporary
 	continues := hasSlot && number <= e.log.Origin.Snapshot
 	if e.mayHaveSlot = hasSlot && e.log.Origin.Slot == e.slot; hasSlot && !e.mayHaveSlot {

@@ -27,7 +27,7 @@ func (s *Source) slotName(ctx context.Context, job connector.Config) (string, er
 	if err != nil {
 		return "", err
 	}
-	name := cmp.Or(jobcontext.PostgresFrom(ctx).SlotName, job.Job) + "\x00" + job.Operator
+	name := cmp.Or(jobcontext.From(ctx).Postgres.SlotName, job.Job) + "\x00" + job.Operator
 	hash := sha256.Sum256([]byte(name + "\x00" + cmp.Or(settings.Database, settings.User)))
 	return fmt.Sprintf("weir_%.34s_%x", notInSlot.ReplaceAllString(strings.ToLower(name), "_"), hash[:4]), nil
 }

@@ -1,0 +1,55 @@
+package jobcontext
+
+import "context"
+
+// Values is all that a context tells a connector about its job.
+type Values struct {
+	// The host sets these fields for everything that the job runs.
+
+	// Kafka is nil if the host has no settings for Kafka. It must not be changed.
+	Kafka    *Kafka
+	Postgres Postgres
+	DryRun   bool
+	// SeparateProcesses is true if each subtask is the only one of its stage in its process.
+	SeparateProcesses bool
+
+	// The engine sets this field for a reader, a writer or a committer.
+
+	// BadRecords has no keys and no limit in any other context.
+	BadRecords *BadRecords
+
+	// The engine sets these fields for an enumerator.
+
+	Load Load
+	// StartTime is nil if the source keeps its own start.
+	StartTime *StartTime
+	// StartPosition is nil in any other context.
+	StartPosition *StartPosition
+	// RequestCheckpoint does nothing in any other context.
+	RequestCheckpoint func()
+}
+
+type key struct{}
+
+// From returns the values that ctx carries, or those that apply outside a job.
+func From(ctx context.Context) Values {
+	if v, ok := ctx.Value(key{}).(*Values); ok {
+		return *v
+	}
+	return outsideJob
+}
+
+// With returns a context that carries the values of ctx, as change leaves them. It calls change at once.
+func With(ctx context.Context, change func(*Values)) context.Context {
+	v := From(ctx)
+	change(&v)
+	return context.WithValue(ctx, key{}, &v)
+}
+
+var outsideJob = Values{
+	BadRecords: &BadRecords{
+		SetAside:   func(_ context.Context, r BadRecord) error { return r.Err },
+		CheckLimit: func(int64) error { return nil },
+	},
+	RequestCheckpoint: func() {},
+}
