@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 )
@@ -100,7 +101,7 @@ func (p *program) supervise(x *execution, r *reporter) int {
 			switch {
 			case x.dryRunDir != "":
 				r.note(fmt.Sprintf("%v: ending the dry run", s))
-			case x.tracker.state() == standingBy:
+			case x.tracker.snapshot().is(observe.StandingBy):
 				r.note(fmt.Sprintf("%v: stopping the standby", s))
 			default:
 				r.note(fmt.Sprintf("%v: stopping with a final snapshot; a second signal exits immediately", s))

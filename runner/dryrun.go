@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/dryrun"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -101,7 +102,7 @@ func (e *dryRunEngine) fail(cause error) error {
 func (e *dryRunEngine) Status() embedded.Status {
 	s := e.engine.Status()
 	if failure := e.failure.Load(); failure != nil {
-		s.State, s.Failure = string(failed), *failure
+		s.State, s.Failure = string(observe.Failed), *failure
 	}
 	return s
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/host/flink"
 )
@@ -194,12 +195,12 @@ func sampleOf(s flink.Status) sample {
 }
 
 func countsOf(s flink.Status) counts {
-	state := map[rest.JobState]jobState{
-		rest.Initializing: starting, rest.Running: running, rest.Restarting: restarting,
-		rest.Finished: finished, rest.Canceled: cancelled, rest.Failed: failed,
+	phase := map[rest.JobState]observe.Phase{
+		rest.Initializing: observe.Starting, rest.Running: observe.Running, rest.Restarting: observe.Restarting,
+		rest.Finished: observe.Finished, rest.Canceled: observe.Canceled, rest.Failed: observe.Failed,
 	}[s.State]
 	return counts{
-		State: state, Attempt: s.Starts, Restarts: s.Restarts, Checkpoints: s.Checkpoints, Failed: s.FailedCheckpoints,
+		Phase: phase, Attempt: s.Starts, Restarts: s.Restarts, Checkpoints: s.Checkpoints, Failed: s.FailedCheckpoints,
 		LastID: s.LastCheckpoint, LastDuration: s.LastDuration, LastBytes: unknownSize,
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -78,7 +79,7 @@ func (h *Handle) Status() embedded.Status { return h.x.engine.Status() }
 // error. If ctx ends first, it returns the cause of ctx.
 func (h *Handle) WaitRunning(ctx context.Context) error {
 	return h.whenRunning(ctx, func() error {
-		if h.Status().State != string(running) {
+		if h.Status().State != string(observe.Running) {
 			return embedded.ErrNotRunning
 		}
 		return nil
@@ -137,7 +138,7 @@ func (h *Handle) Stop(ctx context.Context) error {
 	if err := h.awaitEnd(ctx); err != nil {
 		return err
 	}
-	if failure := h.x.tracker.unrecovered(); failure != nil && h.Status().State == string(suspended) {
+	if failure := h.x.tracker.unrecovered(); failure != nil && h.Status().State == string(observe.Suspended) {
 		return fmt.Errorf("the job stopped without a final snapshot, because it had failed; the next start resumes from the last checkpoint: %w", failure)
 	}
 	return nil

@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/internal/base/buildinfo"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/discovery"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/server/dashboard"
 	"github.com/weirstream/weir/runner/embedded"
@@ -58,7 +59,7 @@ func (j *job) serves(key string) bool {
 // there is no server. Otherwise the caller must close the result.
 func (j *job) serveAPI(x *execution, s startOptions, metrics prometheus.Gatherer) (*jobAPI, error) {
 	probes := func() *http.ServeMux {
-		return handler(x.tracker.state, func() []embedded.Problem { return x.engine.Status().Problems }, metrics)
+		return handler(x.tracker.snapshot, func() []embedded.Problem { return x.engine.Status().Problems }, metrics)
 	}
 	a := &jobAPI{}
 	if j.serves(config.MetricsAddress) { // It is first, so that it may take the default port of --http.
@@ -221,17 +222,17 @@ func address(addr string) (string, error) {
 
 // handler serves the probes and the metrics. A job is ready if it is running and no operator is
 // retrying.
-func handler(state func() jobState, problems func() []embedded.Problem, metrics prometheus.Gatherer) *http.ServeMux {
+func handler(snapshot func() counts, problems func() []embedded.Problem, metrics prometheus.Gatherer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
-		s, current := state(), problems()
+		c, current := snapshot(), problems()
 		// A rolling update stops the old process only when its standby is ready.
-		active := s == running || s == standingBy && r.URL.Query().Get("standby") == "true"
+		active := c.is(observe.Running) || c.is(observe.StandingBy) && r.URL.Query().Get("standby") == "true"
 		if !active || slices.ContainsFunc(current, func(p embedded.Problem) bool { return p.Kind == embedded.Retrying }) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-		fmt.Fprintln(w, s)
+		fmt.Fprintln(w, c.state())
 		for _, p := range current {
 			fmt.Fprintln(w, strings.TrimPrefix(p.Operator+": ", ": ")+p.Message)
 		}

@@ -437,7 +437,7 @@ func TestJSONProgress(t *testing.T) {
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("lines:\n%s", strings.Join(got, "\n"))
 	}
-	if last.State != finished || last.RecordsIn != 10 || last.RecordsOut != 5 || last.Restarts != 1 || last.Attempt != 2 || last.CheckpointsFailed != 1 || last.Job != "test-job" {
+	if last.State != "finished" || last.RecordsIn != 10 || last.RecordsOut != 5 || last.Restarts != 1 || last.Attempt != 2 || last.CheckpointsFailed != 1 || last.Job != "test-job" {
 		t.Errorf("last line %+v", last)
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/testutil/released"
 	"github.com/weirstream/weir/runner/embedded"
@@ -62,7 +63,7 @@ func TestReleasedFlags(t *testing.T) {
 }
 
 func TestReleasedRoutes(t *testing.T) {
-	mux := handler(func() jobState { return running }, func() []embedded.Problem { return nil }, prometheus.NewRegistry())
+	mux := handler(func() counts { return counts{Phase: observe.Running} }, func() []embedded.Problem { return nil }, prometheus.NewRegistry())
 	rest := server.New(server.Config{})
 	defer rest.Close()
 	rest.Register(mux)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/runner/embedded"
 )
@@ -179,7 +180,7 @@ func (r *reporter) progress() {
 // only the beginning.
 func status(c counts, s sample, in, out float64) string {
 	parts := []string{
-		fmt.Sprintf("%s, in %s at %s, out %s at %s", c.State, humanize.Thousands(s.in), humanize.Rate(in), humanize.Thousands(s.out), humanize.Rate(out)),
+		fmt.Sprintf("%s, in %s at %s, out %s at %s", c.state(), humanize.Thousands(s.in), humanize.Rate(in), humanize.Thousands(s.out), humanize.Rate(out)),
 	}
 	if s.health != nil {
 		parts = append(parts, s.health.Summary)
@@ -226,10 +227,10 @@ func (r *reporter) end(finishedBefore bool, err error) {
 	case r.quiet:
 	case finishedBefore:
 		r.note("already finished in an earlier run, nothing to do; use --fresh to start from scratch")
-	case c.State == suspended && c.Attempt == 0:
+	case c.is(observe.Suspended) && c.Attempt == 0:
 		r.note("stopped before the job started; run the same command to start it")
 	default:
-		text := fmt.Sprintf("%s after %s: %s in at %s, %s out", c.State, humanize.Duration(now.at.Sub(r.began.at)),
+		text := fmt.Sprintf("%s after %s: %s in at %s, %s out", c.state(), humanize.Duration(now.at.Sub(r.began.at)),
 			humanize.Count(now.in, "record"), humanize.Rate(in), humanize.Thousands(now.out))
 		if dropped := now.dropped(); dropped != "" {
 			text += ", " + dropped
@@ -237,7 +238,7 @@ func (r *reporter) end(finishedBefore bool, err error) {
 		text += fmt.Sprintf(", %s, %s", humanize.Count(c.Checkpoints, "checkpoint"), humanize.Count(c.Restarts, "restart"))
 		if r.x.dryRunDir != "" {
 			text += "; this was a dry run into " + r.x.dryRunDir
-		} else if c.State == suspended {
+		} else if c.is(observe.Suspended) {
 			text += "; a restart resumes from here"
 		}
 		if p := r.x.recorder.Published(); p != nil {
@@ -256,10 +257,10 @@ type progressLine struct {
 	// failed, failed, restarting, region failed, region restarted, progress
 	// (every second) or end (the last line). On Flink, the first line is
 	// submitted, and the last is detached if the command ends before the job.
-	Event    string   `json:"event"`
-	State    jobState `json:"state"`
-	Attempt  int64    `json:"attempt"`
-	Restarts int64    `json:"restarts"`
+	Event    string `json:"event"`
+	State    string `json:"state"`
+	Attempt  int64  `json:"attempt"`
+	Restarts int64  `json:"restarts"`
 	// The counts are totals. The rates cover the time since the previous progress line or, in the
 	// end event, since the start.
 	RecordsIn           int64   `json:"records_in"`
@@ -301,7 +302,7 @@ func (r *reporter) line(event string, s sample, in, out float64) progressLine {
 
 func newProgressLine(job, event string, c counts, s sample, in, out float64) progressLine {
 	l := progressLine{
-		Time: s.at.UTC(), Job: job, Event: event, State: c.State, Attempt: c.Attempt, Restarts: c.Restarts,
+		Time: s.at.UTC(), Job: job, Event: event, State: c.state(), Attempt: c.Attempt, Restarts: c.Restarts,
 		RecordsIn: s.in, RecordsOut: s.out, RecordsInPerSecond: in, RecordsOutPerSecond: out,
 		RecordsLate: s.late, RecordsSkipped: s.skipped, Problems: s.problems,
 		Checkpoints: c.Checkpoints, CheckpointsFailed: c.Failed,

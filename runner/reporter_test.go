@@ -106,24 +106,24 @@ func TestTrackerEnds(t *testing.T) {
 		do   func(*tracker)
 		err  error
 		ctx  bool
-		want jobState
+		want string
 	}{
-		"finished":              {func(*tracker) {}, nil, false, finished},
-		"suspended":             {func(t *tracker) { t.suspend() }, nil, false, suspended},
-		"input ended meanwhile": {func(t *tracker) { t.suspend(); t.event(embedded.Event{Kind: embedded.Finished}) }, nil, false, finished},
-		"failed":                {func(*tracker) {}, errBoom, false, failed},
-		"failed suspending":     {func(t *tracker) { t.suspend() }, errBoom, false, failed},
-		"cancelled":             {func(*tracker) {}, errBoom, true, cancelled},
+		"finished":              {func(*tracker) {}, nil, false, "finished"},
+		"suspended":             {func(t *tracker) { t.suspend() }, nil, false, "suspended"},
+		"input ended meanwhile": {func(t *tracker) { t.suspend(); t.event(embedded.Event{Kind: embedded.Finished}) }, nil, false, "finished"},
+		"failed":                {func(*tracker) {}, errBoom, false, "failed"},
+		"failed suspending":     {func(t *tracker) { t.suspend() }, errBoom, false, "failed"},
+		"cancelled":             {func(*tracker) {}, errBoom, true, "cancelled"},
 		"restart while suspending": {func(t *tracker) {
 			t.suspend()
 			t.event(embedded.Event{Kind: embedded.Restarting})
 			t.event(embedded.Event{Kind: embedded.Started})
-		}, nil, false, suspended},
+		}, nil, false, "suspended"},
 	} {
 		tr := newTracker(false)
 		tc.do(tr)
 		tr.end(tc.err, tc.ctx)
-		if got := tr.state(); got != tc.want {
+		if got := tr.snapshot().state(); got != tc.want {
 			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
 	}

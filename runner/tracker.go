@@ -4,29 +4,17 @@ import (
 	"sync"
 	"time"
 
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
-// jobState is the state of a job, as the progress output and /readyz report it.
-type jobState string
-
-const (
-	standingBy jobState = "standing by"
-	starting   jobState = "starting"
-	running    jobState = "running"
-	restarting jobState = "restarting"
-	suspending jobState = "suspending"
-	suspended  jobState = "suspended"
-	finished   jobState = "finished"
-	cancelled  jobState = "cancelled"
-	failed     jobState = "failed"
-)
-
-// counts holds the current state and the totals of a job.
+// counts holds the current phase and the totals of a job.
 type counts struct {
-	State    jobState
-	Attempt  int64
-	Restarts int64
+	Phase observe.Phase
+	// Suspending is true from a request to suspend until the job ends.
+	Suspending bool
+	Attempt    int64
+	Restarts   int64
 	// The numbers of completed and failed checkpoints, and the details of the last completed
 	// checkpoint.
 	Checkpoints, Failed int64
@@ -35,11 +23,26 @@ type counts struct {
 	LastBytes           int64 // may be unknownSize
 }
 
+// state returns the phase as the progress output and /readyz spell it.
+func (c counts) state() string {
+	switch {
+	case c.Suspending:
+		return "suspending"
+	case c.Phase == observe.Canceled:
+		return "cancelled"
+	}
+	return string(c.Phase)
+}
+
+// is reports whether the job is in a phase, and is not suspending.
+func (c counts) is(p observe.Phase) bool { return c.Phase == p && !c.Suspending }
+
 // unknownSize is the size of a checkpoint on Flink, whose statistics do not include Weir's state.
 const unknownSize = -1
 
-// tracker derives a job's state from its events. The engine may call event from any goroutine, and
-// event does not block.
+// tracker derives the phase that the runner reports from a job's events. Unlike the engine's phase, it
+// stays Restarting until the next attempt runs. The engine may call event from any goroutine, and event
+// does not block.
 type tracker struct {
 	mu     sync.Mutex
 	counts counts
@@ -57,7 +60,7 @@ type tracker struct {
 }
 
 func newTracker(keep bool) *tracker {
-	return &tracker{counts: counts{State: starting}, keep: keep, more: make(chan struct{}, 1), started: make(chan struct{})}
+	return &tracker{counts: counts{Phase: observe.Starting}, keep: keep, more: make(chan struct{}, 1), started: make(chan struct{})}
 }
 
 func (t *tracker) event(e embedded.Event) {
@@ -79,12 +82,12 @@ func (t *tracker) count(e embedded.Event) {
 	c := &t.counts
 	switch e.Kind {
 	case embedded.StandingBy:
-		c.become(standingBy)
+		c.Phase = observe.StandingBy
 	case embedded.TakingOver:
-		c.become(starting)
+		c.Phase = observe.Starting
 	case embedded.Started:
 		c.Attempt = e.Attempt
-		c.become(running)
+		c.Phase = observe.Running
 	case embedded.CheckpointCompleted:
 		c.Checkpoints++
 		c.LastID, c.LastDuration, c.LastBytes = e.Checkpoint, e.Duration, e.Bytes
@@ -92,13 +95,13 @@ func (t *tracker) count(e embedded.Event) {
 		c.Failed++
 	case embedded.Failed:
 		// If the job does not restart, end sets the final state immediately afterwards.
-		c.become(restarting)
+		c.Phase = observe.Restarting
 	case embedded.Restarting, embedded.RegionRestarted:
 		c.Restarts++
 	case embedded.Finished:
-		c.State = finished
+		c.Phase, c.Suspending = observe.Finished, false
 	case embedded.Suspended:
-		c.State = suspended
+		c.Phase, c.Suspending = observe.Suspended, false
 	}
 }
 
@@ -132,17 +135,10 @@ func (t *tracker) unrecovered() error {
 	return t.failure
 }
 
-// become changes the state, except that a suspending job stays suspending until it ends.
-func (c *counts) become(s jobState) {
-	if c.State != suspending {
-		c.State = s
-	}
-}
-
 func (t *tracker) suspend() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.counts.State = suspending
+	t.counts.Suspending = true
 }
 
 // end sets the final state from the result of the engine's Run.
@@ -151,15 +147,16 @@ func (t *tracker) end(err error, ctxEnded bool) {
 	defer t.mu.Unlock()
 	c := &t.counts
 	switch {
-	case err == nil && c.State == suspending:
-		c.State = suspended
-	case err == nil && c.State != suspended:
-		c.State = finished
-	case err != nil && ctxEnded:
-		c.State = cancelled
-	case err != nil:
-		c.State = failed
+	case err == nil && (c.Suspending || c.Phase == observe.Suspended):
+		c.Phase = observe.Suspended
+	case err == nil:
+		c.Phase = observe.Finished
+	case ctxEnded:
+		c.Phase = observe.Canceled
+	default:
+		c.Phase = observe.Failed
 	}
+	c.Suspending = false
 }
 
 func (t *tracker) snapshot() counts {
@@ -167,8 +164,6 @@ func (t *tracker) snapshot() counts {
 	defer t.mu.Unlock()
 	return t.counts
 }
-
-func (t *tracker) state() jobState { return t.snapshot().State }
 
 // take returns the events since the last call.
 func (t *tracker) take() []embedded.Event {

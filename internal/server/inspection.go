@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/server/sampling"
 )
 
@@ -61,7 +62,7 @@ func (s *Server) sample(r *http.Request) (any, error) {
 	case errors.Is(err, sampling.ErrEdgeBusy):
 		return nil, httpErrorf(http.StatusConflict, "another client is sampling edge %s: try again in a few seconds", edge)
 	// A job that has not started has no edges yet.
-	case errors.Is(err, sampling.ErrUnknownEdge) && s.Job.Status().State != "created":
+	case errors.Is(err, sampling.ErrUnknownEdge) && s.Job.Status().State != string(observe.Created):
 		return nil, httpErrorf(http.StatusNotFound, "the job has no edge %s: %s", printable.Excerpt(edge), edgeHint)
 	}
 	return nil, httpErrorf(http.StatusConflict, "cannot sample edge %s: the job is not running, or stopped running before a record passed; try again when it runs", printable.Excerpt(edge))

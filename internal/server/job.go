@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/runner/embedded"
@@ -23,16 +24,16 @@ func millis(t time.Time) int64 {
 	return t.UnixMilli()
 }
 
-// states maps the engine's job states to the states of the REST API.
-var states = map[string]rest.JobState{
-	"created": rest.Initializing, "standing by": rest.Initializing, "starting": rest.Initializing,
-	"running": rest.Running, "restarting": rest.Restarting,
-	"finished": rest.Finished, "suspended": rest.Suspended, "canceled": rest.Canceled, "failed": rest.Failed,
+// states maps the phases of a job to the states of the REST API.
+var states = map[observe.Phase]rest.JobState{
+	observe.Created: rest.Initializing, observe.StandingBy: rest.Initializing, observe.Starting: rest.Initializing,
+	observe.Running: rest.Running, observe.Restarting: rest.Restarting,
+	observe.Finished: rest.Finished, observe.Suspended: rest.Suspended, observe.Canceled: rest.Canceled, observe.Failed: rest.Failed,
 }
 
 // state returns the job's state, which is Canceling from a cancel request until the job ends.
 func (s *Server) state(st embedded.Status) rest.JobState {
-	state := states[st.State]
+	state := states[observe.Phase(st.State)]
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.canceled && !state.Ended() {

@@ -245,7 +245,7 @@ func TestJobs(t *testing.T) {
 func TestStates(t *testing.T) {
 	h := newHarness(t)
 	for engine, want := range states {
-		h.job.become(engine)
+		h.job.become(string(engine))
 		h.want("GET", "/jobs/JOB/status", "", 200, map[string]any{"status": want})
 	}
 	h.job.become("finished")

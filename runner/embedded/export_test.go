@@ -31,8 +31,8 @@ func (j *Job) trigger(ctx context.Context, r coord.Request) (coord.Result, error
 func (j *Job) currentAttempt() (a *attempt, starting bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.state != "running" {
-		return nil, j.state == "starting" || j.state == "restarting"
+	if j.phase != "running" {
+		return nil, j.phase == "starting" || j.phase == "restarting"
 	}
 	return j.current, false
 }

@@ -66,7 +66,7 @@ type Job struct {
 	plan *graph.Plan
 	// endStart interrupts an attempt that is not running yet, or the pause before it.
 	endStart    func()
-	state       string
+	phase       observe.Phase
 	suspended   bool // Suspend was called
 	stopped     bool // the job ended by Suspend or by a stop with a savepoint
 	ended       bool // Run has returned, or is about to
@@ -110,7 +110,7 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &Job{graph: g, opts: o, batch: batch, opener: opener, log: o.Logger.With("job", g.Job), process: cryptorand.Text(), now: wallMillis, state: "created", plan: plan, changed: time.Now()}
+	j := &Job{graph: g, opts: o, batch: batch, opener: opener, log: o.Logger.With("job", g.Job), process: cryptorand.Text(), now: wallMillis, phase: observe.Created, plan: plan, changed: time.Now()}
 	random := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	j.restarter = coord.NewRestarter(o.Restart, random.Float64)
 	j.m, j.health, j.recorder = newMetrics(j), health.NewMonitor(j.log), observe.NewRecorder(time.Now)
@@ -194,20 +194,20 @@ func (j *Job) run(ctx context.Context) error {
 		j.log.Info("the standby is ending without having started the job")
 		j.markStopped()
 		j.event(Event{Kind: Suspended})
-		j.setState("finished", nil)
+		j.setPhase(observe.Finished, nil)
 		return nil
 	case errors.Is(err, recovery.ErrFinished):
-		j.setState("finished", nil)
+		j.setPhase(observe.Finished, nil)
 		return err
 	case err == nil:
-		j.setState("finished", nil)
+		j.setPhase(observe.Finished, nil)
 	case ctx.Err() != nil:
 		if errors.Is(err, ctx.Err()) {
 			err = context.Cause(ctx)
 		}
-		j.setState("canceled", err)
+		j.setPhase(observe.Canceled, err)
 	default:
-		j.setState("failed", err)
+		j.setPhase(observe.Failed, err)
 	}
 	return err
 }
@@ -229,7 +229,7 @@ func (j *Job) hasEnded() bool {
 func (j *Job) runAttempts(ctx context.Context, blobs storage.Blobs) error {
 	opts, last := j.opts, int64(0)
 	for {
-		j.setState("starting", nil)
+		j.setPhase(observe.Starting, nil)
 		begin := time.Now()
 		a := newAttempt(j, opts, blobs, last)
 		err := j.attempt(ctx, a)
@@ -268,7 +268,7 @@ func (j *Job) runAttempts(ctx context.Context, blobs storage.Blobs) error {
 			return nil
 		}
 		j.log.Warn("attempt failed, restarting", "attempt", a.number(), "delay", d, "error", err)
-		j.setState("restarting", err)
+		j.setPhase(observe.Restarting, err)
 		suspended := j.pauseOrSuspend(ctx, d)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -357,13 +357,13 @@ func (j *Job) event(e Event) {
 	j.opts.OnEvent(e)
 }
 
-func (j *Job) setState(s string, err error) {
+func (j *Job) setPhase(p observe.Phase, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if s == "finished" && j.stopped {
-		s = "suspended"
+	if p == observe.Finished && j.stopped {
+		p = observe.Suspended
 	}
-	j.state, j.failure, j.changed = s, redact.Error(err), time.Now()
+	j.phase, j.failure, j.changed = p, redact.Error(err), time.Now()
 }
 
 // markStopped records that the job ends before the end of its input.
@@ -376,7 +376,7 @@ func (j *Job) markStopped() {
 // begin makes a the running attempt.
 func (j *Job) begin(a *attempt) {
 	j.mu.Lock()
-	j.current, j.plan, j.state, j.changed, j.endStart = a, a.master.Plan(), "running", time.Now(), nil
+	j.current, j.plan, j.phase, j.changed, j.endStart = a, a.master.Plan(), observe.Running, time.Now(), nil
 	suspend, fenced := j.suspended, j.fenced
 	j.mu.Unlock()
 	if fenced != nil {

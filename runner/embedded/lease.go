@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/lease"
 	"github.com/weirstream/weir/internal/storage"
@@ -50,7 +51,7 @@ func (l *jobLease) await(ctx context.Context) error {
 	if err := j.onInterrupt(func() { cancel(errSuspended) }); err != nil {
 		return err
 	}
-	j.setState("starting", nil)
+	j.setPhase(observe.Starting, nil)
 	// A job with periodic checkpoints begins a new one within this time.
 	var silence time.Duration
 	if c := j.opts.Checkpoint; c.Interval > 0 {
@@ -135,7 +136,7 @@ func (l *jobLease) endIfFenced(lost error) bool {
 // checkLedger returns recovery.ErrFenced if the job must end. It leaves an attempt that is starting
 // alone: that attempt reads the ledger itself, and its claim may be about to fence the other process.
 func (l *jobLease) checkLedger() error {
-	a, restarting := l.job.phase()
+	a, restarting := l.job.attemptOrRestart()
 	if a == nil && (!restarting || !l.job.opts.Standby) {
 		return nil
 	}
@@ -148,17 +149,17 @@ func (l *jobLease) checkLedger() error {
 		defer cancel()
 		return a.master.Attempt().StillNewest(ctx)
 	}
-	if _, restarting = l.job.phase(); restarting {
+	if _, restarting = l.job.attemptOrRestart(); restarting {
 		return recovery.ErrFenced
 	}
 	return nil
 }
 
-// phase returns the running attempt or nil, and whether the job is waiting to restart.
-func (j *Job) phase() (running *attempt, restarting bool) {
+// attemptOrRestart returns the running attempt or nil, and whether the job is waiting to restart.
+func (j *Job) attemptOrRestart() (running *attempt, restarting bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.current, j.state == "restarting"
+	return j.current, j.phase == observe.Restarting
 }
 
 // release stops keeping the lease, and lets a standby start at once.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -160,13 +161,13 @@ func (j *Job) standBy(ctx context.Context, dir locker, held *file.LockedError) (
 // beginStandby reports that the job waits for the process holder. held describes that process too.
 func (j *Job) beginStandby(holder, dir string, held error) {
 	j.log.Info("standing by: the job starts here when the process that runs it has ended", "holder", holder, "dir", dir)
-	j.setState("standing by", nil)
+	j.setPhase(observe.StandingBy, nil)
 	j.event(Event{Kind: StandingBy, Err: held})
 }
 
 // endStandby reports that the wait is over.
 func (j *Job) endStandby() {
 	j.log.Info("the process that ran the job has ended: starting")
-	j.setState("starting", nil)
+	j.setPhase(observe.Starting, nil)
 	j.event(Event{Kind: TakingOver})
 }

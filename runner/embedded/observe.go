@@ -22,7 +22,7 @@ func (j *Job) attachRecorder(ctx context.Context) context.Context {
 func (j *Job) observedState() observe.State {
 	j.mu.Lock()
 	a := j.current
-	s := observe.NewState(observe.Phase(j.state), j.plan, j.opts.Checkpoint.Interval, j.health)
+	s := observe.NewState(j.phase, j.plan, j.opts.Checkpoint.Interval, j.health)
 	s.Started, s.Restarts, s.RecordsIn, s.RecordsOut = j.started, j.restarts, j.done.in, j.done.out
 	if j.failure != nil {
 		s.Failure = j.failure.Error()

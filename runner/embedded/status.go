@@ -119,7 +119,7 @@ func (a *attempt) counts() recordCounts {
 func (j *Job) Status() Status {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	s := Status{State: j.state, Job: j.graph.Job, Restarts: j.restarts, Started: j.started, Changed: j.changed}
+	s := Status{State: string(j.phase), Job: j.graph.Job, Restarts: j.restarts, Started: j.started, Changed: j.changed}
 	if !j.started.IsZero() {
 		s.Uptime = time.Since(j.started)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
+
+	"github.com/weirstream/weir/internal/control/observe"
 )
 
 // DefaultStopTimeout is the default of Options.StopTimeout. With the time to abort,
@@ -115,9 +117,9 @@ func (j *Job) abortStop(ctx context.Context, w *endWait, result <-chan error) er
 			"for", w.describe(j.health))
 	}
 	if ctx.Err() != nil {
-		j.setState("canceled", stalled)
+		j.setPhase(observe.Canceled, stalled)
 	} else {
-		j.setState("failed", stalled)
+		j.setPhase(observe.Failed, stalled)
 	}
 	return stalled
 }

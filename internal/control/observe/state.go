@@ -12,7 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// Phase is where a job is in its life. The values are those of embedded.Status.State.
+// Phase is where a job is in its life. The values are released: embedded.Status.State, the metrics and
+// the rules of the diagnosis show them. The REST API and the runner map them to their own spellings.
 type Phase string
 
 // The phases of a job.
