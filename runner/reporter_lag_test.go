@@ -21,9 +21,9 @@ func TestProgressShowsLagAndHealth(t *testing.T) {
 	source, sink := &stage.Metrics{}, &stage.Metrics{}
 	state := observe.State{
 		Phase: observe.Running, Attempt: 1, Plan: plan,
-		Metrics: map[string][]*stage.Metrics{"in": {source}, "out": {sink}}, Loads: map[stage.TaskID]*observe.Load{{Stage: "in"}: {}},
+		Metrics: map[string][]*stage.Metrics{"in": {source}, "out": {sink}}, Utilization: map[stage.TaskID]*observe.Utilization{{Stage: "in"}: {}},
 	}
-	state.Loads[stage.TaskID{Stage: "in"}].Idle = 1 // The task is open.
+	state.Utilization[stage.TaskID{Stage: "in"}].Idle = 1 // The task is open.
 	clock := time.Date(2020, 3, 1, 12, 0, 0, 0, time.UTC)
 	sink.Watermark.Store(clock.UnixMilli())
 	r, _, text := reporterOn(nil)

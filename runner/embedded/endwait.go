@@ -68,8 +68,8 @@ func (w *endWait) observeTasks(elapsed time.Duration) (anyWorked bool) {
 	a, samples := w.attempt, map[stage.TaskID]taskSample{}
 	wiring := a.wiring.Load()
 	for _, t := range a.liveTasks.list() {
-		load, before := wiring.loads[t], w.tasks[t]
-		now := taskSample{busy: time.Duration(load.Busy.Load())}
+		u, before := wiring.utilization[t], w.tasks[t]
+		now := taskSample{busy: time.Duration(u.Busy.Load())}
 		for _, n := range a.stages[t.Stage].Nodes {
 			m := wiring.metrics[n.ID][t.Subtask]
 			now.records += m.RecordsIn.Load() + m.RecordsOut.Load()
@@ -77,7 +77,7 @@ func (w *endWait) observeTasks(elapsed time.Duration) (anyWorked bool) {
 		// Timers that emit nothing show only as busy time. An idle task that wakes up
 		// now and then is busy for far less than a tenth of the time.
 		worked := now.records != before.records || now.busy-before.busy > elapsed/10
-		if !worked && !load.Waiting.Load() {
+		if !worked && !u.Waiting.Load() {
 			now.blockedFor = before.blockedFor + elapsed
 		}
 		samples[t], anyWorked = now, anyWorked || worked

@@ -394,8 +394,8 @@ func (j *Job) endAttempt(a *attempt) {
 	defer j.mu.Unlock()
 	if w := a.wiring.Load(); w != nil {
 		j.done.add(a.counts())
-		for _, l := range w.loads {
-			j.gaps.AddAll(&l.Gaps)
+		for _, u := range w.utilization {
+			j.gaps.AddAll(&u.Gaps)
 		}
 	}
 	j.current = nil

@@ -22,16 +22,16 @@ import (
 type metrics struct {
 	job *Job
 
-	records, late, load, watermark *prometheus.Desc
-	custom, gauges                 *prometheus.Desc
-	restarts, checkpointed         *prometheus.Desc
-	duration, size                 *prometheus.Desc
-	dropped, problems, retries     *prometheus.Desc
-	state, changed, health         *prometheus.Desc
-	jobRecords, pending, lag       *prometheus.Desc
-	interval, checkpointTime       *prometheus.Desc
-	memory, budget                 *prometheus.Desc
-	stateSize, busiest, commitLag  *prometheus.Desc
+	records, late, utilization, watermark *prometheus.Desc
+	custom, gauges                        *prometheus.Desc
+	restarts, checkpointed                *prometheus.Desc
+	duration, size                        *prometheus.Desc
+	dropped, problems, retries            *prometheus.Desc
+	state, changed, health                *prometheus.Desc
+	jobRecords, pending, lag              *prometheus.Desc
+	interval, checkpointTime              *prometheus.Desc
+	memory, budget                        *prometheus.Desc
+	stateSize, busiest, commitLag         *prometheus.Desc
 
 	mu                sync.Mutex
 	completed, failed int64
@@ -54,7 +54,7 @@ func newMetrics(j *Job) *metrics {
 		job:          j,
 		records:      d("records_total", "Records by operator and direction (in, out) since the attempt began.", "operator", "direction"),
 		late:         d("late_records_total", "Records that came too late for all their windows.", "operator"),
-		load:         d("task_seconds_total", "Time of subtasks by state (busy, idle, backpressured).", "stage", "state"),
+		utilization:  d("task_seconds_total", "Time of subtasks by state (busy, idle, backpressured).", "stage", "state"),
 		watermark:    d("watermark_seconds", "Current watermark of an operator, in seconds since the epoch.", "operator"),
 		custom:       d("operator_events_total", "Counters of connectors and functions.", "operator", "name"),
 		gauges:       d("source_value", "Gauges of sources, by split for gauges that belong to a split.", "operator", "name", "split"),
@@ -143,7 +143,7 @@ func (a *attempt) coordinatorEvent(e coord.Notice) {
 // Describe implements prometheus.Collector.
 func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		m.records, m.late, m.load, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
+		m.records, m.late, m.utilization, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
 		m.dropped, m.problems, m.retries, m.state, m.changed, m.health, m.jobRecords, m.pending, m.lag, m.interval,
 		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag,
 	} {
@@ -198,19 +198,19 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	for k, v := range m.allCounters(s) {
 		counter(m.custom, float64(v), k[0], k[1])
 	}
-	loads := map[string]*TaskStatus{}
+	byStage := map[string]*TaskStatus{}
 	for _, t := range s.Tasks {
-		l := loads[t.Task.Stage]
+		l := byStage[t.Task.Stage]
 		if l == nil {
 			l = &TaskStatus{}
-			loads[t.Task.Stage] = l
+			byStage[t.Task.Stage] = l
 		}
 		l.Busy, l.Idle, l.BackPressured = l.Busy+t.Busy, l.Idle+t.Idle, l.BackPressured+t.BackPressured
 	}
-	for id, l := range loads {
-		counter(m.load, l.Busy.Seconds(), id, "busy")
-		counter(m.load, l.Idle.Seconds(), id, "idle")
-		counter(m.load, l.BackPressured.Seconds(), id, "backpressured")
+	for id, l := range byStage {
+		counter(m.utilization, l.Busy.Seconds(), id, "busy")
+		counter(m.utilization, l.Idle.Seconds(), id, "idle")
+		counter(m.utilization, l.BackPressured.Seconds(), id, "backpressured")
 	}
 }
 

@@ -30,11 +30,11 @@ func (j *Job) observedState() observe.State {
 	j.mu.Unlock()
 	if a != nil {
 		s.Memory = j.pool.Usage()
-		w, loads, now := a.wiring.Load(), map[stage.TaskID]*observe.Load{}, time.Now()
-		for id, load := range w.loads {
-			loads[id] = new(observe.ReadLoad(load, now))
+		w, utilization, now := a.wiring.Load(), map[stage.TaskID]*observe.Utilization{}, time.Now()
+		for id, u := range w.utilization {
+			utilization[id] = new(observe.ReadUtilization(u, now))
 		}
-		s.AddAttempt(a.number(), a.coordinator, w.metrics, loads)
+		s.AddAttempt(a.number(), a.coordinator, w.metrics, utilization)
 		s.Enumerators = w.enumeratorMetrics
 		if stalls := j.stalls.Load(); stalls != nil {
 			s.Stalls = *stalls

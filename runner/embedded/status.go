@@ -201,7 +201,7 @@ func sortedGauges(gauges map[stage.GaugeID]int64) []Gauge {
 
 func (a *attempt) taskStatus() []TaskStatus {
 	var ts []TaskStatus
-	for id, l := range a.wiring.Load().loads {
+	for id, l := range a.wiring.Load().utilization {
 		ts = append(ts, TaskStatus{
 			Task: id, Busy: time.Duration(l.Busy.Load()),
 			Idle: time.Duration(l.Idle.Load()), BackPressured: time.Duration(l.BackPressured.Load()),

@@ -18,10 +18,10 @@ import (
 type wiring struct {
 	plan *graph.Plan
 	// ids and tasks are in plan order, and index gives the position in both.
-	ids   []stage.TaskID
-	tasks []*worker.Subtask
-	index map[stage.TaskID]int
-	loads map[stage.TaskID]*stage.Load
+	ids         []stage.TaskID
+	tasks       []*worker.Subtask
+	index       map[stage.TaskID]int
+	utilization map[stage.TaskID]*stage.Utilization
 	// metrics are indexed by operator ID and then by subtask.
 	metrics map[string][]*stage.Metrics
 	// enumeratorMetrics and frontiers have one entry for each source.
@@ -32,14 +32,14 @@ type wiring struct {
 // newWiring returns a wiring with an empty slot for each subtask of a plan.
 func newWiring(plan *graph.Plan) *wiring {
 	w := &wiring{
-		plan: plan, index: map[stage.TaskID]int{}, loads: map[stage.TaskID]*stage.Load{}, metrics: map[string][]*stage.Metrics{},
+		plan: plan, index: map[stage.TaskID]int{}, utilization: map[stage.TaskID]*stage.Utilization{}, metrics: map[string][]*stage.Metrics{},
 		enumeratorMetrics: map[string]*stage.Metrics{}, frontiers: map[string]*frontier.Frontier{},
 	}
 	for _, s := range plan.Stages {
 		for i := range s.Parallelism {
 			id := stage.TaskID{Stage: s.ID, Subtask: i}
 			w.index[id], w.ids = len(w.ids), append(w.ids, id)
-			w.loads[id] = &stage.Load{}
+			w.utilization[id] = &stage.Utilization{}
 		}
 		for _, n := range s.Nodes {
 			w.metrics[n.ID] = make([]*stage.Metrics, s.Parallelism)
@@ -106,7 +106,7 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 	configs := map[stage.TaskID]*worker.SubtaskConfig{}
 	for _, id := range ids {
 		c := &worker.SubtaskConfig{
-			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Load: out.loads[id],
+			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Utilization: out.utilization[id],
 			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage],
 		}
 		if w.paced {

@@ -133,7 +133,7 @@ func TestFailures(t *testing.T) {
 
 func TestStuckJobsAreNotHealthy(t *testing.T) {
 	f := newFixture(t)
-	opening := f.job.Loads[stage.TaskID{Stage: "p99"}]
+	opening := f.job.Utilization[stage.TaskID{Stage: "p99"}]
 	opening.Idle, opening.Operator = 0, 1
 	f.run(10, second{})
 	f.wantHealth("opening", "Starting: `rows` has been opening for 10 s")

@@ -38,11 +38,11 @@ func newFixture(t *testing.T) *fixture {
 
 func (f *fixture) beginAttempt() {
 	f.job.Phase, f.job.Attempt = Running, f.job.Attempt+1
-	f.job.Metrics, f.job.Loads = map[string][]*stage.Metrics{}, map[stage.TaskID]*Load{}
+	f.job.Metrics, f.job.Utilization = map[string][]*stage.Metrics{}, map[stage.TaskID]*Utilization{}
 	for _, s := range f.job.Plan.Stages {
 		for i := range subtasks {
-			load := &Load{Idle: 1} // The task is open.
-			f.job.Loads[stage.TaskID{Stage: s.ID, Subtask: i}] = load
+			u := &Utilization{Idle: 1} // The task is open.
+			f.job.Utilization[stage.TaskID{Stage: s.ID, Subtask: i}] = u
 			for _, n := range s.Nodes {
 				f.job.Metrics[n.ID] = append(f.job.Metrics[n.ID], &stage.Metrics{})
 			}
@@ -76,7 +76,7 @@ func (f *fixture) run(seconds int, s second) {
 			m["clicks"][0].Tap(stage.TapID{Consumer: "p99"}).Records.Add(n)
 			m["p99"][i].RecordsIn.Add(n)
 			m["rows"][i].Watermark.Store(f.clock.Add(-s.lag).UnixMilli())
-			f.job.Loads[stage.TaskID{Stage: "p99", Subtask: i}].Busy += time.Duration(s.busy[i] * 1e9)
+			f.job.Utilization[stage.TaskID{Stage: "p99", Subtask: i}].Busy += time.Duration(s.busy[i] * 1e9)
 		}
 		f.job.RecordsLate += s.late
 		f.job.Late = map[string]int64{"p99": f.job.RecordsLate}

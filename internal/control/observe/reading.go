@@ -64,15 +64,15 @@ func read(s State, now time.Time) *reading {
 			r.readOperator(n, s.Metrics[n.ID])
 		}
 		for i, m := range s.Metrics[st.ID] {
-			load := s.Loads[stage.TaskID{Stage: st.ID, Subtask: i}]
+			u := s.Utilization[stage.TaskID{Stage: st.ID, Subtask: i}]
 			t := taskReading{
-				busy: load.Busy, backPressured: load.BackPressured, working: load.Working, operator: load.Operator,
+				busy: u.Busy, backPressured: u.BackPressured, working: u.Working, operator: u.Operator,
 				records: m.RecordsIn.Load(), watermark: m.Watermark.Load(),
 			}
 			if st.Head().Role == graph.Source {
 				t.records = m.RecordsOut.Load()
 			}
-			if load.Total() == 0 && !t.working { // A task counts its time once it is open.
+			if u.Total() == 0 && !t.working { // A task counts its time once it is open.
 				r.opening = st.Nodes[t.operator].ID
 			}
 			r.tasks[st.ID] = append(r.tasks[st.ID], t)

@@ -50,9 +50,9 @@ type State struct {
 	Memory memory.Usage
 	// Enumerators has the metrics of each source's enumerator, unless Metrics includes them.
 	Enumerators map[string]*stage.Metrics
-	// Metrics, by operator and subtask, and Loads are nil unless an attempt is running.
-	Metrics map[string][]*stage.Metrics
-	Loads   map[stage.TaskID]*Load
+	// Metrics, by operator and subtask, and Utilization are nil unless an attempt is running.
+	Metrics     map[string][]*stage.Metrics
+	Utilization map[stage.TaskID]*Utilization
 	// Retries are the operations that keep failing, and Stalls the stalls of event time.
 	Retries []health.Problem
 	Stalls  []stall.Stall
@@ -76,8 +76,8 @@ func NewState(phase Phase, plan *graph.Plan, checkpointInterval time.Duration, m
 }
 
 // AddAttempt adds the running attempt, and adds its records to the counts.
-func (s *State) AddAttempt(number int64, c *coord.Coordinator, metrics map[string][]*stage.Metrics, loads map[stage.TaskID]*Load) {
-	s.Attempt, s.Metrics, s.Loads, s.Pending, s.CommitLags = number, metrics, loads, c.Status().Pending, c.CommitLags()
+func (s *State) AddAttempt(number int64, c *coord.Coordinator, metrics map[string][]*stage.Metrics, utilization map[stage.TaskID]*Utilization) {
+	s.Attempt, s.Metrics, s.Utilization, s.Pending, s.CommitLags = number, metrics, utilization, c.Status().Pending, c.CommitLags()
 	for _, of := range s.Plan.Stages {
 		in, out := CountRecords(of.Nodes, metrics)
 		s.RecordsIn, s.RecordsOut = s.RecordsIn+in, s.RecordsOut+out
@@ -99,19 +99,19 @@ func CountRecords(nodes []*graph.Node, metrics map[string][]*stage.Metrics) (in,
 	return in, out
 }
 
-// Load is a stage.Load at one moment.
-type Load struct {
+// Utilization is a stage.Utilization at one moment.
+type Utilization struct {
 	Busy, Idle, BackPressured time.Duration
 	// If Working is true, the subtask was running the operator at the position Operator of its chain.
 	Working  bool
 	Operator int32
 }
 
-// ReadLoad returns the value of l at the time now.
-func ReadLoad(l *stage.Load, now time.Time) Load {
-	busy, idle, backPressured := l.Times(now)
-	return Load{busy, idle, backPressured, l.Working(), l.Operator.Load()}
+// ReadUtilization returns the value of u at the time now.
+func ReadUtilization(u *stage.Utilization, now time.Time) Utilization {
+	busy, idle, backPressured := u.Times(now)
+	return Utilization{busy, idle, backPressured, u.Working(), u.Operator.Load()}
 }
 
 // Total returns the sum of the times.
-func (l Load) Total() time.Duration { return l.Busy + l.Idle + l.BackPressured }
+func (u Utilization) Total() time.Duration { return u.Busy + u.Idle + u.BackPressured }

@@ -30,12 +30,12 @@ type task struct {
 	mail    []func() error
 	// uploads and tables are nil without shared files.
 	uploads *snapshot.Uploads
-	tables  []*table
+	tables  []*backendFile
 }
 
-// table is a file of a model backend: a checkpoint adds one, and the backend
+// backendFile is a file of a model backend: a checkpoint adds one, and the backend
 // keeps the newest three.
-type table struct {
+type backendFile struct {
 	content string
 	// names holds the names under which the table was uploaded, and files their full descriptions.
 	names []string
@@ -79,13 +79,13 @@ func (t *task) openTables() error {
 		if err != nil {
 			return fmt.Errorf("task %d: %w", t.id.Subtask, err)
 		}
-		t.tables = append(t.tables, &table{content: string(data), names: []string{f.File}, files: []snapshot.File{files[f.File]}})
+		t.tables = append(t.tables, &backendFile{content: string(data), names: []string{f.File}, files: []snapshot.File{files[f.File]}})
 	}
 	return nil
 }
 
 // usable returns the name of a table that an upload may refer to.
-func (t *task) usable(up *snapshot.Upload, tab *table) (snapshot.File, bool) {
+func (t *task) usable(up *snapshot.Upload, tab *backendFile) (snapshot.File, bool) {
 	for _, name := range tab.names {
 		if f, ok := up.Usable(name); ok {
 			return f, ok
@@ -98,7 +98,7 @@ func (t *task) usable(up *snapshot.Upload, tab *table) (snapshot.File, bool) {
 }
 
 // upload stores the tables of a snapshot.
-func (t *task) upload(b *stage.Barrier, tables []*table, sub *snapshot.Subtask) (*snapshot.Upload, error) {
+func (t *task) upload(b *stage.Barrier, tables []*backendFile, sub *snapshot.Subtask) (*snapshot.Upload, error) {
 	blobs, dir, ok := t.p.c.Target(b.ID)
 	if !ok {
 		return nil, errors.New("no longer under way")
@@ -195,7 +195,7 @@ func (t *task) barrier(b *stage.Barrier) error {
 	t.p.c.Prepared(t.id, b.ID, "rows", &format, data)
 	next := t.next
 	if t.uploads != nil {
-		t.tables = append(t.tables, &table{content: fmt.Sprintf("%d of attempt %d", b.ID, t.p.attempt.Number)})
+		t.tables = append(t.tables, &backendFile{content: fmt.Sprintf("%d of attempt %d", b.ID, t.p.attempt.Number)})
 		t.tables = t.tables[max(0, len(t.tables)-3):]
 	}
 	tables := slices.Clone(t.tables)
@@ -209,7 +209,7 @@ func (t *task) barrier(b *stage.Barrier) error {
 	return nil
 }
 
-func (t *task) storeTables(b *stage.Barrier, next int, format codec.Format, tables []*table) {
+func (t *task) storeTables(b *stage.Barrier, next int, format codec.Format, tables []*backendFile) {
 	sub := snapshot.Subtask{Index: t.id.Subtask, Splits: [][]byte{{byte(next)}}}
 	up, err := t.upload(b, tables, &sub)
 	switch {

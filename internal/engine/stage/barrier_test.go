@@ -52,7 +52,7 @@ func (h *noHost) Snapshot(_ TaskID, _ *Barrier, parts []Part, _ time.Duration) {
 
 func tickingTask(inputs []Input, ops ...Operator) (*Task, *noHost) {
 	h := &noHost{}
-	c := TaskConfig{Operators: ops, Inputs: inputs, Waker: NewWaker(), Load: &Load{}, Host: h, Now: func() int64 { return 1000 }}
+	c := TaskConfig{Operators: ops, Inputs: inputs, Waker: NewWaker(), Utilization: &Utilization{}, Host: h, Now: func() int64 { return 1000 }}
 	for range ops {
 		c.Contexts = append(c.Contexts, &Context{Logger: slog.New(slog.DiscardHandler), Metrics: &Metrics{}})
 	}

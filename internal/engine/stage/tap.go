@@ -96,9 +96,9 @@ func (c *Connection) receive(b *Rows) (err error) {
 
 // activity is what marks an operator as the one that its task is running.
 type activity struct {
-	labels context.Context
-	load   *Load
-	index  int32
+	labels      context.Context
+	utilization *Utilization
+	index       int32
 }
 
 // trackActivity makes Context.enter effective. Only a task with its own goroutine may set labels.
@@ -108,16 +108,16 @@ func (t *Task) trackActivity() {
 		if parent == nil {
 			parent = context.Background()
 		}
-		c.activity = &activity{pprof.WithLabels(parent, pprof.Labels(OperatorLabel, c.Operator)), t.Load, int32(i)}
+		c.activity = &activity{pprof.WithLabels(parent, pprof.Labels(OperatorLabel, c.Operator)), t.Utilization, int32(i)}
 	}
 }
 
-// enter attributes the time from now on to the operator, for the profiler and in Load.Operator. The
+// enter attributes the time from now on to the operator, for the profiler and in Utilization.Operator. The
 // goroutines that the operator starts inherit the label.
 func (c *Context) enter() {
 	if a := c.activity; a != nil {
 		pprof.SetGoroutineLabels(a.labels)
-		a.load.Operator.Store(a.index)
+		a.utilization.Operator.Store(a.index)
 	}
 }
 

@@ -37,11 +37,11 @@ type TaskConfig struct {
 	// nil.
 	Second []bool
 	// Head is the node of the first operator. It may be nil if that operator does not divert.
-	Head    *graph.Node
-	Outputs []Writer
-	Waker   *Waker
-	Host    Host
-	Load    *Load
+	Head        *graph.Node
+	Outputs     []Writer
+	Waker       *Waker
+	Host        Host
+	Utilization *Utilization
 	// Intake is shared with the queues of Inputs. If it is nil, the sizes of batches
 	// do not depend on time.
 	Intake *Intake
@@ -195,8 +195,8 @@ func (t *Task) Run(ctx context.Context) (err error) {
 	if err := t.open(); err != nil {
 		return err
 	}
-	t.Load.begin(&t.Load.Busy, t.last)
-	defer t.Load.begin(nil, t.last)
+	t.Utilization.begin(&t.Utilization.Busy, t.last)
+	defer t.Utilization.begin(nil, t.last)
 	return t.loop(ctx)
 }
 
@@ -266,12 +266,12 @@ func (t *Task) loop(ctx context.Context) error {
 				preparedToWait = false
 			}
 			if t.streak {
-				t.Load.Gaps.Add(int64(now.Sub(t.lastWork)))
+				t.Utilization.Gaps.Add(int64(now.Sub(t.lastWork)))
 			}
 			t.lastWork, t.streak = now, true
 			if now.Sub(t.lastFlush) >= t.BufferTimeout {
-				t.Load.begin(&t.Load.Busy, now)
-				t.Load.Busy.Add(int64(now.Sub(t.last)))
+				t.Utilization.begin(&t.Utilization.Busy, now)
+				t.Utilization.Busy.Add(int64(now.Sub(t.last)))
 				t.last = now
 				if err := t.flush(now); err != nil {
 					return err
@@ -301,12 +301,12 @@ func (t *Task) loop(ctx context.Context) error {
 // wait sleeps until woken, or until a timer is due.
 func (t *Task) wait(o outcome) {
 	now := time.Now()
-	counter := t.Load.counter(o)
-	t.Load.begin(counter, now)
-	t.Load.Busy.Add(int64(now.Sub(t.last)))
+	counter := t.Utilization.counter(o)
+	t.Utilization.begin(counter, now)
+	t.Utilization.Busy.Add(int64(now.Sub(t.last)))
 	t.timer.Reset(t.maxSleep(o))
-	t.Load.Waiting.Store(true)
-	defer t.Load.Waiting.Store(false)
+	t.Utilization.Waiting.Store(true)
+	defer t.Utilization.Waiting.Store(false)
 	select {
 	case <-t.Waker.C:
 	case <-t.timer.C:
@@ -314,7 +314,7 @@ func (t *Task) wait(o outcome) {
 	t.Waker.CancelWait()
 	t.last = time.Now()
 	waited := int64(t.last.Sub(now))
-	t.Load.begin(&t.Load.Busy, t.last)
+	t.Utilization.begin(&t.Utilization.Busy, t.last)
 	counter.Add(waited)
 	if o == pending {
 		return // The task is the bottleneck, and its pace must reflect the calls.

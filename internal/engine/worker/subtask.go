@@ -21,12 +21,12 @@ type SubtaskConfig struct {
 	// From is the snapshot to restore, or nil to start from scratch.
 	From     *Restored
 	Reporter Reporter
-	// Inputs, Second, Waker, Intake and Load are as in stage.TaskConfig.
-	Inputs []stage.Input
-	Second []bool
-	Waker  *stage.Waker
-	Intake *stage.Intake
-	Load   *stage.Load
+	// Inputs, Second, Waker, Intake and Utilization are as in stage.TaskConfig.
+	Inputs      []stage.Input
+	Second      []bool
+	Waker       *stage.Waker
+	Intake      *stage.Intake
+	Utilization *stage.Utilization
 	// Outputs are the edges that leave the stage.
 	Outputs []Output
 	// Metrics has an entry for each operator of the stage, by operator ID.
@@ -84,7 +84,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		}
 	}
 	task := stage.TaskConfig{
-		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Load: c.Load,
+		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Utilization: c.Utilization,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
 		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads,
 	}

@@ -19,12 +19,12 @@ func (m *masterMetrics) state() observe.State {
 	m.mu.Unlock()
 	s := observe.NewState(observe.Starting, plan, m.job.Checkpoint.Interval, m.health)
 	s.Memory.ByOperator = map[string]int64{}
-	metrics, loads := map[string][]*stage.Metrics{}, map[stage.TaskID]*observe.Load{}
+	metrics, utilization := map[string][]*stage.Metrics{}, map[stage.TaskID]*observe.Utilization{}
 	for _, of := range plan.Stages {
 		for i := range of.Parallelism {
 			id := stage.TaskID{Stage: of.ID, Subtask: i}
 			reports[id].addTo(&s, of, metrics)
-			loads[id] = &reports[id].Load
+			utilization[id] = &reports[id].Utilization
 		}
 	}
 	if coordinator == nil {
@@ -38,7 +38,7 @@ func (m *masterMetrics) state() observe.State {
 		}
 	}
 	s.Phase = observe.Running
-	s.AddAttempt(attempt, coordinator, metrics, loads)
+	s.AddAttempt(attempt, coordinator, metrics, utilization)
 	return s
 }
 

@@ -23,9 +23,9 @@ func progressEvery(parallelism map[string]int) int {
 // Retries is set.
 type progress struct {
 	// Retries are those of the subtask's operators, and those of its process that have no operator.
-	Retries   []health.Problem `json:",omitzero"`
-	Operators map[string]operatorProgress
-	Load      observe.Load
+	Retries     []health.Problem `json:",omitzero"`
+	Operators   map[string]operatorProgress
+	Utilization observe.Utilization `json:"Load"`
 	// Memory is that of the whole process, without ByOperator.
 	Memory memory.Usage
 }

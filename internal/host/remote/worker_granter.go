@@ -72,7 +72,7 @@ func (in *inputs) grant(ctx context.Context, interval, horizon time.Duration, ou
 		// Chained operators may still be working on the records.
 		backoff.Sleep(ctx, interval/2)
 		now := time.Now()
-		busy, _, backPressured := in.load.Times(now)
+		busy, _, backPressured := in.utilization.Times(now)
 		if grants := g.update(now, busy+backPressured, int64(in.intake.BatchLimit())); grants != nil {
 			in.subtask.reports.send(report{Grants: grants})
 		}
@@ -120,7 +120,7 @@ func (g *granter) update(now time.Time, worked time.Duration, batch int64) (gran
 // have filled in the fullest output channel.
 func (g *granter) measure(now time.Time, worked time.Duration) (records, filled float64) {
 	decay := math.Exp(-float64(now.Sub(g.measured)) / float64(measurementTime))
-	worked = max(worked, g.worked) // stage.Load can miss a step for a moment.
+	worked = max(worked, g.worked) // stage.Utilization can miss a step for a moment.
 	g.measured, g.worked, g.recentWork = now, worked, g.recentWork*decay+(worked-g.worked).Seconds()
 	var lasting int64
 	for _, in := range g.inputs {

@@ -24,8 +24,8 @@ type inputs struct {
 	channels int
 	barriers barrierArrivals
 
-	load   *stage.Load
-	intake *stage.Intake
+	utilization *stage.Utilization
+	intake      *stage.Intake
 	// accounts has an entry for each queue. consumed is signaled when a count has risen.
 	accounts []*account
 	consumed chan struct{}
@@ -47,7 +47,7 @@ type inputEdge struct {
 func newInputs(s *subtask, c *worker.SubtaskConfig) *inputs {
 	return &inputs{
 		subtask: s, waker: c.Waker, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals(),
-		load: c.Load, intake: c.Intake, consumed: make(chan struct{}, 1),
+		utilization: c.Utilization, intake: c.Intake, consumed: make(chan struct{}, 1),
 	}
 }
 

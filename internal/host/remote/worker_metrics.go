@@ -11,9 +11,9 @@ import (
 	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 
-// loadWindow is the number of metrics intervals that the host's shares of time cover. Flink's own
+// utilizationWindow is the number of metrics intervals that the host's shares of time cover. Flink's own
 // shares cover a minute too.
-const loadWindow = 60
+const utilizationWindow = 60
 
 // startMetrics begins to send the metrics to the host and the progress to the master. The result sends
 // the last metrics and waits for the goroutine.
@@ -25,7 +25,7 @@ func (s *subtask) startMetrics(ctx context.Context, every int) (stop func()) {
 		// A ticker does not drift, so each reading of the master covers the same time of every subtask.
 		ticker := time.NewTicker(metricsInterval)
 		defer ticker.Stop()
-		loads := []observe.Load{{}}
+		readings := []observe.Utilization{{}}
 		for round, running := 1, true; running; round++ {
 			select {
 			case <-ticker.C:
@@ -34,11 +34,11 @@ func (s *subtask) startMetrics(ctx context.Context, every int) (stop func()) {
 			}
 			b := s.built.Load()
 			if b != nil {
-				loads = append(loads[max(len(loads)-loadWindow, 0):], observe.ReadLoad(b.Load, time.Now()))
-				s.out.Send(frame.Metrics, s.gauges(b, loads[0], loads[len(loads)-1]))
+				readings = append(readings[max(len(readings)-utilizationWindow, 0):], observe.ReadUtilization(b.Utilization, time.Now()))
+				s.out.Send(frame.Metrics, s.gauges(b, readings[0], readings[len(readings)-1]))
 			}
 			if running && round%every == 0 {
-				s.reports.send(report{Progress: s.progress(b, loads[len(loads)-1])})
+				s.reports.send(report{Progress: s.progress(b, readings[len(readings)-1])})
 			}
 		}
 	}()
@@ -48,8 +48,8 @@ func (s *subtask) startMetrics(ctx context.Context, every int) (stop func()) {
 	}
 }
 
-// gauges returns the metrics of the subtask. Its shares of time cover the time between the two loads.
-func (s *subtask) gauges(b *builtSubtask, from, to observe.Load) (g gauges) {
+// gauges returns the metrics of the subtask. Its shares of time cover the time between the two readings.
+func (s *subtask) gauges(b *builtSubtask, from, to observe.Utilization) (g gauges) {
 	for id, m := range b.metrics {
 		g.addOperator(id, m)
 	}
@@ -70,9 +70,9 @@ func (s *subtask) gauges(b *builtSubtask, from, to observe.Load) (g gauges) {
 
 // progress returns the report for the master. b is nil until the subtask is built. The process runs at
 // most one subtask of a stage, so its figures for an operator of this stage are those of this subtask.
-func (s *subtask) progress(b *builtSubtask, load observe.Load) *progress {
+func (s *subtask) progress(b *builtSubtask, u observe.Utilization) *progress {
 	monitor, nodes := s.workers.health, s.workers.stages[s.index].Nodes
-	p := &progress{Load: load, Retries: slices.DeleteFunc(monitor.Problems(), func(p health.Problem) bool {
+	p := &progress{Utilization: u, Retries: slices.DeleteFunc(monitor.Problems(), func(p health.Problem) bool {
 		return p.Operator != "" && !slices.ContainsFunc(nodes, func(n *graph.Node) bool { return n.ID == p.Operator })
 	})}
 	if b == nil {

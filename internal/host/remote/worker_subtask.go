@@ -147,7 +147,7 @@ func (s *subtask) build(ctx context.Context, a *workerAttempt) (*builtSubtask, e
 		b.metrics[n.ID] = &stage.Metrics{}
 	}
 	c := worker.SubtaskConfig{
-		ID: s.id, From: a.restored, Reporter: reporter{s}, Waker: stage.NewWaker(), Intake: &stage.Intake{}, Load: &stage.Load{}, Metrics: b.metrics,
+		ID: s.id, From: a.restored, Reporter: reporter{s}, Waker: stage.NewWaker(), Intake: &stage.Intake{}, Utilization: &stage.Utilization{}, Metrics: b.metrics,
 	}
 	b.peers = newPeers(&s.reports, &c, of.Head())
 	if worker.PausedAtStart(a.plan)[s.id] > 0 {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Load records how a subtask has spent its time since it started, in nanoseconds.
-type Load struct {
+// Utilization records how a subtask has spent its time since it started, in nanoseconds.
+type Utilization struct {
 	// These times omit the current wait or step; see Times.
 	Busy, Idle, BackPressured atomic.Int64
 	// Waiting is true while the task sleeps until it has input or room for output.
@@ -26,36 +26,36 @@ type Load struct {
 }
 
 // begin notes that the time after now belongs to counter, or to none if it is nil.
-func (l *Load) begin(counter *atomic.Int64, now time.Time) {
-	l.since.Store(now.UnixNano())
-	l.current.Store(counter)
+func (u *Utilization) begin(counter *atomic.Int64, now time.Time) {
+	u.since.Store(now.UnixNano())
+	u.current.Store(counter)
 }
 
 // Times returns the times including the current wait or step, which may never end. While the task
 // changes its state, the result can be wrong by the length of that wait or step.
-func (l *Load) Times(now time.Time) (busy, idle, backPressured time.Duration) {
+func (u *Utilization) Times(now time.Time) (busy, idle, backPressured time.Duration) {
 	read := func(counter *atomic.Int64) time.Duration {
 		n := counter.Load()
-		if l.current.Load() == counter {
-			n += max(now.UnixNano()-l.since.Load(), 0)
+		if u.current.Load() == counter {
+			n += max(now.UnixNano()-u.since.Load(), 0)
 		}
 		return time.Duration(n)
 	}
-	return read(&l.Busy), read(&l.Idle), read(&l.BackPressured)
+	return read(&u.Busy), read(&u.Idle), read(&u.BackPressured)
 }
 
 // Working reports whether the task is busy at this moment.
-func (l *Load) Working() bool { return l.current.Load() == &l.Busy }
+func (u *Utilization) Working() bool { return u.current.Load() == &u.Busy }
 
 // counter returns the counter for a wait after the outcome o. The calls of an Asynchronous operator
 // are its task's work, so the wait for them counts as busy.
-func (l *Load) counter(o outcome) *atomic.Int64 {
+func (u *Utilization) counter(o outcome) *atomic.Int64 {
 	switch o {
 	case pending:
-		return &l.Busy
+		return &u.Busy
 	case full:
-		return &l.BackPressured
+		return &u.BackPressured
 	default:
-		return &l.Idle
+		return &u.Idle
 	}
 }
