@@ -4,11 +4,9 @@ import (
 	"context"
 	"log/slog"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/function"
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -74,7 +72,9 @@ func (c *Ctx[K, Out]) Context() context.Context { return c.call.Op.Context.Conte
 // EmitTo emits a record to a side output. Without a consumer the record is
 // dropped, and the job logs a rate-limited warning.
 func EmitTo[K comparable, Out, T any](c *Ctx[K, Out], tag Tag[T], v T) {
-	c.call.EmitTo(tag.name, erased.Borrow(unsafe.Pointer(&v)), (*T)(nil))
+	if out := c.call.Side(tag.name, (*T)(nil)); out != nil {
+		(*stage.Out[T])(out).Emit(v, c.call.Time)
+	}
 }
 
 // Runtime describes the subtask in which a function runs. The hooks Initialize and Open receive it.

@@ -128,7 +128,17 @@ func (t *Type) Empty(s *Slice) {
 
 // Borrow returns p, but hides from the compiler where it is passed, so that a variable can stay on the
 // stack although a function value receives its address. The receiver must not keep the address.
+//
+// The receiver may keep a copy of the value, because what the value points to is allocated on the heap.
+//
+// The stack must not move while the address is a number, hence the directives.
+//
+//go:nosplit
+//go:nocheckptr
 func Borrow(p unsafe.Pointer) unsafe.Pointer {
+	if p == nil {
+		panic(*(*any)(p)) // This tells the compiler that the pointers inside *p escape.
+	}
 	address := uintptr(p)
 	return *(*unsafe.Pointer)(unsafe.Pointer(&address))
 }

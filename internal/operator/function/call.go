@@ -56,14 +56,15 @@ func (c *Call) EachKey(fn func() error) error {
 	return err
 }
 
-// EmitTo implements stream.EmitTo. nilPointer is (*T)(nil) for the type T of the record.
-func (c *Call) EmitTo(tag string, record unsafe.Pointer, nilPointer any) {
+// Side returns the output of a tag for stream.EmitTo, or nil if the record is skipped.
+// nilPointer is (*T)(nil) for the type T of the record.
+func (c *Call) Side(tag string, nilPointer any) *stage.Emitter {
 	out := c.Op.Sides[tag]
 	if out == nil {
 		failures := c.Op.Context.FailureOutput(tag)
 		if failures == nil {
 			c.skip(tag)
-			return
+			return nil
 		}
 		out = failures.Emitter
 	}
@@ -72,7 +73,7 @@ func (c *Call) EmitTo(tag string, record unsafe.Pointer, nilPointer any) {
 		c.Op.Context.Abort(err)
 		panic(err)
 	}
-	out.Emit(record, c.Time)
+	return out
 }
 
 // skip reports a record for a side output that nothing consumes.
