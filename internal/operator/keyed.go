@@ -67,7 +67,7 @@ type Keyed struct {
 // It returns an error that wraps state.ErrIncompatible if the snapshot does not match the states.
 func (k *Keyed) Open(c *stage.Context) (err error) {
 	k.keys, k.maxEventTime, k.fire = k.factory.keys, math.MinInt64, k.fireTimer
-	k.timerKey, k.batch.keyOffsets = k.keys.New(), memory.StringOffsets(k.keys.Reflect)
+	k.timerKey, k.batch.keyOffsets = k.keys.NewPadded(), memory.StringOffsets(k.keys.Reflect)
 	if k.states, err = k.declare(c, &k.Cursor); err != nil {
 		return err
 	}

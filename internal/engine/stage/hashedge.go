@@ -87,6 +87,7 @@ func (e *HashEdge) newWriter(targets []Channel, maxParallelism int) *hashWriter 
 }
 
 type hashWriter struct {
+	_ Padding
 	channels
 	consumer
 	edge *HashEdge
@@ -103,6 +104,7 @@ type hashWriter struct {
 	groups []uint16
 	// lastSize is the number of records in the last batch that was pushed.
 	lastSize uintptr
+	_        Padding
 }
 
 // lane is the write position in the open batch of one target. The columns of the batch get their

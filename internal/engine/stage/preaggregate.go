@@ -123,6 +123,7 @@ type aggregatingWriter struct {
 	at int
 	// rest holds the records with noRow.
 	rest Rows
+	_    Padding
 }
 
 func (w *aggregatingWriter) Receiver() *Receiver {

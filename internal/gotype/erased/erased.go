@@ -87,6 +87,13 @@ func (t *Type) Require(nilPointer any) {
 // New allocates a zero value.
 func (t *Type) New() unsafe.Pointer { return reflect.New(t.Reflect).UnsafePointer() }
 
+// NewPadded is New for a variable that one goroutine writes often. It shares no cache line with other objects.
+func (t *Type) NewPadded() unsafe.Pointer {
+	padding := reflect.TypeFor[[128]byte]()
+	fields := []reflect.StructField{{Name: "Before", Type: padding}, {Name: "Value", Type: t.Reflect}, {Name: "After", Type: padding}}
+	return reflect.New(reflect.StructOf(fields)).Elem().Field(1).Addr().UnsafePointer()
+}
+
 // Value returns a copy of *p.
 func (t *Type) Value(p unsafe.Pointer) any { return reflect.ValueOf(t.Pointer(p)).Elem().Interface() }
 

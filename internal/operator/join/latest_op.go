@@ -93,7 +93,7 @@ func (o *latestOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	state.ProcessingTimers(r)
 	waiting := timeline.Config{Name: "waiting", Detail: fmt.Sprintf("(wait %v)", s.wait), Note: timeline.Number, NoteName: "EventTime"}
 	o.waiting, o.latest = timeline.Declare(&o.Cursor, waiting, s.types[0].In(r)), s.declareValue(r)
-	o.value, o.emitPair = s.types[1].New(), s.bind(&o.Keyed)
+	o.value, o.emitPair = s.types[1].NewPadded(), s.bind(&o.Keyed)
 	records := o.Loop(o.addRecord)
 	o.In[0].Receive = func(rows *stage.Rows) error {
 		o.now = o.Context.Now()

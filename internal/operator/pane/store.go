@@ -77,6 +77,8 @@ type Store struct {
 	open               *bytesRef
 	acc, other, merged unsafe.Pointer
 	spare              []byte
+	// flats holds these three values if they are flat.
+	flats [3][]byte
 }
 
 // head is the first word of the field.
@@ -113,10 +115,12 @@ func New(c Config) (*Store, error) {
 		schema = l.String()
 		s.layout, s.size = l, startSize+(t.Size()+7)&^7
 	}
-	for _, scratch := range []*unsafe.Pointer{&s.acc, &s.other, &s.merged} {
-		if *scratch = unsafe.Pointer(new([]byte)); !s.flat {
-			*scratch = unsafe.Pointer(unsafe.SliceData(make([]uint64, s.size/8)))
-		}
+	if s.flat {
+		s.acc, s.other, s.merged = unsafe.Pointer(&s.flats[0]), unsafe.Pointer(&s.flats[1]), unsafe.Pointer(&s.flats[2])
+	} else {
+		const padding = 128 // It keeps the values out of the cache lines of other subtasks.
+		s.acc = unsafe.Add(unsafe.Pointer(&make([]uint64, (3*s.size+2*padding)/8)[0]), padding)
+		s.other, s.merged = unsafe.Add(s.acc, s.size), unsafe.Add(s.acc, 2*s.size)
 	}
 	s.inline, s.maxShift = inline(c.Windows, s.lateness, s.size), maxShift(c.Windows, s.size)
 	if s.partials = newPartials(c.Windows); s.partials != nil {

@@ -22,7 +22,7 @@ func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
 	immutable := alias.Immutable(records.Reflect) // If it is true, f cannot change anything that a T refers to.
 	return add(c, records, operator.MigrateRecords, c.RecordOptions(records.Reflect), func(e *env) fold {
 		value, out := state.ValueIn[T](e.registry, "value", e.options...), stage.OutOf[T](e.out)
-		var latest T // the value after the last add
+		latest := (*T)(records.NewPadded()) // the value after the last add
 		reduce := func(old T, v *T) {
 			returned := false
 			defer reduction.CheckStored(&returned, func() {
@@ -30,7 +30,7 @@ func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
 				b, _ := value.Get()
 				f(a, b)
 			})
-			latest, returned = f(old, *v), true
+			*latest, returned = f(old, *v), true
 		}
 		return fold{
 			add: func(v unsafe.Pointer) (bool, error) {
@@ -39,18 +39,18 @@ func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
 					return false, err
 				}
 				if !ok {
-					latest = *(*T)(v)
-				} else if reduce(old, (*T)(v)); immutable && sameMemory(unsafe.Pointer(&old), unsafe.Pointer(&latest), records.Size) {
+					*latest = *(*T)(v)
+				} else if reduce(old, (*T)(v)); immutable && sameMemory(unsafe.Pointer(&old), unsafe.Pointer(latest), records.Size) {
 					return true, nil // f has returned the stored value, which need not be encoded again.
 				}
-				return true, value.Set(latest)
+				return true, value.Set(*latest)
 			},
 			emit: func(_ unsafe.Pointer, at int64, ok bool) (err error) {
 				if !ok {
-					latest, ok, err = value.Lookup()
+					*latest, ok, err = value.Lookup()
 				}
 				if ok {
-					out.Emit(latest, at)
+					out.Emit(*latest, at)
 				}
 				return err
 			},

@@ -41,7 +41,7 @@ func Declare(cur *entry.Cursor, c Config, declare func(*entry.Field) entry.Encod
 	l.field.SetDetail(c.Detail, c.Changed)
 	t := values.Type()
 	immutable := alias.Immutable(t.Reflect)
-	return &Records{Timeline: l, Immutable: immutable, values: values, typ: t, decoded: t.New(), shares: immutable && !c.Waits && t.Size <= maxCached}
+	return &Records{Timeline: l, Immutable: immutable, values: values, typ: t, decoded: t.NewPadded(), shares: immutable && !c.Waits && t.Size <= maxCached}
 }
 
 // Add adds a copy of *v after the records with the same or an earlier time.
