@@ -56,9 +56,5 @@ func FailuresTo[T any](tag Tag[Failure[T]]) Option {
 // The default is 1,000 for an operator with FailuresTo or the key bad-records.ID.dir, and otherwise no
 // limit. The key bad-records.ID.max-per-hour takes precedence.
 func MaxBadRecordsPerHour(n int64) Option {
-	return option{Apply: func(c *declare.Call) {
-		if c.Failures.MaxPerHour = n; n == 0 || n < -1 {
-			c.Job.Failf(c.Site, "MaxBadRecordsPerHour(%d): the limit must be positive, or -1 for no limit", n)
-		}
-	}}
+	return option{Name: "MaxBadRecordsPerHour", Value: n}
 }

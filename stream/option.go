@@ -10,6 +10,8 @@ type option declare.Option
 
 func (o option) declared() declare.Option { return declare.Option(o) }
 
+func setting(set declare.Setting) Option { return option{Value: set} }
+
 // optionConverter implements declare.Options.
 type optionConverter struct{}
 
@@ -31,11 +33,11 @@ func begin(id, kind string, opts []Option, inputs ...declare.Input) *declare.Cal
 }
 
 // Parallelism sets the number of subtasks of an operator.
-func Parallelism(n int) Option { return option{Apply: func(c *declare.Call) { c.Parallelism = n }} }
+func Parallelism(n int) Option { return setting(func(c *declare.Call) { c.Parallelism = n }) }
 
 // Named sets the operator's display name. State is matched by id, so the name may change freely.
-func Named(name string) Option { return option{Apply: func(c *declare.Call) { c.Name = name }} }
+func Named(name string) Option { return setting(func(c *declare.Call) { c.Name = name }) }
 
 // ID sets the id of a stateless operator. The default is its kind and its position in the job, such
 // as "map-2".
-func ID(id string) Option { return option{Apply: func(c *declare.Call) { c.ID = id }} }
+func ID(id string) Option { return setting(func(c *declare.Call) { c.ID = id }) }

@@ -1,6 +1,7 @@
 package stream_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -40,5 +41,17 @@ func TestTagOfTwoTypes(t *testing.T) {
 	err := job.Run(t.Context())
 	if err == nil || !strings.Contains(err.Error(), `operator "tagger" emits string to tag "a"`) {
 		t.Errorf("%v; want operator, tag and type", err)
+	}
+}
+
+func TestOnlyTheLastValueOfAnOptionCounts(t *testing.T) {
+	j := stream.NewJob("options")
+	stream.To(stream.FromSlice(j, "in", []int{1}), "out", connector.Discard[int](),
+		stream.AllowedLateness(time.Second), stream.AllowedLateness(0), stream.MaxBadRecordsPerHour(0), stream.MaxBadRecordsPerHour(5))
+	if _, err := j.Build(); err != nil {
+		t.Error(err)
+	}
+	if opts := []stream.Option{stream.Parallelism(1), stream.LoadFirst()}; slices.Index(opts, stream.LoadFirst()) != 1 {
+		t.Error("an option without arguments does not equal itself")
 	}
 }

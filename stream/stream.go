@@ -8,11 +8,17 @@ import (
 
 // Stream is a stream of records of type T. It is a small value; using it
 // twice sends its records to both consumers.
-type Stream[T any] declare.Stream
+type Stream[T any] streamFields
 
 // Keyed is a stream whose records have a key. The state and the timers of a function on it are
 // scoped to the key of the current record. KeyBy creates it.
-type Keyed[K comparable, T any] declare.Keyed[K, T]
+type Keyed[K comparable, T any] keyedFields[K, T]
+
+// These structs have only unexported fields. Package table converts to and from them.
+type (
+	streamFields                     = declare.Stream
+	keyedFields[K comparable, T any] = declare.Keyed[K, T]
+)
 
 // Rebalance distributes the records of s round-robin, batch by batch, over the consumer's subtasks.
 func Rebalance[T any](s Stream[T]) Stream[T] {

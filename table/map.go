@@ -27,7 +27,7 @@ func Filter[K comparable, V any](t Table[K, V], keep func(K, V) bool, opts ...st
 //
 //go:noinline
 func transform[K comparable, A, B any](t Table[K, A], kind string, given bool, opts []stream.Option, f func(K, A) (B, bool)) Table[K, B] {
-	c := begin("", kind, opts, declare.Input{Stream: t.rows, Records: erased.Of[row[K, A]]()})
+	c := begin("", kind, opts, declare.Input{Stream: orZero(t.rows), Records: erased.Of[row[K, A]]()})
 	require(c, given)
 	if c.Parallelism != 0 {
 		c.Job.Failf(c.Site, "Parallelism does not apply to a %s, which keeps the changes of a key in order by running with its input", kind)
@@ -61,5 +61,5 @@ func transform[K comparable, A, B any](t Table[K, A], kind string, given bool, o
 			return o.Main.Err()
 		}
 	}}
-	return Table[K, B]{c.Add(), t.parallelism}
+	return Table[K, B]{new(c.Add()), t.parallelism}
 }

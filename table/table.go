@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
@@ -15,7 +16,8 @@ import (
 // be used any number of times.
 type Table[K comparable, V any] struct {
 	// rows has records of the type row[K, V]. The records of one key leave one subtask, in order.
-	rows        declare.Stream
+	// The pointer keeps a Table comparable.
+	rows        *declare.Stream
 	parallelism int
 }
 
@@ -41,12 +43,14 @@ func (r *row[K, V]) value() *V {
 
 // byKey returns t as the input of an operator that is keyed by K.
 func (t Table[K, V]) byKey() declare.Input {
-	return declare.KeyBy(t.rows, func(r row[K, V]) K { return r.Key })
+	return declare.KeyBy(orZero(t.rows), func(r row[K, V]) K { return r.Key })
 }
+
+func orZero(rows *declare.Stream) declare.Stream { return *cmp.Or(rows, &declare.Stream{}) }
 
 // addTable is addKeyed for an operator whose results are a table.
 func addTable[K comparable, V any](c *declare.Call, newLogic func() logic) Table[K, V] {
-	return Table[K, V]{addKeyed(c, erased.Of[row[K, V]](), newLogic), c.Parallelism}
+	return Table[K, V]{new(addKeyed(c, erased.Of[row[K, V]](), newLogic)), c.Parallelism}
 }
 
 // From reads a table from a source, such as kafka.TableSource or kafka.DebeziumSource. The upserts of

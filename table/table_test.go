@@ -151,3 +151,10 @@ func TestMistakesAreReportedWithTheirLine(t *testing.T) {
 		}
 	}
 }
+
+func TestTablesAreComparable(t *testing.T) {
+	a := tableOf(stream.FromSlice(stream.NewJob("compare"), "in", []update{}), 0, "a")
+	if names := map[numbers]string{a: "a"}; names[a] != "a" || a == (numbers{}) {
+		t.Error("a table does not equal its copy, or equals the zero table")
+	}
+}

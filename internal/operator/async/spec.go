@@ -132,7 +132,7 @@ func (r Retry) configure(c *Config) error {
 // or nil if the keys of those results are unknown.
 func upstreamKeys(in []graph.Edge) *stage.HashEdge {
 	for ; len(in) == 1 && in[0].Partition == graph.Forward && in[0].Tag == ""; in = in[0].From.Inputs {
-		if n := in[0].From; n.ResultsHaveKeys {
+		if n := in[0].From; n.ResultsHaveKeys && len(n.Inputs) > 0 { // An invalid side output has no edges.
 			return n.Inputs[0].Body.(*stage.HashEdge)
 		} else if n.Kind != "filter" {
 			break

@@ -32,13 +32,18 @@ func Begin(id, kind string, opts []Option, inputs ...Input) *Call {
 	c := &Call{Node: &graph.Node{ID: id, Kind: kind, Role: graph.Operator, Site: Site()}, Job: inputs[0].job}
 	c.SetInputs(inputs...)
 	for i, o := range opts {
-		switch {
-		case o.Apply != nil:
-			o.Apply(c)
+		switch set, ok := o.Value.(Setting); {
+		case ok:
+			set(c)
 		case o.Name != "":
 			c.options = append(c.options, o)
 		default:
 			c.Job.Failf(c.Site, "option %d of the %s is nil", i+1, kind)
+		}
+	}
+	if v, ok := c.Take("MaxBadRecordsPerHour"); ok {
+		if c.Failures.MaxPerHour = v.(int64); c.Failures.MaxPerHour == 0 || c.Failures.MaxPerHour < -1 {
+			c.Job.Failf(c.Site, "MaxBadRecordsPerHour(%d): the limit must be positive, or -1 for no limit", v)
 		}
 	}
 	c.Job.calls = append(c.Job.calls, c)

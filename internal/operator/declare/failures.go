@@ -23,7 +23,7 @@ type FailureTag struct {
 
 // Option returns the option stream.FailuresTo.
 func (t FailureTag) Option() Option {
-	return Option{Apply: func(c *Call) { c.failureTags = append(c.failureTags, t) }}
+	return Option{Value: Setting(func(c *Call) { c.failureTags = append(c.failureTags, t) })}
 }
 
 // HasFailuresTo reports whether stream.FailuresTo is among the options.

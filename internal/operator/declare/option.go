@@ -14,10 +14,9 @@ import (
 
 // Option is a stream.Option. The zero value stands for nil.
 type Option struct {
-	// Apply changes the call. It is nil for an option that only some operators accept. Such an option has
-	// the other fields, and is a mistake unless the operator takes it.
-	Apply func(*Call)
-
+	// An option without a Name has a Setting as its Value. An option with a Name is a mistake unless the
+	// operator takes it.
+	//
 	// Name is the function that has created the option, and Owners describes the operators that accept it,
 	// to complete the sentence "NAME is an option of OWNERS".
 	Name, Owners string
@@ -25,6 +24,9 @@ type Option struct {
 	// Neutral is true if the value has no effect, so that every operator accepts it.
 	Neutral bool
 }
+
+// Setting is the value of an option that every operator accepts.
+type Setting func(*Call)
 
 // Side is a side output.
 type Side struct {
@@ -85,10 +87,10 @@ func (c *Call) takeIf(match func(Option) bool) (taken []Option) {
 	return taken
 }
 
-// untaken returns an error for each option that the operator has not taken.
+// untaken returns an error for each option that the operator has not taken, unless its last value is neutral.
 func (c *Call) untaken() (errs []error) {
-	for _, o := range c.options {
-		if !o.Neutral {
+	for i, o := range c.options {
+		if !slices.ContainsFunc(c.options[i:], func(later Option) bool { return later.Name == o.Name && later.Neutral }) {
 			errs = append(errs, fmt.Errorf("%s: %s is an option of %s; it does not apply to this %s", c.Site, o.Name, o.Owners, c.Kind))
 		}
 	}
