@@ -41,10 +41,21 @@ func eachStored(f *entry.Field, pieces [][]byte, fn func(key, value []byte) erro
 	return nil
 }
 
+// partBytes implements entry.Field.PartBytes. It can look only into values in Avro.
+func (c *cell) partBytes(pieces [][]byte) (n int) {
+	_ = eachStored(c.f, pieces, func(_, value []byte) error { // Decode reports the error.
+		if n += int(c.typ.Size); c.codec != nil && c.codec.Plan != nil && c.place.layout == nil {
+			n += c.codec.Plan.PartBytes(value)
+		}
+		return nil
+	})
+	return n
+}
+
 // serve lets live reads decode the state. result converts a value to the type t, or returns nil if the
 // value gives no result.
 func (c *singleCell) serve(t reflect.Type, result func(v unsafe.Pointer) any) {
-	c.f.Result = t
+	c.f.Result, c.f.PartBytes = t, c.partBytes
 	c.f.Decode = func(pieces [][]byte) (out any, err error) {
 		err = eachStored(c.f, pieces, func(_, value []byte) error {
 			v := c.typ.New()
@@ -59,7 +70,7 @@ func (c *singleCell) serve(t reflect.Type, result func(v unsafe.Pointer) any) {
 }
 
 func (c *listCell) serve() {
-	c.f.Result = reflect.SliceOf(c.typ.Reflect)
+	c.f.Result, c.f.PartBytes = reflect.SliceOf(c.typ.Reflect), c.partBytes
 	c.f.Decode = func(pieces [][]byte) (any, error) {
 		list := reflect.New(c.f.Result).Elem()
 		err := eachStored(c.f, pieces, func(_, value []byte) error {
@@ -74,7 +85,7 @@ func (c *listCell) serve() {
 
 // serveMap is serve for a map. key decodes a value of the type keys.
 func (c *cell) serveMap(keys reflect.Type, key func(encoded []byte) (reflect.Value, error)) {
-	c.f.Result = reflect.MapOf(keys, c.typ.Reflect)
+	c.f.Result, c.f.PartBytes = reflect.MapOf(keys, c.typ.Reflect), c.partBytes
 	c.f.Decode = func(pieces [][]byte) (any, error) {
 		entries, v := reflect.MakeMap(c.f.Result), reflect.New(c.typ.Reflect)
 		err := eachStored(c.f, pieces, func(encoded, value []byte) error {

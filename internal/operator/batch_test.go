@@ -11,6 +11,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -158,5 +159,26 @@ func TestTimersOfALargeStore(t *testing.T) {
 	slices.Sort(all)
 	if slices.Sort(done); err != nil || !slices.Equal(done, all) || k.Len() != 0 {
 		t.Errorf("%d of %d keys have fired and %d remain (error: %v)", len(done), keys, k.Len(), err)
+	}
+}
+
+// Short strings take 16 times as much memory as their stored form.
+func TestPeekChargesTheDecodedValue(t *testing.T) {
+	type item struct{ A, B string }
+	type row struct{ Items []item }
+	const items, itemBytes = 10_000, 32
+	var value state.Value[row]
+	k := openPlain(t, KeyTypeOf[int64](), nil, func(r *state.Registry) { value = state.ValueIn[row](r, "row") })
+	rows := batchtest.Keyed([]int64{7}, []int64{0}, func(key int64) int64 { return key })
+	if err := k.Loop(func(*stage.Rows, int) error { return value.Set(row{make([]item, items)}) })(rows); err != nil {
+		t.Fatal(err)
+	}
+	var charged int
+	_, err := k.Peek(liveread.Item{Key: int64(7), Hash: rows.Hashes[0], State: "row", Admit: func(int) error { return nil }, Charge: func(bytes int) error {
+		charged += bytes
+		return liveread.ErrNoMemory
+	}})
+	if !errors.Is(err, liveread.ErrNoMemory) || charged/items != itemBytes {
+		t.Errorf("%d bytes were charged for %d items of %d bytes; error: %v", charged, items, itemBytes, err)
 	}
 }

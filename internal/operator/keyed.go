@@ -115,6 +115,9 @@ func (k *Keyed) Peek(item liveread.Item) (any, error) {
 		if err != nil || len(pieces) == 0 {
 			return nil, err
 		}
+		if err := item.Charge(f.PartBytes(pieces)); err != nil {
+			return nil, err
+		}
 		return f.Decode(pieces)
 	}
 	return nil, nil // An operator may omit a state that it does not need in this run.

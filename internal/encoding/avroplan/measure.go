@@ -1,5 +1,13 @@
 package avroplan
 
+// PartBytes returns the memory that Decode would allocate for the elements of the slices and maps in src,
+// and for the targets of its pointers. It leaves out the contents of strings and byte slices.
+func (p *Plan) PartBytes(src []byte) int {
+	r := reader{src: src}
+	r.measure(p.root, 0, 0, false)
+	return r.parts
+}
+
 // measure announces the parts of the value at position i to the arena. It does not
 // validate the input. If last is true, no part follows the value, so measure stops after
 // the last part and its result is meaningless.
@@ -35,7 +43,7 @@ func (r *reader) measure(p *program, i, depth int, last bool) int {
 					continue
 				}
 			}
-			if !s.elem.hasPointers {
+			if r.parts += int(s.elem.size); !s.elem.hasPointers {
 				r.expect(roundUp(int(s.elem.size)))
 			}
 			i = r.measure(s.elem, i, depth+s.levels, last && k == len(steps)-1)
@@ -48,6 +56,12 @@ func (r *reader) measure(p *program, i, depth int, last bool) int {
 
 func (r *reader) measureList(s *step, i, depth int, last bool) int {
 	n, i := count(r.src, i, 1)
+	switch s.op {
+	case opMap: // A map has free slots, and holds its old table while it grows.
+		r.parts += 3 * n * int(s.key.size+s.elem.size)
+	case opLongs, opSlice:
+		r.parts += n * int(s.elem.size)
+	}
 	if s.op != opMap && !s.elem.hasPointers {
 		if s.op != opArray {
 			r.expect(roundUp(n * int(s.elem.size)))

@@ -20,6 +20,8 @@ const declined = -1
 type reader struct {
 	src []byte
 	arena
+	// parts is the result of Plan.PartBytes so far.
+	parts int
 }
 
 // long reads a number. It accepts the position declined, and returns it again.

@@ -33,6 +33,8 @@ type Item struct {
 	// Admit is set for Subtask.Peek, which calls it with the stored size of a value before it copies the
 	// value, and returns its error.
 	Admit func(bytes int) error
+	// Charge is Admit for further memory that the decoded value needs.
+	Charge func(bytes int) error
 }
 
 // Subtask is the end of a Router in one subtask.
@@ -65,9 +67,9 @@ func (s *Subtask) peek(item Item, c *Claim) (r result) {
 			r.err = fmt.Errorf("state %q: %w", item.State, printable.Cause(r.err))
 		}
 	}()
-	item.Admit = func(stored int) error {
-		bytes := int64(stored) * (copies + c.Copies)
-		if r.bytes += bytes; !c.take(bytes) {
+	item.Admit = func(stored int) error { return item.Charge(stored * int(copies+c.Copies)) }
+	item.Charge = func(bytes int) error {
+		if r.bytes += int64(bytes); !c.take(int64(bytes)) {
 			r.short = true
 			return ErrNoMemory
 		}

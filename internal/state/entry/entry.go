@@ -115,6 +115,8 @@ type Field struct {
 	// aggregator has no result. Both are nil if live reads cannot read the state.
 	Decode func(pieces [][]byte) (any, error)
 	Result reflect.Type
+	// PartBytes returns what Decode needs beyond a copy of the stored bytes. It is set with Decode.
+	PartBytes func(pieces [][]byte) int
 	// Migration names the option that converts the values of a built-in operator. It is empty for the
 	// states of a user's function.
 	Migration string
