@@ -15,7 +15,7 @@ import (
 )
 
 // maxFunctionsPerUnit is about 5 % above the present count, which differs a little between versions of Go.
-const maxFunctionsPerUnit = 1480
+const maxFunctionsPerUnit = 870
 
 // A job compiles generic code again for each of its types. See docs/internals/generic-code.md.
 func TestFunctionsPerUnit(t *testing.T) {

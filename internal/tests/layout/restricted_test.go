@@ -41,7 +41,6 @@ var unsafeUsers = map[string]string{
 	"stream":                      "passes typed records and accumulators to the untyped code of the engine",
 	"table":                       "encodes accumulators in their fixed layout",
 
-	"internal/encoding/avrotype":    untyped,
 	"internal/engine/graph":         untyped,
 	"internal/gotype/erased":        untyped,
 	"internal/operator/async":       untyped,
