@@ -108,7 +108,7 @@ type sample struct {
 func sampleEncoder(t testing.TB) *rowEncoder {
 	e, err := newConfig(writeAheadMode, reflect.TypeFor[sample](), "t", nil).newRowEncoder(&destination{
 		key: []string{"id"}, deadLetters: &catalog.TableName{Name: "dead"},
-		table: &catalog.Table{Name: catalog.TableName{"public", "t"}, Columns: []catalog.Column{
+		table: &catalog.Table{Name: catalog.TableName{Schema: "public", Name: "t"}, Columns: []catalog.Column{
 			{Name: "id", Type: catalog.Type{OID: pgtype.Int8OID}}, {Name: "name", Type: catalog.Type{Textual: true}},
 			{Name: "at", Type: catalog.Type{OID: pgtype.TimestamptzOID}}, {Name: "note", Type: catalog.Type{Textual: true}},
 		}},

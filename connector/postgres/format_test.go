@@ -83,7 +83,7 @@ func FuzzTables(f *testing.F) {
 
 func TestStoredTransaction(t *testing.T) {
 	got, err := transactionCodec{}.Decode(stored(t, "transaction-v1.json"))
-	want := Transaction{transactionID{"k3f9", "totals", 2, 1, 17}, 4294968030, "app", catalog.TableName{"public", "weir_markers"}}
+	want := Transaction{transactionID{"k3f9", "totals", 2, 1, 17}, 4294968030, "app", catalog.TableName{Schema: "public", Name: "weir_markers"}}
 	if err != nil || got != want {
 		t.Errorf("got %#v and %v", got, err)
 	}

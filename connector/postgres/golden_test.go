@@ -17,7 +17,7 @@ func TestRealGoldenTables(t *testing.T) {
 		must(t, err)
 		must(t, s.connect(t.Context()))
 		defer s.close()
-		markers, operator := catalog.TableName{db.schema, "weir_markers"}, j.context(0, 1).OperatorID
+		markers, operator := catalog.TableName{Schema: db.schema, Name: "weir_markers"}, j.context(0, 1).OperatorID
 		marker, err := readMarker(t.Context(), s, markers, writeahead.Key{Lineage: "logged", Operator: operator})
 		must(t, err)
 		proof, err := newestProof(t.Context(), s, markers, transactionID{lineage: "prepared", operator: shortID(operator), attempt: 1})

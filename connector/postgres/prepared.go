@@ -93,5 +93,5 @@ func (transactionCodec) Decode(src []byte) (Transaction, error) {
 	if !ok || s.XID == 0 || s.MarkerTable == "" {
 		return Transaction{}, errors.New("decode a prepared transaction of PostgreSQL: its gid, its xid or its marker table is invalid")
 	}
-	return Transaction{id, s.XID, s.Database, catalog.TableName{s.MarkerSchema, s.MarkerTable}}, nil
+	return Transaction{id, s.XID, s.Database, catalog.TableName{Schema: s.MarkerSchema, Name: s.MarkerTable}}, nil
 }

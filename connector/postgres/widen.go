@@ -99,7 +99,7 @@ func (t *transaction) reportChangedDates(d *destination) {
 // Equal values keep equal encodings.
 func widened(narrow, wide column.ValueEncoder) column.ValueEncoder {
 	var buffer []byte
-	return column.ValueEncoder{narrow.Wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return column.ValueEncoder{Wire: narrow.Wire, Append: func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 		out, null, err := narrow.Append(dst, p)
 		if err == nil {
 			return out, null, nil

@@ -111,13 +111,13 @@ func TestAnotherLedgerWithTheSameNumbersIsRefused(t *testing.T) {
 	if _, err := recovery.Start(t.Context(), recovery.StartOptions{Job: "job", Blobs: blobs, Process: "staging"}); err != nil {
 		t.Fatal(err)
 	}
-	for _, o := range []recovery.StartOptions{{Process: "a", After: 1}, {Process: "b", Expected: recovery.Claimant{1, "a"}}} {
+	for _, o := range []recovery.StartOptions{{Process: "a", After: 1}, {Process: "b", Expected: recovery.Claimant{Attempt: 1, Process: "a"}}} {
 		o.Job, o.Blobs = "job", blobs
 		if _, err := recovery.Start(t.Context(), o); !errors.Is(err, recovery.ErrRefused) {
 			t.Errorf("process %s: got %v, want a refusal", o.Process, err)
 		}
 	}
-	if _, err := recovery.Start(t.Context(), recovery.StartOptions{Job: "job", Blobs: blobs, Process: "b", Expected: recovery.Claimant{1, "staging"}}); err != nil {
+	if _, err := recovery.Start(t.Context(), recovery.StartOptions{Job: "job", Blobs: blobs, Process: "b", Expected: recovery.Claimant{Attempt: 1, Process: "staging"}}); err != nil {
 		t.Errorf("with the right ledger: %v", err)
 	}
 }
@@ -134,10 +134,10 @@ func TestAnotherLedgerIsRefusedAlthoughItsSummaryOmitsTheAttempt(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := start(recovery.StartOptions{Process: "b", Expected: recovery.Claimant{3, "a"}}); !errors.Is(err, recovery.ErrRefused) {
+	if err := start(recovery.StartOptions{Process: "b", Expected: recovery.Claimant{Attempt: 3, Process: "a"}}); !errors.Is(err, recovery.ErrRefused) {
 		t.Errorf("got %v, want a refusal", err)
 	}
-	if err := start(recovery.StartOptions{Process: "b", Expected: recovery.Claimant{3, "staging"}}); err != nil {
+	if err := start(recovery.StartOptions{Process: "b", Expected: recovery.Claimant{Attempt: 3, Process: "staging"}}); err != nil {
 		t.Errorf("with the right ledger: %v", err)
 	}
 }

@@ -169,7 +169,7 @@ func (d *logDecoder) decodeBegin(in *messageReader) error {
 
 func (d *logDecoder) decodeRelation(in *messageReader) (err error) {
 	oid := in.uint32()
-	r := &logRelation{name: catalog.TableName{in.string(), in.string()}.String()}
+	r := &logRelation{name: catalog.TableName{Schema: in.string(), Name: in.string()}.String()}
 	if in.take(1); in.err != nil {
 		return in.err
 	}
