@@ -183,16 +183,16 @@ func asReleased(row map[string]any) {
 		case uint32:
 			row[name] = int32(v)
 		case *uint32:
-			row[name] = signed[int32](v)
+			row[name] = withSign[int32](v)
 		case uint64:
 			row[name] = int64(v)
 		case *uint64:
-			row[name] = signed[int64](v)
+			row[name] = withSign[int64](v)
 		}
 	}
 }
 
-func signed[S int32 | int64, U uint32 | uint64](v *U) *S {
+func withSign[S int32 | int64, U uint32 | uint64](v *U) *S {
 	if v == nil {
 		return nil
 	}

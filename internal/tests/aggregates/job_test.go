@@ -102,18 +102,18 @@ func wantSame(t *testing.T, got []bid, want ...bid) {
 func TestMistakesAreBuildErrors(t *testing.T) {
 	late := stream.NewTag[bid]("late")
 	for want, build := range map[string]func(bids) bids{
-		"the reduce function is nil":  func(in bids) bids { return stream.Reduce(byKey(in), "r", nil) },
-		"time to live of 0s is too":   func(in bids) bids { return highest(in, stream.TimeToLive(0)) },
-		"time to live of 1µs is too":  func(in bids) bids { return stream.Dedupe(byKey(in), "d", time.Microsecond) },
-		"TimeToLive is an option of":  func(in bids) bids { return inEventTime(in, time.Hour, stream.TimeToLive(time.Hour)) },
-		"is an option of Dedupe":      func(in bids) bids { return highest(in, stream.DedupeInEventTime()) },
-		"add DedupeInEventTime":       func(in bids) bids { return stream.Dedupe(byKey(in), "d", time.Hour, stream.LateTo(late)) },
-		"LateTo is missing":           func(in bids) bids { return stream.SideOutput(inEventTime(in, time.Hour), late) },
-		"has no side outputs":         func(in bids) bids { return stream.SideOutput(highest(in), late) },
-		"does not apply to this running-aggregate":  func(in bids) bids { return summary(in, stream.LateTo(late)) },
-		"top 0: it must be at least":  func(in bids) bids { return top(in, 0) },
-		"ranks the records is nil":    func(in bids) bids { return stream.RunningTopFunc(byKey(in), "t", 1, nil, topNote) },
-		"PartitionBy: the function i": func(in bids) bids { return stream.PartitionBy(in, nil) },
+		"the reduce function is nil":               func(in bids) bids { return stream.Reduce(byKey(in), "r", nil) },
+		"time to live of 0s is too":                func(in bids) bids { return highest(in, stream.TimeToLive(0)) },
+		"time to live of 1µs is too":               func(in bids) bids { return stream.Dedupe(byKey(in), "d", time.Microsecond) },
+		"TimeToLive is an option of":               func(in bids) bids { return inEventTime(in, time.Hour, stream.TimeToLive(time.Hour)) },
+		"is an option of Dedupe":                   func(in bids) bids { return highest(in, stream.DedupeInEventTime()) },
+		"add DedupeInEventTime":                    func(in bids) bids { return stream.Dedupe(byKey(in), "d", time.Hour, stream.LateTo(late)) },
+		"LateTo is missing":                        func(in bids) bids { return stream.SideOutput(inEventTime(in, time.Hour), late) },
+		"has no side outputs":                      func(in bids) bids { return stream.SideOutput(highest(in), late) },
+		"does not apply to this running-aggregate": func(in bids) bids { return summary(in, stream.LateTo(late)) },
+		"top 0: it must be at least":               func(in bids) bids { return top(in, 0) },
+		"ranks the records is nil":                 func(in bids) bids { return stream.RunningTopFunc(byKey(in), "t", 1, nil, topNote) },
+		"PartitionBy: the function i":              func(in bids) bids { return stream.PartitionBy(in, nil) },
 		"the aggregator is nil": func(in bids) bids {
 			return stream.RunningAggregate[string, bid, []byte](byKey(in), "a", nil, statsNote)
 		},

@@ -296,7 +296,7 @@ func TestBuildErrors(t *testing.T) {
 		"a tag needs a name":               stream.AsyncFailuresTo(stream.Tag[failure]{}),
 		"are options of":                   stream.AllowedLateness(time.Second),
 		"its function is nil":              stream.Named("lookup"),
-		"nothing is emitted to tag":         stream.Named("lookup"),
+		"nothing is emitted to tag":        stream.Named("lookup"),
 		"AsyncLimit is an option of Async": stream.Named("lookup"),
 	} {
 		j := stream.NewJob("test")

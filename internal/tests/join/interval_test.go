@@ -245,7 +245,7 @@ func TestInvalidIntervalJoins(t *testing.T) {
 		"use LateFirstTo and LateSecondTo":                 interval("inner", 0, 0, stream.LateTo(lateFirst)),
 		"the tag of LateSecondTo has the type string":      interval("inner", 0, 0, stream.LateSecondTo(stream.NewTag[string]("late"))),
 		"LateFirstTo: a tag needs a name":                  interval("inner", 0, 0, stream.LateFirstTo(stream.NewTag[rec](""))),
-		"is an option of windows":                           interval("inner", 0, 0, stream.AllowedLateness(ms)),
+		"is an option of windows":                          interval("inner", 0, 0, stream.AllowedLateness(ms)),
 		"the join function is nil": func(c inputs) stream.Stream[string] {
 			return stream.FullIntervalJoin[int64, rec, rec, string](c, "join", 0, 0, nil)
 		},

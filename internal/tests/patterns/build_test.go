@@ -76,7 +76,7 @@ func TestInvalidOptionsAreBuildErrors(t *testing.T) {
 		"the tag of ShedTo has the type":                   {stream.ShedTo(stream.NewTag[pattern.Match[int]]("t"))},
 		"TimedOutTo: a tag needs a name":                   {stream.TimedOutTo(stream.NewTag[match](""))},
 		`tag "late" is used with two types`:                {stream.LateTo(lateTag), stream.TimedOutTo(stream.NewTag[match]("late"))},
-		"is an option of windows":                           {stream.AllowedLateness(time.Second)},
+		"is an option of windows":                          {stream.AllowedLateness(time.Second)},
 	} {
 		expect.Error(t, buildError(func(in stream.Stream[event]) stream.Stream[string] {
 			return matched(in, a.Within(time.Second), opts...)
