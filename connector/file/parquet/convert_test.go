@@ -4,11 +4,14 @@ package parquet
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
+	"maps"
 	"math"
 	"math/big"
 	"net"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -141,12 +144,35 @@ func TestListLayouts(t *testing.T) {
 	gives(t, fileOf(t, oldMap, goparquet.ValueOf("a").Level(0, 1, 0), goparquet.Int32Value(1).Level(0, 1, 1)), map[string]int{"a": 1})
 }
 
+// releasedTypes is the result of typesOf for taggedRows in the release 95935b5f.
+const releasedTypes = "Bytes:string Flag:bool ID:int32 Large:int64 Nested:map[string]interface {} Small:uint32 Wait:int64 at:int64 " +
+	"cents:float64 clock:int64 days:int32 delta:int64 enum:string json:map[string]interface {} lists:[]interface {} " +
+	"map:map[string]interface {} millis:int64 optional:[]interface {} prefixed:string raw:[]interface {} split:float32 " +
+	"uuid:[]uint8 uuid_text:[]uint8 variant:map[string]interface {} wide:*big.Float "
+
+// typesOf returns the Go type of each column in the second row.
+func typesOf(t *testing.T, content []byte) (types string) {
+	t.Helper()
+	rows, err := rowsOf[any](content)
+	if err != nil {
+		t.Fatal(err)
+	}
+	row := rows[1].(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(row)) {
+		types += fmt.Sprintf("%s:%T ", name, row[name])
+	}
+	return types
+}
+
 func TestValuesOfEarlierReleases(t *testing.T) {
 	for _, version := range []int{1, 2} {
 		content := written(t, taggedRows(700), 400, goparquet.DataPageVersion(version), goparquet.PageBufferSize(2000))
 		likeLibrary[tagged](t, content)
 		likeLibrary[*tagged](t, content)
 		likeLibrary[any](t, content)
+		if got := typesOf(t, content); got != releasedTypes {
+			t.Errorf("got the types\n%s\nwant\n%s", got, releasedTypes)
+		}
 		likeLibrary[struct {
 			ID     string
 			Millis time.Time `parquet:"millis"`
@@ -167,6 +193,7 @@ func TestMapValuesOfEarlierReleases(t *testing.T) {
 		}
 		return fileOf(t, goparquet.Map(goparquet.String(), value), key("a", 0), key("null", 1), goparquet.ValueOf(v).Level(0, 2, 1), goparquet.NullValue().Level(1, 1, 1))
 	}
+	type object = map[string]any
 	for _, c := range []struct {
 		column goparquet.Node
 		value  any
@@ -176,10 +203,15 @@ func TestMapValuesOfEarlierReleases(t *testing.T) {
 		{goparquet.Date(), int32(1)}, {goparquet.Timestamp(goparquet.Microsecond), int64(1)},
 		{goparquet.String(), "x"}, {goparquet.JSON(), "[1]"}, {goparquet.UUID(), [16]byte{1}},
 	} {
-		likeLibrary[any](t, mapOf(c.column, c.value))
-		likeLibrary[any](t, mapOf(goparquet.Optional(c.column), c.value))
+		want := reflect.ValueOf(c.value)
+		if s, ok := c.value.(string); ok {
+			want = reflect.ValueOf([]byte(s))
+		}
+		optional := reflect.New(want.Type())
+		optional.Elem().Set(want)
+		givesRow[any](t, mapOf(c.column, c.value), object{"V": object{"a": want.Interface()}})
+		givesRow[any](t, mapOf(goparquet.Optional(c.column), c.value), object{"V": object{"a": optional.Interface(), "null": reflect.Zero(optional.Type()).Interface()}})
 	}
-	type object = map[string]any
 	givesRow[any](t, mapOf(goparquet.Uint(32), uint32(4e9)), object{"V": object{"a": uint32(4e9)}})
 	givesRow[any](t, mapOf(goparquet.Optional(goparquet.Uint(64)), uint64(1<<63)), object{"V": object{"a": new(uint64(1 << 63)), "null": (*int64)(nil)}})
 	givesRow[any](t, mapOf(goparquet.Decimal(2, 18, goparquet.Int64Type), int64(1999)), object{"V": object{"a": 19.99}})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"math/big"
 	"reflect"
@@ -144,7 +145,8 @@ func taggedRows(n int) []tagged {
 	return rows
 }
 
-// likeLibrary compares with the generic reader of parquet-go, which earlier releases used.
+// likeLibrary compares with the generic reader of parquet-go, which earlier releases used. The types of
+// the values in a row of the type any are left to the caller.
 func likeLibrary[T any](t *testing.T, content []byte) {
 	t.Helper()
 	want, err := goparquet.Read[T](bytes.NewReader(content), int64(len(content)))
@@ -164,37 +166,27 @@ func likeLibrary[T any](t *testing.T, content []byte) {
 				}
 			}
 		}
-		if row, ok := any(want[i]).(map[string]any); ok {
-			asReleased(row)
-		}
-		if !reflect.DeepEqual(got[i], want[i]) {
+		if untyped := reflect.TypeFor[T]() == reflect.TypeFor[any](); !reflect.DeepEqual(got[i], want[i]) && (!untyped || text(got[i]) != text(want[i])) {
 			t.Fatalf("row %d\n got %#v\nwant %#v", i, got[i], want[i])
 		}
 	}
 }
 
-// asReleased changes the unsigned integers in a row of parquet-go to the signed types that they had in its
-// version 0.32, which earlier releases used.
-func asReleased(row map[string]any) {
-	for name, v := range row {
-		switch v := v.(type) {
-		case map[string]any:
-			asReleased(v)
-		case uint32:
-			row[name] = int32(v)
-		case *uint32:
-			row[name] = withSign[int32](v)
-		case uint64:
-			row[name] = int64(v)
-		case *uint64:
-			row[name] = withSign[int64](v)
+// text describes a value without its pointers and the types of its numbers, which differ between the
+// versions of parquet-go.
+func text(v any) string {
+	switch r := reflect.ValueOf(v); r.Kind() {
+	case reflect.Pointer:
+		if r.IsNil() {
+			return text(nil)
 		}
+		return text(r.Elem().Interface())
+	case reflect.Map:
+		members := map[string]string{}
+		for name, member := range r.Seq2() {
+			members[name.String()] = text(member.Interface())
+		}
+		return fmt.Sprint(members)
 	}
-}
-
-func withSign[S int32 | int64, U uint32 | uint64](v *U) *S {
-	if v == nil {
-		return nil
-	}
-	return new(S(*v))
+	return fmt.Sprint(v)
 }
