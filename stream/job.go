@@ -11,9 +11,9 @@ import (
 // Job collects a job's graph and the options that are set in code. It is not safe for concurrent
 // use.
 type Job struct {
-	handle
-	name string
-	opts JobOptions
+	handle //nolint:unused // declare.Open calls its method.
+	name   string
+	opts   JobOptions
 }
 
 // JobOptions holds the options that are set in code; a zero value means unset. These options take
@@ -100,7 +100,7 @@ func (j *Job) Options() JobOptions { return j.opts }
 func (j *Job) Build() (*graph.Graph, error) { return j.declared().Build(j.name) }
 
 // handle is an alias, so that the embedded field is unexported.
-type handle = declare.Handle[optionConverter]
+type handle = declare.Handle[optionConverter] //nolint:unused // See its field.
 
 // declared returns the nodes of the job, or nil if j is nil.
 func (j *Job) declared() *declare.Job {

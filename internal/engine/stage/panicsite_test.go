@@ -2,6 +2,7 @@ package stage
 
 import (
 	"errors"
+	"fmt"
 	"path"
 	"runtime"
 	"slices"
@@ -61,7 +62,7 @@ func TestPanicOfALibraryUnderTheEngineIsNotRecovered(t *testing.T) {
 }
 
 func TestPanicOfALibraryUnderTheUserIsAnError(t *testing.T) {
-	err := callUser(func() error { slices.Repeat([]int{1}, -1); return nil }, false, true)
+	err := callUser(func() error { return fmt.Errorf("no panic: %v", slices.Repeat([]int{1}, -1)) }, false, true)
 	if err == nil || !strings.Contains(err.Error(), "(panicsite_test.go:") {
 		t.Errorf("got %v, want an error with the user's line", err)
 	}

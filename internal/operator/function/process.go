@@ -131,6 +131,7 @@ func (f *function) declare(op *operator.Unkeyed) (operator.States, error) {
 	case op.Context == nil:
 		err = f.spec.check(f.Hooks, r)
 	case err != nil:
+		f.Close = nil // The function is not the one that the job has declared, so no hook runs.
 	case f.Err != nil:
 		err = op.Fail(f.Err)
 	case op.Context.Restore != nil:
@@ -203,7 +204,7 @@ func (f *function) endInput() error {
 }
 
 func (f *function) close() error {
-	if f.Close == nil || f.op.Registry.Err() != nil {
+	if f.Close == nil {
 		return nil
 	}
 	if err := f.Close(); err != nil {
