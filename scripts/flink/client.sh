@@ -104,9 +104,10 @@ expect 0 "disposed" flink savepoint --dispose "$path"
 expect 1 "Caused by: weir.error: " flink savepoint --dispose "$path"
 expect 0 "Savepoint completed. Path: $dir/other/" flink savepoint --type native "$id" "$dir/other"
 saved
-# The message is too long for Java's short strings, and has characters of two, three and four bytes.
+# The message has characters of two, three and four bytes, and quotes only the ends of the long path.
 invalid=$log/é€😀$(printf '%070000d' 0)
-expect 1 "$invalid" flink savepoint "$id" "$invalid"
+expect 1 "$log/é€😀000" flink savepoint "$id" "$invalid"
+[[ $output != *"$invalid"* ]] || fail "the error quotes the whole path"
 [[ $output == *"Caused by: weir.error: "* ]] || fail "the client did not print the cause: ${output:0:5000}"
 expect 0 "the record is invalid" parse_responses
 expect 0 "Savepoint completed. Path: $dir/default/" flink stop --drain "$id"

@@ -294,7 +294,7 @@ func TestBuildErrors(t *testing.T) {
 		"leaves no time for a retry":       stream.AsyncRetry{Attempts: 2, Delay: time.Minute},
 		"is for records of type string":    stream.AsyncFailuresTo(stream.NewTag[stream.AsyncFailure[string]]("failed")),
 		"a tag needs a name":               stream.AsyncFailuresTo(stream.Tag[failure]{}),
-		"is an option of windows":                   stream.AllowedLateness(time.Second),
+		"is an option of windows":          stream.AllowedLateness(time.Second),
 		"its function is nil":              stream.Named("lookup"),
 		"nothing is emitted to tag":        stream.Named("lookup"),
 		"AsyncLimit is an option of Async": stream.Named("lookup"),
