@@ -43,9 +43,10 @@ step_test() {
 # The clients of the storages take minutes to compile, and few changes affect them.
 step_test_quick() {
   local packages
+  local -x GOFLAGS=$user_goflags
   packages=$(go list ./... | grep -v -e /weir/storage/ -e /cmd/weir/storages/ -e /deploy/example -e /internal/tests/killmatrix)
   # shellcheck disable=SC2086 # The variable is a list of words.
-  GOFLAGS=$user_goflags go test -ldflags=-w $packages
+  go test -ldflags=-w $packages
 }
 
 # This is the test command of the README. It fails if a test without the tag long needs a
