@@ -7,6 +7,7 @@ It writes a module with N units, each with struct types of its own, and int64 or
   streams  a Kafka JSON source, Map, Filter, KeyBy, a windowed Aggregate, a Process with a state.Value
            and a state.Map, an IntervalJoin and a Kafka sink
   plain    the program without units; N is ignored
+  shop     the job of bench/shop, with 16 tables and 30 joins and groupings; N is ignored
   FILE.go  that program, given by its absolute path; N is ignored
 
 The dependencies come from the build cache. The compiler and the linker are then called directly, so
@@ -16,7 +17,7 @@ in the same run: ratio = compile_cpu / reference_cpu. The last line holds the re
 Environment: KEEP=DIR keeps the module, main.a and the binary there. LINK=no omits the link.
 BUILDFLAGS are added to `go list` (for example -overlay=FILE), and GCFLAGS to the compilation of main.
 """
-import json, os, re, shlex, subprocess, sys, tempfile
+import glob, json, os, re, shlex, subprocess, sys, tempfile
 
 HEAD = '''package main
 
@@ -58,7 +59,8 @@ func unit#(j *stream.Job, regions table.Table[int64, Region]) {
 '''
 
 # TestFunctionsPerUnit reads this file too. A # stands for the number of the unit.
-STREAMS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "streams.txt")
+HERE = os.path.dirname(os.path.abspath(__file__))
+STREAMS = os.path.join(HERE, "streams.txt")
 
 
 def program(kind, n):
@@ -97,7 +99,12 @@ def run(kind, n, weir, work):
     module = re.sub(r"(?m)^module .*", "module user.example/job", open(weir + "/go.mod").read())
     write("go.mod", module + "require github.com/weirstream/weir v0.0.0\nreplace github.com/weirstream/weir => %s\n" % json.dumps(weir))
     write("go.sum", open(weir + "/go.sum").read())
-    write("main.go", open(kind).read() if kind.endswith(".go") else program(kind, n))
+    if kind == "shop":
+        sources = {os.path.basename(f): open(f).read() for f in sorted(glob.glob(HERE + "/../shop/*.go"))}
+    else:
+        sources = {"main.go": open(kind).read() if kind.endswith(".go") else program(kind, n)}
+    for name, text in sources.items():
+        write(name, text)
 
     flags = ["-mod=mod"] + shlex.split(os.environ.get("BUILDFLAGS", ""))
     imports = go("list", *flags, "-f", '{{join .Imports " "}}', ".").split()
@@ -111,7 +118,7 @@ def run(kind, n, weir, work):
                            "-pack", "-o", work + "/http.a", *http["GoFiles"], cwd=http["Dir"])
 
     cpu, memory = measure(tools + "/compile", "-c=2", "-complete", "-p", "main", "-importcfg", "importcfg",
-                          *shlex.split(os.environ.get("GCFLAGS", "")), "-pack", "-o", "main.a", "main.go")
+                          *shlex.split(os.environ.get("GCFLAGS", "")), "-pack", "-o", "main.a", *sources)
     line = "kind=%s n=%d compile_cpu=%.2fs compile_rss=%.0fMB object=%.1fMB" % (os.path.basename(kind), n, cpu, memory, os.path.getsize("main.a") / 1e6)
     line += " functions=%d" % len(re.findall(r"(?m)^ *[0-9a-f]+ T ", go("tool", "nm", "main.a")))
     if os.environ.get("LINK") != "no":
@@ -121,7 +128,7 @@ def run(kind, n, weir, work):
 
 
 def main():
-    if len(sys.argv) != 3 or not re.fullmatch(r"tables|streams|plain|/.*\.go", sys.argv[1]) or not sys.argv[2].isdigit() or int(sys.argv[2]) < 1:
+    if len(sys.argv) != 3 or not re.fullmatch(r"tables|streams|plain|shop|/.*\.go", sys.argv[1]) or not sys.argv[2].isdigit() or int(sys.argv[2]) < 1:
         sys.exit(__doc__)
     weir, keep = os.getcwd(), os.environ.get("KEEP")
     if not os.path.isdir(weir + "/stream"):
