@@ -44,6 +44,9 @@ type Node struct {
 	ID string
 	// Name is the display name. It defaults to the ID.
 	Name string
+	// Call is the id that the user gave to the call that added the node as one of its parts. It is empty
+	// if the node is a call of its own, and so for the part that has the id of the call.
+	Call string
 	// Kind is the kind of operator, such as "map", "process" or "aggregate".
 	Kind string
 	Role Role
@@ -61,6 +64,8 @@ type Node struct {
 	Lookup bool
 	// Rows is how the operator emits a table.
 	Rows Rows
+	// CountsRows is true if the operator keeps the gauge stage.Metrics.TableRows.
+	CountsRows bool
 	// Served is true if the operator exists for live reads. It ends a stream as a sink does.
 	Served bool
 	// Calls describes an Asynchronous operator.

@@ -21,6 +21,9 @@ type Metrics struct {
 	Late atomic.Int64
 	// Watermark is the current event time in ms.
 	Watermark atomic.Int64
+	// TableRows is kept by the operators whose node has CountsRows. Its sum over all subtasks of all such
+	// parts of a call is the number of rows of that call. One value alone means nothing, and may be negative.
+	TableRows atomic.Int64
 	// Slowest is the split that limits the event time of a source. It is nil for
 	// other operators, and while the source holds no event time.
 	Slowest atomic.Pointer[SlowestSplit]
