@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"github.com/weirstream/weir/internal/encoding/timetext"
 	"math"
 	"time"
 )
@@ -54,7 +55,8 @@ func (r Record) MarshalJSON() ([]byte, error) {
 }
 
 // JSONValue converts a value decoded by Untyped into a value that encoding/json can marshal.
-// Infinities, NaN and durations become strings, and complex numbers become pairs.
+// Infinities, NaN, durations and times outside the years 0 to 9999 become strings, and complex
+// numbers become pairs.
 func JSONValue(v any) any {
 	switch v := v.(type) {
 	case float32:
@@ -65,6 +67,10 @@ func JSONValue(v any) any {
 		return []any{floatValue(real(v), real(v)), floatValue(imag(v), imag(v))}
 	case time.Duration:
 		return v.String()
+	case time.Time:
+		if v.Year() < 0 || v.Year() > 9999 {
+			return string(timetext.Append(nil, v))
+		}
 	case []any:
 		out := make([]any, len(v))
 		for i := range v {

@@ -14,7 +14,7 @@ import (
 // format's description, such as "int64" or "struct{Sum float64; N int64}", or for keys
 // "struct{int64;string}" or "bytes16".
 type layout struct {
-	// id is the id of a number format, or "string", "struct", "array" or "bytes".
+	// id is the id of a number format, or "string", "time", "struct", "array" or "bytes".
 	id     string
 	fields []layoutField
 	elem   *layout
@@ -101,7 +101,7 @@ func wordLayout(word string) (*layout, error) {
 		}
 		return &layout{id: "bytes", n: n}, nil
 	}
-	if word != "string" && numberSize(word) == 0 {
+	if word != "string" && word != "time" && numberSize(word) == 0 {
 		return nil, errLayout
 	}
 	return &layout{id: word}, nil
@@ -141,6 +141,8 @@ func (l *layout) parts() (n int, fixed bool) {
 	switch l.id {
 	case "string":
 		return 0, false
+	case "time":
+		return timeSize, true
 	case "bytes":
 		return l.n, true
 	case "array":
@@ -188,6 +190,12 @@ func (l *layout) decode(src []byte) (v any, rest []byte, err error) {
 			return nil, src, errShort
 		}
 		return bytes.Clone(src[:l.n:l.n]), src[l.n:], nil
+	case "time":
+		if len(src) < timeSize {
+			return nil, src, errShort
+		}
+		v, err = Time().Decode(src[:timeSize])
+		return v, src[timeSize:], err
 	case "struct":
 		record := make(Record, 0, len(l.fields))
 		for _, f := range l.fields {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"github.com/weirstream/weir/internal/encoding/timetext"
 	"math"
 	"slices"
 	"strconv"
@@ -19,7 +20,8 @@ import (
 // taken literally, a number or bool is written as in Go, and bytes are hexadecimal. A struct or
 // array is JSON: either an array of its parts in order, such as [1,"a"], or, if the format has
 // field names, an object such as {"N":1,"Name":"a"}. A name may differ from its field in case,
-// underscores and hyphens, as order_id does from OrderID. Sixteen bytes may be written as a UUID.
+// underscores and hyphens, as order_id does from OrderID. Sixteen bytes may be written as a UUID. A time is
+// RFC 3339 with any year, or another text that Timestamp reads.
 func ParseText(f Format, text string) ([]byte, error) {
 	if f.ID == "string" && f.Version == 1 {
 		return []byte(text), nil
@@ -117,6 +119,9 @@ func (l *layout) encode(dst []byte, v any) ([]byte, error) {
 		return append(binary.AppendUvarint(dst, uint64(len(s))), s...), nil
 	}
 	text := fmt.Sprint(v)
+	if l.id == "time" {
+		return encodeTime(dst, text)
+	}
 	if l.id == "bytes" {
 		if len(text) == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-' {
 			text = text[:8] + text[9:13] + text[14:18] + text[19:23] + text[24:]
@@ -128,6 +133,18 @@ func (l *layout) encode(dst []byte, v any) ([]byte, error) {
 		return append(dst, b...), err
 	}
 	return encodeNumber(dst, l.id, text)
+}
+
+func encodeTime(dst []byte, text string) ([]byte, error) {
+	t, err := timetext.Parse([]byte(text))
+	if err != nil {
+		var variant Timestamp
+		if variant.UnmarshalText([]byte(text)) != nil {
+			return nil, fmt.Errorf("%v is not a time such as 2026-03-01T12:30:00Z", printable.Value(text))
+		}
+		t = variant.Time
+	}
+	return Time().Append(dst, t)
 }
 
 func encodeNumber(dst []byte, id, text string) ([]byte, error) {

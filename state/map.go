@@ -15,7 +15,7 @@ import (
 // no storage. With the lsm backend, a map can be larger than memory.
 //
 // Map keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and
-// +0.
+// +0. Times are compared as instants, and are returned in UTC.
 type Map[K comparable, V any] struct{ c *mapCell[K] }
 
 // MapIn declares a map state.

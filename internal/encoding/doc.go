@@ -8,6 +8,7 @@
 //   - jsonplan: JSON through offsets that are computed once per type.
 //   - protoshape: compatibility between two versions of a Protobuf message.
 //   - schema: schema evolution of stored values.
+//   - timetext: a time of any year as text.
 //   - varint: a bounds-checked reader for the splits and committables of connectors.
 //   - wire: records for another process of the same program.
 package encoding

@@ -200,10 +200,7 @@ func (c *compiler) isOpaque(n *typewalk.Node) bool {
 	return ok
 }
 
-// isTime is also true for a type that is defined as time.Time.
-func isTime(n *typewalk.Node) bool {
-	return n.Kind == reflect.Struct && n.Type.ConvertibleTo(reflect.TypeFor[time.Time]())
-}
+func isTime(n *typewalk.Node) bool { return typewalk.IsTime(n.Type) }
 
 func isZone(n *typewalk.Node) bool {
 	return n.Kind == reflect.Pointer && n.Elem.Type == reflect.TypeFor[time.Location]()

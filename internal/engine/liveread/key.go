@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 	"reflect"
 	"strings"
 
@@ -24,7 +25,7 @@ func (t *Target) ParseKey(text string) (Item, error) {
 		key, err = t.decodeKey(encoded)
 	}
 	var tree any
-	if k := t.keyType.Kind(); k != reflect.Struct && k != reflect.Array || isBytes(t.keyType) || json.Unmarshal([]byte(text), &tree) != nil {
+	if k := t.keyType.Kind(); k != reflect.Struct && k != reflect.Array || isBytes(t.keyType) || typewalk.IsTime(t.keyType) || json.Unmarshal([]byte(text), &tree) != nil {
 		tree = text
 	}
 	if err != nil || needsGuess(t.keyType, tree) {
@@ -58,7 +59,7 @@ func needsGuess(t reflect.Type, tree any) bool {
 				return true
 			}
 		}
-	case t.Kind() == reflect.Struct:
+	case t.Kind() == reflect.Struct && !typewalk.IsTime(t):
 		for f := range t.Fields() {
 			if f.Name == "_" {
 				continue

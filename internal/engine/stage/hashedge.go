@@ -15,6 +15,8 @@ type HashEdge struct {
 	// hash is nil if the type of the keys is invalid, which err then explains.
 	hash func(keys erased.Slice, hashes []uint32)
 	err  error
+	// normalize is the keygroup.Normalizer of the keys, or nil.
+	normalize func(key unsafe.Pointer)
 
 	// extract computes the keys from the record *at on, and leaves the last record that it has tried in *at.
 	extract func(b *Rows, keys erased.Slice, at *int)
@@ -39,9 +41,31 @@ func NewHashEdge[K comparable, T any](key func(T) K) *HashEdge {
 	}
 	e.confirmZero = func(k, v unsafe.Pointer) bool {
 		var zero K
-		return *(*K)(k) != zero || key(*(*T)(v)) == zero
+		if *(*K)(k) != zero {
+			return true
+		}
+		again := key(*(*T)(v))
+		if e.normalize != nil {
+			e.normalize(erased.Borrow(unsafe.Pointer(&again)))
+		}
+		return again == zero
 	}
+	e.normalizeKeys()
 	return e
+}
+
+// normalizeKeys makes hash normalize the keys first, so that consumers can compare them with ==.
+func (e *HashEdge) normalizeKeys() {
+	hash, t := e.hash, e.layout.Keys
+	if e.normalize = keygroup.Normalizer(t.Reflect); e.normalize == nil {
+		return
+	}
+	e.hash = func(keys erased.Slice, hashes []uint32) {
+		for i := range keys.Len {
+			e.normalize(t.At(keys, i))
+		}
+		hash(keys, hashes)
+	}
 }
 
 //go:noinline

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"time"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
@@ -14,7 +15,7 @@ import (
 // encodings are equal. Numbers and bools are little-endian and of fixed width (int and uint take 8
 // bytes). Strings and byte arrays are their bytes. Structs and other arrays are their parts in
 // order, and each string among the parts is prefixed with its length as a uvarint. All NaNs are one
-// key, and so are -0 and +0.
+// key, and so are -0 and +0. A time is its instant, in the encoding of codec.Time.
 //
 // An Encoding is immutable and safe for concurrent use.
 type Encoding[K comparable] struct{ plan *plan }
@@ -92,6 +93,8 @@ func (p *plan) append(dst []byte, base unsafe.Pointer) []byte {
 			text := *(*string)(at)
 			dst = binary.AppendUvarint(dst, uint64(len(text)))
 			dst = append(dst, text...)
+		case opTime:
+			dst = appendTime(dst, (*time.Time)(at))
 		}
 	}
 	return dst
@@ -164,6 +167,8 @@ func (s *step) load(at unsafe.Pointer, src []byte) error {
 		*(*float64)(at) = math.Float64frombits(binary.LittleEndian.Uint64(src))
 	case opNumber:
 		loadNumber(at, src)
+	case opTime:
+		return loadTime((*time.Time)(at), src)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package keygroup
 
 import (
 	"fmt"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ func schemaOf(t reflect.Type) string {
 	switch {
 	case t.Kind() == reflect.Array && t.Elem().Kind() != reflect.Uint8:
 		return fmt.Sprintf("[%d]%s", t.Len(), schemaOf(t.Elem()))
-	case t.Kind() == reflect.Struct:
+	case t.Kind() == reflect.Struct && !typewalk.IsTime(t):
 		var fields []string
 		for i := range t.NumField() {
 			if f := t.Field(i); f.Name != "_" {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 	"math"
 	"reflect"
 )
@@ -62,6 +63,9 @@ func appendParts(parts []part, t reflect.Type) []part {
 			parts = appendParts(parts, t.Elem())
 		}
 	case reflect.Struct:
+		if typewalk.IsTime(t) {
+			return append(parts, part{signedPart, 8}, part{unsignedPart, 4})
+		}
 		for i := range t.NumField() {
 			if f := t.Field(i); f.Name != "_" {
 				parts = appendParts(parts, f.Type)

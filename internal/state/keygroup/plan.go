@@ -3,6 +3,7 @@ package keygroup
 import (
 	"encoding/binary"
 	"fmt"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 	"reflect"
 	"strings"
 )
@@ -23,9 +24,10 @@ const (
 	opFloat64
 	// opString writes a uvarint length, then the bytes.
 	opString
+	opTime
 )
 
-// step encodes the size bytes at offset off of a key.
+// step encodes the size bytes at offset off of a key. The size of a time is that of its encoding.
 type step struct {
 	op   op
 	off  uintptr
@@ -53,7 +55,7 @@ func newPlan(t reflect.Type) (*plan, error) {
 	p := &plan{}
 	id, err := p.add(t, 0)
 	if err != nil {
-		return nil, fmt.Errorf("%v cannot be a key: %w; use numbers, strings, byte arrays or structs of those", t, err)
+		return nil, fmt.Errorf("%v cannot be a key: %w; use numbers, strings, times, byte arrays or structs of those", t, err)
 	}
 	p.id = id
 	if names := schemaOf(t); names != id {
@@ -92,6 +94,10 @@ func (p *plan) add(t reflect.Type, off uintptr) (string, error) {
 	case reflect.Array:
 		return p.addArray(t, off)
 	case reflect.Struct:
+		if typewalk.IsTime(t) {
+			p.put(step{opTime, off, timeSize}, timeSize)
+			return "time", nil
+		}
 		return p.addStruct(t, off)
 	default:
 		return "", fmt.Errorf("it holds a %v", kind)
