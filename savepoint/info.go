@@ -140,7 +140,7 @@ func (s *Snapshot) Info(ctx context.Context) (*Info, error) {
 		Path: s.Path(), Job: m.Job, Kind: string(m.Kind), Lineage: m.Lineage, Attempt: m.Attempt, ID: m.ID, Weir: m.Weir, FormatVersion: m.FormatVersion,
 		Triggered: millis(m.Triggered), Completed: millis(m.Completed),
 	}
-	for _, f := range m.Files {
+	for _, f := range snapshot.StoredFiles(m.Files) {
 		info.Files = append(info.Files, File{f.Name, f.Size})
 	}
 	for i := range m.Operators {

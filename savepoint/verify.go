@@ -67,6 +67,7 @@ func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress fun
 	for _, f := range m.Files {
 		v.total += 2 * f.Size
 	}
+	v.report.Files = len(snapshot.StoredFiles(m.Files))
 	v.operators()
 	if err := v.checkMarker(); err != nil {
 		return nil, err
@@ -277,7 +278,7 @@ func checkList(l snapshot.ListState) error {
 
 // file checks the checksum of a file, then its content.
 func (v *verifier) file(f snapshot.File) error {
-	v.report.Files, v.report.Bytes = v.report.Files+1, v.report.Bytes+f.Size
+	v.report.Bytes += f.Size
 	end := v.done + 2*f.Size
 	defer func() { v.read(end - v.done) }()
 	name := path.Join(v.s.dir, f.Name)

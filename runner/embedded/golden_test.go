@@ -44,6 +44,13 @@ func goldenOptions(t *testing.T, backend string) embedded.Options {
 	return embedded.Options{StateBackend: embedded.LSM, LSMMemory: 1000, LSMDir: t.TempDir()}
 }
 
+// packingOptions returns options with which a job packs its files, as version 4 of _metadata requires.
+func packingOptions(t *testing.T, backend string, incremental bool) embedded.Options {
+	o := goldenOptions(t, backend)
+	o.Parallelism, o.LSMMemory, o.Checkpoint.Incremental = 9, 0, incremental
+	return o
+}
+
 // A job restores the snapshot of each format version, in either backend, both as the stored type
 // and as a later version of that type.
 func TestGoldenSnapshotsRestore(t *testing.T) {
@@ -76,7 +83,7 @@ func TestGoldenIncrementsRestore(t *testing.T) {
 	for _, backend := range []string{"heap", "lsm"} {
 		dir := filepath.Join(golden+"-increments", backend)
 		if *writeGolden && !exists(dir) {
-			writeIncrements(t, dir, backend)
+			writeIncrements(t, dir, packingOptions(t, backend, true))
 		}
 		m, err := snapshot.Load(t.Context(), file.New(dir), "chk-2")
 		if err != nil {
@@ -111,7 +118,7 @@ func TestGoldenOverlayRestores(t *testing.T) {
 	t.Parallel()
 	const dir = "testdata/golden/pebble2-overlay"
 	if *writeGolden && !exists(dir) {
-		writeIncrements(t, dir, "lsm")
+		writeIncrements(t, dir, goldenOptions(t, "lsm"))
 	}
 	if b, err := os.ReadFile(dir + "/chk-2/_metadata"); err != nil || !bytes.Contains(b, []byte(`"pebble/2"`)) {
 		t.Fatalf("%s does not have that format; error %v", dir, err)
@@ -134,7 +141,7 @@ func exists(name string) bool {
 
 func writeSnapshot(t *testing.T, to, backend string) {
 	dir, gate := t.TempDir(), jobtest.NewGate()
-	r := launch(t, dir, goldenOptions(t, backend), totalJob(collect.NewExactlyOnce[string](), goldenItems(gate), newTotaller[totalV1]()))
+	r := launch(t, dir, packingOptions(t, backend, false), totalJob(collect.NewExactlyOnce[string](), goldenItems(gate), newTotaller[totalV1]()))
 	r.reach(gate)
 	r.suspend()
 	gate.Open()
@@ -143,9 +150,9 @@ func writeSnapshot(t *testing.T, to, backend string) {
 
 // writeIncrements uses a sink without committables, because the golden snapshot has no commit
 // marker.
-func writeIncrements(t *testing.T, to, backend string) {
+func writeIncrements(t *testing.T, to string, o embedded.Options) {
 	dir, gates := t.TempDir(), []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate()}
-	r := launch(t, dir, goldenOptions(t, backend), totalJob(collect.New[string](), goldenIncrements(gates[0], gates[1]), newTotaller[totalV1]()))
+	r := launch(t, dir, o, totalJob(collect.New[string](), goldenIncrements(gates[0], gates[1]), newTotaller[totalV1]()))
 	for _, g := range gates {
 		r.reach(g)
 		r.checkpoint()

@@ -179,7 +179,7 @@ func wantNoUnreferencedFiles(t *testing.T, p *powered) {
 			t.Fatal(err)
 		}
 		for _, f := range m.Files {
-			used = append(used, path.Join(dir, f.Name))
+			used = append(used, path.Join(dir, f.Stored()))
 		}
 	}
 	if len(used) == 0 {

@@ -87,12 +87,13 @@ func (c copier) copy(ctx context.Context, from storage.Blobs, dir string) error 
 	if err != nil {
 		return err
 	}
-	for _, f := range m.Files {
+	for i, f := range m.Files {
+		m.Files[i].Pack, m.Files[i].Offset = "", 0 // The copy has no packs.
 		if snapshot.IsShared(f.Name) && c.copied[f.Name] == f {
 			continue
 		}
-		name := path.Join(dir, f.Name)
-		err := c.to.Put(ctx, path.Join(copyName, f.Name), func(w io.Writer) error { return copyBlob(ctx, w, from, name, f.Size) })
+		name := path.Join(dir, f.Stored())
+		err := c.to.Put(ctx, path.Join(copyName, f.Name), func(w io.Writer) error { return copyBlob(ctx, w, from, name, f) })
 		if err != nil {
 			return fmt.Errorf("copy %s from %s: %w", name, from, err)
 		}
@@ -104,9 +105,9 @@ func (c copier) copy(ctx context.Context, from storage.Blobs, dir string) error 
 	return snapshot.Store(ctx, c.to, copyName, m)
 }
 
-func copyBlob(ctx context.Context, w io.Writer, from storage.Blobs, name string, size int64) error {
-	for offset := int64(0); offset < size; offset += copyChunk {
-		data, err := from.GetRange(ctx, name, offset, min(copyChunk, size-offset))
+func copyBlob(ctx context.Context, w io.Writer, from storage.Blobs, name string, f snapshot.File) error {
+	for offset := int64(0); offset < f.Size; offset += copyChunk {
+		data, err := from.GetRange(ctx, name, f.Offset+offset, min(copyChunk, f.Size-offset))
 		if err == nil {
 			_, err = w.Write(data)
 		}

@@ -90,19 +90,21 @@ type Notice struct {
 	// Bytes is the number of bytes that the tasks wrote. FullBytes also counts the files of earlier
 	// checkpoints that the snapshot refers to.
 	Bytes, FullBytes int64
+	// Unchanged is the sum of the tasks' Ack.Unchanged.
+	Unchanged int64
 	// Native is true if a savepoint was requested in the state backend's native format.
 	Native bool
 	// AsyncNanos is the sum of the tasks' Ack.AsyncNanos, and BarrierNanos is the maximum of their
 	// Ack.BarrierNanos.
 	AsyncNanos, BarrierNanos int64
 	// Stages has the stages of which a task has stored its part, by id. StateBytes is the stored size
-	// of the state of those tasks, by operator.
+	// of the state of those tasks, by operator. It is nil while the snapshot is in progress.
 	Stages     map[string]StageProgress
 	StateBytes map[string]int64
 	Err        error
 }
 
-// Ack describes the part of a snapshot that one task has stored.
+// Ack describes the part of a snapshot that one task has stored, or passes on in Packed.
 type Ack struct {
 	Task stage.TaskID
 	ID   int64
@@ -111,8 +113,13 @@ type Ack struct {
 	// Files are all files that the operators refer to, including shared files that earlier
 	// checkpoints wrote.
 	Files []snapshot.File
-	// Bytes is the size of the files that were written for this snapshot.
-	Bytes int64
+	// Packed is the content of the new files that are in packs. The coordinator stores the packs.
+	Packed []snapshot.Packed
+	// Bytes is the size of the files that were written or packed for this snapshot. Unchanged is a
+	// lower bound for the part of it that an incremental checkpoint would have saved.
+	Bytes, Unchanged int64
+	// OperatorBytes divides the data file that the task's operators share, by operator id.
+	OperatorBytes map[string]int64
 	// AsyncNanos is the time spent encoding and writing, and BarrierNanos is the time spent
 	// handling the barrier.
 	AsyncNanos, BarrierNanos int64

@@ -360,7 +360,7 @@ func (d *driver) now() int64 { return d.epoch + time.Since(d.began).Milliseconds
 // succeeded counts, logs and reports a completed snapshot. Routine checkpoints are logged at debug
 // level, so that they do not hide other messages.
 func (d *driver) succeeded(b *barrier) {
-	n := b.notice(d.core.now)
+	n := b.finalNotice(d.core.now)
 	d.forget(b)
 	d.mu.Lock()
 	d.mu.status.Completed++
@@ -390,7 +390,7 @@ func (d *driver) aborted(a NotifyAborted) {
 		d.cfg.Logger.Debug("snapshot aborted", "id", a.ID, "kind", b.Kind, "reason", a.Reason)
 		return
 	}
-	n := b.notice(d.core.now)
+	n := b.finalNotice(d.core.now)
 	n.Err = a.Reason
 	d.routine = false
 	d.mu.Lock()

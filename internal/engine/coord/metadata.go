@@ -127,7 +127,17 @@ func (b *barrier) files() []string {
 	for _, task := range sortedTasks(b.acks) {
 		names = append(names, b.filesOf(b.acks[task])...)
 	}
-	return names
+	slices.Sort(names)
+	return slices.Compact(names) // Tasks may share a pack.
+}
+
+// takePacked removes the content of the snapshot's packs from the acknowledgements, and returns it.
+func (b *barrier) takePacked() (packed []snapshot.Packed) {
+	for task, ack := range b.acks {
+		packed, ack.Packed = append(packed, ack.Packed...), nil
+		b.acks[task] = ack
+	}
+	return packed
 }
 
 // sharedOf are the names, in the storage, of the shared files that a task refers
@@ -139,7 +149,7 @@ func (t target) sharedOf(ack Ack) []string {
 
 func (t target) filesOf(ack Ack) []string {
 	var names []string
-	for _, f := range ack.Files {
+	for _, f := range snapshot.StoredFiles(ack.Files) {
 		if !snapshot.IsShared(f.Name) {
 			names = append(names, path.Join(t.dir, f.Name))
 		}
@@ -147,25 +157,21 @@ func (t target) filesOf(ack Ack) []string {
 	return names
 }
 
-// notice aggregates the tasks' acknowledgements. now is in ms since the epoch.
+// notice describes the snapshot without its StateBytes. now is in ms since the epoch. Its cost does not
+// depend on the number of files, because the status needs it after each acknowledgement.
 func (b *barrier) notice(now int64) Notice {
-	n := Notice{
+	p := &b.progress
+	return Notice{
 		ID: b.ID, Kind: b.Kind, Native: b.Native, Path: b.path, Triggered: b.Triggered, Tasks: b.tasks, Acked: len(b.acks),
-		Duration: time.Duration(now-b.Triggered) * time.Millisecond,
-		Stages:   maps.Clone(b.progress.stages), StateBytes: maps.Clone(b.progress.stateBytes),
+		Duration: time.Duration(now-b.Triggered) * time.Millisecond, Stages: maps.Clone(p.stages),
+		Bytes: p.bytes, FullBytes: p.fullBytes, Unchanged: p.unchanged, AsyncNanos: p.asyncNanos, BarrierNanos: p.barrierNanos,
 	}
-	counted := map[string]bool{} // subtasks may share a file after rescaling
-	for _, ack := range b.acks {
-		n.Bytes += ack.Bytes
-		for _, f := range ack.Files {
-			if !counted[f.Name] {
-				counted[f.Name] = true
-				n.FullBytes += f.Size
-			}
-		}
-		n.AsyncNanos += ack.AsyncNanos
-		n.BarrierNanos = max(n.BarrierNanos, ack.BarrierNanos)
-	}
+}
+
+// finalNotice is the notice of a snapshot that has ended.
+func (b *barrier) finalNotice(now int64) Notice {
+	n := b.notice(now)
+	n.StateBytes = maps.Clone(b.progress.stateBytes)
 	return n
 }
 

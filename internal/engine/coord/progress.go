@@ -21,34 +21,47 @@ type StageProgress struct {
 type progress struct {
 	stages     map[string]StageProgress
 	stateBytes map[string]int64
-	// counted holds the files in stateBytes. Subtasks may share a file after rescaling.
+	// counted holds the files in fullBytes and stateBytes. Subtasks may share a file after rescaling.
 	counted map[string]bool
+	// These fields are as in Notice.
+	bytes, fullBytes, unchanged, asyncNanos, barrierNanos int64
 }
 
 // add adds an acknowledgement that has arrived at the given time after the trigger.
 func (p *progress) add(a Ack, after time.Duration) {
 	if p.stages == nil {
-		*p = progress{map[string]StageProgress{}, map[string]int64{}, map[string]bool{}}
+		*p = progress{stages: map[string]StageProgress{}, stateBytes: map[string]int64{}, counted: map[string]bool{}}
 	}
 	s := p.stages[a.Task.Stage]
 	s.Acked, s.Bytes, s.Last = s.Acked+1, s.Bytes+a.Bytes, a.Task.Subtask
 	s.Freeze, s.Write = time.Duration(a.BarrierNanos), time.Duration(a.AsyncNanos)
 	s.Wait = max(after-s.Freeze-s.Write, 0)
 	p.stages[a.Task.Stage] = s
+	p.bytes, p.unchanged = p.bytes+a.Bytes, p.unchanged+a.Unchanged
+	p.asyncNanos, p.barrierNanos = p.asyncNanos+a.AsyncNanos, max(p.barrierNanos, a.BarrierNanos)
 
 	sizes := make(map[string]int64, len(a.Files))
 	for _, f := range a.Files {
-		sizes[f.Name] = f.Size
+		if !p.counted[f.Name] {
+			p.counted[f.Name], sizes[f.Name] = true, f.Size
+			p.fullBytes += f.Size
+		}
+	}
+	for _, op := range a.Operators {
+		if n := a.OperatorBytes[op.ID]; n > 0 { // The rest of the file counts for its first operator.
+			p.stateBytes[op.ID] += n
+			sizes[op.Subtasks[0].File] -= n
+		}
 	}
 	for _, op := range a.Operators {
 		for i := range op.Subtasks {
-			p.stateBytes[op.ID] += p.size(&op.Subtasks[i], sizes)
+			p.stateBytes[op.ID] += takeSize(&op.Subtasks[i], sizes)
 		}
 	}
 }
 
-// size returns the bytes of a subtask's state that are not counted yet.
-func (p *progress) size(s *snapshot.Subtask, fileSizes map[string]int64) (n int64) {
+// takeSize returns the bytes of a subtask's state, and removes its files from fileSizes.
+func takeSize(s *snapshot.Subtask, fileSizes map[string]int64) (n int64) {
 	files := append([]string{s.File}, s.Deltas...)
 	if s.Native != nil {
 		for _, f := range s.Native.Files {
@@ -56,10 +69,8 @@ func (p *progress) size(s *snapshot.Subtask, fileSizes map[string]int64) (n int6
 		}
 	}
 	for _, name := range files {
-		if !p.counted[name] {
-			p.counted[name] = true
-			n += fileSizes[name]
-		}
+		n += fileSizes[name]
+		delete(fileSizes, name)
 	}
 	for _, split := range s.Splits {
 		n += int64(len(split))

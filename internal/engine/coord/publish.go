@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// publish writes _metadata of a snapshot that all tasks have acknowledged.
+// publish writes the packs and _metadata of a snapshot that all tasks have acknowledged.
 func (d *driver) publish(a Publish) {
 	b := d.barriers[a.ID]
 	d.published[a.ID] = b
@@ -38,20 +38,23 @@ func (d *driver) publish(a Publish) {
 	for _, op := range m.Operators {
 		committables += len(op.Committables)
 	}
-	ctx := d.ctx
+	ctx, packed := d.ctx, b.takePacked()
 	d.records.do(func() {
-		outcome, err := d.store(ctx, b, m)
+		outcome, err := d.store(ctx, b, m, packed)
 		d.post(func(d *driver) {
 			d.step(Published{ID: b.ID, Outcome: outcome, Committables: committables, Err: err})
 		})
 	})
 }
 
-// store writes _metadata and then rereads the ledger. The snapshot is complete only if no newer
-// attempt has claimed the job by then.
-func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata) (PublishOutcome, error) {
+// store writes the packs and _metadata, and then rereads the ledger. The snapshot is complete only if
+// no newer attempt has claimed the job by then.
+func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata, packed []snapshot.Packed) (PublishOutcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Options.Timeout)
 	defer cancel()
+	if err := snapshot.StorePacks(ctx, b.blobs, b.dir, packed); err != nil {
+		return PublishedFailed, err
+	}
 	killpoint.Reach("metadata.store")
 	err := snapshot.Store(ctx, b.blobs, b.dir, m)
 	killpoint.Reach("metadata.stored")

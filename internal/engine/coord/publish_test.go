@@ -32,6 +32,16 @@ func TestPublishDoesNotWaitForTheLedger(t *testing.T) {
 	}
 }
 
+func TestCheckpointWithoutItsPackIsNotPublished(t *testing.T) {
+	j := prepare(t, newStore(), checkpoint.Options{})
+	b := &barrier{Barrier: &stage.Barrier{ID: 1, Kind: snapshot.Checkpoint}, target: target{blobs: j.blobs, dir: "job/chk-1"}}
+	unwritable := []snapshot.Packed{{Pack: "a.pack", Offset: 1}}
+	outcome, err := newDriver(j.c).store(t.Context(), b, &snapshot.Metadata{}, unwritable)
+	if _, missing := snapshot.Load(t.Context(), j.blobs, b.dir); outcome != PublishedFailed || err == nil || missing == nil {
+		t.Errorf("outcome %s, %v; loading it: %v", outcome, err, missing)
+	}
+}
+
 // onGet runs a callback before the next read.
 type onGet struct {
 	storage.Blobs

@@ -32,7 +32,7 @@ func DeleteListed(ctx context.Context, blobs storage.Blobs, dir string) error {
 	}
 	listed := map[string]bool{}
 	for _, f := range m.Files {
-		listed[f.Name] = true
+		listed[f.Stored()] = true
 	}
 	for _, o := range m.Outside {
 		listed[o.File] = true

@@ -273,13 +273,16 @@ func checkFiles(ctx context.Context, blobs storage.Blobs, dir string, m *snapsho
 		return fmt.Errorf("list snapshot %s in %s: %w", dir, blobs, err)
 	}
 	for _, f := range m.Files {
-		size, ok := sizes[path.Join(dir, f.Name)]
+		name := f.Stored()
+		size, ok := sizes[path.Join(dir, name)]
 		switch {
 		case !ok && snapshot.IsShared(f.Name):
-			return fmt.Errorf("%w: %s in %s: data file %s is missing; it is shared between the job's checkpoints. Put it back; or, if this is a copy, take a savepoint instead, which has all its files in its own directory", errIncomplete, dir, blobs, f.Name)
+			return fmt.Errorf("%w: %s in %s: data file %s is missing; it is shared between the job's checkpoints. Put it back; or, if this is a copy, take a savepoint instead, which has all its files in its own directory", errIncomplete, dir, blobs, name)
 		case !ok:
-			return fmt.Errorf("%w: %s in %s: data file %s is missing", errIncomplete, dir, blobs, f.Name)
-		case size != f.Size:
+			return fmt.Errorf("%w: %s in %s: data file %s is missing", errIncomplete, dir, blobs, name)
+		case f.Pack != "" && size < f.Offset+f.Size:
+			return fmt.Errorf("%w: %s in %s: data file %s has %d bytes, not at least %d", errIncomplete, dir, blobs, name, size, f.Offset+f.Size)
+		case f.Pack == "" && size != f.Size:
 			return fmt.Errorf("%w: %s in %s: data file %s has %d bytes, not %d", errIncomplete, dir, blobs, f.Name, size, f.Size)
 		}
 	}

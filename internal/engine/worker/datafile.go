@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -12,8 +11,9 @@ import (
 )
 
 // writeFile encodes the keyed state of the operators in rest into one data file, key group by key
-// group, and records the file's name in their subtasks.
-func writeFile(ctx context.Context, up *snapshot.Upload, name string, groups keygroup.Range, parts []stage.Part, rest map[string]*snapshot.Subtask) error {
+// group, and records the file's name in their subtasks. It calls encoded after the last key group.
+func writeFile(ctx context.Context, up *snapshot.Upload, groups keygroup.Range, parts []stage.Part, rest map[string]*snapshot.Subtask, encoded func(*snapshot.FileWriter)) error {
+	name := up.Name()
 	_, err := up.PutAs(ctx, name, func(w io.Writer) error {
 		out := &errorRecorder{w: w}
 		fw := snapshot.NewFileWriter(out, snapshot.S2)
@@ -28,9 +28,10 @@ func writeFile(ctx context.Context, up *snapshot.Upload, name string, groups key
 			case err != nil:
 				return err
 			}
-			runtime.Gosched() // let the tasks run first
+			fw.Yield()
 		}
 		release(parts) // before the file is synced, because a task writes more slowly while its state is frozen
+		encoded(fw)
 		_, _, err := fw.Close()
 		return err
 	})

@@ -27,6 +27,8 @@
 //     reports the barrier's committables with Prepared before that.
 //   - Snapshot files go to the barrier's Target. A subtask that declines tries to delete
 //     the files that it wrote, and frozen state is released in every case.
+//   - The small data files of a checkpoint may instead travel in the Ack, within a budget of
+//     memory (packs.go). No subtask waits for another to write its files.
 //   - [Subtask.PostComplete] must precede every later barrier. Otherwise a checkpoint
 //     could refer to files that the coordinator deletes.
 //   - A failure of the checkpoint storage only declines the snapshot. A failure of a

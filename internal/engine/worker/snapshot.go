@@ -92,16 +92,26 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 		}
 	}
 	up := s.files.uploads.Begin(b.ID, blobs, dir, share)
+	if share && s.worker.packer != nil {
+		up.PackWith(s.worker.packer)
+	}
+	measure := func(file *snapshot.FileWriter) {
+		ack.OperatorBytes = map[string]int64{}
+		file.EachPart(func(operator string, size int64, _ uint32) { ack.OperatorBytes[operator] += size })
+		if share && !s.worker.cfg.Checkpoint.Incremental {
+			ack.Unchanged = s.files.unchangedBytes(file, parts)
+		}
+	}
 	rest, err := storeParts(ctx, b, up, parts, ack.Operators)
 	if err == nil && len(rest) > 0 {
-		err = s.stream(ctx, b.ID, func(ctx context.Context) error { return writeFile(ctx, up, up.Name(), groups, parts, rest) })
+		err = s.stream(ctx, b.ID, func(ctx context.Context) error { return writeFile(ctx, up, groups, parts, rest, measure) })
 	}
 	if err != nil {
 		s.abandon(b, up)
 		return ack, err
 	}
 	up.Done()
-	ack.Files, ack.Bytes = up.Files(), up.Bytes()
+	ack.Files, ack.Packed, ack.Bytes = up.Files(), up.Packed(), up.Bytes()
 	return ack, nil
 }
 

@@ -70,6 +70,8 @@ type Worker struct {
 	// limits holds the limit of bad records for each operator, by ID.
 	limits map[string]*stage.Limit
 	shared sharedFiles
+	// packer is nil if each file is stored separately.
+	packer *snapshot.Packer
 	// alignment and gates connect the subtasks that have no Peers.
 	alignment alignment.Groups
 	gates     gates
@@ -87,6 +89,7 @@ func New(c Config) (*Worker, error) {
 		c.OnFlush = func() func() { return func() {} }
 	}
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
+	w.packer = newPacker(&c)
 	if !c.Slot {
 		w.gates = newGates(c.Plan)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -59,9 +60,9 @@ func (s *saboteur) pick(n int, faults ...testhost.Fault) testhost.Fault {
 
 func TestExactlyOnceUnderFaults(t *testing.T) {
 	t.Parallel()
-	for i, backend := range []string{"heap", "incremental", "lsm"} {
+	for i, backend := range []string{"heap", "incremental", "lsm", "packed heap", "packed incremental"} {
 		for n := range *seeds {
-			seed := uint64(3*n + i)
+			seed := uint64(5*n + i)
 			t.Run(fmt.Sprintf("%s/%d", backend, seed), func(t *testing.T) {
 				f, in := newFixture(t), newFeed(3000)
 				f.countAndSum(in)
@@ -69,9 +70,12 @@ func TestExactlyOnceUnderFaults(t *testing.T) {
 				f.host.Inject, f.host.Seed, f.host.Restarts = s.inject, seed, 1000
 				f.host.MaxDelay = time.Duration(s.random.IntN(4)) * time.Millisecond
 				f.job.Parallelism = 2 + s.random.IntN(2)
+				if strings.HasPrefix(backend, "packed") {
+					f.job.Parallelism = 5 // The job then has enough files to pack them.
+				}
 				c := &f.job.Checkpoint
 				c.Interval, c.MaxConcurrent, c.TolerableFailures = 2*time.Millisecond, 1+s.random.IntN(3), checkpoint.Unlimited
-				c.Incremental = backend == "incremental"
+				c.Incremental = strings.HasSuffix(backend, "incremental")
 				f.job.LSM, f.job.LSMDir, f.job.LSMMemory = backend == "lsm", t.TempDir(), 1000
 				f.runWithRequests(frame.Checkpoint, frame.Savepoint, frame.Savepoint, frame.Stop)
 				f.host.JobID = "second"

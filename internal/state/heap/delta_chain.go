@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"sync"
 
@@ -149,7 +148,7 @@ func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*li
 			return next, nil
 		}
 	}
-	f, err := up.Put(ctx, func(to io.Writer) error { return w.write(ctx, to) })
+	f, err := up.PutData(ctx, func(to io.Writer) error { return w.write(ctx, to) })
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +223,7 @@ func (c *chainWriter) write(ctx context.Context, to io.Writer) (err error) {
 		if err = context.Cause(ctx); err == nil {
 			err = c.group(w, g)
 		}
-		runtime.Gosched() // give the stages priority
+		w.Yield()
 	}
 	if err == nil {
 		c.part.Release() // before the file is synced, because a pending snapshot slows the stage's writes

@@ -28,13 +28,22 @@ const readAhead = 32 << 20
 
 // OpenChain opens the data files of one subtask of the snapshot in dir. files must be ordered
 // oldest first, and every file after the first must be a delta. groups are the key groups that the
-// caller will read; they are prefetched from the deltas.
+// caller will read; they are prefetched from the deltas. A small chain takes one request per file.
 func OpenChain(ctx context.Context, blobs storage.Blobs, dir string, files []File, groups keygroup.Range) (*Chain, error) {
+	var size int64
+	for _, f := range files {
+		size += min(max(f.Size, 0), smallFile+1)
+	}
+	return openChain(ctx, blobs, dir, files, groups, size <= smallFile)
+}
+
+// openChain is OpenChain. If whole is true, it reads each file in one request and keeps it.
+func openChain(ctx context.Context, blobs storage.Blobs, dir string, files []File, groups keygroup.Range, whole bool) (*Chain, error) {
 	c := &Chain{}
 	left, ahead := int64(readAhead), map[*FileReader]byteRange{}
 	err := concurrent.InOrder(ctx, concurrent.Window[File]{Items: storage.Concurrency(blobs)}, files,
 		func(ctx context.Context, want File) (*FileReader, error) {
-			return OpenFile(ctx, blobs, path.Join(dir, want.Name), want)
+			return openFile(ctx, blobs, path.Join(dir, want.Name), want, whole)
 		},
 		func(_ File, f *FileReader, err error) error {
 			if c.files = append(c.files, f); err != nil || len(c.files) == 1 {

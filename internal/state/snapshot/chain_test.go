@@ -178,7 +178,7 @@ func TestChain(t *testing.T) {
 func TestChainPrefetchesDeltas(t *testing.T) {
 	blobs := &counting{Blobs: mem.New()}
 	files := putChain(t, blobs, sampleChain()...)
-	c, err := OpenChain(t.Context(), blobs, "", files, anyGroup)
+	c, err := openChain(t.Context(), blobs, "", files, anyGroup, false)
 	check(t, err)
 	opened := blobs.reads.Load()
 	for _, g := range c.Groups() {

@@ -7,7 +7,7 @@
 // checksummed and optionally compressed chunks, which hold sections. A section is one
 // state of one operator. A delta is a data file with only the keys that have changed; it
 // may hold a patch instead of a large map. Checkpoints can share files, which are stored in
-// SharedDir.
+// SharedDir. Small data files of a checkpoint may be stored together as a pack (see Packer).
 //
 // # Invariants
 //
@@ -27,9 +27,9 @@
 //
 // To write, each subtask calls Uploads.Begin, then Upload.Put for each file, and finally
 // Upload.Done or Upload.Abandon. Within Put, a FileWriter takes BeginGroup, Section and
-// EndGroup for each key group, and then Close. When all subtasks have finished, Store
-// writes the metadata, and Uploads.Complete makes the files available to later
-// checkpoints.
+// EndGroup for each key group, and then Close. When all subtasks have finished, StorePacks
+// writes the packs, Store writes the metadata, and Uploads.Complete makes the files available
+// to later checkpoints.
 //
 // To read, call Load, then OpenFile, or OpenChain for a subtask with deltas. ReadOperator
 // loads one operator's state in a key group into memory, and FileReader.Scan streams it.

@@ -16,7 +16,10 @@ const crcLine = "crc32c "
 // crcLineSize is the length of the last line, its newline included.
 const crcLineSize = len(crcLine) + 8 + 1
 
-// EncodeMetadata validates m and returns the content of _metadata: indented JSON, followed by a
+// maxIndented is the size in bytes up to which the JSON is indented, which doubles it.
+const maxIndented = 32 << 10
+
+// EncodeMetadata validates m and returns the content of _metadata: JSON, followed by a
 // line with its checksum. The encoded FormatVersion is the lowest version that can represent m. m
 // is not modified.
 func EncodeMetadata(m *Metadata) ([]byte, error) {
@@ -25,7 +28,10 @@ func EncodeMetadata(m *Metadata) ([]byte, error) {
 	if err := m.check(); err != nil {
 		return nil, fmt.Errorf("encode %s: %w", MetadataName, err)
 	}
-	b, err := json.MarshalIndent(&v, "", "  ")
+	b, err := json.Marshal(&v)
+	if err == nil && len(b) <= maxIndented {
+		b, err = json.MarshalIndent(&v, "", "  ")
+	}
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", MetadataName, err)
 	}
@@ -33,10 +39,13 @@ func EncodeMetadata(m *Metadata) ([]byte, error) {
 	return fmt.Appendf(b, "%s%08x\n", crcLine, checksum(b)), nil
 }
 
-// version returns the lowest format version that is safe for m. It is 3 if older readers would miss
-// files, and 2 if a version 1 reader would mistake a state for an even-split list or for per-key
-// state.
+// version returns the lowest format version that is safe for m. It is 4 with packs, 3 if older
+// readers would miss files, and 2 if a version 1 reader would mistake a state for an even-split list
+// or for per-key state.
 func (m *Metadata) version() int {
+	if slices.ContainsFunc(m.Files, func(f File) bool { return f.Pack != "" }) {
+		return 4
+	}
 	if slices.ContainsFunc(m.Files, func(f File) bool { return IsShared(f.Name) }) {
 		return 3
 	}

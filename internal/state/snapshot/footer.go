@@ -7,9 +7,9 @@ import (
 	"slices"
 )
 
-// encodeFooter returns the footer of a data file, followed by the trailer.
+// encodeFooter returns the footer of a data file, followed by the trailer. It sorts groups.
 func encodeFooter(groups []groupIndex, version uint32) ([]byte, error) {
-	groups = slices.SortedFunc(slices.Values(groups), func(x, y groupIndex) int { return cmp.Compare(x.group, y.group) })
+	slices.SortFunc(groups, func(x, y groupIndex) int { return cmp.Compare(x.group, y.group) })
 	var ids []string
 	index := map[string]int{}
 	var body []byte
@@ -96,7 +96,7 @@ func (p *parser) groupIndex(ids []string) groupIndex {
 			p.fail(fmt.Sprintf("operator index %d is out of range", id))
 		}
 		if p.err == nil {
-			g.parts = append(g.parts, part{ids[id], offset})
+			g.parts = append(g.parts, part{operator: ids[id], offset: offset})
 		}
 	}
 	return g

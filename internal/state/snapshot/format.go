@@ -15,8 +15,8 @@ import (
 const Version = 3
 
 // MetadataVersion is the newest format version of _metadata. Metadata that needs none of its
-// features is written as version 1 or 2, which earlier releases can read.
-const MetadataVersion = 3
+// features is written as a lower version, which earlier releases can read.
+const MetadataVersion = 4
 
 // Compression selects how a writer compresses chunks. A chunk that does not shrink is always stored
 // uncompressed. The values are part of the stored format.
@@ -197,8 +197,12 @@ type output struct {
 	err  error
 }
 
-// flushAt is the number of buffered bytes at which flushIfLarge writes.
-const flushAt = 256 << 10
+// flushIfLarge writes when an eighth of the file so far is buffered, within these bounds in bytes. So a
+// small file needs only a small buffer.
+const (
+	minFlush = 16 << 10
+	maxFlush = 256 << 10
+)
 
 // add appends p to the buffer and adds its length to size.
 func (o *output) add(p ...byte) {
@@ -216,7 +220,7 @@ func (o *output) flush() {
 }
 
 func (o *output) flushIfLarge() {
-	if len(o.buf) >= flushAt {
+	if int64(len(o.buf)) >= min(max(o.size/8, minFlush), maxFlush) {
 		o.flush()
 	}
 }

@@ -134,7 +134,7 @@ func scanAll(s *Scanner) {
 
 func FuzzDecodeMetadata(f *testing.F) {
 	for _, large := range []int{8, maxInline + 4} {
-		for _, m := range []*Metadata{sampleMetadata(large), sampleMetadata2(large), sampleMetadata3(large)} {
+		for _, m := range []*Metadata{sampleMetadata(large), sampleMetadata2(large), sampleMetadata3(large), sampleMetadata4(f, mem.New())} {
 			m, _ = moveOut(m)
 			b, err := EncodeMetadata(m)
 			check(f, err)

@@ -77,6 +77,10 @@ type File struct {
 	Size int64  `json:"size"`
 	// CRC is the CRC32C of the whole file.
 	CRC uint32 `json:"crc32c"`
+	// Pack is empty unless the file is stored as part of another file, from Offset on. It is the name of
+	// that file, which is in the directory of Name.
+	Pack   string `json:"pack,omitempty"`
+	Offset int64  `json:"offset,omitempty"`
 }
 
 // Operator is one operator's part of a snapshot.

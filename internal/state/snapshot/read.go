@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"path"
 	"slices"
 
 	"github.com/klauspost/compress/s2"
@@ -30,16 +31,24 @@ type FileReader struct {
 }
 
 // OpenFile reads and validates the header and the footer of the data file at name. want gives the
-// size and the checksum that _metadata records; want.Name is ignored.
+// size, the checksum and the pack that _metadata records; want.Name is ignored.
 func OpenFile(ctx context.Context, blobs storage.Blobs, name string, want File) (*FileReader, error) {
+	return openFile(ctx, blobs, name, want, false)
+}
+
+// openFile is OpenFile. If whole is true, it reads all of the file in one request and keeps it.
+func openFile(ctx context.Context, blobs storage.Blobs, name string, want File, whole bool) (*FileReader, error) {
 	f := &FileReader{blobs: blobs, name: name, want: want}
-	if err := f.open(ctx); err != nil {
+	if err := f.open(ctx, whole); err != nil {
 		return nil, f.wrap(err)
 	}
 	return f, nil
 }
 
 func (f *FileReader) wrap(err error) error {
+	if f.want.Pack != "" {
+		return fmt.Errorf("snapshot file %s (its part %s) in %s: %w", f.want.storedAt(f.name), path.Base(f.name), f.blobs, err)
+	}
 	return fmt.Errorf("snapshot file %s in %s: %w", f.name, f.blobs, err)
 }
 
@@ -48,7 +57,7 @@ func (f *FileReader) read(ctx context.Context, off, n int64) ([]byte, error) {
 	if at := off - f.aheadAt; at >= 0 && n >= 0 && at+n <= int64(len(f.ahead)) {
 		return f.ahead[at : at+n : at+n], nil
 	}
-	b, err := f.blobs.GetRange(ctx, f.name, off, n)
+	b, err := f.blobs.GetRange(ctx, f.want.storedAt(f.name), f.want.Offset+off, n)
 	return b, markTruncated(err)
 }
 
@@ -60,9 +69,14 @@ func markTruncated(err error) error {
 	return err
 }
 
-func (f *FileReader) open(ctx context.Context) error {
+func (f *FileReader) open(ctx context.Context, whole bool) (err error) {
 	if f.want.Size < fileHeaderSize+trailerSize {
 		return malformed("_metadata gives its size as %d bytes, less than the size of an empty data file", f.want.Size)
+	}
+	if whole {
+		if f.ahead, err = f.read(ctx, 0, f.want.Size); err != nil {
+			return err
+		}
 	}
 	head, err := f.read(ctx, 0, fileHeaderSize)
 	if err != nil {
@@ -193,19 +207,39 @@ const verifyChunk = 2 << 20
 func VerifyFile(ctx context.Context, blobs storage.Blobs, name string, want File, read func(n int64)) error {
 	f := &FileReader{blobs: blobs, name: name, want: want}
 	size, crc := f.want.Size, uint32(0)
-	err := storage.ReadChunks(ctx, blobs, name, size, verifyChunk, func(b []byte) error {
+	err := f.eachChunk(ctx, func(b []byte) {
 		crc = crc32.Update(crc, castagnoli, b)
 		read(int64(len(b)))
-		return nil
 	})
 	if err != nil {
-		return f.wrap(markTruncated(err))
+		return f.wrap(err)
 	}
 	if crc != f.want.CRC {
 		return f.wrap(fmt.Errorf("%w: CRC32C %08x, _metadata says %08x", ErrChecksum, crc, f.want.CRC))
 	}
+	if want.Pack != "" {
+		return nil // Other files may follow.
+	}
 	if _, err := f.blobs.GetRange(ctx, f.name, size, 1); err == nil {
 		return f.wrap(malformed("the file is longer than the %d bytes that _metadata lists", size))
+	}
+	return nil
+}
+
+// eachChunk passes the content of the file to fn, at most verifyChunk bytes at a time.
+func (f *FileReader) eachChunk(ctx context.Context, fn func([]byte)) error {
+	if f.want.Pack == "" {
+		return markTruncated(storage.ReadChunks(ctx, f.blobs, f.name, f.want.Size, verifyChunk, func(b []byte) error {
+			fn(b)
+			return nil
+		}))
+	}
+	for at := int64(0); at < f.want.Size; at += verifyChunk {
+		b, err := f.read(ctx, at, min(verifyChunk, f.want.Size-at))
+		if err != nil {
+			return err
+		}
+		fn(b)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"strconv"
@@ -52,9 +53,13 @@ func checkFileName(name string) error {
 // check validates the file names in m and every subtask's references to them.
 func (m *Metadata) check() error {
 	files := make(map[string]bool, len(m.Files))
+	native := m.nativeFiles()
 	for _, f := range m.Files {
-		if err := checkFileName(f.Name); err != nil {
+		if err := cmp.Or(checkFileName(f.Name), f.checkPack()); err != nil {
 			return err
+		}
+		if f.Pack != "" && native[f.Name] {
+			return malformed("backend file %q is in a pack", f.Name)
 		}
 		if files[f.Name] {
 			return malformed("data file %q is listed twice", f.Name)
@@ -118,7 +123,7 @@ func (s *Subtask) DataFiles() []string {
 // the snapshot.
 func (m *Metadata) SharedFiles(dir string) []string {
 	var names []string
-	for _, f := range m.Files {
+	for _, f := range StoredFiles(m.Files) {
 		if IsShared(f.Name) {
 			names = append(names, path.Join(dir, f.Name))
 		}
@@ -128,7 +133,7 @@ func (m *Metadata) SharedFiles(dir string) []string {
 
 // SharedBytes returns the total size of the shared files that m lists.
 func (m *Metadata) SharedBytes() (n int64) {
-	for _, f := range m.Files {
+	for _, f := range StoredFiles(m.Files) {
 		if IsShared(f.Name) {
 			n += f.Size
 		}

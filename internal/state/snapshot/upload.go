@@ -72,15 +72,15 @@ func (u *Uploads) Complete(checkpoint int64) {
 }
 
 // Forget stops later checkpoints from referring to the shared files for which gone returns true. It
-// returns the names of those files, sorted.
+// returns the names of those files, sorted. The name of a file in a pack is that of the pack.
 func (u *Uploads) Forget(gone func(name string) bool) []string {
 	u.mu.Lock()
 	usable := u.usable
 	u.mu.Unlock()
 	var names []string
-	for name := range usable {
-		if IsShared(name) && gone(name) {
-			names = append(names, name)
+	for _, f := range StoredFiles(slices.Collect(maps.Values(usable))) {
+		if IsShared(f.Name) && gone(f.Name) {
+			names = append(names, f.Name)
 		}
 	}
 	if len(names) == 0 {
@@ -90,9 +90,10 @@ func (u *Uploads) Forget(gone func(name string) bool) []string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.usable = maps.Clone(u.usable)
-	for _, name := range names {
-		delete(u.usable, name)
-	}
+	maps.DeleteFunc(u.usable, func(_ string, f File) bool {
+		_, found := slices.BinarySearch(names, f.Stored())
+		return found
+	})
 	return names
 }
 
@@ -126,10 +127,13 @@ type Upload struct {
 	dir    string
 	share  bool
 	usable map[string]File
+	// packs is nil unless small files are packed.
+	packs *packLayout
 
-	// mu guards files, written and bytes while files are being added.
+	// mu guards files, packed, written and bytes while files are being added.
 	mu      sync.Mutex
 	files   []File
+	packed  []Packed
 	written []string
 	bytes   int64
 	// cannotAdopt is true once Adopt has failed, so that it is not tried again.
@@ -168,16 +172,16 @@ func (u *Upload) Refer(f File) { u.add(f, 0) }
 // Put writes a file under a generated name and adds it to the snapshot. The file is stored in
 // SharedDir if the upload shares files.
 func (u *Upload) Put(ctx context.Context, write func(io.Writer) error) (File, error) {
-	return u.PutAs(ctx, u.newName(u.share), write)
+	return u.put(ctx, u.newName(u.share), write)
 }
 
 // PutExclusive is like Put, but the file belongs only to this snapshot and is stored in its directory.
 func (u *Upload) PutExclusive(ctx context.Context, write func(io.Writer) error) (File, error) {
-	return u.PutAs(ctx, u.newName(false), write)
+	return u.put(ctx, u.newName(false), write)
 }
 
-// PutAs is like Put, but the caller chooses the name, relative to the snapshot's directory.
-func (u *Upload) PutAs(ctx context.Context, name string, write func(io.Writer) error) (File, error) {
+// put stores a file under a name that is relative to the snapshot's directory.
+func (u *Upload) put(ctx context.Context, name string, write func(io.Writer) error) (File, error) {
 	at := path.Join(u.dir, name)
 	out := &summingWriter{}
 	u.willWrite(at)
@@ -277,7 +281,7 @@ func (s *summingWriter) Write(p []byte) (int, error) {
 // Files returns all files that the snapshot refers to, both new and existing, in no fixed order.
 func (u *Upload) Files() []File { return u.files }
 
-// Bytes returns the total size of the files that this upload wrote or adopted.
+// Bytes returns the total size of the files that this upload wrote, packed or adopted.
 func (u *Upload) Bytes() int64 { return u.bytes }
 
 // storageError marks an error of Put that came from the storage.

@@ -4,9 +4,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
+	"runtime"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
@@ -45,6 +48,8 @@ type GroupWriter struct {
 type part struct {
 	operator string
 	offset   int64
+	// sum is a checksum of the part's chunks. It is not stored.
+	sum uint32
 }
 
 // NewGroupWriter starts a standalone payload for key group g in w. Call Close to finish it.
@@ -136,7 +141,7 @@ func (g *GroupWriter) beginSection(operator string, key codec.Format, st State, 
 	if operator != g.operator || len(g.parts) == 0 {
 		// Chunks hold one operator each, so that it can be read alone.
 		g.endChunk()
-		g.parts = append(g.parts, part{operator, g.out.size - g.start})
+		g.parts = append(g.parts, part{operator: operator, offset: g.out.size - g.start})
 		g.operator = operator
 	}
 	g.skipChunks, g.misses = 0, 0
@@ -209,6 +214,8 @@ func (g *GroupWriter) chunk(raw []byte) {
 	binary.LittleEndian.PutUint32(head[1:], uint32(len(raw)))
 	binary.LittleEndian.PutUint32(head[5:], uint32(used))
 	binary.LittleEndian.PutUint32(head[9:], checksum(head[:9], stored))
+	last := &g.parts[len(g.parts)-1]
+	last.sum = crc32.Update(last.sum, castagnoli, head)
 	g.out.buf = out[:at+chunkHeaderSize+used]
 	g.out.size += int64(chunkHeaderSize + used)
 	g.rawTotal += uint64(len(raw))
@@ -274,6 +281,8 @@ type FileWriter struct {
 	group  GroupWriter
 	groups []groupIndex
 	number int // the current key group
+	// resumed is when the writer was created or last returned from yielding.
+	resumed time.Time
 }
 
 // groupIndex locates a payload and its parts in a file.
@@ -300,7 +309,7 @@ func NewPatchWriter(w io.Writer, c Compression) *FileWriter {
 
 func newFileWriter(w io.Writer, c Compression, version uint32) *FileWriter {
 	mem := bufferPool.Get().(*buffers)
-	f := &FileWriter{out: output{w: w, buf: mem.out[:0]}}
+	f := &FileWriter{out: output{w: w, buf: mem.out[:0]}, resumed: time.Now()}
 	f.group = GroupWriter{out: &f.out, version: version, compression: c, mem: mem, raw: mem.raw[:0]}
 	h := make([]byte, 0, fileHeaderSize)
 	h = append(h, fileMagic...)
@@ -344,6 +353,29 @@ func (f *FileWriter) EndGroup() error {
 	start := f.group.start
 	f.groups = append(f.groups, groupIndex{f.number, start, f.out.size - start, f.group.parts})
 	return f.out.err
+}
+
+// yieldAfter is how long a writer works before Yield has an effect. Most small files are finished by then,
+// so few of them hold buffers at the same time.
+const yieldAfter = time.Millisecond
+
+// Yield lets other goroutines run first, so that a snapshot does not delay the processing of records. Call
+// it after each key group.
+func (f *FileWriter) Yield() {
+	if time.Since(f.resumed) >= yieldAfter {
+		runtime.Gosched()
+		f.resumed = time.Now()
+	}
+}
+
+// EachPart calls fn with the stored size and a checksum of the state of each operator in each ended key group.
+func (f *FileWriter) EachPart(fn func(operator string, size int64, sum uint32)) {
+	for _, g := range f.groups {
+		for i, p := range g.parts {
+			at := g.partRange(i)
+			fn(p.operator, at.end-at.off, p.sum)
+		}
+	}
 }
 
 // Close writes the footer and returns the size and the CRC32C of the file, for its File entry in
