@@ -31,6 +31,11 @@ const (
 	slowOpen = time.Minute
 	// A database's retained log is a warning from largeWAL bytes on, or from half of its limit if it has one.
 	largeWAL = 4 << 30
+	// State counts as unchanged if each of the last unchangedCheckpoints checkpoints has written at least
+	// unchangedBytes again, and these are at least unchangedShare of its size.
+	unchangedCheckpoints = 5
+	unchangedBytes       = 1 << 20
+	unchangedShare       = 0.75
 )
 
 // facts is the input of the diagnosis.
@@ -58,7 +63,8 @@ func (f *facts) diagnose() {
 	switch f.state.Phase {
 	case Running:
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(),
-			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.retainedWAL(), f.drops())
+			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.retainedWAL(), f.drops(),
+			f.unchangedState())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:
@@ -77,7 +83,7 @@ func (f *facts) diagnose() {
 }
 
 // remarks are the rules whose findings at the level info leave a job healthy.
-var remarks = []string{"restarted", "late-records", "skipped-records"}
+var remarks = []string{"restarted", "late-records", "skipped-records", "unchanged-state"}
 
 func (f *facts) regions() []rest.Finding {
 	if f.regionsDown == 0 {
