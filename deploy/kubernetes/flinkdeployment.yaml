@@ -52,4 +52,5 @@ spec:
     upgradeMode: savepoint
     args:
       - --checkpoint-interval=30s
+      - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.
       # - -Dpostgres.url-file=/etc/visits/postgres-url
