@@ -2,8 +2,10 @@ package postgres
 
 import (
 	"regexp"
+	"slices"
 
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
+	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
@@ -40,12 +42,32 @@ func Open(j *stream.Job, id string, opts ...Option) *Database {
 // an underscore replaces each character that an id cannot have.
 func Table[K comparable, V any](db *Database, name string, opts ...stream.Option) tables.Table[K, V] {
 	index := logical.AddTable[K, V](db.source, name)
+	var parts callParts
 	edits := stream.FlatMap(db.records, func(r logical.Record, emit func(tables.Edit[K, V])) {
 		if r.Table == index {
 			emit(*r.Edit.(*tables.Edit[K, V]))
 		}
-	}, stream.Named(name))
-	return tables.FromEdits(edits, db.id+"-"+notInID.ReplaceAllString(name, "_"), opts...)
+	}, stream.Named(name), parts.option())
+	t := tables.FromEdits(edits, db.id+"-"+notInID.ReplaceAllString(name, "_"), append(slices.Clip(opts), parts.option())...)
+	parts.join()
+	return t
+}
+
+// callParts collects operators that are added by separate calls, and that the user sees as one.
+type callParts []*declare.Call
+
+// option returns the option that adds an operator to p.
+func (p *callParts) option() stream.Option {
+	_, options := declare.Open(new(stream.Job))
+	return options.Wrap(declare.Option{Value: declare.Setting(func(c *declare.Call) { *p = append(*p, c) })}).(stream.Option)
+}
+
+// join makes the operators parts of the call of the last one.
+func (p *callParts) join() {
+	last := len(*p) - 1
+	for _, c := range (*p)[:last] {
+		c.Call = (*p)[last].CallID()
+	}
 }
 
 var notInID = regexp.MustCompile(`[^\w.-]`)

@@ -28,6 +28,7 @@ type (
 		ID       string            `json:"id"`
 		Name     string            `json:"name"`
 		Kind     string            `json:"kind"`
+		Call     string            `json:"call,omitempty"`
 		Role     Role              `json:"role"`
 		Stateful bool              `json:"stateful,omitempty"`
 		Keyed    bool              `json:"keyed,omitempty"`
@@ -52,7 +53,7 @@ func (p *Plan) MarshalJSON() ([]byte, error) {
 	for _, s := range p.Stages {
 		sj := stageJSON{ID: s.ID, Parallelism: s.Parallelism, MaxParallelism: s.MaxParallelism}
 		for i, n := range s.Nodes {
-			nj := nodeJSON{ID: n.ID, Name: n.Label(), Kind: kind(n), Role: n.Role, Stateful: n.Stateful, Keyed: n.Keyed, Site: n.Site, Options: n.Options}
+			nj := nodeJSON{ID: n.ID, Name: n.Label(), Kind: kind(n), Call: n.Call, Role: n.Role, Stateful: n.Stateful, Keyed: n.Keyed, Site: n.Site, Options: n.Options}
 			for port, e := range n.Inputs {
 				ej := edgeJSON{From: e.From.ID, Tag: e.Tag, Partition: e.Partition, Second: e.Second, Chained: i > 0}
 				if i == 0 {
@@ -88,7 +89,7 @@ func (p *Plan) WriteJSON(w io.Writer) error {
 }
 
 // WriteText writes the plan for a terminal: stage by stage, each a tree of
-// its operators and the edges that leave it.
+// its operators and the edges that leave it. If a call spans several stages, a list of the calls comes first.
 func (p *Plan) WriteText(w io.Writer) error {
 	var b bytes.Buffer
 	operators := 0
@@ -96,6 +97,9 @@ func (p *Plan) WriteText(w io.Writer) error {
 		operators += len(s.Nodes)
 	}
 	fmt.Fprintf(&b, "job %s: %s in %s\n", p.Job, humanize.Count(operators, "operator"), humanize.Count(len(p.Stages), "stage"))
+	if calls := p.ByCall(); spanStages(calls) {
+		writeCalls(&b, calls)
+	}
 	for _, s := range p.Stages {
 		fmt.Fprintf(&b, "\nstage %s, %s, max parallelism %d\n", s.ID, humanize.Count(s.Parallelism, "subtask"), s.MaxParallelism)
 		for _, e := range s.Inputs {
@@ -106,6 +110,18 @@ func (p *Plan) WriteText(w io.Writer) error {
 	}
 	_, err := w.Write(b.Bytes())
 	return err
+}
+
+// writeCalls writes a line for each call, with the calls that it consumes.
+func writeCalls(b *bytes.Buffer, calls []*Call) {
+	fmt.Fprintf(b, "\n%s\n", humanize.Count(len(calls), "call"))
+	for _, c := range calls {
+		line := fmt.Sprintf("   %s (%s)", c.ID, kind(c.Main))
+		if inputs := c.inputs(); len(inputs) > 0 {
+			line += " ← " + strings.Join(inputs, ", ")
+		}
+		fmt.Fprintln(b, strings.TrimRight(line+"  "+c.Main.Site, " "))
+	}
 }
 
 // describe returns the partition of the edge, and marks the second input of an operator.
@@ -150,6 +166,9 @@ func describe(n *Node) string {
 	if n.Label() != n.ID {
 		parts = append(parts, fmt.Sprintf("%q", n.Label()))
 	}
+	if n.CallID() != n.ID && !strings.HasPrefix(n.ID, n.Call) {
+		parts = append(parts, "part of "+n.Call)
+	}
 	for _, k := range slices.Sorted(maps.Keys(n.Options)) {
 		parts = append(parts, k+"="+n.Options[k])
 	}
@@ -168,30 +187,53 @@ func prefix(tag string) string {
 	return "[" + tag + "] "
 }
 
-// WriteMermaid writes the plan as a Mermaid flow chart, one box per stage.
+// WriteMermaid writes the plan as a Mermaid flow chart, one box per stage. If a call spans several stages,
+// the chart has one node per call instead.
 func (p *Plan) WriteMermaid(w io.Writer) error {
-	var b bytes.Buffer
+	b := bytes.NewBufferString("flowchart LR\n")
+	if calls := p.ByCall(); spanStages(calls) {
+		writeMermaidCalls(b, calls)
+	} else {
+		p.writeMermaidStages(b)
+	}
+	_, err := w.Write(b.Bytes())
+	return err
+}
+
+func writeMermaidCalls(b *bytes.Buffer, calls []*Call) {
+	ids := map[string]string{}
+	for i, c := range calls {
+		ids[c.ID] = fmt.Sprintf("n%d", i)
+		fmt.Fprintf(b, "  %s%s\n", ids[c.ID], mermaidNode(c.Main))
+		for _, from := range c.inputs() {
+			writeMermaidEdge(b, ids[from], ids[c.ID], "")
+		}
+	}
+}
+
+func (p *Plan) writeMermaidStages(b *bytes.Buffer) {
 	ids := map[*Node]string{}
-	b.WriteString("flowchart LR\n")
 	for i, s := range p.Stages {
-		fmt.Fprintf(&b, "  subgraph s%d [\"%s × %d\"]\n", i, mermaid(s.ID), s.Parallelism)
+		fmt.Fprintf(b, "  subgraph s%d [\"%s × %d\"]\n", i, mermaid(s.ID), s.Parallelism)
 		for _, n := range s.Nodes {
 			ids[n] = fmt.Sprintf("n%d", len(ids))
-			open, end := mermaidShape(n.Role)
-			fmt.Fprintf(&b, "    %s%s\"%s<br/>%s\"%s\n", ids[n], open, mermaid(n.Label()), mermaid(kind(n)), end)
+			fmt.Fprintf(b, "    %s%s\n", ids[n], mermaidNode(n))
 		}
 		b.WriteString("  end\n")
 	}
 	for _, s := range p.Stages {
 		for _, n := range s.Nodes[1:] {
-			writeMermaidEdge(&b, ids[n.Inputs[0].From], ids[n], n.Inputs[0].Tag)
+			writeMermaidEdge(b, ids[n.Inputs[0].From], ids[n], n.Inputs[0].Tag)
 		}
 		for _, e := range s.Inputs {
-			writeMermaidEdge(&b, ids[e.Producer], ids[e.Consumer], prefix(e.Edge.Tag)+e.describe())
+			writeMermaidEdge(b, ids[e.Producer], ids[e.Consumer], prefix(e.Edge.Tag)+e.describe())
 		}
 	}
-	_, err := w.Write(b.Bytes())
-	return err
+}
+
+func mermaidNode(n *Node) string {
+	open, end := mermaidShape(n.Role)
+	return open + `"` + mermaid(n.Label()) + "<br/>" + mermaid(kind(n)) + `"` + end
 }
 
 func writeMermaidEdge(b *bytes.Buffer, from, to, label string) {
