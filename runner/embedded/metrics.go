@@ -30,7 +30,7 @@ type metrics struct {
 	state, changed, health                *prometheus.Desc
 	jobRecords, pending, lag              *prometheus.Desc
 	interval, checkpointTime              *prometheus.Desc
-	memory, budget                        *prometheus.Desc
+	memory, budget, tableRows             *prometheus.Desc
 	stateSize, busiest, commitLag         *prometheus.Desc
 
 	mu                sync.Mutex
@@ -75,6 +75,7 @@ func newMetrics(j *Job) *metrics {
 		interval:       d("checkpoint_interval_seconds", "Interval of periodic checkpoints, or 0 if they are off."),
 		checkpointTime: d("checkpoint_last_timestamp_seconds", "Time when this process last completed a checkpoint, in seconds since the epoch."),
 		stateSize:      d("operator_state_bytes", "Stored size of an operator's state in the last completed checkpoint.", "operator"),
+		tableRows:      d("table_rows", "Rows of a table, by the id of the call that has added it.", "operator"),
 		memory:         d("state_memory_bytes", "Memory that keyed state uses."),
 		budget:         d("state_budget_ratio", "Share of the memory budget that keyed state has used up. The job fails at 1."),
 		commitLag:      d("commit_lag_seconds", "Time since the oldest checkpoint completed whose output a sink has not committed, or 0.", "operator"),
@@ -145,7 +146,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		m.records, m.late, m.utilization, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
 		m.dropped, m.problems, m.retries, m.state, m.changed, m.health, m.jobRecords, m.pending, m.lag, m.interval,
-		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag,
+		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag, m.tableRows,
 	} {
 		ch <- d
 	}
@@ -259,6 +260,11 @@ func (m *metrics) collectReport(r rest.Report, gauge gaugeFunc) {
 	for _, o := range r.Operators {
 		if o.StateBytes != nil {
 			gauge(m.stateSize, float64(*o.StateBytes), o.ID)
+		}
+	}
+	for _, c := range r.Calls {
+		if c.Rows != nil {
+			gauge(m.tableRows, float64(*c.Rows), c.ID)
 		}
 	}
 	if r.Attempt == 0 {

@@ -68,6 +68,7 @@ func (r *Recorder) figures(s State, now *reading) rest.Report {
 			Rate: i.rate(i.from.edges[e.id()], now.edges[e.id()]),
 		})
 	}
+	doc.Calls = i.calls(s.Plan, doc.Operators)
 	splits := splitsOf(s)
 	doc.Splits, doc.SplitsOmitted = splits[:min(len(splits), maxSplits)], max(len(splits)-maxSplits, 0)
 	return doc

@@ -38,7 +38,9 @@ type operatorReading struct {
 	counts
 	// failed counts the records that went to a side output or were set aside because of an error.
 	failed, unmatched int64
-	watermark         *int64
+	// tableRows means something only in the sum over a call.
+	tableRows int64
+	watermark *int64
 }
 
 type taskReading struct {
@@ -90,6 +92,7 @@ func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 	var o operatorReading
 	for _, m := range subtasks {
 		o.in, o.out, o.late = o.in+m.RecordsIn.Load(), o.out+m.RecordsOut.Load(), o.late+m.Late.Load()
+		o.tableRows += m.TableRows.Load()
 		counters := map[string]int64{}
 		m.Each(func(name string, v int64) { counters[name] = v })
 		o.skipped += counters[connector.SkippedCounter]

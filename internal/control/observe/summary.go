@@ -36,13 +36,17 @@ func (r *Recorder) Summary() Summary {
 }
 
 // Encode returns the summary as JSON without secrets, compressed with gzip and encoded with base64. To
-// stay within maxSummaryText it omits splits first, and then all details.
+// stay within maxSummaryText it omits splits first, then calls, and then all details.
 func (s Summary) Encode() string {
 	r := &s.Report
 	text := s.encode()
 	for len(text) > maxSummaryText && len(r.Splits) > 0 {
 		keep := len(r.Splits) / 4
 		r.Splits, r.SplitsOmitted = r.Splits[:keep], r.SplitsOmitted+len(r.Splits)-keep
+		text = s.encode()
+	}
+	if len(text) > maxSummaryText && r.Calls != nil {
+		r.Calls = nil
 		text = s.encode()
 	}
 	if len(text) <= maxSummaryText {

@@ -35,6 +35,12 @@ func TestSummaryFitsIntoAGauge(t *testing.T) {
 		t.Errorf("%d splits, %d omitted, %d operators", len(got.Splits), got.SplitsOmitted, len(got.Operators))
 	}
 	for _, split := range s.Report.Splits {
+		s.Report.Calls = append(s.Report.Calls, rest.CallReport{Operators: []string{split.ID}})
+	}
+	if got := decoded(); got.Calls != nil || len(got.Operators) != 3 {
+		t.Errorf("%d calls, %d operators", len(got.Calls), len(got.Operators))
+	}
+	for _, split := range s.Report.Splits {
 		s.Report.Operators = append(s.Report.Operators, rest.OperatorReport{ID: split.ID})
 	}
 	if got := decoded(); got.Findings[0].Rule != "details-omitted" {

@@ -918,6 +918,7 @@ components:
         stages: {type: array, items: {$ref: "#/components/schemas/StageReport"}, description: In topological order.}
         operators: {type: array, items: {$ref: "#/components/schemas/OperatorReport"}, description: In topological order.}
         edges: {type: array, items: {$ref: "#/components/schemas/EdgeReport"}}
+        calls: {type: array, items: {$ref: "#/components/schemas/CallReport"}, description: "In topological order. Each operator is in one call. Absent if each call is one operator that counts no rows."}
         splits: {type: array, items: {$ref: "#/components/schemas/SplitReport"}, description: "At most 1,000 splits: first the splits that hold event time, then those with the most pending records."}
         splits-omitted: {type: integer, description: The number of splits that `splits` omits.}
     Level:
@@ -1003,6 +1004,32 @@ components:
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
         state-bytes: {type: integer, format: int64, description: The stored size of the state in the last completed checkpoint.}
         memory-bytes: {type: integer, format: int64, description: The memory that the keyed state uses.}
+    CallReport:
+      description: >-
+        The operators that one call in the job's program has added, such as a join of tables, with their sinks for bad
+        records. It has the members of an operator, and describes them as if they were one.
+      type: object
+      required: [id, name, kind, role, stage, site, records-in, records-out, rate-in, rate-out, records-late, records-skipped, operators]
+      properties:
+        id: {type: string, description: The id that the program gave to the call.}
+        name: {type: string}
+        kind: {type: string}
+        role: {type: string, enum: [source, operator, sink]}
+        operators: {type: array, items: {type: string}, description: "The ids of the call's operators, in topological order."}
+        rows: {type: integer, format: int64, description: "The number of rows of the call's table. Absent if the call counts no rows, and until all operators are open."}
+        readable-states: {type: array, items: {type: string}, description: Absent. See the operators.}
+        stage: {type: string, description: The stage of the operator that emits the results.}
+        site: {type: string, description: "The location in the job's program, such as `job.go:12`."}
+        records-in: {type: integer, format: int64, description: Records from other calls.}
+        records-out: {type: integer, format: int64, description: The results.}
+        rate-in: {type: number, description: Records per second.}
+        rate-out: {type: number, description: Records per second.}
+        records-late: {type: integer, format: int64, description: The sum over the operators.}
+        records-skipped: {type: integer, format: int64, description: The sum over the operators.}
+        watermark: {type: integer, format: int64, description: The lowest watermark of any operator.}
+        watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
+        state-bytes: {type: integer, format: int64, description: The sum over the operators.}
+        memory-bytes: {type: integer, format: int64, description: The sum over the operators.}
     EdgeReport:
       description: An edge between two operators, within a stage or between stages.
       type: object

@@ -35,6 +35,9 @@ type Report struct {
 	Stages    []StageReport    `json:"stages"`
 	Operators []OperatorReport `json:"operators"`
 	Edges     []EdgeReport     `json:"edges"`
+	// Calls divide the operators by the calls in the job's program, and are in topological order. They are
+	// absent if each call is one operator that counts no rows.
+	Calls []CallReport `json:"calls,omitempty"`
 	// Splits are at most 1,000 splits: first those that hold event time, then those with the most
 	// pending records.
 	Splits        []SplitReport `json:"splits"`
@@ -143,6 +146,17 @@ type OperatorReport struct {
 	MemoryBytes *int64 `json:"memory-bytes,omitempty"`
 	// StateBytes is the stored size of the operator's state in the last completed checkpoint.
 	StateBytes *int64 `json:"state-bytes,omitempty"`
+}
+
+// CallReport describes the operators that one call in the job's program has added, such as a join of tables.
+type CallReport struct {
+	// OperatorReport describes them as if they were one. The input is what enters from other calls. The
+	// output and the stage are those of the operator that emits the results. The watermark is the lowest, and
+	// the sizes and the other counts are sums.
+	OperatorReport
+	Operators []string `json:"operators"`
+	// Rows is the number of rows of the call's table.
+	Rows *int64 `json:"rows,omitempty"`
 }
 
 // EdgeReport describes an edge between two operators, within a stage or between stages.

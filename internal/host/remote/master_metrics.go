@@ -149,6 +149,11 @@ func (m *masterMetrics) collect() []byte {
 	for sink, lag := range s.CommitLags {
 		g.add(sink, "commit_lag_ms", lag.Milliseconds())
 	}
+	for _, c := range summary.Report.Calls {
+		if c.Rows != nil {
+			g.add(c.ID, "table_rows", *c.Rows)
+		}
+	}
 	for id, central := range m.central {
 		g.addCustom(id, central)
 	}

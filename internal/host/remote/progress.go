@@ -33,6 +33,7 @@ type progress struct {
 // operatorProgress is a copy of the stage.Metrics of an operator, with its drops and its memory.
 type operatorProgress struct {
 	In, Out, Late, Watermark int64               `json:",omitzero"`
+	TableRows                int64               `json:",omitzero"`
 	Slowest                  *stage.SlowestSplit `json:",omitzero"`
 	Counters                 map[string]int64    `json:",omitempty"`
 	Gauges                   []gaugeValue        `json:",omitzero"`
@@ -56,7 +57,7 @@ type tapCount struct {
 func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgress {
 	p := operatorProgress{
 		In: m.RecordsIn.Load(), Out: m.RecordsOut.Load(), Late: m.Late.Load(), Watermark: m.Watermark.Load(),
-		Slowest: m.Slowest.Load(), Counters: map[string]int64{},
+		TableRows: m.TableRows.Load(), Slowest: m.Slowest.Load(), Counters: map[string]int64{},
 	}
 	m.Each(func(name string, value int64) { p.Counters[name] = value })
 	for id, value := range m.Gauges() {
@@ -79,6 +80,7 @@ func (p operatorProgress) metrics() *stage.Metrics {
 	m.RecordsOut.Store(p.Out)
 	m.Late.Store(p.Late)
 	m.Watermark.Store(p.Watermark)
+	m.TableRows.Store(p.TableRows)
 	m.Slowest.Store(p.Slowest)
 	for name, value := range p.Counters {
 		m.Counter(name).Store(value)
