@@ -21,6 +21,8 @@ lag and state size of its operators, and the splits that are furthest behind.
 JOB is a job name, id or id prefix, as shown by weir list. Without JOB, show the
 only running job, or one sentence for each of several jobs.
 
+A call that adds several operators, such as a join of tables, is one line.
+
 --watch repeats until Ctrl-C. It follows the job by name when its process is
 replaced, and reports while the job is gone. --output json prints the response of
 GET /weir/status: one object for each job and, with --watch, one per line.
@@ -48,7 +50,8 @@ func (p *Program) status(ctx context.Context, args []string) error {
 	f := newFlags(statusUsage)
 	var where addressFlag
 	where.declare(f)
-	var watch bool
+	var watch, parts bool
+	f.boolean(&parts, "parts", "List the operators of each call that has several.")
 	f.boolean(&watch, "watch", "Repeat until interrupted. Redraw on a terminal; otherwise append.")
 	interval := 2 * time.Second
 	f.DurationVar(&interval, "interval", interval, "")
@@ -73,9 +76,9 @@ func (p *Program) status(ctx context.Context, args []string) error {
 	case err != nil:
 		return err
 	case watch:
-		return p.newWatcher(where, f.output, jobs, found).run(ctx, found, interval)
+		return p.newWatcher(where, f.output, parts, jobs, found).run(ctx, found, interval)
 	}
-	return p.writeStatuses(found, f.output)
+	return p.writeStatuses(found, f.output, parts)
 }
 
 // selectStatuses returns the statuses of all jobs if there is no operand, and otherwise that of the
@@ -158,12 +161,12 @@ func statusErrors(all []jobStatus) error {
 }
 
 // writeStatuses prints the reports, and returns the errors of the jobs that gave none.
-func (p *Program) writeStatuses(all []jobStatus, output string) error {
+func (p *Program) writeStatuses(all []jobStatus, output string, parts bool) error {
 	if output == "json" {
 		if err := writeReports(all, p.writeJSON); err != nil {
 			return err
 		}
-	} else if _, err := fmt.Fprint(p.Stdout, statusText(all, p.statusWidth())); err != nil {
+	} else if _, err := fmt.Fprint(p.Stdout, statusText(all, p.statusWidth(), parts)); err != nil {
 		return err
 	}
 	return statusErrors(all)

@@ -128,6 +128,27 @@ func TestStatusText(t *testing.T) {
 	weir(t, "", "status", "pages", "--address", s.url, "--output", "json").want(t, exitDone, `"rule": "bottleneck"`, `"future": 7`)
 }
 
+func TestStatusShowsACallInOneLine(t *testing.T) {
+	report := slowReport()
+	report.Findings = []rest.Finding{{Level: rest.LevelError, Rule: "retrying", Summary: "Blocked: writing in `rows`", Operator: "rows"}}
+	report.Splits = nil
+	// The first call spans both stages, and its second part is in the stage of the second call.
+	report.Calls = []rest.CallReport{
+		{OperatorReport: report.Operators[0], Operators: []string{"clicks", "parse"}, Rows: new(int64(15_000))},
+		{OperatorReport: report.Operators[2], Operators: []string{"p99", "rows"}},
+	}
+	report.Calls[0].Stage = "parse"
+	s := newStatusServer(t, report)
+	var tables string
+	for _, flags := range [][]string{nil, {"--parts"}} {
+		r := weir(t, "", append([]string{"status", "--address", s.url}, flags...)...)
+		r.want(t, exitDone)
+		tables += r.out[strings.LastIndex(r.out, "\n\n")+1:]
+	}
+	golden(t, "status-calls.txt", tables)
+	watch(t, Program{}, []string{"--address", s.url, "--parts"}, nil).want(t, exitDone, "└─ parse")
+}
+
 func TestStatusEscapesTextOfTheJob(t *testing.T) {
 	report := slowReport()
 	const text = "x\x1b[2J\ny"

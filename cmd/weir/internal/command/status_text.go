@@ -18,10 +18,11 @@ const maxSplitsShown = 5
 
 // statusText describes one job in detail, or each of several jobs in one sentence. It omits the
 // jobs without a report. Sentences are wrapped at width, unless that is 0. Text from a job is escaped.
-func statusText(all []jobStatus, width int) string {
+// If parts is true, the operators of each call are listed.
+func statusText(all []jobStatus, width int, parts bool) string {
 	var b strings.Builder
 	if len(all) == 1 && all[0].err == nil {
-		writeStatus(&b, all[0], width)
+		writeStatus(&b, all[0], width, parts)
 		return b.String()
 	}
 	t := table{head: []string{"job", "id", "health"}}
@@ -36,9 +37,9 @@ func statusText(all []jobStatus, width int) string {
 	return b.String()
 }
 
-func writeStatus(b *strings.Builder, s jobStatus, width int) {
+func writeStatus(b *strings.Builder, s jobStatus, width int, parts bool) {
 	r := &s.report
-	for _, f := range slices.Concat([]rest.Finding{r.Health}, r.Findings) {
+	for _, f := range findingsOf(r) {
 		writeWrapped(b, "", f.Summary, width)
 		writeWrapped(b, "  ", f.Advice, width)
 	}
@@ -52,10 +53,7 @@ func writeStatus(b *strings.Builder, s jobStatus, width int) {
 	}
 	writeWrapped(b, "", describeTotals(r), width)
 	b.WriteString("\n")
-	operatorTable(r).write(b)
-	if slices.ContainsFunc(r.Stages, func(s rest.StageReport) bool { return s.Bottleneck }) {
-		b.WriteString("  * the bottleneck\n")
-	}
+	writeCalls(b, r, parts)
 	writeSplits(b, r)
 }
 
@@ -107,54 +105,6 @@ func describeTotals(r *rest.Report) string {
 		parts = append(parts, fmt.Sprintf("checkpoint %d completed %s ago", c.ID, humanize.Age(r.Time-c.Completed)))
 	}
 	return strings.Join(parts, ", ")
-}
-
-// operatorTable has a row for each operator. The operators of a stage share their subtasks, so only
-// the first has the stage's shares of time, and the others are indented.
-func operatorTable(r *rest.Report) *table {
-	t := &table{head: []string{"operator", "in", "out", "busy", "back-pr.", "wm lag", "late", "skipped", "state"}}
-	for _, stage := range r.Stages {
-		var busy, backPressured float64
-		for _, s := range stage.Subtasks {
-			busy, backPressured = max(busy, s.Busy), max(backPressured, s.BackPressured)
-		}
-		bottleneck := bottleneckIn(r, stage)
-		for _, o := range r.Operators {
-			if o.Stage != stage.ID {
-				continue
-			}
-			name, in, out, busyText, backPressuredText := "  "+o.Name, "-", "-", "", ""
-			if o.ID == stage.ID {
-				name, busyText, backPressuredText = o.Name, shareText(busy), shareText(backPressured)
-			}
-			if o.Role != "source" {
-				in = rateText(o.RateIn)
-			}
-			if o.Role != "sink" {
-				out = rateText(o.RateOut)
-			}
-			if o.ID == bottleneck {
-				name += " *"
-			}
-			t.add(nil, name, in, out, busyText, backPressuredText, optional(o.WatermarkLag, humanize.Age),
-				humanize.Thousands(o.RecordsLate), humanize.Thousands(o.RecordsSkipped), optional(o.StateBytes, humanize.Size))
-		}
-	}
-	return t
-}
-
-// bottleneckIn returns the id of the operator that limits the job, or "" if it is not in stage. That
-// is the stage's first operator unless a finding names another.
-func bottleneckIn(r *rest.Report, stage rest.StageReport) string {
-	if !stage.Bottleneck {
-		return ""
-	}
-	for _, f := range slices.Concat([]rest.Finding{r.Health}, r.Findings) {
-		if f.Subtask != nil && slices.Contains(stage.Operators, f.Operator) {
-			return f.Operator
-		}
-	}
-	return stage.ID
 }
 
 // writeSplits lists the first splits that hold event time or have pending records.

@@ -28,6 +28,7 @@ type watcher struct {
 	p      *Program
 	where  addressFlag
 	output string
+	parts  bool
 	// redraws is true if each update replaces the previous update on a terminal.
 	redraws bool
 
@@ -44,8 +45,8 @@ type watcher struct {
 }
 
 // newWatcher returns a watcher that follows the only job in selected, or else lists all jobs.
-func (p *Program) newWatcher(where addressFlag, output string, all []runningJob, selected []jobStatus) *watcher {
-	w := &watcher{p: p, where: where, output: output, unrelated: map[string]bool{}}
+func (p *Program) newWatcher(where addressFlag, output string, parts bool, all []runningJob, selected []jobStatus) *watcher {
+	w := &watcher{p: p, where: where, output: output, parts: parts, unrelated: map[string]bool{}}
 	w.redraws = output == "text" && p.Terminal && !slices.Contains(p.Environ, "TERM=dumb")
 	if len(selected) == 1 {
 		w.name, w.last = selected[0].job.Name, selected[0]
@@ -167,7 +168,7 @@ func (w *watcher) show(statuses []jobStatus, notice string) error {
 	if w.output == "json" {
 		return writeReports(statuses, newJSONLines(w.p.Stdout))
 	}
-	text := statusText(statuses, w.p.statusWidth())
+	text := statusText(statuses, w.p.statusWidth(), w.parts)
 	if text == "" {
 		return nil
 	}
@@ -184,7 +185,7 @@ func (w *watcher) redraw(statuses []jobStatus, notice string) error {
 	for line := range strings.Lines(notice) {
 		writeWrapped(&text, "", line, width)
 	}
-	text.WriteString(statusText(statuses, width))
+	text.WriteString(statusText(statuses, width, w.parts))
 	lines := strings.Split(strings.TrimSuffix(text.String(), "\n"), "\n")
 	// The last row holds the cursor.
 	if _, rows := w.p.terminalSize(); rows > 2 && len(lines) >= rows {
