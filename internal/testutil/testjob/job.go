@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/agg"
@@ -12,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
@@ -50,6 +53,26 @@ func (j job) build(s *stream.Job) {
 	stream.To(failed, "errors", kafka.Sink("errors", codec.JSON[click](), servers, kafka.AtLeastOnce()))
 	if j.scenario == "slow-sink" {
 		archive(enriched)
+	}
+	if j.scenario == "tables" {
+		reports(clicks)
+	}
+}
+
+// reports adds a table of 31 pages, a join of each user's last click with it, and eight served groupings.
+func reports(clicks stream.Stream[click]) {
+	users := table.Latest(stream.KeyBy(clicks, func(c click) string { return c.User }), "users")
+	paths := stream.Map(clicks, func(c click) string { return c.Page }, stream.ID("paths"))
+	pages := table.Latest(stream.KeyBy(paths, func(path string) string { return path }), "pages")
+	visits := table.JoinOn(users, pages, "visits", func(c click) (string, bool) {
+		if strings.HasSuffix(c.User, "7") {
+			panic("no page for " + c.User)
+		}
+		return c.Page, true
+	}, func(c click, _ string) click { return c })
+	for i := range 8 {
+		counts := table.GroupBy(visits, fmt.Sprint("by-status-", i), func(c click) int { return c.Status }, agg.Count[click]())
+		table.Serve(counts, fmt.Sprint("report-", i), nil)
 	}
 }
 

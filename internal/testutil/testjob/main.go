@@ -7,6 +7,7 @@
 //	hot-key           the operator enrich is too slow for one key
 //	silent-partition  partition 2 receives only one record
 //	failing           the operator enrich fails on every record
+//	tables            the job has tables too, and the first part of the join visits fails on some rows
 //	busy              nothing, and the operator enrich uses some CPU time
 //
 // The broker stops when standard input is closed. The arguments are those of every job.

@@ -7,6 +7,7 @@ export type Report = Awaited<ReturnType<typeof getStatus>>;
 export type Finding = Report["health"];
 export type Stage = Report["stages"][number];
 export type Operator = Report["operators"][number];
+export type Call = NonNullable<Report["calls"]>[number];
 export type Edge = Report["edges"][number];
 export type History = Awaited<ReturnType<typeof getHistory>>;
 export type Snapshot = Awaited<ReturnType<typeof getSnapshots>>["snapshots"][number];

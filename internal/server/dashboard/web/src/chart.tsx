@@ -29,10 +29,24 @@ const axis = {
   ticks: { show: false },
 };
 
+/** A chart of more lines than this shows those with the highest peaks. */
+const maxLines = 12;
+
 export function Chart(props: Props) {
-  const lines = props.lines.filter((line) => props.timeline.series.has(seriesKey(line)));
-  if (lines.length === 0) return <Empty>The job has not reported this figure.</Empty>;
-  return <Plot key={lines.map(seriesKey).join()} {...props} lines={lines} />;
+  const { series } = props.timeline;
+  const known = props.lines.filter((line) => series.has(seriesKey(line)));
+  if (known.length === 0) return <Empty>The job has not reported this figure.</Empty>;
+  const highest = known
+    .map((line) => ({ line, peak: Math.max(0, ...(series.get(seriesKey(line)) ?? []).map(Number)) }))
+    .sort((a, b) => b.peak - a.peak)
+    .slice(0, maxLines);
+  const lines = known.filter((line) => highest.some((h) => h.line === line));
+  return (
+    <>
+      <Plot key={lines.map(seriesKey).join()} {...props} lines={lines} />
+      {lines.length < known.length && <p class="note">{`The ${lines.length} of ${known.length} lines with the highest peaks`}</p>}
+    </>
+  );
 }
 
 /** The lines and the format of a plot do not change. */

@@ -1,24 +1,52 @@
-import { useState } from "preact/hooks";
-import type { Operator, Report, Stage } from "./api";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import type { Report, Stage } from "./api";
+import { callsOf, edgesBetween, lineage, marksOf, owners, sharesOf, spansStages } from "./calls";
 import * as format from "./format";
-import { type Box, captionOf, layOut } from "./layout";
-import { Badge, Bar, nameOf } from "./parts";
+import { type Box, captionOf, layOutCalls, layOutStages, place } from "./layout";
+import { Node } from "./node";
+import { Bar, nameOf } from "./parts";
 import { linkTo, type Route } from "./route";
 import { Viewport } from "./viewport";
 
-/** The graph is laid out once, so another plan needs another key. */
-export function Graph({ report, selected }: { report: Report; selected: Route }) {
-  const [layout] = useState(() => layOut(report));
+/**
+ * Shows a node for each call, within the box of its stage unless a call spans several stages. The graph is
+ * laid out only when a call opens or closes, so another plan needs another key. If trace is true, the calls
+ * that are unrelated to the selected one fade.
+ */
+export function Graph({ report, selected, trace }: { report: Report; selected: Route; trace: boolean }) {
+  const calls = callsOf(report);
+  const edges = edgesBetween(report);
+  const owner = owners(calls);
+  const [flat] = useState(() => spansStages(report));
+  const [open, setOpen] = useState<string[]>([]);
+  const layout = useMemo(
+    () => (flat ? layOutCalls(calls, edges, open) : layOutStages(report.stages, calls, edges, open)),
+    [open],
+  );
   const { width, height } = layout;
-  const bottleneck = report.stages.find((s) => s.bottleneck);
-  // The diagnosis names the operator if it knows which one takes the stage's time.
-  const named = [report.health, ...report.findings].find((f) => f.subtask !== undefined)?.operator;
-  const marked = named && bottleneck?.operators.includes(named) ? named : bottleneck?.id;
-  const failing = [report.health, ...report.findings].find((f) => f.level === "error" || f.rule === "failed-records")?.operator;
-  const focus = layout.operators.get(failing ?? marked ?? selected.operator ?? "");
+
+  const chosen = selected.call ?? owner.get(selected.operator ?? report.edges.find((e) => e.id === selected.edge)?.to ?? "");
+  // A link to a part opens its call.
+  useEffect(() => {
+    const hasParts = calls.some((c) => c.id === chosen && c.operators.length > 1);
+    if (selected.operator && chosen && hasParts && !open.includes(chosen)) setOpen([...open, chosen]);
+  }, [selected.operator]);
+  const [toggled, setToggled] = useState<{ id: string; chosen?: string }>();
+  const toggle = (id: string) => {
+    setOpen(open.includes(id) ? open.filter((other) => other !== id) : [...open, id]);
+    setToggled({ id, chosen });
+  };
+
+  const marks = marksOf(report);
+  const marked = owner.get(marks[0]?.operator ?? "");
+  const touched = toggled && toggled.chosen === chosen ? toggled.id : undefined;
+  const focus = layout.calls.get(touched ?? (trace ? chosen : (marked ?? chosen)) ?? "");
+  const related = trace && chosen ? lineage(edges, chosen) : undefined;
+  const faded = (...ids: string[]) => related !== undefined && !ids.every((id) => related.has(id));
+  const stages = flat ? [] : report.stages;
   return (
-    <Viewport width={width} height={height} focus={focus}>
-      {report.stages.map((stage) => (
+    <Viewport width={width} height={height} focus={focus} flat={flat}>
+      {stages.map((stage) => (
         <div key={stage.id} class={stage.bottleneck ? "stage bottleneck" : "stage"} style={place(layout.stages.get(stage.id))} />
       ))}
       <svg width={width} height={height} aria-hidden="true">
@@ -30,56 +58,59 @@ export function Graph({ report, selected }: { report: Report; selected: Route })
           markerWidth="8"
           markerHeight="8"
           markerUnits="userSpaceOnUse"
-          orient="90"
+          orient={flat ? 0 : 90}
         >
           <path d="M0 0 8 4 0 8z" />
         </marker>
-        {report.edges.map((edge) => (
+        {edges.map((edge) => (
           <path
             key={edge.id}
-            class={edge.rate > 0 ? "line" : "line idle"}
+            class={`line${edge.rate > 0 ? "" : " idle"}${faded(edge.from, edge.to) ? " faded" : related ? " related" : ""}`}
             d={layout.edges.get(edge.id)?.path}
             marker-end="url(#arrow)"
           />
         ))}
       </svg>
-      {report.stages.map((stage) => (
-        <StageHead key={stage.id} stage={stage} box={layout.heads.get(stage.id)} />
+      {stages.map((stage) => (
+        <StageHead key={stage.id} report={report} stage={stage} box={layout.heads.get(stage.id)} />
       ))}
-      {report.operators.map((o) => (
+      {calls.map((call) => (
         <Node
-          key={o.id}
-          operator={o}
-          box={layout.operators.get(o.id)}
-          selected={o.id === selected.operator}
-          mark={o.id === failing ? "failing" : o.id === marked ? "bottleneck" : undefined}
+          key={call.id}
+          report={report}
+          call={call}
+          box={layout.calls.get(call.id)}
+          marks={marks}
+          selected={selected}
+          small={flat}
+          faded={faded(call.id)}
+          open={open.includes(call.id)}
+          toggle={() => toggle(call.id)}
         />
       ))}
-      {report.edges.map((edge) => {
+      {edges.map((edge) => {
         const at = layout.edges.get(edge.id)?.label;
         return (
-          <a
-            key={edge.id}
-            class="edge"
-            href={linkTo({ edge: edge.id })}
-            aria-current={edge.id === selected.edge}
-            title={`Sample the records from ${nameOf(report, edge.from)} to ${nameOf(report, edge.to)}`}
-            style={{ left: `${at?.x}px`, top: `${at?.y}px` }}
-          >
-            <b>{format.rate(edge.rate)}</b> {captionOf(edge)}
-          </a>
+          at && (
+            <a
+              key={edge.id}
+              class="edge"
+              href={linkTo({ edge: edge.id })}
+              aria-current={edge.id === selected.edge}
+              title={`Sample the records from ${nameOf(report, edge.from)} to ${nameOf(report, edge.to)}`}
+              style={{ left: `${at.x}px`, top: `${at.y}px` }}
+            >
+              <b>{format.rate(edge.rate)}</b> {captionOf(edge)}
+            </a>
+          )
         );
       })}
     </Viewport>
   );
 }
 
-const place = (box?: Box) =>
-  box && { left: `${box.left}px`, top: `${box.top}px`, width: `${box.width}px`, height: `${box.height}px` };
-
-function StageHead({ stage, box }: { stage: Stage; box?: Box }) {
-  const busy = Math.max(...stage.subtasks.map((t) => t.busy));
-  const backpressured = Math.max(...stage.subtasks.map((t) => t.backpressured));
+function StageHead({ report, stage, box }: { report: Report; stage: Stage; box?: Box }) {
+  const { busy, backpressured } = sharesOf(report, [stage.id]);
   return (
     <div class="head" style={place(box)} title={`The highest shares among ${format.plural(stage.subtasks.length, "subtask")}`}>
       <div class="row">
@@ -90,35 +121,5 @@ function StageHead({ stage, box }: { stage: Stage; box?: Box }) {
       </div>
       <Bar parts={{ busy, backpressured: Math.min(backpressured, 1 - busy) }} />
     </div>
-  );
-}
-
-function Node({
-  operator: o,
-  box,
-  selected,
-  mark,
-}: {
-  operator: Operator;
-  box?: Box;
-  selected: boolean;
-  mark?: "failing" | "bottleneck";
-}) {
-  const lag = o["watermark-lag"];
-  const dropped = [
-    o["records-late"] > 0 && `${format.compact(o["records-late"])} late`,
-    o["records-skipped"] > 0 && `${format.compact(o["records-skipped"])} skipped`,
-  ].filter(Boolean);
-  return (
-    <a class="node" data-mark={mark} href={linkTo({ operator: o.id })} aria-current={selected} style={place(box)} title={o.name}>
-      <span class="row">
-        <span class="name">{o.name}</span>
-        {mark ? <Badge level={mark === "failing" ? "error" : "warning"}>{mark}</Badge> : <span class="note">{o.kind}</span>}
-      </span>
-      <span class="row note">
-        <span>{lag === undefined ? "no watermark" : `${format.duration(lag)} behind`}</span>
-        {dropped.length > 0 && <b class="dropped">{dropped.join(", ")}</b>}
-      </span>
-    </a>
   );
 }

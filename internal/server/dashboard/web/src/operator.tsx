@@ -1,28 +1,26 @@
 import { useState } from "preact/hooks";
 import type { Operator, Report, Stage } from "./api";
+import { Edges, Figures, noteOf } from "./call";
+import { alone, routeTo } from "./calls";
 import { Chart, type Line } from "./chart";
 import * as format from "./format";
 import type { Timeline } from "./history";
-import { Card, Figure } from "./parts";
+import { Card } from "./parts";
+import { linkTo } from "./route";
 
 export function OperatorCard({ report, operator: o, timeline }: { report: Report; operator: Operator; timeline?: Timeline }) {
   const stage = report.stages.find((s) => s.id === o.stage);
+  const call = report.calls?.find((c) => c.operators.includes(o.id));
+  const own = call?.operators.length === 1 ? call : undefined;
   const lines: Line[] = [];
   if (o.role !== "source") lines.push({ metric: "rate-in", operator: o.id, label: "in" });
   if (o.role !== "sink") lines.push({ metric: "rate-out", operator: o.id, label: "out" });
   return (
-    <Card title={o.name} note={[o.kind, o.id !== o.name && `id ${o.id}`, o.site].filter(Boolean).join(" · ")}>
-      <dl class="figures">
-        <Figure label="In" value={format.rate(o.role === "source" ? undefined : o["rate-in"])} />
-        <Figure label="Out" value={format.rate(o.role === "sink" ? undefined : o["rate-out"])} />
-        <Figure label="Watermark" value={format.time(o.watermark)} />
-        <Figure label="State" value={format.bytes(o["state-bytes"])} />
-        {o["memory-bytes"] !== undefined && <Figure label="In memory" value={format.bytes(o["memory-bytes"])} />}
-        <Figure label="Late" value={format.compact(o["records-late"])} />
-        <Figure label="Skipped" value={format.compact(o["records-skipped"])} />
-      </dl>
+    <Card title={o.name} note={noteOf(alone(o))} aside={call && !own && <a href={linkTo(routeTo(call))}>Part of {call.name}</a>}>
+      <Figures call={own ?? alone(o)} />
       {timeline && <Chart timeline={timeline} lines={lines} format={format.rate} height={130} />}
       {stage && <Subtasks key={stage.id} stage={stage} />}
+      {report.calls && <Edges report={report} operators={[o.id]} />}
     </Card>
   );
 }

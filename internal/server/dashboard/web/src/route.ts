@@ -3,6 +3,7 @@ import { useEffect, useState } from "preact/hooks";
 /** The view and the selection. They are kept in the URL's fragment, so that a link restores them. */
 export interface Route {
   view?: string;
+  call?: string;
   operator?: string;
   edge?: string;
 }

@@ -1,4 +1,5 @@
 import type { Report } from "./api";
+import { callsOf, routeTo } from "./calls";
 import { Chart } from "./chart";
 import * as format from "./format";
 import type { Timeline } from "./history";
@@ -7,28 +8,30 @@ import { Bar, Card, Empty, Table } from "./parts";
 import { linkTo } from "./route";
 
 export function State({ report, timeline }: { report: Report; timeline?: Timeline }) {
-  const stateful = report.operators.filter((o) => (o["state-bytes"] ?? o["memory-bytes"]) !== undefined);
+  const stateful = callsOf(report).filter((o) => (o["state-bytes"] ?? o["memory-bytes"]) !== undefined);
   if (stateful.length === 0)
     return <Empty>The size of the state is known once a checkpoint of a stateful operator has completed.</Empty>;
   const total = report.totals["state-bytes"] ?? 0;
   const budget = report.totals["memory-budget"];
   const memory = format.bytes(report.totals["memory-bytes"] ?? 0) + (budget ? ` of ${format.bytes(budget)}` : "");
+  const hasRows = stateful.some((call) => call.rows !== undefined);
   const rows = stateful
-    .map((operator) => ({ operator, size: operator["state-bytes"] ?? 0 }))
+    .map((call) => ({ call, size: call["state-bytes"] ?? 0 }))
     .sort((a, b) => b.size - a.size)
-    .map(({ operator, size }) => ({
-      key: operator.id,
+    .map(({ call, size }) => ({
+      key: call.id,
       cells: [
-        <a key="name" href={linkTo({ operator: operator.id })}>
-          {operator.name}
+        <a key="name" href={linkTo(routeTo(call))}>
+          {call.name}
         </a>,
-        operator.kind,
-        format.bytes(operator["state-bytes"]),
-        format.bytes(operator["memory-bytes"]),
+        call.kind,
+        ...(hasRows ? [format.count(call.rows)] : []),
+        format.bytes(call["state-bytes"]),
+        format.bytes(call["memory-bytes"]),
         <Bar key="bar" parts={{ records: size / Math.max(total, 1) }} />,
       ],
     }));
-  const lines = stateful
+  const lines = report.operators
     .filter((o) => o["state-bytes"])
     .map((o) => ({ metric: "state-bytes" as const, operator: o.id, label: o.name }));
   return (
@@ -37,7 +40,7 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
         title="State per operator"
         note={`${format.bytes(total)} stored in the last completed checkpoint; ${memory} of memory in use${"flink-dashboard" in report ? " in the fullest worker" : ""}`}
       >
-        <Table columns={["Operator", "Kind", ">Stored", ">In memory", ""]} rows={rows} />
+        <Table columns={["Operator", "Kind", ...(hasRows ? [">Rows"] : []), ">Stored", ">In memory", ""]} rows={rows} />
       </Card>
       <Card title="State over time">
         {timeline && <Chart timeline={timeline} lines={lines} format={format.bytes} height={240} />}

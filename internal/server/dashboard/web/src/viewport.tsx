@@ -5,32 +5,39 @@ import type { Box } from "./layout";
 /** A large graph shrinks to minZoom, and then scrolls. Below compactZoom it shows only names. */
 const minZoom = 0.2;
 const compactZoom = 0.6;
+/** A flat graph has no room for larger names, so it shrinks below readableZoom only on request. */
+const readableZoom = 0.8;
 const maxZoom = 1.5;
 const zoomStep = 1.4;
-/** These are pixels: the least height of the frame, and the space below it. */
+/** These are pixels: the least height of the frame, the space above a flat graph, and the space below any. */
 const minHeight = 360;
+const flatTop = 90;
 const bottomMargin = 28;
 
 /** Shows a canvas that fits the window until the user zooms. The box of focus is kept in view. */
-export function Viewport(props: { width: number; height: number; focus?: Box; children: ComponentChildren }) {
-  const { width, height, focus } = props;
+export function Viewport(props: { width: number; height: number; focus?: Box; flat: boolean; children: ComponentChildren }) {
+  const { width, height, focus, flat } = props;
   const frame = useRef<HTMLDivElement>(null);
   const [roomX, setRoomX] = useState(width);
   const [roomY, setRoomY] = useState(height);
-  const [chosen, choose] = useState<number>();
+  const [chosen, choose] = useState<number | "fit">();
   // This runs after every render, because the findings above the frame come and go.
   useLayoutEffect(() => {
     const element = frame.current;
     if (!element) return;
     const measure = () => {
       setRoomX(element.offsetWidth);
-      setRoomY(Math.max(Math.floor(innerHeight - element.getBoundingClientRect().top - scrollY) - bottomMargin, minHeight));
+      // A flat graph may be as high as the window, once the page is scrolled to it.
+      const top = flat ? flatTop : element.getBoundingClientRect().top + scrollY;
+      setRoomY(Math.max(Math.floor(innerHeight - top) - bottomMargin, minHeight));
     };
     measure();
     addEventListener("resize", measure);
     return () => removeEventListener("resize", measure);
   });
-  const zoom = Math.min(Math.max(chosen ?? Math.min((roomX - 2) / width, (roomY - 2) / height, 1), minZoom), maxZoom);
+  const fit = Math.min((roomX - 2) / width, (roomY - 2) / height, 1);
+  const wanted = chosen === "fit" ? fit : (chosen ?? (flat ? Math.max(fit, readableZoom) : fit));
+  const zoom = Math.min(Math.max(wanted, minZoom), maxZoom);
   useLayoutEffect(() => {
     const element = frame.current;
     if (!element || !focus) return;
@@ -48,13 +55,13 @@ export function Viewport(props: { width: number; height: number; focus?: Box; ch
         <button type="button" aria-label="Zoom out" onClick={() => choose(zoom / zoomStep)}>
           −
         </button>
-        <button type="button" onClick={() => choose(undefined)}>
+        <button type="button" onClick={() => choose("fit")}>
           Fit
         </button>
       </div>
       <div class="graph" ref={frame} style={{ maxHeight: `${roomY}px` }}>
         <div
-          class={zoom < compactZoom ? "canvas compact" : "canvas"}
+          class={`canvas ${flat ? "flat" : "staged"}${zoom < compactZoom ? " compact" : ""}`}
           style={{ width: `${width}px`, height: `${height}px`, zoom }}
         >
           {props.children}

@@ -110,6 +110,43 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.shows("tr", /enrich.*\d\s\w?B.*\d\s\w?B/);
   });
 
+  const setAside = (id: string) => ({ args: [`-Dbad-records.${id}.dir=bad`] });
+  scenario("shows a call as one node with the problems of its parts", "tables", setAside("visits-references"), async (d) => {
+    const visits = d.page.locator(".call", { hasText: /^visits/ });
+    const parts = visits.locator(".part");
+    await d.shows('.node[data-mark="failing"]', /^visits.*\d+ skipped$/);
+    assert.equal(await d.page.locator(".node").count(), 26);
+    assert.equal(await d.page.locator(".part, .stage, .panel").count(), 0);
+    await d.screenshot("tables");
+
+    await d.press("Parts of visits");
+    await d.shows(".part:has(.icon.error)", /^…-references$/);
+    assert.deepEqual(await parts.allInnerTexts(), ["…-references", "…-references.bad-records", "visits", "…-results"]);
+    await d.page.keyboard.press("Enter");
+    await parts.first().waitFor({ state: "detached" });
+
+    await d.page.getByLabel("Find a node").fill("by-status-3");
+    await d.page.keyboard.press("Enter");
+    await d.shows(".panel h2", "by-status-3");
+    const related = await d.page.locator(".call:not(.faded) .node .name").allInnerTexts();
+    assert.deepEqual(related.sort(), ["by-status-3", "clicks", "pages", "paths", "report-3", "users", "visits"]);
+    await d.page.getByTitle("Sample the records from visits").click();
+    await d.shows(".panel h2", "visits-results → by-status-3-groups");
+
+    // A link to a part opens its call.
+    await d.page.evaluate(() => location.assign("#operator=visits-results"));
+    await d.shows('.part[aria-current="true"]', "…-results");
+    await d.shows(".panel a", "Part of visits");
+    await d.screenshot("tables-part");
+  });
+
+  scenario("keeps the stages of a job that sets records aside", "healthy", setAside("enrich"), async (d) => {
+    await d.page.getByLabel("Parts of enrich").press("Space");
+    await d.shows(".part", "enrich.bad-records");
+    assert.deepEqual([await d.page.locator(".stage").count(), await d.page.locator(".node").count()], [3, 6]);
+    await d.screenshot("set-aside");
+  });
+
   scenario("names a hot key", "hot-key", { args: ["-p", "4"] }, async (d) => {
     await d.showsHealth(/^Falling behind: enrich is busy \d+ % on subtask \d, which gets \d+ % of the records$/);
     await d.shows(".health .advice", "A hot key is likely");
