@@ -17,8 +17,6 @@ import (
 const (
 	// maxWireRecords bounds the records of an encoded batch. No writer makes a larger one.
 	maxWireRecords = 16 * batchMax
-	// maxFreeDecoded bounds the decoded batches that a codec keeps for reuse.
-	maxFreeDecoded = 256
 )
 
 // BatchCodec turns the batches of one edge into bytes for another process of the same program, and
@@ -39,6 +37,7 @@ type BatchCodec interface {
 type batchCodec struct {
 	// edge names the edge in errors.
 	edge string
+	// free supplies batches without a capacity, which grow as they are filled.
 	free *freeList
 	// columns are in the order of Rows.columns.
 	columns []wireColumn
@@ -105,7 +104,7 @@ func (c aggregatingCodec) Decode(src []byte) (Batch, error) {
 }
 
 func newBatchCodec(name string, layout *Layout, customs map[reflect.Type]wire.Custom) (BatchCodec, error) {
-	c, types := &batchCodec{edge: name, free: &freeList{layout: layout, max: maxFreeDecoded}}, []*erased.Type{layout.Records}
+	c, types := &batchCodec{edge: name, free: freeListUpTo(layout, 0)}, []*erased.Type{layout.Records}
 	if layout.Keys != nil {
 		types = []*erased.Type{erased.Of[uint32](), layout.Keys, layout.Records}
 	}
@@ -163,7 +162,7 @@ func (l *Layout) equals(o *Layout) bool {
 }
 
 func (c *batchCodec) Decode(src []byte) (Batch, error) {
-	b := c.free.take()
+	b := c.free.take(0)
 	if err := c.fill(b, src); err != nil {
 		b.Recycle()
 		return nil, fmt.Errorf("%s cannot receive a batch: %w", c.edge, err)

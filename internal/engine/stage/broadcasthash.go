@@ -42,7 +42,7 @@ func (w *broadcastHashWriter) receive(b *Rows) error {
 		}
 		w.Flush()
 		for _, target := range w.channels {
-			o := w.free.take()
+			o := w.free.take(1)
 			o.add(b, i, 1)
 			o.Keys.Len, o.Hashes = 1, append(o.Hashes, 0)
 			w.edge.extract(o, o.Keys, new(int))

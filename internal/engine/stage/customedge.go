@@ -49,8 +49,12 @@ func (w *customWriter) receive(b *Rows) error {
 		}
 		o := w.open[t]
 		if o == nil {
-			o = w.free.take()
-			w.open[t], w.limits[t] = o, min(w.free.capacity, w.channels[t].BatchLimit())
+			w.limits[t] = min(w.free.capacity, w.channels[t].BatchLimit())
+			o = w.free.begin(w.limits[t])
+			w.open[t] = o
+		} else if o.Len() == o.Vals.Cap {
+			o = w.free.reserve(o, 1)
+			w.open[t] = o
 		}
 		if o.add(b, i, 1); o.Len() >= w.limits[t] {
 			w.push(t)
@@ -92,7 +96,7 @@ func (w *customWriter) partition(b *Rows) error {
 }
 
 func (w *customWriter) push(t int) {
-	w.channels[t].Push(Element{Kind: Data, Batch: w.open[t]})
+	w.free.push(w.channels[t], w.open[t])
 	w.open[t] = nil
 }
 

@@ -85,9 +85,11 @@ func (w *spreadWriter) Receiver() *Receiver { return &Receiver{Receive: w.receiv
 func (w *spreadWriter) receive(b *Rows) error {
 	for from := 0; from < b.Len(); {
 		if w.open == nil {
-			w.open, w.limit = w.free.take(), w.nextLimit()
+			w.limit = w.nextLimit()
+			w.open = w.free.begin(w.limit)
 		}
 		n := min(b.Len()-from, w.limit-w.open.Len())
+		w.open = w.free.reserve(w.open, n)
 		w.open.add(b, from, n)
 		if from += n; w.open.Len() == w.limit {
 			w.Flush()
@@ -116,14 +118,14 @@ func (w *spreadWriter) Flush() {
 	w.open = nil
 	if w.partition == graph.Broadcast {
 		for _, ch := range w.channels[1:] {
-			c := w.free.take()
+			c := w.free.take(o.Len())
 			c.add(o, 0, o.Len())
 			ch.Push(Element{Kind: Data, Batch: c})
 		}
-		w.channels[0].Push(Element{Kind: Data, Batch: o})
+		w.free.push(w.channels[0], o)
 		return
 	}
-	w.channels[w.next].Push(Element{Kind: Data, Batch: o})
+	w.free.push(w.channels[w.next], o)
 	if w.partition == graph.Rebalance {
 		w.next = (w.next + 1) % len(w.channels)
 	}

@@ -153,7 +153,7 @@ func TestBatchesAreReused(t *testing.T) {
 		}
 		l.elements = l.elements[:0]
 	})
-	if n > 1 {
+	if n > 3 { // A new batch takes 7. Under the race detector, a sync.Pool drops a quarter of the batches.
 		t.Errorf("%v allocations per batch", n)
 	}
 }

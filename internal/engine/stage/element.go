@@ -71,7 +71,7 @@ type Batch interface {
 	Keyed() bool
 	// DeliverTo hands the batch to the consumer.
 	DeliverTo(*Receiver) error
-	// Recycle returns the batch to the free list of its edge. The caller must not use it
+	// Recycle gives the batch back for reuse. The caller must not use it
 	// afterwards.
 	Recycle()
 }
@@ -90,7 +90,7 @@ type Channel interface {
 	// returns false. Beyond the overdraft, Push blocks until the consumer reads or the task is canceled.
 	Push(Element)
 	HasRoom() bool
-	// BatchCapacity is the number of records for which the producer allocates a batch: at least
+	// BatchCapacity is the most records for which the producer allocates a batch: at least
 	// one, and at most full, the size of a full batch. It is constant, and the same for all
 	// channels of a writer.
 	BatchCapacity(full int) int

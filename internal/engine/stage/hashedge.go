@@ -136,10 +136,10 @@ type hashWriter struct {
 type lane struct {
 	// vals, times, keys and hashes point to the first element of each column.
 	vals, times, keys, hashes unsafe.Pointer
-	// The batch holds n records and is pushed at limit, which is at most the capacity of the
-	// columns. Both are 0 if no batch is open.
-	n, limit uintptr
-	target   int
+	// The batch holds n records and is pushed at full. limit is the lower of full and the capacity
+	// of the columns. All are 0 if no batch is open.
+	n, limit, full uintptr
+	target         int
 }
 
 // spareLanes is the number of unused lanes that serve as Padding on each side of a writer's lanes.
@@ -185,6 +185,8 @@ func (w *hashWriter) route(b *Rows, keys erased.Slice, hashes []uint32) {
 		case l == nil:
 		case l.limit == 0:
 			w.begin(l)
+		case l.limit < l.full:
+			w.attach(l, w.free.reserve(w.detach(l), 1))
 		default:
 			w.push(l)
 		}
@@ -224,11 +226,10 @@ func scatter[K comparable, T any](w *hashWriter, b *Rows, keyColumn erased.Slice
 }
 
 func (w *hashWriter) begin(l *lane) {
-	o := w.free.take()
-	w.open[l.target] = o
-	l.vals, l.times = o.Vals.First, unsafe.Pointer(unsafe.SliceData(o.Times))
-	l.keys, l.hashes = o.Keys.First, unsafe.Pointer(unsafe.SliceData(o.Hashes))
-	l.limit = uintptr(min(w.free.capacity, w.channels[l.target].BatchLimit()))
+	full := min(w.free.capacity, w.channels[l.target].BatchLimit())
+	o := w.free.begin(full)
+	l.full = uintptr(full)
+	w.attach(l, o)
 	if n, records, keys := int(min(l.limit, w.lastSize)), o.Layout.Records, o.Layout.Keys; !records.Pointers && !keys.Pointers {
 		// The batch is still in the cache of its last consumer. Clearing whole cache lines takes them
 		// over much faster than the single stores of scatter would.
@@ -239,12 +240,25 @@ func (w *hashWriter) begin(l *lane) {
 	}
 }
 
-func (w *hashWriter) push(l *lane) {
-	t, n := l.target, int(l.n)
-	o := w.open[t]
+// attach makes o the open batch of a lane.
+func (w *hashWriter) attach(l *lane, o *Rows) {
+	w.open[l.target] = o
+	l.vals, l.times = o.Vals.First, unsafe.Pointer(unsafe.SliceData(o.Times))
+	l.keys, l.hashes = o.Keys.First, unsafe.Pointer(unsafe.SliceData(o.Hashes))
+	l.limit = min(l.full, uintptr(o.Vals.Cap))
+}
+
+// detach gives the columns of a lane's open batch their length, and returns the batch.
+func (w *hashWriter) detach(l *lane) *Rows {
+	o, n := w.open[l.target], int(l.n)
 	o.Vals.Len, o.Times, o.Keys.Len, o.Hashes = n, o.Times[:n], n, o.Hashes[:n]
+	return o
+}
+
+func (w *hashWriter) push(l *lane) {
+	t, o := l.target, w.detach(l)
 	w.open[t], *l, w.lastSize = nil, lane{target: t}, l.n
-	w.channels[t].Push(Element{Kind: Data, Batch: o})
+	w.free.push(w.channels[t], o)
 }
 
 func (w *hashWriter) Flush() {

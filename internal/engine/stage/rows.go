@@ -54,7 +54,8 @@ type Rows struct {
 	Keys   erased.Slice
 	Hashes []uint32
 
-	freeList *freeList
+	// home is the pool to which Recycle returns the batch.
+	home *sync.Pool
 }
 
 // Vals returns the records of b. It panics unless they have the type T.
@@ -104,7 +105,7 @@ func (b *Rows) DeliverTo(r *Receiver) error {
 // Recycle implements Batch.
 func (b *Rows) Recycle() {
 	b.empty()
-	b.freeList.put(b)
+	b.home.Put(b)
 }
 
 // empty removes all records, and releases what they point to.
@@ -129,46 +130,4 @@ func (b *Rows) part(from, to int) *Rows {
 // Strings returns the strings of the records, if the batch has come through a keyed edge.
 func (b *Rows) Strings() memory.Strings {
 	return memory.StringsOf(b.Vals.First, b.Layout.Records.Size, b.Vals.Len, b.Layout.strings)
-}
-
-// freeList keeps the batches of one edge for reuse. Batches are taken by the
-// producer and put back by consumers.
-type freeList struct {
-	layout *Layout
-	// capacity is that of a new batch, and max bounds the length of free.
-	capacity, max int
-
-	mu   sync.Mutex
-	free []*Rows
-}
-
-// newFreeList returns the list of a writer. Its bound covers the few batches that circulate in each
-// channel of a wide edge, so that the steady state allocates nothing.
-func newFreeList(layout *Layout, targets []Channel) *freeList {
-	return &freeList{layout: layout, capacity: targets[0].BatchCapacity(BatchLimit(layout.Records)), max: max(256, 4*len(targets))}
-}
-
-// take returns an empty batch.
-func (l *freeList) take() *Rows {
-	l.mu.Lock()
-	if n := len(l.free); n > 0 {
-		b := l.free[n-1]
-		l.free = l.free[:n-1]
-		l.mu.Unlock()
-		return b
-	}
-	l.mu.Unlock()
-	b := &Rows{Layout: l.layout, Vals: l.layout.Records.Make(l.capacity), Times: make([]int64, 0, l.capacity), freeList: l}
-	if keys := l.layout.Keys; keys != nil {
-		b.Keys, b.Hashes = keys.Make(l.capacity), make([]uint32, 0, l.capacity)
-	}
-	return b
-}
-
-func (l *freeList) put(b *Rows) {
-	l.mu.Lock()
-	if len(l.free) < l.max {
-		l.free = append(l.free, b)
-	}
-	l.mu.Unlock()
 }
