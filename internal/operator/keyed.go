@@ -219,6 +219,13 @@ func (k *Keyed) Snapshot(*stage.Barrier) (stage.Part, error) {
 	return part, nil
 }
 
+// CheckpointComplete implements stage.Operator. It frees the memory of the snapshot, which an operator
+// without input would keep until the next barrier.
+func (k *Keyed) CheckpointComplete(int64) error {
+	k.store.Release()
+	return nil
+}
+
 // Close releases the store. It may be called after a failed Open.
 func (k *Keyed) Close() error { return k.CloseAfter(func() error { return nil }) }
 

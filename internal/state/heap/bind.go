@@ -68,7 +68,7 @@ func (c *core) bind(hashes []uint32) {
 	case c.cache.tier != nil: // admit has already marked the batch
 	case c.delta.on:
 		c.markBatch()
-	case c.newest != 0:
+	default:
 		c.preserveBatch()
 	}
 }
@@ -292,8 +292,8 @@ func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
 		c.grow(g, 1)
 	}
 	p, displaced := c.vacancy(t, hash, func() uint32 { return c.secondaryOf(i) })
-	if c.newest != 0 {
-		c.preserve(g, t.array, c.position(t, p)>>pageShift)
+	if c.preserves() {
+		c.preserve(g, t, c.position(t, p))
 	}
 	if c.cache.lastFlush != nil {
 		t.array.markDirty(c.position(t, p))

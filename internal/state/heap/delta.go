@@ -59,7 +59,7 @@ type removals struct {
 func (c *core) startDeltas() {
 	i := &c.delta
 	i.on, i.limit, i.touched = true, minRemovedBytes, firstSnapshot
-	c.seq, c.newest = firstSnapshot, firstSnapshot
+	c.seq = firstSnapshot
 	i.keep.Store(firstSnapshot)
 	i.removed = []*removals{c.newRemovals()}
 	c.chain = &Chain{}
@@ -68,10 +68,7 @@ func (c *core) startDeltas() {
 // stopDeltas turns delta tracking off when the state outgrows its memory. From then on, the tier's
 // files make checkpoints incremental.
 func (c *core) stopDeltas() {
-	if c.delta.on {
-		c.delta.on, c.delta.removed, c.delta.spare = false, nil, nil
-		c.findNewest()
-	}
+	c.delta.on, c.delta.removed, c.delta.spare = false, nil, nil
 }
 
 // Chain returns the writer of incremental snapshots, or nil if the store was created without delta
@@ -105,9 +102,7 @@ func (c *core) markBatch() {
 
 // prepareWrite preserves and marks an entry that is about to be used.
 func (c *core) prepareWrite(p unsafe.Pointer) {
-	if c.newest != 0 {
-		c.preserveEntry(p)
-	}
+	c.preserveEntry(p)
 	if c.delta.on {
 		c.delta.touched = c.seq
 		c.markChanged(p)
@@ -217,7 +212,7 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 		return fmt.Errorf("the changes between snapshots %d and %d were not tracked", since, f.seq)
 	}
 	s := f.scratch
-	if s.entries = s.entries[:0]; p.array != nil && p.used > 0 {
+	if s.entries = s.entries[:0]; p.array != nil {
 		f.collect(p, since)
 		f.order(p)
 	}

@@ -33,7 +33,7 @@ func (f *Frozen) patches(field *entry.Field, st snapshot.State, since uint32, w 
 }
 
 // markExpired marks an entry as changed if a large map of it has lost expired entries since the
-// last snapshot. Its page must be preserved.
+// last snapshot. It must be preserved.
 func (c *core) markExpired(p unsafe.Pointer) {
 	if !c.delta.on || !c.cur.LargeMaps || c.metaOf(p).changedSince(c.seq) {
 		return

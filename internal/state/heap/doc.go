@@ -25,7 +25,7 @@
 //
 //   - Entries move when a table grows or an entry is removed. A pointer to an entry is valid only
 //     during its batch or timer callback.
-//   - While a snapshot is pending, the stage calls preserve on a page before it writes to the page.
+//   - The stage calls preserve on a position before it writes to the position.
 //   - Between batches every entry holds some state. The exception is a cached entry whose deletion
 //     has not been written to the tier yet.
 //   - An entry with timers has a live reference in the timer wheel, at or before its earliest timer
@@ -41,12 +41,12 @@
 //
 // # Snapshots
 //
-// Snapshots are copy-on-write: Freeze makes all tables part of a snapshot and copies nothing. A
-// page is 64 positions. Each page has a word that holds a lock bit and the number of the newest
-// snapshot for which the page has been preserved. The encoder reads a page that has not been
-// preserved for its snapshot directly from the table, under the lock bit. Before the stage first
-// writes to such a page, it saves a copy for every pending snapshot that has not read the page yet.
-// When a table grows, the snapshots keep the old array.
+// Snapshots are copy-on-write: Freeze makes all tables part of a snapshot and copies nothing. The
+// encoder reads a table one page of 64 positions at a time, under the page's lock. Before the stage
+// first writes to a position, it saves the entry for every pending snapshot that has not read the
+// page yet, and marks the position as taken under the same lock (preserve.go). The encoder reads
+// the saved entry instead. Saved entries are freed as the encoder finishes their tables. When a
+// table grows, the snapshots keep the old array.
 //
 // With Options.Incremental, a snapshot can be written as a delta against an earlier snapshot
 // (delta*.go, entrymeta.go).

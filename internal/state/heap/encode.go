@@ -5,8 +5,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"runtime"
+	"math/bits"
 	"slices"
+	"sync"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -20,11 +21,14 @@ type GroupWriter interface {
 	Section(st snapshot.State, count int, data []byte) error
 }
 
-// scratch holds an encoder's buffers. It is reused by later snapshots.
+// scratch holds an encoder's buffers.
 type scratch struct {
 	// entries holds sorted copies of the key group's entries.
 	entries []uint64
 	wrapped []uint64
+	// index maps a position to the number of its saved entry plus one, for the first indexed of them.
+	index   []uint32
+	indexed uint32
 	data    []byte
 	value   []byte
 	live    []byte
@@ -50,7 +54,7 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 		return err
 	case f.flush != nil:
 		return f.encodeFromTier(g, w)
-	case p.array == nil || p.used == 0:
+	case p.array == nil:
 		return nil
 	}
 	f.collect(p, 0)
@@ -74,7 +78,7 @@ func (f *Frozen) begin(g int) (*capture, error) {
 		return nil, errors.New("the key group has already been encoded")
 	}
 	if f.scratch == nil {
-		f.scratch = f.core.borrow()
+		f.scratch = newScratch()
 	}
 	return p, nil
 }
@@ -95,85 +99,82 @@ func (f *Frozen) sections(since uint32, w GroupWriter) error {
 	return nil
 }
 
-func (c *core) borrow() *scratch {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	last := len(c.spare) - 1
-	if last < 0 {
-		return &scratch{value: []byte{}} // An empty value must not be nil, which means that it has expired.
+// scratches is shared by all stores, so that a store holds no buffers between its snapshots.
+var scratches sync.Pool
+
+func newScratch() *scratch {
+	if s, ok := scratches.Get().(*scratch); ok {
+		return s
 	}
-	s := c.spare[last]
-	c.spare = c.spare[:last]
-	return s
+	return &scratch{value: []byte{}} // An empty value must not be nil, which means that it has expired.
 }
 
 // collect copies the entries of a table to the scratch buffer, page by page. Entries that wrapped
 // around the end of the table are at its start but have the highest hashes, so they are appended
 // last. If since is not 0, only the entries that have changed since that snapshot are copied.
 func (f *Frozen) collect(p *capture, since uint32) {
-	s, words := f.scratch, int(f.core.size/8)
-	s.entries = resize(s.entries, int(p.used)*words)
-	s.wrapped = s.wrapped[:0]
-	n := 0
-	for page := range uint32(len(p.array.pages)) {
-		if p.array.pages[page].Load()>>1 < since {
+	s, a := f.scratch, p.array
+	s.entries, s.wrapped, s.indexed = s.entries[:0], s.wrapped[:0], 0
+	if p.used == 0 {
+		p.read.Store(uint32(len(a.pages)))
+		return
+	}
+	if since == 0 {
+		s.entries = slices.Grow(s.entries, int(p.used)*int(f.core.size/8))
+	}
+	for page := range uint32(len(a.pages)) {
+		if a.pages[page].Load()>>1 < since {
 			p.read.Store(page + 1) // the page has not been written since
 			continue
 		}
-		if b := p.claim(page, f.seq).entries; b != nil {
-			n = f.collectPage(p, b, page, n, since)
-			continue
-		}
-		n = f.collectPage(p, f.core.pageAt(p.array, page), page, n, since)
+		a.lock(page)
+		saved := p.savedOf(page)
+		f.collectPage(p, page, f.core.usedAmong(a, page, a.allPositions()&^saved.taken), saved.copied, since)
 		p.read.Store(page + 1)
-		p.array.unlock(page)
+		a.unlock(page)
 	}
-	n += copy(s.entries[n:], s.wrapped)
-	s.entries = s.entries[:n]
+	s.entries = append(s.entries, s.wrapped...)
 }
 
-// claim returns the saved copy of a page if there is one. Otherwise the page in the table is still
-// as of the snapshot, and claim locks it.
-func (p *capture) claim(page, seq uint32) savedPage {
-	w := &p.array.pages[page]
-	for {
-		v := w.Load()
-		if v>>1 >= seq {
-			return p.saved[page]
-		}
-		if v&locked == 0 && w.CompareAndSwap(v, v|locked) {
-			return savedPage{}
-		}
-		runtime.Gosched() // the stage or another encoder is copying the page
+// usedAmong returns those of some positions of a page that hold an entry. It has no branch that depends on
+// them, because that could not be predicted.
+func (c *core) usedAmong(a *array, page uint32, positions uint64) (used uint64) {
+	for base := c.pageAt(a, page); positions != 0; positions &= positions - 1 {
+		used |= positions & -positions & -uint64(*entry.Bits(c.firstEntry(base, positions))/entry.Used)
 	}
+	return used
 }
 
-// collectPage copies the entries of a page to the scratch buffer after its first n words. It
-// returns the new n.
-func (f *Frozen) collectPage(p *capture, base unsafe.Pointer, page uint32, n int, since uint32) int {
-	s, size := f.scratch, f.core.size
-	words := int(size / 8)
-	first := page << pageShift
-	for i := range min(pagePositions, p.array.mask+1) {
-		e := unsafe.Add(base, uintptr(i)*size)
-		if *entry.Bits(e)&entry.Used == 0 {
-			continue
+// collectPage appends entries of a locked page to the scratch buffer: those at the positions inTable, and the
+// saved entries of the positions copied.
+func (f *Frozen) collectPage(p *capture, page uint32, inTable, copied uint64, since uint32) {
+	c, s := f.core, f.scratch
+	var saved *savedEntries
+	if copied != 0 {
+		saved = f.findSaved(p, page, copied)
+	}
+	base, words, n := c.pageAt(p.array, page), int(c.size/8), len(s.entries)
+	entries := slices.Grow(s.entries, bits.OnesCount64(inTable|copied)*words)
+	for left := inTable | copied; left != 0; left &= left - 1 {
+		e, pos := c.firstEntry(base, left), page<<pageShift+uint32(bits.TrailingZeros64(left))
+		if copied&left&-left != 0 {
+			e = saved.entry(s.index[pos]-1, c.size)
 		}
-		if since != 0 && !f.core.metaOf(e).changedSince(since) {
+		if since != 0 && !c.metaOf(e).changedSince(since) {
 			continue
 		}
 		from := unsafe.Slice((*uint64)(e), words)
-		if p.hasWrapped(e, first+i) {
+		if p.hasWrapped(e, pos) {
 			s.wrapped = append(s.wrapped, from...)
 			continue
 		}
-		to := s.entries[n : n+words]
+		to := entries[n : n+words]
 		for k, v := range from { //nolint:staticcheck // a few words: the loop beats a call of copy
 			to[k] = v
 		}
 		n += words
 	}
-	return n
+	s.entries = entries[:n]
 }
 
 // hasWrapped reports whether probing took the entry at pos from the end of the table around to its

@@ -39,7 +39,7 @@ func (c *core) metaOf(p unsafe.Pointer) *entryMeta {
 	return (*entryMeta)(unsafe.Add(p, c.size-metaSize))
 }
 
-// markUsed marks an entry as changed and as used by the current batch. Its page must be preserved.
+// markUsed marks an entry as changed and as used by the current batch. It must be preserved.
 func (c *core) markUsed(p unsafe.Pointer) {
 	m := c.metaOf(p)
 	if m.seq&^inTierBit != c.seq {
@@ -48,7 +48,7 @@ func (c *core) markUsed(p unsafe.Pointer) {
 	m.use = c.cache.batch | m.heat()
 }
 
-// markChanged marks an entry as changed. Its page must be preserved.
+// markChanged marks an entry as changed. It must be preserved.
 func (c *core) markChanged(p unsafe.Pointer) {
 	m := c.metaOf(p)
 	if m.seq&^inTierBit == c.seq {

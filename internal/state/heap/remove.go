@@ -102,8 +102,8 @@ func (c *core) remove(group int, t *table, pos uint32) {
 }
 
 func (c *core) preserveAt(group int, t *table, pos uint32) {
-	if c.newest != 0 {
-		c.preserve(group, t.array, pos>>pageShift)
+	if c.preserves() {
+		c.preserve(group, t, pos)
 	}
 }
 

@@ -129,7 +129,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 	p := c.find(c.table(hash), hash, 0)
 	if p == nil {
 		p, _ = c.insert(hash, 0)
-	} else if c.newest != 0 {
+	} else {
 		c.preserveEntry(p)
 	}
 	if f.Has(p) {

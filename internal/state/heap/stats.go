@@ -8,7 +8,7 @@ type Stats struct {
 	Keys, Positions int
 	// Displaced is the number of entries at their secondary home.
 	Displaced int
-	// Bytes is the memory of the tables and of the pages saved for snapshots. It excludes the
+	// Bytes is the memory of the tables and of the entries saved for snapshots. It excludes the
 	// arena.
 	Bytes int
 	// MaxProbe and MeanProbe give the distance of entries from their home, in positions.
@@ -48,9 +48,7 @@ func (c *core) Stats() Stats {
 			sum += probe
 		}
 	}
-	for _, slab := range c.copies.slabs {
-		s.Bytes += len(slab)
-	}
+	s.Bytes += c.copies.Extent()
 	if s.Keys > 0 {
 		s.MeanProbe = float64(sum) / float64(s.Keys)
 	}

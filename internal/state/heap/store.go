@@ -92,10 +92,9 @@ type core struct {
 	tables   []table
 	// emptySlot is a single free position that all empty tables share.
 	emptySlot []uint64
-	// first is the number of positions of a new table.
-	first uint32
-	// size is the size of an entry in bytes.
+	// size is the size of an entry in bytes, and perEntry is its reciprocal.
 	size      uintptr
+	perEntry  uint64
 	keyLayout keyLayout
 	keyBytes  int
 	seed      maphash.Seed
@@ -221,7 +220,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	*c = core{
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
 		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
-		tables: make([]table, o.Range.Len()), first: firstPositions(size), size: size,
+		tables: make([]table, o.Range.Len()), size: size, perEntry: reciprocal(uint64(size)),
 		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder,
 	}
@@ -235,7 +234,9 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if c.cache.spill = spills; spills != nil {
 		spills.Options = spill.Options{Table: o.Tier.Elements(), Host: spillHost{c}, Arena: c.arena, Groups: c.groups, MaxParallelism: c.max}
 	}
-	c.snapshots.init(size)
+	c.holders.Store(1)
+	c.copies = memory.NewArena(o.Pool)
+	c.copies.OnFailure(c.arena.Fail)
 	if o.Incremental && !o.Filled {
 		c.startDeltas()
 	}

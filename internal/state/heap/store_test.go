@@ -254,8 +254,7 @@ func TestBindAllocatesNothing(t *testing.T) {
 
 func TestReciprocal(t *testing.T) {
 	for _, size := range []uint64{16, 24, 56, 64, 1000, 1<<20 + 8} {
-		d := size * pagePositions
-		m := reciprocal(d)
+		d, m := size, reciprocal(size)
 		for _, n := range []uint64{0, 1, d - 1, d, d + 1, 7*d - 1, 7 * d, 1<<36 - 1, (1 << 36 / d) * d, (1<<36/d)*d - 1} {
 			if hi, _ := bits.Mul64(n, m); hi != n/d {
 				t.Fatalf("%d / %d: got %d, want %d", n, d, hi, n/d)

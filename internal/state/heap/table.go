@@ -1,6 +1,9 @@
 package heap
 
 import (
+	"math"
+	"math/bits"
+	"runtime"
 	"sync/atomic"
 	"unsafe"
 
@@ -8,15 +11,15 @@ import (
 )
 
 const (
-	// pageShift is log2 of the positions per page. A page is the unit of copy-on-write.
+	// pageShift is log2 of the positions per page. A page is the unit of locking.
 	pageShift     = 6
 	pagePositions = 1 << pageShift
 	// maxProbe bounds the distance of a key from its home, in positions.
 	maxProbe = 128
-	// firstBytes bounds the size of a new table.
-	firstBytes = 2 << 10
-	// minPositions is the smallest table size, so that large entries still get a useful table.
+	// minPositions is the size of a new table.
 	minPositions = 8
+	// locked is the bit of a page's word that guards the page.
+	locked = 1
 )
 
 // table is the hash table of a key group. It repeats the fields of its array that a probe needs, to
@@ -39,11 +42,11 @@ type array struct {
 	base unsafe.Pointer
 	mask uint32
 	mem  []byte
-	// pages holds a word per page: snapshot number << 1 | lock bit. The contents
-	// have been preserved for all snapshots up to that number.
+	// pages holds a word per page: number << 1 | lock bit. With delta tracking, the number is that of the
+	// snapshots taken before the page was last written.
 	pages []atomic.Uint32
 	// dirty holds one bit per position (see tier_dirty.go). It is nil without a tier.
-	dirty []uint64
+	dirty []atomic.Uint64
 	// refs counts the table and the pending snapshots that use the array. It
 	// belongs to the stage.
 	refs int
@@ -65,8 +68,14 @@ func (c *core) at(t *table, pos uint32) unsafe.Pointer {
 
 // position is the inverse of at.
 func (c *core) position(t *table, p unsafe.Pointer) uint32 {
-	return uint32((uintptr(p) - uintptr(t.base)) / c.size)
+	pos, _ := bits.Mul64(uint64(uintptr(p)-uintptr(t.base)), c.perEntry)
+	return uint32(pos)
 }
+
+// reciprocal returns the m for which the upper half of n*m is n/d, for all n
+// below 2^64/d (Granlund, Montgomery: Division by Invariant Integers using
+// Multiplication, 1994).
+func reciprocal(d uint64) uint64 { return math.MaxUint64/d + 1 }
 
 func (c *core) newArray(positions uint32) *array {
 	pages := int(max(positions>>pageShift, 1))
@@ -87,9 +96,9 @@ func (c *core) newArray(positions uint32) *array {
 		refs:  1,
 	}
 	if c.cache.tier != nil {
-		a.dirty = unsafe.Slice((*uint64)(unsafe.Add(base, entries)), pages)
+		a.dirty = unsafe.Slice((*atomic.Uint64)(unsafe.Add(base, entries)), pages)
 		for i := range a.dirty {
-			a.dirty[i] = a.allPositions()
+			a.dirty[i].Store(a.allPositions())
 		}
 	}
 	return a
@@ -104,7 +113,31 @@ func (c *core) bytesPerPage() int {
 	return 4
 }
 
-// unlock releases an encoder's lock on a page.
+// lock locks a page. Its holder only copies entries, so the wait is short.
+func (a *array) lock(page uint32) {
+	for w := &a.pages[page]; ; runtime.Gosched() {
+		if v := w.Load(); v&locked == 0 && w.CompareAndSwap(v, v|locked) {
+			return
+		}
+	}
+}
+
+// stamp records that a page is written after the snapshot seq.
+func (a *array) stamp(page, seq uint32) {
+	if a.pages[page].Load()>>1 < seq {
+		a.restamp(page, seq)
+	}
+}
+
+// restamp is a function of its own so that stamp is inlined.
+//
+//go:noinline
+func (a *array) restamp(page, seq uint32) {
+	a.lock(page)
+	a.pages[page].Store(seq << 1)
+}
+
+// unlock releases the lock on a page.
 func (a *array) unlock(page uint32) { a.pages[page].Store(a.pages[page].Load() &^ locked) }
 
 // drop releases one reference to an array and frees the array with the last reference.
@@ -114,15 +147,6 @@ func (c *core) drop(a *array) {
 		c.pool.Free(a.mem)
 		a.mem, a.base, a.pages, a.dirty = nil, nil, nil, nil
 	}
-}
-
-// firstPositions returns the number of positions of a new table.
-func firstPositions(size uintptr) uint32 {
-	n := uint32(minPositions)
-	for uintptr(2*n)*size <= firstBytes {
-		n *= 2
-	}
-	return n
 }
 
 // positions returns the size of the table, which is 0 before its first key.
@@ -135,7 +159,7 @@ func (t *table) positions() uint32 {
 
 // grownTo returns the size that grow(group, n) would give the table.
 func (c *core) grownTo(t *table, n uint32) uint32 {
-	positions := max(2*t.positions(), c.first)
+	positions := max(2*t.positions(), minPositions)
 	for limit(positions) < t.used+n {
 		positions *= 2
 	}
@@ -170,7 +194,7 @@ func (c *core) newTable(positions uint32) table {
 	}
 	if c.delta.on {
 		for i := range a.pages {
-			a.pages[i].Store(c.newest << 1)
+			a.pages[i].Store(c.seq << 1)
 		}
 	}
 	return table{base: a.base, shift: shift, mask: a.mask, limit: limit(positions), array: a}

@@ -22,7 +22,7 @@ func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 	}
 	c := f.core
 	if f.scratch == nil {
-		f.scratch = c.borrow()
+		f.scratch = newScratch()
 	}
 	r := &RowReader{fields: c.fields, layout: c.states, keyBytes: c.keyBytes, limit: c.BufferBytes(), prune: f.prune, elements: f.flush.snap.Scan}
 	r.entries = func(g int, found func(key, row []byte) error) error {

@@ -35,18 +35,14 @@ func (c *core) admit(hashes []uint32) bool {
 // current batch.
 func (c *core) pin(p unsafe.Pointer) {
 	c.delta.touched = c.seq
-	if c.newest != 0 {
-		c.preserveEntry(p)
-	}
+	c.preserveEntry(p)
 	c.markUsed(p)
 }
 
 // pinBatch pins all entries of the batch.
 func (c *core) pinBatch() {
 	c.delta.touched = c.seq
-	if c.newest != 0 {
-		c.preserveBatch()
-	}
+	c.preserveBatch()
 	for _, p := range c.ptrs {
 		c.markUsed(p)
 	}

@@ -157,7 +157,7 @@ func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 		return c.tierError(err)
 	}
 	if f.scratch == nil {
-		f.scratch = c.borrow()
+		f.scratch = newScratch()
 	}
 	var overlay Rows
 	if files {

@@ -82,7 +82,7 @@ func (c *core) shouldSpill(f *entry.Field, p unsafe.Pointer, limit func(*entry.F
 }
 
 // spillEntry spills the collections of an entry that are above their limit, and reports whether there were
-// any. The page of the entry must be preserved.
+// any. The entry must be preserved.
 func (c *core) spillEntry(p unsafe.Pointer, limit func(*entry.Field, unsafe.Pointer) int) (spilled bool) {
 	for _, f := range c.fields {
 		if c.shouldSpill(f, p, limit) {

@@ -53,7 +53,7 @@ type Usage struct {
 	// Spent is the part of Budget that is used up. It exceeds InUse if the tables of an operator have no
 	// room to double, because the budget then ends when those tables are full.
 	Spent int64
-	// ByOperator sums the accounts. They leave out the index of timers and the pages saved for snapshots.
+	// ByOperator sums the accounts. They leave out the index of timers and the entries saved for snapshots.
 	ByOperator map[string]int64
 }
 

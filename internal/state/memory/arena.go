@@ -18,6 +18,8 @@ const (
 	chunkUnits = 1 << chunkShift
 	chunkShift = 12
 	chunkBytes = chunkUnits * unit
+	// firstBytes is the size of an arena's first run. The next runs double the arena, until they are whole chunks.
+	firstBytes = 4 << 10
 	// maxChunks is the number of chunks that a handle can address.
 	maxChunks = 1 << (32 - chunkShift)
 	// maxSmall is the largest block, in units, that shares a chunk.
@@ -50,7 +52,7 @@ type header struct {
 // These invariants hold between calls:
 //
 //   - A handle is the number of a run and the position of a block's header in the run, in units.
-//     There is no run 0. A run is one chunk with small blocks, or one large block.
+//     There is no run 0. A run is up to one chunk with small blocks, or one large block.
 //   - Every unit is in exactly one of: an allocated block, a deferred block, a free list, the unused rest.
 //   - A block never moves. Its size is exactly that of a size class.
 //   - Snapshot s contains the blocks that were allocated in an epoch up to s and not freed in an
@@ -185,7 +187,7 @@ func (a *Arena) refill(class int, units uint32) {
 		}
 	}
 	a.releaseLarge()
-	if units = max(units, chunkUnits); a.extend(units) == nil {
+	if units = max(units, uint32(min(max(a.extent, firstBytes), chunkBytes)/unit)); a.extend(units) == nil {
 		return
 	}
 	if a.compact(); a.split(class) {
@@ -300,7 +302,8 @@ func (a *Arena) Live() int { return int(a.live) * unit }
 // Allocated returns the bytes in all blocks that were ever allocated.
 func (a *Arena) Allocated() uint64 { return a.allocated * unit }
 
-// Close returns all memory to the pool. No snapshot may be pending.
+// Close returns all memory to the pool. No snapshot may be pending. The arena is then empty, and can be
+// used again.
 func (a *Arena) Close() {
 	if invariants.Enabled {
 		a.shadow.Get().change(func(s *shadow) {
@@ -311,5 +314,5 @@ func (a *Arena) Close() {
 	for _, r := range a.runs {
 		a.pool.Free(r)
 	}
-	*a = Arena{shadow: a.shadow, pool: a.pool, epoch: 1}
+	*a = Arena{shadow: a.shadow, pool: a.pool, epoch: 1, onFailure: a.onFailure}
 }

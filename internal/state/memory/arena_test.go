@@ -34,7 +34,7 @@ func TestArenaSmallFootprint(t *testing.T) {
 	for range 100 {
 		a.Alloc(200)
 	}
-	if got := p.InUse(); got != chunkBytes {
+	if got := p.InUse(); got != 32<<10 {
 		t.Fatalf("100 blocks of 200 bytes take %d", got)
 	}
 	a.Close()

@@ -1,0 +1,98 @@
+package heap
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
+)
+
+// counters is a store with a number for each key.
+type counters struct {
+	*Store[int64]
+	pool   *memory.Pool
+	cur    *entry.Cursor
+	add    func(*entry.Cursor)
+	hasher keygroup.Hasher[int64]
+}
+
+func newCounters(t *testing.T, groups int, budget int64) *counters {
+	t.Helper()
+	n := newNumber("n")
+	c := &counters{pool: memory.NewPool(budget), cur: &entry.Cursor{}, add: n.add}
+	c.hasher, _ = keygroup.NewHasher[int64]()
+	var err error
+	c.Store, err = New[int64](Options{Operator: "op", Fields: []*entry.Field{n.Field}, Cursor: c.cur, MaxParallelism: groups, Range: whole(groups), Pool: c.pool})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		c.Close()
+		c.pool.Close()
+	})
+	return c
+}
+
+// count changes the keys below n that are selected.
+func (c *counters) count(n int64, selected func(key int64, hash uint32) bool) {
+	for k := range n {
+		if h := c.hasher.Hash(k); selected(k, h) {
+			c.Bind([]int64{k}, []uint32{h})
+			c.Seek(0)
+			c.add(c.cur)
+		}
+	}
+	c.Release()
+}
+
+func everyKey(int64, uint32) bool { return true }
+
+func TestASnapshotSavesOnlyChangedEntriesAndFreesThem(t *testing.T) {
+	const keys = 50_000
+	c := newCounters(t, 8, 0)
+	c.count(keys, everyKey)
+	before := c.pool.InUse()
+	for _, step := range []int64{1, 16} {
+		f := c.Freeze()
+		for range 2 {
+			c.count(keys, func(k int64, _ uint32) bool { return k%step == 0 })
+		}
+		if got, changed := c.pool.InUse()-before, keys/step*int64(c.core.size); got > changed*3/2+64<<10 {
+			t.Errorf("saving %d bytes of entries takes %d bytes", changed, got)
+		}
+		f.Release()
+		if c.Release(); c.pool.InUse() != before {
+			t.Errorf("%d bytes are in use after the snapshot, and %d before it", c.pool.InUse(), before)
+		}
+	}
+}
+
+func TestSavedEntriesAreFreedBehindTheEncoder(t *testing.T) {
+	const keys, groups = 50_000, 8
+	c := newCounters(t, groups, 0)
+	c.count(keys, everyKey)
+	before, f := c.pool.InUse(), c.Freeze()
+	defer f.Release()
+	for g := range groups {
+		c.count(keys, func(_ int64, hash uint32) bool { return keygroup.Group(hash, groups) <= g })
+		if err := f.EncodeGroup(g, &discard{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, group := c.pool.InUse()-before, keys/groups*int64(c.core.size); got > 2*group {
+		t.Errorf("%d bytes are saved, although the stage was only one key group of %d bytes ahead", got, group)
+	}
+}
+
+func TestASmallStoreTakesLittleMemory(t *testing.T) {
+	c := newCounters(t, 128, 0)
+	if got := c.pool.InUse(); got != 0 {
+		t.Errorf("an empty store takes %d bytes", got)
+	}
+	c.count(300, everyKey)
+	c.core.arena.Alloc(100)
+	if got := c.pool.InUse(); got > 48<<10 {
+		t.Errorf("300 keys and one block take %d bytes", got)
+	}
+}
