@@ -84,7 +84,7 @@ func (t *Maps) grow(s *Slot, a *memory.Arena) {
 	n := int(s.Count)
 	switch {
 	case s.entries == 0:
-		t.resize(s, a, 4)
+		t.resize(s, a, 1)
 	case n < t.capacity(s, a):
 	case s.Paged() || n >= small && 2*n*int(t.Stride) > maxBlockBytes:
 		if !s.Paged() {
