@@ -15,6 +15,9 @@ type States struct {
 	timers []entry.Domain
 	// registry is nil for a built-in operator.
 	registry *state.Registry
+	// Dense is heap.Options.Dense. It suits an operator that keeps its keys for good and does much more than a
+	// lookup for each record.
+	Dense bool
 }
 
 // FieldStates describes a built-in operator that has these keyed fields and timer domains.

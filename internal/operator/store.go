@@ -22,7 +22,7 @@ func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states Sta
 	}
 	options := heap.Options{
 		Operator: c.Operator, Fields: states.layout(), Cursor: cursor, MaxParallelism: c.MaxParallelism,
-		Range: groupsOf(c), Pool: c.Pool, Clock: c.Now, Incremental: c.Incremental,
+		Range: groupsOf(c), Pool: c.Pool, Clock: c.Now, Incremental: c.Incremental, Dense: states.Dense,
 	}
 	s, err := newStore(c, keys, &options)
 	if err != nil || !restores {

@@ -190,7 +190,7 @@ func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
 		for set := probing; set != 0; set &= set - 1 {
 			i := w*64 + bits.TrailingZeros64(set)
 			t := &c.tables[int(batch[i])-c.groups.First]
-			p := c.at(t, (t.home(hashes[i])+distance)&t.mask)
+			p := c.at(t, t.wrap(t.home(hashes[i])+distance))
 			sum += *(*uint64)(unsafe.Add(p, c.size-8))
 			rest |= set & -set & -lacksWord(p, words[i])
 			used |= set & -set & -uint64(*entry.Bits(p)/entry.Used)
@@ -211,7 +211,7 @@ func (c *core) probeKeys(hashes []uint32) (grown bool) {
 		h := hashes[i]
 		if grown || *entry.Hash(p) != h { // After a growth the home positions may be stale.
 			t := &c.tables[int(c.batch[i])-c.groups.First]
-			for pos, n := t.home(h), 0; n < maxProbe; pos, n = (pos+1)&t.mask, n+1 {
+			for pos, n := t.home(h), 0; n < maxProbe; pos, n = t.wrap(pos+1), n+1 {
 				if p = c.at(t, pos); *entry.Hash(p) == h || *entry.Bits(p)&entry.Used == 0 {
 					break
 				}
@@ -250,7 +250,7 @@ func (c *core) find(t *table, hash uint32, i int) unsafe.Pointer {
 		p = c.findKey(t, t.home(hash), maxProbe, hash, i)
 	}
 	if p == nil && t.displaced > 0 {
-		p = c.findKey(t, t.home(c.secondaryOf(i)), t.mask+1, hash, i)
+		p = c.findKey(t, t.home(c.secondaryOf(i)), t.size, hash, i)
 	}
 	return p
 }
@@ -264,7 +264,7 @@ func (c *core) findWord(t *table, pos, n uint32, key uint64) unsafe.Pointer {
 		if word(p) == key {
 			return p
 		}
-		pos = (pos + 1) & t.mask
+		pos = t.wrap(pos + 1)
 	}
 	return nil
 }
@@ -278,7 +278,7 @@ func (c *core) findKey(t *table, pos, n, hash uint32, i int) unsafe.Pointer {
 		if *entry.Hash(p) == hash && c.is(p, i) {
 			return p
 		}
-		pos = (pos + 1) & t.mask
+		pos = t.wrap(pos + 1)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ type cluster struct{ center, left uint32 }
 // noteOverflow starts a cluster at a home that has no free position nearby. It does nothing if the
 // overflow may be chance, or if the cluster could cover the whole table and so never end.
 func (t *table) noteOverflow(home uint32) {
-	if t.displaced >= manyDisplaced && t.mask > 2*clusterRadius {
+	if t.displaced >= manyDisplaced && t.size > 2*clusterRadius {
 		t.array.cluster = cluster{home, clusterLifetime}
 	}
 }
@@ -49,8 +49,8 @@ func (c *core) wouldCluster(old, t *table) bool {
 	if old.displaced < manyDisplaced {
 		return false
 	}
-	keys := make([]uint32, t.mask/clusterRadius+1)
-	for pos := range old.mask + 1 {
+	keys := make([]uint32, (t.size-1)/clusterRadius+1)
+	for pos := range old.size {
 		if p := c.at(old, pos); *entry.Bits(p)&entry.Used != 0 {
 			keys[t.home(*entry.Hash(p))/clusterRadius]++
 		}

@@ -87,7 +87,7 @@ func TestRunsStayShort(t *testing.T) {
 	descending := slices.Clone(ascending)
 	slices.Reverse(descending)
 	for order, keys := range map[string][]uint32{"random": random, "ascending": ascending, "descending": descending} {
-		for kind, o := range map[string]Options{"memory": {}, "cache": cacheOf(3 << 20)} {
+		for kind, o := range map[string]Options{"memory": {}, "dense": {Dense: true}, "cache": cacheOf(3 << 20)} {
 			t.Run(order+" in "+kind, func(t *testing.T) {
 				got, displaced := longestRunWith(t, o, keys)
 				if got > 5000 || o.Tier == nil && displaced > 0 {

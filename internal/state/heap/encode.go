@@ -180,7 +180,7 @@ func (f *Frozen) collectPage(p *capture, page uint32, inTable, copied uint64, si
 // hasWrapped reports whether probing took the entry at pos from the end of the table around to its
 // start.
 func (p *capture) hasWrapped(e unsafe.Pointer, pos uint32) bool {
-	return *entry.Bits(e)&entry.Displaced == 0 && uint32(uint64(*entry.Hash(e))>>(p.shift&63)) > pos
+	return *entry.Bits(e)&entry.Displaced == 0 && homeAmong(*entry.Hash(e), p.array.size) > pos
 }
 
 // order sorts the collected entries by hash and key. Unless some are displaced they are nearly

@@ -96,3 +96,14 @@ func TestASmallStoreTakesLittleMemory(t *testing.T) {
 		t.Errorf("300 keys and one block take %d bytes", got)
 	}
 }
+
+func TestDenseTablesAreAtLeastAlmostHalfFull(t *testing.T) {
+	c := newCounters(t, 1, 0)
+	c.core.dense = true
+	for n := int64(200); n < 20_000; n += n / 8 {
+		c.count(n, everyKey)
+		if s := c.Stats(); s.Keys != int(n) || s.Keys*100 < 46*s.Positions {
+			t.Fatalf("%d keys are %d entries in %d positions", n, s.Keys, s.Positions)
+		}
+	}
+}

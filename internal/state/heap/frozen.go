@@ -42,7 +42,6 @@ type capture struct {
 	array *array
 	// used and displaced count the entries.
 	used, displaced uint32
-	shift           uint8
 	// read is the number of pages that the encoder has finished.
 	read atomic.Uint32
 	// saved is nil until the stage writes to a position that the encoder has not reached.
@@ -82,7 +81,7 @@ func (c *core) Freeze() *Frozen {
 		if t := &c.tables[i]; t.array != nil {
 			t.array.refs++
 			p := &f.captures[i]
-			p.array, p.used, p.displaced, p.shift = t.array, t.used, t.displaced, t.shift
+			p.array, p.used, p.displaced = t.array, t.used, t.displaced
 		}
 	}
 	if c.cache.tier != nil {

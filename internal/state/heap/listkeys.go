@@ -19,7 +19,7 @@ func (s *Store[K]) Keys(group int) (keys []K, hashes []uint32) {
 	}
 	t := &s.core.tables[group-s.core.groups.First]
 	view := s.core.arena.View()
-	for pos := range t.mask + 1 {
+	for pos := range t.size {
 		p := s.core.at(t, pos)
 		if bits := *entry.Bits(p); bits&entry.Used != 0 && bits&entry.Present != 0 {
 			add(*entry.Hash(p), s.core.encodedKey(p, view))

@@ -252,6 +252,7 @@ func compare[K comparable](got, want map[K]content) error {
 // run applies steps random batches, takes snapshots between them and encodes the snapshots
 // concurrently. It returns the sections of the last snapshot.
 func (r *rig[K]) run(seed uint64, steps int, key func(*rand.Rand) K) []section {
+	r.store.core.dense = seed%2 == 1
 	r.t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 11))
 	type result struct {

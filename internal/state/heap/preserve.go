@@ -161,7 +161,7 @@ func (p *capture) savedOf(page uint32) savedPage {
 func (f *Frozen) findSaved(p *capture, page uint32, copied uint64) *savedEntries {
 	s, saved := f.scratch, p.saved.Load()
 	if s.indexed == 0 {
-		s.index = resize(s.index, int(p.array.mask)+1)
+		s.index = resize(s.index, int(p.array.size))
 		clear(s.index)
 	}
 	for ; copied != 0; copied &= copied - 1 {

@@ -81,13 +81,13 @@ func (c *core) remove(group int, t *table, pos uint32) {
 	}
 	t.used--
 	c.preserveAt(group, t, pos)
-	for next := (pos + 1) & t.mask; ; next = (next + 1) & t.mask {
+	for next := t.wrap(pos + 1); ; next = t.wrap(next + 1) {
 		p := c.at(t, next)
 		bits := *entry.Bits(p)
 		if bits&entry.Used == 0 {
 			break
 		}
-		if (next-c.homeOf(t, p))&t.mask < (next-pos)&t.mask {
+		if t.distance(c.homeOf(t, p), next) < t.distance(pos, next) {
 			continue
 		}
 		c.preserveAt(group, t, next)
@@ -116,12 +116,12 @@ func (c *core) expire(n int) {
 	}
 	for turns := 0; n > 0 && turns <= len(c.tables); {
 		t := &c.tables[c.sweep.group]
-		if t.used == 0 || c.sweep.pos > t.mask {
+		if t.used == 0 || c.sweep.pos >= t.size {
 			turns++
 			c.sweep = location{(c.sweep.group + 1) % len(c.tables), 0}
 			continue
 		}
-		to := min(uint64(c.sweep.pos)+uint64(n), uint64(t.mask)+1)
+		to := min(uint64(c.sweep.pos)+uint64(n), uint64(t.size))
 		n -= int(uint32(to) - c.sweep.pos)
 		c.expireRun(t, uint32(to), mask)
 	}

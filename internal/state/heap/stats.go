@@ -34,15 +34,15 @@ func (c *core) Stats() Stats {
 		if t.array == nil {
 			continue
 		}
-		s.Positions += int(t.mask) + 1
+		s.Positions += int(t.size)
 		s.Bytes += len(t.array.mem)
 		s.Displaced += int(t.displaced)
-		for pos := range t.mask + 1 {
+		for pos := range t.size {
 			p := c.at(t, pos)
 			if *entry.Bits(p)&entry.Used == 0 {
 				continue
 			}
-			probe := int((pos - c.homeOf(t, p)) & t.mask)
+			probe := int(t.distance(c.homeOf(t, p), pos))
 			s.Keys++
 			s.MaxProbe = max(s.MaxProbe, probe)
 			sum += probe

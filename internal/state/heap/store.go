@@ -51,6 +51,9 @@ type Options struct {
 	// (Frozen.EncodeDelta). With a tier, this holds only while the state fits in memory. It costs
 	// 8 bytes per key, which a store with a tier spends anyway.
 	Incremental bool
+	// Dense makes a full table grow by a third or a half instead of doubling. That saves a seventh of the
+	// tables' memory on average, and costs a few nanoseconds per lookup. It has no effect with a tier.
+	Dense bool
 }
 
 // Store is the keyed state of one operator in one subtask. It is not safe for concurrent use: the
@@ -90,6 +93,7 @@ type core struct {
 	max      int
 	groups   keygroup.Range
 	tables   []table
+	dense    bool
 	// emptySlot is a single free position that all empty tables share.
 	emptySlot []uint64
 	// size is the size of an entry in bytes, and perEntry is its reciprocal.
@@ -222,7 +226,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), size: size, perEntry: reciprocal(uint64(size)),
 		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields, states: states,
-		emptySlot: make([]uint64, size/8), decoder: decoder,
+		emptySlot: make([]uint64, size/8), decoder: decoder, dense: o.Dense && o.Tier == nil,
 	}
 	for i := range c.tables {
 		c.tables[i] = c.emptyTable()

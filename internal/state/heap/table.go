@@ -26,10 +26,8 @@ const (
 // save an indirection.
 type table struct {
 	base unsafe.Pointer
-	// shift maps a hash, widened to 64 bits, to its home position.
-	shift uint8
-	// mask is the number of positions minus one.
-	mask uint32
+	// size is the number of positions: a power of 2, or with Options.Dense also a multiple of a page.
+	size uint32
 	// used counts the occupied positions, and displaced the entries at a secondary home. The table
 	// grows when used reaches limit.
 	used, displaced, limit uint32
@@ -40,7 +38,7 @@ type table struct {
 // while snapshots read it.
 type array struct {
 	base unsafe.Pointer
-	mask uint32
+	size uint32
 	mem  []byte
 	// pages holds a word per page: number << 1 | lock bit. With delta tracking, the number is that of the
 	// snapshots taken before the page was last written.
@@ -57,10 +55,23 @@ type array struct {
 // emptyTable returns the table of a key group without keys. It has one free position, which is
 // never written, and a limit of 0, so the first insertion grows it.
 func (c *core) emptyTable() table {
-	return table{base: unsafe.Pointer(unsafe.SliceData(c.emptySlot)), shift: 32}
+	return table{base: unsafe.Pointer(unsafe.SliceData(c.emptySlot)), size: 1}
 }
 
-func (t *table) home(hash uint32) uint32 { return uint32(uint64(hash) >> (t.shift & 63)) }
+func (t *table) home(hash uint32) uint32 { return homeAmong(hash, t.size) }
+
+func homeAmong(hash, positions uint32) uint32 { return uint32(uint64(hash) * uint64(positions) >> 32) }
+
+// wrap returns a position that is below twice the size, modulo the size.
+func (t *table) wrap(pos uint32) uint32 {
+	if pos >= t.size {
+		return pos - t.size
+	}
+	return pos
+}
+
+// distance returns the number of steps from one position to another.
+func (t *table) distance(from, to uint32) uint32 { return t.wrap(to + t.size - from) }
 
 func (c *core) at(t *table, pos uint32) unsafe.Pointer {
 	return unsafe.Add(t.base, uintptr(pos)*c.size)
@@ -90,7 +101,7 @@ func (c *core) newArray(positions uint32) *array {
 	base := unsafe.Pointer(unsafe.SliceData(mem))
 	a := &array{
 		base:  base,
-		mask:  positions - 1,
+		size:  positions,
 		mem:   mem,
 		pages: unsafe.Slice((*atomic.Uint32)(unsafe.Add(base, size-4*pages)), pages),
 		refs:  1,
@@ -154,19 +165,27 @@ func (t *table) positions() uint32 {
 	if t.array == nil {
 		return 0
 	}
-	return t.mask + 1
+	return t.size
 }
 
 // grownTo returns the size that grow(group, n) would give the table.
 func (c *core) grownTo(t *table, n uint32) uint32 {
-	positions := max(2*t.positions(), minPositions)
+	positions := max(c.nextSize(t.positions()), minPositions)
 	for limit(positions) < t.used+n {
-		positions *= 2
+		positions = c.nextSize(positions)
 	}
 	return positions
 }
 
-// grow doubles a table, or gives it its first array, until n more keys fit.
+// nextSize returns the size to which a table grows. A dense table stops halfway to each power of 2.
+func (c *core) nextSize(positions uint32) uint32 {
+	if !c.dense || positions < 2*pagePositions {
+		return 2 * positions
+	}
+	return positions + 1<<(bits.Len32(positions)-2)
+}
+
+// grow enlarges a table, or gives it its first array, until n more keys fit.
 func (c *core) grow(group int, n uint32) {
 	t := &c.tables[group]
 	old := *t
@@ -178,7 +197,7 @@ func (c *core) grow(group int, n uint32) {
 		return
 	}
 	clustered := c.wouldCluster(&old, t)
-	for pos := range old.mask + 1 {
+	for pos := range old.size {
 		if p := c.at(&old, pos); *entry.Bits(p)&entry.Used != 0 {
 			c.transfer(t, p, clustered)
 		}
@@ -188,16 +207,12 @@ func (c *core) grow(group int, n uint32) {
 
 func (c *core) newTable(positions uint32) table {
 	a := c.newArray(positions)
-	shift := uint8(32)
-	for n := positions; n > 1; n /= 2 {
-		shift--
-	}
 	if c.delta.on {
 		for i := range a.pages {
 			a.pages[i].Store(c.seq << 1)
 		}
 	}
-	return table{base: a.base, shift: shift, mask: a.mask, limit: limit(positions), array: a}
+	return table{base: a.base, size: positions, limit: limit(positions), array: a}
 }
 
 // limit returns the number of keys that a table holds before it grows: a load factor of 0.7.
@@ -210,7 +225,7 @@ func (c *core) transfer(t *table, from unsafe.Pointer, clustered bool) {
 	var p unsafe.Pointer
 	displaced := bits & entry.Displaced
 	if clustered && displaced != 0 {
-		p = c.free(t, t.home(c.secondary(from)), t.mask+1)
+		p = c.free(t, t.home(c.secondary(from)), t.size)
 	} else {
 		p, displaced = c.vacancy(t, *entry.Hash(from), func() uint32 { return c.secondary(from) })
 	}
@@ -234,17 +249,17 @@ func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.P
 		}
 		t.noteOverflow(home)
 	}
-	return c.free(t, t.home(secondary()), t.mask+1), entry.Displaced
+	return c.free(t, t.home(secondary()), t.size), entry.Displaced
 }
 
 // free returns the first free position among the n that start at pos, or nil.
 func (c *core) free(t *table, pos, n uint32) unsafe.Pointer {
-	for range min(n, t.mask+1) {
+	for range min(n, t.size) {
 		p := c.at(t, pos)
 		if *entry.Bits(p)&entry.Used == 0 {
 			return p
 		}
-		pos = (pos + 1) & t.mask
+		pos = t.wrap(pos + 1)
 	}
 	return nil
 }

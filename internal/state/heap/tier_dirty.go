@@ -13,7 +13,7 @@ import (
 // position that it has preserved, and an encoder clears the bits only of other positions.
 
 // allPositions returns a bitmap with the bit of every position of a page set.
-func (a *array) allPositions() uint64 { return 1<<min(pagePositions, a.mask+1) - 1 }
+func (a *array) allPositions() uint64 { return 1<<min(pagePositions, a.size) - 1 }
 
 // markDirty records that the entry at pos may be dirty.
 func (a *array) markDirty(pos uint32) {

@@ -55,7 +55,7 @@ func (c *core) dropVacant(g int) {
 	}
 	t := &c.tables[g]
 	c.cache.groups[g].vacant = 0
-	for pos := uint32(0); pos <= t.mask && t.used > 0; pos++ {
+	for pos := uint32(0); pos < t.size && t.used > 0; pos++ {
 		p := c.at(t, pos)
 		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|entry.Present) == entry.Used && m.batch() != c.cache.batch {
 			c.evictAt(g, pos)
@@ -87,8 +87,8 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 	if pages := len(t.array.pages); len(b.visited) != pages {
 		b.visited, b.hand = make([]uint32, pages), 0
 	}
-	for left := 2 * (t.mask + 1); left > 0 && evicted < n; left-- {
-		pos := b.hand & t.mask
+	for left := 2 * t.size; left > 0 && evicted < n; left-- {
+		pos := b.hand & (t.size - 1) // With a tier, the size is a power of 2.
 		p := c.at(t, pos)
 		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|c.cache.spared) == entry.Used && c.isIdle(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
 			if stays := c.spillIdle(g, pos, kept); !c.isHeavy(p) {
@@ -98,10 +98,10 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 				}
 			}
 		}
-		b.hand = (pos + 1) & t.mask
+		b.hand = t.wrap(pos + 1)
 		if b.hand&(pagePositions-1) == 0 {
 			b.visited[pos>>pageShift] = c.cache.batch
-			b.hand = (b.hand + (handStride-1)*pagePositions) & t.mask
+			b.hand = (b.hand + (handStride-1)*pagePositions) & (t.size - 1)
 		}
 	}
 	return evicted

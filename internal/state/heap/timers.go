@@ -282,7 +282,7 @@ func (c *core) lookup(d *domain, r ref, pos uint32) unsafe.Pointer {
 	displaced := r.where&displacedRef != 0
 	n := uint32(maxProbe)
 	if displaced {
-		n = t.mask + 1
+		n = t.size
 	}
 	for range n {
 		p := c.at(t, pos)
@@ -296,7 +296,7 @@ func (c *core) lookup(d *domain, r ref, pos uint32) unsafe.Pointer {
 		if displaced && bits&entry.Displaced != 0 && d.hasRef(p, r.at) && c.secondary(p) == r.hash {
 			return p
 		}
-		pos = (pos + 1) & t.mask
+		pos = t.wrap(pos + 1)
 	}
 	return nil
 }
@@ -366,7 +366,7 @@ func (c *core) DropProcessingTimers() int {
 	dropped := 0
 	for g := range c.tables {
 		t := &c.tables[g]
-		for pos := uint32(0); pos <= t.mask && t.used > 0; pos++ {
+		for pos := uint32(0); pos < t.size && t.used > 0; pos++ {
 			p := c.at(t, pos)
 			s := (*timers)(d.field.At(p))
 			if *entry.Bits(p)&entry.Used == 0 || s.indexed == 0 {

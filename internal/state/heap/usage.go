@@ -143,7 +143,7 @@ func (c *core) sampleUsage() {
 	each := max(usageSample/len(c.tables), 1)
 	for i := range c.tables {
 		t, taken := &c.tables[i], 0
-		for pos := uint32(0); t.array != nil && pos <= t.mask && taken < each && left > 0 && places > 0 && encoded < usageBytes; pos++ {
+		for pos := uint32(0); t.array != nil && pos < t.size && taken < each && left > 0 && places > 0 && encoded < usageBytes; pos++ {
 			places--
 			if p := c.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
 				encoded += c.measure(p)
