@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/encoding/timetext"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -21,8 +22,8 @@ import (
 //
 // Structs are records, whose field names come from the Go fields or their avro:"name" tags.
 // Pointers are unions with null. A nil slice or map decodes as empty. time.Time is an RFC 3339
-// string with nanoseconds and offset, and time.Duration is a long of nanoseconds, unless the
-// field's tag names an Avro logical type (avro:",timestamp-millis"). If one time field has a
+// string with nanoseconds, offset and any year, and time.Duration is a long of nanoseconds, unless
+// the field's tag names an Avro logical type (avro:",timestamp-millis"). If one time field has a
 // logical type, all time fields of T must have one. uint64 and uint are stored as the long with the
 // same bits.
 //
@@ -187,13 +188,9 @@ func customTypes(times bool) []avro.SchemaOpt {
 			custom(logicalDuration, func(v time.Duration) int64 { return int64(v) }, func(v int64) (time.Duration, error) { return time.Duration(v), nil }),
 			avro.NewCustomType(logicalTime,
 				func(v time.Time, _ *avro.SchemaNode) (string, error) {
-					b, err := v.MarshalText()
-					return string(b), err
+					return string(timetext.AppendStandard(nil, v)), nil
 				},
-				func(s string, _ *avro.SchemaNode) (v time.Time, err error) {
-					err = v.UnmarshalText([]byte(s))
-					return v, err
-				}))
+				func(s string, _ *avro.SchemaNode) (time.Time, error) { return timetext.Parse([]byte(s)) }))
 	}
 	return options
 }

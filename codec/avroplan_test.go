@@ -200,11 +200,11 @@ func TestPlansOfDeclaredTypesEqualTheReferences(t *testing.T) {
 	}
 }
 
-// compareRandomType compares both plans of a random type and returns it with them.
+// compareRandomType compares the plans of a random type and returns it with them.
 func compareRandomType(t *testing.T, seed uint64) (pairs []codec.PlanPair) {
 	r := rand.New(rand.NewPCG(seed, 2))
-	for i, newPair := range []func(reflect.Type) (codec.PlanPair, error){codec.LibraryPair, codec.FieldwisePair} {
-		p, err := newPair(randomStruct(r, 3, i == 1))
+	for i, newPair := range []func(reflect.Type) (codec.PlanPair, error){codec.LibraryPair, codec.FieldwisePair, codec.RowPair} {
+		p, err := newPair(randomStruct(r, 3, i > 0))
 		if err != nil || p.Plan == nil {
 			t.Fatalf("%v has no plan (error %v)", p.Type, err)
 		}

@@ -20,6 +20,11 @@ type coders struct{}
 
 func (coders) Default(t avrotype.Type) (any, error) { return defaultCoder(t) }
 
+func (coders) Row(t avrotype.Type) (any, bool) {
+	c := rowCoder(t)
+	return c, c != nil
+}
+
 func (coders) AvroError(t avrotype.Type) error {
 	_, err := losslessAvroCoder(t)
 	return err

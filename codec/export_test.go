@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
 // coderOf returns the coder behind c, or nil.
@@ -58,12 +59,25 @@ func PairOf[T any](c Codec[T]) PlanPair {
 // FieldwisePair returns the pair of the fieldwise encoder for a type that is built at run time.
 func FieldwisePair(t reflect.Type) (PlanPair, error) {
 	root, _, err := planFieldwise(t)
+	return pairOfRoot(t, avroplan.Fieldwise(t), root), err
+}
+
+func pairOfRoot(t reflect.Type, plan *avroplan.Plan, root *fieldPlan) PlanPair {
 	return PlanPair{
-		Type: t, Plan: avroplan.Fieldwise(t),
+		Type: t, Plan: plan,
 		Encode: func(v any) ([]byte, error) { return root.write(nil, reflect.ValueOf(v).Elem(), 0) },
 		Decode: func(src []byte, v any) error { return root.decode(src, reflect.ValueOf(v).Elem()) },
-	}, err
+	}
 }
+
+// RowPair is FieldwisePair for the row form.
+func RowPair(t reflect.Type) (PlanPair, error) {
+	root, _, err := newPlanner(true).root(t, fieldwiseDoc)
+	return pairOfRoot(t, avroplan.Row(t), root), err
+}
+
+// RowForm returns the codec of the row form, or nil if T has none.
+func RowForm[T any]() Codec[T] { return codecOf[T](rowCoder(avrotype.Of[T]())) }
 
 // LibraryPair returns the pair of the library for a struct type that is built at run time.
 // The library cannot infer a schema for such a type. Without embedded fields it would

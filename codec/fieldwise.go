@@ -40,7 +40,11 @@ func fieldwiseCoder(t reflect.Type, lossy *coder, lossyName, loss string) (*code
 }
 
 func planFieldwise(t reflect.Type) (*fieldPlan, Format, error) {
-	p := &planner{records: map[reflect.Type]*fieldPlan{}, names: map[string]bool{boxName: true}}
+	return newPlanner(false).root(t, fieldwiseDoc)
+}
+
+// root returns the plan and the format of t. doc becomes the "doc" of the root record.
+func (p *planner) root(t reflect.Type, doc string) (*fieldPlan, Format, error) {
 	root, tree, err := p.plan(t, t.String(), 0)
 	if err != nil {
 		return nil, Format{}, err
@@ -49,7 +53,7 @@ func planFieldwise(t reflect.Type) (*fieldPlan, Format, error) {
 	if root.kind != recordNode {
 		record = object{"type": "record", "name": boxName, "fields": []object{{"name": boxName, "type": tree}}}
 	}
-	record["doc"] = fieldwiseDoc
+	record["doc"] = doc
 	text, err := json.Marshal(record)
 	if err == nil {
 		err = checkSchema(string(text))

@@ -2,7 +2,9 @@ package codec
 
 import (
 	"encoding/json"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 	"reflect"
+	"strings"
 
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
@@ -38,11 +40,18 @@ const (
 	stringNode
 	bytesNode
 	fixedNode
+	// timeNode is a time as the library writes it, and exactTimeNode one in the row form.
+	timeNode
+	exactTimeNode
 	appendedTextNode
 	textNode
 	binaryNode
 	jsonNode
+	// pointerNode is a chain of pointers as one union, and optionalNode is a single pointer.
 	pointerNode
+	optionalNode
+	// nilableNode is a union of null and the slice or the map that elem describes.
+	nilableNode
 	listNode
 	// mapNode is an Avro map if the keys are strings, and otherwise an array of
 	// records of key and value. Both have the same encoding.
@@ -62,11 +71,32 @@ type planner struct {
 	records map[reflect.Type]*fieldPlan
 	// names are the names of Avro types that are in use.
 	names map[string]bool
+	// row selects the row form. inexact is then true if the default codec could change a value, and omits if
+	// a tag omits a field that JSON would store.
+	row, inexact, omits bool
+}
+
+func newPlanner(row bool) *planner {
+	return &planner{records: map[reflect.Type]*fieldPlan{}, names: map[string]bool{boxName: true}, row: row}
 }
 
 // plan returns the node and the schema of t. depth counts the pointers, lists and
 // maps since the enclosing struct.
 func (p *planner) plan(t reflect.Type, path string, depth int) (*fieldPlan, any, error) {
+	if p.row && typewalk.IsTime(t) && (t == timeType || !marshaler.Text(t)) {
+		p.inexact = true
+		return &fieldPlan{kind: exactTimeNode}, object{"type": "string", "logicalType": logicalTime}, nil
+	}
+	n, tree, err := p.planNotNil(t, path, depth)
+	if p.row && err == nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) {
+		p.inexact = true
+		n, tree = nilable(n, tree)
+	}
+	return n, tree, err
+}
+
+// planNotNil is plan for an encoding in which a nil slice or map is empty.
+func (p *planner) planNotNil(t reflect.Type, path string, depth int) (*fieldPlan, any, error) {
 	if n, tree := planLeaf(t); n != nil {
 		return n, tree, nil
 	}
@@ -79,11 +109,7 @@ func (p *planner) plan(t reflect.Type, path string, depth int) (*fieldPlan, any,
 	case reflect.Map:
 		return p.mapping(t, path, depth)
 	case reflect.Pointer:
-		elem, tree, err := p.plan(t.Elem(), path, depth+1)
-		if _, union := tree.([]any); !union { // Avro has no union within a union.
-			tree = []any{"null", tree}
-		}
-		return &fieldPlan{kind: pointerNode, elem: elem}, tree, err
+		return p.pointer(t, path, depth)
 	case reflect.Slice, reflect.Array:
 		if t.Elem().Kind() != reflect.Uint8 || marshaler.Text(t.Elem()) {
 			elem, tree, err := p.plan(t.Elem(), path, depth+1)
@@ -103,7 +129,7 @@ func planLeaf(t reflect.Type) (*fieldPlan, any) {
 	leaf := func(kind nodeKind, tree any) (*fieldPlan, any) { return &fieldPlan{kind: kind}, tree }
 	switch {
 	case t == timeType:
-		return leaf(appendedTextNode, object{"type": "string", "logicalType": logicalTime})
+		return leaf(timeNode, object{"type": "string", "logicalType": logicalTime})
 	case t == durationType:
 		return leaf(intNode, object{"type": "long", "logicalType": logicalDuration})
 	case marshaler.Text(t) && marshaler.AppendsText(t):
@@ -149,6 +175,19 @@ func hasUnexportedField(t reflect.Type) bool {
 	return false
 }
 
+func (p *planner) pointer(t reflect.Type, path string, depth int) (*fieldPlan, any, error) {
+	elem, tree, err := p.plan(t.Elem(), path, depth+1)
+	n := &fieldPlan{kind: pointerNode, elem: elem}
+	switch _, union := tree.([]any); {
+	case !union:
+	case p.row:
+		n.kind, tree = optionalNode, p.target(tree)
+	default: // Avro has no union within a union.
+		return n, tree, err
+	}
+	return n, []any{"null", tree}, err
+}
+
 func (p *planner) mapping(t reflect.Type, path string, depth int) (*fieldPlan, any, error) {
 	n := &fieldPlan{kind: mapNode, key: &fieldPlan{kind: stringNode}}
 	var keys, values any
@@ -176,8 +215,11 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 	fields, names := []object{}, map[string]bool{}
 	for f := range t.Fields() {
 		if marshaler.Omitted(f) {
+			p.omits = p.omits || f.IsExported() || marshaler.JSON(t)
 			continue
 		}
+		// The library stores a nil pointer to an inlined struct as a zero struct.
+		p.inexact = p.inexact || f.Type.Kind() == reflect.Pointer && (f.Anonymous || strings.Contains(f.Tag.Get("avro"), ",inline"))
 		at := path + "." + f.Name
 		if !f.IsExported() && !f.Anonymous {
 			return nil, nil, unstorableError(at, unexportedField)

@@ -9,6 +9,9 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"time"
+
+	"github.com/weirstream/weir/internal/encoding/timetext"
 )
 
 // decode decodes exactly src into v, which must be addressable and zero.
@@ -82,8 +85,8 @@ func (r *fieldReader) read(n *fieldPlan, v reflect.Value, depth int) {
 		}
 	case fixedNode:
 		copy(v.Bytes(), r.take(int64(v.Len())))
-	case pointerNode:
-		r.pointer(n, v, depth+1)
+	case pointerNode, optionalNode, nilableNode:
+		r.union(n, v, depth+1)
 	case listNode:
 		r.list(n, v, depth+1)
 	case mapNode:
@@ -133,6 +136,8 @@ func (r *fieldReader) marshaled(kind nodeKind, v reflect.Value) {
 	}
 	var err error
 	switch target := v.Addr().Interface(); kind {
+	case timeNode, exactTimeNode:
+		*(*time.Time)(v.Addr().UnsafePointer()), err = timetext.Parse(b)
 	case binaryNode:
 		err = target.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	case jsonNode:
@@ -149,14 +154,17 @@ func (r *fieldReader) marshaled(kind nodeKind, v reflect.Value) {
 	}
 }
 
-func (r *fieldReader) pointer(n *fieldPlan, v reflect.Value, depth int) {
+func (r *fieldReader) union(n *fieldPlan, v reflect.Value, depth int) {
 	switch branch := r.long(); branch {
 	case 0:
 	case 1:
-		for ; n.kind == pointerNode; n, v = n.elem, v.Elem() {
+		for ; n.kind != nilableNode; n = n.elem {
 			v.Set(reflect.New(v.Type().Elem()))
+			if v = v.Elem(); !n.continuesUnion() {
+				break
+			}
 		}
-		r.read(n, v, depth)
+		r.read(n.elem, v, depth)
 	default:
 		r.fail(fmt.Errorf("invalid branch %d of an optional value", branch))
 	}

@@ -8,6 +8,9 @@ import (
 	"math"
 	"reflect"
 	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/encoding/timetext"
 )
 
 // maxValueDepth bounds the nesting of a value, so that a cycle or corrupt bytes
@@ -42,13 +45,8 @@ func (n *fieldPlan) write(dst []byte, v reflect.Value, depth int) (_ []byte, err
 		return append(binary.AppendVarint(dst, int64(v.Len())), v.Bytes()...), nil
 	case fixedNode:
 		return append(dst, v.Bytes()...), nil
-	case pointerNode:
-		for ; n.kind == pointerNode; n, v = n.elem, v.Elem() {
-			if v.IsNil() {
-				return append(dst, 0), nil
-			}
-		}
-		return n.write(binary.AppendVarint(dst, 1), v, depth+1)
+	case pointerNode, optionalNode, nilableNode:
+		return n.writeUnion(dst, v, depth+1)
 	case listNode:
 		return n.writeList(dst, v, depth+1)
 	case mapNode:
@@ -64,6 +62,21 @@ func (n *fieldPlan) write(dst []byte, v reflect.Value, depth int) (_ []byte, err
 	return n.writeMarshaled(dst, v)
 }
 
+func (n *fieldPlan) writeUnion(dst []byte, v reflect.Value, depth int) ([]byte, error) {
+	for ; !v.IsNil(); n, v = n.elem, v.Elem() {
+		if !n.continuesUnion() {
+			if n.kind != nilableNode {
+				v = v.Elem()
+			}
+			return n.elem.write(binary.AppendVarint(dst, 1), v, depth)
+		}
+	}
+	return append(dst, 0), nil
+}
+
+// continuesUnion reports whether the target of a pointer is a pointer that shares its union.
+func (n *fieldPlan) continuesUnion() bool { return n.kind == pointerNode && n.elem.kind == pointerNode }
+
 // fieldOf returns a field of an addressable struct for reading and writing, also
 // if it is an embedded field of an unexported type.
 func fieldOf(v reflect.Value, index int) reflect.Value {
@@ -78,6 +91,10 @@ func (n *fieldPlan) writeMarshaled(dst []byte, v reflect.Value) (_ []byte, err e
 	start := len(dst)
 	var b []byte
 	switch target := v.Addr().Interface(); n.kind {
+	case timeNode:
+		dst = timetext.AppendStandard(dst, *target.(*time.Time))
+	case exactTimeNode:
+		dst = timetext.Append(dst, *(*time.Time)(v.Addr().UnsafePointer()))
 	case appendedTextNode:
 		dst, err = target.(encoding.TextAppender).AppendText(dst)
 	case textNode:

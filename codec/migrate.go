@@ -64,14 +64,21 @@ func differences[T any](c Codec[T], stored Format) []*schema.Difference {
 	if lossy := lossyFor(c, stored); lossy != nil {
 		return []*schema.Difference{differences(lossy, stored)[0].Former()}
 	}
-	if c.Format() == stored {
-		return []*schema.Difference{{}}
+	return []*schema.Difference{difference(stored, c.Format(), reflect.TypeFor[T]())}
+}
+
+func difference(stored, wanted Format, t reflect.Type) *schema.Difference {
+	if rows := rowReader(t, stored, wanted); rows != nil {
+		wanted = rows.format
 	}
-	from, to, err := parseSchemas(stored, c.Format(), reflect.TypeFor[T]())
+	if wanted == stored {
+		return &schema.Difference{}
+	}
+	from, to, err := parseSchemas(stored, wanted, t)
 	if err != nil {
-		return []*schema.Difference{nil}
+		return nil
 	}
-	return []*schema.Difference{schema.Compare(from, to)}
+	return schema.Compare(from, to)
 }
 
 // Differences implements differences for a migrating codec. It is exported for package state, whose

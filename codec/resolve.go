@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -35,6 +36,7 @@ type Resolver[T any] interface {
 //   - A JSON codec reads values that were stored as Avro. The tag json:"old" then gives the old name
 //     of a field. Decode fails for a value of which JSON would lose a part.
 //   - The codec of For reads values that Lossy has written, with the lost fields zero.
+//   - The same rules apply to the rows that a table has stored, in which nil differs from empty.
 //
 // The error wraps ErrIncompatible, and names both formats and the fields that differ.
 func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
@@ -94,10 +96,10 @@ func (c *coder) resolve(stored Format) (decoder, []change.Note, error) {
 	if stored == wanted {
 		return nil, nil, nil
 	}
-	if lossy := c.lossyFor(stored); lossy != nil {
-		decode, notes, err := lossy.resolve(stored)
+	if other := cmp.Or(c.lossyFor(stored), rowReader(c.typ, stored, wanted)); other != nil {
+		decode, notes, err := other.resolve(stored)
 		if decode == nil && err == nil {
-			decode = lossy.decode
+			decode = other.decode
 		}
 		return decode, notes, err
 	}

@@ -4,11 +4,13 @@ import (
 	"fmt"
 
 	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
 // untypedAvro decodes by the stored schema alone.
-func untypedAvro(schema string) (Decoder, bool) {
-	s, err := avro.Parse(schema, customTypes(true)...)
+func untypedAvro(text string) (Decoder, bool) {
+	s, err := avro.Parse(text, customTypes(true)...)
 	if err != nil {
 		return nil, false
 	}
@@ -100,6 +102,8 @@ func (o avroOrder) object(n *avro.SchemaNode, v map[string]any) any {
 	switch {
 	case n == nil:
 		return v
+	case n.Type == "record" && n.Doc == schema.TargetDoc && len(n.Fields) == 1:
+		return o.value(&n.Fields[0].Type, v[n.Fields[0].Name])
 	case n.Type == "record":
 		out := make(Record, 0, len(n.Fields))
 		for i := range n.Fields {

@@ -137,7 +137,7 @@ func Edit[K comparable, S any](w *Writer, operator string, newS func(*state.Regi
 	if p.write != nil {
 		return fmt.Errorf("operator %q has already been bootstrapped or edited", operator)
 	}
-	d, err := declare(operator, newS)
+	d, err := declare(operator, newS, p.op.States...)
 	if err != nil {
 		return err
 	}

@@ -42,12 +42,14 @@ type declared[S any] struct {
 	newS     func(*state.Registry) S
 }
 
-// declare runs the constructor once to collect its state declarations.
-func declare[S any](operator string, newS func(*state.Registry) S) (*declared[S], error) {
+// declare runs the constructor once to collect its state declarations. stored describes the keyed states
+// that the snapshot holds.
+func declare[S any](operator string, newS func(*state.Registry) S, stored ...snapshot.State) (*declared[S], error) {
 	if newS == nil {
 		return nil, fmt.Errorf("operator %q: the constructor is nil", operator)
 	}
 	d := &declared[S]{operator, state.NewRegistry(operator), newS}
+	entry.SetStored(d.reg, stored...)
 	newS(d.reg)
 	return d, d.reg.Err()
 }
@@ -168,7 +170,7 @@ func Each[K comparable, S any](ctx context.Context, s *Snapshot, operator string
 	if err != nil {
 		return err
 	}
-	d, err := declare(operator, newS)
+	d, err := declare(operator, newS, op.States...)
 	if err != nil {
 		return err
 	}

@@ -134,7 +134,7 @@ func (c *singleCell) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c
 
 // newSingle declares a Value or a Reducing.
 func newSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, opts []Option) *singleCell {
-	o := collect(opts)
+	o := r.collect(name, opts)
 	c := &singleCell{cell: r.cell(o)}
 	c.f = &entry.Field{Name: name, Kind: kind, TTL: o.ttl.on()}
 	r.declare(c.f, o, func() (err error) {

@@ -59,6 +59,10 @@ func (f *representation) from(stored codec.Format, chain migrations) (conversion
 
 // resolved is like from, but ignores the user's migrations.
 func (f *representation) resolved(stored codec.Format) (conversion, error) {
+	// JSON does not record its type, so it is read below, where every value is checked.
+	if other := f.otherForm(stored); other != nil && (stored.ID != "json" || other.place.format.ID != "json") {
+		return f.fromOtherForm(other, stored)
+	}
 	if f.codec != nil {
 		if _, lossy := f.codec.LossyFormat(stored); lossy || f.codec.OwnRules {
 			c, err := f.throughCodec(stored)
@@ -168,6 +172,20 @@ func (f *representation) through(size int, decode anycodec.Decoder) conversion {
 		b, err := f.canonical(v)
 		return append(dst, b...), err
 	}}
+}
+
+// decoderAfter returns the decoder of the values that c converts to the format of f.
+func (f *representation) decoderAfter(c conversion) anycodec.Decoder {
+	var b []byte
+	return func(src []byte, v unsafe.Pointer) (err error) {
+		if c.append != nil {
+			if b, err = c.append(b[:0], src); err != nil {
+				return err
+			}
+			src = b
+		}
+		return f.stored(src, nil, v)
+	}
 }
 
 var errMapKey = errors.New("the keys of a map cannot change their type")

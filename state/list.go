@@ -19,7 +19,7 @@ func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
 }
 
 func newList(r *Registry, name string, typ *anycodec.Type, opts []Option) *listCell {
-	o := collect(opts)
+	o := r.collect(name, opts)
 	c := &listCell{cell: r.cell(o)}
 	c.f = &entry.Field{Name: name, Kind: entry.List, TTL: o.ttl.on(), Size: listSlotSize}
 	r.declare(c.f, o, func() (err error) {

@@ -24,7 +24,7 @@ func MapIn[K comparable, V any](r *Registry, name string, opts ...Option) Map[K,
 }
 
 func newMap[K comparable](r *Registry, name string, values *anycodec.Type, opts []Option) *mapCell[K] {
-	o := collect(opts)
+	o := r.collect(name, opts)
 	c := &mapCell[K]{cell: r.cell(o)}
 	c.f = &entry.Field{Name: name, Kind: entry.Map, TTL: o.ttl.on(), Size: mapSlotSize}
 	r.declare(c.f, o, func() (err error) {

@@ -121,6 +121,9 @@ func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.
 // differences compares the stored format with the format of f. If codec.Migrate has created the codec, it
 // compares with every format that the codec reads.
 func (f *representation) differences(stored codec.Format) []*schema.Difference {
+	if other := f.otherForm(stored); other != nil {
+		return other.differences(stored)
+	}
 	if c := f.codec; c != nil && c.Differences != nil {
 		return c.Differences(stored)
 	} else if c != nil {
@@ -202,7 +205,11 @@ func (m *migration) differences(stored codec.Format) []*schema.Difference {
 
 // migrated converts by a migration to the type of f.
 func (f *representation) migrated(stored codec.Format, m *migration, chain migrations) (conversion, error) {
-	old, err := m.repr(m.codec)
+	oldCodec := m.codec
+	if oldCodec == nil && (f.rows || schema.IsRow(stored.Schema)) {
+		oldCodec = anycodec.Rows
+	}
+	old, err := m.repr(oldCodec)
 	if err != nil {
 		return conversion{}, fmt.Errorf("migration from %s: %w", m.old, err)
 	}
@@ -210,16 +217,10 @@ func (f *representation) migrated(stored codec.Format, m *migration, chain migra
 	if err != nil {
 		return conversion{}, err
 	}
-	var b []byte
-	c := f.through(before.size, func(src []byte, v unsafe.Pointer) (err error) {
-		if before.append != nil {
-			if b, err = before.append(b[:0], src); err != nil {
-				return err
-			}
-			src = b
-		}
+	decode := old.decoderAfter(before)
+	c := f.through(before.size, func(src []byte, v unsafe.Pointer) error {
 		was := m.old.New()
-		if err := old.stored(src, nil, was); err != nil {
+		if err := decode(src, was); err != nil {
 			return err
 		}
 		if err := m.convert(was, v); err != nil {

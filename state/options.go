@@ -147,7 +147,7 @@ func collect(opts []Option) options {
 
 // checkCodec returns an error unless the codec of an option, which may be nil, is a codec of t.
 func checkCodec(c *anycodec.Codec, t reflect.Type) error {
-	if c != nil && c.Values != t {
+	if c != nil && c != anycodec.Rows && c.Values != t {
 		return fmt.Errorf("the given codec has type %T, which is not a codec of %s", c.Given, t)
 	}
 	return nil

@@ -27,6 +27,7 @@ var (
 // NewRegistry and Err.
 type Registry struct {
 	listFields
+	storedStates
 	operator string
 	// declared is the registry of the constructor's first run. It is nil in that registry itself.
 	declared *Registry
@@ -48,6 +49,9 @@ type Registry struct {
 // listFields describes the operator states to the engine. The alias keeps the embedded field unexported.
 type listFields = entry.Lists
 
+// storedStates describes the states in a snapshot that a program reads outside the job.
+type storedStates = entry.Stored
+
 // NewRegistry returns a registry that only records the declarations of an operator, so that they
 // can be checked without running a job. Handles of keyed state that are declared in it return
 // ErrNoKey.
@@ -61,7 +65,7 @@ func NewRegistry(operator string) *Registry {
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) Bind(cur *entry.Cursor) *Registry {
-	return &Registry{operator: r.operator, declared: r, cur: cur}
+	return &Registry{storedStates: r.storedStates, operator: r.operator, declared: r, cur: cur}
 }
 
 // Fields returns the keyed states in declaration order. It excludes timers; see TimerDomains.

@@ -36,6 +36,8 @@ type representation struct {
 	copiesInput bool
 	// nilable values are pointers or interfaces.
 	nilable bool
+	// rows is true for the rows of a table, whether or not their type has a row form.
+	rows bool
 	// fresh initializes an empty accumulator. It is nil for other values.
 	fresh func(unsafe.Pointer)
 	// scratch is where values are encoded, on the owner's goroutine only.
@@ -46,6 +48,9 @@ type representation struct {
 
 // newRepresentation chooses the representation of a type. A non-nil c overrides the default.
 func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, error) {
+	if c == anycodec.Rows {
+		return rowRepresentation(typ)
+	}
 	t := typ.Reflect
 	f := representation{typ: typ, codec: c, nilable: nilable(t)}
 	if c != nil {
@@ -85,6 +90,9 @@ func representationOf(typ *anycodec.Type, o options) (representation, error) {
 	}
 	if f.codec != nil && f.codec.Plan != nil {
 		f.plan, f.decoder = f.codec.Plan, f.codec.Plan.NewDecoder()
+	}
+	if f.rows {
+		return f, o.migrations.distinctRows(typ)
 	}
 	return f, o.migrations.distinct(typ.Reflect, f.place.format, true)
 }

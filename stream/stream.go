@@ -42,8 +42,9 @@ func Union[T any](s Stream[T], more ...Stream[T]) Stream[T] {
 }
 
 // KeyBy partitions a stream by the key that the function computes from each record. The function
-// must be deterministic and safe for concurrent use. K must be a number, a bool, a string, a byte
-// array or a flat struct of such types; any other type is a build error.
+// must be deterministic and safe for concurrent use. K must be a number, a bool, a string, a
+// time.Time, a byte array or a flat struct of such types; any other type is a build error. A time is
+// compared as an instant, and functions receive it in UTC.
 func KeyBy[K comparable, T any](s Stream[T], key func(T) K) Keyed[K, T] {
 	return Keyed[K, T](declare.Typed[K, T](checkKeyBy(declare.KeyBy(declare.Stream(s), key), key != nil)))
 }

@@ -249,6 +249,7 @@ func inspect[K comparable, H any](s keyState[K], opts []state.Option, named []re
 		opts = append(slices.Clip(opts), state.TTL(time.Duration(s.field.Lifetime)*time.Millisecond))
 	}
 	asked := state.NewRegistry(s.operator)
+	entry.SetStored(asked, s.field.State())
 	declare(asked, opts)
 	if err := asked.Err(); err != nil {
 		s.c.t.Fatal(err)

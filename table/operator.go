@@ -56,7 +56,7 @@ func connectorOptions(c *declare.Call) []stream.Option {
 	return opts
 }
 
-func rowOptions[V any](c *declare.Call) []state.Option { return c.RecordOptions(reflect.TypeFor[V]()) }
+func rowOptions[V any](c *declare.Call) []state.Option { return c.RowOptions(reflect.TypeFor[V]()) }
 
 func inputOf[K comparable, T any](s stream.Keyed[K, T]) declare.Input {
 	return declare.Untyped(declare.Keyed[K, T](s))

@@ -354,7 +354,7 @@ paths:
         while other reads hold the memory that it needs.
       parameters:
         - {name: operator, in: path, required: true, description: The `id` of an operator with `readable-states` in `/weir/status`., schema: {type: string}}
-        - {name: key, in: query, required: true, description: "A string or a number as it is, bytes in hexadecimal or as a UUID, a struct as JSON, or the key type's own text or JSON.", schema: {type: string}}
+        - {name: key, in: query, required: true, description: "A string or a number as it is, a time in RFC 3339, bytes in hexadecimal or as a UUID, a struct as JSON, or the key type's own text or JSON.", schema: {type: string}}
         - {name: state, in: query, description: The state to read. The default is all readable states., schema: {type: string}}
         - {name: committed, in: query, description: "If true, waits for the next checkpoint and returns its values.", schema: {type: boolean, default: false}}
         - {name: wait, in: query, description: The longest wait in milliseconds., schema: {type: integer, minimum: 1, maximum: 50000, default: 30000}}

@@ -27,7 +27,9 @@ type rules interface {
 }
 
 type compiler struct {
-	rules    rules
+	rules rules
+	// row is true for the row form, in which every pointer, slice and map has a union of its own.
+	row      bool
 	programs map[*typewalk.Node]*program
 	// all also has the programs that do not belong to a node.
 	all []*program
@@ -38,7 +40,8 @@ type compiler struct {
 }
 
 func compile(t reflect.Type, r rules) *Plan {
-	c := &compiler{rules: r, programs: map[*typewalk.Node]*program{}}
+	_, row := r.(rowForm)
+	c := &compiler{rules: r, row: row, programs: map[*typewalk.Node]*program{}}
 	root := c.program(typewalk.Of(t))
 	if c.refused {
 		return nil
@@ -103,12 +106,18 @@ func (c *compiler) add(p *program, n *typewalk.Node, offset uintptr, levels int)
 	default:
 		s.op = c.scalar(n)
 	}
+	if c.row && (n.Kind == reflect.Slice || n.Kind == reflect.Map) {
+		notNil := c.newProgram(n)
+		s.offset = 0
+		notNil.steps = []step{s}
+		s = step{op: opNilable, offset: offset, typ: n.Type, levels: 2, elem: notNil}
+	}
 	p.steps = append(p.steps, s)
 }
 
 func (c *compiler) pointer(s *step, o op, n *typewalk.Node) {
 	s.op = o
-	if n.Elem.Kind == reflect.Pointer { // A chain of pointers is one union.
+	if n.Elem.Kind == reflect.Pointer && !c.row { // A chain of pointers is one union.
 		inner := step{typ: n.Elem.Type}
 		c.pointer(&inner, opTarget, n.Elem)
 		s.elem = c.newProgram(n.Elem)
@@ -216,6 +225,6 @@ func (s *step) mayUseArena() bool {
 // marshalsInPlace reports whether a marshaler receives an address within the value itself.
 func (p *program) marshalsInPlace() bool {
 	return slices.ContainsFunc(p.steps, func(s step) bool {
-		return s.op >= opAppendText || s.op == opArray && s.elem.marshalsInPlace()
+		return s.op >= opAppendText || (s.op == opArray || s.op == opNilable) && s.elem.marshalsInPlace()
 	})
 }

@@ -44,3 +44,15 @@ func (fieldwise) record(c *compiler, p *program, n *typewalk.Node, offset uintpt
 		}
 	}
 }
+
+// Row is Fieldwise for the row form, in which nil differs from empty.
+func Row(t reflect.Type) *Plan { return compile(t, rowForm{}) }
+
+type rowForm struct{ fieldwise }
+
+func (r rowForm) leaf(c *compiler, n *typewalk.Node) (op, bool) {
+	if n.Type == timeType || typewalk.IsTime(n.Type) && !n.Whole.Text {
+		return opExactTime, true
+	}
+	return r.fieldwise.leaf(c, n)
+}

@@ -26,7 +26,7 @@ func (r *reader) measure(p *program, i, depth int, last bool) int {
 			n, i = count(src, i, 1)
 			r.expect(n)
 			i += n
-		case opTime, opAppendText, opText, opBinary, opJSON:
+		case opTime, opExactTime, opAppendText, opText, opBinary, opJSON:
 			n, i = count(src, i, 1)
 			i += n
 		case opFloat32:
@@ -37,6 +37,10 @@ func (r *reader) measure(p *program, i, depth int, last bool) int {
 			i += s.length
 		case opLongs, opSlice, opArray, opMap:
 			i = r.measureList(s, i, depth+s.levels, last && k == len(steps)-1)
+		case opNilable:
+			if i++; src[i-1] != 0 {
+				i = r.measure(s.elem, i, depth+s.levels, last && k == len(steps)-1)
+			}
 		case opOptional, opTarget:
 			if s.op == opOptional {
 				if i++; src[i-1] == 0 {

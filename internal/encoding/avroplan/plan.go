@@ -95,12 +95,14 @@ const (
 	opBytes
 	opFixed
 	opTime
-	opLongs // a slice of opInt64
+	opExactTime // a time in the row form
+	opLongs     // a slice of opInt64
 	opSlice
 	opArray
 	opMap
 	opOptional // a pointer as a union with null
 	opTarget   // a pointer that adds no bytes: embedded, or the target of another pointer
+	opNilable  // a slice or a map as a union with null; elem is for the same value
 	opAppendText
 	opText
 	opBinary

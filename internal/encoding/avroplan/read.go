@@ -10,6 +10,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/encoding/timetext"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -137,7 +138,7 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 			i = r.readList(s, i, at, depth+s.levels)
 		case opMap:
 			i = r.readMap(s, i, at, depth+s.levels)
-		case opOptional, opTarget:
+		case opOptional, opTarget, opNilable:
 			i = r.readPointer(s, i, at, depth+s.levels)
 		default:
 			if n, i = count(src, i, 1); i < 0 || s.unmarshal(src[i:i+n], at) != nil {
@@ -246,13 +247,16 @@ func (r *reader) makeSlice(s *step, n int, at unsafe.Pointer) unsafe.Pointer {
 }
 
 func (r *reader) readPointer(s *step, i int, at unsafe.Pointer, depth int) int {
-	if s.op == opOptional {
+	if s.op != opTarget {
 		if i >= len(r.src) || r.src[i]&^2 != 0 {
 			return declined
 		}
 		if i++; r.src[i-1] == 0 {
 			return i
 		}
+	}
+	if s.op == opNilable {
+		return r.read(s.elem, i, at, depth)
 	}
 	var target unsafe.Pointer
 	if s.elem.hasPointers || s.elem.size == 0 {
@@ -266,9 +270,10 @@ func (r *reader) readPointer(s *step, i int, at unsafe.Pointer, depth int) int {
 
 // unmarshal calls an unmarshaler. Except for a time, Plan.onHeap ensures that at points
 // into the heap.
-func (s *step) unmarshal(b []byte, at unsafe.Pointer) error {
-	if s.op == opTime {
-		return (*time.Time)(at).UnmarshalText(b)
+func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
+	if s.op == opTime || s.op == opExactTime {
+		*(*time.Time)(at), err = timetext.Parse(b)
+		return err
 	}
 	b = bytes.Clone(b) // The method may retain or change its argument.
 	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {

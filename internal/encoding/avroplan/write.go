@@ -9,6 +9,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/encoding/timetext"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -112,6 +113,13 @@ func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 			return nil, false
 		}
 		return setLength(out, start), true
+	case opExactTime:
+		return setLength(timetext.Append(append(dst, 0), *(*time.Time)(at)), len(dst)), true
+	case opNilable:
+		if *(*unsafe.Pointer)(at) == nil { // The first word of a slice or a map is nil only if the value is.
+			return append(dst, 0), true
+		}
+		return s.elem.write(append(dst, 2), at, depth)
 	case opSlice:
 		list := (*typewalk.SliceHeader)(at)
 		return s.elem.writeList(dst, list.Data, list.Len, depth)

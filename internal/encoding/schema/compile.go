@@ -127,6 +127,8 @@ func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 	switch {
 	case r.Kind == Optional:
 		return c.optional(w, r, path)
+	case w.isNilable():
+		return c.nilAsEmpty(w, r, path)
 	case w.ID != r.ID:
 		return c.differ(path, w, r)
 	case w.Kind == r.Kind && isFloat(w.Kind):
@@ -341,7 +343,7 @@ func same(w, r *Node, seen map[pair]bool) bool {
 		return true
 	}
 	seen[pair{w, r}] = true
-	if w.Kind != r.Kind || w.ID != r.ID || w.Size != r.Size || w.nullAt != r.nullAt || len(w.Branches) != len(r.Branches) {
+	if w.Kind != r.Kind || w.ID != r.ID || w.Size != r.Size || w.nullAt != r.nullAt || w.nilable != r.nilable || len(w.Branches) != len(r.Branches) {
 		return false
 	}
 	for i := range w.Branches {

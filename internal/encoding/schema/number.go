@@ -206,6 +206,9 @@ func (c *compiler) preset(f *Field, fresh []byte) ([]byte, error) {
 	}
 	text, n := *f.preset, f.Type
 	switch {
+	case n.isNilable():
+		b, err := c.preset(&Field{Type: n.Elem, preset: f.preset}, nil)
+		return append(appendLong(nil, int64(1-n.nullAt)), b...), err
 	case n.ID != "":
 	case n.Kind == Bool:
 		v, err := strconv.ParseBool(text)

@@ -19,6 +19,9 @@ type avroType struct {
 	Values    json.RawMessage `json:"values"`
 	Symbols   []string        `json:"symbols"`
 	Fields    []avroField     `json:"fields"`
+	// Doc and Nilable are raw, because other schemas may give them any type.
+	Doc     json.RawMessage `json:"doc"`
+	Nilable json.RawMessage `json:"nilable"`
 }
 
 type avroField struct {
@@ -137,6 +140,7 @@ func (p *avroParser) object(t *avroType, depth int) (n *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
+	n.nilable = string(t.Nilable) == "true"
 	return t.logical(n), nil
 }
 
@@ -174,6 +178,9 @@ func (p *avroParser) record(t *avroType, depth int) (*Node, error) {
 			return nil, fmt.Errorf("field %s: %w", f.Name, err)
 		}
 		n.Fields = append(n.Fields, field)
+	}
+	if len(n.Fields) == 1 && string(t.Doc) == `"`+TargetDoc+`"` {
+		return n.Fields[0].Type, nil
 	}
 	return n, nil
 }

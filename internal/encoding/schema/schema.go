@@ -60,6 +60,8 @@ type Node struct {
 	length int
 	// nullAt is the index of the null branch in the union of an Optional.
 	nullAt int
+	// nilable is true for the Elem of an Optional whose null is a nil slice or map.
+	nilable bool
 	// box is true for the record that wraps a non-record value.
 	box bool
 }
@@ -131,7 +133,9 @@ func (n *Node) write(b *strings.Builder) {
 		b.WriteString("map[string]")
 		n.Elem.write(b)
 	case Optional:
-		b.WriteString("*")
+		if !n.isNilable() {
+			b.WriteString("*")
+		}
 		n.Elem.write(b)
 	case Union:
 		b.WriteString("a union")

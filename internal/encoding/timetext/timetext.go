@@ -17,6 +17,15 @@ func Append(dst []byte, t time.Time) []byte {
 	return t.AppendFormat(dst, time.RFC3339Nano)
 }
 
+// AppendStandard appends the text of time.Time.MarshalText, which drops the seconds of an offset. For the
+// times that MarshalText refuses, it equals Append.
+func AppendStandard(dst []byte, t time.Time) []byte {
+	if out, err := t.AppendText(dst); err == nil {
+		return out
+	}
+	return Append(dst, t)
+}
+
 // Parse is the inverse of Append. For a year from 0 to 9999 it equals time.Time.UnmarshalText.
 func Parse(text []byte) (t time.Time, err error) {
 	if err = t.UnmarshalText(text); err == nil || len(text) == 0 {

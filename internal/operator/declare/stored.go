@@ -37,6 +37,12 @@ func (c *Call) RecordOptions(records reflect.Type) []state.Option {
 	return c.takeStored(records).state
 }
 
+// RowOptions is RecordOptions for the rows of a table. Unless the call gives them a codec, they come out of
+// state as they went in; see docs/internals/format/rows.md.
+func (c *Call) RowOptions(rows reflect.Type) []state.Option {
+	return slices.Concat([]state.Option{state.Codec(anycodec.AsRows())}, c.RecordOptions(rows))
+}
+
 func (c *Call) takeStored(records reflect.Type) storedOptions {
 	s, ok := c.stored[records]
 	if ok {

@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/weirstream/weir/internal/encoding/timetext"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // maxStateDepth ends the walk through a value that a codec of the user has made cyclic.
@@ -22,6 +25,12 @@ func jsonOf(original reflect.Value, depth int) any {
 		return nil
 	}
 	v := copyOf(original)
+	if t := v.Type(); t == timeType || typewalk.IsTime(t) && !marshals(t) {
+		return string(timetext.Append(nil, v.Convert(timeType).Interface().(time.Time)))
+	}
+	if (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.IsNil() && !marshals(v.Type()) {
+		return nil
+	}
 	if m, ok := v.Interface().(proto.Message); ok {
 		if data, err := protojson.Marshal(m); err == nil {
 			return json.RawMessage(data)
@@ -55,6 +64,8 @@ func jsonOf(original reflect.Value, depth int) any {
 	}
 	return members
 }
+
+var timeType = reflect.TypeFor[time.Time]()
 
 // copyOf returns a shallow copy with an address, which unexported fields and pointer methods need.
 func copyOf(original reflect.Value) reflect.Value {

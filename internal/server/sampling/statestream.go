@@ -26,9 +26,9 @@ const (
 )
 
 // WriteStateJSON writes a value of a state as JSON. It follows encoding/json, except where state can hold
-// more: unexported fields are included, and NaN, the infinities, complex numbers and all map keys become
-// strings. A large value is encoded piece by piece, so it needs only the memory that StateJSONMemory returns.
-// The Flush of w returns any error.
+// more: unexported fields are included, and NaN, the infinities, complex numbers, times of any year and all
+// map keys become strings. A large value is encoded piece by piece, so it needs only the memory that
+// StateJSONMemory returns. The Flush of w returns any error.
 func WriteStateJSON(w *bufio.Writer, value any) {
 	s := stateWriter{out: w}
 	s.encoder = json.NewEncoder(&s.piece)

@@ -86,7 +86,18 @@ func decoderOf[T any](c codec.Codec[T]) Decoder {
 	}
 }
 
+// Rows is not a codec. It selects the representation of the rows of a table, whatever their type is.
+var Rows = new(Codec)
+
+// AsRows returns the value for which Of returns Rows.
+func AsRows() codec.Codec[bool] { return asRows{codec.Bool()} }
+
+type asRows struct{ codec.Codec[bool] }
+
 func withOptionalMethods(c *Codec) *Codec {
+	if _, ok := c.Given.(asRows); ok {
+		return Rows
+	}
 	if planned, ok := c.Given.(avroplan.Planned); ok {
 		c.Plan = planned.AvroPlan()
 	}
@@ -114,6 +125,7 @@ type coder interface {
 // coders is the unexported type codec.coders.
 type coders interface {
 	Default(avrotype.Type) (coder any, err error)
+	Row(avrotype.Type) (coder any, ok bool)
 	AvroError(avrotype.Type) error
 	ExactJSON(reflect.Type) Decoder
 }
@@ -131,11 +143,23 @@ func (t *Type) Default() (*Codec, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := found.(coder)
+	return t.codecOf(found.(coder)), nil
+}
+
+// Row returns the codec of the row form, in which nil differs from empty. It returns nil if the rows of a
+// table have the default codec.
+func (t *Type) Row() *Codec {
+	if found, ok := library().Row(t.avro); ok {
+		return t.codecOf(found.(coder))
+	}
+	return nil
+}
+
+func (t *Type) codecOf(c coder) *Codec {
 	return &Codec{
 		Values: t.Reflect, Format: c.Format(), Append: c.AppendFrom, Decode: c.DecodeInto, Plan: c.AvroPlan(),
 		Resolve: c.ResolveInto, LossyFormat: c.LossyFormat,
-	}, nil
+	}
 }
 
 // AvroError returns the error of codec.Avro.

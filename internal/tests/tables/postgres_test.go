@@ -76,7 +76,7 @@ func (s *server) exec(sql string, args ...any) {
 }
 
 func (s *server) content(table string) (text string) {
-	must(s.t, s.conn.QueryRow(s.t.Context(), "SELECT coalesce(string_agg(r::text, ' ' ORDER BY r), '') FROM "+table+" r").Scan(&text))
+	must(s.t, s.conn.QueryRow(s.t.Context(), "SELECT coalesce(string_agg(r::text, ' ' ORDER BY r::text), '') FROM "+table+" r").Scan(&text))
 	return text
 }
 

@@ -164,7 +164,10 @@ func floatEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	}}, nil
 }
 
-var errTimeRange = errors.New("the time is outside the years 4713 BC to 294276")
+var (
+	errTimeRange = errors.New("the time is outside the years 4713 BC to 294276")
+	errDateRange = errors.New("the date is outside the years 4713 BC to 5874897")
+)
 
 // InTimeRange reports whether the server can store t.
 func InTimeRange(t time.Time) bool { return t.Unix() >= minSeconds && t.Unix() < maxSeconds }
@@ -192,9 +195,6 @@ func appendTimestamp(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 // appendDate accepts midnight in UTC or in the time's own location.
 func appendDate(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 	t := *(*time.Time)(p)
-	if !InTimeRange(t) {
-		return dst, false, errTimeRange
-	}
 	seconds := t.Unix()
 	if seconds%SecondsPerDay != 0 {
 		_, offset := t.Zone()
@@ -202,6 +202,9 @@ func appendDate(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 	}
 	if seconds%SecondsPerDay != 0 || t.Nanosecond() != 0 {
 		return dst, false, fmt.Errorf("a date cannot store the time of day of %v; truncate the time to midnight", t)
+	}
+	if seconds < minSeconds || seconds >= maxDateSeconds {
+		return dst, false, errDateRange
 	}
 	return binary.BigEndian.AppendUint32(dst, uint32((seconds-EpochSeconds)/SecondsPerDay)), false, nil
 }

@@ -229,6 +229,9 @@ func jsonEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 			if isNil(v.Elem()) {
 				return dst, true, nil
 			}
+			if raw, ok := v.Interface().(*json.RawMessage); ok && json.Valid(*raw) {
+				return append(dst, *raw...), false, nil // A json column keeps the spaces that Marshal would remove.
+			}
 			data, err := json.Marshal(v.Interface())
 			if err == nil && jsonloss.HasReplacement(data) && jsonloss.HasInvalidString(v) {
 				err = ErrInvalidUTF8

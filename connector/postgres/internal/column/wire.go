@@ -65,6 +65,8 @@ const (
 	// minSeconds and maxSeconds are the Unix times at which the server's timestamps begin and end.
 	minSeconds = -210866803200
 	maxSeconds = 9224318016000
+	// maxDateSeconds is the Unix time at which its dates end.
+	maxDateSeconds = (2147483494 - 2440588) * SecondsPerDay
 )
 
 // IsBinaryOf reports whether the encoding is the binary format of t.

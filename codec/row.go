@@ -1,0 +1,64 @@
+package codec
+
+import (
+	"reflect"
+
+	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
+)
+
+// rowCoder returns the coder of the row form, which docs/internals/format/rows.md specifies: the fieldwise
+// encoding in which nil differs from empty. It returns nil if rows of the type have the default codec.
+func rowCoder(g avrotype.Type) *coder {
+	t, p := g.Go, newPlanner(true)
+	c := p.rowCoder(t)
+	if c == nil || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && marshaler.Text(t) {
+		return nil // The default codec ignores the marshaler of bytes, and so must the rows.
+	}
+	if byDefault, err := defaultCoder(g); err == nil {
+		// JSON refuses NaN and changes some strings, but it stores the fields that the row form omits.
+		if isJSON := byDefault.format.ID == "json"; isJSON && p.omits || !isJSON && !p.inexact {
+			return nil
+		}
+	}
+	return c
+}
+
+// rowCoder returns nil if the row form cannot store t.
+func (p *planner) rowCoder(t reflect.Type) *coder {
+	root, format, err := p.root(t, fieldwiseDoc+"; "+schema.RowDoc)
+	if err != nil {
+		return nil
+	}
+	c := newCoder(t, format, fieldwise{root: root})
+	c.avro = avroplan.Row(t)
+	return c
+}
+
+// rowReader returns the coder through which a codec of t with the wanted format reads the stored format, if
+// only that has the row form. Otherwise it returns nil.
+func rowReader(t reflect.Type, stored, wanted Format) *coder {
+	if !schema.IsRow(stored.Schema) || schema.IsRow(wanted.Schema) {
+		return nil
+	}
+	return newPlanner(true).rowCoder(t)
+}
+
+// nilable returns the plan and the schema of a slice or a map that may be nil, given those of one that is not.
+func nilable(n *fieldPlan, tree any) (*fieldPlan, any) {
+	marked, ok := tree.(object)
+	if !ok {
+		marked = object{"type": tree}
+	}
+	marked[schema.NilableKey] = true
+	return &fieldPlan{kind: nilableNode, elem: n}, []any{"null", marked}
+}
+
+// target returns the schema of a pointer's target that is a union. Avro has no union within a union, so a
+// record, which adds no bytes, is put between them.
+func (p *planner) target(union any) any {
+	p.inexact = true
+	return object{"type": "record", "name": uniqueName(p.names, "target"), "doc": schema.TargetDoc, "fields": []object{{"name": boxName, "type": union}}}
+}

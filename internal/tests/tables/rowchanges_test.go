@@ -1,0 +1,118 @@
+//go:build long
+
+package tables
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/golden"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/savepoint"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
+)
+
+// retagged is a later version of tagged.
+type retagged struct {
+	Bytes []byte `avro:"Bytes,alias=Data"`
+	Embedded
+	At time.Time `avro:",timestamp-millis"`
+	N  int32     `avro:",default=7"`
+}
+
+// summary has no row form.
+type summary struct{ Text string }
+
+func summarize(old tagged) (summary, error) { return summary{show(old.Data)}, nil }
+
+func formsSavepoint(t *testing.T, dir string) embedded.Options {
+	return embedded.Options{MaxParallelism: 2, RestorePath: golden.Copy(t, filepath.Join("testdata", dir, "heap"), nil)}
+}
+
+func TestStoredRowsChangeTheirType(t *testing.T) {
+	viaSummary := func(s summary) (retagged, error) { return retagged{Embedded: Embedded{[]string{s.Text}}}, nil }
+	for dir, data := range map[string]string{"95935b5f-rows": "{}", "rows-v1": "nil"} {
+		for want, addTagged := range map[string]func(*formsJob, stream.Stream[bool]){
+			`{` + data + ` {{"a"}} 1970-01-01T00:00:00.005Z 7}`: func(f *formsJob, in stream.Stream[bool]) {
+				storeRow(f, "tagged", retagged{}, in)
+			},
+			`{"` + data + `"}`: func(f *formsJob, in stream.Stream[bool]) {
+				storeRow(f, "tagged", summary{}, in, stream.MigrateRecords(summarize))
+			},
+			`{nil {{"` + data + `"}} 0001-01-01T00:00:00Z 0}`: func(f *formsJob, in stream.Stream[bool]) {
+				storeRow(f, "tagged", retagged{}, in, stream.MigrateRecords(summarize), stream.MigrateRecords(viaSummary))
+			},
+			`{"` + data + `!"}`: func(f *formsJob, in stream.Stream[bool]) {
+				migrating, _ := codec.Migrate(nil, nil, func(old tagged) (summary, error) { return summary{show(old.Data) + "!"}, nil })
+				storeRow(f, "tagged", summary{}, in, stream.RecordCodec(migrating))
+			},
+			`{{{"a"}} {} 1970-01-01T00:00:00.005Z}`: func(f *formsJob, in stream.Stream[bool]) {
+				byDefault, _ := codec.For[tagged]()
+				storeRow(f, "tagged", tagged{}, in, stream.RecordCodec(byDefault))
+			},
+		} {
+			if got, notes := restoreForms(t, formsSavepoint(t, dir), addTagged); !strings.HasSuffix(got, "tagged "+want) || strings.Contains(notes, "warning") {
+				t.Errorf("%s has the rows\n%s\nwant tagged %s\nnotes: %s", dir, got, want, notes)
+			}
+		}
+	}
+}
+
+func TestMigrationBetweenEqualRowFormsIsRefused(t *testing.T) {
+	type exact struct {
+		Embedded
+		Data []byte
+		At   time.Time
+	}
+	j := stream.NewJob("test")
+	rows := table.Latest(stream.KeyBy(stream.FromSlice(j, "in", []tagged{}), func(tagged) int64 { return 0 }), "rows",
+		stream.MigrateRecords(func(exact) (tagged, error) { return tagged{}, nil }))
+	table.To(rows, "out", connector.Discard[table.Upsert[int64, tagged]]())
+	_, err := j.Build()
+	expect.Error(t, err, "a restore cannot tell which type a snapshot holds")
+}
+
+func TestSavepointProgramsKeepNil(t *testing.T) {
+	declare := func(r *state.Registry) state.Value[tagged] { return state.ValueIn[tagged](r, "rows") }
+	for dir, data := range map[string][2]string{"95935b5f-rows": {"{}", `"Data":""`}, "rows-v1": {"nil", `"Data":null`}} {
+		o := formsSavepoint(t, dir)
+		from, err := savepoint.Open(t.Context(), o.RestorePath)
+		must(t, err)
+		var read []string
+		must(t, savepoint.Each(t.Context(), from, "tagged", declare, func(_ int64, v state.Value[tagged]) error {
+			row, err := v.Get()
+			read = append(read, show(row.Data))
+			return err
+		}))
+		for e, err := range from.Entries(t.Context(), "tagged", "rows") {
+			must(t, err)
+			text, err := json.Marshal(e.Value)
+			must(t, err)
+			read = append(read, string(text))
+		}
+		if len(read) != 2 || read[0] != data[0] || !strings.Contains(read[1], data[1]) {
+			t.Errorf("%s is read as %q", dir, read)
+		}
+
+		w := savepoint.From(from)
+		must(t, savepoint.Edit(w, "tagged-changes", declare, func(_ int64, v state.Value[tagged]) error {
+			row, err := v.Get()
+			row.Words = []string{"edited"}
+			must(t, err)
+			return v.Set(row)
+		}))
+		o.RestorePath = filepath.Join(t.TempDir(), "edited")
+		must(t, w.Write(t.Context(), o.RestorePath))
+		if got, _ := restoreForms(t, o, sameTagged); !strings.Contains(got, `tagged {{{"edited"}} `+data[0]) {
+			t.Errorf("%s has the edited rows\n%s", dir, got)
+		}
+	}
+}

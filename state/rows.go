@@ -1,0 +1,85 @@
+package state
+
+import (
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// This file holds the rules for the rows of tables, which the codec anycodec.Rows selects. A type can have two
+// stored forms, the default form and the row form. A stored value is resolved within its own form, and then
+// encoded again, so that the rules of schema evolution need not know how the forms differ.
+
+// collect is the function collect for a keyed state, which keeps the row form if it is stored in it.
+func (r *Registry) collect(name string, opts []Option) options {
+	o := collect(opts)
+	if o.codec == nil && entry.HoldsRows(&r.storedStates, name) {
+		o.codec = anycodec.Rows
+	}
+	return o
+}
+
+// rowRepresentation returns the representation of rows, which is the default unless the type has a row form.
+func rowRepresentation(typ *anycodec.Type) (representation, error) {
+	f, err := newRepresentation(typ, nil)
+	if f.rows = true; f.place.layout != nil {
+		return f, err
+	}
+	if c := typ.Row(); c != nil {
+		f.codec, f.place, err = c, inByteString(typ.Reflect, coded, c.Format), nil
+	}
+	return f, err
+}
+
+// otherForm returns the representation of the same type in the form of the stored format. It returns nil if f
+// has that form, or the type lacks it.
+func (f *representation) otherForm(stored codec.Format) *representation {
+	isRow := schema.IsRow(stored.Schema)
+	if isRow == schema.IsRow(f.place.format.Schema) || f.codec != nil && f.codec.OwnRules {
+		return nil
+	}
+	var c *anycodec.Codec
+	if isRow {
+		c = anycodec.Rows
+	}
+	other, err := newRepresentation(f.typ, c)
+	if err != nil || isRow != schema.IsRow(other.place.format.Schema) {
+		return nil
+	}
+	return &other
+}
+
+// fromOtherForm converts the values that other can read.
+func (f *representation) fromOtherForm(other *representation, stored codec.Format) (conversion, error) {
+	before, err := other.from(stored, nil)
+	if err != nil {
+		return conversion{}, err
+	}
+	c := f.through(before.size, other.decoderAfter(before))
+	c.notes = before.notes
+	return c, nil
+}
+
+// distinctRows is distinct for rows, of which a snapshot may hold either form.
+func (ms migrations) distinctRows(typ *anycodec.Type) error {
+	if len(ms) == 0 {
+		return nil
+	}
+	for _, form := range []*anycodec.Codec{nil, anycodec.Rows} {
+		var chain migrations
+		for _, m := range ms {
+			own := *m
+			if own.codec == nil {
+				own.codec = form
+			}
+			chain = append(chain, &own)
+		}
+		if f, err := newRepresentation(typ, form); err == nil {
+			if err := chain.distinct(typ.Reflect, f.place.format, true); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
