@@ -27,6 +27,10 @@ func newMap[K comparable](r *Registry, name string, values *anycodec.Type, opts 
 	o := r.collect(name, opts)
 	c := &mapCell[K]{cell: r.cell(o)}
 	c.f = &entry.Field{Name: name, Kind: entry.Map, TTL: o.ttl.on(), Size: mapSlotSize}
+	if o.untyped != nil {
+		values = o.untyped.Values
+		c.implement(o.untyped)
+	}
 	r.declare(c.f, o, func() (err error) {
 		if err = c.initKey(o); err != nil {
 			return err
@@ -41,28 +45,8 @@ func newMap[K comparable](r *Registry, name string, values *anycodec.Type, opts 
 
 // Get returns the value of k, and false if there is none.
 func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
-	c := m.c
-	p := c.cur.P
-	if p == nil {
-		return v, false, ErrNoKey
-	}
-	i, e, err := c.find(p, k)
-	if i < 0 {
-		if c.f.Spilled(p) > 0 {
-			ok, err = c.getSpilled(p, k, erased.Borrow(unsafe.Pointer(&v)))
-		}
-		return v, ok, err
-	}
-	c.lastRead = i + 1
-	if c.maps.Timed {
-		ok, err = c.getTimed(c.slot(p), i, e, erased.Borrow(unsafe.Pointer(&v)))
-		return v, ok, err
-	}
-	if c.place.class == inline {
-		return *(*V)(unsafe.Add(e, c.maps.ValueOffset)), true, nil
-	}
-	err = c.get(unsafe.Add(e, c.maps.ValueOffset), c.cur.Arena, erased.Borrow(unsafe.Pointer(&v)))
-	return v, err == nil, err
+	ok, err = m.c.lookup(k, erased.Borrow(unsafe.Pointer(&v)))
+	return v, ok, err
 }
 
 // Contains reports whether k has a value.
@@ -70,37 +54,7 @@ func (m *Map[K, V]) Contains(k K) (bool, error) { return m.c.contains(k) }
 
 // Put sets the value of k.
 func (m *Map[K, V]) Put(k K, v V) error {
-	c := m.c
-	p := c.cur.P
-	if p == nil {
-		return ErrNoKey
-	}
-	i, e, err := c.findAgain(p, k)
-	if err != nil {
-		return err
-	}
-	if i < 0 {
-		return c.insert(p, k, erased.Borrow(unsafe.Pointer(&v)))
-	}
-	s, a := c.slot(p), c.cur.Arena
-	if !s.Writable(a) {
-		e = c.maps.Own(s, a, i, e)
-	}
-	if c.place.class == inline {
-		*(*V)(unsafe.Add(e, c.maps.ValueOffset)) = v
-	} else if err := c.put(unsafe.Add(e, c.maps.ValueOffset), a, true, erased.Borrow(unsafe.Pointer(&v))); err != nil {
-		return err
-	}
-	if c.maps.Timed {
-		if c.isHidden(*timeAt(e)) {
-			c.maps.HideFromWalks(s, i)
-		}
-		*timeAt(e) = c.cur.Now
-	}
-	if c.place.class > block {
-		c.f.Grown(p)
-	}
-	return nil
+	return m.c.store(k, erased.Borrow(unsafe.Pointer(&v)))
 }
 
 // Update calls change with the value of k, or with the zero V and false if there is none, and stores

@@ -27,7 +27,7 @@ func (c *mapCell[K]) find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err e
 		return -1, nil, nil
 	}
 	if c.key.native {
-		if c.slot(p).Count >= hashmap.MinPrefetched {
+		if c.slot(p).Paged() && c.cur.Arena.Live() >= hashmap.MinPrefetched {
 			c.maps.PrefetchUpcoming(c.f, *(*uint64)(unsafe.Pointer(&k)))
 		}
 		i, e = c.maps.FindWord(c.slot(p), c.cur.Arena, *(*uint64)(unsafe.Pointer(&k)))

@@ -11,7 +11,66 @@ import (
 
 // This file holds the operations of a map that read or write its values.
 
-// getTimed is Get for an entry that may have expired.
+// lookup reads the value of k into the zero value *v.
+func (c *mapCell[K]) lookup(k K, v unsafe.Pointer) (ok bool, err error) {
+	p := c.cur.P
+	if p == nil {
+		return false, ErrNoKey
+	}
+	i, e, err := c.find(p, k)
+	if i < 0 {
+		if c.f.Spilled(p) > 0 {
+			return c.getSpilled(p, k, v)
+		}
+		return false, err
+	}
+	c.lastRead = i + 1
+	if c.maps.Timed {
+		return c.getTimed(c.slot(p), i, e, v)
+	}
+	if c.place.class == inline { // This shortcut saves a call.
+		c.typ.Set(v, unsafe.Add(e, c.maps.ValueOffset))
+		return true, nil
+	}
+	err = c.get(unsafe.Add(e, c.maps.ValueOffset), c.cur.Arena, v)
+	return err == nil, err
+}
+
+// store sets the value of k to *v.
+func (c *mapCell[K]) store(k K, v unsafe.Pointer) error {
+	p := c.cur.P
+	if p == nil {
+		return ErrNoKey
+	}
+	i, e, err := c.findAgain(p, k)
+	if err != nil {
+		return err
+	}
+	if i < 0 {
+		return c.insert(p, k, v)
+	}
+	s, a := c.slot(p), c.cur.Arena
+	if !s.Writable(a) {
+		e = c.maps.Own(s, a, i, e)
+	}
+	if c.place.class == inline {
+		c.typ.Set(unsafe.Add(e, c.maps.ValueOffset), v)
+	} else if err := c.put(unsafe.Add(e, c.maps.ValueOffset), a, true, v); err != nil {
+		return err
+	}
+	if c.maps.Timed {
+		if c.isHidden(*timeAt(e)) {
+			c.maps.HideFromWalks(s, i)
+		}
+		*timeAt(e) = c.cur.Now
+	}
+	if c.place.class > block {
+		c.f.Grown(p)
+	}
+	return nil
+}
+
+// getTimed is lookup for an entry that may have expired.
 func (c *mapCell[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
 	a, at := c.cur.Arena, *timeAt(e)
 	if c.ttl.visible(at, c.cur.Now) {

@@ -2,6 +2,7 @@ package state
 
 import (
 	"fmt"
+	"github.com/weirstream/weir/internal/state/anystate"
 	"math"
 	"reflect"
 	"time"
@@ -18,7 +19,9 @@ type options struct {
 	// codec and keyCodec are nil for the default.
 	codec, keyCodec *anycodec.Codec
 	migrations      migrations
-	err             error
+	// untyped is the argument of declarer.MapOption, or nil.
+	untyped *anystate.Map
+	err     error
 }
 
 // Codec sets the codec for the state's values, list elements or map values, in place of the default

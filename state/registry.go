@@ -26,6 +26,7 @@ var (
 // A job calls no method of a Registry. A test can check a constructor's declarations with
 // NewRegistry and Err.
 type Registry struct {
+	untypedStates
 	listFields
 	storedStates
 	operator string

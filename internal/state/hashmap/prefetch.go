@@ -17,8 +17,8 @@ const (
 	cellLead, entryLead = 6, 3
 	// searchedBytes bounds the part of a record in which the map key is searched.
 	searchedBytes = 128
-	// A map with fewer entries than MinPrefetched probably stays in the cache.
-	MinPrefetched = 1 << 15
+	// The maps of an arena with fewer bytes than MinPrefetched probably stay in the cache.
+	MinPrefetched = 1 << 20
 )
 
 // PrefetchUpcoming prefetches for the lookups of later records. The current record looks up the key w.
