@@ -74,10 +74,11 @@ func run(ctx context.Context, dir string, idle time.Duration, opts []runner.Opti
 		return err
 	}
 	began := time.Now()
-	if _, err := job.Checkpoint(ctx); err != nil {
+	id, err := job.Checkpoint(ctx)
+	if err != nil {
 		return err
 	}
-	files, bytes, err := writtenSince(dir, began)
+	files, bytes, err := writtenFor(dir, id, began)
 	if err != nil {
 		return err
 	}
@@ -104,13 +105,15 @@ func awaitDigest(ctx context.Context, job *runner.Handle, served []report) (uint
 	return digest.Sum64(), nil
 }
 
-// writtenSince counts the files below dir that were written at or after a time. The job retains one checkpoint,
-// so they are those of the newest.
-func writtenSince(dir string, since time.Time) (files int, bytes int64, err error) {
+// writtenFor counts the files below dir that were written for a checkpoint, which was requested at a time.
+func writtenFor(dir string, id int64, since time.Time) (files int, bytes int64, err error) {
 	const clockTick = 10 * time.Millisecond // File times come from a coarse clock.
 	err = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
-		if errors.Is(err, fs.ErrNotExist) { // The previous checkpoint is being removed.
+		if errors.Is(err, fs.ErrNotExist) { // An earlier checkpoint is being removed.
 			return nil
+		}
+		if err == nil && strings.HasPrefix(info.Name(), "chk-") && info.IsDir() && info.Name() != fmt.Sprint("chk-", id) {
+			return filepath.SkipDir
 		}
 		if err == nil && !info.IsDir() && info.ModTime().After(since.Add(-clockTick)) {
 			files, bytes = files+1, bytes+info.Size()
