@@ -66,6 +66,9 @@ type Node struct {
 	Rows Rows
 	// CountsRows is true if the operator keeps the gauge stage.Metrics.TableRows.
 	CountsRows bool
+	// Retired names the states that other releases or options store for the operator, and that it does not
+	// need. A restore drops them without a note.
+	Retired []string
 	// Served is true if the operator exists for live reads. It ends a stream as a sink does.
 	Served bool
 	// Calls describes an Asynchronous operator.
@@ -124,8 +127,11 @@ type Edge struct {
 	Partition Partition
 	// Second edges lead to the second input of an operator that has two.
 	Second bool
-	// Body is the factory of the edge's writers, a stage.EdgeFactory. A chained edge does not use
-	// it.
+	// InPlace is true for a Hash edge whose records have the keys of the producer's stage. If both ends have
+	// the same parallelism, the records are already where they belong.
+	InPlace bool
+	// Body is the factory of the edge's writers, a stage.EdgeFactory. A chained edge uses it
+	// only if it is InPlace.
 	Body any
 }
 

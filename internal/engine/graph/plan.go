@@ -54,29 +54,30 @@ func (s *Stage) Head() *Node { return s.Nodes[0] }
 //
 // A node joins the stage of its producer if it has one input, a Forward edge and the same
 // parallelism, is not asynchronous, and does not need a WatermarkDelay of the producer. Otherwise
-// it is the head of a new stage.
+// it is the head of a new stage. An InPlace edge counts as a Forward edge.
 func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 	of := func(n *Node) int { return cmp.Or(n.Parallelism, parallelism) }
-	return g.plan(of, of, maxParallelism)
+	return g.plan(of, of, maxParallelism, true)
 }
 
 // PlanScalable is like Plan, but its stages are the same for every parallelism, so that a cluster
 // can rescale them one by one. A node that sets its own parallelism never shares a stage with a node
-// that does not. byStage overrides the parallelism of the stages whose IDs it contains.
+// that does not, and every keyed operator heads a stage. byStage overrides the parallelism of the stages whose IDs it contains.
 func (g *Graph) PlanScalable(parallelism int, byStage map[string]int, maxParallelism int) (*Plan, error) {
 	return g.plan(
 		func(n *Node) int { return n.Parallelism },
 		func(head *Node) int { return cmp.Or(byStage[head.ID], head.Parallelism, parallelism) },
-		maxParallelism)
+		maxParallelism, false)
 }
 
-// plan chains only nodes of the same class. parallelism is called for the head of each stage.
-func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int) (*Plan, error) {
+// plan chains only nodes of the same class. parallelism is called for the head of each stage. It chains
+// InPlace edges only if fuse is true.
+func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fuse bool) (*Plan, error) {
 	p := &Plan{Job: g.Job}
 	home := make(map[*Node]*Stage, len(g.Nodes))
 	var v validation
 	for _, n := range g.Nodes {
-		if chainable(n) && class(n) == class(n.Inputs[0].From) {
+		if (chainable(n) || fuse && inPlace(n, home)) && class(n) == class(n.Inputs[0].From) {
 			s := home[n.Inputs[0].From]
 			s.Nodes = append(s.Nodes, n)
 			home[n] = s
@@ -108,6 +109,11 @@ func chainable(n *Node) bool {
 	}
 	in := n.Inputs[0]
 	return in.Partition == Forward && (in.From.WatermarkDelay == 0 || in.Tag != "")
+}
+
+// inPlace reports whether the stage of the only input of n holds a table, and is divided by the keys of n.
+func inPlace(n *Node, home map[*Node]*Stage) bool {
+	return len(n.Inputs) == 1 && n.Inputs[0].InPlace && home[n.Inputs[0].From].Head().Stateful
 }
 
 // connect adds the edges between stages. Only heads have such edges, because the single input of

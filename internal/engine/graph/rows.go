@@ -15,7 +15,7 @@ const (
 // TableInputs returns the nearest operators with state whose rows the node stores.
 func (n *Node) TableInputs() (inputs []*Node) {
 	for _, e := range n.Inputs {
-		if from := e.From; n.Keyed && from.Rows != NoRows {
+		if from := e.From; n.Stateful && from.Rows != NoRows {
 			for !from.Stateful {
 				from = from.Inputs[0].From
 			}

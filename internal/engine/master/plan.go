@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -23,11 +24,33 @@ type PlanOptions struct {
 	worker.RestoreOptions
 }
 
-func (o PlanOptions) stages(g *graph.Graph) (*graph.Plan, error) {
-	if o.ByStage != nil {
-		return g.PlanScalable(o.Parallelism, o.ByStage, o.MaxParallelism)
+// stages divides the job into stages. from may be nil.
+func (o PlanOptions) stages(g *graph.Graph, from *snapshot.Metadata) (*graph.Plan, error) {
+	if o.ByStage == nil {
+		if plan, err := g.Plan(o.Parallelism, o.MaxParallelism); err != nil || from == nil || !mixesKeyGroups(plan, from) {
+			return plan, err
+		}
 	}
-	return g.Plan(o.Parallelism, o.MaxParallelism)
+	return g.PlanScalable(o.Parallelism, o.ByStage, o.MaxParallelism)
+}
+
+// mixesKeyGroups reports whether the operators of a stage are stored with different numbers of key groups.
+func mixesKeyGroups(plan *graph.Plan, from *snapshot.Metadata) bool {
+	stored := map[string]int{}
+	for _, op := range from.Operators {
+		stored[op.ID] = op.MaxParallelism
+	}
+	for _, s := range plan.Stages {
+		first := 0
+		for _, n := range s.Nodes {
+			if groups := stored[n.ID]; n.Keyed && groups != 0 {
+				if first = cmp.Or(first, groups); first != groups {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }
 
 // Plan divides the job into stages and validates it against the snapshot from. If from
@@ -35,7 +58,7 @@ func (o PlanOptions) stages(g *graph.Graph) (*graph.Plan, error) {
 // set the location of the Restored. All incompatibilities are returned together, as one
 // fatal error (see recovery.Fatal). Dropped and converted states are logged.
 func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logger) (*graph.Plan, *worker.Restored, error) {
-	plan, err := o.stages(g)
+	plan, err := o.stages(g, from)
 	if err != nil || from == nil {
 		return plan, nil, err
 	}

@@ -120,7 +120,11 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		return nil
 	}
 	for _, n := range s.stage.Nodes[1:] {
-		if err := connect(n, 0, ops[n].Input(false)); err != nil {
+		receiver := ops[n].Input(false)
+		if in := n.Inputs[0]; in.InPlace {
+			receiver = in.Body.(*stage.HashEdge).InPlace(receiver)
+		}
+		if err := connect(n, 0, receiver); err != nil {
 			return nil, err
 		}
 	}

@@ -12,7 +12,10 @@ import (
 // matchTables finds the tables that must repeat their rows for a new operator. It refuses a stored
 // operator that reads another table, because that table would never delete the rows of the former input.
 func (r *Restored) matchTables(g *graph.Graph) error {
-	isNew := func(n *graph.Node) bool { return r.ops[n.ID] == nil || len(r.ops[n.ID].States) == 0 }
+	isNew := func(n *graph.Node) bool {
+		op := r.ops[n.ID]
+		return op == nil || len(op.States) == 0 && (n.Keyed || op.Kind != n.Kind)
+	}
 	var errs []error
 	r.repeatRows = map[string]bool{}
 	for _, n := range slices.Backward(g.Nodes) {

@@ -25,6 +25,9 @@ func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snap
 		r.dropped = append(r.dropped, fmt.Sprintf("operator %q (%s)", op.ID, op.Kind))
 		return nil, nil
 	}
+	if len(n.Retired) > 0 {
+		op = without(op, n.Retired)
+	}
 	declares := func(string) bool { return false }
 	declarer, ok := n.Body.(stage.StateDeclarer)
 	if ok {
