@@ -3,6 +3,7 @@ package agg
 import (
 	"errors"
 	"fmt"
+	"github.com/weirstream/weir/internal/state/retract"
 	"reflect"
 	"runtime"
 	"strings"
@@ -34,6 +35,8 @@ type fieldPart struct {
 	merge   func(acc, other unsafe.Pointer) error
 	result  func(acc, dst unsafe.Pointer) bool
 	skipped func(acc unsafe.Pointer) int64
+	// retractable is nil, or describes the aggregator with the field as its result.
+	retractable *retract.Aggregate
 }
 
 // newFieldPart describes an aggregator and its field. address returns the address of the field in a

@@ -2,6 +2,8 @@ package agg
 
 import (
 	"errors"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/retract"
 	"reflect"
 	"unsafe"
 
@@ -13,8 +15,6 @@ import (
 type Field[In, R any] struct {
 	part *fieldPart
 	add  func(acc unsafe.Pointer, in In) error
-	// retract is nil unless the aggregator is retractable.
-	retract func(acc unsafe.Pointer, in In) bool
 }
 
 // Into assigns the result of a to a field of R, for Fields. field must return the address of that
@@ -58,13 +58,17 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 	if s, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
 		p.skipped = func(acc unsafe.Pointer) int64 { return s.Skipped((*Acc)(acc)) }
 	}
-	f := Field[In, R]{part: p, add: func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) }}
-	if r, ok := a.(retractable[In, Acc]); ok {
-		if retract := r.Retraction(); retract != nil {
-			f.retract = func(acc unsafe.Pointer, in In) bool { return retract((*Acc)(acc), in) }
-		}
+	if r := retract.Of(a); r != nil {
+		p.retractable = &retract.Aggregate{Terms: r.Terms, Result: func(values []retract.Value, dst unsafe.Pointer) bool {
+			var result Out
+			ok := r.Result(values, erased.Borrow(unsafe.Pointer(&result)))
+			if ok {
+				assign((*F)(dst), result)
+			}
+			return ok
+		}}
 	}
-	return f
+	return Field[In, R]{part: p, add: func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) }}
 }
 
 // Fields computes several aggregates of one input, and returns them as the fields of a struct:
@@ -90,9 +94,6 @@ func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 	a.set = newFieldSet(reflect.TypeFor[R](), parts)
 	for _, m := range a.set.members {
 		a.adds = append(a.adds, fields[m.argument].add)
-		if retract := fields[m.argument].retract; retract != nil {
-			a.retractions = append(a.retractions, retract)
-		}
 	}
 	return a
 }
@@ -101,8 +102,6 @@ type fieldsAggregator[In, R any] struct {
 	set *fieldSet
 	// adds is in the order of set.members.
 	adds []func(acc unsafe.Pointer, in In) error
-	// retractions is shorter than adds unless all members are retractable.
-	retractions []func(acc unsafe.Pointer, in In) bool
 }
 
 func (a *fieldsAggregator[In, R]) Err() error                     { return a.set.err }

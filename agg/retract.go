@@ -1,64 +1,110 @@
 package agg
 
-import "math"
+import (
+	"math"
+	"unsafe"
 
-// retractable is an aggregator that can take records back, for table.GroupBy. Sums of floats are not
-// retractable, because their rounding errors would accumulate.
-type retractable[In, Acc any] interface {
-	// Retraction returns nil if the result depends on the order of the records. Otherwise it returns a
-	// function that removes a record that was added. If that function returns false, the result depends
-	// on the remaining records, and the accumulator is invalid.
-	Retraction() func(acc *Acc, in In) bool
+	"github.com/weirstream/weir/internal/state/retract"
+)
+
+// This file describes the aggregators from which table.GroupBy can take rows back; see retract.Of.
+
+func (count[T]) Retractable() *retract.Aggregate { return retractableSum(retract.Sum, false, one) }
+
+func one(unsafe.Pointer) (uint64, bool) { return 1, true }
+
+func (s sum[T, N]) Retractable() *retract.Aggregate {
+	return retractableSum(retract.Sum, N(0)-1 < 0, addend(s.of))
 }
 
-func (count[T]) Retraction() func(*int64, T) bool {
-	return func(acc *int64, _ T) bool {
-		*acc--
-		return true
+func (s wrapping[T, N]) Retractable() *retract.Aggregate {
+	return retractableSum(retract.WrappingSum, false, addend(s.of))
+}
+
+//go:noinline
+func addend[T any, N Integer](of func(T) N) func(unsafe.Pointer) (uint64, bool) {
+	return func(row unsafe.Pointer) (uint64, bool) { return uint64(of(*(*T)(row))), true }
+}
+
+func retractableSum(kind retract.Kind, signed bool, of func(unsafe.Pointer) (uint64, bool)) *retract.Aggregate {
+	return &retract.Aggregate{
+		Terms: []retract.Term{{Kind: kind, Signed: signed, Of: of}},
+		Result: func(values []retract.Value, out unsafe.Pointer) bool {
+			*(*int64)(out) = int64(values[0].Number)
+			return true
+		},
 	}
 }
 
-func (s sum[T, N]) Retraction() func(*int64, T) bool {
-	return func(acc *int64, in T) bool {
-		v := int64(s.of(in))
-		return v != math.MinInt64 && addInt(acc, -v) == nil
+// Retractable maps each number to a rank, which is greater for a better number.
+//
+//go:noinline
+func (s extreme[T, N]) Retractable() *retract.Aggregate {
+	half, below := N(1), N(0)
+	half /= 2
+	below--
+	float, flip := half != 0, uint64(0)
+	if !s.max {
+		flip = math.MaxUint64
 	}
-}
-
-func (s wrapping[T, N]) Retraction() func(*int64, T) bool {
-	return func(acc *int64, in T) bool {
-		*acc -= int64(s.of(in))
-		return true
+	if below < 0 && !float {
+		flip ^= signBit
 	}
-}
-
-func (s extreme[T, N]) Retraction() func(*Extreme[N], T) bool {
-	return func(acc *Extreme[N], in T) bool {
-		v := s.of(in)
-		if v != v {
-			acc.NaN--
+	rank := func(row unsafe.Pointer) (uint64, bool) {
+		v := s.of(*(*T)(row))
+		if float {
+			return floatRank(float64(v)) ^ flip, v == v
 		}
-		return v != acc.Value
+		return uint64(v) ^ flip, true
 	}
-}
-
-func (a *fieldsAggregator[In, R]) Retraction() func(*[]byte, In) bool {
-	if len(a.retractions) < len(a.adds) {
-		return nil
-	}
-	return func(acc *[]byte, in In) bool {
-		s := a.set
-		f := s.frame()
-		defer s.release(f)
-		if s.open(*acc, f.accs) != nil {
-			return false
-		}
-		for i, retract := range a.retractions {
-			if !retract(f.accs[i], in) {
+	return &retract.Aggregate{
+		Terms: []retract.Term{{Kind: retract.Greatest, Of: rank}},
+		Result: func(values []retract.Value, out unsafe.Pointer) bool {
+			switch x := values[0].Number ^ flip; {
+			case values[0].Empty:
 				return false
+			case float:
+				*(*N)(out) = N(floatOfRank(x))
+			default:
+				*(*N)(out) = N(x)
 			}
-		}
-		*acc = s.store(*acc, f.accs)
-		return true
+			return true
+		},
 	}
+}
+
+const signBit = 1 << 63
+
+func floatRank(f float64) uint64 {
+	if math.Signbit(f) {
+		return ^math.Float64bits(f)
+	}
+	return math.Float64bits(f) | signBit
+}
+
+func floatOfRank(rank uint64) float64 {
+	if rank&signBit == 0 {
+		return math.Float64frombits(^rank)
+	}
+	return math.Float64frombits(rank &^ signBit)
+}
+
+func (a *fieldsAggregator[In, R]) Retractable() *retract.Aggregate { return a.set.retractable() }
+
+// retractable returns nil unless all members are retractable.
+func (s *fieldSet) retractable() *retract.Aggregate {
+	all := &retract.Aggregate{Result: func(values []retract.Value, out unsafe.Pointer) (ok bool) {
+		for _, m := range s.members {
+			ok = m.retractable.Result(values, unsafe.Add(out, m.offset)) || ok
+			values = values[len(m.retractable.Terms):]
+		}
+		return ok
+	}}
+	for _, m := range s.members {
+		if m.retractable == nil {
+			return nil
+		}
+		all.Terms = append(all.Terms, m.retractable.Terms...)
+	}
+	return all
 }

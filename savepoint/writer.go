@@ -292,7 +292,8 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 	if err := change.Refusal(p.notes); err != nil {
 		return err
 	}
-	if strings.HasPrefix(p.op.Kind, "table") && (p.write != nil || len(p.dropped) > 0) {
+	editsTable := strings.HasPrefix(p.op.Kind, "table") && (p.write != nil || len(p.dropped) > 0)
+	if editsTable {
 		slog.WarnContext(ctx, "the edit of a table's operator does not reach the operators after it, which keep their own rows; "+
 			"drop those operators, so that the restore fills them again, and empty their destinations", "operator", p.op.ID)
 	}
@@ -322,6 +323,9 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 				return err
 			}
 			sub.Lists = slices.DeleteFunc(lists, func(l snapshot.ListState) bool { return p.dropped[l.Name] })
+		}
+		if editsTable {
+			sub.Lists = slices.DeleteFunc(slices.Clone(sub.Lists), func(l snapshot.ListState) bool { return l.Name == tableinputs.CountName })
 		}
 		if p.write == nil && (len(sub.DataFiles()) == 0 || len(p.op.States) == 0) {
 			sub.File, sub.Deltas, sub.Native = "", nil, nil

@@ -1,8 +1,12 @@
 package table
 
 import (
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -17,28 +21,12 @@ type Change[K comparable, V any] struct {
 //
 // The stream includes the initial load and intermediate values, which can differ between runs. To
 // publishes neither.
+//
+//go:noinline
 func Changes[K comparable, V any](t Table[K, V], id string, opts ...stream.Option) stream.Stream[Change[K, V]] {
-	c := begin(id, "table-changes", opts, t.byKey())
-	stored := rowOptions[V](c)
-	return stream.Stream[Change[K, V]](addKeyed(c, erased.Of[Change[K, V]](), func() logic { return &changesOp[K, V]{stored: stored} }))
-}
-
-type changesOp[K comparable, V any] struct {
-	k      *keyed
-	stored []state.Option
-	rows   storedRows[V]
-}
-
-func (o *changesOp[K, V]) bind(k *keyed) {
-	o.k = k
-	o.rows = newStoredRows[V](k.Registry, "rows", o.stored)
-	k.In[0].Receive = loop(k, o.apply)
-}
-
-func (o *changesOp[K, V]) apply(key K, _ uint32, in *row[K, V]) error {
-	old, changed, err := o.rows.replace(in.value())
-	if changed {
-		emit(o.k, Change[K, V]{key, copyOf(old), copyOf(in.value())})
-	}
-	return err
+	c := begin(id, "table-changes", opts, t.t.ByKey())
+	return stream.Stream[Change[K, V]](tables.Changes(c, t.t, erased.Of[Change[K, V]](), func(to *stage.Emitter, key, old, row unsafe.Pointer) {
+		change := Change[K, V]{*(*K)(key), copyOf[V](old), copyOf[V](row)}
+		to.Emit(erased.Borrow(unsafe.Pointer(&change)), connector.NoTimestamp)
+	}))
 }

@@ -3,117 +3,71 @@ package table
 import (
 	"unsafe"
 
-	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/operator/declare"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
 )
 
 // Join returns the table with the row f(a, b) for each primary key that both tables have. It stores the
 // rows of both. To join by a field of a, use JoinOn.
 func Join[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string, f func(A, B) R, opts ...stream.Option) Table[K, R] {
-	return addJoin(a, b, id, joiner[A, B, R]{inner: f}, opts)
+	return Table[K, R]{join(id, opts, inner[K](a.t, b.t, f))}
 }
 
 // LeftJoin is Join with a row for each row of a. f receives nil if b lacks the key, and may keep the
 // pointer.
 func LeftJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string, f func(A, *B) R, opts ...stream.Option) Table[K, R] {
-	return addJoin(a, b, id, joiner[A, B, R]{left: f}, opts)
+	return Table[K, R]{join(id, opts, left[K](a.t, b.t, f))}
 }
 
-// joiner is the declaration of a join. One of its functions is set.
-type joiner[A, B, R any] struct {
-	inner func(A, B) R
-	left  func(A, *B) R
-	// storedA and storedB are the options of the states.
-	storedA, storedB []state.Option
+// JoinOn joins each row of a with the row of b to which it refers. ref returns the foreign key, and
+// false if the row refers to nothing. The result has the primary keys of a, and no row where the
+// referenced row is missing.
+//
+// The join stores the rows of both tables. A change in a costs one call of f, and a change in b one
+// call for each row that refers to it. The join adds the operators ID-references and ID-results.
+func JoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id string, ref func(A) (F, bool), f func(A, B) R, opts ...stream.Option) Table[K, R] {
+	return joinOn[K, R](id, opts, ref, inner[K](a.t, b.t, f))
 }
 
-func (j *joiner[A, B, R]) takeOptions(c *declare.Call) {
-	require(c, j.inner != nil || j.left != nil)
-	j.storedA, j.storedB = rowOptions[A](c), rowOptions[B](c)
-	if c.Describe("join", "inner"); j.left != nil {
-		c.Describe("join", "left")
+// LeftJoinOn is JoinOn with a row for each row of a. f receives nil if the row refers to nothing or to
+// a missing row, and may keep the pointer.
+func LeftJoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id string, ref func(A) (F, bool), f func(A, *B) R, opts ...stream.Option) Table[K, R] {
+	return joinOn[K, R](id, opts, ref, left[K](a.t, b.t, f))
+}
+
+//go:noinline
+func inner[K comparable, A, B, R any](a, b *tables.Table, f func(A, B) R) *tables.Joiner {
+	j := &tables.Joiner{A: a, B: b, Result: tables.TypeOf[K, R]()}
+	if f != nil {
+		j.Join = func(a, b, result unsafe.Pointer) { *(*R)(result) = f(*(*A)(a), *(*B)(b)) }
 	}
+	return j
 }
 
-// join returns the result for two rows, which may be nil. A pair that is set aside has no result.
-func (j *joiner[A, B, R]) join(c *stage.Context, a *A, b *B) (result R, deleted bool, err error) {
-	if deleted = true; a == nil || b == nil && j.left == nil {
-		return result, deleted, nil
+//go:noinline
+func left[K comparable, A, B, R any](a, b *tables.Table, f func(A, *B) R) *tables.Joiner {
+	j := &tables.Joiner{A: a, B: b, Result: tables.TypeOf[K, R](), Left: true}
+	if f != nil {
+		j.Join = func(a, b, result unsafe.Pointer) { *(*R)(result) = f(*(*A)(a), copyOf[B](b)) }
 	}
-	err = c.TryStored(stage.Stored{Value: a, Partner: b, EventTime: connector.NoTimestamp}, func() error {
-		if j.left != nil {
-			result = j.left(*a, copyOf(b))
-		} else {
-			result = j.inner(*a, *b)
-		}
-		deleted = false
-		return nil
-	})
-	return result, deleted, err
+	return j
 }
 
-func addJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string, j joiner[A, B, R], opts []stream.Option) Table[K, R] {
-	c := begin(id, "table-join", opts, a.byKey(), b.byKey())
-	j.takeOptions(c)
-	return addTable[K, R](c, func() logic { return &joinOp[K, A, B, R]{joiner: j} })
+func join(id string, opts []stream.Option, j *tables.Joiner) *tables.Table {
+	c := begin(id, "table-join", opts, j.A.ByKey(), j.B.ByKey())
+	tables.Require(c, j.Join != nil)
+	return tables.Join(c, j)
 }
 
-// joinOp joins by primary key.
-type joinOp[K comparable, A, B, R any] struct {
-	k      *keyed
-	joiner joiner[A, B, R]
-	left   storedRows[A]
-	right  storedRows[B]
-}
-
-func (o *joinOp[K, A, B, R]) bind(k *keyed) {
-	o.k = k
-	o.left, o.right = newStoredRows[A](k.Registry, "left", o.joiner.storedA), newStoredRows[B](k.Registry, "right", o.joiner.storedB)
-	k.In[0].Receive, k.In[1].Receive, k.repeatRow = loop(k, o.applyLeft), loop(k, o.applyRight), o.repeatRow
-}
-
-func (o *joinOp[K, A, B, R]) applyLeft(key K, _ uint32, in *row[K, A]) error {
-	if _, changed, err := o.left.replace(in.value()); !changed {
-		return err
-	}
-	b, err := o.right.get()
-	if err != nil {
-		return err
-	}
-	return o.emitJoined(key, in.value(), b)
-}
-
-func (o *joinOp[K, A, B, R]) applyRight(key K, _ uint32, in *row[K, B]) error {
-	if _, changed, err := o.right.replace(in.value()); !changed {
-		return err
-	}
-	a, err := o.left.get()
-	if a == nil {
-		return err
-	}
-	return o.emitJoined(key, a, in.value())
-}
-
-func (o *joinOp[K, A, B, R]) repeatRow(p unsafe.Pointer) error {
-	key := *(*K)(p)
-	a, err := o.left.get()
-	if a == nil {
-		return err
-	}
-	b, err := o.right.get()
-	if err != nil {
-		return err
-	}
-	return o.emitJoined(key, a, b)
-}
-
-func (o *joinOp[K, A, B, R]) emitJoined(key K, a *A, b *B) error {
-	result, deleted, err := o.joiner.join(o.k.Context, a, b)
-	if err == nil {
-		emit(o.k, row[K, R]{key, result, deleted})
-	}
-	return err
+//go:noinline
+func joinOn[K comparable, R any, F comparable, A any](id string, opts []stream.Option, ref func(A) (F, bool), j *tables.Joiner) Table[K, R] {
+	c := begin(id, "table-join-on", opts, j.A.ByKey(), j.B.ByKey())
+	tables.Require(c, ref != nil && j.Join != nil)
+	return Table[K, R]{tables.JoinOn(c, &tables.ForeignKey{
+		Joiner: j, Subscriptions: tables.Addressed[F, K, A](), Answers: tables.Answers[K, R](),
+		Reference: func(a, to unsafe.Pointer) (refers bool) {
+			*(*F)(to), refers = ref(*(*A)(a))
+			return refers
+		},
+	})}
 }

@@ -4,9 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/liveread"
-	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -32,42 +31,24 @@ func NewView[K comparable, V any]() *View[K, V] {
 // Get returns a copy of the current row of a key, and false if there is none. The row can be an
 // intermediate value, it can be ahead of the sinks, and a failure can undo it.
 func (v *View[K, V]) Get(ctx context.Context, key K) (row V, found bool, err error) {
-	return liveread.Get[V](ctx, v.target.Load(), servedState, key)
+	return liveread.Get[V](ctx, v.target.Load(), tables.RowsState, key)
 }
 
 // GetCommitted waits for the next checkpoint and returns the rows that up to 1,000 keys have in it. They
 // equal the table's query over one prefix of the input, and no failure undoes them. The result omits the
 // keys without a row. It is an error if the job takes no checkpoints.
 func (v *View[K, V]) GetCommitted(ctx context.Context, keys ...K) (map[K]V, error) {
-	return liveread.GetCommitted[V](ctx, v.target.Load(), servedState, keys)
+	return liveread.GetCommitted[V](ctx, v.target.Load(), tables.RowsState, keys)
 }
-
-const servedState = "rows"
 
 // Serve stores the rows of a table for live reads through view, and through GET /weir/state/ID of the
 // REST API. view may be nil if only that route is needed. A job that serves a table needs no sink, and
 // cannot run on Flink. It fails if the view is serving another table or another running job.
 func Serve[K comparable, V any](t Table[K, V], id string, view *View[K, V], opts ...stream.Option) {
-	c := begin(id, "table-view", opts, t.byKey())
-	c.Load, c.Served = graph.LoadAwaited, true
-	stored := rowOptions[V](c)
-	addKeyed(c, c.In[0].Records, func() logic { return &serveOp[K, V]{stored: stored} })
+	c := begin(id, "table-view", opts, t.t.ByKey())
+	tables.Serve(c, t.t)
 	if f := c.Factory; view != nil && f.Reads != nil { // Reads is nil after a build error.
 		f.Reads.Router = &view.router
 		view.target.Store(f.Reads)
 	}
 }
-
-type serveOp[K comparable, V any] struct {
-	k      *keyed
-	stored []state.Option
-	rows   storedRows[V]
-}
-
-func (o *serveOp[K, V]) bind(k *keyed) {
-	o.k = k
-	o.rows = newStoredRows[V](k.Registry, servedState, o.stored)
-	k.In[0].Receive = loop(k, o.apply)
-}
-
-func (o *serveOp[K, V]) apply(_ K, _ uint32, in *row[K, V]) error { return o.rows.set(in.value()) }

@@ -3,6 +3,7 @@
 //   - alias: copies of values that point into the memory of the engine.
 //   - dump: any value as one line of text, for dead letters and messages.
 //   - erased: values and slices of a type, for code without type parameters.
+//   - identical: whether two values have the same contents.
 //   - jsonfields: the names of fields in JSON, and the fields that a document misses by mistake.
 //   - marshaler: whether the marshaling methods of a type describe the whole value.
 //   - tiebreak: an order of the values of any type.

@@ -54,6 +54,7 @@
 //   - join: interval joins, temporal joins and latest joins.
 //   - match: patterns.
 //   - async: asynchronous calls, with their queue, retries and timeouts.
+//   - tables: the operators of package table.
 //
 // These hold the algorithms and the state of one key:
 //

@@ -3,6 +3,7 @@
 //   - accformat: the stored formats of rankings, pairs and the members of agg.Fields.
 //   - accschema: the schemas of the types inside []byte accumulators.
 //   - anycodec: codecs without their type parameter.
+//   - anystate: keyed states without the type of their values.
 //   - entry: the memory layout of the state of one key.
 //   - hashmap: the hash maps of state.Map, in arenas.
 //   - heap: the backend in memory, with timers and copy-on-write snapshots.
@@ -11,6 +12,7 @@
 //   - memory: arenas and the memory budget.
 //   - oldcodec: the codecs that earlier releases inferred.
 //   - reduction: the check whether a reduce function fails on the stored value.
+//   - retract: counts, sums, minima and maxima from which rows can be removed.
 //   - sequence: trees for the long sorted arrays of one key, such as timers and windows.
 //   - snapshot: the stored format of snapshots, and the redistribution of operator state.
 //   - spill: the elements of collections that exceed memory, as rows of the tier.

@@ -12,6 +12,9 @@ import (
 // Name is the name of the list.
 const Name = "inputs"
 
+// CountName is the name of the list with the number of rows. An operator whose snapshot lacks it counts them.
+const CountName = "count"
+
 func isList(op *snapshot.Operator, l snapshot.ListState) bool {
 	return strings.HasPrefix(op.Kind, "table") && l.Name == Name
 }

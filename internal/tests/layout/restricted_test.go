@@ -23,6 +23,7 @@ var unsafeUsers = map[string]string{
 	"internal/encoding/wire":      "encodes the records that pass between processes, including unexported fields",
 	"internal/engine/stage":       "scatters the records of a keyed edge in a loop that must fit into registers",
 	"internal/gotype/alias":       "compares the addresses of accumulators",
+	"internal/gotype/identical":   "compares the rows of tables by field offsets",
 	"internal/gotype/tiebreak":    "compares records by field offsets within rankings",
 	"internal/gotype/typewalk":    "gives the plans access to slices and maps",
 	"internal/operator":           "holds the addresses of a batch's entries in state memory",
@@ -39,7 +40,6 @@ var unsafeUsers = map[string]string{
 	"internal/state/memory":       "maps state memory outside the Go heap",
 	"state":                       "reads and writes typed values in state memory",
 	"stream":                      "passes typed records and accumulators to the untyped code of the engine",
-	"table":                       "encodes accumulators in their fixed layout",
 
 	"internal/engine/graph":         untyped,
 	"internal/gotype/erased":        untyped,
@@ -54,6 +54,10 @@ var unsafeUsers = map[string]string{
 	"internal/operator/windowed":    untyped,
 	"internal/state/anycodec":       untyped,
 	"internal/testutil/backendtest": untyped,
+	"internal/operator/tables":      untyped,
+	"internal/state/anystate":       untyped,
+	"internal/state/retract":        untyped,
+	"table":                         untyped,
 	"watermark":                     untyped,
 
 	"connector/postgres":                  "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
@@ -72,6 +76,7 @@ var tagReaders = map[string]string{
 	"internal/encoding/schema":    "adds aliases and defaults to a stored schema",
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",
+	"internal/gotype/identical":   "compares the rows of tables by field offsets",
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
 	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
 

@@ -108,7 +108,7 @@ func TestGoldenTablesResume(t *testing.T) {
 		r.mirror.check(before)
 		return path
 	}
-	goldenjob.Restores(t, "testdata/95935b5f", take, func(t *testing.T, o embedded.Options) {
+	resume := func(t *testing.T, o embedded.Options) {
 		r := newRun(t, before, len(regions))
 		r.mirror.current["regions"] = rows{1: {N: 1}, 2: {N: 2}, 3: {N: 3}}
 		r.orders.Push(laterOrders...)
@@ -130,7 +130,10 @@ func TestGoldenTablesResume(t *testing.T) {
 		if got := r.enriched.Values(); !slices.Equal(got, []item{{ID: 9, Ref: 20}}) {
 			t.Errorf("the enriched records are %v", got)
 		}
-	})
+	}
+	for _, version := range []string{"95935b5f", "v2"} {
+		t.Run(version, func(t *testing.T) { goldenjob.Restores(t, "testdata/"+version, take, resume) })
+	}
 }
 
 // wantUpserts checks that the upserts turn one table into another, and repeat no unchanged row.

@@ -5,6 +5,7 @@ package tables
 import (
 	"flag"
 	"math"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 
@@ -64,7 +65,14 @@ func workPerChange(t *testing.T, n int64, retracts bool) float64 {
 		return table.Changes(table.GroupBy(joined, "totals", item.ref, a, counted), "changes")
 	})
 	h.PushSecond(item{ID: 1})
-	h.Push(item{ID: n, Ref: 1, N: n, Text: "all"}, item{ID: n, Deleted: true})
+	const spare = 50 // Deleting so many of the largest rows makes the operator build its tree.
+	h.Push(item{ID: n, Ref: 1, N: n, Text: "all"})
+	for id := n; id < n+spare; id++ {
+		h.Push(item{ID: id, Ref: 1, N: id})
+	}
+	for id := n + spare - 1; id >= n; id-- {
+		h.Push(item{ID: id, Deleted: true})
+	}
 	if loaded := work.Swap(0); loaded > 20*n {
 		t.Errorf("loading %d rows takes %d steps", n, loaded)
 	}
@@ -87,5 +95,17 @@ func TestWorkPerChangeIsLogarithmic(t *testing.T) {
 		if large > small*math.Log(float64(*members))/math.Log(few) {
 			t.Error("the work grows faster than the logarithm")
 		}
+	}
+}
+
+func TestMaxDoesNotFoldItsGroupUnderRandomChanges(t *testing.T) {
+	const n, changes = 200, 4000
+	calls, random := 0, rand.New(rand.NewPCG(1, 2))
+	h := streamtest.New(t, grouped(totals(func(i item) int64 { calls++; return i.N }), item.ref))
+	for i := range int64(n + changes) {
+		h.Push(item{ID: i % n, N: random.Int64N(1 << 40)})
+	}
+	if perChange := 4; calls > perChange*(n+changes) { // Sum and Max each see the old and the new row.
+		t.Errorf("the aggregator has read %d rows for %d changes", calls, n+changes)
 	}
 }

@@ -107,7 +107,7 @@ func TestDeletedRowsLeaveNoState(t *testing.T) {
 	for id := range int64(100) {
 		h.Push(item{ID: 100 - id, Deleted: true})
 	}
-	for _, name := range strings.Fields("orders/rows reference sent left right newest group totals/rows head total partials stale changes/rows") {
+	for _, name := range strings.Fields("orders/rows reference direct left right group totals/rows head total partials stale changes/rows") {
 		if keys := streamtest.Keys[int64](h, name); len(keys) > 0 {
 			t.Errorf("state %s still has the keys %v", name, keys)
 		}

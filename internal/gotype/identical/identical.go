@@ -1,0 +1,102 @@
+// Package identical reports whether two values of any type have the same contents. Tables use it to drop a
+// change that repeats the stored row.
+package identical
+
+import (
+	"reflect"
+	"slices"
+	"unsafe"
+)
+
+// Func compares the values at a and b. It is safe for concurrent use.
+type Func func(a, b unsafe.Pointer) bool
+
+// Of returns the comparison of the values of t. It is reflect.DeepEqual, except that it compares the bits of
+// floats: a NaN equals itself, and -0 differs from +0. That exception does not reach into maps, interfaces and
+// the inner values of a recursive type. flat is true if t holds no pointers except in strings.
+func Of(t reflect.Type) (f Func, flat bool) {
+	c := compiler{flat: true}
+	f = c.compile(t, nil)
+	return f, c.flat
+}
+
+type compiler struct{ flat bool }
+
+// compile returns the comparison of a type that is nested in the types of path.
+func (c *compiler) compile(t reflect.Type, path []reflect.Type) Func {
+	kind, recursive := t.Kind(), slices.Contains(path, t)
+	path = append(slices.Clip(path), t)
+	switch {
+	case recursive:
+	case kind <= reflect.Complex128:
+		return sameBytes(t.Size())
+	case kind == reflect.String:
+		return func(a, b unsafe.Pointer) bool { return *(*string)(a) == *(*string)(b) }
+	case kind == reflect.Struct:
+		return c.fields(t, path)
+	case kind == reflect.Array:
+		all, n := c.elements(t.Elem(), path), t.Len()
+		return func(a, b unsafe.Pointer) bool { return all(a, b, n) }
+	case kind == reflect.Slice:
+		all := c.elements(t.Elem(), path)
+		c.flat = false
+		return func(a, b unsafe.Pointer) bool {
+			x, y := *(*[]byte)(a), *(*[]byte)(b) // All slices have the same header.
+			return len(x) == len(y) && (x == nil) == (y == nil) && all(unsafe.Pointer(unsafe.SliceData(x)), unsafe.Pointer(unsafe.SliceData(y)), len(x))
+		}
+	case kind == reflect.Pointer:
+		target := c.compile(t.Elem(), path)
+		c.flat = false
+		return func(a, b unsafe.Pointer) bool {
+			x, y := *(*unsafe.Pointer)(a), *(*unsafe.Pointer)(b)
+			return x == y || x != nil && y != nil && target(x, y)
+		}
+	}
+	c.flat = false
+	return func(a, b unsafe.Pointer) bool {
+		return reflect.DeepEqual(reflect.NewAt(t, a).Interface(), reflect.NewAt(t, b).Interface())
+	}
+}
+
+func sameBytes(size uintptr) Func {
+	return func(a, b unsafe.Pointer) bool {
+		return unsafe.String((*byte)(a), size) == unsafe.String((*byte)(b), size)
+	}
+}
+
+func (c *compiler) fields(t reflect.Type, path []reflect.Type) Func {
+	type field struct {
+		offset uintptr
+		same   Func
+	}
+	var fields []field
+	for f := range t.Fields() {
+		if f.Name != "_" && f.Type.Size() > 0 {
+			fields = append(fields, field{f.Offset, c.compile(f.Type, path)})
+		}
+	}
+	return func(a, b unsafe.Pointer) bool {
+		for _, f := range fields {
+			if !f.same(unsafe.Add(a, f.offset), unsafe.Add(b, f.offset)) {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+// elements returns the comparison of n adjacent values.
+func (c *compiler) elements(t reflect.Type, path []reflect.Type) func(a, b unsafe.Pointer, n int) bool {
+	same, size := c.compile(t, path), t.Size()
+	if t.Kind() <= reflect.Complex128 {
+		return func(a, b unsafe.Pointer, n int) bool { return sameBytes(size*uintptr(n))(a, b) }
+	}
+	return func(a, b unsafe.Pointer, n int) bool {
+		for i := range uintptr(n) {
+			if !same(unsafe.Add(a, i*size), unsafe.Add(b, i*size)) {
+				return false
+			}
+		}
+		return true
+	}
+}

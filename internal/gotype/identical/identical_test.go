@@ -1,0 +1,47 @@
+package identical
+
+import (
+	"math"
+	"reflect"
+	"testing"
+	"unsafe"
+)
+
+type node struct {
+	n     int8
+	f     float64
+	text  string
+	bytes []byte
+	list  []string
+	pair  [2]float32
+	to    *float64
+	m     map[string]int
+	next  *node
+}
+
+func TestValuesThatDifferAnywhereAreNotIdentical(t *testing.T) {
+	minusZero := math.Copysign(0, -1)
+	values := func() []node {
+		cycle := &node{}
+		cycle.next = cycle
+		return []node{
+			{}, {n: 1}, {f: minusZero}, {f: math.NaN()}, {text: "a"}, {bytes: []byte{}}, {bytes: []byte{0}}, {bytes: []byte{1}},
+			{list: []string{}}, {list: []string{""}}, {list: []string{"", "a"}}, {pair: [2]float32{1: 1}}, {to: new(0.0)}, {to: new(minusZero)},
+			{m: map[string]int{}}, {m: map[string]int{"a": 1}}, {next: &node{}}, {next: &node{n: 1}}, {next: cycle},
+		}
+	}
+	same, flat := Of(reflect.TypeFor[node]())
+	if flat {
+		t.Error("a type with slices counts as flat")
+	}
+	for i, a := range values() {
+		for j, b := range values() {
+			if got := same(unsafe.Pointer(&a), unsafe.Pointer(&b)); got != (i == j) {
+				t.Errorf("the comparison of the values %d and %d is %t", i, j, got)
+			}
+		}
+	}
+	if _, flat := Of(reflect.TypeFor[[2]struct{ A, B string }]()); !flat {
+		t.Error("a type with only strings does not count as flat")
+	}
+}

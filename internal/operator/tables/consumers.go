@@ -1,0 +1,74 @@
+package tables
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+)
+
+// This file holds the operators that keep a copy of a table, in the state RowsState.
+
+// RowsState is the state that live reads of a served table name.
+const RowsState = "rows"
+
+// bindFunc is a logic without fields.
+type bindFunc func(k *keyed)
+
+func (f bindFunc) bind(k *keyed) { f(k) }
+
+// addCopy adds an operator that stores the rows of t. bind sets the receivers.
+func addCopy(c *declare.Call, t *Table, out *erased.Type, bind func(k *keyed, rows *storedRows)) declare.Stream {
+	stored := rowOptions(c, t.Type)
+	return addKeyed(c, out, func() logic {
+		return bindFunc(func(k *keyed) {
+			rows := newStoredRows(k.Registry, RowsState, t.Type, stored)
+			k.count.of = rows.count
+			bind(k, &rows)
+		})
+	})
+}
+
+// Serve adds the operator of table.Serve. It heads its stage, so that reads wait for no other operator.
+func Serve(c *declare.Call, t *Table) {
+	c.Load, c.Served = graph.LoadAwaited, true
+	addCopy(c, t, t.records(), func(k *keyed, rows *storedRows) {
+		k.In[0].Receive = k.changes(t.Type, func(in change, _ uint32) error { return rows.set(in.value) })
+	})
+}
+
+// Changes adds the operator of table.Changes. emit emits a record of the type out for two rows, one of which
+// may be nil.
+func Changes(c *declare.Call, t *Table, out *erased.Type, emit func(to *stage.Emitter, key, old, row unsafe.Pointer)) declare.Stream {
+	fuse(c)
+	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
+		k.In[0].Receive = k.changes(t.Type, func(in change, _ uint32) error {
+			old, changed, err := rows.replace(in.value)
+			if changed {
+				emit(k.Main, in.key, old, in.value)
+			}
+			return err
+		})
+	})
+}
+
+// Enrich adds the operator of table.Enrich. emit calls the function of the user with a record and its row, which
+// may be nil, and emits the result, which has the type out.
+func Enrich(c *declare.Call, t *Table, out *erased.Type, emit func(to *stage.Emitter, record, row unsafe.Pointer, time int64)) declare.Stream {
+	c.Load, c.Lookup = graph.LoadSecondFirst, true
+	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
+		k.In[0].Receive = k.Loop(func(records *stage.Rows, i int) error {
+			row, err := rows.get()
+			if err != nil {
+				return err
+			}
+			return k.Context.Try(func() error {
+				emit(k.Main, records.Val(i), row, records.Times[i])
+				return nil
+			})
+		})
+		k.In[1].Receive = k.changes(t.Type, func(in change, _ uint32) error { return rows.set(in.value) })
+	})
+}

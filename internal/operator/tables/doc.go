@@ -1,0 +1,15 @@
+// Package tables holds the operators of package table. None has the type of its rows as a parameter: rows
+// travel as Go values in untyped batches, and package table wraps each function of the user in a closure that
+// converts pointers.
+//
+// # Invariants
+//
+//   - A change carries no old value. Each operator remembers what a key has contributed, so a function that
+//     has changed at a restore cannot take back something that was never added.
+//   - A change may repeat the current row or delete an absent key.
+//   - The changes of a key leave the subtask that owns the key, in order. An operator with only such an input
+//     therefore needs no shuffle, and can run in the stage of its producer.
+//   - Nothing is in flight at a checkpoint. State that only orders changes in flight is not stored.
+//
+// docs/internals/format/tables.md lists the states.
+package tables

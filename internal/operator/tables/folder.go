@@ -1,0 +1,154 @@
+package tables
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/encoding/fixed"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/foldtree"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/retract"
+)
+
+// Aggregator is an agg.Aggregator without its type parameters.
+type Aggregator struct {
+	// Given is the aggregator, and Err is its agg.Err.
+	Given interface{ Kind() string }
+	Err   error
+	Acc   *erased.Type
+
+	Init  func(acc unsafe.Pointer)
+	Add   func(acc, row unsafe.Pointer) error
+	Merge func(acc, other unsafe.Pointer) error
+	// Result assigns the result to *out. The result does not point into the accumulator.
+	Result func(acc, out unsafe.Pointer) bool
+
+	// layout is nil if the accumulator is a []byte.
+	layout *fixed.Layout
+	// retractable is nil unless the aggregator can take rows back.
+	retractable *retract.Aggregate
+}
+
+// prepare completes a, and returns an error if it is invalid.
+func (a *Aggregator) prepare() (err error) {
+	if a.Acc.Reflect != reflect.TypeFor[[]byte]() {
+		if a.layout, err = fixed.Of(a.Acc.Reflect); err != nil {
+			err = fmt.Errorf("accumulator: %w; keep it in a []byte", err)
+		}
+	}
+	a.retractable = retract.Of(a.Given)
+	return cmp.Or(a.Err, err)
+}
+
+// try adds a row to an empty accumulator.
+func (a *Aggregator) try(row unsafe.Pointer) error {
+	acc := a.Acc.New()
+	a.Init(acc)
+	return a.Add(acc, row)
+}
+
+func (a *Aggregator) reset(acc unsafe.Pointer) {
+	if a.layout == nil {
+		*(*[]byte)(acc) = (*(*[]byte)(acc))[:0]
+	} else {
+		a.Acc.Clear(acc, 1)
+	}
+	a.Init(acc)
+}
+
+func (a *Aggregator) encode(dst []byte, acc unsafe.Pointer) []byte {
+	if a.layout == nil {
+		return append(dst, *(*[]byte)(acc)...)
+	}
+	return a.layout.Append(dst, acc)
+}
+
+func (a *Aggregator) decode(acc unsafe.Pointer, src []byte) error {
+	if a.layout == nil {
+		*(*[]byte)(acc) = append((*(*[]byte)(acc))[:0], src...)
+		return nil
+	}
+	return a.layout.Load(acc, src)
+}
+
+// folder applies an aggregator to the rows of the current group. It implements foldtree.Rows.
+type folder struct {
+	agg  *Aggregator
+	rows *rowMap
+	// order is that by which rows sorts its encoded keys.
+	order      keygroup.Order
+	acc, other unsafe.Pointer
+	// keys and values hold the rows that are in no leaf yet.
+	keys, values erased.Slice
+	buffer       []byte
+}
+
+func (f *folder) Compare(a, b []byte) int { return f.order.Compare(a, b) }
+
+func (f *folder) Merge(accs [][]byte) ([]byte, error) {
+	if err := f.agg.decode(f.acc, accs[0]); err != nil {
+		return nil, err
+	}
+	for _, other := range accs[1:] {
+		if err := f.agg.decode(f.other, other); err != nil {
+			return nil, err
+		}
+		if err := f.agg.Merge(f.acc, f.other); err != nil {
+			return nil, err
+		}
+	}
+	return f.agg.encode(nil, f.acc), nil
+}
+
+func (f *folder) Fold(from, to []byte, leaf func(first, acc []byte) error) error {
+	t := f.rows.rows
+	err := f.rows.each(from, func(key, value unsafe.Pointer) (bool, error) {
+		if to != nil {
+			if encoded, err := f.rows.Encode(key); err != nil || f.Compare(encoded, to) >= 0 {
+				return false, err
+			}
+		}
+		t.Key.Append(&f.keys, key, 1)
+		if t.Value.Append(&f.values, value, 1); f.values.Len < 2*foldtree.Fanout {
+			return true, nil
+		}
+		return true, f.foldRun(foldtree.Fanout, leaf)
+	})
+	if err != nil || f.values.Len == 0 {
+		return err
+	}
+	return f.foldRun(f.values.Len, leaf)
+}
+
+// foldRun turns the first n collected rows into a leaf.
+func (f *folder) foldRun(n int, leaf func(first, acc []byte) error) error {
+	t := f.rows.rows
+	f.agg.reset(f.acc)
+	for i := range n {
+		if err := f.agg.Add(f.acc, t.Value.At(f.values, i)); err != nil {
+			return err
+		}
+	}
+	first, err := f.rows.Encode(t.Key.At(f.keys, 0))
+	if err != nil {
+		return err
+	}
+	f.buffer = f.agg.encode(append(f.buffer[:0], first...), f.acc)
+	both := slices.Clone(f.buffer)
+	dropFirst(t.Key.Type.Type, &f.keys, n)
+	dropFirst(t.Value.Type, &f.values, n)
+	return leaf(both[:len(first)], both[len(first):])
+}
+
+// dropFirst is slices.Delete(s, 0, n).
+func dropFirst(t *erased.Type, s *erased.Slice, n int) {
+	for i := n; i < s.Len; i++ {
+		t.Set(t.At(*s, i-n), t.At(*s, i))
+	}
+	t.Clear(t.At(*s, s.Len-n), n)
+	s.Len -= n
+}

@@ -1,0 +1,93 @@
+package tables
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/operator/declare"
+)
+
+// Grouping is the declaration of table.GroupBy.
+type Grouping struct {
+	In     *Table
+	Result *Type
+	// Members bring the rows of In to their groups.
+	Members *Envelopes
+	// Group calls the function of the user, and assigns the group to *to.
+	Group func(row, to unsafe.Pointer)
+	// Aggregator is nil if the user has given none.
+	Aggregator *Aggregator
+}
+
+// GroupBy adds two operators. groupsOp sends each row to its group, and aggregateOp keeps the groups.
+func GroupBy(c *declare.Call, g *Grouping) *Table {
+	var kind string
+	if c.Require(g.Aggregator != nil, "the aggregator"); g.Aggregator != nil {
+		if c.Check(g.Aggregator.prepare()); c.Valid() {
+			kind = g.Aggregator.Given.Kind()
+		}
+	}
+	groups := c.Helper("groups", c.In[0])
+	fuse(groups)
+	groups.Rows = graph.DerivedRows
+	members := addKeyed(groups, g.Members.records(), func() logic { return &groupsOp{Grouping: g} })
+
+	c.SetInputs(g.Members.input(members, g.Members.address))
+	c.Describe("aggregate", kind)
+	stored := rowOptions(c, g.In.Type)
+	return addTable(c, g.Result, func() logic { return &aggregateOp{Grouping: g, kind: kind, stored: stored} })
+}
+
+// groupsOp remembers the group of each row, and deletes a row that moves from its old group.
+type groupsOp struct {
+	*Grouping
+	k       *keyed
+	members output
+	group   storedKey
+	// to is the group of the current row.
+	to unsafe.Pointer
+}
+
+func (o *groupsOp) bind(k *keyed) {
+	o.k, o.members, o.to = k, newOutput(k.Main, o.In.Type, o.Members), o.Members.address.NewPadded()
+	o.group = newStoredKey(k.Registry, "group", o.Members.address)
+	k.In[0].Receive = k.changes(o.In.Type, o.apply)
+}
+
+func (o *groupsOp) apply(in change, _ uint32) error {
+	var to unsafe.Pointer // stays nil if the row is deleted or set aside
+	if in.value != nil {
+		err := o.k.Context.Try(func() (err error) {
+			// The aggregator is tried here, where the row can still be set aside.
+			if o.Group(in.value, o.to); o.k.Context.Diverts() {
+				err = o.Aggregator.try(in.value)
+			}
+			if err == nil {
+				to = o.to
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	grouped, stays, err := o.group.compare(to)
+	if err != nil {
+		return err
+	}
+	if grouped && !stays {
+		o.send(o.group.old, change{key: in.key})
+	}
+	if to == nil {
+		return o.group.Clear()
+	}
+	if o.send(to, in); stays {
+		return nil
+	}
+	return o.group.Set(to)
+}
+
+func (o *groupsOp) send(group unsafe.Pointer, c change) {
+	o.Members.address.Set(o.members.record, group)
+	o.members.send(c, 0)
+}

@@ -1,0 +1,106 @@
+package tables
+
+import (
+	"bytes"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/anystate"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/state"
+)
+
+// Key is the type of primary keys, foreign keys or groups. It is immutable.
+type Key struct {
+	*anycodec.Type
+	keyed *operator.KeyType
+	// same reports whether two normalized keys have the same encoding.
+	same func(a, b unsafe.Pointer) bool
+	// normalize is the keygroup.Normalizer, or nil.
+	normalize func(unsafe.Pointer)
+	// stored holds the options of a state whose values are keys.
+	stored []state.Option
+}
+
+// KeyOf returns the description of K.
+//
+//go:noinline
+func KeyOf[K comparable]() *Key {
+	k := &Key{Type: anycodec.TypeOf[K](), keyed: operator.KeyTypeOf[K]()}
+	k.normalize = keygroup.Normalizer(k.Reflect)
+	encoding, err := keygroup.NewEncoding[K]() // The operators report the error.
+	k.same = func(a, b unsafe.Pointer) bool {
+		x, y := *(*K)(a), *(*K)(b)
+		return x == y || x != x && bytes.Equal(encoding.Append(nil, x), encoding.Append(nil, y)) // All NaNs are one key.
+	}
+	// The default codec of a struct with strings would refuse unexported fields, which a key may have.
+	if err == nil && k.Reflect.Kind() != reflect.String && alias.HasPointers(k.Reflect) {
+		k.stored = []state.Option{state.Codec[K](keyCodec[K]{encoding})}
+	}
+	return k
+}
+
+type keyCodec[K comparable] struct{ keygroup.Encoding[K] }
+
+func (c keyCodec[K]) Append(dst []byte, k K) ([]byte, error) { return c.Encoding.Append(dst, k), nil }
+
+// collections declares the states that hold many primary keys.
+type collections struct {
+	mapIn  func(r *state.Registry, name string, opts []state.Option)
+	listIn func(r *state.Registry, name string, opts []state.Option) keyList
+}
+
+// keyList is a state.List of keys.
+type keyList struct {
+	add   func(key unsafe.Pointer) error
+	clear func() error
+	// each reads the keys into *key, until yield returns false.
+	each func(key unsafe.Pointer, yield func() bool) error
+}
+
+func collectionsOf[K comparable]() collections { return collections{mapIn[K], listIn[K]} }
+
+func mapIn[K comparable](r *state.Registry, name string, opts []state.Option) {
+	state.MapIn[K, struct{}](r, name, opts...)
+}
+
+func listIn[K comparable](r *state.Registry, name string, opts []state.Option) keyList {
+	l := state.ListIn[K](r, name, opts...)
+	return keyList{
+		add:   func(key unsafe.Pointer) error { return l.Add(*(*K)(key)) },
+		clear: l.Clear,
+		each: func(key unsafe.Pointer, yield func() bool) error {
+			l.All()(func(k K) bool {
+				*(*K)(key) = k
+				return yield()
+			})
+			return l.Err()
+		},
+	}
+}
+
+// storedKey is a state that holds the foreign key or the group to which a row was last sent.
+type storedKey struct {
+	anystate.Value
+	key *Key
+	// old is the result of compare.
+	old unsafe.Pointer
+}
+
+func newStoredKey(r *state.Registry, name string, key *Key) storedKey {
+	return storedKey{anystate.Of(r).ValueIn(r, name, key.Type, key.stored), key, key.NewPadded()}
+}
+
+// compare reads the stored key into s.old, and reports whether there is one and whether it equals *to. It
+// normalizes *to, unless to is nil.
+func (s *storedKey) compare(to unsafe.Pointer) (found, same bool, err error) {
+	if to != nil && s.key.normalize != nil {
+		s.key.normalize(to)
+	}
+	s.key.Clear(s.old, 1)
+	found, err = s.Lookup(s.old)
+	return found, found && to != nil && s.key.same(s.old, to), err
+}

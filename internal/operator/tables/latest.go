@@ -1,0 +1,139 @@
+package tables
+
+import (
+	"cmp"
+	"fmt"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/state"
+)
+
+// Latest adds the operator that stores the rows of table.From and table.Latest. c has the options, and rows
+// is c or a part of it. value returns the row of a record, or nil for a deletion.
+func Latest(c, rows *declare.Call, t *Type, value func(record unsafe.Pointer) unsafe.Pointer) *Table {
+	stored := rowOptions(c, t)
+	return addTable(rows, t, func() logic { return &latestOp{value: value, stored: stored} })
+}
+
+type latestOp struct {
+	k      *keyed
+	value  func(record unsafe.Pointer) unsafe.Pointer
+	stored []state.Option
+	rows   storedRows
+}
+
+func (o *latestOp) bind(k *keyed) {
+	o.k = k
+	o.rows = newStoredRows(k.Registry, "rows", k.out.rows, o.stored)
+	k.In[0].Receive, k.repeatRow, k.count.of, k.startsAtEnd = k.loop(o.apply), o.repeatRow, o.rows.count, true
+}
+
+func (o *latestOp) repeatRow(key unsafe.Pointer) error {
+	v, err := o.rows.get()
+	if v != nil {
+		o.k.out.emit(change{key: key, value: v})
+	}
+	return err
+}
+
+func (o *latestOp) apply(key unsafe.Pointer, _ uint32, record unsafe.Pointer) error {
+	var old, v unsafe.Pointer
+	var changed bool
+	err := o.k.Context.Try(func() (err error) {
+		v = o.value(record)
+		old, changed, err = o.rows.replace(v)
+		return err
+	})
+	if changed {
+		o.k.out.emit(change{key, v, old == nil && o.k.marksInsertions})
+	}
+	return err
+}
+
+// Edit is a table.Edit without its key. Kind has the values of table.EditKind.
+type Edit struct {
+	Kind       uint8
+	Generation uint32
+	Value      unsafe.Pointer
+}
+
+const (
+	setRow = iota
+	deleteRow
+	truncate
+	prune
+)
+
+func (e Edit) appliesToAll() bool { return e.Kind == truncate || e.Kind == prune }
+
+// FromEdits adds the operator of table.FromEdits. read returns the fields of a record.
+func FromEdits(c *declare.Call, t *Type, read func(record unsafe.Pointer) Edit) *Table {
+	for i := range c.Inputs {
+		c.Inputs[i].Body = stage.BroadcastHashEdge{HashEdge: c.In[0].Edge, ToAll: func(e unsafe.Pointer) bool { return read(e).appliesToAll() }}
+	}
+	stored := rowOptions(c, t)
+	return addTable(c, t, func() logic {
+		return &editOp{latestOp: latestOp{value: func(v unsafe.Pointer) unsafe.Pointer { return v }, stored: stored}, read: read}
+	})
+}
+
+type editOp struct {
+	latestOp
+	read       func(record unsafe.Pointer) Edit
+	generation state.Value[uint32]
+	// newest is the generation of the last Set. generations counts how often it has changed, from the first Set on.
+	newest      uint32
+	generations int
+}
+
+func (o *editOp) bind(k *keyed) {
+	o.latestOp.bind(k)
+	o.generation = state.ValueIn[uint32](k.Registry, "generation")
+	edit := k.loop(o.edit)
+	k.In[0].Receive = func(rows *stage.Rows) error {
+		if rows.Len() == 1 {
+			if e := o.read(rows.Val(0)); e.appliesToAll() {
+				return o.editAll(e)
+			}
+		}
+		return edit(rows)
+	}
+}
+
+func (o *editOp) editAll(e Edit) error {
+	if e.Kind == prune && o.k.Context.Restore == nil && o.generations == 1 && e.Generation == o.newest {
+		return nil // The first load has nothing to prune.
+	}
+	err := o.k.EachKey(o.k.counted(func(key unsafe.Pointer) error {
+		if generation, err := o.generation.Get(); err != nil || e.Kind == prune && generation == e.Generation {
+			return err
+		}
+		o.k.out.emit(change{key: key})
+		return cmp.Or(o.generation.Clear(), o.rows.set(nil))
+	}))
+	if err != nil {
+		return o.k.Fail(err)
+	}
+	return o.k.Main.Err()
+}
+
+func (o *editOp) edit(key unsafe.Pointer, hash uint32, record unsafe.Pointer) (err error) {
+	e := o.read(record)
+	switch e.Kind {
+	case setRow:
+		if o.generations == 0 || e.Generation != o.newest {
+			o.newest, o.generations = e.Generation, o.generations+1
+		}
+		err = o.generation.Set(e.Generation)
+	case deleteRow:
+		e.Value, err = nil, o.generation.Clear()
+	default:
+		err = fmt.Errorf("the edit has the invalid kind %d", e.Kind)
+	}
+	if err != nil {
+		return err
+	}
+	return o.apply(key, hash, e.Value)
+}

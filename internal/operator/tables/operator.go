@@ -1,0 +1,177 @@
+package tables
+
+import (
+	"cmp"
+	"errors"
+	"math"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/tableinputs"
+	"github.com/weirstream/weir/state"
+)
+
+// This file holds what the keyed operators of tables share.
+
+// logic is the part in which the operators differ.
+type logic interface {
+	// bind declares the states in k.Registry, and sets the receivers and the hooks of k.
+	bind(k *keyed)
+}
+
+// keyed is a keyed operator of a table.
+type keyed struct {
+	operator.Keyed
+	logic logic
+	node  *graph.Node
+	count rowCount
+	// repeat is true until the operator has applied stage.Restore.RepeatRows.
+	repeat bool
+	// out and marksInsertions are set for the operators of addTable.
+	out             output
+	marksInsertions bool
+
+	// The logic sets the following fields if it needs them.
+
+	// repeatRow emits the row of the current key.
+	repeatRow func(key unsafe.Pointer) error
+	// open runs after the state is restored. The other hooks run before those methods of keyed.
+	open, flush, prepareSnapshot, endInput func() error
+	snapshot                               func()
+	// startsAtEnd makes the stage begin with the final watermark, so that a table holds back no event time
+	// whatever the watermarks of its input are.
+	startsAtEnd bool
+}
+
+func (k *keyed) DeclareStates(r *state.Registry) (operator.States, error) {
+	k.logic.bind(k)
+	declareInputs(&k.Unkeyed, k.node)
+	k.count.declare(k)
+	states := operator.RegistryStates(r)
+	states.Dense = true
+	return states, nil
+}
+
+// declareInputs declares the list with which a restore detects other inputs.
+func declareInputs(u *operator.Unkeyed, n *graph.Node) {
+	ids := state.OperatorListIn[string](u.Registry, tableinputs.Name)
+	if u.Context != nil {
+		for _, in := range n.TableInputs() {
+			ids.Add(in.ID)
+		}
+	}
+}
+
+func runHook(hook func() error) error {
+	if hook == nil {
+		return nil
+	}
+	return hook()
+}
+
+func (k *keyed) Open(c *stage.Context) error {
+	k.repeat = c.Restore != nil && c.Restore.RepeatRows
+	if err := k.Keyed.Open(c); err != nil {
+		return err
+	}
+	if err := k.count.restore(k); err != nil {
+		return k.Fail(err)
+	}
+	return runHook(k.open)
+}
+
+// Overdue implements stage.Interruptible.
+func (k *keyed) Overdue() (int64, bool) {
+	if k.startsAtEnd {
+		return math.MaxInt64, true
+	}
+	return k.Keyed.Overdue()
+}
+
+func (k *keyed) Flush() error {
+	if err := runHook(k.flush); err != nil {
+		return err
+	}
+	if k.repeat && k.repeatRow != nil {
+		k.repeat = false
+		if err := k.EachKey(k.repeatRow); err != nil {
+			return k.Fail(err)
+		}
+	}
+	k.count.publish(k.Context.Metrics)
+	return k.Keyed.Flush()
+}
+
+var errUnaligned = errors.New("a table cannot be restored correctly from a checkpoint in at-least-once mode; use the mode EXACTLY_ONCE, which is the default")
+
+func requireAligned(o *operator.Base, b *stage.Barrier) error {
+	if b.AtLeastOnce {
+		return o.Fail(connector.Fatal(errUnaligned))
+	}
+	return nil
+}
+
+func (k *keyed) PrepareSnapshot(b *stage.Barrier) error {
+	if err := requireAligned(&k.Base, b); err != nil {
+		return err
+	}
+	return runHook(k.prepareSnapshot)
+}
+
+func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	if k.count.save(); k.snapshot != nil {
+		k.snapshot()
+	}
+	lists, err := k.Registry.SnapshotLists()
+	if err != nil {
+		return stage.Part{}, k.Fail(err)
+	}
+	part, err := k.Keyed.Snapshot(b)
+	part.Lists = lists
+	return part, err
+}
+
+func (k *keyed) EndInput() error { return cmp.Or(runHook(k.endInput), k.Keyed.EndInput()) }
+
+// loop returns the record loop of one input.
+func (k *keyed) loop(handle func(key unsafe.Pointer, hash uint32, record unsafe.Pointer) error) func(*stage.Rows) error {
+	return func(rows *stage.Rows) error {
+		if err := k.BeginBatch(rows, rows.Times); err != nil {
+			return err
+		}
+		k.ShowRecords(rows)
+		keySize, recordSize := rows.Layout.Keys.Size, rows.Layout.Records.Size
+		for i, hash := range rows.Hashes {
+			k.Tick(i)
+			k.Seek(i)
+			k.count.subtract()
+			if err := handle(unsafe.Add(rows.Keys.First, uintptr(i)*keySize), hash, unsafe.Add(rows.Vals.First, uintptr(i)*recordSize)); err != nil {
+				return k.FailKey(err)
+			}
+			k.count.add()
+		}
+		k.EndBatch()
+		k.Context.Current.Index = stage.NoRecord
+		return k.Main.Err()
+	}
+}
+
+// changes is loop for the changes of a table.
+func (k *keyed) changes(t *Type, handle func(c change, hash uint32) error) func(*stage.Rows) error {
+	return k.loop(func(_ unsafe.Pointer, hash uint32, row unsafe.Pointer) error { return handle(t.read(row), hash) })
+}
+
+// counted keeps the number of rows for a function of EachKey or VisitKeys that adds or removes rows.
+func (k *keyed) counted(visit func(key unsafe.Pointer) error) func(key unsafe.Pointer) error {
+	return func(key unsafe.Pointer) error {
+		k.count.subtract()
+		err := visit(key)
+		if err == nil {
+			k.count.add()
+		}
+		return err
+	}
+}

@@ -1,0 +1,157 @@
+package tables
+
+import (
+	"cmp"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/state"
+)
+
+const (
+	// maxChangedKeys is the number of changed keys beyond which publishOp searches its state for them.
+	maxChangedKeys = 1 << 20
+	// A list with room for more than keptChangedKeys, as after a load, is not used again.
+	keptChangedKeys = 1 << 12
+)
+
+const unpublishedState = "unpublished"
+
+// Publication is the declaration of table.To.
+type Publication struct {
+	Table       *Table
+	ExactlyOnce bool
+	// Emit emits a record of the type Upserts. row is nil for a deletion.
+	Upserts *erased.Type
+	Emit    func(to *stage.Emitter, key, row unsafe.Pointer)
+
+	stored               []state.Option
+	immediate, unbounded bool
+}
+
+// Publish adds the operator that collects the changes for the sink of table.To.
+func Publish(c *declare.Call, p Publication) declare.Stream {
+	rows := c.Helper("rows", c.In[0])
+	fuse(rows)
+	rows.Load = graph.LoadAwaited
+	p.stored, p.immediate = rowOptions(c, p.Table.Type), c.TakeFlag("table.Immediately")
+	p.unbounded = slices.ContainsFunc(rows.Sources(), func(s *graph.Node) bool { return s.Options["bounded"] != "true" })
+	if !p.ExactlyOnce {
+		p.Table.origin.feedsInexactSink = true
+	}
+	return addKeyed(rows, p.Upserts, func() logic { return &publishOp{Publication: p} })
+}
+
+type publishOp struct {
+	Publication
+	k *keyed
+	// A key that has changed has its new row in pending, unless the row is deleted.
+	published, pending storedRows
+	changed            state.Value[bool]
+	// unpublished has an element if a snapshot holds changed keys.
+	unpublished state.UnionList[bool]
+	// keys and hashes list all changed keys, unless search is true.
+	keys   erased.Slice
+	hashes []uint32
+	search bool
+}
+
+func (o *publishOp) bind(k *keyed) {
+	t := o.Table.Type
+	o.k = k
+	o.published, o.pending = newStoredRows(k.Registry, "rows", t, o.stored), newStoredRows(k.Registry, "pending", t, o.stored)
+	o.changed, o.unpublished = state.ValueIn[bool](k.Registry, "changed"), state.UnionListIn[bool](k.Registry, unpublishedState)
+	k.In[0].Receive, k.count.of = k.changes(t, o.apply), o.published.count
+	k.open, k.flush, k.prepareSnapshot, k.snapshot, k.endInput = o.open, o.flush, o.publish, o.snapshot, o.endInput
+}
+
+func (o *publishOp) open() error {
+	c := o.k.Context
+	o.immediate = o.immediate || connector.IsDryRun(c.Context)
+	if c.Subtask == 0 && !c.Stepped {
+		o.warn(c)
+	}
+	o.search = len(restoredItems(c, unpublishedState)) > 0
+	return nil
+}
+
+func (o *publishOp) warn(c *stage.Context) {
+	if c.CheckpointInterval == 0 && o.unbounded && !o.immediate {
+		c.Logger.Warn("the table is written only at checkpoints, and the job takes no periodic checkpoints; set a checkpoint interval, or pass table.Immediately to table.To")
+	}
+	if c.Restore == nil && c.Attempt > 1 {
+		c.Logger.Warn("the table starts without state, so rows that an earlier run has written may stay in the destination although they are obsolete; empty the destination before a fresh start")
+	}
+}
+
+func (o *publishOp) apply(in change, hash uint32) error {
+	listed, err := o.changed.Get()
+	if !listed && !o.search {
+		o.Table.Key.Append(&o.keys, in.key, 1)
+		o.hashes = append(o.hashes, hash)
+		o.search = o.keys.Len == maxChangedKeys
+	}
+	return cmp.Or(err, o.changed.Set(true), o.pending.set(in.value))
+}
+
+// publish emits the changed keys if the table is loaded.
+func (o *publishOp) publish() (err error) {
+	switch {
+	case !o.k.Context.Loaded() || !o.hasChanges():
+		return nil
+	case o.search:
+		err = o.k.EachKey(o.k.counted(o.publishKey))
+	default:
+		err = o.k.VisitKeys(o.keys, o.hashes, o.k.counted(o.publishKey))
+	}
+	if o.Table.Key.Empty(&o.keys); o.keys.Cap > keptChangedKeys {
+		o.keys, o.hashes = erased.Slice{}, nil
+	}
+	if o.hashes, o.search = o.hashes[:0], false; err != nil {
+		return o.k.Fail(err)
+	}
+	return nil
+}
+
+func (o *publishOp) publishKey(key unsafe.Pointer) error {
+	if changed, err := o.changed.Get(); !changed {
+		return err
+	}
+	v, err := o.pending.get()
+	if err != nil {
+		return err
+	}
+	_, differs, err := o.published.replace(v)
+	// Any other sink may hold a value from after the restored checkpoint.
+	if differs || !o.ExactlyOnce {
+		o.Emit(o.k.Main, key, v)
+	}
+	return cmp.Or(err, o.changed.Clear(), o.pending.set(nil))
+}
+
+func (o *publishOp) hasChanges() bool { return o.search || o.keys.Len > 0 }
+
+func (o *publishOp) flush() error {
+	if o.immediate {
+		return o.publish()
+	}
+	return nil
+}
+
+func (o *publishOp) snapshot() {
+	if o.unpublished.Clear(); o.hasChanges() {
+		o.unpublished.Add(true)
+	}
+}
+
+func (o *publishOp) endInput() error {
+	if !o.k.Context.Loaded() && o.hasChanges() {
+		o.k.Context.Logger.Warn("the table is not written, because the job was drained before the end of the initial load")
+	}
+	return o.publish()
+}

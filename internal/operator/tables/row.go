@@ -1,0 +1,168 @@
+package tables
+
+import (
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/anycodec"
+)
+
+// row is a change of a table, and the record between its operators.
+type row[K comparable, V any] struct {
+	Key     K
+	Value   V
+	Deleted bool
+	// Inserted is true only if no consumer has a row for the key. If an operator then rejects the row, it has
+	// nothing to delete.
+	Inserted bool `json:"-"`
+}
+
+// envelope is a change on its way between the operators of one call.
+type envelope[A, K comparable, V any] struct {
+	// Address is a group, a foreign key or a route.
+	Address A
+	// Move is 0 unless the change is one half of a move; see moves.go.
+	Move int64
+	Row  row[K, V]
+}
+
+// Type describes the rows of a table. It is immutable.
+type Type struct {
+	Key   *Key
+	Value *anycodec.Type
+
+	// edge distributes records of the type row by their keys.
+	edge *stage.HashEdge
+	// valueAt and flagsAt are offsets in a row.
+	valueAt, flagsAt uintptr
+}
+
+// flags has the layout of the last fields of a row.
+type flags struct{ deleted, inserted bool }
+
+// TypeOf returns the description of a table.
+//
+//go:noinline
+func TypeOf[K comparable, V any]() *Type {
+	return newType(KeyOf[K](), anycodec.TypeOf[V](), stage.NewHashEdge(func(r row[K, V]) K { return r.Key }))
+}
+
+func newType(key *Key, value *anycodec.Type, edge *stage.HashEdge) *Type {
+	records := edge.Layout().Records.Reflect
+	return &Type{key, value, edge, offsetOf(records, "Value"), offsetOf(records, "Deleted")}
+}
+
+func offsetOf(t reflect.Type, field string) uintptr {
+	f, _ := t.FieldByName(field)
+	return f.Offset
+}
+
+func (t *Type) records() *erased.Type { return t.edge.Layout().Records }
+
+// change is a row without its type. value is nil for a deletion.
+type change struct {
+	key, value unsafe.Pointer
+	inserted   bool
+}
+
+// read returns the fields of a row.
+func (t *Type) read(row unsafe.Pointer) change {
+	f := (*flags)(unsafe.Add(row, t.flagsAt))
+	if f.deleted {
+		return change{row, nil, f.inserted}
+	}
+	return change{row, unsafe.Add(row, t.valueAt), f.inserted}
+}
+
+// Envelopes describes the envelopes of the rows of one Type. It is immutable.
+type Envelopes struct {
+	// address is nil if the envelopes are distributed by the keys of their rows.
+	address       *Key
+	collections   collections
+	edge          *stage.HashEdge
+	moveAt, rowAt uintptr
+}
+
+// Addressed returns the envelopes that bring rows to a group or a foreign key of the type A.
+//
+//go:noinline
+func Addressed[A, K comparable, V any]() *Envelopes {
+	return newEnvelopes(KeyOf[A](), collectionsOf[K](), stage.NewHashEdge(func(e envelope[A, K, V]) A { return e.Address }))
+}
+
+// Answers returns the envelopes that bring the results of JoinOn back to their primary keys.
+//
+//go:noinline
+func Answers[K comparable, V any]() *Envelopes {
+	return newEnvelopes(nil, collections{}, stage.NewHashEdge(func(e envelope[route, K, V]) K { return e.Row.Key }))
+}
+
+func newEnvelopes(address *Key, c collections, edge *stage.HashEdge) *Envelopes {
+	records := edge.Layout().Records.Reflect
+	return &Envelopes{address, c, edge, offsetOf(records, "Move"), offsetOf(records, "Row")}
+}
+
+func (e *Envelopes) records() *erased.Type { return e.edge.Layout().Records }
+
+func (e *Envelopes) move(envelope unsafe.Pointer) *int64 {
+	return (*int64)(unsafe.Add(envelope, e.moveAt))
+}
+
+func (e *Envelopes) row(envelope unsafe.Pointer) unsafe.Pointer { return unsafe.Add(envelope, e.rowAt) }
+
+// input returns a stream of the envelopes as an input that is keyed by key.
+func (e *Envelopes) input(s declare.Stream, key *Key) declare.Input {
+	return declare.Input{Stream: s, Records: e.records(), Keys: key.keyed, Edge: e.edge}
+}
+
+// output emits rows, or envelopes with rows.
+type output struct {
+	rows *Type
+	to   *stage.Emitter
+	// record is the next record, and row and value point into it. A function may write its result to *value.
+	record, row, value unsafe.Pointer
+	// move is nil unless the records are envelopes, whose address is at record.
+	move *int64
+}
+
+// newOutput returns the output of an emitter. envelopes is nil if the records are rows.
+func newOutput(to *stage.Emitter, rows *Type, envelopes *Envelopes) output {
+	o := output{rows: rows, to: to, record: to.Records().NewPadded()}
+	if o.row = o.record; envelopes != nil {
+		o.row, o.move = envelopes.row(o.record), envelopes.move(o.record)
+	}
+	o.value = unsafe.Add(o.row, rows.valueAt)
+	return o
+}
+
+// emit emits a change, unless it deletes a row that no consumer has.
+func (o *output) emit(c change) {
+	if c.value != nil || !c.inserted {
+		o.write(c)
+	}
+}
+
+// send emits an envelope, whose address the caller has set.
+func (o *output) send(c change, move int64) {
+	if *o.move = move; move != 0 {
+		o.write(c)
+	} else {
+		o.emit(c)
+	}
+}
+
+func (o *output) write(c change) {
+	t := o.rows
+	t.Key.Set(o.row, c.key)
+	if c.value == nil {
+		t.Value.Clear(o.value, 1)
+	} else if c.value != o.value {
+		t.Value.Set(o.value, c.value)
+	}
+	*(*flags)(unsafe.Add(o.row, t.flagsAt)) = flags{c.value == nil, c.inserted}
+	o.to.Emit(o.record, connector.NoTimestamp)
+}

@@ -1,0 +1,101 @@
+package tables
+
+import (
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/identical"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/anystate"
+	"github.com/weirstream/weir/state"
+)
+
+// storedRows is a state with one row per key.
+type storedRows struct {
+	anystate.Value
+	values *anycodec.Type
+	// flat is true if storing cannot change a row.
+	flat      bool
+	identical identical.Func
+	// read and written hold rows that would otherwise be allocated.
+	read, written unsafe.Pointer
+}
+
+func newStoredRows(r *state.Registry, name string, t *Type, opts []state.Option) storedRows {
+	v := t.Value
+	s := storedRows{Value: anystate.Of(r).ValueIn(r, name, v, opts), values: v, read: v.NewPadded(), written: v.NewPadded()}
+	s.identical, s.flat = identical.Of(v.Reflect)
+	return s
+}
+
+// count is a rowCount.of.
+func (s *storedRows) count() (rows, unmatched int64) { return oneIf(s.Has()) }
+
+// get returns the row of the current key, or nil. The pointer is valid until the next call.
+func (s *storedRows) get() (unsafe.Pointer, error) { return s.readInto(s.read) }
+
+func (s *storedRows) readInto(v unsafe.Pointer) (unsafe.Pointer, error) {
+	s.values.Clear(v, 1)
+	if found, err := s.Lookup(v); !found {
+		return nil, err
+	}
+	return v, nil
+}
+
+// set stores the row of the current key, or deletes it if v is nil.
+func (s *storedRows) set(v unsafe.Pointer) error {
+	if v == nil {
+		return s.Clear()
+	}
+	return s.Set(v)
+}
+
+// replace is get followed by set. changed is false after an error.
+func (s *storedRows) replace(v unsafe.Pointer) (old unsafe.Pointer, changed bool, err error) {
+	if old, err = s.get(); err != nil || old == v || old != nil && v != nil && s.identical(old, v) {
+		return old, false, err
+	}
+	if err = s.set(v); err != nil || old == nil || v == nil || s.flat {
+		return old, err == nil, err
+	}
+	// Storing can change a value, for example the zone of a time, so the stored forms are compared.
+	written, err := s.readInto(s.written)
+	return old, err == nil && !s.identical(old, written), err
+}
+
+// rowMap is a state with many rows per key, by their primary keys.
+type rowMap struct {
+	anystate.Map
+	rows *Type
+	// key and value hold the row that get or each has read.
+	key, value unsafe.Pointer
+}
+
+func newRowMap(r *state.Registry, name string, t *Type, from *Envelopes, opts []state.Option) *rowMap {
+	m := &rowMap{Map: anystate.Map{Values: t.Value}, rows: t, key: t.Key.NewPadded(), value: t.Value.NewPadded()}
+	from.collections.mapIn(r, name, append(slices.Clip(opts), anystate.Of(r).MapOption(&m.Map).(state.Option)))
+	return m
+}
+
+// get returns the row of a primary key, or nil. The pointer is valid until the next call.
+func (m *rowMap) get(key unsafe.Pointer) (unsafe.Pointer, error) {
+	m.Values.Clear(m.value, 1)
+	if found, err := m.Get(key, m.value); !found {
+		return nil, err
+	}
+	return m.value, nil
+}
+
+// each visits the rows in the order of their keys, from the encoded key from on, or all rows if from is nil.
+func (m *rowMap) each(from []byte, visit func(key, value unsafe.Pointer) (more bool, err error)) (err error) {
+	m.Values.Clear(m.value, 1)
+	failed := m.Each(from, m.key, m.value, func() (more bool) {
+		more, err = visit(m.key, m.value)
+		m.Values.Clear(m.value, 1)
+		return more && err == nil
+	})
+	if err == nil {
+		err = failed
+	}
+	return err
+}

@@ -1,0 +1,41 @@
+package tables
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+)
+
+// Transform adds the operator of table.Map or table.Filter, which has no state. f returns the new row, or nil
+// if there is none. It may write the row to *spare. A row that is set aside is deleted, so that its old result
+// does not stay.
+func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spare unsafe.Pointer) unsafe.Pointer) *Table {
+	if c.Parallelism != 0 {
+		c.Job.Failf(c.Site, "Parallelism does not apply to a %s, which keeps the changes of a key in order by running with its input", c.Kind)
+	}
+	c.Parallelism, c.Rows = in.parallelism, graph.DerivedRows
+	c.Body = operator.Stateless{Out: result.records(), NewLoop: func(o *operator.Base) func(*stage.Rows) error {
+		out := newOutput(o.Main, result, nil)
+		return func(rows *stage.Rows) error {
+			o.CountIn(rows.Len())
+			o.EnterUserCode()
+			for i := range rows.Len() {
+				row := in.read(rows.Val(i))
+				o.Context.Current.Index = i
+				if value := row.value; value != nil {
+					row.value = nil
+					if err := o.Context.Try(func() error { row.value = f(row.key, value, out.value); return nil }); err != nil {
+						return o.Fail(err)
+					}
+				}
+				out.emit(row)
+			}
+			o.LeaveUserCode()
+			return o.Main.Err()
+		}
+	}}
+	return &Table{result, c.Add(), in.parallelism, in.origin}
+}
