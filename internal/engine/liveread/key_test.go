@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -107,4 +108,26 @@ func FuzzParseKey(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestTimesInKeys(t *testing.T) {
+	type reading struct {
+		At    time.Time
+		Meter int32 `json:"meter_id"`
+	}
+	at := time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	for text, want := range map[string]any{
+		"2026-03-01": at, "2026-02-28T19:00:00-05:00": at, `"2026-03-01T00:00:00Z"`: at,
+		`["2026-03-01 01:00:00+01",7]`: reading{at, 7}, `{"At":"2026-03-01T00:00:00Z","meter_id":7}`: reading{at, 7},
+	} {
+		target := targetOf[reading]()
+		if want == at {
+			target = targetOf[time.Time]()
+		}
+		if item, err := target.ParseKey(text); err != nil || item.Key != want || item.Hash != target.hashKey(want) {
+			t.Errorf("%s is the key %v, %v", text, item.Key, err)
+		}
+	}
+	_, err := targetOf[time.Time]().ParseKey("yesterday")
+	expect.Error(t, err, "is not a time such as")
 }

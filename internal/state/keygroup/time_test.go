@@ -50,6 +50,9 @@ func TestStoredFormOfTimes(t *testing.T) {
 	if got := hex.EncodeToString(encoded); got != "feffffffffffffff03000000016d8041f4ff3a00000000000000" || e.Format() != format {
 		t.Errorf("the key is %s in the format %v", got, e.Format())
 	}
+	if got := hex.EncodeToString(OrderOf[reading]().AppendSortable(nil, encoded)); got != "7ffffffffffffffe00000000000000036d00008000003afff441800000000000000000" {
+		t.Errorf("the sortable form is %s", got)
+	}
 	parsed, err := codec.ParseText(format, `["1970-01-01 00:59:58.000000003+01", "m", ["10000-01-01T00:00:00Z"]]`)
 	if err != nil || !bytes.Equal(parsed, encoded) {
 		t.Errorf("the text gives %x, %v", parsed, err)
