@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/window"
 )
 
@@ -114,5 +115,26 @@ func TestMetricsOfTheDiagnosis(t *testing.T) {
 		cancel()
 		<-ended
 		wantSeries(t, gatherJob(t, registry), map[string]float64{"weir_job_state/running": 0, "weir_job_state/canceled": 1}, "weir_busiest_subtask_ratio/in")
+	})
+}
+
+func TestMetricsOfTables(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		registry, in := prometheus.NewPedanticRegistry(), streamtest.NewSource[int](t)
+		job := jobtest.Job(t, embedded.Options{Parallelism: 2, Registerer: registry}, func(j *stream.Job) {
+			numbers := table.Latest(stream.KeyBy(in.Stream(j, "in"), func(n int) int { return n }), "numbers")
+			table.Serve(table.GroupBy(numbers, "digits", func(n int) int { return n % 10 }, agg.Count[int]()), "view", nil)
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error, 1)
+		go func() { ended <- job.Run(ctx) }()
+		for n := range 25 {
+			in.PushAt(time.Now(), n)
+		}
+		<-time.After(10 * time.Second)
+		wantSeries(t, gatherJob(t, registry), map[string]float64{"weir_table_rows/numbers": 25, "weir_table_rows/digits": 10},
+			"weir_table_rows/in", "weir_table_rows/digits-groups")
+		cancel()
+		<-ended
 	})
 }

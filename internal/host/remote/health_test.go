@@ -9,10 +9,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 )
 
 // awaitReport waits until the master publishes a report that satisfies the condition.
@@ -63,6 +65,20 @@ func TestMasterDiagnosesItsWorkers(t *testing.T) {
 	e.awaitReport("the recovery", func(r rest.Report) bool {
 		return !retrying(r.Health) && r.Edges[0].Rate > 0 && r.Totals.MemoryBytes > 0 && r.LastCheckpoint != nil
 	})
+}
+
+func TestMasterSumsTheRowsOfATable(t *testing.T) {
+	f, in := newFixture(t), newFeed(1000).release(500)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		s := read(j, "in", in)
+		table.To(table.Latest(stream.KeyBy(s, record.key), "latest"), "copy", connector.Discard[table.Upsert[int64, record]]())
+		return s
+	})
+	e := f.start()
+	e.awaitReport("the rows", func(r rest.Report) bool {
+		return slices.ContainsFunc(r.Calls, func(c rest.CallReport) bool { return c.ID == "latest" && c.Rows != nil && *c.Rows == keys })
+	})
+	e.await("the gauge", func() bool { return e.MasterGauge("latest", "table_rows") == int64(keys) })
 }
 
 // rebalanceWarnings counts the warnings about rebalanced records.

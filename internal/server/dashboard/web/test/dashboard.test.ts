@@ -117,6 +117,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.shows('.node[data-mark="failing"]', /^visits.*\d+ skipped$/);
     assert.equal(await d.page.locator(".node").count(), 26);
     assert.equal(await d.page.locator(".part, .stage, .panel").count(), 0);
+    await d.shows(".node", /^pages31 rows/);
     await d.screenshot("tables");
 
     await d.press("Parts of visits");
