@@ -1,6 +1,6 @@
 import { useEffect, useMemo, useState } from "preact/hooks";
 import type { Report, Stage } from "./api";
-import { callsOf, edgesBetween, lineage, marksOf, owners, sharesOf, spansStages } from "./calls";
+import { callsOf, edgesBetween, lineage, lostRecords, marksOf, owners, sharesOf, spansStages } from "./calls";
 import * as format from "./format";
 import { type Box, captionOf, layOutCalls, layOutStages, place } from "./layout";
 import { Node } from "./node";
@@ -10,8 +10,8 @@ import { Viewport } from "./viewport";
 
 /**
  * Shows a node for each call, within the box of its stage unless a call spans several stages. The graph is
- * laid out only when a call opens or closes, so another plan needs another key. If trace is true, the calls
- * that are unrelated to the selected one fade.
+ * laid out only when a call opens, closes or begins to lose records, so another plan needs another key. If trace
+ * is true, the calls that are unrelated to the selected one fade.
  */
 export function Graph({ report, selected, trace }: { report: Report; selected: Route; trace: boolean }) {
   const calls = callsOf(report);
@@ -19,9 +19,10 @@ export function Graph({ report, selected, trace }: { report: Report; selected: R
   const owner = owners(calls);
   const [flat] = useState(() => spansStages(report));
   const [open, setOpen] = useState<string[]>([]);
+  const lossy = flat ? calls.filter(lostRecords).length : 0;
   const layout = useMemo(
     () => (flat ? layOutCalls(calls, edges, open) : layOutStages(report.stages, calls, edges, open)),
-    [open],
+    [open, lossy],
   );
   const { width, height } = layout;
 

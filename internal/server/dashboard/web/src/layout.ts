@@ -1,5 +1,6 @@
 import dagre, { type EdgeLabel, type Graph, type GraphLabel, type NodeLabel } from "@dagrejs/dagre";
 import type { Call, Edge, Stage } from "./api";
+import { lostRecords } from "./calls";
 
 export interface Box {
   left: number;
@@ -44,8 +45,11 @@ const node = (id: string) => `call ${id}`;
 
 const partsHeight = (call: Call, open: string[]) => (open.includes(call.id) ? call.operators.length * partHeight : 0);
 
-/** Estimates the width that a small node needs for its name and its button. */
-const smallWidth = (call: Call) => Math.min(Math.max(8 * call.name.length + (call.operators.length > 1 ? 38 : 24), 120), 240);
+/** Estimates the width that a small node needs for its name, its button and its figures. */
+function smallWidth(call: Call) {
+  const name = 8 * call.name.length + (call.operators.length > 1 ? 38 : 24);
+  return Math.min(Math.max(name, lostRecords(call) ? 180 : 120), 240);
+}
 
 type Dagre = Graph<GraphLabel, NodeLabel, EdgeLabel>;
 

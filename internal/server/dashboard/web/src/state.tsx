@@ -42,7 +42,7 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
       >
         <Table columns={["Operator", "Kind", ...(hasRows ? [">Rows"] : []), ">Stored", ">In memory", ""]} rows={rows} />
       </Card>
-      <Card title="State over time">
+      <Card title="State over time" note={report.calls && "Each part of a call has its own line"}>
         {timeline && <Chart timeline={timeline} lines={lines} format={format.bytes} height={240} />}
       </Card>
       <Lookup report={report} />
