@@ -1,9 +1,10 @@
 package stream
 
 import (
+	"unsafe"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
-	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/endpoint"
 	"github.com/weirstream/weir/watermark"
@@ -24,12 +25,11 @@ func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.
 	if len(wm) == 1 {
 		strategy = wm[0]
 	}
-	return Stream[T](addSource(j, id, endpoint.NewSource(src, strategy), len(wm), opts))
+	return Stream[T](addSource(j, id, endpoint.NewSource(src, *(*watermark.Strategy[struct{}])(unsafe.Pointer(&strategy))), len(wm), opts))
 }
 
 func addSource(j *Job, id string, src *endpoint.Source, strategies int, opts []Option) declare.Stream {
 	c := begin(id, "source", opts, declare.SourceInput(j.declared(), src.Records()))
-	c.Role, c.Stateful, c.Body = graph.Source, true, src
 	if err := src.Describe(c.Node); strategies > 1 {
 		c.Job.Failf(c.Site, "source %q has %d watermark strategies; at most one is allowed", id, strategies)
 	} else if err != nil && strategies == 1 {

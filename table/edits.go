@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/weirstream/weir/internal/operator/declare"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/operator/tables"
@@ -37,7 +38,7 @@ const (
 //
 //go:noinline
 func FromEdits[K comparable, V any](s stream.Stream[Edit[K, V]], id string, opts ...stream.Option) Table[K, V] {
-	c := begin(id, "table", opts, inputOf(stream.KeyBy(s, func(e Edit[K, V]) K { return e.Key })))
+	c := begin(id, "table", opts, declare.KeyBy(declare.Stream(s), func(e Edit[K, V]) K { return e.Key }))
 	return Table[K, V]{tables.FromEdits(c, tables.TypeOf[K, V](), func(record unsafe.Pointer) tables.Edit {
 		e := (*Edit[K, V])(record)
 		return tables.Edit{Kind: uint8(e.Kind), Generation: e.Generation, Value: unsafe.Pointer(&e.Value)}

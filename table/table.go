@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/weirstream/weir/internal/operator/endpoint"
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
@@ -27,16 +28,26 @@ type Upsert[K comparable, V any] = connector.Upsert[K, V]
 //
 //go:noinline
 func From[K comparable, V any, S connector.Split, E any](j *stream.Job, id string, src connector.Source[Upsert[K, V], S, E], opts ...stream.Option) Table[K, V] {
+	c, upserts := addSource(j, id, endpoint.NewSource(src, noEventTime()), opts)
+	rows := c.Helper("rows", declare.KeyBy(upserts, func(u Upsert[K, V]) K { return u.Key }))
+	return Table[K, V]{tables.Latest(c, rows, tables.TypeOf[K, V](), func(u unsafe.Pointer) unsafe.Pointer {
+		return unsafe.Pointer((*Upsert[K, V])(u).Value)
+	})}
+}
+
+//go:noinline
+func noEventTime() watermark.Strategy[struct{}] { return watermark.NoEventTime[struct{}]() }
+
+// addSource begins the call of From, and adds its source.
+func addSource(j *stream.Job, id string, src *endpoint.Source, opts []stream.Option) (c *declare.Call, upserts declare.Stream) {
 	var job *declare.Job
 	if j != nil {
 		job, _ = declare.Open(j)
 	}
-	c := begin(id, "table", opts, declare.SourceInput(job, nil))
-	upserts := stream.FromWith(j, id, src, connectorOptions(c), watermark.NoEventTime[Upsert[K, V]]())
-	rows := c.Helper("rows", inputOf(stream.KeyBy(upserts, func(u Upsert[K, V]) K { return u.Key })))
-	return Table[K, V]{tables.Latest(c, rows, tables.TypeOf[K, V](), func(u unsafe.Pointer) unsafe.Pointer {
-		return unsafe.Pointer((*Upsert[K, V])(u).Value)
-	})}
+	c = begin(id, "table", opts, declare.SourceInput(job, nil))
+	source := begin(id, "source", connectorOptions(c), declare.SourceInput(job, src.Records()))
+	source.Check(src.Describe(source.Node))
+	return c, source.Add()
 }
 
 // Latest returns the table whose row for each key is the record of s that has arrived last. With the

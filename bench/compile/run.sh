@@ -36,37 +36,15 @@ func regions(j *stream.Job) table.Table[int64, Region] {
 }
 '''
 
-TABLES = '''
-type Order# struct {
-	Region, Cents int64
-	Note#         string
-}
-
-type Sale# struct {
-	Region string
-	Cents# int64
-}
-
-func unit#(j *stream.Job, regions table.Table[int64, Region]) {
-	orders := table.From(j, "orders#", kafka.TableSource("orders#", codec.JSON[int64](), codec.JSON[Order#]()))
-	sales := table.JoinOn(orders, regions, "sales#",
-		func(o Order#) (int64, bool) { return o.Region, true },
-		func(o Order#, r Region) Sale# { return Sale#{r.Name, o.Cents} })
-	totals := table.GroupBy(sales, "totals#", func(s Sale#) string { return s.Region },
-		agg.Sum(func(s Sale#) int64 { return s.Cents# }))
-	table.Serve(totals, "view#", table.NewView[string, int64]())
-}
-'''
-
-# TestFunctionsPerUnit reads this file too. A # stands for the number of the unit.
+# TestFunctionsPerUnit reads these files too. A # stands for the number of the unit.
 HERE = os.path.dirname(os.path.abspath(__file__))
-STREAMS = os.path.join(HERE, "streams.txt")
+STREAMS, TABLES = (open(os.path.join(HERE, name)).read() for name in ("streams.txt", "tables.txt"))
 
 
 def program(kind, n):
     shared, unit, setup, call = {
         "tables": (TABLES_SHARED, TABLES, "\tr := regions(j)\n", "\tunit#(j, r)\n"),
-        "streams": ("", open(STREAMS).read(), "", "\tunit#(j)\n"),
+        "streams": ("", STREAMS, "", "\tunit#(j)\n"),
         "plain": ("", "", "", ""),
     }[kind]
     def repeat(text): return "".join(text.replace("#", str(i)) for i in range(n))

@@ -51,13 +51,14 @@ type output interface {
 	FinishedSplits() []string
 }
 
-// NewSource returns the factory of a source.
+// NewSource returns the factory of a source. strategy is for records of the type T. It lacks that type, because
+// naming a Strategy compiles all its methods.
 //
 //go:noinline
-func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], strategy watermark.Strategy[T]) *Source {
+func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], strategy watermark.Strategy[struct{}]) *Source {
 	return &Source{
 		splitSource: &enumeration[S, E]{src}, connector: src, records: erased.Of[T](),
-		strategy: *(*watermark.Strategy[struct{}])(unsafe.Pointer(&strategy)),
+		strategy: strategy,
 		newReader: func(c connector.ReaderContext, limit int) (*reader, error) {
 			r, err := src.NewReader(c)
 			out := connector.NewOutput[T](limit)
@@ -69,9 +70,9 @@ func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], s
 // Records returns the type of the records.
 func (s *Source) Records() *erased.Type { return s.records }
 
-// Describe sets the fields of the source's node that depend on the connector and the strategy. It returns
-// the error of the strategy.
+// Describe makes n the node of the source. It returns the error of the strategy.
 func (s *Source) Describe(n *graph.Node) error {
+	n.Role, n.Stateful, n.Body = graph.Source, true, s
 	n.AssignsTimestamps, n.OutOfOrderness = s.strategy.AssignsTimestamps(), s.strategy.OutOfOrderness()
 	n.Options = map[string]string{"bounded": fmt.Sprint(s.Bounded()), "watermarks": s.strategy.String()}
 	switch {

@@ -14,20 +14,29 @@ import (
 	"testing"
 )
 
-// maxFunctionsPerUnit is about 5 % above the present count, which differs a little between versions of Go.
-const maxFunctionsPerUnit = 870
+// unitKind is a kind of unit of bench/compile.
+type unitKind struct {
+	name, imports, shared string
+	// limit is about 5 % above the present number of functions, which differs a little between versions of Go.
+	limit int
+}
 
 // A job compiles generic code again for each of its types. See docs/internals/generic-code.md.
 func TestFunctionsPerUnit(t *testing.T) {
-	n := functionsOf(t, 2) - functionsOf(t, 1)
-	if n < 100 || n > maxFunctionsPerUnit {
-		t.Errorf("a further stream pipeline compiles %d functions, want 100 to %d: move code that does not run per record out of generic functions", n, maxFunctionsPerUnit)
+	for _, k := range []unitKind{
+		{"streams", "agg codec connector/kafka state stream watermark window", `import "time"`, 870},
+		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 530},
+	} {
+		n := functionsOf(t, k, 2) - functionsOf(t, k, 1)
+		if n < 100 || n > k.limit {
+			t.Errorf("a further unit of %s compiles %d functions, want 100 to %d: move code that does not run per record out of generic functions", k.name, n, k.limit)
+		}
+		t.Logf("%d functions per unit of %s", n, k.name)
 	}
-	t.Logf("%d functions per unit", n)
 }
 
 // functionsOf compiles a package with units of bench/compile, and counts its functions.
-func functionsOf(t *testing.T, units int) int {
+func functionsOf(t *testing.T, k unitKind, units int) int {
 	t.Helper()
 	must := func(data []byte, err error) []byte {
 		t.Helper()
@@ -36,11 +45,12 @@ func functionsOf(t *testing.T, units int) int {
 		}
 		return data
 	}
-	source := "package units\n\nimport \"time\"\n"
-	for _, pkg := range strings.Fields("agg codec connector/kafka state stream watermark window") {
+	source := "package units\n"
+	for _, pkg := range strings.Fields(k.imports) {
 		source += fmt.Sprintf("import %q\n", module+"/"+pkg)
 	}
-	unit := string(must(os.ReadFile("../../../bench/compile/streams.txt")))
+	source += k.shared + "\n"
+	unit := string(must(os.ReadFile("../../../bench/compile/" + k.name + ".txt")))
 	for i := range units {
 		source += strings.ReplaceAll(unit, "#", strconv.Itoa(i))
 	}
