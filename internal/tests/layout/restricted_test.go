@@ -76,7 +76,6 @@ var tagReaders = map[string]string{
 	"internal/encoding/schema":    "adds aliases and defaults to a stored schema",
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",
-	"internal/gotype/identical":   "compares the rows of tables by field offsets",
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
 	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
 

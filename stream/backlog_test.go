@@ -1,4 +1,4 @@
-package state_test
+package stream_test
 
 import (
 	"fmt"
@@ -51,9 +51,9 @@ func TestSessionsAreTheSameLiveAndOnABacklog(t *testing.T) {
 }
 
 func TestOrdersThatOvertakeTheirPricesAreBilled(t *testing.T) {
-	h := streamtest.KeyedBroadcastProcess(t, Order.CustomerName, newPricing)
-	h.Push(Order{"ann", "tea"}, Order{"ann", "cake"})
+	h := streamtest.KeyedBroadcastProcess(t, Purchase.CustomerName, newPricing)
+	h.Push(Purchase{"ann", "tea"}, Purchase{"ann", "cake"})
 	h.PushSecond(Price{"tea", 100}, Price{"cake", 20}, Price{"tea", 3})
-	h.Push(Order{"ann", "tea"})
+	h.Push(Purchase{"ann", "tea"})
 	h.Expect(100, 120, 123)
 }

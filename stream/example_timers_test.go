@@ -1,4 +1,4 @@
-package state_test
+package stream_test
 
 import (
 	"context"
@@ -105,7 +105,7 @@ func (s *session) finish(ctx *stream.Ctx[string, string]) error {
 }
 
 // This function stores each record in Process and handles it in OnTimer, which runs in event-time order.
-func ExampleEventTimers() {
+func ExampleProcess_eventTimers() {
 	at := func(minute int) time.Time { return time.UnixMilli(0).Add(time.Duration(minute) * time.Minute) }
 	err := runner.Run(context.Background(), "sessions", func(job *stream.Job) {
 		job.Parallelism(1)

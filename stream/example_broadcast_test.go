@@ -1,4 +1,4 @@
-package state_test
+package stream_test
 
 import (
 	"context"
@@ -9,9 +9,9 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
-type Order struct{ Customer, Item string }
+type Purchase struct{ Customer, Item string }
 
-func (o Order) CustomerName() string { return o.Customer }
+func (o Purchase) CustomerName() string { return o.Customer }
 
 type Price struct {
 	Item  string
@@ -20,20 +20,20 @@ type Price struct {
 
 type pricing struct {
 	prices  state.Broadcast[string, int64]
-	waiting state.List[Order]
+	waiting state.List[Purchase]
 	owed    state.Value[int64]
 }
 
 func newPricing(r *state.Registry) *pricing {
 	return &pricing{
 		prices:  state.BroadcastIn[string, int64](r, "prices"),
-		waiting: state.ListIn[Order](r, "waiting"),
+		waiting: state.ListIn[Purchase](r, "waiting"),
 		owed:    state.ValueIn[int64](r, "owed"),
 	}
 }
 
 // Process bills an order. The current key is the customer.
-func (p *pricing) Process(ctx *stream.Ctx[string, int64], o Order) error {
+func (p *pricing) Process(ctx *stream.Ctx[string, int64], o Purchase) error {
 	cents, known, err := p.prices.Get(o.Item)
 	if err != nil {
 		return err
@@ -75,15 +75,15 @@ func (p *pricing) ProcessBroadcast(ctx *stream.Ctx[string, int64], v Price) erro
 	})
 }
 
-func owed(orders stream.Stream[Order], prices stream.Stream[Price]) stream.Stream[int64] {
-	both := stream.Connect(stream.KeyBy(orders, Order.CustomerName), stream.Broadcast(prices))
+func owed(orders stream.Stream[Purchase], prices stream.Stream[Price]) stream.Stream[int64] {
+	both := stream.Connect(stream.KeyBy(orders, Purchase.CustomerName), stream.Broadcast(prices))
 	return stream.KeyedBroadcastProcess(both, "pricing", newPricing, stream.LoadFirst())
 }
 
 // This job bills orders at the prices of a second stream.
-func ExampleBroadcastIn() {
+func ExampleKeyedBroadcastProcess() {
 	err := runner.Run(context.Background(), "example", func(job *stream.Job) {
-		orders := stream.FromSlice(job, "orders", []Order{{"ann", "tea"}, {"ann", "tea"}})
+		orders := stream.FromSlice(job, "orders", []Purchase{{"ann", "tea"}, {"ann", "tea"}})
 		stream.Print(owed(orders, stream.FromSlice(job, "prices", []Price{{"tea", 100}})), "")
 	}, runner.WithParallelism(1))
 	if err != nil {
