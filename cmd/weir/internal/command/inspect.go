@@ -37,9 +37,10 @@ and key hash. They are decoded with the types recorded in the snapshot, so the
 job's program is not needed.
 
 --key selects one key, in all operators unless --state is given. Write a string
-or a number as it is, and bytes in hexadecimal or as a UUID. Write a struct or
-array as JSON: either as a list of its parts in order, such as [1,"a"], or as
-this command prints it. Case and underscores in names do not matter.
+or a number as it is, a time in RFC 3339, and bytes in hexadecimal or as a UUID.
+Write a struct or array as JSON: either as a list of its parts in order, such as
+[1,"a"], or as this command prints it. Case and underscores in names do not
+matter.
 `
 
 // inspection holds the flags of the inspect command.
