@@ -47,3 +47,30 @@ func TestMapGrowsAndShrinks(t *testing.T) {
 		t.Errorf("%d bytes remain allocated", a.Live())
 	}
 }
+
+// A small map has little spare room, and so has the copy that a snapshot causes.
+func TestSmallMapsAndCopiesAreTight(t *testing.T) {
+	p := memory.NewPool(0)
+	defer p.Close()
+	a := memory.NewArena(p)
+	defer a.Close()
+	var m Maps
+	var s Slot
+	m.Init(Config{Cursor: &entry.Cursor{Arena: a}, KeySize: 8, ValueSize: 24})
+	check := func() {
+		t.Helper()
+		if room, n := m.capacity(&s, a), int(s.Count); room > n+n/2 {
+			t.Errorf("room for %d entries is kept for %d", room, n)
+		}
+	}
+	for k := range uint64(small) {
+		m.Insert(&s, a, m.WordKey(k))
+		check()
+	}
+	for s.Count > 6 {
+		m.Remove(&s, a, 0)
+	}
+	defer a.Thaw(a.Freeze())
+	m.ownAt(&s, a, 0)
+	check()
+}

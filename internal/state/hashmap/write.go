@@ -15,9 +15,12 @@ func (t *Maps) Own(s *Slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Poi
 	if a.Writable(s.entries) {
 		return e
 	}
-	t.resize(s, a, t.capacity(s, a))
+	t.resize(s, a, min(t.capacity(s, a), withRoom(int(s.Count))))
 	return t.entry(base(s, a), i)
 }
+
+// withRoom returns a capacity a little above n entries. It is for the copies that cost little, or are made anyway.
+func withRoom(n int) int { return n + n/4 + 1 }
 
 func (t *Maps) ownAt(s *Slot, a *memory.Arena, i int) { t.Own(s, a, i, t.At(s, a, i)) }
 
@@ -84,7 +87,7 @@ func (t *Maps) grow(s *Slot, a *memory.Arena) {
 	n := int(s.Count)
 	switch {
 	case s.entries == 0:
-		t.resize(s, a, 1)
+		t.resize(s, a, withRoom(0))
 	case n < t.capacity(s, a):
 	case s.Paged() || n >= small && 2*n*int(t.Stride) > maxBlockBytes:
 		if !s.Paged() {
@@ -93,6 +96,8 @@ func (t *Maps) grow(s *Slot, a *memory.Arena) {
 		if n == t.capacity(s, a) {
 			t.addPage(s, a)
 		}
+	case n < small:
+		t.resize(s, a, withRoom(n))
 	default:
 		t.resize(s, a, 2*n)
 	}
