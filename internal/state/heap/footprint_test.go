@@ -2,6 +2,7 @@ package heap
 
 import (
 	"testing"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -89,6 +90,9 @@ func TestASmallStoreTakesLittleMemory(t *testing.T) {
 	c := newCounters(t, 128, 0)
 	if got := c.pool.InUse(); got != 0 {
 		t.Errorf("an empty store takes %d bytes", got)
+	}
+	if size := unsafe.Sizeof(c.core); size > 4<<10 {
+		t.Errorf("a store without timers is a struct of %d bytes", size)
 	}
 	c.count(300, everyKey)
 	c.core.arena.Alloc(100)

@@ -26,7 +26,7 @@ const (
 // save an indirection.
 type table struct {
 	base unsafe.Pointer
-	// size is the number of positions: a power of 2, or with Options.Dense also a multiple of a page.
+	// size is the number of positions: a power of 2 unless the store is dense. More than a page are whole pages.
 	size uint32
 	// used counts the occupied positions, and displaced the entries at a secondary home. The table
 	// grows when used reaches limit.
@@ -177,9 +177,10 @@ func (c *core) grownTo(t *table, n uint32) uint32 {
 	return positions
 }
 
-// nextSize returns the size to which a table grows. A dense table stops halfway to each power of 2.
+// nextSize returns the size to which a table grows. A dense table stops halfway to each power of 2,
+// unless that would be a page and a half.
 func (c *core) nextSize(positions uint32) uint32 {
-	if !c.dense || positions < 2*pagePositions {
+	if !c.dense || positions < minPositions || positions == pagePositions {
 		return 2 * positions
 	}
 	return positions + 1<<(bits.Len32(positions)-2)

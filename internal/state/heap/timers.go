@@ -46,7 +46,7 @@ type domain struct {
 
 func (d *domain) init(f *entry.Field, pool *memory.Pool, fail func(error)) {
 	d.field = f
-	d.wheel.chunks.pool, d.wheel.chunks.fail = pool, fail
+	d.wheel.init(pool, fail)
 }
 
 // registrar sets and deletes the timers of a store's current key. It panics if

@@ -30,7 +30,8 @@ type wheel struct {
 	// last is the biased time up to which all references have been taken.
 	last     uint64
 	occupied [levels]uint64
-	slots    [levels][slotsPerLevel]slot
+	// slots is nil for a domain without timers.
+	slots *[levels][slotsPerLevel]slot
 	// overdue holds references at or before last, a binary heap by time.
 	overdue []ref
 	chunks  chunks
@@ -48,6 +49,11 @@ const (
 type slot struct {
 	head uint32
 	n    uint32
+}
+
+func (w *wheel) init(pool *memory.Pool, fail func(error)) {
+	w.slots = new([levels][slotsPerLevel]slot)
+	w.chunks.pool, w.chunks.fail = pool, fail
 }
 
 // bias maps int64 to uint64, preserving order.

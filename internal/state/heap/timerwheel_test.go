@@ -15,7 +15,7 @@ func TestWheelOrder(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		pool := memory.NewPool(0)
 		w := &wheel{}
-		w.chunks.pool = pool
+		w.init(pool, nil)
 		var want []ref
 		now := int64(rng.Uint64()) >> rng.IntN(64)
 		for id := uint32(0); id < 5000; id++ {
@@ -93,7 +93,7 @@ func TestWheelRecyclesChunks(t *testing.T) {
 	pool := memory.NewPool(0)
 	defer pool.Close()
 	w := &wheel{}
-	w.chunks.pool = pool
+	w.init(pool, nil)
 	out := make([]ref, 256)
 	var peak int64
 	for now := int64(0); now < 200_000; now++ {
