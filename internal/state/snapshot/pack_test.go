@@ -187,3 +187,19 @@ func TestSmallFileIsRestoredInOneRequest(t *testing.T) {
 		t.Errorf("%d requests for %d key groups", n, len(c.Groups()))
 	}
 }
+
+// A subtask whose state was too large for a pack does not hold its next file in memory.
+func TestAFileAfterALargeFileIsNotHeld(t *testing.T) {
+	all, packer, blobs := NewUploads(Writer{"3f9c", 3, "dedupe", 0}, nil), NewPacker(2*smallFile), mem.New()
+	for id, c := range []struct {
+		size   int
+		packed bool
+	}{{1, true}, {smallFile + 1, false}, {1, false}, {1, true}} {
+		up := all.Begin(int64(id), blobs, path.Join("job", string(rune('a'+id))), true)
+		up.PackWith(packer)
+		f, err := up.PutAs(t.Context(), up.Name(), inPieces(make([]byte, c.size)))
+		if check(t, err); (f.Pack != "") != c.packed {
+			t.Errorf("checkpoint %d: got %+v, want packed %v", id, f, c.packed)
+		}
+	}
+}

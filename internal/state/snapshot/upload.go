@@ -29,6 +29,8 @@ type Writer struct {
 // can be deleted at any time. Uploads is safe for concurrent use.
 type Uploads struct {
 	writer Writer
+	// large is true if the last data file that held all of the subtask's state was too large for a pack.
+	large atomic.Bool
 
 	mu        sync.Mutex
 	seq       int64

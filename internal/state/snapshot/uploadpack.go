@@ -22,13 +22,17 @@ func (u *Upload) PutData(ctx context.Context, write func(io.Writer) error) (File
 }
 
 // PutAs is like PutData, but the caller chooses the name, relative to the snapshot's directory.
-func (u *Upload) PutAs(ctx context.Context, name string, write func(io.Writer) error) (File, error) {
-	if u.packs == nil {
+func (u *Upload) PutAs(ctx context.Context, name string, write func(io.Writer) error) (f File, err error) {
+	whole := name == u.Name()
+	if whole {
+		defer func() { u.all.large.Store(f.Size > smallFile) }()
+	}
+	if u.packs == nil || whole && u.all.large.Load() { // Holding the start of a large file would waste memory.
 		return u.put(ctx, name, write)
 	}
 	w := &holdingWriter{packs: u.packs, put: func(write func(io.Writer) error) (File, error) { return u.put(ctx, name, write) }}
 	defer w.finish(errUnfinished) // The callback may panic.
-	err := write(w)
+	err = write(w)
 	switch {
 	case w.stream != nil:
 		w.finish(err)
