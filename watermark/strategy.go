@@ -50,10 +50,13 @@ func (c *config) clone() *config { return new(*cmp.Or(c, &config{})) }
 // orZero returns c for reading, or the zero config if c is nil.
 func (c *config) orZero() *config {
 	if c == nil {
-		return c.clone()
+		return &zeroConfig
 	}
 	return c
 }
+
+// zeroConfig is never changed.
+var zeroConfig config
 
 //go:noinline
 func assignTimes[T any](assign func(T) time.Time) func(erased.Slice, []int64) {
