@@ -33,6 +33,9 @@ func (f *representation) from(stored codec.Format, chain migrations) (conversion
 	if isFormat(stored, f.place.format) {
 		return conversion{size: f.place.format.Size}, nil
 	}
+	if f.refusesRowForm != nil && schema.IsRow(stored.Schema) {
+		return conversion{}, f.refusesRowForm
+	}
 	t := f.typ.Reflect
 	m := chain.last(t)
 	if m == nil {

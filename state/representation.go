@@ -34,6 +34,8 @@ type representation struct {
 	// copiesInput is true if the codec is given a copy of the stored bytes. A codec of
 	// the user's, or a view, may return values that point into its input.
 	copiesInput bool
+	// refusesRowForm is the error for a snapshot with the row form, or nil.
+	refusesRowForm error
 	// nilable values are pointers or interfaces.
 	nilable bool
 	// rows is true for the rows of a table, whether or not their type has a row form.
@@ -92,7 +94,13 @@ func representationOf(typ *anycodec.Type, o options) (representation, error) {
 		f.plan, f.decoder = f.codec.Plan, f.codec.Plan.NewDecoder()
 	}
 	if f.rows {
-		return f, o.migrations.distinctRows(typ)
+		if ambiguous := o.migrations.distinctIn(anycodec.Rows, typ); ambiguous != nil { // The default form may tell the types apart.
+			o.codec = nil
+			f, err = representationOf(typ, o)
+			f.refusesRowForm = ambiguous
+			return f, err
+		}
+		return f, o.migrations.distinctIn(nil, typ)
 	}
 	return f, o.migrations.distinct(typ.Reflect, f.place.format, true)
 }

@@ -61,25 +61,21 @@ func (f *representation) fromOtherForm(other *representation, stored codec.Forma
 	return c, nil
 }
 
-// distinctRows is distinct for rows, of which a snapshot may hold either form.
-func (ms migrations) distinctRows(typ *anycodec.Type) error {
+// distinctIn is distinct for rows in one form, because a snapshot may hold either.
+func (ms migrations) distinctIn(form *anycodec.Codec, typ *anycodec.Type) error {
 	if len(ms) == 0 {
 		return nil
 	}
-	for _, form := range []*anycodec.Codec{nil, anycodec.Rows} {
-		var chain migrations
-		for _, m := range ms {
-			own := *m
-			if own.codec == nil {
-				own.codec = form
-			}
-			chain = append(chain, &own)
+	var chain migrations
+	for _, m := range ms {
+		own := *m
+		if own.codec == nil {
+			own.codec = form
 		}
-		if f, err := newRepresentation(typ, form); err == nil {
-			if err := chain.distinct(typ.Reflect, f.place.format, true); err != nil {
-				return err
-			}
-		}
+		chain = append(chain, &own)
+	}
+	if f, err := newRepresentation(typ, form); err == nil {
+		return chain.distinct(typ.Reflect, f.place.format, true)
 	}
 	return nil
 }

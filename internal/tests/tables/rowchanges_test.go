@@ -4,20 +4,20 @@ package tables
 
 import (
 	"encoding/json"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/table"
 )
 
 // retagged is a later version of tagged.
@@ -66,17 +66,21 @@ func TestStoredRowsChangeTheirType(t *testing.T) {
 	}
 }
 
-func TestMigrationBetweenEqualRowFormsIsRefused(t *testing.T) {
+func TestMigrationBetweenEqualRowFormsRunsOrIsRefused(t *testing.T) {
 	type exact struct {
 		Embedded
 		Data []byte
 		At   time.Time
 	}
-	j := stream.NewJob("test")
-	rows := table.Latest(stream.KeyBy(stream.FromSlice(j, "in", []tagged{}), func(tagged) int64 { return 0 }), "rows",
-		stream.MigrateRecords(func(exact) (tagged, error) { return tagged{}, nil }))
-	table.To(rows, "out", connector.Discard[table.Upsert[int64, tagged]]())
-	_, err := j.Build()
+	addExact := func(f *formsJob, in stream.Stream[bool]) {
+		storeRow(f, "tagged", exact{}, in, stream.MigrateRecords(func(tagged) (exact, error) { return exact{Embedded: Embedded{[]string{"migrated"}}}, nil }))
+	}
+	if got, _ := restoreForms(t, formsSavepoint(t, "95935b5f-rows"), addExact); !strings.Contains(got, "migrated") {
+		t.Errorf("the default form has the rows\n%s", got)
+	}
+	f := &formsJob{gate: jobtest.NewGate(), out: collect.New[string]()}
+	f.gate.Open()
+	err := jobtest.Job(t, formsSavepoint(t, "rows-v1"), f.build(addExact)).Run(t.Context())
 	expect.Error(t, err, "a restore cannot tell which type a snapshot holds")
 }
 
