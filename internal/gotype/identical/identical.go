@@ -12,8 +12,8 @@ import (
 type Func func(a, b unsafe.Pointer) bool
 
 // Of returns the comparison of the values of t. It is reflect.DeepEqual, except that it compares the bits of
-// floats: a NaN equals itself, and -0 differs from +0. That exception does not reach into maps, interfaces and
-// the inner values of a recursive type. flat is true if t holds no pointers except in strings.
+// floats: a NaN equals itself, and -0 differs from +0. That exception does not reach into interfaces and the
+// inner values of a recursive type. flat is true if t holds no pointers except in strings.
 func Of(t reflect.Type) (f Func, flat bool) {
 	c := compiler{flat: true}
 	f = c.compile(t, nil)
@@ -44,6 +44,9 @@ func (c *compiler) compile(t reflect.Type, path []reflect.Type) Func {
 			x, y := *(*[]byte)(a), *(*[]byte)(b) // All slices have the same header.
 			return len(x) == len(y) && (x == nil) == (y == nil) && all(unsafe.Pointer(unsafe.SliceData(x)), unsafe.Pointer(unsafe.SliceData(y)), len(x))
 		}
+	case kind == reflect.Map:
+		c.flat = false
+		return sameMaps(t, c.compile(t.Elem(), path))
 	case kind == reflect.Pointer:
 		target := c.compile(t.Elem(), path)
 		c.flat = false
@@ -61,6 +64,27 @@ func (c *compiler) compile(t reflect.Type, path []reflect.Type) Func {
 func sameBytes(size uintptr) Func {
 	return func(a, b unsafe.Pointer) bool {
 		return unsafe.String((*byte)(a), size) == unsafe.String((*byte)(b), size)
+	}
+}
+
+func sameMaps(t reflect.Type, sameValues Func) Func {
+	return func(a, b unsafe.Pointer) bool {
+		x, y := reflect.NewAt(t, a).Elem(), reflect.NewAt(t, b).Elem()
+		if x.Len() != y.Len() || x.IsNil() != y.IsNil() {
+			return false
+		}
+		first, second := reflect.New(t.Elem()), reflect.New(t.Elem())
+		for key, value := range x.Seq2() {
+			other := y.MapIndex(key)
+			if !other.IsValid() {
+				return false
+			}
+			first.Elem().Set(value)
+			if second.Elem().Set(other); !sameValues(first.UnsafePointer(), second.UnsafePointer()) {
+				return false
+			}
+		}
+		return true
 	}
 }
 

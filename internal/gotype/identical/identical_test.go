@@ -15,7 +15,7 @@ type node struct {
 	list  []string
 	pair  [2]float32
 	to    *float64
-	m     map[string]int
+	m     map[string]float64
 	next  *node
 }
 
@@ -27,7 +27,7 @@ func TestValuesThatDifferAnywhereAreNotIdentical(t *testing.T) {
 		return []node{
 			{}, {n: 1}, {f: minusZero}, {f: math.NaN()}, {text: "a"}, {bytes: []byte{}}, {bytes: []byte{0}}, {bytes: []byte{1}},
 			{list: []string{}}, {list: []string{""}}, {list: []string{"", "a"}}, {pair: [2]float32{1: 1}}, {to: new(0.0)}, {to: new(minusZero)},
-			{m: map[string]int{}}, {m: map[string]int{"a": 1}}, {next: &node{}}, {next: &node{n: 1}}, {next: cycle},
+			{m: map[string]float64{}}, {m: map[string]float64{"a": 0}}, {m: map[string]float64{"b": 0}}, {m: map[string]float64{"a": minusZero}}, {next: &node{}}, {next: &node{n: 1}}, {next: cycle},
 		}
 	}
 	same, flat := Of(reflect.TypeFor[node]())
