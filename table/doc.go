@@ -12,7 +12,8 @@
 // Between checkpoints a table can have intermediate values. Tables have no event time, hold back no
 // watermark, and never expire rows. They refuse checkpoints in at-least-once mode.
 //
-// Keys have the types that stream.KeyBy accepts, and rows those that state.ValueIn accepts. All
+// Keys have the types that stream.KeyBy accepts, and rows those that state.ValueIn accepts. Unlike other
+// state, a row keeps a nil slice or map apart from an empty one. All
 // functions must depend only on their arguments, must not modify them, and must be safe for concurrent
 // use. A function that changes at a restore applies to the rows that change afterwards.
 //
