@@ -182,3 +182,28 @@ func TestPeekChargesTheDecodedValue(t *testing.T) {
 		t.Errorf("%d bytes were charged for %d items of %d bytes; error: %v", charged, items, itemBytes, err)
 	}
 }
+
+// An operator that gets no further input frees what a snapshot has saved.
+func TestACompletedCheckpointFreesItsMemory(t *testing.T) {
+	var count state.Value[int64]
+	k := openPlain(t, KeyTypeOf[int64](), nil, func(r *state.Registry) { count = state.ValueIn[int64](r, "count") })
+	rows := batchtest.Keyed([]int64{1, 2, 3}, make([]int64, 3), func(key int64) int64 { return key })
+	write := k.Loop(func(*stage.Rows, int) error {
+		count.Set(1)
+		return nil
+	})
+	first := write(rows)
+	before := k.Context.Pool.InUse()
+	part, err := k.Snapshot(&stage.Barrier{ID: 1})
+	if err := errors.Join(first, err, write(rows)); err != nil {
+		t.Fatal(err)
+	}
+	during := k.Context.Pool.InUse()
+	part.Keyed.Release()
+	if err := k.CheckpointComplete(1); err != nil {
+		t.Fatal(err)
+	}
+	if after := k.Context.Pool.InUse(); during <= before || after != before {
+		t.Errorf("%d bytes are in use before the checkpoint, %d during it and %d after it", before, during, after)
+	}
+}
