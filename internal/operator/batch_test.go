@@ -188,10 +188,7 @@ func TestACompletedCheckpointFreesItsMemory(t *testing.T) {
 	var count state.Value[int64]
 	k := openPlain(t, KeyTypeOf[int64](), nil, func(r *state.Registry) { count = state.ValueIn[int64](r, "count") })
 	rows := batchtest.Keyed([]int64{1, 2, 3}, make([]int64, 3), func(key int64) int64 { return key })
-	write := k.Loop(func(*stage.Rows, int) error {
-		count.Set(1)
-		return nil
-	})
+	write := k.Loop(func(*stage.Rows, int) error { return count.Set(1) })
 	first := write(rows)
 	before := k.Context.Pool.InUse()
 	part, err := k.Snapshot(&stage.Barrier{ID: 1})
