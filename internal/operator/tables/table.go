@@ -2,7 +2,6 @@ package tables
 
 import (
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -19,14 +18,9 @@ type Table struct {
 
 // origin is the operator that sets row.Inserted for a table.
 type origin struct {
-	// feedsInexactSink is true if the changes reach a sink that is not exactly-once.
+	// feedsInexactSink is true if the changes reach a sink that is not exactly-once. Such a sink can hold rows
+	// of an earlier run that no operator knows, so it needs every deletion, and no row counts as inserted.
 	feedsInexactSink bool
-}
-
-// marksInsertions reports whether the operator may set row.Inserted. After a failure, a sink that is not
-// exactly-once can hold rows that no operator knows, so it needs every deletion.
-func (o *origin) marksInsertions(c *stage.Context) bool {
-	return !o.feedsInexactSink || c.Restore == nil && c.Attempt <= 1
 }
 
 // Input returns t as the input of an operator without keys. t may be nil.
@@ -101,6 +95,6 @@ type emitting struct {
 
 func (e emitting) bind(k *keyed) {
 	k.out = newOutput(k.Main, e.rows, nil)
-	k.marksInsertions = k.Context != nil && e.origin.marksInsertions(k.Context)
+	k.marksInsertions = !e.origin.feedsInexactSink
 	e.logic.bind(k)
 }

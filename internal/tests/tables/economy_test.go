@@ -78,19 +78,15 @@ func TestFilterSendsNothingForANewRowThatItRejects(t *testing.T) {
 	})
 }
 
-// The abandoned run may have written a row that is rejected at once when its input is repeated.
-func TestSinkThatIsNotExactGetsEveryDeletionAfterARestore(t *testing.T) {
+// An earlier run without checkpoints may have written the row before it was rejected.
+func TestSinkThatIsNotExactGetsEveryDeletion(t *testing.T) {
 	gate := jobtest.NewGate()
-	last := jobtest.NewGate()
-	script := slices.Concat(heldAfter(gate, item{ID: 1}), heldAfter(last, item{ID: 2}))
-	build := func(j *stream.Job) {
-		table.To(table.Filter(latest(jobtest.Script(j, "in", script...), "orders"), isLarge), "out", connector.Discard[upsert]())
-	}
-	path := jobtest.StopAtGate(t, embedded.Options{}, gate, build)
-	gate.Open()
-	runToGate(t, embedded.Options{RestorePath: path}, last, build, func(job *embedded.Job) {
+	runToGate(t, embedded.Options{}, gate, func(j *stream.Job) {
+		orders := latest(jobtest.Script(j, "in", heldAfter(gate, item{ID: 1})...), "orders")
+		table.To(table.Filter(orders, isLarge), "out", connector.Discard[upsert]())
+	}, func(job *embedded.Job) {
 		if got := recordsIn(t, job, "out-rows"); got != 1 {
-			t.Errorf("the filter has sent %d deletions, want that of the row after the restore", got)
+			t.Errorf("the filter has sent %d deletions, want 1", got)
 		}
 	})
 }
