@@ -209,7 +209,7 @@ var batchEnd = []jobtest.Item[string]{jobtest.WM[string](1)}
 // backend.
 func TestStateOutgrowsMemory(t *testing.T) {
 	t.Parallel()
-	few, many := numbered("k", 60), numbered("m", 400)
+	few, many := numbered("k", 60), numbered("m", 6000)
 	dir, open := t.TempDir(), jobtest.NewGate()
 	open.Open()
 	gates := []*jobtest.Gate{jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()}
@@ -217,7 +217,7 @@ func TestStateOutgrowsMemory(t *testing.T) {
 		return countJob(out, script(records(few...), hold(g[0]), records(few[:6]...), hold(g[1]), records(many...), hold(g[2]), records(many...), records(few...)))
 	}
 	o := lsm(t)
-	o.LSMMemory = 160 << 10 // enough for the first tables of half of the key groups
+	o.LSMMemory = 160 << 10 // enough for the few keys
 	o.Parallelism, o.Checkpoint.Retained = 2, 3
 	r := launch(t, dir, o, build(collect.New[string](), gates))
 	var ids []int64
