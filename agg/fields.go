@@ -15,6 +15,8 @@ import (
 type Field[In, R any] struct {
 	part *fieldPart
 	add  func(acc unsafe.Pointer, in In) error
+	// forRows returns the same field for a table; see rows.go.
+	forRows func() Field[In, R]
 }
 
 // Into assigns the result of a to a field of R, for Fields. field must return the address of that
@@ -68,7 +70,10 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 			return ok
 		}}
 	}
-	return Field[In, R]{part: p, add: func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) }}
+	return Field[In, R]{
+		part: p, add: func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) },
+		forRows: func() Field[In, R] { return newField(field, forRows(a), assign) },
+	}
 }
 
 // Fields computes several aggregates of one input, and returns them as the fields of a struct:
@@ -93,15 +98,16 @@ func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 	}
 	a.set = newFieldSet(reflect.TypeFor[R](), parts)
 	for _, m := range a.set.members {
-		a.adds = append(a.adds, fields[m.argument].add)
+		a.adds, a.forRows = append(a.adds, fields[m.argument].add), append(a.forRows, fields[m.argument].forRows)
 	}
 	return a
 }
 
 type fieldsAggregator[In, R any] struct {
 	set *fieldSet
-	// adds is in the order of set.members.
-	adds []func(acc unsafe.Pointer, in In) error
+	// adds and forRows are in the order of set.members.
+	adds    []func(acc unsafe.Pointer, in In) error
+	forRows []func() Field[In, R]
 }
 
 func (a *fieldsAggregator[In, R]) Err() error                     { return a.set.err }

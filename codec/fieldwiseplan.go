@@ -2,12 +2,12 @@ package codec
 
 import (
 	"encoding/json"
-	"github.com/weirstream/weir/internal/gotype/typewalk"
 	"reflect"
 	"strings"
 
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // fieldPlan describes how the fieldwise codec encodes one type.
@@ -72,7 +72,7 @@ type planner struct {
 	// names are the names of Avro types that are in use.
 	names map[string]bool
 	// row selects the row form. inexact is then true if the default codec could change a value, and omits if
-	// a tag omits a field that JSON would store.
+	// a tag omits a field either here or in JSON.
 	row, inexact, omits bool
 }
 
@@ -218,6 +218,7 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 			p.omits = p.omits || f.IsExported() || marshaler.JSON(t)
 			continue
 		}
+		p.omits = p.omits || f.Tag.Get("json") == "-"
 		// The library stores a nil pointer to an inlined struct as a zero struct.
 		p.inexact = p.inexact || f.Type.Kind() == reflect.Pointer && (f.Anonymous || strings.Contains(f.Tag.Get("avro"), ",inline"))
 		at := path + "." + f.Name

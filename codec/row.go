@@ -18,7 +18,7 @@ func rowCoder(g avrotype.Type) *coder {
 		return nil // The default codec ignores the marshaler of bytes, and so must the rows.
 	}
 	if byDefault, err := defaultCoder(g); err == nil {
-		// JSON refuses NaN and changes some strings, but it stores the fields that the row form omits.
+		// JSON refuses NaN and changes some strings, but the row form would store other fields.
 		if isJSON := byDefault.format.ID == "json"; isJSON && p.omits || !isJSON && !p.inexact {
 			return nil
 		}

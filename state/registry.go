@@ -26,7 +26,7 @@ var (
 // A job calls no method of a Registry. A test can check a constructor's declarations with
 // NewRegistry and Err.
 type Registry struct {
-	untypedStates
+	untypedStates //nolint:unused // anystate.Of calls its method.
 	listFields
 	storedStates
 	operator string

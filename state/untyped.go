@@ -11,9 +11,11 @@ import (
 // This file implements package anystate.
 
 // untypedStates is an alias, which keeps the embedded field unexported.
-type untypedStates = anystate.Handle[declarer]
+type untypedStates = anystate.Handle[declarer] //nolint:unused // See its field.
 
 type declarer struct{}
+
+var _ anystate.Declarer = declarer{}
 
 func (declarer) ValueIn(registry any, name string, values *anycodec.Type, opts any) anystate.Value {
 	return untypedValue{newSingle(registry.(*Registry), name, entry.Value, values, opts.([]Option))}

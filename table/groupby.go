@@ -37,6 +37,9 @@ func untypedAggregator[V, Acc, R any](a agg.Aggregator[V, Acc, R]) *tables.Aggre
 	if a == nil {
 		return nil
 	}
+	if r, ok := a.(interface{ ForRows() any }); ok { // An aggregator of package agg that stores rows keeps them exactly.
+		a = r.ForRows().(agg.Aggregator[V, Acc, R])
+	}
 	detach := alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[R]())
 	return &tables.Aggregator{
 		Given: a, Err: agg.Err(a), Acc: erased.Of[Acc](),

@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"fmt"
-	"github.com/weirstream/weir/state"
 	"math"
 	"slices"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/state"
 )
 
 // Evolution describes how a built-in operator handles a change of the job. docs/reference/changes.md lists

@@ -67,7 +67,7 @@ func TargetOf(n *graph.Node) *Target {
 // Find returns the target of an operator.
 func Find(p *graph.Plan, operator string) (*Target, error) {
 	var others []string
-	for _, s := range p.Stages { // A keyed operator heads its stage.
+	for _, s := range p.Stages { // An operator with a target heads its stage.
 		if t := TargetOf(s.Head()); t != nil && s.ID == operator {
 			return t, nil
 		} else if t != nil {

@@ -87,7 +87,7 @@ func restoreForms(t *testing.T, o embedded.Options, addTagged func(*formsJob, st
 	f.build(addTagged)(j)
 	g, err := j.Build()
 	must(t, err)
-	check, err := embedded.CheckRestore(t.Context(), g, o) //nolint:staticcheck // The command check calls it.
+	check, err := embedded.CheckRestore(t.Context(), g, o)
 	must(t, err)
 	jobtest.Run(t, o, f.build(addTagged))
 	notes = strings.Join(slices.DeleteFunc(check.Notes, func(n string) bool { return !strings.Contains(n, `state "`) }), "\n")

@@ -1,0 +1,56 @@
+package agg
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
+)
+
+// table.GroupBy calls the method ForRows of an aggregator that has it. The result is an Aggregator of the same
+// types that stores records as tables store rows, so that nil stays apart from empty. Its accumulators never
+// reach another run.
+
+func forRows[In, Acc, Out any](a Aggregator[In, Acc, Out]) Aggregator[In, Acc, Out] {
+	if r, ok := a.(interface{ ForRows() any }); ok {
+		return r.ForRows().(Aggregator[In, Acc, Out])
+	}
+	return a
+}
+
+func (r *ranking[T]) ForRows() any {
+	c := anycodec.TypeOf[T]().Row()
+	if c == nil {
+		return r
+	}
+	return &ranking[T]{n: r.n, score: r.score, compare: r.compare, ties: r.ties, codec: rowCodec[T]{c}, kind: r.kind, err: r.err}
+}
+
+func (p *pair[In, AccA, OutA, AccB, OutB]) ForRows() any { return Pair(forRows(p.a), forRows(p.b)) }
+
+func (s *swapped[In, AccA, OutA, AccB, OutB]) ForRows() any { return Pair(forRows(s.b), forRows(s.a)) }
+
+func (a *fieldsAggregator[In, R]) ForRows() any {
+	if a.set.err != nil {
+		return a
+	}
+	fields := make([]Field[In, R], len(a.forRows))
+	for i, field := range a.forRows {
+		fields[i] = field()
+	}
+	return Fields(fields...)
+}
+
+type rowCodec[T any] struct{ c *anycodec.Codec }
+
+func (r rowCodec[T]) Format() codec.Format { return r.c.Format }
+
+func (r rowCodec[T]) Append(dst []byte, v T) ([]byte, error) {
+	return r.c.Append(dst, erased.Borrow(unsafe.Pointer(&v)))
+}
+
+func (r rowCodec[T]) Decode(src []byte) (v T, err error) {
+	err = r.c.Decode(src, erased.Borrow(unsafe.Pointer(&v)))
+	return v, err
+}
