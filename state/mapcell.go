@@ -103,7 +103,7 @@ func (c *mapCell[K]) remove(k K) error {
 		}
 		return err
 	}
-	i, _, err := c.find(p, k)
+	i, _, err := c.findAgain(p, k)
 	if i >= 0 {
 		c.removeAt(c.slot(p), i)
 	}

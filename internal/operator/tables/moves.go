@@ -27,85 +27,105 @@ type route int64
 
 const directRoute route = -1
 
-// moves holds the keys that have incomplete moves.
+// moves holds the keys that have incomplete moves, in a hash table with chains. Go's maps would take a
+// fifteenth of the time of a job with one join.
 type moves struct {
 	keys *Key
-	// halves holds the numbers of the moves of which one half has arrived.
+	// buckets has a length that is a power of 2, and at least n, the number of keys.
+	buckets []*movingKey
+	n       int
+	free    *movingKey
+	// halves holds the incomplete moves that are not the half of their key.
 	halves map[int64]struct{}
-	byHash map[uint32]*movingKey
-	free   *movingKey
 }
 
 type movingKey struct {
-	key unsafe.Pointer
-	// next is another key with the same hash, or the next free element.
+	key  unsafe.Pointer
+	hash uint32
+	// next is the next element of the bucket or of the free list.
 	next *movingKey
-	// incomplete counts the key's elements of halves.
+	// incomplete counts the moves of which one half has arrived. half is one of them, or 0.
 	incomplete int
+	half       int64
 	// newest is the highest move that has begun a route, and route is that route.
 	newest int64
 	route  route
 }
 
 func newMoves(keys *Key) moves {
-	return moves{keys: keys, halves: map[int64]struct{}{}, byHash: map[uint32]*movingKey{}}
+	return moves{keys: keys, buckets: make([]*movingKey, 1), halves: map[int64]struct{}{}}
 }
 
 // admit records an answer, and reports whether it is the current result. ordered is true if all earlier
 // answers for the key have arrived.
 func (m *moves) admit(key unsafe.Pointer, hash uint32, from route, move int64) (current, ordered bool) {
-	first := m.byHash[hash]
-	k := first
-	for k != nil && !m.keys.same(k.key, key) {
-		k = k.next
+	if move != 0 && m.n == len(m.buckets) {
+		m.grow()
 	}
+	at := m.bucket(hash)
+	for *at != nil && ((*at).hash != hash || !m.keys.same((*at).key, key)) {
+		at = &(*at).next
+	}
+	k := *at
 	if move == 0 {
 		return k == nil || k.route == from, k == nil
 	}
 	if k == nil {
-		k = m.take(key, first)
-		m.byHash[hash] = k
+		k = m.take(key, hash)
+		*at = k
 	}
 	if current = move > k.newest; current {
 		k.newest, k.route = move, from
 	}
-	move = max(move, -move)
-	if _, second := m.halves[move]; !second {
-		m.halves[move] = struct{}{}
-		k.incomplete++
+	if m.addHalf(k, max(move, -move)); k.incomplete > 0 {
 		return current, false
 	}
-	delete(m.halves, move)
-	if k.incomplete--; k.incomplete > 0 {
-		return current, false
-	}
-	m.release(k, hash)
+	*at, k.next, m.free, m.n = k.next, m.free, k, m.n-1
 	return current, true
 }
 
-func (m *moves) take(key unsafe.Pointer, next *movingKey) *movingKey {
+func (m *moves) addHalf(k *movingKey, move int64) {
+	switch {
+	case k.incomplete == 0:
+		k.half, k.incomplete = move, 1
+	case k.half == move:
+		k.half, k.incomplete = 0, k.incomplete-1
+	default:
+		if _, second := m.halves[move]; second {
+			delete(m.halves, move)
+			k.incomplete--
+		} else {
+			m.halves[move] = struct{}{}
+			k.incomplete++
+		}
+	}
+}
+
+// bucket uses the upper bits of the hash, as the tables of state do.
+func (m *moves) bucket(hash uint32) **movingKey {
+	return &m.buckets[uint64(hash)*uint64(len(m.buckets))>>32]
+}
+
+func (m *moves) grow() {
+	old := m.buckets
+	m.buckets = make([]*movingKey, 2*len(old))
+	for _, k := range old {
+		for k != nil {
+			at, next := m.bucket(k.hash), k.next
+			k.next, *at = *at, k
+			k = next
+		}
+	}
+}
+
+func (m *moves) take(key unsafe.Pointer, hash uint32) *movingKey {
 	k := m.free
 	if k == nil {
 		k = &movingKey{key: m.keys.New()}
 	}
-	m.free, *k = k.next, movingKey{key: k.key, next: next}
+	m.free, *k, m.n = k.next, movingKey{key: k.key, hash: hash}, m.n+1
 	m.keys.Set(k.key, key)
 	return k
-}
-
-func (m *moves) release(k *movingKey, hash uint32) {
-	switch before := m.byHash[hash]; {
-	case before != k:
-		for before.next != k {
-			before = before.next
-		}
-		before.next = k.next
-	case k.next != nil:
-		m.byHash[hash] = k.next
-	default:
-		delete(m.byHash, hash)
-	}
-	k.next, m.free = m.free, k
 }
 
 // resultsOp passes on the current answers. It has no keyed state, because no move is incomplete at a checkpoint.
@@ -142,12 +162,12 @@ func (o *resultsOp) PrepareSnapshot(b *stage.Barrier) error { return requireAlig
 
 func (o *resultsOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 	lists, err := o.Registry.SnapshotLists()
-	if err == nil && len(o.moves.halves) > 0 {
+	if err == nil && o.moves.n > 0 {
 		err = errIncompleteMove
 	}
 	if err != nil {
 		return stage.Part{}, o.Fail(err)
 	}
-	o.moves.free = nil
+	o.moves = newMoves(o.Result.Key) // A load may have left it large.
 	return stage.Part{Lists: lists}, nil
 }

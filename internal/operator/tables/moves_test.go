@@ -28,7 +28,7 @@ func TestMovesAdmitOnlyNewerAnswersAndLeaveNoState(t *testing.T) {
 		deliver := func(r int) {
 			a := queues[r][0]
 			queues[r], arrived[a.key][a.version] = queues[r][1:], true
-			current, ordered := m.admit(unsafe.Pointer(&keys[a.key]), uint32(a.key/2), route(r-1), a.move)
+			current, ordered := m.admit(unsafe.Pointer(&keys[a.key]), uint32(a.key/2)<<31, route(r-1), a.move)
 			if !current {
 				return
 			}
@@ -59,8 +59,8 @@ func TestMovesAdmitOnlyNewerAnswersAndLeaveNoState(t *testing.T) {
 				deliver(r)
 			}
 		}
-		if admitted != sent || len(m.halves)+len(m.byHash) > 0 {
-			t.Fatalf("seed %d: versions %v are current, want %v; %d moves and %d hashes remain", seed, admitted, sent, len(m.halves), len(m.byHash))
+		if admitted != sent || len(m.halves)+m.n > 0 {
+			t.Fatalf("seed %d: versions %v are current, want %v; %d moves and %d keys remain", seed, admitted, sent, len(m.halves), m.n)
 		}
 	}
 }
