@@ -45,7 +45,18 @@ func newMap[K comparable](r *Registry, name string, values *anycodec.Type, opts 
 
 // Get returns the value of k, and false if there is none.
 func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
-	ok, err = m.c.lookup(k, erased.Borrow(unsafe.Pointer(&v)))
+	c := m.c
+	if p := c.cur.P; p != nil && c.direct && c.f.Has(p) {
+		i, e, err := c.find(p, k)
+		if i >= 0 {
+			c.lastRead = i + 1
+			return *(*V)(unsafe.Add(e, c.maps.ValueOffset)), true, nil
+		}
+		if c.f.Spilled(p) == 0 {
+			return v, false, err
+		}
+	}
+	ok, err = c.lookup(k, erased.Borrow(unsafe.Pointer(&v)))
 	return v, ok, err
 }
 
@@ -54,7 +65,23 @@ func (m *Map[K, V]) Contains(k K) (bool, error) { return m.c.contains(k) }
 
 // Put sets the value of k.
 func (m *Map[K, V]) Put(k K, v V) error {
-	return m.c.store(k, erased.Borrow(unsafe.Pointer(&v)))
+	c := m.c
+	p := c.cur.P
+	if p == nil || !c.direct {
+		return c.store(k, erased.Borrow(unsafe.Pointer(&v)))
+	}
+	i, e, err := c.findAgain(p, k)
+	if err != nil {
+		return err
+	}
+	if i < 0 {
+		return c.insert(p, k, erased.Borrow(unsafe.Pointer(&v)))
+	}
+	if s, a := c.slot(p), c.cur.Arena; !s.Writable(a) {
+		e = c.maps.Own(s, a, i, e)
+	}
+	*(*V)(unsafe.Add(e, c.maps.ValueOffset)) = v
+	return nil
 }
 
 // Update calls change with the value of k, or with the zero V and false if there is none, and stores
@@ -165,6 +192,9 @@ type mapCell[K comparable] struct {
 	key  mapKey[K]
 	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
 	plain bool
+	// direct is true if the entries hold their values as Go values, without a time. Get and Put then save a
+	// tenth of their time by copying them themselves.
+	direct bool
 	// lastRead is one more than the position that the last Get found, or 0. It is only a hint: the
 	// position may belong to another map or another key by now.
 	lastRead int
@@ -211,6 +241,7 @@ func (c *mapCell[K]) layOut() {
 	}
 	t := &c.maps
 	t.Init(config)
+	c.direct = c.place.class == inline && !config.Timed
 	// A memory.ByteString has no fixed size, and sizes that are not a multiple of 8 are padded.
 	c.plain = c.place.class == inline && c.place.layout.Plain() &&
 		uintptr(c.key.size)+uintptr(c.place.layout.Size()) == t.Stride-t.KeyOffset
