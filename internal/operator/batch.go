@@ -221,6 +221,8 @@ func (k *Keyed) EndBatch() {
 
 // Loop returns a record loop that calls handle for each record, with the record's key as the current key.
 // An operator writes a loop of its own only where one more call per record would show.
+//
+//go:noinline
 func (k *Keyed) Loop(handle func(rows *stage.Rows, i int) error) func(*stage.Rows) error {
 	return func(rows *stage.Rows) error {
 		if err := k.BeginBatch(rows, rows.Times); err != nil {

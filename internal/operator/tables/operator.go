@@ -137,6 +137,8 @@ func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 func (k *keyed) EndInput() error { return cmp.Or(runHook(k.endInput), k.Keyed.EndInput()) }
 
 // loop returns the record loop of one input.
+//
+//go:noinline
 func (k *keyed) loop(handle func(key unsafe.Pointer, hash uint32, record unsafe.Pointer) error) func(*stage.Rows) error {
 	return func(rows *stage.Rows) error {
 		if err := k.BeginBatch(rows, rows.Times); err != nil {
@@ -160,6 +162,8 @@ func (k *keyed) loop(handle func(key unsafe.Pointer, hash uint32, record unsafe.
 }
 
 // changes is loop for the changes of a table.
+//
+//go:noinline
 func (k *keyed) changes(t *Type, handle func(c change, hash uint32) error) func(*stage.Rows) error {
 	return k.loop(func(_ unsafe.Pointer, hash uint32, row unsafe.Pointer) error { return handle(t.read(row), hash) })
 }

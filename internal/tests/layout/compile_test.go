@@ -60,5 +60,9 @@ func functionsOf(t *testing.T, k unitKind, units int) int {
 	must(nil, os.WriteFile(file, []byte(source), 0o600))
 	must(nil, os.WriteFile(overlay, must(json.Marshal(map[string]any{"Replace": map[string]string{filepath.Join(dir, "units.go"): file}})), 0o600))
 	archive := list(t, "-overlay", overlay, "-export", "-f", "{{.Export}}", "./internal/tests/layout/units")[0]
-	return len(regexp.MustCompile(`(?m)^ *[0-9a-f]+ T `).FindAll(must(exec.Command("go", "tool", "nm", archive).Output()), -1))
+	symbols := must(exec.Command("go", "tool", "nm", archive).Output())
+	if call := regexp.MustCompile(` U ` + module + `/\S+\(\*(Keyed\)\.(Tick|Seek)|Slot\)\.Paged)\n`).Find(symbols); call != nil {
+		t.Errorf("a job does not inline%s", call)
+	}
+	return len(regexp.MustCompile(`(?m)^ *[0-9a-f]+ T `).FindAll(symbols, -1))
 }
