@@ -72,8 +72,10 @@ type planner struct {
 	// names are the names of Avro types that are in use.
 	names map[string]bool
 	// row selects the row form. inexact is then true if the default codec could change a value, and omits if
-	// a tag omits a field either here or in JSON.
+	// JSON could store other fields than the row form, because of a tag or a method.
 	row, inexact, omits bool
+	// ignoresBinary is true if the row form stores the fields of a struct that has MarshalBinary.
+	ignoresBinary bool
 }
 
 func newPlanner(row bool) *planner {
@@ -97,7 +99,11 @@ func (p *planner) plan(t reflect.Type, path string, depth int) (*fieldPlan, any,
 
 // planNotNil is plan for an encoding in which a nil slice or map is empty.
 func (p *planner) planNotNil(t reflect.Type, path string, depth int) (*fieldPlan, any, error) {
-	if n, tree := planLeaf(t); n != nil {
+	switch n, tree := planLeaf(t); {
+	case n == nil:
+	case p.row && n.kind == binaryNode && !hasUnexportedField(t): // The library stores the fields of such a struct.
+		p.ignoresBinary = true
+	default:
 		return n, tree, nil
 	}
 	if depth > maxUnnamedDepth {
@@ -213,9 +219,10 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 	n := &fieldPlan{kind: recordNode, name: uniqueName(p.names, t.Name())}
 	p.records[t] = n
 	fields, names := []object{}, map[string]bool{}
+	p.omits = p.omits || marshaler.AnyJSON(t)
 	for f := range t.Fields() {
 		if marshaler.Omitted(f) {
-			p.omits = p.omits || f.IsExported() || marshaler.JSON(t)
+			p.omits = p.omits || f.IsExported()
 			continue
 		}
 		p.omits = p.omits || f.Tag.Get("json") == "-"

@@ -18,12 +18,21 @@ func rowCoder(g avrotype.Type) *coder {
 		return nil // The default codec ignores the marshaler of bytes, and so must the rows.
 	}
 	if byDefault, err := defaultCoder(g); err == nil {
+		if p.ignoresBinary && !usesLibrary(g) {
+			return nil
+		}
 		// JSON refuses NaN and changes some strings, but the row form would store other fields.
 		if isJSON := byDefault.format.ID == "json"; isJSON && p.omits || !isJSON && !p.inexact {
 			return nil
 		}
 	}
 	return c
+}
+
+// usesLibrary reports whether the default codec is that of the Avro library or JSON, which never call MarshalBinary.
+func usesLibrary(g avrotype.Type) bool {
+	shape, _ := inspect(g.Go)
+	return !marshaler.Binary(g.Go) && defaultLoss(g.Go, shape) == ""
 }
 
 // rowCoder returns nil if the row form cannot store t.

@@ -18,8 +18,9 @@ func (fieldwise) isByte(elem *typewalk.Node) bool {
 	return elem.Kind == reflect.Uint8 && !elem.Whole.Text
 }
 
+func unexported(f typewalk.Field) bool { return !f.IsExported() && !marshaler.Omitted(f.StructField) }
+
 func (fieldwise) leaf(_ *compiler, n *typewalk.Node) (op, bool) {
-	unexported := func(f typewalk.Field) bool { return !f.IsExported() && !marshaler.Omitted(f.StructField) }
 	switch {
 	case n.Type == timeType:
 		return opTime, true
@@ -54,5 +55,8 @@ func (r rowForm) leaf(c *compiler, n *typewalk.Node) (op, bool) {
 	if n.Type == timeType || typewalk.IsTime(n.Type) && !n.Whole.Text {
 		return opExactTime, true
 	}
-	return r.fieldwise.leaf(c, n)
+	if op, ok := r.fieldwise.leaf(c, n); op != opBinary || slices.ContainsFunc(n.Fields, unexported) {
+		return op, ok
+	}
+	return 0, false
 }

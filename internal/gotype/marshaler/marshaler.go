@@ -49,6 +49,9 @@ func Binary(t reflect.Type) bool { return marshalBinary.covers(t) && unmarshalBi
 // JSON is Text for MarshalJSON and UnmarshalJSON.
 func JSON(t reflect.Type) bool { return marshalJSON.covers(t) && unmarshalJSON.covers(t) }
 
+// AnyJSON reports whether t has MarshalJSON or UnmarshalJSON.
+func AnyJSON(t reflect.Type) bool { return marshalJSON.in(t) || unmarshalJSON.in(t) }
+
 // AppendsText reports whether AppendText may be used in place of MarshalText for
 // a type that satisfies Text. It is false if t overrides the text methods of an
 // embedded field but inherits that field's AppendText.

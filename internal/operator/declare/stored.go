@@ -43,6 +43,9 @@ func (c *Call) RowOptions(rows reflect.Type) []state.Option {
 	return slices.Concat([]state.Option{state.Codec(anycodec.AsRows())}, c.RecordOptions(rows))
 }
 
+// HasRecordCodec reports whether the call has the option stream.RecordCodec for a type.
+func (c *Call) HasRecordCodec(records reflect.Type) bool { return c.takeStored(records).codec != nil }
+
 func (c *Call) takeStored(records reflect.Type) storedOptions {
 	s, ok := c.stored[records]
 	if ok {

@@ -36,6 +36,8 @@ type aggregateOp struct {
 	k      *keyed
 	kind   string
 	stored []state.Option
+	// rereads is true if storing can change a row. A total must add what it will later remove.
+	rereads bool
 	// run identifies this instance of the operator in state that a restore makes invalid. It is not 0.
 	run int64
 	// retractable is that of the aggregator.
@@ -121,10 +123,8 @@ func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.P
 	if in.value == nil {
 		err = o.rows.Remove(in.key)
 	} else {
-		if g.head.Rows++; g.hasTotal {
-			g.total.Add(o.retractable, in.value)
-		}
-		err = o.rows.Put(in.key, in.value)
+		g.head.Rows++
+		err = o.put(g, in.key, in.value)
 	}
 	if err != nil || g.head.Tree.Height == 0 {
 		return err
@@ -133,6 +133,16 @@ func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.P
 		return o.dropTree(&g.head)
 	}
 	return o.stale.add(in.key)
+}
+
+func (o *aggregateOp) put(g *openGroup, key, row unsafe.Pointer) (err error) {
+	if err = o.rows.Put(key, row); err == nil && g.hasTotal && o.rereads {
+		row, err = o.rows.get(key)
+	}
+	if err == nil && g.hasTotal {
+		g.total.Add(o.retractable, row)
+	}
+	return err
 }
 
 // openCurrent returns the current group's element of o.open.

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"github.com/weirstream/weir/internal/gotype/identical"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -35,7 +36,9 @@ func GroupBy(c *declare.Call, g *Grouping) *Table {
 	c.SetInputs(g.Members.input(members, g.Members.address))
 	c.Describe("aggregate", kind)
 	stored := rowOptions(c, g.In.Type)
-	return addTable(c, g.Result, func() logic { return &aggregateOp{Grouping: g, kind: kind, stored: stored} })
+	_, flat := identical.Of(g.In.Value.Reflect)
+	rereads := !flat || c.HasRecordCodec(g.In.Value.Reflect)
+	return addTable(c, g.Result, func() logic { return &aggregateOp{Grouping: g, kind: kind, stored: stored, rereads: rereads} })
 }
 
 // groupsOp remembers the group of each row, and deletes a row that moves from its old group.

@@ -3,6 +3,8 @@
 package tables
 
 import (
+	"encoding/json"
+	"github.com/weirstream/weir/codec"
 	"reflect"
 	"testing"
 
@@ -65,4 +67,70 @@ func TestRowOmitsWhatItsJSONOmits(t *testing.T) {
 	})
 	h.Push(5, 5, 7)
 	h.Expect(5, 7)
+}
+
+// account hides a field from its marshaler, which state does not call for a field of a row.
+type account struct {
+	Hash string `json:"-"`
+}
+
+func (a account) MarshalBinary() ([]byte, error)  { return json.Marshal(a) }
+func (a *account) UnmarshalBinary(b []byte) error { return json.Unmarshal(b, a) }
+
+// rates computes a field when it is read from JSON.
+type rates struct {
+	ByYear map[int]int
+	years  int `avro:"-"`
+}
+
+func (r *rates) UnmarshalJSON(b []byte) error {
+	type plain rates
+	err := json.Unmarshal(b, (*plain)(r))
+	r.years = len(r.ByYear)
+	return err
+}
+
+// storedForm returns a row as it is read from state.
+func storedForm[V any](t *testing.T, row, next V) V {
+	h := streamtest.New(t, func(s stream.Stream[V]) stream.Stream[table.Change[bool, V]] {
+		return table.Changes(table.Latest(stream.KeyBy(s, func(V) bool { return true }), "rows"), "changes")
+	})
+	h.Push(row, next)
+	all := h.Take()
+	if len(all) != 2 {
+		t.Fatalf("the two rows cause the changes %v", all)
+	}
+	return *all[1].Old
+}
+
+func TestRowsUseTheMarshalersThatOtherStateUses(t *testing.T) {
+	type session struct {
+		Account account
+		Tags    []string
+	}
+	if got := storedForm(t, session{Account: account{"a"}}, session{Account: account{"b"}}); got.Account.Hash != "a" || got.Tags != nil {
+		t.Errorf("the session is stored as %#v", got)
+	}
+	if got := storedForm(t, rates{map[int]int{1: 2}, 1}, rates{}); got.years != 1 {
+		t.Errorf("the rates are stored as %#v", got)
+	}
+}
+
+// roundingCodec stores only the hundreds of a number.
+type roundingCodec struct{ codec.Codec[item] }
+
+func (c roundingCodec) Append(dst []byte, i item) ([]byte, error) {
+	i.N -= i.N % 100
+	return c.Codec.Append(dst, i)
+}
+
+func TestGroupTakesBackTheRowThatItHasStored(t *testing.T) {
+	h := streamtest.New(t, func(s stream.Stream[item]) stream.Stream[change] {
+		rounded := stream.RecordCodec[item](roundingCodec{codec.JSON[item]()})
+		return table.Changes(table.GroupBy(latest(s, "orders"), "totals", item.ref, totals(item.n), rounded), "changes")
+	})
+	h.Push(item{ID: 1, N: 100}, item{ID: 2, N: 999}, item{ID: 2, Deleted: true})
+	if all := h.Take(); *all[len(all)-1].New != (item{ID: 1, Ref: 100, N: 100}) {
+		t.Errorf("the group ends as %+v", all[len(all)-1].New)
+	}
 }
