@@ -62,6 +62,8 @@ const (
 // object is a JSON object of an Avro schema.
 type object = map[string]any
 
+var rawMessageType = reflect.TypeFor[json.RawMessage]()
+
 // maxUnnamedDepth ends the planning of types such as `type T []T`, which Avro
 // cannot describe.
 const maxUnnamedDepth = 50
@@ -76,6 +78,8 @@ type planner struct {
 	row, inexact, omits bool
 	// ignoresBinary is true if the row form stores the fields of a struct that has MarshalBinary.
 	ignoresBinary bool
+	// unlikeLibrary is true if the Avro library would use the text methods of other values than the row form.
+	unlikeLibrary bool
 }
 
 func newPlanner(row bool) *planner {
@@ -89,6 +93,8 @@ func (p *planner) plan(t reflect.Type, path string, depth int) (*fieldPlan, any,
 		p.inexact = true
 		return &fieldPlan{kind: exactTimeNode}, object{"type": "string", "logicalType": logicalTime}, nil
 	}
+	p.omits = p.omits || t != rawMessageType && t.Kind() != reflect.Pointer && marshaler.AnyJSON(t)
+	p.unlikeLibrary = p.unlikeLibrary || appendsText(t) && !isTextual(t)
 	n, tree, err := p.planNotNil(t, path, depth)
 	if p.row && err == nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) {
 		p.inexact = true
@@ -219,15 +225,20 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 	n := &fieldPlan{kind: recordNode, name: uniqueName(p.names, t.Name())}
 	p.records[t] = n
 	fields, names := []object{}, map[string]bool{}
-	p.omits = p.omits || marshaler.AnyJSON(t)
 	for f := range t.Fields() {
 		if marshaler.Omitted(f) {
 			p.omits = p.omits || f.IsExported()
 			continue
 		}
 		p.omits = p.omits || f.Tag.Get("json") == "-"
-		// The library stores a nil pointer to an inlined struct as a zero struct.
-		p.inexact = p.inexact || f.Type.Kind() == reflect.Pointer && (f.Anonymous || strings.Contains(f.Tag.Get("avro"), ",inline"))
+		if f.Anonymous || strings.Contains(f.Tag.Get("avro"), ",inline") {
+			// The library stores the fields of an inlined struct, and a nil pointer to one as a zero struct.
+			inner := f.Type
+			if inner.Kind() == reflect.Pointer {
+				p.inexact, inner = true, inner.Elem()
+			}
+			p.unlikeLibrary = p.unlikeLibrary || inner.Kind() == reflect.Struct && inner != timeType && marshaler.Text(inner)
+		}
 		at := path + "." + f.Name
 		if !f.IsExported() && !f.Anonymous {
 			return nil, nil, unstorableError(at, unexportedField)

@@ -18,7 +18,8 @@ func rowCoder(g avrotype.Type) *coder {
 		return nil // The default codec ignores the marshaler of bytes, and so must the rows.
 	}
 	if byDefault, err := defaultCoder(g); err == nil {
-		if p.ignoresBinary && !usesLibrary(g) {
+		// Only nil may differ between the forms. Marshalers that one calls and the other ignores could lose a field.
+		if library := usesLibrary(g); byDefault.format.ID == "binary" || p.ignoresBinary && !library || p.unlikeLibrary && library {
 			return nil
 		}
 		// JSON refuses NaN and changes some strings, but the row form would store other fields.

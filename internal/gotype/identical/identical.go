@@ -13,17 +13,11 @@ type Func func(a, b unsafe.Pointer) bool
 
 // Of returns the comparison of the values of t. It is reflect.DeepEqual, except that it compares the bits of
 // floats: a NaN equals itself, and -0 differs from +0. That exception does not reach into interfaces and the
-// inner values of a recursive type. flat is true if t holds no pointers except in strings.
-func Of(t reflect.Type) (f Func, flat bool) {
-	c := compiler{flat: true}
-	f = c.compile(t, nil)
-	return f, c.flat
-}
-
-type compiler struct{ flat bool }
+// inner values of a recursive type.
+func Of(t reflect.Type) Func { return compile(t, nil) }
 
 // compile returns the comparison of a type that is nested in the types of path.
-func (c *compiler) compile(t reflect.Type, path []reflect.Type) Func {
+func compile(t reflect.Type, path []reflect.Type) Func {
 	kind, recursive := t.Kind(), slices.Contains(path, t)
 	path = append(slices.Clip(path), t)
 	switch {
@@ -33,29 +27,25 @@ func (c *compiler) compile(t reflect.Type, path []reflect.Type) Func {
 	case kind == reflect.String:
 		return func(a, b unsafe.Pointer) bool { return *(*string)(a) == *(*string)(b) }
 	case kind == reflect.Struct:
-		return c.fields(t, path)
+		return sameFields(t, path)
 	case kind == reflect.Array:
-		all, n := c.elements(t.Elem(), path), t.Len()
+		all, n := elements(t.Elem(), path), t.Len()
 		return func(a, b unsafe.Pointer) bool { return all(a, b, n) }
 	case kind == reflect.Slice:
-		all := c.elements(t.Elem(), path)
-		c.flat = false
+		all := elements(t.Elem(), path)
 		return func(a, b unsafe.Pointer) bool {
 			x, y := *(*[]byte)(a), *(*[]byte)(b) // All slices have the same header.
 			return len(x) == len(y) && (x == nil) == (y == nil) && all(unsafe.Pointer(unsafe.SliceData(x)), unsafe.Pointer(unsafe.SliceData(y)), len(x))
 		}
 	case kind == reflect.Map:
-		c.flat = false
-		return sameMaps(t, c.compile(t.Elem(), path))
+		return sameMaps(t, compile(t.Elem(), path))
 	case kind == reflect.Pointer:
-		target := c.compile(t.Elem(), path)
-		c.flat = false
+		target := compile(t.Elem(), path)
 		return func(a, b unsafe.Pointer) bool {
 			x, y := *(*unsafe.Pointer)(a), *(*unsafe.Pointer)(b)
 			return x == y || x != nil && y != nil && target(x, y)
 		}
 	}
-	c.flat = false
 	return func(a, b unsafe.Pointer) bool {
 		return reflect.DeepEqual(reflect.NewAt(t, a).Interface(), reflect.NewAt(t, b).Interface())
 	}
@@ -88,7 +78,7 @@ func sameMaps(t reflect.Type, sameValues Func) Func {
 	}
 }
 
-func (c *compiler) fields(t reflect.Type, path []reflect.Type) Func {
+func sameFields(t reflect.Type, path []reflect.Type) Func {
 	type field struct {
 		offset uintptr
 		same   Func
@@ -96,7 +86,7 @@ func (c *compiler) fields(t reflect.Type, path []reflect.Type) Func {
 	var fields []field
 	for f := range t.Fields() {
 		if f.Name != "_" && f.Type.Size() > 0 {
-			fields = append(fields, field{f.Offset, c.compile(f.Type, path)})
+			fields = append(fields, field{f.Offset, compile(f.Type, path)})
 		}
 	}
 	return func(a, b unsafe.Pointer) bool {
@@ -110,8 +100,8 @@ func (c *compiler) fields(t reflect.Type, path []reflect.Type) Func {
 }
 
 // elements returns the comparison of n adjacent values.
-func (c *compiler) elements(t reflect.Type, path []reflect.Type) func(a, b unsafe.Pointer, n int) bool {
-	same, size := c.compile(t, path), t.Size()
+func elements(t reflect.Type, path []reflect.Type) func(a, b unsafe.Pointer, n int) bool {
+	same, size := compile(t, path), t.Size()
 	if t.Kind() <= reflect.Complex128 {
 		return func(a, b unsafe.Pointer, n int) bool { return sameBytes(size*uintptr(n))(a, b) }
 	}

@@ -30,18 +30,12 @@ func TestValuesThatDifferAnywhereAreNotIdentical(t *testing.T) {
 			{m: map[string]float64{}}, {m: map[string]float64{"a": 0}}, {m: map[string]float64{"b": 0}}, {m: map[string]float64{"a": minusZero}}, {next: &node{}}, {next: &node{n: 1}}, {next: cycle},
 		}
 	}
-	same, flat := Of(reflect.TypeFor[node]())
-	if flat {
-		t.Error("a type with slices counts as flat")
-	}
+	same := Of(reflect.TypeFor[node]())
 	for i, a := range values() {
 		for j, b := range values() {
 			if got := same(unsafe.Pointer(&a), unsafe.Pointer(&b)); got != (i == j) {
 				t.Errorf("the comparison of the values %d and %d is %t", i, j, got)
 			}
 		}
-	}
-	if _, flat := Of(reflect.TypeFor[[2]struct{ A, B string }]()); !flat {
-		t.Error("a type with only strings does not count as flat")
 	}
 }

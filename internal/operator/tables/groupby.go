@@ -1,7 +1,6 @@
 package tables
 
 import (
-	"github.com/weirstream/weir/internal/gotype/identical"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -36,8 +35,7 @@ func GroupBy(c *declare.Call, g *Grouping) *Table {
 	c.SetInputs(g.Members.input(members, g.Members.address))
 	c.Describe("aggregate", kind)
 	stored := rowOptions(c, g.In.Type)
-	_, flat := identical.Of(g.In.Value.Reflect)
-	rereads := !flat || c.HasRecordCodec(g.In.Value.Reflect)
+	rereads := !isFlat(g.In.Value.Reflect) || c.HasRecordCodec(g.In.Value.Reflect)
 	return addTable(c, g.Result, func() logic { return &aggregateOp{Grouping: g, kind: kind, stored: stored, rereads: rereads} })
 }
 

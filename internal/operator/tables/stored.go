@@ -1,6 +1,8 @@
 package tables
 
 import (
+	"github.com/weirstream/weir/internal/gotype/marshaler"
+	"reflect"
 	"slices"
 	"unsafe"
 
@@ -23,9 +25,28 @@ type storedRows struct {
 
 func newStoredRows(r *state.Registry, name string, t *Type, opts []state.Option) storedRows {
 	v := t.Value
-	s := storedRows{Value: anystate.Of(r).ValueIn(r, name, v, opts), values: v, read: v.NewPadded(), written: v.NewPadded()}
-	s.identical, s.flat = identical.Of(v.Reflect)
-	return s
+	return storedRows{
+		Value: anystate.Of(r).ValueIn(r, name, v, opts), values: v, flat: isFlat(v.Reflect), identical: identical.Of(v.Reflect),
+		read: v.NewPadded(), written: v.NewPadded(),
+	}
+}
+
+// isFlat reports whether a type consists of numbers and strings that the default encoding stores as they are.
+func isFlat(t reflect.Type) bool {
+	switch {
+	case marshaler.Text(t) || marshaler.Binary(t) || marshaler.AnyJSON(t):
+		return false
+	case t.Kind() == reflect.Array:
+		return isFlat(t.Elem())
+	case t.Kind() != reflect.Struct:
+		return t.Kind() <= reflect.Complex128 || t.Kind() == reflect.String
+	}
+	for f := range t.Fields() {
+		if marshaler.Omitted(f) || !isFlat(f.Type) {
+			return false
+		}
+	}
+	return true
 }
 
 // count is a rowCount.of.

@@ -90,6 +90,19 @@ func (r *rates) UnmarshalJSON(b []byte) error {
 	return err
 }
 
+// money has a text form without its currency.
+type money struct {
+	Cents    int64
+	Currency string
+}
+
+func (m money) MarshalText() ([]byte, error)  { return json.Marshal(m.Cents) }
+func (m *money) UnmarshalText(b []byte) error { return json.Unmarshal(b, &m.Cents) }
+func (m money) MarshalJSON() ([]byte, error)  { return json.Marshal([]any{m.Cents, m.Currency}) }
+func (m *money) UnmarshalJSON(b []byte) error {
+	return json.Unmarshal(b, &[]any{&m.Cents, &m.Currency})
+}
+
 // storedForm returns a row as it is read from state.
 func storedForm[V any](t *testing.T, row, next V) V {
 	h := streamtest.New(t, func(s stream.Stream[V]) stream.Stream[table.Change[bool, V]] {
@@ -114,6 +127,20 @@ func TestRowsUseTheMarshalersThatOtherStateUses(t *testing.T) {
 	if got := storedForm(t, rates{map[int]int{1: 2}, 1}, rates{}); got.years != 1 {
 		t.Errorf("the rates are stored as %#v", got)
 	}
+	type prices struct {
+		Price  money
+		ByYear map[int]int
+	}
+	if got := storedForm(t, prices{Price: money{5, "EUR"}}, prices{}); got.Price != (money{5, "EUR"}) {
+		t.Errorf("the prices are stored as %#v", got)
+	}
+	type inlined struct {
+		Price money `avro:",inline"`
+		Tags  []string
+	}
+	if got := storedForm(t, inlined{Price: money{5, "EUR"}}, inlined{}); got.Price != (money{5, "EUR"}) {
+		t.Errorf("the inlined price is stored as %#v", got)
+	}
 }
 
 // roundingCodec stores only the hundreds of a number.
@@ -132,5 +159,20 @@ func TestGroupTakesBackTheRowThatItHasStored(t *testing.T) {
 	h.Push(item{ID: 1, N: 100}, item{ID: 2, N: 999}, item{ID: 2, Deleted: true})
 	if all := h.Take(); *all[len(all)-1].New != (item{ID: 1, Ref: 100, N: 100}) {
 		t.Errorf("the group ends as %+v", all[len(all)-1].New)
+	}
+}
+
+func TestGroupDoesNotCountAFieldThatItDoesNotStore(t *testing.T) {
+	type row struct {
+		Name string
+		N    int64 `avro:"-"`
+	}
+	h := streamtest.New(t, func(s stream.Stream[row]) stream.Stream[table.Change[bool, int64]] {
+		rows := table.Latest(stream.KeyBy(s, func(r row) string { return r.Name }), "rows", stream.DeleteWhen(func(r row) bool { return r.N < 0 }))
+		return table.Changes(table.GroupBy(rows, "sum", func(row) bool { return true }, agg.Sum(func(r row) int64 { return r.N })), "changes")
+	})
+	h.Push(row{"a", 0}, row{"b", 5}, row{"b", -1})
+	if all := h.Take(); *all[len(all)-1].New != 0 {
+		t.Errorf("the sum keeps %d of a deleted row", *all[len(all)-1].New)
 	}
 }
