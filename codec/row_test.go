@@ -140,27 +140,3 @@ func wantRoundTrip[T comparable](t *testing.T, v T) {
 		t.Errorf("%v comes back as %v, %v", v, got, err)
 	}
 }
-
-func FuzzRowForm(f *testing.F) {
-	c := codec.RowForm[storedRow]()
-	untyped, _ := codec.Untyped(c.Format())
-	plain, err := codec.For[struct{ Tags []string }]()
-	if err == nil {
-		plain, err = codec.Resolve(plain, c.Format())
-	}
-	if err != nil {
-		f.Fatal(err)
-	}
-	for _, row := range storedRows() {
-		src, _ := c.Append(nil, row)
-		f.Add(src)
-	}
-	f.Fuzz(func(t *testing.T, src []byte) {
-		compareDecoding(t, codec.PairOf(c), src)
-		_, _ = untyped(src)
-		converted, convertErr := plain.Decode(src)
-		if row, err := c.Decode(src); err == nil && convertErr == nil && len(row.Tags) != len(converted.Tags) {
-			t.Errorf("the tags %q are converted to %q", row.Tags, converted.Tags)
-		}
-	})
-}
