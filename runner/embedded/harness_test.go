@@ -3,6 +3,7 @@
 package embedded_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -65,7 +66,7 @@ func launchAt(t *testing.T, dir string, o embedded.Options, now func() int64, bu
 		o.Restart = checkpoint.None{}
 	}
 	if *onDisk && o.StateBackend == "" {
-		o.StateBackend, o.LSMDir, o.LSMMemory = embedded.LSM, t.TempDir(), 1000
+		o.StateBackend, o.LSMDir, o.LSMMemory = embedded.LSM, t.TempDir(), cmp.Or(o.LSMMemory, 1000)
 	}
 	o.OnEvent = r.note
 	r.job = jobtest.Job(t, o, build)

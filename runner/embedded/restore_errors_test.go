@@ -202,7 +202,8 @@ func TestBadSnapshotFallsBackToPrevious(t *testing.T) {
 			dir, out := t.TempDir(), collect.New[string]()
 			g1, g2 := jobtest.NewGate(), jobtest.NewGate()
 			build := countJob(out, script(records("a"), hold(g1), records("a"), hold(g2), records("a")))
-			r := launch(t, dir, embedded.Options{}, build)
+			o := embedded.Options{LSMMemory: 1} // With lsm, even one key is then on disk.
+			r := launch(t, dir, o, build)
 			r.reach(g1)
 			r.checkpoint()
 			g1.Open()
@@ -214,7 +215,7 @@ func TestBadSnapshotFallsBackToPrevious(t *testing.T) {
 				t.Fatal(err)
 			}
 			g2.Open()
-			r = launch(t, dir, embedded.Options{}, build)
+			r = launch(t, dir, o, build)
 			if e := r.wait(embedded.Started); e.Checkpoint != 1 {
 				t.Errorf("started from %d, want 1", e.Checkpoint)
 			}

@@ -4,6 +4,7 @@
 package jobtest
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"testing"
@@ -65,7 +66,7 @@ func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 		o.RuntimeMode = code.RuntimeMode
 	}
 	if o.StateBackend == "" && os.Getenv(backendVariable) == string(embedded.LSM) {
-		o.StateBackend, o.LSMMemory, o.LSMDir = embedded.LSM, 1000, t.TempDir()
+		o.StateBackend, o.LSMMemory, o.LSMDir = embedded.LSM, cmp.Or(o.LSMMemory, 1000), t.TempDir()
 	}
 	job, err := embedded.New(g, o)
 	if err != nil {
