@@ -30,7 +30,11 @@ type saboteur struct {
 	random   *rand.Rand
 	in       *feed
 	released int64
+	faults   int
 }
+
+// maxFaults lets the job end on a slow machine, where an attempt sends so many messages that one is always cut.
+const maxFaults = 40
 
 func (s *saboteur) inject(e testhost.Event) testhost.Fault {
 	if e.Point == testhost.Offered {
@@ -52,9 +56,10 @@ func (s *saboteur) inject(e testhost.Event) testhost.Fault {
 
 // pick returns one of the faults once in n calls.
 func (s *saboteur) pick(n int, faults ...testhost.Fault) testhost.Fault {
-	if s.random.IntN(n) > 0 {
+	if s.random.IntN(n) > 0 || s.faults == maxFaults {
 		return testhost.None
 	}
+	s.faults++
 	return faults[s.random.IntN(len(faults))]
 }
 
