@@ -53,12 +53,22 @@ type batch struct {
 // BeginBatch starts a batch, and fires the overdue timers of its keys. times is rows.Times, unless the
 // operator calls Observe. From here until EndBatch, a panic is attributed to the current key.
 func (k *Keyed) BeginBatch(rows *stage.Rows, times []int64) error {
-	keys, hashes := rows.Keys, rows.Hashes
-	k.CountIn(keys.Len)
+	k.Count(rows, times)
+	return k.BeginKeys(rows.Keys, rows.Hashes, times)
+}
+
+// Count is the part of BeginBatch that accounts for the records.
+func (k *Keyed) Count(rows *stage.Rows, times []int64) {
+	k.CountIn(rows.Keys.Len)
 	if latest := k.Observe(times); k.eventTimers && k.guard != nil {
 		k.guard.latest = max(k.guard.latest, latest)
 	}
-	b, overdue := &k.batch, k.due.overdue()
+}
+
+// BeginKeys is the rest of BeginBatch, for an operator that handles only some records of a batch through the
+// store, or handles them later. If times is nil, it fires no timers and cannot fail.
+func (k *Keyed) BeginKeys(keys erased.Slice, hashes []uint32, times []int64) error {
+	b, overdue := &k.batch, times != nil && k.due.overdue()
 	b.keys, b.hashes = keys, hashes
 	k.beginStrings()
 	if b.prefetches = !overdue && keys.Len > chunkRecords && k.store.LookAhead(&b.ahead, hashes); b.prefetches {
@@ -217,6 +227,7 @@ func (k *Keyed) EndBatch() {
 	b := &k.batch
 	k.running, b.entries, b.keys, b.hashes, b.records = noUserCode, nil, erased.Slice{}, nil, nil
 	k.store.Release()
+	k.store, k.Cursor.P, k.unbound = k.main, nil, nil
 }
 
 // Loop returns a record loop that calls handle for each record, with the record's key as the current key.

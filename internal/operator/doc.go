@@ -28,6 +28,13 @@
 // An operator that overrides Open, Flush, Snapshot, EndInput or Close must also call that method of
 // Keyed. Package dedupe is a complete example.
 //
+// # State by time
+//
+// An entry with a timer is costly for state that lives briefly: it is inserted, found again and removed. An
+// operator may keep such state in a structure that expires as a whole, and leave the unusual cases to the
+// store. Snapshots have the same format either way, and a restore fills only the store. The operator adds the
+// structure to each snapshot with Supplement. If CanSupplement is false, it keeps everything in the store.
+//
 // # Invariants
 //
 //   - All methods run on the goroutine of the operator's stage, in the order that
@@ -56,11 +63,12 @@
 //   - async: asynchronous calls, with their queue, retries and timeouts.
 //   - tables: the operators of package table.
 //
-// These hold the algorithms and the state of one key:
+// These hold the algorithms and the structures of state:
 //
 //   - cep: pattern matching.
 //   - foldtree: partial aggregates over rows that change.
 //   - pane: tumbling and sliding windows as slices.
+//   - recordlog: the records of all keys, in the order of their arrival.
 //   - timeline: records in time order.
 //   - windowing: sessions, triggers and all other windows.
 package operator

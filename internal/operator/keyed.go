@@ -38,14 +38,16 @@ type Keyed struct {
 
 	keys   *KeyType
 	states States
-	store  *store
+	// store is main, except while the operator works on one of tables.
+	store, main *store
+	tables      []*Table
 
 	batch batch
 	// tick is the method tickAt, bound once. It keeps Tick small enough to be inlined.
 	tick func(i int)
 
-	// timerKey points to the key of the timer that fired last.
-	timerKey unsafe.Pointer
+	// timerKey points to the key of the timer that fired last. unbound is the argument of UseKey.
+	timerKey, unbound unsafe.Pointer
 
 	// The clock of the TTL is read again after timersToTick timers.
 	timersToTick int
@@ -78,7 +80,8 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	if r := k.states.registry; r != nil {
 		r.BindGroups(groupsOf(c), c.MaxParallelism)
 	}
-	if k.store, err = openStore(c, k.keys, &k.Cursor, k.states); err != nil {
+	k.main, err = openStore(c, k.keys, &k.Cursor, k.states)
+	if k.store = k.main; err != nil {
 		return err
 	}
 	k.tick, k.Cursor.Diverts = k.tickAt, c.Diverts()
@@ -191,9 +194,18 @@ func (k *Keyed) CurrentKey() any {
 	key := k.timerKey
 	if k.Cursor.P != nil {
 		key = k.keys.New()
+		k.store.cursor.P = k.Cursor.P
 		k.store.loadKey(key)
+	} else if k.unbound != nil {
+		key = k.unbound
 	}
 	return k.keys.Value(key)
+}
+
+// LoadKey returns the address of a copy of the current entry's key. It is valid until the next call or timer.
+func (k *Keyed) LoadKey() unsafe.Pointer {
+	k.store.loadKey(k.timerKey)
+	return k.timerKey
 }
 
 // Keys returns the type of the keys. The operator must have been opened.
@@ -223,6 +235,9 @@ func (k *Keyed) Snapshot(*stage.Barrier) (stage.Part, error) {
 // without input would keep until the next barrier.
 func (k *Keyed) CheckpointComplete(int64) error {
 	k.store.Release()
+	for _, t := range k.tables {
+		t.store.Release()
+	}
 	return nil
 }
 
@@ -232,8 +247,11 @@ func (k *Keyed) Close() error { return k.CloseAfter(func() error { return nil })
 // CloseAfter calls f without a current key and then releases the store, even if f panics.
 func (k *Keyed) CloseAfter(f func() error) error {
 	k.Cursor.P = nil // A failure leaves its key current.
-	if k.store != nil {
-		defer k.store.Close()
+	for _, t := range k.tables {
+		defer t.store.Close()
+	}
+	if k.main != nil {
+		defer k.main.Close()
 	}
 	return f()
 }

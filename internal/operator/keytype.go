@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
@@ -21,6 +22,7 @@ type KeyType struct {
 	// format is valid unless the type cannot be a key, which err then explains.
 	format    codec.Format
 	err       error
+	isString  bool
 	newStore  func(heap.Options) (*store, error)
 	newTarget func([]*entry.Field) *liveread.Target
 }
@@ -28,12 +30,17 @@ type KeyType struct {
 // store is a heap.Store without the type of its keys. The functions are methods of heap.Store.
 type store struct {
 	*heap.Core
+	cursor    *entry.Cursor
 	bindSome  func(keys erased.Slice, hashes []uint32) int
 	bindChunk func(keys erased.Slice, hashes []uint32)
 	// loadKey sets *to to the key of the current entry.
 	loadKey func(to unsafe.Pointer)
-	keys    func(group int) (keys erased.Slice, hashes []uint32)
-	peek    func(item liveread.Item, field int) ([][]byte, error)
+	// contains is Contains. appendKey and decodeKey convert between a key and its encoding.
+	contains  func(keys erased.Slice, hashes []uint32, found []bool)
+	appendKey func(dst []byte, key unsafe.Pointer) []byte
+	decodeKey func(src []byte, to unsafe.Pointer) error
+	keys      func(group int) (keys erased.Slice, hashes []uint32)
+	peek      func(item liveread.Item, field int) ([][]byte, error)
 }
 
 // KeyTypeOf returns the description of K.
@@ -41,7 +48,7 @@ type store struct {
 //go:noinline
 func KeyTypeOf[K comparable]() *KeyType {
 	format, err := heap.KeyFormat[K]()
-	return &KeyType{Type: erased.Of[K](), format: format, err: err, newStore: newTypedStore[K], newTarget: liveread.NewTarget[K]}
+	return &KeyType{Type: erased.Of[K](), format: format, err: err, isString: reflect.TypeFor[K]().Kind() == reflect.String, newStore: newTypedStore[K], newTarget: liveread.NewTarget[K]}
 }
 
 //go:noinline
@@ -50,8 +57,18 @@ func newTypedStore[K comparable](o heap.Options) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
+	encoding := s.KeyEncoding()
 	return &store{
+		contains: func(keys erased.Slice, hashes []uint32, found []bool) {
+			s.Contains(erased.Values[K](keys), hashes, found)
+		},
+		appendKey: func(dst []byte, key unsafe.Pointer) []byte { return encoding.Append(dst, *(*K)(key)) },
+		decodeKey: func(src []byte, to unsafe.Pointer) (err error) {
+			*(*K)(to), err = encoding.Decode(src)
+			return err
+		},
 		Core:      s.Core(),
+		cursor:    o.Cursor,
 		bindSome:  func(keys erased.Slice, hashes []uint32) int { return s.BindSome(erased.Values[K](keys), hashes) },
 		bindChunk: func(keys erased.Slice, hashes []uint32) { s.BindChunk(erased.Values[K](keys), hashes) },
 		loadKey:   func(to unsafe.Pointer) { *(*K)(to) = s.Key() },

@@ -34,14 +34,24 @@ func (k *Keyed) LaterTimers(domain entry.Domain) sequence.Int64s {
 // Advance implements stage.Operator.
 func (k *Keyed) Advance(wm int64, budget int) (more bool, err error) {
 	k.Announce(wm)
-	k.beginTimers(entry.EventTime, wm)
-	_, more, err = k.store.AdvanceEventTime(wm, budget, k.fire)
-	k.endTimers(more)
-	if k.running = noUserCode; !more {
+	if _, more, err = k.FireTimers(wm, budget); !more {
 		k.due.reached(wm)
 	}
 	return more, err
 }
+
+// FireTimers is a step of an advance, for an operator that has other work between its timers. It fires event
+// timers up to a time that has been announced, at most budget, and returns their number.
+func (k *Keyed) FireTimers(upTo int64, budget int) (fired int, more bool, err error) {
+	k.beginTimers(entry.EventTime, upTo)
+	fired, more, err = k.store.AdvanceEventTime(upTo, budget, k.fire)
+	k.endTimers(more)
+	k.running = noUserCode
+	return fired, more, err
+}
+
+// EarliestTimer returns a time at or before the earliest event timer of all keys.
+func (k *Keyed) EarliestTimer() (at int64, ok bool) { return k.store.Earliest(entry.EventTime) }
 
 // ProcessingTime implements stage.Operator.
 func (k *Keyed) ProcessingTime(now int64, budget int) (more bool, err error) {

@@ -102,6 +102,22 @@ func (b *Rows) DeliverTo(r *Receiver) error {
 	return r.Receive(b)
 }
 
+// AddKeyed appends the record i of a batch from a keyed edge, with its key. b must be the zero value or hold
+// records of the same layout.
+func (b *Rows) AddKeyed(other *Rows, i int) {
+	b.Layout = other.Layout
+	b.add(other, i, 1)
+	b.Layout.Keys.Append(&b.Keys, other.Key(i), 1)
+	b.Hashes = append(b.Hashes, other.Hashes[i])
+}
+
+// Reset empties a batch that AddKeyed fills.
+func (b *Rows) Reset() {
+	if b.Len() > 0 {
+		b.empty()
+	}
+}
+
 // Recycle implements Batch.
 func (b *Rows) Recycle() {
 	b.empty()

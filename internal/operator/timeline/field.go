@@ -92,6 +92,40 @@ func (l *Timeline) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.Vie
 	})
 }
 
+// Encoded is an encoded record with its time.
+type Encoded struct {
+	Time   int64
+	Record []byte
+}
+
+// AppendMerged appends the snapshot encoding of a timeline without notes, or nothing if it is empty. It has the
+// records of stored, which is nil or a result of appendTo, and further records that have arrived later, in time
+// order. Any goroutine may call it.
+func (l *Timeline) AppendMerged(dst, stored []byte, further []Encoded) []byte {
+	if len(further) == 0 {
+		return append(dst, stored...)
+	}
+	count, k := binary.Uvarint(stored)
+	dst, stored = binary.AppendUvarint(dst, count+uint64(len(further))), stored[k:]
+	var last Item
+	var seq uint64
+	for len(stored) > 0 || len(further) > 0 {
+		var next Encoded
+		if len(stored) > 0 && (len(further) == 0 || l.parseKey(stored[:keyHead]).Time <= further[0].Time) {
+			next.Time = l.parseKey(stored[:keyHead]).Time
+			next.Record, stored, _ = snapshot.Item(stored[keyHead:], l.field.ItemSize) // appendTo has written it.
+		} else {
+			next, further = further[0], further[1:]
+		}
+		if next.Time != last.Time {
+			last.Time, seq = next.Time, 0
+		}
+		dst = snapshot.AppendItem(l.appendKey(dst, last, seq), l.field.ItemSize, next.Record)
+		seq++
+	}
+	return dst
+}
+
 // bytes implements entry.Collection.Bytes.
 func (l *Timeline) bytes(p unsafe.Pointer, v memory.View, limit int) int {
 	t := l.tree(p)

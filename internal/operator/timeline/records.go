@@ -29,6 +29,12 @@ const (
 	maxCached = 4 << 10
 )
 
+// cacheKey identifies a record by its location, or by the id that GetOutside has received.
+type cacheKey struct {
+	location
+	id uint64
+}
+
 func (at location) cacheSlot() uint32 {
 	return (uint32(at.block) ^ at.extent) * 0x9e3779b1 >> (32 - cacheBits)
 }
@@ -50,8 +56,11 @@ func (r *Records) Add(time, note int64, v unsafe.Pointer) error {
 	if err != nil {
 		return err
 	}
-	return r.addCurrent(time, note, b)
+	return r.AddEncoded(time, note, b)
 }
+
+// Encode returns the encoding of *v, which is valid until the next call of Encode or Add.
+func (r *Records) Encode(v unsafe.Pointer) ([]byte, error) { return r.values.Encode(v) }
 
 // Added is Get for the record of the last Add, which must not have been removed.
 func (r *Records) Added() (unsafe.Pointer, error) { return r.Get(&r.added.Item) }
@@ -59,27 +68,40 @@ func (r *Records) Added() (unsafe.Pointer, error) { return r.Get(&r.added.Item) 
 // Get returns the record of an item. The pointer is valid until the next call, and the caller must
 // not write through it. A copy of the value belongs to the caller.
 func (r *Records) Get(it *Item) (unsafe.Pointer, error) {
-	l, v, slot := r.Timeline, r.decoded, int(it.cacheSlot())
 	if it.onDisk() {
-		r.typ.Clear(v, 1)
-		return v, r.values.Decode(it.diskRecord(), v)
+		r.typ.Clear(r.decoded, 1)
+		return r.decoded, r.values.Decode(it.diskRecord(), r.decoded)
 	}
-	if l.cached[slot] == it.location {
+	key, slot := cacheKey{location: it.location}, int(it.cacheSlot())
+	if r.cached[slot] == key {
 		return r.typ.At(r.cache, slot), nil
 	}
-	src := it.bytes(l.cur.Arena)
-	caches := r.shares && len(src) <= maxCached
+	return r.decode(key, slot, it.bytes(r.cur.Arena))
+}
+
+// GetOutside is Get for an encoded record that is in no timeline. id is not 0, and no other record ever has it.
+func (r *Records) GetOutside(id uint64, src []byte) (unsafe.Pointer, error) {
+	key, slot := cacheKey{id: id}, int(id*0x9e3779b97f4a7c15>>(64-cacheBits))
+	if r.cached[slot] == key {
+		return r.typ.At(r.cache, slot), nil
+	}
+	return r.decode(key, slot, src)
+}
+
+// decode decodes a record, into a slot of the cache if the record can be shared.
+func (r *Records) decode(key cacheKey, slot int, src []byte) (unsafe.Pointer, error) {
+	v, caches := r.decoded, r.shares && len(src) <= maxCached
 	if caches {
 		if r.cache.Len == 0 {
 			r.cache = r.typ.Make(cacheSlots)
 			r.cache.Len = cacheSlots
 		}
-		v, l.cached[slot] = r.typ.At(r.cache, slot), location{}
+		v, r.cached[slot] = r.typ.At(r.cache, slot), cacheKey{}
 	}
 	r.typ.Clear(v, 1)
 	err := r.values.Decode(src, v)
 	if caches && err == nil {
-		l.cached[slot] = it.location
+		r.cached[slot] = key
 	}
 	return v, err
 }

@@ -24,8 +24,8 @@ type Timeline struct {
 	path [maxDepth]step
 	// single stands for the leaf of a tree that has no root.
 	single [1]Item
-	// cached holds the location of each record in the cache of Records, or the zero location.
-	cached [cacheSlots]location
+	// cached identifies each record in the cache of Records, or is zero.
+	cached [cacheSlots]cacheKey
 	// added is the record that was added last.
 	added diskItem
 	// rows and read are the position in a timeline that has spilled. key is a scratch buffer.
@@ -41,6 +41,9 @@ type step struct {
 }
 
 func (l *Timeline) tree(p unsafe.Pointer) *tree { return (*tree)(l.field.At(p)) }
+
+// Field returns the state field.
+func (l *Timeline) Field() *entry.Field { return l.field }
 
 // Len returns the number of records.
 func (l *Timeline) Len() int {
@@ -143,8 +146,8 @@ func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limi
 	}
 }
 
-// addCurrent adds an encoded record. The timeline can spill only before that, so the new item stays valid.
-func (l *Timeline) addCurrent(time, note int64, record []byte) error {
+// AddEncoded adds an encoded record. The timeline can spill only before that, so the new item stays valid.
+func (l *Timeline) AddEncoded(time, note int64, record []byte) error {
 	p := l.cur.P
 	if l.field.Grown(p); l.field.Spilled(p) > 0 {
 		l.addOnDisk(p, time, note, record)
@@ -166,8 +169,8 @@ func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, reco
 	}
 	at := t.tail.store(a, record, t.count)
 	// Every location that Get can ask for has passed here, so a removal need not touch the cache.
-	if c := &l.cached[at.cacheSlot()]; *c == at {
-		*c = location{}
+	if c := &l.cached[at.cacheSlot()]; c.location == at {
+		*c = cacheKey{}
 	}
 	l.added.Item = Item{time, note, at}
 	t.add(a, l.added.Item)

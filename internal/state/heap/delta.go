@@ -225,7 +225,7 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 			return err
 		}
 	}
-	slices.SortFunc(s.removed, removedKey.compare)
+	slices.SortFunc(s.removed, Key.Compare)
 	if err := f.changedKeys(w); err != nil {
 		return err
 	}
@@ -238,18 +238,18 @@ func (f *Frozen) changedKeys(w GroupWriter) error {
 	s, words, count := f.scratch, int(f.core.size/8), 0
 	data := s.data[:0]
 	removed := s.removed
-	var last removedKey
-	take := func(k removedKey) {
-		if count == 0 || last.compare(k) != 0 {
-			data = snapshot.AppendItem(data, f.core.keyBytes, k.key)
+	var last Key
+	take := func(k Key) {
+		if count == 0 || last.Compare(k) != 0 {
+			data = snapshot.AppendItem(data, f.core.keyBytes, k.Encoded)
 			count++
 		}
 		last = k
 	}
 	for i := 0; i < len(s.entries); i += words {
 		e := unsafe.Pointer(&s.entries[i])
-		k := removedKey{*entry.Hash(e), f.core.encodedKey(e, f.view)}
-		for len(removed) > 0 && removed[0].compare(k) <= 0 {
+		k := f.keyOf(e)
+		for len(removed) > 0 && removed[0].Compare(k) <= 0 {
 			take(removed[0])
 			removed = removed[1:]
 		}

@@ -35,7 +35,7 @@ type scratch struct {
 	pieces  snapshot.PieceWriter
 	// sink keeps the compiler from optimizing the loads of prefetch away.
 	sink    byte
-	removed []removedKey
+	removed []Key
 }
 
 // EncodeGroup writes the state of key group g, which must be in Groups. Each key group can be
@@ -54,12 +54,21 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 		return err
 	case f.flush != nil:
 		return f.encodeFromTier(g, w)
-	case p.array == nil:
-		return nil
+	case f.supplement != nil:
+		if f.supplemented, err = f.supplement.Keys(g, f.view); err != nil {
+			return err
+		}
 	}
-	f.collect(p, 0)
-	f.order(p)
+	f.collectSorted(p)
 	return f.sections(0, w)
+}
+
+// collectSorted copies all entries of a table to the scratch buffer, in the order of their keys.
+func (f *Frozen) collectSorted(p *capture) {
+	if f.scratch.entries = f.scratch.entries[:0]; p.array != nil {
+		f.collect(p, 0)
+		f.order(p)
+	}
 }
 
 // begin validates g and returns its capture. A snapshot that is flushed to the tier is not read
@@ -236,6 +245,9 @@ func (f *Frozen) compare(a, b unsafe.Pointer) int {
 // section writes the values of one field. If patched is true, it omits the values whose changes
 // since a snapshot can be written as patches.
 func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
+	if len(f.supplemented) > 0 {
+		return f.buildSection(field, st, false, 0, f.core.BufferBytes(), w)
+	}
 	s, words, count := f.scratch, int(f.core.size/8), 0
 	data, size := s.data[:0], field.Format.Size
 	touched, limit := []*entry.Field{field}, f.core.BufferBytes()
@@ -250,7 +262,7 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 		}
 		if len(data) > limit || field.Collection != nil && field.Exceeds(e, f.view, min(snapshot.LargeValue, limit)) {
 			s.data = data
-			return f.largeSection(field, st, patched, since, w)
+			return f.buildSection(field, st, patched, since, 0, w)
 		}
 		if field.Prune == nil {
 			count++
@@ -282,22 +294,42 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 	return w.Section(st, count, data)
 }
 
-// largeSection is section in bounded memory, at the cost of encoding each value twice.
-func (f *Frozen) largeSection(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) error {
+// buildSection is section in bounded memory, and with the keys of the supplement. If the section has more than
+// limit bytes, it encodes each value twice.
+func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched bool, since uint32, limit int, w GroupWriter) error {
 	s, words := f.scratch, int(f.core.size/8)
-	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes, largeValue: snapshot.PieceBytes}
+	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes, limit: limit, largeValue: snapshot.PieceBytes, data: s.data[:0]}
+	defer func() { s.data = b.data }()
 	pass := func() (err error) {
+		more, next := f.supplemented, 0
 		for i := 0; i < len(s.entries) && err == nil; i += words {
-			switch e := unsafe.Pointer(&s.entries[i]); {
-			case !field.Has(e) || patched && field.CanPatch(e, f.view, since):
-			case field.Exceeds(e, f.view, b.largeValue):
-				err = b.addPieces(f.core.encodedKey(e, f.view), f.piecesOf(field, e))
-			default:
-				var value []byte
-				if value, err = f.value(field, e); value != nil {
-					err = b.add(f.core.encodedKey(e, f.view), value)
+			e := unsafe.Pointer(&s.entries[i])
+			if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
+				continue
+			}
+			key := f.keyOf(e)
+			for ; next < len(more) && more[next].Compare(key) < 0; next++ {
+				if err := f.addSupplement(&b, field, next, nil); err != nil {
+					return err
 				}
 			}
+			merges := next < len(more) && more[next].Compare(key) == 0
+			if !merges && field.Exceeds(e, f.view, b.largeValue) {
+				err = b.addPieces(key.Encoded, f.piecesOf(field, e))
+				continue
+			}
+			var value []byte
+			switch value, err = f.value(field, e); {
+			case value == nil:
+			case merges:
+				err = f.addSupplement(&b, field, next, value)
+				next++
+			default:
+				err = b.add(key.Encoded, value)
+			}
+		}
+		for ; next < len(more) && err == nil; next++ {
+			err = f.addSupplement(&b, field, next, nil)
 		}
 		return err
 	}

@@ -31,6 +31,9 @@ type Frozen struct {
 	bytes   int64
 	// largeMaps is false if no entry has a large map.
 	largeMaps bool
+	// supplement is nil unless Supplement was called. supplemented has its keys in the key group being encoded.
+	supplement   Supplement
+	supplemented []Key
 	// flush is nil if the tables hold all state.
 	flush *dirtyFlush
 	// released is set last by Release; ended guards against a second call.
@@ -115,6 +118,10 @@ func (f *Frozen) Release() {
 		if s.files != nil {
 			s.files.Close()
 		}
+	}
+	if f.supplement != nil {
+		f.supplement.Release()
+		f.supplement, f.supplemented = nil, nil
 	}
 	if f.scratch != nil {
 		scratches.Put(f.scratch)

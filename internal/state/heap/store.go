@@ -117,10 +117,9 @@ type core struct {
 	touched, expiring []*entry.Field
 	perRecord         int
 	now               func() int64
-	// layered are the fields with a Prefetch function. recordSpans and timerSpans are the presence bits of
-	// the fields whose Span is prefetched for a record and for a timer.
-	layered                 []*entry.Field
-	recordSpans, timerSpans uint32
+	// layered are the fields with a Prefetch function. spans has the presence bits of those with a Span.
+	layered []*entry.Field
+	spans   uint32
 	// pace is how many records pass between two readings of the clock.
 	pace int
 
@@ -139,6 +138,7 @@ type core struct {
 	// TTL sweep continues.
 	empties []location
 	sweep   location
+	drain   drainState
 
 	timed   bool
 	domains [2]domain
@@ -279,9 +279,7 @@ func (c *core) registerFields(fields []*entry.Field) error {
 			c.layered = append(c.layered, f)
 		}
 		if f.Span != nil {
-			if c.timerSpans |= f.Bit; !f.ForTimers {
-				c.recordSpans |= f.Bit
-			}
+			c.spans |= f.Bit
 		}
 		if f.Patcher != nil {
 			c.maps = append(c.maps, f)
@@ -330,6 +328,9 @@ func (s *Store[K]) Key() K {
 	}
 	return k
 }
+
+// KeyEncoding returns the encoding of the keys.
+func (s *Store[K]) KeyEncoding() keygroup.Encoding[K] { return s.encoding }
 
 // Lookup ends the current batch and reports whether key has an entry. If so, that entry becomes the
 // current entry. hash must be the hash of key.

@@ -227,6 +227,23 @@ func (t *timers) release(a *memory.Arena) {
 	t.list, t.first, t.end, t.inTree = 0, 0, 0, false
 }
 
+// AppendTimers appends the snapshot encoding of timers, which must be ascending and at least one.
+func AppendTimers(dst []byte, times ...int64) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(times)))
+	for _, at := range times {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
+	}
+	return dst
+}
+
+// ParseTimers appends to times the timers of a value that a store has encoded, or none for nil.
+func ParseTimers(times []int64, value []byte) []int64 {
+	for _, k := binary.Uvarint(value); k < len(value); k += 8 {
+		times = append(times, int64(binary.LittleEndian.Uint64(value[k:])))
+	}
+	return times
+}
+
 func (t *timers) encode(dst []byte, v memory.View) []byte {
 	dst = binary.AppendUvarint(dst, uint64(t.count()))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(t.next))

@@ -235,7 +235,7 @@ func (c *core) isDue(d *domain, to int64) bool {
 // those of bind.
 func (c *core) resolve(d *domain) {
 	d.entries = resize(d.entries, len(d.due))
-	d.gradual = c.timerSpans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
+	d.gradual = c.spans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
 	if d.resumed = d.next; d.gradual {
 		return
 	}
@@ -339,8 +339,11 @@ func (c *core) fire(d *domain, p unsafe.Pointer, at int64, fn func(at int64) err
 
 // NextProcessingTimer returns a time at or before the earliest processing-time timer. ok is false
 // if there is no timer. Advancing to that time always makes progress.
-func (c *core) NextProcessingTimer() (at int64, ok bool) {
-	d := &c.domains[entry.ProcessingTime]
+func (c *core) NextProcessingTimer() (at int64, ok bool) { return c.Earliest(entry.ProcessingTime) }
+
+// Earliest is NextProcessingTimer for either domain.
+func (c *core) Earliest(in entry.Domain) (at int64, ok bool) {
+	d := &c.domains[in]
 	at, ok = d.wheel.earliest()
 	if d.next < len(d.due) && (!ok || d.due[d.next].at < at) {
 		return d.due[d.next].at, true

@@ -1,0 +1,107 @@
+package operator
+
+import (
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
+)
+
+// This file serves the operators that keep state by time, beside the store. See the package comment. All
+// but CanSupplement require that it returns true.
+
+// CanSupplement reports whether a snapshot can include state outside the store. The files of the LSM
+// backend and incremental checkpoints cannot, because they follow the changes of entries.
+func (k *Keyed) CanSupplement() bool { return k.Context.Tier == nil && !k.Context.Incremental }
+
+// Supplement adds state to the result of Keyed.Snapshot.
+func Supplement(part stage.Part, s heap.Supplement) { part.Keyed.(keyedPart).Supplement(s) }
+
+// Contains sets found[i] to whether the key i has state in the store. No batch may be in progress.
+func (k *Keyed) Contains(keys erased.Slice, hashes []uint32, found []bool) {
+	k.store.contains(keys, hashes, found)
+}
+
+// UseKey names *key in failures and warnings, until the next Seek or EndBatch. No state can be used meanwhile.
+func (k *Keyed) UseKey(key unsafe.Pointer) { k.Cursor.P, k.unbound, k.running = nil, key, keyedCode }
+
+// AppendKey appends the snapshot encoding of *key.
+func (k *Keyed) AppendKey(dst []byte, key unsafe.Pointer) []byte { return k.store.appendKey(dst, key) }
+
+// KeyList is a batch of keys that are decoded to find their state. A key may refer to its encoding, so user
+// code must not receive it; see LoadKey.
+type KeyList struct {
+	Keys   erased.Slice
+	Hashes []uint32
+}
+
+// Resize prepares the list for n keys, which the caller must set with DecodeKey.
+func (k *Keyed) Resize(l *KeyList, n int) {
+	if l.Keys.Cap < n {
+		l.Keys, l.Hashes = k.keys.Make(2*n), make([]uint32, 2*n)
+	}
+	l.Keys.Len, l.Hashes = n, l.Hashes[:n]
+}
+
+// DecodeKey sets the key i of a list to a result of AppendKey.
+func (k *Keyed) DecodeKey(l *KeyList, i int, hash uint32, src []byte) error {
+	to := k.keys.At(l.Keys, i)
+	if l.Hashes[i] = hash; k.keys.isString {
+		*(*string)(to) = unsafe.String(unsafe.SliceData(src), len(src))
+		return nil
+	}
+	return k.store.decodeKey(src, to)
+}
+
+// A Table is a further store of an operator, for state that all its keys lose at the same time. It has
+// one field of a fixed size, and no timers. The operator adds it to snapshots with Supplement.
+type Table struct {
+	store  *store
+	cursor entry.Cursor
+}
+
+// NewTable returns an empty table, which Close releases.
+func (k *Keyed) NewTable(field *entry.Field) (_ *Table, err error) {
+	c, t := k.Context, new(Table)
+	t.store, err = k.keys.newStore(heap.Options{
+		Operator: c.Operator, Fields: []*entry.Field{field}, Cursor: &t.cursor, MaxParallelism: c.MaxParallelism, Range: groupsOf(c), Pool: c.Pool,
+	})
+	if err != nil {
+		return nil, err
+	}
+	t.cursor.Arena.OnFailure(k.abort)
+	k.tables = append(k.tables, t)
+	return t, nil
+}
+
+// CloseTable releases a table.
+func (k *Keyed) CloseTable(t *Table) {
+	k.tables = slices.DeleteFunc(k.tables, func(other *Table) bool { return other == t })
+	t.store.Close()
+}
+
+// Freeze starts a snapshot of the table. The caller must release it.
+func (t *Table) Freeze() *heap.Frozen { return t.store.Freeze() }
+
+// BeginIn is BeginKeys for the entries of a table.
+func (k *Keyed) BeginIn(t *Table, keys erased.Slice, hashes []uint32) {
+	k.store = t.store
+	_ = k.BeginKeys(keys, hashes, nil) // Only timers can fail.
+}
+
+// Drain removes up to budget keys from a table, and returns their number. It first calls fn for each, as it
+// would call OnTimer for the time at. If more is true, the table takes no records until further calls have
+// emptied it.
+func (k *Keyed) Drain(t *Table, at int64, budget int, fn func(key unsafe.Pointer)) (n int, more bool) {
+	current := &k.Context.Current
+	k.store, k.running, current.InTimer, current.Timer = t.store, keyedCode, true, at
+	n, more = t.store.Drain(budget, func() {
+		k.Cursor.P = t.cursor.P
+		fn(k.LoadKey())
+	})
+	k.store, k.Cursor.P, k.running, current.InTimer = k.main, nil, noUserCode, false
+	return n, more
+}

@@ -1,0 +1,25 @@
+package heap
+
+// Contains ends the current batch, and sets found[i] to whether keys[i] has state. Unlike Bind, it creates no
+// entry. The store must have no tier.
+func (s *Store[K]) Contains(keys []K, hashes []uint32, found []bool) {
+	s.Release()
+	s.encode(keys)
+	s.core.contains(hashes[:len(keys)], found)
+}
+
+func (c *core) contains(hashes []uint32, found []bool) {
+	c.ptrs = resize(c.ptrs, len(hashes))
+	if c.locate(hashes); c.usage.arrays > cachedTables {
+		var sum uint64
+		for _, p := range c.ptrs {
+			sum += *(*uint64)(p)
+		}
+		c.sink = sum
+	}
+	for i, hash := range hashes {
+		t := &c.tables[int(c.batch[i])-c.groups.First]
+		found[i] = t.used > 0 && c.find(t, hash, i) != nil
+	}
+	c.ptrs, c.keys = c.ptrs[:0], encodedKeys{}
+}
