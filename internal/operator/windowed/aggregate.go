@@ -40,6 +40,7 @@ type aggregator struct {
 
 	// These are the record loops of the two operators.
 	paneLoop    func(o *paneOp, rows *stage.Rows) error
+	tableLoop   func(o *paneOp, t *windowTable, rows *stage.Rows) error
 	generalLoop func(in *input, rows *stage.Rows) error
 	// preAggregate returns an edge whose writers send partial aggregates.
 	preAggregate func(*stage.HashEdge) *stage.AggregatingEdge
@@ -75,6 +76,7 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 		return state.Accumulator(stored, same, func(acc *Acc) { a.Init(acc) }, g.migrations...)
 	}
 	g.paneLoop = func(o *paneOp, rows *stage.Rows) error { return addToPanes(o, a, rows) }
+	g.tableLoop = func(o *paneOp, t *windowTable, rows *stage.Rows) error { return addToTable(o, t, a, rows) }
 	g.generalLoop = func(in *input, rows *stage.Rows) error {
 		o, vals := in.op, stage.Vals[In](rows)
 		engine, times := o.engine, rows.Times[:len(vals)]

@@ -17,7 +17,8 @@ import (
 
 // paneOp is the operator of stream.Aggregate for tumbling and sliding event-time windows with the
 // default trigger. It keeps the slices of a key's windows in the key's entry, and one timer per key:
-// for the next window to fire or slice to expire. See windowing.Marks for the exception.
+// for the next window to fire or slice to expire. See windowing.Marks for the exception. Most tumbling
+// windows have a table of their own instead; see tumbling.
 type paneOp struct {
 	operator.Keyed
 	spec     *spec
@@ -27,6 +28,8 @@ type paneOp struct {
 	lateness int64 // in milliseconds
 	expired  windowing.Expiry
 	panes    *pane.Store
+	// tumbling is nil if all windows are in the store.
+	tumbling *tumbling
 
 	// If located is true, slice is the start of the previous record's slice, and expiry is
 	// the watermark from which a record of that slice is too late for all its windows.
@@ -65,28 +68,25 @@ func (o *paneOp) Open(c *stage.Context) error {
 		o.marks = &windowing.Marks{Timers: &o.Keyed, Cursor: &o.Cursor}
 	}
 	err := o.Keyed.Open(c)
-	o.drops = o.spec.newDrops(&o.Keyed, 0)
+	if err == nil {
+		o.drops, o.tumbling = o.spec.newDrops(&o.Keyed, 0), o.newTumbling()
+	}
 	return err
 }
 
 // Snapshot implements stage.Operator.
 func (o *paneOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
-	part.Expiry = o.expired.Stored(o.Watermark)
+	if part.Expiry = o.expired.Stored(o.Watermark); err == nil && o.tumbling != nil {
+		operator.Supplement(part, o.freezeTables())
+	}
 	return part, err
 }
 
 func (o *paneOp) receive(rows *stage.Rows) error {
-	if err := o.BeginBatch(rows, rows.Times); err != nil {
-		return err
-	}
+	o.Count(rows, rows.Times)
 	reportReopening(&o.Keyed, &o.expired, rows)
-	o.onTime = window.Span{}
-	if err := o.agg.paneLoop(o, rows); err != nil {
-		return o.FailKey(err)
-	}
-	o.EndBatch()
-	return o.Main.Err()
+	return o.route(rows, loops{o.agg.tableLoop, o.agg.paneLoop})
 }
 
 // addToPanes is the record loop.

@@ -13,13 +13,24 @@ var errLatePartial = errors.New("a partial aggregate has arrived after its windo
 func (o *paneOp) receivePartials(rows *stage.Rows) error {
 	o.Context.Current.Batch = nil // A failure must not present a partial aggregate as a record.
 	var records int64
-	err := o.Loop(func(rows *stage.Rows, i int) error {
+	for i := range rows.Len() {
 		records += *stage.PartialRecords(rows.Layout.Records, rows.Val(i))
-		return o.merge(rows.Val(i), rows.Times[i])
-	})(rows)
+	}
+	o.Count(rows, rows.Times)
 	o.CountIn(int(records) - rows.Len())
 	o.Context.Metrics.Counter("recordsPreAggregated").Add(records)
-	return err
+	return o.route(rows, loops{(*paneOp).mergeIntoTable, (*paneOp).mergeIntoPanes})
+}
+
+func (o *paneOp) mergeIntoPanes(rows *stage.Rows) error {
+	for i, ts := range rows.Times {
+		o.Tick(i)
+		o.Seek(i)
+		if err := o.merge(rows.Val(i), ts); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // merge is add for a partial aggregate.

@@ -236,6 +236,16 @@ func TestWindowsMatchTheirModel(t *testing.T) {
 	}
 }
 
+// Without a lateness, most tumbling windows have a table.
+func TestTumblingWindowsMatchTheirModel(t *testing.T) {
+	for seed := range uint64(60) {
+		w := window.Tumbling(time.Duration(1+seed%12) * time.Millisecond)
+		runWindows(t, seed, w, agg.Count[int64]())
+		m := &windowModel{w: w, wm: math.MinInt64, slices: map[int64]map[int64]int64{}}
+		runInterruptedWindows(t, rand.New(rand.NewPCG(seed, 6)), m, 0, agg.Count[int64]())
+	}
+}
+
 // Windows of many slices are merged from partial aggregates.
 func TestLongWindowsMatchTheirModel(t *testing.T) {
 	for seed := range uint64(40) {

@@ -3,6 +3,7 @@ package windowing
 import (
 	"cmp"
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -45,6 +46,19 @@ func (m *Marks) regular() (at int64, ok bool) {
 		return later.At(later.Len - 2), true
 	}
 	return m.Timers.NextTimer(entry.EventTime)
+}
+
+// AddTimer returns the ascending timers of a key with one for a window that is due at a time, unless the regular
+// timer comes first and will reach that window. The window must be later than all windows that have fired.
+func AddTimer(timers []int64, at int64) []int64 {
+	regular := 0
+	if n := len(timers); n > 1 && timers[n-1] == marksFlag {
+		regular = n - 2
+	}
+	if i, found := slices.BinarySearch(timers, at); !found && i <= regular {
+		return slices.Insert(timers, i, at)
+	}
+	return timers
 }
 
 // Needless reports that a record needs no marks if none of its windows is due before a time. It is
