@@ -14,12 +14,15 @@ import (
 )
 
 // intervalOp is the operator of the interval joins. Each key has one timeline per input, and one
-// timer, at or before the time at which its first record expires.
+// timer, at or before the time at which its first record expires. An inner join keeps most keys in
+// logs instead; see intervalLogs.
 type intervalOp struct {
 	operator.Keyed
 	spec  *intervalSpec
 	emit  emitFunc
 	sides [2]intervalSide
+	// logs is nil if all keys are in the store.
+	logs *intervalLogs
 }
 
 // intervalSide is one input of an interval join.
@@ -86,10 +89,40 @@ func (o *intervalOp) Open(c *stage.Context) error {
 	for i := range o.sides {
 		o.sides[i].late = newLateInput(&o.Keyed, i, o.spec.lateTags)
 	}
+	if o.logs = o.newLogs(); o.logs != nil {
+		for input := range o.In {
+			o.In[input].Receive = func(rows *stage.Rows) error { return o.receiveWithLogs(input, rows) }
+		}
+	}
 	if _, changed := o.ChangedDetail(declare.InputNames[0]); changed {
 		return o.EachKey(o.reschedule)
 	}
 	return nil
+}
+
+// Advance implements stage.Operator.
+func (o *intervalOp) Advance(wm int64, budget int) (more bool, err error) {
+	o.Announce(wm)
+	o.expireLogs()
+	return o.Keyed.Advance(wm, budget)
+}
+
+// Snapshot implements stage.Operator.
+func (o *intervalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	o.expireLogs()
+	part, err := o.Keyed.Snapshot(b)
+	if err == nil && o.logs != nil {
+		operator.Supplement(part, o.freezeLogs())
+	}
+	return part, err
+}
+
+// Close implements stage.Operator.
+func (o *intervalOp) Close() error {
+	if o.logs != nil {
+		o.logs.index.close(o.Context.Pool)
+	}
+	return o.Keyed.Close()
 }
 
 // reschedule moves the timer of a restored key forward if the new bounds make its records expire sooner.
@@ -126,18 +159,22 @@ func (o *intervalOp) add(input int, v unsafe.Pointer, ts int64) error {
 		if err == nil && !own.line.Immutable {
 			v, err = own.line.Added()
 		}
-		switch {
-		case err != nil:
-		case input == 0:
-			err = o.emit(v, partner, 0, ts, o.spec.resultTime(ts, it.Time))
-		default:
-			err = o.emit(partner, v, 1, ts, o.spec.resultTime(it.Time, ts))
+		if err == nil {
+			err = o.emitPair(input, v, partner, ts, it.Time)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// emitPair emits the result for a new record of an input and a stored partner, given their event times.
+func (o *intervalOp) emitPair(input int, v, partner unsafe.Pointer, ts, partnerTime int64) error {
+	if input == 0 {
+		return o.emit(v, partner, 0, ts, o.spec.resultTime(ts, partnerTime))
+	}
+	return o.emit(partner, v, 1, ts, o.spec.resultTime(partnerTime, ts))
 }
 
 // scheduleExpiry sets the key's timer for a new record. A record that expires at the present

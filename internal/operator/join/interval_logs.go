@@ -1,0 +1,258 @@
+package join
+
+import (
+	"math"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/recordlog"
+	"github.com/weirstream/weir/internal/state/memory"
+)
+
+const (
+	// maxChain bounds the records in a bucket. The keys of a fuller bucket move to the store, whose trees
+	// suit keys with many records.
+	maxChain = maxCount - 1
+	// maxBuckets keeps the size of the index within 32 bits.
+	maxBuckets = 1 << 30
+	// The partners of a record are prefetched prefetchLead records ahead.
+	prefetchLead = 8
+)
+
+// intervalLogs holds the records of an inner join whose keys have few records. Such a key has no entry and no
+// timer: its records are in the log of their input, and the index finds them by hash.
+//
+// The records of a key are either all in the logs or all in the store. The store has the restored keys, those
+// of buckets that have filled, and those that would keep an expired part of a log alive. A key leaves the store
+// when all its records have expired.
+type intervalLogs struct {
+	logs  [2]log
+	index index
+	// watermark is the one that the logs have applied. snapshot is the number of the next snapshot.
+	watermark int64
+	snapshot  uint32
+
+	// inBatch counts the records of the current batch by the low bits of their hashes, up to a limit.
+	inBatch [4096]uint8
+	// buckets and stored have an element for each record of the batch. forStore holds the stored records.
+	buckets  []*bucket
+	stored   []bool
+	forStore stage.Rows
+
+	key   []byte
+	found []located
+	keys  operator.KeyList
+}
+
+// newLogs returns nil if the operator cannot use logs. An outer join needs a timer for each unmatched record.
+func (o *intervalOp) newLogs() *intervalLogs {
+	if o.spec.outer != [2]bool{} || !o.CanSupplement() {
+		return nil
+	}
+	return &intervalLogs{logs: [2]log{newLog(o.sides[0].keep), newLog(o.sides[1].keep)}, watermark: math.MinInt64, snapshot: 1}
+}
+
+// expireLogs applies the operator's watermark to the logs.
+func (o *intervalOp) expireLogs() {
+	if l := o.logs; l != nil && l.watermark != o.Watermark {
+		l.watermark = o.Watermark
+		for i := range l.logs {
+			l.logs[i].expire(o.Cursor.Arena, o.Watermark)
+		}
+	}
+}
+
+// freezeLogs returns the logs for the snapshot that has just begun.
+func (o *intervalOp) freezeLogs() *recordlog.Frozen {
+	l := o.logs
+	f := &recordlog.Frozen{Number: l.snapshot, MaxParallelism: o.Context.MaxParallelism}
+	for i := range l.logs {
+		f.Logs = append(f.Logs, l.logs[i].freeze(o.sides[i].line.Timeline, l.watermark))
+	}
+	l.snapshot++
+	return f
+}
+
+// receiveWithLogs is the record loop of an operator with logs.
+func (o *intervalOp) receiveWithLogs(input int, rows *stage.Rows) error {
+	l := o.logs
+	o.Count(rows, rows.Times)
+	if err := o.tidyLogs(rows.Len()); err != nil {
+		return o.Fail(err)
+	}
+	if err := o.divide(rows); err != nil {
+		return o.Fail(err)
+	}
+	stored, next := &l.forStore, 0
+	if err := o.BeginKeys(stored.Keys, stored.Hashes, stored.Times); err != nil {
+		return err
+	}
+	strings := rows.Strings()
+	strings.Prefetch(0, prefetchLead)
+	for i, ts := range rows.Times {
+		if i%(prefetchLead/2) == 0 {
+			strings.Prefetch(i+prefetchLead, prefetchLead/2)
+		}
+		if j := i + prefetchLead; j < len(l.buckets) {
+			l.logs[1-input].prefetch(l.buckets[j][1-input], rows.Hashes[j])
+		}
+		var err error
+		if l.stored[i] {
+			o.Tick(next)
+			o.Seek(next)
+			o.Context.Current.Index, next = i, next+1
+			err = o.add(input, rows.Val(i), ts)
+		} else {
+			o.Context.Current.Index = i
+			err = o.addToLog(input, rows, i)
+		}
+		if err != nil {
+			return o.FailKey(err)
+		}
+	}
+	o.EndBatch()
+	stored.Reset()
+	return o.Main.Err()
+}
+
+// prefetch starts to load the newest record of a chain if the chain may have a hash.
+func (l *log) prefetch(k link, hash uint32) {
+	const bytes = 192
+	if l.leadsTo(k, hash) {
+		memory.Prefetch([]uintptr{uintptr(unsafe.Pointer(l.at(k.position())))}, bytes)
+	}
+}
+
+// tidyLogs frees what has expired, and makes room in the index for more records.
+func (o *intervalOp) tidyLogs(more int) (err error) {
+	l, arena := o.logs, o.Cursor.Arena
+	o.expireLogs()
+	for i := range l.logs {
+		log := &l.logs[i]
+		for ; log.owed > 0 && len(log.segments) > 1 && err == nil; log.owed-- {
+			log.segments[0].Each(arena.View(), func(p recordlog.Position, r *recordlog.Record) {
+				if err == nil && !r.Moved() && log.isLive(p, r) {
+					err = o.moveToStore(l.index.of(r.Hash))
+				}
+			})
+			log.dropFirst(arena)
+		}
+		log.owed = 0
+	}
+	for err == nil && l.index.len() < min(2*(l.logs[0].records+l.logs[1].records+more), maxBuckets) {
+		old, err := l.index.grow(o.Context.Pool)
+		if err != nil {
+			arena.Fail(err)
+		}
+		for i := range l.logs {
+			l.found = l.logs[i].chain(l.found[:0], old[i])
+			for _, r := range l.found {
+				l.logs[i].push(&l.index.of(r.Hash)[i], r)
+			}
+		}
+	}
+	return err
+}
+
+// divide decides for each key of a batch whether the store or the logs take its records. It first empties the
+// buckets that the batch would overfill.
+func (o *intervalOp) divide(rows *stage.Rows) error {
+	l, n := o.logs, rows.Len()
+	l.buckets, l.stored = slices.Grow(l.buckets[:0], n)[:n], slices.Grow(l.stored[:0], n)[:n]
+	inBatch := func(hash uint32) *uint8 { return &l.inBatch[hash%uint32(len(l.inBatch))] }
+	for i, hash := range rows.Hashes {
+		l.buckets[i] = l.index.of(hash)
+		*inBatch(hash) = min(*inBatch(hash), maxChain) + 1
+	}
+	memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(l.buckets))), n), 1)
+	for i, b := range l.buckets {
+		added := int(*inBatch(rows.Hashes[i]))
+		if b[0].count()+b[1].count()+added > maxChain && l.isFull(b, added) {
+			if err := o.moveToStore(b); err != nil {
+				return err
+			}
+		}
+	}
+	if clear(l.stored); o.Len() > 0 {
+		o.Contains(rows.Keys, rows.Hashes, l.stored)
+	}
+	for i, hash := range rows.Hashes {
+		if l.stored[i] = l.stored[i] || *inBatch(hash) > maxChain; l.stored[i] {
+			l.forStore.AddKeyed(rows, i)
+		}
+	}
+	for _, hash := range rows.Hashes {
+		*inBatch(hash) = 0
+	}
+	return nil
+}
+
+// isFull reports whether a bucket has records, and no room for a number of further records.
+func (l *intervalLogs) isFull(b *bucket, added int) bool {
+	held := 0
+	for i, k := range b {
+		if k.position() >= l.logs[i].tail {
+			held += k.count()
+		}
+	}
+	return held > 0 && held+added > maxChain
+}
+
+// moveToStore moves all records of a bucket to the timelines of their keys. No batch may be in progress.
+func (o *intervalOp) moveToStore(b *bucket) error {
+	l := o.logs
+	l.found = l.logs[0].chain(l.found[:0], b[0])
+	firsts := len(l.found)
+	l.found, *b = l.logs[1].chain(l.found, b[1]), bucket{}
+	o.Resize(&l.keys, len(l.found))
+	for i, r := range l.found {
+		if err := o.DecodeKey(&l.keys, i, r.Hash, r.Key()); err != nil {
+			return err
+		}
+	}
+	next := 0
+	return o.VisitKeys(l.keys.Keys, l.keys.Hashes, func(unsafe.Pointer) error {
+		r, side := l.found[next], &o.sides[flag(next >= firsts)]
+		next++
+		r.MarkMoved(l.snapshot)
+		o.scheduleExpiry(side, r.Time)
+		return side.line.AddEncoded(r.Time, 0, r.Value())
+	})
+}
+
+// addToLog is add for the record i of a batch, whose key is not in the store.
+func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
+	l, own, other := o.logs, &o.sides[input], &o.sides[1-input]
+	v, key, ts, hash, b := rows.Val(i), rows.Key(i), rows.Times[i], rows.Hashes[i], l.buckets[i]
+	if o.UseKey(key); ts < o.Watermark || ts == connector.NoTimestamp {
+		return own.late.reject(v, ts, o.Watermark)
+	}
+	encoded, err := own.line.Encode(v)
+	if err != nil {
+		return err
+	}
+	l.key = o.AppendKey(l.key[:0], key)
+	size, err := recordlog.Size(l.key, encoded)
+	if err != nil {
+		return err
+	}
+	added := l.logs[input].add(o.Cursor.Arena, size, hash, ts, l.key, encoded)
+	l.logs[input].push(&b[input], added)
+	l.found = l.logs[1-input].find(l.found[:0], b[1-input], hash, l.key, operator.Shift(ts, own.from), operator.Shift(ts, own.to))
+	for _, r := range l.found {
+		partner, err := other.line.GetOutside(uint64(r.at), r.Value())
+		if err == nil && !own.line.Immutable {
+			v, err = own.line.GetOutside(uint64(added.at), added.Value())
+		}
+		if err == nil {
+			err = o.emitPair(input, v, partner, ts, r.Time)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
