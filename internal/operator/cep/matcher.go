@@ -113,6 +113,23 @@ func (m *Matcher) CanEmit(now int64) bool {
 	return ok && at <= now
 }
 
+// ExpiresSilently reports whether Expire never passes a result to the host.
+func (m *Matcher) ExpiresSilently() bool {
+	p := m.program
+	return p.Within == 0 || !m.timeouts && p.skip == NoSkip && !slices.ContainsFunc(p.after, func(s successors) bool { return s.endsByTimeout })
+}
+
+// CanBegin reports whether a step may capture the host's current record as the first of a match. Otherwise Accept
+// would do nothing for a key without progress. CanBegin evaluates only conditions that Accept would evaluate.
+func (m *Matcher) CanBegin() bool {
+	for steps := m.program.first &^ endBit; steps != 0; steps &= steps - 1 {
+		if m.host.Is(bits.TrailingZeros64(steps)) {
+			return true
+		}
+	}
+	return false
+}
+
 // Expire ends the partial matches whose deadline is at or before now. The caller calls it at each
 // Deadline, before it passes the records of that time to Accept.
 func (m *Matcher) Expire(now int64) {

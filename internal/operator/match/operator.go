@@ -2,10 +2,11 @@ package match
 
 import (
 	"fmt"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/operator/recordlog"
 	"math"
 	"unsafe"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -19,14 +20,16 @@ import (
 
 // matchOp is the operator of Match. A key has at most one timer: at its earliest waiting record or
 // deadline, or else at the end of the input if it holds matches. Each millisecond is handled
-// separately, so the results do not depend on the steps in which the watermark advances.
+// separately, so the results do not depend on the steps in which the watermark advances. Most records
+// wait in a queue instead, and need no timer; see ordering.
 type matchOp struct {
 	operator.Keyed
 	matchState
+	ordering
 	spec    *spec
 	steps   []cep.Step
 	matcher *cep.Matcher
-	// A record waits for the watermark in waiting, and moves to captured if a step captures it.
+	// A record that is not in the queue waits for the watermark in waiting. It moves to captured if a step captures it.
 	waiting  *timeline.Records
 	captured records
 	late     operator.Late
@@ -37,8 +40,7 @@ type matchOp struct {
 	// further conditions are then false.
 	current  unsafe.Pointer
 	rejected bool
-	// key is that of the timer that fires, and resultTime is the earliest time of its results.
-	key        unsafe.Pointer
+	// resultTime is the earliest time of the current results.
 	resultTime int64
 	// sent is the last watermark before the final one that the operator has passed on.
 	sent int64
@@ -53,9 +55,6 @@ func (o *matchOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.waiting = timeline.Declare(&o.Cursor, timeline.Config{Name: waitingState, Waits: true}, o.spec.stored.In(r))
 	o.captured = o.spec.newRecords(o)
 	o.declareLarge(r)
-	for _, f := range r.Fields() {
-		f.ForTimers = f.Name != waitingState
-	}
 	o.In[0].Receive, o.OnTimer, o.Windowed = o.Loop(o.add), o.onTimer, true
 	return operator.RegistryStates(r), nil
 }
@@ -67,7 +66,10 @@ func (o *matchOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
 	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched; "+
 		"raise the bound of the watermark strategy, or keep such records with stream.LateTo and stream.SideOutput")
-	o.sent = o.Watermark
+	o.sent, o.horizon = o.Watermark, math.MaxInt64
+	if o.CanSupplement() {
+		o.openQueue()
+	}
 	if _, changed := o.ChangedDetail(partialMatchesState); err != nil || !changed {
 		return err
 	}
@@ -80,7 +82,7 @@ func (o *matchOp) Open(c *stage.Context) error {
 	})
 }
 
-// add lets a record wait for the watermark.
+// add lets a record wait for the watermark in the timeline of its key.
 func (o *matchOp) add(rows *stage.Rows, i int) error {
 	at := rows.Times[i]
 	if at == connector.NoTimestamp {
@@ -103,7 +105,13 @@ func (o *matchOp) Advance(wm int64, budget int) (more bool, err error) {
 	if wm < math.MaxInt64 {
 		o.sent = max(o.sent, wm)
 	}
-	more, err = o.Keyed.Advance(wm, budget)
+	o.Announce(wm)
+	if o.queue != nil {
+		budget, more, err = o.matchQueue(wm, budget)
+	}
+	if !more {
+		more, err = o.Keyed.Advance(wm, budget)
+	}
 	o.passedFinal = wm == math.MaxInt64 && !more
 	return more, err
 }
@@ -111,7 +119,10 @@ func (o *matchOp) Advance(wm int64, budget int) (more bool, err error) {
 // Snapshot implements stage.Operator.
 func (o *matchOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
-	operator.StoreSentWatermark(&part, o.sent, o.passedFinal)
+	if operator.StoreSentWatermark(&part, o.sent, o.passedFinal); err == nil && o.queue != nil {
+		logs := []recordlog.FrozenLog{o.queue.freeze(o.waiting.Timeline)}
+		operator.Supplement(part, &recordlog.Frozen{Logs: logs, MaxParallelism: o.Context.MaxParallelism})
+	}
 	return part, err
 }
 
@@ -121,9 +132,8 @@ const matchesAhead = 16
 // onTimer handles the timer's time and sets the key's next timer. While the key's state is loaded, it also
 // handles the next times that are due, unless they can have a result. Such a time waits for its own timer,
 // so that the results of all keys are emitted in time order.
-func (o *matchOp) onTimer(key unsafe.Pointer, _ entry.Domain, at int64) error {
+func (o *matchOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
 	m, waiting := o.matcher, o.waiting.Timeline
-	o.key = key
 	o.load(&m.Progress)
 	for n := 0; o.err == nil; n++ {
 		o.matchAt(at)
@@ -131,7 +141,7 @@ func (o *matchOp) onTimer(key unsafe.Pointer, _ entry.Domain, at int64) error {
 		if !ok {
 			break
 		}
-		if n == matchesAhead || next > o.sent || o.shed.Connected() || m.CanEmit(next) || hasTie(waiting) {
+		if n == matchesAhead || next > min(o.sent, o.horizon) || o.shed.Connected() || m.CanEmit(next) || hasTie(waiting) {
 			o.SetTimer(entry.EventTime, next)
 			break
 		}
@@ -153,33 +163,48 @@ func hasTie(waiting *timeline.Timeline) bool {
 	return waiting.Next().Time == first
 }
 
-// matchAt ends the partial matches whose deadline has come, and matches the records of a time.
+// matchAt ends the partial matches whose deadline has come, and matches the stored records of a time.
 func (o *matchOp) matchAt(at int64) {
-	m := o.matcher
-	o.resultTime, o.Context.Current.Timer = at, at
-	m.Expire(at)
-	waiting := o.waiting
+	m, waiting := o.matcher, o.waiting
+	o.expire(at)
 	for id, it := (cep.RecordID{Time: at}), waiting.First(); it != nil && it.Time == at; it = waiting.First() {
-		var err error
-		o.current, err = o.waiting.Get(it)
+		v, err := waiting.Get(it)
 		if o.check(err); o.err != nil {
 			break
 		}
-		o.Context.Current.Stored, o.rejected = stage.Stored{Value: o.spec.stored.Pointer(o.current), EventTime: at}, false
-		m.Accept(id)
-		o.Context.Current.Stored = stage.Stored{}
+		o.accept(v, id)
 		waiting.RemoveFirst()
 		if id.Index++; id.Index > math.MaxInt32 { // The next id would not fit a cep.CaptureID.
 			o.check(fmt.Errorf("more than %d records have the event time %s", math.MaxInt32, humanize.EventTime(at)))
-		}
-		if partial, held := m.Len(); partial+held > o.spec.limit && o.err == nil {
-			o.check(o.spec.overLimit(o.Context, m, o.CurrentKey(), at, func(c cep.Chain) { o.emitSide(o.shed, c) }))
 		}
 	}
 	if at == math.MaxInt64 { // No record follows, so no partial match can discard the held matches.
 		m.Expire(at)
 		o.resultTime = o.sent + 1
 		m.Finish()
+	}
+}
+
+// expire begins the work of the current key at a time.
+func (o *matchOp) expire(at int64) {
+	o.resultTime, o.Context.Current.Timer = at, at
+	o.matcher.Expire(at)
+}
+
+// setCurrent chooses the record that conditions see and failures name.
+func (o *matchOp) setCurrent(v unsafe.Pointer, at int64) {
+	o.current, o.rejected = v, false
+	o.Context.Current.Stored = stage.Stored{Value: o.spec.stored.Pointer(v), EventTime: at}
+}
+
+// accept matches the next record of the current key.
+func (o *matchOp) accept(v unsafe.Pointer, id cep.RecordID) {
+	m := o.matcher
+	o.setCurrent(v, id.Time)
+	m.Accept(id)
+	o.Context.Current.Stored = stage.Stored{}
+	if partial, held := m.Len(); partial+held > o.spec.limit && o.err == nil {
+		o.check(o.spec.overLimit(o.Context, m, o.CurrentKey(), id.Time, func(c cep.Chain) { o.emitSide(o.shed, c) }))
 	}
 }
 

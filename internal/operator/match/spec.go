@@ -29,6 +29,8 @@ type spec struct {
 
 	stored     declare.Storable
 	newRecords func(*matchOp) records
+	// plain is true if the records have the default codec and satisfy isPlain.
+	plain bool
 }
 
 // Add implements stream.Match.
@@ -39,7 +41,7 @@ func Add[K comparable, T, Out any](c *declare.Call, p pattern.Pattern[T], emit f
 	s.newRecords = func(o *matchOp) records {
 		out := stage.OutOf[Out](o.Main)
 		r := &typedRecords[T]{op: o}
-		r.emit = func(at int64) { out.Emit(emit(*(*K)(o.key), r.match), at) }
+		r.emit = func(at int64) { out.Emit(emit(*(*K)(o.LoadKey()), r.match), at) }
 		r.stored = state.MapIn[cep.RecordID, T](o.Registry, "captured records", s.stored.Options()...)
 		return r
 	}
@@ -63,6 +65,7 @@ func (s *spec) add(c *declare.Call, p cep.Builder, out *erased.Type, matches ref
 			c.Failf("MaxPartialMatches(%d): the limit must be positive", s.limit)
 		}
 	}
+	s.plain = !c.HasRecordCodec(s.stored.Reflect) && isPlain(s.stored.Reflect)
 	c.Describe("pattern", s.pattern)
 	c.Describe("max partial matches", s.limit)
 	c.Keyed(out, func() operator.Stateful { return &matchOp{spec: s} })
