@@ -1,0 +1,207 @@
+//go:build long
+
+package bytime
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/pattern"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/window"
+)
+
+const ms = time.Millisecond
+
+func join(lower, upper time.Duration) operatorOf {
+	return func(a, b stream.Keyed[string, rec]) stream.Stream[string] {
+		return stream.IntervalJoin(stream.Connect(a, b), "op", lower, upper, func(a, b rec) string {
+			return fmt.Sprint(a.Key, " ", b.Key, a.N, b.N, len(a.Text), len(b.Text))
+		})
+	}
+}
+
+// digest is an aggregator whose result depends on its first value and on the order of the records.
+type digest struct{}
+
+func (digest) Kind() string                    { return "digest" }
+func (digest) Init(acc *int64)                 { *acc = 7 }
+func (digest) Add(acc *int64, r rec) error     { *acc = *acc*31 + r.N; return nil }
+func (digest) Merge(acc, other *int64) error   { *acc += *other; return nil }
+func (digest) Result(acc *int64) (int64, bool) { return *acc, true }
+
+func tumbling(size time.Duration) operatorOf {
+	return func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
+		return stream.Aggregate(a, "op", window.Tumbling(size), agg.Aggregator[rec, int64, int64](digest{}), func(key string, w window.Span, n int64) string {
+			return fmt.Sprint(key, " ", w.Start, n)
+		})
+	}
+}
+
+func is(rest int64) func(rec) bool { return func(r rec) bool { return r.N%3 == rest } }
+
+func matching(p pattern.Pattern[rec]) operatorOf {
+	return func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
+		return stream.Match(a, "op", p, func(key string, m pattern.Match[rec]) string {
+			for _, r := range m.Records {
+				key += fmt.Sprint(" ", r.Value.N)
+			}
+			return key
+		})
+	}
+}
+
+// collidingKeys returns two keys with the same hash.
+var collidingKeys = sync.OnceValue(func() [2]string {
+	hasher, _ := keygroup.NewHasher[string]()
+	seen := map[uint32]string{}
+	for i := 0; ; i++ {
+		key := "c" + strconv.Itoa(i)
+		if other, ok := seen[hasher.Hash(key)]; ok {
+			return [2]string{key, other}
+		}
+		seen[hasher.Hash(key)] = key
+	}
+})
+
+// workload makes batches with rare and frequent keys, ties, late and early records, and large keys and records.
+type workload struct {
+	*rand.Rand
+	keys         int
+	now, records int64
+}
+
+func (w *workload) batch() []rec {
+	records := make([]rec, w.IntN([]int{3, 30, 300}[w.IntN(3)]))
+	for i := range records {
+		w.records++
+		r := rec{Key: strconv.Itoa(w.IntN(w.keys)), N: w.records*3 + w.Int64N(3), At: w.now - w.Int64N(20)}
+		switch k := w.IntN(400); {
+		case k < 8:
+			r.Key = collidingKeys()[k%2]
+		case k < 28:
+			r.Key = fmt.Sprint("hot", w.now/40)
+		case k < 32:
+			r.Key += strings.Repeat("k", 50)
+		case k < 34:
+			r.At += w.Int64N(2000)
+		case k == 34:
+			r.Text = strings.Repeat("x", w.IntN(50_000))
+		}
+		records[i] = r
+	}
+	return records
+}
+
+// compare sends the same random steps to an operator and to one that uses only the store. The first is also
+// interrupted, restored, and frozen long before its snapshots are encoded.
+func compare(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
+	w := &workload{Rand: rand.New(rand.NewPCG(seed, 51)), keys: []int{20, 300, 5000}[seed%3]}
+	got, want := newSubtask(t, add, false), newSubtask(t, add, true)
+	wm := int64(math.MinInt64)
+	var pending []func()
+	for range 300 {
+		switch k := w.IntN(100); {
+		case k < 60:
+			w.now += w.Int64N(6)
+			second, batch := w.IntN(inputs) == 1, w.batch()
+			got.push(second, batch)
+			want.push(second, batch)
+		case k < 75:
+			wm = max(wm, w.now-10-w.Int64N(10))
+			got.op.(stage.Interruptible).Announce(wm)
+			want.advance(wm)
+		case k < 85:
+			got.step(wm, 1+w.IntN(40))
+		case k < 93:
+			before := len(got.results)
+			if got.advance(wm); !slices.IsSortedFunc(got.results[before:], func(a, b result) int { return cmp.Compare(a.at, b.at) }) {
+				t.Fatalf("the results of an advance are not in time order: %v", got.results[before:])
+			}
+		case k < 96:
+			got.advance(wm)
+			part, stored := got.freeze(), want.encode(want.freeze())
+			pending = append(pending, func() {
+				if all := got.encode(part); sameSnapshots && !reflect.DeepEqual(withoutTimes(all), withoutTimes(stored)) {
+					t.Fatal("the snapshots differ")
+				}
+			})
+		case k < 98 && len(pending) > 0:
+			pending[0]()
+			pending = pending[1:]
+		case k == 99 || seed%2 == 0:
+			got.restart()
+		}
+	}
+	got.advance(math.MaxInt64)
+	want.advance(math.MaxInt64)
+	for _, encode := range pending {
+		encode()
+	}
+	results := got.byKey()
+	for key, want := range want.byKey() {
+		if !slices.Equal(results[key], want) {
+			t.Fatalf("key %s:\n got %v\nwant %v", key, results[key], want)
+		}
+	}
+	if len(got.results) != len(want.results) || len(want.results) == 0 || got.metrics.Late.Load() != want.metrics.Late.Load() {
+		t.Errorf("%d results and %d late records, want %d and %d", len(got.results), got.metrics.Late.Load(), len(want.results), want.metrics.Late.Load())
+	}
+	if left := got.encode(got.freeze()); len(left) > 0 {
+		t.Errorf("the state %q remains after the final watermark", left[0].state.Name)
+	}
+}
+
+// withoutTimes keeps only the number of keys of the sections of timers. A key may have timers that it does not need.
+func withoutTimes(all []section) []section {
+	for i := range all {
+		if all[i].state.Kind == string(entry.EventTimers) {
+			all[i].data = ""
+		}
+	}
+	return all
+}
+
+func forSeeds(t *testing.T, n uint64, test func(t *testing.T, seed uint64)) {
+	t.Parallel()
+	for seed := range n {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { test(t, seed) })
+	}
+}
+
+func TestJoinLogsEqualTheStore(t *testing.T) {
+	forSeeds(t, 12, func(t *testing.T, seed uint64) {
+		bounds := [][2]time.Duration{{0, 30 * ms}, {-7 * ms, 7 * ms}, {-90 * ms, -80 * ms}, {0, 0}}[seed/3]
+		compare(t, seed, join(bounds[0], bounds[1]), 2, true)
+	})
+}
+
+func TestWindowTablesEqualTheStore(t *testing.T) {
+	forSeeds(t, 12, func(t *testing.T, seed uint64) {
+		compare(t, seed, tumbling([]time.Duration{2, 15, 100, 400}[seed/3]*ms), 1, true)
+	})
+}
+
+func TestPatternQueueEqualsTheStore(t *testing.T) {
+	first := pattern.Begin("a", is(0))
+	patterns := []pattern.Pattern[rec]{
+		first.Next("b", is(1)).Within(25 * ms),
+		first.NotFollowedBy("b", is(1)).Within(5 * ms),
+		first.OneOrMore().Consecutive().FollowedBy("b", is(1)).Within(20 * ms).SkipPastLast(),
+		first.Optional().Next("b", is(1)).Next("c", is(2)).Within(200 * ms),
+	}
+	forSeeds(t, 12, func(t *testing.T, seed uint64) { compare(t, seed, matching(patterns[seed/3]), 1, false) })
+}
