@@ -138,7 +138,7 @@ func comparePlanned(t *testing.T, r *rand.Rand, p codec.PlanPair) bool {
 			t.Fatalf("%v: the plan encodes %+v as\n%x, the reference as\n%x (error %v)", p.Type, v.Elem(), got, want, err)
 		}
 	}
-	if err != nil {
+	if comparePacked(t, p, v, got, ok); err != nil {
 		return false
 	}
 	if !compareDecoding(t, p, want) && p.Decode(want, reflect.New(p.Type).Interface()) == nil {
@@ -160,6 +160,31 @@ func comparePlanned(t *testing.T, r *rand.Rand, p codec.PlanPair) bool {
 		compareDecoding(t, p, corrupt)
 	}
 	return ok
+}
+
+// comparePacked compares the packed form of *v with its encoding by the plan, which is valid if planned is true.
+func comparePacked(t *testing.T, p codec.PlanPair, v reflect.Value, encoded []byte, planned bool) {
+	plan := p.Plan.Packed()
+	if plan == nil {
+		return
+	}
+	packed, ok := plan.Append(nil, v.UnsafePointer())
+	if ok != planned {
+		t.Fatalf("%v: for %+v the packed plan reports %v, and the plan %v", p.Type, v.Elem(), ok, planned)
+	}
+	want := reflect.New(p.Type)
+	if !ok || p.Decode(encoded, want.Interface()) != nil {
+		return
+	}
+	unpacked := plan.AppendAvro(nil, packed)
+	if len(unpacked) != len(encoded) || !hasMapOrder(v) && !bytes.Equal(unpacked, encoded) {
+		t.Fatalf("%v: %x is unpacked to\n%x, want\n%x", p.Type, packed, unpacked, encoded)
+	}
+	for _, src := range [][]byte{packed, unpacked} {
+		if got := reflect.New(p.Type); !plan.NewDecoder().Decode(src, got.UnsafePointer()) || !identical(got, want) {
+			t.Fatalf("%v: the packed plan decodes %x as\n%#v, want\n%#v", p.Type, src, got.Elem(), want.Elem())
+		}
+	}
 }
 
 // compareDecoding reports whether the plan decodes src. If so, the reference must agree.

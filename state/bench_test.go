@@ -3,7 +3,9 @@
 package state
 
 import (
+	"slices"
 	"testing"
+	"time"
 )
 
 func BenchmarkValueInt64(b *testing.B) {
@@ -198,5 +200,16 @@ func BenchmarkAggregatingFlat(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		_ = v.Add(1)
+	}
+}
+
+// BenchmarkValueStruct reads and writes a struct with a string, ten timestamps and a time.
+func BenchmarkValueStruct(b *testing.B) {
+	s, v := newStore(b, 1, func(r *Registry) Value[visit] { return ValueIn[visit](r, "v") })
+	s.seek(0)
+	ok(b, v.Set(visit{"merchant-1", slices.Repeat([]int64{1_700_000_000_000}, 10), time.UnixMilli(1_700_000_000_123).UTC()}))
+	for b.Loop() {
+		value, _ := v.Get()
+		_ = v.Set(value)
 	}
 }

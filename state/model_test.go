@@ -61,6 +61,15 @@ func genMap(r *rand.Rand) map[string]int64 {
 	return m
 }
 
+// genVisit returns lists of every packed width, and some that are too short to be packed.
+func genVisit(r *rand.Rand) visit {
+	v := visit{Place: genString(r), Recent: []int64{}, At: time.Unix(r.Int64N(1<<32), r.Int64N(1e9)).UTC()}
+	for shift := r.IntN(64); r.IntN(8) > 0; {
+		v.Recent = append(v.Recent, int64(r.Uint64())>>shift)
+	}
+	return v
+}
+
 type declare func(r *Registry, name string, l life) subject
 
 func lifeOptions(l life) []Option {
@@ -108,6 +117,7 @@ var kinds = map[string]declare{
 	"value/strings": value(genStrings),
 	"value/map":     value(genMap),
 	"value/pointer": value(genPointer),
+	"value/packed":  value(genVisit),
 
 	"reducing/int64":  reducing(genInt, func(a, b int64) int64 { return a + b }),
 	"reducing/80":     reducing(gen80, func(a, b flat80) flat80 { a.A[0] += b.A[1]; return a }),
@@ -130,6 +140,7 @@ var kinds = map[string]declare{
 	"map/string/string": mapping(genString, genString),
 	"map/pair/80":       mapping(func(r *rand.Rand) pair { return pair{int8(r.IntN(4)), r.Int64N(10)} }, gen80),
 	"map/float/pointer": mapping(func(r *rand.Rand) float64 { return float64(r.IntN(30)) / 4 }, genPointer),
+	"map/int64/packed":  mapping(func(r *rand.Rand) int64 { return r.Int64N(20) }, genVisit),
 	"map/bytes16/24":    mapping(func(r *rand.Rand) [16]byte { return [16]byte{3: byte(r.IntN(40))} }, gen24),
 
 	"aggregating/flat": func(r *Registry, name string, l life) subject {

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -42,6 +43,8 @@ type placement struct {
 	// format is the encoding in snapshots.
 	format codec.Format
 	typ    reflect.Type
+	// packed is nil unless a coded value in a slot may be in the packed form.
+	packed *avroplan.Packed
 }
 
 // inByteString returns the placement of values that are stored as a memory.ByteString.
@@ -108,6 +111,9 @@ func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 	case block:
 		return f.layout.Append(dst, start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
 	}
+	if f.packed != nil {
+		return f.packed.AppendAvro(dst, memory.ByteStringAt(p).Frozen(v))
+	}
 	return append(dst, memory.ByteStringAt(p).Frozen(v)...)
 }
 
@@ -115,6 +121,10 @@ func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 func (f *placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 	if f.format.Size > 0 {
 		return f.append(dst, p, v)
+	}
+	if f.packed != nil {
+		dst, _ = snapshot.SetItemLength(f.append(append(dst, 0), p, v), len(dst), 1)
+		return dst
 	}
 	return snapshot.AppendItem(dst, 0, memory.ByteStringAt(p).Frozen(v))
 }

@@ -92,6 +92,9 @@ func representationOf(typ *anycodec.Type, o options) (representation, error) {
 	}
 	if f.codec != nil && f.codec.Plan != nil {
 		f.plan, f.decoder = f.codec.Plan, f.codec.Plan.NewDecoder()
+		if f.place.packed = f.plan.Packed(); f.place.packed != nil {
+			f.decoder = f.place.packed.NewDecoder()
+		}
 	}
 	if f.rows {
 		if ambiguous := o.migrations.distinctIn(anycodec.Rows, typ); ambiguous != nil { // The default form may tell the types apart.
@@ -145,10 +148,20 @@ func accumulatorRepresentation(typ *anycodec.Type) (representation, error) {
 
 // put stores *v in a slot. held is true if the slot already holds a value. On an error, that value
 // is unchanged.
+//
+// Only a value that replaces another is packed. A value that is written once is read by many snapshots, each
+// of which would have to convert it.
 func (f *representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v unsafe.Pointer) error {
 	if f.place.class <= block {
 		f.typ.Set(f.place.writable(p, a, held), v)
 		return nil
+	}
+	if held && f.place.packed != nil && !(f.nilable && isNil(v)) {
+		if b, ok := f.place.packed.Append(f.scratch[:0], v); ok {
+			f.keepScratch(b)
+			memory.ByteStringAt(p).Set(a, b)
+			return nil
+		}
 	}
 	b, err := f.bytes(v)
 	if err != nil {
@@ -176,9 +189,7 @@ func (f *representation) bytes(v unsafe.Pointer) ([]byte, error) {
 	}
 	if f.plan != nil {
 		if b, ok := f.plan.Append(f.scratch[:0], v); ok {
-			if cap(b) > cap(f.scratch) && cap(b) <= maxScratch {
-				f.scratch = b
-			}
+			f.keepScratch(b)
 			return b, nil
 		}
 	}
@@ -215,6 +226,13 @@ func (f *representation) stored(src []byte, a *memory.Arena, v unsafe.Pointer) e
 // maxScratch is the largest buffer kept for the next encoding, in bytes.
 const maxScratch = 1 << 20
 
+// keepScratch keeps the result of a plan as the next buffer, if the plan had to grow the current one.
+func (f *representation) keepScratch(b []byte) {
+	if cap(b) > cap(f.scratch) && cap(b) <= maxScratch {
+		f.scratch = b
+	}
+}
+
 func nilable(t reflect.Type) bool {
 	return t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface
 }
@@ -229,7 +247,9 @@ func (f *representation) decode(b []byte, a *memory.Arena, v unsafe.Pointer) err
 		if f.decoder.Decode(b, v) {
 			return nil
 		}
-		f.typ.Clear(v, 1)
+		if f.typ.Clear(v, 1); f.place.packed != nil {
+			b = f.place.packed.AppendAvro(nil, b)
+		}
 	case f.place.class == str:
 		*(*string)(v) = string(b)
 		return nil

@@ -37,11 +37,18 @@ type compiler struct {
 	marshals bool
 	// refused is true if the type gets no plan.
 	refused bool
+	// packs is true for a Packed plan, and packed if that plan has a step that packs.
+	packs, packed bool
 }
 
-func compile(t reflect.Type, r rules) *Plan {
+func newCompiler(r rules) *compiler {
 	_, row := r.(rowForm)
-	c := &compiler{rules: r, row: row, programs: map[*typewalk.Node]*program{}}
+	return &compiler{rules: r, row: row, programs: map[*typewalk.Node]*program{}}
+}
+
+func compile(t reflect.Type, r rules) *Plan { return newCompiler(r).compile(t) }
+
+func (c *compiler) compile(t reflect.Type) *Plan {
 	root := c.program(typewalk.Of(t))
 	if c.refused {
 		return nil
@@ -61,7 +68,7 @@ func compile(t reflect.Type, r rules) *Plan {
 	if c.refused {
 		return nil
 	}
-	return &Plan{root: root, onHeap: root.marshalsInPlace()}
+	return &Plan{root: root, rules: c.rules, onHeap: root.marshalsInPlace()}
 }
 
 func (c *compiler) program(n *typewalk.Node) *program {
@@ -188,6 +195,8 @@ func (c *compiler) finish(s *step) {
 			s.zero = nil
 		}
 	}
+	s.packs = c.packs && (s.op == opLongs || s.op == opTime || s.op == opExactTime)
+	c.packed = c.packed || s.packs
 }
 
 func (p *program) leastBytes() (n int) {

@@ -10,7 +10,7 @@ func (p *Plan) PartBytes(src []byte) int {
 
 // measure announces the parts of the value at position i to the arena. It does not
 // validate the input. If last is true, no part follows the value, so measure stops after
-// the last part and its result is meaningless.
+// the last part and its result is meaningless. Only Packed.AppendAvro measures with a program that packs.
 func (r *reader) measure(p *program, i, depth int, last bool) int {
 	if depth > maxDepth {
 		return declined
@@ -20,8 +20,13 @@ func (r *reader) measure(p *program, i, depth int, last bool) int {
 		steps = steps[:p.measured]
 	}
 	for k := 0; k < len(steps) && uint(i) < uint(len(src)); k++ {
+		s := &steps[k]
+		if s.isPackedAt(src, i) {
+			i = r.unpacker.unpack(s, src, i)
+			continue
+		}
 		var n int
-		switch s := &steps[k]; s.op {
+		switch s.op {
 		case opString, opBytes:
 			n, i = count(src, i, 1)
 			r.expect(n)

@@ -7,6 +7,9 @@
 // declines everything unusual: invalid input, lists in several blocks, very deep
 // values. The tests that compare plans with the references are in package codec.
 //
+// Packed is a variant of a plan for values that stay in memory. It replaces the parts that are costly in
+// Avro, and converts them back for snapshots.
+//
 // The address of a value never escapes, so the caller can keep it on the stack.
 // For this reason a plan is a list of steps and not a tree of function values.
 //
@@ -35,7 +38,8 @@ import (
 
 // Plan encodes and decodes the values of one type. It is safe for concurrent use.
 type Plan struct {
-	root *program
+	root  *program
+	rules rules
 	// onHeap is true if a marshaler receives an address within the root value. The plan then
 	// works on a copy on the heap.
 	onHeap bool
@@ -69,6 +73,8 @@ type step struct {
 	// ambiguous is true for a pointer to a slice or a map that the library may write as another
 	// branch of the union.
 	ambiguous bool
+	// packs is true if the part may be packed; see Packed.
+	packs bool
 	// zero is the value that is written for a nil opTarget. If it is nil, the plan declines.
 	zero unsafe.Pointer
 	// native selects the code for a map type that needs no reflection.

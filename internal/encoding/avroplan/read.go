@@ -23,6 +23,8 @@ type reader struct {
 	arena
 	// parts is the result of Plan.PartBytes so far.
 	parts int
+	// unpacker is set by Packed.AppendAvro.
+	unpacker *unpacker
 }
 
 // long reads a number. It accepts the position declined, and returns it again.
@@ -105,6 +107,13 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 			*(*bool)(at) = src[i] == 1
 			i++
 			continue
+		case opLongs:
+			if s.isPackedAt(src, i) {
+				i = r.readPackedLongs(i, (*[]int64)(at))
+			} else {
+				i = r.readLongs(i, (*[]int64)(at))
+			}
+			continue
 		}
 		switch s.op {
 		case opInt8, opInt16, opInt32, opUint8, opUint16, opUint32, opUint63:
@@ -132,8 +141,6 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 				return declined
 			}
 			i += copy(unsafe.Slice((*byte)(at), s.length), src[i:])
-		case opLongs:
-			i = r.readLongs(i, (*[]int64)(at))
 		case opSlice, opArray:
 			i = r.readList(s, i, at, depth+s.levels)
 		case opMap:
@@ -141,6 +148,10 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 		case opOptional, opTarget, opNilable:
 			i = r.readPointer(s, i, at, depth+s.levels)
 		default:
+			if s.isPackedAt(src, i) {
+				i = readPackedTime(src, i, (*time.Time)(at))
+				continue
+			}
 			if n, i = count(src, i, 1); i < 0 || s.unmarshal(src[i:i+n], at) != nil {
 				return declined
 			}

@@ -47,6 +47,13 @@ func (p *program) write(dst []byte, base unsafe.Pointer, depth int) (_ []byte, o
 		case opBool:
 			dst = append(dst, *(*byte)(at))
 			continue
+		case opLongs:
+			if list := *(*[]int64)(at); s.packs && len(list) >= minPacked {
+				dst = appendPackedLongs(dst, list)
+			} else {
+				dst = appendLongs(dst, list)
+			}
+			continue
 		}
 		switch s.op {
 		case opInt8:
@@ -75,8 +82,6 @@ func (p *program) write(dst []byte, base unsafe.Pointer, depth int) (_ []byte, o
 			dst = append(appendLong(dst, int64(len(v))), v...)
 		case opFixed:
 			dst = append(dst, unsafe.Slice((*byte)(at), s.length)...)
-		case opLongs:
-			dst = appendLongs(dst, *(*[]int64)(at))
 		default:
 			if dst, ok = s.write(dst, at, depth+s.levels); !ok {
 				return nil, false
@@ -105,6 +110,11 @@ func appendLongs(dst []byte, list []int64) []byte {
 
 // write appends a value that has parts or a marshaler.
 func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
+	if s.packs {
+		if out, ok := appendPackedTime(dst, (*time.Time)(at)); ok {
+			return out, true
+		}
+	}
 	switch s.op {
 	case opTime:
 		start := len(dst)

@@ -37,7 +37,7 @@ func (t *ByteString) setLong(h Handle, n int) {
 // Bytes returns a view of the bytes that is valid until the next change.
 func (t *ByteString) Bytes(a *Arena) []byte {
 	if t.long() {
-		return a.Bytes(t.handle(), t.len())
+		return a.View().Bytes(t.handle(), t.len()) // Unlike Arena.Bytes, it does not read the block's header.
 	}
 	return t[1 : 1+t[0]]
 }
@@ -54,8 +54,8 @@ func (t *ByteString) Frozen(v View) []byte {
 func (t *ByteString) Set(a *Arena, b []byte) {
 	if t.long() {
 		h := t.handle()
-		if len(b) > maxShort && fits(len(b), a.Cap(h)) && a.Writable(h) {
-			copy(a.Bytes(h, len(b)), b)
+		if block := a.Bytes(h, 0); len(b) > maxShort && fits(len(b), cap(block)) && a.Writable(h) {
+			copy(block[:len(b)], b)
 			t.setLong(h, len(b))
 			return
 		}
