@@ -28,6 +28,12 @@ type padded struct {
 	N   int64
 }
 
+// visit is a value that is packed in memory once it replaces another.
+type visit struct {
+	Recent []int64
+	At     time.Time
+}
+
 // history is a random program whose steps depend only on its seed and on what it reads.
 type history struct {
 	mapJob
@@ -118,12 +124,20 @@ func useList[T any](h *history, l state.List[T], value func(int) T) func() {
 	return func() { step(0) }
 }
 
+func useVisit(h *history, v state.Value[visit], value func(int) visit) func() {
+	return func() {
+		h.note(v.Get())
+		h.check(v.Set(value(h.rng.IntN(1000))))
+	}
+}
+
 func (h *history) declareAll(r *state.Registry) []func() {
 	const lifetime = mapLifetime * time.Millisecond
 	number := func(i int) int32 { return int32(i) }
 	text := func(i int) string { return strings.Repeat("\x00a"[i&1:], max(i, -i)%40) }
 	both := func(i int) pair { return pair{text(i % 5), float32(i) / 8} }
 	wide := func(i int) padded { return padded{i%2 == 1, int64(i)} }
+	visited := func(i int) visit { return visit{[]int64{1, 2, 3, 1 << (i % 64)}, time.UnixMilli(int64(i)).UTC()} }
 	return []func(){
 		useMap(h, state.MapIn[int32, string](r, "a"), number, text),
 		useMap(h, state.MapIn[pair, padded](r, "b", state.TTL(lifetime, state.CleanupIncremental(100))), both, wide),
@@ -132,6 +146,8 @@ func (h *history) declareAll(r *state.Registry) []func() {
 		useList(h, state.ListIn[string](r, "e"), text),
 		useList(h, state.ListIn[padded](r, "f", state.TTL(lifetime)), wide),
 		useList(h, state.ListIn[pair](r, "g", state.TTL(lifetime, state.OnReadAndWrite)), both),
+		useMap(h, state.MapIn[int32, visit](r, "h"), number, visited),
+		useVisit(h, state.ValueIn[visit](r, "i", state.TTL(lifetime)), visited),
 	}
 }
 
