@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// maxChain bounds the records in a bucket. The keys of a fuller bucket move to the store, whose trees
-	// suit keys with many records.
-	maxChain = maxCount - 1
+	// One in crowdedSample records that are added to a full chain moves its bucket to the store. That bounds the
+	// work of a move, and the size of a key's value while a snapshot encodes it.
+	crowdedSample = 4096
 	// maxBuckets keeps the size of the index within 32 bits.
 	maxBuckets = 1 << 30
 	// The partners of a record are prefetched prefetchLead records ahead.
@@ -26,8 +26,8 @@ const (
 // timer: its records are in the log of their input, and the index finds them by hash.
 //
 // The records of a key are either all in the logs or all in the store. The store has the restored keys, those
-// of buckets that have filled, and those that would keep an expired part of a log alive. A key leaves the store
-// when all its records have expired.
+// that would keep an expired part of a log alive, and those of a bucket with a full chain, because its trees suit
+// keys with many records. No search follows a full chain. A key leaves the store when all its records have expired.
 type intervalLogs struct {
 	logs  [2]log
 	index index
@@ -35,8 +35,10 @@ type intervalLogs struct {
 	watermark int64
 	snapshot  uint32
 
-	// inBatch counts the records of the current batch by the low bits of their hashes, up to a limit.
-	inBatch [4096]uint8
+	// crowding counts the records that were added to a full chain. crowded holds the hashes of the sampled ones.
+	crowding uint
+	crowded  []uint32
+
 	// buckets and stored have an element for each record of the batch. forStore holds the stored records.
 	buckets  []*bucket
 	stored   []bool
@@ -83,7 +85,7 @@ func (o *intervalOp) receiveWithLogs(input int, rows *stage.Rows) error {
 	if err := o.tidyLogs(rows.Len()); err != nil {
 		return o.Fail(err)
 	}
-	if err := o.divide(rows); err != nil {
+	if err := o.divide(input, rows); err != nil {
 		return o.Fail(err)
 	}
 	stored, next := &l.forStore, 0
@@ -126,7 +128,7 @@ func (l *log) prefetch(k link, hash uint32) {
 	}
 }
 
-// tidyLogs frees what has expired, and makes room in the index for more records.
+// tidyLogs frees what has expired, moves what the logs must not keep, and makes room in the index for more records.
 func (o *intervalOp) tidyLogs(more int) (err error) {
 	l, arena := o.logs, o.Cursor.Arena
 	o.expireLogs()
@@ -141,6 +143,9 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 			log.dropFirst(arena)
 		}
 		log.owed = 0
+	}
+	for ; len(l.crowded) > 0 && err == nil; l.crowded = l.crowded[1:] {
+		err = o.moveToStore(l.index.of(l.crowded[0]))
 	}
 	for err == nil && l.index.len() < min(2*(l.logs[0].records+l.logs[1].records+more), maxBuckets) {
 		old, err := l.index.grow(o.Context.Pool)
@@ -158,19 +163,16 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 }
 
 // divide decides for each key of a batch whether the store or the logs take its records. It first empties the
-// buckets that the batch would overfill.
-func (o *intervalOp) divide(rows *stage.Rows) error {
+// buckets in which the batch would search a full chain. Those chains do not grow during the batch.
+func (o *intervalOp) divide(input int, rows *stage.Rows) error {
 	l, n := o.logs, rows.Len()
 	l.buckets, l.stored = slices.Grow(l.buckets[:0], n)[:n], slices.Grow(l.stored[:0], n)[:n]
-	inBatch := func(hash uint32) *uint8 { return &l.inBatch[hash%uint32(len(l.inBatch))] }
 	for i, hash := range rows.Hashes {
 		l.buckets[i] = l.index.of(hash)
-		*inBatch(hash) = min(*inBatch(hash), maxChain) + 1
 	}
 	memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(l.buckets))), n), 1)
 	for i, b := range l.buckets {
-		added := int(*inBatch(rows.Hashes[i]))
-		if b[0].count()+b[1].count()+added > maxChain && l.isFull(b, added) {
+		if searched := b[1-input]; searched.count() == maxCount && l.logs[1-input].leadsTo(searched, rows.Hashes[i]) {
 			if err := o.moveToStore(b); err != nil {
 				return err
 			}
@@ -179,26 +181,12 @@ func (o *intervalOp) divide(rows *stage.Rows) error {
 	if clear(l.stored); o.Len() > 0 {
 		o.Contains(rows.Keys, rows.Hashes, l.stored)
 	}
-	for i, hash := range rows.Hashes {
-		if l.stored[i] = l.stored[i] || *inBatch(hash) > maxChain; l.stored[i] {
+	for i, stored := range l.stored {
+		if stored {
 			l.forStore.AddKeyed(rows, i)
 		}
 	}
-	for _, hash := range rows.Hashes {
-		*inBatch(hash) = 0
-	}
 	return nil
-}
-
-// isFull reports whether a bucket has records, and no room for a number of further records.
-func (l *intervalLogs) isFull(b *bucket, added int) bool {
-	held := 0
-	for i, k := range b {
-		if k.position() >= l.logs[i].tail {
-			held += k.count()
-		}
-	}
-	return held > 0 && held+added > maxChain
 }
 
 // moveToStore moves all records of a bucket to the timelines of their keys. No batch may be in progress.
@@ -240,7 +228,11 @@ func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
 		return err
 	}
 	added := l.logs[input].add(o.Cursor.Arena, size, hash, ts, l.key, encoded)
-	l.logs[input].push(&b[input], added)
+	if l.logs[input].push(&b[input], added); b[input].count() == maxCount {
+		if l.crowding++; l.crowding%crowdedSample == 0 {
+			l.crowded = append(l.crowded, hash)
+		}
+	}
 	l.found = l.logs[1-input].find(l.found[:0], b[1-input], hash, l.key, operator.Shift(ts, own.from), operator.Shift(ts, own.to))
 	for _, r := range l.found {
 		partner, err := other.line.GetOutside(uint64(r.at), r.Value())

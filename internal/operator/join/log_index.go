@@ -12,6 +12,7 @@ import (
 // A link leads to the newest record of a chain, from which the note of each record links to an older one. The chain ends
 // where a position is before the tail of the log, so expired records need no removal. Above the position, a link
 // has the number of records that the chain has taken since it was last empty, and a Bloom filter of their hashes.
+// The chain is full if that number has reached maxCount.
 type link uint64
 
 const (

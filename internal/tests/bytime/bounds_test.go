@@ -3,6 +3,7 @@
 package bytime
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -64,7 +65,13 @@ func TestKeyWithManyRecordsMovesToTheStore(t *testing.T) {
 		s.push(step%2 == 0, []rec{{Key: "hot", At: step}})
 	}
 	if s.entries() != 1 {
-		t.Errorf("the store has %d keys, want 1", s.entries())
+		t.Errorf("the store has %d keys, want the key with many records on both inputs", s.entries())
+	}
+	for range 20 {
+		s.push(false, slices.Repeat([]rec{{Key: "without partners"}}, 500))
+	}
+	if s.entries() != 2 {
+		t.Errorf("the store has %d keys, want also the key with many records on one input", s.entries())
 	}
 }
 
