@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -75,12 +74,6 @@ func (k *Keyed) NewTable(field *entry.Field) (_ *Table, err error) {
 	t.cursor.Arena.OnFailure(k.abort)
 	k.tables = append(k.tables, t)
 	return t, nil
-}
-
-// CloseTable releases a table.
-func (k *Keyed) CloseTable(t *Table) {
-	k.tables = slices.DeleteFunc(k.tables, func(other *Table) bool { return other == t })
-	t.store.Close()
 }
 
 // Freeze starts a snapshot of the table. The caller must release it.

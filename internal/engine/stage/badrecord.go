@@ -109,8 +109,8 @@ const NoRecord = -1
 // Current is what an operator is working on, so that a failure can name it. An error or a panic
 // leaves it unchanged.
 type Current struct {
-	// Batch is the batch that the operator has received, and nil between batches. Only a source sets it
-	// itself.
+	// Batch is the batch that the operator has received, and nil between batches. A source sets it
+	// itself, and so does an operator that divides a batch.
 	Batch *Rows
 	// Index is the record of Batch, or NoRecord. The record loop of the operator stores it.
 	Index int

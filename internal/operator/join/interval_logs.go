@@ -54,7 +54,11 @@ func (o *intervalOp) newLogs() *intervalLogs {
 	if o.spec.outer != [2]bool{} || !o.CanSupplement() {
 		return nil
 	}
-	return &intervalLogs{logs: [2]log{newLog(o.sides[0].keep), newLog(o.sides[1].keep)}, watermark: math.MinInt64, snapshot: 1}
+	l := &intervalLogs{watermark: math.MinInt64, snapshot: 1}
+	for i, side := range o.sides {
+		l.logs[i] = newLog(recordlog.Memory{Arena: o.Cursor.Arena, State: side.line.Field()}, side.keep)
+	}
+	return l
 }
 
 // expireLogs applies the operator's watermark to the logs.
@@ -62,7 +66,7 @@ func (o *intervalOp) expireLogs() {
 	if l := o.logs; l != nil && l.watermark != o.Watermark {
 		l.watermark = o.Watermark
 		for i := range l.logs {
-			l.logs[i].expire(o.Cursor.Arena, o.Watermark)
+			l.logs[i].expire(o.Watermark)
 		}
 	}
 }
@@ -140,7 +144,7 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 					err = o.moveToStore(l.index.of(r.Hash))
 				}
 			})
-			log.dropFirst(arena)
+			log.dropFirst()
 		}
 		log.owed = 0
 	}
@@ -227,7 +231,7 @@ func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
 	if err != nil {
 		return err
 	}
-	added := l.logs[input].add(o.Cursor.Arena, size, hash, ts, l.key, encoded)
+	added := l.logs[input].add(size, hash, ts, l.key, encoded)
 	if l.logs[input].push(&b[input], added); b[input].count() == maxCount {
 		if l.crowding++; l.crowding%crowdedSample == 0 {
 			l.crowded = append(l.crowded, hash)

@@ -6,7 +6,6 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/operator/timeline"
-	"github.com/weirstream/weir/internal/state/memory"
 )
 
 type segment struct {
@@ -30,6 +29,7 @@ func (x expiry) isLive(p recordlog.Position, r *recordlog.Record) bool {
 // remain for a while.
 type log struct {
 	expiry
+	memory recordlog.Memory
 	// segments have consecutive numbers. tail is the position of the first.
 	segments []segment
 	tail     recordlog.Position
@@ -43,8 +43,8 @@ type log struct {
 	sparse           bool
 }
 
-func newLog(keep int64) log {
-	return log{tail: 1 << recordlog.OffsetBits, keep: keep, expiry: expiry{through: math.MinInt64}}
+func newLog(m recordlog.Memory, keep int64) log {
+	return log{memory: m, tail: 1 << recordlog.OffsetBits, keep: keep, expiry: expiry{through: math.MinInt64}}
 }
 
 // at returns the record at a position, which must not be before the tail.
@@ -53,9 +53,9 @@ func (l *log) at(p recordlog.Position) *recordlog.Record {
 }
 
 // add appends a record of a size, which is in no chain yet.
-func (l *log) add(a *memory.Arena, size int, hash uint32, time int64, key, value []byte) located {
+func (l *log) add(size int, hash uint32, time int64, key, value []byte) located {
 	if n := len(l.segments); n == 0 || !l.segments[n-1].Fits(size) {
-		l.grow(a, size)
+		l.grow(size)
 	}
 	s := &l.segments[len(l.segments)-1]
 	s.newest, s.last = max(s.newest, time), time
@@ -65,7 +65,7 @@ func (l *log) add(a *memory.Arena, size int, hash uint32, time int64, key, value
 }
 
 // grow begins a segment with room for a record of a size.
-func (l *log) grow(a *memory.Arena, size int) {
+func (l *log) grow(size int) {
 	n := len(l.segments)
 	if l.untilCheck--; l.untilCheck <= 0 {
 		l.untilCheck, l.sparse = n/8, l.isSparse()
@@ -74,7 +74,7 @@ func (l *log) grow(a *memory.Arena, size int) {
 		l.owed += 2
 	}
 	start := l.tail + recordlog.Position(n)<<recordlog.OffsetBits
-	l.segments = append(l.segments, segment{Segment: recordlog.NewSegment(a, start, size, n), newest: math.MinInt64})
+	l.segments = append(l.segments, segment{Segment: l.memory.NewSegment(start, size), newest: math.MinInt64})
 }
 
 // isSparse estimates from one record of each segment whether two thirds of the log have expired.
@@ -90,7 +90,7 @@ func (l *log) isSparse() bool {
 }
 
 // expire applies a new watermark.
-func (l *log) expire(a *memory.Arena, watermark int64) {
+func (l *log) expire(watermark int64) {
 	if l.through = watermark; watermark < math.MaxInt64 {
 		l.through = operator.Shift(watermark, -l.keep)
 	}
@@ -98,13 +98,13 @@ func (l *log) expire(a *memory.Arena, watermark int64) {
 		l.fresh = l.segments[n-1].End()
 	}
 	for len(l.segments) > 0 && l.segments[0].newest <= l.through {
-		l.dropFirst(a)
+		l.dropFirst()
 	}
 }
 
-func (l *log) dropFirst(a *memory.Arena) {
+func (l *log) dropFirst() {
 	l.records -= l.segments[0].Len
-	l.segments[0].Free(a)
+	l.memory.Free(&l.segments[0].Segment)
 	l.segments, l.tail = l.segments[1:], l.tail+1<<recordlog.OffsetBits
 }
 

@@ -2,10 +2,10 @@ package join
 
 import (
 	"bytes"
-	"github.com/weirstream/weir/internal/operator/recordlog"
 	"slices"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 

@@ -2,16 +2,16 @@ package match
 
 import (
 	"fmt"
-	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/operator/recordlog"
 	"math"
 	"unsafe"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
@@ -55,6 +55,9 @@ func (o *matchOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.waiting = timeline.Declare(&o.Cursor, timeline.Config{Name: waitingState, Waits: true}, o.spec.stored.In(r))
 	o.captured = o.spec.newRecords(o)
 	o.declareLarge(r)
+	for _, f := range r.Fields() { // Without the queue, an arriving record only joins the waiting ones.
+		f.ForTimers = f.Name != waitingState && o.Context != nil && !o.CanSupplement()
+	}
 	o.In[0].Receive, o.OnTimer, o.Windowed = o.Loop(o.add), o.onTimer, true
 	return operator.RegistryStates(r), nil
 }
@@ -67,8 +70,8 @@ func (o *matchOp) Open(c *stage.Context) error {
 	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched; "+
 		"raise the bound of the watermark strategy, or keep such records with stream.LateTo and stream.SideOutput")
 	o.sent, o.horizon = o.Watermark, math.MaxInt64
-	if o.CanSupplement() {
-		o.openQueue()
+	if err == nil && o.CanSupplement() {
+		err = o.openQueue()
 	}
 	if _, changed := o.ChangedDetail(partialMatchesState); err != nil || !changed {
 		return err

@@ -24,7 +24,8 @@ const (
 
 // ordering is the part of a matchOp that orders records once for the whole subtask. A record waits in the queue,
 // and is matched from there, without a timer. If its key has another record with the same time, it first moves to
-// the key's timeline, so that a snapshot never divides the millisecond of a key.
+// the key's timeline, so that a snapshot never divides the millisecond of a key. All records move there if
+// the queue is sparse.
 //
 // Among the records of a key and time, those in the timeline have arrived before those in the queue.
 type ordering struct {
@@ -33,6 +34,10 @@ type ordering struct {
 	// newestStored is the latest time of a record in a timeline, as far as it is known. It affects only the order
 	// between keys.
 	newestStored int64
+	// restoredUntil is the latest time up to which a restored key has been matched. The watermark of a restore can be
+	// lower. Records up to this time may be late, so they bypass the queue, in bypassing.
+	restoredUntil int64
+	bypassing     stage.Rows
 	// horizon is before all records of the queue. A timer must not match the later records of its key beyond it.
 	horizon int64
 	// screens is true if the first conditions are evaluated when a record arrives.
@@ -46,8 +51,9 @@ type ordering struct {
 	started [64]uint64
 }
 
-func (o *matchOp) openQueue() {
-	o.queue, o.newestStored, o.In[0].Receive = newQueue(), math.MinInt64, o.receive
+func (o *matchOp) openQueue() error {
+	o.queue, o.In[0].Receive = newQueue(recordlog.Memory{Arena: o.Cursor.Arena, State: o.waiting.Field()}), o.receive
+	o.newestStored, o.restoredUntil = math.MinInt64, math.MinInt64
 	// A record must be diverted only once. The check of the input has tried the first step already.
 	o.screens = o.spec.plain && !(o.Context.Diverts() && o.steps[0].Optional)
 	if r := o.Context.Restore; r != nil {
@@ -55,6 +61,10 @@ func (o *matchOp) openQueue() {
 			o.newestStored = *r.MaxEventTime
 		}
 	}
+	return o.EachKey(func(unsafe.Pointer) error {
+		o.restoredUntil = max(o.restoredUntil, o.matchedUntil())
+		return o.err
+	})
 }
 
 // receive adds a batch to the queue.
@@ -62,9 +72,14 @@ func (o *matchOp) receive(rows *stage.Rows) error {
 	o.Count(rows, rows.Times)
 	strings := rows.Strings()
 	strings.Prefetch(0, 2*prefetchRecords)
-	for i := range rows.Len() {
+	closed := max(o.Watermark, o.restoredUntil, connector.NoTimestamp)
+	for i, at := range rows.Times {
 		if i%prefetchRecords == 0 {
 			strings.Prefetch(i+2*prefetchRecords, prefetchRecords)
+		}
+		if at <= closed {
+			o.bypassing.AddKeyed(rows, i)
+			continue
 		}
 		o.Context.Current.Index = i
 		o.UseKey(rows.Key(i))
@@ -73,19 +88,36 @@ func (o *matchOp) receive(rows *stage.Rows) error {
 		}
 	}
 	o.EndBatch()
+	return o.bypass()
+}
+
+// bypass passes records to add. It fires no overdue timers, which would overtake the queue.
+func (o *matchOp) bypass() error {
+	rows, current := &o.bypassing, &o.Context.Current
+	if rows.Len() == 0 {
+		return nil
+	}
+	whole := current.Batch
+	current.Batch = rows
+	if err := o.BeginKeys(rows.Keys, rows.Hashes, nil); err != nil {
+		return err
+	}
+	for i := range rows.Len() {
+		o.Tick(i)
+		o.Seek(i)
+		if err := o.add(rows, i); err != nil {
+			return o.FailKey(err)
+		}
+	}
+	o.EndBatch()
+	rows.Reset()
+	current.Batch, o.newestStored = whole, max(o.newestStored, o.restoredUntil)
 	return o.Main.Err()
 }
 
-// enqueue adds a record to the queue unless it is late.
+// enqueue adds a record to the queue.
 func (o *matchOp) enqueue(rows *stage.Rows, i int) error {
 	v, at := rows.Val(i), rows.Times[i]
-	if at == connector.NoTimestamp {
-		return errNoTime
-	}
-	if at <= o.Watermark {
-		o.late.Add(v, at, o.Watermark)
-		return nil
-	}
 	encoded, err := o.waiting.Encode(v)
 	if err != nil {
 		return err
@@ -95,8 +127,8 @@ func (o *matchOp) enqueue(rows *stage.Rows, i int) error {
 	if err != nil {
 		return err
 	}
-	r := o.queue.add(o.Cursor.Arena, size, rows.Hashes[i], at, o.key, encoded)
-	if o.screens {
+	r := o.queue.add(size, rows.Hashes[i], at, o.key, encoded)
+	if o.screens && inUTC(v, o.spec.times) {
 		if o.setCurrent(v, at); !o.matcher.CanBegin() {
 			r.Note = cannotBegin
 		}
@@ -114,7 +146,8 @@ func (o *matchOp) matchQueue(wm int64, budget int) (left int, more bool, err err
 			o.horizon = first - 1
 		}
 		if !ok || first > wm {
-			return budget, false, nil
+			err := o.compact()
+			return budget, err != nil, err
 		}
 		fired, more, err := o.FireTimers(first-1, budget)
 		if budget -= fired; more || err != nil || budget <= 0 {
@@ -123,14 +156,30 @@ func (o *matchOp) matchQueue(wm int64, budget int) (left int, more bool, err err
 		chunk := o.queue.take(min(wm, o.beforeTimers(first)), min(budget, chunkRecords))
 		chosen, err := o.choose(chunk)
 		if err == nil {
-			err = o.matchAll(chosen)
+			err = o.handle(chosen, o.matchOne)
 		}
 		if err != nil {
 			return 0, true, err
 		}
-		o.queue.release(o.Cursor.Arena, chunk)
+		o.queue.release(chunk)
 		budget = max(budget-len(chunk), 0)
 	}
+}
+
+// compact moves all records to the timelines if the queue is sparse.
+func (o *matchOp) compact() error {
+	if !o.queue.isSparse() {
+		return nil
+	}
+	for _, ok := o.queue.earliest(); ok; _, ok = o.queue.earliest() {
+		chunk := o.queue.take(math.MaxInt64, chunkRecords)
+		if err := o.handle(chunk, func(it item, _ bool) { o.moveToTimeline(it) }); err != nil {
+			return err
+		}
+		o.queue.release(chunk)
+	}
+	o.horizon = math.MaxInt64
+	return nil
 }
 
 // beforeTimers returns the time up to which records can be matched, beginning at first, before a timer that can
@@ -181,8 +230,9 @@ func (o *matchOp) decodeKeys(items []item) error {
 	return nil
 }
 
-// matchAll matches records that are due, or moves them to the timelines of their keys.
-func (o *matchOp) matchAll(items []item) error {
+// handle calls fn for each record, with its key as the current key. tied is true if the next record may have the
+// same key and time.
+func (o *matchOp) handle(items []item, fn func(it item, tied bool)) error {
 	if err := o.decodeKeys(items); err != nil {
 		return err
 	}
@@ -194,7 +244,7 @@ func (o *matchOp) matchAll(items []item) error {
 		o.Tick(i)
 		o.Seek(i)
 		current.InTimer, current.Timer = true, it.Time // A failure is reported as for a record from the timeline.
-		if o.matchOne(it, i+1 < len(items) && it.ties(items[i+1])); o.err != nil {
+		if fn(it, i+1 < len(items) && it.ties(items[i+1])); o.err != nil {
 			return o.FailKey(o.err)
 		}
 	}
@@ -203,24 +253,22 @@ func (o *matchOp) matchAll(items []item) error {
 	return nil
 }
 
-// matchOne handles a record of the current key. tied is true if the next record may have its key and time.
+// matchOne matches a record that is due, or leaves that to the timer of its key.
 func (o *matchOp) matchOne(it item, tied bool) {
-	// The watermark of a restore can be lower than the time up to which a key was matched.
-	at, closed, stored := it.Time, o.matchedUntil(), o.waiting.First()
-	if at > closed && (tied || at == math.MaxInt64 || stored != nil && stored.Time <= at) {
-		o.check(o.waiting.AddEncoded(at, 0, it.Value()))
-		o.Schedule(entry.EventTime, at)
-		o.newestStored = max(o.newestStored, at)
+	if stored := o.waiting.First(); tied || it.Time == math.MaxInt64 || stored != nil && stored.Time <= it.Time {
+		o.moveToTimeline(it)
 		return
 	}
 	v, err := o.waiting.GetOutside(uint64(it.at), it.Value())
-	switch o.check(err); {
-	case o.err != nil:
-	case at <= closed:
-		o.late.Add(v, at, closed)
-	default:
-		o.matchAlone(v, at)
+	if o.check(err); o.err == nil {
+		o.matchAlone(v, it.Time)
 	}
+}
+
+func (o *matchOp) moveToTimeline(it item) {
+	o.check(o.waiting.AddEncoded(it.Time, 0, it.Value()))
+	o.Schedule(entry.EventTime, it.Time)
+	o.newestStored = max(o.newestStored, it.Time)
 }
 
 // matchAlone matches the only record that the current key has at a time, and moves the key's timer.

@@ -6,11 +6,13 @@ import (
 
 	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/operator/timeline"
-	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // queue orders the records of all keys that wait for the watermark, by time, hash and arrival.
 type queue struct {
+	memory recordlog.Memory
+	// bytes is the size of the records that wait.
+	bytes int
 	// Records are appended to segments[open]. free lists the other segments that are zero. created counts all
 	// that there have been.
 	segments []segment
@@ -54,12 +56,12 @@ type item struct {
 // ties reports whether two records may have the same key and time.
 func (it item) ties(other item) bool { return it.hash == other.hash && it.Time == other.Time }
 
-func newQueue() *queue { return &queue{segments: make([]segment, 1)} }
+func newQueue(m recordlog.Memory) *queue { return &queue{memory: m, segments: make([]segment, 1)} }
 
-// add adds a record of a size. Its time must be after the argument of all calls of take.
-func (q *queue) add(a *memory.Arena, size int, hash uint32, time int64, key, value []byte) *recordlog.Record {
+// add adds a record of a size. Unless the queue is empty, its time must be after the argument of all calls of take.
+func (q *queue) add(size int, hash uint32, time int64, key, value []byte) *recordlog.Record {
 	if !q.segments[q.open].Fits(size) {
-		q.grow(a, size)
+		q.grow(size)
 	}
 	s := &q.segments[q.open]
 	p, r := s.Add(hash, time, key, value)
@@ -68,15 +70,15 @@ func (q *queue) add(a *memory.Arena, size int, hash uint32, time int64, key, val
 		q.last = run{time: time, first: p, segment: q.open}
 	}
 	q.last.count++
+	q.bytes += size
 	return r
 }
 
 // grow opens a segment with room for a record of a size.
-func (q *queue) grow(a *memory.Arena, size int) {
+func (q *queue) grow(size int) {
 	q.endRun()
 	q.created++
-	held := len(q.segments) - len(q.free) - 1
-	next := segment{Segment: recordlog.NewSegment(a, q.created<<recordlog.OffsetBits, size, held)}
+	next := segment{Segment: q.memory.NewSegment(q.created<<recordlog.OffsetBits, size)}
 	switch last := len(q.free) - 1; {
 	case q.segments[q.open].waiting == 0:
 	case last >= 0:
@@ -145,19 +147,26 @@ func (q *queue) readyMillisecond() {
 }
 
 // release frees the records that take has returned.
-func (q *queue) release(a *memory.Arena, items []item) {
+func (q *queue) release(items []item) {
 	for _, it := range items {
 		s := &q.segments[it.segment]
+		q.bytes -= it.Size()
 		if s.waiting--; s.waiting > 0 {
 			continue
 		}
-		if s.Free(a); it.segment != q.open {
+		if q.memory.Free(&s.Segment); it.segment != q.open {
 			q.free = append(q.free, it.segment)
 		}
 	}
 	if q.taken > len(q.ready)/2 {
 		q.ready, q.taken = slices.Delete(q.ready, 0, q.taken), 0
 	}
+}
+
+// isSparse reports whether a few waiting records keep many segments alive.
+func (q *queue) isSparse() bool {
+	const slack = 256 << 10
+	return q.memory.Bytes() > 4*q.bytes+slack
 }
 
 // freeze returns the queue for a snapshot. The records that take has returned precede all others.

@@ -29,8 +29,9 @@ type spec struct {
 
 	stored     declare.Storable
 	newRecords func(*matchOp) records
-	// plain is true if the records have the default codec and satisfy isPlain.
+	// plain is true if the records have the default codec and satisfy isPlain, which sets times.
 	plain bool
+	times []uintptr
 }
 
 // Add implements stream.Match.
@@ -65,7 +66,7 @@ func (s *spec) add(c *declare.Call, p cep.Builder, out *erased.Type, matches ref
 			c.Failf("MaxPartialMatches(%d): the limit must be positive", s.limit)
 		}
 	}
-	s.plain = !c.HasRecordCodec(s.stored.Reflect) && isPlain(s.stored.Reflect)
+	s.plain = !c.HasRecordCodec(s.stored.Reflect) && isPlain(s.stored.Reflect, 0, &s.times)
 	c.Describe("pattern", s.pattern)
 	c.Describe("max partial matches", s.limit)
 	c.Keyed(out, func() operator.Stateful { return &matchOp{spec: s} })

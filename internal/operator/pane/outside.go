@@ -14,8 +14,23 @@ type Outside struct {
 // FitsEntry reports whether an accumulator has a small, fixed size.
 func (s *Store) FitsEntry() bool { return !s.flat && s.inline > 0 }
 
-// NewestLoaded returns the latest start of a slice that the backend has loaded, or math.MinInt64.
-func (s *Store) NewestLoaded() int64 { return s.newestLoaded }
+// Starts is a superset of the starts of some slices, in a fixed amount of memory. It keeps only the latest start
+// of each of its slots, so a slice far in the future hides a small share of the earlier ones.
+type Starts struct {
+	// latest holds the starts with their highest bit inverted, so that 0 is the earliest.
+	latest [64]uint64
+}
+
+func (s *Starts) slot(start int64) *uint64 { return &s.latest[uint64(start)*0x9E3779B97F4A7C15>>58] }
+
+// Add adds a start.
+func (s *Starts) Add(start int64) { *s.slot(start) = max(*s.slot(start), uint64(start)^1<<63) }
+
+// MayHave reports whether a start may have been added.
+func (s *Starts) MayHave(start int64) bool { return uint64(start)^1<<63 <= *s.slot(start) }
+
+// Loaded returns the starts of the slices that the backend has loaded.
+func (s *Store) Loaded() Starts { return s.loaded }
 
 // AppendMerged appends the snapshot encoding of a key's slices: those of the encoded value stored, which may be
 // nil, and further slices with other starts, in ascending order. It requires FitsEntry. Any goroutine may call it.

@@ -103,6 +103,7 @@ func (s *Store) loadSlices(src []byte, count int, p unsafe.Pointer, a *memory.Ar
 			return nil, fmt.Errorf("invalid slice start for %v: after %d comes %d", s.windows, last, start)
 		}
 		last, s.newestLoaded = start, max(s.newestLoaded, start)
+		s.loaded.Add(start)
 		acc, rest, err := s.cut(src[startSize:])
 		if err != nil {
 			return nil, err

@@ -71,6 +71,7 @@ type Store struct {
 	partials *partials
 	// newestLoaded is the latest start of a slice that the field has loaded, for any key.
 	newestLoaded int64
+	loaded       Starts
 
 	// open is the flat slice whose bytes acc holds. spare is a buffer for the first bytes of a new
 	// flat slice. other and merged are scratch values of Window.

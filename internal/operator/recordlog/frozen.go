@@ -12,11 +12,13 @@ import (
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Frozen is a heap.Supplement. It stores the records of logs as the timelines of their keys, and gives each key
 // one event timer. Create it together with the snapshot of the store, which keeps the segments from being reused.
 type Frozen struct {
+	// If there are several logs, none of their keys may have records in the store.
 	Logs []FrozenLog
 	// Number is compared with the argument of Record.MarkMoved.
 	Number         uint32
@@ -28,9 +30,7 @@ type Frozen struct {
 	keys    []heap.Key
 	ends    []int
 	records []located
-	// These are scratch buffers.
-	timers []int64
-	added  []timeline.Encoded
+	timers  []int64
 }
 
 // FrozenLog is a log as of a barrier. Its functions run outside the stage's goroutine.
@@ -93,30 +93,52 @@ func (f *Frozen) Keys(group int, v memory.View) ([]heap.Key, error) {
 	return f.keys, nil
 }
 
-// Append implements heap.Supplement.
-func (f *Frozen) Append(dst []byte, field *entry.Field, i int, stored []byte) []byte {
-	records := f.records[f.ends[i]:f.ends[i+1]]
+// Part implements heap.Supplement.
+func (f *Frozen) Part(field *entry.Field) heap.Part {
 	if field.Kind == entry.EventTimers {
-		due := int64(math.MaxInt64)
-		for _, r := range records {
-			due = min(due, f.Logs[r.log].Due(r.Time))
-		}
-		f.timers = heap.ParseTimers(append(f.timers[:0], due), stored)
-		return heap.AppendTimers(dst, slices.Min(f.timers))
+		return heap.Part{Append: f.appendTimer}
 	}
-	for log, l := range f.Logs {
-		if field != l.Line.Field() {
-			continue
+	for log := range f.Logs {
+		if field == f.Logs[log].Line.Field() {
+			return heap.Part{Write: func(w *snapshot.PieceWriter, i int, stored heap.Pieces) error { return f.write(w, log, i, stored) }}
 		}
-		f.added = f.added[:0]
-		for _, r := range records {
-			if int(r.log) == log {
-				f.added = append(f.added, timeline.Encoded{Time: r.Time, Record: r.Value()})
+	}
+	return heap.Part{}
+}
+
+func (f *Frozen) appendTimer(dst []byte, i int, stored []byte) []byte {
+	due := int64(math.MaxInt64)
+	for _, r := range f.records[f.ends[i]:f.ends[i+1]] {
+		due = min(due, f.Logs[r.log].Due(r.Time))
+	}
+	f.timers = heap.ParseTimers(append(f.timers[:0], due), stored)
+	return heap.AppendTimers(dst, slices.Min(f.timers))
+}
+
+// write merges the records of the key i in a log with those in the store, which have arrived earlier.
+func (f *Frozen) write(w *snapshot.PieceWriter, log, i int, stored heap.Pieces) (err error) {
+	m, records := timeline.Merger{Line: f.Logs[log].Line, To: w}, f.records[f.ends[i]:f.ends[i+1]]
+	if stored != nil {
+		m, records, err = addStored(m, records, stored)
+	}
+	for _, r := range records {
+		if int(r.log) == log {
+			m.Add(r.Time, r.Value())
+		}
+	}
+	return err
+}
+
+// addStored adds the stored records, and those of the only log that precede them. It returns the others.
+func addStored(m timeline.Merger, records []located, stored heap.Pieces) (timeline.Merger, []located, error) {
+	err := stored(func(piece []byte) error {
+		return m.AddPiece(piece, func(time int64) {
+			for ; len(records) > 0 && records[0].Time < time; records = records[1:] {
+				m.Add(records[0].Time, records[0].Value())
 			}
-		}
-		return l.Line.AppendMerged(dst, stored, f.added)
-	}
-	return append(dst, stored...)
+		})
+	})
+	return m, records, err
 }
 
 // Release implements heap.Supplement.

@@ -3,9 +3,11 @@ package recordlog
 import (
 	"fmt"
 	"math"
+	"math/bits"
 	"sync/atomic"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -49,8 +51,11 @@ func (r *Record) Key() []byte { return r.body()[:r.keyLen] }
 // Value returns the encoded value.
 func (r *Record) Value() []byte { return r.body()[r.keyLen:] }
 
+// Size returns the bytes that the record takes in its segment.
+func (r *Record) Size() int { return recordBytes(int(r.length)) }
+
 // Next returns the position after that of a record in its segment.
-func (r *Record) Next(p Position) Position { return p + Position(recordBytes(int(r.length))/wordBytes) }
+func (r *Record) Next(p Position) Position { return p + Position(r.Size()/wordBytes) }
 
 // MarkMoved leaves the record out of the snapshots whose Frozen.Number is at least number, which is not 0.
 func (r *Record) MarkMoved(number uint32) { atomic.StoreUint32(&r.movedIn, number) }
@@ -79,12 +84,29 @@ type Segment struct {
 	used, size int
 }
 
-// NewSegment returns an empty segment with room for a record of a size. It is larger the more segments the log
-// holds, so that an idle operator needs little memory.
-func NewSegment(a *memory.Arena, start Position, size, held int) Segment {
-	size = max(size, min(minSegment<<min(held, 8), maxSegment)-wordBytes)
-	block := a.Alloc(size)
-	return Segment{Start: start, base: a.At(block), block: block, size: size}
+// Memory is where the segments of a log are, and the state for which they count.
+type Memory struct {
+	Arena *memory.Arena
+	State *entry.Field
+}
+
+// Bytes returns the size of the segments.
+func (m Memory) Bytes() int { return m.State.Outside }
+
+// NewSegment returns an empty segment with room for a record of a size. It is about as large as the log, up to a
+// limit, so that an idle operator needs little memory.
+func (m Memory) NewSegment(start Position, size int) Segment {
+	size = max(size, min(max(1<<bits.Len(uint(m.Bytes())), minSegment), maxSegment)-wordBytes)
+	block := m.Arena.Alloc(size)
+	m.State.Outside += size
+	return Segment{Start: start, base: m.Arena.At(block), block: block, size: size}
+}
+
+// Free frees a segment and makes it zero. Pending snapshots can still read it.
+func (m Memory) Free(s *Segment) {
+	m.Arena.Free(s.block)
+	m.State.Outside -= s.size
+	*s = Segment{}
 }
 
 // Fits reports whether the segment has room for a record of a size.
@@ -120,12 +142,6 @@ func (s *Segment) Each(v memory.View, fn func(Position, *Record)) {
 		v.Range(s.block, offset+constantFrom, offset+headerBytes) // With the tag invariants, this checks the access.
 		r := (*Record)(unsafe.Add(s.base, offset))
 		fn(s.Start+Position(offset/wordBytes), r)
-		offset += recordBytes(int(r.length))
+		offset += r.Size()
 	}
-}
-
-// Free frees the segment. Pending snapshots can still read it.
-func (s *Segment) Free(a *memory.Arena) {
-	a.Free(s.block)
-	*s = Segment{}
 }

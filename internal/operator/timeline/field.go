@@ -92,38 +92,37 @@ func (l *Timeline) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.Vie
 	})
 }
 
-// Encoded is an encoded record with its time.
-type Encoded struct {
-	Time   int64
-	Record []byte
+// Merger writes the elements of a timeline without notes whose records come from two places. Any goroutine may use
+// it. The records must be added in time order.
+type Merger struct {
+	Line *Timeline
+	To   *snapshot.PieceWriter
+	last Item
+	seq  uint64
 }
 
-// AppendMerged appends the snapshot encoding of a timeline without notes, or nothing if it is empty. It has the
-// records of stored, which is nil or a result of appendTo, and further records that have arrived later, in time
-// order. Any goroutine may call it.
-func (l *Timeline) AppendMerged(dst, stored []byte, further []Encoded) []byte {
-	if len(further) == 0 {
-		return append(dst, stored...)
+// Add writes an encoded record.
+func (m *Merger) Add(time int64, record []byte) {
+	if time != m.last.Time {
+		m.last.Time, m.seq = time, 0
 	}
-	count, k := binary.Uvarint(stored)
-	dst, stored = binary.AppendUvarint(dst, count+uint64(len(further))), stored[k:]
-	var last Item
-	var seq uint64
-	for len(stored) > 0 || len(further) > 0 {
-		var next Encoded
-		if len(stored) > 0 && (len(further) == 0 || l.parseKey(stored[:keyHead]).Time <= further[0].Time) {
-			next.Time = l.parseKey(stored[:keyHead]).Time
-			next.Record, stored, _ = snapshot.Item(stored[keyHead:], l.field.ItemSize) // appendTo has written it.
-		} else {
-			next, further = further[0], further[1:]
+	m.To.Buf = snapshot.AppendItem(m.Line.appendKey(m.To.Buf, m.last, m.seq), m.Line.field.ItemSize, record)
+	m.To.Added(1)
+	m.seq++
+}
+
+// AddPiece writes the records of a piece of the timeline's field. It calls before with the time of each.
+func (m *Merger) AddPiece(piece []byte, before func(time int64)) (err error) {
+	for _, rest := snapshot.OpenPiece(piece); len(rest) > 0; {
+		time := m.Line.parseKey(rest[:keyHead]).Time
+		var record []byte
+		if record, rest, err = snapshot.Item(rest[keyHead:], m.Line.field.ItemSize); err != nil {
+			return err
 		}
-		if next.Time != last.Time {
-			last.Time, seq = next.Time, 0
-		}
-		dst = snapshot.AppendItem(l.appendKey(dst, last, seq), l.field.ItemSize, next.Record)
-		seq++
+		before(time)
+		m.Add(time, record)
 	}
-	return dst
+	return nil
 }
 
 // bytes implements entry.Collection.Bytes.

@@ -1,34 +1,35 @@
 package windowed
 
 import (
-	"math"
 	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/pane"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
 
+// Each table stores the keys again, so only maxTables windows have one, or maxTextTables if the keys have no fixed
+// size. An empty table is kept for a later window.
 const (
-	// maxTables bounds the windows with a table, because each stores the keys again.
-	maxTables = 8
-	// spareTables is the number of empty tables that are kept for later windows.
-	spareTables = 2
+	maxTables     = 8
+	maxTextTables = 3
 )
 
 // tumbling holds the windows of a paneOp that have a table of their own. An entry of such a table is only a
 // key and its accumulator, and the window fires by a scan of the table.
 //
 // A window is either wholly in a table or wholly in the store. The store has the restored windows, and those
-// that began while maxTables were in use.
+// that began while all tables were in use.
 type tumbling struct {
 	// open is in time order.
 	open, spare []*windowTable
-	// newestStored is the latest start of a window that may be in the store.
-	newestStored int64
+	limit       int
+	// stored has the starts of the windows in the store.
+	stored pane.Starts
 	// rest collects the records of a batch that are in no table.
 	rest stage.Rows
 }
@@ -48,7 +49,11 @@ func (o *paneOp) newTumbling() *tumbling {
 	if o.lateness > 0 || o.windows.Size() != o.windows.Slide() || !o.panes.FitsEntry() || !o.CanSupplement() {
 		return nil
 	}
-	return &tumbling{newestStored: o.panes.NewestLoaded()}
+	w := &tumbling{stored: o.panes.Loaded(), limit: maxTables}
+	if o.Keys().Pointers {
+		w.limit = maxTextTables
+	}
+	return w
 }
 
 // tableOf returns the table for a record with an event time, or nil if the store must handle the record. The
@@ -68,8 +73,8 @@ func (o *paneOp) tableOf(ts int64) (t *windowTable, span window.Span, err error)
 			return t, span, nil
 		}
 	}
-	if span.Start <= w.newestStored || len(w.open) == maxTables {
-		w.newestStored = max(w.newestStored, span.Start)
+	if w.stored.MayHave(span.Start) || len(w.open) == w.limit {
+		w.stored.Add(span.Start)
 		return nil, span, nil
 	}
 	if last := len(w.spare) - 1; last >= 0 {
@@ -227,12 +232,7 @@ func (o *paneOp) Advance(wm int64, budget int) (more bool, err error) {
 		if more {
 			return true, nil
 		}
-		budget, w.open = budget-fired-drained, slices.Delete(w.open, 0, 1)
-		if len(w.spare) < spareTables && wm < math.MaxInt64 {
-			w.spare = append(w.spare, t)
-		} else {
-			o.CloseTable(t.Table)
-		}
+		budget, w.open, w.spare = budget-fired-drained, slices.Delete(w.open, 0, 1), append(w.spare, t)
 	}
 	return o.Keyed.Advance(wm, budget)
 }

@@ -71,14 +71,21 @@ func (f *frozenTables) lowest() (table *frozenTable, lowest heap.Key) {
 	return table, lowest
 }
 
-// Append implements heap.Supplement.
-func (f *frozenTables) Append(dst []byte, field *entry.Field, i int, stored []byte) []byte {
-	from, to := f.ends[i], f.ends[i+1]
+// Part implements heap.Supplement.
+func (f *frozenTables) Part(field *entry.Field) heap.Part {
 	if field == f.panes.Field() {
-		return f.panes.AppendMerged(dst, stored, f.slices[from:to])
+		return heap.Part{Append: f.appendSlices}
 	}
+	return heap.Part{Append: f.appendTimers}
+}
+
+func (f *frozenTables) appendSlices(dst []byte, i int, stored []byte) []byte {
+	return f.panes.AppendMerged(dst, stored, f.slices[f.ends[i]:f.ends[i+1]])
+}
+
+func (f *frozenTables) appendTimers(dst []byte, i int, stored []byte) []byte {
 	f.timers = heap.ParseTimers(f.timers[:0], stored)
-	for _, at := range f.dues[from:to] {
+	for _, at := range f.dues[f.ends[i]:f.ends[i+1]] {
 		f.timers = windowing.AddTimer(f.timers, at)
 	}
 	return heap.AppendTimers(dst, f.timers...)

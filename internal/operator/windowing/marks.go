@@ -48,17 +48,23 @@ func (m *Marks) regular() (at int64, ok bool) {
 	return m.Timers.NextTimer(entry.EventTime)
 }
 
-// AddTimer returns the ascending timers of a key with one for a window that is due at a time, unless the regular
-// timer comes first and will reach that window. The window must be later than all windows that have fired.
+// AddTimer returns the ascending timers of a key such that a further window fires, which is due at a time. The
+// regular timer reaches a later window by itself, and an earlier window gets a mark.
 func AddTimer(timers []int64, at int64) []int64 {
-	regular := 0
-	if n := len(timers); n > 1 && timers[n-1] == marksFlag {
-		regular = n - 2
+	n := len(timers)
+	switch marked := n > 1 && timers[n-1] == marksFlag; {
+	case n == 0:
+		return append(timers, at)
+	case marked && timers[n-2] <= at, !marked && timers[0] <= at:
+		return timers
+	case !marked:
+		timers = append(timers[:0], min(timers[0], marksFlag-1), marksFlag)
 	}
-	if i, found := slices.BinarySearch(timers, at); !found && i <= regular {
-		return slices.Insert(timers, i, at)
+	i, found := slices.BinarySearch(timers, at)
+	if found {
+		return timers
 	}
-	return timers
+	return slices.Insert(timers, i, at)
 }
 
 // Needless reports that a record needs no marks if none of its windows is due before a time. It is

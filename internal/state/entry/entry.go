@@ -106,6 +106,11 @@ type Field struct {
 	// Prefetch, if not nil, starts to load the further blocks that the next access will need. It requires
 	// Span, and may read that span. timer is the time of the timer that makes the access, or NoTimer.
 	Prefetch func(p unsafe.Pointer, a *memory.Arena, timer int64)
+	// ForTimers is true if records do not access the blocks of the field, so they prefetch nothing.
+	ForTimers bool
+
+	// Outside is the number of bytes in the arena that the operator holds for this state outside the entries.
+	Outside int
 
 	// Type is the Go type of the values, or nil if the user does not choose it.
 	Type reflect.Type

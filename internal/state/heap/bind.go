@@ -106,7 +106,7 @@ func (c *core) touchFields(skipSpans bool) {
 		return
 	}
 	for _, f := range c.touched {
-		if !skipSpans || f.Span == nil {
+		if !f.ForTimers && (!skipSpans || f.Span == nil) {
 			c.sink += uint64(touchField(f, c.ptrs, c.arena.View()))
 		}
 	}

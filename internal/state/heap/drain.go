@@ -14,8 +14,8 @@ type drainState struct {
 }
 
 // Drain removes up to limit entries, in the order of the tables, and returns their number. It first calls
-// fn with each as the current entry. If more is true, the caller must call again, and until then may only
-// freeze or close the store.
+// fn with each as the current entry. If more is true, the caller must call again, and until then must not
+// look up a key.
 //
 // The store must have no tier, no delta tracking, no timers and no value in the arena. It keeps its tables for
 // the next keys unless they were mostly empty, so a scan costs time in proportion to the keys.

@@ -27,12 +27,12 @@ type scratch struct {
 	entries []uint64
 	wrapped []uint64
 	// index maps a position to the number of its saved entry plus one, for the first indexed of them.
-	index   []uint32
-	indexed uint32
-	data    []byte
-	value   []byte
-	live    []byte
-	pieces  snapshot.PieceWriter
+	index          []uint32
+	indexed        uint32
+	data           []byte
+	value          []byte
+	live           []byte
+	pieces, merged snapshot.PieceWriter
 	// sink keeps the compiler from optimizing the loads of prefetch away.
 	sink    byte
 	removed []Key
@@ -245,7 +245,7 @@ func (f *Frozen) compare(a, b unsafe.Pointer) int {
 // section writes the values of one field. If patched is true, it omits the values whose changes
 // since a snapshot can be written as patches.
 func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
-	if len(f.supplemented) > 0 {
+	if _, more := f.supplementOf(field); len(more) > 0 {
 		return f.buildSection(field, st, false, 0, f.core.BufferBytes(), w)
 	}
 	s, words, count := f.scratch, int(f.core.size/8), 0
@@ -300,8 +300,9 @@ func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched boo
 	s, words := f.scratch, int(f.core.size/8)
 	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes, limit: limit, largeValue: snapshot.PieceBytes, data: s.data[:0]}
 	defer func() { s.data = b.data }()
+	part, more := f.supplementOf(field)
 	pass := func() (err error) {
-		more, next := f.supplemented, 0
+		next := 0
 		for i := 0; i < len(s.entries) && err == nil; i += words {
 			e := unsafe.Pointer(&s.entries[i])
 			if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
@@ -309,27 +310,25 @@ func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched boo
 			}
 			key := f.keyOf(e)
 			for ; next < len(more) && more[next].Compare(key) < 0; next++ {
-				if err := f.addSupplement(&b, field, next, nil); err != nil {
+				if err := f.addSupplement(&b, field, part, next, nil); err != nil {
 					return err
 				}
 			}
-			merges := next < len(more) && more[next].Compare(key) == 0
-			if !merges && field.Exceeds(e, f.view, b.largeValue) {
-				err = b.addPieces(key.Encoded, f.piecesOf(field, e))
-				continue
-			}
-			var value []byte
-			switch value, err = f.value(field, e); {
-			case value == nil:
-			case merges:
-				err = f.addSupplement(&b, field, next, value)
+			switch {
+			case next < len(more) && more[next].Compare(key) == 0:
+				err = f.addSupplement(&b, field, part, next, e)
 				next++
+			case field.Exceeds(e, f.view, b.largeValue):
+				err = b.addPieces(key.Encoded, f.piecesOf(field, e))
 			default:
-				err = b.add(key.Encoded, value)
+				var value []byte
+				if value, err = f.value(field, e); value != nil {
+					err = b.add(key.Encoded, value)
+				}
 			}
 		}
 		for ; next < len(more) && err == nil; next++ {
-			err = f.addSupplement(&b, field, next, nil)
+			err = f.addSupplement(&b, field, part, next, nil)
 		}
 		return err
 	}
@@ -340,7 +339,7 @@ func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched boo
 }
 
 // piecesOf returns the unexpired elements of a collection.
-func (f *Frozen) piecesOf(field *entry.Field, e unsafe.Pointer) pieces {
+func (f *Frozen) piecesOf(field *entry.Field, e unsafe.Pointer) Pieces {
 	return func(emit func([]byte) error) error {
 		w := &f.scratch.pieces
 		w.Reset(func(piece []byte) error {

@@ -69,11 +69,11 @@ const (
 // PrefetchBlocks starts to load the arena blocks of the bound keys that follow key i. Call it for each
 // multiple of PrefetchStep.
 func (c *core) PrefetchBlocks(i int) {
-	if c.spans == 0 || c.arena.Live() <= cachedArena {
+	if c.recordSpans == 0 || c.arena.Live() <= cachedArena {
 		return
 	}
 	from, to := ahead(i, spanLead, i == 0, len(c.ptrs))
-	c.prefetchSpans(c.ptrs[from:to], c.spans)
+	c.prefetchSpans(c.ptrs[from:to], c.recordSpans)
 	for j, end := ahead(i, blockLead, i == 0, len(c.ptrs)); j < end && len(c.layered) > 0; j++ {
 		c.prefetchLayers(c.ptrs[j], entry.NoTimer)
 	}
@@ -131,7 +131,7 @@ func (c *core) resolveAhead(d *domain, first bool) {
 			present |= *entry.Bits(d.entries[i])
 		}
 	}
-	c.prefetchSpans(d.entries[from:to], c.spans&present)
+	c.prefetchSpans(d.entries[from:to], c.timerSpans&present)
 	for i, end := ahead(d.next, blockLead, first, len(d.due)); i < end; i++ {
 		if p := d.entries[i]; p != nil {
 			c.prefetchLayers(p, d.due[i].at)

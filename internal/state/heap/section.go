@@ -15,8 +15,8 @@ type streamingWriter interface {
 	StreamSection(st snapshot.State, count, size int, write func(io.Writer) error) error
 }
 
-// pieces calls emit with the pieces of a collection. It may be called again.
-type pieces func(emit func(piece []byte) error) error
+// Pieces calls emit with the pieces of a collection. It may be called again.
+type Pieces func(emit func(piece []byte) error) error
 
 // sectionBuilder writes a section of any size in bounded memory. The sizes of a section and of its values
 // precede their data. So if the section exceeds limit or has a large value, the first pass over the entries
@@ -69,7 +69,7 @@ func (b *sectionBuilder) write(p []byte) error {
 }
 
 // addPieces adds an entry whose value is a collection, unless the collection is empty.
-func (b *sectionBuilder) addPieces(key []byte, all pieces) error {
+func (b *sectionBuilder) addPieces(key []byte, all Pieces) error {
 	if b.calls++; b.out != nil && len(b.large) > 0 && b.large[0].call == b.calls {
 		m := b.large[0]
 		b.large = b.large[1:]

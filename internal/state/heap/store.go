@@ -117,9 +117,10 @@ type core struct {
 	touched, expiring []*entry.Field
 	perRecord         int
 	now               func() int64
-	// layered are the fields with a Prefetch function. spans has the presence bits of those with a Span.
-	layered []*entry.Field
-	spans   uint32
+	// layered are the fields with a Prefetch function. recordSpans and timerSpans are the presence bits of
+	// the fields whose Span is prefetched for a record and for a timer.
+	layered                 []*entry.Field
+	recordSpans, timerSpans uint32
 	// pace is how many records pass between two readings of the clock.
 	pace int
 
@@ -279,7 +280,9 @@ func (c *core) registerFields(fields []*entry.Field) error {
 			c.layered = append(c.layered, f)
 		}
 		if f.Span != nil {
-			c.spans |= f.Bit
+			if c.timerSpans |= f.Bit; !f.ForTimers {
+				c.recordSpans |= f.Bit
+			}
 		}
 		if f.Patcher != nil {
 			c.maps = append(c.maps, f)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Key is an encoded key with its hash.
@@ -31,12 +32,19 @@ type Supplement interface {
 	// Keys returns the distinct keys of a key group, in the order of Key.Compare. They are valid until
 	// the next call. v shows the store's arena.
 	Keys(group int, v memory.View) ([]Key, error)
-	// Append appends the value that the key i of the last call of Keys has in a field, or nothing if
-	// it has none. stored is the key's value in the tables, or nil, and the result replaces it. The field
-	// has no TTL.
-	Append(dst []byte, field *entry.Field, i int, stored []byte) []byte
+	// Part returns what the supplement adds to a field, which has no TTL, or the zero Part.
+	Part(field *entry.Field) Part
 	// Release is called when the snapshot ends.
 	Release()
+}
+
+// Part gives the values of a Supplement in one field. Its functions receive the index of a key in the last result
+// of Keys, and the key's value in the tables, or nil. Their result replaces that value.
+type Part struct {
+	// Append is for a field that is no collection. It appends the encoded value.
+	Append func(dst []byte, i int, stored []byte) []byte
+	// Write is for a collection. It writes the elements, if there are any.
+	Write func(w *snapshot.PieceWriter, i int, stored Pieces) error
 }
 
 // Supplement adds state to the snapshot. The store must have no tier and no delta tracking.
@@ -76,11 +84,35 @@ func (f *Frozen) keyOf(e unsafe.Pointer) Key {
 	return Key{*entry.Hash(e), f.core.encodedKey(e, f.view)}
 }
 
-// addSupplement adds the value of the supplement's key i to a section, if there is one.
-func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, i int, stored []byte) error {
-	s := f.scratch
-	if s.live = f.supplement.Append(s.live[:0], field, i, stored); len(s.live) == 0 {
-		return nil
+// supplementOf returns what the supplement adds to a field in the current key group.
+func (f *Frozen) supplementOf(field *entry.Field) (part Part, keys []Key) {
+	if len(f.supplemented) > 0 {
+		if part = f.supplement.Part(field); part.Append != nil || part.Write != nil {
+			keys = f.supplemented
+		}
 	}
-	return b.add(f.supplemented[i].Encoded, s.live)
+	return part, keys
+}
+
+// addSupplement adds the supplement's key i to a section. e is its entry if that has the field, or else nil.
+func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part, i int, e unsafe.Pointer) (err error) {
+	s, key := f.scratch, f.supplemented[i].Encoded
+	if part.Write != nil {
+		var stored Pieces
+		if e != nil {
+			stored = f.piecesOf(field, e)
+		}
+		return b.addPieces(key, func(emit func([]byte) error) error {
+			s.merged.Reset(emit)
+			return cmp.Or(part.Write(&s.merged, i, stored), s.merged.Flush())
+		})
+	}
+	var stored []byte
+	if e != nil {
+		if stored, err = f.value(field, e); err != nil {
+			return err
+		}
+	}
+	s.live = part.Append(s.live[:0], i, stored)
+	return b.add(key, s.live)
 }

@@ -65,7 +65,7 @@ func NewRowReader(key codec.Format, layout []snapshot.State, entries GroupScan, 
 }
 
 // valueFunc receives the value of a key in the state with an index: either whole, or as pieces.
-type valueFunc func(state int, key, value []byte, all pieces) error
+type valueFunc func(state int, key, value []byte, all Pieces) error
 
 // each calls fn with the values of a key group, in key order. mask has a bit for each state to read.
 func (r *RowReader) each(g int, mask uint32, fn valueFunc) error {
@@ -120,7 +120,7 @@ func (r *RowReader) unexpired(state int, value []byte, emit func([]byte) error) 
 }
 
 // piecesOf returns a spilled collection of the current row.
-func (r *RowReader) piecesOf(g int, h spill.StoredHead) pieces {
+func (r *RowReader) piecesOf(g int, h spill.StoredHead) Pieces {
 	return func(emit func([]byte) error) error {
 		r.writer.Reset(func(piece []byte) error { return r.unexpired(h.Field, piece, emit) })
 		err := h.Export(&r.writer, r.elements, g, &r.layout[h.Field], r.values[h.Field])
@@ -134,7 +134,7 @@ func (r *RowReader) Write(g int, w GroupWriter) error {
 	for i, st := range r.layout {
 		sections[i] = sectionBuilder{state: st, keyBytes: r.keyBytes, limit: r.limit / len(sections), largeValue: min(snapshot.LargeValue, r.limit)}
 	}
-	add := func(i int, key, value []byte, all pieces) error {
+	add := func(i int, key, value []byte, all Pieces) error {
 		if all != nil {
 			return sections[i].addPieces(key, all)
 		}
@@ -170,7 +170,7 @@ func (r *RowReader) Load(g int, op *snapshot.Operator, spilled int64, to snapsho
 	if err := to.BeginGroup(g, keys, size); err != nil {
 		return err
 	}
-	err = r.each(g, mask, func(i int, key, value []byte, all pieces) error {
+	err = r.each(g, mask, func(i int, key, value []byte, all Pieces) error {
 		if all == nil {
 			return to.RestoreValue(&r.layout[i], key, value)
 		}

@@ -235,7 +235,7 @@ func (c *core) isDue(d *domain, to int64) bool {
 // those of bind.
 func (c *core) resolve(d *domain) {
 	d.entries = resize(d.entries, len(d.due))
-	d.gradual = c.spans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
+	d.gradual = c.timerSpans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
 	if d.resumed = d.next; d.gradual {
 		return
 	}

@@ -69,11 +69,18 @@ func (c *core) reportUsage(moreArrays, moreArena int) {
 		return
 	}
 	arrays, arena := float64(u.arrays)+float64(moreArrays), float64(c.arena.Extent()+moreArena)
+	for _, f := range c.fields {
+		arena -= float64(f.Outside)
+	}
 	if !u.sampled {
 		c.guessUsage(arrays, arena)
 	}
 	for i, a := range u.accounts {
-		a.Set(int64(u.shares[i] * (arrays + arena)))
+		bytes := int64(u.shares[i] * (arrays + arena))
+		if i < len(c.fields) {
+			bytes += int64(c.fields[i].Outside)
+		}
+		a.Set(bytes)
 	}
 }
 

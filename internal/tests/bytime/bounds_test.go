@@ -3,12 +3,17 @@
 package bytime
 
 import (
+	"fmt"
+	"io"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -40,22 +45,95 @@ func TestUsualKeysNeedNoEntry(t *testing.T) {
 	}
 }
 
-func TestEarlyRecordsDoNotKeepTheLogAlive(t *testing.T) {
-	s := newSubtask(t, join(0, 10*ms), false)
+func TestEarlyRecordsDoNotKeepALogAlive(t *testing.T) {
 	const steps, future = 400, 1_000_000
-	var early []rec
-	for step := range int64(steps) {
-		batch := uniqueKeys(step)
-		batch[0].At, batch[250].At = future, future
-		early = append(early, batch[0], batch[250])
-		s.push(false, batch)
-		s.advance(step)
+	for name, add := range map[string]operatorOf{"join": join(0, 10*ms), "pattern": matching(pattern.Begin("a", is(0)))} {
+		s := newSubtask(t, add, false)
+		var early []rec
+		for step := range int64(steps) {
+			batch := uniqueKeys(step)
+			for _, i := range []int{0, 125, 250, 375} {
+				batch[i].At, batch[i].N = future, 0
+				early = append(early, batch[i])
+			}
+			s.push(false, batch)
+			s.advance(step)
+		}
+		if used, all := s.pool.InUse(), int64(steps*500*100); used > all/3 {
+			t.Errorf("%s: %d bytes are in use after records of %d bytes, most of which have expired", name, used, all)
+		}
+		if name == "join" {
+			s.push(true, early)
+		}
+		if s.advance(future); len(s.results) != len(early) {
+			t.Errorf("%s: %d of the %d early records have a result", name, len(s.results), len(early))
+		}
 	}
-	if used, all := s.pool.InUse(), int64(steps*500*100); used > all/3 {
-		t.Errorf("%d bytes are in use after records of %d bytes, most of which have expired", used, all)
+}
+
+func TestRestoredFutureWindowLeavesTablesInUse(t *testing.T) {
+	s := newSubtask(t, tumbling(10*ms), false)
+	s.push(false, []rec{{Key: "early", At: 1_000_000}})
+	s.restart(false)
+	if s.push(false, uniqueKeys(0)); s.entries() != 1 {
+		t.Errorf("the store has %d keys, want only the restored one", s.entries())
 	}
-	if s.push(true, early); len(s.results) != len(early) {
-		t.Errorf("%d of the %d early records have found their partners", len(s.results), len(early))
+}
+
+// discard is a writer that takes large sections in parts.
+type discard struct{ bytes int }
+
+func (d *discard) Section(_ snapshot.State, _ int, data []byte) error {
+	d.bytes += len(data)
+	return nil
+}
+
+func (d *discard) StreamSection(_ snapshot.State, _, size int, write func(io.Writer) error) error {
+	d.bytes += size
+	return write(io.Discard)
+}
+
+func TestSnapshotDoesNotCopyTheRecordsOfAHotKey(t *testing.T) {
+	s := newSubtask(t, matching(pattern.Begin("a", is(0))), false)
+	batch := slices.Repeat([]rec{{Key: "hot", Text: strings.Repeat("x", 4000)}}, 500)
+	for step := range 20 {
+		if s.push(false, batch); step == 9 {
+			s.restart(false)
+		}
+	}
+	part, w := s.freeze(), new(discard)
+	defer part.Keyed.Release()
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for g := range groups {
+		check(t, part.Keyed.EncodeGroup(g, w))
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; w.bytes < 20*500*4000 || allocated > uint64(w.bytes/4) {
+		t.Errorf("a snapshot of %d bytes has allocated %d", w.bytes, allocated)
+	}
+}
+
+func TestLogCountsForItsState(t *testing.T) {
+	s := newSubtask(t, matching(pattern.Begin("a", is(0))), false)
+	for step := range int64(40) {
+		s.push(false, uniqueKeys(step))
+	}
+	if u := s.pool.Usage(); u.ByOperator["op"] < u.InUse*9/10 {
+		t.Errorf("the operator accounts for %d of %d bytes", u.ByOperator["op"], u.InUse)
+	}
+	limited := memory.NewPool(1 << 20)
+	check(t, s.op.Close())
+	check(t, s.pool.Close())
+	s.pool = limited
+	s.open(nil)
+	defer func() {
+		if text := fmt.Sprint(recover()); !strings.Contains(text, `largest states, in bytes: operator "op" state "waiting records"`) {
+			t.Errorf("the failure is %s", text)
+		}
+	}()
+	for step := range int64(40) {
+		s.push(false, uniqueKeys(step))
 	}
 }
 

@@ -142,8 +142,17 @@ func compare(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshot
 		case k < 98 && len(pending) > 0:
 			pending[0]()
 			pending = pending[1:]
-		case k == 99 || seed%2 == 0:
-			got.restart()
+		case k == 99 && wm > math.MinInt64:
+			got.advance(wm)
+			got.restart(true)
+			want.restart(true)
+			wm, w.now = math.MinInt64, w.now-w.Int64N(40)
+			batch := w.batch()
+			got.push(false, batch)
+			want.push(false, batch)
+			got.restart(false)
+		case seed%2 == 0:
+			got.restart(false)
 		}
 	}
 	got.advance(math.MaxInt64)

@@ -146,8 +146,12 @@ func (s *subtask) encode(part stage.Part) []section {
 }
 
 // restart replaces the operator with one that has restored its snapshot.
-func (s *subtask) restart() {
+// If lowered is true, it starts without a watermark, as it does when the job has a new source.
+func (s *subtask) restart(lowered bool) {
 	part := s.freeze()
+	if lowered {
+		part.Watermark, part.Interrupted, part.Expiry = nil, false, new(snapshot.NoExpiry())
+	}
 	from := &stage.Restore{States: part.Keyed.States(), KeyFormat: part.Keyed.KeyFormat(), Watermark: part.Watermark, Interrupted: part.Interrupted, MaxEventTime: part.MaxEventTime}
 	if part.Expiry != nil {
 		from.Expiry = *part.Expiry
