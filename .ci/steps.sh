@@ -124,6 +124,7 @@ step_kafka() {
 
 step_kafka_all() {
   prepare_kafka
+  WEIR_KAFKA_BY_CLIENT=1 go test -count=1 ./connector/kafka
   concurrently 'with_broker v2 19192 long_kafka_suite' 'with_broker v1 19292 long_kafka_suite'
 }
 
@@ -136,7 +137,7 @@ step_kafka_cluster() {
   local dir=$work/kafka-three brokers
   prepare_kafka
   brokers=$(scripts/kafka/kafka.sh start "$dir" 19392 v2 3)
-  real_tests ./connector/kafka ^TestRealLeaderless "WEIR_KAFKA=${brokers%%,*}" "WEIR_KAFKA_CLUSTER=$dir"
+  real_tests ./connector/kafka '^TestRealLeader(less|Changes)' "WEIR_KAFKA=${brokers%%,*}" "WEIR_KAFKA_CLUSTER=$dir"
   kill_matrix Leaders -leaders 3 -cluster "$dir" -servers "$brokers"
   kill_matrix Leaders -leaders 3 -cluster "$dir" -servers "$brokers" -sink kafka-write-ahead
   scripts/kafka/kafka.sh stop "$dir"
@@ -405,6 +406,7 @@ short_kafka_suite() {
 
 long_kafka_suite() {
   kafka_tests
+  real_tests ./connector/kafka '^Test.*$/^real$' WEIR_KAFKA_BY_CLIENT=1
   whole_kill_matrix -servers "$WEIR_KAFKA" -cluster "${WEIR_KAFKA_TLS%/tls}"
 }
 

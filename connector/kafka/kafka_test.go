@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/internal/testutil/testparallel"
 	"go.uber.org/goleak"
 )
@@ -40,10 +41,10 @@ func parallel(t *testing.T) {
 }
 
 // protocols runs a test with both transaction protocols, and on a real broker
-// if there is one.
+// if there is one. With the older protocol, only the client fetches.
 func protocols(t *testing.T, test func(t *testing.T, c *cluster)) {
 	t.Run("V2", func(t *testing.T) { test(t, newCluster(t)) })
-	t.Run("V1", func(t *testing.T) { test(t, newV1(t)) })
+	t.Run("V1", func(t *testing.T) { test(t, newV1(t).fetchByClient()) })
 	t.Run("real", func(t *testing.T) { test(t, realCluster(t)) })
 }
 
@@ -54,7 +55,19 @@ type cluster struct {
 	servers []string
 	client  *kgo.Client
 	adm     *kadm.Client
+	// byClient is true if sources do not fetch directly. WEIR_KAFKA_BY_CLIENT sets it for all tests.
+	byClient bool
 }
+
+func (c *cluster) fetchByClient() *cluster {
+	c.byClient = true
+	return c
+}
+
+// recordHook is a hook that needs the client's own fetches.
+type recordHook struct{}
+
+func (recordHook) OnFetchRecordUnbuffered(*kgo.Record, bool) {}
 
 func newCluster(t *testing.T, opts ...kfake.Opt) *cluster {
 	t.Helper()
@@ -83,6 +96,7 @@ func connect(t *testing.T, c *cluster) *cluster {
 	}
 	t.Cleanup(cl.Close)
 	c.client, c.adm = cl, kadm.NewClient(cl)
+	c.byClient = c.byClient || os.Getenv("WEIR_KAFKA_BY_CLIENT") != ""
 	return c
 }
 
@@ -178,7 +192,13 @@ func (c *cluster) blocked(topic string) bool {
 	return held
 }
 
-func (c *cluster) brokers() ClientOption { return Brokers(c.servers...) }
+func (c *cluster) brokers() ClientOption {
+	brokers, hook := Brokers(c.servers...), Client()
+	if c.byClient {
+		hook = Client(kgo.WithHooks(recordHook{}))
+	}
+	return ClientOption{func(config *client.Config) { brokers.apply(config); hook.apply(config) }}
+}
 
 // deadline returns a context whose timeout ends a test that hangs.
 func (c *cluster) deadline() context.Context { return deadline(c.T) }

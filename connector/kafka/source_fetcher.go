@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/decodelimit"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/connector/splitreader"
 )
 
@@ -29,8 +30,9 @@ const batchBytes = 256 << 10
 type fetcher struct {
 	*poller
 	decode decoding
-	values [][]byte // scratch space for batch decoding
-	single int      // how many of the next records are decoded one by one
+	values [][]byte    // scratch space for batch decoding
+	chunk  fetch.Chunk // scratch space for direct fetches
+	single int         // how many of the next records are decoded one by one
 
 	// limit bounds the time to decode a batch. batchLimit is its value for the current batch, or 0
 	// for batchRecords.
@@ -67,7 +69,7 @@ func (f *fetcher) Fetch(ctx context.Context, into *elementBatch) error {
 			}
 			continue
 		}
-		if f.bounded && time.Since(f.lastScan) >= quietPeriod {
+		if f.bounded && !f.direct.Active() && time.Since(f.lastScan) >= quietPeriod {
 			if f.finishQuietSplits(ctx); len(f.toReport) > 0 {
 				continue
 			}
@@ -126,6 +128,17 @@ func (f *fetcher) decodeNext(into *elementBatch) {
 		}
 		f.batchLimit = f.limit.Next(batchRecords)
 		began := time.Now()
+		if l.batches != nil {
+			n, readable, err := f.decodeChunk(r, l.batches, into)
+			f.limit.Observe(n, time.Since(began))
+			if f.failed = err; readable && err == nil {
+				if l.batches.Done() {
+					f.takeUndecoded()
+				}
+				f.finishBatch(r, into)
+			}
+			return
+		}
 		n, err := f.decodeRecords(r, oneBatch(l.records, f.batchLimit), into)
 		f.limit.Observe(n, time.Since(began))
 		if err != nil {
@@ -228,17 +241,13 @@ func (f *fetcher) decodeTogether(r *activeSplit, records []*kgo.Record, first bo
 		next = rec.Offset + 1
 		f.values = append(f.values, rec.Value)
 	}
-	n := len(f.values)
+	if len(f.values) == 0 {
+		return 0, nil
+	}
+	n, err := f.decodeMany(r, f.values, records[0].Offset, into)
 	if n == 0 {
-		return 0, nil
+		return 0, err
 	}
-	if ok, err := f.decode.many(into, f.values, &f.warning); err != nil {
-		return 0, fmt.Errorf("kafka source: %s from offset %d: %w", r.partition(), records[0].Offset, err)
-	} else if !ok {
-		f.single = n
-		return 0, nil
-	}
-	f.decode.sampler.Observe(f.values...)
 	for _, rec := range records[:n] {
 		into.Times = append(into.Times, millis(rec))
 		into.Ends = append(into.Ends, rec.Offset+1)
@@ -246,6 +255,19 @@ func (f *fetcher) decodeTogether(r *activeSplit, records []*kgo.Record, first bo
 	}
 	r.Next, r.LeaderEpoch = next, epoch
 	return n, nil
+}
+
+// decodeMany appends the elements of values, which begin at an offset, and returns their number. If
+// any value is undecodable, it returns 0 and sets f.single.
+func (f *fetcher) decodeMany(r *activeSplit, values [][]byte, offset int64, into *elementBatch) (int, error) {
+	if ok, err := f.decode.many(into, values, &f.warning); err != nil {
+		return 0, fmt.Errorf("kafka source: %s from offset %d: %w", r.partition(), offset, err)
+	} else if !ok {
+		f.single = len(values)
+		return 0, nil
+	}
+	f.decode.sampler.Observe(values...)
+	return len(values), nil
 }
 
 // decodeRecord decodes a record, and applies the source's policy if it is undecodable.

@@ -53,7 +53,12 @@ type limited struct {
 
 func newLimited(c *cluster, budget int64, topics ...string) *limited {
 	c.Helper()
-	src := SourceFunc(topics[0], func(r *Record, emit func(int64, int64)) error { emit(r.Offset, 0); return nil }, c.brokers())
+	return newLimitedWith(c, budget, Client(), topics...)
+}
+
+func newLimitedWith(c *cluster, budget int64, option SourceOption, topics ...string) *limited {
+	c.Helper()
+	src := SourceFunc(topics[0], func(r *Record, emit func(int64, int64)) error { emit(r.Offset, 0); return nil }, c.brokers(), option)
 	cl, limiter, err := fetch.Open(&src.config.Config, jobcontext.NewFetchBudget(budget, 0), append(src.config.consumerOptions(), fetch.Pools(true))...)
 	if err != nil {
 		c.Fatal(err)
@@ -93,6 +98,9 @@ func (l *limited) step() string {
 	}
 	waiting := l.poller.client.BufferedFetchBytes()
 	for _, u := range l.undecoded {
+		if u.batches != nil {
+			waiting += u.batches.Bytes()
+		}
 		for _, rec := range u.records {
 			waiting += payloadBytes(rec)
 		}
@@ -118,6 +126,7 @@ func fakeAndReal(t *testing.T, test func(*cluster)) {
 	parallel(t)
 	t.Run("fake", func(t *testing.T) { test(newCluster(t)) })
 	t.Run("fake with limited responses", func(t *testing.T) { test(newCluster(t, kfake.ClusterID("other"))) })
+	t.Run("fake by the client", func(t *testing.T) { test(newCluster(t, kfake.ClusterID("other")).fetchByClient()) })
 	t.Run("real", func(t *testing.T) { test(realCluster(t)) })
 }
 
@@ -144,17 +153,15 @@ func TestAbortedRecordsStayHiddenWithSmallFetches(t *testing.T) {
 }
 
 func TestBatchesAboveTheBudgetPassFromEveryBroker(t *testing.T) {
-	parallel(t)
 	const brokers, size = 12, 512 << 10
-	c := newCluster(t, kfake.NumBrokers(brokers))
-	topic := c.topic(brokers)
-	for p := range int32(brokers) {
-		if err := c.fake.MoveTopicPartition(topic, p, p); err != nil {
-			t.Fatal(err)
+	bothFetches(t, func(c *cluster) {
+		topic := c.topic(brokers)
+		for p := range int32(brokers) {
+			c.move(topic, p, p)
 		}
-	}
-	c.fill(topic, brokers, 4, make([]byte, size), size+1024, kgo.ZstdCompression())
-	newLimited(c, 1, topic).finishWithin(brokers*4, (brokers-4)*size)
+		c.fill(topic, brokers, 4, make([]byte, size), size+1024, kgo.ZstdCompression())
+		newLimited(c, 1, topic).finishWithin(brokers*4, (brokers-4)*size)
+	}, kfake.NumBrokers(brokers))
 }
 
 func TestPartitionsAdvanceTogetherWithSmallFetches(t *testing.T) {

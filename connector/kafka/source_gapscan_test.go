@@ -107,7 +107,7 @@ func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
 			var n atomic.Int32
 			c.fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
 				c.fake.KeepControl()
-				if isScan(req) && n.Add(1) == 2 {
+				if isScan(req) == c.byClient && n.Add(1) == 2 { // Direct fetches need no scans.
 					close(looked)
 				}
 				return nil, nil, false

@@ -20,8 +20,9 @@ func (f *poller) PauseSplits(pause, resume []string) {
 		}
 		changed = append(changed, p)
 		f.paused[p] = i < len(pause)
+		f.direct.Pause(p.topic, p.number, f.paused[p])
 		if r := f.splits[p]; r != nil && !f.paused[p] && len(r.held) > 0 {
-			f.undecoded = slices.Insert(f.undecoded, 0, fetched{part: p, records: r.held, detached: true})
+			f.undecoded = slices.Insert(f.undecoded, 0, r.held...)
 			r.held, r.heldBytes = nil, 0
 		}
 	}
@@ -43,31 +44,30 @@ func (f *poller) applyPauses(parts []partition) {
 }
 
 // hold keeps the polled records of a paused split until the split is resumed. If they exceed the
-// allowance, hold drops them instead, and the client fetches them again. Waiting for room could
+// allowance, hold drops them instead, and they are fetched again. Waiting for room could
 // stall the splits that the paused split waits for.
 func (f *poller) hold(r *activeSplit, l fetched) {
 	var others int64
 	for _, other := range f.splits {
 		others += other.heldBytes
 	}
-	var size int64
-	for _, rec := range l.records {
-		size += payloadBytes(rec) + fetch.RecordOverhead
-	}
+	size := l.bytes()
 	if f.limiter != nil && others > 0 && others+size > f.limiter.HeldLimit() {
 		f.rewind(r)
 		return
 	}
-	if !l.detached {
-		detachRecords(l.records)
-	}
-	r.held, r.heldBytes = append(r.held, l.records...), r.heldBytes+size
+	l.detach()
+	r.held, r.heldBytes = append(r.held, l), r.heldBytes+size
 }
 
-// rewind drops all undecoded records of a split, and makes the client continue at r.Next.
+// rewind drops all undecoded records of a split, and makes the fetches continue at r.Next.
 func (f *poller) rewind(r *activeSplit) {
 	r.held, r.heldBytes = nil, 0
 	f.undecoded = slices.DeleteFunc(f.undecoded, func(l fetched) bool { return l.part == r.partition() })
+	if f.direct.Active() {
+		f.direct.Rewind(r.Topic, r.Partition, r.Next)
+		return
+	}
 	if slices.Contains(f.recheck, r) {
 		return // start assigns the partition again.
 	}
@@ -75,16 +75,33 @@ func (f *poller) rewind(r *activeSplit) {
 	f.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: {r.Partition: r.nextOffset()}})
 }
 
-// detachRecords replaces records with copies, because a record keeps its whole response in memory.
-func detachRecords(records []*kgo.Record) {
-	for i, rec := range records {
+// bytes returns the memory of the records after detach.
+func (l *fetched) bytes() (n int64) {
+	if l.batches != nil {
+		return l.batches.Bytes()
+	}
+	for _, rec := range l.records {
+		n += payloadBytes(rec) + fetch.RecordOverhead
+	}
+	return n
+}
+
+// detach replaces the records with copies, because a record keeps its whole response in memory.
+func (l *fetched) detach() {
+	if l.detached {
+		return
+	}
+	if l.detached = true; l.batches != nil {
+		l.batches.Detach()
+	}
+	for i, rec := range l.records {
 		c := *rec
 		c.Context, c.Key, c.Value = nil, bytes.Clone(c.Key), bytes.Clone(c.Value)
 		for j, h := range c.Headers {
 			c.Headers[j] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
 		}
 		rec.Recycle()
-		records[i] = &c
+		l.records[i] = &c
 	}
 }
 

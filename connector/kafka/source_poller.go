@@ -43,6 +43,9 @@ type poller struct {
 	// limiter is nil if the user has set the size of fetches.
 	limiter *fetch.Limiter
 	turns   fetch.Turns
+	// direct is nil if the user's options need the client's own fetches.
+	direct   *fetch.Direct
+	schedule directSchedule
 	// The client does not fetch a partition that the reader has paused, or whose broker waits for its turn.
 	paused, outOfTurn map[partition]bool
 
@@ -58,7 +61,7 @@ type activeSplit struct {
 	emptyTo    int64 // no record from Next up to this offset is ever delivered
 	lagging    bool  // the broker had more records than the last poll returned
 	// held has the records from Next on that were polled before the split was paused.
-	held      []*kgo.Record
+	held      []fetched
 	heldBytes int64
 }
 
@@ -67,11 +70,20 @@ func (r *activeSplit) nextOffset() kgo.Offset {
 	return kgo.NewOffset().At(r.Next).WithEpoch(r.LeaderEpoch)
 }
 
-// fetched holds the records of one partition from one poll.
+// addOffset adds the split's position to an assignment for the client.
+func (r *activeSplit) addOffset(offsets map[string]map[int32]kgo.Offset) {
+	if offsets[r.Topic] == nil {
+		offsets[r.Topic] = map[int32]kgo.Offset{}
+	}
+	offsets[r.Topic][r.Partition] = r.nextOffset()
+}
+
+// fetched holds the records or the batches of one partition from one poll.
 type fetched struct {
 	part     partition
 	records  []*kgo.Record
-	detached bool // see detachRecords
+	batches  *fetch.Batches
+	detached bool // see detach
 }
 
 // meter is the part of a reader's context that records metrics.
@@ -88,7 +100,7 @@ func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
 		splits:  map[partition]*activeSplit{},
 		byID:    map[string]partition{},
 		suspect: map[string]struct{}{},
-		limiter: cl.limiter, turns: fetch.NewTurns(), paused: map[partition]bool{}, outOfTurn: map[partition]bool{},
+		limiter: cl.limiter, direct: cl.limiter.Direct(), turns: fetch.NewTurns(), paused: map[partition]bool{}, outOfTurn: map[partition]bool{},
 	}
 }
 
@@ -116,6 +128,7 @@ func (f *poller) start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("kafka source: %w", err)
 	}
+	f.endDirect()
 	offsets := map[string]map[int32]kgo.Offset{}
 	for i, s := range admitted {
 		r := &activeSplit{Split: s, id: s.SplitID(), nextAtScan: s.Next}
@@ -128,10 +141,7 @@ func (f *poller) start(ctx context.Context) error {
 			continue
 		}
 		f.probe.watch(s)
-		if offsets[s.Topic] == nil {
-			offsets[s.Topic] = map[int32]kgo.Offset{}
-		}
-		offsets[s.Topic][s.Partition] = r.nextOffset()
+		r.addOffset(offsets)
 	}
 	f.added, f.recheck, f.lastScan = nil, nil, time.Now()
 	f.client.AddConsumePartitions(offsets)
@@ -144,6 +154,7 @@ func (f *poller) CaughtUp(s Split) time.Time { return f.probe.caughtUp(s) }
 // stop stops fetching a partition.
 func (f *poller) stop(p partition) {
 	f.probe.forget(p)
+	f.direct.Remove(p.topic, p.number)
 	f.client.RemoveConsumePartitions(map[string][]int32{p.topic: {p.number}})
 }
 
@@ -153,6 +164,10 @@ func (f *poller) stop(p partition) {
 func (f *poller) poll(ctx context.Context) {
 	ctx, cancel := client.WithCancelOn(ctx, f.refused)
 	defer cancel()
+	if f.direct.Active() {
+		f.pollDirect(ctx)
+		return
+	}
 	if f.bounded {
 		ctx, cancel = context.WithTimeout(ctx, quietPeriod)
 		defer cancel()
@@ -186,6 +201,7 @@ func (f *poller) poll(ctx context.Context) {
 		f.limiter.SetLagging(f.countLagging())
 		f.takeTurns(fetches)
 	}
+	f.tryDirect()
 }
 
 func (f *poller) countLagging() (n int64) {
@@ -220,6 +236,9 @@ func (f *poller) failCorrupt(r *activeSplit, p kgo.FetchPartition) {
 func (f *poller) handleFetchError(p partition, err error) {
 	r := f.splits[p]
 	switch {
+	case isUnknownTopic(err):
+		// The error may name no partition. While the client verifies a position, it reports only such errors.
+		f.suspect[p.topic] = struct{}{}
 	case r == nil && p.topic != "":
 		return // The partition is no longer read.
 	case errors.Is(err, kerr.OffsetOutOfRange) && r != nil:
@@ -229,8 +248,6 @@ func (f *poller) handleFetchError(p partition, err error) {
 			f.stop(p)
 			f.recheck = append(f.recheck, r)
 		}
-	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, kerr.UnknownTopicID), errors.Is(err, kerr.InconsistentTopicID):
-		f.suspect[p.topic] = struct{}{}
 	case isTransient(err):
 		if p.topic != "" {
 			err = fmt.Errorf("%s: %w", p, err)
@@ -249,6 +266,10 @@ func (f *poller) fail(p partition, err error) {
 		err = fmt.Errorf("the log was truncated below the offset already read, possibly by an unclean leader election: %w", err)
 	}
 	f.failed = fmt.Errorf("kafka source: %s: %w", p, client.MarkFatal(err))
+}
+
+func isUnknownTopic(err error) bool {
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.InconsistentTopicID)
 }
 
 func isTransient(err error) bool {
@@ -282,6 +303,7 @@ func (f *poller) verifyTopics(ctx context.Context) error {
 func (f *poller) Close() error {
 	f.probe.close()
 	f.client.Close()
+	f.direct.Close()
 	return nil
 }
 

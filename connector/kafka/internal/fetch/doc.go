@@ -4,4 +4,7 @@
 // budget. The client orders the partitions of each request so that all of them advance. If there is no
 // room for a batch from each broker, the reader lets the brokers take [Turns]. [Pools] reuses the
 // memory of records.
+//
+// While nothing goes wrong, a [Direct] fetches in the client's place, within the same budget and in the
+// same order. Its [Batches] are read in chunks, without a kgo.Record for each record.
 package fetch

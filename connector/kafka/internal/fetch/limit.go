@@ -59,6 +59,7 @@ type Limiter struct {
 	budget       *jobcontext.FetchBudget
 	client       *kgo.Client
 	decompressor kgo.Decompressor
+	direct       *Direct
 	// minBytes and partitionBytes are the client's options FetchMinBytes and FetchMaxPartitionBytes.
 	minBytes, partitionBytes int64
 	// partitions is the number of the reader's partitions, of which lagging have a backlog.
@@ -114,9 +115,20 @@ func Open(c *client.Config, budget *jobcontext.FetchBudget, opts ...kgo.Opt) (*k
 		partitionBytes: int64(plain.OptValue(kgo.FetchMaxPartitionBytes).(int32)),
 		parsing:        map[int32]response{}, brokers: map[int32]time.Time{}, brokerOf: map[partition]int32{}, expansion: initialExpansion,
 	}
+	order := &fetchOrder{parts: map[partition]fetchHistory{}}
+	l.direct = newDirect(plain, l, order)
 	plain.Close() // Only a client shows the values of the user's options. It has not connected.
-	cl, err := c.OpenWith(append(defaults, fairFetches()...), append(opts, kgo.WithDecompressor(l), kgo.WithHooks(l)))
+	cl, err := c.OpenWith(append(defaults, order.options()...), append(opts, kgo.WithDecompressor(l), kgo.WithHooks(l)))
 	return cl, l, err
+}
+
+// Direct returns the client's Direct, which has the same budget. It returns nil if l is nil, or if the
+// user's options or hooks need the client's own fetches.
+func (l *Limiter) Direct() *Direct {
+	if l == nil {
+		return nil
+	}
+	return l.direct
 }
 
 // HeldLimit returns how much memory the records of paused splits may take.
@@ -222,10 +234,7 @@ func (l *Limiter) OnFetchBatchRead(broker kgo.BrokerMetadata, topic string, numb
 }
 
 // wireBytes returns the size of a batch in a response.
-func wireBytes(m kgo.FetchBatchMetrics) int64 {
-	const header = 61
-	return int64(m.CompressedBytes) + header
-}
+func wireBytes(m kgo.FetchBatchMetrics) int64 { return int64(m.CompressedBytes) + headerBytes }
 
 // OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered. The client buffers a response as a
 // whole, and then counts its records itself.
@@ -258,10 +267,15 @@ func (l *Limiter) completeLocked(broker int32) {
 
 // requestLocked limits later responses to total bytes from all brokers, as far as the user's options allow.
 func (l *Limiter) requestLocked(total int64) {
-	perBroker := total / int64(max(1, len(l.brokers)))
+	l.client.UpdateFetchMaxBytes(l.sizes(total, int64(len(l.brokers)), l.lagging.Load(), l.batch.wire))
+}
+
+// sizes returns the limits of a request and of each of its partitions, given the size of a batch.
+func (l *Limiter) sizes(total, brokers, lagging, batch int64) (request, part int32) {
+	perBroker := total / max(1, brokers)
 	// Small parts of many partitions keep their event times close. A part has several batches,
 	// because the broker fills it up with a truncated batch.
-	perPartition := max(total/max(1, l.lagging.Load()), 8*l.batch.wire)
+	perPartition := max(total/max(1, lagging), 8*batch)
 	if l.byPartition {
 		perBroker, perPartition = defaultFetchBytes, total/max(1, l.partitions.Load())
 	}
@@ -271,5 +285,5 @@ func (l *Limiter) requestLocked(total int64) {
 	if l.partitionBytes != defaultPartitionBytes {
 		perPartition = l.partitionBytes
 	}
-	l.client.UpdateFetchMaxBytes(int32(perBroker), int32(perPartition))
+	return int32(perBroker), int32(perPartition)
 }

@@ -35,24 +35,26 @@ type fetchHistory struct {
 	lastBatch int64
 }
 
-// fairFetches returns the options that give a client a fetchOrder. Within a fetch session, the
+// options returns the options that give a client the order. Within a fetch session, the
 // broker would choose the order.
-func fairFetches() []kgo.Opt {
-	o := &fetchOrder{parts: map[partition]fetchHistory{}}
+func (o *fetchOrder) options() []kgo.Opt {
 	return []kgo.Opt{kgo.DisableFetchSessions(), kgo.ConsumePreferringLagFn(o.order), kgo.WithHooks(o)}
 }
 
 // OnFetchBatchRead implements kgo.HookFetchBatchRead.
 func (o *fetchOrder) OnFetchBatchRead(_ kgo.BrokerMetadata, topic string, number int32, m kgo.FetchBatchMetrics) {
-	if m.NumRecords == 0 {
-		return
+	if m.NumRecords > 0 {
+		o.served(partition{topic, number}, wireBytes(m))
 	}
+}
+
+// served notes that a response had batches of a partition.
+func (o *fetchOrder) served(p partition, bytes int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.batches++
-	p := partition{topic, number}
 	h := o.parts[p]
-	h.bytes, h.lastBatch = h.bytes+wireBytes(m), o.batches
+	h.bytes, h.lastBatch = h.bytes+bytes, o.batches
 	o.parts[p] = h
 }
 
