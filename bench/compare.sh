@@ -8,6 +8,8 @@
 #   bench/compare.sh production [JOB ...]
 #   bench/compare.sh orders [JOB ...]
 #   bench/compare.sh tables [plain] [mini-batch]
+#   bench/compare.sh streams [yes] [no]
+#   bench/compare.sh plain [JOB ...]
 #
 # Three groups of the default run have other baselines, and can be named as jobs: "timely"
 # compares with timely dataflow and needs cargo, "windows" compares long sliding windows with
@@ -28,6 +30,12 @@
 #
 # tables compares bench/tables with Flink SQL in the given modes (default: both), and fails
 # unless the results are equal. KEYS is the number of orders, and RECORDS that of changes.
+#
+# streams compares kafka-window with Kafka Streams, with (yes) and without (no) a repartition
+# topic; see peers.sh. KAFKA_RECORDS is the number of records.
+#
+# plain compares the CPU time and the memory of jobs with checkpoints with those of the loops of
+# bench/plain, and fails unless the sums are equal. RECORDS and KEYS replace the sizes of every job.
 #
 # PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
@@ -173,9 +181,9 @@ compare_state() {
 }
 
 # compare_sums describes the sums in two outputs of a job of bench/orders, and fails if they differ.
-compare_sums() { # JOB RECORDS KEYS FLINK WEIR
-  local sum expected
-  [[ $4 == *" finished "* ]] || { echo "Flink did not finish"; return 1; }
+compare_sums() { # JOB RECORDS KEYS BASELINE WEIR [BASELINE_NAME]
+  local sum expected name=${6:-Flink}
+  [[ $4 == *" finished "* ]] || { echo "$name did not finish"; return 1; }
   [[ $5 == *" finished "* ]] || { echo "Weir did not finish"; return 1; }
   expected=$(anchor sum <<< "$4") sum=$(anchor sum <<< "$5")
   if [ "$sum" = "$expected" ]; then
@@ -183,9 +191,9 @@ compare_sums() { # JOB RECORDS KEYS FLINK WEIR
   elif [ "$1" = pattern ] && (((sum - expected) ** 2 <= 1 + 5 * $2 / (2 * $3))); then
     # A customer has records with the same timestamp in both source subtasks about 2.5 RECORDS/KEYS
     # times. Each engine matches such records in their order of arrival.
-    echo "$sum, Flink $expected: within the effect of ties"
+    echo "$sum, $name $expected: within the effect of ties"
   else
-    echo "$sum, but Flink has $expected"
+    echo "$sum, but $name has $expected"
     return 1
   fi
 }
@@ -246,6 +254,11 @@ go build -o "$bin/rate" ./rate
 if [ "${1:-}" = production ]; then
   . ./production.sh
   compare_production "${@:2}"
+  exit
+fi
+if [[ ${1:-} == @(streams|plain) ]]; then
+  . ./peers.sh
+  "compare_$1" "${@:2}"
   exit
 fi
 if [ "${1:-}" = state ]; then

@@ -3,7 +3,7 @@
 #
 # Where state is steady, Flink reads enough records for more than 20 s on two cores. A first run
 # of Weir on the same records checks the sum, if the job has one, and gives the number of records that
-# Weir needs for DURATION seconds (default 23). In index and kafka-window both read the same records.
+# Weir needs for DURATION seconds (default 23). In index and the Kafka jobs both read the same records.
 
 # baseline, records, keys
 production_workload() { # JOB
@@ -16,7 +16,7 @@ production_workload() { # JOB
     index)         echo Flink 5000000 10000 ;;
     profile)       echo Flink 50000000 100000 ;;
     bigmap)        echo Flink 36000000 4000000 ;;
-    kafka-window)  echo Flink "$(workload "$1")" ;;
+    kafka-read | kafka-window) echo Flink "$(workload "$1")" ;;
     tumbling)      echo timely 200000000 1000000 ;;
     tumbling-1000) echo timely 400000000 1000 ;;
     *) echo "unknown job $1" >&2; exit 2 ;;
@@ -29,7 +29,7 @@ run_baseline() { # JOB RECORDS KEYS
   case $1 in
     tumbling*)        ./timely/run.sh tumbling "$2" "$3" 2; return ;;
     profile | bigmap) arguments=("$@" 5000) ;;
-    kafka-window)     heap=2g arguments=("$@" 2 "$KAFKA") ;;
+    kafka-*)          heap=2g arguments=("$@" 2 "$KAFKA") ;;
   esac
   mkdir "$bin/flink"
   HEAP="${HEAP:--Xms$heap -Xmx$heap} -Djava.io.tmpdir=$bin/flink" ./flink/run.sh "${arguments[@]}" 2>"$bin/log" || { cat "$bin/log" >&2; return 1; }
@@ -40,7 +40,7 @@ run_weir() { # JOB RECORDS KEYS
   local flags result
   case $1 in
     tumbling* | profile | bigmap) flags=(-checkpoint-interval 5s) ;;
-    kafka-window)                 flags=(-bootstrap-servers "$KAFKA") ;;
+    kafka-*)                      flags=(-bootstrap-servers "$KAFKA") ;;
     *) "$bin/orders" -job "$1" -records "$2" -keys "$3" -backend heap; return ;;
   esac
   result=$("$bin/rate" -job "${1%-1000}" -records "$2" -keys "$3" -parallelism 2 "${flags[@]}" -json | tail -1) || return
@@ -50,9 +50,9 @@ run_weir() { # JOB RECORDS KEYS
 production_row() { # JOB
   local name n k first records baseline weir began middle sums=–
   read -r name n k < <(production_workload "$1")
-  [ "$1" != kafka-window ] || start_kafka "$n" "$k"
+  [[ $1 != kafka-* ]] || start_kafka "$n" "$k"
   first=$(run_weir "$1" "$n" "$k") records=$n
-  [[ $1 == @(index|kafka-window) ]] || records=$(anchor rate <<< "$first" | awk -v s="${DURATION:-23}" '{ printf "%.0f", 2 * int($1 * s / 2) }')
+  [[ $1 == @(index|kafka-*) ]] || records=$(anchor rate <<< "$first" | awk -v s="${DURATION:-23}" '{ printf "%.0f", 2 * int($1 * s / 2) }')
   for _ in $(seq "${PAIRS:-3}"); do
     began=$SECONDS
     baseline=$(run_baseline "$1" "$n" "$k")
@@ -71,7 +71,7 @@ production_row() { # JOB
 
 compare_production() { # [JOB ...]
   local job
-  [ $# -gt 0 ] || set -- totals join sessions buffer pattern index profile bigmap tumbling tumbling-1000 kafka-window
+  [ $# -gt 0 ] || set -- totals join sessions buffer pattern index profile bigmap tumbling tumbling-1000 kafka-read kafka-window
   go build -o "$bin/orders" ./orders
   printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | range | Weir peak resident MB | seconds | sum |\n|---|---|---|---|---|---|---|---|---|---|\n'
   for job; do production_row "$job"; done

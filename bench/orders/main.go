@@ -99,12 +99,13 @@ func measure(ctx context.Context, o options, dir string) error {
 		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
 	}, runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
 		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"))
-	outcome, rate := "finished", float64(o.records)*2/3/time.Since(time.Unix(0, steady.Load())).Seconds()
+	outcome, read, rate := "finished", o.records, float64(o.records)*2/3/time.Since(time.Unix(0, steady.Load())).Seconds()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		outcome, rate = "unfinished", float64(progress.Load())/o.limit.Seconds()
+		outcome, read, rate = "unfinished", progress.Load(), float64(progress.Load())/o.limit.Seconds()
 	} else if err != nil {
 		return err
 	}
-	fmt.Printf("%s %s keys=%d %s sum=%d rss=%dMB written=%dMB rate=%.0f/s\n", o.job, o.backend, o.keys, outcome, sum.Load(), process.PeakMemory()>>20, process.Written()>>20, rate)
+	fmt.Printf("%s %s keys=%d %s sum=%d rss=%dMB written=%dMB cpu=%.4fus/rec rate=%.0f/s\n", o.job, o.backend, o.keys, outcome, sum.Load(),
+		process.PeakMemory()>>20, process.Written()>>20, process.CPUTime().Seconds()*1e6/float64(read), rate)
 	return nil
 }

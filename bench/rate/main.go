@@ -26,6 +26,7 @@ import (
 	"runtime"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -43,7 +44,7 @@ type flags struct {
 	records, keys, memory      int64
 	perMilli                   int64
 	parallelism, valueBytes    int
-	fill                       bool
+	fill, sum                  bool
 	interval                   time.Duration
 	batch, json, scale         bool
 	kafka                      kafkaFlags
@@ -61,6 +62,7 @@ func main() {
 	flag.IntVar(&f.parallelism, "parallelism", 2, "subtasks per operator")
 	flag.StringVar(&f.dist, "dist", "uniform", "key distribution: uniform, hot (90 % of the records on 1 % of the keys), single (90 % on one key) or fixed (all records on 1 % of the keys)")
 	flag.BoolVar(&f.fill, "fill", false, "write each key once first; -records and the rate then count only the updates that follow")
+	flag.BoolVar(&f.sum, "sum", false, "profile and tumbling: add the sum of all results to the output of -json")
 	flag.IntVar(&f.valueBytes, "value-bytes", 8, "size of the keyed job's state value: 8 or 100")
 	flag.DurationVar(&f.interval, "checkpoint-interval", 0, "time between checkpoints (default: none; for Kafka jobs 1s, or 970ms with -rate)")
 	flag.StringVar(&f.dir, "checkpoint-dir", "", "checkpoint directory (default: a temporary directory)")
@@ -122,6 +124,8 @@ type result struct {
 	BatchGapP999US   float64            `json:"batch_gap_p999_us"`
 	// FillPerSecond is the rate of the initial writes of -fill.
 	FillPerSecond float64 `json:"fill_per_second,omitempty"`
+	// Sum is the sum of all results, with -sum.
+	Sum *int64 `json:"sum,omitempty"`
 	// Warnings counts the warnings during the run. Any warning makes the figures unreliable.
 	Warnings int64 `json:"warnings,omitempty"`
 
@@ -133,6 +137,9 @@ func run(ctx context.Context, f flags) error {
 		return runKafka(ctx, f)
 	}
 	w := &workload{job: f.job, n: f.records, keys: f.keys, perMilli: f.perMilli, parallelism: f.parallelism, hot: dist.Hot[f.dist], single: f.dist == dist.Single, fill: f.fill, valueBytes: f.valueBytes}
+	if f.sum {
+		w.sum = new(atomic.Int64)
+	}
 	j := stream.NewJob("rate-" + f.job)
 	if err := w.build(j); err != nil {
 		return err
@@ -145,6 +152,9 @@ func run(ctx context.Context, f flags) error {
 	r.RecordsPerSecond = 2 * float64(r.Records-filled) / 3 / end.Sub(time.Unix(0, w.steadyFrom.Load())).Seconds()
 	if filled > 0 {
 		r.FillPerSecond = float64(filled) / time.Unix(0, w.filledAt.Load()).Sub(r.begin).Seconds()
+	}
+	if f.sum {
+		r.Sum = new(w.sum.Load())
 	}
 	return show(r, f.json)
 }

@@ -72,6 +72,8 @@ func (f *flags) whyIgnored(name string, isKafka bool) string {
 		return unless(slices.Contains(timedJobs, f.job), "it is for "+strings.Join(timedJobs, ", "))
 	case name == "fill" || name == "scale":
 		return unless(!isKafka, "it is for synthetic jobs")
+	case name == "sum":
+		return unless(f.json && (f.job == "profile" || f.job == "tumbling"), "it is for profile and tumbling with -json")
 	case name == "value-bytes":
 		return unless(f.job == "keyed", "it is for keyed")
 	case name == "memory":
