@@ -330,6 +330,8 @@ func (c *cluster) topicOnBroker3() string {
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: name, NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{3}}},
+		// The records have timestamps of 1970, and a broker checks the retention soon after its start.
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: new("-1")}},
 	}}
 	_, err := req.RequestWith(c.deadline(), c.client)
 	c.mustWrite(err)
