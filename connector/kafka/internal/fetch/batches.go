@@ -104,6 +104,9 @@ func (b *Batches) add(src []byte, aborted abortedTransactions) error {
 		records: h.Records, first: h.FirstOffset, end: h.FirstOffset + int64(h.LastOffsetDelta) + 1, millis: h.FirstTimestamp,
 		count: h.NumRecords, epoch: h.PartitionLeaderEpoch, codec: kgo.CompressionCodecType(h.Attributes & codecBits),
 	}
+	if next.count == 0 && next.codec != kgo.CodecNone {
+		return errMalformed
+	}
 	if len(b.list) > 0 && next.first < b.end {
 		return errors.New("its offsets overlap those of the previous batch")
 	}

@@ -193,7 +193,7 @@ func compareWithClient(t *testing.T, r *rand.Rand, p *kmsg.FetchResponseTopicPar
 	}
 	if err != nil {
 		want = want[:min(len(want), len(got))]
-	} else if next < stop && next != end {
+	} else if next < stop && (next > end || next < end && found.Err == nil) { // The client skips some malformed batches.
 		t.Fatalf("the position is %d, and the client's is %d with the error %v", next, end, found.Err)
 	}
 	if !slices.Equal(got, want) {

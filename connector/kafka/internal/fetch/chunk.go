@@ -33,6 +33,16 @@ type Chunk struct {
 	headers []kgo.RecordHeader
 }
 
+// empty removes the records, each of which would keep its whole response in memory.
+func (c *Chunk) empty() {
+	clear(c.Values)
+	clear(c.Records)
+	clear(c.records)
+	clear(c.headers)
+	c.Values, c.Times, c.Ends, c.HasNil = c.Values[:0], c.Times[:0], c.Ends[:0], false
+	c.Records, c.records, c.headers = c.Records[:0], c.records[:0], c.headers[:0]
+}
+
 // Limits describes a chunk.
 type Limits struct {
 	// A chunk ends with the record that reaches Records or Bytes, and before the offset Stop.
@@ -53,8 +63,7 @@ type cursor struct {
 
 // Peek fills a chunk with the next records, and does not advance. b must not be done.
 func (b *Batches) Peek(c *Chunk, limits Limits) error {
-	c.Values, c.Times, c.Ends, c.HasNil = c.Values[:0], c.Times[:0], c.Ends[:0], false
-	c.Records, c.records, c.headers = c.Records[:0], c.records[:0], c.headers[:0]
+	c.empty()
 	c.after, c.Next, c.Epoch = b.at, b.from, b.list[0].epoch
 	for c.after.batch < len(b.list) && len(c.Values) < limits.Records && limits.Bytes > 0 && c.Next < limits.Stop {
 		in := &b.list[c.after.batch]
@@ -129,7 +138,7 @@ func (c *Chunk) addRecord(b *Batches, src []byte, r *record, offset, millis int6
 }
 
 // Discard advances past the first n records of the chunk from the last call of Peek, and returns the
-// offset of the new position. It overwrites the chunk.
+// offset of the new position. It empties the chunk.
 func (b *Batches) Discard(c *Chunk, n int) int64 {
 	if n < len(c.Values) {
 		_ = b.Peek(c, Limits{Records: n, Bytes: math.MaxInt, Stop: c.Next}) // These records were read without an error.
@@ -139,5 +148,6 @@ func (b *Batches) Discard(c *Chunk, n int) int64 {
 	}
 	b.list, b.at, b.from = b.list[c.after.batch:], c.after, c.Next
 	b.at.batch = 0
+	c.empty()
 	return c.Next
 }
