@@ -102,10 +102,15 @@ func (b *Rows) DeliverTo(r *Receiver) error {
 	return r.Receive(b)
 }
 
-// AddKeyed appends the record i of a batch from a keyed edge, with its key. b must be the zero value or hold
-// records of the same layout.
+// AddKeyed appends the record i of a batch from a keyed edge, with its key. b must be empty or hold records of
+// the same types.
 func (b *Rows) AddKeyed(other *Rows, i int) {
-	b.Layout = other.Layout
+	if l := b.Layout; l != other.Layout {
+		if l != nil && (l.Records.Reflect != other.Layout.Records.Reflect || l.Keys.Reflect != other.Layout.Keys.Reflect) {
+			b.Vals, b.Keys = erased.Slice{}, erased.Slice{} // The memory of a column fits only one type.
+		}
+		b.Layout = other.Layout
+	}
 	b.add(other, i, 1)
 	b.Layout.Keys.Append(&b.Keys, other.Key(i), 1)
 	b.Hashes = append(b.Hashes, other.Hashes[i])

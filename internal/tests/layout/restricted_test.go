@@ -28,6 +28,7 @@ var unsafeUsers = map[string]string{
 	"internal/gotype/typewalk":    "gives the plans access to slices and maps",
 	"internal/operator":           "holds the addresses of a batch's entries in state memory",
 	"internal/operator/pane":      "stores slices of windows in state memory",
+	"internal/operator/recordlog": "stores a log of records in state memory",
 	"internal/operator/timeline":  "stores a tree of records in state memory",
 	"internal/operator/windowing": "stores windows in state memory",
 	"internal/state/accformat":    "encodes the scores of rankings without a type parameter",
@@ -77,6 +78,7 @@ var tagReaders = map[string]string{
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
+	"internal/operator/match":     "finds the records that may come out of state changed",
 	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
 
 	"connector/postgres/internal/column":  "ignores excluded fields when it checks a promoted method",
