@@ -37,6 +37,9 @@ type follower struct {
 	options  embedded.Options
 	settings jobcontext.Postgres
 	dry      bool
+	// slotPatience is 0 unless a test has two jobs. memory is 0 for that of the machine.
+	slotPatience time.Duration
+	memory       int64
 	// extend adds to the job. It may be nil.
 	extend func(*Database)
 	view   *tables.View[int, item]
@@ -80,12 +83,12 @@ func (f *follower) start() *follower {
 	f.view, f.ended = tables.NewView[int, item](), make(chan struct{})
 	f.job = jobtest.Job(f.t, f.options, func(j *stream.Job) {
 		db := Open(j, "db")
-		db.source.CatalogPeriod = 0
+		db.source.CatalogPeriod, db.source.SlotPatience = 0, f.slotPatience
 		if tables.Serve(Table[int, item](db, "items"), "view", f.view); f.extend != nil {
 			f.extend(db)
 		}
 	})
-	ctx, cancel := context.WithTimeout(jobcontext.With(f.t.Context(), func(v *jobcontext.Values) { v.Postgres = f.settings }), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(jobcontext.With(f.t.Context(), func(v *jobcontext.Values) { v.Postgres, v.Memory = f.settings, f.memory }), 3*time.Minute)
 	if f.cancel = cancel; f.dry {
 		ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true })
 	}

@@ -228,6 +228,7 @@ func (db *testDB) runSource(s *logical.Source, from *connectortest.SourceSnapsho
 func newSourceOf[K comparable, V any](db *testDB, name string) *logical.Source {
 	db.dropSlotsAtEnd()
 	s := newSource([]Option{URL(db.url)})
+	s.SlotPatience = 0
 	logical.AddTable[K, V](s, name)
 	return s
 }

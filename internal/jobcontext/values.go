@@ -12,6 +12,13 @@ type Values struct {
 	DryRun   bool
 	// SeparateProcesses is true if each subtask is the only one of its stage in its process.
 	SeparateProcesses bool
+	// Memory is the memory of the process in bytes, or 0 if the process may use all that the system allows.
+	Memory int64
+
+	// The engine sets this field for an enumerator and for everything that a subtask runs.
+
+	// Lineage identifies the attempts of the job that share one history.
+	Lineage string
 
 	// The engine sets this field for a reader, a writer or a committer.
 
@@ -21,6 +28,10 @@ type Values struct {
 	// The engine sets these fields for an enumerator.
 
 	Load Load
+	// FormerLineages has the last attempt of each other lineage that has used the job's directory.
+	FormerLineages map[string]int64
+	// Fresh is true if this attempt has applied --fresh.
+	Fresh bool
 	// StartTime is nil if the source keeps its own start.
 	StartTime *StartTime
 	// StartPosition is nil in any other context.

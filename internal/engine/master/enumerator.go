@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
@@ -31,7 +32,8 @@ type enumerator struct {
 	restored    []byte
 	// back holds the restored splits that the enumerator must reassign, indexed by the subtask that
 	// had them.
-	back [][][]byte
+	back    [][][]byte
+	attempt *recovery.Attempt
 	// checkpoint takes an additional checkpoint.
 	checkpoint func(context.Context)
 	// startTime is nil unless --start-at applies to the source.
@@ -114,6 +116,10 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
 	e.ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
 		v.Load, v.StartTime, v.StartPosition = e.load, e.startTime, &e.startPosition
+		v.Lineage, v.Fresh, v.FormerLineages = e.attempt.Lineage, e.attempt.Fresh(), map[string]int64{}
+		for _, former := range e.attempt.FormerLineages {
+			v.FormerLineages[former.Lineage] = former.LastAttempt
+		}
 		v.RequestCheckpoint = func() { e.calls.Go(func() { e.checkpoint(e.ctx) }) }
 	})
 	defer func() {

@@ -493,6 +493,9 @@ func (s *starter) attempt(from origin) *Attempt {
 	return a
 }
 
+// Fresh reports whether the attempt has applied --fresh.
+func (a *Attempt) Fresh() bool { return a.from.explicit && a.from.found == nil }
+
 // StillNewest reads the ledger and returns ErrFenced if a newer attempt has claimed the job. It
 // returns another error if the ledger cannot be read or was replaced. It is safe for concurrent
 // use.

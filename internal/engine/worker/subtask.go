@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -144,7 +145,8 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	cfg := &w.cfg
 	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk}
 	c := &stage.Context{
-		Context: health.WithOperator(s.ctx, n.ID), Job: cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,
+		Context: jobcontext.With(health.WithOperator(s.ctx, n.ID), func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
+		Job:     cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,
 		Operator: n.ID, Subtask: index, Parallelism: s.stage.Parallelism, MaxParallelism: s.stage.MaxParallelism,
 		Logger:  cfg.OperatorLogger.With("operator", n.ID, "subtask", index),
 		Metrics: sub.Metrics[n.ID], Now: cfg.Now, Batch: cfg.Batch, Wake: sub.Waker.Wake, Fail: s.reporter.Fail,

@@ -21,6 +21,7 @@ type Proxy struct {
 
 	ctx   context.Context
 	delay atomic.Int64
+	rate  atomic.Int64
 	wg    sync.WaitGroup
 
 	mu     sync.Mutex
@@ -61,6 +62,9 @@ func New(t testing.TB, target string) *Proxy {
 
 // Delay holds back the server's further data for d, without limiting its rate.
 func (p *Proxy) Delay(d time.Duration) { p.delay.Store(int64(d)) }
+
+// Throttle limits the further data of each connection and direction to a rate, unless that is 0.
+func (p *Proxy) Throttle(bytesPerSecond int64) { p.rate.Store(bytesPerSecond) }
 
 // Silence drops all further data of the open connections, including delayed data. Neither side is told.
 func (p *Proxy) Silence() {
@@ -116,6 +120,9 @@ func (p *Proxy) forward(l *link, from, to net.Conn, delay *atomic.Int64) {
 				return
 			}
 			packets <- packet{slices.Clone(buffer[:n]), time.Now().Add(time.Duration(delay.Load()))}
+			if rate := p.rate.Load(); rate > 0 {
+				backoff.Sleep(p.ctx, time.Duration(n)*time.Second/time.Duration(rate))
+			}
 		}
 	})
 	p.wg.Go(func() {

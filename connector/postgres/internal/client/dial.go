@@ -36,6 +36,8 @@ type Connection struct {
 	// Pooled is true if other clients may use the server process between two transactions. A pooler
 	// announces a process id of its own, because it has to route requests to cancel a statement.
 	Pooled bool
+	// Process is the server process that has run the first statement.
+	Process uint32
 	// Asynchronous is true if synchronous_commit is off outside the transactions of the sink.
 	Asynchronous bool
 	// Ignored holds the parameters of the connection string that have no effect.
@@ -102,7 +104,7 @@ func (d *Dialer) connect(ctx context.Context, config *pgx.ConnConfig) (_ *Connec
 	if err != nil {
 		return nil, err
 	}
-	c := &Connection{Conn: conn, Socket: socketOf(conn), Ignored: ignored}
+	c := &Connection{Conn: conn, Socket: SocketOf(conn.PgConn()), Ignored: ignored}
 	c.Address = c.Socket.dialed
 	if ip, port, err := net.SplitHostPort(c.Address); err == nil {
 		c.Address = net.JoinHostPort(hostOf[ip], port)
@@ -110,12 +112,13 @@ func (d *Dialer) connect(ctx context.Context, config *pgx.ConnConfig) (_ *Connec
 	ctx, cancel := context.WithTimeout(ctx, config.ConnectTimeout)
 	defer cancel()
 	var readOnly bool
-	err = conn.QueryRow(ctx, `SELECT pg_backend_pid() <> $1::bigint, current_setting('synchronous_commit') = 'off', current_setting('transaction_read_only')::bool`,
-		conn.PgConn().PID()).Scan(&c.Pooled, &c.Asynchronous, &readOnly)
+	err = conn.QueryRow(ctx, `SELECT pg_backend_pid(), current_setting('synchronous_commit') = 'off', current_setting('transaction_read_only')::bool`).
+		Scan(&c.Process, &c.Asynchronous, &readOnly)
 	if err != nil {
 		c.CloseAndWait()
 		return nil, fmt.Errorf("run the first statement, for which a pooler needs a free connection: %w", err)
 	}
+	c.Pooled = c.Process != conn.PgConn().PID()
 	if readOnly {
 		d.primary.Store(new(""))
 	} else {
@@ -176,10 +179,14 @@ type Socket struct {
 	reading, writing atomic.Bool
 	// Streaming is true while a COPY has more rows to send. The driver then reads, but no answer is due.
 	Streaming atomic.Bool
+	// Received counts the bytes that were read.
+	Received atomic.Int64
+	aborted  atomic.Pointer[error]
 }
 
-func socketOf(conn *pgx.Conn) *Socket {
-	c := conn.PgConn().Conn()
+// SocketOf returns the socket of a connection that has the settings of a Connection.
+func SocketOf(conn *pgconn.PgConn) *Socket {
+	c := conn.Conn()
 	if encrypted, ok := c.(interface{ NetConn() net.Conn }); ok {
 		c = encrypted.NetConn()
 	}
@@ -190,7 +197,22 @@ func (s *Socket) Read(p []byte) (int, error) {
 	s.reading.Store(true)
 	defer s.reading.Store(false)
 	defer s.Calls.Add(1)
-	return s.Conn.Read(p)
+	n, err := s.Conn.Read(p)
+	s.Received.Add(int64(n))
+	return n, s.explain(err)
+}
+
+// Abort closes the socket. Reads and writes then fail with the cause.
+func (s *Socket) Abort(cause error) {
+	s.aborted.Store(&cause)
+	_ = s.Close() // The connection is unusable in any case.
+}
+
+func (s *Socket) explain(err error) error {
+	if cause := s.aborted.Load(); err != nil && cause != nil {
+		return *cause
+	}
+	return err
 }
 
 // Write writes in pieces, so that a large message on a slow network shows progress.
@@ -201,7 +223,7 @@ func (s *Socket) Write(p []byte) (written int, _ error) {
 		n, err := s.Conn.Write(piece)
 		s.Calls.Add(1)
 		if written += n; err != nil {
-			return written, err
+			return written, s.explain(err)
 		}
 	}
 	return written, nil

@@ -13,6 +13,7 @@ import (
 
 // The SQLSTATE codes that the connectors handle individually.
 const (
+	ProtocolViolation     = "08P01"
 	FeatureNotSupported   = "0A000"
 	CardinalityViolation  = "21000"
 	NumericOutOfRange     = "22003"

@@ -84,6 +84,7 @@ func (t *Table) Describe(ctx context.Context, conn *client.Connection) (*describ
 	if d.decoder, err = newRowDecoder(t, found); err != nil {
 		return nil, client.Fatalf("table %s: %w", found.Name, err)
 	}
+	d.decoder.limitValues(memoryOf(ctx))
 	large, err := d.describeColumns(ctx, conn)
 	if err != nil {
 		return nil, err

@@ -18,7 +18,8 @@ const (
 	logSubtask = 0
 	// maxRangeReaders bounds the concurrent queries of a snapshot.
 	maxRangeReaders = 8
-	slotGaugePeriod = 5 * time.Second
+	// beatPeriod is the time between two signs of life for other jobs, and between two readings of the slot's gauges.
+	beatPeriod = time.Second
 )
 
 // sourceEvent passes between the enumerator and the reader of the log.
@@ -64,12 +65,15 @@ type enumerator struct {
 	temporary bool
 	// mayHaveSlot is true if the restored state has the slot, or if the job has asked the server to create it.
 	mayHaveSlot bool
-	// admin owns a temporary slot until the reader has copied it. monitor reads the slot's gauges.
+	// admin owns a temporary slot until the reader has copied it. monitor reads the slot's gauges, and beats.
 	admin, monitor Conn
+	monitoring     bool
+	claim          slotClaim
 }
 
 func (e *enumerator) Start() (err error) {
-	e.admin.dialer, e.monitor.dialer = e.Dialer, e.Dialer
+	e.admin = Conn{source: e.Source, name: newSessionName(e.ctx.Context(), e.ctx.Config())}
+	e.monitor = e.admin
 	e.temporary = e.ctx.Config().CheckpointInterval == 0
 	e.slot, err = e.slotName(e.ctx.Context(), e.ctx.Config())
 	return err
@@ -126,11 +130,15 @@ func (e *enumerator) begin() error {
 		e.newSnapshot(number)
 		return nil
 	}
+	e.claim.rival.Store(false)
 	log := *e.log
 	log.Origin.Slot = e.slot
 	ranges := slices.Clone(e.ranges)
 	e.prepare("checking the replication slot", func(ctx context.Context, _ *connector.Retry) ([]Split, error) {
 		return append(ranges, Split{Log: &log}), e.admin.briefly(ctx, func(ctx context.Context) (err error) {
+			if _, err = e.admin.endEarlierAttempts(ctx); err != nil {
+				return err
+			}
 			if _, _, err = log.Origin.verifySlot(ctx, e.admin.Connection, log.Origin.Slot, log.At.LSN); err == nil {
 				_, err = e.verifyCatalog(ctx, e.admin.Connection, &log.Origin)
 			}
@@ -144,13 +152,36 @@ func (e *enumerator) newSnapshot(number int) {
 	s := &setup{Source: e.Source, conn: &e.admin, origin: origin{Snapshot: number, Publication: e.slot, Temporary: e.temporary}}
 	if e.temporary {
 		e.slot = temporarySlot(e.slot)
+	} else {
+		s.claimSlot = e.claimSlot
 	}
+	e.claim.slot, e.claim.patience = e.slot, e.SlotPatience
+	e.claim.entitled = e.mayHaveSlot || e.claimed.Load() || jobcontext.From(e.ctx.Context()).Fresh
 	s.origin.Slot = e.slot
 	e.prepare("creating the replication slot", func(ctx context.Context, report *connector.Retry) ([]Split, error) {
 		splits, err := s.run(ctx, report)
 		e.mayHaveSlot = e.mayHaveSlot || s.requested
 		return splits, err
 	})
+}
+
+// claimSlot implements setup.claimSlot.
+func (e *enumerator) claimSlot(ctx context.Context, report *connector.Retry) (exists bool, err error) {
+	if exists, err = e.claim.await(ctx, &e.admin, report); err == nil {
+		e.claimed.Store(true)
+		e.ctx.RunInCoordinator(func() error {
+			e.startMonitor()
+			return nil
+		})
+	}
+	return exists, err
+}
+
+func (e *enumerator) startMonitor() {
+	if !e.monitoring {
+		e.monitoring = true
+		e.ctx.CallAsync(e.measureSlot, func(any, error) error { return nil }, 0, beatPeriod)
+	}
 }
 
 // prepare replaces the unassigned splits with the result of fn, and starts to assign them.
@@ -171,7 +202,7 @@ func (e *enumerator) prepare(operation string, fn func(context.Context, *connect
 		e.ranges, e.ready = nil, true
 		e.takeBack(splits)
 		e.ctx.Logger().Info("reading from PostgreSQL", "slot", e.slot, "position", e.log.At.LSN.String(), "unread_ranges", len(e.ranges))
-		e.ctx.CallAsync(e.measureSlot, func(any, error) error { return nil }, 0, slotGaugePeriod)
+		e.startMonitor()
 		return e.assign()
 	}, 0, 0)
 }
@@ -179,10 +210,13 @@ func (e *enumerator) prepare(operation string, fn func(context.Context, *connect
 // measureSlot sets the gauges of the slot. It removes them after an error, which the readers report.
 func (e *enumerator) measureSlot(ctx context.Context) (_ any, err error) {
 	retained, limit := connector.UnknownGauge, connector.UnknownGauge
-	ctx, cancel := context.WithTimeout(ctx, slowAnswer)
+	ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 	defer cancel()
 	if e.monitor.Connection == nil {
 		err = e.monitor.connect(ctx)
+	}
+	if err == nil && e.monitor.name != (sessionName{}) {
+		err = e.monitor.beat(ctx)
 	}
 	if err == nil {
 		err = e.monitor.QueryRow(ctx, `SELECT coalesce(max(pg_current_wal_lsn() - restart_lsn)::bigint, $3),
@@ -249,6 +283,9 @@ func (e *enumerator) Snapshot(checkpoint int64) (Unassigned, error) {
 	splits := append(Unassigned{}, e.ranges...)
 	if e.log != nil {
 		splits = append(splits, Split{Log: e.log})
+	}
+	if e.claim.rival.Load() {
+		splits = append(splits, Split{Rival: true})
 	}
 	return splits, nil
 }

@@ -31,7 +31,7 @@ var errStreamEnded = errors.New("the server has ended the replication stream")
 // logStream is one replication connection.
 type logStream struct {
 	reader *Reader
-	conn   *pgconn.PgConn
+	conn   *replicationConn
 	report *connector.Retry
 	// resume follows the last batch that the reader has got.
 	resume *logSplit
@@ -43,15 +43,15 @@ type logStream struct {
 	// received is the position up to which the server has sent its log.
 	received pglogrepl.LSN
 	// heard is true if a message has arrived since the last tick.
-	heard                          bool
-	lastHeard, lastCheck, nextTick time.Time
+	heard               bool
+	lastCheck, nextTick time.Time
 }
 
 func (r *Reader) followLog(ctx context.Context, resume logSplit) error {
 	r.conn.disconnect() // The session has the settings for ranges.
 	return r.conn.retry(ctx, "reading the log of PostgreSQL", func(report *connector.Retry) error {
 		s := &logStream{reader: r, report: report, resume: &resume, copied: resume.Origin.Temporary || connector.IsDryRun(ctx)}
-		defer func() { client.ClosePgConn(s.conn) }()
+		defer func() { s.conn.close() }()
 		if err := r.conn.briefly(ctx, s.open); err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func (s *logStream) open(ctx context.Context) (err error) {
 	if s.conn, err = queries.dialReplication(ctx); err != nil {
 		return err
 	}
-	if err := o.verifyServer(ctx, s.conn, at); err != nil {
+	if err := o.verifyServer(ctx, s.conn.PgConn, at); err != nil {
 		return err
 	}
 	if err := s.checkCatalog(ctx); err != nil {
@@ -94,14 +94,15 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		slot = temporarySlot(slot)
 		_, err = s.conn.Exec(ctx, fmt.Sprintf("SELECT pg_copy_logical_replication_slot('%s', '%s', true)", o.Slot, slot)).ReadAll()
 	case process != 0:
-		err = errSlotInUse(slot, process)
+		err = s.reader.freeSlot(ctx, slot, process)
 	}
 	if err != nil {
 		return err
 	}
 	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names '" + o.Publication + "'"}}
+	s.reader.sender = s.conn.process
 	// The server starts at the slot's position if that is later.
-	if err := pglogrepl.StartReplication(ctx, s.conn, slot, at.Last.LSN, options); err != nil {
+	if err := pglogrepl.StartReplication(ctx, s.conn.PgConn, slot, at.Last.LSN, options); err != nil {
 		return err
 	}
 	// Only now can no other client move the slot.
@@ -110,7 +111,7 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.decoder.repeating = confirmed <= at.Last.LSN
-	if process != s.conn.PID() {
+	if process != s.conn.process {
 		return errors.New("the replication connection has ended, or has reached another server than the connection for queries")
 	}
 	if s.copied {
@@ -158,7 +159,6 @@ func (s *logStream) read(ctx context.Context) error {
 	s.decoder.findTable = func(relation uint32, name string) (*describedTable, error) { return s.findTable(ctx, relation, name) }
 	s.decoder.checkCatalog = func() error { return s.reader.conn.briefly(ctx, s.checkCatalog) }
 	s.decoder.mark()
-	s.lastHeard = time.Now()
 	// A context that can end would be watched again for each message.
 	err, unwatched := s.tick(ctx), context.Background()
 	for size := 0; err == nil; {
@@ -243,14 +243,9 @@ func (s *logStream) deliver(ctx context.Context) error {
 
 // tick does the periodic work, and makes a read end when that work is due again.
 func (s *logStream) tick(ctx context.Context) error {
-	switch silence := time.Since(s.lastHeard); {
-	case s.heard:
-		s.heard, s.lastHeard = false, time.Now()
+	if s.heard {
+		s.heard = false
 		s.report.Succeeded()
-	case silence > lostAnswer:
-		return errNoAnswer
-	case silence > slowAnswer:
-		s.report.Failed(s.reader.conn.Address, errNoAnswer)
 	}
 	if time.Since(s.lastCheck) >= s.reader.CatalogPeriod {
 		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -89,19 +90,21 @@ func (r *Reader) readRange(ctx context.Context, rest keyRange) error {
 }
 
 func (s *rangeScan) query() (sql string, parameters [][]byte) {
-	key, conditions := catalog.QuoteAll(s.table.PrimaryKey), "true"
-	bound := func(operator string, texts []string) {
+	key, columns := catalog.QuoteAll(s.table.PrimaryKey), catalog.QuoteAll(s.table.decoder.columns)
+	// bound compares the first columns of the key with texts.
+	bound := func(operator string, texts []string) string {
+		if len(texts) == 0 {
+			return "true"
+		}
 		var places []string
 		for _, text := range texts {
 			parameters = append(parameters, []byte(text))
 			places = append(places, fmt.Sprint("$", len(parameters)))
 		}
-		if len(texts) > 0 {
-			conditions += fmt.Sprintf(" AND (%s) %s (%s)", key, operator, strings.Join(places, ", "))
-		}
+		return fmt.Sprintf("(%s) %s (%s)", catalog.QuoteAll(s.table.PrimaryKey[:min(len(texts), len(s.table.PrimaryKey))]), operator, strings.Join(places, ", "))
 	}
-	bound(">", s.rest.After)
-	bound("<=", s.rest.Until)
+	until := s.rest.Until
+	conditions := bound(">", s.rest.After) + " AND " + bound("<=", until[:min(1, len(until))])
 	from := s.table.Name.String()
 	if s.table.Kind == "r" {
 		from = "ONLY " + from
@@ -109,7 +112,13 @@ func (s *rangeScan) query() (sql string, parameters [][]byte) {
 		parameters = append(parameters, []byte(s.rest.Partitions))
 		conditions += fmt.Sprintf(" AND tableoid = ANY ($%d)", len(parameters))
 	}
-	return fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", catalog.QuoteAll(s.table.decoder.columns), from, conditions, key, s.rows), parameters
+	sql = fmt.Sprintf("SELECT %s FROM %s WHERE %s ORDER BY %s LIMIT %d", columns, from, conditions, key, s.rows)
+	if len(until) > 1 {
+		// Before PostgreSQL 18, only the first column of an upper bound ends the scan of an index. The whole
+		// bound is therefore applied after the LIMIT, so that the scan passes it by at most one page.
+		sql = fmt.Sprintf("SELECT * FROM (%s) page WHERE %s ORDER BY %s", sql, bound("<=", until), key)
+	}
+	return sql, parameters
 }
 
 func (s *rangeScan) readPage(ctx context.Context) (*fetched, error) {
@@ -132,7 +141,9 @@ func (s *rangeScan) readPage(ctx context.Context) (*fetched, error) {
 		s.table.decoder.add(page, tables.Set, s.rest.Generation, row)
 		page.ends, offsets = append(page.ends, len(page.records)), append(offsets, len(keys))
 	}
-	if _, err := result.Close(); err != nil {
+	// The driver would receive and discard the rest of a page that is cut off, however large its rows are.
+	canceled := size >= maxPageBytes && len(page.ends) < s.rows && s.conn.PgConn().CancelRequest(ctx) == nil
+	if _, err := result.Close(); err != nil && (!canceled || client.SQLState(err) != client.QueryCanceled) {
 		return nil, err
 	}
 	whole := s.rest

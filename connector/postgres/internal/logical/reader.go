@@ -55,6 +55,8 @@ type Reader struct {
 	stored []storedPosition
 	// released is the position before which no retained checkpoint needs the log.
 	released atomic.Uint64
+	// sender is the server process that has last sent the log to this reader. Only the fetcher uses it.
+	sender uint32
 }
 
 type storedPosition struct {
@@ -64,7 +66,7 @@ type storedPosition struct {
 
 // NewReader implements connector.Source.
 func (s *Source) NewReader(ctx connector.ReaderContext) (connector.Reader[Record, Split], error) {
-	r := &Reader{Source: s, ctx: ctx, conn: Conn{dialer: s.Dialer}, batches: make(chan *fetched, 2)}
+	r := &Reader{Source: s, ctx: ctx, conn: Conn{source: s, name: newSessionName(ctx.Context(), ctx.Config())}, batches: make(chan *fetched, 2)}
 	r.running, r.stop = context.WithCancel(ctx.Context())
 	return r, nil
 }

@@ -183,7 +183,7 @@ func (d *rowDecoder) badRecord(row [][]byte, f *fieldDecoder, cause error) conne
 	texts := map[string]*string{}
 	for i, name := range d.columns {
 		if texts[name] = nil; row[i] != nil {
-			texts[name] = new(string(row[i]))
+			texts[name] = new(keptText(row[i], cause))
 		}
 		if i < d.keyLength {
 			key = append(key, string(row[i]))

@@ -33,6 +33,9 @@ type setup struct {
 	origin  origin
 	version int
 	catalog tableCatalog
+	// claimSlot waits until the job may have the slot, and reports whether it exists. It is nil for a slot
+	// that no other job can have.
+	claimSlot func(context.Context, *connector.Retry) (exists bool, err error)
 	// replaces is true if the slot exists.
 	replaces bool
 	// requested is true once the server may have created the slot.
@@ -42,7 +45,14 @@ type setup struct {
 // run returns the splits of the snapshot and of the log.
 func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []Split, err error) {
 	s.origin.Generation, s.origin.ServerStart = rand.Uint32(), ""
-	for _, step := range []func(context.Context) error{s.check, s.publish} {
+	claim := func(ctx context.Context) (err error) {
+		if s.claimSlot != nil {
+			s.replaces, err = s.claimSlot(ctx, report)
+		}
+		return err
+	}
+	// The claim can take long, so the catalog is read again after it.
+	for _, step := range []func(context.Context) error{s.check, claim, s.check, s.publish} {
 		if err := s.conn.briefly(ctx, step); err != nil {
 			return nil, err
 		}
@@ -59,10 +69,13 @@ func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []Spli
 	}
 	address := s.conn.Address
 	waiting := time.AfterFunc(time.Second, func() { report.Failed(address, errOpenTransactions) })
-	from, err := s.createSlot(ctx)
-	if err == nil {
-		err = s.awaitOpenTransactions(ctx)
-	}
+	var from pglogrepl.LSN
+	err = s.conn.briefly(ctx, func(ctx context.Context) (err error) {
+		if from, err = s.createSlot(ctx); err != nil {
+			return err
+		}
+		return s.awaitOpenTransactions(ctx)
+	})
 	if waiting.Stop(); err == nil {
 		err = s.conn.briefly(ctx, func(ctx context.Context) error { return s.recordPartitions(ctx, splits) })
 	}
@@ -91,12 +104,12 @@ func (s *setup) recordPartitions(ctx context.Context, ranges []Split) error {
 // check reports all problems together.
 func (s *setup) check(ctx context.Context) error {
 	var level, standbys string
-	var slots, used, process int
+	var slots, used int
 	var unlimited bool
 	err := s.conn.QueryRow(ctx, `SELECT current_setting('server_version_num')::int, current_setting('wal_level'),
 		current_setting('synchronous_standby_names'), current_setting('max_replication_slots')::int,
-		current_setting('max_slot_wal_keep_size', true) IS NOT DISTINCT FROM '-1', count(*) FILTER (WHERE slot_name <> $1), count(*) FILTER (WHERE slot_name = $1) > 0,
-		coalesce(max(active_pid) FILTER (WHERE slot_name = $1), 0) FROM pg_replication_slots`, s.origin.Slot).Scan(&s.version, &level, &standbys, &slots, &unlimited, &used, &s.replaces, &process)
+		current_setting('max_slot_wal_keep_size', true) IS NOT DISTINCT FROM '-1', count(*) FILTER (WHERE slot_name <> $1)
+		FROM pg_replication_slots`, s.origin.Slot).Scan(&s.version, &level, &standbys, &slots, &unlimited, &used)
 	if err != nil {
 		return err
 	}
@@ -121,9 +134,6 @@ func (s *setup) check(ctx context.Context) error {
 	if err := errors.Join(problems...); err != nil {
 		return err
 	}
-	if process != 0 {
-		return errSlotInUse(s.origin.Slot, uint32(process))
-	}
 	if strings.Contains(standbys, "*") {
 		health.WarnOnce(ctx, "synchronous_standby_names contains *, so the server can count the source as a synchronous standby; list the standbys by name")
 	}
@@ -143,8 +153,8 @@ func (s *setup) identifyServer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer client.ClosePgConn(conn)
-	server, err := pglogrepl.IdentifySystem(ctx, conn)
+	defer conn.close()
+	server, err := pglogrepl.IdentifySystem(ctx, conn.PgConn)
 	s.origin.System, s.origin.Timeline = server.SystemID, server.Timeline
 	return errors.Join(err, s.origin.recordServerStart(ctx, s.conn.Connection))
 }
@@ -175,7 +185,7 @@ func (s *setup) publish(ctx context.Context) (err error) {
 	}
 	switch _, err = s.conn.Exec(ctx, sql); client.SQLState(err) {
 	case client.InsufficientPrivilege, client.ReadOnlyTransaction:
-		return client.Fatalf("the role may not publish the tables (%w); as their owner, run: %s;", err, sql)
+		return s.explainRefusal(ctx, sql, err)
 	case client.DuplicateObject, client.UniqueViolation: // Another copy of the job was faster.
 	default:
 		if err != nil {
@@ -186,6 +196,28 @@ func (s *setup) publish(ctx context.Context) (err error) {
 		return err
 	}
 	return s.publish(ctx)
+}
+
+// explainRefusal names the remedy for a statement of publish that the role may not run.
+func (s *setup) explainRefusal(ctx context.Context, sql string, refusal error) error {
+	var tables []uint32
+	for _, t := range s.catalog.tables {
+		tables = append(tables, t.OID)
+	}
+	// A new publication needs the privilege CREATE on the database, which owning the tables does not give.
+	var grants string
+	err := s.conn.QueryRow(ctx, `SELECT coalesce(string_agg(format(' GRANT CREATE ON DATABASE %I TO %s;', current_database(), owner::regrole), ''), '')
+		FROM (SELECT DISTINCT CASE WHEN pg_has_role(relowner, 'USAGE') THEN (SELECT oid FROM pg_roles WHERE rolname = current_user) ELSE relowner END
+			FROM pg_class WHERE oid = ANY ($1::oid[])) o(owner)
+		WHERE $2 AND NOT has_database_privilege(owner, current_database(), 'CREATE')`, tables, s.catalog.publicationVersion == "").Scan(&grants)
+	if err != nil {
+		return err
+	}
+	if grants != "" {
+		return client.Fatalf("the role may not publish the tables (%w); their owner needs a privilege, so as the owner of the database, run:%s "+
+			"unless the job's role owns the tables, then also, as their owner, run: %s;", refusal, grants, sql)
+	}
+	return client.Fatalf("the role may not publish the tables (%w); as their owner, run: %s;", refusal, sql)
 }
 
 func (s *setup) createSlot(ctx context.Context) (from pglogrepl.LSN, err error) {

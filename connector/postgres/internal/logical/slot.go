@@ -40,7 +40,7 @@ func (s *Source) WithConnection(ctx context.Context, fn func(*Conn) error) error
 	if s.err != nil {
 		return s.err
 	}
-	conn := &Conn{dialer: s.Dialer}
+	conn := &Conn{source: s}
 	defer conn.disconnect()
 	if err := conn.connect(ctx); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/codec"
@@ -37,6 +38,12 @@ type Source struct {
 	// err holds the mistakes in the options and in the declarations of tables.
 	err    error
 	Tables []*Table
+	// Patience is how long a connection may be silent before it counts as lost.
+	Patience time.Duration
+	// SlotPatience is how long a job without state watches a slot for signs of another job before it replaces it.
+	SlotPatience time.Duration
+	// claimed is true once an attempt in this process has claimed the slot.
+	claimed atomic.Bool
 	// RangeBytes is the size of the part of a table that one split reads.
 	RangeBytes int64
 	// WholeChanges and wholeBytes bound a transaction that no checkpoint divides.
@@ -48,7 +55,8 @@ type Source struct {
 
 // NewSource returns a source without tables. An error in its options ends the job at its start.
 func NewSource(dialer *client.Dialer, optionErr error) *Source {
-	return &Source{Dialer: dialer, err: optionErr, RangeBytes: 16 << 20, WholeChanges: 100_000, wholeBytes: 32 << 20, CatalogPeriod: 3 * time.Second}
+	return &Source{Dialer: dialer, err: optionErr, Patience: 45 * time.Second, SlotPatience: 30 * time.Second,
+		RangeBytes: 16 << 20, WholeChanges: 100_000, wholeBytes: 32 << 20, CatalogPeriod: 3 * time.Second}
 }
 
 func (s *Source) invalid(err error) {
@@ -109,7 +117,9 @@ func (s *Source) NewEnumerator(ctx connector.EnumeratorContext[Split], restored 
 	}
 	e := &enumerator{Source: s, ctx: ctx, reading: map[int]bool{}}
 	if restored != nil {
-		e.takeBack(*restored)
+		splits := slices.DeleteFunc(slices.Clone(*restored), func(s Split) bool { return s.Rival })
+		e.claim.rival.Store(len(splits) < len(*restored))
+		e.takeBack(splits)
 	}
 	return e, nil
 }

@@ -23,6 +23,8 @@ const (
 type Split struct {
 	Range *keyRange `json:"range,omitempty"`
 	Log   *logSplit `json:"log,omitempty"`
+	// Rival is no split, but the enumerator's note that the slot belongs to another job; see slotClaim.
+	Rival bool `json:"rival,omitempty"`
 }
 
 // Unassigned is the state of the enumerator.
@@ -137,7 +139,7 @@ func (s Split) Position() string {
 }
 
 func (s Split) validate() error {
-	if (s.Range == nil) == (s.Log == nil) {
+	if (s.Range == nil) == (s.Log == nil) || s.Rival {
 		return errors.New("a split must be either a range or the log")
 	}
 	if s.Log != nil && (s.Log.At.LSN == 0 || !SlotPattern.MatchString(s.Log.Origin.Slot) || !SlotPattern.MatchString(s.Log.Origin.Publication)) {
@@ -148,7 +150,9 @@ func (s Split) validate() error {
 
 func (u Unassigned) validate() (err error) {
 	for _, s := range u {
-		err = errors.Join(err, s.validate())
+		if s != (Split{Rival: true}) {
+			err = errors.Join(err, s.validate())
+		}
 	}
 	return err
 }

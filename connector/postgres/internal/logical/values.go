@@ -94,10 +94,14 @@ func (c parsers) value(t reflect.Type, from catalog.Type) parseFunc {
 			return json.Unmarshal(text, reflect.NewAt(t, p).Interface())
 		}
 	case is(pgtype.ByteaOID) && isText:
-		store := textParser(kind)
 		return func(text []byte, p unsafe.Pointer) error {
 			data, err := hex.AppendDecode([]byte{}, bytes.TrimPrefix(text, []byte(`\x`)))
-			return errors.Join(err, store(data, p))
+			if kind == reflect.String {
+				*(*string)(p) = unsafe.String(unsafe.SliceData(data), len(data))
+			} else {
+				*(*[]byte)(p) = data
+			}
+			return err
 		}
 	case is(pgtype.UUIDOID) && kind == reflect.Array && t.ConvertibleTo(reflect.TypeFor[[16]byte]()):
 		return c.driver(reflect.TypeFor[[16]byte](), from.OID)

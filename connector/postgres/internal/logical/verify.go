@@ -206,7 +206,8 @@ func (o *origin) verifySlot(ctx context.Context, conn *client.Connection, slot s
 		FROM pg_replication_slots s WHERE slot_name = $1 AND database = current_database() AND plugin = 'pgoutput'`, slot).Scan(&confirmed, &process, &invalid)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		err = o.refuse("replication slot %s does not exist on %s: it was dropped or lost in a failover, or the job's name or postgres.slot-name has changed", slot, conn.Address)
+		err = o.refuse("replication slot %s does not exist on %s: it was dropped or lost in a failover, or the job's name or postgres.slot-name has changed "+
+			"(Patroni drops an inactive slot unless its setting ignore_slots matches it)", slot, conn.Address)
 	case err != nil:
 	case invalid:
 		err = o.refuse("the server has invalidated replication slot %s, for example because of max_slot_wal_keep_size", slot)
