@@ -121,7 +121,10 @@ func (c *singleCell) adopt() {
 	}
 	c.f.Size = c.at + c.place.slot
 	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
-	c.f.Convert = c.convert
+	c.f.Convert, c.f.Stored = c.convert, nil
+	if c.place.class > block && c.place.packed == nil && !c.ttl.on() && c.f.Format.Size <= 0 {
+		c.f.Stored = func(p unsafe.Pointer, v memory.View) []byte { return memory.ByteStringAt(c.slot(p)).Frozen(v) }
+	}
 	if c.place.class != inline {
 		c.prefetch(func(p unsafe.Pointer, _ bool) memory.Span { return c.place.span(c.slot(p)) })
 	}

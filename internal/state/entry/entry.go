@@ -75,6 +75,9 @@ type Field struct {
 	// Append appends the snapshot encoding of the value, which must be present. It may run outside
 	// the stage's goroutine, on a copy of the entry.
 	Append func(dst []byte, p unsafe.Pointer, a memory.View) ([]byte, error)
+	// Stored, if not nil, returns what Append would append, without a copy. The field then has no TTL and no
+	// fixed size.
+	Stored func(p unsafe.Pointer, a memory.View) []byte
 	// Load decodes into the entry a value that Append wrote with the same formats. It sets the
 	// presence bit unless the whole value has expired. ttl is true if the stored value carries
 	// times; now is the TTL clock in milliseconds.

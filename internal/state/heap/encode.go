@@ -264,6 +264,16 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 			s.data = data
 			return f.buildSection(field, st, patched, since, 0, w)
 		}
+		if field.Stored != nil {
+			value := field.Stored(e, f.view)
+			if len(value) > snapshot.LargeValue {
+				s.data = data
+				return f.buildSection(field, st, patched, since, 0, w)
+			}
+			count++
+			data = snapshot.AppendItem(f.appendKey(data, e), size, value)
+			continue
+		}
 		if field.Prune == nil {
 			count++
 			data = f.appendKey(data, e)
@@ -374,6 +384,11 @@ func (f *Frozen) prefetch(fields []*entry.Field, from int) {
 // value encodes the unexpired part of a value, or returns nil if all of it has expired. The result
 // is valid until the next call.
 func (f *Frozen) value(field *entry.Field, e unsafe.Pointer) (value []byte, err error) {
+	if field.Stored != nil {
+		if value = field.Stored(e, f.view); len(value) > snapshot.LargeValue {
+			return value, nil
+		}
+	}
 	s := f.scratch
 	if s.value, err = field.Append(s.value[:0], e, f.view); err != nil {
 		return nil, err

@@ -48,6 +48,10 @@ type measuredValue struct{ call, count, size int }
 // add adds an entry.
 func (b *sectionBuilder) add(key, value []byte) error {
 	b.count++
+	if len(value) > snapshot.LargeValue && b.state.Format.Size <= 0 {
+		b.data = binary.AppendUvarint(snapshot.AppendItem(b.data, b.keyBytes, key), uint64(len(value)))
+		return cmp.Or(b.drain(), b.write(value))
+	}
 	b.data = snapshot.AppendItem(snapshot.AppendItem(b.data, b.keyBytes, key), b.state.Format.Size, value)
 	if len(b.data) > b.limit {
 		return b.drain()

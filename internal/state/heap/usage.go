@@ -174,6 +174,12 @@ func (c *core) measure(p unsafe.Pointer) (encoded int) {
 			u.shares[i], encoded = u.shares[i]+float64(n), encoded+n
 			continue
 		}
+		if f.Span != nil {
+			if n := f.Span(p, false).Len; n > usageBytes {
+				u.shares[i], encoded = u.shares[i]+float64(n), encoded+n
+				continue
+			}
+		}
 		// Ignore a codec error: the next snapshot will hit and report it.
 		var err error
 		if u.scratch, err = f.Append(u.scratch[:0], p, c.arena.View()); err == nil {

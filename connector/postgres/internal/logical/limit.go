@@ -24,7 +24,8 @@ const (
 	valueCopies = 4
 	// A message is held once, but it may have the old and the new row, and columns that the job does not read.
 	messageCopies = 2
-	maxKeptText   = 1 << 20
+	// The source takes care not to keep a text above largeText bytes.
+	largeText = 1 << 20
 )
 
 var errLargeValue = errors.New("the value cannot fit in memory")
@@ -62,8 +63,11 @@ func (d *rowDecoder) limitValues(m memoryLimit) {
 			width = 2 // The text is hexadecimal.
 		}
 		d.fields[i].parse = func(text []byte, p unsafe.Pointer) error {
-			if len(text) > limit && len(text)/width > limit {
-				return m.refuseValue(len(text) / width)
+			if len(text) > largeText {
+				if len(text)/width > limit {
+					return m.refuseValue(len(text) / width)
+				}
+				d.edits = d.table.newEdits() // The unused edits of a slab would keep the value alive.
 			}
 			return f.parse(text, p)
 		}
@@ -72,7 +76,7 @@ func (d *rowDecoder) limitValues(m memoryLimit) {
 
 // keptText returns the text of a value for a bad record. It shortens a value that may not fit in memory again.
 func keptText(text []byte, cause error) string {
-	if errors.Is(cause, errLargeValue) && len(text) > maxKeptText {
+	if errors.Is(cause, errLargeValue) && len(text) > largeText {
 		return printable.Excerpt(text)
 	}
 	return string(text)
