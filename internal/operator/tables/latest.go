@@ -74,13 +74,16 @@ func FromEdits(c *declare.Call, t *Type, read func(record unsafe.Pointer) Edit) 
 		c.Inputs[i].Body = stage.BroadcastHashEdge{HashEdge: c.In[0].Edge, ToAll: func(e unsafe.Pointer) bool { return read(e).appliesToAll() }}
 	}
 	stored := rowOptions(c, t)
+	patches, _ := c.Take(patchesOption)
+	fields, _ := patches.([]Field)
 	return addTable(c, t, func() logic {
-		return &editOp{latestOp: latestOp{value: func(v unsafe.Pointer) unsafe.Pointer { return v }, stored: stored}, read: read}
+		return &editOp{latestOp: latestOp{value: func(v unsafe.Pointer) unsafe.Pointer { return v }, stored: stored}, patcher: patcher{fields: fields}, read: read}
 	})
 }
 
 type editOp struct {
 	latestOp
+	patcher
 	read       func(record unsafe.Pointer) Edit
 	generation state.Value[uint32]
 	// newest is the generation of the last Set. generations counts how often it has changed, from the first Set on.
@@ -130,6 +133,9 @@ func (o *editOp) edit(key unsafe.Pointer, hash uint32, record unsafe.Pointer) (e
 	case deleteRow:
 		e.Value, err = nil, o.generation.Clear()
 	default:
+		if e.Kind <= PatchRow && e.Kind >= KeepField && o.fields != nil {
+			return o.patch(key, hash, e)
+		}
 		err = fmt.Errorf("the edit has the invalid kind %d", e.Kind)
 	}
 	if err != nil {
