@@ -27,16 +27,18 @@ type Database struct {
 // temporary, and each start reads all rows.
 //
 // After the initial load, each checkpoint holds whole transactions of all tables, except for a
-// transaction of more than 100,000 changes or 32 MiB. If changes may be missing, as after the loss of the
-// slot, the job ends with an error that names the remedy.
+// transaction of more than 100,000 changes or 32 MiB. After a change that the log omits, such as a
+// dropped partition, the source reloads the table by itself, with a warning. If the log itself is lost, as
+// with the slot, the job ends with an error that names the remedy.
 func Open(j *stream.Job, id string, opts ...Option) *Database {
 	s := newSource(opts)
 	return &Database{id, s, stream.From(j, id, s, watermark.NoEventTime[logical.Record]())}
 }
 
-// Table returns the rows of a table of the database, which must have a primary key. K is a single value
-// for a key of one column, or a struct whose fields match exactly the key's columns. V is a struct whose
-// fields match any columns, as for the sinks. A mismatch ends the job at its start.
+// Table returns the rows of a table of the database, whose key is its primary key or the index of its
+// replica identity. K is a single value for a key of one column, or a struct whose fields match exactly the
+// key's columns. V is a struct whose fields match any columns, as for the sinks. A mismatch ends the job at
+// its start.
 //
 // The operator ID-NAME stores the rows and gets the options, which are those of package table. In NAME,
 // an underscore replaces each character that an id cannot have.
@@ -48,7 +50,8 @@ func Table[K comparable, V any](db *Database, name string, opts ...stream.Option
 			emit(*r.Edit.(*tables.Edit[K, V]))
 		}
 	}, stream.Named(name), parts.option())
-	t := tables.FromEdits(edits, db.id+"-"+notInID.ReplaceAllString(name, "_"), append(slices.Clip(opts), parts.option())...)
+	patches := streamOption(db.source.Tables[index].Patches())
+	t := tables.FromEdits(edits, db.id+"-"+notInID.ReplaceAllString(name, "_"), append(slices.Clip(opts), parts.option(), patches)...)
 	parts.join()
 	return t
 }
@@ -58,8 +61,12 @@ type callParts []*declare.Call
 
 // option returns the option that adds an operator to p.
 func (p *callParts) option() stream.Option {
+	return streamOption(declare.Option{Value: declare.Setting(func(c *declare.Call) { *p = append(*p, c) })})
+}
+
+func streamOption(o declare.Option) stream.Option {
 	_, options := declare.Open(new(stream.Job))
-	return options.Wrap(declare.Option{Value: declare.Setting(func(c *declare.Call) { *p = append(*p, c) })}).(stream.Option)
+	return options.Wrap(o).(stream.Option)
 }
 
 // join makes the operators parts of the call of the last one.

@@ -9,9 +9,11 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/control/setaside"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -24,7 +26,7 @@ import (
 
 const (
 	fillItems     = "; INSERT INTO items SELECT i, 'item ' || i FROM generate_series(1, 15) i"
-	followedItems = "CREATE TABLE items (id int PRIMARY KEY, name text, other int); ALTER TABLE items REPLICA IDENTITY FULL" + fillItems
+	followedItems = "CREATE TABLE items (id int PRIMARY KEY, name text, other int)" + fillItems
 	// The second partition has its columns in another order.
 	partitionedItems = `CREATE TABLE items (id int PRIMARY KEY, name varchar(50)) PARTITION BY RANGE (id);
 		CREATE TABLE low PARTITION OF items FOR VALUES FROM (0) TO (10);
@@ -37,6 +39,8 @@ type follower struct {
 	options  embedded.Options
 	settings jobcontext.Postgres
 	dry      bool
+	// badRecords is the folder for the bad records of the source, or empty.
+	badRecords string
 	// extend adds to the job. It may be nil.
 	extend func(*Database)
 	view   *tables.View[int, item]
@@ -78,9 +82,9 @@ func (db *testDB) dropSlotsAtEnd() {
 
 func (f *follower) start() *follower {
 	f.view, f.ended = tables.NewView[int, item](), make(chan struct{})
-	f.job = jobtest.Job(f.t, f.options, func(j *stream.Job) {
+	f.job = f.newJob(func(j *stream.Job) {
 		db := Open(j, "db")
-		db.source.CatalogPeriod = 0
+		db.source.CatalogPeriod, db.source.ReloadPause = 0, 0
 		if tables.Serve(Table[int, item](db, "items"), "view", f.view); f.extend != nil {
 			f.extend(db)
 		}
@@ -95,6 +99,20 @@ func (f *follower) start() *follower {
 	}()
 	f.t.Cleanup(f.kill)
 	return f
+}
+
+func (f *follower) newJob(build func(*stream.Job)) *embedded.Job {
+	if f.badRecords == "" {
+		return jobtest.Job(f.t, f.options, build)
+	}
+	j := stream.NewJob("test")
+	build(j)
+	g, err := j.Build()
+	must(f.t, err)
+	must(f.t, setaside.Add(g, g.Nodes[0], f.badRecords, setaside.Options{ExactlyOnce: true}))
+	job, err := embedded.New(g, f.options)
+	must(f.t, err)
+	return job
 }
 
 func (f *follower) kill() {
@@ -171,12 +189,23 @@ func (f *follower) wantNewSnapshot(cause string) {
 	f.start().wantLoaded()
 }
 
+// wantReloaded checks that the job gets the rows of the table, and then stops it. The log must name the cause.
+func (f *follower) wantReloaded(log *followerLog, cause string) {
+	f.t.Helper()
+	await(f.t, "the end of a reload", func() bool { f.rows(); return log.count("is reloaded") > 0 })
+	f.apply("")
+	if f.stop(); log.count(cause) == 0 {
+		f.t.Errorf("the log lacks %q: %s", cause, &log.text)
+	}
+}
+
 // The enumerator logs these messages before the first range and, in a parallel snapshot, after the last range.
 const beforeRanges, afterRanges = "reading from PostgreSQL", "the snapshot is read"
 
 // followerLog records the log of a follower, and blocks the writer of each message in pauses, in order.
 type followerLog struct {
 	f      *follower
+	mu     sync.Mutex
 	text   strings.Builder
 	pauses []string
 	paused chan chan struct{}
@@ -198,7 +227,15 @@ func (l *followerLog) Write(line []byte) (int, error) {
 		case <-l.f.t.Context().Done():
 		}
 	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	return l.text.Write(line)
+}
+
+func (l *followerLog) count(text string) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Count(l.text.String(), text)
 }
 
 // inPause calls fn during the next pause.
@@ -215,7 +252,7 @@ func (l *followerLog) inPause(fn func()) {
 // want checks how often the log has a text. The job must have ended.
 func (l *followerLog) want(count int, text string) {
 	l.f.t.Helper()
-	if got := strings.Count(l.text.String(), text); got != count {
+	if got := l.count(text); got != count {
 		l.f.t.Errorf("the log has %q %d times, want %d: %s", text, got, count, &l.text)
 	}
 }

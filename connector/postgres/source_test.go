@@ -59,30 +59,14 @@ func TestRealSourceFollowsPartitions(t *testing.T) {
 
 // SLOT stands for the name of the slot and the publication.
 func TestRealSourceRefusesToMissChanges(t *testing.T) {
-	const enum = "CREATE TYPE e AS ENUM ('a'); CREATE TABLE items (id int PRIMARY KEY, name e); INSERT INTO items VALUES (1, 'a'), (3, 'a')"
-	const composite = `CREATE TYPE e AS ENUM ('a'); CREATE TYPE c AS (n int, e e[]); CREATE TABLE items (id int PRIMARY KEY, name c);
-		ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items VALUES (1, '(1,{a})')`
 	for _, c := range []struct {
 		cause, setup, change string
 		stopped              bool
 	}{
 		{"does not exist", followedItems, "SELECT pg_drop_replication_slot('SLOT')", true},
 		{"was recreated", followedItems, "SELECT pg_drop_replication_slot('SLOT'); SELECT pg_create_logical_replication_slot('SLOT', 'pgoutput')", true},
-		{"dropped or altered", followedItems, "ALTER PUBLICATION SLOT SET (publish = 'insert'); ALTER PUBLICATION SLOT SET (publish = 'insert, update, delete, truncate')", true},
-		{"removed from the publication", followedItems, "ALTER PUBLICATION SLOT DROP TABLE items; ALTER PUBLICATION SLOT ADD TABLE items", false},
-		{"it was replaced", followedItems, "DROP TABLE items; " + followedItems, true},
-		{`"name" was replaced`, followedItems, "ALTER TABLE items DROP name, ADD name text DEFAULT 'x'", false},
-		{`"name" was altered`, followedItems, "ALTER TABLE items ALTER name TYPE text USING upper(name)", false},
-		{`"id" was altered`, followedItems, "ALTER TABLE items ALTER id TYPE bigint; DELETE FROM items WHERE id = 1", false},
-		{"was renamed", enum, "ALTER TYPE e RENAME VALUE 'a' TO 'b'", false},
-		{"was renamed", enum, "ALTER TYPE e RENAME VALUE 'a' TO 'b'; ALTER TYPE e RENAME VALUE 'b' TO 'a'", true},
-		{"was renamed", composite, "ALTER TYPE e RENAME VALUE 'a' TO 'b'", false},
-		{"composite type", composite, "ALTER TYPE c DROP ATTRIBUTE n", false},
-		{"omits a value", followedItems + ";" + toastItem, "ALTER TABLE items REPLICA IDENTITY DEFAULT; UPDATE items SET other = 1; ALTER TABLE items REPLICA IDENTITY FULL", false},
-		{"low was truncated", partitionedItems, "TRUNCATE low", false},
-		{"low was dropped", partitionedItems, "DROP TABLE low", false},
-		{"may be a partition", partitionedItems, "CREATE TABLE next PARTITION OF items DEFAULT; INSERT INTO items VALUES (25, ''); DROP TABLE next", false},
-		{"next was attached", partitionedItems, "CREATE TABLE next (LIKE items); INSERT INTO next VALUES (25, ''); ALTER TABLE items ATTACH PARTITION next DEFAULT", false},
+		{"was dropped", followedItems, "DROP PUBLICATION SLOT", true},
+		{"has changed from", "CREATE TABLE items (id int PRIMARY KEY, name text, other int); ALTER TABLE items REPLICA IDENTITY FULL", "ALTER TABLE items DROP CONSTRAINT items_pkey, ADD PRIMARY KEY (other)", false},
 	} {
 		t.Run(c.cause, func(t *testing.T) {
 			t.Parallel()
@@ -98,24 +82,16 @@ func TestRealSourceRefusesToMissChanges(t *testing.T) {
 	}
 }
 
-func TestRealSourceRefusesNewTables(t *testing.T) {
-	f := newFollower(newDB(t, followedItems+"; CREATE TABLE more (id int PRIMARY KEY, n int)")).start().wantLoaded()
-	f.stop()
-	f.extend = func(db *Database) { tables.Serve(Table[int, struct{ ID int }](db, "more"), "more", nil) }
-	f.start().wantNewSnapshot("is new in the job")
-}
-
 func TestRealSourceChecksBeforeItChangesAnything(t *testing.T) {
 	const readable = followedItems + "; GRANT SELECT ON items TO PUBLIC"
 	for _, c := range []struct{ want, setup, role string }{
 		{"does not exist", "", ""},
 		{"ADD PRIMARY KEY", "CREATE TABLE items (id int, name text)", ""},
-		{"items REPLICA IDENTITY FULL", itemsTable, ""},
-		{"low REPLICA IDENTITY FULL", partitionedItems + "; ALTER TABLE low REPLICA IDENTITY NOTHING", ""},
+		{"items REPLICA IDENTITY DEFAULT", "CREATE TABLE items (id int PRIMARY KEY, name text NOT NULL UNIQUE); ALTER TABLE items REPLICA IDENTITY USING INDEX items_name_key", ""},
+		{"low REPLICA IDENTITY DEFAULT", partitionedItems + "; ALTER TABLE low REPLICA IDENTITY NOTHING", ""},
 		{"NOT DEFERRABLE", "CREATE TABLE items (id int PRIMARY KEY DEFERRABLE, name int)", ""},
 		{"unlogged", partitionedItems + "; ALTER TABLE low SET UNLOGGED", ""},
 		{"inherits", followedItems + "; CREATE TABLE heir () INHERITS (items)", ""},
-		{"is generated", "CREATE TABLE items (id int PRIMARY KEY, name int GENERATED ALWAYS AS (id) STORED)", ""},
 		{"one field for each column", "CREATE TABLE items (id int, name text, PRIMARY KEY (id, name))", ""},
 		{"cannot hold", "CREATE TABLE items (id date PRIMARY KEY, name int)", ""},
 		{`" REPLICATION;`, readable, "NOREPLICATION"},
@@ -290,7 +266,7 @@ func TestRealSourceReadsWhatTheSinkWrites(t *testing.T) {
 		Raw            *[16]byte
 	}
 	db := newDB(t, `CREATE TABLE every (id uuid, name text, flag bool, small int2, whole numeric(30, 2), real float8, data bytea, at timestamptz, local timestamp,
-		day date, span interval, grid int[], words text[], doc jsonb, address inet, note text, raw uuid, PRIMARY KEY (id, name)); ALTER TABLE every REPLICA IDENTITY FULL`)
+		day date, span interval, grid int[], words text[], doc jsonb, address inet, note text, raw uuid, PRIMARY KEY (id, name))`)
 	at, address := time.Date(2026, 3, 1, 2, 3, 4, 5000, time.UTC), netip.MustParseAddr("192.0.2.1")
 	rows := []row{{Address: address, Words: []string{}, Data: []byte{}}, {
 		key{"é'\t", uuid.UUID{1}}, true, -128, 1<<64 - 1, 1.0 / 3, []byte{0, 255}, at, at, at.Truncate(24 * time.Hour), -49*time.Hour - time.Microsecond,

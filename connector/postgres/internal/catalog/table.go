@@ -50,6 +50,8 @@ type Type struct {
 	Textual bool
 	// Element is the type of the elements of an array, or nil.
 	Element *Type
+	// MoneyScale is the number of decimal places of the type money. Only the source looks it up.
+	MoneyScale int
 }
 
 const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::text, c.relpersistence = 'u', row_security_active(c.oid),

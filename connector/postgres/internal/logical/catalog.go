@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -12,15 +13,19 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 )
 
-// describedTable is a table of the job as the server's catalog describes it now.
+// describedTable is a table of the job as the server's catalog describes it now. Its PrimaryKey is the key
+// by which the job reads it, which may be the index of its replica identity.
 type describedTable struct {
 	*catalog.Table
 	schema  tableSchema
 	decoder *rowDecoder
-	enums   []enumColumn
-	// attached holds the partitions that may have had rows before they became partitions, or while they were unlogged.
+	// attached holds the partitions that may have had rows before they became partitions.
 	attached []uint32
-	// identity is not nil if the log may lack keys or values, or if publishing breaks updates. The error has the remedy.
+	// implicit is true if the publication has the table only as one of all tables of a schema or of the database.
+	implicit bool
+	// generated holds the generated columns that the job reads.
+	generated []string
+	// identity is not nil if the log may lack keys, or if publishing breaks updates. The error has the remedy.
 	identity error
 }
 
@@ -32,40 +37,29 @@ const typeLabels = `WITH RECURSIVE part(oid) AS (SELECT wanted.base UNION
 	UNION ALL SELECT t.oid || ':' || array(SELECT attnum FROM pg_attribute WHERE attrelid = t.typrelid AND attnum > 0 AND NOT attisdropped ORDER BY 1)::text
 		FROM pg_type t WHERE t.oid = ANY (array(TABLE part)) AND t.typtype = 'c'`
 
-// VACUUM FULL can update the attribute of a column that has a default, so that column has the version
-// of its default, which ALTER COLUMN TYPE creates again.
-const sourceColumnsQuery = `SELECT a.attnum, a.atttypid, coalesce('default ' || d.oid, a.xmin::text),
+const sourceColumnsQuery = `SELECT a.attnum, a.atttypid,
 	a.xmin || '.' || (SELECT xmin FROM pg_type WHERE oid = (SELECT reltype FROM pg_class WHERE oid = $1::oid)),
-	array(` + typeLabels + `), (SELECT typtype = 'e' FROM pg_type WHERE oid = wanted.base),
-	a.attlen = -1, a.attgenerated <> '', has_column_privilege(a.attrelid, a.attnum, 'SELECT')
+	array(` + typeLabels + `), a.attgenerated <> '', a.attgenerated = 'v', has_column_privilege(a.attrelid, a.attnum, 'SELECT')
 	FROM unnest($2::text[], $3::oid[]) WITH ORDINALITY wanted(name, base, position)
-	JOIN pg_attribute a ON a.attrelid = $1::oid AND a.attname = wanted.name
-	LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum ORDER BY wanted.position`
+	JOIN pg_attribute a ON a.attrelid = $1::oid AND a.attname = wanted.name ORDER BY wanted.position`
 
-// fullIdentityObstacle describes why the server would reject updates and deletions of the published
-// relation c with REPLICA IDENTITY FULL, or is empty. All columns of an identity must be published.
-const fullIdentityObstacle = `coalesce(
-	(SELECT 'the virtual generated column ' || min(attname::text) FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v' AND NOT attisdropped),
-	(SELECT 'publication ' || min(p.pubname::text) || ', which omits columns' FROM pg_publication p
-		LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid AND r.prrelid IN (c.oid, $1::oid)
-		WHERE c.relreplident <> 'f' AND (pubupdate OR pubdelete) AND (puballtables OR r.oid IS NOT NULL) AND (to_jsonb(r) ->> 'prattrs' IS NOT NULL
-			OR to_jsonb(p) ->> 'pubgencols' = 'n' AND EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 's'))), '')`
-
-// relationsQuery takes no lock on the relations. Its last column is true if ATTACH PARTITION may have
-// run: that statement updates all attributes except the system's, whereas CREATE TABLE writes them together.
+// relationsQuery takes no lock on the relations. $2 has the columns of the key, and $3 is true if that is the
+// primary key. The last column is true if ATTACH PARTITION may have run: that statement updates all
+// attributes except the system's, whereas CREATE TABLE writes them together.
 const relationsQuery = `WITH RECURSIVE tree(oid, attached) AS (
 		SELECT $1::oid, '' UNION ALL SELECT i.inhrelid, i.xmin::text FROM pg_inherits i JOIN tree ON i.inhparent = tree.oid)
 	SELECT c.oid, format('%s.%I', c.relnamespace::regnamespace, c.relname), c.relfilenode, tree.attached,
-		coalesce(k.oid, 0), coalesce((SELECT relfilenode FROM pg_class WHERE oid = k.conindid), 0),
-		c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND (c.relispartition OR c.oid = $1::oid),
-		c.reltoastrelid <> 0, c.relreplident = 'f', ` + fullIdentityObstacle + `,
-		EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND (c.relreplident = 'd' OR indisreplident)),
-		EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate),
-		coalesce((SELECT min(o.opcnamespace::regnamespace::text) FROM pg_index i JOIN pg_opclass o ON o.oid = ANY (i.indclass)
-			WHERE indrelid = c.oid AND indisprimary AND NOT pg_opclass_is_visible(o.oid)), ''),
+		coalesce(CASE WHEN $3 THEN k.oid ELSE key.indexrelid END, 0),
+		c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND (c.relispartition OR c.oid = $1::oid), c.relreplident = 'f',
+		coalesce((SELECT min(attname::text) FROM pg_attribute WHERE attrelid = c.oid AND attgenerated = 'v' AND NOT attisdropped), ''),
+		$2::text[] <@ array(SELECT attname::text FROM pg_index i JOIN pg_attribute ON attrelid = c.oid AND attnum = ANY ((i.indkey::int2[])[:i.indnkeyatts - 1])
+			WHERE i.indrelid = c.oid AND (c.relreplident = 'd' AND i.indisprimary OR c.relreplident = 'i' AND i.indisreplident)),
+		coalesce(NOT key.indimmediate, false),
+		coalesce((SELECT min(o.opcnamespace::regnamespace::text) FROM pg_opclass o WHERE o.oid = ANY (key.indclass) AND NOT pg_opclass_is_visible(o.oid)), ''),
 		NOT EXISTS (SELECT FROM pg_attribute a, pg_attribute s
 			WHERE a.attrelid = c.oid AND a.attnum > 0 AND s.attrelid = c.oid AND s.attnum = -1 AND a.xmin = s.xmin AND a.cmin = s.cmin)
-	FROM tree JOIN pg_class c USING (oid) LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p' ORDER BY c.oid <> $1::oid, c.oid`
+	FROM tree JOIN pg_class c USING (oid) LEFT JOIN pg_constraint k ON k.conrelid = c.oid AND k.contype = 'p'
+	LEFT JOIN pg_index key ON key.indrelid = c.oid AND CASE WHEN $3 THEN key.indisprimary ELSE key.indisreplident END ORDER BY c.oid <> $1::oid, c.oid`
 
 // Describe returns a fatal error if the source cannot read the table.
 func (t *Table) Describe(ctx context.Context, conn *client.Connection) (*describedTable, error) {
@@ -75,24 +69,25 @@ func (t *Table) Describe(ctx context.Context, conn *client.Connection) (*describ
 		return nil, err
 	case found.Kind != "r" && found.Kind != "p":
 		return nil, client.Fatalf("%s is not a table, so the log does not have its changes; read the tables on which it depends", found.Name)
-	case len(found.PrimaryKey) == 0:
-		return nil, client.Fatalf("table %s has no primary key; run: ALTER TABLE %[1]s ADD PRIMARY KEY (COLUMN);", found.Name)
 	case found.RowSecurity:
 		return nil, client.Fatalf("row-level security would hide rows of table %s; run: ALTER ROLE %s BYPASSRLS;", found.Name, catalog.Quote(conn.Config().User))
 	}
-	d := &describedTable{Table: found, schema: tableSchema{Name: t.name.String(), Key: found.PrimaryKey}}
-	if d.decoder, err = newRowDecoder(t, found); err != nil {
-		return nil, client.Fatalf("table %s: %w", found.Name, err)
+	if err := lookUpMoneyScale(ctx, conn, found); err != nil {
+		return nil, err
 	}
-	large, err := d.describeColumns(ctx, conn)
+	d := &describedTable{Table: found}
+	primary, err := d.chooseKey(ctx, conn, t)
 	if err != nil {
 		return nil, err
 	}
-	return d, d.describeRelations(ctx, conn, large)
+	d.schema = tableSchema{Name: t.name.String(), Key: found.PrimaryKey}
+	if err := d.describeColumns(ctx, conn); err != nil {
+		return nil, err
+	}
+	return d, d.describeRelations(ctx, conn, primary)
 }
 
-// describeColumns returns the columns outside the key whose values the server may store apart from the row.
-func (d *describedTable) describeColumns(ctx context.Context, conn *client.Connection) (large []string, _ error) {
+func (d *describedTable) describeColumns(ctx context.Context, conn *client.Connection) error {
 	var names []string
 	var bases []uint32
 	for _, f := range d.decoder.fields {
@@ -103,38 +98,47 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *client.Conne
 		names, bases = append(names, f.column.Name), append(bases, base.OID)
 	}
 	var c columnSchema
-	var enum, variable, generated, readable bool
+	var generated, virtual, readable bool
 	rows, _ := conn.Query(ctx, sourceColumnsQuery, d.OID, names, bases)
-	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.Version, &c.NameVersion, &c.Labels, &enum, &variable, &generated, &readable}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.NameVersion, &c.Labels, &generated, &virtual, &readable}, func() error {
 		f := d.decoder.fields[len(d.schema.Columns)]
 		c.Field, c.Name, c.Members, c.Conversions = f.name, f.column.Name, f.members(), f.conversions()
-		if enum {
-			d.enums = append(d.enums, newEnumColumn(&f, &c))
-		}
 		switch d.schema.Columns = append(d.schema.Columns, c); {
-		case generated:
-			return client.Fatalf(`column %q of table %s is generated, so the log omits it; compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.Name)
+		case virtual || generated && serverVersion(conn) < generatedColumnsVersion:
+			return client.Fatalf(`column %q of table %s is generated, and the log has such a column only if it is stored and the server is PostgreSQL 18 or later; `+
+				`compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.Name)
 		case !readable:
 			return client.Fatalf("the role may not read table %s; run: GRANT SELECT ON %[1]s TO %s;", d.Name, catalog.Quote(conn.Config().User))
-		case variable && !slices.Contains(d.PrimaryKey, c.Name):
-			large = append(large, c.Name)
+		case generated:
+			d.generated = append(d.generated, c.Name)
 		}
 		return nil
 	})
-	return large, err
+	return err
 }
 
-func (d *describedTable) describeRelations(ctx context.Context, conn *client.Connection, large []string) error {
+// serverVersion returns the server's major version in the form of server_version_num.
+func serverVersion(conn *client.Connection) int {
+	var major int
+	_, _ = fmt.Sscanf(conn.PgConn().ParameterStatus("server_version"), "%d", &major) // Each server reports its version.
+	return major * 10000
+}
+
+// describeRelations takes the result of chooseKey.
+func (d *describedTable) describeRelations(ctx context.Context, conn *client.Connection, primary bool) error {
 	var r relationSchema
-	var hiddenSchema, obstacle string
-	var logged, toasts, full, keyed, deferrable, attached bool
-	rows, _ := conn.Query(ctx, relationsQuery, d.OID)
-	targets := []any{&r.OID, &r.Name, &r.File, &r.Attached, &r.KeyConstraint, &r.KeyFile, &logged, &toasts, &full, &obstacle, &keyed, &deferrable, &hiddenSchema, &attached}
+	var hiddenSchema, virtual string
+	var logged, full, keyed, deferrable, attached bool
+	remedy := "DEFAULT"
+	if !primary {
+		remedy = "FULL"
+	}
+	rows, _ := conn.Query(ctx, relationsQuery, d.OID, d.PrimaryKey, primary)
+	targets := []any{&r.OID, &r.Name, &r.File, &r.Attached, &r.KeyConstraint, &logged, &full, &virtual, &keyed, &deferrable, &hiddenSchema, &attached}
 	_, err := pgx.ForEachRow(rows, targets, func() error {
-		if d.schema.Relations = append(d.schema.Relations, r); attached || r.File != 0 && r.File != r.OID {
+		if d.schema.Relations = append(d.schema.Relations, r); attached {
 			d.attached = append(d.attached, r.OID)
 		}
-		var reason string
 		switch {
 		case !logged:
 			return client.Fatalf("the source cannot follow %s, which is unlogged, is foreign or inherits from %s without being a partition; use ordinary tables and partitions", r.Name, d.Name)
@@ -142,22 +146,14 @@ func (d *describedTable) describeRelations(ctx context.Context, conn *client.Con
 			return client.Fatalf("the primary key of table %s is deferrable, so two rows can have one key within a transaction; create the key again as NOT DEFERRABLE", r.Name)
 		case hiddenSchema != "": // The bounds of a range would be compared as another type than ORDER BY uses.
 			return client.Fatalf("the operators for the primary key of table %s are in schema %s; add it to search_path in the connection string, and grant USAGE on it", r.Name, hiddenSchema)
-		case r.File == 0 || full && obstacle == "":
-			return nil
-		case full:
-		case !keyed:
-			reason = "the primary key"
-		case toasts && len(large) > 0:
-			reason = "large unchanged values of " + catalog.QuoteAll(large)
-		default:
-			return nil
+		case r.File == 0:
+		case full && virtual != "":
+			d.identity = errors.Join(d.identity, client.Fatalf("the server would reject updates of table %s if it is published with REPLICA IDENTITY FULL, "+
+				"because of the virtual generated column %s; run: ALTER TABLE %[1]s REPLICA IDENTITY DEFAULT;", r.Name, virtual))
+		case !full && !keyed:
+			d.identity = errors.Join(d.identity, client.Fatalf("the log would omit the key (%s) of table %s; use a struct with the columns of its replica identity as the key, "+
+				"or run: ALTER TABLE %[2]s REPLICA IDENTITY %s;", catalog.QuoteAll(d.PrimaryKey), r.Name, remedy))
 		}
-		problem := client.Fatalf("the log would omit %s of table %s; run: ALTER TABLE %[2]s REPLICA IDENTITY FULL;", reason, r.Name)
-		if obstacle != "" {
-			problem = client.Fatalf("the server would reject updates of table %s if it is published with REPLICA IDENTITY FULL, because of %s; "+
-				"remove that cause, or use REPLICA IDENTITY DEFAULT and read no column that can be large", r.Name, obstacle)
-		}
-		d.identity = errors.Join(d.identity, problem)
 		return nil
 	})
 	return err
@@ -168,9 +164,9 @@ type tableCatalog struct {
 	tables []*describedTable
 	// tableOf has the table of each relation.
 	tableOf map[uint32]*describedTable
-	// publicationVersion is empty if there is no publication. complete is true if its options pass all changes.
+	// publicationVersion is empty if there is no publication. unusable says why the source would miss changes.
 	publicationVersion string
-	complete           bool
+	unusable           error
 }
 
 // readCatalog reports the problems of all tables together. With such problems, it also returns the other tables.
@@ -200,29 +196,21 @@ func (s *Source) readCatalog(ctx context.Context, conn *client.Connection, publi
 	return c, errors.Join(problems, err)
 }
 
-// PostgreSQL 14 has no row filters and column lists, so the query reads them through JSON. With
-// publish_via_partition_root, the log would omit the TRUNCATE of a partition.
-const publicationQuery = `SELECT p.oid || '.' || p.xmin, pubinsert AND pubupdate AND pubdelete AND pubtruncate AND NOT pubviaroot AND NOT puballtables
-		AND to_jsonb(p) ->> 'pubgencols' IS DISTINCT FROM 'n'
-		AND to_jsonb(r) ->> 'prqual' IS NULL AND to_jsonb(r) ->> 'prattrs' IS NULL, coalesce(r.prrelid, 0), coalesce(r.oid, 0)
-	FROM pg_publication p LEFT JOIN pg_publication_rel r ON r.prpubid = p.oid WHERE p.pubname = $1`
+// find returns the table with a stored name, which the job must read.
+func (c *tableCatalog) find(name string) *describedTable {
+	return c.tables[slices.IndexFunc(c.tables, func(t *describedTable) bool { return t.schema.Name == name })]
+}
 
-func (c *tableCatalog) readPublication(ctx context.Context, conn *client.Connection, name string) error {
-	var complete bool
-	var relation, membership uint32
-	c.complete = true
-	rows, _ := conn.Query(ctx, publicationQuery, name)
-	_, err := pgx.ForEachRow(rows, []any{&c.publicationVersion, &complete, &relation, &membership}, func() error {
-		if t := c.tableOf[relation]; t != nil && t.OID == relation {
-			t.schema.Membership = membership
-		}
-		c.complete = c.complete && complete
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("look up publication %s: %w", name, err)
+// partitions returns keyRange.Partitions.
+func (d *describedTable) partitions() string {
+	if d.Kind != "p" {
+		return ""
 	}
-	return nil
+	var oids []string
+	for _, r := range d.schema.Relations {
+		oids = append(oids, fmt.Sprint(r.OID))
+	}
+	return "{" + strings.Join(oids, ",") + "}"
 }
 
 func (c *tableCatalog) schemas() (all []tableSchema) {

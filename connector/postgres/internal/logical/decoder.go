@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -16,16 +15,19 @@ const (
 	logBatchBytes   = 1 << 20
 )
 
-// logDecoder turns the messages of pgoutput's protocol 1 into batches. It does no I/O.
+// maxHeldBytes limits the messages that wait for the log to reach the rows that a query has returned.
+const maxHeldBytes = 8 << 20
+
+// logDecoder turns the messages of pgoutput's protocol 1 into batches.
 type logDecoder struct {
 	origin  origin
 	catalog tableCatalog
-	// findTable returns nil for a relation that the job does not read. It may replace catalog.
-	findTable func(relation uint32, name string) (*describedTable, error)
-	// checkCatalog replaces catalog.
-	checkCatalog func() error
-	relations    map[uint32]*logRelation
-	// at is the position of the last mark.
+	// server does the I/O, and may replace catalog and origin.
+	server    logServer
+	relations map[uint32]*logRelation
+	// version changes with catalog and with the generation of a table. It is never 0.
+	version int
+	// at is the position of the last mark, or a later one while the marks wait for at.Ahead.
 	at logPosition
 	// repeating is true until the server has sent the transaction at.Last again. A server whose files were
 	// restored has the same slot and timeline, so only its transactions show that its history differs.
@@ -41,24 +43,41 @@ type logDecoder struct {
 	positions []logPosition
 	// markedBytes and openBytes count the batch's messages before and after the last mark.
 	markedBytes, openBytes int
+	// heldBytes counts the messages of whole transactions after the last mark, which openBytes omits.
+	heldBytes int
 }
 
-// logRelation is a table or a partition as the log describes it.
-type logRelation struct {
-	name string
-	// table is nil if the job does not read the relation.
-	table *describedTable
-	// places has the index in the decoder's columns for each column of the relation, or -1.
-	places []int
-	// keyed is true if the replica identity includes the primary key.
-	keyed    bool
-	row, old [][]byte
+// logServer is what the decoder needs besides the messages.
+type logServer interface {
+	// refreshCatalog reads a catalog that includes the current transaction.
+	refreshCatalog() error
+	// isPartition reports whether a relation is a partition after the current transaction.
+	isPartition(relation uint32) (bool, error)
+	// readAgain replaces the missing values of a row with those that the row has now.
+	readAgain(t *describedTable, row [][]byte, missing []int) (found bool, _ error)
+	// requestReload takes a cause that is before the current position.
+	requestReload(t *describedTable, cause string)
+	// convert replaces texts in the server's encoding with UTF-8.
+	convert(texts [][]byte) error
 }
 
 // mark allows a checkpoint after the records so far, at d.at.
 func (d *logDecoder) mark() {
 	d.batch.ends, d.positions = append(d.batch.ends, len(d.batch.records)), append(d.positions, d.at)
-	d.markedBytes, d.openBytes = d.markedBytes+d.openBytes, 0
+	d.markedBytes, d.openBytes, d.heldBytes = d.markedBytes+d.heldBytes+d.openBytes, 0, 0
+}
+
+// markIfExact is mark between transactions. While a query's rows are ahead of the log, the tables have a
+// state that the database never had, so the transactions up to at.Ahead pass together.
+func (d *logDecoder) markIfExact() {
+	if d.heldBytes, d.openBytes = d.heldBytes+d.openBytes, 0; d.at.LSN >= d.at.Ahead || d.heldBytes > maxHeldBytes {
+		d.mark()
+	}
+}
+
+// isExact reports whether the log is between transactions, and has passed all rows that queries have returned.
+func (d *logDecoder) isExact() bool {
+	return d.isBetweenTransactions() && !d.repeating && d.at.LSN >= d.at.Ahead
 }
 
 func (d *logDecoder) isBetweenTransactions() bool { return d.commit.LSN == 0 && d.at.Commit == 0 }
@@ -70,7 +89,7 @@ func (d *logDecoder) skipTo(position pglogrepl.LSN) error {
 	}
 	if d.isBetweenTransactions() && position > d.at.LSN {
 		d.at.LSN = position
-		d.mark()
+		d.markIfExact()
 	}
 	return nil
 }
@@ -79,10 +98,14 @@ func (d *logDecoder) refuseHistory() error {
 	return d.origin.refuse("the server's log before %s differs from the log that the job has read, as on a server that was restored from a backup", d.at.LSN)
 }
 
-// endLoad deletes the rows of earlier snapshots.
+// endLoad deletes the rows of earlier snapshots, or leaves that to a reload.
 func (d *logDecoder) endLoad() {
 	for _, t := range d.catalog.tables {
-		t.decoder.add(d.batch, tables.Prune, d.origin.Generation, nil)
+		if name := t.schema.Name; d.origin.Progress[name].isReloading() {
+			d.origin.update(name, func(p *tableProgress) { p.Awaited = true })
+		} else {
+			t.decoder.add(d.batch, tables.Prune, d.origin.generationOf(name), nil)
+		}
 	}
 	d.at.Loaded = true
 	d.mark()
@@ -131,8 +154,8 @@ func (d *logDecoder) decode(message []byte) error {
 		return d.decodeBegin(in)
 	case pglogrepl.MessageTypeCommit:
 		if in.take(9); !d.repeating {
-			d.at = logPosition{LSN: in.lsn(), Loaded: d.at.Loaded, Last: d.commit}
-			d.mark()
+			d.at = logPosition{LSN: in.lsn(), Loaded: d.at.Loaded, Last: d.commit, Ahead: d.at.Ahead}
+			d.markIfExact()
 		}
 		d.commit, d.changes, d.repeating = commitStamp{}, 0, false
 	case pglogrepl.MessageTypeRelation:
@@ -167,47 +190,26 @@ func (d *logDecoder) decodeBegin(in *messageReader) error {
 	return in.err
 }
 
-func (d *logDecoder) decodeRelation(in *messageReader) (err error) {
-	oid := in.uint32()
-	r := &logRelation{name: catalog.TableName{Schema: in.string(), Name: in.string()}.String()}
-	if in.take(1); in.err != nil {
-		return in.err
-	}
-	if d.relations[oid] = r; d.repeating && d.catalog.tableOf[oid] == nil {
-		return nil // The table is not in the job, and may have been dropped.
-	}
-	if r.table, err = d.findTable(oid, r.name); r.table == nil || err != nil {
-		return err
-	}
-	wanted, types, identity := r.table.decoder.columns, map[string]uint32{}, map[string]bool{}
-	for range in.uint16() {
-		flags, name := in.byte(), in.string()
-		types[name], identity[name] = in.uint32(), flags&1 != 0
-		r.places = append(r.places, slices.Index(wanted, name))
-		if in.take(4); in.err != nil {
-			return in.err
-		}
-	}
-	for _, c := range r.table.schema.Columns {
-		if types[c.Name] != c.Type {
-			return d.origin.refuse("table %s: column %q was altered, renamed or dropped", r.name, c.Name)
-		}
-	}
-	r.keyed = !slices.ContainsFunc(r.table.PrimaryKey, func(name string) bool { return !identity[name] })
-	r.row, r.old = make([][]byte, len(wanted)), make([][]byte, len(wanted))
-	return nil
-}
-
 func (d *logDecoder) decodeChange(kind pglogrepl.MessageType, in *messageReader) error {
 	r := d.relations[in.uint32()]
 	if r == nil {
 		return errBadMessage
 	}
-	if r.table == nil {
+	if r.version != d.version {
+		d.resolve(r)
+	}
+	switch {
+	case r.table == nil:
 		return nil
+	case r.outdated:
+		d.server.requestReload(r.table, "the log has changes from before its columns were altered")
+		return nil
+	case !r.keyed && kind != pglogrepl.MessageTypeInsert:
+		return d.skipWithoutKey(r)
 	}
 	var old [][]byte
-	missing, deletes := -1, kind == pglogrepl.MessageTypeDelete
+	var missing []int
+	deletes := kind == pglogrepl.MessageTypeDelete
 	if in.byte() != pglogrepl.UpdateMessageTupleTypeNew {
 		old = r.old
 		if in.tuple(r.places, old, nil); !deletes {
@@ -217,23 +219,43 @@ func (d *logDecoder) decodeChange(kind pglogrepl.MessageType, in *messageReader)
 	if !deletes {
 		missing = in.tuple(r.places, r.row, old)
 	}
-	if !r.keyed && kind != pglogrepl.MessageTypeInsert {
-		missing = 0
-	}
 	rows, key := r.table.decoder, len(r.table.PrimaryKey)
 	switch {
 	case in.err != nil || deletes && old == nil:
 		return errBadMessage
-	case missing >= 0:
-		return d.origin.refuse("the log omits a value of column %q of table %s; run: ALTER TABLE %[2]s REPLICA IDENTITY FULL", rows.columns[missing], r.name)
-	case deletes || old != nil && !slices.EqualFunc(old[:key], r.row[:key], bytes.Equal):
-		rows.add(d.batch, tables.Delete, 0, old)
+	case len(missing) > 0 && slices.Min(missing) < key: // Before 14.2, the server omits a large key.
+		return d.skipWithoutKey(r)
+	}
+	if old != nil {
+		if err := d.server.convert(old[:key]); err != nil {
+			return err
+		}
 	}
 	if deletes {
+		rows.add(d.batch, tables.Delete, 0, old)
 		return nil
 	}
-	rows.add(d.batch, tables.Set, d.origin.Generation, r.row)
-	return d.verifyLabels(r)
+	if err := d.server.convert(r.row); err != nil {
+		return err
+	}
+	moves := old != nil && !slices.EqualFunc(old[:key], r.row[:key], bytes.Equal)
+	if moves {
+		rows.add(d.batch, tables.Delete, 0, old)
+	}
+	bad := len(d.batch.bad)
+	if missing == nil {
+		rows.add(d.batch, tables.Set, r.generation, r.row)
+	} else if err := d.addIncomplete(r, missing, moves); err != nil {
+		return err
+	}
+	d.origin.noteSetAside(r.table.schema.Name, d.batch.bad[bad:])
+	return nil
+}
+
+// skipWithoutKey leaves a change to a reload, unless the next change would lack its key too.
+func (d *logDecoder) skipWithoutKey(r *logRelation) error {
+	d.server.requestReload(r.table, "the log has a change without its key")
+	return r.table.identity
 }
 
 func (d *logDecoder) decodeTruncate(in *messageReader) error {
@@ -250,10 +272,15 @@ func (d *logDecoder) decodeTruncate(in *messageReader) error {
 		if i < 0 {
 			continue
 		}
-		if slices.ContainsFunc(all, func(r relationSchema) bool { return r.File != 0 && !truncated[r.OID] }) {
-			return d.origin.refuse("table %s: partition %s was truncated, and the log does not list its rows", t.Name, all[i].Name)
+		if !slices.ContainsFunc(all, func(r relationSchema) bool { return r.File != 0 && !truncated[r.OID] }) {
+			t.decoder.add(d.batch, tables.Truncate, 0, nil)
+			continue
 		}
-		t.decoder.add(d.batch, tables.Truncate, 0, nil)
+		// A later check of the catalog would find the new file, and request a second reload.
+		if err := d.server.refreshCatalog(); err != nil {
+			return err
+		}
+		d.server.requestReload(t, all[i].Name+" was truncated")
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -27,6 +28,8 @@ type sourceEvent struct {
 	OldestRetained int64
 	// Copied tells the enumerator that the reader has its own copy of the slot.
 	Copied bool
+	// SetAside is a reader's note of the rows that it has set aside, for the enumerator.
+	SetAside *keyRange `json:",omitempty"`
 }
 
 // AppendEvent implements connector.EventCodec.
@@ -82,10 +85,23 @@ func (e *enumerator) takeBack(splits []Split) {
 		if s.Log != nil {
 			e.log = new(*s.Log)
 			e.log.Origin.Tables = e.declaredPart(s.Log.Origin.Tables)
+			e.log.Origin.Progress = maps.Clone(s.Log.Origin.Progress)
+			maps.DeleteFunc(e.log.Origin.Progress, func(table string, _ tableProgress) bool { return e.find(table) == nil })
 		} else if e.find(s.Range.Table) != nil {
 			e.ranges = append(e.ranges, s)
 		}
 	}
+	if e.log == nil {
+		return
+	}
+	// The log takes over the notes of the readers. A reload replaces the ranges, whose bounds may not suit the table any more.
+	e.log = new(*e.log)
+	e.ranges = slices.DeleteFunc(e.ranges, func(s Split) bool {
+		if s.Range.SetAside != nil {
+			e.log.Origin.update(s.Range.Table, func(p *tableProgress) { p.SetAside = p.SetAside.union(s.Range.SetAside) })
+		}
+		return s.Range.SetAside != nil || e.log.Origin.Progress[s.Range.Table].Due
+	})
 }
 
 func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
@@ -238,6 +254,9 @@ func (e *enumerator) assign() error {
 func (e *enumerator) HandleSourceEvent(_ int, event any) error {
 	if event.(sourceEvent).Copied {
 		e.admin.disconnect()
+	}
+	if note := event.(sourceEvent).SetAside; note != nil && e.log != nil {
+		e.takeBack([]Split{{Range: note}})
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package logical
 
 import (
-	"bytes"
 	"reflect"
 	"slices"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	operators "github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	tables "github.com/weirstream/weir/table"
@@ -28,24 +28,26 @@ func TestStoredSplits(t *testing.T) {
 		got, err := s.SplitCodec().Decode(data)
 		must(t, err)
 		again, err := s.SplitCodec().Append(nil, got)
-		if err != nil || !bytes.Equal(again, data) || !reflect.DeepEqual(got, all[i]) || got.SplitID()+": "+got.Position() != c.want {
+		must(t, err)
+		same, err := s.SplitCodec().Decode(again)
+		if err != nil || !reflect.DeepEqual(same, got) || !reflect.DeepEqual(got, all[i]) || got.SplitID()+": "+got.Position() != c.want {
 			t.Errorf("%s is %s at %s, error %v", c.file, again, got.Position(), err)
 		}
-		data[0]++
+		data[0] = sourceStateVersion + 1
 		_, err = s.SplitCodec().Decode(data)
-		expect.Error(t, err, "version 1")
+		expect.Error(t, err, "version from 1 to 2")
 	}
 }
 
-// The stored splits have every member of version 1.
+// The stored splits have every member of their version.
 func TestGoldenSplitsKeepEveryMember(t *testing.T) {
 	items := tableSchema{
 		Name: `"items"`, Membership: 16401, Key: []string{"id"},
 		Columns: []columnSchema{{
-			Field: "Value.Doc", Name: "doc", Number: 2, Type: 3802, Version: "default 16390", NameVersion: "740.739",
+			Field: "Value.Doc", Name: "doc", Number: 2, Type: 3802, NameVersion: "740.739",
 			Labels: []string{"16382.738:a"}, Members: []string{"Value.Doc.City(city)"}, Conversions: map[string]string{"Value.Doc.City": "string"},
 		}},
-		Relations: []relationSchema{{OID: 16391, Name: "public.low", File: 16392, Attached: "741", KeyConstraint: 21, KeyFile: 22}},
+		Relations: []relationSchema{{OID: 16391, Name: "public.low", File: 16392, Attached: "741", KeyConstraint: 21}},
 	}
 	want := Unassigned{
 		{Range: &keyRange{Table: `"items"`, Number: 1, Generation: 7, After: []string{"4"}, Until: []string{"9"}, Partitions: "{16391}"}},
@@ -58,9 +60,18 @@ func TestGoldenSplitsKeepEveryMember(t *testing.T) {
 		}},
 	}
 	c := NewSource(nil, nil).EnumeratorCodec()
+	if got, err := c.Decode(stored(t, "source-members-v1.bin")); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("version 1 is read as %+v, %v", got, err)
+	}
+	keys := keySet(nil).with("4")
+	want[1].Log.At.Ahead = 1<<32 + 512
+	want[1].Log.Origin.Progress = map[string]tableProgress{
+		`"items"`: {Generation: 8, Due: true, NotBefore: 1772359200000, Reading: true, After: []string{"2"}, Awaited: true, SetAside: keys},
+	}
+	want = append(want, Split{Range: &keyRange{Table: `"items"`, Number: -1, SetAside: keys}})
 	current, err := c.Append(nil, want)
 	must(t, err)
-	if got, err := c.Decode(golden.File(t, "testdata/source-members-v1.bin", current)); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := c.Decode(golden.File(t, "testdata/source-members-v2.bin", current)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %s", got, err, current)
 	}
 }
@@ -81,9 +92,19 @@ const (
 	beginMessage    = "B\x00\x00\x00\x00\x00\x00\x00\x10------------"
 	laterMessage    = "B\x00\x00\x00\x00\x00\x00\x00\x20------------"
 	updateMessage   = "U\x00\x00\x00\x01O\x00\x02t\x00\x00\x00\x011t\x00\x00\x00\x01aN\x00\x02t\x00\x00\x00\x012u"
+	patchMessage    = "U\x00\x00\x00\x01N\x00\x02t\x00\x00\x00\x013u"
 	nullMessage     = "I\x00\x00\x00\x01N\x00\x02t\x00\x00\x00\x013n"
 	commitMessage   = "C---------\x00\x00\x00\x00\x00\x00\x00\x20--------"
 )
+
+// fixedServer has no rows, and a catalog that never changes.
+type fixedServer struct{}
+
+func (fixedServer) refreshCatalog() error                                    { return nil }
+func (fixedServer) isPartition(uint32) (bool, error)                         { return false, nil }
+func (fixedServer) readAgain(*describedTable, [][]byte, []int) (bool, error) { return false, nil }
+func (fixedServer) requestReload(*describedTable, string)                    {}
+func (fixedServer) convert([][]byte) error                                   { return nil }
 
 func decodeMessages(t *testing.T, messages ...string) *logDecoder {
 	s := NewSource(nil, nil)
@@ -91,9 +112,8 @@ func decodeMessages(t *testing.T, messages ...string) *logDecoder {
 	described := &catalog.Table{PrimaryKey: []string{"id"}, Columns: []catalog.Column{{Name: "id", Type: catalog.Type{OID: pgtype.Int4OID}}, {Name: "name"}}}
 	rows, err := newRowDecoder(s.Tables[0], described)
 	must(t, err)
-	d := &logDecoder{relations: map[uint32]*logRelation{}, batch: new(fetched), findTable: func(uint32, string) (*describedTable, error) {
-		return &describedTable{Table: described, decoder: rows}, nil
-	}}
+	d := &logDecoder{relations: map[uint32]*logRelation{}, batch: new(fetched), server: fixedServer{}, version: 1}
+	d.catalog.tableOf = map[uint32]*describedTable{1: {Table: described, decoder: rows}}
 	for _, m := range messages {
 		must(t, d.decode([]byte(m)))
 	}
@@ -112,8 +132,33 @@ func TestBadRowIsDeletedWithItsTransaction(t *testing.T) {
 	}
 }
 
+func TestUnchangedValueComesFromTheStoredRowUnlessThatWasSetAside(t *testing.T) {
+	type edit = tables.Edit[int, item]
+	d := decodeMessages(t, beginMessage, relationMessage, patchMessage, nullMessage, patchMessage)
+	want := []Record{
+		{0, &edit{Kind: operators.KeepField, Generation: 1, Key: 3}}, {0, &edit{Kind: operators.PatchRow, Key: 3, Value: item{ID: 3}}},
+		{0, &edit{Kind: tables.Delete, Key: 3}}, {0, &edit{Kind: tables.Delete, Key: 3}},
+	}
+	if !reflect.DeepEqual(d.batch.records, want) {
+		t.Errorf("the batch is %+v", d.batch)
+	}
+}
+
+func TestNoCheckpointWhileRowsAreAheadOfTheLog(t *testing.T) {
+	d := decodeMessages(t, beginMessage, relationMessage, updateMessage)
+	d.at.Ahead = 0x30
+	must(t, d.decode([]byte(commitMessage)))
+	if must(t, d.skipTo(0x2f)); d.take() != nil {
+		t.Error("a checkpoint may follow before the log has reached the rows")
+	}
+	must(t, d.skipTo(0x30))
+	if b := d.take(); b == nil || !slices.Equal(b.ends, []int{2}) {
+		t.Errorf("the batch is %+v", b)
+	}
+}
+
 func FuzzLogMessages(f *testing.F) {
-	for _, m := range []string{updateMessage, nullMessage, commitMessage, "T\x00\x00\x00\x01\x00\x00\x00\x00\x01"} {
+	for _, m := range []string{updateMessage, patchMessage, nullMessage, commitMessage, "T\x00\x00\x00\x01\x00\x00\x00\x00\x01"} {
 		f.Add([]byte(relationMessage), []byte(m))
 	}
 	f.Fuzz(func(t *testing.T, first, second []byte) {

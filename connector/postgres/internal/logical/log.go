@@ -45,6 +45,12 @@ type logStream struct {
 	// heard is true if a message has arrived since the last tick.
 	heard                          bool
 	lastHeard, lastCheck, nextTick time.Time
+	// reload is nil unless a table is being read again.
+	reload *reload
+	// visible is the commit of the last transaction that a query has been found to see.
+	visible pglogrepl.LSN
+	// encoding is the server's encoding if the messages have it, and is empty if they have UTF-8.
+	encoding string
 }
 
 func (r *Reader) followLog(ctx context.Context, resume logSplit) error {
@@ -57,8 +63,12 @@ func (r *Reader) followLog(ctx context.Context, resume logSplit) error {
 		}
 		socket := s.conn.Conn()
 		defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // This ends a read.
+		defer s.endReload()
 		err := s.read(ctx)
-		if client.HasClass(err, "22", "42") {
+		if again := s.takeOverConversion(ctx, err); again != nil {
+			return again
+		}
+		if client.HasClass(err, "22", "42") && !client.IsFatal(err) {
 			return resume.Origin.refuse("the server cannot decode its log: %v", err)
 		}
 		return err
@@ -76,6 +86,9 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		return err
 	}
 	if err := s.checkCatalog(ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(s.decoder.catalog.warnOfLooseKeys(ctx, queries.Connection), s.chooseEncoding(ctx)); err != nil {
 		return err
 	}
 	if !at.Loaded {
@@ -121,42 +134,13 @@ func (s *logStream) open(ctx context.Context) (err error) {
 
 func (s *logStream) checkCatalog(ctx context.Context) (err error) {
 	s.decoder.catalog, err = s.reader.verifyCatalog(ctx, s.reader.conn.Connection, &s.decoder.origin)
-	s.lastCheck = time.Now()
+	s.lastCheck, s.decoder.version = time.Now(), s.decoder.version+1
 	return err
-}
-
-// findTable returns the table of a relation in the log, or nil if the job does not read it.
-func (s *logStream) findTable(ctx context.Context, relation uint32, name string) (t *describedTable, _ error) {
-	d, queries := &s.decoder, &s.reader.conn
-	if t = d.catalog.tableOf[relation]; t != nil {
-		return t, nil
-	}
-	err := queries.briefly(ctx, func(ctx context.Context) error {
-		var invisible, published bool
-		err := queries.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_locks WHERE transactionid = $1::text::xid)`, fmt.Sprint(d.transaction)).Scan(&invisible)
-		if err == nil {
-			err = queries.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_publication_tables WHERE pubname = $1
-				AND (schemaname, tablename) = (SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $2::oid))`,
-				d.origin.Publication, relation).Scan(&published)
-		}
-		if err == nil {
-			err = s.checkCatalog(ctx)
-		}
-		switch t = d.catalog.tableOf[relation]; {
-		case err != nil || t != nil || published:
-			return err
-		case invisible:
-			return fmt.Errorf("the transaction that has created %s is not visible yet; it may wait for a synchronous standby", name)
-		}
-		return d.origin.refuse("the log has changes of %s, which may be a partition that was dropped or detached", name)
-	})
-	return t, err
 }
 
 // read returns only with an error.
 func (s *logStream) read(ctx context.Context) error {
-	s.decoder.findTable = func(relation uint32, name string) (*describedTable, error) { return s.findTable(ctx, relation, name) }
-	s.decoder.checkCatalog = func() error { return s.reader.conn.briefly(ctx, s.checkCatalog) }
+	s.decoder.server = streamServer{s, ctx}
 	s.decoder.mark()
 	s.lastHeard = time.Now()
 	// A context that can end would be watched again for each message.
@@ -204,11 +188,16 @@ func (s *logStream) handle(ctx context.Context, data []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	if !d.at.Loaded && d.isBetweenTransactions() && d.at.LSN >= s.loadEnd {
+	if !d.at.Loaded && d.isBetweenTransactions() && d.at.LSN >= max(s.loadEnd, d.at.Ahead) {
 		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
 			return err
 		}
 		d.endLoad()
+	}
+	if s.reload != nil {
+		if err := s.continueReload(ctx); err != nil {
+			return err
+		}
 	}
 	if first := d.divideIfLarge(s.reader.WholeChanges, s.reader.wholeBytes); first {
 		s.reader.ctx.Count("transactionsDivided", 1)
@@ -256,6 +245,9 @@ func (s *logStream) tick(ctx context.Context) error {
 		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
 			return err
 		}
+	}
+	if err := s.planReload(ctx); err != nil {
+		return err
 	}
 	released := pglogrepl.LSN(s.reader.released.Load())
 	if s.copied {

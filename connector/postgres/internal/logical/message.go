@@ -41,9 +41,8 @@ func (r *messageReader) string() string {
 }
 
 // tuple stores the value of column i in row[places[i]], unless that index is negative. NULL is nil. An
-// unchanged TOAST value comes from old. The result is the index of a value that old lacks, or -1.
-func (r *messageReader) tuple(places []int, row, old [][]byte) (missing int) {
-	missing = -1
+// unchanged TOAST value comes from old. The result has the indexes of the values that old lacks.
+func (r *messageReader) tuple(places []int, row, old [][]byte) (missing []int) {
 	if r.uint16() != len(places) {
 		r.take(-1)
 	}
@@ -57,7 +56,7 @@ func (r *messageReader) tuple(places []int, row, old [][]byte) (missing int) {
 			r.take(-1)
 		case place < 0:
 		case old == nil || old[place] == nil:
-			missing = place
+			missing = append(missing, place)
 		default:
 			text = old[place]
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -44,12 +45,16 @@ type Reader struct {
 	fetcher sync.WaitGroup
 	conn    Conn
 	batches chan *fetched
+	// convertsText is true once the server has failed to convert a text of the log. Only the fetcher uses it.
+	convertsText bool
 
 	// current is nil without a split. The first passed ends and emitted records of batch are emitted.
 	current         *Split
 	batch           *fetched
 	passed, emitted int
 	loaded, noMore  bool
+	// setAside has a note for each table of whose ranges the reader has set a row aside, until the log begins.
+	setAside []Split
 
 	// stored holds the position of the log in the checkpoints after the oldest retained one.
 	stored []storedPosition
@@ -74,6 +79,9 @@ func (r *Reader) Start() error { return nil }
 
 // AddSplits implements connector.Reader.
 func (r *Reader) AddSplits(splits []Split) error {
+	if len(splits) == 0 || splits[0].Log != nil {
+		r.setAside = nil
+	}
 	if len(splits) == 0 { // Another reader has the log.
 		r.loaded = true
 		r.conn.disconnect()
@@ -156,12 +164,15 @@ func (r *Reader) emit(b *fetched, out *connector.Output[Record]) error {
 		if err := connector.SetAside(r.ctx.Context(), bad); err != nil {
 			return connector.Fatal(err)
 		}
+		if rest := r.current.Range; rest != nil {
+			r.noteSetAside(rest.Table, bad.Key)
+		}
 	}
 	for end := b.ends[r.passed-1]; r.emitted < end; r.emitted++ {
 		out.Emit(b.records[r.emitted])
 	}
 	r.current = new(b.splitAt(r.passed - 1))
-	r.loaded = r.current.Log != nil && r.current.Log.At.Loaded
+	r.loaded = r.current.Log != nil && r.current.Log.At.Loaded && !r.current.Log.Origin.awaitsReload()
 	return nil
 }
 
@@ -176,12 +187,12 @@ func (r *Reader) InitialBacklog() (int64, bool) {
 // Snapshot implements connector.Reader.
 func (r *Reader) Snapshot(checkpoint int64) ([]Split, error) {
 	if r.current == nil {
-		return nil, nil
+		return slices.Clone(r.setAside), nil
 	}
 	if log := r.current.Log; log != nil {
 		r.stored = append(r.stored, storedPosition{checkpoint, log.At.LSN})
 	}
-	return []Split{*r.current}, nil
+	return append([]Split{*r.current}, r.setAside...), nil
 }
 
 // HandleEvent implements connector.Reader.

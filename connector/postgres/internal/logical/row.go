@@ -1,6 +1,7 @@
 package logical
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"reflect"
@@ -165,6 +166,11 @@ func (d *rowDecoder) add(b *fetched, kind tables.EditKind, generation uint32, ro
 	case tables.Delete:
 		fields = d.fields[:d.keyLength]
 	}
+	d.addFields(b, kind, generation, row, fields)
+}
+
+// addFields is add for some of the fields, which begin with those of the key. It reports whether they are valid.
+func (d *rowDecoder) addFields(b *fetched, kind tables.EditKind, generation uint32, row [][]byte, fields []fieldDecoder) bool {
 	edit, address := d.edits.next(kind, generation)
 	for i := range fields {
 		f := &fields[i]
@@ -172,25 +178,26 @@ func (d *rowDecoder) add(b *fetched, kind tables.EditKind, generation uint32, ro
 			if b.bad = append(b.bad, undecodable{len(b.ends), d.badRecord(row, f, err)}); i >= d.keyLength {
 				d.add(b, tables.Delete, 0, row)
 			}
-			return
+			return false
 		}
 	}
 	b.records = append(b.records, Record{d.table.index, edit})
+	return true
+}
+
+func (d *rowDecoder) keyText(row [][]byte) string {
+	return string(bytes.Join(row[:d.keyLength], []byte(", ")))
 }
 
 func (d *rowDecoder) badRecord(row [][]byte, f *fieldDecoder, cause error) connector.BadRecord {
-	var key []string
 	texts := map[string]*string{}
 	for i, name := range d.columns {
 		if texts[name] = nil; row[i] != nil {
 			texts[name] = new(string(row[i]))
 		}
-		if i < d.keyLength {
-			key = append(key, string(row[i]))
-		}
 	}
 	return connector.BadRecord{
-		Record: texts, Key: strings.Join(key, ", "), EventTime: connector.NoTimestamp,
+		Record: texts, Key: d.keyText(row), EventTime: connector.NoTimestamp,
 		Err: fmt.Errorf("column %q of table %s does not fit its field: %w", f.column.Name, d.table.name, printable.Cause(cause)),
 	}
 }

@@ -19,7 +19,7 @@ import (
 const (
 	minSourceVersion    = 140000
 	failoverSlotVersion = 170000
-	// From this version on, an unpublished generated column makes updates fail with REPLICA IDENTITY FULL.
+	// From this version on, a publication can have stored generated columns.
 	generatedColumnsVersion = 180000
 )
 
@@ -41,7 +41,7 @@ type setup struct {
 
 // run returns the splits of the snapshot and of the log.
 func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []Split, err error) {
-	s.origin.Generation, s.origin.ServerStart = rand.Uint32(), ""
+	s.origin.Generation, s.origin.ServerStart, s.origin.Progress = rand.Uint32(), "", nil
 	for _, step := range []func(context.Context) error{s.check, s.publish} {
 		if err := s.conn.briefly(ctx, step); err != nil {
 			return nil, err
@@ -72,20 +72,13 @@ func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []Spli
 // recordPartitions reads the catalog again, because the log omits the rows from before the slot was ready.
 func (s *setup) recordPartitions(ctx context.Context, ranges []Split) error {
 	c, err := s.verifyCatalog(ctx, s.conn.Connection, &s.origin)
-	partitions := map[string]string{}
-	for _, t := range c.tables {
-		var oids []string
-		for _, r := range t.schema.Relations {
-			oids = append(oids, fmt.Sprint(r.OID))
-		}
-		if t.Kind == "p" {
-			partitions[t.schema.Name] = "{" + strings.Join(oids, ",") + "}"
-		}
+	if err != nil {
+		return err
 	}
 	for _, r := range ranges {
-		r.Range.Partitions = partitions[r.Range.Table]
+		r.Range.Partitions = c.find(r.Range.Table).partitions()
 	}
-	return err
+	return nil
 }
 
 // check reports all problems together.
@@ -153,8 +146,8 @@ func (s *setup) identifyServer(ctx context.Context) error {
 // with temporary slots share the publication.
 func (s *setup) publish(ctx context.Context) (err error) {
 	name := s.origin.Publication
-	if !s.catalog.complete {
-		return client.Fatalf("publication %s has options, filters or column lists with which the source could miss changes or make updates fail; run: DROP PUBLICATION %[1]s;", name)
+	if s.catalog.unusable != nil {
+		return s.catalog.unusable
 	}
 	var missing []string
 	for _, t := range s.catalog.tables {

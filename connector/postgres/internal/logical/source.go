@@ -29,6 +29,8 @@ type Table struct {
 	key, value reflect.StructField
 	fields     *column.RecordType
 	newEdits   func() editAllocator
+	// lossy is true if a stored row may lack a part of the row that was read.
+	lossy bool
 }
 
 // Source implements connector.Source.
@@ -44,11 +46,13 @@ type Source struct {
 	// CatalogPeriod is the time between two checks for changes that the log omits. A check also fails when
 	// the server shuts down, which ends the stream for which the server would wait under back-pressure.
 	CatalogPeriod time.Duration
+	// ReloadPause is the least time between the end of a table's reload and the start of the next.
+	ReloadPause time.Duration
 }
 
 // NewSource returns a source without tables. An error in its options ends the job at its start.
 func NewSource(dialer *client.Dialer, optionErr error) *Source {
-	return &Source{Dialer: dialer, err: optionErr, RangeBytes: 16 << 20, WholeChanges: 100_000, wholeBytes: 32 << 20, CatalogPeriod: 3 * time.Second}
+	return &Source{Dialer: dialer, err: optionErr, RangeBytes: 16 << 20, WholeChanges: 100_000, wholeBytes: 32 << 20, CatalogPeriod: 3 * time.Second, ReloadPause: 10 * time.Second}
 }
 
 func (s *Source) invalid(err error) {
@@ -61,6 +65,7 @@ func AddTable[K comparable, V any](s *Source, name string) (index int) {
 	edit := reflect.TypeFor[tables.Edit[K, V]]()
 	t.key, _ = edit.FieldByName("Key")
 	t.value, _ = edit.FieldByName("Value")
+	t.lossy = mayLoseFields(t.value.Type)
 	var err error
 	if t.name, err = catalog.ParseTableName(name); err != nil {
 		s.invalid(err)

@@ -15,7 +15,7 @@ import (
 // docs/internals/format/postgres-source.md specifies the types of this file.
 
 const (
-	sourceStateVersion = 1
+	sourceStateVersion = 2
 	logSplitID         = "log"
 )
 
@@ -39,6 +39,8 @@ type keyRange struct {
 	// Partitions is an SQL array with the OIDs of a partitioned table and its partitions when the slot was
 	// ready. The range omits later partitions: the log has their rows, unless the rows were attached with them.
 	Partitions string `json:"partitions,omitempty"`
+	// SetAside is not nil if this is no range to be read, but a reader's note for tableProgress.SetAside.
+	SetAside keySet `json:"setAside,omitempty"`
 }
 
 type logSplit struct {
@@ -60,6 +62,26 @@ type origin struct {
 	Tables             []tableSchema `json:"tables"`
 	// ServerStart is the time at which the server that has answered the snapshot's queries was started.
 	ServerStart string `json:"serverStart,omitempty"`
+	// Progress has the names of Tables as its keys. An absent table has the zero value.
+	Progress map[string]tableProgress `json:"progress,omitempty"`
+}
+
+// tableProgress is what distinguishes a table from the others after the snapshot.
+type tableProgress struct {
+	// Generation replaces that of the origin, unless it is 0.
+	Generation uint32 `json:"generation,omitempty"`
+	// Due is true if a reload must begin, which is not before the Unix time NotBefore, in milliseconds.
+	Due       bool  `json:"due,omitempty"`
+	NotBefore int64 `json:"notBefore,omitempty"`
+	// Reading is true during a reload, which has emitted the rows up to the key After.
+	Reading bool     `json:"reading,omitempty"`
+	After   []string `json:"after,omitempty"`
+	// Awaited is true if the job is not loaded until a reload of the table has ended.
+	Awaited bool `json:"awaited,omitempty"`
+	// SetAside includes the keys whose rows the job lacks because it could not decode them.
+	SetAside keySet `json:"setAside,omitempty"`
+	// findings counts the causes for a reload that this process has found in the catalog.
+	findings int
 }
 
 // logPosition follows the transactions whose commit begins before LSN, and the first Changes changes of
@@ -71,6 +93,9 @@ type logPosition struct {
 	Loaded  bool          `json:"loaded,omitempty"`
 	// Last is the last transaction before LSN that the server has sent, if there is one.
 	Last commitStamp `json:"last,omitzero"`
+	// Ahead follows every transaction that a query of the log's reader has seen. While it is after LSN, some
+	// rows may be newer than the position.
+	Ahead pglogrepl.LSN `json:"ahead,omitempty"`
 }
 
 // commitStamp tells a transaction apart from those in another history of the server.
@@ -95,9 +120,7 @@ type columnSchema struct {
 	Name   string `json:"name"`
 	Number int16  `json:"number"`
 	Type   uint32 `json:"type"`
-	// Version changes with ALTER COLUMN TYPE, but not with VACUUM FULL or TRUNCATE.
-	Version string `json:"version"`
-	// NameVersion changes when the column or its table is renamed, and with some harmless statements.
+	// NameVersion changes when the column or its table is altered or renamed, but not with VACUUM FULL or TRUNCATE.
 	NameVersion string `json:"nameVersion,omitempty"`
 	// Labels has OID.XMIN:LABEL for each value of an enum, and OID:{ATTNUM,…} for each composite type, at any depth.
 	Labels []string `json:"labels,omitempty"`
@@ -114,10 +137,8 @@ type relationSchema struct {
 	File uint32 `json:"file"`
 	// Attached is the transaction that has made the relation a partition.
 	Attached string `json:"attached,omitempty"`
-	// KeyConstraint and KeyFile both change when the primary key is created again. A longer varchar
-	// changes only the constraint, and REINDEX changes only the file of the index.
+	// KeyConstraint changes when the key is created again.
 	KeyConstraint uint32 `json:"keyConstraint,omitempty"`
-	KeyFile       uint32 `json:"keyFile,omitempty"`
 }
 
 // SplitID implements connector.Split.
@@ -166,8 +187,8 @@ func (stateCodec[T]) Append(dst []byte, v T) ([]byte, error) {
 }
 
 func (c stateCodec[T]) Decode(src []byte) (v T, _ error) {
-	if len(src) == 0 || src[0] != sourceStateVersion {
-		return v, fmt.Errorf("the state does not have version %d of the format %s", sourceStateVersion, c.id)
+	if len(src) == 0 || src[0] < 1 || src[0] > sourceStateVersion {
+		return v, fmt.Errorf("the state does not have a version from 1 to %d of the format %s", sourceStateVersion, c.id)
 	}
 	if err := json.Unmarshal(src[1:], &v); err != nil {
 		return v, fmt.Errorf("%s: %w", c.id, err)

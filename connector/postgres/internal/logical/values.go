@@ -44,6 +44,8 @@ func (c parsers) nullable(t reflect.Type, from catalog.Type) parseFunc {
 	isNull := t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null") && kind == reflect.Struct
 	var inner, parse parseFunc
 	switch {
+	case from.OID == moneyOID && kind != reflect.Pointer && !isNull:
+		return c.money(t, from.MoneyScale)
 	case kind == reflect.Pointer:
 		inner, parse = c.nullable(t.Elem(), from), func(text []byte, p unsafe.Pointer) error {
 			*(*unsafe.Pointer)(p) = reflect.New(t.Elem()).UnsafePointer()

@@ -4,6 +4,7 @@ import (
 	"database/sql"
 	"net"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +40,32 @@ func FuzzTimestamp(f *testing.F) {
 	})
 }
 
+func TestMoneyInAnyLocale(t *testing.T) {
+	for _, c := range []struct {
+		text  string
+		scale int
+		want  any
+	}{
+		{"-$1,234.50", 2, -1234.5}, {"1.234,50 €", 2, 1234.5}, {"($0.05)", 2, -0.05}, {"¥1,234", 0, int64(1234)}, {"1,234.567- د.ك.", 3, -1234.567},
+		{"$7.00", 2, 7}, {"-$1,234.50", 2, "-$1,234.50"}, {"$1.50", 2, sql.NullFloat64{Float64: 1.5, Valid: true}}, {"$1.50", 2, pgtype.Float8{Float64: 1.5, Valid: true}},
+	} {
+		got := reflect.New(reflect.TypeOf(c.want))
+		err := parsers{pgtype.NewMap()}.nullable(got.Type().Elem(), catalog.Type{OID: moneyOID, MoneyScale: c.scale})([]byte(c.text), got.UnsafePointer())
+		if err != nil || got.Elem().Interface() != c.want {
+			t.Errorf("%s is read as %v, %v; want %v", c.text, got.Elem(), err, c.want)
+		}
+	}
+}
+
+func FuzzMoney(f *testing.F) {
+	f.Add([]byte("-$1,234.50"), uint8(2))
+	f.Fuzz(func(t *testing.T, text []byte, scale uint8) {
+		if got := appendAmount(nil, text, int(scale)); !regexp.MustCompile(`^-?(\d+(\.\d+)?)?$`).Match(got) {
+			t.Errorf("%q is read as %q", text, got)
+		}
+	})
+}
+
 func TestChangedTypesOfFields(t *testing.T) {
 	type renamed string
 	type tree struct{ Next *tree }
@@ -65,7 +92,7 @@ func TestChangedTypesOfFields(t *testing.T) {
 			f := fieldDecoder{name: "Value.F", typ: reflect.TypeOf(v), column: catalog.Column{Type: catalog.Type{OID: c.oid}}}
 			return &tableSchema{Columns: []columnSchema{{Members: f.members(), Conversions: f.conversions()}}}
 		}
-		if got := schema(c.old).difference(schema(c.now)); (got != "") != c.refused {
+		if got := schema(c.old).lackingValue(schema(c.now)); (got != "") != c.refused {
 			t.Errorf("from %T to %T, the difference is %q", c.old, c.now, got)
 		}
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/health"
 )
@@ -36,34 +38,87 @@ func (o *origin) warn(ctx context.Context, event, condition string) {
 	health.Logger(ctx).Warn(fmt.Sprintf("%s; if %s, rows may be wrong: start the job with -Dpostgres.snapshot=%d", event, condition, o.Snapshot+1))
 }
 
-// verifyCatalog compares the catalog with o, and records harmless changes in o.
+// verifyCatalog compares the catalog with o, records it in o, and requests the reloads that its changes need.
 func (s *Source) verifyCatalog(ctx context.Context, conn *client.Connection, o *origin) (tableCatalog, error) {
 	c, err := s.readCatalog(ctx, conn, o.Publication)
+	if err == nil {
+		c, err = s.publishNewTables(ctx, conn, o, c)
+	}
 	if err != nil {
 		return c, err
 	}
-	if c.publicationVersion != o.PublicationVersion || !c.complete {
-		return c, o.refuse("publication %s was dropped or altered", o.Publication)
-	}
-	for _, t := range c.tables {
-		i := slices.IndexFunc(o.Tables, func(old tableSchema) bool { return old.Name == t.schema.Name })
-		if i < 0 {
-			return c, o.refuse("table %s is new in the job", t.Name)
-		}
-		if difference := o.Tables[i].difference(&t.schema); difference != "" {
-			return c, o.refuse("table %s: %s", t.Name, difference)
-		}
-		if err := o.verifyNewPartitions(ctx, conn, &o.Tables[i], t); err != nil {
+	found := make([]finding, len(c.tables))
+	for i, t := range c.tables {
+		if found[i], err = o.compare(ctx, conn, t, c.publicationVersion); err != nil {
 			return c, err
 		}
-		o.warnOfRewrittenPartition(ctx, &o.Tables[i], t)
-		o.warnOfReusedNames(ctx, &o.Tables[i], t)
-		if t.identity != nil { // The job fails only when a change really lacks a value.
+	}
+	for i, t := range c.tables {
+		if found[i].cause != "" {
+			o.recordFinding(t.schema.Name, found[i])
+			warnOfReload(ctx, t, found[i].cause)
+			o.warnOfLatePublication(ctx, conn.PgConn().ParameterStatus("server_version"), t)
+		}
+		if t.identity != nil { // The job fails only when a change really lacks its key.
 			health.WarnOnce(ctx, t.identity.Error())
 		}
 	}
-	o.Tables = c.schemas()
+	o.Tables, o.PublicationVersion = c.schemas(), c.publicationVersion
 	return c, nil
+}
+
+// publishNewTables adds the tables that are new in the job, or have been replaced, to the publication.
+func (s *Source) publishNewTables(ctx context.Context, conn *client.Connection, o *origin, c tableCatalog) (tableCatalog, error) {
+	if c.publicationVersion == "" {
+		return c, o.refuse("publication %s was dropped", o.Publication)
+	}
+	for _, t := range c.tables {
+		switch {
+		case t.schema.Membership != 0:
+		case t.identity != nil: // The server could reject updates of the published table.
+			return c, t.identity
+		case connector.IsDryRun(ctx):
+			return c, client.Fatalf("a dry run changes nothing in the database, but its publication lacks a table; run: ALTER PUBLICATION %s ADD TABLE %s;", o.Publication, t.Name)
+		}
+	}
+	publisher := setup{Source: s, conn: &Conn{Connection: conn}, origin: origin{Publication: o.Publication}, version: serverVersion(conn), catalog: c}
+	err := publisher.publish(ctx)
+	return publisher.catalog, err
+}
+
+// finding is a change after which the stored rows of a table may differ from those of the database.
+type finding struct {
+	// cause is empty if there is no such change.
+	cause string
+	// restarts is true if a reload in progress cannot continue, because the order of the keys may have changed.
+	restarts bool
+	// awaited is true if the stored rows lack something that the job needs.
+	awaited bool
+}
+
+// compare takes each change for harmful that the catalog does not tell apart from a harmful one, because a
+// needless reload changes no row.
+func (o *origin) compare(ctx context.Context, conn *client.Connection, t *describedTable, publicationVersion string) (finding, error) {
+	i := slices.IndexFunc(o.Tables, func(old tableSchema) bool { return old.Name == t.schema.Name })
+	if i < 0 {
+		return finding{cause: "it is new in the job", restarts: true, awaited: true}, nil
+	}
+	old := &o.Tables[i]
+	if !slices.Equal(slices.Sorted(slices.Values(old.Key)), slices.Sorted(slices.Values(t.PrimaryKey))) {
+		// A key type of one value would take on another meaning.
+		return finding{}, o.refuse("the key of table %s has changed from (%s) to (%s)", t.Name, catalog.QuoteAll(old.Key), catalog.QuoteAll(t.PrimaryKey))
+	}
+	if lacking := old.lackingValue(&t.schema); lacking != "" {
+		return finding{cause: "the stored rows were read " + lacking, restarts: true, awaited: true}, nil
+	}
+	if cause := old.alteration(&t.schema); cause != "" {
+		return finding{cause: cause, restarts: true}, nil
+	}
+	if publicationVersion != o.PublicationVersion {
+		return finding{cause: "its publication was altered"}, nil
+	}
+	cause, err := old.relationChange(ctx, conn, t)
+	return finding{cause: cause}, err
 }
 
 // declaredPart returns a copy of stored without the tables, fields and members that the job does not declare.
@@ -99,102 +154,70 @@ func (c *columnSchema) hasSameNames(other columnSchema) bool {
 	return c.Field == other.Field && c.Name == other.Name
 }
 
-// difference describes a change that invalidates the stored rows, or returns "".
-func (t *tableSchema) difference(now *tableSchema) string {
-	if t.Membership != now.Membership {
-		return "it was replaced, or removed from the publication"
-	}
-	if !slices.Equal(t.Key, now.Key) {
-		return "its primary key has changed"
-	}
-	var rewritten, rekeyed bool
-	for _, old := range t.Relations {
-		r := now.relation(old.OID)
-		if r == nil || r.Attached != old.Attached {
-			return fmt.Sprintf("partition %s was dropped or detached", old.Name)
-		}
-		rewritten = rewritten || r.File != old.File
-		rekeyed = rekeyed || r.KeyConstraint != old.KeyConstraint && r.KeyFile != old.KeyFile
-	}
+// lackingValue describes how the job has read the stored rows, if it now needs more. Otherwise it returns "".
+func (t *tableSchema) lackingValue(now *tableSchema) string {
 	for _, c := range now.Columns {
 		i := slices.IndexFunc(t.Columns, c.hasSameNames)
 		if i < 0 {
-			return fmt.Sprintf("the stored rows were read without column %q in %s", c.Name, c.Field)
-		}
-		switch old := t.Columns[i]; {
-		case old.Number != c.Number:
-			return fmt.Sprintf("column %q was replaced", c.Name)
-		case old.Type != c.Type || rewritten && old.Version != c.Version:
-			return fmt.Sprintf("column %q was altered", c.Name)
-		case !keepsLabels(old.Labels, c.Labels):
-			return fmt.Sprintf("a value of the enum of column %q was renamed, or its composite type was altered", c.Name)
+			return fmt.Sprintf("without column %q in %s", c.Name, c.Field)
 		}
 		for _, member := range c.Members {
 			if !slices.Contains(t.Columns[i].Members, member) {
-				return "the stored rows were read without " + member
+				return "without " + member
 			}
 		}
 		for path, conversion := range c.Conversions {
 			if old, known := t.Columns[i].Conversions[path]; known && old != conversion {
-				return fmt.Sprintf("the stored rows were read with %s as %s, not as %s", path, old, conversion)
+				return fmt.Sprintf("with %s as %s, not as %s", path, old, conversion)
 			}
 		}
-	}
-	if rekeyed {
-		return "its primary key was created again, so two rows may have had the same key"
 	}
 	return ""
 }
 
-func (o *origin) verifyNewPartitions(ctx context.Context, conn *client.Connection, old *tableSchema, t *describedTable) error {
-	for _, oid := range t.attached {
-		if old.relation(oid) != nil {
+// alteration describes a change of the table's definition, or returns "". t must have all columns of now.
+func (t *tableSchema) alteration(now *tableSchema) string {
+	if t.Membership != now.Membership || t.relation(now.Relations[0].OID) == nil {
+		return "it was replaced, or its entry in the publication was"
+	}
+	for _, c := range now.Columns {
+		switch old := t.Columns[slices.IndexFunc(t.Columns, c.hasSameNames)]; {
+		case old.Number != c.Number || old.Type != c.Type || old.NameVersion != c.NameVersion:
+			return fmt.Sprintf("the table or its column %q was altered", c.Name)
+		case !slices.Equal(slices.Sorted(slices.Values(old.Labels)), slices.Sorted(slices.Values(c.Labels))):
+			return fmt.Sprintf("the enum or the composite type of column %q was altered", c.Name)
+		}
+	}
+	if t.Relations[0].KeyConstraint != now.Relations[0].KeyConstraint {
+		return "its key was created again"
+	}
+	return ""
+}
+
+// relationChange describes a change of the table's partitions or files, or returns "".
+func (t *tableSchema) relationChange(ctx context.Context, conn *client.Connection, now *describedTable) (string, error) {
+	for _, old := range t.Relations {
+		if r := now.schema.relation(old.OID); r == nil || r.Attached != old.Attached {
+			return fmt.Sprintf("partition %s was dropped or detached", old.Name), nil
+		}
+	}
+	for _, r := range now.schema.Relations {
+		old := t.relation(r.OID)
+		// A relation may have been unlogged for a while, unless the publication names it. The first file has
+		// the number of its relation.
+		if file := cmp.Or(old, &relationSchema{File: r.OID}).File; r.File != 0 && r.File != file && (r.OID != now.OID || now.implicit) {
+			return r.Name + " was truncated or rewritten", nil
+		}
+		if old != nil || !slices.Contains(now.attached, r.OID) {
 			continue
 		}
-		var filled, emptied bool // The free space map remains when VACUUM has removed all pages.
-		err := conn.QueryRow(ctx, `SELECT coalesce(sum(pg_relation_size(relid)), 0) > 0, coalesce(sum(pg_relation_size(relid, 'fsm')), 0) > 0
-			FROM pg_partition_tree($1::oid)`, oid).Scan(&filled, &emptied)
-		if err != nil {
-			return err
-		}
-		if filled {
-			return o.refuse("table %s: partition %s was attached or rewritten, and is not empty", t.Name, t.schema.relation(oid).Name)
-		}
-		if emptied {
-			o.warn(ctx, "the new partition "+t.schema.relation(oid).Name+" is empty, but has had rows", "it has been detached from "+t.Name.String())
+		var used bool // The free space map remains when VACUUM has removed all pages.
+		err := conn.QueryRow(ctx, `SELECT coalesce(sum(pg_relation_size(relid) + pg_relation_size(relid, 'fsm')), 0) > 0 FROM pg_partition_tree($1::oid)`, r.OID).Scan(&used)
+		if err != nil || used {
+			return fmt.Sprintf("partition %s was attached", r.Name), err
 		}
 	}
-	return nil
-}
-
-// warnOfRewrittenPartition covers SET UNLOGGED followed by SET LOGGED, which the server allows for the
-// partitions of a published table, and a new partition that was truncated while it was detached.
-func (o *origin) warnOfRewrittenPartition(ctx context.Context, old *tableSchema, t *describedTable) {
-	for _, r := range t.schema.Relations {
-		before := cmp.Or(old.relation(r.OID), &relationSchema{File: r.OID}) // The first file has the number of its relation.
-		if r.OID != t.OID && r.File != 0 && r.File != before.File {
-			o.warn(ctx, "partition "+r.Name+" was rewritten, which is harmless after TRUNCATE or VACUUM FULL", "a partition has been unlogged or detached")
-			return
-		}
-	}
-}
-
-// warnOfReusedNames covers names that may have had another meaning between two checks.
-func (o *origin) warnOfReusedNames(ctx context.Context, old *tableSchema, t *describedTable) {
-	var altered bool
-	for i, c := range t.schema.Columns {
-		before := old.Columns[slices.IndexFunc(old.Columns, c.hasSameNames)]
-		altered = altered || before.NameVersion != c.NameVersion
-		// verifyLabels misses nested enums, and a new value that has taken the label of another new value.
-		// A renumbered value counts as added, because it looks the same as a value that was renamed and renamed back.
-		verified := slices.ContainsFunc(t.enums, func(e enumColumn) bool { return e.place == t.decoder.fields[i].place })
-		if added := countMissing(c.Labels, before.Labels); added > 1 || added == 1 && !verified {
-			o.warn(ctx, fmt.Sprintf("the enum of column %q of table %s has new values, which is harmless by itself", c.Name, t.Name), "a value was also renamed")
-		}
-	}
-	if altered {
-		o.warn(ctx, fmt.Sprintf("table %s was altered, and still has the columns that the job reads", t.Name), "another column or table has had one of their names in the meantime")
-	}
+	return "", nil
 }
 
 // verifySlot checks that a slot has all changes from a position on, and returns the process that uses the
@@ -237,7 +260,7 @@ func (o *origin) verifyServer(ctx context.Context, conn *pgconn.PgConn, at logPo
 		}
 		end = timelineEnd(string(history.Content), o.Timeline)
 	}
-	if read := max(at.LSN, at.Commit+1); read > end {
+	if read := max(at.LSN, at.Commit+1, at.Ahead); read > end {
 		return o.refuse("the job has read the log up to %s, but the server has it only up to %s, as after a failover to a lagging standby", read, end)
 	}
 	o.Timeline = server.Timeline
