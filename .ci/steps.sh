@@ -194,7 +194,20 @@ step_postgres_source() {
   real_tests ./connector/postgres/internal/logical ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres"
   real_tests ./cmd/weir/internal/command ^TestRealSlots "WEIR_POSTGRES=$work/postgres"
   stop_servers
+  source_on_version 14
+  source_on_version 18
 }
+
+# source_on_version runs the short tests of the source and the long copy of a database on a server from conda-forge.
+source_on_version() ( # MAJOR
+  dist=$(mktemp -d /tmp/weir-postgresql.XXXXXX) # The server's user must reach it.
+  chmod 755 "$dist"
+  export POSTGRES_BIN=$dist/server/bin
+  trap 'scripts/postgres/postgres.sh remove "$work/postgres"; rm -rf "$dist"' EXIT
+  micromamba create -y -q -p "$dist/server" -c conda-forge "postgresql=$1" || fail "cannot install PostgreSQL $1: install micromamba"
+  scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  real_tests ./connector/postgres '^TestRealSource|^TestRealSlowSourceCopies' "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
+)
 
 step_examples() {
   local bin=$work/bin status=0
