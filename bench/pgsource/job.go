@@ -25,7 +25,7 @@ type job struct {
 	view *table.View[int64, int64]
 }
 
-func (b *benchmark) start(ctx context.Context) (*job, error) {
+func (b *benchmark) start(ctx context.Context, opts ...runner.Option) (*job, error) {
 	view := table.NewView[int64, int64]()
 	h, err := runner.Start(ctx, "pgsource", func(j *stream.Job) {
 		j.Parallelism(b.parallelism)
@@ -35,7 +35,7 @@ func (b *benchmark) start(ctx context.Context) (*job, error) {
 			orders = table.Filter(orders, func(id int64, _ order) bool { return id == 1 || id == b.changes || id == b.rows })
 		}
 		table.Serve(table.Map(orders, func(_ int64, o order) int64 { return o.Cents }), "cents", view)
-	})
+	}, opts...)
 	return &job{h, view}, err
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/connector/postgres"
+	"github.com/weirstream/weir/runner"
 )
 
 type benchmark struct {
@@ -100,7 +101,7 @@ func (b *benchmark) snapshot(ctx context.Context) error {
 		return err
 	}
 	report := compare("COPY", b.rows, time.Since(begin))
-	j, err := b.start(ctx)
+	j, err := b.start(ctx, runner.WithFresh()) // The job replaces the previous slot at once.
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,8 @@ type Database struct {
 // At its first start the source checks the server and the tables, and creates a publication and a
 // replication slot. If the job takes periodic checkpoints, the slot outlives the job, and the server
 // keeps its write-ahead log until the job continues or [DropSlot] is called. Otherwise the slot is
-// temporary, and each start reads all rows.
+// temporary, and each start reads all rows. A job without state replaces an existing slot only after it has
+// watched the slot for signs of another copy of the job.
 //
 // After the initial load, each checkpoint holds whole transactions of all tables, except for a
 // transaction of more than 100,000 changes or 32 MiB. After a change that the log omits, such as a

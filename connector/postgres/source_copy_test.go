@@ -100,6 +100,7 @@ func runCopier(t *testing.T, arguments string) {
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}, func(j *stream.Job) {
 		db := Open(j, "db")
+		db.source.SlotPatience = 0
 		db.source.RangeBytes, db.source.CatalogPeriod, db.source.ReloadPause = 32<<10, 300*time.Millisecond, 100*time.Millisecond
 		copyTable[readingKey, counted](db, "readings")
 		copyTable[int, counted](db, "wallets")

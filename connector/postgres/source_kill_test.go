@@ -78,7 +78,7 @@ func (v *victim) observe(e embedded.Event) {
 
 func (v *victim) build(j *stream.Job) {
 	db := Open(j, "db")
-	db.source.RangeBytes = 1 << 20
+	db.source.RangeBytes, db.source.SlotPatience = 1<<20, 0
 	accounts, branches := Table[int, account](db, "pgbench_accounts"), Table[int, branch](db, "pgbench_branches")
 	// The filter runs in the source's stage, so the snapshot cannot outrun the checkpoints before the kill.
 	stream.To(stream.Filter(db.records, func(logical.Record) bool {

@@ -38,7 +38,9 @@ func TestRealSourceRefusesWhatCannotFitInMemory(t *testing.T) {
 
 func TestRealSourceCutsOffAPageOfLargeRows(t *testing.T) {
 	db := newDB(t, followedItems+"; UPDATE items SET name = repeat(id::text, 1500000)")
-	newFollower(db).start().wantLoaded()
+	f := newFollower(db)
+	f.start().wantLoaded().stop()
+	f.start().wantLoaded()
 }
 
 // Before PostgreSQL 18, (a, b) <= (x, y) ends the scan of an index only where a > x.
@@ -55,7 +57,7 @@ func TestRealSourceReadsTheIndexOfACompositeKeyOnce(t *testing.T) {
 	}
 	s := newSourceOf[key, row](db, "items")
 	s.RangeBytes = number("SELECT pg_relation_size('items')::text") / ranges
-	// The view counts each row whose key the index has returned, and a session reports it at the latest when it ends.
+	// A session reports its statistics at the latest when it ends.
 	const fetched = "SELECT idx_tup_fetch::text FROM pg_stat_user_indexes WHERE relid = 'items'::regclass"
 	const blocks = "SELECT (idx_blks_hit + idx_blks_read)::text FROM pg_statio_user_indexes WHERE relid = 'items'::regclass"
 	closeConn(db.conn)

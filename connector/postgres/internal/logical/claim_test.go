@@ -63,3 +63,18 @@ func FuzzParseSession(f *testing.F) {
 		}
 	})
 }
+
+func TestRivalOutlastsARestore(t *testing.T) {
+	s := NewSource(nil, nil)
+	AddTable[int, item](s, "items")
+	data := stored(t, "source-rival-v2.bin")
+	restored, err := s.EnumeratorCodec().Decode(data)
+	must(t, err)
+	e, err := s.NewEnumerator(nil, &restored)
+	must(t, err)
+	next, err := e.Snapshot(1)
+	must(t, err)
+	if again, err := s.EnumeratorCodec().Append(nil, next); err != nil || string(again) != string(data) {
+		t.Errorf("the next checkpoint has %q, error %v", again, err)
+	}
+}

@@ -189,7 +189,7 @@ func (s *logStream) handle(ctx context.Context, data []byte) (err error) {
 		return err
 	}
 	if !d.at.Loaded && d.isBetweenTransactions() && d.at.LSN >= max(s.loadEnd, d.at.Ahead) {
-		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
+		if err := s.query(ctx, s.checkCatalog); err != nil {
 			return err
 		}
 		d.endLoad()
@@ -237,7 +237,7 @@ func (s *logStream) tick(ctx context.Context) error {
 		s.report.Succeeded()
 	}
 	if time.Since(s.lastCheck) >= s.reader.CatalogPeriod {
-		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
+		if err := s.query(ctx, s.checkCatalog); err != nil {
 			return err
 		}
 	}

@@ -20,8 +20,8 @@ var (
 )
 
 // slotName returns the name of a source's slot and publication. It does not depend on the job's state,
-// so a job that has lost its checkpoints replaces its slot instead of leaving it behind. The databases
-// of a server share the names of slots.
+// so a job that has lost its checkpoints replaces its slot instead of leaving it behind; see slotClaim. The
+// databases of a server share the names of slots.
 func (s *Source) slotName(ctx context.Context, job connector.Config) (string, error) {
 	settings, _, err := s.Settings(ctx)
 	if err != nil {
