@@ -44,6 +44,8 @@ func (c parsers) nullable(t reflect.Type, from catalog.Type) parseFunc {
 	isNull := t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null") && kind == reflect.Struct
 	var inner, parse parseFunc
 	switch {
+	case from.OID == moneyOID && kind != reflect.Pointer && !isNull:
+		return c.money(t, from.MoneyScale)
 	case kind == reflect.Pointer:
 		inner, parse = c.nullable(t.Elem(), from), func(text []byte, p unsafe.Pointer) error {
 			*(*unsafe.Pointer)(p) = reflect.New(t.Elem()).UnsafePointer()
@@ -94,10 +96,14 @@ func (c parsers) value(t reflect.Type, from catalog.Type) parseFunc {
 			return json.Unmarshal(text, reflect.NewAt(t, p).Interface())
 		}
 	case is(pgtype.ByteaOID) && isText:
-		store := textParser(kind)
 		return func(text []byte, p unsafe.Pointer) error {
 			data, err := hex.AppendDecode([]byte{}, bytes.TrimPrefix(text, []byte(`\x`)))
-			return errors.Join(err, store(data, p))
+			if kind == reflect.String {
+				*(*string)(p) = unsafe.String(unsafe.SliceData(data), len(data))
+			} else {
+				*(*[]byte)(p) = data
+			}
+			return err
 		}
 	case is(pgtype.UUIDOID) && kind == reflect.Array && t.ConvertibleTo(reflect.TypeFor[[16]byte]()):
 		return c.driver(reflect.TypeFor[[16]byte](), from.OID)
