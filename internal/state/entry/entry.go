@@ -221,6 +221,9 @@ func Plan(keySize uintptr, fields []*Field) (uintptr, error) {
 	for i, f := range fields {
 		f.Off, f.Bit = off, 1<<i
 		off += align8(f.Size)
+		if f.Size == 0 { // Snapshots copy entries to the Go heap, where an address must not be past its allocation.
+			f.Off = 0
+		}
 	}
 	return off, nil
 }

@@ -12,11 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/window"
 )
 
 // entries returns the number of keys in the operator's store.
@@ -166,4 +168,44 @@ func TestConditionsSeeRecordsAsTheyAreStored(t *testing.T) {
 	h.PushAt(time.UnixMilli(1), partly{"k", true})
 	h.End()
 	h.Expect("k")
+}
+
+// seen is an aggregator whose accumulator takes no memory.
+type seen struct{}
+
+func (seen) Kind() string                  { return "seen" }
+func (seen) Init(*struct{})                {}
+func (seen) Add(*struct{}, rec) error      { return nil }
+func (seen) Merge(_, _ *struct{}) error    { return nil }
+func (seen) Result(*struct{}) (bool, bool) { return true, true }
+
+// collecting runs the garbage collector in the middle of a snapshot.
+type collecting struct{ sections }
+
+func (w *collecting) Section(st snapshot.State, count int, data []byte) error {
+	runtime.GC()
+	return w.sections.Section(st, count, data)
+}
+
+// A snapshot points to the accumulators in its copy of a table. The collector ends the process if such a
+// pointer is past the copy, in a free object.
+func TestSnapshotOfEmptyAccumulatorsSurvivesACollection(t *testing.T) {
+	s := newSubtask(t, func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
+		return stream.Aggregate(a, "op", window.Tumbling(ms), agg.Aggregator[rec, struct{}, bool](seen{}), func(key string, _ window.Span, _ bool) string { return key })
+	}, false)
+	const keys = 16
+	for _, r := range uniqueKeys(0)[:keys] {
+		s.push(false, []rec{r})
+		runtime.GC() // Two collections empty the pool of buffers, so the copy gets one of its own size.
+		runtime.GC()
+		part, w := s.freeze(), new(collecting)
+		for w.group = range groups {
+			check(t, part.Keyed.EncodeGroup(w.group, w))
+		}
+		part.Keyed.Release()
+	}
+	s.restart(false)
+	if s.advance(1); len(s.results) != keys {
+		t.Errorf("%d of %d keys have a result", len(s.results), keys)
+	}
 }
