@@ -2,6 +2,7 @@ package heap
 
 import (
 	"bytes"
+	"encoding/binary"
 	"io"
 	"runtime"
 	"testing"
@@ -55,7 +56,7 @@ func TestLargeValueIsMeasuredAndWrittenWithoutACopy(t *testing.T) {
 	var before, after runtime.MemStats
 	out.Grow(2 * len(values[1]))
 	runtime.ReadMemStats(&before)
-	s.sampleUsage()
+	s.core.sampleUsage()
 	f := s.Freeze()
 	defer f.Release()
 	err = f.EncodeGroup(0, &out)
@@ -67,7 +68,8 @@ func TestLargeValueIsMeasuredAndWrittenWithoutACopy(t *testing.T) {
 		t.Fatalf("the section has %d entries, and %d of %d bytes", out.count, out.Len(), out.size)
 	}
 	rest := out.Bytes()
-	for _, want := range values {
+	for range values { // The section is in the order of the hashes.
+		want := values[binary.LittleEndian.Uint64(rest)]
 		var got []byte
 		if got, rest, err = snapshot.Item(rest[8:], 0); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("a value has %d bytes, want %d; error %v", len(got), len(want), err)
