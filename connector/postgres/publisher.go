@@ -18,6 +18,8 @@ type publisher struct {
 	session      *session
 	markers      catalog.TableName
 	destinations []*destination
+	// orderMatters is true for a TableSink whose rows can conflict with each other.
+	orderMatters bool
 }
 
 func (c *config) openPublisher(ctx context.Context, o connector.CommitterContext) (writeahead.Publisher[[]byte], error) {
@@ -25,8 +27,23 @@ func (c *config) openPublisher(ctx context.Context, o connector.CommitterContext
 	if err != nil {
 		return nil, err
 	}
-	return &publisher{s, all[0].markers, all}, nil
+	p := &publisher{session: s, markers: all[0].markers, destinations: all}
+	if d := all[0]; c.mode == tableMode && len(c.logOptions) > 0 {
+		err = s.retry(ctx, "connecting to PostgreSQL", func() error {
+			found, err := readConstraints(ctx, s, d.table, d.key)
+			p.orderMatters = err == nil && (len(found.indexes) > 0 || d.table.RefersTo(d.table))
+			return err
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
 }
+
+// NeedsWholeCheckpoints makes the kit ignore writeahead.MaxBatchBytes, which could separate rows that
+// are valid only together.
+func (p *publisher) NeedsWholeCheckpoints() bool { return p.orderMatters }
 
 func (p *publisher) Marker(ctx context.Context, key writeahead.Key) (m writeahead.Marker, err error) {
 	err = p.session.try(ctx, func() (err error) {
@@ -166,6 +183,9 @@ func (p *postponedDeletions) each(fn func([]byte, int64) error) error {
 // writeRows streams the rows into one COPY, if the table is written with COPY. Only if the server rejects
 // a row does it read them again, in chunks that are small enough to search for the bad rows.
 func writeRows(ctx context.Context, t *transaction, rows loggedRows) error {
+	if t.config.mode == tableMode {
+		return writeInAnyOrder(ctx, t, rows)
+	}
 	if !t.config.copies() {
 		return writeChunks(ctx, t, rows)
 	}

@@ -105,6 +105,12 @@ func (t *transaction) insertRows(ctx context.Context, rows [][]byte, onConflict 
 }
 
 func (t *transaction) deleteRows(ctx context.Context, rows [][]byte) error {
+	_, err := t.execWithRows(ctx, fmt.Sprintf("DELETE FROM %s AS target USING %s WHERE %s", t.table.Name, t.unnest(t.key), t.sameKey()), rows, t.key)
+	return err
+}
+
+// sameKey returns the SQL that joins the tables target and u.
+func (t *transaction) sameKey() string {
 	var conditions []string
 	for _, at := range t.key {
 		c := t.targets[at]
@@ -115,8 +121,7 @@ func (t *transaction) deleteRows(ctx context.Context, rows [][]byte) error {
 		}
 		conditions = append(conditions, fmt.Sprintf("target.%[1]s::%[2]s = u.%[1]s::%[3]s", catalog.Quote(c.Name), c.Base, typ))
 	}
-	_, err := t.execWithRows(ctx, fmt.Sprintf("DELETE FROM %s AS target USING %s WHERE %s", t.table.Name, t.unnest(t.key), strings.Join(conditions, " AND ")), rows, t.key)
-	return err
+	return strings.Join(conditions, " AND ")
 }
 
 // unnest returns the SQL for the table u, which consists of the parameters of execWithRows.

@@ -18,6 +18,9 @@ import (
 // K fills the primary key, or the columns of [Key]. It is a single value for a key of one column, or a
 // struct whose fields fill exactly the key's columns; otherwise the job ends at its start. V is a struct
 // whose fields fill the other columns. A field of V for a column of the key is not read.
+//
+// Unique indexes, exclusion constraints and foreign keys within the table need to hold only for the result
+// of a checkpoint. If rows swap a unique value, triggers see a temporary value in between.
 func TableSink[K comparable, V any](table string, opts ...Option) connector.Sink[connector.Upsert[K, V], writeahead.Committable] {
 	c := newConfig(tableMode, reflect.TypeFor[V](), table, opts)
 	c.upsertType = reflect.TypeFor[connector.Upsert[K, V]]()

@@ -29,6 +29,8 @@ type transaction struct {
 	ignored, omitted int64
 	omittedFrom      catalog.TableName
 	deadLetters      deadLetters
+	// postponed takes the rows that conflict with other rows. If it is nil, they are bad rows.
+	postponed *postponedRows
 }
 
 // begin begins a transaction that writes to the table of d.
@@ -90,6 +92,9 @@ func (t *transaction) write(ctx context.Context, rows *rowBuffer) error {
 			return err
 		}
 	}
+	if t.postponed != nil {
+		t.postponed.inChunk = 0
+	}
 	return t.writeRange(ctx, rows, 0, rows.len())
 }
 
@@ -115,7 +120,11 @@ func (t *transaction) writeRange(ctx context.Context, rows *rowBuffer, from, to 
 		return nil
 	}
 	rejection, err := t.trySend(ctx, rows.between(from, to))
-	if err != nil || rejection == nil {
+	done := rejection == nil
+	if err == nil && t.postponed != nil {
+		done, err = t.postponed.observe(rows, from, to, rejection)
+	}
+	if err != nil || done {
 		return err
 	}
 	if middle := (from + to) / 2; middle > from {
@@ -124,6 +133,11 @@ func (t *transaction) writeRange(ctx context.Context, rows *rowBuffer, from, to 
 		}
 		return t.writeRange(ctx, rows, middle, to)
 	}
+	return t.reject(ctx, rows.row(from), rows.times[from], rejection)
+}
+
+// reject passes a row that the server has rejected to the dead letters.
+func (t *transaction) reject(ctx context.Context, row []byte, eventTime int64, rejection error) error {
 	if t.config.ignoreConflicts && errors.Is(rejection, errSameCheckpoint) {
 		t.ignored++
 		return nil
@@ -133,30 +147,35 @@ func (t *transaction) writeRange(ctx context.Context, rows *rowBuffer, from, to 
 			return err
 		}
 	}
-	texts, err := t.layout.texts(rows.row(from))
+	texts, err := t.layout.texts(row)
 	if err != nil {
 		return connector.Fatal(err)
 	}
 	cause := fmt.Errorf("table %s rejects the row: %w", t.table.Name, client.WithDetail(rejection))
 	switch code := client.SQLState(rejection); {
-	case isDeletion(rows.row(from)):
+	case isDeletion(row):
 		cause = fmt.Errorf("table %s rejects the deletion: %w", t.table.Name, client.WithDetail(rejection))
 	case code == client.UniqueViolation && t.config.copies():
 		cause = fmt.Errorf("%w (postgres.IgnoreConflicts omits such rows, for example after --rewind)", cause)
-	case code == client.ForeignKeyViolation && t.session.config.mode != multiMode:
+	case code == client.ForeignKeyViolation && t.session.config.mode != multiMode && t.config.mode != tableMode:
 		cause = fmt.Errorf("%w (if the job writes both tables, use one postgres.MultiSink)", cause)
 	}
-	return t.deadLetters.add(ctx, t.layout.badRow(texts, t.key, cause), rows.times[from])
+	return t.deadLetters.add(ctx, t.layout.badRow(texts, t.key, cause), eventTime)
 }
 
 // trySend sends rows in a savepoint. If the server rejects a row, trySend undoes the statement and
 // returns the server's error as the rejection.
 func (t *transaction) trySend(ctx context.Context, rows rowSource) (rejection, err error) {
+	return t.try(ctx, t.send, rows)
+}
+
+// try is like trySend for any statement.
+func (t *transaction) try(ctx context.Context, send statement, rows rowSource) (rejection, err error) {
 	s := t.session
 	var omitted int64
 	if _, err = s.exec(ctx, "SAVEPOINT weir"); err == nil {
 		err = s.watch(ctx, func() (err error) {
-			omitted, err = t.send(ctx, rows)
+			omitted, err = send(ctx, rows)
 			return err
 		})
 	}

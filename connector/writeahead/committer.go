@@ -17,6 +17,8 @@ type destination interface {
 	open(ctx context.Context) error
 	marker(ctx context.Context, key Key) (Marker, error)
 	publish(ctx context.Context, r *batchReader) error
+	// divisible reports whether MaxBatchBytes applies. The destination must be open.
+	divisible() bool
 	close() error
 }
 
@@ -164,11 +166,12 @@ func (c *committer) nextBatch(key Key, marker Marker, log *checkpointLog) *batch
 	if from == len(log.segments) {
 		return nil
 	}
+	limited := c.config.maxBatchBytes > 0 && c.destination.divisible()
 	to, size := from+1, log.segments[from].Size
 	for ; to < len(log.segments); to++ {
 		size += log.segments[to].Size
 		// The formats of subtasks can differ if their codecs depend on the destination.
-		if c.config.maxBatchBytes > 0 && size > c.config.maxBatchBytes || log.segments[to].format != log.segments[from].format {
+		if limited && size > c.config.maxBatchBytes || log.segments[to].format != log.segments[from].format {
 			break
 		}
 	}

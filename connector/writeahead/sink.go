@@ -43,6 +43,9 @@ type Sink[T any] struct {
 	key     func(T) string
 }
 
+// wholeCheckpoints is implemented by a Publisher whose destination may reject a part of a checkpoint.
+type wholeCheckpoints interface{ NeedsWholeCheckpoints() bool }
+
 // separateMarker marks the codec of a destination that replicates its marker apart from the records.
 type separateMarker interface{ SeparateMarker() }
 
@@ -142,10 +145,19 @@ func (d *typedDestination[T]) open(ctx context.Context) error {
 		return nil
 	}
 	p, err := d.sink.open(ctx, d.ctx)
-	if err == nil {
-		d.publisher = p
+	if err != nil {
+		return err
 	}
-	return err
+	d.publisher = p
+	if d.sink.maxBatchBytes > 0 && !d.divisible() {
+		d.ctx.Logger().Warn("the sink ignores writeahead.MaxBatchBytes, because the constraints of the destination may reject a part of a checkpoint; remove the option")
+	}
+	return nil
+}
+
+func (d *typedDestination[T]) divisible() bool {
+	p, ok := d.publisher.(wholeCheckpoints)
+	return !ok || !p.NeedsWholeCheckpoints()
 }
 
 func (d *typedDestination[T]) marker(ctx context.Context, key Key) (Marker, error) {

@@ -1,0 +1,226 @@
+//go:build long
+
+package postgres
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/writeahead"
+)
+
+// member is a row of the table members. A test chooses the type and the constraints of the column name.
+type member struct {
+	Name   string
+	Parent *int
+}
+
+type memberChange = connector.Upsert[int, member]
+
+func named(id int, name string) memberChange {
+	return memberChange{Key: id, Value: &member{Name: name}}
+}
+
+func childOf(id int, name string, parent int) memberChange {
+	return memberChange{Key: id, Value: &member{name, &parent}}
+}
+
+func membersTable(name, parent string) string {
+	return "CREATE TABLE members (id int PRIMARY KEY, parent int " + parent + ", name " + name + "); "
+}
+
+const (
+	memberRows = "SELECT concat_ws(' ', id, name, parent) FROM members ORDER BY id"
+	// postsTable lacks the end of its foreign key.
+	postsTable = "CREATE TABLE posts (member int REFERENCES members "
+)
+
+func startMembers(t *testing.T, db *testDB, opts ...Option) *attempt[memberChange, writeahead.Committable] {
+	return mustStart(newJob(t), TableSink[int, member]("members", append(opts, URL(db.url))...))
+}
+
+func TestRealRowsSwapAUniqueValue(t *testing.T) {
+	t.Parallel()
+	const cascade, restrict = postsTable + "ON DELETE CASCADE)", postsTable + "ON DELETE RESTRICT)"
+	for name, c := range map[string]struct{ column, setup, a, b string }{
+		"nullable":    {"text UNIQUE", cascade, "a", "b"},
+		"text":        {"text NOT NULL UNIQUE CHECK (name LIKE '%@%')", cascade, "a@x", "b@x"},
+		"short text":  {"varchar(8) NOT NULL UNIQUE", restrict, "aaaaaaaa", "bbbbbbbb"},
+		"number":      {"int NOT NULL UNIQUE CHECK (name > 0)", cascade, "1", "2"},
+		"last number": {"smallint NOT NULL UNIQUE", cascade, "32766", "32767"},
+		"date":        {"date NOT NULL UNIQUE", cascade, "2026-01-01", "2026-01-02"},
+		"timestamp":   {"timestamp NOT NULL UNIQUE", cascade, "2026-01-01 00:00:00", "2026-01-02 00:00:00"},
+		"uuid":        {"uuid NOT NULL UNIQUE", cascade, "00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"},
+		"exclusion":   {"int4range NOT NULL, EXCLUDE USING gist (name WITH &&)", cascade, "[1,3)", "[3,5)"},
+		"expression":  {"text NOT NULL", cascade + "; CREATE UNIQUE INDEX ON members (lower(name)) WHERE parent IS NULL", "a", "b"},
+		"generated":   {`text NOT NULL, "Lower name" text GENERATED ALWAYS AS (lower(name)) STORED UNIQUE`, cascade, "a", "b"},
+		"deferrable":  {"bool NOT NULL UNIQUE DEFERRABLE", cascade, "t", "f"},
+		"no spare":    {"text NOT NULL UNIQUE CHECK (name IN ('a', 'b'))", "CREATE TABLE posts (member int)", "a", "b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := newDB(t, membersTable(c.column, "")+c.setup)
+			a := startMembers(t, db)
+			must(t, a.write(named(1, c.a), named(2, c.b)))
+			db.exec("INSERT INTO posts VALUES (1), (2)")
+			must(t, a.write(named(1, c.b), named(2, c.a)))
+			db.expect(memberRows, "1 "+c.b, "2 "+c.a)
+			db.expect("SELECT count(*)::text FROM posts", "2")
+		})
+	}
+}
+
+// No temporary value fits the column, and a deletion would lose data.
+func TestRealImpossibleSwapNamesTheConstraint(t *testing.T) {
+	t.Parallel()
+	const function = "CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'; "
+	for _, setup := range []string{
+		postsTable + "ON DELETE CASCADE)",
+		"ALTER TABLE members ADD added serial",
+		function + "CREATE TRIGGER t AFTER DELETE ON members FOR EACH ROW EXECUTE FUNCTION f()",
+	} {
+		db, j := newDB(t, membersTable("bool NOT NULL CONSTRAINT u UNIQUE", "")+setup), newJob(t)
+		sink := TableSink[int, member]("members", URL(db.url))
+		a := mustStart(j, sink)
+		must(t, a.write(named(1, "t"), named(2, "f")))
+		logged := a.mustPrepare(named(1, "f"), named(2, "t"))
+		err := a.commit(logged)
+		if wantFatal(t, err, "DEFERRABLE"); strings.Contains(err.Error(), "DeadLetterTable") || strings.Contains(err.Error(), "bad-records") {
+			t.Errorf("the error advises dropping a valid row: %v", err)
+		}
+		db.exec("ALTER TABLE members DROP CONSTRAINT u, ADD UNIQUE (name) DEFERRABLE")
+		mustStart(j, sink, logged...)
+		db.expect(memberRows, "1 f", "2 t")
+	}
+}
+
+func TestRealTriggersSeeNoTemporaryValueOfAHandover(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, membersTable("text NOT NULL UNIQUE", "")+`CREATE TABLE seen (name text);
+		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen VALUES (NEW.name); RETURN CASE WHEN length(OLD.name) = 1 THEN NEW END; END';
+		CREATE TRIGGER t BEFORE UPDATE ON members FOR EACH ROW EXECUTE FUNCTION f()`)
+	a := startMembers(t, db)
+	must(t, a.write(named(1, "a")))
+	must(t, a.write(named(2, "a"), named(1, "b")))
+	db.expect("SELECT name FROM seen", "b")
+	wantFatal(t, a.write(named(1, "a"), named(2, "b")), "would keep a temporary value")
+	db.expect(memberRows, "1 b", "2 a")
+}
+
+func TestRealOnlyTheInvalidRowsOfASwapAreDeadLetters(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, membersTable("text NOT NULL UNIQUE CHECK (name <> 'bad')", "REFERENCES members"))
+	a := startMembers(t, db, DeadLetterTable("dead"))
+	must(t, a.write(named(1, "a"), named(2, "b"), named(3, "c"), named(4, "d"), named(5, "e"), named(6, "f")))
+	// Row 5 cannot take the value of row 6, and so keeps the value that row 4 wants.
+	must(t, a.write(named(1, "b"), named(7, "c"), named(8, "bad"), childOf(9, "g", 99), named(2, "a"), named(4, "e"), named(5, "f")))
+	db.expect(memberRows, "1 b", "2 a", "3 c", "4 d", "5 e", "6 f")
+	db.expect("SELECT key FROM dead ORDER BY key", "4", "5", "7", "8", "9")
+}
+
+func TestRealLaterChangeSupersedesAPostponedRow(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, membersTable("text NOT NULL UNIQUE", ""))
+	a := startMembers(t, db)
+	must(t, a.write(named(1, "a")))
+	changes := []memberChange{named(2, "a"), named(3, "a")}
+	for i := range searchRows {
+		changes = append(changes, memberChange{Key: 10 + i})
+	}
+	must(t, a.write(append(changes, named(1, "b"), named(2, "c"), memberChange{Key: 3})...))
+	db.expect(memberRows, "1 b", "2 c")
+}
+
+func TestRealForeignKeyBetweenTwoTableSinks(t *testing.T) {
+	t.Parallel()
+	db, j := newDB(t, itemsTable+"; "+membersTable("text", "REFERENCES items")), newJob(t)
+	a := mustStart(j, TableSink[int, member]("members", URL(db.url)))
+	logged := a.mustPrepare(childOf(1, "a", 7))
+	const remedy = "options=-csession_replication_role%3Dreplica"
+	err := a.commit(logged)
+	if wantFatal(t, err, remedy); strings.Contains(err.Error(), "DeadLetterTable") {
+		t.Errorf("the error advises dropping a valid row: %v", err)
+	}
+	mustStart(j, TableSink[int, member]("members", URL(db.url+"&"+remedy)), logged...)
+	db.expect(memberRows, "1 a 7")
+}
+
+// Each checkpoint leads from one valid state to another. Its changes arrive in random order from three subtasks.
+func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		table string
+		sizes []int
+	}{
+		"no action": {membersTable("int NOT NULL UNIQUE", "REFERENCES members"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
+		"cascade":   {membersTable("text NOT NULL UNIQUE", "REFERENCES members ON DELETE CASCADE"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
+		"restrict":  {membersTable("text UNIQUE", "REFERENCES members ON DELETE RESTRICT"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
+		"chunks":    {membersTable("text NOT NULL UNIQUE", "REFERENCES members") + "CREATE INDEX ON members (parent)", []int{2 * searchRows, 2 * searchRows}},
+		"partitions": {`CREATE TABLE members (id int PRIMARY KEY, parent int, name text NOT NULL) PARTITION BY RANGE (id);
+			CREATE TABLE rest PARTITION OF members (UNIQUE (name)) DEFAULT`, []int{8, 8, 200, 200}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db, j, random := newDB(t, c.table), newJob(t), rand.New(rand.NewPCG(1, 2))
+			sink := TableSink[int, member]("members", URL(db.url), LogOptions(writeahead.MaxBatchBytes(1)))
+			a := mustStart(j, sink)
+			var writers []connector.Writer[memberChange, writeahead.Committable]
+			for i := range 3 {
+				w, err := sink.NewWriter(j.context(i, 3))
+				must(t, err)
+				t.Cleanup(func() { must(t, w.Close()) })
+				writers = append(writers, w)
+			}
+			var state map[int]memberChange
+			for _, size := range c.sizes {
+				next := randomMembers(random, state, size)
+				for _, id := range random.Perm(slices.Max(c.sizes)) {
+					if next[id].Value != state[id].Value {
+						must(t, writers[id%3].Write([]memberChange{{Key: id, Value: next[id].Value}}, []int64{0}))
+					}
+				}
+				j.checkpoint++
+				var logged []writeahead.Committable
+				for _, w := range writers {
+					must(t, w.Flush(a.ctx.Ctx))
+					more, err := w.PreCommit(j.checkpoint)
+					must(t, err)
+					logged = append(logged, more...)
+				}
+				must(t, a.commit(logged))
+				var want []string
+				for _, id := range slices.Sorted(maps.Keys(next)) {
+					want = append(want, fmt.Sprint(id, " ", next[id].Value.Name, " ", *next[id].Value.Parent))
+				}
+				db.expect(memberRows, want...)
+				state = next
+			}
+		})
+	}
+}
+
+// randomMembers returns rows with different names and existing parents, which may form cycles. Some old rows stay.
+func randomMembers(random *rand.Rand, old map[int]memberChange, size int) map[int]memberChange {
+	ids, rows, taken := random.Perm(size)[:size*3/4], map[int]memberChange{}, map[string]bool{}
+	exists := make(map[int]bool)
+	for _, id := range ids {
+		exists[id] = true
+	}
+	for _, id := range ids {
+		if row := old[id].Value; row != nil && exists[*row.Parent] && random.IntN(2) == 0 {
+			rows[id], taken[row.Name] = old[id], true
+		}
+	}
+	names := slices.DeleteFunc(random.Perm(size), func(n int) bool { return taken[fmt.Sprint(n)] })
+	for _, id := range ids {
+		if rows[id].Value == nil {
+			rows[id], names = childOf(id, fmt.Sprint(names[0]), ids[random.IntN(len(ids))]), names[1:]
+		}
+	}
+	return rows
+}
