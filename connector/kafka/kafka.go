@@ -74,6 +74,7 @@ func Brokers(servers ...string) ClientOption {
 // contents while it creates a client.
 //
 // kgo.DialTLSConfig and kgo.SASL replace the TLS and SASL settings of the job's configuration.
+// kgo.ProducerBatchCompression replaces kafka.compression.type.
 // kgo.Dialer cannot be combined with TLS from the configuration.
 func Client(opts ...kgo.Opt) ClientOption {
 	return ClientOption{func(c *client.Config) { c.Opts = append(c.Opts, opts...) }}
@@ -88,12 +89,13 @@ func StartTimeout(d time.Duration) ClientOption {
 // OAuthBearer logs in by SASL/OAUTHBEARER, which is also how Amazon MSK accepts IAM
 // identities. The function returns a valid token. It is called for each login, from
 // any goroutine, so it should cache the token. If it fails, the login is retried like
-// a connection that has failed.
+// a connection that has failed. The login includes kafka.sasl.oauthbearer.extensions
+// of the job's configuration.
 func OAuthBearer(token func(ctx context.Context) (string, error)) ClientOption {
 	if token == nil {
 		return ClientOption{func(c *client.Config) { c.Err = invalid("kafka.OAuthBearer needs a function that returns a token") }}
 	}
-	return Client(kgo.SASL(client.OAuthMechanism(token)))
+	return ClientOption{func(c *client.Config) { c.UseToken(token) }}
 }
 
 // IgnoreJobConfig makes a source or sink ignore the kafka.* keys of the job's

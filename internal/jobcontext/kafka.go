@@ -31,6 +31,11 @@ type Kafka struct {
 	Password func() string
 	// PasswordFile and TokenFile are read at each login.
 	PasswordFile, TokenFile string
+	// Extensions accompany the token of OAUTHBEARER, also if the job's code provides it.
+	Extensions map[string]string
+
+	// Compression is none, gzip, snappy, lz4 or zstd, or empty for the client's default.
+	Compression string
 
 	// Fetches is shared by all sources, whichever cluster they read. It may be nil.
 	Fetches *FetchBudget

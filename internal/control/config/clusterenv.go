@@ -108,6 +108,7 @@ func (s *Set) dropUnusedCredentials(own map[string]Value) {
 	drop(!hasLogin, "the job has no credentials for that mechanism", KafkaMechanism)
 	drop(!s.IsSet(KafkaMechanism) || usesToken(), "the job has no SASL mechanism that takes a password", KafkaUsername, KafkaPassword, KafkaPasswordFile)
 	drop(!usesToken(), "the job's SASL mechanism is not "+jobcontext.OAuthBearer, KafkaTokenFile)
+	drop(s.IsSet(KafkaMechanism) && !usesToken(), "the job's SASL mechanism is not "+jobcontext.OAuthBearer, KafkaExtensions)
 	drop(protocol == "SASL_PLAINTEXT" && !s.IsSet(KafkaMechanism), "the job has no SASL mechanism", KafkaProtocol)
 	if origin := s.values[KafkaProtocol].Origin; usesSASL && !s.IsSet(KafkaMechanism) && fromCluster(KafkaProtocol) {
 		s.warnf("the cluster's variable %s is %s, but the job has no SASL mechanism, so it uses %s", origin.Where, protocol, transport)

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/weirstream/weir/internal/jobcontext"
@@ -21,6 +22,8 @@ const (
 	KafkaPassword     = "kafka.sasl.password"
 	KafkaPasswordFile = "kafka.sasl.password-file"
 	KafkaTokenFile    = "kafka.sasl.token-file"
+	KafkaExtensions   = "kafka.sasl.oauthbearer.extensions"
+	KafkaCompression  = "kafka.compression.type"
 )
 
 // KafkaSourceMemory is the key of the budget for fetched records.
@@ -47,6 +50,10 @@ var kafkaOptions = []*Option{
 		Help: "File with the password, instead of kafka.sasl.password. It is read at each login."},
 	{Key: KafkaTokenFile, Kind: text(), DefaultText: "none",
 		Help: "File with the token for OAUTHBEARER. It is read at each login."},
+	{Key: KafkaExtensions, Kind: extensions(), DefaultText: "none",
+		Help: "SASL extensions that accompany the token of kafka.sasl.token-file or kafka.OAuthBearer, such as logicalCluster and identityPoolId for Confluent Cloud."},
+	{Key: KafkaCompression, Kind: choice("none", "gzip", "snappy", "lz4", "zstd"), DefaultText: "snappy",
+		Help: "The compression of the records that the Kafka sinks write. Azure Event Hubs needs none or gzip."},
 	{Key: KafkaSourceMemory, Kind: size(), DefaultText: "16 mb per CPU and at least 128 mb, but at most 1/16 of the available memory",
 		Help: "Memory for the fetched and decompressed records of all Kafka sources and subtasks in the process. 0 selects the default."},
 }
@@ -64,6 +71,41 @@ func brokers() Kind {
 	}
 }
 
+// extensions is a list of SASL extensions. An invalid list is hidden in the error, because it may be a token.
+func extensions() Kind {
+	return Kind{
+		Name: "pairs", Allowed: "a list of NAME=VALUE, separated by commas",
+		parse: func(text string) (any, error) {
+			_, err := parseExtensions(text)
+			return text, err
+		},
+		isSecret: func(text string) bool {
+			_, err := parseExtensions(text)
+			return err != nil
+		},
+	}
+}
+
+// extension is a name and a value that RFC 7628 allows.
+var extension = regexp.MustCompile(`^\s*([A-Za-z]+)\s*=\s*([!-~](?:[ -~]*[!-~])?)\s*$`)
+
+func parseExtensions(text string) (map[string]string, error) {
+	pairs := map[string]string{}
+	for pair := range strings.SplitSeq(text, ",") {
+		switch m := extension.FindStringSubmatch(pair); {
+		case m == nil:
+			return nil, fmt.Errorf("extension %d is not NAME=VALUE with a name of letters and a value of printable ASCII", len(pairs)+1)
+		case m[1] == "auth":
+			return nil, errors.New("the name auth is reserved for the token; set " + KafkaTokenFile)
+		case pairs[m[1]] != "":
+			return nil, fmt.Errorf("extension %d repeats a name", len(pairs)+1)
+		default:
+			pairs[m[1]] = m[2]
+		}
+	}
+	return pairs, nil
+}
+
 // Kafka returns the settings for the Kafka connector. The error reports all keys that
 // contradict each other or are missing. It opens no file.
 func (s *Set) Kafka() (*jobcontext.Kafka, error) {
@@ -71,6 +113,10 @@ func (s *Set) Kafka() (*jobcontext.Kafka, error) {
 	k := &jobcontext.Kafka{
 		CAFile: get(KafkaCA), CertificateFile: get(KafkaCertificate), KeyFile: get(KafkaKey), ServerName: get(KafkaServerName),
 		Mechanism: get(KafkaMechanism), Username: get(KafkaUsername), PasswordFile: get(KafkaPasswordFile), TokenFile: get(KafkaTokenFile),
+		Compression: get(KafkaCompression),
+	}
+	if s.IsSet(KafkaExtensions) {
+		k.Extensions, _ = parseExtensions(get(KafkaExtensions)) // The key's kind has checked them.
 	}
 	if s.IsSet(KafkaBrokers) {
 		// Only the options of the runner set this key in the layer Code.
@@ -105,6 +151,7 @@ func (s *Set) checkKafka(k *jobcontext.Kafka, protocol string) error {
 	require(!usesSASL || k.Mechanism != "", KafkaMechanism+"; if the job's code provides the login, use SSL or PLAINTEXT", KafkaProtocol)
 	require(usesPassword, KafkaMechanism+" PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", KafkaUsername, KafkaPassword, KafkaPasswordFile)
 	require(usesToken, KafkaMechanism+" OAUTHBEARER", KafkaTokenFile)
+	require(!usesPassword, KafkaMechanism+" OAUTHBEARER, or kafka.OAuthBearer in the code", KafkaExtensions)
 	require(!usesToken || k.TokenFile != "", KafkaTokenFile, KafkaMechanism)
 	require(!usesPassword || k.Username != "", KafkaUsername, KafkaMechanism)
 	require(!usesPassword || (k.Password != nil) != (k.PasswordFile != ""), "exactly one of "+KafkaPassword+" and "+KafkaPasswordFile, KafkaMechanism)

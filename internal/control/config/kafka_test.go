@@ -51,6 +51,7 @@ func TestKafkaSettingsThatContradictEachOther(t *testing.T) {
 		{"security.protocol=SASL_SSL", "kafka.security.protocol needs kafka.sasl.mechanism"},
 		{"sasl.password=p", "kafka.sasl.password needs kafka.sasl.mechanism"},
 		{"sasl.token-file=t" + login, "needs kafka.sasl.mechanism OAUTHBEARER"},
+		{"sasl.oauthbearer.extensions=a=b" + login, "needs kafka.sasl.mechanism OAUTHBEARER"},
 		{"sasl.mechanism=OAUTHBEARER", "needs kafka.sasl.token-file"},
 		{"sasl.mechanism=PLAIN sasl.password=p", "needs kafka.sasl.username"},
 		{"sasl.mechanism=PLAIN sasl.username=me", "needs exactly one of"},
@@ -90,4 +91,28 @@ func TestSecretsAreNotShown(t *testing.T) {
 			t.Errorf("a secret is shown: %s", text)
 		}
 	}
+}
+
+func TestOAuthExtensions(t *testing.T) {
+	k, err := kafkaSet(t, File, "sasl.oauthbearer.extensions=logicalCluster=lkc-1,identityPoolId=a=b compression.type=GZIP").Kafka()
+	if err != nil || fmt.Sprint(k.Extensions) != "map[identityPoolId:a=b logicalCluster:lkc-1]" || k.Compression != "gzip" {
+		t.Errorf("got %+v, %v", k, err)
+	}
+	for _, text := range []string{"", "hunter2", "a=", "a=b,", "a_b=hunter2", "a=\x01hunter2", "auth=hunter2", "a=b, a=hunter2"} {
+		if _, err := parseExtensions(text); err == nil || strings.Contains(err.Error(), "hunter2") || !extensions().isSecret(text) {
+			t.Errorf("%q: got %v", text, err)
+		}
+	}
+}
+
+func FuzzOAuthExtensions(f *testing.F) {
+	f.Add("logicalCluster=lkc-1, identityPoolId = pool 2")
+	f.Fuzz(func(t *testing.T, text string) {
+		pairs, _ := parseExtensions(text)
+		for name, value := range pairs {
+			if name == "auth" || value == "" || strings.ContainsAny(name+value, ",\x01") {
+				t.Errorf("%q gives the extension %q with the value %q", text, name, value)
+			}
+		}
+	})
 }

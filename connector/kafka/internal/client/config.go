@@ -29,6 +29,9 @@ type Config struct {
 	ConnLog *connectionLog
 	// logins is shared by all subtasks and attempts of a source or sink.
 	logins *logins
+	// token is the function of kafka.OAuthBearer, or nil. tokenAt is the index of its login in Opts.
+	token   func(context.Context) (string, error)
+	tokenAt int
 
 	// ServersInCode is true if kafka.Brokers has set the servers.
 	ServersInCode bool

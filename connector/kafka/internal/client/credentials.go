@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -17,14 +18,20 @@ import (
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
-// OAuthMechanism returns a login by OAUTHBEARER that is retried if token fails.
-func OAuthMechanism(token func(context.Context) (string, error)) sasl.Mechanism {
+// UseToken adds a login by OAUTHBEARER, to which WithJobConfig adds the configured extensions.
+func (c *Config) UseToken(token func(context.Context) (string, error)) {
+	c.token, c.tokenAt = token, len(c.Opts)
+	c.Opts = append(c.Opts, kgo.SASL(oauthMechanism(token, nil)))
+}
+
+// oauthMechanism returns a login by OAUTHBEARER that is retried if token fails.
+func oauthMechanism(token func(context.Context) (string, error), extensions map[string]string) sasl.Mechanism {
 	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		text, err := token(ctx)
 		if err != nil {
 			return oauth.Auth{}, credentialsError{fmt.Errorf("get a token for OAUTHBEARER: %w", err)}
 		}
-		return oauth.Auth{Token: text}, nil
+		return oauth.Auth{Token: text, Extensions: extensions}, nil
 	})
 }
 
@@ -57,7 +64,7 @@ func saslMechanism(s *jobcontext.Kafka) (sasl.Mechanism, error) {
 	}
 	switch s.Mechanism {
 	case jobcontext.OAuthBearer:
-		return OAuthMechanism(secret), nil
+		return oauthMechanism(secret, s.Extensions), nil
 	case jobcontext.ScramSHA256:
 		return scram.Sha256(scramAuth), nil
 	case jobcontext.ScramSHA512:

@@ -31,6 +31,9 @@ func MarkFatal(err error) error {
 	if r := HandshakeRemedy(err); r != "" {
 		return connector.Fatal(fmt.Errorf("%w; %s", err, r))
 	}
+	if errors.Is(err, kerr.UnsupportedCompressionType) || errors.Is(err, kerr.UnsupportedForMessageFormat) {
+		return connector.Fatal(fmt.Errorf("%w; if the brokers refuse the compression of a sink, as Azure Event Hubs does, set kafka.compression.type to none or gzip", err))
+	}
 	for _, l := range fatalCodes {
 		if errors.Is(err, l) {
 			return connector.Fatal(err)

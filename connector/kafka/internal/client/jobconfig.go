@@ -28,7 +28,15 @@ func (c *Config) WithJobConfig(ctx context.Context) *Config {
 	if err := complete.addSecurity(s); err != nil {
 		complete.Err = connector.Fatal(fmt.Errorf("kafka client for %s: %w", complete.Addresses(), err))
 	}
+	if compression, ok := compressions[s.Compression]; ok {
+		complete.Opts = slices.Concat([]kgo.Opt{kgo.ProducerBatchCompression(compression)}, complete.Opts)
+	}
 	return &complete
+}
+
+var compressions = map[string]kgo.CompressionCodec{
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
+	"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 }
 
 // addSecurity adds the options for TLS and SASL. Options set in code take precedence.
@@ -49,6 +57,9 @@ func (c *Config) addSecurity(s *jobcontext.Kafka) error {
 		opts = append(opts, kgo.SASL(mechanism))
 	}
 	c.Opts = slices.Concat(opts, c.Opts)
+	if c.token != nil {
+		c.Opts[len(opts)+c.tokenAt] = kgo.SASL(oauthMechanism(c.token, s.Extensions))
+	}
 	return nil
 }
 
