@@ -47,6 +47,7 @@ type sourceConfig struct {
 	undecodable     func(Record, error) error // nil: fail
 	skip            bool
 	table           bool                    // the records are the rows of a table
+	placeholders    []string                // the arguments of UnavailableValue
 	ownBudget       *jobcontext.FetchBudget // for a host that provides no budget
 	err             error
 }
@@ -221,6 +222,9 @@ func (s *TopicSource[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], r
 func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
 	if c.err != nil {
 		return nil, c.err
+	}
+	if c.placeholders != nil && !c.table {
+		return nil, invalid("kafka source: kafka.UnavailableValue applies only to kafka.DebeziumSource and kafka.TableSource; remove it")
 	}
 	c = c.withJobConfig(ctx.Context())
 	c.chooseStart(ctx.Context(), ctx.Logger(), restored != nil && restored.Started)

@@ -19,7 +19,7 @@ func describeEvent(t *testing.T, key, value string) string {
 		Photo []byte
 		List  []any
 	}
-	d := newDebeziumDecoder(t.Context(), codec.JSON[id](), codec.JSON[Debezium[row]]())
+	d := newDebeziumDecoder(t.Context(), codec.JSON[id](), codec.JSON[Debezium[row]](), newPlaceholders(nil))
 	u, err := d.decode(&kgo.Record{Key: append([]byte(nil), key...), Value: append([]byte(nil), value...)})
 	switch {
 	case err != nil:
@@ -29,6 +29,8 @@ func describeEvent(t *testing.T, key, value string) string {
 	}
 	return fmt.Sprint("set ", u.Key.ID, " ", u.Value.Name)
 }
+
+const placeholderUUID = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
 
 const debeziumUpdate = `{"before":{"name":7},"after":{"name":"ann"},"source":{"schema":"public"},"op":"u"}`
 
@@ -56,31 +58,33 @@ func TestDebeziumEvents(t *testing.T) {
 		{key, `{"op":`, "read the Debezium envelope"},
 		{key, `{"name":"ann"}`, "not a Debezium envelope"},
 		{key, `{"op":"u"}`, `no row in "after"`},
+		{key, `{"op":"` + strings.Repeat("x", 20_000) + `"}`, "only c, r, u and d"},
 		{key, `{"op":"m","after":{}}`, "only c, r, u and d"},
 		{"", `{"op":"t"}`, "was truncated"},
-		{key, `{"op":"u","after":{"name":"` + placeholder + `"}}`, "REPLICA IDENTITY FULL"},
-		{key, `{"op":"u","after":{"photo":"` + base64.StdEncoding.EncodeToString([]byte(placeholder)) + `"}}`, "REPLICA IDENTITY FULL"},
-		{key, `{"op":"u","after":{"list":` + strings.ReplaceAll(fmt.Sprint([]byte(placeholder)), " ", ",") + `}}`, "REPLICA IDENTITY FULL"},
-		{key, fmt.Sprintf(`{"op":"u","after":{"name":"%x"}}`, placeholder), "REPLICA IDENTITY FULL"},
-		{key, `{"op":"u","after":{"name":"` + base64.URLEncoding.EncodeToString([]byte(placeholder)) + `"}}`, "REPLICA IDENTITY FULL"},
-		{key, `{"op":"u","after":{"list":` + strings.ReplaceAll(fmt.Sprint([]byte(placeholder)), " ", ".0,") + `}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"name":"` + defaultPlaceholder + `"}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"photo":"` + base64.StdEncoding.EncodeToString([]byte(defaultPlaceholder)) + `"}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"list":` + strings.ReplaceAll(fmt.Sprint([]byte(defaultPlaceholder)), " ", ",") + `}}`, "REPLICA IDENTITY FULL"},
+		{key, fmt.Sprintf(`{"op":"u","after":{"name":"%x"}}`, defaultPlaceholder), "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"name":"` + base64.URLEncoding.EncodeToString([]byte(defaultPlaceholder)) + `"}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"list":` + strings.ReplaceAll(fmt.Sprint([]byte(defaultPlaceholder)), " ", ".0,") + `}}`, "REPLICA IDENTITY FULL"},
 		{key, `{"op":"u","after":{"list":["` + placeholderUUID + `"]}}`, "REPLICA IDENTITY FULL"},
-		{key, `{"op":"u","after":{"name":"{\"` + placeholder + `\":\"` + placeholder + `\"}"}}`, "REPLICA IDENTITY FULL"},
-		{key, `{"op":"u","after":{"name":"ann","unread":"` + placeholder + `"}}`, "set 1 ann"},
+		{key, `{"op":"u","after":{"name":"{\"` + defaultPlaceholder + `\":\"` + defaultPlaceholder + `\"}"}}`, "REPLICA IDENTITY FULL"},
+		{key, `{"op":"u","after":{"name":"ann","unread":"` + defaultPlaceholder + `"}}`, "set 1 ann"},
 	} {
-		if got := describeEvent(t, c[0], c[1]); !strings.Contains(got, c[2]) {
+		if got := describeEvent(t, c[0], c[1]); !strings.Contains(got, c[2]) || len(got) > 1000 {
 			t.Errorf("key %s, value %s: got %q, want %q", c[0], c[1], got, c[2])
 		}
 	}
 }
 
 func TestPlaceholderInAvroFloats(t *testing.T) {
-	floats, doubles := make([]float32, len(placeholder)), make([]float64, len(placeholder))
-	for i, c := range placeholder {
+	floats, doubles := make([]float32, len(defaultPlaceholder)), make([]float64, len(defaultPlaceholder))
+	for i, c := range defaultPlaceholder {
 		floats[i], doubles[i] = float32(c), float64(c)
 	}
+	all := newPlaceholders(nil)
 	for _, array := range []any{floats, doubles} {
-		if data, err := binary.Append(nil, binary.LittleEndian, array); err != nil || !holdsPlaceholder(data, array) {
+		if data, err := binary.Append(nil, binary.LittleEndian, array); err != nil || !all.mayOccurIn(data) || all.checkRow(array) == nil {
 			t.Errorf("the placeholder in a %T is not found (error: %v)", array, err)
 		}
 	}

@@ -57,16 +57,12 @@ func (r *Record) KeyWithSchemaID() []byte {
 // withSchemaID returns data, or joins the last header of a name and data in the buffer. Data that begins
 // with the header's schema id is complete: a program has copied the header from another record.
 func withSchemaID[H Header | kgo.RecordHeader](buffer *[]byte, headers []H, name string, data []byte) []byte {
-	const numberSize, guidSize = 5, 17 // Each includes the magic byte.
 	for _, header := range slices.Backward(headers) {
 		h := Header(header)
 		if h.Key != name || len(h.Value) == 0 || data == nil {
 			continue
 		}
-		size := guidSize
-		if h.Value[0] == 0 {
-			size = numberSize
-		}
+		size := schemaIDSize(h.Value[0])
 		if len(h.Value) < size {
 			data = nil // The data must not complete a truncated id, which the codec has to refuse.
 		} else if bytes.HasPrefix(data, h.Value[:size]) {
@@ -76,6 +72,15 @@ func withSchemaID[H Header | kgo.RecordHeader](buffer *[]byte, headers []H, name
 		return *buffer
 	}
 	return data
+}
+
+// schemaIDSize returns the size of a schema id, including its magic byte.
+func schemaIDSize(magic byte) int {
+	const numberSize, guidSize = 5, 17
+	if magic == 0 {
+		return numberSize
+	}
+	return guidSize
 }
 
 // formatted is a codec of any type.

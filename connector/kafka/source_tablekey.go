@@ -34,8 +34,8 @@ type keyDecoder[K comparable] struct {
 	sample map[K]string
 }
 
-func newKeyDecoder[K comparable](ctx context.Context, c codec.Codec[K], needsColumn bool) *keyDecoder[K] {
-	d := &keyDecoder[K]{partDecoder: newPartDecoder(ctx, c, keySchemaHeader), log: health.Logger(ctx), needsColumn: needsColumn}
+func newKeyDecoder[K comparable](ctx context.Context, c codec.Codec[K], fromDebezium bool) *keyDecoder[K] {
+	d := &keyDecoder[K]{partDecoder: newPartDecoder(ctx, c, keySchemaHeader, fromDebezium), log: health.Logger(ctx), needsColumn: fromDebezium}
 	if usesRegistry(c) {
 		d.sample = map[K]string{}
 	}
@@ -45,11 +45,13 @@ func newKeyDecoder[K comparable](ctx context.Context, c codec.Codec[K], needsCol
 var errNoKey = errors.New("the record has no key, which a row of a table needs; produce the records with keys " +
 	"(for Debezium, give the table a primary key or set message.key.columns), or read the topic with kafka.Source and table.Latest")
 
-func (d *keyDecoder[K]) decodeKey(r *kgo.Record, data []byte) (key K, err error) {
+func (d *keyDecoder[K]) decodeKey(r *kgo.Record) (key K, err error) {
+	part := d.unwrap(r.Key)
+	data := part.Payload
 	if d.isNull(data) {
 		return key, errNoKey
 	}
-	if key, err = d.decode(r, data); err != nil {
+	if key, _, err = d.decode(r, part); err != nil {
 		return key, fmt.Errorf("key: %w", err)
 	}
 	if d.sample != nil {

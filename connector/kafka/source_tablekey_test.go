@@ -14,10 +14,10 @@ func TestLaterKeyWithAnotherColumnIsRefused(t *testing.T) {
 		`{"id" : 1}`:          `{"id" : 1, "org" : 2}`,
 	} {
 		d := newKeyDecoder(t.Context(), codec.JSON[struct{ ID, Tenant int }](), true)
-		if _, err := d.decodeKey(&kgo.Record{}, []byte(first)); err != nil {
+		if _, err := d.decodeKey(&kgo.Record{Key: []byte(first)}); err != nil {
 			t.Fatal(err)
 		}
-		_, err := d.decodeKey(&kgo.Record{}, []byte(later))
+		_, err := d.decodeKey(&kgo.Record{Key: []byte(later)})
 		expect.Error(t, err, `the column "org"`)
 	}
 }

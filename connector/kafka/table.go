@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/connectjson"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 )
 
@@ -14,18 +15,28 @@ import (
 // its key, and a tombstone or the null of JSON deletes it. A record without a key, a JSON key with a
 // member that K lacks, and a row with Debezium's placeholder for an unavailable value are undecodable.
 // All records of a key must be in one partition. The options are those of [Source], except for the two
-// about tombstones.
+// about tombstones, and [UnavailableValue].
+//
+// The source also reads the rows of Debezium's ExtractNewRecordState. A row whose __deleted is true is a
+// deletion, unless V has a field for that member. JSON with a schema is read as by [DebeziumSource], if
+// its type is a struct without a field for the member payload.
 func TableSource[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SourceOption) *TopicSource[connector.Upsert[K, V]] {
-	return newTableSource(topic, keys != nil && values != nil, opts, func(ctx context.Context) upsertDecoder[K, V] {
-		key, value := newKeyDecoder(ctx, keys, false), newPartDecoder(ctx, values, valueSchemaHeader)
+	return newTableSource(topic, keys != nil && values != nil, opts, func(ctx context.Context, unavailable placeholders) upsertDecoder[K, V] {
+		key, value := newKeyDecoder(ctx, keys, false), newValueDecoder(ctx, values, false, unavailable)
 		return func(r *kgo.Record) (u connector.Upsert[K, V], err error) {
-			if u.Key, err = key.decodeKey(r, r.Key); err != nil || value.isNull(r.Value) {
+			record := value.unwrap(r.Value)
+			if u.Key, err = key.decodeKey(r); err != nil || value.isNull(record.Payload) {
 				return u, err
 			}
-			u.Value = new(V)
-			if *u.Value, err = value.decode(r, r.Value); err == nil && holdsPlaceholder(r.Value, u.Value) {
-				err = errPlaceholder // Debezium's ExtractNewRecordState passes it on.
+			row, suspect, err := value.decode(r, record)
+			switch {
+			// The other columns of a deletion need not fit. Decoding comes first, because it fetches the schema.
+			case value.marksDeletion(value.withID(r, record.Payload)):
+				return u, nil
+			case err == nil && suspect:
+				err = unavailable.checkRow(&row) // Debezium's ExtractNewRecordState passes it on.
 			}
+			u.Value = &row
 			return u, err
 		}
 	})
@@ -35,11 +46,11 @@ func TableSource[K comparable, V any](topic string, keys codec.Codec[K], values 
 type upsertDecoder[K comparable, V any] func(*kgo.Record) (connector.Upsert[K, V], error)
 
 func newTableSource[K comparable, V any](topic string, hasCodecs bool, opts []SourceOption,
-	newDecoder func(context.Context) upsertDecoder[K, V]) *TopicSource[connector.Upsert[K, V]] {
+	newDecoder func(context.Context, placeholders) upsertDecoder[K, V]) *TopicSource[connector.Upsert[K, V]] {
 	s := &TopicSource[connector.Upsert[K, V]]{config: newSourceConfig(topic, opts)}
 	s.config.asTable(hasCodecs)
 	s.decode = func(c connector.Counter) decoding {
-		decode := newDecoder(c.Context())
+		decode := newDecoder(c.Context(), newPlaceholders(s.config.placeholders))
 		return decoding{copies: true, one: func(r *kgo.Record, into *elementBatch, end int64) error {
 			u, err := decode(r)
 			if err == nil {
@@ -68,14 +79,25 @@ type partDecoder[T any] struct {
 	buffer []byte
 	// sampler is nil unless the codec is for JSON.
 	sampler *jsonloss.Sampler
+	connectPart
+	// unavailable is empty for keys.
+	unavailable placeholders
 }
 
-func newPartDecoder[T any](ctx context.Context, c codec.Codec[T], header string) *partDecoder[T] {
+// newPartDecoder returns a decoder for the part whose schema id is in the header.
+func newPartDecoder[T any](ctx context.Context, c codec.Codec[T], header string, fromDebezium bool) *partDecoder[T] {
 	d := &partDecoder[T]{codec: bindCodec(ctx, c)}
 	if usesRegistry(c) {
 		d.header = header
 	}
 	d.sampler = newSampler(func() context.Context { return ctx }, c, reflect.TypeFor[T]())
+	d.connectPart = newConnectPart(ctx, d.codec, reflect.TypeFor[T](), d.isJSON(), header == keySchemaHeader, fromDebezium)
+	return d
+}
+
+func newValueDecoder[T any](ctx context.Context, c codec.Codec[T], fromDebezium bool, unavailable placeholders) *partDecoder[T] {
+	d := newPartDecoder(ctx, c, valueSchemaHeader, fromDebezium)
+	d.unavailable = unavailable
 	return d
 }
 
@@ -93,15 +115,30 @@ func (d *partDecoder[T]) isNull(data []byte) bool {
 	return data == nil || d.isJSON() && string(data) == "null"
 }
 
-func (d *partDecoder[T]) decode(r *kgo.Record, data []byte) (T, error) {
-	if d.header != "" {
-		data = withSchemaID(&d.buffer, r.Headers, d.header, data)
+// withID adds the schema id of a header to data.
+func (d *partDecoder[T]) withID(r *kgo.Record, data []byte) []byte {
+	if d.header == "" {
+		return data
 	}
-	v, err := d.codec.Decode(data)
-	if err == nil {
-		d.sampler.Observe(data)
+	return withSchemaID(&d.buffer, r.Headers, d.header, data)
+}
+
+// decode decodes a part of r. If suspect is true, the caller must check the result for a placeholder.
+func (d *partDecoder[T]) decode(r *kgo.Record, part connectjson.Record) (v T, suspect bool, _ error) {
+	var check func([]byte) error
+	if suspect = d.unavailable.mayOccurIn(part.Payload); suspect {
+		check = d.unavailable.checkJSON // A conversion would hide the placeholder.
 	}
-	return v, err
+	data, err := d.convert(part, check)
+	if err != nil {
+		return v, false, err
+	}
+	if v, err = d.codec.Decode(d.withID(r, data)); err != nil {
+		return v, false, d.explain(part, err)
+	}
+	d.sampler.Observe(data)
+	d.sample(part)
+	return v, suspect, nil
 }
 
 // TableSink returns a sink for table.To that writes each row under its key, and a tombstone for a

@@ -1,6 +1,7 @@
 package avroread
 
 import (
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -53,4 +54,19 @@ func TestEmbeddedTimes(t *testing.T) {
 	warns[tagged](t, "")
 	warns[locked](t, "")
 	reads(t, tagged{Time: time.UnixMilli(5).UTC(), ID: 1}, timedSchema, 1, 5)
+}
+
+func TestDeletionMarkYieldsToAField(t *testing.T) {
+	s, err := Parse(`{"type":"record","name":"r","fields":[{"name":"id","type":"int"},{"name":"__deleted","type":"boolean"}]}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m := NewDeletionMark(s, reflect.TypeFor[struct{ ID int }]()); !m.IsSet([]byte{2, 1}) || m.IsSet([]byte{2, 0}) || m.IsSet([]byte{2}) {
+		t.Error("the mark is not read")
+	}
+	for _, typ := range []reflect.Type{reflect.TypeFor[struct{ Deleted bool }](), reflect.TypeFor[map[string]any]()} {
+		if NewDeletionMark(s, typ).IsSet([]byte{2, 1}) {
+			t.Errorf("%v does not get the mark itself", typ)
+		}
+	}
 }

@@ -62,6 +62,21 @@ var connectLayouts = map[string]string{
 	"io.debezium.time.ZonedTime": "15:04:05Z07:00",
 }
 
+// ConnectUnit returns the unit of a time of Kafka Connect that is a number, or 0 for any other name.
+// instant is true if the number counts from 1970, and false if it is a length of time.
+func ConnectUnit(name string) (step time.Duration, instant bool) {
+	u := units[connectUnits[name]]
+	return u.step, u.instant
+}
+
+// ConnectLayout returns the layout of a time of Debezium that is text, or "" for any other name.
+func ConnectLayout(name string) string {
+	if name == "io.debezium.time.ZonedTimestamp" || name == "io.debezium.time.IsoTimestamp" {
+		return time.RFC3339
+	}
+	return connectLayouts[name]
+}
+
 // timeType returns the logical type of the time that an integer stands for, or "".
 func (n *node) timeType() string {
 	if units[n.logical].step != 0 {

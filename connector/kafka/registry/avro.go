@@ -152,6 +152,7 @@ type avroCodec[T any] struct {
 // reader decodes the records of one writer schema, or holds the reason why it cannot.
 type reader struct {
 	decoder *avroread.Decoder
+	mark    *avroread.DeletionMark
 	err     error
 }
 
@@ -212,6 +213,7 @@ func (c *avroCodec[T]) reader(by caller, id schemaID) (*avroread.Decoder, error)
 		r.err = fmt.Errorf("schema %v of the registry as %s: %w", id, reflect.TypeFor[T](), err)
 	} else {
 		c.warn(by, id, r.decoder.Warnings)
+		r.mark = avroread.NewDeletionMark(writer, reflect.TypeFor[T]())
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -219,6 +221,13 @@ func (c *avroCodec[T]) reader(by caller, id schemaID) (*avroread.Decoder, error)
 	readers[id] = r
 	c.readers.Store(&readers)
 	return r.decoder, r.err
+}
+
+// MarksDeletion reports whether a value that the codec has decoded has the column __deleted set to true,
+// and T has no field for it. kafka.TableSource calls it.
+func (c *avroCodec[T]) MarksDeletion(src []byte) bool {
+	id, size, err := parseSchemaID(src)
+	return err == nil && (*c.readers.Load())[id].mark.IsSet(src[size:])
 }
 
 // warn logs each warning once, however many schemas and subtasks give rise to it.

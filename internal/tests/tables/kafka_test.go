@@ -103,3 +103,33 @@ func TestDebeziumInAvro(t *testing.T) {
 	_, err = readTable(t, b, source)
 	expect.Error(t, err, "at offset 4", "REPLICA IDENTITY FULL")
 }
+
+func TestRegistryRowsThatAreMarkedAsDeleted(t *testing.T) {
+	t.Parallel()
+	const schema = `{"type":"record","name":"Value","fields":[{"name":"text","type":"string"},{"name":"__deleted","type":["null","string"]}]}`
+	fake := srfake.New()
+	defer fake.Close()
+	fake.SeedSchema("avro-value", 1, 1, sr.Schema{Schema: schema})
+	fake.SeedSchema("json-value", 1, 2, sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object","properties":{"text":{},"__deleted":{}}}`})
+	r, err := registry.New(sr.URLs(fake.URL()))
+	must(t, err)
+	inAvro, err := registry.Avro[item](r)
+	must(t, err)
+	inJSON, err := registry.JSON[item](r)
+	must(t, err)
+	for _, values := range []codec.Codec[item]{inAvro, inJSON} {
+		topic := newTopic(t, "compact")
+		for i, mark := range []string{"false", "false", "true"} {
+			value := fmt.Appendf([]byte{0, 0, 0, 0, 2}, `{"text":"a","__deleted":%q}`, mark)
+			if values.Format() == inAvro.Format() {
+				value, err = avro.MustParse(schema).AppendEncode([]byte{0, 0, 0, 0, 1}, map[string]any{"text": "a", "__deleted": mark})
+				must(t, err)
+			}
+			topic.put(&kgo.Record{Key: fmt.Append(nil, i%2), Value: value})
+		}
+		out := collect.New[upsert]()
+		source := kafka.TableSource("rows", codec.JSON[int64](), values, kafka.Brokers(topic.addr), kafka.Until(kafka.Latest()))
+		must(t, runner.Run(t.Context(), "read", func(j *stream.Job) { table.To(table.From(j, "in", source), "out", out) }))
+		wantRows(t, out.Values(), rows{1: {Text: "a"}})
+	}
+}
