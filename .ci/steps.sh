@@ -196,6 +196,14 @@ step_postgres_source() {
   stop_servers
 }
 
+step_debezium() {
+  need javac default-jdk-headless mvn maven
+  scripts/debezium/debezium.sh install
+  scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  real_tests ./internal/tests/debezium ^TestReal "WEIR_POSTGRES=$work/postgres" WEIR_DEBEZIUM=1
+  stop_servers
+}
+
 step_examples() {
   local bin=$work/bin status=0
   need curl curl
