@@ -31,7 +31,7 @@ var errStreamEnded = errors.New("the server has ended the replication stream")
 // logStream is one replication connection.
 type logStream struct {
 	reader *Reader
-	conn   *pgconn.PgConn
+	conn   *replicationConn
 	report *connector.Retry
 	// resume follows the last batch that the reader has got.
 	resume *logSplit
@@ -43,22 +43,32 @@ type logStream struct {
 	// received is the position up to which the server has sent its log.
 	received pglogrepl.LSN
 	// heard is true if a message has arrived since the last tick.
-	heard                          bool
-	lastHeard, lastCheck, nextTick time.Time
+	heard               bool
+	lastCheck, nextTick time.Time
+	// reload is nil unless a table is being read again.
+	reload *reload
+	// visible is the commit of the last transaction that a query has been found to see.
+	visible pglogrepl.LSN
+	// encoding is the server's encoding if the messages have it, and is empty if they have UTF-8.
+	encoding string
 }
 
 func (r *Reader) followLog(ctx context.Context, resume logSplit) error {
 	r.conn.disconnect() // The session has the settings for ranges.
 	return r.conn.retry(ctx, "reading the log of PostgreSQL", func(report *connector.Retry) error {
 		s := &logStream{reader: r, report: report, resume: &resume, copied: resume.Origin.Temporary || connector.IsDryRun(ctx)}
-		defer func() { client.ClosePgConn(s.conn) }()
+		defer func() { s.conn.close() }()
 		if err := r.conn.briefly(ctx, s.open); err != nil {
 			return err
 		}
 		socket := s.conn.Conn()
 		defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // This ends a read.
+		defer s.endReload()
 		err := s.read(ctx)
-		if client.HasClass(err, "22", "42") {
+		if again := s.takeOverConversion(ctx, err); again != nil {
+			return again
+		}
+		if client.HasClass(err, "22", "42") && !client.IsFatal(err) {
 			return resume.Origin.refuse("the server cannot decode its log: %v", err)
 		}
 		return err
@@ -72,10 +82,13 @@ func (s *logStream) open(ctx context.Context) (err error) {
 	if s.conn, err = queries.dialReplication(ctx); err != nil {
 		return err
 	}
-	if err := o.verifyServer(ctx, s.conn, at); err != nil {
+	if err := o.verifyServer(ctx, s.conn.PgConn, at); err != nil {
 		return err
 	}
 	if err := s.checkCatalog(ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(s.decoder.catalog.warnOfLooseKeys(ctx, queries.Connection), s.chooseEncoding(ctx)); err != nil {
 		return err
 	}
 	if !at.Loaded {
@@ -94,14 +107,15 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		slot = temporarySlot(slot)
 		_, err = s.conn.Exec(ctx, fmt.Sprintf("SELECT pg_copy_logical_replication_slot('%s', '%s', true)", o.Slot, slot)).ReadAll()
 	case process != 0:
-		err = errSlotInUse(slot, process)
+		err = s.reader.freeSlot(ctx, slot, process)
 	}
 	if err != nil {
 		return err
 	}
 	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names '" + o.Publication + "'"}}
+	s.reader.sender = s.conn.process
 	// The server starts at the slot's position if that is later.
-	if err := pglogrepl.StartReplication(ctx, s.conn, slot, at.Last.LSN, options); err != nil {
+	if err := pglogrepl.StartReplication(ctx, s.conn.PgConn, slot, at.Last.LSN, options); err != nil {
 		return err
 	}
 	// Only now can no other client move the slot.
@@ -110,7 +124,7 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		return err
 	}
 	s.decoder.repeating = confirmed <= at.Last.LSN
-	if process != s.conn.PID() {
+	if process != s.conn.process {
 		return errors.New("the replication connection has ended, or has reached another server than the connection for queries")
 	}
 	if s.copied {
@@ -121,44 +135,14 @@ func (s *logStream) open(ctx context.Context) (err error) {
 
 func (s *logStream) checkCatalog(ctx context.Context) (err error) {
 	s.decoder.catalog, err = s.reader.verifyCatalog(ctx, s.reader.conn.Connection, &s.decoder.origin)
-	s.lastCheck = time.Now()
+	s.lastCheck, s.decoder.version = time.Now(), s.decoder.version+1
 	return err
-}
-
-// findTable returns the table of a relation in the log, or nil if the job does not read it.
-func (s *logStream) findTable(ctx context.Context, relation uint32, name string) (t *describedTable, _ error) {
-	d, queries := &s.decoder, &s.reader.conn
-	if t = d.catalog.tableOf[relation]; t != nil {
-		return t, nil
-	}
-	err := queries.briefly(ctx, func(ctx context.Context) error {
-		var invisible, published bool
-		err := queries.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_locks WHERE transactionid = $1::text::xid)`, fmt.Sprint(d.transaction)).Scan(&invisible)
-		if err == nil {
-			err = queries.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_publication_tables WHERE pubname = $1
-				AND (schemaname, tablename) = (SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = $2::oid))`,
-				d.origin.Publication, relation).Scan(&published)
-		}
-		if err == nil {
-			err = s.checkCatalog(ctx)
-		}
-		switch t = d.catalog.tableOf[relation]; {
-		case err != nil || t != nil || published:
-			return err
-		case invisible:
-			return fmt.Errorf("the transaction that has created %s is not visible yet; it may wait for a synchronous standby", name)
-		}
-		return d.origin.refuse("the log has changes of %s, which may be a partition that was dropped or detached", name)
-	})
-	return t, err
 }
 
 // read returns only with an error.
 func (s *logStream) read(ctx context.Context) error {
-	s.decoder.findTable = func(relation uint32, name string) (*describedTable, error) { return s.findTable(ctx, relation, name) }
-	s.decoder.checkCatalog = func() error { return s.reader.conn.briefly(ctx, s.checkCatalog) }
+	s.decoder.server = streamServer{s, ctx}
 	s.decoder.mark()
-	s.lastHeard = time.Now()
 	// A context that can end would be watched again for each message.
 	err, unwatched := s.tick(ctx), context.Background()
 	for size := 0; err == nil; {
@@ -204,11 +188,16 @@ func (s *logStream) handle(ctx context.Context, data []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	if !d.at.Loaded && d.isBetweenTransactions() && d.at.LSN >= s.loadEnd {
-		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
+	if !d.at.Loaded && d.isBetweenTransactions() && d.at.LSN >= max(s.loadEnd, d.at.Ahead) {
+		if err := s.query(ctx, s.checkCatalog); err != nil {
 			return err
 		}
 		d.endLoad()
+	}
+	if s.reload != nil {
+		if err := s.continueReload(ctx); err != nil {
+			return err
+		}
 	}
 	if first := d.divideIfLarge(s.reader.WholeChanges, s.reader.wholeBytes); first {
 		s.reader.ctx.Count("transactionsDivided", 1)
@@ -243,19 +232,17 @@ func (s *logStream) deliver(ctx context.Context) error {
 
 // tick does the periodic work, and makes a read end when that work is due again.
 func (s *logStream) tick(ctx context.Context) error {
-	switch silence := time.Since(s.lastHeard); {
-	case s.heard:
-		s.heard, s.lastHeard = false, time.Now()
+	if s.heard {
+		s.heard = false
 		s.report.Succeeded()
-	case silence > lostAnswer:
-		return errNoAnswer
-	case silence > slowAnswer:
-		s.report.Failed(s.reader.conn.Address, errNoAnswer)
 	}
 	if time.Since(s.lastCheck) >= s.reader.CatalogPeriod {
-		if err := s.reader.conn.briefly(ctx, s.checkCatalog); err != nil {
+		if err := s.query(ctx, s.checkCatalog); err != nil {
 			return err
 		}
+	}
+	if err := s.planReload(ctx); err != nil {
+		return err
 	}
 	released := pglogrepl.LSN(s.reader.released.Load())
 	if s.copied {
