@@ -108,11 +108,11 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 		e.Record = b.record
 	}
 	if d.destination.deadLetters == nil {
-		if d.destination.config.mode == tableMode && dependsOnOrder(b.cause) {
-			return conflictError(e)
-		}
 		// A committer can set a row aside exactly once only in its own transaction.
 		if keys := jobcontext.From(ctx).BadRecords; !keys.HasDir || keys.InCommitter {
+			if d.destination.config.mode == tableMode && dependsOnOrder(b.cause) {
+				return conflictError(e)
+			}
 			return withRecordRemedy(ctx, e)
 		}
 		d.refused = append(d.refused, connector.BadRecord{Data: []byte(b.record), Key: b.key, EventTime: eventTime, Err: b.cause})

@@ -44,13 +44,14 @@ type everyColumn struct {
 	Amount      pgtype.Numeric
 }
 
-func TestRealCopyEqualsItsOriginal(t *testing.T) {
-	s := newServer(t, partitioned)
+// wantCopies copies the table original to the table copy, and compares them after each change.
+func wantCopies[K comparable, V any](t *testing.T, setup string, changes ...string) {
+	s := newServer(t, setup)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	o := embedded.Options{Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 50 * time.Millisecond}}
 	job, done := jobtest.Job(t, o, func(j *stream.Job) {
-		rows := postgres.Table[instantKey, everyColumn](postgres.Open(j, "db", postgres.URL(s.url)), "original")
-		table.To(rows, "out", postgres.TableSink[instantKey, everyColumn]("copy", postgres.URL(s.url)))
+		rows := postgres.Table[K, V](postgres.Open(j, "db", postgres.URL(s.url)), "original")
+		table.To(rows, "out", postgres.TableSink[K, V]("copy", postgres.URL(s.url)))
 	}), make(chan error, 1)
 	go func() {
 		done <- job.Run(ctx)
@@ -59,15 +60,12 @@ func TestRealCopyEqualsItsOriginal(t *testing.T) {
 	defer func() {
 		cancel()
 		t.Log("the job ended with: ", <-done)
+		// The job of the next test would wait before it replaces the slot.
+		const slot = " FROM pg_replication_slots WHERE starts_with(slot_name, 'weir_test_db_')"
+		s.exec("SELECT pg_terminate_backend(active_pid, 60000)" + slot)
+		s.exec("SELECT pg_drop_replication_slot(slot_name)" + slot)
 	}()
-	for _, change := range []string{
-		"SELECT",
-		`INSERT INTO original VALUES ('9999-12-31 23:59:59-05', 1, '{a}', '{{1,NULL}}', '\x00', '[1.10]', '1', '{"a": "b"}',
-			'294276-12-31 23:59:59.999999+00', '5874897-12-31', 'infinity', '-Infinity', 1, 1.10)`,
-		"UPDATE original SET tags = CASE WHEN tags IS NULL THEN '{}'::text[] END",
-		"UPDATE original SET real = '-0'",
-		"DELETE FROM original WHERE at > now() + interval '1000 years'",
-	} {
+	for _, change := range changes {
 		s.exec(change)
 		for want := s.content("original"); s.content("copy") != want; {
 			if !backoff.Sleep(ctx, 10*time.Millisecond) {
@@ -75,4 +73,26 @@ func TestRealCopyEqualsItsOriginal(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestRealCopyEqualsItsOriginal(t *testing.T) {
+	wantCopies[instantKey, everyColumn](t, partitioned,
+		"SELECT",
+		`INSERT INTO original VALUES ('9999-12-31 23:59:59-05', 1, '{a}', '{{1,NULL}}', '\x00', '[1.10]', '1', '{"a": "b"}',
+			'294276-12-31 23:59:59.999999+00', '5874897-12-31', 'infinity', '-Infinity', 1, 1.10)`,
+		"UPDATE original SET tags = CASE WHEN tags IS NULL THEN '{}'::text[] END",
+		"UPDATE original SET real = '-0'",
+		"DELETE FROM original WHERE at > now() + interval '1000 years'",
+	)
+}
+
+func TestRealUniqueValuePassesToAnotherRow(t *testing.T) {
+	const setup = `CREATE TABLE original (id bigint PRIMARY KEY, name text NOT NULL UNIQUE);
+		CREATE TABLE copy (LIKE original INCLUDING ALL);
+		INSERT INTO original SELECT i, 'name' || i FROM generate_series(1, 50) i`
+	wantCopies[int64, struct{ Name string }](t, setup,
+		"SELECT",
+		"UPDATE original SET name = name || '-retired'; INSERT INTO original SELECT 100 + i, 'name' || i FROM generate_series(1, 50) i",
+		"UPDATE original SET name = 'spare' || id WHERE id > 100; UPDATE original SET name = 'name' || (151 - id) WHERE id > 100",
+	)
 }
