@@ -6,6 +6,7 @@
 //   - badrecords: failures of user functions, and panics that user code recovers.
 //   - bytime: state that joins, windows and patterns keep outside the store.
 //   - changes: restores into a job with other operators, parameters or types.
+//   - debezium: the events of Debezium's embedded engine.
 //   - evolution: changed types in every place that stores a type of the user.
 //   - growth: the cost of every operator and state method as one key grows.
 //   - join: joins.

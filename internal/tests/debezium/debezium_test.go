@@ -20,11 +20,12 @@ const orders = `CREATE TABLE orders (id int PRIMARY KEY, price numeric(10,2), hu
 	ALTER TABLE orders ALTER large SET STORAGE EXTERNAL;
 	SELECT setseed(0.5);` + "INSERT INTO orders " + randomOrders + "generate_series(1, 50) i"
 
-// randomOrders lacks the source of the ids i.
+// randomOrders lacks the source of the ids i. The seconds of an interval are binary fractions, because
+// Debezium computes with a float and can lose a microsecond otherwise.
 const randomOrders = `SELECT i, random() * 2000 - 1000, (random()::numeric - 0.5) * 1e34, round((random()::numeric - 0.5) * 10, i % 9), (random() * 100)::numeric,
 	date '1970-01-01' + (random() * 60000 - 30000)::int, timestamp '1970-01-01' + (random() - 0.5) * interval '60000 days',
 	timestamp '2026-01-01' + random() * interval '1 day', timestamptz '2026-01-01 00:00+02' + random() * interval '1 day',
-	time '00:00' + random() * interval '23 hours', (random() - 0.5) * interval '100 hours', jsonb_build_object('n', i, 'text', 'a "é" \ b'),
+	time '00:00' + random() * interval '23 hours', round((random() - 0.5) * 2e7) * interval '15625 microseconds', jsonb_build_object('n', i, 'text', 'a "é" \ b'),
 	ARRAY[random() * 100, NULL], ARRAY[date '2024-03-01' + i], CASE WHEN i % 2 = 0 THEN 'even' END FROM `
 
 const changes = "INSERT INTO orders " + randomOrders + `generate_series(51, 100) i;
@@ -46,11 +47,12 @@ type order struct {
 }
 
 // wantOrders compares rows with the JSON that the server makes of its table.
+// Debezium removes the trailing zeros of a decimal whose scale varies.
 func (p *pipeline) wantOrders(rows map[int]order, warnings string, err error) {
 	p.Helper()
 	must(p.T, err)
 	var want map[int]order
-	must(p.T, p.db.QueryRow(p.Context(), `SELECT jsonb_object_agg(id, to_jsonb(o) || jsonb_build_object('huge', huge::text, 'ratio', ratio::text,
+	must(p.T, p.db.QueryRow(p.Context(), `SELECT jsonb_object_agg(id, to_jsonb(o) || jsonb_build_object('huge', huge::text, 'ratio', trim_scale(ratio)::text,
 		'cash', cash::numeric::text, 'day', to_char(day, 'YYYY-MM-DD"T00:00:00Z"'), 'at', replace(at::text, ' ', 'T') || 'Z',
 		'coarse', replace(coarse::text, ' ', 'T') || 'Z', 'zoned', replace((zoned AT TIME ZONE 'UTC')::text, ' ', 'T') || 'Z',
 		'clock', (extract(epoch FROM clock) * 1e9)::bigint, 'span', (extract(epoch FROM span) * 1e9)::bigint)) FROM orders o`).Scan(&want))
@@ -78,8 +80,8 @@ func TestRealConfigurationOfTheManual(t *testing.T) {
 		Span  int64
 		Doc   string
 	}
-	p.change(`UPDATE orders SET price = 0.1999, day = '2024-03-01', span = '1 hour', doc = '[]', large = repeat('x', 5000) WHERE id = 1`)
-	if rows, _, err := readEvents[raw](p); err != nil || fmt.Sprint(rows[1]) != "{[7 207] 19783 3600000000 []}" {
+	p.change(`UPDATE orders SET price = 0.1999, day = '2024-03-01', span = '1 hour', doc = '{}', large = repeat('x', 5000) WHERE id = 1`)
+	if rows, _, err := readEvents[raw](p); err != nil || fmt.Sprint(rows[1]) != "{[7 207] 19783 3600000000 {}}" {
 		t.Errorf("the raw form is %v, %v", rows[1], err)
 	}
 
