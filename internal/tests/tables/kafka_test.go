@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
@@ -106,6 +107,7 @@ func TestDebeziumInAvro(t *testing.T) {
 
 func TestRegistryRowsThatAreMarkedAsDeleted(t *testing.T) {
 	t.Parallel()
+	type row struct{ Text string }
 	const schema = `{"type":"record","name":"Value","fields":[{"name":"text","type":"string"},{"name":"__deleted","type":["null","string"]}]}`
 	fake := srfake.New()
 	defer fake.Close()
@@ -113,11 +115,11 @@ func TestRegistryRowsThatAreMarkedAsDeleted(t *testing.T) {
 	fake.SeedSchema("json-value", 1, 2, sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object","properties":{"text":{},"__deleted":{}}}`})
 	r, err := registry.New(sr.URLs(fake.URL()))
 	must(t, err)
-	inAvro, err := registry.Avro[item](r)
+	inAvro, err := registry.Avro[row](r)
 	must(t, err)
-	inJSON, err := registry.JSON[item](r)
+	inJSON, err := registry.JSON[row](r)
 	must(t, err)
-	for _, values := range []codec.Codec[item]{inAvro, inJSON} {
+	for _, values := range []codec.Codec[row]{inAvro, inJSON} {
 		topic := newTopic(t, "compact")
 		for i, mark := range []string{"false", "false", "true"} {
 			value := fmt.Appendf([]byte{0, 0, 0, 0, 2}, `{"text":"a","__deleted":%q}`, mark)
@@ -127,9 +129,17 @@ func TestRegistryRowsThatAreMarkedAsDeleted(t *testing.T) {
 			}
 			topic.put(&kgo.Record{Key: fmt.Append(nil, i%2), Value: value})
 		}
-		out := collect.New[upsert]()
+		out := collect.New[connector.Upsert[int64, row]]()
 		source := kafka.TableSource("rows", codec.JSON[int64](), values, kafka.Brokers(topic.addr), kafka.Until(kafka.Latest()))
 		must(t, runner.Run(t.Context(), "read", func(j *stream.Job) { table.To(table.From(j, "in", source), "out", out) }))
-		wantRows(t, out.Values(), rows{1: {Text: "a"}})
+		got := map[int64]row{}
+		for _, u := range out.Values() {
+			if delete(got, u.Key); u.Value != nil {
+				got[u.Key] = *u.Value
+			}
+		}
+		if len(got) != 1 || got[1].Text != "a" {
+			t.Errorf("%s: got %v, want only row 1", values.Format().ID, got)
+		}
 	}
 }
