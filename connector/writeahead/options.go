@@ -44,6 +44,7 @@ func (c *config) invalid(format string, args ...any) {
 // MaxBatchBytes divides the output of a checkpoint into batches of at most n encoded bytes, for
 // destinations that limit the size or the duration of a transaction. A batch has at least one
 // segment; see [SegmentBytes]. By default, a checkpoint is one batch and becomes visible at once.
+// postgres.TableSink ignores the option, with a warning, if the rows of its table can conflict.
 func MaxBatchBytes(n int64) Option {
 	return func(c *config) {
 		c.maxBatchBytes = n
