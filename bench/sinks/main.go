@@ -1,5 +1,7 @@
 // Command sinks compares the exactly-once sinks with their baselines, and measures their memory.
-// bench/README.md describes the method.
+// Each sink alternates three times with its baseline. A job takes a checkpoint every second, and is timed
+// from its start to its last commit. A write-ahead sink publishes nothing during the first interval, so
+// shorter runs have lower ratios.
 package main
 
 import (
