@@ -29,7 +29,7 @@ type Debezium[V any] struct {
 //
 // With codec.JSON, keys and values may have the schema of schemas.enable=true. The source then converts a
 // decimal for a string or a number, a date or a timestamp for a time.Time, a time of day or an interval for
-// a time.Duration, and a JSON column for a struct, a map, a slice or a json.RawMessage. A field that accepts
+// a time.Duration, and a JSON column for a struct, a map or a slice. A field that accepts
 // the raw form, such as a []byte for a decimal or an int64 for a time, receives that form. So does a string
 // in a key. The source finds out what an unmarshaler accepts by calling it with sample values.
 //

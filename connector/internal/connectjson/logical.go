@@ -35,7 +35,7 @@ func (r *Reader) compileLogical(n *node, s *schema, t target) (known bool) {
 	case "io.debezium.data.VariableScaleDecimal":
 		n.convert = r.decimalConversion(appendVariableDecimal, `{"scale":2,"value":"B88="}`, t, n.column)
 	case "io.debezium.data.Json":
-		n.convert = r.documentConversion(t)
+		n.convert = r.documentConversion(t, n.column)
 	case "io.debezium.time.Interval":
 		if t.Type == durationType {
 			n.convert = refuse(errors.New("time.Duration needs interval.handling.mode=numeric in the connector; or use a string"))
@@ -119,9 +119,14 @@ func (r *Reader) decimalConversion(toNumber conversion, raw string, t target, co
 }
 
 // documentConversion returns the conversion for a JSON column.
-func (r *Reader) documentConversion(t target) conversion {
+func (r *Reader) documentConversion(t target, column string) conversion {
 	switch {
-	case t.Type == rawType && !r.isKey:
+	case t.Type == rawType:
+		if r.isNew("document " + column) {
+			r.log.Warn("a json.RawMessage gets a JSON column as Debezium writes it, inside a string; to get the document, use []byte or a struct",
+				"column", printable.Head(column, 80))
+		}
+		return nil
 	case decodesItself(t.Type):
 		if accepts(t.Type, `"{}"`, `"[]"`, `"null"`) || !accepts(t.Type, `{}`, `[]`) {
 			return nil

@@ -141,7 +141,6 @@ func TestValuesAreConvertedByTheirSchema(t *testing.T) {
 		{timeOf("Interval"), `"P0Y0M0DT1H0M0S"`, new(time.Duration), `error: interval.handling.mode=numeric`},
 
 		{document, `"{\"a\": 1}"`, new(struct{ A int }), `{"A":1}`},
-		{document, `"{\"a\": 1}"`, new(json.RawMessage), `{"a":1}`},
 		{document, `"{\"a\": 1}"`, new(ownDocument), `{"A":1}`},
 		{document, `"[1]"`, new([]int), `[1]`},
 		{document, `"[1]"`, new([]byte), `"WzFd"`},
@@ -177,6 +176,7 @@ func TestFieldsThatAcceptTheRawFormKeepIt(t *testing.T) {
 		{timeOf("ZonedTimestamp"), `"infinity"`, new(string), `"infinity"`},
 		{document, `"[1]"`, new(string), `"[1]"`},
 		{document, `"[1]"`, new(any), `"[1]"`},
+		{document, `"[1]"`, new(json.RawMessage), `warning: "[1]"`},
 		{document, `"[1]"`, new(ownDecoder), `{"Raw":"\"[1]\""}`},
 		{plainText, `"B88="`, new(string), `"B88="`},
 	})
