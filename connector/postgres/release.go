@@ -37,30 +37,11 @@ func (r *reordering) releaseValues(ctx context.Context, upserts, deletions []*po
 // releasingStatements returns the ways to take rows out of an index, the most harmless first. They affect
 // only the rows whose entry in the index changes.
 func (r *reordering) releasingStatements(index uniqueIndex) (statements []statement) {
-	var all []int
-	for i := range r.targets {
-		all = append(all, i)
-	}
-	var changes []string
-	for _, col := range r.columnsIn(index.Keys + " " + index.Predicate) {
-		if at, ok := r.valuePosition(col); ok {
-			changes = append(changes, fmt.Sprintf("target.%[1]s::%[2]s::text IS DISTINCT FROM u.%[1]s::%[2]s::text", catalog.Quote(col.Name), r.targets[at].Base))
-		}
-	}
-	if len(changes) == 0 {
+	from, ok := r.rowsThatChange(r.columnsIn(index.Keys + " " + index.Predicate))
+	if !ok {
 		return nil
 	}
-	from := fmt.Sprintf("(SELECT *, row_number() OVER ()::int AS %s FROM %s) u WHERE %s AND (%s)", rowNumber, r.unnest(all), r.sameKey(), strings.Join(changes, " OR "))
-	add := func(sql string) {
-		statements = append(statements, func(ctx context.Context, source rowSource) (int64, error) {
-			var rows [][]byte
-			if err := source(func(row []byte) error { rows = append(rows, row); return nil }); err != nil {
-				return 0, err
-			}
-			_, err := r.execWithRows(ctx, sql, rows, all)
-			return 0, err
-		})
-	}
+	add := func(sql string) { statements = append(statements, r.statementOf(sql, r.allColumns())) }
 	// Later columns tend to be more specific, as in (tenant, name).
 	for _, col := range slices.Backward(r.columnsIn(index.Keys)) {
 		if at, ok := r.valuePosition(col); ok && !col.Resets {
@@ -72,10 +53,42 @@ func (r *reordering) releasingStatements(index uniqueIndex) (statements []statem
 	isKept := func(col constrainedColumn) bool {
 		return col.Generated == "" && !slices.Contains(r.layout.names, col.Name)
 	}
-	if !r.table.Cascades && !r.watchesDeletions && !slices.ContainsFunc(r.columns, isKept) {
+	if !r.deletionsCascade && !r.watchesDeletions && !slices.ContainsFunc(r.columns, isKept) {
 		add(fmt.Sprintf("DELETE FROM %s AS target USING %s", r.table.Name, from))
 	}
 	return statements
+}
+
+// rowsThatChange returns the SQL that joins target with the rows u that change one of its columns. Its
+// parameters are allColumns. ok is false if upserts change none of the columns.
+func (r *reordering) rowsThatChange(columns []constrainedColumn) (from string, ok bool) {
+	var changes []string
+	for _, col := range columns {
+		if at, ok := r.valuePosition(col); ok {
+			changes = append(changes, fmt.Sprintf("target.%[1]s::%[2]s::text IS DISTINCT FROM u.%[1]s::%[2]s::text", catalog.Quote(col.Name), r.targets[at].Base))
+		}
+	}
+	return fmt.Sprintf("(SELECT *, row_number() OVER ()::int AS %s FROM %s) u WHERE %s AND (%s)",
+		rowNumber, r.unnest(r.allColumns()), r.sameKey(), strings.Join(changes, " OR ")), len(changes) > 0
+}
+
+func (r *reordering) allColumns() (all []int) {
+	for i := range r.targets {
+		all = append(all, i)
+	}
+	return all
+}
+
+// statementOf returns a statement whose parameters are those of execWithRows.
+func (r *reordering) statementOf(sql string, columns []int) statement {
+	return func(ctx context.Context, source rowSource) (int64, error) {
+		var rows [][]byte
+		if err := source(func(row []byte) error { rows = append(rows, row); return nil }); err != nil {
+			return 0, err
+		}
+		_, err := r.execWithRows(ctx, sql, rows, columns)
+		return 0, err
+	}
 }
 
 // valuePosition returns the position of a column in the rows. ok is false if upserts do not change the column.
@@ -89,7 +102,7 @@ const rowNumber = `"weir row"`
 
 // temporaryValues returns SQL expressions for values that no other row is likely to have or to take.
 func (r *reordering) temporaryValues(col constrainedColumn, at int) (values []string) {
-	if !col.NotNull {
+	if !col.NotNull && !col.Followed { // The rows that follow a value to NULL do not follow it any further.
 		values = []string{"NULL"}
 	}
 	if col.Refers {

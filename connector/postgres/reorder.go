@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
@@ -16,6 +17,9 @@ import (
 // maxSearchedConflicts is the number of a chunk's rows that the sink postpones one by one. It then postpones
 // whole ranges of that chunk, because the search costs statements and would find little to write.
 const maxSearchedConflicts = 32
+
+// manyRejections is the number of rejected statements after which the sink reports its search for an order.
+const manyRejections = 1000
 
 // maxStatementBytes keeps the parameters of a statement below the server's limit.
 const maxStatementBytes = maxRowBytes
@@ -40,6 +44,8 @@ type postponedRows struct {
 	byKey     map[string]*postponedRow
 	appendKey func(dst, row []byte) ([]byte, error)
 	key       []byte
+	// constraints reads the catalog at its first call.
+	constraints func() (*constraints, error)
 	// inChunk counts the rows that were postponed from the current chunk.
 	inChunk int
 }
@@ -75,6 +81,9 @@ func (p *postponedRows) observe(rows *rowBuffer, from, to int, rejection error) 
 	case !dependsOnOrder(rejection) || to-from > 1 && p.inChunk < maxSearchedConflicts:
 		return false, nil
 	}
+	if c, err := p.constraints(); err != nil || c.refersOutward(rejection) {
+		return false, err
+	}
 	for i := from; i < to && err == nil; i++ {
 		if !isDeadLetter(rows.row(i)) {
 			err = p.add(rows.row(i), rows.times[i])
@@ -83,13 +92,34 @@ func (p *postponedRows) observe(rows *rowBuffer, from, to int, rejection error) 
 	return true, err
 }
 
+// takeAll postpones all rows, and returns only the dead letters. The result may be read only once.
+func (p *postponedRows) takeAll(rows loggedRows) loggedRows {
+	return func(fn func([]byte, int64) error) error {
+		return rows(func(row []byte, eventTime int64) error {
+			if isDeadLetter(row) {
+				return fn(row, eventTime)
+			}
+			return p.add(row, eventTime)
+		})
+	}
+}
+
 // writeInAnyOrder writes the changes of a TableSink.
 func writeInAnyOrder(ctx context.Context, t *transaction, rows loggedRows) error {
 	p := &postponedRows{byKey: map[string]*postponedRow{}, appendKey: t.keyAppender()}
+	p.constraints = sync.OnceValues(func() (*constraints, error) {
+		return readConstraints(ctx, t.session, t.table, t.deadLetters.destination.key)
+	})
 	var deletions postponedDeletions
-	if t.table.Cascades && t.table.RefersTo(t.table) {
-		// An early deletion would cascade to the rows that are about to get another parent, and to their children.
-		rows = deletions.takeFrom(rows, t.keyAppender())
+	if t.table.RefersTo(t.table) {
+		switch c, err := p.constraints(); {
+		case err != nil:
+			return err
+		case c.followsItself: // Any row may need restoreReferences.
+			rows = p.takeAll(rows)
+		case t.table.Cascades: // An early deletion would cascade to the rows that are about to get another parent, and to their children.
+			rows = deletions.takeFrom(rows, t.keyAppender())
+		}
 	}
 	t.postponed = p
 	err := writeChunks(ctx, t, rows)
@@ -100,17 +130,19 @@ func writeInAnyOrder(ctx context.Context, t *transaction, rows loggedRows) error
 		return err
 	}
 	defer func() { t.session.arrays = nil }() // They may have grown far beyond a chunk.
-	c, err := readConstraints(ctx, t.session, t.table, t.deadLetters.destination.key)
+	c, err := p.constraints()
 	if err != nil {
 		return err
 	}
-	return (&reordering{t, c}).write(ctx, slices.DeleteFunc(p.rows, func(r *postponedRow) bool { return r.data == nil }))
+	return (&reordering{transaction: t, constraints: c}).write(ctx, slices.DeleteFunc(p.rows, func(r *postponedRow) bool { return r.data == nil }))
 }
 
 // reordering writes the postponed rows of a transaction.
 type reordering struct {
 	*transaction
 	*constraints
+	// rejections counts the statements that the server has rejected.
+	rejections int
 }
 
 // write writes rows, and passes those that no order can write to the dead letters. A rejected row keeps
@@ -151,12 +183,16 @@ func (r *reordering) write(ctx context.Context, rows []*postponedRow) error {
 // tryWrite returns the rows that the server rejects. The caller must then undo all changes.
 func (r *reordering) tryWrite(ctx context.Context, rows []*postponedRow) (rejected []*postponedRow, err error) {
 	deletions, upserts := partition(rows, func(row *postponedRow) bool { return isDeletion(row.data) })
-	mayDelete := func() bool { return len(upserts) == 0 || !r.cascadesToItself }
+	allUpserts := slices.Clone(upserts)
+	mayDelete := func() bool { return len(upserts) == 0 || len(r.dependents) == 0 }
 	// Foreign keys and deferrable constraints are checked at the end of a statement, so one statement often suffices.
 	if mayDelete() {
-		if deletions, err = r.sendTogether(ctx, deletions, r.send); err != nil {
-			return nil, err
-		}
+		deletions, err = r.sendTogether(ctx, deletions, r.send)
+	} else {
+		err = r.deleteUnneeded(ctx, deletions)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if upserts, err = r.sendTogether(ctx, upserts, r.send); err != nil {
 		return nil, err
@@ -168,6 +204,11 @@ func (r *reordering) tryWrite(ctx context.Context, rows []*postponedRow) (reject
 		}
 	}
 	for before := -1; len(upserts)+len(deletions) != before; {
+		if before >= 0 && !mayDelete() { // The last pass may have given the dependent rows another parent.
+			if err := r.deleteUnneeded(ctx, deletions); err != nil {
+				return nil, err
+			}
+		}
 		before = len(upserts) + len(deletions)
 		if upserts, err = r.sendAccepted(ctx, upserts, r.send); err == nil && mayDelete() {
 			deletions, err = r.sendAccepted(ctx, deletions, r.send)
@@ -182,11 +223,13 @@ func (r *reordering) tryWrite(ctx context.Context, rows []*postponedRow) (reject
 	switch {
 	case len(upserts) > 0:
 		return upserts, nil // They may be the reason why deletions have failed.
-	case len(deletions) == 0 && released && r.omitted > omitted:
+	case len(deletions) > 0:
+		return deletions, nil
+	case released && r.omitted > omitted:
 		return nil, client.Fatalf("rows of table %s exchange unique values, but a BEFORE trigger has returned NULL for one of them, which would keep a temporary value; "+
 			"make the constraint DEFERRABLE, or change the trigger", r.table.Name)
 	}
-	return deletions, nil
+	return r.restoreReferences(ctx, allUpserts)
 }
 
 // statement sends rows, and returns the number of rows that the server has accepted but not stored.
@@ -211,6 +254,10 @@ func (r *reordering) sendTogether(ctx context.Context, rows []*postponedRow, sen
 	})
 	if rejection == nil {
 		return nil, err
+	}
+	if r.rejections++; r.rejections == manyRejections {
+		r.session.owner.Logger().Warn("the constraints reject many rows of a checkpoint, and the search for an order that they allow may take long; "+
+			"check that the job's table satisfies them", "table", r.table.Name.String(), "cause", client.WithDetail(rejection))
 	}
 	rows[0].rejection = rejection // It counts only if the statement had no other row.
 	return rows, nil

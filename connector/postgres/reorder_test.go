@@ -34,6 +34,11 @@ func membersTable(name, parent string) string {
 	return "CREATE TABLE members (id int PRIMARY KEY, parent int " + parent + ", name " + name + "); "
 }
 
+// partitionedMembers has the unique index only in its partition rest.
+func partitionedMembers(name string) string {
+	return "CREATE TABLE members (id int PRIMARY KEY, parent int, name " + name + ") PARTITION BY RANGE (id); CREATE TABLE rest PARTITION OF members (UNIQUE (name)) DEFAULT; "
+}
+
 const (
 	memberRows = "SELECT concat_ws(' ', id, name, parent) FROM members ORDER BY id"
 	// postsTable lacks the end of its foreign key.
@@ -99,6 +104,63 @@ func TestRealImpossibleSwapNamesTheConstraint(t *testing.T) {
 	}
 }
 
+func TestRealReferencesFollowASwappedValue(t *testing.T) {
+	t.Parallel()
+	const follows = " ON UPDATE CASCADE)"
+	for name, setup := range map[string]string{
+		"nullable":  membersTable("text UNIQUE", "") + "CREATE TABLE posts (id int, author text REFERENCES members (name)" + follows,
+		"generated": membersTable("text, login text GENERATED ALWAYS AS (lower(name)) STORED UNIQUE", "") + "CREATE TABLE posts (id int, author text REFERENCES members (login)" + follows,
+		"partition": partitionedMembers("text") + "CREATE TABLE posts (id int, author text REFERENCES rest (name)" + follows,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := newDB(t, setup)
+			a := startMembers(t, db)
+			must(t, a.write(named(1, "a"), named(2, "b")))
+			db.exec("INSERT INTO posts VALUES (1, 'a'), (2, 'b')")
+			must(t, a.write(named(1, "b"), named(2, "a")))
+			db.expect("SELECT concat_ws(' ', id, author) FROM posts ORDER BY id", "1 b", "2 a")
+		})
+	}
+}
+
+func TestRealSwapDoesNotCascadeFromAPartition(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, partitionedMembers("bool NOT NULL")+"CREATE TABLE posts (member int REFERENCES rest ON DELETE CASCADE)")
+	a := startMembers(t, db)
+	must(t, a.write(named(1, "t"), named(2, "f")))
+	db.exec("INSERT INTO posts VALUES (1), (2)")
+	err := a.write(named(1, "f"), named(2, "t"))
+	db.expect("SELECT count(*)::text FROM posts", "2")
+	wantFatal(t, err, "DEFERRABLE")
+}
+
+// The column parent holds the name of another row.
+func TestRealCascadingUpdateDoesNotChangeAWrittenRow(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, membersTable("int NOT NULL UNIQUE", "REFERENCES members (name) ON UPDATE CASCADE"))
+	a := startMembers(t, db)
+	must(t, a.write(named(1, "10"), named(2, "20"), childOf(3, "30", 10), childOf(4, "40", 20)))
+	must(t, a.write(childOf(3, "30", 20), childOf(4, "40", 10), named(1, "20"), named(2, "10")))
+	db.expect(memberRows, "1 20", "2 10", "3 30 20", "4 40 10")
+	must(t, a.write(named(1, "50"), named(2, "20"), childOf(3, "30", 50), childOf(4, "40", 20)))
+	db.expect(memberRows, "1 50", "2 20", "3 30 50", "4 40 20")
+}
+
+// The trigger rules out a temporary value for a deleted row.
+func TestRealDeletedRowOfATreeHandsOverItsValue(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, membersTable("text NOT NULL UNIQUE", "REFERENCES members ON DELETE CASCADE")+`CREATE TABLE seen (name text);
+		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen VALUES (OLD.name); RETURN NULL; END';
+		CREATE TRIGGER t AFTER DELETE ON members FOR EACH ROW EXECUTE FUNCTION f()`)
+	a := startMembers(t, db)
+	must(t, a.write(named(1, "a"), childOf(2, "b", 1), named(3, "c"), childOf(4, "d", 3), childOf(5, "e", 4), childOf(6, "f", 5)))
+	// Row 3 can go only after row 5 has moved to row 7, which needs the name of row 1.
+	must(t, a.write(named(8, "c"), childOf(5, "e", 7), named(7, "a"), memberChange{Key: 1}, memberChange{Key: 2}, memberChange{Key: 3}, memberChange{Key: 4}))
+	db.expect(memberRows, "5 e 7", "6 f 5", "7 a", "8 c")
+	db.expect("SELECT name FROM seen ORDER BY 1", "a", "b", "c", "d")
+}
+
 func TestRealTriggersSeeNoTemporaryValueOfAHandover(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, membersTable("text NOT NULL UNIQUE", "")+`CREATE TABLE seen (name text);
@@ -150,6 +212,32 @@ func TestRealForeignKeyBetweenTwoTableSinks(t *testing.T) {
 	db.expect(memberRows, "1 a 7")
 }
 
+// No order helps these rows, so the error must not wait for a statement for each of them.
+func TestRealMissingRowOfAnotherTableEndsTheJobAtOnce(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, itemsTable+"; "+membersTable("text UNIQUE", "REFERENCES items")+`CREATE SEQUENCE statements;
+		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM nextval('statements'); RETURN NULL; END$$;
+		CREATE TRIGGER t BEFORE INSERT ON members EXECUTE FUNCTION f()`)
+	var changes []memberChange
+	for id := range 256 {
+		changes = append(changes, childOf(id, fmt.Sprint(id), 7))
+	}
+	wantFatal(t, startMembers(t, db).write(changes...), "drop the foreign key")
+	db.expect("SELECT (last_value < 20)::text FROM statements", "true")
+}
+
+func TestRealLongSearchForAnOrderIsReported(t *testing.T) {
+	t.Parallel()
+	db, j := newDB(t, membersTable("text UNIQUE", "")), newJob(t)
+	wantWarnings := j.recordWarnings()
+	var changes []memberChange
+	for id := range manyRejections {
+		changes = append(changes, named(id, "a"))
+	}
+	wantFatal(t, mustStart(j, TableSink[int, member]("members", URL(db.url))).write(changes...), "members_name_key")
+	wantWarnings("reject many rows", "members_name_key")
+}
+
 // Each checkpoint leads from one valid state to another. Its changes arrive in random order from three subtasks.
 func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 	t.Parallel()
@@ -157,12 +245,11 @@ func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 		table string
 		sizes []int
 	}{
-		"no action": {membersTable("int NOT NULL UNIQUE", "REFERENCES members"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
-		"cascade":   {membersTable("text NOT NULL UNIQUE", "REFERENCES members ON DELETE CASCADE"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
-		"restrict":  {membersTable("text UNIQUE", "REFERENCES members ON DELETE RESTRICT"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
-		"chunks":    {membersTable("text NOT NULL UNIQUE", "REFERENCES members") + "CREATE INDEX ON members (parent)", []int{2 * searchRows, 2 * searchRows}},
-		"partitions": {`CREATE TABLE members (id int PRIMARY KEY, parent int, name text NOT NULL) PARTITION BY RANGE (id);
-			CREATE TABLE rest PARTITION OF members (UNIQUE (name)) DEFAULT`, []int{8, 8, 200, 200}},
+		"no action":  {membersTable("int NOT NULL UNIQUE", "REFERENCES members"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
+		"cascade":    {membersTable("text NOT NULL UNIQUE", "REFERENCES members ON DELETE CASCADE"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
+		"restrict":   {membersTable("text UNIQUE", "REFERENCES members ON DELETE RESTRICT"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
+		"chunks":     {membersTable("text NOT NULL UNIQUE", "REFERENCES members") + "CREATE INDEX ON members (parent)", []int{2 * searchRows, 2 * searchRows}},
+		"partitions": {partitionedMembers("text NOT NULL"), []int{8, 8, 200, 200}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
