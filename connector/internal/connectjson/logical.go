@@ -41,7 +41,7 @@ func (r *Reader) compileLogical(n *node, s *schema, t target) (known bool) {
 			n.convert = refuse(errors.New("time.Duration needs interval.handling.mode=numeric in the connector; or use a string"))
 		}
 	default:
-		n.convert, known = r.timeConversion(s.Name, t)
+		n.convert, known = r.timeConversion(s.Name, t, n.column)
 		return known
 	}
 	return true

@@ -185,8 +185,9 @@ func TestFieldsThatAcceptTheRawFormKeepIt(t *testing.T) {
 func TestKeysKeepTheirForm(t *testing.T) {
 	check(t, true, []testCase{
 		{decimal, `"B88="`, new(string), `warning: "B88="`},
-		{timeOf("MicroTime"), `7`, new(time.Duration), `7`},
-		{timeOf("Date"), `19783`, new(codec.UnixSeconds), `19783`},
+		{timeOf("MicroTime"), `7`, new(time.Duration), `warning: 7 `},
+		{timeOf("Date"), `19783`, new(codec.UnixSeconds), `warning: 19783 `},
+		{timeOf("Timestamp"), `7`, new(codec.UnixMillis), `7`},
 		// These types cannot hold the raw form.
 		{decimal, `"B2w="`, new(int64), `19`},
 		{timeOf("Date"), `19783`, new(time.Time), `"2024-03-01T00:00:00Z"`},

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/connector/internal/unixtime"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
 )
 
@@ -28,7 +29,7 @@ func isTime(t reflect.Type) bool {
 }
 
 // timeConversion returns the conversion for the logical type with this name. known is false unless that is a time.
-func (r *Reader) timeConversion(name string, t target) (_ conversion, known bool) {
+func (r *Reader) timeConversion(name string, t target, column string) (_ conversion, known bool) {
 	step, instant := avroread.ConnectUnit(name)
 	layout := avroread.ConnectLayout(name)
 	switch {
@@ -39,8 +40,14 @@ func (r *Reader) timeConversion(name string, t target) (_ conversion, known bool
 	}
 	// These types accept any number, and take it for one of their own unit.
 	unit := unixtime.Unit(t.Type)
-	misreads := !r.isKey && (instant && unit != 0 && unit != step || !instant && t.Type == durationType)
+	misreads := instant && unit != 0 && unit != step || !instant && t.Type == durationType && step != time.Nanosecond
 	switch {
+	case misreads && r.isKey:
+		if r.isNew("time " + column) {
+			r.log.Warn("a field of the key gets Debezium's number in another unit than that of "+t.String()+", and so differs from the same time in a row, on which a join finds no partner; "+
+				"use int64 for both, or time.Time for a date or a timestamp and start with --fresh", "column", printable.Head(column, 80))
+		}
+		return nil, true
 	case !misreads && accepts(t.Type, "1", "19783", strconv.FormatInt(int64(54*365*day/step), 10)):
 		return nil, true
 	case instant:

@@ -111,6 +111,12 @@ func TestRealFlattenedEvents(t *testing.T) {
 		converted[id] = row.order
 	}
 	p.wantOrders(converted, warnings, err)
+
+	p.change("TRUNCATE orders")
+	rows, _, err = read(p, kafka.TableSource(topic, codec.JSON[key](), codec.JSON[flat](), kafka.Until(kafka.Latest())))
+	if err != nil || len(rows) != len(converted) {
+		t.Errorf("the manual says that the transformation drops a truncation, but got %d of %d rows, %v", len(rows), len(converted), err)
+	}
 }
 
 const (
