@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -42,7 +43,7 @@ type follower struct {
 	// slotPatience is 0 unless a test has two jobs. memory is 0 for that of the machine.
 	slotPatience time.Duration
 	memory       int64
-	// badRecords is the folder for the bad records of the source, or empty.
+	// badRecords is the folder for the bad records of the source and of the table more, or empty.
 	badRecords string
 	// extend adds to the job. It may be nil.
 	extend func(*Database)
@@ -112,7 +113,11 @@ func (f *follower) newJob(build func(*stream.Job)) *embedded.Job {
 	build(j)
 	g, err := j.Build()
 	must(f.t, err)
-	must(f.t, setaside.Add(g, g.Nodes[0], f.badRecords, setaside.Options{ExactlyOnce: true}))
+	for _, n := range slices.Clone(g.Nodes) {
+		if n.ID == "db" || n.ID == "db-more" {
+			must(f.t, setaside.Add(g, n, filepath.Join(f.badRecords, n.ID), setaside.Options{ExactlyOnce: true}))
+		}
+	}
 	job, err := embedded.New(g, f.options)
 	must(f.t, err)
 	return job

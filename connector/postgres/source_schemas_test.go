@@ -4,9 +4,11 @@ package postgres
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -38,6 +40,22 @@ type document struct {
 	Body string
 }
 
+// grade is a field whose negative values cannot be stored.
+type grade int
+
+func (g grade) MarshalText() ([]byte, error) {
+	if g < 0 {
+		return nil, errors.New("the grade is negative")
+	}
+	return strconv.AppendInt(nil, int64(g), 10), nil
+}
+
+func (g *grade) UnmarshalText(text []byte) error {
+	n, err := strconv.Atoi(string(text))
+	*g = grade(n)
+	return err
+}
+
 func TestRealSourceCompletesUnchangedLargeValues(t *testing.T) {
 	const more = "; CREATE TABLE more (id int PRIMARY KEY, n int, body text); INSERT INTO more VALUES (1, 0, " + largeText + ")"
 	want := func(t *testing.T, get func() document, n int) {
@@ -67,6 +85,24 @@ func TestRealSourceCompletesUnchangedLargeValues(t *testing.T) {
 		f.start().wantLoaded().stop()
 		f.start().exec("UPDATE more SET n = 1")
 		want(t, get, 1)
+	})
+	t.Run("of a row that the table could not store", func(t *testing.T) {
+		t.Parallel()
+		type graded struct {
+			N    grade
+			Body string
+		}
+		f := newFollower(newDB(t, followedItems+more))
+		get, log := serveMore[graded](f), f.recordLog()
+		f.badRecords = t.TempDir()
+		f.start().wantLoaded().exec("UPDATE more SET n = -1, body = 'new' || body")
+		f.exec("UPDATE more SET n = 1")
+		await(t, "the update", func() bool { return get().N == 1 || log.count("the row stays absent") > 0 })
+		if got := get(); got != (graded{}) {
+			t.Errorf("the row has the grade %d and the text %.10q", got.N, got.Body)
+		}
+		f.exec("UPDATE more SET n = 2, body = 'whole'")
+		await(t, "the whole row", func() bool { return get() == graded{2, "whole"} })
 	})
 	t.Run("of a field that is not stored", func(t *testing.T) {
 		t.Parallel()

@@ -39,17 +39,24 @@ func (o *latestOp) repeatRow(key unsafe.Pointer) error {
 }
 
 func (o *latestOp) apply(key unsafe.Pointer, _ uint32, record unsafe.Pointer) error {
+	_, err := o.store(key, record)
+	return err
+}
+
+// store applies a record. stored is false after an error, and if the record was diverted.
+func (o *latestOp) store(key, record unsafe.Pointer) (stored bool, _ error) {
 	var old, v unsafe.Pointer
 	var changed bool
 	err := o.k.Context.Try(func() (err error) {
 		v = o.value(record)
 		old, changed, err = o.rows.replace(v)
+		stored = err == nil
 		return err
 	})
 	if changed {
 		o.k.out.emit(change{key, v, old == nil && o.k.marksInsertions})
 	}
-	return err
+	return stored, err
 }
 
 // Edit is a table.Edit without its key. Kind has the values of table.EditKind.
@@ -122,7 +129,7 @@ func (o *editOp) editAll(e Edit) error {
 	return o.k.Main.Err()
 }
 
-func (o *editOp) edit(key unsafe.Pointer, hash uint32, record unsafe.Pointer) (err error) {
+func (o *editOp) edit(key unsafe.Pointer, _ uint32, record unsafe.Pointer) (err error) {
 	e := o.read(record)
 	switch e.Kind {
 	case setRow:
@@ -134,12 +141,21 @@ func (o *editOp) edit(key unsafe.Pointer, hash uint32, record unsafe.Pointer) (e
 		e.Value, err = nil, o.generation.Clear()
 	default:
 		if e.Kind <= PatchRow && e.Kind >= KeepField && o.fields != nil {
-			return o.patch(key, hash, e)
+			return o.patch(key, e)
 		}
 		err = fmt.Errorf("the edit has the invalid kind %d", e.Kind)
 	}
 	if err != nil {
 		return err
 	}
-	return o.apply(key, hash, e.Value)
+	return o.put(key, e.Value)
+}
+
+// put stores a row, or deletes it if v is nil. If a table with patches diverts a row, it deletes the previous
+// one, from which the next patch would take outdated values.
+func (o *editOp) put(key, v unsafe.Pointer) error {
+	if stored, err := o.store(key, v); stored || err != nil || o.fields == nil {
+		return err
+	}
+	return cmp.Or(o.generation.Clear(), o.apply(key, 0, nil))
 }

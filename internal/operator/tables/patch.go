@@ -44,7 +44,7 @@ type patcher struct {
 	merged unsafe.Pointer
 }
 
-func (o *editOp) patch(key unsafe.Pointer, hash uint32, e Edit) error {
+func (o *editOp) patch(key unsafe.Pointer, e Edit) error {
 	if e.Kind == KeepField {
 		o.kept = append(o.kept, e.Generation)
 		return nil
@@ -67,5 +67,5 @@ func (o *editOp) patch(key unsafe.Pointer, hash uint32, e Edit) error {
 		f := o.fields[i]
 		reflect.NewAt(f.Type, unsafe.Add(o.merged, f.Offset)).Elem().Set(reflect.NewAt(f.Type, unsafe.Add(old, f.Offset)).Elem())
 	}
-	return o.apply(key, hash, o.merged)
+	return o.put(key, o.merged)
 }
