@@ -207,6 +207,7 @@ source_on_version() ( # MAJOR
   trap 'scripts/postgres/postgres.sh remove "$work/postgres"; rm -rf "$dist"' EXIT
   micromamba create -y -q -p "$dist/server" -c conda-forge "postgresql=$1" || fail "cannot install PostgreSQL $1: install micromamba"
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  scripts/postgres/postgres.sh pool "$work/postgres" 19851 > /dev/null
   real_tests ./connector/postgres '^TestRealSource|^TestRealSlowSourceCopies' "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
 )
 
