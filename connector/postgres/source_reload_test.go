@@ -79,8 +79,10 @@ func TestRealSourceNeedsNoReloadForChangesThatTheLogHas(t *testing.T) {
 	log := f.recordLog()
 	f.start().wantLoaded().apply("ALTER TABLE items ADD more int; CREATE INDEX ON items (name); ANALYZE items",
 		"CREATE TABLE last PARTITION OF items FOR VALUES FROM (30) TO (40); INSERT INTO items VALUES (30, 'new')",
-		"CREATE TABLE brief PARTITION OF items FOR VALUES FROM (25) TO (30); INSERT INTO items VALUES (25, ''); DROP TABLE brief; DELETE FROM items WHERE id = 1",
-		"CREATE TABLE unused (LIKE items); ALTER TABLE items ATTACH PARTITION unused FOR VALUES FROM (20) TO (25)")
+		"CREATE TABLE brief PARTITION OF items FOR VALUES FROM (25) TO (30); INSERT INTO items VALUES (25, ''); DROP TABLE brief; DELETE FROM items WHERE id = 1")
+	if f.hasVersion(15) {
+		f.apply("CREATE TABLE unused (LIKE items); ALTER TABLE items ATTACH PARTITION unused FOR VALUES FROM (20) TO (25)")
+	}
 	f.stop()
 	f.start().wantLoaded().stop()
 	log.want(0, "reloading")
@@ -215,4 +217,51 @@ func TestRealSlowSourceReloadWaitsForOpenTransactionsAndLocks(t *testing.T) {
 	f.apply("DELETE FROM items WHERE id = 1")
 	other.exec("COMMIT")
 	await(t, "the reload", func() bool { return get().N == 2 })
+}
+
+// A table that is truncated in the transaction that creates it keeps its first file.
+func TestRealSourceFollowsAnEmptiedPartition(t *testing.T) {
+	f := newFollower(newDB(t, partitionedItems))
+	log := f.recordLog()
+	f.start().wantLoaded().exec("CREATE TABLE next (LIKE items); TRUNCATE next; ALTER TABLE items ATTACH PARTITION next DEFAULT")
+	if !f.hasVersion(15) {
+		await(t, "the end of a reload", func() bool { f.rows(); return log.count("is reloaded") > 0 })
+	}
+	f.apply("INSERT INTO items VALUES (25, '')", "DELETE FROM items WHERE id = 25")
+}
+
+// PostgreSQL 14 omits the later changes of a partition if the connection has seen it change before it was attached.
+func TestRealSourceFollowsAnAttachedPartition(t *testing.T) {
+	const (
+		plain  = "CREATE TABLE next (LIKE items); INSERT INTO next VALUES (25, ''); ALTER TABLE items ATTACH PARTITION next DEFAULT"
+		nested = `CREATE TABLE next (LIKE items) PARTITION BY RANGE (id); CREATE TABLE leaf PARTITION OF next DEFAULT; INSERT INTO next VALUES (25, '');
+			ALTER TABLE items ATTACH PARTITION next DEFAULT`
+	)
+	for _, c := range []struct {
+		name, attach       string
+		stopped, temporary bool
+	}{{"running", plain, false, false}, {"nested", nested, false, false}, {"stopped", plain, true, false}, {"temporary", plain, false, true}} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			f := newFollower(newDB(t, partitionedItems))
+			log := f.recordLog()
+			if c.temporary {
+				f.options.Checkpoint = checkpoint.Options{}
+			}
+			if f.start().wantLoaded(); c.stopped {
+				f.stop()
+			}
+			if f.exec(c.attach); c.stopped {
+				f.start()
+			}
+			await(t, "the end of a reload", func() bool { f.rows(); return log.count("is reloaded") > 0 })
+			if !c.temporary {
+				f.checkpoint()
+			}
+			if f.apply("UPDATE items SET name = 'new' WHERE id = 25"); !c.temporary {
+				f.kill()
+				f.start().apply("DELETE FROM items WHERE id = 25")
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package logical
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -26,9 +27,12 @@ const (
 	smallPause = 500 * time.Microsecond
 )
 
-var errStreamEnded = errors.New("the server has ended the replication stream")
+var (
+	errStreamEnded = errors.New("the server has ended the replication stream")
+	errRenewal     = errors.New("a reload needs a new replication connection")
+)
 
-// logStream is one replication connection.
+// logStream is one replication connection, and those that replace it for a reload.
 type logStream struct {
 	reader *Reader
 	conn   *replicationConn
@@ -36,7 +40,9 @@ type logStream struct {
 	// resume follows the last batch that the reader has got.
 	resume *logSplit
 	// copied is true if the stream reads a temporary copy of the slot, which no checkpoint needs.
-	copied  bool
+	copied bool
+	// slot is the slot that conn reads, or is empty.
+	slot    string
 	decoder logDecoder
 	// loadEnd is after the last query of the snapshot.
 	loadEnd pglogrepl.LSN
@@ -58,13 +64,14 @@ func (r *Reader) followLog(ctx context.Context, resume logSplit) error {
 	return r.conn.retry(ctx, "reading the log of PostgreSQL", func(report *connector.Retry) error {
 		s := &logStream{reader: r, report: report, resume: &resume, copied: resume.Origin.Temporary || connector.IsDryRun(ctx)}
 		defer func() { s.conn.close() }()
-		if err := r.conn.briefly(ctx, s.open); err != nil {
-			return err
-		}
-		socket := s.conn.Conn()
-		defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // This ends a read.
 		defer s.endReload()
-		err := s.read(ctx)
+		err := errRenewal
+		for errors.Is(err, errRenewal) {
+			if err := r.conn.briefly(ctx, s.open); err != nil {
+				return err
+			}
+			err = s.read(ctx)
+		}
 		if again := s.takeOverConversion(ctx, err); again != nil {
 			return again
 		}
@@ -79,6 +86,11 @@ func (s *logStream) open(ctx context.Context) (err error) {
 	queries, at := &s.reader.conn, s.resume.At
 	s.decoder = logDecoder{origin: s.resume.Origin, at: at, relations: map[uint32]*logRelation{}, batch: new(fetched)}
 	o := &s.decoder.origin
+	if s.copied { // The slot ends with its connection, so it must be copied first.
+		defer s.conn.close()
+	} else {
+		s.conn.close()
+	}
 	if s.conn, err = queries.dialReplication(ctx); err != nil {
 		return err
 	}
@@ -99,13 +111,13 @@ func (s *logStream) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	slot := o.Slot
-	process, _, err := o.verifySlot(ctx, queries.Connection, slot, at.LSN)
+	former, slot := cmp.Or(s.slot, o.Slot), o.Slot
+	process, _, err := o.verifySlot(ctx, queries.Connection, former, at.LSN)
 	switch {
 	case err != nil:
 	case s.copied:
 		slot = temporarySlot(slot)
-		_, err = s.conn.Exec(ctx, fmt.Sprintf("SELECT pg_copy_logical_replication_slot('%s', '%s', true)", o.Slot, slot)).ReadAll()
+		_, err = s.conn.Exec(ctx, fmt.Sprintf("SELECT pg_copy_logical_replication_slot('%s', '%s', true)", former, slot)).ReadAll()
 	case process != 0:
 		err = s.reader.freeSlot(ctx, slot, process)
 	}
@@ -113,7 +125,7 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		return err
 	}
 	options := pglogrepl.StartReplicationOptions{PluginArgs: []string{"proto_version '1'", "publication_names '" + o.Publication + "'"}}
-	s.reader.sender = s.conn.process
+	s.slot, s.reader.sender = slot, s.conn.process
 	// The server starts at the slot's position if that is later.
 	if err := pglogrepl.StartReplication(ctx, s.conn.PgConn, slot, at.Last.LSN, options); err != nil {
 		return err
@@ -141,6 +153,8 @@ func (s *logStream) checkCatalog(ctx context.Context) (err error) {
 
 // read returns only with an error.
 func (s *logStream) read(ctx context.Context) error {
+	socket := s.conn.Conn()
+	defer context.AfterFunc(ctx, func() { _ = socket.Close() })() // This ends a read.
 	s.decoder.server = streamServer{s, ctx}
 	s.decoder.mark()
 	// A context that can end would be watched again for each message.

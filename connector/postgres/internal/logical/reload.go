@@ -1,6 +1,7 @@
 package logical
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,6 +25,9 @@ import (
 //     as the stored rows. The transactions up to the page's query pass together with the page, and leave the
 //     rows as they were at that position. A row that was right therefore does not change.
 //  3. The rows of other generations are deleted.
+//
+// A sender of PostgreSQL 14 that has decoded a change of a table keeps omitting that table after it has become a
+// partition. On that version, step 1 for a partitioned table therefore needs a connection that starts after the cause.
 
 const (
 	// firstReloadRows is small, because a reload repeats its first page after each lost connection.
@@ -33,17 +37,21 @@ const (
 	// A reload tries again after waitPause if it waits for transactions, and after errorPause after an error.
 	waitPause  = 100 * time.Millisecond
 	errorPause = 2 * time.Second
+	// From this version on, a sender notices that a table has become a partition.
+	attachmentVersion = 150000
 )
 
 var errReloadWaits = errors.New("a reload waits for the transactions that were open before it; look for them in pg_stat_activity and pg_prepared_xacts")
 
-// reload is the part of a reload that lasts for one connection.
+// reload is the part of a reload that lasts for one logStream.
 type reload struct {
 	table  string
 	report *connector.Retry
 	// from is a position after the causes that the catalog has shown, which findings counts.
 	from     pglogrepl.LSN
 	findings int
+	// renews is true while the reload needs a new connection, which starts with a transaction after from.
+	renews bool
 	// horizon is newer than each transaction that commits before from, or that has changed the
 	// table before it was published. emitted holds the later transactions that may not be visible yet.
 	horizon uint64
@@ -95,7 +103,11 @@ func (s *logStream) planReload(ctx context.Context) error {
 	}
 	r := &reload{table: table, report: connector.NewRetry(ctx, "reloading table "+table), findings: o.Progress[table].findings, rows: firstReloadRows}
 	return s.query(ctx, func(ctx context.Context) (err error) {
-		if r.from, err = queries.flushLog(ctx); err == nil {
+		r.renews = serverVersion(queries.Connection) < attachmentVersion && s.decoder.catalog.find(table).Kind == "p"
+		if r.from, err = queries.flushLog(ctx); err == nil && r.renews { // That version also sends an empty transaction.
+			_, err = queries.Exec(ctx, `SELECT pg_logical_emit_message(true, 'weir', '')`)
+		}
+		if err == nil {
 			err = queries.QueryRow(ctx, `SELECT pg_current_xact_id()::text::bigint`).Scan(&r.horizon)
 		}
 		if err == nil {
@@ -119,8 +131,13 @@ func (s *logStream) continueReload(ctx context.Context) error {
 	if n := len(r.emitted); d.commit.LSN >= r.from && (n == 0 || r.emitted[n-1] != d.transaction) {
 		r.emitted = append(r.emitted, d.transaction)
 	}
-	if !d.isExact() || d.at.LSN < r.from || time.Now().Before(r.notBefore) {
+	if !d.isExact() || d.at.LSN < r.from || r.renews && d.at.Last.LSN < r.from || time.Now().Before(r.notBefore) {
 		return nil
+	}
+	if r.renews {
+		r.renews = false
+		d.mark() // The next connection resumes with the present origin.
+		return cmp.Or(s.deliver(ctx), errRenewal)
 	}
 	// All positions of a batch have the same origin, so the earlier ones must not get this step's progress.
 	if err := s.deliver(ctx); err != nil {

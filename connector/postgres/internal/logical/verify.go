@@ -213,7 +213,7 @@ func (t *tableSchema) relationChange(ctx context.Context, conn *client.Connectio
 		}
 		var used bool // The free space map remains when VACUUM has removed all pages.
 		err := conn.QueryRow(ctx, `SELECT coalesce(sum(pg_relation_size(relid) + pg_relation_size(relid, 'fsm')), 0) > 0 FROM pg_partition_tree($1::oid)`, r.OID).Scan(&used)
-		if err != nil || used {
+		if err != nil || used || serverVersion(conn) < attachmentVersion { // A truncation may leave no trace; see reload.go.
 			return fmt.Sprintf("partition %s was attached", r.Name), err
 		}
 	}
