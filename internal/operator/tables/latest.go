@@ -39,17 +39,22 @@ func (o *latestOp) repeatRow(key unsafe.Pointer) error {
 }
 
 func (o *latestOp) apply(key unsafe.Pointer, _ uint32, record unsafe.Pointer) error {
-	_, err := o.store(key, record)
+	_, err := o.store(key, nil, record)
 	return err
 }
 
-// store applies a record. stored is false after an error, and if the record was diverted.
-func (o *latestOp) store(key, record unsafe.Pointer) (stored bool, _ error) {
-	var old, v unsafe.Pointer
+// store applies a record. old is the stored row, or nil if the caller has not read it. stored is false after an
+// error, and if the record was diverted.
+func (o *latestOp) store(key, old, record unsafe.Pointer) (stored bool, _ error) {
+	var v unsafe.Pointer
 	var changed bool
 	err := o.k.Context.Try(func() (err error) {
-		v = o.value(record)
-		old, changed, err = o.rows.replace(v)
+		if v = o.value(record); old == nil {
+			old, err = o.rows.get()
+		}
+		if err == nil {
+			changed, err = o.rows.supersede(old, v)
+		}
 		stored = err == nil
 		return err
 	})
@@ -148,13 +153,13 @@ func (o *editOp) edit(key unsafe.Pointer, _ uint32, record unsafe.Pointer) (err 
 	if err != nil {
 		return err
 	}
-	return o.put(key, e.Value)
+	return o.put(key, nil, e.Value)
 }
 
-// put stores a row, or deletes it if v is nil. If a table with patches diverts a row, it deletes the previous
-// one, from which the next patch would take outdated values.
-func (o *editOp) put(key, v unsafe.Pointer) error {
-	if stored, err := o.store(key, v); stored || err != nil || o.fields == nil {
+// put is store for a row, or for nil. If a table with patches diverts a row, it deletes the previous one, from
+// which the next patch would take outdated values.
+func (o *editOp) put(key, old, v unsafe.Pointer) error {
+	if stored, err := o.store(key, old, v); stored || err != nil || o.fields == nil {
 		return err
 	}
 	return cmp.Or(o.generation.Clear(), o.apply(key, 0, nil))

@@ -67,5 +67,5 @@ func (o *editOp) patch(key unsafe.Pointer, e Edit) error {
 		f := o.fields[i]
 		reflect.NewAt(f.Type, unsafe.Add(o.merged, f.Offset)).Elem().Set(reflect.NewAt(f.Type, unsafe.Add(old, f.Offset)).Elem())
 	}
-	return o.put(key, o.merged)
+	return o.put(key, old, o.merged)
 }

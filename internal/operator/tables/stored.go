@@ -73,15 +73,23 @@ func (s *storedRows) set(v unsafe.Pointer) error {
 
 // replace is get followed by set. changed is false after an error.
 func (s *storedRows) replace(v unsafe.Pointer) (old unsafe.Pointer, changed bool, err error) {
-	if old, err = s.get(); err != nil || old == v || old != nil && v != nil && s.identical(old, v) {
-		return old, false, err
+	if old, err = s.get(); err == nil {
+		changed, err = s.supersede(old, v)
+	}
+	return old, changed, err
+}
+
+// supersede is replace for a caller that has the result of get.
+func (s *storedRows) supersede(old, v unsafe.Pointer) (changed bool, err error) {
+	if old == v || old != nil && v != nil && s.identical(old, v) {
+		return false, nil
 	}
 	if err = s.set(v); err != nil || old == nil || v == nil || s.flat {
-		return old, err == nil, err
+		return err == nil, err
 	}
 	// Storing can change a value, for example the zone of a time, so the stored forms are compared.
 	written, err := s.readInto(s.written)
-	return old, err == nil && !s.identical(old, written), err
+	return err == nil && !s.identical(old, written), err
 }
 
 // rowMap is a state with many rows per key, by their primary keys.
