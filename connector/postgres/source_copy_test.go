@@ -51,8 +51,10 @@ const copiedSchema = `CREATE TYPE mood AS ENUM ('calm', 'busy'); CREATE DOMAIN p
 // insertEvery takes a number. Every fifth row has only NULLs.
 const insertEvery = `INSERT INTO every (id, n) SELECT md5(i::text)::uuid, i FROM (SELECT %[1]d i) s WHERE i %% 5 = 0 ON CONFLICT DO NOTHING;
 	INSERT INTO every SELECT md5(i::text)::uuid, i, i %% 2 = 0, -i, i::int8 << 40, i / 7.0, i / 3.0, i / 9.0::float8, (-i * 12.34)::money, 'c', e'é\t' || i,
-		large(i), decode(large(i) || large(-i), 'hex'), '2026-03-01 10:00:00.5+02'::timestamptz + i * interval '1 hour', '1999-12-31 23:59:59.999999', date '2026-01-01' - i,
-		time '12:00' + i * interval '1 s', i * interval '1 min', jsonb_build_object('text', large(i), 'n', i), '{"a":  [1, null]}', ARRAY[i, NULL], ARRAY['', 'NULL', large(i)],
+		large(i), decode(large(i) || large(-i), 'hex'),
+		CASE WHEN i %% 7 = 1 THEN '9999-12-31 23:59:59-05' ELSE '2026-03-01 10:00:00.5+02'::timestamptz + i * interval '1 hour' END, '1999-12-31 23:59:59.999999', date '2026-01-01' - i,
+		time '12:00' + i * interval '1 s', i * interval '1 min', jsonb_build_object('text', large(i), 'n', i), '{"a":  [1, null]}',
+		CASE WHEN i %% 3 = 0 THEN '{}' ELSE ARRAY[i, NULL] END, ARRAY['', 'NULL', large(i)],
 		'192.0.2.1', '08:00:2b:01:02:03', 'busy', i + 1, ROW(i, 'a,"b')::pair, tstzrange('2026-01-01', NULL), B'101', point(i, 0.5), 'a:1 b:2'
 	FROM (SELECT %[1]d i) s ON CONFLICT DO NOTHING`
 
