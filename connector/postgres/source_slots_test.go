@@ -92,6 +92,7 @@ func TestRealSlowSourceKeepsItsSlotDuringTheSnapshot(t *testing.T) {
 	second.options.Fresh = true
 	log := first.recordLog(afterRanges)
 	first.start()
-	log.inPause(func() { second.start().awaitProblem("belongs to another copy") })
+	// The pause also stops the beats of the first job, so the second may see only its session.
+	log.inPause(func() { second.start().awaitProblem("to another copy of the job") })
 	first.wantLoaded().apply("DELETE FROM items WHERE id = 1")
 }
