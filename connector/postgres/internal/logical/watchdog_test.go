@@ -18,18 +18,18 @@ func TestWatchdogEndsOnlyALostConnection(t *testing.T) {
 		"slow link": func(server net.Conn, _ *atomic.Bool, read func()) {
 			read()
 			for range 100 {
-				time.Sleep(30 * time.Second)
+				time.Sleep(30 * time.Second)   //nolint:forbidigo // The time is that of synctest.
 				_, _ = server.Write([]byte{0}) // The test checks the other end.
 			}
 		},
 		"busy server": func(_ net.Conn, busy *atomic.Bool, read func()) {
 			read()
 			busy.Store(true)
-			time.Sleep(time.Hour)
+			time.Sleep(time.Hour) //nolint:forbidigo // The time is that of synctest.
 			busy.Store(false)
 		},
 		"back-pressure": func(_ net.Conn, _ *atomic.Bool, read func()) {
-			time.Sleep(time.Hour)
+			time.Sleep(time.Hour) //nolint:forbidigo // The time is that of synctest.
 			read()
 		},
 	} {
@@ -48,7 +48,7 @@ func TestWatchdogEndsOnlyALostConnection(t *testing.T) {
 				if synctest.Wait(); len(ended) > 0 {
 					t.Fatalf("the connection has ended: %v", <-ended)
 				}
-				time.Sleep(time.Minute)
+				time.Sleep(time.Minute) //nolint:forbidigo // The time is that of synctest.
 				if must(t, far.Close()); !errors.Is(<-ended, errNoAnswer) {
 					t.Error("the connection has outlasted a minute of silence")
 				}
