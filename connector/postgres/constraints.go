@@ -22,9 +22,11 @@ type constraints struct {
 	watchesDeletions bool
 	// deletionsCascade is like catalog.Table.Cascades, but includes the foreign keys that refer to a partition.
 	deletionsCascade bool
+	// refersToItself is true if a foreign key links rows of the table. It may be declared at any level of the partitions.
+	refersToItself bool
 	// dependents has a condition for each foreign key by which deleting the row target deletes the row child of the same table.
 	dependents []string
-	// followsItself is true if an upsert can change the rows of the same table that refer to the row.
+	// followsItself is true if the action of a foreign key within the table concerns a value that can pass to another row.
 	followsItself bool
 	// outward holds the foreign keys to other tables, as TABLE.CONSTRAINT.
 	outward []string
@@ -51,6 +53,12 @@ type uniqueIndex struct{ Keys, Predicate string }
 // tableTree selects a table and its partitions, which may have their own indexes and triggers.
 const tableTree = `(SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1::oid))`
 
+// tableFamily also selects the tables of which the table is a partition.
+const tableFamily = `(` + tableTree + ` UNION SELECT relid FROM pg_partition_ancestors($1::oid))`
+
+// isOwnKey holds for a foreign key between rows of the table, but not for the copies that its partitions inherit.
+const isOwnKey = `conparentid = 0 AND conrelid IN ` + tableFamily + ` AND confrelid IN ` + tableFamily
+
 // updateActions selects the ON UPDATE actions of the foreign keys that refer to the column a.
 const updateActions = `array(SELECT confupdtype::text FROM pg_constraint JOIN pg_attribute r ON r.attrelid = confrelid AND r.attnum = ANY (confkey)
 	WHERE confrelid IN ` + tableTree + ` AND r.attname = a.attname)`
@@ -71,18 +79,21 @@ const uniqueIndexesQuery = `SELECT DISTINCT (SELECT string_agg(pg_get_indexdef(i
 const reactionsQuery = `SELECT EXISTS (SELECT FROM pg_trigger WHERE tgrelid IN ` + tableTree + ` AND NOT tgisinternal AND tgenabled <> 'D' AND tgtype & 8 <> 0)
 		OR EXISTS (SELECT FROM pg_rewrite WHERE ev_class = $1::oid AND ev_type = '4'),
 	EXISTS (SELECT FROM pg_constraint WHERE confrelid IN ` + tableTree + ` AND confdeltype IN ('c', 'n', 'd')),
+	EXISTS (SELECT FROM pg_constraint WHERE ` + isOwnKey + `),
 	array(SELECT (SELECT string_agg(format('child.%I = target.%I', c.attname, p.attname), ' AND ') FROM unnest(conkey, confkey) k(child, parent), pg_attribute c, pg_attribute p
-			WHERE c.attrelid = conrelid AND c.attnum = k.child AND p.attrelid = conrelid AND p.attnum = k.parent)
-		FROM pg_constraint WHERE conrelid = $1::oid AND confrelid = conrelid AND confdeltype = 'c'),
-	EXISTS (SELECT FROM pg_constraint JOIN pg_attribute ON attrelid = confrelid AND attnum = ANY (confkey)
-		WHERE conrelid = $1::oid AND confrelid = conrelid AND confupdtype IN ('c', 'n', 'd') AND attname::text <> ALL ($2::text[])),
+				WHERE c.attrelid = conrelid AND c.attnum = k.child AND p.attrelid = confrelid AND p.attnum = k.parent)
+			|| (SELECT concat(string_agg(format(' AND %s.tableoid IN (SELECT relid FROM pg_partition_tree(%s::oid))', alias, part), ''))
+				FROM (VALUES ('child', conrelid), ('target', confrelid)) v(alias, part) WHERE part <> $1::oid)
+		FROM pg_constraint WHERE ` + isOwnKey + ` AND confdeltype = 'c'),
+	EXISTS (SELECT FROM pg_constraint, LATERAL (SELECT array_agg(attname::text) FROM pg_attribute WHERE attrelid = confrelid AND attnum = ANY (confkey)) r(columns)
+		WHERE ` + isOwnKey + ` AND (confupdtype IN ('c', 'n', 'd') AND NOT r.columns <@ $2::text[] OR confdeltype IN ('c', 'n', 'd') AND NOT r.columns @> $2::text[])),
 	array(SELECT relname || '.' || conname FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
-		WHERE contype = 'f' AND conrelid IN ` + tableTree + ` AND confrelid NOT IN ` + tableTree + `)`
+		WHERE contype = 'f' AND conrelid IN ` + tableTree + ` AND confrelid NOT IN ` + tableFamily + `)`
 
 func readConstraints(ctx context.Context, s *session, table *catalog.Table, key []string) (*constraints, error) {
 	var c constraints
 	key = append([]string{}, key...) // A nil slice would be NULL.
-	err := s.conn.QueryRow(ctx, reactionsQuery, table.OID, key).Scan(&c.watchesDeletions, &c.deletionsCascade, &c.dependents, &c.followsItself, &c.outward)
+	err := s.conn.QueryRow(ctx, reactionsQuery, table.OID, key).Scan(&c.watchesDeletions, &c.deletionsCascade, &c.refersToItself, &c.dependents, &c.followsItself, &c.outward)
 	if err == nil {
 		rows, _ := s.conn.Query(ctx, constrainedColumnsQuery, table.OID)
 		c.columns, err = pgx.CollectRows(rows, pgx.RowToStructByPos[constrainedColumn])

@@ -31,7 +31,7 @@ func (c *config) openPublisher(ctx context.Context, o connector.CommitterContext
 	if d := all[0]; c.mode == tableMode && len(c.logOptions) > 0 {
 		err = s.retry(ctx, "connecting to PostgreSQL", func() error {
 			found, err := readConstraints(ctx, s, d.table, d.key)
-			p.orderMatters = err == nil && (len(found.indexes) > 0 || d.table.RefersTo(d.table))
+			p.orderMatters = err == nil && (len(found.indexes) > 0 || found.refersToItself)
 			return err
 		})
 	}

@@ -68,8 +68,12 @@ func (r *reordering) rowsThatChange(columns []constrainedColumn) (from string, o
 			changes = append(changes, fmt.Sprintf("target.%[1]s::%[2]s::text IS DISTINCT FROM u.%[1]s::%[2]s::text", catalog.Quote(col.Name), r.targets[at].Base))
 		}
 	}
-	return fmt.Sprintf("(SELECT *, row_number() OVER ()::int AS %s FROM %s) u WHERE %s AND (%s)",
-		rowNumber, r.unnest(r.allColumns()), r.sameKey(), strings.Join(changes, " OR ")), len(changes) > 0
+	return fmt.Sprintf("%s WHERE %s AND (%s)", r.numbered(r.allColumns()), r.sameKey(), strings.Join(changes, " OR ")), len(changes) > 0
+}
+
+// numbered is like unnest, and adds the column rowNumber.
+func (r *reordering) numbered(columns []int) string {
+	return fmt.Sprintf("(SELECT *, row_number() OVER ()::int AS %s FROM %s) u", rowNumber, r.unnest(columns))
 }
 
 func (r *reordering) allColumns() (all []int) {

@@ -111,13 +111,13 @@ func writeInAnyOrder(ctx context.Context, t *transaction, rows loggedRows) error
 		return readConstraints(ctx, t.session, t.table, t.deadLetters.destination.key)
 	})
 	var deletions postponedDeletions
-	if t.table.RefersTo(t.table) {
+	if t.table.RefersTo(t.table) || t.table.Kind == "p" || t.table.IsPartition {
 		switch c, err := p.constraints(); {
 		case err != nil:
 			return err
-		case c.followsItself: // Any row may need restoreReferences.
+		case c.followsItself: // An action may change any row that is written before it.
 			rows = p.takeAll(rows)
-		case t.table.Cascades: // An early deletion would cascade to the rows that are about to get another parent, and to their children.
+		case c.refersToItself && c.deletionsCascade: // An early deletion would cascade to the rows that are about to get another parent, and to their children.
 			rows = deletions.takeFrom(rows, t.keyAppender())
 		}
 	}
@@ -186,9 +186,9 @@ func (r *reordering) tryWrite(ctx context.Context, rows []*postponedRow) (reject
 	allUpserts := slices.Clone(upserts)
 	mayDelete := func() bool { return len(upserts) == 0 || len(r.dependents) == 0 }
 	// Foreign keys and deferrable constraints are checked at the end of a statement, so one statement often suffices.
-	if mayDelete() {
+	if len(r.dependents) == 0 {
 		deletions, err = r.sendTogether(ctx, deletions, r.send)
-	} else {
+	} else if len(upserts) > 0 {
 		err = r.deleteUnneeded(ctx, deletions)
 	}
 	if err != nil {
@@ -197,7 +197,7 @@ func (r *reordering) tryWrite(ctx context.Context, rows []*postponedRow) (reject
 	if upserts, err = r.sendTogether(ctx, upserts, r.send); err != nil {
 		return nil, err
 	}
-	omitted, released := r.omitted, false
+	omitted, released, checked := r.omitted, false, false
 	if len(upserts) > 0 {
 		if released, err = r.releaseValues(ctx, upserts, deletions); err != nil {
 			return nil, err
@@ -210,11 +210,19 @@ func (r *reordering) tryWrite(ctx context.Context, rows []*postponedRow) (reject
 			}
 		}
 		before = len(upserts) + len(deletions)
-		if upserts, err = r.sendAccepted(ctx, upserts, r.send); err == nil && mayDelete() {
-			deletions, err = r.sendAccepted(ctx, deletions, r.send)
-		}
-		if err != nil {
+		if upserts, err = r.sendAccepted(ctx, upserts, r.send); err != nil {
 			return nil, err
+		}
+		if mayDelete() && !checked {
+			checked = true
+			if rejected, err = r.checkCascades(ctx, deletions); err != nil || len(rejected) > 0 {
+				return rejected, err
+			}
+		}
+		if mayDelete() {
+			if deletions, err = r.sendAccepted(ctx, deletions, r.send); err != nil {
+				return nil, err
+			}
 		}
 		// A chain of rows that wait for each other may run in either direction.
 		slices.Reverse(upserts)
@@ -244,14 +252,7 @@ func (r *reordering) sendTogether(ctx context.Context, rows []*postponedRow, sen
 	if len(rows) == 0 || len(rows) > 1 && size > maxStatementBytes {
 		return rows, nil
 	}
-	rejection, err := r.try(ctx, send, func(fn func([]byte) error) error {
-		for _, row := range rows {
-			if err := fn(row.data); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	rejection, err := r.try(ctx, send, sourceOf(rows))
 	if rejection == nil {
 		return nil, err
 	}
@@ -261,6 +262,17 @@ func (r *reordering) sendTogether(ctx context.Context, rows []*postponedRow, sen
 	}
 	rows[0].rejection = rejection // It counts only if the statement had no other row.
 	return rows, nil
+}
+
+func sourceOf(rows []*postponedRow) rowSource {
+	return func(fn func([]byte) error) error {
+		for _, row := range rows {
+			if err := fn(row.data); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 }
 
 // sendAccepted sends the rows that the server accepts, and returns the others with their rejections.

@@ -161,6 +161,68 @@ func TestRealDeletedRowOfATreeHandsOverItsValue(t *testing.T) {
 	db.expect("SELECT name FROM seen ORDER BY 1", "a", "b", "c", "d")
 }
 
+func TestRealDeletionDoesNotCascadeToARowWhoseMoveIsADeadLetter(t *testing.T) {
+	t.Parallel()
+	for name, move := range map[string]memberChange{
+		"check":          childOf(3, "bad", 5),
+		"conflict":       childOf(3, "e", 5),
+		"missing parent": childOf(3, "c", 99),
+		"encoding":       childOf(3, "\x00", 5),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := newDB(t, membersTable("text NOT NULL UNIQUE CHECK (name <> 'bad')", "REFERENCES members ON DELETE CASCADE"))
+			a := startMembers(t, db, DeadLetterTable("dead"))
+			must(t, a.write(named(1, "a"), childOf(2, "b", 1), childOf(3, "c", 2), childOf(4, "d", 3), named(5, "e"), childOf(6, "f", 1), childOf(7, "g", 6)))
+			must(t, a.write(memberChange{Key: 6}, memberChange{Key: 1}, move, memberChange{Key: 7}, memberChange{Key: 2}))
+			db.expect(memberRows, "1 a", "2 b 1", "3 c 2", "4 d 3", "5 e")
+			db.expect("SELECT concat_ws(' ', key, reason LIKE '%ON DELETE CASCADE%') FROM dead ORDER BY key", "1 t", "2 t", "3 f")
+		})
+	}
+}
+
+func TestRealCascadeToARowThatTheJobHasNotDeletedIsReported(t *testing.T) {
+	t.Parallel()
+	db, j := newDB(t, membersTable("text", "REFERENCES members ON DELETE CASCADE")), newJob(t)
+	wantWarnings := j.recordWarnings()
+	a := mustStart(j, TableSink[int, member]("members", URL(db.url)))
+	must(t, a.write(named(1, "a"), childOf(2, "b", 1), named(3, "c"), childOf(4, "d", 3)))
+	must(t, a.write(memberChange{Key: 1}, memberChange{Key: 2}, memberChange{Key: 3}))
+	db.expect(memberRows)
+	wantWarnings("ON DELETE CASCADE", "deletions=1 firstKey=3")
+}
+
+func TestRealTreeWithAForeignKeyOfAPartition(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ sink, from, to string }{
+		{"members", "members", "members"}, {"members", "rest", "rest"}, {"members", "rest", "members"}, {"rest", "members", "members"},
+	} {
+		t.Run(c.sink+" "+c.from+" "+c.to, func(t *testing.T) {
+			t.Parallel()
+			db := newDB(t, partitionedMembers("text")+"ALTER TABLE "+c.from+" ADD FOREIGN KEY (parent) REFERENCES "+c.to+" ON DELETE CASCADE")
+			a := mustStart(newJob(t), TableSink[int, member](c.sink, URL(db.url)))
+			must(t, a.write(named(1, "a"), childOf(2, "b", 1), childOf(3, "c", 2), named(4, "d")))
+			must(t, a.write(memberChange{Key: 1}, childOf(2, "b", 5), named(5, "a")))
+			db.expect(memberRows, "2 b 5", "3 c 2", "4 d", "5 a")
+		})
+	}
+}
+
+// The column parent holds the name of another row.
+func TestRealDeletionDoesNotChangeARowThatRefersToItsSuccessor(t *testing.T) {
+	t.Parallel()
+	for _, action := range []string{"SET NULL", "CASCADE"} {
+		t.Run(action, func(t *testing.T) {
+			t.Parallel()
+			db := newDB(t, membersTable("int NOT NULL UNIQUE", "REFERENCES members (name) ON DELETE "+action))
+			a := startMembers(t, db)
+			must(t, a.write(named(1, "10")))
+			must(t, a.write(memberChange{Key: 1}, named(2, "10"), childOf(3, "30", 10)))
+			db.expect(memberRows, "2 10", "3 30 10")
+		})
+	}
+}
+
 func TestRealTriggersSeeNoTemporaryValueOfAHandover(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, membersTable("text NOT NULL UNIQUE", "")+`CREATE TABLE seen (name text);

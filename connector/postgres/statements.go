@@ -138,6 +138,16 @@ func (t *transaction) execWithRows(ctx context.Context, sql string, rows [][]byt
 	if len(rows) == 0 {
 		return 0, nil
 	}
+	arrays, err := t.arraysOf(rows, columns)
+	if err != nil {
+		return 0, err
+	}
+	tag, err := t.session.conn.PgConn().ExecParams(ctx, sql, arrays, nil, []int16{pgtype.BinaryFormatCode}, nil).Close()
+	return tag.RowsAffected(), err
+}
+
+// arraysOf returns the parameters of execWithRows, which are valid until the next call.
+func (t *transaction) arraysOf(rows [][]byte, columns []int) (_ [][]byte, err error) {
 	s := t.session
 	for len(s.arrays) < len(columns) {
 		s.arrays = append(s.arrays, nil)
@@ -154,7 +164,7 @@ func (t *transaction) execWithRows(ctx context.Context, sql string, rows [][]byt
 	var values [][]byte
 	for _, row := range rows {
 		if values, err = t.layout.values(values, row); err != nil {
-			return 0, connector.Fatal(err)
+			return nil, connector.Fatal(err)
 		}
 		for i, at := range columns {
 			array := binary.BigEndian.AppendUint32(arrays[i], nullLength)
@@ -165,6 +175,5 @@ func (t *transaction) execWithRows(ctx context.Context, sql string, rows [][]byt
 			arrays[i] = array
 		}
 	}
-	tag, err := s.conn.PgConn().ExecParams(ctx, sql, arrays, nil, []int16{pgtype.BinaryFormatCode}, nil).Close()
-	return tag.RowsAffected(), err
+	return arrays, nil
 }

@@ -29,6 +29,8 @@ type Table struct {
 	Deferrable bool
 	// Cascades is true if a foreign key changes other rows when a row of the table is deleted.
 	Cascades bool
+	// IsPartition is true for a partition of another table.
+	IsPartition bool
 }
 
 // Column describes a column of a table.
@@ -54,7 +56,7 @@ type Type struct {
 	MoneyScale int
 }
 
-const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::text, c.relpersistence = 'u', row_security_active(c.oid),
+const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::text, c.relispartition, c.relpersistence = 'u', row_security_active(c.oid),
 	array(SELECT a.attname::text FROM pg_constraint k, unnest(k.conkey) WITH ORDINALITY u(attnum, position), pg_attribute a
 		WHERE k.conrelid = c.oid AND k.contype = 'p' AND a.attrelid = c.oid AND a.attnum = u.attnum ORDER BY u.position),
 	array(SELECT rulename::text FROM pg_rewrite WHERE ev_class = c.oid AND ev_type = '3' AND ev_enabled IN ('O', 'A')),
@@ -85,7 +87,7 @@ var ErrNoTable = errors.New("does not exist")
 // Describe returns a fatal error that wraps ErrNoTable if the table does not exist.
 func Describe(ctx context.Context, conn *client.Connection, name TableName) (*Table, error) {
 	var t Table
-	err := conn.QueryRow(ctx, tableQuery, name.String()).Scan(&t.OID, &t.Name.Schema, &t.Name.Name, &t.Kind, &t.Unlogged, &t.RowSecurity, &t.PrimaryKey,
+	err := conn.QueryRow(ctx, tableQuery, name.String()).Scan(&t.OID, &t.Name.Schema, &t.Name.Name, &t.Kind, &t.IsPartition, &t.Unlogged, &t.RowSecurity, &t.PrimaryKey,
 		&t.InsertRules, &t.UpdateRules, &t.references, &t.Deferrable, &t.Cascades)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil, client.Fatalf("table %s %w in database %q; create the table or correct its name, which is case-sensitive and may begin with a schema",
