@@ -1,10 +1,10 @@
 // Package agg provides aggregators, which compute a result incrementally from the records of a
 // window or of an aggregating state.
 //
-// [Count], [Sum], [SumFloat], [Avg], [Min], [Max], [Top] and [TopFunc] are exact. [QuantileOf],
-// [QuantilesOf] and [Distinct] are approximate; [Accuracy] sets their error. [Reduce] applies your
-// own function, and [Fields] combines several aggregators into a struct. For anything else,
-// implement [Aggregator].
+// [Count], [Sum], [SumFloat], [Avg], [Min], [Max], [Top], [TopFunc] and [DistinctExact] are exact.
+// [QuantileOf], [QuantilesOf] and [Distinct] are approximate; [Accuracy] sets their error. [Collect]
+// keeps all values, [Reduce] applies your own function, and [Fields] combines several aggregators into
+// a struct. For anything else, implement [Aggregator].
 package agg
 
 // Aggregator folds records of type In into an accumulator and reads a result from it.
@@ -21,8 +21,8 @@ package agg
 // accumulator has ignored. Commutative() bool reports whether the result is the same for every order
 // of the records and of the merges. If it is, tumbling and sliding event-time windows without a
 // trigger may add records to partial accumulators before the shuffle, which relieves a hot key.
-// Counts, integer sums, Min, Max, Distinct and quantiles are commutative, and so are Fields and Pair
-// of these.
+// Counts, integer sums, Min, Max, distinct counts and quantiles are commutative, and so are Fields and
+// Pair of these.
 //
 // Snapshots store the schemas of the types inside the accumulators of this package. That includes a
 // wrapper that holds such an Aggregator in a field and returns its Kind. If the wrapper adds bytes to the

@@ -27,6 +27,14 @@ func (r *ranking[T]) ForRows() any {
 	return &ranking[T]{n: r.n, score: r.score, compare: r.compare, ties: r.ties, codec: rowCodec[T]{c}, kind: r.kind, err: r.err}
 }
 
+func (c *collector[T, V]) ForRows() any {
+	exact := anycodec.TypeOf[V]().Row()
+	if exact == nil {
+		return c
+	}
+	return &collector[T, V]{of: c.of, codec: rowCodec[V]{exact}, err: c.err}
+}
+
 func (p *pair[In, AccA, OutA, AccB, OutB]) ForRows() any { return Pair(forRows(p.a), forRows(p.b)) }
 
 func (s *swapped[In, AccA, OutA, AccB, OutB]) ForRows() any { return Pair(forRows(s.b), forRows(s.a)) }

@@ -1,6 +1,6 @@
 // Package state is the layer of keyed state and the files that store it.
 //
-//   - accformat: the stored formats of rankings, pairs and the members of agg.Fields.
+//   - accformat: the stored formats of rankings, lists of values, pairs and the members of agg.Fields.
 //   - accschema: the schemas of the types inside []byte accumulators.
 //   - anycodec: codecs without their type parameter.
 //   - anystate: keyed states without the type of their values.
@@ -12,7 +12,7 @@
 //   - memory: arenas and the memory budget.
 //   - oldcodec: the codecs that earlier releases inferred.
 //   - reduction: the check whether a reduce function fails on the stored value.
-//   - retract: counts, sums, minima and maxima from which rows can be removed.
+//   - retract: counts, sums, minima, maxima and distinct counts from which rows can be removed.
 //   - sequence: trees for the long sorted arrays of one key, such as timers and windows.
 //   - snapshot: the stored format of snapshots, and the redistribution of operator state.
 //   - spill: the elements of collections that exceed memory, as rows of the tier.

@@ -1,9 +1,12 @@
-// Package retract computes counts, integer sums, minima and maxima of rows that are added and removed in any
-// order. The aggregators of package agg describe themselves as an Aggregate, and table.GroupBy keeps a Total
-// for each group.
+// Package retract computes counts, integer sums, minima, maxima and distinct counts of rows that are added and
+// removed in any order. The aggregators of package agg describe themselves as an Aggregate, and table.GroupBy
+// keeps a Total for each group.
 package retract
 
-import "unsafe"
+import (
+	"slices"
+	"unsafe"
+)
 
 // Kind is how a Term combines its numbers.
 type Kind uint8
@@ -15,6 +18,8 @@ const (
 	WrappingSum
 	// Greatest selects the greatest number, as an unsigned integer.
 	Greatest
+	// Distinct counts the different values. The Total needs a Bag.
+	Distinct
 )
 
 // Term combines one number of each row.
@@ -24,6 +29,14 @@ type Term struct {
 	Signed bool
 	// Of returns the number of a row. A Greatest skips the row if ok is false.
 	Of func(row unsafe.Pointer) (number uint64, ok bool)
+	// Append replaces Of for a Distinct. It appends the value of a row.
+	Append func(dst []byte, row unsafe.Pointer) []byte
+}
+
+// Bag counts the occurrences of values. It is outside the Total, because it grows with the rows.
+type Bag interface {
+	// Count adds delta to the occurrences of a value, and returns their new number. It does not keep value.
+	Count(value []byte, delta int64) int64
 }
 
 // Value is the result of a Term. Empty is true for a Greatest without numbers.
@@ -37,6 +50,11 @@ type Aggregate struct {
 	Terms []Term
 	// Result sets the zero value *out, and reports whether there is a result. It does not keep out.
 	Result func(values []Value, out unsafe.Pointer) bool
+}
+
+// NeedsBag reports whether a has a Distinct. a may be nil.
+func (a *Aggregate) NeedsBag() bool {
+	return a != nil && slices.ContainsFunc(a.Terms, func(t Term) bool { return t.Kind == Distinct })
 }
 
 // Of returns the description of an aggregator, or nil if its result depends on the order of the rows. That is

@@ -16,10 +16,13 @@ const keptNumbers = 16
 type Total struct {
 	// Changes counts the calls of Add and Remove. The caller may reset it.
 	Changes int64
-	parts   []part
+	// Bag is set by the caller, who must also empty it with each Reset. Append does not encode it.
+	Bag   Bag
+	parts []part
+	value []byte
 }
 
-// part is the state of one term. A sum is the 128-bit integer high:low.
+// part is the state of one term. A sum or a distinct count is the 128-bit integer high:low.
 //
 // For a Greatest, above holds all numbers that are greater than bound, in ascending order. atBound counts the
 // numbers that equal bound, and n counts all numbers.
@@ -42,7 +45,11 @@ func (t *Total) Add(a *Aggregate, row unsafe.Pointer) {
 	t.Changes++
 	for i := range a.Terms {
 		term, p := &a.Terms[i], &t.parts[i]
-		if x, ok := term.Of(row); term.Kind != Greatest {
+		if term.Kind == Distinct {
+			if t.count(i, term, row, 1) == 1 {
+				p.low++
+			}
+		} else if x, ok := term.Of(row); term.Kind != Greatest {
 			var carry uint64
 			p.low, carry = bits.Add64(p.low, x, 0)
 			p.high += term.extend(x) + carry
@@ -57,7 +64,11 @@ func (t *Total) Remove(a *Aggregate, row unsafe.Pointer) {
 	t.Changes++
 	for i := range a.Terms {
 		term, p := &a.Terms[i], &t.parts[i]
-		if x, ok := term.Of(row); term.Kind != Greatest {
+		if term.Kind == Distinct {
+			if t.count(i, term, row, -1) == 0 {
+				p.low--
+			}
+		} else if x, ok := term.Of(row); term.Kind != Greatest {
 			var borrow uint64
 			p.low, borrow = bits.Sub64(p.low, x, 0)
 			p.high -= term.extend(x) + borrow
@@ -65,6 +76,12 @@ func (t *Total) Remove(a *Aggregate, row unsafe.Pointer) {
 			p.remove(x)
 		}
 	}
+}
+
+// count counts the value of a row in the bag, which the terms share, and returns its occurrences.
+func (t *Total) count(index int, term *Term, row unsafe.Pointer, delta int64) int64 {
+	t.value = term.Append(binary.AppendUvarint(t.value[:0], uint64(index)), row)
+	return t.Bag.Count(t.value, delta)
 }
 
 // extend returns the upper half of x as a 128-bit integer.
