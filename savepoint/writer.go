@@ -295,7 +295,8 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 	editsTable := strings.HasPrefix(p.op.Kind, "table") && (p.write != nil || len(p.dropped) > 0)
 	if editsTable {
 		slog.WarnContext(ctx, "the edit of a table's operator does not reach the operators after it, which keep their own rows; "+
-			"drop those operators, so that the restore fills them again, and empty their destinations", "operator", p.op.ID)
+			"drop those operators, so that the restore fills them again, and empty their destinations; "+
+			"an edit of a derived table lasts only until a restore by another executable computes that table again", "operator", p.op.ID)
 	}
 	for _, n := range p.notes {
 		if n.Kind == change.Warning {

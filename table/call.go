@@ -4,6 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -18,6 +19,7 @@ func begin(id, kind string, opts []stream.Option, inputs ...declare.Input) *decl
 		}
 	}
 	c := declare.Begin(id, kind, options().Unwrap(opts), inputs...)
+	tables.TakeVersion(c)
 	if c.HasFailuresTo() && kind != enrichKind {
 		c.Job.Failf(c.Site, "FailuresTo does not apply to a table, which has no side outputs; use the key bad-records.ID.dir")
 	}

@@ -2,8 +2,8 @@
 // key. When a row is updated or deleted, every table that is derived from it follows.
 //
 //   - [From] reads a table from a source, and [Latest] and [FromEdits] make one from a stream.
-//   - [Map], [Filter] and [GroupBy] transform one table.
-//   - [Join] and [LeftJoin] join by primary key, and [JoinOn] and [LeftJoinOn] by foreign key.
+//   - [Map], [Filter], [FlatMap] and [GroupBy] transform one table.
+//   - [Join], [LeftJoin] and [OuterJoin] join by primary key, and [JoinOn] and [LeftJoinOn] by foreign key.
 //   - [Enrich] looks up a row for each record of a stream.
 //   - [To] writes a table to a sink, and [Changes] returns its changes as a stream.
 //   - [Serve] lets the program read rows through a [View].
@@ -15,9 +15,12 @@
 // Keys have the types that stream.KeyBy accepts, and rows those that state.ValueIn accepts. Unlike other
 // state, a row keeps a nil slice or map apart from an empty one. All
 // functions must depend only on their arguments, must not modify them, and must be safe for concurrent
-// use. A function that changes at a restore applies to the rows that change afterwards.
+// use.
 //
-// An id identifies state in snapshots. The options are stream.Parallelism, stream.Named,
+// A restore by another executable computes all derived tables again from the stored source rows, so that they
+// follow changed functions. [Version] limits that to the deployments that need it.
+//
+// An id identifies state in snapshots. The options are [Version], stream.Parallelism, stream.Named,
 // stream.MaxBadRecordsPerHour and, for the rows that an operator stores, stream.RecordCodec and
 // stream.MigrateRecords. docs/reference/tables.md lists the operators and their state.
 package table

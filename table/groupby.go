@@ -16,9 +16,9 @@ import (
 // within a group is one step, so no result lacks the updated row.
 //
 // GroupBy accepts every aggregator, and stores the rows of t. The amortized cost of a change is at most
-// logarithmic in the size of the group. The first change of a group after a restore folds all its rows,
-// so the aggregator may change freely; if its Kind has changed, all groups are computed again at once.
-// GroupBy adds the operator ID-groups.
+// logarithmic in the size of the group, unless the accumulator grows with the group, as that of agg.Collect
+// does. The aggregator may change freely at a restore; if its Kind has changed, all groups are computed again
+// even with an unchanged Version. GroupBy adds the operator ID-groups.
 //
 //go:noinline
 func GroupBy[K, G comparable, V, Acc, R any](t Table[K, V], id string, group func(V) G, a agg.Aggregator[V, Acc, R], opts ...stream.Option) Table[G, R] {

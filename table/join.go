@@ -19,6 +19,18 @@ func LeftJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string
 	return Table[K, R]{join(id, opts, left[K](a.t, b.t, f))}
 }
 
+// OuterJoin is Join with a row for each key that either table has. f receives nil for the table that lacks
+// the key, and may keep the pointers.
+//
+//go:noinline
+func OuterJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string, f func(*A, *B) R, opts ...stream.Option) Table[K, R] {
+	j := &tables.Joiner{A: a.t, B: b.t, Result: tables.TypeOf[K, R](), Left: true, Right: true}
+	if f != nil {
+		j.Join = func(a, b, result unsafe.Pointer) { *(*R)(result) = f(copyOf[A](a), copyOf[B](b)) }
+	}
+	return Table[K, R]{join(id, opts, j)}
+}
+
 // JoinOn joins each row of a with the row of b to which it refers. ref returns the foreign key, and
 // false if the row refers to nothing. The result has the primary keys of a, and no row where the
 // referenced row is missing.

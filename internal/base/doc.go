@@ -1,7 +1,7 @@
 // Package base is the layer of small tools that know nothing of jobs, operators or state.
 //
 //   - backoff: the waits of a retry or polling loop.
-//   - buildinfo: the version of Weir in the running program.
+//   - buildinfo: the version of Weir in the running program, and the checksum of its executable.
 //   - change: notes on what a change of a job does to its restored state.
 //   - concurrent: a limited number of requests at once, with or without ordered results.
 //   - health: reports of progress, retries and dropped records, with rate-limited warnings.

@@ -30,3 +30,14 @@ func TestDescribe(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnreadableExecutableEqualsNoOther(t *testing.T) {
+	if a, b := checksumOrRandom("buildinfo.go"), checksumOrRandom("buildinfo.go"); a != b || a == checksumOrRandom("executable.go") {
+		t.Errorf("the checksums %s and %s do not identify the file", a, b)
+	}
+	for _, path := range []string{"missing", "."} {
+		if sum := checksumOrRandom(path); sum == checksumOrRandom(path) {
+			t.Errorf("%s has the constant checksum %q", path, sum)
+		}
+	}
+}

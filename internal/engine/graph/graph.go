@@ -64,6 +64,11 @@ type Node struct {
 	Lookup bool
 	// Rows is how the operator emits a table.
 	Rows Rows
+	// Version is the argument of table.Version, or nil. The parts of one call share the pointer.
+	Version *int
+	// Revision identifies the functions from which the state of the operator follows; see SetRevision. It is
+	// empty unless the operator has TableInputs.
+	Revision string
 	// CountsRows is true if the operator keeps the gauge stage.Metrics.TableRows.
 	CountsRows bool
 	// Retired names the states that other releases or options store for the operator, and that it does not

@@ -1,5 +1,10 @@
 package graph
 
+import (
+	"strconv"
+	"strings"
+)
+
 // Rows is whether and how an operator emits the rows of a table. Their consumers accept repeated rows.
 type Rows uint8
 
@@ -24,3 +29,38 @@ func (n *Node) TableInputs() (inputs []*Node) {
 	}
 	return inputs
 }
+
+// BeginsTable reports whether the operator stores the source rows from which other tables follow.
+func (n *Node) BeginsTable() bool { return n.Rows == StoredRows && len(n.TableInputs()) == 0 }
+
+const versionPrefix = "version "
+
+// SetRevision sets the Revision of an operator that has TableInputs. The revision lists the versions of the
+// operator and of the tables from which it is derived. If there are none, it names the executable.
+func (n *Node) SetRevision(executable func() string) {
+	if len(n.TableInputs()) == 0 {
+		return
+	}
+	var versions []string
+	seen, listed := map[*Node]bool{}, map[*int]bool{nil: true}
+	var visit func(*Node)
+	visit = func(n *Node) {
+		seen[n] = true
+		for _, e := range n.Inputs {
+			if e.From.Rows != NoRows && !seen[e.From] {
+				visit(e.From)
+			}
+		}
+		if !listed[n.Version] {
+			listed[n.Version], versions = true, append(versions, strconv.Itoa(*n.Version))
+		}
+	}
+	if visit(n); versions == nil {
+		n.Revision = "executable " + executable()
+	} else {
+		n.Revision = versionPrefix + strings.Join(versions, "+")
+	}
+}
+
+// IsVersion reports whether a Revision consists of versions that the job states.
+func IsVersion(revision string) bool { return strings.HasPrefix(revision, versionPrefix) }

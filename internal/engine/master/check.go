@@ -64,6 +64,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 	for _, n := range restoreNotes(r, g, m) {
 		c.Notes = append(c.Notes, n.String())
 	}
+	c.Notes = append(c.Notes, tableNotes(r, g)...)
 	plan, err := o.stages(g, m)
 	if err != nil {
 		return err

@@ -82,6 +82,9 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 			log.Info("state is converted", "snapshot", from.ID, "note", note.Text)
 		}
 	}
+	for _, note := range tableNotes(r, g) {
+		log.Info("restoring tables", "snapshot", from.ID, "note", note)
+	}
 	return plan, r, nil
 }
 
@@ -102,6 +105,8 @@ func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (not
 		c, ok := n.Body.(stage.RestoreNoter)
 		switch {
 		case !ok:
+		case r.Recomputes(n.ID):
+			notes = append(notes, withoutIncomplete(c.RestoreNotes(r.Operator(n.ID)))...)
 		case r.Operator(n.ID) != nil:
 			notes = append(notes, c.RestoreNotes(r.Operator(n.ID))...)
 		case missesRecords(n, m) && len(n.TableInputs()) > 0:

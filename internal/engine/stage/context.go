@@ -133,8 +133,8 @@ type Restore struct {
 	Ended bool
 	// Loaded is true if all subtasks of a source had emitted the initial load.
 	Loaded bool
-	// RepeatRows is true if a table has a new consumer. An operator with graph.StoredRows then emits all
-	// its rows in its first Flush, which precedes the end of the load and every barrier.
+	// RepeatRows is true if the operator has another graph.Node.Revision, or if a consumer needs all its rows.
+	// An operator with graph.StoredRows then emits them before it passes on the end of the load or any barrier.
 	RepeatRows bool
 	// Published is nil unless the operator is a sink.
 	Published *snapshot.Published

@@ -13,6 +13,9 @@ import (
 // that no Drained precedes. A task passes it on once all inputs have delivered it. Only sources store
 // it in snapshots, and they send it again after a restore.
 //
+// The stages of tables pass it on even if no operator waits for a load, because it also follows the rows that
+// tables repeat after a restore. It then starts at the operators that store the source rows.
+//
 // A task that loads its second input first keeps the gates of the first input's sources closed from
 // the start. No record of those sources is in flight, so the task buffers nothing and barriers pass.
 
@@ -44,6 +47,8 @@ type initialLoad struct {
 	second graph.Load
 	// overtaken is true if a record of the first input has arrived meanwhile.
 	overtaken bool
+	// ofTable is true if the first operator emits a table.
+	ofTable bool
 }
 
 // Loaded reports whether the operator has received the initial load of all its inputs. Its node needs
@@ -55,6 +60,12 @@ func (t *Task) prepareLoad() {
 	l.delivered, l.drained = make([]bool, len(t.Inputs)), make([]bool, len(t.Inputs))
 	if t.Head != nil && t.Head.Load != graph.LoadAwaited {
 		l.second = t.Head.Load
+	}
+	l.ofTable = t.Head != nil && t.Head.Rows != graph.NoRows
+	if l.ofTable && t.Contexts[0].Load == graph.LoadIgnored && t.Head.BeginsTable() {
+		for i := range t.Inputs {
+			t.inputLoaded(i)
+		}
 	}
 	if l.second == graph.LoadSecondFirst {
 		t.holding = true
@@ -76,7 +87,7 @@ func (t *Task) showWaiting(waits bool) {
 
 // owesLoaded reports whether the task has yet to pass on the end of the load.
 func (t *Task) owesLoaded() bool {
-	return !t.initial.passed.Load() && t.Contexts[0].Load != graph.LoadIgnored
+	return !t.initial.passed.Load() && (t.Contexts[0].Load != graph.LoadIgnored || t.initial.ofTable)
 }
 
 // inputLoaded notes that an input has delivered its load.

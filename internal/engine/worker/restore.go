@@ -35,8 +35,8 @@ type Restored struct {
 	// snapshot if that is another job, because that may be a mistake.
 	name    string
 	dropped []string
-	// repeatRows holds stage.Restore.RepeatRows by operator.
-	repeatRows map[string]bool
+	// repeatRows holds stage.Restore.RepeatRows by operator, and recomputed the results of Recomputes.
+	repeatRows, recomputed map[string]bool
 }
 
 // RestoreOptions control how NewRestored matches a snapshot with a job.

@@ -215,7 +215,7 @@ func keyedGroups(parts []stage.Part) (keygroup.Range, bool) {
 func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snapshot.Operator {
 	node := s.stage.Nodes[slices.IndexFunc(s.stage.Nodes, func(n *graph.Node) bool { return n.ID == p.Operator })]
 	op := snapshot.Operator{
-		ID: p.Operator, Kind: node.Kind, Parallelism: s.stage.Parallelism,
+		ID: p.Operator, Kind: node.Kind, Revision: node.Revision, Parallelism: s.stage.Parallelism,
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,
 		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
 	}

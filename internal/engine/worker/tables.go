@@ -9,18 +9,26 @@ import (
 	"github.com/weirstream/weir/internal/state/tableinputs"
 )
 
-// matchTables finds the tables that must repeat their rows for a new operator. It refuses a stored
-// operator that reads another table, because that table would never delete the rows of the former input.
+// Recomputes reports whether a stored operator of a table has another revision now, and therefore receives all
+// rows of its inputs again.
+func (r *Restored) Recomputes(operator string) bool { return r.recomputed[operator] }
+
+// matchTables finds the tables that must repeat their rows for an operator that is new or has another revision.
+// It refuses a stored operator that reads another table, because that table would never delete the rows of
+// the former input.
 func (r *Restored) matchTables(g *graph.Graph) error {
 	isNew := func(n *graph.Node) bool {
 		op := r.ops[n.ID]
 		return op == nil || len(op.States) == 0 && (n.Keyed || op.Kind != n.Kind)
 	}
 	var errs []error
-	r.repeatRows = map[string]bool{}
+	r.repeatRows, r.recomputed = map[string]bool{}, map[string]bool{}
 	for _, n := range slices.Backward(g.Nodes) {
 		inputs := n.TableInputs()
-		if isNew(n) || r.repeatRows[n.ID] && n.Rows == graph.DerivedRows {
+		if !isNew(n) && len(inputs) > 0 && r.ops[n.ID].Revision != n.Revision {
+			r.recomputed[n.ID], r.repeatRows[n.ID] = true, true
+		}
+		if isNew(n) || r.recomputed[n.ID] || r.repeatRows[n.ID] && n.Rows == graph.DerivedRows {
 			for _, in := range inputs {
 				r.repeatRows[in.ID] = true
 			}

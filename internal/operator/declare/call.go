@@ -63,7 +63,7 @@ func (c *Call) SetInputs(inputs ...Input) {
 func (c *Call) Helper(suffix string, inputs ...Input) *Call {
 	h := Begin(c.ID+"-"+suffix, c.Kind+"-"+suffix, nil, inputs...)
 	h.Parallelism, h.Site, h.Failures = c.Parallelism, c.Site, c.Failures
-	h.Call = c.CallID()
+	h.Call, h.Version = c.CallID(), c.Version
 	return h
 }
 

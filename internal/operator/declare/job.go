@@ -16,6 +16,9 @@ import (
 
 // Job collects the nodes of a job and the mistakes in their declarations. The zero value is an empty job.
 type Job struct {
+	// Executable replaces the checksum of the executable unless it is empty, so that a test can stand for several.
+	Executable string
+
 	nodes []*graph.Node
 	calls []*Call
 	errs  []error

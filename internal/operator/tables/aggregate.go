@@ -48,6 +48,7 @@ type aggregateOp struct {
 	total    state.Value[[]byte]
 	partials state.Map[int64, []byte]
 	stale    keyList
+	bag      bag
 
 	folder *folder
 	tree   foldtree.Updater
@@ -78,12 +79,15 @@ type openGroup struct {
 
 func (o *aggregateOp) bind(k *keyed) {
 	o.k, o.run = k, rand.Int64()|1
-	o.rows = newRowMap(k.Registry, "rows", o.In.Type, o.Members, o.stored)
+	o.rows = newRowMap(k.Registry, "rows", o.In.Type, o.Members.collections, o.stored)
 	k.Registry.Fields()[0].SetDetail(o.kind, func(stored string) ([]notes.Note, error) {
 		return []notes.Note{notes.Info.Notef("the aggregate changes from %s to %s, so all groups are computed again", stored, o.kind)}, nil
 	})
 	o.head, o.total = state.ValueIn[groupHead](k.Registry, "head"), state.ValueIn[[]byte](k.Registry, "total")
 	o.partials, o.stale = state.MapIn[int64, []byte](k.Registry, "partials"), o.Members.collections.listIn(k.Registry, "stale", o.In.Key.stored)
+	if o.Aggregator != nil && o.Aggregator.retractable.NeedsBag() {
+		o.bag.declare(k.Registry)
+	}
 	apply := k.loop(o.apply)
 	k.In[0].Receive = func(rows *stage.Rows) error {
 		if err := apply(rows); err != nil || len(o.open) < maxOpenGroups {
@@ -97,7 +101,7 @@ func (o *aggregateOp) bind(k *keyed) {
 
 func (o *aggregateOp) start() error {
 	if _, otherKind := o.k.ChangedDetail("rows"); otherKind {
-		o.k.repeat = true
+		o.k.deferring = true
 	}
 	a := o.Aggregator
 	o.folder = &folder{agg: a, rows: o.rows, order: o.k.Registry.Fields()[0].Collection.Order, acc: a.Acc.NewPadded(), other: a.Acc.NewPadded()}
@@ -126,7 +130,7 @@ func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.P
 		g.head.Rows++
 		err = o.put(g, in.key, in.value)
 	}
-	if err != nil || g.head.Tree.Height == 0 {
+	if err = cmp.Or(err, o.bag.err); err != nil || g.head.Tree.Height == 0 {
 		return err
 	}
 	if g.head.Stale++; g.head.Stale > g.head.Rows/foldtree.Fanout {
@@ -167,7 +171,7 @@ func (o *aggregateOp) openCurrent(group unsafe.Pointer, hash uint32) (*openGroup
 // load reads the current group into g.
 func (o *aggregateOp) load(g *openGroup) (err error) {
 	rows := o.rows.Len()
-	g.hasTotal, g.isNew = o.retractable != nil, rows == 0
+	g.hasTotal, g.isNew, g.total.Bag = o.retractable != nil, rows == 0, &o.bag
 	switch g.head, err = o.head.Get(); {
 	case err != nil:
 		return err
@@ -175,9 +179,12 @@ func (o *aggregateOp) load(g *openGroup) (err error) {
 		if g.head.Run, g.head.Rows, g.hasTotal = o.run, int64(rows), g.hasTotal && g.isNew; g.hasTotal {
 			g.total.Reset(o.retractable)
 		}
-		return cmp.Or(o.total.Clear(), o.dropTree(&g.head))
+		return cmp.Or(o.total.Clear(), o.bag.clear(), o.dropTree(&g.head))
 	case g.hasTotal:
 		total, err := o.total.Get()
+		if g.hasTotal = len(total) > 0; !g.hasTotal { // The group has changed only while its result was deferred.
+			return err
+		}
 		return cmp.Or(err, g.total.Decode(o.retractable, total))
 	}
 	return nil
@@ -210,23 +217,26 @@ func (o *aggregateOp) repeatRow(group unsafe.Pointer) error {
 	return o.finish(group, g)
 }
 
-// finish emits the result of the current group and stores g.
-func (o *aggregateOp) finish(group unsafe.Pointer, g *openGroup) error {
+// finish emits the result of the current group, unless that is deferred, and stores g.
+func (o *aggregateOp) finish(group unsafe.Pointer, g *openGroup) (err error) {
 	out := &o.k.out
 	result := change{key: group, inserted: g.isNew && o.k.marksInsertions}
 	if g.head.Rows == 0 {
 		out.emit(result)
 		return cmp.Or(o.head.Clear(), o.total.Clear(), o.dropTree(&g.head))
 	}
-	o.Result.Value.Clear(out.value, 1)
-	ok, err := o.result(g, out.value)
-	if err != nil {
-		return err
+	if !o.k.deferring {
+		o.Result.Value.Clear(out.value, 1)
+		ok, err := o.result(g, out.value)
+		if err != nil {
+			return err
+		}
+		if ok {
+			result.value = out.value
+		}
+		out.emit(result)
 	}
-	if ok {
-		result.value = out.value
-	}
-	if out.emit(result); g.hasTotal {
+	if g.hasTotal {
 		o.buffer = g.total.Append(o.retractable, o.buffer[:0])
 		err = o.total.Set(o.buffer)
 	}
@@ -258,9 +268,12 @@ func (o *aggregateOp) result(g *openGroup, to unsafe.Pointer) (ok bool, err erro
 // scan computes the total of the current group from its rows.
 func (o *aggregateOp) scan(g *openGroup) error {
 	g.total.Reset(o.retractable)
+	if err := o.bag.clear(); err != nil {
+		return err
+	}
 	err := o.rows.each(nil, func(_, row unsafe.Pointer) (bool, error) {
 		g.total.Add(o.retractable, row)
-		return true, nil
+		return true, o.bag.err
 	})
 	g.total.Changes, g.hasTotal = 0, true
 	return err

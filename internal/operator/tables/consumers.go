@@ -42,7 +42,7 @@ func Serve(c *declare.Call, t *Table) {
 // Changes adds the operator of table.Changes. emit emits a record of the type out for two rows, one of which
 // may be nil.
 func Changes(c *declare.Call, t *Table, out *erased.Type, emit func(to *stage.Emitter, key, old, row unsafe.Pointer)) declare.Stream {
-	fuse(c)
+	fuse(c, t)
 	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
 		k.In[0].Receive = k.changes(t.Type, func(in change, _ uint32) error {
 			old, changed, err := rows.replace(in.value)

@@ -18,7 +18,9 @@ type rowCount struct {
 	of func() (rows, unmatched int64)
 	// withUnmatched is true for a left join. Both numbers are stored, because a restore may change the kind of
 	// a join.
-	withUnmatched   bool
+	withUnmatched bool
+	// outer is true for an outer join, whose unmatched rows are those of both inputs.
+	outer           bool
 	rows, unmatched int64
 	stored          state.UnionList[[]byte]
 }
@@ -64,11 +66,19 @@ func (c *rowCount) publish(m *stage.Metrics) {
 	}
 }
 
-const countSize = 16
+// encode returns an element of the stored list. That of an outer join has a further byte, so that a join of
+// another kind does not accept it.
+func (c *rowCount) encode() []byte {
+	b := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(c.rows)), uint64(c.unmatched))
+	if c.outer {
+		b = append(b, 0)
+	}
+	return b
+}
 
 func (c *rowCount) save() {
 	if c.of != nil {
-		c.stored.Update([][]byte{binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(c.rows)), uint64(c.unmatched))})
+		c.stored.Update([][]byte{c.encode()})
 	}
 }
 
@@ -79,7 +89,7 @@ func (c *rowCount) restore(k *keyed) error {
 		return nil
 	}
 	items := restoredItems(k.Context, tableinputs.CountName)
-	if len(items) == 0 || slices.ContainsFunc(items, func(b []byte) bool { return len(b) != countSize }) {
+	if len(items) == 0 || slices.ContainsFunc(items, func(b []byte) bool { return len(b) != len(c.encode()) }) {
 		if k.Context.Tier != nil {
 			k.Context.Logger.Info("the snapshot lacks the number of rows, so the operator reads its state once to count them")
 		}

@@ -8,8 +8,10 @@
 //     has changed at a restore cannot take back something that was never added.
 //   - A change may repeat the current row or delete an absent key.
 //   - The changes of a key leave the subtask that owns the key, in order. An operator with only such an input
-//     therefore needs no shuffle, and can run in the stage of its producer.
+//     therefore needs no shuffle, and can run in the stage of its producer. FlatMap keeps the order, but its
+//     changes leave the subtask that owns the key of its input.
 //   - Nothing is in flight at a checkpoint. State that only orders changes in flight is not stored.
+//   - No function sees a row that an earlier revision has computed, and no snapshot holds such a row; see repeat.go.
 //
 // docs/internals/format/tables.md lists the states.
 package tables

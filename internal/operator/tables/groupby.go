@@ -28,12 +28,15 @@ func GroupBy(c *declare.Call, g *Grouping) *Table {
 		}
 	}
 	groups := c.Helper("groups", c.In[0])
-	fuse(groups)
+	fuse(groups, g.In)
 	groups.Rows = graph.DerivedRows
 	members := addKeyed(groups, g.Members.records(), func() logic { return &groupsOp{Grouping: g} })
 
 	c.SetInputs(g.Members.input(members, g.Members.address))
 	c.Describe("aggregate", kind)
+	if g.Aggregator == nil || !g.Aggregator.retractable.NeedsBag() {
+		c.Retired = []string{distinctState}
+	}
 	stored := rowOptions(c, g.In.Type)
 	rereads := !isFlat(g.In.Value.Reflect) || c.HasRecordCodec(g.In.Value.Reflect)
 	return addTable(c, g.Result, func() logic { return &aggregateOp{Grouping: g, kind: kind, stored: stored, rereads: rereads} })

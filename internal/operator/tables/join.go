@@ -13,9 +13,9 @@ import (
 type Joiner struct {
 	A, B   *Table
 	Result *Type
-	// Left is true for a left join.
-	Left bool
-	// Join calls the function of the user, and assigns its result to *result. b is nil only in a left join.
+	// Left is true if a row of A needs no partner, and Right if a row of B needs none. Right implies Left.
+	Left, Right bool
+	// Join calls the function of the user, and assigns its result to *result. A missing partner is nil.
 	Join func(a, b, result unsafe.Pointer)
 
 	// storedA and storedB are the options of the states.
@@ -24,18 +24,32 @@ type Joiner struct {
 
 func (j *Joiner) takeOptions(c *declare.Call) {
 	j.storedA, j.storedB = rowOptions(c, j.A.Type), rowOptions(c, j.B.Type)
-	if c.Describe("join", "inner"); j.Left {
+	switch {
+	case j.Right:
+		c.Describe("join", "outer")
+	case j.Left:
 		c.Describe("join", "left")
+	default:
+		c.Describe("join", "inner")
 	}
+}
+
+// matches reports whether two rows, which may be nil, have a result.
+func (j *Joiner) matches(a, b unsafe.Pointer) bool {
+	return a != nil && (b != nil || j.Left) || b != nil && j.Right
 }
 
 // join writes the result for two rows, which may be nil, to *to. It returns to, or nil if there is no result. A
 // pair that is set aside has none.
 func (j *Joiner) join(c *stage.Context, a, b, to unsafe.Pointer) (result unsafe.Pointer, err error) {
-	if a == nil || b == nil && !j.Left {
+	if !j.matches(a, b) {
 		return nil, nil
 	}
-	err = c.TryStored(stage.Stored{Value: j.A.Value.Pointer(a), Partner: j.B.Value.Pointer(b), EventTime: connector.NoTimestamp}, func() error {
+	rows := stage.Stored{Value: j.A.Value.Pointer(a), Partner: j.B.Value.Pointer(b), EventTime: connector.NoTimestamp}
+	if a == nil {
+		rows.Value, rows.Partner = rows.Partner, nil
+	}
+	err = c.TryStored(rows, func() error {
 		j.Join(a, b, to)
 		result = to
 		return nil
@@ -59,13 +73,17 @@ func (o *joinOp) bind(k *keyed) {
 	o.k = k
 	o.left, o.right = newStoredRows(k.Registry, "left", o.A.Type, o.storedA), newStoredRows(k.Registry, "right", o.B.Type, o.storedB)
 	k.In[0].Receive, k.In[1].Receive, k.repeatRow = k.changes(o.A.Type, o.applyLeft), k.changes(o.B.Type, o.applyRight), o.repeatRow
-	k.count.withUnmatched = o.Left
-	k.count.of = func() (rows, unmatched int64) {
-		if rows, _ = o.left.count(); o.right.Has() {
-			return rows, 0
-		}
+	k.count.of, k.count.withUnmatched, k.count.outer = o.count, o.Left, o.Right
+}
+
+func (o *joinOp) count() (rows, unmatched int64) {
+	switch rows, _ = o.left.count(); {
+	case !o.right.Has():
 		return 0, rows
+	case o.Right && rows == 0:
+		return 0, 1
 	}
+	return rows, 0
 }
 
 func (o *joinOp) applyLeft(in change, _ uint32) error {
@@ -77,7 +95,7 @@ func (o *joinOp) applyLeft(in change, _ uint32) error {
 	if err != nil {
 		return err
 	}
-	return o.emitJoined(in.key, in.value, b, old == nil && o.k.marksInsertions)
+	return o.emitJoined(in.key, in.value, b, old == nil && (b == nil || !o.Right) && o.k.marksInsertions)
 }
 
 func (o *joinOp) applyRight(in change, _ uint32) error {
@@ -85,7 +103,8 @@ func (o *joinOp) applyRight(in change, _ uint32) error {
 		return err
 	}
 	a, err := o.left.get()
-	if a == nil {
+	// While the operator is deferring, a row without a left half may remain from an outer join.
+	if err != nil || a == nil && !o.Right && !o.k.deferring {
 		return err
 	}
 	return o.emitJoined(in.key, a, in.value, false)
@@ -93,7 +112,7 @@ func (o *joinOp) applyRight(in change, _ uint32) error {
 
 func (o *joinOp) repeatRow(key unsafe.Pointer) error {
 	a, err := o.left.get()
-	if a == nil {
+	if err != nil {
 		return err
 	}
 	b, err := o.right.get()
@@ -104,6 +123,9 @@ func (o *joinOp) repeatRow(key unsafe.Pointer) error {
 }
 
 func (o *joinOp) emitJoined(key, a, b unsafe.Pointer, inserted bool) error {
+	if o.k.deferring && o.matches(a, b) {
+		return nil
+	}
 	result, err := o.join(o.k.Context, a, b, o.k.out.value)
 	if err == nil {
 		o.k.out.emit(change{key, result, inserted})

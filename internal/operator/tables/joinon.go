@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/tableinputs"
 	"github.com/weirstream/weir/state"
 )
@@ -32,20 +33,22 @@ func JoinOn(c *declare.Call, j *ForeignKey) *Table {
 	j.takeOptions(c)
 	direct := declare.Side{Tag: directTag, Records: j.Answers.records()}
 	references := c.Helper("references", c.In[0])
-	fuse(references)
+	fuse(references, j.A)
 	if references.Retired = []string{"sent"}; !j.Left {
 		references.Retired = append(references.Retired, directState, tableinputs.CountName)
 	}
+	references.Rows = graph.DerivedRows
 	subscriptions := addKeyed(references, j.Subscriptions.records(), func() logic { return &referencesOp{ForeignKey: j} }, direct)
 
 	c.SetInputs(j.Subscriptions.input(subscriptions, j.Subscriptions.address), j.B.ByKey())
+	c.Rows = graph.StoredRows
 	matched := addKeyed(c, direct.Records, func() logic { return &matchOp{ForeignKey: j} })
+	references.Revision = c.Revision // A version of B covers the whole call.
 
 	results := c.Helper("results", j.Answers.input(matched.Union(subscriptions.Side(direct)), j.Result.Key))
-	references.Rows, c.Rows, results.Rows = graph.DerivedRows, graph.DerivedRows, graph.DerivedRows
-	results.Retired = []string{"newest"}
+	results.Rows, results.Retired = graph.DerivedRows, []string{"newest"}
 	results.Unkeyed(j.Result.records(), func() operator.Stateful { return &resultsOp{ForeignKey: j, node: results.Node} })
-	return &Table{j.Result, add(results), c.Parallelism, j.A.origin}
+	return &Table{Type: j.Result, rows: add(results), parallelism: c.Parallelism, origin: j.A.origin}
 }
 
 type referencesOp struct {
@@ -157,9 +160,9 @@ type matchOp struct {
 
 func (o *matchOp) bind(k *keyed) {
 	o.k, o.answers = k, newOutput(k.Main, o.Result, o.Answers)
-	o.left, o.right = newRowMap(k.Registry, "left", o.A.Type, o.Subscriptions, o.storedA), newStoredRows(k.Registry, "right", o.B.Type, o.storedB)
+	o.left, o.right = newRowMap(k.Registry, "left", o.A.Type, o.Subscriptions.collections, o.storedA), newStoredRows(k.Registry, "right", o.B.Type, o.storedB)
 	k.In[0].Receive, k.In[1].Receive = k.loop(o.subscribe), k.changes(o.B.Type, o.applyRight)
-	k.count.withUnmatched = o.Left
+	k.repeatRow, k.count.withUnmatched = o.repeatRow, o.Left
 	k.count.of = func() (rows, unmatched int64) {
 		if o.right.Has() {
 			return int64(o.left.Len()), 0
@@ -176,6 +179,12 @@ func (o *matchOp) subscribe(_ unsafe.Pointer, hash uint32, envelope unsafe.Point
 	if err := o.left.Put(in.key, in.value); err != nil {
 		return err
 	}
+	if o.k.deferring {
+		if move == 0 {
+			return nil
+		}
+		return o.answer(change{key: in.key, inserted: in.inserted}, nil, hash, move) // No move may stay incomplete.
+	}
 	b, err := o.right.get()
 	if err != nil {
 		return err
@@ -183,13 +192,25 @@ func (o *matchOp) subscribe(_ unsafe.Pointer, hash uint32, envelope unsafe.Point
 	return o.answer(in, b, hash, move)
 }
 
-// applyRight answers all subscribers. Emitting waits for the consumers, which bounds the memory.
 func (o *matchOp) applyRight(in change, hash uint32) error {
-	if _, changed, err := o.right.replace(in.value); !changed {
+	if _, changed, err := o.right.replace(in.value); !changed || o.k.deferring {
 		return err
 	}
+	return o.answerAll(in.value, hash)
+}
+
+func (o *matchOp) repeatRow(unsafe.Pointer) error {
+	b, err := o.right.get()
+	if err != nil {
+		return err
+	}
+	return o.answerAll(b, *entry.Hash(o.k.Cursor.P))
+}
+
+// answerAll answers all subscribers. Emitting waits for the consumers, which bounds the memory.
+func (o *matchOp) answerAll(b unsafe.Pointer, hash uint32) error {
 	return o.left.each(nil, func(key, a unsafe.Pointer) (bool, error) {
-		return true, o.answer(change{key: key, value: a}, in.value, hash, 0)
+		return true, o.answer(change{key: key, value: a}, b, hash, 0)
 	})
 }
 

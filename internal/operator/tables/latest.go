@@ -27,7 +27,7 @@ type latestOp struct {
 func (o *latestOp) bind(k *keyed) {
 	o.k = k
 	o.rows = newStoredRows(k.Registry, "rows", k.out.rows, o.stored)
-	k.In[0].Receive, k.repeatRow, k.count.of, k.startsAtEnd = k.loop(o.apply), o.repeatRow, o.rows.count, true
+	k.In[0].Receive, k.repeatRow, k.count.of, k.isSource = k.loop(o.apply), o.repeatRow, o.rows.count, true
 }
 
 func (o *latestOp) repeatRow(key unsafe.Pointer) error {

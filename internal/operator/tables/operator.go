@@ -28,22 +28,22 @@ type keyed struct {
 	logic logic
 	node  *graph.Node
 	count rowCount
-	// repeat is true until the operator has applied stage.Restore.RepeatRows.
-	repeat bool
+	// deferring is true until the operator has applied stage.Restore.RepeatRows; see repeat.go.
+	deferring bool
 	// out and marksInsertions are set for the operators of addTable.
 	out             output
 	marksInsertions bool
 
 	// The logic sets the following fields if it needs them.
 
-	// repeatRow emits the row of the current key.
+	// repeatRow emits the rows of the current key, and deletes those that other functions may have given it.
 	repeatRow func(key unsafe.Pointer) error
 	// open runs after the state is restored. The other hooks run before those methods of keyed.
 	open, flush, prepareSnapshot, endInput func() error
 	snapshot                               func()
-	// startsAtEnd makes the stage begin with the final watermark, so that a table holds back no event time
-	// whatever the watermarks of its input are.
-	startsAtEnd bool
+	// isSource is true if the input is a stream. The stage then begins with the final watermark, so that a
+	// table holds back no event time whatever the watermarks of its input are.
+	isSource bool
 }
 
 func (k *keyed) DeclareStates(r *state.Registry) (operator.States, error) {
@@ -73,7 +73,7 @@ func runHook(hook func() error) error {
 }
 
 func (k *keyed) Open(c *stage.Context) error {
-	k.repeat = c.Restore != nil && c.Restore.RepeatRows
+	k.deferring = c.Restore != nil && c.Restore.RepeatRows
 	if err := k.Keyed.Open(c); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (k *keyed) Open(c *stage.Context) error {
 
 // Overdue implements stage.Interruptible.
 func (k *keyed) Overdue() (int64, bool) {
-	if k.startsAtEnd {
+	if k.isSource {
 		return math.MaxInt64, true
 	}
 	return k.Keyed.Overdue()
@@ -95,10 +95,9 @@ func (k *keyed) Flush() error {
 	if err := runHook(k.flush); err != nil {
 		return err
 	}
-	if k.repeat && k.repeatRow != nil {
-		k.repeat = false
-		if err := k.EachKey(k.repeatRow); err != nil {
-			return k.Fail(err)
+	if k.isSource {
+		if err := k.repeatRows(); err != nil {
+			return err
 		}
 	}
 	k.count.publish(k.Context.Metrics)
@@ -118,6 +117,9 @@ func (k *keyed) PrepareSnapshot(b *stage.Barrier) error {
 	if err := requireAligned(&k.Base, b); err != nil {
 		return err
 	}
+	if err := k.repeatRows(); err != nil {
+		return err
+	}
 	return runHook(k.prepareSnapshot)
 }
 
@@ -134,7 +136,12 @@ func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	return part, err
 }
 
-func (k *keyed) EndInput() error { return cmp.Or(runHook(k.endInput), k.Keyed.EndInput()) }
+func (k *keyed) EndInput() error {
+	if err := k.repeatRows(); err != nil {
+		return err
+	}
+	return cmp.Or(runHook(k.endInput), k.Keyed.EndInput())
+}
 
 // loop returns the record loop of one input.
 //

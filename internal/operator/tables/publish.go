@@ -37,7 +37,7 @@ type Publication struct {
 // Publish adds the operator that collects the changes for the sink of table.To.
 func Publish(c *declare.Call, p Publication) declare.Stream {
 	rows := c.Helper("rows", c.In[0])
-	fuse(rows)
+	fuse(rows, p.Table)
 	rows.Load = graph.LoadAwaited
 	p.stored, p.immediate = rowOptions(c, p.Table.Type), c.TakeFlag("table.Immediately")
 	p.unbounded = slices.ContainsFunc(rows.Sources(), func(s *graph.Node) bool { return s.Options["bounded"] != "true" })
@@ -91,6 +91,11 @@ func (o *publishOp) warn(c *stage.Context) {
 
 func (o *publishOp) apply(in change, hash uint32) error {
 	listed, err := o.changed.Get()
+	if o.k.deferring && o.ExactlyOnce && !listed && err == nil { // Most repeated rows need no second copy.
+		if same, err := o.published.holds(in.value); same || err != nil {
+			return err
+		}
+	}
 	if !listed && !o.search {
 		o.Table.Key.Append(&o.keys, in.key, 1)
 		o.hashes = append(o.hashes, hash)

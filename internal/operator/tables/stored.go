@@ -71,9 +71,19 @@ func (s *storedRows) set(v unsafe.Pointer) error {
 	return s.Set(v)
 }
 
+// holds reports whether v is the row of the current key. v may be nil.
+func (s *storedRows) holds(v unsafe.Pointer) (bool, error) {
+	old, err := s.get()
+	return err == nil && s.same(old, v), err
+}
+
+func (s *storedRows) same(a, b unsafe.Pointer) bool {
+	return a == b || a != nil && b != nil && s.identical(a, b)
+}
+
 // replace is get followed by set. changed is false after an error.
 func (s *storedRows) replace(v unsafe.Pointer) (old unsafe.Pointer, changed bool, err error) {
-	if old, err = s.get(); err != nil || old == v || old != nil && v != nil && s.identical(old, v) {
+	if old, err = s.get(); err != nil || s.same(old, v) {
 		return old, false, err
 	}
 	if err = s.set(v); err != nil || old == nil || v == nil || s.flat {
@@ -92,9 +102,9 @@ type rowMap struct {
 	key, value unsafe.Pointer
 }
 
-func newRowMap(r *state.Registry, name string, t *Type, from *Envelopes, opts []state.Option) *rowMap {
+func newRowMap(r *state.Registry, name string, t *Type, keys collections, opts []state.Option) *rowMap {
 	m := &rowMap{Map: anystate.Map{Values: t.Value}, rows: t, key: t.Key.NewPadded(), value: t.Value.NewPadded()}
-	from.collections.mapIn(r, name, append(slices.Clip(opts), anystate.Of(r).MapOption(&m.Map).(state.Option)))
+	keys.mapIn(r, name, append(slices.Clip(opts), anystate.Of(r).MapOption(&m.Map).(state.Option)))
 	return m
 }
 

@@ -14,6 +14,8 @@ type Table struct {
 	rows        declare.Stream
 	parallelism int
 	origin      *origin
+	// scattered is true if the changes of a key leave a subtask that need not own the key.
+	scattered bool
 }
 
 // origin is the operator that sets row.Inserted for a table.
@@ -47,8 +49,8 @@ func Require(c *declare.Call, given bool) {
 	}
 }
 
-// fuse lets an operator, whose only input is Table.ByKey, run in the stage of that table.
-func fuse(c *declare.Call) { c.Inputs[0].InPlace = true }
+// fuse lets an operator, whose only input is t.ByKey, run in the stage of t.
+func fuse(c *declare.Call, t *Table) { c.Inputs[0].InPlace = !t.scattered }
 
 // rowOptions returns the options of a state that holds the rows of t.
 func rowOptions(c *declare.Call, t *Type) []state.Option { return c.RowOptions(t.Value.Reflect) }
@@ -74,6 +76,7 @@ func add(c *declare.Call, sides ...declare.Side) declare.Stream {
 	if !c.Served {
 		f.Reads = nil
 	}
+	setRevision(c)
 	return c.Add()
 }
 
@@ -83,7 +86,7 @@ func addTable(c *declare.Call, t *Type, newLogic func() logic) *Table {
 	from := new(origin)
 	c.Rows = graph.StoredRows
 	rows := addKeyed(c, t.records(), func() logic { return emitting{newLogic(), t, from} })
-	return &Table{t, rows, c.Parallelism, from}
+	return &Table{Type: t, rows: rows, parallelism: c.Parallelism, origin: from}
 }
 
 // emitting prepares keyed.out for a logic.

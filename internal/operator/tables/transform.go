@@ -37,5 +37,5 @@ func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spar
 			return o.Main.Err()
 		}
 	}}
-	return &Table{result, c.Add(), in.parallelism, in.origin}
+	return &Table{result, c.Add(), in.parallelism, in.origin, in.scattered}
 }

@@ -95,6 +95,9 @@ type Operator struct {
 	States []State `json:"states,omitempty"`
 	// JSONMembers describes the values of each state that is stored as JSON; see schema.JSONMembers.
 	JSONMembers map[string][]string `json:"json_members,omitempty"`
+	// Revision identifies the functions that have computed the state of an operator of a derived table. It is
+	// empty for other operators, and in snapshots up to 95935b5f.
+	Revision string `json:"revision,omitempty"`
 	// Subtasks are in order of their index.
 	Subtasks []Subtask `json:"subtasks"`
 	// SplitFormat, EnumeratorFormat and CommittableFormat are the encodings of Subtask.Splits,

@@ -36,7 +36,7 @@ func wantCounts(t *testing.T, registry *prometheus.Registry, d database) {
 	for name, result := range d.results() {
 		want[name], want[name+"-view"] = len(result), len(result)
 	}
-	want["per_customer"] = len(groupRows(d.orders, inner))
+	want["per_customer"], want["parts"] = len(groupRows(d.orders, inner)), len(splitRows(d.orders))
 	if !maps.Equal(got, want) {
 		t.Errorf("the numbers of rows are %v, want %v", got, want)
 	}
@@ -71,7 +71,7 @@ func withoutCounts(t *testing.T, path string) string {
 	from, err := savepoint.Open(t.Context(), path)
 	must(t, err)
 	w, edited := savepoint.From(from), filepath.Join(t.TempDir(), "edited")
-	for _, id := range []string{"orders", "on", "left_on", "left_on-references", "left", "revenue", "on-view"} {
+	for _, id := range []string{"orders", "on", "left_on", "left_on-references", "left", "revenue", "on-view", "outer", "parts"} {
 		must(t, w.DropState(id, "count"))
 	}
 	must(t, w.Write(t.Context(), edited))

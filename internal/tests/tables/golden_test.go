@@ -52,7 +52,8 @@ func (q *quota) Used(n int, _ bool) {
 }
 
 // The savepoints have every table operator, and were taken after the initial load. The tables that the
-// sinks show are loaded before the savepoint, so a sink receives only the later changes.
+// sinks show are loaded before the savepoint, so a sink that is exactly-once receives only the later
+// changes, although this executable computes all tables again.
 func TestGoldenTablesResume(t *testing.T) {
 	before := database{rows{}, rows{}}
 	firstOrders, firstCustomers := goldenChanges(before.orders, 0, 30, 20, 6), goldenChanges(before.customers, 100, 108, 5, 2)
@@ -73,7 +74,7 @@ func TestGoldenTablesResume(t *testing.T) {
 		r := &run{
 			orders: streamtest.NewSource[item](t), customers: streamtest.NewSource[item](t), probes: streamtest.NewSource[item](t),
 			edits: streamtest.NewSource[edit](t), regions: &quota{regionCount, make(chan struct{})}, mirror: newMirror(t, d),
-			joined: collect.New[upsert](), stock: collect.New[upsert](), enriched: collect.New[item](),
+			joined: collect.NewExactlyOnce[upsert](), stock: collect.New[upsert](), enriched: collect.New[item](),
 		}
 		r.orders.Push(firstOrders...)
 		r.customers.Push(firstCustomers...)
@@ -108,8 +109,11 @@ func TestGoldenTablesResume(t *testing.T) {
 		r.mirror.check(before)
 		return path
 	}
-	resume := func(t *testing.T, o embedded.Options) {
+	resume := func(t *testing.T, o embedded.Options, lacks []string) {
 		r := newRun(t, before, len(regions))
+		for _, name := range lacks {
+			r.mirror.current[name] = rows{}
+		}
 		r.mirror.current["regions"] = rows{1: {N: 1}, 2: {N: 2}, 3: {N: 3}}
 		r.orders.Push(laterOrders...)
 		r.customers.Push(laterCustomers...)
@@ -119,6 +123,7 @@ func TestGoldenTablesResume(t *testing.T) {
 		r.customers.End()
 		r.edits.End()
 		r.probes.End()
+		o.Checkpoint = rareCheckpoints
 		jobtest.Run(t, o, r.build)
 
 		r.mirror.check(after)
@@ -126,13 +131,15 @@ func TestGoldenTablesResume(t *testing.T) {
 			t.Error(diff)
 		}
 		wantUpserts(t, r.joined.Values(), before.results()["on"], after.results()["on"])
-		wantUpserts(t, r.stock.Values(), rows{1: {Ref: 10}, 2: {Ref: 20}, 3: {Ref: 30}}, rows{2: {Ref: 20}})
+		wantRows(t, append([]upsert{{Key: 1, Value: &item{}}, {Key: 3, Value: &item{}}}, r.stock.Values()...), rows{2: {Ref: 20}})
 		if got := r.enriched.Values(); !slices.Equal(got, []item{{ID: 9, Ref: 20}}) {
 			t.Errorf("the enriched records are %v", got)
 		}
 	}
-	for _, version := range []string{"95935b5f", "v2"} {
-		t.Run(version, func(t *testing.T) { goldenjob.Restores(t, "testdata/"+version, take, resume) })
+	for version, lacks := range map[string][]string{"95935b5f": laterQueries, "v2": laterQueries, "v2-all": nil} {
+		t.Run(version, func(t *testing.T) {
+			goldenjob.Restores(t, "testdata/"+version, take, func(t *testing.T, o embedded.Options) { resume(t, o, lacks) })
+		})
 	}
 }
 

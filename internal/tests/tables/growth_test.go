@@ -109,3 +109,15 @@ func TestMaxDoesNotFoldItsGroupUnderRandomChanges(t *testing.T) {
 		t.Errorf("the aggregator has read %d rows for %d changes", calls, n+changes)
 	}
 }
+
+func TestDistinctCountReadsOnlyTheChangedRows(t *testing.T) {
+	const n, changes = 2000, 200
+	calls := 0
+	h := streamtest.New(t, grouped(agg.Fields(agg.Into(func(i *item) *int64 { return &i.N }, agg.DistinctExact(func(i item) int64 { calls++; return i.N }))), item.ref))
+	for i := range int64(n + changes) {
+		h.Push(item{ID: i % n, N: i / 2})
+	}
+	if all := h.Take(); all[len(all)-1].New.N != n/2 || calls != n+2*changes {
+		t.Errorf("the result is %v, and the aggregator has read %d rows", all[len(all)-1].New, calls)
+	}
+}

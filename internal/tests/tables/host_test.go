@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/internal/host/remote"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -37,7 +38,7 @@ func TestCheckpointsOnTheFlinkHost(t *testing.T) {
 		e := h.changes(d.orders, 1, 30, 9)[0]
 		e.Text, d.customers = fmt.Sprint(position), d.orders
 		events, want = append(events, e), append(want, 0)
-		for _, r := range d.results()["revenue"] {
+		for _, r := range groupRows(joinRows(d.orders, d.customers, byRef, false), addToTotals) {
 			want[position] += checksum(r)
 		}
 	}
@@ -77,5 +78,31 @@ func TestCheckpointsOnTheFlinkHost(t *testing.T) {
 	}).Run(t.Context()))
 	if t.Logf("%d checkpoints", checked.Load()); last.Load() != int64(len(events)-1) {
 		t.Errorf("the last published row follows event %d", last.Load())
+	}
+}
+
+func TestTablesAreComputedAgainOnTheFlinkHost(t *testing.T) {
+	t.Parallel()
+	const n = 20_000
+	path := (&scaledJob{n: n, factor: 1}).stop(t)
+	changed, j := &scaledJob{n: n, factor: 2, executable: "new", gate: jobtest.NewGate()}, stream.NewJob("test")
+	changed.gate.Open()
+	var sum atomic.Int64
+	table.To(changed.results(j), "out", funcsink.New(func(_ context.Context, batch []upsert) error {
+		for _, u := range batch {
+			sum.Add(u.Value.N)
+		}
+		return nil
+	}))
+	g, err := j.Build()
+	must(t, err)
+	job := remote.Job{Graph: g, Parallelism: 3, Logger: slog.New(slog.DiscardHandler), Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
+	plan, err := testhost.PlanOf(job)
+	must(t, err)
+	must(t, testhost.New(testhost.Config{
+		Plan: plan, Launch: testhost.Goroutines(func(int) remote.Job { return job }), JobID: "tables", Savepoint: path,
+	}).Run(t.Context()))
+	if sum.Load() != n*(n+1) || changed.calls.Load() != n {
+		t.Errorf("%d calls give the sum %d, want %d", changed.calls.Load(), sum.Load(), n*(n+1))
 	}
 }

@@ -100,14 +100,16 @@ func TestFloatsAreNeverSubtracted(t *testing.T) {
 func TestDeletedRowsLeaveNoState(t *testing.T) {
 	h := streamtest.New(t, func(s stream.Stream[item]) stream.Stream[change] {
 		orders := latest(s, "orders")
-		return table.Changes(table.GroupBy(table.LeftJoinOn(orders, orders, "on", item.reference, left), "totals", item.ref, totals(item.n)), "changes")
+		joined := table.LeftJoinOn(orders, orders, "on", item.reference, left)
+		table.Serve(table.FlatMap(joined, "parts", split), "view", nil)
+		return table.Changes(table.GroupBy(joined, "totals", item.ref, distinct()), "changes")
 	}, streamtest.Parallelism(2))
 	h.Push(newHistory(1).changes(rows{}, 400, 100, 2)...)
 	h.Rescale(3)
 	for id := range int64(100) {
 		h.Push(item{ID: 100 - id, Deleted: true})
 	}
-	for _, name := range strings.Fields("orders/rows reference direct left right group totals/rows head total partials stale changes/rows") {
+	for _, name := range strings.Fields("orders/rows reference direct left right subkeys group totals/rows head total partials stale distinct changes/rows") {
 		if keys := streamtest.Keys[int64](h, name); len(keys) > 0 {
 			t.Errorf("state %s still has the keys %v", name, keys)
 		}
@@ -222,13 +224,31 @@ func TestARowThatIsSetAsideHasNoResult(t *testing.T) {
 	wantRows(t, out.Values(), rows{1: {ID: 1, Ref: 5, N: 5}})
 }
 
+func TestAFlatMapThatFailsHalfwayHasNoResults(t *testing.T) {
+	out, in := collect.New[upsert](), []item{{ID: 1, N: 3}, {ID: 2, N: 2}, {ID: 1, N: 4, Text: "bad"}}
+	must(t, runner.Run(t.Context(), "bad", func(j *stream.Job) {
+		parts := table.FlatMap(latest(stream.FromSlice(j, "in", in), "orders"), "parts", func(key int64, i item, emit func(int64, item)) {
+			if split(key, i, emit); i.Text == "bad" {
+				panic("bad row")
+			}
+		})
+		table.To(table.GroupBy(parts, "totals", item.ref, totals(item.n)), "out", out)
+	}, runner.WithOption("execution.checkpointing.dir", t.TempDir()), runner.WithOption("execution.checkpointing.interval", "1s"),
+		runner.WithOption("bad-records.parts.dir", t.TempDir())))
+	wantRows(t, out.Values(), rows{0: {ID: 1, Ref: 2, N: 2}, 1: {ID: 1, Ref: 3, N: 3}})
+}
+
 func TestMistakesAreRefused(t *testing.T) {
 	j := stream.NewJob("mistakes")
 	s := stream.KeyBy(stream.FromSlice(j, "in", []item{{}}), item.id)
 	orders := table.Latest(s, "orders", stream.DeleteWhen(func(int) bool { return true }), stream.FailuresTo(stream.NewTag[stream.Failure[item]]("bad")))
 	table.Filter(orders, nil, stream.Parallelism(2))
 	table.GroupBy[int64, int64, item, []byte, item](orders, "totals", item.ref, nil, table.Immediately())
+	table.FlatMap[int64, int64, item, item](orders, "parts", nil)
+	table.OuterJoin[int64, item, item, item](orders, orders, "outer", nil)
+	stream.Filter(stream.FromSlice(j, "other", []item{{}}), func(item) bool { return true }, table.Version(1))
 	_, err := j.Build()
+	expect.Error(t, err, "table-flat-map is nil", "table-join is nil", "table.Version is an option of the functions of package table")
 	expect.Error(t, err, "operators_test.go:", "but the stream has the type tables.item", "FailuresTo does not apply", "table-filter is nil",
 		"Parallelism does not apply", "the aggregator is nil", "table.Immediately is an option of table.To")
 

@@ -41,7 +41,17 @@ CREATE VIEW want_left(k, id, ref, n, text) AS
 	SELECT c.id, c.id, coalesce(p.ref, -1), c.n, c.text FROM customers c LEFT JOIN per_customer p ON k = c.id;
 CREATE VIEW want_revenue(k, id, ref, n, text) AS SELECT ref, count(*), sum(n), max(n), '' FROM want_on GROUP BY ref;
 CREATE VIEW want_texts(k, id, ref, n, text) AS
-	SELECT ref, min(id), ref, (array_agg(n ORDER BY id))[1], string_agg(text, '' ORDER BY id) FROM want_left_on GROUP BY ref`
+	SELECT ref, min(id), ref, (array_agg(n ORDER BY id))[1], string_agg(text, '' ORDER BY id) FROM want_left_on GROUP BY ref;
+CREATE VIEW want_outer(k, id, ref, n, text) AS
+	SELECT coalesce(k, c.id), coalesce(p.id, -1), CASE WHEN c.id IS NULL THEN -1 ELSE coalesce(c.ref, 0) END, coalesce(p.n, 0), concat(c.text)
+	FROM (SELECT * FROM per_customer WHERE n >= 300) p FULL JOIN customers c ON k = c.id;
+CREATE VIEW parts(ref, n) AS
+	SELECT coalesce(ref, 0) + i % 3, max(n + i) FROM orders, generate_series(0, n % 5 - 1) i GROUP BY id, 1;
+CREATE VIEW want_part_totals(k, id, ref, n, text) AS SELECT ref, count(*), sum(n), max(n), '' FROM parts GROUP BY ref;
+CREATE VIEW want_distinct(k, id, ref, n, text) AS
+	SELECT coalesce(ref, 0), count(DISTINCT text), count(DISTINCT n % 50), max(n), '' FROM orders GROUP BY 1;
+CREATE VIEW want_lists(k, id, ref, n, text) AS
+	SELECT coalesce(ref, 0), 0, 0, 0, string_agg(text, ' ' ORDER BY id) FROM orders GROUP BY 1`
 
 // server is a schema of its own on the real server. As an observer, it compares the tables that the
 // job has written with the views.

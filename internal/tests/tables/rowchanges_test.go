@@ -107,7 +107,7 @@ func TestSavepointProgramsKeepNil(t *testing.T) {
 		}
 
 		w := savepoint.From(from)
-		must(t, savepoint.Edit(w, "tagged-changes", declare, func(_ int64, v state.Value[tagged]) error {
+		must(t, savepoint.Edit(w, "tagged", declare, func(_ int64, v state.Value[tagged]) error {
 			row, err := v.Get()
 			row.Words = []string{"edited"}
 			must(t, err)

@@ -1,0 +1,38 @@
+package buildinfo
+
+import (
+	"crypto/rand"
+	"fmt"
+	"io"
+	"os"
+	"runtime"
+	"sync"
+
+	"github.com/zeebo/xxh3"
+)
+
+// Executable returns a checksum of the running executable. If the file cannot be read, the result is random, so
+// that the process differs from every other. Only the first call reads the file.
+func Executable() string { return executable() }
+
+// The build id would be cheaper to read, but linker flags can set it to a constant.
+var executable = sync.OnceValue(func() string {
+	path := "/proc/self/exe" // This is the running file, even if a deployment has replaced it.
+	if runtime.GOOS != "linux" {
+		path, _ = os.Executable() // After an error, the path is empty and cannot be opened.
+	}
+	return checksumOrRandom(path)
+})
+
+func checksumOrRandom(path string) string {
+	f, err := os.Open(path)
+	if err != nil {
+		return rand.Text()
+	}
+	defer f.Close()
+	h := xxh3.New()
+	if _, err := io.Copy(h, f); err != nil {
+		return rand.Text()
+	}
+	return fmt.Sprintf("%x", h.Sum128().Bytes())
+}

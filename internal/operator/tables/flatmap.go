@@ -1,0 +1,135 @@
+package tables
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/anycodec"
+)
+
+// Expansion is the declaration of table.FlatMap.
+type Expansion struct {
+	In *Table
+	// Result has keys of the type table.Pair, whose second field is a Subkey.
+	Result *Type
+	Subkey Subkey
+	// Bind returns a function that calls the function of the user, and passes its results to emit.
+	Bind func(emit func(subkey, value unsafe.Pointer)) func(key, row unsafe.Pointer)
+}
+
+// Subkey is the type that distinguishes the results of one row.
+type Subkey struct {
+	key         *Key
+	collections collections
+}
+
+// SubkeyOf returns the description of S.
+//
+//go:noinline
+func SubkeyOf[S comparable]() Subkey { return Subkey{KeyOf[S](), collections{mapIn: mapIn[S]}} }
+
+// FlatMap adds the operator of table.FlatMap.
+func FlatMap(c *declare.Call, e *Expansion) *Table {
+	fuse(c, e.In)
+	c.Check(e.Result.edge.Err())
+	t := addTable(c, e.Result, func() logic { return &flatMapOp{Expansion: e} })
+	c.Rows, t.scattered = graph.DerivedRows, true
+	return t
+}
+
+// flatMapOp remembers the subkeys of each row, and deletes the results that a changed row no longer has.
+type flatMapOp struct {
+	*Expansion
+	k    *keyed
+	call func(key, row unsafe.Pointer)
+	// marks has the same bool for all subkeys of a row. Each change of the row inverts it, so the subkeys that
+	// keep the old mark are obsolete.
+	marks *rowMap
+	mark  *bool
+	// subkeys and values hold the results of the current row, so that a row that is set aside emits none.
+	subkeys, values erased.Slice
+	// pair is the key of the next result, and second points into it.
+	pair, second unsafe.Pointer
+}
+
+func (o *flatMapOp) bind(k *keyed) {
+	o.k, o.call, o.mark, o.pair = k, o.Bind(o.collect), new(bool), o.Result.Key.NewPadded()
+	o.second = unsafe.Add(o.pair, offsetOf(o.Result.Key.Reflect, "Second"))
+	o.marks = newRowMap(k.Registry, "subkeys", &Type{Key: o.Subkey.key, Value: anycodec.TypeOf[bool]()}, o.Subkey.collections, nil)
+	k.In[0].Receive = k.changes(o.In.Type, o.apply)
+	k.count.of = func() (rows, unmatched int64) { return int64(o.marks.Len()), 0 }
+}
+
+func (o *flatMapOp) collect(subkey, value unsafe.Pointer) {
+	o.Subkey.key.Append(&o.subkeys, subkey, 1)
+	o.Result.Value.Append(&o.values, value, 1)
+}
+
+func (o *flatMapOp) apply(in change, _ uint32) error {
+	complete := false
+	if in.value != nil {
+		if err := o.k.Context.Try(func() error { o.call(in.key, in.value); complete = true; return nil }); err != nil {
+			return err
+		}
+	}
+	if !complete {
+		o.forgetResults()
+	}
+	o.In.Key.Set(o.pair, in.key)
+	obsolete := o.marks.Len()
+	err := o.marks.each(nil, func(_, mark unsafe.Pointer) (bool, error) {
+		*o.mark = !*(*bool)(mark)
+		return false, nil
+	})
+	for i := 0; i < o.values.Len && err == nil; i++ {
+		var renewed bool
+		if renewed, err = o.put(o.Subkey.key.At(o.subkeys, i), o.Result.Value.At(o.values, i)); renewed {
+			obsolete--
+		}
+	}
+	if o.forgetResults(); err != nil || obsolete == 0 {
+		return err
+	}
+	return o.deleteObsolete()
+}
+
+func (o *flatMapOp) forgetResults() {
+	o.Subkey.key.Empty(&o.subkeys)
+	o.Result.Value.Empty(&o.values)
+}
+
+// put emits a result, and reports whether its subkey had the old mark.
+func (o *flatMapOp) put(subkey, value unsafe.Pointer) (renewed bool, err error) {
+	if normalize := o.Subkey.key.normalize; normalize != nil {
+		normalize(subkey)
+	}
+	mark, err := o.marks.get(subkey)
+	if err != nil {
+		return false, err
+	}
+	o.emit(subkey, value, mark == nil && o.k.marksInsertions)
+	return mark != nil && *(*bool)(mark) != *o.mark, o.marks.Put(subkey, unsafe.Pointer(o.mark))
+}
+
+func (o *flatMapOp) deleteObsolete() error {
+	err := o.marks.each(nil, func(subkey, mark unsafe.Pointer) (bool, error) {
+		if *(*bool)(mark) != *o.mark {
+			o.Subkey.key.Append(&o.subkeys, subkey, 1)
+		}
+		return true, nil
+	})
+	for i := 0; i < o.subkeys.Len && err == nil; i++ {
+		subkey := o.Subkey.key.At(o.subkeys, i)
+		o.emit(subkey, nil, false)
+		err = o.marks.Remove(subkey)
+	}
+	o.forgetResults()
+	return err
+}
+
+func (o *flatMapOp) emit(subkey, value unsafe.Pointer, inserted bool) {
+	o.Subkey.key.Set(o.second, subkey)
+	o.k.out.emit(change{o.pair, value, inserted})
+}
