@@ -2,13 +2,12 @@ package buildinfo
 
 import (
 	"crypto/rand"
-	"fmt"
+	"crypto/sha256"
+	"encoding/hex"
 	"io"
 	"os"
 	"runtime"
 	"sync"
-
-	"github.com/zeebo/xxh3"
 )
 
 // Executable returns a checksum of the running executable. If the file cannot be read, the result is random, so
@@ -30,9 +29,9 @@ func checksumOrRandom(path string) string {
 		return rand.Text()
 	}
 	defer f.Close()
-	h := xxh3.New()
+	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {
 		return rand.Text()
 	}
-	return fmt.Sprintf("%x", h.Sum128().Bytes())
+	return hex.EncodeToString(h.Sum(nil)[:16])
 }
