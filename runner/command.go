@@ -50,7 +50,7 @@ func (p *program) runJob(inv *invocation) int {
 		schemes:    p.opts.schemes,
 		acceptLoss: cmp.Or(inv.acceptLoss, p.opts.acceptLoss),
 		newEngine:  p.newEngine, events: inv.output == "json",
-		runtimeDirs: p.runtimeDirs,
+		runtimeDirs: p.runtimeDirs, services: p.opts.services,
 	})
 	if err != nil {
 		p.report("the job cannot start", err)

@@ -28,6 +28,7 @@ type startOptions struct {
 	schemes    []storage.Scheme
 	acceptLoss int64
 	newEngine  engineMaker
+	services   []func(context.Context) error
 	// events makes the tracker keep events for a reporter.
 	events bool
 	// runtimeDirs are the directories in which the job registers if it serves HTTP. If there are
@@ -63,6 +64,8 @@ type execution struct {
 	postgres jobcontext.Postgres
 	// dryRunDir is empty unless the job is a dry run.
 	dryRunDir string
+	// services is empty in a dry run.
+	services []func(context.Context) error
 	// canceled is done once a client cancels the job over HTTP.
 	canceled context.Context
 	cancel   context.CancelFunc
@@ -82,6 +85,7 @@ func (j *job) start(s startOptions) (*execution, error) {
 	if x.dryRunDir = string(j.dryRunDir); j.isDryRun() {
 		x.engine, err = j.newDryRun(o, s.newEngine)
 	} else {
+		x.services = s.services
 		x.engine, err = s.newEngine(j.graph, o)
 	}
 	if err != nil {
@@ -129,11 +133,15 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	defer cancel(nil)
 	stop := context.AfterFunc(x.canceled, func() { cancel(ErrCanceled) })
 	defer stop()
+	stopServices := x.startServices(ctx)
 	ctx = observe.NewContext(ctx, x.recorder)
 	err = redact.Error(x.engine.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka, v.Postgres = x.kafka, x.postgres })))
 	if errors.Is(err, recovery.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
 		finishedBefore, err = true, nil
+	}
+	if failure := redact.Error(stopServices()); failure != nil {
+		err = errors.Join(failure, err)
 	}
 	x.tracker.end(err, ctx.Err() != nil)
 	if x.api != nil {
@@ -168,7 +176,10 @@ func newExecution(name string, build func(*stream.Job), o options, newEngine eng
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}
-	x, err := j.start(startOptions{logger: logger, registerer: o.registerer, reset: r, standby: o.standby, schemes: o.schemes, acceptLoss: o.acceptLoss, newEngine: newEngine})
+	x, err := j.start(startOptions{
+		logger: logger, registerer: o.registerer, reset: r, standby: o.standby, schemes: o.schemes, acceptLoss: o.acceptLoss,
+		newEngine: newEngine, services: o.services,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("job %s: %w", name, redact.Error(err))
 	}

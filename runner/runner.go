@@ -85,6 +85,7 @@ type options struct {
 	// acceptLoss is a snapshot's id, 0 for none.
 	acceptLoss int64
 	flags      []func(*flag.FlagSet)
+	services   []func(context.Context) error
 }
 
 func collectOptions(opts []Option) options {

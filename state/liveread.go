@@ -14,7 +14,7 @@ var (
 	// the job is starting, restoring, loading or standing by, and after it has ended. The key may exist.
 	ErrNotReady = errors.New("the state is not ready")
 	// ErrTooManyReads is wrapped by the error of a live read if 1,024 reads are already waiting: current
-	// reads for the key's subtask, or committed reads for the operator.
+	// reads of keyed state for the key's subtask, or committed reads for the operator.
 	ErrTooManyReads = errors.New("too many reads are waiting")
 )
 
@@ -53,13 +53,14 @@ func (c *cell) partBytes(pieces [][]byte) (n int) {
 }
 
 // serve lets live reads decode the state. result converts a value to the type t, or returns nil if the
-// value gives no result.
+// value gives no result. Any goroutine may decode, if result allows that.
 func (c *singleCell) serve(t reflect.Type, result func(v unsafe.Pointer) any) {
 	c.f.Result, c.f.PartBytes = t, c.partBytes
 	c.f.Decode = func(pieces [][]byte) (out any, err error) {
 		err = eachStored(c.f, pieces, func(_, value []byte) error {
-			v := c.typ.New()
-			if err := c.stored(value, nil, v); err != nil {
+			// The decoder of the cell belongs to its subtask.
+			v, shared := c.typ.New(), representation{place: c.place, typ: c.typ, codec: c.codec, copiesInput: c.copiesInput}
+			if err := shared.stored(value, nil, v); err != nil {
 				return err
 			}
 			out = result(v)

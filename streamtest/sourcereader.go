@@ -1,12 +1,14 @@
 package streamtest
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // logPosition is the only split of a Source. It counts the records and watermarks that were read.
@@ -111,6 +113,7 @@ func (r *logReader) Start() error {
 	r.log.mu.Lock()
 	r.log.readers[r], r.initial = true, len(r.log.times)
 	r.log.mu.Unlock()
+	jobcontext.From(r.ctx.Context()).Track(logTail{r})
 	if r.attempt = attemptOf(r.ctx.Context()); r.attempt != nil {
 		r.attempt.addReader(r)
 	}
@@ -201,6 +204,21 @@ func (r *logReader) NoMoreSplits() error             { r.noMore = true; return n
 func (r *logReader) HandleEvent(any) error           { return nil }
 func (r *logReader) CheckpointComplete(int64) error  { return nil }
 func (r *logReader) PauseSplits(_, _ []string) error { return errors.ErrUnsupported }
+
+// logTail implements jobcontext.Tail.
+type logTail struct{ reader *logReader }
+
+func (t logTail) End(context.Context) (any, error) {
+	_, end := t.reader.progress()
+	return end, nil
+}
+
+func (t logTail) Reached(end any) bool {
+	read, _ := t.reader.progress()
+	return read.covers(end.(logPosition))
+}
+
+func (logTail) Settled() bool { return true }
 
 // recordReader is the reader of a Source.
 type recordReader[T any] struct {

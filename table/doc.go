@@ -6,11 +6,11 @@
 //   - [Join] and [LeftJoin] join by primary key, and [JoinOn] and [LeftJoinOn] by foreign key.
 //   - [Enrich] looks up a row for each record of a stream.
 //   - [To] writes a table to a sink, and [Changes] returns its changes as a stream.
-//   - [Serve] lets the program read rows through a [View].
+//   - [Serve] lets the program read, list and watch rows through a [View].
 //
 // At every checkpoint, and when the input ends, each table equals its query over the input so far.
-// Between checkpoints a table can have intermediate values. Tables have no event time, hold back no
-// watermark, and never expire rows. They refuse checkpoints in at-least-once mode.
+// Between checkpoints a table can have intermediate values, which a View never shows. Tables have no event
+// time, hold back no watermark, and never expire rows. They refuse checkpoints in at-least-once mode.
 //
 // Keys have the types that stream.KeyBy accepts, and rows those that state.ValueIn accepts. Unlike other
 // state, a row keeps a nil slice or map apart from an empty one. All

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // reader runs the reader of the member that the enumerator has selected for it.
@@ -23,9 +24,15 @@ type reader[T any] struct {
 	paused          map[string]bool // waiting splits that are paused, by full id
 	names           splitIDs
 	firstCheckpoint firstCheckpoint
+	untrack         func() // removes the earlyTail; nil for a bounded source
 }
 
-func (r *reader[T]) Start() error { return nil }
+func (r *reader[T]) Start() error {
+	if !r.source.Bounded() {
+		r.untrack = jobcontext.From(r.ctx.Context()).Track(earlyTail{})
+	}
+	return nil
+}
 
 func (r *reader[T]) AddSplits(splits []Split) error {
 	var own []Split
@@ -101,6 +108,9 @@ func (r *reader[T]) begin(b beginEvent) error {
 	}
 	if err := r.inner.Start(); err != nil {
 		return r.fail(err)
+	}
+	if r.untrack != nil && r.member == r.source.last() {
+		r.untrack()
 	}
 	return r.resume()
 }

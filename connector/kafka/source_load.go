@@ -41,12 +41,17 @@ func (p *probe) initialBacklog(splits []Split) (offsets int64) {
 		if s.Stop != NoStop {
 			end = s.Stop
 		}
-		if pr := p.partitions[s.partition()]; pr != nil && s.Next >= pr.Next {
-			s.Next = max(s.Next, pr.emptyTo)
-		}
-		offsets += max(0, end-s.Next)
+		offsets += max(0, end-p.passedLocked(s))
 	}
 	return offsets
+}
+
+// passedLocked returns the offset before which a split at its emitted position has nothing left to deliver.
+func (p *probe) passedLocked(s Split) int64 {
+	if pr := p.partitions[s.partition()]; pr != nil && s.Next >= pr.Next {
+		return max(s.Next, pr.emptyTo)
+	}
+	return s.Next
 }
 
 // warnIfNotAwaited warns about the first split of a topic that is found too late for an awaited load.

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // reader extends splitreader.Reader with offset commits to a consumer group.
@@ -26,6 +27,8 @@ type reader struct {
 	deleted *sync.Map // shared with the fetcher; see poller.deleted
 	// assigned is true once an empty assignment has arrived, which follows the partitions of a discovery.
 	assigned bool
+	// untrack is nil unless the reader has offered its tail.
+	untrack func()
 
 	read    map[partition]Split    // ended splits included
 	pending map[int64]kadm.Offsets // by checkpoint
@@ -67,6 +70,9 @@ func newReader(ctx connector.ReaderContext, f *fetcher, committer *kgo.Client) *
 func (r *reader) Start() error {
 	if r.group != nil {
 		r.group.start(r.ctx.Context())
+	}
+	if r.probe.config.stop == nil { // A view of a bounded source is ready only at its end.
+		r.untrack = jobcontext.From(r.ctx.Context()).Track(tail{r})
 	}
 	return r.splitReader.Start()
 }
@@ -124,6 +130,9 @@ func (r *reader) CheckpointComplete(checkpoint int64) error {
 }
 
 func (r *reader) Close() error {
+	if r.untrack != nil {
+		r.untrack()
+	}
 	if r.group != nil {
 		r.group.close()
 	}

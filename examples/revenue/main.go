@@ -5,17 +5,20 @@
 //	go run ./examples/revenue run --listen localhost:8080 -Dkafka.bootstrap.servers=localhost:9092
 //	curl localhost:8080/revenue/north
 //
-// The answer is {"orders":2,"cents":750,"largest":500}. The status is 404 for a region without orders,
-// and 503 while the job loads or restores its tables.
+// The routes are:
+//
+//	GET /revenue/REGION  {"orders":2,"cents":750,"largest":500}, or 404 for a region without orders
+//	GET /revenue         [{"region":"north","orders":2,"cents":750,"largest":500}], ordered by region
+//	GET /changes         server-sent events, one for each state: {"reset":false,"rows":{"north":null}}
+//
+// With ?sync=1, the first two routes include everything that was committed before the request. Their
+// status is 503 while the job loads or restores its tables.
 package main
 
 import (
-	"encoding/json"
+	"context"
 	"flag"
-	"fmt"
 	"net/http"
-	"os"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/agg"
@@ -86,36 +89,17 @@ func build(j *stream.Job, url string, view *table.View[string, revenue]) {
 	table.Serve(regions, "revenue", view)
 }
 
-func handler(view *table.View[string, revenue]) http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /revenue/{region}", func(w http.ResponseWriter, r *http.Request) {
-		switch result, found, err := view.Get(r.Context(), r.PathValue("region")); {
-		case err != nil: // The table is not ready, or too many reads are waiting.
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		case !found:
-			http.Error(w, "the region has no orders", http.StatusNotFound)
-		default:
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(result) // The client may have gone.
-		}
-	})
-	return mux
-}
-
 func main() {
-	var url string
+	var address, url string
 	view := table.NewView[string, revenue]()
-	server := &http.Server{Handler: handler(view), ReadHeaderTimeout: 10 * time.Second}
-	runner.Main("revenue", func(j *stream.Job) {
-		build(j, url, view)
-		if slices.Contains(os.Args, "run") { // The commands graph and check also build the job.
-			go func() {
-				fmt.Fprintln(os.Stderr, "revenue: --listen:", server.ListenAndServe())
-				os.Exit(1)
-			}()
-		}
-	}, runner.Flags(func(f *flag.FlagSet) {
-		f.StringVar(&server.Addr, "listen", "localhost:8080", "`address` at which to serve /revenue/REGION")
-		f.StringVar(&url, "postgres", "", "read the tables from the database at this `URL` instead of Kafka")
-	}))
+	runner.Main("revenue", func(j *stream.Job) { build(j, url, view) },
+		runner.Flags(func(f *flag.FlagSet) {
+			f.StringVar(&address, "listen", "localhost:8080", "`address` at which to serve /revenue and /changes")
+			f.StringVar(&url, "postgres", "", "read the tables from the database at this `URL` instead of Kafka")
+		}),
+		runner.WithService(func(ctx context.Context) error {
+			server := &http.Server{Addr: address, Handler: handler(view), ReadHeaderTimeout: 10 * time.Second}
+			context.AfterFunc(ctx, func() { server.Close() })
+			return server.ListenAndServe()
+		}))
 }

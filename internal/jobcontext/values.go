@@ -25,6 +25,11 @@ type Values struct {
 	// BadRecords has no keys and no limit in any other context.
 	BadRecords *BadRecords
 
+	// The engine sets this field for a reader whose records reach a served table.
+
+	// Track replaces the Tail of the reader's subtask, until untrack is called. It does nothing in any other context.
+	Track func(Tail) (untrack func())
+
 	// The engine sets these fields for an enumerator.
 
 	Load Load
@@ -63,4 +68,5 @@ var outsideJob = Values{
 		CheckLimit: func(int64) error { return nil },
 	},
 	RequestCheckpoint: func() {},
+	Track:             func(Tail) func() { return func() {} },
 }

@@ -11,6 +11,7 @@
 //   - lsm: the tier on local disk, below heap.
 //   - memory: arenas and the memory budget.
 //   - oldcodec: the codecs that earlier releases inferred.
+//   - ordered: sorted maps with snapshots, for the rows of served tables; memtree implements them in memory.
 //   - reduction: the check whether a reduce function fails on the stored value.
 //   - retract: counts, sums, minima and maxima from which rows can be removed.
 //   - sequence: trees for the long sorted arrays of one key, such as timers and windows.

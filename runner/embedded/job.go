@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
@@ -151,6 +152,8 @@ func (j *Job) supervise(ctx context.Context) error {
 	j.started = time.Now()
 	j.mu.Unlock()
 	ctx = health.NewContext(j.attachRecorder(ctx), j.health)
+	liveread.SetEnded(j.graph, false)
+	defer liveread.SetEnded(j.graph, true)
 	defer j.startWatchdog()()
 	result := make(chan error, 1)
 	go func() {

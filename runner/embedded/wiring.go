@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
@@ -104,10 +105,11 @@ type wirer struct {
 // with any other subtask.
 func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error {
 	configs := map[stage.TaskID]*worker.SubtaskConfig{}
+	epochs := liveread.NewEpochs(ctx, servedStages(out.plan, ids), !w.paced)
 	for _, id := range ids {
 		c := &worker.SubtaskConfig{
 			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Utilization: out.utilization[id],
-			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage],
+			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage], Epochs: epochs,
 		}
 		if w.paced {
 			c.Intake = &stage.Intake{}
@@ -129,6 +131,16 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 		out.tasks[out.index[id]] = t
 	}
 	return nil
+}
+
+// servedStages returns the stages that serve a table and have a subtask among ids.
+func servedStages(plan *graph.Plan, ids []stage.TaskID) (served []*graph.Stage) {
+	for _, s := range plan.Stages {
+		if s.Head().Served && slices.Contains(ids, stage.TaskID{Stage: s.ID}) {
+			served = append(served, s)
+		}
+	}
+	return served
 }
 
 // renewMetrics installs and returns new metrics for the operators of a subtask. They

@@ -90,6 +90,11 @@ type Router struct {
 	subtasks       []*Subtask
 	maxParallelism int
 	committed      map[*committedRead]bool
+
+	// served is nil unless the operator is a served table with a published state. events is raised when the
+	// table publishes a state, serves a Sync, or learns of the end of its job.
+	served atomic.Pointer[servedTable]
+	events signal
 }
 
 // Attach makes s answer the reads of its key groups.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/printable"
@@ -14,9 +15,13 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 )
 
-// Target is an operator whose state can be read. It does not change once the job is built.
+// Target is an operator whose state can be read. Only ended changes once the job is built.
 type Target struct {
 	*Router
+
+	// sortable is nil unless the operator is a served table. ended is the argument of SetEnded.
+	sortable *keygroup.Sortable
+	ended    atomic.Bool
 
 	// states has the type of each readable state.
 	states  map[string]reflect.Type
@@ -117,7 +122,7 @@ func readOnce(ctx context.Context, read func(context.Context, *Claim, []Item) ([
 	return read(ctx, &c, items)
 }
 
-// Get is Router.Current with types.
+// Get is Target.Current with types.
 func Get[V any, K comparable](ctx context.Context, t *Target, state string, key K) (v V, found bool, err error) {
 	items, err := itemsOf[V](t, state, key)
 	if err != nil {

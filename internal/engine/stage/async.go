@@ -42,8 +42,11 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 	if err != nil {
 		return worked, err
 	}
-	// The end of the initial load passes once the operator is empty.
-	ready := t.async.Ready() && !(t.initial.complete && t.owesLoaded())
+	if released, err := t.releaseEpoch(); released || err != nil {
+		return worked, err
+	}
+	// The end of the initial load, or of an epoch for which Sync waits, passes once the operator is empty.
+	ready := t.async.Ready() && !(t.initial.complete && t.owesLoaded()) && !t.epoch.held
 	if ready {
 		t.holdSources(false)
 		o, err := t.pollInputs()

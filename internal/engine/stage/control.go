@@ -22,6 +22,10 @@ func (t *Task) barrier(b *Barrier) error {
 	if err != nil {
 		return err
 	}
+	t.Epoch.Feed.Checkpoint(b.ID, t.initial.passed.Load())
+	if err := t.Epoch.Table.Checkpoint(b.ID); err != nil {
+		return t.tableError(err)
+	}
 	for _, w := range t.Outputs {
 		w.Control(Element{Kind: CheckpointBarrier, Barrier: b})
 	}
@@ -77,11 +81,11 @@ func releaseParts(parts []Part) {
 	}
 }
 
+// unblock reads all inputs again, which also ends the alignment of an epoch.
 func (t *Task) unblock() {
+	t.voidEpoch()
 	t.aligning = 0
-	for i := range t.blocked {
-		t.blocked[i] = false
-	}
+	clear(t.blocked)
 }
 
 // handleMessages handles the control messages of the host. While the source holds back a part of a batch,
@@ -91,7 +95,7 @@ func (t *Task) handleMessages() error {
 	ls := append(t.deferred, t.mail.take()...)
 	t.deferred = nil
 	for i, l := range ls {
-		if (l.trigger != nil || l.drain) && t.source.Pending() || l.drain && t.advancing {
+		if (l.trigger != nil || l.epoch || l.drain) && t.source.Pending() || l.drain && t.advancing {
 			t.deferred = ls[i:]
 			return nil
 		}
@@ -106,6 +110,8 @@ func (t *Task) handleMessage(l message) error {
 	switch {
 	case l.trigger != nil:
 		return t.barrier(l.trigger)
+	case l.epoch:
+		return t.endEpoch()
 	case l.expect != 0:
 		t.expect(l.expect)
 		return nil

@@ -42,6 +42,7 @@
 // pace.go bounds the work that is ahead of a barrier, advance.go lets a barrier pass while
 // timers fire, and async.go lets a barrier pass while an operator is not ready.
 // initialload.go tracks the end of the initial load, and pauses the input that waits for it.
+// epoch.go aligns the barriers after which served tables show a new state.
 // badrecord.go names the record on which an operator fails, and divert.go sends it to an output.
 // preaggregate.go aggregates records before the shuffle.
 package stage

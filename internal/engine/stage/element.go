@@ -26,6 +26,8 @@ const (
 	Loaded
 	// Drained precedes the End of a channel whose initial load a drain has left incomplete.
 	Drained
+	// EpochEnd is a barrier without a snapshot, on the way to a served table. It may follow End.
+	EpochEnd
 )
 
 // Element is what travels through a channel, in order.

@@ -144,6 +144,7 @@ func (t *Task) passLoaded() (passed bool, err error) {
 		return false, err
 	}
 	l.passed.Store(true)
+	t.Epoch.Table.Loaded()
 	for _, w := range t.Outputs {
 		w.Control(Element{Kind: Loaded})
 	}

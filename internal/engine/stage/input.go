@@ -20,6 +20,7 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 	if err != nil {
 		return worked, err
 	}
+	t.observeSource()
 	if st == connector.End {
 		t.closing, t.initial.complete = true, true
 		return worked, t.beginAdvance(math.MaxInt64)
@@ -140,9 +141,11 @@ func (t *Task) receive(ch int, e Element) error {
 		}
 		t.combiner.Ended(ch)
 		return t.inputTime()
+	case EpochEnd:
+		return t.alignEpoch(ch)
 	case CheckpointBarrier:
 		v := t.align.barrier(ch, e.Barrier)
-		if v.unblock {
+		if v.block && t.voidEpoch() || v.unblock {
 			t.unblock()
 		}
 		if v.block {

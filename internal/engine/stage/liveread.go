@@ -32,6 +32,10 @@ type liveReads struct {
 	cancel  context.CancelFunc
 }
 
+// SortedRows returns the copy of the rows from which views read. The operator must serve a table. The task closes
+// the writer.
+func (c *Context) SortedRows() *liveread.Writer { return c.task.Epoch.Table }
+
 // attachReads makes an open task answer live reads, if its first operator can.
 func (t *Task) attachReads() error {
 	if t.Reads == nil || liveread.TargetOf(t.Head) == nil {

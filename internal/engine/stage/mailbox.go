@@ -14,6 +14,7 @@ type message struct {
 	committed int64
 	event     *SourceEvent
 	drain     bool
+	epoch     bool
 	read      func()
 }
 

@@ -52,6 +52,8 @@ type TaskConfig struct {
 	Upstream []GateControl
 	// Reads is nil if the host offers no live reads.
 	Reads *ReadConfig
+	// Epoch is the zero value unless the task leads to a served table.
+	Epoch EpochConfig
 	// BufferTimeout bounds how long a record waits for its batch to fill.
 	BufferTimeout time.Duration
 	// WatermarkInterval is the period of source watermarks; 0 is after each batch.
@@ -77,6 +79,7 @@ type Task struct {
 	combiner  *watermark.Combiner
 	align     *aligner
 	aligning  int64
+	epoch     epochEnd
 	expected  []expectedBarrier
 	next      int // input polled next
 	pacer     *Pacer
@@ -129,6 +132,7 @@ func NewTask(c TaskConfig) *Task {
 		t.source = s
 		s.OnActive(func() { t.idleNext = false; t.setIdle(false) })
 	}
+	c.Epoch.Feed.Bind(t)
 	t.heads = receivers(&c)
 	t.prepareLoad()
 	t.interruptible, _ = c.Operators[0].(Interruptible)
@@ -222,6 +226,7 @@ func (t *Task) open() error {
 
 func (t *Task) close(failed func(*Context, error)) {
 	t.detachReads()
+	t.Epoch.Table.Close()
 	t.holdSources(false)
 	for i, op := range t.Operators {
 		if err := closeOperator(op); err != nil {
@@ -470,6 +475,13 @@ func (t *Task) finish() error {
 	if err != nil {
 		return err
 	}
+	if t.initial.complete {
+		t.Epoch.Table.Loaded()
+	}
+	if err := t.Epoch.Table.EndInput(); err != nil {
+		return t.tableError(err)
+	}
+	t.observeSource()
 	for _, w := range t.Outputs {
 		if t.owesLoaded() {
 			w.Control(Element{Kind: Drained})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
@@ -37,6 +38,8 @@ type SubtaskConfig struct {
 	Frontier frontier.Shared
 	// Peers is nil if all subtasks run in this process.
 	Peers *Peers
+	// Epochs is nil unless the subtask's region serves a table.
+	Epochs *liveread.Epochs
 }
 
 // Peers connects a subtask with the subtasks of other processes.
@@ -87,7 +90,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	task := stage.TaskConfig{
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Utilization: c.Utilization,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
-		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads,
+		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads, Epoch: w.epochConfig(s.stage, &c),
 	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
@@ -99,6 +102,9 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 			}
 		}
 		if src, ok := op.(stage.Source); ok {
+			if feed := task.Epoch.Feed; feed != nil {
+				opCtx.Context = jobcontext.With(opCtx.Context, func(v *jobcontext.Values) { v.Track = feed.Track })
+			}
 			src.Join(opCtx)
 		}
 		ops[n], contexts[n] = op, opCtx
@@ -134,6 +140,9 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 			return nil, err
 		}
 		task.Outputs = append(task.Outputs, delayWatermarks(out.Writer, s.stage.Head().WatermarkDelay))
+		if c.Epochs.Includes(out.Edge.To) {
+			task.Epoch.Outputs = append(task.Epoch.Outputs, out.Writer)
+		}
 	}
 	s.Task = stage.NewTask(task)
 	return s, nil

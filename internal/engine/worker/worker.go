@@ -127,6 +127,8 @@ func (w *Worker) openDisk() (err error) {
 			switch {
 			case n.Keyed && w.cfg.Slot:
 				stores++
+			case n.Served: // It also has its sorted rows.
+				stores += 2 * s.Parallelism
 			case n.Keyed:
 				stores += s.Parallelism
 			}

@@ -31,14 +31,6 @@ func addCopy(c *declare.Call, t *Table, out *erased.Type, bind func(k *keyed, ro
 	})
 }
 
-// Serve adds the operator of table.Serve. It heads its stage, so that reads wait for no other operator.
-func Serve(c *declare.Call, t *Table) {
-	c.Load, c.Served = graph.LoadAwaited, true
-	addCopy(c, t, t.records(), func(k *keyed, rows *storedRows) {
-		k.In[0].Receive = k.changes(t.Type, func(in change, _ uint32) error { return rows.set(in.value) })
-	})
-}
-
 // Changes adds the operator of table.Changes. emit emits a record of the type out for two rows, one of which
 // may be nil.
 func Changes(c *declare.Call, t *Table, out *erased.Type, emit func(to *stage.Emitter, key, old, row unsafe.Pointer)) declare.Stream {

@@ -30,10 +30,12 @@ func NewEncoding[K comparable]() (Encoding[K], error) {
 // Format returns the format that snapshots store for the encoding. Its ID is, for example, "int64",
 // "string", "bytes16" or "struct{int64;string}". Types with the same ID have the same encoding. For
 // a struct, the schema also holds the field names; see CompatibleKeys.
-func (e Encoding[K]) Format() codec.Format {
-	f := codec.Format{ID: e.plan.id, Version: 1, Schema: e.plan.names}
-	if !e.plan.varies {
-		f.Size = e.plan.fixed
+func (e Encoding[K]) Format() codec.Format { return e.plan.format() }
+
+func (p *plan) format() codec.Format {
+	f := codec.Format{ID: p.id, Version: 1, Schema: p.names}
+	if !p.varies {
+		f.Size = p.fixed
 	}
 	return f
 }

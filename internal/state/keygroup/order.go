@@ -33,8 +33,9 @@ const (
 )
 
 // OrderOf returns the order of K, which must have an Encoding.
-func OrderOf[K comparable]() Order {
-	t := reflect.TypeFor[K]()
+func OrderOf[K comparable]() Order { return orderOf(reflect.TypeFor[K]()) }
+
+func orderOf(t reflect.Type) Order {
 	if t.Kind() == reflect.String {
 		return Order{}
 	}

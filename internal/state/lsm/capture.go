@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/ordered"
 	"github.com/weirstream/weir/internal/state/spill"
 )
 
@@ -105,7 +106,7 @@ func (c *capture) Close() error {
 
 // Size implements heap.Tier.
 func (t *Tier) Size(prefix []byte) (int64, error) {
-	end := prefixEnd(prefix)
+	end := ordered.PrefixEnd(prefix)
 	if len(prefix) == 0 {
 		end = spill.GroupKey(0)
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/state/ordered"
 )
 
 const (
@@ -156,7 +158,7 @@ func (t *Tier) ScanHashes(prefixes [][]byte, found func(i int, key, row []byte) 
 	}
 	defer func() { err = cmp.Or(err, it.Close()) }()
 	for i, prefix := range prefixes {
-		it.SetBounds(prefix, prefixEnd(prefix))
+		it.SetBounds(prefix, ordered.PrefixEnd(prefix))
 		for ok := it.SeekGE(prefix); ok; ok = it.Next() {
 			row, err := it.ValueAndErr()
 			if err == nil {

@@ -1,7 +1,6 @@
 package lsm
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/ordered"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
@@ -53,7 +53,7 @@ func (t *Tier) Scan(prefix []byte, found func(key, row []byte) error) error {
 }
 
 func scan(r pebble.Reader, prefix []byte, found func(key, row []byte) error) error {
-	return walk(r, prefix, prefixEnd(prefix), func(key, row []byte) (bool, error) { return true, found(key, row) })
+	return walk(r, prefix, ordered.PrefixEnd(prefix), func(key, row []byte) (bool, error) { return true, found(key, row) })
 }
 
 // Walk implements heap.Tier.
@@ -85,18 +85,6 @@ func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more boo
 		}
 	}
 	return it.Error()
-}
-
-// prefixEnd returns the smallest key after all keys that begin with prefix, or nil if there is
-// none.
-func prefixEnd(prefix []byte) []byte {
-	b := bytes.Clone(prefix)
-	for i := len(b) - 1; i >= 0; i-- {
-		if b[i]++; b[i] != 0 {
-			return b[:i+1]
-		}
-	}
-	return nil
 }
 
 // Change implements heap.Tier.

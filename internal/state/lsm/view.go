@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/ordered"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
@@ -129,7 +130,7 @@ func (v *View) group(g int, fn func(key, row []byte) error) error {
 // scan calls fn with the rows of the database whose keys begin with prefix. It ignores the overlay.
 func (v *View) scan(prefix []byte, fn func(key, row []byte) error) error {
 	var failed error
-	err := walk(v.db, prefix, prefixEnd(prefix), func(key, row []byte) (bool, error) {
+	err := walk(v.db, prefix, ordered.PrefixEnd(prefix), func(key, row []byte) (bool, error) {
 		failed = fn(key, row)
 		return failed == nil, nil
 	})

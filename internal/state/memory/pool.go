@@ -93,6 +93,25 @@ func (p *Pool) alloc(n int) (b []byte, fresh bool, err error) {
 	return unsafe.Slice((*byte)(unsafe.Add(r.base, off)), size)[:n], fresh, nil
 }
 
+// Charge counts n bytes of the Go heap against the budget, or returns them if n is negative. The error
+// wraps ErrBudget.
+func (p *Pool) Charge(n int64) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.closed {
+		return nil
+	}
+	exceeds := func() bool { return n > 0 && p.budget > 0 && p.carved+n > p.budget }
+	if canReturn && exceeds() {
+		p.returnFree(int(n))
+	}
+	if exceeds() {
+		return p.exceeded(int(n))
+	}
+	p.carved, p.inUse = p.carved+n, p.inUse+n
+	return nil
+}
+
 // bestFit takes size bytes from the run that fits best, in one list of each region.
 func (p *Pool) bestFit(size int, list func(*region) *runs) (best *region, off int) {
 	at, least := 0, math.MaxInt

@@ -43,6 +43,7 @@ var unsafeUsers = map[string]string{
 	"stream":                      "passes typed records and accumulators to the untyped code of the engine",
 
 	"internal/engine/graph":         untyped,
+	"internal/engine/liveread":      untyped,
 	"internal/gotype/erased":        untyped,
 	"internal/operator/async":       untyped,
 	"internal/operator/declare":     untyped,

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // fetched is a batch of records of one split.
@@ -44,6 +45,7 @@ type Reader struct {
 	stop    context.CancelFunc
 	fetcher sync.WaitGroup
 	conn    Conn
+	tail    tail
 	batches chan *fetched
 	// convertsText is true once the server has failed to convert a text of the log. Only the fetcher uses it.
 	convertsText bool
@@ -72,12 +74,16 @@ type storedPosition struct {
 // NewReader implements connector.Source.
 func (s *Source) NewReader(ctx connector.ReaderContext) (connector.Reader[Record, Split], error) {
 	r := &Reader{Source: s, ctx: ctx, conn: Conn{source: s, name: newSessionName(ctx.Context(), ctx.Config())}, batches: make(chan *fetched, 2)}
+	r.tail.reader, r.tail.conn = r, r.conn
 	r.running, r.stop = context.WithCancel(ctx.Context())
 	return r, nil
 }
 
 // Start implements connector.Reader.
-func (r *Reader) Start() error { return nil }
+func (r *Reader) Start() error {
+	jobcontext.From(r.running).Track(&r.tail)
+	return nil
+}
 
 // AddSplits implements connector.Reader.
 func (r *Reader) AddSplits(splits []Split) error {
@@ -157,9 +163,12 @@ func (r *Reader) Poll(out *connector.Output[Record]) (connector.Status, error) {
 	return connector.More, nil
 }
 
-// emit emits up to the last end that fits into out, and at least up to the next end.
+// emit emits up to the last end that fits into out, and at least up to the next end. It stops after a transaction
+// that has passed in parts, so that views can show a state before the next such transaction begins.
 func (r *Reader) emit(b *fetched, out *connector.Output[Record]) error {
-	r.passed = max(r.passed+1, sort.SearchInts(b.ends, r.emitted+out.Room()+1))
+	if r.passed++; r.current.isSettled() {
+		r.passed = max(r.passed, sort.SearchInts(b.ends, r.emitted+out.Room()+1))
+	}
 	for ; len(b.bad) > 0 && b.bad[0].end < r.passed; b.bad = b.bad[1:] {
 		bad := b.bad[0].record
 		bad.Split = out.SplitID()
@@ -221,6 +230,7 @@ func (r *Reader) PauseSplits(_, _ []string) error { return errors.ErrUnsupported
 func (r *Reader) Close() error {
 	r.stop()
 	r.fetcher.Wait()
+	r.tail.close()
 	r.conn.disconnect()
 	return nil
 }

@@ -1,0 +1,169 @@
+package liveread
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"sync"
+)
+
+// The bounds on what a table keeps for its watchers. docs/jobs/live-reads.md states them too.
+const (
+	// maxLogBytes bounds the changes that a watcher has yet to take.
+	maxLogBytes = 16 << 20
+	// maxTouchedBytes bounds the changed keys of one subtask between two publications.
+	maxTouchedBytes = 2 << 20
+	// deltaBytes and changeBytes are what a delta and a change need beyond their keys and values.
+	deltaBytes, changeBytes = 128, 96
+)
+
+// change is a change of one row between two publications. old and value are nil if the row is absent.
+type change struct{ key, old, value []byte }
+
+// delta holds the changes of one publication, in the order of their keys. It is immutable.
+type delta struct {
+	changes []change
+	bytes   int
+}
+
+// changeLog holds the deltas that a watcher has yet to take. All watchers share them, so a slow watcher costs
+// the job nothing but their bounded memory.
+type changeLog struct {
+	mu sync.Mutex
+	// first is the position of deltas[0].
+	first    int64
+	deltas   []*delta
+	bytes    int
+	watchers map[*watcher]struct{}
+}
+
+// watcher is the position of the next delta of a subscriber. It is guarded by changeLog.mu.
+type watcher struct{ at int64 }
+
+// note keeps the keys of a new version.
+func (p *part) note(t touchedKeys) {
+	if t.number == 0 {
+		return
+	}
+	if p.touchedBytes += len(t.keys) + deltaBytes; t.lost || p.touchedBytes > maxTouchedBytes {
+		p.touched, p.touchedBytes, p.lost = nil, 0, t.number
+		return
+	}
+	p.touched = append(p.touched, t)
+}
+
+// takeTouched removes and returns the keys of the versions up to a number.
+func (p *part) takeTouched(number int64) []touchedKeys {
+	n := 0
+	for ; n < len(p.touched) && p.touched[n].number <= number; n++ {
+		p.touchedBytes -= len(p.touched[n].keys) + deltaBytes
+	}
+	taken := p.touched[:n]
+	p.touched = slices.Clone(p.touched[n:])
+	return taken
+}
+
+// logChanges adds the delta between two publications to the log. If it is too large, the watchers must begin again.
+func (t *servedTable) logChanges(before, after []*version) {
+	watched, complete, d := t.log.isWatched(), before != nil, &delta{bytes: deltaBytes}
+	for i := range t.parts {
+		p := &t.parts[i]
+		if touched := p.takeTouched(after[i].number); watched && complete && before[i] != after[i] {
+			complete = p.lost <= before[i].number && d.compare(touched, before[i], after[i])
+		}
+	}
+	switch {
+	case !watched:
+	case !complete:
+		t.log.interrupt()
+	case len(d.changes) > 0:
+		slices.SortFunc(d.changes, func(a, b change) int { return bytes.Compare(a.key, b.key) })
+		t.log.add(d)
+	}
+}
+
+// compare adds the rows that differ between two versions. It fails if they exceed the log or cannot be read. The
+// scan with which a watcher begins again then reports the error.
+func (d *delta) compare(touched []touchedKeys, before, after *version) (ok bool) {
+	var keys [][]byte
+	for _, t := range touched {
+		t.each(func(key []byte) { keys = append(keys, key) })
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	var c change
+	setOld := func(value []byte) { c.old = append([]byte{}, value...) }
+	setValue := func(value []byte) { c.value = append([]byte{}, value...) }
+	for _, key := range slices.CompactFunc(keys, bytes.Equal) {
+		c = change{}
+		if cmp.Or(before.Get(key, setOld), after.Get(key, setValue)) != nil {
+			return false
+		}
+		if (c.old == nil) == (c.value == nil) && bytes.Equal(c.old, c.value) {
+			continue
+		}
+		c.key = bytes.Clone(key)
+		d.changes = append(d.changes, c)
+		if d.bytes += changeBytes + len(key) + len(c.old) + len(c.value); d.bytes > maxLogBytes {
+			return false
+		}
+	}
+	return true
+}
+
+func (l *changeLog) isWatched() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.watchers) > 0
+}
+
+func (l *changeLog) endLocked() int64 { return l.first + int64(len(l.deltas)) }
+
+func (l *changeLog) add(d *delta) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.deltas, l.bytes = append(l.deltas, d), l.bytes+d.bytes
+	needed := l.endLocked()
+	for w := range l.watchers {
+		if w.at >= l.first {
+			needed = min(needed, w.at)
+		}
+	}
+	for l.first < needed || l.bytes > maxLogBytes {
+		l.bytes -= l.deltas[0].bytes
+		l.deltas[0] = nil
+		l.first, l.deltas = l.first+1, l.deltas[1:]
+	}
+}
+
+// interrupt puts all watchers behind the log.
+func (l *changeLog) interrupt() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.first, l.deltas, l.bytes = l.endLocked()+1, nil, 0
+}
+
+// join adds a watcher, or moves it, to the end of the log.
+func (l *changeLog) join(w *watcher) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	w.at, l.watchers[w] = l.endLocked(), struct{}{}
+}
+
+func (l *changeLog) leave(w *watcher) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if delete(l.watchers, w); len(l.watchers) == 0 {
+		l.first, l.deltas, l.bytes = l.endLocked(), nil, 0
+	}
+}
+
+// take returns the next delta of a watcher, or nil. behind is true if the log no longer has it.
+func (l *changeLog) take(w *watcher) (d *delta, behind bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if w.at < l.first || w.at == l.endLocked() {
+		return nil, w.at < l.first
+	}
+	w.at++
+	return l.deltas[w.at-1-l.first], false
+}

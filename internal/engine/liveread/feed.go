@@ -1,0 +1,148 @@
+package liveread
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/jobcontext"
+)
+
+// source is a source whose records reach a served table.
+type source struct {
+	node *graph.Node
+	// feeds is indexed by subtask.
+	feeds []*Feed
+
+	// turn is held during a call of jobcontext.Tail.End, and guards end and answered. asked counts those calls, and
+	// answered is the number of the call that has returned end.
+	turn     chan struct{}
+	asked    atomic.Int64
+	answered int64
+	end      any
+
+	// goals is nil unless Sync waits for the readers. It is replaced under mu, and never changed.
+	mu    sync.Mutex
+	goals atomic.Pointer[[]*goal]
+}
+
+// goal is an end for which one call of Sync waits.
+type goal struct {
+	end     any
+	once    sync.Once
+	reached chan struct{}
+}
+
+// SourceTask is the task of a Feed. Any goroutine may call its methods, which do not block.
+type SourceTask interface {
+	// PostEpoch makes the task call Feed.EndEpoch between two polls, and then send the end of the epoch.
+	PostEpoch()
+	// PostObserve makes the task call Feed.Observe between two polls.
+	PostObserve()
+}
+
+// Feed connects one subtask of a source to the Epochs. The subtask's goroutine calls its methods, which accept a
+// nil Feed. Their argument loaded is true once the subtask has passed on the end of its initial load.
+type Feed struct {
+	epochs *Epochs
+	source *source
+	task   SourceTask
+	// tail is nil unless the reader is a jobcontext.Tail.
+	tail      atomic.Pointer[jobcontext.Tail]
+	unsettled bool
+}
+
+// NewFeed returns the feed of a subtask, or nil unless it is a source that leads to a served table. e may be nil.
+func (e *Epochs) NewFeed(s *graph.Stage, subtask int) *Feed {
+	if e == nil || e.sources[s.Head()] == nil {
+		return nil
+	}
+	f := &Feed{epochs: e, source: e.sources[s.Head()]}
+	f.source.feeds[subtask] = f
+	return f
+}
+
+// Bind must be called before any subtask runs. It posts the end of the first epoch.
+func (f *Feed) Bind(task SourceTask) {
+	if f != nil {
+		f.task = task
+		task.PostEpoch()
+	}
+}
+
+// Track implements jobcontext.Values.Track. f must not be nil.
+func (f *Feed) Track(t jobcontext.Tail) (untrack func()) {
+	f.tail.Store(&t)
+	return func() { f.tail.CompareAndSwap(&t, nil) }
+}
+
+// Observe follows each poll.
+func (f *Feed) Observe(loaded bool) {
+	if f == nil {
+		return
+	}
+	tail := f.tail.Load()
+	// During the load, the tables that depend on the source show nothing, and the others need not wait.
+	if unsettled := loaded && tail != nil && !(*tail).Settled(); unsettled != f.unsettled {
+		f.unsettled = unsettled
+		f.epochs.noteUnsettled(unsettled)
+	}
+	goals := f.source.goals.Load()
+	if goals == nil || tail == nil {
+		return
+	}
+	reached := false
+	for i, g := range *goals {
+		if i == 0 || g.end != (*goals)[i-1].end {
+			reached = (*tail).Reached(g.end)
+		}
+		if reached {
+			g.once.Do(func() { close(g.reached) })
+		}
+	}
+}
+
+// noteUnsettled counts a reader that enters or leaves a transaction. An epoch ends at once after the transaction,
+// because the next poll may begin another.
+func (e *Epochs) noteUnsettled(unsettled bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if unsettled {
+		e.unsettled++
+		return
+	}
+	e.unsettled, e.again = e.unsettled-1, true
+	e.beginLocked(true)
+}
+
+// EndEpoch precedes the end of an epoch.
+func (f *Feed) EndEpoch(loaded bool) {
+	if f.Observe(loaded); f != nil && f.unsettled {
+		f.epochs.Void()
+	}
+}
+
+// Checkpoint precedes the barrier of a checkpoint.
+func (f *Feed) Checkpoint(id int64, loaded bool) {
+	if f.Observe(loaded); f != nil && f.unsettled {
+		f.epochs.mu.Lock()
+		defer f.epochs.mu.Unlock()
+		f.epochs.spoiled = max(f.epochs.spoiled, id)
+	}
+}
+
+// changeGoals replaces the goals with the result of change, which receives a copy.
+func (s *source) changeGoals(change func([]*goal) []*goal) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var goals []*goal
+	if p := s.goals.Load(); p != nil {
+		goals = slices.Clone(*p)
+	}
+	if goals = change(goals); len(goals) == 0 {
+		s.goals.Store(nil)
+	} else {
+		s.goals.Store(&goals)
+	}
+}

@@ -1,0 +1,139 @@
+package liveread
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/base/redact"
+)
+
+// A source is asked up to endTries times for its end, because its connection or its leader may be outdated.
+const (
+	endTries = 3
+	endPause = 100 * time.Millisecond
+)
+
+// ErrNoEnd is wrapped by the error of Sync if a source does not answer.
+var ErrNoEnd = errors.New("cannot find the end of the input")
+
+var errNoTail = fmt.Errorf("no source of the table can report its end, as those of PostgreSQL and Kafka do: %w", errors.ErrUnsupported)
+
+// Sync waits until a served table shows everything that the systems of its sources had committed before the call. A
+// nil target is that of a job that is not built yet.
+func (t *Target) Sync(ctx context.Context) error {
+	if t == nil {
+		return errNotRunning
+	}
+	for {
+		table, err := t.ready(ctx)
+		if err != nil || table.epochs.stepped { // A step ends only when the job is idle.
+			return err
+		}
+		if err := table.sync(ctx); table.epochs.ctx.Err() == nil {
+			return redact.Error(err)
+		}
+	}
+}
+
+// sync is Sync for one run of the region. Its result is meaningless if that run has ended.
+func (t *servedTable) sync(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.epochs.ctx, cancel)()
+	var tracked []*source
+	unbounded := false
+	for _, s := range t.sources {
+		if s.feeds[0].tail.Load() != nil {
+			tracked = append(tracked, s)
+		}
+		unbounded = unbounded || s.node.Options["bounded"] != "true"
+	}
+	if tracked == nil && unbounded {
+		return errNoTail
+	}
+	err := concurrent.Each(ctx, max(len(tracked), 1), tracked, func(ctx context.Context, s *source) error { return s.catchUp(ctx) })
+	if err != nil {
+		return err
+	}
+	return t.awaitEpoch(ctx)
+}
+
+// catchUp waits until the source has emitted what its system has committed.
+func (s *source) catchUp(ctx context.Context) error {
+	end, err := s.findEnd(ctx)
+	if err != nil {
+		return fmt.Errorf("source %q: %w: %w", s.node.ID, ErrNoEnd, err)
+	}
+	if end == nil {
+		return nil
+	}
+	g := &goal{end: end, reached: make(chan struct{})}
+	s.changeGoals(func(goals []*goal) []*goal { return append(goals, g) })
+	defer s.changeGoals(func(goals []*goal) []*goal {
+		return slices.DeleteFunc(goals, func(other *goal) bool { return other == g })
+	})
+	for _, f := range s.feeds {
+		f.task.PostObserve()
+	}
+	select {
+	case <-g.reached:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("waiting for source %q to read %v: %w", s.node.ID, end, context.Cause(ctx))
+	}
+}
+
+// findEnd returns the result of a call of End that has begun after this call, or nil if the reader is no longer a
+// jobcontext.Tail. Concurrent callers share one call.
+func (s *source) findEnd(ctx context.Context) (any, error) {
+	before := s.asked.Load()
+	select {
+	case s.turn <- struct{}{}:
+		defer func() { <-s.turn }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	for try := 1; s.answered <= before; try++ {
+		tail := s.feeds[0].tail.Load()
+		if tail == nil {
+			return nil, nil
+		}
+		number := s.asked.Add(1)
+		end, err := (*tail).End(ctx)
+		switch {
+		case err == nil:
+			s.end, s.answered = end, number
+		case try == endTries:
+			return nil, err
+		case !backoff.Sleep(ctx, time.Duration(try-1)*endPause) || ctx.Err() != nil:
+			return nil, errors.Join(context.Cause(ctx), err)
+		}
+	}
+	return s.end, nil
+}
+
+// awaitEpoch waits until the tables show an epoch whose end leaves the sources after the call.
+func (t *servedTable) awaitEpoch(ctx context.Context) error {
+	e := t.epochs
+	e.mu.Lock()
+	wanted := e.begun + 1
+	e.syncWanted = wanted
+	e.beginLocked(true)
+	e.mu.Unlock()
+	for {
+		event := t.target.events.next()
+		if e.synced.Load() >= wanted {
+			return nil
+		}
+		select {
+		case <-event:
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for the job to process its input, or for a large transaction to end: %w", context.Cause(ctx))
+		}
+	}
+}

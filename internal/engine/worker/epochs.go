@@ -1,0 +1,25 @@
+package worker
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/ordered"
+	"github.com/weirstream/weir/internal/state/ordered/memtree"
+)
+
+// epochConfig returns the zero value unless the subtask leads to a served table. It leaves out the outputs.
+func (w *Worker) epochConfig(s *graph.Stage, c *SubtaskConfig) stage.EpochConfig {
+	if !c.Epochs.Includes(s) {
+		return stage.EpochConfig{}
+	}
+	subtask := c.ID.Subtask
+	newStore := func() (ordered.Store, error) {
+		if w.disk == nil {
+			return memtree.New(w.cfg.Pool, s.ID), nil
+		}
+		return w.disk.Ordered(fmt.Sprintf("%s-%d-sorted", s.ID, subtask))
+	}
+	return stage.EpochConfig{Epochs: c.Epochs, Feed: c.Epochs.NewFeed(s, subtask), Table: c.Epochs.NewWriter(s, subtask, newStore)}
+}

@@ -1,0 +1,42 @@
+package operator
+
+import (
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/liveread"
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// This file gives an operator the values of a state in the encoding of snapshots.
+
+// Field returns the field of a declared state. The operator must have been opened.
+func (k *Keyed) Field(state string) *entry.Field {
+	return k.states.fields[slices.IndexFunc(k.states.fields, func(f *entry.Field) bool { return f.Name == state })]
+}
+
+// AppendStored appends the value that the current key has in a field.
+func (k *Keyed) AppendStored(dst []byte, f *entry.Field) ([]byte, error) {
+	return f.Append(dst, k.Cursor.P, k.Cursor.Arena.View())
+}
+
+// EachStored calls visit with each key that has a single value in a field. Unlike EachKey it caches no entry and
+// marks none as changed. No batch may be in progress.
+func (k *Keyed) EachStored(f *entry.Field, visit func(key unsafe.Pointer, value []byte) error) error {
+	field, groups := slices.Index(k.states.fields, f), groupsOf(k.Context)
+	admit := func(int) error { return nil }
+	for g := groups.First; g <= groups.Last && k.Context.Context.Err() == nil; g++ {
+		keys, hashes := k.store.keys(g)
+		for i, hash := range hashes {
+			key := k.keys.At(keys, i)
+			pieces, err := k.store.peek(liveread.Item{Key: k.keys.Value(key), Hash: hash, Admit: admit}, field)
+			if err == nil && len(pieces) > 0 {
+				err = visit(key, pieces[0])
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return k.Context.Context.Err()
+}
