@@ -193,7 +193,7 @@ func TestExposedWithoutToken(t *testing.T) {
 		var url string
 		output := serving(t, args, nil, func(e discovery.Entry) {
 			url = e.URL
-			for _, path := range []string{"/weir/sample?wait=x", "/weir/state/x?wait=x", "/weir/profile?duration=x"} {
+			for _, path := range []string{"/weir/sample?wait=x", "/weir/state/x?wait=x", "/weir/state/x/rows?wait=x", "/weir/profile?duration=x"} {
 				if code, _, doc := ask(t, "GET", e.URL+path, testToken); (code == http.StatusForbidden) != exposed {
 					t.Errorf("%s: %s: %d %q", args, path, code, doc.Errors)
 				}

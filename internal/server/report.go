@@ -17,7 +17,7 @@ func (s *Server) report(*http.Request) (any, error) {
 	doc.FailedRecord = s.failedRecord(doc.LastCheckpoint)
 	for i, o := range doc.Operators {
 		if target, err := liveread.Find(s.Job.Plan(), o.ID); err == nil {
-			doc.Operators[i].ReadableStates = target.States()
+			doc.Operators[i].ReadableStates, doc.Operators[i].Served = target.States(), target.Keys() != nil
 		}
 	}
 	return doc, nil

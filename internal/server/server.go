@@ -157,6 +157,7 @@ func (s *Server) Register(mux *http.ServeMux) {
 		{"GET", "/weir/sample", s.sample},
 		{"GET", "/weir/profile", s.profile},
 		{"GET", "/weir/state/{operator}", s.keyState},
+		{"GET", "/weir/state/{operator}/rows", s.tableRows},
 	} {
 		for _, prefix := range []string{"", "/v1"} {
 			mux.Handle(r.method+" "+prefix+r.path, s.jsonHandler(r.handle))
@@ -211,7 +212,7 @@ func respond(w http.ResponseWriter, r *http.Request, handle func(*http.Request) 
 		code = http.StatusAccepted
 	}
 	w.Header().Set("Content-Type", "application/json; charset=UTF-8")
-	if state, ok := doc.(stateResponse); ok {
+	if state, ok := doc.(streamed); ok {
 		if state.writeTo(w) != nil {
 			return nil
 		}

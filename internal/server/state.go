@@ -2,7 +2,6 @@ package server
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/printable"
@@ -31,9 +29,9 @@ func (s *Server) keyState(r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	committed, err := isCommittedRead(r)
+	committed, err := isSet(r, "committed")
 	if err != nil {
-		return nil, httpErrorf(http.StatusBadRequest, "the parameter committed must be true or false")
+		return nil, err
 	}
 	target, err := liveread.Find(s.Job.Plan(), r.PathValue("operator"))
 	if err != nil {
@@ -49,8 +47,7 @@ func (s *Server) keyState(r *http.Request) (any, error) {
 	if committed {
 		read = target.Committed
 	}
-	// The extra copy allows for a decoded value that is larger than its encoding.
-	claim := &liveread.Claim{Copies: 1, Extra: sampling.StateJSONMemory}
+	claim := newClaim()
 	values, err := read(ctx, claim, items)
 	if err != nil {
 		claim.Release()
@@ -65,13 +62,23 @@ func (s *Server) keyState(r *http.Request) (any, error) {
 	return doc, nil
 }
 
+// newClaim returns the claim of a read whose values are sent as JSON. The extra copy allows for a decoded value that
+// is larger than its encoding.
+func newClaim() *liveread.Claim { return &liveread.Claim{Copies: 1, Extra: sampling.StateJSONMemory} }
+
+// streamed is a document with users' data, which is sent unmasked.
+type streamed interface {
+	// writeTo writes the document and releases the memory of its values.
+	writeTo(w io.Writer) error
+}
+
 // stateResponse is a rest.KeyState that is encoded while it is sent, because its values may be large.
 type stateResponse struct {
 	states map[string]any
 	claim  *liveread.Claim
 }
 
-// writeTo writes the document and releases the memory of its values.
+// writeTo implements streamed.
 func (s stateResponse) writeTo(w io.Writer) error {
 	defer s.claim.Release()
 	out := bufio.NewWriter(w)
@@ -86,10 +93,6 @@ func (s stateResponse) writeTo(w io.Writer) error {
 	}
 	fmt.Fprint(out, "}}")
 	return out.Flush()
-}
-
-func isCommittedRead(r *http.Request) (bool, error) {
-	return strconv.ParseBool(cmp.Or(r.URL.Query().Get("committed"), "false"))
 }
 
 func requestedItems(r *http.Request, target *liveread.Target) (items []liveread.Item, err error) {
@@ -116,11 +119,11 @@ func requestedItems(r *http.Request, target *liveread.Target) (items []liveread.
 
 func readStatus(err error) int {
 	switch {
-	case errors.Is(err, state.ErrNotReady), errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, state.ErrNotReady), errors.Is(err, context.DeadlineExceeded), errors.Is(err, liveread.ErrNoEnd):
 		return http.StatusServiceUnavailable
 	case errors.Is(err, state.ErrTooManyReads):
 		return http.StatusTooManyRequests
-	case errors.Is(err, liveread.ErrNoCheckpoints), errors.Is(err, heap.ErrTooLarge):
+	case errors.Is(err, liveread.ErrNoCheckpoints), errors.Is(err, heap.ErrTooLarge), errors.Is(err, errors.ErrUnsupported):
 		return http.StatusBadRequest
 	case errors.Is(err, liveread.ErrNoMemory):
 		return http.StatusInsufficientStorage

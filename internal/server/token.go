@@ -18,7 +18,7 @@ const (
 	apiRoute routeClass = iota
 	// waitingRoute is a route of the API whose requests wait for many seconds.
 	waitingRoute
-	// readRoute and committedReadRoute are live reads, of which the second waits for a checkpoint.
+	// readRoute and committedReadRoute are live reads, of which the second waits for a checkpoint or a source.
 	readRoute
 	committedReadRoute
 	// publicRoute and probeRoute need no token.
@@ -37,12 +37,19 @@ func classify(mux *http.ServeMux, r *http.Request) routeClass {
 	case "GET /weir/sample", "GET /v1/weir/sample", "GET /weir/profile", "GET /v1/weir/profile":
 		return waitingRoute
 	case "GET /weir/state/{operator}", "GET /v1/weir/state/{operator}":
-		if committed, _ := isCommittedRead(r); committed { // The handler reports an invalid value.
-			return committedReadRoute
-		}
-		return readRoute
+		return classOfRead(r, "committed")
+	case "GET /weir/state/{operator}/rows", "GET /v1/weir/state/{operator}/rows":
+		return classOfRead(r, "sync")
 	}
 	return apiRoute
+}
+
+// classOfRead returns the class of a live read that waits if a parameter is true.
+func classOfRead(r *http.Request, parameter string) routeClass {
+	if waits, _ := isSet(r, parameter); waits { // The handler reports an invalid value.
+		return committedReadRoute
+	}
+	return readRoute
 }
 
 // requireToken passes a request to next if its route in mux is public or it has the token.

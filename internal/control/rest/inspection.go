@@ -50,6 +50,19 @@ type Frame struct {
 	Children []Frame `json:"children"`
 }
 
+// Rows is the response of GET /weir/state/{operator}/rows.
+type Rows struct {
+	Rows []Row `json:"rows"`
+	// Next is the cursor of the next page. It is empty on the last page.
+	Next string `json:"next,omitempty"`
+}
+
+// Row is a row of a served table.
+type Row struct {
+	Key   any `json:"key"`
+	Value any `json:"value"`
+}
+
 // KeyState is the response of GET /weir/state/{operator}.
 type KeyState struct {
 	// Found is true if States is not empty.

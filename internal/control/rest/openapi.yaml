@@ -367,6 +367,33 @@ paths:
         "429": {$ref: "#/components/responses/Busy"}
         "503": {description: "The job is not running or is loading, or `wait` has passed.", content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}}
         "507": {description: The values do not fit into the free memory of the process., content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}}
+  /weir/state/{operator}/rows:
+    get:
+      operationId: getRows
+      tags: [weir]
+      summary: A page of a served table
+      description: >-
+        Lists rows in the order of their keys. All rows of a page belong to one consistent state of the table. The
+        answer is 403 if `inspection` is false in `/weir/status`. Nothing in a key or a value is masked.
+      parameters:
+        - {name: operator, in: path, required: true, description: The `id` of an operator with `served` in `/weir/status`., schema: {type: string}}
+        - {name: from, in: query, description: "The lowest key, written like the parameter `key` of `/weir/state/{operator}`.", schema: {type: string}}
+        - {name: to, in: query, description: The lowest key above the range., schema: {type: string}}
+        - {name: prefix, in: query, description: The first fields of a struct key as a JSON array., schema: {type: string}}
+        - {name: descending, in: query, description: "If true, the highest key comes first.", schema: {type: boolean, default: false}}
+        - {name: cursor, in: query, description: The member `next` of the previous page. Repeat the other parameters., schema: {type: string}}
+        - {name: limit, in: query, description: The largest number of rows., schema: {type: integer, minimum: 1, maximum: 10000, default: 100}}
+        - {name: sync, in: query, description: "If true, waits until the table has everything that PostgreSQL and Kafka had committed.", schema: {type: boolean, default: false}}
+        - {name: wait, in: query, description: The longest wait in milliseconds., schema: {type: integer, minimum: 1, maximum: 50000, default: 30000}}
+      responses:
+        "200": {description: The rows., content: {application/json: {schema: {$ref: "#/components/schemas/Rows"}}}}
+        "400": {$ref: "#/components/responses/BadRequest"}
+        "401": {$ref: "#/components/responses/Unauthorized"}
+        "403": {$ref: "#/components/responses/Forbidden"}
+        "404": {$ref: "#/components/responses/NotFound"}
+        "429": {$ref: "#/components/responses/Busy"}
+        "503": {description: "The job is not running or is loading, a source does not answer, or `wait` has passed.", content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}}
+        "507": {description: The rows do not fit into the free memory of the process., content: {application/json: {schema: {$ref: "#/components/schemas/Errors"}}}}
   /weir/profile:
     get:
       operationId: getProfile
@@ -992,6 +1019,7 @@ components:
         kind: {type: string}
         role: {type: string, enum: [source, operator, sink]}
         readable-states: {type: array, items: {type: string}, description: The states that `/weir/state` can read.}
+        served: {type: boolean, description: "True for a served table, whose rows `/weir/state/{operator}/rows` lists."}
         stage: {type: string, description: The id of the operator's stage.}
         site: {type: string, description: "The location in the job's program, such as `job.go:12`."}
         records-in: {type: integer, format: int64}
@@ -1149,6 +1177,18 @@ components:
       properties:
         found: {type: boolean, description: True if `states` is not empty.}
         states: {type: object, additionalProperties: {}, description: The value of each requested state in which the key has one.}
+    Rows:
+      type: object
+      required: [rows]
+      properties:
+        rows: {type: array, items: {$ref: "#/components/schemas/Row"}}
+        next: {type: string, description: The `cursor` of the next page. The last page has none.}
+    Row:
+      type: object
+      required: [key, value]
+      properties:
+        key: {description: The primary key.}
+        value: {description: The row.}
     SampleRecord:
       type: object
       required: [subtask, text, truncated]

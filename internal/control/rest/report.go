@@ -142,6 +142,8 @@ type OperatorReport struct {
 	WatermarkLag   *int64  `json:"watermark-lag,omitempty"`
 	// ReadableStates are the states that /weir/state can read.
 	ReadableStates []string `json:"readable-states,omitempty"`
+	// Served is true for a served table, whose rows /weir/state can list.
+	Served bool `json:"served,omitempty"`
 	// MemoryBytes is the memory that the operator's keyed state uses.
 	MemoryBytes *int64 `json:"memory-bytes,omitempty"`
 	// StateBytes is the stored size of the operator's state in the last completed checkpoint.
