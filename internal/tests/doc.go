@@ -12,7 +12,7 @@
 //   - killmatrix: jobs that are killed and recovered.
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
-//   - load: inputs that are loaded first, and live reads.
+//   - load: inputs that are loaded first, live reads and views.
 //   - patterns: pattern matching.
 //   - promises: programs that work on a release.
 //   - replace: the handover to a rebuilt job, and dry runs.
