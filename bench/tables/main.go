@@ -26,14 +26,22 @@ func main() {
 	backend := flag.String("backend", "heap", "heap or lsm")
 	profile := flag.String("cpuprofile", "", "file for a CPU profile")
 	reads := flag.Int("reads", 0, "measure the cost and the latency of this many live reads per second")
+	served := flag.Bool("served", false, "serve the result instead of passing it to a sink")
+	url := flag.String("postgres", "", "with -reads, also measure as many queries by primary key on the database at this URL")
 	flag.Parse()
-	if err := run(*orders, *changes, stream.StateBackend(*backend), *profile, *reads); err != nil {
+	if err := run(workload{*orders, *changes, stream.StateBackend(*backend)}, *profile, *served, *reads, *url); err != nil {
 		fmt.Fprintln(os.Stderr, "tables:", err)
 		os.Exit(1)
 	}
 }
 
-func run(orders, changes int64, backend stream.StateBackend, profile string, reads int) error {
+type workload struct {
+	orders, changes int64
+	backend         stream.StateBackend
+}
+
+func run(w workload, profile string, served bool, reads int, url string) error {
+	orders, changes, backend := w.orders, w.changes, w.backend
 	if orders <= 0 || orders%20 != 0 || changes < 0 || changes%2 != 0 {
 		return errors.New("-orders must be a positive multiple of 20, and -changes must be even")
 	}
@@ -42,8 +50,14 @@ func run(orders, changes int64, backend stream.StateBackend, profile string, rea
 		return err
 	}
 	defer stopProfile()
-	if reads > 0 {
-		return compareReads(orders, changes, backend, reads)
+	switch {
+	case reads > 0 && url != "":
+		return compareWithQueries(w, reads, url)
+	case reads > 0:
+		return compareReads(w, reads)
+	case served:
+		_, err := runServed(w, 0)
+		return err
 	}
 	dir, err := os.MkdirTemp("", "tables")
 	if err != nil {

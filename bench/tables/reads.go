@@ -35,10 +35,10 @@ func (s liveSource) NewReader(ctx connector.ReaderContext) (connector.Reader[eve
 func (liveReader) InitialBacklog() (int64, bool) { return 0, true }
 
 // compareReads runs the saturated job three times each without and with reads, and compares the medians.
-func compareReads(orders, changes int64, backend stream.StateBackend, perSecond int) error {
+func compareReads(w workload, perSecond int) error {
 	var rates [2][]float64
 	for i := range 6 {
-		rate, err := runServed(orders, changes, backend, i%2*perSecond)
+		rate, err := runServed(w, i%2*perSecond)
 		if err != nil {
 			return err
 		}
@@ -50,7 +50,9 @@ func compareReads(orders, changes int64, backend stream.StateBackend, perSecond 
 	return nil
 }
 
-func runServed(orders, changes int64, backend stream.StateBackend, perSecond int) (rate float64, err error) {
+// runServed runs the saturated job with reads of its view, and with those of others at the same rate.
+func runServed(w workload, perSecond int, others ...*reads) (rate float64, err error) {
+	orders, changes, backend := w.orders, w.changes, w.backend
 	dir, err := os.MkdirTemp("", "tables")
 	if err != nil {
 		return 0, err
@@ -68,24 +70,35 @@ func runServed(orders, changes int64, backend stream.StateBackend, perSecond int
 	if err != nil {
 		return 0, err
 	}
-	var r reads
-	if perSecond > 0 {
-		r.issue(view, time.Second/time.Duration(perSecond), job.Done())
+	all := append([]*reads{{name: "Get", read: func(region string) (time.Duration, error) {
+		begin := time.Now()
+		_, _, err := view.Get(context.Background(), region)
+		return time.Since(begin), err
+	}}}, others...)
+	var issuing sync.WaitGroup
+	for _, r := range all {
+		if perSecond > 0 {
+			issuing.Go(func() { r.issue(time.Second/time.Duration(perSecond), job.Done()) })
+		}
 	}
-	if err := errors.Join(job.Wait(), r.err); err != nil {
-		return 0, err
-	}
+	issuing.Wait()
+	err = job.Wait()
 	seconds := time.Since(start).Seconds()
-	fmt.Printf("rate=%.0f/s cpu=%.2fus reads=%.0f/s", float64(n)/seconds, float64(process.CPUTime()-cpu)/1e3/float64(n), float64(len(r.took))/seconds)
-	if len(r.took) > 0 {
-		fmt.Printf(" refused=%d p50=%v p99=%v p99-from-due=%v", r.refused, percentile(r.took, 50), percentile(r.took, 99), percentile(r.sinceDue, 99))
+	fmt.Printf("rate=%.0f/s cpu=%.2fus\n", float64(n)/seconds, float64(process.CPUTime()-cpu)/1e3/float64(n))
+	for _, r := range all {
+		if err = errors.Join(err, r.err); len(r.took) > 0 {
+			fmt.Printf("  %s: reads=%.0f/s refused=%d p50=%v p99=%v p99-from-due=%v\n",
+				r.name, float64(len(r.took))/seconds, r.refused, percentile(r.took, 50), percentile(r.took, 99), percentile(r.sinceDue, 99))
+		}
 	}
-	fmt.Println()
-	return float64(n) / seconds, nil
+	return float64(n) / seconds, err
 }
 
-// reads holds the latencies of the answered reads. sinceDue includes the wait of the caller for a core.
+// reads holds the latencies of the answered reads of one kind. sinceDue includes the wait of the caller for a core.
 type reads struct {
+	name string
+	read func(region string) (took time.Duration, err error)
+
 	mu             sync.Mutex
 	took, sinceDue []time.Duration
 	refused        int
@@ -93,7 +106,7 @@ type reads struct {
 }
 
 // issue starts one read per interval, each on its own goroutine, so that slow reads do not lower the load.
-func (r *reads) issue(view *table.View[string, revenue], interval time.Duration, done <-chan struct{}) {
+func (r *reads) issue(interval time.Duration, done <-chan struct{}) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	names := regionNames()
@@ -105,19 +118,18 @@ func (r *reads) issue(view *table.View[string, revenue], interval time.Duration,
 		default:
 			time.Sleep(time.Until(due))
 		}
-		running.Go(func() { r.read(view, names[i%regions], due) })
+		running.Go(func() { r.measure(names[i%regions], due) })
 	}
 }
 
-func (r *reads) read(view *table.View[string, revenue], key string, due time.Time) {
-	begin := time.Now()
-	_, _, err := view.Get(context.Background(), key)
-	end := time.Now()
+func (r *reads) measure(region string, due time.Time) {
+	took, err := r.read(region)
+	sinceDue := time.Since(due)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case err == nil:
-		r.took, r.sinceDue = append(r.took, end.Sub(begin)), append(r.sinceDue, end.Sub(due))
+		r.took, r.sinceDue = append(r.took, took), append(r.sinceDue, sinceDue)
 	case errors.Is(err, state.ErrTooManyReads):
 		r.refused++
 	case !errors.Is(err, state.ErrNotReady):
