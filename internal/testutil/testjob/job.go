@@ -59,7 +59,7 @@ func (j job) build(s *stream.Job) {
 	}
 }
 
-// reports adds a table of 31 pages, a join of each user's last click with it, and eight served groupings.
+// reports adds a table of 31 pages, a join of each user's last click with it, and nine served tables.
 func reports(clicks stream.Stream[click]) {
 	users := table.Latest(stream.KeyBy(clicks, func(c click) string { return c.User }), "users")
 	paths := stream.Map(clicks, func(c click) string { return c.Page }, stream.ID("paths"))
@@ -70,6 +70,7 @@ func reports(clicks stream.Stream[click]) {
 		}
 		return c.Page, true
 	}, func(c click, _ string) click { return c })
+	table.Serve(users, "last-clicks", nil)
 	for i := range 8 {
 		counts := table.GroupBy(visits, fmt.Sprint("by-status-", i), func(c click) int { return c.Status }, agg.Count[click]())
 		table.Serve(counts, fmt.Sprint("report-", i), nil)

@@ -68,6 +68,16 @@ export const getKeyState = (operator: string, query: { key: string; state: strin
       ...within(wait),
     }),
   );
+export interface RowsQuery {
+  from?: string;
+  prefix?: string;
+  descending: boolean;
+  cursor?: string;
+  limit: number;
+}
+/** Returns the text of the response, like getKeyState. */
+export const getRows = (operator: string, query: RowsQuery) =>
+  answer(client.GET("/weir/state/{operator}/rows", { params: { path: { operator }, query }, parseAs: "text", ...within() }));
 export const getProfile = (duration: number) =>
   answer(client.GET("/weir/profile", { params: { query: { duration } }, ...within(duration) }));
 

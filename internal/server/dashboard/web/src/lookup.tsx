@@ -1,15 +1,13 @@
 import { useState } from "preact/hooks";
 import { getKeyState, type Report } from "./api";
+import { keepsDigits, parseExactly } from "./exact";
 import { Card, Empty, InspectionOff, Problem } from "./parts";
 
-/** Indents the states of a response. Numbers keep their digits, because an int64 does not fit a JavaScript number. */
+/** Indents the states of a response. */
 function statesOf(response: string) {
-  const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown };
-  const exact = (_: string, value: unknown, context?: { source: string }) =>
-    typeof value === "number" && context ? rawJSON?.(context.source) : value;
-  const { found, states } = JSON.parse(response, exact);
+  const { found, states } = parseExactly(response);
   if (!found) return "";
-  return rawJSON ? JSON.stringify(states, null, 2) : response;
+  return keepsDigits ? JSON.stringify(states, null, 2) : response;
 }
 
 export function Lookup({ report }: { report: Report }) {

@@ -6,6 +6,7 @@ import type { Timeline } from "./history";
 import { Lookup } from "./lookup";
 import { Bar, Card, Empty, Table } from "./parts";
 import { linkTo } from "./route";
+import { Rows } from "./rows";
 
 export function State({ report, timeline }: { report: Report; timeline?: Timeline }) {
   const stateful = callsOf(report).filter((o) => (o["state-bytes"] ?? o["memory-bytes"]) !== undefined);
@@ -45,6 +46,7 @@ export function State({ report, timeline }: { report: Report; timeline?: Timelin
       <Card title="State over time" note={report.calls && "Each part of a call has its own line"}>
         {timeline && <Chart timeline={timeline} lines={lines} format={format.bytes} height={240} />}
       </Card>
+      <Rows report={report} />
       <Lookup report={report} />
     </div>
   );

@@ -115,7 +115,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
     const visits = d.page.locator(".call", { hasText: /^visits/ });
     const parts = visits.locator(".part");
     await d.shows('.node[data-mark="failing"]', /^visits.*\d+ skipped$/);
-    assert.equal(await d.page.locator(".node").count(), 26);
+    assert.equal(await d.page.locator(".node").count(), 27);
     assert.equal(await d.page.locator(".part, .stage, .panel").count(), 0);
     await d.shows(".node", /^pages31 rows/);
     await d.screenshot("tables");
@@ -139,6 +139,26 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.shows('.part[aria-current="true"]', "…-results");
     await d.shows(".panel a", "Part of visits");
     await d.screenshot("tables-part");
+  });
+
+  scenario("browses a served table", "tables", setAside("visits-references"), async (d) => {
+    await d.page.getByRole("link", { name: "State", exact: true }).click();
+    const card = d.page.locator(".card", { hasText: "Browse a table" });
+    const keys = card.locator("tbody td:first-child");
+    await card.getByLabel("Table").selectOption("last-clicks");
+    await card.getByRole("button", { name: "Show rows" }).click();
+    await card.getByRole("columnheader", { name: "Row.Page" }).waitFor();
+    await card.getByRole("button", { name: "Next page" }).click({ trial: true });
+    const first = await keys.allInnerTexts();
+    assert.deepEqual([first.length, first], [20, [...first].sort()]);
+    await d.screenshot("rows");
+
+    await card.getByRole("button", { name: "Next page" }).click();
+    await keys.getByText(first[0] ?? "", { exact: true }).waitFor({ state: "detached" });
+    assert.ok((await keys.first().innerText()) > (first[0] ?? ""));
+    await card.getByLabel("Prefix").fill('["a"]');
+    await card.getByRole("button", { name: "Show rows" }).click();
+    await d.shows(".problem", "a prefix needs a struct");
   });
 
   scenario("keeps the stages of a job that sets records aside", "healthy", setAside("enrich"), async (d) => {

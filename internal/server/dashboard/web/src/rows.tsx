@@ -1,0 +1,103 @@
+import { useState } from "preact/hooks";
+import { getRows, type Report, type RowsQuery } from "./api";
+import { isObject, keepsDigits, parseExactly } from "./exact";
+import { Card, Empty, InspectionOff, Problem, Table } from "./parts";
+import { usePoll } from "./poll";
+
+const rowsPerPage = 20;
+/** A map with more entries, or rows with more fields, get one column. */
+const maxFields = 12;
+const maxCell = 200;
+
+interface Page {
+  rows: { key: unknown; value: unknown }[];
+  next?: string;
+}
+
+function textOf(value: unknown) {
+  const text = typeof value === "string" ? value : (JSON.stringify(value) ?? "");
+  return text.length > maxCell ? `${text.slice(0, maxCell)}…` : text;
+}
+
+/** Gives each field of the keys or the values a column, if they are objects. */
+function columnsOf(title: string, values: unknown[]): { title: string; cell: (value: unknown) => string }[] {
+  const fields = values.every(isObject) ? [...new Set(values.flatMap((v) => Object.keys(v)))] : [];
+  if (fields.length === 0 || fields.length > maxFields) return [{ title, cell: textOf }];
+  return fields.map((field) => ({ title: `${title}.${field}`, cell: (v) => textOf((v as Record<string, unknown>)[field]) }));
+}
+
+function PageTable({ rows }: Page) {
+  const keys = columnsOf("Key", rows.map((r) => r.key));
+  const values = columnsOf("Row", rows.map((r) => r.value));
+  return (
+    <Table
+      columns={[...keys, ...values].map((c) => c.title)}
+      rows={rows.map((r) => ({
+        key: JSON.stringify(r.key),
+        cells: [...keys.map((c) => c.cell(r.key)), ...values.map((c) => c.cell(r.value))],
+      }))}
+    />
+  );
+}
+
+/** Shows one page, which follows the table. cursors has the cursor of each page after the first, up to this one. */
+function Pages({ operator, query }: { operator: string; query: RowsQuery }) {
+  const [cursors, setCursors] = useState<string[]>([]);
+  const cursor = cursors.at(-1);
+  const { data, error } = usePoll(cursor ?? "", true, async (): Promise<Page> => parseExactly(await getRows(operator, { ...query, cursor })));
+  const next = data?.next;
+  return (
+    <>
+      <Problem error={error} />
+      {data?.rows.length === 0 && <Empty>The table has no rows here.</Empty>}
+      {data && data.rows.length > 0 && <PageTable rows={data.rows} />}
+      <div class="lookup">
+        <button type="button" disabled={!cursor} onClick={() => setCursors(cursors.slice(0, -1))}>
+          Previous page
+        </button>
+        <button type="button" disabled={!next} onClick={() => next && setCursors([...cursors, next])}>
+          Next page
+        </button>
+      </div>
+    </>
+  );
+}
+
+export function Rows({ report }: { report: Report }) {
+  const [chosen, choose] = useState<string>();
+  const [shown, show] = useState<{ operator: string; query: RowsQuery }>();
+  const tables = report.operators.filter((o) => o.served);
+  const table = tables.find((o) => o.id === chosen) ?? tables[0];
+  if (!table) return null;
+  const submit = (event: Event & { currentTarget: HTMLFormElement }) => {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget);
+    const text = (name: string) => String(form.get(name)) || undefined;
+    const query = { from: text("from"), prefix: text("prefix"), descending: form.has("descending"), limit: rowsPerPage };
+    show({ operator: table.id, query });
+  };
+  return (
+    <Card title="Browse a table" note={keepsDigits ? "Each page is one consistent state" : "This browser rounds large numbers"}>
+      {report.inspection ? (
+        <form class="lookup" onSubmit={submit}>
+          <select aria-label="Table" value={table.id} onChange={(e) => choose(e.currentTarget.value)}>
+            {tables.map((o) => (
+              <option key={o.id} value={o.id}>
+                {o.name}
+              </option>
+            ))}
+          </select>
+          <input aria-label="Lowest" name="from" placeholder="Lowest key" autocomplete="off" />
+          <input aria-label="Prefix" name="prefix" placeholder='Prefix, such as ["north"]' autocomplete="off" />
+          <label>
+            <input type="checkbox" name="descending" /> Descending
+          </label>
+          <button type="submit">Show rows</button>
+        </form>
+      ) : (
+        <InspectionOff onFlink={false} />
+      )}
+      {report.inspection && shown && <Pages key={JSON.stringify(shown)} {...shown} />}
+    </Card>
+  );
+}
