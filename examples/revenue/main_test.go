@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"net/http"
@@ -41,17 +42,17 @@ func TestRevenueFollowsTheTopics(t *testing.T) {
 	}
 	view := table.NewView[string, revenue]()
 	// await waits for an answer. Until then, it accepts only answers that begin with meanwhile.
-	await := func(region, meanwhile, want string) {
+	await := func(path, meanwhile, want string) {
 		t.Helper()
 		for {
 			w := httptest.NewRecorder()
-			handler(view).ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/revenue/"+region, nil))
+			handler(view).ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/revenue"+path, nil))
 			got := fmt.Sprint(w.Code, " ", w.Body)
 			if strings.HasPrefix(got, want) {
 				return
 			}
 			if !strings.HasPrefix(got, meanwhile) || !backoff.Sleep(ctx, time.Millisecond) {
-				t.Fatalf("%s: got %s, want %s", region, got, want)
+				t.Fatalf("%s: got %s, want %s", path, got, want)
 			}
 		}
 	}
@@ -67,17 +68,37 @@ func TestRevenueFollowsTheTopics(t *testing.T) {
 	produce("orders", 1, "r", `{"id":1,"customer_id":0,"cents":500}`)
 	produce("orders", 2, "c", `{"id":2,"customer_id":0,"cents":250}`)
 	produce("orders", 3, "c", `{"id":3,"customer_id":null,"cents":900}`)
-	await("north", "503", "503")
+	await("/north", "503", "503")
 	job := start(2)
-	await("north", "503", `200 {"orders":2,"cents":750,"largest":500}`)
+	await("/north", "503", `200 {"orders":2,"cents":750,"largest":500}`)
+	server := httptest.NewServer(handler(view))
+	defer server.Close()
+	events, err := http.Get(server.URL + "/changes")
+	must(err)
+	defer events.Body.Close()
+	lines := bufio.NewReader(events.Body)
+	wantEvent := func(data string) {
+		t.Helper()
+		line, _ := lines.ReadString('\n')
+		if end, err := lines.ReadString('\n'); line+end != "data: "+data+"\n\n" {
+			t.Fatalf("got the event %q, %v; want %s", line+end, err, data)
+		}
+	}
+	wantEvent(`{"reset":true,"rows":{"north":{"orders":2,"cents":750,"largest":500}}}`)
 	produce("orders", 1, "d", "null")
-	await("north", "200", `200 {"orders":1,"cents":250,"largest":250}`)
+	await("/north?sync=1", "none", `200 {"orders":1,"cents":250,"largest":250}`)
+	wantEvent(`{"reset":false,"rows":{"north":{"orders":1,"cents":250,"largest":250}}}`)
+	produce("customers", 0, "u", `{"id":0,"region":"west"}`)
+	wantEvent(`{"reset":false,"rows":{"north":null,"west":{"orders":1,"cents":250,"largest":250}}}`)
+	produce("customers", 1, "c", `{"id":1,"region":"east"}`)
+	produce("orders", 4, "c", `{"id":4,"customer_id":1,"cents":5}`)
+	await("?sync=1", "none", `200 [{"region":"east","orders":1,"cents":5,"largest":5},{"region":"west","orders":1,"cents":250,"largest":250}]`)
 	must(job.Stop(ctx))
 
 	job = start(3)
-	await("north", "503", `200 {"orders":1,"cents":250,"largest":250}`)
+	await("/west", "503", `200 {"orders":1,"cents":250,"largest":250}`)
 	produce("customers", 0, "u", `{"id":0,"region":"south"}`)
-	await("south", "404", `200 {"orders":1,"cents":250,"largest":250}`)
-	await("north", "200", "404")
+	await("/south", "404", `200 {"orders":1,"cents":250,"largest":250}`)
+	await("/west", "none", "404")
 	must(job.Stop(ctx))
 }

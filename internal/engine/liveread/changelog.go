@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// The bounds on what a table keeps for its watchers. docs/jobs/live-reads.md states them too.
+// The bounds on what a table keeps for its watchers. docs/jobs/views.md states them too.
 const (
 	// maxLogBytes bounds the changes that a watcher has yet to take.
 	maxLogBytes = 16 << 20

@@ -1,0 +1,194 @@
+package liveread
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"testing"
+	"testing/synctest"
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/ordered"
+	"github.com/weirstream/weir/internal/state/ordered/memtree"
+	"github.com/weirstream/weir/state"
+)
+
+// epochRig is one source subtask and two tables with one subtask each. The test is their tasks and the reader.
+type epochRig struct {
+	t       *testing.T
+	epochs  *Epochs
+	feed    *Feed
+	writers [2]*Writer
+	// posted receives an element for each epoch that begins.
+	posted        chan struct{}
+	inTransaction bool
+}
+
+type servedBody struct{ target *Target }
+
+func (b servedBody) ReadTarget() *Target { return b.target }
+
+func (r *epochRig) PostEpoch()                       { r.posted <- struct{}{} }
+func (r *epochRig) PostObserve()                     {}
+func (r *epochRig) End(context.Context) (any, error) { return 0, nil }
+func (r *epochRig) Reached(any) bool                 { return true }
+func (r *epochRig) Settled() bool                    { return !r.inTransaction }
+
+func newEpochRig(t *testing.T) *epochRig {
+	field := &entry.Field{
+		Name: "rows", Result: reflect.TypeFor[string](), PartBytes: func([][]byte) int { return 0 },
+		Decode: func(pieces [][]byte) (any, error) { return string(pieces[0]), nil },
+	}
+	source := &graph.Stage{Nodes: []*graph.Node{{Role: graph.Source}}, Parallelism: 1}
+	var served []*graph.Stage
+	for range 2 {
+		target := NewTarget[int]([]*entry.Field{field})
+		target.Serve()
+		head := &graph.Node{Role: graph.Sink, Served: true, Body: servedBody{target}}
+		served = append(served, &graph.Stage{Nodes: []*graph.Node{head}, Parallelism: 1, MaxParallelism: 1, Inputs: []graph.CrossEdge{{From: source}}})
+	}
+	r := &epochRig{t: t, epochs: NewEpochs(t.Context(), served, false), posted: make(chan struct{}, 1)}
+	r.feed = r.epochs.NewFeed(source, 0)
+	r.feed.Track(r)
+	r.feed.Bind(r)
+	for i, s := range served {
+		r.writers[i] = r.epochs.NewWriter(s, 0, func() (ordered.Store, error) { return memtree.New(memory.NewPool(0), ""), nil })
+		r.check(r.writers[i].Open(field))
+	}
+	t.Cleanup(func() { // Each Close waits for the snapshots of its own store.
+		r.writers[0].Close()
+		r.writers[1].Close()
+	})
+	return r
+}
+
+func (r *epochRig) check(err error) {
+	r.t.Helper()
+	if err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *epochRig) set(value string) {
+	for _, w := range r.writers {
+		r.check(w.Set(unsafe.Pointer(new(int)), []byte(value)))
+	}
+}
+
+// passEpoch waits for an epoch, and passes its end through the source and the first tables.
+func (r *epochRig) passEpoch(tables int) {
+	<-r.posted
+	r.feed.EndEpoch(true)
+	for _, w := range r.writers[:tables] {
+		r.check(w.EndEpoch())
+	}
+}
+
+func (r *epochRig) passCheckpoint(id int64) {
+	r.feed.Checkpoint(id, true)
+	for _, w := range r.writers {
+		r.check(w.Checkpoint(id))
+	}
+}
+
+func (r *epochRig) wantIdle() {
+	r.t.Helper()
+	time.Sleep(time.Hour)
+	if synctest.Wait(); len(r.posted) > 0 {
+		r.t.Fatal("an epoch has begun")
+	}
+}
+
+// want checks the row of each table. "?" stands for a table that is not ready.
+func (r *epochRig) want(rows string) {
+	r.t.Helper()
+	got := ""
+	for _, table := range r.epochs.tables {
+		row, _, err := Get[string](r.t.Context(), table.target, "rows", 0)
+		if errors.Is(err, state.ErrNotReady) {
+			row, err = "?", nil
+		}
+		r.check(err)
+		got += row
+	}
+	if got != rows {
+		r.t.Fatalf("the tables show %q, want %q", got, rows)
+	}
+}
+
+func newLoadedRig(t *testing.T) *epochRig {
+	r := newEpochRig(t)
+	r.set("a")
+	r.writers[0].Loaded()
+	r.passEpoch(2)
+	r.want("a?")
+	r.writers[1].Loaded()
+	r.passEpoch(2)
+	r.want("aa")
+	r.wantIdle()
+	return r
+}
+
+func TestTablesAdvanceTogetherAndOnlyOnDemand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newLoadedRig(t)
+		r.set("b")
+		r.passEpoch(1)
+		r.want("aa")
+		r.check(r.writers[1].EndEpoch())
+		r.want("bb")
+		r.wantIdle()
+		r.writers[1].Close()
+		r.want("??")
+	})
+}
+
+func TestVoidEpochIsRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newLoadedRig(t)
+		r.set("b")
+		r.epochs.Void()
+		r.passEpoch(2)
+		r.want("aa")
+		r.passEpoch(2)
+		r.want("bb")
+		r.wantIdle()
+	})
+}
+
+func TestNoCutWithinATransactionIsShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newLoadedRig(t)
+		r.set("b")
+		r.inTransaction = true // The epoch has begun already.
+		r.passEpoch(2)
+		r.passCheckpoint(1)
+		r.wantIdle()
+		r.want("aa")
+
+		r.set("c")
+		r.inTransaction = false
+		if r.feed.Observe(true); len(r.posted) == 0 {
+			t.Fatal("no epoch ends directly after the transaction")
+		}
+		r.passEpoch(2)
+		r.want("cc")
+	})
+}
+
+func TestOlderEpochDoesNotReplaceACheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newLoadedRig(t)
+		r.set("b")
+		r.passEpoch(1)
+		r.set("c")
+		r.passCheckpoint(1)
+		r.want("cc")
+		r.check(r.writers[1].EndEpoch())
+		r.want("cc")
+	})
+}

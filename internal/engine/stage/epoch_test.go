@@ -1,0 +1,65 @@
+package stage
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/engine/liveread"
+)
+
+// markers is an output that notes E for the end of an epoch, and C for the barrier of a checkpoint.
+type markers struct {
+	Writer
+	passed string
+}
+
+func (*markers) HasRoom() bool { return true }
+
+func (m *markers) Control(e Element) {
+	m.passed += map[Kind]string{EpochEnd: "E", CheckpointBarrier: "C"}[e.Kind]
+}
+
+// quiet is an operator without timers.
+type quiet struct{ ticking }
+
+func (*quiet) NextProcessingTime() (int64, bool) { return 0, false }
+
+func TestEpochGivesWayToACheckpointThatCrossesIt(t *testing.T) {
+	for _, c := range []struct {
+		// inputs has the elements of each input. D is a drain, which stands for a record.
+		inputs, passed string
+		// unread is the number of elements that wait, and void describes an alignment in progress.
+		unread int
+		void   bool
+	}{
+		{"ED E", "E", 0, false},
+		{"ED D", "", 1, false},
+		{"EC EC", "EC", 0, false},
+		{"CE CE", "CE", 0, false},
+		{"EC CE", "CE", 0, false},
+		{"CE EC", "CE", 0, false},
+		{"EDC C", "C", 0, true},
+		{"C EDC", "C", 0, true},
+		{"ECD CE D", "", 2, true},
+	} {
+		var inputs []Input
+		for text := range strings.FieldsSeq(c.inputs) {
+			q := new(queue)
+			for _, letter := range text {
+				*q = append(*q, Element{Kind: map[rune]Kind{'E': EpochEnd, 'C': CheckpointBarrier, 'D': Drained}[letter], Barrier: &Barrier{ID: 1}})
+			}
+			inputs = append(inputs, q)
+		}
+		task, _ := tickingTask(inputs, &quiet{ticking{snapshot: func() (Part, error) { return Part{}, nil }}})
+		out := new(markers)
+		task.Outputs, task.Epoch = []Writer{out}, EpochConfig{Epochs: new(liveread.Epochs), Outputs: []Writer{out}}
+		task.steps(t, 20)
+		unread := 0
+		for _, in := range inputs {
+			unread += len(*in.(*queue))
+		}
+		if out.passed != c.passed || unread != c.unread || task.epoch.void != c.void {
+			t.Errorf("%s: passed %q with %d unread elements, void is %t; want %q, %d, %t", c.inputs, out.passed, unread, task.epoch.void, c.passed, c.unread, c.void)
+		}
+	}
+}

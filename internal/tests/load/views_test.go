@@ -1,0 +1,457 @@
+//go:build long
+
+package load
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/streamtest"
+	"github.com/weirstream/weir/table"
+)
+
+var backends = []stream.StateBackend{"heap", "lsm"}
+
+type place struct {
+	Shelf string
+	Slot  int
+}
+
+func comparePlaces(a, b place) int {
+	return cmp.Or(cmp.Compare(a.Shelf, b.Shelf), cmp.Compare(a.Slot, b.Slot))
+}
+
+// good is deleted if its name is empty.
+type good struct {
+	At   place
+	Name string
+}
+
+type (
+	goods     = table.View[place, good]
+	goodRange = table.Range[place]
+)
+
+func serveGoods(in stream.Stream[good], view *goods) {
+	byPlace := stream.KeyBy(in, func(g good) place { return g.At })
+	table.Serve(table.Latest(byPlace, "goods", stream.DeleteWhen(func(g good) bool { return g.Name == "" })), "view", view)
+}
+
+func goodsHarness(t *testing.T, view *goods, opts ...streamtest.Option) *streamtest.Harness[good, good] {
+	return streamtest.New(t, func(in stream.Stream[good]) stream.Stream[good] {
+		serveGoods(in, view)
+		return stream.Filter(in, func(good) bool { return false })
+	}, opts...)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func randomPlace(rng *rand.Rand) place {
+	shelves := []string{"", "a", "a\x00", "a\x00b", "ab", "\xff", "\xff\xff"}
+	return place{shelves[rng.IntN(len(shelves))], rng.IntN(41) - 20}
+}
+
+func randomRange(rng *rand.Rand) goodRange {
+	maybe := func() *place {
+		if rng.IntN(3) > 0 {
+			return nil
+		}
+		return new(randomPlace(rng))
+	}
+	r := goodRange{From: maybe(), To: maybe(), After: maybe(), Prefix: maybe(), Descending: rng.IntN(2) == 0, Limit: rng.IntN(2) * rng.IntN(30)}
+	if r.Prefix != nil {
+		r.PrefixFields = 1 + rng.IntN(4)/3
+	}
+	return r
+}
+
+// selectGoods is Scan for a model.
+func selectGoods(model map[place]good, r goodRange) []good {
+	direction := 1
+	if r.Descending {
+		direction = -1
+	}
+	all := slices.SortedFunc(maps.Values(model), func(a, b good) int { return direction * comparePlaces(a.At, b.At) })
+	all = slices.DeleteFunc(all, func(g good) bool {
+		return r.From != nil && comparePlaces(g.At, *r.From) < 0 || r.To != nil && comparePlaces(g.At, *r.To) >= 0 ||
+			r.After != nil && direction*comparePlaces(g.At, *r.After) <= 0 ||
+			r.Prefix != nil && (g.At.Shelf != r.Prefix.Shelf || r.PrefixFields == 2 && g.At.Slot != r.Prefix.Slot)
+	})
+	return all[:min(len(all), cmp.Or(r.Limit, len(all)))]
+}
+
+func scanGoods(t *testing.T, view *goods, r goodRange) (found []good) {
+	t.Helper()
+	rows, err := view.Scan(t.Context(), r)
+	check(t, err)
+	for _, row := range rows {
+		if found = append(found, row.Value); row.Key != row.Value.At {
+			t.Fatalf("key %v has the row %v", row.Key, row.Value)
+		}
+	}
+	return found
+}
+
+func TestScansEqualAModelAcrossRescaling(t *testing.T) {
+	for _, backend := range backends {
+		view, model, rng := table.NewView[place, good](), map[place]good{}, rand.New(rand.NewPCG(3, 4))
+		h := goodsHarness(t, view, streamtest.Backend(backend), streamtest.Parallelism(2))
+		for round := range 12 {
+			for range rng.IntN(150) {
+				g := good{randomPlace(rng), strings.Repeat("x", rng.IntN(3))}
+				if model[g.At] = g; g.Name == "" {
+					delete(model, g.At)
+				}
+				h.Push(g)
+			}
+			if round%4 == 3 {
+				h.Rescale(1 + rng.IntN(4))
+			}
+			check(t, view.Sync(t.Context()))
+			for range 60 {
+				r, key := randomRange(rng), randomPlace(rng)
+				if got, want := scanGoods(t, view, r), selectGoods(model, r); !slices.Equal(got, want) {
+					text, _ := json.Marshal(r)
+					t.Fatalf("%s: %s: got %v, want %v", backend, text, got, want)
+				}
+				if got, found, err := view.Get(t.Context(), key); err != nil || got != model[key] || found != (got.Name != "") {
+					t.Fatalf("%s: %v: got %v, %t, %v; want %v", backend, key, got, found, err, model[key])
+				}
+			}
+		}
+	}
+}
+
+func TestInvalidRanges(t *testing.T) {
+	view, numbers := table.NewView[place, good](), table.NewView[int, int]()
+	_, err := view.Scan(t.Context(), goodRange{})
+	expect.ErrorIs(t, err, state.ErrNotReady)
+	expect.ErrorIs(t, view.Sync(t.Context()), state.ErrNotReady)
+	goodsHarness(t, view)
+	for want, r := range map[string]goodRange{
+		"positive number": {Limit: -1}, "both or neither": {Prefix: &place{}}, "1 to 2 fields": {Prefix: &place{}, PrefixFields: 3},
+	} {
+		_, err := view.Scan(t.Context(), r)
+		expect.Error(t, err, want)
+	}
+	_, err = subscribe(t, view, goodRange{Limit: 1})()
+	expect.Error(t, err, "has a limit")
+	streamtest.New(t, func(in stream.Stream[int]) stream.Stream[int] {
+		table.Serve(table.Latest(byKey(in), "latest"), "view", numbers)
+		return in
+	})
+	_, err = numbers.Scan(t.Context(), table.Range[int]{Prefix: new(1), PrefixFields: 1})
+	expect.Error(t, err, "needs a struct")
+}
+
+// subscribe returns a function that waits for the next update, and describes it. The first call subscribes.
+func subscribe(t *testing.T, view *goods, r goodRange) (next func() (string, error)) {
+	pull, stop := iter.Pull2(view.Watch(t.Context(), r))
+	t.Cleanup(stop)
+	name := func(g *good) string {
+		if g == nil {
+			return "-"
+		}
+		return g.Name[:min(len(g.Name), 5)]
+	}
+	return func() (string, error) {
+		u, err, _ := pull()
+		var parts []string
+		if u.Reset {
+			parts = append(parts, "reset")
+		}
+		for _, c := range u.Changes {
+			parts = append(parts, fmt.Sprintf("%s%d:%s>%s", c.Key.Shelf, c.Key.Slot, name(c.Old), name(c.New)))
+		}
+		return strings.Join(parts, " "), err
+	}
+}
+
+func wantUpdates(t *testing.T, next func() (string, error), want ...string) {
+	t.Helper()
+	for _, w := range want {
+		if got, err := next(); got != w || err != nil {
+			t.Fatalf("got the update %q, %v; want %q", got, err, w)
+		}
+	}
+}
+
+func TestWatchGivesTheNetChangesOfEachState(t *testing.T) {
+	a1, a2, b1 := place{"a", 1}, place{"a", 2}, place{"b", 1}
+	for _, backend := range backends {
+		view := table.NewView[place, good]()
+		h := goodsHarness(t, view, streamtest.Backend(backend), streamtest.Parallelism(3))
+		all := subscribe(t, view, goodRange{})
+		wantUpdates(t, all, "reset")
+		h.Push(good{b1, "nut"}, good{a1, "bolt"})
+		shelf := subscribe(t, view, goodRange{Prefix: &a1, PrefixFields: 1, Descending: true})
+		wantUpdates(t, shelf, "reset a1:->bolt")
+		h.Push(good{a2, "pin"}, good{a2, ""}, good{a1, "rivet"}, good{a1, "bolt"}) // Nothing remains of these.
+		h.Push(good{b1, ""})
+		h.Push(good{a1, "nail"}, good{a2, "pin"})
+		wantUpdates(t, all, "a1:->bolt b1:->nut", "b1:nut>-", "a1:bolt>nail a2:->pin")
+		wantUpdates(t, shelf, "a2:->pin a1:bolt>nail")
+
+		before := h.Snapshot()
+		h.Push(good{a1, ""})
+		h.Restore(before)
+		wantUpdates(t, all, "a1:nail>-", "reset a1:->nail a2:->pin")
+	}
+}
+
+func TestSubscriberThatFallsBehindBeginsAgain(t *testing.T) {
+	view, at := table.NewView[place, good](), place{"a", 1}
+	h := goodsHarness(t, view)
+	slow, fast := subscribe(t, view, goodRange{}), subscribe(t, view, goodRange{})
+	wantUpdates(t, slow, "reset")
+	wantUpdates(t, fast, "reset")
+	old := "-"
+	for i := range 10 {
+		name := fmt.Sprint("name", i)
+		h.Push(good{at, name + strings.Repeat("x", 1<<20)})
+		wantUpdates(t, fast, "a1:"+old+">"+name)
+		old = name
+	}
+	wantUpdates(t, slow, "reset a1:->name9")
+	h.Push(good{at, "large" + strings.Repeat("x", 17<<20)}) // One state exceeds the bound.
+	wantUpdates(t, fast, "reset a1:->large")
+	h.Push(good{at, ""})
+	wantUpdates(t, slow, "reset")
+}
+
+func TestWatchAndSyncWaitForTheLoadAndEndWithTheJob(t *testing.T) {
+	in, gate, view := streamtest.NewSource[good](t), jobtest.NewGate(), table.NewView[place, good]()
+	s := serve(t, func(j *stream.Job) {
+		serveGoods(stream.Union(jobtest.Script(j, "first", jobtest.Hold[good](gate), jobtest.R(good{place{"a", 1}, "nut"}, 0)), in.Stream(j, "in")), view)
+	}, runner.WithOption("execution.checkpointing.interval", "1h"))
+	<-gate.Reached()
+	s.wantResponse("view/rows?sync=1&wait=1", 503, "not ready")
+	synced := make(chan error)
+	go func() { synced <- view.Sync(t.Context()) }()
+	gate.Open()
+	check(t, <-synced)
+	next := subscribe(t, view, goodRange{})
+	wantUpdates(t, next, "reset a1:->nut")
+	in.Push(good{place{"a", 1}, "bolt"})
+	in.End()
+	check(t, s.Wait())
+	wantUpdates(t, next, "a1:nut>bolt")
+	_, err := next()
+	expect.ErrorIs(t, err, state.ErrNotReady)
+	expect.Error(t, view.Sync(t.Context()), "the job has ended")
+}
+
+func TestSyncWaitsForAsynchronousCallsButOtherStatesDoNot(t *testing.T) {
+	in, view, gate := streamtest.NewSource[good](t), table.NewView[place, good](), jobtest.NewGate()
+	defer gate.Open()
+	s := serve(t, func(j *stream.Job) {
+		serveGoods(stream.AsyncMap(in.Stream(j, "in"), "call", func(_ context.Context, g good) (good, error) {
+			if g.Name == "slow" {
+				gate.Wait()
+			}
+			return g, nil
+		}, stream.AsyncUnordered()), view)
+	})
+	next := subscribe(t, view, goodRange{})
+	wantUpdates(t, next, "reset")
+	in.Push(good{place{"a", 1}, "slow"}, good{place{"a", 2}, "fast"})
+	wantUpdates(t, next, "a2:->fast")
+	s.wantResponse("view/rows?sync=1&wait=100", 503, "deadline exceeded")
+	_, err := s.Checkpoint(t.Context()) // It overtakes the end of the epoch.
+	check(t, err)
+	gate.Open()
+	s.wantResponse("view/rows?sync=1", 200, "slow")
+}
+
+func TestSyncRefusesSourcesWithoutAnEnd(t *testing.T) {
+	view := table.NewView[place, good]()
+	serve(t, func(j *stream.Job) {
+		serveGoods(stream.From(j, "in", datagen.Source(-1, func(int64) good { return good{} }, datagen.Rate(1))), view)
+	})
+	expect.ErrorIs(t, view.Sync(t.Context()), errors.ErrUnsupported)
+}
+
+func TestSortedRowsCountAgainstTheBudget(t *testing.T) {
+	const rows, budget = 20_000, "40MiB" // Each of the two keyed states needs a little more than a quarter.
+	run := func(backend string) error {
+		return runner.Run(t.Context(), "budget", func(j *stream.Job) {
+			name := strings.Repeat("x", 700)
+			serveGoods(stream.From(j, "in", datagen.Source(rows, func(i int64) good { return good{place{"", int(i)}, name} })), nil)
+		}, runner.WithParallelism(1), runner.WithOption("restart-strategy.type", "none"), runner.WithOption("state.backend.type", backend),
+			runner.WithOption("state.backend.heap.memory", budget), runner.WithOption("state.backend.lsm.memory", "8MiB"),
+			runner.WithOption("state.backend.lsm.dir", t.TempDir()))
+	}
+	expect.Error(t, run("heap"), "budget exceeded", `operator "view" sorted rows`)
+	check(t, run("lsm"))
+}
+
+func TestRowsOverREST(t *testing.T) {
+	in := streamtest.NewSource[good](t)
+	s := serve(t, func(j *stream.Job) {
+		all := in.Stream(j, "in")
+		serveGoods(all, nil)
+		stream.To(withHistory(stream.Map(all, func(good) event { return event{} })), "out", collect.New[int]())
+	})
+	for i := range 6 {
+		in.Push(good{place{"ab"[i/3:][:1], i}, "password=" + fmt.Sprint(i)})
+	}
+	s.wantResponse("view/rows?sync=true&limit=1", 200, `{"rows":[{"key":{"Shelf":"a","Slot":0},"value":{"At":{"Shelf":"a","Slot":0},"Name":"password=0"}}],"next":"`)
+	for query, want := range map[string]string{
+		"limit=2": "01 23 45", "limit=4&descending=true": "5432 10", `limit=2&prefix=["b"]`: "34 5", `prefix=["a",1]`: "1", `prefix=["c"]`: "",
+		`limit=2&from=["a",1]&to=["b",4]&descending=1`: "32 1", `to=["",0]`: "",
+	} {
+		if got := pagesOf(s, query); got != want {
+			t.Errorf("%s: got the pages %q, want %q", query, got, want)
+		}
+	}
+	for query, want := range map[string]string{
+		"limit=10001": "from 1 to 10000", "from=x": "from=", "prefix=a": "JSON array", "prefix=[]": "1 to 2 fields", "prefix=[1]": "prefix=",
+		"cursor=": "previous page", "cursor=k!": "previous page", "sync=x": "true or false", "descending=x": "true or false",
+	} {
+		s.wantResponse("view/rows?"+query, 400, want)
+	}
+	s.wantResponse("op/rows", 404, "not a served table")
+	s.wantResponse("other/rows", 404, "no operator")
+}
+
+// pagesOf returns the slots of each page.
+func pagesOf(s service, query string) string {
+	values, err := url.ParseQuery(query)
+	check(s.t, err)
+	for pages := ""; ; pages += " " {
+		var page struct {
+			Rows []struct{ Key place }
+			Next string
+		}
+		response, err := http.Get(s.url + "/v1/weir/state/view/rows?" + values.Encode())
+		check(s.t, err)
+		check(s.t, errors.Join(json.NewDecoder(response.Body).Decode(&page), response.Body.Close()))
+		for _, row := range page.Rows {
+			pages += fmt.Sprint(row.Key.Slot)
+		}
+		if values.Set("cursor", page.Next); page.Next == "" {
+			return pages
+		}
+	}
+}
+
+// moveCount is the number of records of TestViewsShowOnlyStatesOfTheirInput in each run.
+const moveCount = 400
+
+// Record n moves a token from slot n-1 to slot n, through a join and a grouping. Each state therefore has one token.
+func TestViewsShowOnlyStatesOfTheirInput(t *testing.T) {
+	for _, backend := range backends {
+		moves, shelves, dir := streamtest.NewSource[int](t), streamtest.NewSource[int](t), t.TempDir()
+		tokens, sums := table.NewView[int, int](), table.NewView[int, int64]()
+		build := func(j *stream.Job) {
+			steps := stream.FlatMap(moves.Stream(j, "moves"), func(n int, emit func(event)) {
+				emit(event{n - 1, -1})
+				emit(event{n, n})
+			})
+			slots := table.Latest(stream.KeyBy(steps, func(e event) int { return e.Key }), "slots", stream.DeleteWhen(func(e event) bool { return e.N < 0 }))
+			joined := table.JoinOn(slots, table.Latest(byKey(shelves.Stream(j, "shelves")), "by-digit"), "joined",
+				func(e event) (int, bool) { return e.Key % 10, true }, func(e event, _ int) int { return e.N })
+			table.Serve(joined, "tokens", tokens)
+			table.Serve(table.GroupBy(joined, "sum", func(int) int { return 0 }, agg.Sum(func(n int) int { return n })), "sums", sums)
+		}
+		shelves.Push(below(10)...)
+		moves.Push(0)
+		for run, parallelism := range []int{2, 3, 1} {
+			s := serve(t, build, runner.WithParallelism(parallelism), runner.WithOption("execution.checkpointing.dir", dir),
+				runner.WithOption("state.backend.type", string(backend)), runner.WithOption("state.backend.lsm.dir", t.TempDir()))
+			check(t, errors.Join(tokens.Sync(t.Context()), sums.Sync(t.Context())))
+			ctx, stop := context.WithCancel(t.Context())
+			var readers sync.WaitGroup
+			readers.Go(func() { watchToken(ctx, t, tokens) })
+			for n := run*moveCount + 1; n <= (run+1)*moveCount; n++ {
+				moves.Push(n)
+				shelves.Push(n)
+				least := 0
+				if n%5 == 0 {
+					check(t, tokens.Sync(ctx))
+					least = n
+				}
+				wantOneToken(t, tokens, sums, least)
+			}
+			stop()
+			readers.Wait()
+			s.Cancel()
+			<-s.Done()
+		}
+	}
+}
+
+// wantOneToken reads two views in turns. No read may see an earlier state than the read before it.
+func wantOneToken(t *testing.T, tokens *table.View[int, int], sums *table.View[int, int64], least int) {
+	t.Helper()
+	before, found, err := sums.Get(t.Context(), 0)
+	check(t, err)
+	rows, err := tokens.Scan(t.Context(), table.Range[int]{})
+	check(t, err)
+	after, _, err := sums.Get(t.Context(), 0)
+	if err != nil || !found || len(rows) != 1 || !slices.IsSorted([]int{least, int(before), rows[0].Value, int(after)}) {
+		t.Fatalf("got the sum %d, the tokens %v and the sum %d, %v; want one token from %d on", before, rows, after, err, least)
+	}
+}
+
+func watchToken(ctx context.Context, t *testing.T, tokens *table.View[int, int]) {
+	held := map[int]int{}
+	for u, err := range tokens.Watch(ctx, table.Range[int]{}) {
+		if err != nil {
+			expect.ErrorIs(t, err, context.Canceled)
+			return
+		}
+		if u.Reset && len(held) > 0 {
+			t.Errorf("a second reset follows the tokens %v", held)
+		}
+		for _, c := range u.Changes {
+			if delete(held, c.Key); c.New != nil {
+				held[c.Key] = *c.New
+			}
+		}
+		if len(held) != 1 {
+			t.Errorf("the subscriber has the tokens %v", held)
+			return
+		}
+	}
+}
+
+func TestViewHasEverythingOfACompletedCheckpoint(t *testing.T) {
+	in, view := streamtest.NewSource[good](t), table.NewView[place, good]()
+	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[good] {
+		all := in.Stream(j, "in")
+		serveGoods(all, view)
+		return all
+	})
+	for i := range 30 {
+		in.Push(good{place{"a", i}, "nut"})
+		if job.Checkpoint(); len(scanGoods(t, view, goodRange{})) != i+1 {
+			t.Fatalf("the view lacks row %d", i)
+		}
+	}
+}
