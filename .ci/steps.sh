@@ -210,6 +210,14 @@ source_on_version() ( # MAJOR
   real_tests ./connector/postgres '^TestRealSource|^TestRealSlowSourceCopies' "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
 )
 
+step_debezium() {
+  need javac default-jdk-headless mvn maven
+  scripts/debezium/debezium.sh install
+  scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  real_tests ./internal/tests/debezium ^TestReal "WEIR_POSTGRES=$work/postgres" WEIR_DEBEZIUM=1
+  stop_servers
+}
+
 step_examples() {
   local bin=$work/bin status=0
   need curl curl
