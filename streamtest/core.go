@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -75,6 +76,7 @@ func (c *core) build() {
 		c.t.Fatalf("the pipeline cannot be built: %v", err)
 	}
 	c.graph = &graph.Graph{Job: g.Job, Nodes: chainSinks(g.Nodes, c.outputs)}
+	liveread.SetEnded(c.graph, true) // A view must not wait for the first step, which the test has yet to take.
 }
 
 // chainSinks replaces each output sink by one copy per producer and chains the copy to that
@@ -160,6 +162,7 @@ func (c *core) start(from *Snapshot) {
 		return err
 	})
 	c.failed = false
+	liveread.SetEnded(c.graph, false)
 	split, err := json.Marshal(feedSplit{})
 	if err != nil {
 		c.t.Fatal(err)
@@ -186,6 +189,9 @@ func (c *core) close() {
 	c.t.Helper()
 	c.checkIdle("Close")
 	c.closed = true
+	if c.graph != nil {
+		defer liveread.SetEnded(c.graph, true)
+	}
 	c.stop()
 }
 

@@ -41,14 +41,14 @@ type (
 		Office  int
 		Balance int64
 	}
-	// statement is a deposit that is joined with its office.
-	statement struct {
+	// holding is a deposit that is joined with its office.
+	holding struct {
 		Office  string
 		Balance int64
 	}
 	ledgerRow struct {
 		id int
-		statement
+		holding
 	}
 )
 
@@ -59,8 +59,8 @@ type bank struct {
 	offices  [bankOffices]string
 	deposits [bankAccounts]deposit
 
-	statements *tables.View[int, statement]
-	total      *tables.View[int, int64]
+	holdings *tables.View[int, holding]
+	total    *tables.View[int, int64]
 
 	seed maphash.Seed
 	mu   sync.Mutex
@@ -71,15 +71,15 @@ type bank struct {
 	checked [3]atomic.Int64
 }
 
-func (b *bank) current() map[int]statement {
-	all := map[int]statement{}
+func (b *bank) current() map[int]holding {
+	all := map[int]holding{}
 	for id, d := range b.deposits {
-		all[id] = statement{b.offices[d.Office], d.Balance}
+		all[id] = holding{b.offices[d.Office], d.Balance}
 	}
 	return all
 }
 
-func (b *bank) digest(rows map[int]statement) (sum uint64) {
+func (b *bank) digest(rows map[int]holding) (sum uint64) {
 	for id, s := range rows {
 		sum += maphash.Comparable(b.seed, ledgerRow{id, s})
 	}
@@ -125,10 +125,10 @@ func (b *bank) transact(large bool) {
 func (b *bank) build(j *stream.Job) {
 	db := Open(j, "db")
 	db.source.WholeChanges, db.source.SlotPatience = 100, 0
-	statements := tables.JoinOn(Table[int, deposit](db, "deposits"), Table[int, office](db, "offices"), "joined",
-		func(d deposit) (int, bool) { return d.Office, true }, func(d deposit, o office) statement { return statement{o.Name, d.Balance} })
-	tables.Serve(statements, "statements", b.statements)
-	tables.Serve(tables.GroupBy(statements, "sum", func(statement) int { return 0 }, agg.Sum(func(s statement) int64 { return s.Balance })), "total", b.total)
+	holdings := tables.JoinOn(Table[int, deposit](db, "deposits"), Table[int, office](db, "offices"), "joined",
+		func(d deposit) (int, bool) { return d.Office, true }, func(d deposit, o office) holding { return holding{o.Name, d.Balance} })
+	tables.Serve(holdings, "holdings", b.holdings)
+	tables.Serve(tables.GroupBy(holdings, "sum", func(holding) int { return 0 }, agg.Sum(func(s holding) int64 { return s.Balance })), "total", b.total)
 }
 
 // run starts the job with a random parallelism and backend. kill ends it without a snapshot.
@@ -159,7 +159,7 @@ func (b *bank) answered(ctx context.Context, err error) bool {
 	return err == nil
 }
 
-func (b *bank) wantKnownState(kind int, rows map[int]statement) {
+func (b *bank) wantKnownState(kind int, rows map[int]holding) {
 	b.checked[kind].Add(1)
 	digest := b.digest(rows)
 	b.mu.Lock()
@@ -174,7 +174,7 @@ func (b *bank) get(ctx context.Context) {
 		b.t.Errorf("the total is %d, %t", total, found)
 	}
 	id := int(b.checked[0].Load() * 7 % bankAccounts)
-	if s, _, err := b.statements.Get(ctx, id); b.answered(ctx, err) {
+	if s, _, err := b.holdings.Get(ctx, id); b.answered(ctx, err) {
 		b.checked[0].Add(1)
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -184,9 +184,9 @@ func (b *bank) get(ctx context.Context) {
 	}
 }
 
-func (b *bank) scan(ctx context.Context) (map[int]statement, error) {
-	rows, err := b.statements.Scan(ctx, tables.Range[int]{})
-	all := map[int]statement{}
+func (b *bank) scan(ctx context.Context) (map[int]holding, error) {
+	rows, err := b.holdings.Scan(ctx, tables.Range[int]{})
+	all := map[int]holding{}
 	for _, r := range rows {
 		all[r.Key] = r.Value
 	}
@@ -194,8 +194,8 @@ func (b *bank) scan(ctx context.Context) (map[int]statement, error) {
 }
 
 func (b *bank) watch(ctx context.Context) {
-	held := map[int]statement{}
-	for u, err := range b.statements.Watch(ctx, tables.Range[int]{}) {
+	held := map[int]holding{}
+	for u, err := range b.holdings.Watch(ctx, tables.Range[int]{}) {
 		if !b.answered(ctx, err) {
 			return
 		}
@@ -242,7 +242,7 @@ func (b *bank) wantOwnWrites() {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
 	defer cancel()
-	must(b.t, b.statements.Sync(ctx))
+	must(b.t, b.holdings.Sync(ctx))
 	rows, err := b.scan(ctx)
 	if must(b.t, err); !maps.Equal(rows, b.current()) {
 		b.t.Fatal("a scan after Sync is stale")
@@ -252,7 +252,7 @@ func (b *bank) wantOwnWrites() {
 func runBank(t *testing.T, seed uint64, lives, transactions int) {
 	b := &bank{
 		follower: newFollower(newDB(t, bankSchema)), rng: rand.New(rand.NewPCG(seed, 0)), seed: maphash.MakeSeed(),
-		statements: tables.NewView[int, statement](), total: tables.NewView[int, int64](), states: map[uint64]bool{}, rows: map[ledgerRow]bool{},
+		holdings: tables.NewView[int, holding](), total: tables.NewView[int, int64](), states: map[uint64]bool{}, rows: map[ledgerRow]bool{},
 	}
 	copy(b.offices[:], slices.Repeat([]string{"first"}, bankOffices))
 	for id := range b.deposits {

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	errEnded = fmt.Errorf("%w: the job has ended", state.ErrNotReady)
+	errEnded = fmt.Errorf("%w: the job has ended, or its harness has yet to take a step", state.ErrNotReady)
 	// errLeft ends a watch whose subscriber wants no more updates.
 	errLeft = errors.New("the subscriber has left")
 )

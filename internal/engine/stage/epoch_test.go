@@ -19,11 +19,6 @@ func (m *markers) Control(e Element) {
 	m.passed += map[Kind]string{EpochEnd: "E", CheckpointBarrier: "C"}[e.Kind]
 }
 
-// quiet is an operator without timers.
-type quiet struct{ ticking }
-
-func (*quiet) NextProcessingTime() (int64, bool) { return 0, false }
-
 func TestEpochGivesWayToACheckpointThatCrossesIt(t *testing.T) {
 	for _, c := range []struct {
 		// inputs has the elements of each input. D is a drain, which stands for a record.
@@ -50,7 +45,7 @@ func TestEpochGivesWayToACheckpointThatCrossesIt(t *testing.T) {
 			}
 			inputs = append(inputs, q)
 		}
-		task, _ := tickingTask(inputs, &quiet{ticking{snapshot: func() (Part, error) { return Part{}, nil }}})
+		task, _ := tickingTask(inputs, &quiet{&ticking{snapshot: func() (Part, error) { return Part{}, nil }}})
 		out := new(markers)
 		task.Outputs, task.Epoch = []Writer{out}, EpochConfig{Epochs: new(liveread.Epochs), Outputs: []Writer{out}}
 		task.steps(t, 20)

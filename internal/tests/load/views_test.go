@@ -57,11 +57,20 @@ func serveGoods(in stream.Stream[good], view *goods) {
 	table.Serve(table.Latest(byPlace, "goods", stream.DeleteWhen(func(g good) bool { return g.Name == "" })), "view", view)
 }
 
-func goodsHarness(t *testing.T, view *goods, opts ...streamtest.Option) *streamtest.Harness[good, good] {
-	return streamtest.New(t, func(in stream.Stream[good]) stream.Stream[good] {
-		serveGoods(in, view)
-		return stream.Filter(in, func(good) bool { return false })
+// goodsHarness returns a harness that has taken a step. Each of its records has the goods of one state.
+func goodsHarness(t *testing.T, view *goods, opts ...streamtest.Option) *streamtest.Harness[[]good, good] {
+	h := streamtest.New(t, func(in stream.Stream[[]good]) stream.Stream[good] {
+		all := stream.FlatMap(in, func(batch []good, emit func(good)) {
+			for _, g := range batch {
+				emit(g)
+			}
+		})
+		serveGoods(all, view)
+		return stream.Filter(all, func(good) bool { return false })
 	}, opts...)
+	expect.Error(t, view.Sync(t.Context()), "yet to take a step")
+	h.Push(nil)
+	return h
 }
 
 func check(t *testing.T, err error) {
@@ -122,14 +131,15 @@ func TestScansEqualAModelAcrossRescaling(t *testing.T) {
 		view, model, rng := table.NewView[place, good](), map[place]good{}, rand.New(rand.NewPCG(3, 4))
 		h := goodsHarness(t, view, streamtest.Backend(backend), streamtest.Parallelism(2))
 		for round := range 12 {
+			var batch []good
 			for range rng.IntN(150) {
 				g := good{randomPlace(rng), strings.Repeat("x", rng.IntN(3))}
 				if model[g.At] = g; g.Name == "" {
 					delete(model, g.At)
 				}
-				h.Push(g)
+				batch = append(batch, g)
 			}
-			if round%4 == 3 {
+			if h.Push(batch); round%4 == 3 {
 				h.Rescale(1 + rng.IntN(4))
 			}
 			check(t, view.Sync(t.Context()))
@@ -208,17 +218,17 @@ func TestWatchGivesTheNetChangesOfEachState(t *testing.T) {
 		h := goodsHarness(t, view, streamtest.Backend(backend), streamtest.Parallelism(3))
 		all := subscribe(t, view, goodRange{})
 		wantUpdates(t, all, "reset")
-		h.Push(good{b1, "nut"}, good{a1, "bolt"})
+		h.Push([]good{{b1, "nut"}, {a1, "bolt"}})
 		shelf := subscribe(t, view, goodRange{Prefix: &a1, PrefixFields: 1, Descending: true})
 		wantUpdates(t, shelf, "reset a1:->bolt")
-		h.Push(good{a2, "pin"}, good{a2, ""}, good{a1, "rivet"}, good{a1, "bolt"}) // Nothing remains of these.
-		h.Push(good{b1, ""})
-		h.Push(good{a1, "nail"}, good{a2, "pin"})
+		h.Push([]good{{a2, "pin"}, {a2, ""}, {a1, "rivet"}, {a1, "bolt"}}) // Nothing remains of these.
+		h.Push([]good{{b1, ""}})
+		h.Push([]good{{a1, "nail"}, {a2, "pin"}})
 		wantUpdates(t, all, "a1:->bolt b1:->nut", "b1:nut>-", "a1:bolt>nail a2:->pin")
 		wantUpdates(t, shelf, "a2:->pin a1:bolt>nail")
 
 		before := h.Snapshot()
-		h.Push(good{a1, ""})
+		h.Push([]good{{a1, ""}})
 		h.Restore(before)
 		wantUpdates(t, all, "a1:nail>-", "reset a1:->nail a2:->pin")
 	}
@@ -233,14 +243,14 @@ func TestSubscriberThatFallsBehindBeginsAgain(t *testing.T) {
 	old := "-"
 	for i := range 10 {
 		name := fmt.Sprint("name", i)
-		h.Push(good{at, name + strings.Repeat("x", 1<<20)})
+		h.Push([]good{{at, name + strings.Repeat("x", 1<<20)}})
 		wantUpdates(t, fast, "a1:"+old+">"+name)
 		old = name
 	}
 	wantUpdates(t, slow, "reset a1:->name9")
-	h.Push(good{at, "large" + strings.Repeat("x", 17<<20)}) // One state exceeds the bound.
+	h.Push([]good{{at, "large" + strings.Repeat("x", 17<<20)}}) // One state exceeds the bound.
 	wantUpdates(t, fast, "reset a1:->large")
-	h.Push(good{at, ""})
+	h.Push([]good{{at, ""}})
 	wantUpdates(t, slow, "reset")
 }
 
@@ -372,7 +382,7 @@ func TestViewsShowOnlyStatesOfTheirInput(t *testing.T) {
 			steps := stream.FlatMap(moves.Stream(j, "moves"), func(n int, emit func(event)) {
 				emit(event{n - 1, -1})
 				emit(event{n, n})
-			})
+			}, stream.Parallelism(1))
 			slots := table.Latest(stream.KeyBy(steps, func(e event) int { return e.Key }), "slots", stream.DeleteWhen(func(e event) bool { return e.N < 0 }))
 			joined := table.JoinOn(slots, table.Latest(byKey(shelves.Stream(j, "shelves")), "by-digit"), "joined",
 				func(e event) (int, bool) { return e.Key % 10, true }, func(e event, _ int) int { return e.N })

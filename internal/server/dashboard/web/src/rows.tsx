@@ -27,8 +27,14 @@ function columnsOf(title: string, values: unknown[]): { title: string; cell: (va
 }
 
 function PageTable({ rows }: Page) {
-  const keys = columnsOf("Key", rows.map((r) => r.key));
-  const values = columnsOf("Row", rows.map((r) => r.value));
+  const keys = columnsOf(
+    "Key",
+    rows.map((r) => r.key),
+  );
+  const values = columnsOf(
+    "Row",
+    rows.map((r) => r.value),
+  );
   return (
     <Table
       columns={[...keys, ...values].map((c) => c.title)}
@@ -44,7 +50,11 @@ function PageTable({ rows }: Page) {
 function Pages({ operator, query }: { operator: string; query: RowsQuery }) {
   const [cursors, setCursors] = useState<string[]>([]);
   const cursor = cursors.at(-1);
-  const { data, error } = usePoll(cursor ?? "", true, async (): Promise<Page> => parseExactly(await getRows(operator, { ...query, cursor })));
+  const { data, error } = usePoll(
+    cursor ?? "",
+    true,
+    async (): Promise<Page> => parseExactly(await getRows(operator, { ...query, cursor })),
+  );
   const next = data?.next;
   return (
     <>
