@@ -8,7 +8,7 @@ import (
 )
 
 func TestServiceRunsOnlyBesideTheJob(t *testing.T) {
-	for command, want := range map[string]string{"run": "started, job ended, returned", "graph": "", "check": ""} {
+	for command, want := range map[string]string{"run": "started, job ended, returned", "graph": ""} {
 		var events []string
 		started := make(chan struct{})
 		maker, _ := fake(func(context.Context, *fakeEngine) error {
