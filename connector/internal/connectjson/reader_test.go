@@ -141,7 +141,6 @@ func TestValuesAreConvertedByTheirSchema(t *testing.T) {
 		{timeOf("Interval"), `"P0Y0M0DT1H0M0S"`, new(time.Duration), `error: interval.handling.mode=numeric`},
 
 		{document, `"{\"a\": 1}"`, new(struct{ A int }), `{"A":1}`},
-		{document, `"{\"a\": 1}"`, new(json.RawMessage), `{"a":1}`},
 		{document, `"{\"a\": 1}"`, new(ownDocument), `{"A":1}`},
 		{document, `"[1]"`, new([]int), `[1]`},
 		{document, `"[1]"`, new([]byte), `"WzFd"`},
@@ -177,6 +176,7 @@ func TestFieldsThatAcceptTheRawFormKeepIt(t *testing.T) {
 		{timeOf("ZonedTimestamp"), `"infinity"`, new(string), `"infinity"`},
 		{document, `"[1]"`, new(string), `"[1]"`},
 		{document, `"[1]"`, new(any), `"[1]"`},
+		{document, `"[1]"`, new(json.RawMessage), `warning: "[1]"`},
 		{document, `"[1]"`, new(ownDecoder), `{"Raw":"\"[1]\""}`},
 		{plainText, `"B88="`, new(string), `"B88="`},
 	})
@@ -185,8 +185,9 @@ func TestFieldsThatAcceptTheRawFormKeepIt(t *testing.T) {
 func TestKeysKeepTheirForm(t *testing.T) {
 	check(t, true, []testCase{
 		{decimal, `"B88="`, new(string), `warning: "B88="`},
-		{timeOf("MicroTime"), `7`, new(time.Duration), `7`},
-		{timeOf("Date"), `19783`, new(codec.UnixSeconds), `19783`},
+		{timeOf("MicroTime"), `7`, new(time.Duration), `warning: 7 `},
+		{timeOf("Date"), `19783`, new(codec.UnixSeconds), `warning: 19783 `},
+		{timeOf("Timestamp"), `7`, new(codec.UnixMillis), `7`},
 		// These types cannot hold the raw form.
 		{decimal, `"B2w="`, new(int64), `19`},
 		{timeOf("Date"), `19783`, new(time.Time), `"2024-03-01T00:00:00Z"`},
