@@ -3,6 +3,8 @@ package liveread
 import (
 	"context"
 	"errors"
+	"maps"
+	"math/rand/v2"
 	"reflect"
 	"testing"
 	"testing/synctest"
@@ -38,7 +40,7 @@ func (r *epochRig) End(context.Context) (any, error) { return 0, nil }
 func (r *epochRig) Reached(any) bool                 { return true }
 func (r *epochRig) Settled() bool                    { return !r.inTransaction }
 
-func newEpochRig(t *testing.T) *epochRig {
+func newEpochRig[K comparable](t *testing.T) *epochRig {
 	field := &entry.Field{
 		Name: "rows", Result: reflect.TypeFor[string](), PartBytes: func([][]byte) int { return 0 },
 		Decode: func(pieces [][]byte) (any, error) { return string(pieces[0]), nil },
@@ -46,7 +48,7 @@ func newEpochRig(t *testing.T) *epochRig {
 	source := &graph.Stage{Nodes: []*graph.Node{{Role: graph.Source}}, Parallelism: 1}
 	var served []*graph.Stage
 	for range 2 {
-		target := NewTarget[int]([]*entry.Field{field})
+		target := NewTarget[K]([]*entry.Field{field})
 		target.Serve()
 		head := &graph.Node{Role: graph.Sink, Served: true, Body: servedBody{target}}
 		served = append(served, &graph.Stage{Nodes: []*graph.Node{head}, Parallelism: 1, MaxParallelism: 1, Inputs: []graph.CrossEdge{{From: source}}})
@@ -121,7 +123,7 @@ func (r *epochRig) want(rows string) {
 }
 
 func newLoadedRig(t *testing.T) *epochRig {
-	r := newEpochRig(t)
+	r := newEpochRig[int](t)
 	r.set("a")
 	r.writers[0].Loaded()
 	r.passEpoch(2)
@@ -190,5 +192,35 @@ func TestOlderEpochDoesNotReplaceACheckpoint(t *testing.T) {
 		r.want("cc")
 		r.check(r.writers[1].EndEpoch())
 		r.want("cc")
+	})
+}
+
+// The deletion of the empty key has no bytes.
+func TestLastChangeOfEachKeyIsShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, random, want := newEpochRig[string](t), rand.New(rand.NewPCG(1, 1)), map[any]any{}
+		w := r.writers[0]
+		w.Loaded()
+		for epoch := range 100 {
+			for range 50 {
+				key := []string{"", "a", "b"}[random.IntN(3)]
+				if delete(want, key); random.IntN(2) == 0 {
+					r.check(w.Delete(unsafe.Pointer(&key)))
+				} else {
+					want[key] = "row"
+					r.check(w.Set(unsafe.Pointer(&key), []byte("row")))
+				}
+			}
+			r.passEpoch(2)
+			rows, err := r.epochs.tables[0].target.ScanRange(t.Context(), Range{})
+			r.check(err)
+			got := map[any]any{}
+			for _, row := range rows {
+				got[row.Key] = row.Value
+			}
+			if !maps.Equal(got, want) {
+				t.Fatalf("epoch %d shows %q, want %q", epoch, got, want)
+			}
+		}
 	})
 }

@@ -48,7 +48,9 @@ type Writer struct {
 type pendingChange struct {
 	rank            uint64
 	key, value, end int
-	deletes         bool
+	// index is the position of arrival. The offsets do not tell it, because a key and a value can be empty.
+	index   int32
+	deletes bool
 }
 
 // NewWriter returns the writer of a subtask, or nil if its stage does not serve a table. e may be nil.
@@ -74,7 +76,7 @@ func (w *Writer) Set(key unsafe.Pointer, value []byte) error { return w.add(key,
 func (w *Writer) Delete(key unsafe.Pointer) error { return w.add(key, nil, true) }
 
 func (w *Writer) add(key unsafe.Pointer, value []byte, deletes bool) error {
-	c := pendingChange{key: len(w.data), deletes: deletes}
+	c := pendingChange{key: len(w.data), index: int32(len(w.pending)), deletes: deletes}
 	w.data = w.table.target.sortable.Append(w.data, key)
 	c.rank, c.value = keygroup.Order{}.Rank(w.data[c.key:]), len(w.data)
 	w.data = append(w.data, value...)
@@ -110,7 +112,7 @@ func (w *Writer) apply() (err error) {
 		if a.rank != b.rank {
 			return cmp.Compare(a.rank, b.rank)
 		}
-		return cmp.Or(bytes.Compare(w.keyOf(a), w.keyOf(b)), cmp.Compare(a.key, b.key))
+		return cmp.Or(bytes.Compare(w.keyOf(a), w.keyOf(b)), cmp.Compare(a.index, b.index))
 	})
 	for i, c := range w.pending {
 		key := w.keyOf(c)
