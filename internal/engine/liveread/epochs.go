@@ -40,6 +40,8 @@ type Epochs struct {
 	began   time.Time
 	// void is true if the epoch in flight does not separate the same records everywhere.
 	void bool
+	// onVoid has the arguments of OnVoid for that epoch.
+	onVoid []func()
 	// dirty counts the parts that have changed since their last epoch. again asks for an epoch in any case.
 	dirty int
 	again bool
@@ -101,6 +103,21 @@ func (e *Epochs) Void() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.void = true
+	for _, notify := range e.onVoid {
+		notify()
+	}
+	e.onVoid = nil
+}
+
+// OnVoid calls notify if the epoch in flight is void or becomes so. notify must neither block nor use e.
+func (e *Epochs) OnVoid(notify func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.void {
+		notify()
+	} else {
+		e.onVoid = append(e.onVoid, notify)
+	}
 }
 
 // Syncing reports whether the end of the epoch in flight must follow the results of all earlier records, because
@@ -146,6 +163,7 @@ func (e *Epochs) endLocked() {
 		e.publishLocked(epochCut)
 	}
 	e.unsealLocked(epochCut)
+	e.onVoid = e.onVoid[:0]
 	if e.syncing && !e.void {
 		e.synced.Store(e.begun)
 		e.wakeReaders()

@@ -10,7 +10,8 @@ import (
 // needs no id. A task aligns it like the barrier of a checkpoint, by not reading the inputs that have delivered it.
 //
 // Sources can send an epoch and a checkpoint in different orders, and the two alignments would then wait for each
-// other. The epoch gives way: a task that meets both voids the epoch, and no longer blocks an input for it.
+// other. The epoch gives way: a task that meets both voids the epoch, and then no task blocks an input for it. A task
+// that has met only the epoch could otherwise stop a producer that has yet to pass on the checkpoint.
 
 // EpochConfig connects a task that leads to a served table to the epochs of its region.
 type EpochConfig struct {
@@ -27,6 +28,8 @@ type epochEnd struct {
 	// delivered counts the inputs that have delivered it.
 	delivered int
 	void      bool
+	// number counts the ends that all inputs have delivered.
+	number int64
 	// held is true while it waits for the results of an Asynchronous operator.
 	held bool
 }
@@ -50,17 +53,31 @@ func (t *Task) alignEpoch(input int) error {
 		t.voidEpoch()
 	}
 	if t.epoch.delivered < len(t.Inputs) {
-		t.blocked[input] = !t.epoch.void
+		if t.blocked[input] = !t.epoch.void; t.blocked[input] && t.epoch.delivered == 1 {
+			t.giveWayOnVoid()
+		}
 		return nil
 	}
 	if !t.epoch.void {
 		clear(t.blocked)
 	}
-	if t.epoch = (epochEnd{}); t.async != nil && t.Epoch.Syncing() {
+	if t.epoch = (epochEnd{number: t.epoch.number + 1}); t.async != nil && t.Epoch.Syncing() {
 		t.epoch.held = true
 		return nil
 	}
 	return t.endEpoch()
+}
+
+// giveWayOnVoid ends the alignment in progress if another task voids its epoch.
+func (t *Task) giveWayOnVoid() {
+	number := t.epoch.number
+	giveWay := func() {
+		if t.epoch.number == number && !t.epoch.void { // No checkpoint is being aligned, or the epoch would be void here.
+			t.epoch.void = true
+			clear(t.blocked)
+		}
+	}
+	t.Epoch.OnVoid(func() { t.mail.post(message{read: giveWay}) })
 }
 
 // voidEpoch gives up the alignment of an epoch, if one is in progress. It reports whether it has.

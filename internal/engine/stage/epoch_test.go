@@ -58,3 +58,31 @@ func TestEpochGivesWayToACheckpointThatCrossesIt(t *testing.T) {
 		}
 	}
 }
+
+// The producer of the blocked input may have to pass on the barrier for which the other task waits.
+func TestTaskGivesWayIfAnotherVoidsTheEpoch(t *testing.T) {
+	for _, voidsFirst := range []bool{false, true} {
+		epochs := new(liveread.Epochs)
+		run := func(inputs ...Input) *Task {
+			task, _ := tickingTask(inputs, &quiet{&ticking{}})
+			task.Epoch.Epochs = epochs
+			task.steps(t, 5)
+			return task
+		}
+		cross := func() { run(&queue{{Kind: EpochEnd}}, &queue{{Kind: CheckpointBarrier, Barrier: &Barrier{ID: 1}}}) }
+		if voidsFirst {
+			cross()
+		}
+		blocked := &queue{{Kind: EpochEnd}, {Kind: Drained}}
+		task := run(blocked, new(queue))
+		if !voidsFirst {
+			cross()
+		}
+		if err := task.handleMessages(); err != nil {
+			t.Fatal(err)
+		}
+		if task.steps(t, 5); len(*blocked) > 0 {
+			t.Errorf("the task blocks an input for a void epoch; it was void before the alignment: %t", voidsFirst)
+		}
+	}
+}
