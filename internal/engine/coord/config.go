@@ -43,6 +43,9 @@ type Config struct {
 	// snapshots and only waits for the tasks to end.
 	Options checkpoint.Options
 	Job     string
+	// RepeatsRows is true if tables repeat their rows before the first checkpoint. A restart would begin that work
+	// again, so until then a checkpoint that times out does not count as a failure.
+	RepeatsRows bool
 	// Blobs stores the checkpoints. It may be nil if the job takes none.
 	Blobs storage.Blobs
 	Host  Host
@@ -205,7 +208,7 @@ func (c *Config) core() *Core {
 	return NewCore(CoreOptions{
 		Off: c.off(), Interval: o.Interval.Milliseconds(), MinPause: o.MinPause.Milliseconds(), Timeout: o.Timeout.Milliseconds(),
 		MaxConcurrent: o.MaxConcurrent, TolerableFailures: o.TolerableFailures, Retained: o.Retained, Retention: o.Retention,
-		AtLeastOnce: o.Mode == checkpoint.AtLeastOnce, SavepointDir: o.SavepointDir,
+		AtLeastOnce: o.Mode == checkpoint.AtLeastOnce, RepeatsRows: c.RepeatsRows, SavepointDir: o.SavepointDir,
 		NextID: c.Attempt.NextID, Owned: c.Attempt.Owned, Seed: c.Seed,
 	})
 }

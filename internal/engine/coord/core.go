@@ -21,6 +21,8 @@ type CoreOptions struct {
 	Retained                    int
 	Retention                   checkpoint.Retention
 	AtLeastOnce                 bool
+	// RepeatsRows is as in Config.
+	RepeatsRows bool
 	// SavepointDir is the default parent directory of savepoints.
 	SavepointDir string
 	// NextID is the id of the first snapshot.

@@ -128,6 +128,8 @@ func (tr *trace) options(words []string) CoreOptions {
 		switch name {
 		case "off":
 			o.Off = true
+		case "repeats-rows":
+			o.RepeatsRows = true
 		case "at-least-once":
 			o.AtLeastOnce = true
 		case "interval":

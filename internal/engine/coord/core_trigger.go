@@ -84,8 +84,14 @@ func (c *Core) followUpWanted() bool {
 // expire fails the snapshots whose time is up.
 func (c *Core) expire() {
 	for _, p := range slices.Clone(c.pending) {
-		if len(p.waiting) > 0 && c.now >= p.triggered+c.opt.Timeout && !c.ended {
-			c.failed(p, fmt.Errorf("%w after %d ms: no acknowledgement from %s", ErrTimeout, c.now-p.triggered, c.missing(p)), true)
+		if len(p.waiting) == 0 || c.now < p.triggered+c.opt.Timeout || c.ended {
+			continue
+		}
+		reason := fmt.Errorf("%w after %d ms: no acknowledgement from %s", ErrTimeout, c.now-p.triggered, c.missing(p))
+		if c.opt.RepeatsRows && c.latest == 0 && !p.stop {
+			c.abort(p, fmt.Errorf("%w; the job continues, because its first checkpoint waits for the tables that the restore computes", reason), true)
+		} else {
+			c.failed(p, reason, true)
 		}
 	}
 }

@@ -13,6 +13,9 @@ import (
 // rows of its inputs again.
 func (r *Restored) Recomputes(operator string) bool { return r.recomputed[operator] }
 
+// RepeatsRows reports whether any table repeats its rows. r may be nil.
+func (r *Restored) RepeatsRows() bool { return r != nil && len(r.repeatRows) > 0 }
+
 // matchTables finds the tables that must repeat their rows for an operator that is new or has another revision.
 // It refuses a stored operator that reads another table, because that table would never delete the rows of
 // the former input.
