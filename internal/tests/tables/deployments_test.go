@@ -176,17 +176,16 @@ func (d *deployments) restore(p program) {
 	d.job.Restore(streamtest.Parallelism(1+d.random.IntN(3)), streamtest.Backend(backend))
 }
 
-// stopAndCheck compares the views at a checkpoint, and then the sinks, with those of a fresh job.
+// stopAndCheck compares the views before any checkpoint, and then the sinks, with those of a fresh job.
 func (d *deployments) stopAndCheck() {
 	want := d.program.freshResults(d.t, d.database)
-	d.job.Checkpoint()
 	for name, view := range d.views {
+		must(d.t, view.Sync(d.t.Context()))
+		found, err := view.Scan(d.t.Context(), table.Range[int64]{})
+		must(d.t, err)
 		got := rows{}
-		for key := int64(-1); key <= max(d.size, 12); key++ {
-			row, found, err := view.Get(d.t.Context(), key)
-			if must(d.t, err); found {
-				got[key] = row
-			}
+		for _, row := range found {
+			got[row.Key] = row.Value
 		}
 		if diff := difference(got, want[name]); diff != "" {
 			d.t.Fatalf("view %s of %v: %s", name, d.program, diff)
