@@ -1046,6 +1046,7 @@ components:
         operators: {type: array, items: {type: string}, description: "The ids of the call's operators, in topological order."}
         rows: {type: integer, format: int64, description: "The number of rows of the call's table. Absent if the call counts no rows, and until all operators are open."}
         readable-states: {type: array, items: {type: string}, description: Absent. See the operators.}
+        served: {type: boolean, description: Absent. See the operators.}
         stage: {type: string, description: The stage of the operator that emits the results.}
         site: {type: string, description: "The location in the job's program, such as `job.go:12`."}
         records-in: {type: integer, format: int64, description: Records from other calls.}

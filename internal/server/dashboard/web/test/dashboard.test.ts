@@ -156,6 +156,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await card.getByRole("button", { name: "Next page" }).click();
     await keys.getByText(first[0] ?? "", { exact: true }).waitFor({ state: "detached" });
     assert.ok((await keys.first().innerText()) > (first[0] ?? ""));
+    d.expectError(/status of 400/);
     await card.getByLabel("Prefix").fill('["a"]');
     await card.getByRole("button", { name: "Show rows" }).click();
     await d.shows(".problem", "a prefix needs a struct");
