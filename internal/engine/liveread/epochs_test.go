@@ -99,7 +99,7 @@ func (r *epochRig) passCheckpoint(id int64) {
 
 func (r *epochRig) wantIdle() {
 	r.t.Helper()
-	time.Sleep(time.Hour)
+	time.Sleep(time.Hour) //nolint:forbidigo // The time is that of synctest.
 	if synctest.Wait(); len(r.posted) > 0 {
 		r.t.Fatal("an epoch has begun")
 	}

@@ -103,7 +103,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		}
 		if src, ok := op.(stage.Source); ok {
 			if feed := task.Epoch.Feed; feed != nil {
-				opCtx.Context = jobcontext.With(opCtx.Context, func(v *jobcontext.Values) { v.Track = feed.Track })
+				opCtx.Context = jobcontext.With(opCtx.Context, func(v *jobcontext.Values) { v.Track = feed.Track }) //nolint:fatcontext // Each operator has its own context.
 			}
 			src.Join(opCtx)
 		}
