@@ -97,7 +97,7 @@ func (r *epochRig) passCheckpoint(id int64) {
 
 func (r *epochRig) wantIdle() {
 	r.t.Helper()
-	time.Sleep(time.Hour)
+	<-time.After(time.Hour) // The time is virtual.
 	if synctest.Wait(); len(r.posted) > 0 {
 		r.t.Fatal("an epoch has begun")
 	}

@@ -4,7 +4,9 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/ordered"
 	"github.com/weirstream/weir/internal/state/ordered/memtree"
 )
@@ -22,4 +24,11 @@ func (w *Worker) epochConfig(s *graph.Stage, c *SubtaskConfig) stage.EpochConfig
 		return w.disk.Ordered(fmt.Sprintf("%s-%d-sorted", s.ID, subtask))
 	}
 	return stage.EpochConfig{Epochs: c.Epochs, Feed: c.Epochs.NewFeed(s, subtask), Table: c.Epochs.NewWriter(s, subtask, newStore)}
+}
+
+// offerTracking lets the reader of a source pass its jobcontext.Tail to a feed, which may be nil.
+func offerTracking(c *stage.Context, feed *liveread.Feed) {
+	if feed != nil {
+		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) { v.Track = feed.Track })
+	}
 }

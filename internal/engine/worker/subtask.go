@@ -102,9 +102,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 			}
 		}
 		if src, ok := op.(stage.Source); ok {
-			if feed := task.Epoch.Feed; feed != nil {
-				opCtx.Context = jobcontext.With(opCtx.Context, func(v *jobcontext.Values) { v.Track = feed.Track })
-			}
+			offerTracking(opCtx, task.Epoch.Feed)
 			src.Join(opCtx)
 		}
 		ops[n], contexts[n] = op, opCtx
