@@ -21,7 +21,7 @@ const (
 
 var (
 	errNotRunning = fmt.Errorf("%w: the job is starting, restoring or standing by, or has ended", state.ErrNotReady)
-	errLoading    = fmt.Errorf("%w: the job is reading its initial load", state.ErrNotReady)
+	errLoading    = fmt.Errorf("%w: the job is reading its initial load, or computing its tables again after a deployment", state.ErrNotReady)
 	errTooMany    = fmt.Errorf("%w: the limit is %d; try again later", state.ErrTooManyReads, maxWaiting)
 )
 
