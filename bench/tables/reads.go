@@ -84,7 +84,7 @@ func runServed(w workload, perSecond int, others ...*reads) (rate float64, err e
 	issuing.Wait()
 	err = job.Wait()
 	seconds := time.Since(start).Seconds()
-	fmt.Printf("rate=%.0f/s cpu=%.2fus\n", float64(n)/seconds, float64(process.CPUTime()-cpu)/1e3/float64(n))
+	fmt.Printf("rate=%.0f/s cpu=%.2fus rss=%dMB\n", float64(n)/seconds, float64(process.CPUTime()-cpu)/1e3/float64(n), process.PeakMemory()>>20)
 	for _, r := range all {
 		if err = errors.Join(err, r.err); len(r.took) > 0 {
 			fmt.Printf("  %s: reads=%.0f/s refused=%d p50=%v p99=%v p99-from-due=%v\n",
