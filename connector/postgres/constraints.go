@@ -51,7 +51,9 @@ type constrainedColumn struct {
 type uniqueIndex struct{ Keys, Predicate string }
 
 // tableTree selects a table and its partitions, which may have their own indexes and triggers.
-const tableTree = `(SELECT $1::oid UNION SELECT relid FROM pg_partition_tree($1::oid))`
+// Unlike pg_partition_tree, it locks none of them.
+const tableTree = `(WITH RECURSIVE tree(id) AS (SELECT $1::oid
+	UNION SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = id JOIN pg_class p ON p.oid = inhrelid WHERE p.relispartition) SELECT id FROM tree)`
 
 // tableFamily also selects the tables of which the table is a partition.
 const tableFamily = `(` + tableTree + ` UNION SELECT relid FROM pg_partition_ancestors($1::oid))`
@@ -89,6 +91,18 @@ const reactionsQuery = `SELECT EXISTS (SELECT FROM pg_trigger WHERE tgrelid IN `
 		WHERE ` + isOwnKey + ` AND (confupdtype IN ('c', 'n', 'd') AND NOT r.columns <@ $2::text[] OR confdeltype IN ('c', 'n', 'd') AND NOT r.columns @> $2::text[])),
 	array(SELECT relname || '.' || conname FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
 		WHERE contype = 'f' AND conrelid IN ` + tableTree + ` AND confrelid NOT IN ` + tableFamily + `)`
+
+// hasOwnKey reports whether a foreign key links rows of the table. Unlike readConstraints, it does not
+// wait for the maintenance of a partition.
+func hasOwnKey(ctx context.Context, s *session, table *catalog.Table) (found bool, _ error) {
+	if table.Kind != "p" && !table.IsPartition {
+		return table.RefersTo(table), nil
+	}
+	if err := s.conn.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_constraint WHERE `+isOwnKey+`)`, table.OID).Scan(&found); err != nil {
+		return false, fmt.Errorf("look up the foreign keys of table %s: %w", table.Name, err)
+	}
+	return found, nil
+}
 
 func readConstraints(ctx context.Context, s *session, table *catalog.Table, key []string) (*constraints, error) {
 	var c constraints

@@ -111,18 +111,22 @@ func writeInAnyOrder(ctx context.Context, t *transaction, rows loggedRows) error
 		return readConstraints(ctx, t.session, t.table, t.deadLetters.destination.key)
 	})
 	var deletions postponedDeletions
-	if t.table.RefersTo(t.table) || t.table.Kind == "p" || t.table.IsPartition {
+	refersToItself, err := hasOwnKey(ctx, t.session, t.table)
+	if err != nil {
+		return err
+	}
+	if refersToItself {
 		switch c, err := p.constraints(); {
 		case err != nil:
 			return err
 		case c.followsItself: // An action may change any row that is written before it.
 			rows = p.takeAll(rows)
-		case c.refersToItself && c.deletionsCascade: // An early deletion would cascade to the rows that are about to get another parent, and to their children.
+		case c.deletionsCascade: // An early deletion would cascade to the rows that are about to get another parent, and to their children.
 			rows = deletions.takeFrom(rows, t.keyAppender())
 		}
 	}
 	t.postponed = p
-	err := writeChunks(ctx, t, rows)
+	err = writeChunks(ctx, t, rows)
 	if t.postponed = nil; err == nil {
 		err = deletions.each(p.add)
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -300,6 +301,16 @@ func TestRealLongSearchForAnOrderIsReported(t *testing.T) {
 	wantWarnings("reject many rows", "members_name_key")
 }
 
+func TestRealTableSinkDoesNotWaitForAPartitionThatItDoesNotWrite(t *testing.T) {
+	t.Parallel()
+	db := newDB(t, partitionedMembers("text")+"CREATE TABLE old PARTITION OF members (UNIQUE (name)) FOR VALUES FROM (100) TO (200)")
+	a := startMembers(t, db)
+	db.exec("BEGIN; LOCK TABLE old")
+	defer db.exec("ROLLBACK")
+	must(t, a.write(named(1, "a")))
+	db.expect("SELECT name FROM rest", "a")
+}
+
 // Each checkpoint leads from one valid state to another. Its changes arrive in random order from three subtasks.
 func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 	t.Parallel()
@@ -310,6 +321,7 @@ func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 		"no action":  {membersTable("int NOT NULL UNIQUE", "REFERENCES members"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
 		"cascade":    {membersTable("text NOT NULL UNIQUE", "REFERENCES members ON DELETE CASCADE"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
 		"restrict":   {membersTable("text UNIQUE", "REFERENCES members ON DELETE RESTRICT"), []int{8, 8, 8, 8, 8, 8, 200, 200, 3}},
+		"set null":   {membersTable("text NOT NULL UNIQUE", "REFERENCES members ON DELETE SET NULL"), []int{8, 8, 8, 8, 8, 8, 50, 50, 3}},
 		"chunks":     {membersTable("text NOT NULL UNIQUE", "REFERENCES members") + "CREATE INDEX ON members (parent)", []int{2 * searchRows, 2 * searchRows}},
 		"partitions": {partitionedMembers("text NOT NULL"), []int{8, 8, 200, 200}},
 	} {
@@ -348,6 +360,34 @@ func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 				}
 				db.expect(memberRows, want...)
 				state = next
+			}
+		})
+	}
+}
+
+// The column parent holds the name of another row. Each checkpoint writes all rows, since actions change the others.
+func TestRealTableSinkAcceptsValidStatesWithCascadingUpdates(t *testing.T) {
+	t.Parallel()
+	for _, onDelete := range []string{"NO ACTION", "CASCADE", "SET NULL"} {
+		t.Run(onDelete, func(t *testing.T) {
+			t.Parallel()
+			const size, checkpoints = 8, 12
+			db := newDB(t, membersTable("int NOT NULL UNIQUE", "REFERENCES members (name) ON UPDATE CASCADE ON DELETE "+onDelete))
+			a, random := startMembers(t, db), rand.New(rand.NewPCG(3, 4))
+			for range checkpoints {
+				rows := randomMembers(random, nil, size)
+				changes := make([]memberChange, size)
+				var want []string
+				for id, at := range random.Perm(size) {
+					changes[at].Key = id
+					if row := rows[id].Value; row != nil {
+						parent, err := strconv.Atoi(rows[*row.Parent].Value.Name)
+						must(t, err)
+						changes[at], want = childOf(id, row.Name, parent), append(want, fmt.Sprint(id, " ", row.Name, " ", parent))
+					}
+				}
+				must(t, a.write(changes...))
+				db.expect(memberRows, want...)
 			}
 		})
 	}
