@@ -2,13 +2,15 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // tail implements jobcontext.Tail for the reader of an unbounded source.
@@ -37,17 +39,9 @@ func (u *unreachedEnds) String() string {
 // End lists the partitions again, because the source may not have discovered all of them. The last stable offsets
 // would leave out the committed records that follow an open transaction.
 func (t tail) End(ctx context.Context) (any, error) {
-	listing, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	topics, _, err := discoverer{config: t.probe.config, adm: kadm.NewClient(t.probe.client)}.list(listing)
+	parts, err := t.partitions(ctx)
 	if err != nil {
-		return nil, t.probe.config.Explain(probeTimeout, err)
-	}
-	var parts []progress
-	for _, topic := range topics {
-		for number := range topic.Partitions {
-			parts = append(parts, progress{Split: Split{Topic: topic.Topic, Partition: number}})
-		}
+		return nil, err
 	}
 	ends, failure := t.probe.listEnds(ctx, parts, false)
 	if failure != nil {
@@ -55,6 +49,40 @@ func (t tail) End(ctx context.Context) (any, error) {
 	}
 	maps.DeleteFunc(ends, func(_ partition, end int64) bool { return end == 0 })
 	return &unreachedEnds{offsets: ends}, nil
+}
+
+// partitions returns the partitions of the topics that discoverer.list selects. Unlike a discovery, it cannot leave
+// any to a later round, so it neither uses the client's cache nor skips a topic that is not available yet.
+func (t tail) partitions(ctx context.Context) (parts []progress, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	c, req := t.probe.config, kmsg.NewPtrMetadataRequest()
+	if c.pattern == nil { // Otherwise the request is for all topics.
+		for _, name := range c.topics {
+			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+		}
+	}
+	resp, err := req.RequestWith(ctx, t.probe.client)
+	if err != nil {
+		return nil, c.Explain(probeTimeout, err)
+	}
+	for _, topic := range resp.Topics {
+		if topic.Topic == nil || !c.reads(*topic.Topic) {
+			continue
+		}
+		name, err := *topic.Topic, kerr.ErrorForCode(topic.ErrorCode)
+		switch named := slices.Contains(c.topics, name); {
+		case named && errors.Is(err, kerr.UnknownTopicOrPartition):
+			return nil, c.MissingTopics(name)
+		case err != nil && (named || kerr.IsRetriable(err)):
+			return nil, c.Explain(probeTimeout, fmt.Errorf("topic %s: %w", name, err))
+		case err == nil && (named || !topic.IsInternal):
+			for _, p := range topic.Partitions {
+				parts = append(parts, progress{Split: Split{Topic: name, Partition: p.Partition}})
+			}
+		}
+	}
+	return parts, nil
 }
 
 func (t tail) Reached(end any) bool {
