@@ -5,9 +5,12 @@ package aggregates
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -39,4 +42,55 @@ func TestFieldsInSlidingWindows(t *testing.T) {
 		want = append(want, statsNote(key, expectedStats(all)))
 	}
 	wantSame(t, h.Take(), want...)
+}
+
+// Collect and DistinctExact keep all values, through merged slices and restores on both backends.
+func TestValuesInWindows(t *testing.T) {
+	const slide = 10
+	note := func(b bid) string { return b.Note }
+	for _, size := range []int64{slide, 4 * slide} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			windows := window.Sliding(time.Duration(size)*time.Millisecond, slide*time.Millisecond)
+			if size == slide {
+				windows = window.Tumbling(slide * time.Millisecond)
+			}
+			result := func(key string, end int64, v any) bid { return bid{Key: key, At: end, Note: fmt.Sprintf("%#v", v)} }
+			h := streamtest.New(t, func(in bids) bids {
+				return stream.Union(
+					stream.Aggregate(byKey(in), "collect", windows, agg.Collect(note),
+						func(key string, w window.Span, notes []string) bid { return result(key, w.End, notes) }),
+					stream.Aggregate(byKey(in), "distinct", windows, agg.DistinctExact(note),
+						func(key string, w window.Span, n int64) bid { return result(key, w.End, n) }))
+			}, streamtest.Timestamps(bid.time), streamtest.MaxParallelism(4))
+			r := rand.New(rand.NewPCG(6, 6))
+			groups := map[bid][]bid{} // by the key and the end of the window
+			for i := range int64(600) {
+				b := bid{Key: string(rune('a' + r.IntN(2))), Note: strings.Repeat("x", r.IntN(150)), At: i/6 + r.Int64N(30)}
+				for end := b.At/slide*slide + slide; end <= b.At+size; end += slide {
+					group := bid{Key: b.Key, At: end}
+					groups[group] = append(groups[group], b)
+				}
+				h.Push(b)
+				h.Watermark(time.UnixMilli(i/6 - 1))
+				switch i {
+				case 200:
+					h.Restore(h.Snapshot(), streamtest.Parallelism(2), streamtest.Backend(stream.LSM))
+				case 400:
+					h.Restore(h.Snapshot(), streamtest.Parallelism(1), streamtest.Backend(stream.Heap))
+				}
+			}
+			h.End()
+			var want []bid
+			for group, all := range groups {
+				slices.SortStableFunc(all, func(a, b bid) int { return int(a.At/slide - b.At/slide) })
+				var notes []string
+				for _, b := range all {
+					notes = append(notes, b.Note)
+				}
+				distinct := slices.Compact(slices.Sorted(slices.Values(notes)))
+				want = append(want, result(group.Key, group.At, notes), result(group.Key, group.At, len(distinct)))
+			}
+			wantSame(t, h.Take(), want...)
+		})
+	}
 }
