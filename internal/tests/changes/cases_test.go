@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/window"
 )
 
@@ -34,7 +35,17 @@ func jobChanges() map[string][]change {
 	byText := func(in events) results {
 		return stream.Map(stream.Dedupe(stream.KeyBy(in, event.String), "op", time.Hour), show)
 	}
+	// total emits the sum of a table, without an event time. It omits the sum of the record a5 alone.
+	total := func(version int, factor int64) job {
+		return func(in events) results {
+			rows := table.Latest(stream.KeyBy(in, event.value), "rows")
+			sums := table.GroupBy(rows, "op", isA, agg.Sum(func(e event) int64 { return factor * e.At }), table.Version(version))
+			changes := stream.Filter(table.Changes(sums, "changes"), func(c table.Change[bool, int64]) bool { return *c.New != 5*factor })
+			return stream.Map(changes, func(c table.Change[bool, int64]) string { return show(*c.New) })
+		}
+	}
 	return map[string][]change{
+		"A function of a table": {{total(1, 1), total(2, 10), "a5 | a2", "70@-62135596800000", ""}},
 		"Parallelism, backend, or the code of a function": {
 			{running(agg.Sum(event.value)), running(agg.Sum(func(e event) int64 { return -e.At })), "a5 | a2", "3@2", ""},
 		},
