@@ -258,7 +258,7 @@ step_platforms() {
   for platform in linux/arm64 darwin/arm64 windows/amd64; do
     echo "go vet for $platform"
     # Vet needs only the types of the compiled packages, so optimization is turned off.
-    GOOS=${platform%/*} GOARCH=${platform#*/} go vet -gcflags='all=-N -l -dwarf=false' ./...
+    GOOS=${platform%/*} GOARCH=${platform#*/} go vet -unsafeptr=false -gcflags='all=-N -l -dwarf=false' ./... # The linter checks unsafeptr, and accepts erased.Borrow.
     GOOS=${platform%/*} GOARCH=${platform#*/} go -C "$thirdparty" vet -gcflags='all=-N -l -dwarf=false' ./...
   done
   for program in ./cmd/weir ./examples/quickstart; do

@@ -138,7 +138,9 @@ func (t *Type) Empty(s *Slice) {
 //
 // The receiver may keep a copy of the value, because what the value points to is allocated on the heap.
 //
-// The stack must not move while the address is a number, hence the directives.
+// The stack must not move while the address is a number, hence the directives. The number must become a pointer
+// by a conversion, as in the runtime's noescape. If it were loaded as a pointer instead, the compiler could keep it as a
+// number across calls, and a move of the stack would leave it behind.
 //
 //go:nosplit
 //go:nocheckptr
@@ -147,7 +149,7 @@ func Borrow(p unsafe.Pointer) unsafe.Pointer {
 		panic(*(*any)(p)) // This tells the compiler that the pointers inside *p escape.
 	}
 	address := uintptr(p)
-	return *(*unsafe.Pointer)(unsafe.Pointer(&address))
+	return unsafe.Pointer(address ^ 0) //nolint:govet,staticcheck // The operation hides the origin of the address.
 }
 
 // SliceOf returns s without its type.
