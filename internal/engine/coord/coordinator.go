@@ -113,6 +113,10 @@ func (c *Coordinator) Withdraw(id int64) { c.post(func(d *driver) { d.withdraw(i
 // checkpoints.
 func (c *Coordinator) Ended(t stage.TaskID) { c.post(func(d *driver) { d.step(Ended{t}) }) }
 
+// WantCheckpoint brings the next periodic checkpoint forward, until a checkpoint that is triggered after
+// the call has completed. The minimum pause still applies.
+func (c *Coordinator) WantCheckpoint() { c.post(func(d *driver) { d.step(Wanted{}) }) }
+
 // Suspend ends the job with a final snapshot, from which a restart resumes. Run returns nil once
 // the snapshot's output is committed. Suspend may be called before Run, and more than once.
 func (c *Coordinator) Suspend() {

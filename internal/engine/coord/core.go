@@ -76,6 +76,9 @@ type Core struct {
 	failures                 int
 	timer                    int64
 
+	// wanted is the lowest id of a checkpoint that satisfies the last Wanted, or 0. wantedAt delays the
+	// next try after such a checkpoint was aborted.
+	wanted, wantedAt int64
 	// queue holds tokens that wait for a checkpoint to be triggered.
 	queue []int64
 	// unmarked are published savepoints that await the commits of a later
@@ -144,6 +147,8 @@ func (c *Core) handle(ev Event) {
 		c.onStarted(e)
 	case Requested:
 		c.onRequested(e)
+	case Wanted:
+		c.wanted = c.next
 	case Acked:
 		if p := c.find(e.ID); p != nil {
 			delete(p.waiting, e.Task)

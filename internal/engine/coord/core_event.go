@@ -64,6 +64,9 @@ type (
 		// Native asks for a savepoint in the state backend's own files.
 		Native bool
 	}
+	// Wanted asks for a checkpoint that is triggered after this event. Unlike a Requested, it follows the
+	// rules of periodic checkpoints, and it stands until such a checkpoint has completed.
+	Wanted struct{}
 	// Acked reports that a task has stored its part of a snapshot.
 	Acked struct {
 		Task stage.TaskID
@@ -191,6 +194,7 @@ type (
 func (e Started) String() string { return fmt.Sprintf("started %v", taskNames(e.Tasks)) }
 func (Drain) String() string     { return "drain" }
 func (Tick) String() string      { return "tick" }
+func (Wanted) String() string    { return "wanted" }
 func (e Requested) String() string {
 	return fmt.Sprintf("requested %s%s%s token %d%s", e.Kind, textIf(e.Stop, " stop"), textIf(e.Drain, " drain"), e.Token, textIf(e.Path != "", " to "+e.Path))
 }

@@ -186,6 +186,9 @@ func (s *simulation) published(id int64) Published {
 }
 
 func (s *simulation) request() Event {
+	if s.rnd.IntN(4) == 0 {
+		return Wanted{}
+	}
 	s.tokens++
 	r := Requested{Token: s.tokens, Kind: snapshot.Checkpoint}
 	switch s.rnd.IntN(12) {

@@ -59,14 +59,21 @@ func (c *Core) slotFree() bool {
 	return n < c.opt.MaxConcurrent
 }
 
-// periodicAt returns the time of the next periodic checkpoint. ok is false if periodic checkpoints
-// are disabled or are waiting for something other than time.
+// periodicAt returns the time of the next periodic checkpoint, which a Wanted brings forward. ok is
+// false if periodic checkpoints are disabled or are waiting for something other than time.
 func (c *Core) periodicAt() (at int64, ok bool) {
 	if c.opt.Interval == 0 || !c.slotFree() || len(c.uncommitted) >= maxUncommitted {
 		return 0, false
 	}
-	return max(c.due, c.pauseUntil), true
+	at = c.due
+	if c.wanted > c.latest && !slices.ContainsFunc(c.pending, c.isWanted) {
+		at = min(at, c.wantedAt)
+	}
+	return max(at, c.pauseUntil), true
 }
+
+// isWanted reports whether the completion of p would satisfy the last Wanted.
+func (c *Core) isWanted(p *pending) bool { return p.id >= c.wanted && !p.plainSavepoint() }
 
 // followUpWanted reports whether a savepoint needs a later checkpoint to commit its committables,
 // and no such checkpoint is in progress.
@@ -134,6 +141,9 @@ func (c *Core) abort(p *pending, reason error, discard bool) {
 		c.do(Discard{p.id})
 	}
 	c.do(NotifyAborted{p.id, reason})
+	if c.isWanted(p) && !errors.Is(reason, ErrSubsumed) {
+		c.wantedAt = c.now + retryPause
+	}
 	c.reply(p.tokens, 0, fmt.Errorf("%s %d: %w", p.kind, p.id, reason))
 	if s := c.stop; s != nil && s.snapshot == p {
 		s.snapshot, s.phase = nil, stopWanted

@@ -144,7 +144,7 @@ func (d *driver) step(ev Event) {
 		d.perform(a)
 	}
 	switch ev.(type) {
-	case Tick, Requested:
+	case Tick, Requested, Wanted:
 	default:
 		d.steps++
 	}
