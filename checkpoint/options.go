@@ -55,8 +55,8 @@ type Options struct {
 	// Timeout is how long a checkpoint may take before it is aborted. Default 10 minutes.
 	Timeout time.Duration
 	// MinPause is the minimum time between the completion of a checkpoint and the start of the next
-	// periodic checkpoint. Default 0. It cannot be combined with a MaxConcurrent above 1. A shorter
-	// Interval is raised to MinPause.
+	// checkpoint that is periodic or that a source requests. Default 0. It cannot be combined with a
+	// MaxConcurrent above 1. A shorter Interval is raised to MinPause.
 	MinPause time.Duration
 	// MaxConcurrent is the number of checkpoints that may be in progress at once. Default 1.
 	// Savepoints do not count toward the limit.

@@ -6,10 +6,20 @@ import (
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
-// RequestCheckpoint asks for a checkpoint before the next periodic one, for an [Enumerator] that cannot
-// continue until a checkpoint completes. It does not block. The request is not repeated if the checkpoint
-// fails, and has no effect if the job takes no checkpoints.
+// RequestCheckpoint brings the next periodic checkpoint forward, for an [Enumerator] whose source waits for
+// a checkpoint. The request stands until a checkpoint that begins after the call has completed, so a failed
+// checkpoint is repeated after a second. Requests share checkpoints, and honor the minimum pause. They have
+// no effect if the job takes no periodic checkpoints.
 //
-// Call it on the enumerator's goroutine. ctx must derive from EnumeratorContext.Context; with any other
-// context the call does nothing.
+// The call does not block. ctx must derive from EnumeratorContext.Context; with any other context the call
+// does nothing.
 func RequestCheckpoint(ctx context.Context) { jobcontext.From(ctx).RequestCheckpoint() }
+
+// DeclareAcknowledgments tells the job that the source acknowledges its input as soon as a checkpoint is
+// complete, and can never read that input again. Only the job's newest snapshot then holds the effect of all
+// records, so the job refuses to restore another snapshot without --accept-loss. A source that can detect
+// missing input by itself should be a [RetentionListener] instead.
+//
+// Call it in Source.NewEnumerator. ctx must derive from EnumeratorContext.Context; with any other context
+// the call does nothing.
+func DeclareAcknowledgments(ctx context.Context) { jobcontext.From(ctx).DeclareAcknowledgments() }

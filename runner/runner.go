@@ -171,9 +171,10 @@ func WithStorage(schemes ...storage.Scheme) Option {
 }
 
 // WithAcceptLoss lets the job resume from the snapshot with this id even though some of its
-// transactions are lost or have an unknown outcome. Their output is permanently missing. The option
-// applies only to that snapshot, so it never accepts a later loss. The error that asks for this
-// option gives the id.
+// transactions are lost or have an unknown outcome. Their output is permanently missing. It also lets
+// [WithRestore] name that snapshot although a source has acknowledged later records, which are then
+// lost. The option applies only to that snapshot, so it never accepts a later loss. The error that
+// asks for this option gives the id.
 func WithAcceptLoss(snapshot int64) Option { return func(o *options) { o.acceptLoss = snapshot } }
 
 // WithHTTP serves the dashboard, the REST API, /healthz, /readyz and /metrics at addr while the job

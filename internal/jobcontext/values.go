@@ -41,8 +41,8 @@ type Values struct {
 	StartTime *StartTime
 	// StartPosition is nil in any other context.
 	StartPosition *StartPosition
-	// RequestCheckpoint does nothing in any other context.
-	RequestCheckpoint func()
+	// RequestCheckpoint and DeclareAcknowledgments do nothing in any other context.
+	RequestCheckpoint, DeclareAcknowledgments func()
 }
 
 type key struct{}
@@ -67,6 +67,7 @@ var outsideJob = Values{
 		SetAside:   func(_ context.Context, r BadRecord) error { return r.Err },
 		CheckLimit: func(int64) error { return nil },
 	},
-	RequestCheckpoint: func() {},
-	Track:             func(Tail) func() { return func() {} },
+	RequestCheckpoint:      func() {},
+	DeclareAcknowledgments: func() {},
+	Track:                  func(Tail) func() { return func() {} },
 }

@@ -34,8 +34,10 @@ type enumerator struct {
 	// had them.
 	back    [][][]byte
 	attempt *recovery.Attempt
-	// checkpoint takes an additional checkpoint.
-	checkpoint func(context.Context)
+	// checkpoint implements connector.RequestCheckpoint.
+	checkpoint func()
+	// acknowledges is set by connector.DeclareAcknowledgments.
+	acknowledges atomic.Bool
 	// startTime is nil unless --start-at applies to the source.
 	startTime     *jobcontext.StartTime
 	startPosition jobcontext.StartPosition
@@ -120,7 +122,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 		for _, former := range e.attempt.FormerLineages {
 			v.FormerLineages[former.Lineage] = former.LastAttempt
 		}
-		v.RequestCheckpoint = func() { e.calls.Go(func() { e.checkpoint(e.ctx) }) }
+		v.RequestCheckpoint, v.DeclareAcknowledgments = e.checkpoint, func() { e.acknowledges.Store(true) }
 	})
 	defer func() {
 		cancel()

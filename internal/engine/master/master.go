@@ -17,7 +17,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -111,9 +110,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
 			m.enumerators[n.ID].startTime, m.enumerators[n.ID].load = m.startTime(n), m.loadOf(s)
 			m.enumerators[n.ID].attempt = m.attempt
-			m.enumerators[n.ID].checkpoint = func(ctx context.Context) {
-				_, _ = m.coordinator.Trigger(ctx, coord.Request{Kind: snapshot.Checkpoint}) // The coordinator reports a failed checkpoint.
-			}
+			m.enumerators[n.ID].checkpoint = func() { m.coordinator.WantCheckpoint() }
 		}
 	}
 	m.coordinator, err = coord.New(coord.Config{

@@ -22,6 +22,8 @@ type lossReport struct {
 	exact  bool
 	// flags are the command-line flags that restore before.
 	flags string
+	// acknowledged describes the input that this rollback loses, or is empty.
+	acknowledged string
 	// input describes the input that was read between before and snapshot.
 	input []string
 	// asked is the snapshot id given to --accept-loss, or 0.
@@ -58,7 +60,7 @@ func (a *Attempt) report(ctx context.Context, losses []Loss) lossReport {
 	}
 	r.before = &before.ref
 	r.exact = !unknown && v.nothingPublishedSince(a.from.found, before.ref, lost)
-	r.flags = a.starter.restoreFlags(v.history, before.ref, true)
+	r.flags, r.acknowledged = v.restoreFlags(before, true), v.acknowledgedLoss(before)
 	r.input = inputBetween(a.starter.Describer, before.meta, a.Restored)
 	return r
 }
@@ -168,6 +170,8 @@ func (r lossReport) rollbackText() string {
 	switch {
 	case r.before == nil:
 		return "no earlier snapshot remains that is an ancestor of this one and that -s accepts; a new checkpoint directory starts from scratch: all input is read again and all output is published again"
+	case r.acknowledged != "":
+		return fmt.Sprintf("rerun the command with %s, but this does not bring all output back: %s", r.flags, r.acknowledged)
 	case r.exact:
 		return fmt.Sprintf("rerun the command with %s: this is exact. All output written since that snapshot is lost, so nothing is published twice; "+
 			"the warning about duplicate output does not apply", r.flags)

@@ -9,11 +9,13 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -41,8 +43,8 @@ type StartOptions struct {
 	// and 1 both mean no number.
 	Nth int
 	// AcceptLoss is the id of a snapshot whose committables may be abandoned if they are lost or
-	// their outcome is unknown, or 0. It applies to no other snapshot, so a supervisor that repeats
-	// the flag accepts no new loss.
+	// their outcome is unknown, or 0. RestorePath may name that snapshot although it lacks acknowledged
+	// records. It applies to no other snapshot, so a supervisor that repeats the flag accepts no new loss.
 	AcceptLoss int64
 	// Reprocess holds the times that the configuration sets.
 	Reprocess snapshot.Reprocess
@@ -366,16 +368,21 @@ func (s *starter) choose(ctx context.Context) (origin, error) {
 }
 
 // resume loads the newest live candidate. It falls back to an older candidate only if the job has
-// no exactly-once sinks.
+// no exactly-once sinks, and loses no acknowledged records.
 func (s *starter) resume(ctx context.Context) (origin, error) {
 	if err := s.view.ended(); err != nil {
 		return origin{}, err
 	}
-	var tried []string
+	var tried []unusable
 	for _, c := range s.view.candidates() {
 		from, err := s.loadVerified(ctx, c)
 		switch {
+		case err == nil && len(tried) > 0 && s.view.acknowledgedLoss(from.found) != "":
+			return origin{}, s.refuseUnusable(ctx, tried[0].ref, tried[0].err)
 		case err == nil:
+			for _, skipped := range tried {
+				s.Logger.Warn("the newest snapshot cannot be used; falling back to the previous one", "snapshot", skipped.ref.String(), "error", skipped.err)
+			}
 			return from, nil
 		case c.named && len(tried) == 0 && (missing(err) || errors.Is(err, errReplaced)):
 			return origin{}, s.refuseGone(c.ref, err)
@@ -386,8 +393,7 @@ func (s *starter) resume(ctx context.Context) (origin, error) {
 		case s.ExactlyOnceSinks:
 			return origin{}, s.refuseUnusable(ctx, c.ref, err)
 		}
-		tried = append(tried, fmt.Sprintf("%s: %v", c.ref, err))
-		s.Logger.Warn("the newest snapshot cannot be used; falling back to the previous one", "snapshot", c.ref.String(), "error", err)
+		tried = append(tried, unusable{c.ref, err})
 	}
 	if len(tried) > 0 {
 		return origin{}, s.refuseAll(ctx, tried)
@@ -414,6 +420,9 @@ func (s *starter) startFresh(ctx context.Context) (origin, error) {
 				return origin{}, refuse("--fresh would drop %s, which holds %s not known to be committed: their output would never be published. "+
 					"Start the job once without --fresh and suspend it, which commits them (no loss, no duplicates; if that run finds them lost, it needs --accept-loss %d). If the job cannot be started, %s",
 					newest.ref, s.describe(open), newest.ref.ID, s.manualCommitHint())
+			}
+			if sources := acknowledging(newest.found); len(sources) > 0 {
+				s.Logger.Warn("--fresh discards the effect of all records that these sources have acknowledged, and they cannot read them again", "sources", sources)
 			}
 		}
 	}
@@ -443,6 +452,12 @@ func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 		return origin{}, fmt.Errorf("-s %s: %w", s.req.Path, err)
 	}
 	warning, err := s.view.checkExplicit(from.found, s.req.Rewind)
+	if loss := s.view.acknowledgedLoss(from.found); loss != "" && !jobcontext.From(ctx).DryRun {
+		if flags, cost, refused := s.view.flagsFor(from.found); refused == nil && s.AcceptLoss != from.ref.ID {
+			err = refuse("%s. To accept that, start with %s", cost, flags)
+		}
+		warning = strings.TrimPrefix(warning+"; "+loss, "; ")
+	}
 	if err != nil {
 		return origin{}, fmt.Errorf("%w. %s", err, s.alternatives(ctx, from.found, nil))
 	}

@@ -50,10 +50,20 @@ func (s *starter) refuseNewer(ctx context.Context, r Ref, err error) error {
 	return refuse("the newest snapshot %s: %v. Choices: run that version of Weir or a later one (no loss, no duplicates); %s; %s", r, err, s.rollbackChoice(r), s.freshChoice(ctx))
 }
 
+// unusable is a snapshot that could not be loaded.
+type unusable struct {
+	ref Ref
+	err error
+}
+
 // refuseAll returns the refusal for a job that has no usable snapshot.
-func (s *starter) refuseAll(ctx context.Context, tried []string) error {
+func (s *starter) refuseAll(ctx context.Context, tried []unusable) error {
+	var causes []string
+	for _, u := range tried {
+		causes = append(causes, fmt.Sprintf("%s: %v", u.ref, u.err))
+	}
 	return refuse("none of the job's snapshots can be used: %s. Choices: repair one or restore its files from a backup (no loss, no duplicates); "+
-		"%s", strings.Join(tried, "; "), s.freshChoice(ctx))
+		"%s", strings.Join(causes, "; "), s.freshChoice(ctx))
 }
 
 // refuseUnmarked returns the refusal for a snapshot that this ledger did not write and that has no
@@ -126,7 +136,8 @@ func (s *starter) rollbackChoice(r Ref) string {
 		if _, err := s.view.checkExplicit(&f, true); err != nil {
 			continue
 		}
-		return fmt.Sprintf("or roll back to %s with %s, after which exactly-once sinks publish the output committed since then again", f.ref, s.restoreFlags(s.view.history, f.ref, true))
+		return fmt.Sprintf("or roll back to %s with %s, after which exactly-once sinks publish the output committed since then again%s",
+			f.ref, s.view.restoreFlags(&f, true), s.view.andAcknowledgedLoss(&f))
 	}
 	return "no older snapshot remains to roll back to"
 }

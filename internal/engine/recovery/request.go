@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"fmt"
 	"path"
 	"strings"
 
@@ -96,9 +97,13 @@ func (h *history) unapplied(req RestoreRequest, names *Ref) RestoreRequest {
 	return req
 }
 
-// restoreFlags returns the flags that restore r, even if an earlier request already restored it.
-func (o *StartOptions) restoreFlags(h *history, r Ref, rewind bool) string {
-	return h.unapplied(RestoreRequest{Path: o.userPath(r), Rewind: rewind}, &r).String()
+// restoreFlags returns the flags that restore s, even if an earlier request already restored it.
+func (v *view) restoreFlags(s *found, rewind bool) string {
+	flags := v.unapplied(RestoreRequest{Path: v.opts.userPath(s.ref), Rewind: rewind}, &s.ref).String()
+	if v.acknowledgedLoss(s) != "" {
+		flags += fmt.Sprintf(" --accept-loss %d", s.ref.ID)
+	}
+	return flags
 }
 
 // flagsFor returns the flags that restore s and the consequence of using them, or the refusal if no
@@ -112,7 +117,7 @@ func (v *view) flagsFor(s *found) (flags, cost string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	return v.opts.restoreFlags(v.history, s.ref, rewind), cost, nil
+	return v.restoreFlags(s, rewind), strings.TrimPrefix(cost+v.andAcknowledgedLoss(s), "; "), nil
 }
 
 // warnAlreadyApplied logs that an earlier attempt already applied the request.

@@ -148,6 +148,21 @@ func (t *Task) handleMessage(l message) error {
 	return nil
 }
 
+// completeAtEnd tells the source of a task that is ending about the last completed checkpoint, if it has not
+// learned of it. A job ends right after its final snapshot, whose records the source must still acknowledge.
+func (t *Task) completeAtEnd() {
+	var id int64
+	for _, l := range append(t.deferred, t.mail.take()...) {
+		id = max(id, l.complete)
+	}
+	if t.source == nil || id == 0 {
+		return
+	}
+	if err := t.source.CheckpointComplete(id); err != nil {
+		t.Contexts[0].Logger.Warn("notifying the source of the last checkpoint", "error", err)
+	}
+}
+
 // drain ends the input of a source as if the source had no more records.
 func (t *Task) drain() error {
 	if t.closing || t.stopped {

@@ -254,6 +254,7 @@ func (t *Task) loop(ctx context.Context) error {
 	t.pacer.start(time.Now())
 	for {
 		if ctx.Err() != nil {
+			t.completeAtEnd()
 			return context.Cause(ctx)
 		}
 		now := time.Now()

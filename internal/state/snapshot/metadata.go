@@ -108,10 +108,22 @@ type Operator struct {
 	Enumerator        []byte        `json:"enumerator,omitempty"`
 	// StartPosition describes where the code of a source told it to begin, or is empty.
 	StartPosition string `json:"start_position,omitempty"`
+	// Acknowledgments is empty unless the operator is a source that cannot read acknowledged input again.
+	Acknowledgments Acknowledgments `json:"acknowledgments,omitempty"`
 	// Committables lists the committables that are not known to be committed, including those of
 	// earlier checkpoints, in checkpoint order.
 	Committables []Committable `json:"committables,omitempty"`
 }
+
+// Acknowledgments says whether a source may have acknowledged records that a snapshot does not hold.
+type Acknowledgments string
+
+// The values are stored.
+const (
+	AcknowledgmentsContinue Acknowledgments = "continue"
+	// AcknowledgmentsEnd marks the snapshot of a stop.
+	AcknowledgmentsEnd Acknowledgments = "end"
+)
 
 // State describes a keyed state.
 type State struct {
