@@ -69,6 +69,8 @@ type victim struct {
 	interval    time.Duration
 	// local is the directory of state on local disk, "" for state in memory.
 	local string
+	// send selects the job of buildWithSenders.
+	send bool
 }
 
 var onDisk = flag.Bool("lsm", false, "keep the state of the jobs on local disk, with next to no memory")
@@ -79,6 +81,7 @@ func (v *victim) main(args []string) int {
 	f.StringVar(&v.dir, "dir", "", "checkpoint directory")
 	f.BoolVar(&v.shared, "shared", false, "do without the directory's lock, as on a storage without locks")
 	f.BoolVar(&v.standby, "standby", false, "wait for the process that runs the job; -dir may then be a URL on S3")
+	f.BoolVar(&v.send, "send", false, "run a job whose records come from senders in its process instead")
 	f.IntVar(&v.parallelism, "parallelism", 1, "parallelism")
 	f.StringVar(&v.local, "local", "", "directory for state on local disk, instead of in memory")
 	f.DurationVar(&v.interval, "interval", 100*time.Millisecond, "checkpoint interval")
@@ -112,7 +115,11 @@ var errCanceled = errors.New("cancelled by a signal")
 
 func (v *victim) make() (*embedded.Job, error) {
 	s := stream.NewJob("killmatrix")
-	v.build(s)
+	if !v.send {
+		v.build(s)
+	} else if err := v.buildWithSenders(s); err != nil {
+		return nil, err
+	}
 	g, err := s.Build()
 	if err != nil {
 		return nil, err
