@@ -10,8 +10,8 @@ import (
 )
 
 func TestEachPackageForJobAuthorsHasAnExample(t *testing.T) {
-	// These packages are for authors of hosts and storages, or hold only tests.
-	exempt := []string{"deploy", "runner/embedded", "storage"}
+	// These packages are for authors of hosts and storages, or hold only tests or documentation.
+	exempt := []string{".", "deploy", "runner/embedded", "storage"}
 	libraries := moduleSources(t).packagesWith(func(n ast.Node) bool {
 		file, ok := n.(*ast.File)
 		return ok && file.Name.Name != "main"

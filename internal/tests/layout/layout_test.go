@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -63,7 +64,7 @@ func TestEachLayerListsItsPackages(t *testing.T) {
 func TestImportsPointDown(t *testing.T) {
 	for _, line := range list(t, "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...") {
 		fields := strings.Fields(line)
-		pkg := strings.TrimPrefix(fields[0], module+"/")
+		pkg := path.Clean("./" + strings.TrimPrefix(fields[0], module))
 		at := layer(pkg)
 		if at == 0 {
 			t.Errorf("package %s is not in a layer of layers.txt: move it into a layer", pkg)
