@@ -1,11 +1,12 @@
 # An image with one Weir job; see docs/operate/deploy.md. Build it in the root of the job's module:
 #
+#   go mod vendor
 #   docker build --build-arg PACKAGE=./cmd/visits -t visits:1 .
+#
+# The build cannot reach a clone of Weir outside the module, so it uses the copy in vendor.
 
 FROM golang:1.26 AS build
 WORKDIR /src
-COPY go.mod go.sum ./
-RUN go mod download
 COPY . .
 ARG PACKAGE=.
 # Without cgo the binary is static. The tag embeds the time zones.

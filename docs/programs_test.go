@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -50,7 +52,8 @@ func programs(all map[string]string) map[string]string {
 // TestPrograms vets the programs and runs their tests in a module of its own,
 // as a user's are: what is internal here is out of reach.
 func TestPrograms(t *testing.T) {
-	files := programs(pages(t))
+	all := pages(t)
+	files := programs(all)
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
@@ -62,12 +65,41 @@ func TestPrograms(t *testing.T) {
 	files["go.sum"] = read(t, "../go.sum")
 	dir := stableDir(t, files)
 	for _, command := range []string{"vet", "test"} {
-		cmd := exec.Command("go", command, "./...")
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "GOWORK=off")
-		if out, err := cmd.CombinedOutput(); err != nil {
+		if out, err := goIn(dir, command, "./...").CombinedOutput(); err != nil {
 			t.Errorf("go %s: %v\n%s", command, err, out)
 		}
+	}
+	t.Run("README", func(t *testing.T) { checkReadmeJob(t, dir, all[filepath.FromSlash("../README.md")]) })
+}
+
+func goIn(dir string, args ...string) *exec.Cmd {
+	cmd := exec.Command("go", args...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "GOWORK=off")
+	return cmd
+}
+
+// promisedOutput matches a command of a job, and the block that says what it prints.
+var promisedOutput = regexp.MustCompile("(?s)`go (run \\. [^`]+)` prints:\n\n```text\n(.*?)```")
+
+// checkReadmeJob runs the job of the README with the README's command, in the module in dir.
+func checkReadmeJob(t *testing.T, dir, readme string) {
+	t.Helper()
+	jobs, _ := filepath.Glob(filepath.Join(dir, "README*"))
+	promised := promisedOutput.FindStringSubmatch(readme)
+	if len(jobs) != 1 || promised == nil {
+		t.Fatalf("README.md must have one job and a command with its output, but has the jobs %q and the command %q", jobs, promised)
+	}
+	var stderr strings.Builder
+	cmd := goIn(jobs[0], append(strings.Fields(promised[1]), "--http", "off")...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go %s: %v\n%s", promised[1], err, &stderr)
+	}
+	// The keys of one window have no defined order.
+	if got, want := slices.Sorted(strings.Lines(string(out))), slices.Sorted(strings.Lines(promised[2])); !slices.Equal(got, want) {
+		t.Errorf("go %s prints %q, but README.md has %q", promised[1], got, want)
 	}
 }
 

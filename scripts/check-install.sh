@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Installs the HEAD commit of Weir as a user does, outside the checkout and without
-# replace directives, and runs the job of docs/start/first-job.md. It does so twice: from a
-# git repository at @main, and from the folder that scripts/module-proxy.sh writes.
+# Installs the HEAD commit of Weir in each way of docs/start/install.md, outside the checkout,
+# and runs the job of docs/start/first-job.md: from a clone with a replace directive, from a
+# git mirror, and from the folder that scripts/module-proxy.sh writes.
 #
 # Dependencies come from the local module cache, so that their compiled packages are
 # reused. Weir itself is removed from that cache before and after each installation.
@@ -25,31 +25,41 @@ remove_weir_from_cache() {
 }
 trap 'remove_weir_from_cache; rm -rf "$work"' EXIT
 
-# go_block prints the Nth Go block of the page.
-go_block() { # N
-  awk -v want="$1" '/^```/ { inside = $0 == "```go" && ++n == want; next } inside' "$root/docs/start/first-job.md"
+# block prints the Nth block of a language in docs/start/first-job.md.
+block() { # LANGUAGE N
+  awk -v fence="\`\`\`$1" -v want="$2" '/^```/ { inside = $0 == fence && ++n == want; next } inside' "$root/docs/start/first-job.md"
 }
 
-# new_job follows docs/start/first-job.md in a new directory and leaves the shell there.
+tidy() { show go mod tidy 2>&1 | { grep -v -e '^go: downloading' -e '^go: found' || true; }; }
+
+write_job() {
+  block go 1 > main.go
+  block go 2 > main_test.go
+  tidy
+}
+
+# new_job fetches Weir into a new module with the first job, and leaves the shell there.
 new_job() { # DIR
   mkdir "$1"
   cd "$1"
   show go mod init example.com/visits
   show go get "$module@main"
-  go_block 1 > main.go
-  go_block 2 > main_test.go
-  show go mod tidy 2>&1 | { grep -v '^go: downloading' || true; }
+  write_job
 }
 
-expect_version() { # PROGRAM
+expect_version() { # PROGRAM VERSION
   local printed
   printed=$(show "$1" version)
   echo "$printed"
-  grep -qF "weir $version go" <<< "$printed" || fail "$1 does not report the version $version"
+  grep -qF "weir $2 go" <<< "$printed" || fail "$1 does not report the version $2"
+}
+
+expect_storages() { # WEIR
+  [[ $("$1" version) == *"storages: azblob file gs hdfs s3" ]] || fail "$1 lacks a storage"
 }
 
 # run_job stops the job after its first window and inspects the final snapshot.
-run_job() { # WEIR
+run_job() { # WEIR VERSION
   local pid snapshots
   ./visits run --checkpoint-dir checkpoints --checkpoint-interval 1h --http off > out 2> log &
   pid=$!
@@ -62,7 +72,33 @@ run_job() { # WEIR
   grep '00:00:00 page-0 34$' out || fail "the job did not print its first window: $(cat out log)"
   snapshots=(checkpoints/visits/*/_metadata)
   "$1" inspect "${snapshots[0]}" > inspected
-  grep -F "Written by Weir $version," inspected || fail "the snapshot does not record $version: $(cat inspected)"
+  grep -F "Written by Weir $2," inspected || fail "the snapshot does not record $2: $(cat inspected)"
+}
+
+# install_from_clone runs the first commands of docs/start/first-job.md as they are written.
+install_from_clone() {
+  local dir=$work/clone
+  remove_weir_from_cache
+  git clone --quiet --config advice.detachedHead=false "$root" "$dir/weir"
+  cd "$dir/weir"
+  GOBIN=$dir/large show go install ./cmd/weir/storages/weir
+  expect_storages "$dir/large/weir"
+
+  export GOBIN=$dir/small
+  block sh 1
+  eval "$(block sh 1)"
+  expect_version "$GOBIN/weir" "$version"
+  write_job
+  show go test .
+  show go build -ldflags=-w .
+  expect_version ./visits '(devel)'
+  run_job "$GOBIN/weir" '(devel)'
+
+  # The build of deploy/Dockerfile has only the module's own directory.
+  show go mod vendor
+  rm -rf "$dir/weir"
+  GOPROXY=off GOMODCACHE=$dir/empty CGO_ENABLED=0 go build -n . > /dev/null 2> plan || fail "the vendored module needs more files: $(tail plan)"
+  echo "the vendored module needs neither the clone nor a download"
 }
 
 install_and_run() { # NAME
@@ -71,14 +107,14 @@ install_and_run() { # NAME
   new_job "$work/$1"
   show go test .
   show go build -ldflags=-w .
-  expect_version ./visits
+  expect_version ./visits "$version"
 
   GOBIN=$PWD/small show go install "$module/cmd/weir@main"
-  expect_version small/weir
+  expect_version small/weir "$version"
   GOBIN=$PWD/large show go install "$module/cmd/weir/storages/weir@main"
-  expect_version large/weir
-  [[ $(large/weir version) == *"storages: azblob file gs hdfs s3" ]] || fail "a storage is missing"
-  run_job small/weir
+  expect_version large/weir "$version"
+  expect_storages large/weir
+  run_job small/weir "$version"
 
   # Each storage is the first and only requirement of an empty module.
   for storage in s3 gcs azure hdfs; do
@@ -113,7 +149,13 @@ go -C "$root" mod tidy -diff
 version=$("$root/scripts/module-proxy.sh" "$work/folder")
 export GOSUMDB=off GOWORK=off
 
-echo "--- from a git repository"
+echo "--- from a clone"
+(
+  export GOPROXY=$dependencies
+  install_from_clone
+)
+
+echo "--- from a git mirror"
 (
   use_local_origin "$root" HEAD "$work/origin"
   export GOPROXY=$dependencies
