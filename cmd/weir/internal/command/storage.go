@@ -14,7 +14,7 @@ import (
 )
 
 // installCommand installs the build of weir that includes all storages.
-const installCommand = "go install github.com/weirstream/weir/cmd/weir/storages/weir@main"
+const installCommand = "go install ./cmd/weir/storages/weir"
 
 // storageOpener opens local directories, and URLs of the storages that were passed to Main.
 type storageOpener struct {
@@ -41,7 +41,7 @@ func (p storageOpener) checkScheme(where string) error {
 	}
 	scheme, _, _ := strings.Cut(where, "://")
 	if location.Known(scheme) {
-		return fmt.Errorf("this build of weir reads only local directories, not %s://; to replace it with the build that also reads s3://, gs://, azblob:// and hdfs://, run: %s", scheme, installCommand)
+		return fmt.Errorf("this build of weir reads only local directories, not %s://; to replace it with the build that also reads s3://, gs://, azblob:// and hdfs://, run this in a clone of Weir: %s", scheme, installCommand)
 	}
 	return fmt.Errorf("weir has no storage for %s://; read the snapshots with savepoint.OpenIn in a program that includes this storage, or check them with a job that includes it (check -s URL)", scheme)
 }
