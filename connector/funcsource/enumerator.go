@@ -10,7 +10,7 @@ import (
 )
 
 // Split is the only split of a source. It has no position, so snapshots do not store it.
-type Split struct{}
+type Split struct{ _ struct{} }
 
 // SplitID returns "records".
 func (Split) SplitID() string { return "records" }

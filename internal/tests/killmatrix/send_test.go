@@ -134,6 +134,7 @@ func TestEveryConfirmedSendCounts(t *testing.T) {
 		for _, label := range points {
 			c.wantExit(c.launch(label+",3"), -1)
 			all.kills.Add(1)
+			all.at(label)
 
 			// A process that was overtaken must confirm nothing that its successor lacks.
 			zombie := c.launch(label + ",3,stop")

@@ -1,0 +1,54 @@
+//go:build long
+
+package remote_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connector/funcsource"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/testhost"
+	"github.com/weirstream/weir/stream"
+)
+
+// Only the requests of the reader, which is in another process than the coordinator, cause checkpoints.
+func TestAQueueIsAcknowledgedAcrossProcesses(t *testing.T) {
+	const messages = 200
+	f := newFixture(t)
+	var acknowledged atomic.Int64
+	queue := funcsource.Receive(func(ctx context.Context, emit funcsource.Emit[record]) error {
+		for i := acknowledged.Load(); i < messages; i++ {
+			if err := emit(func(context.Context) error { acknowledged.Store(i + 1); return nil }, recordAt(i)); err != nil {
+				return err
+			}
+		}
+		<-ctx.Done()
+		return nil
+	}, funcsource.MaxPending(20))
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		byIndex := stream.KeyBy(stream.From(j, "in", queue), func(r record) int64 { return r.Index })
+		return stream.Dedupe(byIndex, "distinct", time.Hour)
+	})
+	f.job.Checkpoint.Interval, f.host.Restarts, f.host.Inject = 1000*time.Hour, 1, once(testhost.Released, 3, testhost.CutWorker)
+	e := f.start()
+	e.await("all acknowledgments", func() bool { return acknowledged.Load() == messages })
+	e.awaitRows("", messages)
+	var want []record
+	for i := range int64(messages) {
+		want = append(want, recordAt(i))
+	}
+	f.wantRows("", want)
+	if len(e.Failures()) != 1 {
+		t.Errorf("the job has failed with %v, want the one injected failure", e.Failures())
+	}
+}
+
+func TestSendIsRefusedAcrossProcesses(t *testing.T) {
+	f := newFixture(t)
+	f.build(func(j *stream.Job) stream.Stream[record] { return stream.From(j, "in", funcsource.New[record]()) })
+	_, err := testhost.PlanOf(f.job)
+	expect.Error(t, err, `"in"`, "takes its records from calls of Send")
+}
