@@ -99,6 +99,9 @@ func (c *Findings) noteDifferences(g *graph.Graph, m *snapshot.Metadata) {
 	stored := map[string]bool{}
 	for _, op := range m.Operators {
 		stored[op.ID] = true
+		if op.Acknowledgments == snapshot.AcknowledgmentsContinue {
+			c.Notes = append(c.Notes, fmt.Sprintf("source %q cannot read acknowledged records again: unless this snapshot is the job's newest, its restore loses records and needs --accept-loss", op.ID))
+		}
 	}
 	for _, n := range g.Nodes {
 		switch {

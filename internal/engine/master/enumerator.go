@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -34,6 +35,7 @@ type enumerator struct {
 	// had them.
 	back    [][][]byte
 	attempt *recovery.Attempt
+	options checkpoint.Options
 	// checkpoint implements connector.RequestCheckpoint.
 	checkpoint func()
 	// acknowledges is set by connector.DeclareAcknowledgments.
@@ -122,7 +124,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 		for _, former := range e.attempt.FormerLineages {
 			v.FormerLineages[former.Lineage] = former.LastAttempt
 		}
-		v.RequestCheckpoint, v.DeclareAcknowledgments = e.checkpoint, func() { e.acknowledges.Store(true) }
+		v.RequestCheckpoint, v.DeclareAcknowledgments = e.checkpoint, e.declareAcknowledgments
 	})
 	defer func() {
 		cancel()

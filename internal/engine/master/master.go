@@ -110,6 +110,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
 			m.enumerators[n.ID].startTime, m.enumerators[n.ID].load = m.startTime(n), m.loadOf(s)
 			m.enumerators[n.ID].attempt = m.attempt
+			m.enumerators[n.ID].options = m.cfg.Checkpoint
 			m.enumerators[n.ID].checkpoint = func() { m.coordinator.WantCheckpoint() }
 		}
 	}
@@ -117,7 +118,8 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		Attempt: m.attempt, Options: m.cfg.Checkpoint, Job: m.cfg.Graph.Job, Blobs: m.cfg.Observe(m.cfg.Start.Blobs),
 		Host: coordinatorHost{m}, Committers: m.committers, Now: m.cfg.Start.Now, Logger: m.cfg.Logger,
 		OnEvent: m.cfg.OnEvent, OnFailure: m.cfg.OnFailure, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
-		Seed: rand.Uint64(), Annotate: m.annotate, ExactSavepointPaths: m.cfg.ExactSavepointPaths, RepeatsRows: m.restored.RepeatsRows(),
+		Seed: rand.Uint64(), Annotate: m.annotate, Acknowledges: m.acknowledges,
+		ExactSavepointPaths: m.cfg.ExactSavepointPaths, RepeatsRows: m.restored.RepeatsRows(),
 	})
 	return err
 }

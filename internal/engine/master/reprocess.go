@@ -25,12 +25,7 @@ func (m *Master) annotate(meta *snapshot.Metadata, stops bool) {
 	for i, op := range meta.Operators {
 		if e := m.enumerators[op.ID]; e != nil {
 			meta.Operators[i].StartPosition = e.startPosition.Get()
-			if e.acknowledges.Load() {
-				meta.Operators[i].Acknowledgments = snapshot.AcknowledgmentsContinue
-				if stops {
-					meta.Operators[i].Acknowledgments = snapshot.AcknowledgmentsEnd
-				}
-			}
+			meta.Operators[i].Acknowledgments = e.acknowledgments(stops)
 		}
 	}
 	reprocess.Inherit(meta, m.attempt.Restored)

@@ -1,54 +1,124 @@
 package recovery
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Some sources acknowledge their input after each checkpoint and cannot read it again. The effect of such
 // records exists only in the job's newest snapshot, so a restore of any other snapshot is a loss.
+//
+// Each snapshot names those sources. An empty file beside the checkpoints, the receipt, also names the newest
+// such snapshot, so that recovery notices when that snapshot is deleted or unreadable. A receipt is written
+// after the completion and may lag behind, so it can only add refusals.
 
-// acknowledging returns the ids of the sources in f that acknowledge their input. f may be unreadable.
-func acknowledging(f *found) (sources []string) {
-	if f.meta == nil {
-		return nil
+const receiptDir = "acknowledged"
+
+func receiptName(job string, r Ref) string {
+	return path.Join(job, receiptDir, fmt.Sprintf("%s-%d-%d", r.Lineage, r.Attempt, r.ID))
+}
+
+// parseReceipt returns the snapshot that a file in receiptDir names.
+func parseReceipt(job, file string) (r Ref, ok bool) {
+	parts := strings.Split(file, "-")
+	if len(parts) != 3 {
+		return r, false
 	}
-	for _, op := range f.meta.Operators {
-		if op.Acknowledgments != "" {
-			sources = append(sources, op.ID)
+	r.Lineage = parts[0]
+	r.Attempt, _ = strconv.ParseInt(parts[1], 10, 64) // The comparison of the names rejects a bad number.
+	r.ID, _ = strconv.ParseInt(parts[2], 10, 64)
+	r.Path = snapshot.CheckpointDir(job, r.ID)
+	return r, r.Attempt > 0 && r.ID > 0 && path.Base(receiptName(job, r)) == file
+}
+
+// WriteReceipt records that sources acknowledge the records in the completed snapshot id, and deletes the earlier
+// receipts. Calls must not overlap, and their ids must ascend.
+func (a *Attempt) WriteReceipt(ctx context.Context, id int64) error {
+	s, own := a.starter, Ref{Lineage: a.Lineage, Attempt: a.Number, ID: id}
+	if err := s.Blobs.Put(ctx, receiptName(s.Job, own), func(io.Writer) error { return nil }); err != nil {
+		return err
+	}
+	var failed error
+	a.receipts = append(slices.DeleteFunc(a.receipts, func(r Ref) bool {
+		err := s.Blobs.Delete(ctx, receiptName(s.Job, r))
+		if err == nil || errors.Is(err, storage.ErrNotFound) {
+			return true
+		}
+		failed = err
+		return false
+	}), own)
+	return failed
+}
+
+// receipt returns the newest live snapshot that has a receipt. Its ID is 0 if there is none.
+func (v *view) receipt() (newest Ref) {
+	for _, r := range v.receipts {
+		if r.ID > newest.ID && v.isLive(r) {
+			newest = r
 		}
 	}
-	return sources
+	return newest
+}
+
+// acknowledges reports whether f is readable and has a source that acknowledges its input.
+func acknowledges(f *found) bool {
+	return f.meta != nil && slices.ContainsFunc(f.meta.Operators, func(op snapshot.Operator) bool { return op.Acknowledgments != "" })
+}
+
+// acknowledges reports whether the job's current state holds acknowledged records.
+func (v *view) acknowledges() bool {
+	return v.receipt().ID > 0 || slices.ContainsFunc(v.found, func(f found) bool { return acknowledges(&f) && v.isLive(f.ref) })
 }
 
 // acknowledgedLoss describes the acknowledged records that a restore of s may lose, or returns "".
 func (v *view) acknowledgedLoss(s *found) string {
-	sources, behind := acknowledging(s), v.rolledBackBy(s)
-	for i := range v.found {
-		if f := &v.found[i]; slices.ContainsFunc(behind, f.ref.Same) {
-			sources = append(sources, acknowledging(f)...)
-		}
-	}
-	slices.Sort(sources)
-	names := strings.Join(slices.Compact(sources), ", ")
+	behind, receipt := v.rolledBackBy(s), v.receipt()
+	dropsSource := func(f found) bool { return acknowledges(&f) && slices.ContainsFunc(behind, f.ref.Same) }
 	continues := func(op snapshot.Operator) bool { return op.Acknowledgments == snapshot.AcknowledgmentsContinue }
 	switch {
-	case len(sources) > 0 && len(behind) > 0:
-		return fmt.Sprintf("source %s cannot read the records again that it has acknowledged after %s, so they are permanently lost", names, s.ref)
+	case acknowledges(s) && len(behind) > 0, slices.ContainsFunc(v.found, dropsSource), receipt.ID > s.ref.ID && v.wrote(s.ref):
+		return fmt.Sprintf("the records that a source has acknowledged after %s are permanently lost, because it cannot read them again", s.ref)
 	case !v.wrote(s.ref) && slices.ContainsFunc(s.meta.Operators, continues):
-		return fmt.Sprintf("the job that wrote %s kept running, and the records that its source %s has acknowledged since then are permanently lost "+
-			"(the snapshot of a stop has them all)", s.ref, names)
+		return fmt.Sprintf("%s is not the snapshot of a stop, so its job may have acknowledged later records, which would be permanently lost", s.ref)
 	}
 	return ""
 }
 
-// andAcknowledgedLoss returns the loss as a clause to append to the consequences of restoring s, or "".
-func (v *view) andAcknowledgedLoss(s *found) string {
-	if loss := v.acknowledgedLoss(s); loss != "" {
-		return "; " + loss
+// checkAcknowledged refuses the snapshot of -s if it lacks acknowledged records, unless the user accepts that.
+func (s *starter) checkAcknowledged(f *found) error {
+	loss := s.view.acknowledgedLoss(f)
+	switch {
+	case loss == "" && acknowledges(f) && !s.view.wrote(f.ref):
+		s.Logger.Warn("restoring the snapshot of another job's stop: if that job has run again since, the records that it then acknowledged are missing", "snapshot", f.ref.String())
+	case loss == "":
+	case s.AcceptLoss == f.ref.ID:
+		s.Logger.Warn("accepting a loss: " + loss)
+	default:
+		if flags, cost, err := s.view.flagsFor(f); err == nil { // Otherwise there is a refusal that no flag overrides.
+			return refuse("%s. To accept that, start with %s", cost, flags)
+		}
 	}
-	return ""
+	return nil
+}
+
+// withScratchLoss corrects a refusal that offers a start from scratch, which would not read all input again.
+func (v *view) withScratchLoss(err error) error {
+	if !errors.Is(err, ErrRefused) || !v.acknowledges() || !strings.Contains(err.Error(), "from scratch") {
+		return err
+	}
+	return fmt.Errorf("%w. Caution: a source of this job cannot read acknowledged records again, so a start from scratch permanently loses them all", err)
+}
+
+// joinClauses joins the parts of a sentence that are not empty.
+func joinClauses(parts ...string) string {
+	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), "; ")
 }

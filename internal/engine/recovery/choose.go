@@ -41,6 +41,8 @@ type view struct {
 	*history
 	// found are the snapshots in the job's directory, ascending by id.
 	found []found
+	// receipts are the snapshots that the files in receiptDir name.
+	receipts []Ref
 	// opts is used to name paths and committables in messages.
 	opts *StartOptions
 	// exactlyOnce is true if the job has exactly-once sinks.
@@ -70,7 +72,7 @@ type candidate struct {
 	// found is nil if the snapshot is outside the job's directory or is missing.
 	found *found
 	// elsewhere is an external copy that a ledger record names, or nil. It is used if the snapshot
-	// in the job's directory is corrupt.
+	// in the job's directory is corrupt, or if it is a savepoint that was made from that snapshot.
 	elsewhere *Ref
 }
 

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -9,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/connector"
@@ -164,6 +164,8 @@ type Attempt struct {
 	changedBy int64
 	// open holds, by operator, the restored committables that are not known to be committed.
 	open map[string][]snapshot.Committable
+	// receipts are those that exist, as far as the attempt knows.
+	receipts []Ref
 }
 
 // Start runs recovery for a new attempt: it claims the job in the ledger, chooses and loads the
@@ -277,7 +279,7 @@ func (s *starter) begin(ctx context.Context) (err error) {
 func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	from, err := s.choose(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("job %s in %s: %w", s.Job, s.Blobs, err)
+		return nil, fmt.Errorf("job %s in %s: %w", s.Job, s.Blobs, s.view.withScratchLoss(err))
 	}
 	killpoint.Reach("start.chosen")
 	a := s.attempt(from)
@@ -379,6 +381,8 @@ func (s *starter) resume(ctx context.Context) (origin, error) {
 		switch {
 		case err == nil && len(tried) > 0 && s.view.acknowledgedLoss(from.found) != "":
 			return origin{}, s.refuseUnusable(ctx, tried[0].ref, tried[0].err)
+		case err == nil && from.ref.ID < s.view.receipt().ID:
+			return origin{}, s.refuseReceipt(ctx, s.view.receipt())
 		case err == nil:
 			for _, skipped := range tried {
 				s.Logger.Warn("the newest snapshot cannot be used; falling back to the previous one", "snapshot", skipped.ref.String(), "error", skipped.err)
@@ -397,6 +401,9 @@ func (s *starter) resume(ctx context.Context) (origin, error) {
 	}
 	if len(tried) > 0 {
 		return origin{}, s.refuseAll(ctx, tried)
+	}
+	if r := s.view.receipt(); r.ID > 0 {
+		return origin{}, s.refuseReceipt(ctx, r)
 	}
 	return origin{}, nil
 }
@@ -421,10 +428,10 @@ func (s *starter) startFresh(ctx context.Context) (origin, error) {
 					"Start the job once without --fresh and suspend it, which commits them (no loss, no duplicates; if that run finds them lost, it needs --accept-loss %d). If the job cannot be started, %s",
 					newest.ref, s.describe(open), newest.ref.ID, s.manualCommitHint())
 			}
-			if sources := acknowledging(newest.found); len(sources) > 0 {
-				s.Logger.Warn("--fresh discards the effect of all records that these sources have acknowledged, and they cannot read them again", "sources", sources)
-			}
 		}
+	}
+	if s.view.acknowledges() {
+		s.Logger.Warn("--fresh discards the effect of all records that a source has acknowledged, and it cannot read them again")
 	}
 	return origin{explicit: true}, nil
 }
@@ -452,11 +459,8 @@ func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 		return origin{}, fmt.Errorf("-s %s: %w", s.req.Path, err)
 	}
 	warning, err := s.view.checkExplicit(from.found, s.req.Rewind)
-	if loss := s.view.acknowledgedLoss(from.found); loss != "" && !jobcontext.From(ctx).DryRun {
-		if flags, cost, refused := s.view.flagsFor(from.found); refused == nil && s.AcceptLoss != from.ref.ID {
-			err = refuse("%s. To accept that, start with %s", cost, flags)
-		}
-		warning = strings.TrimPrefix(warning+"; "+loss, "; ")
+	if !jobcontext.From(ctx).DryRun {
+		err = cmp.Or(s.checkAcknowledged(from.found), err) // The former names all flags that the restore needs.
 	}
 	if err != nil {
 		return origin{}, fmt.Errorf("%w. %s", err, s.alternatives(ctx, from.found, nil))
@@ -469,11 +473,12 @@ func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 }
 
 // preferLocalCopy verifies the snapshot that -s names. If the job's directory holds an intact copy
-// of the same snapshot, it returns that copy instead.
+// of the same snapshot, it returns that copy instead. A savepoint that was made from a checkpoint has
+// that checkpoint's identity, but may be edited, so it is no copy.
 func (s *starter) preferLocalCopy(ctx context.Context, from origin) (origin, error) {
 	for i := range s.view.found {
 		f := &s.view.found[i]
-		if f.meta == nil || !f.ref.Same(from.ref) {
+		if f.meta == nil || !f.ref.Same(from.ref) || f.meta.Kind != from.meta.Kind {
 			continue
 		}
 		own, err := s.loadVerified(ctx, candidate{ref: f.ref, found: f})
@@ -491,13 +496,16 @@ func (s *starter) nextID() int64 {
 	for id := range s.dirs {
 		largest = max(largest, id)
 	}
+	for _, r := range s.view.receipts {
+		largest = max(largest, r.ID)
+	}
 	return largest + 1
 }
 
 func (s *starter) attempt(from origin) *Attempt {
 	a := &Attempt{
 		Lineage: s.claim.Lineage, Number: s.claim.Attempt, FormerLineages: s.view.formerLineages(s.claim), ledger: s.ledger, LedgerID: s.view.id(), now: s.Now, log: s.Logger,
-		NextID: s.nextID(), Reprocess: s.storedTimes(from), starter: s, from: from,
+		NextID: s.nextID(), Reprocess: s.storedTimes(from), starter: s, from: from, receipts: slices.Clone(s.view.receipts),
 	}
 	a.previous, a.changedBy = s.previousRestorePoint(from)
 	if from.found != nil {

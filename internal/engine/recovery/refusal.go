@@ -40,6 +40,11 @@ func (s *starter) refuseGone(r Ref, err error) error {
 	return refuse("the ledger names %s as the restore point, but it is missing: %v. Choices: put it back (no loss, no duplicates); %s. %s", r, err, s.rollbackChoice(r), freshCost)
 }
 
+// refuseReceipt returns the refusal for a missing snapshot that a receipt names.
+func (s *starter) refuseReceipt(ctx context.Context, r Ref) error {
+	return refuse("a source has acknowledged the records in %s, but that snapshot is missing. Choices: put it back (no loss, no duplicates); %s; %s", r, s.rollbackChoice(r), s.freshChoice(ctx))
+}
+
 // refuseUnusable returns the refusal for a corrupt newest snapshot.
 func (s *starter) refuseUnusable(ctx context.Context, r Ref, err error) error {
 	return refuse("the newest snapshot %s cannot be used: %v. Choices: repair it or restore its files from a backup (no loss, no duplicates); %s; %s", r, err, s.rollbackChoice(r), s.freshChoice(ctx))
@@ -136,8 +141,11 @@ func (s *starter) rollbackChoice(r Ref) string {
 		if _, err := s.view.checkExplicit(&f, true); err != nil {
 			continue
 		}
-		return fmt.Sprintf("or roll back to %s with %s, after which exactly-once sinks publish the output committed since then again%s",
-			f.ref, s.view.restoreFlags(&f, true), s.view.andAcknowledgedLoss(&f))
+		if loss := s.view.acknowledgedLoss(&f); loss != "" && !s.ExactlyOnceSinks {
+			return fmt.Sprintf("or roll back to %s with %s, after which %s", f.ref, s.view.restoreFlags(&f, false), loss)
+		}
+		return joinClauses(fmt.Sprintf("or roll back to %s with %s, after which exactly-once sinks publish the output committed since then again",
+			f.ref, s.view.restoreFlags(&f, true)), s.view.acknowledgedLoss(&f))
 	}
 	return "no older snapshot remains to roll back to"
 }

@@ -117,7 +117,7 @@ func (v *view) flagsFor(s *found) (flags, cost string, err error) {
 	if err != nil {
 		return "", "", err
 	}
-	return v.restoreFlags(s, rewind), strings.TrimPrefix(cost+v.andAcknowledgedLoss(s), "; "), nil
+	return v.restoreFlags(s, rewind), joinClauses(cost, v.acknowledgedLoss(s)), nil
 }
 
 // warnAlreadyApplied logs that an earlier attempt already applied the request.

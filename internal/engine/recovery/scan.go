@@ -51,6 +51,7 @@ type Listing struct {
 	// others holds the other directories that contain a snapshot, and shared holds the names of the
 	// shared files.
 	others, shared []string
+	receipts       []Ref
 }
 
 // ListJob lists the directory of a job.
@@ -65,6 +66,10 @@ func ListJob(ctx context.Context, blobs storage.Blobs, job string) (Listing, err
 			l.shared = append(l.shared, name)
 		case id == 0 && file == snapshot.MetadataName:
 			l.others = append(l.others, path.Dir(name))
+		case dir == receiptDir:
+			if r, ok := parseReceipt(job, file); ok {
+				l.receipts = append(l.receipts, r)
+			}
 		case id == 0:
 		case l.Checkpoints[id] == nil:
 			l.Checkpoints[id] = map[string]int64{file: size}
@@ -121,7 +126,7 @@ func (s *starter) scan(ctx context.Context) error {
 	}
 	dirs := listed.Checkpoints
 	s.dirs, s.listed = dirs, listed
-	v := &view{history: s.ledger.history(), exactlyOnce: s.ExactlyOnceSinks, opts: &s.StartOptions}
+	v := &view{history: s.ledger.history(), exactlyOnce: s.ExactlyOnceSinks, receipts: listed.receipts, opts: &s.StartOptions}
 	err = concurrent.InOrder(ctx, concurrent.Window[int64]{Items: storage.Concurrency(s.Blobs)}, sortedKeys(dirs), s.scanDirectory,
 		func(_ int64, f *found, err error) error {
 			if f != nil {
@@ -134,7 +139,13 @@ func (s *starter) scan(ctx context.Context) error {
 	}
 	s.view = v
 	killpoint.Reach("start.listed")
-	if v.needsOmitted(v.readable()) {
+	refs := v.readable()
+	for _, r := range v.receipts {
+		if len(v.found) == 0 || r.ID >= v.found[len(v.found)-1].ref.ID { // Recovery may have to refuse in its name.
+			refs = append(refs, r)
+		}
+	}
+	if v.needsOmitted(refs) {
 		return s.expandLedger(ctx)
 	}
 	return nil
@@ -212,10 +223,17 @@ func (s *starter) loadVerified(ctx context.Context, c candidate) (origin, error)
 	if err == nil {
 		err = s.verify(ctx, from)
 	}
-	if corrupt(err) && c.elsewhere != nil {
-		if other, failed := s.loadVerified(ctx, candidate{ref: *c.elsewhere, named: true}); failed == nil {
-			return other, nil
-		}
+	if c.elsewhere == nil || err != nil && !corrupt(err) {
+		return from, err
+	}
+	other, failed := s.loadVerified(ctx, candidate{ref: *c.elsewhere, named: true})
+	switch {
+	case failed == nil && (err != nil || other.meta.Kind != from.meta.Kind):
+		return other, nil
+	case failed != nil && err == nil && !corrupt(failed) && !errors.Is(failed, errReplaced):
+		return origin{}, failed
+	case failed != nil && err == nil:
+		s.Logger.Warn("the snapshot that -s has named cannot be used; restoring its original in the job's directory, without any edits", "snapshot", c.elsewhere.String(), "error", failed)
 	}
 	return from, err
 }

@@ -1,0 +1,21 @@
+package recovery
+
+import "testing"
+
+func TestReceiptsKeepTheirNames(t *testing.T) {
+	want := Ref{Lineage: "3fa8", Attempt: 2, ID: 17, Path: "job/chk-17"}
+	if got, ok := parseReceipt("job", "3fa8-2-17"); !ok || got != want || receiptName("job", want) != "job/acknowledged/3fa8-2-17" {
+		t.Errorf("got %+v, %v and the name %s", got, ok, receiptName("job", want))
+	}
+}
+
+func FuzzParseReceipt(f *testing.F) {
+	for _, seed := range []string{"3fa8-2-17", "a-02-1", "a-1-1.tmp", "a/b-1-1", "--"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, file string) {
+		if r, ok := parseReceipt("job", file); ok && receiptName("job", r) != "job/acknowledged/"+file {
+			t.Errorf("%q is read as %+v", file, r)
+		}
+	})
+}
