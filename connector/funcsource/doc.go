@@ -12,7 +12,7 @@
 // passes them on together with their acknowledgment, which the job calls after such a checkpoint.
 //
 // Both forms deliver at least once: after a failure, a sender or a queue repeats records that may already count.
-// stream.Dedupe by an id in the record makes the results exact.
+// stream.Dedupe by an id in the record makes the results exact, in the default checkpoint mode.
 //
 // # Checkpoints
 //
@@ -29,5 +29,6 @@
 // strategy must take the time from the record. The idle timeout runs while no record waits for a checkpoint or
 // for its acknowledgment.
 //
-// The gauge unacknowledgedRecords has the number of those records.
+// The gauge unacknowledgedRecords has the number of those records, and pendingRecords the number that the job has not
+// read yet. The job warns if it reads none of them for more than 10 s. The source has no initial load.
 package funcsource

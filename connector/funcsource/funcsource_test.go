@@ -3,8 +3,10 @@ package funcsource_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"reflect"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -13,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/funcsource"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/state"
@@ -36,8 +39,13 @@ type attempt struct {
 
 func begin(t *testing.T, source testSource) *attempt {
 	t.Helper()
+	return beginIn(t.Context(), t, source)
+}
+
+func beginIn(ctx context.Context, t *testing.T, source testSource) *attempt {
+	t.Helper()
 	a := &attempt{t: t}
-	ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.RequestCheckpoint = func() { a.requests++ } })
+	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.RequestCheckpoint = func() { a.requests++ } })
 	var err error
 	if a.SourceRun, err = connectortest.StartSource(source, 2, nil, &connectortest.Context{Ctx: ctx, Interval: time.Hour}); err != nil {
 		t.Fatal(err)
@@ -77,6 +85,11 @@ func (a *attempt) snapshot(id int64) {
 func (a *attempt) complete(id int64) {
 	a.t.Helper()
 	want(a.t, "the completion's error", a.Complete(id), nil)
+}
+
+func (a *attempt) gauge(name string) int64 {
+	value, _ := a.Context.Gauge(name, "")
+	return value
 }
 
 var errWaiting = errors.New("the call has not returned")
@@ -130,7 +143,8 @@ func TestSendWaitsWhileTheJobIsFull(t *testing.T) {
 		impatient, giveUp := context.WithCancel(t.Context())
 		first, second, third := send(impatient, source, 1), send(impatient, source, 2), send(t.Context(), source, 3)
 		giveUp()
-		expect.Error(t, first(), "may or may not count", "context canceled")
+		expect.Error(t, first(), "may or may not count", "waiting for the job to read it", "context canceled")
+		want(t, "the gauge", a.gauge("pendingRecords"), 1)
 		expect.Error(t, second(), "was not sent", "context canceled")
 		a.settle()
 		want(t, "records while the abandoned one takes the room", a.Values(), []int{1})
@@ -251,6 +265,32 @@ func TestABatchIsAcknowledgedWhenACheckpointHoldsAllOfIt(t *testing.T) {
 		before := a.requests
 		a.settle()
 		want(t, "requests for a message without records", a.requests, before+1)
+	})
+}
+
+func TestAPartOfABatchRequestsACheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := begin(t, funcsource.Receive(newQueue([]int{1, 2}).receive))
+		a.Batch = 1
+		want(t, "the error of the first poll", a.Count(t.Context(), 1), nil)
+		want(t, "the error of the pause", a.Pause(0, []string{"records"}, nil), nil)
+		a.settle()
+		want(t, "requests", a.requests, 1)
+	})
+}
+
+func TestUnreadRecordsAreAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		source, monitor := funcsource.New[int](), health.NewMonitor(slog.New(slog.DiscardHandler))
+		a := beginIn(health.NewContext(t.Context(), monitor), t, source)
+		send(t.Context(), source, 1)
+		<-time.After(time.Minute)
+		if problems := monitor.Problems(); len(problems) != 1 || !strings.Contains(problems[0].Cause, "watermark alignment") {
+			t.Fatalf("got the problems %v", problems)
+		}
+		a.settle()
+		<-time.After(time.Minute)
+		want(t, "problems after the record was read", len(monitor.Problems()), 0)
 	})
 }
 

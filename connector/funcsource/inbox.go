@@ -3,8 +3,10 @@ package funcsource
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -43,6 +45,11 @@ type inbox struct {
 	// requested is true if a checkpoint was requested since the last snapshot. The request stands until a later
 	// checkpoint completes, so it covers all deliveries up to the next snapshot, even if that snapshot fails.
 	requested bool
+	// snapshotted is emitted at the last snapshot.
+	snapshotted int64
+	// unread fires when the job has not read a waiting record for unreadTime, and then begins the problem stalled.
+	unread  *time.Timer
+	stalled *connector.Retry
 	// err is the first failure of the user's functions.
 	err error
 }
@@ -50,7 +57,40 @@ type inbox struct {
 func newInbox(ctx connector.ReaderContext, limit int) *inbox {
 	b := &inbox{ctx: ctx, limit: limit, room: semaphore.NewWeighted(int64(limit))}
 	b.open, b.finish = context.WithCancelCause(context.WithoutCancel(ctx.Context()))
+	b.stalled = connector.NewRetry(ctx.Context(), "passing records to the job")
+	b.unread = time.AfterFunc(unreadTime, b.reportUnread)
 	return b
+}
+
+const unreadTime = 10 * time.Second
+
+var errUnread = errors.New("the job is not reading the source, so no record is confirmed: look for back-pressure, a rate limit, " +
+	"an initial load, or watermark alignment with a source that lacks an idle timeout")
+
+func (b *inbox) reportUnread() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.emitted < b.accepted {
+		b.stalled.Failed("", errUnread)
+	}
+}
+
+// watchUnread is called with the mutex held when the first record begins to wait, and when the job has read some.
+func (b *inbox) watchUnread() {
+	b.stalled.Succeeded()
+	b.unread.Reset(unreadTime)
+}
+
+// stopWatching is called once open has ended.
+func (b *inbox) stopWatching() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unread.Stop()
+}
+
+func (b *inbox) setGauges() {
+	b.ctx.SetGauge("pendingRecords", "", b.accepted-b.emitted)
+	b.ctx.SetGauge("unacknowledgedRecords", "", int64(b.records))
 }
 
 // weight returns the room that a delivery of n records takes.
@@ -73,10 +113,13 @@ func (b *inbox) accept(ctx context.Context, n int, ack func(context.Context) err
 	if err := context.Cause(b.open); err != nil {
 		return 0, err
 	}
-	store()
+	if store(); b.accepted == b.emitted {
+		b.watchUnread()
+	}
 	b.accepted += int64(n)
 	b.deliveries, b.records = b.deliveries+1, b.records+n
 	b.waiting = append(b.waiting, delivery{end: b.accepted, records: n, ack: ack})
+	b.setGauges()
 	return b.accepted, nil
 }
 
@@ -89,12 +132,15 @@ func (b *inbox) take(limit int, move func(n int)) (connector.Status, error) {
 	}
 	n := min(int(b.accepted-b.emitted), limit)
 	move(n)
-	b.emitted += int64(n)
-	if !b.requested && b.nextIsEmitted() {
+	if b.emitted += int64(n); n > 0 {
+		b.watchUnread()
+	}
+	// A part of a delivery counts too, because a rate limit may wait for a checkpoint before it admits the rest.
+	if !b.requested && (b.emitted > b.snapshotted || b.nextIsEmitted()) {
 		b.requested = true
 		b.ctx.SendEvent(checkpointRequest{})
 	}
-	b.ctx.SetGauge("unacknowledgedRecords", "", int64(b.records))
+	b.setGauges()
 	switch {
 	case n > 0 && b.emitted < b.accepted:
 		return connector.More, nil
@@ -116,7 +162,7 @@ func (b *inbox) mark(checkpoint int64) {
 	for ; b.nextIsEmitted(); b.marked++ {
 		b.waiting[b.marked].checkpoint = checkpoint
 	}
-	b.requested = false
+	b.requested, b.snapshotted = false, b.emitted
 }
 
 // complete removes the deliveries that a completed checkpoint holds. The caller must acknowledge and release each.

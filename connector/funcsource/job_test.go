@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -21,8 +21,10 @@ import (
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
@@ -171,11 +173,11 @@ func TestAnOlderSnapshotNeedsAcceptLoss(t *testing.T) {
 
 		const id = 2
 		flag := fmt.Sprint("--accept-loss ", id)
-		expect.Error(t, s.start(runner.WithRestore(older)).Wait(), "source in cannot read the records again", flag)
+		expect.Error(t, s.start(runner.WithRestore(older)).Wait(), "cannot read them again", flag)
 		expect.Error(t, s.start(runner.WithRestore(older), runner.WithRewind(), runner.WithAcceptLoss(id+1)).Wait(), flag)
 
 		moved := newSumming(t)
-		expect.Error(t, moved.start(runner.WithRestore(older)).Wait(), "kept running", flag)
+		expect.Error(t, moved.start(runner.WithRestore(older)).Wait(), "is not the snapshot of a stop", flag)
 		moved.add(moved.start(runner.WithRestore(newest)), 100, 111)
 
 		accepted := []runner.Option{runner.WithRestore(older), runner.WithRewind(), runner.WithAcceptLoss(id)}
@@ -186,17 +188,66 @@ func TestAnOlderSnapshotNeedsAcceptLoss(t *testing.T) {
 	}
 }
 
-func TestACorruptSnapshotIsNotReplacedByAnOlderOne(t *testing.T) {
+func TestADamagedSnapshotIsNotReplacedByAnOlderOne(t *testing.T) {
+	t.Parallel()
+	for name, damage := range map[string]func(checkpoints []string) error{
+		"permanently lost":  func(all []string) error { return os.WriteFile(filepath.Join(all[1], "_metadata"), []byte("{"), 0o600) },
+		"--accept-loss 1":   func(all []string) error { return os.RemoveAll(all[1]) },
+		"no older snapshot": func(all []string) error { return errors.Join(os.RemoveAll(all[0]), os.RemoveAll(all[1])) },
+	} {
+		s := newSumming(t)
+		h := s.start()
+		s.add(h, 1, 1)
+		s.add(h, 10, 11)
+		h.Cancel()
+		expect.ErrorIs(t, h.Wait(), context.Canceled)
+		all, _ := filepath.Glob(filepath.Join(s.dir, "sum", "chk-*"))
+		receipts, _ := filepath.Glob(filepath.Join(s.dir, "sum", "acknowledged", "*"))
+		if len(receipts) != 1 || !strings.HasSuffix(receipts[0], "-1-2") {
+			t.Fatalf("got the receipts %v, want that of attempt 1 and checkpoint 2", receipts)
+		}
+		want(t, "the error of the damage", damage(all), nil)
+		expect.Error(t, s.start().Wait(), "start refused", name, "a start from scratch permanently loses them all")
+		h = s.start(runner.WithFresh())
+		s.add(h, 5, 5)
+		s.stop(h)
+		s.add(s.start(), 5, 10)
+	}
+}
+
+// The edited savepoint has the identity of the final snapshot, which is still in the job's directory.
+func TestAnEditOfTheFinalSnapshotApplies(t *testing.T) {
 	t.Parallel()
 	s := newSumming(t)
 	h := s.start()
 	s.add(h, 1, 1)
-	s.add(h, 10, 11)
-	h.Cancel()
+	s.stop(h)
+	final, err := savepoint.Open(t.Context(), s.dir)
+	want(t, "the error of Open", err, nil)
+	w, edited := savepoint.From(final), filepath.Join(t.TempDir(), "edited")
+	want(t, "the error of the edit", errors.Join(w.Drop("sum"), w.Write(t.Context(), edited)), nil)
+	h = s.start(runner.WithRestore(edited))
+	want(t, "the error of the start", h.WaitRunning(t.Context()), nil)
+	h.Cancel() // No checkpoint follows, so the next start chooses between the two again.
 	expect.ErrorIs(t, h.Wait(), context.Canceled)
-	all, _ := filepath.Glob(filepath.Join(s.dir, "sum", "chk-*", "_metadata"))
-	want(t, "the error of the damage", os.WriteFile(slices.Max(all), []byte("{"), 0o600), nil)
-	expect.Error(t, s.start().Wait(), "start refused", "permanently lost", "--accept-loss")
+	s.add(s.start(), 10, 10)
+}
+
+func TestSyncWaitsForAsynchronousCalls(t *testing.T) {
+	t.Parallel()
+	source, view, answer := funcsource.New[int](), table.NewView[int, int](), make(chan struct{})
+	h, err := runner.Start(t.Context(), "sync", func(j *stream.Job) {
+		j.Checkpoints(checkpoint.Options{Dir: checkpoint.Memory, Interval: never})
+		slow := stream.AsyncMap(stream.From(j, "in", source), "slow", func(_ context.Context, n int) (int, error) { <-answer; return n, nil })
+		table.Serve(table.Latest(stream.KeyBy(slow, func(n int) int { return n }), "latest"), "view", view)
+	})
+	want(t, "the error of Start", err, nil)
+	want(t, "the error of Send", sendWhenReady(h, source, 7), nil)
+	close(answer)
+	want(t, "the error of Sync", view.Sync(t.Context()), nil)
+	row, _, err := view.Get(t.Context(), 7)
+	want(t, "the errors of Get and Stop", errors.Join(err, h.Stop(t.Context())), nil)
+	want(t, "row", row, 7)
 }
 
 func TestGoldenSavepoint(t *testing.T) {

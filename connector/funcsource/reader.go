@@ -38,8 +38,8 @@ type reader[T any] struct {
 	queue *queue[T]
 }
 
-func newReader[T any](q *queue[T], f form, hasNoLoad bool) *reader[T] {
-	return &reader[T]{control{inbox: q.inbox, form: f, hasNoLoad: hasNoLoad}, q}
+func newReader[T any](q *queue[T], f form) *reader[T] {
+	return &reader[T]{control{inbox: q.inbox, form: f}, q}
 }
 
 func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
@@ -63,9 +63,9 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 
 // control has the methods of a reader that do not mention the type of its records.
 type control struct {
-	inbox                       *inbox
-	form                        form
-	hasNoLoad, assigned, paused bool
+	inbox            *inbox
+	form             form
+	assigned, paused bool
 }
 
 func (c *control) AddSplits(splits []Split) error {
@@ -95,11 +95,12 @@ func (c *control) PauseSplits(pause, resume []string) error {
 
 func (c *control) Close() error {
 	c.form.end()
+	c.inbox.stopWatching()
 	return nil
 }
 
-// InitialBacklog implements connector.LoadReporter. The backlog of a queue is unknown.
-func (c *control) InitialBacklog() (int64, bool) { return 0, c.hasNoLoad }
+// InitialBacklog implements connector.LoadReporter. The source has no initial load.
+func (*control) InitialBacklog() (int64, bool) { return 0, true }
 
 func (*control) Start() error          { return nil }
 func (*control) NoMoreSplits() error   { return nil }

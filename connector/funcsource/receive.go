@@ -55,7 +55,7 @@ func (s *receiveSource[T]) NewReader(ctx connector.ReaderContext) (connector.Rea
 		return err
 	}
 	form := &receiver{inbox: q.inbox, concurrentAcks: max(s.config.concurrentAcks, 1), receive: func() error { return s.receive(q.open, emit) }}
-	return newReader(q, form, false), nil
+	return newReader(q, form), nil
 }
 
 const (

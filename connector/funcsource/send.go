@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/state"
 )
 
@@ -28,8 +29,9 @@ func New[T any](opts ...Option) *Source[T] {
 }
 
 // Send passes a record to the job, and waits until a completed checkpoint holds its effect. No failure then undoes
-// that effect, and the job's views show it. Exactly-once sinks publish their output shortly afterwards. Send also
-// waits while the job is full; see [MaxPending].
+// that effect. A view that is ready shows it, unless the record waits in an operator such as a window or an AsyncMap;
+// table.View.Sync waits for the latter. Exactly-once sinks publish their output shortly afterwards. Send also waits
+// while the job is full; see [MaxPending].
 //
 // After an error the record may or may not count, even if the error is the end of ctx. To be certain, send the
 // record again, and drop repetitions with stream.Dedupe. Only an error that wraps [state.ErrNotReady] means that
@@ -60,16 +62,25 @@ func (s *Source[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, 
 	form := &senders{inbox: q.inbox, queue: q, door: &s.door}
 	if ctx.Subtask() == 0 {
 		if err := s.door.open(form); err != nil {
+			q.stopWatching()
 			return nil, err
 		}
 	}
-	return newReader(q, form, true), nil
+	jobcontext.From(ctx.Context()).Track(emittedTail{})
+	return newReader(q, form), nil
 }
 
 // InProcess implements [connector.ProcessBound]. It returns true.
 func (*Source[T]) InProcess() (reason string, ok bool) {
 	return "it takes its records from calls of Send (funcsource.Receive can read them from a queue instead)", true
 }
+
+// emittedTail is the jobcontext.Tail of a source that has emitted every confirmed record.
+type emittedTail struct{}
+
+func (emittedTail) End(context.Context) (any, error) { return emittedTail{}, nil }
+func (emittedTail) Reached(any) bool                 { return true }
+func (emittedTail) Settled() bool                    { return true }
 
 // startWait is how long Send waits for a reader. A job counts as running shortly before its readers exist.
 const startWait = 500 * time.Millisecond
@@ -118,7 +129,7 @@ func (d *door) enter(ctx context.Context) (*senders, error) {
 		case <-opened:
 		case <-ctx.Done():
 		case <-timeout:
-			return nil, fmt.Errorf("the record was not sent: %w: the job is starting, standing by or restarting, or has ended", state.ErrNotReady)
+			return nil, fmt.Errorf("the record was not sent: %w: the job is starting, standing by or restarting, has not reached this source, or has ended", state.ErrNotReady)
 		}
 	}
 	return nil, notSent(context.Cause(ctx))
@@ -168,6 +179,8 @@ func (s *senders) await(ctx context.Context, safe <-chan struct{}, end int64) er
 	default:
 	}
 	switch {
+	case !ended && !s.inbox.hasEmitted(end):
+		return fmt.Errorf("the record may or may not count, because it is waiting for the job to read it: %w", context.Cause(ctx))
 	case !ended:
 		return fmt.Errorf("the record may or may not count, because no checkpoint has confirmed it yet: %w", context.Cause(ctx))
 	case s.inbox.hasEmitted(end):

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -69,8 +70,8 @@ func readEvent(body io.Reader) (event, error) {
 		id = number.String()
 	}
 	switch {
-	case !utf8.Valid(data): // The decoder would give different ids the same text.
-		return event{}, errors.New("the body is not UTF-8")
+	case strings.ContainsRune(id+posted.Account, utf8.RuneError): // The decoder gives different invalid texts this one form.
+		return event{}, errors.New("the id or the account is not valid Unicode")
 	case id == "" || posted.Account == "" || posted.Cents == nil:
 		return event{}, errors.New("the event needs an id, an account and cents")
 	case *posted.Cents > maxCents || *posted.Cents < -maxCents:

@@ -57,7 +57,7 @@ func TestBadBodies(t *testing.T) {
 		``, `{`, `null`, `[]`, `{"account":"a","cents":1}`, `{"id":null,"account":"a","cents":1}`, `{"id":{},"account":"a","cents":1}`,
 		`{"id":"e","cents":1}`, `{"id":"e","account":"a"}`, `{"id":"e","account":"a","cents":1.5}`, `{"id":"e","account":"a","cents":"1"}`,
 		`{"id":"e","account":"a","cents":9223372036854775807}`, `{"id":"e","account":"a","cents":1} {}`, "{\"id\":\"\xff\",\"account\":\"a\",\"cents\":1}",
-		`{"id":"` + strings.Repeat("e", maxBody) + `","account":"a","cents":1}`,
+		`{"id":"\ud800","account":"a","cents":1}`, `{"id":"` + strings.Repeat("e", maxBody) + `","account":"a","cents":1}`,
 	} {
 		if got := call(newService(), "POST", "/events", body); got != "400" {
 			t.Errorf("%.60s: got %s, want 400", body, got)
