@@ -47,7 +47,10 @@ await_end() { # FILE PATTERN SECONDS
   kill -9 "$pid" 2>/dev/null || true
 }
 
-# single implements the commands for a single-process HTTP server that keeps its data in
+# answers succeeds if the server is ready. The script of a server that does not speak HTTP redefines it.
+answers() { curl -s -o /dev/null "http://127.0.0.1:$1/"; } # PORT
+
+# single implements the commands for a single-process server that keeps its data in
 # DIR/data and its port number in DIR/port. The calling script defines default_port and
 # the functions install, pattern (matches the server's command line for DIR), serve
 # (replaces the shell with the server) and url (prints the address for PORT).
@@ -101,7 +104,7 @@ launch_single() { # DIR
   (serve "$1" "$port") >> "$1/log" 2>&1 &
   echo $! > "$1/pid"
   for _ in $(seq 1200); do
-    ! curl -s -o /dev/null "http://127.0.0.1:$port/" || { url "$port"; return; }
+    ! answers "$port" || { url "$port"; return; }
     kill -0 "$(cat "$1/pid")" 2>/dev/null || fail "the server exited; see $1/log"
     sleep 0.05
   done
