@@ -272,6 +272,23 @@ step_platforms() {
   go test -tags purego ./internal/{state/keygroup,operator} # The code that other platforms use instead of assembly.
 }
 
+# The tests start their own servers, and mostly wait.
+step_jetstream() {
+  local -x WEIR_NATS
+  WEIR_NATS=$(scripts/nats/nats.sh install)
+  real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -ldflags=-w -parallel=8"
+  real_tests ./examples/jetstream ^TestReal "GOFLAGS=$GOFLAGS -ldflags=-w"
+}
+
+step_jetstream_all() {
+  local -x WEIR_NATS
+  WEIR_NATS=$(scripts/nats/nats.sh install)
+  real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -race -parallel=4"
+  real_tests ./examples/jetstream ^TestReal
+  kill_matrix 'Random|EveryPoint|Stops|Paused' -sink jetstream
+  kill_matrix JetStreamLeaders -sink jetstream-cluster -leaders 8
+}
+
 step_storages() {
   local s3=WEIR_S3=$work/s3 azurite=WEIR_AZURITE=$work/azurite hdfs=WEIR_HDFS=$work/hdfs
   need java default-jre-headless mvn maven npm npm curl curl

@@ -100,3 +100,11 @@ func highestPublished(ctx context.Context, blobs storage.Blobs) (map[string]Mark
 		})
 	return highest, err
 }
+
+// recordedMarkers returns the argument of expiringMarkers.UseRecordedMarkers.
+func recordedMarkers(blobs storage.Blobs) func(context.Context, Key) (Marker, error) {
+	return func(ctx context.Context, key Key) (Marker, error) {
+		highest, err := highestPublished(ctx, blobs)
+		return highest[key.Lineage], err
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/storage"
 )
 
 // Publisher writes to the destination. The sink calls its methods on one goroutine. They must
@@ -45,6 +46,12 @@ type Sink[T any] struct {
 
 // wholeCheckpoints is implemented by a Publisher whose destination may reject a part of a checkpoint.
 type wholeCheckpoints interface{ NeedsWholeCheckpoints() bool }
+
+// expiringMarkers is implemented by a Publisher whose destination deletes markers in normal operation. It
+// receives a function that reads the highest marker that any attempt has recorded as published.
+type expiringMarkers interface {
+	UseRecordedMarkers(recorded func(context.Context, Key) (Marker, error))
+}
 
 // separateMarker marks the codec of a destination that replicates its marker apart from the records.
 type separateMarker interface{ SeparateMarker() }
@@ -118,7 +125,7 @@ func (s *Sink[T]) NewCommitter(ctx connector.CommitterContext) (connector.Commit
 	if err != nil {
 		return nil, err
 	}
-	return newCommitter(ctx, storage, &s.config, &typedDestination[T]{sink: s, ctx: ctx}), nil
+	return newCommitter(ctx, storage, &s.config, &typedDestination[T]{sink: s, ctx: ctx, blobs: storage.SinkStorage()}), nil
 }
 
 // storageOf checks the options and returns the storage part of a context.
@@ -137,6 +144,7 @@ func (c *config) storageOf(ctx any) (connector.StorageContext, error) {
 type typedDestination[T any] struct {
 	sink      *Sink[T]
 	ctx       connector.CommitterContext
+	blobs     storage.Blobs
 	publisher Publisher[T]
 }
 
@@ -149,6 +157,9 @@ func (d *typedDestination[T]) open(ctx context.Context) error {
 		return err
 	}
 	d.publisher = p
+	if e, ok := p.(expiringMarkers); ok {
+		e.UseRecordedMarkers(recordedMarkers(d.blobs))
+	}
 	if d.sink.maxBatchBytes > 0 && !d.divisible() {
 		d.ctx.Logger().Warn("the sink ignores writeahead.MaxBatchBytes, because the constraints of the destination may reject a part of a checkpoint; remove the option")
 	}

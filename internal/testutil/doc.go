@@ -8,6 +8,7 @@
 //   - golden: checked-in snapshots.
 //   - goldenjob: jobs that resume from checked-in savepoints.
 //   - jobtest: whole jobs in tests.
+//   - natstest: real NATS servers.
 //   - prototest: Protobuf messages without generated code.
 //   - released: the lists of released names.
 //   - script: data-driven tests.

@@ -35,7 +35,7 @@ var plainLabels = []string{
 	"delete.begin", "delete.half", "delete.end", "discard.begin", "abandoned.begin", "shared.delete", "shared.sweep",
 	"mark.begin", "mark.end",
 	// The steps of a commit that only one kind of sink has.
-	"writeahead.recorded", "kafkalog.fenced", "kafkalog.produced", "filesink.recorded", "filesink.placed",
+	"writeahead.recorded", "kafkalog.fenced", "kafkalog.produced", "jetstream.staged", "jetstream.committed", "filesink.recorded", "filesink.placed",
 	// The end of the job.
 	"job.ended",
 }

@@ -1,7 +1,7 @@
 // Package redact removes secrets from text that people and other programs see:
 // logs, errors, REST answers and listings of options.
 //
-// It replaces the password of a URL, the user of an HTTP URL that has no password
+// It replaces the password of a URL, the user of an HTTP or NATS URL that has no password
 // (which is then a token), and the values of query parameters whose names denote
 // secrets. It also finds them in a URL that is nested in a query, percent-encoded
 // or not.
@@ -12,6 +12,7 @@ package redact
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -78,6 +79,9 @@ func userinfos(s string, length func(string) int) string {
 	return out.String() + s[done:]
 }
 
+// tokenSchemes are the schemes of HTTP and NATS, in which a user without a password is a token.
+var tokenSchemes = []string{"http", "https", "nats", "tls", "ws", "wss"}
+
 // secretOf returns the position of the secret in a URL that starts with its
 // authority. from equals to if there is none.
 func secretOf(rest, scheme string) (from, to int) {
@@ -100,7 +104,7 @@ func secretOf(rest, scheme string) (from, to int) {
 	switch c := colon.FindStringIndex(rest[:at]); {
 	case c != nil && c[1] < at:
 		return c[1], at
-	case c != nil, scheme == "http", scheme == "https":
+	case c != nil, slices.Contains(tokenSchemes, scheme):
 		return 0, at
 	}
 	return 0, 0

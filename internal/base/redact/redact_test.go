@@ -18,6 +18,7 @@ var examples = map[string]string{
 	"s3://KEY:12/hu+sh@bucket/weir":                        "s3://KEY:xxxxx@bucket/weir",
 	`Get "http://u:h@u#s?h&@host:8081/x": EOF`:             `Get "http://u:xxxxx@host:8081/x": EOF`,
 	"http://a:hush@one,http://b:hush@two":                  "http://a:xxxxx@one,http://b:xxxxx@two",
+	"nats://hush@a:4222,tls://hush@b":                      "nats://xxxxx@a:4222,tls://xxxxx@b",
 	"https://hush@host/a@b":                                "https://xxxxx@host/a@b",
 	"s3://b?endpoint=https://u:hush@minio:9000&region=eu":  "s3://b?endpoint=https://u:xxxxx@minio:9000&region=eu",
 	"s3://b?endpoint=https%3A%2F%2Fu%3Ahush%40minio":       "s3://b?endpoint=https%3A%2F%2Fu%3Axxxxx%40minio",

@@ -164,7 +164,7 @@ var options = append([]*Option{
 	{Key: AllowNonRestored, Kind: boolean(), Default: "false", Flag: "allow-non-restored-state", Short: "n", Old: []string{"execution.savepoint.ignore-unclaimed-state"},
 		Help: "Drop restored state that matches no operator of the job, or no state name of its operator, instead of refusing to start."},
 	{Key: StartAt, Kind: instant(), DefaultText: "the start position of each source", Flag: "start-at", FlagYields: true, Arg: "TIME",
-		Help: "When the job starts with empty state, begin its Kafka sources at this event time, such as 2026-03-01T09:00:00Z. Sources with watermark.NoEventTime keep their own start. The job remembers the time."},
+		Help: "When the job starts with empty state, begin its Kafka and JetStream sources at this event time, such as 2026-03-01T09:00:00Z. Sources with watermark.NoEventTime keep their own start. The job remembers the time."},
 	{Key: PublishFrom, Kind: instant(), DefaultText: "all results; with a start time, from the first complete window", Flag: "publish-from", FlagYields: true, Arg: "TIME",
 		Help: "Hold back from the sinks all results before this event time, which includes the windows that end at it. A stop reports the time for the job that takes over. The job remembers the time."},
 	{Key: DryRunDir, Kind: text(), DefaultText: "no dry run", Flag: "dry-run", FlagYields: true, Arg: "DIR",

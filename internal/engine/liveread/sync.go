@@ -21,7 +21,7 @@ const (
 // ErrNoEnd is wrapped by the error of Sync if a source does not answer.
 var ErrNoEnd = errors.New("cannot find the end of the input")
 
-var errNoTail = fmt.Errorf("no source of the table can report its end, as those of PostgreSQL and Kafka do: %w", errors.ErrUnsupported)
+var errNoTail = fmt.Errorf("no source of the table can report its end, as those of PostgreSQL, Kafka and JetStream do: %w", errors.ErrUnsupported)
 
 // Sync waits until a served table shows everything that the systems of its sources had committed before the call. A
 // nil target is that of a job that is not built yet.

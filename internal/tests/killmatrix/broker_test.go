@@ -73,7 +73,7 @@ func connect(t *testing.T, address string, opts ...kgo.Opt) *kgo.Client {
 // feeder writes the input while the job is being killed. It writes at a fixed rate, so that a
 // process always has something to read, and writes the remainder on request.
 type feeder struct {
-	client   *kgo.Client
+	produce  producer
 	readings []reading
 	rate     int // per second
 	next     int
@@ -81,14 +81,27 @@ type feeder struct {
 	stopped  chan error
 }
 
-// feed starts writing the input. It leaves the last tenth for rest to write.
+// producer stores encoded readings. first is the index of the first one.
+type producer func(ctx context.Context, first int, values [][]byte) error
+
+// feed is feedWith for a topic.
 func feed(t *testing.T, address, topic string, readings []reading, rate int) *feeder {
 	t.Helper()
+	client := connect(t, address, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100))
+	return feedWith(t, func(ctx context.Context, first int, values [][]byte) error {
+		records := make([]*kgo.Record, len(values))
+		for i, v := range values {
+			records[i] = &kgo.Record{Partition: int32((first + i) % partitions), Value: v}
+		}
+		return client.ProduceSync(ctx, records...).FirstErr()
+	}, readings, rate)
+}
+
+// feedWith starts writing the input. It leaves the last tenth for rest to write.
+func feedWith(t *testing.T, produce producer, readings []reading, rate int) *feeder {
+	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	f := &feeder{
-		client:   connect(t, address, kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100)),
-		readings: readings, rate: rate, stop: cancel, stopped: make(chan error, 1),
-	}
+	f := &feeder{produce: produce, readings: readings, rate: rate, stop: cancel, stopped: make(chan error, 1)}
 	// The first write takes seconds on brokers that have just been started.
 	if err := f.write(ctx, min(rate, len(readings)/10)); err != nil {
 		t.Fatalf("writing the input: %v", err)
@@ -122,17 +135,15 @@ func (f *feeder) run(ctx context.Context) error {
 	}
 }
 
-func (f *feeder) write(ctx context.Context, n int) error {
-	records := make([]*kgo.Record, n)
-	for i := range records {
-		data, err := json.Marshal(f.readings[f.next+i])
-		if err != nil {
+func (f *feeder) write(ctx context.Context, n int) (err error) {
+	values := make([][]byte, n)
+	for i := range values {
+		if values[i], err = json.Marshal(f.readings[f.next+i]); err != nil {
 			return err
 		}
-		records[i] = &kgo.Record{Partition: int32((f.next + i) % partitions), Value: data}
 	}
 	f.next += n
-	return f.client.ProduceSync(ctx, records...).FirstErr()
+	return f.produce(ctx, f.next-n, values)
 }
 
 // rest writes the remaining input, once.

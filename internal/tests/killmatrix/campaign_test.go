@@ -64,7 +64,11 @@ func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 	}
 	c.output = kind.create(c)
 	c.readings = newReadings(n, c.random)
-	c.feeder = feed(t, c.address, c.names.in, c.readings, rate)
+	if s, ok := c.output.(*streams); ok {
+		c.feeder = feedWith(t, s.produce, c.readings, rate)
+	} else {
+		c.feeder = feed(t, c.address, c.names.in, c.readings, rate)
+	}
 	return c
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/jetstream"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -145,6 +146,9 @@ func (j *job) build(s *stream.Job) {
 		times = times.AwaitDiscovery()
 	}
 	read := func(id string) stream.Keyed[int64, reading] {
+		if j.sink == jetStream || j.sink == jetStreamCluster {
+			return stream.KeyBy(stream.From(s, id, j.streamSource(), times), reading.key)
+		}
 		return stream.KeyBy(stream.From(s, id, kafka.Source(j.in, codec.JSON[reading](), source...), times), reading.key)
 	}
 	keyed := read("in")
@@ -166,6 +170,15 @@ func (j *job) build(s *stream.Job) {
 	totals := stream.Aggregate(keyed, "total", window.Tumbling(windowSize), agg.Sum(reading.value),
 		func(key int64, w window.Span, sum int64) total { return total{key, w.Start, sum} })
 	j.addSinks(numbers, totals)
+}
+
+// streamSource reads the input from JetStream, where a subject stands for a partition.
+func (j *job) streamSource() *jetstream.StreamSource[reading] {
+	opts := []jetstream.SourceOption{jetstream.URL(j.target), jetstream.Until(jetstream.Sequence(uint64(j.records) + 1))}
+	for p := range partitions {
+		opts = append(opts, jetstream.Subjects(inSubject(p)))
+	}
+	return jetstream.Source(inStream, codec.JSON[reading](), opts...)
 }
 
 // ends returns the end offsets of the complete input, even while it is still being written.

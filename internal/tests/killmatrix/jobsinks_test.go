@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/filesink"
+	"github.com/weirstream/weir/connector/jetstream"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/connector/writeahead"
@@ -25,6 +26,11 @@ func (j *job) addSinks(ns stream.Stream[numbered], ts stream.Stream[total]) {
 	case kafkaTwoPhase, kafkaWriteAhead:
 		toTopic(j, ns, "numbered", j.numbered)
 		toTopic(j, ts, "totals", j.totals)
+	case jetStream, jetStreamCluster:
+		// A checkpoint needs several atomic batches.
+		opts := []jetstream.SinkOption{jetstream.URL(j.target), jetstream.BatchSize(25), jetstream.LogOptions(smallSegments...)}
+		stream.To(ns, "numbered", jetstream.Sink(outStream, "out.numbered", codec.JSON[numbered](), opts...))
+		stream.To(ts, "totals", jetstream.Sink(outStream, "out.totals", codec.JSON[total](), opts...))
 	case localFiles, s3Files:
 		// The files of one sink stay open across checkpoints, and the other sink has several folders.
 		stream.To(ns, "numbered", filesink.New(j.directory("numbered"), filesink.JSONLines[numbered](),

@@ -143,7 +143,8 @@ func pauses() []killCase {
 		"metadata.store": {1, 3}, "file.torn.metadata": {2}, "file.synced.metadata": {2}, "file.placed.metadata": {2},
 		"metadata.stored": {2}, "metadata.reread": {2}, "complete.begin": {3}, "complete.notified": {2}, "complete.reusable": {3},
 		"commit.begin": {2}, "commit.send": {2}, "commit.sent": {2}, "commit.end": {2}, "writeahead.recorded": {2},
-		"kafkalog.fenced": {1}, "kafkalog.produced": {1, 3}, "filesink.recorded": {2}, "filesink.placed": {2}, "delete.begin": {2}, "delete.half": {1},
+		"kafkalog.fenced": {1}, "kafkalog.produced": {1, 3}, "jetstream.staged": {1, 3}, "jetstream.committed": {2},
+		"filesink.recorded": {2}, "filesink.placed": {2}, "delete.begin": {2}, "delete.half": {1},
 	} {
 		for _, n := range counts {
 			all = append(all, killCase{label: label, count: n})

@@ -21,6 +21,8 @@ const (
 	postgresUpsert     = "postgres-upsert"
 	localFiles         = "files"
 	s3Files            = "files-s3"
+	jetStream          = "jetstream"
+	jetStreamCluster   = "jetstream-cluster"
 )
 
 // sinkKind describes one value of -sink.
@@ -32,7 +34,7 @@ type sinkKind struct {
 }
 
 // sinkPoints are the prefixes of the labels that depend on the kind of sink.
-var sinkPoints = []string{"transaction.", "precommit.", "commit.", "sweep.", "kafka.", "kafkalog.", "writeahead.", "filesink."}
+var sinkPoints = []string{"transaction.", "precommit.", "commit.", "sweep.", "kafka.", "kafkalog.", "jetstream.", "writeahead.", "filesink."}
 
 var (
 	twoPhasePoints   = []string{"transaction.", "precommit.", "commit.", "sweep."}
@@ -46,6 +48,8 @@ var sinkKinds = map[string]sinkKind{
 	postgresTwoPhase:   {newTableOutput, twoPhasePoints},
 	postgresMulti:      {newTableOutput, writeAheadPoints},
 	postgresUpsert:     {newTableOutput, nil},
+	jetStream:          {newStreams, append([]string{"jetstream."}, writeAheadPoints...)},
+	jetStreamCluster:   {newStreams, append([]string{"jetstream."}, writeAheadPoints...)},
 	localFiles:         {newLocalFileOutput, append([]string{"filesink."}, twoPhasePoints...)},
 	s3Files:            {newS3FileOutput, append([]string{"filesink."}, twoPhasePoints...)},
 }

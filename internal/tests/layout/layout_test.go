@@ -170,6 +170,7 @@ func TestStoragesAreImportedOnlyByTheLargeTool(t *testing.T) {
 // and bench.
 var heavy = map[string][]string{
 	"github.com/twmb/franz-go":            {"connector/kafka", "connector/kafka/internal/client", "connector/kafka/internal/fetch", "connector/kafka/registry", "connector/kafka/registry/internal/payload", "connector/kafka/registry/protoschema", "internal/devbroker"},
+	"github.com/nats-io":                  {"connector/jetstream", "internal/testutil/natstest"},
 	"github.com/twmb/avro":                {"codec", "internal/encoding/avrotype", "connector/internal/avroread", "connector/file/avro", "connector/kafka/registry"},
 	"github.com/goccy/go-yaml":            {"internal/control/config"},
 	"github.com/zeebo/xxh3":               {"internal/state/keygroup", "agg"},

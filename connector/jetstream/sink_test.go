@@ -1,0 +1,292 @@
+//go:build long
+
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats.go"
+	natsjs "github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/natstest"
+	"github.com/weirstream/weir/storage"
+)
+
+// sinkJob drives a sink as the attempts of one job do.
+type sinkJob struct {
+	t          *testing.T
+	sink       *StreamSink[string]
+	storage    storage.Blobs
+	badRecords *jobcontext.BadRecords
+	checkpoint int64
+	ctx        *connectortest.Context
+	committer  connector.Committer[writeahead.Committable]
+	writer     connector.Writer[string, writeahead.Committable]
+}
+
+func newSinkJob(t *testing.T, sink *StreamSink[string]) *sinkJob {
+	return &sinkJob{t: t, sink: sink, storage: connectortest.NewStorage(), ctx: &connectortest.Context{}}
+}
+
+func (f *fixture) startSink(opts ...SinkOption) *sinkJob {
+	j := newSinkJob(f.t, Sink("S", "s.out", codec.String(), append([]SinkOption{URL(f.url)}, opts...)...))
+	must(f.t, j.start())
+	return j
+}
+
+// start begins an attempt, which first commits the restored committables.
+func (j *sinkJob) start(restored ...writeahead.Committable) error {
+	ctx := deadline(j.t)
+	if j.badRecords != nil {
+		ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.BadRecords = j.badRecords })
+	}
+	j.ctx = &connectortest.Context{Ctx: ctx, LineageID: "lineage", OperatorID: "out", AttemptNumber: j.ctx.AttemptNumber + 1, Storage: j.storage, FirstCheckpointID: j.checkpoint + 1}
+	committer, err := j.sink.NewCommitter(j.ctx)
+	if err != nil {
+		return err
+	}
+	j.committer = committer
+	j.t.Cleanup(func() { _ = committer.Close() })
+	if err := j.commit(restored); err != nil {
+		return err
+	}
+	if err := committer.Sweep(ctx, func() error { return nil }); err != nil {
+		return err
+	}
+	writer, err := j.sink.NewWriter(j.ctx)
+	if j.writer = writer; err == nil {
+		j.t.Cleanup(func() { _ = writer.Close() })
+	}
+	return err
+}
+
+// write writes the records of one checkpoint.
+func (j *sinkJob) write(values ...string) []writeahead.Committable {
+	j.t.Helper()
+	must(j.t, j.writer.Write(values, make([]int64, len(values))))
+	must(j.t, j.writer.Flush(j.ctx.Ctx))
+	j.checkpoint++
+	committables, err := j.writer.PreCommit(j.checkpoint)
+	must(j.t, err)
+	return committables
+}
+
+func (j *sinkJob) commit(committables []writeahead.Committable) error {
+	return j.committer.Commit(j.ctx.Ctx, committables)
+}
+
+// followRemedy deletes the directory that an error names.
+func (j *sinkJob) followRemedy(err error) {
+	j.t.Helper()
+	dir := newIntents(j.storage, markerID(writeahead.Key{Lineage: "lineage", Operator: "out"}), 0)
+	wantFatal(j.t, err, "delete the directory "+dir.location())
+	must(j.t, j.storage.List(j.t.Context(), dir.dir, func(name string, _ int64) error { return j.storage.Delete(j.t.Context(), name) }))
+}
+
+// publishInPart ends an attempt after the stream has become full in the middle of a checkpoint of 30 records.
+func (f *fixture) publishInPart(opts ...SinkOption) (*sinkJob, []writeahead.Committable) {
+	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 12, natsjs.DiscardNew })
+	j := f.startSink(append(opts, BatchSize(5))...)
+	committables := j.write(numbers(0, 30)...)
+	ctx, cancel := context.WithCancel(j.ctx.Ctx)
+	ended := make(chan error)
+	go func() { ended <- j.committer.Commit(ctx, committables) }()
+	f.awaitValues(8)
+	cancel()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		f.t.Fatalf("the commit to a full stream has ended with %v", err)
+	}
+	must(f.t, j.committer.Close())
+	return j, committables
+}
+
+func (f *fixture) unlimit() { f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs = -1 }) }
+
+func (f *fixture) awaitValues(n int) {
+	natstest.Await(f.t, func(context.Context) error {
+		if got := len(f.Values("S", "s.out")); got < n {
+			return fmt.Errorf("the stream has %d of %d records", got, n)
+		}
+		return nil
+	})
+}
+
+func TestRealCheckpointContinuesAfterItsLastBatch(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	j, committables := f.publishInPart(LogOptions(writeahead.SegmentBytes(50)))
+	f.unlimit()
+	// The first batches of the next attempt are smaller than the published part.
+	j.sink = Sink("S", "s.out", codec.String(), URL(f.url), LogOptions(writeahead.MaxBatchBytes(1)))
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
+	got, err := readAll(t, f.source(Until(Latest())), nil)
+	must(t, err)
+	wantValues(t, got, numbers(0, 30))
+}
+
+func TestRealAbandonedCheckpointHidesNoLaterRecords(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	j, _ := f.publishInPart()
+	f.unlimit()
+	must(t, j.start())
+	must(t, j.commit(j.write("a", "b")))
+	got := f.Values("S", "s.out")
+	wantValues(t, got, append(numbers(0, len(got)-2), "a", "b"))
+}
+
+func TestRealDeletedMarker(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	j := f.startSink()
+	must(t, j.commit(j.write("1")))
+	f.purge()
+	second := j.write("2")
+	must(t, j.commit(second))
+	wantValues(t, f.Values("S", "s.out"), []string{"2"})
+	f.purge()
+	must(t, j.start(second...))
+	must(t, j.start(j.write("3")...))
+	wantValues(t, f.Values("S", "s.out"), []string{"3"})
+}
+
+// A purge makes room in a full stream, and deletes the marker in the middle of a checkpoint.
+func TestRealPurgeOfAFullStream(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 12, natsjs.DiscardNew })
+	j := f.startSink(BatchSize(5))
+	committables, ended := j.write(numbers(0, 14)...), make(chan error)
+	go func() { ended <- j.commit(committables) }()
+	f.awaitValues(8)
+	f.purge()
+	must(t, <-ended)
+	wantValues(t, f.Values("S", "s.out"), numbers(8, 14))
+}
+
+func TestRealDeletedMarkerOfAPartialCheckpoint(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	j, committables := f.publishInPart()
+	f.unlimit()
+	f.purge()
+	wantFatal(t, j.start(committables...), "has deleted the sink's marker")
+	err := j.start(committables...) // The anchor of the first try proves nothing.
+	wantValues(t, f.Values("S", "s.out"), nil)
+	j.followRemedy(err)
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
+}
+
+func TestRealSinkNoticesALostStream(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	j := f.startSink()
+	must(t, j.commit(j.write("1")))
+	f.recreate()
+	second := j.write("2")
+	wantFatal(t, j.commit(second), "created again")
+	j.followRemedy(j.start(second...))
+	must(t, j.start(second...))
+	wantValues(t, f.Values("S", "s.out"), []string{"2"})
+
+	restore := f.backUp()
+	must(t, j.commit(j.write("3")))
+	restore()
+	wantFatal(t, j.start(), "has gone backwards")
+}
+
+func TestRealServerLimitsTheBatchSize(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "jetstream { limits { batch { max_msgs: 100 } } }")
+	j := f.startSink()
+	must(t, j.commit(j.write(numbers(0, 2500)...)))
+	wantValues(t, f.Values("S", "s.out"), numbers(0, 2500))
+	if markers := len(f.Read("S", "s._weir.*")); markers < 25 {
+		t.Errorf("%d batches, so the server has not applied its limit", markers)
+	}
+}
+
+func TestRealMarkersPreferTheirOwnSubject(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.change(func(c *natsjs.StreamConfig) { c.Subjects = []string{"s.>", "_weir.S.*"} })
+	j := f.startSink()
+	must(t, j.commit(j.write("1", "2")))
+	wantValues(t, f.Values("S", "s.>"), []string{"1", "2"})
+}
+
+func TestRealSinkRefusals(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	for want, change := range map[string]func(*natsjs.StreamConfig){
+		"allow_atomic":              func(c *natsjs.StreamConfig) { c.AllowAtomicPublish = false },
+		"limits retention":          func(c *natsjs.StreamConfig) { c.Retention = natsjs.InterestPolicy },
+		"is not among its subjects": func(c *natsjs.StreamConfig) { c.Subjects = []string{"t.>"} },
+		"add the subject _weir.S.*": func(c *natsjs.StreamConfig) { c.Subjects = []string{"s.out"} },
+		"no room":                   func(c *natsjs.StreamConfig) { c.MaxMsgSize = 100 },
+	} {
+		config := f.config
+		change(&config)
+		must(t, f.DeleteStream(t.Context(), "S"))
+		f.Create(config)
+		wantFatal(t, newSinkJob(t, Sink("S", "s.out", codec.String(), URL(f.url))).start(), want)
+	}
+	wantFatal(t, newSinkJob(t, Sink("S", "s.*", codec.String(), URL(f.url))).start(), "without wildcards")
+}
+
+func TestRealUnwritableRecords(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "max_payload: 4096")
+	bad := map[string]func(*Message){
+		"has a wildcard":         func(m *Message) { m.Subject = "s.*" },
+		"not among the subjects": func(m *Message) { m.Subject = "t.a" },
+		"max_payload":            func(m *Message) { m.Data = make([]byte, 4096-batchHeaderBytes+1) },
+		"is reserved":            func(m *Message) { m.Header = nats.Header{"Nats-Msg-Id": {"1"}} },
+		"invalid name":           func(m *Message) { m.Header = nats.Header{"a b": {"1"}} },
+		"line break":             func(m *Message) { m.Header = nats.Header{"a": {"1\r\n"}} },
+	}
+	encode := func(v string, m *Message) error {
+		if m.Data = []byte(v); bad[v] != nil {
+			bad[v](m)
+		} else if len(v) == 1 {
+			m.Subject, m.Header = "s."+v, nats.Header{"Trace": {v, "x"}}
+		}
+		return nil
+	}
+	var aside []string
+	strict, skipping := newSinkJob(t, SinkFunc("S", "s.out", encode, URL(f.url))), newSinkJob(t, SinkFunc("S", "s.out", encode, URL(f.url), SkipUnwritable()))
+	diverting := newSinkJob(t, strict.sink)
+	diverting.badRecords = setAsideInto(&aside)
+	must(t, errors.Join(strict.start(), skipping.start(), diverting.start()))
+	largest := strings.Repeat("x", 4096-batchHeaderBytes)
+	values := []string{"a", largest}
+	for v := range bad {
+		wantFatal(t, strict.writer.Write([]string{v}, []int64{0}), v, "jetstream.SkipUnwritable")
+		values = append(values, v)
+	}
+	diverting.write(values...)
+	committables := skipping.write(append(values, "b")...)
+	// The subject s.b leaves the stream after the record is in the log.
+	f.change(func(c *natsjs.StreamConfig) { c.Subjects = []string{"s.a", "s.out", "s._weir.*"} })
+	must(t, skipping.commit(committables))
+	if skipped := skipping.ctx.Counter(connector.SkippedCounter); len(aside) != len(bad) || int(skipped) != len(bad)+1 {
+		t.Errorf("%d records are set aside and %d are skipped, want %d and one more", len(aside), skipped, len(bad))
+	}
+	got, err := readAll(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
+		emit(fmt.Sprint(m.Subject, m.Header, len(m.Data)), 0)
+		return nil
+	}, URL(f.url), Until(Latest())), nil)
+	must(t, err)
+	wantValues(t, got, []string{"s.amap[Trace:[a x]] 1", fmt.Sprint("s.outmap[] ", len(largest))})
+}

@@ -1,0 +1,189 @@
+//go:build long
+
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	natsjs "github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
+)
+
+func TestRealPositions(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	got, err := readAll(t, f.source(Until(Latest())), nil)
+	must(t, err)
+	wantValues(t, got, nil)
+	for _, v := range numbers(1, 7) {
+		f.Put("s.a", v)
+	}
+	fourth, err := f.stream.GetMsg(t.Context(), 4)
+	must(t, err)
+	for _, c := range []struct {
+		from, to Position
+		want     []string
+	}{
+		{Earliest(), Sequence(3), numbers(1, 3)},
+		{Sequence(5), Latest(), numbers(5, 7)},
+		{Timestamp(fourth.Time), Latest(), numbers(4, 7)},
+		{Timestamp(time.Time{}), Timestamp(fourth.Time), numbers(1, 4)},
+		{Timestamp(fourth.Time.Add(time.Hour)), Latest(), nil},
+		{Latest(), Earliest(), nil},
+	} {
+		got, err := readAll(t, f.source(StartAt(c.from), Until(c.to)), nil)
+		must(t, err)
+		wantValues(t, got, c.want)
+	}
+	_, err = readAll(t, f.source(StartAt(Sequence(8))), nil)
+	wantFatal(t, err, "ends at sequence 6")
+
+	ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.StartTime = &jobcontext.StartTime{At: fourth.Time} })
+	run, err := connectortest.StartSource(f.source(Until(Latest())), 1, nil, &connectortest.Context{Ctx: ctx})
+	must(t, err)
+	defer run.Close()
+	must(t, run.Run(deadline(t)))
+	wantValues(t, run.Values(), numbers(4, 7))
+	if got := run.Records()[0].Time; got != fourth.Time.UnixMilli() {
+		t.Errorf("the timestamp is %d, want %d", got, fourth.Time.UnixMilli())
+	}
+}
+
+func TestRealSourceRefusals(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.Put("s.a", "1")
+	f.Create(natsjs.StreamConfig{Name: "QUEUE", Retention: natsjs.WorkQueuePolicy})
+	f.Create(natsjs.StreamConfig{Name: "INTEREST", Retention: natsjs.InterestPolicy})
+	snapshot := snapshotAfter(t, f.source(Subjects("s.a")), 1)
+	for _, c := range []struct {
+		source *StreamSource[string]
+		from   *connectortest.SourceSnapshot
+		want   string
+	}{
+		{Source("QUEUE", codec.String(), URL(f.url)), nil, "limits retention"},
+		{Source("INTEREST", codec.String(), URL(f.url)), nil, "limits retention"},
+		{Source("ABSENT", codec.String(), URL(f.url)), nil, "ABSENT does not exist"},
+		{Source("s.a", codec.String(), URL(f.url)), nil, "not the name of a stream"},
+		{Source[string]("S", nil, URL(f.url)), nil, "is nil"},
+		{f.source(Subjects("s.*.b", "s.a.>")), nil, "overlap"},
+		{f.source(Subjects("s.>.a")), nil, "not a subject filter"},
+		{f.source(Subjects("t.a")), nil, "matches none"},
+		{f.source(Subjects("s.a", "s.b")), snapshot, "undo the change"},
+		{f.source(Subjects("s.a"), Until(Latest())), snapshot, "jetstream.Until"},
+	} {
+		_, err := readAll(t, c.source, c.from)
+		wantFatal(t, err, c.want)
+	}
+}
+
+func TestRealMessagesAndBadRecords(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	_, err := f.PublishMsg(t.Context(), &nats.Msg{Subject: "s.a", Data: []byte(`"x"`), Header: nats.Header{"Trace": {"7"}}})
+	must(t, err)
+	f.Put("s.b", "bad", `"y"`)
+	got, err := readAll(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
+		if emit(fmt.Sprint(m.Sequence, m.Subject, m.Header), m.Millis()); string(m.Data) == "bad" {
+			return errors.New("bad")
+		}
+		return nil
+	}, URL(f.url), Until(Latest()), SkipUndecodable()), nil)
+	must(t, err)
+	wantValues(t, got, []string{"1s.amap[Trace:[7]]", "3s.bmap[]"})
+
+	json := func(opts ...SourceOption) *StreamSource[string] {
+		return Source("S", codec.JSON[string](), append(opts, URL(f.url), Until(Latest()))...)
+	}
+	_, err = readAll(t, json(), nil)
+	expect.Error(t, err, "S[>] at sequence 2", "jetstream.SkipUndecodable")
+	var handled []string
+	got, err = readAll(t, json(OnUndecodable(func(m Message, _ error) error { handled = append(handled, string(m.Data)); return nil })), nil)
+	must(t, err)
+	wantValues(t, append(got, handled...), []string{"x", "y", "bad"})
+
+	var aside []string
+	ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.BadRecords = setAsideInto(&aside) })
+	run, err := connectortest.StartSource(json(), 1, nil, &connectortest.Context{Ctx: ctx})
+	must(t, err)
+	defer run.Close()
+	must(t, run.Run(deadline(t)))
+	wantValues(t, append(run.Values(), aside...), []string{"x", "y", "sequence 2"})
+}
+
+// Messages of other subjects are no lag, and a filter without messages still reaches the end of the stream.
+func TestRealProgressOfAFilter(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.Put("s.a", numbers(0, 3)...)
+	f.Put("s.other", numbers(0, 20)...)
+	const split = "S[s.a]"
+	run := start(t, f.source(Subjects("s.a")), nil)
+	reader := run.Reader(0)
+	if n, _ := connector.InitialBacklog(reader); n != -1 {
+		t.Errorf("the backlog is %d before the assignment", n)
+	}
+	caughtUp := func() bool { at, _ := connector.CaughtUp(reader, split); return !at.IsZero() }
+	lagIs := func(want int64) func() bool {
+		return func() bool { lag, set := run.Context.Gauge(lagGauge, split); return set && lag == want }
+	}
+	stepUntil(t, run, "caught up", caughtUp)
+	if n, _ := connector.InitialBacklog(reader); n != 0 {
+		t.Errorf("the backlog is %d at the end", n)
+	}
+	must(t, run.Pause(0, []string{split}, nil))
+	f.Put("s.a", numbers(3, 8)...)
+	f.Put("s.other", numbers(0, 20)...)
+	tail := reader.(jobcontext.Tail)
+	end, err := tail.End(t.Context())
+	must(t, err)
+	stepUntil(t, run, "a lag of 5", lagIs(5))
+	if tail.Reached(end) {
+		t.Error("a paused split has reached the end")
+	}
+	must(t, run.Pause(0, nil, []string{split}))
+	stepUntil(t, run, "at the end", func() bool { return tail.Reached(end) })
+	stepUntil(t, run, "without lag", lagIs(0))
+	wantValues(t, run.Values(), numbers(0, 8))
+
+	// The position has passed the other subjects, so their deletion is no loss.
+	snapshot, err := run.Snapshot(1)
+	must(t, err)
+	f.server.Kill()
+	stepUntil(t, run, "with an unknown lag", func() bool { _, set := run.Context.Gauge(lagGauge, split); return !set && !caughtUp() })
+	must(t, run.Close())
+	f.server.Restart()
+	f.Put("s.a", "8")
+	f.purge(natsjs.WithPurgeKeep(1))
+	run = start(t, f.source(Subjects("s.a")), snapshot)
+	must(t, run.Count(deadline(t), 1))
+	wantValues(t, run.Values(), []string{"8"})
+}
+
+func TestRealLargeMessages(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "max_payload: 8MB")
+	want := slices.Repeat([]string{string(make([]byte, 6<<20))}, 4)
+	f.Put("s.a", want...)
+	got, err := readAll(t, f.source(Until(Latest())), nil)
+	must(t, err)
+	wantValues(t, got, want)
+}
+
+func setAsideInto(positions *[]string) *jobcontext.BadRecords {
+	return &jobcontext.BadRecords{HasDir: true, SetAside: func(_ context.Context, r jobcontext.BadRecord) error {
+		*positions = append(*positions, r.Position)
+		return nil
+	}}
+}

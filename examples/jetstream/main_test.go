@@ -1,0 +1,53 @@
+//go:build long
+
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/natstest"
+	"github.com/weirstream/weir/runner/embedded"
+)
+
+func TestRealCountsContinueAfterASuspension(t *testing.T) {
+	o := options{url: natstest.Start(t).URL()}
+	client := natstest.Connect(t, o.url)
+	client.Create(jetstream.StreamConfig{Name: "IN", Subjects: []string{"in.>"}})
+	out := client.Create(jetstream.StreamConfig{Name: "OUT", Subjects: []string{"out.>"}, AllowAtomicPublish: true})
+	dir := t.TempDir()
+	for round := range 2 {
+		job := jobtest.Job(t, embedded.Options{Parallelism: 1 + round, Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond, Dir: dir}}, o.build)
+		ended := make(chan error, 1)
+		go func() { ended <- job.Run(t.Context()) }()
+		var want []string
+		for n := 6 * round; n < 6*round+6; n++ {
+			client.Put(fmt.Sprint("in.", n%3), fmt.Sprintf(`{"n":%d,"account":"a%d"}`, n, n%2))
+			want = append(want, fmt.Sprintf(`{"n":%d,"account":"a%d","count":%d}`, n, n%2, n/2+1))
+		}
+		natstest.Await(t, func(context.Context) error {
+			if got := client.Values("OUT", "out.counts"); len(got) < len(want) {
+				return fmt.Errorf("the output is %q", got)
+			}
+			return nil
+		})
+		job.Suspend()
+		if err := <-ended; err != nil {
+			t.Fatal(err)
+		}
+		if got := client.Values("OUT", "out.counts"); !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+			t.Fatalf("round %d: got %q, want %q", round, got, want)
+		}
+		// The next round finds no marker, as after the stream's retention.
+		if err := out.Purge(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
