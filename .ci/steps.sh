@@ -285,6 +285,7 @@ step_jetstream_all() {
   WEIR_NATS=$(scripts/nats/nats.sh install)
   real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -race -parallel=4"
   real_tests ./examples/jetstream ^TestReal
+  build_kill_matrix
   kill_matrix 'Random|EveryPoint|Stops|Paused' -sink jetstream
   kill_matrix JetStreamLeaders -sink jetstream-cluster -leaders 8
 }

@@ -40,7 +40,7 @@ type sinkConfig struct {
 	logOptions     []writeahead.Option
 }
 
-// defaultBatchSize is the servers' default max_batch_size.
+// defaultBatchSize is the servers' default limit.
 const defaultBatchSize = 1000
 
 // Sink returns a sink that encodes records with a codec and publishes them to a subject of a stream, exactly
@@ -90,7 +90,7 @@ func SkipUnwritable() SinkOption {
 
 // BatchSize sets the most messages in an atomic batch, including its marker. The default is 1,000, and the
 // minimum is 2. The sink commits one batch per round trip, so distant servers need larger batches, which their
-// setting max_batch_size must allow. If the servers refuse the size, the sink halves it.
+// setting jetstream.limits.batch.max_msgs must allow. If the servers refuse the size, the sink halves it.
 func BatchSize(n int) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		if c.batchSize = n; n < 2 {
