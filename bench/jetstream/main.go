@@ -2,8 +2,8 @@
 //
 //	go run ./jetstream -server "$(../scripts/nats/nats.sh install)"
 //
-// It starts the server itself. The bare client and Weir alternate in one process. Each writes a new stream
-// and then reads it.
+// It starts the server itself. The bare client and Weir alternate in one process. Each writes a new stream,
+// and both read the stream of the bare client.
 package main
 
 import (
@@ -50,9 +50,10 @@ type step struct {
 	run  func(*setup, context.Context) error
 }
 
+// sides holds the steps for each new stream.
 var sides = [][]step{
-	{{"bare sink", (*setup).writeBare}, {"bare source", (*setup).readBare}},
-	{{"Weir sink", (*setup).writeWeir}, {"Weir source", (*setup).readWeir}},
+	{{"bare sink", (*setup).writeBare}, {"bare source", (*setup).readBare}, {"Weir source", (*setup).readWeir}},
+	{{"Weir sink", (*setup).writeWeir}},
 }
 
 // results holds the measurements of one step, by pair.
@@ -80,10 +81,14 @@ func (s *setup) compare() (err error) {
 			if err := s.newStream(ctx); err != nil {
 				return err
 			}
+			slices.Reverse(steps[1:])
 			for _, step := range steps {
 				if all[step.name], err = s.measure(ctx, step, pair, all[step.name]); err != nil {
 					return fmt.Errorf("%s: %w", step.name, err)
 				}
+			}
+			if err := s.checkStream(ctx); err != nil {
+				return err
 			}
 		}
 	}

@@ -65,3 +65,18 @@ func (s *setup) newStream(ctx context.Context) error {
 		return err
 	})
 }
+
+// checkStream checks the number of messages that were written.
+func (s *setup) checkStream(ctx context.Context) error {
+	return s.withClient(func(js jetstream.JetStream) error {
+		stream, err := js.Stream(ctx, streamName)
+		if err != nil {
+			return err
+		}
+		info, err := stream.Info(ctx, jetstream.WithSubjectFilter(subject))
+		if err == nil && int64(info.State.Subjects[subject]) != s.messages {
+			err = fmt.Errorf("the stream has %d messages, want %d", info.State.Subjects[subject], s.messages)
+		}
+		return err
+	})
+}

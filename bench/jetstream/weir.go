@@ -24,7 +24,6 @@ func (s *setup) writeWeir(ctx context.Context) error {
 	})
 }
 
-// readWeir also checks the number of messages that writeWeir has published.
 func (s *setup) readWeir(ctx context.Context) error {
 	var n int64
 	err := s.runJob(ctx, func(job *stream.Job) {

@@ -46,7 +46,7 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 	}
 	header, err := nats.DecodeHeadersMsg(last.Header)
 	var at *place
-	if err == nil {
+	if err == nil && !replacesMarker(last.Subject, header) {
 		at, err = decodeMarker(header.Get(markerHeader))
 	}
 	if err != nil {

@@ -66,6 +66,12 @@ func markerMessage(stream, subject string, expected int64, p *place) *nats.Msg {
 	}}
 }
 
+// replacesMarker reports whether the server has left a message in place of an expired marker, as it does in a
+// stream with subject_delete_marker_ttl. Such a message serves as an anchor.
+func replacesMarker(subject string, h nats.Header) bool {
+	return h[natsjs.MarkerReasonHeader] != nil && strings.Contains(subject, markerToken)
+}
+
 // markerID returns a subject token that identifies a key.
 func markerID(key writeahead.Key) string {
 	sum := sha256.Sum256([]byte(key.String()))

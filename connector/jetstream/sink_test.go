@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	natsjs "github.com/nats-io/nats.go/jetstream"
@@ -158,6 +159,28 @@ func TestRealDeletedMarker(t *testing.T) {
 	must(t, j.start(second...))
 	must(t, j.start(j.write("3")...))
 	wantValues(t, f.Values("S", "s.out"), []string{"3"})
+}
+
+func TestRealExpiredMarker(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.change(func(c *natsjs.StreamConfig) { c.AllowMsgTTL, c.SubjectDeleteMarkerTTL = true, time.Hour })
+	j := f.startSink()
+	first := j.write("1")
+	must(t, j.commit(first))
+	f.change(func(c *natsjs.StreamConfig) { c.MaxAge = time.Second })
+	natstest.Await(t, func(context.Context) error {
+		if m := f.Read("S", "s._weir.*"); len(m) != 1 || !replacesMarker(m[0].Subject(), m[0].Headers()) {
+			return errors.New("the server has not replaced the marker")
+		}
+		return nil
+	})
+	f.change(func(c *natsjs.StreamConfig) { c.MaxAge = 0 })
+	must(t, j.start(first...))
+	must(t, j.commit(j.write("2")))
+	got, err := readAll(t, f.source(Until(Latest())), nil)
+	must(t, err)
+	wantValues(t, got, []string{"", "2"}) // The server has also replaced the record.
 }
 
 // A purge makes room in a full stream, and deletes the marker in the middle of a checkpoint.

@@ -138,7 +138,7 @@ func (d *decoder[T]) decodeEach(messages []delivery, into *splitreader.Batch[T])
 func withoutMarkers(messages []delivery) []delivery {
 	kept := messages[:0]
 	for _, m := range messages {
-		if _, isMarker := m.Headers()[markerHeader]; !isMarker {
+		if h := m.Headers(); h[markerHeader] == nil && !replacesMarker(m.Subject(), h) {
 			kept = append(kept, m)
 		}
 	}

@@ -20,6 +20,8 @@ import (
 const (
 	// gapCheckInterval is the least time between two such requests.
 	gapCheckInterval = 10 * time.Millisecond
+	// holeCost lengthens that time for each sequence that the server had to list.
+	holeCost = time.Microsecond
 	// maxListedHoles is the most deleted sequences that the server is asked to list.
 	maxListedHoles = 1 << 20
 	// edgeTime is how long a split with a filter may take to get ahead of the stream's limits.
@@ -30,7 +32,7 @@ const (
 type span struct{ from, to int64 }
 
 type gapState struct {
-	checkedAt time.Time
+	nextCheck time.Time
 	// edgeUntil is when the cursor stops being AtEdge.
 	edgeUntil time.Time
 	// holes is the last list of the deleted sequences after the stream's first, in order.
@@ -92,8 +94,8 @@ func gapsBetween(next int64, messages []delivery, end int64) (gaps []span) {
 // deletedAmong returns the parts of the gaps that have no message. It leaves out what the limits of a
 // full stream have deleted while a cursor AtEdge began, because no job could start on such a stream otherwise.
 func (f *fetcher) deletedAmong(ctx context.Context, gaps []span, c *cursor) (deleted []span, err error) {
-	backoff.Sleep(ctx, time.Until(f.gaps.checkedAt.Add(gapCheckInterval)))
-	f.gaps.checkedAt = time.Now()
+	backoff.Sleep(ctx, time.Until(f.gaps.nextCheck))
+	f.gaps.nextCheck = time.Now().Add(gapCheckInterval)
 	info, err := f.checkStream(ctx)
 	if err == nil && c.filtered() {
 		info, err = f.listHoles(ctx, info)
@@ -147,6 +149,7 @@ func (f *fetcher) listHoles(ctx context.Context, info *natsjs.StreamInfo) (*nats
 	info, err := f.checkStream(ctx, natsjs.WithDeletedDetails(true))
 	if err == nil {
 		g.holes = slices.Sorted(slices.Values(info.State.Deleted))
+		g.nextCheck = g.nextCheck.Add(holeCost * time.Duration(len(g.holes)))
 	}
 	return info, err
 }
