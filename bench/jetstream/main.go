@@ -28,6 +28,7 @@ type setup struct {
 	size, pairs      int
 	// dir holds the server's files and the checkpoints.
 	dir, url string
+	serverID int
 }
 
 func main() {
@@ -57,7 +58,7 @@ var sides = [][]step{
 }
 
 // results holds the measurements of one step, by pair.
-type results struct{ rates, cpu, peaks []float64 }
+type results struct{ rates, cpu, serverCPU, peaks []float64 }
 
 func (s *setup) compare() (err error) {
 	if s.messages < 1 || s.size < 0 || s.pairs < 1 {
@@ -113,16 +114,18 @@ func (s *setup) measure(ctx context.Context, step step, pair int, r results) (re
 		}
 		defer stopProfile()
 	}
-	began, cpu := time.Now(), process.CPUTime()
+	began, cpu, serverCPU := time.Now(), process.CPUTime(), s.serverCPUTime()
 	err := step.run(s, ctx)
 	r.rates = append(r.rates, float64(s.messages)/time.Since(began).Seconds())
 	r.cpu = append(r.cpu, float64((process.CPUTime()-cpu).Microseconds())/float64(s.messages))
+	r.serverCPU = append(r.serverCPU, float64((s.serverCPUTime()-serverCPU).Microseconds())/float64(s.messages))
 	r.peaks = append(r.peaks, float64(process.PeakMemory())/(1<<20))
 	return r, err
 }
 
 func (r results) String() string {
-	return fmt.Sprintf("%.0f messages/s, %.2f µs of the client's CPU per message, peak memory %.0f MiB", median(r.rates), median(r.cpu), slices.Max(r.peaks))
+	return fmt.Sprintf("%.0f messages/s, CPU per message %.2f µs (server %.2f µs), peak memory %.0f MiB",
+		median(r.rates), median(r.cpu), median(r.serverCPU), slices.Max(r.peaks))
 }
 
 // median returns the middle value, or the greater of the two middle values.

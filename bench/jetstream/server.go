@@ -1,12 +1,15 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -30,6 +33,7 @@ func (s *setup) startServer(ctx context.Context) (stop func(), err error) {
 	if err := server.Start(); err != nil {
 		return nil, err
 	}
+	s.serverID = server.Process.Pid
 	stop = func() { _, _ = server.Process.Kill(), server.Wait() }
 	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(50 * time.Millisecond) {
 		if err = s.newStream(ctx); err == nil {
@@ -40,6 +44,17 @@ func (s *setup) startServer(ctx context.Context) (stop func(), err error) {
 			return nil, fmt.Errorf("the server has not started: %w", err)
 		}
 	}
+}
+
+// serverCPUTime returns 0 on other systems than Linux.
+func (s *setup) serverCPUTime() time.Duration {
+	const tick = 10 * time.Millisecond
+	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.serverID))
+	var user, system time.Duration
+	if fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])); len(fields) > 12 {
+		_, _ = fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
+	}
+	return (user + system) * tick
 }
 
 func (s *setup) withClient(fn func(jetstream.JetStream) error, opts ...jetstream.JetStreamOpt) error {

@@ -52,7 +52,7 @@ func newSender(p *publisher, c *chain) (*sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &sender{conn: p.conn, chain: c, nc: js.Conn(), maxRecords: p.batchSize - 1, maxBytes: maxBatchBytes, id: []string{rand.Text()}, sequence: []string{""}}
+	s := &sender{conn: p.conn, chain: c, nc: js.Conn(), maxRecords: p.batchSize - 1, maxBytes: maxBatchBytes, id: []string{newBatchID()}, sequence: []string{""}}
 	// A stream that discards new messages never has room for a batch above its limits.
 	if limit := p.target.Config.MaxMsgs; limit > 0 {
 		s.maxRecords = int(min(int64(s.maxRecords), limit/2))
@@ -96,7 +96,7 @@ func (s *sender) commit(ctx context.Context, at place) error {
 	m.Header.Set(batchCommitHeader, "1")
 	s.committing, s.chain.sure = &at, false
 	err := s.nc.PublishMsg(m)
-	s.records, s.bytes, s.id[0] = 0, 0, rand.Text()
+	s.records, s.bytes, s.id[0] = 0, 0, newBatchID()
 	return s.conn.explain(err)
 }
 
@@ -138,3 +138,6 @@ func (s *sender) await(ctx context.Context) error {
 }
 
 func (s *sender) close() { _ = s.replies.Unsubscribe() } // It fails only if the connection is closed.
+
+// newBatchID returns 60 random bits, which distinguish the few batches that a stream has open. Every message stores them.
+func newBatchID() string { return rand.Text()[:12] }
