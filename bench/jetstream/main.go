@@ -34,7 +34,7 @@ type setup struct {
 func main() {
 	var s setup
 	flag.StringVar(&s.server, "server", "nats-server", "the program of the NATS server")
-	flag.Int64Var(&s.messages, "messages", 500_000, "messages in each stream")
+	flag.Int64Var(&s.messages, "messages", 400_000, "messages in each stream")
 	flag.IntVar(&s.size, "size", 100, "bytes of data in each message")
 	flag.IntVar(&s.pairs, "pairs", 5, "number of times that each side writes and reads")
 	flag.StringVar(&s.profiles, "profiles", "", "write a CPU profile of every step to this directory")
