@@ -182,15 +182,23 @@ func TestRealOutagesAreRetriedVisibly(t *testing.T) {
 
 func TestRealSlowSilentServer(t *testing.T) {
 	t.Parallel()
+	// A source that rests under back-pressure reports nothing, so a busy job may warn only of its sink.
+	t.Run("busy", func(t *testing.T) { testSilence(t, 5000, "keeps failing") })
+	t.Run("idle", func(t *testing.T) { testSilence(t, 20_000, "reading from JetStream") })
+}
+
+// testSilence makes a distant server silent once the job has published some records.
+func testSilence(t *testing.T, published int, warning string) {
+	t.Parallel()
 	f := newFixture(t)
 	proxy := tcpproxy.New(t, f.server.Address)
 	proxy.Delay(50 * time.Millisecond)
 	f.url = proxy.Address
 	f.Put("s.in", numbers(0, 20_000)...) // A round trip for each record would exceed every deadline.
 	log, suspend := f.copyJob()
-	f.awaitValues(5000)
+	f.awaitValues(published)
 	proxy.FailOver("")
-	log.await(t, "reading from JetStream")
+	log.await(t, warning)
 	proxy.FailOver(f.server.Address)
 	f.Put("s.in", numbers(20_000, 20_010)...)
 	f.awaitValues(20_010)

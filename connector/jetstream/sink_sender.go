@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -45,6 +46,8 @@ type sender struct {
 	id, sequence []string
 	// committing is the place of the marker that is not acknowledged yet, or nil.
 	committing *place
+	// firstRefusal is the answer to a first message, which may arrive before that to the previous commit.
+	firstRefusal *natsjs.APIError
 }
 
 func newSender(p *publisher, c *chain) (*sender, error) {
@@ -107,7 +110,6 @@ func (s *sender) await(ctx context.Context) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	var firstRefusal *natsjs.APIError
 	for {
 		reply, err := s.replies.NextMsgWithContext(limited)
 		if err != nil {
@@ -121,13 +123,10 @@ func (s *sender) await(ctx context.Context) error {
 		switch err := json.Unmarshal(reply.Data, &answer); {
 		case err != nil || answer.Stream != s.conn.stream: // It is empty, or comes from a subscriber of the subject.
 		case !strings.HasSuffix(reply.Subject, commitReply):
-			firstRefusal = answer.Error
+			s.firstRefusal = answer.Error
 		case answer.Error != nil:
 			s.chain.sure = true // A refused batch stores nothing.
-			if firstRefusal == nil {
-				firstRefusal = answer.Error
-			}
-			return s.conn.explain(explainRefusal(fmt.Errorf("commit a batch: %w", firstRefusal)))
+			return s.conn.explain(explainRefusal(fmt.Errorf("commit a batch: %w", cmp.Or(s.firstRefusal, answer.Error))))
 		default:
 			s.chain.sequence, s.chain.place, s.chain.sure, s.committing = answer.Sequence, *s.committing, true, nil
 			killpoint.Reach("jetstream.committed")

@@ -113,8 +113,12 @@ func (f *fixture) publishInPart(opts ...SinkOption) (*sinkJob, []writeahead.Comm
 func (f *fixture) unlimit() { f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs = -1 }) }
 
 func (f *fixture) awaitValues(n int) {
-	natstest.Await(f.t, func(context.Context) error {
-		if got := len(f.Values("S", "s.out")); got < n {
+	natstest.Await(f.t, func(ctx context.Context) error {
+		info, err := f.stream.Info(ctx, natsjs.WithSubjectFilter("s.out"))
+		if err != nil {
+			return err
+		}
+		if got := int(info.State.Subjects["s.out"]); got < n {
 			return fmt.Errorf("the stream has %d of %d records", got, n)
 		}
 		return nil
@@ -169,8 +173,8 @@ func TestRealExpiredMarker(t *testing.T) {
 	first := j.write("1")
 	must(t, j.commit(first))
 	f.change(func(c *natsjs.StreamConfig) { c.MaxAge = time.Second })
-	natstest.Await(t, func(context.Context) error {
-		if m := f.Read("S", "s._weir.*"); len(m) != 1 || !replacesMarker(m[0].Subject(), m[0].Headers()) {
+	natstest.Await(t, func(ctx context.Context) error {
+		if m, err := f.stream.GetLastMsgForSubject(ctx, "s._weir.*"); err != nil || !replacesMarker(m.Subject, m.Header) {
 			return errors.New("the server has not replaced the marker")
 		}
 		return nil
