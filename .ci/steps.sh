@@ -86,7 +86,7 @@ step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 # These packages hold the concurrency of the engine and the connectors. The other packages,
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
-  ./connector/{collect,funcsink,ratelimit,splitreader,twophase,writeahead}
+  ./connector/{collect,funcsink,funcsource,ratelimit,splitreader,twophase,writeahead}
   ./internal/engine/{coord,master,recovery,stage,worker} ./internal/host/{exchange,lease,remote}
   ./internal/{server,server/sampling,state/memory,storage,tests/async}
   ./runner/...
@@ -290,6 +290,11 @@ step_jetstream_all() {
   kill_matrix JetStreamLeaders -sink jetstream-cluster -leaders 8
 }
 
+step_redis() {
+  need redis-server redis-server
+  real_tests "$thirdparty/redistest" ^TestReal WEIR_REDIS=1
+}
+
 step_storages() {
   local s3=WEIR_S3=$work/s3 azurite=WEIR_AZURITE=$work/azurite hdfs=WEIR_HDFS=$work/hdfs
   need java default-jre-headless mvn maven npm npm curl curl
@@ -452,12 +457,13 @@ long_kafka_suite() {
 
 kill_with_state_in_memory() {
   whole_kill_matrix
+  kill_matrix ConfirmedSend -seeds 5 -kills 30
   go test -count=1 -race ./internal/tests/killmatrix -run Random
 }
 
 kill_with_state_on_disk() {
   WEIR_TEST_STATE_BACKEND=lsm go test -count=1 ./runner/embedded
-  kill_matrix 'RandomMoments|EveryPoint' -lsm
+  kill_matrix 'RandomMoments|EveryPoint|ConfirmedSend' -lsm
 }
 
 # whole_kill_matrix kills the job at 50 random moments and at every kill point.

@@ -57,8 +57,12 @@ type sendCampaign struct {
 
 func (c sendCampaign) launch(point string) *process {
 	c.Helper()
-	return launch(c.T, filepath.Join(c.dir, "log"), point, "-send", "-shared", "-interval", "1000h", "-target", c.dir,
-		"-dir", filepath.Join(c.dir, "checkpoints"), "-parallelism", strconv.Itoa(1+c.random.IntN(4)))
+	args := []string{"-send", "-shared", "-interval", "1000h", "-target", c.dir,
+		"-dir", filepath.Join(c.dir, "checkpoints"), "-parallelism", strconv.Itoa(1 + c.random.IntN(4))}
+	if *onDisk {
+		args = append(args, "-local", c.TempDir())
+	}
+	return launch(c.T, filepath.Join(c.dir, "log"), point, args...)
 }
 
 func (c sendCampaign) running() *process {
