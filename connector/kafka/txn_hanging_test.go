@@ -230,7 +230,7 @@ func testLeaderlessPartition(t *testing.T) {
 	var afterwards []func()
 
 	two := newJob(c)
-	two.topic = c.topicOnBroker3()
+	two.topic = c.topicOnBroker(3)
 	two.start(1, nil)
 	two.write(1)
 	snapshot := two.checkpoint()
@@ -254,7 +254,7 @@ func testLeaderlessPartition(t *testing.T) {
 	for _, versions := range []*kversion.Versions{kversion.V3_7_0(), kversion.Stable()} {
 		for state, outcome := range map[string]kgo.TransactionEndTry{"CompleteCommit": kgo.TryCommit, "CompleteAbort": kgo.TryAbort} {
 			j := newLogJob(c)
-			j.topic = c.topicOnBroker3()
+			j.topic = c.topicOnBroker(3)
 			s := j.sink(Client(kgo.MaxVersions(versions)))
 			stored := j.store(s, 1, "a")
 			p := j.crashInPublish(s, stored, j.produceAll)
@@ -273,12 +273,11 @@ func testLeaderlessPartition(t *testing.T) {
 	// Each publisher commits, and crashes between the two requests of the repair.
 	for _, markerHangs := range []bool{false, true} {
 		j := newLogJob(c)
-		hanging := c.topicOnBroker3()
+		hanging := c.topicOnBroker(3)
 		if markerHangs {
-			output := j.topic
 			j.topic, j.markers = hanging, hanging
 			j.configure("cleanup.policy", "compact")
-			j.topic = output
+			j.topic = c.topicOnBroker(1) // On broker 3 it would hang too, and the outcomes would agree.
 		} else {
 			j.topic = hanging
 		}
@@ -324,18 +323,18 @@ func testLeaderlessPartition(t *testing.T) {
 	run("restart", 3, afterwards)
 }
 
-func (c *cluster) topicOnBroker3() string {
+func (c *cluster) topicOnBroker(id int32) string {
 	c.Helper()
-	name, req := c.topic(1)+"-3", kmsg.NewPtrCreateTopicsRequest()
+	name, req := c.topic(1)+"-placed", kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: name, NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{3}}},
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{id}}},
 		// The records have timestamps of 1970, and a broker checks the retention soon after its start.
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: new("-1")}},
 	}}
 	_, err := req.RequestWith(c.deadline(), c.client)
 	c.mustWrite(err)
-	c.awaitLeader(name, 3)
+	c.awaitLeader(name, id)
 	return name
 }
 
