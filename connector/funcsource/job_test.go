@@ -191,8 +191,11 @@ func TestAnOlderSnapshotNeedsAcceptLoss(t *testing.T) {
 func TestADamagedSnapshotIsNotReplacedByAnOlderOne(t *testing.T) {
 	t.Parallel()
 	for name, damage := range map[string]func(checkpoints []string) error{
-		"permanently lost":  func(all []string) error { return os.WriteFile(filepath.Join(all[1], "_metadata"), []byte("{"), 0o600) },
-		"--accept-loss 1":   func(all []string) error { return os.RemoveAll(all[1]) },
+		"permanently lost": func(all []string) error { return os.WriteFile(filepath.Join(all[1], "_metadata"), []byte("{"), 0o600) },
+		"--accept-loss 1":  func(all []string) error { return os.RemoveAll(all[1]) },
+		"records no attempt": func(all []string) error {
+			return errors.Join(os.RemoveAll(all[0]), os.RemoveAll(all[1]), os.RemoveAll(filepath.Join(all[0], "..", "ledger")))
+		},
 		"no older snapshot": func(all []string) error { return errors.Join(os.RemoveAll(all[0]), os.RemoveAll(all[1])) },
 	} {
 		s := newSumming(t)
@@ -203,8 +206,8 @@ func TestADamagedSnapshotIsNotReplacedByAnOlderOne(t *testing.T) {
 		expect.ErrorIs(t, h.Wait(), context.Canceled)
 		all, _ := filepath.Glob(filepath.Join(s.dir, "sum", "chk-*"))
 		receipts, _ := filepath.Glob(filepath.Join(s.dir, "sum", "acknowledged", "*"))
-		if len(receipts) != 1 || !strings.HasSuffix(receipts[0], "-1-2") {
-			t.Fatalf("got the receipts %v, want that of attempt 1 and checkpoint 2", receipts)
+		if len(receipts) != 2 || !strings.HasSuffix(receipts[1], "-1-2") {
+			t.Fatalf("got the receipts %v, want those of checkpoints 1 and 2", receipts)
 		}
 		want(t, "the error of the damage", damage(all), nil)
 		expect.Error(t, s.start().Wait(), "start refused", name, "a start from scratch permanently loses them all")
@@ -213,6 +216,24 @@ func TestADamagedSnapshotIsNotReplacedByAnOlderOne(t *testing.T) {
 		s.stop(h)
 		s.add(s.start(), 5, 10)
 	}
+}
+
+func TestUndoingAFreshStartNeedsTheNewestSnapshot(t *testing.T) {
+	t.Parallel()
+	s := newSumming(t)
+	h := s.start()
+	for i := range 4 {
+		s.add(h, 1, i+1)
+	}
+	s.stop(h)
+	receipts, _ := filepath.Glob(filepath.Join(s.dir, "sum", "acknowledged", "*"))
+	want(t, "receipts", len(receipts), 2)
+	h = s.start(runner.WithFresh())
+	want(t, "the error of the start", h.WaitRunning(t.Context()), nil)
+	h.Cancel()
+	expect.ErrorIs(t, h.Wait(), context.Canceled)
+	expect.Error(t, s.start(runner.WithRestore(filepath.Join(s.dir, "sum", "chk-3"))).Wait(), "--accept-loss 3")
+	s.add(s.start(runner.WithRestore(filepath.Join(s.dir, "sum", "chk-5"))), 1, 5)
 }
 
 // The edited savepoint has the identity of the final snapshot, which is still in the job's directory.

@@ -67,8 +67,6 @@ type Config struct {
 	// OnFailure receives the error of Run before Run waits for the storage and the committers, so that the
 	// host can end the tasks and report a call that does not return. It may be nil.
 	OnFailure func(error)
-	// Acknowledges reports whether a source acknowledges input that it cannot read again. It may be nil.
-	Acknowledges func() bool
 	// Annotate adds to the metadata of each snapshot before it is stored. stops is true if the barrier
 	// has stopped the sources. It runs on the coordinator's goroutine, and may be nil.
 	Annotate func(m *snapshot.Metadata, stops bool)

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/codec"
@@ -47,9 +46,6 @@ type driver struct {
 	queues           []*serialQueue
 	tokens           map[int64]request
 	lastToken        int64
-	// receipts writes the receipt of the snapshot dueReceipt, unless that is 0.
-	receipts   *serialQueue
-	dueReceipt atomic.Int64
 	// regions holds, by region id, the channels on which stopped regions wait for their restore
 	// point.
 	regions map[int]chan<- int64
@@ -83,7 +79,7 @@ func newDriver(c *Coordinator) *driver {
 		d.shares = recovery.NewSharedRefs(c.cfg.Attempt.Number, 0)
 	}
 	c.mu.uncommitted = map[string]time.Time{}
-	d.records, d.deleter, d.receipts = d.newQueue(), d.newQueue(), d.newQueue()
+	d.records, d.deleter = d.newQueue(), d.newQueue()
 	for op, committer := range c.cfg.Committers {
 		d.sinks[op] = &sink{committer: committer, queue: d.newQueue()}
 	}
@@ -188,7 +184,6 @@ func (d *driver) perform(action Action) {
 	case Commit:
 		d.commit(a.ID)
 	case NotifyComplete:
-		d.writeReceipt(a.ID)
 		d.completed(a.ID, a.Oldest)
 		if time.Since(d.swept) >= sweepPause {
 			d.sweepSinks()

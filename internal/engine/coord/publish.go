@@ -71,6 +71,9 @@ func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata, pa
 		return PublishedTaken, errIDTaken
 	}
 	killpoint.Reach("metadata.reread")
+	if err := d.cfg.Attempt.WriteReceipt(ctx, m); err != nil {
+		return PublishedFailed, err
+	}
 	return PublishedOK, nil
 }
 

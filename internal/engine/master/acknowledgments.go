@@ -28,8 +28,3 @@ func (e *enumerator) acknowledgments(stops bool) snapshot.Acknowledgments {
 	}
 	return snapshot.AcknowledgmentsContinue
 }
-
-// acknowledges is the coordinator's Config.Acknowledges.
-func (m *Master) acknowledges() bool {
-	return len(m.sourcesWhere(func(e *enumerator) bool { return e.acknowledges.Load() })) > 0
-}

@@ -118,8 +118,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		Attempt: m.attempt, Options: m.cfg.Checkpoint, Job: m.cfg.Graph.Job, Blobs: m.cfg.Observe(m.cfg.Start.Blobs),
 		Host: coordinatorHost{m}, Committers: m.committers, Now: m.cfg.Start.Now, Logger: m.cfg.Logger,
 		OnEvent: m.cfg.OnEvent, OnFailure: m.cfg.OnFailure, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
-		Seed: rand.Uint64(), Annotate: m.annotate, Acknowledges: m.acknowledges,
-		ExactSavepointPaths: m.cfg.ExactSavepointPaths, RepeatsRows: m.restored.RepeatsRows(),
+		Seed: rand.Uint64(), Annotate: m.annotate, ExactSavepointPaths: m.cfg.ExactSavepointPaths, RepeatsRows: m.restored.RepeatsRows(),
 	})
 	return err
 }

@@ -9,17 +9,18 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
-	"github.com/weirstream/weir/internal/storage"
 )
 
 // Some sources acknowledge their input after each checkpoint and cannot read it again. The effect of such
 // records exists only in the job's newest snapshot, so a restore of any other snapshot is a loss.
 //
 // Each snapshot names those sources. An empty file beside the checkpoints, the receipt, also names the newest
-// such snapshot, so that recovery notices when that snapshot is deleted or unreadable. A receipt is written
-// after the completion and may lag behind, so it can only add refusals.
+// such snapshot, so that recovery notices when that snapshot is deleted or unreadable. The receipt is written
+// before the checkpoint counts as complete. A savepoint has none, because a job resumes only from one that the
+// ledger names.
 
 const receiptDir = "acknowledged"
 
@@ -40,23 +41,27 @@ func parseReceipt(job, file string) (r Ref, ok bool) {
 	return r, r.Attempt > 0 && r.ID > 0 && path.Base(receiptName(job, r)) == file
 }
 
-// WriteReceipt records that sources acknowledge the records in the completed snapshot id, and deletes the earlier
-// receipts. Calls must not overlap, and their ids must ascend.
-func (a *Attempt) WriteReceipt(ctx context.Context, id int64) error {
-	s, own := a.starter, Ref{Lineage: a.Lineage, Attempt: a.Number, ID: id}
-	if err := s.Blobs.Put(ctx, receiptName(s.Job, own), func(io.Writer) error { return nil }); err != nil {
-		return err
+// WriteReceipt writes the receipt of a stored snapshot, if it needs one. Meanwhile it deletes the earlier receipts
+// except for the last. Calls must not overlap, and their ids must ascend.
+func (a *Attempt) WriteReceipt(ctx context.Context, m *snapshot.Metadata) error {
+	if m.Kind == snapshot.Savepoint || !acknowledges(&found{meta: m}) {
+		return nil
 	}
-	var failed error
-	a.receipts = append(slices.DeleteFunc(a.receipts, func(r Ref) bool {
-		err := s.Blobs.Delete(ctx, receiptName(s.Job, r))
-		if err == nil || errors.Is(err, storage.ErrNotFound) {
-			return true
-		}
-		failed = err
-		return false
-	}), own)
-	return failed
+	s, own := a.starter, RefOf(m, "")
+	var deleting sync.WaitGroup
+	if n := len(a.receipts); n > 1 {
+		last := a.receipts[n-1]
+		deleting.Go(func() { // What remains is tried again.
+			a.receipts = slices.DeleteFunc(a.receipts, func(r Ref) bool { return r != last && s.Blobs.Delete(ctx, receiptName(s.Job, r)) == nil })
+		})
+	}
+	err := s.Blobs.Put(ctx, receiptName(s.Job, own), func(io.Writer) error { return nil })
+	deleting.Wait()
+	if err != nil {
+		return fmt.Errorf("write %s in %s: %w", receiptName(s.Job, own), s.Blobs, err)
+	}
+	a.receipts = append(a.receipts, own)
+	return nil
 }
 
 // receipt returns the newest live snapshot that has a receipt. Its ID is 0 if there is none.
@@ -76,16 +81,17 @@ func acknowledges(f *found) bool {
 
 // acknowledges reports whether the job's current state holds acknowledged records.
 func (v *view) acknowledges() bool {
-	return v.receipt().ID > 0 || slices.ContainsFunc(v.found, func(f found) bool { return acknowledges(&f) && v.isLive(f.ref) })
+	return v.receipt().ID > 0 || v.running == 0 && len(v.receipts) > 0 || slices.ContainsFunc(v.found, func(f found) bool { return acknowledges(&f) && v.isLive(f.ref) })
 }
 
 // acknowledgedLoss describes the acknowledged records that a restore of s may lose, or returns "".
 func (v *view) acknowledgedLoss(s *found) string {
-	behind, receipt := v.rolledBackBy(s), v.receipt()
+	behind := v.rolledBackBy(s)
+	follows := func(r Ref) bool { return v.wrote(r) && v.descends(r.Attempt, r.ID, s.ref) }
 	dropsSource := func(f found) bool { return acknowledges(&f) && slices.ContainsFunc(behind, f.ref.Same) }
 	continues := func(op snapshot.Operator) bool { return op.Acknowledgments == snapshot.AcknowledgmentsContinue }
 	switch {
-	case acknowledges(s) && len(behind) > 0, slices.ContainsFunc(v.found, dropsSource), receipt.ID > s.ref.ID && v.wrote(s.ref):
+	case acknowledges(s) && len(behind) > 0, slices.ContainsFunc(v.found, dropsSource), slices.ContainsFunc(v.receipts, follows):
 		return fmt.Sprintf("the records that a source has acknowledged after %s are permanently lost, because it cannot read them again", s.ref)
 	case !v.wrote(s.ref) && slices.ContainsFunc(s.meta.Operators, continues):
 		return fmt.Sprintf("%s is not the snapshot of a stop, so its job may have acknowledged later records, which would be permanently lost", s.ref)
@@ -111,8 +117,8 @@ func (s *starter) checkAcknowledged(f *found) error {
 }
 
 // withScratchLoss corrects a refusal that offers a start from scratch, which would not read all input again.
-func (v *view) withScratchLoss(err error) error {
-	if !errors.Is(err, ErrRefused) || !v.acknowledges() || !strings.Contains(err.Error(), "from scratch") {
+func withScratchLoss(err error, acknowledged bool) error {
+	if !acknowledged || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "from scratch") {
 		return err
 	}
 	return fmt.Errorf("%w. Caution: a source of this job cannot read acknowledged records again, so a start from scratch permanently loses them all", err)

@@ -121,7 +121,7 @@ func (s *starter) next(ctx context.Context, broken error) (NextStart, error) {
 		return next, err
 	}
 	if err := s.view.ended(); err != nil && s.view.final[s.view.running].Outcome == Canceled {
-		return NextStart{Step: WasCanceled, Reason: s.view.withScratchLoss(err).Error()}, nil
+		return NextStart{Step: WasCanceled, Reason: withScratchLoss(err, s.view.acknowledges()).Error()}, nil
 	}
 	from, err := s.resume(ctx)
 	all := s.view.candidates()
@@ -129,7 +129,7 @@ func (s *starter) next(ctx context.Context, broken error) (NextStart, error) {
 	case err != nil && !errors.Is(err, ErrFinished) && !errors.Is(err, ErrRefused) && len(all) > 0 && all[0].ref.External:
 		return NextStart{Step: Undetermined, From: &all[0].ref, Reason: err.Error()}, nil
 	case err != nil:
-		return refusal(s.view.withScratchLoss(err))
+		return refusal(withScratchLoss(err, s.view.acknowledges()))
 	case from.found == nil:
 		return NextStart{Step: StartsEmpty}, nil
 	}

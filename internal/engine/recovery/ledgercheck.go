@@ -23,7 +23,11 @@ func (s *starter) checkLedger(ctx context.Context) error {
 	case s.req.Fresh && h.appliedBy(s.req, nil) == 0:
 		return nil // --fresh starts a new lineage
 	}
-	unknown, err := s.unknownTo(ctx, h)
+	listed, err := ListJob(ctx, s.Blobs, s.Job)
+	if err != nil {
+		return err
+	}
+	unknown, err := s.unknownTo(ctx, h, listed)
 	if err != nil || len(unknown) == 0 {
 		return err
 	}
@@ -40,8 +44,8 @@ func (s *starter) checkLedger(ctx context.Context) error {
 		if len(h.restored) > 0 {
 			return nil
 		}
-		return refuse("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. Restore the ledger (no loss, no duplicates); %s",
-			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), withoutLedger)
+		return withScratchLoss(refuse("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. Restore the ledger (no loss, no duplicates); %s",
+			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), withoutLedger), len(listed.receipts) > 0)
 	}
 	for _, u := range unknown {
 		if r := u.ref; h.lacksAttemptOf(u.meta) {
@@ -66,11 +70,8 @@ func refsOf(fs []found) (refs []Ref) {
 
 // unknownTo lists the snapshots in the job's directory whose attempts h should know but does not.
 // If h has no restored record, it lists all snapshots without reading them.
-func (s *starter) unknownTo(ctx context.Context, h *history) ([]found, error) {
-	dirs, err := directories(ctx, s.Blobs, s.Job)
-	if err != nil {
-		return nil, err
-	}
+func (s *starter) unknownTo(ctx context.Context, h *history, listed Listing) ([]found, error) {
+	dirs := listed.Checkpoints
 	var unknown []found
 	var toLoad []string
 	for _, id := range sortedKeys(dirs) {
@@ -84,7 +85,10 @@ func (s *starter) unknownTo(ctx context.Context, h *history) ([]found, error) {
 		}
 		toLoad = append(toLoad, dir)
 	}
-	err = loadEach(ctx, s.Blobs, toLoad, func(dir string, m *snapshot.Metadata, err error) error {
+	if n := len(listed.receipts); n > 0 && len(h.restored) == 0 && len(unknown) == 0 {
+		unknown = append(unknown, found{ref: listed.receipts[n-1]})
+	}
+	err := loadEach(ctx, s.Blobs, toLoad, func(dir string, m *snapshot.Metadata, err error) error {
 		switch {
 		case err == nil && h.lacksAttemptOf(m):
 			unknown = append(unknown, found{ref: RefOf(m, dir), meta: m})

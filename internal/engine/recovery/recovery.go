@@ -279,7 +279,7 @@ func (s *starter) begin(ctx context.Context) (err error) {
 func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	from, err := s.choose(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("job %s in %s: %w", s.Job, s.Blobs, s.view.withScratchLoss(err))
+		return nil, fmt.Errorf("job %s in %s: %w", s.Job, s.Blobs, withScratchLoss(err, s.view.acknowledges()))
 	}
 	killpoint.Reach("start.chosen")
 	a := s.attempt(from)

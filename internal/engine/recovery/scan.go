@@ -51,7 +51,8 @@ type Listing struct {
 	// others holds the other directories that contain a snapshot, and shared holds the names of the
 	// shared files.
 	others, shared []string
-	receipts       []Ref
+	// receipts are the snapshots that have a receipt, ascending by id.
+	receipts []Ref
 }
 
 // ListJob lists the directory of a job.
@@ -81,6 +82,7 @@ func ListJob(ctx context.Context, blobs storage.Blobs, job string) (Listing, err
 	if err != nil {
 		return l, fmt.Errorf("list the checkpoints of %s in %s: %w", job, blobs, err)
 	}
+	slices.SortFunc(l.receipts, func(a, b Ref) int { return cmp.Compare(a.ID, b.ID) })
 	return l, nil
 }
 
