@@ -77,7 +77,14 @@ func parseURLs(list string) (urls []string, address string, err error) {
 }
 
 // Credentials logs in with a .creds file, which holds a user's JWT and seed. The file is read at each login.
-func Credentials(file string) ClientOption { return Client(nats.UserCredentials(file)) }
+func Credentials(file string) ClientOption {
+	return Client(nats.UserCredentials(file), func(o *nats.Options) error {
+		if _, err := o.SignatureCB(nil); err != nil { // Otherwise a malformed file would look like a server that is down.
+			return fmt.Errorf("jetstream.Credentials: %s has no usable key: %w", file, err)
+		}
+		return nil
+	})
+}
 
 // TLS requires TLS, and verifies the servers with the CA certificates in a PEM file. If caFile is
 // empty, the system's certificates apply.

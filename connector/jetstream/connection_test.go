@@ -79,6 +79,7 @@ func TestRealCredentialsFile(t *testing.T) {
 	byKey := Client(func(o *nats.Options) error { o.UserJWT, o.Nkey = nil, public; return nil })
 	must(t, readOne(t, URL(url), Credentials(file), byKey))
 	wantFatal(t, readOne(t, URL(url), Credentials(file+"-absent")), "file-absent")
+	wantFatal(t, readOne(t, URL(url), Credentials(writeFile(t, []byte("garbage")))), "has no usable key")
 	wantFatal(t, readOne(t, URL(url)), "jetstream.Credentials")
 }
 

@@ -88,13 +88,13 @@ func SkipUnwritable() SinkOption {
 	return sinkOption(func(c *sinkConfig) { c.skipUnwritable = true })
 }
 
-// BatchSize sets the most messages in an atomic batch, including its marker. The default is 1,000, and the
-// minimum is 2. The sink commits one batch per round trip, so distant servers need larger batches, which their
+// BatchSize sets the most messages in an atomic batch, including its two markers. The default is 1,000, and the
+// minimum is 3. The sink commits one batch per round trip, so distant servers need larger batches, which their
 // setting jetstream.limits.batch.max_msgs must allow. If the servers refuse the size, the sink halves it.
 func BatchSize(n int) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
-		if c.batchSize = n; n < 2 {
-			c.err = fatalf("jetstream.BatchSize is %d and must be at least 2", n)
+		if c.batchSize = n; n < minBatchSize {
+			c.err = fatalf("jetstream.BatchSize is %d and must be at least %d", n, minBatchSize)
 		}
 	})
 }

@@ -24,6 +24,8 @@ type chain struct {
 	subject  string
 	sequence int64
 	place    place
+	// opening is the sequence of the last opening marker, or 0. After a partial batch, place includes its records.
+	opening int64
 	// sure is true if this process has published nothing after place.
 	sure bool
 	// checked is when the marker was last known to be the newest. It is zero after an error.
@@ -44,22 +46,34 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 	if err != nil {
 		return err
 	}
-	header, err := nats.DecodeHeadersMsg(last.Header)
-	var at *place
-	if err == nil && !replacesMarker(last.Subject, header) {
-		at, err = decodeMarker(header.Get(markerHeader))
-	}
+	_, at, err := p.readMarker(last)
 	if err != nil {
-		return fatalf("the message %d of the stream %s has the subject of the sink's markers, but is no readable marker: %w; run the version of Weir that wrote it, or delete a foreign message",
-			last.Sequence, p.config.stream, err)
+		return err
 	}
 	if at == nil {
 		if at, err = p.placeOfAnchor(ctx, c, last); err != nil {
 			return err
 		}
 	}
-	c.subject, c.sequence, c.place, c.sure, c.checked = last.Subject, last.Sequence, *at, true, time.Now()
+	read := *c // An error leaves the chain as it is.
+	read.subject, read.sequence, read.place, read.sure, read.checked = last.Subject, last.Sequence, *at, true, time.Now()
+	if err := p.readOpening(ctx, &read); err != nil {
+		return err
+	}
+	*c = read
 	return nil
+}
+
+// readMarker returns the header of a message on a subject for markers, and its place, which is nil for an anchor.
+func (p *publisher) readMarker(m *storedMessage) (header nats.Header, at *place, err error) {
+	if header, err = nats.DecodeHeadersMsg(m.Header); err == nil && !replacesMarker(m.Subject, header) {
+		at, err = decodeMarker(header.Get(markerHeader))
+	}
+	if err != nil {
+		err = fatalf("the message %d of the stream %s has the subject of the sink's markers, but is no readable marker: %w; run the version of Weir that wrote it, or delete a foreign message",
+			m.Sequence, p.config.stream, err)
+	}
+	return header, at, err
 }
 
 func (p *publisher) lastMarker(ctx context.Context, subjects []string) (last *storedMessage, err error) {
@@ -144,6 +158,8 @@ var errMarkerMoved = errors.New("the marker has changed; another process of the 
 
 // The codes of the server's errors for which the library has no name.
 const (
+	codeAccountFull   natsjs.ErrorCode = 10002
+	codeServerFull    natsjs.ErrorCode = 10023
 	codeStoreFailed   natsjs.ErrorCode = 10077
 	codeBatchTooLarge natsjs.ErrorCode = 10199
 )
@@ -155,7 +171,7 @@ func hasCode(err error, code natsjs.ErrorCode) bool {
 
 func explainRefusal(err error) error {
 	if hasCode(err, codeStoreFailed) {
-		return fmt.Errorf("%w; if the stream is full and discards new messages, raise its limits or remove messages", err)
+		return fmt.Errorf("%w; if the stream is full and discards new messages, raise its limits, or purge the subjects of its records, which keeps the sink's marker", err)
 	}
 	return err
 }

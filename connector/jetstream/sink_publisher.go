@@ -8,6 +8,9 @@ import (
 	"github.com/weirstream/weir/connector/writeahead"
 )
 
+// minBatchSize has room for one record.
+const minBatchSize = markersPerBatch + 1
+
 // markerAge is how long after a batch the publisher continues without reading the marker again.
 const markerAge = time.Second
 
@@ -67,8 +70,8 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 		return err
 	}
 	err := p.send(ctx, c, b)
-	if hasCode(err, codeBatchTooLarge) && p.batchSize > 2 {
-		p.batchSize = max(2, p.batchSize/2)
+	if hasCode(err, codeBatchTooLarge) && p.batchSize > minBatchSize {
+		p.batchSize = max(minBatchSize, p.batchSize/2)
 		p.committer.Logger().Info("the servers refuse the size of the JetStream sink's batches, so the sink halves it", "messages", p.batchSize)
 	}
 	if err != nil {
@@ -101,15 +104,16 @@ func (p *publisher) send(ctx context.Context, c *chain, b *writeahead.Batch[logR
 			return connector.Fatal(err)
 		}
 		size, refusal := p.target.check(&m)
-		if refusal != nil { // The stream has changed since the writer's check.
-			return p.config.unwritable(commitCounter{p.committer, ctx}, &connector.RecordError{Key: m.Subject, Record: string(m.Data), EventTime: eventTime, Err: refusal})
-		}
-		if !s.fits(size) {
+		// The records of a batch are consecutive in the log, so that their number gives the place after a partial batch.
+		if s.records > 0 && (refusal != nil || !s.fits(size)) {
 			if err := s.commit(ctx, before); err != nil {
 				return err
 			}
 		}
-		return s.add(&m, size)
+		if refusal != nil { // The stream has changed since the writer's check.
+			return p.config.unwritable(commitCounter{p.committer, ctx}, &connector.RecordError{Key: m.Subject, Record: string(m.Data), EventTime: eventTime, Err: refusal})
+		}
+		return s.add(&m, size, before)
 	})
 	if err != nil {
 		return err
@@ -118,10 +122,7 @@ func (p *publisher) send(ctx context.Context, c *chain, b *writeahead.Batch[logR
 	if published > at.Records { // An earlier attempt had larger batches.
 		end.Checkpoint, end.Records = at.Checkpoint, published-at.Records
 	}
-	if err := s.commit(ctx, end); err != nil {
-		return err
-	}
-	return s.await(ctx)
+	return s.commit(ctx, end)
 }
 
 func (p *publisher) Close() error {

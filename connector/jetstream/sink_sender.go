@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"strconv"
@@ -23,13 +24,16 @@ const (
 	maxBatchBytes = 4 << 20
 	// commitTimeout is as long as the servers keep a batch that receives no message.
 	commitTimeout = 10 * time.Second
+	// connectionCheck is how often a commit without an answer checks its connection.
+	connectionCheck = 100 * time.Millisecond
+	markersPerBatch = 2
 	// The last tokens of the reply subjects of a batch's first message and of its marker.
 	firstReply  = ".first"
 	commitReply = ".commit"
 )
 
-// sender publishes consecutive atomic batches, and is useless after an error. A marker needs the sequence of
-// the one before it, so only one commit is under way at a time, while the records of the next batch follow it.
+// sender publishes consecutive atomic batches, and is useless after an error. Both markers of a batch need the
+// sequences of those before them, so a batch begins when the last one is committed.
 type sender struct {
 	conn    *connection
 	chain   *chain
@@ -44,10 +48,8 @@ type sender struct {
 	message      nats.Msg
 	plain        nats.Header
 	id, sequence []string
-	// committing is the place of the marker that is not acknowledged yet, or nil.
-	committing *place
-	// firstRefusal is the answer to a first message, which may arrive before that to the previous commit.
-	firstRefusal *natsjs.APIError
+	// reconnects is the client's count when the sender began.
+	reconnects uint64
 }
 
 func newSender(p *publisher, c *chain) (*sender, error) {
@@ -55,7 +57,7 @@ func newSender(p *publisher, c *chain) (*sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &sender{conn: p.conn, chain: c, nc: js.Conn(), maxRecords: p.batchSize - 1, maxBytes: maxBatchBytes, id: []string{newBatchID()}, sequence: []string{""}}
+	s := &sender{conn: p.conn, chain: c, nc: js.Conn(), maxRecords: p.batchSize - markersPerBatch, maxBytes: maxBatchBytes, id: []string{newBatchID()}, sequence: []string{""}}
 	// A stream that discards new messages never has room for a batch above its limits.
 	if limit := p.target.Config.MaxMsgs; limit > 0 {
 		s.maxRecords = int(min(int64(s.maxRecords), limit/2))
@@ -63,57 +65,81 @@ func newSender(p *publisher, c *chain) (*sender, error) {
 	if limit := p.target.Config.MaxBytes; limit > 0 {
 		s.maxBytes = int(min(maxBatchBytes, limit/4))
 	}
+	s.reconnects = s.nc.Stats().Reconnects
 	s.inbox, s.plain = s.nc.NewInbox(), nats.Header{batchIDHeader: s.id, batchSequenceHeader: s.sequence}
 	s.replies, err = s.nc.SubscribeSync(s.inbox + ".*")
 	return s, p.conn.explain(err)
 }
 
 func (s *sender) fits(size int) bool {
-	return s.records == 0 || s.records < s.maxRecords && s.bytes+size <= s.maxBytes
+	return s.records < s.maxRecords && s.bytes+size <= s.maxBytes
 }
 
-// add sends a record of the open batch.
-func (s *sender) add(m *Message, size int) error {
+// add sends a record of the open batch. before is the place that precedes the record.
+func (s *sender) add(m *Message, size int, before place) error {
+	if s.records == 0 {
+		// Only the answer to the first message says why the server cannot begin a batch.
+		if err := s.sendMarker(markerMessage(s.conn.stream, s.chain.openingSubject(), s.chain.opening, &before), 1, firstReply); err != nil {
+			return err
+		}
+	}
 	s.records, s.bytes = s.records+1, s.bytes+size
-	s.sequence[0] = strconv.Itoa(s.records)
-	s.message.Subject, s.message.Data, s.message.Header, s.message.Reply = m.Subject, m.Data, s.plain, ""
+	s.sequence[0] = strconv.Itoa(s.records + 1)
+	s.message.Subject, s.message.Data, s.message.Header = m.Subject, m.Data, s.plain
 	if m.Header != nil {
 		maps.Copy(m.Header, s.plain)
 		s.message.Header = m.Header
 	}
-	if s.records == 1 { // Only this answer says why the server cannot begin a batch.
-		s.message.Reply = s.inbox + firstReply
-	}
 	return s.conn.explain(s.nc.PublishMsg(&s.message))
 }
 
-// commit ends the open batch with a marker. It waits for the previous commit, but not for its own.
-func (s *sender) commit(ctx context.Context, at place) error {
-	if err := s.await(ctx); err != nil {
-		return err
-	}
-	killpoint.Reach("jetstream.staged")
-	m := markerMessage(s.conn.stream, s.chain.subject, s.chain.sequence, &at)
-	m.Reply, s.sequence[0] = s.inbox+commitReply, strconv.Itoa(s.records+1)
+func (s *sender) sendMarker(m *nats.Msg, position int, reply string) error {
+	m.Reply, s.sequence[0] = s.inbox+reply, strconv.Itoa(position)
 	maps.Copy(m.Header, s.plain)
-	m.Header.Set(batchCommitHeader, "1")
-	s.committing, s.chain.sure = &at, false
-	err := s.nc.PublishMsg(m)
-	s.records, s.bytes, s.id[0] = 0, 0, newBatchID()
-	return s.conn.explain(err)
+	return s.conn.explain(s.nc.PublishMsg(m))
 }
 
-// await waits for the answer to the last commit, and moves the chain.
-func (s *sender) await(ctx context.Context) error {
-	if s.committing == nil {
-		return nil
+// commit ends the open batch with a marker, waits for the answer, and moves the chain.
+func (s *sender) commit(ctx context.Context, at place) error {
+	killpoint.Reach("jetstream.staged")
+	c, messages := s.chain, 1
+	if s.records > 0 {
+		messages = s.records + markersPerBatch
 	}
-	limited, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	for {
+	m := markerMessage(s.conn.stream, c.subject, c.sequence, &at)
+	m.Header.Set(batchCommitHeader, "1")
+	c.sure = false
+	if err := s.sendMarker(m, messages, commitReply); err != nil {
+		return err
+	}
+	sequence, err := s.await(ctx)
+	if err != nil {
+		c.sure = storesNothing(err)
+		return s.conn.explain(explainRefusal(fmt.Errorf("commit a batch: %w", err)))
+	}
+	if c.sequence, c.place, c.sure = sequence, at, true; s.records > 0 {
+		c.opening = sequence - int64(messages) + 1
+	}
+	s.records, s.bytes, s.id[0] = 0, 0, newBatchID()
+	killpoint.Reach("jetstream.committed")
+	connector.ReportProgress(ctx)
+	return nil
+}
+
+// await returns the sequence of the marker that was sent last.
+func (s *sender) await(ctx context.Context) (int64, error) {
+	var firstRefusal *natsjs.APIError
+	for deadline := time.Now().Add(commitTimeout); time.Now().Before(deadline); {
+		limited, cancel := context.WithTimeout(ctx, connectionCheck)
 		reply, err := s.replies.NextMsgWithContext(limited)
-		if err != nil {
-			return s.conn.explain(fmt.Errorf("commit a batch: %w", err))
+		switch cancel(); {
+		case err == nil:
+		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
+			return 0, err
+		case !s.nc.IsConnected() || s.nc.Stats().Reconnects != s.reconnects:
+			return 0, errors.New("the connection was interrupted")
+		default:
+			continue
 		}
 		var answer struct {
 			Stream   string           `json:"stream"`
@@ -123,17 +149,21 @@ func (s *sender) await(ctx context.Context) error {
 		switch err := json.Unmarshal(reply.Data, &answer); {
 		case err != nil || answer.Stream != s.conn.stream: // It is empty, or comes from a subscriber of the subject.
 		case !strings.HasSuffix(reply.Subject, commitReply):
-			s.firstRefusal = answer.Error
+			firstRefusal = answer.Error
 		case answer.Error != nil:
-			s.chain.sure = true // A refused batch stores nothing.
-			return s.conn.explain(explainRefusal(fmt.Errorf("commit a batch: %w", cmp.Or(s.firstRefusal, answer.Error))))
+			return 0, cmp.Or(firstRefusal, answer.Error)
 		default:
-			s.chain.sequence, s.chain.place, s.chain.sure, s.committing = answer.Sequence, *s.committing, true, nil
-			killpoint.Reach("jetstream.committed")
-			connector.ReportProgress(ctx)
-			return nil
+			return answer.Sequence, nil
 		}
 	}
+	return 0, fmt.Errorf("no answer within %v; check that the server and the account have storage left", commitTimeout)
+}
+
+// storesNothing reports whether the server has refused a batch in its checks. If it runs out of storage later, it
+// answers only when the last message is the one that fails.
+func storesNothing(err error) bool {
+	_, refused := errors.AsType[*natsjs.APIError](err)
+	return refused && !hasCode(err, codeAccountFull) && !hasCode(err, codeServerFull)
 }
 
 func (s *sender) close() { _ = s.replies.Unsubscribe() } // It fails only if the connection is closed.

@@ -53,8 +53,8 @@ func describeTarget(ctx context.Context, conn *connection, subject string) (*tar
 		problem = "it acknowledges no messages; remove no_ack from its configuration"
 	case c.SubjectTransform != nil, c.DiscardNewPerSubject:
 		problem = "a subject transform or discard_new_per_subject would interfere with the sink's markers; remove the setting"
-	case t.maxBytes < minMessageBytes || c.MaxMsgs == 1:
-		problem = fmt.Sprintf("its limits leave no room for the sink's markers; allow at least 2 messages of %d bytes", minMessageBytes)
+	case t.maxBytes < minMessageBytes || c.MaxMsgs > 0 && c.MaxMsgs < minBatchSize:
+		problem = fmt.Sprintf("its limits leave no room for the sink's markers; allow at least 3 messages of %d bytes", minMessageBytes)
 	case subject != "" && !overlapsAny(subject, c.Subjects):
 		problem = fmt.Sprintf("the subject %s is not among its subjects %v; correct the sink or the stream", subject, c.Subjects)
 	case len(markerSubjects(c.Subjects, "id")) == 0:

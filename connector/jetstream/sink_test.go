@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 	"github.com/weirstream/weir/storage"
 )
@@ -95,8 +96,8 @@ func (j *sinkJob) followRemedy(err error) {
 
 // publishInPart ends an attempt after the stream has become full in the middle of a checkpoint of 30 records.
 func (f *fixture) publishInPart(opts ...SinkOption) (*sinkJob, []writeahead.Committable) {
-	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 12, natsjs.DiscardNew })
-	j := f.startSink(append(opts, BatchSize(5))...)
+	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 14, natsjs.DiscardNew })
+	j := f.startSink(append(opts, BatchSize(6))...)
 	committables := j.write(numbers(0, 30)...)
 	ctx, cancel := context.WithCancel(j.ctx.Ctx)
 	ended := make(chan error)
@@ -191,8 +192,8 @@ func TestRealExpiredMarker(t *testing.T) {
 func TestRealPurgeOfAFullStream(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 12, natsjs.DiscardNew })
-	j := f.startSink(BatchSize(5))
+	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 14, natsjs.DiscardNew })
+	j := f.startSink(BatchSize(6))
 	committables, ended := j.write(numbers(0, 14)...), make(chan error)
 	go func() { ended <- j.commit(committables) }()
 	f.awaitValues(8)
@@ -213,6 +214,66 @@ func TestRealDeletedMarkerOfAPartialCheckpoint(t *testing.T) {
 	j.followRemedy(err)
 	must(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
+}
+
+// fillStorage takes most of a server's storage with another stream, and lets a commit store a part of its batch.
+func fillStorage(t *testing.T) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+	f = newFixture(t, "jetstream { max_file_store: 1MB }")
+	f.Create(natsjs.StreamConfig{Name: "FILLER", Subjects: []string{"filler"}})
+	f.Put("filler", strings.Repeat("x", 900<<10))
+	for _, n := range numbers(0, 400) {
+		values = append(values, n+strings.Repeat(" ", 1000))
+	}
+	j = f.startSink()
+	committables = j.write(values...)
+	ctx, cancel := context.WithCancel(j.ctx.Ctx)
+	ended := make(chan error)
+	go func() { ended <- j.committer.Commit(ctx, committables) }()
+	f.awaitValues(1)
+	cancel()
+	expect.ErrorIs(t, <-ended, context.Canceled)
+	must(t, j.committer.Close())
+	must(t, f.DeleteStream(t.Context(), "FILLER"))
+	if n := len(f.Values("S", "s.out")); n >= len(values) {
+		t.Fatalf("the server has stored %d records, so its storage was not full", n)
+	}
+	return f, j, values, committables
+}
+
+func TestRealPartialBatchIsContinued(t *testing.T) {
+	t.Parallel()
+	for name, meanwhile := range map[string]func(*fixture){
+		"nothing":           func(*fixture) {},
+		"another publisher": func(f *fixture) { f.Put("s.other", numbers(0, 50)...) },
+		"a restart":         func(f *fixture) { f.server.Kill(); f.server.Restart() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, j, values, committables := fillStorage(t)
+			meanwhile(f)
+			must(t, j.start(committables...))
+			must(t, j.commit(j.write("next")))
+			wantValues(t, f.Values("S", "s.out"), append(values, "next"))
+		})
+	}
+}
+
+func TestRealPartialBatchWithDeletedRecords(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillStorage(t)
+	f.purge(natsjs.WithPurgeSubject("s.out"))
+	wantFatal(t, j.start(committables...), "only a part of a batch", "delete the message 2 ")
+	must(t, f.stream.DeleteMsg(t.Context(), 2))
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), values)
+}
+
+func TestRealStartAtADeletedSequence(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.Put("s.in", numbers(0, 5)...)
+	f.purge()
+	_, err := readAll(t, f.source(StartAt(Sequence(3)), Until(Latest())), nil)
+	wantFatal(t, err, "before sequence 6; correct jetstream.StartAt")
 }
 
 func TestRealSinkNoticesALostStream(t *testing.T) {
@@ -239,7 +300,7 @@ func TestRealServerLimitsTheBatchSize(t *testing.T) {
 	j := f.startSink()
 	must(t, j.commit(j.write(numbers(0, 2500)...)))
 	wantValues(t, f.Values("S", "s.out"), numbers(0, 2500))
-	if markers := len(f.Read("S", "s._weir.*")); markers < 25 {
+	if markers := len(f.Read("S", "s._weir.*")); markers < 50 {
 		t.Errorf("%d batches, so the server has not applied its limit", markers)
 	}
 }

@@ -104,7 +104,7 @@ func Until(p Position) SourceOption {
 // and counts them as "messagesMissing". A stream that keeps only the last messages of each subject needs
 // the option, and so may a mirror with a filter.
 //
-// Messages that were already deleted when the job first started are not missing.
+// Messages that were already deleted when the job first started are not missing, unless [Sequence] names one.
 func SkipMissing() SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.skipMissing = true })
 }

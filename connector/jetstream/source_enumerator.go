@@ -91,6 +91,9 @@ func (e *enumerator) firstCursor(ctx context.Context, c *connection) (first curs
 	if first.Next > endOf(info) {
 		return first, fatalf("the source cannot start at %v, because the stream %s ends at sequence %d; correct jetstream.StartAt", e.start, c.stream, info.State.LastSeq)
 	}
+	if first.Next < firstOf(info) && !e.config.skipMissing {
+		return first, fatalf("the source cannot start at %v, because the stream %s has deleted its messages before sequence %d; correct jetstream.StartAt, or add jetstream.SkipMissing", e.start, c.stream, firstOf(info))
+	}
 	if first.Next == endOf(info) {
 		first.Time = lastTimeOf(info)
 	}

@@ -191,5 +191,6 @@ func (f *fetcher) reportMissing(n, near int64) error {
 		subjects = " Their subjects are unknown and may match " + c.Filter + "."
 	}
 	return fatalf("the stream %s has deleted %s near sequence %d that the source has not read, by its limits, a purge or a request.%s "+
-		"To continue without them, add jetstream.SkipMissing to the source, or start with --fresh. To prevent this, raise the stream's limits", c.Stream, humanize.Count(n, "message"), near, subjects)
+		"To continue without them, add jetstream.SkipMissing to the source, or start with --fresh. To prevent this, raise the stream's limits; "+
+		"max_msgs_per_subject also deletes the markers of Weir's sinks", c.Stream, humanize.Count(n, "message"), near, subjects)
 }

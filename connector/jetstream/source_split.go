@@ -32,6 +32,9 @@ type cursor struct {
 // SplitID returns the stream and the filter, as in "ORDERS[orders.eu.*]".
 func (s Split) SplitID() string { return s.stored.id() }
 
+// Position returns the read position in human-readable form.
+func (s Split) Position() string { return fmt.Sprint("sequence ", s.stored.Next) }
+
 // At returns the split at a sequence. It implements splitreader.Split.
 func (s Split) At(next, lastTime int64) Split {
 	s.stored.Next, s.stored.Time = next, lastTime
