@@ -352,6 +352,8 @@ step_deploy() {
 
 step_flink_all() {
   local log=$work/flink-all.log
+  local -x WEIR_NATS
+  WEIR_NATS=$(scripts/nats/nats.sh install)
   prepare_flink
   need ip iproute2
   prepare_sinks

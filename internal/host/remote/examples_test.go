@@ -32,7 +32,7 @@ var exampleFlags = map[string]string{
 	"sessions":      "--input $data/clicks.jsonl",
 }
 
-var examplesWithServers = []string{"kafkaexactlyonce", "metering", "quickstart", "revenue"}
+var examplesWithServers = []string{"ingest", "jetstream", "kafkaexactlyonce", "metering", "quickstart", "revenue"}
 
 func TestExamplesGiveTheirEmbeddedOutput(t *testing.T) {
 	if !*runExamples {

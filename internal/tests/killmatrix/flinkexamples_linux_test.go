@@ -15,8 +15,11 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	natsjs "github.com/nats-io/nats.go/jetstream"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/internal/testutil/natstest"
 )
 
 // exampleRun is one run of an example, in the embedded runner or on Flink.
@@ -35,6 +38,7 @@ var examples = map[string]func(exampleRun) []string{
 	"buffering":        printing(),
 	"cardtesting":      printing("--input", "attempts.jsonl"),
 	"enrich":           printing(),
+	"jetstream":        exampleRun.jetStream,
 	"kafkaexactlyonce": exampleRun.kafkaExactlyOnce,
 	"keyedhistory":     printing(),
 	"logfiles":         printing("--input", "logs"),
@@ -58,7 +62,7 @@ func TestFlinkExamples(t *testing.T) {
 	}
 	f := startFlink(t)
 	for _, p := range programs {
-		if p.Name() == "quickstart" || p.Name() == "revenue" { // Live reads need a job in one process.
+		if slices.Contains([]string{"ingest", "quickstart", "revenue"}, p.Name()) { // Live reads need a job in one process.
 			continue
 		}
 		t.Run(p.Name(), func(t *testing.T) {
@@ -191,6 +195,19 @@ func (r exampleRun) kafkaExactlyOnce() (lines []string) {
 		return len(lines) >= len(input)
 	}, "--bootstrap-servers", address, "--input-topic", names.in, "--output-topic", names.numbered)
 	return lines
+}
+
+func (r exampleRun) jetStream() []string {
+	url := natstest.Start(r.T).URL()
+	client := natstest.Connect(r.T, url)
+	client.Create(natsjs.StreamConfig{Name: "IN", Subjects: []string{"in.>"}})
+	client.Create(natsjs.StreamConfig{Name: "OUT", Subjects: []string{"out.>"}, AllowAtomicPublish: true})
+	const records = 100
+	for n := range records {
+		client.Put("in.events", fmt.Sprintf(`{"n":%d,"account":"a%d"}`, n, n%7))
+	}
+	r.run(func() bool { return len(client.Values("OUT", "out.counts")) >= records }, "--nats", url, "--parallelism", "2")
+	return client.Values("OUT", "out.counts")
 }
 
 func (r exampleRun) metering() (rows []string) {
