@@ -46,7 +46,7 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 	if err != nil {
 		return err
 	}
-	_, at, err := p.readMarker(last)
+	header, at, err := p.readMarker(last)
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 	}
 	read := *c // An error leaves the chain as it is.
 	read.subject, read.sequence, read.place, read.sure, read.checked = last.Subject, last.Sequence, *at, true, time.Now()
-	if err := p.readOpening(ctx, &read); err != nil {
+	if err := p.readOpening(ctx, &read, c, header); err != nil {
 		return err
 	}
 	*c = read
@@ -158,10 +158,11 @@ var errMarkerMoved = errors.New("the marker has changed; another process of the 
 
 // The codes of the server's errors for which the library has no name.
 const (
-	codeAccountFull   natsjs.ErrorCode = 10002
-	codeServerFull    natsjs.ErrorCode = 10023
-	codeStoreFailed   natsjs.ErrorCode = 10077
-	codeBatchTooLarge natsjs.ErrorCode = 10199
+	codeAccountFull    natsjs.ErrorCode = 10002
+	codeServerFull     natsjs.ErrorCode = 10023
+	codeStoreFailed    natsjs.ErrorCode = 10077
+	codeTooManyBatches natsjs.ErrorCode = 10210
+	codeBatchTooLarge  natsjs.ErrorCode = 10199
 )
 
 func hasCode(err error, code natsjs.ErrorCode) bool {
@@ -169,7 +170,13 @@ func hasCode(err error, code natsjs.ErrorCode) bool {
 	return ok && answer.ErrorCode == code
 }
 
+// isFull reports whether the server or the account is out of storage. A part of the batch may then be stored.
+func isFull(err error) bool { return hasCode(err, codeAccountFull) || hasCode(err, codeServerFull) }
+
 func explainRefusal(err error) error {
+	if hasCode(err, codeTooManyBatches) {
+		return fmt.Errorf("%w; if this lasts, raise the servers' jetstream.limits.batch, or restart a server that has been out of storage, because it keeps each batch that it has stored in part", err)
+	}
 	if hasCode(err, codeStoreFailed) {
 		return fmt.Errorf("%w; if the stream is full and discards new messages, raise its limits, or purge the subjects of its records, which keeps the sink's marker", err)
 	}

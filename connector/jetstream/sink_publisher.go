@@ -58,7 +58,7 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 			"run the previous version of the job until it has published the log, and suspend it", b.Format.ID, b.Format.Version, own.ID, own.Version)
 	}
 	c := p.chain(b.Key)
-	if time.Since(c.checked) > markerAge {
+	if time.Since(c.checked) > markerAge || c.opening > c.sequence { // A server that restarts may add to a partial batch.
 		if err := p.readChain(ctx, c); err != nil {
 			return err
 		}
@@ -70,6 +70,10 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 		return err
 	}
 	err := p.send(ctx, c, b)
+	if isFull(err) { // The place must be known before somebody makes room by deleting messages.
+		_ = p.readChain(ctx, c) // The next try repeats it.
+		c.checked = time.Time{}
+	}
 	if hasCode(err, codeBatchTooLarge) && p.batchSize > minBatchSize {
 		p.batchSize = max(minBatchSize, p.batchSize/2)
 		p.committer.Logger().Info("the servers refuse the size of the JetStream sink's batches, so the sink halves it", "messages", p.batchSize)

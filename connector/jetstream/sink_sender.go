@@ -60,7 +60,7 @@ func newSender(p *publisher, c *chain) (*sender, error) {
 	s := &sender{conn: p.conn, chain: c, nc: js.Conn(), maxRecords: p.batchSize - markersPerBatch, maxBytes: maxBatchBytes, id: []string{newBatchID()}, sequence: []string{""}}
 	// A stream that discards new messages never has room for a batch above its limits.
 	if limit := p.target.Config.MaxMsgs; limit > 0 {
-		s.maxRecords = int(min(int64(s.maxRecords), limit/2))
+		s.maxRecords = int(min(int64(s.maxRecords), limit/2, limit-minStreamMessages+1))
 	}
 	if limit := p.target.Config.MaxBytes; limit > 0 {
 		s.maxBytes = int(min(maxBatchBytes, limit/4))
@@ -114,7 +114,8 @@ func (s *sender) commit(ctx context.Context, at place) error {
 	}
 	sequence, err := s.await(ctx)
 	if err != nil {
-		c.sure = storesNothing(err)
+		_, refused := errors.AsType[*natsjs.APIError](err)
+		c.sure = refused && !isFull(err)
 		return s.conn.explain(explainRefusal(fmt.Errorf("commit a batch: %w", err)))
 	}
 	if c.sequence, c.place, c.sure = sequence, at, true; s.records > 0 {
@@ -157,13 +158,6 @@ func (s *sender) await(ctx context.Context) (int64, error) {
 		}
 	}
 	return 0, fmt.Errorf("no answer within %v; check that the server and the account have storage left", commitTimeout)
-}
-
-// storesNothing reports whether the server has refused a batch in its checks. If it runs out of storage later, it
-// answers only when the last message is the one that fails.
-func storesNothing(err error) bool {
-	_, refused := errors.AsType[*natsjs.APIError](err)
-	return refused && !hasCode(err, codeAccountFull) && !hasCode(err, codeServerFull)
 }
 
 func (s *sender) close() { _ = s.replies.Unsubscribe() } // It fails only if the connection is closed.

@@ -16,6 +16,8 @@ import (
 const (
 	// batchHeaderBytes is the most that the headers of a batch add to a message.
 	batchHeaderBytes = 96
+	// minStreamMessages is enough for the last marker and the smallest batch.
+	minStreamMessages = 1 + minBatchSize
 	// minMessageBytes is enough for a marker.
 	minMessageBytes = 512
 )
@@ -53,8 +55,8 @@ func describeTarget(ctx context.Context, conn *connection, subject string) (*tar
 		problem = "it acknowledges no messages; remove no_ack from its configuration"
 	case c.SubjectTransform != nil, c.DiscardNewPerSubject:
 		problem = "a subject transform or discard_new_per_subject would interfere with the sink's markers; remove the setting"
-	case t.maxBytes < minMessageBytes || c.MaxMsgs > 0 && c.MaxMsgs < minBatchSize:
-		problem = fmt.Sprintf("its limits leave no room for the sink's markers; allow at least 3 messages of %d bytes", minMessageBytes)
+	case t.maxBytes < minMessageBytes || c.MaxMsgs > 0 && c.MaxMsgs < minStreamMessages:
+		problem = fmt.Sprintf("its limits leave no room for the sink's markers; allow at least %d messages of %d bytes", minStreamMessages, minMessageBytes)
 	case subject != "" && !overlapsAny(subject, c.Subjects):
 		problem = fmt.Sprintf("the subject %s is not among its subjects %v; correct the sink or the stream", subject, c.Subjects)
 	case len(markerSubjects(c.Subjects, "id")) == 0:

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -99,16 +100,21 @@ func (f *fixture) publishInPart(opts ...SinkOption) (*sinkJob, []writeahead.Comm
 	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 14, natsjs.DiscardNew })
 	j := f.startSink(append(opts, BatchSize(6))...)
 	committables := j.write(numbers(0, 30)...)
+	f.interruptCommit(j, committables, 8)
+	return j, committables
+}
+
+// interruptCommit ends an attempt whose commit cannot finish, once the stream has n records.
+func (f *fixture) interruptCommit(j *sinkJob, committables []writeahead.Committable, n int) {
 	ctx, cancel := context.WithCancel(j.ctx.Ctx)
 	ended := make(chan error)
 	go func() { ended <- j.committer.Commit(ctx, committables) }()
-	f.awaitValues(8)
+	f.awaitValues(n)
+	_, err := f.stream.GetLastMsgForSubject(ctx, "s.out") // It waits while the server is storing a batch.
+	must(f.t, err)
 	cancel()
-	if err := <-ended; !errors.Is(err, context.Canceled) {
-		f.t.Fatalf("the commit to a full stream has ended with %v", err)
-	}
+	expect.ErrorIs(f.t, <-ended, context.Canceled)
 	must(f.t, j.committer.Close())
-	return j, committables
 }
 
 func (f *fixture) unlimit() { f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs = -1 }) }
@@ -226,13 +232,7 @@ func fillStorage(t *testing.T) (f *fixture, j *sinkJob, values []string, committ
 	}
 	j = f.startSink()
 	committables = j.write(values...)
-	ctx, cancel := context.WithCancel(j.ctx.Ctx)
-	ended := make(chan error)
-	go func() { ended <- j.committer.Commit(ctx, committables) }()
-	f.awaitValues(1)
-	cancel()
-	expect.ErrorIs(t, <-ended, context.Canceled)
-	must(t, j.committer.Close())
+	f.interruptCommit(j, committables, 1)
 	must(t, f.DeleteStream(t.Context(), "FILLER"))
 	if n := len(f.Values("S", "s.out")); n >= len(values) {
 		t.Fatalf("the server has stored %d records, so its storage was not full", n)
@@ -265,6 +265,55 @@ func TestRealPartialBatchWithDeletedRecords(t *testing.T) {
 	must(t, f.stream.DeleteMsg(t.Context(), 2))
 	must(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), values)
+}
+
+const smallAccount = "accounts { A { jetstream { max_file: 2MB }, users [{user: a, password: a}] } }\nno_auth_user: a"
+
+// fillAccount lets a commit store a part of its batch. The account has room for the small records and the closing
+// marker, but not for all large records between them.
+func fillAccount(t *testing.T) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+	f = newFixture(t, smallAccount)
+	f.Put("s.filler", slices.Repeat([]string{strings.Repeat("x", 50_000)}, 37)...)
+	values = numbers(0, 23)
+	for i := 10; i < 13; i++ {
+		values[i] += strings.Repeat(" ", 150_000)
+	}
+	j = f.startSink()
+	committables = j.write(values...)
+	f.interruptCommit(j, committables, 1)
+	return f, j, values, committables
+}
+
+func TestRealGapAfterARestartOfAFullServer(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillAccount(t)
+	f.server.Kill()
+	f.server.Restart()
+	f.awaitValues(20)
+	f.purge(natsjs.WithPurgeSubject("s.filler"))
+	wantFatal(t, j.start(committables...), "lacks 2 records of an atomic batch", "delete the messages 39 to 61 ")
+	for sequence := uint64(39); sequence <= 61; sequence++ {
+		must(t, f.stream.DeleteMsg(t.Context(), sequence))
+	}
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), values)
+}
+
+// The process has counted the partial batch before a purge of its records makes room.
+func TestRealPurgeOfAFullAccount(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillAccount(t)
+	stored := len(f.Values("S", "s.out"))
+	tries, err := f.Conn().SubscribeSync("s._weir.*")
+	must(t, errors.Join(err, f.Conn().Flush()))
+	ended := make(chan error)
+	go func() { ended <- j.start(committables...) }()
+	_, err = tries.NextMsgWithContext(deadline(t))
+	must(t, errors.Join(err, tries.Unsubscribe()))
+	f.purge(natsjs.WithPurgeSubject("s.out"))
+	f.purge(natsjs.WithPurgeSubject("s.filler"))
+	must(t, <-ended)
+	wantValues(t, f.Values("S", "s.out"), values[stored:])
 }
 
 func TestRealStartAtADeletedSequence(t *testing.T) {
