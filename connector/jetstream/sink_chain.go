@@ -26,6 +26,8 @@ type chain struct {
 	place    place
 	// opening is the sequence of the last opening marker, or 0. After a partial batch, place includes its records.
 	opening int64
+	// end is the stream's next sequence when the markers were read.
+	end int64
 	// sure is true if this process has published nothing after place.
 	sure bool
 	// checked is when the marker was last known to be the newest. It is zero after an error.
@@ -37,6 +39,9 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 	c.checked = time.Time{}
 	if p.target, err = describeTarget(ctx, p.conn, p.config.subject); err != nil {
 		return err
+	}
+	if c.partial() && c.end != endOf(p.target.StreamInfo) { // The server may have stored more of the batch.
+		c.sure = false
 	}
 	subjects := markerSubjects(p.target.Config.Subjects, c.id)
 	last, err := p.lastMarker(ctx, subjects)
@@ -57,6 +62,7 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 	}
 	read := *c // An error leaves the chain as it is.
 	read.subject, read.sequence, read.place, read.sure, read.checked = last.Subject, last.Sequence, *at, true, time.Now()
+	read.end = endOf(p.target.StreamInfo)
 	if err := p.readOpening(ctx, &read, c, header); err != nil {
 		return err
 	}

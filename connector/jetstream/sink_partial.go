@@ -21,28 +21,37 @@ import (
 
 func (c *chain) openingSubject() string { return strings.ReplaceAll(c.subject, c.id, c.id+"-open") }
 
+// partial reports whether the newest batch has no closing marker.
+func (c *chain) partial() bool { return c.opening > c.sequence }
+
 // readOpening sets the chain's last opening marker, and moves the place past the records of a partial batch. closing
 // is the header of the chain's marker, and before is the chain as this process knew it.
 func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing nats.Header) error {
 	opening, err := p.conn.message(ctx, messageQuery{LastFor: c.openingSubject()})
-	if c.opening = 0; err != nil || opening == nil {
+	if err != nil {
 		return err
 	}
-	c.opening = opening.Sequence
-	header, at, err := p.readMarker(opening)
-	if err != nil || at == nil {
-		return err
+	var header nats.Header
+	var at *place
+	if c.opening = 0; opening != nil {
+		c.opening = opening.Sequence
+		if header, at, err = p.readMarker(opening); err != nil {
+			return err
+		}
 	}
 	batch := header.Get(batchIDHeader)
-	if c.opening < c.sequence {
-		if closing.Get(batchIDHeader) != batch {
-			return nil
-		}
+	switch {
+	case at != nil && c.partial():
+	case at != nil && batch == closing.Get(batchIDHeader):
 		return p.checkNoGap(c.opening, c.sequence, closing)
+	case before.sequence == c.sequence:
+		return nil
+	default:
+		return p.checkWasConfirmed(ctx, c, closing)
 	}
 	stored, err := p.countRecords(ctx, c.opening, batch)
 	switch {
-	case errors.Is(err, errRecordsDeleted) && before.opening == c.opening && before.sequence == c.sequence:
+	case errors.Is(err, errRecordsDeleted) && before.opening == c.opening && before.sequence == c.sequence && before.end == c.end:
 		c.place = before.place // This process has counted them in time.
 	case errors.Is(err, errRecordsDeleted):
 		return fatalf("the stream %s has stored only a part of a batch, and has deleted messages after it, so it is unknown which of its records consumers have received. "+
@@ -52,6 +61,28 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 	default:
 		c.place = *at
 		c.place.Records += stored
+	}
+	return nil
+}
+
+// checkWasConfirmed checks a batch whose opening marker is deleted, so that a gap would not show. It is complete if
+// the stream has replicas, or if the job has recorded all that it has begun to publish.
+func (p *publisher) checkWasConfirmed(ctx context.Context, c *chain, closing nats.Header) error {
+	if position := closing.Get(batchSequenceHeader); position == "" || position == "1" || p.target.Config.Replicas > 1 {
+		return nil
+	}
+	if err := c.intents.load(ctx); err != nil {
+		return err
+	}
+	recorded, err := p.recorded(ctx, c.key)
+	if err != nil {
+		return err
+	}
+	for _, i := range c.intents.known {
+		if i.To > recorded && i.Base < c.sequence {
+			return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. "+
+				"To publish it again, which may duplicate its records, delete the message %d from the stream and start the job again", p.config.stream, c.sequence)
+		}
 	}
 	return nil
 }

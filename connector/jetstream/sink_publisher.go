@@ -58,7 +58,7 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 			"run the previous version of the job until it has published the log, and suspend it", b.Format.ID, b.Format.Version, own.ID, own.Version)
 	}
 	c := p.chain(b.Key)
-	if time.Since(c.checked) > markerAge || c.opening > c.sequence { // A server that restarts may add to a partial batch.
+	if time.Since(c.checked) > markerAge || c.partial() { // A server that restarts may add to a partial batch.
 		if err := p.readChain(ctx, c); err != nil {
 			return err
 		}

@@ -292,7 +292,9 @@ func TestRealGapAfterARestartOfAFullServer(t *testing.T) {
 	f.awaitValues(20)
 	f.purge(natsjs.WithPurgeSubject("s.filler"))
 	wantFatal(t, j.start(committables...), "lacks 2 records of an atomic batch", "delete the messages 39 to 61 ")
-	for sequence := uint64(39); sequence <= 61; sequence++ {
+	must(t, f.stream.DeleteMsg(t.Context(), 39)) // The stream's limits may do this too.
+	wantFatal(t, j.start(committables...), "unknown whether that batch was complete", "delete the message 61 ")
+	for sequence := uint64(40); sequence <= 61; sequence++ {
 		must(t, f.stream.DeleteMsg(t.Context(), sequence))
 	}
 	must(t, j.start(committables...))
@@ -314,6 +316,26 @@ func TestRealPurgeOfAFullAccount(t *testing.T) {
 	f.purge(natsjs.WithPurgeSubject("s.filler"))
 	must(t, <-ended)
 	wantValues(t, f.Values("S", "s.out"), values[stored:])
+}
+
+// A restart of the server extends the partial batch that the process has counted, and then its records are deleted.
+func TestRealCountOfAPartialBatchExpires(t *testing.T) {
+	t.Parallel()
+	for _, purge := range [][]natsjs.StreamPurgeOpt{nil, {natsjs.WithPurgeSubject("s.out")}} {
+		f, j, _, _ := fillAccount(t)
+		key := writeahead.Key{Lineage: "lineage", Operator: "out"}
+		p := newPublisher(j.ctx, &sinkConfig{clientConfig: j.sink.config.clientConfig})
+		defer p.Close()
+		p.UseRecordedMarkers(func(context.Context, writeahead.Key) (writeahead.Marker, error) { return 0, nil })
+		c := p.chain(key)
+		must(t, errors.Join(p.readChain(j.ctx.Ctx, c), c.intents.load(j.ctx.Ctx)))
+		for name := range c.intents.known {
+			c.intents.own[name] = true // As if this process had sent the batch.
+		}
+		f.Put("s.out", "a further record")
+		f.purge(purge...)
+		wantFatal(t, p.readChain(j.ctx.Ctx, c), "unknown which of its records")
+	}
 }
 
 func TestRealStartAtADeletedSequence(t *testing.T) {
