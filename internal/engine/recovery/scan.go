@@ -231,7 +231,7 @@ func (s *starter) loadVerified(ctx context.Context, c candidate) (origin, error)
 	other, failed := s.loadVerified(ctx, candidate{ref: *c.elsewhere, named: true})
 	switch {
 	case failed == nil && (err != nil || other.meta.Kind != from.meta.Kind):
-		return other, nil
+		return other, nil //nolint:nilerr // The copy replaces the corrupt snapshot.
 	case failed != nil && err == nil && !corrupt(failed) && !errors.Is(failed, errReplaced):
 		return origin{}, failed
 	case failed != nil && err == nil:
