@@ -146,8 +146,10 @@ func (c *cluster) transaction(topic string, end string, vals ...string) {
 	if err := cl.BeginTransaction(); err != nil {
 		c.Fatal(err)
 	}
+	var last *kgo.Record
 	for _, v := range vals {
-		if err := cl.ProduceSync(c.Context(), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr(); err != nil {
+		last = &kgo.Record{Topic: topic, Value: []byte(v)}
+		if err := cl.ProduceSync(c.Context(), last).FirstErr(); err != nil {
 			c.Fatal(err)
 		}
 	}
@@ -157,6 +159,12 @@ func (c *cluster) transaction(topic string, end string, vals ...string) {
 	if err := cl.EndTransaction(c.Context(), kgo.TransactionEndTry(end == "commit")); err != nil {
 		c.Fatal(err)
 	}
+	// A real broker answers before it has written the control record.
+	c.eventually(func() bool {
+		ends, _ := c.adm.ListEndOffsets(c.Context(), topic)
+		o, _ := ends.Lookup(topic, 0)
+		return last == nil || o.Offset > last.Offset+1
+	})
 }
 
 // committed reads a topic up to its last stable offset.
