@@ -85,6 +85,7 @@ install_from_clone() {
   expect_storages "$dir/large/weir"
 
   export GOBIN=$dir/small
+  local -x GOFLAGS="${GOFLAGS:-} -buildvcs=auto" # The version comes from git, which a machine may have turned off.
   block sh 1
   eval "$(block sh 1)"
   expect_version "$GOBIN/weir" "$version"

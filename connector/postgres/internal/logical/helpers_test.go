@@ -1,13 +1,10 @@
 package logical
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 )
 
@@ -20,18 +17,6 @@ func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func wantFatal(t *testing.T, err error, parts ...string) {
-	t.Helper()
-	if !errors.Is(err, connector.ErrFatal) {
-		t.Fatalf("got %v, want a fatal error with %q", err, parts)
-	}
-	for _, part := range parts {
-		if !strings.Contains(err.Error(), part) {
-			t.Errorf("the error lacks %q: %v", part, err)
-		}
 	}
 }
 
