@@ -36,7 +36,7 @@ func (p *patience) judge(err error) error {
 	return err
 }
 
-// persist calls try until it succeeds or fails for good, or ctx ends.
+// persist calls try until it succeeds or fails permanently, or ctx ends.
 func (c *clientConfig) persist(ctx context.Context, operation string, try func() error) error {
 	var p patience
 	loop := retry.Loop{Operation: operation, Address: c.address, First: minRetryPause, Limit: maxRetryPause}
