@@ -8,7 +8,6 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // logPosition is the only split of a Source. It counts the records and watermarks that were read.
@@ -113,7 +112,7 @@ func (r *logReader) Start() error {
 	r.log.mu.Lock()
 	r.log.readers[r], r.initial = true, len(r.log.times)
 	r.log.mu.Unlock()
-	jobcontext.From(r.ctx.Context()).Track(logTail{r})
+	connector.TrackTail(r.ctx.Context(), logTail{r})
 	if r.attempt = attemptOf(r.ctx.Context()); r.attempt != nil {
 		r.attempt.addReader(r)
 	}
@@ -205,7 +204,7 @@ func (r *logReader) HandleEvent(any) error           { return nil }
 func (r *logReader) CheckpointComplete(int64) error  { return nil }
 func (r *logReader) PauseSplits(_, _ []string) error { return errors.ErrUnsupported }
 
-// logTail implements jobcontext.Tail.
+// logTail implements connector.Tail.
 type logTail struct{ reader *logReader }
 
 func (t logTail) End(context.Context) (any, error) {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/state"
 )
 
@@ -66,7 +65,7 @@ func (s *Source[T]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, 
 			return nil, err
 		}
 	}
-	jobcontext.From(ctx.Context()).Track(emittedTail{})
+	connector.TrackTail(ctx.Context(), emittedTail{})
 	return newReader(q, form), nil
 }
 
@@ -75,7 +74,7 @@ func (*Source[T]) InProcess() (reason string, ok bool) {
 	return "it takes its records from calls of Send (funcsource.Receive can read them from a queue instead)", true
 }
 
-// emittedTail is the jobcontext.Tail of a source that has emitted every confirmed record.
+// emittedTail is the connector.Tail of a source that has emitted every confirmed record.
 type emittedTail struct{}
 
 func (emittedTail) End(context.Context) (any, error) { return emittedTail{}, nil }

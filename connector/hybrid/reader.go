@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // reader runs the reader of the member that the enumerator has selected for it.
@@ -29,7 +28,7 @@ type reader[T any] struct {
 
 func (r *reader[T]) Start() error {
 	if !r.source.Bounded() {
-		r.untrack = jobcontext.From(r.ctx.Context()).Track(earlyTail{})
+		r.untrack = connector.TrackTail(r.ctx.Context(), earlyTail{})
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// earlyTail is the jobcontext.Tail of a reader until it has begun the last source, whose reader may replace it. Without
+// earlyTail is the connector.Tail of a reader until it has begun the last source, whose reader may replace it. Without
 // it, a view that is ready after a restore would not wait for that source.
 type earlyTail struct{}
 

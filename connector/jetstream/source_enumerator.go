@@ -7,7 +7,6 @@ import (
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // startAgain is the remedy for a stored position that cannot be used.
@@ -38,23 +37,10 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, rest
 	case was.Bounded != (c.stop != nil):
 		return nil, fatalf("jetstream.Until was added or removed since the snapshot; undo the change, or %s", startAgain)
 	}
-	e.chooseStart()
-	return e, nil
-}
-
-// chooseStart applies --start-at, and warns of a changed StartAt, which has no effect.
-func (e *enumerator) chooseStart() {
-	job, now := jobcontext.From(e.ctx.Context()), e.start.String()
-	if was := job.StartPosition.Get(); !e.state.started() || was == "" {
-		job.StartPosition.Set(now)
-	} else if was != now {
-		e.ctx.Logger().Warn("the start position has changed, but the JetStream source resumes from its snapshot and ignores jetstream.StartAt; "+
-			"to read from that position, start with --fresh or give the source another id", "position", now, "first_position", was)
-	}
-	if at, ok := job.StartTime.Use(); ok && !e.state.started() {
+	if at, ok := connector.ChooseStart(ctx, e.start.String(), e.state.started()); ok {
 		e.start = Timestamp(at)
-		e.ctx.Logger().Info("the JetStream source begins at --start-at, less the out-of-orderness of its watermark strategy", "position", e.start.String())
 	}
+	return e, nil
 }
 
 func (e *enumerator) Start() error {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // splitReader is the part of a splitreader.Reader that does not depend on the type of the records.
@@ -56,7 +55,7 @@ func (r *typedReader[T]) Poll(out *connector.Output[T]) (connector.Status, error
 
 func (r *reader) Start() error {
 	if r.config.stop == nil { // A view of a bounded source is ready only at its end.
-		r.untrack = jobcontext.From(r.ctx.Context()).Track(r)
+		r.untrack = connector.TrackTail(r.ctx.Context(), r)
 	}
 	return r.splitReader.Start()
 }
@@ -139,7 +138,7 @@ func (e *streamEnd) String() string {
 	return fmt.Sprintf("%s[%s] up to sequence %d", e.stream, strings.Join(slices.Sorted(maps.Keys(e.unreached)), " "), e.end-1)
 }
 
-// End implements jobcontext.Tail.
+// End implements connector.Tail.
 func (r *reader) End(ctx context.Context) (any, error) {
 	info, err := r.conn.streamInfo(ctx)
 	if err != nil {
@@ -152,7 +151,7 @@ func (r *reader) End(ctx context.Context) (any, error) {
 	return e, nil
 }
 
-// Reached implements jobcontext.Tail.
+// Reached implements connector.Tail.
 func (r *reader) Reached(end any) bool {
 	e := end.(*streamEnd)
 	e.mu.Lock()
@@ -165,5 +164,5 @@ func (r *reader) Reached(end any) bool {
 	return len(e.unreached) == 0
 }
 
-// Settled implements jobcontext.Tail.
+// Settled implements connector.Tail.
 func (*reader) Settled() bool { return true }

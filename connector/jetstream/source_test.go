@@ -145,7 +145,7 @@ func TestRealProgressOfAFilter(t *testing.T) {
 	must(t, run.Pause(0, []string{split}, nil))
 	f.Put("s.a", numbers(3, 8)...)
 	f.Put("s.other", numbers(0, 20)...)
-	tail := reader.(jobcontext.Tail)
+	tail := reader.(connector.Tail)
 	end, err := tail.End(t.Context())
 	must(t, err)
 	stepUntil(t, run, "a lag of 5", lagIs(5))

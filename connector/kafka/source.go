@@ -227,7 +227,9 @@ func (c *sourceConfig) openEnumerator(ctx connector.EnumeratorContext[Split], re
 		return nil, invalid("kafka source: kafka.UnavailableValue applies only to kafka.DebeziumSource and kafka.TableSource; remove it")
 	}
 	c = c.withJobConfig(ctx.Context())
-	c.chooseStart(ctx.Context(), ctx.Logger(), restored != nil && restored.Started)
+	if at, ok := connector.ChooseStart(ctx, c.start.identity(), restored != nil && restored.Started); ok {
+		c.start = Timestamp(at)
+	}
 	cl, err := c.Open()
 	if err != nil {
 		return nil, err

@@ -15,7 +15,6 @@ import (
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // reader extends splitreader.Reader with offset commits to a consumer group.
@@ -72,7 +71,7 @@ func (r *reader) Start() error {
 		r.group.start(r.ctx.Context())
 	}
 	if r.probe.config.stop == nil { // A view of a bounded source is ready only at its end.
-		r.untrack = jobcontext.From(r.ctx.Context()).Track(tail{r})
+		r.untrack = connector.TrackTail(r.ctx.Context(), tail{r})
 	}
 	return r.splitReader.Start()
 }

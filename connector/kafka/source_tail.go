@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tail implements jobcontext.Tail for the reader of an unbounded source.
+// tail implements connector.Tail for the reader of an unbounded source.
 type tail struct{ *reader }
 
 // unreachedEnds holds the high watermarks that no reader has reached yet. All readers of the source share it.

@@ -15,21 +15,26 @@ type source struct {
 	// feeds is indexed by subtask.
 	feeds []*Feed
 
-	// turn is held during a call of jobcontext.Tail.End, and guards end and answered. asked counts those calls, and
-	// answered is the number of the call that has returned end.
-	turn     chan struct{}
-	asked    atomic.Int64
-	answered int64
-	end      any
+	// turn is held during a call of connector.Tail.End, and guards last. asked counts those calls.
+	turn  chan struct{}
+	asked atomic.Int64
+	last  foundEnd
 
 	// goals is nil unless Sync waits for the readers. It is replaced under mu, and never changed.
 	mu    sync.Mutex
 	goals atomic.Pointer[[]*goal]
 }
 
+// foundEnd is a result of connector.Tail.End. The zero value is no result.
+type foundEnd struct {
+	// call is the number of the call, from 1.
+	call int64
+	end  any
+}
+
 // goal is an end for which one call of Sync waits.
 type goal struct {
-	end     any
+	foundEnd
 	once    sync.Once
 	reached chan struct{}
 }
@@ -48,7 +53,7 @@ type Feed struct {
 	epochs *Epochs
 	source *source
 	task   SourceTask
-	// tail is nil unless the reader is a jobcontext.Tail.
+	// tail is nil unless the reader has called connector.TrackTail.
 	tail      atomic.Pointer[jobcontext.Tail]
 	unsettled bool
 }
@@ -94,7 +99,7 @@ func (f *Feed) Observe(loaded bool) {
 	}
 	reached := false
 	for i, g := range *goals {
-		if i == 0 || g.end != (*goals)[i-1].end {
+		if i == 0 || g.call != (*goals)[i-1].call {
 			reached = (*tail).Reached(g.end)
 		}
 		if reached {

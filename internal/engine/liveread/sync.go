@@ -65,14 +65,14 @@ func (t *servedTable) sync(ctx context.Context) error {
 
 // catchUp waits until the source has emitted what its system has committed.
 func (s *source) catchUp(ctx context.Context) error {
-	end, err := s.findEnd(ctx)
+	found, err := s.findEnd(ctx)
 	if err != nil {
 		return fmt.Errorf("source %q: %w: %w", s.node.ID, ErrNoEnd, err)
 	}
-	if end == nil {
+	if found.call == 0 {
 		return nil
 	}
-	g := &goal{end: end, reached: make(chan struct{})}
+	g := &goal{foundEnd: found, reached: make(chan struct{})}
 	s.changeGoals(func(goals []*goal) []*goal { return append(goals, g) })
 	defer s.changeGoals(func(goals []*goal) []*goal {
 		return slices.DeleteFunc(goals, func(other *goal) bool { return other == g })
@@ -84,37 +84,37 @@ func (s *source) catchUp(ctx context.Context) error {
 	case <-g.reached:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("waiting for source %q to read %v: %w", s.node.ID, end, context.Cause(ctx))
+		return fmt.Errorf("waiting for source %q to read %v: %w", s.node.ID, found.end, context.Cause(ctx))
 	}
 }
 
-// findEnd returns the result of a call of End that has begun after this call, or nil if the reader is no longer a
-// jobcontext.Tail. Concurrent callers share one call.
-func (s *source) findEnd(ctx context.Context) (any, error) {
+// findEnd returns the result of a call of End that has begun after this call, or none if the reader no longer
+// has a connector.Tail. Concurrent callers share one call.
+func (s *source) findEnd(ctx context.Context) (foundEnd, error) {
 	before := s.asked.Load()
 	select {
 	case s.turn <- struct{}{}:
 		defer func() { <-s.turn }()
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		return foundEnd{}, context.Cause(ctx)
 	}
-	for try := 1; s.answered <= before; try++ {
+	for try := 1; s.last.call <= before; try++ {
 		tail := s.feeds[0].tail.Load()
 		if tail == nil {
-			return nil, nil
+			return foundEnd{}, nil
 		}
 		number := s.asked.Add(1)
 		end, err := (*tail).End(ctx)
 		switch {
 		case err == nil:
-			s.end, s.answered = end, number
+			s.last = foundEnd{number, end}
 		case try == endTries:
-			return nil, err
+			return foundEnd{}, err
 		case !backoff.Sleep(ctx, time.Duration(try-1)*endPause) || ctx.Err() != nil:
-			return nil, errors.Join(context.Cause(ctx), err)
+			return foundEnd{}, errors.Join(context.Cause(ctx), err)
 		}
 	}
-	return s.end, nil
+	return s.last, nil
 }
 
 // awaitEpoch waits until the tables show an epoch whose end leaves the sources after the call.

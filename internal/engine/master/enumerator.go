@@ -139,7 +139,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 		return e.wrap(err)
 	}
 	if e.restored == nil && e.startTime != nil && e.startTime.Ignored() {
-		e.log.Warn("--start-at applies only to Kafka and JetStream sources outside a hybrid source; this source begins at its own start position")
+		e.log.Warn("--start-at applies only to sources that can begin at a timestamp, such as those of Kafka and JetStream, outside a hybrid source; this source begins at its own start position")
 	}
 	for {
 		for _, f := range e.take() {

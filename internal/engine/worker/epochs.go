@@ -26,7 +26,7 @@ func (w *Worker) epochConfig(s *graph.Stage, c *SubtaskConfig) stage.EpochConfig
 	return stage.EpochConfig{Epochs: c.Epochs, Feed: c.Epochs.NewFeed(s, subtask), Table: c.Epochs.NewWriter(s, subtask, newStore)}
 }
 
-// offerTracking lets the reader of a source pass its jobcontext.Tail to a feed, which may be nil.
+// offerTracking lets the reader of a source pass its connector.Tail to a feed, which may be nil.
 func offerTracking(c *stage.Context, feed *liveread.Feed) {
 	if feed != nil {
 		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) { v.Track = feed.Track })

@@ -284,7 +284,7 @@ func TestIgnoredStartPositionIsLogged(t *testing.T) {
 		must(t, h.Stop(t.Context()))
 		if i >= 2 {
 			log.want(t, "the start position has changed", "position=latest first_position=earliest")
-		} else if strings.Contains(log.String(), "kafka.StartAt") {
+		} else if strings.Contains(log.String(), "ignores its start position") {
 			t.Errorf("run %d:\n%s", i, log)
 		}
 	}

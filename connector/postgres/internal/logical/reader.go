@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // fetched is a batch of records of one split.
@@ -81,7 +80,7 @@ func (s *Source) NewReader(ctx connector.ReaderContext) (connector.Reader[Record
 
 // Start implements connector.Reader.
 func (r *Reader) Start() error {
-	jobcontext.From(r.running).Track(&r.tail)
+	connector.TrackTail(r.running, &r.tail)
 	return nil
 }
 

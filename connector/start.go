@@ -1,0 +1,40 @@
+package connector
+
+import (
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/weirstream/weir/internal/jobcontext"
+)
+
+// ChooseStart lets a source that can begin at a timestamp support the job's option --start-at. Call it in
+// Source.NewEnumerator. If ok is true, the source must begin with its first record at or after at, instead of its
+// own start position. The job warns if --start-at is given and a source has not called ChooseStart.
+//
+// resumes is true if the source continues from stored positions; ok is then false. position describes the start
+// position that the job's code has given the source. Snapshots store the text, so it must not be empty, and must
+// stay the same in later versions of the source. A job that resumes warns if the text has changed, because that
+// change has no effect.
+func ChooseStart[S Split](ctx EnumeratorContext[S], position string, resumes bool) (at time.Time, ok bool) {
+	return chooseStart(ctx.Context(), ctx.Logger(), position, resumes)
+}
+
+func chooseStart(ctx context.Context, log *slog.Logger, position string, resumes bool) (at time.Time, ok bool) {
+	const ignored = "the source resumes from its snapshot and ignores its start position; to read from that position, start with --fresh or give the source another id"
+	job := jobcontext.From(ctx)
+	switch first := job.StartPosition.Get(); {
+	case !resumes:
+		job.StartPosition.Set(position)
+	case first == "": // The snapshots of earlier releases lack the position.
+		job.StartPosition.Set(position)
+		log.Info(ignored, "position", position)
+	case first != position:
+		log.Warn("the start position has changed, but "+ignored, "position", position, "first_position", first)
+	}
+	if at, ok = job.StartTime.Use(); !ok || resumes {
+		return time.Time{}, false
+	}
+	log.Info("the source begins at --start-at, less the out-of-orderness of its watermark strategy", "time", at.UTC().Format(time.RFC3339Nano))
+	return at, true
+}
