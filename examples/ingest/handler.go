@@ -63,6 +63,9 @@ func readEvent(body io.Reader) (event, error) {
 		Cents   *int64
 	}
 	if err := json.Unmarshal(data, &posted); err != nil {
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field == "Cents" {
+			err = errors.New("cents must be a whole number, without quotes or a decimal point")
+		}
 		return event{}, err
 	}
 	var id string
