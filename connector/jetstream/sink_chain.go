@@ -20,11 +20,14 @@ type chain struct {
 	id      string
 	intents *intents
 
-	// subject, sequence and place describe the last marker that this process has read or written.
+	// subject, sequence and marked describe the last marker that this process has read or written.
 	subject  string
 	sequence int64
-	place    place
-	// opening is the sequence of the last opening marker, or 0. After a partial batch, place includes its records.
+	marked   place
+	// batch is the id of a partial batch after the marker, or empty. place is marked plus the records of that batch.
+	batch string
+	place place
+	// opening is the sequence of the last opening marker, or 0.
 	opening int64
 	// end is the stream's next sequence when the markers were read.
 	end int64
@@ -34,15 +37,22 @@ type chain struct {
 	checked time.Time
 }
 
+// moveTo makes a marker the last one, with nothing after it.
+func (c *chain) moveTo(sequence int64, at place) {
+	c.sequence, c.marked, c.batch, c.place, c.sure = sequence, at, "", at, true
+}
+
 // readChain finds the newest marker, and stores an anchor if there is none.
 func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 	c.checked = time.Time{}
 	if p.target, err = describeTarget(ctx, p.conn, p.config.subject); err != nil {
 		return err
 	}
-	if c.partial() && c.end != endOf(p.target.StreamInfo) { // The server may have stored more of the batch.
-		c.sure = false
+	counted, err := p.countHolds(ctx, c)
+	if err != nil {
+		return err
 	}
+	c.sure = c.sure && counted
 	subjects := markerSubjects(p.target.Config.Subjects, c.id)
 	last, err := p.lastMarker(ctx, subjects)
 	if err == nil && last == nil {
@@ -61,9 +71,9 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 		}
 	}
 	read := *c // An error leaves the chain as it is.
-	read.subject, read.sequence, read.place, read.sure, read.checked = last.Subject, last.Sequence, *at, true, time.Now()
-	read.end = endOf(p.target.StreamInfo)
-	if err := p.readOpening(ctx, &read, c, header); err != nil {
+	read.subject, read.checked, read.end = last.Subject, time.Now(), endOf(p.target.StreamInfo)
+	read.moveTo(last.Sequence, *at)
+	if err := p.readOpening(ctx, &read, c, header, counted); err != nil {
 		return err
 	}
 	*c = read
@@ -124,7 +134,7 @@ func (p *publisher) placeOfAnchor(ctx context.Context, c *chain, anchor *storedM
 	for name, i := range c.intents.known {
 		sameStream := i.Created == p.target.Created.UnixNano()
 		if sameStream && i.Base == anchor.Sequence {
-			return &i.From, nil // Nothing has followed the anchor.
+			return &i.From, nil // No complete batch has followed the anchor.
 		}
 		replaced = replaced || !sameStream || i.Base > anchor.Sequence
 		ownOpen = ownOpen || i.To > recorded && c.intents.own[name]

@@ -3,6 +3,7 @@ package jetstream
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -22,11 +23,25 @@ import (
 func (c *chain) openingSubject() string { return strings.ReplaceAll(c.subject, c.id, c.id+"-open") }
 
 // partial reports whether the newest batch has no closing marker.
-func (c *chain) partial() bool { return c.opening > c.sequence }
+func (c *chain) partial() bool { return c.batch != "" }
+
+// countHolds reports whether a partial batch, if there is one, has no more records than the chain has counted. A batch
+// cannot grow once a message from elsewhere follows it.
+func (p *publisher) countHolds(ctx context.Context, c *chain) (bool, error) {
+	if !c.partial() || c.end == endOf(p.target.StreamInfo) {
+		return true, nil
+	}
+	next, err := p.conn.message(ctx, messageQuery{Sequence: c.end, NextFor: allSubjects})
+	if next == nil || next.Sequence != c.end {
+		return false, err
+	}
+	header, _ := nats.DecodeHeadersMsg(next.Header) // The message of another publisher need not have headers.
+	return header.Get(batchIDHeader) != c.batch, nil
+}
 
 // readOpening sets the chain's last opening marker, and moves the place past the records of a partial batch. closing
-// is the header of the chain's marker, and before is the chain as this process knew it.
-func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing nats.Header) error {
+// is the header of the chain's marker. before is the chain as this process knew it, and counted its countHolds.
+func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing nats.Header, counted bool) error {
 	opening, err := p.conn.message(ctx, messageQuery{LastFor: c.openingSubject()})
 	if err != nil {
 		return err
@@ -39,23 +54,27 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 			return err
 		}
 	}
-	batch := header.Get(batchIDHeader)
+	batch, sameMarker := header.Get(batchIDHeader), before.sequence == c.sequence
 	switch {
-	case at != nil && c.partial():
-	case at != nil && batch == closing.Get(batchIDHeader):
-		return p.checkNoGap(c.opening, c.sequence, closing)
-	case before.sequence == c.sequence:
+	case at != nil && c.opening > c.sequence:
+	case sameMarker && before.sure: // The opening marker of a partial batch may be deleted.
+		c.batch, c.place = before.batch, before.place
 		return nil
+	case sameMarker && before.partial():
+		return p.lostOpening(c)
+	case at != nil && batch == closing.Get(batchIDHeader):
+		return p.checkNoGap(c, c.sequence, closing)
 	default:
-		return p.checkWasConfirmed(ctx, c, closing)
+		return p.checkWithoutOpening(ctx, c, closing, sameMarker)
 	}
-	stored, err := p.countRecords(ctx, c.opening, batch)
+	c.batch = batch
+	stored, err := p.countRecords(ctx, c)
 	switch {
-	case errors.Is(err, errRecordsDeleted) && before.opening == c.opening && before.sequence == c.sequence && before.end == c.end:
+	case errors.Is(err, errRecordsDeleted) && before.batch == batch && counted:
 		c.place = before.place // This process has counted them in time.
 	case errors.Is(err, errRecordsDeleted):
-		return fatalf("the stream %s has stored only a part of a batch, and has deleted messages after it, so it is unknown which of its records consumers have received. "+
-			"To publish that batch again, which may duplicate its records, delete the message %d from the stream and start the job again", p.config.stream, c.opening)
+		return fatalf("the stream %s has stored only a part of a batch, and has deleted messages after it, so it is unknown which of its records consumers have received. %s",
+			p.config.stream, p.batchAgain(c, fmt.Sprint("message ", c.opening)))
 	case err != nil:
 		return err
 	default:
@@ -65,10 +84,13 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 	return nil
 }
 
-// checkWasConfirmed checks a batch whose opening marker is deleted, so that a gap would not show. It is complete if
-// the stream has replicas, or if the job has recorded all that it has begun to publish.
-func (p *publisher) checkWasConfirmed(ctx context.Context, c *chain, closing nats.Header) error {
-	if position := closing.Get(batchSequenceHeader); position == "" || position == "1" || p.target.Config.Replicas > 1 {
+// checkWithoutOpening checks a marker whose opening marker is deleted, so that neither a gap in its batch nor a
+// partial batch after it would show. There is none if the stream has replicas, or if the job has recorded all that
+// it has begun to publish. complete is true if the marker's batch is known to have no gap.
+func (p *publisher) checkWithoutOpening(ctx context.Context, c *chain, closing nats.Header, complete bool) error {
+	position, _ := strconv.ParseInt(closing.Get(batchSequenceHeader), 10, 64)
+	hadOpening := position > 1 // An anchor and a batch without records have none.
+	if !hadOpening && c.opening > 0 || p.target.Config.Replicas > 1 {
 		return nil
 	}
 	if err := c.intents.load(ctx); err != nil {
@@ -78,37 +100,76 @@ func (p *publisher) checkWasConfirmed(ctx context.Context, c *chain, closing nat
 	if err != nil {
 		return err
 	}
-	for _, i := range c.intents.known {
-		if i.To > recorded && i.Base < c.sequence {
-			return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. "+
-				"To publish it again, which may duplicate its records, delete the message %d from the stream and start the job again", p.config.stream, c.sequence)
-		}
+	info, err := p.conn.streamInfo(ctx)
+	if err != nil {
+		return err
 	}
-	return nil
+	var unconfirmed, continued bool
+	for _, i := range c.intents.known {
+		unconfirmed = unconfirmed || i.To > recorded && i.Base < c.sequence
+		continued = continued || i.To > max(recorded, c.place.Marker) && endOf(info) > c.sequence+1
+	}
+	// Limits delete the oldest messages, and so spare a later opening marker. A purge of its subject does not.
+	switch first := firstOf(info); {
+	case !hadOpening:
+		if continued && int64(info.State.Msgs) < endOf(info)-first { // A limit per subject looks the same.
+			p.committer.Logger().Warn("the stream has deleted messages while the JetStream sink was publishing; if its opening markers were among them, the sink may publish records again",
+				"stream", p.config.stream, "subject", c.openingSubject())
+		}
+		return nil
+	case continued && first <= c.sequence-position+1:
+		return p.lostOpening(c)
+	case complete || !unconfirmed:
+		return nil
+	}
+	return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. "+
+		"It was, unless the server has been restarted without free storage; delete the directory %s and start the job again to continue after the batch. %s",
+		p.config.stream, c.intents.location(), p.checkpointAgain(c))
+}
+
+func (p *publisher) lostOpening(c *chain) error {
+	return fatalf("the messages on the subject %s of the stream %s were deleted while a checkpoint was being published, so it is unknown which of its records consumers have received. "+
+		"To continue, which may duplicate records of that checkpoint, delete the directory %s and start the job again", c.openingSubject(), p.config.stream, c.intents.location())
+}
+
+// batchAgain says how to publish the batch again that has these messages.
+func (p *publisher) batchAgain(c *chain, messages string) string {
+	if p.target.Config.DenyDelete {
+		return p.checkpointAgain(c)
+	}
+	return fmt.Sprintf("To publish that batch again, which may duplicate its records, delete the %s from the stream and start the job again", messages)
+}
+
+// checkpointAgain says how to publish everything again that the job has not recorded.
+func (p *publisher) checkpointAgain(c *chain) string {
+	how := fmt.Sprintf("remove all messages on the subjects %s and %s", c.subject, c.openingSubject())
+	if p.target.Config.DenyDelete && p.target.Config.DenyPurge {
+		how = "let the sink write to a new stream, since this one denies deletions and purges"
+	}
+	return fmt.Sprintf("To publish the whole checkpoint again, which may duplicate its records, %s, then delete the directory %s and start the job again", how, c.intents.location())
 }
 
 var errRecordsDeleted = errors.New("the end of the partial batch is deleted")
 
-// checkNoGap checks that a batch is complete up to its message with this sequence and header.
-func (p *publisher) checkNoGap(opening, sequence int64, header nats.Header) error {
+// checkNoGap checks that the batch of the last opening marker is complete up to its message with this sequence and header.
+func (p *publisher) checkNoGap(c *chain, sequence int64, header nats.Header) error {
 	position, _ := strconv.ParseInt(header.Get(batchSequenceHeader), 10, 64)
-	missing := position - (sequence - opening + 1)
+	missing := position - (sequence - c.opening + 1)
 	if missing <= 0 {
 		return nil
 	}
-	return fatalf("the stream %s lacks %s of an atomic batch, because its server was restarted without free storage. Free some storage. "+
-		"Then delete the messages %d to %d from the stream and start the job again, which publishes that batch again; consumers may have received some of its records already. "+
-		"A stream with three replicas prevents this", p.config.stream, humanize.Count(missing, "record"), opening, sequence)
+	return fatalf("the stream %s lacks %s of an atomic batch, because its server was restarted without free storage, which three replicas would prevent. Free some storage. %s",
+		p.config.stream, humanize.Count(missing, "record"), p.batchAgain(c, fmt.Sprintf("messages %d to %d", c.opening, sequence)))
 }
 
-// countRecords returns how many records of a batch follow its opening marker.
-func (p *publisher) countRecords(ctx context.Context, opening int64, batch string) (int64, error) {
+// countRecords returns how many records of the partial batch follow its opening marker.
+func (p *publisher) countRecords(ctx context.Context, c *chain) (int64, error) {
 	info, err := p.conn.streamInfo(ctx)
 	if err != nil {
 		return 0, err
 	}
 	// The batch has the sequence last, and no message from beyond on. beyond itself may be deleted.
-	last, beyond, deleted := opening, endOf(info), false
+	last, beyond, deleted := c.opening, endOf(info), false
 	var lastHeader nats.Header
 	for beyond-last > 1 {
 		middle := last + (beyond-last)/2
@@ -120,7 +181,7 @@ func (p *publisher) countRecords(ctx context.Context, opening int64, batch strin
 		if m != nil {
 			header, _ = nats.DecodeHeadersMsg(m.Header) // The message of another publisher need not have headers.
 		}
-		if header.Get(batchIDHeader) != batch {
+		if header.Get(batchIDHeader) != c.batch {
 			beyond, deleted = middle, m == nil || m.Sequence > middle
 			continue
 		}
@@ -129,11 +190,11 @@ func (p *publisher) countRecords(ctx context.Context, opening int64, batch strin
 		}
 		last, lastHeader = m.Sequence, header
 	}
-	if err := p.checkNoGap(opening, last, lastHeader); err != nil {
+	if err := p.checkNoGap(c, last, lastHeader); err != nil {
 		return 0, err
 	}
 	if deleted {
 		return 0, errRecordsDeleted
 	}
-	return last - opening, nil
+	return last - c.opening, nil
 }

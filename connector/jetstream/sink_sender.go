@@ -118,7 +118,7 @@ func (s *sender) commit(ctx context.Context, at place) error {
 		c.sure = refused && !isFull(err)
 		return s.conn.explain(explainRefusal(fmt.Errorf("commit a batch: %w", err)))
 	}
-	if c.sequence, c.place, c.sure = sequence, at, true; s.records > 0 {
+	if c.moveTo(sequence, at); s.records > 0 {
 		c.opening = sequence - int64(messages) + 1
 	}
 	s.records, s.bytes, s.id[0] = 0, 0, newBatchID()

@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +30,7 @@ type sinkJob struct {
 	sink       *StreamSink[string]
 	storage    storage.Blobs
 	badRecords *jobcontext.BadRecords
+	log        *slog.Logger
 	checkpoint int64
 	ctx        *connectortest.Context
 	committer  connector.Committer[writeahead.Committable]
@@ -48,11 +49,14 @@ func (f *fixture) startSink(opts ...SinkOption) *sinkJob {
 
 // start begins an attempt, which first commits the restored committables.
 func (j *sinkJob) start(restored ...writeahead.Committable) error {
-	ctx := deadline(j.t)
+	return j.startIn(deadline(j.t), restored...)
+}
+
+func (j *sinkJob) startIn(ctx context.Context, restored ...writeahead.Committable) error {
 	if j.badRecords != nil {
 		ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.BadRecords = j.badRecords })
 	}
-	j.ctx = &connectortest.Context{Ctx: ctx, LineageID: "lineage", OperatorID: "out", AttemptNumber: j.ctx.AttemptNumber + 1, Storage: j.storage, FirstCheckpointID: j.checkpoint + 1}
+	j.ctx = &connectortest.Context{Ctx: ctx, Log: j.log, LineageID: "lineage", OperatorID: "out", AttemptNumber: j.ctx.AttemptNumber + 1, Storage: j.storage, FirstCheckpointID: j.checkpoint + 1}
 	committer, err := j.sink.NewCommitter(j.ctx)
 	if err != nil {
 		return err
@@ -90,7 +94,7 @@ func (j *sinkJob) commit(committables []writeahead.Committable) error {
 // followRemedy deletes the directory that an error names.
 func (j *sinkJob) followRemedy(err error) {
 	j.t.Helper()
-	dir := newIntents(j.storage, markerID(writeahead.Key{Lineage: "lineage", Operator: "out"}), 0)
+	dir := newIntents(j.storage, markerID(sinkKey), 0)
 	wantFatal(j.t, err, "delete the directory "+dir.location())
 	must(j.t, j.storage.List(j.t.Context(), dir.dir, func(name string, _ int64) error { return j.storage.Delete(j.t.Context(), name) }))
 }
@@ -220,122 +224,6 @@ func TestRealDeletedMarkerOfAPartialCheckpoint(t *testing.T) {
 	j.followRemedy(err)
 	must(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
-}
-
-// fillStorage takes most of a server's storage with another stream, and lets a commit store a part of its batch.
-func fillStorage(t *testing.T) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
-	f = newFixture(t, "jetstream { max_file_store: 1MB }")
-	f.Create(natsjs.StreamConfig{Name: "FILLER", Subjects: []string{"filler"}})
-	f.Put("filler", strings.Repeat("x", 900<<10))
-	for _, n := range numbers(0, 400) {
-		values = append(values, n+strings.Repeat(" ", 1000))
-	}
-	j = f.startSink()
-	committables = j.write(values...)
-	f.interruptCommit(j, committables, 1)
-	must(t, f.DeleteStream(t.Context(), "FILLER"))
-	if n := len(f.Values("S", "s.out")); n >= len(values) {
-		t.Fatalf("the server has stored %d records, so its storage was not full", n)
-	}
-	return f, j, values, committables
-}
-
-func TestRealPartialBatchIsContinued(t *testing.T) {
-	t.Parallel()
-	for name, meanwhile := range map[string]func(*fixture){
-		"nothing":           func(*fixture) {},
-		"another publisher": func(f *fixture) { f.Put("s.other", numbers(0, 50)...) },
-		"a restart":         func(f *fixture) { f.server.Kill(); f.server.Restart() },
-	} {
-		t.Run(name, func(t *testing.T) {
-			f, j, values, committables := fillStorage(t)
-			meanwhile(f)
-			must(t, j.start(committables...))
-			must(t, j.commit(j.write("next")))
-			wantValues(t, f.Values("S", "s.out"), append(values, "next"))
-		})
-	}
-}
-
-func TestRealPartialBatchWithDeletedRecords(t *testing.T) {
-	t.Parallel()
-	f, j, values, committables := fillStorage(t)
-	f.purge(natsjs.WithPurgeSubject("s.out"))
-	wantFatal(t, j.start(committables...), "only a part of a batch", "delete the message 2 ")
-	must(t, f.stream.DeleteMsg(t.Context(), 2))
-	must(t, j.start(committables...))
-	wantValues(t, f.Values("S", "s.out"), values)
-}
-
-const smallAccount = "accounts { A { jetstream { max_file: 2MB }, users [{user: a, password: a}] } }\nno_auth_user: a"
-
-// fillAccount lets a commit store a part of its batch. The account has room for the small records and the closing
-// marker, but not for all large records between them.
-func fillAccount(t *testing.T) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
-	f = newFixture(t, smallAccount)
-	f.Put("s.filler", slices.Repeat([]string{strings.Repeat("x", 50_000)}, 37)...)
-	values = numbers(0, 23)
-	for i := 10; i < 13; i++ {
-		values[i] += strings.Repeat(" ", 150_000)
-	}
-	j = f.startSink()
-	committables = j.write(values...)
-	f.interruptCommit(j, committables, 1)
-	return f, j, values, committables
-}
-
-func TestRealGapAfterARestartOfAFullServer(t *testing.T) {
-	t.Parallel()
-	f, j, values, committables := fillAccount(t)
-	f.server.Kill()
-	f.server.Restart()
-	f.awaitValues(20)
-	f.purge(natsjs.WithPurgeSubject("s.filler"))
-	wantFatal(t, j.start(committables...), "lacks 2 records of an atomic batch", "delete the messages 39 to 61 ")
-	must(t, f.stream.DeleteMsg(t.Context(), 39)) // The stream's limits may do this too.
-	wantFatal(t, j.start(committables...), "unknown whether that batch was complete", "delete the message 61 ")
-	for sequence := uint64(40); sequence <= 61; sequence++ {
-		must(t, f.stream.DeleteMsg(t.Context(), sequence))
-	}
-	must(t, j.start(committables...))
-	wantValues(t, f.Values("S", "s.out"), values)
-}
-
-// The process has counted the partial batch before a purge of its records makes room.
-func TestRealPurgeOfAFullAccount(t *testing.T) {
-	t.Parallel()
-	f, j, values, committables := fillAccount(t)
-	stored := len(f.Values("S", "s.out"))
-	tries, err := f.Conn().SubscribeSync("s._weir.*")
-	must(t, errors.Join(err, f.Conn().Flush()))
-	ended := make(chan error)
-	go func() { ended <- j.start(committables...) }()
-	_, err = tries.NextMsgWithContext(deadline(t))
-	must(t, errors.Join(err, tries.Unsubscribe()))
-	f.purge(natsjs.WithPurgeSubject("s.out"))
-	f.purge(natsjs.WithPurgeSubject("s.filler"))
-	must(t, <-ended)
-	wantValues(t, f.Values("S", "s.out"), values[stored:])
-}
-
-// A restart of the server extends the partial batch that the process has counted, and then its records are deleted.
-func TestRealCountOfAPartialBatchExpires(t *testing.T) {
-	t.Parallel()
-	for _, purge := range [][]natsjs.StreamPurgeOpt{nil, {natsjs.WithPurgeSubject("s.out")}} {
-		f, j, _, _ := fillAccount(t)
-		key := writeahead.Key{Lineage: "lineage", Operator: "out"}
-		p := newPublisher(j.ctx, &sinkConfig{clientConfig: j.sink.config.clientConfig})
-		defer p.Close()
-		p.UseRecordedMarkers(func(context.Context, writeahead.Key) (writeahead.Marker, error) { return 0, nil })
-		c := p.chain(key)
-		must(t, errors.Join(p.readChain(j.ctx.Ctx, c), c.intents.load(j.ctx.Ctx)))
-		for name := range c.intents.known {
-			c.intents.own[name] = true // As if this process had sent the batch.
-		}
-		f.Put("s.out", "a further record")
-		f.purge(purge...)
-		wantFatal(t, p.readChain(j.ctx.Ctx, c), "unknown which of its records")
-	}
 }
 
 func TestRealStartAtADeletedSequence(t *testing.T) {

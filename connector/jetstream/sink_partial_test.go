@@ -1,0 +1,235 @@
+//go:build long
+
+package jetstream
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	natsjs "github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/testutil/expect"
+)
+
+var (
+	sinkKey        = writeahead.Key{Lineage: "lineage", Operator: "out"}
+	closingSubject = "s._weir." + markerID(sinkKey)
+	openingSubject = closingSubject + "-open"
+)
+
+// fillStorage takes most of a server's storage with another stream, and lets a commit store a part of its batch.
+func fillStorage(t *testing.T, opts ...SinkOption) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+	f = newFixture(t, "jetstream { max_file_store: 1MB }")
+	f.Create(natsjs.StreamConfig{Name: "FILLER", Subjects: []string{"filler"}})
+	f.Put("filler", strings.Repeat("x", 900<<10))
+	for _, n := range numbers(0, 400) {
+		values = append(values, n+strings.Repeat(" ", 1000))
+	}
+	j = f.startSink(opts...)
+	committables = j.write(values...)
+	f.interruptCommit(j, committables, 100)
+	must(t, f.DeleteStream(t.Context(), "FILLER"))
+	if n := len(f.Values("S", "s.out")); n >= len(values) {
+		t.Fatalf("the server has stored %d records, so its storage was not full", n)
+	}
+	return f, j, values, committables
+}
+
+func TestRealPartialBatchIsContinued(t *testing.T) {
+	t.Parallel()
+	for name, meanwhile := range map[string]func(*fixture){
+		"nothing":           func(*fixture) {},
+		"another publisher": func(f *fixture) { f.Put("s.other", numbers(0, 50)...) },
+		"a restart":         func(f *fixture) { f.server.Kill(); f.server.Restart() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, j, values, committables := fillStorage(t)
+			meanwhile(f)
+			must(t, j.start(committables...))
+			must(t, j.commit(j.write("next")))
+			wantValues(t, f.Values("S", "s.out"), append(values, "next"))
+		})
+	}
+}
+
+func TestRealPartialBatchWithDeletedRecords(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillStorage(t)
+	f.purge(natsjs.WithPurgeSubject("s.out"))
+	wantFatal(t, j.start(committables...), "only a part of a batch", "delete the message 2 ")
+	must(t, f.stream.DeleteMsg(t.Context(), 2))
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), values)
+}
+
+func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillStorage(t, BatchSize(50))
+	stored := f.Values("S", "s.out")
+	f.purge(natsjs.WithPurgeSubject(openingSubject))
+	err := j.start(committables...)
+	wantFatal(t, err, openingSubject, "may duplicate records")
+	j.followRemedy(err)
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), append(stored, values[len(stored)/48*48:]...))
+}
+
+func TestRealFirstBatchWithADeletedOpeningMarker(t *testing.T) {
+	t.Parallel()
+	f, j, _, committables := fillStorage(t)
+	f.purge(natsjs.WithPurgeSubject(openingSubject))
+	var log strings.Builder
+	j.log = slog.New(slog.NewTextHandler(&log, nil))
+	must(t, j.start(committables...))
+	must(t, j.committer.Close())
+	if !strings.Contains(log.String(), "may publish records again") {
+		t.Errorf("the log lacks a warning:\n%s", &log)
+	}
+}
+
+func TestRealRemedyForAStreamThatDeniesDeletions(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillStorage(t)
+	f.change(func(c *natsjs.StreamConfig) { c.DenyDelete = true })
+	f.purge(natsjs.WithPurgeSubject("s.out"))
+	err := j.start(committables...)
+	wantFatal(t, err, "remove all messages on the subjects "+closingSubject+" and "+openingSubject)
+	f.purge(natsjs.WithPurgeSubject(closingSubject))
+	f.purge(natsjs.WithPurgeSubject(openingSubject))
+	j.followRemedy(err)
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), values)
+}
+
+// The stream's limits delete the beginning of a complete batch that the job has not confirmed.
+func TestRealRemedyForAnUnconfirmedBatch(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	j, committables := f.publishInPart()
+	f.unlimit()
+	last, err := f.stream.GetLastMsgForSubject(t.Context(), closingSubject)
+	must(t, err)
+	f.purge(natsjs.WithPurgeSequence(last.Sequence))
+	err = j.start(committables...)
+	wantFatal(t, err, "unknown whether that batch was complete")
+	j.followRemedy(err)
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), numbers(8, 30))
+}
+
+const smallAccount = "accounts { A { jetstream { max_file: 2MB }, users [{user: a, password: a}] } }\nno_auth_user: a"
+
+// fillAccount lets a commit store a part of its batch. The account has room for the small records and the closing
+// marker, but not for all large records between them.
+func fillAccount(t *testing.T) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+	f = newFixture(t, smallAccount)
+	f.Put("s.filler", slices.Repeat([]string{strings.Repeat("x", 50_000)}, 37)...)
+	values = numbers(0, 23)
+	for i := 10; i < 13; i++ {
+		values[i] += strings.Repeat(" ", 150_000)
+	}
+	j = f.startSink()
+	committables = j.write(values...)
+	f.interruptCommit(j, committables, 1)
+	return f, j, values, committables
+}
+
+// awaitTry calls commit on another goroutine, and returns when that has sent a marker.
+func (f *fixture) awaitTry(commit func() error) <-chan error {
+	tries, err := f.Conn().SubscribeSync("s._weir.*")
+	must(f.t, errors.Join(err, f.Conn().Flush()))
+	ended := make(chan error, 1)
+	go func() { ended <- commit() }()
+	_, err = tries.NextMsgWithContext(deadline(f.t))
+	must(f.t, errors.Join(err, tries.Unsubscribe()))
+	return ended
+}
+
+func TestRealGapAfterARestartOfAFullServer(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillAccount(t)
+	// A second try records its intent, which must not count the records of the batch that the remedy deletes.
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := f.awaitTry(func() error { return j.startIn(ctx, committables...) })
+	cancel()
+	expect.ErrorIs(t, <-ended, context.Canceled)
+	must(t, j.committer.Close())
+	announced := newIntents(j.storage, markerID(sinkKey), 0)
+	must(t, announced.load(t.Context()))
+	for name, i := range announced.known {
+		if i.From != (place{}) {
+			t.Errorf("the intent %s gives the anchor the place %+v", name, i.From)
+		}
+	}
+	f.server.Kill()
+	f.server.Restart()
+	f.awaitValues(20)
+	f.purge(natsjs.WithPurgeSubject("s.filler"))
+	wantFatal(t, j.start(committables...), "lacks 2 records of an atomic batch", "delete the messages 39 to 61 ")
+	must(t, f.stream.DeleteMsg(t.Context(), 39)) // The stream's limits may do this too.
+	wantFatal(t, j.start(committables...), "unknown whether that batch was complete")
+	for sequence := uint64(40); sequence <= 61; sequence++ {
+		must(t, f.stream.DeleteMsg(t.Context(), sequence))
+	}
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), values)
+}
+
+// The process has counted the partial batch before a purge of its records makes room.
+func TestRealPurgeOfAFullAccount(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillAccount(t)
+	stored := len(f.Values("S", "s.out"))
+	ended := f.awaitTry(func() error { return j.start(committables...) })
+	f.purge(natsjs.WithPurgeSubject("s.out"))
+	f.purge(natsjs.WithPurgeSubject("s.filler"))
+	must(t, <-ended)
+	wantValues(t, f.Values("S", "s.out"), values[stored:])
+}
+
+// countPartialBatch returns a publisher that has read the chain, as if it had sent the partial batch.
+func (j *sinkJob) countPartialBatch() (*publisher, *chain) {
+	p := newPublisher(j.ctx, &sinkConfig{clientConfig: j.sink.config.clientConfig})
+	j.t.Cleanup(func() { _ = p.Close() })
+	p.UseRecordedMarkers(func(context.Context, writeahead.Key) (writeahead.Marker, error) { return 0, nil })
+	c := p.chain(sinkKey)
+	must(j.t, errors.Join(p.readChain(j.ctx.Ctx, c), c.intents.load(j.ctx.Ctx)))
+	for name := range c.intents.known {
+		c.intents.own[name] = true
+	}
+	return p, c
+}
+
+func TestRealCountOfAPartialBatchSurvivesAPurge(t *testing.T) {
+	t.Parallel()
+	for _, subject := range []string{"s.out", openingSubject} {
+		f, j, _, _ := fillStorage(t)
+		stored := int64(len(f.Values("S", "s.out")))
+		p, c := j.countPartialBatch()
+		f.purge(natsjs.WithPurgeSubject(subject))
+		for range 2 {
+			f.Put("s.other", "from another publisher")
+			must(t, p.readChain(j.ctx.Ctx, c))
+			if c.place.Records != stored {
+				t.Errorf("after a purge of %s, %d records count as published, want %d", subject, c.place.Records, stored)
+			}
+		}
+	}
+}
+
+// A restart of the server extends the partial batch that the process has counted, and then its records are deleted.
+func TestRealCountOfAPartialBatchExpires(t *testing.T) {
+	t.Parallel()
+	for _, purge := range [][]natsjs.StreamPurgeOpt{nil, {natsjs.WithPurgeSubject("s.out")}} {
+		f, j, _, _ := fillAccount(t)
+		p, c := j.countPartialBatch()
+		f.Put("s.out", "a further record")
+		f.purge(purge...)
+		wantFatal(t, p.readChain(j.ctx.Ctx, c), "unknown which of its records")
+	}
+}
