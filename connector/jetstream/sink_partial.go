@@ -110,21 +110,21 @@ func (p *publisher) checkWithoutOpening(ctx context.Context, c *chain, closing n
 		continued = continued || i.To > max(recorded, c.place.Marker) && endOf(info) > c.sequence+1
 	}
 	// Limits delete the oldest messages, and so spare a later opening marker. A purge of its subject does not.
-	switch first := firstOf(info); {
+	first := firstOf(info)
+	if continued && int64(info.State.Msgs) < endOf(info)-first { // A limit per subject looks the same.
+		p.committer.Logger().Warn("the stream has deleted messages while the JetStream sink was publishing; if its opening markers were among them, the sink may publish records again",
+			"stream", p.config.stream, "subject", c.openingSubject())
+	}
+	switch {
 	case !hadOpening:
-		if continued && int64(info.State.Msgs) < endOf(info)-first { // A limit per subject looks the same.
-			p.committer.Logger().Warn("the stream has deleted messages while the JetStream sink was publishing; if its opening markers were among them, the sink may publish records again",
-				"stream", p.config.stream, "subject", c.openingSubject())
-		}
-		return nil
+	case unconfirmed && !complete: // This case comes first, because the remedy of the next one would hide a gap.
+		return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. "+
+			"It was, unless the server has run out of storage; delete the directory %s and start the job again to continue after the batch. %s",
+			p.config.stream, c.intents.location(), p.checkpointAgain(c))
 	case continued && first <= c.sequence-position+1:
 		return p.lostOpening(c)
-	case complete || !unconfirmed:
-		return nil
 	}
-	return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. "+
-		"It was, unless the server has been restarted without free storage; delete the directory %s and start the job again to continue after the batch. %s",
-		p.config.stream, c.intents.location(), p.checkpointAgain(c))
+	return nil
 }
 
 func (p *publisher) lostOpening(c *chain) error {
@@ -144,7 +144,7 @@ func (p *publisher) batchAgain(c *chain, messages string) string {
 func (p *publisher) checkpointAgain(c *chain) string {
 	how := fmt.Sprintf("remove all messages on the subjects %s and %s", c.subject, c.openingSubject())
 	if p.target.Config.DenyDelete && p.target.Config.DenyPurge {
-		how = "let the sink write to a new stream, since this one denies deletions and purges"
+		how = "replace the stream by a new one with the same subjects, since it denies deletions and purges"
 	}
 	return fmt.Sprintf("To publish the whole checkpoint again, which may duplicate its records, %s, then delete the directory %s and start the job again", how, c.intents.location())
 }

@@ -22,21 +22,32 @@ var (
 	openingSubject = closingSubject + "-open"
 )
 
-// fillStorage takes most of a server's storage with another stream, and lets a commit store a part of its batch.
-func fillStorage(t *testing.T, opts ...SinkOption) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+// newFullFixture takes most of a server's storage with another stream, and returns more values than it has room for.
+func newFullFixture(t *testing.T) (f *fixture, values []string) {
 	f = newFixture(t, "jetstream { max_file_store: 1MB }")
 	f.Create(natsjs.StreamConfig{Name: "FILLER", Subjects: []string{"filler"}})
 	f.Put("filler", strings.Repeat("x", 900<<10))
 	for _, n := range numbers(0, 400) {
 		values = append(values, n+strings.Repeat(" ", 1000))
 	}
+	return f, values
+}
+
+// fill lets a commit store a part of its n records, and then makes room.
+func (f *fixture) fill(j *sinkJob, committables []writeahead.Committable, n int) {
+	f.interruptCommit(j, committables, 100)
+	must(f.t, f.DeleteStream(f.t.Context(), "FILLER"))
+	if stored := len(f.Values("S", "s.out")); stored >= n {
+		f.t.Fatalf("the server has stored %d records, so its storage was not full", stored)
+	}
+}
+
+// fillStorage returns a job whose first checkpoint ends in a partial batch.
+func fillStorage(t *testing.T, opts ...SinkOption) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+	f, values = newFullFixture(t)
 	j = f.startSink(opts...)
 	committables = j.write(values...)
-	f.interruptCommit(j, committables, 100)
-	must(t, f.DeleteStream(t.Context(), "FILLER"))
-	if n := len(f.Values("S", "s.out")); n >= len(values) {
-		t.Fatalf("the server has stored %d records, so its storage was not full", n)
-	}
+	f.fill(j, committables, len(values))
 	return f, j, values, committables
 }
 
@@ -67,28 +78,52 @@ func TestRealPartialBatchWithDeletedRecords(t *testing.T) {
 	wantValues(t, f.Values("S", "s.out"), values)
 }
 
-func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
+// The deleted markers may have hidden a gap as well, so the error must offer the remedy that loses nothing.
+func TestRealUnconfirmedBatchesWithDeletedOpeningMarkers(t *testing.T) {
 	t.Parallel()
-	f, j, values, committables := fillStorage(t, BatchSize(50))
-	stored := f.Values("S", "s.out")
+	f, j, _, committables := fillStorage(t, BatchSize(50))
 	f.purge(natsjs.WithPurgeSubject(openingSubject))
-	err := j.start(committables...)
-	wantFatal(t, err, openingSubject, "may duplicate records")
-	j.followRemedy(err)
-	must(t, j.start(committables...))
-	wantValues(t, f.Values("S", "s.out"), append(stored, values[len(stored)/48*48:]...))
+	wantFatal(t, j.start(committables...), "unknown whether that batch was complete", "publish the whole checkpoint again")
 }
 
-func TestRealFirstBatchWithADeletedOpeningMarker(t *testing.T) {
+func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
 	t.Parallel()
-	f, j, _, committables := fillStorage(t)
-	f.purge(natsjs.WithPurgeSubject(openingSubject))
-	var log strings.Builder
-	j.log = slog.New(slog.NewTextHandler(&log, nil))
-	must(t, j.start(committables...))
-	must(t, j.committer.Close())
-	if !strings.Contains(log.String(), "may publish records again") {
-		t.Errorf("the log lacks a warning:\n%s", &log)
+	const refusal, warning = "may duplicate records of that checkpoint", "may publish records again"
+	for name, c := range map[string]struct {
+		earlier, expired bool
+		want             string
+	}{
+		"the first batch":              {false, false, warning},
+		"a later batch":                {true, false, refusal},
+		"after the anchor has expired": {true, true, warning},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f, values := newFullFixture(t)
+			j := f.startSink()
+			if c.earlier {
+				must(t, j.commit(j.write("earlier")))
+			}
+			committables := j.write(values...)
+			f.fill(j, committables, len(values))
+			if c.expired {
+				f.purge(natsjs.WithPurgeSequence(2))
+			}
+			f.purge(natsjs.WithPurgeSubject(openingSubject))
+			stored := f.Values("S", "s.out")
+			var log strings.Builder
+			j.log = slog.New(slog.NewTextHandler(&log, nil))
+			err := j.start(committables...)
+			if c.want == refusal {
+				wantFatal(t, err, refusal)
+				j.followRemedy(err)
+				err = j.start(committables...)
+			}
+			must(t, errors.Join(err, j.committer.Close()))
+			wantValues(t, f.Values("S", "s.out"), append(stored, values...))
+			if !strings.Contains(log.String(), warning) {
+				t.Errorf("the log lacks a warning:\n%s", &log)
+			}
+		})
 	}
 }
 

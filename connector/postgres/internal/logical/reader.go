@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // fetched is a batch of records of one split.
@@ -80,7 +81,7 @@ func (s *Source) NewReader(ctx connector.ReaderContext) (connector.Reader[Record
 
 // Start implements connector.Reader.
 func (r *Reader) Start() error {
-	connector.TrackTail(r.running, &r.tail)
+	jobcontext.From(r.running).Track(&r.tail)
 	return nil
 }
 

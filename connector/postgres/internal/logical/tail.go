@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pglogrepl"
 )
 
-// tail implements connector.Tail for a Reader.
+// tail implements jobcontext.Tail for a Reader.
 type tail struct {
 	reader *Reader
 
