@@ -217,8 +217,6 @@ func (t logTail) Reached(end any) bool {
 	return read.covers(end.(logPosition))
 }
 
-func (logTail) Settled() bool { return true }
-
 // recordReader is the reader of a Source.
 type recordReader[T any] struct {
 	*logReader

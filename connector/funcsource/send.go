@@ -79,7 +79,6 @@ type emittedTail struct{}
 
 func (emittedTail) End(context.Context) (any, error) { return emittedTail{}, nil }
 func (emittedTail) Reached(any) bool                 { return true }
-func (emittedTail) Settled() bool                    { return true }
 
 // startWait is how long Send waits for a reader. A job counts as running shortly before its readers exist.
 const startWait = 500 * time.Millisecond

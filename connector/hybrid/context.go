@@ -132,6 +132,17 @@ type readerContext struct {
 	connector.ReaderContext
 	member int
 	began  []byte // the member's start position
+	last   bool
+}
+
+// Context ignores the connector.Tail of all members but the last, because it would replace the earlyTail.
+func (c readerContext) Context() context.Context {
+	if c.last {
+		return c.ReaderContext.Context()
+	}
+	return jobcontext.With(c.ReaderContext.Context(), func(v *jobcontext.Values) {
+		v.Track = func(jobcontext.Tail) func() { return func() {} }
+	})
 }
 
 func (c readerContext) RequestSplit() {

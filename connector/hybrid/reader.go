@@ -102,7 +102,7 @@ func (r *reader[T]) begin(b beginEvent) error {
 	if err != nil {
 		return r.fail(err)
 	}
-	if r.inner, err = src.reader(readerContext{r.ctx, b.member, b.position}, b); err != nil {
+	if r.inner, err = src.reader(readerContext{r.ctx, b.member, b.position, b.member == r.source.last()}, b); err != nil {
 		return r.fail(err)
 	}
 	if err := r.inner.Start(); err != nil {

@@ -14,4 +14,3 @@ func (earlyTail) End(context.Context) (any, error) {
 }
 
 func (earlyTail) Reached(any) bool { return false }
-func (earlyTail) Settled() bool    { return true }

@@ -163,6 +163,3 @@ func (r *reader) Reached(end any) bool {
 	}
 	return len(e.unreached) == 0
 }
-
-// Settled implements connector.Tail.
-func (*reader) Settled() bool { return true }

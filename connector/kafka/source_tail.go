@@ -99,5 +99,3 @@ func (t tail) Reached(end any) bool {
 	}
 	return len(u.offsets) == 0
 }
-
-func (tail) Settled() bool { return true }

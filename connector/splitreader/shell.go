@@ -71,7 +71,8 @@ func (r *typed[T, S]) Poll(out *connector.Output[T]) (connector.Status, error) {
 }
 
 // Snapshot returns the splits that have not finished, with their positions,
-// in the order they were added.
+// in the order they were added. The positions follow the last emitted records. The call ignores
+// the checkpoint's id, changes nothing and cannot fail, so a connector.Tail can use it between polls.
 func (r *typed[T, S]) Snapshot(int64) ([]S, error) { return splitsAs[S](r.untyped.snapshot()), nil }
 
 //go:noinline

@@ -2,9 +2,12 @@ package jobcontext
 
 import "context"
 
-// Tail has the methods of connector.Tail, which states their contract. That package imports this one.
+// Tail is a connector.Tail, which states the contract of End and Reached, for a source with transactions.
 type Tail interface {
 	End(ctx context.Context) (end any, err error)
 	Reached(end any) bool
+	// Settled is called between polls after the initial load. It returns false while the emitted records are a state
+	// that the system never had, as within a transaction. A view advances only when all readers are settled at once,
+	// so at most one reader of a source may ever return false.
 	Settled() bool
 }

@@ -21,7 +21,7 @@ const (
 // ErrNoEnd is wrapped by the error of Sync if a source does not answer.
 var ErrNoEnd = errors.New("cannot find the end of the input")
 
-var errNoTail = fmt.Errorf("no source of the table can report its end, as those of PostgreSQL, Kafka and JetStream do: %w", errors.ErrUnsupported)
+var errNoTail = fmt.Errorf("no source of the table can report its end, as those of PostgreSQL, Kafka and JetStream do; a source of your own needs connector.TrackTail: %w", errors.ErrUnsupported)
 
 // Sync waits until a served table shows everything that the systems of its sources had committed before the call. A
 // nil target is that of a job that is not built yet.
@@ -84,7 +84,11 @@ func (s *source) catchUp(ctx context.Context) error {
 	case <-g.reached:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("waiting for source %q to read %v: %w", s.node.ID, found.end, context.Cause(ctx))
+		what := "its input"
+		if end, ok := found.end.(fmt.Stringer); ok { // The readers may be changing the end, so %v would be a data race.
+			what = end.String()
+		}
+		return fmt.Errorf("waiting for source %q to read %s: %w", s.node.ID, what, context.Cause(ctx))
 	}
 }
 

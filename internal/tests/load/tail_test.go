@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -37,7 +38,6 @@ type heldTail struct {
 
 func (t *heldTail) End(context.Context) (any, error) { t.ends.Add(1); return t.end, nil }
 func (t *heldTail) Reached(any) bool                 { t.queries.Add(1); return t.reached.Load() }
-func (t *heldTail) Settled() bool                    { return true }
 
 func TestSyncWaitsForAnyEndOfAUsersSource(t *testing.T) {
 	for name, end := range map[string]any{"nil": nil, "not comparable": map[string]int{"split": 1}} {
@@ -61,5 +61,30 @@ func TestSyncWaitsForAnyEndOfAUsersSource(t *testing.T) {
 			check(t, <-synced)
 			check(t, <-synced)
 		})
+	}
+}
+
+type panickingTail struct{ connector.Tail }
+
+func TestSyncReportsAFaultyOrUnreachedTail(t *testing.T) {
+	for want, tail := range map[string]connector.Tail{
+		"connector.TrackTail": nil,
+		"panic: ":             panickingTail{},
+		"to read its input":   &heldTail{end: map[string]int{"split": 1}},
+	} {
+		view := table.NewView[place, good]()
+		serve(t, func(j *stream.Job) {
+			source := datagen.Source(-1, func(int64) good { return good{} }, datagen.Rate(200))
+			serveGoods(stream.From(j, "in", withTail(source, tail)), view)
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		synced := make(chan error)
+		go func() { synced <- view.Sync(ctx) }()
+		if held, ok := tail.(*heldTail); ok {
+			await(t, "a call of Reached", func() bool { return held.queries.Load() > 0 })
+			cancel()
+		}
+		expect.Error(t, <-synced, want)
+		cancel()
 	}
 }
