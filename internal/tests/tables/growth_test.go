@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/operator/foldtree"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -92,7 +93,8 @@ func TestWorkPerChangeIsLogarithmic(t *testing.T) {
 	for _, retracts := range []bool{false, true} {
 		small, large := workPerChange(t, few, retracts), workPerChange(t, *members, retracts)
 		t.Logf("retracts: %t; %.1f steps with %d rows, %.1f with %d", retracts, small, few, large, *members)
-		if large > small*math.Log(float64(*members))/math.Log(few) {
+		// A tree grows by whole levels, so the bound allows one more.
+		if large > small*math.Log(float64(*members*foldtree.Fanout))/math.Log(few) {
 			t.Error("the work grows faster than the logarithm")
 		}
 	}
