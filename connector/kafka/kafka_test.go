@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
+	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/testparallel"
 	"go.uber.org/goleak"
 )
@@ -165,6 +166,16 @@ func (c *cluster) transaction(topic string, end string, vals ...string) {
 		o, _ := ends.Lookup(topic, 0)
 		return last == nil || o.Offset > last.Offset+1
 	})
+}
+
+// eventually waits for a change that brokers apply asynchronously.
+func (c *cluster) eventually(done func() bool) {
+	c.Helper()
+	for ctx := c.deadline(); !done(); {
+		if !backoff.Sleep(ctx, minPause) {
+			c.Fatal("the brokers did not reach the expected state")
+		}
+	}
 }
 
 // committed reads a topic up to its last stable offset.

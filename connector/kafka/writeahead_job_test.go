@@ -14,7 +14,6 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/writeahead"
-	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/storage"
 )
 
@@ -171,16 +170,6 @@ func (j *logJob) wantPublished(want ...string) {
 	j.Helper()
 	j.eventually(func() bool { return !j.blocked(j.topic) })
 	wantValues(j.T, j.committed(j.topic), want...)
-}
-
-// eventually waits for a change that brokers apply asynchronously.
-func (c *cluster) eventually(done func() bool) {
-	c.Helper()
-	for ctx := c.deadline(); !done(); {
-		if !backoff.Sleep(ctx, minPause) {
-			c.Fatal("the brokers did not reach the expected state")
-		}
-	}
 }
 
 // configure changes a setting of the job's topic.
