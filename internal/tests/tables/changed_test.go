@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
@@ -151,6 +152,7 @@ func TestRepeatedRowsSurviveCrashesAndRescaling(t *testing.T) {
 		}
 		return s
 	})
+	job.SetTimeout(5 * time.Minute) // With the race detector, a round on disk can exceed the default.
 	const changes = 300
 	in.Push(h.changes(h.orders, changes, 60, 9)...)
 	job.Next(changes)
