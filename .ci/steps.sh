@@ -66,6 +66,7 @@ step_newest_go() {
 # changes. The upgrade may raise the go line, and the go command then downloads that toolchain.
 step_newest_deps() {
   local copy=$work/newest-deps file
+  local -x GOTOOLCHAIN=auto
   mkdir -p "$copy"
   git ls-files -z --cached --others --exclude-standard |
     while IFS= read -r -d '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
