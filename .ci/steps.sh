@@ -55,18 +55,21 @@ step_test_plain() { GOFLAGS=$user_goflags go test ./...; }
 
 # The go command downloads the toolchain from the module proxy.
 step_newest_go() {
-  local version
-  version=$(go list -m -f '{{.Version}}' go@latest)
-  local -x GOTOOLCHAIN=go$version
+  local toolchain
+  toolchain=$(newest_toolchain)
+  local -x GOTOOLCHAIN=$toolchain
   go version
   step_test
 }
 
+newest_toolchain() { go list -m -f 'go{{.Version}}' go@latest; }
+
 # A user's module may select newer dependencies than go.mod names. The copy includes uncommitted
-# changes. The upgrade may raise the go line, and the go command then downloads that toolchain.
+# changes. The newest dependencies may need the newest Go.
 step_newest_deps() {
-  local copy=$work/newest-deps file
-  local -x GOTOOLCHAIN=auto
+  local copy=$work/newest-deps file toolchain
+  toolchain=$(newest_toolchain)
+  local -x GOTOOLCHAIN=$toolchain
   mkdir -p "$copy"
   git ls-files -z --cached --others --exclude-standard |
     while IFS= read -r -d '' file; do [ ! -e "$file" ] || printf '%s\0' "$file"; done |
