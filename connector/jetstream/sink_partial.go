@@ -84,9 +84,9 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 	return nil
 }
 
-// checkWithoutOpening checks a marker whose opening marker is deleted, so that neither a gap in its batch nor a
-// partial batch after it would show. There is none if the stream has replicas, or if the job has recorded all that
-// it has begun to publish. complete is true if the marker's batch is known to have no gap.
+// checkWithoutOpening checks a marker whose opening marker is deleted, which hides a gap in its batch and a later
+// partial batch. Neither can exist in a replicated stream, or once the job has recorded all that it has begun to
+// publish. complete is true if the marker's batch is known to have no gap.
 func (p *publisher) checkWithoutOpening(ctx context.Context, c *chain, closing nats.Header, complete bool) error {
 	position, _ := strconv.ParseInt(closing.Get(batchSequenceHeader), 10, 64)
 	hadOpening := position > 1 // An anchor and a batch without records have none.
