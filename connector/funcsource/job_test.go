@@ -18,6 +18,8 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/funcsource"
+	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/storage/location"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/runner"
@@ -251,7 +253,9 @@ func TestAnEditOfTheFinalSnapshotApplies(t *testing.T) {
 	want(t, "the error of the start", h.WaitRunning(t.Context()), nil)
 	h.Cancel() // No checkpoint follows, so the next start chooses between the two again.
 	expect.ErrorIs(t, h.Wait(), context.Canceled)
+	expect.Error(t, recovery.Dispose(t.Context(), location.NewOpener(), edited), "a restart of job sum resumes from it")
 	s.add(s.start(), 10, 10)
+	want(t, "the error of Dispose after a checkpoint", recovery.Dispose(t.Context(), location.NewOpener(), edited), nil)
 }
 
 func TestSyncWaitsForAsynchronousCalls(t *testing.T) {
