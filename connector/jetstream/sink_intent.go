@@ -25,6 +25,8 @@ type intent struct {
 	From place `json:"from"`
 	// To is the marker at which the process will stop.
 	To writeahead.Marker `json:"to"`
+	// Replicated is true if the stream had replicas, and so could not store a part of a batch.
+	Replicated bool `json:"replicated,omitempty"`
 }
 
 func decodeIntent(data []byte) (i intent, err error) {
@@ -82,6 +84,9 @@ func (s *intents) announce(ctx context.Context, i intent) error {
 	}
 	i.Version = intentVersion
 	name := fmt.Sprintf("%s%d-%d-a%d", s.dir, i.To, i.Base, s.attempt)
+	if earlier, ok := s.known[name]; ok { // The earlier try may have left a partial batch.
+		i.Replicated = i.Replicated && earlier.Replicated
+	}
 	if s.own[name] = true; s.known[name] == i {
 		return nil
 	}

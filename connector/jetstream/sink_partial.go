@@ -63,9 +63,12 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 	case sameMarker && before.partial():
 		return p.lostOpening(c)
 	case at != nil && batch == closing.Get(batchIDHeader):
-		return p.checkNoGap(c, c.sequence, closing)
+		if err := p.checkNoGap(c, c.sequence, closing); err != nil {
+			return err
+		}
+		return p.checkDeletions(ctx, c, 0, true)
 	default:
-		return p.checkWithoutOpening(ctx, c, closing, sameMarker)
+		return p.checkDeletions(ctx, c, batchPosition(closing), sameMarker)
 	}
 	c.batch = batch
 	stored, err := p.countRecords(ctx, c)
@@ -84,15 +87,12 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 	return nil
 }
 
-// checkWithoutOpening checks a marker whose opening marker is deleted, which hides a gap in its batch and a later
-// partial batch. Neither can exist in a replicated stream, or once the job has recorded all that it has begun to
-// publish. complete is true if the marker's batch is known to have no gap.
-func (p *publisher) checkWithoutOpening(ctx context.Context, c *chain, closing nats.Header, complete bool) error {
-	position, _ := strconv.ParseInt(closing.Get(batchSequenceHeader), 10, 64)
-	hadOpening := position > 1 // An anchor and a batch without records have none.
-	if !hadOpening && c.opening > 0 || p.target.Config.Replicas > 1 {
-		return nil
-	}
+// checkDeletions checks for deleted opening markers, which hide a gap in the marker's batch and a later partial
+// batch. Neither can exist once the job has recorded all that it has begun to publish without replicas.
+//
+// length is the number of messages in the marker's batch if its opening marker is deleted, and otherwise at most 1.
+// complete is true if that batch is known to have no gap.
+func (p *publisher) checkDeletions(ctx context.Context, c *chain, length int64, complete bool) error {
 	if err := c.intents.load(ctx); err != nil {
 		return err
 	}
@@ -104,32 +104,35 @@ func (p *publisher) checkWithoutOpening(ctx context.Context, c *chain, closing n
 	if err != nil {
 		return err
 	}
-	var unconfirmed, continued bool
+	var announced, unconfirmed, continued bool
 	for _, i := range c.intents.known {
-		unconfirmed = unconfirmed || i.To > recorded && i.Base < c.sequence
-		continued = continued || i.To > max(recorded, c.place.Marker) && endOf(info) > c.sequence+1
+		covers := i.To > recorded && i.Base < c.sequence
+		announced, unconfirmed = announced || covers, unconfirmed || covers && !i.Replicated
+		continued = continued || i.To > max(recorded, c.place.Marker) && endOf(info) > c.sequence+1 && !i.Replicated
 	}
 	// Limits delete the oldest messages, and so spare a later opening marker. A purge of its subject does not.
-	first := firstOf(info)
+	first, log := firstOf(info), p.committer.Logger().With("stream", p.config.stream, "subject", c.openingSubject())
 	if continued && int64(info.State.Msgs) < endOf(info)-first { // A limit per subject looks the same.
-		p.committer.Logger().Warn("the stream has deleted messages while the JetStream sink was publishing; if its opening markers were among them, the sink may publish records again",
-			"stream", p.config.stream, "subject", c.openingSubject())
+		log.Warn("the stream has deleted messages while the JetStream sink was publishing; if its opening markers were among them, the sink may publish records again")
 	}
 	switch {
-	case !hadOpening:
-	case unconfirmed && !complete: // This case comes first, because the remedy of the next one would hide a gap.
-		return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. "+
-			"It was, unless the server has run out of storage; delete the directory %s and start the job again to continue after the batch. %s",
-			p.config.stream, c.intents.location(), p.checkpointAgain(c))
-	case continued && first <= c.sequence-position+1:
+	case length <= 1:
+	case unconfirmed && !complete:
+		return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. %s. "+
+			"If you are sure that the server has not run out of storage, you can instead delete only that directory to continue after the batch; otherwise that may lose records",
+			p.config.stream, p.checkpointAgain(c))
+	case continued && first <= c.sequence-length+1:
 		return p.lostOpening(c)
+	case !announced && !complete && (c.marked.Marker > recorded || c.marked.Marker == recorded && c.marked.Records > 0): // The user has deleted the intents.
+		log.Warn("the JetStream sink continues after a batch whose beginning is deleted; if the server was restarted without free storage, that batch may lack records")
 	}
 	return nil
 }
 
+// lostOpening offers only the remedy that loses nothing, because a restart of the server may yet complete the batch with a gap.
 func (p *publisher) lostOpening(c *chain) error {
-	return fatalf("the messages on the subject %s of the stream %s were deleted while a checkpoint was being published, so it is unknown which of its records consumers have received. "+
-		"To continue, which may duplicate records of that checkpoint, delete the directory %s and start the job again", c.openingSubject(), p.config.stream, c.intents.location())
+	return fatalf("the messages on the subject %s of the stream %s were deleted while a checkpoint was being published, so it is unknown which of its records consumers have received. %s",
+		c.openingSubject(), p.config.stream, p.checkpointAgain(c))
 }
 
 // batchAgain says how to publish the batch again that has these messages.
@@ -144,17 +147,22 @@ func (p *publisher) batchAgain(c *chain, messages string) string {
 func (p *publisher) checkpointAgain(c *chain) string {
 	how := fmt.Sprintf("remove all messages on the subjects %s and %s", c.subject, c.openingSubject())
 	if p.target.Config.DenyDelete && p.target.Config.DenyPurge {
-		how = "replace the stream by a new one with the same subjects, since it denies deletions and purges"
+		how = "move the stream's subjects to a new stream and let the sink write to that (this one denies deletions and purges; keep it, because it holds the records of earlier checkpoints)"
 	}
-	return fmt.Sprintf("To publish the whole checkpoint again, which may duplicate its records, %s, then delete the directory %s and start the job again", how, c.intents.location())
+	return fmt.Sprintf("To publish the whole checkpoint again, which may duplicate its records, make sure that the server has free storage, %s, then delete the directory %s and start the job again", how, c.intents.location())
 }
 
 var errRecordsDeleted = errors.New("the end of the partial batch is deleted")
 
+// batchPosition returns the position of a message in its atomic batch, from 1. It is 0 outside a batch.
+func batchPosition(header nats.Header) int64 {
+	position, _ := strconv.ParseInt(header.Get(batchSequenceHeader), 10, 64)
+	return position
+}
+
 // checkNoGap checks that the batch of the last opening marker is complete up to its message with this sequence and header.
 func (p *publisher) checkNoGap(c *chain, sequence int64, header nats.Header) error {
-	position, _ := strconv.ParseInt(header.Get(batchSequenceHeader), 10, 64)
-	missing := position - (sequence - c.opening + 1)
+	missing := batchPosition(header) - (sequence - c.opening + 1)
 	if missing <= 0 {
 		return nil
 	}

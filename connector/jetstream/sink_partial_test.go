@@ -4,7 +4,9 @@ package jetstream
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -12,6 +14,7 @@ import (
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
@@ -88,14 +91,11 @@ func TestRealUnconfirmedBatchesWithDeletedOpeningMarkers(t *testing.T) {
 
 func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
 	t.Parallel()
-	const refusal, warning = "may duplicate records of that checkpoint", "may publish records again"
-	for name, c := range map[string]struct {
-		earlier, expired bool
-		want             string
-	}{
-		"the first batch":              {false, false, warning},
-		"a later batch":                {true, false, refusal},
-		"after the anchor has expired": {true, true, warning},
+	for name, c := range map[string]struct{ earlier, expired, alone, refused bool }{
+		"the first batch":                    {},
+		"a later batch":                      {earlier: true, refused: true},
+		"after the anchor has expired":       {earlier: true, expired: true},
+		"the earlier opening marker remains": {earlier: true, alone: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, values := newFullFixture(t)
@@ -108,23 +108,62 @@ func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
 			if c.expired {
 				f.purge(natsjs.WithPurgeSequence(2))
 			}
-			f.purge(natsjs.WithPurgeSubject(openingSubject))
+			if c.alone {
+				opening, err := f.stream.GetLastMsgForSubject(t.Context(), openingSubject)
+				must(t, err)
+				must(t, f.stream.DeleteMsg(t.Context(), opening.Sequence))
+			} else {
+				f.purge(natsjs.WithPurgeSubject(openingSubject))
+			}
 			stored := f.Values("S", "s.out")
-			var log strings.Builder
-			j.log = slog.New(slog.NewTextHandler(&log, nil))
+			wantWarning := j.captureLog()
 			err := j.start(committables...)
-			if c.want == refusal {
-				wantFatal(t, err, refusal)
-				j.followRemedy(err)
+			if c.refused {
+				f.publishAgain(j, err)
 				err = j.start(committables...)
 			}
-			must(t, errors.Join(err, j.committer.Close()))
+			must(t, err)
 			wantValues(t, f.Values("S", "s.out"), append(stored, values...))
-			if !strings.Contains(log.String(), warning) {
-				t.Errorf("the log lacks a warning:\n%s", &log)
-			}
+			wantWarning("may publish records again")
 		})
 	}
+}
+
+// captureLog returns a function that ends the last attempt, and checks the log of the attempts since this call.
+func (j *sinkJob) captureLog() func(want string) {
+	var log strings.Builder
+	j.log = slog.New(slog.NewTextHandler(&log, nil))
+	return func(want string) {
+		j.t.Helper()
+		must(j.t, j.committer.Close())
+		if !strings.Contains(log.String(), want) {
+			j.t.Errorf("the log lacks %q:\n%s", want, &log)
+		}
+	}
+}
+
+// publishAgain follows an error's remedy for publishing the whole checkpoint again.
+func (f *fixture) publishAgain(j *sinkJob, err error) {
+	f.t.Helper()
+	wantFatal(f.t, err, "remove all messages on the subjects "+closingSubject+" and "+openingSubject)
+	f.purge(natsjs.WithPurgeSubject(closingSubject))
+	f.purge(natsjs.WithPurgeSubject(openingSubject))
+	j.followRemedy(err)
+}
+
+// A stream that gets replicas keeps its partial batch.
+func TestRealOnlyIntentsWithReplicasExcludePartialBatches(t *testing.T) {
+	t.Parallel()
+	f, j, _, _ := fillStorage(t, BatchSize(50))
+	p, c := j.countPartialBatch()
+	p.target.Config.Replicas = 3
+	f.purge(natsjs.WithPurgeSubject(openingSubject))
+	wantFatal(t, p.checkDeletions(j.ctx.Ctx, c, 50, false), "unknown whether that batch was complete")
+	for name, i := range c.intents.known {
+		i.Replicated = true
+		must(t, j.storage.Put(t.Context(), name, func(w io.Writer) error { return json.NewEncoder(w).Encode(i) }))
+	}
+	must(t, p.checkDeletions(j.ctx.Ctx, c, 50, false))
 }
 
 func TestRealRemedyForAStreamThatDeniesDeletions(t *testing.T) {
@@ -132,13 +171,24 @@ func TestRealRemedyForAStreamThatDeniesDeletions(t *testing.T) {
 	f, j, values, committables := fillStorage(t)
 	f.change(func(c *natsjs.StreamConfig) { c.DenyDelete = true })
 	f.purge(natsjs.WithPurgeSubject("s.out"))
-	err := j.start(committables...)
-	wantFatal(t, err, "remove all messages on the subjects "+closingSubject+" and "+openingSubject)
-	f.purge(natsjs.WithPurgeSubject(closingSubject))
-	f.purge(natsjs.WithPurgeSubject(openingSubject))
-	j.followRemedy(err)
+	f.publishAgain(j, j.start(committables...))
 	must(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), values)
+}
+
+func TestRealRemedyForAStreamThatDeniesPurgesToo(t *testing.T) {
+	t.Parallel()
+	f, j, values, committables := fillStorage(t)
+	f.purge(natsjs.WithPurgeSubject("s.out"))
+	f.change(func(c *natsjs.StreamConfig) { c.DenyDelete, c.DenyPurge = true, true })
+	err := j.start(committables...)
+	wantFatal(t, err, "move the stream's subjects to a new stream", "keep it")
+	f.change(func(c *natsjs.StreamConfig) { c.Subjects = []string{"unused"} })
+	f.Create(natsjs.StreamConfig{Name: "NEW", Subjects: []string{"s.>"}, AllowAtomicPublish: true})
+	j.sink = Sink("NEW", "s.out", codec.String(), URL(f.url))
+	j.followRemedy(err)
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("NEW", "s.out"), values)
 }
 
 // The stream's limits delete the beginning of a complete batch that the job has not confirmed.
@@ -151,10 +201,12 @@ func TestRealRemedyForAnUnconfirmedBatch(t *testing.T) {
 	must(t, err)
 	f.purge(natsjs.WithPurgeSequence(last.Sequence))
 	err = j.start(committables...)
-	wantFatal(t, err, "unknown whether that batch was complete")
+	wantFatal(t, err, "unknown whether that batch was complete", "otherwise that may lose records")
 	j.followRemedy(err)
+	wantWarning := j.captureLog()
 	must(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(8, 30))
+	wantWarning("that batch may lack records")
 }
 
 const smallAccount = "accounts { A { jetstream { max_file: 2MB }, users [{user: a, password: a}] } }\nno_auth_user: a"

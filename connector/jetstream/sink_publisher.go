@@ -66,7 +66,8 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 	if c.checked = (time.Time{}); c.place.Marker != b.Previous {
 		return errMarkerMoved
 	}
-	if err := c.intents.announce(ctx, intent{Created: p.target.Created.UnixNano(), Base: c.sequence, From: c.marked, To: b.Marker}); err != nil {
+	next := intent{Created: p.target.Created.UnixNano(), Base: c.sequence, From: c.marked, To: b.Marker, Replicated: p.target.Config.Replicas > 1}
+	if err := c.intents.announce(ctx, next); err != nil {
 		return err
 	}
 	err := p.send(ctx, c, b)
