@@ -12,7 +12,8 @@ import (
 // Source.NewEnumerator. If ok is true, the source must use at instead of its own start position, and begin with its
 // first record at or after that time. Splits that it discovers later begin as they always do. at is the option's
 // time less the out-of-orderness of the source's watermark strategy. ok is false without the option, with
-// watermark.NoEventTime, and within a hybrid source. The job warns if a source ignores the option.
+// watermark.NoEventTime, and within a hybrid source. The job warns if the option applies to a source
+// that does not call ChooseStart.
 //
 // resumes is true if the source continues from stored positions; ok is then false. position describes the start
 // position that the job's code has given the source, and is empty if the source offers no choice. Snapshots store

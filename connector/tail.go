@@ -21,7 +21,8 @@ type Tail interface {
 	// Reached reports whether the source has emitted everything before a result of End. Only the records that Poll
 	// has returned count, not those that are fetched. Reached is called between the polls of every reader, and must
 	// not block. One true answer is enough, so if several readers have splits, each must record its progress in
-	// end. They do so concurrently.
+	// end. They do so concurrently. A split that has finished counts as emitted, so the source must remember it or
+	// leave it out of later ends. Likewise, an end must not include what the reader cannot emit yet.
 	Reached(end any) bool
 }
 

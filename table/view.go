@@ -130,9 +130,9 @@ func watch[K comparable, V any](ctx context.Context, target *atomic.Pointer[live
 }
 
 // Sync waits until the view shows everything that PostgreSQL, Kafka and JetStream had committed to the table's sources before
-// the call, and everything that was pushed to a streamtest.Source. Later reads then include the caller's own writes,
-// unless the job fails in between. Sync does not cover the delay of Debezium, or results that wait for a window or a
-// timer. Give ctx a deadline.
+// the call. The same holds for every source with a connector.Tail, such as a funcsource.Source or a streamtest.Source.
+// Later reads then include the caller's own writes, unless the job fails in between. Sync does not cover the delay of
+// Debezium, or results that wait for a window or a timer. Give ctx a deadline.
 //
 // Other sources contribute what they have emitted. If the table has only such sources and one is unbounded, the
 // error wraps errors.ErrUnsupported.

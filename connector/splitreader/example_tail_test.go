@@ -35,33 +35,41 @@ type fileTail struct {
 	reader *splitreader.Reader[string, File]
 }
 
-// fileEnds has the sizes of the files that no reader has emitted completely. All readers share it.
+// fileEnds has the end of the last complete line of each file, until a reader has emitted it. All readers share it.
 type fileEnds struct {
-	mu    sync.Mutex
-	sizes map[string]int64
+	mu      sync.Mutex
+	offsets map[string]int64
+}
+
+// String tells the caller of a Sync that times out what it was waiting for.
+func (e *fileEnds) String() string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return fmt.Sprint(e.offsets)
 }
 
 func (t fileTail) End(context.Context) (any, error) {
-	ends := &fileEnds{sizes: map[string]int64{}}
+	ends := &fileEnds{offsets: map[string]int64{}}
 	for _, path := range t.paths {
-		info, err := os.Stat(path)
+		data, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err
 		}
-		ends.sizes[path] = info.Size()
+		ends.offsets[path] = int64(bytes.LastIndexByte(data, '\n') + 1)
 	}
 	return ends, nil
 }
 
+// Reached relies on splits that never finish. Snapshot leaves out a finished split.
 func (t fileTail) Reached(end any) bool {
 	ends := end.(*fileEnds)
 	ends.mu.Lock()
 	defer ends.mu.Unlock()
 	emitted, _ := t.reader.Snapshot(0) // The follower's own offset is ahead of this one.
 	for _, f := range emitted {
-		maps.DeleteFunc(ends.sizes, func(path string, size int64) bool { return path == f.Path && size <= f.Offset })
+		maps.DeleteFunc(ends.offsets, func(path string, offset int64) bool { return path == f.Path && offset <= f.Offset })
 	}
-	return len(ends.sizes) == 0
+	return len(ends.offsets) == 0
 }
 
 // follower reads one small file again and again.
@@ -99,7 +107,7 @@ func Example_tail() {
 	}
 	defer os.RemoveAll(dir)
 	a, b := filepath.Join(dir, "a"), filepath.Join(dir, "b")
-	if err := errors.Join(os.WriteFile(a, []byte("apple\n"), 0o600), os.WriteFile(b, []byte("pear\n"), 0o600)); err != nil {
+	if err := errors.Join(os.WriteFile(a, []byte("apple\n"), 0o600), os.WriteFile(b, []byte("pear\nplu"), 0o600)); err != nil {
 		fmt.Println(err)
 		return
 	}

@@ -86,7 +86,7 @@ func (s *source) catchUp(ctx context.Context) error {
 	case <-ctx.Done():
 		what := "its input"
 		if end, ok := found.end.(fmt.Stringer); ok { // The readers may be changing the end, so %v would be a data race.
-			what = end.String()
+			what = fmt.Sprint(end) // Unlike a call of String, it survives a panic.
 		}
 		return fmt.Errorf("waiting for source %q to read %s: %w", s.node.ID, what, context.Cause(ctx))
 	}

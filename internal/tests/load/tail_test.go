@@ -6,6 +6,7 @@ import (
 	"context"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
@@ -70,6 +71,7 @@ func TestSyncReportsAFaultyOrUnreachedTail(t *testing.T) {
 	for want, tail := range map[string]connector.Tail{
 		"connector.TrackTail": nil,
 		"panic: ":             panickingTail{},
+		"to read <nil>":       &heldTail{end: (*time.Time)(nil)}, // Its method String panics.
 		"to read its input":   &heldTail{end: map[string]int{"split": 1}},
 	} {
 		view := table.NewView[place, good]()
