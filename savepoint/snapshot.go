@@ -108,20 +108,6 @@ func load(ctx context.Context, blobs storage.Blobs, dir string) (*Snapshot, erro
 // Path returns the location of the snapshot's directory.
 func (s *Snapshot) Path() string { return location.Join(s.blobs.String(), s.dir) }
 
-// home returns the checkpoint directory of the job that wrote the snapshot, or "" if it is unknown.
-// A savepoint records it. A checkpoint is inside it, unless the checkpoint was moved.
-func (s *Snapshot) home() string {
-	if s.meta.Kind == snapshot.Savepoint {
-		return s.meta.Home
-	}
-	jobDir, name, nameErr := location.Split(s.Path())
-	home, job, jobErr := location.Split(jobDir)
-	if nameErr != nil || jobErr != nil || path.Join(job, name) != snapshot.CheckpointDir(s.meta.Job, s.meta.ID) {
-		return ""
-	}
-	return home
-}
-
 // operator returns an operator of the snapshot.
 func (s *Snapshot) operator(id string) (*snapshot.Operator, error) {
 	i := slices.IndexFunc(s.meta.Operators, func(op snapshot.Operator) bool { return op.ID == id })

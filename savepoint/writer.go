@@ -81,7 +81,7 @@ func New(job string, maxParallelism int) *Writer {
 // two.
 func From(s *Snapshot) *Writer {
 	w := &Writer{from: s, meta: *s.meta, max: DefaultMaxParallelism, now: time.Now}
-	w.meta.Weir, w.meta.Home, w.meta.Deletes = buildinfo.Read().Weir, s.home(), nil
+	w.meta.Weir, w.meta.Deletes = buildinfo.Read().Weir, nil
 	for i := range s.meta.Operators {
 		op := s.meta.Operators[i]
 		op.States, op.Subtasks = slices.Clone(op.States), slices.Clone(op.Subtasks)

@@ -18,10 +18,7 @@ func (d *driver) publish(a Publish) {
 	m := b.metadata(d.pool)
 	m.Weir, m.KeyHash = d.cfg.Version, d.cfg.KeyHash
 	m.Job, m.Lineage, m.Attempt = d.cfg.Job, d.cfg.Attempt.Lineage, d.cfg.Attempt.Number
-	m.Ledger = d.cfg.Attempt.LedgerID
-	if m.Kind == snapshot.Savepoint {
-		m.Home = d.cfg.Blobs.String()
-	}
+	m.Ledger, m.Home = d.cfg.Attempt.LedgerID, d.cfg.Blobs.String()
 	m.Completed = d.cfg.Now()
 	if d.cfg.Annotate != nil {
 		d.cfg.Annotate(m, b.Stop)

@@ -38,7 +38,8 @@ type Metadata struct {
 	// Ledger is the id of the ledger that records the attempt. It is empty in snapshots of earlier
 	// releases.
 	Ledger string `json:"ledger,omitempty"`
-	// Home is the checkpoint location of the job that wrote a savepoint.
+	// Home is the checkpoint location of the job that wrote the snapshot. An edited copy inherits it. It is
+	// empty in checkpoints of earlier releases.
 	Home string `json:"home,omitempty"`
 	ID   int64  `json:"id"`
 	Kind Kind   `json:"kind"`
