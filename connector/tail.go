@@ -13,7 +13,7 @@ import (
 type Tail interface {
 	// End asks the system for the position after everything that it has committed, in all splits of the source.
 	// Sync fails if End fails or panics three times in a row. If the result is a fmt.Stringer, the error of a Sync
-	// that times out includes its text; String then runs concurrently with Reached.
+	// that times out includes its text; String then runs concurrently with Reached, and must not block.
 	//
 	// End may block until ctx ends. It is called only for the first subtask, one call at a time, and on another
 	// goroutine than the reader's. It may be called after the reader is closed.

@@ -32,7 +32,12 @@ type fixture struct {
 
 func newFixture(t *testing.T, settings ...string) *fixture {
 	t.Helper()
-	f := &fixture{t: t, server: natstest.Start(t, settings...), config: natsjs.StreamConfig{Name: "S", Subjects: []string{"s.>"}, AllowAtomicPublish: true}}
+	return newFixtureOn(t, natstest.Start(t, settings...), 1)
+}
+
+func newFixtureOn(t *testing.T, server *natstest.Server, replicas int) *fixture {
+	t.Helper()
+	f := &fixture{t: t, server: server, config: natsjs.StreamConfig{Name: "S", Subjects: []string{"s.>"}, AllowAtomicPublish: true, Replicas: replicas}}
 	f.url = f.server.URL()
 	f.Client = natstest.Connect(t, f.url)
 	f.stream = f.Create(f.config)

@@ -25,7 +25,7 @@ type intent struct {
 	From place `json:"from"`
 	// To is the marker at which the process will stop.
 	To writeahead.Marker `json:"to"`
-	// Replicated is true if the stream had replicas, and so could not store a part of a batch.
+	// Replicated is true if the stream had replicas when the process last described it.
 	Replicated bool `json:"replicated,omitempty"`
 }
 

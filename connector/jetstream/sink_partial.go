@@ -107,8 +107,12 @@ func (p *publisher) checkDeletions(ctx context.Context, c *chain, length int64, 
 	var announced, unconfirmed, continued bool
 	for _, i := range c.intents.known {
 		covers := i.To > recorded && i.Base < c.sequence
-		announced, unconfirmed = announced || covers, unconfirmed || covers && !i.Replicated
-		continued = continued || i.To > max(recorded, c.place.Marker) && endOf(info) > c.sequence+1 && !i.Replicated
+		announced = announced || covers
+		if i.Replicated && info.Config.Replicas > 1 { // A busy process does not notice that the replicas were removed.
+			continue
+		}
+		unconfirmed = unconfirmed || covers
+		continued = continued || i.To > max(recorded, c.place.Marker) && endOf(info) > c.sequence+1
 	}
 	// Limits delete the oldest messages, and so spare a later opening marker. A purge of its subject does not.
 	first, log := firstOf(info), p.committer.Logger().With("stream", p.config.stream, "subject", c.openingSubject())
@@ -124,7 +128,7 @@ func (p *publisher) checkDeletions(ctx context.Context, c *chain, length int64, 
 	case continued && first <= c.sequence-length+1:
 		return p.lostOpening(c)
 	case !announced && !complete && (c.marked.Marker > recorded || c.marked.Marker == recorded && c.marked.Records > 0): // The user has deleted the intents.
-		log.Warn("the JetStream sink continues after a batch whose beginning is deleted; if the server was restarted without free storage, that batch may lack records")
+		log.Warn("the JetStream sink continues after a batch whose beginning is deleted; if the server has run out of storage, records may be missing or repeated")
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/natstest"
 )
 
 var (
@@ -151,19 +153,35 @@ func (f *fixture) publishAgain(j *sinkJob, err error) {
 	j.followRemedy(err)
 }
 
-// A stream that gets replicas keeps its partial batch.
-func TestRealOnlyIntentsWithReplicasExcludePartialBatches(t *testing.T) {
+// A process that publishes all the time does not notice that the stream has lost its replicas.
+func TestRealPartialBatchAfterTheReplicasAreRemoved(t *testing.T) {
 	t.Parallel()
-	f, j, _, _ := fillStorage(t, BatchSize(50))
-	p, c := j.countPartialBatch()
-	p.target.Config.Replicas = 3
-	f.purge(natsjs.WithPurgeSubject(openingSubject))
-	wantFatal(t, p.checkDeletions(j.ctx.Ctx, c, 50, false), "unknown whether that batch was complete")
-	for name, i := range c.intents.known {
+	f, j, _, committables := fillStorage(t, BatchSize(50))
+	announced := newIntents(j.storage, markerID(sinkKey), 0)
+	must(t, announced.load(t.Context()))
+	for name, i := range announced.known {
 		i.Replicated = true
 		must(t, j.storage.Put(t.Context(), name, func(w io.Writer) error { return json.NewEncoder(w).Encode(i) }))
 	}
-	must(t, p.checkDeletions(j.ctx.Ctx, c, 50, false))
+	f.purge(natsjs.WithPurgeSubject(openingSubject))
+	wantFatal(t, j.start(committables...), "unknown whether that batch was complete")
+}
+
+func TestRealOnlyEarlierReplicasExcludeAPartialBatch(t *testing.T) {
+	t.Parallel()
+	for _, replicas := range []int{1, 3} {
+		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
+			f := newFixtureOn(t, natstest.Cluster(t)[0], replicas)
+			j, committables := f.publishUnconfirmedBatch()
+			f.change(func(c *natsjs.StreamConfig) { c.Replicas = 3 })
+			if err := j.start(committables...); replicas == 1 {
+				wantFatal(t, err, "unknown whether that batch was complete")
+			} else {
+				must(t, err)
+				wantValues(t, f.Values("S", "s.out"), numbers(8, 30))
+			}
+		})
+	}
 }
 
 func TestRealRemedyForAStreamThatDeniesDeletions(t *testing.T) {
@@ -191,22 +209,27 @@ func TestRealRemedyForAStreamThatDeniesPurgesToo(t *testing.T) {
 	wantValues(t, f.Values("NEW", "s.out"), values)
 }
 
-// The stream's limits delete the beginning of a complete batch that the job has not confirmed.
+// publishUnconfirmedBatch deletes the beginning of a complete batch that the job has not confirmed, as the stream's limits may.
+func (f *fixture) publishUnconfirmedBatch() (*sinkJob, []writeahead.Committable) {
+	j, committables := f.publishInPart()
+	f.unlimit()
+	last, err := f.stream.GetLastMsgForSubject(f.t.Context(), closingSubject)
+	must(f.t, err)
+	f.purge(natsjs.WithPurgeSequence(last.Sequence))
+	return j, committables
+}
+
 func TestRealRemedyForAnUnconfirmedBatch(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	j, committables := f.publishInPart()
-	f.unlimit()
-	last, err := f.stream.GetLastMsgForSubject(t.Context(), closingSubject)
-	must(t, err)
-	f.purge(natsjs.WithPurgeSequence(last.Sequence))
-	err = j.start(committables...)
+	j, committables := f.publishUnconfirmedBatch()
+	err := j.start(committables...)
 	wantFatal(t, err, "unknown whether that batch was complete", "otherwise that may lose records")
 	j.followRemedy(err)
 	wantWarning := j.captureLog()
 	must(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(8, 30))
-	wantWarning("that batch may lack records")
+	wantWarning("records may be missing or repeated")
 }
 
 const smallAccount = "accounts { A { jetstream { max_file: 2MB }, users [{user: a, password: a}] } }\nno_auth_user: a"
