@@ -25,7 +25,7 @@ type intent struct {
 	From place `json:"from"`
 	// To is the marker at which the process will stop.
 	To writeahead.Marker `json:"to"`
-	// Replicated is true if the stream had replicas when the process last described it.
+	// Replicated is true if the stream had replicas at the beginning of every try.
 	Replicated bool `json:"replicated,omitempty"`
 }
 

@@ -108,7 +108,7 @@ func (p *publisher) checkDeletions(ctx context.Context, c *chain, length int64, 
 	for _, i := range c.intents.known {
 		covers := i.To > recorded && i.Base < c.sequence
 		announced = announced || covers
-		if i.Replicated && info.Config.Replicas > 1 { // A busy process does not notice that the replicas were removed.
+		if i.Replicated && info.Config.Replicas > 1 { // The replicas may have been removed during the publishing.
 			continue
 		}
 		unconfirmed = unconfirmed || covers

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -153,7 +154,22 @@ func (f *fixture) publishAgain(j *sinkJob, err error) {
 	j.followRemedy(err)
 }
 
-// A process that publishes all the time does not notice that the stream has lost its replicas.
+func TestRealIntentsFollowTheReplicas(t *testing.T) {
+	t.Parallel()
+	f := newFixtureOn(t, natstest.Cluster(t)[0], 1)
+	j := f.startSink()
+	for _, replicas := range []int{1, 3, 1} {
+		f.change(func(c *natsjs.StreamConfig) { c.Replicas = replicas })
+		must(t, j.commit(j.write("a")))
+		announced := newIntents(j.storage, markerID(sinkKey), 0)
+		must(t, announced.load(t.Context()))
+		if got := slices.Collect(maps.Values(announced.known)); len(got) == 0 || got[0].Replicated != (replicas > 1) {
+			t.Errorf("with %d replicas, the intents are %+v", replicas, got)
+		}
+	}
+}
+
+// The stream has lost its replicas after the intent was written.
 func TestRealPartialBatchAfterTheReplicasAreRemoved(t *testing.T) {
 	t.Parallel()
 	f, j, _, committables := fillStorage(t, BatchSize(50))

@@ -66,11 +66,15 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 	if c.checked = (time.Time{}); c.place.Marker != b.Previous {
 		return errMarkerMoved
 	}
-	next := intent{Created: p.target.Created.UnixNano(), Base: c.sequence, From: c.marked, To: b.Marker, Replicated: p.target.Config.Replicas > 1}
+	info, err := p.conn.streamInfo(ctx) // The target of a busy process may be old.
+	if err != nil {
+		return err
+	}
+	next := intent{Created: p.target.Created.UnixNano(), Base: c.sequence, From: c.marked, To: b.Marker, Replicated: info.Config.Replicas > 1}
 	if err := c.intents.announce(ctx, next); err != nil {
 		return err
 	}
-	err := p.send(ctx, c, b)
+	err = p.send(ctx, c, b)
 	if isFull(err) { // The place must be known before somebody makes room by deleting messages.
 		_ = p.readChain(ctx, c) // The next try repeats it.
 		c.checked = time.Time{}
