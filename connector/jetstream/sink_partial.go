@@ -88,7 +88,8 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 }
 
 // checkDeletions checks for deleted opening markers, which hide a gap in the marker's batch and a later partial
-// batch. Neither can exist once the job has recorded all that it has begun to publish without replicas.
+// batch. Neither can exist once the job has recorded all that it has begun to publish. With replicas before and after
+// the publishing, they need a removal of the replicas in between, so the sink only warns.
 //
 // length is the number of messages in the marker's batch if its opening marker is deleted, and otherwise at most 1.
 // complete is true if that batch is known to have no gap.
@@ -104,30 +105,29 @@ func (p *publisher) checkDeletions(ctx context.Context, c *chain, length int64, 
 	if err != nil {
 		return err
 	}
-	var announced, unconfirmed, continued bool
+	var announced, continued bool // An open intent may cover the marker's batch, or a later batch.
+	replicated := info.Config.Replicas > 1
 	for _, i := range c.intents.known {
-		covers := i.To > recorded && i.Base < c.sequence
-		announced = announced || covers
-		if i.Replicated && info.Config.Replicas > 1 { // The replicas may have been removed during the publishing.
-			continue
-		}
-		unconfirmed = unconfirmed || covers
+		announced = announced || i.To > recorded && i.Base < c.sequence
 		continued = continued || i.To > max(recorded, c.place.Marker) && endOf(info) > c.sequence+1
+		replicated = replicated && (i.Replicated || i.To <= recorded)
 	}
 	// Limits delete the oldest messages, and so spare a later opening marker. A purge of its subject does not.
 	first, log := firstOf(info), p.committer.Logger().With("stream", p.config.stream, "subject", c.openingSubject())
 	if continued && int64(info.State.Msgs) < endOf(info)-first { // A limit per subject looks the same.
 		log.Warn("the stream has deleted messages while the JetStream sink was publishing; if its opening markers were among them, the sink may publish records again")
 	}
+	purged := first <= c.sequence-length+1
+	unrecorded := c.marked.Marker > recorded || c.marked.Marker == recorded && c.marked.Records > 0
 	switch {
 	case length <= 1:
-	case unconfirmed && !complete:
+	case !replicated && announced && !complete:
 		return fatalf("the stream %s has deleted the beginning of the sink's last batch before the job has confirmed it, so it is unknown whether that batch was complete. %s. "+
 			"If you are sure that the server has not run out of storage, you can instead delete only that directory to continue after the batch; otherwise that may lose records",
 			p.config.stream, p.checkpointAgain(c))
-	case continued && first <= c.sequence-length+1:
+	case !replicated && continued && purged:
 		return p.lostOpening(c)
-	case !announced && !complete && (c.marked.Marker > recorded || c.marked.Marker == recorded && c.marked.Records > 0): // The user has deleted the intents.
+	case unrecorded && !complete && (purged || !announced): // Without an intent, the user has chosen to continue.
 		log.Warn("the JetStream sink continues after a batch whose beginning is deleted; if the server has run out of storage, records may be missing or repeated")
 	}
 	return nil

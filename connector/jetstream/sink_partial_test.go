@@ -133,14 +133,16 @@ func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
 }
 
 // captureLog returns a function that ends the last attempt, and checks the log of the attempts since this call.
-func (j *sinkJob) captureLog() func(want string) {
+func (j *sinkJob) captureLog() func(want ...string) {
 	var log strings.Builder
 	j.log = slog.New(slog.NewTextHandler(&log, nil))
-	return func(want string) {
+	return func(want ...string) {
 		j.t.Helper()
 		must(j.t, j.committer.Close())
-		if !strings.Contains(log.String(), want) {
-			j.t.Errorf("the log lacks %q:\n%s", want, &log)
+		for _, part := range want {
+			if !strings.Contains(log.String(), part) {
+				j.t.Errorf("the log lacks %q:\n%s", part, &log)
+			}
 		}
 	}
 }
@@ -198,6 +200,20 @@ func TestRealOnlyEarlierReplicasExcludeAPartialBatch(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The replicas may have been removed and added again while the sink was publishing.
+func TestRealPurgeOfOpeningMarkersWithReplicasWarns(t *testing.T) {
+	t.Parallel()
+	f := newFixtureOn(t, natstest.Cluster(t)[0], 3)
+	j, committables := f.publishInPart()
+	f.unlimit()
+	f.Put("s.other", "from another publisher", "and another")
+	f.purge(natsjs.WithPurgeSubject(openingSubject))
+	wantWarning := j.captureLog()
+	must(t, j.start(committables...))
+	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
+	wantWarning("may publish records again", "records may be missing or repeated")
 }
 
 func TestRealRemedyForAStreamThatDeniesDeletions(t *testing.T) {
