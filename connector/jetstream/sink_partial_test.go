@@ -42,6 +42,7 @@ func newFullFixture(t *testing.T) (f *fixture, values []string) {
 // fill lets a commit store a part of its n records, and then makes room.
 func (f *fixture) fill(j *sinkJob, committables []writeahead.Committable, n int) {
 	f.interruptCommit(j, committables, 100)
+	must(f.t, j.committer.Close())
 	must(f.t, f.DeleteStream(f.t.Context(), "FILLER"))
 	if stored := len(f.Values("S", "s.out")); stored >= n {
 		f.t.Fatalf("the server has stored %d records, so its storage was not full", stored)
@@ -278,6 +279,7 @@ func fillAccount(t *testing.T) (f *fixture, j *sinkJob, values []string, committ
 	j = f.startSink()
 	committables = j.write(values...)
 	f.interruptCommit(j, committables, 1)
+	must(t, j.committer.Close())
 	return f, j, values, committables
 }
 

@@ -102,13 +102,24 @@ func (j *sinkJob) followRemedy(err error) {
 // publishInPart ends an attempt after the stream has become full in the middle of a checkpoint of 30 records.
 func (f *fixture) publishInPart(opts ...SinkOption) (*sinkJob, []writeahead.Committable) {
 	f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs, c.Discard = 14, natsjs.DiscardNew })
-	j := f.startSink(append(opts, BatchSize(6))...)
+	connections := make(chan *nats.Conn, 100)
+	j := f.startSink(append(opts, BatchSize(6), Client(nats.ConnectHandler(func(nc *nats.Conn) { connections <- nc })))...)
 	committables := j.write(numbers(0, 30)...)
 	f.interruptCommit(j, committables, 8)
+	// A batch that is still on its way would be stored once the test makes room. The stream answers the messages of
+	// a connection in order, so it has refused that batch when it refuses this message.
+	refused := &nats.Msg{Subject: "s.other", Header: nats.Header{natsjs.ExpectedLastSeqHeader: {"1000"}}}
+	for len(connections) > 0 {
+		if nc := <-connections; !nc.IsClosed() {
+			_, err := nc.RequestMsgWithContext(deadline(f.t), refused)
+			must(f.t, err)
+		}
+	}
+	must(f.t, j.committer.Close())
 	return j, committables
 }
 
-// interruptCommit ends an attempt whose commit cannot finish, once the stream has n records.
+// interruptCommit cancels a commit that cannot finish, once the stream has n records.
 func (f *fixture) interruptCommit(j *sinkJob, committables []writeahead.Committable, n int) {
 	ctx, cancel := context.WithCancel(j.ctx.Ctx)
 	ended := make(chan error)
@@ -118,7 +129,6 @@ func (f *fixture) interruptCommit(j *sinkJob, committables []writeahead.Committa
 	must(f.t, err)
 	cancel()
 	expect.ErrorIs(f.t, <-ended, context.Canceled)
-	must(f.t, j.committer.Close())
 }
 
 func (f *fixture) unlimit() { f.change(func(c *natsjs.StreamConfig) { c.MaxMsgs = -1 }) }
