@@ -74,6 +74,16 @@ func Stop(t *testing.T, o embedded.Options, ready <-chan struct{}, build func(*s
 // results, in any order, must be those of dir/results/after. Together with dir/results/before, which the
 // job had emitted at the gate, they must be the results of a run without a restore. A result is one line.
 func Resume(t *testing.T, dir string, results func(*stream.Job, *jobtest.Gate) stream.Stream[string]) {
+	resume(t, dir, results, true)
+}
+
+// ResumeLikeWriter is Resume without the comparison with a run that has no restore. It is for savepoints whose
+// writer has lost values.
+func ResumeLikeWriter(t *testing.T, dir string, results func(*stream.Job, *jobtest.Gate) stream.Stream[string]) {
+	resume(t, dir, results, false)
+}
+
+func resume(t *testing.T, dir string, results func(*stream.Job, *jobtest.Gate) stream.Stream[string], lossless bool) {
 	var out *collect.Sink[string]
 	build := func(gate *jobtest.Gate) func(*stream.Job) {
 		out = collect.New[string]()
@@ -97,7 +107,9 @@ func Resume(t *testing.T, dir string, results func(*stream.Job, *jobtest.Gate) s
 		return written
 	})
 	before, after := readLines(t, filepath.Join(stored, "before")), readLines(t, filepath.Join(stored, "after"))
-	wantLines(t, finish(t, options(t, embedded.Heap, 1)), slices.Concat(before, after))
+	if lossless {
+		wantLines(t, finish(t, options(t, embedded.Heap, 1)), slices.Concat(before, after))
+	}
 	Restores(t, dir, take, func(t *testing.T, o embedded.Options) { wantLines(t, finish(t, o), after) })
 }
 

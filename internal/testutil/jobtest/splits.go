@@ -27,6 +27,16 @@ func NewGate() *Gate {
 // Open lets the split continue.
 func (g *Gate) Open() { g.onOpened.Do(func() { close(g.opened) }) }
 
+// IsOpen reports whether Open has been called.
+func (g *Gate) IsOpen() bool {
+	select {
+	case <-g.opened:
+		return true
+	default:
+		return false
+	}
+}
+
 // Wait blocks until the gate is open.
 func (g *Gate) Wait() { <-g.opened }
 
@@ -202,11 +212,9 @@ func (r *scriptReader[T]) emit(s *position, out *connector.Output[Item[T]]) bool
 		s.Next++
 		return true
 	}
-	select {
-	case <-item.gate.opened:
+	if item.gate.IsOpen() {
 		s.Next++
 		return true
-	default:
 	}
 	if len(out.Vals) == 0 {
 		item.gate.reach()
