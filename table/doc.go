@@ -18,7 +18,8 @@
 // use.
 //
 // A restore by another executable computes all derived tables again from the stored source rows, so that they
-// follow changed functions. [Version] limits that to the deployments that need it.
+// follow changed functions. [Version] limits that to the deployments that need it. If storing has lost a
+// part of those rows, the restore reloads them from PostgreSQL, or else keeps the derived rows and warns.
 //
 // An id identifies state in snapshots. The options are [Version], stream.Parallelism, stream.Named,
 // stream.MaxBadRecordsPerHour and, for the rows that an operator stores, stream.RecordCodec and

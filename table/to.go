@@ -17,7 +17,7 @@ import (
 // Immediately for lower latency. A dry run takes no checkpoints, so it implies Immediately.
 //
 // Only an exactly-once sink is certain to equal the table after a failure. To never deletes a row that
-// the job has not seen, so begin with an empty destination.
+// the job has not seen, so begin with an empty destination. After --rewind, the sink receives all rows again.
 //
 // The sink has the id, and the operator ID-rows stores the rows.
 //

@@ -15,6 +15,8 @@ import (
 // results. Otherwise the new function applies only to the rows that change afterwards. A table with several
 // versions among its inputs is computed again if any of them changes.
 //
+// A new version also computes the tables that a restore would keep because their stored rows are not whole.
+//
 // Every function of this package that takes options accepts Version.
 func Version(n int) stream.Option {
 	return options().Wrap(declare.Option{Name: tables.VersionOption, Owners: "the functions of package table", Value: n}).(stream.Option)

@@ -52,7 +52,8 @@ func Table[K comparable, V any](db *Database, name string, opts ...stream.Option
 		}
 	}, stream.Named(name), parts.option())
 	patches := streamOption(db.source.Tables[index].Patches())
-	t := tables.FromEdits(edits, db.id+"-"+notInID.ReplaceAllString(name, "_"), append(slices.Clip(opts), parts.option(), patches)...)
+	reloadable := streamOption(db.source.Tables[index].Reloadable())
+	t := tables.FromEdits(edits, db.id+"-"+notInID.ReplaceAllString(name, "_"), append(slices.Clip(opts), parts.option(), patches, reloadable)...)
 	parts.join()
 	return t
 }

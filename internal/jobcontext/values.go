@@ -33,6 +33,8 @@ type Values struct {
 	// The engine sets these fields for an enumerator.
 
 	Load Load
+	// Reload names the tables whose rows the source must all deliver again before it is loaded.
+	Reload []string
 	// FormerLineages has the last attempt of each other lineage that has used the job's directory.
 	FormerLineages map[string]int64
 	// Fresh is true if this attempt has applied --fresh.

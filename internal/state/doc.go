@@ -14,6 +14,7 @@
 //   - ordered: sorted maps with snapshots, for the rows of served tables; memtree implements them in memory.
 //   - reduction: the check whether a reduce function fails on the stored value.
 //   - retract: counts, sums, minima, maxima and distinct counts from which rows can be removed.
+//   - rowloss: what storing loses of the rows of a table.
 //   - sequence: trees for the long sorted arrays of one key, such as timers and windows.
 //   - snapshot: the stored format of snapshots, and the redistribution of operator state.
 //   - spill: the elements of collections that exceed memory, as rows of the tier.

@@ -106,6 +106,7 @@ func merge(into *snapshot.Operator, part snapshot.Operator) {
 		into.States = part.States
 	}
 	into.MaxParallelism = max(into.MaxParallelism, part.MaxParallelism)
+	into.Table = snapshot.MergeTables(into.Table, part.Table)
 	into.KeyFormat = cmp.Or(into.KeyFormat, part.KeyFormat)
 	into.SplitFormat = cmp.Or(into.SplitFormat, part.SplitFormat)
 	into.CommittableFormat = cmp.Or(into.CommittableFormat, part.CommittableFormat)

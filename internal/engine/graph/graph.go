@@ -64,6 +64,10 @@ type Node struct {
 	Lookup bool
 	// Rows is how the operator emits a table.
 	Rows Rows
+	// Storage describes the rows of an operator with StoredRows.
+	Storage RowStorage
+	// ReloadsTables is true for the source of an operator with RowStorage.Reloadable.
+	ReloadsTables bool
 	// Version is the argument of table.Version, or nil. The parts of one call share the pointer.
 	Version *int
 	// Revision identifies the functions from which the state of the operator follows; see SetRevision. It is

@@ -37,6 +37,16 @@ func (p *Plan) trackLoads() {
 	}
 }
 
+// AwaitLoad plans a node as if it had LoadAwaited.
+func (p *Plan) AwaitLoad(n *Node) {
+	for _, s := range p.Stages {
+		if slices.Contains(s.Nodes, n) {
+			s.Load = LoadAwaited
+		}
+	}
+	p.trackLoads()
+}
+
 // inputSources returns the sources that the node pauses for its first input, or awaits for its second input.
 func (n *Node) inputSources(second bool) (sources []*Node) {
 	for _, e := range n.Inputs {

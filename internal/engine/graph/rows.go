@@ -3,6 +3,9 @@ package graph
 import (
 	"strconv"
 	"strings"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Rows is whether and how an operator emits the rows of a table. Their consumers accept repeated rows.
@@ -16,6 +19,18 @@ const (
 	// StoredRows is an operator that repeats its rows from its state; see stage.Restore.RepeatRows.
 	StoredRows
 )
+
+// RowStorage is what a restore needs to decide whether results can be computed again from stored rows.
+type RowStorage struct {
+	// LossIn has a function for the name of each state with rows. It judges a snapshot that lacks
+	// snapshot.Operator.Table by the stored format.
+	LossIn map[string]func(codec.Format) snapshot.RowLoss
+	// Omits is true if storing a row can lose a part of it.
+	Omits bool
+	// Reloadable is empty unless the operator has one source, which can deliver all rows again as a part of its
+	// initial load. It is the name of the table in jobcontext.Values.Reload.
+	Reloadable string
+}
 
 // TableInputs returns the nearest operators with state whose rows the node stores.
 func (n *Node) TableInputs() (inputs []*Node) {

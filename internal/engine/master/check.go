@@ -61,10 +61,9 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 		c.Notes = append(c.Notes, change.WarningLabel+d+" is dropped because --allow-non-restored-state is set")
 	}
 	c.refuse(checkOperators(r, g))
-	for _, n := range restoreNotes(r, g, m) {
+	for _, n := range append(restoreNotes(r, g, m), tableNotes(r, g)...) {
 		c.Notes = append(c.Notes, n.String())
 	}
-	c.Notes = append(c.Notes, tableNotes(r, g)...)
 	plan, err := o.stages(g, m)
 	if err != nil {
 		return err

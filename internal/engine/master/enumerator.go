@@ -44,6 +44,7 @@ type enumerator struct {
 	startTime     *jobcontext.StartTime
 	startPosition jobcontext.StartPosition
 	load          jobcontext.Load
+	reload        []string
 
 	// running is true while run executes. awaited counts the calls for which a
 	// barrier is waiting.
@@ -119,7 +120,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
 	e.ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
-		v.Load, v.StartTime, v.StartPosition = e.load, e.startTime, &e.startPosition
+		v.Load, v.Reload, v.StartTime, v.StartPosition = e.load, e.reload, e.startTime, &e.startPosition
 		v.Lineage, v.Fresh, v.FormerLineages = e.attempt.Lineage, e.attempt.Fresh(), map[string]int64{}
 		for _, former := range e.attempt.FormerLineages {
 			v.FormerLineages[former.Lineage] = former.LastAttempt

@@ -83,7 +83,16 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 		}
 	}
 	for _, note := range tableNotes(r, g) {
-		log.Info("restoring tables", "snapshot", from.ID, "note", note)
+		if note.Kind == change.Warning {
+			log.Warn("the stored rows of a table are not whole", "snapshot", from.ID, "note", note.Text)
+		} else {
+			log.Info("restoring tables", "snapshot", from.ID, "note", note.Text)
+		}
+	}
+	for _, n := range g.Nodes {
+		if r.Table(n.ID).Reloads {
+			plan.AwaitLoad(n)
+		}
 	}
 	return plan, r, nil
 }
@@ -105,7 +114,7 @@ func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (not
 		c, ok := n.Body.(stage.RestoreNoter)
 		switch {
 		case !ok:
-		case r.Recomputes(n.ID):
+		case r.Table(n.ID).Recomputed:
 			notes = append(notes, withoutIncomplete(c.RestoreNotes(r.Operator(n.ID)))...)
 		case r.Operator(n.ID) != nil:
 			notes = append(notes, c.RestoreNotes(r.Operator(n.ID))...)

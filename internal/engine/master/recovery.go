@@ -38,6 +38,7 @@ func (m *Master) Recover(ctx context.Context) error {
 	m.attempt = attempt
 	if r := m.restored; r != nil {
 		r.Blobs, r.Dir, r.ShareFiles = m.cfg.Observe(attempt.RestoredBlobs), attempt.RestoredDir, attempt.Share
+		r.FollowsStop, r.Rewound = attempt.FollowsStop, attempt.Rewound
 	}
 	return worker.Guard(func() error { return attempt.ResolveSinks(ctx, m.committers) })
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // RestoredAt loads the completed checkpoint id of this attempt, for subtasks that replace
-// failed subtasks. For id 0 it returns Restored.
+// failed subtasks. For id 0 it returns the snapshot of Restored.
 func (m *Master) RestoredAt(ctx context.Context, id int64) (*worker.Restored, error) {
 	if id == 0 {
-		return m.restored, nil
+		return m.restored.ForRestart(m.cfg.Graph), nil
 	}
 	blobs, dir := m.cfg.Start.Blobs, snapshot.CheckpointDir(m.cfg.Graph.Job, id)
 	meta, err := snapshot.Load(ctx, blobs, dir)

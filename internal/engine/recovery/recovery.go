@@ -137,6 +137,9 @@ type Attempt struct {
 	// Share is true if this attempt's checkpoints may refer to the shared files of Restored,
 	// because it is in the job's directory and the engine owns it.
 	Share bool
+	// FollowsStop is true if the job has stopped with Restored, and is not known to have written output since.
+	// Rewound is true if this or an earlier attempt has restored it with --rewind. At most one is true.
+	FollowsStop, Rewound bool
 	// NextID is the id of the attempt's first checkpoint.
 	NextID int64
 	// Reprocess holds the times of the run that the attempt continues. StartOptions.Prepare may replace
@@ -512,6 +515,8 @@ func (s *starter) attempt(from origin) *Attempt {
 		a.Restored, a.RestoredBlobs, a.RestoredDir = from.meta, from.blobs, from.dir
 		a.NextID = max(a.NextID, from.meta.ID+1)
 		a.open = s.view.unproven(from.found)
+		a.Rewound = from.explicit && s.req.Rewind || s.view.rewoundTo(from.ref)
+		a.FollowsStop = !a.Rewound && s.view.followsStop(from.found)
 	}
 	return a
 }

@@ -45,6 +45,8 @@ type Context struct {
 	Now func() int64
 	// Restore is what a snapshot holds for the operator, nil on a fresh start.
 	Restore *Restore
+	// Table applies to the operators of tables, including those that are new or have no state.
+	Table TablePlan
 	// Wake makes the stage check for work. Any goroutine may call it.
 	Wake func()
 	// ToEnumerator sends a message to the source's enumerator. Any goroutine may call it. It is nil
@@ -133,8 +135,9 @@ type Restore struct {
 	Ended bool
 	// Loaded is true if all subtasks of a source had emitted the initial load.
 	Loaded bool
-	// RepeatRows is true if the operator has another graph.Node.Revision, or if a consumer needs all its rows.
-	// An operator with graph.StoredRows then emits them before it passes on the end of the load or any barrier.
+	// RepeatRows is true if the operator is computed again, or if a consumer needs all its rows.
+	// An operator with graph.StoredRows then emits them before it passes on the end of the load or, without
+	// TablePlan.AwaitsReload, any barrier.
 	RepeatRows bool
 	// Published is nil unless the operator is a sink.
 	Published *snapshot.Published

@@ -57,6 +57,7 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 	for i, op := range t.Operators {
 		p, err := op.Snapshot(b)
 		p.Operator, p.Ended = t.Contexts[i].Operator, t.done || t.Contexts[i].EndedBeforeRestore()
+		p.Table = t.Contexts[i].Table.atBarrier()
 		p.Interrupted = p.Interrupted && !t.done
 		if i == 0 && t.async != nil && t.idle {
 			p.Watermark, p.Interrupted = nil, true

@@ -144,7 +144,7 @@ func (c *Context) divertTo(tag string, r BadRecord) error {
 	if out == nil {
 		return r.Err
 	}
-	if err := c.Limit.Add(1); err != nil {
+	if err := c.countBadRecord(); err != nil {
 		return fmt.Errorf("%w; the last cause: %w", err, r.Err)
 	}
 	if r.Operator = c.Operator; tag == SetAsideTag {

@@ -154,6 +154,9 @@ func (t *Task) passLoaded() (passed bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	for _, c := range t.Contexts {
+		c.Table.endRepeating()
+	}
 	l.passed.Store(true)
 	t.Epoch.Table.Loaded()
 	for _, w := range t.Outputs {

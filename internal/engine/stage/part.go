@@ -27,6 +27,8 @@ type Part struct {
 	Ended bool
 	// Loaded is as in snapshot.Subtask.
 	Loaded bool
+	// Table is as in snapshot.Operator. The task sets it.
+	Table snapshot.Table
 	// Expiry is nil unless the operator has event-time windows.
 	Expiry *snapshot.Expiry
 	// Published is nil unless the operator is a sink.

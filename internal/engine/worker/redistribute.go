@@ -18,7 +18,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 		return nil
 	}
 	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: inputEnded(op, subtask, parallelism)}
-	out.Loaded, out.RepeatRows = r.Loaded(n.ID), r.repeatRows[n.ID]
+	out.Loaded, out.RepeatRows = r.Loaded(n.ID), r.repeats(n.ID)
 	if !reassignsSplits(n) {
 		out.Splits = splitsFor(op, subtask, parallelism)
 	}

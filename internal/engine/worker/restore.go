@@ -21,6 +21,8 @@ type Restored struct {
 	Dir   string
 	// ShareFiles is true if later checkpoints may refer to the snapshot's files.
 	ShareFiles bool
+	// FollowsStop and Rewound are as in recovery.Attempt. The caller sets them too.
+	FollowsStop, Rewound bool
 
 	meta *snapshot.Metadata
 	// ops are the stored operators by ID, without the states that are dropped.
@@ -35,8 +37,8 @@ type Restored struct {
 	// snapshot if that is another job, because that may be a mistake.
 	name    string
 	dropped []string
-	// repeatRows holds stage.Restore.RepeatRows by operator, and recomputed the results of Recomputes.
-	repeatRows, recomputed map[string]bool
+	// tables has a step for each operator of the job.
+	tables map[string]*tableStep
 }
 
 // RestoreOptions control how NewRestored matches a snapshot with a job.
@@ -82,7 +84,20 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 			r.sourcesKnown = false
 		}
 	}
+	r.planTables(g)
 	return r, errors.Join(append(errs, r.matchTables(g))...)
+}
+
+// ForRestart returns a copy of r for subtasks that replace failed subtasks, which may have written output. It
+// returns nil if r is nil.
+func (r *Restored) ForRestart(g *graph.Graph) *Restored {
+	if r == nil {
+		return nil
+	}
+	again := *r
+	again.FollowsStop = false
+	again.planTables(g) // The failed subtasks have used their allowances.
+	return &again
 }
 
 // Operator returns the part of a stored operator that the job restores. It returns nil

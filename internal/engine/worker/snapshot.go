@@ -220,6 +220,9 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
 	}
 	op.Subtasks[0].MaxEventTime, op.Subtasks[0].Loaded = p.MaxEventTime, p.Loaded
+	if node.Rows != graph.NoRows || node.ReloadsTables {
+		op.Table = new(p.Table)
+	}
 	if f, ok := node.Body.(stage.RestoreNoter); ok {
 		op.JSONMembers = f.JSONMembers()
 	}

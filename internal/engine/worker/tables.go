@@ -3,48 +3,61 @@ package worker
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/state/tableinputs"
 )
 
-// Recomputes reports whether a stored operator of a table has another revision now, and therefore receives all
-// rows of its inputs again.
-func (r *Restored) Recomputes(operator string) bool { return r.recomputed[operator] }
+// Table returns the verdict on an operator of the job. It is zero outside tables.
+func (r *Restored) Table(operator string) TableVerdict { return r.tables[operator].TableVerdict }
+
+// repeats returns stage.Restore.RepeatRows.
+func (r *Restored) repeats(operator string) bool {
+	s := r.tables[operator]
+	return s != nil && s.repeats
+}
 
 // RepeatsRows reports whether any table repeats its rows. r may be nil.
-func (r *Restored) RepeatsRows() bool { return r != nil && len(r.repeatRows) > 0 }
+func (r *Restored) RepeatsRows() bool {
+	return r != nil && slices.ContainsFunc(slices.Collect(maps.Keys(r.tables)), r.repeats)
+}
 
-// matchTables finds the tables that must repeat their rows for an operator that is new or has another revision.
-// It refuses a stored operator that reads another table, because that table would never delete the rows of
-// the former input.
-func (r *Restored) matchTables(g *graph.Graph) error {
-	isNew := func(n *graph.Node) bool {
-		op := r.ops[n.ID]
-		return op == nil || len(op.States) == 0 && (n.Keyed || op.Kind != n.Kind)
+// Reloads returns the names of the tables that a source must deliver again. r may be nil.
+func (r *Restored) Reloads(source *graph.Node) (tables []string) {
+	if r == nil {
+		return nil
 	}
+	for _, s := range r.tables {
+		if s.Reloads && slices.Contains(s.node.Sources(), source) {
+			tables = append(tables, s.node.Storage.Reloadable)
+		}
+	}
+	return tables
+}
+
+// isNew reports whether the snapshot lacks the state of an operator.
+func (r *Restored) isNew(n *graph.Node) bool {
+	op := r.ops[n.ID]
+	return op == nil || len(op.States) == 0 && (n.Keyed || op.Kind != n.Kind)
+}
+
+// matchTables refuses a stored operator that reads another table, because that table would never delete the rows
+// of the former input.
+func (r *Restored) matchTables(g *graph.Graph) error {
 	var errs []error
-	r.repeatRows, r.recomputed = map[string]bool{}, map[string]bool{}
 	for _, n := range slices.Backward(g.Nodes) {
-		inputs := n.TableInputs()
-		if !isNew(n) && len(inputs) > 0 && r.ops[n.ID].Revision != n.Revision {
-			r.recomputed[n.ID], r.repeatRows[n.ID] = true, true
-		}
-		if isNew(n) || r.recomputed[n.ID] || r.repeatRows[n.ID] && n.Rows == graph.DerivedRows {
-			for _, in := range inputs {
-				r.repeatRows[in.ID] = true
-			}
-		}
-		if isNew(n) {
+		if r.isNew(n) {
 			continue
 		}
+		inputs := n.TableInputs()
 		var ids []string
 		for _, in := range inputs {
 			ids = append(ids, in.ID)
 		}
 		stored, known := tableinputs.Stored(r.ops[n.ID])
-		if i := slices.IndexFunc(inputs, isNew); i >= 0 {
+		if i := slices.IndexFunc(inputs, r.isNew); i >= 0 {
 			errs = append(errs, fmt.Errorf("%s holds rows of operator %q, but not of its input %q, %s", r.name, n.ID, inputs[i].ID, obsoleteRows))
 		} else if known && !slices.Equal(stored, ids) {
 			errs = append(errs, fmt.Errorf("%s holds rows of operator %q from the tables %q, but it now reads %q, %s", r.name, n.ID, stored, ids, obsoleteRows))

@@ -188,7 +188,7 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 		return fmt.Errorf("read ledger record %s in %s: %w", s.Record.Name, blobs, err)
 	}
 	if from := a.Restored; from != nil {
-		s.From = &restorePoint{Dir: a.RestoredDir, ID: from.ID, Completed: from.Completed, Share: a.Share}
+		s.From = &restorePoint{Dir: a.RestoredDir, ID: from.ID, Completed: from.Completed, Share: a.Share, FollowsStop: a.FollowsStop, Rewound: a.Rewound}
 		if path, ok := m.paths.Load(storedAt{a.RestoredBlobs.String(), a.RestoredDir}); ok {
 			s.From.Path = path.(string)
 		}

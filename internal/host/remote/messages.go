@@ -81,6 +81,8 @@ type restorePoint struct {
 	// ID and Completed identify the snapshot.
 	ID, Completed int64
 	Share         bool
+	// FollowsStop and Rewound are as in recovery.Attempt.
+	FollowsStop, Rewound bool `json:",omitzero"`
 }
 
 // barrier is a stage.Barrier without its open storage. It is also the payload of a barrier's element.

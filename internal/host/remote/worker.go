@@ -147,6 +147,7 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err err
 	}
 	if r := a.restored; r != nil {
 		r.Blobs, r.Dir, r.ShareFiles = blobs, dir, s.From.Share
+		r.FollowsStop, r.Rewound = s.From.FollowsStop, s.From.Rewound
 		if r.ShareFiles {
 			c.SharedFiles = from.Files
 		}

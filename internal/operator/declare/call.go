@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
 // Call is the declaration of one node.
@@ -66,6 +67,9 @@ func (c *Call) Helper(suffix string, inputs ...Input) *Call {
 	h.Call, h.Version = c.CallID(), c.Version
 	return h
 }
+
+// RecordCodec returns the codec that stream.RecordCodec gives a type, or nil.
+func (c *Call) RecordCodec(records reflect.Type) *anycodec.Codec { return c.takeStored(records).codec }
 
 // Describe adds a parameter of the operator to the plan of the job.
 func (c *Call) Describe(name string, value any) {

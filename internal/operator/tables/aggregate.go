@@ -101,7 +101,7 @@ func (o *aggregateOp) bind(k *keyed) {
 
 func (o *aggregateOp) start() error {
 	if _, otherKind := o.k.ChangedDetail("rows"); otherKind {
-		o.k.deferring = true
+		o.k.owesRows, o.k.deferring = true, true
 	}
 	a := o.Aggregator
 	o.folder = &folder{agg: a, rows: o.rows, order: o.k.Registry.Fields()[0].Collection.Order, acc: a.Acc.NewPadded(), other: a.Acc.NewPadded()}
@@ -110,11 +110,16 @@ func (o *aggregateOp) start() error {
 }
 
 func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.Pointer) error {
+	in := o.In.read(o.Members.row(envelope))
+	if in.value != nil && o.k.ignoresRepeats() {
+		if same, err := o.rows.holds(in.key, in.value); same || err != nil {
+			return err
+		}
+	}
 	g, err := o.openCurrent(group, hash)
 	if err != nil {
 		return err
 	}
-	in := o.In.read(o.Members.row(envelope))
 	old, err := o.rows.get(in.key)
 	if err != nil {
 		return err

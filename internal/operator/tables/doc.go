@@ -11,7 +11,8 @@
 //     therefore needs no shuffle, and can run in the stage of its producer. FlatMap keeps the order, but its
 //     changes leave the subtask that owns the key of its input.
 //   - Nothing is in flight at a checkpoint. State that only orders changes in flight is not stored.
-//   - No function sees a row that an earlier revision has computed, and no snapshot holds such a row; see repeat.go.
+//   - No function sees a row that an earlier revision has computed, and no snapshot holds such a row, unless the
+//     stored rows are not whole; see repeat.go.
 //
 // docs/internals/format/tables.md lists the states.
 package tables

@@ -58,7 +58,7 @@ func (o *flatMapOp) bind(k *keyed) {
 	o.k, o.call, o.mark, o.pair = k, o.Bind(o.collect), new(bool), o.Result.Key.NewPadded()
 	o.second = unsafe.Add(o.pair, offsetOf(o.Result.Key.Reflect, "Second"))
 	o.marks = newRowMap(k.Registry, "subkeys", &Type{Key: o.Subkey.key, Value: anycodec.TypeOf[bool]()}, o.Subkey.collections, nil)
-	k.In[0].Receive = k.changes(o.In.Type, o.apply)
+	k.In[0].Receive, k.relay = k.changes(o.In.Type, o.apply), o.relay
 	k.count.of = func() (rows, unmatched int64) { return int64(o.marks.Len()), 0 }
 }
 
@@ -67,7 +67,8 @@ func (o *flatMapOp) collect(subkey, value unsafe.Pointer) {
 	o.Result.Value.Append(&o.values, value, 1)
 }
 
-func (o *flatMapOp) apply(in change, _ uint32) error {
+// expand collects the results of a change.
+func (o *flatMapOp) expand(in change) error {
 	complete := false
 	if in.value != nil {
 		if err := o.k.Context.Try(func() error { o.call(in.key, in.value); complete = true; return nil }); err != nil {
@@ -78,6 +79,38 @@ func (o *flatMapOp) apply(in change, _ uint32) error {
 		o.forgetResults()
 	}
 	o.In.Key.Set(o.pair, in.key)
+	return nil
+}
+
+// relay omits the results whose subkeys are not stored, because no later change would delete them.
+func (o *flatMapOp) relay(in change) error {
+	err := o.expand(in)
+	o.k.out.partial = true
+	for i := 0; i < o.values.Len && err == nil; i++ {
+		subkey := o.Subkey.key.At(o.subkeys, i)
+		var mark unsafe.Pointer
+		mark, err = o.markOf(subkey)
+		if mark != nil {
+			o.emit(subkey, o.Result.Value.At(o.values, i), false)
+		}
+	}
+	o.k.out.partial = false
+	o.forgetResults()
+	return err
+}
+
+// markOf normalizes a subkey, and returns its mark or nil.
+func (o *flatMapOp) markOf(subkey unsafe.Pointer) (unsafe.Pointer, error) {
+	if normalize := o.Subkey.key.normalize; normalize != nil {
+		normalize(subkey)
+	}
+	return o.marks.get(subkey)
+}
+
+func (o *flatMapOp) apply(in change, _ uint32) error {
+	if err := o.expand(in); err != nil {
+		return err
+	}
 	obsolete := o.marks.Len()
 	err := o.marks.each(nil, func(_, mark unsafe.Pointer) (bool, error) {
 		*o.mark = !*(*bool)(mark)
@@ -102,10 +135,7 @@ func (o *flatMapOp) forgetResults() {
 
 // put emits a result, and reports whether its subkey had the old mark.
 func (o *flatMapOp) put(subkey, value unsafe.Pointer) (renewed bool, err error) {
-	if normalize := o.Subkey.key.normalize; normalize != nil {
-		normalize(subkey)
-	}
-	mark, err := o.marks.get(subkey)
+	mark, err := o.markOf(subkey)
 	if err != nil {
 		return false, err
 	}

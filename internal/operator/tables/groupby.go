@@ -38,6 +38,7 @@ func GroupBy(c *declare.Call, g *Grouping) *Table {
 		c.Retired = []string{distinctState}
 	}
 	stored := rowOptions(c, g.In.Type)
+	trackLoss(c, c, "rows", g.In.Type) // New rows need no check, because the aggregator sees them only as they are stored.
 	rereads := !isFlat(g.In.Value.Reflect) || c.HasRecordCodec(g.In.Value.Reflect)
 	return addTable(c, g.Result, func() logic { return &aggregateOp{Grouping: g, kind: kind, stored: stored, rereads: rereads} })
 }

@@ -20,10 +20,12 @@ type Joiner struct {
 
 	// storedA and storedB are the options of the states.
 	storedA, storedB []state.Option
+	lossA, lossB     lossCheck
 }
 
 func (j *Joiner) takeOptions(c *declare.Call) {
 	j.storedA, j.storedB = rowOptions(c, j.A.Type), rowOptions(c, j.B.Type)
+	j.lossA, j.lossB = trackLoss(c, c, "left", j.A.Type), trackLoss(c, c, "right", j.B.Type)
 	switch {
 	case j.Right:
 		c.Describe("join", "outer")
@@ -88,6 +90,9 @@ func (o *joinOp) count() (rows, unmatched int64) {
 
 func (o *joinOp) applyLeft(in change, _ uint32) error {
 	old, changed, err := o.left.replace(in.value)
+	if err == nil {
+		o.k.noteLoss(o.lossA, in.value)
+	}
 	if !changed {
 		return err
 	}
@@ -99,7 +104,11 @@ func (o *joinOp) applyLeft(in change, _ uint32) error {
 }
 
 func (o *joinOp) applyRight(in change, _ uint32) error {
-	if _, changed, err := o.right.replace(in.value); !changed {
+	_, changed, err := o.right.replace(in.value)
+	if err == nil {
+		o.k.noteLoss(o.lossB, in.value)
+	}
+	if !changed {
 		return err
 	}
 	a, err := o.left.get()

@@ -75,6 +75,7 @@ func (o *referencesOp) bind(k *keyed) {
 	o.reference = newStoredKey(k.Registry, "reference", o.Subscriptions.address)
 	if k.In[0].Receive = k.changes(o.A.Type, o.apply); o.Left {
 		o.direct = state.ValueIn[bool](k.Registry, directState)
+		k.relay = o.relay
 		k.count.of = func() (rows, unmatched int64) {
 			direct, _ := o.direct.Get() // There is a current key, and a bool needs no decoding.
 			return oneIf(direct)
@@ -116,6 +117,26 @@ func (o *referencesOp) apply(in change, _ uint32) error {
 		return nil
 	}
 	return cmp.Or(o.reference.Set(to), o.markDirect(false))
+}
+
+// relay answers a row that refers to nothing. matchOp repeats the results of the other rows.
+func (o *referencesOp) relay(in change) error {
+	referred, _, err := o.reference.compare(nil)
+	if referred || in.value == nil || err != nil {
+		return err
+	}
+	refers := true
+	err = o.k.Context.Try(func() error { refers = o.Reference(in.value, o.to); return nil })
+	if refers || err != nil {
+		return err
+	}
+	result, err := o.join(o.k.Context, in.value, nil, o.answers.value)
+	if err == nil {
+		o.usedDirect, o.answers.partial = true, true
+		o.answers.send(change{key: in.key, value: result}, 0)
+		o.answers.partial = false
+	}
+	return err
 }
 
 // nextMove returns a positive number that is greater than the earlier ones, and unique among all subtasks.
@@ -176,9 +197,15 @@ func (o *matchOp) subscribe(_ unsafe.Pointer, hash uint32, envelope unsafe.Point
 	if in.value == nil {
 		return cmp.Or(o.left.Remove(in.key), o.answer(in, nil, hash, move))
 	}
+	if move == 0 && o.k.ignoresRepeats() {
+		if same, err := o.left.holds(in.key, in.value); same || err != nil {
+			return err
+		}
+	}
 	if err := o.left.Put(in.key, in.value); err != nil {
 		return err
 	}
+	o.k.noteLoss(o.lossA, in.value)
 	if o.k.deferring {
 		if move == 0 {
 			return nil
@@ -193,7 +220,11 @@ func (o *matchOp) subscribe(_ unsafe.Pointer, hash uint32, envelope unsafe.Point
 }
 
 func (o *matchOp) applyRight(in change, hash uint32) error {
-	if _, changed, err := o.right.replace(in.value); !changed || o.k.deferring {
+	_, changed, err := o.right.replace(in.value)
+	if err == nil {
+		o.k.noteLoss(o.lossB, in.value)
+	}
+	if !changed || o.k.deferring {
 		return err
 	}
 	return o.answerAll(in.value, hash)
@@ -217,6 +248,7 @@ func (o *matchOp) answerAll(b unsafe.Pointer, hash uint32) error {
 func (o *matchOp) answer(a change, b unsafe.Pointer, hash uint32, move int64) (err error) {
 	if a.value, err = o.join(o.k.Context, a.value, b, o.answers.value); err == nil {
 		*(*route)(o.answers.record) = route(hash)
+		o.answers.partial = o.k.out.partial
 		o.answers.send(a, move)
 	}
 	return err

@@ -13,14 +13,15 @@ import (
 // Latest adds the operator that stores the rows of table.From and table.Latest. c has the options, and rows
 // is c or a part of it. value returns the row of a record, or nil for a deletion.
 func Latest(c, rows *declare.Call, t *Type, value func(record unsafe.Pointer) unsafe.Pointer) *Table {
-	stored := rowOptions(c, t)
-	return addTable(rows, t, func() logic { return &latestOp{value: value, stored: stored} })
+	stored, loss := rowOptions(c, t), trackLoss(rows, c, "rows", t)
+	return addTable(rows, t, func() logic { return &latestOp{value: value, stored: stored, loss: loss} })
 }
 
 type latestOp struct {
 	k      *keyed
 	value  func(record unsafe.Pointer) unsafe.Pointer
 	stored []state.Option
+	loss   lossCheck
 	rows   storedRows
 }
 
@@ -58,7 +59,10 @@ func (o *latestOp) store(key, old, record unsafe.Pointer) (stored bool, _ error)
 		stored = err == nil
 		return err
 	})
-	if changed {
+	if stored {
+		o.k.noteLoss(o.loss, v)
+	}
+	if changed || stored && o.k.owesRows && o.k.Context.Table.Reloads {
 		o.k.out.emit(change{key, v, old == nil && o.k.marksInsertions})
 	}
 	return stored, err
@@ -85,11 +89,11 @@ func FromEdits(c *declare.Call, t *Type, read func(record unsafe.Pointer) Edit) 
 	for i := range c.Inputs {
 		c.Inputs[i].Body = stage.BroadcastHashEdge{HashEdge: c.In[0].Edge, ToAll: func(e unsafe.Pointer) bool { return read(e).appliesToAll() }}
 	}
-	stored := rowOptions(c, t)
+	stored, loss := rowOptions(c, t), trackLoss(c, c, "rows", t)
 	patches, _ := c.Take(patchesOption)
 	fields, _ := patches.([]Field)
 	return addTable(c, t, func() logic {
-		return &editOp{latestOp: latestOp{value: func(v unsafe.Pointer) unsafe.Pointer { return v }, stored: stored}, patcher: patcher{fields: fields}, read: read}
+		return &editOp{latestOp: latestOp{value: func(v unsafe.Pointer) unsafe.Pointer { return v }, stored: stored, loss: loss}, patcher: patcher{fields: fields}, read: read}
 	})
 }
 

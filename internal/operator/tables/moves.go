@@ -150,6 +150,7 @@ func (o *resultsOp) receive(rows *stage.Rows) error {
 		answer := o.Result.read(o.Answers.row(envelope))
 		if current, ordered := o.moves.admit(answer.key, hash, *(*route)(envelope), *o.Answers.move(envelope)); current {
 			answer.inserted = answer.inserted && ordered // An overtaken deletion is dropped.
+			o.out.partial = o.Result.isPartial(o.Answers.row(envelope))
 			o.out.emit(answer)
 		}
 	}

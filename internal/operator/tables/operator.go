@@ -28,8 +28,9 @@ type keyed struct {
 	logic logic
 	node  *graph.Node
 	count rowCount
-	// deferring is true until the operator has applied stage.Restore.RepeatRows; see repeat.go.
-	deferring bool
+	// owesRows is true until the operator has emitted all its rows after a restore, and deferring if it emits no
+	// results until then; see repeat.go.
+	owesRows, deferring bool
 	// out and marksInsertions are set for the operators of addTable.
 	out             output
 	marksInsertions bool
@@ -38,6 +39,8 @@ type keyed struct {
 
 	// repeatRow emits the rows of the current key, and deletes those that other functions may have given it.
 	repeatRow func(key unsafe.Pointer) error
+	// relay emits the results of a partial row as partial rows, and changes no state.
+	relay func(in change) error
 	// open runs after the state is restored. The other hooks run before those methods of keyed.
 	open, flush, prepareSnapshot, endInput func() error
 	snapshot                               func()
@@ -73,7 +76,8 @@ func runHook(hook func() error) error {
 }
 
 func (k *keyed) Open(c *stage.Context) error {
-	k.deferring = c.Restore != nil && c.Restore.RepeatRows
+	k.owesRows = c.Restore != nil && c.Restore.RepeatRows || c.Table.Reloads
+	k.deferring = k.owesRows && !c.Table.Keeps
 	if err := k.Keyed.Open(c); err != nil {
 		return err
 	}
@@ -96,7 +100,7 @@ func (k *keyed) Flush() error {
 		return err
 	}
 	if k.isSource {
-		if err := k.repeatRows(); err != nil {
+		if err := k.repeatUnlessReloading(); err != nil {
 			return err
 		}
 	}
@@ -117,7 +121,7 @@ func (k *keyed) PrepareSnapshot(b *stage.Barrier) error {
 	if err := requireAligned(&k.Base, b); err != nil {
 		return err
 	}
-	if err := k.repeatRows(); err != nil {
+	if err := k.repeatUnlessReloading(); err != nil {
 		return err
 	}
 	return runHook(k.prepareSnapshot)
@@ -127,6 +131,7 @@ func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	if k.count.save(); k.snapshot != nil {
 		k.snapshot()
 	}
+	k.Context.Table.Stored.Pending = k.deferring && k.repeatRow != nil
 	lists, err := k.Registry.SnapshotLists()
 	if err != nil {
 		return stage.Part{}, k.Fail(err)
@@ -137,7 +142,7 @@ func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 }
 
 func (k *keyed) EndInput() error {
-	if err := k.repeatRows(); err != nil {
+	if err := k.repeatUnlessReloading(); err != nil {
 		return err
 	}
 	return cmp.Or(runHook(k.endInput), k.Keyed.EndInput())
@@ -172,7 +177,15 @@ func (k *keyed) loop(handle func(key unsafe.Pointer, hash uint32, record unsafe.
 //
 //go:noinline
 func (k *keyed) changes(t *Type, handle func(c change, hash uint32) error) func(*stage.Rows) error {
-	return k.loop(func(_ unsafe.Pointer, hash uint32, row unsafe.Pointer) error { return handle(t.read(row), hash) })
+	return k.loop(func(_ unsafe.Pointer, hash uint32, row unsafe.Pointer) error {
+		switch {
+		case !t.isPartial(row) || !k.Context.Table.Keeps:
+			return handle(t.read(row), hash)
+		case k.relay != nil && k.Context.Restore.RepeatRows:
+			return k.relay(t.read(row))
+		}
+		return nil
+	})
 }
 
 // counted keeps the number of rows for a function of EachKey or VisitKeys that adds or removes rows.

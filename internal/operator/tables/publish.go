@@ -53,12 +53,14 @@ type publishOp struct {
 	// A key that has changed has its new row in pending, unless the row is deleted.
 	published, pending storedRows
 	changed            state.Value[bool]
-	// unpublished has an element if a snapshot holds changed keys.
+	// unpublished has an element if a snapshot holds changed keys. The element is false if all rows are due.
 	unpublished state.UnionList[bool]
 	// keys and hashes list all changed keys, unless search is true.
 	keys   erased.Slice
 	hashes []uint32
 	search bool
+	// resends is true from a rewind until the sink has received all rows again. It implies search.
+	resends bool
 }
 
 func (o *publishOp) bind(k *keyed) {
@@ -76,7 +78,9 @@ func (o *publishOp) open() error {
 	if c.Subtask == 0 && !c.Stepped {
 		o.warn(c)
 	}
-	o.search = len(restoredItems(c, unpublishedState)) > 0
+	unpublished := restoredItems(c, unpublishedState)
+	o.resends = c.Table.Rewound || slices.ContainsFunc(unpublished, func(item []byte) bool { return slices.Equal(item, []byte{0}) })
+	o.search = o.resends || len(unpublished) > 0
 	return nil
 }
 
@@ -91,8 +95,8 @@ func (o *publishOp) warn(c *stage.Context) {
 
 func (o *publishOp) apply(in change, hash uint32) error {
 	listed, err := o.changed.Get()
-	if o.k.deferring && o.ExactlyOnce && !listed && err == nil { // Most repeated rows need no second copy.
-		if same, err := o.published.holds(in.value); same || err != nil {
+	if !listed && err == nil && o.skipsRepeats() {
+		if same, err := o.isPublished(in.value); same || err != nil {
 			return err
 		}
 	}
@@ -102,6 +106,29 @@ func (o *publishOp) apply(in change, hash uint32) error {
 		o.search = o.keys.Len == maxChangedKeys
 	}
 	return cmp.Or(err, o.changed.Set(true), o.pending.set(in.value))
+}
+
+// skipsRepeats reports whether repeated rows are arriving, and the sink is known to hold the published rows.
+func (o *publishOp) skipsRepeats() bool {
+	plan := &o.k.Context.Table
+	return plan.Repeating && !o.resends && (o.ExactlyOnce || plan.SinksCurrent)
+}
+
+// isPublished reports whether the sink has received v, which may be nil. The key must have no pending row.
+func (o *publishOp) isPublished(v unsafe.Pointer) (bool, error) {
+	if same, err := o.published.holds(v); same || err != nil || v == nil || o.ExactlyOnce {
+		return same, err
+	}
+	// Storing can change a row. For an exactly-once sink, publishKey makes this comparison.
+	if err := o.pending.set(v); err != nil {
+		return false, err
+	}
+	stored, err := o.pending.get()
+	if err != nil {
+		return false, err
+	}
+	same, err := o.published.holds(stored)
+	return same, cmp.Or(err, o.pending.set(nil))
 }
 
 // publish emits the changed keys if the table is loaded.
@@ -117,14 +144,18 @@ func (o *publishOp) publish() (err error) {
 	if o.Table.Key.Empty(&o.keys); o.keys.Cap > keptChangedKeys {
 		o.keys, o.hashes = erased.Slice{}, nil
 	}
-	if o.hashes, o.search = o.hashes[:0], false; err != nil {
+	o.hashes, o.search, o.resends = o.hashes[:0], false, false
+	if err != nil {
 		return o.k.Fail(err)
 	}
 	return nil
 }
 
 func (o *publishOp) publishKey(key unsafe.Pointer) error {
-	if changed, err := o.changed.Get(); !changed {
+	switch changed, err := o.changed.Get(); {
+	case err == nil && !changed && o.resends:
+		return o.resend(key)
+	case !changed:
 		return err
 	}
 	v, err := o.pending.get()
@@ -133,10 +164,18 @@ func (o *publishOp) publishKey(key unsafe.Pointer) error {
 	}
 	_, differs, err := o.published.replace(v)
 	// Any other sink may hold a value from after the restored checkpoint.
-	if differs || !o.ExactlyOnce {
+	if differs || !o.ExactlyOnce || o.resends {
 		o.Emit(o.k.Main, key, v)
 	}
 	return cmp.Or(err, o.changed.Clear(), o.pending.set(nil))
+}
+
+func (o *publishOp) resend(key unsafe.Pointer) error {
+	v, err := o.published.get()
+	if v != nil {
+		o.Emit(o.k.Main, key, v)
+	}
+	return err
 }
 
 func (o *publishOp) hasChanges() bool { return o.search || o.keys.Len > 0 }
@@ -150,7 +189,7 @@ func (o *publishOp) flush() error {
 
 func (o *publishOp) snapshot() {
 	if o.unpublished.Clear(); o.hasChanges() {
-		o.unpublished.Add(true)
+		o.unpublished.Add(!o.resends)
 	}
 }
 

@@ -20,6 +20,14 @@ import (
 // is first. Its inputs have done the same before they sent that element, so its stored rows are current by then.
 //
 // The first snapshot thus follows the whole computation, and a failure before that snapshot repeats all of it.
+//
+// Stored rows that are not whole would give other results, so stage.TablePlan has two exceptions:
+//
+//   - The source reloads the rows, and their operator emits each as it arrives. Barriers pass meanwhile, so the
+//     operators after it defer until the end of the load, and snapshots list them as pending.
+//   - The operators keep their results. If a new consumer or a new version needs the rows anyway, they are
+//     repeated as partial rows, which the keeping operators ignore. Such an operator does not defer, because its
+//     other consumers need its real changes.
 
 // VersionOption is the name of table.Version.
 const VersionOption = "table.Version"
@@ -44,25 +52,38 @@ func setRevision(c *declare.Call) {
 // FinishLoad implements stage.LoadAware.
 func (k *keyed) FinishLoad() error { return k.repeatRows() }
 
-// repeatRows emits all rows if that is still due. The inputs must have repeated theirs.
-func (k *keyed) repeatRows() error {
-	if !k.deferring {
+// repeatUnlessReloading is repeatRows at a point that follows the repeated rows, but need not follow a reload.
+func (k *keyed) repeatUnlessReloading() error {
+	if k.deferring && k.Context.Table.AwaitsReload && !k.Context.Loaded() {
 		return nil
 	}
-	if k.repeatRow == nil {
-		k.deferring = false
+	return k.repeatRows()
+}
+
+// ignoresRepeats reports whether a change that equals the stored row must not lead to a new result.
+func (k *keyed) ignoresRepeats() bool { return k.Context.Table.Keeps && k.Context.Table.Repeating }
+
+// repeatRows emits all rows if that is still due. The inputs must have repeated theirs.
+func (k *keyed) repeatRows() error {
+	if !k.owesRows {
+		return nil
+	}
+	if k.repeatRow == nil || k.Context.Table.Reloads {
+		k.owesRows, k.deferring = false, false
 		return nil
 	}
 	if err := runHook(k.flush); err != nil {
 		return err
 	}
-	k.deferring = false
+	k.out.partial = !k.deferring
+	k.owesRows, k.deferring = false, false
 	err := k.EachKey(func(key unsafe.Pointer) error {
 		if k.Main.Err() != nil || k.Context.Context.Err() != nil {
 			return errInterrupted
 		}
 		return k.repeatRow(key)
 	})
+	k.out.partial = false
 	switch {
 	case err == nil || k.Main.Err() != nil:
 		return k.Main.Err()

@@ -19,6 +19,8 @@ type row[K comparable, V any] struct {
 	// Inserted is true only if no consumer has a row for the key. If an operator then rejects the row, it has
 	// nothing to delete.
 	Inserted bool `json:"-"`
+	// Partial is true for a repeated row that stems from stored rows which are not whole; see repeat.go.
+	Partial bool `json:"-"`
 }
 
 // envelope is a change on its way between the operators of one call.
@@ -42,7 +44,7 @@ type Type struct {
 }
 
 // flags has the layout of the last fields of a row.
-type flags struct{ deleted, inserted bool }
+type flags struct{ deleted, inserted, partial bool }
 
 // TypeOf returns the description of a table.
 //
@@ -76,6 +78,10 @@ func (t *Type) read(row unsafe.Pointer) change {
 		return change{row, nil, f.inserted}
 	}
 	return change{row, unsafe.Add(row, t.valueAt), f.inserted}
+}
+
+func (t *Type) isPartial(row unsafe.Pointer) bool {
+	return (*flags)(unsafe.Add(row, t.flagsAt)).partial
 }
 
 // Envelopes describes the envelopes of the rows of one Type. It is immutable.
@@ -127,6 +133,8 @@ type output struct {
 	record, row, value unsafe.Pointer
 	// move is nil unless the records are envelopes, whose address is at record.
 	move *int64
+	// partial is row.Partial of the next records.
+	partial bool
 }
 
 // newOutput returns the output of an emitter. envelopes is nil if the records are rows.
@@ -163,6 +171,6 @@ func (o *output) write(c change) {
 	} else if c.value != o.value {
 		t.Value.Set(o.value, c.value)
 	}
-	*(*flags)(unsafe.Add(o.row, t.flagsAt)) = flags{c.value == nil, c.inserted}
+	*(*flags)(unsafe.Add(o.row, t.flagsAt)) = flags{c.value == nil, c.inserted, o.partial}
 	o.to.Emit(o.record, connector.NoTimestamp)
 }

@@ -108,6 +108,9 @@ type rowMap struct {
 	rows *Type
 	// key and value hold the row that get or each has read.
 	key, value unsafe.Pointer
+	// before and identical are nil until holds needs them.
+	before    unsafe.Pointer
+	identical identical.Func
 }
 
 func newRowMap(r *state.Registry, name string, t *Type, keys collections, opts []state.Option) *rowMap {
@@ -123,6 +126,26 @@ func (m *rowMap) get(key unsafe.Pointer) (unsafe.Pointer, error) {
 		return nil, err
 	}
 	return m.value, nil
+}
+
+// holds reports whether storing v would leave the row of a primary key as it is.
+func (m *rowMap) holds(key, v unsafe.Pointer) (bool, error) {
+	if m.before == nil {
+		m.before, m.identical = m.Values.NewPadded(), identical.Of(m.Values.Reflect)
+	}
+	old, err := m.get(key)
+	if old == nil || m.identical(old, v) {
+		return old != nil, err
+	}
+	m.Values.Set(m.before, old)
+	if err := m.Put(key, v); err != nil {
+		return false, err
+	}
+	written, err := m.get(key)
+	if err != nil {
+		return false, err
+	}
+	return m.identical(m.before, written), m.Put(key, m.before)
 }
 
 // each visits the rows in the order of their keys, from the encoded key from on, or all rows if from is nil.

@@ -23,6 +23,10 @@ func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spar
 			o.CountIn(rows.Len())
 			o.EnterUserCode()
 			for i := range rows.Len() {
+				out.partial = in.isPartial(rows.Val(i))
+				if out.partial && o.Context.Table.Keeps {
+					continue
+				}
 				row := in.read(rows.Val(i))
 				o.Context.Current.Index = i
 				if value := row.value; value != nil {

@@ -43,6 +43,8 @@ type Metadata struct {
 	Home string `json:"home,omitempty"`
 	ID   int64  `json:"id"`
 	Kind Kind   `json:"kind"`
+	// Stopped is true if the sources have stopped at the snapshot. It is false in snapshots up to d5441e0d.
+	Stopped bool `json:"stopped,omitempty"`
 	// Triggered and Completed are milliseconds since the epoch.
 	Triggered int64  `json:"triggered"`
 	Completed int64  `json:"completed"`
@@ -99,6 +101,8 @@ type Operator struct {
 	// Revision identifies the functions that have computed the state of an operator of a derived table. It is
 	// empty for other operators, and in snapshots up to 95935b5f.
 	Revision string `json:"revision,omitempty"`
+	// Table is nil unless the operator emits or reloads the rows of a table, and in snapshots up to d5441e0d.
+	Table *Table `json:"table,omitempty"`
 	// Subtasks are in order of their index.
 	Subtasks []Subtask `json:"subtasks"`
 	// SplitFormat, EnumeratorFormat and CommittableFormat are the encodings of Subtask.Splits,

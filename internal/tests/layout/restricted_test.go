@@ -33,6 +33,7 @@ var unsafeUsers = map[string]string{
 	"internal/operator/windowing": "stores windows in state memory",
 	"internal/state/accformat":    "encodes the scores of rankings without a type parameter",
 	"internal/state/entry":        "defines the fields of an entry in state memory",
+	"internal/state/rowloss":      "checks the rows of tables, which have no type parameter",
 	"internal/state/hashmap":      "stores the entries of map states in the arena",
 	"internal/state/heap":         "stores its hash tables in state memory",
 	"internal/state/keygroup":     "hashes the key of every record by field offsets",
@@ -81,6 +82,7 @@ var tagReaders = map[string]string{
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
 	"internal/operator/match":     "finds the records that may come out of state changed",
 	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
+	"internal/state/rowloss":      "finds the fields of a row that JSON loses",
 
 	"connector/postgres/internal/column":  "ignores excluded fields when it checks a promoted method",
 	"connector/postgres/internal/logical": "lists the members of a JSON column that a struct takes",

@@ -85,6 +85,13 @@ func (s *server) exec(sql string, args ...any) {
 	must(s.t, err)
 }
 
+// dropSlots spares the job of the next test the wait before it replaces the slot.
+func (s *server) dropSlots() {
+	const slot = " FROM pg_replication_slots WHERE starts_with(slot_name, 'weir_test_db_')"
+	s.exec("SELECT pg_terminate_backend(active_pid, 60000)" + slot)
+	s.exec("SELECT pg_drop_replication_slot(slot_name)" + slot)
+}
+
 func (s *server) content(table string) (text string) {
 	must(s.t, s.conn.QueryRow(s.t.Context(), "SELECT coalesce(string_agg(r::text, ' ' ORDER BY r::text), '') FROM "+table+" r").Scan(&text))
 	return text

@@ -60,10 +60,7 @@ func wantCopies[K comparable, V any](t *testing.T, setup string, changes ...stri
 	defer func() {
 		cancel()
 		t.Log("the job ended with: ", <-done)
-		// The job of the next test would wait before it replaces the slot.
-		const slot = " FROM pg_replication_slots WHERE starts_with(slot_name, 'weir_test_db_')"
-		s.exec("SELECT pg_terminate_backend(active_pid, 60000)" + slot)
-		s.exec("SELECT pg_drop_replication_slot(slot_name)" + slot)
+		s.dropSlots()
 	}()
 	for _, change := range changes {
 		s.exec(change)

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 )
 
 // retagged is a later version of tagged.
@@ -115,7 +116,8 @@ func TestSavepointProgramsKeepNil(t *testing.T) {
 		}))
 		o.RestorePath = filepath.Join(t.TempDir(), "edited")
 		must(t, w.Write(t.Context(), o.RestorePath))
-		if got, _ := restoreForms(t, o, sameTagged); !strings.Contains(got, `tagged {{{"edited"}} `+data[0]) {
+		versioned := func(f *formsJob, in stream.Stream[bool]) { storeRow(f, "tagged", tagged{}, in, table.Version(1)) }
+		if got, _ := restoreForms(t, o, versioned); !strings.Contains(got, `tagged {{{"edited"}} `+data[0]) {
 			t.Errorf("%s has the edited rows\n%s", dir, got)
 		}
 	}

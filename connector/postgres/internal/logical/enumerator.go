@@ -149,6 +149,9 @@ func (e *enumerator) begin() error {
 	e.claim.rival.Store(false)
 	log := *e.log
 	log.Origin.Slot = e.slot
+	for _, table := range jobcontext.From(e.ctx.Context()).Reload {
+		log.Origin.recordFinding(table, finding{restarts: true, awaited: true})
+	}
 	ranges := slices.Clone(e.ranges)
 	e.prepare("checking the replication slot", func(ctx context.Context, _ *connector.Retry) ([]Split, error) {
 		return append(ranges, Split{Log: &log}), e.admin.briefly(ctx, func(ctx context.Context) (err error) {

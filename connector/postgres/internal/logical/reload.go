@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/operator/declare"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -61,6 +62,16 @@ type reload struct {
 	complete         bool
 	// rows is the size of the next page.
 	rows int
+}
+
+// Reloadable returns the option with which a restore reloads the table if its stored rows are not whole.
+func (t *Table) Reloadable() declare.Option {
+	return declare.Option{Value: declare.Setting(func(c *declare.Call) {
+		c.Storage.Reloadable = t.name.String()
+		for _, source := range c.Sources() {
+			source.ReloadsTables = true
+		}
+	})}
 }
 
 func warnOfReload(ctx context.Context, t *describedTable, cause string) {

@@ -1,0 +1,186 @@
+package worker
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// This file decides which tables a restore computes again, keeps or reloads. The decision follows from the
+// snapshot and the job alone, so all processes agree on it.
+
+// TableVerdict is the decision about one operator.
+type TableVerdict struct {
+	// Outdated is true if the operator has another revision, or if a reload before it has not ended.
+	Outdated bool
+	// Recomputed is true if the stored operator receives all rows of its inputs again.
+	Recomputed bool
+	// Reloads is as in stage.TablePlan.
+	Reloads bool
+	// Loss is that of the operator's own stored rows.
+	Loss snapshot.RowLoss
+	// Lossy is nil if the operator's results can be computed from whole rows. Otherwise it is an operator whose
+	// Loss prevents that.
+	Lossy *graph.Node
+}
+
+// tableStep is an operator with its verdict and its plan.
+type tableStep struct {
+	TableVerdict
+	node *graph.Node
+	// inputs and consumers are connected by rows of tables. They include the operators without state.
+	inputs, consumers []*tableStep
+	// isNew is true for an operator that has state, but none in the snapshot.
+	isNew, otherVersion bool
+	// unfinished is true if the snapshot has this or an earlier operator as pending.
+	unfinished bool
+	// repeats is stage.Restore.RepeatRows.
+	repeats bool
+	plan    stage.TablePlan
+}
+
+// planTables sets r.tables. The nodes of a graph follow their inputs.
+func (r *Restored) planTables(g *graph.Graph) {
+	r.tables = map[string]*tableStep{}
+	for _, n := range g.Nodes {
+		r.tables[n.ID] = r.newTableStep(n)
+		r.tables[n.ID].judge(r.ops[n.ID])
+	}
+	for _, n := range slices.Backward(g.Nodes) {
+		r.tables[n.ID].serveConsumers()
+	}
+	for _, n := range g.Nodes {
+		r.tables[n.ID].completePlan()
+		if r.tables[n.ID].Reloads {
+			source := &r.tables[n.Sources()[0].ID].plan
+			source.Repeating, source.AwaitsReload = true, true
+		}
+	}
+}
+
+func (r *Restored) newTableStep(n *graph.Node) *tableStep {
+	s := &tableStep{node: n, isNew: n.Stateful && r.isNew(n)}
+	for _, e := range n.Inputs {
+		if e.From.Rows != graph.NoRows {
+			in := r.tables[e.From.ID]
+			s.inputs, in.consumers = append(s.inputs, in), append(in.consumers, s)
+		}
+	}
+	if op := r.ops[n.ID]; op != nil && !s.isNew {
+		s.plan.Stored = r.storedTable(n, op)
+	}
+	s.plan.Allowance = new(atomic.Int64)
+	s.plan.Allowance.Store(s.plan.Stored.SetAside)
+	if s.plan.Stored.SetAside < 0 {
+		s.plan.Allowance.Store(math.MaxInt64)
+	}
+	return s
+}
+
+// storedTable returns op.Table, or its replacement for a snapshot of an earlier release.
+func (r *Restored) storedTable(n *graph.Node, op *snapshot.Operator) (t snapshot.Table) {
+	if op.Table != nil {
+		return *op.Table
+	}
+	for _, state := range op.States {
+		if judge := n.Storage.LossIn[state.Name]; judge != nil {
+			t.Loss = t.Loss.Worse(judge(state.Format))
+		}
+	}
+	if slices.ContainsFunc(r.meta.Operators, func(op snapshot.Operator) bool { return op.Kind == graph.SetAsideKind }) {
+		t.SetAside = snapshot.UnknownSetAside
+	}
+	return t
+}
+
+// judge decides whether the operator is computed again, once that is known of its inputs.
+func (s *tableStep) judge(op *snapshot.Operator) {
+	n, pending := s.node, s.plan.Stored.Pending
+	s.Loss, s.unfinished = s.plan.Stored.Loss, pending
+	for _, in := range s.inputs {
+		s.Lossy, s.unfinished = cmp.Or(s.Lossy, in.Lossy), s.unfinished || in.unfinished
+	}
+	if n.BeginsTable() {
+		if pending {
+			s.Loss.Cause = "an earlier reload has not ended"
+		}
+		if s.Loss.Cause != "" && n.Storage.Reloadable == "" {
+			s.Lossy = n
+		}
+	}
+	if s.isNew || n.Revision == "" {
+		return
+	}
+	differs := op.Revision != n.Revision
+	s.Outdated = differs || s.unfinished
+	s.otherVersion = differs && (graph.IsVersion(n.Revision) || graph.IsVersion(op.Revision))
+	// The repeated rows of the inputs replace the operator's own, which repairs a loss unless it is lasting.
+	if s.Loss.Cause != "" && (!s.Outdated || s.Loss.Lasting && n.Storage.Omits) {
+		s.Lossy = cmp.Or(s.Lossy, n)
+	}
+	forced := pending || differs && graph.IsVersion(n.Revision)
+	s.Recomputed = forced || s.Outdated && s.Lossy == nil
+}
+
+// needsRows reports whether the inputs must emit all their rows for the operator.
+func (s *tableStep) needsRows() bool {
+	return s.isNew || s.Recomputed || s.repeats && s.node.Rows == graph.DerivedRows
+}
+
+// serveConsumers decides whether the operator emits all its rows, once that is known of its consumers.
+func (s *tableStep) serveConsumers() {
+	s.repeats = s.Recomputed || slices.ContainsFunc(s.consumers, (*tableStep).needsRows)
+	if s.node.Storage.Reloadable != "" && s.Loss.Cause != "" && (s.repeats || s.unfinished) {
+		s.Reloads, s.repeats = true, false
+	}
+}
+
+// completePlan sets s.plan, once the inputs have theirs.
+func (s *tableStep) completePlan() {
+	p := &s.plan
+	p.Reloads, p.AwaitsReload, p.Repeating = s.Reloads, s.Reloads, s.Reloads || s.repeats && len(s.inputs) > 0
+	for _, in := range s.inputs {
+		p.AwaitsReload = p.AwaitsReload || in.plan.AwaitsReload
+		p.Repeating = p.Repeating || in.plan.Repeating || in.repeats
+	}
+	computes := s.isNew || s.Recomputed || s.repeats && !s.node.Stateful
+	p.Keeps = s.Lossy != nil && !computes
+	// A region that restarts continues a reload, so it does not see all rows.
+	p.Recounts = computes && !s.unfinished
+	switch {
+	case s.unfinished && (s.Recomputed || s.Reloads):
+	case s.Recomputed, s.Reloads, s.repeats && !s.hasOldResults(map[*tableStep]bool{}):
+		p.Stored.Loss = snapshot.RowLoss{}
+	default:
+		p.Stored.Loss = s.Loss
+	}
+	p.Stored.Pending = false
+}
+
+// hasOldResults reports whether an operator after s continues with its stored rows. If none does, all results
+// follow from the rows of s as they are stored, so these count as whole from now on.
+func (s *tableStep) hasOldResults(seen map[*tableStep]bool) bool {
+	seen[s] = true
+	return slices.ContainsFunc(s.consumers, func(c *tableStep) bool {
+		return c.node.Stateful && !c.isNew && !c.Recomputed || !seen[c] && c.hasOldResults(seen)
+	})
+}
+
+// tablePlanFor returns the plan of one subtask. r may be nil.
+func (r *Restored) tablePlanFor(n *graph.Node, subtask int) stage.TablePlan {
+	if r == nil {
+		return stage.TablePlan{}
+	}
+	s := r.tables[n.ID]
+	p := s.plan
+	p.SinksCurrent, p.Rewound = r.FollowsStop && !s.otherVersion && !s.isNew, r.Rewound
+	if subtask > 0 { // Only the sum has a meaning.
+		p.Stored.SetAside = 0
+	}
+	return p
+}
