@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
+
+	"github.com/weirstream/weir/internal/encoding/timetext"
 )
 
 // ZonedTime is a time that keeps its time zone when it is stored, as a state's value or as a field at
-// any depth. A stored time.Time keeps at most its offset, so its AddDate is an hour off across a
-// change to daylight-saving time.
+// any depth. Outside tables, a stored time.Time may keep only its offset, so its AddDate is an hour
+// off across a change to daylight-saving time.
 //
 // In every format, a ZonedTime is text in the style of RFC 9557:
 //
@@ -67,25 +68,16 @@ func (z *ZonedTime) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// loadedZones caches time.LoadLocation, which reads a file in each call. It maps the name in lower
-// case to the *time.Location, so that the zone database bounds its size on every file system.
-var loadedZones sync.Map
-
 func loadZone(name string) (*time.Location, error) {
-	key := strings.ToLower(name)
-	if zone, ok := loadedZones.Load(key); ok && zone.(*time.Location).String() == name {
-		return zone.(*time.Location), nil
-	}
 	if name == time.Local.String() { // The variable TZ can make this name a path.
 		return time.Local, nil
 	}
 	if name == "" || strings.Contains(name, ".") || strings.Contains(name, "//") {
 		return nil, badValue([]byte(name), "the name of a time zone, such as Europe/Berlin")
 	}
-	zone, err := time.LoadLocation(name)
-	if err != nil {
+	zone := timetext.LoadZone(name)
+	if zone == nil {
 		return nil, badValue([]byte(name), `a known time zone, such as Europe/Berlin; if the machine has no zone database, import _ "time/tzdata"`)
 	}
-	loadedZones.Store(key, zone)
 	return zone, nil
 }

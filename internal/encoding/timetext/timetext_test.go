@@ -1,8 +1,10 @@
 package timetext
 
 import (
+	"reflect"
 	"testing"
 	"time"
+	_ "time/tzdata"
 )
 
 func TestText(t *testing.T) {
@@ -36,6 +38,43 @@ func FuzzRoundTrip(f *testing.F) {
 			if got, err := Parse(Append(nil, at)); err != nil || !got.Equal(at) {
 				t.Errorf("%v is read as %v, %v", at, got, err)
 			}
+		}
+	})
+}
+
+func TestZonedText(t *testing.T) {
+	berlin, at := LoadZone("Europe/Berlin"), time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
+	for want, at := range map[string]time.Time{
+		"2026-03-01T00:00:00Z":                      at,
+		"2026-03-01T01:00:00+01:00[Europe/Berlin]":  at.In(berlin),
+		"1826-03-01T00:00:00Z[Europe/Berlin]":       at.AddDate(-200, 0, 0).In(berlin),
+		"2026-03-01T01:00:00+01:00":                 at.In(time.FixedZone("", 3600)),
+		"2026-03-01T01:00:00+01:00[CET=3600]":       at.In(time.FixedZone("CET", 3600)),
+		"2026-03-01T00:00:00Z[=3208]":               at.In(time.FixedZone("", 3208)),
+		at.Local().Format(time.RFC3339) + "[Local]": at.Local(),
+	} {
+		text := AppendZoned(nil, at)
+		got, err := ParseZoned(text)
+		if string(text) != want || err != nil || !reflect.DeepEqual(got, at) {
+			t.Errorf("%v is written as %s and read as %v, %v; want %s", at, text, got, err, want)
+		}
+	}
+	for _, zone := range []string{"Mars/Olympus", "Europe/Berlin"} {
+		got, err := ParseZoned([]byte("2026-03-01T05:00:00+05:00[" + zone + "]"))
+		if err != nil || !got.Equal(at) || got.Hour() != 5 {
+			t.Errorf("a time whose offset %s lacks is read as %v, %v", zone, got, err)
+		}
+	}
+}
+
+func FuzzZoned(f *testing.F) {
+	f.Add("2026-03-01T01:00:00+01:00[Europe/Berlin]")
+	f.Add("2026-03-01T00:00:00Z[a=b=3208]")
+	f.Fuzz(func(t *testing.T, text string) {
+		at, _ := ParseZoned([]byte(text))
+		got, err := ParseZoned(AppendZoned(nil, at))
+		if err != nil || got.String() != at.String() {
+			t.Errorf("%v is read as %v, %v", at, got, err)
 		}
 	})
 }
