@@ -3,7 +3,6 @@ package agg
 import (
 	"errors"
 	"fmt"
-	"reflect"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
@@ -17,10 +16,10 @@ import (
 // order of arrival. There is no result without records.
 //
 // The accumulator holds all values, and a result decodes them all, so Collect is meant for groups of at most
-// thousands of records. The values are stored with codec.For, and a restore converts those of an older V as
+// thousands of records. The values are stored as state stores them, and a restore converts those of an older V as
 // codec.Resolve describes.
 func Collect[T, V any](of func(T) V) Aggregator[T, []byte, []V] {
-	c, err := codec.For[V]()
+	c, err := defaultCodec[V]()
 	return &collector[T, V]{of: of, codec: c, err: checkValues("collect", of == nil, err)}
 }
 
@@ -38,7 +37,7 @@ func checkValues(name string, isNil bool, unsupported error) error {
 // collector has a list of values as its accumulator; see accformat.Values.
 type collector[T, V any] struct {
 	of    func(T) V
-	codec codec.Codec[V]
+	codec storedCodec[V]
 	err   error
 }
 
@@ -91,7 +90,7 @@ func decodeValues[V any](c codec.Codec[V], list []byte) ([]V, error) {
 
 func (c *collector[T, V]) AccumulatorSchema() (s accschema.Schema) {
 	if c.err == nil {
-		s = recordSchema(c.codec.Format(), reflect.TypeFor[V](), false)
+		s = storedSchema(c.codec.c)
 	}
 	return s
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -33,10 +34,28 @@ func recordSchema(f codec.Format, t reflect.Type, revised bool) accschema.Schema
 	return accschema.Schema{Records: f, Members: schema.JSONMembers(f.ID, t), Revised: revised}
 }
 
+// storedSchema describes records that have a codec of state.
+func storedSchema(c *anycodec.Codec) accschema.Schema {
+	s := recordSchema(c.Format, c.Values, false)
+	if c.Replaced != nil {
+		s.Replaced = new(storedSchema(c.Replaced))
+	}
+	return s
+}
+
+func (r recordCodec[T]) schema() accschema.Schema {
+	s := recordSchema(r.Format(), reflect.TypeFor[T](), r.revised())
+	if stored, ok := r.Codec.(storedCodec[T]); ok {
+		s.Replaced = storedSchema(stored.c).Replaced
+	}
+	return s
+}
+
 // resolveRecords returns the codec that reads the stored records.
 func resolveRecords[T any](c codec.Codec[T], stored accschema.Schema) (codec.Codec[T], []change.Note, error) {
-	old, err := codec.Resolve(c, stored.Records)
-	return old, schema.AppendJSONNotes(change.NotesOf(old), stored.Records.ID, c.Format().ID, stored.Records == c.Format(), stored.Members, reflect.TypeFor[T]()), err
+	old, notes, err := resolve(c, stored.Records)
+	f := c.Format()
+	return old, schema.AppendJSONNotes(notes, stored.Records.ID, f.ID, schema.FormOf(f.Schema), stored.Records == f, stored.Members, reflect.TypeFor[T]()), err
 }
 
 // from returns the conversion of the stored records, or nil if they need no conversion. id names their
@@ -71,7 +90,7 @@ func (r recordCodec[T]) from(stored accschema.Schema, id string) (convert record
 }
 
 func (r encoded[T]) AccumulatorSchema() accschema.Schema {
-	return recordSchema(r.codec.Format(), reflect.TypeFor[T](), r.codec.revised())
+	return r.codec.schema()
 }
 
 func (r encoded[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
@@ -95,7 +114,7 @@ func convertEncoded(dst, src []byte, convert recordConversion) ([]byte, error) {
 }
 
 func (t *topN[T]) AccumulatorSchema() accschema.Schema {
-	return recordSchema(t.codec.Format(), reflect.TypeFor[T](), t.codec.revised())
+	return t.codec.schema()
 }
 
 func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion, error) {
@@ -128,7 +147,7 @@ func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion,
 
 func (r *ranking[T]) AccumulatorSchema() (s accschema.Schema) {
 	if r.err == nil {
-		s = recordSchema(r.codec.Format(), reflect.TypeFor[T](), false)
+		s = storedSchema(r.codec.c)
 	}
 	return s
 }
@@ -142,8 +161,9 @@ func (r *ranking[T]) ConvertAccumulator(stored accschema.Schema) (conv entry.Con
 	}
 	_, own, _ := rankingArguments(r.kind)
 	switch score, records, _ := strings.Cut(args, ","); {
+	case args == own && schema.FormOf(stored.Records.Schema).Exact(): // The Kind does not describe this form.
 	case args == own:
-		stored.Records = r.codec.Format()
+		stored.Records = r.codec.c.DefaultFormat()
 	case !strings.HasPrefix(own, score+","):
 		return conv, fmt.Errorf("the type of the score cannot change from %s; %s", score, change.Rebuild)
 	case stored.Records == (codec.Format{}):
@@ -155,7 +175,8 @@ func (r *ranking[T]) ConvertAccumulator(stored accschema.Schema) (conv entry.Con
 	if err != nil {
 		return conv, fmt.Errorf("its records: %w; %s", err, change.Rebuild)
 	}
-	if conv.Notes = append(notes, change.RankingLength(n, r.n)...); args != own || n > r.n {
+	conv.Notes = append(notes, change.RankingLength(n, r.n)...)
+	if args != own || n > r.n || stored.Records != r.codec.Format() {
 		conv.Append = func(dst, src []byte) ([]byte, error) {
 			list, err := r.reinsert(src, old)
 			return append(dst, list...), err

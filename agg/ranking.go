@@ -22,7 +22,7 @@ import (
 // the result does not depend on the order of arrival. That comparison ignores maps; among records
 // that it cannot distinguish, the earlier record comes first.
 //
-// The records are stored with codec.For; for another codec use TopN. A restore accepts another n,
+// The records are stored as state stores them; for another codec use TopN. A restore accepts another n,
 // converts the records of an older T as codec.Resolve describes, and keeps their scores. It refuses
 // another type of score.
 func Top[T any, S cmp.Ordered](n int, score func(T) S) Aggregator[T, []byte, []T] {
@@ -52,7 +52,7 @@ type ranking[T any] struct {
 	score   func(dst []byte, v T) ([]byte, bool)
 	compare func(a, b T) int
 	ties    tiebreak.Order
-	codec   codec.Codec[T]
+	codec   storedCodec[T]
 	kind    string
 	err     error
 	frames  sync.Pool
@@ -61,8 +61,9 @@ type ranking[T any] struct {
 func newRanking[T any](n int, score string, isNil bool) *ranking[T] {
 	r := &ranking[T]{n: n, ties: tiebreak.Of(reflect.TypeFor[T]())}
 	var format codec.Format
-	if r.codec, r.err = codec.For[T](); r.err == nil {
-		format = r.codec.Format()
+	r.codec, r.err = defaultCodec[T]()
+	if r.err == nil {
+		format = r.codec.c.DefaultFormat() // The Kind must stay the same across releases.
 	}
 	r.kind, r.err = rankingKind(n, score, format), checkRanking(n, isNil, r.err)
 	return r

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/oldcodec"
 )
@@ -15,8 +16,9 @@ import (
 // recordCodec is the codec of the records that an accumulator holds.
 //
 // A released snapshot may lack the format of these records. For some types the default
-// codec is revised: it differs from that of earlier releases (see codec.Lossy). An
-// accumulator marks the records of a revised codec, so that it can hold both kinds.
+// codec is revised: it differs from that of earlier releases (see codec.Lossy), or state
+// replaces it. An accumulator marks the records of a revised codec, so that it can hold
+// both kinds.
 type recordCodec[T any] struct {
 	codec.Codec[T]
 	// lossy is the codec of earlier releases, or nil if the codec is not revised.
@@ -27,7 +29,16 @@ type recordCodec[T any] struct {
 }
 
 func newRecordCodec[T any](c codec.Codec[T]) recordCodec[T] {
-	return recordCodec[T]{Codec: c, lossy: oldcodec.Of(c), copiesInput: alias.HasPointers(reflect.TypeFor[T]())}
+	t := reflect.TypeFor[T]()
+	r := recordCodec[T]{Codec: c, lossy: oldcodec.Of(c), copiesInput: alias.HasPointers(t)}
+	switch exact := anycodec.Replacement(t, c); {
+	case exact == nil:
+	case r.revised(): // The mark already distinguishes c from its predecessor.
+		r.Codec = storedCodec[T]{exact.ReadingReplaced()}
+	default:
+		r.Codec, r.lossy = storedCodec[T]{exact}, c
+	}
+	return r
 }
 
 func (r recordCodec[T]) revised() bool { return r.lossy != nil }
@@ -40,7 +51,7 @@ func (r recordCodec[T]) id() string {
 	return r.Format().ID
 }
 
-var errRevised = errors.New("the record was stored by codec.For or codec.Avro for a type that embeds a marshaler; use that type and codec again")
+var errRevised = errors.New("the record was stored by codec.For or codec.Avro for a type that is stored field by field; use that type and codec again")
 
 // decode decodes a record. revised is the record's mark.
 func (r recordCodec[T]) decode(src []byte, revised bool) (v T, err error) {

@@ -1,12 +1,6 @@
 package agg
 
-import (
-	"unsafe"
-
-	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/state/anycodec"
-)
+import "github.com/weirstream/weir/internal/state/anycodec"
 
 // table.GroupBy calls the method ForRows of an aggregator that has it. The result is an Aggregator of the same
 // types that stores records as tables store rows, so that nil stays apart from empty. Its accumulators never
@@ -24,7 +18,7 @@ func (r *ranking[T]) ForRows() any {
 	if c == nil {
 		return r
 	}
-	return &ranking[T]{n: r.n, score: r.score, compare: r.compare, ties: r.ties, codec: rowCodec[T]{c}, kind: r.kind, err: r.err}
+	return &ranking[T]{n: r.n, score: r.score, compare: r.compare, ties: r.ties, codec: storedCodec[T]{c}, kind: r.kind, err: r.err}
 }
 
 func (c *collector[T, V]) ForRows() any {
@@ -32,7 +26,7 @@ func (c *collector[T, V]) ForRows() any {
 	if exact == nil {
 		return c
 	}
-	return &collector[T, V]{of: c.of, codec: rowCodec[V]{exact}, err: c.err}
+	return &collector[T, V]{of: c.of, codec: storedCodec[V]{exact}, err: c.err}
 }
 
 func (p *pair[In, AccA, OutA, AccB, OutB]) ForRows() any { return Pair(forRows(p.a), forRows(p.b)) }
@@ -48,17 +42,4 @@ func (a *fieldsAggregator[In, R]) ForRows() any {
 		fields[i] = field()
 	}
 	return Fields(fields...)
-}
-
-type rowCodec[T any] struct{ c *anycodec.Codec }
-
-func (r rowCodec[T]) Format() codec.Format { return r.c.Format }
-
-func (r rowCodec[T]) Append(dst []byte, v T) ([]byte, error) {
-	return r.c.Append(dst, erased.Borrow(unsafe.Pointer(&v)))
-}
-
-func (r rowCodec[T]) Decode(src []byte) (v T, err error) {
-	err = r.c.Decode(src, erased.Borrow(unsafe.Pointer(&v)))
-	return v, err
 }

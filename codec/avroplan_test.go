@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
 type (
@@ -228,7 +229,10 @@ func TestPlansOfDeclaredTypesEqualTheReferences(t *testing.T) {
 // compareRandomType compares the plans of a random type and returns it with them.
 func compareRandomType(t *testing.T, seed uint64) (pairs []codec.PlanPair) {
 	r := rand.New(rand.NewPCG(seed, 2))
-	for i, newPair := range []func(reflect.Type) (codec.PlanPair, error){codec.LibraryPair, codec.FieldwisePair, codec.RowPair} {
+	for i, newPair := range []func(reflect.Type) (codec.PlanPair, error){
+		codec.LibraryPair, codec.FieldwisePair, codec.RowPair,
+		codec.ExactPair(schema.Form{Base: schema.MarshalerBase}), codec.ExactPair(schema.Form{Row: true, Base: schema.NoBase}),
+	} {
 		p, err := newPair(randomStruct(r, 3, i > 0))
 		if err != nil || p.Plan == nil {
 			t.Fatalf("%v has no plan (error %v)", p.Type, err)

@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
 )
 
@@ -28,6 +29,11 @@ type coder struct {
 	format    Format
 	// lossy is the coder that earlier releases used in place of a fieldwise coder, or nil.
 	lossy *coder
+	// isDefault is true for the coder of For, which state may replace.
+	isDefault bool
+	// layout is nil unless the coder has an exact form. replaced is then the default coder, or nil.
+	layout   *exact.Layout
+	replaced *coder
 }
 
 // reference encodes and decodes every value of a type, and reports the errors. v is a pointer to

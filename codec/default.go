@@ -31,6 +31,9 @@ import (
 // as a nil pointer. Except in the types of the previous paragraph, a nil embedded pointer decodes
 // as a pointer to a zero struct; give the field a name if nil has a meaning.
 //
+// State and aggregators do not use this encoding where it would change a value, as JSON does, even if they are
+// given this codec. They store such a type field by field; see docs/reference/types.md.
+//
 // For returns an error if part of a value would be lost: unexported struct fields, interfaces,
 // channels or functions. Give such types a custom codec, or omit the field deliberately with the
 // tag avro:"-".
@@ -43,12 +46,23 @@ func For[T any]() (Codec[T], error) {
 	return codecOf[T](c), err
 }
 
-// defaultCoder is For for a type other than time.Time.
+// defaultCoder is For without its type parameter.
 func defaultCoder(g avrotype.Type) (*coder, error) {
+	c, err := chooseDefault(g)
+	if err != nil {
+		return nil, err
+	}
+	c.isDefault = true
+	return c, nil
+}
+
+func chooseDefault(g avrotype.Type) (*coder, error) {
 	t := g.Go
 	switch c := scalarCoder(t); {
 	case c != nil:
 		return c, nil
+	case t == timeType:
+		return newCoder(t, Time().Format(), like(Time())), nil
 	case marshaler.Text(t):
 		return textCoder(t, marshaler.AppendsText(t), false), nil
 	case !isTextual(t) && marshaler.Binary(t):

@@ -7,6 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/encoding/exact"
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -20,10 +22,28 @@ type coders struct{}
 
 func (coders) Default(t avrotype.Type) (any, error) { return defaultCoder(t) }
 
-func (coders) Row(t avrotype.Type) (any, bool) {
-	c := rowCoder(t)
-	return c, c != nil
+func (coders) State(t avrotype.Type) (any, error) { return stateCoder(t) }
+
+func (coders) Row(t avrotype.Type) (any, bool) { return found(tableCoder(t)) }
+
+func (coders) RowLayout(t avrotype.Type) *exact.Layout {
+	byDefault, _ := defaultCoder(t)
+	return exact.Of(t.Go, schema.Form{Row: true, Base: baseOf(byDefault)})
 }
+
+func (coders) Reader(t reflect.Type, stored, wanted Format) (any, bool) {
+	return found(formReader(t, stored, wanted))
+}
+
+func (coders) Replacement(given any) (any, bool) {
+	adapter, ok := given.(interface{ adapted() *coder })
+	if !ok || !adapter.adapted().isDefault {
+		return nil, false
+	}
+	return found(replacement(adapter.adapted().typ, adapter.adapted()))
+}
+
+func found(c *coder) (any, bool) { return c, c != nil }
 
 func (coders) AvroError(t avrotype.Type) error {
 	_, err := losslessAvroCoder(t)
@@ -35,6 +55,8 @@ func (coders) ExactJSON(t reflect.Type) func([]byte, unsafe.Pointer) error {
 }
 
 func (c *coder) Format() Format { return c.format }
+
+func (c *coder) Replaced() (any, bool) { return found(c.replaced) }
 
 func (c *coder) AvroPlan() *avroplan.Plan {
 	if c.guarded {

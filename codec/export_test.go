@@ -8,6 +8,8 @@ import (
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/encoding/exact"
+	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
 // coderOf returns the coder behind c, or nil.
@@ -76,8 +78,34 @@ func RowPair(t reflect.Type) (PlanPair, error) {
 	return pairOfRoot(t, avroplan.Row(t), root), err
 }
 
-// RowForm returns the codec of the row form, or nil if T has none.
-func RowForm[T any]() Codec[T] { return codecOf[T](rowCoder(avrotype.Of[T]())) }
+// ExactPair returns FieldwisePair for an exact form.
+func ExactPair(form schema.Form) func(reflect.Type) (PlanPair, error) {
+	return func(t reflect.Type) (PlanPair, error) {
+		c := exactCoder(exact.Of(t, form), nil)
+		return pairOfRoot(t, c.avro, c.reference.(fieldwise).root), nil
+	}
+}
+
+// RowForm returns the codec of the row form.
+func RowForm[T any]() Codec[T] { return codecOf[T](newPlanner(true).rowCoder(reflect.TypeFor[T]())) }
+
+// InTables returns the codec of the rows of a table, or nil if they have the default codec.
+func InTables[T any]() Codec[T] { return codecOf[T](tableCoder(avrotype.Of[T]())) }
+
+// InState returns the codec of other state, or nil if state refuses T.
+func InState[T any]() Codec[T] {
+	c, _ := stateCoder(avrotype.Of[T]())
+	return codecOf[T](c)
+}
+
+// ReadAs decodes a value of the stored format as state does.
+func ReadAs[T any](c Codec[T], stored Format, src []byte) (v T, err error) {
+	decode, _, err := coderOf(c).ResolveInto(stored)
+	if err == nil {
+		err = decode(src, unsafe.Pointer(&v))
+	}
+	return v, err
+}
 
 // LibraryPair returns the pair of the library for a struct type that is built at run time.
 // The library cannot infer a schema for such a type. Without embedded fields it would

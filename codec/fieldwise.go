@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
@@ -54,6 +55,9 @@ func (p *planner) root(t reflect.Type, doc string) (*fieldPlan, Format, error) {
 		record = object{"type": "record", "name": boxName, "fields": []object{{"name": boxName, "type": tree}}}
 	}
 	record["doc"] = doc
+	if p.layout != nil && p.layout.Hidden != nil {
+		record[exact.HiddenKey] = p.layout.Hidden
+	}
 	text, err := json.Marshal(record)
 	if err == nil {
 		err = checkSchema(string(text))
@@ -90,6 +94,9 @@ func (f fieldwise) decode(src []byte, v any) error {
 // lossyFor returns c.lossy if values in the stored format must be read through it, and
 // nil otherwise.
 func (c *coder) lossyFor(stored Format) *coder {
+	if c.replaced != nil {
+		return c.replaced.lossyFor(stored)
+	}
 	if c.lossy == nil || strings.Contains(stored.Schema, fieldwiseDoc) {
 		return nil
 	}

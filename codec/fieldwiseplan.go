@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
@@ -22,11 +23,16 @@ type fieldPlan struct {
 	name string
 	// toJSON is set at the root if the decoded values go on to be stored as JSON.
 	toJSON bool
+	// zeroIsEmpty and writable are as in exact.Part.
+	zeroIsEmpty bool
+	writable    [][]int
 }
 
 type nodeField struct {
 	index int
 	node  *fieldPlan
+	// zeroIfNil is true for exact.ZeroIfNil.
+	zeroIfNil bool
 }
 
 type nodeKind uint8
@@ -40,13 +46,17 @@ const (
 	stringNode
 	bytesNode
 	fixedNode
-	// timeNode is a time as the library writes it, and exactTimeNode one in the row form.
+	// timeNode is a time as the library writes it, exactTimeNode one in the row form, and zonedTimeNode one
+	// in an exact form.
 	timeNode
 	exactTimeNode
+	zonedTimeNode
 	appendedTextNode
 	textNode
 	binaryNode
+	// jsonNode calls the JSON methods of a type, and anyJSONNode calls encoding/json.
 	jsonNode
+	anyJSONNode
 	// pointerNode is a chain of pointers as one union, and optionalNode is a single pointer.
 	pointerNode
 	optionalNode
@@ -62,8 +72,6 @@ const (
 // object is a JSON object of an Avro schema.
 type object = map[string]any
 
-var rawMessageType = reflect.TypeFor[json.RawMessage]()
-
 // maxUnnamedDepth ends the planning of types such as `type T []T`, which Avro
 // cannot describe.
 const maxUnnamedDepth = 50
@@ -73,9 +81,11 @@ type planner struct {
 	records map[reflect.Type]*fieldPlan
 	// names are the names of Avro types that are in use.
 	names map[string]bool
-	// row selects the row form. inexact is then true if the default codec could change a value, and omits if
-	// JSON could store other fields than the row form, because of a tag or a method.
-	row, inexact, omits bool
+	// layout selects an exact form, unless it is nil.
+	layout *exact.Layout
+	// row keeps nil apart from empty, and without a layout selects the row form. inexact is then true if the
+	// default codec could change a value.
+	row, inexact bool
 	// ignoresBinary is true if the row form stores the fields of a struct that has MarshalBinary.
 	ignoresBinary bool
 	// unlikeLibrary is true if the Avro library would use the text methods of other values than the row form.
@@ -89,11 +99,13 @@ func newPlanner(row bool) *planner {
 // plan returns the node and the schema of t. depth counts the pointers, lists and
 // maps since the enclosing struct.
 func (p *planner) plan(t reflect.Type, path string, depth int) (*fieldPlan, any, error) {
+	if p.layout != nil {
+		return p.planExact(t, path, depth)
+	}
 	if p.row && typewalk.IsTime(t) && (t == timeType || !marshaler.Text(t)) {
 		p.inexact = true
 		return &fieldPlan{kind: exactTimeNode}, object{"type": "string", "logicalType": logicalTime}, nil
 	}
-	p.omits = p.omits || t != rawMessageType && t.Kind() != reflect.Pointer && marshaler.AnyJSON(t)
 	p.unlikeLibrary = p.unlikeLibrary || appendsText(t) && !isTextual(t)
 	n, tree, err := p.planNotNil(t, path, depth)
 	if p.row && err == nil && (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) {
@@ -112,6 +124,19 @@ func (p *planner) planNotNil(t reflect.Type, path string, depth int) (*fieldPlan
 	default:
 		return n, tree, nil
 	}
+	return p.planParts(t, path, depth)
+}
+
+// isByte reports whether a list of elem is stored as bytes.
+func (p *planner) isByte(elem reflect.Type) bool {
+	if p.layout != nil {
+		return elem.Kind() == reflect.Uint8 && p.layout.Parts[elem].Leaf == exact.NoLeaf
+	}
+	return elem.Kind() == reflect.Uint8 && !marshaler.Text(elem)
+}
+
+// planParts plans a type that is not a leaf.
+func (p *planner) planParts(t reflect.Type, path string, depth int) (*fieldPlan, any, error) {
 	if depth > maxUnnamedDepth {
 		return nil, nil, unstorableError(path, "it contains itself without a struct in between")
 	}
@@ -123,7 +148,7 @@ func (p *planner) planNotNil(t reflect.Type, path string, depth int) (*fieldPlan
 	case reflect.Pointer:
 		return p.pointer(t, path, depth)
 	case reflect.Slice, reflect.Array:
-		if t.Elem().Kind() != reflect.Uint8 || marshaler.Text(t.Elem()) {
+		if !p.isByte(t.Elem()) {
 			elem, tree, err := p.plan(t.Elem(), path, depth+1)
 			return &fieldPlan{kind: listNode, elem: elem}, object{"type": "array", "items": tree}, err
 		}
@@ -138,12 +163,9 @@ func (p *planner) planNotNil(t reflect.Type, path string, depth int) (*fieldPlan
 // planLeaf plans a type that is stored without looking at its parts. It returns
 // nil for other types.
 func planLeaf(t reflect.Type) (*fieldPlan, any) {
-	leaf := func(kind nodeKind, tree any) (*fieldPlan, any) { return &fieldPlan{kind: kind}, tree }
 	switch {
 	case t == timeType:
 		return leaf(timeNode, object{"type": "string", "logicalType": logicalTime})
-	case t == durationType:
-		return leaf(intNode, object{"type": "long", "logicalType": logicalDuration})
 	case marshaler.Text(t) && marshaler.AppendsText(t):
 		return leaf(appendedTextNode, "string")
 	case marshaler.Text(t):
@@ -152,6 +174,16 @@ func planLeaf(t reflect.Type) (*fieldPlan, any) {
 		return leaf(binaryNode, "bytes")
 	case t.Kind() == reflect.Struct && marshaler.JSON(t) && hasUnexportedField(t):
 		return leaf(jsonNode, "string")
+	}
+	return planScalar(t)
+}
+
+func leaf(kind nodeKind, tree any) (*fieldPlan, any) { return &fieldPlan{kind: kind}, tree }
+
+// planScalar plans a bool, a number or a string without regard to its methods. It returns nil for other types.
+func planScalar(t reflect.Type) (*fieldPlan, any) {
+	if t == durationType {
+		return leaf(intNode, object{"type": "long", "logicalType": logicalDuration})
 	}
 	switch t.Kind() {
 	case reflect.Bool:
@@ -212,10 +244,14 @@ func (p *planner) mapping(t reflect.Type, path string, depth int) (*fieldPlan, a
 	if n.elem, values, err = p.plan(t.Elem(), path+"[]", depth+1); keys == nil {
 		return n, object{"type": "map", "values": values}, err
 	}
-	return n, object{"type": "array", "items": object{
+	entry := object{
 		"type": "record", "name": uniqueName(p.names, "entry"),
 		"fields": []object{{"name": "key", "type": keys}, {"name": "value", "type": values}},
-	}}, err
+	}
+	if p.layout != nil {
+		entry["doc"] = schema.EntryDoc
+	}
+	return n, object{"type": "array", "items": entry}, err
 }
 
 func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
@@ -224,13 +260,15 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 	}
 	n := &fieldPlan{kind: recordNode, name: uniqueName(p.names, t.Name())}
 	p.records[t] = n
+	if p.layout != nil {
+		fields, err := p.exactFields(n, t, path, map[string]bool{})
+		return n, object{"type": "record", "name": n.name, "fields": fields}, err
+	}
 	fields, names := []object{}, map[string]bool{}
 	for f := range t.Fields() {
 		if marshaler.Omitted(f) {
-			p.omits = p.omits || f.IsExported()
 			continue
 		}
-		p.omits = p.omits || f.Tag.Get("json") == "-"
 		if f.Anonymous || strings.Contains(f.Tag.Get("avro"), ",inline") {
 			// The library stores the fields of an inlined struct, and a nil pointer to one as a zero struct.
 			inner := f.Type
@@ -247,7 +285,7 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		n.fields = append(n.fields, nodeField{f.Index[0], inner})
+		n.fields = append(n.fields, nodeField{index: f.Index[0], node: inner})
 		fields = append(fields, fieldSchema(f, tree, inner, names))
 	}
 	return n, object{"type": "record", "name": n.name, "fields": fields}, nil
@@ -257,7 +295,7 @@ func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 // its tag. Logical types in the tag are ignored: values are stored exactly.
 func fieldSchema(f reflect.StructField, tree any, n *fieldPlan, names map[string]bool) object {
 	name, aliases, preset := schema.FieldTag(f.Tag.Get("avro"))
-	if name == "" {
+	if name == "" || marshaler.Omitted(f) {
 		name = f.Name
 	}
 	field := object{"name": uniqueName(names, name), "type": tree}

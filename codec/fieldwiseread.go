@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/timetext"
 )
 
@@ -96,7 +97,12 @@ func (r *fieldReader) read(n *fieldPlan, v reflect.Value, depth int) {
 			r.read(f.node, fieldOf(v, f.index), depth+1)
 		}
 	default:
-		r.marshaled(n.kind, v)
+		r.marshaled(n, v)
+	}
+	for _, path := range n.writable {
+		if m := exact.FieldAt(v, path); m.IsNil() {
+			m.Set(reflect.MakeMap(m.Type()))
+		}
 	}
 }
 
@@ -129,15 +135,19 @@ func (r *fieldReader) number(kind nodeKind, v reflect.Value) {
 	}
 }
 
-func (r *fieldReader) marshaled(kind nodeKind, v reflect.Value) {
-	b := r.take(r.long())
-	if r.err != nil {
+func (r *fieldReader) marshaled(n *fieldPlan, v reflect.Value) {
+	b := bytes.Clone(r.take(r.long())) // A method may retain or change its argument.
+	if r.err != nil || len(b) == 0 && (n.zeroIsEmpty || n.kind == jsonNode) {
 		return
 	}
 	var err error
-	switch target := v.Addr().Interface(); kind {
+	switch target := v.Addr().Interface(); n.kind {
 	case timeNode, exactTimeNode:
 		*(*time.Time)(v.Addr().UnsafePointer()), err = timetext.Parse(b)
+	case zonedTimeNode:
+		*(*time.Time)(v.Addr().UnsafePointer()), err = timetext.ParseZoned(b)
+	case anyJSONNode:
+		err = json.Unmarshal(b, target)
 	case binaryNode:
 		err = target.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	case jsonNode:

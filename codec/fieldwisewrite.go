@@ -53,7 +53,11 @@ func (n *fieldPlan) write(dst []byte, v reflect.Value, depth int) (_ []byte, err
 		return n.writeMap(dst, v, depth+1)
 	case recordNode:
 		for _, f := range n.fields {
-			if dst, err = f.node.write(dst, fieldOf(v, f.index), depth+1); err != nil {
+			field := fieldOf(v, f.index)
+			if f.zeroIfNil && field.IsNil() {
+				field = reflect.New(field.Type().Elem())
+			}
+			if dst, err = f.node.write(dst, field, depth+1); err != nil {
 				return nil, err
 			}
 		}
@@ -88,6 +92,9 @@ func fieldOf(v reflect.Value, index int) reflect.Value {
 }
 
 func (n *fieldPlan) writeMarshaled(dst []byte, v reflect.Value) (_ []byte, err error) {
+	if n.zeroIsEmpty && v.IsZero() {
+		return append(dst, 0), nil
+	}
 	start := len(dst)
 	var b []byte
 	switch target := v.Addr().Interface(); n.kind {
@@ -95,6 +102,10 @@ func (n *fieldPlan) writeMarshaled(dst []byte, v reflect.Value) (_ []byte, err e
 		dst = timetext.AppendStandard(dst, *target.(*time.Time))
 	case exactTimeNode:
 		dst = timetext.Append(dst, *(*time.Time)(v.Addr().UnsafePointer()))
+	case zonedTimeNode:
+		dst = timetext.AppendZoned(dst, *(*time.Time)(v.Addr().UnsafePointer()))
+	case anyJSONNode:
+		b, err = json.Marshal(target)
 	case appendedTextNode:
 		dst, err = target.(encoding.TextAppender).AppendText(dst)
 	case textNode:

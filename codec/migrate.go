@@ -68,8 +68,8 @@ func differences[T any](c Codec[T], stored Format) []*schema.Difference {
 }
 
 func difference(stored, wanted Format, t reflect.Type) *schema.Difference {
-	if rows := rowReader(t, stored, wanted); rows != nil {
-		wanted = rows.format
+	if other := formReader(t, stored, wanted); other != nil {
+		wanted = other.format
 	}
 	if wanted == stored {
 		return &schema.Difference{}

@@ -1,14 +1,12 @@
 package codec
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
-	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
 
 // Resolver is a codec with its own rules for reading values that older versions of the codec have
@@ -36,7 +34,7 @@ type Resolver[T any] interface {
 //   - A JSON codec reads values that were stored as Avro. The tag json:"old" then gives the old name
 //     of a field. Decode fails for a value of which JSON would lose a part.
 //   - The codec of For reads values that Lossy has written, with the lost fields zero.
-//   - The same rules apply to the rows that a table has stored, in which nil differs from empty.
+//   - The same rules apply to the values that state and tables have stored field by field.
 //
 // The error wraps ErrIncompatible, and names both formats and the fields that differ.
 func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
@@ -96,12 +94,14 @@ func (c *coder) resolve(stored Format) (decoder, []change.Note, error) {
 	if stored == wanted {
 		return nil, nil, nil
 	}
-	if other := cmp.Or(c.lossyFor(stored), rowReader(c.typ, stored, wanted)); other != nil {
-		decode, notes, err := other.resolve(stored)
-		if decode == nil && err == nil {
-			decode = other.decode
-		}
-		return decode, notes, err
+	if other := formReader(c.typ, stored, wanted); other != nil {
+		return other.reading(other.convert(stored, schema.FormOf(wanted.Schema).Base == schema.JSONBase))
+	}
+	if c.layout != nil && schema.FormOf(stored.Schema) == (schema.Form{}) {
+		return c.resolveDefault(stored)
+	}
+	if lossy := c.lossyFor(stored); lossy != nil {
+		return lossy.reading(lossy.resolve(stored))
 	}
 	if stored.ID == "json" && stored.Version == 1 && wanted.ID == "avro" {
 		return exactJSON(c.typ), nil, nil
@@ -109,9 +109,26 @@ func (c *coder) resolve(stored Format) (decoder, []change.Note, error) {
 	if wanted.ID == "json" && wanted.Version == 1 && hasFields(stored) {
 		return c.resolveToJSON(stored)
 	}
+	return c.convert(stored, false)
+}
+
+// reading returns the results of c.resolve or c.convert for use by another coder, which always needs a decoder.
+func (c *coder) reading(decode decoder, notes []change.Note, err error) (decoder, []change.Note, error) {
+	if decode == nil && err == nil {
+		decode = c.decode
+	}
+	return decode, notes, err
+}
+
+// convert is resolve by schema evolution alone. If byJSONTags is true, a json tag gives the old name of a field.
+func (c *coder) convert(stored Format, byJSONTags bool) (decoder, []change.Note, error) {
+	wanted := c.format
 	from, to, err := parseSchemas(stored, wanted, c.typ)
 	if err != nil || !from.Known() || !to.Known() {
 		return nil, nil, incompatible(stored, wanted, err)
+	}
+	if byJSONTags {
+		to = to.AnnotateJSON(c.typ)
 	}
 	conv, err := schema.Convert(from, to, nil)
 	switch {
@@ -120,25 +137,22 @@ func (c *coder) resolve(stored Format) (decoder, []change.Note, error) {
 	case conv.Same:
 		return nil, nil, nil
 	}
+	return converted(stored, conv, c.decode), conv.Notes, nil
+}
+
+// converted returns the decoder that applies conv and then decode.
+func converted(stored Format, conv *schema.Conversion, decode decoder) decoder {
 	return func(src []byte, v any) error {
 		b, err := conv.Append(nil, src)
 		if err != nil {
 			return &DecodeError{Format: stored.ID, Offset: len(src), Err: err}
 		}
-		return c.decode(b, v)
-	}, conv.Notes, nil
+		return decode(b, v)
+	}
 }
 
 // exactJSON returns a decoder of JSON that also fails where it would change a value.
-func exactJSON(t reflect.Type) decoder {
-	c, checker := jsonCoder(t), jsonfields.NewChecker(t)
-	return func(src []byte, v any) error {
-		if err := c.decode(src, v); err != nil {
-			return err
-		}
-		return checker.Exact(t, src)
-	}
-}
+func exactJSON(t reflect.Type) decoder { return checkedJSON(t, jsonCoder(t).decode) }
 
 // parseSchemas parses the schemas of a stored format and of the wanted format of t.
 func parseSchemas(stored, wanted Format, t reflect.Type) (from, to *schema.Schema, err error) {

@@ -10,22 +10,21 @@ import (
 )
 
 // rowCoder returns the coder of the row form, which docs/internals/format/rows.md specifies: the fieldwise
-// encoding in which nil differs from empty. It returns nil if rows of the type have the default codec.
-func rowCoder(g avrotype.Type) *coder {
+// encoding in which nil differs from empty. It returns nil if that form is no better than the default coder,
+// which may be nil.
+func rowCoder(g avrotype.Type, byDefault *coder) *coder {
 	t, p := g.Go, newPlanner(true)
 	c := p.rowCoder(t)
 	if c == nil || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && marshaler.Text(t) {
 		return nil // The default codec ignores the marshaler of bytes, and so must the rows.
 	}
-	if byDefault, err := defaultCoder(g); err == nil {
-		// Only nil may differ between the forms. Marshalers that one calls and the other ignores could lose a field.
-		if library := usesLibrary(g); byDefault.format.ID == "binary" || p.ignoresBinary && !library || p.unlikeLibrary && library {
-			return nil
-		}
-		// JSON refuses NaN and changes some strings, but the row form would store other fields.
-		if isJSON := byDefault.format.ID == "json"; isJSON && p.omits || !isJSON && !p.inexact {
-			return nil
-		}
+	if byDefault == nil {
+		return c
+	}
+	// Only nil may differ between the forms. Marshalers that one calls and the other ignores could lose a field.
+	library := usesLibrary(g)
+	if baseOf(byDefault) == schema.JSONBase || !p.inexact || p.ignoresBinary && !library || p.unlikeLibrary && library {
+		return nil
 	}
 	return c
 }
@@ -38,22 +37,13 @@ func usesLibrary(g avrotype.Type) bool {
 
 // rowCoder returns nil if the row form cannot store t.
 func (p *planner) rowCoder(t reflect.Type) *coder {
-	root, format, err := p.root(t, fieldwiseDoc+"; "+schema.RowDoc)
+	root, format, err := p.root(t, fieldwiseDoc+schema.Form{Row: true}.Doc())
 	if err != nil {
 		return nil
 	}
 	c := newCoder(t, format, fieldwise{root: root})
 	c.avro = avroplan.Row(t)
 	return c
-}
-
-// rowReader returns the coder through which a codec of t with the wanted format reads the stored format, if
-// only that has the row form. Otherwise it returns nil.
-func rowReader(t reflect.Type, stored, wanted Format) *coder {
-	if !schema.IsRow(stored.Schema) || schema.IsRow(wanted.Schema) {
-		return nil
-	}
-	return newPlanner(true).rowCoder(t)
 }
 
 // nilable returns the plan and the schema of a slice or a map that may be nil, given those of one that is not.

@@ -1,7 +1,6 @@
 package codec_test
 
 import (
-	"database/sql"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -69,24 +68,6 @@ func TestStoredRowForm(t *testing.T) {
 	}
 	if stored := golden.File(t, "testdata/rows-v1.txt", text); string(stored) != string(text) {
 		t.Errorf("got\n%s\nwant\n%s", text, stored)
-	}
-}
-
-func TestOnlySomeTypesHaveARowForm(t *testing.T) {
-	type flat struct {
-		Name string
-		N    *int64
-		Note sql.NullString
-	}
-	type omitting struct {
-		Counts map[int]int
-		Kept   int `avro:"-"`
-	}
-	if codec.RowForm[flat]() != nil || codec.RowForm[net.IP]() != nil || codec.RowForm[omitting]() != nil {
-		t.Error("a type leaves a default codec that keeps its values")
-	}
-	if codec.RowForm[struct{ F sql.Null[float64] }]() == nil {
-		t.Error("a type stays in JSON, which refuses NaN")
 	}
 }
 

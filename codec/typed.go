@@ -26,7 +26,8 @@ func codecOf[T any](c *coder) Codec[T] {
 // typed adapts a coder to Codec[T].
 type typed[T any] coder
 
-func (c *typed[T]) Format() Format { return c.format }
+func (c *typed[T]) Format() Format  { return c.format }
+func (c *typed[T]) adapted() *coder { return (*coder)(c) }
 
 func (c *typed[T]) Append(dst []byte, v T) ([]byte, error) {
 	return (*coder)(c).AppendFrom(dst, unsafe.Pointer(&v))
@@ -51,7 +52,8 @@ func (c *typed[T]) AvroPlan() *avroplan.Plan { return (*coder)(c).AvroPlan() }
 // batched adapts a coder to BatchDecoder[T].
 type batched[T any] coder
 
-func (c *batched[T]) Format() Format { return c.format }
+func (c *batched[T]) Format() Format  { return c.format }
+func (c *batched[T]) adapted() *coder { return (*coder)(c) }
 
 // Append and Decode call a JSON plan directly, which saves two calls.
 func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) {

@@ -1,16 +1,20 @@
 package codec
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
+	"time"
 
 	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/encoding/timetext"
 )
 
 // untypedAvro decodes by the stored schema alone.
 func untypedAvro(text string) (Decoder, bool) {
-	s, err := avro.Parse(text, customTypes(true)...)
+	s, err := avro.Parse(text, append(customTypes(true), exactTypes()...)...)
 	if err != nil {
 		return nil, false
 	}
@@ -39,6 +43,37 @@ func untypedAvro(text string) (Decoder, bool) {
 		}
 		return v, nil
 	}, true
+}
+
+// exactTypes returns the logical types of the exact forms.
+func exactTypes() []avro.SchemaOpt {
+	return []avro.SchemaOpt{
+		avro.NewCustomType(schema.ZonedTimeType, nil, func(s string, _ *avro.SchemaNode) (time.Time, error) {
+			return timetext.ParseZoned([]byte(s))
+		}),
+		avro.NewCustomType(schema.JSONType, nil, func(s string, _ *avro.SchemaNode) (text json.RawMessage, err error) {
+			err = json.Unmarshal([]byte(cmp.Or(s, "null")), &text)
+			return text, err
+		}),
+	}
+}
+
+// entriesAsMap converts the entries of a map whose keys are not strings. A key becomes its text, as in JSON. If two
+// keys have the same text, the entries stay a list.
+func entriesAsMap(entries []any) any {
+	m := make(map[string]any, len(entries))
+	for _, e := range entries {
+		entry, _ := e.(Record)
+		key, _ := entry.Get("key")
+		text, _ := json.Marshal(JSONValue(key)) // A result of JSONValue can always be encoded.
+		name := string(text)
+		_ = json.Unmarshal(text, &name) // Only a string loses its quotes.
+		m[name], _ = entry.Get("value")
+	}
+	if len(m) < len(entries) {
+		return entries
+	}
+	return m
 }
 
 // avroOrder puts the fields of records in the order of the schema.
@@ -86,6 +121,9 @@ func (o avroOrder) value(n *avro.SchemaNode, v any) any {
 		}
 		for i := range v {
 			v[i] = o.value(item.Items, v[i])
+		}
+		if item.Items.Doc == schema.EntryDoc {
+			return entriesAsMap(v)
 		}
 	}
 	return v

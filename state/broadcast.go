@@ -35,8 +35,8 @@ var ErrReadOnly = errors.New("broadcast state is read-only here; write it in Pro
 // Keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and +0.
 type Broadcast[K comparable, V any] struct{ m *broadcastMap[K, V] }
 
-// BroadcastIn declares broadcast state. It accepts the options Codec, KeyCodec and Migrate. The
-// default codec for values is codec.For.
+// BroadcastIn declares broadcast state. It accepts the options Codec, KeyCodec and Migrate. By
+// default, values are encoded as the package comment describes.
 func BroadcastIn[K comparable, V any](r *Registry, name string, opts ...Option) Broadcast[K, V] {
 	m := &broadcastMap[K, V]{name: name, reg: r}
 	r.broadcast = true

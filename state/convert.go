@@ -62,14 +62,16 @@ func (f *representation) from(stored codec.Format, chain migrations) (conversion
 
 // resolved is like from, but ignores the user's migrations.
 func (f *representation) resolved(stored codec.Format) (conversion, error) {
-	// JSON does not record its type, so it is read below, where every value is checked.
-	if other := f.otherForm(stored); other != nil && (stored.ID != "json" || other.place.format.ID != "json") {
+	// The codec of an exact form knows how to read all other forms.
+	form := schema.FormOf(f.place.format.Schema)
+	entersExact := form.Exact() && form != schema.FormOf(stored.Schema)
+	if other := f.otherForm(stored); other != nil && !entersExact {
 		return f.fromOtherForm(other, stored)
 	}
 	if f.codec != nil {
-		if _, lossy := f.codec.LossyFormat(stored); lossy || f.codec.OwnRules {
+		if _, lossy := f.codec.LossyFormat(stored); lossy || entersExact || f.codec.OwnRules {
 			c, err := f.throughCodec(stored)
-			if err == nil && !f.codec.OwnRules {
+			if err == nil && lossy && !f.codec.OwnRules {
 				c.notes = append(c.notes, change.Note{Text: lossyNote})
 			}
 			return c, err

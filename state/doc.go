@@ -28,9 +28,12 @@
 //   - Strings, byte slices, and larger arrays and structs without pointers are stored outside the
 //     entry, except that short strings fit into it.
 //   - All other types (slices, maps, pointers, and structs that contain them) are encoded on every
-//     write and decoded on every read, with the codec from codec.For or from the [Codec] option. So
+//     write and decoded on every read, field by field or with the [Codec] option. So
 //     are integer types that have MarshalText and UnmarshalText, and types that contain them, so
 //     that an enumeration is stored by name.
+//
+// JSON tags do not change a stored value, and neither does a marshaling method that lacks its inverse.
+// docs/reference/types.md has the rules for nil, time zones and hidden fields.
 //
 // A nil []byte is stored as an empty slice. Nil pointers are rejected with [ErrNil].
 //

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/hashmap"
@@ -46,9 +47,9 @@ func newMapKey[K comparable](c *anycodec.Codec) (mapKey[K], error) {
 	if err := checkCodec(c, t); err != nil {
 		return mapKey[K]{}, err
 	}
-	if !given && containsEnum(t) {
+	if !given && marshaler.ContainsEnum(t) {
 		var err error
-		if c, err = anycodec.TypeOf[K]().Default(); err != nil {
+		if c, err = anycodec.TypeOf[K]().MapKey(); err != nil {
 			return mapKey[K]{}, fmt.Errorf("map keys: %w", err)
 		}
 	}
@@ -181,7 +182,7 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 }
 
 // from returns the conversion of stored keys to the keys of the map. Only keys written by
-// codec.Lossy need a conversion.
+// codec.Lossy or by a replaced codec need a conversion.
 func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
 	return convertKeys(m.codec, stored, m.format, m.size)
 }
@@ -190,18 +191,26 @@ func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
 func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (conversion, error) {
 	if c != nil {
 		if lossy, ok := c.LossyFormat(stored); ok && sameKeys(stored, lossy) {
-			decode, _, err := c.Resolve(lossy)
-			return conversion{size: lossy.Size, notes: []change.Note{{Text: "keys: " + lossyNote}}, append: func(dst, src []byte) ([]byte, error) {
-				k := reflect.New(c.Values).UnsafePointer()
-				if err := decode(src, k); err != nil {
-					return dst, fmt.Errorf("decode a map key: %w", err)
-				}
-				return c.Append(dst, k)
-			}}, err
+			return recodeKeys(c, lossy, change.Note{Text: "keys: " + lossyNote})
+		}
+		if c.Replaced != nil && !sameKeys(stored, wanted) && sameKeys(stored, c.Replaced.Format) {
+			return recodeKeys(c, c.Replaced.Format)
 		}
 	}
 	if !sameKeys(stored, wanted) {
 		return conversion{}, errMapKey
 	}
 	return conversion{size: size}, nil
+}
+
+// recodeKeys returns the conversion from another format of the same type of keys.
+func recodeKeys(c *anycodec.Codec, stored codec.Format, notes ...change.Note) (conversion, error) {
+	decode, _, err := c.Resolve(stored)
+	return conversion{size: stored.Size, notes: notes, append: func(dst, src []byte) ([]byte, error) {
+		k := reflect.New(c.Values).UnsafePointer()
+		if err := decode(src, k); err != nil {
+			return dst, fmt.Errorf("decode a map key: %w", err)
+		}
+		return c.Append(dst, k)
+	}}, err
 }

@@ -48,7 +48,7 @@ func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Ol
 			return err
 		}}
 		if len(old) > 0 {
-			m.codec = anycodec.Of(old[0])
+			m.codec = anycodec.Of(old[0]).InState()
 		}
 		o.migrations = append(o.migrations, m)
 	}
@@ -98,7 +98,7 @@ func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) e
 		old, _ := m.types()
 		was := m.format(keyed)
 		for i, other := range formats {
-			if was.ID != "" && differ(was, other, types[i]).IsEmpty() {
+			if was.ID != "" && !onlyOneReplacesJSON(was, other) && differ(was, other, types[i]).IsEmpty() {
 				return fmt.Errorf("migration: %v and %v are both stored as %s, so a restore cannot tell which type a snapshot holds: "+
 					"rename a field of the newer type, make it a struct, or give it a Codec whose Format has another Version", old, types[i], describeFormat(was))
 			}
@@ -106,6 +106,12 @@ func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) e
 		types, formats = append(types, old), append(formats, was)
 	}
 	return nil
+}
+
+// onlyOneReplacesJSON reports whether the forms tell two types outside tables apart, even if they have the same
+// fields.
+func onlyOneReplacesJSON(a, b codec.Format) bool {
+	return schema.FormOf(a.Schema).ContinuesJSON() != schema.FormOf(b.Schema).ContinuesJSON()
 }
 
 // differences compares the stored format with the old types that lead to t, newest first.
@@ -122,7 +128,8 @@ func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.
 // compares with every format that the codec reads.
 func (f *representation) differences(stored codec.Format) []*schema.Difference {
 	if other := f.otherForm(stored); other != nil {
-		return other.differences(stored)
+		// A type that has the stored form itself takes precedence.
+		return []*schema.Difference{other.differences(stored)[0].Former()}
 	}
 	if c := f.codec; c != nil && c.Differences != nil {
 		return c.Differences(stored)
@@ -167,8 +174,8 @@ type migration struct {
 	convert func(from, to unsafe.Pointer) error
 	// codec is nil if the old type had the default representation.
 	codec *anycodec.Codec
-	// accumulators is true if the old type was stored as an accumulator.
-	accumulators bool
+	// accumulators is true if the old type was stored as an accumulator, and keyed if in other keyed state.
+	accumulators, keyed bool
 }
 
 // repr returns the representation in which the old type was stored. A non-nil c overrides the default codec.
@@ -191,7 +198,7 @@ func (m *migration) format(keyed bool) codec.Format { return m.reprIn(keyed).pla
 func (m *migration) reprIn(keyed bool) representation {
 	c := m.codec
 	if c == nil && !keyed {
-		c, _ = m.old.Default() // a type without a codec cannot have been in operator state
+		c, _ = m.old.State() // a type without a codec cannot have been in operator state
 	}
 	f, _ := m.repr(c) // migrated reports the error
 	return f
@@ -199,7 +206,12 @@ func (m *migration) reprIn(keyed bool) representation {
 
 // differences compares a stored format with the format of the old type.
 func (m *migration) differences(stored codec.Format) []*schema.Difference {
-	f := m.reprIn(stored.ID != m.format(false).ID) // the encoding identifies the kind of state
+	unkeyed := m.format(false)
+	keyed := stored.ID != unkeyed.ID // The encoding identifies the kind of state, unless it has been replaced.
+	if schema.FormOf(unkeyed.Schema).Exact() {
+		keyed = m.keyed || m.accumulators
+	}
+	f := m.reprIn(keyed)
 	return f.differences(stored)
 }
 

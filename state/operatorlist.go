@@ -19,8 +19,8 @@ import (
 // redistributed evenly and in order.
 type OperatorList[T any] struct{ elements[T] }
 
-// OperatorListIn declares an operator list. It accepts the options Codec and Migrate. The default
-// codec is codec.For.
+// OperatorListIn declares an operator list. It accepts the options Codec and Migrate. By default,
+// elements are encoded as the package comment describes.
 func OperatorListIn[T any](r *Registry, name string, opts ...Option) OperatorList[T] {
 	return OperatorList[T]{elementsIn[T](r, name, snapshot.EvenSplit, opts)}
 }
@@ -33,8 +33,8 @@ func OperatorListIn[T any](r *Registry, name string, opts ...Option) OperatorLis
 // not own. An element that several subtasks keep is stored, and restored, several times.
 type UnionList[T any] struct{ elements[T] }
 
-// UnionListIn declares a union list. It accepts the options Codec and Migrate. The default codec is
-// codec.For.
+// UnionListIn declares a union list. It accepts the options Codec and Migrate. By default, elements
+// are encoded as the package comment describes.
 func UnionListIn[T any](r *Registry, name string, opts ...Option) UnionList[T] {
 	return UnionList[T]{elementsIn[T](r, name, snapshot.UnionList, opts)}
 }

@@ -60,7 +60,7 @@ func operatorRepresentation(typ *anycodec.Type, o options) (f representation, er
 	}
 	c := o.codec
 	if c == nil {
-		if c, err = typ.Default(); err != nil {
+		if c, err = typ.State(); err != nil {
 			return f, fmt.Errorf("values of type %s cannot be encoded: %w", typ, err)
 		}
 	}

@@ -28,7 +28,7 @@ type options struct {
 // representation that the package comment describes. Every access then encodes or decodes, even for
 // a T that would be stored inline by default.
 func Codec[T any](c codec.Codec[T]) Option {
-	return func(o *options) { o.codec = anycodec.Of(c) }
+	return func(o *options) { o.codec = anycodec.Of(c).InState() }
 }
 
 // KeyCodec sets the codec for the keys of a map state. Equal keys must have equal encodings. It is

@@ -3,7 +3,6 @@ package state
 import (
 	"bytes"
 	"cmp"
-	"encoding"
 	"errors"
 	"fmt"
 	"reflect"
@@ -12,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -59,20 +59,20 @@ func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, e
 		f.place, f.copiesInput = inByteString(t, coded, c.Format), alias.HasPointers(t)
 		return f, nil
 	}
-	if place, err := inMemoryLayout(t); err == nil && !containsEnum(t) {
+	if place, err := inMemoryLayout(t); err == nil && !marshaler.ContainsEnum(t) {
 		f.place = place
 		return f, nil
 	}
 	switch {
 	case t.Kind() == reflect.String:
 		f.place = inByteString(t, str, codec.Format{ID: "string", Version: 1})
-	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !isEnum(t.Elem()):
+	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !marshaler.IsEnum(t.Elem()):
 		f.place = inByteString(t, byt, codec.Format{ID: "bytes", Version: 1})
 	case t.Kind() == reflect.Interface:
 		return f, fmt.Errorf("values of the interface type %v cannot be decoded; name a concrete type or give a Codec", t)
 	default:
 		var err error
-		if f.codec, err = typ.Default(); err != nil {
+		if f.codec, err = typ.State(); err != nil {
 			return f, fmt.Errorf("values of type %v cannot be encoded: %w", t, err)
 		}
 		f.place = inByteString(t, coded, f.codec.Format)
@@ -84,6 +84,9 @@ func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, e
 func representationOf(typ *anycodec.Type, o options) (representation, error) {
 	if err := cmp.Or(checkCodec(o.codec, typ.Reflect), o.migrations.check(typ.Reflect)); err != nil {
 		return representation{typ: typ}, err
+	}
+	for _, m := range o.migrations {
+		m.keyed = true
 	}
 	f, err := newRepresentation(typ, o.codec)
 	f.place.format.Size = max(f.place.format.Size, 0) // A negative size also means that the size varies.
@@ -106,31 +109,6 @@ func representationOf(typ *anycodec.Type, o options) (representation, error) {
 		return f, o.migrations.distinctIn(nil, typ)
 	}
 	return f, o.migrations.distinct(typ.Reflect, f.place.format, true)
-}
-
-// isEnum reports whether t is an integer type with text marshaling. Such values are stored by name,
-// because their numbers change when a constant is inserted before others.
-func isEnum(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return t.Kind() >= reflect.Int && t.Kind() <= reflect.Uintptr &&
-		p.Implements(reflect.TypeFor[encoding.TextMarshaler]()) &&
-		p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
-}
-
-// containsEnum reports whether t, or an array element or struct field within it, satisfies isEnum.
-func containsEnum(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return containsEnum(t.Elem())
-	case reflect.Struct:
-		for i := range t.NumField() {
-			if containsEnum(t.Field(i).Type) {
-				return true
-			}
-		}
-		return false
-	}
-	return isEnum(t)
 }
 
 // accumulatorRepresentation returns the representation of accumulators. They keep their Go memory

@@ -7,9 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
-// This file holds the rules for the rows of tables, which the codec anycodec.Rows selects. A type can have two
-// stored forms, the default form and the row form. A stored value is resolved within its own form, and then
-// encoded again, so that the rules of schema evolution need not know how the forms differ.
+// This file holds the rules for the rows of tables, which the codec anycodec.Rows selects. A type can have
+// several stored forms; see schema.Form. A stored value is resolved within its own form, and then encoded again,
+// so that the rules of schema evolution need not know how the forms differ.
 
 // collect is the function collect for a keyed state, which keeps the row form if it is stored in it.
 func (r *Registry) collect(name string, opts []Option) options {
@@ -23,7 +23,8 @@ func (r *Registry) collect(name string, opts []Option) options {
 // rowRepresentation returns the representation of rows, which is the default unless the type has a row form.
 func rowRepresentation(typ *anycodec.Type) (representation, error) {
 	f, err := newRepresentation(typ, nil)
-	if f.rows = true; f.place.layout != nil {
+	f.rows = true
+	if f.place.layout != nil {
 		return f, err
 	}
 	if c := typ.Row(); c != nil {
@@ -35,18 +36,20 @@ func rowRepresentation(typ *anycodec.Type) (representation, error) {
 // otherForm returns the representation of the same type in the form of the stored format. It returns nil if f
 // has that form, or the type lacks it.
 func (f *representation) otherForm(stored codec.Format) *representation {
-	isRow := schema.IsRow(stored.Schema)
-	if isRow == schema.IsRow(f.place.format.Schema) || f.codec != nil && f.codec.OwnRules {
+	form := schema.FormOf(stored.Schema)
+	if form == schema.FormOf(f.place.format.Schema) || f.codec != nil && f.codec.OwnRules {
 		return nil
 	}
 	var c *anycodec.Codec
-	if isRow {
-		c = anycodec.Rows
+	if form == (schema.Form{}) {
+		c, _ = f.typ.Default() // After an error it is nil.
+	} else {
+		c = f.typ.Reader(stored, f.place.format)
 	}
-	other, err := newRepresentation(f.typ, c)
-	if err != nil || isRow != schema.IsRow(other.place.format.Schema) {
+	if c == nil {
 		return nil
 	}
+	other, _ := newRepresentation(f.typ, c) // A given codec causes no error.
 	return &other
 }
 

@@ -13,7 +13,7 @@ import (
 // records that a join buffers. The default is that of state.ValueIn. An operator that stores two
 // types takes the option once for each.
 func RecordCodec[T any](c codec.Codec[T]) Option {
-	return option(declare.StoredRecords{Records: reflect.TypeFor[T](), State: state.Codec(c), Codec: anycodec.Of(c)}.Option("RecordCodec"))
+	return option(declare.StoredRecords{Records: reflect.TypeFor[T](), State: state.Codec(c), Codec: anycodec.Of(c).InState()}.Option("RecordCodec"))
 }
 
 // MigrateRecords lets an operator that stores records of type New restore records that were stored

@@ -4,11 +4,12 @@
 //   - avroplan: Avro through offsets that are computed once per type.
 //   - avrotype: the calls of the Avro library that need a type parameter.
 //   - errorcopy: an error as plain data, for JSON and for other processes.
+//   - exact: how state stores the types whose default encoding would change a value.
 //   - fixed: pointer-free values as little-endian bytes.
 //   - jsonplan: JSON through offsets that are computed once per type.
 //   - protoshape: compatibility between two versions of a Protobuf message.
 //   - schema: schema evolution of stored values.
-//   - timetext: a time of any year as text.
+//   - timetext: a time of any year as text, with or without its zone.
 //   - varint: a bounds-checked reader for the splits and committables of connectors.
 //   - wire: records for another process of the same program.
 package encoding

@@ -8,7 +8,9 @@ import (
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -69,6 +71,23 @@ func (f *Factory) JSONMembers() map[string][]string {
 	return members
 }
 
+// Warnings names the parts of the stored types that are hidden or may change, for graph.Graph.Warnings.
+func (f *Factory) Warnings() (warnings []string) {
+	for _, field := range f.states.all() {
+		format := field.Format
+		if format.ID == "json" && field.Type != nil {
+			warnings = append(warnings, exact.JSONWarnings(field.Type)...)
+		}
+		if field.Kind == entry.Slices {
+			format = entry.SliceFormat(format.Schema)
+		}
+		for _, stored := range append(accschema.RecordFormats(format.Schema), format) {
+			warnings = append(warnings, exact.Warnings(stored.Schema)...)
+		}
+	}
+	return warnings
+}
+
 // RestoreNotes implements stage.RestoreNoter.
 func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 	for _, field := range f.states.all() {
@@ -81,7 +100,7 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 			continue // CheckRestore reports the error.
 		}
 		same := entry.SameFormat(stored.Format, field.Format)
-		for _, n := range schema.AppendJSONNotes(conv.Notes, stored.Format.ID, field.Format.ID, same, op.JSONMembers[field.Name], field.Type) {
+		for _, n := range schema.AppendJSONNotes(conv.Notes, stored.Format.ID, field.Format.ID, schema.FormOf(field.Format.Schema), same, op.JSONMembers[field.Name], field.Type) {
 			if n.Kind == change.Incomplete || n.Kind == change.NewField && (f.evolution != nil || field.Kind == entry.Aggregating) {
 				n = change.Incomplete.Notef("%s; %s", n.Text, f.completeness(op.Subtasks, n.Delay))
 			}

@@ -28,7 +28,7 @@ type rules interface {
 
 type compiler struct {
 	rules rules
-	// row is true for the row form, in which every pointer, slice and map has a union of its own.
+	// row is true for the forms in which every pointer, slice and map has a union of its own.
 	row      bool
 	programs map[*typewalk.Node]*program
 	// all also has the programs that do not belong to a node.
@@ -43,6 +43,9 @@ type compiler struct {
 
 func newCompiler(r rules) *compiler {
 	_, row := r.(rowForm)
+	if f, ok := r.(exactForm); ok {
+		row = f.Form.KeepsNil()
+	}
 	return &compiler{rules: r, row: row, programs: map[*typewalk.Node]*program{}}
 }
 
@@ -195,7 +198,7 @@ func (c *compiler) finish(s *step) {
 			s.zero = nil
 		}
 	}
-	s.packs = c.packs && (s.op == opLongs || s.op == opTime || s.op == opExactTime)
+	s.packs = c.packs && (s.op == opLongs || s.op == opTime || s.op == opExactTime || s.op == opZonedTime)
 	c.packed = c.packed || s.packs
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -78,7 +79,7 @@ func (r libraryRecord) add(p *program, n *typewalk.Node, offset uintptr, outer [
 		}
 		name, options, _ := strings.Cut(tag, ",")
 		inline := options == "inline" || f.Anonymous && name == ""
-		r.c.refuseIf(!f.IsExported() || options != "inline" && !onlyAffectSchema(options))
+		r.c.refuseIf(!f.IsExported() || schema.TagAffectsValues(tag))
 		switch {
 		case r.c.refused:
 			return
@@ -101,19 +102,4 @@ func (r libraryRecord) add(p *program, n *typewalk.Node, offset uintptr, outer [
 			r.c.add(p, f.Node, offset+f.Offset, r.levels)
 		}
 	}
-}
-
-// onlyAffectSchema reports whether the options of a tag leave the encoding unchanged.
-func onlyAffectSchema(options string) bool {
-	for options != "" && !strings.HasPrefix(options, "default=") { // A default takes the rest of the tag.
-		key, value, _ := strings.Cut(options, "=")
-		if key != "alias" && key != "type-alias" {
-			return false
-		}
-		if strings.HasPrefix(value, "[") {
-			_, value, _ = strings.Cut(value, "]")
-		}
-		_, options, _ = strings.Cut(value, ",")
-	}
-	return true
 }

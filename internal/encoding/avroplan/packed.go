@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/encoding/timetext"
 )
 
 // Packed is a plan for values that stay in memory and change often. The packed form of a value is its
@@ -81,11 +83,15 @@ func (u *unpacker) unpack(s *step, src []byte, i int) (end int) {
 		u.dst = append(u.dst, 0)
 	} else {
 		var t time.Time
-		if end = readPackedTime(src, i, &t); end < 0 {
+		if end = s.readPackedTime(src, i, &t); end < 0 {
 			return declined
 		}
 		u.dst = append(u.dst, before...)
-		u.dst = setLength(t.AppendFormat(append(u.dst, 0), time.RFC3339Nano), len(u.dst))
+		appendText := timetext.Append
+		if s.op == opZonedTime {
+			appendText = timetext.AppendZoned
+		}
+		u.dst = setLength(appendText(append(u.dst, 0), t), len(u.dst))
 	}
 	u.done = end
 	return end
@@ -182,8 +188,11 @@ func (r *reader) readPackedLongs(i int, at *[]int64) int {
 
 const packedTimeBytes = markerBytes + 8 + 4 + 2
 
+// inLocal is the offset of an opZonedTime in time.Local. Such a time is packed only in that zone and in UTC.
+const inLocal = 1
+
 // appendPackedTime packs only the times that RFC 3339 expresses exactly. It returns dst for the others.
-func appendPackedTime(dst []byte, t *time.Time) (_ []byte, ok bool) {
+func (s *step) appendPackedTime(dst []byte, t *time.Time) (_ []byte, ok bool) {
 	const (
 		day = 24 * 60 * 60
 		// These are the starts of the years 0 and 10000.
@@ -194,13 +203,20 @@ func appendPackedTime(dst []byte, t *time.Time) (_ []byte, ok bool) {
 	if offset%60 != 0 || offset <= -day || offset >= day || seconds < first+day || seconds >= end-day {
 		return dst, false
 	}
+	minutes := offset / 60
+	if s.op == opZonedTime && t.Location() != time.UTC {
+		if t.Location() != time.Local {
+			return dst, false
+		}
+		minutes = inLocal
+	}
 	dst = binary.NativeEndian.AppendUint64(append(dst, markerStart, 0), uint64(seconds))
 	dst = binary.NativeEndian.AppendUint32(dst, uint32(t.Nanosecond()))
-	return binary.NativeEndian.AppendUint16(dst, uint16(offset/60)), true
+	return binary.NativeEndian.AppendUint16(dst, uint16(minutes)), true
 }
 
 // readPackedTime chooses the location as time.Parse does.
-func readPackedTime(src []byte, i int, at *time.Time) int {
+func (s *step) readPackedTime(src []byte, i int, at *time.Time) int {
 	if len(src)-i < packedTimeBytes {
 		return declined
 	}
@@ -208,7 +224,7 @@ func readPackedTime(src []byte, i int, at *time.Time) int {
 	t := time.Unix(int64(binary.NativeEndian.Uint64(b)), int64(binary.NativeEndian.Uint32(b[8:])))
 	if offset := 60 * int(int16(binary.NativeEndian.Uint16(b[12:]))); offset == 0 {
 		t = t.UTC()
-	} else if _, local := t.Zone(); local != offset {
+	} else if _, local := t.Zone(); local != offset && s.op != opZonedTime {
 		t = t.In(time.FixedZone("", offset))
 	}
 	*at = t

@@ -102,6 +102,7 @@ const (
 	opFixed
 	opTime
 	opExactTime // a time in the row form
+	opZonedTime // a time in an exact form
 	opLongs     // a slice of opInt64
 	opSlice
 	opArray

@@ -149,7 +149,7 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 			i = r.readPointer(s, i, at, depth+s.levels)
 		default:
 			if s.isPackedAt(src, i) {
-				i = readPackedTime(src, i, (*time.Time)(at))
+				i = s.readPackedTime(src, i, (*time.Time)(at))
 				continue
 			}
 			if n, i = count(src, i, 1); i < 0 || s.unmarshal(src[i:i+n], at) != nil {
@@ -286,11 +286,18 @@ func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
 		*(*time.Time)(at), err = timetext.Parse(b)
 		return err
 	}
+	if s.op == opZonedTime {
+		*(*time.Time)(at), err = timetext.ParseZoned(b)
+		return err
+	}
 	b = bytes.Clone(b) // The method may retain or change its argument.
 	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {
 	case opBinary:
 		return v.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	case opJSON:
+		if len(b) == 0 { // The conversion of older values leaves a new field empty.
+			return nil
+		}
 		return v.(json.Unmarshaler).UnmarshalJSON(b)
 	default:
 		return v.(encoding.TextUnmarshaler).UnmarshalText(b)

@@ -111,7 +111,7 @@ func appendLongs(dst []byte, list []int64) []byte {
 // write appends a value that has parts or a marshaler.
 func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 	if s.packs {
-		if out, ok := appendPackedTime(dst, (*time.Time)(at)); ok {
+		if out, ok := s.appendPackedTime(dst, (*time.Time)(at)); ok {
 			return out, true
 		}
 	}
@@ -125,6 +125,8 @@ func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 		return setLength(out, start), true
 	case opExactTime:
 		return setLength(timetext.Append(append(dst, 0), *(*time.Time)(at)), len(dst)), true
+	case opZonedTime:
+		return setLength(timetext.AppendZoned(append(dst, 0), *(*time.Time)(at)), len(dst)), true
 	case opNilable:
 		if *(*unsafe.Pointer)(at) == nil { // The first word of a slice or a map is nil only if the value is.
 			return append(dst, 0), true

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
 	"strings"
@@ -12,14 +13,14 @@ import (
 // promoted from embedded structs, and the ranges of integers. s must be the schema of t. For
 // modifies s and returns it.
 func (s *Schema) Annotate(t reflect.Type) *Schema {
-	a := &annotator{avro: s.avro, json: s.json, seen: map[*Node]bool{}}
+	a := &annotator{avro: s.avro, json: s.json, replacesJSON: s.replacesJSON, seen: map[*Node]bool{}}
 	a.node(s.Root.unboxed(), t)
 	return s
 }
 
 type annotator struct {
-	avro, json bool
-	seen       map[*Node]bool
+	avro, json, replacesJSON bool
+	seen                     map[*Node]bool
 }
 
 var widths = map[reflect.Kind]Kind{
@@ -64,6 +65,9 @@ func (a *annotator) record(n *Node, t reflect.Type, outer []string) {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		tag := parseTag(f.Tag.Get("avro"))
+		if a.replacesJSON && (tag.name == "-" || f.Anonymous && n.field(tag.name) == nil) {
+			tag.name = "" // As in JSON, the tag neither omits the field nor keeps it from being flattened.
+		}
 		if a.avro && (f.Anonymous && tag.name == "" || tag.inline) && f.Type.Kind() == reflect.Struct && n.field(f.Name) == nil {
 			a.record(n, f.Type, append(outer[:len(outer):len(outer)], f.Name))
 			continue
@@ -81,6 +85,7 @@ func (a *annotator) record(n *Node, t reflect.Type, outer []string) {
 		}
 		if name := jsonfields.TagOf(f).Name; a.json && name != "" {
 			field.aliases = append(field.aliases, name)
+			field.jsonName = cmp.Or(field.jsonName, name)
 		}
 		if !a.avro {
 			field.aliases, field.preset = append(field.aliases, tag.aliases...), tag.preset
@@ -129,6 +134,23 @@ type tag struct {
 func FieldTag(text string) (name string, aliases []string, preset *string) {
 	t := parseTag(text)
 	return t.name, t.aliases, t.preset
+}
+
+// TagAffectsValues reports whether an avro tag has an option that makes the Avro library encode a value
+// differently, such as a logical type.
+func TagAffectsValues(text string) bool {
+	_, options := cutOption(text)
+	if options == "inline" {
+		return false
+	}
+	for options != "" && !strings.HasPrefix(options, "default=") { // A default takes the rest of the tag.
+		var option string
+		option, options = cutOption(options)
+		if !strings.HasPrefix(option, "alias=") && !strings.HasPrefix(option, "type-alias=") {
+			return true
+		}
+	}
+	return false
 }
 
 // IsAlias reports whether the avro tags in t give the field at path the former path stored. path

@@ -129,7 +129,7 @@ func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 		return c.optional(w, r, path)
 	case w.isNilable():
 		return c.nilAsEmpty(w, r, path)
-	case w.ID != r.ID:
+	case w.ID != r.ID, w.zoned && !r.zoned:
 		return c.differ(path, w, r)
 	case w.Kind == r.Kind && isFloat(w.Kind):
 		return c.raw(w) // preserves all bits of a NaN
@@ -226,7 +226,7 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 	sources, dropped := match(w, r)
 	if len(dropped) == len(w.Fields) && len(w.Fields) > 0 && len(r.Fields) > 0 {
 		c.mismatch = append(c.mismatch, fmt.Sprintf("%s has no field that matches a stored field (%s): add the stored name as an alias, as in `%s`",
-			describePath(path), strings.Join(dropped, ", "), c.renameTag(dropped[0], []string{r.Fields[0].Name})))
+			describePath(path), strings.Join(dropped, ", "), c.renameTag(w, dropped[0], []string{r.Fields[0].Name})))
 		return nil
 	}
 	fields := make([]step, len(r.Fields))
@@ -244,7 +244,7 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 	}
 	for _, d := range dropped {
 		c.dropped, c.changed = append(c.dropped, join(path, d)), append(c.changed, join(path, d))
-		c.notes = append(c.notes, droppedNote(join(path, d), c.renameTag(d, added)))
+		c.notes = append(c.notes, droppedNote(join(path, d), c.renameTag(w, d, added)))
 	}
 	if slices.ContainsFunc(fields, func(s step) bool { return s == nil }) {
 		return nil

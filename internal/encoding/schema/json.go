@@ -21,8 +21,11 @@ func JSONMembers(id string, t reflect.Type) []string {
 // AppendJSONNotes completes the notes of a conversion between the formats with the ids from and to. If
 // stored JSON is decoded as a t, it adds the members that are dropped, new or narrower. stored is the
 // result of JSONMembers for the old type, or nil if the snapshot lacks it. same is true if the formats are
-// equal, so that no conversion checks the values.
-func AppendJSONNotes(notes []change.Note, from, to string, same bool, stored []string, t reflect.Type) []change.Note {
+// equal, so that no conversion checks the values. form is that of the wanted format.
+func AppendJSONNotes(notes []change.Note, from, to string, form Form, same bool, stored []string, t reflect.Type) []change.Note {
+	if form.ContinuesJSON() {
+		to, same = "json", true
+	}
 	migrated := slices.ContainsFunc(notes, func(n change.Note) bool { return n.Kind == change.Migrated })
 	if from != "json" || t == nil || migrated || stored == nil && to == from {
 		return notes
@@ -46,7 +49,7 @@ func AppendJSONNotes(notes []change.Note, from, to string, same bool, stored []s
 	}
 	for _, member := range stored {
 		path, was, _ := strings.Cut(member, ",")
-		if tag, _ := shapeAt(tags, path); tag == "-" && to == "avro" {
+		if tag, _ := shapeAt(tags, path); tag == "-" && to == "avro" && form.Base != JSONBase {
 			notes = append(notes, change.Warning.Notef(`field %s is dropped, because it has the tag avro:"-"`, path))
 		}
 		if now, ok := shapeAt(wanted, path); ok && was != "" && !jsonfields.Holds(now, was) {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/change"
@@ -16,29 +17,32 @@ type source struct {
 
 func (s source) known() bool { return s.whole || len(s.path) > 0 }
 
-// match finds the stored field for each field of the wanted record: first by name, then by alias,
-// then through embedded structs. dropped lists the stored fields that no wanted field uses.
+// match finds the stored field for each field of the wanted record: first by the name in JSON if both have one,
+// then by name, then by alias, then through embedded structs. dropped lists the stored fields that no wanted
+// field uses.
 func match(stored, wanted *Node) (sources []source, dropped []string) {
 	taken := make([]bool, len(stored.Fields))
 	sources = make([]source, len(wanted.Fields))
-	take := func(i int, name string) bool {
+	take := func(i int, matches func(*Field) bool) {
 		for at := range stored.Fields {
-			if stored.Fields[at].Name == name && !taken[at] {
+			if !sources[i].known() && !taken[at] && matches(&stored.Fields[at]) {
 				taken[at], sources[i] = true, source{path: []int{at}}
-				return true
 			}
 		}
-		return false
 	}
-	for i := range wanted.Fields {
-		take(i, wanted.Fields[i].Name)
+	for i, r := range wanted.Fields {
+		take(i, func(w *Field) bool { return r.jsonName != "" && w.jsonName == r.jsonName })
 	}
-	for i := range wanted.Fields {
-		for _, alias := range wanted.Fields[i].aliases {
-			if sources[i].known() || take(i, alias) {
-				break
-			}
+	for i, r := range wanted.Fields {
+		take(i, func(w *Field) bool { return w.Name == r.Name })
+	}
+	for i, r := range wanted.Fields {
+		for _, alias := range r.aliases {
+			take(i, func(w *Field) bool { return w.Name == alias })
 		}
+	}
+	for i, r := range wanted.Fields {
+		take(i, func(w *Field) bool { return r.jsonName != "" && w.answersTo(r.jsonName) })
 	}
 	for i := range wanted.Fields {
 		if !sources[i].known() {
@@ -51,6 +55,15 @@ func match(stored, wanted *Node) (sources []source, dropped []string) {
 		}
 	}
 	return sources, dropped
+}
+
+// answersTo reports whether JSON would decode the stored field into a field with the name. If the schema lacks
+// the stored name in JSON, the usual spellings count: by_year finds ByYear.
+func (f *Field) answersTo(name string) bool {
+	if f.jsonName != "" {
+		return strings.EqualFold(f.jsonName, name)
+	}
+	return strings.EqualFold(f.Name, strings.NewReplacer("_", "", "-", "").Replace(name))
 }
 
 // nested finds a field that is inside an embedded struct in only one of the two schemas.
@@ -108,9 +121,9 @@ func droppedNote(path, tag string) change.Note {
 	return change.Warning.Notef("%s; if it was renamed, give the new field the tag `%s`", droppedText(path), tag)
 }
 
-func (c *compiler) renameTag(dropped string, added []string) string {
+func (c *compiler) renameTag(stored *Node, dropped string, added []string) string {
 	if c.json {
-		return jsonTag(dropped)
+		return jsonTag(cmp.Or(stored.field(dropped).jsonName, dropped))
 	}
 	return AliasTag(dropped, added)
 }

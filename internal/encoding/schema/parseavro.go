@@ -29,6 +29,8 @@ type avroField struct {
 	Type    json.RawMessage `json:"type"`
 	Aliases []string        `json:"aliases"`
 	Default json.RawMessage `json:"default"`
+	// JSONName is raw, because other schemas may give it any type.
+	JSONName json.RawMessage `json:"json"`
 }
 
 // boxName is the name of the record that wraps a non-record value, and of its only field.
@@ -41,7 +43,8 @@ func parseAvro(schema string) (*Schema, error) {
 		return &Schema{Root: &Node{Kind: Opaque, ID: "avro " + schema}, avro: true}, fmt.Errorf("the Avro schema of a stored value: %w", err)
 	}
 	n.box = n.Kind == Record && n.ID == "" && p.first == boxName && len(n.Fields) == 1 && n.Fields[0].Name == boxName
-	return &Schema{Root: n, avro: true}, nil
+	replacesJSON := FormOf(schema).Base == JSONBase
+	return &Schema{Root: n, avro: true, json: replacesJSON, replacesJSON: replacesJSON}, nil
 }
 
 type avroParser struct {
@@ -151,8 +154,10 @@ func (t *avroType) logical(n *Node) *Node {
 	case "go-uint64", "go-uint":
 		n.Kind = Uint64
 	case "go-duration":
-	case "go-time":
-		n.ID = "time.Time"
+	case "go-time", ZonedTimeType:
+		n.ID, n.zoned = "time.Time", t.Logical == ZonedTimeType
+	case JSONType:
+		n.ID = "JSON"
 	case "decimal":
 		n.ID = fmt.Sprintf("decimal(%d,%d)", t.Precision, t.Scale)
 	default:
@@ -173,6 +178,7 @@ func (p *avroParser) record(t *avroType, depth int) (*Node, error) {
 	n := p.name(t, &Node{Kind: Record})
 	for _, f := range t.Fields {
 		field := Field{Name: f.Name, aliases: f.Aliases, preset: presetOf(f.Default)}
+		_ = json.Unmarshal(f.JSONName, &field.jsonName) // Anything but a string leaves the name empty.
 		var err error
 		if field.Type, err = p.node(f.Type, depth+1); err != nil {
 			return nil, fmt.Errorf("field %s: %w", f.Name, err)

@@ -62,6 +62,8 @@ type Node struct {
 	nullAt int
 	// nilable is true for the Elem of an Optional whose null is a nil slice or map.
 	nilable bool
+	// zoned is true for a time whose text may name its zone.
+	zoned bool
 	// box is true for the record that wraps a non-record value.
 	box bool
 }
@@ -72,6 +74,8 @@ type Field struct {
 	Type *Node
 	// aliases are other names under which the field may be stored.
 	aliases []string
+	// jsonName is the name of the field in JSON, or "" if that name does not identify the field.
+	jsonName string
 	// outer names the embedded structs from which the field is promoted.
 	outer []string
 	// embedded is true if the field's own fields may be stored directly in the enclosing record.
@@ -86,8 +90,10 @@ type Field struct {
 type Schema struct {
 	Root *Node
 	avro bool
-	// json is true after AnnotateJSON.
+	// json is true if a json tag renames a field: after AnnotateJSON, and if replacesJSON is true.
 	json bool
+	// replacesJSON is true for an exact form with JSONBase.
+	replacesJSON bool
 }
 
 var kindNames = map[Kind]string{

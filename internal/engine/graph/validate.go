@@ -34,7 +34,8 @@ func (g *Graph) Validate() error {
 
 // Warnings returns what is legal but likely a mistake: results that nothing
 // consumes, which is right for an operator with side effects of its own, and event
-// time that cannot advance, which is right for a job that is drained.
+// time that cannot advance, which is right for a job that is drained. It also names
+// the hidden fields of stored types.
 func (g *Graph) Warnings() []string {
 	consumed := map[*Node]bool{}
 	for _, n := range g.Nodes {
@@ -50,7 +51,26 @@ func (g *Graph) Warnings() []string {
 		}
 	}
 	_, untimed := g.missingTimestamps()
-	return slices.Concat(out, g.eventTimeWarnings(), untimed)
+	return slices.Concat(out, g.eventTimeWarnings(), untimed, g.operatorWarnings())
+}
+
+// operatorWarnings returns the warnings of the factories that have the method Warnings. Many operators may store
+// the same type, so each text appears once, for the first operator.
+func (g *Graph) operatorWarnings() (out []string) {
+	seen := map[string]bool{}
+	for _, n := range g.Nodes {
+		factory, ok := n.Body.(interface{ Warnings() []string })
+		if !ok {
+			continue
+		}
+		for _, text := range factory.Warnings() {
+			if !seen[text] {
+				out = append(out, fmt.Sprintf("%s: %s %q: %s", site(n), kind(n), n.Label(), text))
+			}
+			seen[text] = true
+		}
+	}
+	return out
 }
 
 // CheckID returns an error unless id is a valid name of a job or an operator: 1 to 128 letters,

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // Exact returns an error if decoding src into t, the type of c, changes a value: if it rounds a number, cuts
@@ -30,7 +31,7 @@ func (c *Checker) keeps(t reflect.Type, stored any) error {
 	for stored != nil && t.Kind() == reflect.Pointer && t.Name() == "" {
 		t = t.Elem()
 	}
-	if reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
+	if marshaler.AnyJSON(t) {
 		return nil
 	}
 	kind := t.Kind()

@@ -50,15 +50,21 @@ func appendMembers(members []Member, t reflect.Type, index []int, outer []reflec
 	return members
 }
 
-// TypeOf returns the type of the field that takes a property, or nil. As in
-// encoding/json, an exact name comes first, and a field hides those embedded deeper.
+// TypeOf returns the type of the field that takes a property, or nil.
 func TypeOf(members []Member, property string) reflect.Type {
+	m, _ := Find(members, property)
+	return m.Field.Type
+}
+
+// Find returns the field that takes a property. As in encoding/json, an exact name comes
+// first, and a field hides those embedded deeper.
+func Find(members []Member, property string) (_ Member, ok bool) {
 	at := slices.IndexFunc(members, func(m Member) bool { return m.Name == property })
 	if at < 0 {
 		at = slices.IndexFunc(members, func(m Member) bool { return strings.EqualFold(m.Name, property) })
 	}
 	if at < 0 {
-		return nil
+		return Member{}, false
 	}
 	best := members[at]
 	for _, m := range members {
@@ -66,5 +72,5 @@ func TypeOf(members []Member, property string) reflect.Type {
 			best = m
 		}
 	}
-	return best.Field.Type
+	return best, true
 }

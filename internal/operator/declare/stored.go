@@ -81,7 +81,7 @@ func (c *Call) CheckStorable(input int, t *anycodec.Type) {
 		if given != nil {
 			return given
 		}
-		byDefault, _ := t.Default() // The state has reported the error.
+		byDefault, _ := t.State() // The state has reported the error.
 		return byDefault
 	})
 	c.AddCheck(input, func(v unsafe.Pointer) (err error) {

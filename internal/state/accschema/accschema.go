@@ -3,7 +3,6 @@
 package accschema
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,10 +39,49 @@ type Schema struct {
 	// Revised is true if the codec of the records differs from that of earlier releases; see codec.Lossy.
 	// It is not stored.
 	Revised bool `json:"-"`
+	// Replaced is nil unless the records have an exact form. It then describes them in the encoding of
+	// codec.For, which the aggregator reads too. It is not stored.
+	Replaced *Schema `json:"-"`
+}
+
+// beforeExactForms returns the schema that a release without exact forms has stored for the same aggregator.
+func (s Schema) beforeExactForms() Schema {
+	if s.Replaced != nil {
+		s.Records, s.Members = s.Replaced.Records, s.Replaced.Members
+	}
+	s.Parts, s.Wraps = slices.Clone(s.Parts), slices.Clone(s.Wraps)
+	for _, list := range [][]Schema{s.Parts, s.Wraps} {
+		for i := range list {
+			list[i] = list[i].beforeExactForms()
+		}
+	}
+	return s
+}
+
+// reads reports whether the aggregator of s reads the stored contents without a conversion.
+func (s Schema) reads(stored Schema) bool {
+	contents := func(s Schema) string {
+		s.Version, s.Name, s.Kind = 0, "", ""
+		text, _ := json.Marshal(s) // A Schema has only strings and integers.
+		return string(text)
+	}
+	return contents(stored) == contents(s) || contents(stored) == contents(s.beforeExactForms())
+}
+
+// RecordFormats returns the formats of all records that a result of Text describes.
+func RecordFormats(text string) (formats []codec.Format) {
+	queue := make([]Schema, 1)
+	_ = json.Unmarshal([]byte(text), &queue[0]) // Other text describes no records.
+	for ; len(queue) > 0; queue = slices.Concat(queue[1:], queue[0].Parts, queue[0].Wraps) {
+		if queue[0].Records.ID != "" {
+			formats = append(formats, queue[0].Records)
+		}
+	}
+	return formats
 }
 
 func (s Schema) hasRevised() bool {
-	return s.Revised || slices.ContainsFunc(s.Parts, Schema.hasRevised)
+	return s.Revised || s.Replaced != nil || slices.ContainsFunc(s.Parts, Schema.hasRevised)
 }
 
 // describes reports whether a stored schema has more than a Kind.
@@ -137,8 +175,9 @@ func (w inherited) ConvertAccumulator(stored Schema) (entry.Conversion, error) {
 }
 
 // unchanged returns the conversion for a wrapper whose Kind has not changed, from a snapshot without a
-// schema. The wrapper can read the stored bytes in any encoding, so they are kept. Only records of a revised
-// codec are converted where that is possible, so that the schema of the next snapshot is true of them.
+// schema or from before the exact forms. The wrapper can read the stored bytes in any encoding, so they are kept.
+// Only records of a revised or replaced codec are converted where that is possible, so that the schema of the
+// next snapshot is true of them.
 func (w inherited) unchanged(conv entry.Conversion) entry.Conversion {
 	if !w.AccumulatorSchema().hasRevised() {
 		return entry.Conversion{Notes: conv.Notes}
@@ -158,8 +197,7 @@ type opaque []Schema
 func (o opaque) AccumulatorSchema() Schema { return Schema{Wraps: o} }
 
 func (o opaque) ConvertAccumulator(stored Schema) (conv entry.Conversion, _ error) {
-	before, _ := json.Marshal(stored.Wraps) // A Schema has only strings and integers.
-	if now, _ := json.Marshal(o); !bytes.Equal(before, now) {
+	if !o.AccumulatorSchema().reads(stored) {
 		conv.Notes = []change.Note{change.Warning.Notef("the aggregator has its own Kind and wraps an aggregator whose schema has changed or is not in the snapshot, " +
 			"so the type cannot be checked; if its fields have changed, the values are wrong: restore with the old type")}
 	}
@@ -200,7 +238,7 @@ func Convert(a Aggregator, stored Schema) (entry.Conversion, error) {
 		return entry.Conversion{}, nil
 	}
 	conv, err := d.ConvertAccumulator(stored)
-	if w, ok := d.(inherited); ok && !conv.Same() && stored.Kind == a.Kind() && !stored.describes() {
+	if w, ok := d.(inherited); ok && !conv.Same() && stored.Kind == a.Kind() && (!stored.describes() || w.AccumulatorSchema().reads(stored)) {
 		conv = w.unchanged(conv)
 	}
 	if err != nil || conv.Same() {

@@ -3,6 +3,7 @@
 package anycodec
 
 import (
+	"cmp"
 	"reflect"
 	"time"
 	"unsafe"
@@ -11,8 +12,10 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/oldcodec"
 )
 
@@ -42,6 +45,9 @@ type Codec struct {
 	Decode Decoder
 	// Plan may be used in place of Append and Decode, unless it is nil.
 	Plan *avroplan.Plan
+
+	// Replaced is the codec of codec.For if this codec has an exact form and the type has such a codec.
+	Replaced *Codec
 
 	// Resolve is codec.Resolve. OwnRules is true if the codec is a codec.Resolver.
 	Resolve  func(stored codec.Format) (Decoder, []change.Note, error)
@@ -116,6 +122,7 @@ type migrating interface {
 type coder interface {
 	avroplan.Planned
 	Format() codec.Format
+	Replaced() (coder any, ok bool)
 	AppendFrom(dst []byte, v unsafe.Pointer) ([]byte, error)
 	DecodeInto(src []byte, v unsafe.Pointer) error
 	ResolveInto(stored codec.Format) (Decoder, []change.Note, error)
@@ -125,7 +132,11 @@ type coder interface {
 // coders is the unexported type codec.coders.
 type coders interface {
 	Default(avrotype.Type) (coder any, err error)
+	State(avrotype.Type) (coder any, err error)
 	Row(avrotype.Type) (coder any, ok bool)
+	RowLayout(avrotype.Type) *exact.Layout
+	Reader(t reflect.Type, stored, wanted codec.Format) (coder any, ok bool)
+	Replacement(given any) (coder any, ok bool)
 	AvroError(avrotype.Type) error
 	ExactJSON(reflect.Type) Decoder
 }
@@ -143,23 +154,90 @@ func (t *Type) Default() (*Codec, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.codecOf(found.(coder)), nil
+	return codecOf(t.Reflect, found), nil
 }
 
-// Row returns the codec of the row form, in which nil differs from empty. It returns nil if the rows of a
-// table have the default codec.
-func (t *Type) Row() *Codec {
-	if found, ok := library().Row(t.avro); ok {
-		return t.codecOf(found.(coder))
+// State returns the codec of the values in state other than tables. It is Default, unless that would change
+// a value or refuses the type.
+func (t *Type) State() (*Codec, error) {
+	if t.Reflect == reflect.TypeFor[time.Time]() {
+		return t.Default()
+	}
+	found, err := library().State(t.avro)
+	if err != nil {
+		return nil, err
+	}
+	return codecOf(t.Reflect, found), nil
+}
+
+// MapKey returns the codec of the keys of a map state that contain an enumeration. The encoding determines which
+// keys are equal, and their order. It is therefore State only if a one-way method would change the keys, and no
+// hidden field or time zone would separate keys that Default takes as equal.
+func (t *Type) MapKey() (*Codec, error) {
+	l := library().RowLayout(t.avro)
+	alters := l.BaseAlters || l.Form.Base == schema.JSONBase && l.OneWayInJSON() != nil
+	if alters && !l.HasTime && l.Hidden == nil {
+		return t.State()
+	}
+	return t.Default()
+}
+
+// Replacement returns the result of Type.State if given is the result of codec.For for the type t, and the two
+// differ. Otherwise it returns nil.
+func Replacement(t reflect.Type, given any) *Codec {
+	if found, ok := library().Replacement(given); ok {
+		return codecOf(t, found)
 	}
 	return nil
 }
 
-func (t *Type) codecOf(c coder) *Codec {
-	return &Codec{
-		Values: t.Reflect, Format: c.Format(), Append: c.AppendFrom, Decode: c.DecodeInto, Plan: c.AvroPlan(),
+// InState returns the codec that state uses if it is given c, which may be nil.
+func (c *Codec) InState() *Codec {
+	if c == nil {
+		return nil
+	}
+	return cmp.Or(Replacement(c.Values, c.Given), c)
+}
+
+// Row returns the codec of the rows of a table, which keeps nil and time zones. It returns nil if the rows have
+// the default codec.
+func (t *Type) Row() *Codec {
+	if found, ok := library().Row(t.avro); ok {
+		return codecOf(t.Reflect, found)
+	}
+	return nil
+}
+
+// OmittedFromRow returns a function that names a field which is not zero in the row at v, but which a table does
+// not store. That function returns "" if there is no such field, and accepts only rows that a table has
+// stored. OmittedFromRow returns nil if a table without a codec of the user omits nothing.
+func (t *Type) OmittedFromRow() func(v unsafe.Pointer) (path string) {
+	find := library().RowLayout(t.avro).OmittedData()
+	if find == nil || !t.Pointers && !marshaler.ContainsEnum(t.Reflect) { // State copies the memory of such a type.
+		return nil
+	}
+	return func(v unsafe.Pointer) string { return find(reflect.NewAt(t.Reflect, v).Elem()) }
+}
+
+// Reader returns the codec of t in the form of the stored format; see schema.Form. It returns nil if the wanted
+// format has that form, the stored format has none, or t cannot have it.
+func (t *Type) Reader(stored, wanted codec.Format) *Codec {
+	if found, ok := library().Reader(t.Reflect, stored, wanted); ok {
+		return codecOf(t.Reflect, found)
+	}
+	return nil
+}
+
+func codecOf(t reflect.Type, found any) *Codec {
+	c := found.(coder)
+	out := &Codec{
+		Values: t, Format: c.Format(), Append: c.AppendFrom, Decode: c.DecodeInto, Plan: c.AvroPlan(),
 		Resolve: c.ResolveInto, LossyFormat: c.LossyFormat,
 	}
+	if replaced, ok := c.Replaced(); ok {
+		out.Replaced = codecOf(t, replaced)
+	}
+	return out
 }
 
 // AvroError returns the error of codec.Avro.
