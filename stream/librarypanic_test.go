@@ -1,11 +1,15 @@
 package stream_test
 
 import (
+	"encoding/binary"
+	"math/big"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -28,6 +32,28 @@ func TestPanicOfALibraryFunctionInAMapIsABadRecord(t *testing.T) {
 	h.Push("bad", "192.0.2.1")
 	h.Expect(netip.MustParseAddr("192.0.2.1"))
 	wantOneFailure(t, failures, "bad")
+}
+
+// wantSumsWithout checks that a sum diverts the second of three records, and that the others have the values 1 and 2.
+func wantSumsWithout[T any, N int64 | uint32](t *testing.T, value func(T) N, records ...T) {
+	t.Helper()
+	failed := stream.NewTag[stream.Failure[T]]("failed")
+	h := streamtest.New(t, func(in stream.Stream[T]) stream.Stream[int64] {
+		keyed := stream.KeyBy(in, func(T) int { return 0 })
+		return stream.RunningAggregate(keyed, "sum", agg.Sum(value), func(_ int, sum int64) int64 { return sum }, stream.FailuresTo(failed))
+	})
+	failures := streamtest.Side(h, failed)
+	h.Push(records...)
+	h.Expect(1, 3)
+	if got := failures.Take(); len(got) != 1 {
+		t.Errorf("got the failures %v, want one", got)
+	}
+}
+
+func TestPanicOfALibraryFunctionIsSetAside(t *testing.T) {
+	wantSumsWithout(t, (*big.Int).Int64, big.NewInt(1), nil, big.NewInt(2))
+	wantSumsWithout(t, slices.Max[[]int64], []int64{1}, []int64{}, []int64{2})
+	wantSumsWithout(t, binary.BigEndian.Uint32, []byte{3: 1}, []byte{1}, []byte{3: 2})
 }
 
 func TestPanicForAnEmptyStepOfAPatternIsABadRecord(t *testing.T) {

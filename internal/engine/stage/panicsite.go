@@ -11,7 +11,8 @@ import (
 )
 
 // A panic of the engine may leave state or a batch half changed, so it must never be taken for a bad
-// record. A panic belongs to the innermost frame of its stack that is not in a library.
+// record. A panic belongs to the innermost frame of its stack that is not in a library, unless the job has
+// passed the library's function to the engine.
 //
 // Frames are classified by their files. The name of a function is not enough, because the compiler names
 // a closure of the engine after the user's function into which it has inlined the closure's parent.
@@ -78,7 +79,10 @@ func panicSite(keyed bool) (site string, inEngine bool) {
 // blame is panicSite for the frames of a panic outside the runtime, innermost first.
 func blame(stack []runtime.Frame, keyed bool) (site string, inEngine bool) {
 	var library runtime.Frame
-	for _, f := range stack {
+	for i, f := range stack {
+		if i > 0 && callsPassedFunction(f, stack[i-1]) {
+			return lineOf(stack[i-1]), false
+		}
 		switch ownerOf(f) {
 		case userCode:
 			return lineOf(f), false
@@ -121,7 +125,7 @@ func ownerOf(f runtime.Frame) owner {
 }
 
 func inStandardLibrary(file string) bool {
-	if root := rootOf(path.Base, "path/path.go"); root != "" {
+	if root := standardRoot(); root != "" {
 		return strings.HasPrefix(file, root)
 	}
 	// With -trimpath, a file's name begins with the path of its package. The first element of that path
@@ -135,6 +139,8 @@ func inStandardLibrary(file string) bool {
 		return hasPrefix(file, m.Path+"/", m.Path+"@")
 	})
 }
+
+func standardRoot() string { return rootOf(path.Base, "path/path.go") }
 
 func moduleRoot() string { return rootOf(hasPrefix, "internal/engine/stage/panicsite.go") }
 
