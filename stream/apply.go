@@ -13,8 +13,9 @@ import (
 // RecordCodec and MigrateRecords instead of MigrateAccumulator.
 //
 // The function may keep and change records, which is never empty. The records are in order of
-// arrival, except that merged sessions, and the slices of overlapping time windows without a
-// trigger, follow each other in time order. emit is valid only during the call. Subtasks call the
+// arrival, except that merged sessions, and the slices of overlapping time windows with their
+// default trigger, follow each other in time order. That also holds if the option Trigger names the
+// default, such as window.EventTimeTrigger. emit is valid only during the call. Subtasks call the
 // function concurrently, and an error fails the attempt. The records must fit in memory; see ApplySeq.
 func Apply[K comparable, In, Out any](s Keyed[K, In], id string, w window.Assigner,
 	f func(key K, w window.Span, records []In, emit func(Out)) error, opts ...Option) Stream[Out] {

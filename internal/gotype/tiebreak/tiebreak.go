@@ -15,7 +15,8 @@ type Order func(a, b unsafe.Pointer) int
 
 // Of returns the ascending order of the values of t. Structs are compared field by field, arrays and
 // slices element by element, and pointers by their targets. false and nil come first. Maps,
-// interfaces and fields with the tag avro:"-" are ignored.
+// fields with the tag avro:"-", the caches of Protobuf messages, and interfaces other than
+// the oneof of a message are ignored.
 func Of(t reflect.Type) Order { return compiler{}.order(t) }
 
 // compiler holds the orders of the types seen so far, which ends the recursion of a recursive type.
@@ -32,7 +33,7 @@ func (c compiler) order(t reflect.Type) Order {
 }
 
 func (c compiler) compile(t reflect.Type) Order {
-	if t == reflect.TypeFor[time.Time]() {
+	if t.Kind() == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[time.Time]()) {
 		return func(a, b unsafe.Pointer) int { return (*time.Time)(a).Compare(*(*time.Time)(b)) }
 	}
 	switch t.Kind() {
@@ -73,7 +74,11 @@ func (c compiler) fields(t reflect.Type) Order {
 	}
 	var fields []field
 	for f := range t.Fields() {
-		if f.Name != "_" && f.Tag.Get("avro") != "-" && f.Type.Size() > 0 {
+		switch {
+		case isIgnored(t, f):
+		case isOneof(f):
+			fields = append(fields, field{f.Offset, oneofOrder(f.Type)})
+		default:
 			fields = append(fields, field{f.Offset, c.order(f.Type)})
 		}
 	}
@@ -85,6 +90,32 @@ func (c compiler) fields(t reflect.Type) Order {
 		}
 		return 0
 	}
+}
+
+func isIgnored(parent reflect.Type, f reflect.StructField) bool {
+	return f.Name == "_" || f.Tag.Get("avro") == "-" || f.Type.Size() == 0 || isMessageCache(parent, f)
+}
+
+// ReadsHidden reports whether the order of t depends on a field that a codec may omit or normalize, because it is
+// unexported or has the tag json:"-". A ranking must then compare a new record as the codec returns it.
+func ReadsHidden(t reflect.Type) bool { return readsHidden(t, map[reflect.Type]bool{}) }
+
+func readsHidden(t reflect.Type, seen map[reflect.Type]bool) bool {
+	if seen[t] || t == reflect.TypeFor[time.Time]() {
+		return false
+	}
+	seen[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array:
+		return readsHidden(t.Elem(), seen)
+	case reflect.Struct:
+		for f := range t.Fields() {
+			if !isIgnored(t, f) && (!f.IsExported() || f.Tag.Get("json") == "-" || readsHidden(f.Type, seen)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func elements(o Order, a, b unsafe.Pointer, size uintptr, n int) int {

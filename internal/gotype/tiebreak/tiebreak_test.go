@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 	"unsafe"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
 )
 
 type node struct {
@@ -37,6 +40,24 @@ func TestOrder(t *testing.T) {
 		for j := range ascending {
 			if got := order(unsafe.Pointer(&ascending[i]), unsafe.Pointer(&ascending[j])); got != cmp.Compare(i, j) {
 				t.Errorf("values %d and %d: %d", i, j, got)
+			}
+		}
+	}
+}
+
+func TestMessagesAreOrderedByTheirContents(t *testing.T) {
+	ascending := func() []*structpb.Value {
+		list := structpb.NewListValue(&structpb.ListValue{Values: []*structpb.Value{{}}})
+		return []*structpb.Value{{}, list, structpb.NewNumberValue(1), structpb.NewStringValue("a"), structpb.NewStringValue("bb")}
+	}
+	order := Of(reflect.TypeFor[structpb.Value]())
+	for i, encoded := range ascending() {
+		if _, err := proto.Marshal(encoded); err != nil {
+			t.Fatal(err)
+		}
+		for j, built := range ascending() {
+			if got := order(unsafe.Pointer(encoded), unsafe.Pointer(built)); got != cmp.Compare(i, j) {
+				t.Errorf("messages %d and %d: %d", i, j, got)
 			}
 		}
 	}

@@ -71,19 +71,24 @@ func (c *Call) takeStored(records reflect.Type) storedOptions {
 	return s
 }
 
-// CheckStorable adds a check that encodes each record of an input, whose type is t.
-func (c *Call) CheckStorable(input int, t *anycodec.Type) {
+// StoredCodec returns a function that returns the codec of the stored records of the type t, or nil if there is none.
+func (c *Call) StoredCodec(t *anycodec.Type) func() *anycodec.Codec {
 	given := c.takeStored(t.Reflect).codec
-	if given == nil && !t.Pointers {
-		return
-	}
-	codecOf := sync.OnceValue(func() *anycodec.Codec {
+	return sync.OnceValue(func() *anycodec.Codec {
 		if given != nil {
 			return given
 		}
 		byDefault, _ := t.State() // The state has reported the error.
 		return byDefault
 	})
+}
+
+// CheckStorable adds a check that encodes each record of an input, whose type is t.
+func (c *Call) CheckStorable(input int, t *anycodec.Type) {
+	if !c.HasRecordCodec(t.Reflect) && !t.Pointers {
+		return
+	}
+	codecOf := c.StoredCodec(t)
 	c.AddCheck(input, func(v unsafe.Pointer) (err error) {
 		if t.Reflect.Kind() == reflect.Pointer && *(*unsafe.Pointer)(v) == nil {
 			return state.ErrNil

@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/gotype/tiebreak"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/anycodec"
@@ -33,9 +32,9 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 	})
 	records := anycodec.TypeOf[T]()
 	c.CheckStorable(0, records)
-	ties := tiebreak.Of(records.Reflect)
+	newTies := tiesOf(c, records)
 	return add(c, erased.Of[Out](), operator.MigrateRecords, c.RecordOptions(records.Reflect), func(e *env) fold {
-		r := &ranking[T]{n: n, compare: compare, ties: ties, list: state.ListIn[T](e.registry, "ranking", e.options...)}
+		r := &ranking[T]{n: n, compare: compare, ties: newTies(), list: state.ListIn[T](e.registry, "ranking", e.options...)}
 		storeRankingLength(e.registry.Fields()[0], n)
 		out := stage.OutOf[Out](e.out)
 		return fold{
@@ -65,7 +64,7 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 type ranking[T any] struct {
 	n       int
 	compare func(a, b T) int
-	ties    tiebreak.Order
+	ties    *ties
 	// list holds the ranking with the lowest rank first, so that a record that does not enter the
 	// ranking is compared with one stored record. After a restore has lowered n, the list can begin
 	// with surplus records until it next changes.
@@ -76,15 +75,16 @@ type ranking[T any] struct {
 	changed []T
 }
 
-// outranks reports whether a comes before b in a result.
+// outranks reports whether the new record a comes before the stored record b in a result.
 func (r *ranking[T]) outranks(a, b *T) bool {
 	if c := r.compare(*a, *b); c != 0 {
 		return c > 0
 	}
-	return r.ties(unsafe.Pointer(a), unsafe.Pointer(b)) < 0
+	return r.ties.precedes(unsafe.Pointer(a), unsafe.Pointer(b))
 }
 
 func (r *ranking[T]) add(v *T) (bool, error) {
+	r.ties.nextRecord()
 	if enters, err := r.enters(v); !enters || err != nil {
 		return false, err
 	}

@@ -1,0 +1,49 @@
+package tiebreak
+
+import (
+	"cmp"
+	"reflect"
+	"strings"
+	"sync"
+	"unsafe"
+)
+
+// isMessageCache reports whether the Protobuf library changes a field when it encodes or decodes a message.
+func isMessageCache(parent reflect.Type, f reflect.StructField) bool {
+	switch f.Name {
+	case "XXX_sizecache", "XXX_lazyUnmarshalInfo":
+		return true
+	case "state", "sizeCache":
+		return strings.HasPrefix(parent.Field(0).Type.PkgPath(), "google.golang.org/protobuf/internal/")
+	}
+	return false
+}
+
+func isOneof(f reflect.StructField) bool {
+	return f.Type.Kind() == reflect.Interface && f.Tag.Get("protobuf_oneof") != ""
+}
+
+// oneofOrder orders the cases of a oneof by the names of their types, and then by their values. Each case is a
+// pointer to a struct.
+func oneofOrder(t reflect.Type) Order {
+	var orders sync.Map // It holds the Order of each case that has occurred.
+	return func(a, b unsafe.Pointer) int {
+		x := reflect.Indirect(reflect.NewAt(t, a).Elem().Elem())
+		y := reflect.Indirect(reflect.NewAt(t, b).Elem().Elem())
+		if !x.CanAddr() || !y.CanAddr() || x.Type() != y.Type() {
+			return cmp.Compare(caseName(x), caseName(y))
+		}
+		order, known := orders.Load(x.Type())
+		if !known {
+			order, _ = orders.LoadOrStore(x.Type(), Of(x.Type()))
+		}
+		return order.(Order)(x.Addr().UnsafePointer(), y.Addr().UnsafePointer())
+	}
+}
+
+func caseName(v reflect.Value) string {
+	if !v.IsValid() {
+		return ""
+	}
+	return v.Type().Name()
+}
