@@ -173,3 +173,25 @@ func TestRealDurations(t *testing.T) {
 	must(t, mustStart(newJob(t), Sink[row]("t", URL(db.url))).write(row{math.MinInt64}, row{-time.Second}, row{time.Hour}, row{math.MaxInt64}))
 	db.expect("SELECT wait::text FROM t ORDER BY t.wait", "-2562047:47:16.854775", "-00:00:01", "01:00:00", "2562047:47:16.854775")
 }
+
+func TestRealNilSliceInANotNullColumn(t *testing.T) {
+	type row struct {
+		ID                      int
+		Flags, Domain, Nullable []string
+		Bytes, Text             []byte
+		List                    []int
+		Object                  map[string]int
+		Elements                [][]byte
+		Pointer                 *[]string
+	}
+	eachMode(t, func(t *testing.T, m mode) {
+		db := newDB(t, `CREATE DOMAIN words AS text[] NOT NULL; CREATE TABLE r (id int PRIMARY KEY, flags text[] NOT NULL, domain words, nullable text[],
+			bytes bytea NOT NULL, text text NOT NULL, list json NOT NULL, object jsonb NOT NULL, elements bytea[] NOT NULL, pointer text[] NOT NULL)`)
+		sink := mustStartIn[row](m, newJob(t), "r", URL(db.url))
+		must(t, sink.write(row{ID: 1, Elements: [][]byte{nil}, Pointer: new([]string)}))
+		db.expect("SELECT r::text FROM r", `(1,{},{},,"\\x","",[],{},{NULL},{})`)
+		if err := sink.write(row{ID: 2}); err == nil || !strings.Contains(err.Error(), `"pointer"`) {
+			t.Errorf("a nil pointer gives %v, want an error for its column", err)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"database/sql/driver"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -48,6 +49,8 @@ type columnEncoder struct {
 	base string
 	// isKey is true for the key of an upsert, which refuses NULL: a unique index does not match NULLs.
 	isKey bool
+	// decimalText is true if the text methods of a number decide its value.
+	decimalText bool
 }
 
 // newRowEncoder matches the fields with the columns. Its errors are fatal.
@@ -69,7 +72,8 @@ func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 			errs = append(errs, fmt.Errorf("field %s has the type %v, which does not fit column %q of type %s; %w", f.GoName, f.Type, names[i], targets[i].Declared, err))
 		}
 		e.layout.types = append(e.layout.types, value.Wire)
-		e.columns = append(e.columns, columnEncoder{f, value, targets[i].Base, c.upserts() && slices.Contains(e.key, i)})
+		decimalText := err == nil && column.HasDecimalText(f.Type, targets[i].Type, reflect.TypeFor[driver.Valuer]())
+		e.columns = append(e.columns, columnEncoder{f, value, targets[i].Base, c.upserts() && slices.Contains(e.key, i), decimalText})
 	}
 	switch {
 	case e.key == nil && len(d.key) > 0 && (c.key != nil || c.upserts()):

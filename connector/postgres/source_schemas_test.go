@@ -236,7 +236,7 @@ func TestRealSourceWarnsOfKeysThatTheDatabaseComparesDifferently(t *testing.T) {
 	}
 	log := f.recordLog()
 	f.start().wantLoaded().stop()
-	log.want(5, "UnmarshalText")
+	log.want(5, "UnmarshalText makes")
 	log.want(2, "compared as citext")
 	log.want(1, `amounts\" is compared as numeric, so the database takes 7.0 and 7`)
 	log.want(1, `column \"short\"`)

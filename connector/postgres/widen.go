@@ -47,6 +47,7 @@ func (e *rowEncoder) followTable(ctx context.Context) error {
 			continue
 		}
 		c, w := &e.columns[i], e.layout.types[i]
+		current.Type.Scalar().UsesTextMethods = c.decimalText // The unit of a value must not depend on its size.
 		value, err := column.NewValueEncoder(c.Type, current.Type)
 		if err != nil {
 			return client.Fatalf("column %q of table %s has changed to the type %s, which does not fit field %s of type %v; %w", current.Name, t.Name, current.Declared, c.GoName, c.Type, err)

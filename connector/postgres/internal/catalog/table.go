@@ -1,15 +1,18 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // Table describes a table as the server's catalog does.
@@ -54,6 +57,25 @@ type Type struct {
 	Element *Type
 	// MoneyScale is the number of decimal places of the type money. Only the source looks it up.
 	MoneyScale int
+	// NotNull is true if the column or one of its domains is NOT NULL.
+	NotNull bool
+	// Padded is true for char(n) with an n above 1.
+	Padded bool
+	// UsesTextMethods is true if the text methods of a Go number decide its value. That holds for a numeric with a
+	// positive scale, unless the key postgres.numeric-form is number.
+	UsesTextMethods bool
+}
+
+// Scalar returns the type of the elements of an array, and otherwise t.
+func (t *Type) Scalar() *Type { return cmp.Or(t.Element, t) }
+
+// applyModifier completes t with its pg_attribute.atttypmod, which is -1 if the type has no modifier.
+func (t *Type) applyModifier(modifier int32, settings jobcontext.Postgres) {
+	const header = 4
+	declared := max(modifier-header, 0)
+	scale := declared << 21 >> 21 // The scale is a signed number in the lowest 11 bits.
+	t.UsesTextMethods = t.OID == pgtype.NumericOID && scale > 0 && settings.NumericForm != jobcontext.NumericAsNumber
+	t.Padded = t.OID == pgtype.BPCharOID && declared > 1
 }
 
 const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::text, c.relispartition, c.relpersistence = 'u', row_security_active(c.oid),
@@ -68,16 +90,16 @@ const tableQuery = `SELECT c.oid, n.nspname::text, c.relname::text, c.relkind::t
 
 // columnsQuery follows each column's type through domains, and then through the domains of an
 // array's elements. It returns one row for the base type, followed by one for the element type.
-const columnsQuery = `WITH RECURSIVE chain(attnum, depth, typid, not_null, has_default) AS (
-		SELECT attnum, 0, atttypid, attnotnull, atthasdef OR attidentity <> ''
+const columnsQuery = `WITH RECURSIVE chain(attnum, depth, typid, modifier, not_null, has_default) AS (
+		SELECT attnum, 0, atttypid, atttypmod, attnotnull, atthasdef OR attidentity <> ''
 		FROM pg_attribute WHERE attrelid = $1::oid AND attnum > 0 AND NOT attisdropped
 	UNION ALL
-		SELECT c.attnum, c.depth + 1, CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.typelem END,
-			c.not_null OR t.typnotnull, c.has_default OR t.typdefault IS NOT NULL
+		SELECT c.attnum, c.depth + 1, CASE t.typtype WHEN 'd' THEN t.typbasetype ELSE t.typelem END, greatest(c.modifier, t.typtypmod),
+			t.typtype = 'd' AND (c.not_null OR t.typnotnull), c.has_default OR t.typdefault IS NOT NULL
 		FROM chain c JOIN pg_type t ON t.oid = c.typid WHERE t.typtype = 'd' OR t.typcategory = 'A' AND t.typelem <> 0)
 	SELECT a.attname::text, format_type(a.atttypid, a.atttypmod), format_type(t.oid, -1), t.oid,
 		t.typtype = 'e' OR t.typreceive::text IN ('textrecv', 'varcharrecv', 'bpcharrecv', 'citextrecv', 'json_recv'),
-		c.not_null AND NOT c.has_default, a.attgenerated <> '' OR a.attidentity = 'a'
+		c.modifier, c.not_null, c.not_null AND NOT c.has_default, a.attgenerated <> '' OR a.attidentity = 'a'
 	FROM chain c JOIN pg_type t ON t.oid = c.typid JOIN pg_attribute a ON a.attrelid = $1::oid AND a.attnum = c.attnum
 	WHERE t.typtype <> 'd' ORDER BY c.attnum, c.depth`
 
@@ -97,8 +119,10 @@ func Describe(ctx context.Context, conn *client.Connection, name TableName) (*Ta
 		return nil, fmt.Errorf("look up table %s: %w", name, err)
 	}
 	var c Column
+	var modifier int32
 	rows, _ := conn.Query(ctx, columnsQuery, t.OID)
-	_, err = pgx.ForEachRow(rows, []any{&c.Name, &c.Declared, &c.Base, &c.Type.OID, &c.Type.Textual, &c.required, &c.generated}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&c.Name, &c.Declared, &c.Base, &c.Type.OID, &c.Type.Textual, &modifier, &c.Type.NotNull, &c.required, &c.generated}, func() error {
+		c.Type.applyModifier(modifier, jobcontext.From(ctx).Postgres)
 		if n := len(t.Columns); n == 0 || t.Columns[n-1].Name != c.Name {
 			t.Columns = append(t.Columns, c)
 		} else if array := &t.Columns[n-1].Type; array.Element == nil {

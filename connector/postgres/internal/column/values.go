@@ -75,9 +75,17 @@ func IsBytes(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
 }
 
+// IsSQLNull reports whether t is sql.Null, sql.NullString or one of their relatives.
+func IsSQLNull(t reflect.Type) bool {
+	return t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null") && t.Kind() == reflect.Struct
+}
+
 // NewValueEncoder chooses the conversion from t to a column's type.
 func NewValueEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	e, err := chooseEncoder(t, to)
+	if to.NotNull && hasEmptyValue(t, to) {
+		e.Append = nilAsEmpty(e.Append, t)
+	}
 	// The server truncates the values of these types without an error.
 	switch to.OID {
 	case pgtype.NameOID:
@@ -86,6 +94,29 @@ func NewValueEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 		e.Append = limited(e.Append, 1)
 	}
 	return e, err
+}
+
+// hasEmptyValue reports whether t is a slice or a map whose empty value can fit the column. Empty bytes are not JSON.
+func hasEmptyValue(t reflect.Type, to catalog.Type) bool {
+	isDocument := IsBytes(t) && (to.OID == pgtype.JSONOID || to.OID == pgtype.JSONBOID)
+	return t.Kind() == reflect.Map || t.Kind() == reflect.Slice && !isDocument
+}
+
+// nilAsEmpty encodes the empty slice or map where inner takes nil for NULL.
+func nilAsEmpty(inner appendFunc, t reflect.Type) appendFunc {
+	empty := reflect.New(t)
+	if t.Kind() == reflect.Map {
+		empty.Elem().Set(reflect.MakeMap(t))
+	} else {
+		empty.Elem().Set(reflect.MakeSlice(t, 0, 0))
+	}
+	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+		out, null, err := inner(dst, p)
+		if err == nil && null && *(*unsafe.Pointer)(p) == nil { // Both kinds begin with a pointer.
+			return inner(dst, empty.UnsafePointer())
+		}
+		return out, null, err
+	}
 }
 
 // limited rejects the results of inner that have more than limit bytes.
@@ -103,7 +134,7 @@ func chooseEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	switch {
 	case t.Kind() == reflect.Pointer:
 		return pointerEncoder(t, to)
-	case t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null") && t.Kind() == reflect.Struct:
+	case IsSQLNull(t):
 		return nullEncoder(t, to)
 	case to.OID == pgtype.UUIDOID && t.Kind() == reflect.Array && t.Len() == 16 && t.Elem().Kind() == reflect.Uint8:
 		return ValueEncoder{wireUUID, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
@@ -117,6 +148,9 @@ func chooseEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 		return jsonEncoder(t, to)
 	case to.OID == pgtype.ByteaOID && (IsBytes(t) || t.Kind() == reflect.String):
 		return ValueEncoder{wireBytea, rawAppender(t)}, nil
+	}
+	if _, decides := DecimalTextOf(t, to); decides {
+		return ValueEncoder{WireText, checkedText(marshalerAppender(t))}, nil
 	}
 	e, err := scalarEncoder(t, to)
 	switch {
@@ -257,6 +291,7 @@ func jsonEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 // valuerEncoder encodes the result of driver.Valuer like a field of the result's type. That type
 // can differ between values, so the result is sent as text.
 func valuerEncoder(t reflect.Type, to catalog.Type) ValueEncoder {
+	to.NotNull = false // Nil bytes from the method Value mean NULL.
 	encoders := map[reflect.Type]ValueEncoder{}
 	var buffer []byte
 	return ValueEncoder{WireText, checkedText(func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {

@@ -2,7 +2,6 @@ package logical
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -92,7 +91,7 @@ func newRowDecoder(declared *Table, t *catalog.Table) (*rowDecoder, error) {
 }
 
 func (f *fieldDecoder) hasJSON() bool {
-	oid := cmp.Or(f.column.Type.Element, &f.column.Type).OID
+	oid := f.column.Type.Scalar().OID
 	return oid == pgtype.JSONOID || oid == pgtype.JSONBOID
 }
 
@@ -131,7 +130,14 @@ func (f *fieldDecoder) conversions() map[string]string {
 		}
 		all[path] = strings.TrimSpace(all[path] + " " + word)
 	})
+	if f.hasDecimalText() {
+		all[f.name] += " from text"
+	}
 	return all
+}
+
+func (f *fieldDecoder) hasDecimalText() bool {
+	return column.HasDecimalText(f.typ, f.column.Type, scannerType)
 }
 
 // visitTypes visits t and the types within it. An element has the path of its container. The named

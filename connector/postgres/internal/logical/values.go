@@ -12,7 +12,6 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unsafe"
 
@@ -41,7 +40,7 @@ type parsers struct{ types *pgtype.Map }
 // nullable returns a function that also takes nil, for NULL.
 func (c parsers) nullable(t reflect.Type, from catalog.Type) parseFunc {
 	kind := t.Kind()
-	isNull := t.PkgPath() == "database/sql" && strings.HasPrefix(t.Name(), "Null") && kind == reflect.Struct
+	isNull := column.IsSQLNull(t)
 	var inner, parse parseFunc
 	switch {
 	case from.OID == moneyOID && kind != reflect.Pointer && !isNull:
@@ -90,7 +89,10 @@ func (c parsers) value(t reflect.Type, from catalog.Type) parseFunc {
 	kind, unmarshals := t.Kind(), column.Implements(t, textUnmarshalerType)
 	isText := kind == reflect.String || column.IsBytes(t)
 	isNumber := is(pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.OIDOID, pgtype.NumericOID, pgtype.Float4OID, pgtype.Float8OID)
+	decimal, hasDecimalText := column.DecimalTextOf(t, from)
 	switch {
+	case hasDecimalText:
+		return decimalParser(t, decimal)
 	case is(pgtype.JSONOID, pgtype.JSONBOID) && (!isText || unmarshals || column.Implements(t, jsonUnmarshalerType)):
 		return func(text []byte, p unsafe.Pointer) error {
 			return json.Unmarshal(text, reflect.NewAt(t, p).Interface())
@@ -147,6 +149,14 @@ func timeParser(general parseFunc) parseFunc {
 		err := general(text, p)
 		*t = t.UTC()
 		return err
+	}
+}
+
+func decimalParser(t reflect.Type, decimal column.DecimalText) parseFunc {
+	var rescaled []byte
+	return func(text []byte, p unsafe.Pointer) error {
+		rescaled = decimal.AppendRescaled(rescaled[:0], text)
+		return reflect.NewAt(t, p).Interface().(encoding.TextUnmarshaler).UnmarshalText(rescaled)
 	}
 }
 

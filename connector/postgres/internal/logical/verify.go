@@ -63,6 +63,7 @@ func (s *Source) verifyCatalog(ctx context.Context, conn *client.Connection, o *
 			health.WarnOnce(ctx, t.identity.Error())
 		}
 	}
+	c.warnOfValues(ctx)
 	o.Tables, o.PublicationVersion = c.schemas(), c.publicationVersion
 	return c, nil
 }
