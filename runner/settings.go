@@ -131,6 +131,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if err := j.configureDryRun(s.onFlink); err != nil {
 		return nil, usageError{err}
 	}
+	g.SetDecimalForm(j.text(jobcontext.DecimalFormKey))
 	g.Reprocess.StartAt, g.Reprocess.PublishFrom = values.Millis(config.StartAt), values.Millis(config.PublishFrom)
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))
 	if err != nil {

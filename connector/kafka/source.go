@@ -35,6 +35,8 @@ func (o sourceOption) source(c *sourceConfig) { o(c) }
 
 type sourceConfig struct {
 	client.Config
+	// decimalFields names the string fields of a table's rows that could get a decimal of Debezium.
+	decimalFields   []string
 	topics          []string
 	pattern         *regexp.Regexp
 	start           Position
@@ -209,7 +211,7 @@ func OnUndecodable(fn func(r Record, err error) error) SourceOption {
 func (s *TopicSource[T]) Bounded() bool { return s.config.stop != nil }
 
 // SplitCodec returns the codec that stores splits in snapshots.
-func (s *TopicSource[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }
+func (s *TopicSource[T]) SplitCodec() codec.Codec[Split] { return splitCodec{s.config.decimalFields} }
 
 // EnumeratorCodec returns the codec that stores the enumerator's state in snapshots.
 func (s *TopicSource[T]) EnumeratorCodec() codec.Codec[Enumeration] { return enumerationCodec{} }

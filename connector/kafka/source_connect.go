@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/internal/connectjson"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // deletedMember marks a deletion after Debezium's ExtractNewRecordState in the mode rewrite.
@@ -35,12 +36,25 @@ type connectPart struct {
 // deletionMarks is implemented by the codec of registry.Avro.
 type deletionMarks interface{ MarksDeletion(src []byte) bool }
 
-func newConnectPart(ctx context.Context, c formatted, t reflect.Type, isJSON, isKey, fromDebezium bool) connectPart {
-	codecType := reflect.TypeOf(c)
-	if codecType.Kind() == reflect.Pointer {
-		codecType = codecType.Elem()
+// isBuiltIn reports whether package codec has created c.
+func isBuiltIn(c formatted) bool {
+	t := reflect.TypeOf(c)
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
 	}
-	converts := isJSON && codecType.PkgPath() == reflect.TypeFor[codec.Format]().PkgPath()
+	return t.PkgPath() == reflect.TypeFor[codec.Format]().PkgPath()
+}
+
+// decimalFields returns sourceConfig.decimalFields. values may be nil.
+func decimalFields(values formatted, row reflect.Type) []string {
+	if values == nil || !isBuiltIn(values) || values.Format().ID != "json" {
+		return nil
+	}
+	return connectjson.StringFields(row)
+}
+
+func newConnectPart(ctx context.Context, c formatted, t reflect.Type, isJSON, isKey, fromDebezium bool) connectPart {
+	converts := isJSON && isBuiltIn(c)
 	p := connectPart{
 		fromDebezium: fromDebezium, converts: converts, unwraps: fromDebezium || converts && connectjson.Ignores(t, "payload"),
 		ignoresEnvelope: connectjson.Ignores(t, "after"), ignoresDeleted: connectjson.Ignores(t, deletedMember),
@@ -48,6 +62,7 @@ func newConnectPart(ctx context.Context, c formatted, t reflect.Type, isJSON, is
 	}
 	if p.marks, _ = c.(deletionMarks); isJSON {
 		p.json = connectjson.NewReader(t, isKey, health.Logger(ctx))
+		p.json.Decimals = jobcontext.From(ctx).Decimals
 	}
 	return p
 }

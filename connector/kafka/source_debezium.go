@@ -33,11 +33,14 @@ type Debezium[V any] struct {
 // the raw form, such as a []byte for a decimal or an int64 for a time, receives that form. So does a string
 // in a key. The source finds out what an unmarshaler accepts by calling it with sample values.
 //
+// The key kafka.debezium.decimal-form selects whether a string in a row gets the digits of a decimal or its Base64.
+// Without the key, a job keeps the form of its restored state, and a new job gets digits.
+//
 // These records are undecodable: a record without a key, a JSON key with a column that K lacks, a value
 // that is not a change event, a truncation, and a row in which a field of V holds Debezium's placeholder
 // for an unavailable value; see [UnavailableValue].
 func DebeziumSource[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[Debezium[V]], opts ...SourceOption) *TopicSource[connector.Upsert[K, V]] {
-	return newTableSource(topic, keys != nil && values != nil, opts, func(ctx context.Context, unavailable placeholders) upsertDecoder[K, V] {
+	return newTableSource(topic, keys != nil && values != nil, values, opts, func(ctx context.Context, unavailable placeholders) upsertDecoder[K, V] {
 		return newDebeziumDecoder(ctx, keys, values, unavailable).decode
 	})
 }

@@ -68,7 +68,10 @@ type Identity struct {
 	Partition int32
 }
 
-type splitCodec struct{}
+type splitCodec struct{ decimalFields []string }
+
+// DecimalFields gives the engine graph.Decimals.Fields. A method of the source would be public.
+func (c splitCodec) DecimalFields() []string { return c.decimalFields }
 
 func (splitCodec) Format() codec.Format { return codec.Format{ID: "weir.kafka.split", Version: 1} }
 

@@ -21,7 +21,7 @@ import (
 // deletion, unless V has a field for that member. JSON with a schema is read as by [DebeziumSource], if
 // its type is a struct without a field for the member payload.
 func TableSource[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SourceOption) *TopicSource[connector.Upsert[K, V]] {
-	return newTableSource(topic, keys != nil && values != nil, opts, func(ctx context.Context, unavailable placeholders) upsertDecoder[K, V] {
+	return newTableSource(topic, keys != nil && values != nil, values, opts, func(ctx context.Context, unavailable placeholders) upsertDecoder[K, V] {
 		key, value := newKeyDecoder(ctx, keys, false), newValueDecoder(ctx, values, false, unavailable)
 		return func(r *kgo.Record) (u connector.Upsert[K, V], err error) {
 			record := value.unwrap(r.Value)
@@ -45,10 +45,11 @@ func TableSource[K comparable, V any](topic string, keys codec.Codec[K], values 
 // upsertDecoder decodes the records of one subtask.
 type upsertDecoder[K comparable, V any] func(*kgo.Record) (connector.Upsert[K, V], error)
 
-func newTableSource[K comparable, V any](topic string, hasCodecs bool, opts []SourceOption,
+func newTableSource[K comparable, V any](topic string, hasCodecs bool, values formatted, opts []SourceOption,
 	newDecoder func(context.Context, placeholders) upsertDecoder[K, V]) *TopicSource[connector.Upsert[K, V]] {
 	s := &TopicSource[connector.Upsert[K, V]]{config: newSourceConfig(topic, opts)}
 	s.config.asTable(hasCodecs)
+	s.config.decimalFields = decimalFields(values, reflect.TypeFor[V]())
 	s.decode = func(c connector.Counter) decoding {
 		decode := newDecoder(c.Context(), newPlaceholders(s.config.placeholders))
 		return decoding{copies: true, one: func(r *kgo.Record, into *elementBatch, end int64) error {

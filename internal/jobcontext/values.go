@@ -20,6 +20,10 @@ type Values struct {
 	// Lineage identifies the attempts of the job that share one history.
 	Lineage string
 
+	// The engine sets this field for a reader of upserts.
+
+	Decimals Decimals
+
 	// The engine sets this field for a reader, a writer or a committer.
 
 	// BadRecords has no keys and no limit in any other context.

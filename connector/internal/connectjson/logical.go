@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // form is a way to write the values of a logical type.
@@ -92,12 +93,21 @@ func (r *Reader) decimalConversion(toNumber conversion, raw string, t target, co
 		}
 	}
 	switch takesRaw := accepts(t.Type, raw); {
+	case takesRaw && isString(t.Type) && r.Decimals.Form == jobcontext.DecimalBase64:
+		if !r.Decimals.Configured && !r.isKey {
+			tell(r.log.Warn, "a string field gets a decimal in Base64, as in the restored state; set "+jobcontext.DecimalFormKey+"=base64 to confirm that, "+
+				"or set the key to digits and read the topic again with --fresh")
+		}
+		return nil
 	case takesRaw && isString(t.Type) && r.isKey:
 		tell(r.log.Warn, "a string in the key gets a decimal in Base64, and so differs from the same decimal in a row, on which a join finds no partner; "+
 			"give the field a type for numbers or set decimal.handling.mode=string, and start with --fresh")
 		return nil
 	case takesRaw && isString(t.Type):
-		tell(r.log.Info, "a string field gets the digits of a decimal; to decode Debezium's Base64 yourself, use []byte")
+		if !r.Decimals.Configured {
+			tell(r.log.Info, "a string field gets the digits of a decimal; set "+jobcontext.DecimalFormKey+"=digits to confirm that, "+
+				"or set the key to base64 if the job decodes Debezium's Base64 itself")
+		}
 	case takesRaw && t.Type == anyType:
 		warned := false
 		return func(dst, raw []byte) ([]byte, error) {

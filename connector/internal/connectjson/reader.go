@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // maxSchemas is the number of plans that a Reader keeps. A table has a new schema after each ALTER TABLE.
@@ -15,6 +16,9 @@ const maxSchemas = 64
 
 // Reader prepares the keys or the values of records for one Go type. One goroutine uses it.
 type Reader struct {
+	// Decimals may be set before the first record.
+	Decimals jobcontext.Decimals
+
 	typ   reflect.Type
 	isKey bool
 	log   *slog.Logger

@@ -73,6 +73,8 @@ type Node struct {
 	// Revision identifies the functions from which the state of the operator follows; see SetRevision. It is
 	// empty unless the operator has TableInputs.
 	Revision string
+	// Decimals is nil unless the operator is a source of upserts.
+	Decimals *Decimals
 	// CountsRows is true if the operator keeps the gauge stage.Metrics.TableRows.
 	CountsRows bool
 	// Retired names the states that other releases or options store for the operator, and that it does not

@@ -124,7 +124,7 @@ func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (not
 			notes = append(notes, change.Incomplete.Notef(newOperatorNote+"; %s", n.ID, c.Completeness(progress(m))))
 		}
 	}
-	return notes
+	return append(notes, decimalNotes(r, g)...)
 }
 
 const newOperatorNote = "operator %q is not in the snapshot: its state begins empty"

@@ -39,6 +39,8 @@ type Restored struct {
 	dropped []string
 	// tables has a step for each operator of the job.
 	tables map[string]*tableStep
+	// decimalForm is the result of DecimalForm.
+	decimalForm string
 }
 
 // RestoreOptions control how NewRestored matches a snapshot with a job.
@@ -85,6 +87,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 		}
 	}
 	r.planTables(g)
+	r.decimalForm = r.findDecimalForm(g)
 	return r, errors.Join(append(errs, r.matchTables(g))...)
 }
 

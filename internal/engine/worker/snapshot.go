@@ -223,6 +223,9 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 	if node.Rows != graph.NoRows || node.ReloadsTables {
 		op.Table = new(p.Table)
 	}
+	if node.Decimals != nil {
+		op.DecimalForm = s.decimals.Form
+	}
 	if f, ok := node.Body.(stage.RestoreNoter); ok {
 		op.JSONMembers = f.JSONMembers()
 	}

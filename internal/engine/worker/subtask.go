@@ -68,6 +68,8 @@ type Subtask struct {
 	stage    *graph.Stage
 	reporter Reporter
 	files    *taskFiles
+	// decimals is the zero value unless the stage begins with a source of upserts.
+	decimals jobcontext.Decimals
 	// writers are the goroutines that write snapshots.
 	writers sync.WaitGroup
 }
@@ -176,6 +178,8 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		c.PublishFrom = cfg.PublishFrom
 	}
 	if n.Role == graph.Source {
+		s.decimals = sub.From.decimalsFor(n)
+		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) { v.Decimals = s.decimals })
 		c.Frontier, c.WatermarkInterval = sub.Frontier, cfg.WatermarkInterval
 		c.ToEnumerator = func(m stage.ReaderMessage) {
 			if s.ctx.Err() == nil { // otherwise another reader has replaced this reader, or will

@@ -2,6 +2,8 @@ package endpoint
 
 import (
 	"fmt"
+	"reflect"
+	"strings"
 	"unsafe"
 
 	"github.com/weirstream/weir/connector"
@@ -74,6 +76,7 @@ func (s *Source) Records() *erased.Type { return s.records }
 func (s *Source) Describe(n *graph.Node) error {
 	n.Role, n.Stateful, n.Body = graph.Source, true, s
 	n.AssignsTimestamps, n.OutOfOrderness = s.strategy.AssignsTimestamps(), s.strategy.OutOfOrderness()
+	n.Decimals = s.decimals()
 	n.Options = map[string]string{"bounded": fmt.Sprint(s.Bounded()), "watermarks": s.strategy.String()}
 	switch {
 	case !s.strategy.HasEventTime():
@@ -86,6 +89,15 @@ func (s *Source) Describe(n *graph.Node) error {
 		n.EventTime = graph.HoldsForever
 	}
 	return s.strategy.Err()
+}
+
+// decimals returns graph.Node.Decimals. It goes by the type of the records, because any source may wrap that of Kafka.
+func (s *Source) decimals() *graph.Decimals {
+	t := s.records.Reflect
+	if t.PkgPath() != reflect.TypeFor[connector.Status]().PkgPath() || !strings.HasPrefix(t.Name(), "Upsert[") {
+		return nil
+	}
+	return &graph.Decimals{Fields: s.decimalFields}
 }
 
 // NewOperator implements stage.Factory.

@@ -17,6 +17,8 @@ type splitSource interface {
 	stage.SplitDescriber
 	EnumeratorFormat() codec.Format
 	NewEnumerator(c stage.EnumeratorContext, restored []byte) (stage.Enumerator, error)
+	// decimalFields is graph.Decimals.Fields.
+	decimalFields() []string
 	checkStored(op *snapshot.Operator) error
 	checkSplits(stored *codec.Format) error
 	// prepareSplits decodes splits. It returns their ids, and a function that adds them to a reader.
@@ -35,6 +37,13 @@ type enumeration[S connector.Split, E any] struct {
 }
 
 func (b *enumeration[S, E]) EnumeratorFormat() codec.Format { return b.src.EnumeratorCodec().Format() }
+
+func (b *enumeration[S, E]) decimalFields() []string {
+	if c, ok := b.src.SplitCodec().(interface{ DecimalFields() []string }); ok {
+		return c.DecimalFields()
+	}
+	return nil
+}
 
 func (b *enumeration[S, E]) prepareSplits(r untypedReader, encoded [][]byte) (ids []string, add func() error, err error) {
 	var splits []S

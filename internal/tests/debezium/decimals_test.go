@@ -1,0 +1,141 @@
+//go:build long
+
+package debezium
+
+import (
+	"flag"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
+)
+
+var writeGolden = flag.Bool("write-golden", false, "write the savepoint with the member decimal_form")
+
+type (
+	paymentKey struct{ ID int }
+	payment    struct{ Yen string }
+)
+
+// payments runs a job repeatedly on one topic.
+type payments struct {
+	t      *testing.T
+	broker *kafkatest.Broker
+	view   *table.View[paymentKey, payment]
+	last   paymentKey
+}
+
+func newPayments(t *testing.T) *payments {
+	p := &payments{t: t, broker: kafkatest.Start(t)}
+	p.broker.CreateTopic("payments", 1)
+	return p
+}
+
+func (p *payments) build(j *stream.Job) {
+	p.view = table.NewView[paymentKey, payment]()
+	source := kafka.DebeziumSource("payments", codec.JSON[paymentKey](), codec.JSON[kafka.Debezium[payment]](), kafka.Brokers(p.broker.Addr()))
+	table.Serve(table.From(j, "payments", source), "view", p.view)
+}
+
+// produce adds a payment of 1500 yen with a new key.
+func (p *payments) produce() {
+	const event = `{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[
+		{"field":"yen","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"0"}}]}]},
+		"payload":{"op":"c","after":{"yen":"Bdw="}}}`
+	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker.Addr()))
+	must(p.t, err)
+	defer client.Close()
+	p.last.ID++
+	key, err := codec.JSON[paymentKey]().Append(nil, p.last)
+	must(p.t, err)
+	must(p.t, client.ProduceSync(p.t.Context(), &kgo.Record{Topic: "payments", Key: key, Value: []byte(event)}).FirstErr())
+}
+
+// run checks the field of a new payment, and returns a savepoint. If logged is empty, the log must not name the key.
+func (p *payments) run(want, logged string, opts ...runner.Option) string {
+	t, ctx := p.t, p.t.Context()
+	t.Helper()
+	p.produce()
+	var log strings.Builder
+	opts = append(opts, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))),
+		runner.WithOption("execution.checkpointing.dir", t.TempDir()), runner.WithOption("execution.checkpointing.interval", "1h"))
+	h, err := runner.Start(ctx, "payments", p.build, opts...)
+	must(t, err)
+	defer h.Cancel()
+	must(t, h.WaitRunning(ctx))
+	must(t, p.view.Sync(ctx))
+	got, _, err := p.view.Get(ctx, p.last)
+	must(t, err)
+	path, err := h.StopWithSavepoint(ctx, t.TempDir())
+	must(t, err)
+	if got.Yen != want || !strings.Contains(log.String(), logged) || logged == "" && strings.Contains(log.String(), "set kafka.debezium") {
+		t.Errorf("got %q, want %q and a log with %q: %s", got.Yen, want, logged, &log)
+	}
+	return path
+}
+
+func inForm(form string) runner.Option { return runner.WithOption("kafka.debezium.decimal-form", form) }
+
+// downgrade removes decimal_form and the lists with these names from a savepoint.
+func downgrade(t *testing.T, path string, lists ...string) runner.Option {
+	blobs, dir := file.New(filepath.Dir(path)), filepath.Base(path)
+	m, err := snapshot.Load(t.Context(), blobs, dir)
+	must(t, err)
+	for i := range m.Operators {
+		op := &m.Operators[i]
+		op.DecimalForm = ""
+		op.Subtasks[0].Lists = slices.DeleteFunc(op.Subtasks[0].Lists, func(l snapshot.ListState) bool { return slices.Contains(lists, l.Name) })
+	}
+	must(t, os.Remove(filepath.Join(path, "_metadata")))
+	must(t, snapshot.Store(t.Context(), blobs, dir, m))
+	return runner.WithRestore(path)
+}
+
+func TestDebeziumDecimalThatTheJobDecodes(t *testing.T) {
+	t.Parallel()
+	p := newPayments(t)
+	of95935b5f := downgrade(t, p.run("Bdw=", "", inForm("base64")), "count")
+	upgraded := runner.WithRestore(p.run("Bdw=", "column=yen", of95935b5f))
+	p.run("Bdw=", "gets a decimal in Base64", upgraded)
+	switched := runner.WithRestore(p.run("1500", "the stored rows keep base64", upgraded, inForm("digits")))
+	p.run("1500", "", switched, inForm("digits"))
+}
+
+func TestDecimalsOfOtherJobsAreDigits(t *testing.T) {
+	t.Parallel()
+	p := newPayments(t)
+	ofD5441e0d := downgrade(t, p.run("1500", "gets the digits of a decimal"))
+	p.run("1500", "(Yen), the field gets digits", ofD5441e0d)
+}
+
+func TestCheckNamesTheDecimalFormOfTheGoldenSavepoints(t *testing.T) {
+	const golden = "testdata/decimal-form"
+	p, j := newPayments(t), stream.NewJob("payments")
+	if *writeGolden {
+		must(t, os.CopyFS(golden, os.DirFS(p.run("Bdw=", "", inForm("base64")))))
+	}
+	p.build(j)
+	g, err := j.Build()
+	must(t, err)
+	for _, path := range []string{golden, "testdata/95935b5f"} {
+		found, err := embedded.CheckRestore(t.Context(), g, embedded.Options{RestorePath: path})
+		must(t, err)
+		if len(found.Refusals) > 0 || !strings.Contains(strings.Join(found.Notes, "\n"), "(Yen), the field gets base64") {
+			t.Errorf("the check has found %+v", found)
+		}
+	}
+}
