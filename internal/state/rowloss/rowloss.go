@@ -28,21 +28,35 @@ type Rows struct {
 // losing anything.
 func Of(t *anycodec.Type, given *anycodec.Codec) Rows {
 	r := Rows{typ: t.Reflect, given: given}
-	if given != nil && given.Format.ID == "json" && lossOfJSON(r.typ) != "" {
+	if given == nil {
+		r.Check = checkOfDefault(t)
+	} else if given.Format.ID == "json" && lossOfJSON(r.typ) != "" {
 		check := jsonChecks{}.of(r.typ, "")
 		r.Check = func(row unsafe.Pointer) string { return check(reflect.NewAt(t.Reflect, row).Elem()) }
 	}
 	return r
 }
 
+func checkOfDefault(t *anycodec.Type) func(unsafe.Pointer) string {
+	find := t.OmittedFromRow()
+	if find == nil {
+		return nil
+	}
+	return func(row unsafe.Pointer) string {
+		if path := find(row); path != "" {
+			return omitted(path)
+		}
+		return ""
+	}
+}
+
 // InEarlierRelease returns what the rows may have lost if a release up to d5441e0d has stored them in a format.
 func (r Rows) InEarlierRelease(stored codec.Format) snapshot.RowLoss {
-	hasSameCodec := r.given != nil && r.given.Format.ID == stored.ID
 	switch {
 	case stored.ID == "json":
 		cause := lossOfJSON(r.typ)
-		return snapshot.RowLoss{Cause: cause, Lasting: cause != "" && hasSameCodec}
-	case hasSameCodec:
+		return snapshot.RowLoss{Cause: cause, Lasting: cause != "" && r.Check != nil}
+	case r.given != nil && r.given.Format.ID == stored.ID:
 	case stored.ID == "bytes" && r.typ.Kind() == reflect.Slice:
 		return snapshot.RowLoss{Cause: merged("")}
 	case stored.ID == "avro":

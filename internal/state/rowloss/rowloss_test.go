@@ -71,3 +71,12 @@ func TestJSONLosesOnlySomeValues(t *testing.T) {
 		}
 	}
 }
+
+func TestAnOmittedFieldCountsUnlessItIsZero(t *testing.T) {
+	check := Of(anycodec.TypeOf[cached](), nil).Check
+	for want, row := range map[string]cached{"": {Name: "a"}, omitted("Cache"): {Cache: 1}} {
+		if got := check(unsafe.Pointer(&row)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
