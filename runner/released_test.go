@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/testutil/released"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -104,6 +105,7 @@ func TestReleasedMetrics(t *testing.T) {
 	err := Run(ctx, "released", func(j *stream.Job) {
 		source := instrumentedSource{datagen.Source(-1, func(i int64) int64 { return i }, datagen.Rate(1000))}
 		numbers := stream.From(j, "numbers", source, watermark.Monotonous(time.UnixMilli))
+		table.Serve(table.Latest(stream.KeyBy(numbers, func(n int64) int64 { return n % 2 }), "rows"), "view", nil)
 		stream.To(stream.Map(numbers, gather), "nowhere", connector.Discard[int64]())
 	}, WithRegisterer(registry), WithParallelism(1),
 		WithOption("execution.checkpointing.dir", "memory:"), WithOption("execution.checkpointing.interval", "10 ms"))

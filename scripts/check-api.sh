@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Compares the exported Go API of the working tree with that of each released commit,
+# Compares the exported Go API of the working tree with that of each commit in scripts/releases.txt,
 # using apidiff, and fails on an incompatible change. See docs/operate/upgrading.md.
 #
 # The API of a release is computed once and kept in ${XDG_CACHE_HOME:-$HOME/.cache}/weir.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-releases=(ef2a1bd13286c41ffbbfd7c7911fdd2af1da718e 62153cb4cc6bf2f7dc36209e1dd5d7ae0a9d9cd2 95935b5fe6adb241c14f9843bff19f6acad088a4)
+mapfile -t releases < scripts/releases.txt
 # Released signatures mention these internal packages, which have moved since. Users cannot import
 # them, but apidiff compares their paths, so each release gets the same moves.
 moved=(engine/graph engine/stage eventtime/windowkind operator/cep state/entry state/keygroup state/snapshot)

@@ -1,11 +1,33 @@
 package recovery
 
-import "testing"
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/golden"
+)
 
 func TestReceiptsKeepTheirNames(t *testing.T) {
 	want := Ref{Lineage: "3fa8", Attempt: 2, ID: 17, Path: "job/chk-17"}
 	if got, ok := parseReceipt("job", "3fa8-2-17"); !ok || got != want || receiptName("job", want) != "job/acknowledged/3fa8-2-17" {
 		t.Errorf("got %+v, %v and the name %s", got, ok, receiptName("job", want))
+	}
+}
+
+func TestGoldenReceipt(t *testing.T) {
+	want := Ref{Lineage: "3fa8", Attempt: 2, ID: 17, Path: "job/chk-17"}
+	files, err := os.ReadDir(golden.Copy(t, "testdata/golden/receipts1", func() string {
+		dir := t.TempDir()
+		golden.File(t, filepath.Join(dir, path.Base(receiptName("job", want))), nil)
+		return dir
+	}))
+	if err != nil || len(files) != 1 {
+		t.Fatalf("got the files %v and the error %v, want one receipt", files, err)
+	}
+	if got, ok := parseReceipt("job", files[0].Name()); !ok || got != want {
+		t.Errorf("got %+v, %v", got, ok)
 	}
 }
 
