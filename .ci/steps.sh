@@ -152,6 +152,13 @@ step_kill_matrix() {
   concurrently kill_with_state_in_memory kill_with_state_on_disk
 }
 
+step_upgrade() {
+  scripts/build-upgrade-jobs.sh "$work/upgrade"
+  scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
+  real_tests ./internal/tests/upgrade ^TestReal "WEIR_POSTGRES=$work/postgres" "WEIR_UPGRADE_JOBS=$work/upgrade" "GOFLAGS=$GOFLAGS -ldflags=-w"
+  stop_servers
+}
+
 step_large_state() {
   go test -count=1 -v -timeout 20m ./internal/tests/largestate -run BudgetHolds -all
   go test -count=1 -v -timeout 30m ./internal/tests/largestate -run BudgetHolds -state 3072 -budget 256

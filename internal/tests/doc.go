@@ -19,5 +19,6 @@
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
+//   - upgrade: jobs that a release begins and the checkout finishes.
 //   - windows: windows.
 package tests
