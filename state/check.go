@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -59,6 +60,9 @@ func declarations(fields []*entry.Field) map[string]declaration {
 
 // conversion returns the conversion from the stored state to the declared state.
 func (d declaration) conversion(stored snapshot.State) (entry.Conversion, error) {
+	if d.isOlderThan(stored) {
+		return entry.Conversion{}, entry.Refusal(newer.Errorf("it has the format %s version %d", stored.Format.ID, stored.Format.Version).Error())
+	}
 	if d.field != nil {
 		return d.field.Conversion(stored)
 	}
@@ -66,6 +70,19 @@ func (d declaration) conversion(stored snapshot.State) (entry.Conversion, error)
 		return entry.Conversion{}, entry.ErrKind
 	}
 	return entry.Conversion{}, nil
+}
+
+// isOlderThan reports whether a state has a later format in a place where Weir chooses the format, and no
+// conversion compares it: timers, raw state, and the bytes of an accumulator.
+func (d declaration) isOlderThan(stored snapshot.State) bool {
+	own := d.state.Format
+	switch {
+	case stored.Kind != d.state.Kind:
+		return false
+	case isTimers(stored.Kind) || stored.Kind == snapshot.RawKind:
+		return stored.Format.ID != own.ID || stored.Format.Version > own.Version
+	}
+	return stored.Kind == string(entry.Aggregating) && stored.Format.ID == "bytes" && own.ID == "bytes" && stored.Format.Version > own.Version
 }
 
 // checkStates compares stored keyed states with the declared states. other describes a name that is

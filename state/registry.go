@@ -184,7 +184,7 @@ func (r *Registry) Check(stored []snapshot.State) error {
 	declared := declarations(r.fields)
 	for _, d := range r.domains {
 		k := string(timerKind(d))
-		declared[k] = declaration{state: snapshot.State{Name: k, Kind: k}}
+		declared[k] = declaration{state: snapshot.State{Name: k, Kind: k, Format: entry.TimerFormat}}
 	}
 	for _, s := range r.RawStates() {
 		declared[s.Name] = declaration{state: s}

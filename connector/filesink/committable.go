@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -75,11 +76,8 @@ func (committableCodec) Decode(src []byte) (Committable, error) {
 }
 
 func parseFileState(data []byte) (f fileState, err error) {
-	if err := json.Unmarshal(data, &f); err != nil {
+	if err := newer.Unmarshal(data, verbatimVersion, &f); err != nil {
 		return f, err
-	}
-	if f.Version != formatVersion && f.Version != verbatimVersion {
-		return f, fmt.Errorf("it has version %d, and this version of Weir reads only versions %d and %d", f.Version, formatVersion, verbatimVersion)
 	}
 	if _, ok := attemptOf(f.ID); !ok || !validExtension(f.Extension) {
 		return f, errors.New("the id or the extension is invalid")

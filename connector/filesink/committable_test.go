@@ -43,9 +43,9 @@ func TestOnlyFilesWithEscapedNamesNeedVersion2(t *testing.T) {
 
 func TestLaterVersionIsRefused(t *testing.T) {
 	_, err := committableCodec{}.Decode([]byte(`{"version":3}`))
-	expect.Error(t, err, "version 3")
+	expect.Newer(t, err, "version 3")
 	_, err = parseLineageNote([]byte(`{"version":2}`))
-	expect.Error(t, err, "version 2")
+	expect.Newer(t, err, "version 2")
 }
 
 func FuzzCommittable(f *testing.F) {

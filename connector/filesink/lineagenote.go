@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/storage"
 )
 
@@ -25,9 +26,7 @@ type lineageNote struct {
 }
 
 func parseLineageNote(data []byte) (n lineageNote, err error) {
-	if err = json.Unmarshal(data, &n); err == nil && n.Version != formatVersion {
-		err = fmt.Errorf("it has version %d, and this version of Weir reads only version %d", n.Version, formatVersion)
-	}
+	err = newer.Unmarshal(data, formatVersion, &n)
 	return n, err
 }
 
@@ -55,7 +54,7 @@ func (c *committer) readNotes(ctx context.Context) (names []string, _ error) {
 		}
 		note, err := parseLineageNote(data)
 		if err != nil {
-			return connector.Fatal(fmt.Errorf("%s/%s is unreadable: %w; unless the checkpoint directory was moved, delete the note", blobs, name, err))
+			return connector.Fatal(fmt.Errorf("%s/%s is unreadable: %w", blobs, name, newer.OrAdvise(err, "unless the checkpoint directory was moved, delete the note")))
 		}
 		c.inherited[note.Lineage] = max(c.inherited[note.Lineage], note.Attempt)
 		names = append(names, name)

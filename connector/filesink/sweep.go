@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 // leftover is what an earlier attempt has left of one file in a staging directory.
@@ -216,5 +217,5 @@ func (c *committer) finish(ctx context.Context, in store, record string) (found 
 			return true, err
 		}
 	}
-	return true, connector.Fatal(fmt.Errorf("cannot finish the open file that %s/%s describes: %w; to continue without the file's records, delete that record", in, record, err))
+	return true, connector.Fatal(fmt.Errorf("cannot finish the open file that %s/%s describes: %w", in, record, newer.OrAdvise(err, "to continue without the file's records, delete that record")))
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 )
 
@@ -56,6 +57,13 @@ func TestGoldenFiles(t *testing.T) {
 	subjects := strings.Join(markerSubjects([]string{"plain", "out.>", "a.*.b", "_weir.OUT.*"}, markerID(writeahead.Key{Lineage: "l", Operator: "out"})), "\n")
 	if stored := string(golden.File(t, "testdata/marker-subjects-1.txt", []byte(subjects))); stored != subjects {
 		t.Errorf("the subjects of markers are\n%s\nand were\n%s", subjects, stored)
+	}
+}
+
+func TestNewerMarkersAndIntents(t *testing.T) {
+	for _, name := range []string{"marker-1.json", "intent-1.json"} {
+		_, err := formats[name].decode([]byte(`{"version":2}`))
+		expect.Newer(t, err)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 // chain is the markers of one key. Each atomic batch expects the sequence of the marker before it, so of two
@@ -86,8 +87,8 @@ func (p *publisher) readMarker(m *storedMessage) (header nats.Header, at *place,
 		at, err = decodeMarker(header.Get(markerHeader))
 	}
 	if err != nil {
-		err = fatalf("the message %d of the stream %s has the subject of the sink's markers, but is no readable marker: %w; run the version of Weir that wrote it, or delete a foreign message",
-			m.Sequence, p.config.stream, err)
+		err = fatalf("the message %d of the stream %s has the subject of the sink's markers, but is no readable marker: %w",
+			m.Sequence, p.config.stream, newer.OrAdvise(err, "delete it if it is a foreign message"))
 	}
 	return header, at, err
 }

@@ -9,6 +9,7 @@ import (
 	"path"
 
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/storage"
 )
 
@@ -30,11 +31,8 @@ type intent struct {
 }
 
 func decodeIntent(data []byte) (i intent, err error) {
-	switch err = json.Unmarshal(data, &i); {
-	case err != nil:
-	case i.Version != intentVersion:
-		err = fmt.Errorf("it has version %d, and this version of Weir reads version %d", i.Version, intentVersion)
-	case i.Base < 1 || !i.From.valid() || i.To <= i.From.Marker:
+	err = newer.Unmarshal(data, intentVersion, &i)
+	if err == nil && (i.Base < 1 || !i.From.valid() || i.To <= i.From.Marker) {
 		err = errors.New("its sequence or a marker is out of range")
 	}
 	return i, err
@@ -68,7 +66,7 @@ func (s *intents) load(ctx context.Context) error {
 			return err
 		}
 		if s.known[name], err = decodeIntent(data); err != nil {
-			return fatalf("cannot read %s/%s: %w; run the version of Weir that wrote the file, or delete the file if it is corrupt", s.blobs, name, err)
+			return fatalf("cannot read %s/%s: %w", s.blobs, name, newer.OrAdvise(err, "delete the file if it is corrupt"))
 		}
 		return nil
 	})

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 const (
@@ -46,11 +46,9 @@ func encodeMarker(p *place) string {
 
 func decodeMarker(text string) (*place, error) {
 	var v markerValue
-	switch err := json.Unmarshal([]byte(text), &v); {
+	switch err := newer.Unmarshal([]byte(text), markerVersion, &v); {
 	case err != nil:
 		return nil, err
-	case v.Version != markerVersion:
-		return nil, fmt.Errorf("it has version %d, and this version of Weir reads version %d", v.Version, markerVersion)
 	case v.Place != nil && !v.Place.valid():
 		return nil, errors.New("it has a negative number")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 // firstMarkerWindow is the number of offsets at the end of the topic that are searched first.
@@ -23,7 +24,7 @@ func (m markerTopic) read(ctx context.Context, key writeahead.Key) (writeahead.M
 	}
 	value, err := decodeMarker(search.committed.Value)
 	if err != nil {
-		err = connector.Fatal(fmt.Errorf("the record at offset %d is not a valid marker: %w; run the version of Weir that wrote it, or write the key's previous value to the topic again", search.committed.Offset, err))
+		err = connector.Fatal(fmt.Errorf("the record at offset %d is not a valid marker: %w", search.committed.Offset, newer.OrAdvise(err, "write the key's previous value to the topic again")))
 	}
 	return value.Marker, search, m.explain(err)
 }

@@ -3,9 +3,9 @@ package kafka
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 const markerVersion = 1
@@ -33,11 +33,9 @@ func decodeMarker(data []byte) (v markerValue, err error) {
 	if data == nil {
 		return v, nil
 	}
-	switch err := json.Unmarshal(data, &v); {
+	switch err := newer.Unmarshal(data, markerVersion, &v); {
 	case err != nil:
 		return markerValue{}, err
-	case v.Version != markerVersion:
-		return markerValue{}, fmt.Errorf("it has version %d, and this version of Weir reads version %d", v.Version, markerVersion)
 	case v.Marker < 1:
 		return markerValue{}, errors.New("its marker is missing or not positive")
 	}

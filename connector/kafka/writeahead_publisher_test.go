@@ -223,7 +223,7 @@ func TestMarkerIsFoundAmongOtherRecords(t *testing.T) {
 
 		c.record(&kgo.Record{Topic: j.markers, Key: []byte(j.key.String()), Value: []byte(`{"version":2}`)})
 		_, err := p.Marker(j.deadline(), j.key)
-		expect.Error(t, err, "marker topic "+j.markers, "it has version 2")
+		expect.Newer(t, err, "marker topic "+j.markers, "it has version 2")
 		wantFatal(t, err, true)
 	})
 }

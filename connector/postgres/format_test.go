@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func stored(t testing.TB, name string) []byte {
@@ -46,9 +47,8 @@ func TestStoredRows(t *testing.T) {
 		t.Errorf("the dead letter is %v, error %v", bad, err)
 	}
 	format.Version++
-	if _, err := parseLayout(format); err == nil {
-		t.Error("a newer version is accepted")
-	}
+	_, err = parseTables(format, []string{"t"})
+	expect.Newer(t, unreadableLog(err))
 }
 
 // The stored record deletes a key from the second table, whose column was widened.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 const (
@@ -99,6 +100,10 @@ type loggedTable struct {
 // parseTables returns an element for each of the sink's tables. Its layout is nil if the format lacks
 // the table.
 func parseTables(f codec.Format, tables []string) ([]loggedTable, error) {
+	versions := map[string]int{rowFormatID: rowFormatVersion, multiFormatID: multiFormatVersion}
+	if newest, ok := versions[f.ID]; ok && f.Version > newest {
+		return nil, newer.Check(f.Version, newest)
+	}
 	if f.ID != multiFormatID || f.Version != multiFormatVersion {
 		l, err := parseLayout(f)
 		if err == nil && len(tables) != 1 {

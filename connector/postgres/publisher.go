@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 // publisher implements writeahead.Publisher. The kit repeats its calls after an error.
@@ -54,7 +55,7 @@ func (p *publisher) Marker(ctx context.Context, key writeahead.Key) (m writeahea
 }
 
 func unreadableLog(cause error) error {
-	return client.Fatalf("cannot read the write-ahead log: %w; run the previous version of the job until it has published the log, and suspend it", cause)
+	return client.Fatalf("cannot read the write-ahead log: %w", newer.OrAdvise(cause, "run the previous version of the job until it has published the log, and suspend it"))
 }
 
 func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[[]byte]) error {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -46,11 +47,8 @@ func slotName(record string, slot int) string {
 }
 
 func decodePublished(data []byte) (r publishedRecord, err error) {
-	switch err = json.Unmarshal(data, &r); {
-	case err != nil:
-	case r.Version != publishedVersion:
-		err = fmt.Errorf("it has version %d, and this version of Weir reads version %d", r.Version, publishedVersion)
-	case r.Marker < 0 || r.Checkpoint < 0 || r.Checkpoint > r.Marker.Checkpoint():
+	err = newer.Unmarshal(data, publishedVersion, &r)
+	if err == nil && (r.Marker < 0 || r.Checkpoint < 0 || r.Checkpoint > r.Marker.Checkpoint()) {
 		err = errors.New("its marker or its checkpoint is out of range")
 	}
 	return r, err
@@ -67,7 +65,7 @@ func readPublished(ctx context.Context, blobs storage.Blobs, name string) (publi
 	}
 	r, err := decodePublished(data)
 	if err != nil {
-		return r, connector.Fatal(fmt.Errorf("cannot read %s: %w; run the version of Weir that wrote the file, or delete the file if it is corrupt", location(blobs, name), err))
+		return r, connector.Fatal(fmt.Errorf("cannot read %s: %w", location(blobs, name), newer.OrAdvise(err, "delete the file if it is corrupt")))
 	}
 	return r, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -85,11 +86,8 @@ func (l *checkpointLog) size() (bytes int64) {
 
 func decodeRetained(data []byte) (*retainedCheckpoint, error) {
 	var r retainedRecord
-	if err := json.Unmarshal(data, &r); err != nil {
+	if err := newer.Unmarshal(data, retainedVersion, &r); err != nil {
 		return nil, err
-	}
-	if r.Version != retainedVersion {
-		return nil, fmt.Errorf("it has version %d, and this version of Weir reads version %d", r.Version, retainedVersion)
 	}
 	var committables []Committable
 	for _, stored := range r.Committables {
@@ -135,7 +133,7 @@ func (c *committer) loadRetained(ctx context.Context) error {
 			}
 			kept, err := decodeRetained(data)
 			if err != nil {
-				return connector.Fatal(fmt.Errorf("cannot read %s: %w; run the version of Weir that wrote the file, or delete the file if it is corrupt", location(c.blobs, name), err))
+				return connector.Fatal(fmt.Errorf("cannot read %s: %w", location(c.blobs, name), newer.OrAdvise(err, "delete the file if it is corrupt")))
 			}
 			added = append(added, kept)
 			return nil

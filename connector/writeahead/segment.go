@@ -10,11 +10,17 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/storage"
 )
 
-// segmentHeader is the magic and the version, as a little-endian uint32, of a segment.
-const segmentHeader = "WEIRWLOG\x01\x00\x00\x00"
+const (
+	segmentMagic   = "WEIRWLOG"
+	segmentVersion = 1
+	// segmentHeader is the magic and the version, as a little-endian uint32, of a segment.
+	segmentHeader = segmentMagic + "\x01\x00\x00\x00"
+)
 
 // recordHeaderBytes is the size of the length and the event time that precede each record.
 const recordHeaderBytes = 4 + 8
@@ -60,6 +66,11 @@ func (s logSegment) read(ctx context.Context, blobs storage.Blobs) ([]byte, erro
 
 // scanSegment calls fn with each record of a segment, and returns the first error of fn.
 func scanSegment(data []byte, fn func(record []byte, eventTime int64) error) error {
+	if len(data) >= len(segmentHeader) && string(data[:len(segmentMagic)]) == segmentMagic {
+		if err := newer.Check(binary.LittleEndian.Uint32(data[len(segmentMagic):]), segmentVersion); err != nil {
+			return connector.Fatal(fmt.Errorf("a segment of the write-ahead log was %w", err))
+		}
+	}
 	if !strings.HasPrefix(string(data[:min(len(data), len(segmentHeader))]), segmentHeader) {
 		return fmt.Errorf("%w: a segment has an unknown header", errSegmentLost)
 	}

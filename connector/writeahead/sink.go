@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/storage"
 )
 
@@ -176,6 +177,9 @@ func (d *typedDestination[T]) marker(ctx context.Context, key Key) (Marker, erro
 }
 
 func (d *typedDestination[T]) publish(ctx context.Context, r *batchReader) error {
+	if err := snapshot.CheckConnectorFormat(&r.format, d.sink.records.Format()); err != nil {
+		return connector.Fatal(fmt.Errorf("the write-ahead log was %w", err))
+	}
 	if old, err := codec.Resolve(d.sink.records, r.format); err == nil { // Batch.Records reports an error.
 		change.LogWarnings(d.ctx.Logger(), old)
 	}

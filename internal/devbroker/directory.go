@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
@@ -49,7 +50,7 @@ func claim(dir string) error {
 }
 
 func unreadable(dir string, err error) error {
-	return fmt.Errorf("cannot load the broker's data in %s: %w; to start from scratch, delete that directory", dir, err)
+	return fmt.Errorf("cannot load the broker's data in %s: %w", dir, newer.OrAdvise(err, "to start from scratch, delete that directory"))
 }
 
 // readFile returns the content of a file, or nil if the file does not exist.

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 // formatVersion is the version of kfake's files that recovery reads and writes.
@@ -31,6 +33,9 @@ func recoverDir(dir string, logf func(string, ...any)) error {
 	}
 	if meta.Version == 0 {
 		return checkPartitionsListed(dir, nil, "meta.json is missing or empty")
+	}
+	if err := newer.Check(meta.Version, formatVersion); err != nil {
+		return err
 	}
 	if meta.Version != formatVersion {
 		return fmt.Errorf("it has format version %d, but this build reads version %d", meta.Version, formatVersion)

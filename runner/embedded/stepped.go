@@ -215,7 +215,7 @@ func (s *Stepped) Snapshot(id int64) (*StoredSnapshot, error) {
 		return nil, fmt.Errorf("%d of %d subtasks took part in the snapshot", n, len(s.wiring.tasks))
 	}
 	m := &snapshot.Metadata{
-		Weir: buildinfo.Read().Weir, Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, ID: id,
+		Weir: buildinfo.Read().Weir, Release: snapshot.Release, Job: s.job, Lineage: s.job, Attempt: s.opts.Attempt, ID: id,
 		Kind: b.Kind, Triggered: b.Triggered, Completed: s.opts.Now(), KeyHash: keygroup.HashName,
 	}
 	m.Operators, m.Files = coord.Assemble(s.pending.acks)

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -149,4 +150,26 @@ func TestCommittablesOfAnotherKindOfSinkAreRefused(t *testing.T) {
 	changed := func(j *stream.Job) { stream.To(u.input(j), "out", collect.NewExactlyOnce[string]()) }
 	expect.Error(t, launch(t, u.dir, embedded.Options{}, changed).result(), "format weir.writeahead version 1", "weir.collect.committable", "previous sink")
 	u.finish(t, u.dir, embedded.Options{}, "a", "b")
+}
+
+func TestNewerCommittablesAreRefused(t *testing.T) {
+	t.Parallel()
+	for _, format := range []codec.Format{{ID: "weir.writeahead", Version: 2}, {ID: "weir.next", Version: 1}} {
+		u := newUnpublished(t)
+		name := filepath.Join(u.dir, "test", "chk-1", snapshot.MetadataName)
+		data, err := os.ReadFile(name)
+		expect.ErrorIs(t, err, nil)
+		m, err := snapshot.DecodeMetadata(data)
+		expect.ErrorIs(t, err, nil)
+		m.Release++
+		for _, op := range m.Operators {
+			if op.ID == "out" {
+				*op.CommittableFormat = format
+			}
+		}
+		data, err = snapshot.EncodeMetadata(m)
+		expect.ErrorIs(t, err, nil)
+		expect.ErrorIs(t, os.WriteFile(name, data, 0o600), nil)
+		expect.Newer(t, launch(t, u.dir, embedded.Options{}, u.build).result(), format.ID)
+	}
 }

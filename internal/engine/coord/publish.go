@@ -16,7 +16,7 @@ func (d *driver) publish(a Publish) {
 	b := d.barriers[a.ID]
 	d.published[a.ID] = b
 	m := b.metadata(d.pool)
-	m.Weir, m.KeyHash = d.cfg.Version, d.cfg.KeyHash
+	m.Weir, m.Release, m.KeyHash = d.cfg.Version, snapshot.Release, d.cfg.KeyHash
 	m.Job, m.Lineage, m.Attempt = d.cfg.Job, d.cfg.Attempt.Lineage, d.cfg.Attempt.Number
 	m.Ledger, m.Home = d.cfg.Attempt.LedgerID, d.cfg.Blobs.String()
 	m.Completed = d.cfg.Now()

@@ -52,6 +52,10 @@ func (c *Findings) refuse(err error) {
 
 // checkState runs the checks of Plan, and collects their results instead of failing.
 func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOptions) error {
+	if err := refuseNewer(g, m, o.RestoreOptions); err != nil {
+		c.refuse(err)
+		return nil
+	}
 	r, err := worker.NewRestored(m, g, o.RestoreOptions)
 	c.refuse(err)
 	if r == nil {

@@ -62,6 +62,9 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	if err != nil || from == nil {
 		return plan, nil, err
 	}
+	if err := refuseNewer(g, from, o.RestoreOptions); err != nil {
+		return nil, nil, recovery.AsFatal(err)
+	}
 	r, err := worker.NewRestored(from, g, o.RestoreOptions)
 	if r != nil {
 		err = errors.Join(err, checkOperators(r, g), adoptMaxParallelism(r, plan, o.MaxParallelism))
@@ -101,11 +104,20 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 func checkOperators(r *worker.Restored, g *graph.Graph) error {
 	var errs []error
 	for _, n := range g.Nodes {
-		if c, ok := n.Body.(stage.RestoreChecker); ok && r.Operator(n.ID) != nil {
-			errs = append(errs, worker.Guard(func() error { return c.CheckRestore(r.Operator(n.ID)) }))
-		}
+		errs = append(errs, checkOperator(r, n))
 	}
 	return errors.Join(errs...)
+}
+
+func checkOperator(r *worker.Restored, n *graph.Node) error {
+	c, ok := n.Body.(stage.RestoreChecker)
+	if !ok || r.Operator(n.ID) == nil {
+		return nil
+	}
+	if err := r.CheckNativeFormat(n.ID); err != nil {
+		return err
+	}
+	return worker.Guard(func() error { return c.CheckRestore(r.Operator(n.ID)) })
 }
 
 // restoreNotes describes how stored state is converted, and which results are incomplete.

@@ -31,26 +31,21 @@ func (j *lossJob) startWithoutSinks(o StartOptions) error {
 // With exactly-once sinks, --fresh must not discard an unreadable newest snapshot. The refusal then
 // does not offer --fresh, and the choice that it offers works.
 func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
-	for name, damage := range map[string]func(j *lossJob){
-		"damaged":            func(j *lossJob) { rewriteBlob(j.T, j.blobs, "job/chk-2/_metadata", flipLastBit) },
-		"of a newer version": func(j *lossJob) { rewriteBlob(j.T, j.blobs, "job/chk-2/_metadata", ofNewerVersion) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			j := newLossJob(t)
-			j.publish(1, nil, "1.0")
-			j.publish(2, nil, "2.0")
-			damage(j)
-			way := "or delete the job's directory memory:/job, which starts from scratch"
-			err := j.start(StartOptions{})
-			wantRefusal(t, err, "the newest snapshot job/chk-2", way)
-			if strings.Contains(err.Error(), "--fresh") {
-				t.Errorf("--fresh is offered: %v", err)
-			}
-			wantRefusal(t, j.start(StartOptions{Fresh: true}), "--fresh would drop job/chk-2", way)
-			j.emptyDirectory("job")
-			j.mustStart(StartOptions{})
-		})
-	}
+	t.Run("damaged", func(t *testing.T) {
+		j := newLossJob(t)
+		j.publish(1, nil, "1.0")
+		j.publish(2, nil, "2.0")
+		rewriteBlob(t, j.blobs, "job/chk-2/_metadata", flipLastBit)
+		way := "or delete the job's directory memory:/job, which starts from scratch"
+		err := j.start(StartOptions{})
+		wantRefusal(t, err, "the newest snapshot job/chk-2", way)
+		if strings.Contains(err.Error(), "--fresh") {
+			t.Errorf("--fresh is offered: %v", err)
+		}
+		wantRefusal(t, j.start(StartOptions{Fresh: true}), "--fresh would drop job/chk-2", way)
+		j.emptyDirectory("job")
+		j.mustStart(StartOptions{})
+	})
 	t.Run("damaged data", func(t *testing.T) {
 		j := newLossJob(t)
 		j.publishFile(1)
@@ -61,8 +56,8 @@ func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
 	t.Run("without exactly-once sinks", func(t *testing.T) {
 		j := newLossJob(t)
 		j.publish(1, nil)
-		rewriteBlob(t, j.blobs, "job/chk-1/_metadata", ofNewerVersion)
-		wantRefusal(t, j.startWithoutSinks(StartOptions{}), "newer version of Weir", "no older snapshot remains to roll back to; or use --fresh, which starts from scratch")
+		rewriteBlob(t, j.blobs, "job/chk-1/_metadata", flipLastBit)
+		wantRefusal(t, j.startWithoutSinks(StartOptions{}), "or use --fresh, which starts from scratch")
 		if err := j.startWithoutSinks(StartOptions{Fresh: true}); err != nil {
 			t.Errorf("--fresh was offered, but failed: %v", err)
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -25,7 +26,7 @@ func AsFatal(err error) error {
 // Fatal reports whether restarting the job cannot help, or needs a decision by the user. That is
 // the case if err:
 //   - was marked by AsFatal, as the errors of a corrupt ledger are;
-//   - wraps ErrFinished, ErrRefused, ErrFenced, connector.ErrFatal, storage.ErrFatal or an
+//   - wraps ErrFinished, ErrRefused, ErrFenced, newer.Err, connector.ErrFatal, storage.ErrFatal or an
 //     *UncommittedError; or
 //   - reports only transactions that are lost or of unknown outcome. If it also reports another
 //     failure, which may be transient, the next recovery has to find out which losses remain.
@@ -35,7 +36,7 @@ func Fatal(err error) bool {
 	if errors.As(err, &marked) || errors.As(err, &uncommitted) {
 		return true
 	}
-	for _, final := range []error{ErrFinished, ErrRefused, ErrFenced, connector.ErrFatal, storage.ErrFatal} {
+	for _, final := range []error{ErrFinished, ErrRefused, ErrFenced, newer.Err, connector.ErrFatal, storage.ErrFatal} {
 		if errors.Is(err, final) {
 			return true
 		}

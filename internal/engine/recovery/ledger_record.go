@@ -2,12 +2,14 @@ package recovery
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"strings"
 
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -187,14 +189,15 @@ func (r *Record) encode() ([]byte, error) { return encodeChecked(r) }
 func ParseRecord(data []byte) (*Record, error) {
 	var r Record
 	if err := parseChecked(data, &r); err != nil {
-		return nil, err
+		// A newer version may change the type of a member, in which case the other members are still decoded.
+		return nil, cmp.Or(newer.Check(r.Version, RecordVersion), err)
 	}
 	return &r, r.check()
 }
 
 func (r *Record) check() error {
-	if r.Version > RecordVersion {
-		return fmt.Errorf("written by a newer version of Weir (record version %d, this one reads up to %d); upgrade to read it", r.Version, RecordVersion)
+	if err := newer.Check(r.Version, RecordVersion); err != nil {
+		return err
 	}
 	if r.Version < 1 || r.Attempt < 1 {
 		return fmt.Errorf("malformed: version %d, attempt %d", r.Version, r.Attempt)

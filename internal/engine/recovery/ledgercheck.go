@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -115,11 +116,14 @@ func (h *history) lacksAttemptOf(m *snapshot.Metadata) bool {
 	return m.Lineage == h.lineage() || m.Ledger == h.id() && m.ID >= h.freshID
 }
 
-// refuseLedger turns the error of a corrupt ledger into a refusal. It returns other errors, which
+// refuseLedger turns the error of a corrupt or newer ledger into a refusal. It returns other errors, which
 // may be transient, unchanged.
 func (s *starter) refuseLedger(err error) error {
 	if !Fatal(err) {
 		return err
+	}
+	if errors.Is(err, snapshot.ErrNewer) {
+		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return fmt.Errorf("%w: %w. Restore the ledger from a backup (no loss, no duplicates); or use a new checkpoint directory, which starts from scratch: all input is read again, all output is published "+
 		"again, and the uncommitted output in this directory's snapshots is never published", ErrRefused, err)

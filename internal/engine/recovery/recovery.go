@@ -394,7 +394,7 @@ func (s *starter) resume(ctx context.Context) (origin, error) {
 		case c.named && len(tried) == 0 && (missing(err) || errors.Is(err, errReplaced)):
 			return origin{}, s.refuseGone(c.ref, err)
 		case errors.Is(err, snapshot.ErrNewer):
-			return origin{}, s.refuseNewer(ctx, c.ref, err)
+			return origin{}, s.refuseNewer(c.ref, err)
 		case !corrupt(err) && !errors.Is(err, errReplaced):
 			return origin{}, err
 		case s.ExactlyOnceSinks:
@@ -456,6 +456,8 @@ func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 		from, err = s.preferLocalCopy(ctx, from)
 	}
 	switch {
+	case errors.Is(err, snapshot.ErrNewer):
+		return origin{}, refuse("-s %s: %v", s.req.Path, err)
 	case unreadable(err):
 		return origin{}, refuse("-s %s: %v. %s", s.req.Path, err, s.alternatives(ctx, from.found, err))
 	case err != nil:

@@ -50,9 +50,10 @@ func (s *starter) refuseUnusable(ctx context.Context, r Ref, err error) error {
 	return refuse("the newest snapshot %s cannot be used: %v. Choices: repair it or restore its files from a backup (no loss, no duplicates); %s; %s", r, err, s.rollbackChoice(r), s.freshChoice(ctx))
 }
 
-// refuseNewer returns the refusal for a snapshot that a newer version of Weir wrote.
-func (s *starter) refuseNewer(ctx context.Context, r Ref, err error) error {
-	return refuse("the newest snapshot %s: %v. Choices: run that version of Weir or a later one (no loss, no duplicates); %s; %s", r, err, s.rollbackChoice(r), s.freshChoice(ctx))
+// refuseNewer returns the refusal for a snapshot that a newer version of Weir wrote. The snapshot is intact,
+// so the refusal does not offer a start from scratch.
+func (s *starter) refuseNewer(r Ref, err error) error {
+	return refuse("the newest snapshot %s: %v. Choices: run that version of Weir or a later one (no loss, no duplicates); %s", r, err, s.rollbackChoice(r))
 }
 
 // unusable is a snapshot that could not be loaded.

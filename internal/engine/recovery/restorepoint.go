@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -63,11 +64,12 @@ func (a *Attempt) checkSinkFormat(op string, committer stage.Committer) error {
 			"Start the job once with the previous type, and suspend it (no loss, no duplicates); then change the type",
 			a.starter.Job, a.starter.Blobs, a.from.ref, op)
 	}
-	builtIn := func(f codec.Format) bool {
-		return strings.HasPrefix(f.ID[strings.LastIndexByte(f.ID, '+')+1:], "weir.")
-	}
-	if !builtIn(stored) && !builtIn(own) || stored.ID == own.ID && stored.Version <= own.Version {
+	if !snapshot.IsBuiltIn(stored) && !snapshot.IsBuiltIn(own) || stored.ID == own.ID && stored.Version <= own.Version {
 		return nil
+	}
+	if stored.ID == own.ID || a.Restored.IsNewer() {
+		return refuse("job %s in %s: snapshot %s holds output of sink %s that is not known to be committed, and was %v", a.starter.Job, a.starter.Blobs, a.from.ref, op,
+			newer.Errorf("it has the format %s version %d, and the sink commits the format %s version %d", stored.ID, stored.Version, own.ID, own.Version))
 	}
 	return refuse("job %s in %s: snapshot %s holds output of sink %s that is not known to be committed, in the format %s version %d, and the sink now commits the format %s version %d. "+
 		"Start the job once with the previous sink, delivery and version of Weir, and suspend it (no loss, no duplicates); then change the sink",

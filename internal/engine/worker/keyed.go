@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -34,7 +35,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 	o.Share, o.AlwaysFlush, o.Incremental = k.disk.Share(), true, true
 	stored, err := k.from.reusableDatabases(k.operator, o)
 	if err != nil {
-		return fatalIfCorrupt(err)
+		return k.from.explain(err)
 	}
 	if len(stored) == 0 {
 		o.Tier, err = k.disk.Tier(name)
@@ -42,7 +43,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 	}
 	t, err := k.disk.Reopen(k.ctx, name, o.Range, stored)
 	if err != nil {
-		return fatalIfCorrupt(err)
+		return k.from.explain(err)
 	}
 	o.Tier, o.Filled, o.Stored = t, true, t.Stored()
 	return nil
@@ -50,7 +51,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 
 // read passes the stored state of groups to a loader.
 func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
-	return fatalIfCorrupt(k.disk.Stream(k.ctx, func() error { return k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to) }))
+	return k.from.explain(k.disk.Stream(k.ctx, func() error { return k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to) }))
 }
 
 // readKeyed passes the state of an operator in groups to a loader. It skips dropped states.
@@ -107,11 +108,18 @@ func isCorrupt(err error) bool {
 	return false
 }
 
-// fatalIfCorrupt makes an error about a corrupt snapshot fatal and adds the remedy. It returns
-// other errors, and nil, unchanged.
-func fatalIfCorrupt(err error) error {
-	if !isCorrupt(err) {
+// explain adds the remedy to an error of reading keyed state, and makes it fatal if a restart cannot help. It
+// returns nil for nil.
+func (r *Restored) explain(err error) error {
+	switch {
+	case err == nil || errors.Is(err, snapshot.ErrNewer):
 		return err
+	case r.meta.IsNewer() && errors.Is(err, snapshot.ErrMalformed): // The checksums match, so the bytes are those of the writer.
+		return fmt.Errorf("%s was %w", r.name, newer.Errorf("this version does not understand its keyed state (%v)", err))
+	case isCorrupt(err):
+		return recovery.AsFatal(recovery.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
+	case r.meta.IsNewer(): // The cause may be the conversion of a value, or a failure of the storage.
+		return recovery.WithAdvice(err, "the snapshot was written by a newer version of Weir, so run that version if this error persists")
 	}
-	return recovery.AsFatal(recovery.WithAdvice(err, "restore an earlier snapshot with -s PATH --rewind, or start from scratch with --fresh"))
+	return err
 }

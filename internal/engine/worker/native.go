@@ -42,6 +42,19 @@ func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*lsm.S
 	return stored, nil
 }
 
+// CheckNativeFormat returns an error if a restored operator has LSM files in a newer format. It reads no files.
+func (r *Restored) CheckNativeFormat(operator string) error {
+	for _, s := range r.ops[operator].Subtasks {
+		if s.Native == nil {
+			continue
+		}
+		if _, err := r.database(&s, keygroup.Range{}); errors.Is(err, snapshot.ErrNewer) {
+			return fmt.Errorf("operator %q: %w", operator, err)
+		}
+	}
+	return nil
+}
+
 // groupsOf returns the key groups that a stored subtask owned.
 func groupsOf(op *snapshot.Operator, s *snapshot.Subtask) keygroup.Range {
 	return keygroup.RangeOf(s.Index, op.Parallelism, op.MaxParallelism)

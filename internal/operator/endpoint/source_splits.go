@@ -78,6 +78,12 @@ func encodeSplits[S connector.Split](c codec.Codec[S], splits []S) (encoded [][]
 }
 
 func (b *enumeration[S, E]) checkStored(op *snapshot.Operator) error {
+	if err := snapshot.CheckConnectorFormat(op.SplitFormat, b.src.SplitCodec().Format()); err != nil {
+		return fmt.Errorf("%w of the splits: %w", state.ErrIncompatible, err)
+	}
+	if err := snapshot.CheckConnectorFormat(op.EnumeratorFormat, b.src.EnumeratorCodec().Format()); err != nil {
+		return fmt.Errorf("%w of the enumerator: %w", state.ErrIncompatible, err)
+	}
 	if op.Enumerator != nil {
 		if err := checkStoredFields("enumerator's state", b.src.EnumeratorCodec(), op.EnumeratorFormat, op.Enumerator); err != nil {
 			return err

@@ -43,6 +43,10 @@ func (f *Field) Conversion(stored snapshot.State) (Conversion, error) {
 	return f.Convert(stored)
 }
 
+// TimerFormat is the format of a timer field in a snapshot: a uvarint count, then the times in
+// ascending order, each as 8 bytes, little-endian.
+var TimerFormat = codec.Format{ID: "timers", Version: 1}
+
 // DetailRule returns the effects of restoring a state that was stored with another Detail, or a Refusal.
 type DetailRule func(stored string) ([]change.Note, error)
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/sequence"
@@ -29,14 +28,10 @@ type timers struct {
 	inTree bool
 }
 
-// timerFormat is the format of a timer field in a snapshot: a uvarint count, then the times in
-// ascending order, each as 8 bytes, little-endian.
-var timerFormat = codec.Format{ID: "timers", Version: 1}
-
 // NewTimerField returns the field that holds a key's timers in one time domain, for use in
 // Options.Fields.
 func NewTimerField(d entry.Domain) *entry.Field {
-	f := &entry.Field{Kind: entry.EventTimers, Format: timerFormat, Size: unsafe.Sizeof(timers{})}
+	f := &entry.Field{Kind: entry.EventTimers, Format: entry.TimerFormat, Size: unsafe.Sizeof(timers{})}
 	if d == entry.ProcessingTime {
 		f.Kind = entry.ProcessingTimers
 	}

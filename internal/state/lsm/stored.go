@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
 	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -46,7 +47,7 @@ type StoredFile struct {
 func NewStored(blobs storage.Blobs, dir string, n *snapshot.Native, files map[string]snapshot.File, groups keygroup.Range) (*Stored, error) {
 	has, ok := featuresOf(n.Format)
 	if !ok {
-		return nil, fmt.Errorf("%w: its state has the format %q, this version reads up to %q", snapshot.ErrNewer, n.Format, formatName(newestFormat))
+		return nil, newer.Errorf("its state has the format %q, but this version reads up to %q", n.Format, formatName(newestFormat))
 	}
 	s := &Stored{Blobs: blobs, Dir: dir, Groups: groups, features: has}
 	manifests := 0

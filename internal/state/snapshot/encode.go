@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 // MetadataName is the name of the file that makes a directory a snapshot.
@@ -76,6 +78,7 @@ func DecodeMetadata(b []byte) (*Metadata, error) {
 	}
 	var head struct {
 		FormatVersion *uint64 `json:"format_version"`
+		Release       int     `json:"release"`
 	}
 	if err := json.Unmarshal(body, &head); err != nil {
 		return nil, fmt.Errorf("%w: its JSON cannot be read: %w", ErrNotSnapshot, err)
@@ -86,6 +89,15 @@ func DecodeMetadata(b []byte) (*Metadata, error) {
 	if err := checkVersion(*head.FormatVersion, MetadataVersion); err != nil {
 		return nil, err
 	}
+	m, err := parseMetadata(body)
+	if err != nil && head.Release > Release {
+		return nil, newer.Errorf("this version does not understand its content (%v)", err)
+	}
+	return m, err
+}
+
+// parseMetadata decodes and validates the JSON of _metadata.
+func parseMetadata(body []byte) (*Metadata, error) {
 	m := new(Metadata)
 	if err := json.Unmarshal(body, m); err != nil {
 		return nil, malformed("%v", err)

@@ -3,6 +3,8 @@ package snapshot
 import (
 	"errors"
 	"fmt"
+
+	"github.com/weirstream/weir/internal/base/newer"
 )
 
 // Errors about the content of a stored snapshot wrap one of these values, and add the file and the
@@ -17,7 +19,7 @@ var (
 	// ErrMalformed means that the checksums match but the content is invalid.
 	ErrMalformed = errors.New("malformed")
 	// ErrNewer means that a newer version of Weir wrote a format that this version cannot read.
-	ErrNewer = errors.New("written by a newer version")
+	ErrNewer = newer.Err
 )
 
 func malformed(format string, args ...any) error {
@@ -28,7 +30,7 @@ func malformed(format string, args ...any) error {
 func checkVersion(version, newest uint64) error {
 	switch {
 	case version > newest:
-		return fmt.Errorf("%w of Weir: format version %d, but this version reads up to %d; upgrade to read it", ErrNewer, version, newest)
+		return newer.Errorf("format version %d, but this version reads up to %d", version, newest)
 	case version == 0:
 		return malformed("format version 0")
 	}

@@ -35,6 +35,8 @@ type Metadata struct {
 	Job           string `json:"job"`
 	Lineage       string `json:"lineage"`
 	Attempt       int64  `json:"attempt"`
+	// Release is the constant Release of the writer. It is 0 in snapshots up to d5441e0d.
+	Release int `json:"release,omitempty"`
 	// Ledger is the id of the ledger that records the attempt. It is empty in snapshots of earlier
 	// releases.
 	Ledger string `json:"ledger,omitempty"`

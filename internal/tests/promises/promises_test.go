@@ -38,8 +38,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// expect runs a job at parallelism 1 and compares its results.
-func expect(t *testing.T, build func(*stream.Job) stream.Stream[string], want ...string) {
+// wantResults runs a job at parallelism 1 and compares its results.
+func wantResults(t *testing.T, build func(*stream.Job) stream.Stream[string], want ...string) {
 	t.Helper()
 	out := collect.New[string]()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -78,7 +78,7 @@ func TestValueWithPrefixAndCopiedSchemaHeader(t *testing.T) {
 	must(0, client.ProduceSync(t.Context(), record).FirstErr())
 
 	values := must(registry.Avro[Payment](must(registry.New(sr.URLs(server.URL)))))
-	expect(t, func(j *stream.Job) stream.Stream[string] {
+	wantResults(t, func(j *stream.Job) stream.Stream[string] {
 		source := kafka.Source("payments", values, kafka.Brokers(cluster.ListenAddrs()...), kafka.StartAt(kafka.Earliest()), kafka.Until(kafka.Latest()))
 		return stream.Map(stream.From(j, "in", source), func(p Payment) string { return fmt.Sprint(p) })
 	}, "{ann 42}")
@@ -95,7 +95,7 @@ type Reading struct {
 func TestCSVColumnWithTheNameOfAnEmbeddedType(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "readings.csv")
 	must(0, os.WriteFile(path, []byte("sensor,date,time,value\ns1,2026-03-04,10:15,7\n"), 0o644))
-	expect(t, func(j *stream.Job) stream.Stream[string] {
+	wantResults(t, func(j *stream.Job) stream.Stream[string] {
 		return stream.Map(stream.From(j, "in", file.Source(path, file.CSV[Reading]())), func(r Reading) string { return fmt.Sprint(r.Sensor, " ", r.Date, " ", r.Value) })
 	}, "s1 2026-03-04 7")
 }
@@ -106,7 +106,7 @@ func TestSumThatNeverOverflows(t *testing.T) {
 	for range 50_000 {
 		amounts = append(amounts, math.MaxInt64/4*3, math.MaxInt64/4*3, -math.MaxInt64/4*3, -math.MaxInt64/4*3)
 	}
-	expect(t, func(j *stream.Job) stream.Stream[string] {
+	wantResults(t, func(j *stream.Job) stream.Stream[string] {
 		in := stream.FromSlice(j, "in", amounts, watermark.Bounded(time.Second, func(int64) time.Time { return time.UnixMilli(1_700_000_000_000) }))
 		return stream.Aggregate(stream.KeyBy(in, func(int64) string { return "all" }), "sum", window.Tumbling(time.Minute), agg.Sum(func(n int64) int64 { return n }),
 			func(_ string, _ window.Span, n int64) string { return fmt.Sprint(n) }, stream.Parallelism(2))
@@ -166,7 +166,7 @@ func TestNestedSumsOverflowOnlyIfTheyDoInInputOrder(t *testing.T) {
 		return stream.Aggregate(stream.KeyBy(in, func(int64) string { return "all" }), "sum", window.Tumbling(time.Minute), a,
 			func(_ string, _ window.Span, r totals) string { return fmt.Sprint(r) }, stream.Parallelism(2))
 	}
-	expect(t, build, fmt.Sprint(want))
+	wantResults(t, build, fmt.Sprint(want))
 
 	amounts = append(amounts, math.MaxInt64, math.MaxInt64, math.MaxInt64)
 	err := runner.Run(t.Context(), "overflow", func(j *stream.Job) { stream.To(build(j), "out", collect.New[string]()) }, runner.WithParallelism(1))

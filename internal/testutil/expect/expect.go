@@ -28,3 +28,16 @@ func ErrorIs(t testing.TB, err, target error) {
 		t.Fatalf("got the error %v, want one that wraps %v", err, target)
 	}
 }
+
+// Newer requires the refusal of data that a newer version of Weir has written. Its message must contain all parts, and no
+// advice to discard the data.
+func Newer(t testing.TB, err error, parts ...string) {
+	t.Helper()
+	Error(t, err, "written by a newer version of Weir")
+	Error(t, err, parts...)
+	for _, advice := range []string{"--fresh", "--allow-non-restored-state", "--accept-loss", "from scratch", "drop", "delete", "new id"} {
+		if strings.Contains(err.Error(), advice) {
+			t.Fatalf("the refusal of newer data contains %q: %v", advice, err)
+		}
+	}
+}
