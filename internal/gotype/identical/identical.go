@@ -5,7 +5,10 @@ package identical
 import (
 	"reflect"
 	"slices"
+	"time"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // Func compares the values at a and b. It is safe for concurrent use.
@@ -14,10 +17,15 @@ type Func func(a, b unsafe.Pointer) bool
 // Of returns the comparison of the values of t. It is reflect.DeepEqual, except that it compares the bits of
 // floats: a NaN equals itself, and -0 differs from +0. That exception does not reach into interfaces and the
 // inner values of a recursive type.
-func Of(t reflect.Type) Func { return compile(t, nil) }
+func Of(t reflect.Type) Func { return rules{}.compile(t, nil) }
+
+// ButForZones is Of, except that times are identical if they have the same instant and the same offset.
+func ButForZones(t reflect.Type) Func { return rules{ignoreZones: true}.compile(t, nil) }
+
+type rules struct{ ignoreZones bool }
 
 // compile returns the comparison of a type that is nested in the types of path.
-func compile(t reflect.Type, path []reflect.Type) Func {
+func (r rules) compile(t reflect.Type, path []reflect.Type) Func {
 	kind, recursive := t.Kind(), slices.Contains(path, t)
 	path = append(slices.Clip(path), t)
 	switch {
@@ -26,21 +34,23 @@ func compile(t reflect.Type, path []reflect.Type) Func {
 		return sameBytes(t.Size())
 	case kind == reflect.String:
 		return func(a, b unsafe.Pointer) bool { return *(*string)(a) == *(*string)(b) }
+	case r.ignoreZones && typewalk.IsTime(t):
+		return sameInstantAndOffset
 	case kind == reflect.Struct:
-		return sameFields(t, path)
+		return r.sameFields(t, path)
 	case kind == reflect.Array:
-		all, n := elements(t.Elem(), path), t.Len()
+		all, n := r.elements(t.Elem(), path), t.Len()
 		return func(a, b unsafe.Pointer) bool { return all(a, b, n) }
 	case kind == reflect.Slice:
-		all := elements(t.Elem(), path)
+		all := r.elements(t.Elem(), path)
 		return func(a, b unsafe.Pointer) bool {
 			x, y := *(*[]byte)(a), *(*[]byte)(b) // All slices have the same header.
 			return len(x) == len(y) && (x == nil) == (y == nil) && all(unsafe.Pointer(unsafe.SliceData(x)), unsafe.Pointer(unsafe.SliceData(y)), len(x))
 		}
 	case kind == reflect.Map:
-		return sameMaps(t, compile(t.Elem(), path))
+		return sameMaps(t, r.compile(t.Elem(), path))
 	case kind == reflect.Pointer:
-		target := compile(t.Elem(), path)
+		target := r.compile(t.Elem(), path)
 		return func(a, b unsafe.Pointer) bool {
 			x, y := *(*unsafe.Pointer)(a), *(*unsafe.Pointer)(b)
 			return x == y || x != nil && y != nil && target(x, y)
@@ -49,6 +59,13 @@ func compile(t reflect.Type, path []reflect.Type) Func {
 	return func(a, b unsafe.Pointer) bool {
 		return reflect.DeepEqual(reflect.NewAt(t, a).Interface(), reflect.NewAt(t, b).Interface())
 	}
+}
+
+func sameInstantAndOffset(a, b unsafe.Pointer) bool {
+	x, y := *(*time.Time)(a), *(*time.Time)(b)
+	_, first := x.Zone()
+	_, second := y.Zone()
+	return x.Equal(y) && first == second
 }
 
 func sameBytes(size uintptr) Func {
@@ -78,7 +95,7 @@ func sameMaps(t reflect.Type, sameValues Func) Func {
 	}
 }
 
-func sameFields(t reflect.Type, path []reflect.Type) Func {
+func (r rules) sameFields(t reflect.Type, path []reflect.Type) Func {
 	type field struct {
 		offset uintptr
 		same   Func
@@ -86,7 +103,7 @@ func sameFields(t reflect.Type, path []reflect.Type) Func {
 	var fields []field
 	for f := range t.Fields() {
 		if f.Name != "_" && f.Type.Size() > 0 {
-			fields = append(fields, field{f.Offset, compile(f.Type, path)})
+			fields = append(fields, field{f.Offset, r.compile(f.Type, path)})
 		}
 	}
 	return func(a, b unsafe.Pointer) bool {
@@ -100,8 +117,8 @@ func sameFields(t reflect.Type, path []reflect.Type) Func {
 }
 
 // elements returns the comparison of n adjacent values.
-func elements(t reflect.Type, path []reflect.Type) func(a, b unsafe.Pointer, n int) bool {
-	same, size := compile(t, path), t.Size()
+func (r rules) elements(t reflect.Type, path []reflect.Type) func(a, b unsafe.Pointer, n int) bool {
+	same, size := r.compile(t, path), t.Size()
 	if t.Kind() <= reflect.Complex128 {
 		return func(a, b unsafe.Pointer, n int) bool { return sameBytes(size*uintptr(n))(a, b) }
 	}

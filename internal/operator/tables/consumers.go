@@ -38,6 +38,11 @@ func Changes(c *declare.Call, t *Table, out *erased.Type, emit func(to *stage.Em
 	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
 		k.In[0].Receive = k.changes(t.Type, func(in change, _ uint32) error {
 			old, changed, err := rows.replace(in.value)
+			if changed && k.Context.Table.Repeating {
+				var stored unsafe.Pointer
+				stored, err = rows.readInto(rows.written)
+				changed = err == nil && !rows.repeats(old, stored)
+			}
 			if changed {
 				emit(k.Main, in.key, old, in.value)
 			}

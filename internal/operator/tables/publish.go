@@ -116,10 +116,14 @@ func (o *publishOp) skipsRepeats() bool {
 
 // isPublished reports whether the sink has received v, which may be nil. The key must have no pending row.
 func (o *publishOp) isPublished(v unsafe.Pointer) (bool, error) {
-	if same, err := o.published.holds(v); same || err != nil || v == nil || o.ExactlyOnce {
-		return same, err
+	old, err := o.published.get()
+	if err != nil {
+		return false, err
 	}
-	// Storing can change a row. For an exactly-once sink, publishKey makes this comparison.
+	if same := o.published.repeats(old, v); same || old == nil || v == nil {
+		return same, nil
+	}
+	// Storing can change a row.
 	if err := o.pending.set(v); err != nil {
 		return false, err
 	}
@@ -127,8 +131,7 @@ func (o *publishOp) isPublished(v unsafe.Pointer) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	same, err := o.published.holds(stored)
-	return same, cmp.Or(err, o.pending.set(nil))
+	return o.published.repeats(old, stored), o.pending.set(nil)
 }
 
 // publish emits the changed keys if the table is loaded.

@@ -17,8 +17,8 @@ type storedRows struct {
 	anystate.Value
 	values *anycodec.Type
 	// flat is true if storing cannot change a row.
-	flat      bool
-	identical identical.Func
+	flat                   bool
+	identical, butForZones identical.Func
 	// read and written hold rows that would otherwise be allocated.
 	read, written unsafe.Pointer
 }
@@ -27,7 +27,7 @@ func newStoredRows(r *state.Registry, name string, t *Type, opts []state.Option)
 	v := t.Value
 	return storedRows{
 		Value: anystate.Of(r).ValueIn(r, name, v, opts), values: v, flat: isFlat(v.Reflect), identical: identical.Of(v.Reflect),
-		read: v.NewPadded(), written: v.NewPadded(),
+		butForZones: identical.ButForZones(v.Reflect), read: v.NewPadded(), written: v.NewPadded(),
 	}
 }
 
@@ -71,14 +71,14 @@ func (s *storedRows) set(v unsafe.Pointer) error {
 	return s.Set(v)
 }
 
-// holds reports whether v is the row of the current key. v may be nil.
-func (s *storedRows) holds(v unsafe.Pointer) (bool, error) {
-	old, err := s.get()
-	return err == nil && s.same(old, v), err
-}
-
 func (s *storedRows) same(a, b unsafe.Pointer) bool {
 	return a == b || a != nil && b != nil && s.identical(a, b)
+}
+
+// repeats is same for a row that is computed again and the row that an output has received. The latter lacks the
+// names of its time zones if an earlier release has stored it, and that alone is no change.
+func (s *storedRows) repeats(old, v unsafe.Pointer) bool {
+	return old == v || old != nil && v != nil && s.butForZones(old, v)
 }
 
 // replace is get followed by set. changed is false after an error.
