@@ -45,11 +45,6 @@ func (coders) Replacement(given any) (any, bool) {
 
 func found(c *coder) (any, bool) { return c, c != nil }
 
-func (coders) AvroError(t avrotype.Type) error {
-	_, err := losslessAvroCoder(t)
-	return err
-}
-
 func (coders) ExactJSON(t reflect.Type) func([]byte, unsafe.Pointer) error {
 	return onHeap(t, exactJSON(t))
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
@@ -90,6 +91,14 @@ func (c *coder) decode(src []byte, v any) error {
 
 // resolve applies the rules of Resolve. The decoder is nil if c reads the stored format as it is.
 func (c *coder) resolve(stored Format) (decoder, []change.Note, error) {
+	decode, notes, err := c.findDecoder(stored)
+	if decode != nil && stored.ID == "avro" && c.format.ID == "avro" {
+		notes = append(notes, exact.NewlyOmitted(c.typ, stored.Schema, c.format.Schema)...)
+	}
+	return decode, notes, err
+}
+
+func (c *coder) findDecoder(stored Format) (decoder, []change.Note, error) {
 	wanted := c.format
 	if stored == wanted {
 		return nil, nil, nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
 )
@@ -38,6 +39,10 @@ func TestEditWarnsAboutADroppedField(t *testing.T) {
 	}
 }
 
+func declareJSON[T any](r *state.Registry) state.Value[T] {
+	return state.ValueIn[T](r, "v", state.Codec(codec.JSON[T]()))
+}
+
 // editAs writes w, and returns a writer that edits the result with the type T.
 func editAs[T any](t *testing.T, w *savepoint.Writer) *savepoint.Writer {
 	t.Helper()
@@ -48,7 +53,7 @@ func editAs[T any](t *testing.T, w *savepoint.Writer) *savepoint.Writer {
 		t.Fatal(err)
 	}
 	w = savepoint.From(s)
-	if err := savepoint.Edit(w, "op", declareValue[T], func(string, state.Value[T]) error { return nil }); err != nil {
+	if err := savepoint.Edit(w, "op", declareJSON[T], func(string, state.Value[T]) error { return nil }); err != nil {
 		t.Fatal(err)
 	}
 	return w
@@ -57,7 +62,7 @@ func editAs[T any](t *testing.T, w *savepoint.Writer) *savepoint.Writer {
 func TestWriterStoresTheMembersOfJSON(t *testing.T) {
 	for _, stored := range []string{"int32", "int64"} {
 		w := savepoint.New("job", 1)
-		err := savepoint.Bootstrap(w, "op", declareValue[map[int]int32], func(*savepoint.Keys[string], state.Value[map[int]int32]) error { return nil })
+		err := savepoint.Bootstrap(w, "op", declareJSON[map[int]int32], func(*savepoint.Keys[string], state.Value[map[int]int32]) error { return nil })
 		if stored == "int64" {
 			w = editAs[map[int]int64](t, w)
 		}

@@ -85,14 +85,10 @@ func (f *representation) resolved(stored codec.Format) (conversion, error) {
 		return conversion{}, err
 	}
 	if from.Known() && f.place.format.ID == "json" {
-		c, err := f.throughCodec(stored)
-		if err != nil {
-			err = f.withJSONReason(err)
-		}
-		return c, err
+		return f.throughCodec(stored)
 	}
 	if !from.Known() || !to.Known() {
-		return conversion{}, f.withJSONReason(errNoConversion)
+		return conversion{}, errNoConversion
 	}
 	conv, err := schema.Convert(from, to.Annotate(f.typ.Reflect), f.freshBytes())
 	if err != nil {
@@ -119,14 +115,6 @@ func (f *representation) throughCodec(stored codec.Format) (conversion, error) {
 const lossyNote = "an earlier release stored only a part of each value, because its type embeds a field; the fields that it lost are zero"
 
 var errNoConversion = errors.New("no conversion rule applies to these formats")
-
-// withJSONReason returns cause. If the type is stored as JSON, it adds the reason.
-func (f *representation) withJSONReason(cause error) error {
-	if err := f.typ.AvroError(); err != nil && f.place.format.ID == "json" {
-		return fmt.Errorf("%w (%w)", cause, err)
-	}
-	return cause
-}
 
 // isFormat reports whether the stored format equals the wanted format. A stored size of 0 matches
 // any size, because the formats of lists and maps omit the element size.

@@ -199,7 +199,9 @@ func TestMigrateBetweenTypesWithTheSameFormat(t *testing.T) {
 	for name, declare := range map[string]func(*Registry){
 		"numbers": func(r *Registry) { ValueIn[cents](r, "s", Migrate(zeroOf[euros, cents])) },
 		"structs": func(r *Registry) { ListIn[gross](r, "s", Migrate(zeroOf[price, gross])) },
-		"JSON":    func(r *Registry) { MapIn[int, map[int]price](r, "s", Migrate(zeroOf[map[int]priceV1, map[int]price])) },
+		"JSON": func(r *Registry) {
+			MapIn[int, price](r, "s", Codec(codec.JSON[price]()), Migrate(zeroOf[priceV1, price], codec.JSON[priceV1]()))
+		},
 		"chain": func(r *Registry) {
 			ValueIn[price](r, "s", Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, price]))
 		},
@@ -215,13 +217,13 @@ func TestMigrateBetweenTypesWithTheSameFormat(t *testing.T) {
 	wants(t, err, "both stored as")
 }
 
-func TestRefusalExplainsWhyATypeIsJSON(t *testing.T) {
-	type counted struct {
-		Name   bool
-		Counts map[int]int
-	}
-	s, _ := newStore(t, 1, declareEvery[price](false, nil))
-	r := NewRegistry("op")
-	declareEvery[counted](false, nil)(r)
-	wants(t, r.Check(s.snapshot(t).states), "state.counted", "Counts")
+// The types are JSON for codec.For, but state can tell them apart.
+func TestMigrateBetweenJSONTypes(t *testing.T) {
+	migrate := Migrate(func(v map[int]priceV1) (map[int]price, error) {
+		p, err := fromEuros(v[1])
+		return map[int]price{1: p}, err
+	})
+	want := []map[int]price{{1: {"a", 150}}}
+	evolve(t, []map[int]priceV1{{1: {"a", 1.5}}}, want, migrate)
+	evolve(t, want, want, migrate)
 }

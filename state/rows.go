@@ -2,6 +2,7 @@ package state
 
 import (
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -61,6 +62,9 @@ func (f *representation) fromOtherForm(other *representation, stored codec.Forma
 	}
 	c := f.through(before.size, other.decoderAfter(before))
 	c.notes = before.notes
+	if f.place.format.ID == "avro" {
+		c.notes = append(c.notes, exact.NewlyOmitted(f.typ.Reflect, stored.Schema, f.place.format.Schema)...)
+	}
 	return c, nil
 }
 

@@ -3,9 +3,36 @@ package exact
 import (
 	"reflect"
 	"slices"
+	"strings"
 
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
 )
+
+// NewlyOmitted returns a warning for each field of t that the stored schema has, but that the form of the wanted
+// schema omits. Only the forms in place of JSON differ from the others in that. Schema evolution cannot notice such
+// a field, because it works within the stored form.
+func NewlyOmitted(t reflect.Type, stored, wanted string) (notes []change.Note) {
+	from, to := schema.FormOf(stored), schema.FormOf(wanted)
+	if (from.Base == schema.JSONBase) == (to.Base == schema.JSONBase) {
+		return nil
+	}
+	before := Of(t, from)
+	for owner, part := range Of(t, to).Parts {
+		for i, use := range part.Fields {
+			f, was := owner.Field(i), before.Parts[owner]
+			if use != Omitted || was == nil {
+				continue
+			}
+			if was.Leaf == JSON || was.Leaf == NoLeaf && was.Fields[i] != Omitted && strings.Contains(stored, `"name":"`+f.Name+`"`) {
+				notes = append(notes, change.Warning.Notef("field %s is dropped, because state now omits it for its tag `%s`", f.Name, f.Tag))
+			}
+		}
+	}
+	slices.SortFunc(notes, func(a, b change.Note) int { return strings.Compare(a.Text, b.Text) })
+	return notes
+}
 
 // OmittedData returns a function that finds an omitted field that is not zero in a value of the root type, and
 // returns its name, or "". Locks do not count. The value must be one that the encoder has accepted, so that it

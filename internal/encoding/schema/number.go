@@ -78,6 +78,9 @@ func (c *compiler) number(w, r *Node, path string) step {
 		if err != nil {
 			return nil, nil, err
 		}
+		if r.Kind == Float32 && int64(float32(v)) != v { // Avro does not distinguish an int16 from an int32.
+			return nil, nil, fmt.Errorf("%s: a float32 would change the stored number %d; use a float64", describePath(path), v)
+		}
 		if isFloat(r.Kind) {
 			return appendNumber(dst, r.Kind, v), rest, nil
 		}

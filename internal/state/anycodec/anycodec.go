@@ -137,7 +137,6 @@ type coders interface {
 	RowLayout(avrotype.Type) *exact.Layout
 	Reader(t reflect.Type, stored, wanted codec.Format) (coder any, ok bool)
 	Replacement(given any) (coder any, ok bool)
-	AvroError(avrotype.Type) error
 	ExactJSON(reflect.Type) Decoder
 }
 
@@ -239,9 +238,6 @@ func codecOf(t reflect.Type, found any) *Codec {
 	}
 	return out
 }
-
-// AvroError returns the error of codec.Avro.
-func (t *Type) AvroError() error { return library().AvroError(t.avro) }
 
 // ExactJSON returns the decoder of codec.JSON. It also fails where it would change a value.
 func (t *Type) ExactJSON() Decoder { return library().ExactJSON(t.Reflect) }

@@ -125,6 +125,8 @@ func typeChanges() map[string][]change {
 			{value[withHours](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
 			{unionList[withHours](), unionList[sale](), two, "{a 1}@2", "field ByHour is dropped"},
 			{value[withHours](), value[omitted](), two, "{a 1 map[]}@2", "field ByHour is dropped"},
+			{inJSON[withHours](), value[omitted](), two, "{a 1 map[]}@2", "field ByHour is dropped"},
+			{inJSON[withHours](), value[renamedJSON](), two, "{a 0 map[]}@2", jsonTag},
 			{ranked[withTip], ranked[sale], "a1 | w99", "[{a 1}]@99", "field Tip is dropped"},
 			{ranked[withHours], ranked[sale], "a1 | w99", "[{a 1}]@99", "field ByHour is dropped"},
 		},
@@ -140,29 +142,35 @@ func typeChanges() map[string][]change {
 		},
 		"A field that is stored as JSON gets a type that changes values": {
 			refused(value[sale](state.Codec(codec.JSON[sale]())), value[wider](), "Shop changes from string to bytes"),
-			refused(ranked[withHours], ranked[narrowJSON], "from map int int64 to map int float32"),
-			{value[withHours](), value[floatSum](), "a123456789 |", "", "would change the stored number 123456789"},
+			refused(inJSON[withHours](), value[narrowJSON](), "from map int int64 to map int float32"),
+			{inJSON[withHours](), value[floatSum](), "a123456789 |", "", "would change the stored number 123456789"},
 		},
 		"A field that is stored as JSON gets another type": {
-			{value[withHours](), value[floatSum](), two, "{1}@2", "from int32 to float32"},
-			{value[map[int]int](), value[map[int]string](), "w1 |", "", "from map int int to map int string"},
+			{inJSON[withHours](), value[floatSum](), two, "{1}@2", "from int32 to float32"},
+			{inJSON[map[int]int](), value[map[int]string](), "w1 |", "", "from map int int to map int string"},
 		},
 		"A field gets any other type, or no field remains": {
 			refused(value[wider](), value[sale](), "state.Migrate"),
 			refused(value[onlySum](), value[renamed](), "alias=Sum"),
+			refused(ranked[withHours], ranked[narrowJSON], "int64 in the snapshot and float32 now"),
+			{value[withHours](), value[floatSum](), "a123456789 |", "", "would change the stored number 123456789"},
 			refused(reduced[wider], reduced[sale], "stream.MigrateRecords"),
 		},
 		"The codec changes from Avro to JSON": {
 			{value[sale](), value[withHours](), two, "{a 1 map[]}@2", ""},
+			{value[sale](), inJSON[withHours](), two, "{a 1 map[]}@2", ""},
 			{value[onlySum](), value[withHours](), two, "{ 1 map[]}@2", ""},
 			{unionList[sale](), unionList[withHours](), two, "{a 1 map[]}@2", ""},
 		},
 		"The codec changes from JSON to Avro, and a new field has a default": {
-			refused(value[withHours](), value[withDefault](), "the default of the new field Unit"),
+			refused(inJSON[withHours](), value[withDefault](), "the default of the new field Unit"),
 		},
 		"The codec changes from JSON to Avro": {{value[sale](state.Codec(codec.JSON[sale]())), value[sale](), two, "{a 1}@2", ""}},
 	}
 }
+
+// inJSON is value with a JSON codec.
+func inJSON[T any]() job { return value[T](state.Codec(codec.JSON[T]())) }
 
 func aggregateChanges() map[string][]change {
 	type totals struct {
