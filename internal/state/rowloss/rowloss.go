@@ -3,6 +3,8 @@
 package rowloss
 
 import (
+	"cmp"
+	"encoding"
 	"reflect"
 	"slices"
 	"strings"
@@ -54,7 +56,7 @@ func checkOfDefault(t *anycodec.Type) func(unsafe.Pointer) string {
 func (r Rows) InEarlierRelease(stored codec.Format) snapshot.RowLoss {
 	switch {
 	case stored.ID == "json":
-		cause := lossOfJSON(r.typ)
+		cause := cmp.Or(lossOfJSON(r.typ), lossOfMethods(r.typ, marshaler.WritesJSONOneWay))
 		return snapshot.RowLoss{Cause: cause, Lasting: cause != "" && r.Check != nil}
 	case r.given != nil && r.given.Format.ID == stored.ID:
 	case stored.ID == "bytes" && r.typ.Kind() == reflect.Slice:
@@ -75,6 +77,12 @@ func lossOfAvro(t reflect.Type, stored string) snapshot.RowLoss {
 	if cause != "" || schema.IsRow(stored) {
 		return snapshot.RowLoss{Cause: cause, Lasting: cause != ""}
 	}
+	masked := lossOfMethods(t, func(part reflect.Type) bool {
+		return part.Kind() == reflect.String && reflect.PointerTo(part).Implements(reflect.TypeFor[encoding.TextMarshaler]()) && !marshaler.Text(part)
+	})
+	if masked != "" {
+		return snapshot.RowLoss{Cause: masked}
+	}
 	// A slice or a map that is new in the type has lost nothing.
 	hadCollection := slices.ContainsFunc([]string{`"array"`, `"map"`, `"bytes"`}, func(kind string) bool {
 		return strings.Contains(strings.ReplaceAll(stored, `"name":`+kind, ""), kind)
@@ -85,6 +93,17 @@ func lossOfAvro(t reflect.Type, stored string) snapshot.RowLoss {
 		}
 		return ""
 	})}
+}
+
+// lossOfMethods names the first part of t that a marshaler without an inverse has written. Such a method may have
+// masked the value.
+func lossOfMethods(t reflect.Type, writesOneWay func(reflect.Type) bool) string {
+	return search(t, hasOwnJSON, func(f reflect.StructField, _ string) string {
+		if writesOneWay(f.Type) {
+			return f.Type.String() + " was stored by a marshaler that has no unmarshaler"
+		}
+		return ""
+	})
 }
 
 func isCollection(t reflect.Type) bool { return t.Kind() == reflect.Slice || t.Kind() == reflect.Map }

@@ -80,3 +80,17 @@ func TestAnOmittedFieldCountsUnlessItIsZero(t *testing.T) {
 		}
 	}
 }
+
+type maskedCard string
+
+func (maskedCard) MarshalText() ([]byte, error) { return []byte("****"), nil }
+
+func TestMaskedValuesOfAnEarlierReleaseAreNotWhole(t *testing.T) {
+	type payment struct{ Card *maskedCard }
+	for _, id := range []string{"json", "avro"} {
+		got := Of(anycodec.TypeOf[payment](), nil).InEarlierRelease(codec.Format{ID: id, Version: 1})
+		if got.Cause != "rowloss.maskedCard was stored by a marshaler that has no unmarshaler" || got.Lasting {
+			t.Errorf("%s: the loss is %+v", id, got)
+		}
+	}
+}
