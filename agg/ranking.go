@@ -52,6 +52,8 @@ type ranking[T any] struct {
 	score   func(dst []byte, v T) ([]byte, bool)
 	compare func(a, b T) int
 	ties    tiebreak.Order
+	// rereads is true if ties reads a field that the codec may omit.
+	rereads bool
 	codec   storedCodec[T]
 	kind    string
 	err     error
@@ -59,7 +61,8 @@ type ranking[T any] struct {
 }
 
 func newRanking[T any](n int, score string, isNil bool) *ranking[T] {
-	r := &ranking[T]{n: n, ties: tiebreak.Of(reflect.TypeFor[T]())}
+	t := reflect.TypeFor[T]()
+	r := &ranking[T]{n: n, ties: tiebreak.Of(t), rereads: tiebreak.ReadsHidden(t)}
 	var format codec.Format
 	r.codec, r.err = defaultCodec[T]()
 	if r.err == nil {
@@ -92,6 +95,8 @@ type rankingFrame[T any] struct {
 	encoded           []byte
 	decoder           *avroplan.Decoder
 	buf               []byte
+	// fresh is true if the candidate has not passed through the codec.
+	fresh bool
 }
 
 func (r *ranking[T]) frame() *rankingFrame[T] {
@@ -111,7 +116,7 @@ func decoderOf(c any) *avroplan.Decoder {
 
 func (f *rankingFrame[T]) release() {
 	var zero T
-	f.candidate, f.stored, f.encoded = zero, zero, nil
+	f.candidate, f.stored, f.encoded, f.fresh = zero, zero, nil, false
 	f.r.frames.Put(f)
 }
 
@@ -139,6 +144,16 @@ func (f *rankingFrame[T]) Outranks(record []byte) (bool, error) {
 			return c > 0, nil
 		}
 	}
+	if f.fresh && f.r.rereads { // A field that only the new record has would make the order of arrival decide.
+		f.fresh = false
+		encoded, err := f.r.codec.Append(nil, f.candidate)
+		if err == nil {
+			err = f.decode(&f.candidate, encoded)
+		}
+		if err != nil {
+			return false, fmt.Errorf("top %d: %w", f.r.n, err)
+		}
+	}
 	return f.r.ties(unsafe.Pointer(&f.candidate), unsafe.Pointer(&f.stored)) < 0, nil
 }
 
@@ -156,7 +171,7 @@ func (r *ranking[T]) Add(acc *[]byte, in T) error {
 	*acc = list
 	f := r.frame()
 	defer f.release()
-	f.buf, f.candidate = f.buf[:0], in
+	f.buf, f.candidate, f.fresh = f.buf[:0], in, true
 	if r.score != nil {
 		var ok bool
 		if f.buf, ok = r.score(f.buf, in); !ok {

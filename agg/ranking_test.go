@@ -48,3 +48,23 @@ func TestQuantilesOfOtherTypesAreInterchangeable(t *testing.T) {
 		t.Errorf("%s and %s store different accumulators", floats.Kind(), integers.Kind())
 	}
 }
+
+func TestAnOmittedFieldDecidesNoTie(t *testing.T) {
+	type node struct {
+		Parent *node `json:"-"`
+		Name   string
+		Counts map[int]int
+	}
+	a := agg.Top(1, func(node) int { return 0 })
+	for _, names := range []string{"ab", "ba"} {
+		var acc []byte
+		for _, name := range names {
+			if err := a.Add(&acc, node{Parent: &node{}, Name: string(name)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if top, _ := a.Result(&acc); top[0].Name != "a" {
+			t.Errorf("the first of %s is %s, want a", names, top[0].Name)
+		}
+	}
+}

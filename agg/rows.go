@@ -18,7 +18,7 @@ func (r *ranking[T]) ForRows() any {
 	if c == nil {
 		return r
 	}
-	return &ranking[T]{n: r.n, score: r.score, compare: r.compare, ties: r.ties, codec: storedCodec[T]{c}, kind: r.kind, err: r.err}
+	return &ranking[T]{n: r.n, score: r.score, compare: r.compare, ties: r.ties, rereads: r.rereads, codec: storedCodec[T]{c}, kind: r.kind, err: r.err}
 }
 
 func (c *collector[T, V]) ForRows() any {
