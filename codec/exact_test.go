@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 )
 
@@ -326,4 +327,36 @@ func TestFieldsKeepTheirValuesByTheirJSONNames(t *testing.T) {
 		wantSame(t, readBack(t, from, codec.InTables[after](), v), want)
 	}
 	wantSame(t, readBack(t, codec.RowForm[before](), codec.InTables[after](), v).Years, want.Years)
+}
+
+func TestALaterExactFormIsRefused(t *testing.T) {
+	c := codec.InState[map[int]int]()
+	stored := c.Format()
+	stored.Schema = strings.Replace(stored.Schema, "exact form 1", "exact form 2", 1)
+	_, err := codec.ReadAs(c, stored, []byte{0})
+	expect.Newer(t, err)
+}
+
+// BenchmarkExactForm encodes and decodes a record in the exact form, and in the two encodings that it replaces.
+func BenchmarkExactForm(b *testing.B) {
+	type order struct {
+		ID       string
+		At       time.Time
+		Shipping struct{ City, Street string }
+		Discount sql.Null[int64]
+		Stock    map[int32]int64
+	}
+	v := order{ID: "order-1234567", At: time.Unix(1_772_323_200, 5e8), Stock: map[int32]int64{7: 3, 9: 120}}
+	v.Shipping.City, v.Shipping.Street = "Cologne", "Main Street 12"
+	for name, c := range map[string]codec.Codec[order]{"exact": codec.InState[order](), "json": codec.JSON[order](), "row": codec.RowForm[order]()} {
+		b.Run(name, func(b *testing.B) {
+			var src []byte
+			for b.Loop() {
+				src, _ = c.Append(src[:0], v)
+				if _, err := c.Decode(src); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
 }

@@ -1,6 +1,10 @@
 package schema
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/weirstream/weir/internal/base/newer"
+)
 
 // Form identifies the rules by which state maps a Go type to Avro; see docs/internals/format/rows.md. The zero
 // Form stands for every other encoding, including all those of codec.For.
@@ -42,13 +46,28 @@ const (
 
 // FormOf returns the form that the text of a schema describes.
 func FormOf(schema string) Form {
-	rest, ok := strings.CutPrefix(schema, `{"doc":"`)
-	if !ok {
-		return Form{}
-	}
-	doc, _, _ := strings.Cut(rest, `"`)
+	doc := docOf(schema)
 	_, base, _ := strings.Cut(doc, exactDoc)
 	return Form{Row: IsRow(doc), Base: Base(base)}
+}
+
+// docOf returns the "doc" with which a schema begins, or "".
+func docOf(schema string) string {
+	rest, ok := strings.CutPrefix(schema, `{"doc":"`)
+	if !ok {
+		return ""
+	}
+	doc, _, _ := strings.Cut(rest, `"`)
+	return doc
+}
+
+// checkForm refuses a later version of the exact forms, whose strings may have other meanings.
+func checkForm(schema string) error {
+	doc := docOf(schema)
+	if strings.HasPrefix(doc, "weir: ") && strings.Contains(doc, "exact form ") && !strings.Contains(doc, exactDoc) {
+		return newer.Errorf("its values have the form %q", doc)
+	}
+	return nil
 }
 
 // Doc returns the end of the "doc" of the root record, from which FormOf reads f.

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ const boxName = "value"
 func parseAvro(schema string) (*Schema, error) {
 	p := &avroParser{named: map[string]*Node{}}
 	n, err := p.node(json.RawMessage(schema), 0)
+	err = cmp.Or(checkForm(schema), err)
 	if err != nil {
 		return &Schema{Root: &Node{Kind: Opaque, ID: "avro " + schema}, avro: true}, fmt.Errorf("the Avro schema of a stored value: %w", err)
 	}
