@@ -25,6 +25,8 @@ type RowStorage struct {
 	// LossIn has a function for the name of each state with rows. It judges a snapshot that lacks
 	// snapshot.Operator.Table by the stored format.
 	LossIn map[string]func(codec.Format) snapshot.RowLoss
+	// HasTime is true if the rows contain a time, whose zone such a snapshot lacks.
+	HasTime bool
 	// Omits is true if storing a row can lose a part of it.
 	Omits bool
 	// Reloadable is empty unless the operator has one source, which can deliver all rows again as a part of its

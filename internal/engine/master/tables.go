@@ -45,6 +45,9 @@ func tableReason(r *worker.Restored, n *graph.Node) change.Note {
 	switch {
 	case v.Reloads:
 		return change.Info.Notef("are reloaded from the database, because the stored rows may not be whole (%s); table sinks and live reads wait for that", v.Loss.Cause)
+	case v.RepeatsOffsets:
+		return change.Info.Notef("have times that an earlier release has stored with an offset but without a zone; " +
+			"a function that needs the rules of a zone, as AddDate does, must first call In")
 	case n.Revision == "", op == nil && v.Lossy == nil:
 		return change.Note{}
 	case v.Lossy == nil, op != nil && !v.Outdated:

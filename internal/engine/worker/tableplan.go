@@ -24,6 +24,8 @@ type TableVerdict struct {
 	Reloads bool
 	// Loss is that of the operator's own stored rows.
 	Loss snapshot.RowLoss
+	// RepeatsOffsets is true if the operator repeats source rows whose times have only their offsets.
+	RepeatsOffsets bool
 	// Lossy is nil if the operator's results can be computed from whole rows. Otherwise it is an operator whose
 	// Loss prevents that.
 	Lossy *graph.Node
@@ -56,6 +58,7 @@ func (r *Restored) planTables(g *graph.Graph) {
 	}
 	for _, n := range g.Nodes {
 		r.tables[n.ID].completePlan()
+		r.tables[n.ID].RepeatsOffsets = r.tables[n.ID].repeats && lacksZones(n, r.ops[n.ID])
 		if r.tables[n.ID].Reloads {
 			source := &r.tables[n.Sources()[0].ID].plan
 			source.Repeating, source.AwaitsReload = true, true
@@ -92,10 +95,21 @@ func (r *Restored) storedTable(n *graph.Node, op *snapshot.Operator) (t snapshot
 			t.Loss = t.Loss.Worse(judge(state.Format))
 		}
 	}
+	// A release with revisions computes its tables from such rows at each deployment, on which its programs rely.
+	hasRevisions := slices.ContainsFunc(r.meta.Operators, func(op snapshot.Operator) bool { return op.Revision != "" })
+	if lacksZones(n, op) && !hasRevisions && t.Loss.Cause == "" {
+		t.Loss.Cause = "times were stored without their zones"
+	}
 	if slices.ContainsFunc(r.meta.Operators, func(op snapshot.Operator) bool { return op.Kind == graph.SetAsideKind }) {
 		t.SetAside = snapshot.UnknownSetAside
 	}
 	return t
+}
+
+// lacksZones reports whether an earlier release has stored source rows whose times may have had zones. The times of
+// a table that can be reloaded are in UTC. op may be nil.
+func lacksZones(n *graph.Node, op *snapshot.Operator) bool {
+	return op != nil && op.Table == nil && n.Storage.HasTime && n.BeginsTable() && n.Storage.Reloadable == ""
 }
 
 // judge decides whether the operator is computed again, once that is known of its inputs.

@@ -23,6 +23,7 @@ func trackLoss(c, options *declare.Call, state string, t *Type) lossCheck {
 	}
 	c.Storage.LossIn[state] = rows.InEarlierRelease
 	c.Storage.Omits = c.Storage.Omits || rows.Check != nil
+	c.Storage.HasTime = c.Storage.HasTime || rows.HasTime()
 	return rows.Check
 }
 

@@ -1,5 +1,5 @@
 // Package rowloss finds out whether the stored rows of a table are whole, which means that a function sees no
-// difference from the rows that have arrived. The name of a time zone does not count.
+// difference from the rows that have arrived.
 package rowloss
 
 import (
@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/anycodec"
@@ -65,6 +66,12 @@ func (r Rows) InEarlierRelease(stored codec.Format) snapshot.RowLoss {
 		return lossOfAvro(r.typ, stored.Schema)
 	}
 	return snapshot.RowLoss{}
+}
+
+// HasTime reports whether the rows have the default codec and contain a time. The releases up to d5441e0d have
+// stored only its offset, which InEarlierRelease does not count.
+func (r Rows) HasTime() bool {
+	return r.given == nil && exact.Of(r.typ, schema.Form{Row: true, Base: schema.NoBase}).HasTime
 }
 
 func lossOfAvro(t reflect.Type, stored string) snapshot.RowLoss {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -56,6 +57,21 @@ func TestDeploymentKeepsResultsOfATimeZone(t *testing.T) {
 	must(t, err)
 	wantResultKept(t, product{Start: time.Date(2026, 3, 1, 0, 0, 0, 0, berlin)}, func(p product) int64 { return p.Start.AddDate(0, 1, 0).Unix() },
 		time.Date(2026, 4, 1, 0, 0, 0, 0, berlin).Unix())
+}
+
+func TestUpgradeNamesRowsWithoutZones(t *testing.T) {
+	t.Parallel()
+	r := &rollout{t: t, dir: t.TempDir()}
+	build := func(j *stream.Job) {
+		r.to(table.Map(oneRow(r, j, product{}), func(int64, product) item { return item{} }), "out")
+	}
+	r.deploy(release{}, build)
+	r.backdate()
+	r.deploy(release{}, build)
+	r.wantNotes(`"rows" have times that an earlier release has stored with an offset`, "are computed again")
+	r.backdate(func(op *snapshot.Operator) { op.Revision = "" })
+	r.deploy(release{}, build)
+	r.wantNotes("are kept, because", "times were stored without their zones")
 }
 
 func TestRenamedFieldWithItsJSONName(t *testing.T) {

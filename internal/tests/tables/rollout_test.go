@@ -201,8 +201,8 @@ func (r *rollout) host(g *graph.Graph, rel release) (run func(context.Context) e
 	}
 }
 
-// backdate removes the members from the savepoint that earlier releases lack.
-func (r *rollout) backdate() {
+// backdate removes the members from the savepoint that earlier releases lack, and applies further edits.
+func (r *rollout) backdate(edits ...func(*snapshot.Operator)) {
 	path := filepath.Join(r.savepoint, snapshot.MetadataName)
 	data, err := os.ReadFile(path)
 	must(r.t, err)
@@ -211,6 +211,9 @@ func (r *rollout) backdate() {
 	m.Stopped = false
 	for i := range m.Operators {
 		m.Operators[i].Table = nil
+		for _, edit := range edits {
+			edit(&m.Operators[i])
+		}
 	}
 	data, err = snapshot.EncodeMetadata(m)
 	must(r.t, err)

@@ -27,7 +27,7 @@ var scenarios = []scenario{
 	{"state", map[string]int{"progress": 2 * half, "lines": 4 * (9*(2*half-40) + 3*half + 2*half)}, readFiles, upgradeBetweenFiles},
 	{"tables", map[string]int{
 		"progress": 2 * half, "deletions": 0, "unrefunded": 2 * half * 9 / 10, "unrefunded_sums": 3, "stock": 2 * half, "stock_sums": 3,
-		"renewals": 2 * half, "renewals_sums": 3, "discounts": 160, "discounts_sums": 3,
+		"renewals": 2 * half, "expiries": 2 * half, "renewals_sums": 3, "discounts": 160, "discounts_sums": 3,
 	}, readFiles, upgradeBetweenFiles},
 	{"orders", map[string]int{"deletions": 1, "unrefunded": 1801, "unrefunded_sums": 3, "stock": 200, "stock_sums": 3}, followOrders, upgradeBetweenOrders},
 }

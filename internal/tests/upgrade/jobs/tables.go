@@ -26,8 +26,7 @@ type product struct {
 	Cost  int64 `json:"-" db:"cost"`
 }
 
-// subscription is a row with a time zone, of which the releases up to d5441e0d store only the offset. An upgrade computes
-// their tables again with that offset, so the query must not cross a change to summer time.
+// subscription is a row with a time zone, of which the releases up to d5441e0d store only the offset.
 type subscription struct{ Start time.Time }
 
 // amount is a row of the destinations.
@@ -59,6 +58,7 @@ func tablesJob(j *stream.Job, s settings) {
 	subscriptions := latest(in, "subscriptions", func(s subscription) int64 { return s.Start.Unix() },
 		func(n int64) subscription { return subscription{time.Date(2026, 3, 1, 0, 0, int(n), 0, berlin)} })
 	publish(subscriptions, "renewals", func(s subscription) int64 { return s.Start.AddDate(0, 0, 7).Unix() + int64(s.Start.Hour()) })
+	publish(subscriptions, "expiries", func(s subscription) int64 { return s.Start.AddDate(0, 1, 0).Unix() }) // Summer time begins.
 
 	nested := latest(in, "nested", func(r shapes.Nested) int64 { return r.N % 160 }, shapes.NewNested)
 	publish(nested, "discounts", func(r shapes.Nested) int64 {

@@ -20,7 +20,7 @@ DO $$
 DECLARE
 	name text;
 BEGIN
-	FOR name IN SELECT base || suffix FROM unnest(ARRAY['unrefunded', 'stock', 'renewals', 'discounts']) base, unnest(ARRAY['', '_sums']) suffix LOOP
+	FOR name IN SELECT base || suffix FROM unnest(ARRAY['unrefunded', 'stock', 'renewals', 'expiries', 'discounts']) base, unnest(ARRAY['', '_sums']) suffix LOOP
 		EXECUTE format('CREATE TABLE %I (id bigint PRIMARY KEY, amount bigint NOT NULL)', name);
 		EXECUTE format('CREATE TRIGGER deletion AFTER DELETE ON %I FOR EACH ROW EXECUTE FUNCTION record_deletion()', name);
 	END LOOP;
