@@ -265,9 +265,10 @@ func TestHiddenFieldsAreNamed(t *testing.T) {
 	}
 	var got []string
 	for _, w := range exact.Warnings(codec.InState[*session]().Format().Schema) {
-		got = append(got, strings.Join(strings.Fields(strings.TrimPrefix(w, "the hidden field *codec_test.session."))[:3], " "))
+		_, rest, _ := strings.Cut(w, "*codec_test.session.")
+		got = append(got, strings.Join(strings.Fields(rest)[:3], " "))
 	}
-	wantSame(t, got, []string{"Order.Tenant is stored", "Order.Words.words is omitted", "Order.Parent is omitted", "Order.Secret is omitted", "Lock is omitted"})
+	wantSame(t, got, []string{"Order.Tenant is stored", "Order.Card is stored", "Order.Words.words is omitted", "Order.Parent is omitted", "Order.Secret is omitted", "Lock is omitted"})
 
 	s := &session{}
 	s.Lock.Lock()

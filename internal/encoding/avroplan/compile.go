@@ -98,6 +98,9 @@ func (c *compiler) add(p *program, n *typewalk.Node, offset uintptr, levels int)
 	switch s.op, isLeaf = c.rules.leaf(c, n); {
 	case isLeaf:
 		c.marshals = c.marshals || s.op >= opAppendText
+		if f, ok := c.rules.(exactForm); ok {
+			s.zeroIsEmpty = f.Parts[n.Type].ZeroIsEmpty
+		}
 	case n.Kind == reflect.Struct:
 		c.rules.record(c, p, n, offset, levels+1)
 		return

@@ -19,7 +19,7 @@ func (f exactForm) isByte(elem *typewalk.Node) bool {
 
 func (f exactForm) leaf(c *compiler, n *typewalk.Node) (op, bool) {
 	part := f.Parts[n.Type]
-	c.refuseIf(part.ZeroIsEmpty || len(part.Writable) > 0)
+	c.refuseIf(len(part.Writable) > 0)
 	switch part.Leaf {
 	case exact.Time:
 		return opZonedTime, true

@@ -73,6 +73,8 @@ type step struct {
 	// ambiguous is true for a pointer to a slice or a map that the library may write as another
 	// branch of the union.
 	ambiguous bool
+	// zeroIsEmpty is as in exact.Part.
+	zeroIsEmpty bool
 	// packs is true if the part may be packed; see Packed.
 	packs bool
 	// zero is the value that is written for a nil opTarget. If it is nil, the plan declines.

@@ -290,14 +290,14 @@ func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
 		*(*time.Time)(at), err = timetext.ParseZoned(b)
 		return err
 	}
+	if len(b) == 0 && (s.zeroIsEmpty || s.op == opJSON) { // The conversion of older values also leaves a new field empty.
+		return nil
+	}
 	b = bytes.Clone(b) // The method may retain or change its argument.
 	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {
 	case opBinary:
 		return v.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	case opJSON:
-		if len(b) == 0 { // The conversion of older values leaves a new field empty.
-			return nil
-		}
 		return v.(json.Unmarshaler).UnmarshalJSON(b)
 	default:
 		return v.(encoding.TextUnmarshaler).UnmarshalText(b)

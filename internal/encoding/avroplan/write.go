@@ -180,6 +180,9 @@ func (s *step) writePointer(dst []byte, target unsafe.Pointer, depth int) ([]byt
 
 // writeMarshaled calls a marshaler. Plan.onHeap ensures that at points into the heap.
 func (s *step) writeMarshaled(dst []byte, at unsafe.Pointer) ([]byte, bool) {
+	if s.zeroIsEmpty && typewalk.ValueAt(s.typ, at).IsZero() {
+		return append(dst, 0), true
+	}
 	var b []byte
 	var err error
 	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {

@@ -3,6 +3,7 @@ package exact
 import (
 	"encoding/json"
 	"reflect"
+	"slices"
 
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
@@ -12,7 +13,7 @@ import (
 // HiddenKey is the attribute of the root record that lists Layout.Hidden.
 const HiddenKey = "hidden"
 
-// Hidden describes a part of a type that JSON does not show.
+// Hidden describes a part of a type that the base does not show.
 type Hidden struct {
 	Path string `json:"path"`
 	// Use is one of the following constants.
@@ -24,7 +25,27 @@ const (
 	hiddenOmitted = "omitted"
 	// hiddenInJSON is for a field within a type that stays JSON.
 	hiddenInJSON = "left to JSON"
+	// hiddenUnmasked and hiddenMasked are for a value whose marshaler may hide something, and is ignored or used.
+	hiddenUnmasked = "unmasked"
+	hiddenMasked   = "masked"
 )
+
+// HasHiddenField reports whether l.Hidden has a field, as opposed to a value whose marshaler is ignored.
+func (l *Layout) HasHiddenField() bool {
+	return slices.ContainsFunc(l.Hidden, func(h Hidden) bool { return h.Use != hiddenUnmasked })
+}
+
+// noteMask notes a type that the base writes through a method which may mask it or leave out some of its fields.
+func (l *Layout) noteMask(t reflect.Type, leaf Leaf, path string) {
+	switch {
+	case leaf == JSON && marshaler.WritesJSONOneWay(t):
+		l.Hidden = append(l.Hidden, Hidden{path, hiddenMasked})
+	case leaf != NoLeaf || l.inlined[t]:
+	case l.replacesJSON() && (marshaler.WritesJSONOneWay(t) || marshaler.WritesJSON(t) && t.Kind() == reflect.Struct && writesObject(t)),
+		l.Form.Base == schema.AvroBase && t.Kind() == reflect.String && marshaler.WritesTextOneWay(t):
+		l.Hidden = append(l.Hidden, Hidden{path, hiddenUnmasked})
+	}
+}
 
 func (l *Layout) noteHidden(f reflect.StructField, use Use, path string) {
 	switch {
@@ -70,16 +91,24 @@ func Warnings(text string) (warnings []string) {
 		return nil
 	}
 	for _, h := range root.Hidden {
-		effect := "is omitted from state, and comes back zero"
-		switch h.Use {
-		case hiddenStored:
-			effect = `is stored in state and in snapshots despite its tag json:"-"; add the tag avro:"-" if it holds a secret, or give it a name in an avro tag to confirm`
-		case hiddenInJSON:
-			effect = "is omitted from state unless JSON methods restore it: the enclosing type has UnmarshalJSON and a field that cannot be stored, so it is stored as JSON"
-		}
-		warnings = append(warnings, "the hidden field "+h.Path+" "+effect)
+		warnings = append(warnings, h.warning())
 	}
 	return warnings
+}
+
+func (h Hidden) warning() string {
+	field := "the hidden field " + h.Path
+	switch h.Use {
+	case hiddenStored:
+		return field + ` is stored in state and in snapshots despite its tag json:"-"; add the tag avro:"-" if it holds a secret, or give it a name in an avro tag to confirm`
+	case hiddenInJSON:
+		return field + " is omitted from state unless JSON methods restore it, because only JSON can store the enclosing type"
+	case hiddenUnmasked:
+		return h.Path + ` is stored whole in state and in snapshots, without its marshaler; if that method hides a secret, give the secret's field the tag json:"-" avro:"-"`
+	case hiddenMasked:
+		return h.Path + " is stored by its MarshalJSON, because it may refer to itself; add UnmarshalJSON if that method changes values"
+	}
+	return field + " is omitted from state, and comes back zero"
 }
 
 // JSONWarnings returns a sentence for each part of t that may change because the user has chosen a JSON codec.

@@ -15,7 +15,7 @@ type Layout struct {
 	Form schema.Form
 	// Parts has each type that the encoder reaches.
 	Parts map[reflect.Type]*Part
-	// Hidden lists the fields that JSON does not show. It is empty unless the base is JSON.
+	// Hidden lists the parts that the base hides by a json tag or a marshaler.
 	Hidden []Hidden
 	// BaseAlters is true if a base other than JSON would change a value, other than by its rules for nil and
 	// for time zones.
@@ -76,6 +76,8 @@ func (l *Layout) add(t reflect.Type, path string) {
 	l.BaseAlters = l.BaseAlters || l.baseCallsOneWay(t, part.Leaf)
 	l.HasTime = l.HasTime || part.Leaf == Time
 	l.HasNil = l.HasNil || kind == reflect.Slice || kind == reflect.Map || kind == reflect.Pointer && t.Elem().Kind() == reflect.Pointer
+	part.ZeroIsEmpty = l.replacesJSON() && needsEmptyZero(t, part.Leaf)
+	l.noteMask(t, part.Leaf, path)
 	if l.replacesJSON() && !l.Form.Row {
 		part.Writable = mapsThatJSONMakes(t)
 	}
@@ -106,9 +108,6 @@ func (l *Layout) addFields(part *Part, t reflect.Type, path string) {
 		l.add(f.Type, at)
 		l.HasNil = l.HasNil || f.Type.Kind() == reflect.Pointer && l.inlines(f)
 		l.BaseAlters = l.BaseAlters || l.Form.Base == schema.AvroBase && schema.TagAffectsValues(f.Tag.Get("avro"))
-		if l.replacesJSON() && skipsZero(f) {
-			l.allowZero(f.Type)
-		}
 	}
 }
 
@@ -120,7 +119,7 @@ func (l *Layout) use(f reflect.StructField) Use {
 	case l.Form == schema.Form{Base: schema.AvroBase} && f.Type.Kind() == reflect.Pointer && l.inlines(f):
 		return ZeroIfNil
 	case !l.replacesJSON():
-	case hidden && (!l.storable(f.Type) || mayCycle(f.Type)):
+	case hidden && (!l.storable(f.Type) || mayCycle(f.Type, mayBeStored)):
 		return Omitted
 	case tagged && !l.storable(f.Type): // JSON ignores the tag avro:"-".
 		return AsJSON

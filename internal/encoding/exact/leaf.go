@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
@@ -31,8 +32,12 @@ func (l *Layout) leaf(t reflect.Type) Leaf {
 	if leaf := l.pair(t); leaf != NoLeaf {
 		return leaf
 	}
-	// UnmarshalJSON may rebuild what the fields lack, such as an index or the pointer to a parent.
-	if l.replacesJSON() && (marshaler.ReadsJSON(t) && !l.inlined[t] && !l.whole(t) || containsItself(t)) {
+	if !l.replacesJSON() || l.inlined[t] {
+		return NoLeaf
+	}
+	// UnmarshalJSON may rebuild what the fields lack, such as an index. MarshalJSON may leave out what would never
+	// end, such as the pointer to a parent.
+	if marshaler.ReadsJSON(t) && !l.whole(t) || marshaler.WritesJSON(t) && mayCycle(t, jsonfields.Reachable) || containsItself(t) {
 		return JSON
 	}
 	return NoLeaf

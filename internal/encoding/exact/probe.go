@@ -3,12 +3,11 @@ package exact
 // This file calls the user's methods on zero values, to find the effects of JSON on which a program may rely.
 
 import (
+	"bytes"
 	"encoding/json"
 	"reflect"
 	"slices"
-	"strings"
 
-	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -63,25 +62,29 @@ func FieldAt(v reflect.Value, path []int) reflect.Value {
 	return v
 }
 
-// skipsZero reports whether JSON may leave out a field without a call of its marshalers.
-func skipsZero(f reflect.StructField) bool {
-	tag := jsonfields.TagOf(f)
-	return tag.Excluded || strings.Contains(tag.Options, "omitempty") || strings.Contains(tag.Options, "omitzero")
+// needsEmptyZero returns Part.ZeroIsEmpty. The marshalers of an enumeration whose names begin at 1 cannot handle
+// the zero value. JSON does not call them for a field that a tag or an enclosing MarshalJSON leaves out.
+func needsEmptyZero(t reflect.Type, leaf Leaf) bool {
+	if leaf == NoLeaf || leaf == Time || t.Kind() == reflect.Slice || t.Kind() == reflect.Map {
+		return false
+	}
+	v, ok := zeroThroughJSON(t)
+	if ok && (v.IsZero() || t.Kind() == reflect.Struct) { // A struct such as big.Int has several forms of zero.
+		return false
+	}
+	return leaf == JSON || !emptyTextIsTaken(t)
 }
 
-// allowZero sets Part.ZeroIsEmpty for the leaves in the memory of a t that need it, such as an enumeration whose
-// names begin at 1.
-func (l *Layout) allowZero(t reflect.Type) {
-	switch part := l.Parts[t]; {
-	case part == nil || part.Leaf == Time:
-	case part.Leaf != NoLeaf:
-		v, ok := zeroThroughJSON(t)
-		part.ZeroIsEmpty = !ok || !v.IsZero()
-	case t.Kind() == reflect.Array:
-		l.allowZero(t.Elem())
-	case t.Kind() == reflect.Struct:
-		for f := range t.Fields() {
-			l.allowZero(f.Type)
-		}
-	}
+// emptyTextIsTaken reports whether a value other than zero has the empty text.
+func emptyTextIsTaken(t reflect.Type) bool {
+	defer func() { _ = recover() }()
+	v, empty := reflect.New(t), []byte(`""`)
+	return json.Unmarshal(empty, v.Interface()) == nil && !v.Elem().IsZero() && writes(v.Interface(), empty)
+}
+
+// writesObject reports whether the JSON of the zero value of t is an object, and not that of a wrapped value.
+func writesObject(t reflect.Type) bool {
+	defer func() { _ = recover() }()
+	text, _ := json.Marshal(reflect.New(t).Interface()) // After an error it is empty.
+	return bytes.HasPrefix(text, []byte("{"))
 }

@@ -49,8 +49,13 @@ func (l *Layout) allParts(t reflect.Type, seen map[reflect.Type]bool, accept fun
 	return !slices.ContainsFunc(elements(t), func(part reflect.Type) bool { return !l.all(part, seen, accept) })
 }
 
-// mayCycle reports whether a value of t can lead to a value that refers to itself.
-func mayCycle(t reflect.Type) bool {
+// mayBeStored is false for a field that a form in place of JSON omits whatever its type is.
+func mayBeStored(f reflect.StructField) bool {
+	return jsonfields.Reachable(f) || f.IsExported() && !marshaler.Omitted(f)
+}
+
+// mayCycle reports whether a value of t can lead to a value that refers to itself, through the fields to follow.
+func mayCycle(t reflect.Type, follow func(reflect.StructField) bool) bool {
 	// active is true for the types on the current path, and false for those that lead to no cycle.
 	active := map[reflect.Type]bool{}
 	var visit func(t reflect.Type) bool
@@ -61,7 +66,7 @@ func mayCycle(t reflect.Type) bool {
 		parts := elements(t)
 		if t.Kind() == reflect.Struct {
 			for f := range t.Fields() {
-				if jsonfields.Reachable(f) || f.IsExported() && !marshaler.Omitted(f) {
+				if follow(f) {
 					parts = append(parts, f.Type)
 				}
 			}

@@ -26,8 +26,8 @@ func (l *Layout) OneWayInJSON() (names []string) {
 // The decoder takes a zero, addressable value.
 //
 // An unmarshaler without a marshaler expects another format than the one that was stored: it would take 1999
-// cents for 1999 euros. The decoder skips such a method wherever the result has exactly the stored JSON.
-// Other JSON is from an older version of the type, which may be the reason for the method.
+// cents for 1999 euros. The decoder skips such a method if only the result without it has the stored JSON.
+// Otherwise the method may rebuild a hidden field, or read an older version of the type.
 func (l *Layout) StoredJSON() func(src []byte, v reflect.Value) error {
 	d := storedJSON{l, map[reflect.Type]bool{}}
 	for t, part := range l.Parts {
@@ -49,6 +49,10 @@ type storedJSON struct {
 func (d storedJSON) decode(src []byte, v reflect.Value) error {
 	t, pointer := v.Type(), v.Addr().Interface()
 	if d.oneWay[t] {
+		if json.Unmarshal(src, pointer) == nil && writes(pointer, src) {
+			return nil
+		}
+		v.SetZero()
 		if d.byKind(src, v) == nil && writes(pointer, src) {
 			return nil
 		}

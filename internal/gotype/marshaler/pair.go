@@ -29,6 +29,14 @@ func AnyText(t reflect.Type) bool {
 // ReadsJSON reports whether t has an UnmarshalJSON for the whole value.
 func ReadsJSON(t reflect.Type) bool { return unmarshalJSON.covers(t) }
 
+// WritesJSON reports whether t has a MarshalJSON for the whole value.
+func WritesJSON(t reflect.Type) bool { return marshalJSON.covers(t) }
+
+// WritesTextOneWay reports whether t has MarshalText or AppendText, but no UnmarshalText.
+func WritesTextOneWay(t reflect.Type) bool {
+	return (marshalText.in(t) || appendText.in(t)) && !unmarshalText.in(t)
+}
+
 // ReadsJSONOneWay reports whether encoding/json reads t through a method that is declared closer to t than any
 // method through which it writes t.
 func ReadsJSONOneWay(t reflect.Type) bool {

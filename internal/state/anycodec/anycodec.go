@@ -175,7 +175,7 @@ func (t *Type) State() (*Codec, error) {
 func (t *Type) MapKey() (*Codec, error) {
 	l := library().RowLayout(t.avro)
 	alters := l.BaseAlters || l.Form.Base == schema.JSONBase && l.OneWayInJSON() != nil
-	if alters && !l.HasTime && l.Hidden == nil {
+	if alters && !l.HasTime && !l.HasHiddenField() {
 		return t.State()
 	}
 	return t.Default()

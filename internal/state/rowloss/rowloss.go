@@ -4,7 +4,6 @@ package rowloss
 
 import (
 	"cmp"
-	"encoding"
 	"reflect"
 	"slices"
 	"strings"
@@ -85,7 +84,7 @@ func lossOfAvro(t reflect.Type, stored string) snapshot.RowLoss {
 		return snapshot.RowLoss{Cause: cause, Lasting: cause != ""}
 	}
 	masked := lossOfMethods(t, func(part reflect.Type) bool {
-		return part.Kind() == reflect.String && reflect.PointerTo(part).Implements(reflect.TypeFor[encoding.TextMarshaler]()) && !marshaler.Text(part)
+		return part.Kind() == reflect.String && marshaler.WritesTextOneWay(part)
 	})
 	if masked != "" {
 		return snapshot.RowLoss{Cause: masked}
