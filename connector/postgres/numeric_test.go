@@ -55,7 +55,7 @@ func TestRealMoneyWithTextMethodsInANumericColumn(t *testing.T) {
 			db, j := newDB(t, moneyTable), newJob(t)
 			var log strings.Builder
 			logged := health.NewContext(j.base.Ctx, health.NewMonitor(slog.New(slog.NewTextHandler(&log, nil))))
-			j.base.Ctx = jobcontext.With(logged, func(v *jobcontext.Values) { v.Postgres.NumericForm = form })
+			j.base.Ctx = jobcontext.With(logged, func(v *jobcontext.Values) { v.Postgres.NumericForm = form }) //nolint:fatcontext // Each iteration has its own job.
 			row := moneyRow{1, 1234, 5, sql.Null[money]{V: 6, Valid: true}, []money{7}, 1, 2, 3, slog.LevelError}
 			must(t, mustStartIn[written](m, j, "more", URL(db.url)).write(written{row, 4}))
 			db.expect("SELECT more::text FROM more", "(1,"+want+",1,2,3,4.00,8.00)")
