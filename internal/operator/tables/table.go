@@ -69,10 +69,11 @@ func add(c *declare.Call, sides ...declare.Side) declare.Stream {
 		c.Check(f.DeclareSide(s.Tag, s.Records))
 	}
 	f.CloseSides("the operators of tables have no side outputs")
-	f.SetEvolution(operator.Evolution{
-		Migration: operator.MigrateRecords,
-		Complete:  "the table is complete only for the rows that change after the restore; start with --fresh to compute all rows",
-	})
+	complete := "the table is complete only for the rows that change after the restore; start with --fresh to compute all rows"
+	if c.Storage.Reloadable != "" {
+		complete = "the source reloads the table if the field reads a column"
+	}
+	f.SetEvolution(operator.Evolution{Migration: operator.MigrateRecords, Complete: complete})
 	if !c.Served {
 		f.Reads = nil
 	}
