@@ -26,6 +26,8 @@ export_release() { # COMMIT
   git archive "$1" | tar -x -C "$dir"
   # A directory with nothing but tests cannot be imported, so it is not part of the API.
   find "$dir" -name '*_test.go' -delete
+  # Neither can a program, and the examples take long to compile.
+  grep -rlZx --include='*.go' 'package main' "$dir/examples" | xargs -0 rm
   for package in "${moved[@]}"; do
     [ -d "$dir/internal/${package#*/}" ] || continue
     mkdir -p "$dir/internal/${package%/*}"
@@ -34,7 +36,8 @@ export_release() { # COMMIT
   done
   # A release with one module per storage has one module that requires all the others.
   [ ! -f "$dir/cmd/weir/storages/weir/go.mod" ] || dir=$dir/cmd/weir/storages/weir
-  (cd "$dir" && GOWORK=off GOFLAGS="$(go env GOFLAGS) -mod=mod" "$dist/apidiff" -m -w "$work/api" "$module")
+  # apidiff needs only the types of the compiled packages, so optimization is turned off.
+  (cd "$dir" && GOWORK=off GOFLAGS="$(go env GOFLAGS) -mod=mod '-gcflags=$module/...=-N -l -dwarf=false'" "$dist/apidiff" -m -w "$work/api" "$module")
   mv "$work/api" "$dist/$1-$layout"
 }
 
