@@ -13,6 +13,7 @@
 // A watermark t promises that no record at or before t follows. Each split has its own Generator,
 // so reading one split ahead of another makes no record late. The watermark of a source is the
 // minimum over its splits, and the watermark of an operator is the minimum over its input channels.
+// Snapshots store the watermark of each split, but not the state of its Generator.
 //
 // All times are milliseconds since the epoch unless their type is time.Time.
 package watermark

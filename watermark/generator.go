@@ -1,9 +1,9 @@
 package watermark
 
 import (
-	"math"
 	"time"
 
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -20,13 +20,7 @@ type Generator[T any] interface {
 	Current() int64
 }
 
-// generator is a Generator without its type.
-type generator interface {
-	OnBatch(vals erased.Slice, times []int64) (taken int, forward bool)
-	Current() int64
-}
-
-// custom is the generator of a Generator.
+// custom is a Generator without its type.
 type custom[T any] struct{ g Generator[T] }
 
 func (c *custom[T]) Current() int64 { return c.g.Current() }
@@ -36,35 +30,16 @@ func (c *custom[T]) OnBatch(vals erased.Slice, times []int64) (int, bool) {
 }
 
 // generatorsOf returns nil if create is nil. Its result returns nil if create does.
-func generatorsOf[T any](create func() Generator[T]) func() generator {
+func generatorsOf[T any](create func() Generator[T]) func() splittime.Generator {
 	if create == nil {
 		return nil
 	}
-	return func() generator {
+	return func() splittime.Generator {
 		if g := create(); g != nil {
 			return &custom[T]{g}
 		}
 		return nil
 	}
-}
-
-// bounded trails the greatest timestamp by bound and a millisecond.
-type bounded struct{ highest, bound int64 }
-
-func (g *bounded) OnBatch(_ erased.Slice, times []int64) (int, bool) {
-	h := g.highest
-	for _, t := range times {
-		h = max(h, t)
-	}
-	g.highest = h
-	return len(times), false
-}
-
-func (g *bounded) Current() int64 {
-	if g.highest <= math.MinInt64+g.bound {
-		return None
-	}
-	return g.highest - g.bound - 1
 }
 
 // Punctuated returns a generator factory for Custom that reads watermarks from the records

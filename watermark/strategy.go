@@ -4,10 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"time"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -16,23 +15,24 @@ import (
 // its methods return a modified copy. Invalid arguments are reported when the job is built.
 type Strategy[T any] struct {
 	_ [0]*T
-	// config is nil in the zero value. Nothing else in a Strategy or a Splits depends on T, so the engine uses
-	// both with the type argument struct{}, and passes the records as an erased.Slice.
+	// config is nil in the zero value. Nothing else in a Strategy depends on T, so the engine uses
+	// it with the type argument struct{}, and passes the records as an erased.Slice.
 	config *config
 }
 
 // config is a Strategy without its type. It is not changed once a Strategy refers to it.
 type config struct {
 	// assign replaces the source timestamps of the records. It is nil if they keep them.
-	assign   func(vals erased.Slice, times []int64)
-	generate func() generator
-	// size is the size of a record. Only a generator of the user needs it.
-	size     uintptr
-	bound    time.Duration
-	idle     int64
-	maxAhead int64
-	limited  bool
-	align    Alignment
+	assign func(vals erased.Slice, times []int64)
+	// assignName is the declaredName of the user's function behind assign.
+	assignName string
+	generate   func() splittime.Generator
+	records    *erased.Type
+	bound      time.Duration
+	idle       int64
+	maxAhead   int64
+	limited    bool
+	align      Alignment
 	// wallLag is the argument of FollowWallClock in milliseconds, or 0.
 	wallLag        int64
 	awaitDiscovery bool
@@ -88,24 +88,27 @@ func Monotonous[T any](assign func(T) time.Time) Strategy[T] {
 // assign returns the event time of a record, or the zero Time if the record has none. If assign is
 // nil, records keep the timestamp that the source gave them.
 func Bounded[T any](d time.Duration, assign func(T) time.Time) Strategy[T] {
-	return Strategy[T]{config: newBounded(d, assignTimes(assign))}
+	return Strategy[T]{config: newBounded(d, erased.Of[T](), assignTimes(assign), declaredName(assign))}
 }
 
-func newBounded(d time.Duration, assign func(erased.Slice, []int64)) *config {
+func newBounded(d time.Duration, records *erased.Type, assign func(erased.Slice, []int64), assignName string) *config {
 	bound, err := millis("out-of-orderness", d)
 	return &config{
-		assign:   assign,
-		generate: func() generator { return &bounded{highest: None, bound: bound} },
-		bound:    d,
-		name:     fmt.Sprintf("bounded(%v)", d),
-		err:      err,
+		assign:     assign,
+		assignName: assignName,
+		generate:   func() splittime.Generator { return splittime.NewBounded(bound) },
+		records:    records,
+		bound:      d,
+		name:       fmt.Sprintf("bounded(%v)", d),
+		err:        err,
 	}
 }
 
 // Custom returns a strategy that calls generator once per split to create the split's Generator.
 // See Bounded for assign.
 func Custom[T any](generator func() Generator[T], assign func(T) time.Time) Strategy[T] {
-	c := &config{assign: assignTimes(assign), generate: generatorsOf(generator), size: unsafe.Sizeof(*new(T)), name: "custom"}
+	c := &config{assign: assignTimes(assign), generate: generatorsOf(generator), records: erased.Of[T](), name: "custom"}
+	c.assignName = declaredName(assign)
 	if generator == nil {
 		c.err = errors.New("watermark.Custom: the generator function is nil")
 	}
@@ -127,7 +130,8 @@ func NoEventTime[T any]() Strategy[T] {
 //go:noinline
 func (s Strategy[T]) WithTimestamps(assign func(v T, source int64) int64) Strategy[T] {
 	c := s.config.clone()
-	if c.assign = nil; assign != nil {
+	c.assign, c.assignName = nil, declaredName(assign)
+	if assign != nil {
 		c.assign = func(records erased.Slice, times []int64) {
 			vals := erased.Values[T](records)
 			times = times[:len(vals)]
@@ -326,21 +330,4 @@ func toMillis(t time.Time) int64 {
 		return None
 	}
 	return t.UnixMilli()
-}
-
-// limit is the latest timestamp that may move the watermark at the given wall
-// clock.
-func (c *config) limit(wall int64) int64 {
-	if !c.limited {
-		return math.MaxInt64
-	}
-	return after(wall, c.maxAhead)
-}
-
-// after is t + d, at most the largest time; d is not negative.
-func after(t, d int64) int64 {
-	if t > math.MaxInt64-d {
-		return math.MaxInt64
-	}
-	return t + d
 }

@@ -2,6 +2,7 @@
 //
 //   - alignment: pausing of the sources that are ahead.
 //   - frontier: the event time of a source as a whole.
+//   - splittime: the watermarks of splits and of channels.
 //   - timestamps: which connectors give no timestamps, and which need them.
 //   - windowkind: the description of a window.Assigner for the engine.
 package eventtime

@@ -61,7 +61,6 @@ var unsafeUsers = map[string]string{
 	"internal/state/anystate":       untyped,
 	"internal/state/retract":        untyped,
 	"table":                         untyped,
-	"watermark":                     untyped,
 
 	"connector/postgres":                  "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
 	"connector/postgres/internal/column":  "encodes those columns",

@@ -1,6 +1,6 @@
 //go:build long
 
-package watermark
+package splittime
 
 import (
 	"math/rand/v2"

@@ -9,45 +9,27 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-func TestIdleClockPauses(t *testing.T) {
-	s := tracker(t, watermark.Monotonous(click.EventTime).Idle(time.Second))
-	s.Add("a")
-	s.Add("b")
-	s.Tick(0, true)
-	s.Pause("b")
-	s.Tick(900, true)
-	s.Tick(10_000, false) // back-pressured
-	if s.Advance(); !s.ChannelActive(1) || !s.ChannelActive(2) {
-		t.Fatal("idle while back-pressured")
-	}
-	s.Tick(10_100, true)
-	s.Advance()
-	if !s.ChannelIdle(1) || !s.ChannelActive(2) {
-		t.Fatal("a was free to emit for a second, b was paused")
-	}
-	s.Resume("b")
-	s.Tick(11_100, true)
-	if c := s.Advance(); c != (watermark.Change{Switched: true}) || !s.Idle() {
-		t.Errorf("both idle: %+v", c)
-	}
-}
-
 // counted counts the calls to generators.
 type counted struct {
-	watermark.Generator[click]
 	asked *int
+	last  int64
+}
+
+func (c *counted) OnBatch(_ []click, times []int64) (int, bool) {
+	c.last = times[len(times)-1]
+	return len(times), false
 }
 
 func (c *counted) Current() int64 {
 	*c.asked++
-	return c.Generator.Current()
+	return c.last - 1
 }
 
 // The generators of idle splits are not called until records arrive, because there may be thousands
 // of splits.
 func TestIdleSplitsAreNotPolled(t *testing.T) {
 	asked := 0
-	s := tracker(t, watermark.Custom(func() watermark.Generator[click] { return &counted{watermark.NewBounded[click](), &asked} }, click.EventTime).Idle(time.Second))
+	s := tracker(t, watermark.Custom(func() watermark.Generator[click] { return &counted{asked: &asked} }, click.EventTime).Idle(time.Second))
 	for _, id := range []string{"a", "b", "c"} {
 		feed(s, id, 10)
 	}
@@ -79,17 +61,18 @@ func TestIdleSplitsAreNotPolled(t *testing.T) {
 	s.Release("b")
 	s.Release("a")
 	s.Release("c")
-	if n := rounds(3); n != 0 || s.BusySplits() != 0 {
-		t.Errorf("asked %d times without splits, %d of which are busy", n, s.BusySplits())
+	if n := rounds(3); n != 0 {
+		t.Errorf("asked %d times without splits", n)
 	}
 }
 
 func TestOnBatchAllocatesNothing(t *testing.T) {
-	s := tracker(t, watermark.Bounded(ms, click.EventTime))
+	strategy := watermark.Bounded(ms, click.EventTime)
+	s := tracker(t, strategy)
 	vals, times := make([]click, 256), make([]int64, 256)
 	s.Add("other")
 	n := testing.AllocsPerRun(100, func() {
-		s.Strategy().AssignAll(vals, times)
+		strategy.AssignAll(vals, times)
 		s.OnBatch("0", vals, times, 0)
 		s.Advance()
 	})
@@ -99,11 +82,12 @@ func TestOnBatchAllocatesNothing(t *testing.T) {
 }
 
 func BenchmarkBatch(b *testing.B) {
-	s := watermark.NewSplits(watermark.Bounded(ms, click.EventTime))
+	strategy := watermark.Bounded(ms, click.EventTime)
+	s := watermark.NewSplits(strategy)
 	vals, times := make([]click, 1024), make([]int64, 1024)
 	b.ReportAllocs()
 	for b.Loop() {
-		s.Strategy().AssignAll(vals, times)
+		strategy.AssignAll(vals, times)
 		s.OnBatch("0", vals, times, 0)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/1024, "ns/record")

@@ -1,13 +1,11 @@
-package watermark
+package splittime
 
 import "time"
 
 // Confirm sets the function that Tick calls to learn whether a split has nothing to read; see
 // connector.CatchUpReporter for its contract. Without the function, or if it returns ok == false, a
 // split is quiet while it delivers no records.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s *Splits[T]) Confirm(caughtUp func(split string) (at time.Time, ok bool)) {
+func (s *Tracker) Confirm(caughtUp func(split string) (at time.Time, ok bool)) {
 	s.caughtUp = caughtUp
 }
 
@@ -16,9 +14,7 @@ func (s *Splits[T]) Confirm(caughtUp func(split string) (at time.Time, ok bool))
 // back-pressure or paused by alignment counts for no split. If a split delivered records between
 // two ticks, its quiet time starts at the second tick. If the function set by Confirm answers for a
 // split, the split's clock follows those answers instead of now and running.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s *Splits[T]) Tick(now int64, running bool) {
+func (s *Tracker) Tick(now int64, running bool) {
 	passed := now - s.ticked
 	if !s.hasTicked || !running {
 		passed = 0
@@ -40,7 +36,7 @@ const idleCheckInterval = 100 * time.Millisecond
 
 // wakeLagging makes an idle split hold event time again when its reader no longer
 // confirms that the split is empty.
-func (s *Splits[T]) wakeLagging() {
+func (s *Tracker) wakeLagging() {
 	if s.caughtUp == nil || len(s.busy) == len(s.order) || time.Since(s.idleChecked) < idleCheckInterval {
 		return
 	}
@@ -58,8 +54,8 @@ func (s *Splits[T]) wakeLagging() {
 	s.combined.recompute(false)
 }
 
-func (s *Splits[T]) tick(sp *split, passed int64) {
-	timeout := max(s.strategy.idle, s.strategy.wallLag)
+func (s *Tracker) tick(sp *split, passed int64) {
+	timeout := max(s.strategy.Idle, s.strategy.WallLag)
 	switch {
 	case timeout == 0:
 	case sp.sawRecords:
@@ -80,6 +76,10 @@ func (s *Splits[T]) tick(sp *split, passed int64) {
 
 // confirm moves the clock of a split to the time of its reader's last confirmation.
 func (sp *split) confirm(at time.Time, timeout int64) {
+	if sp.wasIdle && !at.IsZero() {
+		sp.quiet, sp.confirmed, sp.wasIdle = timeout, at, false
+		return
+	}
 	if at.IsZero() || sp.confirmed.IsZero() {
 		sp.quiet, sp.confirmed = 0, at
 		return
@@ -94,10 +94,8 @@ func (sp *split) confirm(at time.Time, timeout int64) {
 
 // FollowWallClock raises the watermarks of quiet splits if a wall-clock lag is configured. Call it
 // between Tick and Advance, with the wall clock in milliseconds.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s *Splits[T]) FollowWallClock(wall int64) {
-	lag := s.strategy.wallLag
+func (s *Tracker) FollowWallClock(wall int64) {
+	lag := s.strategy.WallLag
 	if lag == 0 {
 		return
 	}
@@ -121,9 +119,7 @@ func (s *Splits[T]) FollowWallClock(wall int64) {
 // Advance. Unlike Watermark, this watermark falls when a split is added. The id is
 // "" if the subtask has no split. If no split is active, ok is false and the
 // watermark is the highest of the idle splits.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (s *Splits[T]) Slowest() (id string, watermark int64, ok bool) {
+func (s *Tracker) Slowest() (id string, watermark int64, ok bool) {
 	channels := s.combined.channels
 	if len(s.order) == 0 {
 		return "", channels[0].watermark, channels[0].state == active

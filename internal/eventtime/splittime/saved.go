@@ -1,0 +1,49 @@
+package splittime
+
+// Saved is the event time of the splits of one subtask.
+type Saved struct {
+	// Strategy identifies the watermark strategy. The watermarks are valid only for an equal one.
+	Strategy string `json:"strategy"`
+	// Splits omits the splits that neither have a watermark nor are idle.
+	Splits []Split `json:"splits,omitempty"`
+}
+
+// Split is the event time of one split.
+type Split struct {
+	ID string `json:"id"`
+	// Watermark is in milliseconds since the epoch. It is math.MinInt64 if there is none.
+	Watermark int64 `json:"watermark"`
+	Idle      bool  `json:"idle,omitempty"`
+}
+
+// Save returns the event time of the splits after all records so far. It does not change the output.
+func (s *Tracker) Save() Saved {
+	saved := Saved{Strategy: s.strategy.Identity}
+	for _, sp := range s.order {
+		c := s.combined.channels[sp.channel]
+		t := Split{ID: sp.id, Watermark: c.watermark, Idle: c.state == idle || sp.wasIdle}
+		if sp.generator != nil {
+			t.Watermark = max(t.Watermark, min(sp.generator.Current(), End-1))
+		}
+		if t.Watermark != None || t.Idle {
+			saved.Splits = append(saved.Splits, t)
+		}
+	}
+	return saved
+}
+
+// Restore raises the watermark of a known split to a saved value, and makes the split active. If it was idle and has
+// had no records since, it becomes idle again as soon as its reader confirms that it is empty.
+func (s *Tracker) Restore(saved Split) {
+	sp := s.splits[saved.ID]
+	if sp == nil {
+		return
+	}
+	s.combined.raise(sp.channel, min(saved.Watermark, End-1))
+	sp.wasIdle = saved.Idle && !sp.hadRecords
+	// Only the change from active to idle releases the watermark of a quiet split.
+	if c := &s.combined.channels[sp.channel]; c.state == idle {
+		c.state, c.behind, sp.sawRecords = active, false, true
+		s.busy = append(s.busy, sp)
+	}
+}

@@ -1,0 +1,308 @@
+package splittime
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
+)
+
+// Tracker computes the watermark of one source subtask from the records of its splits. It is not
+// safe for concurrent use.
+//
+// OnBatch must see the records of a split before they are emitted. Tick advances the idle clocks.
+// Advance computes the output; call it at the watermark interval and whenever OnBatch requests it.
+//
+// The rules are those of Combiner, with two exceptions. A new split holds back the output even if
+// it starts behind it. And the output never reaches End: a subtask without splits counts as one
+// quiet split until Unassigned is called.
+type Tracker struct {
+	strategy Strategy
+	combined Combiner
+	splits   map[string]*split
+	order    []*split
+	// busy holds the splits that are not idle, so that idle splits cost no time.
+	busy []*split
+	free []int
+	last *split
+	// placeholder occupies channel 0 while the subtask has no splits.
+	placeholder *split
+	// withoutSplits is how long the subtask has had no splits, in milliseconds. It differs from the
+	// quiet time of placeholder, which includes that of the last split.
+	withoutSplits int64
+	// reported and reportedIdle are the output that Advance and OnBatch have reported.
+	reported     int64
+	reportedIdle bool
+	// limit is the argument of the last Align, or End before the first call.
+	limit int64
+
+	ticked    int64
+	hasTicked bool
+	ahead     int64
+	// caughtUp is the function of Confirm, or nil.
+	caughtUp func(split string) (time.Time, bool)
+	// idleChecked is when caughtUp was last called for the idle splits.
+	idleChecked time.Time
+	// wall is the argument of the last FollowWallClock.
+	wall int64
+}
+
+// split tracks the generator and the quiet time of one split.
+type split struct {
+	id        string
+	channel   int
+	generator Generator
+	paused    bool
+	// quiet is in milliseconds. sawRecords is true if records arrived since the last tick.
+	quiet      int64
+	sawRecords bool
+	// hadRecords is true after the first record. Until then, wasIdle is true if the split was restored as idle.
+	hadRecords, wasIdle bool
+	// confirmed is the reader's confirmation up to which quiet has counted, or zero.
+	confirmed time.Time
+	// unconfirmed is the part of quiet that was added without confirmations since the last
+	// FollowWallClock.
+	unconfirmed int64
+}
+
+// NewTracker returns the tracker of a source subtask that has no split yet.
+func NewTracker(s Strategy) *Tracker {
+	return &Tracker{
+		strategy:    s,
+		combined:    *NewCombiner(1),
+		splits:      map[string]*split{},
+		placeholder: &split{sawRecords: true},
+		reported:    None,
+		limit:       End,
+	}
+}
+
+// Add registers a split, which holds back the output until its first record arrives. Adding a known
+// split has no effect.
+func (s *Tracker) Add(id string) { s.get(id) }
+
+// Unassigned records that no split is available for the subtask at present. A subtask without
+// splits then becomes idle immediately, regardless of the idle timeout. Until this call the subtask
+// holds back the output, because its first split may be about to arrive.
+func (s *Tracker) Unassigned() {
+	if len(s.order) == 0 {
+		s.combined.SetIdle(0)
+	}
+}
+
+// Waiting returns how long the subtask has held back the output without having a split, as counted
+// by Tick. It returns 0 if the subtask has a split or Unassigned was called.
+func (s *Tracker) Waiting() time.Duration {
+	if len(s.order) > 0 || s.strategy.Generate == nil || s.combined.channels[0].state == idle {
+		return 0
+	}
+	return time.Duration(s.withoutSplits) * time.Millisecond
+}
+
+// Len returns the number of splits.
+func (s *Tracker) Len() int { return len(s.order) }
+
+// Release removes a split that is finished or was handed back.
+func (s *Tracker) Release(id string) {
+	sp := s.splits[id]
+	if sp == nil {
+		return
+	}
+	s.raise(sp)
+	if len(s.order) == 1 {
+		*s.placeholder, s.withoutSplits = split{quiet: sp.quiet, sawRecords: sp.sawRecords}, 0
+		s.combined.channels[0] = s.combined.channels[sp.channel]
+	}
+	s.combined.leave(sp.channel)
+	s.free = append(s.free, sp.channel)
+	delete(s.splits, id)
+	isIt := func(o *split) bool { return o == sp }
+	s.order, s.busy = slices.DeleteFunc(s.order, isIt), slices.DeleteFunc(s.busy, isIt)
+	s.last = nil
+}
+
+// Pause stops the idle clock of a split that is deliberately not being read.
+func (s *Tracker) Pause(id string) { s.get(id).paused = true }
+
+// Resume ends a Pause.
+func (s *Tracker) Resume(id string) { s.get(id).paused = false }
+
+func (s *Tracker) get(id string) *split {
+	if s.last != nil && s.last.id == id {
+		return s.last
+	}
+	sp := s.splits[id]
+	if sp == nil {
+		sp = s.add(id)
+	}
+	s.last = sp
+	return sp
+}
+
+func (s *Tracker) add(id string) *split {
+	sp := &split{id: id, channel: len(s.combined.channels), sawRecords: true}
+	if n := len(s.free); n > 0 {
+		sp.channel, s.free = s.free[n-1], s.free[:n-1]
+	} else {
+		s.combined.channels = append(s.combined.channels, channel{})
+	}
+	s.combined.channels[sp.channel] = channel{watermark: None}
+	s.combined.channels[0].state = gone
+	s.combined.recompute(false) // active, before the split's first record
+	if s.strategy.Generate != nil {
+		sp.generator = s.strategy.Generate()
+	}
+	s.splits[id] = sp
+	s.order, s.busy = append(s.order, sp), append(s.busy, sp)
+	return sp
+}
+
+// Step is the result of OnBatch.
+type Step struct {
+	// Taken is the number of records consumed. The caller emits them and then passes the remaining
+	// records to OnBatch again.
+	Taken int
+	// Active is true if the output was idle. The caller must forward the active status before it
+	// emits the records.
+	Active bool
+	// Forward is true if the caller must call Advance right after it has emitted the consumed
+	// records, and forward the change before anything else.
+	Forward bool
+}
+
+// OnBatch receives records of a split, with their event times, before they are emitted. wall is the
+// wall clock in milliseconds.
+func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int64) Step {
+	if vals.Len == 0 {
+		return Step{}
+	}
+	sp := s.get(id)
+	sp.sawRecords, sp.hadRecords, sp.wasIdle = true, true, false
+	var step Step
+	if s.combined.channels[sp.channel].state == idle {
+		s.raise(sp)
+		s.combined.SetActive(sp.channel)
+		s.busy = append(s.busy, sp)
+		step.Forward = true
+	}
+	if s.reportedIdle && !s.combined.idle {
+		s.reportedIdle, step.Active = false, true
+	}
+	times = times[:vals.Len]
+	highest := s.offer(sp, vals, times, wall, &step)
+	if s.limit < End && !sp.paused && sp.generator != nil && sp.generator.Current() > s.limit {
+		step.Forward = true // otherwise the split could run far ahead before the next interval
+	}
+	if far := after(wall, time.Hour.Milliseconds()); highest > far {
+		for _, t := range times[:step.Taken] {
+			if t > far {
+				s.ahead++
+			}
+		}
+	}
+	return step
+}
+
+// Ahead returns the number of records so far that were more than an hour ahead of the wall clock,
+// whether or not they advanced the watermark.
+func (s *Tracker) Ahead() int64 { return s.ahead }
+
+// offer passes the records that may advance the watermark to the generator. It returns the highest
+// timestamp of the whole batch.
+func (s *Tracker) offer(sp *split, vals erased.Slice, times []int64, wall int64, step *Step) int64 {
+	lowest, highest := End, None
+	rest := times
+	for ; len(rest) >= 4; rest = rest[4:] { // The inner comparisons do not wait for each other.
+		lowest = min(lowest, min(min(rest[0], rest[1]), min(rest[2], rest[3])))
+		highest = max(highest, max(max(rest[0], rest[1]), max(rest[2], rest[3])))
+	}
+	for _, t := range rest {
+		lowest, highest = min(lowest, t), max(highest, t)
+	}
+	limit := s.strategy.limit(wall)
+	var cut bool
+	switch g, isBounded := sp.generator.(*bounded); {
+	case sp.generator == nil:
+		step.Taken = vals.Len
+	case lowest == None || highest > limit:
+		step.Taken, cut = offerUpTo(sp.generator, vals, s.strategy.Records, times, limit)
+	case isBounded: // The generator would only look for the highest time again.
+		step.Taken, g.highest = vals.Len, max(g.highest, highest)
+	default:
+		step.Taken, cut = callGenerator(sp.generator, vals, times)
+	}
+	step.Forward = step.Forward || cut
+	return highest
+}
+
+// offerUpTo passes to g each run of records whose timestamps are set and at most limit.
+func offerUpTo(g Generator, vals erased.Slice, records *erased.Type, times []int64, limit int64) (taken int, forward bool) {
+	shown := func(t int64) bool { return t != None && t <= limit }
+	for i := 0; i < len(times); {
+		if !shown(times[i]) {
+			i++
+			continue
+		}
+		j := i + 1
+		for j < len(times) && shown(times[j]) {
+			j++
+		}
+		n, forward := callGenerator(g, records.Sub(vals, i, j), times[i:j])
+		if forward {
+			return i + n, true
+		}
+		i = j
+	}
+	return len(times), false
+}
+
+// callGenerator calls g.OnBatch and enforces its contract: at least one record is consumed, and
+// leaving records unconsumed implies forward.
+func callGenerator(g Generator, vals erased.Slice, times []int64) (taken int, forward bool) {
+	taken, forward = g.OnBatch(vals, times)
+	taken = min(max(taken, 1), vals.Len)
+	return taken, forward || taken < vals.Len
+}
+
+// Advance computes the output from the splits' generators and idle clocks, and returns the change
+// to forward.
+func (s *Tracker) Advance() Change {
+	for _, sp := range s.busy {
+		s.raise(sp)
+	}
+	s.combined.recompute(false)
+	if s.strategy.Idle > 0 {
+		if len(s.order) == 0 {
+			s.idleIfQuiet(s.placeholder)
+		}
+		for _, sp := range s.busy {
+			s.idleIfQuiet(sp)
+		}
+		s.busy = slices.DeleteFunc(s.busy, func(sp *split) bool { return s.combined.channels[sp.channel].state == idle })
+	}
+	c := Change{s.combined.output > s.reported, s.combined.idle != s.reportedIdle}
+	s.reported, s.reportedIdle = s.combined.output, s.combined.idle
+	return c
+}
+
+// raise copies the watermark of a split's generator to its channel. The value is capped below End,
+// because a generator must not end event time.
+func (s *Tracker) raise(sp *split) {
+	if sp.generator != nil {
+		s.combined.raise(sp.channel, min(sp.generator.Current(), End-1))
+	}
+}
+
+// idleIfQuiet marks a split as idle if it has been quiet for the idle timeout.
+func (s *Tracker) idleIfQuiet(sp *split) {
+	if !sp.sawRecords && sp.quiet >= s.strategy.Idle {
+		s.combined.SetIdle(sp.channel)
+	}
+}
+
+// Watermark returns the output of the last Advance, or None before the first.
+func (s *Tracker) Watermark() int64 { return s.reported }
+
+// Idle reports whether the output is idle, that is, whether every split has been quiet for the idle
+// timeout.
+func (s *Tracker) Idle() bool { return s.reportedIdle }
