@@ -74,7 +74,8 @@ type Rewinder interface{ CanRewind() bool }
 // parallelism has changed, the engine distributes the splits round-robin.
 //
 // An unassigned split does not hold back the watermark, so the enumerator should assign all
-// returned splits as soon as the readers have registered.
+// returned splits as soon as the readers have registered. A split gets its stored watermark back only
+// if it is assigned then, or by the first result of an immediate CallAsync of Start, at the same position.
 type SplitReassigner interface{ ReassignSplits() bool }
 
 // Enumerator discovers splits and assigns them to readers. All its methods, and the handlers passed

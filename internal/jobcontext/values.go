@@ -20,6 +20,11 @@ type Values struct {
 	// Lineage identifies the attempts of the job that share one history.
 	Lineage string
 
+	// The engine sets this field for a reader.
+
+	// DeclareQueue must be called on the reader's goroutine, when it gets its split. It does nothing in any other context.
+	DeclareQueue func(Queue)
+
 	// The engine sets this field for a reader of upserts.
 
 	Decimals Decimals
@@ -47,8 +52,9 @@ type Values struct {
 	StartTime *StartTime
 	// StartPosition is nil in any other context.
 	StartPosition *StartPosition
-	// RequestCheckpoint and DeclareAcknowledgments do nothing in any other context.
+	// These functions do nothing in any other context.
 	RequestCheckpoint, DeclareAcknowledgments func()
+	LimitFailures                             func(*FailureLimit)
 }
 
 type key struct{}
@@ -75,5 +81,7 @@ var outsideJob = Values{
 	},
 	RequestCheckpoint:      func() {},
 	DeclareAcknowledgments: func() {},
+	LimitFailures:          func(*FailureLimit) {},
+	DeclareQueue:           func(Queue) {},
 	Track:                  func(Tail) func() { return func() {} },
 }

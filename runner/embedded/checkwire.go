@@ -123,7 +123,7 @@ type checkedLink struct {
 
 func (l checkedLink) PostEvent(e stage.SourceEvent) {
 	ok := true
-	if e.Splits == nil && !e.NoMoreSplits {
+	if e.Splits == nil && !e.NoMoreSplits && !e.FirstSplitsAssigned {
 		e.Custom, ok = l.check.event(l.source, e.Custom)
 	}
 	if ok {

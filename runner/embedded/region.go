@@ -102,7 +102,7 @@ func (r *region) renew() {
 func (l *regionRun) fail(err error) {
 	l.failed.Do(func() {
 		a := l.region.attempt
-		if !l.region.restartsAlone || a.ctx.Err() != nil || recovery.Fatal(err) || errors.Is(err, state.ErrIncompatible) {
+		if !l.region.restartsAlone || a.ctx.Err() != nil || recovery.Fatal(err) || errors.Is(err, state.ErrIncompatible) || a.master.LimitsFailures() {
 			a.fail(err)
 			return
 		}

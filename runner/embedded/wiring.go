@@ -109,7 +109,7 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 	for _, id := range ids {
 		c := &worker.SubtaskConfig{
 			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Utilization: out.utilization[id],
-			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage], Epochs: epochs,
+			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage], Epochs: epochs, Replaces: out.task(id) != nil,
 		}
 		if w.paced {
 			c.Intake = &stage.Intake{}

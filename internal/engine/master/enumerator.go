@@ -40,6 +40,8 @@ type enumerator struct {
 	checkpoint func()
 	// acknowledges is set by connector.DeclareAcknowledgments.
 	acknowledges atomic.Bool
+	// failureLimit is set by jobcontext.Values.LimitFailures.
+	failureLimit atomic.Pointer[jobcontext.FailureLimit]
 	// startTime is nil unless --start-at applies to the source.
 	startTime     *jobcontext.StartTime
 	startPosition jobcontext.StartPosition
@@ -63,6 +65,7 @@ type enumerator struct {
 	noMoreSplits map[int]bool // readers that were sent NoMoreSplits
 	held         bool
 	outbox       []func()
+	first        firstSplits
 	// assigned is nil if no reader can be replaced within the attempt.
 	assigned *assignments
 	calls    sync.WaitGroup
@@ -82,6 +85,11 @@ func newEnumerator(id string, factory stage.SourceFactory, s Source, readers []L
 			for _, sub := range stored.Subtasks {
 				e.back = append(e.back, sub.Splits)
 			}
+		}
+	}
+	if stored.HasSplitTimes() {
+		for subtask := range readers {
+			e.first.waiting = append(e.first.waiting, subtask)
 		}
 	}
 	if s.Replaceable {
@@ -126,6 +134,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 			v.FormerLineages[former.Lineage] = former.LastAttempt
 		}
 		v.RequestCheckpoint, v.DeclareAcknowledgments = e.checkpoint, e.declareAcknowledgments
+		v.LimitFailures = e.failureLimit.Store
 	})
 	defer func() {
 		cancel()
@@ -193,7 +202,8 @@ func (e *enumerator) start() error {
 			return err
 		}
 	}
-	return nil
+	e.first.started = true
+	return e.announceFirstSplits()
 }
 
 // message passes a reader's message to the enumerator. It drops a split request that was in flight
@@ -256,6 +266,8 @@ type newReader struct {
 	link    Link
 	// held are the reader's splits in the checkpoint, if the enumerator must reassign them.
 	held [][]byte
+	// hasTimes is true if the checkpoint has the event time of splits.
+	hasTimes bool
 }
 
 // restart replaces failed readers with readers restored from a checkpoint. It returns the splits
@@ -282,7 +294,10 @@ func (e *enumerator) restart(readers []newReader, checkpoint int64) {
 			if err := e.inner.AddReader(r.subtask); err != nil {
 				return err
 			}
+			if r.hasTimes {
+				e.first.waiting = append(e.first.waiting, r.subtask)
+			}
 		}
-		return nil
+		return e.announceFirstSplits()
 	})
 }

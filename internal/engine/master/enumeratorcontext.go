@@ -50,6 +50,9 @@ func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 }
 
 func (e *enumerator) CallAsync(call func(context.Context) (any, error), handle func(any, error) error, delay, period time.Duration) {
+	if delay <= 0 {
+		handle = e.awaitFirstResult(handle)
+	}
 	e.calls.Go(func() {
 		for d := delay; ; d = period {
 			if !backoff.Sleep(e.ctx, d) {

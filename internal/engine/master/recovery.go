@@ -73,15 +73,16 @@ const fenceCheckTimeout = 10 * time.Second
 
 // Explain adds context to the error that ended the attempt. It reads the ledger to find
 // out whether a newer attempt has fenced this attempt. If this attempt changed the
-// restore point and completed no snapshot, it also names the new restore point. It
-// returns err unchanged if err is nil, ctx has ended, or the attempt was not recorded.
+// restore point and completed no snapshot, it also names the new restore point. It makes the
+// error fatal if a source allows no further restart. It returns err unchanged if err is
+// nil, ctx has ended, or the attempt was not recorded.
 func (m *Master) Explain(ctx context.Context, err error) error {
 	if err == nil || m.attempt == nil || ctx.Err() != nil {
 		return err
 	}
 	bounded, cancel := context.WithTimeout(ctx, fenceCheckTimeout)
 	defer cancel()
-	err = m.attempt.WrapIfFenced(bounded, err)
+	err = m.applyFailureLimits(m.attempt.WrapIfFenced(bounded, err))
 	if ctx.Err() != nil || m.coordinator != nil && m.coordinator.Status().Completed > 0 {
 		return err
 	}

@@ -63,7 +63,7 @@ func (e *enumerator) replacements(links Links, stored *snapshot.Operator, checkp
 		if !ok {
 			continue
 		}
-		r := newReader{subtask: i, link: link}
+		r := newReader{subtask: i, link: link, hasTimes: stored.HasSplitTimes()}
 		if checkpoint != 0 && stored != nil && e.factory.ReassignSplits() {
 			r.held = stored.Subtasks[i].Splits
 		}

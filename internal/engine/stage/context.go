@@ -69,6 +69,10 @@ type Context struct {
 	WatermarkInterval time.Duration
 	// Frontier is the event time that the subtasks of a source share. It is nil for other operators.
 	Frontier frontier.Shared
+	// FeedsEventTime is true for a source whose records reach an operator that uses event time.
+	FeedsEventTime bool
+	// Restarted is true if an earlier run of the job may have read input, even if it has left no snapshot.
+	Restarted bool
 	// CheckpointInterval and CheckpointTimeout are in milliseconds, and 0 without checkpoints.
 	CheckpointInterval, CheckpointTimeout int64
 	// SinkStorage and FirstCheckpoint are as in connector.StorageContext. They are set for sinks.
@@ -121,6 +125,10 @@ type Restore struct {
 	// Splits are the encoded splits of this subtask.
 	Splits      [][]byte
 	SplitFormat *codec.Format
+	// Source has all stored subtasks of a source, and is nil for other operators. It must not be changed.
+	Source *snapshot.Operator
+	// SourcesDiffer is true if a source was added to the job or removed from it.
+	SourcesDiffer bool
 	// Watermark is the minimum over the old subtasks, nil if none was stored. An Asynchronous
 	// operator gets its own if its input is distributed as before.
 	Watermark *int64

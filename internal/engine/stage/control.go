@@ -62,6 +62,9 @@ func (t *Task) freeze(b *Barrier) ([]Part, error) {
 		if i == 0 && t.async != nil && t.idle {
 			p.Watermark, p.Interrupted = nil, true
 		}
+		if t.closing { // As with the watermarks of operators, the records of a later run must not be late.
+			p.EventTime = nil
+		}
 		if p.Published != nil {
 			p.Published.Idle = t.idle
 		}
@@ -89,22 +92,32 @@ func (t *Task) unblock() {
 	clear(t.blocked)
 }
 
-// handleMessages handles the control messages of the host. While the source holds back a part of a batch,
-// a barrier waits, and so do all later messages: a split that is assigned after the barrier must
-// not be in the reader's snapshot. A drain also waits for an advance that is in progress.
+// handleMessages handles the control messages of the host. If one must wait, so do the later ones: a split that is
+// assigned after a barrier must not be in the reader's snapshot. Only the completion of an earlier checkpoint overtakes,
+// because a queue is waiting for its acknowledgments.
 func (t *Task) handleMessages() error {
 	ls := append(t.deferred, t.mail.take()...)
 	t.deferred = nil
-	for i, l := range ls {
-		if (l.trigger != nil || l.epoch || l.drain) && t.source.Pending() || l.drain && t.advancing {
-			t.deferred = ls[i:]
-			return nil
-		}
-		if err := t.handleMessage(l); err != nil {
+	for _, l := range ls {
+		if l.complete == 0 && (len(t.deferred) > 0 || t.mustWait(l)) {
+			t.deferred = append(t.deferred, l)
+		} else if err := t.handleMessage(l); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// mustWait reports whether the source has to emit something before the task can handle a message.
+func (t *Task) mustWait(l message) bool {
+	stops := l.drain || l.trigger != nil && l.trigger.Stop
+	switch {
+	case l.trigger == nil && !l.epoch && !l.drain:
+		return false
+	case stops && !t.closing && !t.stopped && !t.source.PrepareStop():
+		return true
+	}
+	return t.source.Pending() || l.drain && t.advancing
 }
 
 func (t *Task) handleMessage(l message) error {

@@ -41,6 +41,8 @@ type SlowestSplit struct {
 	Watermark int64
 	// AwaitsDiscovery is true if the source's event time is limited by its last discovery.
 	AwaitsDiscovery bool
+	// AwaitsRedelivery is true while event time waits for a queue to repeat its messages.
+	AwaitsRedelivery bool
 }
 
 // Successor returns the metrics for a task that replaces this one. The counters continue, and the

@@ -86,6 +86,9 @@ type Source interface {
 	// Pending reports whether a watermark has cut off a part of the last batch, which the next poll
 	// emits. A barrier must wait for that part, because the reader's position is already after it.
 	Pending() bool
+	// PrepareStop is called before a drain or the barrier of a stop. While it returns false, the stage
+	// keeps polling and calls it again.
+	PrepareStop() (ready bool)
 	// Loaded reports whether the polls so far have emitted the initial load.
 	Loaded() bool
 	// Event delivers what the enumerator sent.
@@ -97,7 +100,7 @@ type Source interface {
 }
 
 // SourceEvent is a message from an enumerator to a reader: exactly one of Splits,
-// NoMoreSplits and Custom is set.
+// NoMoreSplits, FirstSplitsAssigned and Custom is set.
 type SourceEvent struct {
 	// Seq is the number that Frontier.Send has given to the event, 0 if there is none.
 	Seq int64
@@ -105,6 +108,9 @@ type SourceEvent struct {
 	Splits [][]byte
 	// NoMoreSplits is true if no further splits will be assigned.
 	NoMoreSplits bool
+	// FirstSplitsAssigned follows the splits that the enumerator has restored or found at its start. The
+	// engine sends it only if the snapshot has the event time of splits.
+	FirstSplitsAssigned bool
 	// Custom is an event that the source defines.
 	Custom any
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -14,6 +15,8 @@ type Part struct {
 	Operator string
 	Lists    []snapshot.ListState
 	Splits   [][]byte
+	// EventTime is as in snapshot.Subtask.
+	EventTime *splittime.Saved
 	// Committables are those that a sink has prepared at this barrier.
 	Committables [][]byte
 	Watermark    *int64

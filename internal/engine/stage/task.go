@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 )
 
 // advanceBudget is the largest number of timers that fire between two checks for
@@ -76,7 +76,7 @@ type Task struct {
 	ended     []bool
 	kept      []keptElement // by input: see readAhead
 	rejoiners []rejoiner    // by input
-	combiner  *watermark.Combiner
+	combiner  *splittime.Combiner
 	align     *aligner
 	aligning  int64
 	epoch     epochEnd
@@ -127,7 +127,7 @@ func NewTask(c TaskConfig) *Task {
 	t := &Task{TaskConfig: c, wm: math.MinInt64, align: newAligner(len(c.Inputs))}
 	t.mail.waker = c.Waker
 	t.blocked, t.ended, t.kept = make([]bool, len(c.Inputs)), make([]bool, len(c.Inputs)), make([]keptElement, len(c.Inputs))
-	t.combiner, t.rejoiners = watermark.NewCombiner(len(c.Inputs)), make([]rejoiner, len(c.Inputs))
+	t.combiner, t.rejoiners = splittime.NewCombiner(len(c.Inputs)), make([]rejoiner, len(c.Inputs))
 	if s, ok := c.Operators[0].(Source); ok && len(c.Inputs) == 0 {
 		t.source = s
 		s.OnActive(func() { t.idleNext = false; t.setIdle(false) })
@@ -350,11 +350,14 @@ func (t *Task) throttled() (throttled bool) {
 // is full.
 func (t *Task) maxSleep(o outcome) time.Duration {
 	d := time.Hour
+	if len(t.deferred) > 0 { // Source.PrepareStop gives up after some time.
+		d = paceWindow
+	}
 	if o == full || t.outputClosed() {
 		return d
 	}
 	if t.source != nil {
-		d = max(t.WatermarkInterval, time.Millisecond)
+		d = min(d, max(t.WatermarkInterval, time.Millisecond))
 	}
 	if t.async != nil {
 		d = t.asyncSleep(d)

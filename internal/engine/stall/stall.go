@@ -127,7 +127,7 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 	source := fmt.Sprintf("source %q (%s)", h.source.ID, h.source.Site)
 	s := Stall{Source: h.source.ID}
 	switch {
-	case h.source.EventTime == graph.HoldsUntilEnd:
+	case h.source.EventTime == graph.HoldsUntilEnd, h.AwaitsRedelivery:
 	case h.source.EventTime == graph.HoldsForever:
 		s.Cause = source + " has no watermark strategy; give it watermark.Bounded, or watermark.NoEventTime if it takes no part in event time"
 	case h.AwaitsDiscovery:

@@ -25,6 +25,9 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if latest, exact := snapshot.MaxEventTime(op.Subtasks); exact {
 		out.MaxEventTime = &latest
 	}
+	if n.Role == graph.Source {
+		out.Source, out.SourcesDiffer = op, !r.sourcesKnown || r.sourceRemoved
+	}
 	if n.Role == graph.Sink {
 		out.Published = reprocess.Restore(n, r.meta, r.sourcesKnown)
 	}

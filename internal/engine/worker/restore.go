@@ -31,8 +31,10 @@ type Restored struct {
 	// The records of that source may be older than the stored watermarks, so
 	// those watermarks are not restored.
 	sourcesKnown bool
-	atLeastOnce  bool
-	files        map[string]snapshot.File
+	// sourceRemoved is true if the snapshot has a source that is not in the job.
+	sourceRemoved bool
+	atLeastOnce   bool
+	files         map[string]snapshot.File
 	// name describes the snapshot in messages. It names the job that wrote the
 	// snapshot if that is another job, because that may be a mistake.
 	name    string
@@ -75,7 +77,11 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 	}
 	var errs []error
 	for i := range m.Operators {
-		op, err := r.claim(&m.Operators[i], inJob[m.Operators[i].ID], drop)
+		stored, n := &m.Operators[i], inJob[m.Operators[i].ID]
+		if stored.SplitFormat != nil && (n == nil || n.Role != graph.Source) {
+			r.sourceRemoved = true
+		}
+		op, err := r.claim(stored, n, drop)
 		errs = append(errs, err)
 		if op != nil {
 			r.ops[op.ID] = op

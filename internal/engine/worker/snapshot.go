@@ -219,7 +219,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,
 		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
 	}
-	op.Subtasks[0].MaxEventTime, op.Subtasks[0].Loaded = p.MaxEventTime, p.Loaded
+	op.Subtasks[0].MaxEventTime, op.Subtasks[0].Loaded, op.Subtasks[0].EventTime = p.MaxEventTime, p.Loaded, p.EventTime
 	if node.Rows != graph.NoRows || node.ReloadsTables {
 		op.Table = new(p.Table)
 	}

@@ -38,6 +38,8 @@ type SubtaskConfig struct {
 	Frontier frontier.Shared
 	// Peers is nil if all subtasks run in this process.
 	Peers *Peers
+	// Replaces is true if the subtask replaces one that has failed within the attempt.
+	Replaces bool
 	// Epochs is nil unless the subtask's region serves a table.
 	Epochs *liveread.Epochs
 }
@@ -181,6 +183,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		s.decimals = sub.From.decimalsFor(n)
 		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) { v.Decimals = s.decimals })
 		c.Frontier, c.WatermarkInterval = sub.Frontier, cfg.WatermarkInterval
+		c.FeedsEventTime, c.Restarted = w.feedsEventTime[n], cfg.Attempt > 1 || sub.From != nil || sub.Replaces
 		c.ToEnumerator = func(m stage.ReaderMessage) {
 			if s.ctx.Err() == nil { // otherwise another reader has replaced this reader, or will
 				s.reporter.ToEnumerator(n.ID, m)

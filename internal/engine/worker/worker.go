@@ -69,7 +69,9 @@ type Worker struct {
 	stages map[string]*graph.Stage
 	// limits holds the limit of bad records for each operator, by ID.
 	limits map[string]*stage.Limit
-	shared sharedFiles
+	// feedsEventTime holds the sources of the operators that use event time.
+	feedsEventTime map[*graph.Node]bool
+	shared         sharedFiles
 	// packer is nil if each file is stored separately.
 	packer *snapshot.Packer
 	// alignment and gates connect the subtasks that have no Peers.
@@ -89,7 +91,7 @@ func New(c Config) (*Worker, error) {
 		c.OnFlush = func() func() { return func() {} }
 	}
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
-	w.packer = newPacker(&c)
+	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}
 	if !c.Slot {
 		w.gates = newGates(c.Plan)
 	}
@@ -97,6 +99,11 @@ func New(c Config) (*Worker, error) {
 		w.stages[s.ID] = s
 		for _, n := range s.Nodes {
 			w.limits[n.ID] = stage.NewLimit(n, c.Now)
+			if n.EventTime == graph.UsesEventTime {
+				for _, source := range n.Sources() {
+					w.feedsEventTime[source] = true
+				}
+			}
 		}
 	}
 	if err := w.openDisk(); err != nil {

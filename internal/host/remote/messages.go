@@ -109,10 +109,10 @@ func (b *barrier) decode() *stage.Barrier {
 
 // sourceEvent is a stage.SourceEvent whose custom event is encoded.
 type sourceEvent struct {
-	Seq          int64
-	Splits       [][]byte
-	NoMoreSplits bool
-	Custom       *[]byte
+	Seq                               int64
+	Splits                            [][]byte
+	NoMoreSplits, FirstSplitsAssigned bool
+	Custom                            *[]byte
 }
 
 // readerMessage is a stage.ReaderMessage whose event is encoded.

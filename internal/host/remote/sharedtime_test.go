@@ -65,6 +65,23 @@ func TestIdleSourceDoesNotHoldWindowsBack(t *testing.T) {
 	f.wantRows(sums, sumsOf(500))
 }
 
+func TestAQuietSourceKeepsItsWatermarkThroughRescaling(t *testing.T) {
+	f, in, quiet := newFixture(t), newFeed(2000).release(250), newFeed(2000).release(1000)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		ahead := read(j, "quiet", quiet)
+		onlyTime := stream.Filter(ahead, func(record) bool { return false })
+		return stream.Union(sum(stream.Union(read(j, "in", in), onlyTime)), labeled(ahead, "quiet"))
+	})
+	e := f.start()
+	e.awaitRows("quiet", 1000)
+	f.must(e.Request(frame.Stop, savepointURL))
+	e.finish()
+	in.release(750)
+	f.job.Parallelism, f.host.JobID = 3, "second"
+	f.start().awaitRows(sums, 7*keys)
+	f.wantRows(sums, sumsOf(700))
+}
+
 func TestHangingAsyncCallsPauseTheSources(t *testing.T) {
 	const endless = 1 << 40
 	f, in := newFixture(t), newFeed(endless).release(endless)

@@ -236,7 +236,8 @@ func (s *subtask) obey(c *command, b *builtSubtask) error {
 		if err != nil {
 			return err
 		}
-		b.PostEvent(stage.SourceEvent{Seq: c.Event.Seq, Splits: c.Event.Splits, NoMoreSplits: c.Event.NoMoreSplits, Custom: custom})
+		e := c.Event
+		b.PostEvent(stage.SourceEvent{Seq: e.Seq, Splits: e.Splits, NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned, Custom: custom})
 	case c.Abandon != 0:
 		s.abandon(c.Abandon)
 	case c.Open != nil:

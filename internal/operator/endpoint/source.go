@@ -8,7 +8,8 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/watermark"
 )
@@ -17,9 +18,9 @@ import (
 type sourceOp struct {
 	operator.Base
 	factory *Source
-	// strategy and splits take the records as a []struct{} with their address; see watermark.Strategy.
+	// strategy takes the records as a []struct{} with their address; see watermark.Strategy.
 	strategy watermark.Strategy[struct{}]
-	splits   *watermark.Splits[struct{}]
+	splits   *splittime.Tracker
 	// reader is nil until it has been created.
 	reader         *reader
 	host           connectorContext
@@ -39,6 +40,8 @@ type sourceOp struct {
 	shared   sharedTime
 	newSplit newSplits
 	load     sourceLoad
+	restored restoredTime
+	queue    sourceQueue
 }
 
 func (o *sourceOp) OnActive(f func()) { o.active = f }
@@ -63,8 +66,9 @@ func (o *sourceOp) Open(c *stage.Context) error {
 		limit = min(limit, c.PollLimit)
 	}
 	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
-	o.splits = watermark.NewSplits(o.strategy)
+	o.splits = (*splittime.Tracker)(watermark.NewSplits(o.strategy))
 	o.host = newConnectorContext(c)
+	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { v.DeclareQueue = o.declareQueue })
 	r, err := o.factory.newReader(readerContext{o.host}, limit)
 	if err != nil {
 		return o.Fail(err)
@@ -82,6 +86,9 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	if err := o.factory.checkSplits(c.Restore.SplitFormat); err != nil {
 		return o.Fail(err)
 	}
+	if o.strategy.Generates() {
+		o.loadTimes(c.Restore)
+	}
 	return o.addSplits(c.Restore.Splits)
 }
 
@@ -93,8 +100,9 @@ func (o *sourceOp) addSplits(encoded [][]byte) error {
 	if err != nil {
 		return o.Fail(err)
 	}
-	for _, id := range ids {
+	for i, id := range ids {
 		o.addSplit(id)
+		o.claimAssigned(id, encoded[i])
 	}
 	if err := o.resumeSplits(); err != nil {
 		return err
@@ -121,6 +129,8 @@ func (o *sourceOp) Event(e stage.SourceEvent) error {
 			return o.assignNothing()
 		}
 		return o.addSplits(e.Splits)
+	case e.FirstSplitsAssigned:
+		o.applyTimes()
 	case e.NoMoreSplits:
 		err = o.reader.NoMoreSplits()
 	default:
@@ -161,6 +171,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 	}
 	for _, id := range o.reader.OpenedSplits() {
 		o.addSplit(id)
+		o.claimTime(id)
 	}
 	n := o.reader.vals.Len
 	o.clock.add(begin, end, n == 0 && st != connector.More)
@@ -181,6 +192,9 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 	if id := o.reader.SplitID(); o.newSplit.watches(id) {
 		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted())
 	}
+	if wait := o.queue.redelivery; wait != nil {
+		wait.observe(o.rest.Times, o.splits.Watermark())
+	}
 	return o.pass(st)
 }
 
@@ -189,7 +203,7 @@ func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	n, forward := o.rest.Len(), false
 	o.EnterUserCode() // the watermark generator
 	if o.strategy.Generates() {
-		step := o.splits.OnBatch(o.reader.SplitID(), erased.Values[struct{}](o.rest.Vals), o.rest.Times, o.Context.Now())
+		step := o.splits.OnBatch(o.reader.SplitID(), o.rest.Vals, o.rest.Times, o.Context.Now())
 		if step.Active {
 			o.active()
 		}
@@ -202,6 +216,9 @@ func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	o.rest.Vals, o.rest.Times = records.Sub(o.rest.Vals, n, o.rest.Len()), o.rest.Times[n:]
 	o.origin.passed += n
 	o.status = st
+	if o.queue.stopping {
+		o.queue.lastRead = o.clock.now()
+	}
 	if o.rest.Len() > 0 {
 		return connector.More, forward, err
 	}
@@ -213,6 +230,7 @@ func (o *sourceOp) finishSplits() bool {
 	for _, id := range ids {
 		o.splits.Release(id)
 		o.newSplit.remove(id)
+		delete(o.restored.claimed, id)
 		o.Context.Metrics.DropGauges(id)
 	}
 	return len(ids) > 0
@@ -223,7 +241,8 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 		return watermark.End, false
 	}
 	o.EnterUserCode() // the reader's CaughtUp and the watermark generators
-	o.splits.Tick(o.clock.polled.Milliseconds(), !backPressured && !o.align.wasHeld && !o.hold.heldAll())
+	reading := !o.hold.heldAll() && !o.align.wasHeld
+	o.splits.Tick(o.clock.polled.Milliseconds(), reading && !backPressured)
 	if o.shared.wallLag > 0 {
 		o.splits.FollowWallClock(o.Context.Now())
 	}
@@ -239,7 +258,8 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 		o.Context.Metrics.Counter("recordsAhead").Add(n - o.ahead)
 		o.ahead = n
 	}
-	return o.shared.advance(o.splits)
+	o.warnIfStanding()
+	return o.shared.advance(o.splits, o.timeLimit(reading))
 }
 
 func (o *sourceOp) Pending() bool { return o.rest.Len() > 0 }
@@ -248,6 +268,9 @@ func (o *sourceOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	p, err := o.factory.snapshotSplits(o.reader.untypedReader, b.ID, o.host.bad.End)
 	if err != nil {
 		return stage.Part{}, o.Fail(err)
+	}
+	if o.strategy.Generates() {
+		p.EventTime = o.saveTimes()
 	}
 	// A bounded source ends again after a restore, and its load includes the results of that end.
 	p.Loaded = o.load.done && !o.factory.Bounded() && !o.factory.mayReload()

@@ -66,7 +66,8 @@ func (a *aligner) leave() {
 // ahead.
 func (o *sourceOp) isHeld() (bool, error) {
 	a := &o.align
-	if a.member == nil || o.load.awaited(o.Context) { // The other sources may be waiting for the load.
+	// The other sources may be waiting for the load, or may have stopped.
+	if a.member == nil || o.load.awaited(o.Context) || o.queue.stopping {
 		return false, nil
 	}
 	own := o.splits.Watermark()

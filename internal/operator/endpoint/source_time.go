@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/watermark"
 )
 
@@ -31,12 +32,16 @@ func (s *sharedTime) join(c *stage.Context, awaitDiscovery bool, wallLagMillis i
 }
 
 // advance reports the event time of the subtask's splits, and returns the event
-// time that the subtask passes on.
-func (s *sharedTime) advance(splits *watermark.Splits[struct{}]) (wm int64, idle bool) {
+// time that the subtask passes on. A limit below watermark.End keeps the subtask active, at that watermark.
+func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, idle bool) {
 	f := s.ctx.Frontier
 	id, lowest, active := splits.Slowest()
-	slowest := stage.SlowestSplit{ID: id, Watermark: lowest}
 	wm, idle = splits.Watermark(), splits.Idle()
+	limited := limit < watermark.End
+	if limited {
+		lowest, wm, active, idle = min(lowest, limit), min(wm, limit), true, false
+	}
+	slowest := stage.SlowestSplit{ID: id, Watermark: lowest, AwaitsRedelivery: limited}
 	if !s.awaitDiscovery {
 		s.emitted = max(s.emitted, wm)
 	}

@@ -3,8 +3,10 @@ package snapshot
 import (
 	"cmp"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 )
 
 // Kind distinguishes checkpoints, savepoints and final snapshots. The values are stored.
@@ -124,6 +126,11 @@ type Operator struct {
 	Committables []Committable `json:"committables,omitempty"`
 }
 
+// HasSplitTimes reports whether op, which may be nil, stores the event time of any split.
+func (op *Operator) HasSplitTimes() bool {
+	return op != nil && slices.ContainsFunc(op.Subtasks, func(s Subtask) bool { return s.EventTime != nil && len(s.EventTime.Splits) > 0 })
+}
+
 // Acknowledgments says whether a source may have acknowledged records that a snapshot does not hold.
 type Acknowledgments string
 
@@ -162,6 +169,9 @@ type Subtask struct {
 	Lists []ListState `json:"lists,omitempty"`
 	// Splits holds the encoded splits of a source reader.
 	Splits [][]byte `json:"splits,omitempty"`
+	// EventTime is nil unless the subtask belongs to a source with watermarks and its input continues, and in
+	// snapshots up to d5441e0d.
+	EventTime *splittime.Saved `json:"event_time,omitempty"`
 	// Watermark is the event time of the subtask, or nil if the operator tracks none. After a
 	// restore it decides which records are late and which timers are due.
 	Watermark *int64 `json:"watermark,omitempty"`

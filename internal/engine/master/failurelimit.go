@@ -1,0 +1,32 @@
+package master
+
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/internal/engine/recovery"
+)
+
+// LimitsFailures reports whether a source has set a jobcontext.FailureLimit. Each failure must then end the attempt,
+// because the ledger counts only those.
+func (m *Master) LimitsFailures() bool {
+	for _, e := range m.enumerators {
+		if e.failureLimit.Load() != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// applyFailureLimits makes the error of the attempt fatal if it reaches the limit of a source.
+func (m *Master) applyFailureLimits(err error) error {
+	for _, e := range m.enumerators {
+		limit := e.failureLimit.Load()
+		if limit == nil || recovery.Fatal(err) {
+			continue
+		}
+		if n := m.attempt.FailuresInARow(limit.ResetAfter, limit.Failures); n == limit.Failures {
+			return recovery.AsFatal(fmt.Errorf("%w; source %q ends the job at failure %d in a row, because %s", err, e.id, n, limit.Reason))
+		}
+	}
+	return err
+}

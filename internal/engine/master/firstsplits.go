@@ -1,0 +1,49 @@
+package master
+
+import "github.com/weirstream/weir/internal/engine/stage"
+
+// A restored watermark must wait for the splits that were added while the job was down, or their records would be
+// late. An enumerator looks for them when it starts, either at once or in calls of CallAsync without a delay. This
+// file tells the readers when that is done.
+
+// firstSplits belongs to the enumerator's goroutine.
+type firstSplits struct {
+	// started is true once the enumerator has started and knows all readers.
+	started bool
+	// calls counts the calls of that start whose first result has not been handled.
+	calls int
+	// waiting lists the subtasks whose readers have watermarks to restore.
+	waiting []int
+}
+
+// awaitFirstResult wraps the handler of an immediate call of CallAsync.
+func (e *enumerator) awaitFirstResult(handle func(any, error) error) func(any, error) error {
+	if e.first.started {
+		return handle
+	}
+	e.first.calls++
+	handled := false
+	return func(result any, err error) error {
+		err = handle(result, err)
+		if err != nil || handled {
+			return err
+		}
+		handled = true
+		e.first.calls--
+		return e.announceFirstSplits()
+	}
+}
+
+// announceFirstSplits sends stage.SourceEvent.FirstSplitsAssigned to the waiting readers, unless a call remains.
+func (e *enumerator) announceFirstSplits() error {
+	if e.first.calls > 0 {
+		return nil
+	}
+	for _, subtask := range e.first.waiting {
+		if err := e.Send(subtask, stage.SourceEvent{FirstSplitsAssigned: true}); err != nil {
+			return err
+		}
+	}
+	e.first.waiting = nil
+	return nil
+}

@@ -1,0 +1,23 @@
+package jobcontext
+
+import "time"
+
+// Queue is a reader whose system hands out messages instead of keeping a log. The system repeats a message that is not
+// acknowledged, perhaps after newer ones. The engine calls the methods between polls.
+type Queue interface {
+	// StopReceiving makes the reader take no more messages from its system. It reports whether the reader has
+	// records that no poll has returned yet, and is called again while it has.
+	StopReceiving() (unread bool)
+	// RedeliveryDelay returns the longest time until the system repeats a message. ok is false if it is unknown.
+	RedeliveryDelay() (d time.Duration, ok bool)
+}
+
+// FailureLimit ends a job that its restart strategy would restart.
+type FailureLimit struct {
+	// Failures is the number of failed attempts in a row at which the job ends.
+	Failures int
+	// ResetAfter is how long an attempt must run for the earlier failures to be forgotten.
+	ResetAfter time.Duration
+	// Reason is the end of the job's error. It follows "because".
+	Reason string
+}

@@ -1,0 +1,119 @@
+package endpoint
+
+import (
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/watermark"
+)
+
+// sourceQueue is the engine's side of a jobcontext.Queue. All its times are those of the pollClock.
+type sourceQueue struct {
+	// reader is nil for all other sources.
+	reader jobcontext.Queue
+	// redelivery is nil unless event time waits for the messages of an earlier run.
+	redelivery *redeliveryWait
+	// stopping is true from stopBegan on. lastRead is when the source last passed on records since then.
+	stopping            bool
+	stopBegan, lastRead time.Duration
+}
+
+// declareQueue implements jobcontext.Values.DeclareQueue.
+func (o *sourceOp) declareQueue(q jobcontext.Queue) {
+	o.queue.reader = q
+	c := o.Context
+	switch delay, ok := q.RedeliveryDelay(); {
+	case !o.strategy.Generates() || !c.FeedsEventTime:
+	case !ok:
+		health.WarnOnce(c.Context, "the messages that the queue repeats after a restart may be late, and be dropped from windows and joins: "+
+			"set funcsource.RedeliveryDelay to the queue's visibility timeout, or to 0 if the queue repeats them before all newer messages")
+	case delay > 0 && c.Restarted:
+		limit := o.shared.emitted
+		for _, t := range o.restored.claimed { // A queue has one split.
+			limit = max(limit, t.Watermark)
+		}
+		o.queue.redelivery = &redeliveryWait{limit: limit, delay: delay, ticked: o.clock.now() + delay}
+		c.Logger.Info("event time waits until the queue has repeated the messages of the previous run", "delay", delay)
+	}
+}
+
+// redeliveryWait keeps event time at the restored watermark, which none of the unacknowledged messages has advanced.
+//
+// After the delay the queue offers them all again, but among newer messages, and the job needs time to read them. The
+// wait therefore continues until the source has been read for redeliveryQuiet without a record that needs it. While the
+// reader has a backlog, a repeated message may be behind that backlog, for up to the delay again.
+type redeliveryWait struct {
+	// limit is the highest watermark that the subtask passes on or stores.
+	limit int64
+	delay time.Duration
+	// ticked is the end of the delay, or the last tick after it.
+	ticked time.Duration
+	// read is how long the source has been read since the delay, and quiet how long since such a record. caughtUp
+	// is the part of quiet without a backlog.
+	read, quiet, caughtUp time.Duration
+}
+
+const redeliveryQuiet = 2 * time.Second
+
+// observe takes the times of a batch. unlimited is the watermark that the subtask would have without the wait.
+func (w *redeliveryWait) observe(times []int64, unlimited int64) {
+	if slices.ContainsFunc(times, func(t int64) bool { return t > w.limit && t <= unlimited }) {
+		w.quiet, w.caughtUp = 0, 0
+	}
+}
+
+// tick reports whether the wait is over. reading is false if the source has been held back since the last tick.
+func (w *redeliveryWait) tick(now time.Duration, reading, backlog bool) (over bool) {
+	if now < w.ticked {
+		return false
+	}
+	if reading {
+		passed := min(now-w.ticked, redeliveryQuiet/4) // A longer gap is back-pressure or a paused process.
+		w.read, w.quiet = w.read+passed, w.quiet+passed
+		if !backlog {
+			w.caughtUp += passed
+		}
+	}
+	w.ticked = now
+	// The backlog and the repeated messages each take less than the delay. Records that are still behind are simply late.
+	return w.caughtUp >= redeliveryQuiet || w.quiet >= max(w.delay, redeliveryQuiet) || w.read >= max(2*w.delay, time.Minute)
+}
+
+// timeLimit returns the highest watermark that the subtask may pass on.
+func (o *sourceOp) timeLimit(reading bool) int64 {
+	q := &o.queue
+	if q.redelivery == nil || q.redelivery.tick(o.clock.now(), reading, o.status == connector.More) {
+		q.redelivery = nil
+		return watermark.End
+	}
+	return q.redelivery.limit
+}
+
+// A stop waits for the records of a queue until none has been read for stopStall, as behind an initial load, and at
+// most for stopLimit.
+const (
+	stopStall = 5 * time.Second
+	stopLimit = time.Minute
+)
+
+// PrepareStop implements stage.Source.
+func (o *sourceOp) PrepareStop() (ready bool) {
+	q, now := &o.queue, o.clock.now()
+	if q.reader == nil || !q.reader.StopReceiving() {
+		return true
+	}
+	if !q.stopping {
+		q.stopping, q.stopBegan, q.lastRead = true, now, now
+	}
+	limit := min(stopLimit, o.Context.Config().CheckpointTimeout/2)
+	if now-q.lastRead < stopStall && now-q.stopBegan < limit {
+		return false
+	}
+	q.reader = nil
+	o.Context.Logger.Warn("the job stops before it has read all records that the source has accepted, so the queue will deliver them again",
+		"waited", (now - q.stopBegan).Round(time.Second))
+	return true
+}

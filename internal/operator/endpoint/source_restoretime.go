@@ -1,0 +1,150 @@
+package endpoint
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/watermark"
+)
+
+// restoredTime gives the splits of a subtask their watermarks from the restored snapshot.
+//
+// A watermark is a promise about the records after one position, under one strategy. It is discarded whenever that
+// promise is in doubt: event time then waits for the split's next record, which delays results but loses none.
+type restoredTime struct {
+	// unclaimed has the valid times of the splits of all stored subtasks, because splits move between subtasks.
+	unclaimed map[string]splittime.Split
+	// positions has each stored split, both encoded and as describePosition returns it. It is nil if the source has no
+	// positions, and once settled is true.
+	positions map[string]bool
+	// claimed has the times of the subtask's own splits, until they take effect.
+	claimed map[string]splittime.Split
+	// settled is true once the subtask has all splits that the enumerator found at its start.
+	settled bool
+	// lost is why a watermark was not restored, or "".
+	lost string
+	// checked is true once warnIfStanding has nothing more to do.
+	checked bool
+}
+
+// loadTimes reads the event time of the restored snapshot.
+func (o *sourceOp) loadTimes(from *stage.Restore) {
+	r, strategy := &o.restored, o.splits.Save().Strategy
+	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
+	for _, s := range from.Source.Subtasks {
+		switch {
+		case s.EventTime == nil:
+			r.lost = "the snapshot has no watermarks, as after a drain or an upgrade"
+		case from.SourcesDiffer:
+			r.lost = "the sources of the job have changed"
+		case s.EventTime.Strategy != strategy:
+			r.lost = "the watermark strategy has changed"
+		default:
+			for _, t := range o.notAhead(slices.Clone(s.EventTime.Splits)) {
+				r.unclaimed[t.ID] = t
+			}
+		}
+	}
+	if len(r.unclaimed) == 0 || from.Source.Acknowledgments != "" {
+		return
+	}
+	r.positions = map[string]bool{}
+	for _, s := range from.Source.Subtasks {
+		for _, split := range s.Splits {
+			r.positions[string(split)], r.positions[o.describePosition(split)] = true, true
+		}
+	}
+}
+
+// describePosition identifies a position even if the split's encoding varies.
+func (o *sourceOp) describePosition(split []byte) string {
+	id, position, _ := o.factory.DescribeSplit(split) // The split has been decoded before.
+	return id + "\x00" + position
+}
+
+// notAhead removes the watermarks that are ahead of the clock, so that a restart cures an absurd timestamp.
+func (o *sourceOp) notAhead(times []splittime.Split) []splittime.Split {
+	now := o.Context.Now()
+	return slices.DeleteFunc(times, func(t splittime.Split) bool { return t.Watermark > now })
+}
+
+// claimAssigned is claimTime for a split that has come from the snapshot or from the enumerator.
+func (o *sourceOp) claimAssigned(id string, encoded []byte) {
+	r := &o.restored
+	switch _, stored := r.unclaimed[id]; {
+	case !stored:
+	case r.settled: // Its watermark could overtake the splits that are assigned even later.
+		r.lost = "the enumerator has not assigned all restored splits at its start"
+	case r.positions != nil && !r.positions[string(encoded)] && !r.positions[o.describePosition(encoded)]:
+		r.lost = "a split does not begin at its stored position"
+	default:
+		o.claimTime(id)
+	}
+	delete(r.unclaimed, id)
+}
+
+// claimTime takes the stored time of a split that the subtask has just added, if there is one.
+func (o *sourceOp) claimTime(id string) {
+	r := &o.restored
+	switch t, stored := r.unclaimed[id]; {
+	case !stored:
+	case r.settled:
+		o.splits.Restore(t)
+	default:
+		r.claimed[id] = t
+	}
+	delete(r.unclaimed, id)
+}
+
+// applyTimes handles stage.SourceEvent.FirstSplitsAssigned.
+func (o *sourceOp) applyTimes() {
+	r := &o.restored
+	for _, t := range r.claimed {
+		o.splits.Restore(t)
+	}
+	r.claimed, r.positions, r.settled = nil, nil, true
+}
+
+// saveTimes returns the event time for a snapshot. It includes the restored times that have not taken effect yet.
+func (o *sourceOp) saveTimes() *splittime.Saved {
+	o.EnterUserCode() // the watermark generators
+	saved := o.splits.Save()
+	o.LeaveUserCode()
+	for _, t := range o.restored.claimed {
+		saved.Splits = append(saved.Splits, t)
+	}
+	slices.SortFunc(saved.Splits, func(a, b splittime.Split) int {
+		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(b.Watermark, a.Watermark))
+	})
+	saved.Splits = slices.CompactFunc(saved.Splits, func(a, b splittime.Split) bool { return a.ID == b.ID })
+	if wait := o.queue.redelivery; wait != nil {
+		for i, t := range saved.Splits {
+			saved.Splits[i] = splittime.Split{ID: t.ID, Watermark: min(t.Watermark, wait.limit)}
+		}
+	}
+	saved.Splits = o.notAhead(saved.Splits)
+	return &saved
+}
+
+// standsAfter is how long a restored source is polled before the job warns that it has no event time.
+const standsAfter = 10 * time.Second
+
+// warnIfStanding warns if a restored source has no event time. Package stall cannot tell that, because results may be
+// overdue although no record arrives.
+func (o *sourceOp) warnIfStanding() {
+	r, c := &o.restored, o.Context
+	if r.checked || r.unclaimed == nil || o.clock.polled < standsAfter || o.queue.redelivery != nil {
+		return
+	}
+	r.checked = true
+	if !c.FeedsEventTime || o.splits.Len() == 0 || o.splits.Watermark() != watermark.None || c.Frontier.Emitted() != watermark.None {
+		return
+	}
+	cause := cmp.Or(r.lost, "a split is new, has never had a record, or had a watermark ahead of the clock")
+	health.WarnOnce(c.Context, "event time stands still after the restore, because "+cause+": windows, joins and event timers wait "+
+		"for the next record of each split of this source; with Idle in its watermark strategy, one record is enough")
+}

@@ -1,0 +1,2 @@
+// Package restoredtime tests which watermarks of Kafka's partitions survive a restart.
+package restoredtime
