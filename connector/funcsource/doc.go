@@ -27,8 +27,8 @@
 //
 // The source has one split, which its first subtask reads. Records have no source timestamp, so a watermark
 // strategy must take the time from the record. The idle timeout runs while no record waits for a checkpoint or
-// for its acknowledgment.
+// for its acknowledgment. [RedeliveryDelay] keeps the messages that a queue repeats from being late.
 //
-// The gauge unacknowledgedRecords has the number of those records, and pendingRecords the number that the job has not
-// read yet. The job warns if it reads none of them for more than 10 s. The source has no initial load.
+// The gauge unacknowledgedRecords has the number of the waiting records, and pendingRecords the number that the job
+// has not read yet. The job warns if it reads none of them for more than 10 s. The source has no initial load.
 package funcsource

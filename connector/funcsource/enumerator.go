@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // Split is the only split of a source. It has no position, so snapshots do not store it.
@@ -33,6 +34,9 @@ func (s *source) NewEnumerator(ctx connector.EnumeratorContext[Split], _ *Split)
 		return nil, err
 	}
 	connector.DeclareAcknowledgments(ctx.Context())
+	if s.config.maxDeliveries > 0 {
+		jobcontext.From(ctx.Context()).LimitFailures(s.config.failureLimit())
+	}
 	return enumerator{ctx}, nil
 }
 

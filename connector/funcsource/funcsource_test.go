@@ -348,9 +348,9 @@ func TestFailingAcknowledgments(t *testing.T) {
 		err   string
 	}{
 		{"recovers", func(_ context.Context, call int) error { return map[bool]error{true: errDown}[call < 3] }, 4, ""},
-		{"stays down", func(context.Context, int) error { return errDown }, 6, "the queue is down"},
+		{"stays down", func(context.Context, int) error { return errDown }, 7, "the queue is down"},
 		{"fatal", func(context.Context, int) error { return connector.Fatal(errDown) }, 1, "the queue is down"},
-		{"silent", func(ctx context.Context, _ int) error { return pause(ctx, time.Hour) }, 6, "deadline exceeded"},
+		{"silent", func(ctx context.Context, _ int) error { return pause(ctx, time.Hour) }, 3, "deadline exceeded"},
 		{"panics", func(context.Context, int) error { panic("no connection") }, 1, "panic: no connection"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -371,6 +371,22 @@ func TestFailingAcknowledgments(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Redis and RabbitMQ would keep the first two messages until the next restart.
+func TestFailedAcknowledgmentsAreTriedAgainAfterAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q, calls := newQueue([]int{1}, []int{2}, []int{3}), 0
+		q.before = func(context.Context) error {
+			calls++
+			return map[bool]error{true: errors.New("down")}[calls <= 7]
+		}
+		a := begin(t, funcsource.Receive(q.receive))
+		a.checkpoint(1)
+		<-time.After(time.Minute)
+		a.settle()
+		want(t, "acknowledged", q.acknowledged(), [][]int{{3}, {1}, {2}})
+	})
 }
 
 func TestAFunctionThatEndsFailsTheAttempt(t *testing.T) {
@@ -406,6 +422,9 @@ func TestRefusals(t *testing.T) {
 			{funcsource.New[int](funcsource.MaxPending(0)), t.Context(), time.Hour, "MaxPending is 0"},
 			{funcsource.New[int](funcsource.ConcurrentAcks(2)), t.Context(), time.Hour, "only to funcsource.Receive"},
 			{funcsource.Receive(receive, funcsource.ConcurrentAcks(0)), t.Context(), time.Hour, "ConcurrentAcks is 0"},
+			{funcsource.New[int](funcsource.RedeliveryDelay(0)), t.Context(), time.Hour, "RedeliveryDelay applies only"},
+			{funcsource.Receive(receive, funcsource.RedeliveryDelay(-1)), t.Context(), time.Hour, "must not be negative"},
+			{funcsource.Receive(receive, funcsource.MaxDeliveries(1)), t.Context(), time.Hour, "MaxDeliveries is 1"},
 			{funcsource.Receive[int](nil), t.Context(), time.Hour, "is nil"},
 		} {
 			_, err := connectortest.StartSource(c.source, 1, nil, &connectortest.Context{Ctx: c.ctx, Interval: c.interval})

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -17,11 +18,14 @@ import (
 type delivery struct {
 	// end is the number of records that the inbox has accepted, up to and including these.
 	end int64
-	// records is their number.
+	// records is their number, and room is what they hold of the inbox's room.
 	records int
+	room    int64
 	// checkpoint is the first snapshot that follows them, or 0.
 	checkpoint int64
-	ack        func(context.Context) error
+	// requestedAt is when that checkpoint was requested, or zero.
+	requestedAt time.Time
+	ack         func(context.Context) error
 }
 
 // inbox follows the deliveries of one reader from their acceptance to their acknowledgment. The records themselves
@@ -32,19 +36,28 @@ type inbox struct {
 	room  *semaphore.Weighted
 	// open ends when the reader has been closed, and nothing more will be acknowledged.
 	open   context.Context
-	finish context.CancelCauseFunc
+	cancel context.CancelCauseFunc
+	// receiving ends with open, or when the job begins to stop.
+	receiving     context.Context
+	stopReceiving context.CancelFunc
+	// entering counts the calls of accept that have found no room.
+	entering atomic.Int64
 
 	mu sync.Mutex
+	// progressed wakes awaitDemand.
+	progressed sync.Cond
+	pace       pace
 	// waiting is in the order of acceptance. Its first marked deliveries have a checkpoint, and those ids ascend.
 	waiting []delivery
 	marked  int
-	// accepted and emitted count records. Records are emitted in the order of acceptance.
-	accepted, emitted int64
+	// accepted, emitted and completed count records. Records are emitted in the order of acceptance, and are completed
+	// once a completed checkpoint holds their delivery.
+	accepted, emitted, completed int64
 	// deliveries and records count what is accepted and not yet acknowledged.
 	deliveries, records int
-	// requested is true if a checkpoint was requested since the last snapshot. The request stands until a later
+	// requestedAt is zero unless a checkpoint was requested since the last snapshot. The request stands until a later
 	// checkpoint completes, so it covers all deliveries up to the next snapshot, even if that snapshot fails.
-	requested bool
+	requestedAt time.Time
 	// snapshotted is emitted at the last snapshot.
 	snapshotted int64
 	// unread fires when the job has not read a waiting record for unreadTime, and then begins the problem stalled.
@@ -56,10 +69,20 @@ type inbox struct {
 
 func newInbox(ctx connector.ReaderContext, limit int) *inbox {
 	b := &inbox{ctx: ctx, limit: limit, room: semaphore.NewWeighted(int64(limit))}
-	b.open, b.finish = context.WithCancelCause(context.WithoutCancel(ctx.Context()))
+	b.open, b.cancel = context.WithCancelCause(context.WithoutCancel(ctx.Context()))
+	b.receiving, b.stopReceiving = context.WithCancel(b.open)
+	b.progressed.L = &b.mu
 	b.stalled = connector.NewRetry(ctx.Context(), "passing records to the job")
 	b.unread = time.AfterFunc(unreadTime, b.reportUnread)
 	return b
+}
+
+// finish ends open with errEnded.
+func (b *inbox) finish() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.cancel(errEnded)
+	b.progressed.Broadcast()
 }
 
 const unreadTime = 10 * time.Second
@@ -93,32 +116,37 @@ func (b *inbox) setGauges() {
 	b.ctx.SetGauge("unacknowledgedRecords", "", int64(b.records))
 }
 
-// weight returns the room that a delivery of n records takes.
-func (b *inbox) weight(n int) int64 { return int64(min(max(n, 1), b.limit)) }
-
 // accept waits for room, and calls store to put the n records of a delivery into the queue. It returns the
 // delivery's end. After an error nothing was stored.
 func (b *inbox) accept(ctx context.Context, n int, ack func(context.Context) error, store func()) (end int64, _ error) {
-	if !b.room.TryAcquire(b.weight(n)) {
+	defer b.ctx.Wake()
+	room := int64(min(max(n, 1), b.limit))
+	if !b.room.TryAcquire(room) {
+		b.entering.Add(1)
+		defer b.entering.Add(-1)
 		wait, cancel := context.WithCancel(ctx)
 		defer cancel()
-		defer context.AfterFunc(b.open, cancel)()
-		if b.room.Acquire(wait, b.weight(n)) != nil {
+		defer context.AfterFunc(b.receiving, cancel)()
+		switch {
+		case b.room.Acquire(wait, room) == nil:
+		case ctx.Err() != nil:
 			return 0, cmp.Or(context.Cause(b.open), context.Cause(ctx))
+		default: // The job is stopping. The records are in memory anyway, and no others will follow them.
+			room = 0
 		}
 	}
-	defer b.ctx.Wake()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err := context.Cause(b.open); err != nil {
 		return 0, err
 	}
-	if store(); b.accepted == b.emitted {
+	store()
+	if b.accepted == b.emitted {
 		b.watchUnread()
 	}
 	b.accepted += int64(n)
 	b.deliveries, b.records = b.deliveries+1, b.records+n
-	b.waiting = append(b.waiting, delivery{end: b.accepted, records: n, ack: ack})
+	b.waiting = append(b.waiting, delivery{end: b.accepted, records: n, room: room, ack: ack})
 	b.setGauges()
 	return b.accepted, nil
 }
@@ -132,12 +160,14 @@ func (b *inbox) take(limit int, move func(n int)) (connector.Status, error) {
 	}
 	n := min(int(b.accepted-b.emitted), limit)
 	move(n)
-	if b.emitted += int64(n); n > 0 {
+	b.emitted, b.pace.poll = b.emitted+int64(n), limit
+	if n > 0 {
 		b.watchUnread()
+		b.progressed.Broadcast()
 	}
 	// A part of a delivery counts too, because a rate limit may wait for a checkpoint before it admits the rest.
-	if !b.requested && (b.emitted > b.snapshotted || b.nextIsEmitted()) {
-		b.requested = true
+	if b.requestedAt.IsZero() && (b.emitted > b.snapshotted || b.nextIsEmitted()) {
+		b.requestedAt = time.Now()
 		b.ctx.SendEvent(checkpointRequest{})
 	}
 	b.setGauges()
@@ -160,9 +190,10 @@ func (b *inbox) mark(checkpoint int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for ; b.nextIsEmitted(); b.marked++ {
-		b.waiting[b.marked].checkpoint = checkpoint
+		d := &b.waiting[b.marked]
+		d.checkpoint, d.requestedAt = checkpoint, b.requestedAt
 	}
-	b.requested, b.snapshotted = false, b.emitted
+	b.requestedAt, b.snapshotted = time.Time{}, b.emitted
 }
 
 // complete removes the deliveries that a completed checkpoint holds. The caller must acknowledge and release each.
@@ -173,18 +204,28 @@ func (b *inbox) complete(checkpoint int64) []delivery {
 	for n < b.marked && b.waiting[n].checkpoint <= checkpoint {
 		n++
 	}
+	if n > 0 {
+		b.completed = b.waiting[n-1].end
+		if at := b.waiting[0].requestedAt; !at.IsZero() {
+			b.pace.checkpoint = time.Since(at)
+		}
+	}
 	safe := slices.Clone(b.waiting[:n])
 	b.waiting, b.marked = slices.Delete(b.waiting, 0, n), b.marked-n
 	return safe
 }
 
-// release frees the room of an acknowledged delivery.
-func (b *inbox) release(d delivery) {
+// release frees the room of an acknowledged delivery. It returns the number of deliveries that remain.
+func (b *inbox) release(d delivery) (others int) {
+	defer b.ctx.Wake()
+	defer b.room.Release(d.room)
 	b.mu.Lock()
+	defer b.mu.Unlock()
 	b.deliveries, b.records = b.deliveries-1, b.records-d.records
-	b.mu.Unlock()
-	b.room.Release(b.weight(d.records))
-	b.ctx.Wake()
+	if !b.pace.acksLag(b.deliveries) {
+		b.progressed.Broadcast()
+	}
+	return b.deliveries
 }
 
 // fail makes the next poll fail the attempt.

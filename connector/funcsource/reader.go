@@ -25,7 +25,7 @@ type form interface {
 	begin()
 	// acknowledge takes over deliveries that a completed checkpoint holds. It must not block.
 	acknowledge([]delivery)
-	// end finishes those acknowledgments, ends the inbox with errEnded, and waits for the form's goroutines.
+	// end finishes those acknowledgments, finishes the inbox, and waits for the form's goroutines.
 	end()
 }
 

@@ -23,7 +23,7 @@ type Source[T any] struct {
 // New returns a source whose records are those of [Source.Send].
 func New[T any](opts ...Option) *Source[T] {
 	c := newConfig(opts)
-	c.require(c.concurrentAcks == 0, "funcsource.ConcurrentAcks applies only to funcsource.Receive: remove it from funcsource.New")
+	c.require(c.receiveOnly == "", "funcsource.%s applies only to funcsource.Receive: remove it from funcsource.New", c.receiveOnly)
 	return &Source[T]{source: source{c}, door: door{opened: make(chan struct{})}}
 }
 
@@ -160,7 +160,7 @@ func (s *senders) acknowledge(safe []delivery) {
 
 func (s *senders) end() {
 	s.door.close(s)
-	s.inbox.finish(errEnded)
+	s.inbox.finish()
 }
 
 // await waits until the delivery with this end is safe.

@@ -4,11 +4,14 @@ package remote_test
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/connector/funcsource"
+	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/stream"
@@ -51,4 +54,34 @@ func TestSendIsRefusedAcrossProcesses(t *testing.T) {
 	f.build(func(j *stream.Job) stream.Stream[record] { return stream.From(j, "in", funcsource.New[record]()) })
 	_, err := testhost.PlanOf(f.job)
 	expect.Error(t, err, `"in"`, "takes its records from calls of Send")
+}
+
+func TestAStopFinishesTheAcceptedRecordsAcrossProcesses(t *testing.T) {
+	const messages = 500
+	f := newFixture(t)
+	var acknowledged atomic.Bool
+	queue := funcsource.Receive(func(ctx context.Context, emit funcsource.Emit[record]) error {
+		err := emit(func(context.Context) error { acknowledged.Store(true); return nil }, records(messages)...)
+		<-ctx.Done()
+		return err
+	})
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		return stream.Rebalance(stream.From(j, "in", ratelimit.Limit(queue, ratelimit.PerSecond(messages/2))))
+	})
+	e := f.start()
+	e.awaitRows("", 1)
+	f.must(e.Request(frame.Stop, savepointURL))
+	e.finish()
+	f.wantRows("", records(messages))
+	if !acknowledged.Load() {
+		t.Error("the stop has not acknowledged the batch")
+	}
+}
+
+func TestMaxDeliveriesEndsTheRestartsOfTheCluster(t *testing.T) {
+	f := newFixture(t)
+	queue := funcsource.Receive(func(context.Context, funcsource.Emit[record]) error { return errors.New("poison") }, funcsource.MaxDeliveries(4))
+	f.build(func(j *stream.Job) stream.Stream[record] { return stream.From(j, "in", queue) })
+	f.host.Restarts = 10
+	f.start().wantFailure(true, "poison", "failure 3 in a row")
 }
