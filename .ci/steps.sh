@@ -301,6 +301,12 @@ step_jetstream_all() {
   kill_matrix JetStreamLeaders -sink jetstream-cluster -leaders 8
 }
 
+step_rabbitmq() {
+  scripts/rabbitmq/rabbitmq.sh start "$work/rabbitmq"
+  real_tests "$thirdparty/rabbittest" ^TestReal "WEIR_RABBITMQ=$work/rabbitmq"
+  scripts/rabbitmq/rabbitmq.sh stop "$work/rabbitmq"
+}
+
 step_redis() {
   need redis-server redis-server
   real_tests "$thirdparty/redistest" ^TestReal WEIR_REDIS=1
@@ -551,7 +557,7 @@ stop_servers() {
   local dir
   # shellcheck disable=SC2046 # The output is a list of process ids.
   kill $(jobs -p) 2> /dev/null || true
-  for dir in "$work"/{kafka-*,flink,s3,azurite,hdfs,registry}; do
+  for dir in "$work"/{kafka-*,flink,s3,azurite,hdfs,registry,rabbitmq}; do
     [ -d "$dir" ] || continue
     local name=${dir##*/}
     "scripts/${name%%-*}/${name%%-*}.sh" stop "$dir" || true
