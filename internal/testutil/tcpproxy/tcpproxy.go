@@ -22,6 +22,7 @@ type Proxy struct {
 	ctx   context.Context
 	delay atomic.Int64
 	rate  atomic.Int64
+	bytes atomic.Int64
 	wg    sync.WaitGroup
 
 	mu     sync.Mutex
@@ -65,6 +66,9 @@ func (p *Proxy) Delay(d time.Duration) { p.delay.Store(int64(d)) }
 
 // Throttle limits the further data of each connection and direction to a rate, unless that is 0.
 func (p *Proxy) Throttle(bytesPerSecond int64) { p.rate.Store(bytesPerSecond) }
+
+// Bytes returns the size of the data that the proxy has received so far, from both sides of all connections.
+func (p *Proxy) Bytes() int64 { return p.bytes.Load() }
 
 // Silence drops all further data of the open connections, including delayed data. Neither side is told.
 func (p *Proxy) Silence() {
@@ -119,6 +123,7 @@ func (p *Proxy) forward(l *link, from, to net.Conn, delay *atomic.Int64) {
 			if err != nil {
 				return
 			}
+			p.bytes.Add(int64(n))
 			packets <- packet{slices.Clone(buffer[:n]), time.Now().Add(time.Duration(delay.Load()))}
 			if rate := p.rate.Load(); rate > 0 {
 				backoff.Sleep(p.ctx, time.Duration(n)*time.Second/time.Duration(rate))
