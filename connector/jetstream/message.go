@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -12,8 +13,8 @@ type Message struct {
 	Subject string
 	Data    []byte
 	// Header is nil if the message has no headers. The source removes the headers of atomic batches.
-	// The sink cannot write a header whose name begins with "Nats-": such a header is an instruction to
-	// the server, which could make it refuse a whole batch.
+	// The sink leaves out the headers whose names begin with "Nats-", and warns once. Such a header is an
+	// instruction to the server, which could make it refuse a whole batch.
 	Header nats.Header
 	// Sequence and Time are assigned by the server when it stores the message. The sink ignores them.
 	Sequence uint64
@@ -29,3 +30,9 @@ const (
 	batchSequenceHeader = "Nats-Batch-Sequence"
 	batchCommitHeader   = "Nats-Batch-Commit"
 )
+
+// isServerHeader reports whether a header's name has the prefix that NATS reserves.
+func isServerHeader(name string) bool {
+	const prefix = "Nats-"
+	return len(name) >= len(prefix) && strings.EqualFold(name[:len(prefix)], prefix)
+}

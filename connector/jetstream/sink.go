@@ -57,6 +57,7 @@ const defaultBatchSize = 1000
 // instead if these do not show what was published, or if the stream was created again or rolled back.
 //
 // The guarantee covers the stream. A subscriber of core NATS also receives batches that the stream refuses.
+// To copy the messages to another stream, use that stream's setting sources; republish does not work.
 func Sink[T any](stream, subject string, values codec.Codec[T], opts ...SinkOption) *StreamSink[T] {
 	return &StreamSink[T]{config: newSinkConfig(stream, subject, values != nil, true, opts), values: values}
 }

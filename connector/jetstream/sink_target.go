@@ -97,12 +97,11 @@ func (t *target) check(m *Message) (size int, err error) {
 }
 
 func checkHeader(name string, values []string) error {
-	const reserved = "Nats-"
 	switch {
 	case name == "" || strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r) }):
 		return errors.New("has an invalid name")
-	case strings.EqualFold(name[:min(len(name), len(reserved))], reserved), strings.EqualFold(name, markerHeader):
-		return errors.New("is reserved for the server or the sink, which needs no Nats-Msg-Id to prevent duplicates")
+	case strings.EqualFold(name, markerHeader):
+		return errors.New("is reserved for the sink's markers")
 	case slices.ContainsFunc(values, func(v string) bool { return strings.ContainsAny(v, "\r\n") }):
 		return errors.New("has a line break in its value")
 	}

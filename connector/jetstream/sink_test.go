@@ -205,7 +205,15 @@ func TestRealExpiredMarker(t *testing.T) {
 	must(t, j.commit(j.write("2")))
 	got, err := readAll(t, f.source(Until(Latest())), nil)
 	must(t, err)
-	wantValues(t, got, []string{"", "2"}) // The server has also replaced the record.
+	wantValues(t, got, []string{"2"})
+
+	// The server has also replaced the record, which only a function can recognize.
+	got, err = readAll(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
+		emit(m.Header.Get(natsjs.MarkerReasonHeader)+string(m.Data), 0)
+		return nil
+	}, URL(f.url), Until(Latest())), nil)
+	must(t, err)
+	wantValues(t, got, []string{"MaxAge", "2"})
 }
 
 // A purge makes room in a full stream, and deletes the marker in the middle of a checkpoint.
@@ -309,7 +317,7 @@ func TestRealUnwritableRecords(t *testing.T) {
 		"has a wildcard":         func(m *Message) { m.Subject = "s.*" },
 		"not among the subjects": func(m *Message) { m.Subject = "t.a" },
 		"max_payload":            func(m *Message) { m.Data = make([]byte, 4096-batchHeaderBytes+1) },
-		"is reserved":            func(m *Message) { m.Header = nats.Header{"Nats-Msg-Id": {"1"}} },
+		"is reserved":            func(m *Message) { m.Header = nats.Header{markerHeader: {"1"}} },
 		"invalid name":           func(m *Message) { m.Header = nats.Header{"a b": {"1"}} },
 		"line break":             func(m *Message) { m.Header = nats.Header{"a": {"1\r\n"}} },
 	}

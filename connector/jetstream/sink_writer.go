@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // targetAge is how old the settings of a stream may be when they refuse a message.
@@ -22,6 +24,8 @@ type writer struct {
 	config   *sinkConfig
 	target   *target
 	lookedUp time.Time
+	// warnedOfHeaders keeps the cost of the warning away from later records.
+	warnedOfHeaders bool
 
 	message Message
 	// records and times hold the messages of one Write, and buffer their bytes.
@@ -37,6 +41,10 @@ func openWriter(ctx connector.SinkContext, c *sinkConfig) (w *writer, err error)
 	w = &writer{ctx: ctx, config: c}
 	if err := w.lookUp(); err != nil {
 		return nil, err
+	}
+	if w.target.Config.RePublish != nil {
+		health.WarnOnce(ctx.Context(), "the stream "+c.stream+" republishes messages with the headers of the JetStream sink's atomic batches, "+
+			"so a stream on the republished subjects may store none of them; list "+c.stream+" among the sources of that stream instead")
 	}
 	w.Writer, err = c.log().OpenWriter(ctx)
 	return w, err
@@ -84,6 +92,7 @@ func (w *typedWriter[T]) encode(v T) (err error) {
 
 // add appends the encoded message to the records, or returns why the stream refuses it.
 func (w *writer) add(eventTime int64) (refusal, err error) {
+	w.dropServerHeaders()
 	if _, refusal = w.target.check(&w.message); refusal != nil && time.Since(w.lookedUp) > targetAge {
 		if err := w.lookUp(); err != nil {
 			return nil, err
@@ -96,6 +105,25 @@ func (w *writer) add(eventTime int64) (refusal, err error) {
 		w.records, w.times = append(w.records, w.buffer[start:]), append(w.times, eventTime)
 	}
 	return refusal, nil
+}
+
+// dropServerHeaders lets a job forward the headers that it has read. It changes a copy, because the map may belong to a record.
+func (w *writer) dropServerHeaders() {
+	original, copied := w.message.Header, false
+	for name := range original {
+		if !isServerHeader(name) {
+			continue
+		}
+		if !copied {
+			w.message.Header, copied = maps.Clone(original), true
+		}
+		delete(w.message.Header, name)
+	}
+	if copied && !w.warnedOfHeaders {
+		w.warnedOfHeaders = true
+		health.WarnOnce(w.ctx.Context(), "the JetStream sink leaves out the headers that begin with Nats-, which are instructions to the server; "+
+			"it needs no Nats-Msg-Id to prevent duplicates; to keep a value, copy it to a header with another name")
+	}
 }
 
 func (w *writer) store() error { return w.Writer.Write(w.records, w.times) }

@@ -41,7 +41,7 @@ type sourceConfig struct {
 // Source returns a source that reads a stream and decodes the data of each message with a codec. The time
 // at which the server has stored a message becomes its source timestamp. By default the source reads all
 // subjects with one subtask, starts at the oldest message and is unbounded. It leaves out the markers of
-// [Sink].
+// [Sink], and the server's delete markers, which are empty messages with the header Nats-Marker-Reason.
 //
 // The job fails if messages are deleted before the source has read them, unless it has [SkipMissing]. It
 // also fails if the stream is created again or loses its newest messages, because the stored position then
@@ -51,7 +51,7 @@ func Source[T any](stream string, values codec.Codec[T], opts ...SourceOption) *
 }
 
 // SourceFunc is like [Source], but decodes with a function that receives whole messages and may emit any
-// number of records for each.
+// number of records for each. The function also receives the server's delete markers.
 func SourceFunc[T any](stream string, fn Decoder[T], opts ...SourceOption) *StreamSource[T] {
 	return &StreamSource[T]{config: newSourceConfig(stream, fn != nil, opts), fn: fn}
 }

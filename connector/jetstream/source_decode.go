@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"time"
 
+	natsjs "github.com/nats-io/nats.go/jetstream"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
@@ -28,6 +30,8 @@ type Decoder[T any] func(m *Message, emit func(v T, millis int64)) error
 type decoder[T any] struct {
 	fetcher *fetcher
 	fn      Decoder[T]
+	// dataOnly is true for a codec, which cannot tell a delete marker from a record.
+	dataOnly bool
 	// together is nil unless the codec decodes batches.
 	together codec.BatchDecoder[T]
 	sampler  *jsonloss.Sampler
@@ -37,7 +41,7 @@ type decoder[T any] struct {
 }
 
 func newDecoder[T any](s *StreamSource[T], f *fetcher) *decoder[T] {
-	d := &decoder[T]{fetcher: f, fn: s.fn}
+	d := &decoder[T]{fetcher: f, fn: s.fn, dataOnly: s.values != nil}
 	d.panics.Log = f.reader.ctx.Logger()
 	values := s.values
 	if values == nil {
@@ -84,7 +88,7 @@ func (d *decoder[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 	if r == nil {
 		return err
 	}
-	messages := withoutMarkers(r.messages)
+	messages := withoutMarkers(r.messages, d.dataOnly)
 	if done, err := d.decodeTogether(messages, into); err != nil {
 		return err
 	} else if !done {
@@ -134,11 +138,16 @@ func (d *decoder[T]) decodeEach(messages []delivery, into *splitreader.Batch[T])
 	return nil
 }
 
-// withoutMarkers removes the markers of sinks in place.
-func withoutMarkers(messages []delivery) []delivery {
+// withoutMarkers removes the markers of sinks in place. If deleteMarkers is true, it also removes the empty messages
+// that the server stores when the last message of a subject expires.
+func withoutMarkers(messages []delivery, deleteMarkers bool) []delivery {
 	kept := messages[:0]
 	for _, m := range messages {
-		if h := m.Headers(); h[markerHeader] == nil && !replacesMarker(m.Subject(), h) {
+		h := m.Headers()
+		if deleteMarkers && len(m.Data()) == 0 && h[natsjs.MarkerReasonHeader] != nil {
+			continue
+		}
+		if h[markerHeader] == nil && !replacesMarker(m.Subject(), h) {
 			kept = append(kept, m)
 		}
 	}
