@@ -45,7 +45,7 @@ type sourceConfig struct {
 //
 // The job fails if messages are deleted before the source has read them, unless it has [SkipMissing]. It
 // also fails if the stream is created again or loses its newest messages, because the stored position then
-// means nothing. A restored source must have the same stream and [Subjects], and [Until] only if it had it before.
+// means nothing. A restored source must have the same stream, and [Until] only if it had it before.
 func Source[T any](stream string, values codec.Codec[T], opts ...SourceOption) *StreamSource[T] {
 	return &StreamSource[T]{config: newSourceConfig(stream, values != nil, opts), values: values}
 }
@@ -80,6 +80,10 @@ func newSourceConfig(stream string, decodes bool, opts []SourceOption) sourceCon
 // Subjects makes the source read only the messages that match one of the filters, which may contain the
 // wildcards * and >. Each filter is a split with its own order and watermark, so n filters can use n
 // subtasks. The filters must not overlap.
+//
+// A restored source without [Until] may have other filters. A new filter begins at the oldest message, and
+// must not overlap any filter that the source has had. A removed filter keeps its position, and resumes
+// there if it is added again.
 //
 // The server does not keep the subject of a deleted message. Any message that is deleted before a split
 // has passed it therefore counts as missing; see [SkipMissing]. A split without messages of its own

@@ -12,12 +12,15 @@ import (
 // startAgain is the remedy for a stored position that cannot be used.
 const startAgain = "give the source another id and start with --allow-non-restored-state, which keeps the job's other state, or start with --fresh"
 
-// enumerator makes one split for each filter when the job first starts. A filter's reader follows from its index.
+// enumerator makes one split for each filter when the source first has that filter. The split of a removed filter
+// stays unassigned, so that it resumes if the filter returns. A filter's reader follows from its index.
 type enumerator struct {
 	ctx    connector.EnumeratorContext[Split]
 	config *sourceConfig
 	start  Position
 	state  enumeration
+	// added holds the filters that have no split yet. No reader gets splits until it is empty.
+	added []string
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
@@ -29,28 +32,62 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, rest
 		e.state = restored.stored
 		e.state.Unassigned = slices.Clone(e.state.Unassigned)
 	}
-	switch was := &e.state; {
-	case !was.started():
-	case was.Stream != c.stream || !slices.Equal(was.Filters, c.filters):
-		return nil, fatalf("the snapshot holds positions for the subjects %v of stream %s, but the source now reads %v of %s; "+
-			"undo the change and read further subjects with a second source, or %s", was.Filters, was.Stream, c.filters, c.stream, startAgain)
-	case was.Bounded != (c.stop != nil):
-		return nil, fatalf("jetstream.Until was added or removed since the snapshot; undo the change, or %s", startAgain)
-	}
+	e.added = without(c.filters, e.state.Filters)
 	if at, ok := connector.ChooseStart(ctx, e.start.String(), e.state.started()); ok {
 		e.start = Timestamp(at)
+	}
+	if e.state.started() {
+		if err := e.checkChange(); err != nil {
+			return nil, err
+		}
+		e.start = Earliest() // The start position applies only to the job's first start.
+		e.reportChange()
 	}
 	return e, nil
 }
 
+func without(filters, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(filters), func(f string) bool { return slices.Contains(others, f) })
+}
+
+// checkChange refuses the settings that the restored positions cannot serve.
+func (e *enumerator) checkChange() error {
+	was, c := &e.state, e.config
+	var problem string
+	switch {
+	case was.Bounded != (c.stop != nil):
+		return fatalf("jetstream.Until was added or removed since the snapshot; undo the change, or %s", startAgain)
+	case was.Stream != c.stream:
+		problem = "positions do not apply to another stream"
+	case was.Bounded && !slices.Equal(was.Filters, c.filters):
+		problem = "a source with jetstream.Until cannot change its filters"
+	case slices.ContainsFunc(e.added, func(f string) bool { return overlapsAny(f, was.Filters) }):
+		problem = "a new filter that overlaps an earlier filter would read messages twice"
+	default:
+		return nil
+	}
+	return fatalf("the snapshot holds positions for the subjects %v of stream %s, but the source now reads %v of %s, and %s; undo the change, or %s",
+		was.Filters, was.Stream, c.filters, c.stream, problem, startAgain)
+}
+
+func (e *enumerator) reportChange() {
+	log := e.ctx.Logger().With("stream", e.config.stream)
+	if len(e.added) > 0 {
+		log.Warn("the JetStream source reads its new filters from the oldest message; records that are older than the job's event time are late", "filters", e.added)
+	}
+	if removed := without(e.state.Filters, e.config.filters); len(removed) > 0 {
+		log.Info("the JetStream source no longer reads some filters, and keeps their positions", "filters", removed)
+	}
+}
+
 func (e *enumerator) Start() error {
-	if !e.state.started() {
+	if len(e.added) > 0 {
 		e.ctx.CallAsync(e.locate, e.located, 0, 0)
 	}
 	return nil
 }
 
-// locate returns the cursor at which all splits begin.
+// locate returns the cursor at which the splits of the added filters begin.
 func (e *enumerator) locate(ctx context.Context) (any, error) {
 	c := &connection{clientConfig: &e.config.clientConfig}
 	defer c.close()
@@ -102,7 +139,7 @@ func (e *enumerator) checkFilters(stream *natsjs.StreamConfig) error {
 	if len(stream.Subjects) == 0 || len(stream.Sources) > 0 || stream.SubjectTransform != nil {
 		return nil // Messages can have other subjects than the stream.
 	}
-	for _, f := range e.config.filters {
+	for _, f := range e.added {
 		if !overlapsAny(f, stream.Subjects) {
 			return fatalf("the filter %s matches none of the subjects %v of the stream %s; correct jetstream.Subjects", f, stream.Subjects, stream.Name)
 		}
@@ -115,10 +152,12 @@ func (e *enumerator) located(result any, err error) error {
 		return err
 	}
 	first := result.(cursor)
-	e.state = enumeration{Stream: e.config.stream, Filters: e.config.filters, Bounded: e.config.stop != nil}
-	for _, first.Filter = range e.config.filters {
+	e.state.Stream, e.state.Bounded = e.config.stream, e.config.stop != nil
+	e.state.Filters = slices.Sorted(slices.Values(slices.Concat(e.state.Filters, e.added)))
+	for _, first.Filter = range e.added {
 		e.state.Unassigned = append(e.state.Unassigned, first)
 	}
+	e.added = nil
 	for _, subtask := range e.ctx.Readers() {
 		if err := e.AddReader(subtask); err != nil {
 			return err
@@ -129,12 +168,13 @@ func (e *enumerator) located(result any, err error) error {
 
 // AddReader gives a reader all its splits in one assignment, which may be empty.
 func (e *enumerator) AddReader(subtask int) error {
-	if !e.state.started() {
+	if len(e.added) > 0 {
 		return nil
 	}
 	var splits []Split
 	e.state.Unassigned = slices.DeleteFunc(e.state.Unassigned, func(c cursor) bool {
-		owned := max(0, slices.Index(e.state.Filters, c.Filter))%e.ctx.Parallelism() == subtask
+		index := slices.Index(e.config.filters, c.Filter)
+		owned := index >= 0 && index%e.ctx.Parallelism() == subtask
 		if owned {
 			splits = append(splits, Split{c})
 		}

@@ -81,6 +81,7 @@ type Enumeration struct{ stored enumeration }
 
 type enumeration struct {
 	// Stream, Filters and Bounded are the settings from which the splits were made. Stream is empty before that.
+	// Filters and Unassigned include the filters that the source no longer reads.
 	Stream     string   `json:"stream,omitempty"`
 	Filters    []string `json:"filters,omitempty"`
 	Bounded    bool     `json:"bounded,omitempty"`

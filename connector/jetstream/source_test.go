@@ -80,11 +80,36 @@ func TestRealSourceRefusals(t *testing.T) {
 		{f.source(Subjects("s.*.b", "s.a.>")), nil, "overlap"},
 		{f.source(Subjects("s.>.a")), nil, "not a subject filter"},
 		{f.source(Subjects("t.a")), nil, "matches none"},
-		{f.source(Subjects("s.a", "s.b")), snapshot, "undo the change"},
+		{f.source(Subjects("s.*")), snapshot, "overlaps an earlier filter"},
+		{f.source(Subjects("s.a", "t.a")), snapshot, "matches none"},
+		{Source("QUEUE", codec.String(), URL(f.url), Subjects("s.a")), snapshot, "another stream"},
+		{f.source(Subjects("s.a", "s.b"), Until(Latest())), unassigned(t, cursor{Stream: "S", Filter: "s.a", Next: 1}), "cannot change its filters"},
 		{f.source(Subjects("s.a"), Until(Latest())), snapshot, "jetstream.Until"},
 	} {
 		_, err := readAll(t, c.source, c.from)
 		wantFatal(t, err, c.want)
+	}
+}
+
+func TestRealFiltersChangeAtARestore(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	var snapshot *connectortest.SourceSnapshot
+	for i, step := range []struct{ filters, want []string }{
+		{[]string{"s.b"}, []string{"b0"}},
+		{[]string{"s.a", "s.b"}, []string{"a0", "a1", "b1"}},
+		{[]string{"s.b"}, []string{"b2"}},
+		{[]string{"s.b"}, []string{"b3"}},
+		{[]string{"s.a", "s.b"}, []string{"a2", "a3", "a4", "b4"}},
+	} {
+		f.Put("s.a", fmt.Sprint("a", i))
+		f.Put("s.b", fmt.Sprint("b", i))
+		run, err := connectortest.StartSource(f.source(Subjects(step.filters...), StartAt(Sequence(2))), 1+i%2, snapshot, nil)
+		must(t, err)
+		must(t, run.Count(deadline(t), len(step.want)))
+		snapshot, err = run.Snapshot(1)
+		must(t, errors.Join(err, run.Close()))
+		wantValues(t, slices.Sorted(slices.Values(run.Values())), step.want)
 	}
 }
 
