@@ -22,6 +22,8 @@ const (
 	pingInterval = 3 * time.Second
 )
 
+var errInterrupted = errors.New("the connection was interrupted")
+
 // connection is a client that connects at its first use. It is safe for concurrent use.
 type connection struct {
 	*clientConfig

@@ -5,6 +5,7 @@ package jetstream
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strconv"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 )
@@ -104,6 +106,44 @@ func start(t *testing.T, s *StreamSource[string], from *connectortest.SourceSnap
 	must(t, err)
 	t.Cleanup(func() { _ = run.Close() })
 	return run
+}
+
+// monitored returns a context and a logger whose warnings go to log.
+func monitored(t *testing.T) (ctx context.Context, logger *slog.Logger, log lines) {
+	log = make(lines, 100)
+	logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	return health.NewContext(deadline(t), health.NewMonitor(logger)), logger, log
+}
+
+func startWithLog(t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot) (*sourceRun, lines) {
+	t.Helper()
+	ctx, logger, log := monitored(t)
+	run, err := connectortest.StartSource(s, 1, from, &connectortest.Context{Ctx: ctx, Log: logger})
+	must(t, err)
+	t.Cleanup(func() { _ = run.Close() })
+	return run, log
+}
+
+// wantNext checks the first records of a source.
+func wantNext(t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot, want ...string) {
+	t.Helper()
+	run := start(t, s, from)
+	must(t, run.Count(deadline(t), len(want)))
+	wantValues(t, run.Values(), want)
+}
+
+func caughtUpAt(run *sourceRun, filter string, s *StreamSource[string]) time.Time {
+	at, _ := connector.CaughtUp(run.Reader(0), Split{cursor{Stream: s.config.stream, Filter: filter}}.SplitID())
+	return at
+}
+
+// awaitCaughtUp runs a source until a new request has shown that each split is at its end.
+func awaitCaughtUp(t *testing.T, run *sourceRun, s *StreamSource[string]) {
+	t.Helper()
+	called := time.Now()
+	for _, filter := range s.config.filters {
+		stepUntil(t, run, "caught up", func() bool { return caughtUpAt(run, filter, s).After(called) })
+	}
 }
 
 // readAll runs a source to its end or its first error.

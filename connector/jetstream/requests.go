@@ -86,3 +86,8 @@ func firstOf(info *natsjs.StreamInfo) int64 {
 
 // endOf returns the sequence of the next message.
 func endOf(info *natsjs.StreamInfo) int64 { return int64(info.State.LastSeq) + 1 }
+
+// hasTrimmed reports whether the stream has had a sequence, and has deleted all messages up to it.
+func hasTrimmed(info *natsjs.StreamInfo, sequence int64) bool {
+	return sequence >= max(1, int64(info.Config.FirstSeq)) && sequence < firstOf(info)
+}

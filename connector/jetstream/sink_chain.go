@@ -131,18 +131,25 @@ func (p *publisher) placeOfAnchor(ctx context.Context, c *chain, anchor *storedM
 	if err != nil {
 		return nil, err
 	}
-	var replaced, ownOpen, otherOpen bool
+	var replaced, redated, ownOpen, otherOpen bool
 	for name, i := range c.intents.known {
 		sameStream := i.Created == p.target.Created.UnixNano()
 		if sameStream && i.Base == anchor.Sequence {
 			return &i.From, nil // No complete batch has followed the anchor.
 		}
-		replaced = replaced || !sameStream || i.Base > anchor.Sequence
+		// Maintenance can give the same stream a later creation time. A stream that was created again would
+		// have to grow past the marker's sequence and delete it to look the same.
+		outlived := p.target.Created.UnixNano() > i.Created && hasTrimmed(p.target.StreamInfo, i.Base)
+		redated = redated || outlived
+		replaced = replaced || !sameStream && !outlived || i.Base > anchor.Sequence
 		ownOpen = ownOpen || i.To > recorded && c.intents.own[name]
 		otherOpen = otherOpen || i.To > recorded && !c.intents.own[name]
 	}
 	if replaced || otherOpen || ownOpen && !c.sure {
 		return nil, p.lostMarker(ctx, c, anchor, replaced)
+	}
+	if redated {
+		p.committer.Logger().Warn("the stream reports a later creation time, as it may after maintenance; if it was created again, it lacks the earlier records of the JetStream sink", "stream", p.config.stream)
 	}
 	at := place{Marker: recorded}
 	if c.sure && c.place.Marker >= recorded {
@@ -178,6 +185,7 @@ const (
 	codeAccountFull    natsjs.ErrorCode = 10002
 	codeServerFull     natsjs.ErrorCode = 10023
 	codeStoreFailed    natsjs.ErrorCode = 10077
+	codeNoTier         natsjs.ErrorCode = 10120
 	codeTooManyBatches natsjs.ErrorCode = 10210
 	codeBatchTooLarge  natsjs.ErrorCode = 10199
 )

@@ -138,7 +138,7 @@ func (s *sender) await(ctx context.Context) (int64, error) {
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
 			return 0, err
 		case !s.nc.IsConnected() || s.nc.Stats().Reconnects != s.reconnects:
-			return 0, errors.New("the connection was interrupted")
+			return 0, errInterrupted
 		default:
 			continue
 		}

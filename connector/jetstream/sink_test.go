@@ -355,3 +355,46 @@ func TestRealUnwritableRecords(t *testing.T) {
 	must(t, err)
 	wantValues(t, got, []string{"s.amap[Trace:[a x]] 1", fmt.Sprint("s.outmap[] ", len(largest))})
 }
+
+func TestRealForwardedHeaders(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	header := nats.Header{natsjs.MsgIDHeader: {"1"}, natsjs.ExpectedStreamHeader: {"IN"}, "Trace": {"7"}}
+	j := newSinkJob(t, SinkFunc("S", "s.out", func(v string, m *Message) error {
+		m.Data, m.Header = []byte(v), header
+		return nil
+	}, URL(f.url)))
+	ctx, _, log := monitored(t)
+	must(t, j.startIn(ctx))
+	must(t, j.commit(j.write("a", "b")))
+	log.await(t, "leaves out the headers")
+	wantNext(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
+		emit(fmt.Sprint(string(m.Data), m.Header), 0)
+		return nil
+	}, URL(f.url)), nil, "amap[Trace:[7]]", "bmap[Trace:[7]]")
+	if len(header) != 3 {
+		t.Errorf("the sink has changed the record's headers to %v", header)
+	}
+}
+
+// The sink warns of republish. The remedy is also the manual's way to fill a work queue.
+func TestRealOutputIsCopiedBySources(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.change(func(c *natsjs.StreamConfig) { c.RePublish = &natsjs.RePublish{Source: "s.>", Destination: "copy.>"} })
+	j := newSinkJob(t, Sink("S", "s.out", codec.String(), URL(f.url)))
+	ctx, _, log := monitored(t)
+	must(t, j.startIn(ctx))
+	log.await(t, "list S among the sources")
+	must(t, j.commit(j.write("a", "b")))
+	queue := f.Create(natsjs.StreamConfig{Name: "Q", Retention: natsjs.WorkQueuePolicy, Sources: []*natsjs.StreamSource{{Name: "S", FilterSubject: "s.out"}}})
+	for i, want := range []string{"a", "b"} {
+		natstest.Await(t, func(ctx context.Context) error {
+			m, err := queue.GetMsg(ctx, uint64(i+1))
+			if err == nil && string(m.Data) != want {
+				t.Errorf("the queue has %q, want %q", m.Data, want)
+			}
+			return err
+		})
+	}
+}

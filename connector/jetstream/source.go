@@ -87,7 +87,7 @@ func newSourceConfig(stream string, decodes bool, opts []SourceOption) sourceCon
 //
 // The server does not keep the subject of a deleted message. Any message that is deleted before a split
 // has passed it therefore counts as missing; see [SkipMissing]. A split without messages of its own
-// follows the end of the stream within a second.
+// follows the end of the stream within about a second.
 func Subjects(filters ...string) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.filters = append(c.filters, filters...) })
 }
@@ -106,7 +106,10 @@ func Until(p Position) SourceOption {
 // SkipMissing makes the source continue after messages that were deleted before it could read them, whether
 // by the stream's limits, a purge, a rollup or a request. It reports them as skipped, once for each filter,
 // and counts them as "messagesMissing". A stream that keeps only the last messages of each subject needs
-// the option, and so may a mirror with a filter.
+// the option.
+//
+// A mirror with a filter lacks the sequences of other subjects, which look like deleted messages. There, only
+// the sequences before the mirror's oldest message count as missing.
 //
 // Messages that were already deleted when the job first started are not missing, unless [Sequence] names one.
 func SkipMissing() SourceOption {

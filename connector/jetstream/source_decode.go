@@ -106,7 +106,7 @@ func (d *decoder[T]) decodeTogether(messages []delivery, into *splitreader.Batch
 	}
 	d.data = d.data[:0]
 	for _, m := range messages {
-		d.data = append(d.data, m.Data())
+		d.data = append(d.data, m.Data)
 	}
 	defer clear(d.data)
 	if done, err = splitreader.DecodeTogether(d.together, into, d.data, &d.panics); done {
@@ -143,11 +143,11 @@ func (d *decoder[T]) decodeEach(messages []delivery, into *splitreader.Batch[T])
 func withoutMarkers(messages []delivery, deleteMarkers bool) []delivery {
 	kept := messages[:0]
 	for _, m := range messages {
-		h := m.Headers()
-		if deleteMarkers && len(m.Data()) == 0 && h[natsjs.MarkerReasonHeader] != nil {
+		h := m.Header
+		if deleteMarkers && len(m.Data) == 0 && h[natsjs.MarkerReasonHeader] != nil {
 			continue
 		}
-		if h[markerHeader] == nil && !replacesMarker(m.Subject(), h) {
+		if h[markerHeader] == nil && !replacesMarker(m.Subject, h) {
 			kept = append(kept, m)
 		}
 	}
@@ -155,14 +155,14 @@ func withoutMarkers(messages []delivery, deleteMarkers bool) []delivery {
 }
 
 func (d delivery) message() Message {
-	h := d.Headers()
+	h := d.Header
 	delete(h, batchIDHeader)
 	delete(h, batchSequenceHeader)
 	delete(h, batchCommitHeader)
 	if len(h) == 0 {
 		h = nil
 	}
-	return Message{Subject: d.Subject(), Data: d.Data(), Header: h, Sequence: uint64(d.sequence), Time: time.Unix(0, d.time).UTC()}
+	return Message{Subject: d.Subject, Data: d.Data, Header: h, Sequence: uint64(d.sequence), Time: time.Unix(0, d.time).UTC()}
 }
 
 func sequenceBefore(end, _ int64) string { return fmt.Sprint("sequence ", end-1) }

@@ -107,7 +107,7 @@ func (e *enumerator) firstCursor(ctx context.Context, c *connection) (first curs
 	if err := e.checkFilters(&info.Config); err != nil {
 		return first, err
 	}
-	first = cursor{Stream: c.stream, Created: info.Created.UnixNano()}
+	first = cursor{Stream: c.stream, Created: info.Created.UnixNano(), Time: lastTimeOf(info)}
 	if first.Next, err = e.start.resolve(ctx, c, info); err != nil {
 		return first, err
 	}
@@ -116,9 +116,6 @@ func (e *enumerator) firstCursor(ctx context.Context, c *connection) (first curs
 	}
 	if first.Next < firstOf(info) && !e.config.skipMissing {
 		return first, fatalf("the source cannot start at %v, because the stream %s has deleted its messages before sequence %d; correct jetstream.StartAt, or add jetstream.SkipMissing", e.start, c.stream, firstOf(info))
-	}
-	if first.Next == endOf(info) {
-		first.Time = lastTimeOf(info)
 	}
 	if stop := e.config.stop; stop != nil {
 		if first.Stop, err = stop.resolve(ctx, c, info); err != nil {

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	natsjs "github.com/nats-io/nats.go/jetstream"
+
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
@@ -16,7 +18,7 @@ import (
 const (
 	// runMessages is the most messages in a run.
 	runMessages = 1024
-	// probeInterval is how often a fetcher without messages asks for the end of the stream.
+	// probeInterval is how often a fetcher without messages compares its cursor with the end of the stream.
 	probeInterval = 200 * time.Millisecond
 	// stallTime is how long a consumer may fail to deliver a message that exists.
 	stallTime = 15 * time.Second
@@ -46,6 +48,8 @@ type fetcher struct {
 	gaps   gapState
 	// probeAt is when the next probe is due. stalledSince is when one first found an undelivered message.
 	probeAt, stalledSince time.Time
+	// movedAt is when messages last moved the cursor. An older description of the stream may end before the cursor.
+	movedAt time.Time
 
 	retry    *connector.Retry
 	patience patience
@@ -75,7 +79,11 @@ func (f *fetcher) next(ctx context.Context) (*run, error) {
 		}
 		if err != nil {
 			f.retry.Failed(f.reader.conn.address, err)
-			f.closeConsumer()
+			f.progress.confirm(0, time.Time{})
+			// An answer may be late because it waits behind messages, which a new consumer would fetch again.
+			if c := f.consumer.Load(); c == nil || !c.usable() || !errors.Is(err, context.DeadlineExceeded) {
+				f.closeConsumer()
+			}
 			f.pause = min(max(2*f.pause, minRetryPause), maxRetryPause)
 			backoff.Sleep(ctx, f.pause)
 		}
@@ -126,12 +134,13 @@ func (f *fetcher) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	c, err := openConsumer(ctx, f.reader.conn, &info.Config, &f.cursor)
+	c, err := openConsumer(ctx, f.reader, &info.Config, &f.cursor)
 	if err != nil {
 		return err
 	}
-	if _, err = f.checkStream(ctx); err == nil {
-		err = f.checkLastMessage(ctx)
+	after, err := f.checkStream(ctx)
+	if err == nil {
+		err = f.checkLastMessage(ctx, after)
 	}
 	if err != nil {
 		c.close(ctx)
@@ -140,7 +149,9 @@ func (f *fetcher) open(ctx context.Context) error {
 	if f.progress.firstEnd.CompareAndSwap(0, endOf(info)) {
 		f.reader.ctx.Wake()
 	}
+	c.start(f.reader.ctx.Context())
 	f.consumer.Store(c)
+	f.gaps.sparse, f.gaps.waited = isSparse(after), false
 	f.probeAt, f.stalledSince = time.Now(), time.Time{}
 	return nil
 }
@@ -163,7 +174,7 @@ func (f *fetcher) checkTaken(ctx context.Context) error {
 	for _, d := range f.taken {
 		f.cursor.Time = max(f.cursor.Time, d.time)
 	}
-	f.taken, f.checked = nil, messages
+	f.taken, f.checked, f.movedAt, f.gaps.waited = nil, messages, time.Now(), false
 	f.progress.confirm(0, time.Time{})
 	f.working()
 	return nil
@@ -171,21 +182,26 @@ func (f *fetcher) checkTaken(ctx context.Context) error {
 
 // probe moves the cursor to the end of the stream if no message of the split lies before it.
 func (f *fetcher) probe(ctx context.Context, c *consumer) error {
-	asked := time.Now()
-	info, err := f.checkStream(ctx)
+	info, asked, err := f.reader.watch.since(ctx, f.movedAt)
+	if err == nil {
+		err = f.checkInfo(ctx, info)
+	}
 	if err != nil {
 		return err
 	}
 	if c.interrupted() {
-		return f.reader.conn.explain(errors.New("the connection was interrupted"))
+		return f.reader.conn.explain(errInterrupted)
 	}
 	if end := f.cursor.limit(endOf(info)); end > f.cursor.Next {
-		m, err := f.reader.conn.message(ctx, messageQuery{Sequence: f.cursor.Next, NextFor: f.cursor.Filter})
-		if err != nil {
-			return err
+		if c.busy() { // The consumer notices by itself if its request gets no answer.
+			f.stalledSince = time.Time{}
+			return f.awaitDelivery()
 		}
-		if m != nil && m.Sequence < end {
-			return f.awaitDelivery(m.Sequence)
+		switch due, err := f.messageDue(ctx, c, info, end); {
+		case err != nil:
+			return err
+		case due:
+			return f.awaitDelivery()
 		}
 		if err := f.pass(ctx, nil, end); err != nil {
 			return err
@@ -193,19 +209,38 @@ func (f *fetcher) probe(ctx context.Context, c *consumer) error {
 		f.cursor.Time = max(f.cursor.Time, lastTimeOf(info))
 	}
 	f.progress.confirm(f.cursor.Next, asked)
+	f.gaps.waited = true
 	f.probeAt = time.Now().Add(probeInterval)
 	f.working()
 	return nil
 }
 
-func (f *fetcher) awaitDelivery(sequence int64) error {
+// messageDue reports whether the consumer has a message to deliver. If it has none, the split has none before end.
+func (f *fetcher) messageDue(ctx context.Context, c *consumer, info *natsjs.StreamInfo, end int64) (due bool, err error) {
+	conn, q := f.reader.conn, messageQuery{Sequence: f.cursor.Next, NextFor: f.cursor.Filter}
+	if conn.answerMayNotFit(info) {
+		// The consumer's count may lag, so it can only show that a message exists.
+		if n, err := c.untaken(ctx); err != nil || n > 0 {
+			return n > 0, conn.explain(err)
+		}
+	}
+	var m *storedMessage
+	if f.reader.sawLarge.Load() {
+		m, err = conn.locate(ctx, info, q)
+	} else { // A large answer is now too unlikely to justify a new consumer for each probe.
+		m, err = conn.message(ctx, q)
+	}
+	return m != nil && m.Sequence < end, err
+}
+
+func (f *fetcher) awaitDelivery() error {
 	now := time.Now()
 	f.progress.confirm(0, time.Time{})
 	if f.probeAt = now.Add(probeInterval); f.stalledSince.IsZero() {
 		f.stalledSince = now
 	}
 	if now.Sub(f.stalledSince) > stallTime {
-		return f.reader.conn.explain(fmt.Errorf("the consumer has not delivered sequence %d for %v", sequence, stallTime))
+		return f.reader.conn.explain(fmt.Errorf("the consumer has not delivered the message after sequence %d for %v", f.cursor.Next-1, stallTime))
 	}
 	return nil
 }

@@ -38,6 +38,8 @@ type gapState struct {
 	// holes is the last list of the deleted sequences after the stream's first, in order.
 	holes          []uint64
 	warnedUnlisted bool
+	// sparse is the stream's isSparse. waited is true if the consumer has delivered nothing since it was at the end.
+	sparse, waited bool
 }
 
 // pass moves the cursor over the messages and on to end, unless messages are missing on the way.
@@ -48,7 +50,7 @@ func (f *fetcher) pass(ctx context.Context, messages []delivery, end int64) (err
 	}
 	c.AtEdge = c.AtEdge && time.Now().Before(f.gaps.edgeUntil)
 	gaps := gapsBetween(c.Next, messages, end)
-	if len(gaps) > 0 && (c.filtered() || c.AtEdge) {
+	if len(gaps) > 0 && (c.filtered() || c.AtEdge || f.gaps.sparse) {
 		if gaps, err = f.deletedAmong(ctx, gaps, &c); err != nil {
 			return err
 		}
@@ -97,11 +99,14 @@ func (f *fetcher) deletedAmong(ctx context.Context, gaps []span, c *cursor) (del
 	backoff.Sleep(ctx, time.Until(f.gaps.nextCheck))
 	f.gaps.nextCheck = time.Now().Add(gapCheckInterval)
 	info, err := f.checkStream(ctx)
-	if err == nil && c.filtered() {
+	if err == nil && c.filtered() && !f.gaps.sparse {
 		info, err = f.listHoles(ctx, info)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if f.gaps.sparse {
+		gaps, c.Holes = f.trimmedFromMirror(gaps, info), 0
 	}
 	first, trimmed := firstOf(info), int64(0)
 	for _, g := range gaps {
@@ -146,7 +151,10 @@ func (f *fetcher) listHoles(ctx context.Context, info *natsjs.StreamInfo) (*nats
 		}
 		return info, nil
 	}
-	info, err := f.checkStream(ctx, natsjs.WithDeletedDetails(true))
+	info, err := f.reader.conn.streamInfo(ctx, natsjs.WithDeletedDetails(true))
+	if err == nil {
+		err = f.checkInfo(ctx, info)
+	}
 	if err == nil {
 		g.holes = slices.Sorted(slices.Values(info.State.Deleted))
 		g.nextCheck = g.nextCheck.Add(holeCost * time.Duration(len(g.holes)))
@@ -164,7 +172,7 @@ func holesIn(holes []uint64, s span) []uint64 {
 // countHoles sets Holes and Horizon of the cursor at which a job first starts.
 func countHoles(ctx context.Context, conn *connection, info *natsjs.StreamInfo, c *cursor) (err error) {
 	horizon := c.limit(endOf(info))
-	if info.State.NumDeleted == 0 || horizon <= c.Next {
+	if info.State.NumDeleted == 0 || horizon <= c.Next || isSparse(info) {
 		return nil
 	}
 	c.Holes, c.Horizon = int64(info.State.NumDeleted), horizon
@@ -189,6 +197,9 @@ func (f *fetcher) reportMissing(n, near int64) error {
 	subjects := ""
 	if c.filtered() {
 		subjects = " Their subjects are unknown and may match " + c.Filter + "."
+	}
+	if f.gaps.sparse {
+		subjects += " The number includes the sequences that the mirror's filter has left out, which may be all of them."
 	}
 	return fatalf("the stream %s has deleted %s near sequence %d that the source has not read, by its limits, a purge or a request.%s "+
 		"To continue without them, add jetstream.SkipMissing to the source, or start with --fresh. To prevent this, raise the stream's limits; "+

@@ -65,7 +65,7 @@ func (p Position) resolve(ctx context.Context, c *connection, info *natsjs.Strea
 	case p.kind == latest, p.time.After(info.State.LastTime):
 		return endOf(info), nil
 	}
-	m, err := c.message(ctx, messageQuery{StartTime: &p.time, NextFor: allSubjects})
+	m, err := c.locate(ctx, info, messageQuery{StartTime: &p.time, NextFor: allSubjects})
 	if m == nil {
 		return endOf(info), err
 	}

@@ -14,6 +14,8 @@ import (
 type progress struct {
 	// firstEnd is the end of the stream that the fetcher has seen first, or 0.
 	firstEnd atomic.Int64
+	// created is the creation time under which the fetcher has last recognized the stream.
+	created atomic.Int64
 
 	mu sync.Mutex
 	// emitted is the reader's position, and holes is the cursor's Holes there.
@@ -88,13 +90,13 @@ func (f *fetcher) reportLag(ctx context.Context, split cursor) {
 
 // lag returns the number of messages that are not emitted. While a filter has no consumer, it includes other subjects.
 func (f *fetcher) lag(ctx context.Context, split *cursor) int64 {
-	info, err := f.reader.conn.streamInfo(ctx)
+	info, _, err := f.reader.watch.since(ctx, time.Time{})
 	if err != nil {
 		return connector.UnknownGauge
 	}
 	emitted, waiting := f.progress.waiting()
 	lag := max(0, split.limit(endOf(info))-emitted)
-	if c := f.consumer.Load(); c != nil && split.filtered() && lag > 0 {
+	if c := f.consumer.Load(); c != nil && (split.filtered() || isSparse(info)) && lag > 0 {
 		if untaken, err := c.untaken(ctx); err == nil {
 			lag = min(lag, waiting+untaken)
 		}

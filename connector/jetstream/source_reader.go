@@ -7,7 +7,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
@@ -26,12 +29,17 @@ type splitReader interface {
 	Close() error
 }
 
-// reader adds the progress of the splits to a splitReader. Its fetchers share one connection.
+// reader adds the progress of the splits to a splitReader. Its fetchers share one connection, with its
+// window and its descriptions of the stream.
 type reader struct {
 	splitReader
 	ctx    connector.ReaderContext
 	config *sourceConfig
 	conn   *connection
+	window *window
+	watch  *streamWatch
+	// sawLarge is true once a message has exceeded largeSize.
+	sawLarge atomic.Bool
 	// progress maps the id of each split to its *progress.
 	progress sync.Map
 	assigned bool
@@ -39,7 +47,9 @@ type reader struct {
 }
 
 func newReader(ctx connector.ReaderContext, c *sourceConfig) *reader {
-	return &reader{ctx: ctx, config: c, conn: &connection{clientConfig: &c.clientConfig}, untrack: func() {}}
+	conn := &connection{clientConfig: &c.clientConfig}
+	watch := newStreamWatch(func(ctx context.Context) (*natsjs.StreamInfo, error) { return conn.streamInfo(ctx) })
+	return &reader{ctx: ctx, config: c, conn: conn, window: newWindow(), watch: watch, untrack: func() {}}
 }
 
 type typedReader[T any] struct {
@@ -63,7 +73,9 @@ func (r *reader) Start() error {
 func (r *reader) AddSplits(splits []Split) error {
 	r.assigned = true
 	for _, s := range splits {
-		r.progress.Store(s.SplitID(), &progress{emitted: s.stored.Next, holes: s.stored.Holes})
+		p := &progress{emitted: s.stored.Next, holes: s.stored.Holes}
+		p.created.Store(s.stored.Created)
+		r.progress.Store(s.SplitID(), p)
 	}
 	return r.splitReader.AddSplits(splits)
 }
@@ -79,7 +91,8 @@ func (r *reader) positions() []Split {
 	splits, _ := r.splitReader.Snapshot(0) // It cannot fail.
 	for i := range splits {
 		c := &splits[i].stored
-		c.Holes, c.AtEdge = r.progressOf(c.id()).emittedUpTo(c.Next), false
+		p := r.progressOf(c.id())
+		c.Created, c.Holes, c.AtEdge = p.created.Load(), p.emittedUpTo(c.Next), false
 	}
 	return splits
 }
@@ -154,6 +167,7 @@ func (r *reader) End(ctx context.Context) (any, error) {
 // Reached implements connector.Tail.
 func (r *reader) Reached(end any) bool {
 	e := end.(*streamEnd)
+	r.watch.expect(e.end)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range r.positions() {

@@ -18,7 +18,7 @@ type cursor struct {
 	Filter  string `json:"filter"`
 	Created int64  `json:"created"`
 	Next    int64  `json:"next"`
-	// Time is not before the time of the message Next-1. It is 0 if that is unknown.
+	// Time is the time of the message Next-1 or of a later message. It is 0 if that is unknown.
 	Time int64 `json:"time,omitempty"`
 	// Stop is the first sequence that is not read, or 0 if there is none.
 	Stop int64 `json:"stop,omitempty"`

@@ -25,7 +25,7 @@ const patience = time.Minute
 type Server struct {
 	// Name is the server's name in a cluster, and Address is HOST:PORT.
 	Name, Address string
-	// Store is the directory of its streams.
+	// Store is the directory of its streams, or empty for a server without JetStream.
 	Store string
 
 	t       testing.TB
@@ -51,6 +51,17 @@ func Cluster(t testing.TB) (servers []*Server) {
 		servers = append(servers, s)
 	}
 	return servers
+}
+
+// HubAndLeaf starts a server with a JetStream domain, and a leaf node without JetStream whose default is that domain.
+func HubAndLeaf(t testing.TB) (hub, leaf *Server) {
+	t.Helper()
+	address := freeAddress(t)
+	hub = Start(t, "jetstream { domain: hub }", fmt.Sprintf("leafnodes { listen: %q }", address))
+	leaf = configure(t, "leaf", `default_js_domain { "$G": hub }`, fmt.Sprintf(`leafnodes { remotes: [{url: "nats://%s"}] }`, address))
+	leaf.Store = ""
+	leaf.Restart()
+	return hub, leaf
 }
 
 func configure(t testing.TB, name string, settings ...string) *Server {
@@ -89,17 +100,26 @@ func (s *Server) Restart() {
 	s.t.Helper()
 	log := filepath.Join(s.dir, "log")
 	_ = os.Remove(log) // It does not exist at the first start.
-	s.process = exec.Command(os.Getenv("WEIR_NATS"), "--config", filepath.Join(s.dir, "config"), "--jetstream", "--store_dir", s.Store, "--log", log)
+	s.process = exec.Command(os.Getenv("WEIR_NATS"), "--config", filepath.Join(s.dir, "config"), "--log", log)
+	if s.Store != "" {
+		s.process.Args = append(s.process.Args, "--jetstream", "--store_dir", s.Store)
+	}
 	s.process.Stderr, s.process.SysProcAttr = os.Stderr, endWithTest()
 	if err := s.process.Start(); err != nil {
 		s.t.Fatal(err)
 	}
 	Await(s.t, func(context.Context) error {
-		if text, _ := os.ReadFile(log); !strings.Contains(string(text), "Server is ready") {
+		if text := s.Log(); !strings.Contains(text, "Server is ready") {
 			return fmt.Errorf("the server is not ready:\n%s", text)
 		}
 		return nil
 	})
+}
+
+// Log returns what the server has logged since its last start.
+func (s *Server) Log() string {
+	text, _ := os.ReadFile(filepath.Join(s.dir, "log")) // The server may not have created it yet.
+	return string(text)
 }
 
 // Kill ends the server with SIGKILL, if it runs.

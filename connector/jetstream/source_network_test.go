@@ -1,0 +1,147 @@
+//go:build long
+
+package jetstream
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	natsjs "github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/internal/testutil/natstest"
+	"github.com/weirstream/weir/internal/testutil/tcpproxy"
+)
+
+func manyFilters(n int) (filters []string) {
+	for i := range n {
+		filters = append(filters, fmt.Sprint("s.", i))
+	}
+	return filters
+}
+
+func TestRealLargeMessagesThroughALeafNode(t *testing.T) {
+	t.Parallel()
+	hub, leaf := natstest.HubAndLeaf(t)
+	f, large := newFixtureOn(t, hub, 1), strings.Repeat("x", 900_000)
+	f.url = leaf.URL()
+	f.Put("s.a", large)
+	source := f.source(Subjects("s.a"))
+	snapshot := snapshotAfter(t, source, 1)
+	f.Put("s.a", large)
+	f.Put("s.other", large)
+	run := start(t, source, snapshot)
+	awaitCaughtUp(t, run, source)
+	wantValues(t, run.Values(), []string{large})
+
+	second, err := f.stream.GetMsg(t.Context(), 2)
+	must(t, err)
+	wantNext(t, f.source(StartAt(Timestamp(second.Time))), nil, large, large)
+	if log := leaf.Log(); strings.Contains(strings.ToLower(log), "payload") {
+		t.Errorf("the leaf node has refused an answer:\n%s", log)
+	}
+}
+
+// The name keeps this test out of the default tier, because the backlog needs 20 s at 8 Mbit/s.
+func TestSlowLinkCarriesABacklogOnce(t *testing.T) {
+	t.Parallel()
+	const filters, total = 16, 20_000_000
+	for _, size := range []int{10_000, 625_000} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			for _, subject := range manyFilters(filters) {
+				f.Put(subject, slices.Repeat([]string{strings.Repeat("x", size)}, total/filters/size)...)
+			}
+			proxy := tcpproxy.New(t, f.server.Address)
+			proxy.Throttle(1_000_000)
+			proxy.Delay(50 * time.Millisecond)
+			f.url = proxy.Address
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+			defer cancel()
+			must(t, start(t, f.source(Subjects(manyFilters(filters)...)), nil).Count(ctx, total/size))
+			t.Logf("the link has carried %d bytes for a backlog of %d", proxy.Bytes(), total)
+			if proxy.Bytes() > total*5/4 {
+				t.Error("the source has fetched messages again")
+			}
+		})
+	}
+}
+
+// The test counts requests for each confirmation of a split's end, so that it measures no time.
+func TestRealIdleFiltersShareTheirRequests(t *testing.T) {
+	t.Parallel()
+	const filters, rounds = 16, 4
+	f := newFixture(t)
+	source := f.source(Subjects(manyFilters(filters)...))
+	run := start(t, source, nil)
+	requests := func() uint64 {
+		info, err := f.AccountInfo(deadline(t))
+		must(t, err)
+		return info.API.Total
+	}
+	awaitCaughtUp(t, run, source)
+	before := requests()
+	for range rounds {
+		awaitCaughtUp(t, run, source)
+	}
+	if n := requests() - before; n > filters*rounds/2 {
+		t.Errorf("%d confirmations of %d filters have taken %d requests", rounds, filters, n)
+	}
+}
+
+func TestRealLateAnswerKeepsTheConsumer(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	source := f.source()
+	run := start(t, source, nil)
+	awaitCaughtUp(t, run, source)
+	consumers := func() (names []string) {
+		for name := range f.stream.ConsumerNames(deadline(t)).Name() {
+			names = append(names, name)
+		}
+		return names
+	}
+	before, watch := consumers(), run.Reader(0).(*typedReader[string]).watch
+	replace := func(describe func(context.Context) (*natsjs.StreamInfo, error)) {
+		watch.turn <- struct{}{}
+		watch.describe = describe
+		<-watch.turn
+	}
+	original := watch.describe
+	replace(func(context.Context) (*natsjs.StreamInfo, error) { return nil, context.DeadlineExceeded })
+	stepUntil(t, run, "in doubt", func() bool { return caughtUpAt(run, allSubjects, source).IsZero() })
+	replace(original)
+	awaitCaughtUp(t, run, source)
+	wantValues(t, consumers(), before)
+}
+
+func TestRealServerLimitsTheRequests(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, "jetstream { limits { max_request_batch: 7 } }")
+	f.Put("s.a", numbers(0, 100)...)
+	wantNext(t, f.source(), nil, numbers(0, 100)...)
+}
+
+// onlyTier is an account whose limits have one tier.
+type onlyTier struct {
+	natsjs.JetStream
+	replicas int
+}
+
+func (a onlyTier) CreateConsumer(_ context.Context, _ string, c natsjs.ConsumerConfig) (natsjs.Consumer, error) {
+	if c.Replicas != a.replicas {
+		return nil, &natsjs.APIError{ErrorCode: codeNoTier}
+	}
+	return nil, nil
+}
+
+func TestConsumerUsesATierOfItsAccount(t *testing.T) {
+	for _, tier := range []int{1, 3} {
+		_, err := createConsumer(t.Context(), onlyTier{replicas: tier}, &natsjs.StreamConfig{Replicas: 3}, consumerAt(messageQuery{Sequence: 1}))
+		must(t, err)
+	}
+}
