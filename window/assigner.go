@@ -52,8 +52,15 @@ type Option func(*shape) error
 // Offset shifts all windows by d, which may be negative. Its magnitude must be less than the slide
 // (for tumbling windows, the size). By default windows are aligned to the epoch in UTC. For
 // example, Tumbling(24*time.Hour, Offset(-8*time.Hour)) yields the days of a time zone eight hours
-// ahead of UTC. The offset is fixed and does not follow daylight-saving time; see Days.
-// Offset applies to Tumbling, Sliding and Cumulative.
+// ahead of UTC. For Tumbling, Sliding and Cumulative, the offset is fixed and does not follow
+// daylight-saving time.
+//
+// For Days and Months, d is measured on the local clock: Days(zone, Offset(6*time.Hour)) begins
+// each day at 06:00, in summer and in winter. If the clocks skip that time, the window begins when
+// they change. If they repeat it, the window begins at the first occurrence. The magnitude of d
+// must be less than 24 hours for Days, and less than 28 days for Months.
+//
+// Offset does not apply to sessions and count windows.
 func Offset(d time.Duration) Option {
 	return func(a *shape) (err error) {
 		a.offset, err = millis("window offset", d)
@@ -93,8 +100,8 @@ func (a *shape) apply(opts []Option) error {
 		}
 	}
 	switch s := a.spec; {
-	case a.offset != 0 && s.Kind != windowkind.Periodic && s.Kind != windowkind.Cumulative:
-		return errors.New("window.Offset applies only to tumbling, sliding and cumulative windows")
+	case a.offset != 0 && (s.Kind == windowkind.Session || !s.Timed()):
+		return errors.New("window.Offset applies only to tumbling, sliding, cumulative and calendar windows")
 	case s.Processing && !s.Timed():
 		return errors.New("window.ProcessingTime does not apply to count windows")
 	case s.Partial && s.EventTime():

@@ -60,35 +60,37 @@ func floorTo(ts, step, offset int64) int64 {
 
 // calendarWindow returns the day or month that contains ts.
 func (a *shape) calendarWindow(ts int64) Span {
-	year, month, day := time.UnixMilli(ts).In(a.zone).Date()
+	// The offset shifts the reading of the local clock, and not the instant.
+	_, ahead := time.UnixMilli(ts).In(a.zone).Zone()
+	year, month, day := time.UnixMilli(ts + int64(ahead)*1000 - a.offset).UTC().Date()
 	months, days := 0, 1
 	if a.spec.Kind == windowkind.Months {
 		day, months, days = 1, 1, 0
 	}
 	date := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)
-	w := Span{End: firstInstant(date, a.zone)}
-	// A clock that is set back across midnight shows a date again after that date has ended.
+	w := Span{End: firstInstant(date.Add(duration(a.offset)), a.zone)}
+	// A clock that is set back across a bound shows the times of a window that has ended.
 	for w.End <= ts {
 		date = date.AddDate(0, months, days)
-		w = Span{w.End, firstInstant(date, a.zone)}
+		w = Span{w.End, firstInstant(date.Add(duration(a.offset)), a.zone)}
 	}
 	return w
 }
 
-// firstInstant returns the earliest time at which the clocks of a zone show a date or a later one.
-// date is midnight in UTC. time.Date does not define its result if the local midnight is skipped or
+// firstInstant returns the earliest time at which the clocks of a zone show wall or a later time.
+// wall is given in UTC. time.Date does not define its result if the local time is skipped or
 // repeated.
-func firstInstant(date time.Time, zone *time.Location) int64 {
+func firstInstant(wall time.Time, zone *time.Location) int64 {
 	const beyondAnyOffset = 48 * time.Hour
-	for t := date.Add(-beyondAnyOffset).In(zone); ; {
+	for t := wall.Add(-beyondAnyOffset).In(zone); ; {
 		_, offset := t.Zone()
-		midnight := max(date.UnixMilli()-int64(offset)*1000, t.UnixMilli())
+		first := max(wall.UnixMilli()-int64(offset)*1000, t.UnixMilli())
 		_, end := t.ZoneBounds()
 		if !end.IsZero() && !end.After(t) { // ZoneBounds can report this at the end of a leap year.
 			end = t.Add(time.Hour)
 		}
-		if end.IsZero() || midnight < end.UnixMilli() {
-			return midnight
+		if end.IsZero() || first < end.UnixMilli() {
+			return first
 		}
 		t = end
 	}

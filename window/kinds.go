@@ -33,21 +33,27 @@ func Cumulative(size, step time.Duration, opts ...Option) Assigner {
 }
 
 // Days returns an assigner of the calendar days of a time zone. A day on which the clocks change is
-// shorter or longer than 24 hours.
+// shorter or longer than 24 hours. A day begins at midnight, or at the local time that Offset sets.
 func Days(zone *time.Location, opts ...Option) Assigner {
-	return newCalendar(windowkind.Days, zone, opts)
+	return newCalendar(windowkind.Days, zone, 24*time.Hour, opts)
 }
 
-// Months returns an assigner of the calendar months of a time zone.
+// Months returns an assigner of the calendar months of a time zone. A month begins at midnight on
+// its first day, unless Offset shifts it.
 func Months(zone *time.Location, opts ...Option) Assigner {
-	return newCalendar(windowkind.Months, zone, opts)
+	return newCalendar(windowkind.Months, zone, 28*24*time.Hour, opts)
 }
 
-func newCalendar(kind windowkind.Kind, zone *time.Location, opts []Option) Assigner {
+// newCalendar takes the length of the shortest window on the local clock.
+func newCalendar(kind windowkind.Kind, zone *time.Location, shortest time.Duration, opts []Option) Assigner {
 	return newOther(kind, opts, func(a *shape) error {
-		if a.zone = zone; zone == nil {
+		if zone == nil {
 			return errors.New("the time zone of the windows is nil; use time.UTC or time.LoadLocation")
 		}
+		if offset := duration(a.offset); offset.Abs() >= shortest {
+			return fmt.Errorf("window offset %v: it must be shorter than %v", offset, shortest)
+		}
+		a.zone = zone
 		return nil
 	})
 }

@@ -15,6 +15,7 @@ func TestStringAndParseOfAllKinds(t *testing.T) {
 		"cumulative(1h0m0s,1m0s,offset=-2m0s)":                   window.Cumulative(time.Hour, time.Minute, window.Offset(-2*time.Minute)),
 		"days(UTC)":                                              window.Days(time.UTC),
 		"months(UTC,processing-time)":                            window.Months(time.UTC, window.ProcessingTime()),
+		"days(UTC,offset=6h0m0s)":                                window.Days(time.UTC, window.Offset(6*time.Hour)),
 		"session(10s)":                                           window.Session(10 * time.Second),
 		"count(3,partial-at-end)":                                window.Count(3, window.EmitPartialAtEnd()),
 		"count(4,2)":                                             window.SlidingCount(4, 2),
@@ -44,7 +45,10 @@ func TestInvalidArgumentsOfOtherKinds(t *testing.T) {
 		"window step 0s":             window.Cumulative(10*ms, 0),
 		"shorter than the size 10ms": window.Cumulative(10*ms, 5*ms, window.Offset(10*ms)),
 		"time zone of the windows":   window.Months(nil),
-		"Offset applies only":        window.Days(time.UTC, window.Offset(ms)),
+		"Offset applies only":        window.Session(ms, window.Offset(ms)),
+		"and calendar windows":       window.Count(1, window.Offset(ms)),
+		"shorter than 24h":           window.Days(time.UTC, window.Offset(-24*time.Hour)),
+		"shorter than 672h":          window.Months(time.UTC, window.Offset(28*24*time.Hour)),
 		"not apply to count windows": window.Count(1, window.ProcessingTime()),
 		"EmitPartialAtEnd applies":   window.Tumbling(ms, window.EmitPartialAtEnd()),
 		"window option 1 is nil":     window.Session(ms, nil),
@@ -83,20 +87,60 @@ func TestW24CalendarWindowsDivideTime(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		date := func(ts int64) string { return time.UnixMilli(ts).In(zone).Format(time.DateOnly) }
-		for _, a := range []window.Assigner{window.Days(zone), window.Months(zone)} {
+		var all []window.Assigner
+		for _, offset := range []time.Duration{0, 30 * time.Minute, -30 * time.Minute, 150 * time.Minute, 17 * time.Hour} {
+			all = append(all, window.Days(zone, window.Offset(offset)), window.Months(zone, window.Offset(offset)))
+		}
+		for _, a := range all {
+			date := func(ts int64) string {
+				wall, _ := time.Parse(time.DateTime, time.UnixMilli(ts).In(zone).Format(time.DateTime))
+				return wall.Add(-time.Duration(a.Offset()) * ms).Format(time.DateOnly)
+			}
 			w, _ := a.Slice(time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli())
 			for range 400 {
 				next, ok := a.Slice(w.End)
 				if !ok || next.Start != w.End || date(next.Start) <= date(next.Start-1) {
 					t.Fatalf("%v: %v follows %v", a, next, w)
 				}
-				for _, ts := range []int64{next.Start + 30*60_000, next.End - 1} {
+				for _, ts := range []int64{min(next.Start+30*60_000, next.End-1), next.End - 1} {
 					if got, _ := a.Slice(ts); got != next {
 						t.Fatalf("%v: %d is in %v, want %v", a, ts, got, next)
 					}
 				}
 				w = next
+			}
+		}
+	}
+}
+
+// The clocks of New York skip 02:00 to 03:00 on 8 March 2026, and repeat 01:00 to 02:00 on 1 November.
+func TestCalendarOffsetIsALocalTime(t *testing.T) {
+	zone, err := time.LoadLocation("America/New_York")
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := func(text string) int64 {
+		parsed, err := time.Parse("2006-01-02 15:04 -07", "2026-"+text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return parsed.UnixMilli()
+	}
+	for _, c := range []struct {
+		a          window.Assigner
+		start, end string
+	}{
+		{window.Days(zone, window.Offset(17*time.Hour)), "03-07 17:00 -05", "03-08 17:00 -04"},
+		{window.Days(zone, window.Offset(-7*time.Hour)), "10-31 17:00 -04", "11-01 17:00 -05"},
+		{window.Days(zone, window.Offset(150*time.Minute)), "03-08 03:00 -04", "03-09 02:30 -04"},
+		{window.Days(zone, window.Offset(90*time.Minute)), "11-01 01:30 -04", "11-02 01:30 -05"},
+		{window.Months(zone, window.Offset((14*24+6)*time.Hour)), "02-15 06:00 -05", "03-15 06:00 -04"},
+		{window.Months(zone, window.Offset(-7*time.Hour)), "02-28 17:00 -05", "03-31 17:00 -04"},
+	} {
+		want := window.Span{Start: at(c.start), End: at(c.end)}
+		for ts := want.Start; ts < want.End; ts += 600_000 {
+			if got := slices.Collect(c.a.Windows(ts)); !slices.Equal(got, []window.Span{want}) {
+				t.Fatalf("%v: %d is in %v, want %v", c.a, ts, got, want)
 			}
 		}
 	}

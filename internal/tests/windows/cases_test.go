@@ -200,6 +200,13 @@ func TestW24CalendarDays(t *testing.T) {
 	h.End()
 	h.Expect(span(at(3, 8, 5), at(3, 9, 4), 1), span(at(3, 9, 4), at(3, 10, 4), 2), span(at(11, 1, 4), at(11, 2, 5), 3))
 
+	h = newRig(t, aggregateFixed, window.Days(zone, window.Offset(17*time.Hour)))
+	h.push(1, at(3, 8, 21)-1)
+	h.push(2, at(3, 8, 21))
+	h.Rescale(2)
+	h.End()
+	h.Expect(span(at(3, 7, 22), at(3, 8, 21), 1), span(at(3, 8, 21), at(3, 9, 21), 2))
+
 	h = newRig(t, apply, window.Months(zone), stream.AllowedLateness(time.Hour))
 	h.watermark(at(4, 1, 4))
 	h.push(1, at(3, 15, 0))

@@ -42,6 +42,8 @@ func TestIncompatibleChangesAreRefused(t *testing.T) {
 		{aggregateFixed, window.Tumbling(5 * ms), nil}, {aggregateFixed, window.Tumbling(5 * ms), count},
 		{aggregateFixed, window.Count(3), nil}, {aggregateFixed, window.Count(4), nil},
 		{aggregateFixed, window.Days(time.FixedZone("zone", 0)), nil},
+		{aggregateFixed, window.Days(time.FixedZone("zone", 0), window.Offset(6*time.Hour)), nil},
+		{aggregateFixed, window.Months(time.FixedZone("zone", 0), window.Offset(-6*time.Hour)), nil},
 	}
 	for i, old := range declarations {
 		h := newRig(t, old.op, old.w, old.opts...)
