@@ -107,13 +107,16 @@ func (r *lineReader) Close() error { return r.blocks.close() }
 
 // LinesOf returns a format that decodes each line with a codec. It skips lines that are empty or
 // contain only spaces and tabs. Line ends and encodings are handled as in [Lines]. With a JSON
-// codec, a line that is not valid UTF-8 is undecodable.
+// codec, a line that is not valid UTF-8 is undecodable, and times are read as in [JSONLines].
 func LinesOf[T any](c codec.Codec[T], opts ...LineOption) Format[T] {
 	return decodedLines[T]{newLineConfig(opts), c}
 }
 
 // JSONLines returns a format that decodes each line as a JSON value, with [codec.JSON]. It warns
 // if a sample of the lines has one of the mistakes that [codec.StrictJSON] refuses.
+//
+// Besides RFC 3339, a time.Time accepts the strings that [CSV] accepts without options, such as
+// "2026-03-04 10:00:00Z". A time without an offset is in UTC, with a warning.
 func JSONLines[T any](opts ...LineOption) Format[T] { return LinesOf(codec.JSON[T](), opts...) }
 
 type decodedLines[T any] struct {
@@ -133,6 +136,9 @@ func (l decodedLines[T]) Open(p *Part) (RecordReader[T], error) {
 		r.sampler = p.sampler
 		r.sampler.Start(reflect.TypeFor[T](), p.Warn)
 	}
+	if r.isJSON {
+		r.times = newJSONTimes(reflect.TypeFor[T](), p.Warn)
+	}
 	r.many, _ = l.codec.(codec.BatchDecoder[T])
 	return r, nil
 }
@@ -146,6 +152,9 @@ type decodedReader[T any] struct {
 	// decoders replace without an error.
 	keepBlank, isJSON bool
 	sampler           *jsonloss.Sampler // may be nil
+	times             *jsonTimes        // nil unless isJSON is set
+	// rewrites is true if the last line that decodeLine has seen had a time that is not RFC 3339.
+	rewrites bool
 
 	// suspect is set if the lines of the block must be converted or checked one by one.
 	suspect bool
@@ -253,7 +262,7 @@ func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 		var v T
 		err := r.invalid[i]
 		if err == nil {
-			v, err = decodeGuarded(r.codec, line)
+			v, err = r.decodeLine(line)
 		}
 		if err != nil {
 			if err := r.blocks.part.Undecodable(r.spans[i].begin, line, r.explain(line, err)); err != nil {
@@ -265,6 +274,20 @@ func (r *decodedReader[T]) decodeEach(into *splitreader.Batch[T]) error {
 		into.Append(v, connector.NoTimestamp, r.spans[i].end)
 	}
 	return nil
+}
+
+// decodeLine rewrites the times of a JSON line if the codec refuses them. A refusal costs much more
+// than a rewrite, so the line after such a line is rewritten first.
+func (r *decodedReader[T]) decodeLine(line []byte) (T, error) {
+	if !r.rewrites {
+		v, err := decodeGuarded(r.codec, line)
+		if err == nil || !r.isJSON || !isTimeError(err) {
+			return v, err
+		}
+	}
+	line, r.rewrites = r.times.rewrite(line)
+	v, err := decodeGuarded(r.codec, line)
+	return v, r.times.explain(err)
 }
 
 // explain adds the likely cause to the error of a line that begins a JSON document.
