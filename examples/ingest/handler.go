@@ -12,6 +12,8 @@ import (
 
 const (
 	maxBody = 64 << 10
+	// maxID limits an id and an account, in bytes, because the job keeps both in its state.
+	maxID = 128
 	// maxCents keeps the totals far from an overflow.
 	maxCents = 1_000_000_000_000
 )
@@ -77,6 +79,8 @@ func readEvent(body io.Reader) (event, error) {
 		return event{}, errors.New("the id or the account is not valid Unicode")
 	case id == "" || posted.Account == "" || posted.Cents == nil:
 		return event{}, errors.New("the event needs an id, an account and cents")
+	case len(id) > maxID || len(posted.Account) > maxID:
+		return event{}, fmt.Errorf("the id and the account may each have at most %d bytes", maxID)
 	case *posted.Cents > maxCents || *posted.Cents < -maxCents:
 		return event{}, fmt.Errorf("cents must be between -%d and %[1]d", maxCents)
 	}

@@ -64,3 +64,13 @@ func TestBadBodies(t *testing.T) {
 		}
 	}
 }
+
+func TestLengthOfIDs(t *testing.T) {
+	for _, format := range []string{`{"id":%q,"account":"a","cents":1}`, `{"id":%s,"account":"a","cents":1}`, `{"id":"e","account":%q,"cents":1}`} {
+		for length, want := range map[int]string{maxID: "503", maxID + 1: "400"} { // No job runs, so a valid event gets 503.
+			if got := call(newService(), "POST", "/events", fmt.Sprintf(format, strings.Repeat("1", length))); got != want {
+				t.Errorf("%s with %d bytes: got %s, want %s", format, length, got, want)
+			}
+		}
+	}
+}
