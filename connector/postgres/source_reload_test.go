@@ -38,6 +38,7 @@ func TestRealSourceReloadsAfterChangesThatTheLogOmits(t *testing.T) {
 		{"was altered", followedItems, "UPDATE items SET name = 'old' | ALTER TABLE items ALTER id TYPE bigint; DELETE FROM items WHERE id = 1", true},
 		{"was altered", followedItems, `ALTER TABLE items RENAME name TO old; ALTER TABLE items ADD name text; UPDATE items SET name = 'undone';
 			ALTER TABLE items DROP name; ALTER TABLE items RENAME old TO name`, true},
+		{"was altered", followedItems, "ALTER TABLE items ALTER name SET NOT NULL", false},
 		{"the enum", enum, "ALTER TYPE e RENAME VALUE 'a' TO 'b'", false},
 		{"the enum", enum, "ALTER TYPE e ADD VALUE 'old' | UPDATE items SET name = 'old'; ALTER TYPE e RENAME VALUE 'old' TO 'new'", true},
 		{"the enum", composite, "ALTER TYPE e RENAME VALUE 'a' TO 'b'", false},
@@ -207,12 +208,20 @@ func TestRealSlowSourceReloadWaitsForOpenTransactionsAndLocks(t *testing.T) {
 	other := &testDB{t: t, url: f.url}
 	other.conn = other.connect()
 	defer closeConn(other.conn)
-	// An exclusive lock has a transaction id, which must be newer than the reload.
-	f.exec("BEGIN; SELECT pg_current_xact_id()")
-	other.exec("ALTER TABLE more ALTER n TYPE int USING n + 1")
-	f.awaitProblem("a reload waits for the transactions")
-	other.exec("BEGIN; LOCK more")
+	// The exclusive lock must be newer than the reload, so it queues behind a writer for which the reload waits.
+	f.stop()
+	f.exec("ALTER TABLE more ALTER n TYPE int USING n + 1")
+	f.exec("BEGIN; INSERT INTO more VALUES (2, 1, 1)")
+	f.start().awaitProblem("a reload waits for the transactions")
+	locked := inBackground(func() error {
+		_, err := other.conn.Exec(t.Context(), "BEGIN; LOCK more")
+		return err
+	})
+	await(t, "the request for the lock", func() bool {
+		return len(f.texts("SELECT mode FROM pg_locks WHERE relation = 'more'::regclass AND mode = 'AccessExclusiveLock'")) > 0
+	})
 	f.exec("COMMIT")
+	must(t, locked())
 	f.awaitProblem("lock timeout")
 	f.apply("DELETE FROM items WHERE id = 1")
 	other.exec("COMMIT")

@@ -222,7 +222,7 @@ func TestRealUpgradeReloadsRowsThatAreNotWhole(t *testing.T) {
 		stored = nil
 		changes.Store(0)
 
-		s.exec("BEGIN; SELECT pg_current_xact_id()") // The reload waits for this transaction, so the stop precedes its end.
+		s.exec("BEGIN; LOCK orders IN ROW EXCLUSIVE MODE; SELECT pg_current_xact_id()") // The reload waits for this transaction, so the stop precedes its end.
 		r.deploy(release{executable: "new", rewinds: true}, build)
 		r.wantNotes(`the rows of "db-orders" are reloaded from the database`, "nil in field Refund")
 		r.wantReceived(nil)

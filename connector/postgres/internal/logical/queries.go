@@ -44,8 +44,8 @@ func (s *logStream) query(ctx context.Context, fn func(context.Context) error) e
 
 // visibility is the server's pg_snapshot.
 type visibility struct {
-	xmin, xmax uint64
-	running    []uint64
+	xmax    uint64
+	running []uint64
 }
 
 // sees reports whether a recent transaction has ended. The log has only the lower half of its id.
@@ -57,8 +57,8 @@ func (v visibility) sees(transaction uint32) bool {
 // the log a moment before it is visible, and much longer if it waits for a standby.
 func (s *logStream) awaitVisible(ctx context.Context, transactions []uint32) (v visibility, _ error) {
 	for began, pause := time.Now(), time.Millisecond; ; pause *= 2 {
-		err := s.reader.conn.QueryRow(ctx, `SELECT pg_snapshot_xmin(s)::text::bigint, pg_snapshot_xmax(s)::text::bigint,
-			array(SELECT pg_snapshot_xip(s)::text::bigint) FROM pg_current_snapshot() s`).Scan(&v.xmin, &v.xmax, &v.running)
+		err := s.reader.conn.QueryRow(ctx, `SELECT pg_snapshot_xmax(s)::text::bigint,
+			array(SELECT pg_snapshot_xip(s)::text::bigint) FROM pg_current_snapshot() s`).Scan(&v.xmax, &v.running)
 		if err != nil || time.Since(began) > visibilityWait || !slices.ContainsFunc(transactions, func(id uint32) bool { return !v.sees(id) }) {
 			return v, err
 		}

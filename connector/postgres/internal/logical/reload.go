@@ -3,7 +3,6 @@ package logical
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -22,7 +21,7 @@ import (
 // omits. Its steps run between transactions, and each changes the rows and the stored progress together:
 //
 //  1. When the log has passed the cause, the table gets a new generation. All later changes are valid.
-//  2. Each page of rows is read when queries see all transactions that were emitted, so it is at least as new
+//  2. Each page of rows is read when queries see all emitted changes of the table, so it is at least as new
 //     as the stored rows. The transactions up to the page's query pass together with the page, and leave the
 //     rows as they were at that position. A row that was right therefore does not change.
 //  3. The rows of other generations are deleted.
@@ -42,8 +41,6 @@ const (
 	attachmentVersion = 150000
 )
 
-var errReloadWaits = errors.New("a reload waits for the transactions that were open before it; look for them in pg_stat_activity and pg_prepared_xacts")
-
 // reload is the part of a reload that lasts for one logStream.
 type reload struct {
 	table  string
@@ -53,10 +50,9 @@ type reload struct {
 	findings int
 	// renews is true while the reload needs a new connection, which starts with a transaction after from.
 	renews bool
-	// horizon is newer than each transaction that commits before from, or that has changed the
-	// table before it was published. emitted holds the later transactions that may not be visible yet.
-	horizon uint64
-	emitted []uint32
+	// writers holds the transactions that may have changed the table before from, and emitted holds those
+	// that commit later. A transaction is removed once queries see it.
+	writers, emitted []uint32
 	// began is zero before the first step. complete is true after the last page.
 	began, notBefore time.Time
 	complete         bool
@@ -119,7 +115,7 @@ func (s *logStream) planReload(ctx context.Context) error {
 			_, err = queries.Exec(ctx, `SELECT pg_logical_emit_message(true, 'weir', '')`)
 		}
 		if err == nil {
-			err = queries.QueryRow(ctx, `SELECT pg_current_xact_id()::text::bigint`).Scan(&r.horizon)
+			r.writers, err = s.openWriters(ctx, s.decoder.catalog.find(table))
 		}
 		if err == nil {
 			s.reload = r
@@ -205,8 +201,9 @@ func (s *logStream) reloadPage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.emitted = slices.DeleteFunc(r.emitted, seen.sees); len(r.emitted) > 0 || seen.xmin <= r.horizon {
-		r.postpone(queries.Address, errReloadWaits, waitPause)
+	r.writers, r.emitted = slices.DeleteFunc(r.writers, seen.sees), slices.DeleteFunc(r.emitted, seen.sees)
+	if open := slices.Concat(r.writers, r.emitted); len(open) > 0 {
+		r.postpone(queries.Address, errReloadWaits(open[0]), waitPause)
 		return nil
 	}
 	t := d.catalog.find(r.table)

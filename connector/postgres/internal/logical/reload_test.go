@@ -25,7 +25,7 @@ func TestOrderAndRateOfReloads(t *testing.T) {
 }
 
 func TestVisibilityAcrossTheWraparoundOfTransactionIDs(t *testing.T) {
-	v := visibility{xmin: 1<<32 - 2, xmax: 1<<32 + 5, running: []uint64{1<<32 - 2, 1<<32 + 3}}
+	v := visibility{xmax: 1<<32 + 5, running: []uint64{1<<32 - 2, 1<<32 + 3}}
 	for id, want := range map[uint32]bool{1<<32 - 3: true, 1<<32 - 2: false, 1<<32 - 1: true, 3: false, 4: true, 5: false, 6: false} {
 		if v.sees(id) != want {
 			t.Errorf("transaction %d: want %v", id, want)
