@@ -3,7 +3,6 @@ package table
 import (
 	"context"
 	"iter"
-	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/operator/tables"
@@ -26,8 +25,8 @@ import (
 // Enrich.
 type View[K comparable, V any] struct {
 	router liveread.Router
-	// target is nil before Serve.
-	target atomic.Pointer[liveread.Target]
+	// target is empty before Serve.
+	target liveread.Binding
 }
 
 // NewView returns a view for Serve.
@@ -99,7 +98,8 @@ func (v *View[K, V]) Scan(ctx context.Context, r Range[K]) ([]Row[K, V], error) 
 }
 
 // Watch subscribes to the rows within a range, which must have no Limit. The first update has Reset set and holds
-// the current rows. Each later state that changes one of the rows gives one more update.
+// the current rows. Each later state that changes one of the rows gives one more update. Watch also waits for a job
+// that is not built yet, so a subscriber may start before the job.
 //
 // A subscriber never slows the job. If it falls 16 MiB of changes behind, or the job restarts, its next update has
 // Reset set again. The sequence ends only with an error, when ctx or the job ends.
@@ -108,9 +108,9 @@ func (v *View[K, V]) Watch(ctx context.Context, r Range[K]) iter.Seq2[Update[K, 
 }
 
 //go:noinline
-func watch[K comparable, V any](ctx context.Context, target *atomic.Pointer[liveread.Target], r liveread.Range) iter.Seq2[Update[K, V], error] {
+func watch[K comparable, V any](ctx context.Context, target *liveread.Binding, r liveread.Range) iter.Seq2[Update[K, V], error] {
 	return func(yield func(Update[K, V], error) bool) {
-		err := target.Load().Watch(ctx, r, func(reset bool, rows []liveread.Row) bool {
+		err := target.Watch(ctx, r, func(reset bool, rows []liveread.Row) bool {
 			u := Update[K, V]{Reset: reset, Changes: make([]Change[K, V], len(rows))}
 			for i, row := range rows {
 				c := &u.Changes[i]
@@ -132,7 +132,10 @@ func watch[K comparable, V any](ctx context.Context, target *atomic.Pointer[live
 // Sync waits until the view shows everything that PostgreSQL, Kafka and JetStream had committed to the table's sources before
 // the call. The same holds for every source with a connector.Tail, such as a funcsource.Source or a streamtest.Source.
 // Later reads then include the caller's own writes, unless the job fails in between. Sync does not cover the delay of
-// Debezium, or results that wait for a window or a timer. Give ctx a deadline.
+// Debezium, or results that wait for a window or a timer. Give ctx a deadline. Before the call of Serve, the error
+// wraps state.ErrNotReady.
+//
+// Sync also waits while the PostgreSQL source reloads a table from which the view is derived.
 //
 // Other sources contribute what they have emitted. If the table has only such sources and one is unbounded, the
 // error wraps errors.ErrUnsupported.
