@@ -51,3 +51,5 @@ func (t guardedTail) End(ctx context.Context) (end any, err error) {
 }
 
 func (guardedTail) Settled() bool { return true }
+
+func (guardedTail) Reloading(string) bool { return false }

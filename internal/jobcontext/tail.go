@@ -6,6 +6,9 @@ import "context"
 type Tail interface {
 	End(ctx context.Context) (end any, err error)
 	Reached(end any) bool
+	// Reloading is called after Reached has returned true. It reports whether the source has yet to correct the rows of
+	// a table, which graph.RowStorage.Reloadable names.
+	Reloading(table string) bool
 	// Settled is called between polls after the initial load. It returns false while the emitted records are a state
 	// that the system never had, as within a transaction. A view advances only when all readers are settled at once,
 	// so at most one reader of a source may ever return false.

@@ -68,7 +68,7 @@ func NewEpochs(ctx context.Context, served []*graph.Stage, stepped bool) *Epochs
 	for _, s := range served {
 		t := &servedTable{
 			epochs: e, index: len(e.tables), stage: s, target: TargetOf(s.Head()), parts: make([]part, s.Parallelism),
-			log: changeLog{watchers: map[*watcher]struct{}{}},
+			log: changeLog{watchers: map[*watcher]struct{}{}}, reloadable: reloadableTables(s.Head()),
 		}
 		e.include(t, s, map[*graph.Stage]bool{})
 		e.tables, e.parts = append(e.tables, t), e.parts+s.Parallelism

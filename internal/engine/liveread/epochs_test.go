@@ -38,6 +38,7 @@ func (r *epochRig) PostEpoch()                       { r.posted <- struct{}{} }
 func (r *epochRig) PostObserve()                     {}
 func (r *epochRig) End(context.Context) (any, error) { return 0, nil }
 func (r *epochRig) Reached(any) bool                 { return true }
+func (r *epochRig) Reloading(string) bool            { return false }
 func (r *epochRig) Settled() bool                    { return !r.inTransaction }
 
 func newEpochRig[K comparable](t *testing.T) *epochRig {

@@ -35,6 +35,8 @@ type foundEnd struct {
 // goal is an end for which one call of Sync waits.
 type goal struct {
 	foundEnd
+	// tables holds the tables of the source whose reloads must also end.
+	tables  []string
 	once    sync.Once
 	reached chan struct{}
 }
@@ -102,7 +104,7 @@ func (f *Feed) Observe(loaded bool) {
 		if i == 0 || g.call != (*goals)[i-1].call {
 			reached = (*tail).Reached(g.end)
 		}
-		if reached {
+		if reached && !slices.ContainsFunc(g.tables, (*tail).Reloading) {
 			g.once.Do(func() { close(g.reached) })
 		}
 	}

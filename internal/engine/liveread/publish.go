@@ -28,6 +28,8 @@ type servedTable struct {
 	stage   *graph.Stage
 	target  *Target
 	sources []*source
+	// reloadable is the result of reloadableTables.
+	reloadable map[*graph.Node][]string
 	// parts is indexed by subtask, and guarded by Epochs.mu.
 	parts []part
 	log   changeLog

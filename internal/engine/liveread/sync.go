@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // A source is asked up to endTries times for its end, because its connection or its leader may be outdated.
@@ -56,15 +57,40 @@ func (t *servedTable) sync(ctx context.Context) error {
 	if tracked == nil && unbounded {
 		return errNoTail
 	}
-	err := concurrent.Each(ctx, max(len(tracked), 1), tracked, func(ctx context.Context, s *source) error { return s.catchUp(ctx) })
+	err := concurrent.Each(ctx, max(len(tracked), 1), tracked, func(ctx context.Context, s *source) error {
+		return s.catchUp(ctx, t.reloadable[s.node])
+	})
 	if err != nil {
 		return err
 	}
 	return t.awaitEpoch(ctx)
 }
 
-// catchUp waits until the source has emitted what its system has committed.
-func (s *source) catchUp(ctx context.Context) error {
+// reloadableTables returns, for each source, the tables that it can reload and from which a node is derived. It
+// follows nodes and not stages, because one stage can hold several tables.
+func reloadableTables(served *graph.Node) map[*graph.Node][]string {
+	tables, seen := map[*graph.Node][]string{}, map[*graph.Node]bool{}
+	var visit func(*graph.Node)
+	visit = func(n *graph.Node) {
+		if seen[n] {
+			return
+		}
+		seen[n] = true
+		if name := n.Storage.Reloadable; name != "" {
+			for _, s := range n.Sources() {
+				tables[s] = append(tables[s], name)
+			}
+		}
+		for _, e := range n.Inputs {
+			visit(e.From)
+		}
+	}
+	visit(served)
+	return tables
+}
+
+// catchUp waits until the source has emitted what its system has committed, and reloads none of the given tables.
+func (s *source) catchUp(ctx context.Context, tables []string) error {
 	found, err := s.findEnd(ctx)
 	if err != nil {
 		return fmt.Errorf("source %q: %w: %w", s.node.ID, ErrNoEnd, err)
@@ -72,7 +98,7 @@ func (s *source) catchUp(ctx context.Context) error {
 	if found.call == 0 {
 		return nil
 	}
-	g := &goal{foundEnd: found, reached: make(chan struct{})}
+	g := &goal{foundEnd: found, tables: tables, reached: make(chan struct{})}
 	s.changeGoals(func(goals []*goal) []*goal { return append(goals, g) })
 	defer s.changeGoals(func(goals []*goal) []*goal {
 		return slices.DeleteFunc(goals, func(other *goal) bool { return other == g })

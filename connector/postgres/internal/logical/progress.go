@@ -39,13 +39,4 @@ func (o *origin) awaitsReload() bool {
 	return false
 }
 
-func (o *origin) isReloading() bool {
-	for _, p := range o.Progress {
-		if p.isReloading() {
-			return true
-		}
-	}
-	return false
-}
-
 func (p tableProgress) isReloading() bool { return p.Due || p.Reading }

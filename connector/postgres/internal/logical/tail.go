@@ -21,7 +21,7 @@ type tail struct {
 type logEnd pglogrepl.LSN
 
 func (e logEnd) String() string {
-	return "the log up to " + pglogrepl.LSN(e).String() + " and any table that it reloads"
+	return "the log up to " + pglogrepl.LSN(e).String() + " and any table of the view that it reloads"
 }
 
 func (t *tail) End(ctx context.Context) (_ any, err error) {
@@ -54,10 +54,13 @@ func (t *tail) connect(ctx context.Context) error {
 	return t.conn.connect(job)
 }
 
-// Reached also waits for reloads, which stand for changes that the log has omitted.
 func (t *tail) Reached(end any) bool {
 	s := t.reader.current
-	return s != nil && s.Log != nil && s.Log.At.LSN >= pglogrepl.LSN(end.(logEnd)) && !s.Log.Origin.isReloading()
+	return s != nil && s.Log != nil && s.Log.At.LSN >= pglogrepl.LSN(end.(logEnd))
+}
+
+func (t *tail) Reloading(table string) bool {
+	return t.reader.current.Log.Origin.Progress[table].isReloading()
 }
 
 func (t *tail) Settled() bool { return t.reader.current.isSettled() }
