@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -50,6 +51,9 @@ func (f *fixture) change(change func(*natsjs.StreamConfig)) {
 	change(&f.config)
 	f.stream = f.Create(f.config)
 }
+
+// oldest reports whether the server belongs to the oldest series that the connector accepts.
+func (f *fixture) oldest() bool { return strings.HasPrefix(f.Conn().ConnectedServerVersion(), "2.12.") }
 
 func (f *fixture) recreate() {
 	must(f.t, f.DeleteStream(f.t.Context(), "S"))

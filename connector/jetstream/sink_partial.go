@@ -19,6 +19,7 @@ import (
 //
 // A server that restarts stores the rest of a partial batch, but leaves out each message for which it has no room.
 // Every message keeps its position in the batch, so its distance from the opening marker reveals such a gap.
+// NATS 2.12 leaves these gaps without a restart, and confirms the batch if it has room for the closing marker.
 
 func (c *chain) openingSubject() string { return strings.ReplaceAll(c.subject, c.id, c.id+"-open") }
 
@@ -55,6 +56,12 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 		}
 	}
 	batch, sameMarker := header.Get(batchIDHeader), before.sequence == c.sequence
+	closed := at != nil && batch == closing.Get(batchIDHeader)
+	if closed {
+		if err := p.checkNoGap(c, c.sequence, closing); err != nil {
+			return err
+		}
+	}
 	switch {
 	case at != nil && c.opening > c.sequence:
 	case sameMarker && before.sure: // The opening marker of a partial batch may be deleted.
@@ -62,10 +69,7 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 		return nil
 	case sameMarker && before.partial():
 		return p.lostOpening(c)
-	case at != nil && batch == closing.Get(batchIDHeader):
-		if err := p.checkNoGap(c, c.sequence, closing); err != nil {
-			return err
-		}
+	case closed:
 		return p.checkDeletions(ctx, c, 0, true)
 	default:
 		return p.checkDeletions(ctx, c, batchPosition(closing), sameMarker)
@@ -170,8 +174,18 @@ func (p *publisher) checkNoGap(c *chain, sequence int64, header nats.Header) err
 	if missing <= 0 {
 		return nil
 	}
-	return fatalf("the stream %s lacks %s of an atomic batch, because its server was restarted without free storage, which three replicas would prevent. Free some storage. %s",
+	return fatalf("the stream %s lacks %s of an atomic batch, because its server or account has run out of storage, which three replicas would prevent. Free some storage. %s",
 		p.config.stream, humanize.Count(missing, "record"), p.batchAgain(c, fmt.Sprintf("messages %d to %d", c.opening, sequence)))
+}
+
+// checkLastBatch looks for a gap in a confirmed batch, before the job deletes the records from its log. Earlier batches
+// need no request: after a gap, the next batch expects a wrong sequence of the opening marker, and the stream refuses it.
+func (p *publisher) checkLastBatch(ctx context.Context, c *chain) error {
+	opening, err := p.conn.message(ctx, messageQuery{LastFor: c.openingSubject()})
+	if opening == nil || opening.Sequence == c.opening {
+		return err
+	}
+	return p.readChain(ctx, c)
 }
 
 // countRecords returns how many records of the partial batch follow its opening marker.

@@ -267,20 +267,50 @@ func TestRealRemedyForAnUnconfirmedBatch(t *testing.T) {
 
 const smallAccount = "accounts { A { jetstream { max_file: 2MB }, users [{user: a, password: a}] } }\nno_auth_user: a"
 
-// fillAccount lets a commit store a part of its batch. The account has room for the small records and the closing
-// marker, but not for all large records between them.
-func fillAccount(t *testing.T) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+// newFullAccount returns an account that has room for the small values and the markers, but not for all large values between them.
+func newFullAccount(t *testing.T) (f *fixture, values []string) {
 	f = newFixture(t, smallAccount)
 	f.Put("s.filler", slices.Repeat([]string{strings.Repeat("x", 50_000)}, 37)...)
 	values = numbers(0, 23)
 	for i := 10; i < 13; i++ {
 		values[i] += strings.Repeat(" ", 150_000)
 	}
+	return f, values
+}
+
+// fillAccount lets a commit store a part of its batch. NATS 2.12 completes the batch instead.
+func fillAccount(t *testing.T) (f *fixture, j *sinkJob, values []string, committables []writeahead.Committable) {
+	f, values = newFullAccount(t)
+	if f.oldest() {
+		t.Skip("NATS 2.12 leaves no partial batch here")
+	}
 	j = f.startSink()
 	committables = j.write(values...)
 	f.interruptCommit(j, committables, 1)
 	must(t, j.committer.Close())
 	return f, j, values, committables
+}
+
+// NATS 2.12 leaves out the records for which the account has no room, and confirms the batch.
+func TestOldestServerConfirmsABatchWithAGap(t *testing.T) {
+	t.Parallel()
+	for name, size := range map[string]int{"the last batch": 25, "an earlier batch": 20} {
+		t.Run(name, func(t *testing.T) {
+			f, values := newFullAccount(t)
+			if !f.oldest() {
+				t.Skip("the server is not NATS 2.12")
+			}
+			j := f.startSink(BatchSize(size))
+			committables, last := j.write(values...), uint64(36+size)
+			wantFatal(t, j.commit(committables), "lacks 2 records of an atomic batch", fmt.Sprint("delete the messages 39 to ", last))
+			f.purge(natsjs.WithPurgeSubject("s.filler"))
+			for sequence := uint64(39); sequence <= last; sequence++ {
+				must(t, f.stream.DeleteMsg(t.Context(), sequence))
+			}
+			must(t, j.start(committables...))
+			wantValues(t, f.Values("S", "s.out"), values)
+		})
+	}
 }
 
 // awaitTry calls commit on another goroutine, and returns when that has sent a marker.

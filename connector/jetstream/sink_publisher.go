@@ -75,6 +75,9 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 		return err
 	}
 	err = p.send(ctx, c, b)
+	if err == nil && !next.Replicated {
+		err = p.checkLastBatch(ctx, c)
+	}
 	if isFull(err) { // The place must be known before somebody makes room by deleting messages.
 		_ = p.readChain(ctx, c) // The next try repeats it.
 		c.checked = time.Time{}

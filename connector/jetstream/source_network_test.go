@@ -4,6 +4,7 @@ package jetstream
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -117,6 +118,35 @@ func TestRealLateAnswerKeepsTheConsumer(t *testing.T) {
 	replace(original)
 	awaitCaughtUp(t, run, source)
 	wantValues(t, consumers(), before)
+}
+
+// The client's own server stays up, so only the missing heartbeats reveal the loss. That is too slow for the default tier.
+func TestSlowLossOfTheConsumersServer(t *testing.T) {
+	t.Parallel()
+	servers := natstest.Cluster(t)
+	f := newFixtureOn(t, servers[0], 3)
+	config := f.source().config
+	r := newReader(nil, &config)
+	defer r.conn.close()
+	var c *consumer
+	natstest.Await(t, func(ctx context.Context) (err error) {
+		c, err = openConsumer(ctx, r, &f.config, &cursor{Filter: allSubjects, Next: 1})
+		if err == nil && c.created.Cluster.Leader == servers[0].Name {
+			return errors.New("the consumer is on the client's server")
+		}
+		return err
+	})
+	c.start(t.Context())
+	defer c.close(t.Context())
+	f.Put("s.a", "1")
+	<-c.arrived
+	servers[slices.IndexFunc(servers, func(s *natstest.Server) bool { return s.Name == c.created.Cluster.Leader })].Kill()
+	natstest.Await(t, func(context.Context) error {
+		if c.usable() {
+			return errors.New("the consumer has not noticed the loss of its server")
+		}
+		return nil
+	})
 }
 
 func TestRealServerLimitsTheRequests(t *testing.T) {
