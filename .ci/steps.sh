@@ -294,7 +294,13 @@ step_jetstream() {
 step_jetstream_all() {
   local -x WEIR_NATS
   WEIR_NATS=$(scripts/nats/nats.sh install)
-  real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -race -parallel=4"
+  real_tests ./connector/jetstream '^Test(Real|Slow)' "GOFLAGS=$GOFLAGS -race -parallel=4"
+  local oldest # The oldest series that the connector accepts.
+  oldest=$(NATS_VERSION=2.12.15 scripts/nats/nats.sh install)
+  # These tests need a partial batch in a full account, where 2.12 leaves a gap instead.
+  local partial='GapAfterARestartOfAFullServer|PurgeOfAFullAccount|CountOfAPartialBatchExpires'
+  real_tests ./connector/jetstream '^Test(Real|Slow|Oldest)' "WEIR_NATS=$oldest" "GOFLAGS=$GOFLAGS -ldflags=-w -parallel=8 -skip=$partial"
+  real_tests ./examples/jetstream ^TestReal "WEIR_NATS=$oldest"
   real_tests ./examples/jetstream ^TestReal
   build_kill_matrix
   kill_matrix 'Random|EveryPoint|Stops|Paused' -sink jetstream

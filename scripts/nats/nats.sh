@@ -6,10 +6,11 @@
 #   nats.sh stop DIR            stops it and keeps the data
 #   nats.sh restart DIR         restarts it on the same port
 #
+# NATS_VERSION selects another release, such as 2.12.15.
 # NATS_DIST is where the server is kept (default:
 # ${XDG_CACHE_HOME:-$HOME/.cache}/weir/nats).
 set -euo pipefail
-version=v2.15.3
+version=v${NATS_VERSION:-2.15.3}
 dist=${NATS_DIST:-${XDG_CACHE_HOME:-$HOME/.cache}/weir/nats}
 server=$dist/nats-server-$version
 default_port=4222
