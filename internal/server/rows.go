@@ -31,7 +31,7 @@ func (s *Server) tableRows(r *http.Request) (any, error) {
 	wait, waitErr := readWait.of(r)
 	limit, limitErr := rowLimit.of(r)
 	syncs, syncErr := isSet(r, "sync")
-	if err := cmp.Or(waitErr, limitErr, syncErr); err != nil {
+	if err := cmp.Or(waitErr, limitErr, syncErr, checkRowParameters(r.URL)); err != nil {
 		return nil, err
 	}
 	target, err := liveread.Find(s.Job.Plan(), r.PathValue("operator"))
@@ -49,6 +49,9 @@ func (s *Server) tableRows(r *http.Request) (any, error) {
 	defer cancel()
 	if syncs {
 		err = target.Sync(ctx)
+	}
+	if name := misnamedCursor(ctx, r.URL.Query(), target); name != "" {
+		return nil, unsupportedParameter(name, useCursor)
 	}
 	page := rowsResponse{claim: newClaim()}
 	if selection.Limit = limit + 1; err == nil { // The further row shows whether a page follows.

@@ -375,6 +375,7 @@ paths:
       description: >-
         Lists rows in the order of their keys. All rows of a page belong to one consistent state of the table. The
         answer is 403 if `inspection` is false in `/weir/status`. Nothing in a key or a value is masked.
+        The answer is 400 for an unsupported parameter that asks for other rows, such as `offset=30` or `committed=true`.
       parameters:
         - {name: operator, in: path, required: true, description: The `id` of an operator with `served` in `/weir/status`., schema: {type: string}}
         - {name: from, in: query, description: "The lowest key, written like the parameter `key` of `/weir/state/{operator}`.", schema: {type: string}}

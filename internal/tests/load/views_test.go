@@ -17,6 +17,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
@@ -276,6 +278,48 @@ func TestWatchAndSyncWaitForTheLoadAndEndWithTheJob(t *testing.T) {
 	expect.Error(t, view.Sync(t.Context()), "the job has ended")
 }
 
+func TestWatchWithoutAJobWaitsUntilItsContextEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		var errs []error
+		for _, r := range []goodRange{{PrefixFields: 1}, {}} {
+			for _, err := range table.NewView[place, good]().Watch(ctx, r) {
+				errs = append(errs, err)
+			}
+		}
+		expect.Error(t, errs[0], "set both or neither")
+		expect.Error(t, errs[1], "deadline exceeded", "table.Serve")
+		expect.ErrorIs(t, errs[1], state.ErrNotReady)
+	})
+}
+
+// observedContext calls onWait whenever its user is about to wait.
+type observedContext struct {
+	context.Context
+	onWait func()
+}
+
+func (c observedContext) Done() <-chan struct{} {
+	c.onWait()
+	return c.Context.Done()
+}
+
+func TestSubscriberMayStartBeforeTheJob(t *testing.T) {
+	in, view := streamtest.NewSource[good](t), table.NewView[place, good]()
+	start := sync.OnceFunc(func() {
+		serve(t, func(j *stream.Job) { serveGoods(in.Stream(j, "in"), view) })
+		in.Push(good{place{"a", 1}, "nut"})
+	})
+	for u, err := range view.Watch(observedContext{t.Context(), start}, goodRange{}) {
+		check(t, err)
+		if len(u.Changes) == 1 && u.Changes[0].New.Name == "nut" {
+			return
+		}
+	}
+	t.Error("the updates have ended without the row")
+}
+
 func TestSyncWaitsForAsynchronousCallsButOtherStatesDoNot(t *testing.T) {
 	in, view, gate := streamtest.NewSource[good](t), table.NewView[place, good](), jobtest.NewGate()
 	defer gate.Open()
@@ -334,6 +378,7 @@ func TestRowsOverREST(t *testing.T) {
 	for query, want := range map[string]string{
 		"limit=2": "01 23 45", "limit=4&descending=true": "5432 10", `limit=2&prefix=["b"]`: "34 5", `prefix=["a",1]`: "1", `prefix=["c"]`: "",
 		`limit=2&from=["a",1]&to=["b",4]&descending=1`: "32 1", `to=["",0]`: "",
+		"limit=4&offset=0&page=1&committed=false&order=ASC&after=&_=17&user=kate&x=kYQ": "0123 45", "descending=1&order=desc": "543210",
 	} {
 		if got := pagesOf(s, query); got != want {
 			t.Errorf("%s: got the pages %q, want %q", query, got, want)
@@ -342,6 +387,8 @@ func TestRowsOverREST(t *testing.T) {
 	for query, want := range map[string]string{
 		"limit=10001": "from 1 to 10000", "from=x": "from=", "prefix=a": "JSON array", "prefix=[]": "1 to 2 fields", "prefix=[1]": "prefix=",
 		"cursor=": "previous page", "cursor=k!": "previous page", "sync=x": "true or false", "descending=x": "true or false",
+		"offset=30": "parameter cursor", "offset=0&offset=3": "parameter cursor", "page=2": "parameter cursor", "Page_Token=x": "parameter cursor",
+		"committed=true": "current state", "order=desc": "descending=true", "key=a": "read one key", "Sync=1": "name it sync", "from=5%": "malformed",
 	} {
 		s.wantResponse("view/rows?"+query, 400, want)
 	}
@@ -364,9 +411,11 @@ func pagesOf(s service, query string) string {
 		for _, row := range page.Rows {
 			pages += fmt.Sprint(row.Key.Slot)
 		}
-		if values.Set("cursor", page.Next); page.Next == "" {
+		if page.Next == "" {
 			return pages
 		}
+		s.wantResponse("view/rows?resume="+page.Next, 400, "parameter cursor")
+		values.Set("cursor", page.Next)
 	}
 }
 
