@@ -74,7 +74,7 @@ func Brokers(servers ...string) ClientOption {
 // contents while it creates a client.
 //
 // kgo.DialTLSConfig and kgo.SASL replace the TLS and SASL settings of the job's configuration.
-// kgo.ProducerBatchCompression replaces kafka.compression.type.
+// kgo.ProducerBatchCompression replaces kafka.compression.type, and kgo.ClientID replaces kafka.client.id.
 // kgo.Dialer cannot be combined with TLS from the configuration.
 func Client(opts ...kgo.Opt) ClientOption {
 	return ClientOption{func(c *client.Config) { c.Opts = append(c.Opts, opts...) }}

@@ -15,6 +15,8 @@ type Kafka struct {
 	// BrokersOverrideCode is true if Brokers come from a layer of the configuration
 	// that takes precedence over the job's code.
 	BrokersOverrideCode bool
+	// ClientID is empty for the client's default.
+	ClientID string
 
 	// TLS is true if connections use TLS.
 	TLS bool

@@ -12,6 +12,7 @@ import (
 // The keys of the connection to Kafka. The names follow Kafka's clients.
 const (
 	KafkaBrokers      = "kafka.bootstrap.servers"
+	KafkaClientID     = "kafka.client.id"
 	KafkaProtocol     = "kafka.security.protocol"
 	KafkaCA           = "kafka.ssl.ca.location"
 	KafkaCertificate  = "kafka.ssl.certificate.location"
@@ -32,10 +33,12 @@ const KafkaSourceMemory = "kafka.source.memory"
 var kafkaOptions = []*Option{
 	{Key: KafkaBrokers, Kind: brokers(), DefaultText: "localhost:9092",
 		Help: "Brokers of the Kafka sources and sinks. kafka.Brokers in the code overrides the file and the environment."},
+	{Key: KafkaClientID, Kind: text(), DefaultText: "kgo",
+		Help: "The client id of the Kafka sources and sinks, by which brokers assign quotas. kgo.ClientID in the code overrides it."},
 	{Key: KafkaProtocol, Kind: choice("PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"), DefaultText: "derived from the other kafka.* keys",
 		Help: "Whether connections use TLS (SSL) and authentication (SASL). If it is not set, any kafka.ssl.* key enables TLS and a mechanism enables SASL."},
 	{Key: KafkaCA, Kind: text(), DefaultText: "the system's CA certificates",
-		Help: "PEM file with the CA certificates that sign the brokers' certificates."},
+		Help: "PEM file with the CA certificates that sign the brokers' certificates. It is read for each new connection."},
 	{Key: KafkaCertificate, Kind: text(), DefaultText: "none",
 		Help: "PEM file with the client's certificate. It is read for each new connection."},
 	{Key: KafkaKey, Kind: text(), DefaultText: "the certificate's file",
@@ -115,7 +118,7 @@ func (s *Set) Kafka() (*jobcontext.Kafka, error) {
 	k := &jobcontext.Kafka{
 		CAFile: get(KafkaCA), CertificateFile: get(KafkaCertificate), KeyFile: get(KafkaKey), ServerName: get(KafkaServerName),
 		Mechanism: get(KafkaMechanism), Username: get(KafkaUsername), PasswordFile: get(KafkaPasswordFile), TokenFile: get(KafkaTokenFile),
-		Compression: get(KafkaCompression),
+		Compression: get(KafkaCompression), ClientID: get(KafkaClientID),
 	}
 	if s.IsSet(KafkaExtensions) {
 		k.Extensions, _ = parseExtensions(get(KafkaExtensions)) // The key's kind has checked them.

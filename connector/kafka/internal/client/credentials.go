@@ -1,10 +1,7 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"os"
 	"strings"
@@ -87,32 +84,4 @@ func readSecret(key, path string) (string, error) {
 		return "", credentialsError{fmt.Errorf("%s: %s is empty", key, path)}
 	}
 	return secret, nil
-}
-
-// tlsConfig returns the TLS settings of the job's configuration. It fails if one of
-// the files is unusable now.
-func tlsConfig(s *jobcontext.Kafka) (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: s.ServerName}
-	if s.CAFile != "" {
-		data, err := os.ReadFile(s.CAFile)
-		if err != nil {
-			return nil, fmt.Errorf("kafka.ssl.ca.location: %w", err)
-		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(data) {
-			return nil, fmt.Errorf("kafka.ssl.ca.location: %s has no certificate in PEM format; convert a Java keystore to PEM", s.CAFile)
-		}
-	}
-	if s.CertificateFile == "" {
-		return config, nil
-	}
-	// Each handshake reads the files, so a renewed certificate needs no restart.
-	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		certificate, err := tls.LoadX509KeyPair(s.CertificateFile, cmp.Or(s.KeyFile, s.CertificateFile))
-		if err != nil {
-			return nil, credentialsError{fmt.Errorf("kafka.ssl.certificate.location and kafka.ssl.key.location: %w", err)}
-		}
-		return &certificate, nil
-	}
-	_, err := config.GetClientCertificate(nil)
-	return config, err
 }

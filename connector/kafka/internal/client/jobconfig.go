@@ -31,6 +31,9 @@ func (c *Config) WithJobConfig(ctx context.Context) *Config {
 	if compression, ok := compressions[s.Compression]; ok {
 		complete.Opts = slices.Concat([]kgo.Opt{kgo.ProducerBatchCompression(compression)}, complete.Opts)
 	}
+	if s.ClientID != "" {
+		complete.Opts = slices.Concat([]kgo.Opt{kgo.ClientID(s.ClientID)}, complete.Opts)
+	}
 	return &complete
 }
 
@@ -43,11 +46,11 @@ var compressions = map[string]kgo.CompressionCodec{
 func (c *Config) addSecurity(s *jobcontext.Kafka) error {
 	var opts []kgo.Opt
 	if s.TLS {
-		config, err := tlsConfig(s)
+		dial, err := c.tlsOption(s)
 		if err != nil {
 			return err
 		}
-		opts = append(opts, kgo.DialTLSConfig(config))
+		opts = append(opts, dial)
 	}
 	if s.Mechanism != "" && !c.hasLogin() {
 		mechanism, err := saslMechanism(s)
