@@ -136,6 +136,7 @@ func (c *sourceConfig) parseFetch(s Split, from int64, p *kmsg.FetchResponseTopi
 	if c.readUncommitted {
 		isolation = kgo.ReadUncommitted()
 	}
+	fetch.RemoveRepeatedAborts(p)
 	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: from, IsolationLevel: isolation, Topic: s.Topic, Partition: s.Partition,
 	}, p, &scanDecompressor{Decompressor: kgo.DefaultDecompressor()}, nil)

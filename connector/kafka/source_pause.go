@@ -71,8 +71,7 @@ func (f *poller) rewind(r *activeSplit) {
 	if slices.Contains(f.recheck, r) {
 		return // start assigns the partition again.
 	}
-	f.client.RemoveConsumePartitions(map[string][]int32{r.Topic: {r.Partition}})
-	f.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.Topic: {r.Partition: r.nextOffset()}})
+	f.seek(r.partition(), r.nextOffset())
 }
 
 // bytes returns the memory of the records after detach.

@@ -60,6 +60,7 @@ type activeSplit struct {
 	nextAtScan int64 // Next at the last call of finishQuietSplits
 	emptyTo    int64 // no record from Next up to this offset is ever delivered
 	lagging    bool  // the broker had more records than the last poll returned
+	aborts     fetch.AbortCheck
 	// held has the records from Next on that were polled before the split was paused.
 	held      []fetched
 	heldBytes int64
@@ -158,6 +159,12 @@ func (f *poller) stop(p partition) {
 	f.client.RemoveConsumePartitions(map[string][]int32{p.topic: {p.number}})
 }
 
+// seek makes the client continue a partition at an offset.
+func (f *poller) seek(p partition, offset kgo.Offset) {
+	f.client.RemoveConsumePartitions(map[string][]int32{p.topic: {p.number}})
+	f.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{p.topic: {p.number: offset}})
+}
+
 // poll waits for records and handles the errors of partitions. It returns early if a broker refuses
 // connections, at the end of a turn, and after quietPeriod if a split is bounded, because such a
 // split may end without further records.
@@ -185,6 +192,9 @@ func (f *poller) poll(ctx context.Context) {
 		if p.Err == nil {
 			f.probe.fetched(part, f.config.readable(p.FetchPartition))
 		}
+		if r := f.splits[part]; r != nil && !f.config.readUncommitted {
+			f.refetchDoubtfulGap(r, &p.FetchPartition)
+		}
 		if len(p.Records) > 0 {
 			f.undecoded = append(f.undecoded, fetched{part: part, records: p.Records})
 			if r := f.splits[part]; r != nil {
@@ -202,6 +212,21 @@ func (f *poller) poll(ctx context.Context) {
 		f.takeTurns(fetches)
 	}
 	f.tryDirect()
+}
+
+// refetchDoubtfulGap cuts a response off where the client may have dropped committed records, and makes
+// the client continue there. The client then meets the error of a later batch again.
+func (f *poller) refetchDoubtfulGap(r *activeSplit, p *kgo.FetchPartition) {
+	n := r.aborts.Trusted(*p, r.Next)
+	if n == len(p.Records) {
+		return
+	}
+	gap := r.nextOffset()
+	if n > 0 {
+		gap = kgo.NewOffset().At(p.Records[n-1].Offset + 1).WithEpoch(p.Records[n-1].LeaderEpoch)
+	}
+	p.Records, p.Err = p.Records[:n], nil
+	f.seek(r.partition(), gap)
 }
 
 func (f *poller) countLagging() (n int64) {

@@ -123,9 +123,8 @@ func (b *Batches) add(src []byte, aborted abortedTransactions) error {
 		if next.count > 1 || next.codec != kgo.CodecNone || marker.parse(next.records, 0) < 0 || marker.offset != 0 {
 			return errMalformed
 		}
-		// The key has a version and a type of two bytes each. The type of an abort is 0.
-		if key := marker.key.in(next.records); isAborted && len(key) >= 4 && key[2] == 0 && key[3] == 0 {
-			aborted[h.ProducerID] = aborted[h.ProducerID][1:]
+		if isAborted && isAbortKey(marker.key.in(next.records)) {
+			aborted.end(h.ProducerID, h.FirstOffset)
 		}
 	}
 	if isAborted || isControl || next.count == 0 {
@@ -133,26 +132,6 @@ func (b *Batches) add(src []byte, aborted abortedTransactions) error {
 	}
 	b.list, b.end = append(b.list, next), next.end
 	return nil
-}
-
-// abortedTransactions holds, by producer id, the first offsets of the aborted transactions whose
-// markers have not been passed, in ascending order.
-type abortedTransactions map[int64][]int64
-
-func newAbortedTransactions(listed []kmsg.FetchResponseTopicPartitionAbortedTransaction) abortedTransactions {
-	a := abortedTransactions{}
-	for _, t := range listed {
-		a[t.ProducerID] = append(a[t.ProducerID], t.FirstOffset)
-	}
-	for _, offsets := range a {
-		slices.Sort(offsets) // The protocol promises no order.
-	}
-	return a
-}
-
-func (a abortedTransactions) covers(producer, offset int64) bool {
-	offsets := a[producer]
-	return len(offsets) > 0 && offsets[0] <= offset
 }
 
 // Done reports whether all batches have been discarded.
