@@ -45,11 +45,16 @@ func (w *stallWatch) run(ctx context.Context, linger time.Duration) {
 		stalled := waiting && age >= stallInterval
 		w.stalled.Store(stalled)
 		address, cause := w.causeSince(sent)
+		w.config.WarnIfThrottled(ctx)
 		switch {
 		case stalled && cause != nil:
 			report.Failed(address, cause)
 		case stalled && age >= client.SlowRequest:
-			report.Failed(w.config.Addresses(), fmt.Errorf("the brokers have not acknowledged records for %v", age.Round(time.Second)))
+			cause = fmt.Errorf("the brokers have not acknowledged records for %v", age.Round(time.Second))
+			if quota := w.config.Throttled(client.SlowRequest); quota != nil {
+				cause = fmt.Errorf("%w: %w", cause, quota)
+			}
+			report.Failed(w.config.Addresses(), cause)
 		default:
 			report.Succeeded()
 		}

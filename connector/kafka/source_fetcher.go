@@ -69,7 +69,7 @@ func (f *fetcher) Fetch(ctx context.Context, into *elementBatch) error {
 			}
 			continue
 		}
-		if f.bounded && !f.direct.Active() && time.Since(f.lastScan) >= quietPeriod {
+		if f.bounded && !f.direct.Active() && time.Since(f.lastScan) >= quietPeriod && mayScan(f.limiter, f.lastScan) {
 			if f.finishQuietSplits(ctx); len(f.toReport) > 0 {
 				continue
 			}

@@ -16,11 +16,21 @@ const (
 	// scanTimeout bounds a round of scans, during which the poller reads nothing else. A scan
 	// queues behind the client's own fetch, so the timeout exceeds the longest wait of that fetch.
 	scanTimeout = 15 * time.Second
+	// strainedScanPause is the time between scans while a slow link or a quota limits the fetches. Most
+	// partitions then wait for their turn, and each scan takes bandwidth from them.
+	strainedScanPause = 15 * time.Second
 	// scanBytes is the maximum number of bytes in the response to a scan.
 	scanBytes = 1 << 20
+	// strainedScanBytes replaces scanBytes for the probe while a slow link or a quota limits the fetches.
+	strainedScanBytes = 32 << 10
 	// scanDecompressed is the number of decompressed bytes at which the scan of a partition ends.
 	scanDecompressed = 2 << 20
 )
+
+// mayScan reports whether the fetches leave room for another scan after one at the time last.
+func mayScan(l *fetch.Limiter, last time.Time) bool {
+	return time.Since(last) >= strainedScanPause || !l.Strained()
+}
 
 // finishQuietSplits ends the bounded splits that have no deliverable record before their stop
 // offset. The client does not report the offsets that it skips: records of aborted transactions,

@@ -94,7 +94,7 @@ type meter interface {
 }
 
 func newPoller(c *sourceConfig, cl consumer, m meter) *poller {
-	p := newProbe(c, cl.Client, m)
+	p := newProbe(c, cl, m)
 	return &poller{
 		config: c, client: cl.Client, refused: cl.refused, meter: m, probe: p,
 		checker: offsetChecker{c, kadm.NewClient(cl.Client), m, p.noteEnds},

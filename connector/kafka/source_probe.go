@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"strconv"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
@@ -32,9 +34,12 @@ const (
 // so the probe is what distinguishes a quiet partition from an unreachable one. It
 // also keeps the lag current while the reader is back-pressured.
 type probe struct {
-	config *sourceConfig
-	client *kgo.Client
-	meter  meter
+	config  *sourceConfig
+	client  *kgo.Client
+	meter   meter
+	limiter *fetch.Limiter // may be nil
+	// lastScan is when a scan last found that a partition merely waits. It belongs to the goroutine of the probe.
+	lastScan time.Time
 
 	// stop is nil until the goroutine runs. Both fields belong to the fetcher.
 	stop    context.CancelFunc
@@ -79,8 +84,8 @@ type progress struct {
 
 const unknownOffset = -1
 
-func newProbe(c *sourceConfig, cl *kgo.Client, m meter) *probe {
-	return &probe{config: c, client: cl, meter: m, partitions: map[partition]*progress{}, queued: map[string]queue{}, initialEnds: map[partition]int64{}}
+func newProbe(c *sourceConfig, cl consumer, m meter) *probe {
+	return &probe{config: c, client: cl.Client, limiter: cl.limiter, meter: m, partitions: map[partition]*progress{}, queued: map[string]queue{}, initialEnds: map[partition]int64{}}
 }
 
 // watch adds a partition, or resets it after its position has jumped.
@@ -200,6 +205,7 @@ type probeError struct {
 func (p *probe) run(ctx context.Context) {
 	retry := connector.NewRetry(ctx, "reading from Kafka")
 	for backoff.Sleep(ctx, probeInterval) {
+		p.config.WarnIfThrottled(ctx)
 		if failure := p.round(ctx); failure != nil {
 			retry.Failed(failure.address, failure.err)
 		} else {
@@ -314,6 +320,9 @@ var errNoProgress = errors.New("fetches return no complete batch; the log may be
 // inspectStuck fetches from lagging partitions that make no progress. Most of them merely wait for
 // their turn, and are not inspected again until they have advanced.
 func (p *probe) inspectStuck(ctx context.Context) *probeError {
+	if !mayScan(p.limiter, p.lastScan) {
+		return nil
+	}
 	var failure *probeError
 	for _, pr := range p.snapshot() {
 		if pr.deliverable || pr.lag() <= 0 || time.Since(pr.movedAt) < stuckAfter {
@@ -323,6 +332,9 @@ func (p *probe) inspectStuck(ctx context.Context) *probeError {
 		emptyTo, deliverable, err := p.scan(ctx, pr.Split, from)
 		if err != nil {
 			failure = &probeError{p.config.Addresses(), fmt.Errorf("%s at offset %d: %w", pr.partition(), from, err)}
+			if p.limiter.Strained() {
+				break // Each further scan could delay the report by its timeout.
+			}
 			continue
 		}
 		p.update(pr.partition(), func(now *progress) {
@@ -331,6 +343,7 @@ func (p *probe) inspectStuck(ctx context.Context) *probeError {
 			}
 		})
 		if deliverable {
+			p.lastScan = time.Now()
 			break // Under back-pressure no partition advances; one fetch per round is enough.
 		}
 	}
@@ -348,9 +361,12 @@ func (p *probe) scan(ctx context.Context, s Split, from int64) (emptyTo int64, d
 	defer cancel()
 	req := p.config.scanRequest(1)
 	req.Topics = append(req.Topics, scanTopic(s, from))
+	if p.limiter.Strained() {
+		req.Topics[0].Partitions[0].PartitionMaxBytes = strainedScanBytes
+	}
 	answer, err := p.client.Broker(int(leader)).Request(ctx, req)
 	if err != nil {
-		return from, false, err
+		return from, false, p.explainScan(err)
 	}
 	topics := answer.(*kmsg.FetchResponse).Topics
 	if len(topics) == 0 || len(topics[0].Partitions) == 0 {
@@ -367,4 +383,15 @@ func (p *probe) scan(ctx context.Context, s Split, from int64) (emptyTo int64, d
 		return from, false, errNoProgress
 	}
 	return next, false, nil
+}
+
+// explainScan adds the likely cause to the timeout of a scan, whose leader has just answered a smaller request.
+func (p *probe) explainScan(err error) error {
+	if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return err
+	}
+	if quota := p.config.Throttled(scanTimeout); quota != nil {
+		return fmt.Errorf("%w; %w", err, quota)
+	}
+	return fmt.Errorf("%w; if the link is too slow for one record batch, raise kgo.RequestTimeoutOverhead in kafka.Client", err)
 }

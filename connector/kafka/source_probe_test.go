@@ -41,7 +41,7 @@ func newProbed(c *cluster, topic string) *probed {
 		c.Fatal(err)
 	}
 	p := &probed{c: c, split: Split{Topic: topic, TopicID: topics[topic].ID, Stop: NoStop}}
-	p.probe = newProbe(config, cl, &p.meter)
+	p.probe = newProbe(config, consumer{Client: cl}, &p.meter)
 	p.stop = func() {} // No goroutine runs rounds.
 	p.watch(p.split)
 	return p

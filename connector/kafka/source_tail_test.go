@@ -69,7 +69,7 @@ func newTail(c *cluster, topic string, opts ...SourceOption) tail {
 		c.Fatal(err)
 	}
 	c.Cleanup(cl.Close)
-	return tail{&reader{probe: newProbe(config, cl, nil)}}
+	return tail{&reader{probe: newProbe(config, consumer{Client: cl}, nil)}}
 }
 
 func TestEndIncludesPartitionsThatWereJustCreated(t *testing.T) {

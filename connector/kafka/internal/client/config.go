@@ -27,8 +27,9 @@ type Config struct {
 	createMu *sync.Mutex
 	// ConnLog is the logger of the clients. A client with a logger of its own must forward to it.
 	ConnLog *connectionLog
-	// logins is shared by all subtasks and attempts of a source or sink.
-	logins *logins
+	// logins and throttles are shared by all subtasks and attempts of a source or sink.
+	logins    *logins
+	throttles *throttles
 	// token is the function of kafka.OAuthBearer, or nil. tokenAt is the index of its login in Opts.
 	token   func(context.Context) (string, error)
 	tokenAt int
@@ -47,7 +48,10 @@ const idleTimeout = 9 * time.Minute
 
 // NewConfig returns the default settings.
 func NewConfig() Config {
-	return Config{Servers: []string{"localhost:9092"}, StartTimeout: 30 * time.Second, MaxPause: time.Second, WarnAfter: 10 * time.Second, createMu: &sync.Mutex{}, ConnLog: &connectionLog{}, logins: &logins{}}
+	return Config{
+		Servers: []string{"localhost:9092"}, StartTimeout: 30 * time.Second, MaxPause: time.Second, WarnAfter: 10 * time.Second,
+		createMu: &sync.Mutex{}, ConnLog: &connectionLog{}, logins: &logins{}, throttles: &throttles{},
+	}
 }
 
 // Open creates a client from the user's options and opts, which take precedence. It does not
@@ -67,7 +71,7 @@ func (c *Config) OpenWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 		// Discovery and the topic checks need current metadata.
 		kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.WithLogger(c.ConnLog),
-		kgo.WithHooks(c.ConnLog, c.logins),
+		kgo.WithHooks(c.ConnLog, c.logins, c.throttles),
 	}
 	all := slices.Concat(common, defaults, c.Opts, opts)
 	c.createMu.Lock()
@@ -90,6 +94,8 @@ func (c *Config) Unreachable(within time.Duration, err error) error {
 	}
 	if text, ok := c.ConnLog.recent(within+time.Second, err); ok {
 		err = fmt.Errorf("%w (%s)", err, text)
+	} else if quota := c.Throttled(within); quota != nil {
+		return fmt.Errorf("kafka at %s did not answer within %v: %w; %w", c.Addresses(), within, err, quota)
 	}
 	return fmt.Errorf("kafka at %s did not answer within %v: %w; check that the brokers are running and reachable, that the addresses (kafka.Brokers or kafka.bootstrap.servers) are correct, and that the TLS and SASL settings (kafka.Client or kafka.security.protocol) match the brokers", c.Addresses(), within, err)
 }

@@ -206,8 +206,8 @@ func (d *Direct) askIdleLeaders() {
 	}
 	// The responses, the lists of their batches and the decompressed batches get a third each.
 	third, brokers := allowance(d.limiter.budget)/3, int64(len(r.asked))
-	perBroker, perPartition := d.limiter.sizes(third, brokers, lagging, r.largest)
 	for leader, parts := range wanted {
+		perBroker, perPartition := d.limiter.sizes(third, d.limiter.pace.limit(leader), brokers, lagging, r.largest)
 		req := d.newRequest(leader, d.inOrder(parts), perBroker, perPartition)
 		req.room, r.asked[leader] = third/brokers, true
 		d.requests.Go(func() {

@@ -1,7 +1,8 @@
 // Package fetch bounds the memory of a client that consumes, and shares that memory fairly.
 //
 // [Open] returns a client with a [Limiter], which sizes the fetch requests by the reader's share of the
-// budget. The client orders the partitions of each request so that all of them advance. If there is no
+// budget, and by the time that responses take.
+// The client orders the partitions of each request so that all of them advance. If there is no
 // room for a batch from each broker, the reader lets the brokers take [Turns]. [Pools] reuses the
 // memory of records.
 //

@@ -60,6 +60,7 @@ type Limiter struct {
 	client       *kgo.Client
 	decompressor kgo.Decompressor
 	direct       *Direct
+	pace         *pace
 	// minBytes and partitionBytes are the client's options FetchMinBytes and FetchMaxPartitionBytes.
 	minBytes, partitionBytes int64
 	// partitions is the number of the reader's partitions, of which lagging have a backlog.
@@ -72,6 +73,8 @@ type Limiter struct {
 	mu sync.Mutex
 	// started is true after Start. byPartition is true if only the sizes of partitions may be limited.
 	started, byPartition bool
+	// total is the size of the responses of all brokers for which the client has memory.
+	total int64
 	// parsing holds, by broker, the responses that the client has not buffered yet.
 	parsing map[int32]response
 	// brokers holds when each broker was last asked, and brokerOf where each partition was last read.
@@ -113,6 +116,7 @@ func Open(c *client.Config, budget *jobcontext.FetchBudget, opts ...kgo.Opt) (*k
 		budget: budget, decompressor: plain.OptValue(kgo.WithDecompressor).(kgo.Decompressor),
 		minBytes:       int64(plain.OptValue(kgo.FetchMinBytes).(int32)),
 		partitionBytes: int64(plain.OptValue(kgo.FetchMaxPartitionBytes).(int32)),
+		pace:           newPace(plain.OptValue(kgo.FetchMaxWait).(time.Duration), plain.OptValue(kgo.RequestTimeoutOverhead).(time.Duration)),
 		parsing:        map[int32]response{}, brokers: map[int32]time.Time{}, brokerOf: map[partition]int32{}, expansion: initialExpansion,
 	}
 	order := &fetchOrder{parts: map[partition]fetchHistory{}}
@@ -133,6 +137,15 @@ func (l *Limiter) Direct() *Direct {
 
 // HeldLimit returns how much memory the records of paused splits may take.
 func (l *Limiter) HeldLimit() int64 { return allowance(l.budget) }
+
+// Strained reports whether a slow link or a quota has recently limited the fetches. l may be nil.
+func (l *Limiter) Strained() bool {
+	if l == nil {
+		return false
+	}
+	_, strained := l.pace.common(time.Now())
+	return strained
+}
 
 // SetLagging sets the number of the reader's partitions that have a backlog.
 func (l *Limiter) SetLagging(partitions int64) { l.lagging.Store(partitions) }
@@ -177,6 +190,26 @@ func (l *Limiter) OnBrokerWrite(broker kgo.BrokerMetadata, key int16, _ int, _, 
 	defer l.mu.Unlock()
 	l.brokers[broker.NodeID] = time.Now()
 	l.completeLocked(broker.NodeID)
+}
+
+// OnBrokerRead implements kgo.HookBrokerRead. It also sees the responses to direct fetches.
+func (l *Limiter) OnBrokerRead(broker kgo.BrokerMetadata, key int16, bytes int, _, took time.Duration, err error) {
+	if key == kmsg.Fetch.Int16() {
+		l.pace.read(broker.NodeID, int64(bytes), took, err == nil, time.Now())
+		l.applyPace()
+	}
+}
+
+// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+func (l *Limiter) OnBrokerThrottle(broker kgo.BrokerMetadata, delay time.Duration, _ bool) {
+	l.pace.throttled(broker.NodeID, delay, time.Now())
+	l.applyPace()
+}
+
+func (l *Limiter) applyPace() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.requestLocked(l.total)
 }
 
 // Decompress implements kgo.Decompressor.
@@ -267,11 +300,15 @@ func (l *Limiter) completeLocked(broker int32) {
 
 // requestLocked limits later responses to total bytes from all brokers, as far as the user's options allow.
 func (l *Limiter) requestLocked(total int64) {
-	l.client.UpdateFetchMaxBytes(l.sizes(total, int64(len(l.brokers)), l.lagging.Load(), l.batch.wire))
+	l.total = total
+	paced, _ := l.pace.common(time.Now())
+	l.client.UpdateFetchMaxBytes(l.sizes(total, paced, int64(len(l.brokers)), l.lagging.Load(), l.batch.wire))
 }
 
-// sizes returns the limits of a request and of each of its partitions, given the size of a batch.
-func (l *Limiter) sizes(total, brokers, lagging, batch int64) (request, part int32) {
+// sizes returns the limits of a request and of each of its partitions, given the size of a batch. Memory
+// allows total bytes from all brokers, and time allows paced bytes from each.
+func (l *Limiter) sizes(total, paced, brokers, lagging, batch int64) (request, part int32) {
+	total = min(total, paced*max(1, brokers))
 	perBroker := total / max(1, brokers)
 	// Small parts of many partitions keep their event times close. A part has several batches,
 	// because the broker fills it up with a truncated batch.
