@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"math"
 	"time"
 
@@ -19,6 +20,9 @@ import (
 // cause. The period doubles unless the direct fetches have lasted for the longest one.
 const shortestClientPeriod, longestClientPeriod = time.Second, time.Minute
 
+// errQuiet ends a poll of the client that has had neither records nor errors for shortestClientPeriod.
+var errQuiet = errors.New("the partitions are quiet")
+
 // directSchedule decides when direct fetches may begin.
 type directSchedule struct {
 	began, notBefore time.Time
@@ -33,10 +37,11 @@ func (s *directSchedule) failed(now time.Time) {
 	s.notBefore = now.Add(s.period)
 }
 
-// tryDirect takes the splits from the client if its last poll has had records and left nothing to settle.
-func (f *poller) tryDirect() {
+// tryDirect takes the splits from the client if its last poll has left nothing to settle, and has either
+// had records or been quiet. Quiet partitions cost less traffic with direct fetches.
+func (f *poller) tryDirect(quiet bool) {
 	now := time.Now()
-	if f.direct == nil || len(f.undecoded) == 0 || f.failed != nil || len(f.recheck)+len(f.suspect) > 0 || now.Before(f.schedule.notBefore) {
+	if f.direct == nil || len(f.splits) == 0 || len(f.undecoded) == 0 && !quiet || f.failed != nil || len(f.recheck)+len(f.suspect) > 0 || now.Before(f.schedule.notBefore) {
 		return
 	}
 	positions, numbers := make([]fetch.Position, 0, len(f.splits)), map[string][]int32{}

@@ -166,14 +166,18 @@ func (f *poller) seek(p partition, offset kgo.Offset) {
 }
 
 // poll waits for records and handles the errors of partitions. It returns early if a broker refuses
-// connections, at the end of a turn, and after quietPeriod if a split is bounded, because such a
-// split may end without further records.
+// connections, at the end of a turn, when direct fetches may take over, and after quietPeriod if a split is
+// bounded, because such a split may end without further records.
 func (f *poller) poll(ctx context.Context) {
 	ctx, cancel := client.WithCancelOn(ctx, f.refused)
 	defer cancel()
 	if f.direct.Active() {
 		f.pollDirect(ctx)
 		return
+	}
+	if f.direct != nil {
+		ctx, cancel = context.WithTimeoutCause(ctx, shortestClientPeriod, errQuiet)
+		defer cancel()
 	}
 	if f.bounded {
 		ctx, cancel = context.WithTimeout(ctx, quietPeriod)
@@ -211,7 +215,7 @@ func (f *poller) poll(ctx context.Context) {
 		f.limiter.SetLagging(f.countLagging())
 		f.takeTurns(fetches)
 	}
-	f.tryDirect()
+	f.tryDirect(errors.Is(context.Cause(ctx), errQuiet))
 }
 
 // refetchDoubtfulGap cuts a response off where the client may have dropped committed records, and makes

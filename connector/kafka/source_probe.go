@@ -24,6 +24,9 @@ const (
 	probeInterval = 500 * time.Millisecond
 	// probeTimeout bounds each request of the probe.
 	probeTimeout = 4 * time.Second
+	// fetchedEndLasts is the age up to which the end from a fetch replaces a request of the probe. It
+	// covers the default wait of that fetch and of the next one.
+	fetchedEndLasts = 1500 * time.Millisecond
 	// stuckAfter is how long a lagging partition may make no progress before the probe fetches from
 	// it to find the cause.
 	stuckAfter = 3 * time.Second
@@ -216,7 +219,7 @@ func (p *probe) run(ctx context.Context) {
 
 // round probes every partition once. It returns one of the failures, or nil.
 func (p *probe) round(ctx context.Context) *probeError {
-	began, all := time.Now(), p.snapshot()
+	began, all := time.Now(), p.takeFetchedEnds()
 	ends, failure := p.listEnds(ctx, all, false)
 	var lagging []progress
 	for _, pr := range all {
@@ -255,6 +258,23 @@ func (p *probe) round(ctx context.Context) *probeError {
 		return &probeError{p.config.Addresses(), fetchErr}
 	}
 	return p.inspectStuck(ctx)
+}
+
+// takeFetchedEnds updates the partitions whose ends recent fetches have shown, and returns the others.
+func (p *probe) takeFetchedEnds() (others []progress) {
+	for _, before := range p.snapshot() {
+		end := p.limiter.Direct().LastEnd(before.Topic, before.Partition)
+		if time.Since(end.At) > fetchedEndLasts {
+			others = append(others, before)
+			continue
+		}
+		p.update(before.partition(), func(pr *progress) {
+			if end.At.After(pr.endAt) {
+				pr.end, pr.endAt, pr.readable = end.HighWatermark, end.At, max(pr.readable, end.Readable)
+			}
+		})
+	}
+	return others
 }
 
 func (p *probe) snapshot() []progress {

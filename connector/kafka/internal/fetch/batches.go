@@ -44,7 +44,8 @@ type Batches struct {
 	// Readable is the offset up to which the isolation level allowed reading.
 	Readable int64
 
-	unpacker *unpacker
+	highWatermark int64
+	unpacker      *unpacker
 	// list begins with the batch at the position.
 	list []batch
 	at   cursor
@@ -71,7 +72,7 @@ type batch struct {
 // parseBatches checks the batches of a response to a request for an offset. It omits a batch that
 // the size of the response has cut off. The caller must set the topic.
 func parseBatches(p *kmsg.FetchResponseTopicPartition, from int64, readCommitted bool, u *unpacker) (*Batches, error) {
-	b := &Batches{Partition: p.Partition, Readable: p.HighWatermark, unpacker: u, from: from, end: from}
+	b := &Batches{Partition: p.Partition, Readable: p.HighWatermark, highWatermark: p.HighWatermark, unpacker: u, from: from, end: from}
 	var aborted abortedTransactions
 	if readCommitted {
 		b.Readable, aborted = p.LastStableOffset, newAbortedTransactions(p.AbortedTransactions)

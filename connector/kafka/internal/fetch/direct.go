@@ -24,6 +24,10 @@ type Direct struct {
 	maxWait       time.Duration
 	readCommitted bool
 	requests      sync.WaitGroup
+	// sessions holds the session with each broker, and is nil if the user has disabled sessions. It outlasts
+	// a run, so that the next run replaces the sessions instead of filling the brokers' caches.
+	sessions map[int32]*session
+	ends     sessionEnds
 
 	// run is nil unless Direct is active.
 	run *directRun
@@ -80,6 +84,10 @@ func newDirect(user *kgo.Client, l *Limiter, order *fetchOrder) *Direct {
 		limiter: l, order: order, unpacker: unpacker{decompressor: l.decompressor},
 		maxWait: user.OptValue(kgo.FetchMaxWait).(time.Duration), readCommitted: user.OptValue(kgo.FetchIsolationLevel).(int8) == 1,
 	}
+	if !user.OptValue(kgo.DisableFetchSessions).(bool) {
+		d.sessions = map[int32]*session{}
+	}
+	d.ends.reset()
 	for _, pool := range user.OptValue(kgo.WithPools).([]kgo.Pool) {
 		switch pool := pool.(type) {
 		case *bytePool:
@@ -119,6 +127,10 @@ func (d *Direct) End() {
 	if d.Active() {
 		d.run.cancel()
 		d.run = nil
+		d.ends.reset()
+		for _, s := range d.sessions {
+			s.epoch = 0 // The next run may have other topic ids and leader epochs.
+		}
 	}
 }
 
@@ -171,8 +183,12 @@ func (d *Direct) Poll(ctx context.Context) ([]*Batches, error) {
 	if a.err != nil {
 		return nil, a.err
 	}
+	if a.request.inSession() {
+		d.sessions[a.request.leader].answered(a)
+		d.ends.note(a)
+	}
 	r := d.run
-	r.asked[a.leader], r.largest = false, r.largest-r.largest/16
+	r.asked[a.request.leader], r.largest = false, r.largest-r.largest/16
 	var taken []*Batches
 	for _, b := range a.batches {
 		p := d.find(b.Topic, b.Partition)
@@ -210,10 +226,14 @@ func (d *Direct) askIdleLeaders() {
 		perBroker, perPartition := d.limiter.sizes(third, d.limiter.pace.limit(leader), brokers, lagging, r.largest)
 		req := d.newRequest(leader, d.inOrder(parts), perBroker, perPartition)
 		req.room, r.asked[leader] = third/brokers, true
-		d.requests.Go(func() {
-			batches, err := req.send(r.ctx)
-			r.answers <- answer{leader, batches, err}
-		})
+		// In a session the broker chooses the order, which matters only with a backlog.
+		if d.sessions != nil && !slices.ContainsFunc(parts, func(p *directPartition) bool { return p.lag > 0 }) {
+			if d.sessions[leader] == nil {
+				d.sessions[leader] = new(session)
+			}
+			d.sessions[leader].join(req)
+		}
+		d.requests.Go(func() { r.answers <- req.send(r.ctx) })
 	}
 }
 
@@ -239,8 +259,8 @@ func (d *Direct) inOrder(parts []*directPartition) []*directPartition {
 // newRequest returns the request for partitions in which those of a topic are adjacent.
 func (d *Direct) newRequest(leader int32, parts []*directPartition, perBroker, perPartition int32) *request {
 	req := &request{
-		broker: d.limiter.client.Broker(int(leader)), unpacker: &d.unpacker,
-		fetch: kmsg.NewPtrFetchRequest(), from: make(map[partition]int64, len(parts)),
+		leader: leader, at: time.Now(), broker: d.limiter.client.Broker(int(leader)), unpacker: &d.unpacker,
+		fetch: kmsg.NewPtrFetchRequest(), from: make(map[partition]int64, len(parts)), topicIDs: map[string][16]byte{},
 	}
 	f := req.fetch
 	f.MaxWaitMillis, f.MinBytes, f.MaxBytes, f.SessionEpoch = int32(d.maxWait.Milliseconds()), int32(d.limiter.minBytes), perBroker, -1
@@ -250,6 +270,7 @@ func (d *Direct) newRequest(leader int32, parts []*directPartition, perBroker, p
 	for i, p := range parts {
 		if i == 0 || p.Topic != parts[i-1].Topic {
 			f.Topics = append(f.Topics, kmsg.FetchRequestTopic{Topic: p.Topic, TopicID: p.TopicID})
+			req.topicIDs[p.Topic] = p.TopicID
 		}
 		part, topic := kmsg.NewFetchRequestTopicPartition(), &f.Topics[len(f.Topics)-1]
 		part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.PartitionMaxBytes = p.Partition, p.leaderEpoch, p.Next, perPartition

@@ -7,5 +7,6 @@
 // memory of records.
 //
 // While nothing goes wrong, a [Direct] fetches in the client's place, within the same budget and in the
-// same order. Its [Batches] are read in chunks, without a kgo.Record for each record.
+// same order. Its [Batches] are read in chunks, without a kgo.Record for each record. Without a
+// backlog it uses fetch sessions, in which quiet partitions cause no traffic.
 package fetch

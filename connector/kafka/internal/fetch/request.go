@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,10 +13,14 @@ import (
 
 // request is a fetch of a Direct. It runs on a goroutine of its own.
 type request struct {
+	leader   int32
 	broker   *kgo.Broker
 	unpacker *unpacker
 	fetch    *kmsg.FetchRequest
-	// from holds the offsets in fetch.
+	// at is a time before the request is sent.
+	at time.Time
+	// from and topicIDs describe all partitions of the request, also those that fetch omits in a session.
+	topicIDs   map[string][16]byte
 	from       map[partition]int64
 	unverified []directPartition
 	// room is the memory for batches that are decompressed ahead of their decoding.
@@ -24,25 +29,38 @@ type request struct {
 
 // answer is the result of a request.
 type answer struct {
-	leader  int32
-	batches []*Batches
-	err     error
+	request   *request
+	sessionID int32
+	throttled bool
+	batches   []*Batches
+	err       error
 }
 
-func (r *request) send(ctx context.Context) ([]*Batches, error) {
+func (r *request) inSession() bool   { return r.fetch.SessionEpoch >= 0 }
+func (r *request) incremental() bool { return r.fetch.SessionEpoch > 0 }
+
+func (r *request) send(ctx context.Context) answer {
 	if err := r.verify(ctx); err != nil {
-		return nil, err
+		return answer{request: r, err: err}
 	}
 	resp, err := r.fetch.RequestWith(ctx, r.broker)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = kerr.ErrorForCode(resp.ErrorCode)
 	}
-	if err := kerr.ErrorForCode(resp.ErrorCode); err != nil {
-		return nil, err
+	switch {
+	case r.incremental() && isSessionLost(err):
+		return answer{request: r}
+	case err != nil:
+		return answer{request: r, err: err}
 	}
+	batches, err := r.parseAll(resp)
+	return answer{r, resp.SessionID, resp.ThrottleMillis > 0, batches, err}
+}
+
+func (r *request) parseAll(resp *kmsg.FetchResponse) ([]*Batches, error) {
 	names := map[[16]byte]string{}
-	for _, t := range r.fetch.Topics {
-		names[t.TopicID] = t.Topic
+	for topic, id := range r.topicIDs {
+		names[id] = topic
 	}
 	var (
 		all                []*Batches
