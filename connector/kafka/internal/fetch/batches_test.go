@@ -183,7 +183,9 @@ func compareWithClient(t *testing.T, r *rand.Rand, p *kmsg.FetchResponseTopicPar
 	if committed {
 		isolation = kgo.ReadCommitted()
 	}
-	got, next, err := readChunks(t, r, p, from, stop, committed, d, pool)
+	repeated := *p // The client is no reference for a list with repeats.
+	repeated.AbortedTransactions = slices.Repeat(p.AbortedTransactions, 1+r.IntN(2))
+	got, next, err := readChunks(t, r, &repeated, from, stop, committed, d, pool)
 	found, end := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: from, IsolationLevel: isolation, Topic: "t", Partition: p.Partition}, p, d, nil)
 	var want []string
 	for _, rec := range found.Records {
