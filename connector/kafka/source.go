@@ -294,7 +294,7 @@ func (c *sourceConfig) consumerOptions() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.FetchIsolationLevel(isolation),
 		// Transaction markers occupy offsets. Without them, a bounded split might never reach its
-		// stop offset.
+		// stop offset. fetch.AbortCheck needs them too.
 		kgo.KeepControlRecords(),
 		kgo.KeepRetryableFetchErrors(),
 		// Never reset an offset silently.
