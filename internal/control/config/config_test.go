@@ -396,3 +396,10 @@ func FuzzParseFile(f *testing.F) {
 		}
 	})
 }
+
+func TestANewOptionLeavesSimilarVariablesToTheJob(t *testing.T) {
+	s := New()
+	if err := s.Environ([]string{"WEIR_KAFKA_CLIENT_KEY=x", "WEIR_POSTGRES_NUMERIC_FORMAT=x"}); err != nil || len(s.Warnings()) != 2 {
+		t.Errorf("got the error %v and the warnings %q", err, s.Warnings())
+	}
+}

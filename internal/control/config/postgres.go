@@ -26,7 +26,7 @@ var postgresOptions = []*Option{
 		Help: "Name from which the names of the job's replication slots are derived. Each copy of a job that reads the same database needs its own."},
 	{Key: PostgresSnapshot, Kind: integer(1, math.MaxInt32), Default: "1",
 		Help: "If this number is higher than in the restored state, the PostgreSQL sources replace their slots, read all rows again and delete the rows that have gone."},
-	{Key: PostgresNumericForm, Kind: choice(jobcontext.NumericAsText, jobcontext.NumericAsNumber), DefaultText: "text, with a warning",
+	{Key: PostgresNumericForm, VariableYields: true, Kind: choice(jobcontext.NumericAsText, jobcontext.NumericAsNumber), DefaultText: "text, with a warning",
 		Help: "What a numeric column with a positive scale holds for an integer or float type with MarshalText and UnmarshalText: its text, such as 12.34, or its Go number, such as 1234."},
 }
 
