@@ -51,12 +51,12 @@ func TestConnectionsFollowARotatedAuthority(t *testing.T) {
 	expect.Error(t, ping(oldPEM, next.certificate(nil)), "unknown authority")
 	expect.Error(t, ping(nextPEM, old.certificate(nil)), "unknown authority")
 	expect.Error(t, ping(nextPEM, next.certificate(func(c *x509.Certificate) { c.IPAddresses = nil })), "IP SANs")
-	err = ping("", next.certificate(nil))
+	err = ping("", old.certificate(nil))
 	expect.Error(t, err, "kafka.ssl.ca.location")
 	if client.IsPermanent(err) {
 		t.Error("a file that is being written is a permanent error")
 	}
-	if err := ping(nextPEM, next.certificate(nil)); err != nil {
+	if err := ping("", next.certificate(nil)); err != nil { // The last usable content applies.
 		t.Error(err)
 	}
 }

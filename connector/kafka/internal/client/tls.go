@@ -5,9 +5,11 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,15 +43,22 @@ func (c *Config) dialsWith(config *tls.Config) (timeout time.Duration, ok bool) 
 	return cl.OptValue(kgo.DialTimeout).(time.Duration), cl.OptValue(kgo.DialTLSConfig) == config
 }
 
+// reloadingDialer keeps the last usable authorities, because another process may be writing the file or have removed it.
 func reloadingDialer(config *tls.Config, caFile string, timeout time.Duration) kgo.Opt {
+	var usable atomic.Pointer[x509.CertPool]
+	usable.Store(config.RootCAs)
 	return kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
-		roots, err := readAuthorities(caFile)
-		if err != nil {
-			return nil, credentialsError{err} // Another process may be writing the file.
+		roots, readErr := readAuthorities(caFile)
+		if readErr == nil {
+			usable.Store(roots)
 		}
 		dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout}, Config: config.Clone()}
-		dialer.Config.RootCAs = roots
-		return dialer.DialContext(ctx, network, address)
+		dialer.Config.RootCAs = usable.Load()
+		conn, err := dialer.DialContext(ctx, network, address)
+		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted && readErr != nil {
+			return nil, credentialsError{readErr}
+		}
+		return conn, err
 	})
 }
 
