@@ -82,7 +82,7 @@ step_newest_deps() {
 # The tag checks every access to state memory; see internal/state/memory.
 step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -ldflags=-w -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
-    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{pane,timeline,windowing} ./internal/tests/{aggregates,bytime,join,patterns,windows}
+    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/pane,windows/general,timeline} ./internal/tests/{aggregates,bytime,join,patterns,windows}
 }
 
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }

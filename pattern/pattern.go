@@ -4,18 +4,18 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 )
 
 // Pattern is a pattern of records of type T. It is immutable: each method returns a new pattern, so
 // one pattern can be the beginning of several others. A mistake in a pattern is a build error of the
 // stream.Match that uses it.
-type Pattern[T any] cep.Builder
+type Pattern[T any] matcher.Builder
 
 // Begin returns a pattern whose first step captures a record that satisfies is. Each step needs a
 // name of its own. A pattern has at most 63 steps.
 func Begin[T any](name string, is func(T) bool) Pattern[T] {
-	return Pattern[T](cep.Begin(name, is, is == nil))
+	return Pattern[T](matcher.Begin(name, is, is == nil))
 }
 
 // Any is the condition that every record satisfies.
@@ -23,101 +23,103 @@ func Any[T any](T) bool { return true }
 
 // Next adds a step that captures the key's very next record, which must satisfy is.
 func (p Pattern[T]) Next(name string, is func(T) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Add(cep.Next, name, is, is == nil))
+	return Pattern[T](matcher.Builder(p).Add(matcher.Next, name, is, is == nil))
 }
 
 // FollowedBy adds a step that captures the first later record that satisfies is.
 func (p Pattern[T]) FollowedBy(name string, is func(T) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Add(cep.FollowedBy, name, is, is == nil))
+	return Pattern[T](matcher.Builder(p).Add(matcher.FollowedBy, name, is, is == nil))
 }
 
 // FollowedByAny adds a step that captures each later record that satisfies is, in a match of its
 // own.
 func (p Pattern[T]) FollowedByAny(name string, is func(T) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Add(cep.FollowedByAny, name, is, is == nil))
+	return Pattern[T](matcher.Builder(p).Add(matcher.FollowedByAny, name, is, is == nil))
 }
 
 // NotNext requires that the key has a next record, and that it does not satisfy is. The following
 // step may capture that record. NotNext cannot follow an optional step or a NotFollowedBy.
 func (p Pattern[T]) NotNext(name string, is func(T) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Add(cep.NotNext, name, is, is == nil))
+	return Pattern[T](matcher.Builder(p).Add(matcher.NotNext, name, is, is == nil))
 }
 
 // NotFollowedBy requires that no record satisfies is, from the first record of the preceding step
 // until the following step captures a record. It cannot follow an optional step. As the last step it
 // needs Within, and the match is complete when that time has passed.
 func (p Pattern[T]) NotFollowedBy(name string, is func(T) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Add(cep.NotFollowedBy, name, is, is == nil))
+	return Pattern[T](matcher.Builder(p).Add(matcher.NotFollowedBy, name, is, is == nil))
 }
 
 // Where adds a condition to the last step that also sees the records captured so far, without v. A
 // record must satisfy all conditions of the step. Where is called only for records that satisfy the
 // step's own condition, once or more for each partial match.
 func (p Pattern[T]) Where(is func(v T, earlier Captures[T]) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Where(is, is == nil))
+	return Pattern[T](matcher.Builder(p).Where(is, is == nil))
 }
 
 // Optional lets a match leave out the last step. At least one step must be required.
-func (p Pattern[T]) Optional() Pattern[T] { return Pattern[T](cep.Builder(p).Optional()) }
+func (p Pattern[T]) Optional() Pattern[T] { return Pattern[T](matcher.Builder(p).Optional()) }
 
 // Times makes the last step capture exactly n records, where n is at least 1. Between the records of
 // a repeated step, records that do not satisfy its conditions are ignored; see Consecutive and
 // Combinations.
 func (p Pattern[T]) Times(n int) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Repeat(fmt.Sprintf("Times(%d)", n), n, n))
+	return Pattern[T](matcher.Builder(p).Repeat(fmt.Sprintf("Times(%d)", n), n, n))
 }
 
 // Between makes the last step capture least to most records, both inclusive. Each possible number
 // gives a match of its own; see Greedy. If least is 0, the step is optional.
 func (p Pattern[T]) Between(least, most int) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Repeat(fmt.Sprintf("Between(%d, %d)", least, most), least, most))
+	return Pattern[T](matcher.Builder(p).Repeat(fmt.Sprintf("Between(%d, %d)", least, most), least, most))
 }
 
 // AtLeast is Between without an upper bound. Limit it with Within, Until or Consecutive, or its
 // partial matches may never end.
 func (p Pattern[T]) AtLeast(n int) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Repeat(fmt.Sprintf("AtLeast(%d)", n), n, cep.Unbounded))
+	return Pattern[T](matcher.Builder(p).Repeat(fmt.Sprintf("AtLeast(%d)", n), n, matcher.Unbounded))
 }
 
 // OneOrMore is AtLeast(1).
 func (p Pattern[T]) OneOrMore() Pattern[T] {
-	return Pattern[T](cep.Builder(p).Repeat("OneOrMore", 1, cep.Unbounded))
+	return Pattern[T](matcher.Builder(p).Repeat("OneOrMore", 1, matcher.Unbounded))
 }
 
 // Consecutive allows no other record of the key between the records of the last step, which must be
 // repeated.
 func (p Pattern[T]) Consecutive() Pattern[T] {
-	return Pattern[T](cep.Builder(p).Inner("Consecutive", cep.Next))
+	return Pattern[T](matcher.Builder(p).Inner("Consecutive", matcher.Next))
 }
 
 // Combinations lets the last step, which must be repeated, also ignore records that satisfy its
 // conditions. Each selection of records is a match of its own, so the number of partial matches can
 // double with each record.
 func (p Pattern[T]) Combinations() Pattern[T] {
-	return Pattern[T](cep.Builder(p).Inner("Combinations", cep.FollowedByAny))
+	return Pattern[T](matcher.Builder(p).Inner("Combinations", matcher.FollowedByAny))
 }
 
 // Greedy reserves the records that satisfy the conditions of the last step, which must be repeated,
 // for that step. A later step can neither capture nor ignore such a record, so a match contains all
 // of them between its first record and the next step. Greedy has no effect on the last step of a
 // pattern or on a fixed number of records, and cannot be used with Combinations.
-func (p Pattern[T]) Greedy() Pattern[T] { return Pattern[T](cep.Builder(p).Greedy()) }
+func (p Pattern[T]) Greedy() Pattern[T] { return Pattern[T](matcher.Builder(p).Greedy()) }
 
 // Until ends the repetition of the last step at a record that satisfies stop. The step never
 // captures such a record.
 func (p Pattern[T]) Until(stop func(T) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Until("Until", stop, nil, stop == nil))
+	return Pattern[T](matcher.Builder(p).Until("Until", stop, nil, stop == nil))
 }
 
 // UntilWhere is Until with a condition that also sees the records captured so far.
 func (p Pattern[T]) UntilWhere(stop func(v T, earlier Captures[T]) bool) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Until("UntilWhere", nil, stop, stop == nil))
+	return Pattern[T](matcher.Builder(p).Until("UntilWhere", nil, stop, stop == nil))
 }
 
 // Within requires that the last record of a match is less than d after the first, in event time. A
 // partial match times out d after its first record. d must be a positive number of whole
 // milliseconds. By default a partial match waits indefinitely.
-func (p Pattern[T]) Within(d time.Duration) Pattern[T] { return Pattern[T](cep.Builder(p).Within(d)) }
+func (p Pattern[T]) Within(d time.Duration) Pattern[T] {
+	return Pattern[T](matcher.Builder(p).Within(d))
+}
 
 // SkipToNext is the skip strategy by which a match discards the other matches that begin with the
 // same record.
@@ -127,25 +129,25 @@ func (p Pattern[T]) Within(d time.Duration) Pattern[T] { return Pattern[T](cep.B
 // earlier have ended. Of matches with the same first record, the one that was complete first is
 // emitted first.
 func (p Pattern[T]) SkipToNext() Pattern[T] {
-	return Pattern[T](cep.Builder(p).Skip(cep.SkipToNext, ""))
+	return Pattern[T](matcher.Builder(p).Skip(matcher.SkipToNext, ""))
 }
 
 // SkipPastLast is the skip strategy by which a match discards the matches that begin at or before
 // its last record. Matches then never overlap. See SkipToNext.
 func (p Pattern[T]) SkipPastLast() Pattern[T] {
-	return Pattern[T](cep.Builder(p).Skip(cep.SkipPastLast, ""))
+	return Pattern[T](matcher.Builder(p).Skip(matcher.SkipPastLast, ""))
 }
 
 // SkipToFirst is the skip strategy by which a match discards the matches that begin before the first
 // record of a step. A match without a record of that step discards nothing. See SkipToNext.
 func (p Pattern[T]) SkipToFirst(step string) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Skip(cep.SkipToFirst, step))
+	return Pattern[T](matcher.Builder(p).Skip(matcher.SkipToFirst, step))
 }
 
 // SkipToLast is SkipToFirst for the last record of the step.
 func (p Pattern[T]) SkipToLast(step string) Pattern[T] {
-	return Pattern[T](cep.Builder(p).Skip(cep.SkipToLast, step))
+	return Pattern[T](matcher.Builder(p).Skip(matcher.SkipToLast, step))
 }
 
 // String describes the pattern, except for its conditions.
-func (p Pattern[T]) String() string { return cep.Builder(p).String() }
+func (p Pattern[T]) String() string { return matcher.Builder(p).String() }

@@ -7,8 +7,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 mapfile -t releases < scripts/releases.txt
 # Released signatures mention these internal packages, which have moved since. Users cannot import
-# them, but apidiff compares their paths, so each release gets the same moves.
-moved=(engine/graph engine/stage eventtime/windowkind operator/cep state/entry state/keygroup state/snapshot)
+# them, but apidiff compares their paths, so each release gets the same moves. Each is FROM:TO, below internal.
+moved=(
+  graph:engine/graph stage:engine/stage windowkind:eventtime/windowkind entry:state/entry keygroup:state/keygroup snapshot:state/snapshot
+  {cep,operator/cep}:operator/patterns/matcher
+)
 apidiff_version=v0.0.0-20261014143641-f0251eb4aa3e
 module=github.com/weirstream/weir
 dist=${XDG_CACHE_HOME:-$HOME/.cache}/weir/apidiff-$apidiff_version
@@ -20,7 +23,7 @@ fail() { echo "check-api: $*" >&2; exit 1; }
 
 # export_release writes the API of a commit to $dist/COMMIT-$layout.
 export_release() { # COMMIT
-  local dir=$work/$1 package
+  local dir=$work/$1 move from to
   git cat-file -e "$1^{commit}" 2> /dev/null || fail "this clone lacks the released commit $1: run git fetch --unshallow"
   mkdir "$dir"
   git archive "$1" | tar -x -C "$dir"
@@ -28,11 +31,12 @@ export_release() { # COMMIT
   find "$dir" -name '*_test.go' -delete
   # Neither can a program, and the examples take long to compile.
   grep -rlZx --include='*.go' 'package main' "$dir/examples" | xargs -0 rm
-  for package in "${moved[@]}"; do
-    [ -d "$dir/internal/${package#*/}" ] || continue
-    mkdir -p "$dir/internal/${package%/*}"
-    mv "$dir/internal/${package#*/}" "$dir/internal/$package"
-    find "$dir" -name '*.go' -exec sed -i -E "s#(\"$module/internal/)${package#*/}([/\"])#\1$package\2#" {} +
+  for move in "${moved[@]}"; do
+    from=${move%:*} to=${move#*:}
+    [ -d "$dir/internal/$from" ] || continue
+    mkdir -p "$dir/internal/${to%/*}"
+    mv "$dir/internal/$from" "$dir/internal/$to"
+    find "$dir" -name '*.go' -exec sed -i -E "s#(\"$module/internal/)$from([/\"])#\1$to\2#" {} +
   done
   # A release with one module per storage has one module that requires all the others.
   [ ! -f "$dir/cmd/weir/storages/weir/go.mod" ] || dir=$dir/cmd/weir/storages/weir

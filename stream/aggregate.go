@@ -6,7 +6,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
-	"github.com/weirstream/weir/internal/operator/windowed"
+	"github.com/weirstream/weir/internal/operator/windows"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
 )
@@ -72,7 +72,7 @@ func MigrateAccumulator[Old, New any](convert func(Old) (New, error)) Option {
 // are raised to just after the watermark if they would be late.
 func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w window.Assigner,
 	a agg.Aggregator[In, Acc, Mid], emit func(key K, w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
-	return Stream[Out](windowed.Aggregate(begin(id, "aggregate", opts, s.input()), w, a, emit))
+	return Stream[Out](windows.Aggregate(begin(id, "aggregate", opts, s.input()), w, a, emit))
 }
 
 // AggregateAll is Aggregate for a stream without keys. The operator has one subtask, which receives
@@ -84,7 +84,7 @@ func AggregateAll[In, Acc, Mid, Out any](s Stream[In], id string, w window.Assig
 	if emit != nil {
 		keyed = func(_ NoKey, w window.Span, result Mid) Out { return emit(w, result) }
 	}
-	return Stream[Out](windowed.Aggregate(beginAll(id, "aggregate", opts, withoutKey(s)), w, a, keyed))
+	return Stream[Out](windows.Aggregate(beginAll(id, "aggregate", opts, withoutKey(s)), w, a, keyed))
 }
 
 // withoutKey gives all records of a stream the same key.

@@ -3,7 +3,7 @@ package stream
 import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
-	"github.com/weirstream/weir/internal/operator/match"
+	"github.com/weirstream/weir/internal/operator/patterns"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -26,7 +26,7 @@ import (
 // conditions apply to the records that have not been matched yet, and Within to the stored partial matches.
 func Match[K comparable, T, Out any](s Keyed[K, T], id string, p pattern.Pattern[T],
 	emit func(key K, m pattern.Match[T]) Out, opts ...Option) Stream[Out] {
-	return Stream[Out](match.Add(begin(id, "match", opts, s.input()), p, emit))
+	return Stream[Out](patterns.Add(begin(id, "match", opts, s.input()), p, emit))
 }
 
 // TimedOutTo is an option of Match. It sends each partial match that reaches the limit of

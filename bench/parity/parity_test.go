@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -26,7 +26,7 @@ var (
 	scale = flag.Float64("scale", 1, "factor for the number of cases")
 )
 
-type event = ceptest.Event
+type event = patterntest.Event
 
 // action is a record of an input, or a watermark if Record is nil. Times are in milliseconds.
 type action struct {
@@ -199,7 +199,7 @@ func randomActions(r *rand.Rand, n, keys, inputs, maxStep int) (actions []action
 		if r.IntN(3) == 0 {
 			at -= r.Int64N(12)
 		}
-		e := &event{Key: r.IntN(keys), ID: id, Kind: r.IntN(ceptest.Kinds), Value: r.IntN(8)}
+		e := &event{Key: r.IntN(keys), ID: id, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}
 		actions = append(actions, action{r.IntN(inputs), at, e})
 		for i := range inputs {
 			if wm := now - r.Int64N(8); r.IntN(3) == 0 && wm > watermarks[i] {

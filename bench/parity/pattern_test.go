@@ -8,19 +8,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
 
 func patternCase(r *rand.Rand, _ int) testCase {
-	p := ceptest.Random(r)
+	p := patterntest.Random(r)
 	for exclusion(p) != "" {
-		p = ceptest.Random(r)
+		p = patterntest.Random(r)
 	}
 	records := 30
-	if slices.ContainsFunc(p.Steps, func(s ceptest.Step) bool { return s.Inner == "Combinations" }) {
+	if slices.ContainsFunc(p.Steps, func(s patterntest.Step) bool { return s.Inner == "Combinations" }) {
 		records = 14
 	}
 	actions := randomActions(r, records, 2, 1, 2)
@@ -43,14 +43,14 @@ func patternCase(r *rand.Rand, _ int) testCase {
 
 var timedOutTag = stream.NewTag[pattern.Match[event]]("timed out")
 
-func runPattern(t *testing.T, p ceptest.Pattern, actions []action) (outputs []output) {
+func runPattern(t *testing.T, p patterntest.Pattern, actions []action) (outputs []output) {
 	opts := []stream.Option{stream.LateTo(lateTag), stream.MaxPartialMatches(math.MaxInt)}
 	if p.Within > 0 {
 		opts = append(opts, stream.TimedOutTo(timedOutTag))
 	}
 	h := streamtest.New(t, func(in stream.Stream[event]) stream.Stream[string] {
 		return stream.Match(stream.KeyBy(in, keyOf), "pattern", p.Build(),
-			func(_ int, m pattern.Match[event]) string { return ceptest.Text(m) }, opts...)
+			func(_ int, m pattern.Match[event]) string { return patterntest.Text(m) }, opts...)
 	})
 	late := streamtest.Side(h, lateTag)
 	var timedOut *streamtest.Output[pattern.Match[event]]
@@ -61,7 +61,7 @@ func runPattern(t *testing.T, p ceptest.Pattern, actions []action) (outputs []ou
 		apply(h, a)
 		outputs = take(take(outputs, i, "main", h.Output, itself), i, "late", late, idOf)
 		if timedOut != nil {
-			outputs = take(outputs, i, "timed out", timedOut, ceptest.Text)
+			outputs = take(outputs, i, "timed out", timedOut, patterntest.Text)
 		}
 	}
 	return outputs
@@ -82,7 +82,7 @@ func withoutRepeatedTimeouts(outputs []output) []output {
 // complete matches begin with the same record, and the first that is emitted discards others. Flink
 // does not define which is first. Ties are found among the matches of the pattern without its skip
 // strategy.
-func afterTie(t *testing.T, p ceptest.Pattern, actions []action, weir []output) func(output) bool {
+func afterTie(t *testing.T, p patterntest.Pattern, actions []action, weir []output) func(output) bool {
 	keys := map[int]int{}
 	for _, a := range actions {
 		if a.Record != nil {

@@ -6,19 +6,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 )
 
 // exclusion returns why a pattern is not compared, or "" if it is: either Flink refuses the pattern,
 // or Flink's output contradicts the pattern. docs/jobs/patterns.md has an example of each reason. The model
 // in internal/tests/patterns checks these patterns too.
-func exclusion(p ceptest.Pattern) string {
+func exclusion(p patterntest.Pattern) string {
 	for i, s := range p.Steps {
 		if s.Negated() {
 			continue
 		}
 		negated := p.Steps[i+1:]
-		if n := slices.IndexFunc(negated, func(s ceptest.Step) bool { return !s.Negated() }); n >= 0 {
+		if n := slices.IndexFunc(negated, func(s patterntest.Step) bool { return !s.Negated() }); n >= 0 {
 			negated = negated[:n]
 		}
 		if why := excludedStep(s, negated, p.Steps[i+1+len(negated):]); why != "" {
@@ -29,7 +29,7 @@ func exclusion(p ceptest.Pattern) string {
 }
 
 // excludedStep is exclusion for a step, the negated steps that follow it, and the steps after those.
-func excludedStep(s ceptest.Step, negated, rest []ceptest.Step) string {
+func excludedStep(s patterntest.Step, negated, rest []patterntest.Step) string {
 	notNext, notFollowedBy := 0, 0
 	for _, n := range negated {
 		if n.Link == "NotNext" {
@@ -67,10 +67,10 @@ func excludedStep(s ceptest.Step, negated, rest []ceptest.Step) string {
 	return ""
 }
 
-func isRelaxedRange(s ceptest.Step) bool { return s.Min < s.Max && s.Inner != "Consecutive" }
+func isRelaxedRange(s patterntest.Step) bool { return s.Min < s.Max && s.Inner != "Consecutive" }
 
 // step returns a step that accepts the records of one letter.
-func step(link, letter string, refine ceptest.Step) ceptest.Step {
+func step(link, letter string, refine patterntest.Step) patterntest.Step {
 	refine.Link, refine.Name, refine.Is = link, letter, 1<<strings.Index(letters, letter)
 	return refine
 }
@@ -80,7 +80,7 @@ const letters = "abcx"
 // defects holds the examples of docs/jobs/patterns.md, with the matches of both engines. The ids of the
 // records count from 1.
 var defects = func() []defect {
-	type s = ceptest.Step
+	type s = patterntest.Step
 	a, notB, thenC := step("Begin", "a", s{}), step("NotFollowedBy", "b", s{}), step("FollowedBy", "c", s{})
 	return []defect{
 		{[]s{a, step("NotNext", "b", s{}), step("FollowedBy", "c", s{Optional: true})}, "abax", "a1, a3", "a3"},
@@ -94,14 +94,14 @@ var defects = func() []defect {
 }()
 
 type defect struct {
-	steps              []ceptest.Step
+	steps              []patterntest.Step
 	input, flink, weir string
 }
 
 // defectCase checks that the reasons for the exclusions still hold.
 func defectCase(_ *rand.Rand, i int) testCase {
 	d := defects[i%len(defects)]
-	p := ceptest.Pattern{Steps: d.steps, Within: 10}
+	p := patterntest.Pattern{Steps: d.steps, Within: 10}
 	var actions []action
 	for i, letter := range d.input {
 		actions = append(actions, action{Time: int64(i + 1), Record: &event{ID: i + 1, Kind: strings.IndexRune(letters, letter)}})

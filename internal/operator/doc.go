@@ -55,20 +55,20 @@
 //   - declare: the nodes of a job, options, call sites and mistakes.
 //   - endpoint: sources and sinks.
 //   - function: maps, filters and process functions.
-//   - windowed: windows.
+//   - windows: aggregates and functions over windows.
 //   - running: results after each record.
 //   - dedupe: the removal of duplicates.
 //   - join: interval joins, temporal joins and latest joins.
-//   - match: patterns.
+//   - patterns: stream.Match.
 //   - async: asynchronous calls, with their queue, retries and timeouts.
 //   - tables: the operators of package table.
 //
 // These hold the algorithms and the structures of state:
 //
-//   - cep: pattern matching.
-//   - foldtree: partial aggregates over rows that change.
-//   - pane: tumbling and sliding windows as slices.
+//   - patterns/matcher: pattern matching.
 //   - recordlog: the records of all keys, in the order of their arrival.
+//   - tables/foldtree: partial aggregates over rows that change.
 //   - timeline: records in time order.
-//   - windowing: sessions, triggers and all other windows.
+//   - windows/general: sessions, triggers and all windows that package pane does not take.
+//   - windows/pane: tumbling and sliding aggregates as slices.
 package operator

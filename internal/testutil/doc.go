@@ -2,13 +2,13 @@
 //
 //   - backendtest: the acceptance suite of state backends.
 //   - batchtest: batches for an operator or an edge outside a job.
-//   - ceptest: random patterns.
 //   - expect: assertions on errors.
 //   - foldertest: the folders of the file sink on a storage that escapes names.
 //   - golden: checked-in snapshots.
 //   - goldenjob: jobs that resume from checked-in savepoints.
 //   - jobtest: whole jobs in tests.
 //   - natstest: real NATS servers.
+//   - patterntest: random patterns.
 //   - prototest: Protobuf messages without generated code.
 //   - released: the lists of released names.
 //   - script: data-driven tests.

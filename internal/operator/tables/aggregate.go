@@ -9,7 +9,7 @@ import (
 	notes "github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/operator/foldtree"
+	"github.com/weirstream/weir/internal/operator/tables/foldtree"
 	"github.com/weirstream/weir/internal/state/retract"
 	"github.com/weirstream/weir/state"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/operator/foldtree"
+	"github.com/weirstream/weir/internal/operator/tables/foldtree"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/retract"
 )

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/testutil/ceptest"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 )
@@ -39,7 +39,7 @@ func TestGoldenPatternsResume(t *testing.T) {
 		many := stream.Filter(in, func(e event) bool { return e.Key == 7 }, stream.Parallelism(1))
 		add := func(in stream.Stream[event], id string, p pattern.Pattern[event]) stream.Stream[string] {
 			text := func(m match) string {
-				steps := strings.Fields(ceptest.Text(m))
+				steps := strings.Fields(patterntest.Text(m))
 				if n := len(steps); n > 8 {
 					steps = []string{steps[0], fmt.Sprintf("(%d more)", n-2), steps[n-1]}
 				}

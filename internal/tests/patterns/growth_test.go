@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -136,8 +136,8 @@ func TestBurstOfFailedLoginsDoesNotStopTheJob(t *testing.T) {
 		h.PushAt(at(50), event{Key: 1, ID: 1}, event{Key: 1, ID: 2}, event{Key: 1, ID: 3}, event{Key: 1, ID: 4, Kind: 1})
 		h.Watermark(at(int64(3 * n)))
 		equal(t, "the other account", h.takeMatches(), "a1 a2 a3 b4 @50")
-		groups := streamtest.List[cep.Group](h.Harness, "groups", 0)
-		members := streamtest.Map[cep.Slot, cep.Member](h.Harness, "group members", 0)
+		groups := streamtest.List[matcher.Group](h.Harness, "groups", 0)
+		members := streamtest.Map[matcher.Slot, matcher.Member](h.Harness, "group members", 0)
 		if len(groups) > 5 || len(members) < 3*n-50 || len(members) > 3*n {
 			t.Errorf("%d groups have %d members; want few groups with most of the %d partial matches", len(groups), len(members), 3*n)
 		}

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
 
 type (
-	event = ceptest.Event
+	event = patterntest.Event
 	match = pattern.Match[event]
 )
 
@@ -39,7 +39,7 @@ func firstID(text string) string { return strings.Fields(text)[0][1:] }
 
 func matched(in stream.Stream[event], p pattern.Pattern[event], opts ...stream.Option) stream.Stream[string] {
 	return stream.Match(stream.KeyBy(in, func(e event) int { return e.Key }), "match", p,
-		func(_ int, m match) string { return ceptest.Text(m) }, opts...)
+		func(_ int, m match) string { return patterntest.Text(m) }, opts...)
 }
 
 // harness runs a pattern with its side outputs.
@@ -85,7 +85,7 @@ func (h *harness) takeTimedOut() (texts []string) {
 		return nil
 	}
 	for _, r := range h.timedOut.TakeRecords() {
-		texts = append(texts, withTime(ceptest.Text(r.Value), r.Time))
+		texts = append(texts, withTime(patterntest.Text(r.Value), r.Time))
 	}
 	return texts
 }

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/operator/cep"
-	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -48,16 +48,16 @@ func (t *table[K, V]) remove(k K) {
 
 // host runs a matcher for one key as the operator does, and counts its work.
 type host struct {
-	*cep.Matcher
-	steps    []cep.Step
-	captures table[cep.CaptureID, cep.Capture]
-	runs     table[cep.RunID, cep.RunEntry]
-	members  table[cep.Slot, cep.Member]
-	records  table[cep.RecordID, event]
-	uses     table[cep.RecordID, int32]
+	*matcher.Matcher
+	steps    []matcher.Step
+	captures table[matcher.CaptureID, matcher.Capture]
+	runs     table[matcher.RunID, matcher.RunEntry]
+	members  table[matcher.Slot, matcher.Member]
+	records  table[matcher.RecordID, event]
+	uses     table[matcher.RecordID, int32]
 
 	current event
-	id      cep.RecordID
+	id      matcher.RecordID
 	now     int64
 	results []string
 	// loaded counts the elements of the progress at each timer. peak is the most entries so far.
@@ -65,51 +65,51 @@ type host struct {
 }
 
 func newHost(t *testing.T, p pattern.Pattern[event], timeouts bool) *host {
-	program, errs := cep.Compile(cep.Builder(p))
+	program, errs := matcher.Compile(matcher.Builder(p))
 	if len(errs) > 0 {
 		t.Fatal(errs)
 	}
 	h := &host{steps: program.Steps}
-	h.Matcher = cep.NewMatcher(program, h, timeouts)
+	h.Matcher = matcher.NewMatcher(program, h, timeouts)
 	return h
 }
 
 func (h *host) Is(step int) bool    { return h.steps[step].Is.(func(event) bool)(h.current) }
 func (h *host) Until(step int) bool { return h.steps[step].Until.(func(event) bool)(h.current) }
 
-func (h *host) Where(step int, earlier cep.Chain) bool {
+func (h *host) Where(step int, earlier matcher.Chain) bool {
 	return !slices.ContainsFunc(h.steps[step].Where, func(where any) bool { return !h.test(where, earlier) })
 }
 
-func (h *host) UntilWhere(step int, earlier cep.Chain) bool {
+func (h *host) UntilWhere(step int, earlier matcher.Chain) bool {
 	return h.test(h.steps[step].UntilWhere, earlier)
 }
 
-func (h *host) test(condition any, earlier cep.Chain) bool {
+func (h *host) test(condition any, earlier matcher.Chain) bool {
 	return condition.(func(event, pattern.Captures[event]) bool)(h.current, pattern.Captures[event](earlier))
 }
 
-func (h *host) Capture(id cep.CaptureID) cep.Capture        { return h.captures.get(id) }
-func (h *host) SetCapture(id cep.CaptureID, c cep.Capture)  { h.captures.put(id, c) }
-func (h *host) RemoveCapture(id cep.CaptureID)              { h.captures.remove(id) }
-func (h *host) Run(id cep.RunID) cep.RunEntry               { return h.runs.get(id) }
-func (h *host) LookupRun(id cep.RunID) (cep.RunEntry, bool) { return h.runs.lookup(id) }
-func (h *host) SetRun(id cep.RunID, e cep.RunEntry)         { h.runs.put(id, e) }
-func (h *host) RemoveRun(id cep.RunID)                      { h.runs.remove(id) }
-func (h *host) Member(s cep.Slot) cep.Member                { return h.members.get(s) }
-func (h *host) SetMember(s cep.Slot, v cep.Member)          { h.members.put(s, v) }
-func (h *host) RemoveMember(s cep.Slot)                     { h.members.remove(s) }
-func (h *host) Records() any                                { return h }
-func (h *host) Record(id cep.RecordID) event                { return h.records.get(id) }
-func (h *host) Matched(c cep.Chain)                         { h.addResult("", c) }
-func (h *host) TimedOut(c cep.Chain)                        { h.addResult("timed out: ", c) }
+func (h *host) Capture(id matcher.CaptureID) matcher.Capture        { return h.captures.get(id) }
+func (h *host) SetCapture(id matcher.CaptureID, c matcher.Capture)  { h.captures.put(id, c) }
+func (h *host) RemoveCapture(id matcher.CaptureID)                  { h.captures.remove(id) }
+func (h *host) Run(id matcher.RunID) matcher.RunEntry               { return h.runs.get(id) }
+func (h *host) LookupRun(id matcher.RunID) (matcher.RunEntry, bool) { return h.runs.lookup(id) }
+func (h *host) SetRun(id matcher.RunID, e matcher.RunEntry)         { h.runs.put(id, e) }
+func (h *host) RemoveRun(id matcher.RunID)                          { h.runs.remove(id) }
+func (h *host) Member(s matcher.Slot) matcher.Member                { return h.members.get(s) }
+func (h *host) SetMember(s matcher.Slot, v matcher.Member)          { h.members.put(s, v) }
+func (h *host) RemoveMember(s matcher.Slot)                         { h.members.remove(s) }
+func (h *host) Records() any                                        { return h }
+func (h *host) Record(id matcher.RecordID) event                    { return h.records.get(id) }
+func (h *host) Matched(c matcher.Chain)                             { h.addResult("", c) }
+func (h *host) TimedOut(c matcher.Chain)                            { h.addResult("timed out: ", c) }
 
-func (h *host) KeepRecord(id cep.RecordID, uses int32) {
+func (h *host) KeepRecord(id matcher.RecordID, uses int32) {
 	h.records.put(id, h.current)
 	h.uses.put(id, uses)
 }
 
-func (h *host) ReleaseRecord(id cep.RecordID) {
+func (h *host) ReleaseRecord(id matcher.RecordID) {
 	if h.uses.put(id, h.uses.get(id)-1); h.uses.get(id) == 0 {
 		h.uses.remove(id)
 		h.records.remove(id)
@@ -120,7 +120,7 @@ func (h *host) Clear() {
 	h.captures.entries, h.runs.entries, h.records.entries, h.uses.entries = nil, nil, nil, nil
 }
 
-func (h *host) addResult(prefix string, c cep.Chain) {
+func (h *host) addResult(prefix string, c matcher.Chain) {
 	var m match
 	for id, capture := range c.Backward() {
 		if m.Records == nil {
@@ -128,7 +128,7 @@ func (h *host) addResult(prefix string, c cep.Chain) {
 		}
 		m.Records[capture.Position] = pattern.Record[event]{Step: h.steps[capture.Step].Name, Value: h.Record(id)}
 	}
-	h.results = append(h.results, prefix+withTime(ceptest.Text(m), at(h.now)))
+	h.results = append(h.results, prefix+withTime(patterntest.Text(m), at(h.now)))
 }
 
 func (h *host) listed() int { return len(h.Partials) + len(h.Held) + len(h.Groups) }
@@ -152,7 +152,7 @@ func (h *host) advance(to int64) {
 func (h *host) push(e timed) {
 	h.advance(e.at)
 	if h.id.Index++; h.id.Time != e.at {
-		h.id = cep.RecordID{Time: e.at}
+		h.id = matcher.RecordID{Time: e.at}
 	}
 	h.current = e.event
 	h.Accept(h.id)
@@ -172,7 +172,7 @@ func (h *host) end(t *testing.T) {
 func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
 	for seed := range 4 * *seeds {
 		r := rand.New(rand.NewPCG(seed, 1))
-		p, timeouts := ceptest.Random(r), r.IntN(4) == 0
+		p, timeouts := patterntest.Random(r), r.IntN(4) == 0
 		p.Within *= 1 + r.Int64N(3)
 		for i := range p.Steps {
 			if s := &p.Steps[i]; s.Varies() {
@@ -180,12 +180,12 @@ func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
 			}
 		}
 		plain, tuned := newHost(t, p.Build(), true), newHost(t, p.Build(), timeouts)
-		plain.Tuning = cep.Tuning{ShortList: math.MaxInt, ShortRun: math.MaxInt32}
-		tuned.Tuning = cep.Tuning{ShortList: r.IntN(3) * r.IntN(4), Passes: r.Int32N(4), ShortRun: 1 + r.Int32N(2)}
+		plain.Tuning = matcher.Tuning{ShortList: math.MaxInt, ShortRun: math.MaxInt32}
+		tuned.Tuning = matcher.Tuning{ShortList: r.IntN(3) * r.IntN(4), Passes: r.Int32N(4), ShortRun: 1 + r.Int32N(2)}
 		e, burst := timed{at: -20}, 1+r.IntN(6)
 		for ; e.ID < 80 && plain.listed() < 200; e.ID++ {
 			if r.IntN(burst) == 0 {
-				e.Kind = r.IntN(ceptest.Kinds)
+				e.Kind = r.IntN(patterntest.Kinds)
 			}
 			e.Value, e.at = r.IntN(8), e.at+r.Int64N(3)
 			plain.push(e)
@@ -194,7 +194,7 @@ func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
 		if timeouts && r.IntN(2) == 0 {
 			captured := len(plain.records.entries)
 			for _, h := range []*host{plain, tuned} {
-				if n := h.Shed(func(c cep.Chain) { h.addResult("shed: ", c) }); n != captured {
+				if n := h.Shed(func(c matcher.Chain) { h.addResult("shed: ", c) }); n != captured {
 					t.Errorf("%d records were shed, want %d", n, captured)
 				}
 			}

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 )
 
 // The model has all records of a key at hand. It lists every sequence of captures by backtracking,
@@ -40,7 +40,7 @@ type sequence struct {
 func (s sequence) first() int { return s.captures[0].record }
 
 type model struct {
-	ceptest.Pattern
+	patterntest.Pattern
 	records           []timed
 	partials, matches []sequence
 }
@@ -201,7 +201,7 @@ func (m *model) resume(s sequence) int {
 
 // expected returns the results for the records of a key that are not late, in order of arrival.
 // watermark is the last before the end of the input.
-func expected(p ceptest.Pattern, records []timed, watermark int64) (matches, timedOut []string) {
+func expected(p patterntest.Pattern, records []timed, watermark int64) (matches, timedOut []string) {
 	m := &model{Pattern: p, records: records}
 	slices.SortStableFunc(records, func(a, b timed) int { return cmp.Compare(a.at, b.at) })
 	moments := []moment{never}

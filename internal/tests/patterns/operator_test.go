@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/operator/cep"
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/pattern"
@@ -43,7 +43,7 @@ func TestOnlyCapturedRecordsAreKept(t *testing.T) {
 	h := newHarness(t, aThenB.Within(time.Second), false)
 	h.push(1, "xaxxc")
 	h.Watermark(at(4))
-	if got := streamtest.Map[cep.RecordID, event](h.Harness, "captured records", 0); len(got) != 1 || got[cep.RecordID{Time: 2}].ID != 2 {
+	if got := streamtest.Map[matcher.RecordID, event](h.Harness, "captured records", 0); len(got) != 1 || got[matcher.RecordID{Time: 2}].ID != 2 {
 		t.Errorf("got the records %v, want only record 2", got)
 	}
 	if timers := streamtest.Timers(h.Harness, stream.EventTime, 0); len(timers) != 1 {
@@ -125,7 +125,7 @@ func TestRecordCodec(t *testing.T) {
 	h := streamtest.New(t, with(stream.RecordCodec(codec.JSON[event]())))
 	h.PushAt(at(1), event{ID: 1})
 	h.Watermark(at(1))
-	if got := streamtest.Map[cep.RecordID, event](h, "captured records", 0, state.Codec(codec.JSON[event]())); len(got) != 1 {
+	if got := streamtest.Map[matcher.RecordID, event](h, "captured records", 0, state.Codec(codec.JSON[event]())); len(got) != 1 {
 		t.Errorf("got the records %v, want one in JSON", got)
 	}
 }

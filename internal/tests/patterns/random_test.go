@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/weirstream/weir/internal/testutil/ceptest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -30,8 +30,8 @@ func TestRandomPatternsAgreeWithTheModel(t *testing.T) {
 func compareWithModel(t *testing.T, seed uint64) {
 	const keys = 2
 	r := rand.New(rand.NewPCG(seed, 0))
-	p, records := ceptest.Random(r), 36
-	if slices.ContainsFunc(p.Steps, func(s ceptest.Step) bool { return s.Inner == "Combinations" }) {
+	p, records := patterntest.Random(r), 36
+	if slices.ContainsFunc(p.Steps, func(s patterntest.Step) bool { return s.Inner == "Combinations" }) {
 		records = 14
 	}
 	backend := func() streamtest.SharedOption {
@@ -61,7 +61,7 @@ func compareWithModel(t *testing.T, seed uint64) {
 	now, disorder := int64(20), 1+r.Int64N(14)
 	for id := range records {
 		now += r.Int64N(3)
-		e := timed{event{Key: r.IntN(keys), ID: id, Kind: r.IntN(ceptest.Kinds), Value: r.IntN(8)}, now - r.Int64N(disorder)}
+		e := timed{event{Key: r.IntN(keys), ID: id, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, now - r.Int64N(disorder)}
 		keyOf[strconv.Itoa(id)] = e.Key
 		if h.PushAt(at(e.at), e.event); e.at > watermark {
 			onTime[e.Key] = append(onTime[e.Key], e)
@@ -103,7 +103,7 @@ func compareWithModel(t *testing.T, seed uint64) {
 func TestOneWatermarkKeepsTheResultsOfAllKeysInTimeOrder(t *testing.T) {
 	for seed := range uint64(150) {
 		r, keys := rand.New(rand.NewPCG(seed, 1)), 6
-		p, perKey := ceptest.Random(r), 7
+		p, perKey := patterntest.Random(r), 7
 		if seed == 0 {
 			keys, perKey = 12_000, 3
 		}
@@ -113,7 +113,7 @@ func TestOneWatermarkKeepsTheResultsOfAllKeysInTimeOrder(t *testing.T) {
 		for k := range keys {
 			var records []timed
 			for i := range perKey {
-				e := timed{event{Key: k, ID: k*perKey + i, Kind: r.IntN(ceptest.Kinds), Value: r.IntN(8)}, r.Int64N(16)}
+				e := timed{event{Key: k, ID: k*perKey + i, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, r.Int64N(16)}
 				h.PushAt(at(e.at), e.event)
 				records = append(records, e)
 			}

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/testutil/ceptest"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -39,7 +39,7 @@ func TestShedTo(t *testing.T) {
 		h.Watermark(at(1000))
 		var got []string
 		for _, r := range shed.TakeRecords() {
-			got = append(got, withTime(ceptest.Text(r.Value), r.Time))
+			got = append(got, withTime(patterntest.Text(r.Value), r.Time))
 		}
 		equal(t, c.pattern.String(), got, c.want...)
 		h.Expect()

@@ -11,7 +11,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/operator/foldtree"
+	"github.com/weirstream/weir/internal/operator/tables/foldtree"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"

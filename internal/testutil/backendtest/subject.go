@@ -12,7 +12,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/internal/operator/pane"
+	"github.com/weirstream/weir/internal/operator/windows/pane"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"

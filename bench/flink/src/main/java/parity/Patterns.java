@@ -17,7 +17,7 @@ import org.apache.flink.streaming.api.datastream.DataStream;
 import org.apache.flink.streaming.api.datastream.KeyedStream;
 import org.apache.flink.util.Collector;
 
-/** Builds the CEP operator for a pattern of the Go package internal/testutil/ceptest, which documents the fields. */
+/** Builds the CEP operator for a pattern of the Go package internal/testutil/patterntest, which documents the fields. */
 final class Patterns {
     private static final int SUM_LIMIT = 12;
 

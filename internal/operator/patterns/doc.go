@@ -1,0 +1,3 @@
+// Package patterns holds the operator of stream.Match. It stores the records and the partial matches on which
+// package matcher works.
+package patterns

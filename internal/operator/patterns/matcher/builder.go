@@ -1,0 +1,228 @@
+package matcher
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Link is the relation between a step and the record that was captured before it.
+type Link uint8
+
+// The values of Link.
+const (
+	// Next accepts only the record that follows directly.
+	Next Link = iota
+	// FollowedBy accepts the first record that satisfies the condition.
+	FollowedBy
+	// FollowedByAny accepts each record that satisfies the condition, in a match of its own.
+	FollowedByAny
+	// NotNext forbids the record that follows directly.
+	NotNext
+	// NotFollowedBy forbids all records up to the next capture.
+	NotFollowedBy
+)
+
+func (l Link) String() string {
+	return [...]string{"Next", "FollowedBy", "FollowedByAny", "NotNext", "NotFollowedBy"}[l]
+}
+
+func (l Link) negated() bool { return l >= NotNext }
+
+// Unbounded is the Max of a step that repeats without a limit.
+const Unbounded = 1<<31 - 1
+
+// Step is one step of a pattern.
+type Step struct {
+	Name string
+	Link Link
+	// The step captures Min to Max records, or none if it is Optional. Min is at least 1.
+	Min, Max int
+	Optional bool
+	// Repeated is true if a repetition was given, even that of one record.
+	Repeated bool
+	// Inner is the link between the records of a repetition.
+	Inner  Link
+	Greedy bool
+	// The conditions are functions that only the Host calls. Is and Until take a record. Where and
+	// UntilWhere also take the earlier captures. A record must satisfy Is and all of Where.
+	Is, Until, UntilWhere any
+	Where                 []any
+}
+
+// SkipKind selects the partial matches that a match discards.
+type SkipKind uint8
+
+// The values of SkipKind.
+const (
+	NoSkip SkipKind = iota
+	SkipToNext
+	SkipPastLast
+	SkipToFirst
+	SkipToLast
+)
+
+func (k SkipKind) String() string {
+	return [...]string{"NoSkip", "SkipToNext", "SkipPastLast", "SkipToFirst", "SkipToLast"}[k]
+}
+
+// Builder describes a pattern. Its methods return changed copies and record mistakes for Compile.
+type Builder struct {
+	steps  []Step
+	within time.Duration
+	skip   SkipKind
+	skipTo string
+	errs   []error
+}
+
+func (b Builder) failf(format string, args ...any) Builder {
+	b.errs = append(slices.Clip(b.errs), fmt.Errorf(format, args...))
+	return b
+}
+
+// Add appends a step. isNil is true if its condition is a nil function.
+func (b Builder) Add(link Link, name string, is any, isNil bool) Builder {
+	if len(b.steps) == 0 {
+		b = b.failf("step %q: a pattern starts with pattern.Begin", name)
+	}
+	return b.add(link, name, is, isNil)
+}
+
+// Begin returns a pattern with one step.
+func Begin(name string, is any, isNil bool) Builder { return Builder{}.add(Next, name, is, isNil) }
+
+func (b Builder) add(link Link, name string, is any, isNil bool) Builder {
+	if isNil {
+		b = b.failf("step %q: the condition is nil; pattern.Any accepts every record", name)
+	}
+	b.steps = append(slices.Clip(b.steps), Step{Name: name, Link: link, Min: 1, Max: 1, Inner: FollowedBy, Is: is})
+	return b
+}
+
+// change applies f to a copy of the last step. method names the caller in errors.
+func (b Builder) change(method string, f func(s *Step) error) Builder {
+	if len(b.steps) == 0 {
+		return b.failf("%s: a pattern starts with pattern.Begin", method)
+	}
+	b.steps = slices.Clone(b.steps)
+	s := &b.steps[len(b.steps)-1]
+	if err := f(s); err != nil {
+		return b.failf("step %q: %s: %w", s.Name, method, err)
+	}
+	return b
+}
+
+var (
+	errNegated     = errors.New("a negated step captures no record, so it cannot be optional or repeated")
+	errNotRepeated = errors.New("the step is not repeated; call Times, Between, AtLeast or OneOrMore first")
+	errNil         = errors.New("the condition is nil")
+)
+
+// Where adds a condition to the last step.
+func (b Builder) Where(where any, isNil bool) Builder {
+	return b.change("Where", func(s *Step) error {
+		if isNil {
+			return errNil
+		}
+		s.Where = append(slices.Clip(s.Where), where)
+		return nil
+	})
+}
+
+// Optional makes the last step optional.
+func (b Builder) Optional() Builder {
+	return b.change("Optional", func(s *Step) error {
+		if s.Link.negated() {
+			return errNegated
+		}
+		s.Optional = true
+		return nil
+	})
+}
+
+// Repeat makes the last step capture least to most records.
+func (b Builder) Repeat(method string, least, most int) Builder {
+	return b.change(method, func(s *Step) error {
+		switch {
+		case s.Link.negated():
+			return errNegated
+		case s.Repeated:
+			return errors.New("the step is already repeated")
+		case least < 0 || most < 1 || most > Unbounded:
+			return fmt.Errorf("the count is out of range: the lower bound must be at least 0, and the upper bound 1 to %d", Unbounded)
+		case least > most:
+			return errors.New("the lower bound is above the upper bound")
+		}
+		s.Repeated, s.Min, s.Max, s.Optional = true, max(least, 1), most, s.Optional || least == 0
+		return nil
+	})
+}
+
+// Inner sets the link between the records of the last step.
+func (b Builder) Inner(method string, link Link) Builder {
+	return b.change(method, func(s *Step) error {
+		switch {
+		case !s.Repeated:
+			return errNotRepeated
+		case s.Inner != FollowedBy && s.Inner != link:
+			return errors.New("a step cannot have both Consecutive and Combinations")
+		}
+		s.Inner = link
+		return nil
+	})
+}
+
+// Greedy makes the last step greedy.
+func (b Builder) Greedy() Builder {
+	return b.change("Greedy", func(s *Step) error {
+		if !s.Repeated {
+			return errNotRepeated
+		}
+		s.Greedy = true
+		return nil
+	})
+}
+
+// Until sets the condition that ends the repetition of the last step. One of until and untilWhere
+// is nil.
+func (b Builder) Until(method string, until, untilWhere any, isNil bool) Builder {
+	return b.change(method, func(s *Step) error {
+		switch {
+		case !s.Repeated:
+			return errNotRepeated
+		case isNil:
+			return errNil
+		case s.hasUntil():
+			return errors.New("the step already has a condition that ends it")
+		}
+		s.Until, s.UntilWhere = until, untilWhere
+		return nil
+	})
+}
+
+func (s *Step) hasUntil() bool { return s.Until != nil || s.UntilWhere != nil }
+
+// readsCaptures reports whether a condition of the step can differ between partial matches.
+func (s *Step) readsCaptures() bool { return len(s.Where) > 0 || s.UntilWhere != nil }
+
+// Within sets the time limit of the pattern.
+func (b Builder) Within(d time.Duration) Builder {
+	switch {
+	case d <= 0 || d%time.Millisecond != 0:
+		return b.failf("Within(%v): the duration must be a positive number of whole milliseconds", d)
+	case b.within != 0:
+		return b.failf("Within(%v): the pattern already has Within(%v), which applies to all its steps", d, b.within)
+	}
+	b.within = d
+	return b
+}
+
+// Skip sets the skip strategy. step is used by SkipToFirst and SkipToLast.
+func (b Builder) Skip(kind SkipKind, step string) Builder {
+	if b.skip != NoSkip {
+		return b.failf("%v: the pattern already has the skip strategy %v", kind, b.skip)
+	}
+	b.skip, b.skipTo = kind, step
+	return b
+}

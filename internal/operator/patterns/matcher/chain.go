@@ -1,0 +1,113 @@
+package matcher
+
+import (
+	"fmt"
+	"iter"
+)
+
+// Chain is a view of the captures of a partial or complete match. The zero Chain is invalid.
+type Chain struct {
+	matcher *Matcher
+	// last is the newest capture, if hasLast is true.
+	last    CaptureID
+	hasLast bool
+}
+
+func (m *Matcher) chain(last CaptureID) Chain { return Chain{m, last, true} }
+
+// Host returns the host that stores the records.
+func (c Chain) Host() Host { return c.matcher.host }
+
+// Step returns the index of a step. It panics if the pattern has no step of that name.
+func (c Chain) Step(name string) int {
+	i := c.matcher.program.StepNamed(name)
+	if i < 0 {
+		panic(fmt.Sprintf("pattern: the pattern has no step %q", name))
+	}
+	return i
+}
+
+// nodes iterates over the stored captures from the newest to the oldest.
+func (c Chain) nodes() iter.Seq[node] {
+	return func(yield func(node) bool) {
+		for id, more := c.last, c.hasLast; more; {
+			n := c.matcher.node(id)
+			if !yield(n) {
+				return
+			}
+			id, more = n.Previous, n.Position > 0
+		}
+	}
+}
+
+// expand passes the records of a capture to yield, from the newest to the oldest. It returns false
+// if yield does.
+func (c Chain) expand(n node, yield func(RecordID, Capture) bool) bool {
+	for id := n.id.Record(); yield(id, n.Capture); n.Position-- {
+		if !n.id.isSpan() || n.Position <= 1 {
+			return true
+		}
+		if id = c.Host().Run(n.runAt(id)).Previous; id == n.Previous.Record() {
+			return true
+		}
+	}
+	return false
+}
+
+// Backward iterates over the records from the newest to the oldest, each with its Step and Position.
+func (c Chain) Backward() iter.Seq2[RecordID, Capture] {
+	return func(yield func(RecordID, Capture) bool) {
+		for n := range c.nodes() {
+			if !c.expand(n, yield) {
+				return
+			}
+		}
+	}
+}
+
+// nodesOf is nodes for one step.
+func (c Chain) nodesOf(step int) iter.Seq[node] {
+	return func(yield func(node) bool) {
+		for n := range c.nodes() {
+			if int(n.Step) < step || int(n.Step) == step && !yield(n) {
+				return
+			}
+		}
+	}
+}
+
+// Records iterates over the records of a step from the newest to the oldest.
+func (c Chain) Records(step int) iter.Seq[RecordID] {
+	return func(yield func(RecordID) bool) {
+		for n := range c.nodesOf(step) {
+			if !c.expand(n, func(id RecordID, _ Capture) bool { return yield(id) }) {
+				return
+			}
+		}
+	}
+}
+
+// First returns the oldest record of a step.
+func (c Chain) First(step int) (first RecordID, ok bool) {
+	for n := range c.nodesOf(step) {
+		first, ok = n.id.Record(), true
+	}
+	return first, ok
+}
+
+// Last returns the newest record of a step.
+func (c Chain) Last(step int) (last RecordID, ok bool) {
+	for n := range c.nodesOf(step) {
+		return n.id.Record(), true
+	}
+	return last, false
+}
+
+// Count returns the number of records of a step.
+func (c Chain) Count(step int) int {
+	var start, end int32
+	for n := range c.nodesOf(step) {
+		start, end = n.Position, max(end, n.Position+1)
+	}
+	return int(end - start)
+}

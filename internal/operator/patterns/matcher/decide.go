@@ -1,0 +1,127 @@
+package matcher
+
+import "math/bits"
+
+// effect is what the current record does to a partial match.
+type effect struct {
+	// captures holds the steps that capture the record, each in an extension of the partial match.
+	// waiting holds the steps for which the partial match itself still waits.
+	captures, waiting uint64
+	// survives is false for a forbidden record. It may still complete a match, but no partial match
+	// survives it.
+	survives bool
+	// completes is true if the partial match is a match, because the record has passed the NotNext steps.
+	completes bool
+}
+
+// decide evaluates the conditions for a partial match, and changes nothing but p. If earlier is the zero
+// Chain, p stands for a group. A condition that reads captures then sets m.undecided, which makes the
+// result invalid, and no further condition is evaluated.
+func (m *Matcher) decide(p *Partial, earlier Chain) (e effect) {
+	step := int(p.Step)
+	s, after, own := &m.program.Steps[step], &m.program.after[step], uint64(1)<<step
+	if !p.Ended && m.ends(step, earlier) {
+		p.Ended, p.Waiting = true, p.Waiting&^own
+	}
+	repeats := !p.Ended && (p.Waiting|m.program.greedy)&own != 0 && m.satisfies(step, earlier)
+	if repeats && m.program.greedy&own != 0 {
+		p.Waiting &= own
+	}
+	e.survives = !m.satisfiesAny(after.notFollowedBy, earlier)
+	if p.Adjacent && p.Waiting&^own != 0 && m.satisfiesAny(after.notNext, earlier) {
+		p.Waiting &= own
+		e.survives = false
+	}
+	e.waiting, e.captures = m.offer(p, after.steps, earlier)
+	if e.waiting&endBit != 0 && !after.endsByTimeout {
+		e.waiting, e.completes = e.waiting&^endBit, e.survives
+	}
+	e.waiting &^= e.captures & m.prunes.alternatives
+	if p.Waiting&own == 0 {
+		return e
+	}
+	if keepsWaiting(s.Inner, repeats) {
+		e.waiting |= own
+	}
+	if repeats {
+		if e.captures |= own; m.prunes.shorter&own != 0 {
+			e.waiting &= own &^ m.prunes.combinations
+		}
+	}
+	return e
+}
+
+// offer offers the current record to those of steps for which p waits, as their first record. It
+// returns the steps that keep waiting and those that capture the record.
+func (m *Matcher) offer(p *Partial, steps uint64, earlier Chain) (waiting, captures uint64) {
+	for rest := steps &^ endBit; rest != 0 && rest&p.Waiting != 0; rest &= rest - 1 {
+		step := bits.TrailingZeros64(rest)
+		bit := uint64(1) << step
+		if (p.Waiting|m.program.greedy)&bit == 0 {
+			continue
+		}
+		satisfied := m.satisfies(step, earlier)
+		takes := satisfied && !m.ends(step, earlier)
+		if p.Waiting&bit != 0 {
+			if takes {
+				captures |= bit
+			}
+			if keepsWaiting(m.program.Steps[step].Link, satisfied) {
+				waiting |= bit
+			}
+		}
+		if takes && m.program.greedy&bit != 0 {
+			return waiting, captures // No later step may capture or skip the record.
+		}
+	}
+	return waiting | p.Waiting&endBit, captures
+}
+
+// keepsWaiting reports whether a step with this link can capture a record after the current one.
+func keepsWaiting(link Link, satisfied bool) bool {
+	return link == FollowedByAny || link == FollowedBy && !satisfied
+}
+
+// results holds the results of one kind of condition, as sets of steps.
+type results struct{ known, satisfied uint64 }
+
+func (r *results) set(step int, satisfied bool) {
+	if r.known |= 1 << step; satisfied {
+		r.satisfied |= 1 << step
+	}
+}
+
+// satisfies reports whether the current record satisfies the conditions of a step.
+func (m *Matcher) satisfies(step int, earlier Chain) bool {
+	if m.is.known&(1<<step) == 0 && !m.undecided {
+		m.is.set(step, m.host.Is(step))
+	}
+	return m.is.satisfied&(1<<step) != 0 && (len(m.program.Steps[step].Where) == 0 || m.canRead(earlier) && m.host.Where(step, earlier))
+}
+
+func (m *Matcher) satisfiesAny(steps uint64, earlier Chain) bool {
+	for ; steps != 0; steps &= steps - 1 {
+		if m.satisfies(bits.TrailingZeros64(steps), earlier) {
+			return true
+		}
+	}
+	return false
+}
+
+// ends reports whether the current record ends the repetition of a step.
+func (m *Matcher) ends(step int, earlier Chain) bool {
+	s := &m.program.Steps[step]
+	if s.Until == nil {
+		return s.UntilWhere != nil && m.canRead(earlier) && m.host.UntilWhere(step, earlier)
+	}
+	if m.until.known&(1<<step) == 0 && !m.undecided {
+		m.until.set(step, m.host.Until(step))
+	}
+	return m.until.satisfied&(1<<step) != 0
+}
+
+// canRead reports whether a condition can read earlier. Otherwise it sets m.undecided.
+func (m *Matcher) canRead(earlier Chain) bool {
+	m.undecided = earlier.matcher == nil
+	return !m.undecided
+}

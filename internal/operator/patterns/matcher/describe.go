@@ -1,0 +1,46 @@
+package matcher
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+// String describes the pattern, except for its conditions, as the calls that build it. Snapshots
+// store the text and compare it on restore, so the text of a pattern must never change.
+func (b Builder) String() string {
+	var calls []string
+	add := func(when bool, format string, args ...any) {
+		if when {
+			calls = append(calls, fmt.Sprintf(format, args...))
+		}
+	}
+	for i, s := range b.steps {
+		add(i == 0, "Begin(%q)", s.Name)
+		add(i > 0, "%v(%q)", s.Link, s.Name)
+		add(s.Min == s.Max && s.Min > 1, "Times(%d)", s.Min)
+		add(s.Min < s.Max && s.Max < Unbounded, "Between(%d, %d)", s.Min, s.Max)
+		add(s.Min < s.Max && s.Max == Unbounded, "AtLeast(%d)", s.Min)
+		add(s.Optional, "Optional()")
+		add(s.Inner == Next, "Consecutive()")
+		add(s.Inner == FollowedByAny, "Combinations()")
+		add(s.Greedy, "Greedy()")
+		add(s.hasUntil(), "Until()")
+	}
+	add(b.within != 0, "Within(%v)", b.within)
+	add(b.skip == SkipToNext || b.skip == SkipPastLast, "%v()", b.skip)
+	add(b.skip == SkipToFirst || b.skip == SkipToLast, "%v(%q)", b.skip, b.skipTo)
+	return strings.Join(calls, ".")
+}
+
+// withinCall matches the call of Within at the end of a description, and not in the name of a step.
+var withinCall = regexp.MustCompile(`\.Within\(([^)"]+)\)(\.Skip\w+\((?:"(?:[^"\\]|\\.)*")?\))?$`)
+
+// CutWithin splits a result of Builder.String into the time limit and all other calls.
+func CutWithin(description string) (rest, limit string) {
+	m := withinCall.FindStringSubmatch(description)
+	if m == nil {
+		return description, "no limit"
+	}
+	return strings.TrimSuffix(description, m[0]) + m[2], m[1]
+}

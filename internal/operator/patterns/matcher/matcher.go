@@ -1,0 +1,319 @@
+package matcher
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+)
+
+// Host connects a Matcher to the records and the storage of the current key. A host that fails keeps
+// its error and returns zero values from then on, with which the matcher's loops still end.
+type Host interface {
+	// Is and Until evaluate those conditions of a step for the current record.
+	Is(step int) bool
+	Until(step int) bool
+	// Where and UntilWhere evaluate the conditions that also see the earlier captures.
+	Where(step int, earlier Chain) bool
+	UntilWhere(step int, earlier Chain) bool
+
+	Capture(id CaptureID) Capture
+	SetCapture(id CaptureID, c Capture)
+	RemoveCapture(id CaptureID)
+	// Run is LookupRun for an entry that must exist.
+	Run(id RunID) RunEntry
+	LookupRun(id RunID) (e RunEntry, found bool)
+	SetRun(id RunID, e RunEntry)
+	RemoveRun(id RunID)
+	Member(s Slot) Member
+	SetMember(s Slot, v Member)
+	RemoveMember(s Slot)
+	// KeepRecord stores the current record, which has a positive number of uses. ReleaseRecord is
+	// called when one of them is removed, and removes the record with the last.
+	KeepRecord(id RecordID, uses int32)
+	ReleaseRecord(id RecordID)
+	// Records returns the reader of the stored records, which package pattern defines.
+	Records() any
+	// Clear removes all captures, runs and records.
+	Clear()
+
+	// Matched and TimedOut receive the results. The chain is valid only during the call.
+	Matched(c Chain)
+	TimedOut(c Chain)
+}
+
+// Matcher applies a program to the progress of one key at a time. It is not safe for concurrent use.
+type Matcher struct {
+	// Progress is that of the current key. The caller loads and stores it.
+	Progress
+	Tuning  Tuning
+	program *Program
+	host    Host
+
+	// timeouts is true if the host receives the partial matches that time out.
+	timeouts bool
+	prunes   pruning
+
+	// record is the current record. numbers counts its capture numbers so far, and uses its uses.
+	record        RecordID
+	numbers, uses int32
+	// is and until cache the conditions that depend only on the current record.
+	is, until results
+	// undecided is true only during advanceGroup; see decide.
+	undecided bool
+	// spare is the buffer for the next value of Partials.
+	spare []Partial
+	// completed holds the matches of the current record or timeout.
+	completed []Held
+	// ended holds the last captures of partial matches that the current record has ended.
+	ended []CaptureID
+}
+
+// Tuning selects between representations that give the same results. It may change at any time.
+type Tuning struct {
+	// Lists of more than ShortList matches move into groups after Passes passes. A move costs as much as
+	// several passes, and is wasted if one of the next records concerns every member.
+	ShortList int
+	Passes    int32
+	// A repetition uses a span for the records after the first ShortRun, which is at least 1.
+	ShortRun int32
+}
+
+// NewMatcher returns a matcher without progress. It calls Host.TimedOut only if timeouts is true.
+func NewMatcher(p *Program, h Host, timeouts bool) *Matcher {
+	m := &Matcher{program: p, host: h, timeouts: timeouts, Tuning: Tuning{ShortList: 24, Passes: 8, ShortRun: 8}}
+	if !timeouts {
+		m.prunes = pruningOf(p)
+	}
+	return m
+}
+
+// Deadline returns the earliest time at which a partial match times out.
+func (m *Matcher) Deadline() (at int64, ok bool) {
+	first, ok := m.Oldest()
+	return m.deadline(first), ok && m.program.Within > 0
+}
+
+func (m *Matcher) deadline(first RecordID) int64 {
+	return min(first.Time, math.MaxInt64-m.program.Within) + m.program.Within
+}
+
+// CanEmit reports whether Expire(now), followed by Accept for one record, may pass a result to the host.
+func (m *Matcher) CanEmit(now int64) bool {
+	waiting := m.program.first
+	for i := range m.Partials {
+		waiting |= m.Partials[i].Waiting
+	}
+	if waiting&m.program.final != 0 || len(m.Held)+len(m.Groups) > 0 {
+		return true
+	}
+	if !m.timeouts {
+		return false
+	}
+	at, ok := m.Deadline()
+	return ok && at <= now
+}
+
+// ExpiresSilently reports whether Expire never passes a result to the host.
+func (m *Matcher) ExpiresSilently() bool {
+	p := m.program
+	return p.Within == 0 || !m.timeouts && p.skip == NoSkip && !slices.ContainsFunc(p.after, func(s successors) bool { return s.endsByTimeout })
+}
+
+// CanBegin reports whether a step may capture the host's current record as the first of a match. Otherwise Accept
+// would do nothing for a key without progress. CanBegin evaluates only conditions that Accept would evaluate.
+func (m *Matcher) CanBegin() bool {
+	for steps := m.program.first &^ endBit; steps != 0; steps &= steps - 1 {
+		if m.host.Is(bits.TrailingZeros64(steps)) {
+			return true
+		}
+	}
+	return false
+}
+
+// Expire ends the partial matches whose deadline is at or before now. The caller calls it at each
+// Deadline, before it passes the records of that time to Accept.
+func (m *Matcher) Expire(now int64) {
+	if at, ok := m.Deadline(); !ok || at > now {
+		return
+	}
+	listed := len(m.Partials)
+	for i := range m.Groups {
+		for g := &m.Groups[i]; g.Step != heldStep && g.Len > 0 && m.deadline(g.First) <= now; {
+			m.list(g, m.pop(g))
+		}
+	}
+	m.sortPartials(listed)
+	n := 0
+	for n < len(m.Partials) && m.deadline(m.Partials[n].First) <= now {
+		n++
+	}
+	if m.timeouts {
+		slices.SortFunc(m.Partials[:n], func(a, b Partial) int { return m.compareMatches(Held{a.First, a.Last}, Held{b.First, b.Last}) })
+	}
+	for i := range n {
+		p := &m.Partials[i]
+		after := &m.program.after[p.Step]
+		complete := p.Waiting&endBit != 0 && after.endsByTimeout && (!p.Adjacent || after.notNext == 0)
+		// A capture can be beyond the deadline if a restore has shortened the time limit.
+		complete = complete && (p.Last.Time < m.deadline(p.First) || p.Last.Time == math.MaxInt64)
+		if m.timeouts && (!complete || p.Waiting != endBit) {
+			m.host.TimedOut(m.chain(p.Last))
+		}
+		if complete {
+			m.hold(Held{p.First, p.Last})
+		} else {
+			m.addReferences(p.Last, -1)
+		}
+	}
+	m.Partials = slices.Delete(m.Partials, 0, n)
+	m.emitHeld()
+	m.endPass()
+}
+
+// Finish discards the partial matches and emits the matches that waited for them.
+func (m *Matcher) Finish() {
+	for i := range m.Groups {
+		for g := &m.Groups[i]; g.Step != heldStep && g.Len > 0; g.Len-- {
+			m.addReferences(m.takeMember(g.slot(g.Len-1)).Last, -1)
+		}
+	}
+	for i := range m.Partials {
+		m.addReferences(m.Partials[i].Last, -1)
+	}
+	m.Partials = m.Partials[:0]
+	m.emitHeld()
+	m.endPass()
+}
+
+// Accept matches the next record of the key. The index of its id must fit an int32.
+func (m *Matcher) Accept(id RecordID) {
+	m.record, m.numbers, m.uses, m.is, m.until = id, 0, 0, results{}, results{}
+	if len(m.Groups) > 0 {
+		m.offerToGroups()
+	}
+	old := m.Partials
+	m.Partials = m.spare[:0]
+	for i := range old {
+		m.advance(&old[i])
+	}
+	m.spare = old
+	start := Partial{First: id, Waiting: m.program.first, Step: -1}
+	for _, steps := m.offer(&start, m.program.first, Chain{matcher: m}); steps != 0; steps &= steps - 1 {
+		m.capture(&start, bits.TrailingZeros64(steps), true)
+	}
+	if m.uses > 0 {
+		m.host.KeepRecord(id, m.uses)
+	}
+	m.emitHeld()
+	if len(m.ended) > 0 {
+		m.releaseEnded()
+	}
+	m.endPass()
+}
+
+// releaseEnded releases m.ended. A record often ends all partial matches of its key, and then no
+// reference needs to be counted.
+func (m *Matcher) releaseEnded() {
+	if _, remain := m.Oldest(); remain {
+		for _, id := range m.ended {
+			m.addReferences(id, -1)
+		}
+	} else {
+		m.host.Clear()
+	}
+	m.ended = m.ended[:0]
+}
+
+// advance appends what becomes of a partial match to m.Partials: first its extensions by the current
+// record, and then the partial match itself if it can still use a later record.
+func (m *Matcher) advance(p *Partial) {
+	e := m.decide(p, m.chain(p.Last))
+	var references int64
+	for steps := e.captures; steps != 0; steps &= steps - 1 {
+		references += m.capture(p, bits.TrailingZeros64(steps), e.survives)
+	}
+	if e.completes {
+		m.hold(Held{p.First, p.Last})
+		references++
+	}
+	if e.survives && e.waiting != 0 {
+		p.Waiting, p.Adjacent = e.waiting, false
+		m.Partials = append(m.Partials, *p)
+		references++
+	}
+	if references == 0 && len(m.Partials) == 0 {
+		m.ended = append(m.ended, p.Last)
+	} else {
+		m.addReferences(p.Last, references-1)
+	}
+}
+
+// capture extends p by the current record, as a record of a step. Unless survives is true, it keeps
+// the result only if it is a complete match. It returns the number of references that the caller must add
+// to p.Last, 0 or 1.
+func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
+	s, after := &m.program.Steps[step], &m.program.after[step]
+	id := CaptureID{m.record.Time, int32(m.record.Index), m.numbers}
+	next := Partial{First: p.First, Last: id, Count: 1, Step: int16(step), Adjacent: true}
+	if next.Step == p.Step {
+		next.Count = min(p.Count, Unbounded-2) + 1
+	}
+	if int(next.Count) < s.Max {
+		next.Waiting = 1 << step
+	}
+	complete := false
+	if int(next.Count) >= s.Min {
+		if next.Waiting |= after.steps; after.endsAtOnce() {
+			next.Waiting, complete = next.Waiting&^endBit, true
+		}
+	}
+	waits := survives && next.Waiting != 0
+	if !complete && !waits {
+		return 0
+	}
+	m.numbers++
+	if next.Count > m.Tuning.ShortRun && m.link(step, p.Last.Record(), p.Count) {
+		next.Last.Number = ^next.Last.Number
+	}
+	c := Capture{Step: int32(step)}
+	if complete {
+		m.hold(Held{p.First, next.Last})
+		c.References++
+	}
+	if waits {
+		m.Partials = append(m.Partials, next)
+		c.References++
+	}
+	if next.Last.isSpan() {
+		m.addSpan(next.Last, p.Last, 1, c.References)
+		return 0
+	}
+	if p.Step == 0 {
+		c.Previous, c.Position = p.Last, p.Count
+	} else if p.Step > 0 {
+		c.Previous, c.Position = p.Last, m.host.Capture(p.Last).Position+1
+	}
+	m.host.SetCapture(next.Last, c)
+	m.uses++
+	return 1
+}
+
+// addReferences changes the reference count of a capture, and removes what is then unused.
+func (m *Matcher) addReferences(id CaptureID, n int64) {
+	for n != 0 {
+		c := m.host.Capture(id)
+		if c.References += n; c.References > 0 {
+			m.host.SetCapture(id, c)
+			return
+		}
+		if m.host.RemoveCapture(id); id.isSpan() {
+			m.addRunReferences(c.runAt(c.Previous.Record()), -1)
+		} else {
+			m.host.ReleaseRecord(id.Record())
+		}
+		if c.Position == 0 {
+			return
+		}
+		id, n = c.Previous, -1
+	}
+}

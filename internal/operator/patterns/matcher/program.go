@@ -1,0 +1,140 @@
+package matcher
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// MaxSteps is the largest number of steps. A set of steps, with the end of the pattern, is 64 bits.
+const MaxSteps = 63
+
+// endBit stands for the end of the pattern in a set of steps.
+const endBit = uint64(1) << MaxSteps
+
+// Program is a valid pattern with the tables that a Matcher needs. It is immutable.
+type Program struct {
+	Steps []Step
+	// Within is the time limit in milliseconds, or 0 if there is none.
+	Within int64
+
+	skip   SkipKind
+	skipTo int
+	// first is the set of steps that can capture the first record of a match.
+	first uint64
+	// after is indexed by step. It is zero for a negated step.
+	after []successors
+	// greedy is the set of the greedy steps that have a choice of how many records to capture.
+	greedy uint64
+	// final holds endBit and the steps whose capture can complete a match.
+	final uint64
+}
+
+// successors describes what may follow a step that has captured enough records.
+type successors struct {
+	// steps holds the following optional steps, and the first required step or else endBit.
+	steps uint64
+	// notNext and notFollowedBy hold the negated steps that follow the step directly.
+	notNext, notFollowedBy uint64
+	// endsByTimeout is true if the pattern ends with these negated steps, and the last of them is a
+	// NotFollowedBy. The match is then complete when its time limit has passed.
+	endsByTimeout bool
+}
+
+// endsAtOnce reports whether the captures so far are a match, whatever follows.
+func (s *successors) endsAtOnce() bool {
+	return s.steps&endBit != 0 && s.notNext == 0 && !s.endsByTimeout
+}
+
+// Compile checks a pattern and returns its program, or all its mistakes.
+func Compile(b Builder) (*Program, []error) {
+	if errs := append(slices.Clip(b.errs), b.check()...); len(errs) > 0 {
+		return nil, errs
+	}
+	p := &Program{Steps: b.steps, Within: b.within.Milliseconds(), skip: b.skip, after: make([]successors, len(b.steps))}
+	p.skipTo, p.first = p.StepNamed(b.skipTo), successorsOf(b.steps, -1).steps
+	p.final = endBit
+	for i, s := range b.steps {
+		if !s.Link.negated() {
+			p.after[i] = successorsOf(b.steps, i)
+		}
+		if p.after[i].endsAtOnce() {
+			p.final |= 1 << i
+		}
+		if s.Greedy && s.Min < s.Max {
+			p.greedy |= 1 << i
+		}
+	}
+	return p, nil
+}
+
+// StepNamed returns the index of a step, or -1 if the pattern has no such step.
+func (p *Program) StepNamed(name string) int { return stepNamed(p.Steps, name) }
+
+func stepNamed(steps []Step, name string) int {
+	for i := range steps {
+		if steps[i].Name == name {
+			return i
+		}
+	}
+	return -1
+}
+
+func successorsOf(steps []Step, i int) (s successors) {
+	for j := i + 1; j < len(steps); j++ {
+		switch steps[j].Link {
+		case NotNext:
+			s.notNext |= 1 << j
+		case NotFollowedBy:
+			s.notFollowedBy |= 1 << j
+		default:
+			if s.steps |= 1 << j; !steps[j].Optional {
+				return s
+			}
+		}
+	}
+	s.endsByTimeout = s.steps == 0 && s.notFollowedBy != 0
+	s.steps |= endBit
+	return s
+}
+
+// check returns the mistakes that concern more than one call of the builder.
+func (b Builder) check() (errs []error) {
+	if len(b.steps) == 0 {
+		return []error{errors.New("it has no steps; create it with pattern.Begin")}
+	}
+	failf := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
+	if len(b.steps) > MaxSteps {
+		failf("it has %d steps; at most %d are possible", len(b.steps), MaxSteps)
+	}
+	for i, s := range b.steps {
+		if s.Name == "" {
+			failf("step %d has no name", i+1)
+		} else if stepNamed(b.steps, s.Name) < i {
+			failf("two steps have the name %q", s.Name)
+		}
+		if s.Greedy && s.Inner == FollowedByAny {
+			failf("step %q: Greedy leaves out no record, so it cannot be used with Combinations", s.Name)
+		}
+		if i == 0 || !s.Link.negated() {
+			continue
+		}
+		if before := b.steps[i-1]; before.Optional {
+			failf("step %q: %v cannot follow the optional step %q; use one pattern with that step and one without it", s.Name, s.Link, before.Name)
+		} else if before.Link == NotFollowedBy && s.Link == NotNext {
+			failf("step %q: NotNext cannot follow the NotFollowedBy step %q; put NotNext first", s.Name, before.Name)
+		}
+	}
+	if !slices.ContainsFunc(b.steps, func(s Step) bool { return !s.Optional && !s.Link.negated() }) {
+		failf("all its steps are optional, so it matches without any record; make one step required")
+	}
+	if last := b.steps[len(b.steps)-1]; last.Link == NotFollowedBy && b.within == 0 {
+		failf("it ends with the NotFollowedBy step %q and has no time limit, so it can never match; add Within", last.Name)
+	}
+	if b.skip == SkipToFirst || b.skip == SkipToLast {
+		if i := stepNamed(b.steps, b.skipTo); i < 0 || b.steps[i].Link.negated() {
+			failf("%v(%q): no step of that name captures records", b.skip, b.skipTo)
+		}
+	}
+	return errs
+}

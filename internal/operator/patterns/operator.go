@@ -1,0 +1,244 @@
+package patterns
+
+import (
+	"fmt"
+	"math"
+	"unsafe"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
+	"github.com/weirstream/weir/internal/operator/recordlog"
+	"github.com/weirstream/weir/internal/operator/timeline"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// matchOp is the operator of Match. A key has at most one timer: at its earliest waiting record or
+// deadline, or else at the end of the input if it holds matches. Each millisecond is handled
+// separately, so the results do not depend on the steps in which the watermark advances. Most records
+// wait in a queue instead, and need no timer; see ordering.
+type matchOp struct {
+	operator.Keyed
+	matchState
+	ordering
+	spec    *spec
+	steps   []matcher.Step
+	matcher *matcher.Matcher
+	// A record that is not in the queue waits for the watermark in waiting. It moves to captured if a step captures it.
+	waiting  *timeline.Records
+	captured records
+	late     operator.Late
+	// timedOut and shed are nil without their options.
+	timedOut, shed *stage.Emitter
+
+	// current is the record that is being matched. rejected is true once a condition has failed on it. All
+	// further conditions are then false.
+	current  unsafe.Pointer
+	rejected bool
+	// resultTime is the earliest time of the current results.
+	resultTime int64
+	// sent is the last watermark before the final one that the operator has passed on.
+	sent int64
+	// passedFinal is true once the advance to the final watermark is complete.
+	passedFinal bool
+}
+
+const waitingState = "waiting records"
+
+func (o *matchOp) DeclareStates(r *state.Registry) (operator.States, error) {
+	o.declare(r, o.spec)
+	o.waiting = timeline.Declare(&o.Cursor, timeline.Config{Name: waitingState, Waits: true}, o.spec.stored.In(r))
+	o.captured = o.spec.newRecords(o)
+	o.declareLarge(r)
+	for _, f := range r.Fields() { // Without the queue, an arriving record only joins the waiting ones.
+		f.ForTimers = f.Name != waitingState && o.Context != nil && !o.CanSupplement()
+	}
+	o.In[0].Receive, o.OnTimer, o.Windowed = o.Loop(o.add), o.onTimer, true
+	return operator.RegistryStates(r), nil
+}
+
+func (o *matchOp) Open(c *stage.Context) error {
+	s := o.spec
+	o.steps, o.timedOut, o.shed = s.program.Steps, o.Sides[s.timeoutTag], o.Sides[s.shedTag]
+	o.matcher = matcher.NewMatcher(s.program, o, o.timedOut.Connected())
+	err := o.Keyed.Open(c)
+	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched; "+
+		"raise the bound of the watermark strategy, or keep such records with stream.LateTo and stream.SideOutput")
+	o.sent, o.horizon = o.Watermark, math.MaxInt64
+	if err == nil && o.CanSupplement() {
+		err = o.openQueue()
+	}
+	if _, changed := o.ChangedDetail(partialMatchesState); err != nil || !changed {
+		return err
+	}
+	return o.EachKey(func(unsafe.Pointer) error { // Within has changed. A deadline that has passed must not give a late result.
+		o.load(&o.matcher.Progress)
+		if at, ok := o.matcher.Deadline(); ok {
+			o.Schedule(entry.EventTime, max(at, operator.Shift(max(o.Watermark, o.matchedUntil()), 1)))
+		}
+		return o.err
+	})
+}
+
+// add lets a record wait for the watermark in the timeline of its key.
+func (o *matchOp) add(rows *stage.Rows, i int) error {
+	at := rows.Times[i]
+	if at == connector.NoTimestamp {
+		return errNoTime
+	}
+	if closed := max(o.Watermark, o.matchedUntil()); at <= closed {
+		o.late.Add(rows.Val(i), at, closed)
+		return nil
+	}
+	if o.check(o.waiting.Add(at, 0, rows.Val(i))); o.err == nil {
+		o.Schedule(entry.EventTime, at)
+	}
+	return o.err
+}
+
+var errNoTime = fmt.Errorf("%w: a pattern cannot order a record that has no event time %s", window.ErrNoTimestamp, operator.NoTimestampRemedy)
+
+// Advance implements stage.Operator.
+func (o *matchOp) Advance(wm int64, budget int) (more bool, err error) {
+	if wm < math.MaxInt64 {
+		o.sent = max(o.sent, wm)
+	}
+	o.Announce(wm)
+	if o.queue != nil {
+		budget, more, err = o.matchQueue(wm, budget)
+	}
+	if !more {
+		more, err = o.Keyed.Advance(wm, budget)
+	}
+	o.passedFinal = wm == math.MaxInt64 && !more
+	return more, err
+}
+
+// Snapshot implements stage.Operator.
+func (o *matchOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	part, err := o.Keyed.Snapshot(b)
+	if operator.StoreSentWatermark(&part, o.sent, o.passedFinal); err == nil && o.queue != nil {
+		logs := []recordlog.FrozenLog{o.queue.freeze(o.waiting.Timeline)}
+		operator.Supplement(part, &recordlog.Frozen{Logs: logs, MaxParallelism: o.Context.MaxParallelism})
+	}
+	return part, err
+}
+
+// matchesAhead bounds the later times that one timer handles, so that barriers can pass between timers.
+const matchesAhead = 16
+
+// onTimer handles the timer's time and sets the key's next timer. While the key's state is loaded, it also
+// handles the next times that are due, unless they can have a result. Such a time waits for its own timer,
+// so that the results of all keys are emitted in time order.
+func (o *matchOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
+	m, waiting := o.matcher, o.waiting.Timeline
+	o.load(&m.Progress)
+	for n := 0; o.err == nil; n++ {
+		o.matchAt(at)
+		next, ok := nextMatchTimer(m, waiting)
+		if !ok {
+			break
+		}
+		if n == matchesAhead || next > min(o.sent, o.horizon) || o.shed.Connected() || m.CanEmit(next) || hasTie(waiting) {
+			o.SetTimer(entry.EventTime, next)
+			break
+		}
+		at = next
+	}
+	o.check(o.captured.Flush())
+	if o.store(&m.Progress, at); o.err != nil {
+		return o.FailKey(o.err)
+	}
+	return nil
+}
+
+// hasTie reports whether the first two records have the same time.
+func hasTie(waiting *timeline.Timeline) bool {
+	if waiting.Len() < 2 {
+		return false
+	}
+	first := waiting.First().Time
+	return waiting.Next().Time == first
+}
+
+// matchAt ends the partial matches whose deadline has come, and matches the stored records of a time.
+func (o *matchOp) matchAt(at int64) {
+	m, waiting := o.matcher, o.waiting
+	o.expire(at)
+	for id, it := (matcher.RecordID{Time: at}), waiting.First(); it != nil && it.Time == at; it = waiting.First() {
+		v, err := waiting.Get(it)
+		if o.check(err); o.err != nil {
+			break
+		}
+		o.accept(v, id)
+		waiting.RemoveFirst()
+		if id.Index++; id.Index > math.MaxInt32 { // The next id would not fit a matcher.CaptureID.
+			o.check(fmt.Errorf("more than %d records have the event time %s", math.MaxInt32, humanize.EventTime(at)))
+		}
+	}
+	if at == math.MaxInt64 { // No record follows, so no partial match can discard the held matches.
+		m.Expire(at)
+		o.resultTime = o.sent + 1
+		m.Finish()
+	}
+}
+
+// expire begins the work of the current key at a time.
+func (o *matchOp) expire(at int64) {
+	o.resultTime, o.Context.Current.Timer = at, at
+	o.matcher.Expire(at)
+}
+
+// setCurrent chooses the record that conditions see and failures name.
+func (o *matchOp) setCurrent(v unsafe.Pointer, at int64) {
+	o.current, o.rejected = v, false
+	o.Context.Current.Stored = stage.Stored{Value: o.spec.stored.Pointer(v), EventTime: at}
+}
+
+// accept matches the next record of the current key.
+func (o *matchOp) accept(v unsafe.Pointer, id matcher.RecordID) {
+	m := o.matcher
+	o.setCurrent(v, id.Time)
+	m.Accept(id)
+	o.Context.Current.Stored = stage.Stored{}
+	if partial, held := m.Len(); partial+held > o.spec.limit && o.err == nil {
+		o.check(o.spec.overLimit(o.Context, m, o.CurrentKey(), id.Time, func(c matcher.Chain) { o.emitSide(o.shed, c) }))
+	}
+}
+
+// nextMatchTimer returns the time of a key's timer, given its progress in m and its waiting records.
+func nextMatchTimer(m *matcher.Matcher, waiting *timeline.Timeline) (at int64, ok bool) {
+	if first := waiting.First(); first != nil {
+		at, ok = first.Time, true
+	}
+	if deadline, has := m.Deadline(); has && (!ok || deadline < at) {
+		return deadline, true
+	}
+	if _, held := m.Len(); !ok && held > 0 {
+		return math.MaxInt64, true
+	}
+	return at, ok
+}
+
+// overLimit handles a key with too many partial matches. With ShedTo it sheds them to emit and reports
+// that. Otherwise it returns an error.
+func (s *spec) overLimit(c *stage.Context, m *matcher.Matcher, key any, at int64, emit func(matcher.Chain)) error {
+	const remedy = "end partial matches sooner with Within, Until or a skip strategy, or raise stream.MaxPartialMatches"
+	partial, held := m.Len()
+	oldest, _ := m.Oldest()
+	cause := fmt.Sprintf("%d partial matches and %d matches that wait for them exceed the limit of %d at %s; the oldest began at %s",
+		partial, held, s.limit, humanize.EventTime(at), humanize.EventTime(oldest.Time))
+	if s.shedTag == "" {
+		return fmt.Errorf("%s: %s; with stream.ShedTo the job continues without the matches of such a key", cause, remedy)
+	}
+	c.Metrics.Counter("matchesShed").Add(int64(partial + held))
+	drops := health.DropsOf(c.Context, health.Skipped)
+	drops.SetExample(operator.DescribeRecord(key, at), fmt.Sprintf("%s; they were shed to the tag %q: %s", cause, s.shedTag, remedy))
+	drops.Add(int64(m.Shed(emit)))
+	return nil
+}

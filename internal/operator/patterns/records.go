@@ -1,0 +1,82 @@
+package patterns
+
+import (
+	"time"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
+	"github.com/weirstream/weir/pattern"
+)
+
+// records is the part of the operator that depends on the type of its records.
+type records interface {
+	// keep stores the current record. Remove, Clear and Flush are those of the map that holds it.
+	keep(id matcher.RecordID) error
+	Remove(id matcher.RecordID) error
+	Clear() error
+	Flush() error
+	// is and where evaluate a condition of a matcher.Step for the current record.
+	is(condition any) bool
+	where(condition any, earlier matcher.Chain) bool
+	// read returns the pattern.Match of a chain, which is valid until the next call. It returns nil if any
+	// state has failed.
+	read(c matcher.Chain) unsafe.Pointer
+	// matched emits the result of a complete match.
+	matched(c matcher.Chain)
+}
+
+// typedRecords implements records.
+type typedRecords[T any] struct {
+	deferredMap[matcher.RecordID, T]
+	op *matchOp
+	// emit emits the result of the user's function for match.
+	emit  func(at int64)
+	match pattern.Match[T]
+}
+
+// Record reads a captured record. pattern.Captures calls it.
+func (r *typedRecords[T]) Record(id matcher.RecordID) T {
+	if !r.op.waiting.Immutable { // The caller may change the record, so it needs a decoded copy.
+		r.op.check(r.Flush())
+	}
+	v, found, err := r.Get(id)
+	r.op.require(found, err)
+	return v
+}
+
+func (r *typedRecords[T]) keep(id matcher.RecordID) error { return r.Put(id, *(*T)(r.op.current)) }
+
+func (r *typedRecords[T]) is(condition any) bool {
+	return condition.(func(T) bool)(*(*T)(r.op.current))
+}
+
+func (r *typedRecords[T]) where(condition any, earlier matcher.Chain) bool {
+	return condition.(func(T, pattern.Captures[T]) bool)(*(*T)(r.op.current), pattern.Captures[T](earlier))
+}
+
+func (r *typedRecords[T]) read(c matcher.Chain) unsafe.Pointer {
+	var records []pattern.Record[T]
+	for id, capture := range c.Backward() {
+		if records == nil {
+			records = make([]pattern.Record[T], capture.Position+1)
+		}
+		records[capture.Position] = pattern.Record[T]{
+			Step: r.op.steps[capture.Step].Name, Time: time.UnixMilli(id.Time).UTC(), Value: r.Record(id),
+		}
+	}
+	if r.match.Records = records; r.op.err != nil {
+		return nil
+	}
+	return unsafe.Pointer(&r.match)
+}
+
+func (r *typedRecords[T]) matched(c matcher.Chain) {
+	if o := r.op; r.read(c) != nil {
+		at := max(o.resultTime, r.match.Records[len(r.match.Records)-1].Time.UnixMilli())
+		o.check(o.Context.TryStored(stage.Stored{Value: &r.match, EventTime: at}, func() error {
+			r.emit(at)
+			return nil
+		}))
+	}
+}

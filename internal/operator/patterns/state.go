@@ -1,0 +1,189 @@
+package patterns
+
+import (
+	"errors"
+	"math"
+
+	"github.com/weirstream/weir/internal/operator/patterns/matcher"
+	"github.com/weirstream/weir/state"
+)
+
+// matchState holds the states of a Match that do not depend on the type of its records; see
+// docs/internals/format/patterns.md. Its methods concern the current key.
+type matchState struct {
+	partials state.List[matcher.Partial]
+	held     state.List[matcher.Held]
+	captures deferredMap[matcher.CaptureID, matcher.Capture]
+	// uses counts the captures and run entries of each record.
+	uses deferredMap[matcher.RecordID, int32]
+	// matched is the time up to which records have been matched. It is set while there are partial
+	// matches, because the operator's watermark does not survive the end of the input.
+	matched state.Value[int64]
+	// Only a key with many partial matches or long repetitions has these states.
+	groups  state.List[matcher.Group]
+	members state.Map[matcher.Slot, matcher.Member]
+	passes  state.Value[int32]
+	runs    state.Map[matcher.RunID, matcher.RunEntry]
+
+	// loadedAny is true if load has found partial matches, and loadedMore if it has found more than their list.
+	loadedAny, loadedMore bool
+	// err is the first error. It ends the attempt once the matcher has returned.
+	err error
+}
+
+const partialMatchesState = "partial matches"
+
+func (s *matchState) declare(r *state.Registry, spec *spec) {
+	s.partials = state.ListIn[matcher.Partial](r, partialMatchesState)
+	fields := r.Fields()
+	fields[len(fields)-1].SetDetail(spec.pattern, spec.changedFrom)
+	s.held = state.ListIn[matcher.Held](r, "held matches")
+	s.captures.stored = state.MapIn[matcher.CaptureID, matcher.Capture](r, "captures")
+	s.uses.stored = state.MapIn[matcher.RecordID, int32](r, "record uses")
+	s.matched = state.ValueIn[int64](r, "matched until")
+	state.EventTimers(r)
+}
+
+// declareLarge declares the states that most keys lack. They come last in the entry of a key, so that
+// the other states share cache lines.
+func (s *matchState) declareLarge(r *state.Registry) {
+	s.groups = state.ListIn[matcher.Group](r, "groups")
+	s.members = state.MapIn[matcher.Slot, matcher.Member](r, "group members")
+	s.passes = state.ValueIn[int32](r, "passes")
+	s.runs = state.MapIn[matcher.RunID, matcher.RunEntry](r, "runs")
+}
+
+var errMatchState = errors.New("the state of the pattern is corrupt: an entry that another entry refers to is missing")
+
+// check keeps the first error.
+func (s *matchState) check(err error) {
+	if err != nil && s.err == nil {
+		s.err = err
+	}
+}
+
+// require is check for the result of reading an entry that must exist.
+func (s *matchState) require(found bool, err error) {
+	if s.check(err); !found {
+		s.check(errMatchState)
+	}
+}
+
+// matchedUntil returns the time up to which the key's records have been matched, or math.MinInt64 if
+// no partial match depends on it.
+func (s *matchState) matchedUntil() int64 {
+	at, found, err := s.matched.Lookup()
+	if s.check(err); !found {
+		return math.MinInt64
+	}
+	return at
+}
+
+// load reads the key's progress into p, whose slices it reuses.
+func (s *matchState) load(p *matcher.Progress) {
+	p.Partials, p.Held, p.Groups, p.Passes = p.Partials[:0], p.Held[:0], p.Groups[:0], 0
+	if s.loadedAny = s.matchedUntil() != math.MinInt64; s.loadedAny {
+		s.check(appendList(&p.Partials, &s.partials))
+		s.check(appendList(&p.Held, &s.held))
+		s.check(appendList(&p.Groups, &s.groups))
+		var err error
+		p.Passes, _, err = s.passes.Lookup()
+		s.check(err)
+	}
+	s.loadedMore = hasMoreThanPartials(p)
+}
+
+func appendList[T any](dst *[]T, l *state.List[T]) error {
+	for v := range l.All() {
+		*dst = append(*dst, v)
+	}
+	return l.Err()
+}
+
+func hasMoreThanPartials(p *matcher.Progress) bool {
+	return len(p.Held)+len(p.Groups) > 0 || p.Passes > 0
+}
+
+// store writes the key's progress after the records up to a time. It follows load.
+func (s *matchState) store(p *matcher.Progress, at int64) {
+	s.check(s.captures.Flush())
+	s.check(s.uses.Flush())
+	switch {
+	case len(p.Partials)+len(p.Groups) > 0:
+		s.check(s.matched.Set(at))
+	case s.loadedAny:
+		s.check(s.matched.Clear())
+	default:
+		return
+	}
+	s.check(s.partials.Update(p.Partials))
+	if !s.loadedMore && !hasMoreThanPartials(p) {
+		return
+	}
+	s.check(s.held.Update(p.Held))
+	s.check(s.groups.Update(p.Groups))
+	if p.Passes > 0 {
+		s.check(s.passes.Set(p.Passes))
+	} else {
+		s.check(s.passes.Clear())
+	}
+}
+
+// Capture implements matcher.Host.
+func (s *matchState) Capture(id matcher.CaptureID) matcher.Capture {
+	c, found, err := s.captures.Get(id)
+	s.require(found, err)
+	return c
+}
+
+// SetCapture implements matcher.Host.
+func (s *matchState) SetCapture(id matcher.CaptureID, c matcher.Capture) {
+	s.check(s.captures.Put(id, c))
+}
+
+// RemoveCapture implements matcher.Host.
+func (s *matchState) RemoveCapture(id matcher.CaptureID) { s.check(s.captures.Remove(id)) }
+
+// Run implements matcher.Host.
+func (s *matchState) Run(id matcher.RunID) matcher.RunEntry {
+	e, found, err := s.runs.Get(id)
+	s.require(found, err)
+	return e
+}
+
+// LookupRun implements matcher.Host.
+func (s *matchState) LookupRun(id matcher.RunID) (matcher.RunEntry, bool) {
+	e, found, err := s.runs.Get(id)
+	s.check(err)
+	return e, found
+}
+
+// SetRun implements matcher.Host.
+func (s *matchState) SetRun(id matcher.RunID, e matcher.RunEntry) { s.check(s.runs.Put(id, e)) }
+
+// RemoveRun implements matcher.Host.
+func (s *matchState) RemoveRun(id matcher.RunID) { s.check(s.runs.Remove(id)) }
+
+// Member implements matcher.Host.
+func (s *matchState) Member(at matcher.Slot) matcher.Member {
+	v, found, err := s.members.Get(at)
+	s.require(found, err)
+	return v
+}
+
+// SetMember implements matcher.Host.
+func (s *matchState) SetMember(at matcher.Slot, v matcher.Member) { s.check(s.members.Put(at, v)) }
+
+// RemoveMember implements matcher.Host.
+func (s *matchState) RemoveMember(at matcher.Slot) { s.check(s.members.Remove(at)) }
+
+// removeUse counts that a use of a record is gone, and reports whether any remain.
+func (s *matchState) removeUse(id matcher.RecordID) (used bool) {
+	n, found, err := s.uses.Get(id)
+	if s.require(found, err); n <= 1 {
+		s.check(s.uses.Remove(id))
+		return false
+	}
+	s.check(s.uses.Put(id, n-1))
+	return true
+}

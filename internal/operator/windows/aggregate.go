@@ -1,0 +1,141 @@
+package windows
+
+import (
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// aggregator is an agg.Aggregator and the function emit of stream.Aggregate, without their types.
+type aggregator struct {
+	// given is the agg.Aggregator, or nil.
+	given       accschema.Aggregator
+	acc, result reflect.Type
+	out         *erased.Type
+	// migrations are options of state.Migrate.
+	migrations []state.Option
+	// detach is true if a result could point into the accumulator.
+	detach bool
+
+	init       func(acc unsafe.Pointer)
+	add, merge func(acc, v unsafe.Pointer) error
+	// skipped is nil unless the aggregator can ignore values.
+	skipped func(acc unsafe.Pointer) int64
+	// emit emits the result of an accumulator, if it has one.
+	emit func(to *stage.Emitter, key unsafe.Pointer, w window.Span, acc unsafe.Pointer, at int64)
+	// migrate is state.Accumulator.
+	migrate func(stored codec.Format, same bool) (int, entry.Conversion, error)
+
+	// These are the record loops of the two operators.
+	paneLoop    func(o *paneOp, rows *stage.Rows) error
+	tableLoop   func(o *paneOp, t *windowTable, rows *stage.Rows) error
+	generalLoop func(in *input, rows *stage.Rows) error
+	// preAggregate returns an edge whose writers send partial aggregates.
+	preAggregate func(*stage.HashEdge) *stage.AggregatingEdge
+}
+
+// Aggregate implements stream.Aggregate.
+//
+//go:noinline
+func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.Assigner, a agg.Aggregator[In, Acc, Mid], emit func(K, window.Span, Mid) Out) declare.Stream {
+	s := newSpec(c, w)
+	g := &aggregator{given: a, acc: reflect.TypeOf((*Acc)(nil)).Elem(), result: reflect.TypeOf((*Mid)(nil)).Elem(), out: erased.Of[Out](), migrations: c.TakeMigrations()}
+	c.Require(emit != nil, "emit")
+	if c.Require(a != nil, "the aggregator"); a != nil {
+		declare.CheckAdd(c, a)
+	}
+	c.Check(state.CheckMigrations[Acc](g.migrations...))
+	g.init = func(acc unsafe.Pointer) { a.Init((*Acc)(acc)) }
+	g.add = func(acc, v unsafe.Pointer) error { return a.Add((*Acc)(acc), *(*In)(v)) }
+	g.merge = func(acc, other unsafe.Pointer) error { return a.Merge((*Acc)(acc), (*Acc)(other)) }
+	if skips, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
+		g.skipped = func(acc unsafe.Pointer) int64 { return skips.Skipped((*Acc)(acc)) }
+	}
+	g.emit = func(to *stage.Emitter, key unsafe.Pointer, w window.Span, p unsafe.Pointer, at int64) {
+		acc := (*Acc)(p)
+		if g.detach {
+			acc = alias.Copy(acc)
+		}
+		if r, ok := a.Result(acc); ok {
+			(*stage.Out[Out])(to).Emit(emit(*(*K)(key), w, r), at)
+		}
+	}
+	g.migrate = func(stored codec.Format, same bool) (int, entry.Conversion, error) {
+		return state.Accumulator(stored, same, func(acc *Acc) { a.Init(acc) }, g.migrations...)
+	}
+	g.paneLoop = func(o *paneOp, rows *stage.Rows) error { return addToPanes(o, a, rows) }
+	g.tableLoop = func(o *paneOp, t *windowTable, rows *stage.Rows) error { return addToTable(o, t, a, rows) }
+	g.generalLoop = func(in *input, rows *stage.Rows) error {
+		o, vals := in.op, stage.Vals[In](rows)
+		engine, times := o.engine, rows.Times[:len(vals)]
+		for i := range vals {
+			o.Tick(i)
+			o.Seek(i)
+			if acc := engine.Shortcut(times[i]); acc == nil {
+				if err := in.add(rows, i); err != nil {
+					return err
+				}
+			} else if err := a.Add((*Acc)(acc), vals[i]); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	g.preAggregate = func(e *stage.HashEdge) *stage.AggregatingEdge { return stage.NewAggregatingEdge[K](e, w, a) }
+	return s.addAggregate(g)
+}
+
+// addAggregate chooses the operator of an aggregate and adds it to the job.
+func (s *spec) addAggregate(a *aggregator) declare.Stream {
+	c := s.call
+	a.detach = alias.Possible(a.acc, a.result)
+	if checked, ok := a.given.(interface{ Err() error }); ok {
+		c.Check(checked.Err())
+	}
+	if a.given != nil {
+		s.Kind, s.Accumulator, s.Convert, s.Incremental, s.Schema = a.given.Kind(), a.acc, a.convert, true, accschema.Text(a.given)
+		c.Describe("aggregate", s.Kind)
+	}
+	if !c.Valid() || s.Trigger != nil || s.Windows.Spec().Kind != windowkind.Periodic || !s.Windows.Spec().EventTime() {
+		return s.addGeneral(a.out, a.bind)
+	}
+	if order, ok := a.given.(interface{ Commutative() bool }); ok && order.Commutative() {
+		edge := a.preAggregate(c.In[0].Edge)
+		for i := range c.Inputs {
+			c.Inputs[i].Body = edge
+		}
+	}
+	return s.add(a.out, func() operator.Stateful { return &paneOp{spec: s, agg: a} })
+}
+
+// convert returns the conversion of stored accumulators; see pane.Config.
+func (a *aggregator) convert(stored codec.Format, kind string) (int, entry.Conversion, error) {
+	if stored.ID == "bytes" && a.acc == reflect.TypeFor[[]byte]() {
+		conv, err := accschema.MigrateOrConvert(a.given, kind, stored.Schema, func() (entry.Conversion, error) {
+			_, conv, err := a.migrate(stored, false)
+			return conv, err
+		})
+		return 0, conv, err
+	}
+	return a.migrate(stored, kind == a.given.Kind())
+}
+
+// fire emits the result of a window of the current key, and reports the values that it leaves out.
+func (a *aggregator) fire(d *drops, key unsafe.Pointer, w window.Span, acc unsafe.Pointer, at int64) {
+	if a.skipped != nil {
+		d.leftOut(w, a.skipped(acc))
+	}
+	a.emit(d.op.Main, key, w, acc, at)
+}

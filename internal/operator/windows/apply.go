@@ -1,0 +1,96 @@
+package windows
+
+import (
+	"iter"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/window"
+)
+
+// Apply implements stream.Apply.
+//
+//go:noinline
+func Apply[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, []In, func(Out)) error) declare.Stream {
+	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
+		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		return func() error {
+			stored, err := r.all(0)
+			if err != nil {
+				return err
+			}
+			all := erased.Values[In](stored)
+			return r.try(&all, nil, func() error { return f(*(*K)(r.op.key), r.span, all, emit) })
+		}
+	}, declare.StorableOf[In]())
+}
+
+// ApplySeq implements stream.ApplySeq.
+//
+//go:noinline
+func ApplySeq[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, iter.Seq[In], func(Out)) error) declare.Stream {
+	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
+		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		return func() error {
+			return r.tryLeased(func(l *lease) error { return f(*(*K)(r.op.key), r.span, sequence[In](l, 0), emit) })
+		}
+	}, declare.StorableOf[In]())
+}
+
+// CoGroup implements stream.CoGroup.
+//
+//go:noinline
+func CoGroup[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, []A, []B, func(Out)) error) declare.Stream {
+	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
+		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		return func() error {
+			first, err := r.all(0)
+			if err != nil {
+				return err
+			}
+			second, err := r.all(1)
+			if err != nil {
+				return err
+			}
+			as, bs := erased.Values[A](first), erased.Values[B](second)
+			return r.try(new(as), new(bs), func() error { return f(*(*K)(r.op.key), r.span, as, bs, emit) })
+		}
+	}, declare.StorableOf[A](), declare.StorableOf[B]())
+}
+
+// CoGroupSeq implements stream.CoGroupSeq.
+//
+//go:noinline
+func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, iter.Seq[A], iter.Seq[B], func(Out)) error) declare.Stream {
+	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
+		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		return func() error {
+			return r.tryLeased(func(l *lease) error { return f(*(*K)(r.op.key), r.span, sequence[A](l, 0), sequence[B](l, 1), emit) })
+		}
+	}, declare.StorableOf[A](), declare.StorableOf[B]())
+}
+
+// Join implements stream.WindowJoin.
+//
+//go:noinline
+func Join[A, B, Out any](c *declare.Call, w window.Assigner, join func(A, B) Out) declare.Stream {
+	return addRecords(c, w, join != nil, erased.Of[Out](), func(r *records) func() error {
+		out := stage.OutOf[Out](r.op.Main)
+		pair := func(a, b unsafe.Pointer) error {
+			return r.op.Context.TryStored(stage.Stored{Value: (*A)(a), Partner: (*B)(b), EventTime: r.at}, func() error {
+				out.Emit(join(*(*A)(a), *(*B)(b)), r.at)
+				return nil
+			})
+		}
+		return func() error { return r.eachPair(pair) }
+	}, declare.StorableOf[A](), declare.StorableOf[B]())
+}
+
+//go:noinline
+func sequence[T any](l *lease, input int) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		l.each(input, func(v unsafe.Pointer) bool { return yield(*(*T)(v)) })
+	}
+}

@@ -1,0 +1,75 @@
+package windows
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/window"
+)
+
+// drops reports the records of one input that are in no result. Its methods concern the current key.
+type drops struct {
+	op      *operator.Keyed
+	late    operator.Late
+	skipped *health.Drops
+}
+
+func (s *spec) newDrops(op *operator.Keyed, input int) drops {
+	option := "LateTo"
+	if len(s.call.In) == 2 {
+		option = declare.LateOptions[input]
+	}
+	return drops{op, op.NewLate(s.lateTags[input], "its windows had closed at the watermark %s; raise the bound of the watermark strategy, "+
+		"use stream.AllowedLateness, or keep such records with stream."+option+" and stream.SideOutput"), health.DropsOf(op.Context.Context, health.Skipped)}
+}
+
+// inNoWindow reports a record in the gap between two windows.
+func (d *drops) inNoWindow(ts int64) {
+	d.op.Context.Metrics.Counter("recordsInNoWindow").Add(1)
+	if d.skipped.NeedsExample() {
+		d.skipped.SetExample(operator.DescribeRecord(d.op.CurrentKey(), ts), "it is in no window, because the slide is larger than the window size")
+	}
+	d.skipped.Add(1)
+}
+
+// leftOut reports the values that the accumulator of a window has ignored.
+func (d *drops) leftOut(w window.Span, n int64) {
+	if n <= 0 {
+		return
+	}
+	d.op.Context.Metrics.Counter("valuesLeftOut").Add(n)
+	if d.skipped.NeedsExample() {
+		d.skipped.SetExample(fmt.Sprintf("key %s in window %v", printable.Value(d.op.CurrentKey()), w), "the aggregate leaves out values that are not numbers")
+	}
+	d.skipped.Add(n)
+}
+
+// reportReopening counts and logs the records of a batch that reopen expired windows.
+func reportReopening(o *operator.Keyed, x *general.Expiry, rows *stage.Rows) {
+	first, n := x.Reopening(rows.Times, o.Watermark)
+	if n == 0 {
+		return
+	}
+	o.Context.Metrics.Counter("recordsInReopenedWindows").Add(int64(n))
+	report := health.DropsOf(o.Context.Context, health.Reopening)
+	if report.NeedsExample() {
+		report.SetExample(operator.DescribeRecord(o.Keys().Value(rows.Key(first)), rows.Times[first]), "the windows up to "+humanize.EventTime(x.Removed)+
+			" had closed before a restore, and a new source or a restart after a drain opens them again; pass stream.KeepWindowsClosed to make such records late")
+	}
+	report.Add(int64(n))
+}
+
+// withTimeRemedy adds the remedy to an error about a record without an event time.
+func withTimeRemedy(err error) error {
+	if errors.Is(err, window.ErrNoTimestamp) {
+		return fmt.Errorf("%w %s", err, operator.NoTimestampRemedy)
+	}
+	return err
+}

@@ -1,0 +1,184 @@
+package windows
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/window"
+)
+
+// generalOp is the operator of all windows that paneOp does not run.
+type generalOp struct {
+	operator.Keyed
+	spec   *spec
+	bind   binder
+	engine *general.Engine
+	// bind sets contents and inputs.
+	contents general.Contents
+	inputs   []*input
+
+	// key is the key of the record that the engine is adding, or of the timer that fires.
+	key unsafe.Pointer
+	// earliest is a slice of math.MinInt64.
+	earliest []int64
+	end      inputEnd
+	// finished is true once the windows have handled the end of the input.
+	finished bool
+}
+
+// binder creates the contents of the windows in one subtask, and declares their states.
+type binder func(o *generalOp)
+
+func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err error) {
+	s := o.spec
+	if !s.call.Valid() {
+		return operator.States{}, nil
+	}
+	if o.engine, err = general.New(&s.Config, r, &o.Cursor); err != nil {
+		return operator.States{}, err
+	}
+	o.bind(o)
+	o.OnTimer, o.Windowed, o.end = o.onTimer, true, inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
+	if c := o.Context; c != nil {
+		o.engine.Bind(o, o.contents, &o.Watermark, c.Restore != nil)
+		if o.engine.Batch = c.Batch; c.Restore != nil {
+			o.engine.Expiry.Expiry = c.Restore.Expiry
+		}
+		for i, in := range o.inputs {
+			o.In[i].Receive, in.drops = in.receive, s.newDrops(&o.Keyed, i)
+		}
+	}
+	return operator.FieldStates(append([]*entry.Field{o.engine.Field()}, r.Fields()...), o.engine.Domains()...), nil
+}
+
+func (o *generalOp) Open(c *stage.Context) error {
+	if err := o.Keyed.Open(c); err != nil {
+		return err
+	}
+	o.engine.Sent = o.Watermark // The windows downstream restore their watermark too.
+	if stored, changed := o.ChangedDetail(o.engine.Field().Name); !changed || !o.engine.NeedsReplan(stored) {
+		return nil
+	}
+	o.readClock()
+	return o.EachKey(func(unsafe.Pointer) error { return o.engine.Replan() })
+}
+
+// Snapshot implements stage.Operator. The kit stores no watermark without event timers or during the
+// final advance, but results that are raised above the watermark need it until the input has ended.
+func (o *generalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	part, err := o.Keyed.Snapshot(b)
+	part.Expiry = o.engine.Expiry.Stored(o.Watermark)
+	if sent := o.engine.Sent; part.Watermark == nil && sent > math.MinInt64 && !o.finished && !o.spec.Windows.Spec().EventTime() {
+		part.Watermark = &sent
+	}
+	return part, err
+}
+
+// EndInput implements stage.Operator.
+func (o *generalOp) EndInput() error {
+	o.finished = true
+	if err := o.Keyed.EndInput(); err != nil || !o.engine.OutlivesInput() {
+		return err
+	}
+	err := o.EachKey(func(key unsafe.Pointer) error {
+		o.key = key
+		return o.engine.CountRemaining()
+	})
+	if err != nil {
+		return o.Fail(err)
+	}
+	return nil
+}
+
+func (o *generalOp) onTimer(key unsafe.Pointer, domain entry.Domain, at int64) error {
+	o.key = key
+	if err := o.engine.OnTimer(domain, at); err != nil {
+		return o.FailKey(err)
+	}
+	return nil
+}
+
+// CountUnfired implements general.Host.
+func (o *generalOp) CountUnfired(w window.Span, n int64) {
+	if n == 0 {
+		return
+	}
+	o.Context.Metrics.Counter("recordsNeverFired").Add(n)
+	skipped := o.inputs[0].drops.skipped
+	if skipped.NeedsExample() {
+		skipped.SetExample(o.describeUnfired(w))
+	}
+	skipped.Add(n)
+}
+
+func (o *generalOp) describeUnfired(w window.Span) (records, cause string) {
+	records, cause = "records", "the window was removed before its trigger fired for them; use a trigger that also fires at the end of the window"
+	if !operator.IsNoKey(o.CurrentKey()) {
+		records = "key " + printable.Value(o.CurrentKey())
+	}
+	switch {
+	case w != window.Forever():
+		records += fmt.Sprintf(" in window %v", w)
+	case o.spec.Trigger == nil:
+		cause = "the input ended before the count window was complete; use window.EmitPartialAtEnd to emit such windows"
+	default:
+		cause = "the input ended before the trigger of the global window fired for them; use a trigger that also fires at the end of the input"
+	}
+	return records, cause
+}
+
+// HoldsFinalWatermark implements stage.EndAware.
+func (o *generalOp) HoldsFinalWatermark() (bool, error) { return o.end.holds(o.Context), nil }
+
+// InputsEnded implements stage.EndAware.
+func (o *generalOp) InputsEnded() { o.end.ended = true }
+
+// Announce implements stage.Interruptible.
+func (o *generalOp) Announce(wm int64) {
+	if !o.end.hides(wm) {
+		o.Keyed.Announce(wm)
+	}
+}
+
+// Advance implements stage.Operator.
+func (o *generalOp) Advance(wm int64, budget int) (more bool, err error) {
+	if o.end.hides(wm) {
+		return false, nil
+	}
+	o.readClock()
+	more, err = o.Keyed.Advance(wm, budget)
+	if spec := o.spec.Windows.Spec(); !more && err == nil && wm == math.MaxInt64 && spec.Processing && spec.Partial {
+		more, err = o.ProcessingTime(math.MaxInt64, budget)
+	}
+	if !more && wm < math.MaxInt64 {
+		o.engine.Sent = max(o.engine.Sent, wm) // Restarted sources send lower watermarks.
+	}
+	return more, err
+}
+
+// ProcessingTime implements stage.Operator.
+func (o *generalOp) ProcessingTime(now int64, budget int) (more bool, err error) {
+	if e := o.engine; now == math.MaxInt64 {
+		e.Flushing = true
+	} else {
+		e.Now = max(e.Now, now)
+	}
+	return o.Keyed.ProcessingTime(now, budget)
+}
+
+func (o *generalOp) readClock() { o.engine.Now = max(o.engine.Now, o.Context.Now()) }
+
+func (o *generalOp) earliestTimes(n int) []int64 {
+	if len(o.earliest) < n {
+		o.earliest = slices.Repeat([]int64{math.MinInt64}, 2*n)
+	}
+	return o.earliest[:n]
+}

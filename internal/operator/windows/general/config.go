@@ -1,0 +1,100 @@
+package general
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/window"
+)
+
+// Config describes the windows of an operator. All subtasks share it.
+type Config struct {
+	Windows window.Assigner
+	// Trigger is nil for the default trigger.
+	Trigger  window.Trigger
+	Lateness time.Duration
+
+	// Kind names the contents in snapshots, and Accumulator is their type.
+	Kind        string
+	Accumulator reflect.Type
+	// Schema describes the contents of a []byte accumulator; see package accschema.
+	Schema string
+	// Convert returns the conversion from stored accumulators of another format, and their size, or
+	// 0 if it varies. kind is their stored Kind. Convert is nil if there is only one format.
+	Convert func(stored codec.Format, kind string) (size int, conv entry.Conversion, err error)
+	// Incremental is true if merged rows are cheaper to emit than their parts.
+	Incremental bool
+}
+
+// SetTrigger validates a trigger and sets it, unless it is the default of the windows.
+func (c *Config) SetTrigger(t window.Trigger) error {
+	if t == nil {
+		return errors.New("the trigger is nil")
+	}
+	if v, ok := t.(interface{ Err() error }); ok && v.Err() != nil {
+		return v.Err()
+	}
+	spec := c.Windows.Spec()
+	if spec.Kind == windowkind.Count {
+		return errors.New("count windows take no trigger; use window.Global with window.CountTrigger or a trigger of your own")
+	}
+	if spec.EventTime() && t == window.EventTimeTrigger() || spec.Processing && t == window.ProcessingTimeTrigger() {
+		return nil
+	}
+	c.Trigger = t
+	return nil
+}
+
+// Check returns an error if the lateness or the trigger does not suit the windows.
+func (c *Config) Check() error {
+	switch spec := c.Windows.Spec(); {
+	case c.Lateness < 0 || c.Lateness%time.Millisecond != 0:
+		return fmt.Errorf("allowed lateness %v: it must be a whole number of milliseconds, not negative", c.Lateness)
+	case c.Lateness != 0 && !spec.EventTime():
+		return fmt.Errorf("AllowedLateness is an option of event-time windows; no record is late for %v", c.Windows)
+	case spec.Kind == windowkind.Global && (c.Trigger == nil || isTrigger(c.Trigger, window.ProcessingTimeTrigger())):
+		return errors.New("the global window would never fire; pass stream.Trigger a trigger such as window.CountTrigger, " +
+			"or window.EventTimeTrigger to fire once at the end of the input")
+	case spec.Processing && c.Trigger != nil && isTrigger(c.Trigger, window.EventTimeTrigger()):
+		return fmt.Errorf("window.EventTimeTrigger does not suit %v: the wall clock removes these windows without waiting for the watermark; "+
+			"use window.ProcessingTimeTrigger, or event-time windows", c.Windows)
+	}
+	return nil
+}
+
+// FiresEarlyInEventTime reports whether the trigger is window.EarlyEventTime, which needs watermarks
+// with windows of any kind.
+func (c *Config) FiresEarlyInEventTime() bool { return c.hasIntervalTrigger(window.EarlyEventTime) }
+
+// isTrigger reports whether t is the built-in trigger known, within any number of window.Purging. The
+// Kind alone does not tell, because a trigger inherits it from one that it embeds.
+func isTrigger(t, known window.Trigger) bool {
+	for ; len(known.Kind()) <= len(t.Kind()); known = window.Purging(known) {
+		if t == known {
+			return true
+		}
+	}
+	return false
+}
+
+// The parts of the detail of the state "windows" are "KIND in WINDOWS" and " by TRIGGER".
+const (
+	windowsPrefix = " in "
+	triggerPrefix = " by "
+)
+
+func (c *Config) detail() string {
+	return c.Kind + windowsPrefix + c.Windows.String() + c.triggerDetail()
+}
+
+func (c *Config) triggerDetail() string {
+	if c.Trigger == nil {
+		return ""
+	}
+	return triggerPrefix + c.Trigger.Kind()
+}

@@ -1,0 +1,111 @@
+package windows
+
+import (
+	"bytes"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/window"
+)
+
+// accumulators is the general.Contents of an aggregate.
+type accumulators struct {
+	agg   *aggregator
+	in    *input
+	table *general.Table
+	// acc and other hold flat accumulators while they are used.
+	acc, other []byte
+	// merged is the accumulator of a window of several rows.
+	merged unsafe.Pointer
+}
+
+// bind is a binder.
+func (a *aggregator) bind(o *generalOp) {
+	contents := &accumulators{agg: a, table: o.engine.Table, merged: reflect.New(a.acc).UnsafePointer()}
+	o.contents, contents.in = contents, o.addInput(contents.store)
+	contents.in.shortcutLoop = a.generalLoop
+}
+
+// write returns the accumulator of a row for a change. keep must follow.
+func (a *accumulators) write(row int) unsafe.Pointer {
+	if !a.table.Flat() {
+		return a.table.Write(row)
+	}
+	a.acc = a.table.OpenBytes(row)
+	return unsafe.Pointer(&a.acc)
+}
+
+func (a *accumulators) keep(row int) {
+	if a.table.Flat() {
+		a.table.KeepBytes(row, a.acc)
+	}
+}
+
+// read returns the accumulator of a row, for reading only.
+func (a *accumulators) read(row int) unsafe.Pointer {
+	if !a.table.Flat() {
+		return a.table.Read(row)
+	}
+	a.other = a.table.ReadBytes(row)
+	return unsafe.Pointer(&a.other)
+}
+
+func (a *accumulators) store(row int, v unsafe.Pointer) error {
+	err := a.agg.add(a.write(row), v)
+	a.keep(row)
+	return err
+}
+
+// Init implements general.Contents.
+func (a *accumulators) Init(row int, _ int64) {
+	a.agg.init(a.write(row))
+	a.keep(row)
+}
+
+// Merge implements general.Contents.
+func (a *accumulators) Merge(row int) error {
+	err := a.agg.merge(a.write(row), a.read(row+1))
+	a.keep(row)
+	return err
+}
+
+// Release implements general.Contents.
+func (a *accumulators) Release(int, int) {}
+
+// Emit implements general.Contents.
+func (a *accumulators) Emit(w window.Span, i, j int, at int64) error {
+	acc := a.read(i)
+	if j > i+1 {
+		if err := a.mergeRows(i, j); err != nil {
+			return err
+		}
+		acc = a.merged
+	}
+	a.agg.fire(&a.in.drops, a.in.op.key, w, acc, at)
+	return nil
+}
+
+// mergeRows merges the rows from i to j-1 into merged.
+func (a *accumulators) mergeRows(i, j int) error {
+	var flat *[]byte
+	if a.table.Flat() {
+		flat = (*[]byte)(a.merged)
+		*flat = (*flat)[:0]
+	} else {
+		clear(unsafe.Slice((*byte)(a.merged), a.agg.acc.Size())) // The accumulator has no pointers.
+	}
+	a.agg.init(a.merged)
+	for ; i < j; i++ {
+		err := a.agg.merge(a.merged, a.read(i))
+		// Merge may adopt the bytes of the row. The next Merge would then write into the state.
+		if flat != nil && alias.Within(*flat, a.table.ReadBytes(i)) {
+			*flat = bytes.Clone(*flat)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,18 @@
+package windows
+
+import (
+	"testing"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/operator/declare"
+)
+
+// In batch mode the results follow the final watermark of an untimed source, and a union with a timed
+// stream would make them late.
+func TestUntimedWindowsHoldTheFinalWatermarkOnlyInBatchMode(t *testing.T) {
+	for _, batch := range []bool{false, true} {
+		if e := (inputEnd{untimed: declare.AllSources}); e.holds(&stage.Context{Batch: batch}) != batch {
+			t.Errorf("batch mode %t: holds is %t", batch, !batch)
+		}
+	}
+}

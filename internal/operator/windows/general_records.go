@@ -1,0 +1,153 @@
+package windows
+
+import (
+	"cmp"
+	"reflect"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/window"
+)
+
+// records is the general.Contents of an operator that stores records. While a window fires, it describes
+// that window.
+type records struct {
+	general.Buffers
+	op     *generalOp
+	inputs []*general.Records
+	fire   func() error
+
+	span window.Span
+	// The window consists of the rows from i to j-1. at is the event time of its results.
+	i, j int
+	at   int64
+}
+
+// addRecords adds an operator that stores the records of its inputs, which have these types. newFire returns
+// the function that handles a window in one subtask. given is false if the user's function is nil.
+func addRecords(c *declare.Call, w window.Assigner, given bool, out *erased.Type, newFire func(*records) func() error, types ...declare.Storable) declare.Stream {
+	s, names := newSpec(c, w), []string{"records"}
+	c.Require(given, "the function")
+	if s.Kind, s.Accumulator = "records", reflect.TypeFor[general.Run](); len(types) == 2 {
+		if s.Accumulator, names = reflect.TypeFor[general.Runs](), declare.InputNames[:]; c.Valid() && w.Spec().EventTime() {
+			c.JoinInEventTime()
+		}
+	}
+	if len(c.TakeMigrations()) > 0 {
+		c.Failf("MigrateAccumulator is an option of Aggregate; this %s stores records, so use MigrateRecords", c.Kind)
+	}
+	for i, t := range types {
+		types[i] = c.Store(t)
+		c.CheckStorable(i, t.Type)
+	}
+	return s.addGeneral(out, func(o *generalOp) {
+		r := &records{op: o}
+		for i, t := range types {
+			stored := general.NewRecords(names[i], o.engine.Table, i, t.In(o.Registry))
+			r.Buffers, r.inputs = append(r.Buffers, stored.Buffer), append(r.inputs, stored)
+			o.addInput(stored.Add)
+		}
+		o.contents, r.fire = r, newFire(r)
+	})
+}
+
+// Emit implements general.Contents.
+func (r *records) Emit(w window.Span, i, j int, at int64) error {
+	r.span, r.i, r.j, r.at = w, i, j, at
+	return r.fire()
+}
+
+// all returns the records of an input in a new slice.
+func (r *records) all(input int) (erased.Slice, error) { return r.inputs[input].Get(r.i, r.j) }
+
+// each calls fn with each record of an input until fn or the task fails.
+func (r *records) each(input int, fn func(unsafe.Pointer) error) (err error) {
+	r.inputs[input].Each(r.i, r.j, func(v unsafe.Pointer) bool {
+		if err = fn(v); err == nil {
+			err = r.op.Context.Aborted()
+		}
+		return err == nil
+	})
+	return err
+}
+
+// try calls the user's function for the window. If that fails, value and partner describe its arguments.
+func (r *records) try(value, partner any, call func() error) error {
+	return r.op.Context.TryGroup(stage.Stored{Value: value, Partner: partner, EventTime: r.at}, call, r.divert)
+}
+
+// divert diverts all records. It decodes them again, because the failed function may have changed them.
+func (r *records) divert(failure stage.BadRecord) (err error) {
+	for i, in := range r.inputs {
+		t := in.Type()
+		err = cmp.Or(err, r.each(i, func(v unsafe.Pointer) error {
+			record := t.New()
+			t.Set(record, v)
+			failure.Value, failure.Partner = t.Pointer(record), nil
+			return r.op.Context.Divert(failure)
+		}))
+	}
+	return err
+}
+
+// lease lets a user's function read the records of one window until it returns.
+type lease struct {
+	// records is nil after the end of the lease.
+	records *records
+}
+
+// tryLeased is try for a function that takes sequences.
+func (r *records) tryLeased(call func(*lease) error) error {
+	l := &lease{r}
+	defer func() { l.records = nil }()
+	return r.try(&r.span, nil, func() error { return call(l) })
+}
+
+func (l *lease) each(input int, yield func(unsafe.Pointer) bool) {
+	l.require()
+	r := l.records
+	r.inputs[input].Each(r.i, r.j, func(v unsafe.Pointer) bool {
+		more := yield(v)
+		if more {
+			l.require() // iter.Pull can suspend the sequence.
+		}
+		return more
+	})
+}
+
+func (l *lease) require() {
+	if l.records == nil {
+		panic("stream: the records of a window are read after its function has returned; keep them with slices.Collect")
+	}
+}
+
+// maxDecodedPartners is the size in bytes up to which Join decodes the second input's records of a
+// window only once.
+const maxDecodedPartners = 1 << 20
+
+// eachPair calls pair with each record of the first input and each record of the second.
+func (r *records) eachPair(pair func(a, b unsafe.Pointer) error) (err error) {
+	second := r.inputs[1]
+	if r.inputs[0].Count(r.i, r.j) == 0 || second.Count(r.i, r.j) == 0 {
+		return nil
+	}
+	if second.Exceeds(r.i, r.j, maxDecodedPartners) {
+		return r.each(0, func(a unsafe.Pointer) error {
+			return r.each(1, func(b unsafe.Pointer) error { return pair(a, b) })
+		})
+	}
+	decoded, err := r.all(1)
+	if err != nil {
+		return err
+	}
+	t := second.Type()
+	return r.each(0, func(a unsafe.Pointer) (err error) {
+		for i := 0; i < decoded.Len && err == nil; i++ {
+			err = pair(a, t.At(decoded, i))
+		}
+		return err
+	})
+}

@@ -1,0 +1,104 @@
+package windows
+
+import (
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/eventtime/windowkind"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/window"
+)
+
+// spec is the declaration of a window operator. All subtasks share it.
+type spec struct {
+	general.Config
+	call *declare.Call
+	// lateTags holds the side output for the late records of each input, or "".
+	lateTags [2]string
+	// untimed is the share of the sources upstream that take no part in event time.
+	untimed declare.Share
+}
+
+// newSpec checks the windows and their options, and describes them in the node.
+func newSpec(c *declare.Call, w window.Assigner) *spec {
+	s := &spec{Config: general.Config{Windows: w, Lateness: c.TakeLateness()}, call: c, untimed: c.Untimed()}
+	c.Describe("window", w)
+	trigger, triggered := c.Take("Trigger")
+	if c.Check(w.Err()); w.Err() != nil {
+		return s
+	}
+	if triggered {
+		t, _ := trigger.(window.Trigger)
+		c.Check(s.SetTrigger(t))
+	}
+	if c.Valid() {
+		c.Check(s.Check())
+	}
+	if s.Trigger != nil {
+		c.Describe("trigger", s.Trigger.Kind())
+	}
+	c.Windows = &graph.Windows{Assigner: w, Lateness: s.Lateness, Triggered: s.Trigger != nil}
+	kind := w.Spec()
+	if kind.EventTime() {
+		c.EventTime, c.KeepsWindowsClosed = graph.UsesEventTime, c.TakeFlag("KeepWindowsClosed")
+		c.Describe("allowed lateness", s.Lateness)
+		c.Failures.CheckTime = func(_ int, millis int64) error { return withTimeRemedy(w.Check(millis)) }
+	}
+	if c.Valid() && s.FiresEarlyInEventTime() {
+		if c.EventTime = graph.UsesEventTime; c.Failures.CheckTime == nil {
+			err := withTimeRemedy(window.ErrNoTimestamp)
+			c.Failures.CheckTime = operator.RequireTime(err, err)
+		}
+	}
+	for _, in := range c.In {
+		if kind.GapOf != nil && kind.Records != in.Records.Reflect {
+			c.Failf("the gap function of SessionBy takes a %v, but the records have the type %v", kind.Records, in.Records)
+			break
+		}
+	}
+	return s
+}
+
+// addGeneral adds a generalOp to the job.
+func (s *spec) addGeneral(out *erased.Type, bind binder) declare.Stream {
+	return s.add(out, func() operator.Stateful { return &generalOp{spec: s, bind: bind} })
+}
+
+// add declares the states and the side outputs for late records, and adds the node to the job.
+func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) declare.Stream {
+	c := s.call
+	c.Keyed(out, newOperator)
+	s.lateTags = c.DeclareLate()
+	if c.Valid() && s.lateTags != [2]string{} && !s.Windows.Spec().EventTime() {
+		c.Failf("a side output for late records needs event-time windows; no record is late for %v", s.Windows)
+	}
+	if c.Valid() {
+		c.Factory.SetEvolution(s.evolution())
+	}
+	return c.Add()
+}
+
+func (s *spec) evolution() operator.Evolution {
+	e := operator.Evolution{Migration: operator.MigrateRecords}
+	if s.Convert != nil {
+		e.Migration = operator.MigrateAccumulator
+	}
+	switch kind := s.Windows.Spec(); {
+	case kind.Kind == windowkind.Global:
+		e.Complete = "there is no event time from which all results are complete, because the global window keeps its contents until a trigger purges them"
+	case !kind.EventTime():
+		e.Complete = "results are complete for the windows that begin after the restore"
+	case kind.Kind == windowkind.Session: // A stored session can be extended indefinitely.
+		e.CompleteFrom, e.Complete = operator.BoundedEvolution(kind.Gap).CompleteFrom, "results are complete for the sessions that begin at or after the event time %s"
+	default:
+		e.CompleteFrom = func(latest int64) int64 {
+			from := operator.Shift(latest, 1)
+			for w := range s.Windows.Windows(latest) {
+				from = w.End
+			}
+			return from
+		}
+	}
+	return e
+}

@@ -1,0 +1,99 @@
+package windows
+
+import (
+	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/internal/operator/windows/pane"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/window"
+)
+
+// frozenTables is the heap.Supplement of the tables of windows. It stores a key's accumulators as slices, with
+// the timer that the key would have in the store.
+type frozenTables struct {
+	panes *pane.Store
+	// tables is in time order.
+	tables []frozenTable
+
+	// The slices of keys[i] are those from ends[i] to ends[i+1]. dues holds the time at which each fires.
+	keys   []heap.Key
+	ends   []int
+	slices []pane.Outside
+	dues   []int64
+	timers []int64
+}
+
+type frozenTable struct {
+	*heap.Frozen
+	span  window.Span
+	field *entry.Field
+	// left holds the entries of the current key group that are not merged yet.
+	left heap.Entries
+}
+
+func (o *paneOp) freezeTables() *frozenTables {
+	f := &frozenTables{panes: o.panes}
+	for _, t := range o.tumbling.open {
+		f.tables = append(f.tables, frozenTable{Frozen: t.Freeze(), span: t.span, field: &t.field})
+	}
+	return f
+}
+
+// Keys implements heap.Supplement.
+func (f *frozenTables) Keys(group int, _ memory.View) (_ []heap.Key, err error) {
+	f.keys, f.ends, f.slices, f.dues = f.keys[:0], f.ends[:0], f.slices[:0], f.dues[:0]
+	for i := range f.tables {
+		if f.tables[i].left, err = f.tables[i].Entries(group); err != nil {
+			return nil, err
+		}
+	}
+	for t, key := f.lowest(); t != nil; t, key = f.lowest() {
+		if n := len(f.keys); n == 0 || f.keys[n-1].Compare(key) != 0 {
+			f.keys, f.ends = append(f.keys, key), append(f.ends, len(f.slices))
+		}
+		f.slices = append(f.slices, pane.Outside{Start: t.span.Start, Acc: t.field.At(t.left.Pop())})
+		f.dues = append(f.dues, t.span.MaxTimestamp())
+	}
+	f.ends = append(f.ends, len(f.slices))
+	return f.keys, nil
+}
+
+// lowest returns the lowest key that is left and the earliest table that has it, or nil.
+func (f *frozenTables) lowest() (table *frozenTable, lowest heap.Key) {
+	for i := range f.tables {
+		if t := &f.tables[i]; !t.left.Empty() {
+			if key := t.left.Key(); table == nil || key.Compare(lowest) < 0 {
+				table, lowest = t, key
+			}
+		}
+	}
+	return table, lowest
+}
+
+// Part implements heap.Supplement.
+func (f *frozenTables) Part(field *entry.Field) heap.Part {
+	if field == f.panes.Field() {
+		return heap.Part{Append: f.appendSlices}
+	}
+	return heap.Part{Append: f.appendTimers}
+}
+
+func (f *frozenTables) appendSlices(dst []byte, i int, stored []byte) []byte {
+	return f.panes.AppendMerged(dst, stored, f.slices[f.ends[i]:f.ends[i+1]])
+}
+
+func (f *frozenTables) appendTimers(dst []byte, i int, stored []byte) []byte {
+	f.timers = heap.ParseTimers(f.timers[:0], stored)
+	for _, at := range f.dues[f.ends[i]:f.ends[i+1]] {
+		f.timers = general.AddTimer(f.timers, at)
+	}
+	return heap.AppendTimers(dst, f.timers...)
+}
+
+// Release implements heap.Supplement.
+func (f *frozenTables) Release() {
+	for _, t := range f.tables {
+		t.Release()
+	}
+}

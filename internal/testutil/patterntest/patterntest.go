@@ -1,0 +1,202 @@
+// Package patterntest generates random patterns for the tests that compare stream.Match with a model and
+// with Apache Flink. A pattern is plain data, so that each of them can interpret it.
+package patterntest
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"github.com/weirstream/weir/pattern"
+)
+
+// Kinds is the number of kinds of records.
+const Kinds = 4
+
+// Event is a record. Kind is below Kinds.
+type Event struct{ Key, ID, Kind, Value int }
+
+// KindSet has bit k set if it contains the kind k.
+type KindSet int
+
+// Has reports whether the set contains the kind of e.
+func (s KindSet) Has(e Event) bool { return s>>e.Kind&1 != 0 }
+
+// Step describes a step. Link and Inner are names of methods of pattern.Pattern.
+type Step struct {
+	Name, Link string
+	Is         KindSet
+	// If Rises is the name of a step, a record's value must be at least that of the step's last record.
+	// If Sums is, the values of that step and of the record must add up to less than SumLimit.
+	Rises, Sums string
+	// Min is 0 if the step is not repeated. Max is 0 if it has no upper bound.
+	Min, Max         int
+	Inner            string
+	Optional, Greedy bool
+	// A record of Until ends the repetition, once the step has UntilAfter records.
+	Until      KindSet
+	UntilAfter int
+}
+
+// SumLimit is the bound of Step.Sums.
+const SumLimit = 12
+
+// Negated reports whether the step forbids records.
+func (s Step) Negated() bool { return strings.HasPrefix(s.Link, "Not") }
+
+// Varies reports whether the step is repeated a variable number of times.
+func (s Step) Varies() bool { return s.Min != s.Max }
+
+// Satisfied reports whether e satisfies the step's conditions, given the earlier captures of each step.
+func (s Step) Satisfied(e Event, earlier func(step string) []Event) bool {
+	if !s.Is.Has(e) {
+		return false
+	}
+	if s.Rises != "" {
+		if all := earlier(s.Rises); len(all) > 0 && e.Value < all[len(all)-1].Value {
+			return false
+		}
+	}
+	if s.Sums == "" {
+		return true
+	}
+	sum := e.Value
+	for _, c := range earlier(s.Sums) {
+		sum += c.Value
+	}
+	return sum < SumLimit
+}
+
+// Pattern describes a pattern. Within is in milliseconds, and Skip is the name of a method.
+type Pattern struct {
+	Steps        []Step
+	Within       int64
+	Skip, SkipTo string
+}
+
+func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+func randomKinds(r *rand.Rand) KindSet {
+	return 1<<r.IntN(Kinds) | pick[KindSet](r, 0, 1)<<r.IntN(Kinds)
+}
+
+// Random returns a valid pattern of one to five steps.
+func Random(r *rand.Rand) Pattern {
+	var p Pattern
+	var positive []string
+	required := false
+	for i := range pick(r, 1, 2, 2, 3, 3, 3, 4, 4, 5) {
+		s := Step{Name: string(rune('a' + i)), Link: "Begin", Is: randomKinds(r)}
+		if i > 0 {
+			s.Link = pick(r, "Next", "FollowedBy", "FollowedBy", "FollowedBy", "FollowedByAny", "NotNext", "NotFollowedBy")
+			if before := p.Steps[i-1]; s.Negated() && before.Optional || s.Link == "NotNext" && before.Link == "NotFollowedBy" {
+				s.Link = "FollowedBy"
+			}
+		}
+		if !s.Negated() {
+			positive = append(positive, s.Name)
+			randomRepetition(r, &s)
+			required = required || !s.Optional
+		}
+		switch r.IntN(8) {
+		case 0:
+			s.Rises = pick(r, positive...)
+		case 1:
+			s.Sums = pick(r, positive...)
+		}
+		p.Steps = append(p.Steps, s)
+	}
+	if !required {
+		p.Steps[r.IntN(len(p.Steps))].Optional = false
+	}
+	if r.IntN(3) > 0 || p.Steps[len(p.Steps)-1].Link == "NotFollowedBy" {
+		p.Within = 2 + r.Int64N(20)
+	}
+	if r.IntN(2) == 0 {
+		if p.Skip = pick(r, "SkipToNext", "SkipPastLast", "SkipToFirst", "SkipToLast"); p.Skip == "SkipToFirst" || p.Skip == "SkipToLast" {
+			p.SkipTo = pick(r, positive...)
+		}
+	}
+	return p
+}
+
+func randomRepetition(r *rand.Rand, s *Step) {
+	s.Optional = r.IntN(5) == 0
+	if r.IntN(5) < 3 {
+		return
+	}
+	s.Min = pick(r, 1, 1, 2, 2, 3)
+	s.Max = pick(r, 0, 0, max(s.Min, 2), s.Min+1+r.IntN(2))
+	s.Inner = pick(r, "", "", "", "Consecutive", "Consecutive", "Combinations")
+	s.Greedy = s.Inner != "Combinations" && r.IntN(3) == 0
+	if s.Max == 0 && r.IntN(3) == 0 || r.IntN(12) == 0 {
+		s.Until, s.UntilAfter = 1<<r.IntN(Kinds), pick(r, 0, 0, 2)
+	}
+}
+
+// Build returns the pattern that p describes.
+func (p Pattern) Build() pattern.Pattern[Event] {
+	var b pattern.Pattern[Event]
+	for _, s := range p.Steps {
+		add := map[string]func(string, func(Event) bool) pattern.Pattern[Event]{
+			"Begin": pattern.Begin[Event], "Next": b.Next, "FollowedBy": b.FollowedBy, "FollowedByAny": b.FollowedByAny,
+			"NotNext": b.NotNext, "NotFollowedBy": b.NotFollowedBy,
+		}[s.Link]
+		b = s.refine(add(s.Name, s.Is.Has))
+	}
+	if p.Within > 0 {
+		b = b.Within(time.Duration(p.Within) * time.Millisecond)
+	}
+	switch p.Skip {
+	case "SkipToNext":
+		return b.SkipToNext()
+	case "SkipPastLast":
+		return b.SkipPastLast()
+	case "SkipToFirst":
+		return b.SkipToFirst(p.SkipTo)
+	case "SkipToLast":
+		return b.SkipToLast(p.SkipTo)
+	}
+	return b
+}
+
+func (s Step) refine(b pattern.Pattern[Event]) pattern.Pattern[Event] {
+	if s.Rises != "" || s.Sums != "" {
+		b = b.Where(func(e Event, earlier pattern.Captures[Event]) bool { return s.Satisfied(e, earlier.All) })
+	}
+	if s.Max > 0 {
+		b = b.Between(s.Min, s.Max)
+	} else if s.Min > 0 {
+		b = b.AtLeast(s.Min)
+	}
+	if s.Optional {
+		b = b.Optional()
+	}
+	switch s.Inner {
+	case "Consecutive":
+		b = b.Consecutive()
+	case "Combinations":
+		b = b.Combinations()
+	}
+	if s.Greedy {
+		b = b.Greedy()
+	}
+	if s.UntilAfter > 0 {
+		b = b.UntilWhere(func(e Event, earlier pattern.Captures[Event]) bool {
+			return s.Until.Has(e) && earlier.Count(s.Name) >= s.UntilAfter
+		})
+	} else if s.Until != 0 {
+		b = b.Until(s.Until.Has)
+	}
+	return b
+}
+
+// Text describes a match by the step and the id of each record, as in "a1 a4 b5".
+func Text(m pattern.Match[Event]) string {
+	parts := make([]string, len(m.Records))
+	for i, r := range m.Records {
+		parts[i] = fmt.Sprint(r.Step, r.Value.ID)
+	}
+	return strings.Join(parts, " ")
+}
