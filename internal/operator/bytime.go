@@ -55,44 +55,44 @@ func (k *Keyed) DecodeKey(l *KeyList, i int, hash uint32, src []byte) error {
 	return k.store.decodeKey(src, to)
 }
 
-// A Table is a further store of an operator, for state that all its keys lose at the same time. It has
+// A SideStore is a further store of an operator, for state that all its keys lose at the same time. It has
 // one field of a fixed size, and no timers. The operator adds it to snapshots with Supplement.
-type Table struct {
+type SideStore struct {
 	store  *store
 	cursor entry.Cursor
 }
 
-// NewTable returns an empty table, which Close releases.
-func (k *Keyed) NewTable(field *entry.Field) (_ *Table, err error) {
-	c, t := k.Context, new(Table)
-	t.store, err = k.keys.newStore(heap.Options{
-		Operator: c.Operator, Fields: []*entry.Field{field}, Cursor: &t.cursor, MaxParallelism: c.MaxParallelism, Range: groupsOf(c), Pool: c.Pool,
+// NewSideStore returns an empty side store, which Close releases.
+func (k *Keyed) NewSideStore(field *entry.Field) (_ *SideStore, err error) {
+	c, side := k.Context, new(SideStore)
+	side.store, err = k.keys.newStore(heap.Options{
+		Operator: c.Operator, Fields: []*entry.Field{field}, Cursor: &side.cursor, MaxParallelism: c.MaxParallelism, Range: groupsOf(c), Pool: c.Pool,
 	})
 	if err != nil {
 		return nil, err
 	}
-	t.cursor.Arena.OnFailure(k.abort)
-	k.tables = append(k.tables, t)
-	return t, nil
+	side.cursor.Arena.OnFailure(k.abort)
+	k.sideStores = append(k.sideStores, side)
+	return side, nil
 }
 
-// Freeze starts a snapshot of the table. The caller must release it.
-func (t *Table) Freeze() *heap.Frozen { return t.store.Freeze() }
+// Freeze starts a snapshot of the side store. The caller must release it.
+func (side *SideStore) Freeze() *heap.Frozen { return side.store.Freeze() }
 
-// BeginIn is BeginKeys for the entries of a table.
-func (k *Keyed) BeginIn(t *Table, keys erased.Slice, hashes []uint32) {
-	k.store = t.store
+// BeginIn is BeginKeys for the entries of a side store.
+func (k *Keyed) BeginIn(side *SideStore, keys erased.Slice, hashes []uint32) {
+	k.store = side.store
 	_ = k.BeginKeys(keys, hashes, nil) // Only timers can fail.
 }
 
-// Drain removes up to budget keys from a table, and returns their number. It first calls fn for each, as it
-// would call OnTimer for the time at. If more is true, the table takes no records until further calls have
+// Drain removes up to budget keys from a side store, and returns their number. It first calls fn for each, as it
+// would call OnTimer for the time at. If more is true, the side store takes no records until further calls have
 // emptied it.
-func (k *Keyed) Drain(t *Table, at int64, budget int, fn func(key unsafe.Pointer)) (n int, more bool) {
+func (k *Keyed) Drain(side *SideStore, at int64, budget int, fn func(key unsafe.Pointer)) (n int, more bool) {
 	current := &k.Context.Current
-	k.store, k.running, current.InTimer, current.Timer = t.store, keyedCode, true, at
-	n, more = t.store.Drain(budget, func() {
-		k.Cursor.P = t.cursor.P
+	k.store, k.running, current.InTimer, current.Timer = side.store, keyedCode, true, at
+	n, more = side.store.Drain(budget, func() {
+		k.Cursor.P = side.cursor.P
 		fn(k.LoadKey())
 	})
 	k.store, k.Cursor.P, k.running, current.InTimer = k.main, nil, noUserCode, false

@@ -40,7 +40,7 @@ type Keyed struct {
 	states States
 	// store is main, except while the operator works on one of tables.
 	store, main *store
-	tables      []*Table
+	sideStores  []*SideStore
 
 	batch batch
 	// tick is the method tickAt, bound once. It keeps Tick small enough to be inlined.
@@ -235,7 +235,7 @@ func (k *Keyed) Snapshot(*stage.Barrier) (stage.Part, error) {
 // without input would keep until the next barrier.
 func (k *Keyed) CheckpointComplete(int64) error {
 	k.store.Release()
-	for _, t := range k.tables {
+	for _, t := range k.sideStores {
 		t.store.Release()
 	}
 	return nil
@@ -247,7 +247,7 @@ func (k *Keyed) Close() error { return k.CloseAfter(func() error { return nil })
 // CloseAfter calls f without a current key and then releases the store, even if f panics.
 func (k *Keyed) CloseAfter(f func() error) error {
 	k.Cursor.P = nil // A failure leaves its key current.
-	for _, t := range k.tables {
+	for _, t := range k.sideStores {
 		defer t.store.Close()
 	}
 	if k.main != nil {

@@ -14,7 +14,7 @@ import (
 type accumulators struct {
 	agg   *aggregator
 	in    *input
-	table *general.Table
+	table *general.Rows
 	// acc and other hold flat accumulators while they are used.
 	acc, other []byte
 	// merged is the accumulator of a window of several rows.
@@ -23,7 +23,7 @@ type accumulators struct {
 
 // bind is a binder.
 func (a *aggregator) bind(o *generalOp) {
-	contents := &accumulators{agg: a, table: o.engine.Table, merged: reflect.New(a.acc).UnsafePointer()}
+	contents := &accumulators{agg: a, table: o.engine.Rows, merged: reflect.New(a.acc).UnsafePointer()}
 	o.contents, contents.in = contents, o.addInput(contents.store)
 	contents.in.shortcutLoop = a.generalLoop
 }

@@ -46,7 +46,7 @@ func addRecords(c *declare.Call, w window.Assigner, given bool, out *erased.Type
 	return s.addGeneral(out, func(o *generalOp) {
 		r := &records{op: o}
 		for i, t := range types {
-			stored := general.NewRecords(names[i], o.engine.Table, i, t.In(o.Registry))
+			stored := general.NewRecords(names[i], o.engine.Rows, i, t.In(o.Registry))
 			r.Buffers, r.inputs = append(r.Buffers, stored.Buffer), append(r.inputs, stored)
 			o.addInput(stored.Add)
 		}

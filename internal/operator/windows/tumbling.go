@@ -36,7 +36,7 @@ type tumbling struct {
 
 // windowTable is the table of one window.
 type windowTable struct {
-	*operator.Table
+	*operator.SideStore
 	span window.Span
 	// field is the accumulator.
 	field entry.Field
@@ -83,7 +83,7 @@ func (o *paneOp) tableOf(ts int64) (t *windowTable, span window.Span, err error)
 		stored := o.panes.Field()
 		t = &windowTable{field: entry.Field{Name: stored.Name, Format: stored.Format, Size: o.spec.Accumulator.Size()}}
 		t.field.Format.Size = int(max(t.field.Size, 1)) // This tells the store that the value is in the entry.
-		if t.Table, err = o.NewTable(&t.field); err != nil {
+		if t.SideStore, err = o.NewSideStore(&t.field); err != nil {
 			return nil, span, err
 		}
 	}
@@ -160,7 +160,7 @@ func allWithin(times []int64, span window.Span) bool {
 // run passes records to a table, or to the store if t is nil.
 func (o *paneOp) run(t *windowTable, rows *stage.Rows, l loops) (err error) {
 	if t != nil {
-		o.BeginIn(t.Table, rows.Keys, rows.Hashes)
+		o.BeginIn(t.SideStore, rows.Keys, rows.Hashes)
 		err = l.toTable(o, t, rows)
 	} else {
 		times := rows.Times
@@ -226,7 +226,7 @@ func (o *paneOp) Advance(wm int64, budget int) (more bool, err error) {
 			return more, err
 		}
 		o.expired.Fired(at)
-		drained, more := o.Drain(t.Table, at, budget-fired, func(key unsafe.Pointer) {
+		drained, more := o.Drain(t.SideStore, at, budget-fired, func(key unsafe.Pointer) {
 			o.agg.fire(&o.drops, key, t.span, t.field.At(o.Cursor.P), at)
 		})
 		if more {

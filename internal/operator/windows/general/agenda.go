@@ -10,7 +10,7 @@ import (
 )
 
 // agenda is an index of the timers in the state "triggers" of one key, by domain, time and window.
-// Only a table that is a tree can have an agenda. Snapshots do not store it.
+// Only rows that form a tree can have an agenda. Snapshots do not store it.
 //
 // Each domain ends with an item at window.NoTimer, so every search finds an item of its domain.
 type agenda struct{ sequence.Tree }
@@ -25,16 +25,16 @@ func agendaIn(h *head, a *memory.Arena) agenda {
 }
 
 // agenda returns the agenda of the current key. ok is false if it has none.
-func (t *Table) agenda() (_ agenda, ok bool) {
-	h := t.head(t.cur.P)
-	return agendaIn(h, t.cur.Arena), t.field.Has(t.cur.P) && h.tree && h.first != 0
+func (rs *Rows) agenda() (_ agenda, ok bool) {
+	h := rs.head(rs.cur.P)
+	return agendaIn(h, rs.cur.Arena), rs.field.Has(rs.cur.P) && h.tree && h.first != 0
 }
 
 // newAgenda gives an empty agenda to the current key, which must have more than sequence.Few rows.
-func (t *Table) newAgenda() agenda {
-	h := t.head(t.cur.P)
-	t.makeTree(h, t.cur.Arena)
-	a := agendaIn(h, t.cur.Arena)
+func (rs *Rows) newAgenda() agenda {
+	h := rs.head(rs.cur.P)
+	rs.makeTree(h, rs.cur.Arena)
+	a := agendaIn(h, rs.cur.Arena)
 	for _, d := range bothDomains {
 		a.add(agendaItem{domain: int64(d), at: window.NoTimer})
 	}

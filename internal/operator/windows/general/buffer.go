@@ -25,11 +25,11 @@ type Runs struct{ First, Second Run }
 // A row has several runs if it has spilled or was merged with a large row. Within a row, the records on disk
 // precede those in memory.
 type Buffer struct {
-	windows *Table
+	windows *Rows
 	// offset is that of the input's Run in the accumulators of windows.
 	offset uintptr
 	// runs has a row for each run with records. Its span starts at the id, and its accumulator is a chain.
-	runs    *Table
+	runs    *Rows
 	loading bufferLoad
 	// lastSize is the size of the record that was added last.
 	lastSize int
@@ -40,8 +40,8 @@ const recordKeySize = 16
 // maxCopied is the size in bytes up to which a merge copies a run.
 const maxCopied = 4 << 10
 
-func newBuffer(name string, windows *Table, input int) *Buffer {
-	t := &Table{cur: windows.cur, rowSize: spanSize + unsafe.Sizeof(chain{}), inline: true, chained: true}
+func newBuffer(name string, windows *Rows, input int) *Buffer {
+	t := &Rows{cur: windows.cur, rowSize: spanSize + unsafe.Sizeof(chain{}), inline: true, chained: true}
 	b := &Buffer{windows: windows, offset: uintptr(input) * unsafe.Sizeof(Run{}), runs: t}
 	t.field = &entry.Field{
 		Name: name, Key: codec.Format{ID: "struct", Version: 1, Schema: "struct{Run int64; Index int64}", Size: recordKeySize},

@@ -24,12 +24,12 @@ func TestBufferAgainstSlices(t *testing.T) {
 	defer pool.Close()
 	a, r := memory.NewArena(pool), rand.New(rand.NewPCG(1, 2))
 	defer a.Close()
-	table, err := newTable(&entry.Cursor{Arena: a}, reflect.TypeFor[Run]())
+	table, err := newRows(&entry.Cursor{Arena: a}, reflect.TypeFor[Run]())
 	if err != nil {
 		t.Fatal(err)
 	}
 	b := newBuffer("records", table, 0)
-	e, field := &Engine{Table: table, contents: silent{Buffers{b}}}, b.runs.field
+	e, field := &Engine{Rows: table, contents: silent{Buffers{b}}}, b.runs.field
 	size, _ := entry.Plan(0, []*entry.Field{table.field, field})
 	words := make([]uint64, size/8)
 	p := unsafe.Pointer(&words[0])

@@ -22,7 +22,7 @@ func newCounted(e *Engine) counted {
 }
 
 func (c counted) add(in Input, _, ts, _ int64) (Outcome, error) {
-	t, row, position := c.Table, c.Table.len()-1, int64(0)
+	t, row, position := c.Rows, c.Rows.len()-1, int64(0)
 	if row >= 0 {
 		position = t.span(row).End
 	} else if c.spec.Partial {
@@ -60,7 +60,7 @@ func (c counted) add(in Input, _, ts, _ int64) (Outcome, error) {
 // fire emits the incomplete window at the end of the input, if it has a record that no result
 // includes.
 func (c counted) fire(entry.Domain, int64) (next int64, err error) {
-	t := c.Table
+	t := c.Rows
 	position := t.span(t.len() - 1).End
 	fresh := position % c.spec.Step
 	if first := t.search(position - fresh + c.spec.Step - c.spec.Length); fresh > 0 && first < t.len() {
@@ -78,6 +78,6 @@ func (c counted) fire(entry.Domain, int64) (next int64, err error) {
 // unfired returns the number of records in the incomplete window that no result includes. The key
 // must have a row.
 func (c counted) unfired() int64 {
-	fresh, gap := c.Table.span(c.Table.len()-1).End%c.spec.Step, max(c.spec.Step-c.spec.Length, 0)
+	fresh, gap := c.Rows.span(c.Rows.len()-1).End%c.spec.Step, max(c.spec.Step-c.spec.Length, 0)
 	return max(fresh-gap, 0)
 }

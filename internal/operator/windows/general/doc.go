@@ -2,7 +2,7 @@
 // windows without a trigger, which package pane stores. It has no type parameters: an operator
 // supplies the contents of the windows through Contents and Input.
 //
-// A Table holds the rows of a key, each with a span and an accumulator. An Engine decides what the
+// The type Rows holds the rows of a key, each with a span and an accumulator. An Engine decides what the
 // rows mean:
 //
 //	windows                              a row is

@@ -13,13 +13,13 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Contents gives a meaning to the accumulators of a Table. Its arguments are indexes of rows.
+// Contents gives a meaning to the accumulators in Rows. Its arguments are indexes of rows.
 type Contents interface {
 	// Init makes a zero accumulator empty. The ids of a key's rows ascend.
 	Init(row int, id int64)
 	// Merge merges the next row into a row. The engine then removes the next row without Release.
 	Merge(row int) error
-	// Release frees what the rows from i to j-1 hold outside the table.
+	// Release frees what the rows from i to j-1 hold elsewhere.
 	Release(i, j int)
 	// Emit emits the result of a window that consists of the rows from i to j-1, with an event time.
 	Emit(w window.Span, i, j int, at int64) error
@@ -61,7 +61,7 @@ type strategy interface {
 
 // Engine runs the windows of one operator in one subtask. Its methods work on the current key.
 type Engine struct {
-	Table *Table
+	Rows *Rows
 	// Expiry is restored and stored by the operator.
 	Expiry Expiry
 	// Now is the wall clock, which never decreases. Sent is the highest watermark before the final one
@@ -91,13 +91,13 @@ type Engine struct {
 }
 
 // New returns an engine for a valid configuration. It declares its states, except for the field of
-// the table, in r, which must be bound to cur. Call Bind before the first record.
+// the rows, in r, which must be bound to cur. Call Bind before the first record.
 func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
-	t, err := newTable(cur, c.Accumulator)
+	t, err := newRows(cur, c.Accumulator)
 	if err != nil {
 		return nil, err
 	}
-	e := &Engine{Table: t, Now: math.MinInt64, Sent: math.MinInt64, config: c, spec: c.Windows.Spec(), lateness: c.Lateness.Milliseconds()}
+	e := &Engine{Rows: t, Now: math.MinInt64, Sent: math.MinInt64, config: c, spec: c.Windows.Spec(), lateness: c.Lateness.Milliseconds()}
 	e.Expiry = NewExpiry(c.Windows, e.lateness)
 	t.field.Detail, t.field.Convert = c.detail(), e.conversion
 	if t.Flat() {
@@ -137,8 +137,8 @@ func (e *Engine) checkCalendar(w window.Span) error {
 	return nil
 }
 
-// Field returns the field of the table.
-func (e *Engine) Field() *entry.Field { return e.Table.field }
+// Field returns the field of the rows.
+func (e *Engine) Field() *entry.Field { return e.Rows.field }
 
 // Domains returns the time domains of the timers.
 func (e *Engine) Domains() []entry.Domain { return e.domains }
@@ -148,13 +148,13 @@ func (e *Engine) Domains() []entry.Domain { return e.domains }
 func (e *Engine) Bind(host Host, contents Contents, watermark *int64, restored bool) {
 	e.host, e.contents, e.watermark = host, contents, watermark
 	if restored && e.spec.EventTime() && e.config.Trigger == nil {
-		e.marks = &Marks{Timers: host, Cursor: e.Table.cur}
+		e.marks = &Marks{Timers: host, Cursor: e.Rows.cur}
 	}
 }
 
 // HasShortcut reports whether Shortcut may be called.
 func (e *Engine) HasShortcut() bool {
-	return e.spec.EventTime() && e.spec.GapOf == nil && !e.Table.Flat()
+	return e.spec.EventTime() && e.spec.GapOf == nil && !e.Rows.Flat()
 }
 
 // shortcutLimit is below the highest event time that a session accepts.
@@ -164,7 +164,7 @@ const shortcutLimit = 1 << 50
 // that row if it is a session. The caller must add the record to the accumulator. If Shortcut
 // returns nil, the caller must call Add instead.
 func (e *Engine) Shortcut(ts int64) unsafe.Pointer {
-	t := e.Table
+	t := e.Rows
 	p := t.cur.P
 	h := t.head(p)
 	if !t.field.Has(p) || !h.open {
@@ -183,7 +183,7 @@ func (e *Engine) Shortcut(ts int64) unsafe.Pointer {
 }
 
 // LastRow returns the index of the row whose accumulator Shortcut has returned.
-func (e *Engine) LastRow() int { return int(e.Table.head(e.Table.cur.P).count) - 1 }
+func (e *Engine) LastRow() int { return int(e.Rows.head(e.Rows.cur.P).count) - 1 }
 
 // Add adds a record with the event time ts to its windows, and fires those that are due. gap is the
 // record's session gap in milliseconds.
@@ -197,13 +197,13 @@ func (e *Engine) Add(in Input, ts, gap int64) (Outcome, error) {
 // OnTimer handles a timer of the current key and sets the next one.
 func (e *Engine) OnTimer(domain entry.Domain, at int64) error {
 	mark := e.marks != nil && e.marks.Fired()
-	if e.Table.len() == 0 {
+	if e.Rows.len() == 0 {
 		return nil
 	}
 	if domain == entry.EventTime {
 		e.Expiry.Fired(at)
 	}
-	e.Table.head(e.Table.cur.P).open = false
+	e.Rows.head(e.Rows.cur.P).open = false
 	for {
 		next, err := e.strategy.fire(domain, at)
 		if err != nil || mark || next == window.NoTimer {
@@ -224,7 +224,7 @@ func (e *Engine) OutlivesInput() bool { return !e.spec.Timed() && !e.spec.Partia
 // CountRemaining reports the records of the current key that are in no result. The input must have
 // ended, and OutlivesInput must be true. The window stays in state, so that a later run can continue it.
 func (e *Engine) CountRemaining() error {
-	if e.Table.len() == 0 {
+	if e.Rows.len() == 0 {
 		return nil
 	}
 	switch s := e.strategy.(type) {
@@ -249,15 +249,15 @@ func (e *Engine) arm(domain entry.Domain, at int64) {
 		if old <= at {
 			return
 		}
-		e.Table.cur.Timers.Delete(domain, old)
+		e.Rows.cur.Timers.Delete(domain, old)
 	}
-	e.Table.cur.Timers.Set(domain, at)
+	e.Rows.cur.Timers.Set(domain, at)
 }
 
 // disarm deletes the key's timer.
 func (e *Engine) disarm(domain entry.Domain) {
 	if old, ok := e.host.NextTimer(domain); ok {
-		e.Table.cur.Timers.Delete(domain, old)
+		e.Rows.cur.Timers.Delete(domain, old)
 	}
 }
 
@@ -300,7 +300,7 @@ func (e *Engine) closed(end int64) bool {
 
 // setOpen sets head.open if a row is the last one.
 func (e *Engine) setOpen(row int, open bool) {
-	if h := e.Table.head(e.Table.cur.P); row == int(h.count)-1 {
+	if h := e.Rows.head(e.Rows.cur.P); row == int(h.count)-1 {
 		h.open = open
 	}
 }
@@ -308,13 +308,13 @@ func (e *Engine) setOpen(row int, open bool) {
 // insert adds an empty row. Its id is its last millisecond. Rows that grow or merge never overlap
 // and keep containing their ids, so the ids ascend.
 func (e *Engine) insert(row int, w window.Span) {
-	e.Table.insert(row, w)
+	e.Rows.insert(row, w)
 	e.contents.Init(row, w.End-1)
 }
 
 // merge merges the next row into a row.
 func (e *Engine) merge(row int) error {
-	t := e.Table
+	t := e.Rows
 	if err := e.contents.Merge(row); err != nil {
 		return fmt.Errorf("merge the windows %v and %v: %w", t.span(row), t.span(row+1), err)
 	}
@@ -329,7 +329,7 @@ func (e *Engine) drop(i, j int) error {
 		return nil
 	}
 	e.contents.Release(i, j)
-	if e.Table.remove(i, j); e.keepsLatest && e.Table.len() == 0 {
+	if e.Rows.remove(i, j); e.keepsLatest && e.Rows.len() == 0 {
 		return e.latest.Clear()
 	}
 	return nil

@@ -9,18 +9,18 @@ import (
 )
 
 // enablePrefetch makes the backend prefetch the rows that are not stored in the entry.
-func (t *Table) enablePrefetch() {
-	t.field.Touch = func(p unsafe.Pointer, v memory.View) byte { return t.field.TouchSpans([]unsafe.Pointer{p}, v) }
-	t.field.Span = t.rowsSpan
+func (rs *Rows) enablePrefetch() {
+	rs.field.Touch = func(p unsafe.Pointer, v memory.View) byte { return rs.field.TouchSpans([]unsafe.Pointer{p}, v) }
+	rs.field.Span = rs.rowsSpan
 }
 
 // rowsSpan implements entry.Field.Span.
-func (t *Table) rowsSpan(p unsafe.Pointer, _ bool) memory.Span {
-	h := t.head(p)
+func (rs *Rows) rowsSpan(p unsafe.Pointer, _ bool) memory.Span {
+	h := rs.head(p)
 	if h.block == 0 || h.tree {
 		return memory.Span{}
 	}
-	return memory.Span{Block: h.block, Len: int(h.first+h.count) * int(t.rowSize)}
+	return memory.Span{Block: h.block, Len: int(h.first+h.count) * int(rs.rowSize)}
 }
 
 // prefetch implements entry.Field.Prefetch. A timer reads the first run, and most records are appended

@@ -15,9 +15,9 @@ type Records struct {
 	values entry.Encoding
 }
 
-// NewRecords declares the state of the input with an index, 0 or 1. windows is the engine's table, and
+// NewRecords declares the state of the input with an index, 0 or 1. windows holds the engine's rows, and
 // declare is state.EncodedMapIn.
-func NewRecords(name string, windows *Table, input int, declare func(*entry.Field) entry.Encoding) *Records {
+func NewRecords(name string, windows *Rows, input int, declare func(*entry.Field) entry.Encoding) *Records {
 	b := newBuffer(name, windows, input)
 	return &Records{Buffer: b, values: declare(b.runs.field)}
 }

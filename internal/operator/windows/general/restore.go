@@ -22,10 +22,10 @@ const (
 // conversion implements entry.Field.Convert.
 func (e *Engine) conversion(stored snapshot.State) (entry.Conversion, error) {
 	kind, notes, ok := e.config.storedKind(stored.Detail)
-	if !ok || !entry.SameFormat(stored.Key, e.Table.field.Key) {
+	if !ok || !entry.SameFormat(stored.Key, e.Rows.field.Key) {
 		return entry.Conversion{}, errChanged
 	}
-	if kind == e.config.Kind && entry.SameFormat(stored.Format, e.Table.field.Format) {
+	if kind == e.config.Kind && entry.SameFormat(stored.Format, e.Rows.field.Format) {
 		return entry.Conversion{Notes: notes}, nil
 	}
 	if e.config.Convert == nil {
@@ -36,7 +36,7 @@ func (e *Engine) conversion(stored snapshot.State) (entry.Conversion, error) {
 		return entry.Conversion{}, err
 	}
 	conv.Notes = append(notes, conv.Notes...)
-	return e.Table.converting(size, conv), nil
+	return e.Rows.converting(size, conv), nil
 }
 
 // storedKind returns the kind of the contents in a stored detail, and notes on the changed parameters.
@@ -105,8 +105,8 @@ func (e *Engine) NeedsReplan(detail string) bool {
 // Replan moves the next early results of the current key forward to the trigger's new interval.
 func (e *Engine) Replan() error {
 	g := e.strategy.(*triggered)
-	for row := range g.Table.len() {
-		w := g.Table.span(row)
+	for row := range g.Rows.len() {
+		w := g.Rows.span(row)
 		s, err := g.stateOf(w)
 		if err != nil {
 			return err

@@ -23,7 +23,7 @@ func (s sessions) add(in Input, t, _, gap int64) (Outcome, error) {
 		return Late, nil
 	}
 	for i := row; marked && i < after; i++ {
-		s.marks.remove(s.due(s.Table.span(i).End))
+		s.marks.remove(s.due(s.Rows.span(i).End))
 	}
 	w, err := s.join(own, row, after)
 	if err != nil {
@@ -55,7 +55,7 @@ func (s sessions) usesMarks(now int64) (bool, error) {
 	if s.marks == nil {
 		return false, nil
 	}
-	t, due := s.Table, window.NoTimer
+	t, due := s.Rows, window.NoTimer
 	if row := t.search(s.completed(now)); row < t.len() {
 		due = s.due(t.span(row).End)
 	}
@@ -70,7 +70,7 @@ func (s sessions) usesMarks(now int64) (bool, error) {
 }
 
 func (s sessions) fire(_ entry.Domain, at int64) (next int64, err error) {
-	t, completed := s.Table, s.completed(at)
+	t, completed := s.Rows, s.completed(at)
 	next = window.NoTimer
 	row := t.search(completed - 1)
 	if row < t.len() && t.span(row).End == completed {
@@ -95,8 +95,8 @@ func (s sessions) fire(_ entry.Domain, at int64) (next int64, err error) {
 // touching returns the range of the sessions that overlap or touch w. If the range is empty, i is
 // the index at which w belongs.
 func (e *Engine) touching(w window.Span) (i, j int) {
-	i = e.Table.search(w.Start - 1)
-	for j = i; j < e.Table.len() && e.Table.span(j).Start <= w.End; {
+	i = e.Rows.search(w.Start - 1)
+	for j = i; j < e.Rows.len() && e.Rows.span(j).Start <= w.End; {
 		j++
 	}
 	return i, j
@@ -113,8 +113,8 @@ func (e *Engine) join(w window.Span, i, j int) (window.Span, error) {
 			return w, err
 		}
 	}
-	old := e.Table.span(i)
+	old := e.Rows.span(i)
 	w = window.Span{Start: min(w.Start, old.Start), End: max(w.End, old.End)}
-	e.Table.setSpan(i, w)
+	e.Rows.setSpan(i, w)
 	return w, nil
 }

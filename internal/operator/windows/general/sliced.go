@@ -54,11 +54,11 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 		return Late, nil
 	}
 	marked := s.marks != nil && !s.marks.Needless(s.due(s.firstEnd)) && s.mark(now)
-	row := s.Table.search(t)
-	if s.compacts && s.marks != nil && row < s.Table.len() {
+	row := s.Rows.search(t)
+	if s.compacts && s.marks != nil && row < s.Rows.len() {
 		s.narrow(row)
 	}
-	if row == s.Table.len() || s.Table.span(row).Start > t {
+	if row == s.Rows.len() || s.Rows.span(row).Start > t {
 		s.insert(row, s.slice)
 	}
 	if err := in.AddTo(row); err != nil {
@@ -66,7 +66,7 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 	}
 	onTime := s.due(s.firstEnd) > now
 	// A compacted row has several slices, and a record of an earlier one has further windows.
-	if s.setOpen(row, onTime && s.Table.span(row) == s.slice); !onTime {
+	if s.setOpen(row, onTime && s.Rows.span(row) == s.slice); !onTime {
 		return Added, s.refire(now, marked)
 	}
 	if !marked {
@@ -79,7 +79,7 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 // reports whether it does.
 func (s *sliced) mark(now int64) bool {
 	due := int64(math.MaxInt64)
-	if s.Table.len() > 0 {
+	if s.Rows.len() > 0 {
 		if end, ok := s.nextEnd(s.completed(now)); ok {
 			due = s.due(end)
 		}
@@ -96,9 +96,9 @@ func (s *sliced) mark(now int64) bool {
 // narrow reduces a compacted row to its last slice if a restore has reopened a window of the current
 // slice that ends within the row. The row's records had expired for that window.
 func (s *sliced) narrow(row int) {
-	w := s.Table.span(row)
+	w := s.Rows.span(row)
 	if last := w.End - s.windows.Slide(); w.Start < last && s.slice.End <= last && !s.closed(last) {
-		s.Table.setSpan(row, window.Span{Start: last, End: w.End})
+		s.Rows.setSpan(row, window.Span{Start: last, End: w.End})
 	}
 }
 
@@ -122,7 +122,7 @@ func (s *sliced) refire(now int64, marked bool) error {
 }
 
 func (s *sliced) fire(_ entry.Domain, at int64) (next int64, err error) {
-	t, completed := s.Table, s.completed(at)
+	t, completed := s.Rows, s.completed(at)
 	if end, ok := s.nextEnd(completed - 1); ok && end == completed {
 		if err := s.emitEnding(end); err != nil {
 			return 0, err
@@ -150,12 +150,12 @@ func (s *sliced) fire(_ entry.Domain, at int64) (next int64, err error) {
 
 // emitEnding emits the window with an end, which must cover a row.
 func (s *sliced) emitEnding(end int64) error {
-	j := s.Table.search(end)
+	j := s.Rows.search(end)
 	if !s.overlap {
-		return s.emit(s.Table.span(j-1), j-1, j, 0)
+		return s.emit(s.Rows.span(j-1), j-1, j, 0)
 	}
 	w := s.windows.Ending(end)
-	i := s.Table.search(w.Start)
+	i := s.Rows.search(w.Start)
 	if i == j { // The window ends within a compacted row, so its records have expired.
 		return nil
 	}
@@ -164,7 +164,7 @@ func (s *sliced) emitEnding(end int64) error {
 
 // nextEnd returns the earliest end greater than after of a window that covers a row.
 func (s *sliced) nextEnd(after int64) (end int64, ok bool) {
-	t := s.Table
+	t := s.Rows
 	if end, ok = s.endAfter(t.span(0), after); ok {
 		return end, true
 	}

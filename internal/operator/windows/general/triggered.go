@@ -77,8 +77,8 @@ func (g *triggered) add(in Input, t, ts, gap int64) (Outcome, error) {
 }
 
 func (g *triggered) addToWindow(in Input, w window.Span, ts int64) error {
-	row := g.Table.search(w.End - 1)
-	if row == g.Table.len() || g.Table.span(row) != w {
+	row := g.Rows.search(w.End - 1)
+	if row == g.Rows.len() || g.Rows.span(row) != w {
 		g.insert(row, w)
 	}
 	s, err := g.stateOf(w)
@@ -95,7 +95,7 @@ func (g *triggered) addToSession(in Input, own window.Span, ts int64) (Outcome, 
 	}
 	merged := idleRow
 	for i := row; i < after; i++ {
-		s, err := g.stateOf(g.Table.span(i))
+		s, err := g.stateOf(g.Rows.span(i))
 		if err != nil {
 			return Added, err
 		}
@@ -106,7 +106,7 @@ func (g *triggered) addToSession(in Input, own window.Span, ts int64) (Outcome, 
 			}
 		}
 		merged = s
-		if err := g.setState(g.Table.span(i), nil); err != nil {
+		if err := g.setState(g.Rows.span(i), nil); err != nil {
 			return Added, err
 		}
 	}
@@ -130,7 +130,7 @@ func (g *triggered) addToRow(in Input, row int, s triggerRow, ts int64) error {
 	}
 	s.Records++
 	s.Unfired++
-	w := g.Table.span(row)
+	w := g.Rows.span(row)
 	c := g.describe(w, &s, ts)
 	c.SetRecord(in.Record())
 	action, err := g.trigger.OnRecord(c)
@@ -158,11 +158,11 @@ func (g *triggered) completedEventTime() int64 { return min(*g.watermark, math.M
 const maxIdleVisits = 2 * sequence.Few
 
 func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) {
-	a, ok := g.Table.agenda()
+	a, ok := g.Rows.agenda()
 	if !ok {
 		return g.scan(domain, at)
 	}
-	t := g.Table
+	t := g.Rows
 	ends := a.appendDue(g.dueEnds[:0], domain, at)
 	for row := 0; domain == g.domain && row < t.len() && g.removal(t.span(row)) <= at; row++ {
 		ends = append(ends, t.span(row).End)
@@ -193,8 +193,8 @@ func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) 
 func (g *triggered) scan(domain entry.Domain, at int64) (next int64, err error) {
 	next = window.NoTimer
 	idle := 0
-	for row := 0; row < g.Table.len(); {
-		w := g.Table.span(row)
+	for row := 0; row < g.Rows.len(); {
+		w := g.Rows.span(row)
 		if domain == g.domain && w.Start > at && w.Start >= next {
 			break
 		}
@@ -241,9 +241,9 @@ func (g *triggered) visit(row int, w window.Span, s *triggerRow, domain entry.Do
 }
 
 func (g *triggered) buildAgenda() error {
-	a := g.Table.newAgenda()
-	for row := range g.Table.len() {
-		w := g.Table.span(row)
+	a := g.Rows.newAgenda()
+	for row := range g.Rows.len() {
+		w := g.Rows.span(row)
 		s, err := g.stateOf(w)
 		if err != nil {
 			a.Free()
@@ -256,7 +256,7 @@ func (g *triggered) buildAgenda() error {
 
 // setState stores the state of a window, or removes it if s is nil, and keeps the agenda current.
 func (g *triggered) setState(w window.Span, s *triggerRow) error {
-	if a, ok := g.Table.agenda(); ok {
+	if a, ok := g.Rows.agenda(); ok {
 		before, err := g.stateOf(w)
 		if err != nil {
 			return err
@@ -280,7 +280,7 @@ func (g *triggered) expire(row int, s *triggerRow) error {
 			return err
 		}
 	}
-	g.host.CountUnfired(g.Table.span(row), s.Unfired)
+	g.host.CountUnfired(g.Rows.span(row), s.Unfired)
 	return g.forget(row)
 }
 
@@ -290,7 +290,7 @@ func (g *triggered) firesOnce() bool { return g.Batch && !g.spec.Processing }
 
 // fireRow runs the trigger for the timer of a window.
 func (g *triggered) fireRow(row int, s *triggerRow, domain entry.Domain, at int64) error {
-	w := g.Table.span(row)
+	w := g.Rows.span(row)
 	*s.timer(domain) = window.NoTimer
 	c := g.describe(w, s, at)
 	var action window.Action
@@ -348,7 +348,7 @@ func (g *triggered) takeChanges(w window.Span, s *triggerRow, earliest int64) {
 }
 
 func (g *triggered) act(row int, s *triggerRow, action window.Action) (err error) {
-	w := g.Table.span(row)
+	w := g.Rows.span(row)
 	if action > window.FireAndPurge {
 		return g.failed(w, fmt.Errorf("invalid action %d", action))
 	}
@@ -370,7 +370,7 @@ func (g *triggered) act(row int, s *triggerRow, action window.Action) (err error
 	if action&window.Purge != 0 {
 		g.contents.Release(row, row+1)
 		s.Records = 0
-		g.Table.reset(row)
+		g.Rows.reset(row)
 		g.contents.Init(row, w.End-1)
 	}
 	return nil
@@ -382,18 +382,18 @@ func (g *triggered) keep(row int, s *triggerRow) (kept bool, err error) {
 	if *s == idleRow && g.spec.Kind != windowkind.Session {
 		return false, g.forget(row)
 	}
-	if g.Table.len() == 1 && s.ProcessingTimer == window.NoTimer && !g.spec.Processing {
+	if g.Rows.len() == 1 && s.ProcessingTimer == window.NoTimer && !g.spec.Processing {
 		g.disarm(entry.ProcessingTime) // The end of the input would report the timer as dropped.
 	}
-	return true, g.setState(g.Table.span(row), s)
+	return true, g.setState(g.Rows.span(row), s)
 }
 
 // forget removes a window with its state, and the timers of a key without windows.
 func (g *triggered) forget(row int) error {
-	if err := g.setState(g.Table.span(row), nil); err != nil {
+	if err := g.setState(g.Rows.span(row), nil); err != nil {
 		return err
 	}
-	if g.Table.len() == 1 {
+	if g.Rows.len() == 1 {
 		g.disarm(entry.EventTime)
 		g.disarm(entry.ProcessingTime)
 	}

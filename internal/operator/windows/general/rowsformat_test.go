@@ -27,7 +27,7 @@ func FuzzLoad(f *testing.F) {
 	f.Cleanup(func() { pool.Close() })
 	f.Fuzz(func(t *testing.T, stored []byte) {
 		for _, acc := range []reflect.Type{reflect.TypeFor[int64](), reflect.TypeFor[[]byte](), reflect.TypeFor[struct{}]()} {
-			table, err := newTable(new(entry.Cursor), acc)
+			table, err := newRows(new(entry.Cursor), acc)
 			if err != nil {
 				t.Fatal(err)
 			}

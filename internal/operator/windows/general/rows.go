@@ -17,12 +17,12 @@ const (
 	maxInline = 96
 )
 
-// Table holds the rows of the current key. A row is a window.Span followed by an accumulator in its
+// Rows holds the rows of the current key. A row is a window.Span followed by an accumulator in its
 // Go memory layout, or by a bytesRef if the accumulator is a []byte, called flat. A present field
 // has at least one row.
 //
-// Pointers into a row are valid until the next call that changes the table.
-type Table struct {
+// Pointers into a row are valid until the next call that changes the rows.
+type Rows struct {
 	cur   *entry.Cursor
 	field *entry.Field
 	// layout is nil for flat accumulators.
@@ -56,81 +56,81 @@ type bytesRef struct {
 	len   uint32
 }
 
-func (t *Table) head(p unsafe.Pointer) *head { return (*head)(t.field.At(p)) }
+func (rs *Rows) head(p unsafe.Pointer) *head { return (*head)(rs.field.At(p)) }
 
-func (t *Table) tree(h *head, a *memory.Arena) sequence.Tree {
-	return sequence.Tree{Root: &h.block, Arena: a, Size: t.rowSize}
+func (rs *Rows) tree(h *head, a *memory.Arena) sequence.Tree {
+	return sequence.Tree{Root: &h.block, Arena: a, Size: rs.rowSize}
 }
 
 // makeTree moves the rows to a tree, unless they are in a tree.
-func (t *Table) makeTree(h *head, a *memory.Arena) {
+func (rs *Rows) makeTree(h *head, a *memory.Arena) {
 	if !h.tree {
-		t.tree(h, a).FromArray(t.rowIn(h, a, 0), int(h.count))
+		rs.tree(h, a).FromArray(rs.rowIn(h, a, 0), int(h.count))
 		h.first, h.tree = 0, true
 	}
 }
 
-// rowIn returns a row of a table that is not a tree.
-func (t *Table) rowIn(h *head, a *memory.Arena, i int) unsafe.Pointer {
+// rowIn returns one of the rows, which must not form a tree.
+func (rs *Rows) rowIn(h *head, a *memory.Arena, i int) unsafe.Pointer {
 	if h.block == 0 {
 		return unsafe.Add(unsafe.Pointer(h), headSize)
 	}
-	return unsafe.Add(a.At(h.block), uintptr(int(h.first)+i)*t.rowSize)
+	return unsafe.Add(a.At(h.block), uintptr(int(h.first)+i)*rs.rowSize)
 }
 
-func (t *Table) row(i int) unsafe.Pointer {
-	h, a := t.head(t.cur.P), t.cur.Arena
+func (rs *Rows) row(i int) unsafe.Pointer {
+	h, a := rs.head(rs.cur.P), rs.cur.Arena
 	if h.tree {
-		return t.tree(h, a).At(i)
+		return rs.tree(h, a).At(i)
 	}
-	return t.rowIn(h, a, i)
+	return rs.rowIn(h, a, i)
 }
 
 // onlyRow returns the row that is stored in the entry, or nil. It may be changed in place.
-func (t *Table) onlyRow() *window.Span {
-	if h := t.head(t.cur.P); t.field.Has(t.cur.P) && h.block == 0 {
+func (rs *Rows) onlyRow() *window.Span {
+	if h := rs.head(rs.cur.P); rs.field.Has(rs.cur.P) && h.block == 0 {
 		return (*window.Span)(unsafe.Add(unsafe.Pointer(h), headSize))
 	}
 	return nil
 }
 
 // writableRow is row for a change. It copies a block that a pending snapshot reads.
-func (t *Table) writableRow(i int) unsafe.Pointer {
-	h, a := t.head(t.cur.P), t.cur.Arena
+func (rs *Rows) writableRow(i int) unsafe.Pointer {
+	h, a := rs.head(rs.cur.P), rs.cur.Arena
 	if h.tree {
-		return t.tree(h, a).Write(i)
+		return rs.tree(h, a).Write(i)
 	}
 	if h.block != 0 && !a.Writable(h.block) {
-		t.move(h, a, int(h.count))
+		rs.move(h, a, int(h.count))
 	}
-	return t.rowIn(h, a, i)
+	return rs.rowIn(h, a, i)
 }
 
 // len returns the number of rows.
-func (t *Table) len() int {
-	if !t.field.Has(t.cur.P) {
+func (rs *Rows) len() int {
+	if !rs.field.Has(rs.cur.P) {
 		return 0
 	}
-	return int(t.head(t.cur.P).count)
+	return int(rs.head(rs.cur.P).count)
 }
 
-func (t *Table) span(i int) window.Span       { return *(*window.Span)(t.row(i)) }
-func (t *Table) setSpan(i int, w window.Span) { *(*window.Span)(t.writableRow(i)) = w }
+func (rs *Rows) span(i int) window.Span       { return *(*window.Span)(rs.row(i)) }
+func (rs *Rows) setSpan(i int, w window.Span) { *(*window.Span)(rs.writableRow(i)) = w }
 
 // search returns the index of the first row whose end is greater than ts, or the number of rows.
-func (t *Table) search(ts int64) int {
-	low, high := 0, t.len()
+func (rs *Rows) search(ts int64) int {
+	low, high := 0, rs.len()
 	if high == 0 {
 		return 0
 	}
-	h, a := t.head(t.cur.P), t.cur.Arena
+	h, a := rs.head(rs.cur.P), rs.cur.Arena
 	if h.tree {
-		return t.tree(h, a).Search(func(row unsafe.Pointer) bool { return (*window.Span)(row).End > ts })
+		return rs.tree(h, a).Search(func(row unsafe.Pointer) bool { return (*window.Span)(row).End > ts })
 	}
-	first := t.rowIn(h, a, 0)
+	first := rs.rowIn(h, a, 0)
 	// Records arrive roughly in order, so the last row is tried first.
 	for mid := high - 1; low < high; mid = int(uint(low+high) / 2) {
-		if (*window.Span)(unsafe.Add(first, uintptr(mid)*t.rowSize)).End > ts {
+		if (*window.Span)(unsafe.Add(first, uintptr(mid)*rs.rowSize)).End > ts {
 			high = mid
 		} else {
 			low = mid + 1
@@ -140,26 +140,26 @@ func (t *Table) search(ts int64) int {
 }
 
 // Read returns the accumulator of a row, which must not be flat, for reading only.
-func (t *Table) Read(i int) unsafe.Pointer { return unsafe.Add(t.row(i), spanSize) }
+func (rs *Rows) Read(i int) unsafe.Pointer { return unsafe.Add(rs.row(i), spanSize) }
 
 // Write returns the accumulator of a row, which must not be flat, to be changed in place.
-func (t *Table) Write(i int) unsafe.Pointer { return unsafe.Add(t.writableRow(i), spanSize) }
+func (rs *Rows) Write(i int) unsafe.Pointer { return unsafe.Add(rs.writableRow(i), spanSize) }
 
 // Flat reports whether the accumulators are byte slices.
-func (t *Table) Flat() bool { return t.layout == nil }
+func (rs *Rows) Flat() bool { return rs.layout == nil }
 
 // ReadBytes returns the flat accumulator of a row, for reading only.
-func (t *Table) ReadBytes(i int) []byte {
-	b := (*bytesRef)(t.Read(i)).bytes(t.cur.Arena)
+func (rs *Rows) ReadBytes(i int) []byte {
+	b := (*bytesRef)(rs.Read(i)).bytes(rs.cur.Arena)
 	return b[:len(b):len(b)]
 }
 
 // OpenBytes returns the flat accumulator of a row. The caller may change it and append to it, and
 // must pass the result to KeepBytes.
-func (t *Table) OpenBytes(i int) []byte {
-	r, a := (*bytesRef)(t.Write(i)), t.cur.Arena
+func (rs *Rows) OpenBytes(i int) []byte {
+	r, a := (*bytesRef)(rs.Write(i)), rs.cur.Arena
 	if r.block == 0 {
-		return t.spare[:0]
+		return rs.spare[:0]
 	}
 	if !a.Writable(r.block) {
 		r.replace(a, r.bytes(a), a.Cap(r.block))
@@ -168,8 +168,8 @@ func (t *Table) OpenBytes(i int) []byte {
 }
 
 // KeepBytes stores b as the flat accumulator of the row that OpenBytes has opened.
-func (t *Table) KeepBytes(i int, b []byte) {
-	r, a := (*bytesRef)(t.Write(i)), t.cur.Arena
+func (rs *Rows) KeepBytes(i int, b []byte) {
+	r, a := (*bytesRef)(rs.Write(i)), rs.cur.Arena
 	switch {
 	case r.block != 0 && cap(b) > 0 && unsafe.Pointer(unsafe.SliceData(b)) == a.At(r.block):
 		r.len = uint32(len(b))
@@ -177,8 +177,8 @@ func (t *Table) KeepBytes(i int, b []byte) {
 		r.replace(a, b, len(b)+len(b)/2)
 	case len(b) > 0:
 		r.replace(a, b, len(b)+len(b)/2)
-		if len(b) > cap(t.spare) {
-			t.spare = make([]byte, 0, 2*len(b)) // b may belong to the aggregator.
+		if len(b) > cap(rs.spare) {
+			rs.spare = make([]byte, 0, 2*len(b)) // b may belong to the aggregator.
 		}
 	}
 }
@@ -199,50 +199,50 @@ func (r *bytesRef) replace(a *memory.Arena, b []byte, size int) {
 }
 
 // reset sets the accumulator of a row to its zero value.
-func (t *Table) reset(i int) {
-	t.freeBytes(t.head(t.cur.P), t.cur.Arena, i, i+1)
-	clear(t.rows(t.writableRow(i), 1)[spanSize:])
+func (rs *Rows) reset(i int) {
+	rs.freeBytes(rs.head(rs.cur.P), rs.cur.Arena, i, i+1)
+	clear(rs.rows(rs.writableRow(i), 1)[spanSize:])
 }
 
 // insert adds a row with a zero accumulator at index i.
-func (t *Table) insert(i int, w window.Span) { t.insertIn(t.cur.P, t.cur.Arena, i, w) }
+func (rs *Rows) insert(i int, w window.Span) { rs.insertIn(rs.cur.P, rs.cur.Arena, i, w) }
 
-func (t *Table) insertIn(p unsafe.Pointer, a *memory.Arena, i int, w window.Span) unsafe.Pointer {
-	h := t.head(p)
-	if !t.field.Has(p) {
+func (rs *Rows) insertIn(p unsafe.Pointer, a *memory.Arena, i int, w window.Span) unsafe.Pointer {
+	h := rs.head(p)
+	if !rs.field.Has(p) {
 		*h = head{}
-		*entry.Bits(p) |= t.field.Bit
+		*entry.Bits(p) |= rs.field.Bit
 	}
-	r := t.makeRoom(h, a, i)
-	clear(t.rows(r, 1))
+	r := rs.makeRoom(h, a, i)
+	clear(rs.rows(r, 1))
 	*(*window.Span)(r) = w
 	h.count++
 	return r
 }
 
 // makeRoom returns the memory for a new row at index i.
-func (t *Table) makeRoom(h *head, a *memory.Arena, i int) unsafe.Pointer {
+func (rs *Rows) makeRoom(h *head, a *memory.Arena, i int) unsafe.Pointer {
 	n := int(h.count)
 	if h.tree || n-i > sequence.MaxShift {
-		t.makeTree(h, a)
-		return t.tree(h, a).Insert(i)
+		rs.makeTree(h, a)
+		return rs.tree(h, a).Insert(i)
 	}
-	if n > 0 || !t.inline {
-		if h.block == 0 || !a.Writable(h.block) || (int(h.first)+n+1)*int(t.rowSize) > a.Cap(h.block) {
-			t.move(h, a, n+n/2+1)
+	if n > 0 || !rs.inline {
+		if h.block == 0 || !a.Writable(h.block) || (int(h.first)+n+1)*int(rs.rowSize) > a.Cap(h.block) {
+			rs.move(h, a, n+n/2+1)
 		}
 	}
-	r := t.rowIn(h, a, i)
-	rows := t.rows(r, n-i+1)
-	copy(rows[t.rowSize:], rows)
+	r := rs.rowIn(h, a, i)
+	rows := rs.rows(r, n-i+1)
+	copy(rows[rs.rowSize:], rows)
 	return r
 }
 
 // move copies the rows to a new block with room for the given number of rows.
-func (t *Table) move(h *head, a *memory.Arena, room int) {
-	block := a.Alloc(room * int(t.rowSize))
+func (rs *Rows) move(h *head, a *memory.Arena, room int) {
+	block := a.Alloc(room * int(rs.rowSize))
 	if n := int(h.count); n > 0 {
-		copy(t.rows(a.At(block), n), t.rows(t.rowIn(h, a, 0), n))
+		copy(rs.rows(a.At(block), n), rs.rows(rs.rowIn(h, a, 0), n))
 	}
 	a.Free(h.block)
 	h.block, h.first = block, 0
@@ -250,64 +250,64 @@ func (t *Table) move(h *head, a *memory.Arena, room int) {
 
 // remove removes the rows from i to j-1. It shifts the shorter side, because a batch job removes
 // the rows of its whole input one by one.
-func (t *Table) remove(i, j int) {
+func (rs *Rows) remove(i, j int) {
 	if i == j {
 		return
 	}
-	p, a := t.cur.P, t.cur.Arena
-	h := t.head(p)
+	p, a := rs.cur.P, rs.cur.Arena
+	h := rs.head(p)
 	n := int(h.count)
 	if j-i == n {
-		t.clear(p, a)
+		rs.clear(p, a)
 		return
 	}
-	t.freeBytes(h, a, i, j)
+	rs.freeBytes(h, a, i, j)
 	switch {
 	case h.tree || min(i, n-j) > sequence.MaxShift:
-		t.makeTree(h, a)
-		t.tree(h, a).Remove(i, j)
+		rs.makeTree(h, a)
+		rs.tree(h, a).Remove(i, j)
 		if left := n - (j - i); left <= sequence.Few {
 			agendaIn(h, a).Free()
-			t.tree(h, a).ToArray(left)
+			rs.tree(h, a).ToArray(left)
 			h.tree = false
 		}
 	case i == 0:
 		h.first += uint32(j)
 	case i < n-j:
-		copy(t.rows(t.writableRow(j-i), i), t.rows(t.row(0), i))
+		copy(rs.rows(rs.writableRow(j-i), i), rs.rows(rs.row(0), i))
 		h.first += uint32(j - i)
 	case j < n:
-		copy(t.rows(t.writableRow(i), n-j), t.rows(t.row(j), n-j))
+		copy(rs.rows(rs.writableRow(i), n-j), rs.rows(rs.row(j), n-j))
 	}
-	if h.count -= uint32(j - i); h.count == 1 && t.inline {
-		copy(t.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1), t.rows(t.row(0), 1))
+	if h.count -= uint32(j - i); h.count == 1 && rs.inline {
+		copy(rs.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1), rs.rows(rs.row(0), 1))
 		a.Free(h.block)
 		h.block, h.first = 0, 0
 	}
 }
 
 // clear implements entry.Field.Clear.
-func (t *Table) clear(p unsafe.Pointer, a *memory.Arena) {
-	h := t.head(p)
-	t.freeBytes(h, a, 0, int(h.count))
+func (rs *Rows) clear(p unsafe.Pointer, a *memory.Arena) {
+	h := rs.head(p)
+	rs.freeBytes(h, a, 0, int(h.count))
 	if h.tree {
 		agendaIn(h, a).Free()
-		t.tree(h, a).Free()
+		rs.tree(h, a).Free()
 	}
 	a.Free(h.block)
-	*entry.Bits(p) &^= t.field.Bit
+	*entry.Bits(p) &^= rs.field.Bit
 }
 
 // freeBytes frees the flat accumulators of the rows from i to j-1.
-func (t *Table) freeBytes(h *head, a *memory.Arena, i, j int) {
-	for ; t.Flat() && i < j; i++ {
+func (rs *Rows) freeBytes(h *head, a *memory.Arena, i, j int) {
+	for ; rs.Flat() && i < j; i++ {
 		var row unsafe.Pointer
 		if h.tree {
-			row = t.tree(h, a).At(i)
+			row = rs.tree(h, a).At(i)
 		} else {
-			row = t.rowIn(h, a, i)
+			row = rs.rowIn(h, a, i)
 		}
-		if acc := unsafe.Add(row, spanSize); t.chained {
+		if acc := unsafe.Add(row, spanSize); rs.chained {
 			(*chain)(acc).free(a)
 		} else {
 			a.Free((*bytesRef)(acc).block)
@@ -316,6 +316,6 @@ func (t *Table) freeBytes(h *head, a *memory.Arena, i, j int) {
 }
 
 // rows returns the memory of n rows.
-func (t *Table) rows(first unsafe.Pointer, n int) []byte {
-	return unsafe.Slice((*byte)(first), uintptr(n)*t.rowSize)
+func (rs *Rows) rows(first unsafe.Pointer, n int) []byte {
+	return unsafe.Slice((*byte)(first), uintptr(n)*rs.rowSize)
 }

@@ -22,7 +22,7 @@ func TestManyRowsUnderSnapshots(t *testing.T) {
 	defer pool.Close()
 	a, r := memory.NewArena(pool), rand.New(rand.NewPCG(1, 2))
 	defer a.Close()
-	table, err := newTable(&entry.Cursor{Arena: a}, reflect.TypeFor[[]byte]())
+	table, err := newRows(&entry.Cursor{Arena: a}, reflect.TypeFor[[]byte]())
 	if err != nil {
 		t.Fatal(err)
 	}

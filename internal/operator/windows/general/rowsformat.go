@@ -18,16 +18,16 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// In a snapshot a table is an ordinary map state from window.Span to the accumulator, with its
+// In a snapshot the rows of a key are an ordinary map state from window.Span to the accumulator, with its
 // entries in the order of the rows.
 
-// newTable returns a table of accumulators of type acc, which must be pointer-free or []byte.
-func newTable(cur *entry.Cursor, acc reflect.Type) (*Table, error) {
+// newRows returns rows with accumulators of type acc, which must be pointer-free or []byte.
+func newRows(cur *entry.Cursor, acc reflect.Type) (*Rows, error) {
 	keys, err := keygroup.NewEncoding[window.Span]()
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{cur: cur, rowSize: spanSize + unsafe.Sizeof(bytesRef{})}
+	t := &Rows{cur: cur, rowSize: spanSize + unsafe.Sizeof(bytesRef{})}
 	t.field = &entry.Field{
 		Name: "windows", Kind: entry.Map, Key: keys.Format(), Format: codec.Format{ID: "bytes", Version: 1},
 		Size: headSize, Append: t.appendField, Load: t.load, Clear: t.clear,
@@ -50,38 +50,38 @@ func newTable(cur *entry.Cursor, acc reflect.Type) (*Table, error) {
 }
 
 // rowsIn returns the memory of the rows of an entry, read through a view. They must not be in a tree.
-func (t *Table) rowsIn(p unsafe.Pointer, v memory.View) []byte {
-	h := t.head(p)
+func (rs *Rows) rowsIn(p unsafe.Pointer, v memory.View) []byte {
+	h := rs.head(p)
 	if h.block == 0 {
-		return t.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1)
+		return rs.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1)
 	}
-	return v.Bytes(h.block, int(h.first+h.count)*int(t.rowSize))[int(h.first)*int(t.rowSize):]
+	return v.Bytes(h.block, int(h.first+h.count)*int(rs.rowSize))[int(h.first)*int(rs.rowSize):]
 }
 
 // rowsOf iterates over the rows of an entry, read through a view.
-func (t *Table) rowsOf(p unsafe.Pointer, v memory.View) iter.Seq[unsafe.Pointer] {
+func (rs *Rows) rowsOf(p unsafe.Pointer, v memory.View) iter.Seq[unsafe.Pointer] {
 	return func(yield func(unsafe.Pointer) bool) {
-		if h := t.head(p); h.tree {
-			sequence.All(h.block, v, t.rowSize)(yield)
+		if h := rs.head(p); h.tree {
+			sequence.All(h.block, v, rs.rowSize)(yield)
 			return
 		}
-		for rows := t.rowsIn(p, v); len(rows) > 0 && yield(unsafe.Pointer(&rows[0])); {
-			rows = rows[t.rowSize:]
+		for rows := rs.rowsIn(p, v); len(rows) > 0 && yield(unsafe.Pointer(&rows[0])); {
+			rows = rows[rs.rowSize:]
 		}
 	}
 }
 
 // appendField implements entry.Field.Append.
-func (t *Table) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	dst = binary.AppendUvarint(dst, uint64(t.head(p).count))
-	for row := range t.rowsOf(p, v) {
+func (rs *Rows) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+	dst = binary.AppendUvarint(dst, uint64(rs.head(p).count))
+	for row := range rs.rowsOf(p, v) {
 		w, acc := (*window.Span)(row), unsafe.Add(row, spanSize)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.Start))
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.End))
 		switch {
-		case t.field.ItemSize > 0:
-			dst = t.layout.Append(dst, acc)
-		case t.Flat() && (*bytesRef)(acc).block != 0:
+		case rs.field.ItemSize > 0:
+			dst = rs.layout.Append(dst, acc)
+		case rs.Flat() && (*bytesRef)(acc).block != 0:
 			r := (*bytesRef)(acc)
 			dst = snapshot.AppendItem(dst, 0, v.Bytes(r.block, int(r.len)))
 		default:
@@ -92,25 +92,25 @@ func (t *Table) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte
 }
 
 // load implements entry.Field.Load.
-func (t *Table) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
-	if t.field.Has(p) {
-		t.clear(p, a)
+func (rs *Rows) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+	if rs.field.Has(p) {
+		rs.clear(p, a)
 	}
 	n, last := 0, window.Span{}
-	err := eachStoredRow(src, t.field.ItemSize, func(span, acc []byte) error {
+	err := eachStoredRow(src, rs.field.ItemSize, func(span, acc []byte) error {
 		w := window.Span{Start: int64(binary.LittleEndian.Uint64(span)), End: int64(binary.LittleEndian.Uint64(span[8:]))}
 		if w.Start >= w.End || n > 0 && (w.Start < last.Start || w.End <= last.End) {
 			return fmt.Errorf("the span %v is empty or out of order", w)
 		}
-		if t.check != nil {
-			if err := t.check(w); err != nil {
+		if rs.check != nil {
+			if err := rs.check(w); err != nil {
 				return err
 			}
 		}
-		to := unsafe.Add(t.insertIn(p, a, n, w), spanSize)
+		to := unsafe.Add(rs.insertIn(p, a, n, w), spanSize)
 		n, last = n+1, w
-		if !t.Flat() {
-			return t.layout.Load(to, acc)
+		if !rs.Flat() {
+			return rs.layout.Load(to, acc)
 		}
 		if len(acc) > 0 {
 			(*bytesRef)(to).replace(a, acc, len(acc))
@@ -120,15 +120,15 @@ func (t *Table) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ in
 	if err == nil {
 		return nil
 	}
-	if t.field.Has(p) {
-		t.clear(p, a)
+	if rs.field.Has(p) {
+		rs.clear(p, a)
 	}
 	return fmt.Errorf("windows: %w", err)
 }
 
 var errTruncated = errors.New("the value is truncated")
 
-// eachStoredRow splits a stored table. size is the size of an accumulator, or 0 if it varies.
+// eachStoredRow splits a key's stored rows. size is the size of an accumulator, or 0 if it varies.
 func eachStoredRow(src []byte, size int, fn func(span, acc []byte) error) error {
 	count, k := binary.Uvarint(src)
 	if k <= 0 {
@@ -154,9 +154,9 @@ func eachStoredRow(src []byte, size int, fn func(span, acc []byte) error) error 
 	return nil
 }
 
-// converting returns the conversion of a stored table, given that of one accumulator. size is the
+// converting returns the conversion of stored rows, given that of one accumulator. size is the
 // size of a stored accumulator, or 0 if it varies.
-func (t *Table) converting(size int, conv entry.Conversion) entry.Conversion {
+func (rs *Rows) converting(size int, conv entry.Conversion) entry.Conversion {
 	if conv.Same() {
 		return conv
 	}
@@ -166,7 +166,7 @@ func (t *Table) converting(size int, conv entry.Conversion) entry.Conversion {
 		dst = binary.AppendUvarint(dst, count)
 		err := eachStoredRow(src, size, func(span, acc []byte) (err error) {
 			converted, err = conv.Append(converted[:0], acc)
-			dst = snapshot.AppendItem(append(dst, span...), t.field.ItemSize, converted)
+			dst = snapshot.AppendItem(append(dst, span...), rs.field.ItemSize, converted)
 			return err
 		})
 		return dst, err
