@@ -33,4 +33,4 @@ serve() { # DIR PORT
 }
 
 single "$@"
-[ "$1" != stop ] || [ ! -f "$2/port" ] || epmd -port $(($(cat "$2/port") + 2)) -kill > /dev/null || true
+[ "$1" != stop ] || [ ! -f "$2/port" ] || epmd -port $(($(cat "$2/port") + 2)) -kill &> /dev/null || true
