@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // allEntries returns the entries of all states as text, and the first error.
@@ -38,12 +39,12 @@ func TestEntriesAreRightOrAnError(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 4)
 	want, err := allEntries(t, blobs)
-	must(t, err)
-	must(t, blobs.List(t.Context(), "saved", func(name string, _ int64) error {
+	expect.NoError(t, err)
+	expect.NoError(t, blobs.List(t.Context(), "saved", func(name string, _ int64) error {
 		good, err := blobs.Get(t.Context(), name)
-		must(t, err)
+		expect.NoError(t, err)
 		put := func(data []byte) {
-			must(t, blobs.Put(t.Context(), name, func(w io.Writer) error { _, err := w.Write(data); return err }))
+			expect.NoError(t, blobs.Put(t.Context(), name, func(w io.Writer) error { _, err := w.Write(data); return err }))
 		}
 		for i := range good {
 			bad := bytes.Clone(good)

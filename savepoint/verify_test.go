@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/mem"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/state"
 )
@@ -31,41 +32,34 @@ func newSmall(r *state.Registry) *small {
 	return &small{state.ValueIn[int64](r, "count"), state.ListIn[string](r, "list"), state.MapIn[string, int64](r, "pages"), state.EventTimers(r), state.OperatorListIn[string](r, "items")}
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // stored writes a savepoint with the state of n keys.
 func stored(t testing.TB, blobs storage.Blobs, n, groups int) {
 	t.Helper()
 	w := New("test", groups)
-	must(t, Bootstrap(w, "op", newSmall, func(keys *Keys[int64], s *small) error {
+	expect.NoError(t, Bootstrap(w, "op", newSmall, func(keys *Keys[int64], s *small) error {
 		s.items.Add(strings.Repeat("x", 5000)) // beside _metadata
 		for i := range n {
 			keys.Select(int64(i))
-			must(t, s.count.Set(int64(i)*3))
-			must(t, s.list.AddAll("a", "bc"))
-			must(t, s.pages.Put("home", int64(i)))
-			must(t, s.timer.SetMillis(int64(i)*1000))
+			expect.NoError(t, s.count.Set(int64(i)*3))
+			expect.NoError(t, s.list.AddAll("a", "bc"))
+			expect.NoError(t, s.pages.Put("home", int64(i)))
+			expect.NoError(t, s.timer.SetMillis(int64(i)*1000))
 		}
 		return nil
 	}))
-	must(t, w.WriteIn(t.Context(), blobs, "saved"))
+	expect.NoError(t, w.WriteIn(t.Context(), blobs, "saved"))
 }
 
 func dataFile(t *testing.T, blobs storage.Blobs) string {
 	m, err := snapshot.Load(t.Context(), blobs, "saved")
-	must(t, err)
+	expect.NoError(t, err)
 	return m.Files[0].Name
 }
 
 // Of two writers to one directory, the loser leaves the winner's savepoint intact.
 func TestTwoWritersToOneDirectory(t *testing.T) {
 	blobs, w := mem.New(), New("test", 4)
-	must(t, Bootstrap(w, "op", newSmall, func(*Keys[int64], *small) error {
+	expect.NoError(t, Bootstrap(w, "op", newSmall, func(*Keys[int64], *small) error {
 		stored(t, blobs, 3, 4)
 		return nil
 	}))
@@ -82,8 +76,8 @@ func TestWriterThatFailsLeavesNoSnapshot(t *testing.T) {
 	ctx, from, outage := t.Context(), mem.New(), errors.New("outage")
 	stored(t, from, 3, 4)
 	s, err := OpenIn(ctx, from, "saved")
-	must(t, err)
-	must(t, from.PutIfAbsent(ctx, "saved/"+snapshot.MarkerName, fmt.Appendf(nil, `{"lineage": %q, "attempt": %d, "id": %d}`, s.meta.Lineage, s.meta.Attempt, s.meta.ID)))
+	expect.NoError(t, err)
+	expect.NoError(t, from.PutIfAbsent(ctx, "saved/"+snapshot.MarkerName, fmt.Appendf(nil, `{"lineage": %q, "attempt": %d, "id": %d}`, s.meta.Lineage, s.meta.Attempt, s.meta.ID)))
 	for _, op := range []storagetest.Op{storagetest.Put, storagetest.PutIfAbsent} {
 		for i := range 4 {
 			to, fault := storagetest.NewFaulty(mem.New()), storagetest.Fault{Op: op, Skip: i / 2, After: i%2 == 0, Err: outage}
@@ -106,9 +100,9 @@ func TestVerifyReportsAMissingFileOnce(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 4)
 	name := dataFile(t, blobs)
-	must(t, blobs.Delete(t.Context(), "saved/"+name))
+	expect.NoError(t, blobs.Delete(t.Context(), "saved/"+name))
 	r, err := VerifyIn(t.Context(), blobs, "saved", nil)
-	must(t, err)
+	expect.NoError(t, err)
 	if len(r.Damage) != 1 || !strings.Contains(r.Damage[0], name) {
 		t.Errorf("corruption %q", r.Damage)
 	}
@@ -120,17 +114,17 @@ func TestVerifyFindsEveryFlippedBit(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 4)
 	r, err := VerifyIn(t.Context(), blobs, "saved", nil)
-	must(t, err)
+	expect.NoError(t, err)
 	if len(r.Damage) > 0 || r.Entries != 12 || r.Files != 1 {
 		t.Fatalf("before: %+v", r)
 	}
 	files, data := 0, dataFile(t, blobs)
-	must(t, blobs.List(t.Context(), "saved", func(name string, size int64) error {
+	expect.NoError(t, blobs.List(t.Context(), "saved", func(name string, size int64) error {
 		files++
 		good, err := blobs.Get(t.Context(), name)
-		must(t, err)
+		expect.NoError(t, err)
 		found := func(bad []byte, what string) {
-			must(t, blobs.Put(t.Context(), name, func(w io.Writer) error { _, err := w.Write(bad); return err }))
+			expect.NoError(t, blobs.Put(t.Context(), name, func(w io.Writer) error { _, err := w.Write(bad); return err }))
 			if r, err := VerifyIn(t.Context(), blobs, "saved", nil); err == nil && len(r.Damage) == 0 {
 				t.Fatalf("%s, %s: nothing is found", name, what)
 			}
@@ -156,7 +150,7 @@ func TestVerifyFindsEveryFlippedBit(t *testing.T) {
 	if files != 3 {
 		t.Errorf("%d files", files)
 	}
-	must(t, blobs.Delete(t.Context(), "saved/"+data))
+	expect.NoError(t, blobs.Delete(t.Context(), "saved/"+data))
 	if r, err := VerifyIn(t.Context(), blobs, "saved", nil); err != nil || len(r.Damage) == 0 {
 		t.Errorf("a missing file: %+v, %v", r, err)
 	}
@@ -203,16 +197,16 @@ func key64(i int64) []byte {
 // write stores the snapshot and returns the corruption that verification finds.
 func (f *forged) damage(write func(fw *snapshot.FileWriter)) []string {
 	f.t.Helper()
-	must(f.t, f.blobs.Put(f.t.Context(), "saved/data", func(w io.Writer) error {
+	expect.NoError(f.t, f.blobs.Put(f.t.Context(), "saved/data", func(w io.Writer) error {
 		fw := snapshot.NewFileWriter(w, snapshot.None)
 		write(fw)
 		size, crc, err := fw.Close()
 		f.m.Files = []snapshot.File{{Name: "data", Size: size, CRC: crc}}
 		return err
 	}))
-	must(f.t, snapshot.Store(f.t.Context(), f.blobs, "saved", &f.m))
+	expect.NoError(f.t, snapshot.Store(f.t.Context(), f.blobs, "saved", &f.m))
 	r, err := VerifyIn(f.t.Context(), f.blobs, "saved", nil)
-	must(f.t, err)
+	expect.NoError(f.t, err)
 	return r.Damage
 }
 
@@ -238,11 +232,11 @@ func TestVerifyFindsInvalidContentWithValidChecksums(t *testing.T) {
 	} {
 		f := forge(t)
 		got := f.damage(func(fw *snapshot.FileWriter) {
-			must(t, fw.BeginGroup(0))
+			expect.NoError(t, fw.BeginGroup(0))
 			test.write(f, func(count int, data ...[]byte) {
-				must(t, fw.Section("op", f.key, f.state, count, bytes.Join(data, nil)))
+				expect.NoError(t, fw.Section("op", f.key, f.state, count, bytes.Join(data, nil)))
 			})
-			must(t, fw.EndGroup())
+			expect.NoError(t, fw.EndGroup())
 		})
 		if all := strings.Join(got, "\n"); test.want == "" && len(got) > 0 || !strings.Contains(all, test.want) {
 			t.Errorf("%s: corruption %q, want %q", name, got, test.want)
@@ -251,9 +245,9 @@ func TestVerifyFindsInvalidContentWithValidChecksums(t *testing.T) {
 	f := forge(t)
 	f.m.Operators[0].Parallelism = 2
 	if got := f.damage(func(fw *snapshot.FileWriter) {
-		must(t, fw.BeginGroup(1))
-		must(t, fw.Section("op", f.key, f.state, 1, f.entries(1)[0]))
-		must(t, fw.EndGroup())
+		expect.NoError(t, fw.BeginGroup(1))
+		expect.NoError(t, fw.Section("op", f.key, f.state, 1, f.entries(1)[0]))
+		expect.NoError(t, fw.EndGroup())
 	}); len(got) != 1 || !strings.Contains(got[0], "does not belong to subtask 0 at parallelism 2") {
 		t.Errorf("another subtask's group: %q", got)
 	}
@@ -275,14 +269,14 @@ func TestVerifyChecksTheCommitMarker(t *testing.T) {
 	blobs := mem.New()
 	stored(t, blobs, 3, 8)
 	m, err := snapshot.Load(t.Context(), blobs, "saved")
-	must(t, err)
+	expect.NoError(t, err)
 	own := fmt.Sprintf("{\"lineage\": %q, \"attempt\": %d, \"id\": %d, \"time\": 5}\n", m.Lineage, m.Attempt, m.ID)
 	for mark, damaged := range map[string]bool{own: false, strings.Replace(own, `"id"`, `"ie"`, 1): true, own[:len(own)-3]: true, own + "x": true, "": true,
 		strings.Replace(own, m.Lineage, m.Lineage+"x", 1): true} {
-		must(t, blobs.Delete(t.Context(), "saved/"+snapshot.MarkerName))
-		must(t, blobs.PutIfAbsent(t.Context(), "saved/"+snapshot.MarkerName, []byte(mark)))
+		expect.NoError(t, blobs.Delete(t.Context(), "saved/"+snapshot.MarkerName))
+		expect.NoError(t, blobs.PutIfAbsent(t.Context(), "saved/"+snapshot.MarkerName, []byte(mark)))
 		r, err := VerifyIn(t.Context(), blobs, "saved", nil)
-		must(t, err)
+		expect.NoError(t, err)
 		if found := strings.Contains(strings.Join(r.Damage, "\n"), snapshot.MarkerName); found != damaged || !damaged && len(r.Damage) > 0 {
 			t.Errorf("with the commit marker %q: %q", mark, r.Damage)
 		}
@@ -319,10 +313,10 @@ func TestOneKeyReadsItsGroupOnly(t *testing.T) {
 	blobs := &counting{Blobs: mem.New()}
 	stored(t, blobs, 20000, 64)
 	s, err := OpenIn(t.Context(), blobs, "saved")
-	must(t, err)
+	expect.NoError(t, err)
 	n := 0
 	for e, err := range s.EntriesOf(t.Context(), "op", "count", "4711") {
-		must(t, err)
+		expect.NoError(t, err)
 		if e.Key != int64(4711) || e.Value != int64(3*4711) {
 			t.Errorf("entry %+v", e)
 		}
@@ -340,9 +334,9 @@ func TestReadingTakesConstantMemory(t *testing.T) {
 		blobs := mem.New()
 		stored(t, blobs, n, 1) // one key group, so reading group by group does not bound the memory
 		s, err := OpenIn(t.Context(), blobs, "saved")
-		must(t, err)
+		expect.NoError(t, err)
 		places, err := s.locations(t.Context(), &s.meta.Operators[0])
-		must(t, err)
+		expect.NoError(t, err)
 		sc := places[0].file.Scan(t.Context(), 0, "op")
 		defer sc.Close()
 		most := 0
@@ -351,15 +345,15 @@ func TestReadingTakesConstantMemory(t *testing.T) {
 			if errors.Is(err, io.EOF) {
 				return most
 			}
-			must(t, err)
+			expect.NoError(t, err)
 			for {
 				_, err := sc.Item(h.KeyFormat.Size)
 				if errors.Is(err, io.EOF) {
 					break
 				}
-				must(t, err)
+				expect.NoError(t, err)
 				_, err = sc.Item(h.State.Format.Size)
-				must(t, err)
+				expect.NoError(t, err)
 				most = max(most, sc.BufferedBytes())
 			}
 		}
@@ -374,10 +368,10 @@ func FuzzEntries(f *testing.F) {
 	blobs := mem.New()
 	stored(f, blobs, 3, 1)
 	s, err := OpenIn(f.Context(), blobs, "saved")
-	must(f, err)
+	expect.NoError(f, err)
 	var op = &s.meta.Operators[0]
 	for e, err := range s.rawEntries(f.Context(), op, "pages", nil) {
-		must(f, err)
+		expect.NoError(f, err)
 		f.Add(uint8(2), "int64", "", e.value, true)
 	}
 	f.Add(uint8(1), "string", "", []byte("\x02\x01a\x00"), false)

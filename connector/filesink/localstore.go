@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/writeback"
 )
 
 // localStore is a directory of a file system. The staged data of a file is one file.
@@ -246,7 +247,7 @@ type localData struct {
 func (d *localData) Write(p []byte) (int, error) {
 	n, err := d.file.Write(p)
 	if d.size += int64(n); d.size-d.started >= writebackBytes {
-		startWriteback(d.file, d.started, d.size-d.started)
+		writeback.Start(d.file, d.started, d.size-d.started)
 		d.started = d.size
 	}
 	return n, d.store.explain(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // Events, requests, gauges and completed checkpoints reach the source that they concern, while that
@@ -23,18 +24,18 @@ func TestCallsReachTheActiveSource(t *testing.T) {
 	second := &probe{Sequence: slice(2, 4), name: "second", journal: j}
 	c := &connectortest.Context{Hosts: []string{"", "h1"}}
 	r, err := connectortest.StartSource(hybrid.Then(hybrid.New(first), second), 2, nil, c)
-	must(t, err)
-	defer func() { must(t, r.Close()) }()
+	expect.NoError(t, err)
+	defer func() { expect.NoError(t, r.Close()) }()
 	r.Batch = 1
-	must(t, r.Count(t.Context(), 1))
+	expect.NoError(t, r.Count(t.Context(), 1))
 	_, err = r.Snapshot(1)
-	must(t, err)
-	must(t, r.Count(t.Context(), 3))
-	must(t, r.Complete(1)) // the second source was not part of this checkpoint
+	expect.NoError(t, err)
+	expect.NoError(t, r.Count(t.Context(), 3))
+	expect.NoError(t, r.Complete(1)) // the second source was not part of this checkpoint
 	_, err = r.Snapshot(2)
-	must(t, err)
-	must(t, r.Complete(2))
-	must(t, r.Run(t.Context()))
+	expect.NoError(t, err)
+	expect.NoError(t, r.Complete(2))
+	expect.NoError(t, r.Run(t.Context()))
 
 	order := []string{
 		"first has reader 1", "first told hello by 1", "first tells welcome to 1", "first closed: context canceled",
@@ -81,21 +82,21 @@ func TestCallsEndWithTheirSource(t *testing.T) {
 	}
 	r := start(t, hybrid.Then(hybrid.Then(hybrid.New(polling), slow), slice(6, 7)), 1, nil)
 	r.Batch = 1
-	must(t, r.Count(t.Context(), 1))
-	must(t, r.Pause(0, []string{"1/0"}, nil))
-	must(t, r.Until(t.Context(), func() bool { return j.has("polling called") }))
-	must(t, r.Pause(0, nil, []string{"1/0"}))
-	must(t, r.Count(t.Context(), 4))
-	must(t, r.Pause(0, []string{"2/0"}, nil))
+	expect.NoError(t, r.Count(t.Context(), 1))
+	expect.NoError(t, r.Pause(0, []string{"1/0"}, nil))
+	expect.NoError(t, r.Until(t.Context(), func() bool { return j.has("polling called") }))
+	expect.NoError(t, r.Pause(0, nil, []string{"1/0"}))
+	expect.NoError(t, r.Count(t.Context(), 4))
+	expect.NoError(t, r.Pause(0, []string{"2/0"}, nil))
 	<-begun
-	must(t, r.Pause(0, nil, []string{"2/0"}))
-	must(t, r.Count(t.Context(), 7))
+	expect.NoError(t, r.Pause(0, nil, []string{"2/0"}))
+	expect.NoError(t, r.Count(t.Context(), 7))
 	<-gone
 	if j.has("slow closed: context canceled") {
 		t.Error("an enumerator was closed while its call was in progress")
 	}
 	close(let)
-	must(t, r.Until(t.Context(), func() bool {
+	expect.NoError(t, r.Until(t.Context(), func() bool {
 		return j.has("slow closed: context canceled") && j.has("polling closed: context canceled")
 	}))
 	over := j.lines[j.index(t, "polling reader 0 closed"):]
@@ -112,19 +113,19 @@ func TestFailedReaderDoesNotCountAsFinished(t *testing.T) {
 		r.Batch = 1
 		for range steps {
 			_, err := r.Step()
-			must(t, err)
+			expect.NoError(t, err)
 		}
-		must(t, r.FailReader(1))
+		expect.NoError(t, r.FailReader(1))
 		_, err := r.Step()
-		must(t, err)
-		must(t, r.Pause(1, []string{"1/1"}, nil))
+		expect.NoError(t, err)
+		expect.NoError(t, r.Pause(1, []string{"1/1"}, nil))
 		for range 100 { // enough steps for a switch, which must not happen
 			_, err := r.Step()
-			must(t, err)
+			expect.NoError(t, err)
 			runtime.Gosched()
 		}
-		must(t, r.Pause(1, nil, []string{"1/1"}))
-		must(t, r.Run(t.Context()))
+		expect.NoError(t, r.Pause(1, nil, []string{"1/1"}))
+		expect.NoError(t, r.Run(t.Context()))
 		got := r.Values()
 		slices.Sort(got)
 		if want := upTo(6); !slices.Equal(got, want) {
@@ -147,22 +148,22 @@ func TestAReaderFailsDuringTheSwitch(t *testing.T) {
 	})
 	r := start(t, chain, 2, nil)
 	r.Batch = 1
-	must(t, r.Count(t.Context(), 4))
+	expect.NoError(t, r.Count(t.Context(), 4))
 	for len(asked) == 0 {
 		_, err := r.Step()
-		must(t, err)
+		expect.NoError(t, err)
 	}
-	must(t, r.FailReader(0))
+	expect.NoError(t, r.FailReader(0))
 	_, err := r.Step()
-	must(t, err)
-	must(t, r.Pause(0, []string{"1/0"}, nil))
+	expect.NoError(t, err)
+	expect.NoError(t, r.Pause(0, []string{"1/0"}, nil))
 	close(let)
 	for range 100 {
 		_, err := r.Step()
-		must(t, err)
+		expect.NoError(t, err)
 	}
-	must(t, r.Pause(0, nil, []string{"1/0"}))
-	must(t, r.Run(t.Context()))
+	expect.NoError(t, r.Pause(0, nil, []string{"1/0"}))
+	expect.NoError(t, r.Run(t.Context()))
 	if got, want := r.Values(), []int64{0, 1, 2, 3, 20, 21, 22, 23}; !slices.Equal(got, want) {
 		t.Errorf("emitted %v, want %v", got, want)
 	}
@@ -179,11 +180,11 @@ func TestSourceCreatedAtTheSwitchReassigns(t *testing.T) {
 	})
 	r := start(t, chain, 1, nil)
 	r.Batch = 1
-	must(t, r.Count(t.Context(), 5))
+	expect.NoError(t, r.Count(t.Context(), 5))
 	snap, err := r.Snapshot(1)
-	must(t, err)
+	expect.NoError(t, err)
 	again := start(t, chain, 3, snap)
-	must(t, again.Run(t.Context()))
+	expect.NoError(t, again.Run(t.Context()))
 	if got := append(r.Values(), again.Values()...); !slices.Equal(got, upTo(9)) || back != 1 {
 		t.Errorf("emitted %v, and %d splits came back; want each once, and 1", got, back)
 	}
@@ -222,26 +223,26 @@ func TestReadersThatAreFarBehind(t *testing.T) {
 	complete := func(id int64) {
 		t.Helper()
 		_, err := r.Snapshot(id)
-		must(t, err)
-		must(t, r.Complete(id))
+		expect.NoError(t, err)
+		expect.NoError(t, r.Complete(id))
 	}
-	must(t, r.Count(t.Context(), 2)) // one of each reader
+	expect.NoError(t, r.Count(t.Context(), 2)) // one of each reader
 	complete(1)
-	must(t, r.Count(t.Context(), 8)) // in the second source
-	must(t, r.FailReader(1))
+	expect.NoError(t, r.Count(t.Context(), 8)) // in the second source
+	expect.NoError(t, r.FailReader(1))
 	_, err := r.Step()
-	must(t, err)
+	expect.NoError(t, err)
 	complete(2)
-	must(t, r.Until(t.Context(), func() bool { return slices.Contains(r.Values(), 13) }))
-	must(t, r.FailReader(0))
-	must(t, r.FailReader(1))
+	expect.NoError(t, r.Until(t.Context(), func() bool { return slices.Contains(r.Values(), 13) }))
+	expect.NoError(t, r.FailReader(0))
+	expect.NoError(t, r.FailReader(1))
 	before := slices.Clone(r.Values())
 	snap, err := r.Snapshot(3)
-	must(t, err)
+	expect.NoError(t, err)
 	in := map[int]bool{}
 	for _, b := range snap.Splits {
 		split, err := chain.SplitCodec().Decode(b)
-		must(t, err)
+		expect.NoError(t, err)
 		in[split.Member] = true
 	}
 	if !in[0] || !in[1] {
@@ -256,10 +257,10 @@ func TestReadersThatAreFarBehind(t *testing.T) {
 	}
 	for _, parallelism := range []int{1, 2, 3} {
 		again := start(t, chain, parallelism, snap)
-		must(t, again.Run(t.Context()))
+		expect.NoError(t, again.Run(t.Context()))
 		all(append(slices.Clone(before), again.Values()...), fmt.Sprint("restored with readers: ", parallelism))
 	}
-	must(t, r.Run(t.Context()))
+	expect.NoError(t, r.Run(t.Context()))
 	all(r.Values(), "gone on")
 }
 
@@ -269,23 +270,23 @@ func TestRestoredSplitsStayWithTheirReader(t *testing.T) {
 	chain := hybrid.Then(hybrid.New(numbers(0, 7)), reassigned{slice(7, 10)})
 	r := start(t, chain, 3, nil) // splits 0 to 2, 3 and 4, 5 and 6
 	r.Batch = 1
-	must(t, r.Count(t.Context(), 3))
-	must(t, r.Pause(0, []string{"1/0"}, nil))
-	must(t, r.Pause(2, []string{"1/2"}, nil))
-	must(t, r.Count(t.Context(), 4))
+	expect.NoError(t, r.Count(t.Context(), 3))
+	expect.NoError(t, r.Pause(0, []string{"1/0"}, nil))
+	expect.NoError(t, r.Pause(2, []string{"1/2"}, nil))
+	expect.NoError(t, r.Count(t.Context(), 4))
 	_, err := r.Step()
-	must(t, err)
+	expect.NoError(t, err)
 	snap, err := r.Snapshot(1)
-	must(t, err)
+	expect.NoError(t, err)
 	if n := len(snap.Splits); n != 2 {
 		t.Fatalf("%d splits, want the two that are paused", n)
 	}
 	again := start(t, chain, 2, snap)
 	again.Batch = 1
 	_, err = again.Step()
-	must(t, err)
-	must(t, again.FailReader(1))
-	must(t, again.Run(t.Context()))
+	expect.NoError(t, err)
+	expect.NoError(t, again.FailReader(1))
+	expect.NoError(t, again.Run(t.Context()))
 	got := append(r.Values(), again.Values()...)
 	slices.Sort(got)
 	if !slices.Equal(got, upTo(10)) {

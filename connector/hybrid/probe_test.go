@@ -121,10 +121,3 @@ func (r *probeReader) Close() error {
 	r.journal.add("%s reader %d closed", r.name, r.ctx.Subtask())
 	return r.Reader.Close()
 }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}

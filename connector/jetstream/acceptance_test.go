@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // The suite checks for leaked goroutines, so it cannot run in parallel with other tests.
@@ -18,7 +19,7 @@ func TestRealSourceAcceptance(t *testing.T) {
 	for n, subject := range "aabcdadxcaadddc" {
 		f.Put("s."+string(subject), strconv.Itoa(n))
 	}
-	must(t, f.stream.DeleteMsg(t.Context(), 8))
+	expect.NoError(t, f.stream.DeleteMsg(t.Context(), 8))
 	for name, filters := range map[string][]string{"whole": nil, "filters": {"s.a", "s.b", "s.c", "s.d", "s.none.>"}} {
 		t.Run(name, func(t *testing.T) {
 			connectortest.TestSource(t, connectortest.SourceSuite[string, Split, Enumeration]{

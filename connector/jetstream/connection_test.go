@@ -24,6 +24,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
@@ -49,7 +50,7 @@ func putOne(t *testing.T, url string, opts ...nats.Option) {
 
 func writeFile(t *testing.T, data []byte) string {
 	name := filepath.Join(t.TempDir(), "file")
-	must(t, os.WriteFile(name, data, 0o600))
+	expect.NoError(t, os.WriteFile(name, data, 0o600))
 	return name
 }
 
@@ -58,7 +59,7 @@ func TestRealLoginInTheURL(t *testing.T) {
 	for login, setting := range map[string]string{"ann:secret": "user: ann, password: secret", "secret": "token: secret"} {
 		address := natstest.Start(t, "authorization {"+setting+"}").Address
 		putOne(t, "nats://"+login+"@"+address)
-		must(t, readOne(t, URL("nats://"+login+"@"+address)))
+		expect.NoError(t, readOne(t, URL("nats://"+login+"@"+address)))
 		err := readOne(t, URL("nats://"+login+"2@"+address))
 		if wantFatal(t, err, "check the login", address); strings.Contains(err.Error(), "secret") {
 			t.Errorf("the error shows the secret: %v", err)
@@ -70,14 +71,14 @@ func TestRealLoginInTheURL(t *testing.T) {
 func TestRealCredentialsFile(t *testing.T) {
 	t.Parallel()
 	user, err := nkeys.CreateUser()
-	must(t, err)
+	expect.NoError(t, err)
 	public, _ := user.PublicKey()
 	seed, _ := user.Seed()
 	url := natstest.Start(t, fmt.Sprintf("authorization { users: [{nkey: %s}] }", public)).URL()
 	putOne(t, url, nats.Nkey(public, user.Sign))
 	file := writeFile(t, fmt.Appendf(nil, "-----BEGIN NATS USER JWT-----\na.b.c\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n%s\n------END USER NKEY SEED------\n", seed))
 	byKey := Client(func(o *nats.Options) error { o.UserJWT, o.Nkey = nil, public; return nil })
-	must(t, readOne(t, URL(url), Credentials(file), byKey))
+	expect.NoError(t, readOne(t, URL(url), Credentials(file), byKey))
 	wantFatal(t, readOne(t, URL(url), Credentials(file+"-absent")), "file-absent")
 	wantFatal(t, readOne(t, URL(url), Credentials(writeFile(t, []byte("garbage")))), "has no usable key")
 	wantFatal(t, readOne(t, URL(url)), "jetstream.Credentials")
@@ -86,16 +87,16 @@ func TestRealCredentialsFile(t *testing.T) {
 func TestRealTLS(t *testing.T) {
 	t.Parallel()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	expect.NoError(t, err)
 	template := &x509.Certificate{NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	must(t, err)
+	expect.NoError(t, err)
 	keyDER, err := x509.MarshalPKCS8PrivateKey(private)
-	must(t, err)
+	expect.NoError(t, err)
 	cert, key := writeFile(t, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), writeFile(t, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}))
 	url := natstest.Start(t, fmt.Sprintf("tls { cert_file: %q, key_file: %q, ca_file: %[1]q, verify: true }", cert, key)).URL()
 	putOne(t, url, nats.RootCAs(cert), nats.ClientCert(cert, key))
-	must(t, readOne(t, URL(url), TLS(cert), ClientCertificate(cert, key)))
+	expect.NoError(t, readOne(t, URL(url), TLS(cert), ClientCertificate(cert, key)))
 	wantFatal(t, readOne(t, URL(url), TLS(""), ClientCertificate(cert, key)), "jetstream.TLS")
 	wantFatal(t, readOne(t, URL(natstest.Start(t).URL()), TLS(cert)), "jetstream.TLS")
 }
@@ -103,7 +104,7 @@ func TestRealTLS(t *testing.T) {
 func TestOldServerIsRefused(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	expect.NoError(t, err)
 	var served sync.WaitGroup
 	defer served.Wait()
 	defer l.Close()
@@ -156,7 +157,7 @@ func (f *fixture) copyJob() (log lines, suspend func()) {
 	go func() { ended <- job.Run(f.t.Context()) }()
 	return log, func() {
 		job.Suspend()
-		must(f.t, <-ended)
+		expect.NoError(f.t, <-ended)
 	}
 }
 

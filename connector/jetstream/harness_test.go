@@ -56,19 +56,12 @@ func (f *fixture) change(change func(*natsjs.StreamConfig)) {
 func (f *fixture) oldest() bool { return strings.HasPrefix(f.Conn().ConnectedServerVersion(), "2.12.") }
 
 func (f *fixture) recreate() {
-	must(f.t, f.DeleteStream(f.t.Context(), "S"))
+	expect.NoError(f.t, f.DeleteStream(f.t.Context(), "S"))
 	f.stream = f.Create(f.config)
 }
 
 func (f *fixture) purge(opts ...natsjs.StreamPurgeOpt) {
-	must(f.t, f.stream.Purge(f.t.Context(), opts...))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	expect.NoError(f.t, f.stream.Purge(f.t.Context(), opts...))
 }
 
 func wantFatal(t *testing.T, err error, parts ...string) {
@@ -107,7 +100,7 @@ func (f *fixture) source(opts ...SourceOption) *StreamSource[string] {
 func start(t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot) *sourceRun {
 	t.Helper()
 	run, err := connectortest.StartSource(s, 1, from, nil)
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(func() { _ = run.Close() })
 	return run
 }
@@ -123,7 +116,7 @@ func startWithLog(t *testing.T, s *StreamSource[string], from *connectortest.Sou
 	t.Helper()
 	ctx, logger, log := monitored(t)
 	run, err := connectortest.StartSource(s, 1, from, &connectortest.Context{Ctx: ctx, Log: logger})
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(func() { _ = run.Close() })
 	return run, log
 }
@@ -132,7 +125,7 @@ func startWithLog(t *testing.T, s *StreamSource[string], from *connectortest.Sou
 func wantNext(t *testing.T, s *StreamSource[string], from *connectortest.SourceSnapshot, want ...string) {
 	t.Helper()
 	run := start(t, s, from)
-	must(t, run.Count(deadline(t), len(want)))
+	expect.NoError(t, run.Count(deadline(t), len(want)))
 	wantValues(t, run.Values(), want)
 }
 
@@ -167,10 +160,10 @@ func snapshotAfter(t *testing.T, s *StreamSource[string], n int) *connectortest.
 	t.Helper()
 	run := start(t, s, nil)
 	run.Batch = 1
-	must(t, run.Count(deadline(t), n))
+	expect.NoError(t, run.Count(deadline(t), n))
 	snapshot, err := run.Snapshot(1)
-	must(t, err)
-	must(t, run.Close())
+	expect.NoError(t, err)
+	expect.NoError(t, run.Close())
 	return snapshot
 }
 
@@ -181,7 +174,7 @@ func stepUntil(t *testing.T, run *sourceRun, what string, done func() bool) {
 		for progress := true; progress; {
 			var err error
 			progress, err = run.Step()
-			must(t, err)
+			expect.NoError(t, err)
 		}
 		if !done() {
 			return fmt.Errorf("never %s", what)
@@ -194,6 +187,6 @@ func stepUntil(t *testing.T, run *sourceRun, what string, done func() bool) {
 func unassigned(t *testing.T, c cursor) *connectortest.SourceSnapshot {
 	t.Helper()
 	state, err := enumerationCodec{}.Append(nil, Enumeration{enumeration{Stream: c.Stream, Filters: []string{c.Filter}, Bounded: true, Unassigned: []cursor{c}}})
-	must(t, err)
+	expect.NoError(t, err)
 	return &connectortest.SourceSnapshot{Enumerator: state}
 }

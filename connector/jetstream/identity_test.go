@@ -10,6 +10,7 @@ import (
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 )
 
@@ -37,28 +38,28 @@ func (f *fixture) restoreFromBackup() {
 	ctx, nc := deadline(f.t), f.Conn()
 	request := func(subject string, data []byte) (answer map[string]json.RawMessage) {
 		reply, err := nc.RequestWithContext(ctx, subject, data)
-		must(f.t, err)
+		expect.NoError(f.t, err)
 		if len(reply.Data) > 0 && (json.Unmarshal(reply.Data, &answer) != nil || answer["error"] != nil) {
 			f.t.Fatalf("%s: %s", subject, reply.Data)
 		}
 		return answer
 	}
 	chunks, err := nc.SubscribeSync(nc.NewInbox())
-	must(f.t, err)
+	expect.NoError(f.t, err)
 	backup := request("$JS.API.STREAM.SNAPSHOT.S", []byte(`{"no_consumers":true,"deliver_subject":"`+chunks.Subject+`"}`))
 	var data []byte
 	for {
 		m, err := chunks.NextMsgWithContext(ctx)
-		must(f.t, err)
+		expect.NoError(f.t, err)
 		if len(m.Data) == 0 {
 			break
 		}
 		data = append(data, m.Data...)
 		if m.Reply != "" {
-			must(f.t, m.Respond(nil))
+			expect.NoError(f.t, m.Respond(nil))
 		}
 	}
-	must(f.t, f.DeleteStream(ctx, "S"))
+	expect.NoError(f.t, f.DeleteStream(ctx, "S"))
 	restore := request("$JS.API.STREAM.RESTORE.S", []byte(`{"config":`+string(backup["config"])+`,"state":`+string(backup["state"])+`}`))
 	subject := strings.Trim(string(restore["deliver_subject"]), `"`)
 	request(subject, data)
@@ -70,22 +71,22 @@ func TestRealSourceRecognizesARedatedStream(t *testing.T) {
 		f.Put("s.a.1", "1", "2", "3")
 		source := f.source(subjects)
 		snapshot, running := snapshotAfter(t, source, 2), start(t, source, nil)
-		must(t, running.Count(deadline(t), 3))
+		expect.NoError(t, running.Count(deadline(t), 3))
 		f.redate()
 		f.Put("s.a.1", "4")
 		if f.oldest() { // During a restore from a backup, the stream may be absent for too long.
-			must(t, running.Count(deadline(t), 4))
+			expect.NoError(t, running.Count(deadline(t), 4))
 			wantValues(t, running.Values(), numbers(1, 5))
 		}
 		restored := start(t, source, snapshot)
-		must(t, restored.Count(deadline(t), 2))
+		expect.NoError(t, restored.Count(deadline(t), 2))
 		wantValues(t, restored.Values(), numbers(3, 5))
 
 		// A later snapshot has the new time, and needs no message as evidence.
 		snapshot, err := restored.Snapshot(2)
-		must(t, err)
+		expect.NoError(t, err)
 		f.Put("s.a.1", "5")
-		must(t, f.stream.DeleteMsg(t.Context(), 4))
+		expect.NoError(t, f.stream.DeleteMsg(t.Context(), 4))
 		wantNext(t, source, snapshot, "5")
 	})
 }
@@ -99,7 +100,7 @@ func TestRealRedatedStreamWithoutItsOldMessages(t *testing.T) {
 	f.redate()
 	f.Put("s.a", "3")
 	run, log := startWithLog(t, f.source(), snapshot)
-	must(t, run.Count(deadline(t), 1))
+	expect.NoError(t, run.Count(deadline(t), 1))
 	wantValues(t, run.Values(), []string{"3"})
 	log.await(t, "later creation time")
 }
@@ -118,13 +119,13 @@ func TestRealSinkContinuesInARedatedStream(t *testing.T) {
 	t.Parallel()
 	f, log := newFixture(t), make(lines, 100)
 	j := f.startSink()
-	must(t, j.commit(j.write("1")))
+	expect.NoError(t, j.commit(j.write("1")))
 	second := j.write("2")
 	f.Put("s.other", "x")
 	f.purge(natsjs.WithPurgeKeep(1))
 	f.redate()
 	j.log = slog.New(slog.NewTextHandler(log, nil))
-	must(t, j.start(second...))
+	expect.NoError(t, j.start(second...))
 	wantValues(t, f.Values("S", "s.out"), []string{"2"})
 	log.await(t, "later creation time")
 

@@ -42,8 +42,8 @@ func newFullFixture(t *testing.T) (f *fixture, values []string) {
 // fill lets a commit store a part of its n records, and then makes room.
 func (f *fixture) fill(j *sinkJob, committables []writeahead.Committable, n int) {
 	f.interruptCommit(j, committables, 100)
-	must(f.t, j.committer.Close())
-	must(f.t, f.DeleteStream(f.t.Context(), "FILLER"))
+	expect.NoError(f.t, j.committer.Close())
+	expect.NoError(f.t, f.DeleteStream(f.t.Context(), "FILLER"))
 	if stored := len(f.Values("S", "s.out")); stored >= n {
 		f.t.Fatalf("the server has stored %d records, so its storage was not full", stored)
 	}
@@ -68,8 +68,8 @@ func TestRealPartialBatchIsContinued(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f, j, values, committables := fillStorage(t)
 			meanwhile(f)
-			must(t, j.start(committables...))
-			must(t, j.commit(j.write("next")))
+			expect.NoError(t, j.start(committables...))
+			expect.NoError(t, j.commit(j.write("next")))
 			wantValues(t, f.Values("S", "s.out"), append(values, "next"))
 		})
 	}
@@ -80,8 +80,8 @@ func TestRealPartialBatchWithDeletedRecords(t *testing.T) {
 	f, j, values, committables := fillStorage(t)
 	f.purge(natsjs.WithPurgeSubject("s.out"))
 	wantFatal(t, j.start(committables...), "only a part of a batch", "delete the message 2 ")
-	must(t, f.stream.DeleteMsg(t.Context(), 2))
-	must(t, j.start(committables...))
+	expect.NoError(t, f.stream.DeleteMsg(t.Context(), 2))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), values)
 }
 
@@ -105,7 +105,7 @@ func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
 			f, values := newFullFixture(t)
 			j := f.startSink()
 			if c.earlier {
-				must(t, j.commit(j.write("earlier")))
+				expect.NoError(t, j.commit(j.write("earlier")))
 			}
 			committables := j.write(values...)
 			f.fill(j, committables, len(values))
@@ -114,8 +114,8 @@ func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
 			}
 			if c.alone {
 				opening, err := f.stream.GetLastMsgForSubject(t.Context(), openingSubject)
-				must(t, err)
-				must(t, f.stream.DeleteMsg(t.Context(), opening.Sequence))
+				expect.NoError(t, err)
+				expect.NoError(t, f.stream.DeleteMsg(t.Context(), opening.Sequence))
 			} else {
 				f.purge(natsjs.WithPurgeSubject(openingSubject))
 			}
@@ -126,7 +126,7 @@ func TestRealPartialBatchWithADeletedOpeningMarker(t *testing.T) {
 				f.publishAgain(j, err)
 				err = j.start(committables...)
 			}
-			must(t, err)
+			expect.NoError(t, err)
 			wantValues(t, f.Values("S", "s.out"), append(stored, values...))
 			wantWarning("may publish records again")
 		})
@@ -139,7 +139,7 @@ func (j *sinkJob) captureLog() func(want ...string) {
 	j.log = slog.New(slog.NewTextHandler(&log, nil))
 	return func(want ...string) {
 		j.t.Helper()
-		must(j.t, j.committer.Close())
+		expect.NoError(j.t, j.committer.Close())
 		for _, part := range want {
 			if !strings.Contains(log.String(), part) {
 				j.t.Errorf("the log lacks %q:\n%s", part, &log)
@@ -163,9 +163,9 @@ func TestRealIntentsFollowTheReplicas(t *testing.T) {
 	j := f.startSink()
 	for _, replicas := range []int{1, 3, 1} {
 		f.change(func(c *natsjs.StreamConfig) { c.Replicas = replicas })
-		must(t, j.commit(j.write("a")))
+		expect.NoError(t, j.commit(j.write("a")))
 		announced := newIntents(j.storage, markerID(sinkKey), 0)
-		must(t, announced.load(t.Context()))
+		expect.NoError(t, announced.load(t.Context()))
 		if got := slices.Collect(maps.Values(announced.known)); len(got) == 0 || got[0].Replicated != (replicas > 1) {
 			t.Errorf("with %d replicas, the intents are %+v", replicas, got)
 		}
@@ -177,10 +177,10 @@ func TestRealPartialBatchAfterTheReplicasAreRemoved(t *testing.T) {
 	t.Parallel()
 	f, j, _, committables := fillStorage(t, BatchSize(50))
 	announced := newIntents(j.storage, markerID(sinkKey), 0)
-	must(t, announced.load(t.Context()))
+	expect.NoError(t, announced.load(t.Context()))
 	for name, i := range announced.known {
 		i.Replicated = true
-		must(t, j.storage.Put(t.Context(), name, func(w io.Writer) error { return json.NewEncoder(w).Encode(i) }))
+		expect.NoError(t, j.storage.Put(t.Context(), name, func(w io.Writer) error { return json.NewEncoder(w).Encode(i) }))
 	}
 	f.purge(natsjs.WithPurgeSubject(openingSubject))
 	wantFatal(t, j.start(committables...), "unknown whether that batch was complete")
@@ -196,7 +196,7 @@ func TestRealOnlyEarlierReplicasExcludeAPartialBatch(t *testing.T) {
 			if err := j.start(committables...); replicas == 1 {
 				wantFatal(t, err, "unknown whether that batch was complete")
 			} else {
-				must(t, err)
+				expect.NoError(t, err)
 				wantValues(t, f.Values("S", "s.out"), numbers(8, 30))
 			}
 		})
@@ -212,7 +212,7 @@ func TestRealPurgeOfOpeningMarkersWithReplicasWarns(t *testing.T) {
 	f.Put("s.other", "from another publisher", "and another")
 	f.purge(natsjs.WithPurgeSubject(openingSubject))
 	wantWarning := j.captureLog()
-	must(t, j.start(committables...))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
 	wantWarning("may publish records again", "records may be missing or repeated")
 }
@@ -223,7 +223,7 @@ func TestRealRemedyForAStreamThatDeniesDeletions(t *testing.T) {
 	f.change(func(c *natsjs.StreamConfig) { c.DenyDelete = true })
 	f.purge(natsjs.WithPurgeSubject("s.out"))
 	f.publishAgain(j, j.start(committables...))
-	must(t, j.start(committables...))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), values)
 }
 
@@ -238,7 +238,7 @@ func TestRealRemedyForAStreamThatDeniesPurgesToo(t *testing.T) {
 	f.Create(natsjs.StreamConfig{Name: "NEW", Subjects: []string{"s.>"}, AllowAtomicPublish: true})
 	j.sink = Sink("NEW", "s.out", codec.String(), URL(f.url))
 	j.followRemedy(err)
-	must(t, j.start(committables...))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("NEW", "s.out"), values)
 }
 
@@ -247,7 +247,7 @@ func (f *fixture) publishUnconfirmedBatch() (*sinkJob, []writeahead.Committable)
 	j, committables := f.publishInPart()
 	f.unlimit()
 	last, err := f.stream.GetLastMsgForSubject(f.t.Context(), closingSubject)
-	must(f.t, err)
+	expect.NoError(f.t, err)
 	f.purge(natsjs.WithPurgeSequence(last.Sequence))
 	return j, committables
 }
@@ -260,7 +260,7 @@ func TestRealRemedyForAnUnconfirmedBatch(t *testing.T) {
 	wantFatal(t, err, "unknown whether that batch was complete", "otherwise that may lose records")
 	j.followRemedy(err)
 	wantWarning := j.captureLog()
-	must(t, j.start(committables...))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(8, 30))
 	wantWarning("records may be missing or repeated")
 }
@@ -287,7 +287,7 @@ func fillAccount(t *testing.T) (f *fixture, j *sinkJob, values []string, committ
 	j = f.startSink()
 	committables = j.write(values...)
 	f.interruptCommit(j, committables, 1)
-	must(t, j.committer.Close())
+	expect.NoError(t, j.committer.Close())
 	return f, j, values, committables
 }
 
@@ -305,9 +305,9 @@ func TestOldestServerConfirmsABatchWithAGap(t *testing.T) {
 			wantFatal(t, j.commit(committables), "lacks 2 records of an atomic batch", fmt.Sprint("delete the messages 39 to ", last))
 			f.purge(natsjs.WithPurgeSubject("s.filler"))
 			for sequence := uint64(39); sequence <= last; sequence++ {
-				must(t, f.stream.DeleteMsg(t.Context(), sequence))
+				expect.NoError(t, f.stream.DeleteMsg(t.Context(), sequence))
 			}
-			must(t, j.start(committables...))
+			expect.NoError(t, j.start(committables...))
 			wantValues(t, f.Values("S", "s.out"), values)
 		})
 	}
@@ -316,11 +316,11 @@ func TestOldestServerConfirmsABatchWithAGap(t *testing.T) {
 // awaitTry calls commit on another goroutine, and returns when that has sent a marker.
 func (f *fixture) awaitTry(commit func() error) <-chan error {
 	tries, err := f.Conn().SubscribeSync("s._weir.*")
-	must(f.t, errors.Join(err, f.Conn().Flush()))
+	expect.NoError(f.t, errors.Join(err, f.Conn().Flush()))
 	ended := make(chan error, 1)
 	go func() { ended <- commit() }()
 	_, err = tries.NextMsgWithContext(deadline(f.t))
-	must(f.t, errors.Join(err, tries.Unsubscribe()))
+	expect.NoError(f.t, errors.Join(err, tries.Unsubscribe()))
 	return ended
 }
 
@@ -332,9 +332,9 @@ func TestRealGapAfterARestartOfAFullServer(t *testing.T) {
 	ended := f.awaitTry(func() error { return j.startIn(ctx, committables...) })
 	cancel()
 	expect.ErrorIs(t, <-ended, context.Canceled)
-	must(t, j.committer.Close())
+	expect.NoError(t, j.committer.Close())
 	announced := newIntents(j.storage, markerID(sinkKey), 0)
-	must(t, announced.load(t.Context()))
+	expect.NoError(t, announced.load(t.Context()))
 	for name, i := range announced.known {
 		if i.From != (place{}) {
 			t.Errorf("the intent %s gives the anchor the place %+v", name, i.From)
@@ -345,12 +345,12 @@ func TestRealGapAfterARestartOfAFullServer(t *testing.T) {
 	f.awaitValues(20)
 	f.purge(natsjs.WithPurgeSubject("s.filler"))
 	wantFatal(t, j.start(committables...), "lacks 2 records of an atomic batch", "delete the messages 39 to 61 ")
-	must(t, f.stream.DeleteMsg(t.Context(), 39)) // The stream's limits may do this too.
+	expect.NoError(t, f.stream.DeleteMsg(t.Context(), 39)) // The stream's limits may do this too.
 	wantFatal(t, j.start(committables...), "unknown whether that batch was complete")
 	for sequence := uint64(40); sequence <= 61; sequence++ {
-		must(t, f.stream.DeleteMsg(t.Context(), sequence))
+		expect.NoError(t, f.stream.DeleteMsg(t.Context(), sequence))
 	}
-	must(t, j.start(committables...))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), values)
 }
 
@@ -362,7 +362,7 @@ func TestRealPurgeOfAFullAccount(t *testing.T) {
 	ended := f.awaitTry(func() error { return j.start(committables...) })
 	f.purge(natsjs.WithPurgeSubject("s.out"))
 	f.purge(natsjs.WithPurgeSubject("s.filler"))
-	must(t, <-ended)
+	expect.NoError(t, <-ended)
 	wantValues(t, f.Values("S", "s.out"), values[stored:])
 }
 
@@ -372,7 +372,7 @@ func (j *sinkJob) countPartialBatch() (*publisher, *chain) {
 	j.t.Cleanup(func() { _ = p.Close() })
 	p.UseRecordedMarkers(func(context.Context, writeahead.Key) (writeahead.Marker, error) { return 0, nil })
 	c := p.chain(sinkKey)
-	must(j.t, errors.Join(p.readChain(j.ctx.Ctx, c), c.intents.load(j.ctx.Ctx)))
+	expect.NoError(j.t, errors.Join(p.readChain(j.ctx.Ctx, c), c.intents.load(j.ctx.Ctx)))
 	for name := range c.intents.known {
 		c.intents.own[name] = true
 	}
@@ -388,7 +388,7 @@ func TestRealCountOfAPartialBatchSurvivesAPurge(t *testing.T) {
 		f.purge(natsjs.WithPurgeSubject(subject))
 		for range 2 {
 			f.Put("s.other", "from another publisher")
-			must(t, p.readChain(j.ctx.Ctx, c))
+			expect.NoError(t, p.readChain(j.ctx.Ctx, c))
 			if c.place.Records != stored {
 				t.Errorf("after a purge of %s, %d records count as published, want %d", subject, c.place.Records, stored)
 			}

@@ -43,7 +43,7 @@ func newSinkJob(t *testing.T, sink *StreamSink[string]) *sinkJob {
 
 func (f *fixture) startSink(opts ...SinkOption) *sinkJob {
 	j := newSinkJob(f.t, Sink("S", "s.out", codec.String(), append([]SinkOption{URL(f.url)}, opts...)...))
-	must(f.t, j.start())
+	expect.NoError(f.t, j.start())
 	return j
 }
 
@@ -79,11 +79,11 @@ func (j *sinkJob) startIn(ctx context.Context, restored ...writeahead.Committabl
 // write writes the records of one checkpoint.
 func (j *sinkJob) write(values ...string) []writeahead.Committable {
 	j.t.Helper()
-	must(j.t, j.writer.Write(values, make([]int64, len(values))))
-	must(j.t, j.writer.Flush(j.ctx.Ctx))
+	expect.NoError(j.t, j.writer.Write(values, make([]int64, len(values))))
+	expect.NoError(j.t, j.writer.Flush(j.ctx.Ctx))
 	j.checkpoint++
 	committables, err := j.writer.PreCommit(j.checkpoint)
-	must(j.t, err)
+	expect.NoError(j.t, err)
 	return committables
 }
 
@@ -96,7 +96,7 @@ func (j *sinkJob) followRemedy(err error) {
 	j.t.Helper()
 	dir := newIntents(j.storage, markerID(sinkKey), 0)
 	wantFatal(j.t, err, "delete the directory "+dir.location())
-	must(j.t, j.storage.List(j.t.Context(), dir.dir, func(name string, _ int64) error { return j.storage.Delete(j.t.Context(), name) }))
+	expect.NoError(j.t, j.storage.List(j.t.Context(), dir.dir, func(name string, _ int64) error { return j.storage.Delete(j.t.Context(), name) }))
 }
 
 // publishInPart ends an attempt after the stream has become full in the middle of a checkpoint of 30 records.
@@ -112,10 +112,10 @@ func (f *fixture) publishInPart(opts ...SinkOption) (*sinkJob, []writeahead.Comm
 	for len(connections) > 0 {
 		if nc := <-connections; !nc.IsClosed() {
 			_, err := nc.RequestMsgWithContext(deadline(f.t), refused)
-			must(f.t, err)
+			expect.NoError(f.t, err)
 		}
 	}
-	must(f.t, j.committer.Close())
+	expect.NoError(f.t, j.committer.Close())
 	return j, committables
 }
 
@@ -126,7 +126,7 @@ func (f *fixture) interruptCommit(j *sinkJob, committables []writeahead.Committa
 	go func() { ended <- j.committer.Commit(ctx, committables) }()
 	f.awaitValues(n)
 	_, err := f.stream.GetLastMsgForSubject(ctx, "s.out") // It waits while the server is storing a batch.
-	must(f.t, err)
+	expect.NoError(f.t, err)
 	cancel()
 	expect.ErrorIs(f.t, <-ended, context.Canceled)
 }
@@ -153,10 +153,10 @@ func TestRealCheckpointContinuesAfterItsLastBatch(t *testing.T) {
 	f.unlimit()
 	// The first batches of the next attempt are smaller than the published part.
 	j.sink = Sink("S", "s.out", codec.String(), URL(f.url), LogOptions(writeahead.MaxBatchBytes(1)))
-	must(t, j.start(committables...))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
 	got, err := readAll(t, f.source(Until(Latest())), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, got, numbers(0, 30))
 }
 
@@ -165,8 +165,8 @@ func TestRealAbandonedCheckpointHidesNoLaterRecords(t *testing.T) {
 	f := newFixture(t)
 	j, _ := f.publishInPart()
 	f.unlimit()
-	must(t, j.start())
-	must(t, j.commit(j.write("a", "b")))
+	expect.NoError(t, j.start())
+	expect.NoError(t, j.commit(j.write("a", "b")))
 	got := f.Values("S", "s.out")
 	wantValues(t, got, append(numbers(0, len(got)-2), "a", "b"))
 }
@@ -175,14 +175,14 @@ func TestRealDeletedMarker(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	j := f.startSink()
-	must(t, j.commit(j.write("1")))
+	expect.NoError(t, j.commit(j.write("1")))
 	f.purge()
 	second := j.write("2")
-	must(t, j.commit(second))
+	expect.NoError(t, j.commit(second))
 	wantValues(t, f.Values("S", "s.out"), []string{"2"})
 	f.purge()
-	must(t, j.start(second...))
-	must(t, j.start(j.write("3")...))
+	expect.NoError(t, j.start(second...))
+	expect.NoError(t, j.start(j.write("3")...))
 	wantValues(t, f.Values("S", "s.out"), []string{"3"})
 }
 
@@ -192,7 +192,7 @@ func TestRealExpiredMarker(t *testing.T) {
 	f.change(func(c *natsjs.StreamConfig) { c.AllowMsgTTL, c.SubjectDeleteMarkerTTL = true, time.Hour })
 	j := f.startSink()
 	first := j.write("1")
-	must(t, j.commit(first))
+	expect.NoError(t, j.commit(first))
 	f.change(func(c *natsjs.StreamConfig) { c.MaxAge = time.Second })
 	natstest.Await(t, func(ctx context.Context) error {
 		if m, err := f.stream.GetLastMsgForSubject(ctx, "s._weir.*"); err != nil || !replacesMarker(m.Subject, m.Header) {
@@ -201,10 +201,10 @@ func TestRealExpiredMarker(t *testing.T) {
 		return nil
 	})
 	f.change(func(c *natsjs.StreamConfig) { c.MaxAge = 0 })
-	must(t, j.start(first...))
-	must(t, j.commit(j.write("2")))
+	expect.NoError(t, j.start(first...))
+	expect.NoError(t, j.commit(j.write("2")))
 	got, err := readAll(t, f.source(Until(Latest())), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, got, []string{"2"})
 
 	// The server has also replaced the record, which only a function can recognize.
@@ -212,7 +212,7 @@ func TestRealExpiredMarker(t *testing.T) {
 		emit(m.Header.Get(natsjs.MarkerReasonHeader)+string(m.Data), 0)
 		return nil
 	}, URL(f.url), Until(Latest())), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, got, []string{"MaxAge", "2"})
 }
 
@@ -226,7 +226,7 @@ func TestRealPurgeOfAFullStream(t *testing.T) {
 	go func() { ended <- j.commit(committables) }()
 	f.awaitValues(8)
 	f.purge()
-	must(t, <-ended)
+	expect.NoError(t, <-ended)
 	wantValues(t, f.Values("S", "s.out"), numbers(8, 14))
 }
 
@@ -240,7 +240,7 @@ func TestRealDeletedMarkerOfAPartialCheckpoint(t *testing.T) {
 	err := j.start(committables...) // The anchor of the first try proves nothing.
 	wantValues(t, f.Values("S", "s.out"), nil)
 	j.followRemedy(err)
-	must(t, j.start(committables...))
+	expect.NoError(t, j.start(committables...))
 	wantValues(t, f.Values("S", "s.out"), numbers(0, 30))
 }
 
@@ -257,16 +257,16 @@ func TestRealSinkNoticesALostStream(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	j := f.startSink()
-	must(t, j.commit(j.write("1")))
+	expect.NoError(t, j.commit(j.write("1")))
 	f.recreate()
 	second := j.write("2")
 	wantFatal(t, j.commit(second), "created again")
 	j.followRemedy(j.start(second...))
-	must(t, j.start(second...))
+	expect.NoError(t, j.start(second...))
 	wantValues(t, f.Values("S", "s.out"), []string{"2"})
 
 	restore := f.backUp()
-	must(t, j.commit(j.write("3")))
+	expect.NoError(t, j.commit(j.write("3")))
 	restore()
 	wantFatal(t, j.start(), "has gone backwards")
 }
@@ -275,7 +275,7 @@ func TestRealServerLimitsTheBatchSize(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, "jetstream { limits { batch { max_msgs: 100 } } }")
 	j := f.startSink()
-	must(t, j.commit(j.write(numbers(0, 2500)...)))
+	expect.NoError(t, j.commit(j.write(numbers(0, 2500)...)))
 	wantValues(t, f.Values("S", "s.out"), numbers(0, 2500))
 	if markers := len(f.Read("S", "s._weir.*")); markers < 50 {
 		t.Errorf("%d batches, so the server has not applied its limit", markers)
@@ -287,7 +287,7 @@ func TestRealMarkersPreferTheirOwnSubject(t *testing.T) {
 	f := newFixture(t)
 	f.change(func(c *natsjs.StreamConfig) { c.Subjects = []string{"s.>", "_weir.S.*"} })
 	j := f.startSink()
-	must(t, j.commit(j.write("1", "2")))
+	expect.NoError(t, j.commit(j.write("1", "2")))
 	wantValues(t, f.Values("S", "s.>"), []string{"1", "2"})
 }
 
@@ -303,7 +303,7 @@ func TestRealSinkRefusals(t *testing.T) {
 	} {
 		config := f.config
 		change(&config)
-		must(t, f.DeleteStream(t.Context(), "S"))
+		expect.NoError(t, f.DeleteStream(t.Context(), "S"))
 		f.Create(config)
 		wantFatal(t, newSinkJob(t, Sink("S", "s.out", codec.String(), URL(f.url))).start(), want)
 	}
@@ -333,7 +333,7 @@ func TestRealUnwritableRecords(t *testing.T) {
 	strict, skipping := newSinkJob(t, SinkFunc("S", "s.out", encode, URL(f.url))), newSinkJob(t, SinkFunc("S", "s.out", encode, URL(f.url), SkipUnwritable()))
 	diverting := newSinkJob(t, strict.sink)
 	diverting.badRecords = setAsideInto(&aside)
-	must(t, errors.Join(strict.start(), skipping.start(), diverting.start()))
+	expect.NoError(t, errors.Join(strict.start(), skipping.start(), diverting.start()))
 	largest := strings.Repeat("x", 4096-batchHeaderBytes)
 	values := []string{"a", largest}
 	for v := range bad {
@@ -344,7 +344,7 @@ func TestRealUnwritableRecords(t *testing.T) {
 	committables := skipping.write(append(values, "b")...)
 	// The subject s.b leaves the stream after the record is in the log.
 	f.change(func(c *natsjs.StreamConfig) { c.Subjects = []string{"s.a", "s.out", "s._weir.*"} })
-	must(t, skipping.commit(committables))
+	expect.NoError(t, skipping.commit(committables))
 	if skipped := skipping.ctx.Counter(connector.SkippedCounter); len(aside) != len(bad) || int(skipped) != len(bad)+1 {
 		t.Errorf("%d records are set aside and %d are skipped, want %d and one more", len(aside), skipped, len(bad))
 	}
@@ -352,7 +352,7 @@ func TestRealUnwritableRecords(t *testing.T) {
 		emit(fmt.Sprint(m.Subject, m.Header, len(m.Data)), 0)
 		return nil
 	}, URL(f.url), Until(Latest())), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, got, []string{"s.amap[Trace:[a x]] 1", fmt.Sprint("s.outmap[] ", len(largest))})
 }
 
@@ -365,8 +365,8 @@ func TestRealForwardedHeaders(t *testing.T) {
 		return nil
 	}, URL(f.url)))
 	ctx, _, log := monitored(t)
-	must(t, j.startIn(ctx))
-	must(t, j.commit(j.write("a", "b")))
+	expect.NoError(t, j.startIn(ctx))
+	expect.NoError(t, j.commit(j.write("a", "b")))
 	log.await(t, "leaves out the headers")
 	wantNext(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
 		emit(fmt.Sprint(string(m.Data), m.Header), 0)
@@ -384,9 +384,9 @@ func TestRealOutputIsCopiedBySources(t *testing.T) {
 	f.change(func(c *natsjs.StreamConfig) { c.RePublish = &natsjs.RePublish{Source: "s.>", Destination: "copy.>"} })
 	j := newSinkJob(t, Sink("S", "s.out", codec.String(), URL(f.url)))
 	ctx, _, log := monitored(t)
-	must(t, j.startIn(ctx))
+	expect.NoError(t, j.startIn(ctx))
 	log.await(t, "list S among the sources")
-	must(t, j.commit(j.write("a", "b")))
+	expect.NoError(t, j.commit(j.write("a", "b")))
 	queue := f.Create(natsjs.StreamConfig{Name: "Q", Retention: natsjs.WorkQueuePolicy, Sources: []*natsjs.StreamSource{{Name: "S", FilterSubject: "s.out"}}})
 	for i, want := range []string{"a", "b"} {
 		natstest.Await(t, func(ctx context.Context) error {

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // eachFilter runs a test for a source of the whole stream and for one with a filter.
@@ -46,7 +48,7 @@ func TestRealDeletionsAreNeverSilent(t *testing.T) {
 				wantFatal(t, err, "has deleted", "jetstream.SkipMissing")
 
 				run := start(t, f.source(subjects, Until(Sequence(9)), SkipMissing()), snapshot)
-				must(t, run.Run(deadline(t)))
+				expect.NoError(t, run.Run(deadline(t)))
 				wantValues(t, run.Values(), c.rest)
 				if got := run.Context.Counter("messagesMissing"); got != c.missing {
 					t.Errorf("%d messages are counted as missing, want %d", got, c.missing)
@@ -63,7 +65,7 @@ func TestRealPurgeUnderBackPressure(t *testing.T) {
 			f.Put("s.a.1", large)
 		}
 		run := start(t, f.source(subjects), nil)
-		must(t, run.Count(deadline(t), 1))
+		expect.NoError(t, run.Count(deadline(t), 1))
 		f.purge(natsjs.WithPurgeKeep(1))
 		wantFatal(t, run.Run(deadline(t)), "has deleted")
 	})
@@ -74,18 +76,18 @@ func TestRealOldHoles(t *testing.T) {
 	eachFilter(t, func(t *testing.T, f *fixture, subjects SourceOption) {
 		f.Put("s.a.1", numbers(1, 11)...)
 		for _, sequence := range []uint64{1, 3, 6, 10} {
-			must(t, f.stream.DeleteMsg(t.Context(), sequence))
+			expect.NoError(t, f.stream.DeleteMsg(t.Context(), sequence))
 		}
 		source := f.source(subjects, Until(Latest()))
 		snapshot := snapshotAfter(t, source, 2)
 		got, err := readAll(t, source, snapshot)
-		must(t, err)
+		expect.NoError(t, err)
 		wantValues(t, got, []string{"5", "7", "8", "9"})
 		got, err = readAll(t, f.source(subjects, StartAt(Sequence(4)), Until(Sequence(8))), nil)
-		must(t, err)
+		expect.NoError(t, err)
 		wantValues(t, got, []string{"4", "5", "7"})
 
-		must(t, f.stream.DeleteMsg(t.Context(), 8))
+		expect.NoError(t, f.stream.DeleteMsg(t.Context(), 8))
 		_, err = readAll(t, source, snapshot)
 		wantFatal(t, err, "has deleted 1 message ")
 	})
@@ -99,12 +101,12 @@ func TestRealStartOnAFullStream(t *testing.T) {
 		source := f.source(subjects, Until(Sequence(8)))
 		located := start(t, source, nil).Enumerator().(*enumerator)
 		first, err := located.locate(context.Background())
-		must(t, err)
+		expect.NoError(t, err)
 		split := first.(cursor)
 		split.Filter = source.config.filters[0]
 		f.Put("s.a.1", "6", "7")
 		got, err := readAll(t, source, unassigned(t, split))
-		must(t, err)
+		expect.NoError(t, err)
 		wantValues(t, got, numbers(3, 8))
 	})
 }
@@ -114,7 +116,7 @@ func TestRealRecreatedStream(t *testing.T) {
 		f.Put("s.a.1", "1", "2")
 		source := f.source(subjects, SkipMissing())
 		snapshot, running := snapshotAfter(t, source, 2), start(t, source, nil)
-		must(t, running.Count(deadline(t), 2))
+		expect.NoError(t, running.Count(deadline(t), 2))
 		f.recreate()
 		f.Put("s.a.1", numbers(1, 6)...)
 		wantFatal(t, running.Run(deadline(t)), "was created again")
@@ -128,12 +130,12 @@ func TestRealRecreatedStream(t *testing.T) {
 func (f *fixture) backUp() (restore func()) {
 	backup := f.t.TempDir()
 	f.server.Kill()
-	must(f.t, os.CopyFS(backup, os.DirFS(f.server.Store)))
+	expect.NoError(f.t, os.CopyFS(backup, os.DirFS(f.server.Store)))
 	f.server.Restart()
 	return func() {
 		f.server.Kill()
-		must(f.t, os.RemoveAll(f.server.Store))
-		must(f.t, os.CopyFS(f.server.Store, os.DirFS(backup)))
+		expect.NoError(f.t, os.RemoveAll(f.server.Store))
+		expect.NoError(f.t, os.CopyFS(f.server.Store, os.DirFS(backup)))
 		f.server.Restart()
 	}
 }
@@ -145,7 +147,7 @@ func TestRealRolledBackStream(t *testing.T) {
 		f.Put("s.a.1", "3", "4")
 		source := f.source(subjects)
 		snapshot, running := snapshotAfter(t, source, 4), start(t, source, nil)
-		must(t, running.Count(deadline(t), 4))
+		expect.NoError(t, running.Count(deadline(t), 4))
 		restore()
 		wantFatal(t, running.Run(deadline(t)), "was rolled back", "ends at sequence 2")
 		for n := range 5 {

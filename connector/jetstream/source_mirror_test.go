@@ -9,6 +9,7 @@ import (
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 )
 
@@ -27,22 +28,22 @@ func TestRealMirrorWithAFilter(t *testing.T) {
 		awaitCaughtUp(t, run, source)
 		putAfterAGap("1")
 		putAfterAGap("2")
-		must(t, run.Count(deadline(t), 2))
+		expect.NoError(t, run.Count(deadline(t), 2))
 		log.await(t, "mirror with a filter")
 
 		// The mirror loses only messages that the source has read.
 		awaitCaughtUp(t, run, source)
-		must(t, mirror.Purge(t.Context()))
+		expect.NoError(t, mirror.Purge(t.Context()))
 		putAfterAGap("3")
-		must(t, run.Count(deadline(t), 3))
+		expect.NoError(t, run.Count(deadline(t), 3))
 		wantValues(t, run.Values(), numbers(1, 4))
 		snapshot, err := run.Snapshot(1)
-		must(t, err)
+		expect.NoError(t, err)
 		putAfterAGap("4")
 		putAfterAGap("5")
 		wantNext(t, source, snapshot, "4", "5")
 
-		must(t, mirror.Purge(t.Context(), natsjs.WithPurgeKeep(1)))
+		expect.NoError(t, mirror.Purge(t.Context(), natsjs.WithPurgeKeep(1)))
 		_, err = readAll(t, source, snapshot)
 		wantFatal(t, err, "has deleted", "the mirror's filter")
 	})

@@ -13,6 +13,7 @@ import (
 
 	natsjs "github.com/nats-io/nats.go/jetstream"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/natstest"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
 )
@@ -39,7 +40,7 @@ func TestRealLargeMessagesThroughALeafNode(t *testing.T) {
 	wantValues(t, run.Values(), []string{large})
 
 	second, err := f.stream.GetMsg(t.Context(), 2)
-	must(t, err)
+	expect.NoError(t, err)
 	wantNext(t, f.source(StartAt(Timestamp(second.Time))), nil, large, large)
 	if log := leaf.Log(); strings.Contains(strings.ToLower(log), "payload") {
 		t.Errorf("the leaf node has refused an answer:\n%s", log)
@@ -63,7 +64,7 @@ func TestSlowLinkCarriesABacklogOnce(t *testing.T) {
 			f.url = proxy.Address
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 			defer cancel()
-			must(t, start(t, f.source(Subjects(manyFilters(filters)...)), nil).Count(ctx, total/size))
+			expect.NoError(t, start(t, f.source(Subjects(manyFilters(filters)...)), nil).Count(ctx, total/size))
 			t.Logf("the link has carried %d bytes for a backlog of %d", proxy.Bytes(), total)
 			if proxy.Bytes() > total*5/4 {
 				t.Error("the source has fetched messages again")
@@ -81,7 +82,7 @@ func TestRealIdleFiltersShareTheirRequests(t *testing.T) {
 	run := start(t, source, nil)
 	requests := func() uint64 {
 		info, err := f.AccountInfo(deadline(t))
-		must(t, err)
+		expect.NoError(t, err)
 		return info.API.Total
 	}
 	awaitCaughtUp(t, run, source)
@@ -172,6 +173,6 @@ func (a onlyTier) CreateConsumer(_ context.Context, _ string, c natsjs.ConsumerC
 func TestConsumerUsesATierOfItsAccount(t *testing.T) {
 	for _, tier := range []int{1, 3} {
 		_, err := createConsumer(t.Context(), onlyTier{replicas: tier}, &natsjs.StreamConfig{Replicas: 3}, consumerAt(messageQuery{Sequence: 1}))
-		must(t, err)
+		expect.NoError(t, err)
 	}
 }

@@ -24,13 +24,13 @@ func TestRealPositions(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	got, err := readAll(t, f.source(Until(Latest())), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, got, nil)
 	for _, v := range numbers(1, 7) {
 		f.Put("s.a", v)
 	}
 	fourth, err := f.stream.GetMsg(t.Context(), 4)
-	must(t, err)
+	expect.NoError(t, err)
 	for _, c := range []struct {
 		from, to Position
 		want     []string
@@ -43,7 +43,7 @@ func TestRealPositions(t *testing.T) {
 		{Latest(), Earliest(), nil},
 	} {
 		got, err := readAll(t, f.source(StartAt(c.from), Until(c.to)), nil)
-		must(t, err)
+		expect.NoError(t, err)
 		wantValues(t, got, c.want)
 	}
 	_, err = readAll(t, f.source(StartAt(Sequence(8))), nil)
@@ -51,9 +51,9 @@ func TestRealPositions(t *testing.T) {
 
 	ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.StartTime = &jobcontext.StartTime{At: fourth.Time} })
 	run, err := connectortest.StartSource(f.source(Until(Latest())), 1, nil, &connectortest.Context{Ctx: ctx})
-	must(t, err)
+	expect.NoError(t, err)
 	defer run.Close()
-	must(t, run.Run(deadline(t)))
+	expect.NoError(t, run.Run(deadline(t)))
 	wantValues(t, run.Values(), numbers(4, 7))
 	if got := run.Records()[0].Time; got != fourth.Time.UnixMilli() {
 		t.Errorf("the timestamp is %d, want %d", got, fourth.Time.UnixMilli())
@@ -105,10 +105,10 @@ func TestRealFiltersChangeAtARestore(t *testing.T) {
 		f.Put("s.a", fmt.Sprint("a", i))
 		f.Put("s.b", fmt.Sprint("b", i))
 		run, err := connectortest.StartSource(f.source(Subjects(step.filters...), StartAt(Sequence(2))), 1+i%2, snapshot, nil)
-		must(t, err)
-		must(t, run.Count(deadline(t), len(step.want)))
+		expect.NoError(t, err)
+		expect.NoError(t, run.Count(deadline(t), len(step.want)))
 		snapshot, err = run.Snapshot(1)
-		must(t, errors.Join(err, run.Close()))
+		expect.NoError(t, errors.Join(err, run.Close()))
 		wantValues(t, slices.Sorted(slices.Values(run.Values())), step.want)
 	}
 }
@@ -117,7 +117,7 @@ func TestRealMessagesAndBadRecords(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	_, err := f.PublishMsg(t.Context(), &nats.Msg{Subject: "s.a", Data: []byte(`"x"`), Header: nats.Header{"Trace": {"7"}}})
-	must(t, err)
+	expect.NoError(t, err)
 	f.Put("s.b", "bad", `"y"`)
 	got, err := readAll(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
 		if emit(fmt.Sprint(m.Sequence, m.Subject, m.Header), m.Millis()); string(m.Data) == "bad" {
@@ -125,7 +125,7 @@ func TestRealMessagesAndBadRecords(t *testing.T) {
 		}
 		return nil
 	}, URL(f.url), Until(Latest()), SkipUndecodable()), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, got, []string{"1s.amap[Trace:[7]]", "3s.bmap[]"})
 
 	json := func(opts ...SourceOption) *StreamSource[string] {
@@ -135,15 +135,15 @@ func TestRealMessagesAndBadRecords(t *testing.T) {
 	expect.Error(t, err, "S[>] at sequence 2", "jetstream.SkipUndecodable")
 	var handled []string
 	got, err = readAll(t, json(OnUndecodable(func(m Message, _ error) error { handled = append(handled, string(m.Data)); return nil })), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, append(got, handled...), []string{"x", "y", "bad"})
 
 	var aside []string
 	ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.BadRecords = setAsideInto(&aside) })
 	run, err := connectortest.StartSource(json(), 1, nil, &connectortest.Context{Ctx: ctx})
-	must(t, err)
+	expect.NoError(t, err)
 	defer run.Close()
-	must(t, run.Run(deadline(t)))
+	expect.NoError(t, run.Run(deadline(t)))
 	wantValues(t, append(run.Values(), aside...), []string{"x", "y", "sequence 2"})
 }
 
@@ -167,32 +167,32 @@ func TestRealProgressOfAFilter(t *testing.T) {
 	if n, _ := connector.InitialBacklog(reader); n != 0 {
 		t.Errorf("the backlog is %d at the end", n)
 	}
-	must(t, run.Pause(0, []string{split}, nil))
+	expect.NoError(t, run.Pause(0, []string{split}, nil))
 	f.Put("s.a", numbers(3, 8)...)
 	f.Put("s.other", numbers(0, 20)...)
 	tail := reader.(connector.Tail)
 	end, err := tail.End(t.Context())
-	must(t, err)
+	expect.NoError(t, err)
 	stepUntil(t, run, "a lag of 5", lagIs(5))
 	if tail.Reached(end) {
 		t.Error("a paused split has reached the end")
 	}
-	must(t, run.Pause(0, nil, []string{split}))
+	expect.NoError(t, run.Pause(0, nil, []string{split}))
 	stepUntil(t, run, "at the end", func() bool { return tail.Reached(end) })
 	stepUntil(t, run, "without lag", lagIs(0))
 	wantValues(t, run.Values(), numbers(0, 8))
 
 	// The position has passed the other subjects, so their deletion is no loss.
 	snapshot, err := run.Snapshot(1)
-	must(t, err)
+	expect.NoError(t, err)
 	f.server.Kill()
 	stepUntil(t, run, "with an unknown lag", func() bool { _, set := run.Context.Gauge(lagGauge, split); return !set && !caughtUp() })
-	must(t, run.Close())
+	expect.NoError(t, run.Close())
 	f.server.Restart()
 	f.Put("s.a", "8")
 	f.purge(natsjs.WithPurgeKeep(1))
 	run = start(t, f.source(Subjects("s.a")), snapshot)
-	must(t, run.Count(deadline(t), 1))
+	expect.NoError(t, run.Count(deadline(t), 1))
 	wantValues(t, run.Values(), []string{"8"})
 }
 
@@ -202,7 +202,7 @@ func TestRealLargeMessages(t *testing.T) {
 	want := slices.Repeat([]string{string(make([]byte, 6<<20))}, 4)
 	f.Put("s.a", want...)
 	got, err := readAll(t, f.source(Until(Latest())), nil)
-	must(t, err)
+	expect.NoError(t, err)
 	wantValues(t, got, want)
 }
 

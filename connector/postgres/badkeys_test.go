@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
@@ -56,18 +57,18 @@ func TestRealKeysForBadRecords(t *testing.T) {
 			wantFatal(t, run(dir), "rejects the row", "bad-records.out.table")
 			wantFatal(t, run(dir, table, runner.WithOption("bad-records.out.max-per-hour", "1")), "max-per-hour")
 			db.expect(itemIDs)
-			must(t, run(dir, table))
+			expect.NoError(t, run(dir, table))
 			db.expect("SELECT key FROM dead ORDER BY key", want[2:]...)
 			want = want[:2]
 		} else {
-			must(t, run(dir))
+			expect.NoError(t, run(dir))
 		}
 		db.expect(itemIDs, "0", "5")
 		var lines string
 		names, _ := filepath.Glob(filepath.Join(aside, "*.jsonl"))
 		for _, name := range names {
 			data, err := os.ReadFile(name)
-			must(t, err)
+			expect.NoError(t, err)
 			lines += string(data)
 		}
 		for _, key := range want {

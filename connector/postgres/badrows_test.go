@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // strictTable rejects rows in every way that the server has.
@@ -41,8 +42,8 @@ func TestRealDeadLetters(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db := newDB(t, strictTable)
 		a := mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead"))
-		must(t, a.write(item{1, "good"}, item{2, "bad"}, item{3, "\xff\x00"}, item{4, "unknown"}, item{5, "raise"}, item{6, "good"}))
-		must(t, a.write(item{1 << 40, "good"}))
+		expect.NoError(t, a.write(item{1, "good"}, item{2, "bad"}, item{3, "\xff\x00"}, item{4, "unknown"}, item{5, "raise"}, item{6, "good"}))
+		expect.NoError(t, a.write(item{1 << 40, "good"}))
 		db.expect(itemIDs, "1", "6")
 		db.expect(`SELECT concat_ws(' ', key, extract(epoch FROM event_time)::int, record->>'name', job,
 				substring(reason FROM 'check constraint|NUL|foreign key|refused|range')) FROM dead ORDER BY key::bigint`,
@@ -63,7 +64,7 @@ func TestRealManyBadRows(t *testing.T) {
 				bad++
 			}
 		}
-		must(t, mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead")).write(records...))
+		expect.NoError(t, mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead")).write(records...))
 		db.expect("SELECT count(*)::text FROM items UNION ALL SELECT count(DISTINCT key)::text FROM dead UNION ALL SELECT count(*)::text FROM dead",
 			strconv.Itoa(len(records)-bad), strconv.Itoa(bad), strconv.Itoa(bad))
 	})
@@ -78,7 +79,7 @@ func TestRealDeadLetterInDatabaseThatIsNotUTF8(t *testing.T) {
 	latin.conn = latin.connect()
 	defer closeConn(latin.conn)
 	latin.exec("CREATE SCHEMA " + db.schema + "; " + itemsTable)
-	must(t, mustStart(newJob(t), Sink[item]("items", URL(latin.url), DeadLetterTable("dead"))).write(item{1, "é"}, item{2, "€"}))
+	expect.NoError(t, mustStart(newJob(t), Sink[item]("items", URL(latin.url), DeadLetterTable("dead"))).write(item{1, "é"}, item{2, "€"}))
 	latin.expect(itemIDs, "1")
 	latin.expect("SELECT record::text FROM dead", `{"id":"2","name":"\u20ac"}`)
 }
@@ -103,7 +104,7 @@ func TestRealMalformedTextIsABadRow(t *testing.T) {
 		for _, m := range []mode{writeAheadMode, upsertMode, twoPhaseMode} {
 			db.exec("DROP TABLE IF EXISTS items, dead; CREATE TABLE items (id int PRIMARY KEY, name " + typ + ")")
 			a := mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead"))
-			must(t, a.write(item{1, texts[0]}, item{2, texts[1]}, item{3, texts[0]}))
+			expect.NoError(t, a.write(item{1, texts[0]}, item{2, texts[1]}, item{3, texts[0]}))
 			db.expect(itemIDs, "1", "3")
 			db.expect("SELECT key FROM dead", "2")
 		}
@@ -117,7 +118,7 @@ func TestRealPolicyViolationIsABadRow(t *testing.T) {
 	db.exec("CREATE ROLE " + role + " LOGIN PASSWORD 'other'; GRANT ALL ON SCHEMA " + role + " TO " + role + "; GRANT ALL ON items TO " + role)
 	t.Cleanup(func() { db.exec("DROP OWNED BY " + role + "; DROP ROLE " + role) })
 	a := mustStart(newJob(t), UpsertSink[item]("items", URL(db.url+"&password=other&user="+role), DeadLetterTable("dead")))
-	must(t, a.write(items(1, 2, 3)...))
+	expect.NoError(t, a.write(items(1, 2, 3)...))
 	db.expect(itemIDs, "1", "3")
 	db.expect("SELECT key FROM dead", "2")
 }
@@ -143,11 +144,11 @@ func TestRealWidenedColumnMakesNoDeadLetters(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, rate real, list smallint[])")
 		a := mustStartIn[row](m, newJob(t), "t", URL(db.url), DeadLetterTable("dead"))
-		must(t, a.write(row{ID: 1}, row{ID: 1 << 32}))
+		expect.NoError(t, a.write(row{ID: 1}, row{ID: 1 << 32}))
 		db.exec("ALTER TABLE t ALTER id TYPE bigint, ALTER rate TYPE float8, ALTER list TYPE int[]")
-		must(t, a.write(row{ID: 2}, row{1 << 33, 0.1, []int{70000}}))
+		expect.NoError(t, a.write(row{ID: 2}, row{1 << 33, 0.1, []int{70000}}))
 		db.exec("ALTER TABLE t ALTER id TYPE numeric")
-		must(t, a.write(row{ID: 1 << 63}))
+		expect.NoError(t, a.write(row{ID: 1 << 63}))
 		db.expect("SELECT concat_ws(' ', id, rate, list) FROM t ORDER BY id", "1 0", "2 0", "8589934592 0.1 {70000}", "9223372036854775808 0")
 		db.expect("SELECT key FROM dead", "4294967296")
 	})
@@ -163,7 +164,7 @@ func TestRealWidenedColumnKeepsValuesThatFitTheOldType(t *testing.T) {
 		db := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, rate real, rates real[])")
 		a := mustStartIn[row](m, newJob(t), "t", URL(db.url))
 		db.exec("ALTER TABLE t ALTER rate TYPE float8, ALTER rates TYPE float8[]")
-		must(t, a.write(row{1, 1234567.125, nil}, row{2, 1 << 30, []float64{1 << 30}}))
+		expect.NoError(t, a.write(row{1, 1234567.125, nil}, row{2, 1 << 30, []float64{1 << 30}}))
 		db.expect("SELECT concat_ws(' ', rate, rates) FROM t ORDER BY id", "1234567.125", "1073741824 {1073741824}")
 	})
 }
@@ -184,7 +185,7 @@ func TestRealChangedDateRestartsTheJob(t *testing.T) {
 			a := mustStartIn[row](m, j, "t", URL(db.url))
 			db.exec("ALTER TABLE t ALTER " + change)
 			if m == writeAheadMode {
-				must(t, a.write(r))
+				expect.NoError(t, a.write(r))
 				wantWarnings("from or to a date")
 				db.exec("DELETE FROM t")
 			}
@@ -192,7 +193,7 @@ func TestRealChangedDateRestartsTheJob(t *testing.T) {
 				t.Fatalf("%s: got %v, want a restart", change, err)
 			}
 		}
-		must(t, mustStartIn[row](m, j, "t", URL(db.url)).write(r))
+		expect.NoError(t, mustStartIn[row](m, j, "t", URL(db.url)).write(r))
 		db.expect("SELECT concat_ws('|', day, days[1], at) FROM t", "2026-01-02 01:00:00+00|2026-01-02 01:00:00+00|2026-01-02")
 	})
 }
@@ -209,7 +210,7 @@ func TestRealChangedDateKeyLosesNoDeletion(t *testing.T) {
 	db.exec("ALTER TABLE t ALTER day TYPE timestamp")
 	rows := []row{{day, false}, {day.Add(time.Hour), false}, {day, true}}
 	if a.write(rows...) != nil {
-		must(t, mustStart(j, sink).write(rows...))
+		expect.NoError(t, mustStart(j, sink).write(rows...))
 	}
 	db.expect("SELECT day::text FROM t", "1970-01-01 01:00:00")
 }

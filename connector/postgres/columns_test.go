@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type audit struct{ CreatedBy string }
@@ -71,14 +72,14 @@ func TestRealTypes(t *testing.T) {
 			Bytes: []byte{0, '\\'}, UUID: [16]byte{0: 0xab, 15: 1}, Doc: map[string]any{"a": "\n\ufffd"}, Raw: `[1, 2]`,
 			Day: time.Date(1999, 3, 1, 0, 0, 0, 0, zone), Local: time.Date(-43, 3, 15, 12, 0, 0, 0, time.UTC), At: &at, Maybe: sql.NullInt32{Int32: -7, Valid: true},
 		}
-		must(t, mustStartIn[binaryRow](m, newJob(t), table, URL(db.url)).write(full, binaryRow{ID: 2, Mood: "ok", Raw: "0"}))
+		expect.NoError(t, mustStartIn[binaryRow](m, newJob(t), table, URL(db.url)).write(full, binaryRow{ID: 2, Mood: "ok", Raw: "0"}))
 		more := &textRow{
 			binaryRow: full, Price: 1999, Tags: []*string{new(`a,"b\`), nil, new("NULL")}, Matrix: [][]int{{1, 2}, {3, 4}}, Times: []time.Time{at},
 			Moods: []string{}, Wait: 90 * time.Minute, Address: netip.MustParseAddr("192.0.2.1"),
 		}
 		more.ID = 3
-		must(t, more.Exact.Scan("12345678901234567890.123"))
-		must(t, mustStartIn[*textRow](m, newJob(t), table, URL(db.url)).write(more))
+		expect.NoError(t, more.Exact.Scan("12345678901234567890.123"))
+		expect.NoError(t, mustStartIn[*textRow](m, newJob(t), table, URL(db.url)).write(more))
 
 		const wantFull = "ann|t|255|9223372036854775807|0.1|-Infinity|\\.\t\\N\r\né'|sad|\\x005c|ab000000-0000-0000-0000-000000000001|{\"a\": \"\\n\ufffd\"}|[1, 2]|" +
 			"1999-03-01|0044-03-15 12:00:00 BC|1969-12-31 22:59:59.123456+00|-7"
@@ -130,7 +131,7 @@ func TestRealChecksAtStart(t *testing.T) {
 		db.exec("GRANT SELECT, INSERT, UPDATE ON items TO " + role)
 		check("CREATE TABLE", "items", asRole, DeadLetterTable("dead"))
 		db.exec("GRANT CREATE ON SCHEMA " + role + " TO " + role)
-		must(t, mustStartIn[item](m, newJob(t), "items", asRole).write(items(1)...))
+		expect.NoError(t, mustStartIn[item](m, newJob(t), "items", asRole).write(items(1)...))
 		db.expect(itemIDs, "1")
 	})
 }
@@ -153,12 +154,12 @@ func TestRealUpsert(t *testing.T) {
 	}
 	eu, us := new("eu"), new("us")
 	const query = "SELECT concat_ws(' ', region, name, kept) FROM t ORDER BY region"
-	must(t, a.writer.Write([]row{{eu, "1", "a"}, {us, "1", "b"}, {eu, "1", "c"}}, make([]int64, 3)))
+	expect.NoError(t, a.writer.Write([]row{{eu, "1", "a"}, {us, "1", "b"}, {eu, "1", "c"}}, make([]int64, 3)))
 	db.expect(query)
-	must(t, a.writer.Write([]row{{us, "1.0", "d"}}, make([]int64, 1)))
+	expect.NoError(t, a.writer.Write([]row{{us, "1.0", "d"}}, make([]int64, 1)))
 	db.expect(query, "eu c 1", "us d 1")
 	db.exec("UPDATE t SET kept = 2")
-	must(t, a.write(row{eu, "1", "e"}))
+	expect.NoError(t, a.write(row{eu, "1", "e"}))
 	db.expect(query, "eu e 2", "us d 2")
 	err := a.write(row{nil, "1", "f"})
 	if e, ok := errors.AsType[*connector.RecordError](err); !ok || e.Key != "region=NULL, amount=1" {
@@ -170,7 +171,7 @@ func TestRealDurations(t *testing.T) {
 	t.Parallel()
 	type row struct{ Wait time.Duration }
 	db := newDB(t, "CREATE TABLE t (wait interval)")
-	must(t, mustStart(newJob(t), Sink[row]("t", URL(db.url))).write(row{math.MinInt64}, row{-time.Second}, row{time.Hour}, row{math.MaxInt64}))
+	expect.NoError(t, mustStart(newJob(t), Sink[row]("t", URL(db.url))).write(row{math.MinInt64}, row{-time.Second}, row{time.Hour}, row{math.MaxInt64}))
 	db.expect("SELECT wait::text FROM t ORDER BY t.wait", "-2562047:47:16.854775", "-00:00:01", "01:00:00", "2562047:47:16.854775")
 }
 
@@ -188,7 +189,7 @@ func TestRealNilSliceInANotNullColumn(t *testing.T) {
 		db := newDB(t, `CREATE DOMAIN words AS text[] NOT NULL; CREATE TABLE r (id int PRIMARY KEY, flags text[] NOT NULL, domain words, nullable text[],
 			bytes bytea NOT NULL, text text NOT NULL, list json NOT NULL, object jsonb NOT NULL, elements bytea[] NOT NULL, pointer text[] NOT NULL)`)
 		sink := mustStartIn[row](m, newJob(t), "r", URL(db.url))
-		must(t, sink.write(row{ID: 1, Elements: [][]byte{nil}, Pointer: new([]string)}))
+		expect.NoError(t, sink.write(row{ID: 1, Elements: [][]byte{nil}, Pointer: new([]string)}))
 		db.expect("SELECT r::text FROM r", `(1,{},{},,"\\x","",[],{},{NULL},{})`)
 		if err := sink.write(row{ID: 2}); err == nil || !strings.Contains(err.Error(), `"pointer"`) {
 			t.Errorf("a nil pointer gives %v, want an error for its column", err)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestRealParametersOfLibpq(t *testing.T) {
@@ -18,7 +19,7 @@ func TestRealParametersOfLibpq(t *testing.T) {
 	url := db.url + "&connect_timeout=20&keepalives=1&keepalives_idle=30&gssencmode=disable&hostaddr=127.0.0.1&ssl_min_protocol_version=TLSv1.2&fallback_application_name=a"
 	j := newJob(t)
 	wantWarnings := j.recordWarnings()
-	must(t, mustStart(j, Sink[item]("items", URL(url+"&tcp_user_timeout=5000&load_balance_hosts=random"))).write(items(1)...))
+	expect.NoError(t, mustStart(j, Sink[item]("items", URL(url+"&tcp_user_timeout=5000&load_balance_hosts=random"))).write(items(1)...))
 	wantWarnings("tcp_user_timeout", "load_balance_hosts")
 	db.expect(itemIDs, "1")
 }
@@ -50,7 +51,7 @@ func TestRealRotatedPassword(t *testing.T) {
 			default:
 				opts = []Option{URL(url + "&password=first")}
 			}
-			must(t, os.WriteFile(file, []byte(prefix+"first\n"), 0o600))
+			expect.NoError(t, os.WriteFile(file, []byte(prefix+"first\n"), 0o600))
 			a := mustStart(j, Sink[item]("items", opts...))
 			db.exec("ALTER ROLE " + role + " PASSWORD 'second'")
 			await(t, "the end of the sessions", func() bool {
@@ -62,8 +63,8 @@ func TestRealRotatedPassword(t *testing.T) {
 				return
 			}
 			j.awaitProblem("password authentication failed")
-			must(t, os.WriteFile(file, []byte(prefix+"second\n"), 0o600))
-			must(t, wait())
+			expect.NoError(t, os.WriteFile(file, []byte(prefix+"second\n"), 0o600))
+			expect.NoError(t, wait())
 			db.expect(itemIDs, "1")
 		})
 	}

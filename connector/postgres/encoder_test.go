@@ -15,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type wrappedTime struct{ time.Time }
@@ -113,7 +114,7 @@ func sampleEncoder(t testing.TB) *rowEncoder {
 			{Name: "at", Type: catalog.Type{OID: pgtype.TimestamptzOID}}, {Name: "note", Type: catalog.Type{Textual: true}},
 		}},
 	})
-	must(t, err)
+	expect.NoError(t, err)
 	return e
 }
 

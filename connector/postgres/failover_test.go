@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
 	"github.com/weirstream/weir/runner/embedded"
@@ -39,7 +40,7 @@ func testSilentFailover(t *testing.T, m mode, fault string) {
 		db = newPooledDB(t)
 	}
 	config, err := client.ParseConnectionString(db.url)
-	must(t, err)
+	expect.NoError(t, err)
 	server := client.JoinAddress(config.Host, config.Port)
 	proxy := tcpproxy.New(t, server)
 	url := URL(strings.Replace(db.url, server, proxy.Address+","+server, 1))
@@ -77,7 +78,7 @@ func testSilentFailover(t *testing.T, m mode, fault string) {
 	if took > 30*time.Second {
 		t.Error("the limit is 30s")
 	}
-	must(t, wait())
+	expect.NoError(t, wait())
 	db.expect("SELECT count(*)::text FROM items", "200")
 }
 
@@ -91,14 +92,14 @@ func TestRealSlowSilentServerIsReported(t *testing.T) {
 	wait := inBackground(func() error { return a.write(items(1)...) })
 	j.awaitProblem("a statement has not ended")
 	proxy.FailOver(db.address())
-	must(t, wait())
+	expect.NoError(t, wait())
 	db.expect(itemIDs, "1")
 }
 
 func TestRealSlowStatementIsNotInterrupted(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db := newDB(t, withTrigger(itemsTable+"; CREATE SEQUENCE tries", "BEFORE", "PERFORM nextval('tries'), pg_sleep(20)"))
-		must(t, mustStartIn[item](m, newJob(t), "items", URL(db.url)).write(items(1)...))
+		expect.NoError(t, mustStartIn[item](m, newJob(t), "items", URL(db.url)).write(items(1)...))
 		db.expect("SELECT last_value::text FROM tries", "1")
 	})
 }

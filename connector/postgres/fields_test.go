@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestNoFieldIsOmittedSilently(t *testing.T) {
@@ -109,7 +110,7 @@ func TestRealEmbeddedFields(t *testing.T) {
 	}
 	eachMode(t, func(t *testing.T, m mode) {
 		db := newDB(t, "CREATE TABLE t (id int PRIMARY KEY, base_id int, addr inet)")
-		must(t, mustStartIn[row](m, newJob(t), "t", URL(db.url)).write(row{base{9}, netip.MustParseAddr("192.0.2.1"), 1}))
+		expect.NoError(t, mustStartIn[row](m, newJob(t), "t", URL(db.url)).write(row{base{9}, netip.MustParseAddr("192.0.2.1"), 1}))
 		db.expect("SELECT t::text FROM t", "(1,9,192.0.2.1)")
 	})
 }

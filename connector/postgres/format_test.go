@@ -17,22 +17,22 @@ import (
 
 func stored(t testing.TB, name string) []byte {
 	data, err := os.ReadFile(filepath.Join("testdata", name))
-	must(t, err)
+	expect.NoError(t, err)
 	return data
 }
 
 func TestStoredRows(t *testing.T) {
 	var format codec.Format
-	must(t, json.Unmarshal(stored(t, "row-format-v1.json"), &format))
+	expect.NoError(t, json.Unmarshal(stored(t, "row-format-v1.json"), &format))
 	l, err := parseLayout(format)
-	must(t, err)
+	expect.NoError(t, err)
 	texts, err := l.texts(stored(t, "row-v1.bin"))
-	must(t, err)
+	expect.NoError(t, err)
 	if got := l.badRow(texts, nil, nil).record; got != `{"at":"2000-01-01 00:00:01.5Z","id":"7","name":"seven","note":null}` {
 		t.Errorf("the row is %s", got)
 	}
 	texts, err = l.texts(stored(t, "row-widened-v1.bin"))
-	must(t, err)
+	expect.NoError(t, err)
 	if *texts[0] != "9223372036854775808" {
 		t.Errorf("the widened value is %s", *texts[0])
 	}
@@ -55,10 +55,10 @@ func TestStoredRows(t *testing.T) {
 func TestStoredTables(t *testing.T) {
 	format := codec.Format{ID: "weir.postgres.tables", Version: 1, Schema: string(stored(t, "tables-format-v1.json"))}
 	tables, err := parseTables(format, []string{`"s"."b"`, `"new"`, `"a"`})
-	must(t, err)
+	expect.NoError(t, err)
 	row, ok := bytes.CutPrefix(stored(t, "tables-deletion-v1.bin"), tables[0].prefix)
 	texts, err := tables[0].layout.texts(row)
-	must(t, err)
+	expect.NoError(t, err)
 	if !ok || !isDeletion(row) || *texts[0] != "5000000000" || texts[1] != nil || tables[1].layout != nil {
 		t.Errorf("got %q in %v", row, tables)
 	}
@@ -116,7 +116,7 @@ func FuzzTransaction(f *testing.F) {
 			return
 		}
 		encoded, err := transactionCodec{}.Append(nil, decoded)
-		must(t, err)
+		expect.NoError(t, err)
 		again, err := transactionCodec{}.Decode(encoded)
 		if gid := []byte(decoded.String()); err != nil || again != decoded || len(gid) >= 200 || bytes.ContainsAny(gid, `'\%`) {
 			t.Errorf("%#v becomes %#v, error %v", decoded, again, err)

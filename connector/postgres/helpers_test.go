@@ -25,13 +25,6 @@ type item struct {
 	Name string
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func wantFatal(t *testing.T, err error, parts ...string) {
 	t.Helper()
 	if !errors.Is(err, connector.ErrFatal) {

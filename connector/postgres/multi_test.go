@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type child struct{ ID, Item int }
@@ -67,11 +68,11 @@ func TestRealChangesMatchAModel(t *testing.T) {
 			changes, rows = append(changes, c), append(rows, c.items...)
 		}
 		logged := a.mustPrepare(changes...)
-		must(t, upserts.write(rows...))
+		expect.NoError(t, upserts.write(rows...))
 		if round%4 == 0 {
 			a = mustStart(j, sink, logged...)
 		}
-		must(t, a.commit(logged))
+		expect.NoError(t, a.commit(logged))
 		var wantItems, wantChildren []string
 		for id := range names {
 			if names[id] != "" {
@@ -102,7 +103,7 @@ func TestRealTablesShareOneTransaction(t *testing.T) {
 	wantFatal(t, err, `no target for the rows of table "children"`)
 
 	a = mustStart(j, MultiSink(targets, URL(db.url), DeadLetterTable("dead")), logged...)
-	must(t, a.write(change{[]item{{ID: 1}, {4, "\x00"}}, []child{{3, 1 << 40}}}))
+	expect.NoError(t, a.write(change{[]item{{ID: 1}, {4, "\x00"}}, []child{{3, 1 << 40}}}))
 	db.expect(itemIDs, "1")
 	db.expect("SELECT concat_ws(' ', key, split_part(target_table, '.', 2), substring(reason FROM 'the deletion|the row|range|NUL')) FROM dead ORDER BY key",
 		`1 "items" the deletion`, `2 "children" the row`, `3 "children" range`, `4 "items" NUL`)
@@ -119,8 +120,8 @@ func TestRealDeletionFindsExactlyItsKey(t *testing.T) {
 	const gone = "\x00" // A deletion does not encode this field.
 	db := newDB(t, "CREATE TABLE t (code varchar(2), amount numeric(4, 1), note text NOT NULL, PRIMARY KEY (amount, code))")
 	a := mustStart(newJob(t), UpsertSink[row]("t", URL(db.url), DeleteWhen(func(r row) bool { return r.Note == gone })))
-	must(t, a.write(row{"ab", "1.26", "rounded"}, row{"ab", "2", "kept"}))
-	must(t, a.write(row{"ab", "1.26", gone}, row{"abc", "2", gone}))
+	expect.NoError(t, a.write(row{"ab", "1.26", "rounded"}, row{"ab", "2", "kept"}))
+	expect.NoError(t, a.write(row{"ab", "1.26", gone}, row{"abc", "2", gone}))
 	db.expect("SELECT note FROM t", "kept")
 }
 
@@ -141,13 +142,13 @@ func TestRealIgnoreConflicts(t *testing.T) {
 	sink := TwoPhaseSink[item]("items", URL(db.url), IgnoreConflicts())
 	a := mustStart(j, sink)
 	other, err := sink.NewWriter(j.context(1, 2))
-	must(t, err)
+	expect.NoError(t, err)
 	defer other.Close()
 	pending := a.mustPrepare(items(1, 3)...)
-	must(t, other.Write(items(3, 4), make([]int64, 2)))
+	expect.NoError(t, other.Write(items(3, 4), make([]int64, 2)))
 	more, err := other.PreCommit(j.checkpoint)
-	must(t, err)
-	must(t, a.commit(append(pending, more...)))
+	expect.NoError(t, err)
+	expect.NoError(t, a.commit(append(pending, more...)))
 	db.expect("SELECT name FROM items ORDER BY id", "first", "item 2", "item 3", "item 4")
 }
 
@@ -156,8 +157,8 @@ func TestRealOmittedCascadeIsReported(t *testing.T) {
 	db, j := newDB(t, strings.Replace(familyTables, "REFERENCES items", "REFERENCES items ON DELETE CASCADE", 1)), newJob(t)
 	wantWarnings := j.recordWarnings()
 	a := mustStart(j, MultiSink(familyTargets(), URL(db.url)))
-	must(t, a.write(change{items(1), []child{{1, 1}}}))
-	must(t, a.write(change{items: []item{{ID: 1}, {1, "again"}}}))
+	expect.NoError(t, a.write(change{items(1), []child{{1, 1}}}))
+	expect.NoError(t, a.write(change{items: []item{{ID: 1}, {1, "again"}}}))
 	db.expect("SELECT name FROM items JOIN children ON item = items.id", "again")
 	wantWarnings("ON DELETE")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -57,7 +58,7 @@ func TestRealMoneyWithTextMethodsInANumericColumn(t *testing.T) {
 			logged := health.NewContext(j.base.Ctx, health.NewMonitor(slog.New(slog.NewTextHandler(&log, nil))))
 			j.base.Ctx = jobcontext.With(logged, func(v *jobcontext.Values) { v.Postgres.NumericForm = form }) //nolint:fatcontext // Each iteration has its own job.
 			row := moneyRow{1, 1234, 5, sql.Null[money]{V: 6, Valid: true}, []money{7}, 1, 2, 3, slog.LevelError}
-			must(t, mustStartIn[written](m, j, "more", URL(db.url)).write(written{row, 4}))
+			expect.NoError(t, mustStartIn[written](m, j, "more", URL(db.url)).write(written{row, 4}))
 			db.expect("SELECT more::text FROM more", "(1,"+want+",1,2,3,4.00,8.00)")
 			if n := strings.Count(log.String(), "postgres.numeric-form=number"); form == "" && n != 4 || form != "" && n != 0 {
 				t.Errorf("the form %q has the log %s", form, &log)
@@ -72,7 +73,7 @@ func TestRealMoneyAsTheKeyOfATableSink(t *testing.T) {
 	type upsert = connector.Upsert[money, offer]
 	db := newDB(t, "CREATE TABLE offers (price numeric(9,2) PRIMARY KEY, limits numeric(9,2)[]); INSERT INTO offers VALUES (17)")
 	sink := mustStart(newJob(t), TableSink[money, offer]("offers", URL(db.url)))
-	must(t, sink.write(upsert{Key: 1700}, upsert{Key: 1234, Value: &offer{&[]*money{new(money(5)), nil}}}))
+	expect.NoError(t, sink.write(upsert{Key: 1700}, upsert{Key: 1234, Value: &offer{&[]*money{new(money(5)), nil}}}))
 	db.expect("SELECT price || ' ' || limits::text FROM offers", "12.34 {0.05,NULL}")
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // newPooledDB creates a database with the table items, and with a pool of its own in PgBouncer. The url of
@@ -22,7 +24,7 @@ func newPooledDB(t *testing.T) *testDB {
 	if os.IsNotExist(err) {
 		t.Skip("the server has no pooler: run postgres.sh pool")
 	}
-	must(t, err)
+	expect.NoError(t, err)
 	admin.exec("CREATE DATABASE " + admin.schema + " TEMPLATE template0")
 	admin.exec(fmt.Sprintf("ALTER DATABASE %[1]s SET statement_timeout = '1h'; ALTER DATABASE %[1]s SET synchronous_commit = off", admin.schema))
 	t.Cleanup(func() { admin.exec("DROP DATABASE " + admin.schema + " WITH (FORCE)") })
@@ -39,7 +41,7 @@ func (db *testDB) client(sql string) *pgx.Conn {
 	conn := db.connect()
 	db.t.Cleanup(func() { closeConn(conn) })
 	_, err := conn.Exec(db.context(), sql)
-	must(db.t, err)
+	expect.NoError(db.t, err)
 	return conn
 }
 
@@ -47,22 +49,22 @@ func TestRealPooler(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db, j := newPooledDB(t), newJob(t)
 		paused := mustStartIn[item](m, j, "items", URL(db.url))
-		must(t, paused.write(items(1)...))
+		expect.NoError(t, paused.write(items(1)...))
 
 		// The pool hands out the process that was used last.
 		neighbor := db.client("BEGIN; INSERT INTO items VALUES (-1)")
 		var settings string
-		must(t, neighbor.QueryRow(t.Context(), `SELECT concat_ws('|', current_setting('application_name'), current_setting('statement_timeout'),
+		expect.NoError(t, neighbor.QueryRow(t.Context(), `SELECT concat_ws('|', current_setting('application_name'), current_setting('statement_timeout'),
 			current_setting('synchronous_commit'))`).Scan(&settings))
 		if settings != "|1h|off" {
 			t.Errorf("another client has the settings %s", settings)
 		}
 		s, _, err := newConfig(m, reflect.TypeFor[item](), "items", []Option{URL(db.url)}).open(t.Context(), j.context(0, 1), false)
-		must(t, err)
+		expect.NoError(t, err)
 		defer s.close()
-		must(t, s.begin(t.Context()))
+		expect.NoError(t, s.begin(t.Context()))
 		_, err = s.exec(t.Context(), "INSERT INTO items VALUES (3)")
-		must(t, err)
+		expect.NoError(t, err)
 
 		wantWarnings := j.recordWarnings()
 		a := mustStartIn[item](m, j, "items", URL(db.url))
@@ -70,7 +72,7 @@ func TestRealPooler(t *testing.T) {
 		if s.conn.Ping(t.Context()) == nil {
 			t.Error("a transaction of the earlier attempt has survived")
 		}
-		must(t, a.write(items(2, 3)...))
+		expect.NoError(t, a.write(items(2, 3)...))
 		// The engine publishes nothing for a fenced write-ahead sink.
 		if m != writeAheadMode {
 			if err := paused.write(item{2, "old"}); !errors.Is(err, errFenced) {
@@ -78,13 +80,13 @@ func TestRealPooler(t *testing.T) {
 			}
 		}
 		_, err = neighbor.Exec(t.Context(), "ROLLBACK")
-		must(t, err)
+		expect.NoError(t, err)
 
 		db.exec("SET application_name = 'migration'; BEGIN; LOCK items")
 		wait := inBackground(func() error { return a.write(items(4)...) })
 		j.awaitProblem("application 'migration'")
 		db.exec("COMMIT")
-		must(t, wait())
+		expect.NoError(t, wait())
 		db.expect("SELECT name FROM items ORDER BY id", "item 1", "item 2", "item 3", "item 4")
 	})
 }
@@ -98,7 +100,7 @@ func TestRealClientWithAnInheritedNameSurvives(t *testing.T) {
 			client := db.client("SET application_name = '" + applicationName(j.base.LineageID, 0, "RELEASED") + "'; BEGIN; INSERT INTO items VALUES (1)")
 			mustStartIn[item](m, j, "items", URL(url))
 			_, err := client.Exec(t.Context(), "ROLLBACK")
-			must(t, err)
+			expect.NoError(t, err)
 			wantWarnings("62153cb")
 		}
 	})
@@ -114,13 +116,13 @@ func TestRealPoolerKeepsPreparedTransactions(t *testing.T) {
 	a := mustStart(j, sink, restored...)
 
 	other, err := sink.NewWriter(j.context(1, 2))
-	must(t, err)
+	expect.NoError(t, err)
 	defer other.Close()
 	pending := a.mustPrepare(items(3)...)
-	must(t, other.Write(items(3, 4), make([]int64, 2)))
+	expect.NoError(t, other.Write(items(3, 4), make([]int64, 2)))
 	more, err := other.PreCommit(j.checkpoint)
-	must(t, err)
-	must(t, a.commit(append(pending, more...)))
+	expect.NoError(t, err)
+	expect.NoError(t, a.commit(append(pending, more...)))
 	db.expect(itemIDs, "1", "3", "4")
 	db.expect("SELECT key FROM dead", "3")
 	db.expect("SELECT gid FROM pg_prepared_xacts WHERE database = current_database()")
@@ -134,7 +136,7 @@ func TestRealMoveToAndFromAPoolerFences(t *testing.T) {
 		for i, urls := range [][2]string{{direct, db.url}, {db.url, direct}} {
 			j := newJob(t)
 			paused := mustStartIn[item](m, j, "items", URL(urls[0]))
-			must(t, mustStartIn[item](m, j, "items", URL(urls[1])).write(items(1)...))
+			expect.NoError(t, mustStartIn[item](m, j, "items", URL(urls[1])).write(items(1)...))
 			if err := paused.write(item{1, "old"}); !errors.Is(err, errFenced) {
 				t.Errorf("%s, move %d: the earlier attempt gets %v", m, i, err)
 			}

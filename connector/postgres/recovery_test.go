@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -32,7 +33,7 @@ func TestRealTableAndStructChangeWhileRowsWait(t *testing.T) {
 	_, err := start(j, sink, logged...)
 	wantFatal(t, err, "the table has changed", `no column "name"`)
 	db.exec("ALTER TABLE items ADD name text")
-	must(t, mustStart(j, sink, logged...).write(renamed{2.5, "new"}))
+	expect.NoError(t, mustStart(j, sink, logged...).write(renamed{2.5, "new"}))
 	db.expect("SELECT concat_ws(' ', id, name, title) FROM items ORDER BY id", "1 item 1", "2 item 2", "2.5 new")
 }
 
@@ -41,8 +42,8 @@ func TestRealMarkerGoesBackwards(t *testing.T) {
 	db, j := newDB(t, itemsTable), newJob(t)
 	sink := Sink[item]("items", URL(db.url), MarkerTable("progress"))
 	a := mustStart(j, sink)
-	must(t, a.write(items(1)...))
-	must(t, a.write(items(2)...))
+	expect.NoError(t, a.write(items(1)...))
+	expect.NoError(t, a.write(items(2)...))
 	db.exec("DELETE FROM items WHERE id = 2; UPDATE progress SET marker = 1000001")
 	wantFatal(t, a.write(items(3)...), "gone backwards")
 	_, err := start(j, sink)
@@ -53,7 +54,7 @@ func TestRealMarkerGoesBackwards(t *testing.T) {
 func TestRealCommitsAreSynchronous(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db := newDB(t, "CREATE TABLE items (id int PRIMARY KEY, name text, setting text DEFAULT current_setting('synchronous_commit'))")
-		must(t, mustStartIn[item](m, newJob(t), "items", URL(db.url+"&synchronous_commit=off")).write(items(1)...))
+		expect.NoError(t, mustStartIn[item](m, newJob(t), "items", URL(db.url+"&synchronous_commit=off")).write(items(1)...))
 		db.expect("SELECT setting FROM items", "on")
 	})
 }
@@ -62,7 +63,7 @@ func TestRealTimeoutsAreOff(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db := newDB(t, `CREATE TABLE items (id int PRIMARY KEY, name text,
 			settings text DEFAULT current_setting('statement_timeout') || ' ' || current_setting('idle_in_transaction_session_timeout'))`)
-		must(t, mustStartIn[item](m, newJob(t), "items", URL(db.url+"&statement_timeout=1h&idle_in_transaction_session_timeout=1h")).write(items(1)...))
+		expect.NoError(t, mustStartIn[item](m, newJob(t), "items", URL(db.url+"&statement_timeout=1h&idle_in_transaction_session_timeout=1h")).write(items(1)...))
 		db.expect("SELECT settings FROM items", "0 0")
 	})
 }
@@ -74,7 +75,7 @@ func TestRealOnlySessionsOfEarlierAttemptsAreEnded(t *testing.T) {
 			conn := db.connect()
 			t.Cleanup(func() { closeConn(conn) })
 			_, err := conn.Exec(t.Context(), fmt.Sprintf("SET application_name = '%s'; BEGIN; INSERT INTO items VALUES (%d)", applicationName(lineage, attempt, directPrefix+"token"), id))
-			must(t, err)
+			expect.NoError(t, err)
 			return func() bool { return conn.Ping(t.Context()) == nil }
 		}
 		j.base.AttemptNumber = 4
@@ -84,7 +85,7 @@ func TestRealOnlySessionsOfEarlierAttemptsAreEnded(t *testing.T) {
 			t.Error("the session of the earlier attempt has survived the start")
 		}
 		late := hold(j.base.LineageID, 3, 2)
-		must(t, a.write(items(1, 2)...))
+		expect.NoError(t, a.write(items(1, 2)...))
 		if late() || !newer() || !otherJob() {
 			t.Errorf("alive: late session of an earlier attempt %v, newer attempt %v, other job %v", late(), newer(), otherJob())
 		}
@@ -97,7 +98,7 @@ func TestRealFencedUpsertDoesNotOverwrite(t *testing.T) {
 	db, j := newDB(t, itemsTable), newJob(t)
 	sink := UpsertSink[item]("items", URL(db.url))
 	paused := mustStart(j, sink)
-	must(t, mustStart(j, sink).write(item{1, "new"}))
+	expect.NoError(t, mustStart(j, sink).write(item{1, "new"}))
 	if err := paused.write(item{1, "old"}); !errors.Is(err, errFenced) {
 		t.Errorf("got %v", err)
 	}
@@ -112,7 +113,7 @@ func TestRealLockWaitIsReported(t *testing.T) {
 		wait := inBackground(func() error { return a.write(items(1)...) })
 		j.awaitProblem("application 'migration'")
 		db.exec("COMMIT")
-		must(t, wait())
+		expect.NoError(t, wait())
 		db.expect(itemIDs, "1")
 	})
 }
@@ -148,7 +149,7 @@ func TestRealJobSurvivesServerCrash(t *testing.T) {
 	server.run("crash")
 	close(crashed)
 	server.restart(db)
-	must(t, wait())
+	expect.NoError(t, wait())
 	for _, table := range []string{"logged", "prepared", "items"} {
 		db.expect("SELECT concat_ws(' ', count(*), count(DISTINCT id)) FROM "+table, "2000 2000")
 	}
@@ -173,7 +174,7 @@ func TestRealServerOutageAndSettings(t *testing.T) {
 	j.awaitProblem("connection refused")
 	server.restart(db)
 	for _, wait := range waits {
-		must(t, wait())
+		expect.NoError(t, wait())
 	}
 	db.expect(itemIDs, "1", "2", "3")
 
@@ -183,7 +184,7 @@ func TestRealServerOutageAndSettings(t *testing.T) {
 	if _, err := prepared.prepare(items(6)...); err == nil || !strings.Contains(err.Error(), "raise max_prepared_transactions") {
 		t.Errorf("with all slots in use: %v", err)
 	}
-	must(t, prepared.commit(pending))
+	expect.NoError(t, prepared.commit(pending))
 	db.exec("ALTER SYSTEM SET max_prepared_transactions = 0")
 	server.restart(db)
 	_, err = start(newJob(t), sink)
@@ -197,7 +198,7 @@ func TestRealPreparedTransactionOutcomes(t *testing.T) {
 	a := mustStart(j, sink)
 	first, second, lost := a.mustPrepare(items(1)...), a.mustPrepare(items(2)...), a.mustPrepare(items(3)...)
 	a.mustPrepare(items(4)...) // Its checkpoint does not complete.
-	must(t, a.commit(first))
+	expect.NoError(t, a.commit(first))
 	db.exec("ROLLBACK PREPARED '" + lost[0].String() + "'")
 
 	role := db.schema
@@ -240,7 +241,7 @@ func TestRealTwoPhaseDetectsLostCommit(t *testing.T) {
 	db := newDB(t, itemsTable)
 	a := mustStart(newJob(t), TwoPhaseSink[item]("items", URL(db.url)))
 	for id := range 3 {
-		must(t, a.write(items(id)...))
+		expect.NoError(t, a.write(items(id)...))
 	}
 	db.expect("SELECT marker::text FROM weir_markers", "3")
 	db.exec("DELETE FROM weir_markers; SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'weir:" + shortID(a.ctx.Lineage()) + ":%'")
@@ -254,7 +255,7 @@ func TestRealPrepareOfFailedTransactionFails(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, itemsTable)
 	a := mustStart(newJob(t), TwoPhaseSink[item]("items", URL(db.url)))
-	must(t, a.send(items(1)...))
+	expect.NoError(t, a.send(items(1)...))
 	p := a.writer.(twoPhaseWriter[item]).participant
 	if _, err := p.session.exec(t.Context(), "SELECT 1/0"); err == nil {
 		t.Fatal("the statement has not failed")
@@ -270,21 +271,21 @@ func TestRealTwoPhaseConflictsDoNotDeadlock(t *testing.T) {
 	sink := TwoPhaseSink[item]("items", URL(db.url), DeadLetterTable("dead"))
 	a := mustStart(j, sink)
 	other, err := sink.NewWriter(j.context(1, 2))
-	must(t, err)
+	expect.NoError(t, err)
 	defer other.Close()
 
 	// The first subtask has prepared the same keys for the checkpoint that the other one has yet to reach.
 	pending := a.mustPrepare(items(1, 2)...)
-	must(t, other.Write(items(3, 1, 4, 2), make([]int64, 4)))
+	expect.NoError(t, other.Write(items(3, 1, 4, 2), make([]int64, 4)))
 	more, err := other.PreCommit(j.checkpoint)
-	must(t, err)
+	expect.NoError(t, err)
 
 	// The next transaction waits for a key until the checkpoint is committed.
 	wait := inBackground(func() error { return a.send(items(4, 5)...) })
 	j.awaitProblem("prepared transaction")
-	must(t, a.commit(append(pending, more...)))
-	must(t, wait())
-	must(t, a.write())
+	expect.NoError(t, a.commit(append(pending, more...)))
+	expect.NoError(t, wait())
+	expect.NoError(t, a.write())
 	db.expect(itemIDs, "1", "2", "3", "4", "5")
 	db.expect("SELECT key || ' ' || substring(reason FROM 'same checkpoint|duplicate key') FROM dead ORDER BY key", "1 same checkpoint", "2 same checkpoint", "4 duplicate key")
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // member is a row of the table members. A test chooses the type and the constraints of the column name.
@@ -72,9 +73,9 @@ func TestRealRowsSwapAUniqueValue(t *testing.T) {
 			t.Parallel()
 			db := newDB(t, membersTable(c.column, "")+c.setup)
 			a := startMembers(t, db)
-			must(t, a.write(named(1, c.a), named(2, c.b)))
+			expect.NoError(t, a.write(named(1, c.a), named(2, c.b)))
 			db.exec("INSERT INTO posts VALUES (1), (2)")
-			must(t, a.write(named(1, c.b), named(2, c.a)))
+			expect.NoError(t, a.write(named(1, c.b), named(2, c.a)))
 			db.expect(memberRows, "1 "+c.b, "2 "+c.a)
 			db.expect("SELECT count(*)::text FROM posts", "2")
 		})
@@ -93,7 +94,7 @@ func TestRealImpossibleSwapNamesTheConstraint(t *testing.T) {
 		db, j := newDB(t, membersTable("bool NOT NULL CONSTRAINT u UNIQUE", "")+setup), newJob(t)
 		sink := TableSink[int, member]("members", URL(db.url))
 		a := mustStart(j, sink)
-		must(t, a.write(named(1, "t"), named(2, "f")))
+		expect.NoError(t, a.write(named(1, "t"), named(2, "f")))
 		logged := a.mustPrepare(named(1, "f"), named(2, "t"))
 		err := a.commit(logged)
 		if wantFatal(t, err, "DEFERRABLE"); strings.Contains(err.Error(), "DeadLetterTable") || strings.Contains(err.Error(), "bad-records") {
@@ -117,9 +118,9 @@ func TestRealReferencesFollowASwappedValue(t *testing.T) {
 			t.Parallel()
 			db := newDB(t, setup)
 			a := startMembers(t, db)
-			must(t, a.write(named(1, "a"), named(2, "b")))
+			expect.NoError(t, a.write(named(1, "a"), named(2, "b")))
 			db.exec("INSERT INTO posts VALUES (1, 'a'), (2, 'b')")
-			must(t, a.write(named(1, "b"), named(2, "a")))
+			expect.NoError(t, a.write(named(1, "b"), named(2, "a")))
 			db.expect("SELECT concat_ws(' ', id, author) FROM posts ORDER BY id", "1 b", "2 a")
 		})
 	}
@@ -129,7 +130,7 @@ func TestRealSwapDoesNotCascadeFromAPartition(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, partitionedMembers("bool NOT NULL")+"CREATE TABLE posts (member int REFERENCES rest ON DELETE CASCADE)")
 	a := startMembers(t, db)
-	must(t, a.write(named(1, "t"), named(2, "f")))
+	expect.NoError(t, a.write(named(1, "t"), named(2, "f")))
 	db.exec("INSERT INTO posts VALUES (1), (2)")
 	err := a.write(named(1, "f"), named(2, "t"))
 	db.expect("SELECT count(*)::text FROM posts", "2")
@@ -141,10 +142,10 @@ func TestRealCascadingUpdateDoesNotChangeAWrittenRow(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, membersTable("int NOT NULL UNIQUE", "REFERENCES members (name) ON UPDATE CASCADE"))
 	a := startMembers(t, db)
-	must(t, a.write(named(1, "10"), named(2, "20"), childOf(3, "30", 10), childOf(4, "40", 20)))
-	must(t, a.write(childOf(3, "30", 20), childOf(4, "40", 10), named(1, "20"), named(2, "10")))
+	expect.NoError(t, a.write(named(1, "10"), named(2, "20"), childOf(3, "30", 10), childOf(4, "40", 20)))
+	expect.NoError(t, a.write(childOf(3, "30", 20), childOf(4, "40", 10), named(1, "20"), named(2, "10")))
 	db.expect(memberRows, "1 20", "2 10", "3 30 20", "4 40 10")
-	must(t, a.write(named(1, "50"), named(2, "20"), childOf(3, "30", 50), childOf(4, "40", 20)))
+	expect.NoError(t, a.write(named(1, "50"), named(2, "20"), childOf(3, "30", 50), childOf(4, "40", 20)))
 	db.expect(memberRows, "1 50", "2 20", "3 30 50", "4 40 20")
 }
 
@@ -155,9 +156,9 @@ func TestRealDeletedRowOfATreeHandsOverItsValue(t *testing.T) {
 		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen VALUES (OLD.name); RETURN NULL; END';
 		CREATE TRIGGER t AFTER DELETE ON members FOR EACH ROW EXECUTE FUNCTION f()`)
 	a := startMembers(t, db)
-	must(t, a.write(named(1, "a"), childOf(2, "b", 1), named(3, "c"), childOf(4, "d", 3), childOf(5, "e", 4), childOf(6, "f", 5)))
+	expect.NoError(t, a.write(named(1, "a"), childOf(2, "b", 1), named(3, "c"), childOf(4, "d", 3), childOf(5, "e", 4), childOf(6, "f", 5)))
 	// Row 3 can go only after row 5 has moved to row 7, which needs the name of row 1.
-	must(t, a.write(named(8, "c"), childOf(5, "e", 7), named(7, "a"), memberChange{Key: 1}, memberChange{Key: 2}, memberChange{Key: 3}, memberChange{Key: 4}))
+	expect.NoError(t, a.write(named(8, "c"), childOf(5, "e", 7), named(7, "a"), memberChange{Key: 1}, memberChange{Key: 2}, memberChange{Key: 3}, memberChange{Key: 4}))
 	db.expect(memberRows, "5 e 7", "6 f 5", "7 a", "8 c")
 	db.expect("SELECT name FROM seen ORDER BY 1", "a", "b", "c", "d")
 }
@@ -174,8 +175,8 @@ func TestRealDeletionDoesNotCascadeToARowWhoseMoveIsADeadLetter(t *testing.T) {
 			t.Parallel()
 			db := newDB(t, membersTable("text NOT NULL UNIQUE CHECK (name <> 'bad')", "REFERENCES members ON DELETE CASCADE"))
 			a := startMembers(t, db, DeadLetterTable("dead"))
-			must(t, a.write(named(1, "a"), childOf(2, "b", 1), childOf(3, "c", 2), childOf(4, "d", 3), named(5, "e"), childOf(6, "f", 1), childOf(7, "g", 6)))
-			must(t, a.write(memberChange{Key: 6}, memberChange{Key: 1}, move, memberChange{Key: 7}, memberChange{Key: 2}))
+			expect.NoError(t, a.write(named(1, "a"), childOf(2, "b", 1), childOf(3, "c", 2), childOf(4, "d", 3), named(5, "e"), childOf(6, "f", 1), childOf(7, "g", 6)))
+			expect.NoError(t, a.write(memberChange{Key: 6}, memberChange{Key: 1}, move, memberChange{Key: 7}, memberChange{Key: 2}))
 			db.expect(memberRows, "1 a", "2 b 1", "3 c 2", "4 d 3", "5 e")
 			db.expect("SELECT concat_ws(' ', key, reason LIKE '%ON DELETE CASCADE%') FROM dead ORDER BY key", "1 t", "2 t", "3 f")
 		})
@@ -187,8 +188,8 @@ func TestRealCascadeToARowThatTheJobHasNotDeletedIsReported(t *testing.T) {
 	db, j := newDB(t, membersTable("text", "REFERENCES members ON DELETE CASCADE")), newJob(t)
 	wantWarnings := j.recordWarnings()
 	a := mustStart(j, TableSink[int, member]("members", URL(db.url)))
-	must(t, a.write(named(1, "a"), childOf(2, "b", 1), named(3, "c"), childOf(4, "d", 3)))
-	must(t, a.write(memberChange{Key: 1}, memberChange{Key: 2}, memberChange{Key: 3}))
+	expect.NoError(t, a.write(named(1, "a"), childOf(2, "b", 1), named(3, "c"), childOf(4, "d", 3)))
+	expect.NoError(t, a.write(memberChange{Key: 1}, memberChange{Key: 2}, memberChange{Key: 3}))
 	db.expect(memberRows)
 	wantWarnings("ON DELETE CASCADE", "deletions=1 firstKey=3")
 }
@@ -202,8 +203,8 @@ func TestRealTreeWithAForeignKeyOfAPartition(t *testing.T) {
 			t.Parallel()
 			db := newDB(t, partitionedMembers("text")+"ALTER TABLE "+c.from+" ADD FOREIGN KEY (parent) REFERENCES "+c.to+" ON DELETE CASCADE")
 			a := mustStart(newJob(t), TableSink[int, member](c.sink, URL(db.url)))
-			must(t, a.write(named(1, "a"), childOf(2, "b", 1), childOf(3, "c", 2), named(4, "d")))
-			must(t, a.write(memberChange{Key: 1}, childOf(2, "b", 5), named(5, "a")))
+			expect.NoError(t, a.write(named(1, "a"), childOf(2, "b", 1), childOf(3, "c", 2), named(4, "d")))
+			expect.NoError(t, a.write(memberChange{Key: 1}, childOf(2, "b", 5), named(5, "a")))
 			db.expect(memberRows, "2 b 5", "3 c 2", "4 d", "5 a")
 		})
 	}
@@ -217,8 +218,8 @@ func TestRealDeletionDoesNotChangeARowThatRefersToItsSuccessor(t *testing.T) {
 			t.Parallel()
 			db := newDB(t, membersTable("int NOT NULL UNIQUE", "REFERENCES members (name) ON DELETE "+action))
 			a := startMembers(t, db)
-			must(t, a.write(named(1, "10")))
-			must(t, a.write(memberChange{Key: 1}, named(2, "10"), childOf(3, "30", 10)))
+			expect.NoError(t, a.write(named(1, "10")))
+			expect.NoError(t, a.write(memberChange{Key: 1}, named(2, "10"), childOf(3, "30", 10)))
 			db.expect(memberRows, "2 10", "3 30 10")
 		})
 	}
@@ -230,8 +231,8 @@ func TestRealTriggersSeeNoTemporaryValueOfAHandover(t *testing.T) {
 		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO seen VALUES (NEW.name); RETURN CASE WHEN length(OLD.name) = 1 THEN NEW END; END';
 		CREATE TRIGGER t BEFORE UPDATE ON members FOR EACH ROW EXECUTE FUNCTION f()`)
 	a := startMembers(t, db)
-	must(t, a.write(named(1, "a")))
-	must(t, a.write(named(2, "a"), named(1, "b")))
+	expect.NoError(t, a.write(named(1, "a")))
+	expect.NoError(t, a.write(named(2, "a"), named(1, "b")))
 	db.expect("SELECT name FROM seen", "b")
 	wantFatal(t, a.write(named(1, "a"), named(2, "b")), "would keep a temporary value")
 	db.expect(memberRows, "1 b", "2 a")
@@ -241,9 +242,9 @@ func TestRealOnlyTheInvalidRowsOfASwapAreDeadLetters(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, membersTable("text NOT NULL UNIQUE CHECK (name <> 'bad')", "REFERENCES members"))
 	a := startMembers(t, db, DeadLetterTable("dead"))
-	must(t, a.write(named(1, "a"), named(2, "b"), named(3, "c"), named(4, "d"), named(5, "e"), named(6, "f")))
+	expect.NoError(t, a.write(named(1, "a"), named(2, "b"), named(3, "c"), named(4, "d"), named(5, "e"), named(6, "f")))
 	// Row 5 cannot take the value of row 6, and so keeps the value that row 4 wants.
-	must(t, a.write(named(1, "b"), named(7, "c"), named(8, "bad"), childOf(9, "g", 99), named(2, "a"), named(4, "e"), named(5, "f")))
+	expect.NoError(t, a.write(named(1, "b"), named(7, "c"), named(8, "bad"), childOf(9, "g", 99), named(2, "a"), named(4, "e"), named(5, "f")))
 	db.expect(memberRows, "1 b", "2 a", "3 c", "4 d", "5 e", "6 f")
 	db.expect("SELECT key FROM dead ORDER BY key", "4", "5", "7", "8", "9")
 }
@@ -252,12 +253,12 @@ func TestRealLaterChangeSupersedesAPostponedRow(t *testing.T) {
 	t.Parallel()
 	db := newDB(t, membersTable("text NOT NULL UNIQUE", ""))
 	a := startMembers(t, db)
-	must(t, a.write(named(1, "a")))
+	expect.NoError(t, a.write(named(1, "a")))
 	changes := []memberChange{named(2, "a"), named(3, "a")}
 	for i := range searchRows {
 		changes = append(changes, memberChange{Key: 10 + i})
 	}
-	must(t, a.write(append(changes, named(1, "b"), named(2, "c"), memberChange{Key: 3})...))
+	expect.NoError(t, a.write(append(changes, named(1, "b"), named(2, "c"), memberChange{Key: 3})...))
 	db.expect(memberRows, "1 b", "2 c")
 }
 
@@ -307,7 +308,7 @@ func TestRealTableSinkDoesNotWaitForAPartitionThatItDoesNotWrite(t *testing.T) {
 	a := startMembers(t, db)
 	db.exec("BEGIN; LOCK TABLE old")
 	defer db.exec("ROLLBACK")
-	must(t, a.write(named(1, "a")))
+	expect.NoError(t, a.write(named(1, "a")))
 	db.expect("SELECT name FROM rest", "a")
 }
 
@@ -333,8 +334,8 @@ func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 			var writers []connector.Writer[memberChange, writeahead.Committable]
 			for i := range 3 {
 				w, err := sink.NewWriter(j.context(i, 3))
-				must(t, err)
-				t.Cleanup(func() { must(t, w.Close()) })
+				expect.NoError(t, err)
+				t.Cleanup(func() { expect.NoError(t, w.Close()) })
 				writers = append(writers, w)
 			}
 			var state map[int]memberChange
@@ -342,18 +343,18 @@ func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 				next := randomMembers(random, state, size)
 				for _, id := range random.Perm(slices.Max(c.sizes)) {
 					if next[id].Value != state[id].Value {
-						must(t, writers[id%3].Write([]memberChange{{Key: id, Value: next[id].Value}}, []int64{0}))
+						expect.NoError(t, writers[id%3].Write([]memberChange{{Key: id, Value: next[id].Value}}, []int64{0}))
 					}
 				}
 				j.checkpoint++
 				var logged []writeahead.Committable
 				for _, w := range writers {
-					must(t, w.Flush(a.ctx.Ctx))
+					expect.NoError(t, w.Flush(a.ctx.Ctx))
 					more, err := w.PreCommit(j.checkpoint)
-					must(t, err)
+					expect.NoError(t, err)
 					logged = append(logged, more...)
 				}
-				must(t, a.commit(logged))
+				expect.NoError(t, a.commit(logged))
 				var want []string
 				for _, id := range slices.Sorted(maps.Keys(next)) {
 					want = append(want, fmt.Sprint(id, " ", next[id].Value.Name, " ", *next[id].Value.Parent))
@@ -382,11 +383,11 @@ func TestRealTableSinkAcceptsValidStatesWithCascadingUpdates(t *testing.T) {
 					changes[at].Key = id
 					if row := rows[id].Value; row != nil {
 						parent, err := strconv.Atoi(rows[*row.Parent].Value.Name)
-						must(t, err)
+						expect.NoError(t, err)
 						changes[at], want = childOf(id, row.Name, parent), append(want, fmt.Sprint(id, " ", row.Name, " ", parent))
 					}
 				}
-				must(t, a.write(changes...))
+				expect.NoError(t, a.write(changes...))
 				db.expect(memberRows, want...)
 			}
 		})

@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // testDB is an empty schema on a real server.
@@ -47,7 +48,7 @@ func newDB(t *testing.T, setup string) *testDB { return newDBOn(t, serverDir(t),
 func newDBOn(t *testing.T, dir, setup string) *testDB {
 	t.Helper()
 	url, err := os.ReadFile(filepath.Join(dir, "url"))
-	must(t, err)
+	expect.NoError(t, err)
 	db := &testDB{t: t, schema: "test_" + strings.ToLower(rand.Text()[:12])}
 	db.url = strings.TrimSpace(string(url)) + "&search_path=" + db.schema
 	db.conn = db.connect()
@@ -67,7 +68,7 @@ func (db *testDB) context() context.Context { return context.WithoutCancel(db.t.
 
 func (db *testDB) connect() *pgx.Conn {
 	conn, err := pgx.Connect(db.context(), db.url)
-	must(db.t, err)
+	expect.NoError(db.t, err)
 	return conn
 }
 
@@ -76,14 +77,14 @@ func closeConn(conn *pgx.Conn) { (&client.Connection{Conn: conn}).CloseAndWait()
 func (db *testDB) exec(sql string) {
 	db.t.Helper()
 	_, err := db.conn.Exec(db.context(), sql)
-	must(db.t, err)
+	expect.NoError(db.t, err)
 }
 
 func (db *testDB) texts(sql string) []string {
 	db.t.Helper()
 	rows, _ := db.conn.Query(db.context(), sql, pgx.QueryExecModeSimpleProtocol)
 	texts, err := pgx.CollectRows(rows, pgx.RowTo[string])
-	must(db.t, err)
+	expect.NoError(db.t, err)
 	return texts
 }
 
@@ -109,8 +110,8 @@ type privateServer struct {
 
 func freePort(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, listener.Close())
+	expect.NoError(t, err)
+	expect.NoError(t, listener.Close())
 	return strconv.Itoa(listener.Addr().(*net.TCPAddr).Port)
 }
 
@@ -207,7 +208,7 @@ func start[T, C any](j *job, sink connector.Sink[T, C], restored ...C) (_ *attem
 		return nil, err
 	}
 	if a.committer != nil {
-		j.t.Cleanup(func() { must(j.t, a.committer.Close()) })
+		j.t.Cleanup(func() { expect.NoError(j.t, a.committer.Close()) })
 		if err := a.commit(restored); err != nil {
 			return nil, err
 		}
@@ -218,14 +219,14 @@ func start[T, C any](j *job, sink connector.Sink[T, C], restored ...C) (_ *attem
 	if a.writer, err = sink.NewWriter(a.ctx); err != nil {
 		return nil, err
 	}
-	j.t.Cleanup(func() { must(j.t, a.writer.Close()) })
+	j.t.Cleanup(func() { expect.NoError(j.t, a.writer.Close()) })
 	return a, nil
 }
 
 func mustStart[T, C any](j *job, sink connector.Sink[T, C], restored ...C) *attempt[T, C] {
 	j.t.Helper()
 	a, err := start(j, sink, restored...)
-	must(j.t, err)
+	expect.NoError(j.t, err)
 	return a
 }
 
@@ -252,7 +253,7 @@ func (a *attempt[T, C]) prepare(records ...T) ([]C, error) {
 func (a *attempt[T, C]) mustPrepare(records ...T) []C {
 	a.t.Helper()
 	committables, err := a.prepare(records...)
-	must(a.t, err)
+	expect.NoError(a.t, err)
 	return committables
 }
 
@@ -293,7 +294,7 @@ func startIn[T any](m mode, j *job, table string, opts ...Option) (anyAttempt[T]
 func mustStartIn[T any](m mode, j *job, table string, opts ...Option) anyAttempt[T] {
 	j.t.Helper()
 	a, err := startIn[T](m, j, table, opts...)
-	must(j.t, err)
+	expect.NoError(j.t, err)
 	return a
 }
 

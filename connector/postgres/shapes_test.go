@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/gotype/dump"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // TestStructShapesInEveryFormat sends each shape through every sink and its source. It is in this
@@ -101,7 +102,7 @@ func checkShape[T any](t *testing.T, record T, wantFields string, refused refusa
 		}
 	}
 	r, err := column.NewRecordType(reflect.TypeFor[T]())
-	must(t, err)
+	expect.NoError(t, err)
 	var fields []string
 	for _, f := range r.Fields {
 		value := reflect.NewAt(f.Type, f.In(reflect.ValueOf(&record).UnsafePointer())).Elem()
@@ -120,9 +121,9 @@ func throughFile[T any](t *testing.T, sink filesink.Format[T], source file.Forma
 			return nil, err
 		}
 		_, err = e.Encode([]T{record})
-		must(t, errors.Join(err, e.Close()))
+		expect.NoError(t, errors.Join(err, e.Close()))
 		run, err := connectortest.StartSource(file.Source("part", source, file.In(file.FS(fstest.MapFS{"part": {Data: content.Bytes()}}))), 1, nil, nil)
-		must(t, err)
+		expect.NoError(t, err)
 		defer run.Close()
 		err = run.Run(t.Context())
 		return run.Values(), err

@@ -21,6 +21,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -96,8 +97,8 @@ func runCopier(t *testing.T, arguments string) {
 	var parallelism int
 	var copiesEvery bool
 	_, err := fmt.Sscan(arguments, &url, &dir, &slot, &parallelism, &copiesEvery)
-	must(t, err)
-	must(t, jobtest.Job(t, embedded.Options{
+	expect.NoError(t, err)
+	expect.NoError(t, jobtest.Job(t, embedded.Options{
 		Parallelism: parallelism, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: dir, Interval: 30 * time.Millisecond},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
 	}, func(j *stream.Job) {
@@ -133,7 +134,7 @@ func (c *copyTest) start() {
 	c.job, c.ended = exec.CommandContext(c.t.Context(), os.Args[0], "-test.run=^TestRealSourceCopiesADatabase$"), make(chan struct{})
 	c.job.Env = append(os.Environ(), fmt.Sprint(copierVariable, "=", c.url, " ", c.dir, " ", c.schema, " ", 1+c.random.IntN(3), " ", c.copiesEvery))
 	c.job.Stdout, c.job.Stderr = &c.output, &c.output
-	must(c.t, c.job.Start())
+	expect.NoError(c.t, c.job.Start())
 	go func() {
 		_ = c.job.Wait() // The job never ends by itself, which check finds.
 		close(c.ended)

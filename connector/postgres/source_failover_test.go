@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
 	tables "github.com/weirstream/weir/table"
 )
@@ -39,11 +40,11 @@ func TestRealSlowSourceServerRestarts(t *testing.T) {
 	await(t, "back-pressure", func() bool { return blocked.Reader(0).(*logical.Reader).Full() })
 	server.restart(db)
 	db.exec("INSERT INTO bulk VALUES (0)")
-	must(t, blocked.Count(blocked.Context.Ctx, 300002))
+	expect.NoError(t, blocked.Count(blocked.Context.Ctx, 300002))
 	if last := blocked.Values()[300001]; last.Edit.(*tables.Edit[int, struct{}]).Key != 0 {
 		t.Errorf("the last record is %v", last.Edit)
 	}
-	must(t, blocked.Close())
+	expect.NoError(t, blocked.Close())
 	temporary.apply("DELETE FROM items WHERE id = 2")
 	temporary.kill()
 	server.run("crash")

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	tables "github.com/weirstream/weir/table"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // PostgreSQL 18 rejects updates if the replica identity has a generated column that is not published.
@@ -31,7 +33,7 @@ func TestRealSlowSourceRefusesARestoredDisk(t *testing.T) {
 	db := newDBOn(t, server.dir, followedItems)
 	offline := func(script string) {
 		server.run("stop")
-		must(t, exec.Command("sh", "-ec", script, "sh", server.dir+"/data", backup).Run())
+		expect.NoError(t, exec.Command("sh", "-ec", script, "sh", server.dir+"/data", backup).Run())
 		server.restart(db)
 	}
 	f := newFollower(db)

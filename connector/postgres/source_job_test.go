@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/setaside"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -65,7 +66,7 @@ func newFollower(db *testDB) *follower {
 
 func (db *testDB) slots() []Slot {
 	all, err := Slots(db.context(), URL(db.url))
-	must(db.t, err)
+	expect.NoError(db.t, err)
 	return slices.DeleteFunc(all, func(s Slot) bool { return !strings.Contains(s.Name, db.schema) })
 }
 
@@ -79,7 +80,7 @@ func (db *testDB) dropSlotsAtEnd() {
 	db.t.Cleanup(func() {
 		db.awaitInactive()
 		for _, s := range db.slots() {
-			must(db.t, DropSlot(db.context(), s.Name, URL(db.url)))
+			expect.NoError(db.t, DropSlot(db.context(), s.Name, URL(db.url)))
 		}
 	})
 }
@@ -112,14 +113,14 @@ func (f *follower) newJob(build func(*stream.Job)) *embedded.Job {
 	j := stream.NewJob("test")
 	build(j)
 	g, err := j.Build()
-	must(f.t, err)
+	expect.NoError(f.t, err)
 	for _, n := range slices.Clone(g.Nodes) {
 		if n.ID == "db" || n.ID == "db-more" {
-			must(f.t, setaside.Add(g, n, filepath.Join(f.badRecords, n.ID), setaside.Options{ExactlyOnce: true}))
+			expect.NoError(f.t, setaside.Add(g, n, filepath.Join(f.badRecords, n.ID), setaside.Options{ExactlyOnce: true}))
 		}
 	}
 	job, err := embedded.New(g, f.options)
-	must(f.t, err)
+	expect.NoError(f.t, err)
 	return job
 }
 
@@ -131,7 +132,7 @@ func (f *follower) kill() {
 func (f *follower) checkpoint() {
 	f.t.Helper()
 	_, err := f.job.Checkpoint(f.t.Context())
-	must(f.t, err)
+	expect.NoError(f.t, err)
 }
 
 func (f *follower) stop() {

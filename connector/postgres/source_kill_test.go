@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -104,8 +105,8 @@ func (v *victim) build(j *stream.Job) {
 func runVictim(t *testing.T, fields string) {
 	var v victim
 	_, err := fmt.Sscan(fields, &v.url, &v.dir, &v.slot, &v.moment, &v.parallelism, &v.snapshot)
-	must(t, err)
-	must(t, jobtest.Job(t, embedded.Options{
+	expect.NoError(t, err)
+	expect.NoError(t, jobtest.Job(t, embedded.Options{
 		Parallelism: v.parallelism, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{Dir: v.dir, Interval: 100 * time.Millisecond},
 		Logger: slog.New(slog.NewTextHandler(&v, nil)), OnEvent: v.observe,
 	}, v.build).Run(jobcontext.With(t.Context(), func(c *jobcontext.Values) {
@@ -128,9 +129,9 @@ func TestRealSlowSourceKills(t *testing.T) {
 	t.Parallel()
 	db, dir := newDB(t, bankCopies), t.TempDir()
 	db.dropSlotsAtEnd()
-	must(t, db.pgbench("-i", "-s", "2").Run())
+	expect.NoError(t, db.pgbench("-i", "-s", "2").Run())
 	load := db.pgbench("-n", "-c", "4", "-R", "400", "-T", "600")
-	must(t, load.Start())
+	expect.NoError(t, load.Start())
 	job := func(settings string) *exec.Cmd {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=2m")
 		cmd.Env = append(os.Environ(), victimVariable+"="+strings.Join([]string{db.url, dir, db.schema, settings}, " "))
@@ -148,7 +149,7 @@ func TestRealSlowSourceKills(t *testing.T) {
 		t.Log(settings, db.texts("SELECT sums::text FROM sums"))
 	}
 	last := job("never 2 2")
-	must(t, last.Start())
+	expect.NoError(t, last.Start())
 	defer func() { t.Log(last.Process.Kill(), last.Wait()) }()
 	seen := map[string]bool{}
 	await(t, "twenty published sums", func() bool {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
 )
 
@@ -52,7 +53,7 @@ func TestRealSourceReadsTheIndexOfACompositeKeyOnce(t *testing.T) {
 		ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items SELECT (i > 100)::int, i, repeat('x', 1000) FROM generate_series(1, %d) i; ANALYZE items`, rows))
 	number := func(sql string) int64 {
 		n, err := strconv.ParseInt(db.texts(sql)[0], 10, 64)
-		must(t, err)
+		expect.NoError(t, err)
 		return n
 	}
 	s := newSourceOf[key, row](db, "items")
@@ -64,7 +65,7 @@ func TestRealSourceReadsTheIndexOfACompositeKeyOnce(t *testing.T) {
 	db.conn = db.connect()
 	await(t, "the statistics of the insertion", func() bool { return number(blocks) > 0 })
 	before, run := number(blocks), db.runSource(s, nil)
-	if must(t, run.Close()); len(setsOf[key, row](run)) != rows {
+	if expect.NoError(t, run.Close()); len(setsOf[key, row](run)) != rows {
 		t.Errorf("the source has read %d of %d rows", len(setsOf[key, row](run)), rows)
 	}
 	await(t, "the statistics of the snapshot", func() bool { return number(fetched) >= rows })
@@ -95,7 +96,7 @@ func TestRealSlowSourceWaitsForASilentSender(t *testing.T) {
 	defer closeConn(locker)
 	f.exec("BEGIN; INSERT INTO items VALUES (20, 'late')")
 	_, err := locker.Exec(t.Context(), "BEGIN; LOCK pg_publication")
-	must(t, err)
+	expect.NoError(t, err)
 	f.exec("COMMIT")
 	f.awaitProblem("is still working") // A wait becomes a problem after more than the source's patience.
 	closeConn(locker)

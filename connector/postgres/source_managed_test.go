@@ -10,12 +10,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // sessionProxy imitates Neon's proxy: each client has a session of its own, but is told another process id.
 func sessionProxy(t *testing.T, target string) (address string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	expect.NoError(t, err)
 	var running sync.WaitGroup
 	serve := func(client net.Conn) {
 		defer client.Close()

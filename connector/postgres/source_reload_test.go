@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	tables "github.com/weirstream/weir/table"
@@ -221,7 +222,7 @@ func TestRealSlowSourceReloadWaitsForOpenTransactionsAndLocks(t *testing.T) {
 		return len(f.texts("SELECT mode FROM pg_locks WHERE relation = 'more'::regclass AND mode = 'AccessExclusiveLock'")) > 0
 	})
 	f.exec("COMMIT")
-	must(t, locked())
+	expect.NoError(t, locked())
 	f.awaitProblem("lock timeout")
 	f.apply("DELETE FROM items WHERE id = 1")
 	other.exec("COMMIT")

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/postgres/internal/logical"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -31,7 +32,7 @@ func newDatabase(t *testing.T, options, setup string) *testDB {
 	outer.exec("CREATE DATABASE " + outer.schema + " TEMPLATE template0 " + options)
 	t.Cleanup(func() { outer.exec("DROP DATABASE " + outer.schema + " WITH (FORCE)") })
 	url, _, _ := strings.Cut(strings.Replace(outer.url, "/postgres?", "/"+outer.schema+"?", 1), "&search_path")
-	must(t, os.WriteFile(filepath.Join(dir, "url"), []byte(url), 0o600))
+	expect.NoError(t, os.WriteFile(filepath.Join(dir, "url"), []byte(url), 0o600))
 	return newDBOn(t, dir, setup)
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/tcpproxy"
 )
 
@@ -80,7 +81,7 @@ func TestRealSlowSourceKeepsItsSlotFromASecondReplica(t *testing.T) {
 	second.start().awaitProblem(waits)
 	first.start().apply("DELETE FROM items WHERE id = 1")
 	first.stop()
-	must(t, DropSlot(t.Context(), db.slots()[0].Name, URL(db.url)))
+	expect.NoError(t, DropSlot(t.Context(), db.slots()[0].Name, URL(db.url)))
 	second.wantLoaded().apply("DELETE FROM items WHERE id = 2")
 }
 

@@ -143,7 +143,7 @@ func (db *testDB) slotReached(column string) func() bool {
 func TestRealSourceSlotFollowsTheOldestCheckpoint(t *testing.T) {
 	f := newFollower(newDB(t, followedItems)).start().wantLoaded()
 	savepoint, err := f.job.Savepoint(t.Context(), t.TempDir())
-	must(t, err)
+	expect.NoError(t, err)
 	var reached []func() bool
 	for i := range 4 {
 		reached = append(reached, f.slotReached("confirmed_flush_lsn"))
@@ -174,7 +174,7 @@ func TestRealSourceTemporarySlots(t *testing.T) {
 	await(t, "the end of the first temporary slot", func() bool { return len(db.slots()) == 2 })
 	var err error
 	dry.options.RestorePath, err = production.start().wantLoaded().job.Savepoint(t.Context(), t.TempDir())
-	must(t, err)
+	expect.NoError(t, err)
 	moved := db.slotReached("confirmed_flush_lsn")
 	for i, f := range []*follower{dry.start(), plain, production} {
 		f.apply(fmt.Sprint("DELETE FROM items WHERE id = ", i+1))
@@ -194,10 +194,10 @@ func (db *testDB) runSource(s *logical.Source, from *connectortest.SourceSnapsho
 	ctx, cancel := context.WithTimeout(db.t.Context(), 2*time.Minute)
 	db.t.Cleanup(cancel)
 	run, err := connectortest.StartSource(s, 1, from, &connectortest.Context{Ctx: ctx, JobName: db.schema, Interval: time.Hour})
-	must(db.t, err)
-	db.t.Cleanup(func() { must(db.t, run.Close()) })
+	expect.NoError(db.t, err)
+	db.t.Cleanup(func() { expect.NoError(db.t, run.Close()) })
 	run.Batch = 1
-	must(db.t, run.Until(ctx, func() bool { return run.Reader(0).(*logical.Reader).Loaded() }))
+	expect.NoError(db.t, run.Until(ctx, func() bool { return run.Reader(0).(*logical.Reader).Loaded() }))
 	return run
 }
 
@@ -231,16 +231,16 @@ func TestRealSourceDividesOnlyLargeTransactions(t *testing.T) {
 			rows += id + "\titem " + id + "\n"
 		}
 		_, err := db.conn.PgConn().CopyFrom(t.Context(), strings.NewReader(rows), "COPY items (id, name) FROM STDIN")
-		must(t, err)
+		expect.NoError(t, err)
 	}
 	for i, want := range [][]item{items(1, 2, 3, 4), items(5, 6, 7, 8, 9), items(10, 11)} {
-		must(t, run.Count(run.Context.Ctx, 1))
+		expect.NoError(t, run.Count(run.Context.Ctx, 1))
 		if got := setsOf[int, item](run); !slices.Equal(got, want) {
 			t.Fatalf("one poll has emitted %v, want %v", got, want)
 		}
 		stored, err := run.Snapshot(int64(i + 1))
-		must(t, err)
-		must(t, run.Close())
+		expect.NoError(t, err)
+		expect.NoError(t, run.Close())
 		run = db.runSource(s, stored)
 	}
 }
@@ -273,13 +273,13 @@ func TestRealSourceReadsWhatTheSinkWrites(t *testing.T) {
 		key{"é'\t", uuid.UUID{1}}, true, -128, 1<<64 - 1, 1.0 / 3, []byte{0, 255}, at, at, at.Truncate(24 * time.Hour), -49*time.Hour - time.Microsecond,
 		[][]*int32{{nil, new(int32(1))}, {new(int32(2)), nil}}, []string{"NULL", "", `a,"\`}, map[string]int{"a": 1}, address, sql.NullString{Valid: true}, &[16]byte{2},
 	}}
-	must(t, mustStart(newJob(t), Sink[row]("every", URL(db.url))).write(rows...))
+	expect.NoError(t, mustStart(newJob(t), Sink[row]("every", URL(db.url))).write(rows...))
 	db.url += "&datestyle=German&timezone=Asia/Kolkata&bytea_output=escape&extra_float_digits=-5&intervalstyle=iso_8601"
 	s := newSourceOf[key, row](db, "every")
 	s.RangeBytes = 2048
 	run := db.runSource(s, nil)
 	db.exec("UPDATE every SET flag = flag")
-	must(t, run.Count(run.Context.Ctx, 5))
+	expect.NoError(t, run.Count(run.Context.Ctx, 5))
 	if got := setsOf[key, row](run); !reflect.DeepEqual(got, slices.Concat(rows, rows)) {
 		t.Errorf("got %+v\nwant twice %+v", got, rows)
 	}
@@ -299,13 +299,13 @@ func TestRealSourceOnTheFlinkHost(t *testing.T) {
 		return nil
 	}))
 	g, err := j.Build()
-	must(t, err)
+	expect.NoError(t, err)
 	job := remote.Job{
 		Graph: g, Parallelism: 3, BufferTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 		Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 20 * time.Millisecond},
 	}
 	plan, err := testhost.PlanOf(job)
-	must(t, err)
+	expect.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	host := testhost.New(testhost.Config{Plan: plan, Launch: testhost.Goroutines(func(int) remote.Job { return job }), JobID: "source"})
 	wait := inBackground(func() error { return host.Run(ctx) })

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
@@ -242,9 +243,9 @@ func (b *bank) wantOwnWrites() {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
 	defer cancel()
-	must(b.t, b.holdings.Sync(ctx))
+	expect.NoError(b.t, b.holdings.Sync(ctx))
 	rows, err := b.scan(ctx)
-	if must(b.t, err); !maps.Equal(rows, b.current()) {
+	if expect.NoError(b.t, err); !maps.Equal(rows, b.current()) {
 		b.t.Fatal("a scan after Sync is stale")
 	}
 }
@@ -296,7 +297,7 @@ func TestRealSourceSyncWaitsForAReloadAndReconnects(t *testing.T) {
 		`SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE query LIKE 'SELECT at::text, pg_backend_pid()%'; DELETE FROM items WHERE id = 13`,
 	} {
 		f.exec(sql)
-		must(t, f.view.Sync(t.Context()))
+		expect.NoError(t, f.view.Sync(t.Context()))
 		f.wantLoaded()
 	}
 }

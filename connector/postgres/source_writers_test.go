@@ -42,7 +42,7 @@ func TestRealSourceReloadIgnoresUnrelatedTransactions(t *testing.T) {
 	openSession(t, f.url, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM items FOR SHARE")
 	openSession(t, f.url, "BEGIN; SAVEPOINT s; INSERT INTO items VALUES (19, ''); ROLLBACK TO s")
 	f.start().apply("")
-	must(t, f.view.Sync(t.Context()))
+	expect.NoError(t, f.view.Sync(t.Context()))
 }
 
 // The publication omits each update, so only a reload that waits for its transaction can find it.
@@ -76,7 +76,7 @@ func TestRealSlowSourceReloadWaitsForEachKindOfWriter(t *testing.T) {
 			}
 			f.start().awaitProblem("look for " + id)
 			writer.exec(c.commit)
-			must(t, f.view.Sync(t.Context()))
+			expect.NoError(t, f.view.Sync(t.Context()))
 			f.wantLoaded()
 		})
 	}
@@ -100,7 +100,7 @@ func TestRealSourceSyncWaitsOnlyForTheReloadsOfItsTables(t *testing.T) {
 	f.start()
 	await(t, "the reload", func() bool { return log.count("reloading table") > 0 })
 	f.exec("INSERT INTO items VALUES (20, 'synced')")
-	must(t, f.view.Sync(t.Context()))
+	expect.NoError(t, f.view.Sync(t.Context()))
 	f.wantLoaded()
 	views := []*tables.View[int, item]{direct, derived}
 	for _, view := range views {
@@ -110,7 +110,7 @@ func TestRealSourceSyncWaitsOnlyForTheReloadsOfItsTables(t *testing.T) {
 	}
 	writer.exec("COMMIT")
 	for _, view := range views {
-		must(t, view.Sync(t.Context()))
+		expect.NoError(t, view.Sync(t.Context()))
 		if row, _, err := view.Get(t.Context(), 1); err != nil || row.Name != "new" {
 			t.Errorf("the row is %v (error: %v)", row, err)
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestRealCommitIsNotTrustedWithoutStandby(t *testing.T) {
@@ -54,7 +55,7 @@ func testAbsentStandby[C any](t *testing.T, db *testDB, sink connector.Sink[item
 	})
 	await(t, "the setting", func() bool { return len(db.texts("SELECT '' FROM pg_stat_activity WHERE wait_event = 'SyncRep'")) > 0 })
 	stop()
-	must(t, probed())
+	expect.NoError(t, probed())
 
 	ctx, cancel := context.WithCancel(a.ctx.Ctx)
 	defer cancel()
@@ -77,6 +78,6 @@ func testAbsentStandby[C any](t *testing.T, db *testDB, sink connector.Sink[item
 	}()
 	awaitWait(statement, ended)
 	setStandby("")
-	must(t, <-ended)
+	expect.NoError(t, <-ended)
 	db.expect(itemIDs, "1")
 }

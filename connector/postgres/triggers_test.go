@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // withTrigger returns the statements that create the table items with a trigger for each row.
@@ -18,7 +19,7 @@ func TestRealRowsThatATriggerDropsAreCounted(t *testing.T) {
 	eachMode(t, func(t *testing.T, m mode) {
 		db := newDB(t, withTrigger(itemsTable, "BEFORE", "IF NEW.id = 2 THEN RETURN NULL; END IF"))
 		a := mustStartIn[item](m, newJob(t), "items", URL(db.url), DeadLetterTable("dead"))
-		must(t, a.write(append(items(1, 2, 3), item{4, "bad"})...))
+		expect.NoError(t, a.write(append(items(1, 2, 3), item{4, "bad"})...))
 		db.expect(itemIDs, "1", "3")
 		if dead, skipped := a.counter(connector.DeadLetteredCounter), a.counter(connector.SkippedCounter); dead != 1 || skipped != 2 {
 			t.Errorf("%d dead letters and %d skipped records are counted, want 1 and 2", dead, skipped)
@@ -30,7 +31,7 @@ func TestRealUpsertOfExistingKeysSkipsNothing(t *testing.T) {
 	t.Parallel()
 	type key struct{ ID int }
 	a := mustStart(newJob(t), UpsertSink[key]("items", URL(newDB(t, itemsTable+"; INSERT INTO items VALUES (1)").url)))
-	must(t, a.write(key{1}, key{2}))
+	expect.NoError(t, a.write(key{1}, key{2}))
 	if skipped := a.counter(connector.SkippedCounter); skipped != 0 {
 		t.Errorf("%d records are counted as skipped", skipped)
 	}
@@ -45,7 +46,7 @@ func TestRealRulesAreRefused(t *testing.T) {
 		_, err := startIn[item](m, newJob(t), "items", URL(db.url))
 		wantFatal(t, err, "has rules", `"r"`)
 		db.exec("ALTER TABLE items DISABLE RULE r")
-		must(t, mustStartIn[item](m, newJob(t), "items", URL(db.url)).write(items(2)...))
+		expect.NoError(t, mustStartIn[item](m, newJob(t), "items", URL(db.url)).write(items(2)...))
 		db.expect(itemIDs, "2")
 	})
 }
@@ -65,10 +66,10 @@ func TestRealTwoPhaseConflictInTriggerIsFatal(t *testing.T) {
 		j, sink := newJob(t), TwoPhaseSink[item]("items", URL(db.url), DeadLetterTable("dead"))
 		a := mustStart(j, sink)
 		other, err := sink.NewWriter(j.context(1, 2))
-		must(t, err)
-		t.Cleanup(func() { must(t, other.Close()) })
+		expect.NoError(t, err)
+		t.Cleanup(func() { expect.NoError(t, other.Close()) })
 		a.mustPrepare(items(1)...)
-		must(t, other.Write(items(2, 3), make([]int64, 2)))
+		expect.NoError(t, other.Write(items(2, 3), make([]int64, 2)))
 		_, err = other.PreCommit(j.checkpoint)
 		wantFatal(t, err, "use postgres.Sink")
 	}

@@ -11,4 +11,5 @@
 //   - newer: the error for data that a newer version of Weir has stored.
 //   - printable: safe and short excerpts of users' data.
 //   - redact: removal of secrets from messages, and the bound on their length.
+//   - writeback: early writing of a growing file.
 package base

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"reflect"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/alias"
 )
 
 // Type describes a type T. It is immutable. Two descriptions of one type have equal Reflect fields.
@@ -53,23 +55,8 @@ func Of[T any]() *Type {
 
 func complete(t *Type) *Type {
 	t.Reflect = reflect.TypeOf(t.nilPointer).Elem()
-	t.Size, t.Pointers = t.Reflect.Size(), holdsPointers(t.Reflect)
+	t.Size, t.Pointers = t.Reflect.Size(), alias.HasPointers(t.Reflect)
 	return t
-}
-
-func holdsPointers(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return t.Len() > 0 && holdsPointers(t.Elem())
-	case reflect.Struct:
-		for f := range t.Fields() {
-			if holdsPointers(f.Type) {
-				return true
-			}
-		}
-		return false
-	}
-	return t.Kind() > reflect.Complex128
 }
 
 func (t *Type) String() string { return t.Reflect.String() }

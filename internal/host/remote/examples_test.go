@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 )
 
@@ -69,7 +70,7 @@ var subtaskPrefix = regexp.MustCompile(`:\d+> `)
 func exampleOutput(t *testing.T, program string, run func(t *testing.T, program string, flags []string) string) []string {
 	name, dir := filepath.Base(program), t.TempDir()
 	data, err := filepath.Abs(filepath.Join("../../../examples", name, "testdata"))
-	must(t, err)
+	expect.NoError(t, err)
 	if name == "bootstrap" {
 		command(t, program, "seed", filepath.Join(data, "balances.csv"), filepath.Join(dir, "savepoint"))
 	}
@@ -79,10 +80,10 @@ func exampleOutput(t *testing.T, program string, run func(t *testing.T, program 
 	}
 	output := subtaskPrefix.ReplaceAllString(run(t, program, flags), "> ")
 	files, err := filepath.Glob(filepath.Join(dir, "out", "*.jsonl"))
-	must(t, err)
+	expect.NoError(t, err)
 	for _, file := range files {
 		content, err := os.ReadFile(file)
-		must(t, err)
+		expect.NoError(t, err)
 		output += string(content)
 	}
 	return slices.Sorted(strings.Lines(output))
@@ -97,14 +98,14 @@ func runOnHost(t *testing.T, program string, flags []string) string {
 	jar, printed := filepath.Join(dir, "job.jar"), filepath.Join(dir, "stdout")
 	command(t, program, append([]string{"flink", "jar", jar}, flags...)...)
 	stdout, err := os.OpenFile(printed, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	must(t, err)
+	expect.NoError(t, err)
 	defer stdout.Close()
 	c, err := testhost.FromJar(jar, stdout, t.Output())
-	must(t, err)
+	expect.NoError(t, err)
 	c.JobID, c.MaxDelay = "example", 5*time.Millisecond
-	must(t, testhost.New(c).Run(t.Context()))
+	expect.NoError(t, testhost.New(c).Run(t.Context()))
 	output, err := os.ReadFile(printed)
-	must(t, err)
+	expect.NoError(t, err)
 	return string(output)
 }
 
@@ -114,6 +115,6 @@ func command(t *testing.T, program string, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Stderr = t.Output()
 	output, err := cmd.Output()
-	must(t, err)
+	expect.NoError(t, err)
 	return string(output)
 }

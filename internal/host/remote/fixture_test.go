@@ -85,14 +85,7 @@ var errHangs = errors.New("the job hangs")
 
 func (f *fixture) must(err error) {
 	f.Helper()
-	must(f.T, err)
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	expect.NoError(f.T, err)
 }
 
 // build sets the graph of the job. The stream that define returns goes to f.out.

@@ -1,6 +1,10 @@
 package file
 
-import "os"
+import (
+	"os"
+
+	"github.com/weirstream/weir/internal/base/writeback"
+)
 
 // writebackBytes is the amount of data after which a writebackWriter asks the system to write.
 const writebackBytes = 8 << 20
@@ -16,7 +20,7 @@ func (w *writebackWriter) Write(p []byte) (int, error) {
 	n, err := w.file.Write(p)
 	w.size += int64(n)
 	if end := w.size - w.size%writebackBytes; end > w.started {
-		startWriteback(w.file, w.started, end-w.started)
+		writeback.Start(w.file, w.started, end-w.started)
 		w.started = end
 	}
 	return n, err

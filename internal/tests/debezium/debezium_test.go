@@ -50,9 +50,9 @@ type order struct {
 // Debezium removes the trailing zeros of a decimal whose scale varies.
 func (p *pipeline) wantOrders(rows map[int]order, warnings string, err error) {
 	p.Helper()
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	var want map[int]order
-	must(p.T, p.db.QueryRow(p.Context(), `SELECT jsonb_object_agg(id, to_jsonb(o) || jsonb_build_object('huge', huge::text, 'ratio', trim_scale(ratio)::text,
+	expect.NoError(p.T, p.db.QueryRow(p.Context(), `SELECT jsonb_object_agg(id, to_jsonb(o) || jsonb_build_object('huge', huge::text, 'ratio', trim_scale(ratio)::text,
 		'cash', cash::numeric::text, 'day', to_char(day, 'YYYY-MM-DD"T00:00:00Z"'), 'at', replace(at::text, ' ', 'T') || 'Z',
 		'coarse', replace(coarse::text, ' ', 'T') || 'Z', 'zoned', replace((zoned AT TIME ZONE 'UTC')::text, ' ', 'T') || 'Z',
 		'clock', (extract(epoch FROM clock) * 1e9)::bigint, 'span', (extract(epoch FROM span) * 1e9)::bigint)) FROM orders o`).Scan(&want))
@@ -137,7 +137,7 @@ func TestRealDefaultsWithoutSchemas(t *testing.T) {
 		Day   codec.UnixSeconds
 		Span  time.Duration
 	}](p)
-	must(t, err)
+	expect.NoError(t, err)
 	for _, column := range []string{"price", "day", "span"} {
 		if !strings.Contains(warnings, "column="+column) {
 			t.Errorf("no warning names the column %s: %s", column, warnings)

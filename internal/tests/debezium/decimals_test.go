@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -57,12 +58,12 @@ func (p *payments) produce() {
 		{"field":"yen","type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"0"}}]}]},
 		"payload":{"op":"c","after":{"yen":"Bdw="}}}`
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker.Addr()))
-	must(p.t, err)
+	expect.NoError(p.t, err)
 	defer client.Close()
 	p.last.ID++
 	key, err := codec.JSON[paymentKey]().Append(nil, p.last)
-	must(p.t, err)
-	must(p.t, client.ProduceSync(p.t.Context(), &kgo.Record{Topic: "payments", Key: key, Value: []byte(event)}).FirstErr())
+	expect.NoError(p.t, err)
+	expect.NoError(p.t, client.ProduceSync(p.t.Context(), &kgo.Record{Topic: "payments", Key: key, Value: []byte(event)}).FirstErr())
 }
 
 // run checks the field of a new payment, and returns a savepoint. If logged is empty, the log must not name the key.
@@ -74,14 +75,14 @@ func (p *payments) run(want, logged string, opts ...runner.Option) string {
 	opts = append(opts, runner.WithParallelism(1), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))),
 		runner.WithOption("execution.checkpointing.dir", t.TempDir()), runner.WithOption("execution.checkpointing.interval", "1h"))
 	h, err := runner.Start(ctx, "payments", p.build, opts...)
-	must(t, err)
+	expect.NoError(t, err)
 	defer h.Cancel()
-	must(t, h.WaitRunning(ctx))
-	must(t, p.view.Sync(ctx))
+	expect.NoError(t, h.WaitRunning(ctx))
+	expect.NoError(t, p.view.Sync(ctx))
 	got, _, err := p.view.Get(ctx, p.last)
-	must(t, err)
+	expect.NoError(t, err)
 	path, err := h.StopWithSavepoint(ctx, t.TempDir())
-	must(t, err)
+	expect.NoError(t, err)
 	if got.Yen != want || !strings.Contains(log.String(), logged) || logged == "" && strings.Contains(log.String(), "set kafka.debezium") {
 		t.Errorf("got %q, want %q and a log with %q: %s", got.Yen, want, logged, &log)
 	}
@@ -94,14 +95,14 @@ func inForm(form string) runner.Option { return runner.WithOption("kafka.debeziu
 func downgrade(t *testing.T, path string, lists ...string) runner.Option {
 	blobs, dir := file.New(filepath.Dir(path)), filepath.Base(path)
 	m, err := snapshot.Load(t.Context(), blobs, dir)
-	must(t, err)
+	expect.NoError(t, err)
 	for i := range m.Operators {
 		op := &m.Operators[i]
 		op.DecimalForm = ""
 		op.Subtasks[0].Lists = slices.DeleteFunc(op.Subtasks[0].Lists, func(l snapshot.ListState) bool { return slices.Contains(lists, l.Name) })
 	}
-	must(t, os.Remove(filepath.Join(path, "_metadata")))
-	must(t, snapshot.Store(t.Context(), blobs, dir, m))
+	expect.NoError(t, os.Remove(filepath.Join(path, "_metadata")))
+	expect.NoError(t, snapshot.Store(t.Context(), blobs, dir, m))
 	return runner.WithRestore(path)
 }
 
@@ -126,14 +127,14 @@ func TestCheckNamesTheDecimalFormOfTheGoldenSavepoints(t *testing.T) {
 	const golden = "testdata/decimal-form"
 	p, j := newPayments(t), stream.NewJob("payments")
 	if *writeGolden {
-		must(t, os.CopyFS(golden, os.DirFS(p.run("Bdw=", "", inForm("base64")))))
+		expect.NoError(t, os.CopyFS(golden, os.DirFS(p.run("Bdw=", "", inForm("base64")))))
 	}
 	p.build(j)
 	g, err := j.Build()
-	must(t, err)
+	expect.NoError(t, err)
 	for _, path := range []string{golden, "testdata/95935b5f"} {
 		found, err := embedded.CheckRestore(t.Context(), g, embedded.Options{RestorePath: path})
-		must(t, err)
+		expect.NoError(t, err)
 		if len(found.Refusals) > 0 || !strings.Contains(strings.Join(found.Notes, "\n"), "(Yen), the field gets base64") {
 			t.Errorf("the check has found %+v", found)
 		}

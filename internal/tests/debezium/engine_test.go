@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 )
@@ -32,13 +33,6 @@ const (
 	root  = "../../.."
 	topic = "shop.public.orders"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // pipeline copies the events of the table orders to a topic.
 type pipeline struct {
@@ -65,7 +59,7 @@ func start(t *testing.T, setup string, settings ...string) *pipeline {
 	p.broker.CreateTopic(topic, 1)
 	var err error
 	p.producer, err = kgo.NewClient(kgo.SeedBrokers(p.broker.Addr()))
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(p.producer.Close)
 	p.startEngine(settings)
 	p.copyToFence()
@@ -75,31 +69,31 @@ func start(t *testing.T, setup string, settings ...string) *pipeline {
 
 func (p *pipeline) createDatabase() {
 	url, err := os.ReadFile(filepath.Join(os.Getenv("WEIR_POSTGRES"), "url"))
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	config, err := pgx.ParseConfig(strings.TrimSpace(string(url)))
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	admin, err := pgx.ConnectConfig(p.Context(), config)
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	config.Database = "debezium_" + strings.ToLower(rand.Text())
 	_, err = admin.Exec(p.Context(), "CREATE DATABASE "+config.Database)
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	p.db, err = pgx.ConnectConfig(p.Context(), config)
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	p.Cleanup(func() {
 		ctx := context.WithoutCancel(p.Context())
-		must(p.T, p.db.Close(ctx))
+		expect.NoError(p.T, p.db.Close(ctx))
 		// A database with an active slot cannot be dropped.
 		_, err := admin.Exec(ctx, "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE datname = $1", config.Database)
-		must(p.T, err)
+		expect.NoError(p.T, err)
 		_, err = admin.Exec(ctx, "DROP DATABASE "+config.Database)
-		must(p.T, err)
-		must(p.T, admin.Close(ctx))
+		expect.NoError(p.T, err)
+		expect.NoError(p.T, admin.Close(ctx))
 	})
 }
 
 func (p *pipeline) startEngine(settings []string) {
 	page, err := os.ReadFile(root + "/docs/connectors/debezium.md")
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	_, properties, _ := strings.Cut(string(page), "```properties\n")
 	properties, _, _ = strings.Cut(properties, "```")
 	// The last value of a property wins.
@@ -107,19 +101,19 @@ func (p *pipeline) startEngine(settings []string) {
 	properties += fmt.Sprintf("database.hostname=%s\ndatabase.port=%d\ndatabase.user=%s\ndatabase.password=%s\ndatabase.dbname=%s\nslot.name=%[5]s\n",
 		c.Host, c.Port, c.User, c.Password, c.Database) + strings.Join(settings, "\n")
 	file := filepath.Join(p.TempDir(), "connector.properties")
-	must(p.T, os.WriteFile(file, []byte(properties), 0o600))
+	expect.NoError(p.T, os.WriteFile(file, []byte(properties), 0o600))
 
 	ctx, cancel := context.WithTimeout(p.Context(), 5*time.Minute)
 	engine := exec.CommandContext(ctx, root+"/scripts/debezium/debezium.sh", "run", file)
 	log, err := os.Create(p.log)
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	defer log.Close()
 	engine.Stderr = log
 	_, err = engine.StdinPipe() // The engine runs as long as the pipe is open.
-	must(p.T, err)
+	expect.NoError(p.T, err)
 	output, err := engine.StdoutPipe()
-	must(p.T, err)
-	must(p.T, engine.Start())
+	expect.NoError(p.T, err)
+	expect.NoError(p.T, engine.Start())
 	p.Cleanup(func() {
 		cancel()
 		_ = engine.Wait() // It was killed.
@@ -131,7 +125,7 @@ func (p *pipeline) startEngine(settings []string) {
 func (p *pipeline) exec(sql string) {
 	p.Helper()
 	_, err := p.db.Exec(p.Context(), sql)
-	must(p.T, err)
+	expect.NoError(p.T, err)
 }
 
 // change runs statements, and returns when the topic has their events.
@@ -148,7 +142,7 @@ func (p *pipeline) copyToFence() {
 	for p.events.Scan() {
 		switch parts := strings.Split(p.events.Text(), "\t"); {
 		case parts[0] == topic:
-			must(p.T, p.producer.ProduceSync(p.Context(), &kgo.Record{Topic: topic, Key: orNil(parts[1]), Value: orNil(parts[2])}).FirstErr())
+			expect.NoError(p.T, p.producer.ProduceSync(p.Context(), &kgo.Record{Topic: topic, Key: orNil(parts[1]), Value: orNil(parts[2])}).FirstErr())
 		case strings.Contains(parts[1], fmt.Sprintf(`{"id":%d}`, p.fence)):
 			return
 		}

@@ -16,19 +16,13 @@ import (
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // logCount counts the lines of a log that have a text.
 type logCount struct {
@@ -45,11 +39,11 @@ func (c *logCount) Write(line []byte) (int, error) {
 func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job)) (h *runner.Handle, stop func()) {
 	t.Helper()
 	h, err := runner.Start(t.Context(), "late", build, runner.WithParallelism(1), runner.WithLogger(warningsTo(log)), runner.WithOption("execution.checkpointing.dir", dir))
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(func() { <-h.Done() })
 	return h, func() {
 		_, err := h.Checkpoint(t.Context())
-		must(t, err)
+		expect.NoError(t, err)
 		h.Cancel()
 		<-h.Done()
 	}
@@ -58,18 +52,18 @@ func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job)) (
 func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
 	dir, view, log := t.TempDir(), table.NewView[int, int](), &logCount{text: "file.QuietFor"}
 	path := filepath.Join(dir, "prices")
-	must(t, os.WriteFile(path, []byte("1\n"), 0o600))
+	expect.NoError(t, os.WriteFile(path, []byte("1\n"), 0o600))
 	h, _ := startIn(t, t.TempDir(), log, func(j *stream.Job) {
 		prices := stream.From(j, "prices", file.Source(dir, file.JSONLines[int](), file.Watch(time.Millisecond), file.QuietFor(time.Hour)))
 		table.Serve(table.Latest(byKey(prices), "latest"), "view", view)
 	})
 	await(t, "the source warns", func() bool { return log.Load() == 1 })
 	_, err := h.Checkpoint(t.Context())
-	must(t, err)
+	expect.NoError(t, err)
 	if _, _, err := view.Get(t.Context(), 1); !errors.Is(err, state.ErrNotReady) {
 		t.Errorf("got %v, want ErrNotReady", err)
 	}
-	must(t, os.Chtimes(path, time.Time{}, time.Now().Add(-2*time.Hour)))
+	expect.NoError(t, os.Chtimes(path, time.Time{}, time.Now().Add(-2*time.Hour)))
 	wantFirstAnswer(t, 1, func() (int, bool, error) { return view.Get(t.Context(), 1) })
 }
 

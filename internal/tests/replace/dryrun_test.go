@@ -28,7 +28,7 @@ func dryRun(dir string) runner.Option { return runner.WithOption("execution.dry-
 // tree lists the files and directories in dir with their times of modification.
 func tree(t *testing.T, dir string) (entries []string) {
 	t.Helper()
-	must(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+	expect.NoError(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
 		if err == nil {
 			entries = append(entries, fmt.Sprintln(path, info.Size(), info.ModTime()))
 		}
@@ -80,13 +80,13 @@ func TestDryRunWritesOnlyToItsDirectory(t *testing.T) {
 			}
 			h := start(t, f.build, f.dir, &f.log, production...)
 			await(t, "the input", func() bool { return h.Status().RecordsIn == 2 })
-			must(t, h.Stop(t.Context()))
+			expect.NoError(t, h.Stop(t.Context()))
 			before, dir := tree(t, f.dir), t.TempDir()
 
 			f.in.Push(80, 90)
 			f.in.End()
 			h = start(t, f.build, "test://bucket", &f.log, append(production, dryRun(dir), runner.WithStorage(&vanishing{Blobs: file.New(f.dir)}))...)
-			must(t, h.Wait())
+			expect.NoError(t, h.Wait())
 			if n := h.Status().RecordsIn; n != 2 {
 				t.Errorf("the dry run has read %d records, want the 2 after the snapshot", n)
 			}
@@ -111,7 +111,7 @@ func TestDryRunWithoutASnapshot(t *testing.T) {
 		if s := h.Status(); s.State != "failed" {
 			t.Errorf("the job is %s", s.State)
 		}
-		must(t, f.start(dryRun(dir), runner.WithFresh(), publishFrom(60)).Stop(t.Context()))
+		expect.NoError(t, f.start(dryRun(dir), runner.WithFresh(), publishFrom(60)).Stop(t.Context()))
 		wantResults(t, lines(dir, "out.jsonl"), `{"event_time":"2026-03-01T01:59:59.999Z","record":"01:00=1"}`)
 		expect.Error(t, f.start(dryRun(dir), runner.WithFresh()).Wait(), "is not empty")
 		if files := tree(t, f.dir); len(files) != 1 {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -50,13 +51,6 @@ func hourly(opts ...stream.Option) logic {
 }
 
 func passOn(in stream.Stream[int]) stream.Stream[string] { return stream.Map(in, text) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
@@ -111,7 +105,7 @@ func start(t *testing.T, build func(*stream.Job), dir string, log *output, opts 
 		runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("execution.checkpointing.interval", "5 min"),
 		runner.WithOption("execution.checkpointing.min-pause", "5 min"),
 	}, opts...)...)
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(func() { <-h.Done() })
 	return h
 }
@@ -160,7 +154,7 @@ func (f *fixture) push(minutes ...int) {
 func (f *fixture) run(opts ...runner.Option) (time.Time, error) {
 	f.t.Helper()
 	h := f.start(opts...)
-	must(f.t, h.Stop(f.t.Context()))
+	expect.NoError(f.t, h.Stop(f.t.Context()))
 	return h.PublishedUntil()
 }
 

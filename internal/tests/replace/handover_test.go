@@ -53,7 +53,7 @@ func TestReportOfAStop(t *testing.T) {
 				f := newFixture(t, tc.logic, 10, 70)
 				h := f.start()
 				f.push(150)
-				must(t, h.Stop(t.Context()))
+				expect.NoError(t, h.Stop(t.Context()))
 				until, err := h.PublishedUntil()
 				if tc.inexact != nil {
 					expect.Error(t, err, tc.inexact...)
@@ -74,7 +74,7 @@ func TestDrainHasNoHandover(t *testing.T) {
 		_, err := h.PublishedUntil()
 		expect.Error(t, err, "has not been stopped")
 		_, err = h.DrainWithSavepoint(t.Context(), t.TempDir())
-		must(t, err)
+		expect.NoError(t, err)
 		_, err = h.PublishedUntil()
 		expect.Error(t, err, "without --drain")
 	})
@@ -103,7 +103,7 @@ func TestRandomHandovers(t *testing.T) {
 			finish := func(opts ...runner.Option) []string {
 				f := newFixture(t, l, input...)
 				f.in.End()
-				must(t, f.start(opts...).Wait())
+				expect.NoError(t, f.start(opts...).Wait())
 				return slices.Sorted(slices.Values(f.out.Values()))
 			}
 			t.Logf("seed %d: handover at %v", seed, until)
@@ -124,7 +124,7 @@ func TestPublishFromIsRemembered(t *testing.T) {
 		f.wantHandover(180)
 		f.push(130)
 		path, err := f.start().StopWithSavepoint(t.Context(), t.TempDir())
-		must(t, err)
+		expect.NoError(t, err)
 		f.dir = t.TempDir()
 		f.push(190, 250)
 		f.wantHandover(240, runner.WithRestore(path))
@@ -158,7 +158,7 @@ func TestNoPartialFirstWindow(t *testing.T) {
 func TestResultsWithoutTimestampsArePublished(t *testing.T) {
 	out, log := collect.New[string](), new(output)
 	build := func(j *stream.Job) { stream.To(passOn(stream.FromSlice(j, "in", []int{1})), "out", out) }
-	must(t, start(t, build, t.TempDir(), log, publishFrom(60)).Wait())
+	expect.NoError(t, start(t, build, t.TempDir(), log, publishFrom(60)).Wait())
 	wantResults(t, out.Values(), text(1))
 	log.want(t, "cannot hold back results without a timestamp")
 }
@@ -171,7 +171,7 @@ func TestGoldenTimes(t *testing.T) {
 			old := newFixture(t, hourly(), input...)
 			old.dir = "memory:"
 			path, err := old.start(startAt(0), publishFrom(60)).StopWithSavepoint(t.Context(), t.TempDir())
-			must(t, err)
+			expect.NoError(t, err)
 			return path
 		})
 		f.wantHandover(120, startAt(0), runner.WithRestore(saved))
@@ -187,7 +187,7 @@ func TestHoldingBackAfterTheWarmUpIsAWarning(t *testing.T) {
 	for _, backfill := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFixture(t, hourly(stream.AllowedLateness(2*time.Hour)), 10, 70, 130)
-			must(t, f.start(publishFrom(60)).Stop(t.Context()))
+			expect.NoError(t, f.start(publishFrom(60)).Stop(t.Context()))
 			if strings.Contains(f.log.String(), warning) {
 				t.Errorf("the warm-up warns:\n%s", &f.log)
 			}
@@ -200,7 +200,7 @@ func TestHoldingBackAfterTheWarmUpIsAWarning(t *testing.T) {
 			if !backfill {
 				f.push(20)
 			}
-			must(t, h.Stop(t.Context()))
+			expect.NoError(t, h.Stop(t.Context()))
 			f.log.want(t, warning, "a result at 2026-03-01T00:59:59.999Z")
 		})
 	}
@@ -214,7 +214,7 @@ func TestRenamedSinkKeepsItsHandover(t *testing.T) {
 		for i := range 2 {
 			h := start(t, f.withIDs("in", "renamed"), f.dir, &f.log)
 			f.push(80 + i)
-			must(t, h.Stop(t.Context()))
+			expect.NoError(t, h.Stop(t.Context()))
 			if until, err := h.PublishedUntil(); err != nil || !until.Equal(at(60)) {
 				t.Errorf("stop %d reports %v, %v; want %v", i, until, err, at(60))
 			}

@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -103,12 +104,12 @@ func newCluster(t *testing.T, broker string) *cluster {
 	// A broker learns of a new topic some time after the controller has created it.
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.MetadataMinAge(50*time.Millisecond), kgo.UnknownTopicRetries(1000))
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(client.Close)
 	c := &cluster{kafkaJob{Broker: broker, In: rand.Text(), Out: rand.Text(), PerCheckpoint: 1000}, t, t.TempDir(), client, kadm.NewClient(client)}
 	created, err := c.admin.CreateTopics(t.Context(), 2, 1, map[string]*string{"retention.ms": new("-1")}, c.In, c.Out)
-	must(t, err)
-	must(t, created.Error())
+	expect.NoError(t, err)
+	expect.NoError(t, created.Error())
 	return c
 }
 
@@ -117,7 +118,7 @@ func newCluster(t *testing.T, broker string) *cluster {
 func (c *cluster) produce(from, to int) {
 	for minute := from; minute < to; minute += 10 {
 		r := &kgo.Record{Topic: c.In, Partition: int32(minute / 10 % 2), Value: fmt.Append(nil, minute), Timestamp: at(minute - 3)}
-		must(c.t, c.client.ProduceSync(c.t.Context(), r).FirstErr())
+		expect.NoError(c.t, c.client.ProduceSync(c.t.Context(), r).FirstErr())
 	}
 }
 
@@ -126,7 +127,7 @@ func (c *cluster) published(n int) (values []string) {
 	c.t.Helper()
 	await(c.t, "the output", func() bool {
 		out := collect.New[string]()
-		must(c.t, runner.Run(c.t.Context(), "read", func(j *stream.Job) {
+		expect.NoError(c.t, runner.Run(c.t.Context(), "read", func(j *stream.Job) {
 			stream.To(stream.From(j, "in", kafka.Source(c.Out, codec.String(), kafka.Brokers(c.Broker), kafka.Until(kafka.Latest()))), "out", out)
 		}, runner.WithParallelism(1)))
 		values = out.Values()
@@ -150,7 +151,7 @@ type process struct {
 // launch runs the job in a child process. The process would register for discovery in c.dir.
 func (c *cluster) launch(args ...string) *process {
 	job, err := json.Marshal(c.kafkaJob)
-	must(c.t, err)
+	expect.NoError(c.t, err)
 	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
 	p := &process{Cmd: exec.CommandContext(ctx, os.Args[0], append([]string{
 		"run", "--job", string(job), "-p", "2", "--http", "off", "--output", "json",
@@ -162,18 +163,18 @@ func (c *cluster) launch(args ...string) *process {
 		_ = p.Wait() // The test has checked the exit status.
 		c.t.Logf("run %s:\n%s", args, &p.stderr)
 	})
-	must(c.t, p.Start())
+	expect.NoError(c.t, p.Start())
 	return p
 }
 
 // stop sends SIGTERM, and returns the time that the stop reports.
 func (p *process) stop(t *testing.T) string {
 	t.Helper()
-	must(t, p.Process.Signal(syscall.SIGTERM))
-	must(t, p.Wait())
+	expect.NoError(t, p.Process.Signal(syscall.SIGTERM))
+	expect.NoError(t, p.Wait())
 	events := strings.Split(strings.TrimSpace(p.stdout.String()), "\n")
 	var end struct{ Published rest.Published }
-	must(t, json.Unmarshal([]byte(events[len(events)-1]), &end))
+	expect.NoError(t, json.Unmarshal([]byte(events[len(events)-1]), &end))
 	return end.Published.Until
 }
 
@@ -215,7 +216,7 @@ func TestDryRunBesideTheRunningJob(t *testing.T) {
 		production := start(t, c.build, c.dir, new(output))
 		await(t, "the first hour", func() bool { s := production.Status(); return s.RecordsIn == 9 && s.RecordsOut == 1 })
 		_, err := production.Checkpoint(t.Context()) // Its transaction has no commit marker.
-		must(t, err)
+		expect.NoError(t, err)
 		await(t, "the offsets of the checkpoint", func() bool { return c.groupOffset() == 9 })
 		c.published(1)
 		c.produce(90, 150)
@@ -223,7 +224,7 @@ func TestDryRunBesideTheRunningJob(t *testing.T) {
 
 		// The dry run would fail if it listened at the production job's address.
 		taken, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
+		expect.NoError(t, err)
 		defer taken.Close()
 		before, dir := tree(t, c.dir), t.TempDir()
 		rehearsal := c.launch("--dry-run", dir, "--http", taken.Addr().String(), "--metrics", taken.Addr().String())
@@ -238,7 +239,7 @@ func TestDryRunBesideTheRunningJob(t *testing.T) {
 		wantResults(t, c.published(1), "00:00=6")
 
 		await(t, "the third hour", func() bool { return production.Status().RecordsOut == 3 })
-		must(t, production.Stop(t.Context()))
+		expect.NoError(t, production.Stop(t.Context()))
 		wantResults(t, c.published(3), "00:00=6", "01:00=6", "02:00=6")
 	})
 }
@@ -252,7 +253,7 @@ func TestWhichSourcesStartAtTheTime(t *testing.T) {
 		t.Helper()
 		log := new(output)
 		h := start(t, func(j *stream.Job) { stream.To(passOn(from(j)), "out", collect.New[string]()) }, t.TempDir(), log, startAt(60))
-		must(t, h.Wait())
+		expect.NoError(t, h.Wait())
 		if got := h.Status().RecordsIn; got != want {
 			t.Errorf("the source has read %d records, want %d", got, want)
 		}
@@ -268,7 +269,7 @@ func TestWhichSourcesStartAtTheTime(t *testing.T) {
 	read(12, func(j *stream.Job) stream.Stream[int] { return stream.From(j, "in", hybrid.New(source), timed) }).want(t, "begins at its own start position")
 
 	_, err := c.admin.DeleteRecords(t.Context(), kadm.Offsets{c.In: {0: {At: 4}}})
-	must(t, err)
+	expect.NoError(t, err)
 	read(5, plain).want(t, "within the topic's retention", c.In+"[0]")
 }
 
@@ -281,7 +282,7 @@ func TestIgnoredStartPositionIsLogged(t *testing.T) {
 		log := new(output)
 		h := start(t, c.build, c.dir, log)
 		await(t, "a record", func() bool { return h.Status().RecordsIn == 1 })
-		must(t, h.Stop(t.Context()))
+		expect.NoError(t, h.Stop(t.Context()))
 		if i >= 2 {
 			log.want(t, "the start position has changed", "position=latest first_position=earliest")
 		} else if strings.Contains(log.String(), "ignores its start position") {

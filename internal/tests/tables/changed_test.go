@@ -112,25 +112,25 @@ func TestStoredOperatorOnAnotherStoredTableIsRefused(t *testing.T) {
 func TestRenamedTableKeepsItsConsumers(t *testing.T) {
 	s := stop(t, twoTables("totals", consume))
 	from, err := savepoint.Open(t.Context(), s.path)
-	must(t, err)
+	expect.NoError(t, err)
 	for _, id := range []string{"first", "second"} { // The first writer must not change the open snapshot.
 		w, path := savepoint.From(from), filepath.Join(t.TempDir(), id)
-		must(t, w.Rename("totals", id))
-		must(t, w.Rename("totals-groups", id+"-groups"))
-		must(t, w.Write(t.Context(), path))
-		must(t, s.restore(t, path, twoTables(id, consume)))
+		expect.NoError(t, w.Rename("totals", id))
+		expect.NoError(t, w.Rename("totals-groups", id+"-groups"))
+		expect.NoError(t, w.Write(t.Context(), path))
+		expect.NoError(t, s.restore(t, path, twoTables(id, consume)))
 	}
 }
 
 func TestTableThatTakesTheIDOfADroppedTableIsRefused(t *testing.T) {
 	s, path := stop(t, serveOrders), filepath.Join(t.TempDir(), "edited")
 	from, err := savepoint.Open(t.Context(), s.path)
-	must(t, err)
+	expect.NoError(t, err)
 	w := savepoint.From(from)
-	must(t, w.Drop("orders"))
-	must(t, savepoint.Bootstrap(w, "orders", func(r *state.Registry) state.Value[item] { return state.ValueIn[item](r, "rows") },
+	expect.NoError(t, w.Drop("orders"))
+	expect.NoError(t, savepoint.Bootstrap(w, "orders", func(r *state.Registry) state.Value[item] { return state.ValueIn[item](r, "rows") },
 		func(*savepoint.Keys[int64], state.Value[item]) error { return nil }))
-	must(t, w.Write(t.Context(), path))
+	expect.NoError(t, w.Write(t.Context(), path))
 	expect.Error(t, s.restore(t, path, serveOrders), `["orders (dropped)"]`)
 }
 
@@ -184,13 +184,13 @@ func TestEditedTableFillsTheOperatorsThatAreDropped(t *testing.T) {
 	build := func(orders items) { table.To(orders, "out", out) }
 	s, edited := stop(t, build), filepath.Join(t.TempDir(), "edited")
 	from, err := savepoint.Open(t.Context(), s.path)
-	must(t, err)
+	expect.NoError(t, err)
 	w := savepoint.From(from)
 	s.orders[100] = item{ID: 100}
-	must(t, savepoint.Edit(w, "orders", func(r *state.Registry) state.Value[item] { return state.ValueIn[item](r, "rows") },
+	expect.NoError(t, savepoint.Edit(w, "orders", func(r *state.Registry) state.Value[item] { return state.ValueIn[item](r, "rows") },
 		func(key int64, row state.Value[item]) error { return row.Set(s.orders[key]) }, 100))
-	must(t, w.Drop("out-rows"))
-	if must(t, w.Write(t.Context(), edited)); !strings.Contains(log.String(), "does not reach the operators after it") {
+	expect.NoError(t, w.Drop("out-rows"))
+	if expect.NoError(t, w.Write(t.Context(), edited)); !strings.Contains(log.String(), "does not reach the operators after it") {
 		t.Errorf("the log is %q", &log)
 	}
 	jobtest.Run(t, embedded.Options{RestorePath: edited}, s.job(build))

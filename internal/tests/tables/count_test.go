@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
@@ -21,7 +22,7 @@ import (
 func wantCounts(t *testing.T, registry *prometheus.Registry, d database) {
 	t.Helper()
 	families, err := registry.Gather()
-	must(t, err)
+	expect.NoError(t, err)
 	got := map[string]int{}
 	for _, f := range families {
 		for _, m := range f.Metric {
@@ -69,11 +70,11 @@ func TestEachCallCountsItsRowsAcrossRestores(t *testing.T) {
 func withoutCounts(t *testing.T, path string) string {
 	t.Helper()
 	from, err := savepoint.Open(t.Context(), path)
-	must(t, err)
+	expect.NoError(t, err)
 	w, edited := savepoint.From(from), filepath.Join(t.TempDir(), "edited")
 	for _, id := range []string{"orders", "on", "left_on", "left_on-references", "left", "revenue", "on-view", "outer", "parts"} {
-		must(t, w.DropState(id, "count"))
+		expect.NoError(t, w.DropState(id, "count"))
 	}
-	must(t, w.Write(t.Context(), edited))
+	expect.NoError(t, w.Write(t.Context(), edited))
 	return edited
 }

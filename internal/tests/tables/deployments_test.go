@@ -180,9 +180,9 @@ func (d *deployments) restore(p program) {
 func (d *deployments) stopAndCheck() {
 	want := d.program.freshResults(d.t, d.database)
 	for name, view := range d.views {
-		must(d.t, view.Sync(d.t.Context()))
+		expect.NoError(d.t, view.Sync(d.t.Context()))
 		found, err := view.Scan(d.t.Context(), table.Range[int64]{})
-		must(d.t, err)
+		expect.NoError(d.t, err)
 		got := rows{}
 		for _, row := range found {
 			got[row.Key] = row.Value

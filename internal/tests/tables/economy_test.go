@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -37,10 +38,10 @@ func runToGate(t *testing.T, o embedded.Options, gate *jobtest.Gate, build func(
 		t.Fatalf("the job ended before the gate: %v", err)
 	}
 	_, err := job.Checkpoint(t.Context())
-	must(t, err)
+	expect.NoError(t, err)
 	check(job)
 	gate.Open()
-	must(t, <-done)
+	expect.NoError(t, <-done)
 }
 
 func recordsIn(t *testing.T, job *embedded.Job, id string) int64 {

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -32,12 +33,12 @@ func compareWordKeys(a, b wordKey) int {
 // wantPages reads a range in pages of two rows in both directions. keys is in ascending order.
 func wantPages[K comparable, V any](t *testing.T, view *table.View[K, V], r table.Range[K], keys []K, value func(K) V) {
 	t.Helper()
-	must(t, view.Sync(t.Context()))
+	expect.NoError(t, view.Sync(t.Context()))
 	for _, r.Descending = range []bool{false, true} {
 		var got []K
 		for r.After, r.Limit = nil, 2; len(got) <= len(keys); r.After = &got[len(got)-1] {
 			page, err := view.Scan(t.Context(), r)
-			if must(t, err); len(page) == 0 {
+			if expect.NoError(t, err); len(page) == 0 {
 				break
 			}
 			for _, row := range page {

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/operator/tables/foldtree"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -50,7 +51,7 @@ func (a countingAggregator) Merge(acc, other *[]byte) error {
 func workPerChange(t *testing.T, n int64, retracts bool) float64 {
 	var work atomic.Int64
 	inferred, err := codec.For[item]()
-	must(t, err)
+	expect.NoError(t, err)
 	counted, a := stream.RecordCodec[item](countingCodec{inferred, &work}), totals(item.n)
 	if !retracts {
 		a = countingAggregator{a, &work}

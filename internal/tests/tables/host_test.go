@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/internal/host/remote"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/stream"
@@ -60,14 +61,14 @@ func TestCheckpointsOnTheFlinkHost(t *testing.T) {
 		return nil
 	}))
 	g, err := j.Build()
-	must(t, err)
+	expect.NoError(t, err)
 	job := remote.Job{
 		Graph: g, Parallelism: 3, BufferTimeout: time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 		Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: 10 * time.Millisecond},
 	}
 	plan, err := testhost.PlanOf(job)
-	must(t, err)
-	must(t, testhost.New(testhost.Config{
+	expect.NoError(t, err)
+	expect.NoError(t, testhost.New(testhost.Config{
 		Plan: plan, Launch: testhost.Goroutines(func(int) remote.Job { return job }), JobID: "tables", Restarts: 1,
 		Inject: func(e testhost.Event) testhost.Fault {
 			if e.Attempt == 1 && e.Point == testhost.Passed && checked.Load() >= 3 {
@@ -95,11 +96,11 @@ func TestTablesAreComputedAgainOnTheFlinkHost(t *testing.T) {
 		return nil
 	}))
 	g, err := j.Build()
-	must(t, err)
+	expect.NoError(t, err)
 	job := remote.Job{Graph: g, Parallelism: 3, Logger: slog.New(slog.DiscardHandler), Checkpoint: checkpoint.Options{Dir: t.TempDir(), Interval: time.Second}}
 	plan, err := testhost.PlanOf(job)
-	must(t, err)
-	must(t, testhost.New(testhost.Config{
+	expect.NoError(t, err)
+	expect.NoError(t, testhost.New(testhost.Config{
 		Plan: plan, Launch: testhost.Goroutines(func(int) remote.Job { return job }), JobID: "tables", Savepoint: path,
 	}).Run(t.Context()))
 	if sum.Load() != n*(n+1) || changed.calls.Load() != n {

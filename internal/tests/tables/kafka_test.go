@@ -54,7 +54,7 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 	job.Wait()
 	for _, topic := range []string{"orders", "logged"} {
 		got, err := readTable(t, b, kafka.TableSource(topic, keys, values, end))
-		must(t, err)
+		expect.NoError(t, err)
 		wantRows(t, got, h.orders)
 	}
 
@@ -62,7 +62,7 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 	_, err := readTable(t, b, kafka.TableSource("orders", keys, values, end))
 	expect.Error(t, err, "has no key", "kafka.SkipUndecodable", "bad-records.in.dir")
 	got, err := readTable(t, b, kafka.TableSource("orders", keys, values, end, kafka.SkipUndecodable()))
-	must(t, err)
+	expect.NoError(t, err)
 	wantRows(t, got, h.orders)
 }
 
@@ -78,26 +78,26 @@ func TestDebeziumInAvro(t *testing.T) {
 	fake.SeedSchema("orders-value", 1, 1, sr.Schema{Schema: schema})
 	b.CreateTopic("orders", 1)
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
-	must(t, err)
+	expect.NoError(t, err)
 	defer client.Close()
 	produce := func(id int32, op, side, text string) {
 		event := map[string]any{"before": nil, "after": nil, "source": map[string]any{"lsn": 1}, "op": op}
 		event[side] = map[string]any{"id": id, "text": text}
 		value, err := avro.MustParse(schema).AppendEncode([]byte{0, 0, 0, 0, 1}, event)
-		must(t, err)
-		must(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: fmt.Append(nil, id), Value: value}).FirstErr())
+		expect.NoError(t, err)
+		expect.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Key: fmt.Append(nil, id), Value: value}).FirstErr())
 	}
 	r, err := registry.New(sr.URLs(fake.URL()))
-	must(t, err)
+	expect.NoError(t, err)
 	values, err := registry.Avro[kafka.Debezium[item]](r)
-	must(t, err)
+	expect.NoError(t, err)
 	source := kafka.DebeziumSource("orders", codec.JSON[int64](), values, kafka.Until(kafka.Latest()))
 	produce(1, "r", "after", "a")
 	produce(2, "c", "after", "b")
 	produce(1, "u", "after", "c")
 	produce(2, "d", "before", "b")
 	got, err := readTable(t, b, source)
-	must(t, err)
+	expect.NoError(t, err)
 	wantRows(t, got, rows{1: {ID: 1, Text: "c"}})
 
 	produce(1, "u", "after", "__debezium_unavailable_value")
@@ -114,24 +114,24 @@ func TestRegistryRowsThatAreMarkedAsDeleted(t *testing.T) {
 	fake.SeedSchema("avro-value", 1, 1, sr.Schema{Schema: schema})
 	fake.SeedSchema("json-value", 1, 2, sr.Schema{Type: sr.TypeJSON, Schema: `{"type":"object","properties":{"text":{},"__deleted":{}}}`})
 	r, err := registry.New(sr.URLs(fake.URL()))
-	must(t, err)
+	expect.NoError(t, err)
 	inAvro, err := registry.Avro[row](r)
-	must(t, err)
+	expect.NoError(t, err)
 	inJSON, err := registry.JSON[row](r)
-	must(t, err)
+	expect.NoError(t, err)
 	for _, values := range []codec.Codec[row]{inAvro, inJSON} {
 		topic := newTopic(t, "compact")
 		for i, mark := range []string{"false", "false", "true"} {
 			value := fmt.Appendf([]byte{0, 0, 0, 0, 2}, `{"text":"a","__deleted":%q}`, mark)
 			if values.Format() == inAvro.Format() {
 				value, err = avro.MustParse(schema).AppendEncode([]byte{0, 0, 0, 0, 1}, map[string]any{"text": "a", "__deleted": mark})
-				must(t, err)
+				expect.NoError(t, err)
 			}
 			topic.put(&kgo.Record{Key: fmt.Append(nil, i%2), Value: value})
 		}
 		out := collect.New[connector.Upsert[int64, row]]()
 		source := kafka.TableSource("rows", codec.JSON[int64](), values, kafka.Brokers(topic.addr), kafka.Until(kafka.Latest()))
-		must(t, runner.Run(t.Context(), "read", func(j *stream.Job) { table.To(table.From(j, "in", source), "out", out) }))
+		expect.NoError(t, runner.Run(t.Context(), "read", func(j *stream.Job) { table.To(table.From(j, "in", source), "out", out) }))
 		got := map[int64]row{}
 		for _, u := range out.Values() {
 			if delete(got, u.Key); u.Value != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -54,7 +55,7 @@ func TestDeploymentKeepsResultsOfAHiddenField(t *testing.T) {
 
 func TestDeploymentKeepsResultsOfATimeZone(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
-	must(t, err)
+	expect.NoError(t, err)
 	wantResultKept(t, product{Start: time.Date(2026, 3, 1, 0, 0, 0, 0, berlin)}, func(p product) int64 { return p.Start.AddDate(0, 1, 0).Unix() },
 		time.Date(2026, 4, 1, 0, 0, 0, 0, berlin).Unix())
 }

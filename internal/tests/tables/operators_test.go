@@ -31,13 +31,6 @@ import (
 
 type upsert = table.Upsert[int64, item]
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func wantRows(t *testing.T, upserts []upsert, want rows) {
 	t.Helper()
 	got := rows{}
@@ -169,7 +162,7 @@ func TestToWritesEachChangedKeyOncePerCheckpoint(t *testing.T) {
 		return s
 	})
 	in.Push(item{ID: 1, N: 1}, item{ID: 1, N: 2}, item{ID: 2}, item{ID: 3}, item{ID: 3, Deleted: true})
-	must(t, immediate.Wait(t.Context(), 2))
+	expect.NoError(t, immediate.Wait(t.Context(), 2))
 	job.Checkpoint()
 	in.Push(item{ID: 1, N: 3}, item{ID: 1, N: 2}, item{ID: 2, Deleted: true})
 	in.End()
@@ -193,7 +186,7 @@ func TestToWritesDuringADryRun(t *testing.T) {
 	go func() { ended <- job.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true })) }()
 	err := out.Wait(ctx, 1)
 	job.Suspend()
-	must(t, errors.Join(err, <-ended))
+	expect.NoError(t, errors.Join(err, <-ended))
 	wantRows(t, out.Values(), rows{1: {ID: 1, N: 2}})
 }
 
@@ -220,13 +213,13 @@ func TestARowThatIsSetAsideHasNoResult(t *testing.T) {
 	for _, id := range []string{"map", "on-references", "on", "totals-groups"} {
 		opts = append(opts, runner.WithOption("bad-records."+id+".dir", t.TempDir()))
 	}
-	must(t, runner.Run(t.Context(), "bad", build, opts...))
+	expect.NoError(t, runner.Run(t.Context(), "bad", build, opts...))
 	wantRows(t, out.Values(), rows{1: {ID: 1, Ref: 5, N: 5}})
 }
 
 func TestAFlatMapThatFailsHalfwayHasNoResults(t *testing.T) {
 	out, in := collect.New[upsert](), []item{{ID: 1, N: 3}, {ID: 2, N: 2}, {ID: 1, N: 4, Text: "bad"}}
-	must(t, runner.Run(t.Context(), "bad", func(j *stream.Job) {
+	expect.NoError(t, runner.Run(t.Context(), "bad", func(j *stream.Job) {
 		parts := table.FlatMap(latest(stream.FromSlice(j, "in", in), "orders"), "parts", func(key int64, i item, emit func(int64, item)) {
 			if split(key, i, emit); i.Text == "bad" {
 				panic("bad row")
@@ -287,11 +280,11 @@ func TestGoldenSavepoint(t *testing.T) {
 	}
 
 	s, err := savepoint.Open(t.Context(), path)
-	must(t, err)
+	expect.NoError(t, err)
 	for _, name := range [][2]string{{"orders", "rows"}, {"on", "left"}, {"revenue", "rows"}, {"on-out-rows", "pending"}} {
 		n := 0
 		for e, err := range s.Entries(t.Context(), name[0], name[1]) {
-			if must(t, err); strings.Contains(fmt.Sprint(e.Value), "Text") {
+			if expect.NoError(t, err); strings.Contains(fmt.Sprint(e.Value), "Text") {
 				n++
 			}
 		}

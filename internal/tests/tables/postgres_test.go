@@ -67,22 +67,22 @@ func newServer(t *testing.T, setup string) *server {
 		t.Skip("WEIR_POSTGRES is not set: no real server")
 	}
 	url, err := os.ReadFile(filepath.Join(dir, "url"))
-	must(t, err)
+	expect.NoError(t, err)
 	schema := "tables_" + strings.ToLower(rand.Text())
 	s := &server{t: t, url: strings.TrimSpace(string(url)) + "&search_path=" + schema}
 	s.conn, err = pgx.Connect(t.Context(), s.url)
-	must(t, err)
+	expect.NoError(t, err)
 	s.exec("CREATE SCHEMA " + schema + ";" + setup)
 	t.Cleanup(func() {
 		s.exec("DROP SCHEMA " + schema + " CASCADE")
-		must(t, s.conn.Close(context.WithoutCancel(t.Context())))
+		expect.NoError(t, s.conn.Close(context.WithoutCancel(t.Context())))
 	})
 	return s
 }
 
 func (s *server) exec(sql string, args ...any) {
 	_, err := s.conn.Exec(context.WithoutCancel(s.t.Context()), sql, args...)
-	must(s.t, err)
+	expect.NoError(s.t, err)
 }
 
 // dropSlots spares the job of the next test the wait before it replaces the slot.
@@ -93,7 +93,7 @@ func (s *server) dropSlots() {
 }
 
 func (s *server) content(table string) (text string) {
-	must(s.t, s.conn.QueryRow(s.t.Context(), "SELECT coalesce(string_agg(r::text, ' ' ORDER BY r::text), '') FROM "+table+" r").Scan(&text))
+	expect.NoError(s.t, s.conn.QueryRow(s.t.Context(), "SELECT coalesce(string_agg(r::text, ' ' ORDER BY r::text), '') FROM "+table+" r").Scan(&text))
 	return text
 }
 
@@ -140,7 +140,7 @@ func TestRealTableSinkNeedsTheKeyOfTheTable(t *testing.T) {
 			stream.To(stream.FromSlice(j, "in", in), "out", postgres.TableSink[key, item](name, postgres.URL(s.url)))
 		})
 	}
-	if must(t, write("pair")); s.content("pair") != "(b,1,0,0,x)" {
+	if expect.NoError(t, write("pair")); s.content("pair") != "(b,1,0,0,x)" {
 		t.Errorf("the table has %s", s.content("pair"))
 	}
 	expect.Error(t, write("single"), `the table's key is ("id")`)

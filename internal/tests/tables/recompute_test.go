@@ -76,9 +76,9 @@ func (s *scaledJob) resume(t *testing.T, path string, factor int64, notes ...str
 	o, j := embedded.Options{Parallelism: 3, RestorePath: path, Checkpoint: rareCheckpoints}, stream.NewJob("test")
 	s.build(j)
 	g, err := j.Build()
-	must(t, err)
+	expect.NoError(t, err)
 	check, err := embedded.CheckRestore(t.Context(), g, o)
-	if must(t, err); !slices.EqualFunc(check.Notes, notes, strings.HasPrefix) {
+	if expect.NoError(t, err); !slices.EqualFunc(check.Notes, notes, strings.HasPrefix) {
 		t.Errorf("the notes are %q, want %q", check.Notes, notes)
 	}
 	jobtest.Run(t, o, s.build)
@@ -94,15 +94,15 @@ func TestAnotherExecutableComputesTheTablesAgain(t *testing.T) {
 	const variable, n = "WEIR_TEST_SAVEPOINT", 50_000 // So many rows fill the queues.
 	old := &scaledJob{n: n, factor: 1}
 	if path := os.Getenv(variable); path != "" {
-		must(t, os.CopyFS(path, os.DirFS(old.stop(t))))
+		expect.NoError(t, os.CopyFS(path, os.DirFS(old.stop(t))))
 		return
 	}
 	self, err := os.Executable()
-	must(t, err)
+	expect.NoError(t, err)
 	content, err := os.ReadFile(self)
-	must(t, err)
+	expect.NoError(t, err)
 	other, path := filepath.Join(t.TempDir(), filepath.Base(self)), filepath.Join(t.TempDir(), "savepoint")
-	must(t, os.WriteFile(other, append(content, 0), 0o700))
+	expect.NoError(t, os.WriteFile(other, append(content, 0), 0o700))
 	cmd := exec.CommandContext(t.Context(), other, "-test.run=^"+t.Name()+"$")
 	cmd.Env = append(os.Environ(), variable+"="+path)
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -48,10 +49,10 @@ func (f *fleet) start(index int) {
 	r := &replica{view: table.NewView[int64, item]()}
 	var err error
 	r.job, err = runner.Start(f.t.Context(), "service", func(j *stream.Job) { table.Serve(f.read(j), "view", r.view) }, f.options(index)...)
-	must(f.t, err)
+	expect.NoError(f.t, err)
 	f.t.Cleanup(func() { <-r.job.Done() })
 	f.replicas[index].Store(r)
-	must(f.t, r.view.Sync(f.t.Context()))
+	expect.NoError(f.t, r.view.Sync(f.t.Context()))
 	r.ready.Store(true)
 }
 
@@ -98,14 +99,14 @@ func (f *fleet) roll() {
 	}()
 	defer func() {
 		cancel()
-		must(f.t, <-failed)
+		expect.NoError(f.t, <-failed)
 	}()
 	for i := range f.replicas {
 		old := f.replicas[i].Load()
 		old.ready.Store(false)
-		must(f.t, old.job.Stop(ctx))
+		expect.NoError(f.t, old.job.Stop(ctx))
 		f.advance()
-		must(f.t, f.request(ctx, i))
+		expect.NoError(f.t, f.request(ctx, i))
 		f.start(i)
 		if row, _, err := f.replicas[i].Load().view.Get(ctx, 1); err != nil || row.N != f.written.Load() {
 			f.t.Fatalf("replica %d is ready with the row %v, %v; want write %d", i, row, err, f.written.Load())
@@ -122,10 +123,10 @@ func TestRealReplicasWithASlotEachRollWithoutAPause(t *testing.T) {
 		ctx := context.WithoutCancel(t.Context())
 		s.exec(`DO $$ BEGIN WHILE EXISTS (SELECT FROM pg_replication_slots WHERE active AND slot_name ~ '` + name + `') LOOP PERFORM pg_sleep(0.01); END LOOP; END $$`)
 		slots, err := postgres.Slots(ctx, postgres.URL(s.url))
-		must(t, err)
+		expect.NoError(t, err)
 		for _, slot := range slots {
 			if strings.Contains(slot.Name, name) {
-				must(t, postgres.DropSlot(ctx, slot.Name, postgres.URL(s.url)))
+				expect.NoError(t, postgres.DropSlot(ctx, slot.Name, postgres.URL(s.url)))
 			}
 		}
 	})

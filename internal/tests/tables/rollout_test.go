@@ -27,6 +27,7 @@ import (
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -133,7 +134,7 @@ func (r *rollout) wantNotes(parts ...string) {
 
 func (r *rollout) deploy(rel release, build func(*stream.Job)) {
 	r.t.Helper()
-	must(r.t, r.try(rel, build))
+	expect.NoError(r.t, r.try(rel, build))
 }
 
 // try runs a program until it is ready, and then stops or kills it.
@@ -142,10 +143,10 @@ func (r *rollout) try(rel release, build func(*stream.Job)) error {
 	runAs(j, cmp.Or(rel.executable, rand.Text()))
 	build(j)
 	g, err := j.Build()
-	must(r.t, err)
+	expect.NoError(r.t, err)
 	for _, n := range g.Nodes {
 		if slices.Contains(rel.setAside, n.ID) {
-			must(r.t, setaside.Add(g, n, r.t.TempDir(), setaside.Options{}))
+			expect.NoError(r.t, setaside.Add(g, n, r.t.TempDir(), setaside.Options{}))
 		}
 	}
 	r.received = map[string][]upsert{}
@@ -181,19 +182,19 @@ func (r *rollout) host(g *graph.Graph, rel release) (run func(context.Context) e
 	}
 	if r.savepoint != "" {
 		check, err := embedded.CheckRestore(r.t.Context(), g, o)
-		must(r.t, err)
+		expect.NoError(r.t, err)
 		r.notes = strings.Join(check.Notes, "\n")
 	}
 	if !r.onFlink {
 		job, err := embedded.New(g, o)
-		must(r.t, err)
+		expect.NoError(r.t, err)
 		return job.Run, func() (string, error) { return job.StopWithSavepoint(r.t.Context(), r.t.TempDir()) }
 	}
 	job := remote.Job{ // The test host is slow with many subtasks.
 		Graph: g, Parallelism: min(o.Parallelism, 3), MaxParallelism: o.MaxParallelism, Checkpoint: o.Checkpoint, Logger: o.Logger, Restore: remote.Restore{Rewind: o.Rewind},
 	}
 	plan, err := testhost.PlanOf(job)
-	must(r.t, err)
+	expect.NoError(r.t, err)
 	host := testhost.New(testhost.Config{Plan: plan, Launch: testhost.Goroutines(func(int) remote.Job { return job }), JobID: rand.Text(), Savepoint: r.savepoint})
 	return host.Run, func() (string, error) {
 		path := filepath.Join(r.t.TempDir(), "stop-weir")
@@ -205,9 +206,9 @@ func (r *rollout) host(g *graph.Graph, rel release) (run func(context.Context) e
 func (r *rollout) backdate(edits ...func(*snapshot.Operator)) {
 	path := filepath.Join(r.savepoint, snapshot.MetadataName)
 	data, err := os.ReadFile(path)
-	must(r.t, err)
+	expect.NoError(r.t, err)
 	m, err := snapshot.DecodeMetadata(data)
-	must(r.t, err)
+	expect.NoError(r.t, err)
 	m.Stopped = false
 	for i := range m.Operators {
 		m.Operators[i].Table = nil
@@ -216,6 +217,6 @@ func (r *rollout) backdate(edits ...func(*snapshot.Operator)) {
 		}
 	}
 	data, err = snapshot.EncodeMetadata(m)
-	must(r.t, err)
-	must(r.t, os.WriteFile(path, data, 0o600))
+	expect.NoError(r.t, err)
+	expect.NoError(r.t, os.WriteFile(path, data, 0o600))
 }

@@ -90,17 +90,17 @@ func TestSavepointProgramsKeepNil(t *testing.T) {
 	for dir, data := range map[string][2]string{"95935b5f-rows": {"{}", `"Data":""`}, "rows-v1": {"nil", `"Data":null`}} {
 		o := formsSavepoint(t, dir)
 		from, err := savepoint.Open(t.Context(), o.RestorePath)
-		must(t, err)
+		expect.NoError(t, err)
 		var read []string
-		must(t, savepoint.Each(t.Context(), from, "tagged", declare, func(_ int64, v state.Value[tagged]) error {
+		expect.NoError(t, savepoint.Each(t.Context(), from, "tagged", declare, func(_ int64, v state.Value[tagged]) error {
 			row, err := v.Get()
 			read = append(read, show(row.Data))
 			return err
 		}))
 		for e, err := range from.Entries(t.Context(), "tagged", "rows") {
-			must(t, err)
+			expect.NoError(t, err)
 			text, err := json.Marshal(e.Value)
-			must(t, err)
+			expect.NoError(t, err)
 			read = append(read, string(text))
 		}
 		if len(read) != 2 || read[0] != data[0] || !strings.Contains(read[1], data[1]) {
@@ -108,14 +108,14 @@ func TestSavepointProgramsKeepNil(t *testing.T) {
 		}
 
 		w := savepoint.From(from)
-		must(t, savepoint.Edit(w, "tagged", declare, func(_ int64, v state.Value[tagged]) error {
+		expect.NoError(t, savepoint.Edit(w, "tagged", declare, func(_ int64, v state.Value[tagged]) error {
 			row, err := v.Get()
 			row.Words = []string{"edited"}
-			must(t, err)
+			expect.NoError(t, err)
 			return v.Set(row)
 		}))
 		o.RestorePath = filepath.Join(t.TempDir(), "edited")
-		must(t, w.Write(t.Context(), o.RestorePath))
+		expect.NoError(t, w.Write(t.Context(), o.RestorePath))
 		versioned := func(f *formsJob, in stream.Stream[bool]) { storeRow(f, "tagged", tagged{}, in, table.Version(1)) }
 		if got, _ := restoreForms(t, o, versioned); !strings.Contains(got, `tagged {{{"edited"}} `+data[0]) {
 			t.Errorf("%s has the edited rows\n%s", dir, got)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
@@ -86,9 +87,9 @@ func restoreForms(t *testing.T, o embedded.Options, addTagged func(*formsJob, st
 	f.gate.Open()
 	f.build(addTagged)(j)
 	g, err := j.Build()
-	must(t, err)
+	expect.NoError(t, err)
 	check, err := embedded.CheckRestore(t.Context(), g, o)
-	must(t, err)
+	expect.NoError(t, err)
 	jobtest.Run(t, o, f.build(addTagged))
 	notes = strings.Join(slices.DeleteFunc(check.Notes, func(n string) bool { return !strings.Contains(n, `state "`) }), "\n")
 	return strings.Join(slices.Sorted(slices.Values(f.out.Values())), "\n"), notes

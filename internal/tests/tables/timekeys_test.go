@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
@@ -60,10 +61,10 @@ func TestGoldenTimeKeys(t *testing.T) {
 
 	for _, backend := range []string{"heap", "lsm"} {
 		s, err := savepoint.Open(t.Context(), golden.Copy(t, dir+"/"+backend, nil))
-		must(t, err)
+		expect.NoError(t, err)
 		var got []string
 		for e, err := range s.EntriesOf(t.Context(), "visits", "counts", "9999-12-31T19:00:00-05:00") {
-			must(t, err)
+			expect.NoError(t, err)
 			got = append(got, show(e.Key)+" "+show(e.MapKey))
 		}
 		slices.Sort(got)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -109,13 +110,13 @@ func TestValuesComeOutAsTheyWentIn(t *testing.T) {
 				joined, days := shapedResults(model)
 				for key, want := range joined {
 					got, _, err := rowView.Get(t.Context(), instantKey{key.At.In(zones[1]), key.Meter})
-					if must(t, err); show(got) != want {
+					if expect.NoError(t, err); show(got) != want {
 						t.Fatalf("the view has\n%s\nwant\n%s", show(got), want)
 					}
 				}
 				for day, want := range days {
 					got, _, err := dayView.Get(t.Context(), day.In(zones[2]))
-					if must(t, err); got != want {
+					if expect.NoError(t, err); got != want {
 						t.Fatalf("the group %v has\n%s\nwant\n%s", day, got, want)
 					}
 				}

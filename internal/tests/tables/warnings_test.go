@@ -36,18 +36,20 @@ type topic struct {
 
 func newTopic(t *testing.T, policy string) topic {
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(fake.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(fake.ListenAddrs()...), kgo.DefaultProduceTopic("rows"))
-	must(t, err)
+	expect.NoError(t, err)
 	t.Cleanup(client.Close)
 	admin := kadm.NewClient(client)
 	_, err = admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"cleanup.policy": &policy, "delete.retention.ms": new("3600000")}, "rows")
-	must(t, err)
+	expect.NoError(t, err)
 	return topic{t, fake.ListenAddrs()[0], client, admin}
 }
 
-func (t topic) put(r *kgo.Record) { must(t.T, t.client.ProduceSync(t.Context(), r).FirstErr()) }
+func (t topic) put(r *kgo.Record) {
+	expect.NoError(t.T, t.client.ProduceSync(t.Context(), r).FirstErr())
+}
 
 type primaryKey struct{ ID int64 }
 
@@ -64,7 +66,7 @@ func (t topic) read(keys codec.Codec[primaryKey], start kafka.Position) (string,
 func (t topic) wantWarning(keys codec.Codec[primaryKey], start kafka.Position, text string, want bool) {
 	t.Helper()
 	log, err := t.read(keys, start)
-	if must(t.T, err); strings.Contains(log, text) != want {
+	if expect.NoError(t.T, err); strings.Contains(log, text) != want {
 		t.Errorf("the log should have %q: %t\n%s", text, want, log)
 	}
 }
@@ -91,9 +93,9 @@ func TestWarningAboutMergedAvroKeys(t *testing.T) {
 	defer fake.Close()
 	fake.SeedSchema("rows-key", 1, 1, sr.Schema{Schema: `{"type":"record","name":"Key","fields":[{"name":"id","type":"int"},{"name":"tenant","type":"int"}]}`})
 	r, err := registry.New(sr.URLs(fake.URL()))
-	must(t, err)
+	expect.NoError(t, err)
 	keys, err := registry.Avro[primaryKey](r)
-	must(t, err)
+	expect.NoError(t, err)
 	for _, tenant := range []byte{2, 2, 4} {
 		rows.put(&kgo.Record{Key: []byte{0, 0, 0, 0, 1, 2, tenant}})
 		rows.wantWarning(keys, kafka.Earliest(), "the same primary key", tenant == 4)
@@ -115,7 +117,7 @@ func TestWarningsAboutRemovedRecords(t *testing.T) {
 		if policy == "delete" {
 			rows.wantWarning(keys, kafka.Earliest(), "may lack rows", false)
 			_, err := rows.admin.DeleteRecords(t.Context(), kadm.OffsetsList{{Topic: "rows", At: 1}}.Offsets())
-			must(t, err)
+			expect.NoError(t, err)
 			rows.wantWarning(keys, kafka.Earliest(), "may lack rows", true)
 		}
 	}

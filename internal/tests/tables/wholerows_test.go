@@ -44,12 +44,12 @@ func TestUpgradeKeepsResultsOfNull(t *testing.T) {
 		table.Serve(table.GroupBy(revenue, "sum", func(int64) int64 { return 0 }, agg.Sum(func(n int64) int64 { return n })), "view", view)
 	}, runner.WithRestore(golden.Copy(t, "testdata/95935b5f-null", nil)), runner.WithOption("execution.checkpointing.dir", t.TempDir()),
 		runner.WithLogger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
-	must(t, err)
-	must(t, view.Sync(t.Context()))
+	expect.NoError(t, err)
+	expect.NoError(t, view.Sync(t.Context()))
 	if sum, _, err := view.Get(t.Context(), 0); sum != 1000 {
 		t.Errorf("the sum is %d, want 1000; error: %v", sum, err)
 	}
-	must(t, h.Stop(t.Context()))
+	expect.NoError(t, h.Stop(t.Context()))
 	if !strings.Contains(log.String(), "nil in field Refund was stored like an empty value") {
 		t.Errorf("the warnings are:\n%s", &log)
 	}
@@ -58,7 +58,7 @@ func TestUpgradeKeepsResultsOfNull(t *testing.T) {
 // nilAsEmpty returns the options with which orders are stored as in 95935b5f.
 func nilAsEmpty(t *testing.T) []stream.Option {
 	c, err := codec.Avro[Order]()
-	must(t, err)
+	expect.NoError(t, err)
 	return []stream.Option{stream.RecordCodec(c)}
 }
 

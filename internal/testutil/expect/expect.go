@@ -8,6 +8,14 @@ import (
 	"testing"
 )
 
+// NoError requires a nil error.
+func NoError(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 // Error requires an error whose message contains all parts.
 func Error(t testing.TB, err error, parts ...string) {
 	t.Helper()

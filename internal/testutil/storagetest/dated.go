@@ -16,14 +16,14 @@ func dated(t *testing.T, b storage.Blobs) {
 	if !ok {
 		t.Fatalf("%T does not implement storage.Dated", b)
 	}
-	must(t, d.Put(t.Context(), "logs/a", write("12345")))
-	must(t, d.PutIfAbsent(t.Context(), "logs/b/c", []byte("123")))
-	must(t, d.Put(t.Context(), "other", write("")))
+	expect.NoError(t, d.Put(t.Context(), "logs/a", write("12345")))
+	expect.NoError(t, d.PutIfAbsent(t.Context(), "logs/b/c", []byte("123")))
+	expect.NoError(t, d.Put(t.Context(), "other", write("")))
 	first := wantDated(t, d, "logs", "logs/a", "logs/b/c")
 	wantDated(t, d, "", "logs/a", "logs/b/c", "other")
 	wantDated(t, d, "nothing")
 
-	must(t, d.Put(t.Context(), "logs/a", write("1234567")))
+	expect.NoError(t, d.Put(t.Context(), "logs/a", write("1234567")))
 	if again := wantDated(t, d, "logs", "logs/a", "logs/b/c"); again["logs/a"].Before(first["logs/a"]) || !again["logs/b/c"].Equal(first["logs/b/c"]) {
 		t.Errorf("modification times were %v, and %v after logs/a was rewritten", first, again)
 	}
@@ -44,7 +44,7 @@ func wantDated(t *testing.T, d storage.Dated, prefix string, want ...string) map
 	t.Helper()
 	var names []string
 	times := map[string]time.Time{}
-	must(t, d.ListDated(t.Context(), prefix, func(name string, size int64, written time.Time) error {
+	expect.NoError(t, d.ListDated(t.Context(), prefix, func(name string, size int64, written time.Time) error {
 		names, times[name] = append(names, name), written
 		n, at, err := d.Stat(t.Context(), name)
 		if err != nil || n != size || !at.Equal(written) || at.IsZero() {

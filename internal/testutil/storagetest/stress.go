@@ -86,9 +86,9 @@ func oddNames(t *testing.T, b storage.Blobs) {
 	}
 	for i, name := range names {
 		if i%2 == 0 {
-			must(t, b.Put(t.Context(), name, write(name)))
+			expect.NoError(t, b.Put(t.Context(), name, write(name)))
 		} else {
-			must(t, b.PutIfAbsent(t.Context(), name, []byte(name)))
+			expect.NoError(t, b.PutIfAbsent(t.Context(), name, []byte(name)))
 		}
 	}
 	slices.Sort(names)
@@ -99,7 +99,7 @@ func oddNames(t *testing.T, b storage.Blobs) {
 	}
 	wantList(t, b, "", want...)
 	for _, name := range names {
-		must(t, b.Delete(t.Context(), name))
+		expect.NoError(t, b.Delete(t.Context(), name))
 	}
 	wantList(t, b, "")
 }
@@ -117,9 +117,9 @@ func listMany(t *testing.T, b storage.Blobs) {
 		})
 	}
 	wg.Wait()
-	must(t, errors.Join(errs...))
+	expect.NoError(t, errors.Join(errs...))
 	var got []string
-	must(t, b.List(t.Context(), "many", func(name string, _ int64) error {
+	expect.NoError(t, b.List(t.Context(), "many", func(name string, _ int64) error {
 		got = append(got, name)
 		return nil
 	}))
@@ -160,17 +160,17 @@ func largePart(off, n int) []byte {
 }
 
 func large(t *testing.T, b storage.Blobs) {
-	must(t, b.Put(t.Context(), "job/chk-1/large", func(w io.Writer) error { return writeLarge(w, largeSize) }))
+	expect.NoError(t, b.Put(t.Context(), "job/chk-1/large", func(w io.Writer) error { return writeLarge(w, largeSize) }))
 	wantList(t, b, "", fmt.Sprintf("job/chk-1/large=%d", largeSize))
 	for _, off := range []int{0, 5<<20 - 64, 8<<20 - 64, 16<<20 - 64, 32<<20 - 64, largeSize - 128} {
 		got, err := b.GetRange(t.Context(), "job/chk-1/large", int64(off), 128)
-		must(t, err)
+		expect.NoError(t, err)
 		if !bytes.Equal(got, largePart(off, 128)) {
 			t.Errorf("the 128 bytes at offset %d differ from the written bytes", off)
 		}
 	}
 	got, err := b.Get(t.Context(), "job/chk-1/large")
-	must(t, err)
+	expect.NoError(t, err)
 	for off := 0; off < largeSize; off += 1 << 20 {
 		if len(got) != largeSize || !bytes.Equal(got[off:off+1<<20], largePart(off, 1<<20)) {
 			t.Fatalf("read %d bytes, which differ at %d", len(got), off)
@@ -213,10 +213,10 @@ func faults(t *testing.T, b storage.Blobs) {
 	expect.ErrorIs(t, f.PutIfAbsent(t.Context(), "b", []byte("1")), broken)
 	expect.ErrorIs(t, f.PutIfAbsent(t.Context(), "b", []byte("2")), storage.ErrExists)
 	wantBlob(t, b, "b", "1")
-	must(t, f.Vanish("b"))
+	expect.NoError(t, f.Vanish("b"))
 	_, err := f.Get(t.Context(), "b")
 	expect.ErrorIs(t, err, storage.ErrNotFound)
-	must(t, f.PutIfAbsent(t.Context(), "b", []byte("3")))
+	expect.NoError(t, f.PutIfAbsent(t.Context(), "b", []byte("3")))
 	wantBlob(t, f, "b", "3")
 
 	slow := make(chan struct{})
@@ -230,6 +230,6 @@ func faults(t *testing.T, b storage.Blobs) {
 	go func() { put <- f.Put(t.Context(), "c", write("late")) }()
 	wantBlob(t, b, "b", "3")
 	close(slow)
-	must(t, <-put)
+	expect.NoError(t, <-put)
 	wantBlob(t, b, "c", "late")
 }

@@ -60,17 +60,10 @@ func write(data string) func(io.Writer) error {
 	}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func wantBlob(t *testing.T, b storage.Blobs, name, want string) {
 	t.Helper()
 	got, err := b.Get(t.Context(), name)
-	must(t, err)
+	expect.NoError(t, err)
 	if string(got) != want {
 		t.Fatalf("%s holds %q, want %q", name, got, want)
 	}
@@ -79,7 +72,7 @@ func wantBlob(t *testing.T, b storage.Blobs, name, want string) {
 func listed(t *testing.T, b storage.Blobs, prefix string) []string {
 	t.Helper()
 	var got []string
-	must(t, b.List(t.Context(), prefix, func(name string, size int64) error {
+	expect.NoError(t, b.List(t.Context(), prefix, func(name string, size int64) error {
 		got = append(got, fmt.Sprintf("%s=%d", name, size))
 		return nil
 	}))
@@ -95,7 +88,7 @@ func wantList(t *testing.T, b storage.Blobs, prefix string, want ...string) {
 
 func putGet(t *testing.T, b storage.Blobs) {
 	large := bytes.Repeat([]byte("0123456789abcdef"), 1<<16)
-	must(t, b.Put(t.Context(), "job/chk-1/data", func(w io.Writer) error {
+	expect.NoError(t, b.Put(t.Context(), "job/chk-1/data", func(w io.Writer) error {
 		for part := range slices.Chunk(large, 1000) {
 			if n, err := w.Write(part); n != len(part) || err != nil {
 				return fmt.Errorf("wrote %d of %d: %w", n, len(part), err)
@@ -103,7 +96,7 @@ func putGet(t *testing.T, b storage.Blobs) {
 		}
 		return nil
 	}))
-	must(t, b.Put(t.Context(), "job/chk-1/empty", write("")))
+	expect.NoError(t, b.Put(t.Context(), "job/chk-1/empty", write("")))
 	wantBlob(t, b, "job/chk-1/data", string(large))
 	wantBlob(t, b, "job/chk-1/empty", "")
 	if b.String() == "" {
@@ -112,14 +105,14 @@ func putGet(t *testing.T, b storage.Blobs) {
 }
 
 func putReplaces(t *testing.T, b storage.Blobs) {
-	must(t, b.Put(t.Context(), "a", write("a longer first content")))
-	must(t, b.Put(t.Context(), "a", write("second")))
+	expect.NoError(t, b.Put(t.Context(), "a", write("a longer first content")))
+	expect.NoError(t, b.Put(t.Context(), "a", write("second")))
 	wantBlob(t, b, "a", "second")
 	wantList(t, b, "", "a=6")
 }
 
 func putAllOrNothing(t *testing.T, b storage.Blobs) {
-	must(t, b.Put(t.Context(), "old", write("old")))
+	expect.NoError(t, b.Put(t.Context(), "old", write("old")))
 	broken := errors.New("broken")
 	for _, name := range []string{"old", "dir/new"} {
 		err := b.Put(t.Context(), name, func(w io.Writer) error {
@@ -140,13 +133,13 @@ func putAllOrNothing(t *testing.T, b storage.Blobs) {
 }
 
 func putIfAbsent(t *testing.T, b storage.Blobs) {
-	must(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("first")))
+	expect.NoError(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("first")))
 	expect.ErrorIs(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("second")), storage.ErrExists)
 	wantBlob(t, b, "ledger/1", "first")
-	must(t, b.Put(t.Context(), "ledger/2", write("by Put")))
+	expect.NoError(t, b.Put(t.Context(), "ledger/2", write("by Put")))
 	expect.ErrorIs(t, b.PutIfAbsent(t.Context(), "ledger/2", nil), storage.ErrExists)
-	must(t, b.Delete(t.Context(), "ledger/1"))
-	must(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("third")))
+	expect.NoError(t, b.Delete(t.Context(), "ledger/1"))
+	expect.NoError(t, b.PutIfAbsent(t.Context(), "ledger/1", []byte("third")))
 	wantBlob(t, b, "ledger/1", "third")
 	wantList(t, b, "", "ledger/1=5", "ledger/2=6")
 }
@@ -180,13 +173,13 @@ func putIfAbsentOneWinner(t *testing.T, b storage.Blobs) {
 }
 
 func getRange(t *testing.T, b storage.Blobs) {
-	must(t, b.Put(t.Context(), "a", write("0123456789")))
+	expect.NoError(t, b.Put(t.Context(), "a", write("0123456789")))
 	for _, r := range []struct {
 		off, n int64
 		want   string
 	}{{0, 10, "0123456789"}, {0, 1, "0"}, {3, 4, "3456"}, {9, 1, "9"}, {10, 0, ""}, {4, 0, ""}} {
 		got, err := b.GetRange(t.Context(), "a", r.off, r.n)
-		must(t, err)
+		expect.NoError(t, err)
 		if string(got) != r.want {
 			t.Errorf("%d bytes at %d: %q, want %q", r.n, r.off, got, r.want)
 		}
@@ -202,7 +195,7 @@ func getRange(t *testing.T, b storage.Blobs) {
 }
 
 func notFound(t *testing.T, b storage.Blobs) {
-	must(t, b.Put(t.Context(), "dir/blob", write("x")))
+	expect.NoError(t, b.Put(t.Context(), "dir/blob", write("x")))
 	for _, name := range []string{"nothing", "dir", "dir/other", "dir/blob/below", "nodir/blob"} {
 		_, err := b.Get(t.Context(), name)
 		expect.ErrorIs(t, err, storage.ErrNotFound)
@@ -215,7 +208,7 @@ func list(t *testing.T, b storage.Blobs) {
 	wantList(t, b, "")
 	wantList(t, b, "job")
 	for _, name := range []string{"job/chk-1/b", "job/chk-1/a", "job/chk-10/a", "job-2/chk-1/a", "job/ledger", "joa", "job/chk-1/c/d"} {
-		must(t, b.Put(t.Context(), name, write(name)))
+		expect.NoError(t, b.Put(t.Context(), name, write(name)))
 	}
 	// In the order of whole names: '-' comes before '/'.
 	wantList(t, b, "", "joa=3", "job-2/chk-1/a=13", "job/chk-1/a=11", "job/chk-1/b=11", "job/chk-1/c/d=13", "job/chk-10/a=12", "job/ledger=10")
@@ -231,7 +224,7 @@ func list(t *testing.T, b storage.Blobs) {
 
 func listEndsWithFn(t *testing.T, b storage.Blobs) {
 	for _, name := range []string{"d/1", "d/2", "d/3"} {
-		must(t, b.Put(t.Context(), name, write("")))
+		expect.NoError(t, b.Put(t.Context(), name, write("")))
 	}
 	enough := errors.New("enough")
 	var got []string
@@ -250,23 +243,23 @@ func listEndsWithFn(t *testing.T, b storage.Blobs) {
 
 func listAndDelete(t *testing.T, b storage.Blobs) {
 	for _, name := range []string{"job/chk-1/a", "job/chk-1/b", "job/chk-2/a"} {
-		must(t, b.Put(t.Context(), name, write("")))
+		expect.NoError(t, b.Put(t.Context(), name, write("")))
 	}
-	must(t, b.List(t.Context(), "job", func(name string, _ int64) error { return b.Delete(t.Context(), name) }))
+	expect.NoError(t, b.List(t.Context(), "job", func(name string, _ int64) error { return b.Delete(t.Context(), name) }))
 	wantList(t, b, "")
 }
 
 func deletes(t *testing.T, b storage.Blobs) {
-	must(t, b.Delete(t.Context(), "nothing"))
-	must(t, b.Put(t.Context(), "a/b/c", write("1")))
-	must(t, b.Put(t.Context(), "a/d", write("2")))
-	must(t, b.Delete(t.Context(), "a/b/c/below"))
-	must(t, b.Delete(t.Context(), "a")) // a directory is no blob
+	expect.NoError(t, b.Delete(t.Context(), "nothing"))
+	expect.NoError(t, b.Put(t.Context(), "a/b/c", write("1")))
+	expect.NoError(t, b.Put(t.Context(), "a/d", write("2")))
+	expect.NoError(t, b.Delete(t.Context(), "a/b/c/below"))
+	expect.NoError(t, b.Delete(t.Context(), "a")) // a directory is no blob
 	wantList(t, b, "", "a/b/c=1", "a/d=1")
-	must(t, b.Delete(t.Context(), "a/b/c"))
-	must(t, b.Delete(t.Context(), "a/b/c"))
+	expect.NoError(t, b.Delete(t.Context(), "a/b/c"))
+	expect.NoError(t, b.Delete(t.Context(), "a/b/c"))
 	wantList(t, b, "", "a/d=1")
-	must(t, b.Put(t.Context(), "a/b", write("a name that was a directory")))
+	expect.NoError(t, b.Put(t.Context(), "a/b", write("a name that was a directory")))
 	wantBlob(t, b, "a/b", "a name that was a directory")
 }
 
@@ -286,7 +279,7 @@ func deleteRacesPut(t *testing.T, b storage.Blobs) {
 		})
 	}
 	wg.Wait()
-	must(t, errors.Join(errs...))
+	expect.NoError(t, errors.Join(errs...))
 	wantList(t, b, "")
 }
 
@@ -302,13 +295,13 @@ func names(t *testing.T, b storage.Blobs) {
 	}
 	expect.ErrorIs(t, b.List(t.Context(), "../a", nil), storage.ErrName)
 	for _, name := range []string{"_metadata", "a b", "ü/ß", "a.b/c..d", "page-latency/chk-7/0-1.a3"} {
-		must(t, b.PutIfAbsent(t.Context(), name, []byte(name)))
+		expect.NoError(t, b.PutIfAbsent(t.Context(), name, []byte(name)))
 		wantBlob(t, b, name, name)
 	}
 }
 
 func cancelled(t *testing.T, b storage.Blobs) {
-	must(t, b.Put(t.Context(), "a", write("x")))
+	expect.NoError(t, b.Put(t.Context(), "a", write("x")))
 	ctx, cancel := context.WithCancel(t.Context())
 	err := b.Put(ctx, "late", func(w io.Writer) error {
 		cancel()
@@ -326,13 +319,13 @@ func cancelled(t *testing.T, b storage.Blobs) {
 
 func copies(t *testing.T, b storage.Blobs) {
 	data := []byte("abc")
-	must(t, b.PutIfAbsent(t.Context(), "a", data))
+	expect.NoError(t, b.PutIfAbsent(t.Context(), "a", data))
 	data[0] = 'x'
 	got, err := b.Get(t.Context(), "a")
-	must(t, err)
+	expect.NoError(t, err)
 	got[1] = 'y'
 	part, err := b.GetRange(t.Context(), "a", 0, 3)
-	must(t, err)
+	expect.NoError(t, err)
 	part[2] = 'z'
 	wantBlob(t, b, "a", "abc")
 }

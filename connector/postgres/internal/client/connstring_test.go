@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestMalformedConnectionStringsShowNoPassword(t *testing.T) {
@@ -32,7 +33,7 @@ func TestMalformedConnectionStringsShowNoPassword(t *testing.T) {
 
 func TestParametersOfLibpq(t *testing.T) {
 	c, err := ParseConnectionString("host=a,b hostaddr=127.0.0.1,127.0.0.2 sslmode=verify-full ssl_min_protocol_version=TLSv1.3 keepalives=0")
-	must(t, err)
+	expect.NoError(t, err)
 	TryFirst(c, JoinAddress("127.0.0.2", c.Port))
 	if c.Host != "127.0.0.2" || c.TLSConfig.ServerName != "b" || c.TLSConfig.MinVersion != tls.VersionTLS13 || c.Fallbacks[0].Host != "127.0.0.1" {
 		t.Errorf("got the host %s with %+v", c.Host, c.TLSConfig)
@@ -46,13 +47,6 @@ func TestParametersOfLibpq(t *testing.T) {
 		name, _, _ := strings.Cut(parameter, "=")
 		_, err := ParseConnectionString("host=db " + parameter)
 		wantFatal(t, err, name)
-	}
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	tables "github.com/weirstream/weir/table"
 )
 
@@ -85,7 +86,7 @@ func TestRealSlowSourceAcceptance(t *testing.T) {
 	s, slot, exec := newItemsSource(t)
 	s.RangeBytes, s.WholeChanges = 2048, 1
 	var splits Unassigned
-	must(t, s.WithConnection(t.Context(), func(conn *Conn) (err error) {
+	expect.NoError(t, s.WithConnection(t.Context(), func(conn *Conn) (err error) {
 		prepared := setup{Source: s, conn: conn, origin: origin{Snapshot: 1, Slot: slot, Publication: slot}}
 		splits, err = prepared.run(t.Context(), connector.NewRetry(t.Context(), "setup"))
 		return err
@@ -117,15 +118,15 @@ func newItemsSource(t *testing.T) (s *Source, slot string, exec func(sql string)
 		t.Skip("WEIR_POSTGRES is not set: no real server")
 	}
 	url, err := os.ReadFile(filepath.Join(dir, "url"))
-	must(t, err)
+	expect.NoError(t, err)
 	ctx, schema := context.WithoutCancel(t.Context()), "test_"+strings.ToLower(rand.Text()[:12])
 	s, slot = sourceAt(strings.TrimSpace(string(url))+"&search_path="+schema), "weir_"+schema
 	AddTable[int, item](s, "items")
 	conn, err := s.Dial(ctx, nil)
-	must(t, err)
+	expect.NoError(t, err)
 	exec = func(sql string) {
 		_, err := conn.Exec(ctx, sql)
-		must(t, err)
+		expect.NoError(t, err)
 	}
 	exec("CREATE SCHEMA " + schema + `; CREATE TABLE items (id int PRIMARY KEY, name text, other int); ALTER TABLE items REPLICA IDENTITY FULL;
 		INSERT INTO items SELECT i, 'item ' || i FROM generate_series(1, 15) i`)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestClaimWaitsForSignsOfLife(t *testing.T) {
@@ -69,11 +70,11 @@ func TestRivalOutlastsARestore(t *testing.T) {
 	AddTable[int, item](s, "items")
 	data := stored(t, "source-rival-v2.bin")
 	restored, err := s.EnumeratorCodec().Decode(data)
-	must(t, err)
+	expect.NoError(t, err)
 	e, err := s.NewEnumerator(nil, &restored)
-	must(t, err)
+	expect.NoError(t, err)
 	next, err := e.Snapshot(1)
-	must(t, err)
+	expect.NoError(t, err)
 	if again, err := s.EnumeratorCodec().Append(nil, next); err != nil || string(again) != string(data) {
 		t.Errorf("the next checkpoint has %q, error %v", again, err)
 	}

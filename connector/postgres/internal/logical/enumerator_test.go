@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // twoReaders records the ids of the assigned splits.
@@ -31,14 +32,14 @@ func (c *twoReaders) Assign(_ int, splits ...Split) error {
 func TestLogWaitsForACheckpointAfterTheLastRange(t *testing.T) {
 	c := new(twoReaders)
 	e := &enumerator{ctx: c, ready: true, reading: map[int]bool{}, log: new(logSplit), ranges: []Split{{Range: &keyRange{}}, {Range: &keyRange{Number: 1}}}}
-	must(t, e.assign())
+	expect.NoError(t, e.assign())
 	for subtask := range 2 {
-		must(t, e.HandleSplitRequest(subtask, ""))
+		expect.NoError(t, e.HandleSplitRequest(subtask, ""))
 		_, err := e.Snapshot(int64(subtask + 1))
-		must(t, err)
+		expect.NoError(t, err)
 	}
 	for i, want := range [][]string{{"#0", "#1"}, {"#0", "#1", "log"}} {
-		if must(t, e.CheckpointComplete(int64(i+1))); !slices.Equal(c.assigned, want) {
+		if expect.NoError(t, e.CheckpointComplete(int64(i+1))); !slices.Equal(c.assigned, want) {
 			t.Errorf("after checkpoint %d the readers have %q, want %q", i+1, c.assigned, want)
 		}
 	}

@@ -19,16 +19,16 @@ import (
 func TestStoredSplits(t *testing.T) {
 	s := NewSource(nil, nil)
 	all, err := s.EnumeratorCodec().Decode(stored(t, "source-unassigned-v1.bin"))
-	must(t, err)
+	expect.NoError(t, err)
 	for i, c := range []struct{ file, want string }{
 		{"source-range-v1.bin", `"items"#1: keys after ["4"]`},
 		{"source-log-v1.bin", "log: LSN 1/10 of slot weir_shop_db_0a1b2c3d_abcdef"},
 	} {
 		data := stored(t, c.file)
 		got, err := s.SplitCodec().Decode(data)
-		must(t, err)
+		expect.NoError(t, err)
 		again, err := s.SplitCodec().Append(nil, got)
-		must(t, err)
+		expect.NoError(t, err)
 		same, err := s.SplitCodec().Decode(again)
 		if err != nil || !reflect.DeepEqual(same, got) || !reflect.DeepEqual(got, all[i]) || got.SplitID()+": "+got.Position() != c.want {
 			t.Errorf("%s is %s at %s, error %v", c.file, again, got.Position(), err)
@@ -70,7 +70,7 @@ func TestGoldenSplitsKeepEveryMember(t *testing.T) {
 	}
 	want = append(want, Split{Range: &keyRange{Table: `"items"`, Number: -1, SetAside: keys}})
 	current, err := c.Append(nil, want)
-	must(t, err)
+	expect.NoError(t, err)
 	if got, err := c.Decode(golden.File(t, "testdata/source-members-v2.bin", current)); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %s", got, err, current)
 	}
@@ -111,11 +111,11 @@ func decodeMessages(t *testing.T, messages ...string) *logDecoder {
 	AddTable[int, item](s, "items")
 	described := &catalog.Table{PrimaryKey: []string{"id"}, Columns: []catalog.Column{{Name: "id", Type: catalog.Type{OID: pgtype.Int4OID}}, {Name: "name"}}}
 	rows, err := newRowDecoder(s.Tables[0], described)
-	must(t, err)
+	expect.NoError(t, err)
 	d := &logDecoder{relations: map[uint32]*logRelation{}, batch: new(fetched), server: fixedServer{}, version: 1}
 	d.catalog.tableOf = map[uint32]*describedTable{1: {Table: described, decoder: rows}}
 	for _, m := range messages {
-		must(t, d.decode([]byte(m)))
+		expect.NoError(t, d.decode([]byte(m)))
 	}
 	return d
 }
@@ -125,7 +125,7 @@ func TestBadRowIsDeletedWithItsTransaction(t *testing.T) {
 	if first := d.take(); !slices.Equal(first.ends, []int{2}) || first.bad[0].end != 1 || d.take() != nil {
 		t.Errorf("the first batch is %+v", first)
 	}
-	must(t, d.decode([]byte(commitMessage)))
+	expect.NoError(t, d.decode([]byte(commitMessage)))
 	b := d.take()
 	if !reflect.DeepEqual(b.records, []Record{{0, &tables.Edit[int, item]{Kind: tables.Delete, Key: 3}}}) || b.bad[0].end != 0 || b.bad[0].record.Key != "3" {
 		t.Errorf("the second batch is %+v", b)
@@ -147,11 +147,11 @@ func TestUnchangedValueComesFromTheStoredRowUnlessThatWasSetAside(t *testing.T) 
 func TestNoCheckpointWhileRowsAreAheadOfTheLog(t *testing.T) {
 	d := decodeMessages(t, beginMessage, relationMessage, updateMessage)
 	d.at.Ahead = 0x30
-	must(t, d.decode([]byte(commitMessage)))
-	if must(t, d.skipTo(0x2f)); d.take() != nil {
+	expect.NoError(t, d.decode([]byte(commitMessage)))
+	if expect.NoError(t, d.skipTo(0x2f)); d.take() != nil {
 		t.Error("a checkpoint may follow before the log has reached the rows")
 	}
-	must(t, d.skipTo(0x30))
+	expect.NoError(t, d.skipTo(0x30))
 	if b := d.take(); b == nil || !slices.Equal(b.ends, []int{2}) {
 		t.Errorf("the batch is %+v", b)
 	}

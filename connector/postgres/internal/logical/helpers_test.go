@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type item struct {
@@ -13,16 +14,9 @@ type item struct {
 	Name string
 }
 
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func stored(t testing.TB, name string) []byte {
 	data, err := os.ReadFile(filepath.Join("testdata", name))
-	must(t, err)
+	expect.NoError(t, err)
 	return data
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/postgres/internal/client"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestWatchdogEndsOnlyALostConnection(t *testing.T) {
@@ -49,7 +50,7 @@ func TestWatchdogEndsOnlyALostConnection(t *testing.T) {
 					t.Fatalf("the connection has ended: %v", <-ended)
 				}
 				time.Sleep(time.Minute) //nolint:forbidigo // The time is that of synctest.
-				if must(t, far.Close()); !errors.Is(<-ended, errNoAnswer) {
+				if expect.NoError(t, far.Close()); !errors.Is(<-ended, errNoAnswer) {
 					t.Error("the connection has outlasted a minute of silence")
 				}
 			})

@@ -1,4 +1,4 @@
-package file
+package writeback
 
 import (
 	"os"
@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// startWriteback starts to write a part of f to the disk. It does not wait, so it consumes no write
+// Start begins to write a part of f to the disk. It does not wait, so it consumes no write
 // error, and the next sync reports any failure.
-func startWriteback(f *os.File, offset, n int64) {
+func Start(f *os.File, offset, n int64) {
 	_ = unix.SyncFileRange(int(f.Fd()), offset, n, unix.SYNC_FILE_RANGE_WRITE)
 }
