@@ -103,7 +103,8 @@ func (c *collector[T, V]) ConvertAccumulator(stored accschema.Schema) (conv entr
 	if err != nil {
 		return conv, fmt.Errorf("its values: %w; %s", err, change.Rebuild)
 	}
-	if conv.Notes = notes; stored.Records != c.codec.Format() {
+	conv.Notes = notes
+	if stored.Records != c.codec.Format() {
 		conv.Append = func(dst, src []byte) ([]byte, error) {
 			values, err := decodeValues(old, src)
 			for i := 0; i < len(values) && err == nil; i++ {

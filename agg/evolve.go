@@ -123,14 +123,16 @@ func (t *topN[T]) ConvertAccumulator(stored accschema.Schema) (entry.Conversion,
 		return entry.Conversion{}, err
 	}
 	convert, notes, err := t.codec.from(stored, id)
-	if notes = append(notes, change.RankingLength(n, t.n)...); err != nil || convert == nil && n <= t.n {
+	notes = append(notes, change.RankingLength(n, t.n)...)
+	if err != nil || convert == nil && n <= t.n {
 		return entry.Conversion{Notes: notes}, err
 	}
 	return entry.Conversion{Notes: notes, Append: func(dst, src []byte) (_ []byte, err error) {
 		if !validTop(src) {
 			return dst, accformat.ErrTop
 		}
-		if src = t.trim(src); convert == nil {
+		src = t.trim(src)
+		if convert == nil {
 			return append(dst, src...), nil
 		}
 		dst = append(dst, src[:topHeader]...)

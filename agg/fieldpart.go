@@ -68,7 +68,8 @@ func (p *fieldPart) locate(result, field reflect.Type, address func(unsafe.Point
 	probe := reflect.New(result).UnsafePointer()
 	p.offset = uintptr(address(probe)) - uintptr(probe)
 	path, _ := fieldPath(result, field, p.offset)
-	if p.name = strings.TrimPrefix(path, "."); p.name == "" {
+	p.name = strings.TrimPrefix(path, ".")
+	if p.name == "" {
 		return invalid
 	}
 	return nil

@@ -177,7 +177,8 @@ func TestFieldsAllocateNothingPerRecord(t *testing.T) {
 func poolKeepsItems() bool {
 	var p sync.Pool
 	for range 100 {
-		if p.Put(&p); p.Get() == nil {
+		p.Put(&p)
+		if p.Get() == nil {
 			return false
 		}
 	}

@@ -172,7 +172,8 @@ func (s *fieldSet) store(dst []byte, accs []unsafe.Pointer) []byte {
 			return s.rebuild(dst, accs, i, at)
 		}
 		binary.LittleEndian.PutUint32(dst[at:], uint32(len(b)))
-		if at += accformat.FlatHeader; len(b) > 0 && &b[0] != &dst[at] {
+		at += accformat.FlatHeader
+		if len(b) > 0 && &b[0] != &dst[at] {
 			copy(dst[at:], b)
 		}
 		at += capacity

@@ -42,7 +42,8 @@ func (n nested) schema() accschema.Schema {
 // empty returns the encoding of an empty accumulator.
 func (n nested) empty() []byte {
 	acc := reflect.New(n.acc).UnsafePointer()
-	if n.init(acc); n.layout == nil {
+	n.init(acc)
+	if n.layout == nil {
 		return *(*[]byte)(acc)
 	}
 	return n.layout.Append(nil, acc)
@@ -126,7 +127,8 @@ func (l nestedList) pairConversion(stored accschema.Schema, kind string, reverse
 		if err != nil {
 			return entry.Conversion{}, err
 		}
-		if conv.Notes = append(conv.Notes, parts[i].Notes...); !parts[i].Same() {
+		conv.Notes = append(conv.Notes, parts[i].Notes...)
+		if !parts[i].Same() {
 			conv.Append = func(dst, src []byte) ([]byte, error) { return convertPair(dst, src, parts) }
 		}
 	}

@@ -122,7 +122,8 @@ func (f *rankingFrame[T]) release() {
 
 func (f *rankingFrame[T]) decode(v *T, src []byte) (err error) {
 	var zero T
-	if *v = zero; f.decoder == nil || !f.decoder.Decode(src, unsafe.Pointer(v)) {
+	*v = zero
+	if f.decoder == nil || !f.decoder.Decode(src, unsafe.Pointer(v)) {
 		*v, err = f.r.codec.Decode(src)
 	}
 	return err

@@ -22,7 +22,8 @@ func kindArguments(kind string) (args []string) {
 		}
 		switch c {
 		case '(':
-			if depth++; depth == 1 {
+			depth++
+			if depth == 1 {
 				start = i + 1
 			}
 		case ')':

@@ -139,7 +139,8 @@ func comparePlanned(t *testing.T, r *rand.Rand, p codec.PlanPair) bool {
 			t.Fatalf("%v: the plan encodes %+v as\n%x, the reference as\n%x (error %v)", p.Type, v.Elem(), got, want, err)
 		}
 	}
-	if comparePacked(t, p, v, got, ok); err != nil {
+	comparePacked(t, p, v, got, ok)
+	if err != nil {
 		return false
 	}
 	if !compareDecoding(t, p, want) && p.Decode(want, reflect.New(p.Type).Interface()) == nil {

@@ -198,7 +198,8 @@ func (c *coder) decodeScalar(src []byte, v unsafe.Pointer) bool {
 // view returns a copy of the coder of a string or a byte slice whose values alias the source bytes.
 func (c *coder) view() *coder {
 	view := *c
-	if view.scalar = stringViewScalar; c.scalar == bytesScalar {
+	view.scalar = stringViewScalar
+	if c.scalar == bytesScalar {
 		view.scalar = bytesViewScalar
 	}
 	return &view

@@ -82,10 +82,12 @@ func (f fieldwise) decode(src []byte, v any) error {
 	if err == nil || f.lossy == nil {
 		return err
 	}
-	if value.SetZero(); f.lossy.decodeFast(src, value.Addr().UnsafePointer()) {
+	value.SetZero()
+	if f.lossy.decodeFast(src, value.Addr().UnsafePointer()) {
 		return nil
 	}
-	if value.SetZero(); f.lossy.reference.decode(src, v) == nil {
+	value.SetZero()
+	if f.lossy.reference.decode(src, v) == nil {
 		return nil
 	}
 	return err

@@ -241,7 +241,8 @@ func (p *planner) mapping(t reflect.Type, path string, depth int) (*fieldPlan, a
 			return nil, nil, err
 		}
 	}
-	if n.elem, values, err = p.plan(t.Elem(), path+"[]", depth+1); keys == nil {
+	n.elem, values, err = p.plan(t.Elem(), path+"[]", depth+1)
+	if keys == nil {
 		return n, object{"type": "map", "values": values}, err
 	}
 	entry := object{

@@ -170,7 +170,8 @@ func (r *fieldReader) union(n *fieldPlan, v reflect.Value, depth int) {
 	case 1:
 		for ; n.kind != nilableNode; n = n.elem {
 			v.Set(reflect.New(v.Type().Elem()))
-			if v = v.Elem(); !n.continuesUnion() {
+			v = v.Elem()
+			if !n.continuesUnion() {
 				break
 			}
 		}
@@ -190,7 +191,8 @@ func (r *fieldReader) items(item func()) {
 		}
 		for ; count > 0 && r.err == nil; count-- {
 			before := len(r.rest)
-			if item(); len(r.rest) == before {
+			item()
+			if len(r.rest) == before {
 				empty++
 			}
 			if empty > maxEmptyItems {

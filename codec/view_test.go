@@ -18,7 +18,8 @@ func TestViewValuesAliasTheirSource(t *testing.T) {
 			t.Errorf("value %d is %q and %q, want %q twice, not nil", i, texts[i], blobs[i], want)
 		}
 	}
-	if _ = append(blobs[1], '#'); !bytes.Equal(src, []byte("AbCdef")) {
+	_ = append(blobs[1], '#')
+	if !bytes.Equal(src, []byte("AbCdef")) {
 		t.Errorf("appending to a value made its source %q", src)
 	}
 }

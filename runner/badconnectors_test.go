@@ -100,7 +100,8 @@ func (b badJob) setsAside(err error, want ...string) {
 		err = errors.Join(err, json.Unmarshal([]byte(text), &line))
 		got = append(got, strings.Join(strings.Fields(line.Record+line.Data+" "+line.Position), " "))
 	}
-	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+	slices.Sort(got)
+	if err != nil || !slices.Equal(got, want) {
 		b.Errorf("set aside %q, want %q; error: %v", got, want, err)
 	}
 }

@@ -52,7 +52,8 @@ func wantSetAside(t *testing.T, dir string, want ...int) {
 			got = append(got, line.Record)
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("%s holds %v, want %v", dir, got, want)
 	}
 }

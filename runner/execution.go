@@ -82,7 +82,8 @@ func (j *job) start(s startOptions) (*execution, error) {
 	o.Standby, o.AcceptLoss, o.Schemes = s.standby, s.acceptLoss, s.schemes
 	o.Logger, o.Registerer, o.OnEvent = s.logger, registerer, x.tracker.event
 	var err error
-	if x.dryRunDir = string(j.dryRunDir); j.isDryRun() {
+	x.dryRunDir = string(j.dryRunDir)
+	if j.isDryRun() {
 		x.engine, err = j.newDryRun(o, s.newEngine)
 	} else {
 		x.services = s.services

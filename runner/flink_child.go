@@ -158,7 +158,8 @@ func (p *program) serveChild(ctx context.Context, role, dir string, memory int64
 		return err
 	}
 	job := j.remoteJob(shipped, p.opts.schemes)
-	if job.Logger = p.opts.logger; job.Logger == nil {
+	job.Logger = p.opts.logger
+	if job.Logger == nil {
 		job.Logger = newChildLogger(p.stderr, j.logLevel())
 	}
 	job.Logger = redact.Logger(job.Logger)

@@ -88,7 +88,8 @@ func (c *mockCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	route := r.Method + " " + r.URL.Path
-	if c.bodies[route] = string(body); route == detailsRoute {
+	c.bodies[route] = string(body)
+	if route == detailsRoute {
 		c.step()
 	}
 	answer, ok := c.routes[route]

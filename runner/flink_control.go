@@ -81,7 +81,8 @@ func (r *controlRequest) parse(name string, args []string, help io.Writer) error
 	case r.output != "text" && r.output != "json":
 		return fmt.Errorf("--output %q: must be one of text, json", r.output)
 	}
-	if r.address = operands[0]; len(operands) > 1 {
+	r.address = operands[0]
+	if len(operands) > 1 {
 		r.dir, err = clusterPath(operands[1])
 	}
 	return err

@@ -99,7 +99,8 @@ func TestHandleTakesAJobThroughItsLife(t *testing.T) {
 	s.must(err)
 	s.push("a")
 	second, err := h.Checkpoint(ctx)
-	if s.must(err); second <= first || h.Status().LastCheckpoint.ID < first {
+	s.must(err)
+	if second <= first || h.Status().LastCheckpoint.ID < first {
 		t.Errorf("the checkpoints are %d and %d; the status is %+v", first, second, h.Status())
 	}
 	h.Cancel()
@@ -271,7 +272,8 @@ func TestHandleWithConcurrentCallers(t *testing.T) {
 			})
 			callers.Go(func() {
 				_, err := h.StopWithSavepoint(ctx, savepoints)
-				if check(err); err == nil {
+				check(err)
+				if err == nil {
 					stops.Add(1)
 				}
 			})

@@ -298,7 +298,8 @@ func displayValue(kind string, all []Entry) any {
 		case Slices:
 			r = codec.Record{{Name: "start", Value: e.Start}, {Name: "end", Value: e.End}}
 		}
-		if values[i] = e.Value; len(r) > 0 || !e.Accessed.IsZero() {
+		values[i] = e.Value
+		if len(r) > 0 || !e.Accessed.IsZero() {
 			r = append(r, codec.Field{Name: "value", Value: e.Value})
 			if !e.Accessed.IsZero() {
 				r = append(r, codec.Field{Name: "accessed", Value: e.Accessed})

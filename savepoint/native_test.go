@@ -92,7 +92,8 @@ func TestStateInNativeFiles(t *testing.T) {
 	n := 0
 	for e, err := range native.EntriesOf(t.Context(), "tally", "said", "k7") {
 		check(t, err)
-		if n++; e.Key != "k7" || e.Value != "k7" {
+		n++
+		if e.Key != "k7" || e.Value != "k7" {
 			t.Errorf("entry %+v", e)
 		}
 	}

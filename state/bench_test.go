@@ -155,7 +155,8 @@ func BenchmarkListAdd(b *testing.B) {
 		if err := l.Add(i); err != nil {
 			b.Fatal(err)
 		}
-		if i++; i&1023 == 0 {
+		i++
+		if i&1023 == 0 {
 			_ = l.Clear()
 		}
 	}
@@ -168,7 +169,8 @@ func BenchmarkListAddString(b *testing.B) {
 	i := 0
 	for b.Loop() {
 		_ = l.Add("twenty characters ok")
-		if i++; i&1023 == 0 {
+		i++
+		if i&1023 == 0 {
 			_ = l.Clear()
 		}
 	}

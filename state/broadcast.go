@@ -212,7 +212,8 @@ func (m *broadcastMap[K, V]) closeGaps() {
 	moved := make([]int, len(m.entries))
 	live := make([]broadcastEntry[K, V], 0, len(m.index))
 	for i, p := range m.entries {
-		if moved[i] = len(live); p.live {
+		moved[i] = len(live)
+		if p.live {
 			live = append(live, p)
 		}
 	}

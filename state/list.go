@@ -117,7 +117,8 @@ func (l *List[T]) Get() ([]T, error) {
 		if c.raw {
 			vs[i] = *(*T)(start(b))
 		} else if err = c.decode(b, c.cur.Arena, unsafe.Pointer(&vs[i])); err != nil {
-			if c.err = err; i == 0 {
+			c.err = err
+			if i == 0 {
 				return nil, err
 			}
 			return vs[:i], err
@@ -156,7 +157,8 @@ func (l *List[T]) each(yield func(T) bool) {
 	for off < end {
 		s := c.slot(p)
 		at, b, size := c.element(c.cur.Arena.Bytes(s.block, int(s.used))[off:])
-		if off += size; c.head > 0 && c.isHidden(at) {
+		off += size
+		if c.head > 0 && c.isHidden(at) {
 			continue
 		}
 		var v T

@@ -104,7 +104,8 @@ func (c *listCell) pushBuffer(p unsafe.Pointer, n int) {
 // keeps its block if possible.
 func (c *listCell) truncate(p unsafe.Pointer, refill bool) {
 	c.gen++
-	if c.clearOnDisk(p); !c.f.Has(p) {
+	c.clearOnDisk(p)
+	if !c.f.Has(p) {
 		return
 	}
 	if a, s := c.cur.Arena, c.slot(p); refill && a.Writable(s.block) {
@@ -202,7 +203,8 @@ func (c *listCell) unread(p unsafe.Pointer) (from, to int) {
 // and must skip the hidden elements that a clock which was set back has left behind a visible element.
 func (c *listCell) startRead(whole bool) unsafe.Pointer {
 	p, err := c.current()
-	if c.err = err; err != nil {
+	c.err = err
+	if err != nil {
 		return nil
 	}
 	switch {
@@ -221,7 +223,8 @@ func (c *listCell) startRead(whole bool) unsafe.Pointer {
 
 // endRead removes the expired elements that a lenient read has returned.
 func (c *listCell) endRead(p unsafe.Pointer) {
-	if c.readers--; c.ttl.on() && c.ttl.lenient && c.cur.P == p {
+	c.readers--
+	if c.ttl.on() && c.ttl.lenient && c.cur.P == p {
 		c.filterCurrent(p)
 	}
 }

@@ -36,7 +36,8 @@ func (c *listCell) filterOnDisk(p unsafe.Pointer) {
 		count, rest := snapshot.OpenPiece(rows.Row().Piece)
 		for kept = kept[:0]; len(rest) > 0; {
 			var e snapshot.Element
-			switch e, rest = c.f.Spill.Cut(rest); {
+			e, rest = c.f.Spill.Cut(rest)
+			switch {
 			case c.ttl.expired(e.Accessed, c.cur.Now):
 				count--
 				c.gen++

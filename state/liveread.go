@@ -33,7 +33,8 @@ func eachStored(f *entry.Field, pieces [][]byte, fn func(key, value []byte) erro
 			if err == nil {
 				err = fn(e.Key, e.Value)
 			}
-			if rest = after; err != nil {
+			rest = after
+			if err != nil {
 				return err
 			}
 		}
@@ -44,7 +45,8 @@ func eachStored(f *entry.Field, pieces [][]byte, fn func(key, value []byte) erro
 // partBytes implements entry.Field.PartBytes. It can look only into values in Avro.
 func (c *cell) partBytes(pieces [][]byte) (n int) {
 	_ = eachStored(c.f, pieces, func(_, value []byte) error { // Decode reports the error.
-		if n += int(c.typ.Size); c.codec != nil && c.codec.Plan != nil && c.place.layout == nil {
+		n += int(c.typ.Size)
+		if c.codec != nil && c.codec.Plan != nil && c.place.layout == nil {
 			n += c.codec.Plan.PartBytes(value)
 		}
 		return nil

@@ -100,7 +100,8 @@ func (m *Map[K, V]) Update(k K, change func(v *V, found bool) error) error {
 	p := (*V)(handle.c.borrow())
 	*p = v
 	err = change(p, found)
-	if v, *p, handle.c.spare = *p, *new(V), unsafe.Pointer(p); err != nil {
+	v, *p, handle.c.spare = *p, *new(V), unsafe.Pointer(p)
+	if err != nil {
 		return err
 	}
 	return handle.Put(k, v)

@@ -98,7 +98,8 @@ func TestIterationDoesNotAllocate(t *testing.T) {
 	sum := int64(0)
 	got := testing.AllocsPerRun(50, func() {
 		for k, v := range m.All() {
-			if sum += v; k%50 == 0 {
+			sum += v
+			if k%50 == 0 {
 				ok(t, m.Remove(k))
 				ok(t, m.Put(k, v))
 			}

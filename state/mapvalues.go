@@ -138,7 +138,8 @@ func (c *mapCell[K]) each(from *K, v unsafe.Pointer, yield func(K) bool) {
 	}
 	var first []byte
 	if from != nil {
-		if first, c.err = c.key.bytes(*from); c.err != nil {
+		first, c.err = c.key.bytes(*from)
+		if c.err != nil {
 			return
 		}
 	}

@@ -81,7 +81,8 @@ func (f fussy) MarshalText() ([]byte, error) {
 }
 
 func (f *fussy) UnmarshalText(b []byte) error {
-	if *f = fussy(b[0] - '0'); *f == 2 {
+	*f = fussy(b[0] - '0')
+	if *f == 2 {
 		return errFussy
 	}
 	return nil

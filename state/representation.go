@@ -95,7 +95,8 @@ func representationOf(typ *anycodec.Type, o options) (representation, error) {
 	}
 	if f.codec != nil && f.codec.Plan != nil {
 		f.plan, f.decoder = f.codec.Plan, f.codec.Plan.NewDecoder()
-		if f.place.packed = f.plan.Packed(); f.place.packed != nil {
+		f.place.packed = f.plan.Packed()
+		if f.place.packed != nil {
 			f.decoder = f.place.packed.NewDecoder()
 		}
 	}
@@ -225,7 +226,8 @@ func (f *representation) decode(b []byte, a *memory.Arena, v unsafe.Pointer) err
 		if f.decoder.Decode(b, v) {
 			return nil
 		}
-		if f.typ.Clear(v, 1); f.place.packed != nil {
+		f.typ.Clear(v, 1)
+		if f.place.packed != nil {
 			b = f.place.packed.AppendAvro(nil, b)
 		}
 	case f.place.class == str:
@@ -267,7 +269,8 @@ func (f *representation) input(b []byte) []byte {
 
 // borrow returns a zero variable. It allocates only for the first call and for nested calls.
 func (f *representation) borrow() (p unsafe.Pointer) {
-	if p, f.spare = f.spare, nil; p == nil {
+	p, f.spare = f.spare, nil
+	if p == nil {
 		return f.typ.New()
 	}
 	return p

@@ -314,7 +314,8 @@ func (s *mapSubject[K, V]) sweep(t *testing.T, r *rand.Rand, m map[K]timed[V], n
 		if s.onRead {
 			m[k] = timed[V]{m[k].v, now}
 		}
-		if stop--; stop == 0 {
+		stop--
+		if stop == 0 {
 			return
 		}
 		for range r.IntN(3) { // remove any entry, sometimes the current entry

@@ -85,7 +85,8 @@ func (v *Value[T]) Update(change func(value *T) error) error {
 	p := (*T)(handle.c.cell.borrow())
 	*p = value
 	err = change(p)
-	if value, *p, handle.c.cell.spare = *p, *new(T), unsafe.Pointer(p); err != nil {
+	value, *p, handle.c.cell.spare = *p, *new(T), unsafe.Pointer(p)
+	if err != nil {
 		return err
 	}
 	return handle.Set(value)

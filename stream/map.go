@@ -9,7 +9,8 @@ import (
 // transform adds a stateless operator. given is false if the user's function is nil.
 func transform(in declare.Input, kind string, given bool, opts []Option, op operator.Stateless) declare.Stream {
 	c := begin("", kind, opts, in)
-	if c.Body = op; !given {
+	c.Body = op
+	if !given {
 		c.Job.Failf(c.Site, "the function of the %s is nil", kind)
 	}
 	return c.Add()

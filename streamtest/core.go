@@ -143,7 +143,8 @@ func (c *core) guarded(do func() error) error {
 // start starts an attempt, from the snapshot if it is not nil.
 func (c *core) start(from *Snapshot) {
 	c.t.Helper()
-	if c.starts++; from != nil {
+	c.starts++
+	if from != nil {
 		// The names of shared files hold the attempt, and must differ from those in another harness's snapshot.
 		c.starts = max(c.starts, from.attempt+1)
 	}

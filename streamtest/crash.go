@@ -105,7 +105,8 @@ func (o runOption) forRun(s *runConfig) { o(s) }
 // emitted n more records. n must be at least 1. The default is an eighth of all records.
 func CheckpointEvery(n int) RunOption {
 	return runOption(func(s *runConfig) {
-		if s.every = int64(n); n < 1 {
+		s.every = int64(n)
+		if n < 1 {
 			s.reject("CheckpointEvery(%d): the number of records must be at least 1", n)
 		}
 	})

@@ -100,7 +100,8 @@ func TestInspectOperatorListBesideKeyedState(t *testing.T) {
 	}, streamtest.Parallelism(2))
 	h.Push(1, 2, 3)
 	got := streamtest.OperatorList[int64](h, "passed")
-	if slices.Sort(got); !slices.Equal(got, []int64{1, 2, 3}) {
+	slices.Sort(got)
+	if !slices.Equal(got, []int64{1, 2, 3}) {
 		t.Errorf("the list is %v", got)
 	}
 }

@@ -37,7 +37,8 @@ func fed(t testing.TB, pipeline func(stream.Stream[string]) stream.Stream[string
 
 func mustHold(t *testing.T, got []string, want ...string) {
 	t.Helper()
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		t.Errorf("the whole output is %v, want %v", got, want)
 	}
 }
@@ -110,7 +111,8 @@ func TestAFedJobReplaysWatermarksInOrder(t *testing.T) {
 		for window, n := range counts {
 			want = append(want, fmt.Sprint(window, ":", n))
 		}
-		if mustHold(t, job.Wait(), want...); t.Failed() {
+		mustHold(t, job.Wait(), want...)
+		if t.Failed() {
 			t.Fatalf("seed %d", seed)
 		}
 	}

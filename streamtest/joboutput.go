@@ -60,7 +60,8 @@ func (o *jobOutput[T]) rollBack(checkpoint int64) {
 			continue
 		}
 		o.values[kept], o.epochs[kept] = o.values[i], e
-		if kept++; i < o.taken {
+		kept++
+		if i < o.taken {
 			taken++
 		}
 	}

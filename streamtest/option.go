@@ -89,7 +89,8 @@ func Backend(b stream.StateBackend) SharedOption { return backend(b) }
 // for a job: 128, or more for a large parallelism.
 func MaxParallelism(n int) Option {
 	return option(func(o *options) {
-		if o.maxParallelism = n; n < 1 {
+		o.maxParallelism = n
+		if n < 1 {
 			o.reject("MaxParallelism(%d): the number of key groups must be at least 1", n)
 		}
 	})
@@ -111,7 +112,8 @@ func Timestamps[In any](of func(In) time.Time) Option {
 // snapshot was taken, the input of the new harness has ended too.
 func From(s *Snapshot) Option {
 	return option(func(o *options) {
-		if o.from = s; s == nil {
+		o.from = s
+		if s == nil {
 			o.reject("From(nil): the snapshot is nil; take one with Harness.Snapshot first")
 		}
 	})

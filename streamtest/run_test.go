@@ -99,7 +99,8 @@ func TestWindowsSurviveCrashes(t *testing.T) {
 	}
 	got := streamtest.Survives(t, build, streamtest.Parallelism(2),
 		streamtest.AtRecord(900), streamtest.AfterCheckpoint(2).Then(3), streamtest.AtRandom(11), streamtest.AtRandom(12).Then(1))
-	if slices.Sort(got); len(got) < 1000 || len(slices.Compact(slices.Clone(got))) != len(got) {
+	slices.Sort(got)
+	if len(got) < 1000 || len(slices.Compact(slices.Clone(got))) != len(got) {
 		t.Errorf("%d windows, some of them twice", len(got))
 	}
 }

@@ -113,7 +113,8 @@ func (r *logReader) Start() error {
 	r.log.readers[r], r.initial = true, len(r.log.times)
 	r.log.mu.Unlock()
 	connector.TrackTail(r.ctx.Context(), logTail{r})
-	if r.attempt = attemptOf(r.ctx.Context()); r.attempt != nil {
+	r.attempt = attemptOf(r.ctx.Context())
+	if r.attempt != nil {
 		r.attempt.addReader(r)
 	}
 	return nil

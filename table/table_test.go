@@ -129,7 +129,8 @@ func apply(t *testing.T, to rows, changes []change) {
 		if old, found := to[c.Key]; found != (c.Old != nil) || found && old != *c.Old {
 			t.Fatalf("the change of key %d does not begin at its previous value in %v", c.Key, to)
 		}
-		if delete(to, c.Key); c.New != nil {
+		delete(to, c.Key)
+		if c.New != nil {
 			to[c.Key] = *c.New
 		}
 	}

@@ -114,7 +114,8 @@ func watch[K comparable, V any](ctx context.Context, target *liveread.Binding, r
 			u := Update[K, V]{Reset: reset, Changes: make([]Change[K, V], len(rows))}
 			for i, row := range rows {
 				c := &u.Changes[i]
-				if c.Key = row.Key.(K); row.Old != nil {
+				c.Key = row.Key.(K)
+				if row.Old != nil {
 					c.Old = new(row.Old.(V))
 				}
 				if row.Value != nil {

@@ -28,7 +28,8 @@ func TestIdleNeedsConfirmationsForTheWholeTimeout(t *testing.T) {
 		feed(s, "a", 1)
 		s.Tick(0, true)
 		for i, seconds := range c.confirmations {
-			if at = (time.Time{}); seconds != unconfirmed {
+			at = (time.Time{})
+			if seconds != unconfirmed {
 				at = time.Unix(int64(seconds), 0)
 			}
 			s.Tick(int64(i+1)*60_000, true)
@@ -46,7 +47,8 @@ func TestWallClockIsFollowedOnlyUpToTheLastConfirmation(t *testing.T) {
 		var at time.Time
 		s.Confirm(func(string) (time.Time, bool) { return at, true })
 		step := func(d time.Duration, confirm bool) int64 {
-			if <-time.After(d); confirm {
+			<-time.After(d)
+			if confirm {
 				at = time.Now()
 			}
 			s.Tick(0, true)

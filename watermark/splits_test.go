@@ -128,7 +128,8 @@ func TestM03SilentPartition(t *testing.T) {
 		t.Fatalf("watermark %d although P1 has never sent anything", s.Watermark())
 	}
 	s.Tick(999, true)
-	if s.Advance(); s.Watermark() != watermark.None {
+	s.Advance()
+	if s.Watermark() != watermark.None {
 		t.Fatalf("watermark %d before the timeout", s.Watermark())
 	}
 	s.OnBatch("P0", clicks(25), []int64{25}, 0)
@@ -168,7 +169,8 @@ func TestM07WithoutSplits(t *testing.T) {
 	}
 	feed(s, "a", 50)
 	s.Release("a")
-	if s.Advance(); s.Watermark() != 49 || s.Len() != 0 {
+	s.Advance()
+	if s.Watermark() != 49 || s.Len() != 0 {
 		t.Errorf("released: watermark %d", s.Watermark())
 	}
 }
@@ -234,7 +236,8 @@ func TestM09SplitComesBackBehind(t *testing.T) {
 	s.Tick(500, true)
 	feed(s, "A", 11)
 	s.Tick(1000, true)
-	if s.Advance(); s.Watermark() != 10 {
+	s.Advance()
+	if s.Watermark() != 10 {
 		t.Fatalf("B is idle: watermark %d", s.Watermark())
 	}
 	if got := feed(s, "B", 4); got[0] != 10 {
@@ -340,20 +343,24 @@ func TestM17AbsurdTimestamp(t *testing.T) {
 	times := []int64{1, 5, far, 6, 9}
 	s := tracker(t, watermark.Monotonous(click.EventTime))
 	s.OnBatch("0", clicks(times...), times, 10)
-	if s.Advance(); s.Watermark() != far-1 || s.Ahead() != 1 {
+	s.Advance()
+	if s.Watermark() != far-1 || s.Ahead() != 1 {
 		t.Errorf("by default: watermark %d, ahead %d", s.Watermark(), s.Ahead())
 	}
 	s = tracker(t, watermark.Monotonous(click.EventTime).MaxAhead(time.Minute))
 	step := s.OnBatch("0", clicks(times...), times, 10)
-	if s.Advance(); s.Watermark() != 8 || s.Ahead() != 1 || step.Taken != 5 {
+	s.Advance()
+	if s.Watermark() != 8 || s.Ahead() != 1 || step.Taken != 5 {
 		t.Errorf("with MaxAhead: watermark %d, ahead %d, %+v", s.Watermark(), s.Ahead(), step)
 	}
 	s.OnBatch("0", clicks(60_011), []int64{60_011}, 10)
-	if s.Advance(); s.Watermark() != 8 || s.Ahead() != 1 {
+	s.Advance()
+	if s.Watermark() != 8 || s.Ahead() != 1 {
 		t.Errorf("a minute and a millisecond ahead: watermark %d, ahead %d", s.Watermark(), s.Ahead())
 	}
 	s.OnBatch("0", clicks(60_010), []int64{60_010}, 10)
-	if s.Advance(); s.Watermark() != 60_009 {
+	s.Advance()
+	if s.Watermark() != 60_009 {
 		t.Errorf("a minute ahead: watermark %d", s.Watermark())
 	}
 }
@@ -366,7 +373,8 @@ func TestK17NoTimestampMovesNothing(t *testing.T) {
 	} {
 		tr := tracker(t, s)
 		step := tr.OnBatch("0", clicks(0, 0), []int64{watermark.None, watermark.None}, 0)
-		if tr.Advance(); tr.Watermark() != watermark.None || step.Taken != 2 || step.Forward {
+		tr.Advance()
+		if tr.Watermark() != watermark.None || step.Taken != 2 || step.Forward {
 			t.Errorf("%s: watermark %d, %+v", name, tr.Watermark(), step)
 		}
 	}

@@ -118,7 +118,8 @@ func Global() Assigner {
 // newOther returns an assigner that is neither tumbling nor sliding. set runs after the options.
 func newOther(kind windowkind.Kind, opts []Option, set func(*shape) error) Assigner {
 	a := &shape{spec: windowkind.Spec{Kind: kind}, lowest: math.MaxInt64, highest: math.MinInt64}
-	if a.err = a.apply(opts); a.err == nil {
+	a.err = a.apply(opts)
+	if a.err == nil {
 		a.err = set(a)
 	}
 	return Assigner{a}

@@ -40,7 +40,8 @@ func CountTrigger(n int) Trigger { return countTrigger(n) }
 type countTrigger int64
 
 func (t countTrigger) OnRecord(c *TriggerContext) (Action, error) {
-	if c.State[0]++; c.State[0] < int64(t) {
+	c.State[0]++
+	if c.State[0] < int64(t) {
 		return Continue, nil
 	}
 	c.State[0] = 0
@@ -102,7 +103,8 @@ func (t earlyTrigger) onTimer(c *TriggerContext, processing bool) Action {
 		return t.finish(c)
 	}
 	action := Continue
-	if c.State = (TriggerState{}); !c.reachedEnd(c.ProcessingTime) {
+	c.State = (TriggerState{})
+	if !c.reachedEnd(c.ProcessingTime) {
 		t.plan(c)
 		action = Fire
 	}

@@ -36,7 +36,8 @@ func (s *setup) readBare(ctx context.Context) error {
 		}
 		left, done := s.messages, make(chan struct{})
 		consuming, err := consumer.Consume(func(jetstream.Msg) {
-			if left--; left == 0 {
+			left--
+			if left == 0 {
 				close(done)
 			}
 		})

@@ -103,7 +103,8 @@ func run(ctx context.Context, f flags, out io.Writer) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", q.name, err)
 		}
-		if r.Queries[q.name] = res; f.compare {
+		r.Queries[q.name] = res
+		if f.compare {
 			logRatios += math.Log(res.Weir / res.Flink)
 			if !*res.Equal {
 				differ = append(differ, q.name)

@@ -77,7 +77,8 @@ func readProcess(pid string) process {
 func (s sample) cpuSince(earlier sample) (total, jvm int64) {
 	for pid, p := range s.processes {
 		used := p.cpu - earlier.processes[pid].cpu
-		if total += used; p.jvm {
+		total += used
+		if p.jvm {
 			jvm += used
 		}
 	}

@@ -80,7 +80,8 @@ func (c *counter[K]) Process(ctx *stream.Ctx[K, int64], _ Event) error {
 	}
 	p := &c.progress
 	p.sum += n
-	if p.records++; p.records >= p.next {
+	p.records++
+	if p.records >= p.next {
 		if err := p.mark(); err != nil {
 			return err
 		}

@@ -118,7 +118,8 @@ func (b *bench) runOnCluster(ctx context.Context, j job, args []string) ([]sampl
 	// Each request costs the JobManager CPU time, so only every fifth poll sends one.
 	polls := 0
 	samples, err := sampleUntil(ctx, b.cluster.pids, func() (bool, error) {
-		if polls++; polls%5 != 0 {
+		polls++
+		if polls%5 != 0 {
 			return false, nil
 		}
 		return b.cluster.finished(ctx, id)

@@ -115,7 +115,8 @@ func (s suite) check(t *testing.T, cases []testCase, results []flinkResult) {
 			}
 		})
 		if !ok {
-			if failures++; failures == 10 {
+			failures++
+			if failures == 10 {
 				return
 			}
 		}
@@ -144,7 +145,8 @@ func without(a, b []output) (rest []output) {
 		counts[o]++
 	}
 	for _, o := range a {
-		if counts[o]--; counts[o] < 0 {
+		counts[o]--
+		if counts[o] < 0 {
 			rest = append(rest, o)
 		}
 	}

@@ -76,7 +76,8 @@ func TestFiguresMentionWarnings(t *testing.T) {
 	if err != nil || !strings.HasSuffix(r.String(), "1 warnings on standard error: the run was disturbed, so the figures are unreliable") {
 		t.Errorf("%v, %v", r, err)
 	}
-	if r.Warnings = 0; strings.Contains(r.String(), "warnings") {
+	r.Warnings = 0
+	if strings.Contains(r.String(), "warnings") {
 		t.Errorf("without any: %v", r)
 	}
 }

@@ -73,7 +73,8 @@ func (f *history) Process(ctx *stream.Ctx[int64, int64], e Event) error {
 	if err != nil {
 		return err
 	}
-	if n++; n < 20 {
+	n++
+	if n < 20 {
 		return f.n.Set(n)
 	}
 	var sum int64

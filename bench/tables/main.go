@@ -69,7 +69,8 @@ func run(w workload, profile string, served bool, reads int, url string) error {
 	record := func(c table.Change[string, revenue]) bool {
 		mu.Lock()
 		defer mu.Unlock()
-		if delete(result, c.Key); c.New != nil {
+		delete(result, c.Key)
+		if c.New != nil {
 			result[c.Key] = *c.New
 		}
 		return true

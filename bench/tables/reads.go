@@ -86,7 +86,8 @@ func runServed(w workload, perSecond int, others ...*reads) (rate float64, err e
 	seconds := time.Since(start).Seconds()
 	fmt.Printf("rate=%.0f/s cpu=%.2fus rss=%dMB\n", float64(n)/seconds, float64(process.CPUTime()-cpu)/1e3/float64(n), process.PeakMemory()>>20)
 	for _, r := range all {
-		if err = errors.Join(err, r.err); len(r.took) > 0 {
+		err = errors.Join(err, r.err)
+		if len(r.took) > 0 {
 			fmt.Printf("  %s: reads=%.0f/s refused=%d p50=%v p99=%v p99-from-due=%v\n",
 				r.name, float64(len(r.took))/seconds, r.refused, percentile(r.took, 50), percentile(r.took, 99), percentile(r.sinceDue, 99))
 		}

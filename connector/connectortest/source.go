@@ -269,7 +269,8 @@ func (r *SourceRun[T, S, E]) Until(ctx context.Context, done func() bool) error 
 		}
 		select {
 		case f := <-r.work:
-			if r.err = f(); r.err != nil {
+			r.err = f()
+			if r.err != nil {
 				return r.err
 			}
 		case <-r.wake:

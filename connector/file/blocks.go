@@ -94,7 +94,8 @@ func (b *blocks) skipLine() error {
 			b.take(b.filled - b.line)
 			return nil
 		}
-		if b.take(b.floor(b.filled - b.line)); b.at >= b.to { // no line begins in this part
+		b.take(b.floor(b.filled - b.line))
+		if b.at >= b.to { // no line begins in this part
 			return nil
 		}
 		if err := b.fill(); err != nil {
@@ -168,7 +169,8 @@ func (b *blocks) peekLine(offset int) (line []byte, next int, err error) {
 		have := b.buf[b.line:b.filled]
 		end := len(have)
 		i := b.index(have[searched:], b.eol)
-		if next = end; i >= 0 {
+		next = end
+		if i >= 0 {
 			end = searched + i
 			next = end + b.unit()
 		}
@@ -201,7 +203,8 @@ func (b *blocks) tooLong() error {
 
 func (b *blocks) close() error {
 	file := b.file
-	if b.file = nil; file == nil {
+	b.file = nil
+	if file == nil {
 		return nil
 	}
 	return file.Close()

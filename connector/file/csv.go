@@ -123,7 +123,8 @@ func CSV[T any](opts ...CSVOption) Format[T] {
 	for _, opt := range opts {
 		opt(&f.config)
 	}
-	if f.columns, f.err = columnsOf[T](); f.err == nil {
+	f.columns, f.err = columnsOf[T]()
+	if f.err == nil {
 		f.err = f.config.validate()
 	}
 	return f

@@ -63,7 +63,8 @@ func (s *csvScanner) readHeader(fields []column) (header, error) {
 				h = s.acceptHeader(fields, separators, h, titles > 0)
 				return h, h.err
 			}
-			if titles++; titles == 1 || h.matched > best.matched {
+			titles++
+			if titles == 1 || h.matched > best.matched {
 				best = h
 			}
 			if errors.Is(h.err, errMixedEnds) || h.matched == len(fields) || h.count > s.config.maxColumns {
@@ -96,7 +97,8 @@ func (s *csvScanner) acceptHeader(fields []column, separators [][]byte, h header
 		if s.scan(offset, h.count) != nil {
 			break // The error recurs when the record is read.
 		}
-		if offset = s.end; !s.isEmptyRow() {
+		offset = s.end
+		if !s.isEmptyRow() {
 			rows++
 		}
 	}
@@ -159,7 +161,8 @@ func (s *csvScanner) scanTentatively(offset int) error {
 	config, strict := s.config, *s.config
 	strict.lazyQuotes, s.config = false, &strict
 	err := s.scan(offset, config.maxColumns)
-	if s.config = config; !config.lazyQuotes || !isSyntax(err) {
+	s.config = config
+	if !config.lazyQuotes || !isSyntax(err) {
 		return err
 	}
 	s.singleLine = true
@@ -291,7 +294,8 @@ func (s *csvScanner) countFitting(n int) (fitting, records int) {
 		if err != nil && !isSyntax(err) {
 			break // The error recurs when the record is read.
 		}
-		if offset = s.end; err != nil || s.count > 0 {
+		offset = s.end
+		if err != nil || s.count > 0 {
 			records++
 		}
 		if err == nil && s.count == n {
@@ -340,7 +344,8 @@ func (s *csvScanner) tryHeader(fields []column, comma []byte) header {
 		h.err = fmt.Errorf("header: %w", err)
 		return h
 	}
-	if h.count, h.end = s.count, s.end; h.count > s.config.maxColumns {
+	h.count, h.end = s.count, s.end
+	if h.count > s.config.maxColumns {
 		h.err = fmt.Errorf("the header has %d columns, more than %d; file.MaxColumns raises the limit", h.count, s.config.maxColumns)
 		return h
 	}
@@ -384,7 +389,8 @@ func (h *header) match(fields []column) (err error) {
 			h.matched++
 			continue
 		}
-		if missing = missing || !fields[i].implicit; !fields[i].optional && required == "" {
+		missing = missing || !fields[i].implicit
+		if !fields[i].optional && required == "" {
 			required = fields[i].Name
 		}
 	}
@@ -405,7 +411,8 @@ func (h *header) match(fields []column) (err error) {
 func matchColumns(fields []column, names []string) ([]int, error) {
 	wanted, explicit := make([]columns.Field, len(fields)), make([]columns.Field, len(fields))
 	for i, f := range fields {
-		if wanted[i] = f.Field; !f.implicit {
+		wanted[i] = f.Field
+		if !f.implicit {
 			explicit[i] = f.Field
 		}
 	}

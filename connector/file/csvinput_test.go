@@ -78,7 +78,8 @@ func TestCSVDialectsAndEncodings(t *testing.T) {
 	want(t, read(t, source(CSV[noted](), "Customer\ncustomer, note\nAnna, \"hi\"\n")), noted{"Anna", "hi"})
 	var log bytes.Buffer
 	lazy := source(CSV[partly](LazyQuotes()), "Customer,x\n\"Anna\",1\n\"Bob\",2\n")
-	if start(t, lazy, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd(); strings.Contains(log.String(), "stray quote") {
+	start(t, lazy, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
+	if strings.Contains(log.String(), "stray quote") {
 		t.Errorf("a clean file is warned about: %s", &log)
 	}
 	want(t, read(t, source(CSV[partly](), "Customer,x\na,b\ncustomer,amount\n")), partly{"a", 0}, partly{"customer", 0})

@@ -153,7 +153,8 @@ func (c *cellParser) orZero(set func(string) error, field reflect.Value, name st
 		if trySet(set, text) == nil {
 			return nil
 		}
-		if field.SetZero(); !warned {
+		field.SetZero()
+		if !warned {
 			warned = true
 			c.warn(fmt.Sprintf("file source finds CSV values that are invalid for the embedded field %s of %s, which stays zero in these records; "+
 				"exclude the field with csv:\"-\", or name its column in a csv tag to make such records undecodable", name, record))
@@ -195,7 +196,8 @@ func holdsString(t reflect.Type) bool {
 
 // nullAdvice returns the remedy for a text that programs write for a missing value, or "".
 func nullAdvice(text string) string {
-	switch text = strings.TrimSpace(text); strings.ToUpper(text) {
+	text = strings.TrimSpace(text)
+	switch strings.ToUpper(text) {
 	case "NA", "N/A", "#N/A", "<NA>", "NAN", "NAT", "NULL", "(NULL)", "NONE", "NIL", `\N`, "-", ".", "?":
 		return fmt.Sprintf("; if it marks a missing value, use file.NullValues(%q) and a pointer field", text)
 	}

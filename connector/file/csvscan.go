@@ -79,7 +79,8 @@ func (s *csvScanner) scan(offset, keep int) error {
 		if s.spaced {
 			line = bytes.TrimLeft(line, " ")
 		}
-		if s.count++; s.count <= keep {
+		s.count++
+		if s.count <= keep {
 			s.ends = append(s.ends, len(s.values))
 		}
 	}

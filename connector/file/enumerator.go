@@ -139,7 +139,8 @@ func (e *enumerator) discovered(result any, err error) error {
 		e.unassigned = append(e.unassigned, e.cut(f)...)
 	}
 	e.awaitAssignment(result.(listing), quiet)
-	if e.loading = e.loading && len(e.writing) > 0; e.loading && !e.ready {
+	e.loading = e.loading && len(e.writing) > 0
+	if e.loading && !e.ready {
 		e.ctx.Logger().Warn("the initial load waits for files that were modified within the file.QuietFor period; move a file that never stops changing out of the source",
 			"files", len(e.writing), "first", slices.Min(slices.Collect(maps.Keys(e.writing))))
 	}

@@ -66,7 +66,8 @@ func (t *text) openContent() error {
 		return err
 	}
 	if p.detect {
-		if p.compression = compressionOf(t.head); p.compression == Uncompressed {
+		p.compression = compressionOf(t.head)
+		if p.compression == Uncompressed {
 			p.compression = named
 		}
 		if p.Compressed() {
@@ -126,7 +127,8 @@ func (t *text) extendHead(size int) error {
 		if err != nil && !t.ended {
 			return err
 		}
-		if idle++; n > 0 {
+		idle++
+		if n > 0 {
 			idle = 0
 		} else if idle > 100 {
 			return io.ErrNoProgress
@@ -159,7 +161,8 @@ func (t *text) findLineEnd(quotes bool) error {
 	case lf < 0:
 		t.crOnly = t.index(t.head, t.cr) >= 0
 	}
-	if t.eol = t.lf; t.crOnly {
+	t.eol = t.lf
+	if t.crOnly {
 		t.eol = t.cr
 	}
 	return nil
@@ -202,7 +205,8 @@ func (t *text) index(b, unit []byte) int {
 		if i < 0 {
 			return -1
 		}
-		if from += i; from%t.unit() == 0 {
+		from += i
+		if from%t.unit() == 0 {
 			return from
 		}
 	}

@@ -113,7 +113,8 @@ func TestArchivesAreRefused(t *testing.T) {
 		"PAR1\x15\x04": "parquet.Format", "Obj\x01": "avro.Format", "a\x00b\x00c\x00\n\x00": `file.Encoding("utf-16le")`,
 	} {
 		for _, err := range []error{fails(t, source(Lines(), content, SkipUndecodable())), fails(t, source(CSV[pair](), content))} {
-			if expect.Error(t, err, what); !errors.Is(err, connector.ErrFatal) {
+			expect.Error(t, err, what)
+			if !errors.Is(err, connector.ErrFatal) {
 				t.Errorf("%v: not fatal", err)
 			}
 		}

@@ -39,7 +39,8 @@ func BenchmarkJSONLines(b *testing.B) {
 	b.Run("sink", func(b *testing.B) {
 		a := start(b, New(localOutput(b).to, JSONLines[order]()), 1)
 		for batches := 1; b.Loop(); batches++ {
-			if check(b, a.writer.Write(orders, times)); batches%4096 == 0 {
+			check(b, a.writer.Write(orders, times))
+			if batches%4096 == 0 {
 				a.commit(a.barrier())
 			}
 		}
@@ -54,7 +55,8 @@ func BenchmarkCSV(b *testing.B) {
 	}
 	a := start(b, New(localOutput(b).to, CSV[order]()), 1)
 	for batches := 1; b.Loop(); batches++ {
-		if check(b, a.writer.Write(orders, times)); batches%4096 == 0 {
+		check(b, a.writer.Write(orders, times))
+		if batches%4096 == 0 {
 			a.commit(a.barrier())
 		}
 	}

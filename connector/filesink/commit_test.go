@@ -35,7 +35,8 @@ type interruptedStore struct {
 func (s *interruptedStore) step() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stepsLeft--; s.stepsLeft == -1 {
+	s.stepsLeft--
+	if s.stepsLeft == -1 {
 		s.err = s.interrupt()
 	}
 	return s.err
@@ -363,7 +364,8 @@ func TestSweepReportsLostPartOfOpenFile(t *testing.T) {
 		out.remove(data)
 		next := start(t, openLines(out), 2)
 		err := next.sweep()
-		if expect.Error(t, err, record, "delete that record"); !errors.Is(err, connector.ErrFatal) {
+		expect.Error(t, err, record, "delete that record")
+		if !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("%v is not fatal", err)
 		}
 		out.remove(record)

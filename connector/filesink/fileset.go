@@ -180,7 +180,8 @@ func (s *fileSet) limitMemory() error {
 		var fullest *openFile
 		for _, f := range s.files {
 			buffered := f.encoder.Buffered()
-			if total += buffered; buffered > largest {
+			total += buffered
+			if buffered > largest {
 				largest, fullest = buffered, f
 			}
 		}

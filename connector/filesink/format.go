@@ -91,7 +91,8 @@ func (b *rowBuffer) Flush() error {
 		return nil
 	}
 	_, err := b.w.Write(b.buffer)
-	if b.buffer = b.buffer[:0]; cap(b.buffer) > 8*rowBufferSize {
+	b.buffer = b.buffer[:0]
+	if cap(b.buffer) > 8*rowBufferSize {
 		b.buffer = nil // Do not keep the memory of unusually large records.
 	}
 	return err

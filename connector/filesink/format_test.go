@@ -28,7 +28,8 @@ func encode[T any](t *testing.T, format Format[T], records ...T) (content string
 	e := must(format.NewEncoder(&b))
 	for i := 0; i < len(records); {
 		n, err := e.Encode(records[i:])
-		if i += n; err != nil {
+		i += n
+		if err != nil {
 			rejected = append(rejected, i)
 			i++
 		}

@@ -70,7 +70,8 @@ func (s *localStore) place(ctx context.Context, f *fileState) (int64, []string, 
 	final := s.path(f.finalName())
 	size, err := s.size(ctx, f.finalName())
 	if errors.Is(err, errMissing) {
-		if size, err = f.Length, s.placeNew(ctx, f, final); errors.Is(err, fs.ErrExist) {
+		size, err = f.Length, s.placeNew(ctx, f, final)
+		if errors.Is(err, fs.ErrExist) {
 			size, err = s.size(ctx, f.finalName())
 		}
 	}
@@ -246,7 +247,8 @@ type localData struct {
 
 func (d *localData) Write(p []byte) (int, error) {
 	n, err := d.file.Write(p)
-	if d.size += int64(n); d.size-d.started >= writebackBytes {
+	d.size += int64(n)
+	if d.size-d.started >= writebackBytes {
 		writeback.Start(d.file, d.started, d.size-d.started)
 		d.started = d.size
 	}

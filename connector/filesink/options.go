@@ -49,7 +49,8 @@ func newConfig(to Destination, opts []Option) config {
 // default is 128 MiB.
 func RollSize(bytes int64) Option {
 	return func(c *config) {
-		if c.rollSize = bytes; bytes < 1 {
+		c.rollSize = bytes
+		if bytes < 1 {
 			c.invalid("RollSize is %d; it must be positive", bytes)
 		}
 	}
@@ -63,7 +64,8 @@ func RollSize(bytes int64) Option {
 // such as Parquet, always behave like that.
 func RollAge(age time.Duration) Option {
 	return func(c *config) {
-		if c.rollAge = age; age < 0 {
+		c.rollAge = age
+		if age < 0 {
 			c.invalid("RollAge is %s; it must not be negative", age)
 		}
 	}
@@ -74,7 +76,8 @@ func RollAge(age time.Duration) Option {
 // time. The default is 64.
 func MaxOpenFiles(n int) Option {
 	return func(c *config) {
-		if c.maxOpenFiles = n; n < 1 {
+		c.maxOpenFiles = n
+		if n < 1 {
 			c.invalid("MaxOpenFiles is %d; it must be positive", n)
 		}
 	}
@@ -139,7 +142,8 @@ func isVisibleIn(inner, outer string) bool {
 // The option may be given several times, and may be removed after one successful start.
 func Adopt(lineage string) Option {
 	return func(c *config) {
-		if c.adopted = append(c.adopted, lineage); lineage == "" {
+		c.adopted = append(c.adopted, lineage)
+		if lineage == "" {
 			c.invalid("the lineage of Adopt is empty; pass the lineage that the sink's warning names")
 		}
 	}

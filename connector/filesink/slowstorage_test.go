@@ -51,7 +51,8 @@ func TestManyFilesTakeFewRounds(t *testing.T) {
 		}
 		a.barrier(countries(files)...)
 		storagetest.WithinRounds(t, "the recovery", 8, func() error { start(t, byCountry(out), 2).recover(held); return nil })
-		if out.wantNothingStaged(); len(out.names(false)) != files {
+		out.wantNothingStaged()
+		if len(out.names(false)) != files {
 			t.Errorf("%d final files", len(out.names(false)))
 		}
 	})

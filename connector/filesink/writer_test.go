@@ -120,7 +120,8 @@ func TestFullDisk(t *testing.T) {
 	check(t, data.file.Close())
 	data.file = full
 	err = a.tryWrite(strings.Repeat("b", rowBufferSize))
-	if expect.Error(t, err, out.to.name+" is full", "free some space"); errors.Is(err, connector.ErrFatal) {
+	expect.Error(t, err, out.to.name+" is full", "free some space")
+	if errors.Is(err, connector.ErrFatal) {
 		t.Errorf("%v prevents a restart", err)
 	}
 	check(t, a.writer.Close())
@@ -205,7 +206,8 @@ func TestInvalidArguments(t *testing.T) {
 		"must be structs":          New(to, CSV[string]()),
 	} {
 		_, err := sink.NewCommitter(contextOf(t, "L", 1))
-		if expect.Error(t, err, want); !errors.Is(err, connector.ErrFatal) {
+		expect.Error(t, err, want)
+		if !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("%v is not fatal", err)
 		}
 	}

@@ -159,7 +159,8 @@ func TestRetryRepeatsTheBatchAndItsKey(t *testing.T) {
 		start := time.Now()
 		var calls []time.Duration
 		s := &service{fail: func(_ context.Context, call int, batch []int) error {
-			if calls = append(calls, time.Since(start)); call == 4 {
+			calls = append(calls, time.Since(start))
+			if call == 4 {
 				return nil
 			}
 			clear(batch) // The function may change its batch.

@@ -58,7 +58,8 @@ func TestWriteAheadJobIsExactAcrossRestarts(t *testing.T) {
 	s, calls := &service{}, 0
 	write := func(ctx context.Context, batch []int) error {
 		err := s.write(ctx, batch)
-		if calls++; slices.Contains([]int{3, 5, 40}, calls) {
+		calls++
+		if slices.Contains([]int{3, 5, 40}, calls) {
 			return errDown
 		}
 		return err

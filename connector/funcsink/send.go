@@ -98,7 +98,8 @@ func (c *config) retry(ctx context.Context, key batchKey, size int, write func(c
 		if err == nil || ctx.Err() != nil {
 			return false, err
 		}
-		switch rejected = rejectionsIn(err); {
+		rejected = rejectionsIn(err)
+		switch {
 		case len(rejected) > 0:
 			return true, checkIndexes(rejected, size)
 		case errors.Is(err, connector.ErrFatal):

@@ -123,7 +123,8 @@ func TestConfirmedRecordsSurviveStopsAndCancellations(t *testing.T) {
 				}
 			})
 		}
-		if begun.Wait(); round%4 == 3 {
+		begun.Wait()
+		if round%4 == 3 {
 			h.Cancel()
 			expect.ErrorIs(t, h.Wait(), context.Canceled)
 			senders.Wait()

@@ -105,7 +105,8 @@ func TestPositionIsKept(t *testing.T) {
 	chain := func() *hybrid.Source[int64] {
 		return hybrid.ThenAt(hybrid.New(numbers(0, 4)), hybrid.Switch[int64, datagen.Split, datagen.Enumeration]{
 			Position: func(_ context.Context, handed []byte) ([]byte, error) {
-				if found++; handed != nil {
+				found++
+				if handed != nil {
 					return nil, fmt.Errorf("%q was handed over", handed)
 				}
 				return []byte(fmt.Sprint(10 * found)), nil

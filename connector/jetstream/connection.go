@@ -148,7 +148,8 @@ func (c *connection) explain(err error) error {
 func (c *connection) close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.closed = true; c.js != nil {
+	c.closed = true
+	if c.js != nil {
 		c.js.Conn().Close()
 	}
 }

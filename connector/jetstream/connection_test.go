@@ -61,7 +61,8 @@ func TestRealLoginInTheURL(t *testing.T) {
 		putOne(t, "nats://"+login+"@"+address)
 		expect.NoError(t, readOne(t, URL("nats://"+login+"@"+address)))
 		err := readOne(t, URL("nats://"+login+"2@"+address))
-		if wantFatal(t, err, "check the login", address); strings.Contains(err.Error(), "secret") {
+		wantFatal(t, err, "check the login", address)
+		if strings.Contains(err.Error(), "secret") {
 			t.Errorf("the error shows the secret: %v", err)
 		}
 	}

@@ -16,7 +16,8 @@ func (c *connection) streamInfo(ctx context.Context, opts ...natsjs.StreamInfoOp
 		if err != nil {
 			return err
 		}
-		if info = s.CachedInfo(); len(opts) > 0 {
+		info = s.CachedInfo()
+		if len(opts) > 0 {
 			if info, err = s.Info(ctx, opts...); err != nil {
 				return err
 			}

@@ -94,7 +94,8 @@ func SkipUnwritable() SinkOption {
 // setting jetstream.limits.batch.max_msgs must allow. If the servers refuse the size, the sink halves it.
 func BatchSize(n int) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
-		if c.batchSize = n; n < minBatchSize {
+		c.batchSize = n
+		if n < minBatchSize {
 			c.err = fatalf("jetstream.BatchSize is %d and must be at least %d", n, minBatchSize)
 		}
 	})

@@ -85,7 +85,8 @@ func (s *intents) announce(ctx context.Context, i intent) error {
 	if earlier, ok := s.known[name]; ok { // The earlier try may have left a partial batch.
 		i.Replicated = i.Replicated && earlier.Replicated
 	}
-	if s.own[name] = true; s.known[name] == i {
+	s.own[name] = true
+	if s.known[name] == i {
 		return nil
 	}
 	if err := s.blobs.Put(ctx, name, func(w io.Writer) error { return json.NewEncoder(w).Encode(i) }); err != nil {

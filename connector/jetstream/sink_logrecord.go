@@ -53,7 +53,8 @@ func (r logRecord) decode(m *Message) error {
 			m.Data = rest
 			return nil
 		}
-		if value, rest, ok = cutText(rest); m.Header == nil {
+		value, rest, ok = cutText(rest)
+		if m.Header == nil {
 			m.Header = nats.Header{}
 		}
 		m.Header.Add(string(name), string(value))

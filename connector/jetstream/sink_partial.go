@@ -49,7 +49,8 @@ func (p *publisher) readOpening(ctx context.Context, c, before *chain, closing n
 	}
 	var header nats.Header
 	var at *place
-	if c.opening = 0; opening != nil {
+	c.opening = 0
+	if opening != nil {
 		c.opening = opening.Sequence
 		if header, at, err = p.readMarker(opening); err != nil {
 			return err

@@ -63,7 +63,8 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 			return err
 		}
 	}
-	if c.checked = (time.Time{}); c.place.Marker != b.Previous {
+	c.checked = (time.Time{})
+	if c.place.Marker != b.Previous {
 		return errMarkerMoved
 	}
 	info, err := p.conn.streamInfo(ctx) // The target of a busy process may be old.
@@ -109,7 +110,8 @@ func (p *publisher) send(ctx context.Context, c *chain, b *writeahead.Batch[logR
 	var m Message
 	err = b.Encoded(ctx, func(record []byte, eventTime int64) error {
 		before := at
-		if at.Records++; at.Records <= published {
+		at.Records++
+		if at.Records <= published {
 			return nil
 		}
 		if err := logRecord(record).decode(&m); err != nil {

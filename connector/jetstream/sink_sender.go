@@ -118,7 +118,8 @@ func (s *sender) commit(ctx context.Context, at place) error {
 		c.sure = refused && !isFull(err)
 		return s.conn.explain(explainRefusal(fmt.Errorf("commit a batch: %w", err)))
 	}
-	if c.moveTo(sequence, at); s.records > 0 {
+	c.moveTo(sequence, at)
+	if s.records > 0 {
 		c.opening = sequence - int64(messages) + 1
 	}
 	s.records, s.bytes, s.id[0] = 0, 0, newBatchID()
@@ -133,7 +134,8 @@ func (s *sender) await(ctx context.Context) (int64, error) {
 	for deadline := time.Now().Add(commitTimeout); time.Now().Before(deadline); {
 		limited, cancel := context.WithTimeout(ctx, connectionCheck)
 		reply, err := s.replies.NextMsgWithContext(limited)
-		switch cancel(); {
+		cancel()
+		switch {
 		case err == nil:
 		case ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded):
 			return 0, err

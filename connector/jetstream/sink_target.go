@@ -90,7 +90,8 @@ func (t *target) check(m *Message) (size int, err error) {
 	if size > math.MaxUint16 {
 		return 0, fmt.Errorf("its headers have %d bytes, and the limit is %d", size, math.MaxUint16)
 	}
-	if size += len(m.Data); size > t.maxBytes {
+	size += len(m.Data)
+	if size > t.maxBytes {
 		return 0, fmt.Errorf("it has %d bytes with its headers, and the server's max_payload or the stream's max_msg_size allows %d", size, t.maxBytes)
 	}
 	return size, nil

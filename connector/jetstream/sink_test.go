@@ -70,7 +70,8 @@ func (j *sinkJob) startIn(ctx context.Context, restored ...writeahead.Committabl
 		return err
 	}
 	writer, err := j.sink.NewWriter(j.ctx)
-	if j.writer = writer; err == nil {
+	j.writer = writer
+	if err == nil {
 		j.t.Cleanup(func() { _ = writer.Close() })
 	}
 	return err
@@ -322,7 +323,8 @@ func TestRealUnwritableRecords(t *testing.T) {
 		"line break":             func(m *Message) { m.Header = nats.Header{"a": {"1\r\n"}} },
 	}
 	encode := func(v string, m *Message) error {
-		if m.Data = []byte(v); bad[v] != nil {
+		m.Data = []byte(v)
+		if bad[v] != nil {
 			bad[v](m)
 		} else if len(v) == 1 {
 			m.Subject, m.Header = "s."+v, nats.Header{"Trace": {v, "x"}}

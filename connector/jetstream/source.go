@@ -61,7 +61,8 @@ func newSourceConfig(stream string, decodes bool, opts []SourceOption) sourceCon
 	for _, o := range opts {
 		o.source(&c)
 	}
-	if slices.Sort(c.filters); len(c.filters) == 0 {
+	slices.Sort(c.filters)
+	if len(c.filters) == 0 {
 		c.filters = []string{allSubjects}
 	}
 	for i, f := range c.filters {

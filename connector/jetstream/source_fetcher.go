@@ -90,7 +90,8 @@ func (f *fetcher) next(ctx context.Context) (*run, error) {
 	}
 	n := min(len(f.checked), runMessages)
 	r := &run{messages: f.checked[:n], next: f.cursor.Next, time: f.cursor.Time, last: f.cursor.ended()}
-	if f.checked = f.checked[n:]; len(f.checked) > 0 {
+	f.checked = f.checked[n:]
+	if len(f.checked) > 0 {
 		r.next, r.last = r.messages[n-1].sequence+1, false
 	}
 	f.returned = r.next
@@ -108,11 +109,13 @@ func (f *fetcher) advance(ctx context.Context) error {
 	}
 	clear(f.buffer)
 	messages, drained, err := c.take(f.buffer)
-	if f.buffer, f.taken = messages, messages; err != nil {
+	f.buffer, f.taken = messages, messages
+	if err != nil {
 		return f.reader.conn.explain(err)
 	}
 	if len(messages) > 0 {
-		if f.probeAt = time.Now(); !drained || f.cursor.Stop == 0 { // A bounded split ends without delay.
+		f.probeAt = time.Now()
+		if !drained || f.cursor.Stop == 0 { // A bounded split ends without delay.
 			f.probeAt = f.probeAt.Add(probeInterval)
 		}
 		return nil
@@ -236,7 +239,8 @@ func (f *fetcher) messageDue(ctx context.Context, c *consumer, info *natsjs.Stre
 func (f *fetcher) awaitDelivery() error {
 	now := time.Now()
 	f.progress.confirm(0, time.Time{})
-	if f.probeAt = now.Add(probeInterval); f.stalledSince.IsZero() {
+	f.probeAt = now.Add(probeInterval)
+	if f.stalledSince.IsZero() {
 		f.stalledSince = now
 	}
 	if now.Sub(f.stalledSince) > stallTime {

@@ -137,7 +137,8 @@ func (f *fetcher) deletedAmong(ctx context.Context, gaps []span, c *cursor) (del
 func (f *fetcher) listHoles(ctx context.Context, info *natsjs.StreamInfo) (*natsjs.StreamInfo, error) {
 	g := &f.gaps
 	// A hole stays a hole, so a list of the right length is current.
-	if g.holes = holesIn(g.holes, span{firstOf(info), endOf(info)}); len(g.holes) == info.State.NumDeleted {
+	g.holes = holesIn(g.holes, span{firstOf(info), endOf(info)})
+	if len(g.holes) == info.State.NumDeleted {
 		return info, nil
 	}
 	if info.State.NumDeleted > maxListedHoles {

@@ -120,7 +120,8 @@ func TestRealMessagesAndBadRecords(t *testing.T) {
 	expect.NoError(t, err)
 	f.Put("s.b", "bad", `"y"`)
 	got, err := readAll(t, SourceFunc("S", func(m *Message, emit func(string, int64)) error {
-		if emit(fmt.Sprint(m.Sequence, m.Subject, m.Header), m.Millis()); string(m.Data) == "bad" {
+		emit(fmt.Sprint(m.Sequence, m.Subject, m.Header), m.Millis())
+		if string(m.Data) == "bad" {
 			return errors.New("bad")
 		}
 		return nil

@@ -59,7 +59,8 @@ func TestBacklogOfACompressedTopicFitsInTheContainer(t *testing.T) {
 		if _, scanErr := fmt.Sscan(peak, &kib); err != nil || scanErr != nil {
 			t.Fatalf("budget %s: %v, %v\n%s", budget, err, scanErr, out)
 		}
-		if t.Logf("budget %s: peak resident memory %d MiB", budget, kib>>10); kib>>10 > limit {
+		t.Logf("budget %s: peak resident memory %d MiB", budget, kib>>10)
+		if kib>>10 > limit {
 			t.Errorf("want at most %d MiB", limit)
 		}
 	}

@@ -31,7 +31,8 @@ func TestRule10FailedRecordIsNotATolerableFailure(t *testing.T) {
 			job := jobtest.Job(t, o, func(j *stream.Job) {
 				s := stream.From(j, "in", Source(in, text{}, StartAt(Earliest()), Until(Latest()), c.brokers()))
 				stream.To(s, "out", SinkFunc(out, func(v string, r *Record) error {
-					if r.Value = []byte(v); v == tooLarge {
+					r.Value = []byte(v)
+					if v == tooLarge {
 						r.Value = make([]byte, 2<<20)
 					}
 					return nil

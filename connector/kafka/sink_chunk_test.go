@@ -67,11 +67,13 @@ func TestChunkNotesAChangedIdentity(t *testing.T) {
 		},
 	} {
 		var strict produceTracker
-		if outcome(&strict); strict.failure() == nil {
+		outcome(&strict)
+		if strict.failure() == nil {
 			t.Errorf("%s: not noticed", name)
 		}
 		lax := produceTracker{identityMayChange: true}
-		if outcome(&lax); lax.failure() != nil {
+		outcome(&lax)
+		if lax.failure() != nil {
 			t.Errorf("%s: %v", name, lax.failure())
 		}
 	}

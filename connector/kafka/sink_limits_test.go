@@ -78,7 +78,8 @@ func TestSizeLimitsComeFromTheTopic(t *testing.T) {
 		huge := noise(2 << 20)
 		// The second topic is one that only the encoder names.
 		sink := SinkFunc(small, func(v string, r *Record) error {
-			if r.Value = []byte(v); len(v) == len(huge) {
+			r.Value = []byte(v)
+			if len(v) == len(huge) {
 				r.Topic = large
 			}
 			return nil

@@ -122,7 +122,8 @@ func (o *output) prepare(e *encoder, vals []opaque, times []int64) (*chunk, erro
 		return nil, o.failed
 	}
 	c := o.chunks.get()
-	if o.failed = e.batch(c, o.config, vals, times); o.failed == nil {
+	o.failed = e.batch(c, o.config, vals, times)
+	if o.failed == nil {
 		o.failed = o.checkChunk(c, func(i int) (any, int64) { return e.elements.Value(e.at(vals, i)), times[i] })
 	}
 	if o.failed != nil {

@@ -176,7 +176,8 @@ func (p *participant) writeChunk(txn Transaction, c *chunk) error {
 		return nil
 	}
 	if l.producer == nil {
-		if p.failed = p.open(txn.ID); p.failed != nil {
+		p.failed = p.open(txn.ID)
+		if p.failed != nil {
 			return p.failed
 		}
 	}

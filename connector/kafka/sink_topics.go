@@ -155,7 +155,8 @@ func (ts *targets) countPartitions(name string, wait bool) (partitions int32, mi
 			partitions = notCreatedYet
 			return nil
 		case unknown:
-			if missing = ts.config.MissingTopics(name); wait {
+			missing = ts.config.MissingTopics(name)
+			if wait {
 				return missing
 			}
 			return nil

@@ -106,7 +106,8 @@ func (o *output) checkChunk(c *chunk, element func(i int) (any, int64)) error {
 	}
 	clear(c.records[kept:])
 	c.records = c.records[:kept]
-	if outcome.report(o.ctx); outcome.skipped > 0 {
+	outcome.report(o.ctx)
+	if outcome.skipped > 0 {
 		return jobcontext.From(o.ctx.Context()).BadRecords.CheckLimit(0)
 	}
 	return nil
@@ -180,7 +181,8 @@ func (o *output) reject(r *kgo.Record, cause error, outcome *checkCounts) (keep 
 		return false, connector.SetAside(ctx, connector.BadRecord{Data: r.Value, Key: e.Key, EventTime: e.EventTime, Err: e.Err})
 	}
 	keep = !onPurpose && o.deadLetters != nil
-	if outcome.skipped++; outcome.skipped == 1 {
+	outcome.skipped++
+	if outcome.skipped == 1 {
 		outcome.record, outcome.cause = describe(r), cause
 		if keep {
 			outcome.cause = fmt.Errorf("%w; the record is in the dead-letter topic %s", cause, o.deadLetters.name)

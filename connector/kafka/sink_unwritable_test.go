@@ -158,7 +158,8 @@ func TestDeadLettersAreWrittenExactlyOnce(t *testing.T) {
 		dead := c.topic(1)
 		j := newJob(c, DeadLetterTopic(dead))
 		j.encoder = func(v string, r *Record) error {
-			if r.Value = []byte(v); v == "0:1" || v == "0:3" {
+			r.Value = []byte(v)
+			if v == "0:1" || v == "0:3" {
 				return errors.New("no such field")
 			}
 			return nil

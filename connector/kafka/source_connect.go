@@ -60,7 +60,8 @@ func newConnectPart(ctx context.Context, c formatted, t reflect.Type, isJSON, is
 		ignoresEnvelope: connectjson.Ignores(t, "after"), ignoresDeleted: connectjson.Ignores(t, deletedMember),
 		registryJSON: c.Format().ID == "registry-json",
 	}
-	if p.marks, _ = c.(deletionMarks); isJSON {
+	p.marks, _ = c.(deletionMarks)
+	if isJSON {
 		p.json = connectjson.NewReader(t, isKey, health.Logger(ctx))
 		p.json.Decimals = jobcontext.From(ctx).Decimals
 	}

@@ -114,7 +114,8 @@ func TestOptionsOfTheUserSelectTheFetches(t *testing.T) {
 		"a pool":                 {kgo.WithPools(userPool{}), false},
 	} {
 		l := newLimitedWith(c, 1<<20, Client(test.option), topic)
-		if l.finishWithin(3, 1<<20); l.direct.Active() != test.direct {
+		l.finishWithin(3, 1<<20)
+		if l.direct.Active() != test.direct {
 			t.Errorf("with %s, direct fetches are active: %t", name, !test.direct)
 		}
 	}
@@ -300,10 +301,12 @@ func TestClientPeriodDoublesUntilDirectFetchesLast(t *testing.T) {
 	var s directSchedule
 	now := time.Unix(0, 0)
 	for i, want := range []time.Duration{1, 2, 4, 8, 16, 32, 60, 60, 1} {
-		if s.began = now; i == 8 {
+		s.began = now
+		if i == 8 {
 			now = now.Add(time.Minute)
 		}
-		if s.failed(now); s.notBefore.Sub(now) != want*time.Second {
+		s.failed(now)
+		if s.notBefore.Sub(now) != want*time.Second {
 			t.Errorf("after error %d the client reads for %v, want %d s", i, s.notBefore.Sub(now), want)
 		}
 		now = s.notBefore

@@ -48,7 +48,8 @@ func newFetcher(c *sourceConfig, cl consumer, d decoding, m meter, log *slog.Log
 
 func (f *fetcher) Fetch(ctx context.Context, into *elementBatch) error {
 	for {
-		if f.decodeNext(into); into.Split != "" {
+		f.decodeNext(into)
+		if into.Split != "" {
 			return nil
 		}
 		if f.failed != nil {
@@ -70,11 +71,13 @@ func (f *fetcher) Fetch(ctx context.Context, into *elementBatch) error {
 			continue
 		}
 		if f.bounded && !f.direct.Active() && time.Since(f.lastScan) >= quietPeriod && mayScan(f.limiter, f.lastScan) {
-			if f.finishQuietSplits(ctx); len(f.toReport) > 0 {
+			f.finishQuietSplits(ctx)
+			if len(f.toReport) > 0 {
 				continue
 			}
 		}
-		if f.poll(ctx); len(f.undecoded) > 0 {
+		f.poll(ctx)
+		if len(f.undecoded) > 0 {
 			continue
 		}
 		if ctx.Err() != nil {
@@ -131,7 +134,8 @@ func (f *fetcher) decodeNext(into *elementBatch) {
 		if l.batches != nil {
 			n, readable, err := f.decodeChunk(r, l.batches, into)
 			f.limit.Observe(n, time.Since(began))
-			if f.failed = err; readable && err == nil {
+			f.failed = err
+			if readable && err == nil {
 				if l.batches.Done() {
 					f.takeUndecoded()
 				}
@@ -146,7 +150,8 @@ func (f *fetcher) decodeNext(into *elementBatch) {
 			f.failed = err
 			return
 		}
-		if l.records = l.records[n:]; len(l.records) == 0 {
+		l.records = l.records[n:]
+		if len(l.records) == 0 {
 			f.takeUndecoded()
 		}
 		if n > 0 {
@@ -174,7 +179,8 @@ func (f *poller) takeUndecoded() fetched {
 func oneBatch(records []*kgo.Record, limit int) []*kgo.Record {
 	var size int64
 	for i, rec := range records[:min(len(records), limit)] {
-		if size += payloadBytes(rec); size >= batchBytes {
+		size += payloadBytes(rec)
+		if size >= batchBytes {
 			return records[:i+1]
 		}
 	}

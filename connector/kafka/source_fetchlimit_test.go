@@ -117,7 +117,8 @@ func (l *limited) finishWithin(records, bytes int64) {
 	for l.total < records {
 		l.step()
 	}
-	if l.Logf("at most %d bytes waited for decoding", l.peak); l.peak > bytes {
+	l.Logf("at most %d bytes waited for decoding", l.peak)
+	if l.peak > bytes {
 		l.Errorf("want at most %d bytes", bytes)
 	}
 }

@@ -59,7 +59,8 @@ func (f *poller) quietByLeader() map[int32][]*activeSplit {
 	silent := map[int32][]*activeSplit{}
 	for p, r := range f.splits {
 		moved := r.Next != r.nextAtScan
-		if r.nextAtScan = r.Next; moved || r.Stop == NoStop || paused[p] {
+		r.nextAtScan = r.Next
+		if moved || r.Stop == NoStop || paused[p] {
 			continue
 		}
 		if leader, _, err := f.client.PartitionLeader(p.topic, p.number); err == nil && leader >= 0 {

@@ -74,7 +74,8 @@ func TestPendingRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	l := newLag(c, topic)
-	if l.fetch(1500); l.next > batchRecords {
+	l.fetch(1500)
+	if l.next > batchRecords {
 		t.Fatalf("a batch of %d records", l.next)
 	}
 	for l.next < 1500 {

@@ -90,7 +90,8 @@ func (l *fetched) detach() {
 	if l.detached {
 		return
 	}
-	if l.detached = true; l.batches != nil {
+	l.detached = true
+	if l.batches != nil {
 		l.batches.Detach()
 	}
 	for i, rec := range l.records {

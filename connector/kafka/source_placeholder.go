@@ -30,7 +30,8 @@ func UnavailableValue(placeholder string) SourceOption {
 		placeholder = string(value)
 	}
 	return sourceOption(func(c *sourceConfig) {
-		if c.placeholders = append(c.placeholders, placeholder); err != nil || placeholder == "" {
+		c.placeholders = append(c.placeholders, placeholder)
+		if err != nil || placeholder == "" {
 			c.err = invalid(`kafka source: kafka.UnavailableValue needs a text that is not empty, or "hex:" and pairs of hexadecimal digits`)
 		}
 	})

@@ -147,7 +147,8 @@ func (p *probe) emitted(id string, n int) {
 	defer p.mu.Unlock()
 	q := p.queued[id]
 	q.records -= int64(n)
-	if p.queued[id] = q; q.records <= 0 {
+	p.queued[id] = q
+	if q.records <= 0 {
 		delete(p.queued, id)
 	}
 	if pr := p.partitions[q.part]; pr != nil {

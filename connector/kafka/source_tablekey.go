@@ -111,7 +111,8 @@ func checkKeyColumns(data []byte, key any, needsColumn bool) (matched bool, _ er
 		if columns["schema"] != nil && columns["payload"] != nil {
 			return false, errors.New("the key has the schema wrapper of Kafka Connect; set schemas.enable=false for both converters, or read change events with kafka.DebeziumSource")
 		}
-		if matched = false; v != nil && !reflect.ValueOf(v).IsZero() {
+		matched = false
+		if v != nil && !reflect.ValueOf(v).IsZero() {
 			return false, fmt.Errorf("the key has the column %s, for which %T has no field; add a field with the tag json:%[1]s", printable.Excerpt(name), key)
 		}
 	}

@@ -30,7 +30,8 @@ func (u *unreachedEnds) String() string {
 	for p, end := range u.offsets {
 		texts = append(texts, fmt.Sprintf("%s up to offset %d", p, end))
 	}
-	if slices.Sort(texts); len(texts) > few {
+	slices.Sort(texts)
+	if len(texts) > few {
 		texts = append(texts[:few], "further partitions")
 	}
 	return strings.Join(texts, ", ") + " (an open transaction, or a partition that is not discovered yet, delays that)"

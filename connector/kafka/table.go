@@ -64,7 +64,8 @@ func newTableSource[K comparable, V any](topic string, hasCodecs bool, values fo
 }
 
 func (c *sourceConfig) asTable(hasCodecs bool) {
-	switch c.table = true; {
+	c.table = true
+	switch {
 	case !hasCodecs:
 		c.err = invalid("kafka source: a codec is nil; pass a codec for the keys and one for the values")
 	case c.tombstones != failTombstones:

@@ -216,7 +216,8 @@ func (e *txnClient) retryOnAllBrokers(ctx context.Context, what string, ask func
 		if ctx.Err() != nil && last != nil {
 			err = last // The end of the context has cut this request short, which hides the cause.
 		}
-		if last = err; backoff.Sleep(ctx, client.RetryPause) {
+		last = err
+		if backoff.Sleep(ctx, client.RetryPause) {
 			continue
 		}
 		interrupted := e.config.Interrupted(ctx, err)

@@ -275,7 +275,8 @@ func TestFailingCommitIsLogged(t *testing.T) {
 	asked := 0
 	c.fake.ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.fake.KeepControl()
-		if asked++; asked > 3 {
+		asked++
+		if asked > 3 {
 			return nil, nil, false
 		}
 		resp := r.ResponseKind().(*kmsg.EndTxnResponse)

@@ -128,7 +128,8 @@ func TestFormerLeaderDoesNotFailACommit(t *testing.T) {
 	j.checkpoint()
 	stale := describeProducers(0, kmsg.DescribeProducersResponseTopicPartitionActiveProducer{ProducerID: j.pending[0].Txn.ProducerID})
 	j.fake.ControlKey(int16(kmsg.DescribeProducers), func(req kmsg.Request) (kmsg.Response, error, bool) {
-		if j.fake.KeepControl(); j.fake.CurrentNode() != 0 {
+		j.fake.KeepControl()
+		if j.fake.CurrentNode() != 0 {
 			return nil, nil, false
 		}
 		return stale(req), j.fake.MoveTopicPartition(j.topic, 0, 1), true
@@ -146,7 +147,8 @@ func TestHangingCheckOutlastsABrokersError(t *testing.T) {
 			j.write(1)
 			fault(j.fake, kmsg.DescribeProducers, 1, describeProducers(answer.Code))
 			j.skipControlRecords()
-			if j.full(); j.blocked(j.topic) {
+			j.full()
+			if j.blocked(j.topic) {
 				t.Error("the commit has succeeded, but the transaction hangs")
 			}
 		})

@@ -137,7 +137,8 @@ func TestCanceledPublishAbortsItsTransaction(t *testing.T) {
 	defer cancel()
 	var produced atomic.Int64
 	j.fake.ControlKey(int16(kmsg.Produce), func(kmsg.Request) (kmsg.Response, error, bool) {
-		if j.fake.KeepControl(); produced.Add(1) == 1 || ctx.Err() != nil {
+		j.fake.KeepControl()
+		if produced.Add(1) == 1 || ctx.Err() != nil {
 			return nil, nil, false //nolint:nilerr // After the cancellation, the broker handles the requests.
 		}
 		cancel()

@@ -164,7 +164,8 @@ func (s *publishSession) produceRecords(b *writeahead.Batch[*kgo.Record]) error 
 		if timestamp != connector.NoTimestamp {
 			r.Timestamp = time.UnixMilli(timestamp)
 		}
-		if size += len(data); size < publishChunkBytes && len(c.records) < publishChunkRecords {
+		size += len(data)
+		if size < publishChunkBytes && len(c.records) < publishChunkRecords {
 			return nil
 		}
 		full := c

@@ -29,7 +29,8 @@ func TestWriteAheadKeepsEveryField(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		j, other := newLogJob(c), c.topic(3)
 		s := SinkFunc(j.topic, func(v string, r *Record) error {
-			switch r.Key = []byte("k"); v {
+			r.Key = []byte("k")
+			switch v {
 			case "skip":
 				return ErrSkip
 			case "empty":

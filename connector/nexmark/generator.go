@@ -51,7 +51,8 @@ func New(c Config) (*Generator, error) {
 		letters[i] = byte('a' + r.below(26))
 	}
 	for i := range words {
-		if words[i] = byte('a' + r.below(26)); r.below(13) == 0 {
+		words[i] = byte('a' + r.below(26))
+		if r.below(13) == 0 {
 			words[i] = ' '
 			g.spaces[i/8] |= 1 << (i % 8)
 		}

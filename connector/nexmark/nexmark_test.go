@@ -176,7 +176,8 @@ func TestOutOfOrder(t *testing.T) {
 		var got, want []string
 		for i := first; i < first+group; i++ {
 			e, s := fmt.Sprintf("%+v", g.Event(i).Bid), fmt.Sprintf("%+v", sorted.Event(i).Bid)
-			if got, want = append(got, e), append(want, s); e != s {
+			got, want = append(got, e), append(want, s)
+			if e != s {
 				moved++
 			}
 			if g.Event(i).Millis() != g.Millis(i) {

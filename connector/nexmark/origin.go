@@ -34,7 +34,8 @@ func newOrigins(r *rng) (origins []origin) {
 func path(r *rng) string {
 	part := make([]byte, minString+r.below(5-minString))
 	for i := range part {
-		if part[i] = byte('a' + r.below(26)); r.below(13) == 0 {
+		part[i] = byte('a' + r.below(26))
+		if r.below(13) == 0 {
 			part[i] = '_'
 		}
 	}

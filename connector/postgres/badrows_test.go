@@ -59,7 +59,8 @@ func TestRealManyBadRows(t *testing.T) {
 		db := newDB(t, itemsTable)
 		records, bad := make([]item, 3*searchRows), 0
 		for i := range records {
-			if records[i] = (item{i, strconv.Itoa(i)}); i%500 == 0 || i > 5000 && i < 5200 {
+			records[i] = (item{i, strconv.Itoa(i)})
+			if i%500 == 0 || i > 5000 && i < 5200 {
 				records[i].Name = "bad"
 				bad++
 			}

@@ -121,7 +121,8 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 	if err := jobcontext.From(ctx).BadRecords.CheckLimit(d.count + 1); err != nil {
 		return fmt.Errorf("%w; the last cause: %w", err, b.cause)
 	}
-	if d.count++; d.first == nil {
+	d.count++
+	if d.first == nil {
 		d.first = e
 	}
 	var at string
@@ -132,7 +133,8 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 	isUTF8 := d.session.conn.PgConn().ParameterStatus("server_encoding") == "UTF8"
 	o := d.session.owner
 	for i, value := range []string{o.Job(), o.Operator(), d.destination.table.Name.String(), b.cause.Error(), b.key, at, b.record} {
-		if value = storable(value); !isUTF8 {
+		value = storable(value)
+		if !isUTF8 {
 			value = asciiOnly(value)
 		}
 		const firstNullable = 4
@@ -141,7 +143,8 @@ func (d *deadLetters) add(ctx context.Context, b badRow, eventTime int64) error 
 		}
 		d.pending = append(appendEscaped(d.pending, []byte(value)), '\t')
 	}
-	if d.pending[len(d.pending)-1] = '\n'; len(d.pending) >= chunkBytes {
+	d.pending[len(d.pending)-1] = '\n'
+	if len(d.pending) >= chunkBytes {
 		return d.flush(ctx)
 	}
 	return nil
@@ -168,7 +171,8 @@ func (d *deadLetters) flush(ctx context.Context) error {
 		_, err := d.session.conn.PgConn().CopyFrom(ctx, bytes.NewReader(d.pending), fmt.Sprintf("COPY %s (%s) FROM STDIN", name, catalog.QuoteAll(deadLetterTable().columns)))
 		return err
 	})
-	if d.pending = d.pending[:0]; err != nil {
+	d.pending = d.pending[:0]
+	if err != nil {
 		return fmt.Errorf("write to the dead-letter table %s: %w", name, err)
 	}
 	return nil

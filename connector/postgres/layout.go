@@ -64,7 +64,8 @@ func parseLayout(f codec.Format) (*layout, error) {
 	for _, c := range stored {
 		w := column.WireText
 		for column.WireTypes[w].Name != c.Type {
-			if w++; int(w) == len(column.WireTypes) {
+			w++
+			if int(w) == len(column.WireTypes) {
 				return nil, fmt.Errorf("column %q has the unknown encoding %q", c.Name, c.Type)
 			}
 		}
@@ -141,7 +142,8 @@ func splitValues(dst [][]byte, data []byte) ([][]byte, error) {
 			return nil, errCorruptRow
 		}
 		length := binary.BigEndian.Uint32(data)
-		switch data = data[4:]; {
+		data = data[4:]
+		switch {
 		case length == nullLength:
 			dst = append(dst, nil)
 		case uint64(length) > uint64(len(data)):
@@ -200,7 +202,8 @@ func (l *layout) positions(names []string) []int {
 func (l *layout) badRow(texts []*string, key []int, cause error) badRow {
 	parts := make([]string, len(key))
 	for i, at := range key {
-		if parts[i] = "NULL"; texts[at] != nil {
+		parts[i] = "NULL"
+		if texts[at] != nil {
 			parts[i] = *texts[at]
 		}
 		if len(key) > 1 {

@@ -55,7 +55,8 @@ func (t *transaction) castColumn(ctx context.Context, column int, rows rowSource
 		if value := values[column]; value != nil {
 			texts = append(texts, string(t.layout.types[column].AppendText(nil, value)))
 		}
-		if size += len(row); size >= chunkBytes {
+		size += len(row)
+		if size >= chunkBytes {
 			err = t.cast(ctx, column, texts)
 			texts, size = texts[:0], 0
 		}

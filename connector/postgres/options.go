@@ -156,7 +156,8 @@ func URL(dsn string) Option {
 // an error of fn and tries again, unless the error wraps [connector.ErrFatal].
 func Password(fn func(ctx context.Context) (string, error)) Option {
 	return connectionOption("Password", func(c *config) {
-		if c.Password = fn; fn == nil {
+		c.Password = fn
+		if fn == nil {
 			c.invalid("the function of postgres.Password is nil")
 		}
 	})

@@ -218,7 +218,8 @@ const searchRows = 4096
 func writeChunks(ctx context.Context, t *transaction, rows loggedRows) error {
 	var chunk rowBuffer
 	err := rows(func(row []byte, eventTime int64) error {
-		if chunk.extend(append(chunk.data, row...), eventTime); chunk.len() < searchRows && !chunk.full() {
+		chunk.extend(append(chunk.data, row...), eventTime)
+		if chunk.len() < searchRows && !chunk.full() {
 			return nil
 		}
 		defer chunk.reset()

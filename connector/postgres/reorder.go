@@ -127,7 +127,8 @@ func writeInAnyOrder(ctx context.Context, t *transaction, rows loggedRows) error
 	}
 	t.postponed = p
 	err = writeChunks(ctx, t, rows)
-	if t.postponed = nil; err == nil {
+	t.postponed = nil
+	if err == nil {
 		err = deletions.each(p.add)
 	}
 	if err != nil || len(p.rows) == 0 {
@@ -260,7 +261,8 @@ func (r *reordering) sendTogether(ctx context.Context, rows []*postponedRow, sen
 	if rejection == nil {
 		return nil, err
 	}
-	if r.rejections++; r.rejections == manyRejections {
+	r.rejections++
+	if r.rejections == manyRejections {
 		r.session.owner.Logger().Warn("the constraints reject many rows of a checkpoint, and the search for an order that they allow may take long; "+
 			"check that the job's table satisfies them", "table", r.table.Name.String(), "cause", client.WithDetail(rejection))
 	}

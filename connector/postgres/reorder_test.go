@@ -97,7 +97,8 @@ func TestRealImpossibleSwapNamesTheConstraint(t *testing.T) {
 		expect.NoError(t, a.write(named(1, "t"), named(2, "f")))
 		logged := a.mustPrepare(named(1, "f"), named(2, "t"))
 		err := a.commit(logged)
-		if wantFatal(t, err, "DEFERRABLE"); strings.Contains(err.Error(), "DeadLetterTable") || strings.Contains(err.Error(), "bad-records") {
+		wantFatal(t, err, "DEFERRABLE")
+		if strings.Contains(err.Error(), "DeadLetterTable") || strings.Contains(err.Error(), "bad-records") {
 			t.Errorf("the error advises dropping a valid row: %v", err)
 		}
 		db.exec("ALTER TABLE members DROP CONSTRAINT u, ADD UNIQUE (name) DEFERRABLE")
@@ -269,7 +270,8 @@ func TestRealForeignKeyBetweenTwoTableSinks(t *testing.T) {
 	logged := a.mustPrepare(childOf(1, "a", 7))
 	const remedy = "options=-csession_replication_role%3Dreplica"
 	err := a.commit(logged)
-	if wantFatal(t, err, remedy); strings.Contains(err.Error(), "DeadLetterTable") {
+	wantFatal(t, err, remedy)
+	if strings.Contains(err.Error(), "DeadLetterTable") {
 		t.Errorf("the error advises dropping a valid row: %v", err)
 	}
 	mustStart(j, TableSink[int, member]("members", URL(db.url+"&"+remedy)), logged...)

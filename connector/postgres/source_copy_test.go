@@ -107,7 +107,8 @@ func runCopier(t *testing.T, arguments string) {
 		db.source.RangeBytes, db.source.CatalogPeriod, db.source.ReloadPause = 32<<10, 300*time.Millisecond, 100*time.Millisecond
 		copyTable[readingKey, counted](db, "readings")
 		copyTable[int, counted](db, "wallets")
-		if copyTable[int, counted](db, "pulse"); copiesEvery {
+		copyTable[int, counted](db, "pulse")
+		if copiesEvery {
 			copyTable[uuid.UUID, everyType](db, "every")
 		}
 	}).Run(jobcontext.With(t.Context(), func(c *jobcontext.Values) {
@@ -239,13 +240,15 @@ func testCopy(t *testing.T, seed uint64, rounds int) {
 	c := &copyTest{testDB: newDB(t, copiedSchema), random: rand.New(rand.NewPCG(seed, 0)), dir: t.TempDir()}
 	c.dropSlotsAtEnd()
 	for i := range 40 {
-		if c.exec(fmt.Sprintf(insertEvery, i)); i < 4 {
+		c.exec(fmt.Sprintf(insertEvery, i))
+		if i < 4 {
 			c.addPartition(false)
 		}
 	}
 	c.start()
 	defer func() {
-		if c.kill(); t.Failed() {
+		c.kill()
+		if t.Failed() {
 			t.Log(c.output.String())
 		}
 		t.Log(strings.Count(c.output.String(), "is reloaded"), "reloads,", strings.Count(c.output.String(), "reading from PostgreSQL"), "starts")

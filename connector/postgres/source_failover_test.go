@@ -100,14 +100,16 @@ func testSourceFailover(t *testing.T, lagging bool) {
 	db.url = strings.Replace(db.url, db.address(), db.address()+",127.0.0.1:"+port, 1) + "&target_session_attrs=read-write"
 	f := newFollower(db).start().wantLoaded()
 	await(t, "the slot on the standby", func() bool {
-		if f.checkpoint(); !synchronizes {
+		f.checkpoint()
+		if !synchronizes {
 			return true
 		}
 		db.exec("SELECT pg_log_standby_snapshot()")
 		_, err := replica.conn.Exec(t.Context(), "SELECT pg_sync_replication_slots()") // It fails while the standby lags.
 		return err == nil && len(replica.texts("SELECT '' FROM pg_replication_slots WHERE NOT temporary")) == 1
 	})
-	if closeConn(replica.conn); lagging {
+	closeConn(replica.conn)
+	if lagging {
 		standby.run("stop")
 	}
 	f.apply("DELETE FROM items WHERE id = 1")
@@ -117,7 +119,8 @@ func testSourceFailover(t *testing.T, lagging bool) {
 	}
 	standby.run("promote")
 	closeConn(db.conn)
-	switch db.conn = db.connect(); {
+	db.conn = db.connect()
+	switch {
 	case lagging:
 		f.wantNewSnapshot("lagging standby")
 	case !synchronizes:

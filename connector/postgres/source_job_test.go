@@ -90,12 +90,14 @@ func (f *follower) start() *follower {
 	f.job = f.newJob(func(j *stream.Job) {
 		db := Open(j, "db")
 		db.source.CatalogPeriod, db.source.ReloadPause, db.source.SlotPatience = 0, 0, f.slotPatience
-		if tables.Serve(Table[int, item](db, "items"), "view", f.view); f.extend != nil {
+		tables.Serve(Table[int, item](db, "items"), "view", f.view)
+		if f.extend != nil {
 			f.extend(db)
 		}
 	})
 	ctx, cancel := context.WithTimeout(jobcontext.With(f.t.Context(), func(v *jobcontext.Values) { v.Postgres, v.Memory = f.settings, f.memory }), 3*time.Minute)
-	if f.cancel = cancel; f.dry {
+	f.cancel = cancel
+	if f.dry {
 		ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.DryRun = true })
 	}
 	go func() {
@@ -155,7 +157,8 @@ func (f *follower) rows() (rows []string) {
 		rows = nil
 		for id := range 40 {
 			row, found, err := f.view.Get(f.t.Context(), id)
-			if failed = errors.Join(failed, err); found {
+			failed = errors.Join(failed, err)
+			if found {
 				rows = append(rows, fmt.Sprint(row.ID, " ", row.Name))
 			}
 		}
@@ -203,7 +206,8 @@ func (f *follower) wantReloaded(log *followerLog, cause string) {
 	f.t.Helper()
 	await(f.t, "the end of a reload", func() bool { f.rows(); return log.count("is reloaded") > 0 })
 	f.apply("")
-	if f.stop(); log.count(cause) == 0 {
+	f.stop()
+	if log.count(cause) == 0 {
 		f.t.Errorf("the log lacks %q: %s", cause, &log.text)
 	}
 }

@@ -65,7 +65,8 @@ func TestRealSourceReadsTheIndexOfACompositeKeyOnce(t *testing.T) {
 	db.conn = db.connect()
 	await(t, "the statistics of the insertion", func() bool { return number(blocks) > 0 })
 	before, run := number(blocks), db.runSource(s, nil)
-	if expect.NoError(t, run.Close()); len(setsOf[key, row](run)) != rows {
+	expect.NoError(t, run.Close())
+	if len(setsOf[key, row](run)) != rows {
 		t.Errorf("the source has read %d of %d rows", len(setsOf[key, row](run)), rows)
 	}
 	await(t, "the statistics of the snapshot", func() bool { return number(fetched) >= rows })
@@ -100,7 +101,8 @@ func TestRealSlowSourceWaitsForASilentSender(t *testing.T) {
 	f.exec("COMMIT")
 	f.awaitProblem("is still working") // A wait becomes a problem after more than the source's patience.
 	closeConn(locker)
-	if f.apply("DELETE FROM items WHERE id = 1"); f.sender() != sender {
+	f.apply("DELETE FROM items WHERE id = 1")
+	if f.sender() != sender {
 		t.Errorf("process %s has replaced process %s", f.sender(), sender)
 	}
 }

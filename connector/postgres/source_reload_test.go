@@ -61,7 +61,8 @@ func TestRealSourceReloadsAfterChangesThatTheLogOmits(t *testing.T) {
 			t.Parallel()
 			f := newFollower(newDB(t, c.setup))
 			log := f.recordLog()
-			if f.start().wantLoaded(); c.stopped {
+			f.start().wantLoaded()
+			if c.stopped {
 				f.stop()
 			}
 			for sql := range strings.SplitSeq(strings.ReplaceAll(c.change, "SLOT", f.slots()[0].Name), " | ") {
@@ -104,7 +105,8 @@ func TestRealSourceReloadPassesOnOnlyTheDifferences(t *testing.T) {
 	f.start().wantLoaded()
 	f.exec("DROP TABLE old")
 	await(t, "the deletions", func() bool { return changes.Load() >= 1100 })
-	if f.apply("DROP TABLE low"); changes.Load() != 1100 {
+	f.apply("DROP TABLE low")
+	if changes.Load() != 1100 {
 		t.Errorf("the table has had %d changes, want 1000 insertions and 100 deletions", changes.Load())
 	}
 }
@@ -159,10 +161,12 @@ func TestRealSourceAwaitsTheTablesAndFieldsThatAJobGains(t *testing.T) {
 	restore := func(read func() string, want, cause string) {
 		t.Helper()
 		log := f.recordLog()
-		if f.start(); read() != want {
+		f.start()
+		if read() != want {
 			t.Errorf("the first answer is not %s", want)
 		}
-		if f.stop(); cause == "" {
+		f.stop()
+		if cause == "" {
 			log.want(0, "reloading")
 		} else {
 			log.want(1, cause)
@@ -258,17 +262,20 @@ func TestRealSourceFollowsAnAttachedPartition(t *testing.T) {
 			if c.temporary {
 				f.options.Checkpoint = checkpoint.Options{}
 			}
-			if f.start().wantLoaded(); c.stopped {
+			f.start().wantLoaded()
+			if c.stopped {
 				f.stop()
 			}
-			if f.exec(c.attach); c.stopped {
+			f.exec(c.attach)
+			if c.stopped {
 				f.start()
 			}
 			await(t, "the end of a reload", func() bool { f.rows(); return log.count("is reloaded") > 0 })
 			if !c.temporary {
 				f.checkpoint()
 			}
-			if f.apply("UPDATE items SET name = 'new' WHERE id = 25"); !c.temporary {
+			f.apply("UPDATE items SET name = 'new' WHERE id = 25")
+			if !c.temporary {
 				f.kill()
 				f.start().apply("DELETE FROM items WHERE id = 25")
 			}

@@ -136,7 +136,8 @@ func TestRealSourceTakesTheReplicaIdentityAsItsKey(t *testing.T) {
 
 func TestRealSourceReadsStoredGeneratedColumns(t *testing.T) {
 	f := newFollower(newDB(t, "CREATE TABLE items (id int PRIMARY KEY, other int, name text GENERATED ALWAYS AS (other::text) STORED); INSERT INTO items VALUES (1, 1)"))
-	if f.start(); !f.hasVersion(18) {
+	f.start()
+	if !f.hasVersion(18) {
 		f.wantRefused("is generated", "PostgreSQL 18")
 		return
 	}
@@ -146,7 +147,8 @@ func TestRealSourceReadsStoredGeneratedColumns(t *testing.T) {
 func TestRealSourceReadsMoneyAsANumber(t *testing.T) {
 	f := newFollower(newDB(t, followedItems+"; CREATE TABLE more (id int PRIMARY KEY, n money, price money); INSERT INTO more VALUES (1, 7, -1234.5)"))
 	get := printed(serveMore[moreRow[int64, float64]](f))
-	if f.start(); get() != "{7 -1234.5}" {
+	f.start()
+	if get() != "{7 -1234.5}" {
 		t.Errorf("the row is %s", get())
 	}
 	f.exec("UPDATE more SET price = 0.05")
@@ -182,7 +184,8 @@ func TestRealSourceUsesThePublicationOfAnAdministrator(t *testing.T) {
 			f.start().wantLoaded().kill()
 			f.awaitInactive()
 			f.exec(fmt.Sprintf("DROP PUBLICATION %s; CREATE PUBLICATION %[1]s %s", f.slots()[0].Name, c.definition))
-			if f.options.Checkpoint.Dir = t.TempDir(); c.fault != "" {
+			f.options.Checkpoint.Dir = t.TempDir()
+			if c.fault != "" {
 				f.start().wantRefused(c.fault)
 				_, remedy, _ := strings.Cut(f.err.Error(), "; run: ")
 				f.exec(remedy[:strings.LastIndex(remedy, ";")])

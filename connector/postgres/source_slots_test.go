@@ -32,7 +32,8 @@ func TestRealSourceStartsWithoutItsState(t *testing.T) {
 	f.start().wantLoaded().stop()
 	f.exec("DELETE FROM items WHERE id = 2")
 	f.options.Fresh, f.options.Checkpoint.Dir, f.slotPatience = false, t.TempDir(), 100*time.Millisecond
-	if f.start().wantLoaded(); len(f.slots()) != 1 {
+	f.start().wantLoaded()
+	if len(f.slots()) != 1 {
 		t.Errorf("the slots are %v", f.slots())
 	}
 }

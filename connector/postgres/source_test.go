@@ -71,10 +71,12 @@ func TestRealSourceRefusesToMissChanges(t *testing.T) {
 		t.Run(c.cause, func(t *testing.T) {
 			t.Parallel()
 			f := newFollower(newDB(t, c.setup)).start().wantLoaded()
-			if f.checkpoint(); c.stopped {
+			f.checkpoint()
+			if c.stopped {
 				f.stop()
 			}
-			if f.exec(strings.ReplaceAll(c.change, "SLOT", f.slots()[0].Name)); c.stopped {
+			f.exec(strings.ReplaceAll(c.change, "SLOT", f.slots()[0].Name))
+			if c.stopped {
 				f.start()
 			}
 			f.wantNewSnapshot(c.cause)
@@ -107,7 +109,8 @@ func TestRealSourceChecksBeforeItChangesAnything(t *testing.T) {
 				t.Cleanup(func() { f.exec("DROP ROLE " + f.schema) })
 				f.settings.URL = func() string { return f.url + "&user=" + f.schema }
 			}
-			if f.start().wantRefused(c.want); len(f.slots()) > 0 {
+			f.start().wantRefused(c.want)
+			if len(f.slots()) > 0 {
 				t.Errorf("the job has created %v", f.slots())
 			}
 			if _, remedy, ok := strings.Cut(f.err.Error(), "as their owner, run: "); ok {
@@ -150,7 +153,8 @@ func TestRealSourceSlotFollowsTheOldestCheckpoint(t *testing.T) {
 		f.apply(fmt.Sprintf("UPDATE items SET name = '%d'", i))
 		f.checkpoint()
 	}
-	if await(t, "the slot", reached[1]); reached[2]() {
+	await(t, "the slot", reached[1])
+	if reached[2]() {
 		t.Error("the slot is after the oldest of three retained checkpoints")
 	}
 	released := f.slotReached("restart_lsn")
@@ -180,7 +184,8 @@ func TestRealSourceTemporarySlots(t *testing.T) {
 		f.apply(fmt.Sprint("DELETE FROM items WHERE id = ", i+1))
 		f.kill()
 	}
-	if db.awaitInactive(); len(db.slots()) != 1 || moved() {
+	db.awaitInactive()
+	if len(db.slots()) != 1 || moved() {
 		t.Errorf("the slots are %v, moved: %v", db.slots(), moved())
 	}
 	dry.dry = false

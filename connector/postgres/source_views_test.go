@@ -207,7 +207,8 @@ func (b *bank) watch(ctx context.Context) {
 			if old, had := held[c.Key]; had != (c.Old != nil) || had && old != *c.Old {
 				b.t.Errorf("account %d had the row %v, but the change has %v", c.Key, old, c.Old)
 			}
-			if delete(held, c.Key); c.New != nil {
+			delete(held, c.Key)
+			if c.New != nil {
 				held[c.Key] = *c.New
 			}
 		}
@@ -245,7 +246,8 @@ func (b *bank) wantOwnWrites() {
 	defer cancel()
 	expect.NoError(b.t, b.holdings.Sync(ctx))
 	rows, err := b.scan(ctx)
-	if expect.NoError(b.t, err); !maps.Equal(rows, b.current()) {
+	expect.NoError(b.t, err)
+	if !maps.Equal(rows, b.current()) {
 		b.t.Fatal("a scan after Sync is stale")
 	}
 }
@@ -264,7 +266,8 @@ func runBank(t *testing.T, seed uint64, lives, transactions int) {
 	for range lives {
 		kill := b.run()
 		for i := range transactions {
-			if b.transact(b.rng.IntN(12) == 0); i > 5 && b.rng.IntN(4) == 0 {
+			b.transact(b.rng.IntN(12) == 0)
+			if i > 5 && b.rng.IntN(4) == 0 {
 				b.wantOwnWrites()
 			}
 			if b.rng.IntN(transactions) == 0 { // The reader loses its connection.
@@ -276,7 +279,8 @@ func runBank(t *testing.T, seed uint64, lives, transactions int) {
 		kill()
 	}
 	gets, scans, updates := b.checked[0].Load(), b.checked[1].Load(), b.checked[2].Load()
-	if t.Logf("seed %d: checked %d rows, %d scans and %d updates", seed, gets, scans, updates); min(gets, scans, updates) == 0 {
+	t.Logf("seed %d: checked %d rows, %d scans and %d updates", seed, gets, scans, updates)
+	if min(gets, scans, updates) == 0 {
 		t.Error("a kind of read has never answered")
 	}
 }

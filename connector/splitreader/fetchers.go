@@ -107,7 +107,8 @@ func (m *fetchers) add(splits []connector.Split) []*fetcher {
 // finished records that a split of f has finished. It stops f after its last split, unless the
 // model keeps fetchers.
 func (m *fetchers) finished(f *fetcher) {
-	if f.splits--; f.splits == 0 && !m.model.keep {
+	f.splits--
+	if f.splits == 0 && !m.model.keep {
 		delete(m.running, f.name)
 		f.retire()
 	}

@@ -79,7 +79,8 @@ func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err
 		out.SetSplit(b.Split)
 		copyRecords(out, b, from, to, p.records)
 	}
-	if b.emitted = to; to < n {
+	b.emitted = to
+	if to < n {
 		p.advance(state, b.Ends[to-1], b.Epoch)
 		return false, nil
 	}
@@ -99,7 +100,8 @@ type polled struct {
 }
 
 func (p *polled) describe(i int) string {
-	switch i -= p.first; {
+	i -= p.first
+	switch {
 	case i < 0 || i >= len(p.ends):
 		return "" // A wrapping reader has added the record.
 	case p.name == nil:

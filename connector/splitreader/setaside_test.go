@@ -40,7 +40,8 @@ func TestInputIsSetAsideInThePollThatMovesPastIt(t *testing.T) {
 				t.Fatal(err)
 			}
 			seen = append(seen, out.Vals...)
-			if slices.Sort(seen); !slices.Equal(seen, []int{0, 1, 2, 3, 4, 5}[:s.at]) {
+			slices.Sort(seen)
+			if !slices.Equal(seen, []int{0, 1, 2, 3, 4, 5}[:s.at]) {
 				t.Fatalf("mix %b: at position %d the reader has passed on %v", mix, s.at, seen)
 			}
 			for i, v := range out.Vals {

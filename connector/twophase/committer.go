@@ -120,7 +120,8 @@ func (c committableCodec[C]) Append(dst []byte, v Committable[C]) ([]byte, error
 
 func (c committableCodec[C]) Decode(src []byte) (v Committable[C], err error) {
 	r := varint.Reader{Rest: src}
-	if v.Attempt, v.Checkpoint = r.Int64(), r.Int64(); r.Err() != nil {
+	v.Attempt, v.Checkpoint = r.Int64(), r.Int64()
+	if r.Err() != nil {
 		return Committable[C]{}, errors.New("decode committable: the attempt or checkpoint number is truncated or corrupt")
 	}
 	v.Txn, err = c.handle.Decode(r.Rest)

@@ -91,7 +91,8 @@ func (b *backlog) wait(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("wait until the write-ahead log is published: %w", err)
 			}
-			if b.published(record.Checkpoint); !b.full() {
+			b.published(record.Checkpoint)
+			if !b.full() {
 				return nil
 			}
 			if record == (publishedRecord{}) {

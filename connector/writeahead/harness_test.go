@@ -84,7 +84,8 @@ func (d *database[T]) read() []T {
 // failing returns a hook that fails its first n calls.
 func failing(n int, err error) func(context.Context) error {
 	return func(context.Context) error {
-		if n--; n >= 0 {
+		n--
+		if n >= 0 {
 			return err
 		}
 		return nil

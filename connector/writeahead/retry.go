@@ -44,7 +44,8 @@ func watch(report *connector.Retry, try func(progress func()) error) error {
 				stalled = true
 				report.Failed("", fmt.Errorf("the call has made no progress for %v; check whether the destination is blocked", stallTime))
 			case <-steps:
-				if timer.Reset(stallTime); stalled {
+				timer.Reset(stallTime)
+				if stalled {
 					stalled = false
 					report.Succeeded()
 				}

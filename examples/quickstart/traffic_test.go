@@ -25,8 +25,11 @@ func TestRepeatedRequestsHaveTheSameBytes(t *testing.T) {
 		data := c.append(nil)
 		if before, ok := first[c.request]; !ok {
 			first[c.request] = data
-		} else if repeated++; !bytes.Equal(before, data) {
-			t.Fatalf("request %d is %s, then %s", c.request, before, data)
+		} else {
+			repeated++
+			if !bytes.Equal(before, data) {
+				t.Fatalf("request %d is %s, then %s", c.request, before, data)
+			}
 		}
 	}
 	if share := float64(repeated) / 20_000; share < 0.03 || share > 0.06 {

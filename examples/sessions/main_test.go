@@ -26,7 +26,8 @@ func TestSessionsArePrintedAsJSONLines(t *testing.T) {
 		var out strings.Builder
 		jobtest.Run(t, embedded.Options{Parallelism: 2, RuntimeMode: mode}, func(job *stream.Job) { o.build(job, &out) })
 		got := strings.Split(strings.TrimSuffix(out.String(), "\n"), "\n")
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: got %q, want %q", mode, got, want)
 		}
 	}

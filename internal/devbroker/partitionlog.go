@@ -160,7 +160,8 @@ func (l *partitionLog) recoverSegment(stem string, logf func(string, ...any)) (i
 	indexed, batches := len(index)/indexEntrySize, 0
 	index = index[:indexed*indexEntrySize]
 	size, err := eachBatch(data, func(b *kmsg.RecordBatch) error {
-		if batches++; batches > indexed {
+		batches++
+		if batches > indexed {
 			index = append(index, indexEntry(b)...)
 		}
 		return l.add(b)

@@ -75,7 +75,8 @@ func TestTransactionsSurvive(t *testing.T) {
 		f.expect("t", "a0", "a1")
 
 		f.must(f.end(committed)) // The first answer may have been lost.
-		if aborted.Commit = true; f.end(aborted) == nil {
+		aborted.Commit = true
+		if f.end(aborted) == nil {
 			f.Error("the broker reports the commit of an aborted transaction")
 		}
 		f.must(f.end(toCommit))

@@ -87,7 +87,8 @@ func (b *Base) Connect(tag string, r *stage.Receiver) error {
 
 // Open sets b.Context.
 func (b *Base) Open(c *stage.Context) error {
-	if b.Context = c; b.Main != nil {
+	b.Context = c
+	if b.Main != nil {
 		b.Main.CountInto(&c.Metrics.RecordsOut)
 	}
 	return nil
@@ -163,7 +164,8 @@ func (b *Base) EachRecord(rows *stage.Rows, call func(i int) error) (err error) 
 	out.BeginInput(rows.Origin)
 	for i := range rows.Len() {
 		c.Current.Index = i
-		if out.NextInput(); c.Diverts() {
+		out.NextInput()
+		if c.Diverts() {
 			err = c.Try(func() error { return call(i) })
 		} else {
 			err = call(i)

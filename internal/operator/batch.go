@@ -71,7 +71,8 @@ func (k *Keyed) BeginKeys(keys erased.Slice, hashes []uint32, times []int64) err
 	b, overdue := &k.batch, times != nil && k.due.overdue()
 	b.keys, b.hashes = keys, hashes
 	k.beginStrings()
-	if b.prefetches = !overdue && keys.Len > chunkRecords && k.store.LookAhead(&b.ahead, hashes); b.prefetches {
+	b.prefetches = !overdue && keys.Len > chunkRecords && k.store.LookAhead(&b.ahead, hashes)
+	if b.prefetches {
 		b.keyStrings.Prefetch(0, chunkRecords)
 		b.ahead.Prefetch(0, chunkRecords)
 		k.bindChunk(0)
@@ -96,7 +97,8 @@ func (k *Keyed) beginStrings() {
 	b := &k.batch
 	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys.First, k.keys.Size, b.keys.Len, b.keyOffsets), math.MaxInt
 	if records := k.Context.Current.Batch; records != nil && !k.Folds && k.Cursor.Arena.Live() > storingArena {
-		if b.recordStrings = records.Strings(); !b.recordStrings.Empty() {
+		b.recordStrings = records.Strings()
+		if !b.recordStrings.Empty() {
 			b.nextStrings = 0
 		}
 	}
@@ -116,7 +118,8 @@ func (k *Keyed) bindLimited(first int) {
 	} else {
 		b.end = first + k.bind(k.keys.Sub(b.keys, first, b.keys.Len), b.hashes[first:])
 	}
-	if b.first, b.nextPrefetch = first, b.end; k.Context.Tier != nil {
+	b.first, b.nextPrefetch = first, b.end
+	if k.Context.Tier != nil {
 		b.nextPrefetch = min(first+growthRecords, b.end)
 	}
 }
@@ -158,7 +161,8 @@ func (k *Keyed) bindChunk(first int) {
 // the current one for failures, looks up further entries, and keeps the clock of the TTL current during a slow batch. Tick and Seek are separate
 // so that both are inlined.
 func (k *Keyed) Tick(i int) {
-	if k.Context.Current.Index = i; i == k.batch.nextTick {
+	k.Context.Current.Index = i
+	if i == k.batch.nextTick {
 		k.tick(i)
 	}
 }

@@ -67,7 +67,8 @@ func TestBatchInChunks(t *testing.T) {
 	for range batches {
 		batch := make([]int64, 1+rng.IntN(largest))
 		for i := range batch {
-			if batch[i] = rng.Int64N(keys); rng.IntN(4) == 0 {
+			batch[i] = rng.Int64N(keys)
+			if rng.IntN(4) == 0 {
 				batch[i] = batch[rng.IntN(i+1)]
 			}
 		}
@@ -85,7 +86,8 @@ func TestBatchInChunks(t *testing.T) {
 			if lag := clock/50 - k.Cursor.Now; lag > 3 {
 				t.Fatalf("the clock of the TTL is %d ms behind", lag)
 			}
-			if clock++; rng.IntN(8) == 0 {
+			clock++
+			if rng.IntN(8) == 0 {
 				delete(want, key)
 				err = count.Clear()
 			} else {
@@ -125,7 +127,8 @@ func TestTimersOfALargeStore(t *testing.T) {
 		if got := slices.Collect(owner.All()); want[key] != at || at < last || !slices.Equal(got, []string{key}) {
 			t.Fatalf("key %q with the state %q fires at %d after %d, want %d", key, got, at, last, want[key])
 		}
-		if last = at; rng.IntN(3) == 0 {
+		last = at
+		if rng.IntN(3) == 0 {
 			want[key] += rng.Int64N(50)
 			k.SetTimer(entry.EventTime, want[key])
 			return nil
@@ -157,7 +160,8 @@ func TestTimersOfALargeStore(t *testing.T) {
 		}
 	}
 	slices.Sort(all)
-	if slices.Sort(done); err != nil || !slices.Equal(done, all) || k.Len() != 0 {
+	slices.Sort(done)
+	if err != nil || !slices.Equal(done, all) || k.Len() != 0 {
 		t.Errorf("%d of %d keys have fired and %d remain (error: %v)", len(done), keys, k.Len(), err)
 	}
 }

@@ -48,7 +48,8 @@ func (k *Keyed) Resize(l *KeyList, n int) {
 // DecodeKey sets the key i of a list to a result of AppendKey.
 func (k *Keyed) DecodeKey(l *KeyList, i int, hash uint32, src []byte) error {
 	to := k.keys.At(l.Keys, i)
-	if l.Hashes[i] = hash; k.keys.isString {
+	l.Hashes[i] = hash
+	if k.keys.isString {
 		*(*string)(to) = unsafe.String(unsafe.SliceData(src), len(src))
 		return nil
 	}

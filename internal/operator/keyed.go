@@ -81,7 +81,8 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 		r.BindGroups(groupsOf(c), c.MaxParallelism)
 	}
 	k.main, err = openStore(c, k.keys, &k.Cursor, k.states)
-	if k.store = k.main; err != nil {
+	k.store = k.main
+	if err != nil {
 		return err
 	}
 	k.tick, k.Cursor.Diverts = k.tickAt, c.Diverts()
@@ -175,7 +176,8 @@ func (k *Keyed) visit(keys erased.Slice, hashes []uint32, fn func(key unsafe.Poi
 // EndVisit ends the batch of an EachKey that a panic of its function has interrupted, if there is one.
 // An operator calls EndVisit before it continues after user code that may have called EachKey.
 func (k *Keyed) EndVisit() {
-	if k.requireIntact(); k.running == keyedCode {
+	k.requireIntact()
+	if k.running == keyedCode {
 		k.EndBatch()
 		k.running = unkeyedCode
 	}

@@ -95,7 +95,8 @@ func (k *Keyed) endTimers(more bool) {
 
 // fireTimer runs the operator's callback for a timer of the store's current entry.
 func (k *Keyed) fireTimer(at int64) error {
-	if k.timersToTick--; k.timersToTick <= 0 {
+	k.timersToTick--
+	if k.timersToTick <= 0 {
 		k.timersToTick = k.store.Tick()
 	}
 	k.store.loadKey(k.timerKey)
@@ -110,7 +111,8 @@ func (k *Keyed) fireTimer(at int64) error {
 	k.guard.firing = at
 	err := k.OnTimer(k.timerKey, k.domain, at)
 	k.requireIntact()
-	if k.Watermark = newest; err != nil {
+	k.Watermark = newest
+	if err != nil {
 		return err
 	}
 	if err := k.guard.check(); err != nil {

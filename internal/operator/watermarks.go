@@ -13,7 +13,8 @@ func (k *Keyed) Announce(wm int64) {
 	if wm <= k.Watermark {
 		return
 	}
-	if k.Watermark = wm; k.eventTimers {
+	k.Watermark = wm
+	if k.eventTimers {
 		k.due.add(wm)
 	}
 }

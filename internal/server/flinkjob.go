@@ -141,7 +141,8 @@ func readFlinkRequest(r *http.Request, doc any, dir *string) error {
 	if err := readBody(r, doc); err != nil {
 		return err
 	}
-	if *dir = flink.Directory(flink.LocalPath(*dir)); !strings.Contains(*dir, "://") {
+	*dir = flink.Directory(flink.LocalPath(*dir))
+	if !strings.Contains(*dir, "://") {
 		return httpErrorf(http.StatusBadRequest, "the directory %q must be an absolute path or a URL that all machines of the cluster reach", *dir)
 	}
 	return nil

@@ -63,7 +63,8 @@ func (i *inspected) start(ctx context.Context, target string) func(code int) str
 	}()
 	return func(code int) string {
 		i.Helper()
-		if <-done; w.Code != code {
+		<-done
+		if w.Code != code {
 			i.Fatalf("%s: %d, want %d: %s", target, w.Code, code, w.Body)
 		}
 		return w.Body.String()
@@ -158,7 +159,8 @@ func TestSampleIsInterrupted(t *testing.T) {
 			response, start := i.start(ctx, "/weir/sample?edge=out:0"), time.Now()
 			synctest.Wait()
 			interrupt(i.server, disconnect)
-			if response(http.StatusConflict); time.Since(start) != 0 {
+			response(http.StatusConflict)
+			if time.Since(start) != 0 {
 				i.Errorf("%s: the request took %v", name, time.Since(start))
 			}
 		})

@@ -54,7 +54,8 @@ func (s *Server) tableRows(r *http.Request) (any, error) {
 		return nil, unsupportedParameter(name, useCursor)
 	}
 	page := rowsResponse{claim: newClaim()}
-	if selection.Limit = limit + 1; err == nil { // The further row shows whether a page follows.
+	selection.Limit = limit + 1
+	if err == nil { // The further row shows whether a page follows.
 		page.rows, err = target.Scan(ctx, page.claim, selection)
 	}
 	if err != nil {
@@ -135,7 +136,8 @@ func (p rowsResponse) writeTo(w io.Writer) error {
 		sampling.WriteStateJSON(out, row.Value)
 		fmt.Fprint(out, "}")
 	}
-	if fmt.Fprint(out, "]"); p.next != "" {
+	fmt.Fprint(out, "]")
+	if p.next != "" {
 		fmt.Fprintf(out, `,"next":%q`, p.next)
 	}
 	fmt.Fprint(out, "}")

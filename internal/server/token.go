@@ -60,7 +60,8 @@ func requireToken(mux *http.ServeMux, token func() string, next http.Handler) ht
 			return
 		}
 		scheme, sent, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-		switch sent = strings.TrimSpace(sent); {
+		sent = strings.TrimSpace(sent)
+		switch {
 		case !strings.EqualFold(scheme, "Bearer") || sent == "":
 			w.Header().Set("WWW-Authenticate", rest.Challenge)
 			writeRefusal(w, http.StatusUnauthorized, `the job requires a token: send the header "Authorization: Bearer TOKEN"`)

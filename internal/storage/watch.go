@@ -149,7 +149,8 @@ func (w watchedWriter) Write(p []byte) (n int, err error) {
 	for chunk := range slices.Chunk(p, progressChunk) {
 		w.watch.pause(false)
 		written, err := w.to.Write(chunk)
-		if n += written; err != nil {
+		n += written
+		if err != nil {
 			return n, err
 		}
 	}

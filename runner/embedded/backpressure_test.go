@@ -100,7 +100,8 @@ func TestSlowFunctionOnABacklogCompletesCheckpointsAndStops(t *testing.T) {
 			}
 			began = time.Now()
 			job.Suspend()
-			if <-job.done; job.err != nil || time.Since(began) > 2*time.Second {
+			<-job.done
+			if job.err != nil || time.Since(began) > 2*time.Second {
 				t.Errorf("the stop took %v and ended with %v", time.Since(began), job.err)
 			}
 		})

@@ -115,7 +115,8 @@ func TestOutputOfOneCallPassesAShuffleInBoundedMemory(t *testing.T) {
 				t.Error(err)
 			}
 			end.Open()
-			if <-job.done; job.err != nil || received.Load() != burstRecords*copies {
+			<-job.done
+			if job.err != nil || received.Load() != burstRecords*copies {
 				t.Errorf("%d of %d records arrived: %v", received.Load(), burstRecords*copies, job.err)
 			}
 		})

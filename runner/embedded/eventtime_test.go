@@ -136,10 +136,12 @@ func TestWallClockClosesTheLastWindow(t *testing.T) {
 			tp, out := &topic{confirms: true}, newPerSecond()
 			tp.put(0, time.Now())
 			startVirtual(t, 2, func(j *stream.Job) { out.count(stream.From(j, "in", tp, strategy)) })
-			if elapse(10 * time.Second); out.Len() != 0 {
+			elapse(10 * time.Second)
+			if out.Len() != 0 {
 				t.Fatal("the window closed within the lag")
 			}
-			if elapse(2*time.Second + topicDiscovery); out.total() != 1 {
+			elapse(2*time.Second + topicDiscovery)
+			if out.total() != 1 {
 				t.Errorf("results: %v, want one window with one record", out.Values())
 			}
 		})
@@ -174,7 +176,8 @@ func TestStalledEventTimeNamesItsCause(t *testing.T) {
 		job, _ := run(t, clicks, watermark.NoEventTime[time.Time]())
 		job.wantWarning("event time stands still", `split "p1" of source "clicks"`, "Idle")
 		clicks.put(1, time.Now())
-		if elapse(2 * time.Second); len(job.Status().Problems) != 0 {
+		elapse(2 * time.Second)
+		if len(job.Status().Problems) != 0 {
 			t.Errorf("problems after the split has caught up: %+v", job.Status().Problems)
 		}
 	})

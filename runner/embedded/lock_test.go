@@ -23,7 +23,8 @@ type heldLock struct {
 }
 
 func (l *heldLock) LockDir(string) (func() error, error) {
-	if l.tries++; l.tries <= l.held {
+	l.tries++
+	if l.tries <= l.held {
 		return nil, &file.LockedError{Dir: "/dir/test", Holder: "host other, pid 4711"}
 	}
 	return func() error { return nil }, l.last

@@ -75,7 +75,8 @@ func TestRecorderSeesAttemptsSnapshotsAndRecords(t *testing.T) {
 		stop, _ := taps[0].Watch(func(record any, _ int64) bool { seen.Store(fmt.Sprint(record)); return true })
 		in.PushAt(time.Now(), 42)
 		<-time.After(time.Second)
-		if stop(); seen.Load() != "42" {
+		stop()
+		if seen.Load() != "42" {
 			t.Errorf("the tap has seen %v", seen.Load())
 		}
 		if _, err := job.Checkpoint(t.Context()); err != nil {

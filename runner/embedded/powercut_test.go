@@ -69,7 +69,8 @@ func (p *powered) step(change func() error) error {
 		err = errPower
 	}
 	p.steps++
-	if p.left--; p.left == 0 {
+	p.left--
+	if p.left == 0 {
 		p.found = p.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: p.rng.IntN(101), RNG: p.rng})
 		close(p.off)
 		return errPower

@@ -172,7 +172,8 @@ func (s *activeSet[T]) add(v T) (remove func()) {
 	return func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if s.counts[v]--; s.counts[v] == 0 {
+		s.counts[v]--
+		if s.counts[v] == 0 {
 			delete(s.counts, v)
 		}
 	}

@@ -115,7 +115,8 @@ func (l *longLife) lead() {
 		if l.rnd.IntN(2) == 0 {
 			l.savepoint(false)
 		}
-		if l.await(phase); phase == phases-1 {
+		l.await(phase)
+		if phase == phases-1 {
 			break
 		}
 		l.left.Store(0)
@@ -136,7 +137,8 @@ func (l *longLife) options() {
 		Checkpoint: checkpoint.Options{Interval: time.Duration(1+r.IntN(20)) * ms, MaxConcurrent: 1 + r.IntN(3), Retained: 1 + r.IntN(3),
 			TolerableFailures: checkpoint.Unlimited, Incremental: r.IntN(4) > 0},
 	}
-	if l.o.StateBackend = embedded.Heap; r.IntN(4) > 0 {
+	l.o.StateBackend = embedded.Heap
+	if r.IntN(4) > 0 {
 		l.o.StateBackend, l.o.LSMDir, l.o.LSMMemory = embedded.LSM, l.t.TempDir(), []int64{1000, 200 << 10, 800 << 10, 64 << 20}[r.IntN(4)]
 	}
 }
@@ -252,7 +254,8 @@ func (l *longLife) await(phase int) {
 				l.expected[v] = true
 			}
 		}
-		if l.seen = len(vals); err != nil {
+		l.seen = len(vals)
+		if err != nil {
 			l.fatal(fmt.Sprintf("phase %d: %d outputs are missing, %v; %v", phase, missing, err, l.job.Status().State))
 		}
 	}

@@ -158,7 +158,8 @@ func (r *rampReader) Poll(out *connector.Output[string]) (connector.Status, erro
 func (s *ramps) reached() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.at++; s.at == s.splits && s.stopped != nil {
+	s.at++
+	if s.at == s.splits && s.stopped != nil {
 		close(s.stopped)
 	}
 }

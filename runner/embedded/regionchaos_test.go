@@ -155,7 +155,8 @@ func wantListed(t *testing.T, listed, want []string) {
 	t.Helper()
 	times, found := map[string]int{}, map[string]bool{}
 	for _, v := range listed {
-		if times[v]++; times[v] == 2 {
+		times[v]++
+		if times[v] == 2 {
 			t.Errorf("the state holds a record twice (attempt and record: %q)", v)
 		}
 		_, record, _ := strings.Cut(v, " ")

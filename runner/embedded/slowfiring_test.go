@@ -120,7 +120,8 @@ func TestBarriersPassWhileFiringFeedsASlowFunction(t *testing.T) {
 				}
 				began := time.Now()
 				job.Suspend()
-				if <-job.done; job.err != nil || time.Since(began) > 2*time.Second {
+				<-job.done
+				if job.err != nil || time.Since(began) > 2*time.Second {
 					t.Errorf("the stop took %v and ended with %v", time.Since(began), job.err)
 				}
 			})
@@ -245,10 +246,12 @@ func TestInterruptedFiringResumesOnAQuietTopic(t *testing.T) {
 					stream.To(slowConsumer(operator(stream.KeyBy(ids, func(v int) int { return v })), 20*ms), "out", out)
 				}), d)
 			}
-			if run(3 * time.Second); out.Len() == 0 || out.Len() >= keys {
+			run(3 * time.Second)
+			if out.Len() == 0 || out.Len() >= keys {
 				t.Fatalf("%d results before the stop, want some of %d", out.Len(), keys)
 			}
-			if run(time.Minute); out.Len() != keys || len(byKey(out.Values())) != keys {
+			run(time.Minute)
+			if out.Len() != keys || len(byKey(out.Values())) != keys {
 				t.Errorf("%d results, want one for each of %d keys", out.Len(), keys)
 			}
 		})

@@ -39,7 +39,8 @@ func (e enum) Next(name string) enum            { return enum(slices.Index(names
 func (e shifted) Next(name string) shifted      { return shifted(slices.Index(shiftedNames, name)) }
 
 func parse(names []string, b []byte, into *int) error {
-	if *into = slices.Index(names, string(b)); *into < 0 {
+	*into = slices.Index(names, string(b))
+	if *into < 0 {
 		return errors.New("no such constant: " + string(b))
 	}
 	return nil

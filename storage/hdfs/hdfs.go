@@ -77,7 +77,8 @@ func defaultCluster(conf hadoopconf.HadoopConf) string {
 func clientOptions(u *url.URL, conf hadoopconf.HadoopConf) (hdfs.ClientOptions, error) {
 	o := hdfs.ClientOptionsFromConf(conf)
 	o.NamenodeDialFunc, o.DatanodeDialFunc = idleconn.Dial(idleconn.Timeout), idleconn.Dial(idleconn.Timeout)
-	if o.Addresses = nameNodes(u, conf); len(o.Addresses) == 0 {
+	o.Addresses = nameNodes(u, conf)
+	if len(o.Addresses) == 0 {
 		return o, fmt.Errorf("%s names no NameNode, and no Hadoop configuration provides one: write hdfs://NAMENODE:PORT/PATH, or set HADOOP_CONF_DIR: %w", u, storage.ErrFatal)
 	}
 	var err error

@@ -121,7 +121,8 @@ func (r *reader[T]) decode(v *T) error {
 	}
 	r.values = rest
 	r.memory += memory
-	if r.done++; r.done == r.count && len(rest) > 0 {
+	r.done++
+	if r.done == r.count && len(rest) > 0 {
 		return fmt.Errorf("%d bytes remain after the last value of the block", len(rest))
 	}
 	return nil
@@ -162,7 +163,8 @@ func (r *reader[T]) next() error {
 		return fmt.Errorf("block at offset %d: invalid count of %d values in %d bytes", r.at, count, len(r.values))
 	}
 	skip := r.skip
-	if r.skip = 0; skip > count {
+	r.skip = 0
+	if skip > count {
 		return fmt.Errorf("block at offset %d: the block has %d values, but the restored position is after value %d", r.at, count, skip)
 	}
 	for r.done < skip {

@@ -89,7 +89,8 @@ func parseMeta(in *countingReader) (map[string][]byte, error) {
 			if meta[string(key)], err = in.bytes(); err != nil {
 				return nil, err
 			}
-			if entries++; in.n > 2*maxHeader || entries > maxEntries {
+			entries++
+			if in.n > 2*maxHeader || entries > maxEntries {
 				return nil, fmt.Errorf("the metadata exceeds the limit of %d MiB or %d entries", 2*maxHeader>>20, maxEntries)
 			}
 		}

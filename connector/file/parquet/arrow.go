@@ -84,7 +84,8 @@ func (s *arrowSchema) walk(table, slot, depth int) bool {
 		return false
 	}
 	for i := range s.uint32(vector) {
-		if s.fieldsLeft--; s.fieldsLeft < 0 || depth > maxSchemaDepth {
+		s.fieldsLeft--
+		if s.fieldsLeft < 0 || depth > maxSchemaDepth {
 			s.fieldsLeft = -1
 			break
 		}

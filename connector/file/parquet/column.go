@@ -157,7 +157,8 @@ func (c *column) skip(rep int) error {
 		if c.def == endOfColumn {
 			return errFewValues
 		}
-		if c.peeked = false; c.def == c.node.def {
+		c.peeked = false
+		if c.def == c.node.def {
 			if _, err := c.values.next(); err != nil {
 				return err
 			}

@@ -160,7 +160,8 @@ func toFloat(n *node, t reflect.Type) converter {
 			if bits.Len64(i.abs)-bits.TrailingZeros64(i.abs) > precision {
 				return fmt.Errorf("%s has more digits than %s holds; make the field an integer", i, t)
 			}
-			if dst.SetFloat(float64(i.abs)); i.negative {
+			dst.SetFloat(float64(i.abs))
+			if i.negative {
 				dst.SetFloat(-dst.Float())
 			}
 			return nil

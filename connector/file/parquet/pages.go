@@ -33,7 +33,8 @@ type input struct {
 
 // hold accounts for memory that is about to be allocated, or freed if n is negative.
 func (in *input) hold(n int) error {
-	if in.held += int64(n); n <= 0 {
+	in.held += int64(n)
+	if n <= 0 {
 		return nil
 	}
 	if err := in.preview.beforeAllocating(in, n); err != nil {

@@ -44,7 +44,8 @@ func (p *plan) readRow(dst reflect.Value) error {
 
 // spend accounts for memory that the row is about to take.
 func (p *plan) spend(n *node, bytes int) error {
-	if p.rowBytes += int64(bytes); p.rowBytes > p.input.rowLimit {
+	p.rowBytes += int64(bytes)
+	if p.rowBytes > p.input.rowLimit {
 		return p.rowTooLarge(n)
 	}
 	return nil

@@ -48,7 +48,8 @@ func isUUID(t reflect.Type, tag tag) bool {
 // uuidAsText converts a UUID to a string. The library writes an optional empty string as null.
 func uuidAsText(zeroIsNull bool) conversion {
 	return conversion{reflect.TypeFor[string](), func(dst, src reflect.Value) error {
-		if dst.SetZero(); !zeroIsNull || !src.IsZero() {
+		dst.SetZero()
+		if !zeroIsNull || !src.IsZero() {
 			dst.SetString(uuid.UUID(src.Bytes()).String())
 		}
 		return nil

@@ -47,10 +47,12 @@ func (p *preview) check(in *input) error {
 	var buffers, values int64
 	for _, c := range p.columns {
 		size, err := measureChunk(in, c, p.group)
-		if buffers += size.dictionary + size.stored + size.decompressed; err == nil {
+		buffers += size.dictionary + size.stored + size.decompressed
+		if err == nil {
 			err = in.checkTotal(buffers)
 		}
-		if values += size.values; err == nil && !c.skipped {
+		values += size.values
+		if err == nil && !c.skipped {
 			err = in.checkMean(values, p.group.NumRows)
 		}
 		if err != nil {
@@ -85,12 +87,16 @@ func measureChunk(in *input, c *column, g *meta.RowGroup) (size chunkSize, err e
 		bytes, count := int64(h.UncompressedPageSize), entries(h)
 		size.stored = max(size.stored, int64(h.CompressedPageSize))
 		if h.Type == meta.DictionaryPage {
-			if size.dictionary = bytes; c.node.width == 0 {
+			size.dictionary = bytes
+			if c.node.width == 0 {
 				size.dictionary += min(4*count, bytes)
 			}
 			bytes /= max(count, 1) // the rows need not use all of its values
-		} else if left -= count; p.codec != meta.Uncompressed {
-			size.decompressed = max(size.decompressed, bytes)
+		} else {
+			left -= count
+			if p.codec != meta.Uncompressed {
+				size.decompressed = max(size.decompressed, bytes)
+			}
 		}
 		if !c.skipped && count > 0 {
 			size.values += max(0, bytes-pagePadding-rowPadding*count)

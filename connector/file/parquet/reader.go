@@ -150,7 +150,8 @@ func (r *reader[T]) startGroup(g group) error {
 	var total int64
 	for _, c := range r.plan.columns {
 		size, err := c.start(g.RowGroup)
-		if total += size; err == nil {
+		total += size
+		if err == nil {
 			err = r.plan.input.checkTotal(total)
 		}
 		if err != nil {

@@ -162,7 +162,8 @@ func groupKind(e *meta.SchemaElement) kind {
 }
 
 func (n *node) setPhysical(e *meta.SchemaElement) {
-	switch n.physical = e.Type.V; n.physical {
+	n.physical = e.Type.V
+	switch n.physical {
 	case meta.Boolean:
 		n.kind, n.width = kindBool, 1
 	case meta.Int32:

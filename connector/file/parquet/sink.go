@@ -43,7 +43,8 @@ func SinkFormat[T any](how Compression) filesink.Format[T] { return newSinkForma
 
 func newSinkFormat[T any](how Compression, portable bool) filesink.Format[T] {
 	f := sinkFormat[T]{}
-	if f.codec, f.err = how.codec(); f.err == nil {
+	f.codec, f.err = how.codec()
+	if f.err == nil {
 		f.check, f.err = rowCheckOf(reflect.TypeFor[T](), portable)
 	}
 	if f.err == nil {

@@ -259,7 +259,8 @@ func TestInteropSinkOutput(t *testing.T) {
 		for _, commit := range []bool{true, false} {
 			mustSucceed(t, errors.Join(w.Write(sinkRows(), []int64{0, 0}), w.Flush(t.Context())))
 			committables, err := w.PreCommit(1)
-			if mustSucceed(t, err); commit {
+			mustSucceed(t, err)
+			if commit {
 				mustSucceed(t, committer.Commit(t.Context(), committables))
 			}
 		}

@@ -81,7 +81,8 @@ func unchanged(t reflect.Type) conversion {
 }
 
 func (c conversion) applyToPointer(dst, src reflect.Value) error {
-	if dst.SetZero(); src.IsNil() {
+	dst.SetZero()
+	if src.IsNil() {
 		return nil
 	}
 	dst.Set(reflect.New(c.to))
@@ -89,7 +90,8 @@ func (c conversion) applyToPointer(dst, src reflect.Value) error {
 }
 
 func (c conversion) applyToSlice(dst, src reflect.Value) error {
-	if dst.SetZero(); src.IsNil() {
+	dst.SetZero()
+	if src.IsNil() {
 		return nil
 	}
 	dst.Set(reflect.MakeSlice(dst.Type(), src.Len(), src.Len()))
@@ -114,7 +116,8 @@ func structConversion(t reflect.Type, portable bool) conversion {
 		if options != "" || text == "-" {
 			text += "," + options
 		}
-		if text = fmt.Sprintf("parquet:%q", text); element != "" {
+		text = fmt.Sprintf("parquet:%q", text)
+		if element != "" {
 			text += fmt.Sprintf(" parquet-element:%q", ","+element)
 		}
 		fields[i] = reflect.StructField{Name: fmt.Sprint("Column", i), Type: c.to, Tag: reflect.StructTag(text)}

@@ -84,7 +84,8 @@ func TestConversionKeepsTheOtherColumns(t *testing.T) {
 	}
 	for _, row := range []plain{{}, {sinkRow: sinkRows()[1], List: []int{}}, {sinkRows()[0], 1 << 31, "a", []int{0}, [16]byte{1}, time.Second, new(int32(-5)), new(codec.UnixMillis(7))}} {
 		got, want := writtenAndRead[cell[any]](t, cell[converted]{converted{row, 1}})[0].V.(map[string]any), writtenAndRead[cell[any]](t, cell[plain]{row})[0].V
-		if delete(got, "UnixMillis"); !reflect.DeepEqual(got, want) {
+		delete(got, "UnixMillis")
+		if !reflect.DeepEqual(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
 	}

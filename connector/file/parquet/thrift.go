@@ -61,7 +61,8 @@ type thriftScanner struct {
 // value. The value is optional in Parquet, but the library requires it.
 func withMetadataValues(footer []byte) []byte {
 	s := thriftScanner{rest: footer}
-	if s.fields(0); len(s.valueless) == 0 {
+	s.fields(0)
+	if len(s.valueless) == 0 {
 		return footer
 	}
 	var out []byte
@@ -119,7 +120,8 @@ func (s *thriftScanner) varint() uint64 {
 func (s *thriftScanner) fields(depth int) {
 	id, hasValue := int16(0), false
 	for header := s.byte(); header != 0; header = s.byte() {
-		if id += int16(header >> 4); header>>4 == 0 {
+		id += int16(header >> 4)
+		if header>>4 == 0 {
 			zigzag := s.varint()
 			id = int16(zigzag>>1) ^ -int16(zigzag&1)
 		}

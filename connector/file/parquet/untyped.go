@@ -27,7 +27,8 @@ func (p *plan) mapValue(n *node, t reflect.Type, tag tag) (decoder, error) {
 		stored, unsignedType = reflect.PointerTo(stored), reflect.PointerTo(unsignedType)
 	}
 	decode, err := p.field(&raw, stored, tag)
-	if decode = boxed(stored, decode); n.kind != kindUint {
+	decode = boxed(stored, decode)
+	if n.kind != kindUint {
 		return decode, err
 	}
 	return func(dst reflect.Value) error {

@@ -121,7 +121,8 @@ func (d *dictionary) index(in *input, n *node, data []byte, count int) (err erro
 	if count < 0 || count > most {
 		return errEncoding
 	}
-	if d.count = count; d.width > 0 {
+	d.count = count
+	if d.width > 0 {
 		return nil
 	}
 	if d.offsets, err = in.resize(d.offsets, 4*count); err != nil {

@@ -60,7 +60,8 @@ func (b *binder) bindRoot(n *node, t reflect.Type) (any, error) {
 	case n.kind == "union" && t == inner:
 		branches := make([]any, len(n.children))
 		for i, branch := range n.children {
-			if branches[i] = b.bind(branch, t, ""); branch.kind == "null" {
+			branches[i] = b.bind(branch, t, "")
+			if branch.kind == "null" {
 				branches[i] = b.refuse(fmt.Errorf("the value is null; read it as *%s", t))
 			}
 		}
@@ -74,7 +75,8 @@ func (b *binder) bindRoot(n *node, t reflect.Type) (any, error) {
 // bind returns the schema that reads n into t, or skips it if t is nil. tag is the logical
 // type in the tag of the field.
 func (b *binder) bind(n *node, t reflect.Type, tag string) any {
-	if b.depth++; b.depth > maxNesting {
+	b.depth++
+	if b.depth > maxNesting {
 		b.err = fmt.Errorf("the types of the schema are nested more than %d deep", maxNesting)
 	}
 	defer func() { b.depth-- }()

@@ -240,7 +240,8 @@ func TestLimits(t *testing.T) {
 	refuses[any](t, "limit of 256 MiB", doubling)
 	refuses[any](t, "the limit is 500000", "["+strings.Repeat("{},", maxElements)+"{}]")
 	refuses[any](t, "nested", strings.Repeat(`{"type":"array","items":`, 2000)+`"int"`+strings.Repeat("}", 2000))
-	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 100<<20 {
+	runtime.ReadMemStats(&after)
+	if after.TotalAlloc-before.TotalAlloc > 100<<20 {
 		t.Errorf("%d bytes were allocated", after.TotalAlloc-before.TotalAlloc)
 	}
 }

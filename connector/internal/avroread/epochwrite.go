@@ -28,7 +28,8 @@ func convertingEpochs(s *avro.Schema, t reflect.Type) (*avro.Schema, error) {
 		return nil, err
 	}
 	var m timeMarker
-	if tree = m.mark(tree, ""); !m.found {
+	tree = m.mark(tree, "")
+	if !m.found {
 		return s, nil
 	}
 	text, err := json.Marshal(tree)
@@ -74,7 +75,8 @@ func (m *timeMarker) mark(tree any, ofField string) any {
 		}
 	case []any:
 		for i, branch := range tree {
-			if tree[i] = m.mark(branch, ofField); branch != "null" {
+			tree[i] = m.mark(branch, ofField)
+			if branch != "null" {
 				ofField = ""
 			}
 		}
@@ -88,7 +90,8 @@ func (m *timeMarker) markObject(o object, ofField string) {
 	logical, _ := o["logicalType"].(string)
 	if o["type"] == "int" || o["type"] == "long" {
 		n := node{logical: cmp.Or(logical, ofField)}
-		if n.connect, _ = o["connect.name"].(string); n.timeType() != "" {
+		n.connect, _ = o["connect.name"].(string)
+		if n.timeType() != "" {
 			o[timeProperty], m.found = n.timeType(), true
 		}
 		return

@@ -101,7 +101,8 @@ func (m *meter) chainOf(n *node, seen map[int]*chain) chain {
 		}
 	}
 	c.cost, c.done = min(stepCost+m.own[n.id]+m.entry[n.id]+longest+empties, maxMemory), true
-	if c.total = min(c.total+stepCost+m.own[n.id], maxMemory); n.kind == "array" || n.kind == "map" {
+	c.total = min(c.total+stepCost+m.own[n.id], maxMemory)
+	if n.kind == "array" || n.kind == "map" {
 		c.total = maxMemory
 	}
 	m.unbounded = m.unbounded || c.cost == maxMemory
@@ -116,7 +117,8 @@ func (m *meter) check(src []byte) (int64, error) {
 		return 0, nil
 	}
 	w := walk{meter: m, src: src}
-	if w.value(m.root, 0); w.cost > maxMemory {
+	w.value(m.root, 0)
+	if w.cost > maxMemory {
 		return 0, errTooLarge
 	}
 	if w.corrupt {
@@ -159,7 +161,8 @@ func (w *walk) text() bool {
 }
 
 func (w *walk) value(n *node, depth int) bool {
-	if w.cost += stepCost + w.own[n.id]; w.cost > maxMemory || depth > maxNesting {
+	w.cost += stepCost + w.own[n.id]
+	if w.cost > maxMemory || depth > maxNesting {
 		return false
 	}
 	switch n.kind {

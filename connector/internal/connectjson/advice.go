@@ -108,7 +108,8 @@ func (r *Reader) Sample(record Record) {
 	if record.HasSchema() {
 		return
 	}
-	if r.samples++; r.samples > first && r.samples%every != 0 {
+	r.samples++
+	if r.samples > first && r.samples%every != 0 {
 		return
 	}
 	eachColumn(r.typ, record.Payload, func(column string, t reflect.Type, raw []byte) {

@@ -141,7 +141,8 @@ func (w *rewriter) value(n *node, at int) (end int) {
 		return jsonplan.Skip(w.src, at)
 	}
 	if w.check != nil && n.members == nil {
-		if w.err = w.check(w.src[at:jsonplan.Skip(w.src, at)]); w.err != nil {
+		w.err = w.check(w.src[at:jsonplan.Skip(w.src, at)])
+		if w.err != nil {
 			return 0
 		}
 	}

@@ -86,7 +86,8 @@ func (r *Reader) planFor(text []byte) *plan {
 	if r.last != nil && bytes.Equal(text, r.last.text) {
 		return r.last
 	}
-	if r.last = r.plans[string(text)]; r.last == nil {
+	r.last = r.plans[string(text)]
+	if r.last == nil {
 		if len(r.plans) == maxSchemas {
 			clear(r.plans)
 		}
@@ -112,7 +113,8 @@ func (r *Reader) Convert(record Record, check func(raw []byte) error) ([]byte, e
 		return record.Payload, nil
 	}
 	w := rewriter{src: record.Payload, out: r.buffer[:0], check: check}
-	if w.value(p.root, 0); w.err != nil {
+	w.value(p.root, 0)
+	if w.err != nil {
 		return nil, w.err
 	}
 	r.buffer = append(w.out, w.src[w.copied:]...)

@@ -275,7 +275,8 @@ func TestSchemaIsWorkedOutOnce(t *testing.T) {
 	for i := range 2 * maxSchemas {
 		r.Unwrap(withColumn(fmt.Sprint(`"version":`, i), "1"))
 	}
-	if convert(data, `"price":19.99,`); len(r.plans) > maxSchemas {
+	convert(data, `"price":19.99,`)
+	if len(r.plans) > maxSchemas {
 		t.Errorf("the reader keeps %d plans", len(r.plans))
 	}
 }

@@ -46,7 +46,8 @@ func (s *Sampler) Observe(documents ...[]byte) {
 			}
 		}
 		documents, s.skip = documents[s.skip+1:], 0
-		if s.checked++; s.checked >= firstSamples {
+		s.checked++
+		if s.checked >= firstSamples {
 			s.skip = sampleEvery - 1
 		}
 	}

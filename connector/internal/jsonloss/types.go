@@ -44,7 +44,8 @@ func (w *jsonTypeWalk) check(t reflect.Type, path string) error {
 	case reflect.Complex64, reflect.Complex128, reflect.Chan, reflect.Func, reflect.UnsafePointer:
 		return errNoJSON(path, t, "JSON has no such values")
 	case reflect.Interface:
-		if w.dynamic = true; t.Implements(reflect.TypeFor[error]()) {
+		w.dynamic = true
+		if t.Implements(reflect.TypeFor[error]()) {
 			return errNoJSON(path, t, "most errors would be written as {}")
 		}
 	case reflect.Map:

@@ -62,7 +62,8 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	if err := avroread.Check(reflect.TypeFor[T]()); err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", reflect.TypeFor[T](), err)
 	}
-	if c.encoder = avroread.InferredWriter(c.writer); c.config.schema != "" {
+	c.encoder = avroread.InferredWriter(c.writer)
+	if c.config.schema != "" {
 		if c.encoder, err = avroread.NewWriter(c.writer, reflect.TypeFor[T]()); err != nil {
 			return nil, fmt.Errorf("writer schema for %s: %w", reflect.TypeFor[T](), err)
 		}

@@ -55,7 +55,8 @@ func TestAvroWithASelectedSchema(t *testing.T) {
 		"of type JSON, not AVRO": UseID(3), "check the id": UseID(99), "leave out registry.UseLatest": UseLatest(),
 	} {
 		_, err := newAvro[cart](t, s.client(), Subject("absent"), option).Append(nil, cart{})
-		if expect.Error(t, err, want); !errors.Is(err, connector.ErrFatal) {
+		expect.Error(t, err, want)
+		if !errors.Is(err, connector.ErrFatal) {
 			t.Errorf("the error is not fatal: %v", err)
 		}
 	}
@@ -110,7 +111,8 @@ func TestUnknownGUID(t *testing.T) {
 			return true
 		})
 		_, err := newAvro[order](t, s.client()).Decode([]byte(guidPrefix))
-		if expect.Error(t, err, "30313233-", want); errors.Is(err, codec.ErrUnavailable) != (missing == "/") {
+		expect.Error(t, err, "30313233-", want)
+		if errors.Is(err, codec.ErrUnavailable) != (missing == "/") {
 			t.Errorf("without %s, the error has the wrong kind: %v", missing, err)
 		}
 	}

@@ -42,7 +42,8 @@ func attrs(all []slog.Attr) []slog.Attr {
 
 // attr keeps the type of a value that is short and has no secret.
 func attr(a slog.Attr) slog.Attr {
-	switch a.Value = a.Value.Resolve(); a.Value.Kind() {
+	a.Value = a.Value.Resolve()
+	switch a.Value.Kind() {
 	case slog.KindGroup:
 		a.Value = slog.GroupValue(attrs(a.Value.Group())...)
 	case slog.KindString:

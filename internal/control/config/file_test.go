@@ -92,7 +92,8 @@ func TestCheckpointStorage(t *testing.T) {
 	} {
 		s := New()
 		err := s.ParseFile("f", []byte(text))
-		if s.Resolve(); err != nil || Get[string](s, CheckpointDir) != want {
+		s.Resolve()
+		if err != nil || Get[string](s, CheckpointDir) != want {
 			t.Errorf("%q: directory %q, error %v", text, Get[string](s, CheckpointDir), err)
 		}
 	}

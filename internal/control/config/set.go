@@ -228,7 +228,8 @@ func (s *Set) resolveBackend() {
 	switch b.Text {
 	case backendMemory:
 		s.warnf("%s: state backend memory means heap with snapshots in memory, which are lost when the process exits", b.Origin)
-		if name = Heap; !s.IsSet(CheckpointDir) {
+		name = Heap
+		if !s.IsSet(CheckpointDir) {
 			s.replace(CheckpointDir, MemoryDir, b.Origin)
 		}
 	case backendFilesystem, backendHashMap:

@@ -38,7 +38,8 @@ func decodeText(data []byte) (string, error) {
 	for line := range strings.Lines(text) {
 		// Old files have comments in other encodings, which do no harm.
 		content, _, _ := strings.Cut(line, "#")
-		if number++; !utf8.ValidString(content) || strings.ContainsRune(content, 0) {
+		number++
+		if !utf8.ValidString(content) || strings.ContainsRune(content, 0) {
 			return "", fmt.Errorf("line %d is not UTF-8 text; save the file as UTF-8", number)
 		}
 	}

@@ -23,7 +23,8 @@ func TestBurstsDoNotChangeTheDiagnosis(t *testing.T) {
 			for i := range 130 {
 				s := second{busy: [subtasks]float64{1, 1, 1, 1}, pending: input}
 				for k := range wait {
-					if wait[k]--; wait[k] <= 0 {
+					wait[k]--
+					if wait[k] <= 0 {
 						wait[k] = 5 + random.Int64N(15)
 						s.records[k] = 100 * wait[k]
 						s.pending -= s.records[k]

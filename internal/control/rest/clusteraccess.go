@@ -15,7 +15,8 @@ import (
 // useClusterCredentials applies the credentials that only a Flink cluster or its proxy asks for. It
 // reads each file once, so that a mistake is reported before the first request.
 func (c *Client) useClusterCredentials(credentials Credentials) error {
-	if c.proxyTokenFile = credentials.ProxyTokenFile; c.proxyTokenFile != "" {
+	c.proxyTokenFile = credentials.ProxyTokenFile
+	if c.proxyTokenFile != "" {
 		if c.user != nil {
 			return errors.New("a request cannot carry both the token of --flink-token-file and the credentials in the URL: remove one of them")
 		}

@@ -41,7 +41,8 @@ func TestLineKeepsAllContent(t *testing.T) {
 		`"key":"\"\\xff\"","data_base64":"/w=="`: {Data: []byte{0xff}, Key: "\xff"},
 		`"event_time":"1970-01-01T00:00:01.500Z","split":"s","position":"p","data":"{"`: {Data: []byte("{"), EventTime: 1500, Split: "s", Position: "p"},
 	} {
-		if r.Operator, r.Err = "parse", errors.New("bad"); r.EventTime == 0 {
+		r.Operator, r.Err = "parse", errors.New("bad")
+		if r.EventTime == 0 {
 			r.EventTime = connector.NoTimestamp
 		}
 		want = `{"version":1,"job":"j","operator":"parse","error":"bad",` + want + "}"

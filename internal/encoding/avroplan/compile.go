@@ -95,7 +95,8 @@ func (c *compiler) newProgram(n *typewalk.Node) *program {
 func (c *compiler) add(p *program, n *typewalk.Node, offset uintptr, levels int) {
 	s := step{offset: offset, typ: n.Type, levels: levels + 2}
 	var isLeaf bool
-	switch s.op, isLeaf = c.rules.leaf(c, n); {
+	s.op, isLeaf = c.rules.leaf(c, n)
+	switch {
 	case isLeaf:
 		c.marshals = c.marshals || s.op >= opAppendText
 		if f, ok := c.rules.(exactForm); ok {

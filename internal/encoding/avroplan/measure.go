@@ -43,16 +43,19 @@ func (r *reader) measure(p *program, i, depth int, last bool) int {
 		case opLongs, opSlice, opArray, opMap:
 			i = r.measureList(s, i, depth+s.levels, last && k == len(steps)-1)
 		case opNilable:
-			if i++; src[i-1] != 0 {
+			i++
+			if src[i-1] != 0 {
 				i = r.measure(s.elem, i, depth+s.levels, last && k == len(steps)-1)
 			}
 		case opOptional, opTarget:
 			if s.op == opOptional {
-				if i++; src[i-1] == 0 {
+				i++
+				if src[i-1] == 0 {
 					continue
 				}
 			}
-			if r.parts += int(s.elem.size); !s.elem.hasPointers {
+			r.parts += int(s.elem.size)
+			if !s.elem.hasPointers {
 				r.expect(roundUp(int(s.elem.size)))
 			}
 			i = r.measure(s.elem, i, depth+s.levels, last && k == len(steps)-1)

@@ -143,7 +143,8 @@ func bytesOf(list []int64) []byte {
 // packedCount reads the head of the packed list at position i. n is 0 if the list is invalid. Otherwise
 // src has n<<shift bytes from position first on.
 func packedCount(src []byte, i int) (n int, shift byte, first int) {
-	if i += markerBytes; i >= len(src) || src[i] > 3 {
+	i += markerBytes
+	if i >= len(src) || src[i] > 3 {
 		return 0, 0, declined
 	}
 	shift = src[i]

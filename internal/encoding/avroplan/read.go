@@ -262,7 +262,8 @@ func (r *reader) readPointer(s *step, i int, at unsafe.Pointer, depth int) int {
 		if i >= len(r.src) || r.src[i]&^2 != 0 {
 			return declined
 		}
-		if i++; r.src[i-1] == 0 {
+		i++
+		if r.src[i-1] == 0 {
 			return i
 		}
 	}

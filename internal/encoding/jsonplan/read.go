@@ -71,7 +71,8 @@ func (p *object) read(r *reader, src []byte, i int, base unsafe.Pointer) int {
 		} else if f, i = p.member(src, i); i == 0 {
 			return 0
 		}
-		if i = skipSpace(src, i); f == nil {
+		i = skipSpace(src, i)
+		if f == nil {
 			i = skip(src, i, maxNesting)
 		} else {
 			expected = f.index + 1

@@ -234,13 +234,15 @@ func unescape(src []byte, i int) (text []byte, end int) {
 		case 't':
 			c = '\t'
 		case 'u':
-			if c, rest = hexRune(rest), rest[4:]; !utf16.IsSurrogate(c) {
+			c, rest = hexRune(rest), rest[4:]
+			if !utf16.IsSurrogate(c) {
 				break
 			}
 			if !bytes.HasPrefix(rest, []byte(`\u`)) {
 				return nil, 0
 			}
-			if c, rest = utf16.DecodeRune(c, hexRune(rest[2:])), rest[6:]; c == utf8.RuneError {
+			c, rest = utf16.DecodeRune(c, hexRune(rest[2:])), rest[6:]
+			if c == utf8.RuneError {
 				return nil, 0
 			}
 		}

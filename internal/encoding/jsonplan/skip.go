@@ -134,15 +134,18 @@ func number(src []byte, i int) int {
 		return 0
 	}
 	if i < len(src) && src[i] == '.' {
-		if begin, i = i+1, skipDigits(src, i+1); i == begin {
+		begin, i = i+1, skipDigits(src, i+1)
+		if i == begin {
 			return 0
 		}
 	}
 	if i < len(src) && src[i]|0x20 == 'e' {
-		if i++; i < len(src) && (src[i] == '+' || src[i] == '-') {
+		i++
+		if i < len(src) && (src[i] == '+' || src[i] == '-') {
 			i++
 		}
-		if begin, i = i, skipDigits(src, i); i == begin {
+		begin, i = i, skipDigits(src, i)
+		if i == begin {
 			return 0
 		}
 	}

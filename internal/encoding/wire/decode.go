@@ -263,7 +263,8 @@ func (d *decoder) opaque(t *plan, p unsafe.Pointer) {
 }
 
 func (d *decoder) enter() {
-	if d.depth++; d.depth > maxDepth {
+	d.depth++
+	if d.depth > maxDepth {
 		malformed("a value is nested too deeply")
 	}
 }

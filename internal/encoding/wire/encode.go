@@ -178,7 +178,8 @@ func (e *encoder) opaque(t *plan, p unsafe.Pointer) {
 
 func (e *encoder) enter(r reference) {
 	e.checkSize()
-	if e.depth++; e.depth <= trackedDepth {
+	e.depth++
+	if e.depth <= trackedDepth {
 		return
 	}
 	if e.path[r] {

@@ -136,7 +136,8 @@ func (c *compiler) compileParts(n *typewalk.Node, p *plan) {
 		p.entries = typewalk.NewMapEntries(n.Type, !n.Key.Contains(c.isOpaque) && !n.Elem.Contains(c.isOpaque))
 	case reflect.Array:
 		p.form = formArray
-		if p.elem = c.compile(n.Elem); p.elem.form == formPlain {
+		p.elem = c.compile(n.Elem)
+		if p.elem.form == formPlain {
 			p.form, p.bools = formPlain, p.elem.bools
 		}
 	case reflect.Struct:

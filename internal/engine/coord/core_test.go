@@ -69,7 +69,8 @@ func (tr *trace) events(words []string) []Event {
 		return []Event{Wanted{}}
 	case "request": // KIND TOKEN [stop|drain] [PATH]
 		r := Requested{Kind: snapshot.Kind(words[1]), Token: tr.number(words[2]), Stop: arg(3) == "stop" || arg(3) == "drain", Drain: arg(3) == "drain"}
-		if r.Path = arg(3); r.Stop {
+		r.Path = arg(3)
+		if r.Stop {
 			r.Path = arg(4)
 		}
 		return []Event{r}

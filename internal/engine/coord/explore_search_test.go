@@ -136,7 +136,8 @@ func (e *explorer) run() bool {
 func (e *explorer) next() bool {
 	for n := len(e.trail); n > 0; n = len(e.trail) {
 		last := &e.trail[n-1]
-		if last.taken++; last.taken < len(last.moves) {
+		last.taken++
+		if last.taken < len(last.moves) {
 			return true
 		}
 		e.trail = e.trail[:n-1]

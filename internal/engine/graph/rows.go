@@ -72,7 +72,8 @@ func (n *Node) SetRevision(executable func() string) {
 			listed[n.Version], versions = true, append(versions, strconv.Itoa(*n.Version))
 		}
 	}
-	if visit(n); versions == nil {
+	visit(n)
+	if versions == nil {
 		n.Revision = "executable " + executable()
 	} else {
 		n.Revision = versionPrefix + strings.Join(versions, "+")

@@ -29,7 +29,8 @@ func (u untimedOutputs) input(n *Node, second bool) untimed {
 		if e.Tag == "" {
 			from = u[e.From]
 		}
-		if in.certain = in.certain && from.certain; in.source == nil {
+		in.certain = in.certain && from.certain
+		if in.source == nil {
 			in.source = from.source
 		}
 	}

@@ -45,7 +45,8 @@ func (p *part) note(t touchedKeys) {
 	if t.number == 0 {
 		return
 	}
-	if p.touchedBytes += len(t.keys) + deltaBytes; t.lost || p.touchedBytes > maxTouchedBytes {
+	p.touchedBytes += len(t.keys) + deltaBytes
+	if t.lost || p.touchedBytes > maxTouchedBytes {
 		p.touched, p.touchedBytes, p.lost = nil, 0, t.number
 		return
 	}
@@ -103,7 +104,8 @@ func (d *delta) compare(touched []touchedKeys, before, after *version) (ok bool)
 		}
 		c.key = bytes.Clone(key)
 		d.changes = append(d.changes, c)
-		if d.bytes += changeBytes + len(key) + len(c.old) + len(c.value); d.bytes > maxLogBytes {
+		d.bytes += changeBytes + len(key) + len(c.old) + len(c.value)
+		if d.bytes > maxLogBytes {
 			return false
 		}
 	}
@@ -152,7 +154,8 @@ func (l *changeLog) join(w *watcher) {
 func (l *changeLog) leave(w *watcher) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if delete(l.watchers, w); len(l.watchers) == 0 {
+	delete(l.watchers, w)
+	if len(l.watchers) == 0 {
 		l.first, l.deltas, l.bytes = l.endLocked(), nil, 0
 	}
 }

@@ -55,7 +55,8 @@ func TestOnlyAReadThatCannotFitIsRefused(t *testing.T) {
 		r.garbage, r.copied = 9000, 0
 		claim := Claim{Extra: func(any) int64 { return c.extra }}
 		expect.ErrorIs(t, r.read(t.Context(), &claim, c.size), c.want)
-		if claim.Release(); r.copied != c.copied {
+		claim.Release()
+		if r.copied != c.copied {
 			t.Errorf("%+v: the value was copied %d times", c, r.copied)
 		}
 		r.wantUnused(t)
@@ -73,7 +74,8 @@ func TestLargeReadsWaitForEachOther(t *testing.T) {
 		expect.Error(t, r.read(ctx, &impatient, 2000), "memory that other live reads hold")
 		done := make(chan error)
 		go func() { done <- r.read(t.Context(), &second, 2000) }()
-		if synctest.Wait(); r.copied != 2 {
+		synctest.Wait()
+		if r.copied != 2 {
 			t.Errorf("%d values were copied, want 2", r.copied)
 		}
 		first.Release()

@@ -159,7 +159,8 @@ func (e *Epochs) endPause() {
 
 // endLocked follows the last seal of the epoch in flight.
 func (e *Epochs) endLocked() {
-	if e.again = e.again || e.void; !e.void {
+	e.again = e.again || e.void
+	if !e.void {
 		e.publishLocked(epochCut)
 	}
 	e.unsealLocked(epochCut)

@@ -101,7 +101,8 @@ func (r *epochRig) passCheckpoint(id int64) {
 func (r *epochRig) wantIdle() {
 	r.t.Helper()
 	time.Sleep(time.Hour) //nolint:forbidigo // The time is that of synctest.
-	if synctest.Wait(); len(r.posted) > 0 {
+	synctest.Wait()
+	if len(r.posted) > 0 {
 		r.t.Fatal("an epoch has begun")
 	}
 }
@@ -175,7 +176,8 @@ func TestNoCutWithinATransactionIsShown(t *testing.T) {
 
 		r.set("c")
 		r.inTransaction = false
-		if r.feed.Observe(true); len(r.posted) == 0 {
+		r.feed.Observe(true)
+		if len(r.posted) == 0 {
 			t.Fatal("no epoch ends directly after the transaction")
 		}
 		r.passEpoch(2)
@@ -205,7 +207,8 @@ func TestLastChangeOfEachKeyIsShown(t *testing.T) {
 		for epoch := range 100 {
 			for range 50 {
 				key := []string{"", "a", "b"}[random.IntN(3)]
-				if delete(want, key); random.IntN(2) == 0 {
+				delete(want, key)
+				if random.IntN(2) == 0 {
 					r.check(w.Delete(unsafe.Pointer(&key)))
 				} else {
 					want[key] = "row"

@@ -125,14 +125,16 @@ func (e *Epochs) noteUnsettled(unsettled bool) {
 
 // EndEpoch precedes the end of an epoch.
 func (f *Feed) EndEpoch(loaded bool) {
-	if f.Observe(loaded); f != nil && f.unsettled {
+	f.Observe(loaded)
+	if f != nil && f.unsettled {
 		f.epochs.Void()
 	}
 }
 
 // Checkpoint precedes the barrier of a checkpoint.
 func (f *Feed) Checkpoint(id int64, loaded bool) {
-	if f.Observe(loaded); f != nil && f.unsettled {
+	f.Observe(loaded)
+	if f != nil && f.unsettled {
 		f.epochs.mu.Lock()
 		defer f.epochs.mu.Unlock()
 		f.epochs.spoiled = max(f.epochs.spoiled, id)

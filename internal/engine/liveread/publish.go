@@ -122,11 +122,13 @@ func (t *servedTable) seal(subtask int, kind cutKind, checkpoint int64, v *versi
 	switch kind {
 	case epochCut:
 		e.setDirtyLocked(p, false)
-		if e.awaited--; e.awaited == 0 {
+		e.awaited--
+		if e.awaited == 0 {
 			e.endLocked()
 		}
 	case checkpointCut:
-		if p.checkpoint = checkpoint; e.allParts(func(p *part) bool { return p.checkpoint == checkpoint }) {
+		p.checkpoint = checkpoint
+		if e.allParts(func(p *part) bool { return p.checkpoint == checkpoint }) {
 			if checkpoint > e.spoiled {
 				e.publishLocked(kind)
 			}

@@ -69,7 +69,8 @@ func (s *Subtask) peek(item Item, c *Claim) (r result) {
 	}()
 	item.Admit = func(stored int) error { return item.Charge(stored * int(copies+c.Copies)) }
 	item.Charge = func(bytes int) error {
-		if r.bytes += int64(bytes); !c.take(int64(bytes)) {
+		r.bytes += int64(bytes)
+		if !c.take(int64(bytes)) {
 			r.short = true
 			return ErrNoMemory
 		}

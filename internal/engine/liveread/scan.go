@@ -251,13 +251,15 @@ func (c *collector) add(ch change) {
 		row.Key, err = c.target.sortable.Key(ch.key)
 		c.fail(err)
 	}
-	if c.rows = append(c.rows, row); c.claim.Extra != nil {
+	c.rows = append(c.rows, row)
+	if c.claim.Extra != nil {
 		c.charge(c.claim.Extra(row.Value))
 	}
 }
 
 func (c *collector) charge(bytes int64) {
-	if c.bytes += bytes; c.short || !c.claim.take(bytes) {
+	c.bytes += bytes
+	if c.short || !c.claim.take(bytes) {
 		c.short, c.rows = true, nil
 	}
 }

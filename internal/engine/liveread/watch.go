@@ -123,7 +123,8 @@ func (t *servedTable) subscribe(w *watcher) *publication {
 func (t *servedTable) deliver(ctx context.Context, reset bool, yield func(bool, []Row) bool, read func(*collector) error) error {
 	var c Claim
 	rows, err := t.target.collect(ctx, &c, read)
-	if c.Release(); err == nil && (reset || len(rows) > 0) && !yield(reset, rows) {
+	c.Release()
+	if err == nil && (reset || len(rows) > 0) && !yield(reset, rows) {
 		return errLeft
 	}
 	return err

@@ -90,7 +90,8 @@ func (w *Writer) add(key unsafe.Pointer, value []byte, deletes bool) error {
 }
 
 func (w *Writer) changed() {
-	if w.stale = true; w.loaded && !w.asked {
+	w.stale = true
+	if w.loaded && !w.asked {
 		w.asked = true
 		w.table.ask(w.subtask)
 	}
@@ -119,7 +120,8 @@ func (w *Writer) apply() (err error) {
 		if i+1 < len(w.pending) && bytes.Equal(key, w.keyOf(w.pending[i+1])) {
 			continue
 		}
-		if w.touched.add(key); c.deletes {
+		w.touched.add(key)
+		if c.deletes {
 			err = w.store.Delete(key)
 		} else {
 			err = w.store.Put(key, w.data[c.value:c.end])
@@ -128,7 +130,8 @@ func (w *Writer) apply() (err error) {
 			return err
 		}
 	}
-	if w.pending, w.data = w.pending[:0], w.data[:0]; cap(w.data) > 4*maxPendingBytes {
+	w.pending, w.data = w.pending[:0], w.data[:0]
+	if cap(w.data) > 4*maxPendingBytes {
 		w.data = nil
 	}
 	return nil
@@ -202,7 +205,8 @@ type touchedKeys struct {
 }
 
 func (t *touchedKeys) add(key []byte) {
-	if t.lost = t.lost || len(t.keys)+len(key) > maxTouchedBytes; t.lost {
+	t.lost = t.lost || len(t.keys)+len(key) > maxTouchedBytes
+	if t.lost {
 		t.keys = nil
 		return
 	}

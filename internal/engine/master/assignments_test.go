@@ -56,7 +56,8 @@ func TestAssignments(t *testing.T) {
 			last++
 			a.snapshot(last)
 		}
-		if a.complete(last); len(a.list) != 0 {
+		a.complete(last)
+		if len(a.list) != 0 {
 			t.Fatalf("seed %d: a checkpoint covers all assignments, but %v are kept", seed, a.list)
 		}
 	}

@@ -364,7 +364,8 @@ func (h *history) timeline() []TimelineAttempt {
 			a.Flags = strings.TrimSpace(fmt.Sprintf("%s --accept-loss %d", a.Flags, c.AcceptLoss))
 		}
 		var r Record
-		if r, a.Chose = h.restored[n]; a.Chose {
+		r, a.Chose = h.restored[n]
+		if a.Chose {
 			a.From = r.Snapshot
 		}
 		a.End, a.Ended = h.end(n)

@@ -240,10 +240,12 @@ func (s *starter) verdict(f *found, next *Ref) TimelineSnapshot {
 			t.Open = append(t.Open, OpenCommittable{op.ID, op.CommittableFormat, c.Checkpoint, c.Subtask, c.Data})
 		}
 	}
-	if t.Restorable = s.view.isLive(f.ref); !t.Restorable {
+	t.Restorable = s.view.isLive(f.ref)
+	if !t.Restorable {
 		t.WhyNotRestorable = s.view.whySuperseded(f)
 	}
-	if t.Next = next != nil && next.Same(f.ref); t.Next {
+	t.Next = next != nil && next.Same(f.ref)
+	if t.Next {
 		return t
 	}
 	if s.ledgerRefused {

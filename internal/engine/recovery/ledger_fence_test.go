@@ -21,7 +21,8 @@ type interrupted struct {
 
 func (b *interrupted) Get(ctx context.Context, name string) ([]byte, error) {
 	if before := b.before; name == b.name && before != nil {
-		if b.pass--; b.pass < 0 {
+		b.pass--
+		if b.pass < 0 {
 			b.before = nil
 			before()
 		}

@@ -337,7 +337,8 @@ func (s *starter) newClaim(h *history) (Record, error) {
 		Version: RecordVersion, Kind: ClaimRecord, Attempt: h.claimed + 1, Time: s.Now(),
 		Lineage: h.lineage(), Host: s.Host, PID: s.PID, Process: s.Process, Storage: storage.Identity(s.Blobs), Job: s.Job, AcceptLoss: s.AcceptLoss,
 	}
-	if r.Reprocess = s.Reprocess; h.running == 0 && !s.req.Fresh {
+	r.Reprocess = s.Reprocess
+	if h.running == 0 && !s.req.Fresh {
 		// The first start may have been killed before its restored record.
 		r.Reprocess = r.Reprocess.Or(h.claims[h.claimed].Reprocess)
 	}

@@ -58,7 +58,8 @@ func (s *SharedRefs) Drop(dir string) []string {
 		newest = max(newest, id)
 	}
 	for _, name := range s.held[dir] {
-		if s.refs[name]--; s.refs[name] == 0 || s.without.off(CountReferences) {
+		s.refs[name]--
+		if s.refs[name] == 0 || s.without.off(CountReferences) {
 			delete(s.refs, name)
 			s.waiting[name] = newest
 		}

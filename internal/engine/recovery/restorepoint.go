@@ -117,7 +117,8 @@ func (a *Attempt) inspect(ctx context.Context, committers map[string]stage.Commi
 // not change.
 func (s *starter) previousRestorePoint(from origin) (left *candidate, moved int64) {
 	v := *s.view
-	if moved = s.claim.Attempt; !from.explicit {
+	moved = s.claim.Attempt
+	if !from.explicit {
 		if moved = v.requestedBy(from.found); moved == 0 {
 			return nil, 0
 		}

@@ -53,7 +53,8 @@ func Measure(g *graph.Graph, m *snapshot.Metadata) Handover {
 	for _, n := range g.Nodes {
 		op := operatorIn(m, n.ID)
 		up := upstreamOf(n, op, upstreams)
-		if upstreams[n] = up; !n.WritesResults() {
+		upstreams[n] = up
+		if !n.WritesResults() {
 			continue
 		}
 		p, _ := op.Published()

@@ -62,7 +62,8 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 		case n.Role == graph.Operator && n.Stateful && !n.Asynchronous:
 			unbounded = append(unbounded, n.ID)
 		}
-		if complete[n] = from; from > latest {
+		complete[n] = from
+		if from > latest {
 			latest, limiting = from, fmt.Sprintf(", because a window of operator %q begins before the start", n.ID)
 		}
 	}

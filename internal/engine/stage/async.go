@@ -100,7 +100,8 @@ func (t *Task) emitResults() (did bool, err error) {
 // at once, because it must precede the next result.
 func (t *Task) fence(wm int64, idle bool) {
 	t.async.Fence(wm)
-	if t.async.idle = idle; t.idle && !idle && !t.outputClosed() {
+	t.async.idle = idle
+	if t.idle && !idle && !t.outputClosed() {
 		t.idleNext = false
 		t.setIdle(false)
 	}

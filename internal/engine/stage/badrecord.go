@@ -153,7 +153,8 @@ func (c *Context) current(err error) (r BadRecord, ok bool) {
 	default:
 		return r, false
 	}
-	if r.Operator, r.Err = c.Operator, err; c.runsForKey() {
+	r.Operator, r.Err = c.Operator, err
+	if c.runsForKey() {
 		r.Key = c.running.Key()
 	}
 	return r, true

@@ -71,7 +71,8 @@ func (c *ConnectorRecords) Begin() { c.allowed = true }
 // End takes the result of a call of the connector. It returns that error, or else the error of an
 // exceeded limit. It must also follow the call that takes the connector's snapshot.
 func (c *ConnectorRecords) End(err error) error {
-	if c.allowed = false; err != nil {
+	c.allowed = false
+	if err != nil {
 		return err
 	}
 	return c.limit.Check(0)

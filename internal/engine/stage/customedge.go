@@ -56,7 +56,8 @@ func (w *customWriter) receive(b *Rows) error {
 			o = w.free.reserve(o, 1)
 			w.open[t] = o
 		}
-		if o.add(b, i, 1); o.Len() >= w.limits[t] {
+		o.add(b, i, 1)
+		if o.Len() >= w.limits[t] {
 			w.push(t)
 		}
 	}
@@ -73,7 +74,8 @@ func (w *customWriter) selectTargets(b *Rows) error {
 			return nil
 		}
 		r := b.describe(len(w.selected))
-		if r.Err = fmt.Errorf("%s: the function of PartitionBy: %w", w.edge.Site, err); c.CausedByRecord(err) {
+		r.Err = fmt.Errorf("%s: the function of PartitionBy: %w", w.edge.Site, err)
+		if c.CausedByRecord(err) {
 			r.Err = c.divertTo(SetAsideTag, r)
 		}
 		if r.Err != nil {

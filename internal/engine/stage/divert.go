@@ -36,7 +36,8 @@ type FailureOutput struct {
 // converts each to a value of the type failures.
 func NewFailureOutput(records reflect.Type, failures *erased.Type, wrap func(BadRecord) unsafe.Pointer) *FailureOutput {
 	o := &FailureOutput{Emitter: NewEmitter(failures), wrap: wrap}
-	if o.limit = 1; records != nil {
+	o.limit = 1
+	if records != nil {
 		o.accepted = reflect.PointerTo(records)
 	}
 	return o
@@ -79,7 +80,8 @@ func (c *Context) Try(f func() error) error { return c.try(f, c.Divert) }
 
 func (c *Context) try(f func() error, divert func(BadRecord) error) (err error) {
 	outer := c.Current.InTry
-	if c.Current.InTry = true; c.Diverts() {
+	c.Current.InTry = true
+	if c.Diverts() {
 		err = c.callOrDivert(f, divert)
 	} else {
 		err = f()
@@ -147,7 +149,8 @@ func (c *Context) divertTo(tag string, r BadRecord) error {
 	if err := c.countBadRecord(); err != nil {
 		return fmt.Errorf("%w; the last cause: %w", err, r.Err)
 	}
-	if r.Operator = c.Operator; tag == SetAsideTag {
+	r.Operator = c.Operator
+	if tag == SetAsideTag {
 		c.reportSetAside(r)
 	} else {
 		c.Metrics.Counter(FailedCounter).Add(1)

@@ -91,7 +91,8 @@ func (w *spreadWriter) receive(b *Rows) error {
 		n := min(b.Len()-from, w.limit-w.open.Len())
 		w.open = w.free.reserve(w.open, n)
 		w.open.add(b, from, n)
-		if from += n; w.open.Len() == w.limit {
+		from += n
+		if w.open.Len() == w.limit {
 			w.Flush()
 		}
 	}

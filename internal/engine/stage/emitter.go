@@ -49,7 +49,8 @@ func (e *Emitter) Connected() bool { return e != nil && len(e.to) > 0 }
 // Flush and Err.
 func (e *Emitter) Emit(v unsafe.Pointer, time int64) {
 	e.Records().Append(&e.rows.Vals, v, 1)
-	if e.rows.Times = append(e.rows.Times, time); len(e.rows.Times) >= e.limit {
+	e.rows.Times = append(e.rows.Times, time)
+	if len(e.rows.Times) >= e.limit {
 		e.pass()
 	}
 }
@@ -67,7 +68,8 @@ func OutOf[T any](e *Emitter) *Out[T] {
 func (o *Out[T]) Emit(v T, time int64) {
 	vals := (*[]T)(unsafe.Pointer(&o.rows.Vals))
 	*vals = append(*vals, v)
-	if o.rows.Times = append(o.rows.Times, time); len(*vals) >= o.limit {
+	o.rows.Times = append(o.rows.Times, time)
+	if len(*vals) >= o.limit {
 		(*Emitter)(o).pass()
 	}
 }
@@ -78,7 +80,8 @@ func EmitAt[T any](e *Emitter, time *int64) func(T) {
 	vals := (*[]T)(unsafe.Pointer(&e.rows.Vals))
 	return func(v T) {
 		*vals = append(*vals, v)
-		if e.rows.Times = append(e.rows.Times, *time); len(*vals) >= e.limit {
+		e.rows.Times = append(e.rows.Times, *time)
+		if len(*vals) >= e.limit {
 			e.pass()
 		}
 	}

@@ -49,11 +49,13 @@ func (t *Task) observeSource() {
 
 // alignEpoch handles the end of an epoch on one input.
 func (t *Task) alignEpoch(input int) error {
-	if t.epoch.delivered++; t.aligning != 0 {
+	t.epoch.delivered++
+	if t.aligning != 0 {
 		t.voidEpoch()
 	}
 	if t.epoch.delivered < len(t.Inputs) {
-		if t.blocked[input] = !t.epoch.void; t.blocked[input] && t.epoch.delivered == 1 {
+		t.blocked[input] = !t.epoch.void
+		if t.blocked[input] && t.epoch.delivered == 1 {
 			t.giveWayOnVoid()
 		}
 		return nil
@@ -61,7 +63,8 @@ func (t *Task) alignEpoch(input int) error {
 	if !t.epoch.void {
 		clear(t.blocked)
 	}
-	if t.epoch = (epochEnd{number: t.epoch.number + 1}); t.async != nil && t.Epoch.Syncing() {
+	t.epoch = (epochEnd{number: t.epoch.number + 1})
+	if t.async != nil && t.Epoch.Syncing() {
 		t.epoch.held = true
 		return nil
 	}

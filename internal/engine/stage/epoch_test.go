@@ -81,7 +81,8 @@ func TestTaskGivesWayIfAnotherVoidsTheEpoch(t *testing.T) {
 		if err := task.handleMessages(); err != nil {
 			t.Fatal(err)
 		}
-		if task.steps(t, 5); len(*blocked) > 0 {
+		task.steps(t, 5)
+		if len(*blocked) > 0 {
 			t.Errorf("the task blocks an input for a void epoch; it was void before the alignment: %t", voidsFirst)
 		}
 	}

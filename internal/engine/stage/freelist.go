@@ -81,7 +81,8 @@ func (l *freeList) reserve(b *Rows, n int) *Rows {
 	}
 	larger := l.take(b.Len() + n)
 	if b.Len() > 0 {
-		if larger.add(b, 0, b.Len()); b.Keyed() {
+		larger.add(b, 0, b.Len())
+		if b.Keyed() {
 			l.layout.Keys.Append(&larger.Keys, b.Keys.First, b.Len())
 			larger.Hashes = append(larger.Hashes, b.Hashes...)
 		}

@@ -57,7 +57,8 @@ func NewHashEdge[K comparable, T any](key func(T) K) *HashEdge {
 // normalizeKeys makes hash normalize the keys first, so that consumers can compare them with ==.
 func (e *HashEdge) normalizeKeys() {
 	hash, t := e.hash, e.layout.Keys
-	if e.normalize = keygroup.Normalizer(t.Reflect); e.normalize == nil {
+	e.normalize = keygroup.Normalizer(t.Reflect)
+	if e.normalize == nil {
 		return
 	}
 	e.hash = func(keys erased.Slice, hashes []uint32) {
@@ -181,7 +182,8 @@ func (w *hashWriter) route(b *Rows, keys erased.Slice, hashes []uint32) {
 	keygroup.Groups(hashes, len(w.laneOf), w.groups)
 	for i := 0; i < n; {
 		var l *lane
-		switch i, l = w.edge.scatter(w, b, keys, hashes, i); {
+		i, l = w.edge.scatter(w, b, keys, hashes, i)
+		switch {
 		case l == nil:
 		case l.limit == 0:
 			w.begin(l)

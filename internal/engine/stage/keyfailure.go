@@ -121,7 +121,8 @@ func (s *screen) receive(b *Rows) error {
 			continue
 		}
 		r := b.describe(i)
-		if r.Err = keyFailure(err); hasKey {
+		r.Err = keyFailure(err)
+		if hasKey {
 			r.Key, r.Err = keyText(keys.Value(b.Key(i))), err
 		}
 		if !errors.Is(err, errUnstableKey) && s.context.CausedByRecord(err) {

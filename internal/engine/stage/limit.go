@@ -54,7 +54,8 @@ func (l *Limit) Add(n int64) error {
 		l.minutes = append(l.minutes, minuteCount{minute: minute})
 	}
 	l.minutes[len(l.minutes)-1].records += n
-	if l.total += n; l.total <= l.max {
+	l.total += n
+	if l.total <= l.max {
 		return nil
 	}
 	l.exceeded.Store(true)
@@ -68,7 +69,8 @@ func (l *Limit) Check(n int64) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.expire(); l.exceeded.Load() || l.total+n > l.max {
+	l.expire()
+	if l.exceeded.Load() || l.total+n > l.max {
 		return l.failure()
 	}
 	return nil

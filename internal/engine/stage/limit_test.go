@@ -11,7 +11,8 @@ func TestLimitCoversTheLastHour(t *testing.T) {
 	var now time.Duration
 	l := NewLimit(&graph.Node{Failures: graph.Failures{MaxPerHour: 6}}, func() int64 { return now.Milliseconds() })
 	for range 100 {
-		if now += 10 * time.Minute; l.Add(1) != nil {
+		now += 10 * time.Minute
+		if l.Add(1) != nil {
 			t.Fatalf("six records per hour exceed the limit after %v", now)
 		}
 	}

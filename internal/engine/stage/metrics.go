@@ -178,7 +178,8 @@ func (h *Histogram) Quantile(q float64) int64 {
 	}
 	rank := int64(math.Ceil(q * float64(total)))
 	for i := range h.counts {
-		if rank -= h.counts[i].Load(); rank <= 0 && total > 0 {
+		rank -= h.counts[i].Load()
+		if rank <= 0 && total > 0 {
 			exp, sub := i/8, i%8
 			return int64(sub+9) << exp >> 3
 		}

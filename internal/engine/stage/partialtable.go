@@ -64,7 +64,8 @@ func findRows[K comparable](t *partialTable, keyColumn erased.Slice, hashes []ui
 		if i = findKnown(t, keys, hashes, times, rows, i); i == len(keys) {
 			return skipped
 		}
-		if rows[i] = findRow(t, keys[i], hashes[i], times[i]); rows[i] == noRow {
+		rows[i] = findRow(t, keys[i], hashes[i], times[i])
+		if rows[i] == noRow {
 			skipped++
 		}
 	}

@@ -132,7 +132,8 @@ func (w *aggregatingWriter) Receiver() *Receiver {
 
 func (w *aggregatingWriter) setConnection(edge Connection) {
 	w.consumer.setConnection(edge)
-	if w.table.advance(edge.Restored); edge.From.Stepped { // A stepped task must not depend on the clock.
+	w.table.advance(edge.Restored)
+	if edge.From.Stepped { // A stepped task must not depend on the clock.
 		w.round.pause = math.MaxInt64
 	}
 }
@@ -312,7 +313,8 @@ func (r *round) pauses(n int) bool {
 }
 
 func (r *round) added(n int, took time.Duration) {
-	if r.records += n; took > time.Duration(n)*slowAdd {
+	r.records += n
+	if took > time.Duration(n)*slowAdd {
 		r.slow++
 	} else {
 		r.slow = 0

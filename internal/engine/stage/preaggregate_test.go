@@ -148,7 +148,8 @@ func TestRejoinedProducerHoldsBackTheConsumer(t *testing.T) {
 			c.Push(Element{Kind: Watermark, Time: c.watermark})
 		default:
 			e, _ := c.Poll()
-			switch c.consumer.observe(c, e, combiner.Watermark()); e.Kind {
+			c.consumer.observe(c, e, combiner.Watermark())
+			switch e.Kind {
 			case Idle:
 				combiner.SetIdle(i)
 			case Active:
@@ -158,7 +159,8 @@ func TestRejoinedProducerHoldsBackTheConsumer(t *testing.T) {
 			}
 		}
 		if c.producer.sent > 0 && c.producer.rejoined([]Channel{c}) {
-			if resumed++; combiner.Watermark() > c.watermark {
+			resumed++
+			if combiner.Watermark() > c.watermark {
 				t.Fatalf("the consumer is at %d, and the producer at %d", combiner.Watermark(), c.watermark)
 			}
 		}

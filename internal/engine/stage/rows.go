@@ -131,7 +131,8 @@ func (b *Rows) Recycle() {
 
 // empty removes all records, and releases what they point to.
 func (b *Rows) empty() {
-	if b.Layout.Records.Empty(&b.Vals); b.Layout.Keys != nil {
+	b.Layout.Records.Empty(&b.Vals)
+	if b.Layout.Keys != nil {
 		b.Layout.Keys.Empty(&b.Keys)
 	}
 	b.Times, b.Hashes = b.Times[:0], b.Hashes[:0]

@@ -158,7 +158,8 @@ func receivers(c *TaskConfig) []*Receiver {
 	heads := make([]*Receiver, len(c.Inputs))
 	for i := range heads {
 		second := i < len(c.Second) && c.Second[i]
-		if heads[i] = c.Operators[0].Input(second); c.Contexts[0].Diverts() {
+		heads[i] = c.Operators[0].Input(second)
+		if c.Contexts[0].Diverts() {
 			// All edges of one input have the same key function.
 			port := slices.IndexFunc(c.Head.Inputs, func(e graph.Edge) bool { return e.Second == second })
 			if edge, ok := c.Head.Inputs[port].Body.(screenedEdge); ok {
@@ -211,7 +212,8 @@ func (t *Task) open() error {
 			return err
 		}
 	}
-	if t.resumeAdvance(); t.wm == math.MaxInt64 { // A table has no timers that a barrier would have to overtake.
+	t.resumeAdvance()
+	if t.wm == math.MaxInt64 { // A table has no timers that a barrier would have to overtake.
 		if err := t.advance(); err != nil {
 			return err
 		}

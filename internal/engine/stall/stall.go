@@ -69,7 +69,8 @@ func (d *Detector) Check(g *graph.Graph, metrics map[string][]*stage.Metrics, no
 			continue
 		}
 		s := eventTimeHolder(n, metrics, p.watermark)
-		if p.stalled = s.Cause != ""; !p.stalled {
+		p.stalled = s.Cause != ""
+		if !p.stalled {
 			continue
 		}
 		if due {

@@ -144,7 +144,8 @@ func (r *Restored) restoreExpiry(n *graph.Node, op *snapshot.Operator, out *stag
 	}
 	// In at-least-once mode one subtask may have removed windows whose records another has yet to get.
 	if n.KeepsWindowsClosed && x.Removed > x.Closed && (ended || !r.atLeastOnce) {
-		if x.Closed = x.Removed; out.Watermark == nil || *out.Watermark < x.Closed {
+		x.Closed = x.Removed
+		if out.Watermark == nil || *out.Watermark < x.Closed {
 			out.Watermark = &x.Closed
 		}
 	}

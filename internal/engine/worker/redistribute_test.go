@@ -12,7 +12,8 @@ func TestAdvanceResumesUpToTheMinimumWatermark(t *testing.T) {
 	if !interrupted(op) || *lowestWatermark(op) != 10 {
 		t.Errorf("resumed: %t, to %d; want true and 10", interrupted(op), *lowestWatermark(op))
 	}
-	if op.Subtasks[1].Watermark = nil; interrupted(op) {
+	op.Subtasks[1].Watermark = nil
+	if interrupted(op) {
 		t.Error("the advance is resumed although a subtask had no watermark")
 	}
 	r := &Restored{atLeastOnce: true}

@@ -8,7 +8,8 @@ import (
 func TestAbortCancelsOnlyTheWriteOfItsSnapshot(t *testing.T) {
 	var f taskFiles
 	err := f.untilAborted(t.Context(), 2, func(ctx context.Context) error {
-		if f.abort(1); ctx.Err() != nil {
+		f.abort(1)
+		if ctx.Err() != nil {
 			t.Error("the abort of another snapshot canceled the write")
 		}
 		f.abort(2)

@@ -25,7 +25,8 @@ func TestReplicaForwardsUrgentReportsAtOnce(t *testing.T) {
 		{Report{Lowest: 5, Seq: 1}, true},
 	} {
 		sent = nil
-		if r.Report(0, c.report); (len(sent) == 1) != c.urgent {
+		r.Report(0, c.report)
+		if (len(sent) == 1) != c.urgent {
 			t.Errorf("report %d: forwarded %v", i, sent)
 		}
 	}

@@ -87,7 +87,8 @@ func sameMaps(t reflect.Type, sameValues Func) Func {
 				return false
 			}
 			first.Elem().Set(value)
-			if second.Elem().Set(other); !sameValues(first.UnsafePointer(), second.UnsafePointer()) {
+			second.Elem().Set(other)
+			if !sameValues(first.UnsafePointer(), second.UnsafePointer()) {
 				return false
 			}
 		}

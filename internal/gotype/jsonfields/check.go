@@ -148,7 +148,8 @@ func (c *Checker) reportUnmatched(s *scanner, object []byte) {
 	envelope := ""
 	for again := (scanner{rest: object[1:]}); again.more() && len(names) < most; {
 		name := printable.Excerpt(again.name())
-		if names = append(names, name); again.peek() == '{' && c.namesField(again.rest) {
+		names = append(names, name)
+		if again.peek() == '{' && c.namesField(again.rest) {
 			envelope = name
 		}
 		again.skip()

@@ -63,7 +63,8 @@ func (s *scanner) skip() {
 				n++
 			}
 		}
-		if s.advance(n); depth <= 0 {
+		s.advance(n)
+		if depth <= 0 {
 			return
 		}
 	}

@@ -274,7 +274,8 @@ func (w *Watcher) noteWaiting(ctx context.Context, job jobDetails) {
 		w.waiting = 0
 		return
 	}
-	if w.waiting++; w.waiting != slotWarningAfter {
+	w.waiting++
+	if w.waiting != slotWarningAfter {
 		return
 	}
 	slots := ""

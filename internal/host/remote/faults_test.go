@@ -144,7 +144,8 @@ func (f *fixture) wantIntact(blobs storage.Blobs, dir string) {
 func once(point testhost.Point, nth int, fault testhost.Fault) func(testhost.Event) testhost.Fault {
 	return func(e testhost.Event) testhost.Fault {
 		if e.Point == point {
-			if nth--; nth == 0 {
+			nth--
+			if nth == 0 {
 				return fault
 			}
 		}
@@ -183,7 +184,8 @@ func TestLostControlMessageFailsTheAttempt(t *testing.T) {
 			lose, completed := once(point, 1, testhost.Deny), false
 			f.host.Restarts, f.job.Checkpoint.MaxConcurrent = 1, 2
 			f.host.Inject = func(e testhost.Event) testhost.Fault {
-				if completed = completed || e.Point == testhost.Completed; e.Attempt == 2 {
+				completed = completed || e.Point == testhost.Completed
+				if e.Attempt == 2 {
 					in.release(in.end)
 				} else if completed && e.Stage == 1 {
 					return lose(e)

@@ -162,7 +162,8 @@ func (c *carriers) unavailable(reason string) {
 	if !c.asked || !c.running {
 		return
 	}
-	if c.unanswered++; c.unanswered%warnEvery == 0 {
+	c.unanswered++
+	if c.unanswered%warnEvery == 0 {
 		c.log.Warn("the cluster does not begin a checkpoint; asking again", "tries", c.unanswered, "error", reason)
 	}
 	if c.retry != nil {

@@ -83,7 +83,8 @@ func (l *lender) lend(part float64) bool {
 	if l.expected <= l.resolved || len(l.channels) == 0 {
 		return false
 	}
-	if l.loans++; l.loans > steadyLoans {
+	l.loans++
+	if l.loans > steadyLoans {
 		l.scale *= loanGrowth
 	}
 	for _, a := range l.channels {

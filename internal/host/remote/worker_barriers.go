@@ -50,7 +50,8 @@ func (in *inputs) arrived(encoded *barrier) (*stage.Barrier, error) {
 	b := &in.barriers
 	a := b.of(encoded.ID)
 	a.carrier = encoded.Carrier
-	if a.channels++; a.channels >= in.channels {
+	a.channels++
+	if a.channels >= in.channels {
 		b.whole = encoded.ID
 		// Each channel delivers barriers in order, so no older barrier will arrive.
 		maps.DeleteFunc(b.recent, func(id int64, _ *arrival) bool { return id < b.whole })

@@ -57,7 +57,8 @@ func TestWindowsFollowTheTraffic(t *testing.T) {
 
 func TestAFastConsumerIsSilentUntilItSlowsDown(t *testing.T) {
 	c := newConsumer(2)
-	if c.consume(50, time.Microsecond, 50_000, 50_000); c.messages != 1 {
+	c.consume(50, time.Microsecond, 50_000, 50_000)
+	if c.messages != 1 {
 		t.Errorf("got %d messages, want 1", c.messages)
 	}
 	c.wantWindow(t, 1, unlimited, unlimited)
@@ -146,7 +147,8 @@ func TestAGrantConfirmsThatAChannelHasRejoined(t *testing.T) {
 			t.Fatalf("after %d records: got the grants %v, and the error %v", records, grants, err)
 		}
 		var ch channel
-		if ch.allowance.apply(grants[0]); ch.Rejoined() != 3 {
+		ch.allowance.apply(grants[0])
+		if ch.Rejoined() != 3 {
 			t.Errorf("after %d records: Rejoined returns %d, want 3", records, ch.Rejoined())
 		}
 	}

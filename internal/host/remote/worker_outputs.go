@@ -198,7 +198,8 @@ func (c *channel) Push(e stage.Element) {
 		return
 	}
 	// A task pushes a barrier into all its channels, one after the other.
-	if c.forwarded++; c.forwarded == len(c.channels) {
+	c.forwarded++
+	if c.forwarded == len(c.channels) {
 		c.forwarded = 0
 		c.lender.resolve(e.Barrier.ID)
 		if e.Barrier.Carrier != 0 {

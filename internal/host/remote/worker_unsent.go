@@ -35,7 +35,8 @@ func (c *channel) keepWatermark(watermark int64) {
 	defer c.unsent.mu.Unlock()
 	c.unsent.watermark = watermark
 	// A task pushes a watermark into all its channels, one after the other.
-	if c.marked++; c.marked == len(c.channels) {
+	c.marked++
+	if c.marked == len(c.channels) {
 		c.marked = 0
 		notify(c.newWatermark)
 	}

@@ -12,7 +12,8 @@ type keyOrder struct {
 // admit reports whether a call can start now. Otherwise takeReady returns the call later.
 func (k *keyOrder) admit(c *call) bool {
 	previous := k.last[c.key]
-	if k.last[c.key] = c; previous != nil {
+	k.last[c.key] = c
+	if previous != nil {
 		previous.successor = c
 	}
 	return previous == nil

@@ -40,10 +40,12 @@ func (o *asyncOp) Open(c *stage.Context) error {
 	if err := o.Unkeyed.Open(c); err != nil {
 		return err
 	}
-	if o.check = c.Failures.Checks[0].Run; c.CheckpointInterval == 0 {
+	o.check = c.Failures.Checks[0].Run
+	if c.CheckpointInterval == 0 {
 		c.Failures.Checks[0] = graph.Check{} // Without checkpoints, a record passes even if it cannot be stored.
 	}
-	if o.Queue = NewQueue(c, o.spec.config, o); c.Restore == nil {
+	o.Queue = NewQueue(c, o.spec.config, o)
+	if c.Restore == nil {
 		return nil
 	}
 	return o.restore(c.Restore)
@@ -179,7 +181,8 @@ func (o *asyncOp) Snapshot(*stage.Barrier) (part stage.Part, err error) {
 	o.EnterUserCode() // the codec
 	part.Lists, err = o.Registry.SnapshotLists()
 	o.LeaveUserCode()
-	if part.Watermark, part.Interrupted = o.StoredWatermark(); err == nil {
+	part.Watermark, part.Interrupted = o.StoredWatermark()
+	if err == nil {
 		return part, nil
 	}
 	for _, r := range o.Records() {

@@ -102,7 +102,8 @@ func NewQueue(c *stage.Context, config Config, out Output) *Queue {
 func (q *Queue) Add(r Record, key uint32) {
 	c := &call{record: r, key: key, segment: q.segments[len(q.segments)-1]}
 	c.segment.size++
-	if c.queued = q.calls.PushBack(c); q.next == nil {
+	c.queued = q.calls.PushBack(c)
+	if q.next == nil {
 		q.next = c.queued
 	}
 }
@@ -124,7 +125,8 @@ func (q *Queue) Fence(wm int64) {
 	if wm <= q.fenced {
 		return
 	}
-	if q.fenced = wm; wm < math.MaxInt64 {
+	q.fenced = wm
+	if wm < math.MaxInt64 {
 		q.finite = wm
 	}
 	last := len(q.segments) - 1
@@ -200,7 +202,8 @@ func (q *Queue) nextToStart() *call {
 	for q.next != nil && q.admitted/2 < q.config.Limit {
 		c := q.next.Value.(*call)
 		q.next = q.next.Next()
-		if q.admitted++; !q.config.Keyed || q.keys.admit(c) {
+		q.admitted++
+		if !q.config.Keyed || q.keys.admit(c) {
 			return c
 		}
 	}

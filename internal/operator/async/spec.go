@@ -53,7 +53,8 @@ func (s *spec) add(c *declare.Call, out *erased.Type) declare.Stream {
 	s.takeOptions(c)
 	c.Asynchronous, c.Calls.Ordered = true, !s.config.Unordered
 	c.CheckStorable(0, s.in)
-	if s.keys, s.config.Keyed = c.In[0].Edge, c.In[0].Edge != nil; s.keys == nil {
+	s.keys, s.config.Keyed = c.In[0].Edge, c.In[0].Edge != nil
+	if s.keys == nil {
 		s.keys = upstreamKeys(c.Inputs)
 	}
 	c.Unkeyed(out, func() operator.Stateful { return &asyncOp{spec: s} })
@@ -78,12 +79,14 @@ func (s *spec) takeOptions(call *declare.Call) {
 	s.config = Config{Limit: 100, Timeout: 20 * time.Second, Attempts: 1, Unordered: call.TakeFlag("AsyncUnordered")}
 	c := &s.config
 	if v, ok := call.Take("AsyncLimit"); ok {
-		if c.Limit = v.(int); c.Limit < 1 {
+		c.Limit = v.(int)
+		if c.Limit < 1 {
 			call.Failf("AsyncLimit(%d): the limit must be at least 1", c.Limit)
 		}
 	}
 	if v, ok := call.Take("AsyncTimeout"); ok {
-		if c.Timeout = v.(time.Duration); c.Timeout <= 0 {
+		c.Timeout = v.(time.Duration)
+		if c.Timeout <= 0 {
 			call.Failf("AsyncTimeout(%v): the timeout must be positive", c.Timeout)
 		}
 	}
@@ -93,7 +96,8 @@ func (s *spec) takeOptions(call *declare.Call) {
 		}
 	}
 	if v, ok := call.Take("AsyncFailuresTo"); ok {
-		if s.failures = v.(FailureTag); s.failures.Input != s.in.Reflect {
+		s.failures = v.(FailureTag)
+		if s.failures.Input != s.in.Reflect {
 			call.Failf("the tag of AsyncFailuresTo is for records of type %v, but the records have the type %v", s.failures.Input, s.in)
 		}
 	}

@@ -43,7 +43,8 @@ func Begin(id, kind string, opts []Option, inputs ...Input) *Call {
 		}
 	}
 	if v, ok := c.Take("MaxBadRecordsPerHour"); ok {
-		if c.Failures.MaxPerHour = v.(int64); c.Failures.MaxPerHour == 0 || c.Failures.MaxPerHour < -1 {
+		c.Failures.MaxPerHour = v.(int64)
+		if c.Failures.MaxPerHour == 0 || c.Failures.MaxPerHour < -1 {
 			c.Job.Failf(c.Site, "MaxBadRecordsPerHour(%d): the limit must be positive, or -1 for no limit", v)
 		}
 	}
@@ -124,7 +125,8 @@ func (c *Call) Unkeyed(out *erased.Type, newOperator func() operator.Stateful) {
 
 func (c *Call) setFactory(keys *operator.KeyType, out *erased.Type, newOperator func() operator.Stateful) {
 	f, err := operator.NewFactory(c.ID, keys, out, newOperator)
-	if c.Stateful, c.Factory, c.Body = true, f, f; err != nil {
+	c.Stateful, c.Factory, c.Body = true, f, f
+	if err != nil {
 		c.Job.Failf(c.Site, "%w", err)
 	}
 }

@@ -19,7 +19,8 @@ var LateOptions = [2]string{"LateFirstTo", "LateSecondTo"}
 // returns the tag of each input, which is empty if there is none.
 func (c *Call) DeclareLate() (tags [2]string) {
 	if len(c.In) == 1 {
-		if tags[0] = c.declareLate("LateTo", 0); tags[0] == "" {
+		tags[0] = c.declareLate("LateTo", 0)
+		if tags[0] == "" {
 			c.Factory.CloseSides("the option LateTo is missing")
 		} else {
 			c.Factory.CloseSides(fmt.Sprintf("the tag for late records is %q", tags[0]))

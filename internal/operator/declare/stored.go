@@ -57,7 +57,8 @@ func (c *Call) takeStored(records reflect.Type) storedOptions {
 			return ok && r.Records == chain[0] && (r.Old != nil || r.Records == records)
 		}) {
 			r := o.Value.(StoredRecords)
-			if s.state = slices.Clip(append(s.state, r.State)); r.Old != nil {
+			s.state = slices.Clip(append(s.state, r.State))
+			if r.Old != nil {
 				chain = append(chain, r.Old)
 			} else {
 				s.codec = r.Codec

@@ -32,10 +32,12 @@ type spec struct {
 // Add implements stream.Dedupe.
 func Add(c *declare.Call, ttl time.Duration) declare.Stream {
 	s, lateness := &spec{ttl: ttl.Truncate(time.Millisecond), eventTime: c.TakeFlag("DedupeInEventTime")}, c.TakeLateness()
-	if c.Describe("time to live", s.ttl); ttl < time.Millisecond {
+	c.Describe("time to live", s.ttl)
+	if ttl < time.Millisecond {
 		c.Failf("a time to live of %v is too short; give at least a millisecond", ttl)
 	}
-	switch s.lateness = c.Millis("the allowed lateness", lateness); {
+	s.lateness = c.Millis("the allowed lateness", lateness)
+	switch {
 	case lateness == 0:
 	case lateness < 0:
 		c.Failf("the allowed lateness %v must not be negative", lateness)
@@ -44,13 +46,15 @@ func Add(c *declare.Call, ttl time.Duration) declare.Stream {
 	default:
 		c.Describe("allowed lateness", lateness)
 	}
-	if c.Describe("clock", "processing time"); s.eventTime {
+	c.Describe("clock", "processing time")
+	if s.eventTime {
 		c.Describe("clock", "event time")
 		c.EventTime, c.Failures.CheckTime = graph.UsesEventTime, operator.RequireTime(errNoTime)
 	}
 	c.ResultsHaveKeys = true
 	c.Keyed(c.In[0].Records, func() operator.Stateful { return &dedupeOp{spec: s} })
-	if s.lateTag = c.DeclareLate()[0]; s.lateTag != "" && !s.eventTime {
+	s.lateTag = c.DeclareLate()[0]
+	if s.lateTag != "" && !s.eventTime {
 		c.Failf("no record is late on the wall clock; add DedupeInEventTime or remove LateTo")
 	}
 	c.Factory.SetEvolution(s.evolution())
@@ -96,7 +100,8 @@ func (o *dedupeOp) DeclareStates(r *state.Registry) (operator.States, error) {
 
 func (o *dedupeOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
-	if o.duplicates = c.Metrics.Counter("duplicatesDropped"); o.spec.eventTime {
+	o.duplicates = c.Metrics.Counter("duplicatesDropped")
+	if o.spec.eventTime {
 		o.late = o.NewLate(o.spec.lateTag, "the watermark, less the allowed lateness, had reached %s; raise the bound of the watermark strategy, "+
 			"pass stream.AllowedLateness to Dedupe, or keep such records with stream.LateTo and stream.SideOutput")
 	}

@@ -52,7 +52,8 @@ func (s *sinkTimes) measure(times []int64) (held int) {
 		}
 		oldest, newest = min(oldest, at), max(newest, at)
 	}
-	if s.Newest = newest; held > 0 {
+	s.Newest = newest
+	if held > 0 {
 		s.countHeld(times, int64(held))
 	}
 	switch {

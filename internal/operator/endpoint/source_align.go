@@ -78,7 +78,8 @@ func (o *sourceOp) isHeld() (bool, error) {
 		}
 	}
 	before := a.held
-	if a.held = own > a.limit; a.held && !before {
+	a.held = own > a.limit
+	if a.held && !before {
 		a.send(own, false) // others may be waiting for it
 	}
 	a.wasHeld = a.wasHeld || a.held

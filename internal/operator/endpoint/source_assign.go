@@ -21,7 +21,8 @@ type polledOrigin struct {
 }
 
 func (p *polledOrigin) Locate(i int) (split, position string) {
-	if i += p.passed; len(p.kept) > 0 {
+	i += p.passed
+	if len(p.kept) > 0 {
 		i = p.kept[i]
 	}
 	return p.output.SplitID(), p.output.Position(i)
@@ -72,7 +73,8 @@ func (o *sourceOp) assignOrDivert() error {
 	for i := range b.Times {
 		current.Index = i
 		err := o.Context.Try(func() error {
-			if o.assign(i); o.factory.strategy.Generates() && b.Times[i] == connector.NoTimestamp {
+			o.assign(i)
+			if o.factory.strategy.Generates() && b.Times[i] == connector.NoTimestamp {
 				return errSourceNoTime
 			}
 			kept = append(kept, i)

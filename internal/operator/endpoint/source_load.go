@@ -15,7 +15,8 @@ type sourceLoad struct {
 
 func (l *sourceLoad) begin(c *stage.Context) {
 	l.done = c.Restore != nil && c.Restore.Loaded
-	if l.active = !l.done && c.Load != graph.LoadIgnored; l.awaited(c) {
+	l.active = !l.done && c.Load != graph.LoadIgnored
+	if l.awaited(c) {
 		c.Metrics.SetGauge(stage.GaugeID{Name: stage.LoadingGauge}, 1)
 	}
 }

@@ -73,7 +73,8 @@ func (o *keyedOp) receive(m *Method, rows *stage.Rows) (err error) {
 	if err := o.BeginBatch(rows, rows.Times); err != nil {
 		return err
 	}
-	if o.ShowRecords(rows); o.Context.Diverts() {
+	o.ShowRecords(rows)
+	if o.Context.Diverts() {
 		err = o.tryEach(m, rows)
 	} else {
 		o.Context.Current.InTry = true

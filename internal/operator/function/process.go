@@ -63,11 +63,13 @@ type spec struct {
 // constructor once and checks what that declares. given is false if the constructor is nil.
 func Process(c *declare.Call, out *erased.Type, given bool, construct func(*state.Registry) Instance) declare.Stream {
 	s := &spec{keyed: c.In[0].Keys != nil, broadcast: c.Kind == BroadcastKind}
-	if c.Require(given, "its constructor"); given {
+	c.Require(given, "its constructor")
+	if given {
 		s.construct = construct
 	}
 	if s.broadcast {
-		if c.Load = graph.LoadWatched; !c.In[1].IsBroadcast() {
+		c.Load = graph.LoadWatched
+		if !c.In[1].IsBroadcast() {
 			c.Failf("the second stream of Connect does not go to all subtasks; wrap it in stream.Broadcast")
 		}
 	}
@@ -79,7 +81,8 @@ func Process(c *declare.Call, out *erased.Type, given bool, construct func(*stat
 		return c.Add()
 	}
 	if n, ok := c.Take("TimerLimit"); ok {
-		if s.timerLimit = n.(int64); s.timerLimit <= 0 {
+		s.timerLimit = n.(int64)
+		if s.timerLimit <= 0 {
 			c.Failf("TimerLimit(%d): the limit must be positive", n)
 		}
 	}

@@ -201,7 +201,8 @@ func (l *filterLoop) receive(b *stage.Rows) error {
 	l.vals.Len = n
 	l.gather(b, l.kept.Indexes[:n], l.vals, l.times)
 	var origin stage.Origin
-	if l.kept.From = b.Origin; b.Origin != nil {
+	l.kept.From = b.Origin
+	if b.Origin != nil {
 		origin = &l.kept
 	}
 	return o.Main.Pass(l.vals, l.times[:n], origin)

@@ -35,8 +35,10 @@ func Interval(c *declare.Call, lower, upper time.Duration, f Function) declare.S
 	}
 	c.JoinInEventTime()
 	c.Describe("interval", s.interval())
-	if s.keepFirstTime = c.TakeFlag("KeepFirstTime"); s.keepFirstTime {
-		if c.WatermarkDelay = max(s.upper, 0) + 1; s.outer[1] {
+	s.keepFirstTime = c.TakeFlag("KeepFirstTime")
+	if s.keepFirstTime {
+		c.WatermarkDelay = max(s.upper, 0) + 1
+		if s.outer[1] {
 			c.WatermarkDelay = max(c.WatermarkDelay, 1-s.lower)
 		}
 		c.Describe("watermark delay", time.Duration(c.WatermarkDelay)*time.Millisecond)

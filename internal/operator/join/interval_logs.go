@@ -182,7 +182,8 @@ func (o *intervalOp) divide(input int, rows *stage.Rows) error {
 			}
 		}
 	}
-	if clear(l.stored); o.Len() > 0 {
+	clear(l.stored)
+	if o.Len() > 0 {
 		o.Contains(rows.Keys, rows.Hashes, l.stored)
 	}
 	for i, stored := range l.stored {
@@ -219,7 +220,8 @@ func (o *intervalOp) moveToStore(b *bucket) error {
 func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
 	l, own, other := o.logs, &o.sides[input], &o.sides[1-input]
 	v, key, ts, hash, b := rows.Val(i), rows.Key(i), rows.Times[i], rows.Hashes[i], l.buckets[i]
-	if o.UseKey(key); ts < o.Watermark || ts == connector.NoTimestamp {
+	o.UseKey(key)
+	if ts < o.Watermark || ts == connector.NoTimestamp {
 		return own.late.reject(v, ts, o.Watermark)
 	}
 	encoded, err := own.line.Encode(v)
@@ -232,8 +234,10 @@ func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
 		return err
 	}
 	added := l.logs[input].add(size, hash, ts, l.key, encoded)
-	if l.logs[input].push(&b[input], added); b[input].count() == maxCount {
-		if l.crowding++; l.crowding%crowdedSample == 0 {
+	l.logs[input].push(&b[input], added)
+	if b[input].count() == maxCount {
+		l.crowding++
+		if l.crowding%crowdedSample == 0 {
 			l.crowded = append(l.crowded, hash)
 		}
 	}

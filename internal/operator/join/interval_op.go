@@ -89,7 +89,8 @@ func (o *intervalOp) Open(c *stage.Context) error {
 	for i := range o.sides {
 		o.sides[i].late = newLateInput(&o.Keyed, i, o.spec.lateTags)
 	}
-	if o.logs = o.newLogs(); o.logs != nil {
+	o.logs = o.newLogs()
+	if o.logs != nil {
 		for input := range o.In {
 			o.In[input].Receive = func(rows *stage.Rows) error { return o.receiveWithLogs(input, rows) }
 		}
@@ -205,7 +206,8 @@ func (o *intervalOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
 		var err error
 		line, ts := o.sides[input].line, unmatched.Time
 		pair[input], err = line.Get(unmatched)
-		if line.RemoveFirst(); err == nil {
+		line.RemoveFirst()
+		if err == nil {
 			err = o.emit(pair[0], pair[1], input, ts, o.spec.resultTime(ts, at))
 		}
 		if err != nil {

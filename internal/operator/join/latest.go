@@ -27,7 +27,8 @@ type latestSpec struct {
 func Latest(c *declare.Call, ttl time.Duration, f Function, valueIn func(*state.Registry, string, []state.Option) operator.Value) declare.Stream {
 	f.declare(c)
 	c.Load = graph.LoadWatched
-	if c.TakeLoadFirst(); c.TakeFlag("LateTo") {
+	c.TakeLoadFirst()
+	if c.TakeFlag("LateTo") {
 		c.Failf("LateTo does not apply to a latest join, for which no record is late")
 	}
 	s := &latestSpec{Function: f, untimed: c.Untimed(), isDeletion: takeDeletions(c)}

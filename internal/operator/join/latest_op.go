@@ -230,7 +230,8 @@ func (o *latestOp) release(through int64, hasValue bool) error {
 			return err
 		}
 	}
-	if line.RemoveThrough(through); line.Len() > 0 {
+	line.RemoveThrough(through)
+	if line.Len() > 0 {
 		o.scheduleWaiting()
 		return nil
 	}

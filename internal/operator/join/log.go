@@ -67,7 +67,8 @@ func (l *log) add(size int, hash uint32, time int64, key, value []byte) located 
 // grow begins a segment with room for a record of a size.
 func (l *log) grow(size int) {
 	n := len(l.segments)
-	if l.untilCheck--; l.untilCheck <= 0 {
+	l.untilCheck--
+	if l.untilCheck <= 0 {
 		l.untilCheck, l.sparse = n/8, l.isSparse()
 	}
 	if l.sparse {
@@ -91,7 +92,8 @@ func (l *log) isSparse() bool {
 
 // expire applies a new watermark.
 func (l *log) expire(watermark int64) {
-	if l.through = watermark; watermark < math.MaxInt64 {
+	l.through = watermark
+	if watermark < math.MaxInt64 {
 		l.through = operator.Shift(watermark, -l.keep)
 	}
 	if n := len(l.segments); n > 0 {

@@ -125,7 +125,8 @@ func (x *index) grow(pool *memory.Pool) (old bucket, err error) {
 	}
 	divided := x.at(x.next)
 	old, *divided = *divided, bucket{}
-	if x.next++; x.next == x.round {
+	x.next++
+	if x.next == x.round {
 		x.round, x.next = 2*x.round, 0
 	}
 	return old, nil

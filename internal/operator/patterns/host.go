@@ -10,7 +10,8 @@ import (
 func (o *matchOp) Records() any { return o.captured }
 
 func (o *matchOp) KeepRecord(id matcher.RecordID, uses int32) {
-	if o.check(o.captured.keep(id)); o.rejected { // A side output has received the record.
+	o.check(o.captured.keep(id))
+	if o.rejected { // A side output has received the record.
 		o.check(o.captured.Flush())
 	}
 	o.check(o.uses.Put(id, uses))

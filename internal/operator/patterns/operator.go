@@ -95,7 +95,8 @@ func (o *matchOp) add(rows *stage.Rows, i int) error {
 		o.late.Add(rows.Val(i), at, closed)
 		return nil
 	}
-	if o.check(o.waiting.Add(at, 0, rows.Val(i))); o.err == nil {
+	o.check(o.waiting.Add(at, 0, rows.Val(i)))
+	if o.err == nil {
 		o.Schedule(entry.EventTime, at)
 	}
 	return o.err
@@ -122,7 +123,8 @@ func (o *matchOp) Advance(wm int64, budget int) (more bool, err error) {
 // Snapshot implements stage.Operator.
 func (o *matchOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
-	if operator.StoreSentWatermark(&part, o.sent, o.passedFinal); err == nil && o.queue != nil {
+	operator.StoreSentWatermark(&part, o.sent, o.passedFinal)
+	if err == nil && o.queue != nil {
 		logs := []recordlog.FrozenLog{o.queue.freeze(o.waiting.Timeline)}
 		operator.Supplement(part, &recordlog.Frozen{Logs: logs, MaxParallelism: o.Context.MaxParallelism})
 	}
@@ -151,7 +153,8 @@ func (o *matchOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
 		at = next
 	}
 	o.check(o.captured.Flush())
-	if o.store(&m.Progress, at); o.err != nil {
+	o.store(&m.Progress, at)
+	if o.err != nil {
 		return o.FailKey(o.err)
 	}
 	return nil
@@ -172,12 +175,14 @@ func (o *matchOp) matchAt(at int64) {
 	o.expire(at)
 	for id, it := (matcher.RecordID{Time: at}), waiting.First(); it != nil && it.Time == at; it = waiting.First() {
 		v, err := waiting.Get(it)
-		if o.check(err); o.err != nil {
+		o.check(err)
+		if o.err != nil {
 			break
 		}
 		o.accept(v, id)
 		waiting.RemoveFirst()
-		if id.Index++; id.Index > math.MaxInt32 { // The next id would not fit a matcher.CaptureID.
+		id.Index++
+		if id.Index > math.MaxInt32 { // The next id would not fit a matcher.CaptureID.
 			o.check(fmt.Errorf("more than %d records have the event time %s", math.MaxInt32, humanize.EventTime(at)))
 		}
 	}

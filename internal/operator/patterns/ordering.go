@@ -57,7 +57,8 @@ func (o *matchOp) openQueue() error {
 	// A record must be diverted only once. The check of the input has tried the first step already.
 	o.screens = o.spec.plain && !(o.Context.Diverts() && o.steps[0].Optional)
 	if r := o.Context.Restore; r != nil {
-		if o.newestStored = math.MaxInt64; r.MaxEventTime != nil {
+		o.newestStored = math.MaxInt64
+		if r.MaxEventTime != nil {
 			o.newestStored = *r.MaxEventTime
 		}
 	}
@@ -129,7 +130,8 @@ func (o *matchOp) enqueue(rows *stage.Rows, i int) error {
 	}
 	r := o.queue.add(size, rows.Hashes[i], at, o.key, encoded)
 	if o.screens && inUTC(v, o.spec.times) {
-		if o.setCurrent(v, at); !o.matcher.CanBegin() {
+		o.setCurrent(v, at)
+		if !o.matcher.CanBegin() {
 			r.Note = cannotBegin
 		}
 		o.Context.Current.Stored = stage.Stored{}
@@ -142,7 +144,8 @@ func (o *matchOp) enqueue(rows *stage.Rows, i int) error {
 func (o *matchOp) matchQueue(wm int64, budget int) (left int, more bool, err error) {
 	for {
 		first, ok := o.queue.earliest()
-		if o.horizon = math.MaxInt64; ok {
+		o.horizon = math.MaxInt64
+		if ok {
 			o.horizon = first - 1
 		}
 		if !ok || first > wm {
@@ -150,7 +153,8 @@ func (o *matchOp) matchQueue(wm int64, budget int) (left int, more bool, err err
 			return budget, err != nil, err
 		}
 		fired, more, err := o.FireTimers(first-1, budget)
-		if budget -= fired; more || err != nil || budget <= 0 {
+		budget -= fired
+		if more || err != nil || budget <= 0 {
 			return 0, true, err
 		}
 		chunk := o.queue.take(min(wm, o.beforeTimers(first)), min(budget, chunkRecords))
@@ -244,7 +248,8 @@ func (o *matchOp) handle(items []item, fn func(it item, tied bool)) error {
 		o.Tick(i)
 		o.Seek(i)
 		current.InTimer, current.Timer = true, it.Time // A failure is reported as for a record from the timeline.
-		if fn(it, i+1 < len(items) && it.ties(items[i+1])); o.err != nil {
+		fn(it, i+1 < len(items) && it.ties(items[i+1]))
+		if o.err != nil {
 			return o.FailKey(o.err)
 		}
 	}
@@ -260,7 +265,8 @@ func (o *matchOp) matchOne(it item, tied bool) {
 		return
 	}
 	v, err := o.waiting.GetOutside(uint64(it.at), it.Value())
-	if o.check(err); o.err == nil {
+	o.check(err)
+	if o.err == nil {
 		o.matchAlone(v, it.Time)
 	}
 }
@@ -278,7 +284,8 @@ func (o *matchOp) matchAlone(v unsafe.Pointer, at int64) {
 	o.expire(at)
 	o.accept(v, matcher.RecordID{Time: at})
 	o.check(o.captured.Flush())
-	if o.store(&m.Progress, at); o.err != nil {
+	o.store(&m.Progress, at)
+	if o.err != nil {
 		return
 	}
 	next, ok := nextMatchTimer(m, o.waiting.Timeline)

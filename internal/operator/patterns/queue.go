@@ -65,7 +65,8 @@ func (q *queue) add(size int, hash uint32, time int64, key, value []byte) *recor
 	}
 	s := &q.segments[q.open]
 	p, r := s.Add(hash, time, key, value)
-	if s.waiting++; q.last.count == 0 || q.last.time != time {
+	s.waiting++
+	if q.last.count == 0 || q.last.time != time {
 		q.endRun()
 		q.last = run{time: time, first: p, segment: q.open}
 	}
@@ -100,7 +101,8 @@ func (q *queue) endRun() {
 
 // earliest returns the time of the first record.
 func (q *queue) earliest() (time int64, ok bool) {
-	switch q.endRun(); {
+	q.endRun()
+	switch {
 	case q.taken < len(q.ready):
 		return q.ready[q.taken].Time, true
 	case len(q.runs) > 0:
@@ -151,10 +153,12 @@ func (q *queue) release(items []item) {
 	for _, it := range items {
 		s := &q.segments[it.segment]
 		q.bytes -= it.Size()
-		if s.waiting--; s.waiting > 0 {
+		s.waiting--
+		if s.waiting > 0 {
 			continue
 		}
-		if q.memory.Free(&s.Segment); it.segment != q.open {
+		q.memory.Free(&s.Segment)
+		if it.segment != q.open {
 			q.free = append(q.free, it.segment)
 		}
 	}

@@ -65,7 +65,8 @@ func (r *typedRecords[T]) read(c matcher.Chain) unsafe.Pointer {
 			Step: r.op.steps[capture.Step].Name, Time: time.UnixMilli(id.Time).UTC(), Value: r.Record(id),
 		}
 	}
-	if r.match.Records = records; r.op.err != nil {
+	r.match.Records = records
+	if r.op.err != nil {
 		return nil
 	}
 	return unsafe.Pointer(&r.match)

@@ -62,7 +62,8 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	}
 	s.program, s.pattern, s.limit = program, p.String(), defaultMaxPartialMatches
 	if v, ok := c.Take("MaxPartialMatches"); ok {
-		if s.limit = v.(int); s.limit <= 0 {
+		s.limit = v.(int)
+		if s.limit <= 0 {
 			c.Failf("MaxPartialMatches(%d): the limit must be positive", s.limit)
 		}
 	}

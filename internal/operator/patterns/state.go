@@ -64,7 +64,8 @@ func (s *matchState) check(err error) {
 
 // require is check for the result of reading an entry that must exist.
 func (s *matchState) require(found bool, err error) {
-	if s.check(err); !found {
+	s.check(err)
+	if !found {
 		s.check(errMatchState)
 	}
 }
@@ -73,7 +74,8 @@ func (s *matchState) require(found bool, err error) {
 // no partial match depends on it.
 func (s *matchState) matchedUntil() int64 {
 	at, found, err := s.matched.Lookup()
-	if s.check(err); !found {
+	s.check(err)
+	if !found {
 		return math.MinInt64
 	}
 	return at
@@ -82,7 +84,8 @@ func (s *matchState) matchedUntil() int64 {
 // load reads the key's progress into p, whose slices it reuses.
 func (s *matchState) load(p *matcher.Progress) {
 	p.Partials, p.Held, p.Groups, p.Passes = p.Partials[:0], p.Held[:0], p.Groups[:0], 0
-	if s.loadedAny = s.matchedUntil() != math.MinInt64; s.loadedAny {
+	s.loadedAny = s.matchedUntil() != math.MinInt64
+	if s.loadedAny {
 		s.check(appendList(&p.Partials, &s.partials))
 		s.check(appendList(&p.Held, &s.held))
 		s.check(appendList(&p.Groups, &s.groups))
@@ -180,7 +183,8 @@ func (s *matchState) RemoveMember(at matcher.Slot) { s.check(s.members.Remove(at
 // removeUse counts that a use of a record is gone, and reports whether any remain.
 func (s *matchState) removeUse(id matcher.RecordID) (used bool) {
 	n, found, err := s.uses.Get(id)
-	if s.require(found, err); n <= 1 {
+	s.require(found, err)
+	if n <= 1 {
 		s.check(s.uses.Remove(id))
 		return false
 	}

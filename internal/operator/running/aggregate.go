@@ -16,7 +16,8 @@ import (
 //
 //go:noinline
 func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, a agg.Aggregator[In, Acc, Mid], emit func(K, Mid) Out) declare.Stream {
-	if c.Require(emit != nil, "emit"); a != nil { // The state reports a nil aggregator.
+	c.Require(emit != nil, "emit")
+	if a != nil { // The state reports a nil aggregator.
 		c.Describe("aggregate", a.Kind())
 		declare.CheckAdd(c, a)
 	}

@@ -68,15 +68,18 @@ type runningOp struct {
 }
 
 func (o *runningOp) DeclareStates(r *state.Registry) (operator.States, error) {
-	if o.defers = true; o.Context != nil {
+	o.defers = true
+	if o.Context != nil {
 		// The states depend on the run, so they are not compared with those that the job has declared.
 		r = state.NewRegistry(o.Context.Operator).Bind(&o.Cursor)
-		if o.defers = defers(o.Context); o.Context.Batch {
+		o.defers = defers(o.Context)
+		if o.Context.Batch {
 			o.ttl = nil // A key that expired would lose a result that has not been emitted.
 		}
 	}
 	o.env = env{registry: r, out: o.Main, options: slices.Concat(o.stored, o.ttl)}
-	if o.fold = o.newFold(&o.env); o.defers {
+	o.fold = o.newFold(&o.env)
+	if o.defers {
 		state.ProcessingTimers(r)
 		o.pending = state.ValueIn[int64](r, pendingState)
 	}

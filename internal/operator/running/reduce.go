@@ -40,8 +40,11 @@ func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
 				}
 				if !ok {
 					*latest = *(*T)(v)
-				} else if reduce(old, (*T)(v)); immutable && sameMemory(unsafe.Pointer(&old), unsafe.Pointer(latest), records.Size) {
-					return true, nil // f has returned the stored value, which need not be encoded again.
+				} else {
+					reduce(old, (*T)(v))
+					if immutable && sameMemory(unsafe.Pointer(&old), unsafe.Pointer(latest), records.Size) {
+						return true, nil // f has returned the stored value, which need not be encoded again.
+					}
 				}
 				return true, value.Set(*latest)
 			},

@@ -21,7 +21,8 @@ import (
 //
 //go:noinline
 func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) int, skip func(T) bool, emit func(K, []T) Out) declare.Stream {
-	if c.Describe("n", n); n < 1 {
+	c.Describe("n", n)
+	if n < 1 {
 		c.Failf("top %d: it must be at least 1", n)
 	}
 	c.Require(compare != nil, "the function that ranks the records")
@@ -47,7 +48,8 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 			},
 			emit: func(key unsafe.Pointer, at int64, added bool) (err error) {
 				top := r.changed
-				if r.changed = nil; !added {
+				r.changed = nil
+				if !added {
 					if top, err = r.stored(); err != nil || len(top) == 0 {
 						return err
 					}
@@ -117,7 +119,8 @@ func (r *ranking[T]) enters(v *T) (bool, error) {
 		return true, err
 	}
 	for r.lowest = range r.list.All() {
-		if n--; n < r.n {
+		n--
+		if n < r.n {
 			break
 		}
 	}

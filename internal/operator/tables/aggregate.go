@@ -125,7 +125,8 @@ func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.P
 		return err
 	}
 	if old != nil {
-		if g.head.Rows--; g.hasTotal {
+		g.head.Rows--
+		if g.hasTotal {
 			g.total.Remove(o.retractable, old)
 		}
 	}
@@ -138,7 +139,8 @@ func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.P
 	if err = cmp.Or(err, o.bag.err); err != nil || g.head.Tree.Height == 0 {
 		return err
 	}
-	if g.head.Stale++; g.head.Stale > g.head.Rows/foldtree.Fanout {
+	g.head.Stale++
+	if g.head.Stale > g.head.Rows/foldtree.Fanout {
 		return o.dropTree(&g.head)
 	}
 	return o.stale.add(in.key)
@@ -177,17 +179,20 @@ func (o *aggregateOp) openCurrent(group unsafe.Pointer, hash uint32) (*openGroup
 func (o *aggregateOp) load(g *openGroup) (err error) {
 	rows := o.rows.Len()
 	g.hasTotal, g.isNew, g.total.Bag = o.retractable != nil, rows == 0, &o.bag
-	switch g.head, err = o.head.Get(); {
+	g.head, err = o.head.Get()
+	switch {
 	case err != nil:
 		return err
 	case g.head.Run != o.run:
-		if g.head.Run, g.head.Rows, g.hasTotal = o.run, int64(rows), g.hasTotal && g.isNew; g.hasTotal {
+		g.head.Run, g.head.Rows, g.hasTotal = o.run, int64(rows), g.hasTotal && g.isNew
+		if g.hasTotal {
 			g.total.Reset(o.retractable)
 		}
 		return cmp.Or(o.total.Clear(), o.bag.clear(), o.dropTree(&g.head))
 	case g.hasTotal:
 		total, err := o.total.Get()
-		if g.hasTotal = len(total) > 0; !g.hasTotal { // The group has changed only while its result was deferred.
+		g.hasTotal = len(total) > 0
+		if !g.hasTotal { // The group has changed only while its result was deferred.
 			return err
 		}
 		return cmp.Or(err, g.total.Decode(o.retractable, total))
@@ -208,7 +213,8 @@ func (o *aggregateOp) flush() error {
 		return o.finish(group, &o.open[next-1])
 	})
 	o.Result.Key.Empty(&o.keys)
-	if o.open, o.hashes = o.open[:0], o.hashes[:0]; err != nil {
+	o.open, o.hashes = o.open[:0], o.hashes[:0]
+	if err != nil {
 		return o.k.Fail(err)
 	}
 	return nil

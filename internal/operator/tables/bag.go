@@ -25,7 +25,8 @@ func (b *bag) declare(r *state.Registry) {
 func (b *bag) Count(value []byte, delta int64) int64 {
 	key := unsafe.String(unsafe.SliceData(value), len(value)) // The map stores a copy.
 	n, _, err := b.counts.Get(key)
-	switch n += delta; {
+	n += delta
+	switch {
 	case err != nil:
 	case n == 0:
 		err = b.counts.Remove(key)

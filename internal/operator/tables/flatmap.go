@@ -122,7 +122,8 @@ func (o *flatMapOp) apply(in change, _ uint32) error {
 			obsolete--
 		}
 	}
-	if o.forgetResults(); err != nil || obsolete == 0 {
+	o.forgetResults()
+	if err != nil || obsolete == 0 {
 		return err
 	}
 	return o.deleteObsolete()

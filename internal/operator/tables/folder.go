@@ -113,7 +113,8 @@ func (f *folder) Fold(from, to []byte, leaf func(first, acc []byte) error) error
 			}
 		}
 		t.Key.Append(&f.keys, key, 1)
-		if t.Value.Append(&f.values, value, 1); f.values.Len < 2*foldtree.Fanout {
+		t.Value.Append(&f.values, value, 1)
+		if f.values.Len < 2*foldtree.Fanout {
 			return true, nil
 		}
 		return true, f.foldRun(foldtree.Fanout, leaf)

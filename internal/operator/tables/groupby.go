@@ -22,8 +22,10 @@ type Grouping struct {
 // GroupBy adds two operators. groupsOp sends each row to its group, and aggregateOp keeps the groups.
 func GroupBy(c *declare.Call, g *Grouping) *Table {
 	var kind string
-	if c.Require(g.Aggregator != nil, "the aggregator"); g.Aggregator != nil {
-		if c.Check(g.Aggregator.prepare()); c.Valid() {
+	c.Require(g.Aggregator != nil, "the aggregator")
+	if g.Aggregator != nil {
+		c.Check(g.Aggregator.prepare())
+		if c.Valid() {
 			kind = g.Aggregator.Given.Kind()
 		}
 	}
@@ -64,7 +66,8 @@ func (o *groupsOp) apply(in change, _ uint32) error {
 	if in.value != nil {
 		err := o.k.Context.Try(func() (err error) {
 			// The aggregator is tried here, where the row can still be set aside.
-			if o.Group(in.value, o.to); o.k.Context.Diverts() {
+			o.Group(in.value, o.to)
+			if o.k.Context.Diverts() {
 				err = o.Aggregator.try(in.value)
 			}
 			if err == nil {
@@ -86,7 +89,8 @@ func (o *groupsOp) apply(in change, _ uint32) error {
 	if to == nil {
 		return o.group.Clear()
 	}
-	if o.send(to, in); stays {
+	o.send(to, in)
+	if stays {
 		return nil
 	}
 	return o.group.Set(to)

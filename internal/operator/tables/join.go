@@ -79,7 +79,8 @@ func (o *joinOp) bind(k *keyed) {
 }
 
 func (o *joinOp) count() (rows, unmatched int64) {
-	switch rows, _ = o.left.count(); {
+	rows, _ = o.left.count()
+	switch {
 	case !o.right.Has():
 		return 0, rows
 	case o.Right && rows == 0:

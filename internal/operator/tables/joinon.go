@@ -34,7 +34,8 @@ func JoinOn(c *declare.Call, j *ForeignKey) *Table {
 	direct := declare.Side{Tag: directTag, Records: j.Answers.records()}
 	references := c.Helper("references", c.In[0])
 	fuse(references, j.A)
-	if references.Retired = []string{"sent"}; !j.Left {
+	references.Retired = []string{"sent"}
+	if !j.Left {
 		references.Retired = append(references.Retired, directState, tableinputs.CountName)
 	}
 	references.Rows = graph.DerivedRows
@@ -73,7 +74,8 @@ func (o *referencesOp) bind(k *keyed) {
 		*(*route)(o.answers.record) = directRoute
 	}
 	o.reference = newStoredKey(k.Registry, "reference", o.Subscriptions.address)
-	if k.In[0].Receive = k.changes(o.A.Type, o.apply); o.Left {
+	k.In[0].Receive = k.changes(o.A.Type, o.apply)
+	if o.Left {
 		o.direct = state.ValueIn[bool](k.Registry, directState)
 		k.relay = o.relay
 		k.count.of = func() (rows, unmatched int64) {
@@ -113,7 +115,8 @@ func (o *referencesOp) apply(in change, _ uint32) error {
 	if to == nil {
 		return o.answerDirectly(in, a, move)
 	}
-	if o.subscribe(to, in, move); stays {
+	o.subscribe(to, in, move)
+	if stays {
 		return nil
 	}
 	return cmp.Or(o.reference.Set(to), o.markDirect(false))

@@ -50,7 +50,8 @@ func (o *latestOp) store(key, old, record unsafe.Pointer) (stored bool, _ error)
 	var v unsafe.Pointer
 	var changed bool
 	err := o.k.Context.Try(func() (err error) {
-		if v = o.value(record); old == nil {
+		v = o.value(record)
+		if old == nil {
 			old, err = o.rows.get()
 		}
 		if err == nil {

@@ -77,7 +77,8 @@ func (m *moves) admit(key unsafe.Pointer, hash uint32, from route, move int64) (
 	if current = move > k.newest; current {
 		k.newest, k.route = move, from
 	}
-	if m.addHalf(k, max(move, -move)); k.incomplete > 0 {
+	m.addHalf(k, max(move, -move))
+	if k.incomplete > 0 {
 		return current, false
 	}
 	*at, k.next, m.free, m.n = k.next, m.free, k, m.n-1

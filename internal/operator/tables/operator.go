@@ -128,7 +128,8 @@ func (k *keyed) PrepareSnapshot(b *stage.Barrier) error {
 }
 
 func (k *keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
-	if k.count.save(); k.snapshot != nil {
+	k.count.save()
+	if k.snapshot != nil {
 		k.snapshot()
 	}
 	k.Context.Table.Stored.Pending = k.deferring && k.repeatRow != nil

@@ -144,7 +144,8 @@ func (o *publishOp) publish() (err error) {
 	default:
 		err = o.k.VisitKeys(o.keys, o.hashes, o.k.counted(o.publishKey))
 	}
-	if o.Table.Key.Empty(&o.keys); o.keys.Cap > keptChangedKeys {
+	o.Table.Key.Empty(&o.keys)
+	if o.keys.Cap > keptChangedKeys {
 		o.keys, o.hashes = erased.Slice{}, nil
 	}
 	o.hashes, o.search, o.resends = o.hashes[:0], false, false
@@ -191,7 +192,8 @@ func (o *publishOp) flush() error {
 }
 
 func (o *publishOp) snapshot() {
-	if o.unpublished.Clear(); o.hasChanges() {
+	o.unpublished.Clear()
+	if o.hasChanges() {
 		o.unpublished.Add(!o.resends)
 	}
 }

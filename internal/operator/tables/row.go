@@ -140,7 +140,8 @@ type output struct {
 // newOutput returns the output of an emitter. envelopes is nil if the records are rows.
 func newOutput(to *stage.Emitter, rows *Type, envelopes *Envelopes) output {
 	o := output{rows: rows, to: to, record: to.Records().NewPadded()}
-	if o.row = o.record; envelopes != nil {
+	o.row = o.record
+	if envelopes != nil {
 		o.row, o.move = envelopes.row(o.record), envelopes.move(o.record)
 	}
 	o.value = unsafe.Add(o.row, rows.valueAt)
@@ -156,7 +157,8 @@ func (o *output) emit(c change) {
 
 // send emits an envelope, whose address the caller has set.
 func (o *output) send(c change, move int64) {
-	if *o.move = move; move != 0 {
+	*o.move = move
+	if move != 0 {
 		o.write(c)
 	} else {
 		o.emit(c)

@@ -95,10 +95,12 @@ func (t *tail) release(a *memory.Arena, items []Item) {
 		if h != t.block {
 			live = liveRecords(a, h)
 		}
-		if *live -= uint32(n); *live > 0 {
+		*live -= uint32(n)
+		if *live > 0 {
 			continue
 		}
-		if a.Free(h); h == t.block {
+		a.Free(h)
+		if h == t.block {
 			t.block = 0
 		}
 	}

@@ -84,7 +84,8 @@ func (l *Timeline) From(time int64) *Item {
 // Next moves to the next record and returns it, or nil if there is none.
 func (l *Timeline) Next() *Item {
 	s := &l.path[0]
-	if s.at++; s.at < len(s.items) {
+	s.at++
+	if s.at < len(s.items) {
 		return &s.items[s.at]
 	}
 	return l.nextLeaf()
@@ -96,7 +97,8 @@ func (l *Timeline) nextLeaf() *Item {
 	}
 	for level := 1; level <= int(l.tree(l.cur.P).height); level++ {
 		s := &l.path[level]
-		if s.at++; s.at >= len(s.items) {
+		s.at++
+		if s.at >= len(s.items) {
 			continue
 		}
 		for ; level > 0; level-- {
@@ -141,7 +143,8 @@ func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limi
 		return
 	}
 	t := l.tree(p)
-	if t.remove(a, through, limit); t.count == 0 {
+	t.remove(a, through, limit)
+	if t.count == 0 {
 		*entry.Bits(p) &^= l.field.Bit
 	}
 }
@@ -149,7 +152,8 @@ func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limi
 // AddEncoded adds an encoded record. The timeline can spill only before that, so the new item stays valid.
 func (l *Timeline) AddEncoded(time, note int64, record []byte) error {
 	p := l.cur.P
-	if l.field.Grown(p); l.field.Spilled(p) > 0 {
+	l.field.Grown(p)
+	if l.field.Spilled(p) > 0 {
 		l.addOnDisk(p, time, note, record)
 		return nil
 	}

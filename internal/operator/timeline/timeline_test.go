@@ -176,7 +176,8 @@ func TestSingleRecord(t *testing.T) {
 			c.change(r)
 			r.thaw(t, f)
 			got := r.all(t)
-			if r.Timeline.RemoveThrough(math.MaxInt64); !slices.Equal(got, c.want) || r.cur.Arena.Live() != 0 {
+			r.Timeline.RemoveThrough(math.MaxInt64)
+			if !slices.Equal(got, c.want) || r.cur.Arena.Live() != 0 {
 				t.Errorf("case %d: got %v, want %v; %d bytes remain", i, got, c.want, r.cur.Arena.Live())
 			}
 		}

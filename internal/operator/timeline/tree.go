@@ -115,8 +115,10 @@ func (t *tree) needRoot(a *memory.Arena) {
 
 // add inserts a record after all records with the same time. The tree must be empty or have a root.
 func (t *tree) add(a *memory.Arena, it Item) {
-	if t.count++; t.root == 0 {
-		if t.time = it.Time; it != t.single() {
+	t.count++
+	if t.root == 0 {
+		t.time = it.Time
+		if it != t.single() {
 			t.root = newNode(a, 2, it)
 		}
 		return
@@ -215,7 +217,8 @@ func (t *tree) removeBelow(a *memory.Arena, h *memory.Handle, height uint32, thr
 	} else {
 		for ; gone < len(items); gone++ {
 			next = items[gone].block
-			if removed += t.removeBelow(a, &next, height-1, through, limit-removed); next != 0 {
+			removed += t.removeBelow(a, &next, height-1, through, limit-removed)
+			if next != 0 {
 				break
 			}
 		}
@@ -225,7 +228,8 @@ func (t *tree) removeBelow(a *memory.Arena, h *memory.Handle, height uint32, thr
 		*h = 0
 	} else if removed > 0 {
 		n := own(a, h)
-		if n.first += uint32(gone); height > 0 {
+		n.first += uint32(gone)
+		if height > 0 {
 			n.items()[0].block = next
 		}
 	}

@@ -53,7 +53,8 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 	s := newSpec(c, w)
 	g := &aggregator{given: a, acc: reflect.TypeOf((*Acc)(nil)).Elem(), result: reflect.TypeOf((*Mid)(nil)).Elem(), out: erased.Of[Out](), migrations: c.TakeMigrations()}
 	c.Require(emit != nil, "emit")
-	if c.Require(a != nil, "the aggregator"); a != nil {
+	c.Require(a != nil, "the aggregator")
+	if a != nil {
 		declare.CheckAdd(c, a)
 	}
 	c.Check(state.CheckMigrations[Acc](g.migrations...))

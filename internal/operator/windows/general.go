@@ -49,7 +49,8 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 	o.OnTimer, o.Windowed, o.end = o.onTimer, true, inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
 	if c := o.Context; c != nil {
 		o.engine.Bind(o, o.contents, &o.Watermark, c.Restore != nil)
-		if o.engine.Batch = c.Batch; c.Restore != nil {
+		o.engine.Batch = c.Batch
+		if c.Restore != nil {
 			o.engine.Expiry.Expiry = c.Restore.Expiry
 		}
 		for i, in := range o.inputs {

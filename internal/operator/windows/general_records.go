@@ -31,8 +31,10 @@ type records struct {
 func addRecords(c *declare.Call, w window.Assigner, given bool, out *erased.Type, newFire func(*records) func() error, types ...declare.Storable) declare.Stream {
 	s, names := newSpec(c, w), []string{"records"}
 	c.Require(given, "the function")
-	if s.Kind, s.Accumulator = "records", reflect.TypeFor[general.Run](); len(types) == 2 {
-		if s.Accumulator, names = reflect.TypeFor[general.Runs](), declare.InputNames[:]; c.Valid() && w.Spec().EventTime() {
+	s.Kind, s.Accumulator = "records", reflect.TypeFor[general.Run]()
+	if len(types) == 2 {
+		s.Accumulator, names = reflect.TypeFor[general.Runs](), declare.InputNames[:]
+		if c.Valid() && w.Spec().EventTime() {
 			c.JoinInEventTime()
 		}
 	}

@@ -63,7 +63,8 @@ func (o *paneOp) DeclareStates(*state.Registry) (_ operator.States, err error) {
 
 func (o *paneOp) Open(c *stage.Context) error {
 	o.windows, o.lateness = o.spec.Windows, o.spec.Lateness.Milliseconds()
-	if o.expired = general.NewExpiry(o.windows, o.lateness); c.Restore != nil {
+	o.expired = general.NewExpiry(o.windows, o.lateness)
+	if c.Restore != nil {
 		o.expired.Expiry = c.Restore.Expiry
 		o.marks = &general.Marks{Timers: &o.Keyed, Cursor: &o.Cursor}
 	}
@@ -77,7 +78,8 @@ func (o *paneOp) Open(c *stage.Context) error {
 // Snapshot implements stage.Operator.
 func (o *paneOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
-	if part.Expiry = o.expired.Stored(o.Watermark); err == nil && o.tumbling != nil {
+	part.Expiry = o.expired.Stored(o.Watermark)
+	if err == nil && o.tumbling != nil {
 		operator.Supplement(part, o.freezeTables())
 	}
 	return part, err

@@ -309,7 +309,8 @@ func runInterruptedWindows[Acc any](t *testing.T, rng *rand.Rand, m *windowModel
 				}
 			}
 		case 2:
-			if target = min(target, m.wm); rng.IntN(2) == 0 {
+			target = min(target, m.wm)
+			if rng.IntN(2) == 0 {
 				target = m.wm
 			}
 			for _, op := range r.ops {
@@ -330,7 +331,8 @@ func runInterruptedWindows[Acc any](t *testing.T, rng *rand.Rand, m *windowModel
 	got, want = append(got, r.taken()...), append(want, m.advance(math.MaxInt64)...)
 	r.close()
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		t.Fatalf("%v, lateness %v:\n got %v\nwant %v", m.w, lateness, got, want)
 	}
 }

@@ -25,7 +25,8 @@ func newSpec(c *declare.Call, w window.Assigner) *spec {
 	s := &spec{Config: general.Config{Windows: w, Lateness: c.TakeLateness()}, call: c, untimed: c.Untimed()}
 	c.Describe("window", w)
 	trigger, triggered := c.Take("Trigger")
-	if c.Check(w.Err()); w.Err() != nil {
+	c.Check(w.Err())
+	if w.Err() != nil {
 		return s
 	}
 	if triggered {
@@ -46,7 +47,8 @@ func newSpec(c *declare.Call, w window.Assigner) *spec {
 		c.Failures.CheckTime = func(_ int, millis int64) error { return withTimeRemedy(w.Check(millis)) }
 	}
 	if c.Valid() && s.FiresEarlyInEventTime() {
-		if c.EventTime = graph.UsesEventTime; c.Failures.CheckTime == nil {
+		c.EventTime = graph.UsesEventTime
+		if c.Failures.CheckTime == nil {
 			err := withTimeRemedy(window.ErrNoTimestamp)
 			c.Failures.CheckTime = operator.RequireTime(err, err)
 		}

@@ -121,7 +121,8 @@ func (o *paneOp) route(rows *stage.Rows, l loops) error {
 	current := &o.Context.Current
 	whole := current.Batch
 	for i := range len(o.tumbling.open) + 1 {
-		if t = nil; i > 0 {
+		t = nil
+		if i > 0 {
 			t = o.tumbling.open[i-1]
 		}
 		part := o.partOf(t)

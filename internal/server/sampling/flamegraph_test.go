@@ -75,7 +75,8 @@ func TestFlameGraphsAreBounded(t *testing.T) {
 		}
 	}
 	root := flameGraphs(p, nil).Other
-	if visit(root, 0); frames != maxFrames || depth != maxStack || root.Value != 1_000_000+maxFrames*(2*maxFrames+1) {
+	visit(root, 0)
+	if frames != maxFrames || depth != maxStack || root.Value != 1_000_000+maxFrames*(2*maxFrames+1) {
 		t.Errorf("%d frames, depth %d, %d ms", frames, depth, root.Value)
 	}
 }

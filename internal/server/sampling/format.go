@@ -80,7 +80,8 @@ func (f *formatter) record(record any) {
 
 // more counts a step, and reports whether the formatter may take it.
 func (f *formatter) more() bool {
-	if f.steps++; f.steps > maxSteps {
+	f.steps++
+	if f.steps > maxSteps {
 		f.incomplete = true
 		return false
 	}
@@ -197,7 +198,8 @@ func (f *formatter) structure(v reflect.Value) {
 	if f.wellKnown(v) {
 		return
 	}
-	if f.steps += t.NumField(); isShared(t) {
+	f.steps += t.NumField()
+	if isShared(t) {
 		f.opaque(t)
 		return
 	}

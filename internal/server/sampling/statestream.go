@@ -80,7 +80,8 @@ func (m *meter) follows(pointer reflect.Value, depth int) bool {
 
 func (m *meter) add(v reflect.Value, depth int) {
 	const word = 8
-	if m.bytes += word; !v.IsValid() || depth > maxStateDepth || m.bytes > m.limit {
+	m.bytes += word
+	if !v.IsValid() || depth > maxStateDepth || m.bytes > m.limit {
 		return
 	}
 	before := m.bytes
@@ -208,7 +209,8 @@ func (s *stateWriter) list(v reflect.Value, depth int) {
 			s.text(",")
 		}
 		for size := 0; to < v.Len() && v.Kind() == reflect.Slice; to++ {
-			if size += sizeOf(v.Index(to)); size > pieceBytes {
+			size += sizeOf(v.Index(to))
+			if size > pieceBytes {
 				break
 			}
 		}

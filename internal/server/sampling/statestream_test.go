@@ -17,7 +17,8 @@ func stateJSON(t *testing.T, value any) string {
 	t.Helper()
 	var text strings.Builder
 	w := bufio.NewWriter(&text)
-	if WriteStateJSON(w, value); w.Flush() != nil {
+	WriteStateJSON(w, value)
+	if w.Flush() != nil {
 		t.Fatal("the write has failed")
 	}
 	return text.String()

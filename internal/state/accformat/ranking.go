@@ -64,7 +64,8 @@ func (l Ranking) entry(at int) (e RankEntry, next int, err error) {
 		return e, 0, ErrTop
 	}
 	score, record := uint64(binary.LittleEndian.Uint32(l[at:])), uint64(binary.LittleEndian.Uint32(l[at+4:]))
-	if at += rankEntryHeader; score+record > uint64(len(l)-at) {
+	at += rankEntryHeader
+	if score+record > uint64(len(l)-at) {
 		return e, 0, ErrTop
 	}
 	middle, next := at+int(score), at+int(score+record)

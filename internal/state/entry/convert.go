@@ -54,7 +54,8 @@ type DetailRule func(stored string) ([]change.Note, error)
 // rule accepts all stored parameters.
 func (f *Field) SetDetail(detail string, rule DetailRule) {
 	convert := f.Convert
-	if f.Detail = detail; rule == nil || convert == nil {
+	f.Detail = detail
+	if rule == nil || convert == nil {
 		return
 	}
 	f.Convert = func(stored snapshot.State) (Conversion, error) {

@@ -199,7 +199,8 @@ func (s *Slot) Changes(v memory.View, since uint32) (changed, total int) {
 		return 0, 0
 	}
 	l := &frozenHead(s, v).log
-	if total = int(s.Count); l.from > since {
+	total = int(s.Count)
+	if l.from > since {
 		return total, total
 	}
 	for log := l.bytes(v); len(log) > 0 && changed < total; changed++ {

@@ -43,7 +43,8 @@ func TestMapGrowsAndShrinks(t *testing.T) {
 			t.Fatalf("key %d is missing or has another value", k)
 		}
 	}
-	if m.Drop(&s, a); a.Live() != 0 {
+	m.Drop(&s, a)
+	if a.Live() != 0 {
 		t.Errorf("%d bytes remain allocated", a.Live())
 	}
 }

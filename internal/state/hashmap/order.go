@@ -76,7 +76,8 @@ func (t *Maps) changedOrder(s *Slot) *keyOrder {
 	if o == nil {
 		return nil
 	}
-	if o.changes++; o.changes-o.used > minOrdered/2+int(s.Count)/64 && !t.IsWalking() {
+	o.changes++
+	if o.changes-o.used > minOrdered/2+int(s.Count)/64 && !t.IsWalking() {
 		delete(t.orders, s.index)
 		return nil
 	}
@@ -91,7 +92,8 @@ func (t *Maps) orderInsert(s *Slot, i int) {
 	}
 	p := t.seek(s, o, t.keyAt(s, i), 0)
 	chunk := slices.Insert(o.chunks[p.chunk], p.at, uint32(i))
-	if o.chunks[p.chunk] = chunk; len(chunk) == orderChunk {
+	o.chunks[p.chunk] = chunk
+	if len(chunk) == orderChunk {
 		o.chunks = slices.Replace(o.chunks, p.chunk, p.chunk+1, slices.Clone(chunk[:orderChunk/2]), slices.Clone(chunk[orderChunk/2:]))
 	}
 	t.HideFromWalks(s, i)
@@ -105,7 +107,8 @@ func (t *Maps) orderRemove(s *Slot, i int) {
 	}
 	p, last := t.seek(s, o, t.keyAt(s, i), 0), t.seek(s, o, t.keyAt(s, int(s.Count)-1), 0)
 	o.chunks[last.chunk][last.at] = uint32(i)
-	if o.chunks[p.chunk] = slices.Delete(o.chunks[p.chunk], p.at, p.at+1); len(o.chunks[p.chunk]) == 0 && len(o.chunks) > 1 {
+	o.chunks[p.chunk] = slices.Delete(o.chunks[p.chunk], p.at, p.at+1)
+	if len(o.chunks[p.chunk]) == 0 && len(o.chunks) > 1 {
 		o.chunks = slices.Delete(o.chunks, p.chunk, p.chunk+1)
 	}
 }
@@ -156,7 +159,8 @@ func (t *Maps) Step(w *Walk) (i int, ok bool) {
 	for ; c.next.chunk < len(c.of.chunks); c.next = (place{chunk: c.next.chunk + 1}) {
 		for _, i := range c.of.chunks[c.next.chunk][c.next.at:] {
 			c.next.at++
-			if c.last = append(c.last[:0], t.keyAt(w.s, int(i))...); !c.added[int(i)] {
+			c.last = append(c.last[:0], t.keyAt(w.s, int(i))...)
+			if !c.added[int(i)] {
 				return int(i), true
 			}
 		}

@@ -114,7 +114,8 @@ func (t *Maps) reindex(s *Slot, a *memory.Arena, cells int) {
 	order := t.orderOf(s)
 	delete(t.orders, s.index)
 	a.Free(s.index)
-	if s.index = a.Alloc(4 << bits.Len(uint(cells-1))); order != nil {
+	s.index = a.Alloc(4 << bits.Len(uint(cells-1)))
+	if order != nil {
 		t.orders[s.index] = order
 	}
 	x, b := indexOf(s, a), base(s, a)

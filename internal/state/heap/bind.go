@@ -22,7 +22,8 @@ func (s *Store[K]) BindSome(keys []K, hashes []uint32) int {
 	for n := min(len(keys), s.core.batchLimit()); ; n = (n + 3) / 4 {
 		b.capped, b.cutShort = n > 1, false
 		s.bind(keys[:n], hashes, false)
-		if b.capped, b.bound = false, s.core.arena.Live(); !b.cutShort {
+		b.capped, b.bound = false, s.core.arena.Live()
+		if !b.cutShort {
 			return n
 		}
 		// The entries that were not loaded are empty and new, so the next bind removes them without a trace.

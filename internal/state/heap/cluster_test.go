@@ -26,7 +26,8 @@ func (forgetfulTier) Commit() error                                 { return nil
 func (c *core) longestRun(t *table) (longest int) {
 	run := 0
 	for pos := range t.positions() {
-		if run++; *entry.Bits(c.at(t, pos))&entry.Used == 0 {
+		run++
+		if *entry.Bits(c.at(t, pos))&entry.Used == 0 {
 			run = 0
 		}
 		longest = max(longest, run)

@@ -10,7 +10,8 @@ func (s *Store[K]) Contains(keys []K, hashes []uint32, found []bool) {
 
 func (c *core) contains(hashes []uint32, found []bool) {
 	c.ptrs = resize(c.ptrs, len(hashes))
-	if c.locate(hashes); c.usage.arrays > cachedTables {
+	c.locate(hashes)
+	if c.usage.arrays > cachedTables {
 		var sum uint64
 		for _, p := range c.ptrs {
 			sum += *(*uint64)(p)

@@ -121,7 +121,8 @@ func (c *core) recordRemoval(group int, p unsafe.Pointer) {
 	r.groups[group] = appendRemoved(r.groups[group], *entry.Hash(p), c.keyBytes, c.encodedKey(p, c.arena.View()))
 	n := len(r.groups[group]) - before
 	r.bytes += n
-	if i.bytes += n; i.bytes > i.limit {
+	i.bytes += n
+	if i.bytes > i.limit {
 		c.discardRemovals()
 	}
 }
@@ -212,7 +213,8 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 		return fmt.Errorf("the changes between snapshots %d and %d were not tracked", since, f.seq)
 	}
 	s := f.scratch
-	if s.entries = s.entries[:0]; p.array != nil {
+	s.entries = s.entries[:0]
+	if p.array != nil {
 		f.collect(p, since)
 		f.order(p)
 	}

@@ -213,7 +213,8 @@ type chainWriter struct {
 func (c *chainWriter) write(ctx context.Context, to io.Writer) (err error) {
 	newWriter := snapshot.NewFileWriter
 	if c.since != 0 {
-		if newWriter = snapshot.NewDeltaWriter; c.part.HasPatches() {
+		newWriter = snapshot.NewDeltaWriter
+		if c.part.HasPatches() {
 			newWriter = snapshot.NewPatchWriter
 		}
 	}

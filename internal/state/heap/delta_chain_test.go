@@ -195,7 +195,8 @@ func TestChainRewritesItsBase(t *testing.T) {
 		if s.sub.File != last.sub.File {
 			bases++
 		}
-		if last = s; i%7 == 0 || i == 59 {
+		last = s
+		if i%7 == 0 || i == 59 {
 			r.holds(s)
 		}
 	}

@@ -65,7 +65,8 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 
 // collectSorted copies all entries of a table to the scratch buffer, in the order of their keys.
 func (f *Frozen) collectSorted(p *capture) {
-	if f.scratch.entries = f.scratch.entries[:0]; p.array != nil {
+	f.scratch.entries = f.scratch.entries[:0]
+	if p.array != nil {
 		f.collect(p, 0)
 		f.order(p)
 	}

@@ -63,7 +63,8 @@ func TestASnapshotSavesOnlyChangedEntriesAndFreesThem(t *testing.T) {
 			t.Errorf("saving %d bytes of entries takes %d bytes", changed, got)
 		}
 		f.Release()
-		if c.Release(); c.pool.InUse() != before {
+		c.Release()
+		if c.pool.InUse() != before {
 			t.Errorf("%d bytes are in use after the snapshot, and %d before it", c.pool.InUse(), before)
 		}
 	}

@@ -67,7 +67,8 @@ type snapshots struct {
 // Freeze ends the current batch and captures the state for a snapshot. Without a tier, its cost
 // depends only on the number of key groups. The caller must release every Frozen.
 func (c *core) Freeze() *Frozen {
-	if c.Release(); c.cache.spill != nil {
+	c.Release()
+	if c.cache.spill != nil {
 		c.finishSpills()
 	}
 	c.readTime()

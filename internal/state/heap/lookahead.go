@@ -81,7 +81,8 @@ func (c *core) PrefetchBlocks(i int) {
 
 // ahead returns the range of the PrefetchStep indexes from i+lead on, below limit. The first range starts at i.
 func ahead(i, lead int, first bool, limit int) (from, to int) {
-	if to = min(i+lead+PrefetchStep, limit); first {
+	to = min(i+lead+PrefetchStep, limit)
+	if first {
 		return i, to
 	}
 	return min(i+lead, to), to
@@ -127,7 +128,8 @@ func (c *core) resolveAhead(d *domain, first bool) {
 	from, to := ahead(d.next, spanLead, first, len(d.due))
 	var present uint32
 	for i := from; i < to; i++ {
-		if d.entries[i] = c.lookup(d, d.due[i], c.start(d.due[i])); d.entries[i] != nil {
+		d.entries[i] = c.lookup(d, d.due[i], c.start(d.due[i]))
+		if d.entries[i] != nil {
 			present |= *entry.Bits(d.entries[i])
 		}
 	}

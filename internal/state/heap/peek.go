@@ -43,10 +43,12 @@ func (c *core) peek(hash uint32, field int, admit func(int) error) (found [][]by
 	add := func(piece []byte) (err error) {
 		pruned := piece[:0] // A single value is kept whole or not at all, so it needs no second copy.
 		if f.Collection != nil {
-			if size += len(piece); size > MaxPeekBytes {
+			size += len(piece)
+			if size > MaxPeekBytes {
 				return ErrTooLarge
 			}
-			if pruned, err = nil, admit(len(piece)); err != nil {
+			pruned, err = nil, admit(len(piece))
+			if err != nil {
 				return err
 			}
 		}

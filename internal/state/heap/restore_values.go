@@ -38,7 +38,8 @@ func (c *core) TakesPieces(state string) bool {
 
 // BeginGroup implements snapshot.Loader.
 func (c *core) BeginGroup(group, keys int, size int64) error {
-	if c.Release(); !c.groups.Contains(group) {
+	c.Release()
+	if !c.groups.Contains(group) {
 		return fmt.Errorf("the subtask owns groups %v only", c.groups)
 	}
 	if err := c.Restored(); err != nil {
@@ -129,7 +130,8 @@ func (c *core) beginKey(key []byte) error {
 		return err
 	}
 	l.key, l.loaded, l.last = append(l.key[:0], key...), 0, nil
-	if c.decoder.bindDecodedKey(); l.rows == nil {
+	c.decoder.bindDecodedKey()
+	if l.rows == nil {
 		l.p, _ = c.insert(hash, 0)
 	} else {
 		clear(l.scratch)
@@ -146,7 +148,8 @@ func (c *core) beginKey(key []byte) error {
 // endKey completes the entry of the current key, if there is one.
 func (c *core) endKey() error {
 	p := c.load.p
-	if c.load.p = nil; p == nil {
+	c.load.p = nil
+	if p == nil {
 		return nil
 	}
 	for i := range c.domains {
@@ -157,7 +160,8 @@ func (c *core) endKey() error {
 	if c.load.rows != nil {
 		return c.putRestored(p)
 	}
-	if c.keepRestored(p); c.cache.tier != nil && c.isOverfull() {
+	c.keepRestored(p)
+	if c.cache.tier != nil && c.isOverfull() {
 		c.trim()
 	}
 	return nil
@@ -190,12 +194,14 @@ func (c *core) EndGroup() error {
 		return err
 	}
 	rows := c.load.rows
-	if c.load = (groupLoad{}); rows != nil {
+	c.load = (groupLoad{})
+	if rows != nil {
 		if err := rows.Commit(); err != nil {
 			return c.tierError(err)
 		}
 	}
-	if c.resampleUsage(); c.cache.tier != nil {
+	c.resampleUsage()
+	if c.cache.tier != nil {
 		c.trim()
 	}
 	return nil

@@ -66,7 +66,8 @@ func (b *sectionBuilder) drain() error {
 }
 
 func (b *sectionBuilder) write(p []byte) error {
-	if b.size += len(p); b.out != nil && b.err == nil {
+	b.size += len(p)
+	if b.out != nil && b.err == nil {
 		_, b.err = b.out.Write(p)
 	}
 	return b.err
@@ -74,7 +75,8 @@ func (b *sectionBuilder) write(p []byte) error {
 
 // addPieces adds an entry whose value is a collection, unless the collection is empty.
 func (b *sectionBuilder) addPieces(key []byte, all Pieces) error {
-	if b.calls++; b.out != nil && len(b.large) > 0 && b.large[0].call == b.calls {
+	b.calls++
+	if b.out != nil && len(b.large) > 0 && b.large[0].call == b.calls {
 		m := b.large[0]
 		b.large = b.large[1:]
 		return cmp.Or(b.beginLarge(key, m), all(func(piece []byte) error {
@@ -86,7 +88,8 @@ func (b *sectionBuilder) addPieces(key []byte, all Pieces) error {
 	b.elements = b.elements[:0]
 	err := all(func(piece []byte) error {
 		count, elements := snapshot.OpenPiece(piece)
-		if m.count, m.size = m.count+count, m.size+len(elements); m.size <= b.largeValue {
+		m.count, m.size = m.count+count, m.size+len(elements)
+		if m.size <= b.largeValue {
 			b.elements = append(b.elements, elements...)
 		}
 		return nil

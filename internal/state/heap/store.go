@@ -236,7 +236,8 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		c.cache.init(&o)
 		c.cache.growth = c.BufferBytes() / firstBatch
 	}
-	if c.cache.spill = spills; spills != nil {
+	c.cache.spill = spills
+	if spills != nil {
 		spills.Options = spill.Options{Table: o.Tier.Elements(), Host: spillHost{c}, Arena: c.arena, Groups: c.groups, MaxParallelism: c.max}
 	}
 	c.holders.Store(1)
@@ -280,7 +281,8 @@ func (c *core) registerFields(fields []*entry.Field) error {
 			c.layered = append(c.layered, f)
 		}
 		if f.Span != nil {
-			if c.timerSpans |= f.Bit; !f.ForTimers {
+			c.timerSpans |= f.Bit
+			if !f.ForTimers {
 				c.recordSpans |= f.Bit
 			}
 		}

@@ -153,7 +153,8 @@ func (a *array) unlock(page uint32) { a.pages[page].Store(a.pages[page].Load() &
 
 // drop releases one reference to an array and frees the array with the last reference.
 func (c *core) drop(a *array) {
-	if a.refs--; a.refs == 0 {
+	a.refs--
+	if a.refs == 0 {
 		c.usage.arrays -= int64(len(a.mem))
 		c.pool.Free(a.mem)
 		a.mem, a.base, a.pages, a.dirty = nil, nil, nil, nil

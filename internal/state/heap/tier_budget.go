@@ -44,7 +44,8 @@ func (c *core) trim() {
 	} else if c.arena.Live() > target {
 		c.shrinkTo(target)
 	}
-	if c.arena.Tidy(limit + limit/arenaReserve); b.spill.Used() {
+	c.arena.Tidy(limit + limit/arenaReserve)
+	if b.spill.Used() {
 		c.panicOnTierError(b.spill.Table.Idle())
 	}
 	b.trimmed = c.arena.Live()
@@ -60,7 +61,8 @@ func (c *core) shrinkTo(target int) {
 	for turns, idle := 0, 0; c.arena.Live() > target && idle < len(c.tables); turns++ {
 		t := &c.tables[b.turn]
 		b.keepHeads = large && turns < 2*evictShare*len(c.tables)
-		if idle++; t.used > 0 && c.evict(b.turn, min(max(t.used/evictShare, 1), evictTogether)) > 0 {
+		idle++
+		if t.used > 0 && c.evict(b.turn, min(max(t.used/evictShare, 1), evictTogether)) > 0 {
 			idle = 0
 		}
 		b.turn = (b.turn + 1) % len(c.tables)

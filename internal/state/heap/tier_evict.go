@@ -92,7 +92,8 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 		p := c.at(t, pos)
 		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|c.cache.spared) == entry.Used && c.isIdle(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
 			if stays := c.spillIdle(g, pos, kept); !c.isHeavy(p) {
-				if evicted++; !stays {
+				evicted++
+				if !stays {
 					c.evictAt(g, pos)
 					continue // another entry may have moved here
 				}
@@ -150,7 +151,8 @@ func (c *core) evictAt(g int, pos uint32) {
 		c.detachTimers(g, p)
 	}
 	c.clearFields(p)
-	if c.remove(g, t, pos); c.cache.changeBytes >= c.commitBytes() {
+	c.remove(g, t, pos)
+	if c.cache.changeBytes >= c.commitBytes() {
 		c.commitEvictions()
 	}
 }

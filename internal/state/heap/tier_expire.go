@@ -42,7 +42,8 @@ func (c *core) sweepTier(records int) {
 	}
 	c.keys = encodedKeys{}
 	c.panicOnTierError(err)
-	if c.commitEvictions(); b.spill.Used() {
+	c.commitEvictions()
+	if b.spill.Used() {
 		b.spill.Sweep(sweepTogether*c.perRecord, c.cur.Now)
 	}
 }

@@ -125,7 +125,8 @@ func (c *core) loadEvicted(p unsafe.Pointer, row []byte, room *int) error {
 			c.countEvictedTimers(*entry.Hash(p), -1)
 		}
 	}
-	if *room -= len(row); *room < 0 && err == nil {
+	*room -= len(row)
+	if *room < 0 && err == nil {
 		return errStopScan
 	}
 	return err

@@ -136,7 +136,8 @@ func (f *Frozen) FlushDirty(files bool) error {
 		s.flushed = max(s.flushed, p.flushed)
 		overlayOnly = files && p.cold*coldShare < p.hot
 	}
-	if s.err = f.writeDirty(files, overlayOnly); s.err == nil && !overlayOnly {
+	s.err = f.writeDirty(files, overlayOnly)
+	if s.err == nil && !overlayOnly {
 		s.flushed = f.seq
 	}
 	return s.err

@@ -130,7 +130,8 @@ func (p *storedSection) compare(o *storedSection) int {
 // advanceSection moves to the next entry of a section. Keys must be strictly ascending.
 func (c *core) advanceSection(q *storedSection) (err error) {
 	if q.count == 0 {
-		if q.done = true; len(q.data) > 0 {
+		q.done = true
+		if len(q.data) > 0 {
 			return fmt.Errorf("%d trailing bytes after the last entry", len(q.data))
 		}
 		return nil
@@ -143,7 +144,8 @@ func (c *core) advanceSection(q *storedSection) (err error) {
 	if q.value, q.data, err = snapshot.Item(q.data, q.st.Format.Size); err != nil {
 		return fmt.Errorf("value: %w", err)
 	}
-	if q.hash = keygroup.HashEncoded(q.head); before.head != nil && before.compare(q) >= 0 {
+	q.hash = keygroup.HashEncoded(q.head)
+	if before.head != nil && before.compare(q) >= 0 {
 		_, err := c.decoder.decodeKey(q.head)
 		return cmp.Or(err, fmt.Errorf("key %v occurs twice or is out of order", printable.Value(c.decoder.decodedKey())))
 	}

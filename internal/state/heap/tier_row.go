@@ -82,7 +82,8 @@ type rowParser struct {
 
 // open starts parsing a row, with its patches applied.
 func (r *rowParser) open(fields []*entry.Field, row []byte) (err error) {
-	if r.base = len(row); len(row) > minPatchedRow {
+	r.base = len(row)
+	if len(row) > minPatchedRow {
 		if row, r.base, err = foldRow(fields, row); err != nil {
 			return err
 		}
@@ -170,7 +171,8 @@ func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
 	if c.cur.LargeMaps {
 		c.noteLoaded(p, r.base, len(row))
 	}
-	if c.cache.noteRow(len(row)); len(row) > minSpilledWhole {
+	c.cache.noteRow(len(row))
+	if len(row) > minSpilledWhole {
 		c.cache.heavy.noteLoaded(p, len(row))
 		c.spillEntry(p, c.cachedLimit)
 	}

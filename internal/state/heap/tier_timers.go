@@ -49,7 +49,8 @@ func (c *core) loadDue(d *domain) {
 	if len(absent) > 0 {
 		c.cache.capped, c.cache.cutShort = true, false
 		c.fetchHashes(absent)
-		if c.cache.capped = false; c.cache.cutShort {
+		c.cache.capped = false
+		if c.cache.cutShort {
 			clear(d.loaded)
 		}
 		c.relocate(d)

@@ -86,7 +86,8 @@ func (t *timers) useTree(a *memory.Arena) bool {
 // removeFromTree removes the further timer with index i.
 func (t *timers) removeFromTree(i int, a *memory.Arena) {
 	t.tree(a).Remove(i, i+1)
-	if t.end--; t.end == sequence.Few {
+	t.end--
+	if t.end == sequence.Few {
 		t.tree(a).ToArray(sequence.Few)
 		t.inTree = false
 	}
@@ -180,7 +181,8 @@ func (t *timers) pop(a *memory.Arena) bool {
 		return true
 	}
 	t.next = t.more(a)[0]
-	if t.first++; t.first == t.end {
+	t.first++
+	if t.first == t.end {
 		t.release(a)
 	}
 	return true

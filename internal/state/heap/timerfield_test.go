@@ -60,7 +60,8 @@ func TestManyTimersUnderSnapshots(t *testing.T) {
 	if conversions < 5 || !field.inTree {
 		t.Errorf("the form has changed %d times, and inTree ends as %v", conversions, field.inTree)
 	}
-	if field.release(a); a.Live() != 0 {
+	field.release(a)
+	if a.Live() != 0 {
 		t.Errorf("%d bytes remain allocated", a.Live())
 	}
 	for _, thaw := range pending {

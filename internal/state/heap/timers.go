@@ -236,7 +236,8 @@ func (c *core) isDue(d *domain, to int64) bool {
 func (c *core) resolve(d *domain) {
 	d.entries = resize(d.entries, len(d.due))
 	d.gradual = c.timerSpans != 0 && c.arena.Live() > cachedArena && c.cache.tier == nil && c.prefetches()
-	if d.resumed = d.next; d.gradual {
+	d.resumed = d.next
+	if d.gradual {
 		return
 	}
 	for i := d.next; i < len(d.due); i++ {

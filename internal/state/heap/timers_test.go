@@ -445,7 +445,8 @@ func timerModel(t *testing.T, seed uint64, hash func(string) uint32, keys int) {
 		}()
 		t.Cleanup(func() { <-done })
 		return func() {
-			if <-done; err != nil {
+			<-done
+			if err != nil {
 				t.Fatalf("seed %d: snapshot: %v", seed, err)
 			}
 		}

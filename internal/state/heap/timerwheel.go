@@ -140,7 +140,8 @@ func (w *wheel) drain(s *slot, out []ref) (n int) {
 		out[n] = *w.chunks.ref(s.head, s.n)
 		n++
 		if s.n == 0 {
-			if s.head = w.chunks.release(s.head); s.head != 0 {
+			s.head = w.chunks.release(s.head)
+			if s.head != 0 {
 				s.n = chunkRefs
 			}
 		}

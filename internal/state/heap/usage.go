@@ -92,7 +92,8 @@ func (c *core) resampleUsage() {
 		u.next = 2 * held
 		c.reportUsage(0, 0)
 	}
-	if u.batches++; u.accounts != nil && u.batches%usageBatches == 0 {
+	u.batches++
+	if u.accounts != nil && u.batches%usageBatches == 0 {
 		c.reportTables()
 	}
 }

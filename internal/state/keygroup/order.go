@@ -120,12 +120,14 @@ func (o Order) AppendSortable(dst, key []byte) []byte {
 	}
 	for _, p := range o.parts {
 		var head []byte
-		switch head, key = p.cut(key); p.kind {
+		head, key = p.cut(key)
+		switch p.kind {
 		case bytesPart:
 			dst = append(dst, head...)
 		case stringPart:
 			for _, b := range head {
-				if dst = append(dst, b); b == 0 {
+				dst = append(dst, b)
+				if b == 0 {
 					dst = append(dst, 1)
 				}
 			}

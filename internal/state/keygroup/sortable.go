@@ -140,7 +140,8 @@ func appendEncodedString(dst, src []byte) (_, rest []byte) {
 	}
 	dst = binary.AppendUvarint(dst, uint64(length))
 	for i := 0; i < end; i++ {
-		if dst = append(dst, src[i]); src[i] == 0 {
+		dst = append(dst, src[i])
+		if src[i] == 0 {
 			i++
 		}
 	}

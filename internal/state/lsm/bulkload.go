@@ -87,7 +87,8 @@ func (l *bulkLoad) ensureWriter() error {
 // end finishes the current file, if there is one.
 func (l *bulkLoad) end() error {
 	w := l.w
-	if l.w = nil; w == nil {
+	l.w = nil
+	if w == nil {
 		return nil
 	}
 	return withDiskFullHint(w.Close())

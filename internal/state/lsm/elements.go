@@ -45,7 +45,8 @@ func (e *elements) open(it **pebble.Iterator, o *pebble.IterOptions) (err error)
 
 func (e *elements) Get(key []byte) ([]byte, error) {
 	if e.gets == filterGets {
-		if e.reportGets(); e.filters.wanted() != e.options.UseL6Filters {
+		e.reportGets()
+		if e.filters.wanted() != e.options.UseL6Filters {
 			if err := e.Idle(); err != nil {
 				return nil, err
 			}
@@ -58,7 +59,8 @@ func (e *elements) Get(key []byte) ([]byte, error) {
 	if err := e.open(&e.lookup, &e.options); err != nil {
 		return nil, err
 	}
-	if e.gets++; !e.lookup.SeekPrefixGE(key) {
+	e.gets++
+	if !e.lookup.SeekPrefixGE(key) {
 		return nil, e.lookup.Error()
 	}
 	e.hits++

@@ -45,7 +45,8 @@ func TestFetchTogether(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, slow := range []bool{true, false} {
-		if d.slowRead = time.Hour; slow {
+		d.slowRead = time.Hour
+		if slow {
 			d.slowRead = 0 // every read counts as slow
 		}
 		for range 20 {

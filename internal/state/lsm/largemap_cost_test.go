@@ -33,14 +33,16 @@ func TestCheckpointBytesFollowTheChange(t *testing.T) {
 		for _, n := range []int{10_000, 200_000} {
 			s, most := storeWithMap(t, b, n), int64(0)
 			for i := range 20 {
-				if s.changeEntry(i); i%10 == 9 {
+				s.changeEntry(i)
+				if i%10 == 9 {
 					for range 5 { // the key becomes cold
 						most = max(most, s.checkpoint().bytes)
 					}
 				}
 				most = max(most, s.checkpoint().bytes)
 			}
-			if t.Logf("%s, %d entries: at most %d bytes", b.name, n, most); most > 4<<10 {
+			t.Logf("%s, %d entries: at most %d bytes", b.name, n, most)
+			if most > 4<<10 {
 				t.Errorf("%s, %d entries: a checkpoint stores %d bytes", b.name, n, most)
 			}
 		}
@@ -55,7 +57,8 @@ func TestEvictionBytesFollowTheChange(t *testing.T) {
 			s.changeEntry(i)
 			written := s.tier.Elements().Uncommitted()
 			eachKey(s.Store, 1, 1000, func(int64) { s.job.check(s.n.Set(1)) })
-			if written += s.tier.evicted.bytes; written == 0 || written > 64 {
+			written += s.tier.evicted.bytes
+			if written == 0 || written > 64 {
 				t.Errorf("%d entries: a change and the eviction write %d bytes", n, written)
 			}
 		}

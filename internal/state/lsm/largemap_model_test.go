@@ -373,7 +373,8 @@ func TestLargeMapsMatchModel(t *testing.T) {
 					r.restart(b, parallelism)
 					for range 20 {
 						for range r.rng.IntN(10) {
-							if r.change(); r.rng.IntN(12) == 0 {
+							r.change()
+							if r.rng.IntN(12) == 0 {
 								r.fillCache()
 							}
 						}
@@ -387,7 +388,8 @@ func TestLargeMapsMatchModel(t *testing.T) {
 				}
 				r.stop()
 			}
-			if t.Log(patches); patches[wanted[i]] == 0 {
+			t.Log(patches)
+			if patches[wanted[i]] == 0 {
 				t.Errorf("no changes in %s: the case tests little", wanted[i])
 			}
 		})

@@ -151,7 +151,8 @@ func (s *mapStore) openTier(d *Disk, o *heap.Options, from []*mapSnapshot) {
 	}
 	var tier *Tier
 	var err error
-	if o.Filled = len(stored) > 0; o.Filled {
+	o.Filled = len(stored) > 0
+	if o.Filled {
 		tier, err = d.Reopen(s.job.t.Context(), "op", s.groups, stored)
 	} else {
 		tier, err = d.Tier("op")

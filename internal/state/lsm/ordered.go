@@ -57,13 +57,15 @@ func (s *orderedStore) Delete(key []byte) error {
 }
 
 func (s *orderedStore) begin(key []byte) {
-	if s.key = tagged(s.key[:0], key); s.changes == nil {
+	s.key = tagged(s.key[:0], key)
+	if s.changes == nil {
 		s.changes = s.tier.Change()
 	}
 }
 
 func (s *orderedStore) added(err error, valueBytes int) error {
-	if s.size += len(s.key) + valueBytes; err != nil || s.size < orderedBatch {
+	s.size += len(s.key) + valueBytes
+	if err != nil || s.size < orderedBatch {
 		return onDisk(err)
 	}
 	return s.commit()
@@ -71,7 +73,8 @@ func (s *orderedStore) added(err error, valueBytes int) error {
 
 func (s *orderedStore) commit() error {
 	changes := s.changes
-	if s.changes, s.size = nil, 0; changes == nil {
+	s.changes, s.size = nil, 0
+	if changes == nil {
 		return nil
 	}
 	return onDisk(changes.Commit())
@@ -133,7 +136,8 @@ type orderedCursor struct {
 }
 
 func (c *orderedCursor) Next() (key, value []byte, ok bool) {
-	if ok, c.move = c.move(), c.step; !ok {
+	ok, c.move = c.move(), c.step
+	if !ok {
 		return nil, nil, false
 	}
 	value, c.err = c.it.ValueAndErr()

@@ -198,7 +198,8 @@ func (m *merger) end() (err error) {
 
 func (m *merger) next() error {
 	r := m.over[0]
-	if m.over = m.over[1:]; len(r.row) == 0 {
+	m.over = m.over[1:]
+	if len(r.row) == 0 {
 		return nil
 	}
 	if heap.IsPatch(r.row) {

@@ -72,13 +72,15 @@ func useMap[K comparable, V any](h *history, m state.Map[K, V], key func(int) K,
 				entries = m.From(k)
 			}
 			for k, v := range entries {
-				if h.note(k, v); how%3 == 0 {
+				h.note(k, v)
+				if how%3 == 0 {
 					h.check(m.Remove(k))
 				}
 				if h.rng.IntN(4) == 0 {
 					step(depth + 1)
 				}
-				if left--; left < 0 {
+				left--
+				if left < 0 {
 					break
 				}
 			}
@@ -111,7 +113,8 @@ func useList[T any](h *history, l state.List[T], value func(int) T) func() {
 			h.check(l.AddAll(values...))
 		default:
 			for v := range l.All() {
-				if h.note(v); h.rng.IntN(50) == 0 {
+				h.note(v)
+				if h.rng.IntN(50) == 0 {
 					step(1)
 				}
 				if h.rng.IntN(300) == 0 {

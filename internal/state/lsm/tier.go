@@ -128,7 +128,8 @@ const maxMemTables = 4
 // awaitRoom waits until n more bytes may go to the memtable.
 func (t *Tier) awaitRoom(n int) error {
 	size := int(t.options.MemTableSize)
-	if t.added += n; t.added < size/2 {
+	t.added += n
+	if t.added < size/2 {
 		return t.health.err()
 	}
 	t.added = 0

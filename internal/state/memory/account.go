@@ -73,7 +73,8 @@ func (p *Pool) Usage() Usage {
 	load := func(op string) float64 { return min(float64(filled[op])/float64(max(tables[op], 1)), 1) }
 	needed := p.inUse
 	for _, op := range slices.SortedFunc(maps.Keys(tables), func(a, b string) int { return cmp.Compare(load(b), load(a)) }) {
-		if needed += tables[op] * 4 / 3; needed > p.budget {
+		needed += tables[op] * 4 / 3
+		if needed > p.budget {
 			u.Spent = max(u.Spent, int64(load(op)*float64(p.budget)))
 		}
 	}

@@ -128,7 +128,8 @@ func (a *Arena) OnFailure(f func(error)) { a.onFailure = f }
 // that interrupts a change of its state, because user code on the stack could recover a plain panic.
 func (a *Arena) Fail(err error) {
 	if a.failed == nil {
-		if a.failed = err; a.onFailure != nil {
+		a.failed = err
+		if a.onFailure != nil {
 			a.onFailure(err)
 		}
 	}
@@ -178,11 +179,13 @@ func (a *Arena) Alloc(n int) Handle {
 
 // refill replaces the unused rest with room for a block of the class.
 func (a *Arena) refill(class int, units uint32) {
-	if a.retireRest(); a.isSparse() {
+	a.retireRest()
+	if a.isSparse() {
 		if a.split(class) {
 			return
 		}
-		if a.sweepOnCredit(); a.split(class) {
+		a.sweepOnCredit()
+		if a.split(class) {
 			return
 		}
 	}
@@ -190,7 +193,8 @@ func (a *Arena) refill(class int, units uint32) {
 	if units = max(units, uint32(min(max(a.extent, firstBytes), chunkBytes)/unit)); a.extend(units) == nil {
 		return
 	}
-	if a.compact(); a.split(class) {
+	a.compact()
+	if a.split(class) {
 		return
 	}
 	if err := a.extend(units); err != nil {

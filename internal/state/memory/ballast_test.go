@@ -19,7 +19,8 @@ func TestBallast(t *testing.T) {
 		"GOMEMLIMIT":           {collector{frequentCycles, mb, 64 * mb}, 128 * mb, 2 * mb},
 	} {
 		b := Ballast{limit: c.limit}
-		if b.observe(c.collector); len(b.held) != c.want {
+		b.observe(c.collector)
+		if len(b.held) != c.want {
 			t.Errorf("%s: the ballast has %d bytes, want %d", name, len(b.held), c.want)
 		}
 	}
@@ -31,7 +32,8 @@ func TestBallastCountsCollectionsPerCheck(t *testing.T) {
 	c.live = 0
 	for range 3 {
 		c.cycles += frequentCycles / 2
-		if b.observe(c); b.held != nil {
+		b.observe(c)
+		if b.held != nil {
 			t.Fatal("rare collections have added up to a ballast")
 		}
 	}

@@ -26,7 +26,8 @@ func TestByteStringMovesBetweenInlineAndArena(t *testing.T) {
 		s.Close(a, s.Open(a)[1:]) // a part of itself
 		check("cutting", (string(long[:n]) + "x")[1:])
 	}
-	if s.Drop(a); a.Live() != 0 {
+	s.Drop(a)
+	if a.Live() != 0 {
 		t.Errorf("%d bytes remain allocated", a.Live())
 	}
 }

@@ -46,7 +46,8 @@ type sweeper struct {
 // hasShrunk reports whether a round should begin. The state that waits for a watermark shrinks and grows
 // with each watermark, and a round for each would visit every block.
 func (s *sweeper) hasShrunk(live uint64) bool {
-	if s.smallFor++; live == s.last {
+	s.smallFor++
+	if live == s.last {
 		s.smallFor += idleCalls
 	}
 	s.peak, s.last = max(s.peak, live), live
@@ -89,7 +90,8 @@ func (a *Arena) unlink(h Handle, class int) {
 		a.free[class] = l.next
 		return
 	}
-	if a.links(l.prev).next = l.next; l.next != 0 {
+	a.links(l.prev).next = l.next
+	if l.next != 0 {
 		a.links(l.next).prev = l.prev
 	}
 	if invariants.Enabled {
@@ -208,7 +210,8 @@ func (a *Arena) Tidy(limit int) {
 	for n := 0; a.scan > 0 && n < chunkUnits; n++ {
 		a.reclaim()
 	}
-	if a.releaseLarge(); s.owed == 0 {
+	a.releaseLarge()
+	if s.owed == 0 {
 		a.sweepOnCredit()
 	} else if a.scan == 0 {
 		n := min(s.owed, sweepRuns)

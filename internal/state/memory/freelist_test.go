@@ -49,7 +49,8 @@ func TestEmptiedArenaReturnsItsMemory(t *testing.T) {
 		a.Free(h)
 	}
 	full := pool.InUse()
-	if a.Tidy(0); pool.InUse() != full {
+	a.Tidy(0)
+	if pool.InUse() != full {
 		t.Error("memory was returned under a snapshot")
 	}
 	a.Thaw(v)

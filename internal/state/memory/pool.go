@@ -128,7 +128,8 @@ func (p *Pool) bestFit(size int, list func(*region) *runs) (best *region, off in
 	all := list(best)
 	f := &(*all)[at]
 	off = f.off
-	if f.off, f.n = f.off+size, f.n-size; f.n == 0 {
+	f.off, f.n = f.off+size, f.n-size
+	if f.n == 0 {
 		*all = slices.Delete(*all, at, at+1)
 	}
 	return best, off

@@ -70,7 +70,8 @@ func (b *Bounds) Within(prefix []byte) {
 func PrefixEnd(prefix []byte) []byte {
 	b := bytes.Clone(prefix)
 	for i := len(b) - 1; i >= 0; i-- {
-		if b[i]++; b[i] != 0 {
+		b[i]++
+		if b[i] != 0 {
 			return b[:i+1]
 		}
 	}

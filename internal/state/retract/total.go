@@ -95,14 +95,16 @@ func (t *Term) extend(x uint64) uint64 {
 func signOf(x uint64) uint64 { return uint64(int64(x) >> 63) }
 
 func (p *part) insert(x uint64) {
-	if p.n++; x == p.bound {
+	p.n++
+	if x == p.bound {
 		p.atBound++
 	}
 	if x <= p.bound {
 		return
 	}
 	i, _ := slices.BinarySearch(p.above, x)
-	if p.above = slices.Insert(p.above, i, x); len(p.above) <= keptNumbers {
+	p.above = slices.Insert(p.above, i, x)
+	if len(p.above) <= keptNumbers {
 		return
 	}
 	ties := 1
@@ -121,7 +123,8 @@ func (p *part) remove(x uint64) {
 			p.above = slices.Delete(p.above, i, i+1)
 		}
 	}
-	if p.n--; p.n == 0 {
+	p.n--
+	if p.n == 0 {
 		p.bound = 0
 	}
 }

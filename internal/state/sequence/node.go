@@ -146,7 +146,8 @@ func (t Tree) addSlot(n *node, i int) (slot unsafe.Pointer, sibling memory.Handl
 		}
 		sibling = t.newNode(n.height)
 		t.node(sibling).extend(n, keep, size)
-		if n.used = uint32(keep); i >= keep {
+		n.used = uint32(keep)
+		if i >= keep {
 			n, i = t.node(sibling), i-keep
 		}
 	}
@@ -167,7 +168,8 @@ func (t Tree) remove(h *memory.Handle, i, limit int) (removed int) {
 	k, within := n.locate(i)
 	c := &n.children()[k]
 	removed = t.remove(&c.block, within, limit)
-	if c.items -= uint32(removed); c.items == 0 {
+	c.items -= uint32(removed)
+	if c.items == 0 {
 		t.Arena.Free(c.block)
 		n.cut(k, k+1, childSize)
 	}

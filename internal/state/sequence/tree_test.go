@@ -14,7 +14,8 @@ func newTree(t *testing.T, size uintptr) Tree {
 	pool := memory.NewPool(0)
 	tree := Tree{new(memory.Handle), memory.NewArena(pool), size}
 	t.Cleanup(func() {
-		if tree.Free(); tree.Arena.Live() != 0 {
+		tree.Free()
+		if tree.Arena.Live() != 0 {
 			t.Errorf("%d bytes remain allocated", tree.Arena.Live())
 		}
 		tree.Arena.Close()
@@ -40,7 +41,8 @@ func compareWithSlice(t *testing.T, tree Tree) {
 			for item := range All(root, view, tree.Size) {
 				got = append(got, *value(item))
 			}
-			if tree.Arena.Thaw(view); !slices.Equal(got, want) {
+			tree.Arena.Thaw(view)
+			if !slices.Equal(got, want) {
 				t.Fatalf("the %d items of a snapshot differ from the %d at its barrier", len(got), len(want))
 			}
 		}
@@ -79,7 +81,8 @@ func compareWithSlice(t *testing.T, tree Tree) {
 	for _, thaw := range pending {
 		thaw()
 	}
-	if tree.Remove(0, len(want)); *tree.Root != 0 {
+	tree.Remove(0, len(want))
+	if *tree.Root != 0 {
 		t.Error("an empty tree has a root")
 	}
 }

@@ -46,7 +46,8 @@ func openChain(ctx context.Context, blobs storage.Blobs, dir string, files []Fil
 			return openFile(ctx, blobs, path.Join(dir, want.Name), want, whole)
 		},
 		func(_ File, f *FileReader, err error) error {
-			if c.files = append(c.files, f); err != nil || len(c.files) == 1 {
+			c.files = append(c.files, f)
+			if err != nil || len(c.files) == 1 {
 				return err
 			}
 			if !f.isDelta {

@@ -201,7 +201,8 @@ func (m *groupMerger) finishMap(i int, base *entryScanner) (err error) {
 	for _, patch := range slices.Backward(o.patches) {
 		err = cmp.Or(err, patches.Add(patch))
 	}
-	if m.beginPieces(&o.state); base != nil && err == nil {
+	m.beginPieces(&o.state)
+	if base != nil && err == nil {
 		err = base.elements(func(e Element) error { return m.addElement(patches.replace(e.Key, e.Encoded)) })
 	}
 	for _, c := range patches.changes {

@@ -74,7 +74,8 @@ func newSectionCursor(s mergedSection) sectionCursor {
 // advance moves to the next entry and verifies that its key sorts after the previous key.
 func (c *sectionCursor) advance() {
 	if c.n == c.head.Count {
-		if c.done = true; len(c.rest) > 0 {
+		c.done = true
+		if len(c.rest) > 0 {
 			c.err = malformed("%d trailing bytes after the last of %d entries", len(c.rest), c.head.Count)
 		}
 		return

@@ -198,7 +198,8 @@ func TestAFileAfterALargeFileIsNotHeld(t *testing.T) {
 		up := all.Begin(int64(id), blobs, path.Join("job", string(rune('a'+id))), true)
 		up.PackWith(packer)
 		f, err := up.PutAs(t.Context(), up.Name(), inPieces(make([]byte, c.size)))
-		if check(t, err); (f.Pack != "") != c.packed {
+		check(t, err)
+		if (f.Pack != "") != c.packed {
 			t.Errorf("checkpoint %d: got %+v, want packed %v", id, f, c.packed)
 		}
 	}

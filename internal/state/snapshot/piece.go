@@ -34,7 +34,8 @@ func (w *PieceWriter) Reset(emit func(piece []byte) error) {
 
 // Added records that n elements were appended to Buf.
 func (w *PieceWriter) Added(n int) {
-	if w.count += n; w.emit != nil && len(w.Buf) >= PieceBytes {
+	w.count += n
+	if w.emit != nil && len(w.Buf) >= PieceBytes {
 		_ = w.Flush() // The error is kept.
 	}
 }
@@ -73,7 +74,8 @@ type Element struct {
 // CutElement reads the first of some elements of the state, whose ItemSize must be set. The results alias
 // src. The error wraps ErrMalformed.
 func (st *State) CutElement(src []byte) (e Element, rest []byte, err error) {
-	if rest = src; st.TTL {
+	rest = src
+	if st.TTL {
 		if len(src) < accessTimeSize {
 			return e, nil, malformed("the time of an element is truncated")
 		}

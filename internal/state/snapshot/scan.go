@@ -218,7 +218,8 @@ func (s *Scanner) skipChunk() (bool, error) {
 		if len(s.ranges) == 0 || s.ranges[0].end-s.ranges[0].off < n-have {
 			return false, nil // decompressNext will report the error
 		}
-		if s.ranges[0].off += n - have; s.ranges[0].off == s.ranges[0].end {
+		s.ranges[0].off += n - have
+		if s.ranges[0].off == s.ranges[0].end {
 			s.ranges = s.ranges[1:]
 		}
 		n = have
@@ -312,7 +313,8 @@ func (s *Scanner) read(n int64) error {
 	}
 	// The read stops at the end of the range, because the bytes after it belong to no chunk of this
 	// scan.
-	if r.off += int64(len(b)); r.off == r.end {
+	r.off += int64(len(b))
+	if r.off == r.end {
 		s.ranges = s.ranges[1:]
 	}
 	s.stored = append(append(make([]byte, 0, int64(len(b))+have), s.stored...), b...)

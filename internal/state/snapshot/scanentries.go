@@ -17,7 +17,8 @@ type entryScanner struct {
 
 // nextKey reads the key and the size of the value of the next entry.
 func (s *entryScanner) nextKey() error {
-	if s.done = s.entries == s.head.Count; s.done {
+	s.done = s.entries == s.head.Count
+	if s.done {
 		if s.left > 0 {
 			return s.fail(malformed("%d trailing bytes after the last of %d entries", s.left, s.head.Count))
 		}
@@ -28,10 +29,12 @@ func (s *entryScanner) nextKey() error {
 		return err
 	}
 	k := hashedKey{keygroup.HashEncoded(key), key}
-	if s.entries++; s.entries > 1 && s.key.compare(k) >= 0 {
+	s.entries++
+	if s.entries > 1 && s.key.compare(k) >= 0 {
 		return s.fail(malformed("entry %d of %d is out of order", s.entries, s.head.Count))
 	}
-	if s.key = (hashedKey{k.hash, append(s.key.key[:0], key...)}); s.head.State.Kind != ChangedKeys {
+	s.key = (hashedKey{k.hash, append(s.key.key[:0], key...)})
+	if s.head.State.Kind != ChangedKeys {
 		s.valueBytes, err = s.itemSize(s.head.State.Format.Size)
 	}
 	return err

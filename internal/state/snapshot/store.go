@@ -193,7 +193,8 @@ func (m *Metadata) moveIn(ctx context.Context, limit int, read func(context.Cont
 			return read(ctx, o)
 		},
 		func(o Outside, content []byte, err error) error {
-			if errs = append(errs, err); err == nil {
+			errs = append(errs, err)
+			if err == nil {
 				*fields[o.Field] = content
 			}
 			return nil

@@ -285,7 +285,8 @@ func storeMetadata(t testing.TB, blobs storage.Blobs, c Compression, with *Metad
 	native := m.nativeFiles()
 	for i := range m.Files {
 		f, data := f, data
-		if f.Name = m.Files[i].Name; native[f.Name] {
+		f.Name = m.Files[i].Name
+		if native[f.Name] {
 			data = []byte("a table of a backend")
 			f.Size, f.CRC = int64(len(data)), checksum(data)
 		}

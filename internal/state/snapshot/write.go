@@ -119,7 +119,8 @@ func (w *sectionData) Write(p []byte) (int, error) {
 	g := w.group
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), g.chunkSize()-len(g.raw))
-		if g.raw, rest = append(g.raw, rest[:n]...), rest[n:]; len(g.raw) == g.chunkSize() {
+		g.raw, rest = append(g.raw, rest[:n]...), rest[n:]
+		if len(g.raw) == g.chunkSize() {
 			g.endChunk()
 		}
 	}

@@ -88,7 +88,8 @@ func (c *collection) Add(p unsafe.Pointer, piece []byte) {
 		c.noteWrite(r)
 		s.put(group, h.id, r)
 	}
-	if c.setHead(p, h); c.field.TTL {
+	c.setHead(p, h)
+	if c.field.TTL {
 		s.sweep.added += count
 	}
 }
@@ -128,13 +129,15 @@ func (c *collection) Replace(p unsafe.Pointer, old entry.Row, piece []byte) {
 	s, h := c.store, c.head(p)
 	before, _ := snapshot.OpenPiece(old.Piece)
 	after, _ := snapshot.OpenPiece(piece)
-	if c.noteWrite(old); after == 0 {
+	c.noteWrite(old)
+	if after == 0 {
 		s.floors[name{s.groupOf(p), h.id}].removed(old.Position)
 		s.remove(s.groupOf(p), h.id, old)
 	} else {
 		s.put(s.groupOf(p), h.id, entry.Row{Position: old.Position, Seq: old.Seq, Piece: piece})
 	}
-	if h.count += uint64(after - before); h.count == 0 {
+	h.count += uint64(after - before)
+	if h.count == 0 {
 		c.end(p, h.id)
 	} else if after != before {
 		c.setHead(p, h)
@@ -168,7 +171,8 @@ func (c *collection) Get(p unsafe.Pointer, position []byte) (entry.Row, bool) {
 	if id == 0 {
 		return entry.Row{}, false
 	}
-	if s.key = rowKey(s.key, s.groupOf(p), id, position); f.writes != c.writes || !bytes.Equal(f.key, s.key) {
+	s.key = rowKey(s.key, s.groupOf(p), id, position)
+	if f.writes != c.writes || !bytes.Equal(f.key, s.key) {
 		value, err := s.Table.Get(s.key)
 		s.Host.Check(err)
 		*f = lookup{append(f.key[:0], s.key...), append(f.value[:0], value...), c.writes}

@@ -61,7 +61,8 @@ func (s *Store) Sweep(n int, now int64) {
 		if w.in != nil {
 			n -= s.sweepRows(n, now)
 		} else if !s.nextOwner() {
-			if w.group, w.id = (w.group+1)%s.Groups.Len(), 0; w.group == 0 {
+			w.group, w.id = (w.group+1)%s.Groups.Len(), 0
+			if w.group == 0 {
 				return
 			}
 		}

@@ -39,7 +39,8 @@ func (h StoredHead) Export(w *snapshot.PieceWriter, scan ScanFunc, group int, st
 	err := scan(rowKey(nil, group, h.id, nil), func(key, value []byte) error {
 		r, err := parseRow(key, value)
 		count, elements := snapshot.OpenPiece(r.Piece)
-		if found += uint64(count); err == nil && len(tail) > 0 && x.labeled && len(elements) >= labeledKeyBytes {
+		found += uint64(count)
+		if err == nil && len(tail) > 0 && x.labeled && len(elements) >= labeledKeyBytes {
 			if label := int64(binary.LittleEndian.Uint64(elements)); label > math.MinInt64 {
 				tail, err = x.write(tail, label-1)
 			}
@@ -75,7 +76,8 @@ func (x *exporter) write(elements []byte, last int64) ([]byte, error) {
 			return elements, err
 		}
 		at := len(x.w.Buf)
-		if x.w.Buf = append(x.w.Buf, e.Encoded...); x.labeled {
+		x.w.Buf = append(x.w.Buf, e.Encoded...)
+		if x.labeled {
 			if labelOf(e) != x.label {
 				x.label, x.index = labelOf(e), 0
 			}

@@ -30,7 +30,8 @@ func (f *floor) added(position []byte) {
 		return
 	}
 	i, _ := slices.BinarySearch(f.early, string(position))
-	if f.early = slices.Insert(f.early, i, string(position)); len(f.early) > maxEarly {
+	f.early = slices.Insert(f.early, i, string(position))
+	if len(f.early) > maxEarly {
 		f.position, f.early = f.early[maxEarly], f.early[:maxEarly]
 	}
 }
@@ -67,7 +68,8 @@ func (s *Store) scanFromFloor(group int, id uint64, from, to []byte, fn func(ent
 		value, err := s.Table.Get(s.key)
 		s.Host.Check(err)
 		r, err := parseRow(s.key, value)
-		if s.Host.Check(err); !fn(r) {
+		s.Host.Check(err)
+		if !fn(r) {
 			return
 		}
 	}

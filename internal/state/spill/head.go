@@ -55,7 +55,8 @@ func (c *collection) setHead(p unsafe.Pointer, h head) {
 	a, block := s.Arena, s.block(p)
 	if had := s.Heads.Has(p); !had || !a.Writable(*block) {
 		own := a.Alloc(s.blockBytes())
-		if clear(s.headsIn(own, a.View())); had {
+		clear(s.headsIn(own, a.View()))
+		if had {
 			copy(s.headsIn(own, a.View()), s.headsIn(*block, a.View()))
 			a.Free(*block)
 		}
@@ -63,7 +64,8 @@ func (c *collection) setHead(p unsafe.Pointer, h head) {
 		*entry.Bits(p) |= s.Heads.Bit
 	}
 	heads := s.headsIn(*block, a.View())
-	if heads[c.slot] = h; h.id == 0 && !slices.ContainsFunc(heads, func(h head) bool { return h.id != 0 }) {
+	heads[c.slot] = h
+	if h.id == 0 && !slices.ContainsFunc(heads, func(h head) bool { return h.id != 0 }) {
 		s.freeHeads(p, a)
 	}
 }

@@ -52,7 +52,8 @@ func (r *rows) Next() bool {
 	r.writes = c.writes
 	for r.start.id != 0 && c.head(r.p).id == r.start.id && (r.next < len(r.copies) || r.readPage()) {
 		r.row = r.copies[r.next]
-		if r.next++; !r.stale {
+		r.next++
+		if !r.stale {
 			return true
 		}
 		if now, ok := c.Get(r.p, r.row.Position); ok && now.Seq == r.row.Seq {
@@ -67,7 +68,8 @@ func (r *rows) Next() bool {
 // readPage reads the next page and reports whether it has a row.
 func (r *rows) readPage() bool {
 	want := r.want
-	if r.copies, r.bytes, r.next, r.stale, r.want = r.copies[:0], r.bytes[:0], 0, false, 0; want == 0 {
+	r.copies, r.bytes, r.next, r.stale, r.want = r.copies[:0], r.bytes[:0], 0, false, 0
+	if want == 0 {
 		return false
 	}
 	s := r.c.store

@@ -151,7 +151,8 @@ func (s *Store) wrote(err error) {
 
 // scan calls fn with a range of the rows of a collection until fn returns false. fn must not use the table.
 func (s *Store) scan(group int, id uint64, from, to []byte, fn func(entry.Row) bool) {
-	if s.key, s.end = rowKey(s.key, group, id, from), rowKey(s.end, group, id, to); to == nil {
+	s.key, s.end = rowKey(s.key, group, id, from), rowKey(s.end, group, id, to)
+	if to == nil {
 		s.end = rowKey(s.end, group, id+1, nil)
 	} else if string(to) <= string(from) {
 		return

@@ -330,7 +330,8 @@ type ending struct {
 }
 
 func (e ending) Err() error {
-	if *e.asked++; *e.asked > 1 {
+	*e.asked++
+	if *e.asked > 1 {
 		return context.Canceled
 	}
 	return nil

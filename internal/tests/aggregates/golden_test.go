@@ -67,7 +67,8 @@ func wantFinalResults(t *testing.T, path string, mode stream.RuntimeMode) {
 	optional := map[bid]bool{a7: true, statsNote("a", stats{2, 6, []bid{a7}}): true, topNote("a", []bid{a7, a5}): true}
 	counts := map[bid]int{}
 	for _, b := range out.Values() {
-		if counts[b]++; optional[b] && (b != a7 || counts[b] == 2) {
+		counts[b]++
+		if optional[b] && (b != a7 || counts[b] == 2) {
 			want, optional[b] = append(want, b), false
 		}
 	}

@@ -73,7 +73,8 @@ func TestPartitionedJobSurvivesCrashes(t *testing.T) {
 	got := streamtest.Survives(t, func(j *stream.Job) bids {
 		return consume(stream.ToOne(consume(byAmount(stream.FromSlice(j, "in", in)))))
 	}, streamtest.Parallelism(3), streamtest.AtRecord(900).Then(2))
-	if slices.SortFunc(got, byPrice); !slices.Equal(got, in) {
+	slices.SortFunc(got, byPrice)
+	if !slices.Equal(got, in) {
 		t.Errorf("got %d records that differ from the %d of the input", len(got), len(in))
 	}
 }

@@ -81,7 +81,8 @@ func addTwins[Acc, Out any](w *twins, in bids, name string, a agg.Aggregator[bid
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			for _, b := range batch {
-				if w.output[i] = append(w.output[i], fmt.Sprint(name, b)); w.onResult != nil {
+				w.output[i] = append(w.output[i], fmt.Sprint(name, b))
+				if w.onResult != nil {
 					w.onResult()
 				}
 			}
@@ -120,7 +121,8 @@ func (w *twins) skewed(r *rand.Rand, start int64, n int) (items []jobtest.Item[b
 		if w.diverts && i%3000 == 2999 {
 			b.Price = badPrice
 		}
-		if items = append(items, jobtest.R(b, at)); i > n/2 && r.IntN(200) == 0 {
+		items = append(items, jobtest.R(b, at))
+		if i > n/2 && r.IntN(200) == 0 {
 			items = append(items, jobtest.WM[bid](now-3))
 		}
 	}
@@ -179,7 +181,8 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 			defer w.wantSameOutput(t)
 			if seed%9 == 0 { // These windows are tumbling, so they merge only partial aggregates.
 				before := w.merges[1].Load() - w.merges[0].Load()
-				if runOnTestHost(t, path, build); w.merges[1].Load()-w.merges[0].Load() <= before {
+				runOnTestHost(t, path, build)
+				if w.merges[1].Load()-w.merges[0].Load() <= before {
 					t.Error("no partial aggregate was merged")
 				}
 				return
@@ -202,7 +205,8 @@ func TestRecordsOfAFormerlyIdleProducerAreLate(t *testing.T) {
 	const n = 6000
 	fired, arrived, outputs := jobtest.NewGate(), jobtest.NewGate(), 0
 	w := &twins{windows: window.Tumbling(time.Second), onResult: func() {
-		switch outputs++; outputs {
+		outputs++
+		switch outputs {
 		case 4:
 			fired.Open()
 		case 4 + 4*n:

@@ -152,7 +152,8 @@ func TestPredicateEndsTheRetries(t *testing.T) {
 func TestJ07TimeoutRacingWithRetryOrLateCompletion(t *testing.T) {
 	calls := map[int64]int{}
 	h, failures := withFailures(t, func(ctx context.Context, v int64) (int64, error) {
-		if calls[v]++; v == 1 {
+		calls[v]++
+		if v == 1 {
 			return 0, errTransient
 		}
 		err := streamtest.Sleep(context.WithoutCancel(ctx), time.Duration(v)*ms)
@@ -243,7 +244,8 @@ func TestSnapshotHoldsUnfinishedCallsAndUnsentResults(t *testing.T) {
 	h.Rescale(3).Rescale(2).AdvanceClock(time.Second)
 	var got []int64
 	for _, r := range h.TakeRecords() {
-		if got = append(got, r.Value); r.Time.UnixMilli() != 1000+r.Value {
+		got = append(got, r.Value)
+		if r.Time.UnixMilli() != 1000+r.Value {
 			t.Errorf("record %d has the event time %d", r.Value, r.Time.UnixMilli())
 		}
 	}

@@ -51,7 +51,8 @@ func modelOutcome(v int64) string {
 	var now time.Duration
 	for attempt := 1; ; attempt++ {
 		d, err := behavior(v, attempt)
-		switch now += d; {
+		now += d
+		switch {
 		case now >= modelTimeout:
 			return fmt.Sprint("timeout ", attempt)
 		case err == nil:
@@ -59,7 +60,8 @@ func modelOutcome(v int64) string {
 		case errors.Is(err, errPermanent) || attempt == modelAttempts:
 			return fmt.Sprint(err, " ", attempt)
 		}
-		if now += modelDelay << (attempt - 1); now >= modelTimeout {
+		now += modelDelay << (attempt - 1)
+		if now >= modelTimeout {
 			return fmt.Sprint("timeout ", attempt)
 		}
 	}
@@ -179,7 +181,8 @@ func runModel(t *testing.T, seed uint64) {
 	s.check(first, first+100, limit*widest)
 	var results []int64
 	for _, record := range h.TakeRecords() {
-		if results = append(results, record.Value); record.Time.UnixMilli() != record.Value {
+		results = append(results, record.Value)
+		if record.Time.UnixMilli() != record.Value {
 			t.Errorf("record %d has the event time %d", record.Value, record.Time.UnixMilli())
 		}
 	}

@@ -107,7 +107,8 @@ func runOrderModel(t *testing.T, seed uint64) {
 	var results, wantFailed, gotFailed []int64
 	for i := range int64(100) {
 		v := 10*i + r.Int64N(6)
-		if h.PushAt(time.UnixMilli(v), v); modelOutcome(v) == "result" {
+		h.PushAt(time.UnixMilli(v), v)
+		if modelOutcome(v) == "result" {
 			results = append(results, v)
 		} else {
 			wantFailed = append(wantFailed, v)
@@ -118,7 +119,8 @@ func runOrderModel(t *testing.T, seed uint64) {
 		case n < 9:
 			h.AdvanceClock(time.Duration(r.IntN(60)) * ms)
 		case n == 9:
-			if parallelism = max(parallelism/2, 1); form != mergedSubtasks {
+			parallelism = max(parallelism/2, 1)
+			if form != mergedSubtasks {
 				parallelism = 1 + r.IntN(5)
 			}
 			called = [10]int64{}

@@ -40,7 +40,8 @@ func requireSeventhsDiverted(t *testing.T, cause error, build func(*stream.Job) 
 		want[n] = -want[n]
 	}
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		t.Errorf("got %d records, want %d; they begin with %v", len(got), len(want), got[:min(len(got), 10)])
 	}
 }
@@ -72,7 +73,8 @@ func TestFailuresOfTimestamps(t *testing.T) {
 func requireOutput(t *testing.T, want []int64, build func(*stream.Job) numbers) {
 	t.Helper()
 	got := streamtest.Run(t, func(j *stream.Job) numbers { return withFailures(build(j), errBad) }, streamtest.Parallelism(1))
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -145,7 +147,8 @@ func TestOnlyOwnFailuresAreDiverted(t *testing.T) {
 			calls := 0
 			return operators["KeyBy"](s, func(n int64) error {
 				if n == poison {
-					if calls++; calls == 1 {
+					calls++
+					if calls == 1 {
 						return errBad
 					}
 				}
@@ -185,7 +188,8 @@ func TestLimit(t *testing.T) {
 	}
 	requireHeadline(t, divertAll(5000, stream.MaxBadRecordsPerHour(4999)), "more than 4999")
 	err := divertAll(1001)
-	if requireHeadline(t, err, "more than 1000 bad records", "bad-records.op.max-per-hour", "bad number"); !errors.Is(err, connector.ErrFatal) {
+	requireHeadline(t, err, "more than 1000 bad records", "bad-records.op.max-per-hour", "bad number")
+	if !errors.Is(err, connector.ErrFatal) {
 		t.Errorf("the job would restart after %v", err)
 	}
 }

@@ -128,7 +128,8 @@ func TestKeyIsNotAdvisedInVain(t *testing.T) {
 					continue // See TestFunctionRecoversThePanicOfItsReduction.
 				}
 				err := run(t, func(j *stream.Job) { discard(build(read(j, 6))) }, opts...)
-				if requireHeadline(t, err, remedy); strings.Contains(err.Error(), "bad-records.op.dir") {
+				requireHeadline(t, err, remedy)
+				if strings.Contains(err.Error(), "bad-records.op.dir") {
 					t.Errorf("%s, job %d: %v", remedy, i, err)
 				}
 			}

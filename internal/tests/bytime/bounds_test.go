@@ -40,7 +40,8 @@ func TestUsualKeysNeedNoEntry(t *testing.T) {
 		s := newSubtask(t, add, false)
 		for step := range int64(50) {
 			s.push(false, uniqueKeys(step))
-			if s.advance(step - 5); s.entries() > 0 {
+			s.advance(step - 5)
+			if s.entries() > 0 {
 				t.Fatalf("%s: the store has %d keys in step %d", name, s.entries(), step)
 			}
 		}
@@ -67,7 +68,8 @@ func TestEarlyRecordsDoNotKeepALogAlive(t *testing.T) {
 		if name == "join" {
 			s.push(true, early)
 		}
-		if s.advance(future); len(s.results) != len(early) {
+		s.advance(future)
+		if len(s.results) != len(early) {
 			t.Errorf("%s: %d of the %d early records have a result", name, len(s.results), len(early))
 		}
 	}
@@ -77,7 +79,8 @@ func TestRestoredFutureWindowLeavesTablesInUse(t *testing.T) {
 	s := newSubtask(t, tumbling(10*ms), false)
 	s.push(false, []rec{{Key: "early", At: 1_000_000}})
 	s.restart(false)
-	if s.push(false, uniqueKeys(0)); s.entries() != 1 {
+	s.push(false, uniqueKeys(0))
+	if s.entries() != 1 {
 		t.Errorf("the store has %d keys, want only the restored one", s.entries())
 	}
 }
@@ -99,7 +102,8 @@ func TestSnapshotDoesNotCopyTheRecordsOfAHotKey(t *testing.T) {
 	s := newSubtask(t, matching(pattern.Begin("a", is(0))), false)
 	batch := slices.Repeat([]rec{{Key: "hot", Text: strings.Repeat("x", 4000)}}, 500)
 	for step := range 20 {
-		if s.push(false, batch); step == 9 {
+		s.push(false, batch)
+		if step == 9 {
 			s.restart(false)
 		}
 	}
@@ -205,7 +209,8 @@ func TestSnapshotOfEmptyAccumulatorsSurvivesACollection(t *testing.T) {
 		part.Keyed.Release()
 	}
 	s.restart(false)
-	if s.advance(1); len(s.results) != keys {
+	s.advance(1)
+	if len(s.results) != keys {
 		t.Errorf("%d of %d keys have a result", len(s.results), keys)
 	}
 }

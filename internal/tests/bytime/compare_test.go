@@ -128,7 +128,8 @@ func compare(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshot
 			got.step(wm, 1+w.IntN(40))
 		case k < 93:
 			before := len(got.results)
-			if got.advance(wm); !slices.IsSortedFunc(got.results[before:], func(a, b result) int { return cmp.Compare(a.at, b.at) }) {
+			got.advance(wm)
+			if !slices.IsSortedFunc(got.results[before:], func(a, b result) int { return cmp.Compare(a.at, b.at) }) {
 				t.Fatalf("the results of an advance are not in time order: %v", got.results[before:])
 			}
 		case k < 96:

@@ -61,7 +61,8 @@ func newSubtask(t testing.TB, add operatorOf, storeOnly bool) *subtask {
 	s := &subtask{t: t, factory: node.Body.(stage.Factory), storeOnly: storeOnly, pool: memory.NewPool(0), metrics: new(stage.Metrics)}
 	s.open(nil)
 	t.Cleanup(func() {
-		if check(t, s.op.Close()); !t.Failed() && s.pool.InUse() != 0 {
+		check(t, s.op.Close())
+		if !t.Failed() && s.pool.InUse() != 0 {
 			t.Errorf("%d bytes are in use after Close", s.pool.InUse())
 		}
 		check(t, s.pool.Close())

@@ -80,7 +80,8 @@ func (c change) test(t *testing.T, result string, backend stream.StateBackend) {
 	if log := r.log.String(); resultIn(log) != result || !strings.Contains(log, c.message) {
 		t.Errorf("want %s with %q, got the log:\n%s", result, c.message, log)
 	}
-	if r.log.Reset(); backend == stream.LSM {
+	r.log.Reset()
+	if backend == stream.LSM {
 		r.Rescale(2)
 	}
 	r.play(after)

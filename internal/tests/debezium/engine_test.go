@@ -162,7 +162,8 @@ func read[V any](p *pipeline, source *kafka.TopicSource[connector.Upsert[key, V]
 		runner.WithLogger(slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))))
 	rows = map[int]V{}
 	for _, u := range out.Values() {
-		if delete(rows, u.Key.ID); u.Value != nil {
+		delete(rows, u.Key.ID)
+		if u.Value != nil {
 			rows[u.Key.ID] = *u.Value
 		}
 	}

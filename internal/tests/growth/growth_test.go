@@ -137,7 +137,8 @@ func expectLinear(t *testing.T, s setup, build pipeline, o order) {
 		runtime.GC()
 		small, large := cost(s.n), cost(10*s.n)
 		ratio := float64(large) / float64(small)
-		if t.Logf("%d records take %v, and %d take %v: %.0f times as much", s.n, small, 10*s.n, large, ratio); ratio <= s.maxRatio {
+		t.Logf("%d records take %v, and %d take %v: %.0f times as much", s.n, small, 10*s.n, large, ratio)
+		if ratio <= s.maxRatio {
 			return
 		}
 	}
@@ -169,7 +170,8 @@ func script(o order, n int64, padding string) []jobtest.Item[event] {
 		case reversed:
 			e.I = n - 1 - i
 		}
-		switch items = append(items, jobtest.R(e, e.millis())); {
+		items = append(items, jobtest.R(e, e.millis()))
+		switch {
 		case i%100 != 99 || o == late:
 		case o == live:
 			items = append(items, jobtest.WM[event](e.millis()))
@@ -209,7 +211,8 @@ func runJob(t *testing.T, s setup, build pipeline, o order, n int64) time.Durati
 	if s.memory > 0 {
 		options.StateBackend, options.LSMMemory, options.LSMDir = embedded.LSM, s.memory, t.TempDir()
 	}
-	if options.RuntimeMode = stream.Streaming; o == batch {
+	options.RuntimeMode = stream.Streaming
+	if o == batch {
 		options.RuntimeMode = stream.Batch
 	}
 	m := &meter{t: t}
@@ -228,7 +231,8 @@ func runClocked(t *testing.T, build pipeline, n int64) time.Duration {
 	for i := range n {
 		e := event{I: i, N: n}
 		h.Push(e)
-		if h.AdvanceClock(step); i%100 == 99 {
+		h.AdvanceClock(step)
+		if i%100 == 99 {
 			h.Watermark(e.time())
 		}
 	}

@@ -31,7 +31,8 @@ func TestLargeMapBesideOtherMapsInOneBatch(t *testing.T) {
 	var want []int64
 	for i := range int64(80_000) {
 		in = append(in, shelfItem{0, i % 40_000}, shelfItem{1 + i%30_000, i})
-		if want = append(want, 1+i/40_000, 1); i%7 == 0 {
+		want = append(want, 1+i/40_000, 1)
+		if i%7 == 0 {
 			in = append(in, shelfItem{1 + (i+1)%30_000, -1})
 		}
 	}

@@ -18,7 +18,8 @@ func TestGoldenJoinsResume(t *testing.T) {
 		for i := range int64(64) {
 			v := r([]string{"a", "v"}[i*i/7%2], 10+i/2-i*5%4)
 			v.Key, v.Name = i*i/5%4, v.Name+string(rune('a'+i%26))
-			if items = append(items, jobtest.R(v, v.At)); i%8 == 7 {
+			items = append(items, jobtest.R(v, v.At))
+			if i%8 == 7 {
 				items = append(items, jobtest.WM[rec](6+i/2))
 			}
 			if i == 36 {

@@ -75,7 +75,8 @@ func (d *driver) step(newest int64) {
 	}
 	more, err := d.op.Advance(d.target, 1)
 	check(d.t, err)
-	if check(d.t, d.op.Flush()); !more {
+	check(d.t, d.op.Flush())
+	if !more {
 		d.sent = d.target
 	}
 }
@@ -115,7 +116,8 @@ func TestRecordsDuringAnAdvance(t *testing.T) {
 			d.step(wm)
 		}
 		slices.Sort(want)
-		if slices.Sort(d.results); !slices.Equal(d.results, want) {
+		slices.Sort(d.results)
+		if !slices.Equal(d.results, want) {
 			t.Errorf("got %q, want %q", d.results, want)
 		}
 	})

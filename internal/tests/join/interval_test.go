@@ -95,7 +95,8 @@ func TestC22LateRecordStaysLateAfterARestore(t *testing.T) {
 	h.Rescale(3)
 	h.PushSecond(r("b", 3))
 	h.End()
-	if expect(t, h); h.Late() != 1 {
+	expect(t, h)
+	if h.Late() != 1 {
 		t.Errorf("%d late records, want 1", h.Late())
 	}
 }
@@ -119,7 +120,8 @@ func TestWindowAfterAnIntervalJoin(t *testing.T) {
 	h.Watermark(at(9))
 	h.PushSecond(r("b", 9)) // Its result is at the watermark, which has closed the window.
 	h.End()
-	if expect(t, h, "results @1 @19"); h.Late() != 1 {
+	expect(t, h, "results @1 @19")
+	if h.Late() != 1 {
 		t.Errorf("%d late records, want 1", h.Late())
 	}
 }

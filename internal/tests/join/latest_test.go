@@ -173,7 +173,8 @@ func (m *latestModel) record(a rec) {
 }
 
 func (m *latestModel) value(b rec) {
-	if delete(m.values, b.Key); !b.deleted() {
+	delete(m.values, b.Key)
+	if !b.deleted() {
 		m.values[b.Key] = arrived{b, m.now}
 		m.release(&b, func(a arrived) bool { return a.Key == b.Key })
 	}

@@ -55,7 +55,8 @@ func compareWithModel(t *testing.T, rng *rand.Rand, join joiner, states []string
 		}
 		got := take(h)
 		slices.Sort(got)
-		if slices.Sort(want); !slices.Equal(got, want) {
+		slices.Sort(want)
+		if !slices.Equal(got, want) {
 			t.Fatalf("step %d at the watermark %d: got %q, want %q", step, wm, got, want)
 		}
 		if step%50 == 0 {
@@ -118,7 +119,8 @@ func (m *intervalModel) advance(_, to int64) (results []string) {
 		if v.expired || v.due > to {
 			continue
 		}
-		if v.expired = true; m.outer[v.input] && !v.matched {
+		v.expired = true
+		if m.outer[v.input] && !v.matched {
 			var pair [2]*rec
 			pair[v.input] = &v.rec
 			results = append(results, timed(full(pair[0], pair[1]), v.due))

@@ -28,7 +28,8 @@ import (
 type stamper struct{}
 
 func (stamper) Process(ctx *stream.Ctx[stream.NoKey, string], s string) error {
-	if s = timed(s, ctx.Millis()); ctx.Millis() <= ctx.Watermark() {
+	s = timed(s, ctx.Millis())
+	if ctx.Millis() <= ctx.Watermark() {
 		s += " late"
 	}
 	ctx.Emit(s)

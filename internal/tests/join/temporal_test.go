@@ -41,7 +41,8 @@ func TestInnerTemporalJoinCountsUnmatchedRecords(t *testing.T) {
 	h.Push(r("a", 1), r("a", 1e12))
 	h.PushSecond(r("v", 2))
 	h.End()
-	if h.Expect("a1000000000000+v2"); h.Counter("recordsUnmatched") != 1 {
+	h.Expect("a1000000000000+v2")
+	if h.Counter("recordsUnmatched") != 1 {
 		t.Errorf("%d unmatched records, want 1", h.Counter("recordsUnmatched"))
 	}
 }
@@ -59,7 +60,8 @@ func TestLateVersionAppliesToLaterRecords(t *testing.T) {
 	h.Watermark(at(20))
 	h.PushSecond(r("v", 11)) // It is from before the deletion.
 	h.Push(r("a", 20))
-	if expect(t, h, "a20+- @20"); h.Late() != 4 {
+	expect(t, h, "a20+- @20")
+	if h.Late() != 4 {
 		t.Errorf("%d late records, want 4", h.Late())
 	}
 }

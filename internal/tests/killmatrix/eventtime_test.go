@@ -92,7 +92,8 @@ func newTimedRun(t *testing.T, args ...string) *timedRun {
 		"-in", r.names.in, "-numbered", r.names.numbered, "-totals", r.names.totals, "-parallelism", "3", "-interval", "500ms")...)
 	for started := false; !started; r.feedFor(feedEvery) {
 		e := r.process.within(time.Millisecond)
-		if started = e.kind == "completed"; e.kind == "exited" {
+		started = e.kind == "completed"
+		if e.kind == "exited" {
 			t.Fatalf("the job has ended\n%s", r.process.tail())
 		}
 	}

@@ -148,7 +148,8 @@ func (f *flinkCluster) call(method, path string, request, response any) error {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		err = client.Call(ctx, method, path, request, &response)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return nil
 		}
 		errs = append(errs, err)

@@ -76,7 +76,8 @@ func steadyCheckpointSize(t *testing.T, dir string, stateSize int64) int64 {
 			known[name] = true
 			whole += f.Size
 		}
-		if last = m; !exists(filepath.Join(dir, "filled")) {
+		last = m
+		if !exists(filepath.Join(dir, "filled")) {
 			continue
 		}
 		if sizes = append(sizes, written); len(sizes) > skipped && whole < stateSize {

@@ -29,7 +29,8 @@ type tableInput struct {
 }
 
 func (in tableInput) must(err error) {
-	if in.Helper(); err != nil {
+	in.Helper()
+	if err != nil {
 		in.Fatal(err)
 	}
 }

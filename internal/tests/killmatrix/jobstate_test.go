@@ -175,7 +175,8 @@ func (h *history) add(n int64) error {
 	if !slices.Equal(slices.Collect(h.recent.Values()), want) || !slices.Equal(round, want[len(want)-int(n%kept):]) {
 		return errors.Join(fmt.Errorf("%w: the history before the number %d is wrong", connector.ErrFatal, n), err, h.recent.Err())
 	}
-	if err = errors.Join(h.recent.Put(n, text(n)), h.recent.Remove(n-kept), h.round.Add(text(n))); n%kept == kept-1 {
+	err = errors.Join(h.recent.Put(n, text(n)), h.recent.Remove(n-kept), h.round.Add(text(n)))
+	if n%kept == kept-1 {
 		return errors.Join(err, h.round.Clear())
 	}
 	return err

@@ -177,7 +177,8 @@ func (c *campaign) pause(b killCase) *process {
 		case "paused":
 			return p
 		case "completed":
-			if completed++; completed == 1 && b.nudge != 0 {
+			completed++
+			if completed == 1 && b.nudge != 0 {
 				p.signal(b.nudge)
 			}
 			if completed == tries && point != "" {

@@ -28,7 +28,8 @@ func checkNumbered(readings []reading, got []numbered) (faults []fault) {
 			faults = append(faults, fault{"changed", g})
 			continue
 		}
-		if seen[i]++; seen[i] > 1 {
+		seen[i]++
+		if seen[i] > 1 {
 			faults = append(faults, fault{"duplicated", g})
 		}
 		numbers[g.Reading.Key] = append(numbers[g.Reading.Key], g.Number)

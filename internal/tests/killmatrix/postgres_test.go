@@ -42,7 +42,8 @@ func newTableOutput(c *campaign) output {
 	o := tableOutput{campaign: c, url: urlOf("url", "postgres")}
 	o.exec("CREATE DATABASE " + pgx.Identifier{c.names.numbered}.Sanitize())
 	o.url = urlOf("url", c.names.numbered)
-	if o.jobURL = o.url; *pooled {
+	o.jobURL = o.url
+	if *pooled {
 		o.jobURL = urlOf("pool-url", c.names.numbered)
 		o.runNeighbors()
 	}

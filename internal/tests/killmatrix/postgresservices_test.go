@@ -88,7 +88,8 @@ func TestReplicaIsPromoted(t *testing.T) {
 			p := c.start("")
 			runUntil := func(what string, limit time.Duration, condition func() bool) {
 				for began := time.Now(); !condition(); backoff.Sleep(t.Context(), 200*time.Millisecond) {
-					if drain(p); time.Since(began) > limit {
+					drain(p)
+					if time.Since(began) > limit {
 						t.Fatalf("waited %v for %s\n%s", limit, what, p.tail())
 					}
 				}

@@ -119,7 +119,8 @@ func (l life) within(t *testing.T, limit int64) {
 		t.Fatalf("%s: %v\n%s", text, err, out)
 	}
 	peak := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss << 10
-	if t.Logf("%s: %d MiB in %.1f s", l.End, peak/mib, time.Since(began).Seconds()); peak > limit {
+	t.Logf("%s: %d MiB in %.1f s", l.End, peak/mib, time.Since(began).Seconds())
+	if peak > limit {
 		t.Errorf("the process has taken %d MiB, more than %d MiB: %s", peak/mib, limit/mib, text)
 	}
 }

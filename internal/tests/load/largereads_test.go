@@ -80,7 +80,8 @@ func TestReadOfALargeValueNeedsLittleMemory(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		expect.ErrorIs(t, errors.Join(err, response.Body.Close()), nil)
 		allocated := after.TotalAlloc - before.TotalAlloc
-		if t.Logf("%s: allocated %d bytes", backend, allocated); n < size || allocated > 5*size {
+		t.Logf("%s: allocated %d bytes", backend, allocated)
+		if n < size || allocated > 5*size {
 			t.Errorf("%s: the response has the status %d and %d bytes", backend, response.StatusCode, n)
 		}
 		s.Cancel()
@@ -96,7 +97,8 @@ func TestHugeErrorOfAFunctionIsBounded(t *testing.T) {
 	if err == nil {
 		err = h.Wait()
 	}
-	if expect.ErrorIs(t, err, huge); len(err.Error()) > 10_000 || log.Len() > 50_000 {
+	expect.ErrorIs(t, err, huge)
+	if len(err.Error()) > 10_000 || log.Len() > 50_000 {
 		t.Errorf("the error has %d bytes, and the log %d", len(err.Error()), log.Len())
 	}
 }

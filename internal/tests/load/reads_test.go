@@ -97,7 +97,8 @@ type history struct {
 }
 
 func (h *history) Process(ctx *stream.Ctx[int, int], e event) error {
-	if ctx.Emit(e.N); e.N < 0 {
+	ctx.Emit(e.N)
+	if e.N < 0 {
 		return errors.Join(h.last.Clear(), h.count.Clear(), h.all.Clear(), h.names.Clear())
 	}
 	name := strconv.Itoa(e.N)
@@ -120,7 +121,8 @@ func TestReadsEqualAModelAcrossRescaling(t *testing.T) {
 		for _, parallelism := range []int{2, 3, 3} {
 			for range perRun {
 				e := event{rng.IntN(keys) * rng.IntN(2), rng.IntN(5000)} // The collections of key 0 spill.
-				if model[e.Key] = append(model[e.Key], e.N); e.Key > 0 && e.N%5 == 0 {
+				model[e.Key] = append(model[e.Key], e.N)
+				if e.Key > 0 && e.N%5 == 0 {
 					e.N, model[e.Key] = -1, nil
 				}
 				in.Push(e)

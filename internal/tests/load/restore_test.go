@@ -56,7 +56,8 @@ func TestAddedViewAnswersOnlyWithAllRows(t *testing.T) {
 	job := streamtest.Start(t, func(j *stream.Job) numbers {
 		s := in.Stream(j, "in")
 		latest := table.Latest(stream.KeyBy(s, func(n int) int { return n }), "latest")
-		if table.Serve(latest, "old", nil); added {
+		table.Serve(latest, "old", nil)
+		if added {
 			table.Serve(latest, "new", view)
 		}
 		return stream.Filter(s, func(int) bool { return false })

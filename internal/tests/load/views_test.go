@@ -121,7 +121,8 @@ func scanGoods(t *testing.T, view *goods, r goodRange) (found []good) {
 	rows, err := view.Scan(t.Context(), r)
 	check(t, err)
 	for _, row := range rows {
-		if found = append(found, row.Value); row.Key != row.Value.At {
+		found = append(found, row.Value)
+		if row.Key != row.Value.At {
 			t.Fatalf("key %v has the row %v", row.Key, row.Value)
 		}
 	}
@@ -136,12 +137,14 @@ func TestScansEqualAModelAcrossRescaling(t *testing.T) {
 			var batch []good
 			for range rng.IntN(150) {
 				g := good{randomPlace(rng), strings.Repeat("x", rng.IntN(3))}
-				if model[g.At] = g; g.Name == "" {
+				model[g.At] = g
+				if g.Name == "" {
 					delete(model, g.At)
 				}
 				batch = append(batch, g)
 			}
-			if h.Push(batch); round%4 == 3 {
+			h.Push(batch)
+			if round%4 == 3 {
 				h.Rescale(1 + rng.IntN(4))
 			}
 			check(t, view.Sync(t.Context()))
@@ -489,7 +492,8 @@ func watchToken(ctx context.Context, t *testing.T, tokens *table.View[int, int])
 			t.Errorf("a second reset follows the tokens %v", held)
 		}
 		for _, c := range u.Changes {
-			if delete(held, c.Key); c.New != nil {
+			delete(held, c.Key)
+			if c.New != nil {
 				held[c.Key] = *c.New
 			}
 		}
@@ -509,7 +513,8 @@ func TestViewHasEverythingOfACompletedCheckpoint(t *testing.T) {
 	})
 	for i := range 30 {
 		in.Push(good{place{"a", i}, "nut"})
-		if job.Checkpoint(); len(scanGoods(t, view, goodRange{})) != i+1 {
+		job.Checkpoint()
+		if len(scanGoods(t, view, goodRange{})) != i+1 {
 			t.Fatalf("the view lacks row %d", i)
 		}
 	}

@@ -83,7 +83,8 @@ func TestGoldenSnapshotIsReadable(t *testing.T) {
 func burstJob(gate *jobtest.Gate, out *collect.Sink[string]) func(*stream.Job) {
 	var items []jobtest.Item[event]
 	for id := 1; id <= 70; id++ {
-		if items = append(items, jobtest.R(event{Key: 7, ID: id}, int64(id))); id == 52 {
+		items = append(items, jobtest.R(event{Key: 7, ID: id}, int64(id)))
+		if id == 52 {
 			items = append(items, jobtest.WM[event](52), jobtest.Hold[event](gate))
 		}
 	}
@@ -106,7 +107,8 @@ func TestGoldenSnapshotWithGroupsRestores(t *testing.T) {
 	for _, name := range largeStates {
 		entries := 0
 		for _, err := range s.Entries(t.Context(), "match", name) {
-			if entries++; err != nil {
+			entries++
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

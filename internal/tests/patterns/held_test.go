@@ -55,7 +55,8 @@ func TestHeldMatchesSurviveACheckpointDuringTheFinalAdvance(t *testing.T) {
 		backoff.Sleep(ctx, 500*time.Millisecond)
 		_, err := job.Checkpoint(ctx)
 		crash()
-		if <-done; err != nil {
+		<-done
+		if err != nil {
 			t.Fatal(err)
 		}
 

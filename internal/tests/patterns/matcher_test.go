@@ -35,7 +35,8 @@ func (t *table[K, V]) get(k K) V {
 }
 
 func (t *table[K, V]) put(k K, v V) {
-	if t.accesses++; t.entries == nil {
+	t.accesses++
+	if t.entries == nil {
 		t.entries = map[K]V{}
 	}
 	t.entries[k] = v
@@ -110,7 +111,8 @@ func (h *host) KeepRecord(id matcher.RecordID, uses int32) {
 }
 
 func (h *host) ReleaseRecord(id matcher.RecordID) {
-	if h.uses.put(id, h.uses.get(id)-1); h.uses.get(id) == 0 {
+	h.uses.put(id, h.uses.get(id)-1)
+	if h.uses.get(id) == 0 {
 		h.uses.remove(id)
 		h.records.remove(id)
 	}
@@ -151,7 +153,8 @@ func (h *host) advance(to int64) {
 
 func (h *host) push(e timed) {
 	h.advance(e.at)
-	if h.id.Index++; h.id.Time != e.at {
+	h.id.Index++
+	if h.id.Time != e.at {
 		h.id = matcher.RecordID{Time: e.at}
 	}
 	h.current = e.event
@@ -162,7 +165,8 @@ func (h *host) push(e timed) {
 func (h *host) end(t *testing.T) {
 	t.Helper()
 	h.advance(math.MaxInt64)
-	if h.Finish(); h.entries() > 0 {
+	h.Finish()
+	if h.entries() > 0 {
 		t.Errorf("%d entries remain", h.entries())
 	}
 }
@@ -202,7 +206,8 @@ func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
 		plain.end(t)
 		tuned.end(t)
 		want := slices.DeleteFunc(plain.results, func(s string) bool { return !timeouts && strings.HasPrefix(s, "timed out") })
-		if equal(t, "results", tuned.results, want...); t.Failed() {
+		equal(t, "results", tuned.results, want...)
+		if t.Failed() {
 			t.Fatalf("seed %d: %+v with %+v", seed, p, tuned.Tuning)
 		}
 	}

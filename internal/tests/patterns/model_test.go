@@ -85,8 +85,11 @@ func (m *model) following(step int) (negated, targets []int) {
 	for j := step + 1; j < len(m.Steps); j++ {
 		if m.Steps[j].Negated() {
 			negated = append(negated, j)
-		} else if targets = append(targets, j); !m.Steps[j].Optional {
-			return negated, targets
+		} else {
+			targets = append(targets, j)
+			if !m.Steps[j].Optional {
+				return negated, targets
+			}
 		}
 	}
 	return negated, append(targets, len(m.Steps))

@@ -60,7 +60,8 @@ func TestC22LateRecordStaysLateAfterRestore(t *testing.T) {
 	h.PushAt(at(10), event{})
 	h.PushAt(at(11), event{Kind: 1})
 	h.End()
-	if h.Expect(); h.Late() != 1 {
+	h.Expect()
+	if h.Late() != 1 {
 		t.Errorf("%d late records, want 1", h.Late())
 	}
 }
@@ -108,7 +109,8 @@ func TestRestoreWithAChangedPattern(t *testing.T) {
 	for _, p := range []pattern.Pattern[event]{aThenB.Within(time.Minute).SkipPastLast(), aThenB.Times(2).Within(time.Second)} {
 		changed := newHarness(t, p, false, streamtest.From(snapshot))
 		err := changed.Try(changed.End)
-		if expect.Error(t, err, "the pattern has changed", "rebuild the state", p.String(), "Within(1s)"); !errors.Is(err, state.ErrIncompatible) {
+		expect.Error(t, err, "the pattern has changed", "rebuild the state", p.String(), "Within(1s)")
+		if !errors.Is(err, state.ErrIncompatible) {
 			t.Errorf("%v does not wrap ErrIncompatible", err)
 		}
 	}

@@ -63,7 +63,8 @@ func compareWithModel(t *testing.T, seed uint64) {
 		now += r.Int64N(3)
 		e := timed{event{Key: r.IntN(keys), ID: id, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, now - r.Int64N(disorder)}
 		keyOf[strconv.Itoa(id)] = e.Key
-		if h.PushAt(at(e.at), e.event); e.at > watermark {
+		h.PushAt(at(e.at), e.event)
+		if e.at > watermark {
 			onTime[e.Key] = append(onTime[e.Key], e)
 		} else {
 			late = append(late, id)

@@ -65,7 +65,8 @@ func await(t *testing.T, what string, condition func() bool) {
 
 func wantResults(t *testing.T, got []string, want ...string) {
 	t.Helper()
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Errorf("results %q, want %q", got, want)
 	}
 }

@@ -175,7 +175,8 @@ func TestGoldenTimes(t *testing.T) {
 			return path
 		})
 		f.wantHandover(120, startAt(0), runner.WithRestore(saved))
-		if f.log.want(t, "publish_from="+text(60)); strings.Contains(f.log.String(), "ignoring --start-at") {
+		f.log.want(t, "publish_from="+text(60))
+		if strings.Contains(f.log.String(), "ignoring --start-at") {
 			t.Errorf("the stored start time is lost:\n%s", &f.log)
 		}
 		wantResults(t, f.out.Values())

@@ -190,7 +190,8 @@ func TestEditedTableFillsTheOperatorsThatAreDropped(t *testing.T) {
 	expect.NoError(t, savepoint.Edit(w, "orders", func(r *state.Registry) state.Value[item] { return state.ValueIn[item](r, "rows") },
 		func(key int64, row state.Value[item]) error { return row.Set(s.orders[key]) }, 100))
 	expect.NoError(t, w.Drop("out-rows"))
-	if expect.NoError(t, w.Write(t.Context(), edited)); !strings.Contains(log.String(), "does not reach the operators after it") {
+	expect.NoError(t, w.Write(t.Context(), edited))
+	if !strings.Contains(log.String(), "does not reach the operators after it") {
 		t.Errorf("the log is %q", &log)
 	}
 	jobtest.Run(t, embedded.Options{RestorePath: edited}, s.job(build))

@@ -123,7 +123,8 @@ func applyDifferences(t *testing.T, upserts []upsert) rows {
 		if old, had := r[u.Key]; u.Value == nil && !had || u.Value != nil && had && *u.Value == old {
 			t.Errorf("the upsert %v of key %d changes nothing", u.Value, u.Key)
 		}
-		if delete(r, u.Key); u.Value != nil {
+		delete(r, u.Key)
+		if u.Value != nil {
 			r[u.Key] = *u.Value
 		}
 	}

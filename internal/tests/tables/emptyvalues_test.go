@@ -38,11 +38,13 @@ func wantPages[K comparable, V any](t *testing.T, view *table.View[K, V], r tabl
 		var got []K
 		for r.After, r.Limit = nil, 2; len(got) <= len(keys); r.After = &got[len(got)-1] {
 			page, err := view.Scan(t.Context(), r)
-			if expect.NoError(t, err); len(page) == 0 {
+			expect.NoError(t, err)
+			if len(page) == 0 {
 				break
 			}
 			for _, row := range page {
-				if got = append(got, row.Key); !reflect.DeepEqual(row.Value, value(row.Key)) {
+				got = append(got, row.Key)
+				if !reflect.DeepEqual(row.Value, value(row.Key)) {
 					t.Fatalf("the row of %#v is %#v, want %#v", row.Key, row.Value, value(row.Key))
 				}
 			}

@@ -26,7 +26,8 @@ import (
 func goldenChanges(r rows, from, to, keys, refs int64) (all []item) {
 	for n := from; n < to; n++ {
 		i := item{ID: 1 + n*7%keys, Ref: n * n / 3 % (refs + 1), N: n * 377 % 1000, Text: fmt.Sprint(n, ","), Deleted: n%11 == 10}
-		if r[i.ID] = i; i.Deleted {
+		r[i.ID] = i
+		if i.Deleted {
 			delete(r, i.ID)
 		}
 		all = append(all, i)
@@ -46,7 +47,8 @@ func (q *quota) CheckpointComplete()                                   {}
 func (q *quota) Close()                                                {}
 
 func (q *quota) Used(n int, _ bool) {
-	if q.left -= n; n > 0 && q.left == 0 {
+	q.left -= n
+	if n > 0 && q.left == 0 {
 		close(q.spent)
 	}
 }

@@ -39,7 +39,8 @@ func (h *history) changes(to rows, n int, keys, refs int64) (all []item) {
 		if old, ok := to[i.ID]; ok && r.IntN(2) == 0 {
 			i.Ref = old.Ref
 		}
-		if to[i.ID] = i; i.Deleted {
+		to[i.ID] = i
+		if i.Deleted {
 			delete(to, i.ID)
 		}
 		all = append(all, i)
@@ -118,7 +119,8 @@ func (m *mirror) attachAs(id, name string, t items) {
 		if had != (c.Old != nil) || had && old != *c.Old || c.New == nil && !had || c.New != nil && had && old == *c.New {
 			m.t.Errorf("%s: key %d changes from %v to %v, but its row was %v", name, c.Key, c.Old, c.New, old)
 		}
-		if delete(m.current[name], c.Key); c.New != nil {
+		delete(m.current[name], c.Key)
+		if c.New != nil {
 			m.current[name][c.Key] = *c.New
 		}
 		return false

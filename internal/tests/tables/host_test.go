@@ -77,7 +77,8 @@ func TestCheckpointsOnTheFlinkHost(t *testing.T) {
 			return testhost.None
 		},
 	}).Run(t.Context()))
-	if t.Logf("%d checkpoints", checked.Load()); last.Load() != int64(len(events)-1) {
+	t.Logf("%d checkpoints", checked.Load())
+	if last.Load() != int64(len(events)-1) {
 		t.Errorf("the last published row follows event %d", last.Load())
 	}
 }

@@ -44,7 +44,8 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 		return s
 	})
 	for round := range 4 {
-		if in.Push(h.changes(h.orders, 100, 30, 9)...); round == 2 {
+		in.Push(h.changes(h.orders, 100, 30, 9)...)
+		if round == 2 {
 			job.Crash()
 			job.Restore(streamtest.Parallelism(2))
 		}
@@ -134,7 +135,8 @@ func TestRegistryRowsThatAreMarkedAsDeleted(t *testing.T) {
 		expect.NoError(t, runner.Run(t.Context(), "read", func(j *stream.Job) { table.To(table.From(j, "in", source), "out", out) }))
 		got := map[int64]row{}
 		for _, u := range out.Values() {
-			if delete(got, u.Key); u.Value != nil {
+			delete(got, u.Key)
+			if u.Value != nil {
 				got[u.Key] = *u.Value
 			}
 		}

@@ -35,7 +35,8 @@ func wantRows(t *testing.T, upserts []upsert, want rows) {
 	t.Helper()
 	got := rows{}
 	for _, u := range upserts {
-		if delete(got, u.Key); u.Value != nil {
+		delete(got, u.Key)
+		if u.Value != nil {
 			got[u.Key] = *u.Value
 		}
 	}
@@ -221,7 +222,8 @@ func TestAFlatMapThatFailsHalfwayHasNoResults(t *testing.T) {
 	out, in := collect.New[upsert](), []item{{ID: 1, N: 3}, {ID: 2, N: 2}, {ID: 1, N: 4, Text: "bad"}}
 	expect.NoError(t, runner.Run(t.Context(), "bad", func(j *stream.Job) {
 		parts := table.FlatMap(latest(stream.FromSlice(j, "in", in), "orders"), "parts", func(key int64, i item, emit func(int64, item)) {
-			if split(key, i, emit); i.Text == "bad" {
+			split(key, i, emit)
+			if i.Text == "bad" {
 				panic("bad row")
 			}
 		})
@@ -274,7 +276,8 @@ func TestGoldenSavepoint(t *testing.T) {
 	gate.Open()
 	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path}, build)
 	for name, want := range d.results() {
-		if wantRows(t, sinks[name].Values(), want); len(want) == 0 {
+		wantRows(t, sinks[name].Values(), want)
+		if len(want) == 0 {
 			t.Errorf("%s is empty", name)
 		}
 	}
@@ -284,7 +287,8 @@ func TestGoldenSavepoint(t *testing.T) {
 	for _, name := range [][2]string{{"orders", "rows"}, {"on", "left"}, {"revenue", "rows"}, {"on-out-rows", "pending"}} {
 		n := 0
 		for e, err := range s.Entries(t.Context(), name[0], name[1]) {
-			if expect.NoError(t, err); strings.Contains(fmt.Sprint(e.Value), "Text") {
+			expect.NoError(t, err)
+			if strings.Contains(fmt.Sprint(e.Value), "Text") {
 				n++
 			}
 		}

@@ -140,7 +140,8 @@ func TestRealTableSinkNeedsTheKeyOfTheTable(t *testing.T) {
 			stream.To(stream.FromSlice(j, "in", in), "out", postgres.TableSink[key, item](name, postgres.URL(s.url)))
 		})
 	}
-	if expect.NoError(t, write("pair")); s.content("pair") != "(b,1,0,0,x)" {
+	expect.NoError(t, write("pair"))
+	if s.content("pair") != "(b,1,0,0,x)" {
 		t.Errorf("the table has %s", s.content("pair"))
 	}
 	expect.Error(t, write("single"), `the table's key is ("id")`)

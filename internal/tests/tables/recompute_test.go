@@ -78,7 +78,8 @@ func (s *scaledJob) resume(t *testing.T, path string, factor int64, notes ...str
 	g, err := j.Build()
 	expect.NoError(t, err)
 	check, err := embedded.CheckRestore(t.Context(), g, o)
-	if expect.NoError(t, err); !slices.EqualFunc(check.Notes, notes, strings.HasPrefix) {
+	expect.NoError(t, err)
+	if !slices.EqualFunc(check.Notes, notes, strings.HasPrefix) {
 		t.Errorf("the notes are %q, want %q", check.Notes, notes)
 	}
 	jobtest.Run(t, o, s.build)
@@ -109,7 +110,8 @@ func TestAnotherExecutableComputesTheTablesAgain(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	changed := &scaledJob{n: n, factor: 2}
-	if changed.resume(t, path, 2, `the rows of "on", "out" are computed again, because another executable wrote the snapshot`); changed.calls.Load() != n {
+	changed.resume(t, path, 2, `the rows of "on", "out" are computed again, because another executable wrote the snapshot`)
+	if changed.calls.Load() != n {
 		t.Errorf("the function was called %d times for %d rows", changed.calls.Load(), n)
 	}
 }
@@ -133,7 +135,8 @@ func TestVersionsDecideWhetherTablesAreComputedAgain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.before.n, c.before.factor, c.after.n, c.after.factor = 20, 1, 20, 2
-			if c.after.resume(t, c.before.stop(t), c.factor, c.notes...); c.after.calls.Load() != 20*(c.factor-1) {
+			c.after.resume(t, c.before.stop(t), c.factor, c.notes...)
+			if c.after.calls.Load() != 20*(c.factor-1) {
 				t.Errorf("the function was called %d times", c.after.calls.Load())
 			}
 		})

@@ -66,7 +66,8 @@ func (f *fleet) request(ctx context.Context, first int) error {
 		}
 		err := r.view.Sync(ctx)
 		row, _, getErr := r.view.Get(ctx, 1)
-		switch err = errors.Join(err, getErr); {
+		err = errors.Join(err, getErr)
+		switch {
 		case errors.Is(err, state.ErrNotReady) && !r.ready.Load():
 			continue
 		case err == nil && row.N < written:
@@ -159,7 +160,8 @@ func TestFollowersOfATopicRollWithoutAPause(t *testing.T) {
 		write: func(n int64) {
 			in.Push(item{ID: 1, N: n})
 			writer.Checkpoint()
-			if b.Await("orders", int(n)); n == 3 { // The writer is deployed too.
+			b.Await("orders", int(n))
+			if n == 3 { // The writer is deployed too.
 				writer.Stop()
 				writer.Restore()
 			}

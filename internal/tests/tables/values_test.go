@@ -39,7 +39,8 @@ func (listing) Merge(acc, other *[]byte) error {
 
 // related returns a with b, if there is one, as its related row.
 func related(a shaped, b *shaped) shaped {
-	if a.Related = nil; b != nil {
+	a.Related = nil
+	if b != nil {
 		a.Related = []shaped{*b}
 	}
 	return a
@@ -110,13 +111,15 @@ func TestValuesComeOutAsTheyWentIn(t *testing.T) {
 				joined, days := shapedResults(model)
 				for key, want := range joined {
 					got, _, err := rowView.Get(t.Context(), instantKey{key.At.In(zones[1]), key.Meter})
-					if expect.NoError(t, err); show(got) != want {
+					expect.NoError(t, err)
+					if show(got) != want {
 						t.Fatalf("the view has\n%s\nwant\n%s", show(got), want)
 					}
 				}
 				for day, want := range days {
 					got, _, err := dayView.Get(t.Context(), day.In(zones[2]))
-					if expect.NoError(t, err); got != want {
+					expect.NoError(t, err)
+					if got != want {
 						t.Fatalf("the group %v has\n%s\nwant\n%s", day, got, want)
 					}
 				}

@@ -66,7 +66,8 @@ func (t topic) read(keys codec.Codec[primaryKey], start kafka.Position) (string,
 func (t topic) wantWarning(keys codec.Codec[primaryKey], start kafka.Position, text string, want bool) {
 	t.Helper()
 	log, err := t.read(keys, start)
-	if expect.NoError(t.T, err); strings.Contains(log, text) != want {
+	expect.NoError(t.T, err)
+	if strings.Contains(log, text) != want {
 		t.Errorf("the log should have %q: %t\n%s", text, want, log)
 	}
 }

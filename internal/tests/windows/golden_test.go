@@ -23,7 +23,8 @@ func TestGoldenWindowsResume(t *testing.T) {
 			if id%5 == 4 {
 				at = id - 11 - id%3*6
 			}
-			if items = append(items, jobtest.R(rec{Key: fmt.Sprint("k", id%3), ID: id}, at)); id%4 == 3 {
+			items = append(items, jobtest.R(rec{Key: fmt.Sprint("k", id%3), ID: id}, at))
+			if id%4 == 3 {
 				items = append(items, jobtest.WM[rec](id-6))
 			}
 			if id == 28 {

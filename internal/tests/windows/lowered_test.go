@@ -114,7 +114,8 @@ type loweredResult struct {
 }
 
 func (m *loweredModel) add(k keyedSpan, id int64) {
-	if m.all[k] = append(m.all[k], id); k.End-1 <= m.closed {
+	m.all[k] = append(m.all[k], id)
+	if k.End-1 <= m.closed {
 		return
 	}
 	if m.windows[k] == nil {

@@ -58,10 +58,12 @@ func fixedWindows(period, offset int64, lengths ...int64) func(rec, int64) []win
 func randomSetup(r *rand.Rand) (s setup) {
 	var opts []window.Option
 	kind := r.IntN(8)
-	if s.processing = kind < 6 && r.IntN(4) == 0; s.processing {
+	s.processing = kind < 6 && r.IntN(4) == 0
+	if s.processing {
 		opts = append(opts, window.ProcessingTime())
 	}
-	if s.partial = (s.processing || kind == 6) && r.IntN(2) == 0; s.partial {
+	s.partial = (s.processing || kind == 6) && r.IntN(2) == 0
+	if s.partial {
 		opts = append(opts, window.EmitPartialAtEnd())
 	}
 	a, b := 2+r.Int64N(12), 2+r.Int64N(8)
@@ -95,7 +97,8 @@ func randomSetup(r *rand.Rand) (s setup) {
 		if s.processing {
 			triggers[3] = window.ProcessingTimeTrigger()
 		}
-		if s.trigger = triggers[r.IntN(len(triggers))]; r.IntN(2) == 0 {
+		s.trigger = triggers[r.IntN(len(triggers))]
+		if r.IntN(2) == 0 {
 			s.trigger = window.Purging(s.trigger)
 		}
 	}
@@ -172,7 +175,8 @@ func (m *model) add(r rec, ts int64) {
 	m.last[r.Key] = ts
 	if m.windowsOf == nil {
 		all := append(m.arrivals[r.Key], r.ID)
-		if m.arrivals[r.Key] = all; len(all)%m.slide == 0 {
+		m.arrivals[r.Key] = all
+		if len(all)%m.slide == 0 {
 			m.emit(r.Key, window.Forever(), all[max(0, len(all)-m.size):])
 		}
 		return
@@ -240,7 +244,8 @@ func (m *model) fire(domain int, to int64) {
 func (m *model) end() {
 	m.watermark = math.MaxInt64
 	m.fire(0, m.watermark)
-	if m.flushing = m.partial; m.partial {
+	m.flushing = m.partial
+	if m.partial {
 		m.fire(1, math.MaxInt64)
 	}
 	for key, all := range m.arrivals {

@@ -28,7 +28,8 @@ import (
 type lateMarker struct{}
 
 func (lateMarker) Process(ctx *stream.Ctx[stream.NoKey, string], s string) error {
-	if s = s[strings.LastIndex(s, "["):]; ctx.Millis() <= ctx.Watermark() {
+	s = s[strings.LastIndex(s, "["):]
+	if ctx.Millis() <= ctx.Watermark() {
 		s += " late"
 	}
 	ctx.Emit(s)

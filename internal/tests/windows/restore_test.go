@@ -235,7 +235,8 @@ func TestARecordReopensAFiredWindowAfterARestore(t *testing.T) {
 					t.Errorf("%v, lateness %v: got %q, want the updated results of both keys", w, lateness, got)
 				}
 				want := "[1 3 5]"
-				if out = collect.New[string](); lateness == 0 {
+				out = collect.New[string]()
+				if lateness == 0 {
 					want = "[5]" // The window has been removed.
 				}
 				jobtest.Run(t, o, job("third", lateness, out, record("a", 5)))

@@ -162,7 +162,8 @@ func compareWithPlainSubtask(t *testing.T, seed int) {
 		}
 		each.advance(math.MaxInt64)
 	}
-	if slices.Sort(plain.out); !slices.Equal(plain.out, slices.Sorted(slices.Values(disturbed.out))) {
+	slices.Sort(plain.out)
+	if !slices.Equal(plain.out, slices.Sorted(slices.Values(disturbed.out))) {
 		t.Fatalf("%s of %v:\n got %q\nwant %q", o.name, s.assigner, disturbed.out, plain.out)
 	}
 	if s.partial || s.windowsOf != nil && !s.global && !s.processing {
@@ -176,7 +177,8 @@ func TestW10W15NoStateRemainsAfterExpiry(t *testing.T) {
 		eachOperator(t, func(t *testing.T, op operator) {
 			s := newSubtask(t, op, w, stream.AllowedLateness(5*ms))
 			s.send([]rec{{ID: 1}, {ID: 2}, {ID: 3}}, []int64{0, 8, 4})
-			if s.advance(16); len(s.freeze()()) == 0 {
+			s.advance(16)
+			if len(s.freeze()()) == 0 {
 				t.Error("the window is removed before its expiry")
 			}
 			s.advance(17)

@@ -20,7 +20,8 @@ func (deadline) OnRecord(c *window.TriggerContext) (window.Action, error) {
 	if !ok {
 		return window.Continue, errors.New("no record")
 	}
-	if c.EventTimer = r.Gap; r.Gap < 0 {
+	c.EventTimer = r.Gap
+	if r.Gap < 0 {
 		c.EventTimer = window.NoTimer
 	}
 	return window.Continue, nil

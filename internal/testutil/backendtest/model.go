@@ -62,7 +62,8 @@ func (r *run[K]) step() {
 		if len(r.moments) > 2 {
 			i := r.rng.IntN(len(r.moments))
 			m := r.moments[i]
-			if <-m.done; r.verifiable {
+			<-m.done
+			if r.verifiable {
 				r.finish(m)
 			}
 			r.check(m.err)
@@ -207,7 +208,8 @@ func (r *run[K]) mutate(_ K, c *content) {
 	case 6:
 		m := fmt.Sprint("m", rng.IntN(30))
 		r.check(r.members.Remove(m))
-		if delete(c.Members, m); len(c.Members) == 0 {
+		delete(c.Members, m)
+		if len(c.Members) == 0 {
 			c.Members = nil
 		}
 	case 7:

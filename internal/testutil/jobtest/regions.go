@@ -100,7 +100,8 @@ func (w *failureInjector) next() { w.left = 1 + w.rnd.IntN(w.every) }
 func (w *failureInjector) pass(v string) (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.left--; w.left > 0 || w.failures == regionFailures || strings.HasPrefix(v, totalPrefix) {
+	w.left--
+	if w.left > 0 || w.failures == regionFailures || strings.HasPrefix(v, totalPrefix) {
 		return v, nil
 	}
 	w.failures++

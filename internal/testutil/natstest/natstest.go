@@ -136,7 +136,8 @@ func Await(t testing.TB, try func(context.Context) error) {
 	for deadline := time.Now().Add(patience); ; <-time.After(10 * time.Millisecond) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		err := try(ctx)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return
 		}
 		if time.Now().After(deadline) {

@@ -114,7 +114,8 @@ func Random(r *rand.Rand) Pattern {
 		p.Within = 2 + r.Int64N(20)
 	}
 	if r.IntN(2) == 0 {
-		if p.Skip = pick(r, "SkipToNext", "SkipPastLast", "SkipToFirst", "SkipToLast"); p.Skip == "SkipToFirst" || p.Skip == "SkipToLast" {
+		p.Skip = pick(r, "SkipToNext", "SkipPastLast", "SkipToFirst", "SkipToLast")
+		if p.Skip == "SkipToFirst" || p.Skip == "SkipToLast" {
 			p.SkipTo = pick(r, positive...)
 		}
 	}

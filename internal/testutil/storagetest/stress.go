@@ -129,7 +129,8 @@ func listMany(t *testing.T, b storage.Blobs) {
 	i := 0
 	enough := errors.New("enough")
 	err := b.List(t.Context(), "", func(string, int64) error {
-		if i++; i == 1050 {
+		i++
+		if i == 1050 {
 			return enough
 		}
 		return nil

@@ -102,7 +102,8 @@ func (a *attempt) flushed(c *carrier) {
 	if c == nil {
 		return
 	}
-	if c.flushed++; c.flushed < len(a.all) {
+	c.flushed++
+	if c.flushed < len(a.all) {
 		return
 	}
 	for _, source := range a.sources {

@@ -44,7 +44,8 @@ func (c *channel) push(it item) {
 	in := c.to
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if c.items = append(c.items, it); len(c.items) == 1 && !c.blocked {
+	c.items = append(c.items, it)
+	if len(c.items) == 1 && !c.blocked {
 		in.ready = append(in.ready, c)
 		in.wake.raise()
 	}
@@ -75,7 +76,8 @@ func (in *input) unblock(n int) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	for _, c := range in.blocked[:n] {
-		if c.blocked = false; len(c.items) > 0 {
+		c.blocked = false
+		if len(c.items) > 0 {
 			in.ready = append(in.ready, c)
 		}
 	}

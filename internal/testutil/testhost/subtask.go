@@ -131,7 +131,8 @@ func (s *subtask) run() {
 // await runs mail until the condition holds or the job has ended.
 func (s *subtask) await(condition func() bool) {
 	for !condition() {
-		if s.runMail(); condition() || s.done.Load() || !s.input.wake.wait(s.attempt.ctx) {
+		s.runMail()
+		if condition() || s.done.Load() || !s.input.wake.wait(s.attempt.ctx) {
 			return
 		}
 	}
@@ -184,7 +185,8 @@ func (s *subtask) align(it item) {
 		s.endAlignment(true)
 		return
 	}
-	if s.arrivals++; s.arrivals < s.input.channels {
+	s.arrivals++
+	if s.arrivals < s.input.channels {
 		return
 	}
 	if s.aborted[it.carrier] {

@@ -54,7 +54,8 @@ func (b *Blobs) put(ctx context.Context, key string, write func(io.Writer) error
 		err = u.begin()
 	}
 	if err != nil {
-		if cancel(); u.to != nil {
+		cancel()
+		if u.to != nil {
 			_ = u.to.Close() // Close aborts the upload, and its error only reports the cancellation.
 		}
 		return err

@@ -81,7 +81,8 @@ func (k *trackedConn) Write(p []byte) (n int, err error) {
 	for part := range slices.Chunk(p, writeChunkSize) {
 		_ = k.SetReadDeadline(time.Now().Add(Timeout)) // If the connection is closed, the write fails too.
 		written, err := k.Conn.Write(part)
-		if n += written; err != nil {
+		n += written
+		if err != nil {
 			return n, err
 		}
 	}

@@ -27,7 +27,8 @@ func TestCSVCellsAreNotFormulas(t *testing.T) {
 func TestControlCharactersOfAPathAreEscaped(t *testing.T) {
 	var out strings.Builder
 	p := Program{Stdout: &out, Stderr: &out}
-	if p.Run(t.Context(), []string{"inspect", t.TempDir() + "/\x1b[2Jgone"}); !strings.Contains(out.String(), `\x1b[2Jgone`) || strings.Contains(out.String(), "\x1b") {
+	p.Run(t.Context(), []string{"inspect", t.TempDir() + "/\x1b[2Jgone"})
+	if !strings.Contains(out.String(), `\x1b[2Jgone`) || strings.Contains(out.String(), "\x1b") {
 		t.Errorf("got %q", out.String())
 	}
 }

@@ -39,7 +39,8 @@ func (p *Program) devConsume(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if w.json = f.output == "json"; w.json && w.separator != "" {
+	w.json = f.output == "json"
+	if w.json && w.separator != "" {
 		return misuse("--key-separator does not apply to --output json, which always has the key")
 	}
 	err = f.withClient(ctx, func(client *devbroker.Client) error {

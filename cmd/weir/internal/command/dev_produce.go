@@ -106,7 +106,8 @@ func produceLines(ctx context.Context, client *devbroker.Client, in io.Reader, s
 				batch, size = append(batch, r), size+len(r.Key)+len(r.Value)
 			}
 			n, err := client.Produce(ctx, result.Topic, batch)
-			if result.Records += n; err != nil {
+			result.Records += n
+			if err != nil {
 				return err
 			}
 		}

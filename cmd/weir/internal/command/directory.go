@@ -87,7 +87,8 @@ func (d *directory) findRemote(ctx context.Context, p storageOpener, where strin
 	if err != nil {
 		return fmt.Errorf("look for jobs in %s: %w", d.blobs, err)
 	}
-	if d.jobs = jobs; !own {
+	d.jobs = jobs
+	if !own {
 		return nil
 	}
 	parent, job, err := location.Split(where)

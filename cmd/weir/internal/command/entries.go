@@ -79,7 +79,8 @@ func writeEntries(all iter.Seq2[savepoint.Entry, error], columns []column, limit
 		if err := out.write(row); err != nil {
 			return err
 		}
-		if n++; n == limit {
+		n++
+		if n == limit {
 			break
 		}
 	}

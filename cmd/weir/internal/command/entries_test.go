@@ -53,7 +53,8 @@ func TestEntriesAreReadable(t *testing.T) {
 	for _, form := range []string{"text", "json", "csv", "parquet"} {
 		r := weir(t, "", "inspect", dir, "--state", "odd/visit", "--output", form)
 		url := `/<x>?a=1&b=\\u0026`
-		if r.want(t, exitDone); !strings.Contains(r.out, url) {
+		r.want(t, exitDone)
+		if !strings.Contains(r.out, url) {
 			t.Errorf("%s without %s: %s", form, url, r.out)
 		}
 	}

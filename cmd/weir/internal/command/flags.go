@@ -45,7 +45,8 @@ func (f *flags) printHelp(out io.Writer) {
 		rows = append(rows, fmt.Sprintf("  %s\n        %s\n", strings.TrimSpace(dashed(name)+" "+h.placeholder), h.description))
 	}
 	slices.Sort(rows)
-	if fmt.Fprint(out, f.usage); len(rows) > 0 {
+	fmt.Fprint(out, f.usage)
+	if len(rows) > 0 {
 		fmt.Fprintf(out, "\nFlags:\n%s", strings.Join(rows, ""))
 	}
 }

@@ -68,7 +68,8 @@ func (k *keyWriter) write(row []any) error {
 	if k.rows != nil {
 		return k.rows.write(row)
 	}
-	if k.shown++; k.json {
+	k.shown++
+	if k.json {
 		k.rows = newJSONLinesWriter(k.w, k.columns)
 		return k.rows.write(row)
 	}

@@ -52,7 +52,8 @@ func (p *Program) orphans(ctx context.Context, r *request, d disposeFlags) error
 	// The ledgers are read after the listing, so they know every listed savepoint.
 	c := orphanCheck{p: p, homes: map[string]restorePoints{}}
 	if d.checkpoints != "" {
-		if c.named = p.restorePoints(ctx, d.checkpoints); c.named.err != nil {
+		c.named = p.restorePoints(ctx, d.checkpoints)
+		if c.named.err != nil {
 			return c.named.err
 		}
 	}

@@ -62,7 +62,8 @@ func (f *parquetFile) write(row []any) error {
 	if _, err := f.w.WriteRows([]parquet.Row{out}); err != nil {
 		return err
 	}
-	if f.rows++; f.rows%rowsPerGroup == 0 {
+	f.rows++
+	if f.rows%rowsPerGroup == 0 {
 		return f.w.Flush()
 	}
 	return nil

@@ -66,7 +66,8 @@ func newCallTable(r *rest.Report) *callTable {
 		t.operators[o.ID] = o
 	}
 	t.head = []string{"operator", "in", "out", "busy", "back-pr.", "wm lag", "late", "skipped", "state", ""}
-	if t.hasRows = slices.ContainsFunc(r.Calls, func(c rest.CallReport) bool { return c.Rows != nil }); t.hasRows {
+	t.hasRows = slices.ContainsFunc(r.Calls, func(c rest.CallReport) bool { return c.Rows != nil })
+	if t.hasRows {
 		t.head = slices.Insert(t.head, 1, "rows")
 	}
 	return t

@@ -122,7 +122,8 @@ func TestInspectShowsAKeyInAllOperators(t *testing.T) {
 	weir(t, "", "inspect", windows, "--key", "k").want(t, exitDone, "sessions/windows\n", "\ncount/latest\n", "\ntriggered/triggers\n", "00:00:00.005Z")
 	weir(t, "", "inspect", windows, "--key", "k", "--output", "json").want(t, exitDone, `{"state":"count/latest","key":"k","value":8}`)
 	r := weir(t, "", "inspect", windows, "--key", "other")
-	if r.want(t, exitDone, "No operator has state for the key other"); r.out != "" {
+	r.want(t, exitDone, "No operator has state for the key other")
+	if r.out != "" {
 		t.Errorf("an unknown key shows %s", r.out)
 	}
 	weir(t, "", "inspect", operatorSnapshots["joins"], "--key", "text").want(t, exitFailed, "Operator interval is not searched", "no operator has keys such as text")

@@ -73,7 +73,8 @@ func (p *Program) transactions(ctx context.Context, args []string) error {
 		f.boolean(&t.acceptDuplicates, "accept-duplicates", "For commit: also commit transactions that no snapshot is known to list. If the job is restarted, their output is published twice.")
 	}
 	operands, proceed, err := f.parse(p.Stdout, args[1:])
-	switch t.output = f.output; {
+	t.output = f.output
+	switch {
 	case err != nil || !proceed:
 		return err
 	case len(operands) > 0:

@@ -232,7 +232,8 @@ func (r *txnIndex) classify(e *txnInfo, alive bool) {
 	case e.Name.Attempt > newest:
 		e.why = fmt.Sprintf("this ledger ends with attempt %d, so it is an outdated copy", newest)
 	default:
-		if e.why = notOurs(t, e.Name); e.why == "" {
+		e.why = notOurs(t, e.Name)
+		if e.why == "" {
 			e.status = leftover
 		}
 	}
@@ -269,7 +270,8 @@ func (r *txnIndex) ended(listed []kafka.ListedTransaction) []txnInfo {
 		e := txnInfo{ListedTransaction: kafka.ListedTransaction{Transaction: h.txn, Name: h.name, State: forgotten}, snapshot: h.snap, saved: &h.txn, outcome: "unknown"}
 		e.Prefix, _, _ = kafka.ParseTransactionalID(h.txn.ID)
 		if l, ok := byID[id.id]; ok {
-			if e.State, e.outcome = l.State, l.Outcome(h.txn); e.outcome == "unknown" {
+			e.State, e.outcome = l.State, l.Outcome(h.txn)
+			if e.outcome == "unknown" {
 				e.State = replaced
 			}
 		}

@@ -118,7 +118,8 @@ type refusalSeries struct {
 
 // add counts a refusal and reports whether the series is now permanent.
 func (s *refusalSeries) add(grace time.Duration) bool {
-	if s.count++; s.count == 1 {
+	s.count++
+	if s.count == 1 {
 		s.since = time.Now()
 	}
 	return s.count >= RefusedInARow && time.Since(s.since) >= grace

@@ -83,8 +83,10 @@ func someResponse(r *rand.Rand) (_ *kmsg.FetchResponseTopicPartition, from int64
 			offset++
 			continue
 		}
-		if b.Attributes = int16(r.IntN(2) * appendTimeBit); r.IntN(3) > 0 {
-			if b.Attributes |= transactionalBit; !isOpen {
+		b.Attributes = int16(r.IntN(2) * appendTimeBit)
+		if r.IntN(3) > 0 {
+			b.Attributes |= transactionalBit
+			if !isOpen {
 				open[b.ProducerID] = offset
 			}
 		}

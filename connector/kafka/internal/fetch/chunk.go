@@ -106,7 +106,8 @@ func (b *Batches) read(c *Chunk, in *batch, limits *Limits) error {
 			break
 		}
 		size := end - at.bytes
-		if at.records, at.bytes, at.least = at.records+1, end, offset+1; offset < b.from {
+		at.records, at.bytes, at.least = at.records+1, end, offset+1
+		if offset < b.from {
 			continue
 		}
 		if limits.Whole {

@@ -195,7 +195,8 @@ func (d *Direct) Poll(ctx context.Context) ([]*Batches, error) {
 		if p == nil || p.Paused || p.Next != b.from {
 			continue
 		}
-		if p.Next, p.lag = b.end, max(0, b.Readable-b.end); !b.Done() {
+		p.Next, p.lag = b.end, max(0, b.Readable-b.end)
+		if !b.Done() {
 			d.order.served(partition{b.Topic, b.Partition}, b.wire)
 			taken, r.largest = append(taken, b), max(r.largest, b.largest)
 		}

@@ -159,7 +159,8 @@ func (l *Limiter) OnNewClient(cl *kgo.Client) {
 // Start must precede each assignment of partitions to the client. The first call sizes the first
 // requests, which are small because the numbers of readers and brokers are not known yet.
 func (l *Limiter) Start(ctx context.Context, c *client.Config, partitions int) error {
-	if l.partitions.Store(int64(partitions)); l.started {
+	l.partitions.Store(int64(partitions))
+	if l.started {
 		return nil
 	}
 	return c.Await(ctx, "identifying the Kafka cluster", func(ctx context.Context) error {

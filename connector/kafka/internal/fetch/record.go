@@ -63,7 +63,8 @@ func parseVarint(src []byte, at int, bits uint) (int64, int) {
 	for shift := uint(0); uint(at) < uint(len(src)) && shift < bits; shift += 7 {
 		b := src[at]
 		at++
-		if u |= uint64(b&0x7f) << (shift & 63); b < 0x80 {
+		u |= uint64(b&0x7f) << (shift & 63)
+		if b < 0x80 {
 			return int64(u>>1) ^ -int64(u&1), at
 		}
 	}

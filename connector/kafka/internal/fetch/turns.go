@@ -50,11 +50,13 @@ func (t *Turns) Advance(now time.Time) bool {
 	if changed {
 		served := 0
 		for broker, ok := range t.answered {
-			if t.Waiting[broker] = true; ok {
+			t.Waiting[broker] = true
+			if ok {
 				served++
 			}
 		}
-		if t.width++; t.refused {
+		t.width++
+		if t.refused {
 			t.width = max(1, served*3/4)
 		}
 		queue := slices.SortedFunc(maps.Keys(t.Waiting), func(a, b int32) int {

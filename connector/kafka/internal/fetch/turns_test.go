@@ -14,7 +14,8 @@ func TestEveryBrokerGetsATurn(t *testing.T) {
 			if turns.Waiting[b] || b == unreachable && turn > 0 {
 				continue
 			}
-			if turns.Observe(b, free > 0, now); free > 0 {
+			turns.Observe(b, free > 0, now)
+			if free > 0 {
 				served[b]++
 			}
 			free--

@@ -168,7 +168,8 @@ func (d declarations) field(scope string, f *descriptorpb.FieldDescriptorProto) 
 		return field
 	}
 	field.Map = field.Repeated && isMapEntry(d.messages[name])
-	if field.Type = name; field.Kind == "" && d.messages[name] != nil {
+	field.Type = name
+	if field.Kind == "" && d.messages[name] != nil {
 		field.Kind = protoreflect.MessageKind.String()
 	}
 	return field

@@ -167,7 +167,8 @@ func (t *Table) Targets(names []string) ([]Column, error) {
 			errs = append(errs, fmt.Errorf("table %s has no column %q, only %s; add the column", t.Name, name, columns.List(t.ColumnNames())))
 			continue
 		}
-		if targets[i] = t.Columns[at]; targets[i].generated {
+		targets[i] = t.Columns[at]
+		if targets[i].generated {
 			errs = append(errs, fmt.Errorf(`column %q of table %s is generated and cannot be written; give its field the tag db:"-"`, name, t.Name))
 		}
 	}

@@ -222,7 +222,8 @@ func (s *Socket) Write(p []byte) (written int, _ error) {
 	for piece := range slices.Chunk(p, 128<<10) {
 		n, err := s.Conn.Write(piece)
 		s.Calls.Add(1)
-		if written += n; err != nil {
+		written += n
+		if err != nil {
 			return written, s.explain(err)
 		}
 	}

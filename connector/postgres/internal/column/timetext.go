@@ -30,7 +30,8 @@ func timeTextAppender(inner appendFunc, to catalog.Type) appendFunc {
 		}
 		text := out[len(dst):]
 		var hasOffset, ok bool
-		switch t, hasOffset, ok = parseTime(string(text)); {
+		t, hasOffset, ok = parseTime(string(text))
+		switch {
 		case isTimeOfDay && ok:
 			return dst, false, fmt.Errorf("the column cannot store the date of %s", printable.Value(string(text)))
 		case isTimeOfDay, to.OID == pgtype.TimestamptzOID && !hasOffset, !ok && !bytes.Contains(text, []byte(":")):

@@ -351,7 +351,8 @@ func arrayEncoder(t reflect.Type, to catalog.Type, dimension int) (ValueEncoder,
 			}
 			var null bool
 			var err error
-			switch encoded, null, err = element.Append(encoded[:0], unsafe.Add(p, uintptr(i)*size)); {
+			encoded, null, err = element.Append(encoded[:0], unsafe.Add(p, uintptr(i)*size))
+			switch {
 			case err != nil:
 				return dst, false, fmt.Errorf("element %d: %w", i, err)
 			case null:

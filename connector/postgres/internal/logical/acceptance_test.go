@@ -43,7 +43,8 @@ func (e onePhaseEnumerator) CheckpointComplete(int64) error { return nil }
 func (e onePhaseEnumerator) endIdleReaders(err error) error {
 	for _, subtask := range e.ctx.Readers() {
 		if len(e.ranges) == 0 && e.log == nil && !e.reading[subtask] {
-			if err = errors.Join(err, e.ctx.NoMoreSplits(subtask)); e.unordered {
+			err = errors.Join(err, e.ctx.NoMoreSplits(subtask))
+			if e.unordered {
 				e.reading[subtask] = true // The reader gets no returned range.
 			}
 		}

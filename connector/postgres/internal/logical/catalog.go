@@ -104,7 +104,8 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *client.Conne
 	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.NameVersion, &c.Labels, &generated, &virtual, &readable}, func() error {
 		f := d.decoder.fields[len(d.schema.Columns)]
 		c.Field, c.Name, c.Members, c.Conversions = f.name, f.column.Name, f.members(), f.conversions()
-		switch d.schema.Columns = append(d.schema.Columns, c); {
+		d.schema.Columns = append(d.schema.Columns, c)
+		switch {
 		case virtual || generated && serverVersion(conn) < generatedColumnsVersion:
 			return client.Fatalf(`column %q of table %s is generated, and the log has such a column only if it is stored and the server is PostgreSQL 18 or later; `+
 				`compute the value with table.Map, and give its field the tag db:"-"`, c.Name, d.Name)
@@ -137,7 +138,8 @@ func (d *describedTable) describeRelations(ctx context.Context, conn *client.Con
 	rows, _ := conn.Query(ctx, relationsQuery, d.OID, d.PrimaryKey, primary)
 	targets := []any{&r.OID, &r.Name, &r.File, &r.Attached, &r.KeyConstraint, &logged, &full, &virtual, &keyed, &deferrable, &hiddenSchema, &attached}
 	_, err := pgx.ForEachRow(rows, targets, func() error {
-		if d.schema.Relations = append(d.schema.Relations, r); attached {
+		d.schema.Relations = append(d.schema.Relations, r)
+		if attached {
 			d.attached = append(d.attached, r.OID)
 		}
 		switch {

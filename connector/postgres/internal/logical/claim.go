@@ -109,7 +109,8 @@ func (c *slotClaim) await(ctx context.Context, conn *Conn, report *connector.Ret
 		if reason == nil {
 			break
 		}
-		if report.Failed(conn.Address, reason); !backoff.Sleep(ctx, min(claimPeriod, c.patience)) {
+		report.Failed(conn.Address, reason)
+		if !backoff.Sleep(ctx, min(claimPeriod, c.patience)) {
 			return false, reason
 		}
 	}

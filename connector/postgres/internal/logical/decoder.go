@@ -70,7 +70,8 @@ func (d *logDecoder) mark() {
 // markIfExact is mark between transactions. While a query's rows are ahead of the log, the tables have a
 // state that the database never had, so the transactions up to at.Ahead pass together.
 func (d *logDecoder) markIfExact() {
-	if d.heldBytes, d.openBytes = d.heldBytes+d.openBytes, 0; d.at.LSN >= d.at.Ahead || d.heldBytes > maxHeldBytes {
+	d.heldBytes, d.openBytes = d.heldBytes+d.openBytes, 0
+	if d.at.LSN >= d.at.Ahead || d.heldBytes > maxHeldBytes {
 		d.mark()
 	}
 }
@@ -153,7 +154,8 @@ func (d *logDecoder) decode(message []byte) error {
 	case pglogrepl.MessageTypeBegin:
 		return d.decodeBegin(in)
 	case pglogrepl.MessageTypeCommit:
-		if in.take(9); !d.repeating {
+		in.take(9)
+		if !d.repeating {
 			d.at = logPosition{LSN: in.lsn(), Loaded: d.at.Loaded, Last: d.commit, Ahead: d.at.Ahead}
 			d.markIfExact()
 		}
@@ -164,10 +166,12 @@ func (d *logDecoder) decode(message []byte) error {
 		if d.repeating {
 			return nil
 		}
-		if d.changes++; d.changes <= d.at.Changes {
+		d.changes++
+		if d.changes <= d.at.Changes {
 			return nil
 		}
-		if d.openBytes += len(message); kind == pglogrepl.MessageTypeTruncate {
+		d.openBytes += len(message)
+		if kind == pglogrepl.MessageTypeTruncate {
 			return d.decodeTruncate(in)
 		}
 		return d.decodeChange(kind, in)
@@ -212,7 +216,8 @@ func (d *logDecoder) decodeChange(kind pglogrepl.MessageType, in *messageReader)
 	deletes := kind == pglogrepl.MessageTypeDelete
 	if in.byte() != pglogrepl.UpdateMessageTupleTypeNew {
 		old = r.old
-		if in.tuple(r.places, old, nil); !deletes {
+		in.tuple(r.places, old, nil)
+		if !deletes {
 			in.take(1)
 		}
 	}

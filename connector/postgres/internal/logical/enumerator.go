@@ -134,7 +134,8 @@ func (e *enumerator) begin() error {
 	number := max(1, jobcontext.From(e.ctx.Context()).Postgres.Snapshot)
 	hasSlot := e.log != nil && !e.log.Origin.Temporary
 	continues := hasSlot && number <= e.log.Origin.Snapshot
-	if e.mayHaveSlot = hasSlot && e.log.Origin.Slot == e.slot; hasSlot && !e.mayHaveSlot {
+	e.mayHaveSlot = hasSlot && e.log.Origin.Slot == e.slot
+	if hasSlot && !e.mayHaveSlot {
 		e.ctx.Logger().Warn("the restored state belongs to another replication slot, which remains; if no job needs it, run: weir postgres-slots drop "+e.log.Origin.Slot, "slot", e.slot)
 	}
 	switch dry := connector.IsDryRun(e.ctx.Context()); {

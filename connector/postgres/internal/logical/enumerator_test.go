@@ -39,7 +39,8 @@ func TestLogWaitsForACheckpointAfterTheLastRange(t *testing.T) {
 		expect.NoError(t, err)
 	}
 	for i, want := range [][]string{{"#0", "#1"}, {"#0", "#1", "log"}} {
-		if expect.NoError(t, e.CheckpointComplete(int64(i+1))); !slices.Equal(c.assigned, want) {
+		expect.NoError(t, e.CheckpointComplete(int64(i+1)))
+		if !slices.Equal(c.assigned, want) {
 			t.Errorf("after checkpoint %d the readers have %q, want %q", i+1, c.assigned, want)
 		}
 	}

@@ -148,7 +148,8 @@ func TestNoCheckpointWhileRowsAreAheadOfTheLog(t *testing.T) {
 	d := decodeMessages(t, beginMessage, relationMessage, updateMessage)
 	d.at.Ahead = 0x30
 	expect.NoError(t, d.decode([]byte(commitMessage)))
-	if expect.NoError(t, d.skipTo(0x2f)); d.take() != nil {
+	expect.NoError(t, d.skipTo(0x2f))
+	if d.take() != nil {
 		t.Error("a checkpoint may follow before the log has reached the rows")
 	}
 	expect.NoError(t, d.skipTo(0x30))

@@ -176,7 +176,8 @@ func (s *logStream) read(ctx context.Context) error {
 			}
 		}
 		if err == nil && s.conn.Frontend().ReadBufferLen() == 0 {
-			if err = s.deliver(ctx); size < smallRead {
+			err = s.deliver(ctx)
+			if size < smallRead {
 				backoff.Sleep(ctx, smallPause)
 			}
 			size = 0
@@ -189,13 +190,15 @@ func (s *logStream) handle(ctx context.Context, data []byte) (err error) {
 	d, in := &s.decoder, messageReader{rest: data}
 	s.heard = true
 	kind, position := in.byte(), in.lsn()
-	switch s.received = max(s.received, position); kind {
+	s.received = max(s.received, position)
+	switch kind {
 	case pglogrepl.XLogDataByteID:
 		in.take(16)
 		err = d.decode(in.rest)
 	case pglogrepl.PrimaryKeepaliveMessageByteID:
 		err = d.skipTo(position)
-		if in.take(8); err == nil && in.byte() != 0 {
+		in.take(8)
+		if err == nil && in.byte() != 0 {
 			err = s.sendStatus(0, false)
 		}
 	}
@@ -274,7 +277,8 @@ func (s *logStream) sendStatus(flushed pglogrepl.LSN, wantsReply bool) error {
 	for _, n := range [...]uint64{uint64(s.received), uint64(flushed), 0, uint64(time.Now().UnixMicro() - column.EpochSeconds*1e6)} {
 		data = binary.BigEndian.AppendUint64(data, n)
 	}
-	if data = append(data, 0); wantsReply {
+	data = append(data, 0)
+	if wantsReply {
 		data[len(data)-1] = 1
 	}
 	s.conn.Frontend().Send(&pgproto3.CopyData{Data: data})

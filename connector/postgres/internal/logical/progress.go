@@ -24,7 +24,8 @@ func (o *origin) generationOf(table string) uint32 {
 // partitions cannot prevent its end.
 func (o *origin) recordFinding(table string, f finding) {
 	o.update(table, func(p *tableProgress) {
-		if p.Due, p.Awaited, p.findings = true, p.Awaited || f.awaited, p.findings+1; f.restarts {
+		p.Due, p.Awaited, p.findings = true, p.Awaited || f.awaited, p.findings+1
+		if f.restarts {
 			p.Reading, p.After = false, nil
 		}
 	})

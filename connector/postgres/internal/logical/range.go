@@ -82,7 +82,8 @@ func (r *Reader) readRange(ctx context.Context, rest keyRange) error {
 		if err != nil {
 			return fmt.Errorf("read table %s: %w", rest.Table, err)
 		}
-		if r.send(page); page.last {
+		r.send(page)
+		if page.last {
 			return nil
 		}
 		s.rest = *page.splitAt(len(page.ends) - 1).Range
@@ -134,7 +135,8 @@ func (s *rangeScan) readPage(ctx context.Context) (*fetched, error) {
 	for size < maxPageBytes && result.NextRow() {
 		row := result.Values()
 		for i, text := range row {
-			if size += len(text); i < len(s.table.PrimaryKey) {
+			size += len(text)
+			if i < len(s.table.PrimaryKey) {
 				keys = append(append(keys, text...), 0)
 			}
 		}

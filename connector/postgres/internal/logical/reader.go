@@ -155,7 +155,8 @@ func (r *Reader) Poll(out *connector.Output[Record]) (connector.Status, error) {
 	if r.passed < len(b.ends) {
 		return connector.More, nil
 	}
-	if r.batch = nil; b.last {
+	r.batch = nil
+	if b.last {
 		out.FinishSplit(out.SplitID())
 		r.current = nil
 		r.ctx.RequestSplit()
@@ -166,7 +167,8 @@ func (r *Reader) Poll(out *connector.Output[Record]) (connector.Status, error) {
 // emit emits up to the last end that fits into out, and at least up to the next end. It stops after a transaction
 // that has passed in parts, so that views can show a state before the next such transaction begins.
 func (r *Reader) emit(b *fetched, out *connector.Output[Record]) error {
-	if r.passed++; r.current.isSettled() {
+	r.passed++
+	if r.current.isSettled() {
 		r.passed = max(r.passed, sort.SearchInts(b.ends, r.emitted+out.Room()+1))
 	}
 	for ; len(b.bad) > 0 && b.bad[0].end < r.passed; b.bad = b.bad[1:] {

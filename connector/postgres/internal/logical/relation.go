@@ -66,7 +66,8 @@ func (d *logDecoder) decodeRelation(in *messageReader) error {
 
 // resolve matches a relation with the catalog.
 func (d *logDecoder) resolve(r *logRelation) {
-	if r.version, r.table = d.version, d.catalog.tableOf[r.oid]; r.table == nil {
+	r.version, r.table = d.version, d.catalog.tableOf[r.oid]
+	if r.table == nil {
 		return
 	}
 	wanted, described := r.table.decoder.columns, map[string]logColumn{}

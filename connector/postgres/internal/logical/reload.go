@@ -153,7 +153,8 @@ func (s *logStream) continueReload(ctx context.Context) error {
 	if err := s.query(ctx, s.stepReload); err != nil {
 		return err
 	}
-	if d.markIfExact(); time.Now().Before(r.notBefore) {
+	d.markIfExact()
+	if time.Now().Before(r.notBefore) {
 		return nil
 	}
 	if err := s.planReload(ctx); err != nil {

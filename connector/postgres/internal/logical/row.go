@@ -143,10 +143,12 @@ func (f *fieldDecoder) hasDecimalText() bool {
 // visitTypes visits t and the types within it. An element has the path of its container. The named
 // types in outer are not entered again.
 func visitTypes(t reflect.Type, path string, outer []reflect.Type, visit func(string, reflect.Type)) {
-	if visit(path, t); t.Name() != "" && slices.Contains(outer, t) {
+	visit(path, t)
+	if t.Name() != "" && slices.Contains(outer, t) {
 		return
 	}
-	switch outer = append(outer, t); t.Kind() {
+	outer = append(outer, t)
+	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 		visitTypes(t.Elem(), path, outer, visit)
 	case reflect.Struct:
@@ -181,7 +183,8 @@ func (d *rowDecoder) addFields(b *fetched, kind tables.EditKind, generation uint
 	for i := range fields {
 		f := &fields[i]
 		if err := f.parse(row[f.place], unsafe.Add(address, f.offset)); err != nil {
-			if b.bad = append(b.bad, undecodable{len(b.ends), d.badRecord(row, f, err)}); i >= d.keyLength {
+			b.bad = append(b.bad, undecodable{len(b.ends), d.badRecord(row, f, err)})
+			if i >= d.keyLength {
 				d.add(b, tables.Delete, 0, row)
 			}
 			return false
@@ -198,7 +201,8 @@ func (d *rowDecoder) keyText(row [][]byte) string {
 func (d *rowDecoder) badRecord(row [][]byte, f *fieldDecoder, cause error) connector.BadRecord {
 	texts := map[string]*string{}
 	for i, name := range d.columns {
-		if texts[name] = nil; row[i] != nil {
+		texts[name] = nil
+		if row[i] != nil {
 			texts[name] = new(keptText(row[i], cause))
 		}
 	}

@@ -76,7 +76,8 @@ func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []Spli
 		}
 		return s.awaitOpenTransactions(ctx)
 	})
-	if waiting.Stop(); err == nil {
+	waiting.Stop()
+	if err == nil {
 		err = s.conn.briefly(ctx, func(ctx context.Context) error { return s.recordPartitions(ctx, splits) })
 	}
 	return append(splits, Split{Log: &logSplit{s.origin, logPosition{LSN: from}}}), err
@@ -176,7 +177,8 @@ func (s *setup) publish(ctx context.Context) (err error) {
 			sql += " WITH (publish_generated_columns = stored)"
 		}
 	}
-	switch _, err = s.conn.Exec(ctx, sql); client.SQLState(err) {
+	_, err = s.conn.Exec(ctx, sql)
+	switch client.SQLState(err) {
 	case client.InsufficientPrivilege, client.ReadOnlyTransaction:
 		return s.explainRefusal(ctx, sql, err)
 	case client.DuplicateObject, client.UniqueViolation: // Another copy of the job was faster.
@@ -237,7 +239,8 @@ func (s *setup) awaitOpenTransactions(ctx context.Context) error {
 	var newest string
 	err := s.conn.QueryRow(ctx, `SELECT pg_current_xact_id()::text`).Scan(&newest)
 	for ended := false; err == nil; backoff.Sleep(ctx, client.MinRetryPause) {
-		if err = s.conn.QueryRow(ctx, `SELECT pg_snapshot_xmin(pg_current_snapshot()) > $1::xid8`, newest).Scan(&ended); ended {
+		err = s.conn.QueryRow(ctx, `SELECT pg_snapshot_xmin(pg_current_snapshot()) > $1::xid8`, newest).Scan(&ended)
+		if ended {
 			break
 		}
 	}

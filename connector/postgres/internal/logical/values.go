@@ -142,7 +142,8 @@ func timeParser(general parseFunc) parseFunc {
 		t := (*time.Time)(p)
 		if len(text) >= len(time.DateTime) && text[len(time.DateOnly)] == ' ' {
 			rewritten = append(append(rewritten[:0], bytes.TrimSuffix(text, []byte("+00"))...), 'Z')
-			if rewritten[len(time.DateOnly)] = 'T'; t.UnmarshalText(rewritten) == nil {
+			rewritten[len(time.DateOnly)] = 'T'
+			if t.UnmarshalText(rewritten) == nil {
 				return nil
 			}
 		}

@@ -46,11 +46,13 @@ func TestWatchdogEndsOnlyALostConnection(t *testing.T) {
 						ended <- err
 					}()
 				})
-				if synctest.Wait(); len(ended) > 0 {
+				synctest.Wait()
+				if len(ended) > 0 {
 					t.Fatalf("the connection has ended: %v", <-ended)
 				}
 				time.Sleep(time.Minute) //nolint:forbidigo // The time is that of synctest.
-				if expect.NoError(t, far.Close()); !errors.Is(<-ended, errNoAnswer) {
+				expect.NoError(t, far.Close())
+				if !errors.Is(<-ended, errNoAnswer) {
 					t.Error("the connection has outlasted a minute of silence")
 				}
 			})

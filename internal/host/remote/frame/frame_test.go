@@ -76,7 +76,8 @@ func TestFields(t *testing.T) {
 	if n, empty, text, flag := f.Int(), f.Text(), f.Text(), f.Bool(); n != -7 || empty != "" || text != "a\xff" || !flag || f.Err() != nil {
 		t.Errorf("read %d, %q, %q, %t, %v", n, empty, text, flag, f.Err())
 	}
-	if f.Int(); !errors.Is(f.Err(), ErrMalformed) {
+	f.Int()
+	if !errors.Is(f.Err(), ErrMalformed) {
 		t.Errorf("beyond the end: %v", f.Err())
 	}
 }
@@ -95,7 +96,8 @@ func TestWindowFollowsTheConsumer(t *testing.T) {
 		for range 1000 {
 			n := 1 + random.IntN(30_000)
 			now = now.Add(c.pause)
-			if balance += w.Consumed(n, now) - int64(n); balance <= 0 {
+			balance += w.Consumed(n, now) - int64(n)
+			if balance <= 0 {
 				t.Fatalf("%s: all elements are consumed, but the sender's balance is %d", c.name, balance)
 			}
 		}

@@ -24,7 +24,8 @@ type Window struct {
 // Once all elements are consumed, the sender's balance is positive.
 func (w *Window) Consumed(n int, now time.Time) int64 {
 	share := float64(now.Sub(w.last)) / float64(windowTime)
-	if w.last = now; share > 1 {
+	w.last = now
+	if share > 1 {
 		w.recent = float64(n) / share
 	} else {
 		w.recent = w.recent*(1-share) + float64(n)

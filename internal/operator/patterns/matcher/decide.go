@@ -44,7 +44,8 @@ func (m *Matcher) decide(p *Partial, earlier Chain) (e effect) {
 		e.waiting |= own
 	}
 	if repeats {
-		if e.captures |= own; m.prunes.shorter&own != 0 {
+		e.captures |= own
+		if m.prunes.shorter&own != 0 {
 			e.waiting &= own &^ m.prunes.combinations
 		}
 	}
@@ -86,7 +87,8 @@ func keepsWaiting(link Link, satisfied bool) bool {
 type results struct{ known, satisfied uint64 }
 
 func (r *results) set(step int, satisfied bool) {
-	if r.known |= 1 << step; satisfied {
+	r.known |= 1 << step
+	if satisfied {
 		r.satisfied |= 1 << step
 	}
 }

@@ -117,9 +117,12 @@ func (m *Matcher) endPass() {
 			m.Partials, m.Held = append([]Partial(nil), m.Partials...), append([]Held(nil), m.Held...)
 			m.spare, m.completed, m.ended = nil, nil, nil
 		}
-	} else if m.Passes++; m.Passes >= m.Tuning.Passes {
-		m.Passes = 0
-		m.groupLists()
+	} else {
+		m.Passes++
+		if m.Passes >= m.Tuning.Passes {
+			m.Passes = 0
+			m.groupLists()
+		}
 	}
 	if len(m.Groups) > 0 {
 		m.Groups = slices.DeleteFunc(m.Groups, func(g Group) bool { return g.Len == 0 })

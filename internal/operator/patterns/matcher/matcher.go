@@ -263,7 +263,8 @@ func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
 	}
 	complete := false
 	if int(next.Count) >= s.Min {
-		if next.Waiting |= after.steps; after.endsAtOnce() {
+		next.Waiting |= after.steps
+		if after.endsAtOnce() {
 			next.Waiting, complete = next.Waiting&^endBit, true
 		}
 	}
@@ -302,11 +303,13 @@ func (m *Matcher) capture(p *Partial, step int, survives bool) int64 {
 func (m *Matcher) addReferences(id CaptureID, n int64) {
 	for n != 0 {
 		c := m.host.Capture(id)
-		if c.References += n; c.References > 0 {
+		c.References += n
+		if c.References > 0 {
 			m.host.SetCapture(id, c)
 			return
 		}
-		if m.host.RemoveCapture(id); id.isSpan() {
+		m.host.RemoveCapture(id)
+		if id.isSpan() {
 			m.addRunReferences(c.runAt(c.Previous.Record()), -1)
 		} else {
 			m.host.ReleaseRecord(id.Record())

@@ -88,7 +88,8 @@ func successorsOf(steps []Step, i int) (s successors) {
 		case NotFollowedBy:
 			s.notFollowedBy |= 1 << j
 		default:
-			if s.steps |= 1 << j; !steps[j].Optional {
+			s.steps |= 1 << j
+			if !steps[j].Optional {
 				return s
 			}
 		}

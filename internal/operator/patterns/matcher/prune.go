@@ -36,7 +36,8 @@ func pruningOf(p *Program) (rules pruning) {
 		}
 		relaxed = relaxed && (s.Link == FollowedBy || s.Link == FollowedByAny) && s.Inner != Next && !s.Greedy && !s.hasUntil()
 		if single {
-			if rules.duplicates |= bit; relaxed {
+			rules.duplicates |= bit
+			if relaxed {
 				rules.alternatives |= bit
 			}
 		}

@@ -25,7 +25,8 @@ func (m *Matcher) push(g *Group, v Member) {
 		}
 		m.host.SetMember(g.slot(i), parent)
 	}
-	if m.host.SetMember(g.slot(i), v); i == 0 {
+	m.host.SetMember(g.slot(i), v)
+	if i == 0 {
 		g.First = v.First
 	}
 }
@@ -33,7 +34,8 @@ func (m *Matcher) push(g *Group, v Member) {
 // pop removes the first member of a group that is not empty.
 func (m *Matcher) pop(g *Group) Member {
 	first := m.host.Member(g.slot(0))
-	if g.Len--; g.Heap && g.Len > 0 {
+	g.Len--
+	if g.Heap && g.Len > 0 {
 		m.siftDown(g, m.takeMember(g.slot(g.Len)))
 	} else {
 		m.host.RemoveMember(g.slot(0))

@@ -44,11 +44,13 @@ func (m *Matcher) addSpan(id, last CaptureID, n int32, references int64) {
 func (m *Matcher) addRunReferences(id RunID, n int64) {
 	for {
 		e := m.host.Run(id)
-		if e.References += n; e.References > 0 {
+		e.References += n
+		if e.References > 0 {
 			m.host.SetRun(id, e)
 			return
 		}
-		if m.host.RemoveRun(id); e.Position > 0 {
+		m.host.RemoveRun(id)
+		if e.Position > 0 {
 			m.host.ReleaseRecord(id.Record)
 		}
 		if !e.HasNext {

@@ -17,7 +17,8 @@ func (m *Matcher) Shed(emit func(Chain)) (records int) {
 	slices.SortFunc(all, m.compareMatches)
 	seen := recordSet{map[RecordID]struct{}{}, map[RunID]RecordID{}}
 	for _, h := range all {
-		if seen.add(m.chain(h.Last)); len(seen.records) > records {
+		seen.add(m.chain(h.Last))
+		if len(seen.records) > records {
 			records = len(seen.records)
 			emit(m.chain(h.Last))
 		}
@@ -35,7 +36,8 @@ type recordSet struct {
 
 func (s recordSet) add(c Chain) {
 	for n := range c.nodes() {
-		if s.records[n.id.Record()] = struct{}{}; !n.id.isSpan() {
+		s.records[n.id.Record()] = struct{}{}
+		if !n.id.isSpan() {
 			continue
 		}
 		for id, start := n.id.Record(), n.Previous.Record(); start.before(id); {

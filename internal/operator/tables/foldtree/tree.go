@@ -129,7 +129,8 @@ func (u *Updater) push(height int, c child) error {
 	for len(u.open) <= height {
 		u.open = append(u.open, nil)
 	}
-	if u.open[height] = append(u.open[height], c); len(u.open[height]) < 2*Fanout {
+	u.open[height] = append(u.open[height], c)
+	if len(u.open[height]) < 2*Fanout {
 		return nil
 	}
 	return u.close(height, Fanout)

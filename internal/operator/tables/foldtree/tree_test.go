@@ -60,7 +60,8 @@ func TestUpdatesEqualAFoldOfAllRows(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if highest = max(highest, root.Height); !bytes.Equal(acc, slices.Concat(rows...)) {
+			highest = max(highest, root.Height)
+			if !bytes.Equal(acc, slices.Concat(rows...)) {
 				t.Fatalf("seed %d, step %d: the aggregate differs from the %d rows", seed, step, len(rows))
 			}
 		}

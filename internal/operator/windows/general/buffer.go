@@ -150,7 +150,8 @@ func (b *Buffer) open(id, end int64) *chain {
 	}
 	i := b.runs.search(end) - 1
 	if i < 0 || b.runs.span(i).Start < id {
-		if i++; b.spilled() > 0 {
+		i++
+		if b.spilled() > 0 {
 			id = end - 1 // No run of the row on disk has a higher id.
 		}
 		b.runs.insert(i, window.Span{Start: id, End: id + 1})
@@ -187,7 +188,8 @@ func (b *Buffer) merge(row int) error {
 		*run = later
 		return nil
 	}
-	if run.Records += later.Records; b.spilled() > 0 {
+	run.Records += later.Records
+	if b.spilled() > 0 {
 		b.runs.field.Spill.Flush(b.runs.cur.P) // The next row may have records on disk.
 		return nil
 	}
@@ -209,7 +211,8 @@ func (b *Buffer) merge(row int) error {
 
 // release removes the runs of the rows from i to j-1.
 func (b *Buffer) release(i, j int) {
-	if b.runs.remove(b.find(i, j)); b.spilled() == 0 {
+	b.runs.remove(b.find(i, j))
+	if b.spilled() == 0 {
 		return
 	}
 	disk, p := b.runs.field.Spill, b.runs.cur.P

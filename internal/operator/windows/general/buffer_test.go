@@ -54,7 +54,8 @@ func TestBufferAgainstSlices(t *testing.T) {
 			frozen, view := slices.Clone(words), a.Freeze()
 			thaw = func() {
 				got, _ := field.Append(nil, unsafe.Pointer(&frozen[0]), view)
-				if a.Thaw(view); !bytes.Equal(got, stored) {
+				a.Thaw(view)
+				if !bytes.Equal(got, stored) {
 					t.Fatal("a snapshot differs from the records at its barrier")
 				}
 			}

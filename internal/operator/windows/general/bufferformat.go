@@ -32,7 +32,8 @@ func (b *Buffer) writeRecords(w *snapshot.PieceWriter, p unsafe.Pointer, v memor
 // size implements entry.Collection.Bytes.
 func (b *Buffer) size(p unsafe.Pointer, v memory.View, limit int) (n int) {
 	for row := range b.runs.rowsOf(p, v) {
-		if n += int((*chain)(unsafe.Add(row, spanSize)).bytes); n > limit {
+		n += int((*chain)(unsafe.Add(row, spanSize)).bytes)
+		if n > limit {
 			break
 		}
 	}
@@ -66,7 +67,8 @@ type bufferLoad struct {
 
 // load implements entry.Field.Load.
 func (b *Buffer) load(src []byte, ttl bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
-	if b.loading = (bufferLoad{}); b.runs.field.Has(p) {
+	b.loading = (bufferLoad{})
+	if b.runs.field.Has(p) {
 		b.runs.clear(p, a)
 	}
 	return b.extend(src, ttl, p, a, now)
@@ -85,7 +87,8 @@ func (b *Buffer) extend(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _
 		if !begins && l.next != (Run{id, index}) {
 			return fmt.Errorf("record %d of run %d is out of order", index, id)
 		}
-		if l.next = (Run{id, index + 1}); begins || l.runs == 0 {
+		l.next = (Run{id, index + 1})
+		if begins || l.runs == 0 {
 			l.last = (*chain)(unsafe.Add(t.insertIn(p, a, l.runs, window.Span{Start: id, End: id + 1}), spanSize))
 			l.runs++
 		}

@@ -116,13 +116,15 @@ func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
 	case e.spec.Kind == windowkind.Session:
 		e.strategy = sessions{e}
 	case e.spec.Kind == windowkind.Count:
-		if e.strategy = newCounted(e); !e.spec.Partial {
+		e.strategy = newCounted(e)
+		if !e.spec.Partial {
 			e.domains = nil
 		}
 	default:
 		e.strategy = newSliced(e)
 	}
-	if e.keepsLatest = !e.spec.Timed() && e.domains != nil; e.keepsLatest {
+	e.keepsLatest = !e.spec.Timed() && e.domains != nil
+	if e.keepsLatest {
 		e.latest = state.ValueIn[int64](r, "latest")
 	}
 	return e, nil
@@ -329,7 +331,8 @@ func (e *Engine) drop(i, j int) error {
 		return nil
 	}
 	e.contents.Release(i, j)
-	if e.Rows.remove(i, j); e.keepsLatest && e.Rows.len() == 0 {
+	e.Rows.remove(i, j)
+	if e.keepsLatest && e.Rows.len() == 0 {
 		return e.latest.Clear()
 	}
 	return nil

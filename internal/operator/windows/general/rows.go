@@ -279,7 +279,8 @@ func (rs *Rows) remove(i, j int) {
 	case j < n:
 		copy(rs.rows(rs.writableRow(i), n-j), rs.rows(rs.row(j), n-j))
 	}
-	if h.count -= uint32(j - i); h.count == 1 && rs.inline {
+	h.count -= uint32(j - i)
+	if h.count == 1 && rs.inline {
 		copy(rs.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1), rs.rows(rs.row(0), 1))
 		a.Free(h.block)
 		h.block, h.first = 0, 0

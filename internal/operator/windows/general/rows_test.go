@@ -47,7 +47,8 @@ func TestManyRowsUnderSnapshots(t *testing.T) {
 			if p := unsafe.Pointer(&frozen[0]); table.field.Has(p) {
 				got, _ = table.field.Append(nil, p, view)
 			}
-			if a.Thaw(view); !bytes.Equal(got, stored) {
+			a.Thaw(view)
+			if !bytes.Equal(got, stored) {
 				t.Fatal("a snapshot differs from the rows at its barrier")
 			}
 		}
@@ -87,7 +88,8 @@ func TestManyRowsUnderSnapshots(t *testing.T) {
 	if n := testing.AllocsPerRun(3, func() { stored, _ = table.field.Append(stored[:0], table.cur.P, a.View()) }); n != 0 {
 		t.Errorf("encoding the rows takes %v allocations", n)
 	}
-	if table.clear(table.cur.P, a); a.Live() != 0 {
+	table.clear(table.cur.P, a)
+	if a.Live() != 0 {
 		t.Errorf("%d bytes remain allocated", a.Live())
 	}
 	for _, thaw := range pending {

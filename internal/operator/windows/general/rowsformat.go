@@ -42,7 +42,8 @@ func newRows(cur *entry.Cursor, acc reflect.Type) (*Rows, error) {
 			t.field.Format.ID, t.field.Format.Schema = k.String(), t.layout.String()
 		}
 	}
-	if t.inline = t.rowSize <= maxInline; t.inline {
+	t.inline = t.rowSize <= maxInline
+	if t.inline {
 		t.field.Size += t.rowSize
 	}
 	t.enablePrefetch()

@@ -66,7 +66,8 @@ func (s *sliced) add(in Input, t, _, _ int64) (Outcome, error) {
 	}
 	onTime := s.due(s.firstEnd) > now
 	// A compacted row has several slices, and a record of an earlier one has further windows.
-	if s.setOpen(row, onTime && s.Rows.span(row) == s.slice); !onTime {
+	s.setOpen(row, onTime && s.Rows.span(row) == s.slice)
+	if !onTime {
 		return Added, s.refire(now, marked)
 	}
 	if !marked {

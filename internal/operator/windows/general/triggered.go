@@ -66,7 +66,8 @@ func (g *triggered) add(in Input, t, ts, gap int64) (Outcome, error) {
 	}
 	outcome := InNoWindow
 	for w := range g.config.Windows.Windows(t) {
-		if outcome = Late; !g.closed(w.End) { // The last window expires last.
+		outcome = Late
+		if !g.closed(w.End) { // The last window expires last.
 			outcome = Added
 			if err := g.addToWindow(in, w, ts); err != nil {
 				return Added, err
@@ -183,7 +184,8 @@ func (g *triggered) fire(domain entry.Domain, at int64) (next int64, err error) 
 		return g.scan(domain, at)
 	}
 	g.arm(otherDomain(domain), a.next(otherDomain(domain)))
-	if next = a.next(domain); domain == g.domain {
+	next = a.next(domain)
+	if domain == g.domain {
 		next = min(next, g.removal(t.span(0)))
 	}
 	return next, nil
@@ -301,7 +303,8 @@ func (g *triggered) fireRow(row int, s *triggerRow, domain entry.Domain, at int6
 	} else {
 		earliest, set = g.completedEventTime(), &c.ProcessingTimer
 		c.Now = max(c.Now, at) // In batch mode the clock has not reached the timer.
-		if action, err = g.trigger.OnProcessingTime(c); g.firesOnce() {
+		action, err = g.trigger.OnProcessingTime(c)
+		if g.firesOnce() {
 			c.ProcessingTimer = window.NoTimer
 		}
 	}

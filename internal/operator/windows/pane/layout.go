@@ -76,7 +76,8 @@ func (s *Store) dropFirst(p unsafe.Pointer, a *memory.Arena, k int) {
 	h := s.headOf(p)
 	if isTree(h) {
 		s.tree(h, a).Remove(0, k)
-		if h.count -= uint32(k); h.count > sequence.Few {
+		h.count -= uint32(k)
+		if h.count > sequence.Few {
 			return
 		}
 		s.tree(h, a).ToArray(int(h.count))
@@ -107,7 +108,8 @@ func copyBytes(to, from unsafe.Pointer, n uintptr) {
 
 // initAcc sets the accumulator of a new slice to the empty accumulator.
 func (s *Store) initAcc(r unsafe.Pointer) unsafe.Pointer {
-	if s.added = true; s.flat {
+	s.added = true
+	if s.flat {
 		s.open = bytesRefOf(r)
 		*s.open = bytesRef{}
 		*bytesOf(s.acc) = s.spare[:0]

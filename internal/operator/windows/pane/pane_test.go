@@ -157,7 +157,8 @@ func model[Acc any](t *testing.T, sub subject[Acc]) {
 			t: t, sub: sub, w: w, disorder: 2000, burst: 900,
 			r: rand.New(rand.NewPCG(1, 7)), want: map[int64][]int64{}, name: fmt.Sprint(w, " with bursts"),
 		}
-		if m.run(); m.treeSteps < 100 {
+		m.run()
+		if m.treeSteps < 100 {
 			t.Errorf("%s: the slices were in a tree for only %d steps", m.name, m.treeSteps)
 		}
 	}

@@ -212,7 +212,8 @@ func (p *partials) front(c *cache, r *run, i int) (bytesRef, error) {
 					return bytesRef{}, err
 				}
 			}
-			if budget.spend(len(p.sum), r); budget.left < 0 && later != nil {
+			budget.spend(len(p.sum), r)
+			if budget.left < 0 && later != nil {
 				later.drop(r.arena)
 			}
 			later = &suffixes[(r.start(j)-origin)/p.slide]

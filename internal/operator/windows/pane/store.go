@@ -124,7 +124,8 @@ func New(c Config) (*Store, error) {
 		s.other, s.merged = unsafe.Add(s.acc, s.size), unsafe.Add(s.acc, 2*s.size)
 	}
 	s.inline, s.maxShift = inline(c.Windows, s.lateness, s.size), maxShift(c.Windows, s.size)
-	if s.partials = newPartials(c.Windows); s.partials != nil {
+	s.partials = newPartials(c.Windows)
+	if s.partials != nil {
 		s.partials.merge = s.mergeBytes
 	}
 	s.field = &entry.Field{
@@ -182,7 +183,8 @@ func (s *Store) Locate(ts int64) (slice window.Span, ok bool) {
 // change. A new slice has an empty accumulator. Call Keep after the change.
 func (s *Store) At(start int64) unsafe.Pointer {
 	p, a := s.cur.P, s.cur.Arena
-	if s.added = false; !s.field.Has(p) {
+	s.added = false
+	if !s.field.Has(p) {
 		return s.initAcc(s.insert(p, a, 0, start))
 	}
 	if h := s.headOf(p); s.partials != nil && h.block != 0 {

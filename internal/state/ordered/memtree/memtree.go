@@ -74,7 +74,8 @@ func (s *store) Delete(key []byte) error {
 }
 
 func (s *store) grow(bytes int64) error {
-	if s.used += bytes; s.used <= s.charged && s.used > s.charged-2*chargeStep {
+	s.used += bytes
+	if s.used <= s.charged && s.used > s.charged-2*chargeStep {
 		return nil
 	}
 	needed := (s.used + chargeStep - 1) / chargeStep * chargeStep
@@ -125,7 +126,8 @@ func (c *cursor) Next() (key, value []byte, ok bool) {
 
 func (c *cursor) move() bool {
 	begun := c.begun
-	switch c.begun = true; {
+	c.begun = true
+	switch {
 	case begun && c.descending:
 		return c.at.Prev()
 	case begun:
