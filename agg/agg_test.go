@@ -342,7 +342,9 @@ func TestMergeEqualsAdd(t *testing.T) {
 func TestFlatAddInSpareCapacityAllocatesNothing(t *testing.T) {
 	q, d := agg.Quantile(0.5, same[float64]), agg.Distinct(same[int64])
 	p := agg.Pair(agg.Quantile(0.5, same[float64]), agg.Count[float64]())
-	accQ, accD, accP := make([]byte, 0, 1<<13), make([]byte, 0, 1<<13), make([]byte, 0, 1<<13)
+	accQ := make([]byte, 0, 1<<13)
+	accD := make([]byte, 0, 1<<13)
+	accP := make([]byte, 0, 1<<13)
 	q.Init(&accQ)
 	d.Init(&accD)
 	p.Init(&accP)

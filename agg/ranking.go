@@ -116,7 +116,10 @@ func decoderOf(c any) *avroplan.Decoder {
 
 func (f *rankingFrame[T]) release() {
 	var zero T
-	f.candidate, f.stored, f.encoded, f.fresh = zero, zero, nil, false
+	f.candidate = zero
+	f.stored = zero
+	f.encoded = nil
+	f.fresh = false
 	f.r.frames.Put(f)
 }
 

@@ -256,7 +256,9 @@ func (s *scale) addValue(b []byte, v float64) []byte {
 // addValues is addValue for up to maxValues values. It extends the positive store only once.
 func (s *scale) addValues(b []byte, vs []float64) []byte {
 	var bins [maxValues]int64
-	n, low, high := 0, int64(math.MaxInt64), int64(math.MinInt64)
+	n := 0
+	low := int64(math.MaxInt64)
+	high := int64(math.MinInt64)
 	// Positive numbers are ordered as their bits are.
 	least, greatest := uint64(infBits), uint64(0)
 	for _, v := range vs {

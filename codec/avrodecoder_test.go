@@ -67,7 +67,9 @@ func TestValuesOfADecoderAreIndependent(t *testing.T) {
 			if err != nil {
 				continue
 			}
-			plain, got, changed := reflect.New(p.Type), reflect.New(p.Type), reflect.New(p.Type)
+			plain := reflect.New(p.Type)
+			got := reflect.New(p.Type)
+			changed := reflect.New(p.Type)
 			if !p.Plan.Decode(src, plain.UnsafePointer()) {
 				continue
 			}

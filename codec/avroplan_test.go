@@ -191,7 +191,9 @@ func comparePacked(t *testing.T, p codec.PlanPair, v reflect.Value, encoded []by
 
 // compareDecoding reports whether the plan decodes src. If so, the reference must agree.
 func compareDecoding(t *testing.T, p codec.PlanPair, src []byte) bool {
-	got, want, input := reflect.New(p.Type), reflect.New(p.Type), bytes.Clone(src)
+	got := reflect.New(p.Type)
+	want := reflect.New(p.Type)
+	input := bytes.Clone(src)
 	if !p.Plan.Decode(input, got.UnsafePointer()) {
 		return false
 	}

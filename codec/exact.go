@@ -72,7 +72,9 @@ func exactCoder(l *exact.Layout, byDefault *coder) *coder {
 		return nil
 	}
 	c := newCoder(l.Root, format, fieldwise{root: root})
-	c.avro, c.layout, c.replaced = avroplan.Exact(l), l, byDefault
+	c.avro = avroplan.Exact(l)
+	c.layout = l
+	c.replaced = byDefault
 	return c
 }
 

@@ -31,7 +31,9 @@ func HasPlan[T any](c Codec[T]) bool { return coderOf(c).avro != nil || coderOf(
 // WithoutPlan returns a copy of c that only uses its reference, and only reads its own format.
 func WithoutPlan[T any](c Codec[T]) Codec[T] {
 	plain := *coderOf(c)
-	plain.avro, plain.json, plain.scalar = nil, nil, notScalar
+	plain.avro = nil
+	plain.json = nil
+	plain.scalar = notScalar
 	if f, ok := plain.reference.(fieldwise); ok {
 		plain.reference = fieldwise{root: f.root}
 	}

@@ -68,7 +68,9 @@ func sameAsStandard[T any](t *testing.T, v T, inputs ...string) {
 }
 
 func TestJSONWhereTheLibraryDiffers(t *testing.T) {
-	v, p, h := &byValue{1}, &byPointer{2}, &textHook{3}
+	v := &byValue{1}
+	p := &byPointer{2}
+	h := &textHook{3}
 	sameAsStandard(t, v)
 	sameAsStandard(t, p, `null`, `"p7"`)
 	sameAsStandard(t, &p, `null`, `"p7"`)

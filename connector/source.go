@@ -291,8 +291,13 @@ func NewOutput[T any](limit int) *Output[T] {
 
 // Reset empties the output for the next poll.
 func (o *Output[T]) Reset() {
-	o.Vals, o.Times, o.split, o.position = o.Vals[:0], o.Times[:0], "", nil
-	o.opened, o.finished, o.limit = o.opened[:0], o.finished[:0], o.full
+	o.Vals = o.Vals[:0]
+	o.Times = o.Times[:0]
+	o.split = ""
+	o.position = nil
+	o.opened = o.opened[:0]
+	o.finished = o.finished[:0]
+	o.limit = o.full
 }
 
 // SetSplit names the split whose records this poll emits. The engine tracks a separate watermark

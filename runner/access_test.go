@@ -43,7 +43,9 @@ func serving(t *testing.T, args string, environ []string, check func(discovery.E
 		check(entries[0])
 		return nil
 	}))
-	h.http, h.runtimeDirs, h.environ = "127.0.0.1:0", dirs, environ
+	h.http = "127.0.0.1:0"
+	h.runtimeDirs = dirs
+	h.environ = environ
 	code := h.run(strings.Fields("run --log-level debug " + args))
 	output := h.out.String() + h.err.String()
 	if code != exitDone || strings.Contains(output, testToken) {

@@ -56,7 +56,10 @@ func (j *job) newDryRun(o embedded.Options, newEngine engineMaker) (_ engine, er
 		e.production = &dryrun.Production{Job: j.graph.Job, CheckpointDir: dir, RestorePath: o.RestorePath, Schemes: o.Schemes}
 		o.RestorePath = e.dir.Snapshot()
 	}
-	o.Claim, o.Rewind, o.Standby, o.LSMDir = false, false, false, e.dir.State()
+	o.Claim = false
+	o.Rewind = false
+	o.Standby = false
+	o.LSMDir = e.dir.State()
 	// A restart would write results twice, and the metrics would collide with those of production.
 	o.Restart, o.Registerer = checkpoint.None{}, nil
 	e.engine, err = newEngine(j.graph, o)

@@ -78,9 +78,15 @@ func (j *job) start(s startOptions) (*execution, error) {
 	x := &execution{tracker: newTracker(s.events), recorder: observe.NewRecorder(time.Now), log: s.logger, kafka: j.kafka, postgres: j.values.Postgres()}
 	x.canceled, x.cancel = context.WithCancel(context.Background())
 	o := j.engineOptions()
-	o.Rewind, o.Fresh, o.Nth = s.reset.rewind > 0, s.reset.fresh > 0, max(s.reset.rewind, s.reset.fresh)
-	o.Standby, o.AcceptLoss, o.Schemes = s.standby, s.acceptLoss, s.schemes
-	o.Logger, o.Registerer, o.OnEvent = s.logger, registerer, x.tracker.event
+	o.Rewind = s.reset.rewind > 0
+	o.Fresh = s.reset.fresh > 0
+	o.Nth = max(s.reset.rewind, s.reset.fresh)
+	o.Standby = s.standby
+	o.AcceptLoss = s.acceptLoss
+	o.Schemes = s.schemes
+	o.Logger = s.logger
+	o.Registerer = registerer
+	o.OnEvent = x.tracker.event
 	var err error
 	x.dryRunDir = string(j.dryRunDir)
 	if j.isDryRun() {

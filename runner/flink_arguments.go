@@ -33,7 +33,9 @@ func (p *program) planWithArguments(dir string, args []string) int {
 	packed.yieldTo(inv)
 	// The cluster's environment is left out, because its secrets must not go into Flink's job graph.
 	s := p.shippedSettings(packed)
-	s.atSubmit, s.configFile, s.flags = true, inv.configFile, append(s.flags, inv.entries...)
+	s.atSubmit = true
+	s.configFile = inv.configFile
+	s.flags = append(s.flags, inv.entries...)
 	j, code := p.prepareWith(s)
 	if code != exitDone {
 		return code

@@ -171,7 +171,11 @@ func (p *program) serveChild(ctx context.Context, role, dir string, memory int64
 	if memory > 0 { // The JVM has the rest of the container.
 		j.kafka.Fetches = jobcontext.NewFetchBudget(config.Get[int64](j.values, config.KafkaSourceMemory), memory)
 	}
-	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka, v.Postgres, v.Memory = j.kafka, j.values.Postgres(), memory })
+	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
+		v.Kafka = j.kafka
+		v.Postgres = j.values.Postgres()
+		v.Memory = memory
+	})
 	if role == "worker" {
 		for _, w := range j.values.Warnings() { // A TaskManager may have other variables than the JobManager.
 			job.Logger.Warn(w)

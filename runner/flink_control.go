@@ -46,7 +46,9 @@ func (r *controlRequest) parse(name string, args []string, help io.Writer) error
 	for _, a := range flink.AccessFlags(&r.access) {
 		flags.StringVar(a.File, a.Name, "", a.Help)
 	}
-	usage, what, most := "URL", "End the job without a snapshot. Its checkpoints are kept.", 1
+	usage := "URL"
+	what := "End the job without a snapshot. Its checkpoints are kept."
+	most := 1
 	if r.command != "cancel" {
 		usage, most = "URL [DIR]", 2
 		what = "Take a savepoint under DIR and print its path. DIR defaults to execution.checkpointing.savepoint-dir of the job or the cluster. Flink and the job must both be able to write to it."

@@ -214,13 +214,17 @@ func (j *job) flinkSettings() (map[string]string, error) {
 	}
 	switch r := j.restarts().(type) {
 	case checkpoint.FixedDelay:
-		s[config.RestartType], s[config.FixedAttempts], s[config.FixedDelay] = config.RestartFixed, attempts(r.Attempts), millis(r.Delay)
+		s[config.RestartType] = config.RestartFixed
+		s[config.FixedAttempts] = attempts(r.Attempts)
+		s[config.FixedDelay] = millis(r.Delay)
 	case checkpoint.FailureRate:
 		s[config.RestartType], s[config.RateMax] = config.RestartFailureRate, itoa(r.Max)
 		s[config.RateInterval], s[config.RateDelay] = millis(r.Interval), millis(r.Delay)
 	case checkpoint.ExponentialDelay:
 		s[config.RestartType], s[config.BackoffAttempts] = config.RestartExponential, attempts(r.Attempts)
-		s[config.BackoffInitial], s[config.BackoffMax], s[config.BackoffReset] = millis(r.Initial), millis(r.Max), millis(r.ResetAfter)
+		s[config.BackoffInitial] = millis(r.Initial)
+		s[config.BackoffMax] = millis(r.Max)
+		s[config.BackoffReset] = millis(r.ResetAfter)
 		// Flink refuses a multiplier of 1.
 		s[config.BackoffMultiplier], s[config.BackoffJitter] = decimal(max(1.000001, r.Multiplier)), decimal(max(0, r.Jitter))
 	}

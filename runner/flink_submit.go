@@ -131,7 +131,9 @@ func (f *follower) event(e flink.Event) {
 		return
 	}
 	l := f.line(string(e.Kind), e.Status)
-	l.Checkpoint, l.CheckpointMS, l.Error = e.Checkpoint, float64(e.Duration)/1e6, redact.Message(e.Text)
+	l.Checkpoint = e.Checkpoint
+	l.CheckpointMS = float64(e.Duration) / 1e6
+	l.Error = redact.Message(e.Text)
 	f.write(l)
 	switch e.Kind {
 	case flink.Started:

@@ -93,7 +93,9 @@ func (s *service) expect(h *Handle, state string, published ...string) {
 }
 
 func TestHandleTakesAJobThroughItsLife(t *testing.T) {
-	s, ctx, savepoints := newService(t), t.Context(), t.TempDir()
+	s := newService(t)
+	ctx := t.Context()
+	savepoints := t.TempDir()
 	h := s.start()
 	first, err := h.Checkpoint(ctx) // before the job runs
 	s.must(err)
@@ -253,7 +255,9 @@ func TestHandleStopsBeforeTheJobRuns(t *testing.T) {
 
 func TestHandleWithConcurrentCallers(t *testing.T) {
 	for round := range 8 {
-		s, ctx, savepoints := newService(t), t.Context(), t.TempDir()
+		s := newService(t)
+		ctx := t.Context()
+		savepoints := t.TempDir()
 		h := s.start()
 		s.push("a")
 		var callers sync.WaitGroup

@@ -102,7 +102,9 @@ func (r *reporter) sample() sample {
 // timeless returns s without the figures that keep changing while the job is idle or blocked: the
 // lag, and the ages and shares in the health sentence.
 func (s sample) timeless() sample {
-	s.pending, s.watermark, s.watermarkLag = nil, nil, nil
+	s.pending = nil
+	s.watermark = nil
+	s.watermarkLag = nil
 	if h := s.health; h != nil {
 		s.health = &rest.Finding{Rule: h.Rule, Operator: h.Operator, Summary: h.Rule + " " + h.Operator}
 	}
@@ -325,7 +327,9 @@ func (r *reporter) writeEvents() {
 		in, out := rates(r.last, now)
 		l := r.line(eventName(e.Kind), now, in, out)
 		l.Time = e.Time.UTC()
-		l.Checkpoint, l.CheckpointMS, l.Bytes = e.Checkpoint, float64(e.Duration)/1e6, e.Bytes
+		l.Checkpoint = e.Checkpoint
+		l.CheckpointMS = float64(e.Duration) / 1e6
+		l.Bytes = e.Bytes
 		if e.Err != nil {
 			l.Error = e.Err.Error()
 		}

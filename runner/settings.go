@@ -204,7 +204,10 @@ func (j *job) checkpoints() checkpoint.Options {
 		c.Retention = checkpoint.DeleteAtEnd
 	}
 	if j.isDryRun() {
-		c.Interval, c.MinPause, c.Dir, c.SavepointDir = 0, 0, "", ""
+		c.Interval = 0
+		c.MinPause = 0
+		c.Dir = ""
+		c.SavepointDir = ""
 	}
 	if j.batch {
 		embedded.Chunk(&c)

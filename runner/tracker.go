@@ -90,7 +90,9 @@ func (t *tracker) count(e embedded.Event) {
 		c.Phase = observe.Running
 	case embedded.CheckpointCompleted:
 		c.Checkpoints++
-		c.LastID, c.LastDuration, c.LastBytes = e.Checkpoint, e.Duration, e.Bytes
+		c.LastID = e.Checkpoint
+		c.LastDuration = e.Duration
+		c.LastBytes = e.Bytes
 	case embedded.CheckpointFailed:
 		c.Failed++
 	case embedded.Failed:

@@ -289,7 +289,9 @@ func measureGroup(ctx context.Context, p groupLocation, operator string, states 
 		}
 		for i := range states {
 			if st := &states[i]; st.Keyed() && st.Name == h.State.Name {
-				st.Count, st.Bytes, st.Groups = st.Count+int64(h.Count), st.Bytes+int64(size), st.Groups+1
+				st.Count = st.Count + int64(h.Count)
+				st.Bytes = st.Bytes + int64(size)
+				st.Groups = st.Groups + 1
 			}
 		}
 	}

@@ -71,7 +71,9 @@ func catalogOptions(t *testing.T, backend embedded.Backend) embedded.Options {
 // writeCatalog copies the job's final snapshot to the directory to. idle checkpoints follow the
 // change.
 func writeCatalog(t *testing.T, to string, backend embedded.Backend, idle int) {
-	o, filled, changed := catalogOptions(t, backend), jobtest.NewGate(), jobtest.NewGate()
+	o := catalogOptions(t, backend)
+	filled := jobtest.NewGate()
+	changed := jobtest.NewGate()
 	j := jobtest.Job(t, o, catalogJob(collect.New[string](), filled, changed))
 	done := make(chan error, 1)
 	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
@@ -124,7 +126,9 @@ func TestGoldenPatches(t *testing.T) {
 		{"pebble6", `"pebble/6"`, embedded.LSM, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			golden, fresh, copied := filepath.Join("testdata", "golden", c.name), t.TempDir(), t.TempDir()
+			golden := filepath.Join("testdata", "golden", c.name)
+			fresh := t.TempDir()
+			copied := t.TempDir()
 			writeCatalog(t, fresh, c.backend, c.idle)
 			if _, err := os.Stat(golden); os.IsNotExist(err) && *writeGolden {
 				check(t, os.CopyFS(golden, os.DirFS(fresh)))
@@ -160,7 +164,9 @@ func wantCatalog(t *testing.T, path string, want map[string]int32) {
 		t.Errorf("%s has %d entries, want %d, or they differ", path, len(got), len(want))
 	}
 	for _, backend := range []embedded.Backend{embedded.Heap, embedded.LSM} {
-		o, out, open := catalogOptions(t, backend), collect.New[string](), jobtest.NewGate()
+		o := catalogOptions(t, backend)
+		out := collect.New[string]()
+		open := jobtest.NewGate()
 		o.RestorePath = path
 		open.Open()
 		jobtest.Run(t, o, catalogJob(out, open, open))

@@ -73,7 +73,9 @@ func TestTwoWritersToOneDirectory(t *testing.T) {
 
 // Whichever write fails, with or without effect, no _metadata remains without its files.
 func TestWriterThatFailsLeavesNoSnapshot(t *testing.T) {
-	ctx, from, outage := t.Context(), mem.New(), errors.New("outage")
+	ctx := t.Context()
+	from := mem.New()
+	outage := errors.New("outage")
 	stored(t, from, 3, 4)
 	s, err := OpenIn(ctx, from, "saved")
 	expect.NoError(t, err)

@@ -238,7 +238,10 @@ func (w *Writer) WriteIn(ctx context.Context, blobs storage.Blobs, dir string) e
 
 func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (err error) {
 	m := w.meta
-	m.Kind, m.Triggered, m.Operators, m.Files = snapshot.Savepoint, w.now().UnixMilli(), nil, nil
+	m.Kind = snapshot.Savepoint
+	m.Triggered = w.now().UnixMilli()
+	m.Operators = nil
+	m.Files = nil
 	defer func() {
 		// Without data files, this writer's _metadata cannot be distinguished from that of a
 		// concurrent writer that finished first, so it must not be deleted.
@@ -350,7 +353,9 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 		if err != nil {
 			return err
 		}
-		sub.File, sub.Deltas, sub.Native = f.Name, nil, nil
+		sub.File = f.Name
+		sub.Deltas = nil
+		sub.Native = nil
 	}
 	if len(p.op.States) == 0 {
 		p.op.KeyFormat, p.op.MaxParallelism = nil, 0

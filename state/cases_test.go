@@ -16,7 +16,9 @@ func TestS01NilElement(t *testing.T) {
 	s, l := newStore(t, 1, func(r *Registry) List[*nested] { return ListIn[*nested](r, "l") })
 	s.seek(0)
 	none := []string{}
-	a, b, c := &nested{Name: "1", Tags: none}, &nested{Name: "2", Tags: none}, &nested{Name: "3"}
+	a := &nested{Name: "1", Tags: none}
+	b := &nested{Name: "2", Tags: none}
+	c := &nested{Name: "3"}
 	ok(t, l.AddAll(a, b))
 	for what, err := range map[string]error{
 		"Add":    l.Add(nil),

@@ -120,7 +120,9 @@ func (c *singleCell) adopt() {
 		}
 	}
 	c.f.Size = c.at + c.place.slot
-	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
+	c.f.Append = c.appendTo
+	c.f.Load = c.load
+	c.f.Clear = c.clear
 	c.f.Convert, c.f.Stored = c.convert, nil
 	if c.place.class > block && c.place.packed == nil && !c.ttl.on() && c.f.Format.Size <= 0 {
 		c.f.Stored = func(p unsafe.Pointer, v memory.View) []byte { return memory.ByteStringAt(c.slot(p)).Frozen(v) }

@@ -89,7 +89,9 @@ func evolveOperatorState[Old, New any](t *testing.T, was []Old, is []New, opts [
 	}
 	lists, err := old.SnapshotLists()
 	ok(t, err)
-	list, union, entries := OperatorListIn[New](now, "list", opts...), UnionListIn[New](now, "union", opts...), BroadcastIn[string, New](now, "broadcast", opts...)
+	list := OperatorListIn[New](now, "list", opts...)
+	union := UnionListIn[New](now, "union", opts...)
+	entries := BroadcastIn[string, New](now, "broadcast", opts...)
 	ok(t, now.Err())
 	ok(t, now.RestoreLists(lists))
 	equals(t, "operator list", list.Get(), is)
@@ -295,7 +297,9 @@ type extremes2 struct{}
 func (extremes2) Kind() string  { return "extremes" }
 func (extremes2) Init(a *accV2) { *a = accV2{Max: 9, Min: 1 << 30} }
 func (extremes2) Add(a *accV2, v int64) error {
-	a.Min, a.Max, a.Last = min(a.Min, v), max(a.Max, v), v
+	a.Min = min(a.Min, v)
+	a.Max = max(a.Max, v)
+	a.Last = v
 	return nil
 }
 func (extremes2) Merge(a, b *accV2) error { return nil }

@@ -55,7 +55,9 @@ func (c *listCell) adopt() {
 	c.plain = !c.raw || c.place.layout.Plain() && c.head+c.place.layout.Size() == c.stride
 	c.f.Format, c.f.Type = c.place.format, c.place.typ
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
-	c.f.Append, c.f.Load, c.f.Clear = c.appendTo, c.load, c.clear
+	c.f.Append = c.appendTo
+	c.f.Load = c.load
+	c.f.Clear = c.clear
 	c.f.Collection = &entry.Collection{
 		Shape: entry.Sequence, Write: c.write, Extend: c.loadMore, Busy: func() bool { return c.readers > 0 },
 		Bytes: func(p unsafe.Pointer, _ memory.View, _ int) int { return int(c.slot(p).used) },

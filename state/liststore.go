@@ -43,7 +43,9 @@ func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bo
 	if live < int(s.count) {
 		c.gen++
 	}
-	s.block, s.count, s.used = to, uint32(live), uint64(used)
+	s.block = to
+	s.count = uint32(live)
+	s.used = uint64(used)
 	if to != old {
 		a.Free(old)
 	}

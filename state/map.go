@@ -213,7 +213,9 @@ func (c *mapCell[K]) initKey(o options) (err error) {
 // adopt completes the field for the representation, after initKey.
 func (c *mapCell[K]) adopt() {
 	c.layOut()
-	c.f.Format, c.f.Key, c.f.Type = c.place.format, c.key.format, c.place.typ
+	c.f.Format = c.place.format
+	c.f.Key = c.key.format
+	c.f.Type = c.place.typ
 	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
 	c.f.Load, c.f.Clear = c.load, c.clear
 	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.maps}

@@ -16,7 +16,9 @@ func TestPatchAppliesToEveryLaterVersion(t *testing.T) {
 	s.seek(0)
 	var now uint32
 	s.cur.Snapshots = &now
-	rng, f, model := rand.New(rand.NewPCG(1, 2)), s.reg.Fields()[0], map[int64]int64{-1: 0}
+	rng := rand.New(rand.NewPCG(1, 2))
+	f := s.reg.Fields()[0]
+	model := map[int64]int64{-1: 0}
 	ok(t, h.Put(-1, 0))
 	versions, patched := [][]byte{nil}, 0
 	for round := range int64(150) {

@@ -29,7 +29,9 @@ func rowRepresentation(typ *anycodec.Type) (representation, error) {
 		return f, err
 	}
 	if c := typ.Row(); c != nil {
-		f.codec, f.place, err = c, inByteString(typ.Reflect, coded, c.Format), nil
+		f.codec = c
+		f.place = inByteString(typ.Reflect, coded, c.Format)
+		err = nil
 	}
 	return f, err
 }

@@ -198,7 +198,9 @@ func upTo25() []jobtest.Item[string] {
 func TestM03SilentPartition(t *testing.T) {
 	for _, parallelism := range []int{1, 2} {
 		t.Run(fmt.Sprint(parallelism), func(t *testing.T) {
-			more, end, out := jobtest.NewGate(), jobtest.NewGate(), collect.New[string]()
+			more := jobtest.NewGate()
+			end := jobtest.NewGate()
+			out := collect.New[string]()
 			job := start(t, func(j *stream.Job) {
 				j.Parallelism(parallelism)
 				p0 := append(upTo25(), jobtest.Hold[string](more), jobtest.WM[string](24), jobtest.Hold[string](end))
@@ -218,7 +220,9 @@ func TestM03SilentPartition(t *testing.T) {
 
 // The silent split holds back event time, so its records are not late when they arrive.
 func TestM03WithoutIdleness(t *testing.T) {
-	second, first, out := jobtest.NewGate(), jobtest.NewGate(), collect.New[string]()
+	second := jobtest.NewGate()
+	first := jobtest.NewGate()
+	out := collect.New[string]()
 	job := start(t, func(j *stream.Job) {
 		s := jobtest.Splits(j, "in", 0, append(upTo25(), jobtest.Hold[string](first)),
 			[]jobtest.Item[string]{jobtest.Hold[string](second), jobtest.R("x", 3)})
@@ -234,7 +238,10 @@ func TestM03WithoutIdleness(t *testing.T) {
 
 // Input a has ended, b is idle: event time stays where b left it.
 func TestM06FinishedAndIdle(t *testing.T) {
-	resume, end, out, late := jobtest.NewGate(), jobtest.NewGate(), collect.New[string](), collect.New[string]()
+	resume := jobtest.NewGate()
+	end := jobtest.NewGate()
+	out := collect.New[string]()
+	late := collect.New[string]()
 	tag := stream.NewTag[string]("late")
 	job := start(t, func(j *stream.Job) {
 		a := jobtest.Script(j, "a", jobtest.R("a", 1))
@@ -258,7 +265,9 @@ func TestM06FinishedAndIdle(t *testing.T) {
 func TestM07IdleThenEnd(t *testing.T) {
 	for name, inputs := range map[string]int{"one input": 1, "two inputs": 2} {
 		t.Run(name, func(t *testing.T) {
-			end, out, probed := jobtest.NewGate(), collect.New[string](), collect.New[string]()
+			end := jobtest.NewGate()
+			out := collect.New[string]()
+			probed := collect.New[string]()
 			job := start(t, func(j *stream.Job) {
 				var ins []stream.Stream[string]
 				for i := range inputs {

@@ -91,9 +91,13 @@ func (m balanceModel) advance(wm int64) (results []string) {
 func TestCoProcessAgainstAModel(t *testing.T) {
 	for seed := range uint64(8) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		h, model, wm := streamtest.CoProcess(t, invoiceAccount, paymentAccount, newBalancer), balanceModel{}, int64(0)
+		h := streamtest.CoProcess(t, invoiceAccount, paymentAccount, newBalancer)
+		model := balanceModel{}
+		wm := int64(0)
 		for range 300 {
-			account, amount, at := fmt.Sprint("a", r.IntN(12)), r.IntN(50), wm+1+r.Int64N(400)
+			account := fmt.Sprint("a", r.IntN(12))
+			amount := r.IntN(50)
+			at := wm + 1 + r.Int64N(400)
 			switch n := r.IntN(40); {
 			case n < 17:
 				h.PushAt(time.UnixMilli(at), invoice{account, amount, at})

@@ -16,7 +16,9 @@ func To[T, C any](s Stream[T], id string, sink connector.Sink[T, C], opts ...Opt
 }
 
 func addSink(c *declare.Call, sink *endpoint.Sink) {
-	c.Role, c.Stateful, c.Body = graph.Sink, true, sink
+	c.Role = graph.Sink
+	c.Stateful = true
+	c.Body = sink
 	c.Describe("delivery", sink.Delivery())
 	c.Add()
 }

@@ -31,7 +31,9 @@ func unended(inputs []*input) []*input {
 // resume resets the inputs to the state that they have after a restore of from.
 func (c *core) resume(from *Snapshot) {
 	for i, in := range c.inputs {
-		in.times, in.wm, in.ended = nil, math.MinInt64, from.ended[i]
+		in.times = nil
+		in.wm = math.MinInt64
+		in.ended = from.ended[i]
 	}
 }
 

@@ -65,7 +65,9 @@ func (o *jobOutput[T]) rollBack(checkpoint int64) {
 			taken++
 		}
 	}
-	o.values, o.epochs, o.taken = o.values[:kept], o.epochs[:kept], taken
+	o.values = o.values[:kept]
+	o.epochs = o.epochs[:kept]
+	o.taken = taken
 }
 
 func (o *jobOutput[T]) Delivery() connector.Delivery { return connector.AtLeastOnce }

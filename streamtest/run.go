@@ -180,7 +180,9 @@ func plan(t testing.TB, j *stream.Job, config runConfig, blobs storage.Blobs) (*
 		Logger: logger(t),
 	}
 	if config.backend == stream.LSM {
-		o.StateBackend, o.LSMMemory, o.LSMDir = embedded.LSM, memory.NoBudget, t.TempDir()
+		o.StateBackend = embedded.LSM
+		o.LSMMemory = memory.NoBudget
+		o.LSMDir = t.TempDir()
 	}
 	return g, o
 }

@@ -100,7 +100,9 @@ func TestTablesFollowTheirInput(t *testing.T) {
 				stream.To(table.Changes(b, "b-changes"), "b-out", connector.Discard[change]())
 				return table.Changes(q.build(a, b), "changes")
 			})
-			random, inputs, got := rand.New(rand.NewPCG(1, 2)), [2]rows{{}, {}}, rows{}
+			random := rand.New(rand.NewPCG(1, 2))
+			inputs := [2]rows{{}, {}}
+			got := rows{}
 			for step := range 300 {
 				u := update{random.Int64N(2), random.Int64N(keys), max(random.Int64N(30)-8, 0)}
 				delete(inputs[u.Table], u.Key)

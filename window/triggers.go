@@ -133,7 +133,9 @@ func (t earlyTrigger) setTimers(c *TriggerContext) {
 }
 
 func (earlyTrigger) finish(c *TriggerContext) Action {
-	c.State, c.EventTimer, c.ProcessingTimer = TriggerState{}, NoTimer, NoTimer
+	c.State = TriggerState{}
+	c.EventTimer = NoTimer
+	c.ProcessingTimer = NoTimer
 	return Fire
 }
 

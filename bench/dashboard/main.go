@@ -69,7 +69,9 @@ func run(ctx context.Context, pairs int, keys uint64, parallelism int) error {
 				return err
 			}
 		}
-		open, closed, ratios = append(open, rates[p]), append(closed, rates[nil]), append(ratios, rates[p]/rates[nil])
+		open = append(open, rates[p])
+		closed = append(closed, rates[nil])
+		ratios = append(ratios, rates[p]/rates[nil])
 	}
 	ratio, margin := geometricMean(ratios)
 	fmt.Printf("median rate: %.2f M records/s with the dashboard, %.2f M without\n", quantile(open, 0.5)/1e6, quantile(closed, 0.5)/1e6)

@@ -114,7 +114,9 @@ func (s *setup) measure(ctx context.Context, step step, pair int, r results) (re
 		}
 		defer stopProfile()
 	}
-	began, cpu, serverCPU := time.Now(), process.CPUTime(), s.serverCPUTime()
+	began := time.Now()
+	cpu := process.CPUTime()
+	serverCPU := s.serverCPUTime()
 	err := step.run(s, ctx)
 	r.rates = append(r.rates, float64(s.messages)/time.Since(began).Seconds())
 	r.cpu = append(r.cpu, float64((process.CPUTime()-cpu).Microseconds())/float64(s.messages))

@@ -101,7 +101,9 @@ func measure(ctx context.Context, o options, dir string) error {
 		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"))
 	outcome, read, rate := "finished", o.records, float64(o.records)*2/3/time.Since(time.Unix(0, steady.Load())).Seconds()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		outcome, read, rate = "unfinished", progress.Load(), float64(progress.Load())/o.limit.Seconds()
+		outcome = "unfinished"
+		read = progress.Load()
+		rate = float64(progress.Load()) / o.limit.Seconds()
 	} else if err != nil {
 		return err
 	}

@@ -81,7 +81,9 @@ const letters = "abcx"
 // records count from 1.
 var defects = func() []defect {
 	type s = patterntest.Step
-	a, notB, thenC := step("Begin", "a", s{}), step("NotFollowedBy", "b", s{}), step("FollowedBy", "c", s{})
+	a := step("Begin", "a", s{})
+	notB := step("NotFollowedBy", "b", s{})
+	thenC := step("FollowedBy", "c", s{})
 	return []defect{
 		{[]s{a, step("NotNext", "b", s{}), step("FollowedBy", "c", s{Optional: true})}, "abax", "a1, a3", "a3"},
 		{[]s{step("Begin", "a", s{Min: 1}), notB}, "a", "", "a1"},

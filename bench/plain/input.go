@@ -47,7 +47,9 @@ func (in input) orders() iter.Seq[order] {
 	}
 	notes, share := text.String(), in.records/2
 	return batched(in.records, func(i int64) order {
-		h, number, payment := dist.Mix64(^uint64(i)), i, i&1 == 1
+		h := dist.Mix64(^uint64(i))
+		number := i
+		payment := i&1 == 1
 		if payment {
 			number -= 50001
 		}

@@ -169,7 +169,9 @@ func profile(in input) (sum int64) {
 		if len(p.recent) == 10 {
 			p.recent = p.recent[:copy(p.recent, p.recent[1:])]
 		}
-		p.last, p.count, p.recent = places[e.Val&63], p.count+1, append(p.recent, e.Val)
+		p.last = places[e.Val&63]
+		p.count = p.count + 1
+		p.recent = append(p.recent, e.Val)
 		if p.count&1023 == 0 {
 			sum += p.count
 		}

@@ -311,7 +311,11 @@ func (l *latencies) sum(r latencyResult) (latencyResult, error) {
 	at := func(q float64) float64 {
 		return float64(l.all[min(len(l.all)-1, int(q*float64(len(l.all))))].Microseconds()) / 1e3
 	}
-	r.Samples, r.Windows, r.P50, r.P99, r.Max = len(l.all), len(l.ended), at(0.5), at(0.99), at(1)
+	r.Samples = len(l.all)
+	r.Windows = len(l.ended)
+	r.P50 = at(0.5)
+	r.P99 = at(0.99)
+	r.Max = at(1)
 	if r.Samples >= enoughForP999 {
 		r.P999 = at(0.999)
 	}

@@ -41,7 +41,9 @@ func (f *profiler) Process(ctx *stream.Ctx[int64, int64], e Event) error {
 	if len(p.Recent) == 10 {
 		p.Recent = p.Recent[:copy(p.Recent, p.Recent[1:])]
 	}
-	p.Last, p.Count, p.Recent = f.places[e.Val&63], p.Count+1, append(p.Recent, e.Val)
+	p.Last = f.places[e.Val&63]
+	p.Count = p.Count + 1
+	p.Recent = append(p.Recent, e.Val)
 	if p.Count&1023 == 0 {
 		ctx.Emit(p.Count)
 	}

@@ -31,7 +31,10 @@ func TestInterruptedRunsLeaveNothing(t *testing.T) {
 	f, _ := loadedBroker(t)
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
-	f.job, f.interval, f.kafka.rate, f.records = "kafka-copy", time.Hour, 10, 1_000_000
+	f.job = "kafka-copy"
+	f.interval = time.Hour
+	f.kafka.rate = 10
+	f.records = 1_000_000
 	f.cpuProfile = filepath.Join(t.TempDir(), "profile")
 	ctx, interrupt := context.WithCancel(t.Context())
 	ended := make(chan error, 1)

@@ -75,7 +75,9 @@ func run(ctx context.Context) (err error) {
 	}
 	for _, senders := range []int{1, 64, 1024} {
 		process.ResetPeakMemory()
-		begin, checkpoints, waits := time.Now(), job.Status().Checkpoints, make([][]time.Duration, senders)
+		begin := time.Now()
+		checkpoints := job.Status().Checkpoints
+		waits := make([][]time.Duration, senders)
 		err := together(senders, func(i int) (err error) {
 			for at := time.Now(); at.Sub(begin) < *duration && err == nil; at = time.Now() {
 				err = send(rand.IntN(*accounts))

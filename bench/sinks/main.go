@@ -84,7 +84,9 @@ func benchmark(ctx context.Context) error {
 		var err error
 		switch s := c.complete(s); {
 		case *burst > 0:
-			s.noteBytes, s.records, s.interval = 1000, *burst/1000, time.Hour
+			s.noteBytes = 1000
+			s.records = *burst / 1000
+			s.interval = time.Hour
 			_, err = inTempDir(ctx, c.sink, s)
 		case *memory:
 			err = measureMemory(ctx, name, s)

@@ -113,7 +113,9 @@ func TestMeasure(t *testing.T) {
 		f := flags{backend: backend, keys: 2000, valueBytes: 100, parallelism: 2, changed: []int{1, 100}, restore: []int{3, 1},
 			updates: []string{"uniform", "fixed"}, during: 20 * time.Millisecond, interval: time.Millisecond, moving: true, dir: t.TempDir(), localDir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
 		if backend == "lsm" {
-			f.memory, f.rate, f.generated = 100_000, 100_000, true
+			f.memory = 100_000
+			f.rate = 100_000
+			f.generated = true
 		}
 		if err := measure(t.Context(), f); err != nil {
 			t.Errorf("%s: %v", backend, err)

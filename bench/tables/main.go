@@ -41,7 +41,9 @@ type workload struct {
 }
 
 func run(w workload, profile string, served bool, reads int, url string) error {
-	orders, changes, backend := w.orders, w.changes, w.backend
+	orders := w.orders
+	changes := w.changes
+	backend := w.backend
 	if orders <= 0 || orders%20 != 0 || changes < 0 || changes%2 != 0 {
 		return errors.New("-orders must be a positive multiple of 20, and -changes must be even")
 	}

@@ -52,7 +52,9 @@ func compareReads(w workload, perSecond int) error {
 
 // runServed runs the saturated job with reads of its view, and with those of others at the same rate.
 func runServed(w workload, perSecond int, others ...*reads) (rate float64, err error) {
-	orders, changes, backend := w.orders, w.changes, w.backend
+	orders := w.orders
+	changes := w.changes
+	backend := w.backend
 	dir, err := os.MkdirTemp("", "tables")
 	if err != nil {
 		return 0, err

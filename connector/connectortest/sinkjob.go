@@ -95,7 +95,10 @@ func (j *sinkJob) fresh() {
 // move continues the job from its savepoint in an empty checkpoint directory.
 func (j *sinkJob) move() {
 	j.logf("the job moves to a new checkpoint directory")
-	j.storage, j.lineage, j.former, j.lastAttempt = NewStorage(), newLineage(), nil, 0
+	j.storage = NewStorage()
+	j.lineage = newLineage()
+	j.former = nil
+	j.lastAttempt = 0
 }
 
 // rewindInput makes the newest attempt write the records after the latest checkpoint again. An

@@ -118,7 +118,9 @@ func readFormat(b *testing.B, path string) (n int) {
 	defer r.Close()
 	var into splitreader.Batch[string]
 	for err == nil {
-		into.Vals, into.Times, into.Ends = into.Vals[:0], into.Times[:0], into.Ends[:0]
+		into.Vals = into.Vals[:0]
+		into.Times = into.Times[:0]
+		into.Ends = into.Ends[:0]
 		err = r.Read(&into, batchRecords)
 		n += len(into.Vals)
 	}

@@ -78,7 +78,10 @@ func (b *blocks) moveTo(offset int64) (err error) {
 	if err := b.close(); err != nil {
 		return err
 	}
-	b.at, b.line, b.filled, b.atEOF = offset, 0, 0, false
+	b.at = offset
+	b.line = 0
+	b.filled = 0
+	b.atEOF = false
 	b.file, err = b.seek(offset)
 	return err
 }

@@ -53,8 +53,14 @@ func isSyntax(err error) bool {
 // scan reads the record at an offset from the current position without consuming it. It
 // keeps the first keep fields and only counts the others.
 func (s *csvScanner) scan(offset, keep int) error {
-	s.count, s.lines, s.end, s.invalid = 0, 0, offset, nil
-	s.fields, s.values, s.ends, s.quoted = s.fields[:0], s.values[:0], s.ends[:0], s.quoted[:0]
+	s.count = 0
+	s.lines = 0
+	s.end = offset
+	s.invalid = nil
+	s.fields = s.fields[:0]
+	s.values = s.values[:0]
+	s.ends = s.ends[:0]
+	s.quoted = s.quoted[:0]
 	line, err := s.nextLine()
 	if err != nil || len(line) == 0 || s.isComment(line) {
 		return err
@@ -108,7 +114,9 @@ func (s *csvScanner) nextLine() ([]byte, error) {
 		}
 		return nil, err
 	}
-	s.lines, s.lastSize, s.end = s.lines+1, next-s.end, next
+	s.lines = s.lines + 1
+	s.lastSize = next - s.end
+	s.end = next
 	if s.encoding != nil {
 		if line, err = s.decode(line); err != nil {
 			s.invalid = err

@@ -162,7 +162,9 @@ func (e *enumerator) awaitAssignment(l listing, quiet []Info) {
 	}
 	switch {
 	case e.done == nil:
-		e.done, e.writing, e.backlog = l.done, writing, len(e.unassigned)
+		e.done = l.done
+		e.writing = writing
+		e.backlog = len(e.unassigned)
 	case len(e.writing) > 0:
 		maps.DeleteFunc(e.writing, func(path string, _ bool) bool { return !writing[path] })
 		e.backlog = len(e.unassigned)

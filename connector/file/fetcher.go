@@ -162,7 +162,9 @@ func (f *fetcher[T]) explain(r *activeSplit[T], err error) error {
 // part returns the Part that the format reads for a split.
 func (f *fetcher[T]) part(r *activeSplit[T]) *Part {
 	p := NewPart(f.ctx, f.storage, r.Split, f.config.compression)
-	p.warning, p.sampler, p.charset = &f.warning, &f.sampler, f.config.charset
+	p.warning = &f.warning
+	p.sampler = &f.sampler
+	p.charset = f.config.charset
 	p.warn = func(message string) { f.warnOnce(message, p.Path) }
 	failing := p.undecodable
 	p.undecodable = func(position int64, raw []byte, err error) error {

@@ -51,7 +51,10 @@ func isTimeError(err error) bool {
 // rewrite returns line itself if it is invalid or has no time to rewrite. Any other result is valid
 // until the next call.
 func (j *jsonTimes) rewrite(line []byte) (_ []byte, changed bool) {
-	j.line, j.out, j.copied, j.refusal = line, j.out[:0], 0, nil
+	j.line = line
+	j.out = j.out[:0]
+	j.copied = 0
+	j.refusal = nil
 	start := slices.IndexFunc(line, func(b byte) bool { return b > ' ' })
 	if start < 0 || j.value(j.record, start, 0) == 0 || j.copied == 0 {
 		return line, false

@@ -80,7 +80,10 @@ func (r *lineReader) Read(into *splitreader.Batch[string], n int) error {
 		}
 		r.rest, r.at = string(block), at
 	}
-	rest, at, to, eol := r.rest, r.at, r.blocks.to, r.blocks.eol[0]
+	rest := r.rest
+	at := r.at
+	to := r.blocks.to
+	eol := r.blocks.eol[0]
 	for len(into.Vals) < n && rest != "" && at < to {
 		line, size := rest, len(rest)
 		if i := strings.IndexByte(rest, eol); i >= 0 {
@@ -198,7 +201,9 @@ func (r *decodedReader[T]) Read(into *splitreader.Batch[T], n int) error {
 
 // collect takes up to n lines from the block. It skips blank lines unless keepBlank is set.
 func (r *decodedReader[T]) collect(n int) error {
-	r.lines, r.spans, r.invalid = r.lines[:0], r.spans[:0], nil
+	r.lines = r.lines[:0]
+	r.spans = r.spans[:0]
+	r.invalid = nil
 	for len(r.lines) < n && len(r.rest) > 0 && r.at < r.blocks.to {
 		line, size := r.blocks.cutLine(r.rest)
 		if len(line) > r.blocks.limit {

@@ -238,7 +238,9 @@ func TestLinesAllocatePerBlock(t *testing.T) {
 		for err == nil {
 			err = r.Read(&into, 1024)
 			lines += len(into.Vals)
-			into.Vals, into.Times, into.Ends = into.Vals[:0], into.Times[:0], into.Ends[:0]
+			into.Vals = into.Vals[:0]
+			into.Times = into.Times[:0]
+			into.Ends = into.Ends[:0]
 		}
 		_ = r.Close()
 	})

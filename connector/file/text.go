@@ -113,7 +113,9 @@ func (t *text) reopen() error {
 	if err != nil {
 		return err
 	}
-	t.content, t.head, t.ended = file, t.head[:0], false
+	t.content = file
+	t.head = t.head[:0]
+	t.ended = false
 	return t.extendHead(int(min(headBytes, t.part.Size+magicBytes)))
 }
 

@@ -101,7 +101,9 @@ func (s *fileSet) closeLeastRecentlyUsed() error {
 }
 
 func (s *fileSet) open(in store, state fileState, how Compression) (*openFile, error) {
-	state.Version, state.Lineage, state.Operator = formatVersion, s.ctx.Lineage(), s.ctx.Operator()
+	state.Version = formatVersion
+	state.Lineage = s.ctx.Lineage()
+	state.Operator = s.ctx.Operator()
 	if !state.DeadLetters && s.config.to.escapes(state.Folder) {
 		state.Version = verbatimVersion
 	}

@@ -127,7 +127,9 @@ type replayReader struct {
 }
 
 func (r *replayReader) AddSplits(splits []position) error {
-	r.reading, r.from, r.emitted = true, splits[0].Next, splits[0].Next
+	r.reading = true
+	r.from = splits[0].Next
+	r.emitted = splits[0].Next
 	r.next(r.from)
 	return r.Reader.AddSplits([]funcsource.Split{{}})
 }

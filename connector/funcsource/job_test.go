@@ -261,7 +261,9 @@ func TestAnEditOfTheFinalSnapshotApplies(t *testing.T) {
 
 func TestSyncWaitsForAsynchronousCalls(t *testing.T) {
 	t.Parallel()
-	source, view, answer := funcsource.New[int](), table.NewView[int, int](), make(chan struct{})
+	source := funcsource.New[int]()
+	view := table.NewView[int, int]()
+	answer := make(chan struct{})
 	h, err := runner.Start(t.Context(), "sync", func(j *stream.Job) {
 		j.Checkpoints(checkpoint.Options{Dir: checkpoint.Memory, Interval: never})
 		slow := stream.AsyncMap(stream.From(j, "in", source), "slow", func(_ context.Context, n int) (int, error) { <-answer; return n, nil })
@@ -306,7 +308,9 @@ func TestAStandbyTakesNoRecords(t *testing.T) {
 // Subtasks without the split do not hold back event time, and neither does a source that has become idle.
 func TestEventTimeAdvancesBesideAnIdleSource(t *testing.T) {
 	t.Parallel()
-	active, quiet, fired := funcsource.New[int](), funcsource.Receive(newQueue().receive), collect.New[int]()
+	active := funcsource.New[int]()
+	quiet := funcsource.Receive(newQueue().receive)
+	fired := collect.New[int]()
 	h, err := runner.Start(t.Context(), "time", func(j *stream.Job) {
 		j.Parallelism(3)
 		j.Checkpoints(checkpoint.Options{Dir: checkpoint.Memory, Interval: never})

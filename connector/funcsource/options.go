@@ -69,7 +69,9 @@ func ConcurrentAcks(n int) Option {
 // They also wait after a clean stop, because the queue may have handed out messages that never reached [Emit].
 func RedeliveryDelay(d time.Duration) Option {
 	return func(c *config) {
-		c.redeliveryDelay, c.hasRedeliveryDelay, c.receiveOnly = d, true, "RedeliveryDelay"
+		c.redeliveryDelay = d
+		c.hasRedeliveryDelay = true
+		c.receiveOnly = "RedeliveryDelay"
 		c.require(d >= 0, "funcsource.RedeliveryDelay is %v and must not be negative", d)
 	}
 }

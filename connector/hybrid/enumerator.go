@@ -56,7 +56,9 @@ func (e *enumerator[T]) begin(state *State) error {
 	if err != nil {
 		return e.fail(err)
 	}
-	e.inner, e.current, e.member.release = inner, src, inner.Close
+	e.inner = inner
+	e.current = src
+	e.member.release = inner.Close
 	return e.fail(inner.Start())
 }
 

@@ -65,7 +65,9 @@ func TestCallsReachTheActiveSource(t *testing.T) {
 // returned.
 func TestCallsEndWithTheirSource(t *testing.T) {
 	j := &journal{}
-	begun, gone, let := make(chan struct{}), make(chan struct{}), make(chan struct{})
+	begun := make(chan struct{})
+	gone := make(chan struct{})
+	let := make(chan struct{})
 	polling := &probe{
 		Sequence: slice(0, 3), name: "polling", journal: j,
 		poll: func(context.Context) (any, error) { return nil, nil },

@@ -97,7 +97,10 @@ func (r *reader[T]) begin(b beginEvent) error {
 	if err := r.closeInner(); err != nil {
 		return r.fail(err)
 	}
-	r.member, r.ended, r.firstCheckpoint, r.names = b.member, false, firstCheckpoint{}, splitIDs{member: b.member}
+	r.member = b.member
+	r.ended = false
+	r.firstCheckpoint = firstCheckpoint{}
+	r.names = splitIDs{member: b.member}
 	src, err := r.source.members[b.member].open(b.position)
 	if err != nil {
 		return r.fail(err)

@@ -63,7 +63,9 @@ func (c *connection) dial() (natsjs.JetStream, error) {
 	}
 	o := nats.GetDefaultOptions()
 	o.Servers, o.Name = c.urls, "weir"
-	o.MaxReconnect, o.ReconnectWait, o.PingInterval = -1, 250*time.Millisecond, pingInterval
+	o.MaxReconnect = -1
+	o.ReconnectWait = 250 * time.Millisecond
+	o.PingInterval = pingInterval
 	o.FlusherTimeout, o.ReconnectOnFlusherError = requestTimeout, true
 	o.DisconnectedErrCB, o.ReconnectErrCB = note, note
 	o.AsyncErrorCB = func(nc *nats.Conn, _ *nats.Subscription, err error) { note(nc, err) }

@@ -40,7 +40,11 @@ type chain struct {
 
 // moveTo makes a marker the last one, with nothing after it.
 func (c *chain) moveTo(sequence int64, at place) {
-	c.sequence, c.marked, c.batch, c.place, c.sure = sequence, at, "", at, true
+	c.sequence = sequence
+	c.marked = at
+	c.batch = ""
+	c.place = at
+	c.sure = true
 }
 
 // readChain finds the newest marker, and stores an anchor if there is none.
@@ -72,7 +76,9 @@ func (p *publisher) readChain(ctx context.Context, c *chain) (err error) {
 		}
 	}
 	read := *c // An error leaves the chain as it is.
-	read.subject, read.checked, read.end = last.Subject, time.Now(), endOf(p.target.StreamInfo)
+	read.subject = last.Subject
+	read.checked = time.Now()
+	read.end = endOf(p.target.StreamInfo)
 	read.moveTo(last.Sequence, *at)
 	if err := p.readOpening(ctx, &read, c, header, counted); err != nil {
 		return err

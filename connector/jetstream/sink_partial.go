@@ -196,7 +196,9 @@ func (p *publisher) countRecords(ctx context.Context, c *chain) (int64, error) {
 		return 0, err
 	}
 	// The batch has the sequence last, and no message from beyond on. beyond itself may be deleted.
-	last, beyond, deleted := c.opening, endOf(info), false
+	last := c.opening
+	beyond := endOf(info)
+	deleted := false
 	var lastHeader nats.Header
 	for beyond-last > 1 {
 		middle := last + (beyond-last)/2

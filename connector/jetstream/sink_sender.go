@@ -85,7 +85,9 @@ func (s *sender) add(m *Message, size int, before place) error {
 	}
 	s.records, s.bytes = s.records+1, s.bytes+size
 	s.sequence[0] = strconv.Itoa(s.records + 1)
-	s.message.Subject, s.message.Data, s.message.Header = m.Subject, m.Data, s.plain
+	s.message.Subject = m.Subject
+	s.message.Data = m.Data
+	s.message.Header = s.plain
 	if m.Header != nil {
 		maps.Copy(m.Header, s.plain)
 		s.message.Header = m.Header

@@ -66,7 +66,9 @@ type typedWriter[T any] struct {
 }
 
 func (w *typedWriter[T]) Write(vals []T, times []int64) error {
-	w.records, w.times, w.buffer = w.records[:0], w.times[:0], w.buffer[:0]
+	w.records = w.records[:0]
+	w.times = w.times[:0]
+	w.buffer = w.buffer[:0]
 	for i, v := range vals {
 		cause := w.encode(v)
 		if cause == nil {

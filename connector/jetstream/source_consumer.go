@@ -151,7 +151,9 @@ func (c *consumer) storeLocked(m *nats.Msg) error {
 		c.reader.sawLarge.Store(true)
 	}
 	c.inbox = append(c.inbox, delivery{m, int64(meta.Sequence.Stream), meta.Timestamp.UnixNano()})
-	c.bytes, c.received, c.pending = c.bytes+messageOverhead+size, c.received+1, meta.NumPending
+	c.bytes = c.bytes + messageOverhead + size
+	c.received = c.received + 1
+	c.pending = meta.NumPending
 	return nil
 }
 

@@ -96,7 +96,11 @@ func (d *decoder[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 			return err
 		}
 	}
-	into.Split, into.End, into.Epoch, into.Finished, into.Position = d.fetcher.cursor.id(), r.next, r.time, r.last, sequenceBefore
+	into.Split = d.fetcher.cursor.id()
+	into.End = r.next
+	into.Epoch = r.time
+	into.Finished = r.last
+	into.Position = sequenceBefore
 	return nil
 }
 
@@ -129,7 +133,9 @@ func (d *decoder[T]) decodeEach(messages []delivery, into *splitreader.Batch[T])
 		n := len(into.Vals)
 		d.message, end = m.message(), m.sequence+1
 		if err := decode(); err != nil {
-			into.Vals, into.Times, into.Ends = into.Vals[:n], into.Times[:n], into.Ends[:n]
+			into.Vals = into.Vals[:n]
+			into.Times = into.Times[:n]
+			into.Ends = into.Ends[:n]
 			if err := d.fetcher.undecodable(m.message(), err, into.SetAside); err != nil {
 				return err
 			}
@@ -173,7 +179,9 @@ func recordName(c *cursor, sequence int64) string {
 
 // undecodable applies the source's policy to a message that cannot be decoded.
 func (f *fetcher) undecodable(m Message, cause error, setAside func(connector.BadRecord)) error {
-	ctx, config, name := f.reader.ctx, f.reader.config, recordName(&f.cursor, int64(m.Sequence))
+	ctx := f.reader.ctx
+	config := f.reader.config
+	name := recordName(&f.cursor, int64(m.Sequence))
 	switch {
 	case errors.Is(cause, codec.ErrUnavailable):
 		return fmt.Errorf("jetstream: decode %s: %w", name, cause)

@@ -60,7 +60,9 @@ type fetcher struct {
 }
 
 func (f *fetcher) start(s Split) {
-	f.cursor, f.returned, f.progress = s.stored, s.stored.Next, f.reader.progressOf(s.SplitID())
+	f.cursor = s.stored
+	f.returned = s.stored.Next
+	f.progress = f.reader.progressOf(s.SplitID())
 	var ctx context.Context
 	ctx, f.stopLag = context.WithCancel(f.reader.ctx.Context())
 	f.retry = connector.NewRetry(ctx, "reading from JetStream")
@@ -177,7 +179,10 @@ func (f *fetcher) checkTaken(ctx context.Context) error {
 	for _, d := range f.taken {
 		f.cursor.Time = max(f.cursor.Time, d.time)
 	}
-	f.taken, f.checked, f.movedAt, f.gaps.waited = nil, messages, time.Now(), false
+	f.taken = nil
+	f.checked = messages
+	f.movedAt = time.Now()
+	f.gaps.waited = false
 	f.progress.confirm(0, time.Time{})
 	f.working()
 	return nil

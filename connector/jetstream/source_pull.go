@@ -52,7 +52,9 @@ func (p *pull) observe(m *nats.Msg) (ended bool) {
 	p.heard = true
 	if m.Reply != "" {
 		size := m.Size()
-		p.messages, p.bytes, p.largest = p.messages+1, p.bytes+size, max(p.largest, size)
+		p.messages = p.messages + 1
+		p.bytes = p.bytes + size
+		p.largest = max(p.largest, size)
 		return p.messages >= p.request.Batch || p.bytes >= p.request.MaxBytes
 	}
 	status, description := m.Header.Get("Status"), strings.ToLower(m.Header.Get("Description"))

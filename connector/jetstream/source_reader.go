@@ -92,7 +92,9 @@ func (r *reader) positions() []Split {
 	for i := range splits {
 		c := &splits[i].stored
 		p := r.progressOf(c.id())
-		c.Created, c.Holes, c.AtEdge = p.created.Load(), p.emittedUpTo(c.Next), false
+		c.Created = p.created.Load()
+		c.Holes = p.emittedUpTo(c.Next)
+		c.AtEdge = false
 	}
 	return splits
 }

@@ -53,7 +53,9 @@ func (w *streamWatch) since(ctx context.Context, t time.Time) (*natsjs.StreamInf
 	if err != nil && ctx.Err() != nil { // This error concerns no other caller.
 		return nil, time.Time{}, err
 	}
-	w.asked, w.answered, w.err = asked, time.Now(), err
+	w.asked = asked
+	w.answered = time.Now()
+	w.err = err
 	if err != nil {
 		return nil, time.Time{}, err
 	}

@@ -58,7 +58,10 @@ func (a answers) install(c *cluster, t Transaction) (sent *[]int16) {
 func TestFailure26EveryCoordinatorResponse(t *testing.T) {
 	parallel(t)
 	lost, unknown := connector.ErrTransactionLost, connector.ErrTransactionUnknown
-	fenced, state, mapping, busy := kerr.ProducerFenced, kerr.InvalidTxnState, kerr.InvalidProducerIDMapping, kerr.ConcurrentTransactions
+	fenced := kerr.ProducerFenced
+	state := kerr.InvalidTxnState
+	mapping := kerr.InvalidProducerIDMapping
+	busy := kerr.ConcurrentTransactions
 	for _, a := range []answers{
 		{name: "open", v4: says(nil), v5: says(nil), state: "Ongoing"},
 		{name: "decided, markers under way", v4: says(busy, busy, busy, nil), v5: says(busy, busy, busy, nil), state: "PrepareCommit"},

@@ -22,7 +22,9 @@ import (
 func TestRule10FailedRecordIsNotATolerableFailure(t *testing.T) {
 	parallel(t)
 	protocols(t, func(t *testing.T, c *cluster) {
-		in, out, blobs := c.topic(1), c.topic(1), mem.New()
+		in := c.topic(1)
+		out := c.topic(1)
+		blobs := mem.New()
 		c.put(in, 0, "a", "b", "c")
 		run := func(tooLarge string) error {
 			o := embedded.Options{Storage: blobs, Restart: checkpoint.None{}, Checkpoint: checkpoint.Options{
@@ -59,7 +61,9 @@ func TestFailure45LateOrphanIsSweptLater(t *testing.T) {
 	protocols(t, func(t *testing.T, c *cluster) {
 		j := newJob(c)
 		j.start(1, nil)
-		zombie, parts, committer := j.writers[0], j.parts, j.committer
+		zombie := j.writers[0]
+		parts := j.parts
+		committer := j.committer
 		j.writers, j.parts, j.committer = nil, nil, nil
 		j.start(1, nil)
 		j.write(1)

@@ -244,7 +244,9 @@ func TestFailure42ZombieStopsAfterFencing(t *testing.T) {
 		s := j.full()
 		j.write(2)
 		j.flush()
-		zombie, parts, committer := j.writers[0], j.parts, j.committer
+		zombie := j.writers[0]
+		parts := j.parts
+		committer := j.committer
 		j.writers, j.parts, j.committer = nil, nil, nil
 
 		j.start(1, s)

@@ -61,7 +61,11 @@ func describeTransactions(state string, producer int64, epoch int16, code int16)
 		r := req.(*kmsg.DescribeTransactionsRequest)
 		resp := req.ResponseKind().(*kmsg.DescribeTransactionsResponse)
 		s := kmsg.NewDescribeTransactionsResponseTransactionState()
-		s.TransactionalID, s.State, s.ProducerID, s.ProducerEpoch, s.ErrorCode = r.TransactionalIDs[0], state, producer, epoch, code
+		s.TransactionalID = r.TransactionalIDs[0]
+		s.State = state
+		s.ProducerID = producer
+		s.ProducerEpoch = epoch
+		s.ErrorCode = code
 		resp.TransactionStates = append(resp.TransactionStates, s)
 		return resp
 	}

@@ -124,7 +124,9 @@ func secured(t *testing.T, server []kfake.Opt, client ...kgo.Opt) []string {
 // topic.
 func copied(t *testing.T, servers []string, patience time.Duration, opts ...kgo.Opt) ([]string, error) {
 	t.Helper()
-	client, brokers, soon := kafka.Client(opts...), kafka.Brokers(servers...), kafka.StartTimeout(patience)
+	client := kafka.Client(opts...)
+	brokers := kafka.Brokers(servers...)
+	soon := kafka.StartTimeout(patience)
 	o := embedded.Options{Parallelism: 2, Restart: checkpoint.None{}}
 	o.Checkpoint = checkpoint.Options{Dir: checkpoint.Memory, Interval: 10 * time.Millisecond}
 	job := jobtest.Job(t, o, func(j *stream.Job) {

@@ -154,7 +154,9 @@ func AtLeastOnce() SinkOption {
 // only ACLs and operators: Weir keeps the ids of different jobs distinct by itself.
 func ExactlyOnce(prefix string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
-		c.delivery, c.deliveryOption, c.prefix = connector.ExactlyOnce, "ExactlyOnce", prefix
+		c.delivery = connector.ExactlyOnce
+		c.deliveryOption = "ExactlyOnce"
+		c.prefix = prefix
 		if prefix == "" {
 			c.Err = invalid("kafka sink: ExactlyOnce needs a prefix for transactional ids")
 		}

@@ -100,7 +100,10 @@ func (h *chunkPool) put(c *chunk) {
 	clear(c.records)
 	clear(c.failures)
 	c.failures = c.failures[:0]
-	c.records, c.values, c.tracker, c.acked = c.records[:0], c.values[:0], nil, false
+	c.records = c.records[:0]
+	c.values = c.values[:0]
+	c.tracker = nil
+	c.acked = false
 	if cap(c.values) > maxKept {
 		c.values = nil
 	}

@@ -57,7 +57,9 @@ func newEncoder[T any](ctx context.Context, s *TopicSink[T]) *encoder {
 		}
 		return e
 	}
-	key, tombstone, values := s.key, s.tombstone, bindCodec(ctx, s.values)
+	key := s.key
+	tombstone := s.tombstone
+	values := bindCodec(ctx, s.values)
 	e.value = func(v unsafe.Pointer, r *kgo.Record, buf []byte) (grown []byte, isTombstone bool, err error) {
 		defer badrecord.Recover(&err)
 		if key != nil {
@@ -117,7 +119,9 @@ func (e *encoder) encodeValues(into *chunk, c *sinkConfig, vals []opaque, times 
 	raw := isByteSlice(e.elements.Reflect)
 	for i := range vals {
 		v, r := e.at(vals, i), into.add()
-		r.Topic, r.Partition, r.Timestamp = c.topic, -1, timeOf(times[i])
+		r.Topic = c.topic
+		r.Partition = -1
+		r.Timestamp = timeOf(times[i])
 		grown, isTombstone, err := e.value(v, r, buf)
 		switch {
 		case isTombstone:
@@ -173,7 +177,11 @@ func (e *encoder) encodeRecords(into *chunk, c *sinkConfig, vals []opaque, times
 		v := e.at(vals, i)
 		err := e.record(v, &r)
 		k := into.add()
-		k.Topic, k.Partition, k.Key, k.Value, k.Timestamp = r.Topic, r.Partition, r.Key, r.Value, r.Timestamp
+		k.Topic = r.Topic
+		k.Partition = r.Partition
+		k.Key = r.Key
+		k.Value = r.Value
+		k.Timestamp = r.Timestamp
 		for _, h := range r.Headers {
 			k.Headers = append(k.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
 		}

@@ -230,7 +230,9 @@ func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transacti
 	if txn.EndTxn, err = p.txnClient.version(ctx); err != nil {
 		return Transaction{}, false, fmt.Errorf("kafka sink: pre-commit: %w", err)
 	}
-	txn.ProducerID, txn.Epoch, txn.Opened = id, epoch, l.opened
+	txn.ProducerID = id
+	txn.Epoch = epoch
+	txn.Opened = l.opened
 	txn.Topics = slices.Sorted(maps.Keys(l.topics))
 	if p.config.witness {
 		if err := p.txnClient.writeCommitProof(ctx, txn); err != nil {
@@ -258,7 +260,9 @@ func (p *participant) Abort(ctx context.Context, txn Transaction) error {
 	if err != nil {
 		return p.config.Refused(err)
 	}
-	txn.ProducerID, txn.Epoch, txn.EndTxn = wrote.id, wrote.epoch, apis.endTxnVersion()
+	txn.ProducerID = wrote.id
+	txn.Epoch = wrote.epoch
+	txn.EndTxn = apis.endTxnVersion()
 	return p.txnClient.abort(ctx, txn)
 }
 

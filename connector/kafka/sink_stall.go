@@ -76,7 +76,9 @@ func (w *stallWatch) note(address string, cause error) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.address, w.cause, w.causeAt = address, cause, time.Now()
+	w.address = address
+	w.cause = cause
+	w.causeAt = time.Now()
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.

@@ -108,7 +108,9 @@ func TestK09EncoderSetsEverything(t *testing.T) {
 			case "elsewhere":
 				r.Topic, r.Value = other, []byte(v)
 			default:
-				r.Key, r.Value, r.Partition = []byte("k"), []byte(v), 2
+				r.Key = []byte("k")
+				r.Value = []byte(v)
+				r.Partition = 2
 				r.Headers = []Header{{"h", []byte("x")}}
 				r.Timestamp = r.Timestamp.Add(time.Millisecond)
 			}
@@ -246,7 +248,10 @@ func TestChangedIdentityFailsTheTask(t *testing.T) {
 		j.flush()
 		req := kmsg.NewPtrInitProducerIDRequest()
 		id := transactionalID("weir.test", twophaseName(j, 0))
-		req.TransactionalID, req.TransactionTimeoutMillis, req.ProducerID, req.ProducerEpoch = &id, 60000, -1, -1
+		req.TransactionalID = &id
+		req.TransactionTimeoutMillis = 60000
+		req.ProducerID = -1
+		req.ProducerEpoch = -1
 		for {
 			resp, err := req.RequestWith(j.deadline(), c.client)
 			if err != nil {

@@ -98,7 +98,9 @@ func (f *fetcher) report(into *elementBatch) {
 
 // finishBatch sets the split and position of a batch, and removes the split if it has ended.
 func (f *fetcher) finishBatch(r *activeSplit, into *elementBatch) {
-	into.Split, into.End, into.Epoch = r.id, r.Next, int64(r.LeaderEpoch)
+	into.Split = r.id
+	into.End = r.Next
+	into.Epoch = int64(r.LeaderEpoch)
 	into.Position = offsetPosition
 	if n := len(into.Vals); n > 0 {
 		f.probe.enqueued(r.partition(), r.id, n)
@@ -283,7 +285,9 @@ func (f *fetcher) decodeRecord(rec *kgo.Record, into *elementBatch) error {
 	if err == nil {
 		return nil
 	}
-	into.Vals, into.Times, into.Ends = into.Vals[:before], into.Times[:before], into.Ends[:before]
+	into.Vals = into.Vals[:before]
+	into.Times = into.Times[:before]
+	into.Ends = into.Ends[:before]
 	switch ctx := f.meter.Context(); {
 	case errors.Is(err, codec.ErrUnavailable):
 		return fmt.Errorf("kafka source: decode %s[%d] at offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)

@@ -167,7 +167,9 @@ func TestBatchesAboveTheBudgetPassFromEveryBroker(t *testing.T) {
 
 func TestPartitionsAdvanceTogetherWithSmallFetches(t *testing.T) {
 	fakeAndReal(t, func(c *cluster) {
-		small, large, value := c.topic(7), c.topic(2), make([]byte, 1<<10)
+		small := c.topic(7)
+		large := c.topic(2)
+		value := make([]byte, 1<<10)
 		// The last partition of each topic stays empty, and the large batches exceed every fetch.
 		c.fill(small, 6, 1000, value, 8<<10, kgo.NoCompression())
 		c.fill(large, 1, 1000, value, 64<<10, kgo.NoCompression())

@@ -136,7 +136,9 @@ func (c *sourceConfig) scanRequest(partitions int) *kmsg.FetchRequest {
 // scanTopic returns the part of a fetch request that reads a split from an offset.
 func scanTopic(s Split, from int64) kmsg.FetchRequestTopic {
 	p := kmsg.NewFetchRequestTopicPartition()
-	p.Partition, p.FetchOffset, p.PartitionMaxBytes = s.Partition, from, scanBytes
+	p.Partition = s.Partition
+	p.FetchOffset = from
+	p.PartitionMaxBytes = scanBytes
 	return kmsg.FetchRequestTopic{Topic: s.Topic, TopicID: s.TopicID, Partitions: []kmsg.FetchRequestTopicPartition{p}}
 }
 

@@ -96,7 +96,9 @@ func (l *fetched) detach() {
 	}
 	for i, rec := range l.records {
 		c := *rec
-		c.Context, c.Key, c.Value = nil, bytes.Clone(c.Key), bytes.Clone(c.Value)
+		c.Context = nil
+		c.Key = bytes.Clone(c.Key)
+		c.Value = bytes.Clone(c.Value)
 		for j, h := range c.Headers {
 			c.Headers[j] = kgo.RecordHeader{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)}
 		}

@@ -144,7 +144,9 @@ func (f *poller) start(ctx context.Context) error {
 		f.probe.watch(s)
 		r.addOffset(offsets)
 	}
-	f.added, f.recheck, f.lastScan = nil, nil, time.Now()
+	f.added = nil
+	f.recheck = nil
+	f.lastScan = time.Now()
 	f.client.AddConsumePartitions(offsets)
 	return nil
 }

@@ -160,7 +160,9 @@ func (p *probe) emitted(id string, n int) {
 func (p *probe) moved(part partition, next int64) {
 	p.update(part, func(pr *progress) {
 		if next != pr.Next {
-			pr.Next, pr.movedAt, pr.deliverable = next, time.Now(), false
+			pr.Next = next
+			pr.movedAt = time.Now()
+			pr.deliverable = false
 		}
 	})
 }
@@ -237,7 +239,9 @@ func (p *probe) round(ctx context.Context) *probeError {
 		}
 		p.update(before.partition(), func(pr *progress) {
 			if ok {
-				pr.end, pr.endAt, pr.readable = end, began, max(pr.readable, readable)
+				pr.end = end
+				pr.endAt = began
+				pr.readable = max(pr.readable, readable)
 			} else {
 				pr.endAt, pr.readable = time.Time{}, unknownOffset
 			}
@@ -271,7 +275,9 @@ func (p *probe) takeFetchedEnds() (others []progress) {
 		}
 		p.update(before.partition(), func(pr *progress) {
 			if end.At.After(pr.endAt) {
-				pr.end, pr.endAt, pr.readable = end.HighWatermark, end.At, max(pr.readable, end.Readable)
+				pr.end = end.HighWatermark
+				pr.endAt = end.At
+				pr.readable = max(pr.readable, end.Readable)
 			}
 		})
 	}

@@ -145,7 +145,9 @@ func serveBatch(c *cluster, damage func(batch []byte)) {
 		answer := r.ResponseKind().(*kmsg.FetchResponse)
 		for _, t := range r.(*kmsg.FetchRequest).Topics {
 			p := kmsg.NewFetchResponseTopicPartition()
-			p.HighWatermark, p.LastStableOffset, p.RecordBatches = 1, 1, batch
+			p.HighWatermark = 1
+			p.LastStableOffset = 1
+			p.RecordBatches = batch
 			answer.Topics = append(answer.Topics, kmsg.FetchResponseTopic{Topic: t.Topic, TopicID: t.TopicID, Partitions: []kmsg.FetchResponseTopicPartition{p}})
 		}
 		return answer, nil, true

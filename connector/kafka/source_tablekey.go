@@ -102,7 +102,9 @@ func checkKeyColumns(data []byte, key any, needsColumn bool) (matched bool, _ er
 	if columns == nil || kept == nil {
 		return true, nil
 	}
-	names, allNull, matched := slices.Collect(maps.Keys(kept)), true, true
+	names := slices.Collect(maps.Keys(kept))
+	allNull := true
+	matched = true
 	for name, v := range columns {
 		allNull = allNull && v == nil
 		if slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }) {

@@ -309,7 +309,9 @@ func newTxnClientOf(c *cluster, t *testing.T) *txnClient {
 func TestQueriesFollowACoordinatorThatGoesDown(t *testing.T) {
 	parallel(t)
 	c := newCluster(t, kfake.NumBrokers(3))
-	single, all, check := newTxnClientOf(c, t), newTxnClientOf(c, t), hangingCheck{txnClient: newTxnClientOf(c, t)}
+	single := newTxnClientOf(c, t)
+	all := newTxnClientOf(c, t)
+	check := hangingCheck{txnClient: newTxnClientOf(c, t)}
 	query := func() {
 		_, err := single.describe(c.deadline(), "id")
 		expect.ErrorIs(t, err, kerr.TransactionalIDNotFound)

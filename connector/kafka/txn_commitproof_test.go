@@ -24,7 +24,10 @@ import (
 func (j *job) initialise(id string) int16 {
 	j.Helper()
 	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID, req.TransactionTimeoutMillis, req.ProducerID, req.ProducerEpoch = &id, 60000, -1, -1
+	req.TransactionalID = &id
+	req.TransactionTimeoutMillis = 60000
+	req.ProducerID = -1
+	req.ProducerEpoch = -1
 	for {
 		resp, err := req.RequestWith(j.deadline(), j.client)
 		if err != nil {

@@ -52,7 +52,9 @@ func (h *hangingCheck) partitions(ctx context.Context, txns ...Transaction) kadm
 		defer cancel()
 		described, _ = kadm.NewClient(cl).DescribeTransactions(ctx, transactionalIDs(txns)...)
 	}
-	written, all, known := kadm.TopicsSet{}, kadm.TopicsSet{}, true
+	written := kadm.TopicsSet{}
+	all := kadm.TopicsSet{}
+	known := true
 	for _, t := range txns {
 		d := described[t.ID]
 		known = known && d.State == "Ongoing" && d.ProducerEpoch == t.Epoch
@@ -285,7 +287,9 @@ func (h *hangingCheck) repair(ctx context.Context, t Transaction, in kadm.Topics
 		return err
 	}
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
-	req.TransactionalID, req.ProducerID, req.ProducerEpoch = t.ID, t.ProducerID, t.Epoch
+	req.TransactionalID = t.ID
+	req.ProducerID = t.ProducerID
+	req.ProducerEpoch = t.Epoch
 	for _, topic := range in.Sorted() {
 		req.Topics = append(req.Topics, kmsg.AddPartitionsToTxnRequestTopic{Topic: topic.Topic, Partitions: topic.Partitions})
 	}

@@ -80,7 +80,10 @@ func (d *logRecordDecoder) decode(r *kgo.Record, src []byte) error {
 	if topic := in.Bytes(in.Int64()); string(topic) != d.topic {
 		d.topic = d.name(topic)
 	}
-	r.Topic, r.Partition, r.Key, r.Value = d.topic, in.Int32(), readNullable(in), readNullable(in)
+	r.Topic = d.topic
+	r.Partition = in.Int32()
+	r.Key = readNullable(in)
+	r.Value = readNullable(in)
 	switch n := in.Int64(); {
 	case n < 0 || n > int64(len(in.Rest)/2): // A header takes at least two bytes.
 		in.Fail(fmt.Errorf("invalid number of headers %d: %d bytes remain", n, len(in.Rest)))

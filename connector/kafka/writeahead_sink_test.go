@@ -36,7 +36,10 @@ func TestWriteAheadKeepsEveryField(t *testing.T) {
 			case "empty":
 				r.Value = []byte{}
 			case "elsewhere":
-				r.Topic, r.Partition, r.Value, r.Headers = other, 2, []byte(v), []Header{{"h", []byte("x")}, {"g", nil}}
+				r.Topic = other
+				r.Partition = 2
+				r.Value = []byte(v)
+				r.Headers = []Header{{"h", []byte("x")}, {"g", nil}}
 			}
 			return nil
 		}, j.options()...).WriteAhead("weir.test")

@@ -109,7 +109,9 @@ func (g *Generator) fill(events []Event, i, step int64) {
 	for part := range slices.Chunk(events, chunk) {
 		for _, u := range g.begin(part, i, step, unfinished[:0]) {
 			b, from := &part[u.event].Bid, &g.origins[u.origin]
-			b.Channel, b.URL, b.Price = from.channel, from.url, g.prices.price(unit(u.price))
+			b.Channel = from.channel
+			b.URL = from.url
+			b.Price = g.prices.price(unit(u.price))
 		}
 		i += chunk * step
 	}

@@ -123,7 +123,9 @@ func TestDistributionOfPeopleAndAuctions(t *testing.T) {
 	const n = 200_000
 	g := generator(t, Config{Seed: 7})
 	var auctions, hot, size, length, people, personSize float64
-	categories, cities, names := map[int64]int{}, map[string]int{}, map[string]int{}
+	categories := map[int64]int{}
+	cities := map[string]int{}
+	names := map[string]int{}
 	for i := range int64(n) {
 		e := g.Event(i)
 		switch e.Kind {

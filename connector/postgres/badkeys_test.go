@@ -34,7 +34,9 @@ func TestRealKeysForBadRecords(t *testing.T) {
 		rows = append(rows, row{i, fragileName{name}})
 	}
 	eachMode(t, func(t *testing.T, m mode) {
-		db, checkpoints, aside := newDB(t, strictTable), t.TempDir(), t.TempDir()
+		db := newDB(t, strictTable)
+		checkpoints := t.TempDir()
+		aside := t.TempDir()
 		run := func(opts ...runner.Option) error {
 			return runner.Run(t.Context(), "keys", func(j *stream.Job) {
 				switch in := stream.FromSlice(j, "in", rows); m {

@@ -205,7 +205,9 @@ func TestRealChangedDateKeyLosesNoDeletion(t *testing.T) {
 		Day  time.Time
 		Gone bool
 	}
-	db, j, day := newDB(t, "CREATE TABLE t (day date PRIMARY KEY, gone bool)"), newJob(t), time.Unix(0, 0).UTC()
+	db := newDB(t, "CREATE TABLE t (day date PRIMARY KEY, gone bool)")
+	j := newJob(t)
+	day := time.Unix(0, 0).UTC()
 	sink := UpsertSink[row]("t", URL(db.url), DeleteWhen(func(r row) bool { return r.Gone }))
 	a := mustStart(j, sink)
 	db.exec("ALTER TABLE t ALTER day TYPE timestamp")

@@ -106,7 +106,9 @@ func (c *config) checkDestinations(ctx context.Context, s *session, warn bool) (
 		}
 	}
 	for _, t := range all {
-		t.markers, t.deadLetters, t.maxPrepared = d.markers, d.deadLetters, d.maxPrepared
+		t.markers = d.markers
+		t.deadLetters = d.deadLetters
+		t.maxPrepared = d.maxPrepared
 	}
 	return all, nil
 }

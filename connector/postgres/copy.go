@@ -26,9 +26,13 @@ var errCopyEnded = errors.New("the server has ended the COPY")
 // has changed since the rows were encoded.
 func (t *transaction) copyRows(ctx context.Context, rows rowSource) (omitted int64, err error) {
 	sql := fmt.Sprintf("COPY %s (%s) FROM STDIN", t.table.Name, catalog.QuoteAll(t.layout.names))
-	header, trailer, appendRow := "", "", t.textAppender()
+	header := ""
+	trailer := ""
+	appendRow := t.textAppender()
 	if t.isBinary() {
-		sql, header, trailer = sql+" (FORMAT binary)", binaryCopyHeader, binaryCopyTrailer
+		sql = sql + " (FORMAT binary)"
+		header = binaryCopyHeader
+		trailer = binaryCopyTrailer
 		appendRow = func(dst, row []byte) ([]byte, error) { return append(dst, row...), nil }
 	}
 	reader, writer := io.Pipe()

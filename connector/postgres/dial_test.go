@@ -29,7 +29,9 @@ func TestRealRotatedPassword(t *testing.T) {
 	for _, source := range []string{"passfile", "url-file", "function", "fixed"} {
 		t.Run(source, func(t *testing.T) {
 			t.Parallel()
-			db, j, file := newDB(t, itemsTable), newJob(t), filepath.Join(t.TempDir(), "secret")
+			db := newDB(t, itemsTable)
+			j := newJob(t)
+			file := filepath.Join(t.TempDir(), "secret")
 			role := db.schema
 			db.exec("CREATE ROLE " + role + " LOGIN SUPERUSER PASSWORD 'first'")
 			t.Cleanup(func() { db.exec("DROP OWNED BY " + role + "; DROP ROLE " + role) })

@@ -90,7 +90,9 @@ func TestRealChangesMatchAModel(t *testing.T) {
 
 func TestRealTablesShareOneTransaction(t *testing.T) {
 	t.Parallel()
-	db, j, targets := newDB(t, familyTables), newJob(t), familyTargets()
+	db := newDB(t, familyTables)
+	j := newJob(t)
+	targets := familyTargets()
 	for want, wrong := range map[string][]Target[change]{`"items" first`: {targets[1], targets[0]}, "two targets": {targets[0], targets[0]}} {
 		_, err := start(j, MultiSink(wrong, URL(db.url)))
 		wantFatal(t, err, want)

@@ -79,7 +79,9 @@ func TestRealOnlySessionsOfEarlierAttemptsAreEnded(t *testing.T) {
 			return func() bool { return conn.Ping(t.Context()) == nil }
 		}
 		j.base.AttemptNumber = 4
-		earlier, newer, otherJob := hold(j.base.LineageID, 4, 1), hold(j.base.LineageID, 6, -1), hold("other", 1, -2)
+		earlier := hold(j.base.LineageID, 4, 1)
+		newer := hold(j.base.LineageID, 6, -1)
+		otherJob := hold("other", 1, -2)
 		a := mustStartIn[item](m, j, "items", URL(db.url))
 		if earlier() {
 			t.Error("the session of the earlier attempt has survived the start")
@@ -196,7 +198,9 @@ func TestRealPreparedTransactionOutcomes(t *testing.T) {
 	db, j := newDB(t, itemsTable), newJob(t)
 	sink := TwoPhaseSink[item]("items", URL(db.url))
 	a := mustStart(j, sink)
-	first, second, lost := a.mustPrepare(items(1)...), a.mustPrepare(items(2)...), a.mustPrepare(items(3)...)
+	first := a.mustPrepare(items(1)...)
+	second := a.mustPrepare(items(2)...)
+	lost := a.mustPrepare(items(3)...)
 	a.mustPrepare(items(4)...) // Its checkpoint does not complete.
 	expect.NoError(t, a.commit(first))
 	db.exec("ROLLBACK PREPARED '" + lost[0].String() + "'")

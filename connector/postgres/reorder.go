@@ -202,7 +202,9 @@ func (r *reordering) tryWrite(ctx context.Context, rows []*postponedRow) (reject
 	if upserts, err = r.sendTogether(ctx, upserts, r.send); err != nil {
 		return nil, err
 	}
-	omitted, released, checked := r.omitted, false, false
+	omitted := r.omitted
+	released := false
+	checked := false
 	if len(upserts) > 0 {
 		if released, err = r.releaseValues(ctx, upserts, deletions); err != nil {
 			return nil, err

@@ -330,7 +330,9 @@ func TestRealTableSinkAcceptsEveryValidState(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			db, j, random := newDB(t, c.table), newJob(t), rand.New(rand.NewPCG(1, 2))
+			db := newDB(t, c.table)
+			j := newJob(t)
+			random := rand.New(rand.NewPCG(1, 2))
 			sink := TableSink[int, member]("members", URL(db.url), LogOptions(writeahead.MaxBatchBytes(1)))
 			a := mustStart(j, sink)
 			var writers []connector.Writer[memberChange, writeahead.Committable]
@@ -398,7 +400,9 @@ func TestRealTableSinkAcceptsValidStatesWithCascadingUpdates(t *testing.T) {
 
 // randomMembers returns rows with different names and existing parents, which may form cycles. Some old rows stay.
 func randomMembers(random *rand.Rand, old map[int]memberChange, size int) map[int]memberChange {
-	ids, rows, taken := random.Perm(size)[:size*3/4], map[int]memberChange{}, map[string]bool{}
+	ids := random.Perm(size)[:size*3/4]
+	rows := map[int]memberChange{}
+	taken := map[string]bool{}
 	exists := make(map[int]bool)
 	for _, id := range ids {
 		exists[id] = true

@@ -13,7 +13,9 @@ type rowBuffer struct {
 
 // extend replaces the data with data, which has one more row.
 func (b *rowBuffer) extend(data []byte, eventTime int64) {
-	b.data, b.ends, b.times = data, append(b.ends, len(data)), append(b.times, eventTime)
+	b.data = data
+	b.ends = append(b.ends, len(data))
+	b.times = append(b.times, eventTime)
 }
 
 // truncate keeps the first n rows.
@@ -22,7 +24,9 @@ func (b *rowBuffer) truncate(n int) {
 	if n > 0 {
 		size = b.ends[n-1]
 	}
-	b.data, b.ends, b.times = b.data[:size], b.ends[:n], b.times[:n]
+	b.data = b.data[:size]
+	b.ends = b.ends[:n]
+	b.times = b.times[:n]
 }
 
 func (b *rowBuffer) len() int { return len(b.ends) }

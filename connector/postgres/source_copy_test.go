@@ -104,7 +104,9 @@ func runCopier(t *testing.T, arguments string) {
 	}, func(j *stream.Job) {
 		db := Open(j, "db")
 		db.source.SlotPatience = 0
-		db.source.RangeBytes, db.source.CatalogPeriod, db.source.ReloadPause = 32<<10, 300*time.Millisecond, 100*time.Millisecond
+		db.source.RangeBytes = 32 << 10
+		db.source.CatalogPeriod = 300 * time.Millisecond
+		db.source.ReloadPause = 100 * time.Millisecond
 		copyTable[readingKey, counted](db, "readings")
 		copyTable[int, counted](db, "wallets")
 		copyTable[int, counted](db, "pulse")

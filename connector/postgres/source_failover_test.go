@@ -64,7 +64,9 @@ func TestRealSlowSourceServerRestarts(t *testing.T) {
 func TestRealSlowSourceReportsWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	db := newDBOn(t, newPrivateServer(t).dir, followedItems)
-	f, twin, proxy := newFollower(db), newFollower(db), tcpproxy.New(t, db.address())
+	f := newFollower(db)
+	twin := newFollower(db)
+	proxy := tcpproxy.New(t, db.address())
 	url := strings.Replace(db.url, db.address(), proxy.Address, 1)
 	f.settings.URL = func() string { return url }
 	proxy.Delay(50 * time.Millisecond)

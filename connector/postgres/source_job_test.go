@@ -89,7 +89,9 @@ func (f *follower) start() *follower {
 	f.view, f.ended = tables.NewView[int, item](), make(chan struct{})
 	f.job = f.newJob(func(j *stream.Job) {
 		db := Open(j, "db")
-		db.source.CatalogPeriod, db.source.ReloadPause, db.source.SlotPatience = 0, 0, f.slotPatience
+		db.source.CatalogPeriod = 0
+		db.source.ReloadPause = 0
+		db.source.SlotPatience = f.slotPatience
 		tables.Serve(Table[int, item](db, "items"), "view", f.view)
 		if f.extend != nil {
 			f.extend(db)

@@ -43,7 +43,9 @@ func TestRealSourceFollowsChanges(t *testing.T) {
 	expect.Error(t, DropSlot(t.Context(), f.slots()[0].Name, URL(f.url)), "stop the job first")
 	f.stop()
 	f.exec("INSERT INTO removed VALUES (1); DELETE FROM items WHERE id = 5")
-	f.extend, f.options.Parallelism, f.options.AllowNonRestoredState = nil, 3, true
+	f.extend = nil
+	f.options.Parallelism = 3
+	f.options.AllowNonRestoredState = true
 	f.start().apply("TRUNCATE removed; INSERT INTO items VALUES (7, 'restored')")
 	f.exec("UPDATE items SET name = NULL WHERE id = 7")
 	f.wantRefused(`column "name"`, "NULL", "7")
@@ -170,7 +172,9 @@ func TestRealSourceSlotFollowsTheOldestCheckpoint(t *testing.T) {
 
 func TestRealSourceTemporarySlots(t *testing.T) {
 	db := newDB(t, followedItems)
-	production, dry, plain := newFollower(db), newFollower(db), newFollower(db)
+	production := newFollower(db)
+	dry := newFollower(db)
+	plain := newFollower(db)
 	dry.dry, dry.options.Checkpoint, plain.options.Checkpoint = true, checkpoint.Options{}, checkpoint.Options{}
 	dry.start().wantRefused("a dry run changes nothing")
 	plain.start().wantLoaded()

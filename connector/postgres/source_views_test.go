@@ -100,7 +100,9 @@ func (b *bank) record() {
 
 // transact commits a random transaction. None changes the total.
 func (b *bank) transact(large bool) {
-	from, to, amount := b.rng.IntN(bankAccounts), b.rng.IntN(bankAccounts), 1+b.rng.Int64N(99)
+	from := b.rng.IntN(bankAccounts)
+	to := b.rng.IntN(bankAccounts)
+	amount := 1 + b.rng.Int64N(99)
 	b.deposits[from].Balance -= amount
 	b.deposits[to].Balance += amount
 	sql := fmt.Sprintf("UPDATE deposits SET balance = balance - %d WHERE id = %d;", amount, from)
@@ -135,7 +137,9 @@ func (b *bank) build(j *stream.Job) {
 // run starts the job with a random parallelism and backend. kill ends it without a snapshot.
 func (b *bank) run() (kill func()) {
 	o := b.options
-	o.Parallelism, o.Checkpoint.Interval, o.Restart = 1+b.rng.IntN(4), 50*time.Millisecond, checkpoint.None{}
+	o.Parallelism = 1 + b.rng.IntN(4)
+	o.Checkpoint.Interval = 50 * time.Millisecond
+	o.Restart = checkpoint.None{}
 	if b.rng.IntN(2) == 0 {
 		o.StateBackend, o.LSMDir = embedded.LSM, b.t.TempDir()
 	}
@@ -278,7 +282,9 @@ func runBank(t *testing.T, seed uint64, lives, transactions int) {
 		b.transact(true)
 		kill()
 	}
-	gets, scans, updates := b.checked[0].Load(), b.checked[1].Load(), b.checked[2].Load()
+	gets := b.checked[0].Load()
+	scans := b.checked[1].Load()
+	updates := b.checked[2].Load()
 	t.Logf("seed %d: checked %d rows, %d scans and %d updates", seed, gets, scans, updates)
 	if min(gets, scans, updates) == 0 {
 		t.Error("a kind of read has never answered")

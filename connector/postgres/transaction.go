@@ -64,7 +64,10 @@ func (t *transaction) use(ctx context.Context, d *destination, l *layout) (err e
 	if err := t.table.RefuseRules(t.table.InsertRules); err != nil {
 		return err
 	}
-	t.config, t.layout, t.key, t.deadLetters.destination = d.config, l, l.positions(d.key), d
+	t.config = d.config
+	t.layout = l
+	t.key = l.positions(d.key)
+	t.deadLetters.destination = d
 	if t.targets, err = t.table.Targets(l.names); err == nil && t.key == nil && t.config.upserts() {
 		err = fmt.Errorf("the rows lack the key (%s)", catalog.QuoteAll(d.key))
 	}

@@ -84,7 +84,9 @@ func (l *rowLog) describe(ctx connector.SinkContext) ([]*destination, error) {
 				return nil, err
 			}
 		}
-		l.destinations, l.lineage, l.attempt = all, ctx.Lineage(), ctx.Attempt()
+		l.destinations = all
+		l.lineage = ctx.Lineage()
+		l.attempt = ctx.Attempt()
 	}
 	return l.destinations, nil
 }

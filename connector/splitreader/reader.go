@@ -58,7 +58,9 @@ type positions struct {
 }
 
 func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err error) {
-	from, to, n := b.emitted, cutBatch(b, out.Room()), len(b.Vals)
+	from := b.emitted
+	to := cutBatch(b, out.Room())
+	n := len(b.Vals)
 	for ; len(b.bad) > 0 && (to == n || b.bad[0].before < to); b.bad = b.bad[1:] {
 		b.bad[0].Split = b.Split
 		if err := connector.SetAside(p.ctx.Context(), b.bad[0].BadRecord); err != nil {
@@ -66,7 +68,10 @@ func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err
 		}
 	}
 	if l := &p.last; len(b.Ends) > 0 {
-		l.first, l.ends, l.epoch, l.name = len(out.Vals), append(l.ends[:0], b.Ends[from:to]...), b.Epoch, b.Position
+		l.first = len(out.Vals)
+		l.ends = append(l.ends[:0], b.Ends[from:to]...)
+		l.epoch = b.Epoch
+		l.name = b.Position
 		out.SetPositions(l.position)
 	}
 	switch {

@@ -51,7 +51,9 @@ func (s *script) Fetch(ctx context.Context, b *Batch[int]) error {
 		if f.End < 0 {
 			panic("boom")
 		}
-		b.Split, b.End, b.Finished = f.Split, f.End, f.Finished
+		b.Split = f.Split
+		b.End = f.End
+		b.Finished = f.Finished
 		b.Vals = append(b.Vals, f.Vals...)
 		b.Times = append(b.Times, f.Times...)
 		b.Ends = append(b.Ends, f.Ends...)

@@ -55,7 +55,9 @@ func (c *committer) refresh(ctx context.Context, cur *cursor, progress func()) e
 			return fmt.Errorf("read the progress of the write-ahead log: %w", err)
 		}
 		recorded := records[cur.key.Lineage]
-		cur.marker, cur.expected, cur.loaded = max(cur.marker, recorded), max(cur.expected, recorded), true
+		cur.marker = max(cur.marker, recorded)
+		cur.expected = max(cur.expected, recorded)
+		cur.loaded = true
 	}
 	if err := c.loadRetained(ctx); err != nil {
 		return err

@@ -31,7 +31,9 @@ func retryWatched(ctx context.Context, operation string, try func(progress func(
 
 // watch calls try, and marks the operation as failing while try makes no progress.
 func watch(report *connector.Retry, try func(progress func()) error) error {
-	steps, done, stopped := make(chan struct{}, 1), make(chan struct{}), make(chan struct{})
+	steps := make(chan struct{}, 1)
+	done := make(chan struct{})
+	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
 		timer := time.NewTimer(stallTime)

@@ -111,7 +111,9 @@ func (c *child) start() error {
 	c.process, c.ended = cmd, make(chan struct{})
 	c.update(func(h *history) {
 		h.starts++
-		h.readEarlier, h.readCurrent, h.sinceStart = h.records(), 0, 0
+		h.readEarlier = h.records()
+		h.readCurrent = 0
+		h.sinceStart = 0
 		c.exitExpected = false
 	})
 	go c.follow(cmd, stdout, c.ended)

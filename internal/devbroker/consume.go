@@ -78,11 +78,15 @@ func (c *Client) Follow(ctx context.Context, name string, emit func([]Record) er
 // it has reached the stable offset.
 func (c *Client) fetch(ctx context.Context, t Topic, next map[int32]int64, wait time.Duration) (records []Record, err error) {
 	req := kmsg.NewPtrFetchRequest()
-	req.IsolationLevel, req.MinBytes, req.MaxWaitMillis = readCommitted, 1, int32(wait.Milliseconds())
+	req.IsolationLevel = readCommitted
+	req.MinBytes = 1
+	req.MaxWaitMillis = int32(wait.Milliseconds())
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: t.Name, TopicID: t.id}}
 	for p, offset := range next {
 		part := kmsg.NewFetchRequestTopicPartition()
-		part.Partition, part.FetchOffset, part.PartitionMaxBytes = p, offset, fetchBytes
+		part.Partition = p
+		part.FetchOffset = offset
+		part.PartitionMaxBytes = fetchBytes
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, part)
 	}
 	var resp *kmsg.FetchResponse

@@ -123,7 +123,10 @@ func (l *partitionLog) recover(dir string, logf func(string, ...any)) error {
 		}
 		s.Segments = append(s.Segments, segmentSize{base, size})
 	}
-	s.Start, s.End, s.Stable, s.Aborted = max(s.Start, l.start), l.end, l.end, l.aborted
+	s.Start = max(s.Start, l.start)
+	s.End = l.end
+	s.Stable = l.end
+	s.Aborted = l.aborted
 	return writeJSON(path, s)
 }
 

@@ -229,7 +229,11 @@ func (k *Keyed) Repeats(i int) bool {
 func (k *Keyed) EndBatch() {
 	k.requireIntact()
 	b := &k.batch
-	k.running, b.entries, b.keys, b.hashes, b.records = noUserCode, nil, erased.Slice{}, nil, nil
+	k.running = noUserCode
+	b.entries = nil
+	b.keys = erased.Slice{}
+	b.hashes = nil
+	b.records = nil
 	k.store.Release()
 	k.store, k.Cursor.P, k.unbound = k.main, nil, nil
 }

@@ -63,7 +63,9 @@ func TestBatchInChunks(t *testing.T) {
 	k := openPlain(t, KeyTypeOf[int64](), func() int64 { return clock / 50 }, func(r *state.Registry) {
 		count = state.ValueIn[int64](r, "count", state.TTL(time.Hour))
 	})
-	rng, want, chunked := rand.New(rand.NewPCG(1, 2)), map[int64]int64{}, 0
+	rng := rand.New(rand.NewPCG(1, 2))
+	want := map[int64]int64{}
+	chunked := 0
 	for range batches {
 		batch := make([]int64, 1+rng.IntN(largest))
 		for i := range batch {
@@ -120,7 +122,9 @@ func TestTimersOfALargeStore(t *testing.T) {
 		owner = state.ListIn[string](r, "owner")
 		state.EventTimers(r)
 	})
-	rng, want, last := rand.New(rand.NewPCG(1, 2)), map[string]int64{}, int64(0)
+	rng := rand.New(rand.NewPCG(1, 2))
+	want := map[string]int64{}
+	last := int64(0)
 	var done []string
 	k.OnTimer = func(p unsafe.Pointer, _ entry.Domain, at int64) error {
 		key := *(*string)(p)

@@ -25,7 +25,11 @@ func (k *Keyed) Contains(keys erased.Slice, hashes []uint32, found []bool) {
 }
 
 // UseKey names *key in failures and warnings, until the next Seek or EndBatch. No state can be used meanwhile.
-func (k *Keyed) UseKey(key unsafe.Pointer) { k.Cursor.P, k.unbound, k.running = nil, key, keyedCode }
+func (k *Keyed) UseKey(key unsafe.Pointer) {
+	k.Cursor.P = nil
+	k.unbound = key
+	k.running = keyedCode
+}
 
 // AppendKey appends the snapshot encoding of *key.
 func (k *Keyed) AppendKey(dst []byte, key unsafe.Pointer) []byte { return k.store.appendKey(dst, key) }
@@ -91,11 +95,17 @@ func (k *Keyed) BeginIn(side *SideStore, keys erased.Slice, hashes []uint32) {
 // emptied it.
 func (k *Keyed) Drain(side *SideStore, at int64, budget int, fn func(key unsafe.Pointer)) (n int, more bool) {
 	current := &k.Context.Current
-	k.store, k.running, current.InTimer, current.Timer = side.store, keyedCode, true, at
+	k.store = side.store
+	k.running = keyedCode
+	current.InTimer = true
+	current.Timer = at
 	n, more = side.store.Drain(budget, func() {
 		k.Cursor.P = side.cursor.P
 		fn(k.LoadKey())
 	})
-	k.store, k.Cursor.P, k.running, current.InTimer = k.main, nil, noUserCode, false
+	k.store = k.main
+	k.Cursor.P = nil
+	k.running = noUserCode
+	current.InTimer = false
 	return n, more
 }

@@ -61,7 +61,10 @@ func NewFactory(id string, keys *KeyType, out *erased.Type, newOperator func() S
 func (f *Factory) newStateful() Stateful {
 	o := f.newOperator()
 	u := o.unkeyed()
-	u.self, u.factory, u.Main, u.Sides = o, f, stage.NewEmitter(f.out), make(map[string]*stage.Emitter, len(f.sides))
+	u.self = o
+	u.factory = f
+	u.Main = stage.NewEmitter(f.out)
+	u.Sides = make(map[string]*stage.Emitter, len(f.sides))
 	for tag, records := range f.sides {
 		u.Sides[tag] = stage.NewEmitter(records)
 	}

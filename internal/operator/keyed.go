@@ -68,7 +68,9 @@ type Keyed struct {
 // Open calls DeclareStates, creates the store, and restores the keyed state, the timers and the watermark.
 // It returns an error that wraps state.ErrIncompatible if the snapshot does not match the states.
 func (k *Keyed) Open(c *stage.Context) (err error) {
-	k.keys, k.maxEventTime, k.fire = k.factory.keys, math.MinInt64, k.fireTimer
+	k.keys = k.factory.keys
+	k.maxEventTime = math.MinInt64
+	k.fire = k.fireTimer
 	k.timerKey, k.batch.keyOffsets = k.keys.NewPadded(), memory.StringOffsets(k.keys.Reflect)
 	if k.states, err = k.declare(c, &k.Cursor); err != nil {
 		return err
@@ -97,7 +99,9 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 // the store away from the state handles, and makes the next step of the kit panic again.
 func (k *Keyed) abort(err error) {
 	k.Context.Abort(err)
-	k.broken, k.Cursor.P, k.batch.nextTick = err, nil, k.Context.Current.Index+1
+	k.broken = err
+	k.Cursor.P = nil
+	k.batch.nextTick = k.Context.Current.Index + 1
 }
 
 func (k *Keyed) requireIntact() {

@@ -43,7 +43,9 @@ func TestStoreThatCannotBeRestoredIsClosed(t *testing.T) {
 	}
 	for name, fail := range fails {
 		for _, filled := range []bool{false, true} {
-			pool, cur, tier := memory.NewPool(0), &entry.Cursor{}, &closingTier{fail: fail}
+			pool := memory.NewPool(0)
+			cur := &entry.Cursor{}
+			tier := &closingTier{fail: fail}
 			reg := state.NewRegistry("op").Bind(cur)
 			state.ValueIn[string](reg, "text")
 			key, err := heap.KeyFormat[int64]()

@@ -79,7 +79,9 @@ func (k *Keyed) EndInput() error {
 
 // beginTimers prepares fireTimer for the timers of a domain up to a time.
 func (k *Keyed) beginTimers(domain entry.Domain, upTo int64) {
-	k.domain, k.running, k.Context.Current.InTimer = domain, keyedCode, true
+	k.domain = domain
+	k.running = keyedCode
+	k.Context.Current.InTimer = true
 	if k.guard != nil {
 		k.guard.begin(&k.Cursor, domain, upTo)
 	}

@@ -63,10 +63,17 @@ func (s *Server) checkpoint(sn embedded.SnapshotStatus) rest.Checkpoint {
 	ended := sn.Ended
 	switch sn.State {
 	case embedded.SnapshotInProgress:
-		c.Class, c.Status, c.Path, ended = "in_progress", rest.CheckpointInProgress, "", s.Now()
+		c.Class = "in_progress"
+		c.Status = rest.CheckpointInProgress
+		c.Path = ""
+		ended = s.Now()
 	case embedded.SnapshotFailed:
-		c.Class, c.Status, c.Path = "failed", rest.CheckpointFailed, ""
-		c.FailureTimestamp, c.FailureDescription, c.LatestAck = millis(sn.Ended), sn.Failure, rest.None
+		c.Class = "failed"
+		c.Status = rest.CheckpointFailed
+		c.Path = ""
+		c.FailureTimestamp = millis(sn.Ended)
+		c.FailureDescription = sn.Failure
+		c.LatestAck = rest.None
 	}
 	c.Duration = max(0, ended.Sub(sn.Triggered).Milliseconds())
 	return c

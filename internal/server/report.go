@@ -12,7 +12,9 @@ func (s *Server) report(*http.Request) (any, error) {
 	// The status is read first, so that a job whose state has ended is never described as healthy.
 	st := s.Job.Status()
 	doc := s.Recorder.Report()
-	doc.ID, doc.Name, doc.State = s.id, st.Job, s.state(st)
+	doc.ID = s.id
+	doc.Name = st.Job
+	doc.State = s.state(st)
 	doc.SavepointDir, doc.Inspection = s.Checkpoints.SavepointDir, s.Inspection
 	doc.FailedRecord = s.failedRecord(doc.LastCheckpoint)
 	for i, o := range doc.Operators {

@@ -117,7 +117,9 @@ func FuzzConfine(f *testing.F) {
 }
 
 func TestSavepointDirsLimitRequests(t *testing.T) {
-	allowed, byDefault, other := t.TempDir(), t.TempDir(), t.TempDir()
+	allowed := t.TempDir()
+	byDefault := t.TempDir()
+	other := t.TempDir()
 	h := newHarness(t, func(c *Config) { c.SavepointDirs, c.Checkpoints.SavepointDir = []string{allowed}, byDefault })
 	h.job.take = func(_ context.Context, _, dir string) (string, error) {
 		if strings.HasPrefix(dir, other) {

@@ -82,7 +82,9 @@ func testAlignmentBounds(t *testing.T, strategy watermark.Strategy[int]) {
 				wantFast := func(what string, slowest int) {
 					t.Helper()
 					pass(t, s)
-					got, least, most := len(fast.Values()), slowest+drift+1, slowest+drift+2*batch
+					got := len(fast.Values())
+					least := slowest + drift + 1
+					most := slowest + drift + 2*batch
 					if !aligned || least > n {
 						least, most = n, n
 					}

@@ -62,7 +62,9 @@ func TestC16RecordAfterTheBarrier(t *testing.T) {
 		t.Run(string(tc.mode), func(t *testing.T) {
 			dir, out := t.TempDir(), collect.New[string]()
 			afterOne, afterTwo := jobtest.NewGate(), jobtest.NewGate()
-			stalled, release, end := jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
+			stalled := jobtest.NewGate()
+			release := jobtest.NewGate()
+			end := jobtest.NewGate()
 			build := func(j *stream.Job) {
 				a := jobtest.Script(j, "a", script(records("1"), hold(afterOne), records("2"), hold(afterTwo), hold(end))...)
 				b := stall(jobtest.Script(j, "b", script(records("10", "0"), hold(end))...), stalled, release)
@@ -102,7 +104,9 @@ func TestC16RecordAfterTheBarrier(t *testing.T) {
 func TestC18ChannelEndsDuringAlignment(t *testing.T) {
 	t.Parallel()
 	dir, out := t.TempDir(), collect.NewExactlyOnce[string]()
-	gate, stalled, release := jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
+	gate := jobtest.NewGate()
+	stalled := jobtest.NewGate()
+	release := jobtest.NewGate()
 	build := func(j *stream.Job) {
 		a := jobtest.Script(j, "a", script(records("1"), hold(gate))...)
 		b := stall(jobtest.Script(j, "b", records("10", "0")...), stalled, release)
@@ -204,7 +208,9 @@ func blobs(t *testing.T, b storage.Blobs, prefix string) []string {
 
 func TestR01NoSavepointDirectory(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	r := launch(t, dir, embedded.Options{}, countJob(out, script(records("a"), hold(gate), records("a"))))
 	r.reach(gate)
 	_, err := r.job.TakeSavepoint(r.ctx, "")
@@ -226,7 +232,9 @@ func TestR01NoSavepointDirectory(t *testing.T) {
 
 func TestR05StopsAreHarmless(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := countJob(out, script(records("a"), hold(gate)))
 	r := launch(t, dir, embedded.Options{}, build)
 	r.reach(gate)

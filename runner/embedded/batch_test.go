@@ -143,7 +143,9 @@ func TestBatchNeedsBoundedSources(t *testing.T) {
 // failure, and its exactly-once sinks commit while it runs.
 func TestBatchCommitsInChunks(t *testing.T) {
 	t.Parallel()
-	dir, out, gate := t.TempDir(), collect.NewExactlyOnce[int](), jobtest.NewGate()
+	dir := t.TempDir()
+	out := collect.NewExactlyOnce[int]()
+	gate := jobtest.NewGate()
 	build := func(j *stream.Job) {
 		items := []jobtest.Item[int]{jobtest.R(1, 1), jobtest.R(2, 2), jobtest.Hold[int](gate), jobtest.R(3, 3)}
 		stream.To(jobtest.Script(j, "in", items...), "out", out)
@@ -185,7 +187,9 @@ func TestBatchCommitsInChunks(t *testing.T) {
 func TestModeChanges(t *testing.T) {
 	t.Parallel()
 	for _, modes := range [][2]stream.RuntimeMode{{stream.Streaming, stream.Batch}, {stream.Batch, stream.Streaming}} {
-		dir, out, gate := t.TempDir(), collect.NewExactlyOnce[string](), jobtest.NewGate()
+		dir := t.TempDir()
+		out := collect.NewExactlyOnce[string]()
+		gate := jobtest.NewGate()
 		build := func(j *stream.Job) {
 			items := []jobtest.Item[string]{
 				jobtest.R("a", 1), jobtest.R("a", 2), jobtest.WM[string](12), jobtest.R("b", 13), jobtest.Hold[string](gate), jobtest.R("a", 14), jobtest.R("c", 15),

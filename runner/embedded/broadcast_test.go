@@ -78,7 +78,11 @@ func matched(in stream.Stream[string], g *given) stream.Stream[string] {
 func TestBroadcastStateIsRestoredEverywhere(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{3, 400} {
-		dir, gate, end, out, g := t.TempDir(), jobtest.NewGate(), jobtest.NewGate(), collect.NewExactlyOnce[string](), &given{held: map[int]string{}}
+		dir := t.TempDir()
+		gate := jobtest.NewGate()
+		end := jobtest.NewGate()
+		out := collect.NewExactlyOnce[string]()
+		g := &given{held: map[int]string{}}
 		rules := make([]string, n)
 		for i := range rules {
 			rules[i] = fmt.Sprintf("k0-%d5", i)

@@ -82,7 +82,9 @@ func TestC05CheckpointAfterASourceEnded(t *testing.T) {
 
 func TestC07StopAndResume(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	all := numbered("v", 20)
 	build := func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records(all[:12]...), hold(gate), records(all[12:]...))...)
@@ -103,7 +105,9 @@ func TestC07StopAndResume(t *testing.T) {
 
 func TestC07CommitFailsAfterStop(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	sink := &failingCommits{Sink: out}
 	all := numbered("v", 6)
 	build := func(j *stream.Job) {
@@ -128,7 +132,9 @@ func TestC07CommitFailsAfterStop(t *testing.T) {
 
 func TestC07DeclinedSavepoint(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	all := numbered("v", 6)
 	r := launch(t, dir, embedded.Options{Checkpoint: checkpoint.Options{TolerableFailures: checkpoint.Unlimited}},
 		countJob(out, script(records(all[:4]...), hold(gate), records(all[4:]...))))
@@ -345,7 +351,9 @@ func TestC20CheckpointIDsKeepIncreasing(t *testing.T) {
 
 func TestC21CheckpointsWithoutInput(t *testing.T) {
 	t.Parallel()
-	silent, gate, out := jobtest.NewGate(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	silent := jobtest.NewGate()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) {
 		a := jobtest.Script(j, "silent", jobtest.Hold[string](silent), jobtest.R("late riser", 1))
 		b := jobtest.Script(j, "busy", script(records("b"), hold(gate))...)
@@ -409,7 +417,9 @@ func TestF01SplitsAfterAFailure(t *testing.T) {
 // next run does not matter.
 func TestRelativeRestorePath(t *testing.T) {
 	for _, prefix := range []string{"", "file://"} {
-		base, gate, out := t.TempDir(), jobtest.NewGate(), collect.New[string]()
+		base := t.TempDir()
+		gate := jobtest.NewGate()
+		out := collect.New[string]()
 		build := countJob(out, script(records("a"), hold(gate), records("a")))
 		r := launch(t, filepath.Join(base, "one"), embedded.Options{}, build)
 		r.reach(gate)

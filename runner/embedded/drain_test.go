@@ -36,7 +36,9 @@ func tumbling(out *collect.Sink[string], items []jobtest.Item[string]) func(*str
 // the savepoint anyway, it resumes reading at the same position.
 func TestDrain(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := tumbling(out, script(
 		[]jobtest.Item[string]{jobtest.R("a", 1), jobtest.R("a", 2), jobtest.R("a", 13)}, hold(gate),
 		[]jobtest.Item[string]{jobtest.R("a", 14)}))
@@ -67,7 +69,9 @@ func TestDrain(t *testing.T) {
 // A drain whose savepoint fails has no effect: the windows keep accumulating.
 func TestDrainFails(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := tumbling(out, script(
 		[]jobtest.Item[string]{jobtest.R("a", 1), jobtest.R("a", 2)}, hold(gate),
 		[]jobtest.Item[string]{jobtest.R("a", 3)}))
@@ -90,7 +94,9 @@ func TestDrainFails(t *testing.T) {
 // was restored from.
 func TestHistory(t *testing.T) {
 	t.Parallel()
-	dir, gate, keys := t.TempDir(), jobtest.NewGate(), numbered("k", 5)
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	keys := numbered("k", 5)
 	build := countJob(collect.NewExactlyOnce[string](), script(records(keys...), hold(gate)))
 	r := launch(t, dir, embedded.Options{Parallelism: 2}, build)
 	r.reach(gate)

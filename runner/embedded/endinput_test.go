@@ -82,7 +82,10 @@ func (f *late) EndInput(c *stream.Ctx[string, string]) error {
 // emitted again, at any parallelism and after any number of restarts.
 func TestOperatorsEndOnce(t *testing.T) {
 	t.Parallel()
-	dir, gate, out, ends := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), make(chan int, 100)
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
+	ends := make(chan int, 100)
 	build := func(j *stream.Job) {
 		short := jobtest.Splits(j, "short", 0, records("a", "b"), records("c", "d"))
 		long := jobtest.Script(j, "long", script(records("x"), hold(gate), records("y"))...)
@@ -122,7 +125,10 @@ func TestOperatorsEndOnce(t *testing.T) {
 // unfinished subtask emits at the end of input.
 func TestASubtaskEndsOnce(t *testing.T) {
 	t.Parallel()
-	dir, gate, out, ends := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), make(chan int, 100)
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
+	ends := make(chan int, 100)
 	build := func(j *stream.Job) {
 		in := jobtest.Splits(j, "in", 0, records("a"), script(records("b"), hold(gate)))
 		stream.To(stream.ProcessUnkeyed(in, "tail", newTail(ends)), "out", out)

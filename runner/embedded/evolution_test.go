@@ -171,7 +171,9 @@ func plusJob[N int32 | int64 | float64](out *collect.Sink[string], items []jobte
 // One error reports all incompatibilities of all operators.
 func TestEvolutionRefusedAtOnce(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	items := script(records("a"), hold(gate))
 	build := func(declare ...func(*state.Registry)) func(*stream.Job) {
 		return func(j *stream.Job) {

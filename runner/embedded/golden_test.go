@@ -47,7 +47,9 @@ func goldenOptions(t *testing.T, backend string) embedded.Options {
 // packingOptions returns options with which a job packs its files, as version 4 of _metadata requires.
 func packingOptions(t *testing.T, backend string, incremental bool) embedded.Options {
 	o := goldenOptions(t, backend)
-	o.Parallelism, o.LSMMemory, o.Checkpoint.Incremental = 9, 0, incremental
+	o.Parallelism = 9
+	o.LSMMemory = 0
+	o.Checkpoint.Incremental = incremental
 	return o
 }
 

@@ -60,7 +60,9 @@ func TestInterruptedSnapshotReportsTheCauseAndLeavesNoFiles(t *testing.T) {
 		"stop":       func(r *run, dir string) error { _, err := r.job.StopWithSavepoint(r.ctx, dir); return err },
 	} {
 		inVirtualTime(t, name, func(t *testing.T) {
-			gate, blobs, dir := jobtest.NewGate(), mem.New(), t.TempDir()
+			gate := jobtest.NewGate()
+			blobs := mem.New()
+			dir := t.TempDir()
 			r := launch(t, checkpoint.Memory, embedded.Options{Storage: blobs}, failsAtGate(gate))
 			synctest.Wait()
 			answer := make(chan error)

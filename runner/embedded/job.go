@@ -114,7 +114,9 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	j := &Job{graph: g, opts: o, batch: batch, opener: opener, log: o.Logger.With("job", g.Job), process: cryptorand.Text(), now: wallMillis, phase: observe.Created, plan: plan, changed: time.Now()}
 	random := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	j.restarter = coord.NewRestarter(o.Restart, random.Float64)
-	j.m, j.health, j.recorder = newMetrics(j), health.NewMonitor(j.log), observe.NewRecorder(time.Now)
+	j.m = newMetrics(j)
+	j.health = health.NewMonitor(j.log)
+	j.recorder = observe.NewRecorder(time.Now)
 	return j, nil
 }
 
@@ -256,7 +258,9 @@ func (j *Job) runAttempts(ctx context.Context, blobs storage.Blobs) error {
 		}
 		if a.master.Attempt() != nil {
 			// The ledger has recorded the restore request, so it must not be applied again.
-			opts.RestorePath, opts.Rewind, opts.Fresh = "", false, false
+			opts.RestorePath = ""
+			opts.Rewind = false
+			opts.Fresh = false
 			last = a.number()
 		}
 		j.event(Event{Kind: Failed, Attempt: a.number(), Err: err})
@@ -366,7 +370,9 @@ func (j *Job) setPhase(p observe.Phase, err error) {
 	if p == observe.Finished && j.stopped {
 		p = observe.Suspended
 	}
-	j.phase, j.failure, j.changed = p, redact.Error(err), time.Now()
+	j.phase = p
+	j.failure = redact.Error(err)
+	j.changed = time.Now()
 }
 
 // markStopped records that the job ends before the end of its input.
@@ -379,7 +385,11 @@ func (j *Job) markStopped() {
 // begin makes a the running attempt.
 func (j *Job) begin(a *attempt) {
 	j.mu.Lock()
-	j.current, j.plan, j.phase, j.changed, j.endStart = a, a.master.Plan(), observe.Running, time.Now(), nil
+	j.current = a
+	j.plan = a.master.Plan()
+	j.phase = observe.Running
+	j.changed = time.Now()
+	j.endStart = nil
 	suspend, fenced := j.suspended, j.fenced
 	j.mu.Unlock()
 	if fenced != nil {

@@ -50,7 +50,9 @@ func tripsJob[K, M comparable](out *collect.Sink[string], items []jobtest.Item[s
 // another key.
 func TestKeyWithReorderedFieldsIsRefused(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	items := script(records("a", "a"), hold(gate), records("a"))
 	plain := func(v string) route { return route{v, "x"} }
 	exchanged := func(v string) byTarget { return byTarget{From: v, To: "x"} }

@@ -92,7 +92,9 @@ func TestRule16StandbyOnAURL(t *testing.T) {
 	onBucket(t, func(b *bucketJob) {
 		leader, _ := b.start(embedded.Options{})
 		leader.reach(b.gate)
-		stopped, canceled, standby := b.standby(), b.standby(), b.standby()
+		stopped := b.standby()
+		canceled := b.standby()
+		standby := b.standby()
 		stopped.suspend()
 		canceled.kill()
 		b.wantState(standby, "standing by")

@@ -143,7 +143,9 @@ func TestEndDuringTheRestartPause(t *testing.T) {
 // cancel may.
 func TestSuspendWhileStartingKeepsCheckpoints(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	at := func(string) {}
 	src := &shots{at: func(place string) { at(place) }, first: []int{1, 2}}
 	o := embedded.Options{Checkpoint: checkpoint.Options{Retention: checkpoint.DeleteAtEnd}}

@@ -103,7 +103,9 @@ func TestLostTransactions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			sink := &losingCommits{Sink: collect.NewExactlyOnce[string](), lost: map[string]bool{}}
-			first, second, last := jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
+			first := jobtest.NewGate()
+			second := jobtest.NewGate()
+			last := jobtest.NewGate()
 			build := func(j *stream.Job) {
 				j.Parallelism(1)
 				in := jobtest.Script(j, "in", jobtest.R("a", 1), jobtest.Hold[string](first), jobtest.R("b", 2), jobtest.R("c", 3), jobtest.Hold[string](second), jobtest.R("d", 4), jobtest.Hold[string](last))

@@ -150,7 +150,10 @@ func newWidened(r *state.Registry) *widened {
 
 func TestRestoreWithChangedStateDeclarations(t *testing.T) {
 	t.Parallel()
-	dir, gate, out, keys := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string](), numbered("k", 100)
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
+	keys := numbered("k", 100)
 	input := script(records(keys...), hold(gate), records(keys...))
 	r := launch(t, dir, lsm(t), countJob(out, input))
 	r.reach(gate)
@@ -180,7 +183,9 @@ func TestBadSharedFileIsNamed(t *testing.T) {
 	} {
 		for _, parallelism := range []int{1, 2} {
 			t.Run(fmt.Sprint(what, " at ", parallelism), func(t *testing.T) {
-				dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.New[string]()
+				dir := t.TempDir()
+				gate := jobtest.NewGate()
+				out := collect.New[string]()
 				build := countJob(out, script(records(numbered("k", 100)...), hold(gate)))
 				r := launch(t, dir, lsm(t), build)
 				r.reach(gate)

@@ -206,7 +206,9 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 			l = &TaskStatus{}
 			byStage[t.Task.Stage] = l
 		}
-		l.Busy, l.Idle, l.BackPressured = l.Busy+t.Busy, l.Idle+t.Idle, l.BackPressured+t.BackPressured
+		l.Busy = l.Busy + t.Busy
+		l.Idle = l.Idle + t.Idle
+		l.BackPressured = l.BackPressured + t.BackPressured
 	}
 	for id, l := range byStage {
 		counter(m.utilization, l.Busy.Seconds(), id, "busy")

@@ -25,7 +25,9 @@ func TestRule03FinalSavepointIsMissing(t *testing.T) {
 	t.Parallel()
 	for _, delivery := range []connector.Delivery{connector.AtLeastOnce, connector.ExactlyOnce} {
 		t.Run(fmt.Sprint(delivery), func(t *testing.T) {
-			dir, savepoints, gate := t.TempDir(), t.TempDir(), jobtest.NewGate()
+			dir := t.TempDir()
+			savepoints := t.TempDir()
+			gate := jobtest.NewGate()
 			out := collect.New[string]()
 			if delivery == connector.ExactlyOnce {
 				out = collect.NewExactlyOnce[string]()

@@ -23,14 +23,19 @@ func (j *Job) observedState() observe.State {
 	j.mu.Lock()
 	a := j.current
 	s := observe.NewState(j.phase, j.plan, j.opts.Checkpoint.Interval, j.health)
-	s.Started, s.Restarts, s.RecordsIn, s.RecordsOut = j.started, j.restarts, j.done.in, j.done.out
+	s.Started = j.started
+	s.Restarts = j.restarts
+	s.RecordsIn = j.done.in
+	s.RecordsOut = j.done.out
 	if j.failure != nil {
 		s.Failure = j.failure.Error()
 	}
 	j.mu.Unlock()
 	if a != nil {
 		s.Memory = j.pool.Usage()
-		w, utilization, now := a.wiring.Load(), map[stage.TaskID]*observe.Utilization{}, time.Now()
+		w := a.wiring.Load()
+		utilization := map[stage.TaskID]*observe.Utilization{}
+		now := time.Now()
 		for id, u := range w.utilization {
 			utilization[id] = new(observe.ReadUtilization(u, now))
 		}

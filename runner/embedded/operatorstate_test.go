@@ -69,7 +69,9 @@ func (f *claimer) Process(*stream.Ctx[stream.NoKey, string], string) error { ret
 
 func TestO03UnionListDoesNotGrow(t *testing.T) {
 	t.Parallel()
-	dir, end, g := t.TempDir(), jobtest.NewGate(), &given{held: map[int]string{}}
+	dir := t.TempDir()
+	end := jobtest.NewGate()
+	g := &given{held: map[int]string{}}
 	build := func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records("x"), hold(end))...)
 		stream.To(stream.ProcessUnkeyed(s, "claimer", func(r *state.Registry) *claimer {

@@ -21,7 +21,9 @@ func TestSmallFilesArePacked(t *testing.T) {
 		t.Run(fmt.Sprint("incremental=", incremental), func(t *testing.T) {
 			keys := numbered("k", 400)
 			j := newChainJob(t, keys, keys, keys[:1], keys[:1], suffixed(keys, "?"))
-			j.o.Parallelism, j.o.Checkpoint.Incremental, j.o.Checkpoint.Retained = 10, incremental, 1
+			j.o.Parallelism = 10
+			j.o.Checkpoint.Incremental = incremental
+			j.o.Checkpoint.Retained = 1
 			r := j.launch(t)
 			// step takes a checkpoint in a round, which must refer to so many packs if it is incremental.
 			step := func(round, shared int) {

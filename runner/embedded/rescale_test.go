@@ -22,7 +22,9 @@ func TestO05KeyedStateFollowsItsKeys(t *testing.T) {
 	t.Parallel()
 	for _, tc := range []struct{ from, to int }{{2, 3}, {3, 2}, {2, 128}} {
 		t.Run(fmt.Sprintf("%d to %d", tc.from, tc.to), func(t *testing.T) {
-			dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+			dir := t.TempDir()
+			gate := jobtest.NewGate()
+			out := collect.NewExactlyOnce[string]()
 			keys := numbered("k", 50)
 			build := countJob(out, script(records(keys...), records(keys...), records(keys...), hold(gate), records(keys...)))
 			o := embedded.Options{Parallelism: tc.from, MaxParallelism: 128}
@@ -99,7 +101,9 @@ func TestT10TimersAfterRescaling(t *testing.T) {
 
 func TestT05MaximumTimerIsRestored(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records("a"), []jobtest.Item[string]{jobtest.WM[string](9_000_000_000_000_000_000)}, hold(gate))...)
 		stream.To(stream.Process(stream.KeyBy(s, itself), "last", func(r *state.Registry) *lastTimer {
@@ -143,7 +147,9 @@ func (f *deleter) OnTimer(c *stream.Ctx[string, string], _ time.Time) error {
 
 func TestT06DeletedTimersStayDeleted(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := func(j *stream.Job) {
 		s := jobtest.Script(j, "in", script(records("a", "b", "a-"), hold(gate), []jobtest.Item[string]{jobtest.WM[string](100)})...)
 		stream.To(stream.Process(stream.KeyBy(s, first), "timers", func(r *state.Registry) *deleter {
@@ -179,7 +185,9 @@ func TestC22LateBeforeAndAfterTheRestore(t *testing.T) {
 		for _, restore := range []bool{false, true} {
 			t.Run(fmt.Sprintf("parallelism %d, restore %v", parallelism, restore), func(t *testing.T) {
 				dir, gate := t.TempDir(), jobtest.NewGate()
-				out, late, fired := collect.NewExactlyOnce[string](), collect.NewExactlyOnce[string](), collect.New[string]()
+				out := collect.NewExactlyOnce[string]()
+				late := collect.NewExactlyOnce[string]()
+				fired := collect.New[string]()
 				build := windowJob(out, late, fired, script(
 					[]jobtest.Item[string]{jobtest.R("a", 1), jobtest.WM[string](9)}, hold(gate),
 					[]jobtest.Item[string]{jobtest.R("b", 3), jobtest.R("a", 3), jobtest.WM[string](20)}))
@@ -210,7 +218,9 @@ func TestS07CheckpointsLeaveWindowsAlone(t *testing.T) {
 				if restored && checkpoints == 0 {
 					t.Skip("nothing to restore")
 				}
-				dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+				dir := t.TempDir()
+				gate := jobtest.NewGate()
+				out := collect.NewExactlyOnce[string]()
 				build := func(j *stream.Job) {
 					s := jobtest.Script(j, "in", script(
 						[]jobtest.Item[string]{jobtest.R("7 a", 500), jobtest.R("7 b", 500)}, hold(gate),
@@ -245,7 +255,9 @@ func TestS09NaNAndSignedZeroKeys(t *testing.T) {
 	for _, from := range []int{1, 4} {
 		for _, to := range []int{1, 4} {
 			t.Run(fmt.Sprintf("%d to %d", from, to), func(t *testing.T) {
-				dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+				dir := t.TempDir()
+				gate := jobtest.NewGate()
+				out := collect.NewExactlyOnce[string]()
 				build := func(j *stream.Job) {
 					s := jobtest.Splits(j, "in", 0, script(records("NaN1", "+0"), hold(gate), records("NaN2", "-0", "NaN1")))
 					k := stream.KeyBy(s, floatKey)
@@ -307,13 +319,18 @@ func TestO11FewKeysManySubtasks(t *testing.T) {
 // Case M10 after a restore: the split that lags holds back event time from the beginning.
 func TestM10SecondSplitHoldsTimeAfterARestore(t *testing.T) {
 	t.Parallel()
-	dir, ahead, behind, end := t.TempDir(), jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
+	dir := t.TempDir()
+	ahead := jobtest.NewGate()
+	behind := jobtest.NewGate()
+	end := jobtest.NewGate()
 	var s0, s1 []jobtest.Item[string]
 	for i := range int64(11) {
 		s0 = append(s0, jobtest.R("x", 100+i), jobtest.WM[string](99+i))
 		s1 = append(s1, jobtest.R("x", 10+i), jobtest.WM[string](9+i))
 	}
-	out, late, fired := collect.NewExactlyOnce[string](), collect.NewExactlyOnce[string](), collect.New[string]()
+	out := collect.NewExactlyOnce[string]()
+	late := collect.NewExactlyOnce[string]()
+	fired := collect.New[string]()
 	build := windowJob(out, late, fired, script(s0[:4], hold(ahead), s0[4:], hold(end)), script(hold(behind), s1))
 	r := launch(t, dir, embedded.Options{}, build)
 	r.reach(ahead, behind)

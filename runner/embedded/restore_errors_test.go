@@ -362,7 +362,9 @@ func TestBadDiskFull(t *testing.T) {
 	t.Parallel()
 	keys := numbered("k", 50)
 	begin := func(t *testing.T, tolerable int) (*run, *storagetest.Faulty, *jobtest.Gate, *collect.Sink[string]) {
-		disk, gate, out := storagetest.NewFaulty(mem.New()), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+		disk := storagetest.NewFaulty(mem.New())
+		gate := jobtest.NewGate()
+		out := collect.NewExactlyOnce[string]()
 		o := embedded.Options{Storage: disk, Checkpoint: checkpoint.Options{TolerableFailures: tolerable}}
 		r := launch(t, checkpoint.Memory, o, countJob(out, script(records(keys...), hold(gate), records(keys...))))
 		r.reach(gate)

@@ -65,7 +65,9 @@ func (broken) Open(*stream.Runtime) error {
 // the end of its input. The build returned is the same job.
 func twoCheckpoints(t *testing.T, dir string, sink *collect.Sink[string]) (last *jobtest.Gate, build func(*stream.Job)) {
 	t.Helper()
-	first, second, last := jobtest.NewGate(), jobtest.NewGate(), jobtest.NewGate()
+	first := jobtest.NewGate()
+	second := jobtest.NewGate()
+	last = jobtest.NewGate()
 	build = func(j *stream.Job) {
 		in := scripted(j, "in", first, second, last)
 		stream.To(stream.Process(stream.KeyBy(in, itself), "count", newCounter), "out", sink)

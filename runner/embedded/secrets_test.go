@@ -65,7 +65,9 @@ func TestSnapshotsAreReadableByOwnerAndGroupOnly(t *testing.T) {
 	}
 	for _, worldReadable := range []bool{false, true} {
 		dir := t.TempDir()
-		checkpoints, savepoints, rewritten := filepath.Join(dir, "checkpoints"), filepath.Join(dir, "savepoints"), filepath.Join(dir, "rewritten")
+		checkpoints := filepath.Join(dir, "checkpoints")
+		savepoints := filepath.Join(dir, "savepoints")
+		rewritten := filepath.Join(dir, "rewritten")
 		o := goldenOptions(t, "lsm")
 		o.Checkpoint.WorldReadable = worldReadable
 		gate := jobtest.NewGate()

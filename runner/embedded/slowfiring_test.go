@@ -205,7 +205,9 @@ func TestOverdueTimersSeeTheWatermarkThatMadeThemDue(t *testing.T) {
 func TestInterruptedFiringResumesInEverySubtask(t *testing.T) {
 	t.Parallel()
 	virtualTest(t, "two windows", func(t *testing.T) {
-		tp, out, dir := &topic{}, collect.NewExactlyOnce[int64](), t.TempDir()
+		tp := &topic{}
+		out := collect.NewExactlyOnce[int64]()
+		dir := t.TempDir()
 		base := time.Now()
 		for i := range 601 {
 			tp.put(0, base.Add(time.Duration(i)*ms))
@@ -232,7 +234,9 @@ func TestInterruptedFiringResumesOnAQuietTopic(t *testing.T) {
 	for name, operator := range firingOperators() {
 		virtualTest(t, name, func(t *testing.T) {
 			const keys = 1000
-			tp, out, dir := &topic{}, collect.NewExactlyOnce[string](), t.TempDir()
+			tp := &topic{}
+			out := collect.NewExactlyOnce[string]()
+			dir := t.TempDir()
 			base := time.Now()
 			for key := range keys {
 				tp.put(0, base.Add(time.Duration(key)))

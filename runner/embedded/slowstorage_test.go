@@ -75,7 +75,9 @@ func TestCheckpointsRestoresAndCleanupOverlapTheirRequests(t *testing.T) {
 func TestSlowCommitsShowTheirLagAndKeepAStopAlive(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		first, second, registry := jobtest.NewGate(), jobtest.NewGate(), prometheus.NewRegistry()
+		first := jobtest.NewGate()
+		second := jobtest.NewGate()
+		registry := prometheus.NewRegistry()
 		sink := hookedSink{collect.NewExactlyOnce[string](), func(ctx context.Context, method string) {
 			for i := 0; method == "Commit" && i < 20; i++ {
 				elapse(time.Second)

@@ -17,7 +17,9 @@ import (
 // A standby takes over when the running job has died, and resumes from its last checkpoint.
 func TestRule16StandbyTakesOver(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := countJob(out, script(records("a", "b"), hold(gate), records("a")))
 	first := launch(t, dir, embedded.Options{}, build)
 	first.reach(gate)
@@ -48,7 +50,9 @@ func TestRule16StandbyTakesOver(t *testing.T) {
 // A standby that is stopped has done nothing, and leaves the lock alone.
 func TestRule16StandbyIsStopped(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	build := countJob(out, script(records("a"), hold(gate), records("b")))
 	first := launch(t, dir, embedded.Options{}, build)
 	first.reach(gate)

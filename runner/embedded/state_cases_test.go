@@ -80,7 +80,9 @@ func tallyJob[E interface {
 // Either the values are found under their names, or the restore is refused.
 func TestS12EnumerationGetsAConstantInFront(t *testing.T) {
 	t.Parallel()
-	dir, gate, out := t.TempDir(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+	dir := t.TempDir()
+	gate := jobtest.NewGate()
+	out := collect.NewExactlyOnce[string]()
 	items := script(records("PROVINCE", "AGE", "AGE"), hold(gate), records("PROVINCE", "AGE"))
 	r := launch(t, dir, embedded.Options{}, tallyJob[enum](out, items))
 	r.reach(gate)

@@ -84,7 +84,9 @@ func TestBlockedFunctionDoesNotKeepAStoppingJobAlive(t *testing.T) {
 	} {
 		inVirtualTime(t, name, func(t *testing.T) {
 			var log syncBuffer
-			input, stuck, out := jobtest.NewGate(), jobtest.NewGate(), collect.NewExactlyOnce[string]()
+			input := jobtest.NewGate()
+			stuck := jobtest.NewGate()
+			out := collect.NewExactlyOnce[string]()
 			build := func(j *stream.Job) {
 				in := jobtest.Script(j, "in", script(records("a"), hold(input), records("b"))...)
 				stream.To(stream.Process(stream.KeyBy(blockAt(in, "b", stuck), itself), "count", newCounter), "out", out)

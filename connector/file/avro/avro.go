@@ -95,7 +95,9 @@ func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
 		into.Append(zero, connector.NoTimestamp, r.done+1)
 		if err := r.decode(&into.Vals[len(into.Vals)-1]); err != nil {
 			last := len(into.Vals) - 1
-			into.Vals, into.Times, into.Ends = into.Vals[:last], into.Times[:last], into.Ends[:last]
+			into.Vals = into.Vals[:last]
+			into.Times = into.Times[:last]
+			into.Ends = into.Ends[:last]
 			err = fmt.Errorf("value %d of the block at offset %d: %w", r.done, r.at, err)
 			if raw, ok := r.skipValue(); ok {
 				err = r.part.Undecodable(r.at, raw, err)
@@ -105,7 +107,9 @@ func (r *reader[T]) Read(into *splitreader.Batch[T], n int) error {
 			}
 		}
 	}
-	into.End, into.Epoch, into.Position = r.done, r.at, valuePosition
+	into.End = r.done
+	into.Epoch = r.at
+	into.Position = valuePosition
 	return nil
 }
 
@@ -152,7 +156,10 @@ func (r *reader[T]) next() error {
 	if err != nil {
 		return err
 	}
-	r.at, r.done, r.count, r.intact = r.blocks.began, 0, count, false
+	r.at = r.blocks.began
+	r.done = 0
+	r.count = count
+	r.intact = false
 	if r.content, err = r.header.decompress(r.content, stored); err != nil {
 		return fmt.Errorf("block at offset %d: %w", r.at, unexpectedEOF(err))
 	}

@@ -218,7 +218,9 @@ func FuzzContainer(f *testing.F) {
 			}
 			var into splitreader.Batch[visit]
 			for err == nil {
-				into.Vals, into.Times, into.Ends = into.Vals[:0], into.Times[:0], into.Ends[:0]
+				into.Vals = into.Vals[:0]
+				into.Times = into.Times[:0]
+				into.Ends = into.Ends[:0]
 				err = r.Read(&into, 100)
 			}
 			if err := r.Close(); err != nil {

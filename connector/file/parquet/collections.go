@@ -64,7 +64,9 @@ func (p *plan) slice(repeated, element *node, t reflect.Type, tag tag) (decoder,
 	}
 	first := len(p.columns)
 	decode, err := build(element, t.Elem(), tag.element())
-	columns, size, empty := p.columns[first:], max(int(t.Elem().Size()), elementBytes), reflect.MakeSlice(t, 0, 0)
+	columns := p.columns[first:]
+	size := max(int(t.Elem().Size()), elementBytes)
+	empty := reflect.MakeSlice(t, 0, 0)
 	add := func(dst reflect.Value) error {
 		if err := p.spend(repeated, size); err != nil {
 			return err

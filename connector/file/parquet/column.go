@@ -53,7 +53,10 @@ func (c *column) start(g *meta.RowGroup) (int64, error) {
 	if err := c.pages.start(chunk); err != nil {
 		return 0, err
 	}
-	c.chunkLeft, c.pageLeft, c.peeked, c.dictionary.count = chunk.MetaData.NumValues, 0, false, 0
+	c.chunkLeft = chunk.MetaData.NumValues
+	c.pageLeft = 0
+	c.peeked = false
+	c.dictionary.count = 0
 	c.groupRows = g.NumRows
 	if c.chunkLeft <= 0 || c.pages.remaining() == 0 {
 		return 0, nil

@@ -59,14 +59,18 @@ func (d *deltas) startMiniblock() bool {
 		if n <= 0 || d.miniblocks > int64(len(d.data)-n) {
 			return false
 		}
-		d.minDelta, d.widths, d.data = minDelta, d.data[n:][:d.miniblocks], d.data[n:][d.miniblocks:]
+		d.minDelta = minDelta
+		d.widths = d.data[n:][:d.miniblocks]
+		d.data = d.data[n:][d.miniblocks:]
 	}
 	width, size := int64(d.widths[0]), int64(len(d.data))
 	d.miniLeft = min(d.perMini, d.left)
 	if width > 64 || d.miniLeft*width > 8*size {
 		return false
 	}
-	d.width, d.widths, d.bit = int(width), d.widths[1:], 0
+	d.width = int(width)
+	d.widths = d.widths[1:]
+	d.bit = 0
 	d.packed, d.data = d.data, d.data[min(d.perMini*width/8, size):]
 	return true
 }

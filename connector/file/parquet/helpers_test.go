@@ -34,7 +34,9 @@ func batches[T any](f file.Format[T], path string, content []byte, next int64, e
 	}
 	var into splitreader.Batch[T]
 	for err == nil {
-		into.Vals, into.Times, into.Ends = into.Vals[:0], into.Times[:0], into.Ends[:0]
+		into.Vals = into.Vals[:0]
+		into.Times = into.Times[:0]
+		into.Ends = into.Ends[:0]
 		err = r.Read(&into, 1024)
 		each(into.Vals)
 	}
@@ -138,7 +140,9 @@ func taggedRows(n int) []tagged {
 			Wait: time.Minute, Small: 200, Large: 1 << 62, Flag: i%3 == 0, Bytes: []byte{byte(i)},
 		}
 		if r := &rows[i]; i%4 != 0 {
-			r.Lists, r.Optional, r.Map = [][]int16{{1, -2}, {}, {int16(i)}}, []string{"x"}, map[string]int64{"a": 1}
+			r.Lists = [][]int16{{1, -2}, {}, {int16(i)}}
+			r.Optional = []string{"x"}
+			r.Map = map[string]int64{"a": 1}
 			r.Nested, r.Variant = &cell[[]cell[*string]]{[]cell[*string]{{new("s")}, {}}}, map[string]any{"k": "v"}
 		}
 	}

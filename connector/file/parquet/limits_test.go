@@ -43,7 +43,11 @@ func withPage(t testing.TB, content []byte, codec meta.CompressionCodec, size, c
 	header.DataPageHeader.V = meta.DataPageHeader{NumValues: count, DefinitionLevelEncoding: meta.RLE, RepetitionLevelEncoding: meta.RLE}
 	page := append(marshal(t, &header), data...)
 	m := &footer.RowGroups[0].Columns[0].MetaData
-	m.Codec, m.NumValues, m.DataPageOffset, m.DictionaryPageOffset, m.TotalCompressedSize = codec, int64(count), 4, 0, int64(len(page))
+	m.Codec = codec
+	m.NumValues = int64(count)
+	m.DataPageOffset = 4
+	m.DictionaryPageOffset = 0
+	m.TotalCompressedSize = int64(len(page))
 	return withFooter(page, marshal(t, footer))
 }
 
@@ -113,13 +117,20 @@ func withChunks(t testing.TB, rows int64, chunks ...[]byte) []byte {
 		t.Fatal(err)
 	}
 	group := &footer.RowGroups[0]
-	leaf, chunk, offset := footer.Schema[1], group.Columns[0], int64(4)
-	footer.Schema, group.Columns, group.NumRows = footer.Schema[:1], nil, rows
+	leaf := footer.Schema[1]
+	chunk := group.Columns[0]
+	offset := int64(4)
+	footer.Schema = footer.Schema[:1]
+	group.Columns = nil
+	group.NumRows = rows
 	footer.Schema[0].NumChildren.V = int32(len(chunks))
 	for i, pages := range chunks {
 		m := &chunk.MetaData
 		leaf.Name = "C" + strconv.Itoa(i)
-		m.Codec, m.NumValues, m.DataPageOffset, m.DictionaryPageOffset = meta.Zstd, rows, offset, 0
+		m.Codec = meta.Zstd
+		m.NumValues = rows
+		m.DataPageOffset = offset
+		m.DictionaryPageOffset = 0
 		m.TotalCompressedSize, m.TotalUncompressedSize = int64(len(pages)), 250<<20
 		footer.Schema, group.Columns = append(footer.Schema, leaf), append(group.Columns, chunk)
 		offset += int64(len(pages))

@@ -34,7 +34,9 @@ func float(v []byte) float64 {
 		return float64(math.Float32frombits(binary.LittleEndian.Uint32(v)))
 	}
 	half := int(binary.LittleEndian.Uint16(v))
-	sign, exponent, fraction := float64(1-2*(half>>15)), half>>10&31, half&1023
+	sign := float64(1 - 2*(half>>15))
+	exponent := half >> 10 & 31
+	fraction := half & 1023
 	switch {
 	case exponent == 0:
 		return sign * math.Ldexp(float64(fraction), -24)

@@ -81,7 +81,9 @@ func (p *pages) start(chunk *meta.ColumnChunk) error {
 	case chunk.FilePath != "":
 		return errors.New("its data is in another file; leave out summary files such as _metadata")
 	}
-	p.codec, p.offset, p.unread = m.Codec, m.DataPageOffset, nil
+	p.codec = m.Codec
+	p.offset = m.DataPageOffset
+	p.unread = nil
 	if d := m.DictionaryPageOffset; d > 0 && (d < p.offset || p.offset == 0) {
 		p.offset = d
 	}

@@ -52,12 +52,18 @@ func (r *runs) startRun() bool {
 		if size > len(data) {
 			return false
 		}
-		r.left, r.packed, r.repeated, r.data = count, nil, int64(unpack(data, 0, 8*size)), data[size:]
+		r.left = count
+		r.packed = nil
+		r.repeated = int64(unpack(data, 0, 8*size))
+		r.data = data[size:]
 		return true
 	}
 	// Some writers leave out the padding of the last run.
 	size := min(count*int64(r.width), int64(len(data)))
-	r.left, r.packed, r.bit, r.data = 8*count, data, 0, data[size:]
+	r.left = 8 * count
+	r.packed = data
+	r.bit = 0
+	r.data = data[size:]
 	if r.width > 0 {
 		r.left = 8 * size / int64(r.width)
 	}

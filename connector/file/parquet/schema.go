@@ -117,7 +117,9 @@ func (p *schemaParser) parse(parent *node, depth int) (*node, error) {
 	p.rest = p.rest[1:]
 	n := &node{name: e.Name, parent: parent, kind: kindStruct, repetition: meta.Required}
 	if parent != nil {
-		n.kind, n.def, n.rep = groupKind(e), parent.def, parent.rep
+		n.kind = groupKind(e)
+		n.def = parent.def
+		n.rep = parent.rep
 		if r := e.RepetitionType; r.Valid && r.V != meta.Required {
 			n.repetition = r.V
 			n.def++
@@ -194,7 +196,9 @@ func (n *node) setConverted(e *meta.SchemaElement) {
 	case deprecated.Json:
 		n.kind = kindJSON
 	case deprecated.Decimal:
-		n.kind, n.scale, n.precision = kindDecimal, int(e.Scale.V), int(e.Precision.V)
+		n.kind = kindDecimal
+		n.scale = int(e.Scale.V)
+		n.precision = int(e.Precision.V)
 	case deprecated.Date:
 		n.kind = kindDate
 	case deprecated.TimeMillis:
@@ -219,7 +223,9 @@ func (n *node) setLogical(e *meta.SchemaElement) {
 	case *meta.JsonType:
 		n.kind = kindJSON
 	case *meta.DecimalType:
-		n.kind, n.scale, n.precision = kindDecimal, int(t.Scale), int(t.Precision)
+		n.kind = kindDecimal
+		n.scale = int(t.Scale)
+		n.precision = int(t.Precision)
 	case *meta.DateType:
 		n.kind = kindDate
 	case *meta.TimeType:

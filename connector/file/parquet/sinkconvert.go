@@ -105,7 +105,9 @@ func (c conversion) applyToSlice(dst, src reflect.Value) error {
 
 func structConversion(t reflect.Type, portable bool) conversion {
 	members, _ := writtenFields(t) // rowCheckOf has reported the error.
-	fields, conversions, needed := make([]reflect.StructField, len(members)), make([]conversion, len(members)), false
+	fields := make([]reflect.StructField, len(members))
+	conversions := make([]conversion, len(members))
+	needed := false
 	for i, m := range members {
 		c := conversionOf(m.Type, tag{m.Options, m.Tag}, portable)
 		options, element := m.Options, ""

@@ -50,7 +50,9 @@ func (b *binder) bindDecimal(schema object, scale int, t reflect.Type) any {
 	size, fixed := schema["size"].(int)
 	valid := 0 <= scale && scale <= maxScale && (!fixed || precision <= 2*size)
 	if valid && (t == ratType || t == anyType || isFloat(t) || t.Kind() == reflect.String) {
-		schema["logicalType"], schema["precision"], schema["scale"] = "decimal", precision, scale
+		schema["logicalType"] = "decimal"
+		schema["precision"] = precision
+		schema["scale"] = scale
 		return schema
 	}
 	return b.convert(schema, func(raw any) (any, error) { return toDecimal(raw.([]byte), scale, t) })

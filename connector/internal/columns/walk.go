@@ -98,7 +98,9 @@ const maxPointers = 5
 func (w Walk) follow(m Member) Member {
 	allowed := w.Pointers == AllPointers || w.Pointers == ExportedPointers && m.IsExported() || w.Pointers == UnexportedPointers && !m.IsExported()
 	for i := 0; allowed && i < maxPointers && m.Type.Kind() == reflect.Pointer; i++ {
-		m.Pointers, m.Offset, m.Type = append(slices.Clip(m.Pointers), m.Offset), 0, m.Type.Elem()
+		m.Pointers = append(slices.Clip(m.Pointers), m.Offset)
+		m.Offset = 0
+		m.Type = m.Type.Elem()
 	}
 	return m
 }

@@ -28,7 +28,9 @@ type Sampler struct {
 // Start begins an input whose documents are decoded into t.
 func (s *Sampler) Start(t reflect.Type, warn func(message string)) {
 	if s.typ != t {
-		s.typ, s.checker, s.warned = t, jsonfields.NewChecker(t), map[string]bool{}
+		s.typ = t
+		s.checker = jsonfields.NewChecker(t)
+		s.warned = map[string]bool{}
 	}
 	s.warn, s.checked, s.skip = warn, 0, 0
 }

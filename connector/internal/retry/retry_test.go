@@ -14,7 +14,9 @@ func TestPausesVaryUntilTheContextEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		errDown, pauses, last := errors.New("down"), map[time.Duration]bool{}, time.Now()
+		errDown := errors.New("down")
+		pauses := map[time.Duration]bool{}
+		last := time.Now()
 		err := Loop{First: time.Second, Limit: time.Second}.Do(ctx, func(*connector.Retry) (bool, error) {
 			pauses[time.Since(last)], last = true, time.Now()
 			return false, errDown

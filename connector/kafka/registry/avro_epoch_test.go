@@ -38,7 +38,9 @@ func wantWritten[V any](t *testing.T, column string, v V, want ...any) {
 }
 
 func TestAvroWritesEpochsInTheUnitOfTheColumn(t *testing.T) {
-	millis, micros, nanos := logicalType("long", "timestamp-millis"), logicalType("long", "timestamp-micros"), logicalType("long", "timestamp-nanos")
+	millis := logicalType("long", "timestamp-millis")
+	micros := logicalType("long", "timestamp-micros")
+	nanos := logicalType("long", "timestamp-nanos")
 	date, ms := logicalType("int", "date"), codec.UnixMillis(2)
 	wantWritten(t, micros, ms, 2000)
 	wantWritten(t, millis, ms, 2)

@@ -26,7 +26,9 @@ func TestSchemaIDInAHeader(t *testing.T) {
 		{Avro[order], sr.Schema{Schema: orderSchema}, "\x02a\x0e"},
 		{JSON[order], sr.Schema{Schema: "{}", Type: sr.TypeJSON}, `{"ID":"a","Amount":7}`},
 	} {
-		b, s, want := newBroker(t), newServer(t), order{"a", 7}
+		b := newBroker(t)
+		s := newServer(t)
+		want := order{"a", 7}
 		s.SeedSchema("in-value", 1, 2, c.schema)
 		s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 			return r.URL.Path == guidPath && json.NewEncoder(w).Encode(c.schema) == nil

@@ -52,7 +52,9 @@ func (r *Retry) Failed(address string, cause error) {
 	if m == nil || r.ctx.Err() != nil {
 		return
 	}
-	address, text, now := redact.URL(address), redact.Message(fmt.Sprint(cause)), time.Now()
+	address = redact.URL(address)
+	text := redact.Message(fmt.Sprint(cause))
+	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f, ok := m.failing[r]

@@ -66,7 +66,9 @@ func TestNamesOfBackends(t *testing.T) {
 }
 
 func TestTableIsConsistent(t *testing.T) {
-	names, flags, vars := map[string]bool{}, map[string]bool{}, map[string]string{}
+	names := map[string]bool{}
+	flags := map[string]bool{}
+	vars := map[string]string{}
 	for _, o := range Options() {
 		for _, n := range append([]string{o.Key}, o.Old...) {
 			if names[n] {

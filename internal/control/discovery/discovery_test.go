@@ -46,7 +46,9 @@ func wantList(t *testing.T, dirs []string, want ...Entry) {
 func TestAnnounce(t *testing.T) {
 	dirs := []string{filepath.Join(t.TempDir(), "none", "yet"), filepath.Join(t.TempDir(), "other")}
 	wantList(t, dirs)
-	b, a, a2 := entry("b", "1"), entry("a", "2"), entry("a", "3")
+	b := entry("b", "1")
+	a := entry("a", "2")
+	a2 := entry("a", "3")
 	a2.Started = a2.Started.Add(-time.Second)
 	withdrawB := announced(t, dirs, b)
 	withdrawA := announced(t, dirs[1:], a) // as by a process with another environment

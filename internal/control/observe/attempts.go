@@ -27,7 +27,9 @@ func (r *Recorder) AttemptBegan() {
 // AttemptRuns records that the subtasks run. restored is the path of their snapshot, or "".
 func (r *Recorder) AttemptRuns(number int64, restored string) {
 	r.changeAttempt(func(a *rest.Attempt) {
-		a.Number, a.State, a.Restored = number, "running", restored
+		a.Number = number
+		a.State = "running"
+		a.Restored = restored
 		r.runningSince = r.now().UnixMilli()
 	})
 }
@@ -56,7 +58,9 @@ func (r *Recorder) RegionRestarted() {
 // AttemptEnded records the end of the attempt. err is nil unless the attempt has failed.
 func (r *Recorder) AttemptEnded(number int64, err error) {
 	r.changeAttempt(func(a *rest.Attempt) {
-		a.Number, a.State, a.Ended = number, "ended", new(r.now().UnixMilli())
+		a.Number = number
+		a.State = "ended"
+		a.Ended = new(r.now().UnixMilli())
 		if err != nil {
 			a.State = "failed"
 			r.addFailure(a, err, false)

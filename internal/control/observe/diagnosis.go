@@ -117,9 +117,13 @@ func (f *facts) phase() rest.Finding {
 	case StandingBy:
 		x.Summary = "Standing by: another process runs the job"
 	case Restarting:
-		x.Level, x.Summary, x.Advice = rest.LevelError, "Restarting after a failure: "+firstLine(f.state.Failure), "The log and the dashboard's view Attempts have the whole error."
+		x.Level = rest.LevelError
+		x.Summary = "Restarting after a failure: " + firstLine(f.state.Failure)
+		x.Advice = "The log and the dashboard's view Attempts have the whole error."
 	case Failed:
-		x.Level, x.Summary, x.Advice = rest.LevelError, "Failed: "+firstLine(f.state.Failure), "The job does not restart. The log and the dashboard's view Attempts have the whole error."
+		x.Level = rest.LevelError
+		x.Summary = "Failed: " + firstLine(f.state.Failure)
+		x.Advice = "The job does not restart. The log and the dashboard's view Attempts have the whole error."
 	case Finished:
 		x.Summary = "Finished: the job has processed all its input"
 	case Suspended:

@@ -28,7 +28,10 @@ func (f *facts) failedRecords() (all []rest.Finding) {
 				})
 			}
 		}
-		failed, unmatched, in, out := to.failed-from.failed, to.unmatched-from.unmatched, to.in-from.in, to.out-from.out
+		failed := to.failed - from.failed
+		unmatched := to.unmatched - from.unmatched
+		in := to.in - from.in
+		out := to.out - from.out
 		if o.Role == string(graph.Source) {
 			in = out + failed
 		}

@@ -110,7 +110,9 @@ func TestFailures(t *testing.T) {
 	fail := func() {
 		f.checkpoint(f.job.Attempt, errors.New("aborted"))
 		f.AttemptEnded(f.job.Attempt, errors.New("bad `x`\nstack"))
-		f.job.Phase, f.job.Failure, f.job.Metrics = Restarting, "bad `x`\nstack", nil
+		f.job.Phase = Restarting
+		f.job.Failure = "bad `x`\nstack"
+		f.job.Metrics = nil
 		f.wantHealth("restarting", "Restarting after a failure: bad 'x'")
 		f.clock = f.clock.Add(time.Second)
 		f.beginAttempt()

@@ -43,7 +43,9 @@ func (f *facts) findBottleneck() (b bottleneck, found bool) {
 	for i := range f.Stages {
 		for k, t := range f.Stages[i].Subtasks {
 			if t.Busy > busiest || t.Busy == busiest && b.stage != &f.Stages[i] {
-				b, busiest, found = bottleneck{&f.Stages[i], k}, t.Busy, true
+				b = bottleneck{&f.Stages[i], k}
+				busiest = t.Busy
+				found = true
 			}
 		}
 	}
@@ -82,7 +84,9 @@ func (f *facts) throughput() []rest.Finding {
 		if found {
 			advice = "The limit: " + x.Summary + "."
 		}
-		x.Level, x.Rule, x.Advice = rest.LevelInfo, "catching-up", advice
+		x.Level = rest.LevelInfo
+		x.Rule = "catching-up"
+		x.Advice = advice
 		x.Summary = fmt.Sprintf("Catching up: %s records to read at %s, about %s left", humanize.Thousands(rounded(float64(*t.Pending))), recordRate(input), humanize.Age(int64(left)))
 	case f.state.Bounded && found:
 		x.Level, x.Summary = rest.LevelInfo, "At full speed, "+recordRate(t.RateIn)+": "+x.Summary

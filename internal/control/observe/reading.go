@@ -91,7 +91,9 @@ func read(s State, now time.Time) *reading {
 func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 	var o operatorReading
 	for _, m := range subtasks {
-		o.in, o.out, o.late = o.in+m.RecordsIn.Load(), o.out+m.RecordsOut.Load(), o.late+m.Late.Load()
+		o.in = o.in + m.RecordsIn.Load()
+		o.out = o.out + m.RecordsOut.Load()
+		o.late = o.late + m.Late.Load()
 		o.tableRows += m.TableRows.Load()
 		counters := map[string]int64{}
 		m.Each(func(name string, v int64) { counters[name] = v })

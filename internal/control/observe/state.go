@@ -77,7 +77,11 @@ func NewState(phase Phase, plan *graph.Plan, checkpointInterval time.Duration, m
 
 // AddAttempt adds the running attempt, and adds its records to the counts.
 func (s *State) AddAttempt(number int64, c *coord.Coordinator, metrics map[string][]*stage.Metrics, utilization map[stage.TaskID]*Utilization) {
-	s.Attempt, s.Metrics, s.Utilization, s.Pending, s.CommitLags = number, metrics, utilization, c.Status().Pending, c.CommitLags()
+	s.Attempt = number
+	s.Metrics = metrics
+	s.Utilization = utilization
+	s.Pending = c.Status().Pending
+	s.CommitLags = c.CommitLags()
 	for _, of := range s.Plan.Stages {
 		in, out := CountRecords(of.Nodes, metrics)
 		s.RecordsIn, s.RecordsOut = s.RecordsIn+in, s.RecordsOut+out

@@ -52,7 +52,10 @@ func (s Summary) Encode() string {
 	if len(text) <= maxSummaryText {
 		return text
 	}
-	r.Stages, r.Operators, r.Edges, s.Snapshots = r.Stages[:0], r.Operators[:0], r.Edges[:0], s.Snapshots[:0]
+	r.Stages = r.Stages[:0]
+	r.Operators = r.Operators[:0]
+	r.Edges = r.Edges[:0]
+	s.Snapshots = s.Snapshots[:0]
 	r.Health.Advice = firstLine(r.Health.Advice)
 	r.Findings = []rest.Finding{{
 		Level: rest.LevelInfo, Rule: "details-omitted", Summary: "The details of the job are too large for a gauge of Flink",

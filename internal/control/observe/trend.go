@@ -57,10 +57,16 @@ func fitLine(readings []*reading, value func(*reading) int64) (slope, scatter fl
 	var sumX, sumY, sumXX, sumXY, sumYY float64
 	for _, r := range readings {
 		x, y := r.at.Sub(readings[0].at).Seconds(), float64(value(r)-value(readings[0]))
-		sumX, sumY, sumXX, sumXY, sumYY = sumX+x, sumY+y, sumXX+x*x, sumXY+x*y, sumYY+y*y
+		sumX = sumX + x
+		sumY = sumY + y
+		sumXX = sumXX + x*x
+		sumXY = sumXY + x*y
+		sumYY = sumYY + y*y
 	}
 	n := float64(len(readings))
-	xx, xy, yy := n*sumXX-sumX*sumX, n*sumXY-sumX*sumY, n*sumYY-sumY*sumY
+	xx := n*sumXX - sumX*sumX
+	xy := n*sumXY - sumX*sumY
+	yy := n*sumYY - sumY*sumY
 	if xx <= 0 {
 		return 0, 0
 	}

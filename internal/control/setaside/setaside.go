@@ -40,7 +40,11 @@ func Add(g *graph.Graph, n *graph.Node, dir string, o Options) error {
 	if err != nil {
 		return err
 	}
-	added.ID, added.Name, added.Call, added.Site, added.Parallelism = id, id, n.CallID(), n.Site, n.Parallelism
+	added.ID = id
+	added.Name = id
+	added.Call = n.CallID()
+	added.Site = n.Site
+	added.Parallelism = n.Parallelism
 	added.Inputs[0].From, added.Inputs[0].Tag = n, stage.SetAsideTag
 	added.Options["dir"] = to.name
 	n.Failures.SetAside, n.Failures.SetAsideNow = true, stage.SetAsideNow(to.publishNow)

@@ -21,7 +21,11 @@ func (p *Plan) NewDecoder() *Decoder { return &Decoder{plan: p} }
 func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
 	// The fields are copied one by one, because a wide load stalls on the narrow stores before it.
 	var r reader
-	r.src, r.block, r.low, r.high, r.expected = src, d.free.block, d.free.low, d.free.high, math.MaxInt
+	r.src = src
+	r.block = d.free.block
+	r.low = d.free.low
+	r.high = d.free.high
+	r.expected = math.MaxInt
 	d.free.high = d.free.low // An unmarshaler could use d again, or panic, while r holds the block.
 	var end int
 	if d.plan.onHeap {
@@ -29,6 +33,8 @@ func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
 	} else {
 		end = r.read(d.plan.root, 0, v, 0)
 	}
-	d.free.block, d.free.low, d.free.high = r.block, r.low, r.high
+	d.free.block = r.block
+	d.free.low = r.low
+	d.free.high = r.high
 	return end == len(src)
 }

@@ -288,7 +288,9 @@ func (c *compiler) field(w *Node, f *Field, from source, path string, fresh []by
 		c.mismatch = append(c.mismatch, fmt.Sprintf("field %s: invalid default: %v", at, err))
 		return nil
 	}
-	c.notes, c.changed, c.adds = append(c.notes, change.NewField.Notef("field %s is new", at)), append(c.changed, at), true
+	c.notes = append(c.notes, change.NewField.Notef("field %s is new", at))
+	c.changed = append(c.changed, at)
+	c.adds = true
 	return func(dst, _ []byte) ([]byte, []byte, error) { return append(dst, preset...), nil, nil }
 }
 

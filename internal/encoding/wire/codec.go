@@ -76,7 +76,10 @@ func (c *Codec) Append(dst []byte, p unsafe.Pointer, n int) (out []byte, err err
 // are valid but arbitrary.
 func (c *Codec) Decode(src []byte, p unsafe.Pointer, n int) (rest []byte, err error) {
 	d := &c.dec
-	d.src, d.at, d.unclaimed, d.depth = src, 0, len(src), 0
+	d.src = src
+	d.at = 0
+	d.unclaimed = len(src)
+	d.depth = 0
 	d.zones.reset()
 	defer func() {
 		d.src = nil

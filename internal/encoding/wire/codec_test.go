@@ -425,7 +425,9 @@ func TestAllocations(t *testing.T) {
 }
 
 func BenchmarkRoundTrip(b *testing.B) {
-	keys, lists, tables := make([]string, 1024), make([][]string, 1024), make([]map[string]int, 1024)
+	keys := make([]string, 1024)
+	lists := make([][]string, 1024)
+	tables := make([]map[string]int, 1024)
 	for i, c := range clicks() {
 		keys[i], lists[i], tables[i] = c.User, []string{c.User, "x"}, map[string]int{c.User: i}
 	}

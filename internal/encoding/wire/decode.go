@@ -63,7 +63,9 @@ func (d *decoder) value(t *plan, p unsafe.Pointer) {
 		d.entries(t, p)
 	case formTime:
 		b := d.take(12)
-		seconds, nanos, zone := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint32(b[8:]), d.zones.read(d)
+		seconds := binary.LittleEndian.Uint64(b)
+		nanos := binary.LittleEndian.Uint32(b[8:])
+		zone := d.zones.read(d)
 		if zone == nil || nanos >= 1e9 {
 			malformed("invalid time")
 		}

@@ -83,7 +83,9 @@ func (w *zoneWriter) definition(zone *time.Location) *zoneDefinition {
 // rules.
 func defineZone(zone *time.Location) []byte {
 	name, v := zone.String(), reflect.ValueOf(zone).Elem()
-	kinds, changes, future := zoneField(v, "zone"), zoneField(v, "tx"), zoneField(v, "extend").String()
+	kinds := zoneField(v, "zone")
+	changes := zoneField(v, "tx")
+	future := zoneField(v, "extend").String()
 	out := append(binary.AppendUvarint([]byte{fixedZone}, uint64(len(name))), name...)
 	sample := time.Unix(0, 0).In(zone)
 	if short, offset := sample.Zone(); kinds.Len() == 0 || kinds.Len() == 1 && future == "" && short == name && !sample.IsDST() {

@@ -59,7 +59,9 @@ func (d *driver) commitNext(op string, s *sink) {
 		s.done, s.queued = id, time.Time{}
 		return
 	}
-	s.busy, s.sent, s.queued = true, s.queued, time.Time{}
+	s.busy = true
+	s.sent = s.queued
+	s.queued = time.Time{}
 	ctx := health.WithProgress(d.ctx, &d.commitSteps)
 	s.queue.do(func() {
 		killpoint.Reach("commit.begin")

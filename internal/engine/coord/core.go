@@ -342,5 +342,9 @@ func (c *Core) replyAll(err error) {
 		}
 	}
 	c.replyHeld(err)
-	c.queue, c.pending, c.unmarked, c.stop, c.draining = nil, nil, nil, nil, nil
+	c.queue = nil
+	c.pending = nil
+	c.unmarked = nil
+	c.stop = nil
+	c.draining = nil
 }

@@ -163,7 +163,9 @@ func (d *driver) updateStatus() {
 	stop := d.stopStatus()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mu.status.InProgress, d.mu.status.Pending, d.mu.status.Stop = len(d.core.pending), pending, stop
+	d.mu.status.InProgress = len(d.core.pending)
+	d.mu.status.Pending = pending
+	d.mu.status.Stop = stop
 	for op, s := range d.sinks {
 		d.mu.uncommitted[op] = s.sent
 	}

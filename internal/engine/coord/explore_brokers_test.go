@@ -107,7 +107,9 @@ func (u *universe) initProducer(id, topic string) (handle, error) {
 	default:
 		t.epoch++
 	}
-	t.state, t.topic, t.records = transactionEmpty, topic, ""
+	t.state = transactionEmpty
+	t.topic = topic
+	t.records = ""
 	u.brokers.ids[id] = t
 	h := handle{id, t.pid, t.epoch}
 	u.learnedNumber(uint64(t.pid)<<32 ^ uint64(t.epoch))

@@ -74,7 +74,9 @@ func (w *walk) command() command {
 	case 0, 1:
 		c.from, c.rewind, c.refusable = fmt.Sprint("/weir/job/chk-", 1+w.rnd.IntN(6)), w.rnd.IntN(3) > 0, true
 	case 2:
-		c.from, c.rewind, c.refusable = fmt.Sprint("/sp/savepoint-job-", 1+w.rnd.IntN(6)), true, true
+		c.from = fmt.Sprint("/sp/savepoint-job-", 1+w.rnd.IntN(6))
+		c.rewind = true
+		c.refusable = true
 	case 3:
 		c.fresh, c.refusable = true, true
 	}

@@ -33,7 +33,9 @@ func (p *progress) add(a Ack, after time.Duration) {
 		*p = progress{stages: map[string]StageProgress{}, stateBytes: map[string]int64{}, counted: map[string]bool{}}
 	}
 	s := p.stages[a.Task.Stage]
-	s.Acked, s.Bytes, s.Last = s.Acked+1, s.Bytes+a.Bytes, a.Task.Subtask
+	s.Acked = s.Acked + 1
+	s.Bytes = s.Bytes + a.Bytes
+	s.Last = a.Task.Subtask
 	s.Freeze, s.Write = time.Duration(a.BarrierNanos), time.Duration(a.AsyncNanos)
 	s.Wait = max(after-s.Freeze-s.Write, 0)
 	p.stages[a.Task.Stage] = s

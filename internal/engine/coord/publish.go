@@ -16,8 +16,12 @@ func (d *driver) publish(a Publish) {
 	b := d.barriers[a.ID]
 	d.published[a.ID] = b
 	m := b.metadata(d.pool)
-	m.Weir, m.Release, m.KeyHash = d.cfg.Version, snapshot.Release, d.cfg.KeyHash
-	m.Job, m.Lineage, m.Attempt = d.cfg.Job, d.cfg.Attempt.Lineage, d.cfg.Attempt.Number
+	m.Weir = d.cfg.Version
+	m.Release = snapshot.Release
+	m.KeyHash = d.cfg.KeyHash
+	m.Job = d.cfg.Job
+	m.Lineage = d.cfg.Attempt.Lineage
+	m.Attempt = d.cfg.Attempt.Number
 	m.Ledger, m.Home = d.cfg.Attempt.LedgerID, d.cfg.Blobs.String()
 	m.Completed = d.cfg.Now()
 	if d.cfg.Annotate != nil {

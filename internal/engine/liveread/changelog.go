@@ -47,7 +47,9 @@ func (p *part) note(t touchedKeys) {
 	}
 	p.touchedBytes += len(t.keys) + deltaBytes
 	if t.lost || p.touchedBytes > maxTouchedBytes {
-		p.touched, p.touchedBytes, p.lost = nil, 0, t.number
+		p.touched = nil
+		p.touchedBytes = 0
+		p.lost = t.number
 		return
 	}
 	p.touched = append(p.touched, t)
@@ -66,7 +68,9 @@ func (p *part) takeTouched(number int64) []touchedKeys {
 
 // logChanges adds the delta between two publications to the log. If it is too large, the watchers must begin again.
 func (t *servedTable) logChanges(before, after []*version) {
-	watched, complete, d := t.log.isWatched(), before != nil, &delta{bytes: deltaBytes}
+	watched := t.log.isWatched()
+	complete := before != nil
+	d := &delta{bytes: deltaBytes}
 	for i := range t.parts {
 		p := &t.parts[i]
 		if touched := p.takeTouched(after[i].number); watched && complete && before[i] != after[i] {
@@ -141,7 +145,9 @@ func (l *changeLog) add(d *delta) {
 func (l *changeLog) interrupt() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.first, l.deltas, l.bytes = l.endLocked()+1, nil, 0
+	l.first = l.endLocked() + 1
+	l.deltas = nil
+	l.bytes = 0
 }
 
 // join adds a watcher, or moves it, to the end of the log.

@@ -128,7 +128,10 @@ func (c *Claim) Release() { c.reset(0, true) }
 func (c *Claim) reset(grant int64, released bool) {
 	c.mu.Lock()
 	pooled, granted := c.pooled, c.granted
-	c.used, c.pooled, c.granted, c.released = 0, 0, grant, released
+	c.used = 0
+	c.pooled = 0
+	c.granted = grant
+	c.released = released
 	c.mu.Unlock()
 	c.source().pooled.Add(-pooled)
 	if granted > 0 {

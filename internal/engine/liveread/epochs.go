@@ -141,7 +141,9 @@ func (e *Epochs) beginLocked(urgent bool) {
 		}
 		return
 	}
-	e.begun, e.began, e.awaited = e.begun+1, now, e.parts
+	e.begun = e.begun + 1
+	e.began = now
+	e.awaited = e.parts
 	e.void, e.again, e.syncing = false, false, syncing
 	for _, s := range e.sources {
 		for _, f := range s.feeds {

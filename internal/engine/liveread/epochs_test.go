@@ -201,7 +201,9 @@ func TestOlderEpochDoesNotReplaceACheckpoint(t *testing.T) {
 // The deletion of the empty key has no bytes.
 func TestLastChangeOfEachKeyIsShown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, random, want := newEpochRig[string](t), rand.New(rand.NewPCG(1, 1)), map[any]any{}
+		r := newEpochRig[string](t)
+		random := rand.New(rand.NewPCG(1, 1))
+		want := map[any]any{}
 		w := r.writers[0]
 		w.Loaded()
 		for epoch := range 100 {

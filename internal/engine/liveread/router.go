@@ -160,7 +160,10 @@ type answer struct {
 }
 
 func (a *answer) set(item int, r result) {
-	a.values[item], a.err, a.bytes, a.short = r.value, cmp.Or(a.err, r.err), a.bytes+r.bytes, a.short || r.short
+	a.values[item] = r.value
+	a.err = cmp.Or(a.err, r.err)
+	a.bytes = a.bytes + r.bytes
+	a.short = a.short || r.short
 }
 
 // Current returns the values of one or more items, which all have the same key. It charges their memory to c.

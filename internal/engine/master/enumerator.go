@@ -128,8 +128,13 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
 	e.ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
-		v.Load, v.Reload, v.StartTime, v.StartPosition = e.load, e.reload, e.startTime, &e.startPosition
-		v.Lineage, v.Fresh, v.FormerLineages = e.attempt.Lineage, e.attempt.Fresh(), map[string]int64{}
+		v.Load = e.load
+		v.Reload = e.reload
+		v.StartTime = e.startTime
+		v.StartPosition = &e.startPosition
+		v.Lineage = e.attempt.Lineage
+		v.Fresh = e.attempt.Fresh()
+		v.FormerLineages = map[string]int64{}
 		for _, former := range e.attempt.FormerLineages {
 			v.FormerLineages[former.Lineage] = former.LastAttempt
 		}

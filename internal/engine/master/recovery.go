@@ -20,7 +20,9 @@ import (
 // pointless.
 func (m *Master) Recover(ctx context.Context) error {
 	o := m.cfg.Start
-	o.Job, o.ExactlyOnceSinks, o.Describer = m.cfg.Graph.Job, hasExactlyOnceSink(m.cfg.Graph), newDescriber(m.cfg.Graph)
+	o.Job = m.cfg.Graph.Job
+	o.ExactlyOnceSinks = hasExactlyOnceSink(m.cfg.Graph)
+	o.Describer = newDescriber(m.cfg.Graph)
 	o.Reprocess = m.cfg.Graph.Reprocess
 	loaded := false
 	o.Prepare = func(_ context.Context, chosen *recovery.Attempt) (map[string]stage.Committer, error) {
@@ -37,7 +39,9 @@ func (m *Master) Recover(ctx context.Context) error {
 	}
 	m.attempt = attempt
 	if r := m.restored; r != nil {
-		r.Blobs, r.Dir, r.ShareFiles = m.cfg.Observe(attempt.RestoredBlobs), attempt.RestoredDir, attempt.Share
+		r.Blobs = m.cfg.Observe(attempt.RestoredBlobs)
+		r.Dir = attempt.RestoredDir
+		r.ShareFiles = attempt.Share
 		r.FollowsStop, r.Rewound = attempt.FollowsStop, attempt.Rewound
 	}
 	return worker.Guard(func() error { return attempt.ResolveSinks(ctx, m.committers) })

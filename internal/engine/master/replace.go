@@ -24,7 +24,9 @@ func (m *Master) RestoredAt(ctx context.Context, id int64) (*worker.Restored, er
 	if err != nil {
 		return nil, err
 	}
-	r.Blobs, r.Dir, r.ShareFiles = m.cfg.Observe(blobs), dir, true
+	r.Blobs = m.cfg.Observe(blobs)
+	r.Dir = dir
+	r.ShareFiles = true
 	return r, nil
 }
 

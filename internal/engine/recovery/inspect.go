@@ -235,7 +235,9 @@ func (o InspectOptions) dropDeleted(ctx context.Context, t *Timeline, gone map[s
 	}
 	for i := range t.Snapshots {
 		if one := &t.Snapshots[i]; one.Next {
-			one.Next, one.Restore, one.Refused = false, "", "a newer snapshot was completed during the inspection"
+			one.Next = false
+			one.Restore = ""
+			one.Refused = "a newer snapshot was completed during the inspection"
 		}
 	}
 	return nil

@@ -232,7 +232,9 @@ func (s *starter) verdict(f *found, next *Ref) TimelineSnapshot {
 		return t
 	}
 	m := f.meta
-	t.Kind, t.Completed, t.Deletes = m.Kind, timeOf(m.Completed), m.Deletes
+	t.Kind = m.Kind
+	t.Completed = timeOf(m.Completed)
+	t.Deletes = m.Deletes
 	open := s.view.unproven(f)
 	for _, op := range m.Operators {
 		t.Committables += len(op.Committables)

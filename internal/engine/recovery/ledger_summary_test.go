@@ -333,7 +333,9 @@ func (p *randomPast) attempt() {
 	restored := Record{Version: 1, Kind: RestoredRecord, Attempt: claim.Attempt, Snapshot: all.restored[all.running].Snapshot}
 	switch {
 	case fresh:
-		restored.Explicit, restored.Snapshot, restored.NextID = true, nil, p.nextID+1
+		restored.Explicit = true
+		restored.Snapshot = nil
+		restored.NextID = p.nextID + 1
 	case len(p.written) > 0 && p.IntN(15) == 0:
 		from := p.written[p.IntN(len(p.written))]
 		restored.Explicit, restored.Claim, restored.Snapshot = true, p.IntN(2) == 0, &from

@@ -44,7 +44,10 @@ type world struct {
 
 func (w *world) reset() {
 	w.stores = map[string]storage.Blobs{"/weir": mem.New()}
-	w.starts, w.attempts, w.lineages, w.expired = map[string]*starter{}, map[string]*Attempt{}, 0, map[string]bool{}
+	w.starts = map[string]*starter{}
+	w.attempts = map[string]*Attempt{}
+	w.lineages = 0
+	w.expired = map[string]bool{}
 }
 
 // run executes one script line. An attempt's NAME is followed by @ and a directory if the attempt

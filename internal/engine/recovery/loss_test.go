@@ -72,7 +72,12 @@ func newLossJob(t *testing.T) *lossJob {
 
 func (j *lossJob) start(o StartOptions) (err error) {
 	j.Helper()
-	o.Job, o.Blobs, o.ExactlyOnceSinks, o.Describer, o.Host, o.PID = "job", j.blobs, true, testDescriber{}, "host-7", 4711
+	o.Job = "job"
+	o.Blobs = j.blobs
+	o.ExactlyOnceSinks = true
+	o.Describer = testDescriber{}
+	o.Host = "host-7"
+	o.PID = 4711
 	o.OpenPath = func(p string) (storage.Blobs, string, error) {
 		return j.blobs, strings.TrimSuffix(strings.TrimPrefix(p, "memory:/"), "/_metadata"), nil
 	}

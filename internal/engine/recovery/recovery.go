@@ -515,7 +515,9 @@ func (s *starter) attempt(from origin) *Attempt {
 	}
 	a.previous, a.changedBy = s.previousRestorePoint(from)
 	if from.found != nil {
-		a.Restored, a.RestoredBlobs, a.RestoredDir = from.meta, from.blobs, from.dir
+		a.Restored = from.meta
+		a.RestoredBlobs = from.blobs
+		a.RestoredDir = from.dir
 		a.NextID = max(a.NextID, from.meta.ID+1)
 		a.open = s.view.unproven(from.found)
 		a.Rewound = from.explicit && s.req.Rewind || s.view.rewoundTo(from.ref)

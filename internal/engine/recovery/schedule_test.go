@@ -163,7 +163,9 @@ func (p *process) choose(ctx context.Context) (err error) {
 	if p.a, err = p.start.end(ctx); err != nil {
 		return err
 	}
-	p.id, p.completed, p.next = p.a.NextID, p.a.Owned, p.resolve
+	p.id = p.a.NextID
+	p.completed = p.a.Owned
+	p.next = p.resolve
 	if m := p.a.Restored; m != nil {
 		p.position = int(m.Triggered) // represents the position of a source
 		p.committed = m.ID
@@ -224,7 +226,9 @@ func (p *process) commit(ctx context.Context) error {
 	if err := p.Commit(ctx, payloads(slices.Clone(p.unconfirmed))); err != nil {
 		return err
 	}
-	p.unconfirmed, p.committed, p.confirmedTo = nil, p.published.ID, int(p.published.Triggered)
+	p.unconfirmed = nil
+	p.committed = p.published.ID
+	p.confirmedTo = int(p.published.Triggered)
 	return nil
 }
 

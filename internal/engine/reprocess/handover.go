@@ -111,7 +111,9 @@ func pendingFrom(sink *snapshot.Operator, p snapshot.Published, up upstream) (fr
 // activeWatermark returns the watermark of a sink for which no operator holds results. Idle
 // subtasks count only if all are idle.
 func activeWatermark(sink *snapshot.Operator) int64 {
-	lowest, highestIdle, anyIdle := int64(math.MaxInt64), int64(none), false
+	lowest := int64(math.MaxInt64)
+	highestIdle := int64(none)
+	anyIdle := false
 	for _, s := range sink.Subtasks {
 		if p := s.Published; p != nil && p.Idle {
 			highestIdle, anyIdle = max(highestIdle, p.Watermark), true

@@ -234,7 +234,9 @@ func decodeTimes(src []byte, times []int64) (rest []byte, err error) {
 	if len(src) < 9 || len(src)-9 < len(times)*int(src[8]) {
 		return nil, fmt.Errorf("%w: it ends early", wire.ErrMalformed)
 	}
-	low, width, src := int64(binary.LittleEndian.Uint64(src)), int(src[8]), src[9:]
+	low := int64(binary.LittleEndian.Uint64(src))
+	width := int(src[8])
+	src = src[9:]
 	switch width {
 	case 0:
 		for i := range times {

@@ -33,7 +33,10 @@ func NewConnectorRecords(operator string, f *graph.Failures, limit *Limit, diver
 	if f.MaxPerHour > 0 {
 		c.skipLimit = limit
 	}
-	c.Operator, c.HasDir, c.Table.Value, c.Topic.Value = operator, f.SetAside, f.Table, f.Topic
+	c.Operator = operator
+	c.HasDir = f.SetAside
+	c.Table.Value = f.Table
+	c.Topic.Value = f.Topic
 	c.SetAside, c.CheckLimit = c.setAside, c.skipLimit.Check
 	return c
 }

@@ -253,7 +253,10 @@ func (w *hashWriter) attach(l *lane, o *Rows) {
 // detach gives the columns of a lane's open batch their length, and returns the batch.
 func (w *hashWriter) detach(l *lane) *Rows {
 	o, n := w.open[l.target], int(l.n)
-	o.Vals.Len, o.Times, o.Keys.Len, o.Hashes = n, o.Times[:n], n, o.Hashes[:n]
+	o.Vals.Len = n
+	o.Times = o.Times[:n]
+	o.Keys.Len = n
+	o.Hashes = o.Hashes[:n]
 	return o
 }
 

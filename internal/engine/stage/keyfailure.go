@@ -107,7 +107,9 @@ var errUnstableKey = errors.New("the key function has failed or returned the zer
 
 // receive removes the bad records in place, because the task owns b.
 func (s *screen) receive(b *Rows) error {
-	records, keys, good := b.Layout.Records, b.Layout.Keys, 0
+	records := b.Layout.Records
+	keys := b.Layout.Keys
+	good := 0
 	for i := range b.Len() {
 		hasKey := false
 		err := CallUser(func() error { return s.check(b, i, &hasKey) }, false)
@@ -136,7 +138,10 @@ func (s *screen) receive(b *Rows) error {
 	if bad := b.Len() - good; bad > 0 {
 		records.Clear(b.Val(good), bad)
 		keys.Clear(b.Key(good), bad)
-		b.Vals.Len, b.Keys.Len, b.Times, b.Hashes = good, good, b.Times[:good], b.Hashes[:good]
+		b.Vals.Len = good
+		b.Keys.Len = good
+		b.Times = b.Times[:good]
+		b.Hashes = b.Hashes[:good]
 	}
 	if good == 0 {
 		return nil

@@ -153,7 +153,10 @@ func (p *Pacer) measure(now time.Time) {
 	if p.fired > 0 || p.handled == 0 && d >= paceWindow/stepsPerWindow {
 		p.timers.add(p.fired, d)
 	}
-	p.measured, p.handled, p.fired, p.overhead = now, 0, 0, 0
+	p.measured = now
+	p.handled = 0
+	p.fired = 0
+	p.overhead = 0
 	if recent := min(int64(p.records.recent), maxRecent); recent != p.intake.recent.Load() {
 		p.intake.recent.Store(recent)
 	}

@@ -74,7 +74,9 @@ func findRows[K comparable](t *partialTable, keyColumn erased.Slice, hashes []ui
 // findKnown handles the records from i on that are in the most recent slice and whose row is in their
 // first slot. It returns the first other record. Its loop keeps its variables in registers.
 func findKnown[K comparable](t *partialTable, keys []K, hashes []uint32, times []int64, rows []uint16, i int) int {
-	hashes, times, rows = hashes[:len(keys)], times[:len(keys)], rows[:len(keys)]
+	hashes = hashes[:len(keys)]
+	times = times[:len(keys)]
+	rows = rows[:len(keys)]
 	start, length := t.recent[0].Start, uint64(t.recent[0].End-t.recent[0].Start)
 	slots, known, knownTimes, offset := t.slots, erased.Values[K](t.rows.Keys), t.rows.Times[:t.rows.Keys.Len], slotOffset(start)
 	for ; uint(i) < uint(len(keys)); i++ {
@@ -148,5 +150,7 @@ func (t *partialTable) reset() {
 		t.slots[slot] = 0
 	}
 	t.rows.empty()
-	t.slotOf, t.sizes, t.bytes = t.slotOf[:0], t.sizes[:0], 0
+	t.slotOf = t.slotOf[:0]
+	t.sizes = t.sizes[:0]
+	t.bytes = 0
 }

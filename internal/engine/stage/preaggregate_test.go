@@ -127,7 +127,9 @@ func TestWriterSendsPartialsBeforeABatchThatItPassesOn(t *testing.T) {
 
 // While a producer believes that it has rejoined, the consumer's watermark must not exceed its own.
 func TestRejoinedProducerHoldsBackTheConsumer(t *testing.T) {
-	r, combiner, resumed := rand.New(rand.NewPCG(1, 2)), watermark.NewCombiner(3), 0
+	r := rand.New(rand.NewPCG(1, 2))
+	combiner := watermark.NewCombiner(3)
+	resumed := 0
 	var channels [3]struct {
 		tallyChannel
 		producer  idleness

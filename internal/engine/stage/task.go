@@ -126,7 +126,9 @@ type Task struct {
 func NewTask(c TaskConfig) *Task {
 	t := &Task{TaskConfig: c, wm: math.MinInt64, align: newAligner(len(c.Inputs))}
 	t.mail.waker = c.Waker
-	t.blocked, t.ended, t.kept = make([]bool, len(c.Inputs)), make([]bool, len(c.Inputs)), make([]keptElement, len(c.Inputs))
+	t.blocked = make([]bool, len(c.Inputs))
+	t.ended = make([]bool, len(c.Inputs))
+	t.kept = make([]keptElement, len(c.Inputs))
 	t.combiner, t.rejoiners = splittime.NewCombiner(len(c.Inputs)), make([]rejoiner, len(c.Inputs))
 	if s, ok := c.Operators[0].(Source); ok && len(c.Inputs) == 0 {
 		t.source = s
@@ -219,7 +221,9 @@ func (t *Task) open() error {
 		}
 	}
 	t.start = time.Now()
-	t.last, t.lastFlush, t.lastWatermark = t.start, t.start, t.start
+	t.last = t.start
+	t.lastFlush = t.start
+	t.lastWatermark = t.start
 	if _, err := t.passLoaded(); err != nil { // A restored load precedes the first barrier.
 		return err
 	}

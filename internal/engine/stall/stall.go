@@ -99,7 +99,9 @@ func (d *Detector) update(operator string, subtasks []*stage.Metrics, now time.T
 	}
 	arrived, p.records = records > p.records, records
 	if arrived && p.since.IsZero() {
-		p.since, p.next, p.interval = now, now.Add(stallAfter), stallAfter
+		p.since = now
+		p.next = now.Add(stallAfter)
+		p.interval = stallAfter
 	}
 	return p, arrived
 }

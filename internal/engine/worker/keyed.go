@@ -32,7 +32,9 @@ type keyedRestore struct {
 // openTier opens the LSM tier and completes the options of the store above it.
 func (k *keyedRestore) openTier(o *heap.Options) error {
 	name := fmt.Sprintf("%s-%d", k.operator, k.subtask)
-	o.Share, o.AlwaysFlush, o.Incremental = k.disk.Share(), true, true
+	o.Share = k.disk.Share()
+	o.AlwaysFlush = true
+	o.Incremental = true
 	stored, err := k.from.reusableDatabases(k.operator, o)
 	if err != nil {
 		return k.from.explain(err)

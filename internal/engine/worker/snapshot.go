@@ -111,7 +111,9 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 		return ack, err
 	}
 	up.Done()
-	ack.Files, ack.Packed, ack.Bytes = up.Files(), up.Packed(), up.Bytes()
+	ack.Files = up.Files()
+	ack.Packed = up.Packed()
+	ack.Bytes = up.Bytes()
 	return ack, nil
 }
 
@@ -219,7 +221,9 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 		SplitFormat: p.SplitFormat, CommittableFormat: p.CommittableFormat,
 		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
 	}
-	op.Subtasks[0].MaxEventTime, op.Subtasks[0].Loaded, op.Subtasks[0].EventTime = p.MaxEventTime, p.Loaded, p.EventTime
+	op.Subtasks[0].MaxEventTime = p.MaxEventTime
+	op.Subtasks[0].Loaded = p.Loaded
+	op.Subtasks[0].EventTime = p.EventTime
 	if node.Rows != graph.NoRows || node.ReloadsTables {
 		op.Table = new(p.Table)
 	}
@@ -231,7 +235,9 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 	}
 	if p.Keyed != nil {
 		k := p.Keyed.KeyFormat()
-		op.KeyFormat, op.States, op.MaxParallelism = &k, p.Keyed.States(), s.stage.MaxParallelism
+		op.KeyFormat = &k
+		op.States = p.Keyed.States()
+		op.MaxParallelism = s.stage.MaxParallelism
 	}
 	for _, c := range p.Committables {
 		op.Committables = append(op.Committables, snapshot.Committable{Checkpoint: b.ID, Subtask: t.Subtask, Data: c})

@@ -157,7 +157,9 @@ func (s *tableStep) serveConsumers() {
 // completePlan sets s.plan, once the inputs have theirs.
 func (s *tableStep) completePlan() {
 	p := &s.plan
-	p.Reloads, p.AwaitsReload, p.Repeating = s.Reloads, s.Reloads, s.Reloads || s.repeats && len(s.inputs) > 0
+	p.Reloads = s.Reloads
+	p.AwaitsReload = s.Reloads
+	p.Repeating = s.Reloads || s.repeats && len(s.inputs) > 0
 	for _, in := range s.inputs {
 		p.AwaitsReload = p.AwaitsReload || in.plan.AwaitsReload
 		p.Repeating = p.Repeating || in.plan.Repeating || in.repeats

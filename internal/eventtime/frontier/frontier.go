@@ -91,7 +91,10 @@ func (f *Frontier) Join(subtask int, wanted bool) {
 	m.Report, m.left = Report{Lowest: none, Emitted: none, Seq: m.sent}, false
 	f.wanted = wanted
 	f.epoch++
-	f.reached, f.bound, f.released, f.emitted = none, none, none, none
+	f.reached = none
+	f.bound = none
+	f.released = none
+	f.emitted = none
 	f.idleSince, f.discoveredAt = time.Time{}, time.Time{}
 }
 
@@ -132,7 +135,9 @@ func (f *Frontier) update() {
 		case m.Idle:
 			idleLowest, idleEmitted = max(idleLowest, m.Lowest), max(idleEmitted, m.Emitted)
 		default:
-			active, lowest, emitted = true, min(lowest, m.Lowest), min(emitted, m.Emitted)
+			active = true
+			lowest = min(lowest, m.Lowest)
+			emitted = min(emitted, m.Emitted)
 		}
 	}
 	switch {

@@ -118,7 +118,9 @@ func (c *Combiner) leave(i int) Change {
 // of the idle channels before it stops.
 func (c *Combiner) recompute(flush bool) Change {
 	lowest, furthest := End, None
-	someActive, someIdle, counted := false, false, false
+	someActive := false
+	someIdle := false
+	counted := false
 	for i := range c.channels {
 		ch := &c.channels[i]
 		switch ch.state {

@@ -47,7 +47,10 @@ func (s *Tracker) wakeLagging() {
 			continue
 		}
 		if at, ok := s.caughtUp(sp.id); ok && at.IsZero() {
-			c.state, c.behind, sp.quiet, sp.confirmed = active, false, 0, at
+			c.state = active
+			c.behind = false
+			sp.quiet = 0
+			sp.confirmed = at
 			s.busy = append(s.busy, sp)
 		}
 	}
@@ -59,7 +62,9 @@ func (s *Tracker) tick(sp *split, passed int64) {
 	switch {
 	case timeout == 0:
 	case sp.sawRecords:
-		sp.quiet, sp.sawRecords, sp.confirmed = 0, false, time.Time{}
+		sp.quiet = 0
+		sp.sawRecords = false
+		sp.confirmed = time.Time{}
 	case sp.paused:
 		sp.confirmed = time.Time{}
 	default:
@@ -77,7 +82,9 @@ func (s *Tracker) tick(sp *split, passed int64) {
 // confirm moves the clock of a split to the time of its reader's last confirmation.
 func (sp *split) confirm(at time.Time, timeout int64) {
 	if sp.wasIdle && !at.IsZero() {
-		sp.quiet, sp.confirmed, sp.wasIdle = timeout, at, false
+		sp.quiet = timeout
+		sp.confirmed = at
+		sp.wasIdle = false
 		return
 	}
 	if at.IsZero() || sp.confirmed.IsZero() {

@@ -43,7 +43,9 @@ func (s *Tracker) Restore(saved Split) {
 	sp.wasIdle = saved.Idle && !sp.hadRecords
 	// Only the change from active to idle releases the watermark of a quiet split.
 	if c := &s.combined.channels[sp.channel]; c.state == idle {
-		c.state, c.behind, sp.sawRecords = active, false, true
+		c.state = active
+		c.behind = false
+		sp.sawRecords = true
 		s.busy = append(s.busy, sp)
 	}
 }

@@ -177,7 +177,9 @@ func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int6
 		return Step{}
 	}
 	sp := s.get(id)
-	sp.sawRecords, sp.hadRecords, sp.wasIdle = true, true, false
+	sp.sawRecords = true
+	sp.hadRecords = true
+	sp.wasIdle = false
 	var step Step
 	if s.combined.channels[sp.channel].state == idle {
 		s.raise(sp)

@@ -46,7 +46,9 @@ func compile(t reflect.Type, seen map[reflect.Type]*Checker) *Checker {
 		seen[t] = c
 		c.elem = compile(t.Elem(), seen)
 	case reflect.Struct:
-		seen[t], c.exact, c.folded = c, map[string]int{}, map[string]int{}
+		seen[t] = c
+		c.exact = map[string]int{}
+		c.folded = map[string]int{}
 		members := Of(t)
 		for _, m := range members {
 			if _, ok := c.exact[m.Name]; !ok {

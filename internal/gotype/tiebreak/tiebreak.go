@@ -40,7 +40,9 @@ func (c compiler) compile(t reflect.Type) Order {
 	case reflect.Struct:
 		return c.fields(t)
 	case reflect.Array:
-		element, size, n := c.order(t.Elem()), t.Elem().Size(), t.Len()
+		element := c.order(t.Elem())
+		size := t.Elem().Size()
+		n := t.Len()
 		return func(a, b unsafe.Pointer) int { return elements(element, a, b, size, n) }
 	case reflect.Slice:
 		element, size := c.order(t.Elem()), t.Elem().Size()

@@ -59,7 +59,9 @@ func (m MapEntries) Take() *MapEntry {
 			return e
 		}
 	}
-	whole, key, value := reflect.New(m.typ), reflect.New(m.typ.Key()), reflect.New(m.typ.Elem())
+	whole := reflect.New(m.typ)
+	key := reflect.New(m.typ.Key())
+	value := reflect.New(m.typ.Elem())
 	return &MapEntry{whole.Elem(), key.Elem(), value.Elem(), whole.UnsafePointer(), key.UnsafePointer(), value.UnsafePointer()}
 }
 

@@ -18,7 +18,9 @@ type tree struct {
 
 func TestGraphOfARecursiveType(t *testing.T) {
 	root := typewalk.Of(reflect.TypeFor[tree]())
-	embedded, sums, children := root.Fields[0], root.Fields[1], root.Fields[2]
+	embedded := root.Fields[0]
+	sums := root.Fields[1]
+	children := root.Fields[2]
 	if !embedded.Anonymous || sums.Offset != unsafe.Offsetof(tree{}.sums) || children.Tag.Get("avro") != "c" {
 		t.Errorf("fields: %+v", root.Fields)
 	}

@@ -25,7 +25,9 @@ func RootCause(trace string) string {
 		class, shim := "", false
 		// A wrapper repeats the class of its cause in its message.
 		for m := javaClass.FindStringSubmatch(section); m != nil; m = javaClass.FindStringSubmatch(section) {
-			section, class, shim = section[len(m[0]):], m[2], strings.Contains(m[1], "weir")
+			section = section[len(m[0]):]
+			class = m[2]
+			shim = strings.Contains(m[1], "weir")
 		}
 		switch {
 		case shim && section != "":

@@ -49,7 +49,11 @@ func (c Client) Summary(ctx context.Context, id string) (observe.Summary, error)
 	}
 	s.AddEarlier(failed)
 	r := &s.Report
-	r.ID, r.Name, r.State, r.Started, r.FlinkDashboard = id, job.Name, job.State, job.StartTime, c.Dashboard(id)
+	r.ID = id
+	r.Name = job.Name
+	r.State = job.State
+	r.Started = job.StartTime
+	r.FlinkDashboard = c.Dashboard(id)
 	r.SavepointDir, _, _ = strings.Cut(r.SavepointDir, "?") // See SavepointDirSetting.
 	values, err := c.metrics(ctx, jobPath(id), "numRestarts")
 	r.Restarts, _ = strconv.Atoi(values["numRestarts"]) // The metric is missing until Flink has cached it.

@@ -157,7 +157,9 @@ func (s *standby) round(ctx context.Context) error {
 		return s.confirm(ctx, s.highest) // The response to an earlier take was lost.
 	}
 	gap, slowest := time.Since(s.polled), s.slowest
-	s.polled, s.slowest, s.slow = time.Now(), 0, slowest > maxGap
+	s.polled = time.Now()
+	s.slowest = 0
+	s.slow = slowest > maxGap
 	switch {
 	case s.reliable.IsZero():
 		s.reliable = s.polled
@@ -235,7 +237,10 @@ func (s *standby) watch(ctx context.Context, term int64) error {
 			return err
 		}
 	}
-	s.highest, s.current, s.renewal, s.renewed = term, current, nil, time.Now()
+	s.highest = term
+	s.current = current
+	s.renewal = nil
+	s.renewed = time.Now()
 	return nil
 }
 

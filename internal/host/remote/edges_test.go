@@ -44,7 +44,9 @@ func (l lookup) ProcessBroadcast(ctx *stream.Ctx[int64, record], r record) error
 }
 
 func TestEveryKindOfEdge(t *testing.T) {
-	f, in, other := newFixture(t), newFeed(400).release(200), newFeed(100).release(100)
+	f := newFixture(t)
+	in := newFeed(400).release(200)
+	other := newFeed(100).release(100)
 	f.job.Parallelism = 3
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		s, tag := read(j, "in", in), stream.NewTag[record]("second")
@@ -75,7 +77,9 @@ func TestEveryKindOfEdge(t *testing.T) {
 }
 
 func TestBroadcastStateSurvivesARestart(t *testing.T) {
-	f, in, table := newFixture(t), newFeed(200), newFeed(keys).release(keys)
+	f := newFixture(t)
+	in := newFeed(200)
+	table := newFeed(keys).release(keys)
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		both := stream.Connect(stream.KeyBy(read(j, "in", in), record.key), stream.Broadcast(read(j, "table", table)))
 		return stream.KeyedBroadcastProcess(both, "lookup", func(r *state.Registry) lookup {
@@ -101,7 +105,9 @@ func TestBroadcastStateSurvivesARestart(t *testing.T) {
 }
 
 func TestEventsOfAHybridSource(t *testing.T) {
-	f, first, second := newFixture(t), newFeed(400).release(400), newFeed(800).release(600)
+	f := newFixture(t)
+	first := newFeed(400).release(400)
+	second := newFeed(800).release(600)
 	second.first = first.end
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		return count(stream.From(j, "in", hybrid.Then(hybrid.New(first), second)))
@@ -116,7 +122,9 @@ func TestEventsOfAHybridSource(t *testing.T) {
 // The split travels to its reader in a command, and returns to the master with each acknowledgment.
 func TestControlMessageOfSeveralPieces(t *testing.T) {
 	f, in := newFixture(t), newFeed(100).release(50)
-	in.splits, in.padding, f.job.Checkpoint.Interval = 1, 1<<20, 0
+	in.splits = 1
+	in.padding = 1 << 20
+	f.job.Checkpoint.Interval = 0
 	f.build(func(j *stream.Job) stream.Stream[record] { return count(read(j, "in", in)) })
 	e := f.start()
 	e.await("the first records were committed", func() bool {

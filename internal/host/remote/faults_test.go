@@ -72,7 +72,9 @@ func TestExactlyOnceUnderFaults(t *testing.T) {
 				f, in := newFixture(t), newFeed(3000)
 				f.countAndSum(in)
 				s := &saboteur{random: rand.New(rand.NewPCG(seed, 1)), in: in}
-				f.host.Inject, f.host.Seed, f.host.Restarts = s.inject, seed, 1000
+				f.host.Inject = s.inject
+				f.host.Seed = seed
+				f.host.Restarts = 1000
 				f.host.MaxDelay = time.Duration(s.random.IntN(4)) * time.Millisecond
 				f.job.Parallelism = 2 + s.random.IntN(2)
 				if strings.HasPrefix(backend, "packed") {

@@ -32,7 +32,9 @@ func TestRecordsInFlightAreBoundedBehindASlowFunction(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, in := newFixture(t), newFeed(20_000)
-			in.splits, f.host.ChannelCapacity, f.job.Checkpoint.Interval = c.splits, 1<<20, 0
+			in.splits = c.splits
+			f.host.ChannelCapacity = 1 << 20
+			f.job.Checkpoint.Interval = 0
 			var sent, processed atomic.Int64
 			var fast atomic.Bool
 			f.build(func(j *stream.Job) stream.Stream[record] {
@@ -74,7 +76,9 @@ func TestRecordsInFlightAreBoundedBehindASlowFunction(t *testing.T) {
 
 func TestTheIntervalBoundsWatermarksOnLiveInput(t *testing.T) {
 	f, in := newFixture(t), newFeed(1000)
-	in.splits, f.job.WatermarkInterval, f.job.Checkpoint.Interval = 2, time.Hour, 0
+	in.splits = 2
+	f.job.WatermarkInterval = time.Hour
+	f.job.Checkpoint.Interval = 0
 	var sent, fired atomic.Int64
 	f.build(func(j *stream.Job) stream.Stream[record] { return tap(sum(tap(read(j, "in", in), &sent)), &fired) })
 	e := f.start()
@@ -97,7 +101,9 @@ func TestTheIntervalBoundsWatermarksOnLiveInput(t *testing.T) {
 
 func TestQuietChannelsGetTheLastWatermark(t *testing.T) {
 	f, in := newFixture(t), newFeed(1000)
-	in.splits, f.job.WatermarkInterval, f.job.Checkpoint.Interval = 2, 50*time.Millisecond, 0
+	in.splits = 2
+	f.job.WatermarkInterval = 50 * time.Millisecond
+	f.job.Checkpoint.Interval = 0
 	var fired atomic.Int64
 	f.build(func(j *stream.Job) stream.Stream[record] { return tap(sum(read(j, "in", in)), &fired) })
 	e := f.start()
@@ -110,7 +116,9 @@ func TestQuietChannelsGetTheLastWatermark(t *testing.T) {
 func TestJoinedBatchesArriveWithoutFurtherInput(t *testing.T) {
 	const released = 200_000
 	f, in := newFixture(t), newFeed(released+windowSize)
-	f.job.WatermarkInterval, f.job.BufferTimeout, f.job.Checkpoint.Interval = time.Hour, time.Hour, 0
+	f.job.WatermarkInterval = time.Hour
+	f.job.BufferTimeout = time.Hour
+	f.job.Checkpoint.Interval = 0
 	var arrived atomic.Int64
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		return stream.Filter(tap(count(read(j, "in", in.release(released))), &arrived), func(record) bool { return false })

@@ -22,7 +22,9 @@ func TestRestartWithoutTheLedgerIsRefused(t *testing.T) {
 			f, in := newFixture(t), newFeed(400).release(200)
 			f.build(func(j *stream.Job) stream.Stream[record] { return count(read(j, "in", in)) })
 			dir := filepath.Join(t.TempDir(), "checkpoints")
-			f.job.Checkpoint.Dir, f.job.Checkpoint.Interval, f.host.Restarts = dir, 0, 3
+			f.job.Checkpoint.Dir = dir
+			f.job.Checkpoint.Interval = 0
+			f.host.Restarts = 3
 			var armed atomic.Bool
 			f.host.Inject = func(e testhost.Event) testhost.Fault {
 				if e.Attempt > 1 {

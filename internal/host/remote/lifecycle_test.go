@@ -48,7 +48,9 @@ func TestSavepointStopAndResume(t *testing.T) {
 	f.wantRows(sums, sumsOf(500))
 
 	// The restart must not restore the savepoint again.
-	f.host.JobID, f.host.Savepoint, f.host.Restarts = "second", stopped, 1
+	f.host.JobID = "second"
+	f.host.Savepoint = stopped
+	f.host.Restarts = 1
 	f.host.Inject = once(testhost.Released, 2, testhost.CutWorker)
 	in.release(750)
 	e = f.start()
@@ -156,7 +158,9 @@ func (f *fixture) startEmbedded() (*embedded.Job, *execution) {
 	j := f.job
 	o := embedded.Options{Parallelism: j.Parallelism, Checkpoint: j.Checkpoint, RestorePath: j.Restore.Path, Schemes: j.Schemes, Logger: j.Logger}
 	if j.LSM {
-		o.StateBackend, o.LSMDir, o.LSMMemory = embedded.LSM, j.LSMDir, j.LSMMemory
+		o.StateBackend = embedded.LSM
+		o.LSMDir = j.LSMDir
+		o.LSMMemory = j.LSMMemory
 	}
 	job, err := embedded.New(j.Graph, o)
 	f.must(err)
@@ -180,7 +184,9 @@ func TestStateMovesBetweenTheEmbeddedRunnerAndTheHost(t *testing.T) {
 				name                 string
 				parallelism, records int
 			}{{"three", 3, 550}, {"one", 1, 750}} {
-				f.job.Parallelism, f.job.Restore.Path, f.job.Checkpoint.Dir = step.parallelism, path, "chk://bucket/"+step.name
+				f.job.Parallelism = step.parallelism
+				f.job.Restore.Path = path
+				f.job.Checkpoint.Dir = "chk://bucket/" + step.name
 				in.release(int64(step.records))
 				e = f.start()
 				e.awaitRows(counts, step.records)
@@ -188,7 +194,9 @@ func TestStateMovesBetweenTheEmbeddedRunnerAndTheHost(t *testing.T) {
 				f.must(e.Request(frame.Stop, path))
 				e.finish()
 			}
-			f.job.Parallelism, f.job.Restore.Path, f.job.Checkpoint.Dir = 2, path, "chk://bucket/last"
+			f.job.Parallelism = 2
+			f.job.Restore.Path = path
+			f.job.Checkpoint.Dir = "chk://bucket/last"
 			in.release(in.end)
 			_, e = f.startEmbedded()
 			e.finish()

@@ -12,7 +12,9 @@ import (
 )
 
 func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
-	f, orders, prices := newFixture(t), newFeed(500).release(500), newFeed(500).release(200)
+	f := newFixture(t)
+	orders := newFeed(500).release(500)
+	prices := newFeed(500).release(200)
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		index := func(r record) int64 { return r.Index }
 		rows := read(j, "table", prices)

@@ -80,7 +80,9 @@ func (m *masterMetrics) runs(a *recovery.Attempt, plan *graph.Plan, c *coord.Coo
 	m.recorder.AttemptRuns(a.Number, observe.RestoredPath(a))
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.attempt, m.plan, m.coordinator = a.Number, plan, c
+	m.attempt = a.Number
+	m.plan = plan
+	m.coordinator = c
 }
 
 func (m *masterMetrics) count(operator, name string, n int64) {

@@ -15,7 +15,10 @@ import (
 // state combines the last reports of the subtasks with what the master knows, except for the stalls.
 func (m *masterMetrics) state() observe.State {
 	m.mu.Lock()
-	plan, attempt, coordinator, reports := m.plan, m.attempt, m.coordinator, maps.Clone(m.subtasks)
+	plan := m.plan
+	attempt := m.attempt
+	coordinator := m.coordinator
+	reports := maps.Clone(m.subtasks)
 	m.mu.Unlock()
 	s := observe.NewState(observe.Starting, plan, m.job.Checkpoint.Interval, m.health)
 	s.Memory.ByOperator = map[string]int64{}
@@ -49,7 +52,9 @@ func (p *progress) addTo(s *observe.State, of *graph.Stage, metrics map[string][
 	}
 	// Each process has its own budget, so the fullest process decides when the job fails.
 	if u, fullest := p.Memory, &s.Memory; fullest.InUse == 0 || spentShare(u) > spentShare(*fullest) {
-		fullest.Budget, fullest.InUse, fullest.Spent = u.Budget, u.InUse, u.Spent
+		fullest.Budget = u.Budget
+		fullest.InUse = u.InUse
+		fullest.Spent = u.Spent
 	}
 	for _, n := range of.Nodes {
 		o, ok := p.Operators[n.ID]

@@ -14,7 +14,9 @@ import (
 
 func TestAlignmentHoldsAFastSourceBack(t *testing.T) {
 	const drift = 100
-	f, fast, slow := newFixture(t), newFeed(1000).release(1000), newFeed(1000).release(200)
+	f := newFixture(t)
+	fast := newFeed(1000).release(1000)
+	slow := newFeed(1000).release(200)
 	fast.splits, slow.splits = 2, 2
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		aligned := inOrder().Align("group", drift*time.Millisecond).AlignInterval(time.Millisecond)
@@ -57,7 +59,9 @@ func TestEventTimeAwaitsDiscovery(t *testing.T) {
 
 // A source that awaits discovery becomes idle only when the master reports that all its subtasks are.
 func TestIdleSourceDoesNotHoldWindowsBack(t *testing.T) {
-	f, in, quiet := newFixture(t), newFeed(1000).release(550), newFeed(1000)
+	f := newFixture(t)
+	in := newFeed(1000).release(550)
+	quiet := newFeed(1000)
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		return sum(stream.Union(read(j, "in", in), stream.From(j, "quiet", quiet, inOrder().AwaitDiscovery().Idle(10*time.Millisecond))))
 	})
@@ -66,7 +70,9 @@ func TestIdleSourceDoesNotHoldWindowsBack(t *testing.T) {
 }
 
 func TestAQuietSourceKeepsItsWatermarkThroughRescaling(t *testing.T) {
-	f, in, quiet := newFixture(t), newFeed(2000).release(250), newFeed(2000).release(1000)
+	f := newFixture(t)
+	in := newFeed(2000).release(250)
+	quiet := newFeed(2000).release(1000)
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		ahead := read(j, "quiet", quiet)
 		onlyTime := stream.Filter(ahead, func(record) bool { return false })

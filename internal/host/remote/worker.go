@@ -146,7 +146,9 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err err
 		PublishFrom: s.PublishFrom, Slot: true, Logger: w.log, OperatorLogger: j.Logger,
 	}
 	if r := a.restored; r != nil {
-		r.Blobs, r.Dir, r.ShareFiles = blobs, dir, s.From.Share
+		r.Blobs = blobs
+		r.Dir = dir
+		r.ShareFiles = s.From.Share
 		r.FollowsStop, r.Rewound = s.From.FollowsStop, s.From.Rewound
 		if r.ShareFiles {
 			c.SharedFiles = from.Files

@@ -102,7 +102,9 @@ func (g *granter) update(now time.Time, worked time.Duration, batch int64) (gran
 	prior := min(2, max(0, budget/maxGrowth-records)/channels)
 	for _, in := range g.inputs {
 		next := in.granted
-		next.Consumed, next.Window, next.Batch = in.consumed.seen, unlimited, unlimited
+		next.Consumed = in.consumed.seen
+		next.Window = unlimited
+		next.Batch = unlimited
 		next.Rejoined = in.rejoined.Load()
 		if !g.fast {
 			traffic := (in.consumed.recent + prior) / (records + prior*channels)

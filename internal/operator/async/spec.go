@@ -118,7 +118,10 @@ func (r Retry) configure(c *Config) error {
 	if r.MaxDelay == 0 {
 		r.MaxDelay = max(r.Delay, 5*time.Second)
 	}
-	c.Attempts, c.Delay, c.MaxDelay, c.Retryable = r.Attempts, r.Delay, r.MaxDelay, r.If
+	c.Attempts = r.Attempts
+	c.Delay = r.Delay
+	c.MaxDelay = r.MaxDelay
+	c.Retryable = r.If
 	switch {
 	case r.Attempts < 1:
 		return fmt.Errorf("the field Attempts is %d, but it includes the first call and must be at least 1", r.Attempts)

@@ -64,7 +64,9 @@ func (c *Call) SetInputs(inputs ...Input) {
 // Helper starts a further node of the same call, whose id and kind have a suffix.
 func (c *Call) Helper(suffix string, inputs ...Input) *Call {
 	h := Begin(c.ID+"-"+suffix, c.Kind+"-"+suffix, nil, inputs...)
-	h.Parallelism, h.Site, h.Failures = c.Parallelism, c.Site, c.Failures
+	h.Parallelism = c.Parallelism
+	h.Site = c.Site
+	h.Failures = c.Failures
 	h.Call, h.Version = c.CallID(), c.Version
 	return h
 }

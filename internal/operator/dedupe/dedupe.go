@@ -91,7 +91,9 @@ type dedupeOp struct {
 }
 
 func (o *dedupeOp) DeclareStates(r *state.Registry) (operator.States, error) {
-	o.filter, o.In[0].Receive, o.OnTimer = o.spec.newFilter(r), o.receive, o.onTimer
+	o.filter = o.spec.newFilter(r)
+	o.In[0].Receive = o.receive
+	o.OnTimer = o.onTimer
 	// A record after the watermark need not wait for overdue timers: it is too far from the times
 	// that they remove.
 	o.Windowed = o.spec.eventTime

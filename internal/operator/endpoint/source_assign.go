@@ -32,7 +32,9 @@ func (p *polledOrigin) Locate(i int) (split, position string) {
 // o.rest.
 func (o *sourceOp) assignTimes() error {
 	o.origin = polledOrigin{output: o.reader.output, kept: o.origin.kept[:0]}
-	o.rest.Vals, o.rest.Times, o.rest.Origin = *o.reader.vals, *o.reader.times, &o.origin
+	o.rest.Vals = *o.reader.vals
+	o.rest.Times = *o.reader.times
+	o.rest.Origin = &o.origin
 	if o.Context.Diverts() {
 		return o.assignOrDivert()
 	}
@@ -68,7 +70,9 @@ var errSourceNoTime = fmt.Errorf("%w %s", window.ErrNoTimestamp, operator.NoTime
 // assignOrDivert diverts the records on which the timestamp function fails. If the source generates
 // watermarks, or would outside batch mode, a record without an event time is such a record.
 func (o *sourceOp) assignOrDivert() error {
-	b, current, kept := &o.rest, &o.Context.Current, o.origin.kept
+	b := &o.rest
+	current := &o.Context.Current
+	kept := o.origin.kept
 	current.Batch = b
 	for i := range b.Times {
 		current.Index = i

@@ -51,7 +51,9 @@ func (n *newSplits) observe(id string, times []int64, emitted int64) {
 			continue
 		}
 		if s.records == 0 {
-			s.earliest, s.watermark, s.firstAt = t, emitted, time.Now()
+			s.earliest = t
+			s.watermark = emitted
+			s.firstAt = time.Now()
 			n.pending = append(n.pending, s)
 		}
 		s.records++

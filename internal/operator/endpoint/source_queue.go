@@ -106,7 +106,9 @@ func (o *sourceOp) PrepareStop() (ready bool) {
 		return true
 	}
 	if !q.stopping {
-		q.stopping, q.stopBegan, q.lastRead = true, now, now
+		q.stopping = true
+		q.stopBegan = now
+		q.lastRead = now
 	}
 	limit := min(stopLimit, o.Context.Config().CheckpointTimeout/2)
 	if now-q.lastRead < stopStall && now-q.stopBegan < limit {

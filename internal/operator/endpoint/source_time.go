@@ -39,7 +39,10 @@ func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, 
 	wm, idle = splits.Watermark(), splits.Idle()
 	limited := limit < watermark.End
 	if limited {
-		lowest, wm, active, idle = min(lowest, limit), min(wm, limit), true, false
+		lowest = min(lowest, limit)
+		wm = min(wm, limit)
+		active = true
+		idle = false
 	}
 	slowest := stage.SlowestSplit{ID: id, Watermark: lowest, AwaitsRedelivery: limited}
 	if !s.awaitDiscovery {

@@ -128,7 +128,9 @@ func (f *function) declare(op *operator.Unkeyed) (operator.States, error) {
 	}
 	op.EnterUserCode()
 	f.op, f.Instance = op, f.spec.construct(r)
-	f.Call.Op, f.Call.Out, f.Call.key = op, op.Main, f.Key
+	f.Call.Op = op
+	f.Call.Out = op.Main
+	f.Call.key = f.Key
 	states, err := operator.RegistryStates(r), r.Err()
 	switch {
 	case op.Context == nil:

@@ -27,7 +27,9 @@ func Map[A, B any](f func(A) B) operator.Stateless {
 			if cap(results) < len(in) {
 				results = make([]B, len(in))
 			}
-			out, f, current := results[:len(in)], f, &o.Context.Current
+			out := results[:len(in)]
+			f := f
+			current := &o.Context.Current
 			o.EnterUserCode()
 			for i := range in {
 				current.Index = i
@@ -193,7 +195,9 @@ func (l *filterLoop) receive(b *stage.Rows) error {
 	}
 	o.CountIn(b.Len())
 	if n := b.Len(); l.vals.Cap < n {
-		l.vals, l.times, l.kept.Indexes = b.Layout.Records.Make(n), make([]int64, n), make([]int32, n)
+		l.vals = b.Layout.Records.Make(n)
+		l.times = make([]int64, n)
+		l.kept.Indexes = make([]int32, n)
 	}
 	o.EnterUserCode()
 	n := l.choose(b, l.kept.Indexes, &o.Context.Current.Index)

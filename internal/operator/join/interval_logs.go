@@ -218,8 +218,14 @@ func (o *intervalOp) moveToStore(b *bucket) error {
 
 // addToLog is add for the record i of a batch, whose key is not in the store.
 func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
-	l, own, other := o.logs, &o.sides[input], &o.sides[1-input]
-	v, key, ts, hash, b := rows.Val(i), rows.Key(i), rows.Times[i], rows.Hashes[i], l.buckets[i]
+	l := o.logs
+	own := &o.sides[input]
+	other := &o.sides[1-input]
+	v := rows.Val(i)
+	key := rows.Key(i)
+	ts := rows.Times[i]
+	hash := rows.Hashes[i]
+	b := l.buckets[i]
 	o.UseKey(key)
 	if ts < o.Watermark || ts == connector.NoTimestamp {
 		return own.late.reject(v, ts, o.Watermark)

@@ -78,7 +78,9 @@ func (o *intervalOp) DeclareStates(r *state.Registry) (operator.States, error) {
 		o.sides[input] = o.spec.side(input, timeline.Declare(&o.Cursor, o.spec.state(input), t.In(r)))
 		o.In[input].Receive = o.Loop(func(rows *stage.Rows, i int) error { return o.add(input, rows.Val(i), rows.Times[i]) })
 	}
-	o.emit, o.OnTimer, o.Windowed = o.spec.bind(&o.Keyed), o.onTimer, true
+	o.emit = o.spec.bind(&o.Keyed)
+	o.OnTimer = o.onTimer
+	o.Windowed = true
 	return operator.RegistryStates(r), nil
 }
 

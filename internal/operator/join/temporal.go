@@ -119,7 +119,10 @@ func (o *temporalOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.records = timeline.Declare(&o.Cursor, timeline.Config{Name: "records", Waits: true}, s.types[0].In(r))
 	o.versions = timeline.Declare(&o.Cursor, versions, s.types[1].In(r))
 	o.table, o.emitPair = temporalVersions{o.versions.Timeline, s.retention}, s.bind(&o.Keyed)
-	o.In[0].Receive, o.In[1].Receive, o.OnTimer, o.Windowed = o.Loop(o.addRecord), o.Loop(o.addVersion), o.onTimer, true
+	o.In[0].Receive = o.Loop(o.addRecord)
+	o.In[1].Receive = o.Loop(o.addVersion)
+	o.OnTimer = o.onTimer
+	o.Windowed = true
 	return operator.RegistryStates(r), nil
 }
 

@@ -58,13 +58,17 @@ func (o *matchOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	for _, f := range r.Fields() { // Without the queue, an arriving record only joins the waiting ones.
 		f.ForTimers = f.Name != waitingState && o.Context != nil && !o.CanSupplement()
 	}
-	o.In[0].Receive, o.OnTimer, o.Windowed = o.Loop(o.add), o.onTimer, true
+	o.In[0].Receive = o.Loop(o.add)
+	o.OnTimer = o.onTimer
+	o.Windowed = true
 	return operator.RegistryStates(r), nil
 }
 
 func (o *matchOp) Open(c *stage.Context) error {
 	s := o.spec
-	o.steps, o.timedOut, o.shed = s.program.Steps, o.Sides[s.timeoutTag], o.Sides[s.shedTag]
+	o.steps = s.program.Steps
+	o.timedOut = o.Sides[s.timeoutTag]
+	o.shed = o.Sides[s.shedTag]
 	o.matcher = matcher.NewMatcher(s.program, o, o.timedOut.Connected())
 	err := o.Keyed.Open(c)
 	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched; "+

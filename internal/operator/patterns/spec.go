@@ -60,7 +60,9 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 	for _, err := range errs {
 		c.Failf("invalid pattern: %w", err)
 	}
-	s.program, s.pattern, s.limit = program, p.String(), defaultMaxPartialMatches
+	s.program = program
+	s.pattern = p.String()
+	s.limit = defaultMaxPartialMatches
 	if v, ok := c.Take("MaxPartialMatches"); ok {
 		s.limit = v.(int)
 		if s.limit <= 0 {

@@ -83,7 +83,10 @@ func (s *matchState) matchedUntil() int64 {
 
 // load reads the key's progress into p, whose slices it reuses.
 func (s *matchState) load(p *matcher.Progress) {
-	p.Partials, p.Held, p.Groups, p.Passes = p.Partials[:0], p.Held[:0], p.Groups[:0], 0
+	p.Partials = p.Partials[:0]
+	p.Held = p.Held[:0]
+	p.Groups = p.Groups[:0]
+	p.Passes = 0
 	s.loadedAny = s.matchedUntil() != math.MinInt64
 	if s.loadedAny {
 		s.check(appendList(&p.Partials, &s.partials))

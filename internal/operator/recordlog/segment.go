@@ -117,7 +117,9 @@ func (s *Segment) End() Position { return s.Start + Position(min(s.used, maxSegm
 
 // Add appends a record that fits.
 func (s *Segment) Add(hash uint32, time int64, key, value []byte) (Position, *Record) {
-	p, r, length := s.End(), (*Record)(unsafe.Add(s.base, s.used)), len(key)+len(value)
+	p := s.End()
+	r := (*Record)(unsafe.Add(s.base, s.used))
+	length := len(key) + len(value)
 	*r = Record{Hash: hash, Time: time, keyLen: uint32(len(key)), length: uint32(length)}
 	copy(r.body()[copy(r.body(), key):], value)
 	s.used += recordBytes(length)

@@ -95,7 +95,9 @@ func (o *aggregateOp) bind(k *keyed) {
 		}
 		return k.Flush()
 	}
-	k.open, k.flush, k.repeatRow = o.start, o.flush, o.repeatRow
+	k.open = o.start
+	k.flush = o.flush
+	k.repeatRow = o.repeatRow
 	k.count.of = func() (rows, unmatched int64) { return oneIf(o.rows.Len() > 0) }
 }
 
@@ -178,13 +180,17 @@ func (o *aggregateOp) openCurrent(group unsafe.Pointer, hash uint32) (*openGroup
 // load reads the current group into g.
 func (o *aggregateOp) load(g *openGroup) (err error) {
 	rows := o.rows.Len()
-	g.hasTotal, g.isNew, g.total.Bag = o.retractable != nil, rows == 0, &o.bag
+	g.hasTotal = o.retractable != nil
+	g.isNew = rows == 0
+	g.total.Bag = &o.bag
 	g.head, err = o.head.Get()
 	switch {
 	case err != nil:
 		return err
 	case g.head.Run != o.run:
-		g.head.Run, g.head.Rows, g.hasTotal = o.run, int64(rows), g.hasTotal && g.isNew
+		g.head.Run = o.run
+		g.head.Rows = int64(rows)
+		g.hasTotal = g.hasTotal && g.isNew
 		if g.hasTotal {
 			g.total.Reset(o.retractable)
 		}

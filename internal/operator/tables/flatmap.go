@@ -55,7 +55,10 @@ type flatMapOp struct {
 }
 
 func (o *flatMapOp) bind(k *keyed) {
-	o.k, o.call, o.mark, o.pair = k, o.Bind(o.collect), new(bool), o.Result.Key.NewPadded()
+	o.k = k
+	o.call = o.Bind(o.collect)
+	o.mark = new(bool)
+	o.pair = o.Result.Key.NewPadded()
 	o.second = unsafe.Add(o.pair, offsetOf(o.Result.Key.Reflect, "Second"))
 	o.marks = newRowMap(k.Registry, "subkeys", &Type{Key: o.Subkey.key, Value: anycodec.TypeOf[bool]()}, o.Subkey.collections, nil)
 	k.In[0].Receive, k.relay = k.changes(o.In.Type, o.apply), o.relay

@@ -56,7 +56,9 @@ type groupsOp struct {
 }
 
 func (o *groupsOp) bind(k *keyed) {
-	o.k, o.members, o.to = k, newOutput(k.Main, o.In.Type, o.Members), o.Members.address.NewPadded()
+	o.k = k
+	o.members = newOutput(k.Main, o.In.Type, o.Members)
+	o.to = o.Members.address.NewPadded()
 	o.group = newStoredKey(k.Registry, "group", o.Members.address)
 	k.In[0].Receive = k.changes(o.In.Type, o.apply)
 }

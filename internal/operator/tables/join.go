@@ -74,8 +74,12 @@ type joinOp struct {
 func (o *joinOp) bind(k *keyed) {
 	o.k = k
 	o.left, o.right = newStoredRows(k.Registry, "left", o.A.Type, o.storedA), newStoredRows(k.Registry, "right", o.B.Type, o.storedB)
-	k.In[0].Receive, k.In[1].Receive, k.repeatRow = k.changes(o.A.Type, o.applyLeft), k.changes(o.B.Type, o.applyRight), o.repeatRow
-	k.count.of, k.count.withUnmatched, k.count.outer = o.count, o.Left, o.Right
+	k.In[0].Receive = k.changes(o.A.Type, o.applyLeft)
+	k.In[1].Receive = k.changes(o.B.Type, o.applyRight)
+	k.repeatRow = o.repeatRow
+	k.count.of = o.count
+	k.count.withUnmatched = o.Left
+	k.count.outer = o.Right
 }
 
 func (o *joinOp) count() (rows, unmatched int64) {

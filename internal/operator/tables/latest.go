@@ -28,7 +28,10 @@ type latestOp struct {
 func (o *latestOp) bind(k *keyed) {
 	o.k = k
 	o.rows = newStoredRows(k.Registry, "rows", k.out.rows, o.stored)
-	k.In[0].Receive, k.repeatRow, k.count.of, k.isSource = k.loop(o.apply), o.repeatRow, o.rows.count, true
+	k.In[0].Receive = k.loop(o.apply)
+	k.repeatRow = o.repeatRow
+	k.count.of = o.rows.count
+	k.isSource = true
 }
 
 func (o *latestOp) repeatRow(key unsafe.Pointer) error {

@@ -139,7 +139,9 @@ type resultsOp struct {
 }
 
 func (o *resultsOp) DeclareStates(r *state.Registry) (operator.States, error) {
-	o.out, o.moves, o.In[0].Receive = newOutput(o.Main, o.Result, nil), newMoves(o.Result.Key), o.receive
+	o.out = newOutput(o.Main, o.Result, nil)
+	o.moves = newMoves(o.Result.Key)
+	o.In[0].Receive = o.receive
 	declareInputs(&o.Unkeyed, o.node)
 	return operator.RegistryStates(r), nil
 }

@@ -43,7 +43,9 @@ func TestMovesAdmitOnlyNewerAnswersAndLeaveNoState(t *testing.T) {
 			admitted[a.key] = a.version
 		}
 		for step := range int64(200) {
-			key, to, move := random.IntN(len(keys)), random.IntN(len(queues)), int64(0)
+			key := random.IntN(len(keys))
+			to := random.IntN(len(queues))
+			move := int64(0)
 			if from := routeOf[key]; from != to {
 				move = step + 1
 				queues[from] = append(queues[from], sentAnswer{key, -move, 0})

@@ -69,7 +69,11 @@ func (o *publishOp) bind(k *keyed) {
 	o.published, o.pending = newStoredRows(k.Registry, "rows", t, o.stored), newStoredRows(k.Registry, "pending", t, o.stored)
 	o.changed, o.unpublished = state.ValueIn[bool](k.Registry, "changed"), state.UnionListIn[bool](k.Registry, unpublishedState)
 	k.In[0].Receive, k.count.of = k.changes(t, o.apply), o.published.count
-	k.open, k.flush, k.prepareSnapshot, k.snapshot, k.endInput = o.open, o.flush, o.publish, o.snapshot, o.endInput
+	k.open = o.open
+	k.flush = o.flush
+	k.prepareSnapshot = o.publish
+	k.snapshot = o.snapshot
+	k.endInput = o.endInput
 }
 
 func (o *publishOp) open() error {
@@ -148,7 +152,9 @@ func (o *publishOp) publish() (err error) {
 	if o.keys.Cap > keptChangedKeys {
 		o.keys, o.hashes = erased.Slice{}, nil
 	}
-	o.hashes, o.search, o.resends = o.hashes[:0], false, false
+	o.hashes = o.hashes[:0]
+	o.search = false
+	o.resends = false
 	if err != nil {
 		return o.k.Fail(err)
 	}

@@ -106,7 +106,11 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 		c.Check(checked.Err())
 	}
 	if a.given != nil {
-		s.Kind, s.Accumulator, s.Convert, s.Incremental, s.Schema = a.given.Kind(), a.acc, a.convert, true, accschema.Text(a.given)
+		s.Kind = a.given.Kind()
+		s.Accumulator = a.acc
+		s.Convert = a.convert
+		s.Incremental = true
+		s.Schema = accschema.Text(a.given)
 		c.Describe("aggregate", s.Kind)
 	}
 	if !c.Valid() || s.Trigger != nil || s.Windows.Spec().Kind != windowkind.Periodic || !s.Windows.Spec().EventTime() {

@@ -46,7 +46,9 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 		return operator.States{}, err
 	}
 	o.bind(o)
-	o.OnTimer, o.Windowed, o.end = o.onTimer, true, inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
+	o.OnTimer = o.onTimer
+	o.Windowed = true
+	o.end = inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
 	if c := o.Context; c != nil {
 		o.engine.Bind(o, o.contents, &o.Watermark, c.Restore != nil)
 		o.engine.Batch = c.Batch

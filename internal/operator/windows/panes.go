@@ -57,7 +57,9 @@ func (o *paneOp) DeclareStates(*state.Registry) (_ operator.States, err error) {
 	}
 	o.panes.Bind(&o.Cursor)
 	o.In[0].Receive, o.In[0].Partials = o.receive, o.receivePartials
-	o.OnTimer, o.Windowed, o.Folds = o.onTimer, true, true
+	o.OnTimer = o.onTimer
+	o.Windowed = true
+	o.Folds = true
 	return operator.FieldStates([]*entry.Field{o.panes.Field()}, entry.EventTime), nil
 }
 

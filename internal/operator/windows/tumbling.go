@@ -183,7 +183,9 @@ func (o *paneOp) run(t *windowTable, rows *stage.Rows, l loops) (err error) {
 
 // addToTable is the record loop of a table. The bytes of a new entry are zero.
 func addToTable[In, Acc, Mid any](o *paneOp, t *windowTable, a agg.Aggregator[In, Acc, Mid], rows *stage.Rows) error {
-	vals, offset, present := stage.Vals[In](rows), t.field.Off, t.field.Bit
+	vals := stage.Vals[In](rows)
+	offset := t.field.Off
+	present := t.field.Bit
 	for i := range vals {
 		o.Tick(i)
 		o.Seek(i)
@@ -233,7 +235,9 @@ func (o *paneOp) Advance(wm int64, budget int) (more bool, err error) {
 		if more {
 			return true, nil
 		}
-		budget, w.open, w.spare = budget-fired-drained, slices.Delete(w.open, 0, 1), append(w.spare, t)
+		budget = budget - fired - drained
+		w.open = slices.Delete(w.open, 0, 1)
+		w.spare = append(w.spare, t)
 	}
 	return o.Keyed.Advance(wm, budget)
 }

@@ -42,7 +42,10 @@ func (o *paneOp) freezeTables() *frozenTables {
 
 // Keys implements heap.Supplement.
 func (f *frozenTables) Keys(group int, _ memory.View) (_ []heap.Key, err error) {
-	f.keys, f.ends, f.slices, f.dues = f.keys[:0], f.ends[:0], f.slices[:0], f.dues[:0]
+	f.keys = f.keys[:0]
+	f.ends = f.ends[:0]
+	f.slices = f.slices[:0]
+	f.dues = f.dues[:0]
 	for i := range f.tables {
 		if f.tables[i].left, err = f.tables[i].Entries(group); err != nil {
 			return nil, err

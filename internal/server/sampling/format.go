@@ -203,7 +203,9 @@ func (f *formatter) structure(v reflect.Value) {
 		f.opaque(t)
 		return
 	}
-	message, foreign, inMessage := isGeneratedMessage(t), f.foreign, f.inMessage
+	message := isGeneratedMessage(t)
+	foreign := f.foreign
+	inMessage := f.inMessage
 	defer func() { f.foreign, f.inMessage = foreign, inMessage }()
 	f.inMessage = inMessage || message
 	f.write("{")

@@ -86,7 +86,9 @@ func TestSampleIsProportionalToTraffic(t *testing.T) {
 }
 
 func TestWatcherSkipsMostBatchesOfABusyEdge(t *testing.T) {
-	e, r, calls := newFakeEdge(t, 1), reservoir{size: 20}, 0
+	e := newFakeEdge(t, 1)
+	r := reservoir{size: 20}
+	calls := 0
 	w := r.watcher(0, e.taps[0])
 	e.taps[0].Watch(func(record any, at int64) bool { calls++; return w(record, at) })
 	for range 20_000 {

@@ -127,7 +127,9 @@ func (t *Maps) LogRemoval(s *Slot, a *memory.Arena, key []byte) {
 // logging until the next interval and returns nil.
 func (t *Maps) appendRecord(s *Slot, a *memory.Arena, key []byte, word uint32) *changeLog {
 	t.ownDirectory(s, a, 0)
-	l, now, most := logOf(s, a), t.interval(), s.Count/logShare
+	l := logOf(s, a)
+	now := t.interval()
+	most := s.Count / logShare
 	if l.interval != now {
 		l.endInterval(a)
 		l.interval = now
@@ -167,7 +169,9 @@ func (l *changeLog) endInterval(a *memory.Arena) {
 func (l *changeLog) trim(a *memory.Arena, n uint32) {
 	all := l.bytes(a.View())
 	// all[keep:] holds the whole intervals that fit.
-	keep, kept, interval := len(all), uint32(0), l.interval
+	keep := len(all)
+	kept := uint32(0)
+	interval := l.interval
 	for log, seen := all, uint32(0); len(log) > 0; seen++ {
 		rest, r := cutRecord(log)
 		if r.interval != interval {

@@ -59,7 +59,9 @@ func (w *Walk) End() {
 	added := len(w.cursor.added)
 	w.s, w.next, w.cursor.of = nil, 0, nil
 	clear(w.cursor.added)
-	w.order, w.now, w.was = w.order[:0], w.now[:0], w.was[:0]
+	w.order = w.order[:0]
+	w.now = w.now[:0]
+	w.was = w.was[:0]
 	if cap(w.order) > maxWalk || added > minOrdered {
 		*w = Walk{}
 	}

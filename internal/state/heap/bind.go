@@ -80,7 +80,9 @@ func (c *core) locate(hashes []uint32) {
 	c.batch = resize(c.batch, len(hashes))
 	batch := c.batch[:len(hashes)]
 	keygroup.Groups(hashes, c.max, batch)
-	tables, first, size := c.tables, c.groups.First, c.size
+	tables := c.tables
+	first := c.groups.First
+	size := c.size
 	for i, h := range hashes {
 		t := &tables[int(batch[i])-first]
 		ptrs[i] = unsafe.Add(t.base, uintptr(t.home(h))*size)
@@ -184,7 +186,9 @@ func (c *core) compareHomes() (left int) {
 // compareAt moves each key that is still probing to a distance from its home, and returns the number
 // of keys that go on to the next round. Like touch, it loads the last word of each position.
 func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
-	ptrs, words, batch := c.ptrs[:len(hashes)], c.keys.words[:len(hashes)], c.batch[:len(hashes)]
+	ptrs := c.ptrs[:len(hashes)]
+	words := c.keys.words[:len(hashes)]
+	batch := c.batch[:len(hashes)]
 	var sum uint64
 	for w, probing := range c.probing {
 		var rest, used uint64

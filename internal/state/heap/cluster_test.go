@@ -39,7 +39,9 @@ func (c *core) longestRun(t *table) (longest int) {
 // returns how many keys are displaced in the end.
 func longestRunWith(t *testing.T, o Options, keys []uint32) (longest int, displaced uint32) {
 	n := newNumber("count")
-	o.Operator, o.Fields, o.Cursor = "op", []*entry.Field{n.Field}, &entry.Cursor{}
+	o.Operator = "op"
+	o.Fields = []*entry.Field{n.Field}
+	o.Cursor = &entry.Cursor{}
 	o.MaxParallelism, o.Range, o.Pool = 1, whole(1), memory.NewPool(0)
 	defer o.Pool.Close()
 	s, err := New[uint32](o)

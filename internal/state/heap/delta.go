@@ -58,7 +58,9 @@ type removals struct {
 
 func (c *core) startDeltas() {
 	i := &c.delta
-	i.on, i.limit, i.touched = true, minRemovedBytes, firstSnapshot
+	i.on = true
+	i.limit = minRemovedBytes
+	i.touched = firstSnapshot
 	c.seq = firstSnapshot
 	i.keep.Store(firstSnapshot)
 	i.removed = []*removals{c.newRemovals()}
@@ -68,7 +70,9 @@ func (c *core) startDeltas() {
 // stopDeltas turns delta tracking off when the state outgrows its memory. From then on, the tier's
 // files make checkpoints incremental.
 func (c *core) stopDeltas() {
-	c.delta.on, c.delta.removed, c.delta.spare = false, nil, nil
+	c.delta.on = false
+	c.delta.removed = nil
+	c.delta.spare = nil
 }
 
 // Chain returns the writer of incremental snapshots, or nil if the store was created without delta
@@ -237,7 +241,9 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 // changedKeys writes the section that merges the keys of the collected entries with the removed
 // keys.
 func (f *Frozen) changedKeys(w GroupWriter) error {
-	s, words, count := f.scratch, int(f.core.size/8), 0
+	s := f.scratch
+	words := int(f.core.size / 8)
+	count := 0
 	data := s.data[:0]
 	removed := s.removed
 	var last Key

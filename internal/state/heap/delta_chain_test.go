@@ -316,7 +316,9 @@ func TestChainWhileTablesGrow(t *testing.T) {
 
 // Dropping all timers counts as a change.
 func TestDroppedTimersAreChanges(t *testing.T) {
-	pool, cur, timers := memory.NewPool(0), &entry.Cursor{}, NewTimerField(entry.ProcessingTime)
+	pool := memory.NewPool(0)
+	cur := &entry.Cursor{}
+	timers := NewTimerField(entry.ProcessingTime)
 	defer pool.Close()
 	n := newNumber("n")
 	s, err := New[int64](Options{Operator: "op", Fields: []*entry.Field{n.Field, timers}, Cursor: cur, MaxParallelism: 1, Range: whole(1), Pool: pool, Incremental: true})

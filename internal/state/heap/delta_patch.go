@@ -16,7 +16,9 @@ func (f *Frozen) HasPatches() bool { return f.largeMaps }
 
 // patches writes the changes since a snapshot of the collected entries whose field can be patched.
 func (f *Frozen) patches(field *entry.Field, st snapshot.State, since uint32, w GroupWriter) error {
-	s, words, count := f.scratch, int(f.core.size/8), 0
+	s := f.scratch
+	words := int(f.core.size / 8)
+	count := 0
 	s.data = s.data[:0]
 	for i := 0; i < len(s.entries); i += words {
 		if e := unsafe.Pointer(&s.entries[i]); field.CanPatch(e, f.view, since) {

@@ -124,7 +124,9 @@ func newScratch() *scratch {
 // last. If since is not 0, only the entries that have changed since that snapshot are copied.
 func (f *Frozen) collect(p *capture, since uint32) {
 	s, a := f.scratch, p.array
-	s.entries, s.wrapped, s.indexed = s.entries[:0], s.wrapped[:0], 0
+	s.entries = s.entries[:0]
+	s.wrapped = s.wrapped[:0]
+	s.indexed = 0
 	if p.used == 0 {
 		p.read.Store(uint32(len(a.pages)))
 		return
@@ -163,7 +165,9 @@ func (f *Frozen) collectPage(p *capture, page uint32, inTable, copied uint64, si
 	if copied != 0 {
 		saved = f.findSaved(p, page, copied)
 	}
-	base, words, n := c.pageAt(p.array, page), int(c.size/8), len(s.entries)
+	base := c.pageAt(p.array, page)
+	words := int(c.size / 8)
+	n := len(s.entries)
 	entries := slices.Grow(s.entries, bits.OnesCount64(inTable|copied)*words)
 	for left := inTable | copied; left != 0; left &= left - 1 {
 		e, pos := c.firstEntry(base, left), page<<pageShift+uint32(bits.TrailingZeros64(left))
@@ -249,7 +253,9 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 	if _, more := f.supplementOf(field); len(more) > 0 {
 		return f.buildSection(field, st, false, 0, f.core.BufferBytes(), w)
 	}
-	s, words, count := f.scratch, int(f.core.size/8), 0
+	s := f.scratch
+	words := int(f.core.size / 8)
+	count := 0
 	data, size := s.data[:0], field.Format.Size
 	touched, limit := []*entry.Field{field}, f.core.BufferBytes()
 	width := 0 // The bytes that the length of the previous value took. The next value is probably similar.

@@ -85,7 +85,9 @@ func (c *core) Freeze() *Frozen {
 		if t := &c.tables[i]; t.array != nil {
 			t.array.refs++
 			p := &f.captures[i]
-			p.array, p.used, p.displaced = t.array, t.used, t.displaced
+			p.array = t.array
+			p.used = t.used
+			p.displaced = t.displaced
 		}
 	}
 	if c.cache.tier != nil {

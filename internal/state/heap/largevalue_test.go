@@ -33,7 +33,9 @@ func (s *streamed) StreamSection(_ snapshot.State, count, size int, write func(i
 
 func TestLargeValueIsMeasuredAndWrittenWithoutACopy(t *testing.T) {
 	values := [][]byte{[]byte("before"), bytes.Repeat([]byte("0123456789"), 2<<20), {}, []byte("after")}
-	cur, declared, pool := &entry.Cursor{}, state.NewRegistry("op"), memory.NewPool(0)
+	cur := &entry.Cursor{}
+	declared := state.NewRegistry("op")
+	pool := memory.NewPool(0)
 	defer pool.Close()
 	state.ValueIn[[]byte](declared, "v")
 	r := declared.Bind(cur)

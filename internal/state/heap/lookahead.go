@@ -37,7 +37,9 @@ func (c *core) LookAhead(l *Lookahead, hashes []uint32) bool {
 	l.homes, c.batch = resize(l.homes, len(hashes)), resize(c.batch, len(hashes))
 	homes, batch := l.homes[:len(hashes)], c.batch[:len(hashes)]
 	keygroup.Groups(hashes, c.max, batch)
-	tables, first, size := c.tables, c.groups.First, c.size
+	tables := c.tables
+	first := c.groups.First
+	size := c.size
 	for i, h := range hashes {
 		t := &tables[int(batch[i])-first]
 		homes[i] = uintptr(t.base) + uintptr(t.home(h))*size

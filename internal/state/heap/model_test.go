@@ -261,7 +261,9 @@ func (r *rig[K]) run(seed uint64, steps int, key func(*rand.Rand) K) []section {
 	}
 	var waiting []chan result
 	take := func() chan result {
-		f, want, done := r.store.Freeze(), maps.Clone(r.model), make(chan result, 1)
+		f := r.store.Freeze()
+		want := maps.Clone(r.model)
+		done := make(chan result, 1)
 		ended := make(chan struct{})
 		go func() {
 			sections, err := encodeAll(f)

@@ -129,7 +129,9 @@ func (c *core) beginKey(key []byte) error {
 	if err := c.endKey(); err != nil {
 		return err
 	}
-	l.key, l.loaded, l.last = append(l.key[:0], key...), 0, nil
+	l.key = append(l.key[:0], key...)
+	l.loaded = 0
+	l.last = nil
 	c.decoder.bindDecodedKey()
 	if l.rows == nil {
 		l.p, _ = c.insert(hash, 0)

@@ -157,7 +157,10 @@ func (c *core) drop(a *array) {
 	if a.refs == 0 {
 		c.usage.arrays -= int64(len(a.mem))
 		c.pool.Free(a.mem)
-		a.mem, a.base, a.pages, a.dirty = nil, nil, nil, nil
+		a.mem = nil
+		a.base = nil
+		a.pages = nil
+		a.dirty = nil
 	}
 }
 

@@ -182,7 +182,10 @@ type cachedGroup struct {
 }
 
 func (b *tierCache) init(o *Options) {
-	b.tier, b.share, b.alwaysFlush, b.batch = o.Tier, o.Share, o.AlwaysFlush, batchStep
+	b.tier = o.Tier
+	b.share = o.Share
+	b.alwaysFlush = o.AlwaysFlush
+	b.batch = batchStep
 	b.stored.init(o.Stored)
 	b.groups = make([]cachedGroup, o.Range.Len())
 	b.restored = make([]bool, o.Range.Len())

@@ -61,7 +61,9 @@ const claimedPages = 16
 // flushed.
 func (f *Frozen) collectDirty(p *capture, flushed uint32) {
 	s, a := f.scratch, p.array
-	s.entries, s.wrapped, s.indexed = s.entries[:0], s.wrapped[:0], 0
+	s.entries = s.entries[:0]
+	s.wrapped = s.wrapped[:0]
+	s.indexed = 0
 	for first, pages := uint32(0), uint32(len(a.pages)); first < pages; first += claimedPages {
 		end := min(first+claimedPages, pages)
 		for page := first; page < end; page++ {

@@ -81,7 +81,9 @@ func (c *core) batchKey(i int) []byte {
 func (c *core) fetchMissing(hashes []uint32) {
 	b := &c.cache
 	c.makeRoomFor(len(b.missing), func(i int) int { return int(c.batch[b.missing[i]]) - c.groups.First })
-	b.keys, b.found, b.keyBuf = b.keys[:0], b.found[:0], b.keyBuf[:0]
+	b.keys = b.keys[:0]
+	b.found = b.found[:0]
+	b.keyBuf = b.keyBuf[:0]
 	for _, i := range b.missing {
 		p, _ := c.insert(hashes[i], i)
 		c.markNew(p)

@@ -64,7 +64,13 @@ func domainOf(k entry.Kind) (entry.Domain, bool) {
 }
 
 // init makes at the only timer.
-func (t *timers) init(at int64) { t.next, t.list, t.first, t.end, t.inTree = at, 0, 0, 0, false }
+func (t *timers) init(at int64) {
+	t.next = at
+	t.list = 0
+	t.first = 0
+	t.end = 0
+	t.inTree = false
+}
 
 // count is the number of timers of a present field.
 func (t *timers) count() int { return 1 + int(t.end-t.first) }

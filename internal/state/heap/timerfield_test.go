@@ -30,7 +30,9 @@ func TestManyTimersUnderSnapshots(t *testing.T) {
 	}
 	pending, conversions := []func(){freeze(), freeze()}, 0
 	for step := range 45_000 {
-		at, phase, wasTree := r.Int64N(5000), step/3000, field.inTree
+		at := r.Int64N(5000)
+		phase := step / 3000
+		wasTree := field.inTree
 		if phase%4 == 0 && step%3000 < 1500 {
 			at = want[len(want)-1] + 1
 		}

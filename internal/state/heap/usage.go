@@ -147,7 +147,9 @@ func (u *usage) normalize() {
 func (c *core) sampleUsage() {
 	u := &c.usage
 	clear(u.shares)
-	left, places, encoded := usageSample, usagePositions, 0
+	left := usageSample
+	places := usagePositions
+	encoded := 0
 	each := max(usageSample/len(c.tables), 1)
 	for i := range c.tables {
 		t, taken := &c.tables[i], 0

@@ -171,7 +171,9 @@ func TestEncodingIsInjective(t *testing.T) {
 func TestHashAllocatesNothing(t *testing.T) {
 	ints, _ := NewHasher[int64]()
 	structs, _ := NewHasher[padded]()
-	keys, mixed, out := make([]int64, 64), []padded{{C: strings.Repeat("x", 64)}}, make([]uint32, 64)
+	keys := make([]int64, 64)
+	mixed := []padded{{C: strings.Repeat("x", 64)}}
+	out := make([]uint32, 64)
 	if n := testing.AllocsPerRun(100, func() { ints.HashAll(keys, out); structs.HashAll(mixed, out[:1]) }); n != 0 {
 		t.Errorf("%v allocations", n)
 	}
@@ -203,7 +205,9 @@ func FuzzDecode(f *testing.F) {
 func BenchmarkHashAll(b *testing.B) {
 	const n = 1024
 	out := make([]uint32, n)
-	ints, texts, flats := make([]int64, n), make([]string, n), make([]flat, n)
+	ints := make([]int64, n)
+	texts := make([]string, n)
+	flats := make([]flat, n)
 	for i := range n {
 		ints[i], flats[i] = int64(i)*7919, flat{int64(i), 1, 2}
 		texts[i] = fmt.Sprintf("%08d-0000-4000-8000-%012d", i, i)

@@ -78,7 +78,9 @@ func Subtask(group, parallelism, max int) int {
 
 // RangeOf returns the groups that a subtask owns.
 func RangeOf(subtask, parallelism, max int) Range {
-	i, p, m := int64(subtask), int64(parallelism), int64(max)
+	i := int64(subtask)
+	p := int64(parallelism)
+	m := int64(max)
 	return Range{int((i*m + p - 1) / p), int(((i+1)*m - 1) / p)}
 }
 

@@ -86,7 +86,9 @@ func readStored(t *testing.T, s *Stored) (rows int, err error) {
 // Pebble reads a manifest that is truncated, or corrupt at its end, as an earlier version. It is
 // rejected because it does not list all stored tables.
 func TestTruncatedManifest(t *testing.T) {
-	d, blobs, groups := open(t, Options{Dir: t.TempDir()}), mem.New(), keygroup.Range{First: 0, Last: 3}
+	d := open(t, Options{Dir: t.TempDir()})
+	blobs := mem.New()
+	groups := keygroup.Range{First: 0, Last: 3}
 	tier, err := d.Tier("op")
 	if err != nil {
 		t.Fatal(err)

@@ -45,7 +45,9 @@ func newFailingState() *failingState {
 // complete.
 func TestFailedFlushBlocksNothing(t *testing.T) {
 	for _, panics := range []bool{false, true} {
-		pool, cur, state := memory.NewPool(0), &entry.Cursor{}, newFailingState()
+		pool := memory.NewPool(0)
+		cur := &entry.Cursor{}
+		state := newFailingState()
 		o := heap.Options{Operator: "op", Fields: []*entry.Field{state.Field}, Cursor: cur, MaxParallelism: 1,
 			Range: keygroup.Range{}, Pool: pool}
 		backend("tiny", 1000).Prepare(t, &o)

@@ -112,7 +112,9 @@ type rowEnd struct{ i, end int }
 var errFull = errors.New("the reader's buffer is full")
 
 func (r *reader) run(t *Tier, keys [][]byte, first int) {
-	r.rows, r.ends, r.next = r.rows[:0], r.ends[:0], len(keys)
+	r.rows = r.rows[:0]
+	r.ends = r.ends[:0]
+	r.next = len(keys)
 	defer func() {
 		if p := recover(); p != nil { // fail the task, not the process
 			r.err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())

@@ -71,7 +71,9 @@ func incrementalBench(b *testing.B, percent int, hot bool) {
 	}
 	blobs := file.New(b.TempDir())
 	uploads := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil)
-	id, bytes, old := int64(0), int64(0), map[string]bool{}
+	id := int64(0)
+	bytes := int64(0)
+	old := map[string]bool{}
 	checkpoint := func() {
 		id++
 		up := uploads.Begin(id, blobs, snapshot.CheckpointDir("job", id), true)

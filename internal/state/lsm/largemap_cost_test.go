@@ -71,7 +71,9 @@ func BenchmarkLargeMapCheckpoint(b *testing.B) {
 	for _, backend := range []mapBackend{heapDeltas, cachedMaps} {
 		for _, n := range []int{10_000, 200_000} {
 			b.Run(fmt.Sprintf("%s/%d", backend.name, n), func(b *testing.B) {
-				s, i, bytes := storeWithMap(b, backend, n), 0, int64(0)
+				s := storeWithMap(b, backend, n)
+				i := 0
+				bytes := int64(0)
 				for b.Loop() {
 					i++
 					s.changeEntry(i * 7919 % n)

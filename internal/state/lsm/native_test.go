@@ -75,7 +75,9 @@ func rowsOf(t *testing.T, tier *Tier) (keys []string) {
 // nothing changes in between.
 func TestReopenedDatabaseCanBeStoredAgain(t *testing.T) {
 	for _, put := range []bool{false, true} {
-		d, blobs, groups := open(t, Options{Dir: t.TempDir()}), mem.New(), keygroup.Range{First: 0, Last: 3}
+		d := open(t, Options{Dir: t.TempDir()})
+		blobs := mem.New()
+		groups := keygroup.Range{First: 0, Last: 3}
 		tier, err := d.Tier("op")
 		if err != nil {
 			t.Fatal(err)
@@ -119,7 +121,9 @@ func copyOf(r io.ReadCloser) func(io.Writer) error {
 // of the snapshot.
 func TestTablesAreLinks(t *testing.T) {
 	dir := t.TempDir()
-	d, blobs, groups := open(t, Options{Dir: filepath.Join(dir, "local")}), file.New(filepath.Join(dir, "snapshots")), keygroup.Range{First: 0, Last: 3}
+	d := open(t, Options{Dir: filepath.Join(dir, "local")})
+	blobs := file.New(filepath.Join(dir, "snapshots"))
+	groups := keygroup.Range{First: 0, Last: 3}
 	tier, err := d.Tier("op")
 	if err != nil {
 		t.Fatal(err)

@@ -120,7 +120,9 @@ func TestFewColdRowsStayInTheOverlay(t *testing.T) {
 // stored, encoded or aborted.
 func TestHotAndColdAmongPendingSnapshots(t *testing.T) {
 	for seed, memory := range []int64{1 << 20, 1 << 20, 40 << 10, 20 << 10} {
-		m, rng, overlays := newModelled(t, memory), rand.New(rand.NewPCG(uint64(seed), 5)), 0
+		m := newModelled(t, memory)
+		rng := rand.New(rand.NewPCG(uint64(seed), 5))
+		overlays := 0
 		var pending []func()
 		for round := range int64(80) {
 			m.set(rng.Int64N(50+round*40), rng.Int64N(100)>>(round/10%2*5), rng.Int64N(4)*round)
@@ -153,7 +155,9 @@ func TestOnlyChangedEntriesAreCopied(t *testing.T) {
 	m.set(0, 50_000, 1)
 	m.checkpoint()
 	m.set(0, 500, 2)
-	f, want, before := m.Freeze(), maps.Clone(m.model), m.pool.InUse()
+	f := m.Freeze()
+	want := maps.Clone(m.model)
+	before := m.pool.InUse()
 	m.set(0, 50_000, 3)
 	if copied := m.pool.InUse() - before; copied > before/20 {
 		t.Errorf("%d bytes of copies beside tables of %d, of which a hundredth has changed", copied, before)

@@ -169,7 +169,9 @@ func runHistory(t *testing.T, seed uint64, lives ...mapBackend) (read []string, 
 		}
 		work := func(steps int) {
 			for range steps {
-				key, use, repeats := h.rng.Int64N(6), h.rng.IntN(len(uses[0])), 1+h.rng.IntN(3)
+				key := h.rng.Int64N(6)
+				use := h.rng.IntN(len(uses[0]))
+				repeats := 1 + h.rng.IntN(3)
 				for i, s := range stores {
 					if s.groups.Contains(keygroup.Group(hasher.Hash(key), mapGroups)) {
 						eachKey(s.Store, key, 1, func(int64) {

@@ -202,7 +202,9 @@ func (a *Arena) Tidy(limit int) {
 	}
 	s := &a.sweeper
 	if s.hasShrunk(a.live) && len(a.pending) == 0 {
-		s.shrunkFrom, s.peak, s.owed = max(s.shrunkFrom, s.peak), a.live, len(a.runs)
+		s.shrunkFrom = max(s.shrunkFrom, s.peak)
+		s.peak = a.live
+		s.owed = len(a.runs)
 	}
 	if s.owed == 0 && a.Needed() <= limit {
 		return

@@ -15,7 +15,9 @@ func TestFreedMemoryServesOtherSizes(t *testing.T) {
 		}
 		for _, shuffled := range []bool{false, true} {
 			pool := NewPool(2 * total)
-			a, blocks, rng := NewArena(pool), make([]Handle, total/size), rand.New(rand.NewPCG(1, 2))
+			a := NewArena(pool)
+			blocks := make([]Handle, total/size)
+			rng := rand.New(rand.NewPCG(1, 2))
 			for n := size / 20; n <= size; n += size / 20 {
 				if shuffled {
 					rng.Shuffle(len(blocks), func(i, j int) { blocks[i], blocks[j] = blocks[j], blocks[i] })

@@ -37,7 +37,9 @@ func TestGreatestIsRightAndSeldomLost(t *testing.T) {
 		size    int
 		numbers uint64
 	}{{2, 3}, {50, 2}, {50, 30}, {200, math.MaxUint64}} {
-		random, total, lost := rand.New(rand.NewPCG(1, c.numbers)), new(Total), 0
+		random := rand.New(rand.NewPCG(1, c.numbers))
+		total := new(Total)
+		lost := 0
 		var rows []uint64
 		total.Reset(greatest)
 		for range 20_000 {

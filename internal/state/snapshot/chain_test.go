@@ -202,7 +202,10 @@ func (c *counting) GetRange(ctx context.Context, name string, off, n int64) ([]b
 
 func TestChainRefuses(t *testing.T) {
 	base := map[int][]section{1: {valuesOf("x", entries{"a": 1, "b": 2})}}
-	disorder, twice, long, shortBase := keysOf("a", "b", "c"), keysOf("a"), keysOf("a"), valuesOf("x", entries{"a": 1})
+	disorder := keysOf("a", "b", "c")
+	twice := keysOf("a")
+	long := keysOf("a")
+	shortBase := valuesOf("x", entries{"a": 1})
 	disorder.Data = AppendItem(AppendItem(nil, 0, []byte(inOrder("a", "b")[1])), 0, []byte(inOrder("a", "b")[0]))
 	disorder.Count = 2
 	twice.Data, twice.Count = append(bytes.Clone(twice.Data), twice.Data...), 2
@@ -258,7 +261,9 @@ func TestGoldenChain(t *testing.T) {
 
 // A chain yields each key once, with its newest value.
 func FuzzChain(f *testing.F) {
-	old, keys, changed := valuesOf("x", entries{"a": 1, "b": 2, "c": 3}), keysOf("b", "d"), valuesOf("x", entries{"d": 4})
+	old := valuesOf("x", entries{"a": 1, "b": 2, "c": 3})
+	keys := keysOf("b", "d")
+	changed := valuesOf("x", entries{"d": 4})
 	f.Add(old.Count, old.Data, keys.Count, keys.Data, changed.Count, changed.Data)
 	f.Add(1, []byte("\x0112345678"), 1, []byte("\x01a"), 0, []byte{})
 	f.Fuzz(func(t *testing.T, oldCount int, old []byte, keyCount int, keys []byte, count int, data []byte) {

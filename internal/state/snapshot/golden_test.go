@@ -37,7 +37,9 @@ func TestGoldenOptionalMembers(t *testing.T) {
 		op := &m.Operators[0]
 		op.StartPosition, op.JSONMembers = "earliest", map[string][]string{"total": {"Items[].Price,pointer int32"}}
 		s := &op.Subtasks[0]
-		s.MaxEventTime, s.Loaded, s.Expiry = new(int64(3)), true, &Expiry{Closed: 4, Removed: 5}
+		s.MaxEventTime = new(int64(3))
+		s.Loaded = true
+		s.Expiry = &Expiry{Closed: 4, Removed: 5}
 		s.Published = &Published{Newest: 6, Watermark: 7, Lag: 8, Untimed: true, Idle: true}
 		return m
 	}

@@ -45,7 +45,9 @@ func sampleMetadata4(t testing.TB, blobs storage.Blobs) *Metadata {
 	t.Helper()
 	data, _ := writeFile(t, S2, sample(40))
 	m, packer := sampleMetadata(8), NewPacker(smallFile)
-	m.FormatVersion, m.Files, m.Operators[1].Subtasks = 4, nil, nil
+	m.FormatVersion = 4
+	m.Files = nil
+	m.Operators[1].Subtasks = nil
 	var packed []Packed
 	for i := range 4 {
 		up := beginPacked(blobs, packer, 7, i)
@@ -143,7 +145,9 @@ type refusing struct{ storage.Blobs }
 func (refusing) Put(context.Context, string, func(io.Writer) error) error { return io.ErrClosedPipe }
 
 func TestFailuresOfAFileThatOutgrowsThePack(t *testing.T) {
-	blobs, data, codec := mem.New(), make([]byte, 30), errors.New("codec")
+	blobs := mem.New()
+	data := make([]byte, 30)
+	codec := errors.New("codec")
 	_, err := beginPacked(refusing{blobs}, NewPacker(20), 1, 0).PutData(t.Context(), inPieces(data))
 	if !errors.Is(err, io.ErrClosedPipe) || !StorageFailed(err) {
 		t.Errorf("a failure of the storage is %v", err)
@@ -190,7 +194,9 @@ func TestSmallFileIsRestoredInOneRequest(t *testing.T) {
 
 // A subtask whose state was too large for a pack does not hold its next file in memory.
 func TestAFileAfterALargeFileIsNotHeld(t *testing.T) {
-	all, packer, blobs := NewUploads(Writer{"3f9c", 3, "dedupe", 0}, nil), NewPacker(2*smallFile), mem.New()
+	all := NewUploads(Writer{"3f9c", 3, "dedupe", 0}, nil)
+	packer := NewPacker(2 * smallFile)
+	blobs := mem.New()
 	for id, c := range []struct {
 		size   int
 		packed bool

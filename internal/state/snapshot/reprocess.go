@@ -47,7 +47,9 @@ func (op *Operator) Published() (all Published, ok bool) {
 	for _, s := range op.Subtasks {
 		if p := s.Published; p != nil {
 			all.Newest, all.Watermark = max(all.Newest, p.Newest), min(all.Watermark, p.Watermark)
-			all.Lag, all.Untimed, ok = max(all.Lag, p.Lag), all.Untimed || p.Untimed, true
+			all.Lag = max(all.Lag, p.Lag)
+			all.Untimed = all.Untimed || p.Untimed
+			ok = true
 		}
 	}
 	return all, ok

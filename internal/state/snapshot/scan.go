@@ -151,7 +151,10 @@ func (s *Scanner) take(n int) ([]byte, error) {
 // fork returns an independent scanner of the rest of the current section.
 func (s *Scanner) fork() *Scanner {
 	c := *s
-	c.ranges, c.raw, c.at, c.zstd = slices.Clone(s.ranges), slices.Clone(s.raw[s.at:][:min(len(s.raw)-s.at, s.left)]), 0, nil
+	c.ranges = slices.Clone(s.ranges)
+	c.raw = slices.Clone(s.raw[s.at:][:min(len(s.raw)-s.at, s.left)])
+	c.at = 0
+	c.zstd = nil
 	return &c
 }
 
@@ -163,7 +166,12 @@ func (s *Scanner) Close() {
 	if s.zstd != nil {
 		s.zstd.Close()
 	}
-	s.zstd, s.raw, s.stored, s.ranges, s.at, s.left = nil, nil, nil, nil, 0, 0
+	s.zstd = nil
+	s.raw = nil
+	s.stored = nil
+	s.ranges = nil
+	s.at = 0
+	s.left = 0
 	if s.err == nil {
 		s.err = errors.New("snapshot: the scanner is closed")
 	}
@@ -224,7 +232,9 @@ func (s *Scanner) skipChunk() (bool, error) {
 		}
 		n = have
 	}
-	s.stored, s.left, s.total = s.stored[n:], s.left-int(raw), s.total+uint64(raw)
+	s.stored = s.stored[n:]
+	s.left = s.left - int(raw)
+	s.total = s.total + uint64(raw)
 	return true, nil
 }
 

@@ -56,7 +56,9 @@ func (s *entryScanner) elements(fn func(Element) error) error {
 		have := min(s.left-after, len(s.raw)-s.at)
 		switch e, _, short := s.head.State.CutElement(s.raw[s.at:][:have]); {
 		case short == nil:
-			s.at, s.left, count = s.at+len(e.Encoded), s.left-len(e.Encoded), count-1
+			s.at = s.at + len(e.Encoded)
+			s.left = s.left - len(e.Encoded)
+			count = count - 1
 			err = fn(e)
 		case have == s.left-after:
 			err = s.fail(short)

@@ -169,11 +169,18 @@ func (g *GroupWriter) Close() (size int64, crc uint32, err error) {
 func (g *GroupWriter) release() {
 	g.mem.raw, g.mem.out = g.raw[:0], g.out.buf[:0]
 	bufferPool.Put(g.mem)
-	g.mem, g.raw, g.out.buf, g.open = nil, nil, nil, false
+	g.mem = nil
+	g.raw = nil
+	g.out.buf = nil
+	g.open = false
 }
 
 func (g *GroupWriter) begin(group int) {
-	g.start, g.rawTotal, g.operator, g.parts, g.open = g.out.size, 0, "", nil, true
+	g.start = g.out.size
+	g.rawTotal = 0
+	g.operator = ""
+	g.parts = nil
+	g.open = true
 	h := make([]byte, 0, groupHeaderSize)
 	h = append(h, groupMagic...)
 	h = binary.LittleEndian.AppendUint32(h, g.version)

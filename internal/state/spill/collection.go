@@ -73,7 +73,9 @@ func (c *collection) Flush(p unsafe.Pointer) {
 }
 
 func (c *collection) Add(p unsafe.Pointer, piece []byte) {
-	s, h, group := c.store, c.head(p), c.store.groupOf(p)
+	s := c.store
+	h := c.head(p)
+	group := c.store.groupOf(p)
 	if h.id == 0 {
 		s.lastID++
 		h.id = s.lastID

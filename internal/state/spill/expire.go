@@ -73,7 +73,10 @@ func (s *Store) Sweep(n int, now int64) {
 func (s *Store) nextOwner() (found bool) {
 	w := &s.sweep
 	s.scan(s.Groups.First+w.group, ownersID, ownerPosition(w.id+1), nil, func(r entry.Row) bool {
-		found, w.id, w.owner, w.next = true, binary.BigEndian.Uint64(r.Position), bytes.Clone(r.Piece), nil
+		found = true
+		w.id = binary.BigEndian.Uint64(r.Position)
+		w.owner = bytes.Clone(r.Piece)
+		w.next = nil
 		for _, c := range s.collections {
 			if uint64(c.index+1) == r.Seq && c.field.Sweep > 0 {
 				w.in = c

@@ -61,14 +61,20 @@ func (r *rows) Next() bool {
 			return true
 		}
 	}
-	c.spare, r.page, r.start = page{r.copies[:0], r.bytes[:0]}, page{}, head{}
+	c.spare = page{r.copies[:0], r.bytes[:0]}
+	r.page = page{}
+	r.start = head{}
 	return false
 }
 
 // readPage reads the next page and reports whether it has a row.
 func (r *rows) readPage() bool {
 	want := r.want
-	r.copies, r.bytes, r.next, r.stale, r.want = r.copies[:0], r.bytes[:0], 0, false, 0
+	r.copies = r.copies[:0]
+	r.bytes = r.bytes[:0]
+	r.next = 0
+	r.stale = false
+	r.want = 0
 	if want == 0 {
 		return false
 	}

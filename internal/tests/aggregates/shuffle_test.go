@@ -66,7 +66,9 @@ type twins struct {
 
 func addTwins[Acc, Out any](w *twins, in bids, name string, a agg.Aggregator[bid, Acc, Out]) {
 	for i := range 2 {
-		id, late, failed := fmt.Sprint(name, i), stream.NewTag[bid]("late"), stream.NewTag[stream.Failure[bid]]("failed")
+		id := fmt.Sprint(name, i)
+		late := stream.NewTag[bid]("late")
+		failed := stream.NewTag[stream.Failure[bid]]("failed")
 		opts := []stream.Option{stream.AllowedLateness(w.lateness), stream.LateTo(late)}
 		if w.diverts {
 			opts = append(opts, stream.FailuresTo(failed))
@@ -203,7 +205,9 @@ func TestAggregationBeforeTheShuffleKeepsResults(t *testing.T) {
 func TestRecordsOfAFormerlyIdleProducerAreLate(t *testing.T) {
 	t.Parallel()
 	const n = 6000
-	fired, arrived, outputs := jobtest.NewGate(), jobtest.NewGate(), 0
+	fired := jobtest.NewGate()
+	arrived := jobtest.NewGate()
+	outputs := 0
 	w := &twins{windows: window.Tumbling(time.Second), onResult: func() {
 		outputs++
 		switch outputs {

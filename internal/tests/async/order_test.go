@@ -76,7 +76,9 @@ func runOrderModel(t *testing.T, seed uint64) {
 		keyedUnordered
 		forms
 	)
-	r, s, form := rand.New(rand.NewPCG(seed, 32)), newService(t), seed%forms
+	r := rand.New(rand.NewPCG(seed, 32))
+	s := newService(t)
+	form := seed % forms
 	limit, parallelism := 1+r.IntN(8), 4
 	var inFlight [10]bool
 	var called [10]int64 // the last record of each key since the restore
@@ -208,7 +210,9 @@ func restoring(t *testing.T, path string, parallelism int) embedded.Options {
 
 func TestKeyedFormRestoresAReleasedSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		gate, out, record := jobtest.NewGate(), collect.New[int64](), jobtest.R[int64]
+		gate := jobtest.NewGate()
+		out := collect.New[int64]()
+		record := jobtest.R[int64]
 		gate.Open()
 		start(t, restoring(t, golden.Copy(t, "testdata/queue1", nil), 3), func(j *stream.Job) {
 			in := jobtest.Script(j, "in", record(1, 10), record(2, 20), record(3, 30), jobtest.WM[int64](15), jobtest.Hold[int64](gate),

@@ -29,7 +29,9 @@ func (c faultyCodec) Append(dst []byte, n int64) ([]byte, error) {
 func (c faultyCodec) Decode(src []byte) (int64, error) { return c.decode.must(int64(src[0])), nil }
 
 func TestBadRecordLeavesNoTraceInState(t *testing.T) {
-	bad, divert, hour := check(rejectSevenths), stream.FailuresTo(failures), window.Tumbling(time.Hour)
+	bad := check(rejectSevenths)
+	divert := stream.FailuresTo(failures)
+	hour := window.Tumbling(time.Hour)
 	requireOutput(t, []int64{-3, 4}, func(j *stream.Job) numbers {
 		return stream.Aggregate(oneKey(read(j, 5)), "op", hour, agg.TopFunc(1, func(a, b int64) int { return int(bad.must(a) - bad.must(b)) }),
 			func(_ int64, _ window.Span, top []int64) int64 { return top[0] }, divert)

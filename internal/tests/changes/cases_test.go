@@ -178,7 +178,9 @@ func aggregateChanges() map[string][]change {
 	}
 	total := agg.Fields(agg.Into(func(t *totals) *int64 { return &t.Total }, agg.Sum(event.value)))
 	maximum := agg.Fields(agg.Into(func(s *stats) *int64 { return &s.Sum }, agg.Max(event.value)))
-	one, all, ttl := agg.Fields(count), agg.Fields(count, sum, best(1)), stream.TimeToLive(time.Hour)
+	one := agg.Fields(count)
+	all := agg.Fields(count, sum, best(1))
+	ttl := stream.TimeToLive(time.Hour)
 	score := func(e event) float64 { return float64(e.At) }
 	top := func(n int) job { return windows(tumbling, agg.Top(n, event.value)) }
 	topN := func(n int) job { return windows(tumbling, agg.TopN(n, score, codec.JSON[event]())) }

@@ -193,7 +193,9 @@ func statePlaces[T record]() map[string]place {
 			}
 		})),
 		"operator, union and broadcast state": converts(3, process(true, func(r *run, reg *state.Registry) func() error {
-			list, union, m := state.OperatorListIn[T](reg, "list"), state.UnionListIn[T](reg, "union"), state.BroadcastIn[int, T](reg, "map")
+			list := state.OperatorListIn[T](reg, "list")
+			union := state.UnionListIn[T](reg, "union")
+			m := state.BroadcastIn[int, T](reg, "map")
 			return func() error {
 				a, _, err := m.Get(0)
 				see(r, slices.Concat(list.Get(), union.Get(), []T{a})...)

@@ -36,7 +36,9 @@ func one[A, B any](A, B) int64 { return 1 }
 
 func windowCases() []growthCase {
 	// Each record has a window of its own in each and in apart. All records end up in one session of merging.
-	each, apart, merging := window.Tumbling(step), window.Session(step/2), window.Session(step)
+	each := window.Tumbling(step)
+	apart := window.Session(step / 2)
+	merging := window.Session(step)
 	kept, early := stream.AllowedLateness(forever), stream.Trigger(window.EarlyEventTime(step/2))
 	sketches := agg.Pair(agg.Distinct(event.number), agg.QuantileOf(0.5, event.number))
 	return []growthCase{

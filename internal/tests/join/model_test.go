@@ -28,7 +28,9 @@ type model interface {
 func compareWithModel(t *testing.T, rng *rand.Rand, join joiner, states []string, m model) {
 	h := start(t, join, streamtest.Parallelism(1+rng.IntN(3)), streamtest.MaxParallelism(8))
 	lates := [2]*streamtest.Output[rec]{streamtest.Side(h.Harness, lateFirst), streamtest.Side(h.Harness, lateSecond)}
-	keys, now, wm := 1+rng.Int64N(6), int64(-40), int64(math.MinInt64)
+	keys := 1 + rng.Int64N(6)
+	now := int64(-40)
+	wm := int64(math.MinInt64)
 	const steps = 300
 	for step := range steps + 1 {
 		var want []string

@@ -175,7 +175,10 @@ func TestAWaitingRecordIsNotLateAfterRescaling(t *testing.T) {
 	for _, mode := range []checkpoint.Mode{checkpoint.ExactlyOnce, checkpoint.AtLeastOnce} {
 		t.Run(fmt.Sprint(mode), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b, out, dir, done := streamtest.NewSource[rec](t), collect.New[string](), t.TempDir(), make(chan error, 1)
+				b := streamtest.NewSource[rec](t)
+				out := collect.New[string]()
+				dir := t.TempDir()
+				done := make(chan error, 1)
 				run := func(parallelism int) *embedded.Job {
 					o := embedded.Options{
 						Parallelism: parallelism, StateBackend: embedded.Heap,

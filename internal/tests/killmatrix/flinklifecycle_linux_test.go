@@ -113,7 +113,9 @@ func TestFlinkMoves(t *testing.T) {
 	for _, backend := range []string{"heap", "lsm"} {
 		begin := func(t *testing.T) *campaign {
 			c := newFlinkCampaign(t, 40)
-			c.parallelism, c.onDisk, c.flags = 2, backend == "lsm", []string{"-all-state"}
+			c.parallelism = 2
+			c.onDisk = backend == "lsm"
+			c.flags = []string{"-all-state"}
 			return c
 		}
 		t.Run("directory/"+backend, func(t *testing.T) {

@@ -113,7 +113,9 @@ func TestReplicaIsPromoted(t *testing.T) {
 			postgresScript(t, "promote", replica)
 			all.serverCrashes.Add(1)
 			o.url = strings.Replace(o.url, address, replicaAddress, 1)
-			c.output, primary, address = o, replica, replicaAddress
+			c.output = o
+			primary = replica
+			address = replicaAddress
 			lost := published - count()
 			if lost <= 0 {
 				t.Fatal("the failover has lost no row")

@@ -91,7 +91,9 @@ func (c sendCampaign) stop(p *process) {
 // has counted exactly the readings of the output.
 func (c sendCampaign) check() {
 	c.Helper()
-	seen, numbers, perKey := map[string]bool{}, map[[2]int64]bool{}, map[int64]int64{}
+	seen := map[string]bool{}
+	numbers := map[[2]int64]bool{}
+	perKey := map[int64]int64{}
 	output := readLines[numbered](fileOutput{campaign: &campaign{T: c.T}, dir: c.dir}, "numbered")
 	for _, n := range output {
 		seen[fmt.Sprint(n.Reading.Index)], numbers[[2]int64{n.Reading.Key, n.Number}] = true, true

@@ -161,7 +161,10 @@ func (s *soak) checkIDs() {
 	if err != nil {
 		s.Fatal(err)
 	}
-	slots, ids, most, above := map[twophase.Name]int{}, 0, 0, 0
+	slots := map[twophase.Name]int{}
+	ids := 0
+	most := 0
+	above := 0
 	for id := range listed {
 		prefix, rest, _ := strings.Cut(id, ".")
 		name, err := twophase.ParseName(rest)

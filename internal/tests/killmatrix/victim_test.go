@@ -140,7 +140,10 @@ func (v *victim) make() (*embedded.Job, error) {
 	}
 	if v.local != "" {
 		// Few key groups, so that most keys are on disk.
-		o.StateBackend, o.LSMDir, o.LSMMemory, o.MaxParallelism = embedded.LSM, v.local, 1000, 4
+		o.StateBackend = embedded.LSM
+		o.LSMDir = v.local
+		o.LSMMemory = 1000
+		o.MaxParallelism = 4
 	}
 	if v.standby {
 		o.Standby, o.Schemes, o.Checkpoint.SavepointDir = true, []storage.Scheme{s3.Storage()}, ""

@@ -50,7 +50,9 @@ func startIn(t *testing.T, dir string, log *logCount, build func(*stream.Job)) (
 }
 
 func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
-	dir, view, log := t.TempDir(), table.NewView[int, int](), &logCount{text: "file.QuietFor"}
+	dir := t.TempDir()
+	view := table.NewView[int, int]()
+	log := &logCount{text: "file.QuietFor"}
 	path := filepath.Join(dir, "prices")
 	expect.NoError(t, os.WriteFile(path, []byte("1\n"), 0o600))
 	h, _ := startIn(t, t.TempDir(), log, func(j *stream.Job) {
@@ -68,7 +70,10 @@ func TestLoadWaitsForAFileThatIsTooNew(t *testing.T) {
 }
 
 func TestTopicThatIsAddedAtARestore(t *testing.T) {
-	broker, dir, view, log := kafkatest.Start(t), t.TempDir(), table.NewView[int, int](), &logCount{text: "not part of the initial load"}
+	broker := kafkatest.Start(t)
+	dir := t.TempDir()
+	view := table.NewView[int, int]()
+	log := &logCount{text: "not part of the initial load"}
 	for _, topic := range []string{"1", "2", "3"} {
 		broker.CreateTopic(topic, 1)
 		broker.Produce(topic, topic)

@@ -160,7 +160,9 @@ func TestSourcesReportTheirLoad(t *testing.T) {
 }
 
 func TestFinishedLoadIsNotRepeated(t *testing.T) {
-	orders, prices, gate := streamtest.NewSource[int](t), streamtest.NewSource[int](t), jobtest.NewGate()
+	orders := streamtest.NewSource[int](t)
+	prices := streamtest.NewSource[int](t)
+	gate := jobtest.NewGate()
 	defer gate.Open()
 	prices.Push(0, 10)
 	orders.Push(0)
@@ -193,7 +195,9 @@ func heldPrices(j *stream.Job, gate *jobtest.Gate) numbers {
 }
 
 func TestDrainDoesNotCompleteTheLoad(t *testing.T) {
-	gate, out, done := jobtest.NewGate(), collect.New[int](), make(chan error)
+	gate := jobtest.NewGate()
+	out := collect.New[int]()
+	done := make(chan error)
 	job := jobtest.Job(t, embedded.Options{Parallelism: 1, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, func(j *stream.Job) {
 		stream.To(join(stream.FromSlice(j, "orders", below(2)), heldPrices(j, gate), stream.LoadFirst()), "out", out)
 	})

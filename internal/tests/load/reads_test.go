@@ -117,7 +117,10 @@ func withHistory(events stream.Stream[event]) numbers {
 func TestReadsEqualAModelAcrossRescaling(t *testing.T) {
 	const keys, perRun = 300, 4000
 	for _, backend := range []string{"heap", "lsm"} {
-		in, dir, model, rng := streamtest.NewSource[event](t), t.TempDir(), map[int][]int{}, rand.New(rand.NewPCG(1, 2))
+		in := streamtest.NewSource[event](t)
+		dir := t.TempDir()
+		model := map[int][]int{}
+		rng := rand.New(rand.NewPCG(1, 2))
 		for _, parallelism := range []int{2, 3, 3} {
 			for range perRun {
 				e := event{rng.IntN(keys) * rng.IntN(2), rng.IntN(5000)} // The collections of key 0 spill.
@@ -231,7 +234,9 @@ func wantFirstAnswer(t *testing.T, want int, read func() (int, bool, error)) {
 }
 
 func TestViewIsReadyAfterTheLoadAndOnAStandbyAfterTheRestore(t *testing.T) {
-	in, gate, dir := streamtest.NewSource[int](t), jobtest.NewGate(), runner.WithOption("execution.checkpointing.dir", t.TempDir())
+	in := streamtest.NewSource[int](t)
+	gate := jobtest.NewGate()
+	dir := runner.WithOption("execution.checkpointing.dir", t.TempDir())
 	build := func(view *table.View[int, int]) func(*stream.Job) {
 		return func(j *stream.Job) {
 			table.Serve(table.Latest(byKey(stream.Union(heldPrices(j, gate), in.Stream(j, "in"))), "latest"), "view", view)

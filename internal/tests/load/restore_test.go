@@ -51,7 +51,9 @@ func TestGoldenSavepointHasAFinishedLoad(t *testing.T) {
 // The rows exceed what the queues hold, so repeating them waits for the view.
 func TestAddedViewAnswersOnlyWithAllRows(t *testing.T) {
 	const rows = 100_000
-	in, view, added := streamtest.NewSource[int](t), table.NewView[int, int](), false
+	in := streamtest.NewSource[int](t)
+	view := table.NewView[int, int]()
+	added := false
 	in.Push(below(rows)...)
 	job := streamtest.Start(t, func(j *stream.Job) numbers {
 		s := in.Stream(j, "in")

@@ -131,7 +131,9 @@ func scanGoods(t *testing.T, view *goods, r goodRange) (found []good) {
 
 func TestScansEqualAModelAcrossRescaling(t *testing.T) {
 	for _, backend := range backends {
-		view, model, rng := table.NewView[place, good](), map[place]good{}, rand.New(rand.NewPCG(3, 4))
+		view := table.NewView[place, good]()
+		model := map[place]good{}
+		rng := rand.New(rand.NewPCG(3, 4))
 		h := goodsHarness(t, view, streamtest.Backend(backend), streamtest.Parallelism(2))
 		for round := range 12 {
 			var batch []good
@@ -217,7 +219,9 @@ func wantUpdates(t *testing.T, next func() (string, error), want ...string) {
 }
 
 func TestWatchGivesTheNetChangesOfEachState(t *testing.T) {
-	a1, a2, b1 := place{"a", 1}, place{"a", 2}, place{"b", 1}
+	a1 := place{"a", 1}
+	a2 := place{"a", 2}
+	b1 := place{"b", 1}
 	for _, backend := range backends {
 		view := table.NewView[place, good]()
 		h := goodsHarness(t, view, streamtest.Backend(backend), streamtest.Parallelism(3))
@@ -260,7 +264,9 @@ func TestSubscriberThatFallsBehindBeginsAgain(t *testing.T) {
 }
 
 func TestWatchAndSyncWaitForTheLoadAndEndWithTheJob(t *testing.T) {
-	in, gate, view := streamtest.NewSource[good](t), jobtest.NewGate(), table.NewView[place, good]()
+	in := streamtest.NewSource[good](t)
+	gate := jobtest.NewGate()
+	view := table.NewView[place, good]()
 	s := serve(t, func(j *stream.Job) {
 		serveGoods(stream.Union(jobtest.Script(j, "first", jobtest.Hold[good](gate), jobtest.R(good{place{"a", 1}, "nut"}, 0)), in.Stream(j, "in")), view)
 	}, runner.WithOption("execution.checkpointing.interval", "1h"))
@@ -324,7 +330,9 @@ func TestSubscriberMayStartBeforeTheJob(t *testing.T) {
 }
 
 func TestSyncWaitsForAsynchronousCallsButOtherStatesDoNot(t *testing.T) {
-	in, view, gate := streamtest.NewSource[good](t), table.NewView[place, good](), jobtest.NewGate()
+	in := streamtest.NewSource[good](t)
+	view := table.NewView[place, good]()
+	gate := jobtest.NewGate()
 	defer gate.Open()
 	s := serve(t, func(j *stream.Job) {
 		serveGoods(stream.AsyncMap(in.Stream(j, "in"), "call", func(_ context.Context, g good) (good, error) {
@@ -428,7 +436,9 @@ const moveCount = 400
 // Record n moves a token from slot n-1 to slot n, through a join and a grouping. Each state therefore has one token.
 func TestViewsShowOnlyStatesOfTheirInput(t *testing.T) {
 	for _, backend := range backends {
-		moves, shelves, dir := streamtest.NewSource[int](t), streamtest.NewSource[int](t), t.TempDir()
+		moves := streamtest.NewSource[int](t)
+		shelves := streamtest.NewSource[int](t)
+		dir := t.TempDir()
 		tokens, sums := table.NewView[int, int](), table.NewView[int, int64]()
 		build := func(j *stream.Job) {
 			steps := stream.FlatMap(moves.Stream(j, "moves"), func(n int, emit func(event)) {

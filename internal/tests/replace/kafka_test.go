@@ -157,7 +157,9 @@ func (c *cluster) launch(args ...string) *process {
 		"run", "--job", string(job), "-p", "2", "--http", "off", "--output", "json",
 		"--checkpoint-dir", c.dir, "--checkpoint-interval", "100ms", "-Drestart-strategy.type=none",
 	}, args...)...)}
-	p.Env, p.Stdout, p.Stderr = []string{"XDG_RUNTIME_DIR=" + c.dir}, &p.stdout, &p.stderr
+	p.Env = []string{"XDG_RUNTIME_DIR=" + c.dir}
+	p.Stdout = &p.stdout
+	p.Stderr = &p.stderr
 	c.t.Cleanup(func() {
 		cancel()
 		_ = p.Wait() // The test has checked the exit status.

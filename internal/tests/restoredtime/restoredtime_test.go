@@ -183,7 +183,10 @@ func TestRecordsBehindADiscardedWatermarkCount(t *testing.T) {
 	for _, change := range []string{"bound", "timestamps", "added source", "removed source", "added topic", "position", "future"} {
 		t.Run(change, func(t *testing.T) {
 			f := newFixture(t, 1)
-			b, strategy, third, lateTopic := source(f.topic("b")), inOrder, change == "removed source", "b"
+			b := source(f.topic("b"))
+			strategy := inOrder
+			third := change == "removed source"
+			lateTopic := "b"
 			build := func(j *stream.Job) stream.Stream[int64] {
 				if third {
 					f.from(j, "c", f.topic("c"), inOrder)

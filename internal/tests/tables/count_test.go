@@ -46,7 +46,9 @@ func wantCounts(t *testing.T, registry *prometheus.Registry, d database) {
 func TestEachCallCountsItsRowsAcrossRestores(t *testing.T) {
 	t.Parallel()
 	for _, stored := range []bool{true, false} {
-		h, first, second := newHistory(1), jobtest.NewGate(), jobtest.NewGate()
+		h := newHistory(1)
+		first := jobtest.NewGate()
+		second := jobtest.NewGate()
 		script := slices.Concat(heldAfter(first, h.changes(h.orders, 300, 60, 9)...), heldAfter(second, h.changes(h.orders, 30, 80, 9)...))
 		build := func(j *stream.Job) {
 			orders := latest(jobtest.Script(j, "in", script...), "orders")

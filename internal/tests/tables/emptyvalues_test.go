@@ -63,7 +63,9 @@ func TestViewsOfEmptyKeysAndRowsSurviveRestores(t *testing.T) {
 	t.Parallel()
 	ids := []float64{math.Inf(-1), -1, math.Copysign(0, -1), 0, 1}
 	words := []string{"", "\x00", "\x00\x00", "\x00\x01", "a", "a\x00", "\xff"}
-	source, r, model := streamtest.NewSource[sentence](t), rand.New(rand.NewPCG(1, 1)), map[float64][]string{}
+	source := streamtest.NewSource[sentence](t)
+	r := rand.New(rand.NewPCG(1, 1))
+	model := map[float64][]string{}
 	links, lists := table.NewView[wordKey, struct{}](), table.NewView[string, []string]()
 	texts, distinct := table.NewView[wordKey, string](), table.NewView[struct{}, int64]()
 	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[sentence] {

@@ -32,10 +32,14 @@ func readTable(t *testing.T, b *kafkatest.Broker, source *kafka.TopicSource[upse
 
 func TestTableTravelsThroughKafka(t *testing.T) {
 	t.Parallel()
-	b, in, h := kafkatest.Start(t), streamtest.NewSource[item](t), newHistory(0)
+	b := kafkatest.Start(t)
+	in := streamtest.NewSource[item](t)
+	h := newHistory(0)
 	b.CreateTopic("orders", 3)
 	b.CreateTopic("logged", 3)
-	keys, values, end := codec.Int64(), codec.JSON[item](), kafka.Until(kafka.Latest())
+	keys := codec.Int64()
+	values := codec.JSON[item]()
+	end := kafka.Until(kafka.Latest())
 	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		s := in.Stream(j, "in")
 		orders := latest(s, "orders")

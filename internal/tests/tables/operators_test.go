@@ -154,7 +154,9 @@ func (*delay) OnTimer(ctx *stream.Ctx[int64, item], at time.Time) error {
 }
 
 func TestToWritesEachChangedKeyOncePerCheckpoint(t *testing.T) {
-	in, once, immediate := streamtest.NewSource[item](t), collect.NewExactlyOnce[upsert](), collect.New[upsert]()
+	in := streamtest.NewSource[item](t)
+	once := collect.NewExactlyOnce[upsert]()
+	immediate := collect.New[upsert]()
 	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		s := in.Stream(j, "in")
 		orders := latest(s, "orders")

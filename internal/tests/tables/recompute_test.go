@@ -165,8 +165,12 @@ func TestChangesFollowANewVersionAtOnce(t *testing.T) {
 
 func TestReadsAndEnrichWaitForTheNewRows(t *testing.T) {
 	t.Parallel()
-	in, probes, view := streamtest.NewSource[item](t), streamtest.NewSource[item](t), table.NewView[int64, item]()
-	factor, entered, release := int64(1), make(chan struct{}), make(chan struct{})
+	in := streamtest.NewSource[item](t)
+	probes := streamtest.NewSource[item](t)
+	view := table.NewView[int64, item]()
+	factor := int64(1)
+	entered := make(chan struct{})
+	release := make(chan struct{})
 	enter := sync.OnceFunc(func() { close(entered) })
 	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		runAs(j, factor)

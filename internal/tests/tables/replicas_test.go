@@ -148,7 +148,10 @@ func TestRealReplicasWithASlotEachRollWithoutAPause(t *testing.T) {
 
 func TestFollowersOfATopicRollWithoutAPause(t *testing.T) {
 	t.Parallel()
-	b, in, keys, values := kafkatest.Start(t), streamtest.NewSource[item](t), codec.Int64(), codec.JSON[item]()
+	b := kafkatest.Start(t)
+	in := streamtest.NewSource[item](t)
+	keys := codec.Int64()
+	values := codec.JSON[item]()
 	b.CreateTopic("orders", 2)
 	writer := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		s := in.Stream(j, "in")

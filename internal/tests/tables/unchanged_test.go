@@ -14,7 +14,10 @@ import (
 func TestDeploymentSendsNothingToASink(t *testing.T) {
 	t.Parallel()
 	onBothHosts(t, func(t *testing.T, r *rollout) {
-		records, divisor, withCopy, version := 1000, int64(100), false, []stream.Option(nil)
+		records := 1000
+		divisor := int64(100)
+		withCopy := false
+		version := []stream.Option(nil)
 		build := func(j *stream.Job) {
 			orders := table.Latest(stream.KeyBy(r.input(j, records, numbered(1000)), item.id), "orders", version...)
 			joined := table.JoinOn(orders, orders, "on", func(i item) (int64, bool) { return i.ID / 2, true }, inner)
@@ -70,7 +73,9 @@ func TestRewindSendsAllRowsToAnExactlyOnceSink(t *testing.T) {
 func TestDeploymentWithRowsThatWereSetAside(t *testing.T) {
 	t.Parallel()
 	onBothHosts(t, func(t *testing.T, r *rollout) {
-		records, divisor, limit := 600, int64(100), stream.MaxBadRecordsPerHour(10)
+		records := 600
+		divisor := int64(100)
+		limit := stream.MaxBadRecordsPerHour(10)
 		price := func(i item) item { return item{N: i.N / (i.ID % divisor)} }
 		build := func(j *stream.Job) {
 			orders := latest(r.input(j, records, numbered(1200)), "orders")

@@ -69,7 +69,9 @@ func TestValuesComeOutAsTheyWentIn(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			var mu sync.Mutex
-			r, model, changed := rand.New(rand.NewPCG(seed, 2)), map[instantKey]shaped{}, map[instantKey]string{}
+			r := rand.New(rand.NewPCG(seed, 2))
+			model := map[instantKey]shaped{}
+			changed := map[instantKey]string{}
 			source, sink := streamtest.NewSource[shaped](t), collect.New[table.Upsert[instantKey, shaped]]()
 			rowView, dayView := table.NewView[instantKey, shaped](), table.NewView[time.Time, string]()
 			backends := []stream.StateBackend{stream.Heap, stream.LSM}

@@ -102,7 +102,11 @@ func (r *rollout) wantRevenue(n int, revenue int64, sinks ...string) {
 func TestTablesKeepTheirRowsUntilANewVersion(t *testing.T) {
 	t.Parallel()
 	onBothHosts(t, func(t *testing.T, r *rollout) {
-		records, factor, source, joins, withNew := 50, int64(1), nilAsEmpty(t), nilAsEmpty(t), false
+		records := 50
+		factor := int64(1)
+		source := nilAsEmpty(t)
+		joins := nilAsEmpty(t)
+		withNew := false
 		build := func(j *stream.Job) {
 			in := r.input(j, records, numbered(53))
 			orders, whole := table.Latest(stream.KeyBy(stream.Map(in, orderOf), Order.id), "orders", source...), latest(in, "items")
@@ -192,7 +196,9 @@ INSERT INTO orders SELECT i, 100, CASE WHEN i > 900 THEN '{}'::jsonb END FROM ge
 
 func TestRealUpgradeReloadsRowsThatAreNotWhole(t *testing.T) {
 	onBothHosts(t, func(t *testing.T, r *rollout) {
-		s, stored, often := newServer(t, refunds), nilAsEmpty(t), 100*time.Millisecond
+		s := newServer(t, refunds)
+		stored := nilAsEmpty(t)
+		often := 100 * time.Millisecond
 		defer s.dropSlots()
 		var callsLeft, changes atomic.Int64
 		build := func(j *stream.Job) {

@@ -66,7 +66,9 @@ func TestGoldenSnapshotWithMarks(t *testing.T) {
 	job := func(source string, items ...jobtest.Item[rec]) func(*stream.Job) {
 		out = collect.New[string]()
 		return func(j *stream.Job) {
-			in, w, kept := jobtest.Script(j, source, items...), window.Sliding(20*ms, 10*ms), stream.AllowedLateness(time.Second)
+			in := jobtest.Script(j, source, items...)
+			w := window.Sliding(20*ms, 10*ms)
+			kept := stream.AllowedLateness(time.Second)
 			stream.To(stream.Union(aggregateFixed(in, "slices", w, kept), apply(in, "rows", w, kept)), "out", out)
 		}
 	}
@@ -224,7 +226,10 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 	m := &loweredModel{windows: map[keyedSpan]*loweredWindow{}, all: map[keyedSpan][]int64{}, expired: none}
 	var sessions sessionCheck
 	var items script
-	options, source, at, id := embedded.Options{AllowNonRestoredState: true, MaxParallelism: 2}, "", int64(0), int64(0)
+	options := embedded.Options{AllowNonRestoredState: true, MaxParallelism: 2}
+	source := ""
+	at := int64(0)
+	id := int64(0)
 	options.LSMMemory, options.LSMDir = 1000, t.TempDir() // Keys are evicted with their marks.
 	const runs = 5
 	for run := range runs {

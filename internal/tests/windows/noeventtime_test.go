@@ -179,7 +179,9 @@ func TestNoResultIsRaisedToTheHighestTime(t *testing.T) {
 // the restore.
 func TestTheWatermarkBeforeAHeldFinalOneIsSentAfterARestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		untimed, dir, done := streamtest.NewSource[rec](t), t.TempDir(), make(chan error, 1)
+		untimed := streamtest.NewSource[rec](t)
+		dir := t.TempDir()
+		done := make(chan error, 1)
 		// The final watermark of the untimed source must arrive first, or event time would never be 100.
 		gate := jobtest.NewGate()
 		for _, parallelism := range []int{1, 1, 2} {

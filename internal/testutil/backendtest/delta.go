@@ -44,7 +44,9 @@ func deltas[K comparable](t *testing.T, b Backend, o Options, key func(*rand.Ran
 			last := r.chains[len(r.chains)-1]
 			o := newRun[K](t, b, whole(), seed+100, key)
 			r.close()
-			*o.now, o.wm, o.model = last.now, last.wm, clone(last.model)
+			*o.now = last.now
+			o.wm = last.wm
+			o.model = clone(last.model)
 			o.restore(last.read(t, r.blobs, whole()), whole())
 			last.number, last.frozen = 1, nil
 			again := &deltaRun[K]{run: o, blobs: r.blobs, chains: []*chain[K]{last}, files: r.files}
@@ -111,7 +113,9 @@ func (r *deltaRun[K]) write() {
 		}
 	}
 	r.files++
-	name, whole, key := fmt.Sprint("file-", r.files), r.rng.IntN(2*groups), r.store.KeyFormat()
+	name := fmt.Sprint("file-", r.files)
+	whole := r.rng.IntN(2 * groups)
+	key := r.store.KeyFormat()
 	go func() {
 		defer close(c.done)
 		defer f.Release()

@@ -296,6 +296,16 @@ func (r *run[K]) clear(c *content) {
 	r.check(r.reduced.Clear())
 	r.check(r.sum.Clear())
 	r.panes.Expire(1 << 40)
-	c.Number, c.Text, c.Aging, c.List, c.Members, c.Reduced, c.Sum, c.Panes = nil, nil, nil, nil, nil, nil, nil, nil
-	c.Stamps, c.stampedAt, c.Recent, c.usedAt = nil, nil, nil, nil
+	c.Number = nil
+	c.Text = nil
+	c.Aging = nil
+	c.List = nil
+	c.Members = nil
+	c.Reduced = nil
+	c.Sum = nil
+	c.Panes = nil
+	c.Stamps = nil
+	c.stampedAt = nil
+	c.Recent = nil
+	c.usedAt = nil
 }

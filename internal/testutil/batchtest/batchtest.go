@@ -13,11 +13,15 @@ func Rows[T any](vals []T, times []int64) *stage.Rows {
 
 // Keyed returns a batch as it arrives through a keyed edge.
 func Keyed[K comparable, T any](vals []T, times []int64, key func(T) K) *stage.Rows {
-	b, edge, keys := Rows(vals, times), stage.NewHashEdge(key), make([]K, len(vals))
+	b := Rows(vals, times)
+	edge := stage.NewHashEdge(key)
+	keys := make([]K, len(vals))
 	for i, v := range vals {
 		keys[i] = key(v)
 	}
-	b.Layout, b.Keys, b.Hashes = edge.Layout(), erased.SliceOf(keys), edge.Hashes(b.Vals)
+	b.Layout = edge.Layout()
+	b.Keys = erased.SliceOf(keys)
+	b.Hashes = edge.Hashes(b.Vals)
 	return b
 }
 

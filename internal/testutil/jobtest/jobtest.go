@@ -66,7 +66,9 @@ func Job(t testing.TB, o embedded.Options, build func(*stream.Job)) *embedded.Jo
 		o.RuntimeMode = code.RuntimeMode
 	}
 	if o.StateBackend == "" && os.Getenv(backendVariable) == string(embedded.LSM) {
-		o.StateBackend, o.LSMMemory, o.LSMDir = embedded.LSM, cmp.Or(o.LSMMemory, 1000), t.TempDir()
+		o.StateBackend = embedded.LSM
+		o.LSMMemory = cmp.Or(o.LSMMemory, 1000)
+		o.LSMDir = t.TempDir()
 	}
 	job, err := embedded.New(g, o)
 	if err != nil {

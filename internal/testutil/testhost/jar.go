@@ -51,7 +51,10 @@ func FromJar(path string, stdout, stderr io.Writer) (Config, error) {
 		if err != nil {
 			return err
 		}
-		cmd.Stdout, cmd.Stderr, cmd.Cancel, cmd.WaitDelay = stdout, stderr, stdin.Close, exitTimeout
+		cmd.Stdout = stdout
+		cmd.Stderr = stderr
+		cmd.Cancel = stdin.Close
+		cmd.WaitDelay = exitTimeout
 		return cmd.Run()
 	}}, nil
 }

@@ -68,7 +68,9 @@ func (p *Program) check(ctx context.Context, args []string) error {
 	}
 	call := append([]string{"check", "--restore", path, "--output", f.output}, jobArgs...)
 	cmd := exec.CommandContext(ctx, program, call...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = nil, p.rawStdout, p.rawStderr
+	cmd.Stdin = nil
+	cmd.Stdout = p.rawStdout
+	cmd.Stderr = p.rawStderr
 	err = cmd.Run()
 	var exit *exec.ExitError
 	switch {
@@ -102,7 +104,9 @@ func (p *Program) binary(ctx context.Context, path string) (program string, remo
 	}
 	program = filepath.Join(dir, "job")
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", program, ".")
-	cmd.Dir, cmd.Stdout, cmd.Stderr = path, p.rawStderr, p.rawStderr
+	cmd.Dir = path
+	cmd.Stdout = p.rawStderr
+	cmd.Stderr = p.rawStderr
 	if err := cmd.Run(); err != nil {
 		remove()
 		return "", nil, fmt.Errorf("build %s: %w", path, err)

@@ -183,7 +183,10 @@ func (p *Program) runOperation(ctx context.Context, r *request, what string, kin
 	case err != nil:
 		return fmt.Errorf("%s of job %s: the result is unknown (weir checkpoints DIR lists the job's snapshots): %w", what, r.job.Name, r.job.explain(err))
 	}
-	o.Status, o.Path, o.CheckpointID, o.Published = rest.TriggerCompleted, op.Location, op.CheckpointID, op.Published
+	o.Status = rest.TriggerCompleted
+	o.Path = op.Location
+	o.CheckpointID = op.CheckpointID
+	o.Published = op.Published
 	if r.job.onFlink && op.Location != "" {
 		o.Path, o.FlinkPath = flink.WeirSavepoint(op.Location), op.Location
 	}

@@ -57,7 +57,12 @@ func (d *dir) now() int64 {
 
 func (d *dir) start(o recovery.StartOptions) {
 	d.Helper()
-	o.Job, o.Blobs, o.Now, o.Host, o.ExactlyOnceSinks, o.OpenPath = "pages", d.blobs, d.now, "host-7", true, recovery.OpenLocal
+	o.Job = "pages"
+	o.Blobs = d.blobs
+	o.Now = d.now
+	o.Host = "host-7"
+	o.ExactlyOnceSinks = true
+	o.OpenPath = recovery.OpenLocal
 	o.PID = 100 + int(d.clock/1000%10)
 	o.NewLineage = func() string {
 		d.lineages++
@@ -148,7 +153,10 @@ func weirIn(t *testing.T, runtimeDirs []string, input string, args ...string) re
 func run(t *testing.T, p Program, input string, args ...string) result {
 	t.Helper()
 	var out, errs bytes.Buffer
-	p.Stdin, p.Stdout, p.Stderr, p.Interactive = strings.NewReader(input), &out, &errs, input != ""
+	p.Stdin = strings.NewReader(input)
+	p.Stdout = &out
+	p.Stderr = &errs
+	p.Interactive = input != ""
 	p.Now = func() time.Time { return time.Now().Add(time.Minute) }
 	code := p.Run(t.Context(), args)
 	return result{code, out.String(), errs.String()}

@@ -58,7 +58,9 @@ type keyWriter struct {
 }
 
 func (k *keyWriter) begin(op *savepoint.Operator, st *savepoint.State) {
-	k.state, k.columns, k.rows = op.ID+"/"+st.Name, textColumnsOf(op, st), nil
+	k.state = op.ID + "/" + st.Name
+	k.columns = textColumnsOf(op, st)
+	k.rows = nil
 	if k.json {
 		k.columns = append([]column{{name: "state", value: func(savepoint.Entry) any { return k.state }}}, columnsOf(op, st)...)
 	}

@@ -232,7 +232,9 @@ func (p *Program) list(ctx context.Context, args []string) error {
 			fmt.Fprintf(p.Stderr, "weir: job %s does not respond: %v\n", j.Name, err)
 			continue
 		}
-		l.Checkpoints, l.LastCheckpoint, l.LastSavepoint = c.Counts, c.Latest.Completed, c.Latest.Savepoint
+		l.Checkpoints = c.Counts
+		l.LastCheckpoint = c.Latest.Completed
+		l.LastSavepoint = c.Latest.Savepoint
 		if j.onFlink && l.LastSavepoint != nil {
 			l.LastSavepoint.Path = flink.WeirSavepoint(l.LastSavepoint.Path)
 		}

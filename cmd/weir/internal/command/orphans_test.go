@@ -13,7 +13,9 @@ import (
 )
 
 func TestOrphans(t *testing.T) {
-	home, other, saved := newDir(t), newDir(t), newDir(t)
+	home := newDir(t)
+	other := newDir(t)
+	saved := newDir(t)
 	save := func(id int64, home string, completed int64) string {
 		name := fmt.Sprintf("team/savepoint-0a1b2c-%012d-weir", id)
 		m := &snapshot.Metadata{Job: "pages", Lineage: "earlier", Attempt: 1, ID: id, Kind: snapshot.Savepoint, Completed: completed, Home: home}

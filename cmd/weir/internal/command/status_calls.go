@@ -74,7 +74,11 @@ func newCallTable(r *rest.Report) *callTable {
 }
 
 func (t *callTable) addCall(prefix string, c rest.CallReport, withShares bool) {
-	name, in, out, busy, backPressured := prefix+c.Name, "-", "-", "", ""
+	name := prefix + c.Name
+	in := "-"
+	out := "-"
+	busy := ""
+	backPressured := ""
 	if slices.Contains(c.Operators, t.bottleneck) {
 		name += " *"
 	}

@@ -225,7 +225,9 @@ func watch(t *testing.T, p Program, args []string, steps []watchStep) result {
 	defer cancel()
 	steps = append(steps, watchStep{"\n", cancel})
 	var out, errs bytes.Buffer
-	p.Stdout, p.Stderr, p.Now = stepWriter{&out, &steps}, stepWriter{&errs, &steps}, func() time.Time { return noon }
+	p.Stdout = stepWriter{&out, &steps}
+	p.Stderr = stepWriter{&errs, &steps}
+	p.Now = func() time.Time { return noon }
 	r := result{code: p.Run(ctx, append([]string{"status", "--watch", "--interval", "1ms"}, args...))}
 	r.out, r.err = out.String(), errs.String()
 	r.want(t, exitDone)

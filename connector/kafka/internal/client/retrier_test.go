@@ -46,7 +46,9 @@ func TestRefusedLoginsAreFatalOnlyIfTheyLast(t *testing.T) {
 
 func TestRefusedConnectionsAreReportedOnlyIfTheyLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, start, reported := NewConfig(), time.Now(), false
+		c := NewConfig()
+		start := time.Now()
+		reported := false
 		c.logins.OnBrokerConnect(kgo.BrokerMetadata{}, 0, nil, nil)
 		r := &refusalHook{onPermanent: func(error) { reported = true }, grace: c.RefusalGrace}
 		for !reported && backoff.Sleep(t.Context(), time.Second) {

@@ -85,7 +85,9 @@ func parseBatches(p *kmsg.FetchResponseTopicPartition, from int64, readCommitted
 		if err := b.add(rest[:size], aborted); err != nil {
 			return nil, fmt.Errorf("the batch after offset %d: %w", b.end-1, err)
 		}
-		rest, b.wire, b.largest = rest[size:], b.wire+size, max(b.largest, size)
+		rest = rest[size:]
+		b.wire = b.wire + size
+		b.largest = max(b.largest, size)
 	}
 	return b, nil
 }
@@ -129,7 +131,9 @@ func (b *Batches) add(src []byte, aborted abortedTransactions) error {
 		}
 	}
 	if isAborted || isControl || next.count == 0 {
-		next.records, next.count, next.codec = nil, 0, kgo.CodecNone
+		next.records = nil
+		next.count = 0
+		next.codec = kgo.CodecNone
 	}
 	b.list, b.end = append(b.list, next), next.end
 	return nil
@@ -192,7 +196,9 @@ func (u *unpacker) unpack(b *batch) error {
 	if oversized(cap(out), len(out)) {
 		out = bytes.Clone(out)
 	}
-	b.records, b.codec, b.unpacked = out, kgo.CodecNone, true
+	b.records = out
+	b.codec = kgo.CodecNone
+	b.unpacked = true
 	largest := u.largest.Load()
 	u.largest.Store(max(int64(len(out)), largest-largest/64))
 	return nil

@@ -37,7 +37,9 @@ func appendBatch(dst []byte, b kmsg.RecordBatch, c kgo.Compressor, records ...km
 		packed, codec := c.Compress(new(bytes.Buffer), b.Records)
 		b.Records, b.Attributes = packed, b.Attributes|int16(codec)
 	}
-	b.Magic, b.NumRecords, b.Length = 2, int32(len(records)), int32(headerBytes-lengthEnd+len(b.Records))
+	b.Magic = 2
+	b.NumRecords = int32(len(records))
+	b.Length = int32(headerBytes - lengthEnd + len(b.Records))
 	return append(dst, withChecksums(b.AppendTo(nil))...)
 }
 
@@ -66,7 +68,9 @@ func someBytes(r *rand.Rand) []byte {
 // may end within a batch.
 func someResponse(r *rand.Rand) (_ *kmsg.FetchResponseTopicPartition, from int64) {
 	p := &kmsg.FetchResponseTopicPartition{Partition: 3}
-	offset, epoch, open := r.Int64N(1000), int32(0), map[int64]int64{}
+	offset := r.Int64N(1000)
+	epoch := int32(0)
+	open := map[int64]int64{}
 	from = offset + r.Int64N(12)
 	for range r.IntN(30) {
 		epoch += int32(r.IntN(10) / 9)

@@ -39,8 +39,13 @@ func (c *Chunk) empty() {
 	clear(c.Records)
 	clear(c.records)
 	clear(c.headers)
-	c.Values, c.Times, c.Ends, c.HasNil = c.Values[:0], c.Times[:0], c.Ends[:0], false
-	c.Records, c.records, c.headers = c.Records[:0], c.records[:0], c.headers[:0]
+	c.Values = c.Values[:0]
+	c.Times = c.Times[:0]
+	c.Ends = c.Ends[:0]
+	c.HasNil = false
+	c.Records = c.Records[:0]
+	c.records = c.records[:0]
+	c.headers = c.headers[:0]
 }
 
 // Limits describes a chunk.
@@ -64,7 +69,9 @@ type cursor struct {
 // Peek fills a chunk with the next records, and does not advance. b must not be done.
 func (b *Batches) Peek(c *Chunk, limits Limits) error {
 	c.empty()
-	c.after, c.Next, c.Epoch = b.at, b.from, b.list[0].epoch
+	c.after = b.at
+	c.Next = b.from
+	c.Epoch = b.list[0].epoch
 	for c.after.batch < len(b.list) && len(c.Values) < limits.Records && limits.Bytes > 0 && c.Next < limits.Stop {
 		in := &b.list[c.after.batch]
 		if in.epoch != c.Epoch {
@@ -106,7 +113,9 @@ func (b *Batches) read(c *Chunk, in *batch, limits *Limits) error {
 			break
 		}
 		size := end - at.bytes
-		at.records, at.bytes, at.least = at.records+1, end, offset+1
+		at.records = at.records + 1
+		at.bytes = end
+		at.least = offset + 1
 		if offset < b.from {
 			continue
 		}
@@ -116,7 +125,9 @@ func (b *Batches) read(c *Chunk, in *batch, limits *Limits) error {
 		if millis < 0 {
 			millis = connector.NoTimestamp
 		}
-		c.Values, c.Times, c.Ends = append(c.Values, r.value.in(src)), append(c.Times, millis), append(c.Ends, offset+1)
+		c.Values = append(c.Values, r.value.in(src))
+		c.Times = append(c.Times, millis)
+		c.Ends = append(c.Ends, offset+1)
 		c.Next, c.HasNil = offset+1, c.HasNil || r.value.length < 0
 		limits.Bytes -= size
 	}
@@ -147,7 +158,9 @@ func (b *Batches) Discard(c *Chunk, n int) int64 {
 	for i := range c.after.batch {
 		b.unpacker.release(&b.list[i])
 	}
-	b.list, b.at, b.from = b.list[c.after.batch:], c.after, c.Next
+	b.list = b.list[c.after.batch:]
+	b.at = c.after
+	b.from = c.Next
 	b.at.batch = 0
 	c.empty()
 	return c.Next

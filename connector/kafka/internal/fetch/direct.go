@@ -264,7 +264,10 @@ func (d *Direct) newRequest(leader int32, parts []*directPartition, perBroker, p
 		fetch: kmsg.NewPtrFetchRequest(), from: make(map[partition]int64, len(parts)), topicIDs: map[string][16]byte{},
 	}
 	f := req.fetch
-	f.MaxWaitMillis, f.MinBytes, f.MaxBytes, f.SessionEpoch = int32(d.maxWait.Milliseconds()), int32(d.limiter.minBytes), perBroker, -1
+	f.MaxWaitMillis = int32(d.maxWait.Milliseconds())
+	f.MinBytes = int32(d.limiter.minBytes)
+	f.MaxBytes = perBroker
+	f.SessionEpoch = -1
 	if d.readCommitted {
 		f.IsolationLevel = 1
 	}
@@ -274,7 +277,10 @@ func (d *Direct) newRequest(leader int32, parts []*directPartition, perBroker, p
 			req.topicIDs[p.Topic] = p.TopicID
 		}
 		part, topic := kmsg.NewFetchRequestTopicPartition(), &f.Topics[len(f.Topics)-1]
-		part.Partition, part.CurrentLeaderEpoch, part.FetchOffset, part.PartitionMaxBytes = p.Partition, p.leaderEpoch, p.Next, perPartition
+		part.Partition = p.Partition
+		part.CurrentLeaderEpoch = p.leaderEpoch
+		part.FetchOffset = p.Next
+		part.PartitionMaxBytes = perPartition
 		topic.Partitions, req.from[partition{p.Topic, p.Partition}] = append(topic.Partitions, part), p.Next
 		if !p.verified {
 			req.unverified, p.verified = append(req.unverified, *p), true // Otherwise the request fails.

@@ -76,7 +76,9 @@ func (r *request) parseAll(resp *kmsg.FetchResponse) ([]*Batches, error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s[%d]: %w", t.Topic, p.Partition, err)
 			}
-			all, hasBytes, advanced = append(all, b), hasBytes || len(p.RecordBatches) > 0, advanced || !b.Done()
+			all = append(all, b)
+			hasBytes = hasBytes || len(p.RecordBatches) > 0
+			advanced = advanced || !b.Done()
 		}
 	}
 	if hasBytes && !advanced {

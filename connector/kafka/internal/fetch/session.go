@@ -26,7 +26,9 @@ func (s *session) join(r *request) {
 		s.forgetOthers(r)
 	}
 	// The epoch stays 0 unless a response shows that the broker has received the request.
-	s.epoch, s.offsets, s.topicIDs = 0, r.from, r.topicIDs
+	s.epoch = 0
+	s.offsets = r.from
+	s.topicIDs = r.topicIDs
 }
 
 func (s *session) omitUnchanged(f *kmsg.FetchRequest) {

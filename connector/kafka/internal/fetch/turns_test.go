@@ -7,7 +7,9 @@ import (
 
 func TestEveryBrokerGetsATurn(t *testing.T) {
 	const brokers, room, unreachable = 10, 3, 4
-	turns, now, served := NewTurns(), time.Unix(1, 0), map[int32]int{}
+	turns := NewTurns()
+	now := time.Unix(1, 0)
+	served := map[int32]int{}
 	for turn := range 100 {
 		free := room
 		for b := range int32(brokers) { // The brokers always answer in this order.

@@ -80,7 +80,9 @@ func (d *Dialer) connect(ctx context.Context, config *pgx.ConnConfig) (_ *Connec
 	if primary := d.primary.Load(); primary != nil {
 		TryFirst(config, *primary)
 	}
-	lookUp, dial, hostOf := config.LookupFunc, config.DialFunc, map[string]string{}
+	lookUp := config.LookupFunc
+	dial := config.DialFunc
+	hostOf := map[string]string{}
 	config.LookupFunc = func(ctx context.Context, host string) ([]string, error) {
 		addresses, err := lookUp(ctx, host)
 		for _, a := range addresses {
@@ -138,7 +140,10 @@ func servers(c *pgx.ConnConfig) []*pgconn.FallbackConfig {
 }
 
 func setServers(c *pgx.ConnConfig, all []*pgconn.FallbackConfig) {
-	c.Host, c.Port, c.TLSConfig, c.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
+	c.Host = all[0].Host
+	c.Port = all[0].Port
+	c.TLSConfig = all[0].TLSConfig
+	c.Fallbacks = all[1:]
 }
 
 // TryFirst moves the server with an address to the front of the servers in c.

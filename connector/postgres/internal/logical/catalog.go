@@ -103,7 +103,10 @@ func (d *describedTable) describeColumns(ctx context.Context, conn *client.Conne
 	rows, _ := conn.Query(ctx, sourceColumnsQuery, d.OID, names, bases)
 	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Type, &c.NameVersion, &c.Labels, &generated, &virtual, &readable}, func() error {
 		f := d.decoder.fields[len(d.schema.Columns)]
-		c.Field, c.Name, c.Members, c.Conversions = f.name, f.column.Name, f.members(), f.conversions()
+		c.Field = f.name
+		c.Name = f.column.Name
+		c.Members = f.members()
+		c.Conversions = f.conversions()
 		d.schema.Columns = append(d.schema.Columns, c)
 		switch {
 		case virtual || generated && serverVersion(conn) < generatedColumnsVersion:

@@ -64,7 +64,9 @@ type logServer interface {
 // mark allows a checkpoint after the records so far, at d.at.
 func (d *logDecoder) mark() {
 	d.batch.ends, d.positions = append(d.batch.ends, len(d.batch.records)), append(d.positions, d.at)
-	d.markedBytes, d.openBytes, d.heldBytes = d.markedBytes+d.heldBytes+d.openBytes, 0, 0
+	d.markedBytes = d.markedBytes + d.heldBytes + d.openBytes
+	d.openBytes = 0
+	d.heldBytes = 0
 }
 
 // markIfExact is mark between transactions. While a query's rows are ahead of the log, the tables have a
@@ -159,7 +161,9 @@ func (d *logDecoder) decode(message []byte) error {
 			d.at = logPosition{LSN: in.lsn(), Loaded: d.at.Loaded, Last: d.commit, Ahead: d.at.Ahead}
 			d.markIfExact()
 		}
-		d.commit, d.changes, d.repeating = commitStamp{}, 0, false
+		d.commit = commitStamp{}
+		d.changes = 0
+		d.repeating = false
 	case pglogrepl.MessageTypeRelation:
 		return d.decodeRelation(in)
 	case pglogrepl.MessageTypeInsert, pglogrepl.MessageTypeUpdate, pglogrepl.MessageTypeDelete, pglogrepl.MessageTypeTruncate:

@@ -276,7 +276,9 @@ func (e *enumerator) assign() error {
 		if err := e.ctx.Assign(subtask, e.ranges[0]); err != nil {
 			return err
 		}
-		e.ranges, e.reading[subtask], e.unordered = e.ranges[1:], true, e.unordered || subtask != logSubtask
+		e.ranges = e.ranges[1:]
+		e.reading[subtask] = true
+		e.unordered = e.unordered || subtask != logSubtask
 	}
 	if e.log == nil || !e.rangesDone() || e.unordered {
 		return nil

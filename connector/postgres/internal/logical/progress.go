@@ -24,7 +24,9 @@ func (o *origin) generationOf(table string) uint32 {
 // partitions cannot prevent its end.
 func (o *origin) recordFinding(table string, f finding) {
 	o.update(table, func(p *tableProgress) {
-		p.Due, p.Awaited, p.findings = true, p.Awaited || f.awaited, p.findings+1
+		p.Due = true
+		p.Awaited = p.Awaited || f.awaited
+		p.findings = p.findings + 1
 		if f.restarts {
 			p.Reading, p.After = false, nil
 		}

@@ -129,7 +129,9 @@ func (s *rangeScan) readPage(ctx context.Context) (*fetched, error) {
 	}
 	page := &fetched{records: make([]Record, 0, s.rows), ends: make([]int, 0, s.rows)}
 	// keys has the key of each row, with a NUL after each column. No text of the server contains a NUL.
-	keys, offsets, size := make([]byte, 0, 8*s.rows), make([]int, 1, s.rows+1), 0
+	keys := make([]byte, 0, 8*s.rows)
+	offsets := make([]int, 1, s.rows+1)
+	size := 0
 	sql, parameters := s.query()
 	result := s.conn.PgConn().ExecParams(ctx, sql, parameters, nil, nil, nil)
 	for size < maxPageBytes && result.NextRow() {

@@ -169,7 +169,9 @@ func (s *logStream) stepReload(ctx context.Context) error {
 		// After a later finding, the log may have invalid changes after this position.
 		d.origin.update(r.table, func(p *tableProgress) {
 			if !p.Reading {
-				p.Generation, p.Reading, p.Due = 1+rand.Uint32N(1<<32-1), true, p.findings != r.findings
+				p.Generation = 1 + rand.Uint32N(1<<32-1)
+				p.Reading = true
+				p.Due = p.findings != r.findings
 			}
 		})
 		r.began, d.version = time.Now(), d.version+1
@@ -197,7 +199,9 @@ func (s *logStream) stepReload(ctx context.Context) error {
 }
 
 func (s *logStream) reloadPage(ctx context.Context) error {
-	d, r, queries := &s.decoder, s.reload, &s.reader.conn
+	d := &s.decoder
+	r := s.reload
+	queries := &s.reader.conn
 	seen, err := s.awaitVisible(ctx, r.emitted)
 	if err != nil {
 		return err

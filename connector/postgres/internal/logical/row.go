@@ -30,7 +30,9 @@ func (s *editSlab[K, V]) next(kind tables.EditKind, generation uint32) (any, uns
 		s.free = make([]tables.Edit[K, V], 32)
 	}
 	e := &s.free[0]
-	s.free, e.Kind, e.Generation = s.free[1:], kind, generation
+	s.free = s.free[1:]
+	e.Kind = kind
+	e.Generation = generation
 	return e, unsafe.Pointer(e)
 }
 

@@ -44,7 +44,9 @@ type setup struct {
 
 // run returns the splits of the snapshot and of the log.
 func (s *setup) run(ctx context.Context, report *connector.Retry) (splits []Split, err error) {
-	s.origin.Generation, s.origin.ServerStart, s.origin.Progress = rand.Uint32(), "", nil
+	s.origin.Generation = rand.Uint32()
+	s.origin.ServerStart = ""
+	s.origin.Progress = nil
 	claim := func(ctx context.Context) (err error) {
 		if s.claimSlot != nil {
 			s.replaces, err = s.claimSlot(ctx, report)

@@ -154,7 +154,10 @@ func (b Builder) Repeat(method string, least, most int) Builder {
 		case least > most:
 			return errors.New("the lower bound is above the upper bound")
 		}
-		s.Repeated, s.Min, s.Max, s.Optional = true, max(least, 1), most, s.Optional || least == 0
+		s.Repeated = true
+		s.Min = max(least, 1)
+		s.Max = most
+		s.Optional = s.Optional || least == 0
 		return nil
 	})
 }

@@ -19,7 +19,9 @@ type effect struct {
 // result invalid, and no further condition is evaluated.
 func (m *Matcher) decide(p *Partial, earlier Chain) (e effect) {
 	step := int(p.Step)
-	s, after, own := &m.program.Steps[step], &m.program.after[step], uint64(1)<<step
+	s := &m.program.Steps[step]
+	after := &m.program.after[step]
+	own := uint64(1) << step
 	if !p.Ended && m.ends(step, earlier) {
 		p.Ended, p.Waiting = true, p.Waiting&^own
 	}

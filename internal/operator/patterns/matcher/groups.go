@@ -50,12 +50,16 @@ func (m *Matcher) advanceGroup(g *Group) bool {
 	case undecided || e.completes || !e.survives:
 		return false
 	case e.captures == 0 && e.waiting != 0 && (!g.Running || e.waiting&own != 0):
-		g.Waiting, g.Adjacent, g.Ended = e.waiting, false, p.Ended
+		g.Waiting = e.waiting
+		g.Adjacent = false
+		g.Ended = p.Ended
 		return true
 	case e.captures == own && e.waiting == 0 && g.Running && !after.endsAtOnce() &&
 		int(g.Count)+1 < m.program.Steps[step].Max && m.link(step, g.Tail, g.Count):
 		g.Waiting, g.Adjacent = own|after.steps, after.notNext != 0
-		g.Tail, g.Count, g.NextNumber = m.record, g.Count+1, m.numbers
+		g.Tail = m.record
+		g.Count = g.Count + 1
+		g.NextNumber = m.numbers
 		m.numbers += int32(g.Len)
 		return true
 	}

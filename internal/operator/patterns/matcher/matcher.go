@@ -187,7 +187,11 @@ func (m *Matcher) Finish() {
 
 // Accept matches the next record of the key. The index of its id must fit an int32.
 func (m *Matcher) Accept(id RecordID) {
-	m.record, m.numbers, m.uses, m.is, m.until = id, 0, 0, results{}, results{}
+	m.record = id
+	m.numbers = 0
+	m.uses = 0
+	m.is = results{}
+	m.until = results{}
 	if len(m.Groups) > 0 {
 		m.offerToGroups()
 	}

@@ -16,7 +16,9 @@ func (a *Member) before(b *Member) bool {
 func (m *Matcher) push(g *Group, v Member) {
 	i := g.Len
 	v.Seq = g.Added
-	g.Len, g.Added, g.Count = g.Len+1, g.Added+1, max(g.Count, v.Count)
+	g.Len = g.Len + 1
+	g.Added = g.Added + 1
+	g.Count = max(g.Count, v.Count)
 	g.Heap = g.Heap || i > 0 && !m.host.Member(g.slot(i-1)).First.before(v.First)
 	for ; g.Heap && i > 0; i = (i - 1) / 2 {
 		parent := m.host.Member(g.slot((i - 1) / 2))

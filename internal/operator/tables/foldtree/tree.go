@@ -79,7 +79,10 @@ func (u *Updater) Update(root *Root, changed [][]byte) (acc []byte, ok bool, err
 	for height := 0; height < len(u.open) && !ok; height++ {
 		higher := slices.ContainsFunc(u.open[height+1:], func(level []child) bool { return len(level) > 0 })
 		if level := u.open[height]; len(level) == 1 && !higher {
-			root.ID, root.Height, acc, ok = level[0].id, int64(height), level[0].acc, true
+			root.ID = level[0].id
+			root.Height = int64(height)
+			acc = level[0].acc
+			ok = true
 		} else if err := u.closeAll(height); err != nil {
 			return nil, false, err
 		}

@@ -36,7 +36,9 @@ func (m nodeMap) Remove(id int64) error              { delete(m, id); return nil
 
 func TestUpdatesEqualAFoldOfAllRows(t *testing.T) {
 	for seed := range uint64(6) {
-		r, rows, nodes := rand.New(rand.NewPCG(seed, 0)), sortedKeys{}, nodeMap{}
+		r := rand.New(rand.NewPCG(seed, 0))
+		rows := sortedKeys{}
+		nodes := nodeMap{}
 		u := Updater{Rows: &rows, Nodes: nodes}
 		var root Root
 		var highest int64

@@ -48,7 +48,9 @@ func (c *chain) extend(a *memory.Arena, n int, tight bool) ([]byte, error) {
 		c.last, c.room = bytesRef{h, uint32(linkSize)}, uint32(a.Cap(h)-linkSize)
 	}
 	to := unsafe.Add(a.At(c.last.block), c.last.len)
-	c.last.len, c.room, c.bytes = c.last.len+uint32(n), c.room-uint32(n), c.bytes+uint32(n)
+	c.last.len = c.last.len + uint32(n)
+	c.room = c.room - uint32(n)
+	c.bytes = c.bytes + uint32(n)
 	return unsafe.Slice((*byte)(to), n), nil
 }
 

@@ -22,7 +22,9 @@ func newCounted(e *Engine) counted {
 }
 
 func (c counted) add(in Input, _, ts, _ int64) (Outcome, error) {
-	t, row, position := c.Rows, c.Rows.len()-1, int64(0)
+	t := c.Rows
+	row := c.Rows.len() - 1
+	position := int64(0)
 	if row >= 0 {
 		position = t.span(row).End
 	} else if c.spec.Partial {

@@ -148,7 +148,9 @@ func (e *Engine) Domains() []entry.Domain { return e.domains }
 // Bind connects the engine to its operator. watermark points to the operator's event time. restored
 // is true if the operator starts from a snapshot.
 func (e *Engine) Bind(host Host, contents Contents, watermark *int64, restored bool) {
-	e.host, e.contents, e.watermark = host, contents, watermark
+	e.host = host
+	e.contents = contents
+	e.watermark = watermark
 	if restored && e.spec.EventTime() && e.config.Trigger == nil {
 		e.marks = &Marks{Timers: host, Cursor: e.Rows.cur}
 	}

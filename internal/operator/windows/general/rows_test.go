@@ -37,7 +37,9 @@ func TestManyRowsUnderSnapshots(t *testing.T) {
 	}
 	var want []row
 	freeze := func() (thaw func()) {
-		frozen, view, stored := slices.Clone(words), a.Freeze(), binary.AppendUvarint(nil, uint64(len(want)))
+		frozen := slices.Clone(words)
+		view := a.Freeze()
+		stored := binary.AppendUvarint(nil, uint64(len(want)))
 		for _, w := range want {
 			stored, _ = binary.Append(stored, binary.LittleEndian, []int64{w.start, w.start + 1})
 			stored = snapshot.AppendItem(stored, 0, w.acc)

@@ -162,7 +162,9 @@ func (p *partials) serves(r *run, i int, span window.Span) bool {
 func (p *partials) parts(h *memory.Handle, r *run, i int, span window.Span) (parts [3]bytesRef, err error) {
 	if span != p.span {
 		first, _ := p.chunkOf(span.Start)
-		p.span, p.middle.Start, p.horizon = span, first+p.width, max(p.horizon, span.End)
+		p.span = span
+		p.middle.Start = first + p.width
+		p.horizon = max(p.horizon, span.End)
 		p.middle.End, p.backSlot = p.chunkOf(span.End)
 	}
 	if *h == 0 {

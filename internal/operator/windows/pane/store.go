@@ -117,7 +117,9 @@ func New(c Config) (*Store, error) {
 		s.layout, s.size = l, startSize+(t.Size()+7)&^7
 	}
 	if s.flat {
-		s.acc, s.other, s.merged = unsafe.Pointer(&s.flats[0]), unsafe.Pointer(&s.flats[1]), unsafe.Pointer(&s.flats[2])
+		s.acc = unsafe.Pointer(&s.flats[0])
+		s.other = unsafe.Pointer(&s.flats[1])
+		s.merged = unsafe.Pointer(&s.flats[2])
 	} else {
 		const padding = 128 // It keeps the values out of the cache lines of other subtasks.
 		s.acc = unsafe.Add(unsafe.Pointer(&make([]uint64, (3*s.size+2*padding)/8)[0]), padding)
