@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/lsm"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -26,34 +25,29 @@ type keyedRestore struct {
 	operator string
 	subtask  int
 	// disk is nil with the heap backend.
-	disk *lsm.Disk
+	disk disk
 }
 
 // openTier opens the LSM tier and completes the options of the store above it.
 func (k *keyedRestore) openTier(o *heap.Options) error {
-	name := fmt.Sprintf("%s-%d", k.operator, k.subtask)
-	o.Share = k.disk.Share()
-	o.AlwaysFlush = true
-	o.Incremental = true
 	stored, err := k.from.reusableDatabases(k.operator, o)
 	if err != nil {
 		return k.from.explain(err)
 	}
-	if len(stored) == 0 {
-		o.Tier, err = k.disk.Tier(name)
+	err = k.disk.addTier(k.ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o)
+	if len(stored) == 0 { // The snapshot has no part in the error.
 		return err
 	}
-	t, err := k.disk.Reopen(k.ctx, name, o.Range, stored)
-	if err != nil {
-		return k.from.explain(err)
-	}
-	o.Tier, o.Filled, o.Stored = t, true, t.Stored()
-	return nil
+	return k.from.explain(err)
 }
 
 // read passes the stored state of groups to a loader.
 func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
-	return k.from.explain(k.disk.Stream(k.ctx, func() error { return k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to) }))
+	read := func() error { return k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to) }
+	if k.disk == nil {
+		return k.from.explain(read())
+	}
+	return k.from.explain(k.disk.Stream(k.ctx, read))
 }
 
 // readKeyed passes the state of an operator in groups to a loader. It skips dropped states.

@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
-	"github.com/weirstream/weir/internal/state/lsm"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -78,7 +77,7 @@ type Worker struct {
 	alignment alignment.Groups
 	gates     gates
 	// disk is nil if all state is in memory.
-	disk *lsm.Disk
+	disk disk
 
 	mu    sync.Mutex
 	files map[stage.TaskID]*taskFiles
@@ -121,31 +120,6 @@ func (w *Worker) filesOf(id stage.TaskID) *taskFiles {
 		w.files[id] = &taskFiles{uploads: snapshot.NewUploads(writer, w.cfg.SharedFiles)}
 	}
 	return w.files[id]
-}
-
-// openDisk opens the local disk if the job has keyed state and uses the lsm backend.
-func (w *Worker) openDisk() (err error) {
-	if w.cfg.LSM == nil {
-		return nil
-	}
-	stores := 0
-	for _, s := range w.cfg.Plan.Stages {
-		for _, n := range s.Nodes {
-			switch {
-			case n.Keyed && w.cfg.Slot:
-				stores++
-			case n.Served: // It also has its sorted rows.
-				stores += 2 * s.Parallelism
-			case n.Keyed:
-				stores += s.Parallelism
-			}
-		}
-	}
-	if stores == 0 {
-		return nil
-	}
-	w.disk, err = lsm.Open(lsm.Options{Dir: w.cfg.LSM.Dir, Memory: w.cfg.LSM.Memory, Stores: stores, Incremental: true, Logger: w.cfg.Logger})
-	return err
 }
 
 // Close removes the state on the local disk, and logs a failure to do so. All subtasks

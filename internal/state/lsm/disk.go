@@ -197,11 +197,8 @@ func maybeAbandoned(e os.DirEntry) bool {
 func (d *Disk) Dir() string { return d.dir }
 
 // Stream calls fn, which reads or writes a snapshot. It first waits until the memory has room for the buffers
-// of another stream. d may be nil.
+// of another stream.
 func (d *Disk) Stream(ctx context.Context, fn func() error) error {
-	if d == nil {
-		return fn()
-	}
 	select {
 	case d.streams <- struct{}{}:
 	case <-ctx.Done():

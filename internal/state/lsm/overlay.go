@@ -109,7 +109,7 @@ type overlay struct {
 // overlayRow is a row of an overlay. An empty row is a tombstone.
 type overlayRow struct{ key, row []byte }
 
-func (s *Stored) openOverlay(ctx context.Context) (*overlay, error) {
+func openStoredOverlay(ctx context.Context, s *Stored) (*overlay, error) {
 	if s.Overlay == nil {
 		return &overlay{}, nil
 	}

@@ -68,7 +68,7 @@ func (m *modelled) checkpoint() *Stored { return m.store(m.Freeze(), m.model) }
 
 // overlaidRows counts the rows of the overlay.
 func (m *modelled) overlaidRows(s *Stored) (n int) {
-	o, err := s.openOverlay(m.t.Context())
+	o, err := openStoredOverlay(m.t.Context(), s)
 	m.check(err)
 	for g := range s.Groups.Len() {
 		rows, err := o.rows(g)

@@ -89,7 +89,7 @@ func (t *Tier) cut(ctx context.Context, groups, there keygroup.Range) error {
 
 // loadOverlay bulk-loads the rows of groups from the overlay of s.
 func (t *Tier) loadOverlay(ctx context.Context, groups keygroup.Range, s *Stored) error {
-	over, err := s.openOverlay(ctx)
+	over, err := openStoredOverlay(ctx, s)
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,8 @@ import (
 )
 
 // Stored describes a database in a native snapshot.
+//
+// Its fields and methods mention no database of Pebble, so that its users do not compile Pebble's generic code.
 type Stored struct {
 	Blobs storage.Blobs
 	// Dir is the directory of the snapshot.
@@ -80,7 +82,7 @@ func isTable(local string) bool { return strings.HasSuffix(local, tableSuffix) }
 
 // checkKnown verifies that the manifest of the opened database lists every stored table. Pebble
 // reads a truncated manifest as a valid earlier version, so it would not notice the loss.
-func (s *Stored) checkKnown(db *pebble.DB) error {
+func checkKnown(s *Stored, db *pebble.DB) error {
 	levels, err := db.SSTables()
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ const viewFiles = 16
 // OpenSnapshot opens a stored database for reading. Every block is verified when it is read; a
 // corrupt block causes an error that wraps snapshot.ErrChecksum. The caller must close the View.
 func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
-	over, err := s.openOverlay(ctx)
+	over, err := openStoredOverlay(ctx, s)
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 	if err != nil {
 		return nil, s.wrapCorruption(err)
 	}
-	if err := s.checkKnown(db); err != nil {
+	if err := checkKnown(s, db); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return &View{s, db, over}, nil
