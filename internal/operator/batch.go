@@ -11,9 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
+// To bind a record is to find or create the entry of its key. Many records are bound together, so that their cache
+// misses overlap.
+//
 // If the store is much larger than the CPU cache, a batch is bound in chunks of chunkRecords. While
 // the operator works on one chunk, Tick prefetches the entries of the next chunk and the arena blocks
-// of the next records, prefetchRecords at a time.
+// of the next records, prefetchRecords at a time. For example, the entries of the records 64 to 127 are prefetched
+// during the records 0 to 63, and Tick(64) binds them.
 const (
 	chunkRecords    = 64
 	prefetchRecords = heap.PrefetchStep // a divisor of chunkRecords
@@ -60,7 +64,8 @@ func (k *Keyed) BeginBatch(rows *stage.Rows, times []int64) error {
 // Count is the part of BeginBatch that accounts for the records.
 func (k *Keyed) Count(rows *stage.Rows, times []int64) {
 	k.CountIn(rows.Keys.Len)
-	if latest := k.Observe(times); k.eventTimers && k.guard != nil {
+	latest := k.Observe(times)
+	if k.eventTimers && k.guard != nil {
 		k.guard.latest = max(k.guard.latest, latest)
 	}
 }
@@ -158,8 +163,8 @@ func (k *Keyed) bindChunk(first int) {
 }
 
 // Tick must be called for every record of a batch, in order, and before Seek(i). It makes the record
-// the current one for failures, looks up further entries, and keeps the clock of the TTL current during a slow batch. Tick and Seek are separate
-// so that both are inlined.
+// the current one for failures, looks up further entries, and keeps the clock of the TTL current during a slow
+// batch. Tick and Seek are separate so that both are inlined.
 func (k *Keyed) Tick(i int) {
 	k.Context.Current.Index = i
 	if i == k.batch.nextTick {

@@ -21,6 +21,18 @@
 //  3. A receiver in Base.In for each input. Keyed.Loop makes one. A hot loop calls BeginBatch, then Tick and
 //     Seek for each record, and then EndBatch itself, so that the compiler can inline these calls.
 //
+// Such a hot loop has this shape:
+//
+//	if err := k.BeginBatch(rows, rows.Times); err != nil {
+//		return err
+//	}
+//	for i := range rows.Len() {
+//		k.Tick(i) // It may look up further entries, which can move the earlier ones.
+//		k.Seek(i) // The state handles now refer to the key of record i.
+//		...
+//	}
+//	k.EndBatch()
+//
 // Base.Fail names the current record. Where the operator can continue after a failure of user code, it
 // calls that code through stage.Context.Try, which may divert the record. Elsewhere it declares a check
 // in graph.Failures.

@@ -38,7 +38,7 @@ type Keyed struct {
 
 	keys   *KeyType
 	states States
-	// store is main, except while the operator works on one of tables.
+	// store is main, except while the operator works on one of sideStores.
 	store, main *store
 	sideStores  []*SideStore
 
@@ -89,7 +89,7 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	}
 	k.tick, k.Cursor.Diverts = k.tickAt, c.Diverts()
 	k.Cursor.Arena.OnFailure(k.abort)
-	if !k.Windowed {
+	if !k.Windowed { // A timer of the user may set the next one without end.
 		k.guard = &timerGuard{limit: k.TimerLimit, keys: k.Len, latest: math.MinInt64}
 	}
 	return k.restoreWatermark()
@@ -104,6 +104,7 @@ func (k *Keyed) abort(err error) {
 	k.batch.nextTick = k.Context.Current.Index + 1
 }
 
+// requireIntact repeats the panic of abort, because an entry may be half written.
 func (k *Keyed) requireIntact() {
 	if k.broken != nil {
 		panic(k.broken)

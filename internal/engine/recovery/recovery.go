@@ -244,6 +244,9 @@ func (s *starter) run(ctx context.Context) (a *Attempt, err error) {
 }
 
 // begin checks the ledger, claims the job and scans its directory.
+//
+// The claim must precede the scan. An earlier attempt may still be running, and it reads the ledger after it has stored
+// a checkpoint and before it commits. Either it sees the claim and commits nothing, or the scan sees its checkpoint.
 func (s *starter) begin(ctx context.Context) (err error) {
 	killpoint.Reach("start.begin")
 	if err := s.ledger.load(ctx); err != nil {
@@ -279,6 +282,9 @@ func (s *starter) begin(ctx context.Context) (err error) {
 }
 
 // end chooses and loads the snapshot to restore, and appends the restored record.
+//
+// That record consumes the user's request and supersedes all other snapshots, so each check that may refuse the snapshot
+// comes first. A refused start then leaves the job where it was.
 func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	from, err := s.choose(ctx)
 	if err != nil {
@@ -344,6 +350,7 @@ func (s *starter) newClaim(h *history) (Record, error) {
 	}
 	h.without = s.Without
 	_, moved := h.moved(r.Storage)
+	// Sinks name their transactions after the lineage. A copy of a directory must not abort those of the original.
 	if r.Lineage == "" || moved || s.req.Fresh && h.appliedBy(s.req, nil) == 0 {
 		r.Lineage = s.NewLineage()
 	}
@@ -358,7 +365,8 @@ func (o *StartOptions) madeClaim(c Record) bool {
 	return c.Process == o.Process && (o.Process != "" || c.Host == o.Host && c.PID == o.PID)
 }
 
-// choose selects the snapshot to restore and loads it.
+// choose selects the snapshot to restore and loads it. A request applies only once. For example, a supervisor repeats
+// "run --fresh" after a crash, and the job must then resume instead of publishing all its output again.
 func (s *starter) choose(ctx context.Context) (origin, error) {
 	if s.req == (RestoreRequest{}) {
 		return s.resume(ctx)
@@ -374,7 +382,8 @@ func (s *starter) choose(ctx context.Context) (origin, error) {
 }
 
 // resume loads the newest live candidate. It falls back to an older candidate only if the job has
-// no exactly-once sinks, and loses no acknowledged records.
+// no exactly-once sinks, and loses no acknowledged records. Such sinks may have committed the output of the newer
+// candidate, which the older one would produce again.
 func (s *starter) resume(ctx context.Context) (origin, error) {
 	if err := s.view.ended(); err != nil {
 		return origin{}, err
@@ -496,7 +505,8 @@ func (s *starter) preferLocalCopy(ctx context.Context, from origin) (origin, err
 	return from, s.verify(ctx, from)
 }
 
-// nextID returns an id larger than all ids in the directory and in the ledger.
+// nextID returns an id larger than all ids in the directory and in the ledger. An id is not used twice even if its
+// snapshot is unfinished or deleted, because sinks may still have transactions or files of it.
 func (s *starter) nextID() int64 {
 	largest := s.view.largestID()
 	for id := range s.dirs {

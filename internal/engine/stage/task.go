@@ -66,23 +66,42 @@ type TaskConfig struct {
 
 // Task runs a stage's operators in one subtask, on the goroutine that calls Run. Any goroutine may
 // call the Post methods.
+//
+// Three flags give the phase of a task. No other combination lasts from one step to the next:
+//
+//	advancing  closing  done
+//	false      false    false  The task reads its input.
+//	true       false    false  It fires the timers up to target, and reads only to let a barrier pass.
+//	true       true     false  The input has ended or is drained, and the last timers fire.
+//	false      true     true   All output is sent. The task remains for barriers and notifications.
+//
+// The flag stopped can be set in any phase, and is never cleared. It suspends the source and the timers, because no
+// snapshot would hold what follows the barrier of a stop.
 type Task struct {
 	TaskConfig
-	mail      mailbox
-	deferred  []message // taken from mail but not handled yet
-	source    Source
-	heads     []*Receiver // the receiver of each input
+	mail mailbox
+	// deferred holds the messages that were taken from mail and must wait; see handleMessages.
+	deferred []message
+	// source is nil if the task has inputs.
+	source Source
+
+	// These slices have an element for each input. An input is blocked while the task waits for the others to deliver
+	// the same barrier or the end of the same epoch.
+	heads     []*Receiver
 	blocked   []bool
 	ended     []bool
-	kept      []keptElement // by input: see readAhead
-	rejoiners []rejoiner    // by input
-	combiner  *splittime.Combiner
-	align     *aligner
-	aligning  int64
-	epoch     epochEnd
-	expected  []expectedBarrier
-	next      int // input polled next
-	pacer     *Pacer
+	kept      []keptElement // See readAhead.
+	rejoiners []rejoiner
+
+	combiner *splittime.Combiner
+	align    *aligner
+	// aligning is the id of the barrier for which inputs are blocked, or 0.
+	aligning int64
+	epoch    epochEnd
+	expected []expectedBarrier
+	// next is the input that is polled next. The inputs take turns, so that a busy one cannot starve the others.
+	next  int
+	pacer *Pacer
 	// interruptible is the first operator, or nil if it does not implement the interface.
 	interruptible Interruptible
 	// endAware is the first operator, or nil if it does not implement the interface. finalPending is
@@ -101,25 +120,30 @@ type Task struct {
 	// firingSince is when processing-time timers began to take every step; zero if they do not.
 	firingSince time.Time
 
-	wm        int64 // the newest watermark
-	idle      bool
-	idleNext  bool // idle once the advance is done
-	advancing bool
-	target    int64 // the watermark of the advance, at most wm
-	again     bool  // another advance, to wm, follows
-	at        int   // the index of the operator that the advance has reached
-	closing   bool
-	done      bool // input ended and processed
-	stopped   bool // a stop barrier has passed
+	// wm is the newest watermark of the input. The operators may not have reached it yet.
+	wm int64
+	// idle is the status that the outputs have been sent, and idleNext is the status after the current advance. The
+	// results of an advance must precede the idle status, or consumers could move past them.
+	idle, idleNext bool
+	// While advancing is true, the operators before the index at have reached the watermark target. again is true if
+	// another advance, to wm, follows. For example, if the watermarks 20 and 30 arrive during an advance to 10, target
+	// stays 10, wm becomes 30, and the outputs get 10 and then 30.
+	advancing, again bool
+	target           int64
+	at               int
 
-	start         time.Time
-	last          time.Time
-	lastFlush     time.Time
-	lastWatermark time.Time
-	held          bool // back-pressured since the last source watermark
-	lastWork      time.Time
-	streak        bool // no wait since lastWork
-	timer         *time.Timer
+	closing, done, stopped bool
+
+	// start is when the task was opened. last is the time up to which Utilization has counted.
+	start, last              time.Time
+	lastFlush, lastWatermark time.Time
+	// held is true if back-pressure has stopped the source since its last watermark. Such time must not make a split idle.
+	held bool
+	// lastWork is when the last step that did work began. streak is true if the task has not waited since.
+	lastWork time.Time
+	streak   bool
+	// timer ends a wait. It is reused, because a task may wait after every batch.
+	timer *time.Timer
 }
 
 // NewTask returns a task. It sets the Pacer of each context.
@@ -207,6 +231,7 @@ func (t *Task) Run(ctx context.Context) (err error) {
 	return t.loop(ctx)
 }
 
+// open begins with the last operator, so that each operator can emit as soon as it is open.
 func (t *Task) open() error {
 	for i := len(t.Operators) - 1; i >= 0; i-- {
 		t.Contexts[i].enter()
@@ -251,6 +276,10 @@ const (
 	pending         // an Asynchronous operator needs results before the task can go on
 )
 
+// loop takes steps until ctx ends or a step fails.
+//
+// A task that finds no work does not wait at once. It announces the wait to its Waker and takes one more step. Work that
+// arrives before the announcement is found by that step, and work that arrives after it wakes the task.
 func (t *Task) loop(ctx context.Context) error {
 	t.timer = time.NewTimer(time.Hour)
 	defer t.timer.Stop()
@@ -296,7 +325,7 @@ func (t *Task) loop(ctx context.Context) error {
 			continue
 		}
 		if !preparedToWait {
-			if o != full {
+			if o != full { // No record will fill the open batches soon. Under back-pressure, they keep growing.
 				if err := t.flush(now); err != nil {
 					return err
 				}

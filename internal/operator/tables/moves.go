@@ -19,6 +19,17 @@ import (
 // move until the second: the end of a route follows its beginning, so if all moves that have been seen are
 // complete, all earlier ones are. The missing halves are in queues, which bounds that state.
 //
+// For example, an order changes from customer A to customer B, which is move 7. The subtask of A is slow, so the
+// answers arrive in this order:
+//
+//	route  Move  row               effect
+//	B      7     the order with B  It is passed on. The key gets a movingKey with the route B.
+//	A      0     the order with A  It is dropped, because A is not the key's route.
+//	B      0     B has changed     It is passed on.
+//	A      -7    none              It completes the move, and the movingKey is freed.
+//
+// If -7 arrives first, it only creates the movingKey. The result keeps the row with A until 7 replaces it.
+//
 // referencesOp does not remember deleted rows. It takes each new row for a move from the direct route, unless
 // it has never used that route.
 
@@ -74,17 +85,23 @@ func (m *moves) admit(key unsafe.Pointer, hash uint32, from route, move int64) (
 		k = m.take(key, hash)
 		*at = k
 	}
-	if current = move > k.newest; current {
+	current = move > k.newest
+	if current {
 		k.newest, k.route = move, from
 	}
 	m.addHalf(k, max(move, -move))
 	if k.incomplete > 0 {
 		return current, false
 	}
-	*at, k.next, m.free, m.n = k.next, m.free, k, m.n-1
+	// The key leaves its bucket for the free list.
+	*at = k.next
+	k.next = m.free
+	m.free = k
+	m.n--
 	return current, true
 }
 
+// addHalf notes either half of a move. A key rarely has two incomplete moves, so the first needs no map.
 func (m *moves) addHalf(k *movingKey, move int64) {
 	switch {
 	case k.incomplete == 0:
@@ -124,7 +141,9 @@ func (m *moves) take(key unsafe.Pointer, hash uint32) *movingKey {
 	if k == nil {
 		k = &movingKey{key: m.keys.New()}
 	}
-	m.free, *k, m.n = k.next, movingKey{key: k.key, hash: hash}, m.n+1
+	m.free = k.next
+	*k = movingKey{key: k.key, hash: hash}
+	m.n++
 	m.keys.Set(k.key, key)
 	return k
 }

@@ -61,7 +61,11 @@ type Options struct {
 //
 // A method that needs memory panics with an error that wraps memory.ErrBudget if the pool's budget
 // is exhausted, and with an error that wraps ErrTier if the tier fails. The task then fails with
-// that error.
+// that error. These are panics so that the state handles need no check on their hot paths.
+//
+// An operator and its state handles share only the cursor. For a batch with the keys a, b, a, Bind finds or creates two
+// entries, and Entries has the first one twice. Seek(2) points the cursor to that entry, where a handle reads its field at a
+// fixed offset and sees what record 0 has written. Release removes the entries that are left without state.
 type Store[K comparable] struct {
 	// core is not embedded: every job would compile two wrappers for each of its
 	// methods, for each key type. See forward.go.
@@ -94,9 +98,10 @@ type core struct {
 	groups   keygroup.Range
 	tables   []table
 	dense    bool
-	// emptySlot is a single free position that all empty tables share.
+	// emptySlot is a single free position that all empty tables share. A key group without state thus takes no memory, and
+	// a lookup needs no special case for it.
 	emptySlot []uint64
-	// size is the size of an entry in bytes, and perEntry is its reciprocal.
+	// size is the size of an entry in bytes, and perEntry is its reciprocal, which saves a division.
 	size      uintptr
 	perEntry  uint64
 	keyLayout keyLayout
@@ -195,7 +200,7 @@ func (c *core) abandon() {
 	if c.arena == nil {
 		return
 	}
-	c.cache.tier = nil
+	c.cache.tier = nil // The caller of New still owns it.
 	c.Close()
 }
 
@@ -205,7 +210,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		return fmt.Errorf("invalid options: a cursor, a pool and a non-empty range of key groups below %d are required; the range is %v", o.MaxParallelism, o.Range)
 	}
 	layout, slot := keyLayoutOf(f)
-	states := Layout(o.Fields)
+	states := Layout(o.Fields) // It must not include the heads, which are no state of the operator.
 	var spills *spill.Store
 	if o.Tier != nil {
 		if spills = spill.New(o.Fields); spills != nil {
@@ -219,7 +224,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if o.Tier != nil && o.Share == nil {
 		return errors.New("invalid options: a tier requires a memory share")
 	}
-	if o.Tier != nil || o.Incremental {
+	if o.Tier != nil || o.Incremental { // Both must know which entries have changed; see entrymeta.go.
 		size += metaSize
 	}
 	*c = core{
@@ -240,7 +245,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if spills != nil {
 		spills.Options = spill.Options{Table: o.Tier.Elements(), Host: spillHost{c}, Arena: c.arena, Groups: c.groups, MaxParallelism: c.max}
 	}
-	c.holders.Store(1)
+	c.holders.Store(1) // Each snapshot is a further holder, and may outlive Close.
 	c.copies = memory.NewArena(o.Pool)
 	c.copies.OnFailure(c.arena.Fail)
 	if o.Incremental && !o.Filled {
