@@ -228,7 +228,8 @@ func (s *store[K, S]) visit(group int, only []K, fn func(K, S) error) error {
 func withPool(fn func(*memory.Pool) error) (err error) {
 	pool := memory.NewPool(0)
 	defer func() {
-		if cerr := pool.Close(); err == nil {
+		cerr := pool.Close()
+		if err == nil {
 			err = cerr
 		}
 	}()

@@ -30,7 +30,8 @@ func FromWith[T any, S connector.Split, E any](j *Job, id string, src connector.
 
 func addSource(j *Job, id string, src *endpoint.Source, strategies int, opts []Option) declare.Stream {
 	c := begin(id, "source", opts, declare.SourceInput(j.declared(), src.Records()))
-	if err := src.Describe(c.Node); strategies > 1 {
+	err := src.Describe(c.Node)
+	if strategies > 1 {
 		c.Job.Failf(c.Site, "source %q has %d watermark strategies; at most one is allowed", id, strategies)
 	} else if err != nil && strategies == 1 {
 		c.Job.Failf(c.Site, "source %q: %w", id, err)

@@ -312,7 +312,8 @@ func (s keyState[K]) open(fields []*entry.Field, cur *entry.Cursor, read func(*h
 		}
 		store.Close()
 	}
-	if cerr := pool.Close(); err == nil {
+	cerr := pool.Close()
+	if err == nil {
 		err = cerr
 	}
 	if err != nil {

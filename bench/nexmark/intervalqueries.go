@@ -30,7 +30,8 @@ type categoryPrice struct{ Category, Average int64 }
 func categoryAverage(in events, out *collector) {
 	terms := stream.Map(auctions(in), func(a nexmark.Auction) term { return term{a.ID, a.Category, a.Expires} })
 	offers := stream.FlatMap(in, func(e nexmark.Event, emit func(offer)) {
-		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+		b := &e.Bid
+		if e.Kind == nexmark.BidEvent {
 			emit(offer{b.Auction, b.Price, b.DateTime})
 		}
 	})

@@ -71,7 +71,8 @@ type shortBid struct {
 // passThrough is q0: five fields of every bid.
 func passThrough(in events, out *collector) {
 	rows := stream.FlatMap(in, func(e nexmark.Event, emit func(shortBid)) {
-		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+		b := &e.Bid
+		if e.Kind == nexmark.BidEvent {
 			emit(shortBid{b.Auction, b.Bidder, b.Price, b.DateTime, b.Extra})
 		}
 	})

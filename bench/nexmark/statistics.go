@@ -59,7 +59,8 @@ type participation struct {
 // and the last step only adds up their results.
 func dailyStatistics(in events, out *collector) {
 	participations := stream.FlatMap(in, func(e nexmark.Event, emit func(participation)) {
-		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+		b := &e.Bid
+		if e.Kind == nexmark.BidEvent {
 			day, bands := b.DateTime/millisPerDay, bandsOf(b.Price)
 			emit(participation{participant{day, b.Auction}, bands})
 			emit(participation{participant{day, -b.Bidder}, bands})

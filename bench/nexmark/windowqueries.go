@@ -22,7 +22,8 @@ func hashCount(c windowCount) hash { return hash(0).ints(c.ID, c.Start, c.End, c
 func hotItems(in events, out *collector) {
 	const slide = 2 * time.Second
 	ids := stream.FlatMap(in, func(e nexmark.Event, emit func(int64)) {
-		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+		b := &e.Bid
+		if e.Kind == nexmark.BidEvent {
 			emit(b.Auction)
 		}
 	})
@@ -82,7 +83,8 @@ func newUsers(in events, out *collector) {
 // userSessions is q11: the number of bids in each session of a bidder, with a gap of 10 seconds.
 func userSessions(in events, out *collector) {
 	bidders := stream.FlatMap(in, func(e nexmark.Event, emit func(int64)) {
-		if b := &e.Bid; e.Kind == nexmark.BidEvent {
+		b := &e.Bid
+		if e.Kind == nexmark.BidEvent {
 			emit(b.Bidder)
 		}
 	})

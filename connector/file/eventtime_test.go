@@ -48,7 +48,8 @@ func TestWatchedDirectoryAwaitsDiscoveryAndFollowsTheWallClock(t *testing.T) {
 	}()
 	err := out.Wait(ctx, 5)
 	cancel()
-	if cause := <-ended; err != nil {
+	cause := <-ended
+	if err != nil {
 		t.Errorf("windows %v of five: %v; the job ended with %v", out.Values(), err, cause)
 	}
 }

@@ -133,7 +133,8 @@ func groupByFile(template leftover, dir string, names []string, lastAttempt int6
 		if id != current {
 			current, files = id, append(files, new(template))
 		}
-		if l := files[len(files)-1]; strings.HasSuffix(name, lengthSuffix) {
+		l := files[len(files)-1]
+		if strings.HasSuffix(name, lengthSuffix) {
 			l.lengths = append(l.lengths, dir+"/"+name)
 		} else {
 			l.others = append(l.others, dir+"/"+name)

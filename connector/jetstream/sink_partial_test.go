@@ -193,7 +193,8 @@ func TestRealOnlyEarlierReplicasExcludeAPartialBatch(t *testing.T) {
 			f := newFixtureOn(t, natstest.Cluster(t)[0], replicas)
 			j, committables := f.publishUnconfirmedBatch()
 			f.change(func(c *natsjs.StreamConfig) { c.Replicas = 3 })
-			if err := j.start(committables...); replicas == 1 {
+			err := j.start(committables...)
+			if replicas == 1 {
 				wantFatal(t, err, "unknown whether that batch was complete")
 			} else {
 				expect.NoError(t, err)

@@ -54,7 +54,8 @@ func TestCompressionKey(t *testing.T) {
 			c := newCluster(t)
 			topic := c.topic(1)
 			writeWithKeys(t, func(in stream.Stream[string]) {
-				if sink := Sink(topic, text{}, append(test.opts, c.brokers())...); test.writeAhead {
+				sink := Sink(topic, text{}, append(test.opts, c.brokers())...)
+				if test.writeAhead {
 					stream.To(in, "out", sink.WriteAhead("p"))
 				} else {
 					stream.To(in, "out", sink)

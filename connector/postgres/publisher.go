@@ -29,7 +29,8 @@ func (c *config) openPublisher(ctx context.Context, o connector.CommitterContext
 		return nil, err
 	}
 	p := &publisher{session: s, markers: all[0].markers, destinations: all}
-	if d := all[0]; c.mode == tableMode && len(c.logOptions) > 0 {
+	d := all[0]
+	if c.mode == tableMode && len(c.logOptions) > 0 {
 		err = s.retry(ctx, "connecting to PostgreSQL", func() error {
 			found, err := readConstraints(ctx, s, d.table, d.key)
 			p.orderMatters = err == nil && (len(found.indexes) > 0 || found.refersToItself)

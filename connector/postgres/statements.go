@@ -168,7 +168,8 @@ func (t *transaction) arraysOf(rows [][]byte, columns []int) (_ [][]byte, err er
 		}
 		for i, at := range columns {
 			array := binary.BigEndian.AppendUint32(arrays[i], nullLength)
-			if start := len(array); values[at] != nil {
+			start := len(array)
+			if values[at] != nil {
 				array = t.layout.types[at].AppendText(array, values[at])
 				binary.BigEndian.PutUint32(array[start-4:], uint32(len(array)-start))
 			}

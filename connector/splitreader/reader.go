@@ -67,7 +67,8 @@ func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err
 			return false, err
 		}
 	}
-	if l := &p.last; len(b.Ends) > 0 {
+	l := &p.last
+	if len(b.Ends) > 0 {
 		l.first = len(out.Vals)
 		l.ends = append(l.ends[:0], b.Ends[from:to]...)
 		l.epoch = b.Epoch

@@ -127,7 +127,8 @@ func TestRealMetering(t *testing.T) {
 			got, err = pgx.CollectRows(rows, pgx.RowTo[string])
 		}
 		stop()
-		if jobErr := <-ended; !slices.Equal(got, want) {
+		jobErr := <-ended
+		if !slices.Equal(got, want) {
 			t.Fatalf("got %q (error %v), want %q; the job ended with %v", got, err, want, jobErr)
 		}
 	}

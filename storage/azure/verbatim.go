@@ -17,7 +17,8 @@ type verbatimNames struct{}
 
 // Do implements policy.Policy.
 func (verbatimNames) Do(r *policy.Request) (*http.Response, error) {
-	if u := r.Raw().URL; blobs.VerbatimNames(r.Raw().Context()) {
+	u := r.Raw().URL
+	if blobs.VerbatimNames(r.Raw().Context()) {
 		for _, c := range blobs.AzureEscaped {
 			escape, encoded := fmt.Sprintf("__%#x__", c), url.QueryEscape(string(c))
 			u.Path = strings.ReplaceAll(u.Path, escape, string(c))

@@ -139,7 +139,8 @@ func taggedRows(n int) []tagged {
 			Clock: time.Second, Delta: int64(i) * 0x1234567890abcdef, Prefixed: strings.Repeat("p", i%7), Split: float32(i) / 3,
 			Wait: time.Minute, Small: 200, Large: 1 << 62, Flag: i%3 == 0, Bytes: []byte{byte(i)},
 		}
-		if r := &rows[i]; i%4 != 0 {
+		r := &rows[i]
+		if i%4 != 0 {
 			r.Lists = [][]int16{{1, -2}, {}, {int16(i)}}
 			r.Optional = []string{"x"}
 			r.Map = map[string]int64{"a": 1}

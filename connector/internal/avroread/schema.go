@@ -258,7 +258,8 @@ func (p *parser) annotate(n *node, o object) {
 	scale := o["scale"]
 	if n.connect == "org.apache.kafka.connect.data.Decimal" {
 		n.logical = "decimal"
-		if parameters, _ := o["connect.parameters"].(object); scale == nil {
+		parameters, _ := o["connect.parameters"].(object)
+		if scale == nil {
 			scale = parameters["scale"]
 		}
 	}

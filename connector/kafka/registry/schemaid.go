@@ -87,7 +87,8 @@ func afterIndexes(src []byte) []byte {
 }
 
 func (id schemaID) String() string {
-	if g := id.guid; id.isGUID {
+	g := id.guid
+	if id.isGUID {
 		return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
 	}
 	return strconv.FormatUint(uint64(id.number), 10)

@@ -110,7 +110,8 @@ func (s *Set) dropUnusedCredentials(own map[string]Value) {
 	drop(!usesToken(), "the job's SASL mechanism is not "+jobcontext.OAuthBearer, KafkaTokenFile)
 	drop(s.IsSet(KafkaMechanism) && !usesToken(), "the job's SASL mechanism is not "+jobcontext.OAuthBearer, KafkaExtensions)
 	drop(protocol == "SASL_PLAINTEXT" && !s.IsSet(KafkaMechanism), "the job has no SASL mechanism", KafkaProtocol)
-	if origin := s.values[KafkaProtocol].Origin; usesSASL && !s.IsSet(KafkaMechanism) && fromCluster(KafkaProtocol) {
+	origin := s.values[KafkaProtocol].Origin
+	if usesSASL && !s.IsSet(KafkaMechanism) && fromCluster(KafkaProtocol) {
 		s.warnf("the cluster's variable %s is %s, but the job has no SASL mechanism, so it uses %s", origin.Where, protocol, transport)
 		s.replace(KafkaProtocol, transport, origin)
 	}

@@ -32,7 +32,8 @@ const (
 func (p *Plan) Packed() *Packed {
 	c := newCompiler(p.rules)
 	c.packs = true
-	if plan := c.compile(p.root.typ); c.packed {
+	plan := c.compile(p.root.typ)
+	if c.packed {
 		return &Packed{plan}
 	}
 	return nil

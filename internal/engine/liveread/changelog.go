@@ -73,7 +73,8 @@ func (t *servedTable) logChanges(before, after []*version) {
 	d := &delta{bytes: deltaBytes}
 	for i := range t.parts {
 		p := &t.parts[i]
-		if touched := p.takeTouched(after[i].number); watched && complete && before[i] != after[i] {
+		touched := p.takeTouched(after[i].number)
+		if watched && complete && before[i] != after[i] {
 			complete = p.lost <= before[i].number && d.compare(touched, before[i], after[i])
 		}
 	}

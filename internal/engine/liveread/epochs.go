@@ -171,7 +171,8 @@ func (e *Epochs) endLocked() {
 		e.synced.Store(e.begun)
 		e.wakeReaders()
 	}
-	if now := time.Now(); e.begun > 1 { // The first epoch includes the restore.
+	now := time.Now()
+	if e.begun > 1 { // The first epoch includes the restore.
 		e.notBefore = now.Add(min(max(pauseFactor*now.Sub(e.began), minPause), maxPause))
 	}
 	e.beginLocked(false)

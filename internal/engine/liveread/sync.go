@@ -35,7 +35,8 @@ func (t *Target) Sync(ctx context.Context) error {
 		if err != nil || table.epochs.stepped { // A step ends only when the job is idle.
 			return err
 		}
-		if err := table.sync(ctx); table.epochs.ctx.Err() == nil {
+		err = table.sync(ctx)
+		if table.epochs.ctx.Err() == nil {
 			return redact.Error(err)
 		}
 	}

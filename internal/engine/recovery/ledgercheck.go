@@ -49,7 +49,8 @@ func (s *starter) checkLedger(ctx context.Context) error {
 			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), withoutLedger), len(listed.receipts) > 0)
 	}
 	for _, u := range unknown {
-		if r := u.ref; h.lacksAttemptOf(u.meta) {
+		r := u.ref
+		if h.lacksAttemptOf(u.meta) {
 			return refuse("the ledger %s in %s has no record of attempt %d, which wrote %s: its last records are missing, for example because an older copy replaced it. "+
 				"Restore the current ledger (no loss, no duplicates); or delete it, and then %s", s.ledger.dir, s.Blobs, r.Attempt, r, strings.TrimPrefix(withoutLedger, "or "))
 		}

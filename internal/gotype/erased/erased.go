@@ -44,7 +44,8 @@ func Of[T any]() *Type {
 		Set:        func(dst, src unsafe.Pointer) { *(*T)(dst) = *(*T)(src) },
 		Clear:      func(first unsafe.Pointer, n int) { clear(unsafe.Slice((*T)(first), n)) },
 		Append: func(s *Slice, first unsafe.Pointer, n int) {
-			if values := (*[]T)(unsafe.Pointer(s)); n == 1 {
+			values := (*[]T)(unsafe.Pointer(s))
+			if n == 1 {
 				*values = append(*values, *(*T)(first))
 			} else {
 				*values = append(*values, unsafe.Slice((*T)(first), n)...)

@@ -285,7 +285,8 @@ func (m *masterAttempt) handle(t frame.Type, body []byte) error {
 		}
 		return m.links[stage][subtask].receive(f)
 	case frame.Carrier:
-		if c := (carrier{id: f.Int(), purpose: frame.Purpose(f.Int()), native: f.Bool(), path: f.Text()}); f.Err() == nil {
+		c := (carrier{id: f.Int(), purpose: frame.Purpose(f.Int()), native: f.Bool(), path: f.Text()})
+		if f.Err() == nil {
 			m.carriers.arrived(&c)
 		}
 	case frame.Aborted:

@@ -65,7 +65,8 @@ func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgre
 	}
 	for _, consumer := range g.Nodes {
 		for port, in := range consumer.Inputs {
-			if id := (stage.TapID{Consumer: consumer.ID, Port: port}); in.From == n {
+			id := (stage.TapID{Consumer: consumer.ID, Port: port})
+			if in.From == n {
 				p.Taps = append(p.Taps, tapCount{id, m.Tap(id).Records.Load()})
 			}
 		}

@@ -88,7 +88,8 @@ func (q *Queue) run(ctx context.Context, c *call) {
 		}
 		q.report(report)
 	}()
-	if err := q.attempts(ctx, c); !q.closing() {
+	err := q.attempts(ctx, c)
+	if !q.closing() {
 		c.resolve(err)
 	}
 	report.crash = nil

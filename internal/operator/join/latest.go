@@ -57,7 +57,8 @@ func (s *latestSpec) addChecks(c *declare.Call) {
 		c.CheckStorable(0, s.types[0].Type)
 	}
 	c.CheckStorable(1, s.types[1].Type)
-	if check := c.Failures.Checks[1].Run; s.isDeletion != nil {
+	check := c.Failures.Checks[1].Run
+	if s.isDeletion != nil {
 		c.Failures.Checks[1].Run = func(v unsafe.Pointer) error {
 			if s.isDeletion(v) {
 				return nil

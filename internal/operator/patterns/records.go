@@ -73,7 +73,8 @@ func (r *typedRecords[T]) read(c matcher.Chain) unsafe.Pointer {
 }
 
 func (r *typedRecords[T]) matched(c matcher.Chain) {
-	if o := r.op; r.read(c) != nil {
+	o := r.op
+	if r.read(c) != nil {
 		at := max(o.resultTime, r.match.Records[len(r.match.Records)-1].Time.UnixMilli())
 		o.check(o.Context.TryStored(stage.Stored{Value: &r.match, EventTime: at}, func() error {
 			r.emit(at)

@@ -184,7 +184,8 @@ func (o *runningOp) Advance(wm int64, budget int) (more bool, err error) {
 
 // reportSkipped counts and logs the values that the fold has left out.
 func (o *runningOp) reportSkipped(ts int64) {
-	if c := o.Context; o.counter == nil {
+	c := o.Context
+	if o.counter == nil {
 		o.counter, o.drops = c.Metrics.Counter("valuesLeftOut"), health.DropsOf(c.Context, health.Skipped)
 	}
 	if o.drops.NeedsExample() {

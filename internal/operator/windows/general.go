@@ -169,7 +169,8 @@ func (o *generalOp) Advance(wm int64, budget int) (more bool, err error) {
 
 // ProcessingTime implements stage.Operator.
 func (o *generalOp) ProcessingTime(now int64, budget int) (more bool, err error) {
-	if e := o.engine; now == math.MaxInt64 {
+	e := o.engine
+	if now == math.MaxInt64 {
 		e.Flushing = true
 	} else {
 		e.Now = max(e.Now, now)

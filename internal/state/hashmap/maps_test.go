@@ -28,7 +28,8 @@ func TestMapGrowsAndShrinks(t *testing.T) {
 		}
 	}
 	for k := range uint64(many) {
-		if i, _ := m.FindWord(&s, a, k); k%(many/few) != 0 {
+		i, _ := m.FindWord(&s, a, k)
+		if k%(many/few) != 0 {
 			m.Remove(&s, a, i)
 		}
 	}

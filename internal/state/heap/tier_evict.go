@@ -91,7 +91,8 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 		pos := b.hand & (t.size - 1) // With a tier, the size is a power of 2.
 		p := c.at(t, pos)
 		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|c.cache.spared) == entry.Used && c.isIdle(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
-			if stays := c.spillIdle(g, pos, kept); !c.isHeavy(p) {
+			stays := c.spillIdle(g, pos, kept)
+			if !c.isHeavy(p) {
 				evicted++
 				if !stays {
 					c.evictAt(g, pos)
@@ -139,7 +140,8 @@ func (c *core) evictAt(g int, pos uint32) {
 	p := c.at(t, pos)
 	c.preserveAt(g, t, pos)
 	present := *entry.Bits(p) & entry.Present
-	if b := &c.cache; c.cur.LargeMaps {
+	b := &c.cache
+	if c.cur.LargeMaps {
 		b.keyBuf = c.appendRowKey(b.keyBuf[:0], g+c.groups.First, p, c.arena.View())
 		b.large.set(b.keyBuf, largeRow{})
 	}

@@ -52,7 +52,8 @@ func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) err
 	defer func() {
 		stats := it.Stats().InternalStats
 		t.read.Add(int64(stats.BlockBytes - stats.BlockBytesInCache))
-		if cerr := it.Close(); err == nil {
+		cerr := it.Close()
+		if err == nil {
 			err = cerr
 		}
 	}()

@@ -71,7 +71,8 @@ func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more boo
 		return err
 	}
 	defer func() {
-		if cerr := it.Close(); err == nil {
+		cerr := it.Close()
+		if err == nil {
 			err = cerr
 		}
 	}()

@@ -212,7 +212,8 @@ func walk(h memory.Handle, v memory.View, itemSize uintptr, yield func(unsafe.Po
 	}
 	more := true
 	for slots := v.Bytes(h, int(nodeSize+uintptr(n.used)*size))[nodeSize:]; more && len(slots) > 0; slots = slots[size:] {
-		if slot := unsafe.Pointer(&slots[0]); n.height == 0 {
+		slot := unsafe.Pointer(&slots[0])
+		if n.height == 0 {
 			more = yield(slot)
 		} else {
 			more = walk((*child)(slot).block, v, itemSize, yield)

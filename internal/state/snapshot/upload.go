@@ -155,7 +155,8 @@ func (u *Upload) Name() string {
 
 // newName returns an unused file name.
 func (u *Upload) newName(share bool) string {
-	if w := u.all.writer; share {
+	w := u.all.writer
+	if share {
 		return SharedName(w.Lineage, w.Attempt, w.Stage, w.Subtask, u.all.next())
 	}
 	return fmt.Sprintf("%s-%d", u.Name(), u.all.next())

@@ -77,7 +77,8 @@ func (s *Store) freeHeads(p unsafe.Pointer, a *memory.Arena) {
 
 func (s *Store) appendHeads(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	for i, h := range s.headsIn(*s.block(p), v) {
-		if c := s.collections[i]; h.id != 0 {
+		c := s.collections[i]
+		if h.id != 0 {
 			for _, n := range [...]uint64{uint64(c.index), uint64(c.field.Collection.Shape), h.id, h.count, h.seq} {
 				dst = binary.AppendUvarint(dst, n)
 			}

@@ -52,7 +52,8 @@ func (c badCampaign) start(rate int, point string) (p *os.Process, wait func(cod
 	}
 	return cmd.Process, func(code int) {
 		c.Helper()
-		if err := cmd.Wait(); cmd.ProcessState.ExitCode() != code {
+		err := cmd.Wait()
+		if cmd.ProcessState.ExitCode() != code {
 			c.Fatalf("kill point %q: got %v, want the exit code %d\n%s", point, err, code, &log)
 		}
 	}

@@ -182,7 +182,8 @@ func (p *process) stop(t *testing.T) string {
 
 func (p *process) awaitKill(t *testing.T, afterCheckpoint bool) {
 	t.Helper()
-	if err := p.Wait(); p.ProcessState.Exited() || strings.Contains(p.stderr.String(), "snapshot completed") != afterCheckpoint {
+	err := p.Wait()
+	if p.ProcessState.Exited() || strings.Contains(p.stderr.String(), "snapshot completed") != afterCheckpoint {
 		t.Fatalf("want a kill with afterCheckpoint = %t, got %v", afterCheckpoint, err)
 	}
 }

@@ -11,7 +11,8 @@ func (h *Host) MasterGauge(operator, name string) any {
 // storeGauges handles a Metrics frame of the master.
 func (h *Host) storeGauges(f *frame.Fields) {
 	for len(f.Rest()) > 0 {
-		if key := [2]string{f.Text(), f.Text()}; f.Bool() {
+		key := [2]string{f.Text(), f.Text()}
+		if f.Bool() {
 			h.gauges.Store(key, f.Text())
 		} else {
 			h.gauges.Store(key, f.Int())

@@ -49,7 +49,8 @@ func TestAmbiguousIndexes(t *testing.T) {
 			bound := newCodec(t, s.URL(), reader).(codec.ContextBinder[*dynamicpb.Message]).WithContext(ctx)
 			src := record(t, id, c.indexes, written)
 			for range 2 {
-				if got, err := bound.Decode(src); c.wantError != "" {
+				got, err := bound.Decode(src)
+				if c.wantError != "" {
 					wantError(t, err, ofRecord, c.wantError)
 				} else if err != nil || string(record(t, id, c.indexes, got)) != string(src) {
 					t.Errorf("%+v: got %v, %v", c, got, err)

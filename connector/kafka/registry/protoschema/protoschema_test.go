@@ -184,7 +184,8 @@ func TestOneofsAndMaps(t *testing.T) {
 	} {
 		s, reader := newFake(t), prototest.Files{"m.proto": file(c.read)}.Message(t, "m.proto", "M", "")
 		s.SeedSchema("m", 1, 1, sr.Schema{Schema: file(c.written), Type: sr.TypeProtobuf})
-		if _, err := newCodec(t, s.URL(), reader).Decode(record(t, 1, "\x00", reader)); c.want != "" {
+		_, err := newCodec(t, s.URL(), reader).Decode(record(t, 1, "\x00", reader))
+		if c.want != "" {
 			wantError(t, err, ofRecord, c.want)
 		} else if err != nil {
 			t.Errorf("%s: %v", c.written, err)

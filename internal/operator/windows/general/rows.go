@@ -308,7 +308,8 @@ func (rs *Rows) freeBytes(h *head, a *memory.Arena, i, j int) {
 		} else {
 			row = rs.rowIn(h, a, i)
 		}
-		if acc := unsafe.Add(row, spanSize); rs.chained {
+		acc := unsafe.Add(row, spanSize)
+		if rs.chained {
 			(*chain)(acc).free(a)
 		} else {
 			a.Free((*bytesRef)(acc).block)
