@@ -1,5 +1,5 @@
-// Package tests is the layer of the test suites that span several packages. All but
-// layout and thirdparty need the build tag long.
+// Package tests is the layer of the test suites that span several packages. Most need the
+// build tag long. Without it, only thirdparty and a part of async, layout and patterns run.
 //
 //   - aggregates: running aggregates, deduplication and partitioning.
 //   - async: asynchronous calls.
