@@ -32,7 +32,7 @@ func errText(err error) string { return strings.ToValidUTF8(fmt.Sprint(err), "?"
 //
 // The option covers the functions of maps, filters and process operators. On a keyed operator it also
 // covers the function of KeyBy and a missing event time, and on a source (see FromWith) the timestamp
-// function. docs/connectors/bad-records.md has the rules for aggregates, joins and patterns.
+// function. docs/reference/operators.md has the rules for aggregates, joins and patterns.
 //
 // Nothing is undone: the records that the function emitted before it failed are passed on, and its
 // changes of state and timers stay. Validate a record before you act on it.
