@@ -11,7 +11,10 @@ import (
 // safe for concurrent use.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-type Splits[T any] splittime.Tracker
+type Splits[T any] splitsFields
+
+// splitsFields lets the engine convert a Splits to its tracker. It has no exported field.
+type splitsFields = splittime.Tracker
 
 func (s *Splits[T]) tracker() *splittime.Tracker { return (*splittime.Tracker)(s) }
 
