@@ -252,9 +252,8 @@ func TestBatchCommitsWhileItFires(t *testing.T) {
 	case <-r.ctx.Done():
 		t.Fatal("no timer fired")
 	}
-	r.checkpoint() // between two rounds of timers: the first one fires a and b
-	if err := out.Wait(r.ctx, 2); err != nil {
-		t.Fatal(err)
+	for out.Len() < 2 { // The first barrier may pass before the timers of a and b.
+		r.checkpoint()
 	}
 	r.kill()
 	may.Store(true)
