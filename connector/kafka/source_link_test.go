@@ -42,6 +42,22 @@ func TestBacklogOnALimitedLink(t *testing.T) {
 	}, kfake.ClusterID("other"))
 }
 
+// Each of many subtasks on one link has such a rate.
+func TestABatchThatTakesLongerThanTheTimeout(t *testing.T) {
+	const records, size = 30, 10_000
+	parallel(t)
+	c := newCluster(t)
+	c.byClient = false
+	topic := c.topic(1)
+	c.fill(topic, 1, records, make([]byte, size), 1<<20, kgo.NoCompression())
+	proxy, dialer := c.link()
+	proxy.Throttle(records * size / 5)
+	l := newLimitedWith(c, 512<<20, Client(dialer, kgo.RequestTimeoutOverhead(shortTimeout)), topic)
+	for l.total < records {
+		l.step()
+	}
+}
+
 // directOnFakeAndReal runs a test whose sources fetch directly.
 func directOnFakeAndReal(t *testing.T, test func(*cluster)) {
 	parallel(t)

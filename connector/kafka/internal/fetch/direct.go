@@ -227,8 +227,10 @@ func (d *Direct) askIdleLeaders() {
 		perBroker, perPartition := d.limiter.sizes(third, d.limiter.pace.limit(leader), brokers, lagging, r.largest)
 		req := d.newRequest(leader, d.inOrder(parts), perBroker, perPartition)
 		req.room, r.asked[leader] = third/brokers, true
-		// In a session the broker chooses the order, which matters only with a backlog.
-		if d.sessions != nil && !slices.ContainsFunc(parts, func(p *directPartition) bool { return p.lag > 0 }) {
+		switch {
+		case slices.ContainsFunc(parts, func(p *directPartition) bool { return p.lag > 0 }):
+			req.fetch.MaxWaitMillis += int32(d.limiter.pace.extension(leader).Milliseconds())
+		case d.sessions != nil: // In a session the broker chooses the order, which matters only with a backlog.
 			if d.sessions[leader] == nil {
 				d.sessions[leader] = new(session)
 			}

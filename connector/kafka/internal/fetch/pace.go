@@ -15,6 +15,8 @@ const (
 	// strainLasts is how long a slow or throttled response counts. It exceeds the 11 s over which
 	// brokers measure a quota by default.
 	strainLasts = 20 * time.Second
+	// maxExtension bounds brokerPace.extension, and so the time until a dead connection is noticed.
+	maxExtension = 5 * time.Minute
 )
 
 // pace limits the size of each broker's responses by the time that they take, because the client
@@ -30,6 +32,9 @@ type pace struct {
 type brokerPace struct {
 	limit                     int64
 	slowUntil, throttledUntil time.Time
+	// extension is the further time that a response may need. A response has at least one whole batch, so no limit
+	// helps if many subtasks share a slow link.
+	extension time.Duration
 }
 
 func (b *brokerPace) strained(now time.Time) bool {
@@ -61,6 +66,12 @@ func (p *pace) read(broker int32, bytes int64, took time.Duration, complete bool
 		// The steps are bounded, because a link may pass a short burst above its rate.
 		b.limit = max(b.limit, min(inTime, max(2*b.limit, 8*bytes)))
 	}
+	switch {
+	case took > p.maxWait+p.overhead/2 && (bytes >= minPace || bytes > 0 && !complete):
+		b.extension = max(b.extension, min(3*took, maxExtension))
+	case complete:
+		b.extension /= 2
+	}
 	if bytes >= minPace && took > p.maxWait+p.overhead/10 {
 		b.slowUntil = now.Add(took + strainLasts)
 	}
@@ -82,6 +93,14 @@ func (p *pace) limit(broker int32) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.brokerLocked(broker).limit
+}
+
+// extension returns the time to add to the wait of a request that the broker answers at once. That wait is the only
+// part of the client's timeout that can change.
+func (p *pace) extension(broker int32) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.brokerLocked(broker).extension
 }
 
 // common returns one size for the responses of all brokers, and whether any broker is slow or throttles.
