@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/printable"
@@ -63,12 +64,13 @@ func judgeRowParameter(name, value string, query url.Values) (remedy string, har
 	case "end", "endkey", "before":
 		return "pass the lowest key above the range as the parameter to", query.Has("to")
 	case "key", "keys", "filter", "where":
-		return "select keys with from, to or prefix, or read one key with GET /weir/state/OPERATOR?key=KEY", false
+		return "select keys with from, to or prefix, or read one key with GET /weir/state/OPERATOR and the parameter key", false
 	case "committed":
-		return "a page shows the current state, so read a committed row with GET /weir/state/OPERATOR?key=KEY&committed=true", off
+		return "a page shows the current state, so read a committed row with GET /weir/state/OPERATOR and the parameters key and committed", off
 	case "order", "orderby", "sort", "sortby", "direction", "desc", "reverse":
 		ascends, descends := off || value == "asc" || value == "ascending", slices.Contains([]string{"desc", "descending", "true", "1"}, value)
-		return "rows have the order of their keys, which descending=true reverses", value == "key" || ascends || descends && query.Has("descending")
+		reversed, _ := strconv.ParseBool(query.Get("descending"))
+		return "rows have the order of their keys, which descending=true reverses", value == "key" || ascends || descends && reversed
 	case "from", "to", "prefix":
 		return "name it " + folded, query.Has(folded)
 	case "descending", "sync":

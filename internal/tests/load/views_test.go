@@ -399,7 +399,7 @@ func TestRowsOverREST(t *testing.T) {
 		"limit=10001": "from 1 to 10000", "from=x": "from=", "prefix=a": "JSON array", "prefix=[]": "1 to 2 fields", "prefix=[1]": "prefix=",
 		"cursor=": "previous page", "cursor=k!": "previous page", "sync=x": "true or false", "descending=x": "true or false",
 		"offset=30": "parameter cursor", "offset=0&offset=3": "parameter cursor", "page=2": "parameter cursor", "Page_Token=x": "parameter cursor",
-		"committed=true": "current state", "order=desc": "descending=true", "key=a": "read one key", "Sync=1": "name it sync", "from=5%": "malformed",
+		"committed=true": "current state", "order=desc": "descending=true", "order=desc&descending=false": "descending=true", "key=a": "read one key", "Sync=1": "name it sync", "from=5%": "malformed",
 	} {
 		s.wantResponse("view/rows?"+query, 400, want)
 	}
