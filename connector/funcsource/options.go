@@ -77,12 +77,13 @@ func RedeliveryDelay(d time.Duration) Option {
 }
 
 // MaxDeliveries states how often the queue of [Receive] delivers a message before it gives up on it, such as the
-// maxReceiveCount of SQS. n must be at least 2. Each failure of the job uses up a delivery of every message that is
-// not acknowledged. The job therefore ends at failure n-1 in a row, whatever the cause and the restart strategy, which
-// leaves one delivery for the corrected job. By default only the restart strategy applies.
+// maxReceiveCount of SQS. n must be at least 2. Each interruption of the job uses up a delivery of the messages in
+// flight, whether it is a failure, a killed process or a stop. A failure therefore ends the job if it is interruption
+// n-1 in quick succession, whatever the cause and the restart strategy. That leaves one delivery for the corrected job,
+// unless a supervisor starts the faulty job again. By default only the restart strategy applies.
 //
-// A killed process and a cancellation count as failures too, but nothing keeps a supervisor from starting the job again.
-// A stop ends the row. So does a run of five minutes plus twice the [RedeliveryDelay], or of an hour without that option.
+// Earlier interruptions are forgotten after a run of five minutes plus twice the [RedeliveryDelay], or of an hour
+// without that option.
 func MaxDeliveries(n int) Option {
 	return func(c *config) {
 		c.maxDeliveries, c.receiveOnly = n, "MaxDeliveries"
@@ -92,11 +93,11 @@ func MaxDeliveries(n int) Option {
 
 // failureLimit returns the effect of MaxDeliveries.
 func (c *config) failureLimit() *jobcontext.FailureLimit {
-	limit := &jobcontext.FailureLimit{Failures: c.maxDeliveries - 1, ResetAfter: time.Hour}
+	limit := &jobcontext.FailureLimit{Runs: c.maxDeliveries - 1, ResetAfter: time.Hour}
 	if c.hasRedeliveryDelay {
 		limit.ResetAfter = 5*time.Minute + 2*c.redeliveryDelay
 	}
-	limit.Reason = fmt.Sprintf("its queue gives up on a message after %d deliveries (funcsource.MaxDeliveries), and each failure uses one "+
+	limit.Reason = fmt.Sprintf("its queue gives up on a message after %d deliveries (funcsource.MaxDeliveries), and each failure or stop uses one "+
 		"for good messages too: correct the cause or set the bad record aside before you start the job again", c.maxDeliveries)
 	return limit
 }

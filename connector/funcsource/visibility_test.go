@@ -224,7 +224,7 @@ func TestRestartsLoseNoRecordOfAQueue(t *testing.T) {
 			return taking(10 * time.Millisecond)(n)
 		}, funcsource.RedeliveryDelay(visibility)))
 		want(q.T, "messages were repeated", q.repeated > 0, true)
-		want(q.T, "a warning about event time", q.warned("RedeliveryDelay") || q.warned("stands still"), false)
+		want(q.T, "a warning about event time", q.warned("funcsource.RedeliveryDelay") || q.warned("after the restore") || q.warned("slow operator"), false)
 	})
 }
 
@@ -274,12 +274,24 @@ func TestPoisonMessageLeavesADeliveryForTheOthers(t *testing.T) {
 				stream.To(stream.TryMap(stream.From(j, "in", funcsource.Receive(q.receive, funcsource.MaxDeliveries(4))), poisoned), "out", q.out)
 			})
 			defer time.AfterFunc(5*time.Minute, h.Cancel).Stop()
-			expect.Error(q, h.Wait(), "poison", `source "in" ends the job at failure 3`, "MaxDeliveries")
+			expect.Error(q, h.Wait(), "poison", `source "in" ends the job after 3 interruptions`, "MaxDeliveries")
 			for _, m := range q.messages {
 				want(q.T, "a delivery is left", m.deliveries < 4, true)
 			}
 		})
 	}
+}
+
+// The queue may have handed out messages during the stop before a faulty deployment.
+func TestAStopUsesUpADelivery(t *testing.T) {
+	t.Parallel()
+	withQueue(t, 20, func(q *hidingQueue) {
+		q.finish(q.start(taking(0)))
+		q.put(1)
+		h := q.start(func(int) (int, error) { return 0, errors.New("poison") }, funcsource.MaxDeliveries(3))
+		expect.Error(q, h.Wait(), "poison", "after 2 interruptions")
+		want(q.T, "deliveries", q.messages[20].deliveries, 1)
+	})
 }
 
 func TestARestoredSourceWarnsOnlyIfItHasNoEventTime(t *testing.T) {
@@ -293,7 +305,7 @@ func TestARestoredSourceWarnsOnlyIfItHasNoEventTime(t *testing.T) {
 		q.idle *= 2
 		q.start(taking(0))
 		q.await("the warning", func() bool {
-			return q.warned("event time stands still after the restore, because the watermark strategy has changed")
+			return q.warned("event time stands still after the restore, because the watermark strategy has changed") && q.warned("first=[records]")
 		})
 	})
 }

@@ -14,9 +14,9 @@ type Queue interface {
 
 // FailureLimit ends a job that its restart strategy would restart.
 type FailureLimit struct {
-	// Failures is the number of failed attempts in a row at which the job ends.
-	Failures int
-	// ResetAfter is how long an attempt must run for the earlier failures to be forgotten.
+	// A failure ends the job if Runs attempts have ended in quick succession, by a failure or in any other way.
+	Runs int
+	// ResetAfter is how long an attempt must run for the earlier ones to be forgotten.
 	ResetAfter time.Duration
 	// Reason is the end of the job's error. It follows "because".
 	Reason string

@@ -3,6 +3,7 @@ package master
 import (
 	"fmt"
 
+	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
@@ -24,8 +25,8 @@ func (m *Master) applyFailureLimits(err error) error {
 		if limit == nil || recovery.Fatal(err) {
 			continue
 		}
-		if n := m.attempt.FailuresInARow(limit.ResetAfter, limit.Failures); n == limit.Failures {
-			return recovery.AsFatal(fmt.Errorf("%w; source %q ends the job at failure %d in a row, because %s", err, e.id, n, limit.Reason))
+		if n := m.attempt.RecentRuns(limit.ResetAfter, limit.Runs); n == limit.Runs {
+			return recovery.AsFatal(fmt.Errorf("%w; source %q ends the job after %s in quick succession, because %s", err, e.id, humanize.Count(n, "interruption"), limit.Reason))
 		}
 	}
 	return err

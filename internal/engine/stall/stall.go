@@ -130,9 +130,11 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 	source := fmt.Sprintf("source %q (%s)", h.source.ID, h.source.Site)
 	s := Stall{Source: h.source.ID}
 	switch {
-	case h.source.EventTime == graph.HoldsUntilEnd, h.AwaitsRedelivery:
+	case h.source.EventTime == graph.HoldsUntilEnd:
 	case h.source.EventTime == graph.HoldsForever:
 		s.Cause = source + " has no watermark strategy; give it watermark.Bounded, or watermark.NoEventTime if it takes no part in event time"
+	case h.AwaitsRedelivery:
+		s.Cause = source + " waits for its queue to repeat the messages of the previous run (RedeliveryDelay); this ends by itself"
 	case h.AwaitsDiscovery:
 		s.Cause = source + " waits for a discovery of new splits to finish (AwaitDiscovery); check that discovery succeeds and that its interval is short"
 	case h.Watermark > watermark:

@@ -49,3 +49,13 @@ func (s *Tracker) Restore(saved Split) {
 		s.busy = append(s.busy, sp)
 	}
 }
+
+// WithoutWatermark returns the ids of the splits that had no watermark at the last Advance.
+func (s *Tracker) WithoutWatermark() (ids []string) {
+	for _, sp := range s.order {
+		if s.combined.channels[sp.channel].watermark == None {
+			ids = append(ids, sp.id)
+		}
+	}
+	return ids
+}

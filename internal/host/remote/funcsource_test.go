@@ -83,5 +83,5 @@ func TestMaxDeliveriesEndsTheRestartsOfTheCluster(t *testing.T) {
 	queue := funcsource.Receive(func(context.Context, funcsource.Emit[record]) error { return errors.New("poison") }, funcsource.MaxDeliveries(4))
 	f.build(func(j *stream.Job) stream.Stream[record] { return stream.From(j, "in", queue) })
 	f.host.Restarts = 10
-	f.start().wantFailure(true, "poison", "failure 3 in a row")
+	f.start().wantFailure(true, "poison", "after 3 interruptions")
 }

@@ -36,7 +36,7 @@ func (o *sourceOp) declareQueue(q jobcontext.Queue) {
 			limit = max(limit, t.Watermark)
 		}
 		o.queue.redelivery = &redeliveryWait{limit: limit, delay: delay, ticked: o.clock.now() + delay}
-		c.Logger.Info("event time waits until the queue has repeated the messages of the previous run", "delay", delay)
+		c.Logger.Info("event time waits until the queue has repeated the messages of the previous run and the job has read them", "delay", delay)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/watermark"
@@ -145,6 +144,8 @@ func (o *sourceOp) warnIfStanding() {
 		return
 	}
 	cause := cmp.Or(r.lost, "a split is new, has never had a record, or had a watermark ahead of the clock")
-	health.WarnOnce(c.Context, "event time stands still after the restore, because "+cause+": windows, joins and event timers wait "+
-		"for the next record of each split of this source; with Idle in its watermark strategy, one record is enough")
+	ids := o.splits.WithoutWatermark()
+	c.Logger.Warn("event time stands still after the restore, because "+cause+": windows, joins and event timers wait "+
+		"for the next record of each split without a watermark; with Idle in the watermark strategy, one record is enough",
+		"splits", len(ids), "first", ids[:min(len(ids), 5)])
 }

@@ -2,10 +2,10 @@ package recovery
 
 import "testing"
 
-func TestFailuresInARow(t *testing.T) {
+func TestRecentRuns(t *testing.T) {
 	// Each letter is an earlier attempt: f has failed soon, l has failed after a long run, s has stopped, c has only
 	// claimed the job, and o is omitted by the summary.
-	for attempts, want := range map[string]int{"": 1, "f": 2, "ffs": 1, "fsff": 3, "fflf": 3, "fccf": 3, "sof": 3, "fffffff": 5} {
+	for attempts, want := range map[string]int{"": 1, "f": 2, "s": 2, "fsf": 4, "fflf": 3, "fccf": 3, "of": 3, "fffffff": 5} {
 		var records []Record
 		own := Record{Kind: ClaimRecord, Attempt: 1}
 		for _, letter := range attempts {
@@ -17,11 +17,11 @@ func TestFailuresInARow(t *testing.T) {
 			own.Time += map[bool]int64{false: 1, true: 100}[letter == 'l']
 		}
 		h := newHistory(records)
-		if got := h.failuresInARow(own, own.Time+1, 100, 5); got != want {
-			t.Errorf("%q: got %d failures, want %d", attempts, got, want)
+		if got := h.recentRuns(own, own.Time+1, 100, 5); got != want {
+			t.Errorf("%q: got %d runs, want %d", attempts, got, want)
 		}
-		if got := h.failuresInARow(own, own.Time+100, 100, 5); got != 1 {
-			t.Errorf("%q: got %d failures after a long run", attempts, got)
+		if got := h.recentRuns(own, own.Time+100, 100, 5); got != 1 {
+			t.Errorf("%q: got %d runs after a long run", attempts, got)
 		}
 	}
 }
