@@ -7,12 +7,9 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/alias"
-	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/reduction"
-	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Aggregating is a handle on one accumulator per key and the result computed from it.
@@ -38,29 +35,22 @@ type aggregate[In, Acc, Out any] struct {
 // type or a []byte. The Codec option is not allowed.
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
-	o.migrations = o.migrations.ofAccumulators()
-	c := &aggregate[In, Acc, Out]{base: singleCell{cell: r.cell(o)}, agg: a}
-	c.base.f = &entry.Field{Name: name, Kind: entry.Aggregating, TTL: o.ttl.on()}
-	r.declare(c.base.f, o, func() error { return c.init(o) })
+	c := &aggregate[In, Acc, Out]{base: newAccumulator(r.core(), name, o), agg: a}
+	r.core().declare(c.base.f, o, func() error { return c.init(o) })
 	return Aggregating[In, Acc, Out]{c}
 }
 
-func (c *aggregate[In, Acc, Out]) init(o options) error {
+func (c *aggregate[In, Acc, Out]) init(o settings) error {
 	if c.agg == nil {
 		return errNoAggregator
 	}
 	if o.codec != nil {
 		return errAccumulatorCodec
 	}
-	var err error
-	if c.base.representation, err = accumulatorRepresentation(anycodec.TypeOf[Acc]()); err != nil {
+	fresh := func(acc unsafe.Pointer) { c.agg.Init((*Acc)(acc)) }
+	if err := c.base.initAccumulator(anycodec.TypeOf[Acc](), fresh); err != nil {
 		return err
 	}
-	if err := o.migrations.check(reflect.TypeFor[Acc]()); err != nil {
-		return err
-	}
-	c.base.fresh = func(acc unsafe.Pointer) { c.agg.Init((*Acc)(acc)) } // never called for a []byte
-	c.base.adopt()
 	c.base.serve(reflect.TypeFor[Out](), func(acc unsafe.Pointer) any {
 		if out, ok := c.agg.Result((*Acc)(acc)); ok {
 			return out
@@ -75,21 +65,6 @@ func (c *aggregate[In, Acc, Out]) init(o options) error {
 	}
 	c.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
 	return nil
-}
-
-// describeContents stores the schema of a []byte accumulator, and lets its aggregator convert it.
-func (c *singleCell) describeContents(a accschema.Aggregator) {
-	c.f.Format.Schema = accschema.Text(a)
-	c.f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
-		if stored.Format.ID != c.f.Format.ID {
-			return c.convert(stored)
-		}
-		conv, err := accschema.MigrateOrConvert(a, stored.Detail, stored.Format.Schema, func() (entry.Conversion, error) {
-			m, err := c.accumulator(stored.Format, false, c.migrations)
-			return entry.Conversion{Append: m.append, Notes: m.notes}, err
-		})
-		return conversion{append: conv.Append, notes: conv.Notes}.field(stored.TTL, conv.Append), err
-	}
 }
 
 // Add folds v into the accumulator of the current key.

@@ -38,9 +38,9 @@ type Broadcast[K comparable, V any] struct{ m *broadcastMap[K, V] }
 // BroadcastIn declares broadcast state. It accepts the options Codec, KeyCodec and Migrate. By
 // default, values are encoded as the package comment describes.
 func BroadcastIn[K comparable, V any](r *Registry, name string, opts ...Option) Broadcast[K, V] {
-	m := &broadcastMap[K, V]{name: name, reg: r}
-	r.broadcast = true
-	r.declareOperatorState(name, m, m.init(collect(opts)))
+	m := &broadcastMap[K, V]{name: name, reg: r.core()}
+	m.reg.MarkBroadcast()
+	m.reg.declareOperatorState(name, m, m.init(collect(opts)))
 	return Broadcast[K, V]{m}
 }
 
@@ -130,7 +130,7 @@ func (b *Broadcast[K, V]) Clear() error {
 // broadcastMap is what the copies of a Broadcast handle share.
 type broadcastMap[K comparable, V any] struct {
 	name       string
-	reg        *Registry
+	reg        *registry
 	keys       mapKey[K]
 	values     representation
 	migrations migrations
@@ -151,7 +151,7 @@ type broadcastEntry[K comparable, V any] struct {
 	live bool
 }
 
-func (m *broadcastMap[K, V]) init(o options) error {
+func (m *broadcastMap[K, V]) init(o settings) error {
 	var err error
 	if m.values, err = operatorRepresentation(anycodec.TypeOf[V](), o); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (m *broadcastMap[K, V]) failed(err error) error {
 
 // checkWritable returns an error if the map is read-only at present.
 func (m *broadcastMap[K, V]) checkWritable() error {
-	if !m.reg.writable {
+	if !m.reg.AllowsBroadcast() {
 		return m.failed(ErrReadOnly)
 	}
 	return nil
@@ -319,13 +319,3 @@ func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (re
 	m.put(key, k, v)
 	return rest, nil
 }
-
-// HasBroadcast reports whether broadcast state is declared.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) HasBroadcast() bool { return r.broadcast }
-
-// AllowBroadcast sets whether broadcast state may be written from now on.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) AllowBroadcast(write bool) { r.writable = write }

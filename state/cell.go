@@ -138,8 +138,8 @@ func (c *singleCell) adopt() {
 func (c *singleCell) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.f.At(p), c.at) }
 
 // newSingle declares a Value or a Reducing.
-func newSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, opts []Option) *singleCell {
-	o := r.collect(name, opts)
+func newSingle(r *registry, name string, kind entry.Kind, typ *anycodec.Type, o settings) *singleCell {
+	o = r.withStoredForm(name, o)
 	c := &singleCell{cell: r.cell(o)}
 	c.f = &entry.Field{Name: name, Kind: kind, TTL: o.ttl.on()}
 	r.declare(c.f, o, func() (err error) {

@@ -16,20 +16,16 @@ import (
 // the states that the operator declares.
 var ErrIncompatible = errors.New("incompatible state")
 
-// CheckFields returns an error unless the stored states of an operator can be restored into fields.
+// checkFields returns an error unless the stored states of an operator can be restored into fields.
 // Each stored state must be declared, with the same kind and a format to which it can be converted.
 // The error lists all differences. Registry.Check does the same for a registry.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func CheckFields(operator string, fields []*entry.Field, stored []snapshot.State) error {
+func checkFields(operator string, fields []*entry.Field, stored []snapshot.State) error {
 	return checkStates(operator, declarations(fields), func(string) (string, bool) { return "", false }, stored)
 }
 
-// Notes returns human-readable notes on a restore that CheckFields accepts, such as which struct
+// restoreNotes returns human-readable notes on a restore that CheckFields accepts, such as which struct
 // fields are dropped and which are new.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func Notes(operator string, fields []*entry.Field, stored []snapshot.State) (notes []string) {
+func restoreNotes(operator string, fields []*entry.Field, stored []snapshot.State) (notes []string) {
 	declared := declarations(fields)
 	for _, s := range stored {
 		if d, ok := declared[s.Name]; ok {

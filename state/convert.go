@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"unsafe"
 
@@ -244,38 +243,14 @@ func (f *representation) accumulator(stored codec.Format, same bool, chain migra
 
 var errAmbiguousMigrations = errors.New("several old types of its migrations have the same stored format: keep only the migration from the type that wrote the snapshot")
 
-// Accumulator returns the conversion of stored accumulators to the type Acc. same is true if an
-// aggregator of the same Kind stored them. fresh initializes an empty accumulator. size is the size
-// of stored accumulators, or 0 if it varies. conv.Append is nil if no conversion is needed.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts ...Option) (size int, conv entry.Conversion, err error) {
-	var init func(unsafe.Pointer)
-	if fresh != nil {
-		init = func(acc unsafe.Pointer) { fresh((*Acc)(acc)) }
-	}
-	return accumulatorConversion(anycodec.TypeOf[Acc](), stored, same, init, opts)
-}
-
-func accumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(unsafe.Pointer), opts []Option) (size int, conv entry.Conversion, err error) {
+func accumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(unsafe.Pointer), o settings) (size int, conv entry.Conversion, err error) {
 	f, err := accumulatorRepresentation(typ)
 	if err != nil {
 		return 0, conv, err
 	}
 	f.fresh = fresh
-	c, err := f.accumulator(stored, same, collect(opts).migrations.ofAccumulators())
+	c, err := f.accumulator(stored, same, o.migrations.ofAccumulators())
 	return c.size, entry.Conversion{Append: c.append, Notes: c.notes}, err
-}
-
-// CheckMigrations returns an error unless the Migrate options form a chain that ends in T.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func CheckMigrations[T any](opts ...Option) error {
-	o := collect(opts)
-	if o.err != nil {
-		return o.err
-	}
-	return o.migrations.check(reflect.TypeFor[T]())
 }
 
 // field builds the conversion of a whole field from c. If timed is true, the time of last access is

@@ -9,17 +9,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// EncodedMapIn declares a map state whose storage the caller implements, and returns the encoding
-// of its values. It sets the kind, the value format and the conversion of f; the caller sets the
-// rest. The keys must have a fixed size. The options Codec and Migrate apply as they do to MapIn.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func EncodedMapIn[T any](r *Registry, f *entry.Field, opts ...Option) entry.Values[T] {
-	return entry.Values[T]{Encoding: newEncodedMap(r, f, anycodec.TypeOf[T](), opts)}
-}
-
-func newEncodedMap(r *Registry, f *entry.Field, typ *anycodec.Type, opts []Option) entry.Encoding {
-	o, e := collect(opts), new(encodedValues)
+func newEncodedMap(r *registry, f *entry.Field, typ *anycodec.Type, o settings) entry.Encoding {
+	e := new(encodedValues)
 	f.Kind = entry.Map
 	r.declare(f, o, func() (err error) {
 		if e.representation, err = representationOf(typ, o); err == nil {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // List is a handle on one list per key. A list that was never written is empty, and an empty list
@@ -15,21 +14,7 @@ type List[T any] struct{ c *listCell }
 
 // ListIn declares a list state.
 func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
-	return List[T]{newList(r, name, anycodec.TypeOf[T](), opts)}
-}
-
-func newList(r *Registry, name string, typ *anycodec.Type, opts []Option) *listCell {
-	o := r.collect(name, opts)
-	c := &listCell{cell: r.cell(o)}
-	c.f = &entry.Field{Name: name, Kind: entry.List, TTL: o.ttl.on(), Size: listSlotSize}
-	r.declare(c.f, o, func() (err error) {
-		if c.representation, err = representationOf(typ, o); err == nil {
-			c.adopt()
-			c.serve()
-		}
-		return err
-	})
-	return c
+	return List[T]{newList(r.core(), name, anycodec.TypeOf[T](), collect(opts))}
 }
 
 // Add appends v. It takes constant time on average, however long the list is.

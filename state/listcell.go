@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -41,6 +42,21 @@ type listSlot struct {
 }
 
 const listSlotSize = unsafe.Sizeof(listSlot{})
+
+// newList declares a list of values of the type typ.
+func newList(r *registry, name string, typ *anycodec.Type, o settings) *listCell {
+	o = r.withStoredForm(name, o)
+	c := &listCell{cell: r.cell(o)}
+	c.f = &entry.Field{Name: name, Kind: entry.List, TTL: o.ttl.on(), Size: listSlotSize}
+	r.declare(c.f, o, func() (err error) {
+		if c.representation, err = representationOf(typ, o); err == nil {
+			c.adopt()
+			c.serve()
+		}
+		return err
+	})
+	return c
+}
 
 // adopt completes the field for the representation.
 func (c *listCell) adopt() {

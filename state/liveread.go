@@ -1,21 +1,11 @@
 package state
 
 import (
-	"errors"
 	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
-)
-
-var (
-	// ErrNotReady is wrapped by the error of a live read, such as runner.Value or table.View.Get, while
-	// the job is starting, restoring, loading or standing by, and after it has ended. The key may exist.
-	ErrNotReady = errors.New("the state is not ready")
-	// ErrTooManyReads is wrapped by the error of a live read if 1,024 reads are already waiting: current
-	// reads of keyed state for the key's subtask, or committed reads for the operator.
-	ErrTooManyReads = errors.New("too many reads are waiting")
 )
 
 // eachStored calls fn with each value in the snapshot encoding of a state. key is that of a map entry.

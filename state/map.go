@@ -2,13 +2,10 @@ package state
 
 import (
 	"iter"
-	"reflect"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/entry"
-	"github.com/weirstream/weir/internal/state/hashmap"
 )
 
 // Map is a handle on one map per key. A map that was never written is empty, and an empty map takes
@@ -20,27 +17,7 @@ type Map[K comparable, V any] struct{ c *mapCell[K] }
 
 // MapIn declares a map state.
 func MapIn[K comparable, V any](r *Registry, name string, opts ...Option) Map[K, V] {
-	return Map[K, V]{newMap[K](r, name, anycodec.TypeOf[V](), opts)}
-}
-
-func newMap[K comparable](r *Registry, name string, values *anycodec.Type, opts []Option) *mapCell[K] {
-	o := r.collect(name, opts)
-	c := &mapCell[K]{cell: r.cell(o)}
-	c.f = &entry.Field{Name: name, Kind: entry.Map, TTL: o.ttl.on(), Size: mapSlotSize}
-	if o.untyped != nil {
-		values = o.untyped.Values
-		c.implement(o.untyped)
-	}
-	r.declare(c.f, o, func() (err error) {
-		if err = c.initKey(o); err != nil {
-			return err
-		}
-		if c.representation, err = representationOf(values, o); err == nil {
-			c.adopt()
-		}
-		return err
-	})
-	return c
+	return Map[K, V]{newMap[K](r.core(), name, anycodec.TypeOf[V](), collect(opts))}
 }
 
 // Get returns the value of k, and false if there is none.
@@ -186,66 +163,13 @@ func (m *Map[K, V]) Values() iter.Seq[V] {
 // error.
 func (m *Map[K, V]) Err() error { return m.c.err }
 
-// mapCell is the storage of a map state.
-type mapCell[K comparable] struct {
-	cell
-	maps hashmap.Maps
-	key  mapKey[K]
-	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
-	plain bool
-	// direct is true if the entries hold their values as Go values, without a time. Get and Put then save a
-	// tenth of their time by copying them themselves.
-	direct bool
-	// lastRead is one more than the position that the last Get found, or 0. It is only a hint: the
-	// position may belong to another map or another key by now.
-	lastRead int
-	disk     diskMap
-	err      error
-}
-
-func (c *mapCell[K]) initKey(o options) (err error) {
-	c.key, err = newMapKey[K](o.keyCodec)
-	c.key.size = max(c.key.size, 0) // A negative size also means that the size varies.
-	c.key.format.Size = c.key.size
-	return err
-}
-
-// adopt completes the field for the representation, after initKey.
-func (c *mapCell[K]) adopt() {
-	c.layOut()
-	c.f.Format = c.place.format
-	c.f.Key = c.key.format
-	c.f.Type = c.place.typ
-	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
-	c.f.Load, c.f.Clear = c.load, c.clear
-	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.maps}
-	c.disk.cell = &c.cell
-	all := mapEntries{&c.cell, &c.maps, c.plain}
-	c.f.Append = all.appendTo
-	c.f.Collection = &entry.Collection{Shape: entry.Sorted, Order: c.key.order, Write: all.write, Extend: c.extend, Bytes: all.bytes, Busy: c.maps.IsWalking}
-	c.prefetch(c.span)
-	c.serveMap(reflect.TypeFor[K](), func(encoded []byte) (reflect.Value, error) {
-		k, err := c.key.decode(encoded)
-		return reflect.ValueOf(&k).Elem(), err
+// eachEntry calls yield for the entries of the current map in key order. A non-nil from is the lowest
+// key to visit.
+func eachEntry[K comparable, V any](c *mapCell[K], from *K, yield func(K, V) bool) {
+	var v V
+	c.each(from, erased.Borrow(unsafe.Pointer(&v)), func(k K) bool {
+		value := v
+		v = *new(V)
+		return yield(k, value)
 	})
-	if c.ttl.on() {
-		c.f.Expire = c.expire
-		c.f.Prune = c.ttl.pruneElements(c.key.size, c.place.format.Size)
-	}
-}
-
-func (c *mapCell[K]) layOut() {
-	config := hashmap.Config{
-		Cursor: c.cur, Timed: c.ttl.on(), KeySize: c.key.size, ValueSize: c.place.slot,
-		Order: c.key.order, Signed: c.key.signed,
-	}
-	if c.key.size == 0 || c.place.class != inline {
-		config.Release = c.releaseEntry
-	}
-	t := &c.maps
-	t.Init(config)
-	c.direct = c.place.class == inline && !config.Timed
-	// A memory.ByteString has no fixed size, and sizes that are not a multiple of 8 are padded.
-	c.plain = c.place.class == inline && c.place.layout.Plain() &&
-		uintptr(c.key.size)+uintptr(c.place.layout.Size()) == t.Stride-t.KeyOffset
 }

@@ -3,8 +3,10 @@ package state
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/hashmap"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -17,6 +19,91 @@ const (
 )
 
 func timeAt(p unsafe.Pointer) *int64 { return (*int64)(p) }
+
+// mapCell is the storage of a map state.
+type mapCell[K comparable] struct {
+	cell
+	maps hashmap.Maps
+	key  mapKey[K]
+	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
+	plain bool
+	// direct is true if the entries hold their values as Go values, without a time. Get and Put then save a
+	// tenth of their time by copying them themselves.
+	direct bool
+	// lastRead is one more than the position that the last Get found, or 0. It is only a hint: the
+	// position may belong to another map or another key by now.
+	lastRead int
+	disk     diskMap
+	err      error
+}
+
+// newMap declares a map.
+func newMap[K comparable](r *registry, name string, values *anycodec.Type, o settings) *mapCell[K] {
+	o = r.withStoredForm(name, o)
+	c := &mapCell[K]{cell: r.cell(o)}
+	c.f = &entry.Field{Name: name, Kind: entry.Map, TTL: o.ttl.on(), Size: mapSlotSize}
+	if o.untyped != nil {
+		values = o.untyped.Values
+		c.implement(o.untyped)
+	}
+	r.declare(c.f, o, func() (err error) {
+		if err = c.initKey(o); err != nil {
+			return err
+		}
+		if c.representation, err = representationOf(values, o); err == nil {
+			c.adopt()
+		}
+		return err
+	})
+	return c
+}
+
+func (c *mapCell[K]) initKey(o settings) (err error) {
+	c.key, err = newMapKey[K](o.keyCodec)
+	c.key.size = max(c.key.size, 0) // A negative size also means that the size varies.
+	c.key.format.Size = c.key.size
+	return err
+}
+
+// adopt completes the field for the representation, after initKey.
+func (c *mapCell[K]) adopt() {
+	c.layOut()
+	c.f.Format = c.place.format
+	c.f.Key = c.key.format
+	c.f.Type = c.place.typ
+	c.f.Format.Size, c.f.ItemSize = 0, c.place.format.Size
+	c.f.Load, c.f.Clear = c.load, c.clear
+	c.f.Convert, c.f.Patcher = c.convert, mapPatcher{&c.cell, &c.maps}
+	c.disk.cell = &c.cell
+	all := mapEntries{&c.cell, &c.maps, c.plain}
+	c.f.Append = all.appendTo
+	c.f.Collection = &entry.Collection{Shape: entry.Sorted, Order: c.key.order, Write: all.write, Extend: c.extend, Bytes: all.bytes, Busy: c.maps.IsWalking}
+	c.prefetch(c.span)
+	c.serveMap(reflect.TypeFor[K](), func(encoded []byte) (reflect.Value, error) {
+		k, err := c.key.decode(encoded)
+		return reflect.ValueOf(&k).Elem(), err
+	})
+	if c.ttl.on() {
+		c.f.Expire = c.expire
+		c.f.Prune = c.ttl.pruneElements(c.key.size, c.place.format.Size)
+	}
+}
+
+func (c *mapCell[K]) layOut() {
+	config := hashmap.Config{
+		Cursor: c.cur, Timed: c.ttl.on(), KeySize: c.key.size, ValueSize: c.place.slot,
+		Order: c.key.order, Signed: c.key.signed,
+	}
+	if c.key.size == 0 || c.place.class != inline {
+		config.Release = c.releaseEntry
+	}
+	t := &c.maps
+	t.Init(config)
+	c.direct = c.place.class == inline && !config.Timed
+	// A memory.ByteString has no fixed size, and sizes that are not a multiple of 8 are padded.
+	c.plain = c.place.class == inline && c.place.layout.Plain() &&
+		uintptr(c.key.size)+uintptr(c.place.layout.Size()) == t.Stride-t.KeyOffset
+}
 
 func (c *mapCell[K]) slot(p unsafe.Pointer) *hashmap.Slot { return (*hashmap.Slot)(c.f.At(p)) }
 

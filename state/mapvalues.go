@@ -3,7 +3,6 @@ package state
 import (
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/hashmap"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -117,18 +116,8 @@ func (c *mapCell[K]) insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error)
 	return err
 }
 
-// eachEntry calls yield for the entries of the current map in key order. A non-nil from is the lowest
-// key to visit.
-func eachEntry[K comparable, V any](c *mapCell[K], from *K, yield func(K, V) bool) {
-	var v V
-	c.each(from, erased.Borrow(unsafe.Pointer(&v)), func(k K) bool {
-		value := v
-		v = *new(V)
-		return yield(k, value)
-	})
-}
-
-// each is eachEntry with each value in *v, which is zero at the start and after each call of yield.
+// each calls yield for the entries of the current map in key order. A non-nil from is the lowest key to
+// visit. It reads each value into *v, which must be zero at the start and after each call of yield.
 func (c *mapCell[K]) each(from *K, v unsafe.Pointer, yield func(K) bool) {
 	p := c.cur.P
 	c.err = nil

@@ -1,15 +1,10 @@
 package state
 
 import (
-	"fmt"
 	"iter"
-	"reflect"
 	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/base/change"
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -43,7 +38,7 @@ func UnionListIn[T any](r *Registry, name string, opts ...Option) UnionList[T] {
 type elements[T any] struct{ items *[]T }
 
 func elementsIn[T any](r *Registry, name string, kind snapshot.ListKind, opts []Option) elements[T] {
-	return elements[T]{(*[]T)(unsafe.Pointer(newOperatorList(r, name, kind, anycodec.TypeOf[T](), opts)))}
+	return elements[T]{(*[]T)(unsafe.Pointer(newOperatorList(r.core(), name, kind, anycodec.TypeOf[T](), collect(opts))))}
 }
 
 // Get returns a copy of the elements in order, nil if there are none.
@@ -68,62 +63,3 @@ func (s *elements[T]) Update(vs []T) { *s.items = slices.Clone(vs) }
 
 // Clear removes all elements.
 func (s *elements[T]) Clear() { *s.items = nil }
-
-type operatorList struct {
-	name       string
-	kind       snapshot.ListKind
-	repr       representation
-	migrations migrations
-	items      erased.Slice
-}
-
-// newOperatorList declares a list and returns the address of its elements.
-func newOperatorList(r *Registry, name string, kind snapshot.ListKind, typ *anycodec.Type, opts []Option) *erased.Slice {
-	o := collect(opts)
-	repr, err := operatorRepresentation(typ, o)
-	l := &operatorList{name: name, kind: kind, repr: repr, migrations: o.migrations}
-	r.declareOperatorState(name, l, err)
-	return &l.items
-}
-
-func (l *operatorList) describe() snapshot.ListState {
-	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.repr.place.format}
-}
-
-func (l *operatorList) encode() ([][]byte, error) {
-	items := make([][]byte, 0, l.items.Len)
-	for i := range l.items.Len {
-		v := l.repr.typ.At(l.items, i)
-		if l.repr.nilable && isNil(v) {
-			return nil, fmt.Errorf("element %d: %w", i, ErrNil)
-		}
-		b, err := l.repr.codec.Append(nil, v)
-		if err != nil {
-			return nil, fmt.Errorf("encode element %d: %w", i, err)
-		}
-		items = append(items, b)
-	}
-	return items, nil
-}
-
-func (l *operatorList) valueType() reflect.Type { return l.repr.place.typ }
-
-func (l *operatorList) check(_, value codec.Format) ([]change.Note, error) {
-	conv, err := l.repr.from(value, l.migrations)
-	return conv.notes, err
-}
-
-func (l *operatorList) decode(stored snapshot.ListState) error {
-	conv, err := l.repr.from(stored.Format, l.migrations)
-	if err != nil {
-		return err
-	}
-	l.items = l.repr.typ.Make(len(stored.Items))
-	for i, b := range stored.Items {
-		l.items.Len++
-		if err := l.repr.decodeStored(conv, b, l.repr.typ.At(l.items, i)); err != nil {
-			return fmt.Errorf("decode element %d: %w", i, err)
-		}
-	}
-	return nil
-}

@@ -31,7 +31,7 @@ type operatorState interface {
 }
 
 // declareOperatorState adds a state of a subtask.
-func (r *Registry) declareOperatorState(name string, s operatorState, err error) {
+func (r *registry) declareOperatorState(name string, s operatorState, err error) {
 	if err != nil {
 		r.fail(name, err)
 	} else if r.claimName(name) {
@@ -48,7 +48,7 @@ func (r *Registry) declareOperatorState(name string, s operatorState, err error)
 
 // operatorRepresentation returns the representation of an operator state's values, which always
 // uses a codec.
-func operatorRepresentation(typ *anycodec.Type, o options) (f representation, err error) {
+func operatorRepresentation(typ *anycodec.Type, o settings) (f representation, err error) {
 	if o.err != nil {
 		return f, o.err
 	}
@@ -82,9 +82,7 @@ func (f *representation) decodeStored(c conversion, src []byte, v unsafe.Pointer
 
 // SnapshotLists encodes the operator states in declaration order. Later changes to the states do
 // not affect the result.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) SnapshotLists() ([]snapshot.ListState, error) {
+func (r *registry) SnapshotLists() ([]snapshot.ListState, error) {
 	var lists []snapshot.ListState
 	for _, l := range r.lists {
 		s := l.describe()
@@ -99,9 +97,7 @@ func (r *Registry) SnapshotLists() ([]snapshot.ListState, error) {
 
 // RestoreLists replaces the contents of the operator states with stored, which must pass
 // CheckLists. States that are missing from stored become empty.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) RestoreLists(stored []snapshot.ListState) error {
+func (r *registry) RestoreLists(stored []snapshot.ListState) error {
 	if err := r.CheckLists(stored); err != nil {
 		return err
 	}
@@ -116,9 +112,7 @@ func (r *Registry) RestoreLists(stored []snapshot.ListState) error {
 
 // CheckLists returns an error unless the stored operator states can be restored. Each must be
 // declared with the same kind and a format to which it can be converted.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) CheckLists(stored []snapshot.ListState) error {
+func (r *registry) CheckLists(stored []snapshot.ListState) error {
 	var errs []error
 	for _, s := range stored {
 		want, ok := r.declaredAs(s.Name)
@@ -132,7 +126,7 @@ func (r *Registry) CheckLists(stored []snapshot.ListState) error {
 }
 
 // checkList checks one operator state, and returns its declaration if the kind is unchanged.
-func (r *Registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
+func (r *registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
 	for i, l := range r.lists {
 		if d := l.describe(); d.Name == stored.Name && d.Kind == stored.Kind {
 			_, err := l.check(stored.Key, stored.Format)
@@ -143,9 +137,7 @@ func (r *Registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
 }
 
 // Declares reports whether name is a declared state or a declared kind of timers.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) Declares(name string) bool {
+func (r *registry) Declares(name string) bool {
 	for _, d := range r.domains {
 		if string(timerKind(d)) == name {
 			return true
@@ -156,7 +148,7 @@ func (r *Registry) Declares(name string) bool {
 }
 
 // declaredAs returns a human-readable description of the state with that name.
-func (r *Registry) declaredAs(name string) (form string, ok bool) {
+func (r *registry) declaredAs(name string) (form string, ok bool) {
 	if i := slices.IndexFunc(r.lists, func(l operatorState) bool { return l.describe().Name == name }); i >= 0 {
 		return describeList(r.lists[i].describe()), true
 	}
@@ -196,3 +188,15 @@ func describeList(s snapshot.ListState) string {
 	}
 	return nounOf(s.Kind) + " of " + describeFormat(s.Format)
 }
+
+// HasBroadcast reports whether broadcast state is declared.
+func (r *registry) HasBroadcast() bool { return r.broadcast }
+
+// AllowBroadcast sets whether broadcast state may be written from now on.
+func (r *registry) AllowBroadcast(write bool) { r.writable = write }
+
+// MarkBroadcast records that broadcast state is declared.
+func (r *registry) MarkBroadcast() { r.broadcast = true }
+
+// AllowsBroadcast reports whether broadcast state may be written at present.
+func (r *registry) AllowsBroadcast() bool { return r.writable }

@@ -2,9 +2,6 @@ package state
 
 import (
 	"fmt"
-	"github.com/weirstream/weir/internal/state/anystate"
-	"math"
-	"reflect"
 	"time"
 
 	"github.com/weirstream/weir/codec"
@@ -14,15 +11,12 @@ import (
 // Option configures a state when it is declared.
 type Option func(*options)
 
-type options struct {
-	ttl ttl
-	// codec and keyCodec are nil for the default.
-	codec, keyCodec *anycodec.Codec
-	migrations      migrations
-	// untyped is the argument of declarer.MapOption, or nil.
-	untyped *anystate.Map
-	err     error
-}
+type options struct{ settings }
+
+// collect applies the options. If it were inlined, each job would compile the generic function again.
+//
+//go:noinline
+func collect(opts []Option) settings { return applyOptions(opts) }
 
 // Codec sets the codec for the state's values, list elements or map values, in place of the default
 // representation that the package comment describes. Every access then encodes or decodes, even for
@@ -114,44 +108,4 @@ func TTL(d time.Duration, opts ...TTLOption) Option {
 			}
 		}
 	}
-}
-
-// ttl is a time to live. The zero value disables expiry.
-type ttl struct {
-	millis int64
-	// onRead counts reads as accesses; lenient lets expired values be read.
-	onRead, lenient bool
-	// sweep is the number of slots checked per record, or 0 to disable background cleanup.
-	sweep int
-}
-
-func (t *ttl) on() bool { return t.millis != 0 }
-
-// expired reports whether a value last accessed at time at has expired at now.
-func (t *ttl) expired(at, now int64) bool {
-	if at > math.MaxInt64-t.millis {
-		return false
-	}
-	return at+t.millis <= now
-}
-
-// visible reports whether a read may return a value last accessed at time at.
-func (t *ttl) visible(at, now int64) bool {
-	return t.lenient || !t.expired(at, now)
-}
-
-func collect(opts []Option) options {
-	var o options
-	for _, opt := range opts {
-		opt(&o)
-	}
-	return o
-}
-
-// checkCodec returns an error unless the codec of an option, which may be nil, is a codec of t.
-func checkCodec(c *anycodec.Codec, t reflect.Type) error {
-	if c != nil && c != anycodec.Rows && c.Values != t {
-		return fmt.Errorf("the given codec has type %T, which is not a codec of %s", c.Given, t)
-	}
-	return nil
 }

@@ -2,22 +2,15 @@ package state
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"iter"
-	"reflect"
 	"slices"
 
-	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
-
-// rawFormat is the format of state that functions encode themselves.
-var rawFormat = codec.Format{ID: "raw", Version: 1}
 
 // Raw is a handle on per-subtask state that the function encodes itself, such as an index or a
 // model. The state is a list of parts, and each part is a byte stream. A function writes it in its
@@ -37,7 +30,7 @@ type Raw struct{ s *rawParts }
 // RawIn declares raw state of a subtask.
 func RawIn(r *Registry, name string) Raw {
 	s := &rawParts{name: name}
-	r.declareOperatorState(name, s, nil)
+	r.core().declareOperatorState(name, s, nil)
 	return Raw{s}
 }
 
@@ -76,31 +69,6 @@ func written(write func(w io.Writer) error) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-type rawParts struct {
-	name string
-	// parts are never changed.
-	parts [][]byte
-}
-
-func (s *rawParts) describe() snapshot.ListState {
-	return snapshot.ListState{Name: s.name, Kind: snapshot.RawParts, Format: rawFormat}
-}
-
-func (s *rawParts) encode() ([][]byte, error) { return slices.Clone(s.parts), nil }
-
-func (*rawParts) check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
-func (*rawParts) valueType() reflect.Type                        { return nil }
-
-func (s *rawParts) decode(stored snapshot.ListState) error {
-	items := stored.Items
-	s.parts = slices.Clone(items)
-	return nil
-}
-
-// ErrNoGroup is wrapped by the error of an access to the raw state of a key group that the subtask
-// does not own.
-var ErrNoGroup = errors.New("the key group does not belong to this subtask")
-
 // KeyedRaw is like Raw for functions on keyed streams. It holds one byte stream for each key group
 // of the subtask.
 //
@@ -120,18 +88,14 @@ type KeyedRaw struct{ s *rawGroups }
 
 // KeyedRawIn declares raw state of key groups.
 func KeyedRawIn(r *Registry, name string) KeyedRaw {
-	s := &rawGroups{name: name, reg: r}
-	if r.claimName(name) {
-		r.raws = append(r.raws, s)
-	}
-	return KeyedRaw{s}
+	return KeyedRaw{newRawGroups(r.core(), name)}
 }
 
 // Groups iterates over the key groups of the subtask, ascending.
 func (s *KeyedRaw) Groups() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		r := s.s.reg
-		for g := r.groups.First; g <= r.groups.Last && r.maxParallelism > 0; g++ {
+		for g := r.Groups().First; g <= r.Groups().Last && r.MaxParallelism() > 0; g++ {
 			if !yield(g) {
 				return
 			}
@@ -142,10 +106,10 @@ func (s *KeyedRaw) Groups() iter.Seq[int] {
 // Group returns the key group of the current key, and ErrNoKey if there is none.
 func (s *KeyedRaw) Group() (int, error) {
 	r := s.s.reg
-	if r.cur.P == nil {
+	if r.Cursor().P == nil {
 		return 0, ErrNoKey
 	}
-	return keygroup.Group(*entry.Hash(r.cur.P), r.maxParallelism), nil
+	return keygroup.Group(*entry.Hash(r.Cursor().P), r.MaxParallelism()), nil
 }
 
 // Reader returns a reader of a key group's bytes, which is empty if nothing is stored. The error
@@ -174,51 +138,6 @@ func (s *KeyedRaw) Write(group int, write func(w io.Writer) error) error {
 	return nil
 }
 
-type rawGroups struct {
-	name string
-	reg  *Registry
-	// bytes is indexed by key group minus the registry's first group. Its elements are replaced,
-	// never modified.
-	bytes [][]byte
-}
-
-func (s *rawGroups) failed(group int, err error) error {
-	return fmt.Errorf("raw state %q: key group %d: %w", s.name, group, err)
-}
-
-func (s *rawGroups) at(group int) (*[]byte, error) {
-	r := s.reg
-	if r.maxParallelism == 0 || !r.groups.Contains(group) {
-		return nil, s.failed(group, ErrNoGroup)
-	}
-	if s.bytes == nil {
-		s.bytes = make([][]byte, r.groups.Len())
-	}
-	return &s.bytes[group-r.groups.First], nil
-}
-
-func (s *rawGroups) state() snapshot.State {
-	return snapshot.State{Name: s.name, Kind: snapshot.RawKind, Format: rawFormat}
-}
-
-// BindGroups sets the key groups that the subtask owns.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) BindGroups(groups keygroup.Range, maxParallelism int) {
-	r.groups, r.maxParallelism = groups, maxParallelism
-}
-
-// RawStates returns the snapshot descriptions of the declared KeyedRaw states.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) RawStates() []snapshot.State {
-	var states []snapshot.State
-	for _, s := range r.raws {
-		states = append(states, s.state())
-	}
-	return states
-}
-
 // RawPart is the content of a KeyedRaw state at a barrier.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
@@ -233,8 +152,8 @@ type RawPart struct {
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func (r *Registry) FreezeRaw() []RawPart {
 	var parts []RawPart
-	for _, s := range r.raws {
-		parts = append(parts, RawPart{s.state(), r.groups.First, slices.Clone(s.bytes)})
+	for _, s := range r.core().Raws() {
+		parts = append(parts, RawPart{s.state(), r.core().Groups().First, slices.Clone(s.bytes)})
 	}
 	return parts
 }
@@ -245,22 +164,4 @@ func (p RawPart) Group(group int) []byte {
 		return p.bytes[i]
 	}
 	return nil
-}
-
-// RestoreRaw restores the bytes of one key group. st must have passed Check.
-//
-// Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
-	for _, s := range r.raws {
-		if s.name != st.Name {
-			continue
-		}
-		at, err := s.at(group)
-		if err != nil {
-			return fmt.Errorf("operator %q: %w", r.operator, err)
-		}
-		*at = slices.Clone(data)
-		return nil
-	}
-	return fmt.Errorf("operator %q: no raw state %q is declared", r.operator, st.Name)
 }

@@ -19,9 +19,9 @@ type Reducing[T any] struct {
 // It must not keep or modify either argument.
 func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...Option) Reducing[T] {
 	if reduce == nil {
-		r.fail(name, errNoReduce)
+		r.core().fail(name, errNoReduce)
 	}
-	return Reducing[T]{newSingle(r, name, entry.Reducing, anycodec.TypeOf[T](), opts), reduce}
+	return Reducing[T]{newSingle(r.core(), name, entry.Reducing, anycodec.TypeOf[T](), collect(opts)), reduce}
 }
 
 // Add folds v into the value of the current key. If there is no value, v becomes the value.

@@ -1,19 +1,9 @@
 package state
 
 import (
-	"errors"
-	"fmt"
-	"slices"
-
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
-)
-
-var (
-	errNoReduce         = errors.New("the reduce function is nil")
-	errNoAggregator     = errors.New("the aggregator is nil")
-	errAccumulatorCodec = errors.New("the aggregator defines how its accumulator is stored; remove the codec option")
 )
 
 // Registry collects the state declarations of a function. The function's constructor receives a
@@ -25,169 +15,92 @@ var (
 //
 // A job calls no method of a Registry. A test can check a constructor's declarations with
 // NewRegistry and Err.
-type Registry struct {
-	untypedStates //nolint:unused // anystate.Of calls its method.
-	listFields
-	storedStates
-	operator string
-	// declared is the registry of the constructor's first run. It is nil in that registry itself.
-	declared *Registry
-	cur      *entry.Cursor
-	names    []string
-	fields   []*entry.Field
-	domains  []entry.Domain
-	lists    []operatorState
-	raws     []*rawGroups
-	// groups are the key groups of the subtask. maxParallelism is the total number of key groups,
-	// or 0 before BindGroups.
-	groups         keygroup.Range
-	maxParallelism int
-	// broadcast is true if broadcast state is declared. writable is true while it may be written.
-	broadcast, writable bool
-	errs                []error
-}
+type Registry registry
 
-// listFields describes the operator states to the engine. The alias keeps the embedded field unexported.
-type listFields = entry.Lists
-
-// storedStates describes the states in a snapshot that a program reads outside the job.
-type storedStates = entry.Stored
+func (r *Registry) core() *registry { return (*registry)(r) }
 
 // NewRegistry returns a registry that only records the declarations of an operator, so that they
 // can be checked without running a job. Handles of keyed state that are declared in it return
 // ErrNoKey.
-func NewRegistry(operator string) *Registry {
-	return &Registry{operator: operator, cur: new(entry.Cursor)}
-}
+func NewRegistry(operator string) *Registry { return (*Registry)(newRegistry(operator)) }
 
 // Bind returns a registry for a run of the constructor in a subtask. Its handles access the entry
 // at cur once entry.Plan has laid out its Fields. Its Err also reports declarations that differ
 // from those in r.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) Bind(cur *entry.Cursor) *Registry {
-	return &Registry{storedStates: r.storedStates, operator: r.operator, declared: r, cur: cur}
-}
+func (r *Registry) Bind(cur *entry.Cursor) *Registry { return (*Registry)(r.core().Bind(cur)) }
 
 // Fields returns the keyed states in declaration order. It excludes timers; see TimerDomains.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) Fields() []*entry.Field { return r.fields }
+func (r *Registry) Fields() []*entry.Field { return r.core().Fields() }
 
 // TimerDomains returns the declared time domains of timers, in ascending order.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) TimerDomains() []entry.Domain { return r.domains }
+func (r *Registry) TimerDomains() []entry.Domain { return r.core().TimerDomains() }
 
 // Err returns all errors in the declarations, or nil if they are valid.
-func (r *Registry) Err() error {
-	errs := r.errs
-	if n := len(r.fields) + len(r.domains); n > entry.MaxFields {
-		errs = append(slices.Clip(errs), fmt.Errorf("operator %q: %d keyed states and time domains of timers; at most %d are possible", r.operator, n, entry.MaxFields))
-	}
-	if d := r.declared; d != nil {
-		errs = append(slices.Clip(errs), d.compare(r)...)
-	}
-	return errors.Join(errs...)
-}
-
-// cell returns the common fields of a new keyed state.
-func (r *Registry) cell(o options) cell {
-	return cell{cur: r.cur, ttl: o.ttl, migrations: o.migrations}
-}
-
-// declare adds a keyed state; init completes its field.
-func (r *Registry) declare(f *entry.Field, o options, init func() error) {
-	if !r.claimName(f.Name) {
-		return
-	}
-	f.Lifetime, f.Sweep = o.ttl.millis, o.ttl.sweep
-	r.fields = append(r.fields, f)
-	if err := init(); err != nil {
-		r.fail(f.Name, err)
-	}
-	if o.err != nil {
-		r.fail(f.Name, o.err)
-	}
-}
-
-// claimName reserves a state name. If the name is invalid or taken, it records an error and returns
-// false.
-func (r *Registry) claimName(name string) bool {
-	switch {
-	case name == "":
-		r.errs = append(r.errs, fmt.Errorf("operator %q: a state has no name", r.operator))
-	case name == eventTimers || name == processingTimers:
-		r.fail(name, errors.New("the name is reserved for the engine's own timers; choose another"))
-	case slices.Contains(r.names, name):
-		r.fail(name, errors.New("it is declared twice; names are unique within an operator"))
-	default:
-		r.names = append(r.names, name)
-		return true
-	}
-	return false
-}
-
-func (r *Registry) fail(name string, err error) {
-	r.errs = append(r.errs, fmt.Errorf("operator %q: state %q: %w", r.operator, name, err))
-}
-
-// compare returns how the declarations of a later run differ from r's.
-func (r *Registry) compare(later *Registry) (errs []error) {
-	was, is := r.descriptions(), later.descriptions()
-	for i := range max(len(was), len(is)) {
-		a, b := "nothing", "nothing"
-		if i < len(was) {
-			a = was[i]
-		}
-		if i < len(is) {
-			b = is[i]
-		}
-		if a != b {
-			errs = append(errs, fmt.Errorf("operator %q: its constructor declared %s when the job was built and %s in a subtask; "+
-				"it must declare the same each time", r.operator, a, b))
-		}
-	}
-	return errs
-}
-
-// descriptions returns a human-readable description of each declaration.
-func (r *Registry) descriptions() (forms []string) {
-	for _, s := range r.keyedStates() {
-		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describe(s)))
-	}
-	for _, d := range r.domains {
-		forms = append(forms, string(timerKind(d)))
-	}
-	for _, l := range r.lists {
-		s := l.describe()
-		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describeList(s)))
-	}
-	return forms
-}
-
-// keyedStates describes the keyed states, excluding timers.
-func (r *Registry) keyedStates() []snapshot.State {
-	var states []snapshot.State
-	for _, f := range r.fields {
-		states = append(states, f.State())
-	}
-	return append(states, r.RawStates()...)
-}
+func (r *Registry) Err() error { return r.core().Err() }
 
 // Check returns an error unless the stored keyed states of the operator can be restored. Each must
 // be declared with the same kind and a format to which it can be converted. Adding or removing a
 // TTL is compatible.
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
-func (r *Registry) Check(stored []snapshot.State) error {
-	declared := declarations(r.fields)
-	for _, d := range r.domains {
-		k := string(timerKind(d))
-		declared[k] = declaration{state: snapshot.State{Name: k, Kind: k, Format: entry.TimerFormat}}
-	}
-	for _, s := range r.RawStates() {
-		declared[s.Name] = declaration{state: s}
-	}
-	return checkStates(r.operator, declared, r.declaredAs, stored)
+func (r *Registry) Check(stored []snapshot.State) error { return r.core().Check(stored) }
+
+// SnapshotLists encodes the operator states in declaration order. Later changes to the states do
+// not affect the result.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) SnapshotLists() ([]snapshot.ListState, error) { return r.core().SnapshotLists() }
+
+// RestoreLists replaces the contents of the operator states with stored, which must pass
+// CheckLists. States that are missing from stored become empty.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) RestoreLists(stored []snapshot.ListState) error {
+	return r.core().RestoreLists(stored)
+}
+
+// CheckLists returns an error unless the stored operator states can be restored. Each must be
+// declared with the same kind and a format to which it can be converted.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) CheckLists(stored []snapshot.ListState) error { return r.core().CheckLists(stored) }
+
+// Declares reports whether name is a declared state or a declared kind of timers.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) Declares(name string) bool { return r.core().Declares(name) }
+
+// HasBroadcast reports whether broadcast state is declared.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) HasBroadcast() bool { return r.core().HasBroadcast() }
+
+// AllowBroadcast sets whether broadcast state may be written from now on.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) AllowBroadcast(write bool) { r.core().AllowBroadcast(write) }
+
+// BindGroups sets the key groups that the subtask owns.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) BindGroups(groups keygroup.Range, maxParallelism int) {
+	r.core().BindGroups(groups, maxParallelism)
+}
+
+// RawStates returns the snapshot descriptions of the declared KeyedRaw states.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) RawStates() []snapshot.State { return r.core().RawStates() }
+
+// RestoreRaw restores the bytes of one key group. st must have passed Check.
+//
+// Deprecated: This is an internal part of the engine, which jobs do not need.
+func (r *Registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
+	return r.core().RestoreRaw(group, st, data)
 }

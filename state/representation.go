@@ -81,7 +81,7 @@ func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, e
 }
 
 // representationOf chooses the representation of a keyed state's values from its options.
-func representationOf(typ *anycodec.Type, o options) (representation, error) {
+func representationOf(typ *anycodec.Type, o settings) (representation, error) {
 	if err := cmp.Or(checkCodec(o.codec, typ.Reflect), o.migrations.check(typ.Reflect)); err != nil {
 		return representation{typ: typ}, err
 	}

@@ -12,9 +12,8 @@ import (
 // several stored forms; see schema.Form. A stored value is resolved within its own form, and then encoded again,
 // so that the rules of schema evolution need not know how the forms differ.
 
-// collect is the function collect for a keyed state, which keeps the row form if it is stored in it.
-func (r *Registry) collect(name string, opts []Option) options {
-	o := collect(opts)
+// withStoredForm returns the options of a keyed state, which keeps the row form if it is stored in it.
+func (r *registry) withStoredForm(name string, o settings) settings {
 	if o.codec == nil && entry.HoldsRows(&r.storedStates, name) {
 		o.codec = anycodec.Rows
 	}

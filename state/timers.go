@@ -2,23 +2,10 @@ package state
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/state/entry"
 )
-
-const (
-	eventTimers      = string(entry.EventTimers)
-	processingTimers = string(entry.ProcessingTimers)
-)
-
-func timerKind(d entry.Domain) entry.Kind {
-	if d == entry.ProcessingTime {
-		return entry.ProcessingTimers
-	}
-	return entry.EventTimers
-}
 
 var errNoTimers = errors.New("state: the engine keeps no timers for this operator")
 
@@ -37,11 +24,8 @@ func EventTimers(r *Registry) Timers { return r.timers(entry.EventTime) }
 func ProcessingTimers(r *Registry) Timers { return r.timers(entry.ProcessingTime) }
 
 func (r *Registry) timers(d entry.Domain) Timers {
-	if !slices.Contains(r.domains, d) {
-		r.domains = append(r.domains, d)
-		slices.Sort(r.domains)
-	}
-	return Timers{r.cur, d}
+	r.core().DeclareTimers(d)
+	return Timers{r.core().Cursor(), d}
 }
 
 // Set sets a timer for the current key at the given time, truncated to milliseconds. Setting the

@@ -18,7 +18,7 @@ type declarer struct{}
 var _ anystate.Declarer = declarer{}
 
 func (declarer) ValueIn(registry any, name string, values *anycodec.Type, opts any) anystate.Value {
-	return untypedValue{newSingle(registry.(*Registry), name, entry.Value, values, opts.([]Option))}
+	return untypedValue{newSingle(registry.(*Registry).core(), name, entry.Value, values, collect(opts.([]Option)))}
 }
 
 func (declarer) MapOption(m *anystate.Map) any { return Option(func(o *options) { o.untyped = m }) }

@@ -21,7 +21,7 @@ type Value[T any] struct {
 //
 //go:noinline
 func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
-	c := newSingle(r, name, entry.Value, anycodec.TypeOf[T](), opts)
+	c := newSingle(r.core(), name, entry.Value, anycodec.TypeOf[T](), collect(opts))
 	s := &single[T]{cell: c}
 	s.get = func() (*T, error) {
 		s.decoded = *new(T)

@@ -1,0 +1,195 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// registry collects the declarations of an operator. state.Registry is defined from it, so a pointer to one converts
+// to a pointer to the other. Its fields must stay unexported, because they would be public there.
+type registry struct {
+	untypedStates //nolint:unused // anystate.Of calls its method.
+	listFields
+	storedStates
+	operator string
+	// declared is the registry of the constructor's first run. It is nil in that registry itself.
+	declared *registry
+	cur      *entry.Cursor
+	names    []string
+	fields   []*entry.Field
+	domains  []entry.Domain
+	lists    []operatorState
+	raws     []*rawGroups
+	// groups are the key groups of the subtask. maxParallelism is the total number of key groups,
+	// or 0 before BindGroups.
+	groups         keygroup.Range
+	maxParallelism int
+	// broadcast is true if broadcast state is declared. writable is true while it may be written.
+	broadcast, writable bool
+	errs                []error
+}
+
+// listFields describes the operator states to the engine. The alias keeps the embedded field unexported.
+type listFields = entry.Lists
+
+// storedStates describes the states in a snapshot that a program reads outside the job.
+type storedStates = entry.Stored
+
+// newRegistry returns a registry that only records the declarations of an operator, so that they
+// can be checked without running a job. Handles of keyed state that are declared in it return
+// ErrNoKey.
+func newRegistry(operator string) *registry {
+	return &registry{operator: operator, cur: new(entry.Cursor)}
+}
+
+// Bind returns a registry for a run of the constructor in a subtask. Its handles access the entry
+// at cur once entry.Plan has laid out its Fields. Its Err also reports declarations that differ
+// from those in r.
+func (r *registry) Bind(cur *entry.Cursor) *registry {
+	return &registry{storedStates: r.storedStates, operator: r.operator, declared: r, cur: cur}
+}
+
+// Fields returns the keyed states in declaration order. It excludes timers; see TimerDomains.
+func (r *registry) Fields() []*entry.Field { return r.fields }
+
+// TimerDomains returns the declared time domains of timers, in ascending order.
+func (r *registry) TimerDomains() []entry.Domain { return r.domains }
+
+// Err returns all errors in the declarations, or nil if they are valid.
+func (r *registry) Err() error {
+	errs := r.errs
+	if n := len(r.fields) + len(r.domains); n > entry.MaxFields {
+		errs = append(slices.Clip(errs), fmt.Errorf("operator %q: %d keyed states and time domains of timers; at most %d are possible", r.operator, n, entry.MaxFields))
+	}
+	if d := r.declared; d != nil {
+		errs = append(slices.Clip(errs), d.compare(r)...)
+	}
+	return errors.Join(errs...)
+}
+
+// cell returns the common fields of a new keyed state.
+func (r *registry) cell(o settings) cell {
+	return cell{cur: r.cur, ttl: o.ttl, migrations: o.migrations}
+}
+
+// declare adds a keyed state; init completes its field.
+func (r *registry) declare(f *entry.Field, o settings, init func() error) {
+	if !r.claimName(f.Name) {
+		return
+	}
+	f.Lifetime, f.Sweep = o.ttl.millis, o.ttl.sweep
+	r.fields = append(r.fields, f)
+	if err := init(); err != nil {
+		r.fail(f.Name, err)
+	}
+	if o.err != nil {
+		r.fail(f.Name, o.err)
+	}
+}
+
+// claimName reserves a state name. If the name is invalid or taken, it records an error and returns
+// false.
+func (r *registry) claimName(name string) bool {
+	switch {
+	case name == "":
+		r.errs = append(r.errs, fmt.Errorf("operator %q: a state has no name", r.operator))
+	case name == eventTimers || name == processingTimers:
+		r.fail(name, errors.New("the name is reserved for the engine's own timers; choose another"))
+	case slices.Contains(r.names, name):
+		r.fail(name, errors.New("it is declared twice; names are unique within an operator"))
+	default:
+		r.names = append(r.names, name)
+		return true
+	}
+	return false
+}
+
+func (r *registry) fail(name string, err error) {
+	r.errs = append(r.errs, fmt.Errorf("operator %q: state %q: %w", r.operator, name, err))
+}
+
+// compare returns how the declarations of a later run differ from r's.
+func (r *registry) compare(later *registry) (errs []error) {
+	was, is := r.descriptions(), later.descriptions()
+	for i := range max(len(was), len(is)) {
+		a, b := "nothing", "nothing"
+		if i < len(was) {
+			a = was[i]
+		}
+		if i < len(is) {
+			b = is[i]
+		}
+		if a != b {
+			errs = append(errs, fmt.Errorf("operator %q: its constructor declared %s when the job was built and %s in a subtask; "+
+				"it must declare the same each time", r.operator, a, b))
+		}
+	}
+	return errs
+}
+
+// descriptions returns a human-readable description of each declaration.
+func (r *registry) descriptions() (forms []string) {
+	for _, s := range r.keyedStates() {
+		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describe(s)))
+	}
+	for _, d := range r.domains {
+		forms = append(forms, string(timerKind(d)))
+	}
+	for _, l := range r.lists {
+		s := l.describe()
+		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describeList(s)))
+	}
+	return forms
+}
+
+// keyedStates describes the keyed states, excluding timers.
+func (r *registry) keyedStates() []snapshot.State {
+	var states []snapshot.State
+	for _, f := range r.fields {
+		states = append(states, f.State())
+	}
+	return append(states, r.RawStates()...)
+}
+
+// Check returns an error unless the stored keyed states of the operator can be restored. Each must
+// be declared with the same kind and a format to which it can be converted. Adding or removing a
+// TTL is compatible.
+func (r *registry) Check(stored []snapshot.State) error {
+	declared := declarations(r.fields)
+	for _, d := range r.domains {
+		k := string(timerKind(d))
+		declared[k] = declaration{state: snapshot.State{Name: k, Kind: k, Format: entry.TimerFormat}}
+	}
+	for _, s := range r.RawStates() {
+		declared[s.Name] = declaration{state: s}
+	}
+	return checkStates(r.operator, declared, r.declaredAs, stored)
+}
+
+const (
+	eventTimers      = string(entry.EventTimers)
+	processingTimers = string(entry.ProcessingTimers)
+)
+
+func timerKind(d entry.Domain) entry.Kind {
+	if d == entry.ProcessingTime {
+		return entry.ProcessingTimers
+	}
+	return entry.EventTimers
+}
+
+// DeclareTimers adds a time domain, unless it is declared already.
+func (r *registry) DeclareTimers(d entry.Domain) {
+	if !slices.Contains(r.domains, d) {
+		r.domains = append(r.domains, d)
+		slices.Sort(r.domains)
+	}
+}
+
+// Cursor returns the cursor that points to the entry of the current key.
+func (r *registry) Cursor() *entry.Cursor { return r.cur }

@@ -1,0 +1,117 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// rawFormat is the format of state that functions encode themselves.
+var rawFormat = codec.Format{ID: "raw", Version: 1}
+
+type rawParts struct {
+	name string
+	// parts are never changed.
+	parts [][]byte
+}
+
+func (s *rawParts) describe() snapshot.ListState {
+	return snapshot.ListState{Name: s.name, Kind: snapshot.RawParts, Format: rawFormat}
+}
+
+func (s *rawParts) encode() ([][]byte, error) { return slices.Clone(s.parts), nil }
+
+func (*rawParts) check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
+
+func (*rawParts) valueType() reflect.Type { return nil }
+
+func (s *rawParts) decode(stored snapshot.ListState) error {
+	items := stored.Items
+	s.parts = slices.Clone(items)
+	return nil
+}
+
+// ErrNoGroup is wrapped by the error of an access to the raw state of a key group that the subtask
+// does not own.
+var ErrNoGroup = errors.New("the key group does not belong to this subtask")
+
+type rawGroups struct {
+	name string
+	reg  *registry
+	// bytes is indexed by key group minus the registry's first group. Its elements are replaced,
+	// never modified.
+	bytes [][]byte
+}
+
+// newRawGroups declares raw state of key groups.
+func newRawGroups(r *registry, name string) *rawGroups {
+	s := &rawGroups{name: name, reg: r}
+	if r.claimName(name) {
+		r.raws = append(r.raws, s)
+	}
+	return s
+}
+
+func (s *rawGroups) failed(group int, err error) error {
+	return fmt.Errorf("raw state %q: key group %d: %w", s.name, group, err)
+}
+
+func (s *rawGroups) at(group int) (*[]byte, error) {
+	r := s.reg
+	if r.maxParallelism == 0 || !r.groups.Contains(group) {
+		return nil, s.failed(group, ErrNoGroup)
+	}
+	if s.bytes == nil {
+		s.bytes = make([][]byte, r.groups.Len())
+	}
+	return &s.bytes[group-r.groups.First], nil
+}
+
+func (s *rawGroups) state() snapshot.State {
+	return snapshot.State{Name: s.name, Kind: snapshot.RawKind, Format: rawFormat}
+}
+
+// BindGroups sets the key groups that the subtask owns.
+func (r *registry) BindGroups(groups keygroup.Range, maxParallelism int) {
+	r.groups, r.maxParallelism = groups, maxParallelism
+}
+
+// Groups returns the key groups that the subtask owns.
+func (r *registry) Groups() keygroup.Range { return r.groups }
+
+// MaxParallelism returns the total number of key groups, or 0 before BindGroups.
+func (r *registry) MaxParallelism() int { return r.maxParallelism }
+
+// Raws returns the raw states of key groups in declaration order.
+func (r *registry) Raws() []*rawGroups { return r.raws }
+
+// RawStates returns the snapshot descriptions of the declared KeyedRaw states.
+func (r *registry) RawStates() []snapshot.State {
+	var states []snapshot.State
+	for _, s := range r.raws {
+		states = append(states, s.state())
+	}
+	return states
+}
+
+// RestoreRaw restores the bytes of one key group. st must have passed Check.
+func (r *registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
+	for _, s := range r.raws {
+		if s.name != st.Name {
+			continue
+		}
+		at, err := s.at(group)
+		if err != nil {
+			return fmt.Errorf("operator %q: %w", r.operator, err)
+		}
+		*at = slices.Clone(data)
+		return nil
+	}
+	return fmt.Errorf("operator %q: no raw state %q is declared", r.operator, st.Name)
+}
