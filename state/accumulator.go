@@ -11,19 +11,19 @@ import (
 
 // newAccumulator returns the cell of an aggregating state. The caller declares its field, and calls InitAccumulator.
 func newAccumulator(r *registry, name string, o settings) singleCell {
-	o.migrations = o.migrations.ofAccumulators()
+	o.Migrations = o.Migrations.ofAccumulators()
 	c := singleCell{cell: r.cell(o)}
-	c.f = &entry.Field{Name: name, Kind: entry.Aggregating, TTL: o.ttl.on()}
+	c.Field = &entry.Field{Name: name, Kind: entry.Aggregating, TTL: o.TTL.On()}
 	return c
 }
 
-// initAccumulator completes the field for accumulators of the type typ. fresh initializes an empty accumulator, and is
+// InitAccumulator completes the field for accumulators of the type typ. fresh initializes an empty accumulator, and is
 // never called for a []byte.
-func (c *singleCell) initAccumulator(typ *anycodec.Type, fresh func(acc unsafe.Pointer)) (err error) {
+func (c *singleCell) InitAccumulator(typ *anycodec.Type, fresh func(acc unsafe.Pointer)) (err error) {
 	if c.representation, err = accumulatorRepresentation(typ); err != nil {
 		return err
 	}
-	if err := c.migrations.check(typ.Reflect); err != nil {
+	if err := c.migrations.Check(typ.Reflect); err != nil {
 		return err
 	}
 	c.fresh = fresh
@@ -31,17 +31,17 @@ func (c *singleCell) initAccumulator(typ *anycodec.Type, fresh func(acc unsafe.P
 	return nil
 }
 
-// describeContents stores the schema of a []byte accumulator, and lets its aggregator convert it.
-func (c *singleCell) describeContents(a accschema.Aggregator) {
-	c.f.Format.Schema = accschema.Text(a)
-	c.f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
-		if stored.Format.ID != c.f.Format.ID {
+// DescribeContents stores the schema of a []byte accumulator, and lets its aggregator convert it.
+func (c *singleCell) DescribeContents(a accschema.Aggregator) {
+	c.Field.Format.Schema = accschema.Text(a)
+	c.Field.Convert = func(stored snapshot.State) (entry.Conversion, error) {
+		if stored.Format.ID != c.Field.Format.ID {
 			return c.convert(stored)
 		}
 		conv, err := accschema.MigrateOrConvert(a, stored.Detail, stored.Format.Schema, func() (entry.Conversion, error) {
 			m, err := c.accumulator(stored.Format, false, c.migrations)
-			return entry.Conversion{Append: m.append, Notes: m.notes}, err
+			return entry.Conversion{Append: m.Append, Notes: m.Notes}, err
 		})
-		return conversion{append: conv.Append, notes: conv.Notes}.field(stored.TTL, conv.Append), err
+		return conversion{Append: conv.Append, Notes: conv.Notes}.field(stored.TTL, conv.Append), err
 	}
 }

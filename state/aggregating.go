@@ -36,7 +36,7 @@ type aggregate[In, Acc, Out any] struct {
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
 	c := &aggregate[In, Acc, Out]{base: newAccumulator(r.core(), name, o), agg: a}
-	r.core().declare(c.base.f, o, func() error { return c.init(o) })
+	r.core().Declare(c.base.Field, o, func() error { return c.init(o) })
 	return Aggregating[In, Acc, Out]{c}
 }
 
@@ -44,24 +44,24 @@ func (c *aggregate[In, Acc, Out]) init(o settings) error {
 	if c.agg == nil {
 		return errNoAggregator
 	}
-	if o.codec != nil {
+	if o.Codec != nil {
 		return errAccumulatorCodec
 	}
 	fresh := func(acc unsafe.Pointer) { c.agg.Init((*Acc)(acc)) }
-	if err := c.base.initAccumulator(anycodec.TypeOf[Acc](), fresh); err != nil {
+	if err := c.base.InitAccumulator(anycodec.TypeOf[Acc](), fresh); err != nil {
 		return err
 	}
-	c.base.serve(reflect.TypeFor[Out](), func(acc unsafe.Pointer) any {
+	c.base.Serve(reflect.TypeFor[Out](), func(acc unsafe.Pointer) any {
 		if out, ok := c.agg.Result((*Acc)(acc)); ok {
 			return out
 		}
 		return nil
 	})
-	c.base.f.Detail = c.agg.Kind()
-	c.combines = strings.Contains(c.base.f.Detail, "reduce") || strings.Contains(c.base.f.Detail, "ranking(")
-	c.flat = c.base.place.class == byt
+	c.base.Field.Detail = c.agg.Kind()
+	c.combines = strings.Contains(c.base.Field.Detail, "reduce") || strings.Contains(c.base.Field.Detail, "ranking(")
+	c.flat = c.base.Place.Class == byt
 	if c.flat {
-		c.base.describeContents(c.agg)
+		c.base.DescribeContents(c.agg)
 	}
 	c.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
 	return nil
@@ -70,29 +70,29 @@ func (c *aggregate[In, Acc, Out]) init(o settings) error {
 // Add folds v into the accumulator of the current key.
 func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 	c := s.c
-	p := c.base.cur.P
+	p := c.base.Cursor.P
 	if p == nil {
 		return ErrNoKey
 	}
-	a := c.base.cur.Arena
-	held := c.base.f.Has(p)
-	if held && c.base.ttl.on() && !c.base.ttl.visible(*timeAt(c.base.f.At(p)), c.base.cur.Now) {
-		c.base.clear(p, a)
+	a := c.base.Cursor.Arena
+	held := c.base.Field.Has(p)
+	if held && c.base.TTL.On() && !c.base.TTL.Visible(*timeAt(c.base.Field.At(p)), c.base.Cursor.Now) {
+		c.base.Clear(p, a)
 		held = false
 	}
 	if c.flat {
 		return c.addFlat(p, a, held, v)
 	}
-	acc := (*Acc)(c.base.place.writable(c.base.slot(p), a, held))
+	acc := (*Acc)(c.base.Place.Writable(c.base.Slot(p), a, held))
 	if !held {
 		var zero Acc
 		*acc = zero
 		c.agg.Init(acc)
 	}
-	if c.base.cur.Diverts {
+	if c.base.Cursor.Diverts {
 		return c.addOrUndo(p, acc, held, v)
 	}
-	c.base.written(p)
+	c.base.Written(p)
 	return c.agg.Add(acc, v)
 }
 
@@ -115,9 +115,9 @@ func (c *aggregate[In, Acc, Out]) addOrUndo(p unsafe.Pointer, acc *Acc, held boo
 func (c *aggregate[In, Acc, Out]) finishAdd(p unsafe.Pointer, held, failed bool) {
 	switch {
 	case !failed:
-		c.base.written(p)
+		c.base.Written(p)
 	case !held:
-		c.base.clear(p, c.base.cur.Arena)
+		c.base.Clear(p, c.base.Cursor.Arena)
 	}
 }
 
@@ -133,7 +133,7 @@ func (c *aggregate[In, Acc, Out]) combine(acc *Acc, held bool, v In) (err error)
 }
 
 func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) (err error) {
-	t := memory.ByteStringAt(c.base.slot(p))
+	t := memory.ByteStringAt(c.base.Slot(p))
 	if !held {
 		t.Init(a, nil, 0)
 	}
@@ -151,7 +151,7 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 		*b = nil
 		c.finishAdd(p, held, failed)
 	}()
-	if !c.base.cur.Diverts {
+	if !c.base.Cursor.Diverts {
 		return c.agg.Add(&c.acc, v)
 	}
 	// A failed Add can leave bytes that are no accumulator.
@@ -165,37 +165,37 @@ func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, hel
 // has no result. The result shares no memory with the state.
 func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 	c := s.c
-	p := c.base.cur.P
+	p := c.base.Cursor.P
 	if p == nil {
 		return out, false, ErrNoKey
 	}
-	if !c.base.f.Has(p) {
+	if !c.base.Field.Has(p) {
 		return out, false, nil
 	}
-	a := c.base.cur.Arena
+	a := c.base.Cursor.Arena
 	if c.flat { // Result panics if it cannot decode the accumulator.
 		defer failOnPanic(a)
 	}
-	if !c.base.ttl.on() {
+	if !c.base.TTL.On() {
 		out, ok = c.result(p, a)
 		return out, ok, nil
 	}
-	if !c.base.isHidden(*timeAt(c.base.f.At(p))) {
+	if !c.base.IsHidden(*timeAt(c.base.Field.At(p))) {
 		out, ok = c.result(p, a)
 	}
-	c.base.read(p)
+	c.base.Read(p)
 	return out, ok, nil
 }
 
 func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out Out, ok bool) {
 	acc := &c.acc
-	switch c.base.place.class {
+	switch c.base.Place.Class {
 	case inline:
-		acc = (*Acc)(c.base.slot(p))
+		acc = (*Acc)(c.base.Slot(p))
 	case block:
-		acc = (*Acc)(c.base.place.blockAt(c.base.slot(p), a))
+		acc = (*Acc)(c.base.Place.BlockAt(c.base.Slot(p), a))
 	default:
-		*(*[]byte)(unsafe.Pointer(acc)) = memory.ByteStringAt(c.base.slot(p)).Bytes(a)
+		*(*[]byte)(unsafe.Pointer(acc)) = memory.ByteStringAt(c.base.Slot(p)).Bytes(a)
 	}
 	if c.detach {
 		acc = alias.Copy(acc)
@@ -208,4 +208,4 @@ func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out
 }
 
 // Clear removes the accumulator.
-func (s *Aggregating[In, Acc, Out]) Clear() error { return s.c.base.remove() }
+func (s *Aggregating[In, Acc, Out]) Clear() error { return s.c.base.Remove() }

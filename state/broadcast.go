@@ -40,14 +40,14 @@ type Broadcast[K comparable, V any] struct{ m *broadcastMap[K, V] }
 func BroadcastIn[K comparable, V any](r *Registry, name string, opts ...Option) Broadcast[K, V] {
 	m := &broadcastMap[K, V]{name: name, reg: r.core()}
 	m.reg.MarkBroadcast()
-	m.reg.declareOperatorState(name, m, m.init(collect(opts)))
+	m.reg.DeclareOperatorState(name, m, m.init(collect(opts)))
 	return Broadcast[K, V]{m}
 }
 
 // Get returns the value of k, and false if there is none. A value that holds
 // pointers, slices or maps shares them with the state: it must not be changed.
 func (b *Broadcast[K, V]) Get(k K) (v V, ok bool, err error) {
-	key, err := b.m.keys.bytes(k)
+	key, err := b.m.keys.Bytes(k)
 	if err != nil {
 		return v, false, b.m.failed(err)
 	}
@@ -92,7 +92,7 @@ func (b *Broadcast[K, V]) Put(k K, v V) error {
 	if nilable(reflect.TypeFor[V]()) && isNil(unsafe.Pointer(&v)) {
 		return b.m.failed(ErrNil)
 	}
-	key, err := b.m.keys.bytes(k)
+	key, err := b.m.keys.Bytes(k)
 	if err != nil {
 		return b.m.failed(err)
 	}
@@ -105,7 +105,7 @@ func (b *Broadcast[K, V]) Remove(k K) error {
 	if err := b.m.checkWritable(); err != nil {
 		return err
 	}
-	key, err := b.m.keys.bytes(k)
+	key, err := b.m.keys.Bytes(k)
 	if err != nil {
 		return b.m.failed(err)
 	}
@@ -156,8 +156,8 @@ func (m *broadcastMap[K, V]) init(o settings) error {
 	if m.values, err = operatorRepresentation(anycodec.TypeOf[V](), o); err != nil {
 		return err
 	}
-	m.migrations = o.migrations
-	m.keys, err = newMapKey[K](o.keyCodec)
+	m.migrations = o.Migrations
+	m.keys, err = newMapKey[K](o.KeyCodec)
 	m.reset(0)
 	return err
 }
@@ -223,54 +223,54 @@ func (m *broadcastMap[K, V]) closeGaps() {
 	m.entries, m.first = live, 0
 }
 
-func (m *broadcastMap[K, V]) describe() snapshot.ListState {
-	return snapshot.ListState{Name: m.name, Kind: snapshot.BroadcastMap, Format: m.values.place.format, Key: m.keys.format}
+func (m *broadcastMap[K, V]) Describe() snapshot.ListState {
+	return snapshot.ListState{Name: m.name, Kind: snapshot.BroadcastMap, Format: m.values.Place.Format, Key: m.keys.Format}
 }
 
-// encode puts all entries into one item.
-func (m *broadcastMap[K, V]) encode() ([][]byte, error) {
+// Encode puts all entries into one item.
+func (m *broadcastMap[K, V]) Encode() ([][]byte, error) {
 	if len(m.index) == 0 {
 		return nil, nil
 	}
 	var all, value []byte
-	size := m.values.place.format.Size
+	size := m.values.Place.Format.Size
 	for i := range m.entries {
 		p := &m.entries[i]
 		if !p.live {
 			continue
 		}
-		key, err := m.keys.bytes(p.key)
+		key, err := m.keys.Bytes(p.key)
 		if err != nil {
 			return nil, err
 		}
-		all = snapshot.AppendItem(all, m.keys.size, key)
-		if value, err = m.values.codec.Append(value[:0], erased.Borrow(unsafe.Pointer(&p.val))); err != nil {
+		all = snapshot.AppendItem(all, m.keys.Size, key)
+		if value, err = m.values.Codec.Append(value[:0], erased.Borrow(unsafe.Pointer(&p.val))); err != nil {
 			return nil, fmt.Errorf("encode the value of key %s: %w", printable.Value(p.key), err)
 		}
 		if size > 0 && len(value) != size {
-			return nil, fmt.Errorf("the codec of %s declares a size of %d bytes but wrote %d", m.values.typ, size, len(value))
+			return nil, fmt.Errorf("the codec of %s declares a size of %d bytes but wrote %d", m.values.Type, size, len(value))
 		}
 		all = snapshot.AppendItem(all, size, value)
 	}
 	return [][]byte{all}, nil
 }
 
-func (m *broadcastMap[K, V]) valueType() reflect.Type { return m.values.place.typ }
+func (m *broadcastMap[K, V]) ValueType() reflect.Type { return m.values.Place.Type }
 
-func (m *broadcastMap[K, V]) check(key, value codec.Format) ([]change.Note, error) {
-	if _, err := m.keys.from(key); err != nil {
+func (m *broadcastMap[K, V]) Check(key, value codec.Format) ([]change.Note, error) {
+	if _, err := m.keys.From(key); err != nil {
 		return nil, err
 	}
-	conv, err := m.values.from(value, m.migrations)
-	return conv.notes, err
+	conv, err := m.values.From(value, m.migrations)
+	return conv.Notes, err
 }
 
-func (m *broadcastMap[K, V]) decode(stored snapshot.ListState) error {
-	keys, err := m.keys.from(stored.Key)
+func (m *broadcastMap[K, V]) Decode(stored snapshot.ListState) error {
+	keys, err := m.keys.From(stored.Key)
 	if err != nil {
 		return err
 	}
-	conv, err := m.values.from(stored.Format, m.migrations)
+	conv, err := m.values.From(stored.Format, m.migrations)
 	if err != nil {
 		return err
 	}
@@ -289,27 +289,27 @@ func (m *broadcastMap[K, V]) decode(stored snapshot.ListState) error {
 
 // decodeEntry decodes the first entry of data and returns the remaining bytes.
 func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (rest []byte, err error) {
-	stored, data, err := snapshot.Item(data, keys.size)
-	if err == nil && keys.append != nil {
-		stored, err = keys.append(nil, stored)
+	stored, data, err := snapshot.Item(data, keys.Size)
+	if err == nil && keys.Append != nil {
+		stored, err = keys.Append(nil, stored)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("key: %w", err)
 	}
-	k, err := m.keys.decode(stored)
+	k, err := m.keys.Decode(stored)
 	if err != nil {
 		return nil, err
 	}
-	value, rest, err := snapshot.Item(data, conv.size)
+	value, rest, err := snapshot.Item(data, conv.Size)
 	if err != nil {
 		return nil, fmt.Errorf("value of key %s: %w", printable.Value(k), err)
 	}
 	var v V
-	err = m.values.decodeStored(conv, value, unsafe.Pointer(&v))
+	err = m.values.DecodeStored(conv, value, unsafe.Pointer(&v))
 	if err != nil {
 		return nil, fmt.Errorf("decode the value of key %s: %w", printable.Value(k), err)
 	}
-	key, err := m.keys.bytes(k) // the stored bytes may not be canonical
+	key, err := m.keys.Bytes(k) // the stored bytes may not be canonical
 	if err != nil {
 		return nil, err
 	}

@@ -191,7 +191,7 @@ func TestBroadcastCorrupt(t *testing.T) {
 		"twice":         {item("a", "1", "a", "2"), "duplicate key a"},
 	} {
 		r, b := newBroadcast[string, string](t)
-		s := b.m.describe()
+		s := b.m.Describe()
 		s.Items = [][]byte{c.item}
 		err := r.RestoreLists([]snapshot.ListState{s})
 		wants(t, fmt.Errorf("%s: %w", name, err), `operator "op"`, `broadcast state "rules"`, c.says)
@@ -209,7 +209,7 @@ func FuzzBroadcast(f *testing.F) {
 	f.Add([]byte{1, 'k'})
 	f.Fuzz(func(t *testing.T, item []byte) {
 		r, b := newBroadcast[string, int64](t)
-		s := b.m.describe()
+		s := b.m.Describe()
 		s.Items = [][]byte{item}
 		if r.RestoreLists([]snapshot.ListState{s}) != nil {
 			return

@@ -18,18 +18,18 @@ var ErrNoKey = errors.New("state: no key is current; keyed state can be used onl
 
 // cell holds the fields common to all kinds of keyed state.
 type cell struct {
-	cur *entry.Cursor
-	f   *entry.Field
-	ttl ttl
+	Cursor *entry.Cursor
+	Field  *entry.Field
+	TTL    ttl
 	// representation describes the values, list elements or map values.
 	representation
 	// migrations convert older types to the type of the values.
 	migrations migrations
 }
 
-// current returns the current entry.
-func (c *cell) current() (unsafe.Pointer, error) {
-	if p := c.cur.P; p != nil {
+// Current returns the current entry.
+func (c *cell) Current() (unsafe.Pointer, error) {
+	if p := c.Cursor.P; p != nil {
 		return p, nil
 	}
 	return nil, ErrNoKey
@@ -37,33 +37,33 @@ func (c *cell) current() (unsafe.Pointer, error) {
 
 // prefetch sets the field's Span and Touch functions.
 func (c *cell) prefetch(span func(p unsafe.Pointer, frozen bool) memory.Span) {
-	c.f.Span = span
-	c.f.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.f.TouchSpans([]unsafe.Pointer{p}, v) }
+	c.Field.Span = span
+	c.Field.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.Field.TouchSpans([]unsafe.Pointer{p}, v) }
 }
 
 // reset clears the field of an entry that is about to be loaded.
 func (c *cell) reset(p unsafe.Pointer, a *memory.Arena) {
-	if c.f.Has(p) {
-		c.f.Clear(p, a)
+	if c.Field.Has(p) {
+		c.Field.Clear(p, a)
 	}
 }
 
 // expiredAt reports whether a TTL is set and a value last accessed at time at has expired.
-func (c *cell) expiredAt(at, now int64) bool { return c.ttl.on() && c.ttl.expired(at, now) }
+func (c *cell) expiredAt(at, now int64) bool { return c.TTL.On() && c.TTL.expired(at, now) }
 
-// isHidden reports whether a value last accessed at time at has expired and must not be returned.
-func (c *cell) isHidden(at int64) bool { return c.ttl.on() && !c.ttl.visible(at, c.cur.Now) }
+// IsHidden reports whether a value last accessed at time at has expired and must not be returned.
+func (c *cell) IsHidden(at int64) bool { return c.TTL.On() && !c.TTL.Visible(at, c.Cursor.Now) }
 
-// lenOnDisk returns the number of visible elements that a list or a map has on disk.
-func (c *cell) lenOnDisk(p unsafe.Pointer) int {
-	n := c.f.Spilled(p)
-	if n == 0 || !c.ttl.on() || c.ttl.lenient {
+// LenOnDisk returns the number of visible elements that a list or a map has on disk.
+func (c *cell) LenOnDisk(p unsafe.Pointer) int {
+	n := c.Field.Spilled(p)
+	if n == 0 || !c.TTL.On() || c.TTL.Lenient {
 		return n
 	}
-	for rows := c.f.Spill.Rows(p, nil, nil); rows.Next(); {
+	for rows := c.Field.Spill.Rows(p, nil, nil); rows.Next(); {
 		for _, rest := snapshot.OpenPiece(rows.Row().Piece); len(rest) > 0; {
 			var e snapshot.Element
-			if e, rest = c.f.Spill.Cut(rest); c.isHidden(e.Accessed) {
+			if e, rest = c.Field.Spill.Cut(rest); c.IsHidden(e.Accessed) {
 				n--
 			}
 		}
@@ -71,10 +71,10 @@ func (c *cell) lenOnDisk(p unsafe.Pointer) int {
 	return n
 }
 
-// clearOnDisk removes the elements that a list or a map has on disk.
-func (c *cell) clearOnDisk(p unsafe.Pointer) {
-	if c.f.Spill != nil {
-		c.f.Spill.Clear(p)
+// ClearOnDisk removes the elements that a list or a map has on disk.
+func (c *cell) ClearOnDisk(p unsafe.Pointer) {
+	if c.Field.Spill != nil {
+		c.Field.Spill.Clear(p)
 	}
 }
 
@@ -111,131 +111,131 @@ type singleCell struct {
 
 // adopt completes the field for the representation.
 func (c *singleCell) adopt() {
-	c.f.Format, c.f.Type = c.place.format, c.place.typ
-	if c.ttl.on() {
+	c.Field.Format, c.Field.Type = c.Place.Format, c.Place.Type
+	if c.TTL.On() {
 		c.at = timeSize
-		c.f.Expire, c.f.Prune = c.expire, c.ttl.pruneValue
-		if c.f.Format.Size > 0 {
-			c.f.Format.Size += timeSize
+		c.Field.Expire, c.Field.Prune = c.expire, c.TTL.pruneValue
+		if c.Field.Format.Size > 0 {
+			c.Field.Format.Size += timeSize
 		}
 	}
-	c.f.Size = c.at + c.place.slot
-	c.f.Append = c.appendTo
-	c.f.Load = c.load
-	c.f.Clear = c.clear
-	c.f.Convert, c.f.Stored = c.convert, nil
-	if c.place.class > block && c.place.packed == nil && !c.ttl.on() && c.f.Format.Size <= 0 {
-		c.f.Stored = func(p unsafe.Pointer, v memory.View) []byte { return memory.ByteStringAt(c.slot(p)).Frozen(v) }
+	c.Field.Size = c.at + c.Place.slot
+	c.Field.Append = c.appendTo
+	c.Field.Load = c.load
+	c.Field.Clear = c.Clear
+	c.Field.Convert, c.Field.Stored = c.convert, nil
+	if c.Place.Class > block && c.Place.packed == nil && !c.TTL.On() && c.Field.Format.Size <= 0 {
+		c.Field.Stored = func(p unsafe.Pointer, v memory.View) []byte { return memory.ByteStringAt(c.Slot(p)).Frozen(v) }
 	}
-	if c.place.class != inline {
-		c.prefetch(func(p unsafe.Pointer, _ bool) memory.Span { return c.place.span(c.slot(p)) })
+	if c.Place.Class != inline {
+		c.prefetch(func(p unsafe.Pointer, _ bool) memory.Span { return c.Place.span(c.Slot(p)) })
 	}
-	if c.place.class == block {
-		c.f.Block, c.f.BlockAt = c.place.mem, c.at
+	if c.Place.Class == block {
+		c.Field.Block, c.Field.BlockAt = c.Place.mem, c.at
 	}
 }
 
-func (c *singleCell) slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.f.At(p), c.at) }
+func (c *singleCell) Slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.Field.At(p), c.at) }
 
 // newSingle declares a Value or a Reducing.
 func newSingle(r *registry, name string, kind entry.Kind, typ *anycodec.Type, o settings) *singleCell {
 	o = r.withStoredForm(name, o)
 	c := &singleCell{cell: r.cell(o)}
-	c.f = &entry.Field{Name: name, Kind: kind, TTL: o.ttl.on()}
-	r.declare(c.f, o, func() (err error) {
+	c.Field = &entry.Field{Name: name, Kind: kind, TTL: o.TTL.On()}
+	r.Declare(c.Field, o, func() (err error) {
 		if c.representation, err = representationOf(typ, o); err == nil {
 			c.adopt()
-			c.serve(typ.Reflect, typ.Value)
+			c.Serve(typ.Reflect, typ.Value)
 		}
 		return err
 	})
 	return c
 }
 
-// lookup reads the value of the current key into the zero value *v, and reports whether there is one.
-func (c *singleCell) lookup(v unsafe.Pointer) (ok bool, err error) {
-	p := c.cur.P
+// Lookup reads the value of the current key into the zero value *v, and reports whether there is one.
+func (c *singleCell) Lookup(v unsafe.Pointer) (ok bool, err error) {
+	p := c.Cursor.P
 	switch {
 	case p == nil:
 		return false, ErrNoKey
-	case !c.f.Has(p):
+	case !c.Field.Has(p):
 		return false, nil
-	case c.ttl.on():
+	case c.TTL.On():
 		return c.lookupTimed(p, v)
 	case c.decoder != nil: // This shortcut saves two calls.
-		if c.decoder.Decode(memory.ByteStringAt(c.slot(p)).Bytes(c.cur.Arena), v) {
+		if c.decoder.Decode(memory.ByteStringAt(c.Slot(p)).Bytes(c.Cursor.Arena), v) {
 			return true, nil
 		}
-		c.typ.Clear(v, 1)
+		c.Type.Clear(v, 1)
 	}
-	err = c.get(c.slot(p), c.cur.Arena, v)
+	err = c.Get(c.Slot(p), c.Cursor.Arena, v)
 	return err == nil, err
 }
 
 func (c *singleCell) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
-	if ok = !c.isHidden(*timeAt(c.f.At(p))); ok {
-		if err := c.get(c.slot(p), c.cur.Arena, v); err != nil {
+	if ok = !c.IsHidden(*timeAt(c.Field.At(p))); ok {
+		if err := c.Get(c.Slot(p), c.Cursor.Arena, v); err != nil {
 			return false, err
 		}
 	}
-	c.read(p)
+	c.Read(p)
 	return ok, nil
 }
 
-// read applies the effects of a read on the time to live.
-func (c *singleCell) read(p unsafe.Pointer) {
-	if at := timeAt(c.f.At(p)); c.ttl.expired(*at, c.cur.Now) {
-		c.clear(p, c.cur.Arena)
-	} else if c.ttl.onRead {
-		*at = c.cur.Now
+// Read applies the effects of a read on the time to live.
+func (c *singleCell) Read(p unsafe.Pointer) {
+	if at := timeAt(c.Field.At(p)); c.TTL.expired(*at, c.Cursor.Now) {
+		c.Clear(p, c.Cursor.Arena)
+	} else if c.TTL.OnRead {
+		*at = c.Cursor.Now
 	}
 }
 
-// set stores *v for the current key.
-func (c *singleCell) set(v unsafe.Pointer) error {
-	p := c.cur.P
+// Store stores *v for the current key.
+func (c *singleCell) Store(v unsafe.Pointer) error {
+	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
 	}
-	if err := c.put(c.slot(p), c.cur.Arena, c.f.Has(p), v); err != nil {
+	if err := c.put(c.Slot(p), c.Cursor.Arena, c.Field.Has(p), v); err != nil {
 		return err
 	}
-	c.written(p)
+	c.Written(p)
 	return nil
 }
 
-// written marks the value as present and updates its time of last access.
-func (c *singleCell) written(p unsafe.Pointer) {
-	*entry.Bits(p) |= c.f.Bit
-	if c.ttl.on() {
-		*timeAt(c.f.At(p)) = c.cur.Now
+// Written marks the value as present and updates its time of last access.
+func (c *singleCell) Written(p unsafe.Pointer) {
+	*entry.Bits(p) |= c.Field.Bit
+	if c.TTL.On() {
+		*timeAt(c.Field.At(p)) = c.Cursor.Now
 	}
 }
 
-func (c *singleCell) remove() error {
-	p, err := c.current()
-	if err == nil && c.f.Has(p) {
-		c.clear(p, c.cur.Arena)
+func (c *singleCell) Remove() error {
+	p, err := c.Current()
+	if err == nil && c.Field.Has(p) {
+		c.Clear(p, c.Cursor.Arena)
 	}
 	return err
 }
 
-func (c *singleCell) clear(p unsafe.Pointer, a *memory.Arena) {
-	c.place.drop(c.slot(p), a)
-	*entry.Bits(p) &^= c.f.Bit
+func (c *singleCell) Clear(p unsafe.Pointer, a *memory.Arena) {
+	c.Place.drop(c.Slot(p), a)
+	*entry.Bits(p) &^= c.Field.Bit
 }
 
 func (c *singleCell) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
-	if c.ttl.expired(*timeAt(c.f.At(p)), now) {
-		c.clear(p, a)
+	if c.TTL.expired(*timeAt(c.Field.At(p)), now) {
+		c.Clear(p, a)
 	}
 }
 
 func (c *singleCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	if c.ttl.on() {
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(c.f.At(p))))
+	if c.TTL.On() {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(c.Field.At(p))))
 	}
-	return c.place.append(dst, c.slot(p), v), nil
+	return c.Place.append(dst, c.Slot(p), v), nil
 }
 
 func (c *singleCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
@@ -244,21 +244,21 @@ func (c *singleCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 	if err != nil || c.expiredAt(at, now) {
 		return err
 	}
-	if err := c.place.load(src, c.slot(p), a); err != nil {
+	if err := c.Place.load(src, c.Slot(p), a); err != nil {
 		return err
 	}
-	*entry.Bits(p) |= c.f.Bit
-	if c.ttl.on() {
-		*timeAt(c.f.At(p)) = at
+	*entry.Bits(p) |= c.Field.Bit
+	if c.TTL.On() {
+		*timeAt(c.Field.At(p)) = at
 	}
 	return nil
 }
 
-// directEntry returns a pointer to the address of the current entry if the field stores the value in
+// DirectEntry returns a pointer to the address of the current entry if the field stores the value in
 // its Go memory layout. Otherwise, and if the declaration failed, it returns a pointer to nil.
-func (c *singleCell) directEntry() *unsafe.Pointer {
-	if c.place.layout != nil && c.place.class == inline && !c.ttl.on() {
-		return &c.cur.P
+func (c *singleCell) DirectEntry() *unsafe.Pointer {
+	if c.Place.layout != nil && c.Place.Class == inline && !c.TTL.On() {
+		return &c.Cursor.P
 	}
 	return new(unsafe.Pointer)
 }

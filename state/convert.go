@@ -19,23 +19,23 @@ import (
 
 // conversion converts one stored value to the declared format.
 type conversion struct {
-	// size is the size of stored values in bytes, or 0 if it varies.
-	size int
-	// append is nil if the bytes are the same.
-	append func(dst, src []byte) ([]byte, error)
-	notes  []change.Note
+	// Size is the size of stored values in bytes, or 0 if it varies.
+	Size int
+	// Append is nil if the bytes are the same.
+	Append func(dst, src []byte) ([]byte, error)
+	Notes  []change.Note
 }
 
-// from returns the conversion from the stored format to the format of f. chain holds the user's
+// From returns the conversion from the stored format to the format of f. chain holds the user's
 // migrations.
-func (f *representation) from(stored codec.Format, chain migrations) (conversion, error) {
-	if isFormat(stored, f.place.format) {
-		return conversion{size: f.place.format.Size}, nil
+func (f *representation) From(stored codec.Format, chain migrations) (conversion, error) {
+	if isFormat(stored, f.Place.Format) {
+		return conversion{Size: f.Place.Format.Size}, nil
 	}
 	if f.refusesRowForm != nil && schema.IsRow(stored.Schema) {
 		return conversion{}, f.refusesRowForm
 	}
-	t := f.typ.Reflect
+	t := f.Type.Reflect
 	m := chain.last(t)
 	if m == nil {
 		return f.resolved(stored)
@@ -62,52 +62,52 @@ func (f *representation) from(stored codec.Format, chain migrations) (conversion
 // resolved is like from, but ignores the user's migrations.
 func (f *representation) resolved(stored codec.Format) (conversion, error) {
 	// The codec of an exact form knows how to read all other forms.
-	form := schema.FormOf(f.place.format.Schema)
+	form := schema.FormOf(f.Place.Format.Schema)
 	entersExact := form.Exact() && form != schema.FormOf(stored.Schema)
 	if other := f.otherForm(stored); other != nil && !entersExact {
 		return f.fromOtherForm(other, stored)
 	}
-	if f.codec != nil {
-		if _, lossy := f.codec.LossyFormat(stored); lossy || entersExact || f.codec.OwnRules {
+	if f.Codec != nil {
+		if _, lossy := f.Codec.LossyFormat(stored); lossy || entersExact || f.Codec.OwnRules {
 			c, err := f.throughCodec(stored)
-			if err == nil && lossy && !f.codec.OwnRules {
-				c.notes = append(c.notes, change.Note{Text: lossyNote})
+			if err == nil && lossy && !f.Codec.OwnRules {
+				c.Notes = append(c.Notes, change.Note{Text: lossyNote})
 			}
 			return c, err
 		}
 	}
 	if stored.ID == "json" && stored.Version == 1 {
-		return f.through(0, f.typ.ExactJSON()), nil
+		return f.through(0, f.Type.ExactJSON()), nil
 	}
-	from, to, err := parseSchemas(stored, f.place.format)
+	from, to, err := parseSchemas(stored, f.Place.Format)
 	if err != nil {
 		return conversion{}, err
 	}
-	if from.Known() && f.place.format.ID == "json" {
+	if from.Known() && f.Place.Format.ID == "json" {
 		return f.throughCodec(stored)
 	}
 	if !from.Known() || !to.Known() {
 		return conversion{}, errNoConversion
 	}
-	conv, err := schema.Convert(from, to.Annotate(f.typ.Reflect), f.freshBytes())
+	conv, err := schema.Convert(from, to.Annotate(f.Type.Reflect), f.freshBytes())
 	if err != nil {
 		return conversion{}, err
 	}
-	c := conversion{size: from.Size(), notes: conv.Notes}
+	c := conversion{Size: from.Size(), Notes: conv.Notes}
 	if !conv.Same {
-		c.append = conv.Append
+		c.Append = conv.Append
 	}
 	return c, nil
 }
 
 // throughCodec converts with codec.Resolve.
 func (f *representation) throughCodec(stored codec.Format) (conversion, error) {
-	decode, notes, err := f.codec.Resolve(stored)
+	decode, notes, err := f.Codec.Resolve(stored)
 	if err != nil {
 		return conversion{}, err
 	}
-	c := f.through(sizeOf(stored, f.place.format), decode)
-	c.notes = notes
+	c := f.through(sizeOf(stored, f.Place.Format), decode)
+	c.Notes = notes
 	return c, nil
 }
 
@@ -146,18 +146,18 @@ func sizeOf(stored, wanted codec.Format) int {
 // freshBytes returns the encoding of an empty accumulator, which supplies the values of fields that
 // the snapshot lacks. It returns nil for other values.
 func (f *representation) freshBytes() []byte {
-	if f.fresh == nil || f.place.layout == nil {
+	if f.fresh == nil || f.Place.layout == nil {
 		return nil
 	}
-	v := f.typ.New()
+	v := f.Type.New()
 	f.fresh(v)
-	return f.place.layout.Append(nil, v)
+	return f.Place.layout.Append(nil, v)
 }
 
 // through converts by decoding and encoding again.
 func (f *representation) through(size int, decode anycodec.Decoder) conversion {
-	return conversion{size: size, append: func(dst, src []byte) ([]byte, error) {
-		v := f.typ.New()
+	return conversion{Size: size, Append: func(dst, src []byte) ([]byte, error) {
+		v := f.Type.New()
 		if err := decode(src, v); err != nil {
 			return dst, err
 		}
@@ -170,13 +170,13 @@ func (f *representation) through(size int, decode anycodec.Decoder) conversion {
 func (f *representation) decoderAfter(c conversion) anycodec.Decoder {
 	var b []byte
 	return func(src []byte, v unsafe.Pointer) (err error) {
-		if c.append != nil {
-			if b, err = c.append(b[:0], src); err != nil {
+		if c.Append != nil {
+			if b, err = c.Append(b[:0], src); err != nil {
 				return err
 			}
 			src = b
 		}
-		return f.stored(src, nil, v)
+		return f.DecodeCanonical(src, nil, v)
 	}
 }
 
@@ -209,8 +209,8 @@ func (c *singleCell) convert(stored snapshot.State) (entry.Conversion, error) {
 	if stored.TTL && format.Size > 0 {
 		format.Size -= timeSize
 	}
-	conv, err := c.accumulator(format, stored.Detail == c.f.Detail, c.migrations)
-	return conv.field(stored.TTL, func(dst, src []byte) ([]byte, error) { return conv.append(dst, src) }), err
+	conv, err := c.accumulator(format, stored.Detail == c.Field.Detail, c.migrations)
+	return conv.field(stored.TTL, func(dst, src []byte) ([]byte, error) { return conv.Append(dst, src) }), err
 }
 
 // accumulator is like from, for an accumulator. same is true if an aggregator of the same Kind
@@ -220,9 +220,9 @@ func (f *representation) accumulator(stored codec.Format, same bool, chain migra
 		stored.Schema = "" // A migration receives the bytes, whatever they contain.
 	}
 	if same {
-		return f.from(stored, chain)
+		return f.From(stored, chain)
 	}
-	t := f.typ.Reflect
+	t := f.Type.Reflect
 	old := chain.differences(t, stored)
 	// The current type may have the same format as an old type. The Kind distinguishes those two,
 	// but it cannot distinguish two old types.
@@ -249,17 +249,17 @@ func accumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, f
 		return 0, conv, err
 	}
 	f.fresh = fresh
-	c, err := f.accumulator(stored, same, o.migrations.ofAccumulators())
-	return c.size, entry.Conversion{Append: c.append, Notes: c.notes}, err
+	c, err := f.accumulator(stored, same, o.Migrations.ofAccumulators())
+	return c.Size, entry.Conversion{Append: c.Append, Notes: c.Notes}, err
 }
 
 // field builds the conversion of a whole field from c. If timed is true, the time of last access is
 // copied and each receives the bytes after it.
 func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)) entry.Conversion {
-	if c.append == nil {
-		return entry.Conversion{Notes: c.notes}
+	if c.Append == nil {
+		return entry.Conversion{Notes: c.Notes}
 	}
-	return entry.Conversion{Notes: c.notes, Append: func(dst, src []byte) ([]byte, error) {
+	return entry.Conversion{Notes: c.Notes, Append: func(dst, src []byte) ([]byte, error) {
 		if timed {
 			if len(src) < timeSize {
 				return dst, errTruncated
@@ -271,30 +271,30 @@ func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)
 }
 
 func (c *listCell) convert(stored snapshot.State) (entry.Conversion, error) {
-	conv, err := c.from(stored.Format, c.migrations)
+	conv, err := c.From(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, nil, 0, c.place.format.Size)
+		return conv.parts(dst, src, stored.TTL, nil, 0, c.Place.Format.Size)
 	}), nil
 }
 
 func (c *mapCell[K]) convert(stored snapshot.State) (entry.Conversion, error) {
-	keys, err := c.key.from(stored.Key)
+	keys, err := c.key.From(stored.Key)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
-	conv, err := c.from(stored.Format, c.migrations)
+	conv, err := c.From(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
 	}
-	conv.notes = slices.Concat(keys.notes, conv.notes)
-	if keys.append != nil && conv.append == nil {
-		conv.append = func(dst, src []byte) ([]byte, error) { return append(dst, src...), nil }
+	conv.Notes = slices.Concat(keys.Notes, conv.Notes)
+	if keys.Append != nil && conv.Append == nil {
+		conv.Append = func(dst, src []byte) ([]byte, error) { return append(dst, src...), nil }
 	}
 	return conv.field(false, func(dst, src []byte) ([]byte, error) {
-		return conv.parts(dst, src, stored.TTL, &keys, c.key.size, c.place.format.Size)
+		return conv.parts(dst, src, stored.TTL, &keys, c.key.Size, c.Place.Format.Size)
 	}), nil
 }
 
@@ -316,18 +316,18 @@ func (c conversion) parts(dst, src []byte, timed bool, keys *conversion, keySize
 		}
 		var part []byte
 		if keys != nil {
-			if part, src, err = snapshot.Item(src, keys.size); err == nil && keys.append != nil {
-				part, err = keys.append(nil, part)
+			if part, src, err = snapshot.Item(src, keys.Size); err == nil && keys.Append != nil {
+				part, err = keys.Append(nil, part)
 			}
 			if err != nil {
 				return dst, err
 			}
 			dst = snapshot.AppendItem(dst, keySize, part)
 		}
-		if part, src, err = snapshot.Item(src, c.size); err != nil {
+		if part, src, err = snapshot.Item(src, c.Size); err != nil {
 			return dst, err
 		}
-		if converted, err = c.append(converted[:0], part); err != nil {
+		if converted, err = c.Append(converted[:0], part); err != nil {
 			return dst, fmt.Errorf("element %d: %w", i, err)
 		}
 		dst = snapshot.AppendItem(dst, size, converted)

@@ -74,21 +74,21 @@ func (r *registry) Err() error {
 
 // cell returns the common fields of a new keyed state.
 func (r *registry) cell(o settings) cell {
-	return cell{cur: r.cur, ttl: o.ttl, migrations: o.migrations}
+	return cell{Cursor: r.cur, TTL: o.TTL, migrations: o.Migrations}
 }
 
-// declare adds a keyed state; init completes its field.
-func (r *registry) declare(f *entry.Field, o settings, init func() error) {
+// Declare adds a keyed state; init completes its field.
+func (r *registry) Declare(f *entry.Field, o settings, init func() error) {
 	if !r.claimName(f.Name) {
 		return
 	}
-	f.Lifetime, f.Sweep = o.ttl.millis, o.ttl.sweep
+	f.Lifetime, f.Sweep = o.TTL.Millis, o.TTL.Sweep
 	r.fields = append(r.fields, f)
 	if err := init(); err != nil {
-		r.fail(f.Name, err)
+		r.Fail(f.Name, err)
 	}
-	if o.err != nil {
-		r.fail(f.Name, o.err)
+	if o.Err != nil {
+		r.Fail(f.Name, o.Err)
 	}
 }
 
@@ -99,9 +99,9 @@ func (r *registry) claimName(name string) bool {
 	case name == "":
 		r.errs = append(r.errs, fmt.Errorf("operator %q: a state has no name", r.operator))
 	case name == eventTimers || name == processingTimers:
-		r.fail(name, errors.New("the name is reserved for the engine's own timers; choose another"))
+		r.Fail(name, errors.New("the name is reserved for the engine's own timers; choose another"))
 	case slices.Contains(r.names, name):
-		r.fail(name, errors.New("it is declared twice; names are unique within an operator"))
+		r.Fail(name, errors.New("it is declared twice; names are unique within an operator"))
 	default:
 		r.names = append(r.names, name)
 		return true
@@ -109,7 +109,7 @@ func (r *registry) claimName(name string) bool {
 	return false
 }
 
-func (r *registry) fail(name string, err error) {
+func (r *registry) Fail(name string, err error) {
 	r.errs = append(r.errs, fmt.Errorf("operator %q: state %q: %w", r.operator, name, err))
 }
 
@@ -134,21 +134,21 @@ func (r *registry) compare(later *registry) (errs []error) {
 
 // descriptions returns a human-readable description of each declaration.
 func (r *registry) descriptions() (forms []string) {
-	for _, s := range r.keyedStates() {
+	for _, s := range r.KeyedStates() {
 		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describe(s)))
 	}
 	for _, d := range r.domains {
 		forms = append(forms, string(timerKind(d)))
 	}
 	for _, l := range r.lists {
-		s := l.describe()
+		s := l.Describe()
 		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describeList(s)))
 	}
 	return forms
 }
 
-// keyedStates describes the keyed states, excluding timers.
-func (r *registry) keyedStates() []snapshot.State {
+// KeyedStates describes the keyed states, excluding timers.
+func (r *registry) KeyedStates() []snapshot.State {
 	var states []snapshot.State
 	for _, f := range r.fields {
 		states = append(states, f.State())

@@ -45,10 +45,10 @@ func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func CheckMigrations[T any](opts ...Option) error {
 	o := collect(opts)
-	if o.err != nil {
-		return o.err
+	if o.Err != nil {
+		return o.Err
 	}
-	return o.migrations.check(reflect.TypeFor[T]())
+	return o.Migrations.Check(reflect.TypeFor[T]())
 }
 
 // EncodedMapIn declares a map state whose storage the caller implements, and returns the encoding

@@ -12,9 +12,9 @@ import (
 func newEncodedMap(r *registry, f *entry.Field, typ *anycodec.Type, o settings) entry.Encoding {
 	e := new(encodedValues)
 	f.Kind = entry.Map
-	r.declare(f, o, func() (err error) {
+	r.Declare(f, o, func() (err error) {
 		if e.representation, err = representationOf(typ, o); err == nil {
-			e.adopt(f, o.migrations)
+			e.adopt(f, o.Migrations)
 		}
 		return err
 	})
@@ -26,22 +26,24 @@ type encodedValues struct{ representation }
 
 // adopt completes the field for the representation.
 func (e *encodedValues) adopt(f *entry.Field, chain migrations) {
-	f.Format, f.Type = e.place.format, e.place.typ
-	f.Format.Size, f.ItemSize = 0, e.place.format.Size
+	f.Format, f.Type = e.Place.Format, e.Place.Type
+	f.Format.Size, f.ItemSize = 0, e.Place.Format.Size
 	f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
 		if !entry.SameFormat(stored.Key, f.Key) {
 			return entry.Conversion{}, errMapKey
 		}
-		conv, err := e.from(stored.Format, chain)
+		conv, err := e.From(stored.Format, chain)
 		if err != nil {
 			return entry.Conversion{}, err
 		}
 		return conv.field(false, func(dst, src []byte) ([]byte, error) {
-			return conv.parts(dst, src, stored.TTL, &conversion{size: f.Key.Size}, f.Key.Size, f.ItemSize)
+			return conv.parts(dst, src, stored.TTL, &conversion{Size: f.Key.Size}, f.Key.Size, f.ItemSize)
 		}), nil
 	}
 }
 
-func (e *encodedValues) Type() *erased.Type                        { return e.typ.Type }
-func (e *encodedValues) Encode(v unsafe.Pointer) ([]byte, error)   { return e.canonical(v) }
-func (e *encodedValues) Decode(src []byte, v unsafe.Pointer) error { return e.stored(src, nil, v) }
+func (e *encodedValues) Type() *erased.Type                      { return e.representation.Type.Type }
+func (e *encodedValues) Encode(v unsafe.Pointer) ([]byte, error) { return e.canonical(v) }
+func (e *encodedValues) Decode(src []byte, v unsafe.Pointer) error {
+	return e.DecodeCanonical(src, nil, v)
+}

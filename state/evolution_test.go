@@ -178,7 +178,7 @@ func refuse[Old, New any](t *testing.T, words ...string) {
 	BroadcastIn[string, New](now, "broadcast")
 	lists, err := old.SnapshotLists()
 	ok(t, err)
-	err = now.Check(old.core().keyedStates())
+	err = now.Check(old.core().KeyedStates())
 	if !errors.Is(err, ErrIncompatible) {
 		t.Errorf("%v is not ErrIncompatible", err)
 	}
@@ -328,7 +328,7 @@ func TestEvolutionOfNamesAlone(t *testing.T) {
 	old, now := NewRegistry("op"), NewRegistry("op")
 	ValueIn[v1](old, "s")
 	ValueIn[v2](now, "s")
-	conv, err := now.Fields()[0].Conversion(old.core().keyedStates()[0])
+	conv, err := now.Fields()[0].Conversion(old.core().KeyedStates()[0])
 	ok(t, err)
 	equals(t, "same", conv.Same(), true)
 }
@@ -339,7 +339,7 @@ func TestNotes(t *testing.T) {
 	type v2 struct{ NUMBER, Old int64 }
 	ValueIn[v1](old, "s")
 	ValueIn[v2](now, "s")
-	equals(t, "notes", Notes("op", now.Fields(), old.core().keyedStates()), []string{
+	equals(t, "notes", Notes("op", now.Fields(), old.core().KeyedStates()), []string{
 		`operator "op": state "s": field NUMBER is new`,
 		`operator "op": state "s": field Number is dropped; if it was renamed, give the new field the tag ` + "`avro:\"NUMBER,alias=Number\"`",
 	})

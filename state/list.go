@@ -20,19 +20,19 @@ func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
 // Add appends v. It takes constant time on average, however long the list is.
 func (l *List[T]) Add(v T) error {
 	c := l.c
-	p := c.cur.P
+	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
 	}
-	if c.raw {
-		*(*T)(c.pushRaw(p)) = v
-		c.f.Grown(p)
+	if c.Raw {
+		*(*T)(c.PushRaw(p)) = v
+		c.Field.Grown(p)
 		return nil
 	}
-	b, err := c.bytes(erased.Borrow(unsafe.Pointer(&v)))
+	b, err := c.Bytes(erased.Borrow(unsafe.Pointer(&v)))
 	if err == nil {
-		c.pushEncoded(p, c.cur.Arena, c.cur.Now, b)
-		c.f.Grown(p)
+		c.PushEncoded(p, c.Cursor.Arena, c.Cursor.Now, b)
+		c.Field.Grown(p)
 	}
 	return err
 }
@@ -47,62 +47,62 @@ func (l *List[T]) Update(vs []T) error { return l.write(vs, true) }
 // list.
 func (l *List[T]) write(vs []T, replace bool) error {
 	c := l.c
-	p := c.cur.P
+	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
 	}
-	c.buf = c.buf[:0]
-	for i := 0; i < len(vs) && !c.raw; i++ {
-		b, err := c.bytes(erased.Borrow(unsafe.Pointer(&vs[i])))
+	c.Buf = c.Buf[:0]
+	for i := 0; i < len(vs) && !c.Raw; i++ {
+		b, err := c.Bytes(erased.Borrow(unsafe.Pointer(&vs[i])))
 		if err != nil {
 			return err
 		}
-		c.buf = c.appendElement(c.buf, c.cur.Now, b)
+		c.Buf = c.AppendElement(c.Buf, c.Cursor.Now, b)
 	}
 	if replace {
-		c.truncate(p, len(vs) > 0)
+		c.Truncate(p, len(vs) > 0)
 	}
-	if c.raw {
+	if c.Raw {
 		for i := range vs {
-			*(*T)(c.pushRaw(p)) = vs[i]
+			*(*T)(c.PushRaw(p)) = vs[i]
 		}
 	} else if len(vs) > 0 {
-		c.pushBuffer(p, len(vs))
+		c.PushBuffer(p, len(vs))
 	}
-	c.f.Grown(p)
+	c.Field.Grown(p)
 	return nil
 }
 
 // Get returns the elements in order, or nil if the list is empty. The caller owns the slice.
 func (l *List[T]) Get() ([]T, error) {
 	c := l.c
-	if p := c.cur.P; p != nil && (c.f.Spilled(p) > 0 || c.readers > 0) { // Filtering would end an iteration.
+	if p := c.Cursor.P; p != nil && (c.Field.Spilled(p) > 0 || c.Readers > 0) { // Filtering would end an iteration.
 		var vs []T
 		l.each(func(v T) bool {
 			vs = append(vs, v)
 			return true
 		})
-		return vs, c.err
+		return vs, c.Err
 	}
-	p := c.startRead(true)
+	p := c.StartRead(true)
 	if p == nil {
-		return nil, c.err
+		return nil, c.Err
 	}
-	defer c.endRead(p)
-	s := c.slot(p)
-	vs, rest := make([]T, s.count), c.cur.Arena.Bytes(s.block, int(s.used))
-	if c.raw && c.head == 0 {
+	defer c.EndRead(p)
+	s := c.Slot(p)
+	vs, rest := make([]T, s.Count), c.Cursor.Arena.Bytes(s.Block, int(s.Used))
+	if c.Raw && c.Head == 0 {
 		copy(vs, unsafe.Slice((*T)(start(rest)), len(vs)))
 		return vs, nil
 	}
 	for i := range vs {
-		_, b, size := c.element(rest)
+		_, b, size := c.Element(rest)
 		rest = rest[size:]
 		var err error
-		if c.raw {
+		if c.Raw {
 			vs[i] = *(*T)(start(b))
-		} else if err = c.decode(b, c.cur.Arena, unsafe.Pointer(&vs[i])); err != nil {
-			c.err = err
+		} else if err = c.Decode(b, c.Cursor.Arena, unsafe.Pointer(&vs[i])); err != nil {
+			c.Err = err
 			if i == 0 {
 				return nil, err
 			}
@@ -122,39 +122,39 @@ func (l *List[T]) All() iter.Seq[T] {
 // each calls yield for every element of the current list.
 func (l *List[T]) each(yield func(T) bool) {
 	c := l.c // The loop may assign another state to *l.
-	p := c.startRead(false)
+	p := c.StartRead(false)
 	if p == nil {
 		return
 	}
-	defer c.endRead(p)
-	gen := c.gen
-	off, end := c.unread(p)
-	if c.f.Spilled(p) > 0 && !c.eachOnDisk(p, func(b []byte) bool {
+	defer c.EndRead(p)
+	gen := c.Generation
+	off, end := c.Unread(p)
+	if c.Field.Spilled(p) > 0 && !c.EachOnDisk(p, func(b []byte) bool {
 		var v T
-		err := c.stored(b, c.cur.Arena, erased.Borrow(unsafe.Pointer(&v)))
+		err := c.DecodeCanonical(b, c.Cursor.Arena, erased.Borrow(unsafe.Pointer(&v)))
 		if err != nil {
-			c.err = err
+			c.Err = err
 		}
-		return err == nil && yield(v) && c.gen == gen && c.cur.P == p
+		return err == nil && yield(v) && c.Generation == gen && c.Cursor.P == p
 	}) {
 		return
 	}
 	for off < end {
-		s := c.slot(p)
-		at, b, size := c.element(c.cur.Arena.Bytes(s.block, int(s.used))[off:])
+		s := c.Slot(p)
+		at, b, size := c.Element(c.Cursor.Arena.Bytes(s.Block, int(s.Used))[off:])
 		off += size
-		if c.head > 0 && c.isHidden(at) {
+		if c.Head > 0 && c.IsHidden(at) {
 			continue
 		}
 		var v T
 		var err error
-		if c.raw {
+		if c.Raw {
 			v = *(*T)(start(b))
-		} else if err = c.decode(b, c.cur.Arena, erased.Borrow(unsafe.Pointer(&v))); err != nil {
-			c.err = err
+		} else if err = c.Decode(b, c.Cursor.Arena, erased.Borrow(unsafe.Pointer(&v))); err != nil {
+			c.Err = err
 			return
 		}
-		if !yield(v) || c.gen != gen || c.cur.P != p {
+		if !yield(v) || c.Generation != gen || c.Cursor.P != p {
 			return
 		}
 	}
@@ -162,22 +162,22 @@ func (l *List[T]) each(yield func(T) bool) {
 
 // Err returns the error that ended the last iteration early, or nil. It is ErrNoKey or a codec
 // error.
-func (l *List[T]) Err() error { return l.c.err }
+func (l *List[T]) Err() error { return l.c.Err }
 
 // Len returns the number of elements. With a TTL it takes time linear in that number.
 func (l *List[T]) Len() (int, error) {
-	p, err := l.c.current()
+	p, err := l.c.Current()
 	if err != nil {
 		return 0, err
 	}
-	return l.c.lenOnDisk(p) + l.c.len(p), nil
+	return l.c.LenOnDisk(p) + l.c.Len(p), nil
 }
 
 // Clear removes all elements.
 func (l *List[T]) Clear() error {
-	p, err := l.c.current()
+	p, err := l.c.Current()
 	if err == nil {
-		l.c.truncate(p, false)
+		l.c.Truncate(p, false)
 	}
 	return err
 }

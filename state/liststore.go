@@ -12,26 +12,26 @@ import (
 // filter removes the elements that have expired at now. If renew is true, it sets the time of the
 // remaining elements to now.
 func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
-	s := c.slot(p)
+	s := c.Slot(p)
 	*c.skipped(p) = 0
-	live := c.live(a.Bytes(s.block, int(s.used)), now)
+	live := c.live(a.Bytes(s.Block, int(s.Used)), now)
 	switch {
 	case live == 0:
 		c.clear(p, a)
 		return
-	case live == int(s.count) && !renew:
+	case live == int(s.Count) && !renew:
 		return
 	}
-	from := a.Bytes(s.block, int(s.used))
-	to, old := s.block, s.block
+	from := a.Bytes(s.Block, int(s.Used))
+	to, old := s.Block, s.Block
 	if !a.Writable(old) {
 		to = a.Alloc(len(from))
 	}
 	dst := a.Bytes(to, len(from))
 	used := 0
 	for len(from) > 0 {
-		at, _, size := c.element(from)
-		if !c.ttl.expired(at, now) {
+		at, _, size := c.Element(from)
+		if !c.TTL.expired(at, now) {
 			copy(dst[used:], from[:size])
 			if renew {
 				putTime(start(dst[used:]), now)
@@ -40,12 +40,12 @@ func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bo
 		}
 		from = from[size:]
 	}
-	if live < int(s.count) {
-		c.gen++
+	if live < int(s.Count) {
+		c.Generation++
 	}
-	s.block = to
-	s.count = uint32(live)
-	s.used = uint64(used)
+	s.Block = to
+	s.Count = uint32(live)
+	s.Used = uint64(used)
 	if to != old {
 		a.Free(old)
 	}
@@ -66,8 +66,8 @@ func (c *listCell) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 func (c *listCell) live(b []byte, now int64) int {
 	n := 0
 	for len(b) > 0 {
-		at, _, size := c.element(b)
-		if !c.ttl.expired(at, now) {
+		at, _, size := c.Element(b)
+		if !c.TTL.expired(at, now) {
 			n++
 		}
 		b = b[size:]
@@ -83,16 +83,16 @@ func putTime(e unsafe.Pointer, at int64) {
 // span returns what an append needs: the start of the block, whose header holds the capacity, and
 // the end of the last element. A snapshot reads the whole list.
 func (c *listCell) span(p unsafe.Pointer, frozen bool) memory.Span {
-	s := c.slot(p)
-	return memory.Span{Block: s.block, Len: int(s.used), Ends: !frozen}
+	s := c.Slot(p)
+	return memory.Span{Block: s.Block, Len: int(s.Used), Ends: !frozen}
 }
 
 // appendTo encodes a list: the count, then per element its time with TTL and
 // its value.
 func (c *listCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	s := c.slot(p)
-	dst = binary.AppendUvarint(dst, uint64(s.count))
-	b := v.Bytes(s.block, int(s.used))
+	s := c.Slot(p)
+	dst = binary.AppendUvarint(dst, uint64(s.Count))
+	b := v.Bytes(s.Block, int(s.Used))
 	if c.plain {
 		return append(dst, b...), nil
 	}
@@ -103,13 +103,13 @@ func (c *listCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte
 
 // write implements entry.Collection.Write.
 func (c *listCell) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
-	s := c.slot(p)
-	for b := v.Bytes(s.block, int(s.used)); len(b) > 0; w.Added(1) {
-		_, value, size := c.element(b)
+	s := c.Slot(p)
+	for b := v.Bytes(s.Block, int(s.Used)); len(b) > 0; w.Added(1) {
+		_, value, size := c.Element(b)
 		if c.plain {
 			w.Buf = append(w.Buf, b[:size]...)
 		} else {
-			w.Buf = c.place.layout.Append(append(w.Buf, b[:c.head]...), start(value))
+			w.Buf = c.Place.layout.Append(append(w.Buf, b[:c.Head]...), start(value))
 		}
 		b = b[size:]
 	}
@@ -126,7 +126,7 @@ func (c *listCell) loadMore(src []byte, timed bool, p unsafe.Pointer, a *memory.
 	if err != nil {
 		return err
 	}
-	if size := c.place.format.Size; size > 0 {
+	if size := c.Place.Format.Size; size > 0 {
 		if timed {
 			size += timeSize
 		}
@@ -155,19 +155,19 @@ func (c *listCell) loadElement(src []byte, timed bool, p unsafe.Pointer, a *memo
 	if err != nil {
 		return nil, err
 	}
-	b, rest, err := snapshot.Item(src, c.place.format.Size)
+	b, rest, err := snapshot.Item(src, c.Place.Format.Size)
 	if err != nil || c.expiredAt(at, now) {
 		return rest, err
 	}
-	if !c.raw {
-		c.pushEncoded(p, a, at, b)
+	if !c.Raw {
+		c.PushEncoded(p, a, at, b)
 		return rest, nil
 	}
 	e := c.extend(p, a, 1, c.stride)
-	if c.head > 0 {
+	if c.Head > 0 {
 		putTime(e, at)
 	}
-	if err := c.place.layout.Load(unsafe.Add(e, c.head), b); err != nil {
+	if err := c.Place.layout.Load(unsafe.Add(e, c.Head), b); err != nil {
 		return nil, err
 	}
 	return rest, nil

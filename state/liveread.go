@@ -34,25 +34,25 @@ func eachStored(f *entry.Field, pieces [][]byte, fn func(key, value []byte) erro
 
 // partBytes implements entry.Field.PartBytes. It can look only into values in Avro.
 func (c *cell) partBytes(pieces [][]byte) (n int) {
-	_ = eachStored(c.f, pieces, func(_, value []byte) error { // Decode reports the error.
-		n += int(c.typ.Size)
-		if c.codec != nil && c.codec.Plan != nil && c.place.layout == nil {
-			n += c.codec.Plan.PartBytes(value)
+	_ = eachStored(c.Field, pieces, func(_, value []byte) error { // Decode reports the error.
+		n += int(c.Type.Size)
+		if c.Codec != nil && c.Codec.Plan != nil && c.Place.layout == nil {
+			n += c.Codec.Plan.PartBytes(value)
 		}
 		return nil
 	})
 	return n
 }
 
-// serve lets live reads decode the state. result converts a value to the type t, or returns nil if the
+// Serve lets live reads decode the state. result converts a value to the type t, or returns nil if the
 // value gives no result. Any goroutine may decode, if result allows that.
-func (c *singleCell) serve(t reflect.Type, result func(v unsafe.Pointer) any) {
-	c.f.Result, c.f.PartBytes = t, c.partBytes
-	c.f.Decode = func(pieces [][]byte) (out any, err error) {
-		err = eachStored(c.f, pieces, func(_, value []byte) error {
+func (c *singleCell) Serve(t reflect.Type, result func(v unsafe.Pointer) any) {
+	c.Field.Result, c.Field.PartBytes = t, c.partBytes
+	c.Field.Decode = func(pieces [][]byte) (out any, err error) {
+		err = eachStored(c.Field, pieces, func(_, value []byte) error {
 			// The decoder of the cell belongs to its subtask.
-			v, shared := c.typ.New(), representation{place: c.place, typ: c.typ, codec: c.codec, copiesInput: c.copiesInput}
-			if err := shared.stored(value, nil, v); err != nil {
+			v, shared := c.Type.New(), representation{Place: c.Place, Type: c.Type, Codec: c.Codec, copiesInput: c.copiesInput}
+			if err := shared.DecodeCanonical(value, nil, v); err != nil {
 				return err
 			}
 			out = result(v)
@@ -63,14 +63,14 @@ func (c *singleCell) serve(t reflect.Type, result func(v unsafe.Pointer) any) {
 }
 
 func (c *listCell) serve() {
-	c.f.Result, c.f.PartBytes = reflect.SliceOf(c.typ.Reflect), c.partBytes
-	c.f.Decode = func(pieces [][]byte) (any, error) {
-		list := reflect.New(c.f.Result).Elem()
-		err := eachStored(c.f, pieces, func(_, value []byte) error {
+	c.Field.Result, c.Field.PartBytes = reflect.SliceOf(c.Type.Reflect), c.partBytes
+	c.Field.Decode = func(pieces [][]byte) (any, error) {
+		list := reflect.New(c.Field.Result).Elem()
+		err := eachStored(c.Field, pieces, func(_, value []byte) error {
 			n := list.Len()
 			list.Grow(1)
 			list.SetLen(n + 1)
-			return c.stored(value, nil, list.Index(n).Addr().UnsafePointer())
+			return c.DecodeCanonical(value, nil, list.Index(n).Addr().UnsafePointer())
 		})
 		return list.Interface(), err
 	}
@@ -78,16 +78,16 @@ func (c *listCell) serve() {
 
 // serveMap is serve for a map. key decodes a value of the type keys.
 func (c *cell) serveMap(keys reflect.Type, key func(encoded []byte) (reflect.Value, error)) {
-	c.f.Result, c.f.PartBytes = reflect.MapOf(keys, c.typ.Reflect), c.partBytes
-	c.f.Decode = func(pieces [][]byte) (any, error) {
-		entries, v := reflect.MakeMap(c.f.Result), reflect.New(c.typ.Reflect)
-		err := eachStored(c.f, pieces, func(encoded, value []byte) error {
+	c.Field.Result, c.Field.PartBytes = reflect.MapOf(keys, c.Type.Reflect), c.partBytes
+	c.Field.Decode = func(pieces [][]byte) (any, error) {
+		entries, v := reflect.MakeMap(c.Field.Result), reflect.New(c.Type.Reflect)
+		err := eachStored(c.Field, pieces, func(encoded, value []byte) error {
 			k, err := key(encoded)
 			if err != nil {
 				return err
 			}
 			v.Elem().SetZero()
-			err = c.stored(value, nil, v.UnsafePointer())
+			err = c.DecodeCanonical(value, nil, v.UnsafePointer())
 			entries.SetMapIndex(k, v.Elem())
 			return err
 		})

@@ -23,41 +23,41 @@ func MapIn[K comparable, V any](r *Registry, name string, opts ...Option) Map[K,
 // Get returns the value of k, and false if there is none.
 func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
 	c := m.c
-	if p := c.cur.P; p != nil && c.direct && c.f.Has(p) {
-		i, e, err := c.find(p, k)
+	if p := c.Cursor.P; p != nil && c.Direct && c.Field.Has(p) {
+		i, e, err := c.Find(p, k)
 		if i >= 0 {
-			c.lastRead = i + 1
-			return *(*V)(unsafe.Add(e, c.maps.ValueOffset)), true, nil
+			c.LastRead = i + 1
+			return *(*V)(unsafe.Add(e, c.Maps.ValueOffset)), true, nil
 		}
-		if c.f.Spilled(p) == 0 {
+		if c.Field.Spilled(p) == 0 {
 			return v, false, err
 		}
 	}
-	ok, err = c.lookup(k, erased.Borrow(unsafe.Pointer(&v)))
+	ok, err = c.Lookup(k, erased.Borrow(unsafe.Pointer(&v)))
 	return v, ok, err
 }
 
 // Contains reports whether k has a value.
-func (m *Map[K, V]) Contains(k K) (bool, error) { return m.c.contains(k) }
+func (m *Map[K, V]) Contains(k K) (bool, error) { return m.c.Contains(k) }
 
 // Put sets the value of k.
 func (m *Map[K, V]) Put(k K, v V) error {
 	c := m.c
-	p := c.cur.P
-	if p == nil || !c.direct {
-		return c.store(k, erased.Borrow(unsafe.Pointer(&v)))
+	p := c.Cursor.P
+	if p == nil || !c.Direct {
+		return c.Store(k, erased.Borrow(unsafe.Pointer(&v)))
 	}
-	i, e, err := c.findAgain(p, k)
+	i, e, err := c.FindAgain(p, k)
 	if err != nil {
 		return err
 	}
 	if i < 0 {
-		return c.insert(p, k, erased.Borrow(unsafe.Pointer(&v)))
+		return c.Insert(p, k, erased.Borrow(unsafe.Pointer(&v)))
 	}
-	if s, a := c.slot(p), c.cur.Arena; !s.Writable(a) {
-		e = c.maps.Own(s, a, i, e)
+	if s, a := c.Slot(p), c.Cursor.Arena; !s.Writable(a) {
+		e = c.Maps.Own(s, a, i, e)
 	}
-	*(*V)(unsafe.Add(e, c.maps.ValueOffset)) = v
+	*(*V)(unsafe.Add(e, c.Maps.ValueOffset)) = v
 	return nil
 }
 
@@ -74,10 +74,10 @@ func (m *Map[K, V]) Update(k K, change func(v *V, found bool) error) error {
 		return err
 	}
 	handle := *m // change may assign another state to *m.
-	p := (*V)(handle.c.borrow())
+	p := (*V)(handle.c.Borrow())
 	*p = v
 	err = change(p, found)
-	v, *p, handle.c.spare = *p, *new(V), unsafe.Pointer(p)
+	v, *p, handle.c.Spare = *p, *new(V), unsafe.Pointer(p)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (m *Map[K, V]) Update(k K, change func(v *V, found bool) error) error {
 // PutAll puts all entries of a map. On an error some may have been put.
 func (m *Map[K, V]) PutAll(entries map[K]V) error {
 	if len(entries) == 0 {
-		_, err := m.c.current()
+		_, err := m.c.Current()
 		return err
 	}
 	for k, v := range entries {
@@ -99,33 +99,33 @@ func (m *Map[K, V]) PutAll(entries map[K]V) error {
 }
 
 // Remove removes k; it is no error if k has no value.
-func (m *Map[K, V]) Remove(k K) error { return m.c.remove(k) }
+func (m *Map[K, V]) Remove(k K) error { return m.c.Remove(k) }
 
 // Clear removes all entries.
 func (m *Map[K, V]) Clear() error {
-	p, err := m.c.current()
-	if err == nil && m.c.f.Has(p) {
-		m.c.f.Clear(p, m.c.cur.Arena)
-		m.c.maps.ForgetWalks(m.c.slot(p))
+	p, err := m.c.Current()
+	if err == nil && m.c.Field.Has(p) {
+		m.c.Field.Clear(p, m.c.Cursor.Arena)
+		m.c.Maps.ForgetWalks(m.c.Slot(p))
 	} else if err == nil {
-		m.c.clearOnDisk(p)
+		m.c.ClearOnDisk(p)
 	}
 	return err
 }
 
 // Len returns the number of entries. With a TTL it takes time linear in that number.
 func (m *Map[K, V]) Len() (int, error) {
-	p, err := m.c.current()
+	p, err := m.c.Current()
 	if err != nil {
 		return 0, err
 	}
-	return m.c.len(p), nil
+	return m.c.Len(p), nil
 }
 
 // IsEmpty reports whether there is no entry.
 func (m *Map[K, V]) IsEmpty() (bool, error) {
-	p, err := m.c.current()
-	return err != nil || m.c.isEmpty(p), err
+	p, err := m.c.Current()
+	return err != nil || m.c.IsEmpty(p), err
 }
 
 // All iterates over the entries in the natural order of their keys. Numbers are ordered by value
@@ -161,13 +161,13 @@ func (m *Map[K, V]) Values() iter.Seq[V] {
 
 // Err returns the error that ended the last iteration early, or nil. It is ErrNoKey or a codec
 // error.
-func (m *Map[K, V]) Err() error { return m.c.err }
+func (m *Map[K, V]) Err() error { return m.c.Err }
 
 // eachEntry calls yield for the entries of the current map in key order. A non-nil from is the lowest
 // key to visit.
 func eachEntry[K comparable, V any](c *mapCell[K], from *K, yield func(K, V) bool) {
 	var v V
-	c.each(from, erased.Borrow(unsafe.Pointer(&v)), func(k K) bool {
+	c.Each(from, erased.Borrow(unsafe.Pointer(&v)), func(k K) bool {
 		value := v
 		v = *new(V)
 		return yield(k, value)

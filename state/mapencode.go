@@ -18,7 +18,7 @@ type mapEntries struct {
 
 // appendTo encodes a map: the count, then per entry its time with TTL, its key and its value.
 func (m mapEntries) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
-	w := snapshot.PieceWriter{Buf: binary.AppendUvarint(dst, uint64((*hashmap.Slot)(m.f.At(p)).Count))}
+	w := snapshot.PieceWriter{Buf: binary.AppendUvarint(dst, uint64((*hashmap.Slot)(m.Field.At(p)).Count))}
 	m.write(&w, p, v)
 	return w.Buf, nil
 }
@@ -26,7 +26,7 @@ func (m mapEntries) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byt
 // write implements entry.Collection.Write.
 func (m mapEntries) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
 	t := m.maps
-	t.Runs((*hashmap.Slot)(m.f.At(p)), v, func(entries []byte) {
+	t.Runs((*hashmap.Slot)(m.Field.At(p)), v, func(entries []byte) {
 		if m.plain {
 			w.Buf = append(w.Buf, entries...)
 			w.Added(len(entries) / int(t.Stride))
@@ -36,7 +36,7 @@ func (m mapEntries) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.Vi
 			if t.OwnsMemory() && i%touchedEntries == 0 {
 				m.touch(entries, v)
 			}
-			w.Buf = appendEntry(w.Buf, t, start(entries), &m.place, v)
+			w.Buf = appendEntry(w.Buf, t, start(entries), &m.Place, v)
 			w.Added(1)
 		}
 	})
@@ -53,8 +53,8 @@ func (m mapEntries) touch(entries []byte, v memory.View) {
 		if t.KeyBytes == 0 {
 			spans = append(spans, memory.ByteStringAt(start(entries[t.KeyOffset:])).Span())
 		}
-		if m.place.class != inline {
-			spans = append(spans, m.place.span(start(entries[t.ValueOffset:])))
+		if m.Place.Class != inline {
+			spans = append(spans, m.Place.span(start(entries[t.ValueOffset:])))
 		}
 	}
 	v.TouchSpans(spans)
@@ -62,7 +62,7 @@ func (m mapEntries) touch(entries []byte, v memory.View) {
 
 // bytes implements entry.Collection.Bytes.
 func (m mapEntries) bytes(p unsafe.Pointer, v memory.View, limit int) int {
-	s, t := (*hashmap.Slot)(m.f.At(p)), m.maps
+	s, t := (*hashmap.Slot)(m.Field.At(p)), m.maps
 	n := int(s.Count) * int(t.Stride)
 	if !t.OwnsMemory() || n > limit {
 		return n
@@ -72,8 +72,8 @@ func (m mapEntries) bytes(p unsafe.Pointer, v memory.View, limit int) int {
 			if t.KeyBytes == 0 {
 				n += memory.ByteStringAt(start(entries[t.KeyOffset:])).Span().Len
 			}
-			if m.place.class != inline {
-				n += m.place.span(start(entries[t.ValueOffset:])).Len
+			if m.Place.Class != inline {
+				n += m.Place.span(start(entries[t.ValueOffset:])).Len
 			}
 		}
 	})

@@ -27,8 +27,8 @@ var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
 type mapKey[K comparable] struct {
 	enc   keygroup.Encoding[K]
 	codec *anycodec.Codec // overrides enc unless nil
-	// size is the encoded size, or 0 if it varies. word is true if it is 1 to 8 bytes.
-	size int
+	// Size is the encoded size, or 0 if it varies. word is true if it is 1 to 8 bytes.
+	Size int
 	word bool
 	// native is true if a key's 8 bytes in memory are its encoding. text is true for string keys.
 	native, text bool
@@ -38,7 +38,7 @@ type mapKey[K comparable] struct {
 	// order is the order of the keys. signed is true for native int64 keys.
 	order   keygroup.Order
 	signed  bool
-	format  codec.Format
+	Format  codec.Format
 	scratch []byte
 }
 
@@ -55,14 +55,14 @@ func newMapKey[K comparable](c *anycodec.Codec) (mapKey[K], error) {
 	}
 	if c != nil {
 		f := c.Format
-		return mapKey[K]{codec: c, size: f.Size, word: f.Size > 0 && f.Size <= 8, nilable: nilable(t), copiesInput: given && alias.HasPointers(t), format: f}, nil
+		return mapKey[K]{codec: c, Size: f.Size, word: f.Size > 0 && f.Size <= 8, nilable: nilable(t), copiesInput: given && alias.HasPointers(t), Format: f}, nil
 	}
 	enc, err := keygroup.NewEncoding[K]()
 	if err != nil {
 		return mapKey[K]{}, fmt.Errorf("map keys: %w, or give a KeyCodec", err)
 	}
 	f := enc.Format()
-	k := mapKey[K]{enc: enc, order: keygroup.OrderOf[K](), format: f, size: f.Size, word: f.Size > 0 && f.Size <= 8}
+	k := mapKey[K]{enc: enc, order: keygroup.OrderOf[K](), Format: f, Size: f.Size, word: f.Size > 0 && f.Size <= 8}
 	k.native = littleEndian && enc.InMemory() && f.Size == 8
 	k.signed = k.native && f.ID == "int64"
 	k.text = f.ID == "string"
@@ -82,15 +82,15 @@ func (m *mapKey[K]) key(t *hashmap.Maps, k K) (hashmap.Key, error) {
 }
 
 func (m *mapKey[K]) encoded(t *hashmap.Maps, k K) (hashmap.Key, error) {
-	b, err := m.bytes(k)
+	b, err := m.Bytes(k)
 	if err != nil {
 		return hashmap.Key{}, err
 	}
 	return m.lookupKey(t, b), nil
 }
 
-// bytes returns the canonical encoding of k. It is valid until the next call.
-func (m *mapKey[K]) bytes(k K) ([]byte, error) {
+// Bytes returns the canonical encoding of k. It is valid until the next call.
+func (m *mapKey[K]) Bytes(k K) ([]byte, error) {
 	b := m.scratch[:0]
 	if m.codec == nil {
 		b = m.enc.Append(b, k)
@@ -102,8 +102,8 @@ func (m *mapKey[K]) bytes(k K) ([]byte, error) {
 		if b, err = m.codec.Append(b, erased.Borrow(unsafe.Pointer(&k))); err != nil {
 			return nil, fmt.Errorf("state: encode a map key: %w", err)
 		}
-		if m.size > 0 && len(b) != m.size {
-			return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", m.codec.Values, m.size, len(b))
+		if m.Size > 0 && len(b) != m.Size {
+			return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", m.codec.Values, m.Size, len(b))
 		}
 	}
 	m.scratch = b
@@ -125,7 +125,7 @@ func (m *mapKey[K]) load(t *hashmap.Maps, b []byte) (hashmap.Key, error) {
 	if m.native || m.text || m.codec != nil {
 		return m.lookupKey(t, b), nil
 	}
-	k, err := m.decode(b)
+	k, err := m.Decode(b)
 	if err != nil {
 		return hashmap.Key{}, err
 	}
@@ -134,7 +134,7 @@ func (m *mapKey[K]) load(t *hashmap.Maps, b []byte) (hashmap.Key, error) {
 
 // drop frees the memory that an entry's key owns.
 func (m *mapKey[K]) drop(at unsafe.Pointer, a *memory.Arena) {
-	if m.size == 0 {
+	if m.Size == 0 {
 		memory.ByteStringAt(at).Drop(a)
 	}
 }
@@ -149,24 +149,24 @@ func (m *mapKey[K]) get(at unsafe.Pointer, t *hashmap.Maps, a *memory.Arena) (K,
 	}
 	if m.word {
 		var w [8]byte
-		return m.decode(m.wordBytes(&w, at))
+		return m.Decode(m.wordBytes(&w, at))
 	}
-	return m.decode(t.KeyView(at, a))
+	return m.Decode(t.KeyView(at, a))
 }
 
 // stored is get for an encoded key.
 func (m *mapKey[K]) stored(b []byte, a *memory.Arena) (K, error) {
 	defer failOnPanic(a)
-	return m.decode(b)
+	return m.Decode(b)
 }
 
 // wordBytes copies the word at address at to w and returns the encoded key.
 func (m *mapKey[K]) wordBytes(w *[8]byte, at unsafe.Pointer) []byte {
 	binary.LittleEndian.PutUint64(w[:], *(*uint64)(at))
-	return w[:m.size]
+	return w[:m.Size]
 }
 
-func (m *mapKey[K]) decode(b []byte) (k K, err error) {
+func (m *mapKey[K]) Decode(b []byte) (k K, err error) {
 	if m.copiesInput {
 		b = bytes.Clone(b)
 	}
@@ -181,10 +181,10 @@ func (m *mapKey[K]) decode(b []byte) (k K, err error) {
 	return k, err
 }
 
-// from returns the conversion of stored keys to the keys of the map. Only keys written by
+// From returns the conversion of stored keys to the keys of the map. Only keys written by
 // codec.Lossy or by a replaced codec need a conversion.
-func (m *mapKey[K]) from(stored codec.Format) (conversion, error) {
-	return convertKeys(m.codec, stored, m.format, m.size)
+func (m *mapKey[K]) From(stored codec.Format) (conversion, error) {
+	return convertKeys(m.codec, stored, m.Format, m.Size)
 }
 
 // convertKeys is mapKey.from. c may be nil.
@@ -200,13 +200,13 @@ func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (conv
 	if !sameKeys(stored, wanted) {
 		return conversion{}, errMapKey
 	}
-	return conversion{size: size}, nil
+	return conversion{Size: size}, nil
 }
 
 // recodeKeys returns the conversion from another format of the same type of keys.
 func recodeKeys(c *anycodec.Codec, stored codec.Format, notes ...change.Note) (conversion, error) {
 	decode, _, err := c.Resolve(stored)
-	return conversion{size: stored.Size, notes: notes, append: func(dst, src []byte) ([]byte, error) {
+	return conversion{Size: stored.Size, Notes: notes, Append: func(dst, src []byte) ([]byte, error) {
 		k := reflect.New(c.Values).UnsafePointer()
 		if err := decode(src, k); err != nil {
 			return dst, fmt.Errorf("decode a map key: %w", err)

@@ -17,21 +17,21 @@ type mapPatcher struct {
 
 // Changes implements entry.Patcher.
 func (m mapPatcher) Changes(p unsafe.Pointer, v memory.View, since uint32) (changed, total int) {
-	return (*hashmap.Slot)(m.f.At(p)).Changes(v, since)
+	return (*hashmap.Slot)(m.Field.At(p)).Changes(v, since)
 }
 
 // AppendPatch implements entry.Patcher.
 func (m mapPatcher) AppendPatch(dst []byte, p unsafe.Pointer, v memory.View, since uint32) []byte {
-	s, t := (*hashmap.Slot)(m.f.At(p)), m.maps
+	s, t := (*hashmap.Slot)(m.Field.At(p)), m.maps
 	removed, written := s.Changed(v, since)
-	dst = binary.AppendUvarint(dst, uint64(m.place.format.Size))
+	dst = binary.AppendUvarint(dst, uint64(m.Place.Format.Size))
 	dst = binary.AppendUvarint(dst, uint64(len(removed)))
 	for _, key := range removed {
 		dst = append(dst, key...)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(written)))
 	for _, i := range written {
-		dst = appendEntry(dst, t, t.FrozenAt(s, v, int(i)), &m.place, v)
+		dst = appendEntry(dst, t, t.FrozenAt(s, v, int(i)), &m.Place, v)
 	}
 	return dst
 }
@@ -47,7 +47,7 @@ func (m mapPatcher) loaded(s *hashmap.Slot, a *memory.Arena, entries []byte, n i
 	for len(entries) > 0 && t.Logs(s, a) {
 		at, key := int64(binary.LittleEndian.Uint64(entries)), entries[timeSize:]
 		_, value, _ := snapshot.Item(key, t.KeyBytes)
-		_, entries, _ = snapshot.Item(value, m.place.format.Size)
+		_, entries, _ = snapshot.Item(value, m.Place.Format.Size)
 		if m.expiredAt(at, now) {
 			t.LogRemoval(s, a, key[:len(key)-len(value)])
 		}

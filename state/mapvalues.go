@@ -10,70 +10,70 @@ import (
 
 // This file holds the operations of a map that read or write its values.
 
-// lookup reads the value of k into the zero value *v.
-func (c *mapCell[K]) lookup(k K, v unsafe.Pointer) (ok bool, err error) {
-	p := c.cur.P
+// Lookup reads the value of k into the zero value *v.
+func (c *mapCell[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
+	p := c.Cursor.P
 	if p == nil {
 		return false, ErrNoKey
 	}
-	i, e, err := c.find(p, k)
+	i, e, err := c.Find(p, k)
 	if i < 0 {
-		if c.f.Spilled(p) > 0 {
+		if c.Field.Spilled(p) > 0 {
 			return c.getSpilled(p, k, v)
 		}
 		return false, err
 	}
-	c.lastRead = i + 1
-	if c.maps.Timed {
-		return c.getTimed(c.slot(p), i, e, v)
+	c.LastRead = i + 1
+	if c.Maps.Timed {
+		return c.getTimed(c.Slot(p), i, e, v)
 	}
-	if c.place.class == inline { // This shortcut saves a call.
-		c.typ.Set(v, unsafe.Add(e, c.maps.ValueOffset))
+	if c.Place.Class == inline { // This shortcut saves a call.
+		c.Type.Set(v, unsafe.Add(e, c.Maps.ValueOffset))
 		return true, nil
 	}
-	err = c.get(unsafe.Add(e, c.maps.ValueOffset), c.cur.Arena, v)
+	err = c.Get(unsafe.Add(e, c.Maps.ValueOffset), c.Cursor.Arena, v)
 	return err == nil, err
 }
 
-// store sets the value of k to *v.
-func (c *mapCell[K]) store(k K, v unsafe.Pointer) error {
-	p := c.cur.P
+// Store sets the value of k to *v.
+func (c *mapCell[K]) Store(k K, v unsafe.Pointer) error {
+	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
 	}
-	i, e, err := c.findAgain(p, k)
+	i, e, err := c.FindAgain(p, k)
 	if err != nil {
 		return err
 	}
 	if i < 0 {
-		return c.insert(p, k, v)
+		return c.Insert(p, k, v)
 	}
-	s, a := c.slot(p), c.cur.Arena
+	s, a := c.Slot(p), c.Cursor.Arena
 	if !s.Writable(a) {
-		e = c.maps.Own(s, a, i, e)
+		e = c.Maps.Own(s, a, i, e)
 	}
-	if c.place.class == inline {
-		c.typ.Set(unsafe.Add(e, c.maps.ValueOffset), v)
-	} else if err := c.put(unsafe.Add(e, c.maps.ValueOffset), a, true, v); err != nil {
+	if c.Place.Class == inline {
+		c.Type.Set(unsafe.Add(e, c.Maps.ValueOffset), v)
+	} else if err := c.put(unsafe.Add(e, c.Maps.ValueOffset), a, true, v); err != nil {
 		return err
 	}
-	if c.maps.Timed {
-		if c.isHidden(*timeAt(e)) {
-			c.maps.HideFromWalks(s, i)
+	if c.Maps.Timed {
+		if c.IsHidden(*timeAt(e)) {
+			c.Maps.HideFromWalks(s, i)
 		}
-		*timeAt(e) = c.cur.Now
+		*timeAt(e) = c.Cursor.Now
 	}
-	if c.place.class > block {
-		c.f.Grown(p)
+	if c.Place.Class > block {
+		c.Field.Grown(p)
 	}
 	return nil
 }
 
 // getTimed is lookup for an entry that may have expired.
 func (c *mapCell[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
-	a, at := c.cur.Arena, *timeAt(e)
-	if c.ttl.visible(at, c.cur.Now) {
-		if err = c.get(unsafe.Add(e, c.maps.ValueOffset), a, v); err != nil {
+	a, at := c.Cursor.Arena, *timeAt(e)
+	if c.TTL.Visible(at, c.Cursor.Now) {
+		if err = c.Get(unsafe.Add(e, c.Maps.ValueOffset), a, v); err != nil {
 			return false, err
 		}
 		ok = true
@@ -82,77 +82,77 @@ func (c *mapCell[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok b
 	return ok, nil
 }
 
-// insert adds a key that has no value yet. On an error the map is unchanged.
-func (c *mapCell[K]) insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error) {
-	if c.f.Spilled(p) > 0 {
+// Insert adds a key that has no value yet. On an error the map is unchanged.
+func (c *mapCell[K]) Insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error) {
+	if c.Field.Spilled(p) > 0 {
 		return c.putSpilled(p, k, v)
 	}
 	var b []byte
-	if c.place.class > block {
-		if b, err = c.bytes(v); err != nil {
+	if c.Place.Class > block {
+		if b, err = c.Bytes(v); err != nil {
 			return err
 		}
 	}
-	key, err := c.key.key(&c.maps, k)
+	key, err := c.key.key(&c.Maps, k)
 	if err != nil {
 		return err
 	}
-	s, a := c.slot(p), c.cur.Arena
-	if !c.f.Has(p) {
+	s, a := c.Slot(p), c.Cursor.Arena
+	if !c.Field.Has(p) {
 		*s = hashmap.Slot{}
 	}
-	e := c.maps.Insert(s, a, key)
-	*entry.Bits(p) |= c.f.Bit
-	if c.maps.Timed {
-		*timeAt(e) = c.cur.Now
+	e := c.Maps.Insert(s, a, key)
+	*entry.Bits(p) |= c.Field.Bit
+	if c.Maps.Timed {
+		*timeAt(e) = c.Cursor.Now
 	}
-	at := unsafe.Add(e, c.maps.ValueOffset)
-	if c.place.class > block {
+	at := unsafe.Add(e, c.Maps.ValueOffset)
+	if c.Place.Class > block {
 		memory.ByteStringAt(at).Init(a, b, len(b))
 	} else {
 		err = c.put(at, a, false, v)
 	}
-	c.f.Grown(p)
+	c.Field.Grown(p)
 	return err
 }
 
-// each calls yield for the entries of the current map in key order. A non-nil from is the lowest key to
+// Each calls yield for the entries of the current map in key order. A non-nil from is the lowest key to
 // visit. It reads each value into *v, which must be zero at the start and after each call of yield.
-func (c *mapCell[K]) each(from *K, v unsafe.Pointer, yield func(K) bool) {
-	p := c.cur.P
-	c.err = nil
+func (c *mapCell[K]) Each(from *K, v unsafe.Pointer, yield func(K) bool) {
+	p := c.Cursor.P
+	c.Err = nil
 	if p == nil {
-		c.err = ErrNoKey
+		c.Err = ErrNoKey
 		return
 	}
 	var first []byte
 	if from != nil {
-		first, c.err = c.key.bytes(*from)
-		if c.err != nil {
+		first, c.Err = c.key.Bytes(*from)
+		if c.Err != nil {
 			return
 		}
 	}
-	if c.f.Spilled(p) > 0 {
+	if c.Field.Spilled(p) > 0 {
 		c.eachSpilled(p, first, v, yield)
 		return
 	}
-	if c.f.Has(p) && c.maps.Timed && !c.ttl.lenient && !c.maps.KeepsOrder(c.slot(p)) {
+	if c.Field.Has(p) && c.Maps.Timed && !c.TTL.Lenient && !c.Maps.KeepsOrder(c.Slot(p)) {
 		c.dropExpired(p)
 	}
-	if !c.f.Has(p) {
+	if !c.Field.Has(p) {
 		return
 	}
-	w := c.maps.StartWalk(c.slot(p))
+	w := c.Maps.StartWalk(c.Slot(p))
 	defer w.End()
-	c.maps.Plan(w, first)
-	for c.cur.P == p && c.f.Has(p) {
-		i, more := c.maps.Step(w)
+	c.Maps.Plan(w, first)
+	for c.Cursor.P == p && c.Field.Has(p) {
+		i, more := c.Maps.Step(w)
 		if !more {
 			return
 		}
 		k, ok, err := c.visit(p, i, v)
 		if err != nil {
-			c.err = err
+			c.Err = err
 			return
 		}
 		if ok && !yield(k) {
@@ -163,13 +163,13 @@ func (c *mapCell[K]) each(from *K, v unsafe.Pointer, yield func(K) bool) {
 
 // visit reads the i-th entry.
 func (c *mapCell[K]) visit(p unsafe.Pointer, i int, v unsafe.Pointer) (k K, ok bool, err error) {
-	s, a, t := c.slot(p), c.cur.Arena, &c.maps
+	s, a, t := c.Slot(p), c.Cursor.Arena, &c.Maps
 	e := t.At(s, a, i)
-	if !t.Timed || c.ttl.visible(*timeAt(e), c.cur.Now) {
+	if !t.Timed || c.TTL.Visible(*timeAt(e), c.Cursor.Now) {
 		if k, err = c.key.get(unsafe.Add(e, t.KeyOffset), t, a); err != nil {
 			return k, false, err
 		}
-		if err = c.get(unsafe.Add(e, t.ValueOffset), a, v); err != nil {
+		if err = c.Get(unsafe.Add(e, t.ValueOffset), a, v); err != nil {
 			return k, false, err
 		}
 		ok = true

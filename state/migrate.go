@@ -36,16 +36,16 @@ import (
 func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Old]) Option {
 	return func(o *options) {
 		if convert == nil {
-			o.err = errors.New("the function given to Migrate is nil")
+			o.Err = errors.New("the function given to Migrate is nil")
 			return
 		}
-		m := &migration{old: anycodec.TypeOf[Old](), to: reflect.TypeFor[New](), convert: func(from, to unsafe.Pointer) (err error) {
+		m := &migration{Old: anycodec.TypeOf[Old](), To: reflect.TypeFor[New](), Convert: func(from, to unsafe.Pointer) (err error) {
 			*(*New)(to), err = convert(*(*Old)(from))
 			return err
 		}}
 		if len(old) > 0 {
-			m.codec = anycodec.Of(old[0]).InState()
+			m.Codec = anycodec.Of(old[0]).InState()
 		}
-		o.migrations = append(o.migrations, m)
+		o.Migrations = append(o.Migrations, m)
 	}
 }

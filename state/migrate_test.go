@@ -130,11 +130,11 @@ func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
 	)
 	f, err := accumulatorRepresentation(anycodec.TypeOf[cents]())
 	ok(t, err)
-	_, _, err = Accumulator[cents](f.place.format, false, nil, Migrate(zeroOf[euros, cents]))
+	_, _, err = Accumulator[cents](f.Place.Format, false, nil, Migrate(zeroOf[euros, cents]))
 	wants(t, err, "cannot be restored into a different aggregator")
-	_, _, err = Accumulator[mills](f.place.format, false, nil, Migrate(zeroOf[dimes, cents]), Migrate(zeroOf[cents, mills]))
+	_, _, err = Accumulator[mills](f.Place.Format, false, nil, Migrate(zeroOf[dimes, cents]), Migrate(zeroOf[cents, mills]))
 	wants(t, err, "have the same stored format")
-	_, _, err = Accumulator[mills](f.place.format, false, nil, Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, mills]))
+	_, _, err = Accumulator[mills](f.Place.Format, false, nil, Migrate(zeroOf[euros, cents]), Migrate(zeroOf[cents, mills]))
 	ok(t, err)
 }
 
@@ -151,7 +151,7 @@ func TestMigrateAccumulatorsWithNames(t *testing.T) {
 	ok(t, err)
 	twice := Migrate(func(v v1) (v2, error) { return v2{v.Worst, 2 * int64(v.Worst)}, nil })
 	for _, same := range []bool{true, false} {
-		_, conv, err := Accumulator[v2](f.place.format, same, nil, twice)
+		_, conv, err := Accumulator[v2](f.Place.Format, same, nil, twice)
 		ok(t, err)
 		got, err := conv.Append(nil, []byte{0: 3, 7: 0})
 		ok(t, err)

@@ -15,8 +15,8 @@ import (
 // migrations is the migration chain of a state.
 type migrations []*migration
 
-// check returns an error unless the migrations form one chain that ends in t.
-func (ms migrations) check(t reflect.Type) error {
+// Check returns an error unless the migrations form one chain that ends in t.
+func (ms migrations) Check(t reflect.Type) error {
 	for i, m := range ms {
 		from, to := m.types()
 		if from == to {
@@ -89,14 +89,14 @@ func (f *representation) differences(stored codec.Format) []*schema.Difference {
 		// A type that has the stored form itself takes precedence.
 		return []*schema.Difference{other.differences(stored)[0].Former()}
 	}
-	if c := f.codec; c != nil && c.Differences != nil {
+	if c := f.Codec; c != nil && c.Differences != nil {
 		return c.Differences(stored)
 	} else if c != nil {
 		if lossy, ok := c.LossyFormat(stored); ok {
-			return []*schema.Difference{differ(stored, lossy, f.typ.Reflect).Former()}
+			return []*schema.Difference{differ(stored, lossy, f.Type.Reflect).Former()}
 		}
 	}
-	return []*schema.Difference{differ(stored, f.place.format, f.typ.Reflect)}
+	return []*schema.Difference{differ(stored, f.Place.Format, f.Type.Reflect)}
 }
 
 func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
@@ -127,36 +127,36 @@ func (ms migrations) without(t reflect.Type) migrations {
 
 // migration is the value of Migrate.
 type migration struct {
-	old     *anycodec.Type
-	to      reflect.Type
-	convert func(from, to unsafe.Pointer) error
-	// codec is nil if the old type had the default representation.
-	codec *anycodec.Codec
+	Old     *anycodec.Type
+	To      reflect.Type
+	Convert func(from, to unsafe.Pointer) error
+	// Codec is nil if the old type had the default representation.
+	Codec *anycodec.Codec
 	// accumulators is true if the old type was stored as an accumulator, and keyed if in other keyed state.
 	accumulators, keyed bool
 }
 
 // repr returns the representation in which the old type was stored. A non-nil c overrides the default codec.
 func (m *migration) repr(c *anycodec.Codec) (representation, error) {
-	if m.accumulators && m.codec == nil {
-		if f, err := accumulatorRepresentation(m.old); err == nil {
+	if m.accumulators && m.Codec == nil {
+		if f, err := accumulatorRepresentation(m.Old); err == nil {
 			return f, nil
 		}
 	}
-	return newRepresentation(m.old, c)
+	return newRepresentation(m.Old, c)
 }
 
-func (m *migration) types() (from, to reflect.Type) { return m.old.Reflect, m.to }
+func (m *migration) types() (from, to reflect.Type) { return m.Old.Reflect, m.To }
 
 // format returns the format of the old type in keyed state or in operator state, or the zero Format if it
 // has none.
-func (m *migration) format(keyed bool) codec.Format { return m.reprIn(keyed).place.format }
+func (m *migration) format(keyed bool) codec.Format { return m.reprIn(keyed).Place.Format }
 
 // reprIn returns the representation of the old type in keyed state or in operator state.
 func (m *migration) reprIn(keyed bool) representation {
-	c := m.codec
+	c := m.Codec
 	if c == nil && !keyed {
-		c, _ = m.old.State() // a type without a codec cannot have been in operator state
+		c, _ = m.Old.State() // a type without a codec cannot have been in operator state
 	}
 	f, _ := m.repr(c) // migrated reports the error
 	return f
@@ -175,29 +175,29 @@ func (m *migration) differences(stored codec.Format) []*schema.Difference {
 
 // migrated converts by a migration to the type of f.
 func (f *representation) migrated(stored codec.Format, m *migration, chain migrations) (conversion, error) {
-	oldCodec := m.codec
+	oldCodec := m.Codec
 	if oldCodec == nil && (f.rows || schema.IsRow(stored.Schema)) {
 		oldCodec = anycodec.Rows
 	}
 	old, err := m.repr(oldCodec)
 	if err != nil {
-		return conversion{}, fmt.Errorf("migration from %s: %w", m.old, err)
+		return conversion{}, fmt.Errorf("migration from %s: %w", m.Old, err)
 	}
-	before, err := old.from(stored, chain.without(m.to))
+	before, err := old.From(stored, chain.without(m.To))
 	if err != nil {
 		return conversion{}, err
 	}
 	decode := old.decoderAfter(before)
-	c := f.through(before.size, func(src []byte, v unsafe.Pointer) error {
-		was := m.old.New()
+	c := f.through(before.Size, func(src []byte, v unsafe.Pointer) error {
+		was := m.Old.New()
 		if err := decode(src, was); err != nil {
 			return err
 		}
-		if err := m.convert(was, v); err != nil {
-			return fmt.Errorf("migrate %s to %s: %w", m.old, m.to, err)
+		if err := m.Convert(was, v); err != nil {
+			return fmt.Errorf("migrate %s to %s: %w", m.Old, m.To, err)
 		}
 		return nil
 	})
-	c.notes = append(slices.Clip(before.notes), change.Migrated.Notef("it is migrated from %v", m.old))
+	c.Notes = append(slices.Clip(before.Notes), change.Migrated.Notef("it is migrated from %v", m.Old))
 	return c, nil
 }

@@ -17,29 +17,29 @@ import (
 
 // operatorState is the untyped interface of a per-subtask state.
 type operatorState interface {
-	// describe returns the state's description without items.
-	describe() snapshot.ListState
-	// encode returns the items. Later changes to the state do not affect them.
-	encode() ([][]byte, error)
-	// decode replaces the content; there are no items if nothing is stored.
-	decode(stored snapshot.ListState) error
-	// check returns the effects of restoring a state of the same kind with these formats, or an error
+	// Describe returns the state's description without items.
+	Describe() snapshot.ListState
+	// Encode returns the items. Later changes to the state do not affect them.
+	Encode() ([][]byte, error)
+	// Decode replaces the content; there are no items if nothing is stored.
+	Decode(stored snapshot.ListState) error
+	// Check returns the effects of restoring a state of the same kind with these formats, or an error
 	// if the state cannot be decoded.
-	check(key, value codec.Format) ([]change.Note, error)
-	// valueType returns the type of the values, or nil for raw state.
-	valueType() reflect.Type
+	Check(key, value codec.Format) ([]change.Note, error)
+	// ValueType returns the type of the values, or nil for raw state.
+	ValueType() reflect.Type
 }
 
-// declareOperatorState adds a state of a subtask.
-func (r *registry) declareOperatorState(name string, s operatorState, err error) {
+// DeclareOperatorState adds a state of a subtask.
+func (r *registry) DeclareOperatorState(name string, s operatorState, err error) {
 	if err != nil {
-		r.fail(name, err)
+		r.Fail(name, err)
 	} else if r.claimName(name) {
 		r.lists = append(r.lists, s)
 		entry.AddList(&r.listFields, &entry.Field{
-			Name: name, Format: s.describe().Format, Type: s.valueType(),
+			Name: name, Format: s.Describe().Format, Type: s.ValueType(),
 			Convert: func(stored snapshot.State) (entry.Conversion, error) {
-				notes, err := s.check(stored.Key, stored.Format)
+				notes, err := s.Check(stored.Key, stored.Format)
 				return entry.Conversion{Notes: notes}, err
 			},
 		})
@@ -49,35 +49,35 @@ func (r *registry) declareOperatorState(name string, s operatorState, err error)
 // operatorRepresentation returns the representation of an operator state's values, which always
 // uses a codec.
 func operatorRepresentation(typ *anycodec.Type, o settings) (f representation, err error) {
-	if o.err != nil {
-		return f, o.err
+	if o.Err != nil {
+		return f, o.Err
 	}
-	if o.ttl.on() {
+	if o.TTL.On() {
 		return f, errors.New("operator state has no time to live")
 	}
-	if err := cmp.Or(o.migrations.check(typ.Reflect), checkCodec(o.codec, typ.Reflect)); err != nil {
+	if err := cmp.Or(o.Migrations.Check(typ.Reflect), checkCodec(o.Codec, typ.Reflect)); err != nil {
 		return f, err
 	}
-	c := o.codec
+	c := o.Codec
 	if c == nil {
 		if c, err = typ.State(); err != nil {
 			return f, fmt.Errorf("values of type %s cannot be encoded: %w", typ, err)
 		}
 	}
-	if err := o.migrations.distinct(typ.Reflect, c.Format, false); err != nil {
+	if err := o.Migrations.distinct(typ.Reflect, c.Format, false); err != nil {
 		return f, err
 	}
 	return newRepresentation(typ, c)
 }
 
-// decodeStored decodes a value of an operator state into the zero value *v.
-func (f *representation) decodeStored(c conversion, src []byte, v unsafe.Pointer) (err error) {
-	if c.append != nil {
-		if src, err = c.append(nil, src); err != nil {
+// DecodeStored decodes a value of an operator state into the zero value *v.
+func (f *representation) DecodeStored(c conversion, src []byte, v unsafe.Pointer) (err error) {
+	if c.Append != nil {
+		if src, err = c.Append(nil, src); err != nil {
 			return err
 		}
 	}
-	return f.codec.Decode(f.input(src), v)
+	return f.Codec.Decode(f.input(src), v)
 }
 
 // SnapshotLists encodes the operator states in declaration order. Later changes to the states do
@@ -85,9 +85,9 @@ func (f *representation) decodeStored(c conversion, src []byte, v unsafe.Pointer
 func (r *registry) SnapshotLists() ([]snapshot.ListState, error) {
 	var lists []snapshot.ListState
 	for _, l := range r.lists {
-		s := l.describe()
+		s := l.Describe()
 		var err error
-		if s.Items, err = l.encode(); err != nil {
+		if s.Items, err = l.Encode(); err != nil {
 			return nil, fmt.Errorf("operator %q: %s: %w", r.operator, nameList(s), err)
 		}
 		lists = append(lists, s)
@@ -102,8 +102,8 @@ func (r *registry) RestoreLists(stored []snapshot.ListState) error {
 		return err
 	}
 	for _, l := range r.lists {
-		form := l.describe()
-		if err := l.decode(snapshot.PartOf(stored, form)); err != nil {
+		form := l.Describe()
+		if err := l.Decode(snapshot.PartOf(stored, form)); err != nil {
 			return fmt.Errorf("operator %q: %s: %w", r.operator, nameList(form), err)
 		}
 	}
@@ -128,8 +128,8 @@ func (r *registry) CheckLists(stored []snapshot.ListState) error {
 // checkList checks one operator state, and returns its declaration if the kind is unchanged.
 func (r *registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
 	for i, l := range r.lists {
-		if d := l.describe(); d.Name == stored.Name && d.Kind == stored.Kind {
-			_, err := l.check(stored.Key, stored.Format)
+		if d := l.Describe(); d.Name == stored.Name && d.Kind == stored.Kind {
+			_, err := l.Check(stored.Key, stored.Format)
 			return entry.ListsOf(r)[i], err
 		}
 	}
@@ -149,10 +149,10 @@ func (r *registry) Declares(name string) bool {
 
 // declaredAs returns a human-readable description of the state with that name.
 func (r *registry) declaredAs(name string) (form string, ok bool) {
-	if i := slices.IndexFunc(r.lists, func(l operatorState) bool { return l.describe().Name == name }); i >= 0 {
-		return describeList(r.lists[i].describe()), true
+	if i := slices.IndexFunc(r.lists, func(l operatorState) bool { return l.Describe().Name == name }); i >= 0 {
+		return describeList(r.lists[i].Describe()), true
 	}
-	for _, s := range r.keyedStates() {
+	for _, s := range r.KeyedStates() {
 		if s.Name == name {
 			return describe(s), true
 		}

@@ -22,13 +22,13 @@ func collect(opts []Option) settings { return applyOptions(opts) }
 // representation that the package comment describes. Every access then encodes or decodes, even for
 // a T that would be stored inline by default.
 func Codec[T any](c codec.Codec[T]) Option {
-	return func(o *options) { o.codec = anycodec.Of(c).InState() }
+	return func(o *options) { o.Codec = anycodec.Of(c).InState() }
 }
 
 // KeyCodec sets the codec for the keys of a map state. Equal keys must have equal encodings. It is
 // required for key types that contain pointers or interfaces.
 func KeyCodec[K comparable](c codec.Codec[K]) Option {
-	return func(o *options) { o.keyCodec = anycodec.Of(c) }
+	return func(o *options) { o.KeyCodec = anycodec.Of(c) }
 }
 
 // TTLOption configures when a time to live restarts, whether expired values are visible, or how
@@ -55,11 +55,11 @@ const (
 func (m ttlMode) apply(t *ttl) error {
 	switch m {
 	case OnCreateAndWrite, OnReadAndWrite:
-		t.onRead = m == OnReadAndWrite
+		t.OnRead = m == OnReadAndWrite
 	case NeverReturnExpired, ReturnExpiredIfNotCleanedUp:
-		t.lenient = m == ReturnExpiredIfNotCleanedUp
+		t.Lenient = m == ReturnExpiredIfNotCleanedUp
 	case DisableCleanupInBackground:
-		t.sweep = 0
+		t.Sweep = 0
 	default:
 		return fmt.Errorf("unknown TTL option %d", int(m))
 	}
@@ -84,7 +84,7 @@ func (n cleanup) apply(t *ttl) error {
 	if n < 1 || n > maxCleanup {
 		return fmt.Errorf("CleanupIncremental(%d) is out of range; give 1 to %d, or DisableCleanupInBackground", int(n), int(maxCleanup))
 	}
-	t.sweep = int(n)
+	t.Sweep = int(n)
 	return nil
 }
 
@@ -98,13 +98,13 @@ func (n cleanup) apply(t *ttl) error {
 // time of existing values starts at the restore.
 func TTL(d time.Duration, opts ...TTLOption) Option {
 	return func(o *options) {
-		o.ttl = ttl{millis: d.Milliseconds(), sweep: int(defaultCleanup)}
-		if o.ttl.millis < 1 {
-			o.err = fmt.Errorf("a time to live of %v is too short; give at least a millisecond", d)
+		o.TTL = ttl{Millis: d.Milliseconds(), Sweep: int(defaultCleanup)}
+		if o.TTL.Millis < 1 {
+			o.Err = fmt.Errorf("a time to live of %v is too short; give at least a millisecond", d)
 		}
 		for _, opt := range opts {
-			if err := opt.apply(&o.ttl); err != nil {
-				o.err = err
+			if err := opt.apply(&o.TTL); err != nil {
+				o.Err = err
 			}
 		}
 	}

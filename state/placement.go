@@ -34,22 +34,22 @@ const maxInline = 48
 // placement describes how values of one type are stored in a slot of state memory and in snapshots.
 // An empty slot owns no memory, and its bytes are undefined.
 type placement struct {
-	class class
+	Class class
 	// slot is the size of a slot, a multiple of 8. mem is the size of a value in its Go memory
 	// layout, at least 1.
 	slot, mem uintptr
 	// layout is the layout of a pointer-free type, and nil for other types.
 	layout *fixed.Layout
-	// format is the encoding in snapshots.
-	format codec.Format
-	typ    reflect.Type
+	// Format is the encoding in snapshots.
+	Format codec.Format
+	Type   reflect.Type
 	// packed is nil unless a coded value in a slot may be in the packed form.
 	packed *avroplan.Packed
 }
 
 // inByteString returns the placement of values that are stored as a memory.ByteString.
 func inByteString(t reflect.Type, c class, format codec.Format) placement {
-	return placement{class: c, slot: memory.ByteStringSize, format: format, typ: t}
+	return placement{Class: c, slot: memory.ByteStringSize, Format: format, Type: t}
 }
 
 // inMemoryLayout returns the placement of a pointer-free type in its Go memory layout.
@@ -58,25 +58,25 @@ func inMemoryLayout(t reflect.Type) (placement, error) {
 	if err != nil {
 		return placement{}, err
 	}
-	f := placement{class: inline, layout: l, mem: max(t.Size(), 1), format: codec.Format{ID: l.String(), Version: 1, Size: l.Size()}, typ: t}
+	f := placement{Class: inline, layout: l, mem: max(t.Size(), 1), Format: codec.Format{ID: l.String(), Version: 1, Size: l.Size()}, Type: t}
 	f.slot = align8(f.mem)
 	if t.Size() > maxInline {
-		f.class, f.slot = block, 8
+		f.Class, f.slot = block, 8
 	}
 	if k := t.Kind(); k == reflect.Struct || k == reflect.Array {
-		f.format.ID, f.format.Schema = k.String(), l.String()
+		f.Format.ID, f.Format.Schema = k.String(), l.String()
 	}
 	return f, nil
 }
 
-func (f *placement) blockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
+func (f *placement) BlockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
 	return a.At(*(*memory.Handle)(p))
 }
 
-// writable returns the address at which to write the value of an inline or block slot. It copies a
+// Writable returns the address at which to write the value of an inline or block slot. It copies a
 // block that a snapshot still reads, preserving its contents.
-func (f *placement) writable(p unsafe.Pointer, a *memory.Arena, held bool) unsafe.Pointer {
-	if f.class == inline {
+func (f *placement) Writable(p unsafe.Pointer, a *memory.Arena, held bool) unsafe.Pointer {
+	if f.Class == inline {
 		return p
 	}
 	h := (*memory.Handle)(p)
@@ -89,12 +89,12 @@ func (f *placement) writable(p unsafe.Pointer, a *memory.Arena, held bool) unsaf
 		a.Free(*h)
 		*h = own
 	}
-	return f.blockAt(p, a)
+	return f.BlockAt(p, a)
 }
 
 // drop frees the memory that a slot's value owns.
 func (f *placement) drop(p unsafe.Pointer, a *memory.Arena) {
-	switch f.class {
+	switch f.Class {
 	case inline:
 	case block:
 		a.Free(*(*memory.Handle)(p))
@@ -105,7 +105,7 @@ func (f *placement) drop(p unsafe.Pointer, a *memory.Arena) {
 
 // append appends the value of a slot in its snapshot encoding.
 func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
-	switch f.class {
+	switch f.Class {
 	case inline:
 		return f.layout.Append(dst, p)
 	case block:
@@ -119,7 +119,7 @@ func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 
 // appendItem is append with the length in front, unless it is fixed.
 func (f *placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []byte {
-	if f.format.Size > 0 {
+	if f.Format.Size > 0 {
 		return f.append(dst, p, v)
 	}
 	if f.packed != nil {
@@ -131,14 +131,14 @@ func (f *placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []by
 
 // load decodes exactly src into a slot that is empty.
 func (f *placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
-	if f.format.Size > 0 && len(src) != f.format.Size {
-		return fmt.Errorf("invalid length of %d bytes: a %s takes %d", len(src), f.typ, f.format.Size)
+	if f.Format.Size > 0 && len(src) != f.Format.Size {
+		return fmt.Errorf("invalid length of %d bytes: a %s takes %d", len(src), f.Type, f.Format.Size)
 	}
 	if f.layout == nil {
 		memory.ByteStringAt(p).Init(a, src, len(src))
 		return nil
 	}
-	to := f.writable(p, a, false)
+	to := f.Writable(p, a, false)
 	err := f.layout.Load(to, src)
 	if err != nil {
 		f.drop(p, a)
@@ -148,7 +148,7 @@ func (f *placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
 
 // span returns the arena memory that a slot refers to. The slot must not be inline.
 func (f *placement) span(p unsafe.Pointer) memory.Span {
-	if f.class == block {
+	if f.Class == block {
 		return memory.Span{Block: *(*memory.Handle)(p), Len: int(f.mem)}
 	}
 	return memory.ByteStringAt(p).Span()

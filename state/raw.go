@@ -29,15 +29,15 @@ type Raw struct{ s *rawParts }
 
 // RawIn declares raw state of a subtask.
 func RawIn(r *Registry, name string) Raw {
-	s := &rawParts{name: name}
-	r.core().declareOperatorState(name, s, nil)
+	s := &rawParts{Name: name}
+	r.core().DeclareOperatorState(name, s, nil)
 	return Raw{s}
 }
 
 // Parts iterates over the parts in order, as they are when it starts.
 func (s *Raw) Parts() iter.Seq[io.Reader] {
 	return func(yield func(io.Reader) bool) {
-		for _, p := range s.s.parts {
+		for _, p := range s.s.Parts {
 			if !yield(bytes.NewReader(p)) {
 				return
 			}
@@ -46,20 +46,20 @@ func (s *Raw) Parts() iter.Seq[io.Reader] {
 }
 
 // Len returns the number of parts.
-func (s *Raw) Len() int { return len(s.s.parts) }
+func (s *Raw) Len() int { return len(s.s.Parts) }
 
 // Add appends a part with the bytes that write produces. If write fails, nothing is added.
 func (s *Raw) Add(write func(w io.Writer) error) error {
 	b, err := written(write)
 	if err != nil {
-		return fmt.Errorf("raw state %q: %w", s.s.name, err)
+		return fmt.Errorf("raw state %q: %w", s.s.Name, err)
 	}
-	s.s.parts = append(s.s.parts, b)
+	s.s.Parts = append(s.s.Parts, b)
 	return nil
 }
 
 // Clear removes all parts.
-func (s *Raw) Clear() { s.s.parts = nil }
+func (s *Raw) Clear() { s.s.Parts = nil }
 
 func written(write func(w io.Writer) error) ([]byte, error) {
 	var b bytes.Buffer
@@ -94,7 +94,7 @@ func KeyedRawIn(r *Registry, name string) KeyedRaw {
 // Groups iterates over the key groups of the subtask, ascending.
 func (s *KeyedRaw) Groups() iter.Seq[int] {
 	return func(yield func(int) bool) {
-		r := s.s.reg
+		r := s.s.Registry
 		for g := r.Groups().First; g <= r.Groups().Last && r.MaxParallelism() > 0; g++ {
 			if !yield(g) {
 				return
@@ -105,7 +105,7 @@ func (s *KeyedRaw) Groups() iter.Seq[int] {
 
 // Group returns the key group of the current key, and ErrNoKey if there is none.
 func (s *KeyedRaw) Group() (int, error) {
-	r := s.s.reg
+	r := s.s.Registry
 	if r.Cursor().P == nil {
 		return 0, ErrNoKey
 	}
@@ -115,7 +115,7 @@ func (s *KeyedRaw) Group() (int, error) {
 // Reader returns a reader of a key group's bytes, which is empty if nothing is stored. The error
 // wraps ErrNoGroup if the subtask does not own the group.
 func (s *KeyedRaw) Reader(group int) (io.Reader, error) {
-	b, err := s.s.at(group)
+	b, err := s.s.At(group)
 	if err != nil {
 		return nil, err
 	}
@@ -126,13 +126,13 @@ func (s *KeyedRaw) Reader(group int) (io.Reader, error) {
 // write fails, the stored bytes are unchanged. The error wraps ErrNoGroup if the subtask does not
 // own the group.
 func (s *KeyedRaw) Write(group int, write func(w io.Writer) error) error {
-	at, err := s.s.at(group)
+	at, err := s.s.At(group)
 	if err != nil {
 		return err
 	}
 	b, err := written(write)
 	if err != nil {
-		return s.s.failed(group, err)
+		return s.s.Failed(group, err)
 	}
 	*at = b
 	return nil
@@ -153,7 +153,7 @@ type RawPart struct {
 func (r *Registry) FreezeRaw() []RawPart {
 	var parts []RawPart
 	for _, s := range r.core().Raws() {
-		parts = append(parts, RawPart{s.state(), r.core().Groups().First, slices.Clone(s.bytes)})
+		parts = append(parts, RawPart{s.State(), r.core().Groups().First, slices.Clone(s.Bytes)})
 	}
 	return parts
 }

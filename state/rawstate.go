@@ -16,24 +16,24 @@ import (
 var rawFormat = codec.Format{ID: "raw", Version: 1}
 
 type rawParts struct {
-	name string
-	// parts are never changed.
-	parts [][]byte
+	Name string
+	// Parts are never changed.
+	Parts [][]byte
 }
 
-func (s *rawParts) describe() snapshot.ListState {
-	return snapshot.ListState{Name: s.name, Kind: snapshot.RawParts, Format: rawFormat}
+func (s *rawParts) Describe() snapshot.ListState {
+	return snapshot.ListState{Name: s.Name, Kind: snapshot.RawParts, Format: rawFormat}
 }
 
-func (s *rawParts) encode() ([][]byte, error) { return slices.Clone(s.parts), nil }
+func (s *rawParts) Encode() ([][]byte, error) { return slices.Clone(s.Parts), nil }
 
-func (*rawParts) check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
+func (*rawParts) Check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
 
-func (*rawParts) valueType() reflect.Type { return nil }
+func (*rawParts) ValueType() reflect.Type { return nil }
 
-func (s *rawParts) decode(stored snapshot.ListState) error {
+func (s *rawParts) Decode(stored snapshot.ListState) error {
 	items := stored.Items
-	s.parts = slices.Clone(items)
+	s.Parts = slices.Clone(items)
 	return nil
 }
 
@@ -42,38 +42,38 @@ func (s *rawParts) decode(stored snapshot.ListState) error {
 var ErrNoGroup = errors.New("the key group does not belong to this subtask")
 
 type rawGroups struct {
-	name string
-	reg  *registry
-	// bytes is indexed by key group minus the registry's first group. Its elements are replaced,
+	name     string
+	Registry *registry
+	// Bytes is indexed by key group minus the registry's first group. Its elements are replaced,
 	// never modified.
-	bytes [][]byte
+	Bytes [][]byte
 }
 
 // newRawGroups declares raw state of key groups.
 func newRawGroups(r *registry, name string) *rawGroups {
-	s := &rawGroups{name: name, reg: r}
+	s := &rawGroups{name: name, Registry: r}
 	if r.claimName(name) {
 		r.raws = append(r.raws, s)
 	}
 	return s
 }
 
-func (s *rawGroups) failed(group int, err error) error {
+func (s *rawGroups) Failed(group int, err error) error {
 	return fmt.Errorf("raw state %q: key group %d: %w", s.name, group, err)
 }
 
-func (s *rawGroups) at(group int) (*[]byte, error) {
-	r := s.reg
+func (s *rawGroups) At(group int) (*[]byte, error) {
+	r := s.Registry
 	if r.maxParallelism == 0 || !r.groups.Contains(group) {
-		return nil, s.failed(group, ErrNoGroup)
+		return nil, s.Failed(group, ErrNoGroup)
 	}
-	if s.bytes == nil {
-		s.bytes = make([][]byte, r.groups.Len())
+	if s.Bytes == nil {
+		s.Bytes = make([][]byte, r.groups.Len())
 	}
-	return &s.bytes[group-r.groups.First], nil
+	return &s.Bytes[group-r.groups.First], nil
 }
 
-func (s *rawGroups) state() snapshot.State {
+func (s *rawGroups) State() snapshot.State {
 	return snapshot.State{Name: s.name, Kind: snapshot.RawKind, Format: rawFormat}
 }
 
@@ -95,7 +95,7 @@ func (r *registry) Raws() []*rawGroups { return r.raws }
 func (r *registry) RawStates() []snapshot.State {
 	var states []snapshot.State
 	for _, s := range r.raws {
-		states = append(states, s.state())
+		states = append(states, s.State())
 	}
 	return states
 }
@@ -106,7 +106,7 @@ func (r *registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
 		if s.name != st.Name {
 			continue
 		}
-		at, err := s.at(group)
+		at, err := s.At(group)
 		if err != nil {
 			return fmt.Errorf("operator %q: %w", r.operator, err)
 		}

@@ -19,7 +19,7 @@ type Reducing[T any] struct {
 // It must not keep or modify either argument.
 func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...Option) Reducing[T] {
 	if reduce == nil {
-		r.core().fail(name, errNoReduce)
+		r.core().Fail(name, errNoReduce)
 	}
 	return Reducing[T]{newSingle(r.core(), name, entry.Reducing, anycodec.TypeOf[T](), collect(opts)), reduce}
 }
@@ -27,25 +27,25 @@ func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...
 // Add folds v into the value of the current key. If there is no value, v becomes the value.
 func (s *Reducing[T]) Add(v T) error {
 	c, added := s.c, erased.Borrow(unsafe.Pointer(&v))
-	p := c.cur.P
+	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
 	}
-	if !c.f.Has(p) || c.ttl.on() && !c.ttl.visible(*timeAt(c.f.At(p)), c.cur.Now) {
-		return c.set(added)
+	if !c.Field.Has(p) || c.TTL.On() && !c.TTL.Visible(*timeAt(c.Field.At(p)), c.Cursor.Now) {
+		return c.Store(added)
 	}
 	var old T
-	if err := c.get(c.slot(p), c.cur.Arena, erased.Borrow(unsafe.Pointer(&old))); err != nil {
+	if err := c.Get(c.Slot(p), c.Cursor.Arena, erased.Borrow(unsafe.Pointer(&old))); err != nil {
 		return err
 	}
-	if !c.cur.Diverts { // The caller may recover its own panic.
+	if !c.Cursor.Diverts { // The caller may recover its own panic.
 		v = s.reduce(old, v)
-		return c.set(added)
+		return c.Store(added)
 	}
 	returned := false
 	defer reduction.CheckStored(&returned, func() { s.reduce(old, old) })
 	v, returned = s.reduce(old, v), true
-	return c.set(added)
+	return c.Store(added)
 }
 
 // Get returns the value, the zero T if nothing was added.
@@ -56,9 +56,9 @@ func (s *Reducing[T]) Get() (T, error) {
 
 // Lookup returns the value, and false if nothing was added.
 func (s *Reducing[T]) Lookup() (v T, ok bool, err error) {
-	ok, err = s.c.lookup(erased.Borrow(unsafe.Pointer(&v)))
+	ok, err = s.c.Lookup(erased.Borrow(unsafe.Pointer(&v)))
 	return v, ok, err
 }
 
 // Clear removes the value.
-func (s *Reducing[T]) Clear() error { return s.c.remove() }
+func (s *Reducing[T]) Clear() error { return s.c.Remove() }

@@ -334,7 +334,7 @@ func TestOperatorStateOfAnotherKind(t *testing.T) {
 			wanted.declare(r)
 			lists, err := old.SnapshotLists()
 			ok(t, err)
-			err = errors.Join(r.CheckLists(lists), r.Check(old.core().keyedStates()))
+			err = errors.Join(r.CheckLists(lists), r.Check(old.core().KeyedStates()))
 			says := []string{`operator "op"`, `state "x"`, "stored as " + stored.is}
 			if is == "nothing" {
 				says = append(says, "no longer declared")

@@ -23,10 +23,10 @@ var ErrNil = errors.New("state: nil cannot be kept; use Clear or leave it out")
 // representation moves values of one type into and out of slots of state memory. No method keeps the
 // address of a value, so the typed handles pass their variables with erased.Borrow.
 type representation struct {
-	place placement
-	typ   *anycodec.Type
-	// codec is nil unless the class is coded.
-	codec *anycodec.Codec
+	Place placement
+	Type  *anycodec.Type
+	// Codec is nil unless the class is coded.
+	Codec *anycodec.Codec
 	// plan and decoder are the fast path of codec, or nil. They are set only for the values of a
 	// keyed state, which one goroutine uses.
 	plan    *avroplan.Plan
@@ -44,8 +44,8 @@ type representation struct {
 	fresh func(unsafe.Pointer)
 	// scratch is where values are encoded, on the owner's goroutine only.
 	scratch []byte
-	// spare is a zero variable for the next Update, or nil.
-	spare unsafe.Pointer
+	// Spare is a zero variable for the next Update, or nil.
+	Spare unsafe.Pointer
 }
 
 // newRepresentation chooses the representation of a type. A non-nil c overrides the default.
@@ -54,62 +54,62 @@ func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, e
 		return rowRepresentation(typ)
 	}
 	t := typ.Reflect
-	f := representation{typ: typ, codec: c, nilable: nilable(t)}
+	f := representation{Type: typ, Codec: c, nilable: nilable(t)}
 	if c != nil {
-		f.place, f.copiesInput = inByteString(t, coded, c.Format), alias.HasPointers(t)
+		f.Place, f.copiesInput = inByteString(t, coded, c.Format), alias.HasPointers(t)
 		return f, nil
 	}
 	if place, err := inMemoryLayout(t); err == nil && !marshaler.ContainsEnum(t) {
-		f.place = place
+		f.Place = place
 		return f, nil
 	}
 	switch {
 	case t.Kind() == reflect.String:
-		f.place = inByteString(t, str, codec.Format{ID: "string", Version: 1})
+		f.Place = inByteString(t, str, codec.Format{ID: "string", Version: 1})
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !marshaler.IsEnum(t.Elem()):
-		f.place = inByteString(t, byt, codec.Format{ID: "bytes", Version: 1})
+		f.Place = inByteString(t, byt, codec.Format{ID: "bytes", Version: 1})
 	case t.Kind() == reflect.Interface:
 		return f, fmt.Errorf("values of the interface type %v cannot be decoded; name a concrete type or give a Codec", t)
 	default:
 		var err error
-		if f.codec, err = typ.State(); err != nil {
+		if f.Codec, err = typ.State(); err != nil {
 			return f, fmt.Errorf("values of type %v cannot be encoded: %w", t, err)
 		}
-		f.place = inByteString(t, coded, f.codec.Format)
+		f.Place = inByteString(t, coded, f.Codec.Format)
 	}
 	return f, nil
 }
 
 // representationOf chooses the representation of a keyed state's values from its options.
 func representationOf(typ *anycodec.Type, o settings) (representation, error) {
-	if err := cmp.Or(checkCodec(o.codec, typ.Reflect), o.migrations.check(typ.Reflect)); err != nil {
-		return representation{typ: typ}, err
+	if err := cmp.Or(checkCodec(o.Codec, typ.Reflect), o.Migrations.Check(typ.Reflect)); err != nil {
+		return representation{Type: typ}, err
 	}
-	for _, m := range o.migrations {
+	for _, m := range o.Migrations {
 		m.keyed = true
 	}
-	f, err := newRepresentation(typ, o.codec)
-	f.place.format.Size = max(f.place.format.Size, 0) // A negative size also means that the size varies.
+	f, err := newRepresentation(typ, o.Codec)
+	f.Place.Format.Size = max(f.Place.Format.Size, 0) // A negative size also means that the size varies.
 	if err != nil {
 		return f, err
 	}
-	if f.codec != nil && f.codec.Plan != nil {
-		f.plan, f.decoder = f.codec.Plan, f.codec.Plan.NewDecoder()
-		f.place.packed = f.plan.Packed()
-		if f.place.packed != nil {
-			f.decoder = f.place.packed.NewDecoder()
+	if f.Codec != nil && f.Codec.Plan != nil {
+		f.plan, f.decoder = f.Codec.Plan, f.Codec.Plan.NewDecoder()
+		f.Place.packed = f.plan.Packed()
+		if f.Place.packed != nil {
+			f.decoder = f.Place.packed.NewDecoder()
 		}
 	}
 	if f.rows {
-		if ambiguous := o.migrations.distinctIn(anycodec.Rows, typ); ambiguous != nil { // The default form may tell the types apart.
-			o.codec = nil
+		if ambiguous := o.Migrations.distinctIn(anycodec.Rows, typ); ambiguous != nil { // The default form may tell the types apart.
+			o.Codec = nil
 			f, err = representationOf(typ, o)
 			f.refusesRowForm = ambiguous
 			return f, err
 		}
-		return f, o.migrations.distinctIn(nil, typ)
+		return f, o.Migrations.distinctIn(nil, typ)
 	}
-	return f, o.migrations.distinct(typ.Reflect, f.place.format, true)
+	return f, o.Migrations.distinct(typ.Reflect, f.Place.Format, true)
 }
 
 // accumulatorRepresentation returns the representation of accumulators. They keep their Go memory
@@ -122,7 +122,7 @@ func accumulatorRepresentation(typ *anycodec.Type) (representation, error) {
 	if err != nil {
 		err = fmt.Errorf("accumulator: %w; keep it in a []byte", err)
 	}
-	return representation{place: place, typ: typ}, err
+	return representation{Place: place, Type: typ}, err
 }
 
 // put stores *v in a slot. held is true if the slot already holds a value. On an error, that value
@@ -131,18 +131,18 @@ func accumulatorRepresentation(typ *anycodec.Type) (representation, error) {
 // Only a value that replaces another is packed. A value that is written once is read by many snapshots, each
 // of which would have to convert it.
 func (f *representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v unsafe.Pointer) error {
-	if f.place.class <= block {
-		f.typ.Set(f.place.writable(p, a, held), v)
+	if f.Place.Class <= block {
+		f.Type.Set(f.Place.Writable(p, a, held), v)
 		return nil
 	}
-	if held && f.place.packed != nil && !(f.nilable && isNil(v)) {
-		if b, ok := f.place.packed.Append(f.scratch[:0], v); ok {
+	if held && f.Place.packed != nil && !(f.nilable && isNil(v)) {
+		if b, ok := f.Place.packed.Append(f.scratch[:0], v); ok {
 			f.keepScratch(b)
 			memory.ByteStringAt(p).Set(a, b)
 			return nil
 		}
 	}
-	b, err := f.bytes(v)
+	b, err := f.Bytes(v)
 	if err != nil {
 		return err
 	}
@@ -154,9 +154,9 @@ func (f *representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v uns
 	return nil
 }
 
-// bytes returns the bytes to store in a memory.ByteString for *v. They are valid until the next call.
-func (f *representation) bytes(v unsafe.Pointer) ([]byte, error) {
-	switch f.place.class {
+// Bytes returns the bytes to store in a memory.ByteString for *v. They are valid until the next call.
+func (f *representation) Bytes(v unsafe.Pointer) ([]byte, error) {
+	switch f.Place.Class {
 	case str:
 		s := *(*string)(v)
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
@@ -172,34 +172,34 @@ func (f *representation) bytes(v unsafe.Pointer) ([]byte, error) {
 			return b, nil
 		}
 	}
-	b, err := f.codec.Append(f.scratch[:0], v)
+	b, err := f.Codec.Append(f.scratch[:0], v)
 	if err != nil {
-		return nil, fmt.Errorf("state: encode a %s: %w", f.typ, err)
+		return nil, fmt.Errorf("state: encode a %s: %w", f.Type, err)
 	}
 	if cap(b) <= maxScratch {
 		f.scratch = b
 	}
-	if f.place.format.Size > 0 && len(b) != f.place.format.Size {
-		return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", f.typ, f.place.format.Size, len(b))
+	if f.Place.Format.Size > 0 && len(b) != f.Place.Format.Size {
+		return nil, fmt.Errorf("state: the codec of %s declares a size of %d bytes but wrote %d", f.Type, f.Place.Format.Size, len(b))
 	}
 	return b, nil
 }
 
 // canonical is like bytes, but returns the snapshot encoding for every class.
 func (f *representation) canonical(v unsafe.Pointer) ([]byte, error) {
-	if f.place.layout == nil {
-		return f.bytes(v)
+	if f.Place.layout == nil {
+		return f.Bytes(v)
 	}
-	f.scratch = f.place.layout.Append(f.scratch[:0], v)
+	f.scratch = f.Place.layout.Append(f.scratch[:0], v)
 	return f.scratch, nil
 }
 
-// stored is the inverse of canonical. Its arguments are those of decode.
-func (f *representation) stored(src []byte, a *memory.Arena, v unsafe.Pointer) error {
-	if f.place.layout == nil {
-		return f.decode(src, a, v)
+// DecodeCanonical is the inverse of canonical. Its arguments are those of decode.
+func (f *representation) DecodeCanonical(src []byte, a *memory.Arena, v unsafe.Pointer) error {
+	if f.Place.layout == nil {
+		return f.Decode(src, a, v)
 	}
-	return f.place.layout.Load(v, src)
+	return f.Place.layout.Load(v, src)
 }
 
 // maxScratch is the largest buffer kept for the next encoding, in bytes.
@@ -219,27 +219,27 @@ func nilable(t reflect.Type) bool {
 // isNil reports whether a value of a nilable type is nil.
 func isNil(v unsafe.Pointer) bool { return *(*unsafe.Pointer)(v) == nil }
 
-// decode is the inverse of bytes. It sets the zero value *v, which does not alias b. a is as for failOnPanic.
-func (f *representation) decode(b []byte, a *memory.Arena, v unsafe.Pointer) error {
+// Decode is the inverse of bytes. It sets the zero value *v, which does not alias b. a is as for failOnPanic.
+func (f *representation) Decode(b []byte, a *memory.Arena, v unsafe.Pointer) error {
 	switch {
 	case f.decoder != nil:
 		if f.decoder.Decode(b, v) {
 			return nil
 		}
-		f.typ.Clear(v, 1)
-		if f.place.packed != nil {
-			b = f.place.packed.AppendAvro(nil, b)
+		f.Type.Clear(v, 1)
+		if f.Place.packed != nil {
+			b = f.Place.packed.AppendAvro(nil, b)
 		}
-	case f.place.class == str:
+	case f.Place.Class == str:
 		*(*string)(v) = string(b)
 		return nil
-	case f.place.class == byt:
+	case f.Place.Class == byt:
 		*(*[]byte)(v) = append(make([]byte, 0, len(b)), b...)
 		return nil
 	}
 	defer failOnPanic(a)
-	if err := f.codec.Decode(f.input(b), v); err != nil {
-		return fmt.Errorf("%w a %s: %w", entry.ErrDecode, f.typ, err)
+	if err := f.Codec.Decode(f.input(b), v); err != nil {
+		return fmt.Errorf("%w a %s: %w", entry.ErrDecode, f.Type, err)
 	}
 	return nil
 }
@@ -267,24 +267,24 @@ func (f *representation) input(b []byte) []byte {
 	return b
 }
 
-// borrow returns a zero variable. It allocates only for the first call and for nested calls.
-func (f *representation) borrow() (p unsafe.Pointer) {
-	p, f.spare = f.spare, nil
+// Borrow returns a zero variable. It allocates only for the first call and for nested calls.
+func (f *representation) Borrow() (p unsafe.Pointer) {
+	p, f.Spare = f.Spare, nil
 	if p == nil {
-		return f.typ.New()
+		return f.Type.New()
 	}
 	return p
 }
 
-// get reads the value that a slot holds into the zero value *v.
-func (f *representation) get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer) error {
-	switch f.place.class {
+// Get reads the value that a slot holds into the zero value *v.
+func (f *representation) Get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer) error {
+	switch f.Place.Class {
 	case inline:
-		f.typ.Set(v, p)
+		f.Type.Set(v, p)
 	case block:
-		f.typ.Set(v, f.place.blockAt(p, a))
+		f.Type.Set(v, f.Place.BlockAt(p, a))
 	default:
-		return f.decode(memory.ByteStringAt(p).Bytes(a), a, v)
+		return f.Decode(memory.ByteStringAt(p).Bytes(a), a, v)
 	}
 	return nil
 }

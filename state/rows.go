@@ -14,8 +14,8 @@ import (
 
 // withStoredForm returns the options of a keyed state, which keeps the row form if it is stored in it.
 func (r *registry) withStoredForm(name string, o settings) settings {
-	if o.codec == nil && entry.HoldsRows(&r.storedStates, name) {
-		o.codec = anycodec.Rows
+	if o.Codec == nil && entry.HoldsRows(&r.storedStates, name) {
+		o.Codec = anycodec.Rows
 	}
 	return o
 }
@@ -24,12 +24,12 @@ func (r *registry) withStoredForm(name string, o settings) settings {
 func rowRepresentation(typ *anycodec.Type) (representation, error) {
 	f, err := newRepresentation(typ, nil)
 	f.rows = true
-	if f.place.layout != nil {
+	if f.Place.layout != nil {
 		return f, err
 	}
 	if c := typ.Row(); c != nil {
-		f.codec = c
-		f.place = inByteString(typ.Reflect, coded, c.Format)
+		f.Codec = c
+		f.Place = inByteString(typ.Reflect, coded, c.Format)
 		err = nil
 	}
 	return f, err
@@ -39,32 +39,32 @@ func rowRepresentation(typ *anycodec.Type) (representation, error) {
 // has that form, or the type lacks it.
 func (f *representation) otherForm(stored codec.Format) *representation {
 	form := schema.FormOf(stored.Schema)
-	if form == schema.FormOf(f.place.format.Schema) || f.codec != nil && f.codec.OwnRules {
+	if form == schema.FormOf(f.Place.Format.Schema) || f.Codec != nil && f.Codec.OwnRules {
 		return nil
 	}
 	var c *anycodec.Codec
 	if form == (schema.Form{}) {
-		c, _ = f.typ.Default() // After an error it is nil.
+		c, _ = f.Type.Default() // After an error it is nil.
 	} else {
-		c = f.typ.Reader(stored, f.place.format)
+		c = f.Type.Reader(stored, f.Place.Format)
 	}
 	if c == nil {
 		return nil
 	}
-	other, _ := newRepresentation(f.typ, c) // A given codec causes no error.
+	other, _ := newRepresentation(f.Type, c) // A given codec causes no error.
 	return &other
 }
 
 // fromOtherForm converts the values that other can read.
 func (f *representation) fromOtherForm(other *representation, stored codec.Format) (conversion, error) {
-	before, err := other.from(stored, nil)
+	before, err := other.From(stored, nil)
 	if err != nil {
 		return conversion{}, err
 	}
-	c := f.through(before.size, other.decoderAfter(before))
-	c.notes = before.notes
-	if f.place.format.ID == "avro" {
-		c.notes = append(c.notes, exact.NewlyOmitted(f.typ.Reflect, stored.Schema, f.place.format.Schema)...)
+	c := f.through(before.Size, other.decoderAfter(before))
+	c.Notes = before.Notes
+	if f.Place.Format.ID == "avro" {
+		c.Notes = append(c.Notes, exact.NewlyOmitted(f.Type.Reflect, stored.Schema, f.Place.Format.Schema)...)
 	}
 	return c, nil
 }
@@ -77,13 +77,13 @@ func (ms migrations) distinctIn(form *anycodec.Codec, typ *anycodec.Type) error 
 	var chain migrations
 	for _, m := range ms {
 		own := *m
-		if own.codec == nil {
-			own.codec = form
+		if own.Codec == nil {
+			own.Codec = form
 		}
 		chain = append(chain, &own)
 	}
 	if f, err := newRepresentation(typ, form); err == nil {
-		return chain.distinct(typ.Reflect, f.place.format, true)
+		return chain.distinct(typ.Reflect, f.Place.Format, true)
 	}
 	return nil
 }

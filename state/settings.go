@@ -10,14 +10,14 @@ import (
 
 // settings is the result of the options of a declaration.
 type settings struct {
-	ttl ttl
-	// codec and keyCodec are nil for the default.
-	codec, keyCodec *anycodec.Codec
-	migrations      migrations
+	TTL ttl
+	// Codec and KeyCodec are nil for the default.
+	Codec, KeyCodec *anycodec.Codec
+	Migrations      migrations
 	// untyped is the argument of declarer.MapOption, or nil.
 	untyped *anystate.Map
-	// err reports an invalid option.
-	err error
+	// Err reports an invalid option.
+	Err error
 }
 
 // applyOptions applies a list of state.Option. The released signature of that type has an unexported parameter

@@ -49,7 +49,7 @@ func TestMapInPagesGrowsAfterShrinking(t *testing.T) {
 				ok(t, h.Remove(k))
 			}
 		}
-		equals(t, "in pages", h.c.slot(s.cur.P).Paged(), true)
+		equals(t, "in pages", h.c.Slot(s.cur.P).Paged(), true)
 	}
 }
 

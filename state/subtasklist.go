@@ -22,23 +22,23 @@ type operatorList struct {
 // newOperatorList declares a list and returns the address of its elements.
 func newOperatorList(r *registry, name string, kind snapshot.ListKind, typ *anycodec.Type, o settings) *erased.Slice {
 	repr, err := operatorRepresentation(typ, o)
-	l := &operatorList{name: name, kind: kind, repr: repr, migrations: o.migrations}
-	r.declareOperatorState(name, l, err)
+	l := &operatorList{name: name, kind: kind, repr: repr, migrations: o.Migrations}
+	r.DeclareOperatorState(name, l, err)
 	return &l.items
 }
 
-func (l *operatorList) describe() snapshot.ListState {
-	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.repr.place.format}
+func (l *operatorList) Describe() snapshot.ListState {
+	return snapshot.ListState{Name: l.name, Kind: l.kind, Format: l.repr.Place.Format}
 }
 
-func (l *operatorList) encode() ([][]byte, error) {
+func (l *operatorList) Encode() ([][]byte, error) {
 	items := make([][]byte, 0, l.items.Len)
 	for i := range l.items.Len {
-		v := l.repr.typ.At(l.items, i)
+		v := l.repr.Type.At(l.items, i)
 		if l.repr.nilable && isNil(v) {
 			return nil, fmt.Errorf("element %d: %w", i, ErrNil)
 		}
-		b, err := l.repr.codec.Append(nil, v)
+		b, err := l.repr.Codec.Append(nil, v)
 		if err != nil {
 			return nil, fmt.Errorf("encode element %d: %w", i, err)
 		}
@@ -47,22 +47,22 @@ func (l *operatorList) encode() ([][]byte, error) {
 	return items, nil
 }
 
-func (l *operatorList) valueType() reflect.Type { return l.repr.place.typ }
+func (l *operatorList) ValueType() reflect.Type { return l.repr.Place.Type }
 
-func (l *operatorList) check(_, value codec.Format) ([]change.Note, error) {
-	conv, err := l.repr.from(value, l.migrations)
-	return conv.notes, err
+func (l *operatorList) Check(_, value codec.Format) ([]change.Note, error) {
+	conv, err := l.repr.From(value, l.migrations)
+	return conv.Notes, err
 }
 
-func (l *operatorList) decode(stored snapshot.ListState) error {
-	conv, err := l.repr.from(stored.Format, l.migrations)
+func (l *operatorList) Decode(stored snapshot.ListState) error {
+	conv, err := l.repr.From(stored.Format, l.migrations)
 	if err != nil {
 		return err
 	}
-	l.items = l.repr.typ.Make(len(stored.Items))
+	l.items = l.repr.Type.Make(len(stored.Items))
 	for i, b := range stored.Items {
 		l.items.Len++
-		if err := l.repr.decodeStored(conv, b, l.repr.typ.At(l.items, i)); err != nil {
+		if err := l.repr.DecodeStored(conv, b, l.repr.Type.At(l.items, i)); err != nil {
 			return fmt.Errorf("decode element %d: %w", i, err)
 		}
 	}

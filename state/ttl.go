@@ -6,24 +6,24 @@ import (
 
 // ttl is a time to live. The zero value disables expiry.
 type ttl struct {
-	millis int64
-	// onRead counts reads as accesses; lenient lets expired values be read.
-	onRead, lenient bool
-	// sweep is the number of slots checked per record, or 0 to disable background cleanup.
-	sweep int
+	Millis int64
+	// OnRead counts reads as accesses; lenient lets expired values be read.
+	OnRead, Lenient bool
+	// Sweep is the number of slots checked per record, or 0 to disable background cleanup.
+	Sweep int
 }
 
-func (t *ttl) on() bool { return t.millis != 0 }
+func (t *ttl) On() bool { return t.Millis != 0 }
 
 // expired reports whether a value last accessed at time at has expired at now.
 func (t *ttl) expired(at, now int64) bool {
-	if at > math.MaxInt64-t.millis {
+	if at > math.MaxInt64-t.Millis {
 		return false
 	}
-	return at+t.millis <= now
+	return at+t.Millis <= now
 }
 
-// visible reports whether a read may return a value last accessed at time at.
-func (t *ttl) visible(at, now int64) bool {
-	return t.lenient || !t.expired(at, now)
+// Visible reports whether a read may return a value last accessed at time at.
+func (t *ttl) Visible(at, now int64) bool {
+	return t.Lenient || !t.expired(at, now)
 }

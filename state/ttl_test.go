@@ -42,7 +42,7 @@ func TestS13TTLBoundary(t *testing.T) {
 	at(s, &v, 160, false)
 
 	s, v = newStore(t, 1, func(r *Registry) Value[int] {
-		return ValueIn[int](r, "v", func(o *options) { o.ttl.millis = math.MaxInt64 })
+		return ValueIn[int](r, "v", func(o *options) { o.TTL.Millis = math.MaxInt64 })
 	})
 	set(s, &v, 5)
 	at(s, &v, math.MaxInt64, true)
@@ -230,7 +230,7 @@ func TestLargeMapExpiresInParts(t *testing.T) {
 		ok(t, h.Put(k*7919%n, k))
 	}
 	visits := 0
-	for m := h.c.slot(s.cur.P); m.Count != young; visits++ {
+	for m := h.c.Slot(s.cur.P); m.Count != young; visits++ {
 		before := int(m.Count)
 		s.expire()
 		if gone := before - int(m.Count); gone > n/16 {
@@ -269,13 +269,13 @@ func TestLongListExpiresInParts(t *testing.T) {
 	copies := 0
 	for at := int64(0); s.present(0) != 0; at++ {
 		s.cur.Now = written + ttl + at
-		before := h.c.slot(s.cur.P).count
+		before := h.c.Slot(s.cur.P).Count
 		s.expire()
 		if s.present(0) == 0 {
 			break
 		}
 		live := uint32(n - 4*(at+1))
-		left := h.c.slot(s.cur.P).count
+		left := h.c.Slot(s.cur.P).Count
 		if left != before {
 			copies++
 		}

@@ -25,33 +25,33 @@ func (declarer) MapOption(m *anystate.Map) any { return Option(func(o *options) 
 
 type untypedValue struct{ c *singleCell }
 
-func (v untypedValue) Has() bool                             { return v.c.f.Has(v.c.cur.P) }
-func (v untypedValue) Lookup(p unsafe.Pointer) (bool, error) { return v.c.lookup(p) }
-func (v untypedValue) Set(p unsafe.Pointer) error            { return v.c.set(p) }
-func (v untypedValue) Clear() error                          { return v.c.remove() }
+func (v untypedValue) Has() bool                             { return v.c.Field.Has(v.c.Cursor.P) }
+func (v untypedValue) Lookup(p unsafe.Pointer) (bool, error) { return v.c.Lookup(p) }
+func (v untypedValue) Set(p unsafe.Pointer) error            { return v.c.Store(p) }
+func (v untypedValue) Clear() error                          { return v.c.Remove() }
 
 // implement sets the functions of m.
 //
 //go:noinline
 func (c *mapCell[K]) implement(m *anystate.Map) {
-	m.Get = func(key, v unsafe.Pointer) (bool, error) { return c.lookup(*(*K)(key), v) }
-	m.Put = func(key, v unsafe.Pointer) error { return c.store(*(*K)(key), v) }
-	m.Remove = func(key unsafe.Pointer) error { return c.remove(*(*K)(key)) }
-	m.Len = func() int { return c.len(c.cur.P) }
-	m.Encode = func(key unsafe.Pointer) ([]byte, error) { return c.key.bytes(*(*K)(key)) }
+	m.Get = func(key, v unsafe.Pointer) (bool, error) { return c.Lookup(*(*K)(key), v) }
+	m.Put = func(key, v unsafe.Pointer) error { return c.Store(*(*K)(key), v) }
+	m.Remove = func(key unsafe.Pointer) error { return c.Remove(*(*K)(key)) }
+	m.Len = func() int { return c.Len(c.Cursor.P) }
+	m.Encode = func(key unsafe.Pointer) ([]byte, error) { return c.key.Bytes(*(*K)(key)) }
 	m.Each = func(from []byte, key, v unsafe.Pointer, yield func() bool) error {
 		var first *K
 		if from != nil {
-			k, err := c.key.decode(from)
+			k, err := c.key.Decode(from)
 			if err != nil {
 				return err
 			}
 			first = &k
 		}
-		c.each(first, v, func(k K) bool {
+		c.Each(first, v, func(k K) bool {
 			*(*K)(key) = k
 			return yield()
 		})
-		return c.err
+		return c.Err
 	}
 }

@@ -25,11 +25,11 @@ func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
 	s := &single[T]{cell: c}
 	s.get = func() (*T, error) {
 		s.decoded = *new(T)
-		_, err := c.lookup(unsafe.Pointer(&s.decoded))
+		_, err := c.Lookup(unsafe.Pointer(&s.decoded))
 		return &s.decoded, err
 	}
-	s.set = func(v T) error { return c.set(erased.Borrow(unsafe.Pointer(&v))) }
-	return Value[T]{c.directEntry(), c.f, s}
+	s.set = func(v T) error { return c.Store(erased.Borrow(unsafe.Pointer(&v))) }
+	return Value[T]{c.DirectEntry(), c.Field, s}
 }
 
 // Get returns the value, the zero T if there is none.
@@ -53,7 +53,7 @@ func (v *Value[T]) Lookup() (value T, ok bool, err error) {
 	if p := *v.direct; p != nil && v.f.Has(p) {
 		return *(*T)(v.f.At(p)), true, nil
 	}
-	ok, err = v.c.cell.lookup(erased.Borrow(unsafe.Pointer(&value)))
+	ok, err = v.c.cell.Lookup(erased.Borrow(unsafe.Pointer(&value)))
 	return value, ok, err
 }
 
@@ -82,10 +82,10 @@ func (v *Value[T]) Update(change func(value *T) error) error {
 		return err
 	}
 	handle := *v // change may assign another state to *v.
-	p := (*T)(handle.c.cell.borrow())
+	p := (*T)(handle.c.cell.Borrow())
 	*p = value
 	err = change(p)
-	value, *p, handle.c.cell.spare = *p, *new(T), unsafe.Pointer(p)
+	value, *p, handle.c.cell.Spare = *p, *new(T), unsafe.Pointer(p)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (v *Value[T]) Update(change func(value *T) error) error {
 }
 
 // Clear removes the value.
-func (v *Value[T]) Clear() error { return v.c.cell.remove() }
+func (v *Value[T]) Clear() error { return v.c.cell.Remove() }
 
 // single is what the copies of a Value share.
 type single[T any] struct {
