@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -49,7 +50,7 @@ func declare[S any](operator string, newS func(*state.Registry) S, stored ...sna
 		return nil, fmt.Errorf("operator %q: the constructor is nil", operator)
 	}
 	d := &declared[S]{operator, state.NewRegistry(operator), newS}
-	entry.SetStored(d.reg, stored...)
+	(*cell.Registry)(d.reg).SetStored(stored...)
 	newS(d.reg)
 	return d, d.reg.Err()
 }

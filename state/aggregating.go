@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/reduction"
 )
@@ -17,7 +18,7 @@ type Aggregating[In, Acc, Out any] struct{ c *aggregate[In, Acc, Out] }
 
 // aggregate is what the copies of an Aggregating handle share.
 type aggregate[In, Acc, Out any] struct {
-	base singleCell
+	base cell.Single
 	agg  agg.Aggregator[In, Acc, Out]
 	// flat is true if the accumulator is a byte slice.
 	flat bool
@@ -35,12 +36,12 @@ type aggregate[In, Acc, Out any] struct {
 // type or a []byte. The Codec option is not allowed.
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
-	c := &aggregate[In, Acc, Out]{base: newAccumulator(r.core(), name, o), agg: a}
+	c := &aggregate[In, Acc, Out]{base: cell.NewAccumulator(r.core(), name, o), agg: a}
 	r.core().Declare(c.base.Field, o, func() error { return c.init(o) })
 	return Aggregating[In, Acc, Out]{c}
 }
 
-func (c *aggregate[In, Acc, Out]) init(o settings) error {
+func (c *aggregate[In, Acc, Out]) init(o cell.Options) error {
 	if c.agg == nil {
 		return errNoAggregator
 	}
@@ -59,7 +60,7 @@ func (c *aggregate[In, Acc, Out]) init(o settings) error {
 	})
 	c.base.Field.Detail = c.agg.Kind()
 	c.combines = strings.Contains(c.base.Field.Detail, "reduce") || strings.Contains(c.base.Field.Detail, "ranking(")
-	c.flat = c.base.Place.Class == byt
+	c.flat = c.base.Place.Class == cell.Bytes
 	if c.flat {
 		c.base.DescribeContents(c.agg)
 	}
@@ -76,7 +77,7 @@ func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 	}
 	a := c.base.Cursor.Arena
 	held := c.base.Field.Has(p)
-	if held && c.base.TTL.On() && !c.base.TTL.Visible(*timeAt(c.base.Field.At(p)), c.base.Cursor.Now) {
+	if held && c.base.TTL.On() && !c.base.TTL.Visible(*cell.TimeAt(c.base.Field.At(p)), c.base.Cursor.Now) {
 		c.base.Clear(p, a)
 		held = false
 	}
@@ -174,13 +175,13 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 	}
 	a := c.base.Cursor.Arena
 	if c.flat { // Result panics if it cannot decode the accumulator.
-		defer failOnPanic(a)
+		defer cell.FailOnPanic(a)
 	}
 	if !c.base.TTL.On() {
 		out, ok = c.result(p, a)
 		return out, ok, nil
 	}
-	if !c.base.IsHidden(*timeAt(c.base.Field.At(p))) {
+	if !c.base.IsHidden(*cell.TimeAt(c.base.Field.At(p))) {
 		out, ok = c.result(p, a)
 	}
 	c.base.Read(p)
@@ -190,9 +191,9 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out Out, ok bool) {
 	acc := &c.acc
 	switch c.base.Place.Class {
-	case inline:
+	case cell.Inline:
 		acc = (*Acc)(c.base.Slot(p))
-	case block:
+	case cell.Block:
 		acc = (*Acc)(c.base.Place.BlockAt(c.base.Slot(p), a))
 	default:
 		*(*[]byte)(unsafe.Pointer(acc)) = memory.ByteStringAt(c.base.Slot(p)).Bytes(a)

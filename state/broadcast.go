@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -89,7 +90,7 @@ func (b *Broadcast[K, V]) Put(k K, v V) error {
 	if err := b.m.checkWritable(); err != nil {
 		return err
 	}
-	if nilable(reflect.TypeFor[V]()) && isNil(unsafe.Pointer(&v)) {
+	if cell.Nilable(reflect.TypeFor[V]()) && cell.IsNil(unsafe.Pointer(&v)) {
 		return b.m.failed(ErrNil)
 	}
 	key, err := b.m.keys.Bytes(k)
@@ -130,10 +131,10 @@ func (b *Broadcast[K, V]) Clear() error {
 // broadcastMap is what the copies of a Broadcast handle share.
 type broadcastMap[K comparable, V any] struct {
 	name       string
-	reg        *registry
-	keys       mapKey[K]
-	values     representation
-	migrations migrations
+	reg        *cell.Registry
+	keys       cell.MapKey[K]
+	values     cell.Representation
+	migrations cell.Migrations
 	// index maps encoded keys to positions in entries.
 	index map[string]int
 	// entries are in the order of their first Put, with gaps.
@@ -151,13 +152,13 @@ type broadcastEntry[K comparable, V any] struct {
 	live bool
 }
 
-func (m *broadcastMap[K, V]) init(o settings) error {
+func (m *broadcastMap[K, V]) init(o cell.Options) error {
 	var err error
-	if m.values, err = operatorRepresentation(anycodec.TypeOf[V](), o); err != nil {
+	if m.values, err = cell.OperatorRepresentation(anycodec.TypeOf[V](), o); err != nil {
 		return err
 	}
 	m.migrations = o.Migrations
-	m.keys, err = newMapKey[K](o.KeyCodec)
+	m.keys, err = cell.NewMapKey[K](o.KeyCodec)
 	m.reset(0)
 	return err
 }
@@ -288,7 +289,7 @@ func (m *broadcastMap[K, V]) Decode(stored snapshot.ListState) error {
 }
 
 // decodeEntry decodes the first entry of data and returns the remaining bytes.
-func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv conversion) (rest []byte, err error) {
+func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv cell.Conversion) (rest []byte, err error) {
 	stored, data, err := snapshot.Item(data, keys.Size)
 	if err == nil && keys.Append != nil {
 		stored, err = keys.Append(nil, stored)

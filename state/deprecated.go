@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -16,7 +17,7 @@ import (
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func CheckFields(operator string, fields []*entry.Field, stored []snapshot.State) error {
-	return checkFields(operator, fields, stored)
+	return cell.CheckFields(operator, fields, stored)
 }
 
 // Notes returns human-readable notes on a restore that CheckFields accepts, such as which struct
@@ -24,7 +25,7 @@ func CheckFields(operator string, fields []*entry.Field, stored []snapshot.State
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func Notes(operator string, fields []*entry.Field, stored []snapshot.State) (notes []string) {
-	return restoreNotes(operator, fields, stored)
+	return cell.Notes(operator, fields, stored)
 }
 
 // Accumulator returns the conversion of stored accumulators to the type Acc. same is true if an
@@ -37,7 +38,7 @@ func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts
 	if fresh != nil {
 		init = func(acc unsafe.Pointer) { fresh((*Acc)(acc)) }
 	}
-	return accumulatorConversion(anycodec.TypeOf[Acc](), stored, same, init, collect(opts))
+	return cell.AccumulatorConversion(anycodec.TypeOf[Acc](), stored, same, init, collect(opts))
 }
 
 // CheckMigrations returns an error unless the Migrate options form a chain that ends in T.
@@ -57,7 +58,7 @@ func CheckMigrations[T any](opts ...Option) error {
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func EncodedMapIn[T any](r *Registry, f *entry.Field, opts ...Option) entry.Values[T] {
-	return entry.Values[T]{Encoding: newEncodedMap(r.core(), f, anycodec.TypeOf[T](), collect(opts))}
+	return entry.Values[T]{Encoding: cell.NewEncodedMap(r.core(), f, anycodec.TypeOf[T](), collect(opts))}
 }
 
 // Redistribute assigns the operator states of the old subtasks to the subtasks of a

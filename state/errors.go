@@ -2,7 +2,24 @@ package state
 
 import (
 	"errors"
+
+	"github.com/weirstream/weir/internal/state/cell"
 )
+
+// ErrNoKey is returned by a handle of keyed state that is used while there is no current key: in a
+// constructor, in Open, in Close, or on another goroutine.
+var ErrNoKey = cell.ErrNoKey
+
+// ErrNil is returned for an attempt to store a nil pointer or a nil interface in state.
+var ErrNil = cell.ErrNil
+
+// ErrNoGroup is wrapped by the error of an access to the raw state of a key group that the subtask
+// does not own.
+var ErrNoGroup = cell.ErrNoGroup
+
+// ErrIncompatible is wrapped by the errors that reject a snapshot because its states do not match
+// the states that the operator declares.
+var ErrIncompatible = cell.ErrIncompatible
 
 var (
 	// ErrNotReady is wrapped by the error of a live read, such as runner.Value or table.View.Get, while

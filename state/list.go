@@ -6,15 +6,16 @@ import (
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // List is a handle on one list per key. A list that was never written is empty, and an empty list
 // takes no storage. With the lsm backend, a list can be larger than memory; read such a list with All.
-type List[T any] struct{ c *listCell }
+type List[T any] struct{ c *cell.List }
 
 // ListIn declares a list state.
 func ListIn[T any](r *Registry, name string, opts ...Option) List[T] {
-	return List[T]{newList(r.core(), name, anycodec.TypeOf[T](), collect(opts))}
+	return List[T]{cell.NewList(r.core(), name, anycodec.TypeOf[T](), collect(opts))}
 }
 
 // Add appends v. It takes constant time on average, however long the list is.
@@ -92,7 +93,7 @@ func (l *List[T]) Get() ([]T, error) {
 	s := c.Slot(p)
 	vs, rest := make([]T, s.Count), c.Cursor.Arena.Bytes(s.Block, int(s.Used))
 	if c.Raw && c.Head == 0 {
-		copy(vs, unsafe.Slice((*T)(start(rest)), len(vs)))
+		copy(vs, unsafe.Slice((*T)(cell.Start(rest)), len(vs)))
 		return vs, nil
 	}
 	for i := range vs {
@@ -100,7 +101,7 @@ func (l *List[T]) Get() ([]T, error) {
 		rest = rest[size:]
 		var err error
 		if c.Raw {
-			vs[i] = *(*T)(start(b))
+			vs[i] = *(*T)(cell.Start(b))
 		} else if err = c.Decode(b, c.Cursor.Arena, unsafe.Pointer(&vs[i])); err != nil {
 			c.Err = err
 			if i == 0 {
@@ -149,7 +150,7 @@ func (l *List[T]) each(yield func(T) bool) {
 		var v T
 		var err error
 		if c.Raw {
-			v = *(*T)(start(b))
+			v = *(*T)(cell.Start(b))
 		} else if err = c.Decode(b, c.Cursor.Arena, erased.Borrow(unsafe.Pointer(&v))); err != nil {
 			c.Err = err
 			return

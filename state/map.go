@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // Map is a handle on one map per key. A map that was never written is empty, and an empty map takes
@@ -13,11 +14,11 @@ import (
 //
 // Map keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and
 // +0. Times are compared as instants, and are returned in UTC.
-type Map[K comparable, V any] struct{ c *mapCell[K] }
+type Map[K comparable, V any] struct{ c *cell.Map[K] }
 
 // MapIn declares a map state.
 func MapIn[K comparable, V any](r *Registry, name string, opts ...Option) Map[K, V] {
-	return Map[K, V]{newMap[K](r.core(), name, anycodec.TypeOf[V](), collect(opts))}
+	return Map[K, V]{cell.NewMap[K](r.core(), name, anycodec.TypeOf[V](), collect(opts))}
 }
 
 // Get returns the value of k, and false if there is none.
@@ -165,7 +166,7 @@ func (m *Map[K, V]) Err() error { return m.c.Err }
 
 // eachEntry calls yield for the entries of the current map in key order. A non-nil from is the lowest
 // key to visit.
-func eachEntry[K comparable, V any](c *mapCell[K], from *K, yield func(K, V) bool) {
+func eachEntry[K comparable, V any](c *cell.Map[K], from *K, yield func(K, V) bool) {
 	var v V
 	c.Each(from, erased.Borrow(unsafe.Pointer(&v)), func(k K) bool {
 		value := v

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -56,7 +57,7 @@ func TestPatchAppliesToEveryLaterVersion(t *testing.T) {
 		ok(t, patches.Add(f.Patcher.AppendPatch(nil, s.cur.P, view, since)))
 		result, err := patches.Apply(versions[since+rng.Uint32N(now-since)])
 		ok(t, err)
-		n, result, err := cutCount(result)
+		n, result, err := cell.CutCount(result)
 		ok(t, err)
 		got := map[int64]int64{}
 		for ; len(result) > 0; result = result[16:] {

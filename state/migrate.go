@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // Migrate lets a state restore values that were stored as a different type. convert turns a stored
@@ -39,7 +40,7 @@ func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Ol
 			o.Err = errors.New("the function given to Migrate is nil")
 			return
 		}
-		m := &migration{Old: anycodec.TypeOf[Old](), To: reflect.TypeFor[New](), Convert: func(from, to unsafe.Pointer) (err error) {
+		m := &cell.Migration{Old: anycodec.TypeOf[Old](), To: reflect.TypeFor[New](), Convert: func(from, to unsafe.Pointer) (err error) {
 			*(*New)(to), err = convert(*(*Old)(from))
 			return err
 		}}

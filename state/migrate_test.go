@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 type (
@@ -128,7 +129,7 @@ func TestMigrateAccumulatorsOnlyOfTheOldType(t *testing.T) {
 		dimes cents
 		mills cents
 	)
-	f, err := accumulatorRepresentation(anycodec.TypeOf[cents]())
+	f, err := cell.AccumulatorRepresentation(anycodec.TypeOf[cents]())
 	ok(t, err)
 	_, _, err = Accumulator[cents](f.Place.Format, false, nil, Migrate(zeroOf[euros, cents]))
 	wants(t, err, "cannot be restored into a different aggregator")
@@ -147,7 +148,7 @@ func TestMigrateAccumulatorsWithNames(t *testing.T) {
 			Twice int64
 		}
 	)
-	f, err := accumulatorRepresentation(anycodec.TypeOf[v1]())
+	f, err := cell.AccumulatorRepresentation(anycodec.TypeOf[v1]())
 	ok(t, err)
 	twice := Migrate(func(v v1) (v2, error) { return v2{v.Worst, 2 * int64(v.Worst)}, nil })
 	for _, same := range []bool{true, false} {

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -38,7 +39,7 @@ func UnionListIn[T any](r *Registry, name string, opts ...Option) UnionList[T] {
 type elements[T any] struct{ items *[]T }
 
 func elementsIn[T any](r *Registry, name string, kind snapshot.ListKind, opts []Option) elements[T] {
-	return elements[T]{(*[]T)(unsafe.Pointer(newOperatorList(r.core(), name, kind, anycodec.TypeOf[T](), collect(opts))))}
+	return elements[T]{(*[]T)(unsafe.Pointer(cell.NewOperatorList(r.core(), name, kind, anycodec.TypeOf[T](), collect(opts))))}
 }
 
 // Get returns a copy of the elements in order, nil if there are none.

@@ -6,17 +6,18 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // Option configures a state when it is declared.
 type Option func(*options)
 
-type options struct{ settings }
+type options struct{ cell.Options }
 
 // collect applies the options. If it were inlined, each job would compile the generic function again.
 //
 //go:noinline
-func collect(opts []Option) settings { return applyOptions(opts) }
+func collect(opts []Option) cell.Options { return cell.Collect(opts) }
 
 // Codec sets the codec for the state's values, list elements or map values, in place of the default
 // representation that the package comment describes. Every access then encodes or decodes, even for
@@ -33,7 +34,7 @@ func KeyCodec[K comparable](c codec.Codec[K]) Option {
 
 // TTLOption configures when a time to live restarts, whether expired values are visible, or how
 // they are removed.
-type TTLOption interface{ apply(*ttl) error }
+type TTLOption interface{ apply(*cell.TTL) error }
 
 type ttlMode int
 
@@ -52,7 +53,7 @@ const (
 	DisableCleanupInBackground
 )
 
-func (m ttlMode) apply(t *ttl) error {
+func (m ttlMode) apply(t *cell.TTL) error {
 	switch m {
 	case OnCreateAndWrite, OnReadAndWrite:
 		t.OnRead = m == OnReadAndWrite
@@ -80,7 +81,7 @@ const (
 	maxCleanup     cleanup = 1000
 )
 
-func (n cleanup) apply(t *ttl) error {
+func (n cleanup) apply(t *cell.TTL) error {
 	if n < 1 || n > maxCleanup {
 		return fmt.Errorf("CleanupIncremental(%d) is out of range; give 1 to %d, or DisableCleanupInBackground", int(n), int(maxCleanup))
 	}
@@ -98,7 +99,7 @@ func (n cleanup) apply(t *ttl) error {
 // time of existing values starts at the restore.
 func TTL(d time.Duration, opts ...TTLOption) Option {
 	return func(o *options) {
-		o.TTL = ttl{Millis: d.Milliseconds(), Sweep: int(defaultCleanup)}
+		o.TTL = cell.TTL{Millis: d.Milliseconds(), Sweep: int(defaultCleanup)}
 		if o.TTL.Millis < 1 {
 			o.Err = fmt.Errorf("a time to live of %v is too short; give at least a millisecond", d)
 		}

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -25,11 +26,11 @@ import (
 // like the elements of an OperatorList. A part is never split, and a subtask may receive several
 // parts or none. The bytes are kept in memory. The engine does not know their format, so start them
 // with a version if the format may change.
-type Raw struct{ s *rawParts }
+type Raw struct{ s *cell.RawParts }
 
 // RawIn declares raw state of a subtask.
 func RawIn(r *Registry, name string) Raw {
-	s := &rawParts{Name: name}
+	s := &cell.RawParts{Name: name}
 	r.core().DeclareOperatorState(name, s, nil)
 	return Raw{s}
 }
@@ -84,11 +85,11 @@ func written(write func(w io.Writer) error) ([]byte, error) {
 //		}
 //		return nil
 //	}
-type KeyedRaw struct{ s *rawGroups }
+type KeyedRaw struct{ s *cell.RawGroups }
 
 // KeyedRawIn declares raw state of key groups.
 func KeyedRawIn(r *Registry, name string) KeyedRaw {
-	return KeyedRaw{newRawGroups(r.core(), name)}
+	return KeyedRaw{cell.NewRawGroups(r.core(), name)}
 }
 
 // Groups iterates over the key groups of the subtask, ascending.

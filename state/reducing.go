@@ -5,13 +5,14 @@ import (
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/reduction"
 )
 
 // Reducing is a handle on one value per key, into which added values are folded.
 type Reducing[T any] struct {
-	c      *singleCell
+	c      *cell.Single
 	reduce func(a, b T) T
 }
 
@@ -21,7 +22,7 @@ func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...
 	if reduce == nil {
 		r.core().Fail(name, errNoReduce)
 	}
-	return Reducing[T]{newSingle(r.core(), name, entry.Reducing, anycodec.TypeOf[T](), collect(opts)), reduce}
+	return Reducing[T]{cell.NewSingle(r.core(), name, entry.Reducing, anycodec.TypeOf[T](), collect(opts)), reduce}
 }
 
 // Add folds v into the value of the current key. If there is no value, v becomes the value.
@@ -31,7 +32,7 @@ func (s *Reducing[T]) Add(v T) error {
 	if p == nil {
 		return ErrNoKey
 	}
-	if !c.Field.Has(p) || c.TTL.On() && !c.TTL.Visible(*timeAt(c.Field.At(p)), c.Cursor.Now) {
+	if !c.Field.Has(p) || c.TTL.On() && !c.TTL.Visible(*cell.TimeAt(c.Field.At(p)), c.Cursor.Now) {
 		return c.Store(added)
 	}
 	var old T

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -17,12 +18,15 @@ import (
 // NewRegistry and Err.
 type Registry registry
 
-func (r *Registry) core() *registry { return (*registry)(r) }
+// registry has no exported field, and Registry does not inherit its methods, so none of it is public.
+type registry = cell.Registry
+
+func (r *Registry) core() *cell.Registry { return (*cell.Registry)(r) }
 
 // NewRegistry returns a registry that only records the declarations of an operator, so that they
 // can be checked without running a job. Handles of keyed state that are declared in it return
 // ErrNoKey.
-func NewRegistry(operator string) *Registry { return (*Registry)(newRegistry(operator)) }
+func NewRegistry(operator string) *Registry { return (*Registry)(cell.NewRegistry(operator)) }
 
 // Bind returns a registry for a run of the constructor in a subtask. Its handles access the entry
 // at cur once entry.Plan has laid out its Fields. Its Err also reports declarations that differ

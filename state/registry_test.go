@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -197,10 +198,10 @@ func TestNoKey(t *testing.T) {
 type timerLog []string
 
 func (l *timerLog) Set(d entry.Domain, at int64) {
-	*l = append(*l, "set", string(timerKind(d)), itoa(at))
+	*l = append(*l, "set", string(cell.TimerKind(d)), itoa(at))
 }
 func (l *timerLog) Delete(d entry.Domain, at int64) {
-	*l = append(*l, "delete", string(timerKind(d)), itoa(at))
+	*l = append(*l, "delete", string(cell.TimerKind(d)), itoa(at))
 }
 
 func itoa(n int64) string { return time.UnixMilli(n).UTC().Format("05.000") }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // rounds fills the state, takes a snapshot on the way, and clears it.
@@ -77,7 +78,7 @@ func TestChangeOfLargeMapCopiesPages(t *testing.T) {
 		stored, err := f.encode()
 		ok(t, err)
 		f.thaw()
-		n, _, err := cutCount(stored.values[0]["m"])
+		n, _, err := cell.CutCount(stored.values[0]["m"])
 		ok(t, err)
 		if n < many-1 || n > many {
 			t.Errorf("%d entries are stored", n)

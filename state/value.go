@@ -5,6 +5,7 @@ import (
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -21,7 +22,7 @@ type Value[T any] struct {
 //
 //go:noinline
 func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
-	c := newSingle(r.core(), name, entry.Value, anycodec.TypeOf[T](), collect(opts))
+	c := cell.NewSingle(r.core(), name, entry.Value, anycodec.TypeOf[T](), collect(opts))
 	s := &single[T]{cell: c}
 	s.get = func() (*T, error) {
 		s.decoded = *new(T)
@@ -104,5 +105,5 @@ type single[T any] struct {
 	// decoded is the result of the last get. A struct that is returned by value is copied once per inlined
 	// call, and each copy stalls the processor.
 	decoded T
-	cell    *singleCell
+	cell    *cell.Single
 }

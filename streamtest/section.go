@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -249,7 +250,7 @@ func inspect[K comparable, H any](s keyState[K], opts []state.Option, named []re
 		opts = append(slices.Clip(opts), state.TTL(time.Duration(s.field.Lifetime)*time.Millisecond))
 	}
 	asked := state.NewRegistry(s.operator)
-	entry.SetStored(asked, s.field.State())
+	(*cell.Registry)(asked).SetStored(s.field.State())
 	declare(asked, opts)
 	if err := asked.Err(); err != nil {
 		s.c.t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -57,7 +58,7 @@ func (s States) all() []*entry.Field {
 	if s.registry == nil {
 		return s.fields
 	}
-	return slices.Concat(s.fields, entry.ListsOf(s.registry))
+	return slices.Concat(s.fields, (*cell.Registry)(s.registry).ListFields())
 }
 
 // JSONMembers implements stage.RestoreNoter.

@@ -12,7 +12,9 @@ import (
 // A test compares the following lists with the source code.
 var (
 	// callerFolders hold the code that calls the functions of a job.
-	callerFolders = []string{"agg/", "pattern/", "state/", "stream/", "table/", "watermark/", "window/", "internal/engine/stage/", "internal/operator/"}
+	callerFolders = []string{
+		"agg/", "pattern/", "state/", "stream/", "table/", "watermark/", "window/", "internal/engine/stage/", "internal/operator/", "internal/state/cell/",
+	}
 	// ownPackages are the packages of the standard library, and ownModules the prefixes of the other libraries, that
 	// this code may call by itself, directly or through an interface.
 	ownPackages = []string{

@@ -8,6 +8,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 )
@@ -40,7 +41,7 @@ func (c *Call) RecordOptions(records reflect.Type) []state.Option {
 // RowOptions is RecordOptions for the rows of a table. Unless the call gives them a codec, they come out of
 // state as they went in; see docs/internals/format/rows.md.
 func (c *Call) RowOptions(rows reflect.Type) []state.Option {
-	return slices.Concat([]state.Option{state.Codec(anycodec.AsRows())}, c.RecordOptions(rows))
+	return slices.Concat([]state.Option{cell.AsRows[state.Option]()}, c.RecordOptions(rows))
 }
 
 // HasRecordCodec reports whether the call has the option stream.RecordCodec for a type.

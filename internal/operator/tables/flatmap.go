@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // Expansion is the declaration of table.FlatMap.
@@ -28,7 +29,7 @@ type Subkey struct {
 // SubkeyOf returns the description of S.
 //
 //go:noinline
-func SubkeyOf[S comparable]() Subkey { return Subkey{KeyOf[S](), collections{mapIn: mapIn[S]}} }
+func SubkeyOf[S comparable]() Subkey { return Subkey{KeyOf[S](), collections{mapIn: cell.MapIn[S]}} }
 
 // FlatMap adds the operator of table.FlatMap.
 func FlatMap(c *declare.Call, e *Expansion) *Table {

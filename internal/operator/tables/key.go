@@ -8,7 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/anystate"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/state"
 )
@@ -49,7 +49,7 @@ func (c keyCodec[K]) Append(dst []byte, k K) ([]byte, error) { return c.Encoding
 
 // collections declares the states that hold many primary keys.
 type collections struct {
-	mapIn  func(r *state.Registry, name string, opts []state.Option)
+	mapIn  func(r *cell.Registry, name string, values *anycodec.Type, o cell.Options) cell.UntypedMap
 	listIn func(r *state.Registry, name string, opts []state.Option) keyList
 }
 
@@ -61,11 +61,7 @@ type keyList struct {
 	each func(key unsafe.Pointer, yield func() bool) error
 }
 
-func collectionsOf[K comparable]() collections { return collections{mapIn[K], listIn[K]} }
-
-func mapIn[K comparable](r *state.Registry, name string, opts []state.Option) {
-	state.MapIn[K, struct{}](r, name, opts...)
-}
+func collectionsOf[K comparable]() collections { return collections{cell.MapIn[K], listIn[K]} }
 
 func listIn[K comparable](r *state.Registry, name string, opts []state.Option) keyList {
 	l := state.ListIn[K](r, name, opts...)
@@ -84,14 +80,14 @@ func listIn[K comparable](r *state.Registry, name string, opts []state.Option) k
 
 // storedKey is a state that holds the foreign key or the group to which a row was last sent.
 type storedKey struct {
-	anystate.Value
+	cell.UntypedValue
 	key *Key
 	// old is the result of compare.
 	old unsafe.Pointer
 }
 
 func newStoredKey(r *state.Registry, name string, key *Key) storedKey {
-	return storedKey{anystate.Of(r).ValueIn(r, name, key.Type, key.stored), key, key.NewPadded()}
+	return storedKey{cell.ValueIn((*cell.Registry)(r), name, key.Type, cell.Collect(key.stored)), key, key.NewPadded()}
 }
 
 // compare reads the stored key into s.old, and reports whether there is one and whether it equals *to. It

@@ -1,20 +1,19 @@
 package tables
 
 import (
-	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"reflect"
-	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/identical"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/anystate"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/state"
 )
 
 // storedRows is a state with one row per key.
 type storedRows struct {
-	anystate.Value
+	cell.UntypedValue
 	values *anycodec.Type
 	// flat is true if storing cannot change a row.
 	flat                   bool
@@ -25,8 +24,9 @@ type storedRows struct {
 
 func newStoredRows(r *state.Registry, name string, t *Type, opts []state.Option) storedRows {
 	v := t.Value
+	stored := cell.ValueIn((*cell.Registry)(r), name, v, cell.Collect(opts))
 	return storedRows{
-		Value: anystate.Of(r).ValueIn(r, name, v, opts), values: v, flat: isFlat(v.Reflect), identical: identical.Of(v.Reflect),
+		UntypedValue: stored, values: v, flat: isFlat(v.Reflect), identical: identical.Of(v.Reflect),
 		butForZones: identical.ButForZones(v.Reflect), read: v.NewPadded(), written: v.NewPadded(),
 	}
 }
@@ -104,7 +104,7 @@ func (s *storedRows) supersede(old, v unsafe.Pointer) (changed bool, err error) 
 
 // rowMap is a state with many rows per key, by their primary keys.
 type rowMap struct {
-	anystate.Map
+	cell.UntypedMap
 	rows *Type
 	// key and value hold the row that get or each has read.
 	key, value unsafe.Pointer
@@ -114,9 +114,8 @@ type rowMap struct {
 }
 
 func newRowMap(r *state.Registry, name string, t *Type, keys collections, opts []state.Option) *rowMap {
-	m := &rowMap{Map: anystate.Map{Values: t.Value}, rows: t, key: t.Key.NewPadded(), value: t.Value.NewPadded()}
-	keys.mapIn(r, name, append(slices.Clip(opts), anystate.Of(r).MapOption(&m.Map).(state.Option)))
-	return m
+	m := keys.mapIn((*cell.Registry)(r), name, t.Value, cell.Collect(opts))
+	return &rowMap{UntypedMap: m, rows: t, key: t.Key.NewPadded(), value: t.Value.NewPadded()}
 }
 
 // get returns the row of a primary key, or nil. The pointer is valid until the next call.

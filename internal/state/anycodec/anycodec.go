@@ -95,15 +95,7 @@ func decoderOf[T any](c codec.Codec[T]) Decoder {
 // Rows is not a codec. It selects the representation of the rows of a table, whatever their type is.
 var Rows = new(Codec)
 
-// AsRows returns the value for which Of returns Rows.
-func AsRows() codec.Codec[bool] { return asRows{codec.Bool()} }
-
-type asRows struct{ codec.Codec[bool] }
-
 func withOptionalMethods(c *Codec) *Codec {
-	if _, ok := c.Given.(asRows); ok {
-		return Rows
-	}
 	if planned, ok := c.Given.(avroplan.Planned); ok {
 		c.Plan = planned.AvroPlan()
 	}

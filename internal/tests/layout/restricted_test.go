@@ -32,6 +32,7 @@ var unsafeUsers = map[string]string{
 	"internal/operator/timeline":        "stores a tree of records in state memory",
 	"internal/operator/windows/general": "stores windows in state memory",
 	"internal/state/accformat":          "encodes the scores of rankings without a type parameter",
+	"internal/state/cell":               "lays out values, lists and maps in state memory",
 	"internal/state/entry":              "defines the fields of an entry in state memory",
 	"internal/state/rowloss":            "checks the rows of tables, which have no type parameter",
 	"internal/state/hashmap":            "stores the entries of map states in the arena",
@@ -58,7 +59,6 @@ var unsafeUsers = map[string]string{
 	"internal/state/anycodec":       untyped,
 	"internal/testutil/backendtest": untyped,
 	"internal/operator/tables":      untyped,
-	"internal/state/anystate":       untyped,
 	"internal/state/retract":        untyped,
 	"table":                         untyped,
 

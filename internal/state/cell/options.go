@@ -1,33 +1,39 @@
-package state
+package cell
 
 import (
 	"fmt"
 	"reflect"
 
 	"github.com/weirstream/weir/internal/state/anycodec"
-	"github.com/weirstream/weir/internal/state/anystate"
 )
 
-// settings is the result of the options of a declaration.
-type settings struct {
-	TTL ttl
+// Options is the result of the options of a declaration.
+type Options struct {
+	TTL TTL
 	// Codec and KeyCodec are nil for the default.
 	Codec, KeyCodec *anycodec.Codec
-	Migrations      migrations
-	// untyped is the argument of declarer.MapOption, or nil.
-	untyped *anystate.Map
+	Migrations      Migrations
 	// Err reports an invalid option.
 	Err error
 }
 
-// applyOptions applies a list of state.Option. The released signature of that type has an unexported parameter
+// Collect applies a list of state.Option. The released signature of that type has an unexported parameter
 // type, which the compiler infers as O.
-func applyOptions[F ~func(*O), O ~struct{ settings }](opts []F) settings {
+func Collect[F ~func(*O), O ~struct{ Options }](opts []F) Options {
 	var o O
 	for _, opt := range opts {
 		opt(&o)
 	}
-	return struct{ settings }(o).settings
+	return struct{ Options }(o).Options
+}
+
+// AsRows returns a state.Option that stores the values as the rows of a table, unless a later option gives a codec.
+func AsRows[F ~func(*O), O ~struct{ Options }]() F {
+	return func(o *O) {
+		changed := struct{ Options }(*o)
+		changed.Codec = anycodec.Rows
+		*o = O(changed)
+	}
 }
 
 // checkCodec returns an error unless the codec of an option, which may be nil, is a codec of t.

@@ -1,11 +1,11 @@
-package state
+package cell
 
 import (
 	"math"
 )
 
-// ttl is a time to live. The zero value disables expiry.
-type ttl struct {
+// TTL is a time to live. The zero value disables expiry.
+type TTL struct {
 	Millis int64
 	// OnRead counts reads as accesses; lenient lets expired values be read.
 	OnRead, Lenient bool
@@ -13,10 +13,10 @@ type ttl struct {
 	Sweep int
 }
 
-func (t *ttl) On() bool { return t.Millis != 0 }
+func (t *TTL) On() bool { return t.Millis != 0 }
 
 // expired reports whether a value last accessed at time at has expired at now.
-func (t *ttl) expired(at, now int64) bool {
+func (t *TTL) expired(at, now int64) bool {
 	if at > math.MaxInt64-t.Millis {
 		return false
 	}
@@ -24,6 +24,6 @@ func (t *ttl) expired(at, now int64) bool {
 }
 
 // Visible reports whether a read may return a value last accessed at time at.
-func (t *ttl) Visible(at, now int64) bool {
+func (t *TTL) Visible(at, now int64) bool {
 	return t.Lenient || !t.expired(at, now)
 }

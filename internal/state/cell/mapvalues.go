@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"unsafe"
@@ -11,7 +11,7 @@ import (
 // This file holds the operations of a map that read or write its values.
 
 // Lookup reads the value of k into the zero value *v.
-func (c *mapCell[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
+func (c *Map[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
 	p := c.Cursor.P
 	if p == nil {
 		return false, ErrNoKey
@@ -27,7 +27,7 @@ func (c *mapCell[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
 	if c.Maps.Timed {
 		return c.getTimed(c.Slot(p), i, e, v)
 	}
-	if c.Place.Class == inline { // This shortcut saves a call.
+	if c.Place.Class == Inline { // This shortcut saves a call.
 		c.Type.Set(v, unsafe.Add(e, c.Maps.ValueOffset))
 		return true, nil
 	}
@@ -36,7 +36,7 @@ func (c *mapCell[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
 }
 
 // Store sets the value of k to *v.
-func (c *mapCell[K]) Store(k K, v unsafe.Pointer) error {
+func (c *Map[K]) Store(k K, v unsafe.Pointer) error {
 	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
@@ -52,26 +52,26 @@ func (c *mapCell[K]) Store(k K, v unsafe.Pointer) error {
 	if !s.Writable(a) {
 		e = c.Maps.Own(s, a, i, e)
 	}
-	if c.Place.Class == inline {
+	if c.Place.Class == Inline {
 		c.Type.Set(unsafe.Add(e, c.Maps.ValueOffset), v)
 	} else if err := c.put(unsafe.Add(e, c.Maps.ValueOffset), a, true, v); err != nil {
 		return err
 	}
 	if c.Maps.Timed {
-		if c.IsHidden(*timeAt(e)) {
+		if c.IsHidden(*TimeAt(e)) {
 			c.Maps.HideFromWalks(s, i)
 		}
-		*timeAt(e) = c.Cursor.Now
+		*TimeAt(e) = c.Cursor.Now
 	}
-	if c.Place.Class > block {
+	if c.Place.Class > Block {
 		c.Field.Grown(p)
 	}
 	return nil
 }
 
 // getTimed is lookup for an entry that may have expired.
-func (c *mapCell[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
-	a, at := c.Cursor.Arena, *timeAt(e)
+func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
+	a, at := c.Cursor.Arena, *TimeAt(e)
 	if c.TTL.Visible(at, c.Cursor.Now) {
 		if err = c.Get(unsafe.Add(e, c.Maps.ValueOffset), a, v); err != nil {
 			return false, err
@@ -83,12 +83,12 @@ func (c *mapCell[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok b
 }
 
 // Insert adds a key that has no value yet. On an error the map is unchanged.
-func (c *mapCell[K]) Insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error) {
+func (c *Map[K]) Insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error) {
 	if c.Field.Spilled(p) > 0 {
 		return c.putSpilled(p, k, v)
 	}
 	var b []byte
-	if c.Place.Class > block {
+	if c.Place.Class > Block {
 		if b, err = c.Bytes(v); err != nil {
 			return err
 		}
@@ -104,10 +104,10 @@ func (c *mapCell[K]) Insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error)
 	e := c.Maps.Insert(s, a, key)
 	*entry.Bits(p) |= c.Field.Bit
 	if c.Maps.Timed {
-		*timeAt(e) = c.Cursor.Now
+		*TimeAt(e) = c.Cursor.Now
 	}
 	at := unsafe.Add(e, c.Maps.ValueOffset)
-	if c.Place.Class > block {
+	if c.Place.Class > Block {
 		memory.ByteStringAt(at).Init(a, b, len(b))
 	} else {
 		err = c.put(at, a, false, v)
@@ -118,7 +118,7 @@ func (c *mapCell[K]) Insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error)
 
 // Each calls yield for the entries of the current map in key order. A non-nil from is the lowest key to
 // visit. It reads each value into *v, which must be zero at the start and after each call of yield.
-func (c *mapCell[K]) Each(from *K, v unsafe.Pointer, yield func(K) bool) {
+func (c *Map[K]) Each(from *K, v unsafe.Pointer, yield func(K) bool) {
 	p := c.Cursor.P
 	c.Err = nil
 	if p == nil {
@@ -162,10 +162,10 @@ func (c *mapCell[K]) Each(from *K, v unsafe.Pointer, yield func(K) bool) {
 }
 
 // visit reads the i-th entry.
-func (c *mapCell[K]) visit(p unsafe.Pointer, i int, v unsafe.Pointer) (k K, ok bool, err error) {
+func (c *Map[K]) visit(p unsafe.Pointer, i int, v unsafe.Pointer) (k K, ok bool, err error) {
 	s, a, t := c.Slot(p), c.Cursor.Arena, &c.Maps
 	e := t.At(s, a, i)
-	if !t.Timed || c.TTL.Visible(*timeAt(e), c.Cursor.Now) {
+	if !t.Timed || c.TTL.Visible(*TimeAt(e), c.Cursor.Now) {
 		if k, err = c.key.get(unsafe.Add(e, t.KeyOffset), t, a); err != nil {
 			return k, false, err
 		}

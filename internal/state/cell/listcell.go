@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"encoding/binary"
@@ -11,7 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// listCell is the storage of a list state. A list is one arena block of elements, and new elements
+// List is the storage of a list state. A list is one arena block of elements, and new elements
 // are appended in place.
 //
 //	element:  time of last access (with TTL, little-endian), then
@@ -20,7 +20,7 @@ import (
 //
 // A snapshot reads only the bytes that were in use at its barrier. An append can therefore always
 // write in place. Other changes do so only if the arena reports the block as writable.
-type listCell struct {
+type List struct {
 	cell
 	// Raw is true if elements have their Go memory layout, stride bytes apart. head is the offset
 	// of the value within an element. plain is true if the snapshot encoding equals the bytes in
@@ -34,22 +34,22 @@ type listCell struct {
 	Err                 error
 }
 
-// listSlot is the part of a list that is stored in the key's entry.
-type listSlot struct {
+// ListSlot is the part of a list that is stored in the key's entry.
+type ListSlot struct {
 	Block memory.Handle
 	Count uint32
 	Used  uint64
 }
 
-const listSlotSize = unsafe.Sizeof(listSlot{})
+const listSlotSize = unsafe.Sizeof(ListSlot{})
 
-// newList declares a list of values of the type typ.
-func newList(r *registry, name string, typ *anycodec.Type, o settings) *listCell {
+// NewList declares a list of values of the type typ.
+func NewList(r *Registry, name string, typ *anycodec.Type, o Options) *List {
 	o = r.withStoredForm(name, o)
-	c := &listCell{cell: r.cell(o)}
+	c := &List{cell: r.cell(o)}
 	c.Field = &entry.Field{Name: name, Kind: entry.List, TTL: o.TTL.On(), Size: listSlotSize}
 	r.Declare(c.Field, o, func() (err error) {
-		if c.representation, err = representationOf(typ, o); err == nil {
+		if c.Representation, err = representationOf(typ, o); err == nil {
 			c.adopt()
 			c.serve()
 		}
@@ -59,7 +59,7 @@ func newList(r *registry, name string, typ *anycodec.Type, o settings) *listCell
 }
 
 // adopt completes the field for the representation.
-func (c *listCell) adopt() {
+func (c *List) adopt() {
 	c.Raw = c.Place.layout != nil
 	c.stride = int(c.Place.mem)
 	if c.TTL.On() {
@@ -82,9 +82,9 @@ func (c *listCell) adopt() {
 	c.Field.Convert = c.convert
 }
 
-func (c *listCell) Slot(p unsafe.Pointer) *listSlot { return (*listSlot)(c.Field.At(p)) }
+func (c *List) Slot(p unsafe.Pointer) *ListSlot { return (*ListSlot)(c.Field.At(p)) }
 
-func (c *listCell) AppendElement(dst []byte, at int64, b []byte) []byte {
+func (c *List) AppendElement(dst []byte, at int64, b []byte) []byte {
 	if c.Head > 0 {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
 	}
@@ -92,7 +92,7 @@ func (c *listCell) AppendElement(dst []byte, at int64, b []byte) []byte {
 }
 
 // PushRaw appends a raw element and returns the address at which to write its value.
-func (c *listCell) PushRaw(p unsafe.Pointer) unsafe.Pointer {
+func (c *List) PushRaw(p unsafe.Pointer) unsafe.Pointer {
 	e := c.extend(p, c.Cursor.Arena, 1, c.stride)
 	if c.Head > 0 {
 		putTime(e, c.Cursor.Now)
@@ -101,7 +101,7 @@ func (c *listCell) PushRaw(p unsafe.Pointer) unsafe.Pointer {
 }
 
 // PushEncoded appends an element that is not raw. b is its encoded value.
-func (c *listCell) PushEncoded(p unsafe.Pointer, a *memory.Arena, at int64, b []byte) {
+func (c *List) PushEncoded(p unsafe.Pointer, a *memory.Arena, at int64, b []byte) {
 	size := c.Head + len(b)
 	if c.Place.Format.Size <= 0 {
 		size += (bits.Len(uint(len(b))|1) + 6) / 7 // the uvarint length
@@ -110,7 +110,7 @@ func (c *listCell) PushEncoded(p unsafe.Pointer, a *memory.Arena, at int64, b []
 }
 
 // PushBuffer appends the n elements in buf.
-func (c *listCell) PushBuffer(p unsafe.Pointer, n int) {
+func (c *List) PushBuffer(p unsafe.Pointer, n int) {
 	e := c.extend(p, c.Cursor.Arena, n, len(c.Buf))
 	copy(unsafe.Slice((*byte)(e), len(c.Buf)), c.Buf)
 	if cap(c.Buf) > maxScratch {
@@ -120,7 +120,7 @@ func (c *listCell) PushBuffer(p unsafe.Pointer, n int) {
 
 // Truncate removes all elements. If refill is true, elements must be appended next, and the list
 // keeps its block if possible.
-func (c *listCell) Truncate(p unsafe.Pointer, refill bool) {
+func (c *List) Truncate(p unsafe.Pointer, refill bool) {
 	c.Generation++
 	c.ClearOnDisk(p)
 	if !c.Field.Has(p) {
@@ -134,10 +134,10 @@ func (c *listCell) Truncate(p unsafe.Pointer, refill bool) {
 }
 
 // extend reserves size bytes for n new elements and returns their address.
-func (c *listCell) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe.Pointer {
+func (c *List) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe.Pointer {
 	s := c.Slot(p)
 	if !c.Field.Has(p) {
-		*s = listSlot{Block: a.Alloc(size)}
+		*s = ListSlot{Block: a.Alloc(size)}
 		*entry.Bits(p) |= c.Field.Bit
 	}
 	used := int(s.Used)
@@ -154,10 +154,10 @@ func (c *listCell) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe
 	}
 	s.Used += uint64(size)
 	s.Count += uint32(n)
-	return unsafe.Add(start(b), used)
+	return unsafe.Add(Start(b), used)
 }
 
-func (c *listCell) clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *List) clear(p unsafe.Pointer, a *memory.Arena) {
 	c.Generation++
 	a.Free(c.Slot(p).Block)
 	*entry.Bits(p) &^= c.Field.Bit
@@ -165,7 +165,7 @@ func (c *listCell) clear(p unsafe.Pointer, a *memory.Arena) {
 
 // Element returns the time (0 without TTL), the value and the total size of the first element in b,
 // which must be well formed.
-func (c *listCell) Element(b []byte) (at int64, v []byte, size int) {
+func (c *List) Element(b []byte) (at int64, v []byte, size int) {
 	if c.Head > 0 {
 		at = int64(binary.LittleEndian.Uint64(b))
 	}
@@ -176,7 +176,7 @@ func (c *listCell) Element(b []byte) (at int64, v []byte, size int) {
 	return at, v, len(b) - len(rest)
 }
 
-func (c *listCell) Len(p unsafe.Pointer) int {
+func (c *List) Len(p unsafe.Pointer) int {
 	s := c.Slot(p)
 	if !c.Field.Has(p) {
 		return 0
@@ -189,13 +189,13 @@ func (c *listCell) Len(p unsafe.Pointer) int {
 
 // skipped returns the address of the number of bytes at the start of the list that are known to have
 // expired. With a TTL, that number follows the slot.
-func (c *listCell) skipped(p unsafe.Pointer) *int {
+func (c *List) skipped(p unsafe.Pointer) *int {
 	return (*int)(unsafe.Add(c.Field.At(p), listSlotSize))
 }
 
 // skipExpired skips the first elements that have expired, and reports whether they are enough to justify
 // copying the others.
-func (c *listCell) skipExpired(p unsafe.Pointer, a *memory.Arena, now int64) bool {
+func (c *List) skipExpired(p unsafe.Pointer, a *memory.Arena, now int64) bool {
 	s, off := c.Slot(p), c.skipped(p)
 	for b := a.Bytes(s.Block, int(s.Used)); *off < len(b); {
 		at, _, size := c.Element(b[*off:])
@@ -208,7 +208,7 @@ func (c *listCell) skipExpired(p unsafe.Pointer, a *memory.Arena, now int64) boo
 }
 
 // Unread returns the bytes in memory that an iteration must visit.
-func (c *listCell) Unread(p unsafe.Pointer) (from, to int) {
+func (c *List) Unread(p unsafe.Pointer) (from, to int) {
 	if !c.Field.Has(p) {
 		return 0, 0
 	}
@@ -221,7 +221,7 @@ func (c *listCell) Unread(p unsafe.Pointer) (from, to int) {
 // StartRead begins a read of the list and resets err. It returns the current entry, or nil if there is
 // nothing to read. Unless it returns nil, endRead must follow. If whole is false, the read may stop early,
 // and must skip the hidden elements that a clock which was set back has left behind a visible element.
-func (c *listCell) StartRead(whole bool) unsafe.Pointer {
+func (c *List) StartRead(whole bool) unsafe.Pointer {
 	p, err := c.Current()
 	c.Err = err
 	if err != nil {
@@ -242,7 +242,7 @@ func (c *listCell) StartRead(whole bool) unsafe.Pointer {
 }
 
 // EndRead removes the expired elements that a lenient read has returned.
-func (c *listCell) EndRead(p unsafe.Pointer) {
+func (c *List) EndRead(p unsafe.Pointer) {
 	c.Readers--
 	if c.TTL.On() && c.TTL.Lenient && c.Cursor.P == p {
 		c.filterCurrent(p)
@@ -251,7 +251,7 @@ func (c *listCell) EndRead(p unsafe.Pointer) {
 
 // filterCurrent applies the TTL effects of a read: it removes expired elements and, with
 // OnReadAndWrite, renews the others.
-func (c *listCell) filterCurrent(p unsafe.Pointer) {
+func (c *List) filterCurrent(p unsafe.Pointer) {
 	if c.Field.Spilled(p) > 0 {
 		c.filterOnDisk(p)
 	}

@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"unsafe"
@@ -9,18 +9,18 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// newAccumulator returns the cell of an aggregating state. The caller declares its field, and calls InitAccumulator.
-func newAccumulator(r *registry, name string, o settings) singleCell {
+// NewAccumulator returns the cell of an aggregating state. The caller declares its field, and calls InitAccumulator.
+func NewAccumulator(r *Registry, name string, o Options) Single {
 	o.Migrations = o.Migrations.ofAccumulators()
-	c := singleCell{cell: r.cell(o)}
+	c := Single{cell: r.cell(o)}
 	c.Field = &entry.Field{Name: name, Kind: entry.Aggregating, TTL: o.TTL.On()}
 	return c
 }
 
 // InitAccumulator completes the field for accumulators of the type typ. fresh initializes an empty accumulator, and is
 // never called for a []byte.
-func (c *singleCell) InitAccumulator(typ *anycodec.Type, fresh func(acc unsafe.Pointer)) (err error) {
-	if c.representation, err = accumulatorRepresentation(typ); err != nil {
+func (c *Single) InitAccumulator(typ *anycodec.Type, fresh func(acc unsafe.Pointer)) (err error) {
+	if c.Representation, err = AccumulatorRepresentation(typ); err != nil {
 		return err
 	}
 	if err := c.migrations.Check(typ.Reflect); err != nil {
@@ -32,7 +32,7 @@ func (c *singleCell) InitAccumulator(typ *anycodec.Type, fresh func(acc unsafe.P
 }
 
 // DescribeContents stores the schema of a []byte accumulator, and lets its aggregator convert it.
-func (c *singleCell) DescribeContents(a accschema.Aggregator) {
+func (c *Single) DescribeContents(a accschema.Aggregator) {
 	c.Field.Format.Schema = accschema.Text(a)
 	c.Field.Convert = func(stored snapshot.State) (entry.Conversion, error) {
 		if stored.Format.ID != c.Field.Format.ID {
@@ -42,6 +42,6 @@ func (c *singleCell) DescribeContents(a accschema.Aggregator) {
 			m, err := c.accumulator(stored.Format, false, c.migrations)
 			return entry.Conversion{Append: m.Append, Notes: m.Notes}, err
 		})
-		return conversion{Append: conv.Append, Notes: conv.Notes}.field(stored.TTL, conv.Append), err
+		return Conversion{Append: conv.Append, Notes: conv.Notes}.field(stored.TTL, conv.Append), err
 	}
 }

@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"errors"
@@ -18,13 +18,13 @@ const (
 	timeSize    = 8
 )
 
-func timeAt(p unsafe.Pointer) *int64 { return (*int64)(p) }
+func TimeAt(p unsafe.Pointer) *int64 { return (*int64)(p) }
 
-// mapCell is the storage of a map state.
-type mapCell[K comparable] struct {
+// Map is the storage of a map state.
+type Map[K comparable] struct {
 	cell
 	Maps hashmap.Maps
-	key  mapKey[K]
+	key  MapKey[K]
 	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
 	plain bool
 	// Direct is true if the entries hold their values as Go values, without a time. Get and Put then save a
@@ -37,20 +37,16 @@ type mapCell[K comparable] struct {
 	Err      error
 }
 
-// newMap declares a map.
-func newMap[K comparable](r *registry, name string, values *anycodec.Type, o settings) *mapCell[K] {
+// NewMap declares a map.
+func NewMap[K comparable](r *Registry, name string, values *anycodec.Type, o Options) *Map[K] {
 	o = r.withStoredForm(name, o)
-	c := &mapCell[K]{cell: r.cell(o)}
+	c := &Map[K]{cell: r.cell(o)}
 	c.Field = &entry.Field{Name: name, Kind: entry.Map, TTL: o.TTL.On(), Size: mapSlotSize}
-	if o.untyped != nil {
-		values = o.untyped.Values
-		c.implement(o.untyped)
-	}
 	r.Declare(c.Field, o, func() (err error) {
 		if err = c.initKey(o); err != nil {
 			return err
 		}
-		if c.representation, err = representationOf(values, o); err == nil {
+		if c.Representation, err = representationOf(values, o); err == nil {
 			c.adopt()
 		}
 		return err
@@ -58,15 +54,15 @@ func newMap[K comparable](r *registry, name string, values *anycodec.Type, o set
 	return c
 }
 
-func (c *mapCell[K]) initKey(o settings) (err error) {
-	c.key, err = newMapKey[K](o.KeyCodec)
+func (c *Map[K]) initKey(o Options) (err error) {
+	c.key, err = NewMapKey[K](o.KeyCodec)
 	c.key.Size = max(c.key.Size, 0) // A negative size also means that the size varies.
 	c.key.Format.Size = c.key.Size
 	return err
 }
 
 // adopt completes the field for the representation, after initKey.
-func (c *mapCell[K]) adopt() {
+func (c *Map[K]) adopt() {
 	c.layOut()
 	c.Field.Format = c.Place.Format
 	c.Field.Key = c.key.Format
@@ -89,27 +85,27 @@ func (c *mapCell[K]) adopt() {
 	}
 }
 
-func (c *mapCell[K]) layOut() {
+func (c *Map[K]) layOut() {
 	config := hashmap.Config{
 		Cursor: c.Cursor, Timed: c.TTL.On(), KeySize: c.key.Size, ValueSize: c.Place.slot,
 		Order: c.key.order, Signed: c.key.signed,
 	}
-	if c.key.Size == 0 || c.Place.Class != inline {
+	if c.key.Size == 0 || c.Place.Class != Inline {
 		config.Release = c.releaseEntry
 	}
 	t := &c.Maps
 	t.Init(config)
-	c.Direct = c.Place.Class == inline && !config.Timed
+	c.Direct = c.Place.Class == Inline && !config.Timed
 	// A memory.ByteString has no fixed size, and sizes that are not a multiple of 8 are padded.
-	c.plain = c.Place.Class == inline && c.Place.layout.Plain() &&
+	c.plain = c.Place.Class == Inline && c.Place.layout.Plain() &&
 		uintptr(c.key.Size)+uintptr(c.Place.layout.Size()) == t.Stride-t.KeyOffset
 }
 
-func (c *mapCell[K]) Slot(p unsafe.Pointer) *hashmap.Slot { return (*hashmap.Slot)(c.Field.At(p)) }
+func (c *Map[K]) Slot(p unsafe.Pointer) *hashmap.Slot { return (*hashmap.Slot)(c.Field.At(p)) }
 
 // Find returns the position and the entry of k in the map of a state entry, or
 // -1 if it is not there.
-func (c *mapCell[K]) Find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
+func (c *Map[K]) Find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
 	if !c.Field.Has(p) {
 		return -1, nil, nil
 	}
@@ -129,7 +125,7 @@ func (c *mapCell[K]) Find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err e
 }
 
 // FindAgain is find for a write. If the last Get found the same key, it needs no lookup.
-func (c *mapCell[K]) FindAgain(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
+func (c *Map[K]) FindAgain(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
 	i, c.LastRead = c.LastRead-1, 0
 	s, t, a := c.Slot(p), &c.Maps, c.Cursor.Arena
 	if i < 0 || !c.Field.Has(p) || i >= int(s.Count) {
@@ -151,16 +147,16 @@ func (c *mapCell[K]) FindAgain(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, 
 
 // read applies the TTL effects of reading e, the i-th entry: it removes an expired entry and, with
 // OnReadAndWrite, renews a live entry.
-func (c *mapCell[K]) read(s *hashmap.Slot, i int, e unsafe.Pointer) {
-	a, at := c.Cursor.Arena, *timeAt(e)
+func (c *Map[K]) read(s *hashmap.Slot, i int, e unsafe.Pointer) {
+	a, at := c.Cursor.Arena, *TimeAt(e)
 	if c.TTL.expired(at, c.Cursor.Now) {
 		c.removeAt(s, i)
 	} else if c.TTL.OnRead && at != c.Cursor.Now {
-		*timeAt(c.Maps.Own(s, a, i, e)) = c.Cursor.Now
+		*TimeAt(c.Maps.Own(s, a, i, e)) = c.Cursor.Now
 	}
 }
 
-func (c *mapCell[K]) Contains(k K) (bool, error) {
+func (c *Map[K]) Contains(k K) (bool, error) {
 	p := c.Cursor.P
 	if p == nil {
 		return false, ErrNoKey
@@ -173,12 +169,12 @@ func (c *mapCell[K]) Contains(k K) (bool, error) {
 	if i < 0 || !c.Maps.Timed {
 		return i >= 0, err
 	}
-	ok := c.TTL.Visible(*timeAt(e), c.Cursor.Now)
+	ok := c.TTL.Visible(*TimeAt(e), c.Cursor.Now)
 	c.read(c.Slot(p), i, e)
 	return ok, nil
 }
 
-func (c *mapCell[K]) Remove(k K) error {
+func (c *Map[K]) Remove(k K) error {
 	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
@@ -198,7 +194,7 @@ func (c *mapCell[K]) Remove(k K) error {
 }
 
 // removeAt removes an entry of the current map. Removing the last entry frees the map.
-func (c *mapCell[K]) removeAt(s *hashmap.Slot, i int) {
+func (c *Map[K]) removeAt(s *hashmap.Slot, i int) {
 	if s.Count == 1 {
 		c.clear(c.Cursor.P, c.Cursor.Arena)
 		c.Maps.ForgetWalks(s)
@@ -207,7 +203,7 @@ func (c *mapCell[K]) removeAt(s *hashmap.Slot, i int) {
 	c.Maps.Remove(s, c.Cursor.Arena, i)
 }
 
-func (c *mapCell[K]) Len(p unsafe.Pointer) int {
+func (c *Map[K]) Len(p unsafe.Pointer) int {
 	if !c.Field.Has(p) {
 		return c.LenOnDisk(p)
 	}
@@ -217,7 +213,7 @@ func (c *mapCell[K]) Len(p unsafe.Pointer) int {
 	}
 	n := 0
 	for i := range int(s.Count) {
-		if !c.TTL.expired(*timeAt(c.Maps.At(s, a, i)), c.Cursor.Now) {
+		if !c.TTL.expired(*TimeAt(c.Maps.At(s, a, i)), c.Cursor.Now) {
 			n++
 		}
 	}
@@ -225,9 +221,9 @@ func (c *mapCell[K]) Len(p unsafe.Pointer) int {
 }
 
 // IsEmpty removes expired entries until it finds a visible entry.
-func (c *mapCell[K]) IsEmpty(p unsafe.Pointer) bool {
+func (c *Map[K]) IsEmpty(p unsafe.Pointer) bool {
 	for s := c.Slot(p); c.Field.Has(p); c.removeAt(s, int(s.Count)-1) {
-		if !c.Maps.Timed || !c.IsHidden(*timeAt(c.Maps.At(s, c.Cursor.Arena, int(s.Count)-1))) {
+		if !c.Maps.Timed || !c.IsHidden(*TimeAt(c.Maps.At(s, c.Cursor.Arena, int(s.Count)-1))) {
 			return false
 		}
 	}
@@ -235,21 +231,21 @@ func (c *mapCell[K]) IsEmpty(p unsafe.Pointer) bool {
 }
 
 // dropExpired removes all expired entries of the current map.
-func (c *mapCell[K]) dropExpired(p unsafe.Pointer) {
+func (c *Map[K]) dropExpired(p unsafe.Pointer) {
 	s, a := c.Slot(p), c.Cursor.Arena
 	for i := int(s.Count) - 1; i >= 0; i-- {
-		if c.TTL.expired(*timeAt(c.Maps.At(s, a, i)), c.Cursor.Now) {
+		if c.TTL.expired(*TimeAt(c.Maps.At(s, a, i)), c.Cursor.Now) {
 			c.removeAt(s, i)
 		}
 	}
 }
 
-func (c *mapCell[K]) releaseEntry(e unsafe.Pointer, a *memory.Arena) {
+func (c *Map[K]) releaseEntry(e unsafe.Pointer, a *memory.Arena) {
 	c.key.drop(unsafe.Add(e, c.Maps.KeyOffset), a)
 	c.Place.drop(unsafe.Add(e, c.Maps.ValueOffset), a)
 }
 
-func (c *mapCell[K]) clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *Map[K]) clear(p unsafe.Pointer, a *memory.Arena) {
 	c.Maps.Drop(c.Slot(p), a)
 	*entry.Bits(p) &^= c.Field.Bit
 }
@@ -257,7 +253,7 @@ func (c *mapCell[K]) clear(p unsafe.Pointer, a *memory.Arena) {
 // expire removes expired entries. In a large map each call scans only a part, working down from the
 // last position. Beyond a few entries, insertions and expired entries pay for the scan, because the sweep
 // may visit a hot key every few records. No iteration may be in progress.
-func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *Map[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	const few, parts, perEntry = 64, 16, 8
 	s := c.Slot(p)
 	at := s.Sweep()
@@ -272,7 +268,7 @@ func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 			c.Maps.Unswept--
 		}
 		at--
-		if !c.TTL.expired(*timeAt(c.Maps.At(s, a, at)), now) {
+		if !c.TTL.expired(*TimeAt(c.Maps.At(s, a, at)), now) {
 			continue
 		}
 		if s.Count == 1 {
@@ -285,7 +281,7 @@ func (c *mapCell[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	s.SetSweep(at)
 }
 
-func (c *mapCell[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *Map[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	err := c.extend(src, timed, p, a, now)
 	if s := c.Slot(p); err == nil && s.Paged() {
@@ -296,8 +292,8 @@ func (c *mapCell[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 }
 
 // extend implements entry.Collection.Extend. Afterwards the changes of the map are not known.
-func (c *mapCell[K]) extend(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
-	n, src, err := cutCount(src)
+func (c *Map[K]) extend(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+	n, src, err := CutCount(src)
 	if err != nil {
 		return err
 	}
@@ -326,7 +322,7 @@ var errDuplicateKey = errors.New("duplicate map key")
 
 // loadEntry decodes one entry, puts it into the map unless it has expired,
 // and returns what follows it.
-func (c *mapCell[K]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
+func (c *Map[K]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil {
 		return nil, err
@@ -356,12 +352,12 @@ func (c *mapCell[K]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *memo
 		return nil, err
 	}
 	if c.Maps.Timed {
-		*timeAt(e) = at
+		*TimeAt(e) = at
 	}
 	*entry.Bits(p) |= c.Field.Bit
 	return rest, nil
 }
 
-func (c *mapCell[K]) span(p unsafe.Pointer, frozen bool) memory.Span {
+func (c *Map[K]) span(p unsafe.Pointer, frozen bool) memory.Span {
 	return c.Maps.Span(c.Slot(p), frozen)
 }

@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"encoding/binary"
@@ -11,7 +11,7 @@ import (
 
 // filter removes the elements that have expired at now. If renew is true, it sets the time of the
 // remaining elements to now.
-func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
+func (c *List) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
 	s := c.Slot(p)
 	*c.skipped(p) = 0
 	live := c.live(a.Bytes(s.Block, int(s.Used)), now)
@@ -34,7 +34,7 @@ func (c *listCell) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bo
 		if !c.TTL.expired(at, now) {
 			copy(dst[used:], from[:size])
 			if renew {
-				putTime(start(dst[used:]), now)
+				putTime(Start(dst[used:]), now)
 			}
 			used += size
 		}
@@ -56,14 +56,14 @@ const expiredShare = 8
 
 // expire implements entry.Field.Expire. Elements are ordered by time. If the clock was set back, later
 // elements stay until the earlier elements have expired.
-func (c *listCell) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *List) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	if c.skipExpired(p, a, now) {
 		c.filter(p, a, now, false)
 	}
 }
 
 // live counts the elements that have not expired.
-func (c *listCell) live(b []byte, now int64) int {
+func (c *List) live(b []byte, now int64) int {
 	n := 0
 	for len(b) > 0 {
 		at, _, size := c.Element(b)
@@ -82,14 +82,14 @@ func putTime(e unsafe.Pointer, at int64) {
 
 // span returns what an append needs: the start of the block, whose header holds the capacity, and
 // the end of the last element. A snapshot reads the whole list.
-func (c *listCell) span(p unsafe.Pointer, frozen bool) memory.Span {
+func (c *List) span(p unsafe.Pointer, frozen bool) memory.Span {
 	s := c.Slot(p)
 	return memory.Span{Block: s.Block, Len: int(s.Used), Ends: !frozen}
 }
 
 // appendTo encodes a list: the count, then per element its time with TTL and
 // its value.
-func (c *listCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *List) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	s := c.Slot(p)
 	dst = binary.AppendUvarint(dst, uint64(s.Count))
 	b := v.Bytes(s.Block, int(s.Used))
@@ -102,27 +102,27 @@ func (c *listCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte
 }
 
 // write implements entry.Collection.Write.
-func (c *listCell) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
+func (c *List) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
 	s := c.Slot(p)
 	for b := v.Bytes(s.Block, int(s.Used)); len(b) > 0; w.Added(1) {
 		_, value, size := c.Element(b)
 		if c.plain {
 			w.Buf = append(w.Buf, b[:size]...)
 		} else {
-			w.Buf = c.Place.layout.Append(append(w.Buf, b[:c.Head]...), start(value))
+			w.Buf = c.Place.layout.Append(append(w.Buf, b[:c.Head]...), Start(value))
 		}
 		b = b[size:]
 	}
 }
 
-func (c *listCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *List) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	return c.loadMore(src, timed, p, a, now)
 }
 
 // loadMore implements entry.Collection.Extend.
-func (c *listCell) loadMore(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
-	n, src, err := cutCount(src)
+func (c *List) loadMore(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+	n, src, err := CutCount(src)
 	if err != nil {
 		return err
 	}
@@ -150,7 +150,7 @@ func (c *listCell) loadMore(src []byte, timed bool, p unsafe.Pointer, a *memory.
 
 // loadElement decodes one element, appends it unless it has expired, and
 // returns what follows it.
-func (c *listCell) loadElement(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
+func (c *List) loadElement(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil {
 		return nil, err

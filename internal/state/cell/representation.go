@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"bytes"
@@ -17,13 +17,10 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// ErrNil is returned for an attempt to store a nil pointer or a nil interface in state.
-var ErrNil = errors.New("state: nil cannot be kept; use Clear or leave it out")
-
-// representation moves values of one type into and out of slots of state memory. No method keeps the
+// Representation moves values of one type into and out of slots of state memory. No method keeps the
 // address of a value, so the typed handles pass their variables with erased.Borrow.
-type representation struct {
-	Place placement
+type Representation struct {
+	Place Placement
 	Type  *anycodec.Type
 	// Codec is nil unless the class is coded.
 	Codec *anycodec.Codec
@@ -49,14 +46,14 @@ type representation struct {
 }
 
 // newRepresentation chooses the representation of a type. A non-nil c overrides the default.
-func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, error) {
+func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (Representation, error) {
 	if c == anycodec.Rows {
 		return rowRepresentation(typ)
 	}
 	t := typ.Reflect
-	f := representation{Type: typ, Codec: c, nilable: nilable(t)}
+	f := Representation{Type: typ, Codec: c, nilable: Nilable(t)}
 	if c != nil {
-		f.Place, f.copiesInput = inByteString(t, coded, c.Format), alias.HasPointers(t)
+		f.Place, f.copiesInput = inByteString(t, Coded, c.Format), alias.HasPointers(t)
 		return f, nil
 	}
 	if place, err := inMemoryLayout(t); err == nil && !marshaler.ContainsEnum(t) {
@@ -65,9 +62,9 @@ func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, e
 	}
 	switch {
 	case t.Kind() == reflect.String:
-		f.Place = inByteString(t, str, codec.Format{ID: "string", Version: 1})
+		f.Place = inByteString(t, String, codec.Format{ID: "string", Version: 1})
 	case t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 && !marshaler.IsEnum(t.Elem()):
-		f.Place = inByteString(t, byt, codec.Format{ID: "bytes", Version: 1})
+		f.Place = inByteString(t, Bytes, codec.Format{ID: "bytes", Version: 1})
 	case t.Kind() == reflect.Interface:
 		return f, fmt.Errorf("values of the interface type %v cannot be decoded; name a concrete type or give a Codec", t)
 	default:
@@ -75,15 +72,15 @@ func newRepresentation(typ *anycodec.Type, c *anycodec.Codec) (representation, e
 		if f.Codec, err = typ.State(); err != nil {
 			return f, fmt.Errorf("values of type %v cannot be encoded: %w", t, err)
 		}
-		f.Place = inByteString(t, coded, f.Codec.Format)
+		f.Place = inByteString(t, Coded, f.Codec.Format)
 	}
 	return f, nil
 }
 
 // representationOf chooses the representation of a keyed state's values from its options.
-func representationOf(typ *anycodec.Type, o settings) (representation, error) {
+func representationOf(typ *anycodec.Type, o Options) (Representation, error) {
 	if err := cmp.Or(checkCodec(o.Codec, typ.Reflect), o.Migrations.Check(typ.Reflect)); err != nil {
-		return representation{Type: typ}, err
+		return Representation{Type: typ}, err
 	}
 	for _, m := range o.Migrations {
 		m.keyed = true
@@ -112,9 +109,9 @@ func representationOf(typ *anycodec.Type, o settings) (representation, error) {
 	return f, o.Migrations.distinct(typ.Reflect, f.Place.Format, true)
 }
 
-// accumulatorRepresentation returns the representation of accumulators. They keep their Go memory
+// AccumulatorRepresentation returns the representation of accumulators. They keep their Go memory
 // layout, so enumerations in them are stored by number.
-func accumulatorRepresentation(typ *anycodec.Type) (representation, error) {
+func AccumulatorRepresentation(typ *anycodec.Type) (Representation, error) {
 	if typ.Reflect == reflect.TypeFor[[]byte]() {
 		return newRepresentation(typ, nil)
 	}
@@ -122,7 +119,7 @@ func accumulatorRepresentation(typ *anycodec.Type) (representation, error) {
 	if err != nil {
 		err = fmt.Errorf("accumulator: %w; keep it in a []byte", err)
 	}
-	return representation{Place: place, Type: typ}, err
+	return Representation{Place: place, Type: typ}, err
 }
 
 // put stores *v in a slot. held is true if the slot already holds a value. On an error, that value
@@ -130,12 +127,12 @@ func accumulatorRepresentation(typ *anycodec.Type) (representation, error) {
 //
 // Only a value that replaces another is packed. A value that is written once is read by many snapshots, each
 // of which would have to convert it.
-func (f *representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v unsafe.Pointer) error {
-	if f.Place.Class <= block {
+func (f *Representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v unsafe.Pointer) error {
+	if f.Place.Class <= Block {
 		f.Type.Set(f.Place.Writable(p, a, held), v)
 		return nil
 	}
-	if held && f.Place.packed != nil && !(f.nilable && isNil(v)) {
+	if held && f.Place.packed != nil && !(f.nilable && IsNil(v)) {
 		if b, ok := f.Place.packed.Append(f.scratch[:0], v); ok {
 			f.keepScratch(b)
 			memory.ByteStringAt(p).Set(a, b)
@@ -155,15 +152,15 @@ func (f *representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v uns
 }
 
 // Bytes returns the bytes to store in a memory.ByteString for *v. They are valid until the next call.
-func (f *representation) Bytes(v unsafe.Pointer) ([]byte, error) {
+func (f *Representation) Bytes(v unsafe.Pointer) ([]byte, error) {
 	switch f.Place.Class {
-	case str:
+	case String:
 		s := *(*string)(v)
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
-	case byt:
+	case Bytes:
 		return *(*[]byte)(v), nil
 	}
-	if f.nilable && isNil(v) {
+	if f.nilable && IsNil(v) {
 		return nil, ErrNil
 	}
 	if f.plan != nil {
@@ -186,7 +183,7 @@ func (f *representation) Bytes(v unsafe.Pointer) ([]byte, error) {
 }
 
 // canonical is like bytes, but returns the snapshot encoding for every class.
-func (f *representation) canonical(v unsafe.Pointer) ([]byte, error) {
+func (f *Representation) canonical(v unsafe.Pointer) ([]byte, error) {
 	if f.Place.layout == nil {
 		return f.Bytes(v)
 	}
@@ -195,7 +192,7 @@ func (f *representation) canonical(v unsafe.Pointer) ([]byte, error) {
 }
 
 // DecodeCanonical is the inverse of canonical. Its arguments are those of decode.
-func (f *representation) DecodeCanonical(src []byte, a *memory.Arena, v unsafe.Pointer) error {
+func (f *Representation) DecodeCanonical(src []byte, a *memory.Arena, v unsafe.Pointer) error {
 	if f.Place.layout == nil {
 		return f.Decode(src, a, v)
 	}
@@ -206,21 +203,21 @@ func (f *representation) DecodeCanonical(src []byte, a *memory.Arena, v unsafe.P
 const maxScratch = 1 << 20
 
 // keepScratch keeps the result of a plan as the next buffer, if the plan had to grow the current one.
-func (f *representation) keepScratch(b []byte) {
+func (f *Representation) keepScratch(b []byte) {
 	if cap(b) > cap(f.scratch) && cap(b) <= maxScratch {
 		f.scratch = b
 	}
 }
 
-func nilable(t reflect.Type) bool {
+func Nilable(t reflect.Type) bool {
 	return t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface
 }
 
-// isNil reports whether a value of a nilable type is nil.
-func isNil(v unsafe.Pointer) bool { return *(*unsafe.Pointer)(v) == nil }
+// IsNil reports whether a value of a nilable type is nil.
+func IsNil(v unsafe.Pointer) bool { return *(*unsafe.Pointer)(v) == nil }
 
 // Decode is the inverse of bytes. It sets the zero value *v, which does not alias b. a is as for failOnPanic.
-func (f *representation) Decode(b []byte, a *memory.Arena, v unsafe.Pointer) error {
+func (f *Representation) Decode(b []byte, a *memory.Arena, v unsafe.Pointer) error {
 	switch {
 	case f.decoder != nil:
 		if f.decoder.Decode(b, v) {
@@ -230,23 +227,23 @@ func (f *representation) Decode(b []byte, a *memory.Arena, v unsafe.Pointer) err
 		if f.Place.packed != nil {
 			b = f.Place.packed.AppendAvro(nil, b)
 		}
-	case f.Place.Class == str:
+	case f.Place.Class == String:
 		*(*string)(v) = string(b)
 		return nil
-	case f.Place.Class == byt:
+	case f.Place.Class == Bytes:
 		*(*[]byte)(v) = append(make([]byte, 0, len(b)), b...)
 		return nil
 	}
-	defer failOnPanic(a)
+	defer FailOnPanic(a)
 	if err := f.Codec.Decode(f.input(b), v); err != nil {
 		return fmt.Errorf("%w a %s: %w", entry.ErrDecode, f.Type, err)
 	}
 	return nil
 }
 
-// failOnPanic makes the panic of a decoder a failure of the store, which user code cannot recover. a is nil
+// FailOnPanic makes the panic of a decoder a failure of the store, which user code cannot recover. a is nil
 // if no user function is on the stack.
-func failOnPanic(a *memory.Arena) {
+func FailOnPanic(a *memory.Arena) {
 	if a == nil {
 		return
 	}
@@ -260,7 +257,7 @@ func failOnPanic(a *memory.Arena) {
 }
 
 // input returns the stored bytes to pass to the codec, copied if necessary.
-func (f *representation) input(b []byte) []byte {
+func (f *Representation) input(b []byte) []byte {
 	if f.copiesInput {
 		return bytes.Clone(b)
 	}
@@ -268,7 +265,7 @@ func (f *representation) input(b []byte) []byte {
 }
 
 // Borrow returns a zero variable. It allocates only for the first call and for nested calls.
-func (f *representation) Borrow() (p unsafe.Pointer) {
+func (f *Representation) Borrow() (p unsafe.Pointer) {
 	p, f.Spare = f.Spare, nil
 	if p == nil {
 		return f.Type.New()
@@ -277,11 +274,11 @@ func (f *representation) Borrow() (p unsafe.Pointer) {
 }
 
 // Get reads the value that a slot holds into the zero value *v.
-func (f *representation) Get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer) error {
+func (f *Representation) Get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer) error {
 	switch f.Place.Class {
-	case inline:
+	case Inline:
 		f.Type.Set(v, p)
-	case block:
+	case Block:
 		f.Type.Set(v, f.Place.BlockAt(p, a))
 	default:
 		return f.Decode(memory.ByteStringAt(p).Bytes(a), a, v)
@@ -291,6 +288,6 @@ func (f *representation) Get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer
 
 var errTruncated = errors.New("the stored value is truncated")
 
-func start(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
+func Start(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
 
 func align8(n uintptr) uintptr { return (n + 7) &^ 7 }

@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"encoding/binary"
@@ -8,7 +8,7 @@ import (
 )
 
 // pruneValue appends an encoded value to dst unless it has expired.
-func (t *ttl) pruneValue(dst, value []byte, now int64) ([]byte, error) {
+func (t *TTL) pruneValue(dst, value []byte, now int64) ([]byte, error) {
 	if len(value) < timeSize {
 		return nil, errTruncated
 	}
@@ -22,9 +22,9 @@ var errTrailingBytes = errors.New("bytes follow the last element")
 
 // pruneElements returns the entry.Field.Prune function for lists and maps. An encoded element is
 // its time followed by items of the given sizes, where 0 means a variable size.
-func (t *ttl) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]byte, error) {
+func (t *TTL) pruneElements(sizes ...int) func(dst, value []byte, now int64) ([]byte, error) {
 	return func(dst, value []byte, now int64) ([]byte, error) {
-		n, elements, err := cutCount(value)
+		n, elements, err := CutCount(value)
 		if err != nil {
 			return nil, err
 		}

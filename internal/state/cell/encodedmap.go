@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"unsafe"
@@ -9,11 +9,11 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-func newEncodedMap(r *registry, f *entry.Field, typ *anycodec.Type, o settings) entry.Encoding {
+func NewEncodedMap(r *Registry, f *entry.Field, typ *anycodec.Type, o Options) entry.Encoding {
 	e := new(encodedValues)
 	f.Kind = entry.Map
 	r.Declare(f, o, func() (err error) {
-		if e.representation, err = representationOf(typ, o); err == nil {
+		if e.Representation, err = representationOf(typ, o); err == nil {
 			e.adopt(f, o.Migrations)
 		}
 		return err
@@ -22,10 +22,10 @@ func newEncodedMap(r *registry, f *entry.Field, typ *anycodec.Type, o settings) 
 }
 
 // encodedValues implements entry.Encoding.
-type encodedValues struct{ representation }
+type encodedValues struct{ Representation }
 
 // adopt completes the field for the representation.
-func (e *encodedValues) adopt(f *entry.Field, chain migrations) {
+func (e *encodedValues) adopt(f *entry.Field, chain Migrations) {
 	f.Format, f.Type = e.Place.Format, e.Place.Type
 	f.Format.Size, f.ItemSize = 0, e.Place.Format.Size
 	f.Convert = func(stored snapshot.State) (entry.Conversion, error) {
@@ -37,12 +37,12 @@ func (e *encodedValues) adopt(f *entry.Field, chain migrations) {
 			return entry.Conversion{}, err
 		}
 		return conv.field(false, func(dst, src []byte) ([]byte, error) {
-			return conv.parts(dst, src, stored.TTL, &conversion{Size: f.Key.Size}, f.Key.Size, f.ItemSize)
+			return conv.parts(dst, src, stored.TTL, &Conversion{Size: f.Key.Size}, f.Key.Size, f.ItemSize)
 		}), nil
 	}
 }
 
-func (e *encodedValues) Type() *erased.Type                      { return e.representation.Type.Type }
+func (e *encodedValues) Type() *erased.Type                      { return e.Representation.Type.Type }
 func (e *encodedValues) Encode(v unsafe.Pointer) ([]byte, error) { return e.canonical(v) }
 func (e *encodedValues) Decode(src []byte, v unsafe.Pointer) error {
 	return e.DecodeCanonical(src, nil, v)

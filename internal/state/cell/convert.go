@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"encoding/binary"
@@ -17,8 +17,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// conversion converts one stored value to the declared format.
-type conversion struct {
+// Conversion converts one stored value to the declared format.
+type Conversion struct {
 	// Size is the size of stored values in bytes, or 0 if it varies.
 	Size int
 	// Append is nil if the bytes are the same.
@@ -28,12 +28,12 @@ type conversion struct {
 
 // From returns the conversion from the stored format to the format of f. chain holds the user's
 // migrations.
-func (f *representation) From(stored codec.Format, chain migrations) (conversion, error) {
+func (f *Representation) From(stored codec.Format, chain Migrations) (Conversion, error) {
 	if isFormat(stored, f.Place.Format) {
-		return conversion{Size: f.Place.Format.Size}, nil
+		return Conversion{Size: f.Place.Format.Size}, nil
 	}
 	if f.refusesRowForm != nil && schema.IsRow(stored.Schema) {
-		return conversion{}, f.refusesRowForm
+		return Conversion{}, f.refusesRowForm
 	}
 	t := f.Type.Reflect
 	m := chain.last(t)
@@ -43,7 +43,7 @@ func (f *representation) From(stored codec.Format, chain migrations) (conversion
 	own := f.differences(stored)
 	nearest, err := schema.Nearest(stored.ID, append(own, chain.differences(t, stored)...))
 	if err != nil {
-		return conversion{}, err
+		return Conversion{}, err
 	}
 	if nearest >= len(own) {
 		return f.migrated(stored, m, chain)
@@ -54,13 +54,13 @@ func (f *representation) From(stored codec.Format, chain migrations) (conversion
 	}
 	c, merr := f.migrated(stored, m, chain)
 	if merr != nil {
-		return conversion{}, fmt.Errorf("%w; migration failed too: %w", err, merr)
+		return Conversion{}, fmt.Errorf("%w; migration failed too: %w", err, merr)
 	}
 	return c, nil
 }
 
 // resolved is like from, but ignores the user's migrations.
-func (f *representation) resolved(stored codec.Format) (conversion, error) {
+func (f *Representation) resolved(stored codec.Format) (Conversion, error) {
 	// The codec of an exact form knows how to read all other forms.
 	form := schema.FormOf(f.Place.Format.Schema)
 	entersExact := form.Exact() && form != schema.FormOf(stored.Schema)
@@ -81,19 +81,19 @@ func (f *representation) resolved(stored codec.Format) (conversion, error) {
 	}
 	from, to, err := parseSchemas(stored, f.Place.Format)
 	if err != nil {
-		return conversion{}, err
+		return Conversion{}, err
 	}
 	if from.Known() && f.Place.Format.ID == "json" {
 		return f.throughCodec(stored)
 	}
 	if !from.Known() || !to.Known() {
-		return conversion{}, errNoConversion
+		return Conversion{}, errNoConversion
 	}
 	conv, err := schema.Convert(from, to.Annotate(f.Type.Reflect), f.freshBytes())
 	if err != nil {
-		return conversion{}, err
+		return Conversion{}, err
 	}
-	c := conversion{Size: from.Size(), Notes: conv.Notes}
+	c := Conversion{Size: from.Size(), Notes: conv.Notes}
 	if !conv.Same {
 		c.Append = conv.Append
 	}
@@ -101,10 +101,10 @@ func (f *representation) resolved(stored codec.Format) (conversion, error) {
 }
 
 // throughCodec converts with codec.Resolve.
-func (f *representation) throughCodec(stored codec.Format) (conversion, error) {
+func (f *Representation) throughCodec(stored codec.Format) (Conversion, error) {
 	decode, notes, err := f.Codec.Resolve(stored)
 	if err != nil {
-		return conversion{}, err
+		return Conversion{}, err
 	}
 	c := f.through(sizeOf(stored, f.Place.Format), decode)
 	c.Notes = notes
@@ -145,7 +145,7 @@ func sizeOf(stored, wanted codec.Format) int {
 
 // freshBytes returns the encoding of an empty accumulator, which supplies the values of fields that
 // the snapshot lacks. It returns nil for other values.
-func (f *representation) freshBytes() []byte {
+func (f *Representation) freshBytes() []byte {
 	if f.fresh == nil || f.Place.layout == nil {
 		return nil
 	}
@@ -155,8 +155,8 @@ func (f *representation) freshBytes() []byte {
 }
 
 // through converts by decoding and encoding again.
-func (f *representation) through(size int, decode anycodec.Decoder) conversion {
-	return conversion{Size: size, Append: func(dst, src []byte) ([]byte, error) {
+func (f *Representation) through(size int, decode anycodec.Decoder) Conversion {
+	return Conversion{Size: size, Append: func(dst, src []byte) ([]byte, error) {
 		v := f.Type.New()
 		if err := decode(src, v); err != nil {
 			return dst, err
@@ -167,7 +167,7 @@ func (f *representation) through(size int, decode anycodec.Decoder) conversion {
 }
 
 // decoderAfter returns the decoder of the values that c converts to the format of f.
-func (f *representation) decoderAfter(c conversion) anycodec.Decoder {
+func (f *Representation) decoderAfter(c Conversion) anycodec.Decoder {
 	var b []byte
 	return func(src []byte, v unsafe.Pointer) (err error) {
 		if c.Append != nil {
@@ -204,7 +204,7 @@ func sameKeys(stored, wanted codec.Format) bool {
 }
 
 // convert is entry.Field.Convert.
-func (c *singleCell) convert(stored snapshot.State) (entry.Conversion, error) {
+func (c *Single) convert(stored snapshot.State) (entry.Conversion, error) {
 	format := stored.Format
 	if stored.TTL && format.Size > 0 {
 		format.Size -= timeSize
@@ -215,7 +215,7 @@ func (c *singleCell) convert(stored snapshot.State) (entry.Conversion, error) {
 
 // accumulator is like from, for an accumulator. same is true if an aggregator of the same Kind
 // stored it.
-func (f *representation) accumulator(stored codec.Format, same bool, chain migrations) (conversion, error) {
+func (f *Representation) accumulator(stored codec.Format, same bool, chain Migrations) (Conversion, error) {
 	if stored.ID == "bytes" {
 		stored.Schema = "" // A migration receives the bytes, whatever they contain.
 	}
@@ -230,21 +230,21 @@ func (f *representation) accumulator(stored codec.Format, same bool, chain migra
 		own := f.differences(stored)
 		nearest, err := schema.Nearest(stored.ID, append(own, old...))
 		if err != nil && len(old) > 0 {
-			return conversion{}, fmt.Errorf("%w without a migration: %w", accschema.ErrOtherAggregator, err)
+			return Conversion{}, fmt.Errorf("%w without a migration: %w", accschema.ErrOtherAggregator, err)
 		}
 		if nearest < len(own) {
-			return conversion{}, accschema.ErrOtherAggregator
+			return Conversion{}, accschema.ErrOtherAggregator
 		}
 	} else if slices.ContainsFunc(old[i+1:], (*schema.Difference).IsEmpty) {
-		return conversion{}, errAmbiguousMigrations
+		return Conversion{}, errAmbiguousMigrations
 	}
 	return f.migrated(stored, chain.last(t), chain)
 }
 
 var errAmbiguousMigrations = errors.New("several old types of its migrations have the same stored format: keep only the migration from the type that wrote the snapshot")
 
-func accumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(unsafe.Pointer), o settings) (size int, conv entry.Conversion, err error) {
-	f, err := accumulatorRepresentation(typ)
+func AccumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(unsafe.Pointer), o Options) (size int, conv entry.Conversion, err error) {
+	f, err := AccumulatorRepresentation(typ)
 	if err != nil {
 		return 0, conv, err
 	}
@@ -255,7 +255,7 @@ func accumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, f
 
 // field builds the conversion of a whole field from c. If timed is true, the time of last access is
 // copied and each receives the bytes after it.
-func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)) entry.Conversion {
+func (c Conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)) entry.Conversion {
 	if c.Append == nil {
 		return entry.Conversion{Notes: c.Notes}
 	}
@@ -270,7 +270,7 @@ func (c conversion) field(timed bool, each func(dst, src []byte) ([]byte, error)
 	}}
 }
 
-func (c *listCell) convert(stored snapshot.State) (entry.Conversion, error) {
+func (c *List) convert(stored snapshot.State) (entry.Conversion, error) {
 	conv, err := c.From(stored.Format, c.migrations)
 	if err != nil {
 		return entry.Conversion{}, err
@@ -280,7 +280,7 @@ func (c *listCell) convert(stored snapshot.State) (entry.Conversion, error) {
 	}), nil
 }
 
-func (c *mapCell[K]) convert(stored snapshot.State) (entry.Conversion, error) {
+func (c *Map[K]) convert(stored snapshot.State) (entry.Conversion, error) {
 	keys, err := c.key.From(stored.Key)
 	if err != nil {
 		return entry.Conversion{}, err
@@ -300,8 +300,8 @@ func (c *mapCell[K]) convert(stored snapshot.State) (entry.Conversion, error) {
 
 // parts converts the elements of a list (keys is nil) or the entries of a map. keySize and size are
 // the sizes of the new keys and values, or 0 if they vary.
-func (c conversion) parts(dst, src []byte, timed bool, keys *conversion, keySize, size int) ([]byte, error) {
-	n, src, err := cutCount(src)
+func (c Conversion) parts(dst, src []byte, timed bool, keys *Conversion, keySize, size int) ([]byte, error) {
+	n, src, err := CutCount(src)
 	if err != nil {
 		return dst, err
 	}

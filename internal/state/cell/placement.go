@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"fmt"
@@ -12,29 +12,29 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// class is the way in which values of a type are stored in state memory.
-type class uint8
+// Class is the way in which values of a type are stored in state memory.
+type Class uint8
 
 const (
-	// inline values are stored in the slot, in their Go memory layout.
-	inline class = iota
-	// block values are too large to be inline. The slot holds the handle of an arena block that
+	// Inline values are stored in the slot, in their Go memory layout.
+	Inline Class = iota
+	// Block values are too large to be inline. The slot holds the handle of an arena block that
 	// contains the value.
-	block
-	// str and byt are strings and byte slices, stored as a memory.ByteString.
-	str
-	byt
-	// coded values are encoded by a codec and stored as a memory.ByteString.
-	coded
+	Block
+	// String and byt are strings and byte slices, stored as a memory.ByteString.
+	String
+	Bytes
+	// Coded values are encoded by a codec and stored as a memory.ByteString.
+	Coded
 )
 
 // maxInline is the size in bytes up to which a value is inline.
 const maxInline = 48
 
-// placement describes how values of one type are stored in a slot of state memory and in snapshots.
+// Placement describes how values of one type are stored in a slot of state memory and in snapshots.
 // An empty slot owns no memory, and its bytes are undefined.
-type placement struct {
-	Class class
+type Placement struct {
+	Class Class
 	// slot is the size of a slot, a multiple of 8. mem is the size of a value in its Go memory
 	// layout, at least 1.
 	slot, mem uintptr
@@ -48,20 +48,20 @@ type placement struct {
 }
 
 // inByteString returns the placement of values that are stored as a memory.ByteString.
-func inByteString(t reflect.Type, c class, format codec.Format) placement {
-	return placement{Class: c, slot: memory.ByteStringSize, Format: format, Type: t}
+func inByteString(t reflect.Type, c Class, format codec.Format) Placement {
+	return Placement{Class: c, slot: memory.ByteStringSize, Format: format, Type: t}
 }
 
 // inMemoryLayout returns the placement of a pointer-free type in its Go memory layout.
-func inMemoryLayout(t reflect.Type) (placement, error) {
+func inMemoryLayout(t reflect.Type) (Placement, error) {
 	l, err := fixed.Of(t)
 	if err != nil {
-		return placement{}, err
+		return Placement{}, err
 	}
-	f := placement{Class: inline, layout: l, mem: max(t.Size(), 1), Format: codec.Format{ID: l.String(), Version: 1, Size: l.Size()}, Type: t}
+	f := Placement{Class: Inline, layout: l, mem: max(t.Size(), 1), Format: codec.Format{ID: l.String(), Version: 1, Size: l.Size()}, Type: t}
 	f.slot = align8(f.mem)
 	if t.Size() > maxInline {
-		f.Class, f.slot = block, 8
+		f.Class, f.slot = Block, 8
 	}
 	if k := t.Kind(); k == reflect.Struct || k == reflect.Array {
 		f.Format.ID, f.Format.Schema = k.String(), l.String()
@@ -69,14 +69,14 @@ func inMemoryLayout(t reflect.Type) (placement, error) {
 	return f, nil
 }
 
-func (f *placement) BlockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
+func (f *Placement) BlockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
 	return a.At(*(*memory.Handle)(p))
 }
 
 // Writable returns the address at which to write the value of an inline or block slot. It copies a
 // block that a snapshot still reads, preserving its contents.
-func (f *placement) Writable(p unsafe.Pointer, a *memory.Arena, held bool) unsafe.Pointer {
-	if f.Class == inline {
+func (f *Placement) Writable(p unsafe.Pointer, a *memory.Arena, held bool) unsafe.Pointer {
+	if f.Class == Inline {
 		return p
 	}
 	h := (*memory.Handle)(p)
@@ -93,10 +93,10 @@ func (f *placement) Writable(p unsafe.Pointer, a *memory.Arena, held bool) unsaf
 }
 
 // drop frees the memory that a slot's value owns.
-func (f *placement) drop(p unsafe.Pointer, a *memory.Arena) {
+func (f *Placement) drop(p unsafe.Pointer, a *memory.Arena) {
 	switch f.Class {
-	case inline:
-	case block:
+	case Inline:
+	case Block:
 		a.Free(*(*memory.Handle)(p))
 	default:
 		memory.ByteStringAt(p).Drop(a)
@@ -104,12 +104,12 @@ func (f *placement) drop(p unsafe.Pointer, a *memory.Arena) {
 }
 
 // append appends the value of a slot in its snapshot encoding.
-func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
+func (f *Placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 	switch f.Class {
-	case inline:
+	case Inline:
 		return f.layout.Append(dst, p)
-	case block:
-		return f.layout.Append(dst, start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
+	case Block:
+		return f.layout.Append(dst, Start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
 	}
 	if f.packed != nil {
 		return f.packed.AppendAvro(dst, memory.ByteStringAt(p).Frozen(v))
@@ -118,7 +118,7 @@ func (f *placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 }
 
 // appendItem is append with the length in front, unless it is fixed.
-func (f *placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []byte {
+func (f *Placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 	if f.Format.Size > 0 {
 		return f.append(dst, p, v)
 	}
@@ -130,7 +130,7 @@ func (f *placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []by
 }
 
 // load decodes exactly src into a slot that is empty.
-func (f *placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
+func (f *Placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
 	if f.Format.Size > 0 && len(src) != f.Format.Size {
 		return fmt.Errorf("invalid length of %d bytes: a %s takes %d", len(src), f.Type, f.Format.Size)
 	}
@@ -147,8 +147,8 @@ func (f *placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
 }
 
 // span returns the arena memory that a slot refers to. The slot must not be inline.
-func (f *placement) span(p unsafe.Pointer) memory.Span {
-	if f.Class == block {
+func (f *Placement) span(p unsafe.Pointer) memory.Span {
+	if f.Class == Block {
 		return memory.Span{Block: *(*memory.Handle)(p), Len: int(f.mem)}
 	}
 	return memory.ByteStringAt(p).Span()

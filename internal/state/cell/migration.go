@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"fmt"
@@ -12,17 +12,17 @@ import (
 	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
-// migrations is the migration chain of a state.
-type migrations []*migration
+// Migrations is the migration chain of a state.
+type Migrations []*Migration
 
 // Check returns an error unless the migrations form one chain that ends in t.
-func (ms migrations) Check(t reflect.Type) error {
+func (ms Migrations) Check(t reflect.Type) error {
 	for i, m := range ms {
 		from, to := m.types()
 		if from == to {
 			return fmt.Errorf("a migration returns %v for an argument of the same type %v: give the old format a type of its own", to, from)
 		}
-		others := slices.ContainsFunc(ms, func(o *migration) bool { f, _ := o.types(); return f == to })
+		others := slices.ContainsFunc(ms, func(o *Migration) bool { f, _ := o.types(); return f == to })
 		if to != t && !others {
 			return fmt.Errorf("a migration returns %v, but the state holds %v", to, t)
 		}
@@ -39,7 +39,7 @@ func (ms migrations) Check(t reflect.Type) error {
 }
 
 // last returns the migration that produces t, or nil if there is none.
-func (ms migrations) last(t reflect.Type) *migration {
+func (ms Migrations) last(t reflect.Type) *Migration {
 	for _, m := range ms {
 		if _, to := m.types(); to == t {
 			return m
@@ -50,7 +50,7 @@ func (ms migrations) last(t reflect.Type) *migration {
 
 // distinct returns an error if two types of the chain have the same stored format. t is the current
 // type and format is its format.
-func (ms migrations) distinct(t reflect.Type, format codec.Format, keyed bool) error {
+func (ms Migrations) distinct(t reflect.Type, format codec.Format, keyed bool) error {
 	types, formats := []reflect.Type{t}, []codec.Format{format}
 	for _, m := range ms {
 		old, _ := m.types()
@@ -73,7 +73,7 @@ func onlyOneReplacesJSON(a, b codec.Format) bool {
 }
 
 // differences compares the stored format with the old types that lead to t, newest first.
-func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.Difference {
+func (ms Migrations) differences(t reflect.Type, stored codec.Format) []*schema.Difference {
 	m := ms.last(t)
 	if m == nil {
 		return nil
@@ -84,7 +84,7 @@ func (ms migrations) differences(t reflect.Type, stored codec.Format) []*schema.
 
 // differences compares the stored format with the format of f. If codec.Migrate has created the codec, it
 // compares with every format that the codec reads.
-func (f *representation) differences(stored codec.Format) []*schema.Difference {
+func (f *Representation) differences(stored codec.Format) []*schema.Difference {
 	if other := f.otherForm(stored); other != nil {
 		// A type that has the stored form itself takes precedence.
 		return []*schema.Difference{other.differences(stored)[0].Former()}
@@ -111,7 +111,7 @@ func differ(stored, wanted codec.Format, t reflect.Type) *schema.Difference {
 }
 
 // ofAccumulators is the same chain for accumulators, which store enumerations by number.
-func (ms migrations) ofAccumulators() (chain migrations) {
+func (ms Migrations) ofAccumulators() (chain Migrations) {
 	for _, m := range ms {
 		own := *m
 		own.accumulators = true
@@ -121,12 +121,12 @@ func (ms migrations) ofAccumulators() (chain migrations) {
 }
 
 // without returns the chain without the migration that produces t.
-func (ms migrations) without(t reflect.Type) migrations {
-	return slices.DeleteFunc(slices.Clone(ms), func(m *migration) bool { _, to := m.types(); return to == t })
+func (ms Migrations) without(t reflect.Type) Migrations {
+	return slices.DeleteFunc(slices.Clone(ms), func(m *Migration) bool { _, to := m.types(); return to == t })
 }
 
-// migration is the value of Migrate.
-type migration struct {
+// Migration is the value of Migrate.
+type Migration struct {
 	Old     *anycodec.Type
 	To      reflect.Type
 	Convert func(from, to unsafe.Pointer) error
@@ -137,23 +137,23 @@ type migration struct {
 }
 
 // repr returns the representation in which the old type was stored. A non-nil c overrides the default codec.
-func (m *migration) repr(c *anycodec.Codec) (representation, error) {
+func (m *Migration) repr(c *anycodec.Codec) (Representation, error) {
 	if m.accumulators && m.Codec == nil {
-		if f, err := accumulatorRepresentation(m.Old); err == nil {
+		if f, err := AccumulatorRepresentation(m.Old); err == nil {
 			return f, nil
 		}
 	}
 	return newRepresentation(m.Old, c)
 }
 
-func (m *migration) types() (from, to reflect.Type) { return m.Old.Reflect, m.To }
+func (m *Migration) types() (from, to reflect.Type) { return m.Old.Reflect, m.To }
 
 // format returns the format of the old type in keyed state or in operator state, or the zero Format if it
 // has none.
-func (m *migration) format(keyed bool) codec.Format { return m.reprIn(keyed).Place.Format }
+func (m *Migration) format(keyed bool) codec.Format { return m.reprIn(keyed).Place.Format }
 
 // reprIn returns the representation of the old type in keyed state or in operator state.
-func (m *migration) reprIn(keyed bool) representation {
+func (m *Migration) reprIn(keyed bool) Representation {
 	c := m.Codec
 	if c == nil && !keyed {
 		c, _ = m.Old.State() // a type without a codec cannot have been in operator state
@@ -163,7 +163,7 @@ func (m *migration) reprIn(keyed bool) representation {
 }
 
 // differences compares a stored format with the format of the old type.
-func (m *migration) differences(stored codec.Format) []*schema.Difference {
+func (m *Migration) differences(stored codec.Format) []*schema.Difference {
 	unkeyed := m.format(false)
 	keyed := stored.ID != unkeyed.ID // The encoding identifies the kind of state, unless it has been replaced.
 	if schema.FormOf(unkeyed.Schema).Exact() {
@@ -174,18 +174,18 @@ func (m *migration) differences(stored codec.Format) []*schema.Difference {
 }
 
 // migrated converts by a migration to the type of f.
-func (f *representation) migrated(stored codec.Format, m *migration, chain migrations) (conversion, error) {
+func (f *Representation) migrated(stored codec.Format, m *Migration, chain Migrations) (Conversion, error) {
 	oldCodec := m.Codec
 	if oldCodec == nil && (f.rows || schema.IsRow(stored.Schema)) {
 		oldCodec = anycodec.Rows
 	}
 	old, err := m.repr(oldCodec)
 	if err != nil {
-		return conversion{}, fmt.Errorf("migration from %s: %w", m.Old, err)
+		return Conversion{}, fmt.Errorf("migration from %s: %w", m.Old, err)
 	}
 	before, err := old.From(stored, chain.without(m.To))
 	if err != nil {
-		return conversion{}, err
+		return Conversion{}, err
 	}
 	decode := old.decoderAfter(before)
 	c := f.through(before.Size, func(src []byte, v unsafe.Pointer) error {

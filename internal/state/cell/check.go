@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"errors"
@@ -12,20 +12,16 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// ErrIncompatible is wrapped by the errors that reject a snapshot because its states do not match
-// the states that the operator declares.
-var ErrIncompatible = errors.New("incompatible state")
-
-// checkFields returns an error unless the stored states of an operator can be restored into fields.
+// CheckFields returns an error unless the stored states of an operator can be restored into fields.
 // Each stored state must be declared, with the same kind and a format to which it can be converted.
 // The error lists all differences. Registry.Check does the same for a registry.
-func checkFields(operator string, fields []*entry.Field, stored []snapshot.State) error {
+func CheckFields(operator string, fields []*entry.Field, stored []snapshot.State) error {
 	return checkStates(operator, declarations(fields), func(string) (string, bool) { return "", false }, stored)
 }
 
-// restoreNotes returns human-readable notes on a restore that CheckFields accepts, such as which struct
+// Notes returns human-readable notes on a restore that CheckFields accepts, such as which struct
 // fields are dropped and which are new.
-func restoreNotes(operator string, fields []*entry.Field, stored []snapshot.State) (notes []string) {
+func Notes(operator string, fields []*entry.Field, stored []snapshot.State) (notes []string) {
 	declared := declarations(fields)
 	for _, s := range stored {
 		if d, ok := declared[s.Name]; ok {

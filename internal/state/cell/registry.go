@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"errors"
@@ -10,21 +10,22 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// registry collects the declarations of an operator. state.Registry is defined from it, so a pointer to one converts
+// Registry collects the declarations of an operator. state.Registry is defined from it, so a pointer to one converts
 // to a pointer to the other. Its fields must stay unexported, because they would be public there.
-type registry struct {
-	untypedStates //nolint:unused // anystate.Of calls its method.
-	listFields
-	storedStates
+type Registry struct {
 	operator string
 	// declared is the registry of the constructor's first run. It is nil in that registry itself.
-	declared *registry
+	declared *Registry
 	cur      *entry.Cursor
 	names    []string
 	fields   []*entry.Field
 	domains  []entry.Domain
-	lists    []operatorState
-	raws     []*rawGroups
+	lists    []OperatorState
+	raws     []*RawGroups
+	// listFields describes the elements of lists to the engine.
+	listFields []*entry.Field
+	// stored is the argument of SetStored.
+	stored []snapshot.State
 	// groups are the key groups of the subtask. maxParallelism is the total number of key groups,
 	// or 0 before BindGroups.
 	groups         keygroup.Range
@@ -34,34 +35,28 @@ type registry struct {
 	errs                []error
 }
 
-// listFields describes the operator states to the engine. The alias keeps the embedded field unexported.
-type listFields = entry.Lists
-
-// storedStates describes the states in a snapshot that a program reads outside the job.
-type storedStates = entry.Stored
-
-// newRegistry returns a registry that only records the declarations of an operator, so that they
+// NewRegistry returns a registry that only records the declarations of an operator, so that they
 // can be checked without running a job. Handles of keyed state that are declared in it return
 // ErrNoKey.
-func newRegistry(operator string) *registry {
-	return &registry{operator: operator, cur: new(entry.Cursor)}
+func NewRegistry(operator string) *Registry {
+	return &Registry{operator: operator, cur: new(entry.Cursor)}
 }
 
 // Bind returns a registry for a run of the constructor in a subtask. Its handles access the entry
 // at cur once entry.Plan has laid out its Fields. Its Err also reports declarations that differ
 // from those in r.
-func (r *registry) Bind(cur *entry.Cursor) *registry {
-	return &registry{storedStates: r.storedStates, operator: r.operator, declared: r, cur: cur}
+func (r *Registry) Bind(cur *entry.Cursor) *Registry {
+	return &Registry{stored: r.stored, operator: r.operator, declared: r, cur: cur}
 }
 
 // Fields returns the keyed states in declaration order. It excludes timers; see TimerDomains.
-func (r *registry) Fields() []*entry.Field { return r.fields }
+func (r *Registry) Fields() []*entry.Field { return r.fields }
 
 // TimerDomains returns the declared time domains of timers, in ascending order.
-func (r *registry) TimerDomains() []entry.Domain { return r.domains }
+func (r *Registry) TimerDomains() []entry.Domain { return r.domains }
 
 // Err returns all errors in the declarations, or nil if they are valid.
-func (r *registry) Err() error {
+func (r *Registry) Err() error {
 	errs := r.errs
 	if n := len(r.fields) + len(r.domains); n > entry.MaxFields {
 		errs = append(slices.Clip(errs), fmt.Errorf("operator %q: %d keyed states and time domains of timers; at most %d are possible", r.operator, n, entry.MaxFields))
@@ -73,12 +68,12 @@ func (r *registry) Err() error {
 }
 
 // cell returns the common fields of a new keyed state.
-func (r *registry) cell(o settings) cell {
+func (r *Registry) cell(o Options) cell {
 	return cell{Cursor: r.cur, TTL: o.TTL, migrations: o.Migrations}
 }
 
 // Declare adds a keyed state; init completes its field.
-func (r *registry) Declare(f *entry.Field, o settings, init func() error) {
+func (r *Registry) Declare(f *entry.Field, o Options, init func() error) {
 	if !r.claimName(f.Name) {
 		return
 	}
@@ -94,7 +89,7 @@ func (r *registry) Declare(f *entry.Field, o settings, init func() error) {
 
 // claimName reserves a state name. If the name is invalid or taken, it records an error and returns
 // false.
-func (r *registry) claimName(name string) bool {
+func (r *Registry) claimName(name string) bool {
 	switch {
 	case name == "":
 		r.errs = append(r.errs, fmt.Errorf("operator %q: a state has no name", r.operator))
@@ -109,12 +104,12 @@ func (r *registry) claimName(name string) bool {
 	return false
 }
 
-func (r *registry) Fail(name string, err error) {
+func (r *Registry) Fail(name string, err error) {
 	r.errs = append(r.errs, fmt.Errorf("operator %q: state %q: %w", r.operator, name, err))
 }
 
 // compare returns how the declarations of a later run differ from r's.
-func (r *registry) compare(later *registry) (errs []error) {
+func (r *Registry) compare(later *Registry) (errs []error) {
 	was, is := r.descriptions(), later.descriptions()
 	for i := range max(len(was), len(is)) {
 		a, b := "nothing", "nothing"
@@ -133,12 +128,12 @@ func (r *registry) compare(later *registry) (errs []error) {
 }
 
 // descriptions returns a human-readable description of each declaration.
-func (r *registry) descriptions() (forms []string) {
+func (r *Registry) descriptions() (forms []string) {
 	for _, s := range r.KeyedStates() {
 		forms = append(forms, fmt.Sprintf("state %q, %s", s.Name, describe(s)))
 	}
 	for _, d := range r.domains {
-		forms = append(forms, string(timerKind(d)))
+		forms = append(forms, string(TimerKind(d)))
 	}
 	for _, l := range r.lists {
 		s := l.Describe()
@@ -148,7 +143,7 @@ func (r *registry) descriptions() (forms []string) {
 }
 
 // KeyedStates describes the keyed states, excluding timers.
-func (r *registry) KeyedStates() []snapshot.State {
+func (r *Registry) KeyedStates() []snapshot.State {
 	var states []snapshot.State
 	for _, f := range r.fields {
 		states = append(states, f.State())
@@ -159,10 +154,10 @@ func (r *registry) KeyedStates() []snapshot.State {
 // Check returns an error unless the stored keyed states of the operator can be restored. Each must
 // be declared with the same kind and a format to which it can be converted. Adding or removing a
 // TTL is compatible.
-func (r *registry) Check(stored []snapshot.State) error {
+func (r *Registry) Check(stored []snapshot.State) error {
 	declared := declarations(r.fields)
 	for _, d := range r.domains {
-		k := string(timerKind(d))
+		k := string(TimerKind(d))
 		declared[k] = declaration{state: snapshot.State{Name: k, Kind: k, Format: entry.TimerFormat}}
 	}
 	for _, s := range r.RawStates() {
@@ -176,7 +171,7 @@ const (
 	processingTimers = string(entry.ProcessingTimers)
 )
 
-func timerKind(d entry.Domain) entry.Kind {
+func TimerKind(d entry.Domain) entry.Kind {
 	if d == entry.ProcessingTime {
 		return entry.ProcessingTimers
 	}
@@ -184,7 +179,7 @@ func timerKind(d entry.Domain) entry.Kind {
 }
 
 // DeclareTimers adds a time domain, unless it is declared already.
-func (r *registry) DeclareTimers(d entry.Domain) {
+func (r *Registry) DeclareTimers(d entry.Domain) {
 	if !slices.Contains(r.domains, d) {
 		r.domains = append(r.domains, d)
 		slices.Sort(r.domains)
@@ -192,4 +187,4 @@ func (r *registry) DeclareTimers(d entry.Domain) {
 }
 
 // Cursor returns the cursor that points to the entry of the current key.
-func (r *registry) Cursor() *entry.Cursor { return r.cur }
+func (r *Registry) Cursor() *entry.Cursor { return r.cur }

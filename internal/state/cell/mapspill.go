@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"unsafe"
@@ -90,7 +90,7 @@ func (d *diskMap) each(p unsafe.Pointer, from []byte, yield func(key, value []by
 	}
 }
 
-func (c *mapCell[K]) getSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) (ok bool, err error) {
+func (c *Map[K]) getSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) (ok bool, err error) {
 	b, ok, err := c.findSpilled(p, k)
 	if ok {
 		err = c.DecodeCanonical(b, c.Cursor.Arena, v)
@@ -98,7 +98,7 @@ func (c *mapCell[K]) getSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) (ok boo
 	return ok && err == nil, err
 }
 
-func (c *mapCell[K]) findSpilled(p unsafe.Pointer, k K) (value []byte, ok bool, err error) {
+func (c *Map[K]) findSpilled(p unsafe.Pointer, k K) (value []byte, ok bool, err error) {
 	key, err := c.key.Bytes(k)
 	if err == nil {
 		value, ok = c.disk.get(p, key)
@@ -106,7 +106,7 @@ func (c *mapCell[K]) findSpilled(p unsafe.Pointer, k K) (value []byte, ok bool, 
 	return value, ok, err
 }
 
-func (c *mapCell[K]) putSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) error {
+func (c *Map[K]) putSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) error {
 	value, err := c.canonical(v)
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (c *mapCell[K]) putSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) error {
 	return err
 }
 
-func (c *mapCell[K]) eachSpilled(p unsafe.Pointer, from []byte, v unsafe.Pointer, yield func(K) bool) {
+func (c *Map[K]) eachSpilled(p unsafe.Pointer, from []byte, v unsafe.Pointer, yield func(K) bool) {
 	c.disk.each(p, from, func(key, value []byte) bool {
 		k, err := c.key.stored(key, c.Cursor.Arena)
 		if err == nil {

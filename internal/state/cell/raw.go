@@ -1,7 +1,6 @@
-package state
+package cell
 
 import (
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -15,54 +14,50 @@ import (
 // rawFormat is the format of state that functions encode themselves.
 var rawFormat = codec.Format{ID: "raw", Version: 1}
 
-type rawParts struct {
+type RawParts struct {
 	Name string
 	// Parts are never changed.
 	Parts [][]byte
 }
 
-func (s *rawParts) Describe() snapshot.ListState {
+func (s *RawParts) Describe() snapshot.ListState {
 	return snapshot.ListState{Name: s.Name, Kind: snapshot.RawParts, Format: rawFormat}
 }
 
-func (s *rawParts) Encode() ([][]byte, error) { return slices.Clone(s.Parts), nil }
+func (s *RawParts) Encode() ([][]byte, error) { return slices.Clone(s.Parts), nil }
 
-func (*rawParts) Check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
+func (*RawParts) Check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
 
-func (*rawParts) ValueType() reflect.Type { return nil }
+func (*RawParts) ValueType() reflect.Type { return nil }
 
-func (s *rawParts) Decode(stored snapshot.ListState) error {
+func (s *RawParts) Decode(stored snapshot.ListState) error {
 	items := stored.Items
 	s.Parts = slices.Clone(items)
 	return nil
 }
 
-// ErrNoGroup is wrapped by the error of an access to the raw state of a key group that the subtask
-// does not own.
-var ErrNoGroup = errors.New("the key group does not belong to this subtask")
-
-type rawGroups struct {
+type RawGroups struct {
 	name     string
-	Registry *registry
+	Registry *Registry
 	// Bytes is indexed by key group minus the registry's first group. Its elements are replaced,
 	// never modified.
 	Bytes [][]byte
 }
 
-// newRawGroups declares raw state of key groups.
-func newRawGroups(r *registry, name string) *rawGroups {
-	s := &rawGroups{name: name, Registry: r}
+// NewRawGroups declares raw state of key groups.
+func NewRawGroups(r *Registry, name string) *RawGroups {
+	s := &RawGroups{name: name, Registry: r}
 	if r.claimName(name) {
 		r.raws = append(r.raws, s)
 	}
 	return s
 }
 
-func (s *rawGroups) Failed(group int, err error) error {
+func (s *RawGroups) Failed(group int, err error) error {
 	return fmt.Errorf("raw state %q: key group %d: %w", s.name, group, err)
 }
 
-func (s *rawGroups) At(group int) (*[]byte, error) {
+func (s *RawGroups) At(group int) (*[]byte, error) {
 	r := s.Registry
 	if r.maxParallelism == 0 || !r.groups.Contains(group) {
 		return nil, s.Failed(group, ErrNoGroup)
@@ -73,26 +68,26 @@ func (s *rawGroups) At(group int) (*[]byte, error) {
 	return &s.Bytes[group-r.groups.First], nil
 }
 
-func (s *rawGroups) State() snapshot.State {
+func (s *RawGroups) State() snapshot.State {
 	return snapshot.State{Name: s.name, Kind: snapshot.RawKind, Format: rawFormat}
 }
 
 // BindGroups sets the key groups that the subtask owns.
-func (r *registry) BindGroups(groups keygroup.Range, maxParallelism int) {
+func (r *Registry) BindGroups(groups keygroup.Range, maxParallelism int) {
 	r.groups, r.maxParallelism = groups, maxParallelism
 }
 
 // Groups returns the key groups that the subtask owns.
-func (r *registry) Groups() keygroup.Range { return r.groups }
+func (r *Registry) Groups() keygroup.Range { return r.groups }
 
 // MaxParallelism returns the total number of key groups, or 0 before BindGroups.
-func (r *registry) MaxParallelism() int { return r.maxParallelism }
+func (r *Registry) MaxParallelism() int { return r.maxParallelism }
 
 // Raws returns the raw states of key groups in declaration order.
-func (r *registry) Raws() []*rawGroups { return r.raws }
+func (r *Registry) Raws() []*RawGroups { return r.raws }
 
 // RawStates returns the snapshot descriptions of the declared KeyedRaw states.
-func (r *registry) RawStates() []snapshot.State {
+func (r *Registry) RawStates() []snapshot.State {
 	var states []snapshot.State
 	for _, s := range r.raws {
 		states = append(states, s.State())
@@ -101,7 +96,7 @@ func (r *registry) RawStates() []snapshot.State {
 }
 
 // RestoreRaw restores the bytes of one key group. st must have passed Check.
-func (r *registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
+func (r *Registry) RestoreRaw(group int, st snapshot.State, data []byte) error {
 	for _, s := range r.raws {
 		if s.name != st.Name {
 			continue

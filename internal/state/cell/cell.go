@@ -1,8 +1,7 @@
-package state
+package cell
 
 import (
 	"encoding/binary"
-	"errors"
 	"math"
 	"unsafe"
 
@@ -12,19 +11,15 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// ErrNoKey is returned by a handle of keyed state that is used while there is no current key: in a
-// constructor, in Open, in Close, or on another goroutine.
-var ErrNoKey = errors.New("state: no key is current; keyed state can be used only while a record or a timer is processed")
-
 // cell holds the fields common to all kinds of keyed state.
 type cell struct {
 	Cursor *entry.Cursor
 	Field  *entry.Field
-	TTL    ttl
+	TTL    TTL
 	// representation describes the values, list elements or map values.
-	representation
+	Representation
 	// migrations convert older types to the type of the values.
-	migrations migrations
+	migrations Migrations
 }
 
 // Current returns the current entry.
@@ -90,9 +85,9 @@ func (c *cell) loadTime(src []byte, timed bool, now int64) (at int64, rest []byt
 	return int64(binary.LittleEndian.Uint64(src)), src[timeSize:], nil
 }
 
-// cutCount reads an element count from the start of src. Each element takes at least one byte,
+// CutCount reads an element count from the start of src. Each element takes at least one byte,
 // which bounds the count.
-func cutCount(src []byte) (n int, rest []byte, err error) {
+func CutCount(src []byte) (n int, rest []byte, err error) {
 	count, k := binary.Uvarint(src)
 	if k <= 0 || count > uint64(len(src)-k) || count > math.MaxUint32 {
 		return 0, nil, errTruncated
@@ -100,17 +95,17 @@ func cutCount(src []byte) (n int, rest []byte, err error) {
 	return int(count), src[k:], nil
 }
 
-// singleCell stores one value per key for Value, Reducing and Aggregating. Its field is:
+// Single stores one value per key for Value, Reducing and Aggregating. Its field is:
 //
 //	time of last access (with TTL), slot of the value
-type singleCell struct {
+type Single struct {
 	cell
 	// at is the offset of the value's slot within the field.
 	at uintptr
 }
 
 // adopt completes the field for the representation.
-func (c *singleCell) adopt() {
+func (c *Single) adopt() {
 	c.Field.Format, c.Field.Type = c.Place.Format, c.Place.Type
 	if c.TTL.On() {
 		c.at = timeSize
@@ -124,26 +119,26 @@ func (c *singleCell) adopt() {
 	c.Field.Load = c.load
 	c.Field.Clear = c.Clear
 	c.Field.Convert, c.Field.Stored = c.convert, nil
-	if c.Place.Class > block && c.Place.packed == nil && !c.TTL.On() && c.Field.Format.Size <= 0 {
+	if c.Place.Class > Block && c.Place.packed == nil && !c.TTL.On() && c.Field.Format.Size <= 0 {
 		c.Field.Stored = func(p unsafe.Pointer, v memory.View) []byte { return memory.ByteStringAt(c.Slot(p)).Frozen(v) }
 	}
-	if c.Place.Class != inline {
+	if c.Place.Class != Inline {
 		c.prefetch(func(p unsafe.Pointer, _ bool) memory.Span { return c.Place.span(c.Slot(p)) })
 	}
-	if c.Place.Class == block {
+	if c.Place.Class == Block {
 		c.Field.Block, c.Field.BlockAt = c.Place.mem, c.at
 	}
 }
 
-func (c *singleCell) Slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.Field.At(p), c.at) }
+func (c *Single) Slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.Field.At(p), c.at) }
 
-// newSingle declares a Value or a Reducing.
-func newSingle(r *registry, name string, kind entry.Kind, typ *anycodec.Type, o settings) *singleCell {
+// NewSingle declares a Value or a Reducing.
+func NewSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, o Options) *Single {
 	o = r.withStoredForm(name, o)
-	c := &singleCell{cell: r.cell(o)}
+	c := &Single{cell: r.cell(o)}
 	c.Field = &entry.Field{Name: name, Kind: kind, TTL: o.TTL.On()}
 	r.Declare(c.Field, o, func() (err error) {
-		if c.representation, err = representationOf(typ, o); err == nil {
+		if c.Representation, err = representationOf(typ, o); err == nil {
 			c.adopt()
 			c.Serve(typ.Reflect, typ.Value)
 		}
@@ -153,7 +148,7 @@ func newSingle(r *registry, name string, kind entry.Kind, typ *anycodec.Type, o 
 }
 
 // Lookup reads the value of the current key into the zero value *v, and reports whether there is one.
-func (c *singleCell) Lookup(v unsafe.Pointer) (ok bool, err error) {
+func (c *Single) Lookup(v unsafe.Pointer) (ok bool, err error) {
 	p := c.Cursor.P
 	switch {
 	case p == nil:
@@ -172,8 +167,8 @@ func (c *singleCell) Lookup(v unsafe.Pointer) (ok bool, err error) {
 	return err == nil, err
 }
 
-func (c *singleCell) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
-	if ok = !c.IsHidden(*timeAt(c.Field.At(p))); ok {
+func (c *Single) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
+	if ok = !c.IsHidden(*TimeAt(c.Field.At(p))); ok {
 		if err := c.Get(c.Slot(p), c.Cursor.Arena, v); err != nil {
 			return false, err
 		}
@@ -183,8 +178,8 @@ func (c *singleCell) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
 }
 
 // Read applies the effects of a read on the time to live.
-func (c *singleCell) Read(p unsafe.Pointer) {
-	if at := timeAt(c.Field.At(p)); c.TTL.expired(*at, c.Cursor.Now) {
+func (c *Single) Read(p unsafe.Pointer) {
+	if at := TimeAt(c.Field.At(p)); c.TTL.expired(*at, c.Cursor.Now) {
 		c.Clear(p, c.Cursor.Arena)
 	} else if c.TTL.OnRead {
 		*at = c.Cursor.Now
@@ -192,7 +187,7 @@ func (c *singleCell) Read(p unsafe.Pointer) {
 }
 
 // Store stores *v for the current key.
-func (c *singleCell) Store(v unsafe.Pointer) error {
+func (c *Single) Store(v unsafe.Pointer) error {
 	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
@@ -205,14 +200,14 @@ func (c *singleCell) Store(v unsafe.Pointer) error {
 }
 
 // Written marks the value as present and updates its time of last access.
-func (c *singleCell) Written(p unsafe.Pointer) {
+func (c *Single) Written(p unsafe.Pointer) {
 	*entry.Bits(p) |= c.Field.Bit
 	if c.TTL.On() {
-		*timeAt(c.Field.At(p)) = c.Cursor.Now
+		*TimeAt(c.Field.At(p)) = c.Cursor.Now
 	}
 }
 
-func (c *singleCell) Remove() error {
+func (c *Single) Remove() error {
 	p, err := c.Current()
 	if err == nil && c.Field.Has(p) {
 		c.Clear(p, c.Cursor.Arena)
@@ -220,25 +215,25 @@ func (c *singleCell) Remove() error {
 	return err
 }
 
-func (c *singleCell) Clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *Single) Clear(p unsafe.Pointer, a *memory.Arena) {
 	c.Place.drop(c.Slot(p), a)
 	*entry.Bits(p) &^= c.Field.Bit
 }
 
-func (c *singleCell) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
-	if c.TTL.expired(*timeAt(c.Field.At(p)), now) {
+func (c *Single) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+	if c.TTL.expired(*TimeAt(c.Field.At(p)), now) {
 		c.Clear(p, a)
 	}
 }
 
-func (c *singleCell) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *Single) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
 	if c.TTL.On() {
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(c.Field.At(p))))
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(*TimeAt(c.Field.At(p))))
 	}
 	return c.Place.append(dst, c.Slot(p), v), nil
 }
 
-func (c *singleCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *Single) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil || c.expiredAt(at, now) {
@@ -249,15 +244,15 @@ func (c *singleCell) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 	}
 	*entry.Bits(p) |= c.Field.Bit
 	if c.TTL.On() {
-		*timeAt(c.Field.At(p)) = at
+		*TimeAt(c.Field.At(p)) = at
 	}
 	return nil
 }
 
 // DirectEntry returns a pointer to the address of the current entry if the field stores the value in
 // its Go memory layout. Otherwise, and if the declaration failed, it returns a pointer to nil.
-func (c *singleCell) DirectEntry() *unsafe.Pointer {
-	if c.Place.layout != nil && c.Place.Class == inline && !c.TTL.On() {
+func (c *Single) DirectEntry() *unsafe.Pointer {
+	if c.Place.layout != nil && c.Place.Class == Inline && !c.TTL.On() {
 		return &c.Cursor.P
 	}
 	return new(unsafe.Pointer)

@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"cmp"
@@ -15,8 +15,8 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// operatorState is the untyped interface of a per-subtask state.
-type operatorState interface {
+// OperatorState is the untyped interface of a per-subtask state.
+type OperatorState interface {
 	// Describe returns the state's description without items.
 	Describe() snapshot.ListState
 	// Encode returns the items. Later changes to the state do not affect them.
@@ -31,12 +31,12 @@ type operatorState interface {
 }
 
 // DeclareOperatorState adds a state of a subtask.
-func (r *registry) DeclareOperatorState(name string, s operatorState, err error) {
+func (r *Registry) DeclareOperatorState(name string, s OperatorState, err error) {
 	if err != nil {
 		r.Fail(name, err)
 	} else if r.claimName(name) {
 		r.lists = append(r.lists, s)
-		entry.AddList(&r.listFields, &entry.Field{
+		r.listFields = append(r.listFields, &entry.Field{
 			Name: name, Format: s.Describe().Format, Type: s.ValueType(),
 			Convert: func(stored snapshot.State) (entry.Conversion, error) {
 				notes, err := s.Check(stored.Key, stored.Format)
@@ -46,9 +46,13 @@ func (r *registry) DeclareOperatorState(name string, s operatorState, err error)
 	}
 }
 
-// operatorRepresentation returns the representation of an operator state's values, which always
+// ListFields describes the operator states. Each field has only a Name, a Format, a Type, a Migration, and a
+// Convert that returns notes.
+func (r *Registry) ListFields() []*entry.Field { return r.listFields }
+
+// OperatorRepresentation returns the representation of an operator state's values, which always
 // uses a codec.
-func operatorRepresentation(typ *anycodec.Type, o settings) (f representation, err error) {
+func OperatorRepresentation(typ *anycodec.Type, o Options) (f Representation, err error) {
 	if o.Err != nil {
 		return f, o.Err
 	}
@@ -71,7 +75,7 @@ func operatorRepresentation(typ *anycodec.Type, o settings) (f representation, e
 }
 
 // DecodeStored decodes a value of an operator state into the zero value *v.
-func (f *representation) DecodeStored(c conversion, src []byte, v unsafe.Pointer) (err error) {
+func (f *Representation) DecodeStored(c Conversion, src []byte, v unsafe.Pointer) (err error) {
 	if c.Append != nil {
 		if src, err = c.Append(nil, src); err != nil {
 			return err
@@ -82,7 +86,7 @@ func (f *representation) DecodeStored(c conversion, src []byte, v unsafe.Pointer
 
 // SnapshotLists encodes the operator states in declaration order. Later changes to the states do
 // not affect the result.
-func (r *registry) SnapshotLists() ([]snapshot.ListState, error) {
+func (r *Registry) SnapshotLists() ([]snapshot.ListState, error) {
 	var lists []snapshot.ListState
 	for _, l := range r.lists {
 		s := l.Describe()
@@ -97,7 +101,7 @@ func (r *registry) SnapshotLists() ([]snapshot.ListState, error) {
 
 // RestoreLists replaces the contents of the operator states with stored, which must pass
 // CheckLists. States that are missing from stored become empty.
-func (r *registry) RestoreLists(stored []snapshot.ListState) error {
+func (r *Registry) RestoreLists(stored []snapshot.ListState) error {
 	if err := r.CheckLists(stored); err != nil {
 		return err
 	}
@@ -112,7 +116,7 @@ func (r *registry) RestoreLists(stored []snapshot.ListState) error {
 
 // CheckLists returns an error unless the stored operator states can be restored. Each must be
 // declared with the same kind and a format to which it can be converted.
-func (r *registry) CheckLists(stored []snapshot.ListState) error {
+func (r *Registry) CheckLists(stored []snapshot.ListState) error {
 	var errs []error
 	for _, s := range stored {
 		want, ok := r.declaredAs(s.Name)
@@ -126,20 +130,20 @@ func (r *registry) CheckLists(stored []snapshot.ListState) error {
 }
 
 // checkList checks one operator state, and returns its declaration if the kind is unchanged.
-func (r *registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
+func (r *Registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
 	for i, l := range r.lists {
 		if d := l.Describe(); d.Name == stored.Name && d.Kind == stored.Kind {
 			_, err := l.Check(stored.Key, stored.Format)
-			return entry.ListsOf(r)[i], err
+			return r.listFields[i], err
 		}
 	}
 	return nil, entry.ErrKind
 }
 
 // Declares reports whether name is a declared state or a declared kind of timers.
-func (r *registry) Declares(name string) bool {
+func (r *Registry) Declares(name string) bool {
 	for _, d := range r.domains {
-		if string(timerKind(d)) == name {
+		if string(TimerKind(d)) == name {
 			return true
 		}
 	}
@@ -148,8 +152,8 @@ func (r *registry) Declares(name string) bool {
 }
 
 // declaredAs returns a human-readable description of the state with that name.
-func (r *registry) declaredAs(name string) (form string, ok bool) {
-	if i := slices.IndexFunc(r.lists, func(l operatorState) bool { return l.Describe().Name == name }); i >= 0 {
+func (r *Registry) declaredAs(name string) (form string, ok bool) {
+	if i := slices.IndexFunc(r.lists, func(l OperatorState) bool { return l.Describe().Name == name }); i >= 0 {
 		return describeList(r.lists[i].Describe()), true
 	}
 	for _, s := range r.KeyedStates() {
@@ -190,13 +194,13 @@ func describeList(s snapshot.ListState) string {
 }
 
 // HasBroadcast reports whether broadcast state is declared.
-func (r *registry) HasBroadcast() bool { return r.broadcast }
+func (r *Registry) HasBroadcast() bool { return r.broadcast }
 
 // AllowBroadcast sets whether broadcast state may be written from now on.
-func (r *registry) AllowBroadcast(write bool) { r.writable = write }
+func (r *Registry) AllowBroadcast(write bool) { r.writable = write }
 
 // MarkBroadcast records that broadcast state is declared.
-func (r *registry) MarkBroadcast() { r.broadcast = true }
+func (r *Registry) MarkBroadcast() { r.broadcast = true }
 
 // AllowsBroadcast reports whether broadcast state may be written at present.
-func (r *registry) AllowsBroadcast() bool { return r.writable }
+func (r *Registry) AllowsBroadcast() bool { return r.writable }

@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"reflect"
@@ -46,12 +46,12 @@ func (c *cell) partBytes(pieces [][]byte) (n int) {
 
 // Serve lets live reads decode the state. result converts a value to the type t, or returns nil if the
 // value gives no result. Any goroutine may decode, if result allows that.
-func (c *singleCell) Serve(t reflect.Type, result func(v unsafe.Pointer) any) {
+func (c *Single) Serve(t reflect.Type, result func(v unsafe.Pointer) any) {
 	c.Field.Result, c.Field.PartBytes = t, c.partBytes
 	c.Field.Decode = func(pieces [][]byte) (out any, err error) {
 		err = eachStored(c.Field, pieces, func(_, value []byte) error {
 			// The decoder of the cell belongs to its subtask.
-			v, shared := c.Type.New(), representation{Place: c.Place, Type: c.Type, Codec: c.Codec, copiesInput: c.copiesInput}
+			v, shared := c.Type.New(), Representation{Place: c.Place, Type: c.Type, Codec: c.Codec, copiesInput: c.copiesInput}
 			if err := shared.DecodeCanonical(value, nil, v); err != nil {
 				return err
 			}
@@ -62,7 +62,7 @@ func (c *singleCell) Serve(t reflect.Type, result func(v unsafe.Pointer) any) {
 	}
 }
 
-func (c *listCell) serve() {
+func (c *List) serve() {
 	c.Field.Result, c.Field.PartBytes = reflect.SliceOf(c.Type.Reflect), c.partBytes
 	c.Field.Decode = func(pieces [][]byte) (any, error) {
 		list := reflect.New(c.Field.Result).Elem()

@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"fmt"
@@ -14,14 +14,14 @@ import (
 type operatorList struct {
 	name       string
 	kind       snapshot.ListKind
-	repr       representation
-	migrations migrations
+	repr       Representation
+	migrations Migrations
 	items      erased.Slice
 }
 
-// newOperatorList declares a list and returns the address of its elements.
-func newOperatorList(r *registry, name string, kind snapshot.ListKind, typ *anycodec.Type, o settings) *erased.Slice {
-	repr, err := operatorRepresentation(typ, o)
+// NewOperatorList declares a list and returns the address of its elements.
+func NewOperatorList(r *Registry, name string, kind snapshot.ListKind, typ *anycodec.Type, o Options) *erased.Slice {
+	repr, err := OperatorRepresentation(typ, o)
 	l := &operatorList{name: name, kind: kind, repr: repr, migrations: o.Migrations}
 	r.DeclareOperatorState(name, l, err)
 	return &l.items
@@ -35,7 +35,7 @@ func (l *operatorList) Encode() ([][]byte, error) {
 	items := make([][]byte, 0, l.items.Len)
 	for i := range l.items.Len {
 		v := l.repr.Type.At(l.items, i)
-		if l.repr.nilable && isNil(v) {
+		if l.repr.nilable && IsNil(v) {
 			return nil, fmt.Errorf("element %d: %w", i, ErrNil)
 		}
 		b, err := l.repr.Codec.Append(nil, v)

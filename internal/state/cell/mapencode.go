@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"encoding/binary"
@@ -36,7 +36,7 @@ func (m mapEntries) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.Vi
 			if t.OwnsMemory() && i%touchedEntries == 0 {
 				m.touch(entries, v)
 			}
-			w.Buf = appendEntry(w.Buf, t, start(entries), &m.Place, v)
+			w.Buf = appendEntry(w.Buf, t, Start(entries), &m.Place, v)
 			w.Added(1)
 		}
 	})
@@ -51,10 +51,10 @@ func (m mapEntries) touch(entries []byte, v memory.View) {
 	spans := make([]memory.Span, 0, 2*touchedEntries)
 	for i := 0; i < touchedEntries && len(entries) > 0; i, entries = i+1, entries[t.Stride:] {
 		if t.KeyBytes == 0 {
-			spans = append(spans, memory.ByteStringAt(start(entries[t.KeyOffset:])).Span())
+			spans = append(spans, memory.ByteStringAt(Start(entries[t.KeyOffset:])).Span())
 		}
-		if m.Place.Class != inline {
-			spans = append(spans, m.Place.span(start(entries[t.ValueOffset:])))
+		if m.Place.Class != Inline {
+			spans = append(spans, m.Place.span(Start(entries[t.ValueOffset:])))
 		}
 	}
 	v.TouchSpans(spans)
@@ -70,10 +70,10 @@ func (m mapEntries) bytes(p unsafe.Pointer, v memory.View, limit int) int {
 	t.Runs(s, v, func(entries []byte) {
 		for ; len(entries) > 0 && n <= limit; entries = entries[t.Stride:] {
 			if t.KeyBytes == 0 {
-				n += memory.ByteStringAt(start(entries[t.KeyOffset:])).Span().Len
+				n += memory.ByteStringAt(Start(entries[t.KeyOffset:])).Span().Len
 			}
-			if m.Place.Class != inline {
-				n += m.Place.span(start(entries[t.ValueOffset:])).Len
+			if m.Place.Class != Inline {
+				n += m.Place.span(Start(entries[t.ValueOffset:])).Len
 			}
 		}
 	})

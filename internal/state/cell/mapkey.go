@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"bytes"
@@ -21,10 +21,10 @@ import (
 
 var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
 
-// mapKey describes how the keys of a map are stored in its entries. Keys are canonically encoded.
+// MapKey describes how the keys of a map are stored in its entries. Keys are canonically encoded.
 // They are stored in a word if they fit, as plain bytes if their length is fixed, and as a
 // memory.ByteString otherwise.
-type mapKey[K comparable] struct {
+type MapKey[K comparable] struct {
 	enc   keygroup.Encoding[K]
 	codec *anycodec.Codec // overrides enc unless nil
 	// Size is the encoded size, or 0 if it varies. word is true if it is 1 to 8 bytes.
@@ -42,27 +42,27 @@ type mapKey[K comparable] struct {
 	scratch []byte
 }
 
-func newMapKey[K comparable](c *anycodec.Codec) (mapKey[K], error) {
+func NewMapKey[K comparable](c *anycodec.Codec) (MapKey[K], error) {
 	t, given := reflect.TypeFor[K](), c != nil
 	if err := checkCodec(c, t); err != nil {
-		return mapKey[K]{}, err
+		return MapKey[K]{}, err
 	}
 	if !given && marshaler.ContainsEnum(t) {
 		var err error
 		if c, err = anycodec.TypeOf[K]().MapKey(); err != nil {
-			return mapKey[K]{}, fmt.Errorf("map keys: %w", err)
+			return MapKey[K]{}, fmt.Errorf("map keys: %w", err)
 		}
 	}
 	if c != nil {
 		f := c.Format
-		return mapKey[K]{codec: c, Size: f.Size, word: f.Size > 0 && f.Size <= 8, nilable: nilable(t), copiesInput: given && alias.HasPointers(t), Format: f}, nil
+		return MapKey[K]{codec: c, Size: f.Size, word: f.Size > 0 && f.Size <= 8, nilable: Nilable(t), copiesInput: given && alias.HasPointers(t), Format: f}, nil
 	}
 	enc, err := keygroup.NewEncoding[K]()
 	if err != nil {
-		return mapKey[K]{}, fmt.Errorf("map keys: %w, or give a KeyCodec", err)
+		return MapKey[K]{}, fmt.Errorf("map keys: %w, or give a KeyCodec", err)
 	}
 	f := enc.Format()
-	k := mapKey[K]{enc: enc, order: keygroup.OrderOf[K](), Format: f, Size: f.Size, word: f.Size > 0 && f.Size <= 8}
+	k := MapKey[K]{enc: enc, order: keygroup.OrderOf[K](), Format: f, Size: f.Size, word: f.Size > 0 && f.Size <= 8}
 	k.native = littleEndian && enc.InMemory() && f.Size == 8
 	k.signed = k.native && f.ID == "int64"
 	k.text = f.ID == "string"
@@ -70,7 +70,7 @@ func newMapKey[K comparable](c *anycodec.Codec) (mapKey[K], error) {
 }
 
 // key returns the lookup key for k. It is valid until the next call.
-func (m *mapKey[K]) key(t *hashmap.Maps, k K) (hashmap.Key, error) {
+func (m *MapKey[K]) key(t *hashmap.Maps, k K) (hashmap.Key, error) {
 	if m.native {
 		return t.WordKey(*(*uint64)(unsafe.Pointer(&k))), nil
 	}
@@ -81,7 +81,7 @@ func (m *mapKey[K]) key(t *hashmap.Maps, k K) (hashmap.Key, error) {
 	return m.encoded(t, k)
 }
 
-func (m *mapKey[K]) encoded(t *hashmap.Maps, k K) (hashmap.Key, error) {
+func (m *MapKey[K]) encoded(t *hashmap.Maps, k K) (hashmap.Key, error) {
 	b, err := m.Bytes(k)
 	if err != nil {
 		return hashmap.Key{}, err
@@ -90,12 +90,12 @@ func (m *mapKey[K]) encoded(t *hashmap.Maps, k K) (hashmap.Key, error) {
 }
 
 // Bytes returns the canonical encoding of k. It is valid until the next call.
-func (m *mapKey[K]) Bytes(k K) ([]byte, error) {
+func (m *MapKey[K]) Bytes(k K) ([]byte, error) {
 	b := m.scratch[:0]
 	if m.codec == nil {
 		b = m.enc.Append(b, k)
 	} else {
-		if m.nilable && isNil(unsafe.Pointer(&k)) {
+		if m.nilable && IsNil(unsafe.Pointer(&k)) {
 			return nil, ErrNil
 		}
 		var err error
@@ -111,7 +111,7 @@ func (m *mapKey[K]) Bytes(k K) ([]byte, error) {
 }
 
 // lookupKey returns the lookup key for an encoded key.
-func (m *mapKey[K]) lookupKey(t *hashmap.Maps, b []byte) hashmap.Key {
+func (m *MapKey[K]) lookupKey(t *hashmap.Maps, b []byte) hashmap.Key {
 	if !m.word {
 		return t.BytesKey(b)
 	}
@@ -121,7 +121,7 @@ func (m *mapKey[K]) lookupKey(t *hashmap.Maps, b []byte) hashmap.Key {
 }
 
 // load returns the lookup key for a key from a snapshot.
-func (m *mapKey[K]) load(t *hashmap.Maps, b []byte) (hashmap.Key, error) {
+func (m *MapKey[K]) load(t *hashmap.Maps, b []byte) (hashmap.Key, error) {
 	if m.native || m.text || m.codec != nil {
 		return m.lookupKey(t, b), nil
 	}
@@ -133,16 +133,16 @@ func (m *mapKey[K]) load(t *hashmap.Maps, b []byte) (hashmap.Key, error) {
 }
 
 // drop frees the memory that an entry's key owns.
-func (m *mapKey[K]) drop(at unsafe.Pointer, a *memory.Arena) {
+func (m *MapKey[K]) drop(at unsafe.Pointer, a *memory.Arena) {
 	if m.Size == 0 {
 		memory.ByteStringAt(at).Drop(a)
 	}
 }
 
 // get reads a key from an entry.
-func (m *mapKey[K]) get(at unsafe.Pointer, t *hashmap.Maps, a *memory.Arena) (K, error) {
+func (m *MapKey[K]) get(at unsafe.Pointer, t *hashmap.Maps, a *memory.Arena) (K, error) {
 	if m.codec != nil {
-		defer failOnPanic(a)
+		defer FailOnPanic(a)
 	}
 	if m.native {
 		return *(*K)(at), nil
@@ -155,18 +155,18 @@ func (m *mapKey[K]) get(at unsafe.Pointer, t *hashmap.Maps, a *memory.Arena) (K,
 }
 
 // stored is get for an encoded key.
-func (m *mapKey[K]) stored(b []byte, a *memory.Arena) (K, error) {
-	defer failOnPanic(a)
+func (m *MapKey[K]) stored(b []byte, a *memory.Arena) (K, error) {
+	defer FailOnPanic(a)
 	return m.Decode(b)
 }
 
 // wordBytes copies the word at address at to w and returns the encoded key.
-func (m *mapKey[K]) wordBytes(w *[8]byte, at unsafe.Pointer) []byte {
+func (m *MapKey[K]) wordBytes(w *[8]byte, at unsafe.Pointer) []byte {
 	binary.LittleEndian.PutUint64(w[:], *(*uint64)(at))
 	return w[:m.Size]
 }
 
-func (m *mapKey[K]) Decode(b []byte) (k K, err error) {
+func (m *MapKey[K]) Decode(b []byte) (k K, err error) {
 	if m.copiesInput {
 		b = bytes.Clone(b)
 	}
@@ -183,12 +183,12 @@ func (m *mapKey[K]) Decode(b []byte) (k K, err error) {
 
 // From returns the conversion of stored keys to the keys of the map. Only keys written by
 // codec.Lossy or by a replaced codec need a conversion.
-func (m *mapKey[K]) From(stored codec.Format) (conversion, error) {
+func (m *MapKey[K]) From(stored codec.Format) (Conversion, error) {
 	return convertKeys(m.codec, stored, m.Format, m.Size)
 }
 
 // convertKeys is mapKey.from. c may be nil.
-func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (conversion, error) {
+func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (Conversion, error) {
 	if c != nil {
 		if lossy, ok := c.LossyFormat(stored); ok && sameKeys(stored, lossy) {
 			return recodeKeys(c, lossy, change.Note{Text: "keys: " + lossyNote})
@@ -198,15 +198,15 @@ func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (conv
 		}
 	}
 	if !sameKeys(stored, wanted) {
-		return conversion{}, errMapKey
+		return Conversion{}, errMapKey
 	}
-	return conversion{Size: size}, nil
+	return Conversion{Size: size}, nil
 }
 
 // recodeKeys returns the conversion from another format of the same type of keys.
-func recodeKeys(c *anycodec.Codec, stored codec.Format, notes ...change.Note) (conversion, error) {
+func recodeKeys(c *anycodec.Codec, stored codec.Format, notes ...change.Note) (Conversion, error) {
 	decode, _, err := c.Resolve(stored)
-	return conversion{Size: stored.Size, Notes: notes, Append: func(dst, src []byte) ([]byte, error) {
+	return Conversion{Size: stored.Size, Notes: notes, Append: func(dst, src []byte) ([]byte, error) {
 		k := reflect.New(c.Values).UnsafePointer()
 		if err := decode(src, k); err != nil {
 			return dst, fmt.Errorf("decode a map key: %w", err)

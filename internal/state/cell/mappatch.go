@@ -1,4 +1,4 @@
-package state
+package cell
 
 import (
 	"encoding/binary"
@@ -55,9 +55,9 @@ func (m mapPatcher) loaded(s *hashmap.Slot, a *memory.Arena, entries []byte, n i
 }
 
 // appendEntry appends an entry for a snapshot: its time with TTL, its key and its value.
-func appendEntry(dst []byte, t *hashmap.Maps, e unsafe.Pointer, values *placement, v memory.View) []byte {
+func appendEntry(dst []byte, t *hashmap.Maps, e unsafe.Pointer, values *Placement, v memory.View) []byte {
 	if t.Timed {
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(*timeAt(e)))
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(*TimeAt(e)))
 	}
 	return values.appendItem(t.AppendKey(dst, e, v), unsafe.Add(e, t.ValueOffset), v)
 }

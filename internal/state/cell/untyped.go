@@ -1,0 +1,76 @@
+package cell
+
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// This file holds the handles of operators that know the type of their values only at run time. Their states are
+// stored exactly as those of package state are.
+
+// UntypedValue is a state.Value without its type parameter.
+type UntypedValue struct{ c *Single }
+
+// ValueIn declares a value state.
+func ValueIn(r *Registry, name string, values *anycodec.Type, o Options) UntypedValue {
+	return UntypedValue{NewSingle(r, name, entry.Value, values, o)}
+}
+
+// Has reports whether the current key has a value. The state must have no time to live.
+func (v UntypedValue) Has() bool { return v.c.Field.Has(v.c.Cursor.P) }
+
+// Lookup reads the value into the zero value *p, and reports whether there is one.
+func (v UntypedValue) Lookup(p unsafe.Pointer) (bool, error) { return v.c.Lookup(p) }
+
+// Set stores *p.
+func (v UntypedValue) Set(p unsafe.Pointer) error { return v.c.Store(p) }
+
+// Clear removes the value.
+func (v UntypedValue) Clear() error { return v.c.Remove() }
+
+// UntypedMap is a state.Map without its type parameters.
+type UntypedMap struct {
+	Values *anycodec.Type
+
+	Get    func(key, v unsafe.Pointer) (found bool, err error)
+	Put    func(key, v unsafe.Pointer) error
+	Remove func(key unsafe.Pointer) error
+	Len    func() int
+	// Each reads the entries into *key and *v, in order, until yield returns false. yield must zero *v. from is
+	// nil, or the encoding of the lowest key to visit.
+	Each func(from []byte, key, v unsafe.Pointer, yield func() bool) error
+	// Encode returns the bytes by which entry.Collection.Order sorts a key. They are valid until the next use
+	// of the map.
+	Encode func(key unsafe.Pointer) ([]byte, error)
+}
+
+// MapIn declares a map state with keys of the type K.
+//
+//go:noinline
+func MapIn[K comparable](r *Registry, name string, values *anycodec.Type, o Options) UntypedMap {
+	c := NewMap[K](r, name, values, o)
+	m := UntypedMap{Values: values}
+	m.Get = func(key, v unsafe.Pointer) (bool, error) { return c.Lookup(*(*K)(key), v) }
+	m.Put = func(key, v unsafe.Pointer) error { return c.Store(*(*K)(key), v) }
+	m.Remove = func(key unsafe.Pointer) error { return c.Remove(*(*K)(key)) }
+	m.Len = func() int { return c.Len(c.Cursor.P) }
+	m.Encode = func(key unsafe.Pointer) ([]byte, error) { return c.key.Bytes(*(*K)(key)) }
+	m.Each = func(from []byte, key, v unsafe.Pointer, yield func() bool) error {
+		var first *K
+		if from != nil {
+			k, err := c.key.Decode(from)
+			if err != nil {
+				return err
+			}
+			first = &k
+		}
+		c.Each(first, v, func(k K) bool {
+			*(*K)(key) = k
+			return yield()
+		})
+		return c.Err
+	}
+	return m
+}
