@@ -12,6 +12,8 @@ import (
 // Option configures a state when it is declared.
 type Option func(*options)
 
+// options must have exactly this field, which cell.Collect and cell.AsRows rely on. An alias of cell.Options
+// would change the released signature of Option.
 type options struct{ cell.Options }
 
 // collect applies the options. If it were inlined, each job would compile the generic function again.

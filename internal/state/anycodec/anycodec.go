@@ -133,7 +133,8 @@ type coders interface {
 }
 
 // library returns the constructors of package codec that take no type parameter. They have no public
-// name, so a codec hands them out.
+// name, so a codec hands them out. They cannot move to an internal package that codec imports, because
+// they create values of its public types Format and DecodeError.
 func library() coders { return codec.Time().(interface{ Coders() any }).Coders().(coders) }
 
 // Default is codec.For.

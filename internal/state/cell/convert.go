@@ -59,7 +59,7 @@ func (f *Representation) From(stored codec.Format, chain Migrations) (Conversion
 	return c, nil
 }
 
-// resolved is like from, but ignores the user's migrations.
+// resolved is like From, but ignores the user's migrations.
 func (f *Representation) resolved(stored codec.Format) (Conversion, error) {
 	// The codec of an exact form knows how to read all other forms.
 	form := schema.FormOf(f.Place.Format.Schema)
@@ -213,7 +213,7 @@ func (c *Single) convert(stored snapshot.State) (entry.Conversion, error) {
 	return conv.field(stored.TTL, func(dst, src []byte) ([]byte, error) { return conv.Append(dst, src) }), err
 }
 
-// accumulator is like from, for an accumulator. same is true if an aggregator of the same Kind
+// accumulator is like From, for an accumulator. same is true if an aggregator of the same Kind
 // stored it.
 func (f *Representation) accumulator(stored codec.Format, same bool, chain Migrations) (Conversion, error) {
 	if stored.ID == "bytes" {
@@ -243,6 +243,7 @@ func (f *Representation) accumulator(stored codec.Format, same bool, chain Migra
 
 var errAmbiguousMigrations = errors.New("several old types of its migrations have the same stored format: keep only the migration from the type that wrote the snapshot")
 
+// AccumulatorConversion is state.Accumulator without its type parameter.
 func AccumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(unsafe.Pointer), o Options) (size int, conv entry.Conversion, err error) {
 	f, err := AccumulatorRepresentation(typ)
 	if err != nil {

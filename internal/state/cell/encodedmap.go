@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
+// NewEncodedMap is state.EncodedMapIn without its type parameter.
 func NewEncodedMap(r *Registry, f *entry.Field, typ *anycodec.Type, o Options) entry.Encoding {
 	e := new(encodedValues)
 	f.Kind = entry.Map

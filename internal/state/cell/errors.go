@@ -1,8 +1,6 @@
 package cell
 
-import (
-	"errors"
-)
+import "errors"
 
 // Package state publishes and documents these errors.
 var (

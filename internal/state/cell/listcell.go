@@ -22,13 +22,13 @@ import (
 // write in place. Other changes do so only if the arena reports the block as writable.
 type List struct {
 	cell
-	// Raw is true if elements have their Go memory layout, stride bytes apart. head is the offset
+	// Raw is true if elements have their Go memory layout, stride bytes apart. Head is the offset
 	// of the value within an element. plain is true if the snapshot encoding equals the bytes in
 	// memory.
 	Raw          bool
 	plain        bool
 	Head, stride int
-	// Generation counts the changes that end iterations, and readers counts the reads in progress.
+	// Generation counts the changes that end iterations, and Readers counts the reads in progress.
 	Generation, Readers int
 	Buf                 []byte
 	Err                 error
@@ -82,8 +82,10 @@ func (c *List) adopt() {
 	c.Field.Convert = c.convert
 }
 
+// Slot returns the list's part of an entry. Its contents are valid only if the entry has the field.
 func (c *List) Slot(p unsafe.Pointer) *ListSlot { return (*ListSlot)(c.Field.At(p)) }
 
+// AppendElement appends an element with the time of last access at and the encoded value b to dst.
 func (c *List) AppendElement(dst []byte, at int64, b []byte) []byte {
 	if c.Head > 0 {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(at))
@@ -109,7 +111,7 @@ func (c *List) PushEncoded(p unsafe.Pointer, a *memory.Arena, at int64, b []byte
 	c.AppendElement(unsafe.Slice((*byte)(c.extend(p, a, 1, size)), size)[:0], at, b)
 }
 
-// PushBuffer appends the n elements in buf.
+// PushBuffer appends the n elements in Buf.
 func (c *List) PushBuffer(p unsafe.Pointer, n int) {
 	e := c.extend(p, c.Cursor.Arena, n, len(c.Buf))
 	copy(unsafe.Slice((*byte)(e), len(c.Buf)), c.Buf)
@@ -176,6 +178,7 @@ func (c *List) Element(b []byte) (at int64, v []byte, size int) {
 	return at, v, len(b) - len(rest)
 }
 
+// Len returns the number of visible elements in memory.
 func (c *List) Len(p unsafe.Pointer) int {
 	s := c.Slot(p)
 	if !c.Field.Has(p) {
@@ -218,8 +221,8 @@ func (c *List) Unread(p unsafe.Pointer) (from, to int) {
 	return from, int(c.Slot(p).Used)
 }
 
-// StartRead begins a read of the list and resets err. It returns the current entry, or nil if there is
-// nothing to read. Unless it returns nil, endRead must follow. If whole is false, the read may stop early,
+// StartRead begins a read of the list and resets Err. It returns the current entry, or nil if there is
+// nothing to read. Unless it returns nil, EndRead must follow. If whole is false, the read may stop early,
 // and must skip the hidden elements that a clock which was set back has left behind a visible element.
 func (c *List) StartRead(whole bool) unsafe.Pointer {
 	p, err := c.Current()

@@ -76,7 +76,7 @@ func (c *List) serve() {
 	}
 }
 
-// serveMap is serve for a map. key decodes a value of the type keys.
+// serveMap is Single.Serve for a map. key decodes a value of the type keys.
 func (c *cell) serveMap(keys reflect.Type, key func(encoded []byte) (reflect.Value, error)) {
 	c.Field.Result, c.Field.PartBytes = reflect.MapOf(keys, c.Type.Reflect), c.partBytes
 	c.Field.Decode = func(pieces [][]byte) (any, error) {

@@ -18,6 +18,7 @@ const (
 	timeSize    = 8
 )
 
+// TimeAt returns the time of last access with which a field or a map entry begins if it has a TTL.
 func TimeAt(p unsafe.Pointer) *int64 { return (*int64)(p) }
 
 // Map is the storage of a map state.
@@ -101,6 +102,7 @@ func (c *Map[K]) layOut() {
 		uintptr(c.key.Size)+uintptr(c.Place.layout.Size()) == t.Stride-t.KeyOffset
 }
 
+// Slot returns the map's part of an entry. Its contents are valid only if the entry has the field.
 func (c *Map[K]) Slot(p unsafe.Pointer) *hashmap.Slot { return (*hashmap.Slot)(c.Field.At(p)) }
 
 // Find returns the position and the entry of k in the map of a state entry, or
@@ -124,7 +126,7 @@ func (c *Map[K]) Find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error
 	return i, e, nil
 }
 
-// FindAgain is find for a write. If the last Get found the same key, it needs no lookup.
+// FindAgain is Find for a write. If the last Get found the same key, it needs no lookup.
 func (c *Map[K]) FindAgain(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
 	i, c.LastRead = c.LastRead-1, 0
 	s, t, a := c.Slot(p), &c.Maps, c.Cursor.Arena
@@ -156,6 +158,7 @@ func (c *Map[K]) read(s *hashmap.Slot, i int, e unsafe.Pointer) {
 	}
 }
 
+// Contains reports whether k has a value in the current map. For a TTL, it counts as a read.
 func (c *Map[K]) Contains(k K) (bool, error) {
 	p := c.Cursor.P
 	if p == nil {
@@ -174,6 +177,7 @@ func (c *Map[K]) Contains(k K) (bool, error) {
 	return ok, nil
 }
 
+// Remove removes k from the current map, if it is there.
 func (c *Map[K]) Remove(k K) error {
 	p := c.Cursor.P
 	if p == nil {
@@ -203,6 +207,7 @@ func (c *Map[K]) removeAt(s *hashmap.Slot, i int) {
 	c.Maps.Remove(s, c.Cursor.Arena, i)
 }
 
+// Len returns the number of visible entries, in memory or on disk.
 func (c *Map[K]) Len(p unsafe.Pointer) int {
 	if !c.Field.Has(p) {
 		return c.LenOnDisk(p)

@@ -33,7 +33,7 @@ type MapKey[K comparable] struct {
 	// native is true if a key's 8 bytes in memory are its encoding. text is true for string keys.
 	native, text bool
 	nilable      bool
-	// copiesInput has the same meaning as in representation.
+	// copiesInput has the same meaning as in Representation.
 	copiesInput bool
 	// order is the order of the keys. signed is true for native int64 keys.
 	order   keygroup.Order
@@ -42,6 +42,7 @@ type MapKey[K comparable] struct {
 	scratch []byte
 }
 
+// NewMapKey chooses the encoding of keys. A non-nil c overrides the default.
 func NewMapKey[K comparable](c *anycodec.Codec) (MapKey[K], error) {
 	t, given := reflect.TypeFor[K](), c != nil
 	if err := checkCodec(c, t); err != nil {
@@ -166,6 +167,7 @@ func (m *MapKey[K]) wordBytes(w *[8]byte, at unsafe.Pointer) []byte {
 	return w[:m.Size]
 }
 
+// Decode is the inverse of Bytes.
 func (m *MapKey[K]) Decode(b []byte) (k K, err error) {
 	if m.copiesInput {
 		b = bytes.Clone(b)
@@ -187,7 +189,7 @@ func (m *MapKey[K]) From(stored codec.Format) (Conversion, error) {
 	return convertKeys(m.codec, stored, m.Format, m.Size)
 }
 
-// convertKeys is mapKey.from. c may be nil.
+// convertKeys is MapKey.From. c may be nil.
 func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (Conversion, error) {
 	if c != nil {
 		if lossy, ok := c.LossyFormat(stored); ok && sameKeys(stored, lossy) {

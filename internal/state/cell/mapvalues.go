@@ -69,7 +69,7 @@ func (c *Map[K]) Store(k K, v unsafe.Pointer) error {
 	return nil
 }
 
-// getTimed is lookup for an entry that may have expired.
+// getTimed is Lookup for an entry that may have expired.
 func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
 	a, at := c.Cursor.Arena, *TimeAt(e)
 	if c.TTL.Visible(at, c.Cursor.Now) {

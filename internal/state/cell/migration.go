@@ -125,7 +125,7 @@ func (ms Migrations) without(t reflect.Type) Migrations {
 	return slices.DeleteFunc(slices.Clone(ms), func(m *Migration) bool { _, to := m.types(); return to == t })
 }
 
-// Migration is the value of Migrate.
+// Migration is the value of state.Migrate.
 type Migration struct {
 	Old     *anycodec.Type
 	To      reflect.Type

@@ -21,7 +21,7 @@ const (
 	// Block values are too large to be inline. The slot holds the handle of an arena block that
 	// contains the value.
 	Block
-	// String and byt are strings and byte slices, stored as a memory.ByteString.
+	// String and Bytes are strings and byte slices, stored as a memory.ByteString.
 	String
 	Bytes
 	// Coded values are encoded by a codec and stored as a memory.ByteString.
@@ -69,6 +69,7 @@ func inMemoryLayout(t reflect.Type) (Placement, error) {
 	return f, nil
 }
 
+// BlockAt returns the address of the value of a slot of the class Block, for reading.
 func (f *Placement) BlockAt(p unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
 	return a.At(*(*memory.Handle)(p))
 }

@@ -14,28 +14,35 @@ import (
 // rawFormat is the format of state that functions encode themselves.
 var rawFormat = codec.Format{ID: "raw", Version: 1}
 
+// RawParts is the storage of a state.Raw.
 type RawParts struct {
 	Name string
 	// Parts are never changed.
 	Parts [][]byte
 }
 
+// Describe implements OperatorState.
 func (s *RawParts) Describe() snapshot.ListState {
 	return snapshot.ListState{Name: s.Name, Kind: snapshot.RawParts, Format: rawFormat}
 }
 
+// Encode implements OperatorState.
 func (s *RawParts) Encode() ([][]byte, error) { return slices.Clone(s.Parts), nil }
 
+// Check implements OperatorState.
 func (*RawParts) Check(_, _ codec.Format) ([]change.Note, error) { return nil, nil }
 
+// ValueType implements OperatorState.
 func (*RawParts) ValueType() reflect.Type { return nil }
 
+// Decode implements OperatorState.
 func (s *RawParts) Decode(stored snapshot.ListState) error {
 	items := stored.Items
 	s.Parts = slices.Clone(items)
 	return nil
 }
 
+// RawGroups is the storage of a state.KeyedRaw.
 type RawGroups struct {
 	name     string
 	Registry *Registry
@@ -53,10 +60,12 @@ func NewRawGroups(r *Registry, name string) *RawGroups {
 	return s
 }
 
+// Failed adds the name of the state and the key group to err.
 func (s *RawGroups) Failed(group int, err error) error {
 	return fmt.Errorf("raw state %q: key group %d: %w", s.name, group, err)
 }
 
+// At returns the address of a key group's bytes. The error wraps ErrNoGroup.
 func (s *RawGroups) At(group int) (*[]byte, error) {
 	r := s.Registry
 	if r.maxParallelism == 0 || !r.groups.Contains(group) {
@@ -68,6 +77,7 @@ func (s *RawGroups) At(group int) (*[]byte, error) {
 	return &s.Bytes[group-r.groups.First], nil
 }
 
+// State returns the description of the state in snapshots.
 func (s *RawGroups) State() snapshot.State {
 	return snapshot.State{Name: s.name, Kind: snapshot.RawKind, Format: rawFormat}
 }

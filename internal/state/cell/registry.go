@@ -22,7 +22,7 @@ type Registry struct {
 	domains  []entry.Domain
 	lists    []OperatorState
 	raws     []*RawGroups
-	// listFields describes the elements of lists to the engine.
+	// listFields has the description of each state in lists.
 	listFields []*entry.Field
 	// stored is the argument of SetStored.
 	stored []snapshot.State
@@ -51,9 +51,6 @@ func (r *Registry) Bind(cur *entry.Cursor) *Registry {
 
 // Fields returns the keyed states in declaration order. It excludes timers; see TimerDomains.
 func (r *Registry) Fields() []*entry.Field { return r.fields }
-
-// TimerDomains returns the declared time domains of timers, in ascending order.
-func (r *Registry) TimerDomains() []entry.Domain { return r.domains }
 
 // Err returns all errors in the declarations, or nil if they are valid.
 func (r *Registry) Err() error {
@@ -104,6 +101,7 @@ func (r *Registry) claimName(name string) bool {
 	return false
 }
 
+// Fail records an error in the declaration of a state, which Err reports.
 func (r *Registry) Fail(name string, err error) {
 	r.errs = append(r.errs, fmt.Errorf("operator %q: state %q: %w", r.operator, name, err))
 }
@@ -164,26 +162,6 @@ func (r *Registry) Check(stored []snapshot.State) error {
 		declared[s.Name] = declaration{state: s}
 	}
 	return checkStates(r.operator, declared, r.declaredAs, stored)
-}
-
-const (
-	eventTimers      = string(entry.EventTimers)
-	processingTimers = string(entry.ProcessingTimers)
-)
-
-func TimerKind(d entry.Domain) entry.Kind {
-	if d == entry.ProcessingTime {
-		return entry.ProcessingTimers
-	}
-	return entry.EventTimers
-}
-
-// DeclareTimers adds a time domain, unless it is declared already.
-func (r *Registry) DeclareTimers(d entry.Domain) {
-	if !slices.Contains(r.domains, d) {
-		r.domains = append(r.domains, d)
-		slices.Sort(r.domains)
-	}
 }
 
 // Cursor returns the cursor that points to the entry of the current key.

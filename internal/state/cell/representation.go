@@ -182,7 +182,7 @@ func (f *Representation) Bytes(v unsafe.Pointer) ([]byte, error) {
 	return b, nil
 }
 
-// canonical is like bytes, but returns the snapshot encoding for every class.
+// canonical is like Bytes, but returns the snapshot encoding for every class.
 func (f *Representation) canonical(v unsafe.Pointer) ([]byte, error) {
 	if f.Place.layout == nil {
 		return f.Bytes(v)
@@ -191,7 +191,7 @@ func (f *Representation) canonical(v unsafe.Pointer) ([]byte, error) {
 	return f.scratch, nil
 }
 
-// DecodeCanonical is the inverse of canonical. Its arguments are those of decode.
+// DecodeCanonical is the inverse of canonical. Its arguments are those of Decode.
 func (f *Representation) DecodeCanonical(src []byte, a *memory.Arena, v unsafe.Pointer) error {
 	if f.Place.layout == nil {
 		return f.Decode(src, a, v)
@@ -209,6 +209,7 @@ func (f *Representation) keepScratch(b []byte) {
 	}
 }
 
+// Nilable reports whether t is a pointer or an interface, whose nil value cannot be stored.
 func Nilable(t reflect.Type) bool {
 	return t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface
 }
@@ -216,7 +217,7 @@ func Nilable(t reflect.Type) bool {
 // IsNil reports whether a value of a nilable type is nil.
 func IsNil(v unsafe.Pointer) bool { return *(*unsafe.Pointer)(v) == nil }
 
-// Decode is the inverse of bytes. It sets the zero value *v, which does not alias b. a is as for failOnPanic.
+// Decode is the inverse of Bytes. It sets the zero value *v, which does not alias b. a is as for FailOnPanic.
 func (f *Representation) Decode(b []byte, a *memory.Arena, v unsafe.Pointer) error {
 	switch {
 	case f.decoder != nil:
@@ -288,6 +289,7 @@ func (f *Representation) Get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer
 
 var errTruncated = errors.New("the stored value is truncated")
 
+// Start returns the address of the first byte of b.
 func Start(b []byte) unsafe.Pointer { return unsafe.Pointer(unsafe.SliceData(b)) }
 
 func align8(n uintptr) uintptr { return (n + 7) &^ 7 }

@@ -1,5 +1,5 @@
 // Package entry defines the memory layout of a state entry and the cursor that points at the
-// current entry. It is the contract between the handles of package state, which read and write
+// current entry. It is the contract between packages state and cell, which read and write
 // entries, and the backends, which store them.
 //
 // One entry holds all state of one operator for one key:

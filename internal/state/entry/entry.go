@@ -38,7 +38,7 @@ const (
 	Slices           Kind = "slices"
 )
 
-// Field is one state of an operator as the backend sees it. Package state and the window operator
+// Field is one state of an operator as the backend sees it. Package cell and the window operator
 // create fields, Plan assigns their offsets, and the backend moves entries and calls the functions.
 // In all functions, p is the entry's first byte.
 //

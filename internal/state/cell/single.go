@@ -1,0 +1,176 @@
+package cell
+
+import (
+	"encoding/binary"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/memory"
+)
+
+// Single stores one value per key for state.Value, state.Reducing and state.Aggregating. Its field is:
+//
+//	time of last access (with TTL), slot of the value
+type Single struct {
+	cell
+	// at is the offset of the value's slot within the field.
+	at uintptr
+}
+
+// adopt completes the field for the representation.
+func (c *Single) adopt() {
+	c.Field.Format, c.Field.Type = c.Place.Format, c.Place.Type
+	if c.TTL.On() {
+		c.at = timeSize
+		c.Field.Expire, c.Field.Prune = c.expire, c.TTL.pruneValue
+		if c.Field.Format.Size > 0 {
+			c.Field.Format.Size += timeSize
+		}
+	}
+	c.Field.Size = c.at + c.Place.slot
+	c.Field.Append = c.appendTo
+	c.Field.Load = c.load
+	c.Field.Clear = c.Clear
+	c.Field.Convert, c.Field.Stored = c.convert, nil
+	if c.Place.Class > Block && c.Place.packed == nil && !c.TTL.On() && c.Field.Format.Size <= 0 {
+		c.Field.Stored = func(p unsafe.Pointer, v memory.View) []byte { return memory.ByteStringAt(c.Slot(p)).Frozen(v) }
+	}
+	if c.Place.Class != Inline {
+		c.prefetch(func(p unsafe.Pointer, _ bool) memory.Span { return c.Place.span(c.Slot(p)) })
+	}
+	if c.Place.Class == Block {
+		c.Field.Block, c.Field.BlockAt = c.Place.mem, c.at
+	}
+}
+
+// Slot returns the address of the value's slot.
+func (c *Single) Slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.Field.At(p), c.at) }
+
+// NewSingle declares a state.Value or a state.Reducing.
+func NewSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, o Options) *Single {
+	o = r.withStoredForm(name, o)
+	c := &Single{cell: r.cell(o)}
+	c.Field = &entry.Field{Name: name, Kind: kind, TTL: o.TTL.On()}
+	r.Declare(c.Field, o, func() (err error) {
+		if c.Representation, err = representationOf(typ, o); err == nil {
+			c.adopt()
+			c.Serve(typ.Reflect, typ.Value)
+		}
+		return err
+	})
+	return c
+}
+
+// Lookup reads the value of the current key into the zero value *v, and reports whether there is one.
+func (c *Single) Lookup(v unsafe.Pointer) (ok bool, err error) {
+	p := c.Cursor.P
+	switch {
+	case p == nil:
+		return false, ErrNoKey
+	case !c.Field.Has(p):
+		return false, nil
+	case c.TTL.On():
+		return c.lookupTimed(p, v)
+	case c.decoder != nil: // This shortcut saves two calls.
+		if c.decoder.Decode(memory.ByteStringAt(c.Slot(p)).Bytes(c.Cursor.Arena), v) {
+			return true, nil
+		}
+		c.Type.Clear(v, 1)
+	}
+	err = c.Get(c.Slot(p), c.Cursor.Arena, v)
+	return err == nil, err
+}
+
+func (c *Single) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
+	if ok = !c.IsHidden(*TimeAt(c.Field.At(p))); ok {
+		if err := c.Get(c.Slot(p), c.Cursor.Arena, v); err != nil {
+			return false, err
+		}
+	}
+	c.Read(p)
+	return ok, nil
+}
+
+// Read applies the effects of a read on the time to live.
+func (c *Single) Read(p unsafe.Pointer) {
+	if at := TimeAt(c.Field.At(p)); c.TTL.expired(*at, c.Cursor.Now) {
+		c.Clear(p, c.Cursor.Arena)
+	} else if c.TTL.OnRead {
+		*at = c.Cursor.Now
+	}
+}
+
+// Store stores *v for the current key.
+func (c *Single) Store(v unsafe.Pointer) error {
+	p := c.Cursor.P
+	if p == nil {
+		return ErrNoKey
+	}
+	if err := c.put(c.Slot(p), c.Cursor.Arena, c.Field.Has(p), v); err != nil {
+		return err
+	}
+	c.Written(p)
+	return nil
+}
+
+// Written marks the value as present and updates its time of last access.
+func (c *Single) Written(p unsafe.Pointer) {
+	*entry.Bits(p) |= c.Field.Bit
+	if c.TTL.On() {
+		*TimeAt(c.Field.At(p)) = c.Cursor.Now
+	}
+}
+
+// Remove removes the value of the current key, if it has one.
+func (c *Single) Remove() error {
+	p, err := c.Current()
+	if err == nil && c.Field.Has(p) {
+		c.Clear(p, c.Cursor.Arena)
+	}
+	return err
+}
+
+// Clear removes the value of an entry, which must have one.
+func (c *Single) Clear(p unsafe.Pointer, a *memory.Arena) {
+	c.Place.drop(c.Slot(p), a)
+	*entry.Bits(p) &^= c.Field.Bit
+}
+
+func (c *Single) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+	if c.TTL.expired(*TimeAt(c.Field.At(p)), now) {
+		c.Clear(p, a)
+	}
+}
+
+func (c *Single) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+	if c.TTL.On() {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(*TimeAt(c.Field.At(p))))
+	}
+	return c.Place.append(dst, c.Slot(p), v), nil
+}
+
+func (c *Single) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+	c.reset(p, a)
+	at, src, err := c.loadTime(src, timed, now)
+	if err != nil || c.expiredAt(at, now) {
+		return err
+	}
+	if err := c.Place.load(src, c.Slot(p), a); err != nil {
+		return err
+	}
+	*entry.Bits(p) |= c.Field.Bit
+	if c.TTL.On() {
+		*TimeAt(c.Field.At(p)) = at
+	}
+	return nil
+}
+
+// DirectEntry returns a pointer to the address of the current entry if the field stores the value in
+// its Go memory layout. Otherwise, and if the declaration failed, it returns a pointer to nil.
+func (c *Single) DirectEntry() *unsafe.Pointer {
+	if c.Place.layout != nil && c.Place.Class == Inline && !c.TTL.On() {
+		return &c.Cursor.P
+	}
+	return new(unsafe.Pointer)
+}
