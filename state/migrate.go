@@ -35,7 +35,8 @@ import (
 // argument. An error from convert fails the restore. Keys, including map keys, cannot be migrated,
 // because they determine where state is stored.
 func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Old]) Option {
-	return func(o *options) {
+	return func(target *options) {
+		o := target.core()
 		if convert == nil {
 			o.Err = errors.New("the function given to Migrate is nil")
 			return

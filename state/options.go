@@ -12,9 +12,10 @@ import (
 // Option configures a state when it is declared.
 type Option func(*options)
 
-// options must have exactly this field, which cell.Collect and cell.AsRows rely on. An alias of cell.Options
-// would change the released signature of Option.
-type options struct{ cell.Options }
+// options is not an alias, because that would change the released signature of Option.
+type options cell.Target
+
+func (o *options) core() *cell.Options { return (*cell.Target)(o).Options() }
 
 // collect applies the options. If it were inlined, each job would compile the generic function again.
 //
@@ -25,13 +26,13 @@ func collect(opts []Option) cell.Options { return cell.Collect(opts) }
 // representation that the package comment describes. Every access then encodes or decodes, even for
 // a T that would be stored inline by default.
 func Codec[T any](c codec.Codec[T]) Option {
-	return func(o *options) { o.Codec = anycodec.Of(c).InState() }
+	return func(o *options) { o.core().Codec = anycodec.Of(c).InState() }
 }
 
 // KeyCodec sets the codec for the keys of a map state. Equal keys must have equal encodings. It is
 // required for key types that contain pointers or interfaces.
 func KeyCodec[K comparable](c codec.Codec[K]) Option {
-	return func(o *options) { o.KeyCodec = anycodec.Of(c) }
+	return func(o *options) { o.core().KeyCodec = anycodec.Of(c) }
 }
 
 // TTLOption configures when a time to live restarts, whether expired values are visible, or how
@@ -100,7 +101,8 @@ func (n cleanup) apply(t *cell.TTL) error {
 // A time to live may be changed, enabled or disabled between runs of a job. When it is enabled, the
 // time of existing values starts at the restore.
 func TTL(d time.Duration, opts ...TTLOption) Option {
-	return func(o *options) {
+	return func(target *options) {
+		o := target.core()
 		o.TTL = cell.TTL{Millis: d.Milliseconds(), Sweep: int(defaultCleanup)}
 		if o.TTL.Millis < 1 {
 			o.Err = fmt.Errorf("a time to live of %v is too short; give at least a millisecond", d)

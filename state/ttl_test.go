@@ -42,7 +42,7 @@ func TestS13TTLBoundary(t *testing.T) {
 	at(s, &v, 160, false)
 
 	s, v = newStore(t, 1, func(r *Registry) Value[int] {
-		return ValueIn[int](r, "v", func(o *options) { o.TTL.Millis = math.MaxInt64 })
+		return ValueIn[int](r, "v", func(o *options) { o.core().TTL.Millis = math.MaxInt64 })
 	})
 	set(s, &v, 5)
 	at(s, &v, math.MaxInt64, true)

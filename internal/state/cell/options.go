@@ -17,21 +17,30 @@ type Options struct {
 	Err error
 }
 
-// Collect applies a list of state.Option. The released signature of that type has an unexported parameter
-// type, which the compiler infers as O.
-func Collect[F ~func(*O), O ~struct{ Options }](opts []F) Options {
+// Target is what a state.Option changes. The parameter of that function has a type that is defined from Target, so
+// an exported field would be public.
+type Target struct{ options Options }
+
+// Options returns the options that have been applied so far.
+func (t *Target) Options() *Options { return &t.options }
+
+// anyTarget lets the compiler infer the parameter type of a state.Option, which has no exported name.
+type anyTarget interface{ ~struct{ options Options } }
+
+// Collect applies a list of state.Option.
+func Collect[F ~func(*O), O anyTarget](opts []F) Options {
 	var o O
 	for _, opt := range opts {
 		opt(&o)
 	}
-	return struct{ Options }(o).Options
+	return Target(o).options
 }
 
 // AsRows returns a state.Option that stores the values as the rows of a table, unless a later option gives a codec.
-func AsRows[F ~func(*O), O ~struct{ Options }]() F {
+func AsRows[F ~func(*O), O anyTarget]() F {
 	return func(o *O) {
-		changed := struct{ Options }(*o)
-		changed.Codec = anycodec.Rows
+		changed := Target(*o)
+		changed.options.Codec = anycodec.Rows
 		*o = O(changed)
 	}
 }
