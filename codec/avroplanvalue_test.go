@@ -88,7 +88,8 @@ func fillWidely(r *rand.Rand, v reflect.Value, depth int) {
 		v.Set(reflect.New(v.Type().Elem()))
 		fillWidely(r, v.Elem(), depth+1)
 	case reflect.Slice, reflect.Array:
-		if n := r.IntN(4); v.Kind() == reflect.Slice {
+		n := r.IntN(4)
+		if v.Kind() == reflect.Slice {
 			if v.Type().Elem().Kind() <= reflect.Float64 && r.IntN(8) == 0 {
 				n = r.IntN(100)
 			}

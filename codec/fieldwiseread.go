@@ -109,18 +109,21 @@ func (r *fieldReader) read(n *fieldPlan, v reflect.Value, depth int) {
 func (r *fieldReader) number(kind nodeKind, v reflect.Value) {
 	switch kind {
 	case boolNode:
-		if b := r.take(1); r.err == nil {
+		b := r.take(1)
+		if r.err == nil {
 			if b[0] > 1 {
 				r.fail(fmt.Errorf("invalid bool %#x", b[0]))
 			}
 			v.SetBool(b[0] == 1)
 		}
 	case float32Node:
-		if b := r.take(4); r.err == nil {
+		b := r.take(4)
+		if r.err == nil {
 			*(*uint32)(v.Addr().UnsafePointer()) = binary.LittleEndian.Uint32(b)
 		}
 	case float64Node:
-		if b := r.take(8); r.err == nil {
+		b := r.take(8)
+		if r.err == nil {
 			v.SetFloat(math.Float64frombits(binary.LittleEndian.Uint64(b)))
 		}
 	default:

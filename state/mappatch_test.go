@@ -35,7 +35,8 @@ func TestPatchAppliesToEveryLaterVersion(t *testing.T) {
 			}
 		}
 		for range changes {
-			if k := rng.Int64N(6000); rng.IntN(10) < removals {
+			k := rng.Int64N(6000)
+			if rng.IntN(10) < removals {
 				delete(model, k)
 				ok(t, h.Remove(k))
 			} else {

@@ -296,7 +296,8 @@ func (s *mapSubject[K, V]) op(t *testing.T, r *rand.Rand, key int, now int64) {
 // are visited in order, unless they are removed first.
 func (s *mapSubject[K, V]) sweep(t *testing.T, r *rand.Rand, m map[K]timed[V], now int64) {
 	want, all := s.sorted(t, m, now), s.h.All()
-	if from := s.key(r); r.IntN(2) == 0 {
+	from := s.key(r)
+	if r.IntN(2) == 0 {
 		i, _ := slices.BinarySearchFunc(want, from, s.compare(t))
 		want, all = want[i:], s.h.From(from)
 	}
