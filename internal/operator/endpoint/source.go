@@ -68,7 +68,7 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
 	o.splits = (*splittime.Tracker)(watermark.NewSplits(o.strategy))
 	o.host = newConnectorContext(c)
-	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { v.DeclareQueue = o.declareQueue })
+	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { v.DeclareQueue = o.declareQueue }) //nolint:fatcontext // Open runs once.
 	r, err := o.factory.newReader(readerContext{o.host}, limit)
 	if err != nil {
 		return o.Fail(err)

@@ -15,9 +15,9 @@ import (
 // Class is the way in which values of a type are stored in state memory.
 type Class uint8
 
+// The classes of values.
 const (
-	// Inline values are stored in the slot, in their Go memory layout.
-	Inline Class = iota
+	Inline Class = iota // Inline values are stored in the slot, in their Go memory layout.
 	// Block values are too large to be inline. The slot holds the handle of an arena block that
 	// contains the value.
 	Block
