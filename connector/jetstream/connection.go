@@ -84,9 +84,7 @@ func (c *connection) dial() (natsjs.JetStream, error) {
 	if err != nil {
 		return nil, c.dialError(err)
 	}
-	var major, minor int
-	version := nc.ConnectedServerVersion()
-	if _, err := fmt.Sscanf(version, "%d.%d", &major, &minor); err == nil && (major < 2 || major == 2 && minor < 12) {
+	if version := nc.ConnectedServerVersion(); precedesSeries(version, 12) {
 		nc.Close()
 		return nil, fatalf("NATS at %s has version %s; upgrade it to 2.12 or later", c.address, version)
 	}
@@ -154,4 +152,11 @@ func (c *connection) close() {
 	if c.js != nil {
 		c.js.Conn().Close()
 	}
+}
+
+// precedesSeries reports whether a server's version is known to be older than 2.series.
+func precedesSeries(version string, series int) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+	return err == nil && (major < 2 || major == 2 && minor < series)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats.go"
+	natsjs "github.com/nats-io/nats.go/jetstream"
 
 	"github.com/weirstream/weir/internal/base/humanize"
 )
@@ -177,6 +178,16 @@ func (p *publisher) checkNoGap(c *chain, sequence int64, header nats.Header) err
 	}
 	return fatalf("the stream %s lacks %s of an atomic batch, because its server or account has run out of storage, which three replicas would prevent. Free some storage. %s",
 		p.config.stream, humanize.Count(missing, "record"), p.batchAgain(c, fmt.Sprintf("messages %d to %d", c.opening, sequence)))
+}
+
+// mayConfirmGaps is false if the stream is known to be on NATS 2.15 or later, which ends a batch at its first failure.
+// That saves checkLastBatch its round trip for each commit.
+func (p *publisher) mayConfirmGaps(info *natsjs.StreamInfo) bool {
+	js, err := p.conn.client()
+	if err != nil || info.Cluster == nil || info.Cluster.Leader != js.Conn().ConnectedServerName() {
+		return true
+	}
+	return precedesSeries(js.Conn().ConnectedServerVersion(), 15)
 }
 
 // checkLastBatch looks for a gap in a confirmed batch, before the job deletes the records from its log. Earlier batches

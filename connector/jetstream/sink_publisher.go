@@ -76,7 +76,7 @@ func (p *publisher) Publish(ctx context.Context, b *writeahead.Batch[logRecord])
 		return err
 	}
 	err = p.send(ctx, c, b)
-	if err == nil && !next.Replicated {
+	if err == nil && !next.Replicated && p.mayConfirmGaps(info) {
 		err = p.checkLastBatch(ctx, c)
 	}
 	if isFull(err) { // The place must be known before somebody makes room by deleting messages.
