@@ -197,3 +197,10 @@ func blockOf(bytes int) LineOption { return func(c *lineConfig) { c.block = byte
 func isEOF(err error) bool { return errors.Is(err, io.EOF) }
 
 func logTo(w io.Writer) *slog.Logger { return slog.New(slog.NewTextHandler(w, nil)) }
+
+// warningsOf reads a source to its end and returns its log.
+func warningsOf[T any](t *testing.T, src *Files[T]) string {
+	var log bytes.Buffer
+	start(t, src, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
+	return log.String()
+}

@@ -3,7 +3,6 @@
 package file
 
 import (
-	"bytes"
 	"errors"
 	"reflect"
 	"strings"
@@ -11,16 +10,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
-
-// warningsOf reads a source to its end and returns its log.
-func warningsOf[T any](t *testing.T, src *Files[T]) string {
-	var log bytes.Buffer
-	start(t, src, 1, nil, &connectortest.Context{Ctx: t.Context(), Log: logTo(&log)}).toEnd()
-	return log.String()
-}
 
 func TestJSONFieldsThatStayZero(t *testing.T) {
 	type order struct{ UserID string }
