@@ -149,7 +149,8 @@ func (l lines) await(t *testing.T, parts ...string) {
 func (f *fixture) copyJob() (log lines, suspend func()) {
 	log = make(lines, 1000)
 	job := jobtest.Job(f.t, embedded.Options{
-		Checkpoint: checkpoint.Options{Interval: 50 * time.Millisecond, Dir: f.t.TempDir()},
+		// The interval must exceed a commit to a distant server, or the sink's backlog throttles the job.
+		Checkpoint: checkpoint.Options{Interval: 500 * time.Millisecond, Dir: f.t.TempDir()},
 		Logger:     slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}, func(j *stream.Job) {
 		stream.To(stream.From(j, "in", f.source(Subjects("s.in"))), "out", Sink("S", "s.out", codec.String(), URL(f.url)))

@@ -80,10 +80,17 @@ func configure(t testing.TB, name string, settings ...string) *Server {
 }
 
 // freeAddress avoids the ports that the system gives to clients, which could take the port of a server that restarts.
+// It holds the UDP port of the same number until the test ends, so that no other test takes the port of a killed server.
 func freeAddress(t testing.TB) string {
 	t.Helper()
 	for range 100 {
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 21000+rand.N(11000))); err == nil {
+		address := fmt.Sprint("127.0.0.1:", 21000+rand.N(11000))
+		reservation, err := net.ListenPacket("udp", address)
+		if err != nil {
+			continue
+		}
+		t.Cleanup(func() { reservation.Close() })
+		if l, err := net.Listen("tcp", address); err == nil {
 			defer l.Close()
 			return l.Addr().String()
 		}
