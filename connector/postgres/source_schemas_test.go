@@ -99,6 +99,11 @@ func TestRealSourceCompletesUnchangedLargeValues(t *testing.T) {
 		f.start().wantLoaded().exec("UPDATE more SET n = -1, body = 'new' || body")
 		f.exec("UPDATE more SET n = 1")
 		await(t, "the update", func() bool { return get().N == 1 || log.count("the row stays absent") > 0 })
+		// The warning precedes the next state of the view.
+		await(t, "the end of the first row", func() bool {
+			row := get()
+			return row.N != 0 || row.Body == ""
+		})
 		if got := get(); got != (graded{}) {
 			t.Errorf("the row has the grade %d and the text %.10q", got.N, got.Body)
 		}
