@@ -110,7 +110,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await d.shows("tr", /enrich.*\d\s\w?B.*\d\s\w?B/);
   });
 
-  const setAside = (id: string) => ({ args: [`-Dbad-records.${id}.dir=bad`] });
+  const setAside = (id: string) => ({ args: [`-Dbad-records.${id}.dir=bad`, `-Dbad-records.${id}.max-per-hour=-1`] });
   scenario("shows a call as one node with the problems of its parts", "tables", setAside("visits-references"), async (d) => {
     const visits = d.page.locator(".call", { hasText: /^visits/ });
     const parts = visits.locator(".part");
