@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/reduction"
 )
@@ -98,7 +99,7 @@ func (s *Aggregating[In, Acc, Out]) Add(v In) error {
 }
 
 // addOrUndo adds v to a pointer-free accumulator, and leaves the state unchanged if that fails.
-func (c *aggregate[In, Acc, Out]) addOrUndo(p unsafe.Pointer, acc *Acc, held bool, v In) error {
+func (c *aggregate[In, Acc, Out]) addOrUndo(p entry.Ptr, acc *Acc, held bool, v In) error {
 	c.acc = *acc
 	failed := true
 	defer func() {
@@ -113,7 +114,7 @@ func (c *aggregate[In, Acc, Out]) addOrUndo(p unsafe.Pointer, acc *Acc, held boo
 }
 
 // finishAdd marks the state as written. A failed Add neither creates the state nor renews its TTL.
-func (c *aggregate[In, Acc, Out]) finishAdd(p unsafe.Pointer, held, failed bool) {
+func (c *aggregate[In, Acc, Out]) finishAdd(p entry.Ptr, held, failed bool) {
 	switch {
 	case !failed:
 		c.base.Written(p)
@@ -133,7 +134,7 @@ func (c *aggregate[In, Acc, Out]) combine(acc *Acc, held bool, v In) (err error)
 	return err
 }
 
-func (c *aggregate[In, Acc, Out]) addFlat(p unsafe.Pointer, a *memory.Arena, held bool, v In) (err error) {
+func (c *aggregate[In, Acc, Out]) addFlat(p entry.Ptr, a *memory.Arena, held bool, v In) (err error) {
 	t := memory.ByteStringAt(c.base.Slot(p))
 	if !held {
 		t.Init(a, nil, 0)
@@ -188,7 +189,7 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 	return out, ok, nil
 }
 
-func (c *aggregate[In, Acc, Out]) result(p unsafe.Pointer, a *memory.Arena) (out Out, ok bool) {
+func (c *aggregate[In, Acc, Out]) result(p entry.Ptr, a *memory.Arena) (out Out, ok bool) {
 	acc := &c.acc
 	switch c.base.Place.Class {
 	case cell.Inline:

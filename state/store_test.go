@@ -44,14 +44,14 @@ func newStore[F any](t testing.TB, keys int, build func(*Registry) F) (*store, F
 		for i := range e {
 			e[i] = 0xA5A5A5A5A5A5A5A5 // fields without a value are undefined
 		}
-		*entry.Bits(unsafe.Pointer(&e[0])) = entry.Used
+		*entry.Bits(entry.Ptr(unsafe.Pointer(&e[0]))) = entry.Used
 		s.entries = append(s.entries, e)
 	}
 	t.Cleanup(func() { _ = pool.Close() })
 	return s, f
 }
 
-func (s *store) ptr(key int) unsafe.Pointer { return unsafe.Pointer(&s.entries[key][0]) }
+func (s *store) ptr(key int) entry.Ptr { return entry.Ptr(unsafe.Pointer(&s.entries[key][0])) }
 
 func (s *store) seek(key int) {
 	s.cur.P = nil
@@ -110,7 +110,7 @@ func (f *frozen) encode() (*stored, error) {
 		out.states = append(out.states, field.State())
 	}
 	for _, e := range f.entries {
-		p, values := unsafe.Pointer(&e[0]), map[string][]byte{}
+		p, values := entry.Ptr(unsafe.Pointer(&e[0])), map[string][]byte{}
 		for _, field := range f.s.reg.Fields() {
 			if !field.Has(p) {
 				continue

@@ -13,7 +13,7 @@ import (
 type Value[T any] struct {
 	// direct points to the address of the current entry if the field holds the value in its Go
 	// memory layout. Otherwise it points to nil.
-	direct *unsafe.Pointer
+	direct *entry.Ptr
 	f      *entry.Field
 	c      *single[T]
 }
@@ -43,8 +43,8 @@ func (v *Value[T]) Get() (T, error) {
 // cost to calling a parameter. Get and Set are then just small enough to be inlined into the caller;
 // check that with -gcflags=-m after a change.
 func (v *Value[T]) getOr(general func() (*T, error)) (*T, error) {
-	if p := *v.direct; p != nil && *(*uint32)(unsafe.Add(p, entry.BitsOffset))&v.f.Bit != 0 {
-		return (*T)(unsafe.Add(p, v.f.Off)), nil
+	if p := *v.direct; p != nil && *(*uint32)(unsafe.Add(unsafe.Pointer(p), entry.BitsOffset))&v.f.Bit != 0 {
+		return (*T)(unsafe.Add(unsafe.Pointer(p), v.f.Off)), nil
 	}
 	return general()
 }
@@ -63,8 +63,8 @@ func (v *Value[T]) Set(value T) error { return v.setOr(value, v.c.set) }
 
 func (v *Value[T]) setOr(value T, general func(T) error) error {
 	if p := *v.direct; p != nil {
-		*(*T)(unsafe.Add(p, v.f.Off)) = value
-		*(*uint32)(unsafe.Add(p, entry.BitsOffset)) |= v.f.Bit
+		*(*T)(unsafe.Add(unsafe.Pointer(p), v.f.Off)) = value
+		*(*uint32)(unsafe.Add(unsafe.Pointer(p), entry.BitsOffset)) |= v.f.Bit
 		return nil
 	}
 	return general(value)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -32,7 +33,7 @@ const (
 // batch is the position of a keyed operator in its current batch.
 type batch struct {
 	// entries has the entries of the bound records, of which the first has the index first.
-	entries []unsafe.Pointer
+	entries []entry.Ptr
 	first   int
 	// nextTick is the index at which Tick next does work: the lowest of the other three.
 	nextTick, nextClock, nextPrefetch, nextStrings int
@@ -51,7 +52,7 @@ type batch struct {
 	keyStrings, recordStrings memory.Strings
 	keyOffsets                []uintptr
 	// repeated backs entries if all keys are equal.
-	repeated []unsafe.Pointer
+	repeated []entry.Ptr
 }
 
 // BeginBatch starts a batch, and fires the overdue timers of its keys. times is rows.Times, unless the
@@ -215,7 +216,7 @@ func (k *Keyed) ShowRecords(rows *stage.Rows) {
 }
 
 // upcoming implements entry.Cursor.Upcoming.
-func (k *Keyed) upcoming() (records unsafe.Pointer, size uintptr, entries []unsafe.Pointer) {
+func (k *Keyed) upcoming() (records unsafe.Pointer, size uintptr, entries []entry.Ptr) {
 	b, i := &k.batch, k.Context.Current.Index
 	if b.records == nil || uint(i-b.first) >= uint(len(b.entries)) {
 		return nil, 0, nil

@@ -59,26 +59,26 @@ func newTimeline(cur *entry.Cursor, c Config) *Timeline {
 		Name: c.Name, Key: c.keyFormat(), Size: unsafe.Sizeof(tree{}),
 		Append: l.appendTo, Load: l.load, Clear: l.clear, Span: l.span, Prefetch: l.prefetch,
 		Collection: &entry.Collection{Shape: entry.Timeline, Write: l.write, Extend: l.extend, Bytes: l.bytes},
-		Touch:      func(p unsafe.Pointer, v memory.View) byte { return l.field.TouchSpans([]unsafe.Pointer{p}, v) },
+		Touch:      func(p entry.Ptr, v memory.View) byte { return l.field.TouchSpans([]entry.Ptr{p}, v) },
 	}
 	return l
 }
 
-func (l *Timeline) clear(p unsafe.Pointer, a *memory.Arena) {
+func (l *Timeline) clear(p entry.Ptr, a *memory.Arena) {
 	if l.field.Has(p) {
 		l.remove(p, a, math.MaxInt64, math.MaxUint32)
 	}
 }
 
 // appendTo encodes a timeline as a map: the count, then the key and the value of each record.
-func (l *Timeline) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (l *Timeline) appendTo(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	w := snapshot.PieceWriter{Buf: binary.AppendUvarint(dst, uint64(l.tree(p).count))}
 	l.write(&w, p, v)
 	return w.Buf, nil
 }
 
 // write implements entry.Collection.Write.
-func (l *Timeline) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
+func (l *Timeline) write(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
 	t := l.tree(p)
 	var time int64
 	var seq uint64
@@ -126,7 +126,7 @@ func (m *Merger) AddPiece(piece []byte, before func(time int64)) (err error) {
 }
 
 // bytes implements entry.Collection.Bytes.
-func (l *Timeline) bytes(p unsafe.Pointer, v memory.View, limit int) int {
+func (l *Timeline) bytes(p entry.Ptr, v memory.View, limit int) int {
 	t := l.tree(p)
 	n := int(t.count) * itemSize
 	if n <= limit {
@@ -150,13 +150,13 @@ func (l *Timeline) parseKey(key []byte) Item {
 	return Item{Time: int64(binary.LittleEndian.Uint64(key)), Note: int64(binary.LittleEndian.Uint64(note[:]))}
 }
 
-func (l *Timeline) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (l *Timeline) load(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	l.clear(p, a)
 	return l.extend(src, timed, p, a, now)
 }
 
 // extend implements entry.Collection.Extend.
-func (l *Timeline) extend(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+func (l *Timeline) extend(src []byte, timed bool, p entry.Ptr, a *memory.Arena, _ int64) error {
 	if timed {
 		return errors.New("the records of a join are stored with a time to live")
 	}
@@ -179,7 +179,7 @@ func (l *Timeline) extend(src []byte, timed bool, p unsafe.Pointer, a *memory.Ar
 }
 
 // loadRecord adds the first record of src and returns what follows it.
-func (l *Timeline) loadRecord(src []byte, p unsafe.Pointer, a *memory.Arena) ([]byte, error) {
+func (l *Timeline) loadRecord(src []byte, p entry.Ptr, a *memory.Arena) ([]byte, error) {
 	key, src, err := snapshot.Item(src, l.field.Key.Size)
 	if err != nil {
 		return nil, err

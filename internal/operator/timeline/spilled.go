@@ -24,7 +24,7 @@ func (it *Item) onDisk() bool { return it.block == 0 }
 // diskRecord returns the encoded record of an item on disk.
 func (it *Item) diskRecord() []byte { return (*diskItem)(unsafe.Pointer(it)).record }
 
-func (l *Timeline) fromOnDisk(p unsafe.Pointer, time int64) *Item {
+func (l *Timeline) fromOnDisk(p entry.Ptr, time int64) *Item {
 	l.path[0], l.rows = step{}, l.field.Spill.Rows(p, entry.AppendLabel(nil, time), nil)
 	return l.nextOnDisk()
 }
@@ -44,7 +44,7 @@ func (l *Timeline) pieceOf(it *diskItem) []byte {
 	return l.field.Spill.Single(snapshot.Element{Key: l.key, Value: it.record})
 }
 
-func (l *Timeline) addOnDisk(p unsafe.Pointer, time, note int64, record []byte) {
+func (l *Timeline) addOnDisk(p entry.Ptr, time, note int64, record []byte) {
 	l.added = diskItem{Item{Time: time, Note: note}, append(l.added.record[:0], record...)}
 	l.field.Spill.Add(p, l.pieceOf(&l.added))
 }
@@ -55,7 +55,7 @@ func (l *Timeline) setNoteOnDisk(note int64) *Item {
 	return &l.read.Item
 }
 
-func (l *Timeline) removeOnDisk(p unsafe.Pointer, through int64, limit uint32) {
+func (l *Timeline) removeOnDisk(p entry.Ptr, through int64, limit uint32) {
 	var end []byte
 	if through < math.MaxInt64 {
 		end = entry.AppendLabel(nil, through+1)

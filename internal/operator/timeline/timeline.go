@@ -3,7 +3,6 @@ package timeline
 import (
 	"fmt"
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -40,7 +39,7 @@ type step struct {
 	at    int
 }
 
-func (l *Timeline) tree(p unsafe.Pointer) *tree { return (*tree)(l.field.At(p)) }
+func (l *Timeline) tree(p entry.Ptr) *tree { return (*tree)(l.field.At(p)) }
 
 // Field returns the state field.
 func (l *Timeline) Field() *entry.Field { return l.field }
@@ -135,7 +134,7 @@ func (l *Timeline) RemoveFirst() { l.remove(l.cur.P, l.cur.Arena, math.MaxInt64,
 // RemoveThrough removes the records up to and including a time.
 func (l *Timeline) RemoveThrough(time int64) { l.remove(l.cur.P, l.cur.Arena, time, math.MaxUint32) }
 
-func (l *Timeline) remove(p unsafe.Pointer, a *memory.Arena, through int64, limit uint32) {
+func (l *Timeline) remove(p entry.Ptr, a *memory.Arena, through int64, limit uint32) {
 	if !l.field.Has(p) {
 		if l.field.Spilled(p) > 0 {
 			l.removeOnDisk(p, through, limit)
@@ -161,7 +160,7 @@ func (l *Timeline) AddEncoded(time, note int64, record []byte) error {
 }
 
 // add adds an encoded record to the tree of the entry p.
-func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, record []byte) error {
+func (l *Timeline) add(p entry.Ptr, a *memory.Arena, time, note int64, record []byte) error {
 	if len(record) > math.MaxInt32 {
 		return fmt.Errorf("a record takes %d bytes; a join stores at most %d per record", len(record), math.MaxInt32)
 	}
@@ -183,7 +182,7 @@ func (l *Timeline) add(p unsafe.Pointer, a *memory.Arena, time, note int64, reco
 }
 
 // span returns the root, which every access reads, or else the start of the single record.
-func (l *Timeline) span(p unsafe.Pointer, _ bool) memory.Span {
+func (l *Timeline) span(p entry.Ptr, _ bool) memory.Span {
 	t, items := l.tree(p), 2
 	if t.root == 0 {
 		return memory.Span{Block: t.tail.block, Len: min(int(t.tail.used), segmentHead+1), Skip: segmentHead}
@@ -196,7 +195,7 @@ func (l *Timeline) span(p unsafe.Pointer, _ bool) memory.Span {
 
 // prefetch implements entry.Field.Prefetch. It loads the records that will be read, and the room for a
 // new record.
-func (l *Timeline) prefetch(p unsafe.Pointer, a *memory.Arena, timer int64) {
+func (l *Timeline) prefetch(p entry.Ptr, a *memory.Arena, timer int64) {
 	const firstRecords = 4
 	switch t, firing := l.tree(p), timer != entry.NoTimer; {
 	case t.root == 0:

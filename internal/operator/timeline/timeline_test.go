@@ -29,7 +29,7 @@ type record struct {
 
 func newRig(t testing.TB, note NoteKind) *rig {
 	pool := memory.NewPool(0)
-	r := &rig{cur: entry.Cursor{P: unsafe.Pointer(new([8]uint64)), Arena: memory.NewArena(pool)}}
+	r := &rig{cur: entry.Cursor{P: entry.Ptr(unsafe.Pointer(new([8]uint64))), Arena: memory.NewArena(pool)}}
 	t.Cleanup(func() {
 		r.cur.Arena.Close()
 		if err := pool.Close(); err != nil {
@@ -78,7 +78,7 @@ type frozen struct {
 }
 
 func (r *rig) thaw(t *testing.T, f *frozen) {
-	b, err := r.Timeline.appendTo(nil, unsafe.Pointer(&f.entry), f.view)
+	b, err := r.Timeline.appendTo(nil, entry.Ptr(unsafe.Pointer(&f.entry)), f.view)
 	r.cur.Arena.Thaw(f.view)
 	restored := newRig(t, Number)
 	if err != nil || restored.load(b) != nil || !slices.Equal(restored.all(t), f.want) {
@@ -130,7 +130,7 @@ func compareWithSlice(t *testing.T, next func(int64, *rand.Rand) int64) {
 			r.Timeline.RemoveFirst()
 			model = model[1:]
 		case k < 202:
-			pending = append(pending, &frozen{*(*[8]uint64)(r.cur.P), r.cur.Arena.Freeze(), slices.Clone(model)})
+			pending = append(pending, &frozen{*(*[8]uint64)(unsafe.Pointer(r.cur.P)), r.cur.Arena.Freeze(), slices.Clone(model)})
 		case k < 205 && len(pending) > 0:
 			r.thaw(t, pending[0])
 			pending = pending[1:]
@@ -172,7 +172,7 @@ func TestSingleRecord(t *testing.T) {
 			if hasRoot := r.Timeline.tree(r.cur.P).root != 0; hasRoot != (len(value) == maxSegment) || r.Timeline.From(6) != nil {
 				t.Errorf("a record of %d bytes: has a root: %v; found after its time: %v", len(value), hasRoot, r.Timeline.From(6))
 			}
-			f := &frozen{*(*[8]uint64)(r.cur.P), r.cur.Arena.Freeze(), []record{first}}
+			f := &frozen{*(*[8]uint64)(unsafe.Pointer(r.cur.P)), r.cur.Arena.Freeze(), []record{first}}
 			c.change(r)
 			r.thaw(t, f)
 			got := r.all(t)

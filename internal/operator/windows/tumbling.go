@@ -189,7 +189,7 @@ func addToTable[In, Acc, Mid any](o *paneOp, t *windowTable, a agg.Aggregator[In
 	for i := range vals {
 		o.Tick(i)
 		o.Seek(i)
-		bits, acc := (*uint32)(unsafe.Add(o.Cursor.P, entry.BitsOffset)), (*Acc)(unsafe.Add(o.Cursor.P, offset))
+		bits, acc := (*uint32)(unsafe.Add(unsafe.Pointer(o.Cursor.P), entry.BitsOffset)), (*Acc)(unsafe.Add(unsafe.Pointer(o.Cursor.P), offset))
 		if *bits&present == 0 {
 			*bits |= present
 			a.Init(acc)

@@ -3,7 +3,6 @@ package cell
 import (
 	"encoding/binary"
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -22,7 +21,7 @@ type cell struct {
 }
 
 // Current returns the current entry.
-func (c *cell) Current() (unsafe.Pointer, error) {
+func (c *cell) Current() (entry.Ptr, error) {
 	if p := c.Cursor.P; p != nil {
 		return p, nil
 	}
@@ -30,13 +29,13 @@ func (c *cell) Current() (unsafe.Pointer, error) {
 }
 
 // prefetch sets the field's Span and Touch functions.
-func (c *cell) prefetch(span func(p unsafe.Pointer, frozen bool) memory.Span) {
+func (c *cell) prefetch(span func(p entry.Ptr, frozen bool) memory.Span) {
 	c.Field.Span = span
-	c.Field.Touch = func(p unsafe.Pointer, v memory.View) byte { return c.Field.TouchSpans([]unsafe.Pointer{p}, v) }
+	c.Field.Touch = func(p entry.Ptr, v memory.View) byte { return c.Field.TouchSpans([]entry.Ptr{p}, v) }
 }
 
 // reset clears the field of an entry that is about to be loaded.
-func (c *cell) reset(p unsafe.Pointer, a *memory.Arena) {
+func (c *cell) reset(p entry.Ptr, a *memory.Arena) {
 	if c.Field.Has(p) {
 		c.Field.Clear(p, a)
 	}
@@ -49,7 +48,7 @@ func (c *cell) expiredAt(at, now int64) bool { return c.TTL.On() && c.TTL.expire
 func (c *cell) IsHidden(at int64) bool { return c.TTL.On() && !c.TTL.Visible(at, c.Cursor.Now) }
 
 // LenOnDisk returns the number of visible elements that a list or a map has on disk.
-func (c *cell) LenOnDisk(p unsafe.Pointer) int {
+func (c *cell) LenOnDisk(p entry.Ptr) int {
 	n := c.Field.Spilled(p)
 	if n == 0 || !c.TTL.On() || c.TTL.Lenient {
 		return n
@@ -66,7 +65,7 @@ func (c *cell) LenOnDisk(p unsafe.Pointer) int {
 }
 
 // ClearOnDisk removes the elements that a list or a map has on disk.
-func (c *cell) ClearOnDisk(p unsafe.Pointer) {
+func (c *cell) ClearOnDisk(p entry.Ptr) {
 	if c.Field.Spill != nil {
 		c.Field.Spill.Clear(p)
 	}

@@ -76,14 +76,14 @@ func (c *List) adopt() {
 	c.Field.Clear = c.clear
 	c.Field.Collection = &entry.Collection{
 		Shape: entry.Sequence, Write: c.write, Extend: c.loadMore, Busy: func() bool { return c.Readers > 0 },
-		Bytes: func(p unsafe.Pointer, _ memory.View, _ int) int { return int(c.Slot(p).Used) },
+		Bytes: func(p entry.Ptr, _ memory.View, _ int) int { return int(c.Slot(p).Used) },
 	}
 	c.prefetch(c.span)
 	c.Field.Convert = c.convert
 }
 
 // Slot returns the list's part of an entry. Its contents are valid only if the entry has the field.
-func (c *List) Slot(p unsafe.Pointer) *ListSlot { return (*ListSlot)(c.Field.At(p)) }
+func (c *List) Slot(p entry.Ptr) *ListSlot { return (*ListSlot)(c.Field.At(p)) }
 
 // AppendElement appends an element with the time of last access at and the encoded value b to dst.
 func (c *List) AppendElement(dst []byte, at int64, b []byte) []byte {
@@ -94,7 +94,7 @@ func (c *List) AppendElement(dst []byte, at int64, b []byte) []byte {
 }
 
 // PushRaw appends a raw element and returns the address at which to write its value.
-func (c *List) PushRaw(p unsafe.Pointer) unsafe.Pointer {
+func (c *List) PushRaw(p entry.Ptr) unsafe.Pointer {
 	e := c.extend(p, c.Cursor.Arena, 1, c.stride)
 	if c.Head > 0 {
 		putTime(e, c.Cursor.Now)
@@ -103,7 +103,7 @@ func (c *List) PushRaw(p unsafe.Pointer) unsafe.Pointer {
 }
 
 // PushEncoded appends an element that is not raw. b is its encoded value.
-func (c *List) PushEncoded(p unsafe.Pointer, a *memory.Arena, at int64, b []byte) {
+func (c *List) PushEncoded(p entry.Ptr, a *memory.Arena, at int64, b []byte) {
 	size := c.Head + len(b)
 	if c.Place.Format.Size <= 0 {
 		size += (bits.Len(uint(len(b))|1) + 6) / 7 // the uvarint length
@@ -112,7 +112,7 @@ func (c *List) PushEncoded(p unsafe.Pointer, a *memory.Arena, at int64, b []byte
 }
 
 // PushBuffer appends the n elements in Buf.
-func (c *List) PushBuffer(p unsafe.Pointer, n int) {
+func (c *List) PushBuffer(p entry.Ptr, n int) {
 	e := c.extend(p, c.Cursor.Arena, n, len(c.Buf))
 	copy(unsafe.Slice((*byte)(e), len(c.Buf)), c.Buf)
 	if cap(c.Buf) > maxScratch {
@@ -122,7 +122,7 @@ func (c *List) PushBuffer(p unsafe.Pointer, n int) {
 
 // Truncate removes all elements. If refill is true, elements must be appended next, and the list
 // keeps its block if possible.
-func (c *List) Truncate(p unsafe.Pointer, refill bool) {
+func (c *List) Truncate(p entry.Ptr, refill bool) {
 	c.Generation++
 	c.ClearOnDisk(p)
 	if !c.Field.Has(p) {
@@ -136,7 +136,7 @@ func (c *List) Truncate(p unsafe.Pointer, refill bool) {
 }
 
 // extend reserves size bytes for n new elements and returns their address.
-func (c *List) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe.Pointer {
+func (c *List) extend(p entry.Ptr, a *memory.Arena, n, size int) unsafe.Pointer {
 	s := c.Slot(p)
 	if !c.Field.Has(p) {
 		*s = ListSlot{Block: a.Alloc(size)}
@@ -159,7 +159,7 @@ func (c *List) extend(p unsafe.Pointer, a *memory.Arena, n, size int) unsafe.Poi
 	return unsafe.Add(Start(b), used)
 }
 
-func (c *List) clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *List) clear(p entry.Ptr, a *memory.Arena) {
 	c.Generation++
 	a.Free(c.Slot(p).Block)
 	*entry.Bits(p) &^= c.Field.Bit
@@ -179,7 +179,7 @@ func (c *List) Element(b []byte) (at int64, v []byte, size int) {
 }
 
 // Len returns the number of visible elements in memory.
-func (c *List) Len(p unsafe.Pointer) int {
+func (c *List) Len(p entry.Ptr) int {
 	s := c.Slot(p)
 	if !c.Field.Has(p) {
 		return 0
@@ -192,13 +192,13 @@ func (c *List) Len(p unsafe.Pointer) int {
 
 // skipped returns the address of the number of bytes at the start of the list that are known to have
 // expired. With a TTL, that number follows the slot.
-func (c *List) skipped(p unsafe.Pointer) *int {
+func (c *List) skipped(p entry.Ptr) *int {
 	return (*int)(unsafe.Add(c.Field.At(p), listSlotSize))
 }
 
 // skipExpired skips the first elements that have expired, and reports whether they are enough to justify
 // copying the others.
-func (c *List) skipExpired(p unsafe.Pointer, a *memory.Arena, now int64) bool {
+func (c *List) skipExpired(p entry.Ptr, a *memory.Arena, now int64) bool {
 	s, off := c.Slot(p), c.skipped(p)
 	for b := a.Bytes(s.Block, int(s.Used)); *off < len(b); {
 		at, _, size := c.Element(b[*off:])
@@ -211,7 +211,7 @@ func (c *List) skipExpired(p unsafe.Pointer, a *memory.Arena, now int64) bool {
 }
 
 // Unread returns the bytes in memory that an iteration must visit.
-func (c *List) Unread(p unsafe.Pointer) (from, to int) {
+func (c *List) Unread(p entry.Ptr) (from, to int) {
 	if !c.Field.Has(p) {
 		return 0, 0
 	}
@@ -224,7 +224,7 @@ func (c *List) Unread(p unsafe.Pointer) (from, to int) {
 // StartRead begins a read of the list and resets Err. It returns the current entry, or nil if there is
 // nothing to read. Unless it returns nil, EndRead must follow. If whole is false, the read may stop early,
 // and must skip the hidden elements that a clock which was set back has left behind a visible element.
-func (c *List) StartRead(whole bool) unsafe.Pointer {
+func (c *List) StartRead(whole bool) entry.Ptr {
 	p, err := c.Current()
 	c.Err = err
 	if err != nil {
@@ -245,7 +245,7 @@ func (c *List) StartRead(whole bool) unsafe.Pointer {
 }
 
 // EndRead removes the expired elements that a lenient read has returned.
-func (c *List) EndRead(p unsafe.Pointer) {
+func (c *List) EndRead(p entry.Ptr) {
 	c.Readers--
 	if c.TTL.On() && c.TTL.Lenient && c.Cursor.P == p {
 		c.filterCurrent(p)
@@ -254,7 +254,7 @@ func (c *List) EndRead(p unsafe.Pointer) {
 
 // filterCurrent applies the TTL effects of a read: it removes expired elements and, with
 // OnReadAndWrite, renews the others.
-func (c *List) filterCurrent(p unsafe.Pointer) {
+func (c *List) filterCurrent(p entry.Ptr) {
 	if c.Field.Spilled(p) > 0 {
 		c.filterOnDisk(p)
 	}

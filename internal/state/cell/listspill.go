@@ -2,8 +2,8 @@ package cell
 
 import (
 	"encoding/binary"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -12,7 +12,7 @@ import (
 
 // EachOnDisk calls yield with the visible elements on disk, and reports whether it has reached their end. It
 // removes the rows that have expired, so that the next read need not skip them.
-func (c *List) EachOnDisk(p unsafe.Pointer, yield func(value []byte) bool) (more bool) {
+func (c *List) EachOnDisk(p entry.Ptr, yield func(value []byte) bool) (more bool) {
 	more = true
 	for rows := c.Field.Spill.Rows(p, nil, nil); more && rows.Next(); {
 		visible := false
@@ -30,7 +30,7 @@ func (c *List) EachOnDisk(p unsafe.Pointer, yield func(value []byte) bool) (more
 }
 
 // filterOnDisk is filterCurrent for the elements on disk.
-func (c *List) filterOnDisk(p unsafe.Pointer) {
+func (c *List) filterOnDisk(p entry.Ptr) {
 	var kept, piece []byte
 	for rows := c.Field.Spill.Rows(p, nil, nil); rows.Next(); {
 		count, rest := snapshot.OpenPiece(rows.Row().Piece)

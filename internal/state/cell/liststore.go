@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // filter removes the elements that have expired at now. If renew is true, it sets the time of the
 // remaining elements to now.
-func (c *List) filter(p unsafe.Pointer, a *memory.Arena, now int64, renew bool) {
+func (c *List) filter(p entry.Ptr, a *memory.Arena, now int64, renew bool) {
 	s := c.Slot(p)
 	*c.skipped(p) = 0
 	live := c.live(a.Bytes(s.Block, int(s.Used)), now)
@@ -56,7 +57,7 @@ const expiredShare = 8
 
 // expire implements entry.Field.Expire. Elements are ordered by time. If the clock was set back, later
 // elements stay until the earlier elements have expired.
-func (c *List) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *List) expire(p entry.Ptr, a *memory.Arena, now int64) {
 	if c.skipExpired(p, a, now) {
 		c.filter(p, a, now, false)
 	}
@@ -82,14 +83,14 @@ func putTime(e unsafe.Pointer, at int64) {
 
 // span returns what an append needs: the start of the block, whose header holds the capacity, and
 // the end of the last element. A snapshot reads the whole list.
-func (c *List) span(p unsafe.Pointer, frozen bool) memory.Span {
+func (c *List) span(p entry.Ptr, frozen bool) memory.Span {
 	s := c.Slot(p)
 	return memory.Span{Block: s.Block, Len: int(s.Used), Ends: !frozen}
 }
 
 // appendTo encodes a list: the count, then per element its time with TTL and
 // its value.
-func (c *List) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *List) appendTo(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	s := c.Slot(p)
 	dst = binary.AppendUvarint(dst, uint64(s.Count))
 	b := v.Bytes(s.Block, int(s.Used))
@@ -102,7 +103,7 @@ func (c *List) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, er
 }
 
 // write implements entry.Collection.Write.
-func (c *List) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
+func (c *List) write(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
 	s := c.Slot(p)
 	for b := v.Bytes(s.Block, int(s.Used)); len(b) > 0; w.Added(1) {
 		_, value, size := c.Element(b)
@@ -115,13 +116,13 @@ func (c *List) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
 	}
 }
 
-func (c *List) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *List) load(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	return c.loadMore(src, timed, p, a, now)
 }
 
 // loadMore implements entry.Collection.Extend.
-func (c *List) loadMore(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *List) loadMore(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	n, src, err := CutCount(src)
 	if err != nil {
 		return err
@@ -150,7 +151,7 @@ func (c *List) loadMore(src []byte, timed bool, p unsafe.Pointer, a *memory.Aren
 
 // loadElement decodes one element, appends it unless it has expired, and
 // returns what follows it.
-func (c *List) loadElement(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
+func (c *List) loadElement(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) ([]byte, error) {
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil {
 		return nil, err

@@ -103,11 +103,11 @@ func (c *Map[K]) layOut() {
 }
 
 // Slot returns the map's part of an entry. Its contents are valid only if the entry has the field.
-func (c *Map[K]) Slot(p unsafe.Pointer) *hashmap.Slot { return (*hashmap.Slot)(c.Field.At(p)) }
+func (c *Map[K]) Slot(p entry.Ptr) *hashmap.Slot { return (*hashmap.Slot)(c.Field.At(p)) }
 
 // Find returns the position and the entry of k in the map of a state entry, or
 // -1 if it is not there.
-func (c *Map[K]) Find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
+func (c *Map[K]) Find(p entry.Ptr, k K) (i int, e unsafe.Pointer, err error) {
 	if !c.Field.Has(p) {
 		return -1, nil, nil
 	}
@@ -127,7 +127,7 @@ func (c *Map[K]) Find(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error
 }
 
 // FindAgain is Find for a write. If the last Get found the same key, it needs no lookup.
-func (c *Map[K]) FindAgain(p unsafe.Pointer, k K) (i int, e unsafe.Pointer, err error) {
+func (c *Map[K]) FindAgain(p entry.Ptr, k K) (i int, e unsafe.Pointer, err error) {
 	i, c.LastRead = c.LastRead-1, 0
 	s, t, a := c.Slot(p), &c.Maps, c.Cursor.Arena
 	if i < 0 || !c.Field.Has(p) || i >= int(s.Count) {
@@ -208,7 +208,7 @@ func (c *Map[K]) removeAt(s *hashmap.Slot, i int) {
 }
 
 // Len returns the number of visible entries, in memory or on disk.
-func (c *Map[K]) Len(p unsafe.Pointer) int {
+func (c *Map[K]) Len(p entry.Ptr) int {
 	if !c.Field.Has(p) {
 		return c.LenOnDisk(p)
 	}
@@ -226,7 +226,7 @@ func (c *Map[K]) Len(p unsafe.Pointer) int {
 }
 
 // IsEmpty removes expired entries until it finds a visible entry.
-func (c *Map[K]) IsEmpty(p unsafe.Pointer) bool {
+func (c *Map[K]) IsEmpty(p entry.Ptr) bool {
 	for s := c.Slot(p); c.Field.Has(p); c.removeAt(s, int(s.Count)-1) {
 		if !c.Maps.Timed || !c.IsHidden(*TimeAt(c.Maps.At(s, c.Cursor.Arena, int(s.Count)-1))) {
 			return false
@@ -236,7 +236,7 @@ func (c *Map[K]) IsEmpty(p unsafe.Pointer) bool {
 }
 
 // dropExpired removes all expired entries of the current map.
-func (c *Map[K]) dropExpired(p unsafe.Pointer) {
+func (c *Map[K]) dropExpired(p entry.Ptr) {
 	s, a := c.Slot(p), c.Cursor.Arena
 	for i := int(s.Count) - 1; i >= 0; i-- {
 		if c.TTL.expired(*TimeAt(c.Maps.At(s, a, i)), c.Cursor.Now) {
@@ -250,7 +250,7 @@ func (c *Map[K]) releaseEntry(e unsafe.Pointer, a *memory.Arena) {
 	c.Place.drop(unsafe.Add(e, c.Maps.ValueOffset), a)
 }
 
-func (c *Map[K]) clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *Map[K]) clear(p entry.Ptr, a *memory.Arena) {
 	c.Maps.Drop(c.Slot(p), a)
 	*entry.Bits(p) &^= c.Field.Bit
 }
@@ -258,7 +258,7 @@ func (c *Map[K]) clear(p unsafe.Pointer, a *memory.Arena) {
 // expire removes expired entries. In a large map each call scans only a part, working down from the
 // last position. Beyond a few entries, insertions and expired entries pay for the scan, because the sweep
 // may visit a hot key every few records. No iteration may be in progress.
-func (c *Map[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *Map[K]) expire(p entry.Ptr, a *memory.Arena, now int64) {
 	const few, parts, perEntry = 64, 16, 8
 	s := c.Slot(p)
 	at := s.Sweep()
@@ -286,7 +286,7 @@ func (c *Map[K]) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
 	s.SetSweep(at)
 }
 
-func (c *Map[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *Map[K]) load(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	err := c.extend(src, timed, p, a, now)
 	if s := c.Slot(p); err == nil && s.Paged() {
@@ -297,7 +297,7 @@ func (c *Map[K]) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena,
 }
 
 // extend implements entry.Collection.Extend. Afterwards the changes of the map are not known.
-func (c *Map[K]) extend(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *Map[K]) extend(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	n, src, err := CutCount(src)
 	if err != nil {
 		return err
@@ -327,7 +327,7 @@ var errDuplicateKey = errors.New("duplicate map key")
 
 // loadEntry decodes one entry, puts it into the map unless it has expired,
 // and returns what follows it.
-func (c *Map[K]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) ([]byte, error) {
+func (c *Map[K]) loadEntry(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) ([]byte, error) {
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil {
 		return nil, err
@@ -363,6 +363,6 @@ func (c *Map[K]) loadEntry(src []byte, timed bool, p unsafe.Pointer, a *memory.A
 	return rest, nil
 }
 
-func (c *Map[K]) span(p unsafe.Pointer, frozen bool) memory.Span {
+func (c *Map[K]) span(p entry.Ptr, frozen bool) memory.Span {
 	return c.Maps.Span(c.Slot(p), frozen)
 }

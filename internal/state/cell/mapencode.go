@@ -2,8 +2,8 @@ package cell
 
 import (
 	"encoding/binary"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/hashmap"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -17,14 +17,14 @@ type mapEntries struct {
 }
 
 // appendTo encodes a map: the count, then per entry its time with TTL, its key and its value.
-func (m mapEntries) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (m mapEntries) appendTo(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	w := snapshot.PieceWriter{Buf: binary.AppendUvarint(dst, uint64((*hashmap.Slot)(m.Field.At(p)).Count))}
 	m.write(&w, p, v)
 	return w.Buf, nil
 }
 
 // write implements entry.Collection.Write.
-func (m mapEntries) write(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
+func (m mapEntries) write(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
 	t := m.maps
 	t.Runs((*hashmap.Slot)(m.Field.At(p)), v, func(entries []byte) {
 		if m.plain {
@@ -61,7 +61,7 @@ func (m mapEntries) touch(entries []byte, v memory.View) {
 }
 
 // bytes implements entry.Collection.Bytes.
-func (m mapEntries) bytes(p unsafe.Pointer, v memory.View, limit int) int {
+func (m mapEntries) bytes(p entry.Ptr, v memory.View, limit int) int {
 	s, t := (*hashmap.Slot)(m.Field.At(p)), m.maps
 	n := int(s.Count) * int(t.Stride)
 	if !t.OwnsMemory() || n > limit {

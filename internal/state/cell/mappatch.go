@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/hashmap"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -16,12 +17,12 @@ type mapPatcher struct {
 }
 
 // Changes implements entry.Patcher.
-func (m mapPatcher) Changes(p unsafe.Pointer, v memory.View, since uint32) (changed, total int) {
+func (m mapPatcher) Changes(p entry.Ptr, v memory.View, since uint32) (changed, total int) {
 	return (*hashmap.Slot)(m.Field.At(p)).Changes(v, since)
 }
 
 // AppendPatch implements entry.Patcher.
-func (m mapPatcher) AppendPatch(dst []byte, p unsafe.Pointer, v memory.View, since uint32) []byte {
+func (m mapPatcher) AppendPatch(dst []byte, p entry.Ptr, v memory.View, since uint32) []byte {
 	s, t := (*hashmap.Slot)(m.Field.At(p)), m.maps
 	removed, written := s.Changed(v, since)
 	dst = binary.AppendUvarint(dst, uint64(m.Place.Format.Size))

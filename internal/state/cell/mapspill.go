@@ -15,7 +15,7 @@ type diskMap struct {
 }
 
 // find returns the row of a key.
-func (d *diskMap) find(p unsafe.Pointer, key []byte) (entry.Row, bool) {
+func (d *diskMap) find(p entry.Ptr, key []byte) (entry.Row, bool) {
 	d.position = d.Field.Collection.Order.AppendSortable(d.position[:0], key)
 	return d.Field.Spill.Get(p, d.position)
 }
@@ -27,7 +27,7 @@ func (d *diskMap) entryOf(r entry.Row) snapshot.Element {
 }
 
 // read returns the entry of a row and applies the TTL effects of reading it.
-func (d *diskMap) read(p unsafe.Pointer, r entry.Row) (e snapshot.Element, visible bool) {
+func (d *diskMap) read(p entry.Ptr, r entry.Row) (e snapshot.Element, visible bool) {
 	e = d.entryOf(r)
 	if d.expiredAt(e.Accessed, d.Cursor.Now) {
 		d.Field.Spill.Replace(p, r, nil)
@@ -39,7 +39,7 @@ func (d *diskMap) read(p unsafe.Pointer, r entry.Row) (e snapshot.Element, visib
 }
 
 // get returns the value of a key, which is valid until the next access.
-func (d *diskMap) get(p unsafe.Pointer, key []byte) (value []byte, ok bool) {
+func (d *diskMap) get(p entry.Ptr, key []byte) (value []byte, ok bool) {
 	r, ok := d.find(p, key)
 	if !ok {
 		return nil, false
@@ -48,7 +48,7 @@ func (d *diskMap) get(p unsafe.Pointer, key []byte) (value []byte, ok bool) {
 	return e.Value, ok
 }
 
-func (d *diskMap) put(p unsafe.Pointer, key, value []byte) {
+func (d *diskMap) put(p entry.Ptr, key, value []byte) {
 	rows := d.Field.Spill
 	piece := rows.Single(snapshot.Element{Accessed: d.Cursor.Now, Key: key, Value: value})
 	r, found := d.find(p, key)
@@ -62,14 +62,14 @@ func (d *diskMap) put(p unsafe.Pointer, key, value []byte) {
 	rows.Add(p, piece)
 }
 
-func (d *diskMap) remove(p unsafe.Pointer, key []byte) {
+func (d *diskMap) remove(p entry.Ptr, key []byte) {
 	if r, ok := d.find(p, key); ok {
 		d.Field.Spill.Replace(p, r, nil)
 	}
 }
 
 // isEmpty removes expired entries until it finds a visible entry.
-func (d *diskMap) isEmpty(p unsafe.Pointer) bool {
+func (d *diskMap) isEmpty(p entry.Ptr) bool {
 	if d.TTL.On() && d.Field.Spilled(p) > 0 {
 		for rows := d.Field.Spill.Rows(p, nil, nil); rows.Next() && d.IsHidden(d.entryOf(rows.Row()).Accessed); {
 			d.Field.Spill.Replace(p, rows.Row(), nil)
@@ -79,7 +79,7 @@ func (d *diskMap) isEmpty(p unsafe.Pointer) bool {
 }
 
 // each calls yield for the visible entries in key order. A non-nil from is the lowest key to visit.
-func (d *diskMap) each(p unsafe.Pointer, from []byte, yield func(key, value []byte) bool) {
+func (d *diskMap) each(p entry.Ptr, from []byte, yield func(key, value []byte) bool) {
 	if from != nil {
 		from = d.Field.Collection.Order.AppendSortable(nil, from)
 	}
@@ -90,7 +90,7 @@ func (d *diskMap) each(p unsafe.Pointer, from []byte, yield func(key, value []by
 	}
 }
 
-func (c *Map[K]) getSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) (ok bool, err error) {
+func (c *Map[K]) getSpilled(p entry.Ptr, k K, v unsafe.Pointer) (ok bool, err error) {
 	b, ok, err := c.findSpilled(p, k)
 	if ok {
 		err = c.DecodeCanonical(b, c.Cursor.Arena, v)
@@ -98,7 +98,7 @@ func (c *Map[K]) getSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) (ok bool, e
 	return ok && err == nil, err
 }
 
-func (c *Map[K]) findSpilled(p unsafe.Pointer, k K) (value []byte, ok bool, err error) {
+func (c *Map[K]) findSpilled(p entry.Ptr, k K) (value []byte, ok bool, err error) {
 	key, err := c.key.Bytes(k)
 	if err == nil {
 		value, ok = c.disk.get(p, key)
@@ -106,7 +106,7 @@ func (c *Map[K]) findSpilled(p unsafe.Pointer, k K) (value []byte, ok bool, err 
 	return value, ok, err
 }
 
-func (c *Map[K]) putSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) error {
+func (c *Map[K]) putSpilled(p entry.Ptr, k K, v unsafe.Pointer) error {
 	value, err := c.canonical(v)
 	if err != nil {
 		return err
@@ -118,7 +118,7 @@ func (c *Map[K]) putSpilled(p unsafe.Pointer, k K, v unsafe.Pointer) error {
 	return err
 }
 
-func (c *Map[K]) eachSpilled(p unsafe.Pointer, from []byte, v unsafe.Pointer, yield func(K) bool) {
+func (c *Map[K]) eachSpilled(p entry.Ptr, from []byte, v unsafe.Pointer, yield func(K) bool) {
 	c.disk.each(p, from, func(key, value []byte) bool {
 		k, err := c.key.stored(key, c.Cursor.Arena)
 		if err == nil {

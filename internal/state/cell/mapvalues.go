@@ -70,7 +70,7 @@ func (c *Map[K]) Store(k K, v unsafe.Pointer) error {
 }
 
 // getTimed is Lookup for an entry that may have expired.
-func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool, err error) {
+func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e unsafe.Pointer, v unsafe.Pointer) (ok bool, err error) {
 	a, at := c.Cursor.Arena, *TimeAt(e)
 	if c.TTL.Visible(at, c.Cursor.Now) {
 		if err = c.Get(unsafe.Add(e, c.Maps.ValueOffset), a, v); err != nil {
@@ -83,7 +83,7 @@ func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e, v unsafe.Pointer) (ok bool,
 }
 
 // Insert adds a key that has no value yet. On an error the map is unchanged.
-func (c *Map[K]) Insert(p unsafe.Pointer, k K, v unsafe.Pointer) (err error) {
+func (c *Map[K]) Insert(p entry.Ptr, k K, v unsafe.Pointer) (err error) {
 	if c.Field.Spilled(p) > 0 {
 		return c.putSpilled(p, k, v)
 	}
@@ -162,7 +162,7 @@ func (c *Map[K]) Each(from *K, v unsafe.Pointer, yield func(K) bool) {
 }
 
 // visit reads the i-th entry.
-func (c *Map[K]) visit(p unsafe.Pointer, i int, v unsafe.Pointer) (k K, ok bool, err error) {
+func (c *Map[K]) visit(p entry.Ptr, i int, v unsafe.Pointer) (k K, ok bool, err error) {
 	s, a, t := c.Slot(p), c.Cursor.Arena, &c.Maps
 	e := t.At(s, a, i)
 	if !t.Timed || c.TTL.Visible(*TimeAt(e), c.Cursor.Now) {

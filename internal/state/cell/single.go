@@ -34,10 +34,10 @@ func (c *Single) adopt() {
 	c.Field.Clear = c.Clear
 	c.Field.Convert, c.Field.Stored = c.convert, nil
 	if c.Place.Class > Block && c.Place.packed == nil && !c.TTL.On() && c.Field.Format.Size <= 0 {
-		c.Field.Stored = func(p unsafe.Pointer, v memory.View) []byte { return memory.ByteStringAt(c.Slot(p)).Frozen(v) }
+		c.Field.Stored = func(p entry.Ptr, v memory.View) []byte { return memory.ByteStringAt(c.Slot(p)).Frozen(v) }
 	}
 	if c.Place.Class != Inline {
-		c.prefetch(func(p unsafe.Pointer, _ bool) memory.Span { return c.Place.span(c.Slot(p)) })
+		c.prefetch(func(p entry.Ptr, _ bool) memory.Span { return c.Place.span(c.Slot(p)) })
 	}
 	if c.Place.Class == Block {
 		c.Field.Block, c.Field.BlockAt = c.Place.mem, c.at
@@ -45,7 +45,7 @@ func (c *Single) adopt() {
 }
 
 // Slot returns the address of the value's slot.
-func (c *Single) Slot(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(c.Field.At(p), c.at) }
+func (c *Single) Slot(p entry.Ptr) unsafe.Pointer { return unsafe.Add(c.Field.At(p), c.at) }
 
 // NewSingle declares a state.Value or a state.Reducing.
 func NewSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, o Options) *Single {
@@ -82,7 +82,7 @@ func (c *Single) Lookup(v unsafe.Pointer) (ok bool, err error) {
 	return err == nil, err
 }
 
-func (c *Single) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
+func (c *Single) lookupTimed(p entry.Ptr, v unsafe.Pointer) (ok bool, err error) {
 	if ok = !c.IsHidden(*TimeAt(c.Field.At(p))); ok {
 		if err := c.Get(c.Slot(p), c.Cursor.Arena, v); err != nil {
 			return false, err
@@ -93,7 +93,7 @@ func (c *Single) lookupTimed(p, v unsafe.Pointer) (ok bool, err error) {
 }
 
 // Read applies the effects of a read on the time to live.
-func (c *Single) Read(p unsafe.Pointer) {
+func (c *Single) Read(p entry.Ptr) {
 	if at := TimeAt(c.Field.At(p)); c.TTL.expired(*at, c.Cursor.Now) {
 		c.Clear(p, c.Cursor.Arena)
 	} else if c.TTL.OnRead {
@@ -115,7 +115,7 @@ func (c *Single) Store(v unsafe.Pointer) error {
 }
 
 // Written marks the value as present and updates its time of last access.
-func (c *Single) Written(p unsafe.Pointer) {
+func (c *Single) Written(p entry.Ptr) {
 	*entry.Bits(p) |= c.Field.Bit
 	if c.TTL.On() {
 		*TimeAt(c.Field.At(p)) = c.Cursor.Now
@@ -132,25 +132,25 @@ func (c *Single) Remove() error {
 }
 
 // Clear removes the value of an entry, which must have one.
-func (c *Single) Clear(p unsafe.Pointer, a *memory.Arena) {
+func (c *Single) Clear(p entry.Ptr, a *memory.Arena) {
 	c.Place.drop(c.Slot(p), a)
 	*entry.Bits(p) &^= c.Field.Bit
 }
 
-func (c *Single) expire(p unsafe.Pointer, a *memory.Arena, now int64) {
+func (c *Single) expire(p entry.Ptr, a *memory.Arena, now int64) {
 	if c.TTL.expired(*TimeAt(c.Field.At(p)), now) {
 		c.Clear(p, a)
 	}
 }
 
-func (c *Single) appendTo(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *Single) appendTo(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	if c.TTL.On() {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(*TimeAt(c.Field.At(p))))
 	}
 	return c.Place.append(dst, c.Slot(p), v), nil
 }
 
-func (c *Single) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (c *Single) load(src []byte, timed bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	c.reset(p, a)
 	at, src, err := c.loadTime(src, timed, now)
 	if err != nil || c.expiredAt(at, now) {
@@ -168,9 +168,9 @@ func (c *Single) load(src []byte, timed bool, p unsafe.Pointer, a *memory.Arena,
 
 // DirectEntry returns a pointer to the address of the current entry if the field stores the value in
 // its Go memory layout. Otherwise, and if the declaration failed, it returns a pointer to nil.
-func (c *Single) DirectEntry() *unsafe.Pointer {
+func (c *Single) DirectEntry() *entry.Ptr {
 	if c.Place.layout != nil && c.Place.Class == Inline && !c.TTL.On() {
 		return &c.Cursor.P
 	}
-	return new(unsafe.Pointer)
+	return new(entry.Ptr)
 }

@@ -2,7 +2,6 @@ package entry
 
 import (
 	"encoding/binary"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -40,24 +39,24 @@ type Collection struct {
 	Shape Shape
 	Order keygroup.Order
 	// Write is Field.Append without the count.
-	Write func(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View)
+	Write func(w *snapshot.PieceWriter, p Ptr, v memory.View)
 	// Extend is Field.Load for each piece after the first. The field need not be present.
-	Extend func(piece []byte, ttl bool, p unsafe.Pointer, a *memory.Arena, now int64) error
+	Extend func(piece []byte, ttl bool, p Ptr, a *memory.Arena, now int64) error
 	// Bytes estimates the size of the present value. It may stop counting above limit, and may run where
 	// Field.Append may.
-	Bytes func(p unsafe.Pointer, v memory.View, limit int) int
+	Bytes func(p Ptr, v memory.View, limit int) int
 	// Busy reports whether an iteration is reading the elements, which must then stay in memory. It may
 	// be nil.
 	Busy func() bool
 }
 
 // Exceeds reports whether the field is a collection with more than limit bytes in memory.
-func (f *Field) Exceeds(p unsafe.Pointer, v memory.View, limit int) bool {
+func (f *Field) Exceeds(p Ptr, v memory.View, limit int) bool {
 	return f.Collection != nil && f.Has(p) && f.Collection.Bytes(p, v, limit) > limit
 }
 
 // Spilled returns the number of elements on disk.
-func (f *Field) Spilled(p unsafe.Pointer) int {
+func (f *Field) Spilled(p Ptr) int {
 	if f.Spill == nil {
 		return 0
 	}
@@ -66,7 +65,7 @@ func (f *Field) Spilled(p unsafe.Pointer) int {
 
 // Grown must be called regularly while a collection grows. It may move the elements to disk, so no
 // pointer to an element is valid afterwards.
-func (f *Field) Grown(p unsafe.Pointer) {
+func (f *Field) Grown(p Ptr) {
 	if f.Spill != nil {
 		f.Spill.Grown(p)
 	}
@@ -90,20 +89,20 @@ type Row struct {
 // is no bound.
 type Spill interface {
 	// Len and Grown implement Field.Spilled and Field.Grown.
-	Len(p unsafe.Pointer) int
-	Grown(p unsafe.Pointer)
+	Len(p Ptr) int
+	Grown(p Ptr)
 	// Flush moves the elements in memory to disk.
-	Flush(p unsafe.Pointer)
+	Flush(p Ptr)
 	// Add creates rows for the elements of a piece. A Sorted collection must not have their keys.
-	Add(p unsafe.Pointer, piece []byte)
+	Add(p Ptr, piece []byte)
 	// Replace gives an existing row another piece, or deletes the row if the piece is empty.
-	Replace(p unsafe.Pointer, old Row, piece []byte)
+	Replace(p Ptr, old Row, piece []byte)
 	// Clear deletes all rows.
-	Clear(p unsafe.Pointer)
+	Clear(p Ptr)
 	// Get returns the row at a position, which is valid until the next Get or Rows.Next.
-	Get(p unsafe.Pointer, position []byte) (r Row, ok bool)
+	Get(p Ptr, position []byte) (r Row, ok bool)
 	// Rows starts an iteration over a range, whose bounds must not change meanwhile.
-	Rows(p unsafe.Pointer, from, to []byte) Rows
+	Rows(p Ptr, from, to []byte) Rows
 	// Cut splits the first element off the elements of a piece.
 	Cut(elements []byte) (e snapshot.Element, rest []byte)
 	// Single returns the piece of one element, which is valid until the next Single.

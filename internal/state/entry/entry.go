@@ -11,6 +11,13 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
+// Ptr is the address of an entry, or nil. It is a type of its own, so that the address of a field, a key or a record
+// cannot be passed in its place. Only the stores make one from a raw pointer.
+type Ptr *header
+
+// header is the start of an entry; see Hash and Bits.
+type header struct{ _ [HeaderSize]byte }
+
 // Bits of the word at offset 4.
 const (
 	// Used marks an occupied position.
@@ -40,7 +47,6 @@ const (
 
 // Field is one state of an operator as the backend sees it. Package cell and the window operator
 // create fields, Plan assigns their offsets, and the backend moves entries and calls the functions.
-// In all functions, p is the entry's first byte.
 //
 // A field whose presence bit is clear has no value and owns nothing in the arena; its bytes in the
 // entry are then undefined.
@@ -74,19 +80,19 @@ type Field struct {
 	Convert func(stored snapshot.State) (Conversion, error)
 	// Append appends the snapshot encoding of the value, which must be present. It may run outside
 	// the stage's goroutine, on a copy of the entry.
-	Append func(dst []byte, p unsafe.Pointer, a memory.View) ([]byte, error)
+	Append func(dst []byte, p Ptr, a memory.View) ([]byte, error)
 	// Stored, if not nil, returns what Append would append, without a copy. The field then has no TTL and no
 	// fixed size.
-	Stored func(p unsafe.Pointer, a memory.View) []byte
+	Stored func(p Ptr, a memory.View) []byte
 	// Load decodes into the entry a value that Append wrote with the same formats. It sets the
 	// presence bit unless the whole value has expired. ttl is true if the stored value carries
 	// times; now is the TTL clock in milliseconds.
-	Load func(src []byte, ttl bool, p unsafe.Pointer, a *memory.Arena, now int64) error
+	Load func(src []byte, ttl bool, p Ptr, a *memory.Arena, now int64) error
 	// Clear frees the arena blocks of the present value and clears the presence bit.
-	Clear func(p unsafe.Pointer, a *memory.Arena)
+	Clear func(p Ptr, a *memory.Arena)
 	// Expire drops the parts that have expired at now, and clears the field if nothing is left. It
 	// is nil without a TTL. The entry is writable (see Cursor).
-	Expire func(p unsafe.Pointer, a *memory.Arena, now int64)
+	Expire func(p Ptr, a *memory.Arena, now int64)
 	// Prune appends to dst the parts of an encoded value that have not expired at now, or nothing
 	// if all have. It is nil without a TTL. Any goroutine may call it.
 	Prune func(dst, value []byte, now int64) ([]byte, error)
@@ -98,17 +104,17 @@ type Field struct {
 	// Touch prefetches the arena data that the next access will need: it loads from each cache line
 	// and returns the sum, so that a loop over many entries overlaps the cache misses. The field
 	// must be present. Touch is nil if the value is stored inline.
-	Touch func(p unsafe.Pointer, v memory.View) byte
+	Touch func(p Ptr, v memory.View) byte
 	// Block, if not 0, is the size of the field's only arena block, whose handle is at offset
 	// BlockAt in the field. The backend may then prefetch the block itself; without a call per
 	// entry, more cache misses overlap.
 	Block, BlockAt uintptr
 	// Span, if not nil, returns what Touch prefetches, without reading the arena. The backend may
 	// then call TouchSpans for many entries. frozen is true if p belongs to a snapshot.
-	Span func(p unsafe.Pointer, frozen bool) memory.Span
+	Span func(p Ptr, frozen bool) memory.Span
 	// Prefetch, if not nil, starts to load the further blocks that the next access will need. It requires
 	// Span, and may read that span. timer is the time of the timer that makes the access, or NoTimer.
-	Prefetch func(p unsafe.Pointer, a *memory.Arena, timer int64)
+	Prefetch func(p Ptr, a *memory.Arena, timer int64)
 	// ForTimers is true if records do not access the blocks of the field, so they prefetch nothing.
 	ForTimers bool
 
@@ -139,7 +145,7 @@ const NoTimer = math.MinInt64
 type Cursor struct {
 	// P is the first byte of the current entry. It is nil if no key is current, and handles then
 	// return ErrNoKey.
-	P unsafe.Pointer
+	P Ptr
 	// Arena holds the variable parts of the operator's state.
 	Arena *memory.Arena
 	// Now is the time of the TTL clock in milliseconds, read once per batch.
@@ -158,7 +164,7 @@ type Cursor struct {
 	// Upcoming is nil, or returns the memory of the batch's records and the entries of their keys, both from
 	// the current record on. A record has size bytes, and there may be fewer entries than records, or none.
 	// The results may be used only to prefetch.
-	Upcoming func() (records unsafe.Pointer, size uintptr, entries []unsafe.Pointer)
+	Upcoming func() (records unsafe.Pointer, size uintptr, entries []Ptr)
 }
 
 // Domain is a time domain of timers.
@@ -180,19 +186,19 @@ type Timers interface {
 const BitsOffset = 4
 
 // Bits returns the address of the entry's bits.
-func Bits(p unsafe.Pointer) *uint32 { return (*uint32)(unsafe.Add(p, BitsOffset)) }
+func Bits(p Ptr) *uint32 { return (*uint32)(unsafe.Add(unsafe.Pointer(p), BitsOffset)) }
 
 // Hash returns the address of the entry's hash.
-func Hash(p unsafe.Pointer) *uint32 { return (*uint32)(p) }
+func Hash(p Ptr) *uint32 { return (*uint32)(unsafe.Pointer(p)) }
 
 // Has reports whether the field is present in the entry.
-func (f *Field) Has(p unsafe.Pointer) bool { return *Bits(p)&f.Bit != 0 }
+func (f *Field) Has(p Ptr) bool { return *Bits(p)&f.Bit != 0 }
 
 // At returns the address of the field's bytes in the entry.
-func (f *Field) At(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(p, f.Off) }
+func (f *Field) At(p Ptr) unsafe.Pointer { return unsafe.Add(unsafe.Pointer(p), f.Off) }
 
 // TouchSpans prefetches the Span of each entry in which the field is present.
-func (f *Field) TouchSpans(entries []unsafe.Pointer, v memory.View) (sum byte) {
+func (f *Field) TouchSpans(entries []Ptr, v memory.View) (sum byte) {
 	var room [128]memory.Span
 	spans := room[:0]
 	for _, p := range entries {

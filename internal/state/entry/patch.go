@@ -1,10 +1,6 @@
 package entry
 
-import (
-	"unsafe"
-
-	"github.com/weirstream/weir/internal/state/memory"
-)
+import "github.com/weirstream/weir/internal/state/memory"
 
 // Patcher encodes the changes of a large map instead of all of its entries. Changes are recorded
 // only if Cursor.Snapshots is set.
@@ -18,23 +14,23 @@ import (
 type Patcher interface {
 	// Changes returns an upper bound of the number of changed entries, and the number of all
 	// entries. Both are 0 if the map is not large. They are equal if the changes are not known.
-	Changes(p unsafe.Pointer, v memory.View, since uint32) (changed, total int)
+	Changes(p Ptr, v memory.View, since uint32) (changed, total int)
 	// AppendPatch appends a patch (see snapshot.MapPatches) that turns the value of the snapshot
 	// since, and any later value, into the present value. Changes must have returned
 	// changed < total.
-	AppendPatch(dst []byte, p unsafe.Pointer, v memory.View, since uint32) []byte
+	AppendPatch(dst []byte, p Ptr, v memory.View, since uint32) []byte
 }
 
 // CanPatch reports whether the field is present and its changes since a snapshot can be encoded as
 // a patch.
-func (f *Field) CanPatch(p unsafe.Pointer, v memory.View, since uint32) bool {
+func (f *Field) CanPatch(p Ptr, v memory.View, since uint32) bool {
 	changed, total := f.Changes(p, v, since)
 	return changed < total
 }
 
 // Changes is Patcher.Changes for any field. It returns zeros if the field is absent or has no
 // Patcher.
-func (f *Field) Changes(p unsafe.Pointer, v memory.View, since uint32) (changed, total int) {
+func (f *Field) Changes(p Ptr, v memory.View, since uint32) (changed, total int) {
 	if f.Patcher == nil || !f.Has(p) {
 		return 0, 0
 	}

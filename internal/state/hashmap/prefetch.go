@@ -44,10 +44,10 @@ func (t *Maps) PrefetchUpcoming(f *entry.Field, w uint64) {
 
 // addressOf returns the address of the home cell of w in the map of the state entry p. If follow is true, it
 // reads the index and returns the address of the probable entry instead. It returns p if there is none.
-func (t *Maps) addressOf(f *entry.Field, p unsafe.Pointer, w uint64, follow bool) uintptr {
+func (t *Maps) addressOf(f *entry.Field, p entry.Ptr, w uint64, follow bool) uintptr {
 	s, a := (*Slot)(f.At(p)), t.cur.Arena
 	if !f.Has(p) || !s.Paged() {
-		return uintptr(p)
+		return uintptr(unsafe.Pointer(p))
 	}
 	x, hash := indexOf(s, a), t.WordKey(w).hash
 	c := x.home(hash)
@@ -59,7 +59,7 @@ func (t *Maps) addressOf(f *entry.Field, p unsafe.Pointer, w uint64, follow bool
 			return uintptr(t.inPages(base(s, a), a, x.position(x.cells[c])))
 		}
 	}
-	return uintptr(p)
+	return uintptr(unsafe.Pointer(p))
 }
 
 // Span returns the memory to prefetch, which is all of a small map. In a larger map, the needed cache lines

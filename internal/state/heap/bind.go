@@ -85,7 +85,7 @@ func (c *core) locate(hashes []uint32) {
 	size := c.size
 	for i, h := range hashes {
 		t := &tables[int(batch[i])-first]
-		ptrs[i] = unsafe.Add(t.base, uintptr(t.home(h))*size)
+		ptrs[i] = entry.Ptr(unsafe.Add(t.base, uintptr(t.home(h))*size))
 	}
 }
 
@@ -94,7 +94,7 @@ func (c *core) touch() {
 	var sum uint64
 	last := c.size - 8
 	for _, p := range c.ptrs {
-		sum += *(*uint64)(p) + *(*uint64)(unsafe.Add(p, last))
+		sum += *(*uint64)(unsafe.Pointer(p)) + *(*uint64)(unsafe.Add(unsafe.Pointer(p), last))
 	}
 	c.sink = sum
 }
@@ -116,7 +116,7 @@ func (c *core) touchFields(skipSpans bool) {
 }
 
 // touchField prefetches the arena blocks of one field of the entries.
-func touchField(f *entry.Field, entries []unsafe.Pointer, v memory.View) (sum byte) {
+func touchField(f *entry.Field, entries []entry.Ptr, v memory.View) (sum byte) {
 	if f.Span != nil && f.Block == 0 {
 		return f.TouchSpans(entries, v)
 	}
@@ -163,7 +163,7 @@ func (c *core) probeWords(hashes []uint32) (grown bool) {
 const minRound = 3
 
 // lacksWord returns 0 if the position p holds the key, and otherwise 1.
-func lacksWord(p unsafe.Pointer, key uint64) uint64 {
+func lacksWord(p entry.Ptr, key uint64) uint64 {
 	diff := (word(p) ^ key) | uint64(^*entry.Bits(p)&entry.Used)
 	return (diff | -diff) >> 63
 }
@@ -196,7 +196,7 @@ func (c *core) compareAt(hashes []uint32, distance uint32) (left int) {
 			i := w*64 + bits.TrailingZeros64(set)
 			t := &c.tables[int(batch[i])-c.groups.First]
 			p := c.at(t, t.wrap(t.home(hashes[i])+distance))
-			sum += *(*uint64)(unsafe.Add(p, c.size-8))
+			sum += *(*uint64)(unsafe.Add(unsafe.Pointer(p), c.size-8))
 			rest |= set & -set & -lacksWord(p, words[i])
 			used |= set & -set & -uint64(*entry.Bits(p)/entry.Used)
 			ptrs[i] = p
@@ -247,8 +247,8 @@ func (c *core) findOrInsert(i int, hash uint32) (grown bool) {
 }
 
 // find returns the entry of the batch's key i, or nil.
-func (c *core) find(t *table, hash uint32, i int) unsafe.Pointer {
-	var p unsafe.Pointer
+func (c *core) find(t *table, hash uint32, i int) entry.Ptr {
+	var p entry.Ptr
 	if c.keyLayout == keyWord {
 		p = c.findWord(t, t.home(hash), maxProbe, c.keys.words[i])
 	} else {
@@ -260,7 +260,7 @@ func (c *core) find(t *table, hash uint32, i int) unsafe.Pointer {
 	return p
 }
 
-func (c *core) findWord(t *table, pos, n uint32, key uint64) unsafe.Pointer {
+func (c *core) findWord(t *table, pos, n uint32, key uint64) entry.Ptr {
 	for range n {
 		p := c.at(t, pos)
 		if *entry.Bits(p)&entry.Used == 0 {
@@ -274,7 +274,7 @@ func (c *core) findWord(t *table, pos, n uint32, key uint64) unsafe.Pointer {
 	return nil
 }
 
-func (c *core) findKey(t *table, pos, n, hash uint32, i int) unsafe.Pointer {
+func (c *core) findKey(t *table, pos, n, hash uint32, i int) entry.Ptr {
 	for range n {
 		p := c.at(t, pos)
 		if *entry.Bits(p)&entry.Used == 0 {
@@ -290,7 +290,7 @@ func (c *core) findKey(t *table, pos, n, hash uint32, i int) unsafe.Pointer {
 
 // insert creates an empty entry for the batch's key i, which must be absent. It reports whether the
 // table had to grow.
-func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
+func (c *core) insert(hash uint32, i int) (p entry.Ptr, grown bool) {
 	g := keygroup.Group(hash, c.max) - c.groups.First
 	t := &c.tables[g]
 	if grown = t.used >= t.limit; grown {
@@ -303,7 +303,7 @@ func (c *core) insert(hash uint32, i int) (p unsafe.Pointer, grown bool) {
 	if c.cache.lastFlush != nil {
 		t.array.markDirty(c.position(t, p))
 	}
-	clear(unsafe.Slice((*uint64)(p), c.size/8))
+	clear(unsafe.Slice((*uint64)(unsafe.Pointer(p)), c.size/8))
 	c.storeKey(p, i)
 	*entry.Hash(p) = hash
 	*entry.Bits(p) = entry.Used | displaced
@@ -323,7 +323,7 @@ func (c *core) table(hash uint32) *table {
 }
 
 // bindOne binds a batch that consists of the entry p and makes p current.
-func (c *core) bindOne(p unsafe.Pointer) {
+func (c *core) bindOne(p entry.Ptr) {
 	c.ptrs = append(c.ptrs[:0], p)
 	c.open = true
 	c.prepareWrite(p)

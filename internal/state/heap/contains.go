@@ -1,5 +1,7 @@
 package heap
 
+import "unsafe"
+
 // Contains ends the current batch, and sets found[i] to whether keys[i] has state. Unlike Bind, it creates no
 // entry. The store must have no tier.
 func (s *Store[K]) Contains(keys []K, hashes []uint32, found []bool) {
@@ -14,7 +16,7 @@ func (c *core) contains(hashes []uint32, found []bool) {
 	if c.usage.arrays > cachedTables {
 		var sum uint64
 		for _, p := range c.ptrs {
-			sum += *(*uint64)(p)
+			sum += *(*uint64)(unsafe.Pointer(p))
 		}
 		c.sink = sum
 	}

@@ -98,14 +98,14 @@ func (c *core) markBatch() {
 	c.preserveBatch()
 	seq, at := c.seq, c.size-metaSize
 	for _, p := range c.ptrs {
-		if m := (*entryMeta)(unsafe.Add(p, at)); m.seq&^inTierBit != seq {
+		if m := (*entryMeta)(unsafe.Add(unsafe.Pointer(p), at)); m.seq&^inTierBit != seq {
 			m.seq = inTierBit | seq
 		}
 	}
 }
 
 // prepareWrite preserves and marks an entry that is about to be used.
-func (c *core) prepareWrite(p unsafe.Pointer) {
+func (c *core) prepareWrite(p entry.Ptr) {
 	c.preserveEntry(p)
 	if c.delta.on {
 		c.delta.touched = c.seq
@@ -114,7 +114,7 @@ func (c *core) prepareWrite(p unsafe.Pointer) {
 }
 
 // recordRemoval lists the key of an entry that is being removed, unless no snapshot contains it.
-func (c *core) recordRemoval(group int, p unsafe.Pointer) {
+func (c *core) recordRemoval(group int, p entry.Ptr) {
 	i := &c.delta
 	i.touched = c.seq
 	r := i.removed[len(i.removed)-1]
@@ -255,7 +255,7 @@ func (f *Frozen) changedKeys(w GroupWriter) error {
 		last = k
 	}
 	for i := 0; i < len(s.entries); i += words {
-		e := unsafe.Pointer(&s.entries[i])
+		e := entry.Ptr(unsafe.Pointer(&s.entries[i]))
 		k := f.keyOf(e)
 		for len(removed) > 0 && removed[0].Compare(k) <= 0 {
 			take(removed[0])

@@ -21,7 +21,7 @@ func (f *Frozen) patches(field *entry.Field, st snapshot.State, since uint32, w 
 	count := 0
 	s.data = s.data[:0]
 	for i := 0; i < len(s.entries); i += words {
-		if e := unsafe.Pointer(&s.entries[i]); field.CanPatch(e, f.view, since) {
+		if e := entry.Ptr(unsafe.Pointer(&s.entries[i])); field.CanPatch(e, f.view, since) {
 			s.value = field.Patcher.AppendPatch(s.value[:0], e, f.view, since)
 			s.data = snapshot.AppendItem(f.appendKey(s.data, e), 0, s.value)
 			count++
@@ -36,7 +36,7 @@ func (f *Frozen) patches(field *entry.Field, st snapshot.State, since uint32, w 
 
 // markExpired marks an entry as changed if a large map of it has lost expired entries since the
 // last snapshot. It must be preserved.
-func (c *core) markExpired(p unsafe.Pointer) {
+func (c *core) markExpired(p entry.Ptr) {
 	if !c.delta.on || !c.cur.LargeMaps || c.metaOf(p).changedSince(c.seq) {
 		return
 	}

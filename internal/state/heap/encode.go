@@ -177,7 +177,7 @@ func (f *Frozen) collectPage(p *capture, page uint32, inTable, copied uint64, si
 		if since != 0 && !c.metaOf(e).changedSince(since) {
 			continue
 		}
-		from := unsafe.Slice((*uint64)(e), words)
+		from := unsafe.Slice((*uint64)(unsafe.Pointer(e)), words)
 		if p.hasWrapped(e, pos) {
 			s.wrapped = append(s.wrapped, from...)
 			continue
@@ -193,7 +193,7 @@ func (f *Frozen) collectPage(p *capture, page uint32, inTable, copied uint64, si
 
 // hasWrapped reports whether probing took the entry at pos from the end of the table around to its
 // start.
-func (p *capture) hasWrapped(e unsafe.Pointer, pos uint32) bool {
+func (p *capture) hasWrapped(e entry.Ptr, pos uint32) bool {
 	return *entry.Bits(e)&entry.Displaced == 0 && homeAmong(*entry.Hash(e), p.array.size) > pos
 }
 
@@ -206,12 +206,12 @@ func (f *Frozen) order(p *capture) {
 	}
 	s, words := f.scratch, int(f.core.size/8)
 	for i := words; i < len(s.entries); i += words {
-		e := unsafe.Pointer(&s.entries[i])
-		if *entry.Hash(unsafe.Pointer(&s.entries[i-words])) < *entry.Hash(e) {
+		e := entry.Ptr(unsafe.Pointer(&s.entries[i]))
+		if *entry.Hash(entry.Ptr(unsafe.Pointer(&s.entries[i-words]))) < *entry.Hash(e) {
 			continue // already in order, the common case
 		}
 		j := i
-		for j > 0 && f.compare(e, unsafe.Pointer(&s.entries[j-words])) < 0 {
+		for j > 0 && f.compare(e, entry.Ptr(unsafe.Pointer(&s.entries[j-words]))) < 0 {
 			j -= words
 		}
 		if j < i {
@@ -230,7 +230,7 @@ func (f *Frozen) sort(n int) {
 		order[i] = i * words
 	}
 	slices.SortFunc(order, func(a, b int) int {
-		return f.compare(unsafe.Pointer(&s.entries[a]), unsafe.Pointer(&s.entries[b]))
+		return f.compare(entry.Ptr(unsafe.Pointer(&s.entries[a])), entry.Ptr(unsafe.Pointer(&s.entries[b])))
 	})
 	s.wrapped = s.wrapped[:0]
 	for _, at := range order {
@@ -240,7 +240,7 @@ func (f *Frozen) sort(n int) {
 }
 
 // compare orders entries by hash, then encoded key.
-func (f *Frozen) compare(a, b unsafe.Pointer) int {
+func (f *Frozen) compare(a, b entry.Ptr) int {
 	if x, y := *entry.Hash(a), *entry.Hash(b); x != y {
 		return cmp.Compare(x, y)
 	}
@@ -263,7 +263,7 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 		if field.Touch != nil && i%(prefetchEntries*words) == 0 {
 			f.prefetch(touched, i)
 		}
-		e := unsafe.Pointer(&s.entries[i])
+		e := entry.Ptr(unsafe.Pointer(&s.entries[i]))
 		if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
 			continue
 		}
@@ -321,7 +321,7 @@ func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched boo
 	pass := func() (err error) {
 		next := 0
 		for i := 0; i < len(s.entries) && err == nil; i += words {
-			e := unsafe.Pointer(&s.entries[i])
+			e := entry.Ptr(unsafe.Pointer(&s.entries[i]))
 			if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
 				continue
 			}
@@ -356,7 +356,7 @@ func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched boo
 }
 
 // piecesOf returns the unexpired elements of a collection.
-func (f *Frozen) piecesOf(field *entry.Field, e unsafe.Pointer) Pieces {
+func (f *Frozen) piecesOf(field *entry.Field, e entry.Ptr) Pieces {
 	return func(emit func([]byte) error) error {
 		w := &f.scratch.pieces
 		w.Reset(func(piece []byte) error {
@@ -378,9 +378,9 @@ const prefetchEntries = 128
 // that their cache misses overlap.
 func (f *Frozen) prefetch(fields []*entry.Field, from int) {
 	s, words := f.scratch, int(f.core.size/8)
-	entries := make([]unsafe.Pointer, 0, prefetchEntries)
+	entries := make([]entry.Ptr, 0, prefetchEntries)
 	for i := from; i < min(from+prefetchEntries*words, len(s.entries)); i += words {
-		entries = append(entries, unsafe.Pointer(&s.entries[i]))
+		entries = append(entries, entry.Ptr(unsafe.Pointer(&s.entries[i])))
 	}
 	for _, field := range fields {
 		s.sink += touchField(field, entries, f.view)
@@ -389,7 +389,7 @@ func (f *Frozen) prefetch(fields []*entry.Field, from int) {
 
 // value encodes the unexpired part of a value, or returns nil if all of it has expired. The result
 // is valid until the next call.
-func (f *Frozen) value(field *entry.Field, e unsafe.Pointer) (value []byte, err error) {
+func (f *Frozen) value(field *entry.Field, e entry.Ptr) (value []byte, err error) {
 	if field.Stored != nil {
 		if value = field.Stored(e, f.view); len(value) > snapshot.LargeValue {
 			return value, nil
@@ -425,7 +425,7 @@ func (f *Frozen) prune(field *entry.Field, value []byte) (live []byte, err error
 	return s.live, nil
 }
 
-func (f *Frozen) appendKey(data []byte, e unsafe.Pointer) []byte {
+func (f *Frozen) appendKey(data []byte, e entry.Ptr) []byte {
 	c := f.core
 	if c.keyLayout == keyWord && c.keyBytes == 8 {
 		return append(data, (*[8]byte)(keyAt(e))[:]...)

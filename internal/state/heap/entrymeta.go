@@ -1,6 +1,10 @@
 package heap
 
-import "unsafe"
+import (
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
 
 // An entry is hot if it changes in consecutive checkpoint intervals. Its row would be compacted
 // through the LSM tier only to be superseded. So a snapshot that is stored as files writes the row
@@ -35,12 +39,12 @@ func (m *entryMeta) changedSince(snapshot uint32) bool { return m.seq&^inTierBit
 // changed reports whether an entry is dirty, that is, may differ from its row in the tier.
 func (c *core) changed(m *entryMeta) bool { return m.changedSince(c.cache.flushed) }
 
-func (c *core) metaOf(p unsafe.Pointer) *entryMeta {
-	return (*entryMeta)(unsafe.Add(p, c.size-metaSize))
+func (c *core) metaOf(p entry.Ptr) *entryMeta {
+	return (*entryMeta)(unsafe.Add(unsafe.Pointer(p), c.size-metaSize))
 }
 
 // markUsed marks an entry as changed and as used by the current batch. It must be preserved.
-func (c *core) markUsed(p unsafe.Pointer) {
+func (c *core) markUsed(p entry.Ptr) {
 	m := c.metaOf(p)
 	if m.seq&^inTierBit != c.seq {
 		c.markChanged(p)
@@ -49,7 +53,7 @@ func (c *core) markUsed(p unsafe.Pointer) {
 }
 
 // markChanged marks an entry as changed. It must be preserved.
-func (c *core) markChanged(p unsafe.Pointer) {
+func (c *core) markChanged(p entry.Ptr) {
 	m := c.metaOf(p)
 	if m.seq&^inTierBit == c.seq {
 		return
@@ -69,4 +73,4 @@ func (c *core) markChanged(p unsafe.Pointer) {
 }
 
 // markNew initializes the metadata of a new entry.
-func (c *core) markNew(p unsafe.Pointer) { *c.metaOf(p) = entryMeta{c.seq, c.cache.batch} }
+func (c *core) markNew(p entry.Ptr) { *c.metaOf(p) = entryMeta{c.seq, c.cache.batch} }

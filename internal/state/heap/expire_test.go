@@ -2,7 +2,6 @@ package heap
 
 import (
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -134,7 +133,7 @@ func TestExpireWhileSnapshotIsPending(t *testing.T) {
 func TestSweepScansAnEntryOncePerBatch(t *testing.T) {
 	x := newExpiring(t, 1000)
 	looks, expire := 0, x.s.Expire
-	x.s.Expire = func(p unsafe.Pointer, a *memory.Arena, now int64) {
+	x.s.Expire = func(p entry.Ptr, a *memory.Arena, now int64) {
 		looks++
 		expire(p, a, now)
 	}

@@ -15,15 +15,15 @@ type number struct{ *entry.Field }
 
 func newNumber(name string) number {
 	f := &entry.Field{Name: name, Kind: entry.Value, Format: codec.Format{ID: "int64", Version: 1, Size: 8}, Size: 8}
-	f.Append = func(dst []byte, p unsafe.Pointer, _ memory.View) ([]byte, error) {
+	f.Append = func(dst []byte, p entry.Ptr, _ memory.View) ([]byte, error) {
 		return binary.LittleEndian.AppendUint64(dst, *(*uint64)(f.At(p))), nil
 	}
-	f.Load = func(src []byte, _ bool, p unsafe.Pointer, _ *memory.Arena, _ int64) error {
+	f.Load = func(src []byte, _ bool, p entry.Ptr, _ *memory.Arena, _ int64) error {
 		*(*uint64)(f.At(p)) = binary.LittleEndian.Uint64(src)
 		*entry.Bits(p) |= f.Bit
 		return nil
 	}
-	f.Clear = func(p unsafe.Pointer, _ *memory.Arena) { *entry.Bits(p) &^= f.Bit }
+	f.Clear = func(p entry.Ptr, _ *memory.Arena) { *entry.Bits(p) &^= f.Bit }
 	return number{f}
 }
 
@@ -63,13 +63,13 @@ type textSlotOf struct {
 
 func newText(name string, ttl int64) text {
 	f := &entry.Field{Name: name, Kind: entry.Value, Format: codec.Format{ID: "bytes", Version: 1}, Size: unsafe.Sizeof(textSlotOf{}), TTL: ttl > 0, Sweep: 4}
-	slot := func(p unsafe.Pointer) *textSlotOf { return (*textSlotOf)(f.At(p)) }
-	f.Append = func(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+	slot := func(p entry.Ptr) *textSlotOf { return (*textSlotOf)(f.At(p)) }
+	f.Append = func(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 		s := slot(p)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(s.written))
 		return append(dst, v.Bytes(s.block, int(s.length))...), nil
 	}
-	f.Load = func(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+	f.Load = func(src []byte, _ bool, p entry.Ptr, a *memory.Arena, now int64) error {
 		if len(src) < 8 {
 			return errors.New("short text")
 		}
@@ -82,12 +82,12 @@ func newText(name string, ttl int64) text {
 		}
 		return nil
 	}
-	f.Clear = func(p unsafe.Pointer, a *memory.Arena) {
+	f.Clear = func(p entry.Ptr, a *memory.Arena) {
 		a.Free(slot(p).block)
 		*entry.Bits(p) &^= f.Bit
 	}
-	f.Touch = func(p unsafe.Pointer, v memory.View) byte { return v.Bytes(slot(p).block, 1)[0] }
-	f.Expire = func(p unsafe.Pointer, a *memory.Arena, now int64) {
+	f.Touch = func(p entry.Ptr, v memory.View) byte { return v.Bytes(slot(p).block, 1)[0] }
+	f.Expire = func(p entry.Ptr, a *memory.Arena, now int64) {
 		if slot(p).written+ttl <= now {
 			f.Clear(p, a)
 		}

@@ -1,8 +1,6 @@
 package heap
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/sequence"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -87,7 +85,7 @@ func (s *Store[K]) LookAhead(l *Lookahead, hashes []uint32) bool { return s.core
 func (s *Store[K]) PrefetchBlocks(i int) { s.core.PrefetchBlocks(i) }
 
 // Entries returns the entry of each key of the batch.
-func (s *Store[K]) Entries() []unsafe.Pointer { return s.core.Entries() }
+func (s *Store[K]) Entries() []entry.Ptr { return s.core.Entries() }
 
 // Close frees the store's memory and closes its tier.
 func (s *Store[K]) Close() { s.core.Close() }

@@ -66,12 +66,12 @@ type encodedKeys struct {
 }
 
 // keyAt returns the address of an entry's key.
-func keyAt(p unsafe.Pointer) unsafe.Pointer { return unsafe.Add(p, entry.HeaderSize) }
+func keyAt(p entry.Ptr) unsafe.Pointer { return unsafe.Add(unsafe.Pointer(p), entry.HeaderSize) }
 
-func word(p unsafe.Pointer) uint64 { return *(*uint64)(keyAt(p)) }
+func word(p entry.Ptr) uint64 { return *(*uint64)(keyAt(p)) }
 
 // is reports whether the entry holds the batch's key i.
-func (c *core) is(p unsafe.Pointer, i int) bool {
+func (c *core) is(p entry.Ptr, i int) bool {
 	switch c.keyLayout {
 	case keyWord:
 		return word(p) == c.keys.words[i]
@@ -85,7 +85,7 @@ func (c *core) is(p unsafe.Pointer, i int) bool {
 	return unsafe.String((*byte)(keyAt(p)), n) == string(c.keys.fixed[i*n:(i+1)*n])
 }
 
-func (c *core) isText(p unsafe.Pointer, s string) bool {
+func (c *core) isText(p entry.Ptr, s string) bool {
 	k := keyAt(p)
 	if n := int(*(*byte)(k)); n <= shortText {
 		return n == len(s) && unsafe.String((*byte)(unsafe.Add(k, 1)), n) == s
@@ -95,7 +95,7 @@ func (c *core) isText(p unsafe.Pointer, s string) bool {
 }
 
 // storeKey puts the batch's key i into an entry whose bytes are zero.
-func (c *core) storeKey(p unsafe.Pointer, i int) {
+func (c *core) storeKey(p entry.Ptr, i int) {
 	k := keyAt(p)
 	switch c.keyLayout {
 	case keyWord:
@@ -116,7 +116,7 @@ func (c *core) storeKey(p unsafe.Pointer, i int) {
 }
 
 // releaseKey frees the arena block of the entry's key, if it has one.
-func (c *core) releaseKey(p unsafe.Pointer) {
+func (c *core) releaseKey(p entry.Ptr) {
 	if c.keyLayout == keyText {
 		if r := (*longKey)(keyAt(p)); r.tag == longText {
 			c.arena.Free(r.block)
@@ -125,7 +125,7 @@ func (c *core) releaseKey(p unsafe.Pointer) {
 }
 
 // encodedKey returns the encoding of the entry's key without copying it.
-func (c *core) encodedKey(p unsafe.Pointer, v memory.View) []byte {
+func (c *core) encodedKey(p entry.Ptr, v memory.View) []byte {
 	k := keyAt(p)
 	if c.keyLayout != keyText {
 		return unsafe.Slice((*byte)(k), c.keyBytes)
@@ -153,7 +153,7 @@ func (c *core) keyText() string {
 }
 
 // secondary is the hash that gives the entry's secondary home.
-func (c *core) secondary(p unsafe.Pointer) uint32 {
+func (c *core) secondary(p entry.Ptr) uint32 {
 	return uint32(maphash.Bytes(c.seed, c.encodedKey(p, c.arena.View())))
 }
 

@@ -92,7 +92,7 @@ func ahead(i, lead int, first bool, limit int) (from, to int) {
 
 // prefetchSpans starts to load the spans of a set of fields, given as their presence bits. An entry may
 // be nil. It goes field by field, so that the CPU predicts the calls.
-func (c *core) prefetchSpans(entries []unsafe.Pointer, fields uint32) {
+func (c *core) prefetchSpans(entries []entry.Ptr, fields uint32) {
 	for ; fields != 0; fields &= fields - 1 {
 		f := c.fields[bits.TrailingZeros32(fields)]
 		for _, p := range entries {
@@ -106,7 +106,7 @@ func (c *core) prefetchSpans(entries []unsafe.Pointer, fields uint32) {
 	}
 }
 
-func (c *core) prefetchLayers(p unsafe.Pointer, timer int64) {
+func (c *core) prefetchLayers(p entry.Ptr, timer int64) {
 	for _, f := range c.layered {
 		if f.Has(p) {
 			f.Prefetch(p, c.arena, timer)
@@ -120,11 +120,11 @@ func (c *core) resolveAhead(d *domain, first bool) {
 	for i, end := ahead(d.next, homeLead, first, len(d.due)); i < end; i++ {
 		r := d.due[i]
 		d.entries[i] = c.at(&c.tables[r.where&^displacedRef], c.start(r))
-		memory.Prefetch([]uintptr{uintptr(d.entries[i])}, min(c.size+entry.HeaderSize, maxPrefetch))
+		memory.Prefetch([]uintptr{uintptr(unsafe.Pointer(d.entries[i]))}, min(c.size+entry.HeaderSize, maxPrefetch))
 	}
 	for i, end := ahead(d.next, probeLead, first, len(d.due)); i < end; i++ {
 		if p := d.entries[i]; holdsOther(p, d.due[i].hash) {
-			memory.Prefetch([]uintptr{uintptr(p) + c.size}, c.pairBytes())
+			memory.Prefetch([]uintptr{uintptr(unsafe.Pointer(p)) + c.size}, c.pairBytes())
 		}
 	}
 	from, to := ahead(d.next, spanLead, first, len(d.due))
@@ -144,7 +144,7 @@ func (c *core) resolveAhead(d *domain, first bool) {
 }
 
 // holdsOther reports whether a position holds a key with another hash.
-func holdsOther(p unsafe.Pointer, hash uint32) bool {
+func holdsOther(p entry.Ptr, hash uint32) bool {
 	return *entry.Bits(p)&entry.Used != 0 && *entry.Hash(p) != hash
 }
 
@@ -158,7 +158,7 @@ func (c *core) prefetches() bool {
 func (c *core) pairBytes() uintptr { return min(2*c.size, maxPrefetch) }
 
 // prefetchPairs starts to load the positions and the position after each.
-func (c *core) prefetchPairs(positions []unsafe.Pointer) {
+func (c *core) prefetchPairs(positions []entry.Ptr) {
 	if c.prefetches() {
 		memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(positions))), len(positions)), c.pairBytes())
 	}

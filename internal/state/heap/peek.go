@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -74,7 +73,7 @@ func (c *core) peek(hash uint32, field int, admit func(int) error) (found [][]by
 }
 
 // peekEntry returns the value of a field, or nil, and the heads of the entry's spilled collections.
-func (c *core) peekEntry(p unsafe.Pointer, f *entry.Field, admit func(int) error) (value, heads []byte, err error) {
+func (c *core) peekEntry(p entry.Ptr, f *entry.Field, admit func(int) error) (value, heads []byte, err error) {
 	v := c.arena.View()
 	if f.Exceeds(p, v, MaxPeekBytes) {
 		return nil, nil, ErrTooLarge

@@ -39,8 +39,8 @@ func (s *savedEntries) position(i uint32) *uint32 {
 }
 
 // entry returns the copy i.
-func (s *savedEntries) entry(i uint32, size uintptr) unsafe.Pointer {
-	return unsafe.Add(s.buffers[i/bufferEntries], bufferEntries*positionBytes+uintptr(i%bufferEntries)*size)
+func (s *savedEntries) entry(i uint32, size uintptr) entry.Ptr {
+	return entry.Ptr(unsafe.Add(s.buffers[i/bufferEntries], bufferEntries*positionBytes+uintptr(i%bufferEntries)*size))
 }
 
 // preserves reports whether preserve has anything to do.
@@ -60,7 +60,7 @@ func (c *core) preserve(group int, t *table, pos uint32) {
 }
 
 // preserveEntry preserves the position of an entry.
-func (c *core) preserveEntry(p unsafe.Pointer) {
+func (c *core) preserveEntry(p entry.Ptr) {
 	if c.preserves() {
 		e := c.locationOf(p)
 		c.preserve(e.group, &c.tables[e.group], e.pos)
@@ -113,13 +113,13 @@ func (c *core) save(f *Frozen, p *capture, pos uint32) {
 	page, bit := pos>>pageShift, uint64(1)<<(pos%pagePositions)
 	next := savedPage{s.pages[page].taken | bit, s.pages[page].copied}
 	e := unsafe.Add(a.base, uintptr(pos)*c.size)
-	if *entry.Bits(e)&entry.Used != 0 && (f.flush == nil || c.changed(c.metaOf(e))) {
+	if *entry.Bits(entry.Ptr(e))&entry.Used != 0 && (f.flush == nil || c.changed(c.metaOf(entry.Ptr(e)))) {
 		if s.n%bufferEntries == 0 {
 			h := c.copies.Alloc(bufferEntries * (positionBytes + int(c.size)))
 			s.buffers[len(s.blocks)], s.blocks = c.copies.At(h), append(s.blocks, h)
 		}
 		*s.position(s.n) = pos
-		copyEntry(s.entry(s.n, c.size), e, c.size)
+		copyEntry(s.entry(s.n, c.size), entry.Ptr(e), c.size)
 		s.n++
 		next.copied |= bit
 	}

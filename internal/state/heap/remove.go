@@ -2,7 +2,6 @@ package heap
 
 import (
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -45,7 +44,7 @@ func (c *core) Release() {
 	c.resampleUsage()
 }
 
-func (c *core) locationOf(p unsafe.Pointer) location {
+func (c *core) locationOf(p entry.Ptr) location {
 	g := keygroup.Group(*entry.Hash(p), c.max) - c.groups.First
 	return location{g, c.position(&c.tables[g], p)}
 }

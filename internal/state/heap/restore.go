@@ -2,7 +2,6 @@ package heap
 
 import (
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -149,7 +148,7 @@ func (c *core) restoreEntry(group int, f *entry.Field, conv *converter, data []b
 }
 
 // keepRestored marks a restored entry as unchanged, or removes it if all its state has expired.
-func (c *core) keepRestored(p unsafe.Pointer) {
+func (c *core) keepRestored(p entry.Ptr) {
 	if *entry.Bits(p)&entry.Present == 0 {
 		// Remove it now: a table that grows moves its entries.
 		c.empties = append(c.empties, c.locationOf(p))

@@ -24,7 +24,7 @@ type groupLoad struct {
 	scratch []uint64
 	// p is the entry of the current key, or nil. loaded has the bits of its fields so far, of which last
 	// is the newest.
-	p      unsafe.Pointer
+	p      entry.Ptr
 	key    []byte
 	loaded uint32
 	last   *entry.Field
@@ -137,7 +137,7 @@ func (c *core) beginKey(key []byte) error {
 		l.p, _ = c.insert(hash, 0)
 	} else {
 		clear(l.scratch)
-		l.p = unsafe.Pointer(unsafe.SliceData(l.scratch))
+		l.p = entry.Ptr(unsafe.Pointer(unsafe.SliceData(l.scratch)))
 		*entry.Hash(l.p), *entry.Bits(l.p) = hash, entry.Used
 		c.storeKey(l.p, 0)
 	}
@@ -170,7 +170,7 @@ func (c *core) endKey() error {
 }
 
 // putRestored writes the row of a scratch entry and frees its memory.
-func (c *core) putRestored(p unsafe.Pointer) (err error) {
+func (c *core) putRestored(p entry.Ptr) (err error) {
 	defer c.releaseKey(p)
 	if *entry.Bits(p)&entry.Present == 0 {
 		return nil

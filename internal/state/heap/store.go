@@ -131,7 +131,7 @@ type core struct {
 
 	// keys holds the keys of the batch and ptrs their entries. open is true while a batch is bound.
 	keys encodedKeys
-	ptrs []unsafe.Pointer
+	ptrs []entry.Ptr
 	// batch holds the key group of each key of the batch.
 	batch []uint16
 	open  bool
@@ -320,7 +320,7 @@ func (s *Store[K]) Seek(i int) { s.core.cur.P = s.core.ptrs[i] }
 
 // Entries returns the entry that Seek makes current for each key of the batch. The caller must not
 // change the slice, which is valid until the batch ends.
-func (c *core) Entries() []unsafe.Pointer { return c.ptrs }
+func (c *core) Entries() []entry.Ptr { return c.ptrs }
 
 // Key returns the key of the current entry. There must be a current entry. The caller may keep the
 // key.

@@ -71,16 +71,16 @@ type Entries struct {
 func (e *Entries) Empty() bool { return len(e.words) == 0 }
 
 // Key returns the key of the first entry.
-func (e *Entries) Key() Key { return e.of.keyOf(unsafe.Pointer(&e.words[0])) }
+func (e *Entries) Key() Key { return e.of.keyOf(entry.Ptr(unsafe.Pointer(&e.words[0]))) }
 
 // Pop removes the first entry and returns it.
-func (e *Entries) Pop() unsafe.Pointer {
-	p := unsafe.Pointer(&e.words[0])
+func (e *Entries) Pop() entry.Ptr {
+	p := entry.Ptr(unsafe.Pointer(&e.words[0]))
 	e.words = e.words[e.of.core.size/8:]
 	return p
 }
 
-func (f *Frozen) keyOf(e unsafe.Pointer) Key {
+func (f *Frozen) keyOf(e entry.Ptr) Key {
 	return Key{*entry.Hash(e), f.core.encodedKey(e, f.view)}
 }
 
@@ -95,7 +95,7 @@ func (f *Frozen) supplementOf(field *entry.Field) (part Part, keys []Key) {
 }
 
 // addSupplement adds the supplement's key i to a section. e is its entry if that has the field, or else nil.
-func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part, i int, e unsafe.Pointer) (err error) {
+func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part, i int, e entry.Ptr) (err error) {
 	s, key := f.scratch, f.supplemented[i].Encoded
 	if part.Write != nil {
 		var stored Pieces

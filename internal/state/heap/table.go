@@ -73,13 +73,13 @@ func (t *table) wrap(pos uint32) uint32 {
 // distance returns the number of steps from one position to another.
 func (t *table) distance(from, to uint32) uint32 { return t.wrap(to + t.size - from) }
 
-func (c *core) at(t *table, pos uint32) unsafe.Pointer {
-	return unsafe.Add(t.base, uintptr(pos)*c.size)
+func (c *core) at(t *table, pos uint32) entry.Ptr {
+	return entry.Ptr(unsafe.Add(t.base, uintptr(pos)*c.size))
 }
 
 // position is the inverse of at.
-func (c *core) position(t *table, p unsafe.Pointer) uint32 {
-	pos, _ := bits.Mul64(uint64(uintptr(p)-uintptr(t.base)), c.perEntry)
+func (c *core) position(t *table, p entry.Ptr) uint32 {
+	pos, _ := bits.Mul64(uint64(uintptr(unsafe.Pointer(p))-uintptr(t.base)), c.perEntry)
 	return uint32(pos)
 }
 
@@ -225,9 +225,9 @@ func limit(positions uint32) uint32 { return uint32(uint64(positions) * 7 / 10) 
 
 // transfer copies an entry into a table that has room for it. If clustered is true, a displaced
 // entry stays displaced.
-func (c *core) transfer(t *table, from unsafe.Pointer, clustered bool) {
+func (c *core) transfer(t *table, from entry.Ptr, clustered bool) {
 	bits := *entry.Bits(from)
-	var p unsafe.Pointer
+	var p entry.Ptr
 	displaced := bits & entry.Displaced
 	if clustered && displaced != 0 {
 		p = c.free(t, t.home(c.secondary(from)), t.size)
@@ -247,7 +247,7 @@ func (c *core) transfer(t *table, from unsafe.Pointer, clustered bool) {
 
 // vacancy finds a free position for a new key: near its home, or else near its secondary home. The
 // second result is entry.Displaced in the latter case.
-func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.Pointer, uint32) {
+func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (entry.Ptr, uint32) {
 	if home := t.home(hash); !t.array.cluster.displaces(home) {
 		if p := c.free(t, home, maxProbe); p != nil {
 			return p, 0
@@ -258,7 +258,7 @@ func (c *core) vacancy(t *table, hash uint32, secondary func() uint32) (unsafe.P
 }
 
 // free returns the first free position among the n that start at pos, or nil.
-func (c *core) free(t *table, pos, n uint32) unsafe.Pointer {
+func (c *core) free(t *table, pos, n uint32) entry.Ptr {
 	for range min(n, t.size) {
 		p := c.at(t, pos)
 		if *entry.Bits(p)&entry.Used == 0 {
@@ -270,7 +270,7 @@ func (c *core) free(t *table, pos, n uint32) unsafe.Pointer {
 }
 
 // homeOf returns the position at which probing for the entry starts.
-func (c *core) homeOf(t *table, p unsafe.Pointer) uint32 {
+func (c *core) homeOf(t *table, p entry.Ptr) uint32 {
 	if *entry.Bits(p)&entry.Displaced != 0 {
 		return t.home(c.secondary(p))
 	}
@@ -278,6 +278,6 @@ func (c *core) homeOf(t *table, p unsafe.Pointer) uint32 {
 }
 
 // copyEntry copies size bytes, a multiple of 8.
-func copyEntry(to, from unsafe.Pointer, size uintptr) {
-	copy(unsafe.Slice((*byte)(to), size), unsafe.Slice((*byte)(from), size))
+func copyEntry(to, from entry.Ptr, size uintptr) {
+	copy(unsafe.Slice((*byte)(unsafe.Pointer(to)), size), unsafe.Slice((*byte)(unsafe.Pointer(from)), size))
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -152,7 +151,7 @@ type tierCache struct {
 	missing []int
 	keyBuf  []byte
 	keys    [][]byte
-	found   []unsafe.Pointer
+	found   []entry.Ptr
 	row     []byte
 	rows    rowParser
 	large   largeRows
@@ -204,7 +203,7 @@ func (c *core) tierError(err error) error {
 
 // deferRemoval reports whether an empty entry must stay until its deletion is written to the tier.
 // If so, it counts the entry as vacant.
-func (c *core) deferRemoval(group int, p unsafe.Pointer) bool {
+func (c *core) deferRemoval(group int, p entry.Ptr) bool {
 	if !c.cache.written || c.metaOf(p).seq&inTierBit == 0 {
 		return false
 	}
@@ -228,6 +227,6 @@ func appendPrefix(dst []byte, group int, hash uint32) []byte {
 }
 
 // appendRowKey appends the row key of an entry.
-func (c *core) appendRowKey(dst []byte, group int, p unsafe.Pointer, v memory.View) []byte {
+func (c *core) appendRowKey(dst []byte, group int, p entry.Ptr, v memory.View) []byte {
 	return append(appendPrefix(dst, group, *entry.Hash(p)), c.encodedKey(p, v)...)
 }

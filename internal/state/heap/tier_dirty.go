@@ -28,12 +28,12 @@ func (c *core) pageAt(a *array, page uint32) unsafe.Pointer {
 }
 
 // firstEntry returns the entry of a page that corresponds to the lowest set bit of positions.
-func (c *core) firstEntry(page unsafe.Pointer, positions uint64) unsafe.Pointer {
-	return unsafe.Add(page, uintptr(bits.TrailingZeros64(positions))*c.size)
+func (c *core) firstEntry(page unsafe.Pointer, positions uint64) entry.Ptr {
+	return entry.Ptr(unsafe.Add(page, uintptr(bits.TrailingZeros64(positions))*c.size))
 }
 
 // isChangedSince reports whether a position holds an entry that has changed since a snapshot.
-func (c *core) isChangedSince(e unsafe.Pointer, snapshot uint32) bool {
+func (c *core) isChangedSince(e entry.Ptr, snapshot uint32) bool {
 	return *entry.Bits(e)&entry.Used != 0 && c.metaOf(e).changedSince(snapshot)
 }
 

@@ -1,10 +1,6 @@
 package heap
 
-import (
-	"unsafe"
-
-	"github.com/weirstream/weir/internal/state/entry"
-)
+import "github.com/weirstream/weir/internal/state/entry"
 
 // Eviction uses the clock algorithm. A hand moves around the table of a key group and evicts the
 // entries that no batch has used since the hand last passed their page. The hand records its visit
@@ -160,7 +156,7 @@ func (c *core) evictAt(g int, pos uint32) {
 }
 
 // clearFields frees the memory of an entry's values.
-func (c *core) clearFields(p unsafe.Pointer) {
+func (c *core) clearFields(p entry.Ptr) {
 	for _, f := range c.fields {
 		if f.Has(p) {
 			f.Clear(p, c.arena)
@@ -169,7 +165,7 @@ func (c *core) clearFields(p unsafe.Pointer) {
 }
 
 // writeBack adds the row of an entry or its deletion to the uncommitted evictions.
-func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool) (err error) {
+func (c *core) writeBack(g int, p entry.Ptr, deleted bool) (err error) {
 	b := &c.cache
 	empty := *entry.Bits(p)&entry.Present == 0
 	if empty && !deleted {
@@ -191,7 +187,7 @@ func (c *core) writeBack(g int, p unsafe.Pointer, deleted bool) (err error) {
 }
 
 // detachTimers makes the timer references of an evicted entry refer to its row.
-func (c *core) detachTimers(g int, p unsafe.Pointer) {
+func (c *core) detachTimers(g int, p entry.Ptr) {
 	if !c.timed {
 		return
 	}

@@ -33,7 +33,7 @@ func (c *core) admit(hashes []uint32) bool {
 
 // pin preserves and marks an entry that is about to be used. The entry is not evicted during the
 // current batch.
-func (c *core) pin(p unsafe.Pointer) {
+func (c *core) pin(p entry.Ptr) {
 	c.delta.touched = c.seq
 	c.preserveEntry(p)
 	c.markUsed(p)
@@ -120,7 +120,7 @@ func (c *core) endFetch(err error) {
 
 // loadEvicted is loadRow for a key that was evicted, or restored to the tier. It stops the fetch once room
 // is used up.
-func (c *core) loadEvicted(p unsafe.Pointer, row []byte, room *int) error {
+func (c *core) loadEvicted(p entry.Ptr, row []byte, room *int) error {
 	err := c.loadRow(p, row)
 	for i := range c.domains {
 		if f := c.domains[i].field; f != nil && f.Has(p) {
@@ -175,7 +175,7 @@ func (c *core) fetchHashes(refs []ref) {
 
 // insertIfAbsent creates an entry for an encoded key with the hash of r. It returns nil if the key
 // already has an entry, and pins that entry.
-func (c *core) insertIfAbsent(r ref, key []byte) (unsafe.Pointer, error) {
+func (c *core) insertIfAbsent(r ref, key []byte) (entry.Ptr, error) {
 	if err := c.bindKey(key); err != nil {
 		return nil, err
 	}

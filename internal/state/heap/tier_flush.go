@@ -210,7 +210,7 @@ func (f *Frozen) writeDirtyGroup(i int, tier, overlay Rows, overlayOnly bool) (e
 		if (f.flush.hot+f.flush.cold+1)%yieldRows == 0 {
 			runtime.Gosched() // give the stages priority
 		}
-		e := unsafe.Pointer(&s.entries[at])
+		e := entry.Ptr(unsafe.Pointer(&s.entries[at]))
 		hot := c.metaOf(e).changedSince(f.seq)
 		if hot {
 			f.flush.hot++

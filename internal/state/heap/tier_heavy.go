@@ -1,10 +1,6 @@
 package heap
 
-import (
-	"unsafe"
-
-	"github.com/weirstream/weir/internal/state/entry"
-)
+import "github.com/weirstream/weir/internal/state/entry"
 
 // heavyKey is the key with the largest row that was loaded recently. Timers and window rows do not spill,
 // so a key that exceeds the arena's limit with them would be written and loaded again for every batch. The
@@ -19,7 +15,7 @@ type heavyKey struct {
 const heavyBytesPerRecord = 8
 
 // noteLoaded makes an entry the heavy key, unless the current heavy key would stay longer.
-func (k *heavyKey) noteLoaded(p unsafe.Pointer, rowBytes int) {
+func (k *heavyKey) noteLoaded(p entry.Ptr, rowBytes int) {
 	if n := rowBytes / heavyBytesPerRecord; n > k.records {
 		*k = heavyKey{*entry.Hash(p), n}
 	}
@@ -28,7 +24,7 @@ func (k *heavyKey) noteLoaded(p unsafe.Pointer, rowBytes int) {
 func (k *heavyKey) noteRecords(n int) { k.records = max(k.records-n, 0) }
 
 // isHeavy reports whether an entry must stay because it has the heavy key.
-func (c *core) isHeavy(p unsafe.Pointer) bool {
+func (c *core) isHeavy(p entry.Ptr) bool {
 	b := &c.cache
 	return b.heavy.records > 0 && b.heavy.hash == *entry.Hash(p) && !b.share.IsNone()
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/bits"
 	"sync"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -85,7 +84,7 @@ type writtenRow struct {
 }
 
 // hasLargeMap reports whether an entry has a large map.
-func (c *core) hasLargeMap(p unsafe.Pointer, v memory.View) bool {
+func (c *core) hasLargeMap(p entry.Ptr, v memory.View) bool {
 	const never = 1<<32 - 1
 	for _, f := range c.maps {
 		if _, total := f.Changes(p, v, never); total > 0 {
@@ -96,7 +95,7 @@ func (c *core) hasLargeMap(p unsafe.Pointer, v memory.View) bool {
 }
 
 // noteLoaded remembers the row from which an entry was just loaded, if patches may follow it.
-func (c *core) noteLoaded(p unsafe.Pointer, base, size int) {
+func (c *core) noteLoaded(p entry.Ptr, base, size int) {
 	if v := c.arena.View(); base >= minPatchedRow && c.hasLargeMap(p, v) {
 		key := c.appendRowKey(nil, keygroup.Group(*entry.Hash(p), c.max), p, v)
 		c.cache.large.set(key, largeRow{since: c.seq, base: base, patches: size - base})
@@ -105,7 +104,7 @@ func (c *core) noteLoaded(p unsafe.Pointer, base, size int) {
 
 // appendPatch appends the patch that brings the row r up to date. It appends nothing if the entry
 // must be written whole.
-func (c *core) appendPatch(dst []byte, p unsafe.Pointer, v memory.View, r largeRow) ([]byte, error) {
+func (c *core) appendPatch(dst []byte, p entry.Ptr, v memory.View, r largeRow) ([]byte, error) {
 	if r.base == 0 {
 		return dst, nil
 	}
@@ -132,7 +131,7 @@ func (c *core) appendPatch(dst []byte, p unsafe.Pointer, v memory.View, r largeR
 
 // writeLarge writes the entry e, which has a large map, during a flush. The entry goes to tier or,
 // if that is cheaper, to overlay, which may be nil.
-func (f *Frozen) writeLarge(key []byte, e unsafe.Pointer, tier, overlay Rows) (err error) {
+func (f *Frozen) writeLarge(key []byte, e entry.Ptr, tier, overlay Rows) (err error) {
 	c, s := f.core, f.scratch
 	r, to := c.cache.large.get(key), tier
 	if s.value, err = c.appendPatch(s.value[:0], e, f.view, r); err != nil {
@@ -163,7 +162,7 @@ func (f *Frozen) writeLarge(key []byte, e unsafe.Pointer, tier, overlay Rows) (e
 
 // patchSize estimates the size of a patch with the changes of e since a snapshot. row is the row of
 // e.
-func (f *Frozen) patchSize(e unsafe.Pointer, row []byte, since uint32) int {
+func (f *Frozen) patchSize(e entry.Ptr, row []byte, since uint32) int {
 	var r rowParser
 	size, err := len(row), r.start(row)
 	for err == nil && r.left != 0 {

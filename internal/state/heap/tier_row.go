@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -18,13 +17,13 @@ import (
 // (tier_patch.go).
 
 // appendRow appends the row of a non-empty entry.
-func (c *core) appendRow(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (c *core) appendRow(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	return c.appendFields(dst, p, v, 0, 0)
 }
 
 // appendFields is appendRow, except that the fields with a bit in patched hold their changes since
 // a snapshot.
-func (c *core) appendFields(dst []byte, p unsafe.Pointer, v memory.View, patched, since uint32) ([]byte, error) {
+func (c *core) appendFields(dst []byte, p entry.Ptr, v memory.View, patched, since uint32) ([]byte, error) {
 	present := *entry.Bits(p) & entry.Present
 	dst = binary.AppendUvarint(dst, uint64(present))
 	for _, f := range c.fields {
@@ -148,7 +147,7 @@ func (r *rowParser) cut(f *entry.Field) (value []byte, ref int64, err error) {
 }
 
 // loadRow fills an empty entry from a row.
-func (c *core) loadRow(p unsafe.Pointer, row []byte) error {
+func (c *core) loadRow(p entry.Ptr, row []byte) error {
 	r := &c.cache.rows
 	if err := r.open(c.fields, row); err != nil {
 		return err

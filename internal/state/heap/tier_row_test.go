@@ -31,9 +31,9 @@ func FuzzRow(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Fuzz(func(t *testing.T, row []byte) {
-		load := func(row []byte) (unsafe.Pointer, error) {
+		load := func(row []byte) (entry.Ptr, error) {
 			words := make([]uint64, store.core.size/8)
-			p := unsafe.Pointer(unsafe.SliceData(words))
+			p := entry.Ptr(unsafe.Pointer(unsafe.SliceData(words)))
 			return p, store.core.loadRow(p, row)
 		}
 		p, err := load(row)
@@ -52,7 +52,7 @@ func FuzzRow(f *testing.F) {
 		if err != nil || !bytes.Equal(again, third) {
 			t.Fatalf("%x became %x, error %v", again, third, err)
 		}
-		for _, p := range []unsafe.Pointer{p, q} {
+		for _, p := range []entry.Ptr{p, q} {
 			for _, f := range store.core.fields {
 				if f.Has(p) {
 					f.Clear(p, store.core.arena)

@@ -3,7 +3,6 @@ package heap
 import (
 	"encoding/binary"
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -39,7 +38,7 @@ func (c *core) BufferBytes() int {
 func (c *core) commitBytes() int { return min(c.BufferBytes()/16, 256<<10) }
 
 // evictedLimit returns the size above which a collection spills when memory is short.
-func (c *core) evictedLimit(f *entry.Field, _ unsafe.Pointer) int {
+func (c *core) evictedLimit(f *entry.Field, _ entry.Ptr) int {
 	switch {
 	case c.cache.share.IsNone():
 		return -1
@@ -50,7 +49,7 @@ func (c *core) evictedLimit(f *entry.Field, _ unsafe.Pointer) int {
 }
 
 // cachedLimit returns the size above which a collection of an entry in use spills.
-func (c *core) cachedLimit(f *entry.Field, p unsafe.Pointer) int {
+func (c *core) cachedLimit(f *entry.Field, p entry.Ptr) int {
 	switch {
 	case c.isOverfull():
 		return c.evictedLimit(f, p)
@@ -73,7 +72,7 @@ func (c *core) isOverfull() bool {
 func (c *core) writesRows() bool { return c.cache.written || c.cache.alwaysFlush && !c.delta.on }
 
 // shouldSpill reports whether a field of an entry can spill and is above its limit.
-func (c *core) shouldSpill(f *entry.Field, p unsafe.Pointer, limit func(*entry.Field, unsafe.Pointer) int) bool {
+func (c *core) shouldSpill(f *entry.Field, p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) bool {
 	if f.Spill == nil || !f.Has(p) || f.Collection.Busy != nil && f.Collection.Busy() {
 		return false
 	}
@@ -83,7 +82,7 @@ func (c *core) shouldSpill(f *entry.Field, p unsafe.Pointer, limit func(*entry.F
 
 // spillEntry spills the collections of an entry that are above their limit, and reports whether there were
 // any. The entry must be preserved.
-func (c *core) spillEntry(p unsafe.Pointer, limit func(*entry.Field, unsafe.Pointer) int) (spilled bool) {
+func (c *core) spillEntry(p entry.Ptr, limit func(*entry.Field, entry.Ptr) int) (spilled bool) {
 	for _, f := range c.fields {
 		if c.shouldSpill(f, p, limit) {
 			c.markChanged(p)
@@ -125,7 +124,7 @@ type spillHost struct{ *core }
 
 // Grown measures a collection at random intervals of allocated bytes, because that takes linear time. So
 // the chance that a collection is measured is proportional to its growth.
-func (c spillHost) Grown(f *entry.Field, p unsafe.Pointer) {
+func (c spillHost) Grown(f *entry.Field, p entry.Ptr) {
 	b := &c.cache
 	if c.arena.Allocated() < b.nextCheck {
 		return
@@ -149,11 +148,11 @@ func (c spillHost) Wrote() {
 
 func (c spillHost) Check(err error) { c.panicOnTierError(err) }
 
-func (c spillHost) AppendOwner(dst []byte, p unsafe.Pointer) []byte {
+func (c spillHost) AppendOwner(dst []byte, p entry.Ptr) []byte {
 	return c.appendRowKey(dst, keygroup.Group(*entry.Hash(p), c.max), p, c.arena.View())
 }
 
-func (c spillHost) WithOwner(rowKey []byte, fn func(p unsafe.Pointer)) {
+func (c spillHost) WithOwner(rowKey []byte, fn func(p entry.Ptr)) {
 	c.panicOnTierError(c.bindKey(rowKey[prefixBytes:]))
 	c.bind([]uint32{binary.BigEndian.Uint32(rowKey[groupBytes:])})
 	fn(c.ptrs[0])

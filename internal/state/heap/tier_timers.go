@@ -2,7 +2,8 @@ package heap
 
 import (
 	"math"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // A timer reference stays in the wheel when its entry is evicted. When it becomes due, the rows
@@ -58,7 +59,7 @@ func (c *core) loadDue(d *domain) {
 }
 
 // loadRef loads the row of one reference and returns its entry, or nil.
-func (c *core) loadRef(d *domain, r ref) unsafe.Pointer {
+func (c *core) loadRef(d *domain, r ref) entry.Ptr {
 	if !c.mayBeInTier(r) {
 		return nil
 	}

@@ -36,17 +36,17 @@ func NewTimerField(d entry.Domain) *entry.Field {
 		f.Kind = entry.ProcessingTimers
 	}
 	f.Name = string(f.Kind)
-	f.Append = func(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+	f.Append = func(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 		return (*timers)(f.At(p)).encode(dst, v), nil
 	}
-	f.Load = func(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+	f.Load = func(src []byte, _ bool, p entry.Ptr, a *memory.Arena, _ int64) error {
 		if err := (*timers)(f.At(p)).load(src, a); err != nil {
 			return err
 		}
 		*entry.Bits(p) |= f.Bit
 		return nil
 	}
-	f.Clear = func(p unsafe.Pointer, a *memory.Arena) {
+	f.Clear = func(p entry.Ptr, a *memory.Arena) {
 		(*timers)(f.At(p)).release(a)
 		*entry.Bits(p) &^= f.Bit
 	}

@@ -49,7 +49,7 @@ func (c *core) purgeChunk(d *domain) int {
 	var sum uint64
 	for _, r := range refs {
 		p := c.at(&c.tables[r.where&^displacedRef], c.start(r))
-		sum += *(*uint64)(p) + *(*uint64)(unsafe.Add(p, d.field.Off))
+		sum += *(*uint64)(unsafe.Pointer(p)) + *(*uint64)(unsafe.Add(unsafe.Pointer(p), d.field.Off))
 	}
 	c.sink = sum
 	for _, r := range refs {

@@ -36,7 +36,7 @@ type domain struct {
 	// candidate entry of each.
 	due     []ref
 	next    int
-	entries []unsafe.Pointer
+	entries []entry.Ptr
 	// If gradual is true, resolveAhead fills entries, beginning at the index resumed.
 	gradual bool
 	resumed int
@@ -79,7 +79,7 @@ func (c registrar) Delete(at entry.Domain, millis int64) {
 	}
 }
 
-func (c *core) timersOf(at entry.Domain) (*domain, unsafe.Pointer) {
+func (c *core) timersOf(at entry.Domain) (*domain, entry.Ptr) {
 	d := &c.domains[at]
 	if d.field == nil {
 		c.arena.Fail(fmt.Errorf("operator %q has no timers in this time domain", c.operator))
@@ -92,7 +92,7 @@ func (c *core) timersOf(at entry.Domain) (*domain, unsafe.Pointer) {
 
 // index adds a reference for the entry's earliest timer, unless the entry has a reference at or
 // before that time.
-func (c *core) index(d *domain, p unsafe.Pointer) {
+func (c *core) index(d *domain, p entry.Ptr) {
 	t := (*timers)(d.field.At(p))
 	if t.indexed != 0 && t.ref <= t.next {
 		return
@@ -104,7 +104,7 @@ func (c *core) index(d *domain, p unsafe.Pointer) {
 	d.wheel.add(c.refTo(t.ref, p))
 }
 
-func (c *core) refTo(at int64, p unsafe.Pointer) ref {
+func (c *core) refTo(at int64, p entry.Ptr) ref {
 	h := *entry.Hash(p)
 	r := ref{at, h, uint32(keygroup.Group(h, c.max) - c.groups.First)}
 	if *entry.Bits(p)&entry.Displaced != 0 {
@@ -114,7 +114,7 @@ func (c *core) refTo(at int64, p unsafe.Pointer) ref {
 }
 
 // reindex adds new references for an entry that has moved between its home and its secondary home.
-func (c *core) reindex(p unsafe.Pointer) {
+func (c *core) reindex(p entry.Ptr) {
 	for i := range c.domains {
 		d := &c.domains[i]
 		if d.field == nil {
@@ -127,7 +127,7 @@ func (c *core) reindex(p unsafe.Pointer) {
 }
 
 // unindex updates the counts of live references for an entry that is being removed.
-func (c *core) unindex(p unsafe.Pointer) {
+func (c *core) unindex(p entry.Ptr) {
 	for i := range c.domains {
 		d := &c.domains[i]
 		if d.field != nil && (*timers)(d.field.At(p)).indexed != 0 {
@@ -193,7 +193,7 @@ func (c *core) endAdvance() {
 }
 
 // nextDue returns the earliest reference at or before to, and its entry or nil.
-func (c *core) nextDue(d *domain, to int64) (r ref, p unsafe.Pointer, ok bool) {
+func (c *core) nextDue(d *domain, to int64) (r ref, p entry.Ptr, ok bool) {
 	if d.next == len(d.due) {
 		d.due = resize(d.due, min(dueBatch, c.batchLimit()))
 		d.due = d.due[:d.wheel.take(to, d.due)]
@@ -248,7 +248,7 @@ func (c *core) resolve(d *domain) {
 	c.prefetchPairs(d.entries[d.next:])
 	var sum uint64
 	for _, p := range d.entries[d.next:] {
-		sum += *(*uint64)(p) + *(*uint64)(unsafe.Add(p, d.field.Off))
+		sum += *(*uint64)(unsafe.Pointer(p)) + *(*uint64)(unsafe.Add(unsafe.Pointer(p), d.field.Off))
 	}
 	c.sink = sum
 	c.relocate(d)
@@ -266,7 +266,7 @@ func (c *core) relocate(d *domain) {
 }
 
 // seek looks up the entry of a single reference, and loads it from the tier if necessary.
-func (c *core) seek(d *domain, r ref) unsafe.Pointer {
+func (c *core) seek(d *domain, r ref) entry.Ptr {
 	p := c.lookup(d, r, c.start(r))
 	if p == nil && c.cache.tier != nil {
 		p = c.loadRef(d, r)
@@ -278,7 +278,7 @@ func (c *core) seek(d *domain, r ref) unsafe.Pointer {
 func (c *core) start(r ref) uint32 { return c.tables[r.where&^displacedRef].home(r.hash) }
 
 // lookup returns an entry that has the reference's hash and records its time, or nil.
-func (c *core) lookup(d *domain, r ref, pos uint32) unsafe.Pointer {
+func (c *core) lookup(d *domain, r ref, pos uint32) entry.Ptr {
 	t := &c.tables[r.where&^displacedRef]
 	displaced := r.where&displacedRef != 0
 	n := uint32(maxProbe)
@@ -303,14 +303,14 @@ func (c *core) lookup(d *domain, r ref, pos uint32) unsafe.Pointer {
 }
 
 // hasRef reports whether the entry's live reference has the time at.
-func (d *domain) hasRef(p unsafe.Pointer, at int64) bool {
+func (d *domain) hasRef(p entry.Ptr, at int64) bool {
 	t := (*timers)(d.field.At(p))
 	return t.indexed != 0 && t.ref == at
 }
 
 // fire handles an entry whose reference is due. It fires the timer with that time, if the timer
 // still exists, and adds the next reference.
-func (c *core) fire(d *domain, p unsafe.Pointer, at int64, fn func(at int64) error) (hit bool, err error) {
+func (c *core) fire(d *domain, p entry.Ptr, at int64, fn func(at int64) error) (hit bool, err error) {
 	if c.cache.tier != nil {
 		c.pin(p)
 	} else {

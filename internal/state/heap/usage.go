@@ -3,7 +3,6 @@ package heap
 import (
 	"fmt"
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -170,7 +169,7 @@ func (c *core) sampleUsage() {
 func isInline(f *entry.Field) bool { return f.Format.Size != 0 && f.Touch == nil }
 
 // measure adds the size of an entry to the shares and returns the number of bytes that it encoded.
-func (c *core) measure(p unsafe.Pointer) (encoded int) {
+func (c *core) measure(p entry.Ptr) (encoded int) {
 	u := &c.usage
 	rest := c.size
 	for i, f := range c.fields {

@@ -3,7 +3,6 @@ package lsm
 import (
 	"errors"
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -24,7 +23,7 @@ var errBad = errors.New("no encoding")
 
 func newFailingState() *failingState {
 	b := &failingState{Field: &entry.Field{Name: "bad", Kind: entry.Value, Format: codec.Format{ID: "bad", Version: 1}, Size: 8}}
-	b.Append = func(dst []byte, _ unsafe.Pointer, _ memory.View) ([]byte, error) {
+	b.Append = func(dst []byte, _ entry.Ptr, _ memory.View) ([]byte, error) {
 		switch {
 		case b.fail && b.panics:
 			panic(errBad)
@@ -33,11 +32,11 @@ func newFailingState() *failingState {
 		}
 		return append(dst, 1), nil
 	}
-	b.Load = func(_ []byte, _ bool, p unsafe.Pointer, _ *memory.Arena, _ int64) error {
+	b.Load = func(_ []byte, _ bool, p entry.Ptr, _ *memory.Arena, _ int64) error {
 		*entry.Bits(p) |= b.Bit
 		return nil
 	}
-	b.Clear = func(p unsafe.Pointer, _ *memory.Arena) { *entry.Bits(p) &^= b.Bit }
+	b.Clear = func(p entry.Ptr, _ *memory.Arena) { *entry.Bits(p) &^= b.Bit }
 	return b
 }
 

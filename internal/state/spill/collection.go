@@ -3,7 +3,6 @@ package spill
 import (
 	"bytes"
 	"encoding/binary"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -42,9 +41,9 @@ type lookup struct {
 	writes     uint64
 }
 
-func (c *collection) Len(p unsafe.Pointer) int { return int(c.head(p).count) }
+func (c *collection) Len(p entry.Ptr) int { return int(c.head(p).count) }
 
-func (c *collection) Grown(p unsafe.Pointer) { c.store.Host.Grown(c.field, p) }
+func (c *collection) Grown(p entry.Ptr) { c.store.Host.Grown(c.field, p) }
 
 func (c *collection) Cut(elements []byte) (e snapshot.Element, rest []byte) {
 	e, rest, err := c.state.CutElement(elements)
@@ -59,7 +58,7 @@ func (c *collection) Single(e snapshot.Element) []byte {
 	return c.single
 }
 
-func (c *collection) Flush(p unsafe.Pointer) {
+func (c *collection) Flush(p entry.Ptr) {
 	if !c.field.Has(p) {
 		return
 	}
@@ -72,7 +71,7 @@ func (c *collection) Flush(p unsafe.Pointer) {
 	c.field.Clear(p, c.store.Arena)
 }
 
-func (c *collection) Add(p unsafe.Pointer, piece []byte) {
+func (c *collection) Add(p entry.Ptr, piece []byte) {
 	s := c.store
 	h := c.head(p)
 	group := c.store.groupOf(p)
@@ -127,7 +126,7 @@ func (c *collection) noteWrite(r entry.Row) {
 	c.written = append(c.written[:0], r.Position...)
 }
 
-func (c *collection) Replace(p unsafe.Pointer, old entry.Row, piece []byte) {
+func (c *collection) Replace(p entry.Ptr, old entry.Row, piece []byte) {
 	s, h := c.store, c.head(p)
 	before, _ := snapshot.OpenPiece(old.Piece)
 	after, _ := snapshot.OpenPiece(piece)
@@ -147,13 +146,13 @@ func (c *collection) Replace(p unsafe.Pointer, old entry.Row, piece []byte) {
 }
 
 // end removes the head of a collection that has no rows any more.
-func (c *collection) end(p unsafe.Pointer, id uint64) {
+func (c *collection) end(p entry.Ptr, id uint64) {
 	delete(c.store.floors, name{c.store.groupOf(p), id})
 	c.removeOwner(p, id)
 	c.setHead(p, head{})
 }
 
-func (c *collection) Clear(p unsafe.Pointer) {
+func (c *collection) Clear(p entry.Ptr) {
 	s, h := c.store, c.head(p)
 	if h.id == 0 {
 		return
@@ -168,7 +167,7 @@ func (c *collection) Clear(p unsafe.Pointer) {
 	}
 }
 
-func (c *collection) Get(p unsafe.Pointer, position []byte) (entry.Row, bool) {
+func (c *collection) Get(p entry.Ptr, position []byte) (entry.Row, bool) {
 	s, f, id := c.store, &c.found, c.head(p).id
 	if id == 0 {
 		return entry.Row{}, false

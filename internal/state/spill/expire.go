@@ -3,7 +3,6 @@ package spill
 import (
 	"bytes"
 	"encoding/binary"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -35,17 +34,17 @@ type sweep struct {
 
 func ownerPosition(id uint64) []byte { return binary.BigEndian.AppendUint64(nil, id) }
 
-func (c *collection) ownerRow(p unsafe.Pointer, id uint64) entry.Row {
+func (c *collection) ownerRow(p entry.Ptr, id uint64) entry.Row {
 	return entry.Row{Position: ownerPosition(id), Seq: uint64(c.index + 1), Piece: c.store.Host.AppendOwner(nil, p)}
 }
 
-func (c *collection) addOwner(p unsafe.Pointer, id uint64) {
+func (c *collection) addOwner(p entry.Ptr, id uint64) {
 	if c.field.TTL {
 		c.store.put(c.store.groupOf(p), ownersID, c.ownerRow(p, id))
 	}
 }
 
-func (c *collection) removeOwner(p unsafe.Pointer, id uint64) {
+func (c *collection) removeOwner(p entry.Ptr, id uint64) {
 	if c.field.TTL {
 		c.store.remove(c.store.groupOf(p), ownersID, c.ownerRow(p, id))
 	}
@@ -108,7 +107,7 @@ func (s *Store) sweepRows(n int, now int64) (checked int) {
 		return true
 	})
 	if expired {
-		s.Host.WithOwner(w.owner, func(p unsafe.Pointer) {
+		s.Host.WithOwner(w.owner, func(p entry.Ptr) {
 			for rows := c.Rows(p, from, w.next); rows.Next(); {
 				if prune(rows.Row()) {
 					c.Replace(p, rows.Row(), w.pruned)

@@ -34,7 +34,7 @@ func (s *Store) newHeadsField() *entry.Field {
 	return &entry.Field{Name: HeadsName, Size: unsafe.Sizeof(memory.Handle(0)), Append: s.appendHeads, Load: s.loadHeads, Clear: s.freeHeads}
 }
 
-func (s *Store) block(p unsafe.Pointer) *memory.Handle { return (*memory.Handle)(s.Heads.At(p)) }
+func (s *Store) block(p entry.Ptr) *memory.Handle { return (*memory.Handle)(s.Heads.At(p)) }
 
 func (s *Store) blockBytes() int { return len(s.collections) * int(unsafe.Sizeof(head{})) }
 
@@ -42,7 +42,7 @@ func (s *Store) headsIn(block memory.Handle, v memory.View) []head {
 	return unsafe.Slice((*head)(unsafe.Pointer(unsafe.SliceData(v.Bytes(block, s.blockBytes())))), len(s.collections))
 }
 
-func (c *collection) head(p unsafe.Pointer) head {
+func (c *collection) head(p entry.Ptr) head {
 	s := c.store
 	if !s.Heads.Has(p) {
 		return head{}
@@ -50,7 +50,7 @@ func (c *collection) head(p unsafe.Pointer) head {
 	return s.headsIn(*s.block(p), s.Arena.View())[c.slot]
 }
 
-func (c *collection) setHead(p unsafe.Pointer, h head) {
+func (c *collection) setHead(p entry.Ptr, h head) {
 	s := c.store
 	a, block := s.Arena, s.block(p)
 	if had := s.Heads.Has(p); !had || !a.Writable(*block) {
@@ -70,12 +70,12 @@ func (c *collection) setHead(p unsafe.Pointer, h head) {
 	}
 }
 
-func (s *Store) freeHeads(p unsafe.Pointer, a *memory.Arena) {
+func (s *Store) freeHeads(p entry.Ptr, a *memory.Arena) {
 	a.Free(*s.block(p))
 	*entry.Bits(p) &^= s.Heads.Bit
 }
 
-func (s *Store) appendHeads(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (s *Store) appendHeads(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	for i, h := range s.headsIn(*s.block(p), v) {
 		c := s.collections[i]
 		if h.id != 0 {
@@ -106,7 +106,7 @@ func CutHead(src []byte) (h StoredHead, rest []byte, err error) {
 	return h, src, nil
 }
 
-func (s *Store) loadHeads(src []byte, _ bool, p unsafe.Pointer, _ *memory.Arena, _ int64) error {
+func (s *Store) loadHeads(src []byte, _ bool, p entry.Ptr, _ *memory.Arena, _ int64) error {
 	for len(src) > 0 {
 		h, rest, err := CutHead(src)
 		i := slices.IndexFunc(s.collections, func(c *collection) bool { return c.index == h.Field && c.field.Collection.Shape == h.shape })

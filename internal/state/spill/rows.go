@@ -2,7 +2,6 @@ package spill
 
 import (
 	"bytes"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -17,7 +16,7 @@ const (
 // rows implements entry.Rows. It copies pages of rows, so the table is free between its calls.
 type rows struct {
 	c     *collection
-	p     unsafe.Pointer
+	p     entry.Ptr
 	start head
 	// want is the size of the next page, which begins at from. It is 0 after the last page.
 	from, to []byte
@@ -38,7 +37,7 @@ type page struct {
 	bytes  []byte
 }
 
-func (c *collection) Rows(p unsafe.Pointer, from, to []byte) entry.Rows {
+func (c *collection) Rows(p entry.Ptr, from, to []byte) entry.Rows {
 	r := &rows{c: c, p: p, start: c.head(p), from: from, to: to, want: 1, page: c.spare}
 	c.spare = page{}
 	return r

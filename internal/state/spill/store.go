@@ -3,7 +3,6 @@ package spill
 import (
 	"encoding/binary"
 	"errors"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -33,15 +32,15 @@ type Table interface {
 // Host is the cache that a Store belongs to.
 type Host interface {
 	// Grown implements entry.Field.Grown.
-	Grown(f *entry.Field, p unsafe.Pointer)
+	Grown(f *entry.Field, p entry.Ptr)
 	// Wrote is called after each write to the table.
 	Wrote()
 	// Check fails the task unless err is nil.
 	Check(err error)
 	// AppendOwner appends bytes with which WithOwner finds the entry p.
-	AppendOwner(dst []byte, p unsafe.Pointer) []byte
+	AppendOwner(dst []byte, p entry.Ptr) []byte
 	// WithOwner loads an entry and calls fn while the entry is writable.
-	WithOwner(owner []byte, fn func(p unsafe.Pointer))
+	WithOwner(owner []byte, fn func(p entry.Ptr))
 }
 
 // Options configures a Store. All fields are required.
@@ -127,7 +126,7 @@ func parseRow(key, value []byte) (entry.Row, error) {
 	return entry.Row{Position: key[prefixBytes:], Seq: seq, Piece: value[n:]}, nil
 }
 
-func (s *Store) groupOf(p unsafe.Pointer) int {
+func (s *Store) groupOf(p entry.Ptr) int {
 	return keygroup.Group(*entry.Hash(p), s.MaxParallelism)
 }
 

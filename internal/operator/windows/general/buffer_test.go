@@ -32,7 +32,7 @@ func TestBufferAgainstSlices(t *testing.T) {
 	e, field := &Engine{Rows: table, contents: silent{Buffers{b}}}, b.runs.field
 	size, _ := entry.Plan(0, []*entry.Field{table.field, field})
 	words := make([]uint64, size/8)
-	p := unsafe.Pointer(&words[0])
+	p := entry.Ptr(unsafe.Pointer(&words[0]))
 	table.cur.P = p
 
 	var want [][][]byte
@@ -53,7 +53,7 @@ func TestBufferAgainstSlices(t *testing.T) {
 			stored, _ := field.Append(nil, p, a.View())
 			frozen, view := slices.Clone(words), a.Freeze()
 			thaw = func() {
-				got, _ := field.Append(nil, unsafe.Pointer(&frozen[0]), view)
+				got, _ := field.Append(nil, entry.Ptr(unsafe.Pointer(&frozen[0])), view)
 				a.Thaw(view)
 				if !bytes.Equal(got, stored) {
 					t.Fatal("a snapshot differs from the records at its barrier")

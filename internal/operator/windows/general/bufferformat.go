@@ -6,13 +6,14 @@ import (
 	"math"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
 
 // appendField implements entry.Field.Append.
-func (b *Buffer) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (b *Buffer) appendField(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	count := uint64(0)
 	b.eachItem(p, v, func(_, _ int64, _ []byte) { count++ })
 	w := snapshot.PieceWriter{Buf: binary.AppendUvarint(dst, count)}
@@ -21,7 +22,7 @@ func (b *Buffer) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byt
 }
 
 // writeRecords implements entry.Collection.Write.
-func (b *Buffer) writeRecords(w *snapshot.PieceWriter, p unsafe.Pointer, v memory.View) {
+func (b *Buffer) writeRecords(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
 	b.eachItem(p, v, func(id, index int64, item []byte) {
 		dst := binary.LittleEndian.AppendUint64(w.Buf, uint64(id))
 		w.Buf = append(binary.LittleEndian.AppendUint64(dst, uint64(index)), item...)
@@ -30,7 +31,7 @@ func (b *Buffer) writeRecords(w *snapshot.PieceWriter, p unsafe.Pointer, v memor
 }
 
 // size implements entry.Collection.Bytes.
-func (b *Buffer) size(p unsafe.Pointer, v memory.View, limit int) (n int) {
+func (b *Buffer) size(p entry.Ptr, v memory.View, limit int) (n int) {
 	for row := range b.runs.rowsOf(p, v) {
 		n += int((*chain)(unsafe.Add(row, spanSize)).bytes)
 		if n > limit {
@@ -44,7 +45,7 @@ func (b *Buffer) size(p unsafe.Pointer, v memory.View, limit int) (n int) {
 }
 
 // eachItem calls fn with each record that an entry has in memory, including the length that precedes it.
-func (b *Buffer) eachItem(p unsafe.Pointer, v memory.View, fn func(id, index int64, item []byte)) {
+func (b *Buffer) eachItem(p entry.Ptr, v memory.View, fn func(id, index int64, item []byte)) {
 	for row := range b.runs.rowsOf(p, v) {
 		id, index := (*window.Span)(row).Start, int64(0)
 		for _, block := range (*chain)(unsafe.Add(row, spanSize)).blocks(v, new([usualBlocks]bytesRef)) {
@@ -66,7 +67,7 @@ type bufferLoad struct {
 }
 
 // load implements entry.Field.Load.
-func (b *Buffer) load(src []byte, ttl bool, p unsafe.Pointer, a *memory.Arena, now int64) error {
+func (b *Buffer) load(src []byte, ttl bool, p entry.Ptr, a *memory.Arena, now int64) error {
 	b.loading = (bufferLoad{})
 	if b.runs.field.Has(p) {
 		b.runs.clear(p, a)
@@ -75,7 +76,7 @@ func (b *Buffer) load(src []byte, ttl bool, p unsafe.Pointer, a *memory.Arena, n
 }
 
 // extend implements entry.Collection.Extend.
-func (b *Buffer) extend(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+func (b *Buffer) extend(src []byte, _ bool, p entry.Ptr, a *memory.Arena, _ int64) error {
 	t, l := b.runs, &b.loading
 	if !t.field.Has(p) {
 		l.runs = 0

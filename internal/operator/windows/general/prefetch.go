@@ -10,12 +10,12 @@ import (
 
 // enablePrefetch makes the backend prefetch the rows that are not stored in the entry.
 func (rs *Rows) enablePrefetch() {
-	rs.field.Touch = func(p unsafe.Pointer, v memory.View) byte { return rs.field.TouchSpans([]unsafe.Pointer{p}, v) }
+	rs.field.Touch = func(p entry.Ptr, v memory.View) byte { return rs.field.TouchSpans([]entry.Ptr{p}, v) }
 	rs.field.Span = rs.rowsSpan
 }
 
 // rowsSpan implements entry.Field.Span.
-func (rs *Rows) rowsSpan(p unsafe.Pointer, _ bool) memory.Span {
+func (rs *Rows) rowsSpan(p entry.Ptr, _ bool) memory.Span {
 	h := rs.head(p)
 	if h.block == 0 || h.tree {
 		return memory.Span{}
@@ -25,7 +25,7 @@ func (rs *Rows) rowsSpan(p unsafe.Pointer, _ bool) memory.Span {
 
 // prefetch implements entry.Field.Prefetch. A timer reads the first run, and most records are appended
 // to the last run.
-func (b *Buffer) prefetch(p unsafe.Pointer, a *memory.Arena, timer int64) {
+func (b *Buffer) prefetch(p entry.Ptr, a *memory.Arena, timer int64) {
 	h := b.runs.head(p)
 	if h.tree {
 		return

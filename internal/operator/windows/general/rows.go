@@ -56,7 +56,7 @@ type bytesRef struct {
 	len   uint32
 }
 
-func (rs *Rows) head(p unsafe.Pointer) *head { return (*head)(rs.field.At(p)) }
+func (rs *Rows) head(p entry.Ptr) *head { return (*head)(rs.field.At(p)) }
 
 func (rs *Rows) tree(h *head, a *memory.Arena) sequence.Tree {
 	return sequence.Tree{Root: &h.block, Arena: a, Size: rs.rowSize}
@@ -207,7 +207,7 @@ func (rs *Rows) reset(i int) {
 // insert adds a row with a zero accumulator at index i.
 func (rs *Rows) insert(i int, w window.Span) { rs.insertIn(rs.cur.P, rs.cur.Arena, i, w) }
 
-func (rs *Rows) insertIn(p unsafe.Pointer, a *memory.Arena, i int, w window.Span) unsafe.Pointer {
+func (rs *Rows) insertIn(p entry.Ptr, a *memory.Arena, i int, w window.Span) unsafe.Pointer {
 	h := rs.head(p)
 	if !rs.field.Has(p) {
 		*h = head{}
@@ -288,7 +288,7 @@ func (rs *Rows) remove(i, j int) {
 }
 
 // clear implements entry.Field.Clear.
-func (rs *Rows) clear(p unsafe.Pointer, a *memory.Arena) {
+func (rs *Rows) clear(p entry.Ptr, a *memory.Arena) {
 	h := rs.head(p)
 	rs.freeBytes(h, a, 0, int(h.count))
 	if h.tree {

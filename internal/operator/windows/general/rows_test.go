@@ -28,7 +28,7 @@ func TestManyRowsUnderSnapshots(t *testing.T) {
 	}
 	size, _ := entry.Plan(0, []*entry.Field{table.field})
 	words := make([]uint64, size/8)
-	table.cur.P = unsafe.Pointer(&words[0])
+	table.cur.P = entry.Ptr(unsafe.Pointer(&words[0]))
 	h := table.head(table.cur.P)
 
 	type row struct {
@@ -46,7 +46,7 @@ func TestManyRowsUnderSnapshots(t *testing.T) {
 		}
 		return func() {
 			got := []byte{0}
-			if p := unsafe.Pointer(&frozen[0]); table.field.Has(p) {
+			if p := entry.Ptr(unsafe.Pointer(&frozen[0])); table.field.Has(p) {
 				got, _ = table.field.Append(nil, p, view)
 			}
 			a.Thaw(view)

@@ -51,7 +51,7 @@ func newRows(cur *entry.Cursor, acc reflect.Type) (*Rows, error) {
 }
 
 // rowsIn returns the memory of the rows of an entry, read through a view. They must not be in a tree.
-func (rs *Rows) rowsIn(p unsafe.Pointer, v memory.View) []byte {
+func (rs *Rows) rowsIn(p entry.Ptr, v memory.View) []byte {
 	h := rs.head(p)
 	if h.block == 0 {
 		return rs.rows(unsafe.Add(unsafe.Pointer(h), headSize), 1)
@@ -60,7 +60,7 @@ func (rs *Rows) rowsIn(p unsafe.Pointer, v memory.View) []byte {
 }
 
 // rowsOf iterates over the rows of an entry, read through a view.
-func (rs *Rows) rowsOf(p unsafe.Pointer, v memory.View) iter.Seq[unsafe.Pointer] {
+func (rs *Rows) rowsOf(p entry.Ptr, v memory.View) iter.Seq[unsafe.Pointer] {
 	return func(yield func(unsafe.Pointer) bool) {
 		if h := rs.head(p); h.tree {
 			sequence.All(h.block, v, rs.rowSize)(yield)
@@ -73,7 +73,7 @@ func (rs *Rows) rowsOf(p unsafe.Pointer, v memory.View) iter.Seq[unsafe.Pointer]
 }
 
 // appendField implements entry.Field.Append.
-func (rs *Rows) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (rs *Rows) appendField(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	dst = binary.AppendUvarint(dst, uint64(rs.head(p).count))
 	for row := range rs.rowsOf(p, v) {
 		w, acc := (*window.Span)(row), unsafe.Add(row, spanSize)
@@ -93,7 +93,7 @@ func (rs *Rows) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte
 }
 
 // load implements entry.Field.Load.
-func (rs *Rows) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+func (rs *Rows) load(src []byte, _ bool, p entry.Ptr, a *memory.Arena, _ int64) error {
 	if rs.field.Has(p) {
 		rs.clear(p, a)
 	}

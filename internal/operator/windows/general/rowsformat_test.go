@@ -41,7 +41,7 @@ func FuzzLoad(f *testing.F) {
 
 func checkLoad(t *testing.T, f *entry.Field, stored []byte, pool *memory.Pool) {
 	size, _ := entry.Plan(0, []*entry.Field{f})
-	p, a := unsafe.Pointer(&make([]uint64, size/8)[0]), memory.NewArena(pool)
+	p, a := entry.Ptr(unsafe.Pointer(&make([]uint64, size/8)[0])), memory.NewArena(pool)
 	defer a.Close()
 	if f.Load(stored, false, p, a, 0) == nil && f.Has(p) {
 		first, _ := f.Append(nil, p, a.View())

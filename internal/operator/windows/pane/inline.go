@@ -24,8 +24,8 @@ func (s *Store) Inline() Inline {
 
 // Find returns the accumulator of the slice that starts at start in the entry p, or nil if that
 // slice is absent or not inline. The caller may change the accumulator, and need not call Keep.
-func (in Inline) Find(p unsafe.Pointer, start int64) unsafe.Pointer {
-	if h := (*head)(unsafe.Add(p, in.off)); *entry.Bits(p)&in.bit != 0 && h.block == 0 {
+func (in Inline) Find(p entry.Ptr, start int64) unsafe.Pointer {
+	if h := (*head)(unsafe.Add(unsafe.Pointer(p), in.off)); *entry.Bits(p)&in.bit != 0 && h.block == 0 {
 		for i := range uintptr(h.count) {
 			if r := unsafe.Add(unsafe.Pointer(h), headSize+i*in.size); *(*int64)(r) == start {
 				return unsafe.Add(r, startSize)

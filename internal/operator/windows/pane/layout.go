@@ -10,7 +10,7 @@ import (
 
 // insert makes room for a slice at index i, in an entry that may lack the
 // field, and returns it with its start set and its accumulator undefined.
-func (s *Store) insert(p unsafe.Pointer, a *memory.Arena, i int, start int64) unsafe.Pointer {
+func (s *Store) insert(p entry.Ptr, a *memory.Arena, i int, start int64) unsafe.Pointer {
 	h := s.headOf(p)
 	if !s.field.Has(p) {
 		*h = head{}
@@ -72,7 +72,7 @@ func (s *Store) copyOnWrite(h *head, a *memory.Arena, base, r unsafe.Pointer) un
 // dropFirst removes the entry's first k slices. k must be less than their number, and their bytes
 // must already be freed. Slices that remain in a block are not shifted, because a batch job drops
 // the slices of its whole input one by one.
-func (s *Store) dropFirst(p unsafe.Pointer, a *memory.Arena, k int) {
+func (s *Store) dropFirst(p entry.Ptr, a *memory.Arena, k int) {
 	h := s.headOf(p)
 	if isTree(h) {
 		s.tree(h, a).Remove(0, k)

@@ -65,7 +65,7 @@ func newKey[Acc any](t testing.TB, c typedConfig[Acc], w window.Assigner, latene
 	for i := range k.mem {
 		k.mem[i] = 0xABABABABABABABAB
 	}
-	k.cur = entry.Cursor{P: unsafe.Pointer(&k.mem[0]), Arena: memory.NewArena(k.pool)}
+	k.cur = entry.Cursor{P: entry.Ptr(unsafe.Pointer(&k.mem[0])), Arena: memory.NewArena(k.pool)}
 	*entry.Bits(k.cur.P) = entry.Used
 	s.Bind(&k.cur)
 	t.Cleanup(func() {
@@ -89,7 +89,7 @@ func newKey[Acc any](t testing.TB, c typedConfig[Acc], w window.Assigner, latene
 // encode encodes the entry as it is in mem, through a view of its arena.
 func (k *key[Acc]) encode(t testing.TB, mem []uint64, v memory.View) []byte {
 	t.Helper()
-	b, err := k.field.Append(nil, unsafe.Pointer(&mem[0]), v)
+	b, err := k.field.Append(nil, entry.Ptr(unsafe.Pointer(&mem[0])), v)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 var errShort = errors.New("the value is truncated")
 
 // appendField implements entry.Field.Append.
-func (s *Store) appendField(dst []byte, p unsafe.Pointer, v memory.View) ([]byte, error) {
+func (s *Store) appendField(dst []byte, p entry.Ptr, v memory.View) ([]byte, error) {
 	h := s.headOf(p)
 	dst = binary.AppendUvarint(dst, uint64(h.count))
 	if isTree(h) {
@@ -66,7 +66,7 @@ func (s *Store) slicesIn(h *head, v memory.View) (base unsafe.Pointer, n int) {
 }
 
 // load implements entry.Field.Load.
-func (s *Store) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ int64) error {
+func (s *Store) load(src []byte, _ bool, p entry.Ptr, a *memory.Arena, _ int64) error {
 	count, k := binary.Uvarint(src)
 	if k <= 0 || count > uint64(len(src)) {
 		return fmt.Errorf("window slices: %w", errShort)
@@ -92,7 +92,7 @@ func (s *Store) load(src []byte, _ bool, p unsafe.Pointer, a *memory.Arena, _ in
 // keeps its state on disk also loads the slices that it has evicted.
 func (s *Store) MaybeLoaded(start int64) bool { return start <= s.newestLoaded }
 
-func (s *Store) loadSlices(src []byte, count int, p unsafe.Pointer, a *memory.Arena) ([]byte, error) {
+func (s *Store) loadSlices(src []byte, count int, p entry.Ptr, a *memory.Arena) ([]byte, error) {
 	last := int64(math.MinInt64)
 	for i := range count {
 		if len(src) < startSize {
@@ -149,7 +149,7 @@ func (s *Store) cut(src []byte) (acc, rest []byte, err error) {
 }
 
 // clear implements entry.Field.Clear.
-func (s *Store) clear(p unsafe.Pointer, a *memory.Arena) {
+func (s *Store) clear(p entry.Ptr, a *memory.Arena) {
 	h := s.headOf(p)
 	if h.block != 0 {
 		s.partials.free(cacheOf(h), a)
@@ -168,7 +168,7 @@ func (s *Store) clear(p unsafe.Pointer, a *memory.Arena) {
 
 // touch implements entry.Field.Touch. It prefetches the newest slice, to which the next record most
 // likely belongs.
-func (s *Store) touch(p unsafe.Pointer, v memory.View) byte {
+func (s *Store) touch(p entry.Ptr, v memory.View) byte {
 	h := s.headOf(p)
 	if h.block == 0 && !s.flat || isTree(h) {
 		return 0

@@ -224,10 +224,10 @@ func (s *Store) Keep() {
 }
 
 // headOf returns the head of the entry's field.
-func (s *Store) headOf(p unsafe.Pointer) *head { return (*head)(s.field.At(p)) }
+func (s *Store) headOf(p entry.Ptr) *head { return (*head)(s.field.At(p)) }
 
 // slices returns the slices of an entry that has the field. base is nil if they are in a tree.
-func (s *Store) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Pointer, n int) {
+func (s *Store) slices(p entry.Ptr, a *memory.Arena) (base unsafe.Pointer, n int) {
 	h := s.headOf(p)
 	if h.block == 0 {
 		return unsafe.Add(unsafe.Pointer(h), headSize), int(h.count)
@@ -239,7 +239,7 @@ func (s *Store) slices(p unsafe.Pointer, a *memory.Arena) (base unsafe.Pointer, 
 }
 
 // blockSpan implements entry.Field.Span for accumulators of a fixed size.
-func (l *locator) blockSpan(p unsafe.Pointer, _ bool) memory.Span {
+func (l *locator) blockSpan(p entry.Ptr, _ bool) memory.Span {
 	h := (*head)(l.field.At(p))
 	if h.block == 0 || isTree(h) {
 		return memory.Span{}
