@@ -22,7 +22,7 @@ step_lint() {
   local -x GOGC=400 GOMEMLIMIT=4GiB
   "$lint" run
   "$lint" run --build-tags killpoints ./internal/base/killpoint/... # Only this package has files with the tag.
-  "$lint" run --build-tags invariants ./internal/base/invariants ./internal/state/memory
+  "$lint" run --build-tags invariants ./internal/base/invariants ./internal/gotype/erased ./internal/state/memory
   (cd bench && "$lint" run)
   (cd "$thirdparty" && "$lint" run)
 }
@@ -79,8 +79,15 @@ step_newest_deps() {
   go -C "$copy" test ./connector/...
 }
 
-# The tag checks every access to state memory; see internal/state/memory.
+# The tag checks the type of every erased.Ref and every access to state memory; see internal/gotype/erased and
+# internal/state/memory. Nearly all the time of the short form goes to compiling.
+step_invariants_short() {
+  go test -tags disable_grpc_modules,invariants -ldflags=-w ./internal/gotype/erased ./stream ./table
+}
+
 step_invariants() {
+  go test -tags disable_grpc_modules,long,invariants -ldflags=-w -timeout 20m \
+    ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,tests/async,tests/tables}
   go test -tags disable_grpc_modules,long,invariants -ldflags=-w -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
     ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/pane,windows/general,timeline} ./internal/tests/{aggregates,bytime,join,patterns,windows}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type click struct {
@@ -340,6 +341,7 @@ func TestMergeEqualsAdd(t *testing.T) {
 }
 
 func TestFlatAddInSpareCapacityAllocatesNothing(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	q, d := agg.Quantile(0.5, same[float64]), agg.Distinct(same[int64])
 	p := agg.Pair(agg.Quantile(0.5, same[float64]), agg.Count[float64]())
 	accQ := make([]byte, 0, 1<<13)

@@ -8,9 +8,10 @@ import (
 	"math/bits"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/zeebo/xxh3"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // The accumulator of Distinct is a []byte in one of three little-endian formats (see
@@ -47,24 +48,11 @@ type distinct[T any, V Integer | ~string] struct {
 
 // hashOf hashes integers as 8 bytes, so that the type may be widened.
 func hashOf[V Integer | ~string]() func(V) uint64 {
-	switch t := reflect.TypeFor[V](); {
-	case t.Kind() == reflect.String:
-		return func(v V) uint64 { return xxh3.HashString(*(*string)(unsafe.Pointer(&v))) }
-	case t.Size() == 8:
-		return func(v V) uint64 { return hashWord(*(*uint64)(unsafe.Pointer(&v))) }
-	case t.Size() == 4 && (t.Kind() == reflect.Int32 || t.Kind() == reflect.Int):
-		return func(v V) uint64 { return hashWord(uint64(*(*int32)(unsafe.Pointer(&v)))) }
-	case t.Size() == 4:
-		return func(v V) uint64 { return hashWord(uint64(*(*uint32)(unsafe.Pointer(&v)))) }
-	case t.Kind() == reflect.Int16:
-		return func(v V) uint64 { return hashWord(uint64(*(*int16)(unsafe.Pointer(&v)))) }
-	case t.Kind() == reflect.Uint16:
-		return func(v V) uint64 { return hashWord(uint64(*(*uint16)(unsafe.Pointer(&v)))) }
-	case t.Kind() == reflect.Int8:
-		return func(v V) uint64 { return hashWord(uint64(*(*int8)(unsafe.Pointer(&v)))) }
-	default:
-		return func(v V) uint64 { return hashWord(uint64(*(*uint8)(unsafe.Pointer(&v)))) }
+	kind := reflect.TypeFor[V]().Kind()
+	if kind == reflect.String {
+		return func(v V) uint64 { return xxh3.HashString(*erased.As[string](erased.RefTo(&v))) }
 	}
+	return func(v V) uint64 { return hashWord(erased.RefTo(&v).Integer(kind)) }
 }
 
 func hashWord(v uint64) uint64 {

@@ -1,8 +1,7 @@
 package agg
 
 import (
-	"unsafe"
-
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/retract"
@@ -67,6 +66,6 @@ func (d *distinctExact[T]) Result(acc *[]byte) (int64, bool) {
 
 func (d *distinctExact[T]) Retractable() *retract.Aggregate {
 	a := retractableSum(retract.Distinct, false, nil)
-	a.Terms[0].Append = func(dst []byte, row unsafe.Pointer) []byte { return d.value(dst, *(*T)(row)) }
+	a.Terms[0].Append = func(dst []byte, row erased.Ref) []byte { return d.value(dst, *erased.As[T](row)) }
 	return a
 }

@@ -3,11 +3,12 @@ package agg
 import (
 	"errors"
 	"fmt"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/retract"
 	"reflect"
 	"runtime"
 	"strings"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/state/accschema"
@@ -18,9 +19,10 @@ const unalignedAccess = runtime.GOARCH == "amd64" || runtime.GOARCH == "arm64"
 
 // fieldPart is a Field without its type parameters. It does not change after Into returns.
 type fieldPart struct {
-	// name is the path of the field in the result, and offset and size locate it.
-	name         string
-	offset, size uintptr
+	// name is the path of the field in the result, and field and size locate it.
+	name  string
+	field erased.Field
+	size  uintptr
 	// acc is the type of the accumulator. layout is nil if that is a []byte.
 	acc    reflect.Type
 	layout *fixed.Layout
@@ -31,17 +33,17 @@ type fieldPart struct {
 
 	aggregator accschema.Aggregator
 	// These functions call the aggregator. skipped may be nil.
-	init    func(acc unsafe.Pointer)
-	merge   func(acc, other unsafe.Pointer) error
-	result  func(acc, dst unsafe.Pointer) bool
-	skipped func(acc unsafe.Pointer) int64
+	init    func(acc erased.Ref)
+	merge   func(acc, other erased.Ref) error
+	result  func(acc, dst erased.Ref) bool
+	skipped func(acc erased.Ref) int64
 	// retractable is nil, or describes the aggregator with the field as its result.
 	retractable *retract.Aggregate
 }
 
 // newFieldPart describes an aggregator and its field. address returns the address of the field in a
 // result.
-func newFieldPart(result, field, acc reflect.Type, kind string, invalid error, address func(unsafe.Pointer) unsafe.Pointer) *fieldPart {
+func newFieldPart(result, field, acc reflect.Type, kind string, invalid error, address func(erased.Ref) erased.Ref) *fieldPart {
 	p := &fieldPart{size: field.Size(), acc: acc, kind: kind}
 	p.err = errors.Join(invalid, p.locate(result, field, address))
 	if acc == reflect.TypeFor[[]byte]() {
@@ -57,17 +59,21 @@ func newFieldPart(result, field, acc reflect.Type, kind string, invalid error, a
 	return p
 }
 
-// locate sets the name and the offset of the field.
-func (p *fieldPart) locate(result, field reflect.Type, address func(unsafe.Pointer) unsafe.Pointer) (err error) {
+// locate sets the name and the place of the field.
+func (p *fieldPart) locate(result, field reflect.Type, address func(erased.Ref) erased.Ref) (err error) {
 	invalid := fmt.Errorf("its function must return the address of a field of the %v that it is given, without following a pointer", result)
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%w; it panicked: %v", invalid, r)
 		}
 	}()
-	probe := reflect.New(result).UnsafePointer()
-	p.offset = uintptr(address(probe)) - uintptr(probe)
-	path, _ := fieldPath(result, field, p.offset)
+	probe := erased.New(result)
+	var within bool
+	p.field, within = erased.FieldAt(result, probe, field, address(probe))
+	if !within {
+		return invalid
+	}
+	path, _ := fieldPath(result, field, p.field.Offset())
 	p.name = strings.TrimPrefix(path, ".")
 	if p.name == "" {
 		return invalid
@@ -97,5 +103,5 @@ func fieldPath(t, field reflect.Type, offset uintptr) (path string, ok bool) {
 }
 
 func (p *fieldPart) overlaps(o *fieldPart) bool {
-	return p.offset < o.offset+o.size && o.offset < p.offset+p.size
+	return p.field.Offset() < o.field.Offset()+o.size && o.field.Offset() < p.field.Offset()+p.size
 }

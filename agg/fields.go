@@ -2,10 +2,10 @@ package agg
 
 import (
 	"errors"
+
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/retract"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/alias"
 )
@@ -14,7 +14,7 @@ import (
 // result. Into and IntoPointer create it.
 type Field[In, R any] struct {
 	part *fieldPart
-	add  func(acc unsafe.Pointer, in In) error
+	add  func(acc erased.Ref, in In) error
 	// forRows returns the same field for a table; see rows.go.
 	forRows func() Field[In, R]
 }
@@ -36,42 +36,42 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 		return Field[In, R]{part: &fieldPart{err: errors.New("its function or its aggregator is nil")}}
 	}
 	p := newFieldPart(reflect.TypeFor[R](), reflect.TypeFor[F](), reflect.TypeFor[Acc](), a.Kind(), Err(a),
-		func(r unsafe.Pointer) unsafe.Pointer { return unsafe.Pointer(field((*R)(r))) })
+		func(r erased.Ref) erased.Ref { return erased.RefTo(field(erased.As[R](r))) })
 	p.aggregator = a
-	p.init = func(acc unsafe.Pointer) {
+	p.init = func(acc erased.Ref) {
 		var zero Acc
-		*(*Acc)(acc) = zero
-		a.Init((*Acc)(acc))
+		*erased.As[Acc](acc) = zero
+		a.Init(erased.As[Acc](acc))
 	}
-	p.merge = func(acc, other unsafe.Pointer) error { return a.Merge((*Acc)(acc), (*Acc)(other)) }
+	p.merge = func(acc, other erased.Ref) error { return a.Merge(erased.As[Acc](acc), erased.As[Acc](other)) }
 	detach := alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
-	p.result = func(acc, dst unsafe.Pointer) bool {
-		from := (*Acc)(acc)
+	p.result = func(acc, dst erased.Ref) bool {
+		from := erased.As[Acc](acc)
 		if detach { // The copy is shallow: the bytes of a flat accumulator belong to the caller.
 			own := *from
 			from = &own
 		}
 		result, ok := a.Result(from)
 		if ok {
-			assign((*F)(dst), result)
+			assign(erased.As[F](dst), result)
 		}
 		return ok
 	}
 	if s, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
-		p.skipped = func(acc unsafe.Pointer) int64 { return s.Skipped((*Acc)(acc)) }
+		p.skipped = func(acc erased.Ref) int64 { return s.Skipped(erased.As[Acc](acc)) }
 	}
 	if r := retract.Of(a); r != nil {
-		p.retractable = &retract.Aggregate{Terms: r.Terms, Result: func(values []retract.Value, dst unsafe.Pointer) bool {
+		p.retractable = &retract.Aggregate{Terms: r.Terms, Result: func(values []retract.Value, dst erased.Ref) bool {
 			var result Out
-			ok := r.Result(values, erased.Borrow(unsafe.Pointer(&result)))
+			ok := r.Result(values, erased.Borrow(erased.RefTo(&result)))
 			if ok {
-				assign((*F)(dst), result)
+				assign(erased.As[F](dst), result)
 			}
 			return ok
 		}}
 	}
 	return Field[In, R]{
-		part: p, add: func(acc unsafe.Pointer, in In) error { return a.Add((*Acc)(acc), in) },
+		part: p, add: func(acc erased.Ref, in In) error { return a.Add(erased.As[Acc](acc), in) },
 		forRows: func() Field[In, R] { return newField(field, forRows(a), assign) },
 	}
 }
@@ -106,7 +106,7 @@ func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 type fieldsAggregator[In, R any] struct {
 	set *fieldSet
 	// adds and forRows are in the order of set.members.
-	adds    []func(acc unsafe.Pointer, in In) error
+	adds    []func(acc erased.Ref, in In) error
 	forRows []func() Field[In, R]
 }
 
@@ -135,7 +135,7 @@ func (a *fieldsAggregator[In, R]) Add(acc *[]byte, in In) error {
 func (a *fieldsAggregator[In, R]) Result(acc *[]byte) (out R, ok bool) {
 	f := a.set.frame()
 	defer a.set.release(f)
-	r := (*R)(f.result)
+	r := erased.As[R](f.result)
 	*r = out
 	ok = a.set.fill(*acc, f)
 	out, *r = *r, out

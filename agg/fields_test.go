@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type report struct {
@@ -165,6 +166,7 @@ func TestGoldenFields(t *testing.T) {
 }
 
 func TestFieldsAllocateNothingPerRecord(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	a, in := agg.Fields(reportFields()...), randomClicks(rand.New(rand.NewPCG(1, 1)), 1000)
 	acc, i := run(t, a, in...), 0
 	// The average is rounded down, which allows for the frames that a pool drops.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 )
 
@@ -78,17 +78,17 @@ func (s *fieldSet) check(p *fieldPart) error {
 // fieldFrame holds the decoded accumulators of the members and a result during a call. Subtasks
 // share a fieldSet, so frames come from a pool.
 type fieldFrame struct {
-	accs, others []unsafe.Pointer
-	result       unsafe.Pointer
+	accs, others []erased.Ref
+	result       erased.Ref
 }
 
 func (s *fieldSet) frame() *fieldFrame {
 	if f, ok := s.frames.Get().(*fieldFrame); ok {
 		return f
 	}
-	f := &fieldFrame{result: reflect.New(s.result).UnsafePointer()}
+	f := &fieldFrame{result: erased.New(s.result)}
 	for _, m := range s.members {
-		f.accs, f.others = append(f.accs, reflect.New(m.acc).UnsafePointer()), append(f.others, reflect.New(m.acc).UnsafePointer())
+		f.accs, f.others = append(f.accs, erased.New(m.acc)), append(f.others, erased.New(m.acc))
 	}
 	return f
 }
@@ -97,16 +97,16 @@ func (s *fieldSet) frame() *fieldFrame {
 func (s *fieldSet) release(f *fieldFrame) {
 	for i, m := range s.members {
 		if m.inPlace {
-			f.accs[i], f.others[i] = nil, nil
+			f.accs[i], f.others[i] = erased.Ref{}, erased.Ref{}
 		} else if m.layout == nil {
-			*(*[]byte)(f.accs[i]), *(*[]byte)(f.others[i]) = nil, nil
+			*erased.As[[]byte](f.accs[i]), *erased.As[[]byte](f.others[i]) = nil, nil
 		}
 	}
 	s.frames.Put(f)
 }
 
 // open decodes the members into accs. A flat member is a view of src that cannot grow into the next.
-func (s *fieldSet) open(src []byte, accs []unsafe.Pointer) error {
+func (s *fieldSet) open(src []byte, accs []erased.Ref) error {
 	for i, m := range s.members {
 		if m.layout != nil {
 			size := m.layout.Size()
@@ -114,7 +114,7 @@ func (s *fieldSet) open(src []byte, accs []unsafe.Pointer) error {
 				return errFields
 			}
 			if m.inPlace {
-				accs[i] = unsafe.Pointer(&src[0])
+				accs[i] = m.layout.View(src)
 			} else if m.layout.Load(accs[i], src[:size]) != nil {
 				return errFields
 			}
@@ -125,7 +125,7 @@ func (s *fieldSet) open(src []byte, accs []unsafe.Pointer) error {
 		if !ok {
 			return errFields
 		}
-		*(*[]byte)(accs[i]), src = member, rest
+		*erased.As[[]byte](accs[i]), src = member, rest
 	}
 	if len(src) > 0 {
 		return errFields
@@ -134,7 +134,7 @@ func (s *fieldSet) open(src []byte, accs []unsafe.Pointer) error {
 }
 
 // openOrInit is open for an accumulator that may be empty. Then it initializes the members.
-func (s *fieldSet) openOrInit(acc *[]byte, accs []unsafe.Pointer) error {
+func (s *fieldSet) openOrInit(acc *[]byte, accs []erased.Ref) error {
 	if len(*acc) > 0 {
 		return s.open(*acc, accs)
 	}
@@ -156,7 +156,7 @@ func (s *fieldSet) openOrInit(acc *[]byte, accs []unsafe.Pointer) error {
 }
 
 // store writes the members back into the accumulator from which they were opened.
-func (s *fieldSet) store(dst []byte, accs []unsafe.Pointer) []byte {
+func (s *fieldSet) store(dst []byte, accs []erased.Ref) []byte {
 	at := 0
 	for i, m := range s.members {
 		if m.inPlace {
@@ -167,7 +167,7 @@ func (s *fieldSet) store(dst []byte, accs []unsafe.Pointer) []byte {
 			at += len(m.layout.Append(dst[at:at], accs[i]))
 			continue
 		}
-		b, capacity := *(*[]byte)(accs[i]), int(binary.LittleEndian.Uint32(dst[at+4:]))
+		b, capacity := *erased.As[[]byte](accs[i]), int(binary.LittleEndian.Uint32(dst[at+4:]))
 		if len(b) > capacity {
 			return s.rebuild(dst, accs, i, at)
 		}
@@ -183,13 +183,13 @@ func (s *fieldSet) store(dst []byte, accs []unsafe.Pointer) []byte {
 
 // rebuild is store for the members from the index first on, which begins at the offset at and has
 // outgrown its capacity. It writes to new memory, because later members may be views of old.
-func (s *fieldSet) rebuild(old []byte, accs []unsafe.Pointer, first, at int) []byte {
+func (s *fieldSet) rebuild(old []byte, accs []erased.Ref, first, at int) []byte {
 	size := at
 	for i, m := range s.members[first:] {
 		if m.layout != nil {
 			size += m.layout.Size()
 		} else {
-			size += accformat.FlatHeader + flatCapacity(len(*(*[]byte)(accs[first+i])))
+			size += accformat.FlatHeader + flatCapacity(len(*erased.As[[]byte](accs[first+i])))
 		}
 	}
 	dst := append(make([]byte, 0, size), old[:at]...)
@@ -198,7 +198,7 @@ func (s *fieldSet) rebuild(old []byte, accs []unsafe.Pointer, first, at int) []b
 			dst = m.layout.Append(dst, accs[first+i])
 			continue
 		}
-		b := *(*[]byte)(accs[first+i])
+		b := *erased.As[[]byte](accs[first+i])
 		capacity := flatCapacity(len(b))
 		dst = accformat.AppendFlat(dst, b, capacity)[:len(dst)+accformat.FlatHeader+capacity]
 	}
@@ -238,7 +238,7 @@ func (s *fieldSet) fill(acc []byte, f *fieldFrame) (ok bool) {
 		panic(unreadable(s.kind, err))
 	}
 	for i, m := range s.members {
-		ok = m.result(f.accs[i], unsafe.Add(f.result, m.offset)) || ok
+		ok = m.result(f.accs[i], m.field.In(f.result)) || ok
 	}
 	return ok
 }

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -23,11 +23,11 @@ type nested struct {
 	acc        reflect.Type
 	// layout is nil for a []byte.
 	layout *fixed.Layout
-	init   func(acc unsafe.Pointer)
+	init   func(acc erased.Ref)
 }
 
 func nestedOf[In, Acc, Out any](a Aggregator[In, Acc, Out], layout *fixed.Layout) nested {
-	return nested{aggregator: a, acc: reflect.TypeFor[Acc](), layout: layout, init: func(acc unsafe.Pointer) { a.Init((*Acc)(acc)) }}
+	return nested{aggregator: a, acc: reflect.TypeFor[Acc](), layout: layout, init: func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) }}
 }
 
 func (n nested) schema() accschema.Schema {
@@ -41,10 +41,10 @@ func (n nested) schema() accschema.Schema {
 
 // empty returns the encoding of an empty accumulator.
 func (n nested) empty() []byte {
-	acc := reflect.New(n.acc).UnsafePointer()
+	acc := erased.New(n.acc)
 	n.init(acc)
 	if n.layout == nil {
-		return *(*[]byte)(acc)
+		return *erased.As[[]byte](acc)
 	}
 	return n.layout.Append(nil, acc)
 }

@@ -3,8 +3,8 @@ package agg
 import (
 	"errors"
 	"slices"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 )
 
@@ -20,16 +20,16 @@ type splittable interface {
 	// Remainder returns nil unless err is an overflow from Add. Otherwise it returns a function for an
 	// accumulator that holds only the failed record. That function empties the parts to which the failed
 	// Add had added the record.
-	Remainder(err error) func(acc unsafe.Pointer)
+	Remainder(err error) func(acc erased.Ref)
 }
 
-func (sum[T, N]) Remainder(err error) func(unsafe.Pointer) { return sumRemainder(err) }
+func (sum[T, N]) Remainder(err error) func(erased.Ref) { return sumRemainder(err) }
 
-func (a *fieldsAggregator[In, R]) Remainder(err error) func(unsafe.Pointer) {
+func (a *fieldsAggregator[In, R]) Remainder(err error) func(erased.Ref) {
 	return a.set.remainder(err)
 }
 
-func (p *pair[In, AccA, OutA, AccB, OutB]) Remainder(err error) func(unsafe.Pointer) {
+func (p *pair[In, AccA, OutA, AccB, OutB]) Remainder(err error) func(erased.Ref) {
 	return p.nested().pairRemainder(err)
 }
 
@@ -50,15 +50,15 @@ func (e *partError) Error() string {
 	return "field " + e.name + ": " + e.err.Error()
 }
 
-func sumRemainder(err error) func(unsafe.Pointer) {
+func sumRemainder(err error) func(erased.Ref) {
 	if _, ok := errors.AsType[overflowError](err); !ok {
 		return nil
 	}
-	return func(unsafe.Pointer) {}
+	return func(erased.Ref) {}
 }
 
 // failedPart returns the index of the part that has returned err, and that part's Remainder.
-func (l nestedList) failedPart(err error) (index int, remainder func(unsafe.Pointer)) {
+func (l nestedList) failedPart(err error) (index int, remainder func(erased.Ref)) {
 	if e, ok := errors.AsType[*partError](err); ok {
 		if part, ok := l[e.index].aggregator.(splittable); ok {
 			return e.index, part.Remainder(e.err)
@@ -68,20 +68,20 @@ func (l nestedList) failedPart(err error) (index int, remainder func(unsafe.Poin
 }
 
 // addFailed stores the members before a member whose Add has failed, and returns the error.
-func (s *fieldSet) addFailed(acc *[]byte, accs []unsafe.Pointer, member int, err error) error {
+func (s *fieldSet) addFailed(acc *[]byte, accs []erased.Ref, member int, err error) error {
 	if errors.Is(err, ErrOverflow) {
 		*acc = s.store(*acc, accs)
 	}
 	return &partError{s.members[member].name, member, err}
 }
 
-func (s *fieldSet) remainder(err error) func(unsafe.Pointer) {
+func (s *fieldSet) remainder(err error) func(erased.Ref) {
 	failed, inner := s.nested().failedPart(err)
 	if inner == nil {
 		return nil
 	}
-	return func(p unsafe.Pointer) {
-		acc, f := (*[]byte)(p), s.frame()
+	return func(p erased.Ref) {
+		acc, f := erased.As[[]byte](p), s.frame()
 		defer s.release(f)
 		_ = s.open(*acc, f.accs) // Add has just written the accumulator.
 		for i, m := range s.members[:failed] {
@@ -92,16 +92,16 @@ func (s *fieldSet) remainder(err error) func(unsafe.Pointer) {
 	}
 }
 
-func (l nestedList) pairRemainder(err error) func(unsafe.Pointer) {
+func (l nestedList) pairRemainder(err error) func(erased.Ref) {
 	failed, inner := l.failedPart(err)
 	if inner == nil {
 		return nil
 	}
-	return func(p unsafe.Pointer) {
+	return func(p erased.Ref) {
 		if l[1].layout != nil { // Both parts have a fixed size, so the failed Add has changed neither.
 			return
 		}
-		acc := (*[]byte)(p)
+		acc := erased.As[[]byte](p)
 		first, second, _ := accformat.SplitPair(*acc) // Add has just written the accumulator.
 		parts := [2][]byte{first, second}
 		if failed == 1 {
@@ -109,7 +109,7 @@ func (l nestedList) pairRemainder(err error) func(unsafe.Pointer) {
 		}
 		if l[failed].layout == nil { // The only splittable accumulator of fixed size is a sum, which needs no change.
 			parts[failed] = slices.Clone(parts[failed])
-			inner(unsafe.Pointer(&parts[failed]))
+			inner(erased.RefTo(&parts[failed]))
 		}
 		*acc = accformat.JoinPair(nil, parts[0], parts[1])
 	}

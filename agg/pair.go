@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 )
 
@@ -220,14 +220,14 @@ func (s side[Acc]) forResult(acc *Acc) *Acc {
 	return &own
 }
 
-func flat[Acc any](acc *Acc) *[]byte { return (*[]byte)(unsafe.Pointer(acc)) }
+func flat[Acc any](acc *Acc) *[]byte { return erased.As[[]byte](erased.RefTo(acc)) }
 
 func (s side[Acc]) open(acc *Acc, src []byte) error {
 	if s.layout == nil {
 		*flat(acc) = src
 		return nil
 	}
-	return s.layout.Load(unsafe.Pointer(acc), src)
+	return s.layout.Load(erased.RefTo(acc), src)
 }
 
 func (s side[Acc]) size(acc *Acc) int {
@@ -240,13 +240,13 @@ func (s side[Acc]) size(acc *Acc) int {
 // within reports whether the accumulator can be written in place: it has a fixed layout, or it is
 // flat and still starts at dst.
 func (s side[Acc]) within(acc *Acc, dst []byte) bool {
-	return s.layout != nil || cap(*flat(acc)) > 0 && unsafe.SliceData(*flat(acc)) == unsafe.SliceData(dst)
+	return s.layout != nil || cap(*flat(acc)) > 0 && cap(dst) > 0 && &(*flat(acc))[:1][0] == &dst[:1][0]
 }
 
 // write stores the accumulator in dst. A flat accumulator is already there.
 func (s side[Acc]) write(dst []byte, acc *Acc) {
 	if s.layout != nil {
-		s.layout.Append(dst[:0], unsafe.Pointer(acc))
+		s.layout.Append(dst[:0], erased.RefTo(acc))
 	}
 }
 
@@ -254,5 +254,5 @@ func (s side[Acc]) append(dst []byte, acc *Acc) []byte {
 	if s.layout == nil {
 		return append(dst, *flat(acc)...)
 	}
-	return s.layout.Append(dst, unsafe.Pointer(acc))
+	return s.layout.Append(dst, erased.RefTo(acc))
 }

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/tiebreak"
 	"github.com/weirstream/weir/internal/state/accformat"
 )
@@ -30,7 +30,7 @@ func Top[T any, S cmp.Ordered](n int, score func(T) S) Aggregator[T, []byte, []T
 	r := newRanking[T](n, accformat.ScoreName(kind), score == nil)
 	r.score = func(dst []byte, v T) ([]byte, bool) {
 		s := score(v)
-		return accformat.AppendScore(dst, kind, unsafe.Pointer(&s)), s == s
+		return accformat.AppendScore(dst, kind, erased.RefTo(&s)), s == s
 	}
 	return r
 }
@@ -126,7 +126,7 @@ func (f *rankingFrame[T]) release() {
 func (f *rankingFrame[T]) decode(v *T, src []byte) (err error) {
 	var zero T
 	*v = zero
-	if f.decoder == nil || !f.decoder.Decode(src, unsafe.Pointer(v)) {
+	if f.decoder == nil || !f.decoder.Decode(src, erased.RefTo(v)) {
 		*v, err = f.r.codec.Decode(src)
 	}
 	return err
@@ -158,7 +158,7 @@ func (f *rankingFrame[T]) Outranks(record []byte) (bool, error) {
 			return false, fmt.Errorf("top %d: %w", f.r.n, err)
 		}
 	}
-	return f.r.ties(unsafe.Pointer(&f.candidate), unsafe.Pointer(&f.stored)) < 0, nil
+	return f.r.ties(erased.RefTo(&f.candidate), erased.RefTo(&f.stored)) < 0, nil
 }
 
 func (r *ranking[T]) Err() error     { return r.err }

@@ -2,8 +2,8 @@ package agg
 
 import (
 	"math"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/retract"
 )
 
@@ -11,7 +11,7 @@ import (
 
 func (count[T]) Retractable() *retract.Aggregate { return retractableSum(retract.Sum, false, one) }
 
-func one(unsafe.Pointer) (uint64, bool) { return 1, true }
+func one(erased.Ref) (uint64, bool) { return 1, true }
 
 func (s sum[T, N]) Retractable() *retract.Aggregate {
 	return retractableSum(retract.Sum, N(0)-1 < 0, addend(s.of))
@@ -22,15 +22,15 @@ func (s wrapping[T, N]) Retractable() *retract.Aggregate {
 }
 
 //go:noinline
-func addend[T any, N Integer](of func(T) N) func(unsafe.Pointer) (uint64, bool) {
-	return func(row unsafe.Pointer) (uint64, bool) { return uint64(of(*(*T)(row))), true }
+func addend[T any, N Integer](of func(T) N) func(erased.Ref) (uint64, bool) {
+	return func(row erased.Ref) (uint64, bool) { return uint64(of(*erased.As[T](row))), true }
 }
 
-func retractableSum(kind retract.Kind, signed bool, of func(unsafe.Pointer) (uint64, bool)) *retract.Aggregate {
+func retractableSum(kind retract.Kind, signed bool, of func(erased.Ref) (uint64, bool)) *retract.Aggregate {
 	return &retract.Aggregate{
 		Terms: []retract.Term{{Kind: kind, Signed: signed, Of: of}},
-		Result: func(values []retract.Value, out unsafe.Pointer) bool {
-			*(*int64)(out) = int64(values[0].Number)
+		Result: func(values []retract.Value, out erased.Ref) bool {
+			*erased.As[int64](out) = int64(values[0].Number)
 			return true
 		},
 	}
@@ -50,8 +50,8 @@ func (s extreme[T, N]) Retractable() *retract.Aggregate {
 	if below < 0 && !float {
 		flip ^= signBit
 	}
-	rank := func(row unsafe.Pointer) (uint64, bool) {
-		v := s.of(*(*T)(row))
+	rank := func(row erased.Ref) (uint64, bool) {
+		v := s.of(*erased.As[T](row))
 		if float {
 			return floatRank(float64(v)) ^ flip, v == v
 		}
@@ -59,14 +59,14 @@ func (s extreme[T, N]) Retractable() *retract.Aggregate {
 	}
 	return &retract.Aggregate{
 		Terms: []retract.Term{{Kind: retract.Greatest, Of: rank}},
-		Result: func(values []retract.Value, out unsafe.Pointer) bool {
+		Result: func(values []retract.Value, out erased.Ref) bool {
 			switch x := values[0].Number ^ flip; {
 			case values[0].Empty:
 				return false
 			case float:
-				*(*N)(out) = N(floatOfRank(x))
+				*erased.As[N](out) = N(floatOfRank(x))
 			default:
-				*(*N)(out) = N(x)
+				*erased.As[N](out) = N(x)
 			}
 			return true
 		},
@@ -93,9 +93,9 @@ func (a *fieldsAggregator[In, R]) Retractable() *retract.Aggregate { return a.se
 
 // retractable returns nil unless all members are retractable.
 func (s *fieldSet) retractable() *retract.Aggregate {
-	all := &retract.Aggregate{Result: func(values []retract.Value, out unsafe.Pointer) (ok bool) {
+	all := &retract.Aggregate{Result: func(values []retract.Value, out erased.Ref) (ok bool) {
 		for _, m := range s.members {
-			ok = m.retractable.Result(values, unsafe.Add(out, m.offset)) || ok
+			ok = m.retractable.Result(values, m.field.In(out)) || ok
 			values = values[len(m.retractable.Terms):]
 		}
 		return ok

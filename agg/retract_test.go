@@ -4,9 +4,9 @@ import (
 	"math"
 	"reflect"
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/retract"
 )
 
@@ -43,7 +43,7 @@ func TestRetractedResultEqualsTheFold(t *testing.T) {
 	described, total := retract.Of(a), new(retract.Total)
 	total.Reset(described)
 	for i := range rows {
-		total.Add(described, unsafe.Pointer(&rows[i]))
+		total.Add(described, erased.RefTo(&rows[i]))
 	}
 	for ; len(rows) > 0; rows = rows[1:] {
 		var acc []byte
@@ -54,15 +54,15 @@ func TestRetractedResultEqualsTheFold(t *testing.T) {
 		}
 		var got result
 		want, _ := a.Result(&acc)
-		if values, ok := total.Values(described, nil); !ok || !described.Result(values, unsafe.Pointer(&got)) || !reflect.DeepEqual(got, want) {
+		if values, ok := total.Values(described, nil); !ok || !described.Result(values, erased.RefTo(&got)) || !reflect.DeepEqual(got, want) {
 			t.Errorf("the result for %v is %+v, want %+v", rows, got, want)
 		}
-		total.Remove(described, unsafe.Pointer(&rows[0]))
+		total.Remove(described, erased.RefTo(&rows[0]))
 	}
 
 	sum := retract.Of(agg.Sum(unsigned))
 	total.Reset(sum)
-	total.Add(sum, unsafe.Pointer(&retractedRow{Unsigned: 1 << 63}))
+	total.Add(sum, erased.RefTo(&retractedRow{Unsigned: 1 << 63}))
 	if _, ok := total.Values(sum, nil); ok {
 		t.Error("an unsigned number above the largest int64 has a sum")
 	}

@@ -1,8 +1,6 @@
 package agg
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
@@ -26,11 +24,11 @@ func (s storedCodec[T]) Format() codec.Format     { return s.c.Format }
 func (s storedCodec[T]) AvroPlan() *avroplan.Plan { return s.c.Plan }
 
 func (s storedCodec[T]) Append(dst []byte, v T) ([]byte, error) {
-	return s.c.Append(dst, erased.Borrow(unsafe.Pointer(&v)))
+	return s.c.Append(dst, erased.Borrow(erased.RefTo(&v)))
 }
 
 func (s storedCodec[T]) Decode(src []byte) (v T, err error) {
-	err = s.c.Decode(src, erased.Borrow(unsafe.Pointer(&v)))
+	err = s.c.Decode(src, erased.Borrow(erased.RefTo(&v)))
 	return v, err
 }
 

@@ -11,6 +11,8 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // overwrite changes all memory that the owner of v may change, including spare capacity.
@@ -74,8 +76,8 @@ func TestValuesOfADecoderAreIndependent(t *testing.T) {
 				continue
 			}
 			input := bytes.Clone(src)
-			d.Decode(input[:r.IntN(len(src)+1)], reflect.New(p.Type).UnsafePointer())
-			if !d.Decode(input, got.UnsafePointer()) || !d.Decode(input, changed.UnsafePointer()) {
+			d.Decode(input[:r.IntN(len(src)+1)], erased.New(p.Type))
+			if !d.Decode(input, erased.RefOf(got)) || !d.Decode(input, erased.RefOf(changed)) {
 				t.Fatalf("%v: the decoder declines %x", p.Type, src)
 			}
 			clear(input)
@@ -94,6 +96,7 @@ func TestValuesOfADecoderAreIndependent(t *testing.T) {
 }
 
 func TestDecoderRarelyAllocates(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	p := pairOf[planProfile](t)
 	src, _ := p.Encode(&sampleProfile)
 	d := p.Plan.NewDecoder()
@@ -101,7 +104,7 @@ func TestDecoderRarelyAllocates(t *testing.T) {
 	n := testing.AllocsPerRun(5, func() {
 		for range 100 {
 			var v planProfile
-			d.Decode(src, unsafe.Pointer(&v))
+			d.Decode(src, erased.RefTo(&v))
 			kept = v.Recent
 		}
 	})

@@ -16,6 +16,8 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type (
@@ -183,7 +185,7 @@ func comparePacked(t *testing.T, p codec.PlanPair, v reflect.Value, encoded []by
 		t.Fatalf("%v: %x is unpacked to\n%x, want\n%x", p.Type, packed, unpacked, encoded)
 	}
 	for _, src := range [][]byte{packed, unpacked} {
-		if got := reflect.New(p.Type); !plan.NewDecoder().Decode(src, got.UnsafePointer()) || !identical(got, want) {
+		if got := reflect.New(p.Type); !plan.NewDecoder().Decode(src, erased.RefOf(got)) || !identical(got, want) {
 			t.Fatalf("%v: the packed plan decodes %x as\n%#v, want\n%#v", p.Type, src, got.Elem(), want.Elem())
 		}
 	}
@@ -328,6 +330,7 @@ func checkAllocations[T any](t *testing.T, v T, decoding float64) {
 }
 
 func TestPlanAllocations(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	checkAllocations(t, sampleProfile, 1)
 	checkAllocations(t, sampleEvent, 1)
 	checkAllocations(t, sampleSession, 5) // The arena, two for the map, the pointer and the slice.

@@ -2,7 +2,6 @@ package codec
 
 import (
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
@@ -45,7 +44,7 @@ func (coders) Replacement(given any) (any, bool) {
 
 func found(c *coder) (any, bool) { return c, c != nil }
 
-func (coders) ExactJSON(t reflect.Type) func([]byte, unsafe.Pointer) error {
+func (coders) ExactJSON(t reflect.Type) func([]byte, erased.Ref) error {
 	return onHeap(t, exactJSON(t))
 }
 
@@ -60,21 +59,21 @@ func (c *coder) AvroPlan() *avroplan.Plan {
 	return c.avro
 }
 
-func (c *coder) AppendFrom(dst []byte, v unsafe.Pointer) ([]byte, error) {
-	if out, ok := c.appendFast(dst, v); ok {
+func (c *coder) AppendFrom(dst []byte, v erased.Ref) ([]byte, error) {
+	if out, ok := c.appendFast(dst, v.Raw(c.typ)); ok {
 		return out, nil
 	}
 	return c.appendByReference(dst, v)
 }
 
-func (c *coder) DecodeInto(src []byte, v unsafe.Pointer) error {
-	if c.decodeFast(src, v) {
+func (c *coder) DecodeInto(src []byte, v erased.Ref) error {
+	if c.decodeFast(src, v.Raw(c.typ)) {
 		return nil
 	}
 	return c.decodeByReference(src, v)
 }
 
-func (c *coder) ResolveInto(stored Format) (func([]byte, unsafe.Pointer) error, []change.Note, error) {
+func (c *coder) ResolveInto(stored Format) (func([]byte, erased.Ref) error, []change.Note, error) {
 	decode, notes, err := c.resolve(stored)
 	if decode == nil {
 		return c.DecodeInto, nil, err
@@ -91,15 +90,15 @@ func (c *coder) LossyFormat(stored Format) (Format, bool) {
 
 // appendByReference passes the reference a copy of the value on the heap, because a marshaler may keep its
 // receiver.
-func (c *coder) appendByReference(dst []byte, v unsafe.Pointer) ([]byte, error) {
+func (c *coder) appendByReference(dst []byte, v erased.Ref) ([]byte, error) {
 	own := reflect.New(c.typ)
-	own.Elem().Set(reflect.NewAt(c.typ, erased.Borrow(v)).Elem())
+	own.Elem().Set(erased.Borrow(v).Reflect(c.typ).Elem())
 	return c.reference.append(dst, own.Interface())
 }
 
 // decodeByReference leaves the zero value at v after an error.
-func (c *coder) decodeByReference(src []byte, v unsafe.Pointer) error {
-	own, to := reflect.New(c.typ), reflect.NewAt(c.typ, erased.Borrow(v)).Elem()
+func (c *coder) decodeByReference(src []byte, v erased.Ref) error {
+	own, to := reflect.New(c.typ), erased.Borrow(v).Reflect(c.typ).Elem()
 	if err := c.reference.decode(src, own.Interface()); err != nil {
 		to.SetZero()
 		return err
@@ -109,6 +108,6 @@ func (c *coder) decodeByReference(src []byte, v unsafe.Pointer) error {
 }
 
 // onHeap returns decode for a value of the type t that may be on the stack.
-func onHeap(t reflect.Type, decode decoder) func([]byte, unsafe.Pointer) error {
+func onHeap(t reflect.Type, decode decoder) func([]byte, erased.Ref) error {
 	return (&coder{typ: t, reference: referenceFuncs{decodeFunc: decode}}).decodeByReference
 }

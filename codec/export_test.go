@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // coderOf returns the coder behind c, or nil.
@@ -104,7 +105,7 @@ func InState[T any]() Codec[T] {
 func ReadAs[T any](c Codec[T], stored Format, src []byte) (v T, err error) {
 	decode, _, err := coderOf(c).ResolveInto(stored)
 	if err == nil {
-		err = decode(src, unsafe.Pointer(&v))
+		err = decode(src, erased.RefTo(&v))
 	}
 	return v, err
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 type produced struct {
@@ -21,6 +23,7 @@ type produced struct {
 const producedJSON = `{"s":1709296200.123,"ms":"1709296200123","us":1709296200123000.0,"at":"2024-03-01 12:30:00.123","n":"9007199254740993","f":"19.99"}`
 
 func TestFieldTypesUseThePlan(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	c, src := JSON[produced](), []byte(producedJSON)
 	v, err := c.Decode(src)
 	if err != nil || v.N != 9007199254740993 || v.F != 19.99 {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"testing/quick"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // plain is a struct that a plan covers, with fields of all its kinds.
@@ -136,6 +138,7 @@ func FuzzPlanJSON(f *testing.F) {
 
 // Decoding a batch allocates one block for its strings, regardless of the number of values.
 func TestStringsOfABatchAreOneBlock(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	c := JSON[click]().(BatchDecoder[click])
 	srcs := make([][]byte, 100)
 	for i := range srcs {

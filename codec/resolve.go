@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Resolver is a codec with its own rules for reading values that older versions of the codec have
@@ -86,7 +87,7 @@ func (r referenceFuncs) decode(src []byte, v any) error           { return r.dec
 
 // decode is DecodeInto as a decoder.
 func (c *coder) decode(src []byte, v any) error {
-	return c.DecodeInto(src, reflect.ValueOf(v).UnsafePointer())
+	return c.DecodeInto(src, erased.RefOf(reflect.ValueOf(v)))
 }
 
 // resolve applies the rules of Resolve. The decoder is nil if c reads the stored format as it is.

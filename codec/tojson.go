@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // hasFields reports whether the schema of a format describes the fields or elements of its values.
@@ -24,7 +25,7 @@ func (c *coder) resolveToJSON(stored Format) (decoder, []change.Note, error) {
 			err = exact.decode(b, v)
 		}
 		if err == nil {
-			b, err = c.AppendFrom(nil, reflect.ValueOf(v).UnsafePointer())
+			b, err = c.AppendFrom(nil, erased.RefOf(reflect.ValueOf(v)))
 		}
 		if err != nil {
 			return err

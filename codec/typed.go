@@ -5,6 +5,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Every job compiles this file again for each of its types. Pointer receivers and the absence of
@@ -30,11 +31,11 @@ func (c *typed[T]) Format() Format  { return c.format }
 func (c *typed[T]) adapted() *coder { return (*coder)(c) }
 
 func (c *typed[T]) Append(dst []byte, v T) ([]byte, error) {
-	return (*coder)(c).AppendFrom(dst, unsafe.Pointer(&v))
+	return (*coder)(c).AppendFrom(dst, erased.RefTo(&v))
 }
 
 func (c *typed[T]) Decode(src []byte) (v T, err error) {
-	err = (*coder)(c).DecodeInto(src, unsafe.Pointer(&v))
+	err = (*coder)(c).DecodeInto(src, erased.RefTo(&v))
 	return v, err
 }
 
@@ -58,19 +59,19 @@ func (c *batched[T]) adapted() *coder { return (*coder)(c) }
 // Append and Decode call a JSON plan directly, which saves two calls.
 func (c *batched[T]) Append(dst []byte, v T) ([]byte, error) {
 	if c.json == nil {
-		return (*coder)(c).AppendFrom(dst, unsafe.Pointer(&v))
+		return (*coder)(c).AppendFrom(dst, erased.RefTo(&v))
 	}
 	if out, ok := c.json.Append(dst, unsafe.Pointer(&v)); ok {
 		return out, nil
 	}
-	return (*coder)(c).appendByReference(dst, unsafe.Pointer(&v))
+	return (*coder)(c).appendByReference(dst, erased.RefTo(&v))
 }
 
 func (c *batched[T]) Decode(src []byte) (v T, err error) {
 	if c.json == nil {
-		err = (*coder)(c).DecodeInto(src, unsafe.Pointer(&v))
+		err = (*coder)(c).DecodeInto(src, erased.RefTo(&v))
 	} else if !c.json.Decode(src, unsafe.Pointer(&v)) {
-		err = (*coder)(c).decodeByReference(src, unsafe.Pointer(&v))
+		err = (*coder)(c).decodeByReference(src, erased.RefTo(&v))
 	}
 	return v, err
 }

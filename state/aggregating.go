@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -49,12 +50,12 @@ func (c *aggregate[In, Acc, Out]) init(o cell.Options) error {
 	if o.Codec != nil {
 		return errAccumulatorCodec
 	}
-	fresh := func(acc unsafe.Pointer) { c.agg.Init((*Acc)(acc)) }
+	fresh := func(acc erased.Ref) { c.agg.Init(erased.As[Acc](acc)) }
 	if err := c.base.InitAccumulator(anycodec.TypeOf[Acc](), fresh); err != nil {
 		return err
 	}
-	c.base.Serve(reflect.TypeFor[Out](), func(acc unsafe.Pointer) any {
-		if out, ok := c.agg.Result((*Acc)(acc)); ok {
+	c.base.Serve(reflect.TypeFor[Out](), func(acc erased.Ref) any {
+		if out, ok := c.agg.Result(erased.As[Acc](acc)); ok {
 			return out
 		}
 		return nil

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
@@ -90,7 +89,7 @@ func (b *Broadcast[K, V]) Put(k K, v V) error {
 	if err := b.m.checkWritable(); err != nil {
 		return err
 	}
-	if cell.Nilable(reflect.TypeFor[V]()) && cell.IsNil(unsafe.Pointer(&v)) {
+	if t := reflect.TypeFor[V](); cell.Nilable(t) && cell.IsNil(t, erased.RefTo(&v)) {
 		return b.m.failed(ErrNil)
 	}
 	key, err := b.m.keys.Bytes(k)
@@ -245,7 +244,7 @@ func (m *broadcastMap[K, V]) Encode() ([][]byte, error) {
 			return nil, err
 		}
 		all = snapshot.AppendItem(all, m.keys.Size, key)
-		if value, err = m.values.Codec.Append(value[:0], erased.Borrow(unsafe.Pointer(&p.val))); err != nil {
+		if value, err = m.values.Codec.Append(value[:0], erased.Borrow(erased.RefTo(&p.val))); err != nil {
 			return nil, fmt.Errorf("encode the value of key %s: %w", printable.Value(p.key), err)
 		}
 		if size > 0 && len(value) != size {
@@ -306,7 +305,7 @@ func (m *broadcastMap[K, V]) decodeEntry(data []byte, keys, conv cell.Conversion
 		return nil, fmt.Errorf("value of key %s: %w", printable.Value(k), err)
 	}
 	var v V
-	err = m.values.DecodeStored(conv, value, unsafe.Pointer(&v))
+	err = m.values.DecodeStored(conv, value, erased.RefTo(&v))
 	if err != nil {
 		return nil, fmt.Errorf("decode the value of key %s: %w", printable.Value(k), err)
 	}

@@ -2,9 +2,9 @@ package state
 
 import (
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -34,9 +34,9 @@ func Notes(operator string, fields []*entry.Field, stored []snapshot.State) (not
 //
 // Deprecated: This is an internal part of the engine, which jobs do not need.
 func Accumulator[Acc any](stored codec.Format, same bool, fresh func(*Acc), opts ...Option) (size int, conv entry.Conversion, err error) {
-	var init func(unsafe.Pointer)
+	var init func(erased.Ref)
 	if fresh != nil {
-		init = func(acc unsafe.Pointer) { fresh((*Acc)(acc)) }
+		init = func(acc erased.Ref) { fresh(erased.As[Acc](acc)) }
 	}
 	return cell.AccumulatorConversion(anycodec.TypeOf[Acc](), stored, same, init, collect(opts))
 }

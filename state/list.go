@@ -30,7 +30,7 @@ func (l *List[T]) Add(v T) error {
 		c.Field.Grown(p)
 		return nil
 	}
-	b, err := c.Bytes(erased.Borrow(unsafe.Pointer(&v)))
+	b, err := c.Bytes(erased.Borrow(erased.RefTo(&v)))
 	if err == nil {
 		c.PushEncoded(p, c.Cursor.Arena, c.Cursor.Now, b)
 		c.Field.Grown(p)
@@ -54,7 +54,7 @@ func (l *List[T]) write(vs []T, replace bool) error {
 	}
 	c.Buf = c.Buf[:0]
 	for i := 0; i < len(vs) && !c.Raw; i++ {
-		b, err := c.Bytes(erased.Borrow(unsafe.Pointer(&vs[i])))
+		b, err := c.Bytes(erased.Borrow(erased.RefTo(&vs[i])))
 		if err != nil {
 			return err
 		}
@@ -102,7 +102,7 @@ func (l *List[T]) Get() ([]T, error) {
 		var err error
 		if c.Raw {
 			vs[i] = *(*T)(cell.Start(b))
-		} else if err = c.Decode(b, c.Cursor.Arena, unsafe.Pointer(&vs[i])); err != nil {
+		} else if err = c.Decode(b, c.Cursor.Arena, erased.RefTo(&vs[i])); err != nil {
 			c.Err = err
 			if i == 0 {
 				return nil, err
@@ -132,7 +132,7 @@ func (l *List[T]) each(yield func(T) bool) {
 	off, end := c.Unread(p)
 	if c.Field.Spilled(p) > 0 && !c.EachOnDisk(p, func(b []byte) bool {
 		var v T
-		err := c.DecodeCanonical(b, c.Cursor.Arena, erased.Borrow(unsafe.Pointer(&v)))
+		err := c.DecodeCanonical(b, c.Cursor.Arena, erased.Borrow(erased.RefTo(&v)))
 		if err != nil {
 			c.Err = err
 		}
@@ -151,7 +151,7 @@ func (l *List[T]) each(yield func(T) bool) {
 		var err error
 		if c.Raw {
 			v = *(*T)(cell.Start(b))
-		} else if err = c.Decode(b, c.Cursor.Arena, erased.Borrow(unsafe.Pointer(&v))); err != nil {
+		} else if err = c.Decode(b, c.Cursor.Arena, erased.Borrow(erased.RefTo(&v))); err != nil {
 			c.Err = err
 			return
 		}

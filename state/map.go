@@ -34,7 +34,7 @@ func (m *Map[K, V]) Get(k K) (v V, ok bool, err error) {
 			return v, false, err
 		}
 	}
-	ok, err = c.Lookup(k, erased.Borrow(unsafe.Pointer(&v)))
+	ok, err = c.Lookup(k, erased.Borrow(erased.RefTo(&v)))
 	return v, ok, err
 }
 
@@ -46,14 +46,14 @@ func (m *Map[K, V]) Put(k K, v V) error {
 	c := m.c
 	p := c.Cursor.P
 	if p == nil || !c.Direct {
-		return c.Store(k, erased.Borrow(unsafe.Pointer(&v)))
+		return c.Store(k, erased.Borrow(erased.RefTo(&v)))
 	}
 	i, e, err := c.FindAgain(p, k)
 	if err != nil {
 		return err
 	}
 	if i < 0 {
-		return c.Insert(p, k, erased.Borrow(unsafe.Pointer(&v)))
+		return c.Insert(p, k, erased.Borrow(erased.RefTo(&v)))
 	}
 	if s, a := c.Slot(p), c.Cursor.Arena; !s.Writable(a) {
 		e = c.Maps.Own(s, a, i, e)
@@ -75,10 +75,10 @@ func (m *Map[K, V]) Update(k K, change func(v *V, found bool) error) error {
 		return err
 	}
 	handle := *m // change may assign another state to *m.
-	p := (*V)(handle.c.Borrow())
+	p := erased.As[V](handle.c.TakeSpare())
 	*p = v
 	err = change(p, found)
-	v, *p, handle.c.Spare = *p, *new(V), unsafe.Pointer(p)
+	v, *p, handle.c.Spare = *p, *new(V), erased.RefTo(p)
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (m *Map[K, V]) Err() error { return m.c.Err }
 // key to visit.
 func eachEntry[K comparable, V any](c *cell.Map[K], from *K, yield func(K, V) bool) {
 	var v V
-	c.Each(from, erased.Borrow(unsafe.Pointer(&v)), func(k K) bool {
+	c.Each(from, erased.Borrow(erased.RefTo(&v)), func(k K) bool {
 		value := v
 		v = *new(V)
 		return yield(k, value)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // order puts the keys in the order of put and checks that they are visited in the order of want. It
@@ -90,6 +91,7 @@ func TestMapChangesDuringIteration(t *testing.T) {
 }
 
 func TestIterationDoesNotAllocate(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	s, m := newStore(t, 1, func(r *Registry) Map[int64, int64] { return MapIn[int64, int64](r, "m") })
 	s.seek(0)
 	for i := range int64(300) {

@@ -3,9 +3,9 @@ package state
 import (
 	"errors"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 )
@@ -41,8 +41,8 @@ func Migrate[Old, New any](convert func(Old) (New, error), old ...codec.Codec[Ol
 			o.Err = errors.New("the function given to Migrate is nil")
 			return
 		}
-		m := &cell.Migration{Old: anycodec.TypeOf[Old](), To: reflect.TypeFor[New](), Convert: func(from, to unsafe.Pointer) (err error) {
-			*(*New)(to), err = convert(*(*Old)(from))
+		m := &cell.Migration{Old: anycodec.TypeOf[Old](), To: reflect.TypeFor[New](), Convert: func(from, to erased.Ref) (err error) {
+			*erased.As[New](to), err = convert(*erased.As[Old](from))
 			return err
 		}}
 		if len(old) > 0 {

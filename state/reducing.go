@@ -1,8 +1,6 @@
 package state
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
@@ -27,7 +25,7 @@ func ReducingIn[T any](r *Registry, name string, reduce func(a, b T) T, opts ...
 
 // Add folds v into the value of the current key. If there is no value, v becomes the value.
 func (s *Reducing[T]) Add(v T) error {
-	c, added := s.c, erased.Borrow(unsafe.Pointer(&v))
+	c, added := s.c, erased.Borrow(erased.RefTo(&v))
 	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
@@ -36,7 +34,7 @@ func (s *Reducing[T]) Add(v T) error {
 		return c.Store(added)
 	}
 	var old T
-	if err := c.Get(c.Slot(p), c.Cursor.Arena, erased.Borrow(unsafe.Pointer(&old))); err != nil {
+	if err := c.Get(c.Slot(p), c.Cursor.Arena, erased.Borrow(erased.RefTo(&old))); err != nil {
 		return err
 	}
 	if !c.Cursor.Diverts { // The caller may recover its own panic.
@@ -57,7 +55,7 @@ func (s *Reducing[T]) Get() (T, error) {
 
 // Lookup returns the value, and false if nothing was added.
 func (s *Reducing[T]) Lookup() (v T, ok bool, err error) {
-	ok, err = s.c.Lookup(erased.Borrow(unsafe.Pointer(&v)))
+	ok, err = s.c.Lookup(erased.Borrow(erased.RefTo(&v)))
 	return v, ok, err
 }
 

@@ -3,9 +3,12 @@ package state
 import (
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestUpdateDoesNotAllocate(t *testing.T) {
+	expect.SkipUnlessBorrowing(t)
 	var m Map[int64, int64]
 	s, v := newStore(t, 1, func(r *Registry) Value[int64] {
 		m = MapIn[int64, int64](r, "m")

@@ -26,10 +26,10 @@ func ValueIn[T any](r *Registry, name string, opts ...Option) Value[T] {
 	s := &single[T]{cell: c}
 	s.get = func() (*T, error) {
 		s.decoded = *new(T)
-		_, err := c.Lookup(unsafe.Pointer(&s.decoded))
+		_, err := c.Lookup(erased.RefTo(&s.decoded))
 		return &s.decoded, err
 	}
-	s.set = func(v T) error { return c.Store(erased.Borrow(unsafe.Pointer(&v))) }
+	s.set = func(v T) error { return c.Store(erased.Borrow(erased.RefTo(&v))) }
 	return Value[T]{c.DirectEntry(), c.Field, s}
 }
 
@@ -54,7 +54,7 @@ func (v *Value[T]) Lookup() (value T, ok bool, err error) {
 	if p := *v.direct; p != nil && v.f.Has(p) {
 		return *(*T)(v.f.At(p)), true, nil
 	}
-	ok, err = v.c.cell.Lookup(erased.Borrow(unsafe.Pointer(&value)))
+	ok, err = v.c.cell.Lookup(erased.Borrow(erased.RefTo(&value)))
 	return value, ok, err
 }
 
@@ -83,10 +83,10 @@ func (v *Value[T]) Update(change func(value *T) error) error {
 		return err
 	}
 	handle := *v // change may assign another state to *v.
-	p := (*T)(handle.c.cell.Borrow())
+	p := erased.As[T](handle.c.cell.TakeSpare())
 	*p = value
 	err = change(p)
-	value, *p, handle.c.cell.Spare = *p, *new(T), unsafe.Pointer(p)
+	value, *p, handle.c.cell.Spare = *p, *new(T), erased.RefTo(p)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/async"
@@ -101,8 +100,8 @@ type AsyncFailure[T any] struct {
 func AsyncFailuresTo[T any](tag Tag[AsyncFailure[T]]) Option {
 	return asyncOption("AsyncFailuresTo", async.FailureTag{
 		Side: declare.Side{Tag: tag.name, Records: erased.Of[AsyncFailure[T]]()}, Input: reflect.TypeFor[T](),
-		Wrap: func(v unsafe.Pointer, o async.Outcome) unsafe.Pointer {
-			return unsafe.Pointer(&AsyncFailure[T]{*(*T)(v), o.Err, o.Attempts, errText(o.Err)})
+		Wrap: func(v erased.Ref, o async.Outcome) erased.Ref {
+			return erased.RefTo(&AsyncFailure[T]{*erased.As[T](v), o.Err, o.Attempts, errText(o.Err)})
 		},
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -43,8 +42,8 @@ func errText(err error) string { return strings.ToValidUTF8(fmt.Sprint(err), "?"
 func FailuresTo[T any](tag Tag[Failure[T]]) Option {
 	return option(declare.FailureTag{
 		Side: declare.Side{Tag: tag.name, Records: erased.Of[Failure[T]]()}, Input: reflect.TypeFor[T](),
-		Wrap: func(r stage.BadRecord) unsafe.Pointer {
-			return unsafe.Pointer(&Failure[T]{*r.Value.(*T), r.Err, errText(r.Err)})
+		Wrap: func(r stage.BadRecord) erased.Ref {
+			return erased.RefTo(&Failure[T]{*r.Value.(*T), r.Err, errText(r.Err)})
 		},
 	}.Option())
 }

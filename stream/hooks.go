@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/function"
 )
 
@@ -29,7 +29,7 @@ func bind[K comparable, Out any](fn any) (*Ctx[K, Out], function.Instance) {
 	if f, ok := fn.(interface{ EndInput(*Ctx[K, Out]) error }); ok {
 		h.EndInput = func() error { return f.EndInput(ctx) }
 	}
-	return ctx, function.Instance{Hooks: completeHooks(h, reflect.TypeOf(ctx)), Call: &ctx.call, Key: unsafe.Pointer(&ctx.key)}
+	return ctx, function.Instance{Hooks: completeHooks(h, reflect.TypeOf(ctx)), Call: &ctx.call, Key: erased.RefTo(&ctx.key)}
 }
 
 // completeHooks adds the hooks that take no context, and sets Err. ctx is the type of the context.

@@ -1,13 +1,15 @@
 package stream
 
 import (
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/hashmap"
 )
 
 // inlineInJobs lets the generic code in a job's package inline these functions; see
 // docs/internals/generic-code.md. Nothing calls it.
-func inlineInJobs(k *operator.Keyed, t *hashmap.Maps, s *hashmap.Slot) {
+func inlineInJobs(k *operator.Keyed, t *hashmap.Maps, s *hashmap.Slot, r erased.Ref) {
+	_ = r.IsNil()
 	k.Tick(0)
 	k.Seek(0)
 	_, _, _, _ = k.Repeats(0), s.Paged(), s.Writable(k.Cursor.Arena), t.WordKey(0)

@@ -3,8 +3,8 @@ package stream
 import (
 	"math"
 	"time"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -17,6 +17,6 @@ const KeepForever time.Duration = math.MaxInt64
 // record deletes the row of its key.
 func DeleteWhen[B any](isDeletion func(B) bool) Option {
 	return option{Name: "DeleteWhen", Owners: "temporal joins and latest joins", Value: declare.Predicate{
-		Given: isDeletion, Holds: func(v unsafe.Pointer) bool { return isDeletion(*(*B)(v)) },
+		Given: isDeletion, Holds: func(v erased.Ref) bool { return isDeletion(*erased.As[B](v)) },
 	}}
 }

@@ -1,10 +1,9 @@
 package stream
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -18,7 +17,7 @@ func PartitionBy[T any](s Stream[T], partition func(v T, subtasks int) int) Stre
 	in := s.input()
 	edge := stage.CustomEdge{
 		SpreadEdge: stage.SpreadEdge{Records: in.Records}, Site: declare.Site(),
-		Partition: func(v unsafe.Pointer, subtasks int) int { return partition(*(*T)(v), subtasks) },
+		Partition: func(v erased.Ref, subtasks int) int { return partition(*erased.As[T](v), subtasks) },
 	}
 	if partition == nil {
 		in.Job().Failf(edge.Site, "PartitionBy: the function is nil")

@@ -1,8 +1,6 @@
 package stream
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
@@ -82,7 +80,7 @@ func addProcess[K comparable, In, Out any, P Processor[K, In, Out]](c *declare.C
 //go:noinline
 func method[K comparable, In, Out, P any](ctx *Ctx[K, Out], fn P, process func(P, *Ctx[K, Out], In) error) function.Method {
 	return function.Method{
-		Record: func(v unsafe.Pointer) error { return process(fn, ctx, *(*In)(v)) },
+		Record: func(v erased.Ref) error { return process(fn, ctx, *erased.As[In](v)) },
 		Batch: func(k *operator.Keyed, rows *stage.Rows) error {
 			vals := stage.Vals[In](rows)
 			keys, times := stage.Keys[K](rows)[:len(vals)], rows.Times[:len(vals)]

@@ -2,10 +2,10 @@ package stream
 
 import (
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/wire"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -26,9 +26,9 @@ func WireCodec[T any](j *Job, c codec.Codec[T]) {
 	}
 	j.declared().AddWireCodec(reflect.TypeFor[T](), c.Format(), wire.Custom{
 		Site:   declare.Site(),
-		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return c.Append(dst, *(*T)(p)) },
-		Decode: func(src []byte, p unsafe.Pointer) (err error) {
-			*(*T)(p), err = c.Decode(src)
+		Append: func(dst []byte, p erased.Ref) ([]byte, error) { return c.Append(dst, *erased.As[T](p)) },
+		Decode: func(src []byte, p erased.Ref) (err error) {
+			*erased.As[T](p), err = c.Decode(src)
 			return err
 		},
 	})

@@ -1,8 +1,7 @@
 package table
 
 import (
-	"unsafe"
-
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
@@ -45,9 +44,9 @@ func inputOf[K comparable, T any](s stream.Keyed[K, T]) declare.Input {
 }
 
 // copyOf returns a pointer that user code may keep, or nil if v is nil.
-func copyOf[V any](v unsafe.Pointer) *V {
-	if v == nil {
+func copyOf[V any](v erased.Ref) *V {
+	if v.IsNil() {
 		return nil
 	}
-	return new(*(*V)(v))
+	return new(*erased.As[V](v))
 }

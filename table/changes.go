@@ -1,10 +1,6 @@
 package table
 
 import (
-	"unsafe"
-
-	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
@@ -25,8 +21,7 @@ type Change[K comparable, V any] struct {
 //go:noinline
 func Changes[K comparable, V any](t Table[K, V], id string, opts ...stream.Option) stream.Stream[Change[K, V]] {
 	c := begin(id, "table-changes", opts, t.t.ByKey())
-	return stream.Stream[Change[K, V]](tables.Changes(c, t.t, erased.Of[Change[K, V]](), func(to *stage.Emitter, key, old, row unsafe.Pointer) {
-		change := Change[K, V]{*(*K)(key), copyOf[V](old), copyOf[V](row)}
-		to.Emit(erased.Borrow(unsafe.Pointer(&change)), connector.NoTimestamp)
+	return stream.Stream[Change[K, V]](tables.Changes(c, t.t, erased.Of[Change[K, V]](), func(key, old, row, result erased.Ref) {
+		*erased.As[Change[K, V]](result) = Change[K, V]{*erased.As[K](key), copyOf[V](old), copyOf[V](row)}
 	}))
 }

@@ -1,8 +1,8 @@
 package table
 
 import (
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
@@ -39,8 +39,8 @@ const (
 //go:noinline
 func FromEdits[K comparable, V any](s stream.Stream[Edit[K, V]], id string, opts ...stream.Option) Table[K, V] {
 	c := begin(id, "table", opts, declare.KeyBy(declare.Stream(s), func(e Edit[K, V]) K { return e.Key }))
-	return Table[K, V]{tables.FromEdits(c, tables.TypeOf[K, V](), func(record unsafe.Pointer) tables.Edit {
-		e := (*Edit[K, V])(record)
-		return tables.Edit{Kind: uint8(e.Kind), Generation: e.Generation, Value: unsafe.Pointer(&e.Value)}
+	return Table[K, V]{tables.FromEdits(c, tables.TypeOf[K, V](), func(record erased.Ref) tables.Edit {
+		e := erased.As[Edit[K, V]](record)
+		return tables.Edit{Kind: uint8(e.Kind), Generation: e.Generation, Value: erased.RefTo(&e.Value)}
 	})}
 }

@@ -1,9 +1,6 @@
 package table
 
 import (
-	"unsafe"
-
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
@@ -20,9 +17,8 @@ import (
 func Enrich[K comparable, A, B, R any](s stream.Keyed[K, A], t Table[K, B], id string, f func(A, *B) R, opts ...stream.Option) stream.Stream[R] {
 	c := begin(id, enrichKind, opts, inputOf(s), t.t.ByKey())
 	tables.Require(c, f != nil)
-	return stream.Stream[R](tables.Enrich(c, t.t, erased.Of[R](), func(to *stage.Emitter, record, row unsafe.Pointer, time int64) {
-		result := f(*(*A)(record), copyOf[B](row))
-		to.Emit(erased.Borrow(unsafe.Pointer(&result)), time)
+	return stream.Stream[R](tables.Enrich(c, t.t, erased.Of[R](), func(record, row, result erased.Ref) {
+		*erased.As[R](result) = f(*erased.As[A](record), copyOf[B](row))
 	}))
 }
 

@@ -1,8 +1,6 @@
 package table
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
@@ -27,9 +25,12 @@ func FlatMap[K, S comparable, A, B any](t Table[K, A], id string, f func(key K, 
 	tables.Require(c, f != nil)
 	return Table[Pair[K, S], B]{tables.FlatMap(c, &tables.Expansion{
 		In: t.t, Result: tables.TypeOf[Pair[K, S], B](), Subkey: tables.SubkeyOf[S](),
-		Bind: func(collect func(subkey, value unsafe.Pointer)) func(key, row unsafe.Pointer) {
-			emit := func(s S, b B) { collect(erased.Borrow(unsafe.Pointer(&s)), erased.Borrow(unsafe.Pointer(&b))) }
-			return func(key, row unsafe.Pointer) { f(*(*K)(key), *(*A)(row), emit) }
+		Bind: func(subkey, value erased.Ref, collect func()) func(key, row erased.Ref) {
+			emit := func(s S, b B) {
+				*erased.As[S](subkey), *erased.As[B](value) = s, b
+				collect()
+			}
+			return func(key, row erased.Ref) { f(*erased.As[K](key), *erased.As[A](row), emit) }
 		},
 	})}
 }

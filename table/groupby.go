@@ -2,7 +2,6 @@ package table
 
 import (
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/alias"
@@ -26,7 +25,7 @@ func GroupBy[K, G comparable, V, Acc, R any](t Table[K, V], id string, group fun
 	tables.Require(c, group != nil)
 	return Table[G, R]{tables.GroupBy(c, &tables.Grouping{
 		In: t.t, Result: tables.TypeOf[G, R](), Members: tables.Addressed[G, K, V](), Aggregator: untypedAggregator(a),
-		Group: func(row, to unsafe.Pointer) { *(*G)(to) = group(*(*V)(row)) },
+		Group: func(row, to erased.Ref) { *erased.As[G](to) = group(*erased.As[V](row)) },
 	})}
 }
 
@@ -43,15 +42,15 @@ func untypedAggregator[V, Acc, R any](a agg.Aggregator[V, Acc, R]) *tables.Aggre
 	detach := alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[R]())
 	return &tables.Aggregator{
 		Given: a, Err: agg.Err(a), Acc: erased.Of[Acc](),
-		Init:  func(acc unsafe.Pointer) { a.Init((*Acc)(acc)) },
-		Add:   func(acc, row unsafe.Pointer) error { return a.Add((*Acc)(acc), *(*V)(row)) },
-		Merge: func(acc, other unsafe.Pointer) error { return a.Merge((*Acc)(acc), (*Acc)(other)) },
-		Result: func(p, out unsafe.Pointer) (ok bool) {
-			acc := (*Acc)(p)
+		Init:  func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) },
+		Add:   func(acc, row erased.Ref) error { return a.Add(erased.As[Acc](acc), *erased.As[V](row)) },
+		Merge: func(acc, other erased.Ref) error { return a.Merge(erased.As[Acc](acc), erased.As[Acc](other)) },
+		Result: func(p, out erased.Ref) (ok bool) {
+			acc := erased.As[Acc](p)
 			if detach {
 				acc = alias.Copy(acc)
 			}
-			*(*R)(out), ok = a.Result(acc)
+			*erased.As[R](out), ok = a.Result(acc)
 			return ok
 		},
 	}

@@ -1,8 +1,7 @@
 package table
 
 import (
-	"unsafe"
-
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
 )
@@ -26,7 +25,7 @@ func LeftJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string
 func OuterJoin[K comparable, A, B, R any](a Table[K, A], b Table[K, B], id string, f func(*A, *B) R, opts ...stream.Option) Table[K, R] {
 	j := &tables.Joiner{A: a.t, B: b.t, Result: tables.TypeOf[K, R](), Left: true, Right: true}
 	if f != nil {
-		j.Join = func(a, b, result unsafe.Pointer) { *(*R)(result) = f(copyOf[A](a), copyOf[B](b)) }
+		j.Join = func(a, b, result erased.Ref) { *erased.As[R](result) = f(copyOf[A](a), copyOf[B](b)) }
 	}
 	return Table[K, R]{join(id, opts, j)}
 }
@@ -51,7 +50,7 @@ func LeftJoinOn[K, F comparable, A, B, R any](a Table[K, A], b Table[F, B], id s
 func inner[K comparable, A, B, R any](a, b *tables.Table, f func(A, B) R) *tables.Joiner {
 	j := &tables.Joiner{A: a, B: b, Result: tables.TypeOf[K, R]()}
 	if f != nil {
-		j.Join = func(a, b, result unsafe.Pointer) { *(*R)(result) = f(*(*A)(a), *(*B)(b)) }
+		j.Join = func(a, b, result erased.Ref) { *erased.As[R](result) = f(*erased.As[A](a), *erased.As[B](b)) }
 	}
 	return j
 }
@@ -60,7 +59,7 @@ func inner[K comparable, A, B, R any](a, b *tables.Table, f func(A, B) R) *table
 func left[K comparable, A, B, R any](a, b *tables.Table, f func(A, *B) R) *tables.Joiner {
 	j := &tables.Joiner{A: a, B: b, Result: tables.TypeOf[K, R](), Left: true}
 	if f != nil {
-		j.Join = func(a, b, result unsafe.Pointer) { *(*R)(result) = f(*(*A)(a), copyOf[B](b)) }
+		j.Join = func(a, b, result erased.Ref) { *erased.As[R](result) = f(*erased.As[A](a), copyOf[B](b)) }
 	}
 	return j
 }
@@ -77,8 +76,8 @@ func joinOn[K comparable, R any, F comparable, A any](id string, opts []stream.O
 	tables.Require(c, ref != nil && j.Join != nil)
 	return Table[K, R]{tables.JoinOn(c, &tables.ForeignKey{
 		Joiner: j, Subscriptions: tables.Addressed[F, K, A](), Answers: tables.Answers[K, R](),
-		Reference: func(a, to unsafe.Pointer) (refers bool) {
-			*(*F)(to), refers = ref(*(*A)(a))
+		Reference: func(a, to erased.Ref) (refers bool) {
+			*erased.As[F](to), refers = ref(*erased.As[A](a))
 			return refers
 		},
 	})}

@@ -2,8 +2,8 @@ package table
 
 import (
 	"cmp"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables"
 	"github.com/weirstream/weir/stream"
 )
@@ -13,8 +13,8 @@ import (
 //
 //go:noinline
 func Map[K comparable, A, B any](t Table[K, A], f func(K, A) B, opts ...stream.Option) Table[K, B] {
-	return Table[K, B]{transform(t.t, "table-map", f != nil, opts, tables.TypeOf[K, B](), func(key, row, result unsafe.Pointer) unsafe.Pointer {
-		*(*B)(result) = f(*(*K)(key), *(*A)(row))
+	return Table[K, B]{transform(t.t, "table-map", f != nil, opts, tables.TypeOf[K, B](), func(key, row, result erased.Ref) erased.Ref {
+		*erased.As[B](result) = f(*erased.As[K](key), *erased.As[A](row))
 		return result
 	})}
 }
@@ -24,16 +24,16 @@ func Map[K comparable, A, B any](t Table[K, A], f func(K, A) B, opts ...stream.O
 //
 //go:noinline
 func Filter[K comparable, V any](t Table[K, V], keep func(K, V) bool, opts ...stream.Option) Table[K, V] {
-	return Table[K, V]{transform(t.t, "table-filter", keep != nil, opts, nil, func(key, row, _ unsafe.Pointer) unsafe.Pointer {
-		if keep(*(*K)(key), *(*V)(row)) {
+	return Table[K, V]{transform(t.t, "table-filter", keep != nil, opts, nil, func(key, row, _ erased.Ref) erased.Ref {
+		if keep(*erased.As[K](key), *erased.As[V](row)) {
 			return row
 		}
-		return nil
+		return erased.Ref{}
 	})}
 }
 
 // transform adds a Map or a Filter. result is nil if the rows keep their type.
-func transform(t *tables.Table, kind string, given bool, opts []stream.Option, result *tables.Type, f func(key, row, spare unsafe.Pointer) unsafe.Pointer) *tables.Table {
+func transform(t *tables.Table, kind string, given bool, opts []stream.Option, result *tables.Type, f func(key, row, spare erased.Ref) erased.Ref) *tables.Table {
 	c := begin("", kind, opts, t.Input())
 	tables.Require(c, given)
 	return tables.Transform(c, t, cmp.Or(result, t.Type), f)

@@ -1,8 +1,8 @@
 package table
 
 import (
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/endpoint"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -30,13 +30,13 @@ type Upsert[K comparable, V any] = connector.Upsert[K, V]
 func From[K comparable, V any, S connector.Split, E any](j *stream.Job, id string, src connector.Source[Upsert[K, V], S, E], opts ...stream.Option) Table[K, V] {
 	c, upserts := addSource(j, id, endpoint.NewSource(src, noEventTime()), opts)
 	rows := c.Helper("rows", declare.KeyBy(upserts, func(u Upsert[K, V]) K { return u.Key }))
-	return Table[K, V]{tables.Latest(c, rows, tables.TypeOf[K, V](), func(u unsafe.Pointer) unsafe.Pointer {
-		return unsafe.Pointer((*Upsert[K, V])(u).Value)
+	return Table[K, V]{tables.Latest(c, rows, tables.TypeOf[K, V](), func(u erased.Ref) erased.Ref {
+		return erased.RefTo(erased.As[Upsert[K, V]](u).Value)
 	})}
 }
 
 //go:noinline
-func noEventTime() watermark.Strategy[struct{}] { return watermark.NoEventTime[struct{}]() }
+func noEventTime() watermark.Strategy[erased.Opaque] { return watermark.NoEventTime[erased.Opaque]() }
 
 // addSource begins the call of From, and adds its source.
 func addSource(j *stream.Job, id string, src *endpoint.Source, opts []stream.Option) (c *declare.Call, upserts declare.Stream) {
@@ -59,11 +59,11 @@ func Latest[K comparable, V any](s stream.Keyed[K, V], id string, opts ...stream
 }
 
 // unlessDeleted returns a function that returns its record, or nil if stream.DeleteWhen holds for it.
-func unlessDeleted(c *declare.Call) func(unsafe.Pointer) unsafe.Pointer {
+func unlessDeleted(c *declare.Call) func(erased.Ref) erased.Ref {
 	isDeletion := c.TakeDeleteWhen(0, "the stream")
-	return func(record unsafe.Pointer) unsafe.Pointer {
+	return func(record erased.Ref) erased.Ref {
 		if isDeletion != nil && isDeletion(record) {
-			return nil
+			return erased.Ref{}
 		}
 		return record
 	}

@@ -1,10 +1,7 @@
 package table
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/tables"
@@ -26,9 +23,8 @@ func To[K comparable, V, C any](t Table[K, V], id string, sink connector.Sink[Up
 	c := begin(id, "table-sink", opts, t.t.ByKey())
 	upserts := tables.Publish(c, tables.Publication{
 		Table: t.t, ExactlyOnce: sink.Delivery() == connector.ExactlyOnce, Upserts: erased.Of[Upsert[K, V]](),
-		Emit: func(to *stage.Emitter, key, row unsafe.Pointer) {
-			upsert := Upsert[K, V]{Key: *(*K)(key), Value: copyOf[V](row)}
-			to.Emit(erased.Borrow(unsafe.Pointer(&upsert)), connector.NoTimestamp)
+		Describe: func(key, row, result erased.Ref) {
+			*erased.As[Upsert[K, V]](result) = Upsert[K, V]{Key: *erased.As[K](key), Value: copyOf[V](row)}
 		},
 	})
 	stream.To(stream.Stream[Upsert[K, V]](upserts), id, sink, connectorOptions(c)...)

@@ -16,7 +16,7 @@ import (
 type Strategy[T any] struct {
 	_ [0]*T
 	// config is nil in the zero value. Nothing else in a Strategy depends on T, so the engine uses
-	// it with the type argument struct{}, and passes the records as an erased.Slice.
+	// it with the type argument erased.Opaque, and passes the records as an erased.Slice.
 	config *config
 }
 

@@ -11,9 +11,9 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector/internal/columns"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // CSVOption configures [CSV].
@@ -44,7 +44,8 @@ func EscapeFormulas() CSVOption { return func(l *csvLayout) { l.escapeFormulas =
 // A record is a bad record if it contains text that is not valid UTF-8 or a time outside the years
 // 0 to 9999, or if a MarshalText method fails.
 func CSV[T any](opts ...CSVOption) Format[T] {
-	t := reflect.TypeFor[T]()
+	records := reflect.TypeFor[T]()
+	t := records
 	indirect := t.Kind() == reflect.Pointer
 	if indirect {
 		t = t.Elem()
@@ -54,9 +55,9 @@ func CSV[T any](opts ...CSVOption) Format[T] {
 		return &rowFormat[T]{extension: ".csv", err: err}
 	}
 	return &rowFormat[T]{extension: ".csv", header: layout.header(), appendRows: rowByRow(func(dst []byte, record *T) ([]byte, error) {
-		row := unsafe.Pointer(record)
+		row := erased.RefTo(record)
 		if indirect {
-			if row = *(*unsafe.Pointer)(row); row == nil {
+			if row = row.Target(records); row.IsNil() {
 				return nil, errNilRecord
 			}
 		}
@@ -79,7 +80,7 @@ type csvLayout struct {
 
 type csvColumn struct {
 	name   string
-	offset uintptr
+	field  erased.Field
 	append cellAppender
 }
 
@@ -129,7 +130,7 @@ func (l *csvLayout) addColumns(t reflect.Type) error {
 		if appender == nil {
 			return fmt.Errorf("CSV cannot write field %s.%s of type %s; give the type a MarshalText method, or exclude the field with the tag csv:\"-\"", t, f.Path, f.Type)
 		}
-		l.columns = append(l.columns, csvColumn{name, f.Offset, appender})
+		l.columns = append(l.columns, csvColumn{name, erased.FieldOf(t, f.Index...), appender})
 	}
 	return nil
 }
@@ -147,7 +148,7 @@ func (l *csvLayout) header() (line []byte) {
 	return append(line, '\n')
 }
 
-func (l *csvLayout) appendRow(dst []byte, record unsafe.Pointer) ([]byte, error) {
+func (l *csvLayout) appendRow(dst []byte, record erased.Ref) ([]byte, error) {
 	start := len(dst)
 	for i := range l.columns {
 		if i > 0 {
@@ -155,7 +156,7 @@ func (l *csvLayout) appendRow(dst []byte, record unsafe.Pointer) ([]byte, error)
 		}
 		c := &l.columns[i]
 		var err error
-		if dst, err = c.append(dst, unsafe.Add(record, c.offset)); err != nil {
+		if dst, err = c.append(dst, c.field.In(record)); err != nil {
 			return nil, fmt.Errorf("column %s: %w", c.name, err)
 		}
 	}

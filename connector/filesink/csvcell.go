@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // cellAppender appends the CSV value of the field at an address.
-type cellAppender func(dst []byte, field unsafe.Pointer) ([]byte, error)
+type cellAppender func(dst []byte, field erased.Ref) ([]byte, error)
 
 // marshalsText reports whether t has a MarshalText method that describes the whole value. A method
 // that is promoted from an embedded field omits the other fields.
@@ -40,21 +40,23 @@ func hasMarshalText(t reflect.Type) bool {
 // appenderOf returns the appender of a field type, or nil if CSV cannot write the type.
 func (l *csvLayout) appenderOf(t reflect.Type) cellAppender {
 	if t == reflect.TypeFor[time.Time]() {
-		return func(dst []byte, p unsafe.Pointer) ([]byte, error) { return (*time.Time)(p).UTC().AppendText(dst) }
+		return func(dst []byte, p erased.Ref) ([]byte, error) { return erased.As[time.Time](p).UTC().AppendText(dst) }
 	}
 	if marshalsText(t) {
 		return l.marshalerAppender(t)
 	}
 	switch t.Kind() {
 	case reflect.String:
-		return func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			if !utf8.ValidString(*(*string)(p)) {
+		return func(dst []byte, p erased.Ref) ([]byte, error) {
+			if !utf8.ValidString(*erased.As[string](p)) {
 				return nil, errInvalidUTF8
 			}
-			return l.appendText(dst, *(*string)(p), l.escapeFormulas), nil
+			return l.appendText(dst, *erased.As[string](p), l.escapeFormulas), nil
 		}
 	case reflect.Bool:
-		return func(dst []byte, p unsafe.Pointer) ([]byte, error) { return strconv.AppendBool(dst, *(*bool)(p)), nil }
+		return func(dst []byte, p erased.Ref) ([]byte, error) {
+			return strconv.AppendBool(dst, *erased.As[bool](p)), nil
+		}
 	case reflect.Int:
 		return appendSigned[int]
 	case reflect.Int8:
@@ -76,18 +78,21 @@ func (l *csvLayout) appenderOf(t reflect.Type) cellAppender {
 	case reflect.Uint64:
 		return appendUnsigned[uint64]
 	case reflect.Float32:
-		return func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			return appendFloat(dst, float64(*(*float32)(p)), 32), nil
+		return func(dst []byte, p erased.Ref) ([]byte, error) {
+			return appendFloat(dst, float64(*erased.As[float32](p)), 32), nil
 		}
 	case reflect.Float64:
-		return func(dst []byte, p unsafe.Pointer) ([]byte, error) { return appendFloat(dst, *(*float64)(p), 64), nil }
+		return func(dst []byte, p erased.Ref) ([]byte, error) {
+			return appendFloat(dst, *erased.As[float64](p), 64), nil
+		}
 	case reflect.Pointer:
-		return l.pointerAppender(t.Elem())
+		return l.pointerAppender(t)
 	}
 	return nil
 }
 
-func (l *csvLayout) pointerAppender(elem reflect.Type) cellAppender {
+func (l *csvLayout) pointerAppender(t reflect.Type) cellAppender {
+	elem := t.Elem()
 	if elem.Kind() == reflect.Pointer {
 		return nil
 	}
@@ -95,8 +100,8 @@ func (l *csvLayout) pointerAppender(elem reflect.Type) cellAppender {
 	if appendElem == nil {
 		return nil
 	}
-	return func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-		if target := *(*unsafe.Pointer)(p); target != nil {
+	return func(dst []byte, p erased.Ref) ([]byte, error) {
+		if target := p.Target(t); !target.IsNil() {
 			return appendElem(dst, target)
 		}
 		return dst, nil
@@ -104,8 +109,8 @@ func (l *csvLayout) pointerAppender(elem reflect.Type) cellAppender {
 }
 
 func (l *csvLayout) marshalerAppender(t reflect.Type) cellAppender {
-	return func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-		marshaled, err := reflect.NewAt(t, p).Interface().(encoding.TextMarshaler).MarshalText()
+	return func(dst []byte, p erased.Ref) ([]byte, error) {
+		marshaled, err := p.Reflect(t).Interface().(encoding.TextMarshaler).MarshalText()
 		if err != nil {
 			return nil, err
 		}
@@ -123,12 +128,12 @@ func isNegativeDecimal(text string) bool {
 	return negative && digits != "" && strings.Trim(digits, "0123456789.") == ""
 }
 
-func appendSigned[N int | int8 | int16 | int32 | int64](dst []byte, p unsafe.Pointer) ([]byte, error) {
-	return strconv.AppendInt(dst, int64(*(*N)(p)), 10), nil
+func appendSigned[N int | int8 | int16 | int32 | int64](dst []byte, p erased.Ref) ([]byte, error) {
+	return strconv.AppendInt(dst, int64(*erased.As[N](p)), 10), nil
 }
 
-func appendUnsigned[N uint | uint8 | uint16 | uint32 | uint64](dst []byte, p unsafe.Pointer) ([]byte, error) {
-	return strconv.AppendUint(dst, uint64(*(*N)(p)), 10), nil
+func appendUnsigned[N uint | uint8 | uint16 | uint32 | uint64](dst []byte, p erased.Ref) ([]byte, error) {
+	return strconv.AppendUint(dst, uint64(*erased.As[N](p)), 10), nil
 }
 
 // appendFloat appends the shortest text that is read as the same number. A whole number ends in

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
@@ -36,9 +35,9 @@ var ErrSkip = errors.New("skip this element")
 type encoder struct {
 	elements *erased.Type
 	// value sets the key of r and appends the value to buf.
-	value func(v unsafe.Pointer, r *kgo.Record, buf []byte) (grown []byte, isTombstone bool, err error)
+	value func(v erased.Ref, r *kgo.Record, buf []byte) (grown []byte, isTombstone bool, err error)
 	// record calls the user's Encoder.
-	record func(v unsafe.Pointer, r *Record) error
+	record func(v erased.Ref, r *Record) error
 	ends   []int
 }
 
@@ -51,24 +50,24 @@ func newEncoder[T any](ctx context.Context, s *TopicSink[T]) *encoder {
 		fn = s.newFn(ctx)
 	}
 	if fn != nil {
-		e.record = func(v unsafe.Pointer, r *Record) (err error) {
+		e.record = func(v erased.Ref, r *Record) (err error) {
 			defer badrecord.Recover(&err)
-			return fn(*(*T)(v), r)
+			return fn(*erased.As[T](v), r)
 		}
 		return e
 	}
 	key := s.key
 	tombstone := s.tombstone
 	values := bindCodec(ctx, s.values)
-	e.value = func(v unsafe.Pointer, r *kgo.Record, buf []byte) (grown []byte, isTombstone bool, err error) {
+	e.value = func(v erased.Ref, r *kgo.Record, buf []byte) (grown []byte, isTombstone bool, err error) {
 		defer badrecord.Recover(&err)
 		if key != nil {
-			r.Key = key(*(*T)(v))
+			r.Key = key(*erased.As[T](v))
 		}
-		if tombstone != nil && tombstone(*(*T)(v)) {
+		if tombstone != nil && tombstone(*erased.As[T](v)) {
 			return nil, true, nil
 		}
-		grown, err = values.Append(buf, *(*T)(v))
+		grown, err = values.Append(buf, *erased.As[T](v))
 		return grown, false, err
 	}
 	return e
@@ -84,7 +83,7 @@ func (e *encoder) batch(into *chunk, c *sinkConfig, vals []opaque, times []int64
 }
 
 // at returns the address of an element.
-func (e *encoder) at(vals []opaque, i int) unsafe.Pointer {
+func (e *encoder) at(vals []opaque, i int) erased.Ref {
 	return e.elements.At(erased.SliceOf(vals), i)
 }
 
@@ -136,7 +135,7 @@ func (e *encoder) encodeValues(into *chunk, c *sinkConfig, vals []opaque, times 
 			}
 		case len(grown) > len(buf):
 			buf = grown
-		case raw && *(*[]byte)(v) == nil:
+		case raw && v.Reflect(e.elements.Reflect).Elem().IsNil():
 			ends = append(ends, noValue)
 			continue
 		}
@@ -154,18 +153,6 @@ func (e *encoder) encodeValues(into *chunk, c *sinkConfig, vals []opaque, times 
 
 func isByteSlice(t reflect.Type) bool {
 	return t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8
-}
-
-// StringKey adapts a function that returns a string to a key function for KeyedSink. The key is the
-// bytes of the string. Unlike []byte(s), StringKey does not copy them.
-func StringKey[T any](key func(T) string) func(T) []byte {
-	return func(v T) []byte {
-		s := key(v)
-		if s == "" {
-			return []byte{} // nil would be no key
-		}
-		return unsafe.Slice(unsafe.StringData(s), len(s))
-	}
 }
 
 var errNoTopic = errors.New("the record has no topic; pass a topic to the sink or set it in the encoder")

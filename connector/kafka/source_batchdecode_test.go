@@ -153,7 +153,7 @@ func TestUndecodableRecordsOutliveTheirBatch(t *testing.T) {
 	f := &fetcher{poller: &poller{config: &c, meter: &connectortest.Context{}}, decode: d}
 	rec := &kgo.Record{Value: []byte("bad"), Key: []byte("key"), Headers: []kgo.RecordHeader{{Key: "h", Value: []byte("v")}}}
 	memory := rec.Value
-	n, err := f.decodeRecords(&activeSplit{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, &elementBatch{})
+	n, err := f.decodeRecords(&activeSplit{Split: Split{Stop: NoStop}}, []*kgo.Record{rec}, eraseBatch(new(splitreader.Batch[visit])))
 	if n != 1 || err != nil {
 		t.Fatal(n, err)
 	}
@@ -168,7 +168,7 @@ func TestErrorNamesTheUndecodableRecord(t *testing.T) {
 	records := []*kgo.Record{{Offset: 4, Value: []byte(`{"n":1}`)}, {Offset: 5, Value: []byte(`{"n":"x"}`)}, {Offset: 6, Value: []byte(`{}`)}}
 	var c sourceConfig
 	f := &fetcher{poller: &poller{config: &c}, decode: decodeValues(codec.JSON[visit](), failTombstones, nil)}
-	_, err := f.decodeRecords(&activeSplit{Split: Split{Topic: "t", Stop: NoStop}}, records, &elementBatch{})
+	_, err := f.decodeRecords(&activeSplit{Split: Split{Topic: "t", Stop: NoStop}}, records, eraseBatch(new(splitreader.Batch[visit])))
 	bad := (*UndecodableError)(nil)
 	if !errors.As(err, &bad) || bad.Offset != 5 {
 		t.Errorf("got %v, want the record at offset 5", err)

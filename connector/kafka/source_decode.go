@@ -161,10 +161,10 @@ func recordName(r *kgo.Record) string {
 // decoding holds the decode functions of a source. Only they know the type of the elements.
 type decoding struct {
 	// one appends the elements of a record to a batch. end is the offset after the record.
-	one func(r *kgo.Record, into *elementBatch, end int64) error
+	one func(r *kgo.Record, into elementBatch, end int64) error
 	// many is splitreader.DecodeTogether. It is nil if the codec cannot decode several values in one call.
 	// Nil values are passed to many only if tombstones is true, and otherwise to the field one.
-	many       func(into *elementBatch, values [][]byte, w *splitreader.PanicWarning) (bool, error)
+	many       func(into elementBatch, values [][]byte, w *splitreader.PanicWarning) (bool, error)
 	tombstones bool
 	// copies is true if elements do not alias records, so that fetch buffers may be reused.
 	copies bool
@@ -186,12 +186,12 @@ func decodeValues[T any](values codec.Codec[T], tombstones tombstonePolicy, coun
 		values, d.copies = v.View(), false
 	}
 	if c, ok := values.(codec.BatchDecoder[T]); ok && !readsHeader {
-		d.many = func(into *elementBatch, values [][]byte, w *splitreader.PanicWarning) (bool, error) {
+		d.many = func(into elementBatch, values [][]byte, w *splitreader.PanicWarning) (bool, error) {
 			return splitreader.DecodeTogether(c, batchOf[T](into), values, w)
 		}
 	}
 	var buffer []byte
-	d.one = func(r *kgo.Record, into *elementBatch, end int64) (err error) {
+	d.one = func(r *kgo.Record, into elementBatch, end int64) (err error) {
 		var v T
 		if value := r.Value; value != nil || d.tombstones {
 			if readsHeader {
@@ -239,7 +239,7 @@ func decodeRecords[T any](fn Decoder[T]) decoding {
 		behind int64
 	)
 	emit := func(v T, millis int64) { batch.Append(v, millis, behind) }
-	return decoding{one: func(r *kgo.Record, into *elementBatch, end int64) error {
+	return decoding{one: func(r *kgo.Record, into elementBatch, end int64) error {
 		batch, behind = batchOf[T](into), end
 		record.fill(r)
 		return fn(&record, emit)

@@ -108,7 +108,7 @@ func (f *poller) pollDirect(ctx context.Context) {
 // decodeChunk decodes the next records of a split's batches, and returns how many it has consumed. It
 // may also pass offsets that have no records to deliver. readable is false if it has ended the direct
 // fetches instead.
-func (f *fetcher) decodeChunk(r *activeSplit, b *fetch.Batches, into *elementBatch) (n int, readable bool, err error) {
+func (f *fetcher) decodeChunk(r *activeSplit, b *fetch.Batches, into elementBatch) (n int, readable bool, err error) {
 	c, limits := &f.chunk, fetch.Limits{Records: f.batchLimit, Bytes: batchBytes, Stop: r.Stop, Whole: f.decode.many == nil || f.single > 0}
 	if r.Stop == NoStop {
 		limits.Stop = math.MaxInt64

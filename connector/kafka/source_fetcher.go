@@ -46,7 +46,7 @@ func newFetcher(c *sourceConfig, cl consumer, d decoding, m meter, log *slog.Log
 	return &fetcher{poller: newPoller(c, cl, m), decode: d, warning: splitreader.PanicWarning{Log: log}}
 }
 
-func (f *fetcher) Fetch(ctx context.Context, into *elementBatch) error {
+func (f *fetcher) Fetch(ctx context.Context, into elementBatch) error {
 	for {
 		f.decodeNext(into)
 		if into.Split != "" {
@@ -90,14 +90,14 @@ func (f *fetcher) Fetch(ctx context.Context, into *elementBatch) error {
 }
 
 // report returns an empty batch for a split that has ended or was repositioned.
-func (f *fetcher) report(into *elementBatch) {
+func (f *fetcher) report(into elementBatch) {
 	r := f.toReport[0]
 	f.toReport = f.toReport[1:]
 	f.finishBatch(r, into)
 }
 
 // finishBatch sets the split and position of a batch, and removes the split if it has ended.
-func (f *fetcher) finishBatch(r *activeSplit, into *elementBatch) {
+func (f *fetcher) finishBatch(r *activeSplit, into elementBatch) {
 	into.Split = r.id
 	into.End = r.Next
 	into.Epoch = int64(r.LeaderEpoch)
@@ -119,7 +119,7 @@ func (f *fetcher) finishBatch(r *activeSplit, into *elementBatch) {
 }
 
 // decodeNext decodes at most one batch from the polled records.
-func (f *fetcher) decodeNext(into *elementBatch) {
+func (f *fetcher) decodeNext(into elementBatch) {
 	for len(f.undecoded) > 0 && f.failed == nil {
 		l := &f.undecoded[0]
 		r := f.splits[l.part]
@@ -190,7 +190,7 @@ func oneBatch(records []*kgo.Record, limit int) []*kgo.Record {
 }
 
 // decodeRecords decodes records of one split and returns how many it has consumed.
-func (f *fetcher) decodeRecords(r *activeSplit, records []*kgo.Record, into *elementBatch) (taken int, err error) {
+func (f *fetcher) decodeRecords(r *activeSplit, records []*kgo.Record, into elementBatch) (taken int, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &UndecodableError{r.Topic, r.Partition, records[taken].Offset, fmt.Errorf("the kafka.OnUndecodable function panicked: %v\n%s", p, debug.Stack())}
@@ -232,7 +232,7 @@ func (f *fetcher) decodeRecords(r *activeSplit, records []*kgo.Record, into *ele
 // decodeTogether batch-decodes the leading records that need no special handling, and returns their
 // number. If any of them is undecodable, it returns 0 and arranges for all of them to be decoded
 // one by one.
-func (f *fetcher) decodeTogether(r *activeSplit, records []*kgo.Record, first bool, into *elementBatch) (int, error) {
+func (f *fetcher) decodeTogether(r *activeSplit, records []*kgo.Record, first bool, into elementBatch) (int, error) {
 	if f.decode.many == nil || f.single > 0 {
 		return 0, nil
 	}
@@ -267,7 +267,7 @@ func (f *fetcher) decodeTogether(r *activeSplit, records []*kgo.Record, first bo
 
 // decodeMany appends the elements of values, which begin at an offset, and returns their number. If
 // any value is undecodable, it returns 0 and sets f.single.
-func (f *fetcher) decodeMany(r *activeSplit, values [][]byte, offset int64, into *elementBatch) (int, error) {
+func (f *fetcher) decodeMany(r *activeSplit, values [][]byte, offset int64, into elementBatch) (int, error) {
 	if ok, err := f.decode.many(into, values, &f.warning); err != nil {
 		return 0, fmt.Errorf("kafka source: %s from offset %d: %w", r.partition(), offset, err)
 	} else if !ok {
@@ -279,7 +279,7 @@ func (f *fetcher) decodeMany(r *activeSplit, values [][]byte, offset int64, into
 }
 
 // decodeRecord decodes a record, and applies the source's policy if it is undecodable.
-func (f *fetcher) decodeRecord(rec *kgo.Record, into *elementBatch) error {
+func (f *fetcher) decodeRecord(rec *kgo.Record, into elementBatch) error {
 	before := len(into.Vals)
 	err := f.decodeGuarded(rec, into)
 	if err == nil {
@@ -312,7 +312,7 @@ func (f *fetcher) decodeRecord(rec *kgo.Record, into *elementBatch) error {
 	return nil
 }
 
-func (f *fetcher) decodeGuarded(rec *kgo.Record, into *elementBatch) (err error) {
+func (f *fetcher) decodeGuarded(rec *kgo.Record, into elementBatch) (err error) {
 	defer badrecord.Recover(&err)
 	return f.decode.one(rec, into, rec.Offset+1)
 }

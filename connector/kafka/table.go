@@ -52,7 +52,7 @@ func newTableSource[K comparable, V any](topic string, hasCodecs bool, values fo
 	s.config.decimalFields = decimalFields(values, reflect.TypeFor[V]())
 	s.decode = func(c connector.Counter) decoding {
 		decode := newDecoder(c.Context(), newPlaceholders(s.config.placeholders))
-		return decoding{copies: true, one: func(r *kgo.Record, into *elementBatch, end int64) error {
+		return decoding{copies: true, one: func(r *kgo.Record, into elementBatch, end int64) error {
 			u, err := decode(r)
 			if err == nil {
 				batchOf[connector.Upsert[K, V]](into).Append(u, millis(r), end)

@@ -3,33 +3,36 @@ package kafka
 import (
 	"context"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // A job compiles the types of this file again for each type of element, so they only forward to cores
 // without that type. They embed nothing, because a promoted method is compiled twice as often.
 
-// opaque stands for the type of the elements in the cores. A []opaque has the address, the length and
-// the capacity of the real slice. It may be shortened, but its elements can only be reached with their type.
-type opaque struct{}
+// opaque stands for the type of the elements in the cores.
+type opaque = erased.Opaque
 
-// elementBatch is a splitreader.Batch of any type, whose memory layout does not depend on that type.
-type elementBatch = splitreader.Batch[opaque]
+// elementBatch is a splitreader.Batch of any type.
+type elementBatch struct {
+	*splitreader.Batch[opaque]
+	// typed refers to the same batch with its real type.
+	typed erased.Ref
+}
 
-func eraseBatch[T any](b *splitreader.Batch[T]) *elementBatch {
-	return (*elementBatch)(unsafe.Pointer(b))
+func eraseBatch[T any](b *splitreader.Batch[T]) elementBatch {
+	return elementBatch{erased.Convert[splitreader.Batch[opaque]](b), erased.RefTo(b)}
 }
 
 // batchOf is the inverse of eraseBatch.
-func batchOf[T any](b *elementBatch) *splitreader.Batch[T] {
-	return (*splitreader.Batch[T])(unsafe.Pointer(b))
+func batchOf[T any](b elementBatch) *splitreader.Batch[T] {
+	return erased.As[splitreader.Batch[T]](b.typed)
 }
 
-func eraseValues[T any](vals []T) []opaque { return *(*[]opaque)(unsafe.Pointer(&vals)) }
+func eraseValues[T any](vals []T) []opaque { return erased.Values[opaque](erased.SliceOf(vals)) }
 
 // typedFetcher implements splitreader's SplitReader, Pauser and CatchUpReporter.
 type typedFetcher[T any] struct{ core *fetcher }

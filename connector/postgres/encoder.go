@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
@@ -17,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/gotype/dump"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // maxRowBytes keeps the text format of a row, which can be twice as long, below the server's limit
@@ -33,7 +33,7 @@ type rowEncoder struct {
 	// key holds the positions of the key's columns. It is empty if the records do not contain a key.
 	key            []int
 	hasDeadLetters bool
-	deletes        func(record unsafe.Pointer) bool
+	deletes        func(record erased.Ref) bool
 	// prefix precedes each row and each dead letter.
 	prefix []byte
 	// describe returns the current description of the table. described is true if it was called after the
@@ -89,7 +89,7 @@ func (c *config) newRowEncoder(d *destination) (*rowEncoder, error) {
 
 // add encodes the record at p and adds it to rows. It adds a record that cannot be encoded as a dead
 // letter, sets it aside, or returns its error.
-func (e *rowEncoder) add(ctx context.Context, rows *rowBuffer, p unsafe.Pointer, eventTime int64) error {
+func (e *rowEncoder) add(ctx context.Context, rows *rowBuffer, p erased.Ref, eventTime int64) error {
 	start := append(rows.data, e.prefix...)
 	data, err := e.appendRow(start, p)
 	if err != nil && !e.described && dependsOnColumn(err) {
@@ -100,7 +100,7 @@ func (e *rowEncoder) add(ctx context.Context, rows *rowBuffer, p unsafe.Pointer,
 	}
 	if err != nil {
 		bad := e.layout.badRow(e.texts(p), e.key, err)
-		failure := &connector.RecordError{Key: bad.key, EventTime: eventTime, Record: reflect.NewAt(e.record, p).Elem().Interface(), Err: err}
+		failure := &connector.RecordError{Key: bad.key, EventTime: eventTime, Record: p.Reflect(e.record).Elem().Interface(), Err: err}
 		if handled, err := badrecord.Divert(ctx, failure, e.hasDeadLetters); handled {
 			return err
 		}
@@ -113,9 +113,9 @@ func (e *rowEncoder) add(ctx context.Context, rows *rowBuffer, p unsafe.Pointer,
 	return nil
 }
 
-func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err error) {
+func (e *rowEncoder) appendRow(dst []byte, record erased.Ref) (_ []byte, err error) {
 	defer badrecord.Recover(&err)
-	if e.record.Kind() == reflect.Pointer && *(*unsafe.Pointer)(record) == nil {
+	if e.record.Kind() == reflect.Pointer && record.Target(e.record).IsNil() {
 		return nil, errors.New("the record is a nil pointer")
 	}
 	rowStart := len(dst)
@@ -129,7 +129,7 @@ func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err
 		dst = binary.BigEndian.AppendUint32(dst, nullLength)
 		start, null := len(dst), true
 		var err error
-		if p := c.In(record); p != nil && (!deletes || c.isKey) {
+		if p := c.In(record); !p.IsNil() && (!deletes || c.isKey) {
 			dst, null, err = c.value.Append(dst, p)
 		}
 		if err == nil && null && c.isKey {
@@ -150,16 +150,16 @@ func (e *rowEncoder) appendRow(dst []byte, record unsafe.Pointer) (_ []byte, err
 
 // texts returns the text format of each field of a record that cannot be encoded. A field that
 // cannot be encoded is shown by describeField.
-func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
+func (e *rowEncoder) texts(record erased.Ref) []*string {
 	texts := make([]*string, len(e.columns))
 	for i, c := range e.columns {
 		p := c.In(record)
-		if p == nil {
+		if p.IsNil() {
 			continue
 		}
 		switch value, null, err := c.encodeGuarded(p); {
 		case err != nil:
-			texts[i] = new(describeField(reflect.NewAt(c.Type, p).Elem()))
+			texts[i] = new(describeField(p.Reflect(c.Type).Elem()))
 		case !null:
 			texts[i] = new(string(c.value.Wire.AppendText(nil, value)))
 		}
@@ -167,7 +167,7 @@ func (e *rowEncoder) texts(record unsafe.Pointer) []*string {
 	return texts
 }
 
-func (c *columnEncoder) encodeGuarded(field unsafe.Pointer) (value []byte, null bool, err error) {
+func (c *columnEncoder) encodeGuarded(field erased.Ref) (value []byte, null bool, err error) {
 	defer badrecord.Recover(&err)
 	return c.value.Append(nil, field)
 }

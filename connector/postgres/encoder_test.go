@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -87,7 +87,7 @@ func TestValuesNeverChangeSilently(t *testing.T) {
 		e, err := column.NewValueEncoder(v.Type().Elem(), c.to)
 		var data []byte
 		if err == nil {
-			data, _, err = e.Append(nil, v.UnsafePointer())
+			data, _, err = e.Append(nil, erased.RefOf(v))
 		}
 		if c.wantErr != "" {
 			if err == nil || !strings.Contains(err.Error(), c.wantErr) {
@@ -124,7 +124,7 @@ func TestEncodingDoesNotAllocate(t *testing.T) {
 	var err error
 	allocations := testing.AllocsPerRun(100, func() {
 		rows.reset()
-		err = errors.Join(err, e.add(context.Background(), &rows, unsafe.Pointer(record), 0))
+		err = errors.Join(err, e.add(context.Background(), &rows, erased.RefTo(record), 0))
 	})
 	if allocations != 0 || err != nil {
 		t.Errorf("%v allocations per record, error %v", allocations, err)

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -37,7 +37,7 @@ func TestStoredRows(t *testing.T) {
 		t.Errorf("the widened value is %s", *texts[0])
 	}
 	e := sampleEncoder(t)
-	row, err := e.appendRow(nil, unsafe.Pointer(&sample{7, "seven", time.Unix(column.EpochSeconds+1, 5e8), nil}))
+	row, err := e.appendRow(nil, erased.RefTo(&sample{7, "seven", time.Unix(column.EpochSeconds+1, 5e8), nil}))
 	if err != nil || !bytes.Equal(row, stored(t, "row-v1.bin")) || e.layout.format() != format {
 		t.Errorf("the encoder writes %q in the format %v, error %v", row, e.layout.format(), err)
 	}
@@ -129,7 +129,7 @@ func BenchmarkAppendRow(b *testing.B) {
 	var row []byte
 	var err error
 	for b.Loop() {
-		if row, err = e.appendRow(row[:0], unsafe.Pointer(&record)); err != nil {
+		if row, err = e.appendRow(row[:0], erased.RefTo(&record)); err != nil {
 			b.Fatal(err)
 		}
 	}

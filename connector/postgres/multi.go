@@ -4,19 +4,19 @@ import (
 	"errors"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Target is a table of a [MultiSink] for records of type T. [InsertInto] and [UpsertInto] create targets.
 type Target[T any] struct {
 	config *config
 	// bind returns a function that passes each row of a record to add.
-	bind func(add func(row unsafe.Pointer)) func(record T)
+	bind func(add func(row erased.Ref)) func(record T)
 }
 
 // InsertInto returns a target that inserts rows into a table. The sink calls rows for each record, and
@@ -37,11 +37,11 @@ func newTarget[T, R any](m mode, table string, rows func(T, func(R)), opts []Opt
 	if rows == nil {
 		c.invalid("the function for table %s is nil", c.table)
 	}
-	return Target[T]{c, func(add func(unsafe.Pointer)) func(T) {
+	return Target[T]{c, func(add func(erased.Ref)) func(T) {
 		var current R // One variable for all rows saves an allocation per row.
 		emit := func(row R) {
 			current = row
-			add(unsafe.Pointer(&current))
+			add(erased.RefTo(&current))
 		}
 		return func(record T) { rows(record, emit) }
 	}}
@@ -86,7 +86,7 @@ func (s multiSink[T]) NewWriter(ctx connector.SinkContext) (connector.Writer[T, 
 	}
 	w := &multiWriter[T]{logWriter: log}
 	for i, t := range s.targets {
-		w.targets = append(w.targets, t.bind(func(row unsafe.Pointer) {
+		w.targets = append(w.targets, t.bind(func(row erased.Ref) {
 			if w.err == nil {
 				w.err = w.encoders[i].add(w.ctx, &w.buffer, row, w.eventTime)
 			}

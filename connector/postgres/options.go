@@ -8,13 +8,13 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 const (
@@ -49,7 +49,7 @@ type config struct {
 	key             []string
 	ignoreConflicts bool
 	// deletes reports whether the record at a pointer is a deletion. It may be nil.
-	deletes func(record unsafe.Pointer) bool
+	deletes func(record erased.Ref) bool
 	// upsertType is the record type of a TableSink, whose fields describe only the value.
 	upsertType reflect.Type
 	// targets holds the tables of a MultiSink, which has no table and no fields itself.
@@ -195,7 +195,7 @@ func DeleteWhen[T any](fn func(record T) bool) Option {
 		case c.fields != nil && c.fields.Type != t:
 			c.invalid("the function of postgres.DeleteWhen takes %v, but the records have the type %v", t, c.fields.Type)
 		}
-		c.deletes = func(record unsafe.Pointer) bool { return fn(*(*T)(record)) }
+		c.deletes = func(record erased.Ref) bool { return fn(*erased.As[T](record)) }
 	}
 }
 

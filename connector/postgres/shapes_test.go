@@ -22,6 +22,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/gotype/dump"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -105,7 +106,7 @@ func checkShape[T any](t *testing.T, record T, wantFields string, refused refusa
 	expect.NoError(t, err)
 	var fields []string
 	for _, f := range r.Fields {
-		value := reflect.NewAt(f.Type, f.In(reflect.ValueOf(&record).UnsafePointer())).Elem()
+		value := f.In(erased.RefTo(&record)).Reflect(f.Type).Elem()
 		fields = append(fields, f.GoName+"="+dump.Value(value.Interface()))
 	}
 	if got := strings.Join(fields, " "); got != wantFields {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -53,21 +52,19 @@ func (t *transaction) changeRows(ctx context.Context, source rowSource) (omitted
 // one statement cannot change a row twice. Keys that are equal only for the server, such as 1.0 and 1.00,
 // fail the upsert, and the search for the bad row then writes them one after the other.
 func (t *transaction) netChanges(source rowSource) (deletions, upserts [][]byte, err error) {
-	var keys []byte
+	var key []byte
 	appendKey, last := t.keyAppender(), map[string]int{}
 	err = source(func(row []byte) (err error) {
-		start := len(keys)
-		if keys, err = appendKey(keys, row); err != nil {
+		if key, err = appendKey(key[:0], row); err != nil {
 			return err
 		}
-		key := unsafe.String(&keys[start], len(keys)-start) // These bytes never change.
-		if earlier, ok := last[key]; ok {
+		if earlier, ok := last[string(key)]; ok {
 			upserts[earlier] = nil
 		}
 		if isDeletion(row) {
 			deletions = append(deletions, row)
 		} else {
-			last[key], upserts = len(upserts), append(upserts, row)
+			last[string(key)], upserts = len(upserts), append(upserts, row)
 		}
 		return nil
 	})

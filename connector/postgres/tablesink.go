@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // TableSink returns a sink for table.To that upserts and deletes rows exactly once. It works like [Sink]:
@@ -24,7 +24,7 @@ import (
 func TableSink[K comparable, V any](table string, opts ...Option) connector.Sink[connector.Upsert[K, V], writeahead.Committable] {
 	c := newConfig(tableMode, reflect.TypeFor[V](), table, opts)
 	c.upsertType = reflect.TypeFor[connector.Upsert[K, V]]()
-	c.deletes = func(record unsafe.Pointer) bool { return (*connector.Upsert[K, V])(record).Value == nil }
+	c.deletes = func(record erased.Ref) bool { return erased.As[connector.Upsert[K, V]](record).Value == nil }
 	return writeAheadSink[connector.Upsert[K, V]]{&rowLog{config: c}}
 }
 
@@ -34,7 +34,8 @@ func (c *config) matchFields(d *destination) (*column.RecordType, []string, erro
 	if err != nil || c.upsertType == nil || len(d.key) == 0 { // newRowEncoder reports a missing key.
 		return c.fields, valueNames, err
 	}
-	key, value := c.upsertType.Field(0), c.upsertType.Field(1)
+	const keyIndex, valueIndex = 0, 1
+	key := c.upsertType.Field(keyIndex)
 	fields, names, err := column.KeyFields(key, d.table, d.key)
 	if err != nil {
 		return nil, nil, err
@@ -43,10 +44,12 @@ func (c *config) matchFields(d *destination) (*column.RecordType, []string, erro
 		return nil, nil, fmt.Errorf("the table's key is (%s), but the key type %v fills (%s); change one of them, or name the columns of a unique index with postgres.Key",
 			catalog.QuoteAll(d.key), key.Type, catalog.QuoteAll(names))
 	}
+	for i, f := range fields {
+		fields[i] = f.Within(c.upsertType, keyIndex)
+	}
 	for i, f := range c.fields.Fields {
 		if !slices.Contains(d.key, valueNames[i]) {
-			f.Pointers = slices.Concat([]uintptr{value.Offset}, f.Pointers)
-			fields, names = append(fields, f), append(names, valueNames[i])
+			fields, names = append(fields, f.Within(c.upsertType, valueIndex)), append(names, valueNames[i])
 		}
 	}
 	return &column.RecordType{Type: c.upsertType, Fields: fields}, names, nil

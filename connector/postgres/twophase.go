@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // TwoPhaseSink returns a sink that inserts each record into a table exactly once, with a two-phase
@@ -82,7 +82,7 @@ type typedParticipant[T any] struct{ *participant }
 func (p typedParticipant[T]) Write(_ Transaction, vals []T, times []int64) error {
 	p.encoder.described = false
 	for i := range vals {
-		if err := p.add(unsafe.Pointer(&vals[i]), times[i]); err != nil {
+		if err := p.add(erased.RefTo(&vals[i]), times[i]); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (p *participant) Begin(context.Context, twophase.Name) (Transaction, error)
 	return Transaction{}, nil
 }
 
-func (p *participant) add(record unsafe.Pointer, eventTime int64) error {
+func (p *participant) add(record erased.Ref, eventTime int64) error {
 	if err := p.encoder.add(p.ctx.Context(), &p.buffer, record, eventTime); err != nil || !p.buffer.full() {
 		return err
 	}

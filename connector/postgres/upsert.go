@@ -4,10 +4,10 @@ import (
 	"context"
 	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // UpsertSink returns a sink that inserts each record into a table, or updates the row that has the
@@ -47,7 +47,7 @@ type upsertWriter[T any] struct{ *upserter }
 func (w upsertWriter[T]) Write(vals []T, times []int64) error {
 	w.encoder.described = false
 	for i := range vals {
-		if err := w.add(unsafe.Pointer(&vals[i]), times[i]); err != nil {
+		if err := w.add(erased.RefTo(&vals[i]), times[i]); err != nil {
 			return err
 		}
 	}
@@ -60,7 +60,7 @@ type upserter struct {
 	config *config
 }
 
-func (u *upserter) add(record unsafe.Pointer, eventTime int64) error {
+func (u *upserter) add(record erased.Ref, eventTime int64) error {
 	if err := u.encoder.add(u.ctx.Context(), &u.buffer, record, eventTime); err != nil || u.buffer.len() < u.config.batchSize && !u.buffer.full() {
 		return err
 	}

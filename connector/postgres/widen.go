@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/jackc/pgx/v5"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // describe describes a table outside a transaction. It waits for a server that is unreachable.
@@ -100,7 +100,7 @@ func (t *transaction) reportChangedDates(d *destination) {
 // Equal values keep equal encodings.
 func widened(narrow, wide column.ValueEncoder) column.ValueEncoder {
 	var buffer []byte
-	return column.ValueEncoder{Wire: narrow.Wire, Append: func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return column.ValueEncoder{Wire: narrow.Wire, Append: func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		out, null, err := narrow.Append(dst, p)
 		if err == nil {
 			return out, null, nil

@@ -4,11 +4,11 @@ import (
 	"context"
 	"reflect"
 	"sync"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -37,7 +37,7 @@ type writeAheadWriter[T any] struct{ *logWriter }
 
 func (w writeAheadWriter[T]) Write(vals []T, times []int64) error {
 	return w.writeEach(len(vals), func(i int) error {
-		return w.encoders[0].add(w.ctx, &w.buffer, unsafe.Pointer(&vals[i]), times[i])
+		return w.encoders[0].add(w.ctx, &w.buffer, erased.RefTo(&vals[i]), times[i])
 	})
 }
 

@@ -2,21 +2,15 @@ package splitreader
 
 import (
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
-// opaque stands for the type of the records in code that is compiled only once. A []opaque has the
-// address, the length and the capacity of the real slice. It may be shortened or swapped, but its
-// elements can only be reached through an erased.Type.
-type opaque struct{}
-
 // The memory layouts of a Batch and an Output do not depend on the type of their records.
 type (
-	anyBatch  = Batch[opaque]
-	anyOutput = connector.Output[opaque]
+	anyBatch  = Batch[erased.Opaque]
+	anyOutput = connector.Output[erased.Opaque]
 )
 
 // checkBatch rejects a malformed batch, which would otherwise lose records or fail far from its cause.
@@ -40,7 +34,7 @@ func resetBatch(b *anyBatch, elements *erased.Type) {
 		*b = anyBatch{}
 		return
 	}
-	elements.Clear(erased.SliceOf(b.Vals).First, cap(b.Vals))
+	elements.ClearRange(erased.SliceOf(b.Vals), 0, cap(b.Vals))
 	*b = anyBatch{Vals: b.Vals[:0], Times: b.Times[:0], Ends: b.Ends[:0]}
 }
 
@@ -61,6 +55,6 @@ func cutBatch(b *anyBatch, room int) int {
 // copyRecords appends the records of b between two different indexes to out.
 func copyRecords(out *anyOutput, b *anyBatch, from, to int, records *erased.Type) {
 	part := records.Sub(erased.SliceOf(b.Vals), from, to)
-	records.Append((*erased.Slice)(unsafe.Pointer(&out.Vals)), part.First, part.Len)
+	records.AppendAll(records.SliceVariable(&out.Vals), part)
 	out.Times = append(out.Times, b.Times[from:to]...)
 }

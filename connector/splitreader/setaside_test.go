@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -36,7 +36,7 @@ func TestInputIsSetAsideInThePollThatMovesPastIt(t *testing.T) {
 		for done := false; !done; {
 			out := connector.NewOutput[int](1 + mix>>size)
 			var err error
-			if done, err = hooks.emit((*anyBatch)(unsafe.Pointer(&b)), &s, (*anyOutput)(unsafe.Pointer(out))); err != nil {
+			if done, err = hooks.emit(erased.Convert[anyBatch](&b), &s, erased.Convert[anyOutput](out)); err != nil {
 				t.Fatal(err)
 			}
 			seen = append(seen, out.Vals...)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -67,7 +66,7 @@ func (r *typed[T, S]) AddSplits(splits []S) error {
 // Poll emits the next batch, or as much of it as fits into out. It returns the error of any fetcher
 // that has failed.
 func (r *typed[T, S]) Poll(out *connector.Output[T]) (connector.Status, error) {
-	return r.untyped.poll((*anyOutput)(unsafe.Pointer(out)))
+	return r.untyped.poll(erased.Convert[anyOutput](out))
 }
 
 // Snapshot returns the splits that have not finished, with their positions,
@@ -94,7 +93,7 @@ func coreOf[E any, S connector.Split](ctx connector.ReaderContext, open func() (
 			return nil, err
 		}
 		return newClient[S](r, func(ctx context.Context, into *anyBatch) error {
-			return r.Fetch(ctx, (*Batch[E])(unsafe.Pointer(into)))
+			return r.Fetch(ctx, erased.Convert[Batch[E]](into))
 		}), nil
 	}, eraseModel(m), opts)
 }

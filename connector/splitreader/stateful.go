@@ -2,7 +2,6 @@ package splitreader
 
 import (
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -43,7 +42,7 @@ func NewStateful[E, T any, S connector.Split, State any](ctx connector.ReaderCon
 		split:   func(id string, state any) connector.Split { return h.Split(id, state.(*State)) },
 		emit: stateful(func(b *anyBatch, from, to int, state any, out *anyOutput) error {
 			elements := erased.Values[E](erased.SliceOf(b.Vals))
-			return h.Emit(elements[from:to], b.Times[from:to], state.(*State), (*connector.Output[T])(unsafe.Pointer(out)))
+			return h.Emit(elements[from:to], b.Times[from:to], state.(*State), erased.Convert[connector.Output[T]](out))
 		}).emit,
 	}
 	return &StatefulReader[E, T, S, State]{&control{c}, &typed[T, S]{c}}, nil

@@ -101,7 +101,7 @@ func (k *Keyed) BeginKeys(keys erased.Slice, hashes []uint32, times []int64) err
 // beginStrings prepares the prefetching of strings.
 func (k *Keyed) beginStrings() {
 	b := &k.batch
-	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys.First, k.keys.Size, b.keys.Len, b.keyOffsets), math.MaxInt
+	b.keyStrings, b.nextStrings = memory.StringsOf(b.keys.RawFirst(), k.keys.Size, b.keys.Len, b.keyOffsets), math.MaxInt
 	if records := k.Context.Current.Batch; records != nil && !k.Folds && k.Cursor.Arena.Live() > storingArena {
 		b.recordStrings = records.Strings()
 		if !b.recordStrings.Empty() {
@@ -209,7 +209,7 @@ func (k *Keyed) Seek(i int) { k.Cursor.P = k.batch.entries[i-k.batch.first] }
 
 // ShowRecords lets the states of k prefetch for the later records of the batch that has begun.
 func (k *Keyed) ShowRecords(rows *stage.Rows) {
-	k.batch.records, k.batch.recordSize = rows.Vals.First, rows.Layout.Records.Size
+	k.batch.records, k.batch.recordSize = rows.Vals.RawFirst(), rows.Layout.Records.Size
 	if k.Cursor.Upcoming == nil {
 		k.Cursor.Upcoming = k.upcoming
 	}
@@ -241,7 +241,7 @@ func (k *Keyed) EndBatch() {
 	b.hashes = nil
 	b.records = nil
 	k.store.Release()
-	k.store, k.Cursor.P, k.unbound = k.main, nil, nil
+	k.store, k.Cursor.P, k.unbound = k.main, nil, erased.Ref{}
 }
 
 // Loop returns a record loop that calls handle for each record, with the record's key as the current key.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -126,8 +125,8 @@ func TestTimersOfALargeStore(t *testing.T) {
 	want := map[string]int64{}
 	last := int64(0)
 	var done []string
-	k.OnTimer = func(p unsafe.Pointer, _ entry.Domain, at int64) error {
-		key := *(*string)(p)
+	k.OnTimer = func(p erased.Ref, _ entry.Domain, at int64) error {
+		key := *erased.As[string](p)
 		if got := slices.Collect(owner.All()); want[key] != at || at < last || !slices.Equal(got, []string{key}) {
 			t.Fatalf("key %q with the state %q fires at %d after %d, want %d", key, got, at, last, want[key])
 		}
@@ -149,8 +148,8 @@ func TestTimersOfALargeStore(t *testing.T) {
 		all[i] = strings.Repeat(strconv.Itoa(i)+",", 1+i%9)
 	}
 	hasher.HashAll(all, hashes)
-	err = k.VisitKeys(erased.SliceOf(all), hashes, func(p unsafe.Pointer) error {
-		key := *(*string)(p)
+	err = k.VisitKeys(erased.SliceOf(all), hashes, func(p erased.Ref) error {
+		key := *erased.As[string](p)
 		replaced := rng.Int64N(times)
 		k.SetTimer(entry.EventTime, replaced)
 		k.Cursor.Timers.Delete(entry.EventTime, replaced)

@@ -25,14 +25,14 @@ func (k *Keyed) Contains(keys erased.Slice, hashes []uint32, found []bool) {
 }
 
 // UseKey names *key in failures and warnings, until the next Seek or EndBatch. No state can be used meanwhile.
-func (k *Keyed) UseKey(key unsafe.Pointer) {
+func (k *Keyed) UseKey(key erased.Ref) {
 	k.Cursor.P = nil
 	k.unbound = key
 	k.running = keyedCode
 }
 
 // AppendKey appends the snapshot encoding of *key.
-func (k *Keyed) AppendKey(dst []byte, key unsafe.Pointer) []byte { return k.store.appendKey(dst, key) }
+func (k *Keyed) AppendKey(dst []byte, key erased.Ref) []byte { return k.store.appendKey(dst, key) }
 
 // KeyList is a batch of keys that are decoded to find their state. A key may refer to its encoding, so user
 // code must not receive it; see LoadKey.
@@ -54,7 +54,7 @@ func (k *Keyed) DecodeKey(l *KeyList, i int, hash uint32, src []byte) error {
 	to := k.keys.At(l.Keys, i)
 	l.Hashes[i] = hash
 	if k.keys.isString {
-		*(*string)(to) = unsafe.String(unsafe.SliceData(src), len(src))
+		*erased.As[string](to) = unsafe.String(unsafe.SliceData(src), len(src))
 		return nil
 	}
 	return k.store.decodeKey(src, to)
@@ -93,7 +93,7 @@ func (k *Keyed) BeginIn(side *SideStore, keys erased.Slice, hashes []uint32) {
 // Drain removes up to budget keys from a side store, and returns their number. It first calls fn for each, as it
 // would call OnTimer for the time at. If more is true, the side store takes no records until further calls have
 // emptied it.
-func (k *Keyed) Drain(side *SideStore, at int64, budget int, fn func(key unsafe.Pointer)) (n int, more bool) {
+func (k *Keyed) Drain(side *SideStore, at int64, budget int, fn func(key erased.Ref)) (n int, more bool) {
 	current := &k.Context.Current
 	k.store = side.store
 	k.running = keyedCode

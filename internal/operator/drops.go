@@ -3,13 +3,13 @@ package operator
 import (
 	"fmt"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Late handles the late records of one input.
@@ -31,7 +31,7 @@ func (k *Keyed) NewLate(tag, cause string) Late {
 }
 
 // Add counts a record of the current key that has arrived after the time closed, and passes it on or logs it.
-func (l *Late) Add(record unsafe.Pointer, ts, closed int64) {
+func (l *Late) Add(record erased.Ref, ts, closed int64) {
 	l.op.Context.Metrics.Late.Add(1)
 	if l.side != nil {
 		l.side.Emit(record, ts)

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/liveread"
@@ -25,7 +24,7 @@ type Keyed struct {
 
 	// OnTimer is called for each due timer, with the timer's key as the current key. *key is valid until the
 	// next timer. The time is in milliseconds. An error is returned to the stage as it is; see FailKey.
-	OnTimer func(key unsafe.Pointer, domain entry.Domain, at int64) error
+	OnTimer func(key erased.Ref, domain entry.Domain, at int64) error
 	// TimerLimit is the value of stream.TimerLimit, or 0 for the default.
 	TimerLimit int64
 	// Windowed is true if the operator's event timers close windows. Then the watermark is
@@ -47,7 +46,7 @@ type Keyed struct {
 	tick func(i int)
 
 	// timerKey points to the key of the timer that fired last. unbound is the argument of UseKey.
-	timerKey, unbound unsafe.Pointer
+	timerKey, unbound erased.Ref
 
 	// The clock of the TTL is read again after timersToTick timers.
 	timersToTick int
@@ -137,7 +136,7 @@ const eachKeyBatch = 256
 
 // EachKey makes each key that has state or timers the current key and calls fn with it. It
 // stops at the first error, which it returns with the key. No batch may be in progress.
-func (k *Keyed) EachKey(fn func(key unsafe.Pointer) error) error {
+func (k *Keyed) EachKey(fn func(key erased.Ref) error) error {
 	k.requireIntact()
 	groups := groupsOf(k.Context)
 	for g := groups.First; g <= groups.Last; g++ {
@@ -150,7 +149,7 @@ func (k *Keyed) EachKey(fn func(key unsafe.Pointer) error) error {
 }
 
 // VisitKeys is EachKey for the given keys of the subtask, in order.
-func (k *Keyed) VisitKeys(keys erased.Slice, hashes []uint32, fn func(key unsafe.Pointer) error) error {
+func (k *Keyed) VisitKeys(keys erased.Slice, hashes []uint32, fn func(key erased.Ref) error) error {
 	for keys.Len > 0 {
 		n, err := k.visit(k.keys.Sub(keys, 0, min(keys.Len, eachKeyBatch)), hashes, fn)
 		if err != nil {
@@ -162,7 +161,7 @@ func (k *Keyed) VisitKeys(keys erased.Slice, hashes []uint32, fn func(key unsafe
 }
 
 // visit calls fn with the first n keys.
-func (k *Keyed) visit(keys erased.Slice, hashes []uint32, fn func(key unsafe.Pointer) error) (n int, err error) {
+func (k *Keyed) visit(keys erased.Slice, hashes []uint32, fn func(key erased.Ref) error) (n int, err error) {
 	caller := k.running
 	n = k.bind(keys, hashes)
 	for i := range n {
@@ -190,7 +189,7 @@ func (k *Keyed) EndVisit() {
 
 // Key implements stage.PanicContext. A key is data, so its control characters are escaped.
 func (k *Keyed) Key() string {
-	if k.timerKey == nil { // The operator has not been opened.
+	if k.timerKey.IsNil() { // The operator has not been opened.
 		return ""
 	}
 	return printable.Line(fmt.Sprint(k.CurrentKey()))
@@ -203,14 +202,14 @@ func (k *Keyed) CurrentKey() any {
 		key = k.keys.New()
 		k.store.cursor.P = k.Cursor.P
 		k.store.loadKey(key)
-	} else if k.unbound != nil {
+	} else if !k.unbound.IsNil() {
 		key = k.unbound
 	}
 	return k.keys.Value(key)
 }
 
 // LoadKey returns the address of a copy of the current entry's key. It is valid until the next call or timer.
-func (k *Keyed) LoadKey() unsafe.Pointer {
+func (k *Keyed) LoadKey() erased.Ref {
 	k.store.loadKey(k.timerKey)
 	return k.timerKey
 }

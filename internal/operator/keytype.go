@@ -3,7 +3,6 @@ package operator
 import (
 	"fmt"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
@@ -34,11 +33,11 @@ type store struct {
 	bindSome  func(keys erased.Slice, hashes []uint32) int
 	bindChunk func(keys erased.Slice, hashes []uint32)
 	// loadKey sets *to to the key of the current entry.
-	loadKey func(to unsafe.Pointer)
+	loadKey func(to erased.Ref)
 	// contains is Contains. appendKey and decodeKey convert between a key and its encoding.
 	contains  func(keys erased.Slice, hashes []uint32, found []bool)
-	appendKey func(dst []byte, key unsafe.Pointer) []byte
-	decodeKey func(src []byte, to unsafe.Pointer) error
+	appendKey func(dst []byte, key erased.Ref) []byte
+	decodeKey func(src []byte, to erased.Ref) error
 	keys      func(group int) (keys erased.Slice, hashes []uint32)
 	peek      func(item liveread.Item, field int) ([][]byte, error)
 }
@@ -62,16 +61,16 @@ func newTypedStore[K comparable](o heap.Options) (*store, error) {
 		contains: func(keys erased.Slice, hashes []uint32, found []bool) {
 			s.Contains(erased.Values[K](keys), hashes, found)
 		},
-		appendKey: func(dst []byte, key unsafe.Pointer) []byte { return encoding.Append(dst, *(*K)(key)) },
-		decodeKey: func(src []byte, to unsafe.Pointer) (err error) {
-			*(*K)(to), err = encoding.Decode(src)
+		appendKey: func(dst []byte, key erased.Ref) []byte { return encoding.Append(dst, *erased.As[K](key)) },
+		decodeKey: func(src []byte, to erased.Ref) (err error) {
+			*erased.As[K](to), err = encoding.Decode(src)
 			return err
 		},
 		Core:      s.Core(),
 		cursor:    o.Cursor,
 		bindSome:  func(keys erased.Slice, hashes []uint32) int { return s.BindSome(erased.Values[K](keys), hashes) },
 		bindChunk: func(keys erased.Slice, hashes []uint32) { s.BindChunk(erased.Values[K](keys), hashes) },
-		loadKey:   func(to unsafe.Pointer) { *(*K)(to) = s.Key() },
+		loadKey:   func(to erased.Ref) { *erased.As[K](to) = s.Key() },
 		peek: func(item liveread.Item, field int) ([][]byte, error) {
 			return s.Peek(item.Key.(K), item.Hash, field, item.Admit)
 		},

@@ -2,9 +2,9 @@ package operator
 
 import (
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/liveread"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -22,7 +22,7 @@ func (k *Keyed) AppendStored(dst []byte, f *entry.Field) ([]byte, error) {
 
 // EachStored calls visit with each key that has a single value in a field. Unlike EachKey it caches no entry and
 // marks none as changed. No batch may be in progress.
-func (k *Keyed) EachStored(f *entry.Field, visit func(key unsafe.Pointer, value []byte) error) error {
+func (k *Keyed) EachStored(f *entry.Field, visit func(key erased.Ref, value []byte) error) error {
 	field, groups := slices.Index(k.states.fields, f), groupsOf(k.Context)
 	admit := func(int) error { return nil }
 	for g := groups.First; g <= groups.Last && k.Context.Context.Err() == nil; g++ {

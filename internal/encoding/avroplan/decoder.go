@@ -2,7 +2,8 @@ package avroplan
 
 import (
 	"math"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Decoder decodes many values for one goroutine. Consecutive values take their pointer-free parts
@@ -18,7 +19,8 @@ type Decoder struct {
 func (p *Plan) NewDecoder() *Decoder { return &Decoder{plan: p} }
 
 // Decode has the contract of Plan.Decode.
-func (d *Decoder) Decode(src []byte, v unsafe.Pointer) bool {
+func (d *Decoder) Decode(src []byte, to erased.Ref) bool {
+	v := to.Raw(d.plan.root.typ)
 	// The fields are copied one by one, because a wide load stalls on the narrow stores before it.
 	var r reader
 	r.src = src

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/gotype/typewalk"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // maxMapHint bounds the memory that a corrupt count allocates for a map.
@@ -56,7 +56,7 @@ func (s *step) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok 
 	case boolMap:
 		return writeNative[bool](s, dst, at, depth)
 	}
-	n := typewalk.MapLen(at)
+	n := erased.RawMapLen(at)
 	if n == 0 {
 		return append(dst, 0), true
 	}
@@ -86,7 +86,7 @@ func writeNative[V any](s *step, dst []byte, at unsafe.Pointer, depth int) (_ []
 	}
 	for key, value := range m {
 		dst = append(appendLong(dst, int64(len(key))), key...)
-		if dst, ok = s.elem.write(dst, typewalk.Hide(unsafe.Pointer(&value)), depth); !ok {
+		if dst, ok = s.elem.write(dst, erased.BorrowRaw(unsafe.Pointer(&value)), depth); !ok {
 			return nil, false
 		}
 	}
@@ -131,8 +131,8 @@ func readNative[V any](r *reader, s *step, i, n int, at unsafe.Pointer, depth in
 	for k := 0; k < n && i >= 0; k++ {
 		var key string
 		var value V
-		i = r.read(s.key, i, typewalk.Hide(unsafe.Pointer(&key)), depth)
-		i = r.read(s.elem, i, typewalk.Hide(unsafe.Pointer(&value)), depth)
+		i = r.read(s.key, i, erased.BorrowRaw(unsafe.Pointer(&key)), depth)
+		i = r.read(s.elem, i, erased.BorrowRaw(unsafe.Pointer(&value)), depth)
 		m[key] = value
 	}
 	return endOfList(r.src, i, n)

@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 type packable struct {
@@ -45,7 +46,7 @@ func checkPacked(t *testing.T, v packable) (differs bool) {
 				t.Errorf("%x is unpacked to %x, want 07%x", src, got, avro)
 			}
 			var got packable
-			if ok := p.NewDecoder().Decode(src, unsafe.Pointer(&got)); ok != decodes || !reflect.DeepEqual(got, want) {
+			if ok := p.NewDecoder().Decode(src, erased.RefTo(&got)); ok != decodes || !reflect.DeepEqual(got, want) {
 				t.Errorf("%x is decoded as %#v, %v; want %#v, %v", src, got, ok, want, decodes)
 			}
 		}
@@ -117,7 +118,7 @@ func FuzzPacked(f *testing.F) {
 	f.Fuzz(func(t *testing.T, src []byte) {
 		var got, want packable
 		avro := p.AppendAvro(nil, src)
-		if p.NewDecoder().Decode(src, unsafe.Pointer(&got)) && plan.Decode(avro, unsafe.Pointer(&want)) && !slices.Equal(got.Recent, want.Recent) {
+		if p.NewDecoder().Decode(src, erased.RefTo(&got)) && plan.Decode(avro, unsafe.Pointer(&want)) && !slices.Equal(got.Recent, want.Recent) {
 			t.Errorf("%x has the list %v, but %x has %v", src, got.Recent, avro, want.Recent)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/timetext"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -244,17 +245,17 @@ func (r *reader) readList(s *step, i int, at unsafe.Pointer, depth int) int {
 // makeSlice sets the nil slice at the given address to n zero elements, and returns the
 // address of the first. The slice has no spare capacity, so two appends to it do not share memory.
 func (r *reader) makeSlice(s *step, n int, at unsafe.Pointer) unsafe.Pointer {
-	list := (*typewalk.SliceHeader)(at)
+	list := erased.RawSlice(at)
 	switch {
 	case n == 0 || s.elem.size == 0:
-		list.Data = unsafe.Pointer(new([0]uint64))
+		list.SetRawFirst(unsafe.Pointer(new([0]uint64)))
 	case s.elem.hasPointers:
 		typewalk.ValueAt(s.typ, at).Grow(n)
 	default:
-		list.Data = r.aligned(n * int(s.elem.size))
+		list.SetRawFirst(r.aligned(n * int(s.elem.size)))
 	}
 	list.Len, list.Cap = n, n
-	return list.Data
+	return list.RawFirst()
 }
 
 func (r *reader) readPointer(s *step, i int, at unsafe.Pointer, depth int) int {
@@ -295,7 +296,7 @@ func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
 		return nil
 	}
 	b = bytes.Clone(b) // The method may retain or change its argument.
-	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {
+	switch v := reflect.NewAt(s.typ, erased.BorrowRaw(at)).Interface(); s.op {
 	case opBinary:
 		return v.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
 	case opJSON:

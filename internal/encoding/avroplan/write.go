@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/timetext"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -133,8 +134,8 @@ func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 		}
 		return s.elem.write(append(dst, 2), at, depth)
 	case opSlice:
-		list := (*typewalk.SliceHeader)(at)
-		return s.elem.writeList(dst, list.Data, list.Len, depth)
+		list := erased.RawSlice(at)
+		return s.elem.writeList(dst, list.RawFirst(), list.Len, depth)
 	case opArray:
 		return s.elem.writeList(dst, at, s.length, depth)
 	case opMap:
@@ -185,7 +186,7 @@ func (s *step) writeMarshaled(dst []byte, at unsafe.Pointer) ([]byte, bool) {
 	}
 	var b []byte
 	var err error
-	switch v := reflect.NewAt(s.typ, typewalk.Hide(at)).Interface(); s.op {
+	switch v := reflect.NewAt(s.typ, erased.BorrowRaw(at)).Interface(); s.op {
 	case opAppendText:
 		start := len(dst)
 		if dst, err = v.(encoding.TextAppender).AppendText(append(dst, 0)); err != nil || len(dst) <= start {

@@ -7,10 +7,14 @@ import (
 	"reflect"
 	"slices"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/base/invariants"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Layout describes the encoding of a type. It is immutable.
 type Layout struct {
+	typ   reflect.Type
 	name  string
 	parts []part
 	// bools are the encoded positions that hold 0 or 1.
@@ -40,7 +44,7 @@ var littleEndian = binary.NativeEndian.Uint16([]byte{1, 0}) == 1
 
 // Of returns the layout of t, or an error that names the field in which t holds pointers.
 func Of(t reflect.Type) (*Layout, error) {
-	l := &Layout{}
+	l := &Layout{typ: t}
 	name, err := l.add(t, 0)
 	if err != nil {
 		return nil, fmt.Errorf("%v is not free of pointers: %w", t, err)
@@ -62,8 +66,22 @@ func (l *Layout) Size() int { return l.size }
 // Plain reports whether the encoding equals the representation in memory.
 func (l *Layout) Plain() bool { return l.plain }
 
-// Append appends the encoded form of the value at v.
-func (l *Layout) Append(dst []byte, v unsafe.Pointer) []byte {
+// View returns the value whose memory is at the start of b, without a copy. b must be aligned as the processor requires.
+func (l *Layout) View(b []byte) erased.Ref {
+	if invariants.Enabled && uintptr(len(b)) < l.typ.Size() {
+		panic(fmt.Sprintf("fixed: %d bytes are used as %v", len(b), l.typ))
+	}
+	return erased.FromRaw(l.typ, unsafe.Pointer(unsafe.SliceData(b)))
+}
+
+// Append appends the encoded form of *v.
+func (l *Layout) Append(dst []byte, v erased.Ref) []byte { return l.AppendRaw(dst, v.Raw(l.typ)) }
+
+// Load decodes src, which must have exactly Size bytes, into *v.
+func (l *Layout) Load(v erased.Ref, src []byte) error { return l.LoadRaw(v.Raw(l.typ), src) }
+
+// AppendRaw is Append for a value in state memory.
+func (l *Layout) AppendRaw(dst []byte, v unsafe.Pointer) []byte {
 	if l.plain {
 		return append(dst, unsafe.Slice((*byte)(v), l.size)...)
 	}
@@ -88,8 +106,8 @@ func (l *Layout) Append(dst []byte, v unsafe.Pointer) []byte {
 	return dst
 }
 
-// Load decodes src, which must have exactly Size bytes, into the value at v.
-func (l *Layout) Load(v unsafe.Pointer, src []byte) error {
+// LoadRaw is Load for a value in state memory.
+func (l *Layout) LoadRaw(v unsafe.Pointer, src []byte) error {
 	if len(src) != l.size {
 		return fmt.Errorf("got %d bytes, but %s takes %d", len(src), l.name, l.size)
 	}

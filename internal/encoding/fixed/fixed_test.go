@@ -5,7 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 type sample struct {
@@ -22,7 +23,7 @@ func TestGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	v := sample{true, -2, [2]uint16{1, 0x0203}, struct{ X, Y float32 }{1, -1}, -3}
-	enc := l.Append(nil, unsafe.Pointer(&v))
+	enc := l.Append(nil, erased.RefTo(&v))
 	if want := "01" + "feffffffffffffff" + "01000302" + "0000803f" + "000080bf" + "fdffffffffffffff"; fmt.Sprintf("%x", enc) != want {
 		t.Errorf("%x, want %s", enc, want)
 	}
@@ -33,7 +34,7 @@ func TestGolden(t *testing.T) {
 		t.Errorf("%s", l)
 	}
 	var back sample
-	if err := l.Load(unsafe.Pointer(&back), enc); err != nil || back != v {
+	if err := l.Load(erased.RefTo(&back), enc); err != nil || back != v {
 		t.Errorf("%+v, %v", back, err)
 	}
 }
@@ -76,7 +77,7 @@ func TestFormats(t *testing.T) {
 			continue
 		}
 		v := reflect.New(reflect.TypeOf(c.v)).UnsafePointer()
-		if enc := l.Append(nil, v); l.String() != c.name || l.Size() != c.size || len(enc) != c.size || l.Plain() != c.plain {
+		if enc := l.AppendRaw(nil, v); l.String() != c.name || l.Size() != c.size || len(enc) != c.size || l.Plain() != c.plain {
 			t.Errorf("%T: %s, %d bytes, wrote %d, plain %v; want %s, %d bytes, plain %v",
 				c.v, l, l.Size(), len(enc), l.Plain(), c.name, c.size, c.plain)
 		}
@@ -85,7 +86,7 @@ func TestFormats(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Load(unsafe.Pointer(&padded{}), []byte{0, 0, 0, 0, 1, 0, 2}); err == nil || !strings.Contains(err.Error(), "byte 6 is 0x2") {
+	if err := l.Load(erased.RefTo(&padded{}), []byte{0, 0, 0, 0, 1, 0, 2}); err == nil || !strings.Contains(err.Error(), "byte 6 is 0x2") {
 		t.Errorf("2 as a bool: %v", err)
 	}
 }
@@ -106,10 +107,10 @@ func FuzzLoad(f *testing.F) {
 	f.Add([]byte{1})
 	f.Fuzz(func(t *testing.T, src []byte) {
 		var v sample
-		if l.Load(unsafe.Pointer(&v), src) != nil {
+		if l.Load(erased.RefTo(&v), src) != nil {
 			return
 		}
-		if got := l.Append(nil, unsafe.Pointer(&v)); string(got) != string(src) {
+		if got := l.Append(nil, erased.RefTo(&v)); string(got) != string(src) {
 			t.Fatalf("%x becomes %x", src, got)
 		}
 	})

@@ -5,7 +5,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/gotype/typewalk"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Parser parses a JSON number, or the characters of a JSON string, into the value at an address. It must
@@ -25,13 +25,13 @@ func parseTime(text []byte, at unsafe.Pointer) error { return (*time.Time)(at).U
 func (parse Parser) read(src []byte, i int, at unsafe.Pointer) int {
 	if src[i] != '"' {
 		end := number(src, i)
-		if end == 0 || parse(src[i:end], typewalk.Hide(at)) != nil {
+		if end == 0 || parse(src[i:end], erased.BorrowRaw(at)) != nil {
 			return 0
 		}
 		return end
 	}
 	end, plain := scanText(src, i+1)
-	if end == 0 || !plain || parse(src[i+1:end], typewalk.Hide(at)) != nil {
+	if end == 0 || !plain || parse(src[i+1:end], erased.BorrowRaw(at)) != nil {
 		return 0
 	}
 	return end + 1

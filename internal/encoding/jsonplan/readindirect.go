@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -73,15 +74,15 @@ func firstElement(src []byte, i int, opening, closing byte) (at int, more bool) 
 }
 
 func (f *field) readSlice(r *reader, src []byte, i int, at unsafe.Pointer) int {
-	list := (*typewalk.SliceHeader)(at)
-	list.Data = unsafe.Pointer(new([0]uint64))
+	list := erased.RawSlice(at)
+	list.SetRawFirst(unsafe.Pointer(new([0]uint64)))
 	i, more := firstElement(src, i, '[', ']')
 	for ; more; i, more = nextElement(src, i, ']') {
 		if list.Len == list.Cap {
 			typewalk.ValueAt(f.typ, at).Grow(max(1, list.Len, f.elem.guessCount(src[i:], list.Len)))
 		}
 		list.Len++
-		if i = f.elem.value(r, src, i, unsafe.Add(list.Data, uintptr(list.Len-1)*f.elem.size)); i == 0 {
+		if i = f.elem.value(r, src, i, unsafe.Add(list.RawFirst(), uintptr(list.Len-1)*f.elem.size)); i == 0 {
 			return 0
 		}
 	}
@@ -182,7 +183,7 @@ func readBase64(src []byte, i int, at *[]byte) int {
 // readHooked calls an unmarshaler with a copy of its input, which it may retain or change.
 // Plan.onHeap ensures that at points into the heap.
 func (f *field) readHooked(src []byte, i int, at unsafe.Pointer) int {
-	v := reflect.NewAt(f.typ, typewalk.Hide(at)).Interface()
+	v := reflect.NewAt(f.typ, erased.BorrowRaw(at)).Interface()
 	if f.hook == jsonMethods {
 		end := skip(src, i, maxNesting)
 		if end == 0 || v.(stdjson.Unmarshaler).UnmarshalJSON(bytes.Clone(src[i:end])) != nil {

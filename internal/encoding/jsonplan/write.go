@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -65,11 +66,11 @@ func (f *field) empty(at unsafe.Pointer) bool {
 	case reflect.Pointer:
 		return *(*unsafe.Pointer)(at) == nil
 	case reflect.Slice:
-		return (*typewalk.SliceHeader)(at).Len == 0
+		return erased.RawSlice(at).Len == 0
 	case reflect.Array:
 		return f.typ.Len() == 0
 	case reflect.Map:
-		return typewalk.MapLen(at) == 0
+		return erased.RawMapLen(at) == 0
 	}
 	if f.kind >= reflect.Uint {
 		return loadUint(f.kind, at) == 0

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/gotype/typewalk"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // writeIndirect appends a pointer, a list, a map or a value with a hook.
@@ -30,8 +30,8 @@ func (f *field) writeIndirect(dst []byte, at unsafe.Pointer, depth int) ([]byte,
 	case f.elem == nil:
 		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), *(*[]byte)(at)), '"'), true
 	}
-	list := (*typewalk.SliceHeader)(at)
-	return f.elem.writeList(dst, list.Data, list.Len, depth)
+	list := erased.RawSlice(at)
+	return f.elem.writeList(dst, list.RawFirst(), list.Len, depth)
 }
 
 func (f *field) writeList(dst []byte, first unsafe.Pointer, n, depth int) (_ []byte, ok bool) {
@@ -52,7 +52,7 @@ type memberSpan struct{ start, colon, end int }
 
 // writeMap appends the entries in the order of iteration, and then sorts them by their keys.
 func (f *field) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok bool) {
-	n := typewalk.MapLen(at)
+	n := erased.RawMapLen(at)
 	if n == 0 {
 		return append(dst, "{}"...), true
 	}
@@ -118,7 +118,7 @@ func sortMembers(dst []byte, first int, spans []memberSpan) (_ []byte, ok bool) 
 
 // writeHooked calls a marshaler. Plan.onHeap ensures that at points into the heap.
 func (f *field) writeHooked(dst []byte, at unsafe.Pointer) ([]byte, bool) {
-	v := reflect.NewAt(f.typ, typewalk.Hide(at)).Interface()
+	v := reflect.NewAt(f.typ, erased.BorrowRaw(at)).Interface()
 	if f.hook == jsonMethods {
 		b, err := stdjson.Marshal(v) // It validates, compacts and escapes the result of the hook.
 		return append(dst, b...), err == nil

@@ -7,11 +7,11 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // form is a type in one of its encodings.
@@ -43,7 +43,7 @@ func encode[T any](t testing.TB, avro bool, v T) []byte {
 	}
 	l, err := fixed.Of(reflect.TypeFor[T]())
 	check(t, err)
-	return l.Append(nil, unsafe.Pointer(&v))
+	return l.Append(nil, erased.RefTo(&v))
 }
 
 func check(t testing.TB, err error) {

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -27,8 +28,8 @@ type Custom struct {
 	Format string
 	// Site is the call site that has registered the codec.
 	Site   string
-	Append func(dst []byte, p unsafe.Pointer) ([]byte, error)
-	Decode func(src []byte, p unsafe.Pointer) error
+	Append func(dst []byte, p erased.Ref) ([]byte, error)
+	Decode func(src []byte, p erased.Ref) error
 }
 
 // Codec encodes and decodes columns of one type. It is not safe for concurrent use.

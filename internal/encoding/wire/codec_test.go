@@ -18,6 +18,7 @@ import (
 	"unique"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -218,9 +219,11 @@ func TestRefusals(t *testing.T) {
 func TestCustomCodecAppliesInsideOtherTypes(t *testing.T) {
 	type record struct{ Values []any }
 	custom := Custom{
-		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return append(dst, (*(*any)(p)).(string)...), nil },
-		Decode: func(src []byte, p unsafe.Pointer) error {
-			*(*any)(p) = unsafe.String(unsafe.SliceData(src), len(src))
+		Append: func(dst []byte, p erased.Ref) ([]byte, error) {
+			return append(dst, (*erased.As[any](p)).(string)...), nil
+		},
+		Decode: func(src []byte, p erased.Ref) error {
+			*erased.As[any](p) = unsafe.String(unsafe.SliceData(src), len(src))
 			return nil
 		},
 	}
@@ -229,7 +232,7 @@ func TestCustomCodecAppliesInsideOtherTypes(t *testing.T) {
 	if got := travel(t, customs, want)[0]; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	custom.Append = func([]byte, unsafe.Pointer) ([]byte, error) { return []byte("only the value"), nil }
+	custom.Append = func([]byte, erased.Ref) ([]byte, error) { return []byte("only the value"), nil }
 	customs[reflect.TypeFor[any]()] = custom
 	_, err := encode(compile[record](t, customs), want)
 	expect.Error(t, err, "dropped dst")

@@ -8,7 +8,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/gotype/typewalk"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Pointer-free values of up to sharedSize bytes, such as short strings, share blocks of blockSize
@@ -183,20 +183,20 @@ func (d *decoder) strings(p unsafe.Pointer, n int, stride uintptr) {
 }
 
 func (d *decoder) slice(t *plan, p unsafe.Pointer) {
-	s := (*typewalk.SliceHeader)(p)
-	*s = typewalk.SliceHeader{}
+	s := erased.RawSlice(p)
+	*s = erased.Slice{}
 	length := d.uvarint()
 	if length == 0 {
 		return
 	}
 	n := d.claim(length-1, t.elem.minSize())
 	if t.elem.form == formPlain || n == 0 {
-		s.Data = d.allocate(uintptr(n)*t.elem.size, uintptr(t.elem.typ.Align()))
+		s.SetRawFirst(d.allocate(uintptr(n)*t.elem.size, uintptr(t.elem.typ.Align())))
 	} else {
 		reflect.NewAt(t.typ, p).Elem().Grow(n)
 	}
 	s.Len, s.Cap = n, n
-	d.elements(t.elem, s.Data, n)
+	d.elements(t.elem, s.RawFirst(), n)
 }
 
 func (d *decoder) pointer(t *plan, p *unsafe.Pointer) {
@@ -254,11 +254,11 @@ func (d *decoder) opaque(t *plan, p unsafe.Pointer) {
 	length := binary.LittleEndian.Uint32(d.take(4))
 	switch {
 	case length > 0:
-		if err := t.opaque.Decode(d.clone(d.take(uint64(length-1))), p); err != nil {
+		if err := t.opaque.Decode(d.clone(d.take(uint64(length-1))), erased.FromRaw(t.typ, p)); err != nil {
 			fail("decode %v: %w", t.typ, err)
 		}
 	case t.nilable:
-		zeroed(t.typ, p)
+		zeroed(t.typ, erased.FromRaw(t.typ, p))
 	default:
 		malformed("a value is missing")
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/gotype/typewalk"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // trackedDepth is the depth from which the encoder looks for cycles. Few values reach it.
@@ -55,8 +55,8 @@ func (e *encoder) value(t *plan, p unsafe.Pointer) {
 	case formArray:
 		e.column(t.elem, p, t.typ.Len(), t.elem.size)
 	case formSlice:
-		s := (*typewalk.SliceHeader)(p)
-		e.elements(t, s.Data, s.Len)
+		s := erased.RawSlice(p)
+		e.elements(t, s.RawFirst(), s.Len)
 	case formPointer:
 		e.elements(t, *(*unsafe.Pointer)(p), 1)
 	case formMap:
@@ -137,7 +137,7 @@ func (e *encoder) elements(t *plan, first unsafe.Pointer, n int) {
 }
 
 func (e *encoder) entries(t *plan, p unsafe.Pointer) {
-	r := reference{t, *(*unsafe.Pointer)(p), typewalk.MapLen(p)}
+	r := reference{t, *(*unsafe.Pointer)(p), erased.RawMapLen(p)}
 	if r.target == nil {
 		e.buf = append(e.buf, 0)
 		return
@@ -164,7 +164,7 @@ func (e *encoder) opaque(t *plan, p unsafe.Pointer) {
 		return
 	}
 	from := len(e.buf)
-	out, err := t.opaque.Append(e.buf, p)
+	out, err := t.opaque.Append(e.buf, erased.FromRaw(t.typ, p))
 	if err != nil {
 		fail("encode %v: %w", t.typ, err)
 	}

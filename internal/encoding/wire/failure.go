@@ -2,9 +2,9 @@ package wire
 
 import (
 	"encoding/binary"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/errorcopy"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -17,8 +17,8 @@ func (c *compiler) isFailureCause(n *typewalk.Node, f typewalk.Field) bool {
 
 func errorCodec() Custom { return Custom{Format: "error", Append: appendError, Decode: decodeError} }
 
-func appendError(dst []byte, p unsafe.Pointer) ([]byte, error) {
-	e, err := errorcopy.Of(*(*error)(p))
+func appendError(dst []byte, p erased.Ref) ([]byte, error) {
+	e, err := errorcopy.Of(*erased.As[error](p))
 	if err != nil {
 		fail("%v", err)
 	}
@@ -28,12 +28,12 @@ func appendError(dst []byte, p unsafe.Pointer) ([]byte, error) {
 	return dst, nil
 }
 
-func decodeError(src []byte, p unsafe.Pointer) error {
+func decodeError(src []byte, p erased.Ref) error {
 	d := decoder{src: src}
 	e := &errorcopy.Error{Message: string(d.take(d.uvarint()))}
 	for d.at < len(src) {
 		e.Causes = append(e.Causes, string(d.take(d.uvarint())))
 	}
-	*(*error)(p) = e
+	*erased.As[error](p) = e
 	return nil
 }

@@ -7,16 +7,17 @@ import (
 	"io/fs"
 	"syscall"
 	"testing"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 func TestErrorKeepsMessageAndCauses(t *testing.T) {
 	sent := fmt.Errorf("lookup: %w", errors.Join(io.EOF, &fs.PathError{Op: "open", Path: "x", Err: syscall.ENOENT}))
 	got := sent
 	for hop := range 2 {
-		data, err := appendError(nil, unsafe.Pointer(&got))
+		data, err := appendError(nil, erased.RefTo(&got))
 		if err == nil {
-			err = decodeError(data, unsafe.Pointer(&got))
+			err = decodeError(data, erased.RefTo(&got))
 		}
 		if err != nil || got.Error() != sent.Error() {
 			t.Fatalf("hop %d: got %v, %v", hop, got, err)

@@ -4,8 +4,8 @@ import (
 	"encoding"
 	"net/netip"
 	"reflect"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
@@ -27,8 +27,8 @@ func omitsByTag(n *typewalk.Node) bool {
 }
 
 // zeroed sets the value at p to zero and returns the pointer to it.
-func zeroed(t reflect.Type, p unsafe.Pointer) any {
-	v := reflect.NewAt(t, p)
+func zeroed(t reflect.Type, p erased.Ref) any {
+	v := p.Reflect(t)
 	v.Elem().SetZero()
 	return v.Interface()
 }
@@ -37,17 +37,17 @@ func binaryCodec(t reflect.Type) Custom {
 	if t == reflect.TypeFor[netip.Addr]() { // Addresses are common, and MarshalBinary allocates.
 		return Custom{
 			Format: "binary",
-			Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) { return (*netip.Addr)(p).AppendBinary(dst) },
-			Decode: func(src []byte, p unsafe.Pointer) error { return (*netip.Addr)(p).UnmarshalBinary(src) },
+			Append: func(dst []byte, p erased.Ref) ([]byte, error) { return erased.As[netip.Addr](p).AppendBinary(dst) },
+			Decode: func(src []byte, p erased.Ref) error { return erased.As[netip.Addr](p).UnmarshalBinary(src) },
 		}
 	}
 	return Custom{
 		Format: "binary",
-		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			data, err := reflect.NewAt(t, p).Interface().(encoding.BinaryMarshaler).MarshalBinary()
+		Append: func(dst []byte, p erased.Ref) ([]byte, error) {
+			data, err := p.Reflect(t).Interface().(encoding.BinaryMarshaler).MarshalBinary()
 			return append(dst, data...), err
 		},
-		Decode: func(src []byte, p unsafe.Pointer) error {
+		Decode: func(src []byte, p erased.Ref) error {
 			return zeroed(t, p).(encoding.BinaryUnmarshaler).UnmarshalBinary(src)
 		},
 	}
@@ -56,11 +56,11 @@ func binaryCodec(t reflect.Type) Custom {
 func textCodec(t reflect.Type) Custom {
 	return Custom{
 		Format: "text",
-		Append: func(dst []byte, p unsafe.Pointer) ([]byte, error) {
-			data, err := reflect.NewAt(t, p).Interface().(encoding.TextMarshaler).MarshalText()
+		Append: func(dst []byte, p erased.Ref) ([]byte, error) {
+			data, err := p.Reflect(t).Interface().(encoding.TextMarshaler).MarshalText()
 			return append(dst, data...), err
 		},
-		Decode: func(src []byte, p unsafe.Pointer) error {
+		Decode: func(src []byte, p erased.Ref) error {
 			return zeroed(t, p).(encoding.TextUnmarshaler).UnmarshalText(src)
 		},
 	}

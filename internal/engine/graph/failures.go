@@ -2,7 +2,8 @@ package graph
 
 import (
 	"reflect"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Failures describes what a node does with the records on which it fails. With the zero value, such
@@ -33,7 +34,7 @@ type Failures struct {
 // Check runs the functions of a node for a record without changing state. The zero value checks nothing.
 type Check struct {
 	Records reflect.Type
-	Run     func(record unsafe.Pointer) error
+	Run     func(record erased.Ref) error
 }
 
 // Diverts reports whether bad records go to an output instead of failing the attempt.

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/ordered"
@@ -78,7 +78,7 @@ func (r *epochRig) check(err error) {
 
 func (r *epochRig) set(value string) {
 	for _, w := range r.writers {
-		r.check(w.Set(unsafe.Pointer(new(int)), []byte(value)))
+		r.check(w.Set(erased.RefTo(new(int)), []byte(value)))
 	}
 }
 
@@ -211,10 +211,10 @@ func TestLastChangeOfEachKeyIsShown(t *testing.T) {
 				key := []string{"", "a", "b"}[random.IntN(3)]
 				delete(want, key)
 				if random.IntN(2) == 0 {
-					r.check(w.Delete(unsafe.Pointer(&key)))
+					r.check(w.Delete(erased.RefTo(&key)))
 				} else {
 					want[key] = "row"
-					r.check(w.Set(unsafe.Pointer(&key), []byte("row")))
+					r.check(w.Set(erased.RefTo(&key), []byte("row")))
 				}
 			}
 			r.passEpoch(2)

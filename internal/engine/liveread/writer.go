@@ -6,9 +6,9 @@ import (
 	"encoding/binary"
 	"slices"
 	"sync"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/ordered"
@@ -70,12 +70,12 @@ func (w *Writer) Open(field *entry.Field) (err error) {
 }
 
 // Set sets the row of *key to a value in the encoding of snapshots.
-func (w *Writer) Set(key unsafe.Pointer, value []byte) error { return w.add(key, value, false) }
+func (w *Writer) Set(key erased.Ref, value []byte) error { return w.add(key, value, false) }
 
 // Delete deletes the row of *key, if there is one.
-func (w *Writer) Delete(key unsafe.Pointer) error { return w.add(key, nil, true) }
+func (w *Writer) Delete(key erased.Ref) error { return w.add(key, nil, true) }
 
-func (w *Writer) add(key unsafe.Pointer, value []byte, deletes bool) error {
+func (w *Writer) add(key erased.Ref, value []byte, deletes bool) error {
 	c := pendingChange{key: len(w.data), index: int32(len(w.pending)), deletes: deletes}
 	w.data = w.table.target.sortable.Append(w.data, key)
 	c.rank, c.value = keygroup.Order{}.Rank(w.data[c.key:]), len(w.data)

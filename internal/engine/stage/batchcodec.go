@@ -150,7 +150,7 @@ func (c *batchCodec) Append(dst []byte, batch Batch) ([]byte, error) {
 	out, all := appendTimes(binary.AppendUvarint(dst, uint64(b.Len())), b.Times), b.columns()
 	for i, values := range all[len(all)-len(c.columns):] {
 		var err error
-		if out, err = c.columns[i].codec.Append(out, values.First, b.Len()); err != nil {
+		if out, err = c.columns[i].codec.Append(out, values.RawFirst(), b.Len()); err != nil {
 			return dst, fmt.Errorf("%s cannot send a record: %w", c.edge, err)
 		}
 	}
@@ -189,7 +189,7 @@ func (c *batchCodec) fill(b *Rows, src []byte) (err error) {
 			*values = column.typ.Make(max(n, 2*values.Cap))
 		}
 		values.Len = n
-		if src, err = column.codec.Decode(src, values.First, n); err != nil {
+		if src, err = column.codec.Decode(src, values.RawFirst(), n); err != nil {
 			return err
 		}
 	}

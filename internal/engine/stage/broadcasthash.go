@@ -1,16 +1,15 @@
 package stage
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // BroadcastHashEdge is a HashEdge that sends some records to all subtasks, in order with the other records
 // of their producer. Such a record is alone in its batch, and the consumer must not look up its key.
 type BroadcastHashEdge struct {
 	*HashEdge
-	ToAll func(record unsafe.Pointer) bool
+	ToAll func(record erased.Ref) bool
 }
 
 // NewWriter implements EdgeFactory.
@@ -20,7 +19,7 @@ func (e BroadcastHashEdge) NewWriter(_ graph.Partition, targets []Channel, _, ma
 
 type broadcastHashWriter struct {
 	*hashWriter
-	toAll func(unsafe.Pointer) bool
+	toAll func(erased.Ref) bool
 }
 
 func (w *broadcastHashWriter) Receiver() *Receiver { return &Receiver{Receive: w.receive} }

@@ -2,15 +2,15 @@ package stage
 
 import (
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // CustomEdge sends each record to the subtask that a function of the user selects.
 type CustomEdge struct {
 	SpreadEdge
-	Partition func(v unsafe.Pointer, subtasks int) int
+	Partition func(v erased.Ref, subtasks int) int
 	// Site is the call site of stream.PartitionBy.
 	Site string
 }

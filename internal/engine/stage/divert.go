@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
@@ -29,12 +28,12 @@ type FailureOutput struct {
 	*Emitter
 	// accepted is the type of the BadRecord.Value that the output takes, or nil for all types.
 	accepted reflect.Type
-	wrap     func(BadRecord) unsafe.Pointer
+	wrap     func(BadRecord) erased.Ref
 }
 
 // NewFailureOutput returns an output for the bad records whose Value points to a record of a type. wrap
 // converts each to a value of the type failures.
-func NewFailureOutput(records reflect.Type, failures *erased.Type, wrap func(BadRecord) unsafe.Pointer) *FailureOutput {
+func NewFailureOutput(records reflect.Type, failures *erased.Type, wrap func(BadRecord) erased.Ref) *FailureOutput {
 	o := &FailureOutput{Emitter: NewEmitter(failures), wrap: wrap}
 	o.limit = 1
 	if records != nil {
@@ -58,7 +57,7 @@ func (c *Context) FailureOutput(tag string) *FailureOutput {
 	if create, ok := c.Failures.Outputs[tag].(func() *FailureOutput); ok {
 		o = create()
 	} else if tag == SetAsideTag && c.Failures.SetAside {
-		o = NewFailureOutput(nil, erased.Of[BadRecord](), func(r BadRecord) unsafe.Pointer { return unsafe.Pointer(&r) })
+		o = NewFailureOutput(nil, erased.Of[BadRecord](), func(r BadRecord) erased.Ref { return erased.RefTo(&r) })
 	} else {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -171,7 +170,7 @@ func TestEmitterKeepsTheOrderOfEmittedAndPassed(t *testing.T) {
 	if err := e.Pass(passed.Vals, passed.Times, nil); err != nil {
 		t.Fatal(err)
 	}
-	e.Emit(unsafe.Pointer(new(-2)), 0)
+	e.Emit(erased.RefTo(new(-2)), 0)
 	if err := e.Flush(); err != nil {
 		t.Fatal(err)
 	}

@@ -47,8 +47,8 @@ func (e *Emitter) Connected() bool { return e != nil && len(e.to) > 0 }
 
 // Emit appends a copy of *v, and passes the batch on if it is full. A receiver's error is kept for
 // Flush and Err.
-func (e *Emitter) Emit(v unsafe.Pointer, time int64) {
-	e.Records().Append(&e.rows.Vals, v, 1)
+func (e *Emitter) Emit(v erased.Ref, time int64) {
+	e.Records().Append(&e.rows.Vals, v)
 	e.rows.Times = append(e.rows.Times, time)
 	if len(e.rows.Times) >= e.limit {
 		e.pass()

@@ -83,7 +83,7 @@ func (l *freeList) reserve(b *Rows, n int) *Rows {
 	if b.Len() > 0 {
 		larger.add(b, 0, b.Len())
 		if b.Keyed() {
-			l.layout.Keys.Append(&larger.Keys, b.Keys.First, b.Len())
+			l.layout.Keys.AppendAll(&larger.Keys, l.layout.Keys.Sub(b.Keys, 0, b.Len()))
 			larger.Hashes = append(larger.Hashes, b.Hashes...)
 		}
 	}

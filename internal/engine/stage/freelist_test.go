@@ -3,7 +3,6 @@ package stage
 import (
 	"slices"
 	"testing"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -15,7 +14,7 @@ func TestBatchesGrowWithTheirRecords(t *testing.T) {
 	for name, edge := range map[string]EdgeFactory{
 		"hash":   NewHashEdge(func(v int) int { return -v }),
 		"spread": spread,
-		"custom": CustomEdge{SpreadEdge: spread, Partition: func(unsafe.Pointer, int) int { return 0 }},
+		"custom": CustomEdge{SpreadEdge: spread, Partition: func(erased.Ref, int) int { return 0 }},
 	} {
 		ls, cs := lines(1)
 		w, err := edge.NewWriter(graph.Rebalance, cs, 0, 128)

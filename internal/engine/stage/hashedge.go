@@ -16,13 +16,13 @@ type HashEdge struct {
 	hash func(keys erased.Slice, hashes []uint32)
 	err  error
 	// normalize is the keygroup.Normalizer of the keys, or nil.
-	normalize func(key unsafe.Pointer)
+	normalize func(key erased.Ref)
 
 	// extract computes the keys from the record *at on, and leaves the last record that it has tried in *at.
 	extract func(b *Rows, keys erased.Slice, at *int)
 	scatter func(w *hashWriter, b *Rows, keys erased.Slice, hashes []uint32, from int) (next int, stopped *lane)
 	// confirmZero reports whether a key is not zero, or the key function returns it again for its record.
-	confirmZero func(key, record unsafe.Pointer) bool
+	confirmZero func(key, record erased.Ref) bool
 }
 
 // NewHashEdge returns the edge of a key function.
@@ -39,14 +39,14 @@ func NewHashEdge[K comparable, T any](key func(T) K) *HashEdge {
 			keys[i] = key(vals[i])
 		}
 	}
-	e.confirmZero = func(k, v unsafe.Pointer) bool {
+	e.confirmZero = func(k, v erased.Ref) bool {
 		var zero K
-		if *(*K)(k) != zero {
+		if *erased.As[K](k) != zero {
 			return true
 		}
-		again := key(*(*T)(v))
+		again := key(*erased.As[T](v))
 		if e.normalize != nil {
-			e.normalize(erased.Borrow(unsafe.Pointer(&again)))
+			e.normalize(erased.Borrow(erased.RefTo(&again)))
 		}
 		return again == zero
 	}
@@ -235,9 +235,9 @@ func (w *hashWriter) begin(l *lane) {
 	if n, records, keys := int(min(l.limit, w.lastSize)), o.Layout.Records, o.Layout.Keys; !records.Pointers && !keys.Pointers {
 		// The batch is still in the cache of its last consumer. Clearing whole cache lines takes them
 		// over much faster than the single stores of scatter would.
-		records.Clear(l.vals, n)
+		records.ClearRange(o.Vals, 0, n)
 		clear(o.Times[:n])
-		keys.Clear(l.keys, n)
+		keys.ClearRange(o.Keys, 0, n)
 		clear(o.Hashes[:n])
 	}
 }
@@ -245,8 +245,8 @@ func (w *hashWriter) begin(l *lane) {
 // attach makes o the open batch of a lane.
 func (w *hashWriter) attach(l *lane, o *Rows) {
 	w.open[l.target] = o
-	l.vals, l.times = o.Vals.First, unsafe.Pointer(unsafe.SliceData(o.Times))
-	l.keys, l.hashes = o.Keys.First, unsafe.Pointer(unsafe.SliceData(o.Hashes))
+	l.vals, l.times = o.Vals.RawFirst(), unsafe.Pointer(unsafe.SliceData(o.Times))
+	l.keys, l.hashes = o.Keys.RawFirst(), unsafe.Pointer(unsafe.SliceData(o.Hashes))
 	l.limit = min(l.full, uintptr(o.Vals.Cap))
 }
 

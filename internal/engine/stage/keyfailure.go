@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // A key function runs in the stage of the producer, but its failures belong to the keyed consumer. If
@@ -65,7 +66,7 @@ func (w *hashWriter) computeKeys(b *Rows) error {
 			if !diverts {
 				return w.fail(b, w.at, keyFailure(err), causedByRecord(err))
 			}
-			keys.Clear(keys.At(w.keys, w.at), 1)
+			keys.Clear(keys.At(w.keys, w.at))
 		}
 	}
 	if diverts || b.Origin == nil || w.node == nil || w.node.Failures.CheckTime == nil {
@@ -136,8 +137,8 @@ func (s *screen) receive(b *Rows) error {
 		s.context.Metrics.RecordsIn.Add(1)
 	}
 	if bad := b.Len() - good; bad > 0 {
-		records.Clear(b.Val(good), bad)
-		keys.Clear(b.Key(good), bad)
+		records.ClearRange(b.Vals, good, good+bad)
+		keys.ClearRange(b.Keys, good, good+bad)
 		b.Vals.Len = good
 		b.Keys.Len = good
 		b.Times = b.Times[:good]
@@ -174,6 +175,6 @@ func (c *Context) failsScreen(r BadRecord) bool {
 	record := reflect.ValueOf(r.Value)
 	return slices.ContainsFunc(c.Failures.Checks[:], func(check graph.Check) bool {
 		return check.Run != nil && check.Records == record.Type().Elem() &&
-			CallUser(func() error { return check.Run(record.UnsafePointer()) }, false) != nil
+			CallUser(func() error { return check.Run(erased.RefOf(record)) }, false) != nil
 	})
 }

@@ -21,7 +21,7 @@ const (
 // partialTable holds the partial aggregates of a writer in columns, in the order of their first records.
 type partialTable struct {
 	windows window.Assigner
-	init    func(acc unsafe.Pointer)
+	init    func(acc erased.Ref)
 	// flat is true if the accumulator is a []byte.
 	flat bool
 	// fired is the time up to which windows may have fired at a consumer.
@@ -34,7 +34,7 @@ type partialTable struct {
 	// rows holds a Partial per row. The time of a row is its latest, which also identifies the row's slice.
 	rows Rows
 	// zero points to a zero Partial.
-	zero unsafe.Pointer
+	zero erased.Ref
 	// slotOf and sizes hold the slot of each row and the measured size of its flat accumulator.
 	slotOf []uint16
 	sizes  []int
@@ -124,9 +124,9 @@ func (t *partialTable) addRow(slot uint16, hash uint32, ts int64) uint16 {
 	r, row := &t.rows, t.rows.Len()
 	t.slots[slot], t.slotOf = uint16(row+1), append(t.slotOf, slot)
 	r.Hashes, r.Times = append(r.Hashes, hash), append(r.Times, ts)
-	r.Layout.Records.Append(&r.Vals, t.zero, 1)
+	r.Layout.Records.Append(&r.Vals, t.zero)
 	t.bytes += int(r.Layout.Records.Size)
-	t.init(r.Val(row))
+	t.init(r.PartialAcc(row))
 	return uint16(row)
 }
 
@@ -138,7 +138,7 @@ func (t *partialTable) measure(rows []uint16) {
 	t.sizes = append(t.sizes, make([]int, t.rows.Len()-len(t.sizes))...)
 	for _, row := range rows {
 		if row != noRow {
-			size := cap(*(*[]byte)(t.rows.Val(int(row))))
+			size := cap(*erased.As[[]byte](t.rows.PartialAcc(int(row))))
 			t.bytes, t.sizes[row] = t.bytes+size-t.sizes[row], size
 		}
 	}

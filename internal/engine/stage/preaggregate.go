@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -36,15 +35,28 @@ const (
 )
 
 // Partial is the aggregate of some records of one key and slice. Its event time is their latest.
-// A pointer to a Partial is also a pointer to its accumulator.
 type Partial[Acc any] struct {
 	Acc     Acc
 	Records int64
 }
 
-// PartialRecords returns the address of the field Records of a Partial of the type t.
-func PartialRecords(t *erased.Type, partial unsafe.Pointer) *int64 {
-	return (*int64)(unsafe.Add(partial, t.Size-8))
+// partialFields locates the fields of a Partial.
+type partialFields struct{ acc, records erased.Field }
+
+// partialLayout returns the layout of batches whose records are of a type Partial.
+func partialLayout(keys, records *erased.Type) *Layout {
+	l := keyedLayout(keys, records)
+	l.Partials = true
+	l.partial = partialFields{erased.FieldNamed(records.Reflect, "Acc"), erased.FieldNamed(records.Reflect, "Records")}
+	return l
+}
+
+// PartialAcc returns the field Acc of a row. The batch must hold partial aggregates.
+func (b *Rows) PartialAcc(i int) erased.Ref { return b.Layout.partial.acc.In(b.Val(i)) }
+
+// PartialRecords is PartialAcc for the field Records.
+func (b *Rows) PartialRecords(i int) *int64 {
+	return erased.As[int64](b.Layout.partial.records.In(b.Val(i)))
 }
 
 // HoldsPartials reports whether a batch holds partial aggregates instead of records.
@@ -61,7 +73,7 @@ type AggregatingEdge struct {
 	windows  window.Assigner
 	// aggregator is the agg.Aggregator, for its optional methods.
 	aggregator any
-	init       func(acc unsafe.Pointer)
+	init       func(acc erased.Ref)
 	findRows   func(t *partialTable, keys erased.Slice, hashes []uint32, times []int64, rows []uint16) (skipped int)
 	// add adds the records in [w.at, to) to their rows, and leaves the last record that it has tried in w.at.
 	add func(w *aggregatingWriter, b *Rows, to int) error
@@ -71,11 +83,10 @@ type AggregatingEdge struct {
 //
 //go:noinline
 func NewAggregatingEdge[K comparable, T, Acc, Out any](e *HashEdge, windows window.Assigner, a agg.Aggregator[T, Acc, Out]) *AggregatingEdge {
-	partials := &HashEdge{layout: keyedLayout(e.layout.Keys, erased.Of[Partial[Acc]]()), scatter: scatter[K, Partial[Acc]]}
-	partials.layout.Partials = true
+	partials := &HashEdge{layout: partialLayout(e.layout.Keys, erased.Of[Partial[Acc]]()), scatter: scatter[K, Partial[Acc]]}
 	return &AggregatingEdge{
 		HashEdge: e, partials: partials, windows: windows, aggregator: a, findRows: findRows[K],
-		init: func(acc unsafe.Pointer) { a.Init((*Acc)(acc)) },
+		init: func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) },
 		add: func(w *aggregatingWriter, b *Rows, to int) error {
 			vals, partials := Vals[T](b)[:to], erased.Values[Partial[Acc]](w.table.rows.Vals)
 			for i := uint(w.at); i < uint(len(vals)); i++ {
@@ -205,9 +216,8 @@ func (w *aggregatingWriter) aggregate(b *Rows, from, to int) error {
 		if err = add(w.at + 1); err != nil {
 			break
 		}
-		p := w.table.rows.Val(int(rows[0]))
-		rest(p)
-		*PartialRecords(w.table.rows.Layout.Records, p) = 0 // The previous partial aggregate has counted the record.
+		rest(w.table.rows.PartialAcc(int(rows[0])))
+		*w.table.rows.PartialRecords(int(rows[0])) = 0 // The previous partial aggregate has counted the record.
 		w.at++
 		err = add(to)
 	}
@@ -223,12 +233,12 @@ func (w *aggregatingWriter) aggregate(b *Rows, from, to int) error {
 
 // remainder returns nil unless err is an overflow after which a new partial aggregate can continue.
 // agg/overflow.go describes the result.
-func remainder(aggregator any, err error) func(acc unsafe.Pointer) {
+func remainder(aggregator any, err error) func(acc erased.Ref) {
 	if err == nil {
 		return nil
 	}
 	if a, ok := aggregator.(interface {
-		Remainder(error) func(unsafe.Pointer)
+		Remainder(error) func(erased.Ref)
 	}); ok {
 		return a.Remainder(err)
 	}
@@ -240,7 +250,7 @@ func (w *aggregatingWriter) sendRest(b *Rows, from, to int) {
 	for i := from; i < to; i++ {
 		if w.rows[i] == noRow {
 			r.add(b, i, 1)
-			keys.Append(&r.Keys, keys.At(w.keys, i), 1)
+			keys.Append(&r.Keys, keys.At(w.keys, i))
 			r.Hashes = append(r.Hashes, w.hashes[i])
 		}
 	}
@@ -255,7 +265,7 @@ func (w *aggregatingWriter) sendPartials() {
 	}
 	var most int64
 	for i := range r.Len() {
-		most = max(most, *PartialRecords(r.Layout.Records, r.Val(i)))
+		most = max(most, *r.PartialRecords(i))
 	}
 	w.round.partials += r.Len()
 	w.round.hottest += int(most) - 1

@@ -32,6 +32,7 @@ type Layout struct {
 	Keys *erased.Type
 	// Partials is true if the records are partial aggregates; see AggregatingEdge.
 	Partials bool
+	partial  partialFields
 	// strings is the result of memory.StringOffsets for the records of a keyed edge.
 	strings []uintptr
 }
@@ -71,10 +72,10 @@ func Keys[K comparable](b *Rows) []K {
 }
 
 // Val returns the address of the record i.
-func (b *Rows) Val(i int) unsafe.Pointer { return b.Layout.Records.At(b.Vals, i) }
+func (b *Rows) Val(i int) erased.Ref { return b.Layout.Records.At(b.Vals, i) }
 
 // Key returns the address of the key of the record i.
-func (b *Rows) Key(i int) unsafe.Pointer { return b.Layout.Keys.At(b.Keys, i) }
+func (b *Rows) Key(i int) erased.Ref { return b.Layout.Keys.At(b.Keys, i) }
 
 // Receiver takes the batches of an operator's input. Its functions may be set as late as in Operator.Open.
 type Receiver struct {
@@ -112,7 +113,7 @@ func (b *Rows) AddKeyed(other *Rows, i int) {
 		b.Layout = other.Layout
 	}
 	b.add(other, i, 1)
-	b.Layout.Keys.Append(&b.Keys, other.Key(i), 1)
+	b.Layout.Keys.Append(&b.Keys, other.Key(i))
 	b.Hashes = append(b.Hashes, other.Hashes[i])
 }
 
@@ -140,7 +141,8 @@ func (b *Rows) empty() {
 
 // add appends n records of another batch, beginning at from, without their keys.
 func (b *Rows) add(other *Rows, from, n int) {
-	b.Layout.Records.Append(&b.Vals, other.Val(from), n)
+	records := b.Layout.Records
+	records.AppendAll(&b.Vals, records.Sub(other.Vals, from, from+n))
 	b.Times = append(b.Times, other.Times[from:from+n]...)
 }
 
@@ -151,5 +153,5 @@ func (b *Rows) part(from, to int) *Rows {
 
 // Strings returns the strings of the records, if the batch has come through a keyed edge.
 func (b *Rows) Strings() memory.Strings {
-	return memory.StringsOf(b.Vals.First, b.Layout.Records.Size, b.Vals.Len, b.Layout.strings)
+	return memory.StringsOf(b.Vals.RawFirst(), b.Layout.Records.Size, b.Vals.Len, b.Layout.strings)
 }

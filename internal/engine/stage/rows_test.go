@@ -19,11 +19,11 @@ func rowsOfOneKey[T any](vals ...T) *Rows {
 func TestAddKeyedDoesNotReuseTheMemoryOfAnotherType(t *testing.T) {
 	var b Rows
 	b.AddKeyed(rowsOfOneKey[int8](1), 0)
-	small := b.Vals.First
+	small := b.Vals.RawFirst()
 	b.Reset()
 	wide := [8]int64{1, 2, 3, 4, 5, 6, 7, 8}
 	b.AddKeyed(rowsOfOneKey(wide), 0)
-	if b.Vals.First == small {
+	if b.Vals.RawFirst() == small {
 		t.Fatal("a record of 64 bytes is in memory that was allocated for records of 1 byte")
 	}
 	if got := Vals[[8]int64](&b); !slices.Equal(got, [][8]int64{wide}) {

@@ -1,9 +1,6 @@
 package erased
 
-import (
-	"testing"
-	"unsafe"
-)
+import "testing"
 
 // moveStack uses about n kilobytes of stack.
 //
@@ -16,11 +13,11 @@ func moveStack(n int) byte {
 	return frame[n/2%len(frame)]
 }
 
-var load = func(p unsafe.Pointer) int64 { return *(*int64)(p) }
+var load = func(p Ref) int64 { return *As[int64](p) }
 
 //go:noinline
 func incrementAfterAMove(v int64) int64 {
-	borrowed := Borrow(unsafe.Pointer(&v))
+	borrowed := Borrow(RefTo(&v))
 	v += 1 + int64(moveStack(1<<10))
 	return load(borrowed)
 }
@@ -34,7 +31,10 @@ func TestBorrowedAddressFollowsTheStack(t *testing.T) {
 }
 
 func TestBorrowedVariableStaysOnTheStack(t *testing.T) {
-	if n := testing.AllocsPerRun(10, func() { v := int64(1); load(Borrow(unsafe.Pointer(&v))) }); n != 0 {
+	if !Borrows {
+		t.Skip("Borrow has no effect in this build")
+	}
+	if n := testing.AllocsPerRun(10, func() { v := int64(1); load(Borrow(RefTo(&v))) }); n != 0 {
 		t.Errorf("%v allocations, want 0", n)
 	}
 }

@@ -8,24 +8,33 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
-// Func compares the values at a and b. It is safe for concurrent use.
-type Func func(a, b unsafe.Pointer) bool
+// Func compares *a and *b. It is safe for concurrent use.
+type Func func(a, b erased.Ref) bool
+
+// comparison is a Func for a part of the values.
+type comparison func(a, b unsafe.Pointer) bool
 
 // Of returns the comparison of the values of t. It is reflect.DeepEqual, except that it compares the bits of
 // floats: a NaN equals itself, and -0 differs from +0. That exception does not reach into interfaces and the
 // inner values of a recursive type.
-func Of(t reflect.Type) Func { return rules{}.compile(t, nil) }
+func Of(t reflect.Type) Func { return rules{}.of(t) }
 
 // ButForZones is Of, except that times are identical if they have the same instant and the same offset.
-func ButForZones(t reflect.Type) Func { return rules{ignoreZones: true}.compile(t, nil) }
+func ButForZones(t reflect.Type) Func { return rules{ignoreZones: true}.of(t) }
 
 type rules struct{ ignoreZones bool }
 
+func (r rules) of(t reflect.Type) Func {
+	same := r.compile(t, nil)
+	return func(a, b erased.Ref) bool { return same(a.Raw(t), b.Raw(t)) }
+}
+
 // compile returns the comparison of a type that is nested in the types of path.
-func (r rules) compile(t reflect.Type, path []reflect.Type) Func {
+func (r rules) compile(t reflect.Type, path []reflect.Type) comparison {
 	kind, recursive := t.Kind(), slices.Contains(path, t)
 	path = append(slices.Clip(path), t)
 	switch {
@@ -68,13 +77,13 @@ func sameInstantAndOffset(a, b unsafe.Pointer) bool {
 	return x.Equal(y) && first == second
 }
 
-func sameBytes(size uintptr) Func {
+func sameBytes(size uintptr) comparison {
 	return func(a, b unsafe.Pointer) bool {
 		return unsafe.String((*byte)(a), size) == unsafe.String((*byte)(b), size)
 	}
 }
 
-func sameMaps(t reflect.Type, sameValues Func) Func {
+func sameMaps(t reflect.Type, sameValues comparison) comparison {
 	return func(a, b unsafe.Pointer) bool {
 		x, y := reflect.NewAt(t, a).Elem(), reflect.NewAt(t, b).Elem()
 		if x.Len() != y.Len() || x.IsNil() != y.IsNil() {
@@ -96,10 +105,10 @@ func sameMaps(t reflect.Type, sameValues Func) Func {
 	}
 }
 
-func (r rules) sameFields(t reflect.Type, path []reflect.Type) Func {
+func (r rules) sameFields(t reflect.Type, path []reflect.Type) comparison {
 	type field struct {
 		offset uintptr
-		same   Func
+		same   comparison
 	}
 	var fields []field
 	for f := range t.Fields() {

@@ -4,7 +4,8 @@ import (
 	"math"
 	"reflect"
 	"testing"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 type node struct {
@@ -33,7 +34,7 @@ func TestValuesThatDifferAnywhereAreNotIdentical(t *testing.T) {
 	same := Of(reflect.TypeFor[node]())
 	for i, a := range values() {
 		for j, b := range values() {
-			if got := same(unsafe.Pointer(&a), unsafe.Pointer(&b)); got != (i == j) {
+			if got := same(erased.RefTo(&a), erased.RefTo(&b)); got != (i == j) {
 				t.Errorf("the comparison of the values %d and %d is %t", i, j, got)
 			}
 		}

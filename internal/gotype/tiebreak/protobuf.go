@@ -25,8 +25,8 @@ func isOneof(f reflect.StructField) bool {
 
 // oneofOrder orders the cases of a oneof by the names of their types, and then by their values. Each case is a
 // pointer to a struct.
-func oneofOrder(t reflect.Type) Order {
-	var orders sync.Map // It holds the Order of each case that has occurred.
+func oneofOrder(t reflect.Type) partOrder {
+	var orders sync.Map // It holds the partOrder of each case that has occurred.
 	return func(a, b unsafe.Pointer) int {
 		x := reflect.Indirect(reflect.NewAt(t, a).Elem().Elem())
 		y := reflect.Indirect(reflect.NewAt(t, b).Elem().Elem())
@@ -35,9 +35,9 @@ func oneofOrder(t reflect.Type) Order {
 		}
 		order, known := orders.Load(x.Type())
 		if !known {
-			order, _ = orders.LoadOrStore(x.Type(), Of(x.Type()))
+			order, _ = orders.LoadOrStore(x.Type(), compiler{}.order(x.Type()))
 		}
-		return order.(Order)(x.Addr().UnsafePointer(), y.Addr().UnsafePointer())
+		return order.(partOrder)(x.Addr().UnsafePointer(), y.Addr().UnsafePointer())
 	}
 }
 

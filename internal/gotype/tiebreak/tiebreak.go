@@ -7,32 +7,40 @@ import (
 	"reflect"
 	"time"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
-// Order compares the values at a and b, and returns a result as cmp.Compare does. It is safe for
+// Order compares *a and *b, and returns a result as cmp.Compare does. It is safe for
 // concurrent use.
-type Order func(a, b unsafe.Pointer) int
+type Order func(a, b erased.Ref) int
+
+// partOrder is an Order for a part of the values.
+type partOrder func(a, b unsafe.Pointer) int
 
 // Of returns the ascending order of the values of t. Structs are compared field by field, arrays and
 // slices element by element, and pointers by their targets. false and nil come first. Maps,
 // fields with the tag avro:"-", the caches of Protobuf messages, and interfaces other than
 // the oneof of a message are ignored.
-func Of(t reflect.Type) Order { return compiler{}.order(t) }
+func Of(t reflect.Type) Order {
+	order := compiler{}.order(t)
+	return func(a, b erased.Ref) int { return order(a.Raw(t), b.Raw(t)) }
+}
 
 // compiler holds the orders of the types seen so far, which ends the recursion of a recursive type.
-type compiler map[reflect.Type]*Order
+type compiler map[reflect.Type]*partOrder
 
-func (c compiler) order(t reflect.Type) Order {
+func (c compiler) order(t reflect.Type) partOrder {
 	if o, ok := c[t]; ok {
 		return func(a, b unsafe.Pointer) int { return (*o)(a, b) }
 	}
-	o := new(Order)
+	o := new(partOrder)
 	c[t] = o
 	*o = c.compile(t)
 	return *o
 }
 
-func (c compiler) compile(t reflect.Type) Order {
+func (c compiler) compile(t reflect.Type) partOrder {
 	if t.Kind() == reflect.Struct && t.ConvertibleTo(reflect.TypeFor[time.Time]()) {
 		return func(a, b unsafe.Pointer) int { return (*time.Time)(a).Compare(*(*time.Time)(b)) }
 	}
@@ -69,10 +77,10 @@ func (c compiler) compile(t reflect.Type) Order {
 	return scalarOrder(t.Kind())
 }
 
-func (c compiler) fields(t reflect.Type) Order {
+func (c compiler) fields(t reflect.Type) partOrder {
 	type field struct {
 		offset uintptr
-		order  Order
+		order  partOrder
 	}
 	var fields []field
 	for f := range t.Fields() {
@@ -120,7 +128,7 @@ func readsHidden(t reflect.Type, seen map[reflect.Type]bool) bool {
 	return false
 }
 
-func elements(o Order, a, b unsafe.Pointer, size uintptr, n int) int {
+func elements(o partOrder, a, b unsafe.Pointer, size uintptr, n int) int {
 	for i := range uintptr(n) {
 		if r := o(unsafe.Add(a, i*size), unsafe.Add(b, i*size)); r != 0 {
 			return r
@@ -129,7 +137,7 @@ func elements(o Order, a, b unsafe.Pointer, size uintptr, n int) int {
 	return 0
 }
 
-func scalarOrder(k reflect.Kind) Order {
+func scalarOrder(k reflect.Kind) partOrder {
 	switch k {
 	case reflect.Int:
 		return scalar[int]

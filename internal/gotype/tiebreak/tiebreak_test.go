@@ -5,10 +5,11 @@ import (
 	"reflect"
 	"testing"
 	"time"
-	"unsafe"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 type node struct {
@@ -38,7 +39,7 @@ func TestOrder(t *testing.T) {
 	order := Of(reflect.TypeFor[node]())
 	for i := range ascending {
 		for j := range ascending {
-			if got := order(unsafe.Pointer(&ascending[i]), unsafe.Pointer(&ascending[j])); got != cmp.Compare(i, j) {
+			if got := order(erased.RefTo(&ascending[i]), erased.RefTo(&ascending[j])); got != cmp.Compare(i, j) {
 				t.Errorf("values %d and %d: %d", i, j, got)
 			}
 		}
@@ -56,7 +57,7 @@ func TestMessagesAreOrderedByTheirContents(t *testing.T) {
 			t.Fatal(err)
 		}
 		for j, built := range ascending() {
-			if got := order(unsafe.Pointer(encoded), unsafe.Pointer(built)); got != cmp.Compare(i, j) {
+			if got := order(erased.RefTo(encoded), erased.RefTo(built)); got != cmp.Compare(i, j) {
 				t.Errorf("messages %d and %d: %d", i, j, got)
 			}
 		}

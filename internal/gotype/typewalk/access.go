@@ -4,30 +4,14 @@ import (
 	"reflect"
 	"sync"
 	"unsafe"
-)
 
-// SliceHeader is the layout of every slice.
-type SliceHeader struct {
-	Data     unsafe.Pointer
-	Len, Cap int
-}
+	"github.com/weirstream/weir/internal/gotype/erased"
+)
 
 // ValueAt returns the value at p and hides p from escape analysis. Unless p is known to
 // point into the heap, the result may only be passed to code that does not retain it.
 func ValueAt(t reflect.Type, p unsafe.Pointer) reflect.Value {
-	return reflect.NewAt(t, Hide(p)).Elem()
-}
-
-// Hide returns p and hides it from escape analysis. The stack must not move while the
-// address is an integer, so Hide makes no call. It must not be inlined either: the compiler
-// would keep the integer across the calls of its caller.
-//
-//go:noinline
-//go:norace
-//go:nocheckptr
-func Hide(p unsafe.Pointer) unsafe.Pointer {
-	address := uintptr(p)
-	return *(*unsafe.Pointer)(unsafe.Pointer(&address))
+	return reflect.NewAt(t, erased.BorrowRaw(p)).Elem()
 }
 
 // MapEntry holds variables on the heap for a map, one key and one value.
@@ -74,6 +58,3 @@ func (m MapEntries) Release(e *MapEntry) {
 		m.pool.Put(e)
 	}
 }
-
-// MapLen returns the length of the map at p, which may have any map type.
-func MapLen(p unsafe.Pointer) int { return len(*(*map[struct{}]struct{})(p)) }

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/state"
 )
@@ -21,7 +21,7 @@ type asyncOp struct {
 	records recordList
 	times   state.OperatorList[int64]
 	// check encodes a record. It is nil if every record can be stored.
-	check func(unsafe.Pointer) error
+	check func(erased.Ref) error
 	// failures is the side output of stream.AsyncFailuresTo, or nil.
 	failures *stage.Emitter
 	// undelivered is the error for the first failure that could not be set aside.
@@ -95,7 +95,7 @@ func (o *asyncOp) receive(rows *stage.Rows) error {
 }
 
 // storable returns an error if a snapshot cannot hold the record.
-func (o *asyncOp) storable(v unsafe.Pointer) error {
+func (o *asyncOp) storable(v erased.Ref) error {
 	if o.check != nil {
 		return stage.CallUser(func() error { return o.check(v) }, false)
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -30,7 +29,7 @@ type FailureTag struct {
 	declare.Side
 	Input reflect.Type
 	// Wrap returns a new stream.AsyncFailure[T].
-	Wrap func(record unsafe.Pointer, o Outcome) unsafe.Pointer
+	Wrap func(record erased.Ref, o Outcome) erased.Ref
 }
 
 // spec is the declaration of the operator. All subtasks share it.
@@ -43,7 +42,7 @@ type spec struct {
 
 	in *anycodec.Type
 	// newItem copies a record. If catch is true, a panic of the user's function is an error.
-	newItem func(v unsafe.Pointer, millis int64, catch bool) item
+	newItem func(v erased.Ref, millis int64, catch bool) item
 	// declareList declares the state that holds the records.
 	declareList func(*state.Registry) recordList
 }

@@ -2,7 +2,6 @@ package async
 
 import (
 	"context"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -14,13 +13,13 @@ import (
 // item is a record in the queue, with the place for its result.
 type item interface {
 	Record
-	parts() (in, out unsafe.Pointer, millis int64)
+	parts() (in, out erased.Ref, millis int64)
 }
 
 // recordList is a state.OperatorList without its type.
 type recordList struct {
 	get   func() erased.Slice
-	add   func(v unsafe.Pointer)
+	add   func(v erased.Ref)
 	clear func()
 }
 
@@ -33,14 +32,14 @@ func Add[A, B any](c *declare.Call, f func(context.Context, A) (B, error)) decla
 	options := c.RecordOptions(s.in.Reflect)
 	s.declareList = func(r *state.Registry) recordList {
 		l := state.OperatorListIn[A](r, "records", options...)
-		return recordList{func() erased.Slice { return erased.SliceOf(l.Get()) }, func(v unsafe.Pointer) { l.Add(*(*A)(v)) }, func() { l.Clear() }}
+		return recordList{func() erased.Slice { return erased.SliceOf(l.Get()) }, func(v erased.Ref) { l.Add(*erased.As[A](v)) }, func() { l.Clear() }}
 	}
 	catching := func(ctx context.Context, v A) (out B, err error) {
 		err = stage.CallUser(func() (err error) { out, err = f(ctx, v); return err }, false)
 		return out, err
 	}
-	s.newItem = func(v unsafe.Pointer, millis int64, catch bool) item {
-		r := &typedItem[A, B]{f: f, in: *(*A)(v), millis: millis}
+	s.newItem = func(v erased.Ref, millis int64, catch bool) item {
+		r := &typedItem[A, B]{f: f, in: *erased.As[A](v), millis: millis}
 		if catch {
 			r.f = catching
 		}
@@ -61,6 +60,6 @@ func (r *typedItem[A, B]) Invoke(ctx context.Context) (err error) {
 	return err
 }
 
-func (r *typedItem[A, B]) parts() (in, out unsafe.Pointer, millis int64) {
-	return unsafe.Pointer(&r.in), unsafe.Pointer(&r.out), r.millis
+func (r *typedItem[A, B]) parts() (in, out erased.Ref, millis int64) {
+	return erased.RefTo(&r.in), erased.RefTo(&r.out), r.millis
 }

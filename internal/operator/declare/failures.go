@@ -4,12 +4,12 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // FailureTag is the value of stream.FailuresTo.
@@ -18,7 +18,7 @@ type FailureTag struct {
 	Side
 	Input reflect.Type
 	// Wrap returns a new stream.Failure[T].
-	Wrap func(stage.BadRecord) unsafe.Pointer
+	Wrap func(stage.BadRecord) erased.Ref
 }
 
 // Option returns the option stream.FailuresTo.
@@ -66,9 +66,9 @@ func (j *Job) enableFailureOutputs(n *graph.Node) {
 
 // AddCheck appends a check to graph.Failures.Checks. With the checks, an operator can divert a record and
 // still keep its state consistent.
-func (c *Call) AddCheck(input int, check func(record unsafe.Pointer) error) {
+func (c *Call) AddCheck(input int, check func(record erased.Ref) error) {
 	earlier := c.Failures.Checks[input].Run
-	c.Failures.Checks[input] = graph.Check{Records: c.In[input].Records.Reflect, Run: func(v unsafe.Pointer) error {
+	c.Failures.Checks[input] = graph.Check{Records: c.In[input].Records.Reflect, Run: func(v erased.Ref) error {
 		if earlier != nil {
 			if err := earlier(v); err != nil {
 				return err
@@ -85,10 +85,10 @@ func (c *Call) AddCheck(input int, check func(record unsafe.Pointer) error) {
 func CheckAdd[In, Acc, Mid any](c *Call, a agg.Aggregator[In, Acc, Mid]) {
 	// A ranking calls its comparison only with a second record.
 	compares := strings.Contains(a.Kind(), "ranking(")
-	c.AddCheck(0, func(v unsafe.Pointer) error {
+	c.AddCheck(0, func(v erased.Ref) error {
 		acc := new(Acc)
 		a.Init(acc)
-		err := a.Add(acc, *(*In)(v))
+		err := a.Add(acc, *erased.As[In](v))
 		if err == nil && compares {
 			_ = a.Merge(acc, alias.Copy(acc)) // Only a panic counts: an error could be an overflow of the doubled value.
 		}

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -100,12 +99,12 @@ func (c *Call) untaken() (errs []error) {
 // Predicate is a func(T) bool of the user.
 type Predicate struct {
 	Given any
-	Holds func(v unsafe.Pointer) bool
+	Holds func(v erased.Ref) bool
 }
 
 // TakeDeleteWhen takes stream.DeleteWhen for the records of an input, and returns its function or nil. stream
 // names the input in a message.
-func (c *Call) TakeDeleteWhen(input int, stream string) func(unsafe.Pointer) bool {
+func (c *Call) TakeDeleteWhen(input int, stream string) func(erased.Ref) bool {
 	v, ok := c.Take("DeleteWhen")
 	if !ok {
 		return nil

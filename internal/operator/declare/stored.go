@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -91,8 +91,8 @@ func (c *Call) CheckStorable(input int, t *anycodec.Type) {
 		return
 	}
 	codecOf := c.StoredCodec(t)
-	c.AddCheck(input, func(v unsafe.Pointer) (err error) {
-		if t.Reflect.Kind() == reflect.Pointer && *(*unsafe.Pointer)(v) == nil {
+	c.AddCheck(input, func(v erased.Ref) (err error) {
+		if t.Reflect.Kind() == reflect.Pointer && v.Target(t.Reflect).IsNil() {
 			return state.ErrNil
 		}
 		if codec := codecOf(); codec != nil {

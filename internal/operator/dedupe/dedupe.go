@@ -7,12 +7,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -110,7 +110,7 @@ func (o *dedupeOp) Open(c *stage.Context) error {
 	if _, changed := o.ChangedDetail("passed"); err != nil || !changed {
 		return err
 	}
-	return o.EachKey(func(unsafe.Pointer) error { // The time to live has changed.
+	return o.EachKey(func(erased.Ref) error { // The time to live has changed.
 		for at, ok := o.NextTimer(entry.EventTime); ok; at, ok = o.NextTimer(entry.EventTime) {
 			o.Cursor.Timers.Delete(entry.EventTime, at)
 		}
@@ -170,7 +170,7 @@ func (o *dedupeOp) receive(b *stage.Rows) error {
 
 var errNoTime = fmt.Errorf("%w %s", window.ErrNoTimestamp, operator.NoTimestampRemedy)
 
-func (o *dedupeOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
+func (o *dedupeOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 	if err := o.filter.forget(at); err != nil {
 		return o.FailKey(err)
 	}

@@ -94,7 +94,7 @@ func (s *sinkTimes) admit(b *stage.Rows) (vals erased.Slice, times []int64) {
 	vals, times = b.Layout.Records.Make(b.Len()-held), make([]int64, 0, b.Len()-held)
 	for i, at := range b.Times {
 		if !s.holds(at) {
-			b.Layout.Records.Append(&vals, b.Val(i), 1)
+			b.Layout.Records.Append(&vals, b.Val(i))
 			times = append(times, at)
 		}
 	}

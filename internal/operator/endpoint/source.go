@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/watermark"
@@ -19,7 +20,7 @@ type sourceOp struct {
 	operator.Base
 	factory *Source
 	// strategy takes the records as a []struct{} with their address; see watermark.Strategy.
-	strategy watermark.Strategy[struct{}]
+	strategy watermark.Strategy[erased.Opaque]
 	splits   *splittime.Tracker
 	// reader is nil until it has been created.
 	reader         *reader

@@ -44,13 +44,13 @@ func (o *sourceOp) assignTimes() error {
 			o.findPanic()
 		}
 	}()
-	o.strategy.AssignAll(erased.Values[struct{}](o.rest.Vals), o.rest.Times)
+	o.strategy.AssignAll(erased.Values[erased.Opaque](o.rest.Vals), o.rest.Times)
 	assigned = true
 	return nil
 }
 
 func (o *sourceOp) assign(i int) {
-	o.strategy.AssignAll(erased.Values[struct{}](o.factory.records.Sub(o.rest.Vals, i, i+1)), o.rest.Times[i:i+1])
+	o.strategy.AssignAll(erased.Values[erased.Opaque](o.factory.records.Sub(o.rest.Vals, i, i+1)), o.rest.Times[i:i+1])
 }
 
 // findPanic runs while the timestamp function panics. It calls the function again, record by record,

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -21,7 +20,7 @@ type Source struct {
 	connector interface{ Bounded() bool }
 	records   *erased.Type
 	// strategy is a strategy for the records; see watermark.Strategy.
-	strategy  watermark.Strategy[struct{}]
+	strategy  watermark.Strategy[erased.Opaque]
 	newReader func(c connector.ReaderContext, limit int) (*reader, error)
 }
 
@@ -57,14 +56,15 @@ type output interface {
 // naming a Strategy compiles all its methods.
 //
 //go:noinline
-func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], strategy watermark.Strategy[struct{}]) *Source {
+func NewSource[T any, S connector.Split, E any](src connector.Source[T, S, E], strategy watermark.Strategy[erased.Opaque]) *Source {
+	records := erased.Of[T]()
 	return &Source{
-		splitSource: &enumeration[S, E]{src}, connector: src, records: erased.Of[T](),
+		splitSource: &enumeration[S, E]{src}, connector: src, records: records,
 		strategy: strategy,
 		newReader: func(c connector.ReaderContext, limit int) (*reader, error) {
 			r, err := src.NewReader(c)
 			out := connector.NewOutput[T](limit)
-			return &reader{r, out, func() (connector.Status, error) { return r.Poll(out) }, (*erased.Slice)(unsafe.Pointer(&out.Vals)), &out.Times}, err
+			return &reader{r, out, func() (connector.Status, error) { return r.Poll(out) }, records.SliceVariable(&out.Vals), &out.Times}, err
 		},
 	}
 }

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -23,18 +23,18 @@ type Call struct {
 
 	// keyed is nil on a stream without keys. key is Instance.Key.
 	keyed *operator.Keyed
-	key   unsafe.Pointer
+	key   erased.Ref
 	// mayVisit is true where EachKey is allowed.
 	mayVisit bool
 	// skipped counts the records for side outputs without a consumer, nil before the first.
 	skipped *health.Drops
 }
 
-func (c *Call) setKey(key unsafe.Pointer) { c.keyed.Keys().Set(c.key, key) }
+func (c *Call) setKey(key erased.Ref) { c.keyed.Keys().Set(c.key, key) }
 
 func (c *Call) clearKey() {
 	if c.keyed != nil {
-		c.keyed.Keys().Clear(c.key, 1)
+		c.keyed.Keys().Clear(c.key)
 	}
 }
 
@@ -48,7 +48,7 @@ func (c *Call) EachKey(fn func() error) error {
 	c.mayVisit = false
 	defer func() { c.mayVisit = true }()
 	c.keyed.EndVisit()
-	err := c.keyed.EachKey(func(key unsafe.Pointer) error {
+	err := c.keyed.EachKey(func(key erased.Ref) error {
 		c.setKey(key)
 		return fn()
 	})

@@ -2,9 +2,9 @@ package function
 
 import (
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
@@ -102,7 +102,7 @@ func (o *keyedOp) tryEach(m *Method, rows *stage.Rows) error {
 	return nil
 }
 
-func (o *keyedOp) onTimer(key unsafe.Pointer, domain entry.Domain, at int64) error {
+func (o *keyedOp) onTimer(key erased.Ref, domain entry.Domain, at int64) error {
 	call := o.f.Call
 	call.setKey(key)
 	call.Time, call.Domain = at, domain

@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -23,7 +22,7 @@ type Instance struct {
 	Hooks
 	// Call and Key point into the stream.Ctx that the function receives.
 	Call *Call
-	Key  unsafe.Pointer
+	Key  erased.Ref
 	// In has an element for each input.
 	In [2]Method
 }
@@ -31,7 +30,7 @@ type Instance struct {
 // Method calls one method of the function. It sets Call.Time, except in Record.
 type Method struct {
 	// Record handles one record.
-	Record func(v unsafe.Pointer) error
+	Record func(v erased.Ref) error
 	// Batch is the loop of a keyed input between BeginBatch and EndBatch. It also sets the key.
 	Batch func(k *operator.Keyed, rows *stage.Rows) error
 }

@@ -1,8 +1,6 @@
 package function
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
@@ -16,18 +14,18 @@ func Map[A, B any](f func(A) B) operator.Stateless {
 		var results []B
 		return func(b *stage.Rows) error {
 			in := stage.Vals[A](b)
-			if o.Context.Diverts() {
-				return o.EachRecord(b, func(i int) error {
-					result := f(in[i])
-					o.Main.Emit(erased.Borrow(unsafe.Pointer(&result)), b.Times[i])
-					return nil
-				})
-			}
-			o.CountIn(len(in))
 			if cap(results) < len(in) {
 				results = make([]B, len(in))
 			}
 			out := results[:len(in)]
+			if o.Context.Diverts() {
+				return o.EachRecord(b, func(i int) error {
+					out[0] = f(in[i])
+					o.Main.Emit(erased.RefTo(&out[0]), b.Times[i])
+					return nil
+				})
+			}
+			o.CountIn(len(in))
 			f := f
 			current := &o.Context.Current
 			o.EnterUserCode()
@@ -138,7 +136,7 @@ func beginRecord(o *operator.Base, b *stage.Rows, i int, at *int64) {
 //go:noinline
 func Filter[T any](keep func(T) bool) operator.Stateless {
 	return filter{
-		keeps: func(v unsafe.Pointer) bool { return keep(*(*T)(v)) },
+		keeps: func(v erased.Ref) bool { return keep(*erased.As[T](v)) },
 		choose: func(b *stage.Rows, indexes []int32, current *int) (n int) {
 			in, keep := stage.Vals[T](b), keep
 			for i := range in { // The loop has no branch that depends on a record.
@@ -161,7 +159,7 @@ func Filter[T any](keep func(T) bool) operator.Stateless {
 
 // filter holds the typed parts of a Filter.
 type filter struct {
-	keeps func(record unsafe.Pointer) bool
+	keeps func(record erased.Ref) bool
 	// choose stores the indexes of the records to keep, and returns their number.
 	choose func(b *stage.Rows, indexes []int32, current *int) int
 	// gather copies the records with these indexes.

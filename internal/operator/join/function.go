@@ -1,7 +1,7 @@
 package join
 
 import (
-	"unsafe"
+	"reflect"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -23,7 +23,7 @@ type Function struct {
 
 // emitFunc emits the result for a pair with the event time at. nil is a missing partner. It neither keeps nor
 // changes the records. A failure names or diverts the record of the input own, whose event time is ts.
-type emitFunc func(a, b unsafe.Pointer, own int, ts, at int64) error
+type emitFunc func(a, b erased.Ref, own int, ts, at int64) error
 
 // Inner returns the Function of an inner join.
 //
@@ -69,13 +69,13 @@ func Full[A, B, Out any](join func(*A, *B) Out) Function {
 func newFunction[A, B, Out any](given bool, outer [2]bool, newJoin func() func(*A, *B) Out) Function {
 	return Function{given, outer, [2]declare.Storable{declare.StorableOf[A](), declare.StorableOf[B]()}, erased.Of[Out](), func(o *operator.Keyed) emitFunc {
 		join, out := newJoin(), stage.OutOf[Out](o.Main)
-		return func(a, b unsafe.Pointer, own int, ts, at int64) error {
-			of := stage.Stored{Value: (*A)(a), Partner: (*B)(b), EventTime: ts}
+		return func(a, b erased.Ref, own int, ts, at int64) error {
+			of := stage.Stored{Value: erased.As[A](a), Partner: erased.As[B](b), EventTime: ts}
 			if own == 1 {
 				of.Value, of.Partner = of.Partner, of.Value
 			}
 			return o.Context.TryStored(of, func() error {
-				out.Emit(join((*A)(a), (*B)(b)), at)
+				out.Emit(join(erased.As[A](a), erased.As[B](b)), at)
 				return nil
 			})
 		}
@@ -107,7 +107,7 @@ func (c *copies[T]) of(v *T) *T {
 		return nil
 	}
 	if len(c.free) == 0 {
-		c.free = make([]T, min(16, max(1, copyBytes/(unsafe.Sizeof(*v)+1))))
+		c.free = make([]T, min(16, max(1, copyBytes/(reflect.TypeOf(v).Elem().Size()+1))))
 	}
 	p := &c.free[0]
 	*p, c.free = *v, c.free[1:]

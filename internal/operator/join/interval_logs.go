@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -207,7 +208,7 @@ func (o *intervalOp) moveToStore(b *bucket) error {
 		}
 	}
 	next := 0
-	return o.VisitKeys(l.keys.Keys, l.keys.Hashes, func(unsafe.Pointer) error {
+	return o.VisitKeys(l.keys.Keys, l.keys.Hashes, func(erased.Ref) error {
 		r, side := l.found[next], &o.sides[flag(next >= firsts)]
 		next++
 		r.MarkMoved(l.snapshot)

@@ -2,10 +2,10 @@ package join
 
 import (
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/timeline"
@@ -129,7 +129,7 @@ func (o *intervalOp) Close() error {
 }
 
 // reschedule moves the timer of a restored key forward if the new bounds make its records expire sooner.
-func (o *intervalOp) reschedule(unsafe.Pointer) error {
+func (o *intervalOp) reschedule(erased.Ref) error {
 	for i := range o.sides {
 		switch s, first := &o.sides[i], o.sides[i].line.First(); {
 		case first == nil:
@@ -144,7 +144,7 @@ func (o *intervalOp) reschedule(unsafe.Pointer) error {
 
 // add stores a record and joins it with its partners. The user's function may change and keep
 // what its arguments refer to, so each call gets a decoded copy unless the type is immutable.
-func (o *intervalOp) add(input int, v unsafe.Pointer, ts int64) error {
+func (o *intervalOp) add(input int, v erased.Ref, ts int64) error {
 	own, other := &o.sides[input], &o.sides[1-input]
 	if ts < o.Watermark || ts == connector.NoTimestamp {
 		return own.late.reject(v, ts, o.Watermark)
@@ -173,7 +173,7 @@ func (o *intervalOp) add(input int, v unsafe.Pointer, ts int64) error {
 }
 
 // emitPair emits the result for a new record of an input and a stored partner, given their event times.
-func (o *intervalOp) emitPair(input int, v, partner unsafe.Pointer, ts, partnerTime int64) error {
+func (o *intervalOp) emitPair(input int, v, partner erased.Ref, ts, partnerTime int64) error {
 	if input == 0 {
 		return o.emit(v, partner, 0, ts, o.spec.resultTime(ts, partnerTime))
 	}
@@ -189,7 +189,7 @@ func (o *intervalOp) scheduleExpiry(s *intervalSide, ts int64) {
 // onTimer removes all records that the watermark has expired, so a key usually has one timer per
 // watermark. Only an unmatched record of an outer join waits for a timer at its own time, so that
 // results are emitted in time order and a barrier can pass between them.
-func (o *intervalOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
+func (o *intervalOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 	for {
 		first, firstDue := o.sides[0].expire(o.Watermark)
 		second, secondDue := o.sides[1].expire(o.Watermark)
@@ -204,7 +204,7 @@ func (o *intervalOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
 			}
 			return nil
 		}
-		var pair [2]unsafe.Pointer
+		var pair [2]erased.Ref
 		var err error
 		line, ts := o.sides[input].line, unmatched.Time
 		pair[input], err = line.Get(unmatched)

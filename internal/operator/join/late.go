@@ -1,9 +1,8 @@
 package join
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
@@ -19,7 +18,7 @@ func newLateInput(o *operator.Keyed, input int, tags [2]string) lateInput {
 		"raise the bound of the watermark strategy, or keep such records with stream."+declare.LateOptions[input]+" and stream.SideOutput"), input}
 }
 
-func (l *lateInput) reject(v unsafe.Pointer, ts, watermark int64) error {
+func (l *lateInput) reject(v erased.Ref, ts, watermark int64) error {
 	if ts == connector.NoTimestamp {
 		return declare.NoTimestamp(l.input)
 	}

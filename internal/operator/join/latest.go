@@ -3,9 +3,9 @@ package join
 import (
 	"slices"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/state"
@@ -15,7 +15,7 @@ import (
 type latestSpec struct {
 	Function
 	wait       lookupSpan
-	isDeletion func(unsafe.Pointer) bool
+	isDeletion func(erased.Ref) bool
 	// untimed is the share of the sources that use watermark.NoEventTime.
 	untimed declare.Share
 	// declareValue declares the state of the second stream.
@@ -59,7 +59,7 @@ func (s *latestSpec) addChecks(c *declare.Call) {
 	c.CheckStorable(1, s.types[1].Type)
 	check := c.Failures.Checks[1].Run
 	if s.isDeletion != nil {
-		c.Failures.Checks[1].Run = func(v unsafe.Pointer) error {
+		c.Failures.Checks[1].Run = func(v erased.Ref) error {
 			if s.isDeletion(v) {
 				return nil
 			}

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"math"
 	"sync/atomic"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/timeline"
@@ -30,7 +30,7 @@ type latestOp struct {
 	waiting  *timeline.Records
 	latest   operator.Value
 	// value holds the value that is being joined.
-	value   unsafe.Pointer
+	value   erased.Ref
 	results latestResults
 	// now is the processing time of the current batch of the first input.
 	now int64
@@ -110,7 +110,7 @@ func (o *latestOp) Open(c *stage.Context) error {
 	if _, changed := o.ChangedDetail("waiting"); err != nil || !changed {
 		return err
 	}
-	return o.EachKey(func(unsafe.Pointer) error { // The wait has changed.
+	return o.EachKey(func(erased.Ref) error { // The wait has changed.
 		o.scheduleWaiting()
 		return nil
 	})
@@ -125,7 +125,7 @@ func (o *latestOp) HoldsFinalWatermark() (bool, error) {
 		return false, nil // The results take no part in event time either.
 	case !o.end.counted:
 		o.end.waitingKeys, o.end.counted = 0, true
-		err := o.EachKey(func(unsafe.Pointer) error {
+		err := o.EachKey(func(erased.Ref) error {
 			o.end.waitingKeys += min(o.waiting.Len(), 1)
 			return nil
 		})
@@ -174,7 +174,7 @@ func (o *latestOp) addRecord(rows *stage.Rows, i int) error {
 	case found:
 		return o.emit(a, o.value, ts)
 	case o.spec.wait == 0:
-		return o.emit(a, nil, ts)
+		return o.emit(a, erased.Ref{}, ts)
 	}
 	if err := o.waiting.Add(o.now, ts, a); err != nil {
 		return err
@@ -199,8 +199,8 @@ func (o *latestOp) addValue(rows *stage.Rows, i int) error {
 }
 
 // emit emits the result for a record. b is nil if there is no value.
-func (o *latestOp) emit(a, b unsafe.Pointer, ts int64) error {
-	if b != nil || o.spec.outer[0] {
+func (o *latestOp) emit(a, b erased.Ref, ts int64) error {
+	if !b.IsNil() || o.spec.outer[0] {
 		return o.emitPair(a, b, 0, ts, o.results.time(ts))
 	}
 	o.results.unmatched.Add(1)
@@ -218,7 +218,7 @@ func (o *latestOp) release(through int64, hasValue bool) error {
 	waited := min(line.Len(), 1)
 	for it := line.First(); it != nil && it.Time <= through; it = line.Next() {
 		a, err := o.waiting.Get(it)
-		var b unsafe.Pointer
+		var b erased.Ref
 		if hasValue && err == nil {
 			b = o.value
 			_, err = o.latest.Lookup(b) // The clock of the TTL does not move during a record.
@@ -253,7 +253,7 @@ func (o *latestOp) scheduleWaiting() {
 	}
 }
 
-func (o *latestOp) onTimer(_ unsafe.Pointer, domain entry.Domain, at int64) error {
+func (o *latestOp) onTimer(_ erased.Ref, domain entry.Domain, at int64) error {
 	if domain == entry.ProcessingTime {
 		at = operator.Shift(at, -int64(o.spec.wait))
 	}

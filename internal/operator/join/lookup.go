@@ -3,8 +3,8 @@ package join
 import (
 	"math"
 	"time"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
@@ -13,10 +13,10 @@ import (
 // second stream for each record of the first.
 
 // takeDeletions takes the option stream.DeleteWhen and returns its function, or nil.
-func takeDeletions(c *declare.Call) func(unsafe.Pointer) bool {
+func takeDeletions(c *declare.Call) func(erased.Ref) bool {
 	isDeletion := c.TakeDeleteWhen(1, "the second stream")
 	if isDeletion != nil {
-		c.AddCheck(1, func(v unsafe.Pointer) error { isDeletion(v); return nil })
+		c.AddCheck(1, func(v erased.Ref) error { isDeletion(v); return nil })
 	}
 	return isDeletion
 }

@@ -5,11 +5,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/operator/timeline"
@@ -21,7 +21,7 @@ import (
 type temporalSpec struct {
 	Function
 	retention  lookupSpan
-	isDeletion func(unsafe.Pointer) bool
+	isDeletion func(erased.Ref) bool
 	// lateTags holds the tag of each input for late records, or "".
 	lateTags [2]string
 }
@@ -136,7 +136,7 @@ func (o *temporalOp) Open(c *stage.Context) error {
 	if _, changed := o.ChangedDetail("versions"); err != nil || !changed {
 		return err
 	}
-	return o.EachKey(func(unsafe.Pointer) error { // The retention has changed.
+	return o.EachKey(func(erased.Ref) error { // The retention has changed.
 		o.scheduleVersions()
 		return nil
 	})
@@ -181,8 +181,8 @@ func (o *temporalOp) scheduleVersions() {
 }
 
 // emit joins a record. No earlier record of its key may be waiting.
-func (o *temporalOp) emit(a unsafe.Pointer, ts int64) (err error) {
-	var b unsafe.Pointer
+func (o *temporalOp) emit(a erased.Ref, ts int64) (err error) {
+	var b erased.Ref
 	if it := o.table.advance(ts); it != nil {
 		if b, err = o.versions.Get(it); err != nil {
 			return err
@@ -196,7 +196,7 @@ func (o *temporalOp) emit(a unsafe.Pointer, ts int64) (err error) {
 
 // onTimer joins the records up to at. It then removes the versions that neither a waiting record
 // nor a record at the watermark needs.
-func (o *temporalOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
+func (o *temporalOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 	needed := o.Watermark
 	for it := o.records.First(); it != nil; it = o.records.First() {
 		if it.Time > at {

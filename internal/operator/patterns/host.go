@@ -77,7 +77,7 @@ func (o *matchOp) emitSide(side *stage.Emitter, c matcher.Chain) {
 	if !side.Connected() {
 		return
 	}
-	if m := o.captured.read(c); m != nil {
+	if m := o.captured.read(c); !m.IsNil() {
 		side.Emit(m, o.resultTime)
 	}
 }

@@ -3,12 +3,12 @@ package patterns
 import (
 	"fmt"
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/internal/operator/recordlog"
@@ -38,7 +38,7 @@ type matchOp struct {
 
 	// current is the record that is being matched. rejected is true once a condition has failed on it. All
 	// further conditions are then false.
-	current  unsafe.Pointer
+	current  erased.Ref
 	rejected bool
 	// resultTime is the earliest time of the current results.
 	resultTime int64
@@ -80,7 +80,7 @@ func (o *matchOp) Open(c *stage.Context) error {
 	if _, changed := o.ChangedDetail(partialMatchesState); err != nil || !changed {
 		return err
 	}
-	return o.EachKey(func(unsafe.Pointer) error { // Within has changed. A deadline that has passed must not give a late result.
+	return o.EachKey(func(erased.Ref) error { // Within has changed. A deadline that has passed must not give a late result.
 		o.load(&o.matcher.Progress)
 		if at, ok := o.matcher.Deadline(); ok {
 			o.Schedule(entry.EventTime, max(at, operator.Shift(max(o.Watermark, o.matchedUntil()), 1)))
@@ -141,7 +141,7 @@ const matchesAhead = 16
 // onTimer handles the timer's time and sets the key's next timer. While the key's state is loaded, it also
 // handles the next times that are due, unless they can have a result. Such a time waits for its own timer,
 // so that the results of all keys are emitted in time order.
-func (o *matchOp) onTimer(_ unsafe.Pointer, _ entry.Domain, at int64) error {
+func (o *matchOp) onTimer(_ erased.Ref, _ entry.Domain, at int64) error {
 	m, waiting := o.matcher, o.waiting.Timeline
 	o.load(&m.Progress)
 	for n := 0; o.err == nil; n++ {
@@ -204,13 +204,13 @@ func (o *matchOp) expire(at int64) {
 }
 
 // setCurrent chooses the record that conditions see and failures name.
-func (o *matchOp) setCurrent(v unsafe.Pointer, at int64) {
+func (o *matchOp) setCurrent(v erased.Ref, at int64) {
 	o.current, o.rejected = v, false
 	o.Context.Current.Stored = stage.Stored{Value: o.spec.stored.Pointer(v), EventTime: at}
 }
 
 // accept matches the next record of the current key.
-func (o *matchOp) accept(v unsafe.Pointer, id matcher.RecordID) {
+func (o *matchOp) accept(v erased.Ref, id matcher.RecordID) {
 	m := o.matcher
 	o.setCurrent(v, id.Time)
 	m.Accept(id)

@@ -3,10 +3,10 @@ package patterns
 import (
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/internal/operator/recordlog"
@@ -62,7 +62,7 @@ func (o *matchOp) openQueue() error {
 			o.newestStored = *r.MaxEventTime
 		}
 	}
-	return o.EachKey(func(unsafe.Pointer) error {
+	return o.EachKey(func(erased.Ref) error {
 		o.restoredUntil = max(o.restoredUntil, o.matchedUntil())
 		return o.err
 	})
@@ -278,7 +278,7 @@ func (o *matchOp) moveToTimeline(it item) {
 }
 
 // matchAlone matches the only record that the current key has at a time, and moves the key's timer.
-func (o *matchOp) matchAlone(v unsafe.Pointer, at int64) {
+func (o *matchOp) matchAlone(v erased.Ref, at int64) {
 	m := o.matcher
 	o.load(&m.Progress)
 	o.expire(at)

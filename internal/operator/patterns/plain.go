@@ -2,29 +2,34 @@ package patterns
 
 import (
 	"reflect"
+	"slices"
 	"strings"
 	"time"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // isPlain reports whether the values of a type are immutable, and come out of the default codec as they went in if
 // their times are in UTC. A condition then gives the same result for an arriving record as for its stored copy.
-// isPlain appends the offset of each time, plus base, to *times.
-func isPlain(t reflect.Type, base uintptr, times *[]uintptr) bool {
+// isPlain examines the part of owner at an index sequence, and appends its times to *times.
+func isPlain(owner reflect.Type, index []int, times *[]erased.Field) bool {
+	t := owner
+	if len(index) > 0 {
+		t = owner.FieldByIndex(index).Type
+	}
 	switch {
 	case t == reflect.TypeFor[time.Time]():
-		*times = append(*times, base)
+		*times = append(*times, erased.FieldOf(owner, index...))
 		return true
 	case marshaler.Text(t) || marshaler.Binary(t):
 		return false
 	case t.Kind() == reflect.Array:
-		var inner []uintptr
-		return isPlain(t.Elem(), 0, &inner) && len(inner) == 0
+		var inner []erased.Field
+		return isPlain(t.Elem(), nil, &inner) && len(inner) == 0
 	case t.Kind() == reflect.Struct:
 		for f := range t.Fields() {
-			if !f.IsExported() || f.Anonymous || f.Tag.Get("avro") != "" || strings.HasPrefix(f.Tag.Get("json"), "-") || !isPlain(f.Type, base+f.Offset, times) {
+			if !f.IsExported() || f.Anonymous || f.Tag.Get("avro") != "" || strings.HasPrefix(f.Tag.Get("json"), "-") || !isPlain(owner, slices.Concat(index, f.Index), times) {
 				return false
 			}
 		}
@@ -33,10 +38,10 @@ func isPlain(t reflect.Type, base uintptr, times *[]uintptr) bool {
 	return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String
 }
 
-// inUTC reports whether the times at some offsets of a value are in UTC. Such a time has no monotonic reading.
-func inUTC(v unsafe.Pointer, times []uintptr) bool {
-	for _, offset := range times {
-		if (*time.Time)(unsafe.Add(v, offset)).Location() != time.UTC {
+// inUTC reports whether some times of a value are in UTC. Such a time has no monotonic reading.
+func inUTC(v erased.Ref, times []erased.Field) bool {
+	for _, f := range times {
+		if erased.As[time.Time](f.In(v)).Location() != time.UTC {
 			return false
 		}
 	}

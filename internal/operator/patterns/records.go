@@ -2,9 +2,9 @@ package patterns
 
 import (
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/pattern"
 )
@@ -21,7 +21,7 @@ type records interface {
 	where(condition any, earlier matcher.Chain) bool
 	// read returns the pattern.Match of a chain, which is valid until the next call. It returns nil if any
 	// state has failed.
-	read(c matcher.Chain) unsafe.Pointer
+	read(c matcher.Chain) erased.Ref
 	// matched emits the result of a complete match.
 	matched(c matcher.Chain)
 }
@@ -45,17 +45,19 @@ func (r *typedRecords[T]) Record(id matcher.RecordID) T {
 	return v
 }
 
-func (r *typedRecords[T]) keep(id matcher.RecordID) error { return r.Put(id, *(*T)(r.op.current)) }
+func (r *typedRecords[T]) keep(id matcher.RecordID) error {
+	return r.Put(id, *erased.As[T](r.op.current))
+}
 
 func (r *typedRecords[T]) is(condition any) bool {
-	return condition.(func(T) bool)(*(*T)(r.op.current))
+	return condition.(func(T) bool)(*erased.As[T](r.op.current))
 }
 
 func (r *typedRecords[T]) where(condition any, earlier matcher.Chain) bool {
-	return condition.(func(T, pattern.Captures[T]) bool)(*(*T)(r.op.current), pattern.Captures[T](earlier))
+	return condition.(func(T, pattern.Captures[T]) bool)(*erased.As[T](r.op.current), pattern.Captures[T](earlier))
 }
 
-func (r *typedRecords[T]) read(c matcher.Chain) unsafe.Pointer {
+func (r *typedRecords[T]) read(c matcher.Chain) erased.Ref {
 	var records []pattern.Record[T]
 	for id, capture := range c.Backward() {
 		if records == nil {
@@ -67,14 +69,14 @@ func (r *typedRecords[T]) read(c matcher.Chain) unsafe.Pointer {
 	}
 	r.match.Records = records
 	if r.op.err != nil {
-		return nil
+		return erased.Ref{}
 	}
-	return unsafe.Pointer(&r.match)
+	return erased.RefTo(&r.match)
 }
 
 func (r *typedRecords[T]) matched(c matcher.Chain) {
 	o := r.op
-	if r.read(c) != nil {
+	if !r.read(c).IsNil() {
 		at := max(o.resultTime, r.match.Records[len(r.match.Records)-1].Time.UnixMilli())
 		o.check(o.Context.TryStored(stage.Stored{Value: &r.match, EventTime: at}, func() error {
 			r.emit(at)

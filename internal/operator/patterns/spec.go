@@ -2,7 +2,6 @@ package patterns
 
 import (
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -31,7 +30,7 @@ type spec struct {
 	newRecords func(*matchOp) records
 	// plain is true if the records have the default codec and satisfy isPlain, which sets times.
 	plain bool
-	times []uintptr
+	times []erased.Field
 }
 
 // Add implements stream.Match.
@@ -42,14 +41,14 @@ func Add[K comparable, T, Out any](c *declare.Call, p pattern.Pattern[T], emit f
 	s.newRecords = func(o *matchOp) records {
 		out := stage.OutOf[Out](o.Main)
 		r := &typedRecords[T]{op: o}
-		r.emit = func(at int64) { out.Emit(emit(*(*K)(o.LoadKey()), r.match), at) }
+		r.emit = func(at int64) { out.Emit(emit(*erased.As[K](o.LoadKey()), r.match), at) }
 		r.stored = state.MapIn[matcher.RecordID, T](o.Registry, "captured records", s.stored.Options()...)
 		return r
 	}
 	c.Require(emit != nil, "emit")
 	c.CheckStorable(0, s.stored.Type)
 	// Every record meets the first condition, but only after the partial matches may have captured it.
-	c.AddCheck(0, func(v unsafe.Pointer) error { s.program.Steps[0].Is.(func(T) bool)(*(*T)(v)); return nil })
+	c.AddCheck(0, func(v erased.Ref) error { s.program.Steps[0].Is.(func(T) bool)(*erased.As[T](v)); return nil })
 	return s.add(c, matcher.Builder(p), erased.Of[Out](), reflect.TypeFor[pattern.Match[T]]())
 }
 
@@ -69,7 +68,7 @@ func (s *spec) add(c *declare.Call, p matcher.Builder, out *erased.Type, matches
 			c.Failf("MaxPartialMatches(%d): the limit must be positive", s.limit)
 		}
 	}
-	s.plain = !c.HasRecordCodec(s.stored.Reflect) && isPlain(s.stored.Reflect, 0, &s.times)
+	s.plain = !c.HasRecordCodec(s.stored.Reflect) && isPlain(s.stored.Reflect, nil, &s.times)
 	c.Describe("pattern", s.pattern)
 	c.Describe("max partial matches", s.limit)
 	c.Keyed(out, func() operator.Stateful { return &matchOp{spec: s} })

@@ -1,8 +1,6 @@
 package running
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -29,11 +27,11 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, a agg.Aggre
 		}
 		acc, out := state.AggregatingIn(e.registry, "accumulator", counted, e.options...), stage.OutOf[Out](e.out)
 		return fold{
-			add: func(v unsafe.Pointer) (bool, error) { return true, acc.Add(*(*In)(v)) },
-			emit: func(key unsafe.Pointer, at int64, _ bool) error {
+			add: func(v erased.Ref) (bool, error) { return true, acc.Add(*erased.As[In](v)) },
+			emit: func(key erased.Ref, at int64, _ bool) error {
 				result, ok, err := acc.Get()
 				if ok {
-					out.Emit(emit(*(*K)(key), result), at)
+					out.Emit(emit(*erased.As[K](key), result), at)
 				}
 				return err
 			},

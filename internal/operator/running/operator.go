@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -19,10 +18,10 @@ import (
 // fold is the state of a running operator in one subtask. Its functions use the current key.
 type fold struct {
 	// add folds a record into the state, and reports whether the key has a new result.
-	add func(v unsafe.Pointer) (changed bool, err error)
+	add func(v erased.Ref) (changed bool, err error)
 	// emit emits the key's result, if there is one. If added is true, the call directly follows an add that
 	// has returned true.
-	emit func(key unsafe.Pointer, at int64, added bool) error
+	emit func(key erased.Ref, at int64, added bool) error
 }
 
 // env is what a fold is created with.
@@ -122,7 +121,7 @@ func (o *runningOp) receive(rows *stage.Rows) error {
 
 // add folds a record into the current key. A fold without checks changes no state before its function
 // has returned, so its failures can be diverted here.
-func (o *runningOp) add(v unsafe.Pointer) (changed bool, err error) {
+func (o *runningOp) add(v erased.Ref) (changed bool, err error) {
 	c := o.Context
 	if c.Failures.Checks[0].Run != nil {
 		return o.fold.add(v)
@@ -153,7 +152,7 @@ func (o *runningOp) postpone(ts int64) error {
 	return o.pending.Set(ts)
 }
 
-func (o *runningOp) emit(key unsafe.Pointer, ts int64, added bool) error {
+func (o *runningOp) emit(key erased.Ref, ts int64, added bool) error {
 	err := o.fold.emit(key, ts, added)
 	if err == nil && o.defers {
 		return o.pending.Clear()
@@ -161,7 +160,7 @@ func (o *runningOp) emit(key unsafe.Pointer, ts int64, added bool) error {
 	return err
 }
 
-func (o *runningOp) onTimer(key unsafe.Pointer, _ entry.Domain, _ int64) error {
+func (o *runningOp) onTimer(key erased.Ref, _ entry.Domain, _ int64) error {
 	ts, ok, err := o.pending.Lookup()
 	if ok {
 		err = o.emit(key, ts, false)

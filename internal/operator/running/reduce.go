@@ -1,11 +1,9 @@
 package running
 
 import (
-	"bytes"
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/reduction"
@@ -22,7 +20,7 @@ func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
 	immutable := alias.Immutable(records.Reflect) // If it is true, f cannot change anything that a T refers to.
 	return add(c, records, operator.MigrateRecords, c.RecordOptions(records.Reflect), func(e *env) fold {
 		value, out := state.ValueIn[T](e.registry, "value", e.options...), stage.OutOf[T](e.out)
-		latest := (*T)(records.NewPadded()) // the value after the last add
+		latest := erased.As[T](records.NewPadded()) // the value after the last add
 		reduce := func(old T, v *T) {
 			returned := false
 			defer reduction.CheckStored(&returned, func() {
@@ -33,22 +31,22 @@ func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
 			*latest, returned = f(old, *v), true
 		}
 		return fold{
-			add: func(v unsafe.Pointer) (bool, error) {
+			add: func(v erased.Ref) (bool, error) {
 				old, ok, err := value.Lookup()
 				if err != nil {
 					return false, err
 				}
 				if !ok {
-					*latest = *(*T)(v)
+					*latest = *erased.As[T](v)
 				} else {
-					reduce(old, (*T)(v))
-					if immutable && sameMemory(unsafe.Pointer(&old), unsafe.Pointer(latest), records.Size) {
+					reduce(old, erased.As[T](v))
+					if immutable && records.SameMemory(erased.RefTo(&old), erased.RefTo(latest)) {
 						return true, nil // f has returned the stored value, which need not be encoded again.
 					}
 				}
 				return true, value.Set(*latest)
 			},
-			emit: func(_ unsafe.Pointer, at int64, ok bool) (err error) {
+			emit: func(_ erased.Ref, at int64, ok bool) (err error) {
 				if !ok {
 					*latest, ok, err = value.Lookup()
 				}
@@ -59,8 +57,4 @@ func Reduce[T any](c *declare.Call, f func(a, b T) T) declare.Stream {
 			},
 		}
 	})
-}
-
-func sameMemory(a, b unsafe.Pointer, size uintptr) bool {
-	return bytes.Equal(unsafe.Slice((*byte)(a), size), unsafe.Slice((*byte)(b), size))
 }

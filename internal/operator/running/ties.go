@@ -2,8 +2,8 @@ package running
 
 import (
 	"reflect"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/tiebreak"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/anycodec"
@@ -18,7 +18,7 @@ type ties struct {
 	encoded []byte
 	decoded reflect.Value
 	// candidate is the result of asStored for the current record, or nil before its first tie.
-	candidate unsafe.Pointer
+	candidate erased.Ref
 }
 
 // tiesOf returns a function that creates the ties of one subtask.
@@ -30,26 +30,26 @@ func tiesOf(c *declare.Call, records *anycodec.Type) func() *ties {
 	return func() *ties { return &ties{order: order, codec: codecOf(), decoded: reflect.New(records.Reflect)} }
 }
 
-func (t *ties) nextRecord() { t.candidate = nil }
+func (t *ties) nextRecord() { t.candidate = erased.Ref{} }
 
 // precedes reports whether the current record comes before a stored record.
-func (t *ties) precedes(record, stored unsafe.Pointer) bool {
-	if t.candidate == nil {
+func (t *ties) precedes(record, stored erased.Ref) bool {
+	if t.candidate.IsNil() {
 		t.candidate = t.asStored(record)
 	}
 	return t.order(t.candidate, stored) < 0
 }
 
 // asStored returns the record itself if the codec fails. The state reports that failure if the record enters the ranking.
-func (t *ties) asStored(record unsafe.Pointer) unsafe.Pointer {
+func (t *ties) asStored(record erased.Ref) erased.Ref {
 	if t.codec == nil {
 		return record
 	}
 	var err error
 	t.encoded, err = t.codec.Append(t.encoded[:0], record)
 	t.decoded.Elem().SetZero()
-	if err != nil || t.codec.Decode(t.encoded, t.decoded.UnsafePointer()) != nil {
+	if err != nil || t.codec.Decode(t.encoded, erased.RefOf(t.decoded)) != nil {
 		return record
 	}
-	return t.decoded.UnsafePointer()
+	return erased.RefOf(t.decoded)
 }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -27,8 +26,8 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 	}
 	c.Require(compare != nil, "the function that ranks the records")
 	c.Require(emit != nil, "emit")
-	c.AddCheck(0, func(v unsafe.Pointer) error { // The first record of a key is stored without a comparison.
-		compare(*(*T)(v), *(*T)(v))
+	c.AddCheck(0, func(v erased.Ref) error { // The first record of a key is stored without a comparison.
+		compare(*erased.As[T](v), *erased.As[T](v))
 		return nil
 	})
 	records := anycodec.TypeOf[T]()
@@ -39,14 +38,14 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 		storeRankingLength(e.registry.Fields()[0], n)
 		out := stage.OutOf[Out](e.out)
 		return fold{
-			add: func(v unsafe.Pointer) (bool, error) {
-				if skip != nil && skip(*(*T)(v)) {
+			add: func(v erased.Ref) (bool, error) {
+				if skip != nil && skip(*erased.As[T](v)) {
 					e.skipped++
 					return false, nil
 				}
-				return r.add((*T)(v))
+				return r.add(erased.As[T](v))
 			},
-			emit: func(key unsafe.Pointer, at int64, added bool) (err error) {
+			emit: func(key erased.Ref, at int64, added bool) (err error) {
 				top := r.changed
 				r.changed = nil
 				if !added {
@@ -55,7 +54,7 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 					}
 				}
 				slices.Reverse(top)
-				out.Emit(emit(*(*K)(key), top), at)
+				out.Emit(emit(*erased.As[K](key), top), at)
 				return nil
 			},
 		}
@@ -82,7 +81,7 @@ func (r *ranking[T]) outranks(a, b *T) bool {
 	if c := r.compare(*a, *b); c != 0 {
 		return c > 0
 	}
-	return r.ties.precedes(unsafe.Pointer(a), unsafe.Pointer(b))
+	return r.ties.precedes(erased.RefTo(a), erased.RefTo(b))
 }
 
 func (r *ranking[T]) add(v *T) (bool, error) {

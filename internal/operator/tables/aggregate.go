@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
-	"unsafe"
 
 	notes "github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -111,9 +110,9 @@ func (o *aggregateOp) start() error {
 	return nil
 }
 
-func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.Pointer) error {
+func (o *aggregateOp) apply(group erased.Ref, hash uint32, envelope erased.Ref) error {
 	in := o.In.read(o.Members.row(envelope))
-	if in.value != nil && o.k.ignoresRepeats() {
+	if !in.value.IsNil() && o.k.ignoresRepeats() {
 		if same, err := o.rows.holds(in.key, in.value); same || err != nil {
 			return err
 		}
@@ -126,13 +125,13 @@ func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.P
 	if err != nil {
 		return err
 	}
-	if old != nil {
+	if !old.IsNil() {
 		g.head.Rows--
 		if g.hasTotal {
 			g.total.Remove(o.retractable, old)
 		}
 	}
-	if in.value == nil {
+	if in.value.IsNil() {
 		err = o.rows.Remove(in.key)
 	} else {
 		g.head.Rows++
@@ -148,7 +147,7 @@ func (o *aggregateOp) apply(group unsafe.Pointer, hash uint32, envelope unsafe.P
 	return o.stale.add(in.key)
 }
 
-func (o *aggregateOp) put(g *openGroup, key, row unsafe.Pointer) (err error) {
+func (o *aggregateOp) put(g *openGroup, key, row erased.Ref) (err error) {
 	if err = o.rows.Put(key, row); err == nil && g.hasTotal && o.rereads {
 		row, err = o.rows.get(key)
 	}
@@ -159,7 +158,7 @@ func (o *aggregateOp) put(g *openGroup, key, row unsafe.Pointer) (err error) {
 }
 
 // openCurrent returns the current group's element of o.open.
-func (o *aggregateOp) openCurrent(group unsafe.Pointer, hash uint32) (*openGroup, error) {
+func (o *aggregateOp) openCurrent(group erased.Ref, hash uint32) (*openGroup, error) {
 	head, err := o.head.Get()
 	if err != nil {
 		return nil, err
@@ -169,7 +168,7 @@ func (o *aggregateOp) openCurrent(group unsafe.Pointer, hash uint32) (*openGroup
 	}
 	n := len(o.open)
 	o.open, o.hashes = slices.Grow(o.open, 1)[:n+1], append(o.hashes, hash)
-	o.Result.Key.Append(&o.keys, group, 1)
+	o.Result.Key.Append(&o.keys, group)
 	if err := o.load(&o.open[n]); err != nil {
 		return nil, err
 	}
@@ -214,7 +213,7 @@ func (o *aggregateOp) dropTree(h *groupHead) error {
 // flush emits the result of each group that has changed. The stage calls it before every barrier.
 func (o *aggregateOp) flush() error {
 	next := 0
-	err := o.k.VisitKeys(o.keys, o.hashes, func(group unsafe.Pointer) error {
+	err := o.k.VisitKeys(o.keys, o.hashes, func(group erased.Ref) error {
 		next++
 		return o.finish(group, &o.open[next-1])
 	})
@@ -226,7 +225,7 @@ func (o *aggregateOp) flush() error {
 	return nil
 }
 
-func (o *aggregateOp) repeatRow(group unsafe.Pointer) error {
+func (o *aggregateOp) repeatRow(group erased.Ref) error {
 	g := new(openGroup)
 	if err := o.load(g); err != nil {
 		return err
@@ -235,7 +234,7 @@ func (o *aggregateOp) repeatRow(group unsafe.Pointer) error {
 }
 
 // finish emits the result of the current group, unless that is deferred, and stores g.
-func (o *aggregateOp) finish(group unsafe.Pointer, g *openGroup) (err error) {
+func (o *aggregateOp) finish(group erased.Ref, g *openGroup) (err error) {
 	out := &o.k.out
 	result := change{key: group, inserted: g.isNew && o.k.marksInsertions}
 	if g.head.Rows == 0 {
@@ -243,7 +242,7 @@ func (o *aggregateOp) finish(group unsafe.Pointer, g *openGroup) (err error) {
 		return cmp.Or(o.head.Clear(), o.total.Clear(), o.dropTree(&g.head))
 	}
 	if !o.k.deferring {
-		o.Result.Value.Clear(out.value, 1)
+		o.Result.Value.Clear(out.value)
 		ok, err := o.result(g, out.value)
 		if err != nil {
 			return err
@@ -261,7 +260,7 @@ func (o *aggregateOp) finish(group unsafe.Pointer, g *openGroup) (err error) {
 }
 
 // result sets the zero value *to to the result of the current group, and reports whether there is one.
-func (o *aggregateOp) result(g *openGroup, to unsafe.Pointer) (ok bool, err error) {
+func (o *aggregateOp) result(g *openGroup, to erased.Ref) (ok bool, err error) {
 	if a := o.retractable; a != nil {
 		if g.hasTotal {
 			o.values, ok = g.total.Values(a, o.values[:0])
@@ -288,7 +287,7 @@ func (o *aggregateOp) scan(g *openGroup) error {
 	if err := o.bag.clear(); err != nil {
 		return err
 	}
-	err := o.rows.each(nil, func(_, row unsafe.Pointer) (bool, error) {
+	err := o.rows.each(nil, func(_, row erased.Ref) (bool, error) {
 		g.total.Add(o.retractable, row)
 		return true, o.bag.err
 	})

@@ -1,8 +1,7 @@
 package tables
 
 import (
-	"unsafe"
-
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -31,38 +30,41 @@ func addCopy(c *declare.Call, t *Table, out *erased.Type, bind func(k *keyed, ro
 	})
 }
 
-// Changes adds the operator of table.Changes. emit emits a record of the type out for two rows, one of which
-// may be nil.
-func Changes(c *declare.Call, t *Table, out *erased.Type, emit func(to *stage.Emitter, key, old, row unsafe.Pointer)) declare.Stream {
+// Changes adds the operator of table.Changes. describe sets *result, which has the type out. old or row may be nil.
+func Changes(c *declare.Call, t *Table, out *erased.Type, describe func(key, old, row, result erased.Ref)) declare.Stream {
 	fuse(c, t)
 	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
+		result := out.NewPadded()
 		k.In[0].Receive = k.changes(t.Type, func(in change, _ uint32) error {
 			old, changed, err := rows.replace(in.value)
 			if changed && k.Context.Table.Repeating {
-				var stored unsafe.Pointer
+				var stored erased.Ref
 				stored, err = rows.readInto(rows.written)
 				changed = err == nil && !rows.repeats(old, stored)
 			}
 			if changed {
-				emit(k.Main, in.key, old, in.value)
+				describe(in.key, old, in.value, result)
+				k.Main.Emit(result, connector.NoTimestamp)
 			}
 			return err
 		})
 	})
 }
 
-// Enrich adds the operator of table.Enrich. emit calls the function of the user with a record and its row, which
-// may be nil, and emits the result, which has the type out.
-func Enrich(c *declare.Call, t *Table, out *erased.Type, emit func(to *stage.Emitter, record, row unsafe.Pointer, time int64)) declare.Stream {
+// Enrich adds the operator of table.Enrich. enrich calls the function of the user with a record and its row, which
+// may be nil, and sets *result, which has the type out.
+func Enrich(c *declare.Call, t *Table, out *erased.Type, enrich func(record, row, result erased.Ref)) declare.Stream {
 	c.Load, c.Lookup = graph.LoadSecondFirst, true
 	return addCopy(c, t, out, func(k *keyed, rows *storedRows) {
+		result := out.NewPadded()
 		k.In[0].Receive = k.Loop(func(records *stage.Rows, i int) error {
 			row, err := rows.get()
 			if err != nil {
 				return err
 			}
 			return k.Context.Try(func() error {
-				emit(k.Main, records.Val(i), row, records.Times[i])
+				enrich(records.Val(i), row, result)
+				k.Main.Emit(result, records.Times[i])
 				return nil
 			})
 		})

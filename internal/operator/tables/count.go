@@ -3,10 +3,10 @@ package tables
 import (
 	"encoding/binary"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/tableinputs"
 	"github.com/weirstream/weir/state"
@@ -93,7 +93,7 @@ func (c *rowCount) restore(k *keyed) error {
 		if k.Context.Tier != nil {
 			k.Context.Logger.Info("the snapshot lacks the number of rows, so the operator reads its state once to count them")
 		}
-		return k.EachKey(func(unsafe.Pointer) error { c.add(); return nil })
+		return k.EachKey(func(erased.Ref) error { c.add(); return nil })
 	}
 	if k.Context.Subtask == 0 {
 		for _, b := range items {

@@ -1,8 +1,6 @@
 package tables
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -16,8 +14,9 @@ type Expansion struct {
 	// Result has keys of the type table.Pair, whose second field is a Subkey.
 	Result *Type
 	Subkey Subkey
-	// Bind returns a function that calls the function of the user, and passes its results to emit.
-	Bind func(emit func(subkey, value unsafe.Pointer)) func(key, row unsafe.Pointer)
+	// Bind returns a function that calls the function of the user. For each result, that function sets
+	// *subkey and *value, and calls collect.
+	Bind func(subkey, value erased.Ref, collect func()) func(key, row erased.Ref)
 }
 
 // Subkey is the type that distinguishes the results of one row.
@@ -44,37 +43,37 @@ func FlatMap(c *declare.Call, e *Expansion) *Table {
 type flatMapOp struct {
 	*Expansion
 	k    *keyed
-	call func(key, row unsafe.Pointer)
+	call func(key, row erased.Ref)
 	// marks has the same bool for all subkeys of a row. Each change of the row inverts it, so the subkeys that
 	// keep the old mark are obsolete.
 	marks *rowMap
 	mark  *bool
 	// subkeys and values hold the results of the current row, so that a row that is set aside emits none.
 	subkeys, values erased.Slice
-	// pair is the key of the next result, and second points into it.
-	pair, second unsafe.Pointer
+	// pair is the key of the next result, and first and second point into it.
+	pair, first, second erased.Ref
 }
 
 func (o *flatMapOp) bind(k *keyed) {
 	o.k = k
-	o.call = o.Bind(o.collect)
+	subkey, value := o.Subkey.key.NewPadded(), o.Result.Value.NewPadded()
+	o.call = o.Bind(subkey, value, func() {
+		o.Subkey.key.Append(&o.subkeys, subkey)
+		o.Result.Value.Append(&o.values, value)
+	})
 	o.mark = new(bool)
 	o.pair = o.Result.Key.NewPadded()
-	o.second = unsafe.Add(o.pair, offsetOf(o.Result.Key.Reflect, "Second"))
+	o.first = erased.FieldNamed(o.Result.Key.Reflect, "First").In(o.pair)
+	o.second = erased.FieldNamed(o.Result.Key.Reflect, "Second").In(o.pair)
 	o.marks = newRowMap(k.Registry, "subkeys", &Type{Key: o.Subkey.key, Value: anycodec.TypeOf[bool]()}, o.Subkey.collections, nil)
 	k.In[0].Receive, k.relay = k.changes(o.In.Type, o.apply), o.relay
 	k.count.of = func() (rows, unmatched int64) { return int64(o.marks.Len()), 0 }
 }
 
-func (o *flatMapOp) collect(subkey, value unsafe.Pointer) {
-	o.Subkey.key.Append(&o.subkeys, subkey, 1)
-	o.Result.Value.Append(&o.values, value, 1)
-}
-
 // expand collects the results of a change.
 func (o *flatMapOp) expand(in change) error {
 	complete := false
-	if in.value != nil {
+	if !in.value.IsNil() {
 		if err := o.k.Context.Try(func() error { o.call(in.key, in.value); complete = true; return nil }); err != nil {
 			return err
 		}
@@ -82,7 +81,7 @@ func (o *flatMapOp) expand(in change) error {
 	if !complete {
 		o.forgetResults()
 	}
-	o.In.Key.Set(o.pair, in.key)
+	o.In.Key.Set(o.first, in.key)
 	return nil
 }
 
@@ -92,9 +91,9 @@ func (o *flatMapOp) relay(in change) error {
 	o.k.out.partial = true
 	for i := 0; i < o.values.Len && err == nil; i++ {
 		subkey := o.Subkey.key.At(o.subkeys, i)
-		var mark unsafe.Pointer
+		var mark erased.Ref
 		mark, err = o.markOf(subkey)
-		if mark != nil {
+		if !mark.IsNil() {
 			o.emit(subkey, o.Result.Value.At(o.values, i), false)
 		}
 	}
@@ -104,7 +103,7 @@ func (o *flatMapOp) relay(in change) error {
 }
 
 // markOf normalizes a subkey, and returns its mark or nil.
-func (o *flatMapOp) markOf(subkey unsafe.Pointer) (unsafe.Pointer, error) {
+func (o *flatMapOp) markOf(subkey erased.Ref) (erased.Ref, error) {
 	if normalize := o.Subkey.key.normalize; normalize != nil {
 		normalize(subkey)
 	}
@@ -116,8 +115,8 @@ func (o *flatMapOp) apply(in change, _ uint32) error {
 		return err
 	}
 	obsolete := o.marks.Len()
-	err := o.marks.each(nil, func(_, mark unsafe.Pointer) (bool, error) {
-		*o.mark = !*(*bool)(mark)
+	err := o.marks.each(nil, func(_, mark erased.Ref) (bool, error) {
+		*o.mark = !*erased.As[bool](mark)
 		return false, nil
 	})
 	for i := 0; i < o.values.Len && err == nil; i++ {
@@ -139,32 +138,32 @@ func (o *flatMapOp) forgetResults() {
 }
 
 // put emits a result, and reports whether its subkey had the old mark.
-func (o *flatMapOp) put(subkey, value unsafe.Pointer) (renewed bool, err error) {
+func (o *flatMapOp) put(subkey, value erased.Ref) (renewed bool, err error) {
 	mark, err := o.markOf(subkey)
 	if err != nil {
 		return false, err
 	}
-	o.emit(subkey, value, mark == nil && o.k.marksInsertions)
-	return mark != nil && *(*bool)(mark) != *o.mark, o.marks.Put(subkey, unsafe.Pointer(o.mark))
+	o.emit(subkey, value, mark.IsNil() && o.k.marksInsertions)
+	return !mark.IsNil() && *erased.As[bool](mark) != *o.mark, o.marks.Put(subkey, erased.RefTo(o.mark))
 }
 
 func (o *flatMapOp) deleteObsolete() error {
-	err := o.marks.each(nil, func(subkey, mark unsafe.Pointer) (bool, error) {
-		if *(*bool)(mark) != *o.mark {
-			o.Subkey.key.Append(&o.subkeys, subkey, 1)
+	err := o.marks.each(nil, func(subkey, mark erased.Ref) (bool, error) {
+		if *erased.As[bool](mark) != *o.mark {
+			o.Subkey.key.Append(&o.subkeys, subkey)
 		}
 		return true, nil
 	})
 	for i := 0; i < o.subkeys.Len && err == nil; i++ {
 		subkey := o.Subkey.key.At(o.subkeys, i)
-		o.emit(subkey, nil, false)
+		o.emit(subkey, erased.Ref{}, false)
 		err = o.marks.Remove(subkey)
 	}
 	o.forgetResults()
 	return err
 }
 
-func (o *flatMapOp) emit(subkey, value unsafe.Pointer, inserted bool) {
+func (o *flatMapOp) emit(subkey, value erased.Ref, inserted bool) {
 	o.Subkey.key.Set(o.second, subkey)
 	o.k.out.emit(change{o.pair, value, inserted})
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -21,11 +20,11 @@ type Aggregator struct {
 	Err   error
 	Acc   *erased.Type
 
-	Init  func(acc unsafe.Pointer)
-	Add   func(acc, row unsafe.Pointer) error
-	Merge func(acc, other unsafe.Pointer) error
+	Init  func(acc erased.Ref)
+	Add   func(acc, row erased.Ref) error
+	Merge func(acc, other erased.Ref) error
 	// Result assigns the result to *out. The result does not point into the accumulator.
-	Result func(acc, out unsafe.Pointer) bool
+	Result func(acc, out erased.Ref) bool
 
 	// layout is nil if the accumulator is a []byte.
 	layout *fixed.Layout
@@ -45,31 +44,31 @@ func (a *Aggregator) prepare() (err error) {
 }
 
 // try adds a row to an empty accumulator.
-func (a *Aggregator) try(row unsafe.Pointer) error {
+func (a *Aggregator) try(row erased.Ref) error {
 	acc := a.Acc.New()
 	a.Init(acc)
 	return a.Add(acc, row)
 }
 
-func (a *Aggregator) reset(acc unsafe.Pointer) {
+func (a *Aggregator) reset(acc erased.Ref) {
 	if a.layout == nil {
-		*(*[]byte)(acc) = (*(*[]byte)(acc))[:0]
+		*erased.As[[]byte](acc) = (*erased.As[[]byte](acc))[:0]
 	} else {
-		a.Acc.Clear(acc, 1)
+		a.Acc.Clear(acc)
 	}
 	a.Init(acc)
 }
 
-func (a *Aggregator) encode(dst []byte, acc unsafe.Pointer) []byte {
+func (a *Aggregator) encode(dst []byte, acc erased.Ref) []byte {
 	if a.layout == nil {
-		return append(dst, *(*[]byte)(acc)...)
+		return append(dst, *erased.As[[]byte](acc)...)
 	}
 	return a.layout.Append(dst, acc)
 }
 
-func (a *Aggregator) decode(acc unsafe.Pointer, src []byte) error {
+func (a *Aggregator) decode(acc erased.Ref, src []byte) error {
 	if a.layout == nil {
-		*(*[]byte)(acc) = append((*(*[]byte)(acc))[:0], src...)
+		*erased.As[[]byte](acc) = append((*erased.As[[]byte](acc))[:0], src...)
 		return nil
 	}
 	return a.layout.Load(acc, src)
@@ -81,7 +80,7 @@ type folder struct {
 	rows *rowMap
 	// order is that by which rows sorts its encoded keys.
 	order      keygroup.Order
-	acc, other unsafe.Pointer
+	acc, other erased.Ref
 	// keys and values hold the rows that are in no leaf yet.
 	keys, values erased.Slice
 	buffer       []byte
@@ -106,14 +105,14 @@ func (f *folder) Merge(accs [][]byte) ([]byte, error) {
 
 func (f *folder) Fold(from, to []byte, leaf func(first, acc []byte) error) error {
 	t := f.rows.rows
-	err := f.rows.each(from, func(key, value unsafe.Pointer) (bool, error) {
+	err := f.rows.each(from, func(key, value erased.Ref) (bool, error) {
 		if to != nil {
 			if encoded, err := f.rows.Encode(key); err != nil || f.Compare(encoded, to) >= 0 {
 				return false, err
 			}
 		}
-		t.Key.Append(&f.keys, key, 1)
-		t.Value.Append(&f.values, value, 1)
+		t.Key.Append(&f.keys, key)
+		t.Value.Append(&f.values, value)
 		if f.values.Len < 2*foldtree.Fanout {
 			return true, nil
 		}
@@ -150,6 +149,6 @@ func dropFirst(t *erased.Type, s *erased.Slice, n int) {
 	for i := n; i < s.Len; i++ {
 		t.Set(t.At(*s, i-n), t.At(*s, i))
 	}
-	t.Clear(t.At(*s, s.Len-n), n)
+	t.ClearRange(*s, s.Len-n, s.Len)
 	s.Len -= n
 }

@@ -1,9 +1,8 @@
 package tables
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -14,7 +13,7 @@ type Grouping struct {
 	// Members bring the rows of In to their groups.
 	Members *Envelopes
 	// Group calls the function of the user, and assigns the group to *to.
-	Group func(row, to unsafe.Pointer)
+	Group func(row, to erased.Ref)
 	// Aggregator is nil if the user has given none.
 	Aggregator *Aggregator
 }
@@ -52,7 +51,7 @@ type groupsOp struct {
 	members output
 	group   storedKey
 	// to is the group of the current row.
-	to unsafe.Pointer
+	to erased.Ref
 }
 
 func (o *groupsOp) bind(k *keyed) {
@@ -64,8 +63,8 @@ func (o *groupsOp) bind(k *keyed) {
 }
 
 func (o *groupsOp) apply(in change, _ uint32) error {
-	var to unsafe.Pointer // stays nil if the row is deleted or set aside
-	if in.value != nil {
+	var to erased.Ref // stays nil if the row is deleted or set aside
+	if !in.value.IsNil() {
 		err := o.k.Context.Try(func() (err error) {
 			// The aggregator is tried here, where the row can still be set aside.
 			o.Group(in.value, o.to)
@@ -88,7 +87,7 @@ func (o *groupsOp) apply(in change, _ uint32) error {
 	if grouped && !stays {
 		o.send(o.group.old, change{key: in.key})
 	}
-	if to == nil {
+	if to.IsNil() {
 		return o.group.Clear()
 	}
 	o.send(to, in)
@@ -98,7 +97,7 @@ func (o *groupsOp) apply(in change, _ uint32) error {
 	return o.group.Set(to)
 }
 
-func (o *groupsOp) send(group unsafe.Pointer, c change) {
-	o.Members.address.Set(o.members.record, group)
+func (o *groupsOp) send(group erased.Ref, c change) {
+	o.Members.address.Set(o.members.address, group)
 	o.members.send(c, 0)
 }

@@ -1,10 +1,9 @@
 package tables
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/state"
 )
@@ -16,7 +15,7 @@ type Joiner struct {
 	// Left is true if a row of A needs no partner, and Right if a row of B needs none. Right implies Left.
 	Left, Right bool
 	// Join calls the function of the user, and assigns its result to *result. A missing partner is nil.
-	Join func(a, b, result unsafe.Pointer)
+	Join func(a, b, result erased.Ref)
 
 	// storedA and storedB are the options of the states.
 	storedA, storedB []state.Option
@@ -37,18 +36,18 @@ func (j *Joiner) takeOptions(c *declare.Call) {
 }
 
 // matches reports whether two rows, which may be nil, have a result.
-func (j *Joiner) matches(a, b unsafe.Pointer) bool {
-	return a != nil && (b != nil || j.Left) || b != nil && j.Right
+func (j *Joiner) matches(a, b erased.Ref) bool {
+	return !a.IsNil() && (!b.IsNil() || j.Left) || !b.IsNil() && j.Right
 }
 
 // join writes the result for two rows, which may be nil, to *to. It returns to, or nil if there is no result. A
 // pair that is set aside has none.
-func (j *Joiner) join(c *stage.Context, a, b, to unsafe.Pointer) (result unsafe.Pointer, err error) {
+func (j *Joiner) join(c *stage.Context, a, b, to erased.Ref) (result erased.Ref, err error) {
 	if !j.matches(a, b) {
-		return nil, nil
+		return erased.Ref{}, nil
 	}
 	rows := stage.Stored{Value: j.A.Value.Pointer(a), Partner: j.B.Value.Pointer(b), EventTime: connector.NoTimestamp}
-	if a == nil {
+	if a.IsNil() {
 		rows.Value, rows.Partner = rows.Partner, nil
 	}
 	err = c.TryStored(rows, func() error {
@@ -105,7 +104,7 @@ func (o *joinOp) applyLeft(in change, _ uint32) error {
 	if err != nil {
 		return err
 	}
-	return o.emitJoined(in.key, in.value, b, old == nil && (b == nil || !o.Right) && o.k.marksInsertions)
+	return o.emitJoined(in.key, in.value, b, old.IsNil() && (b.IsNil() || !o.Right) && o.k.marksInsertions)
 }
 
 func (o *joinOp) applyRight(in change, _ uint32) error {
@@ -118,13 +117,13 @@ func (o *joinOp) applyRight(in change, _ uint32) error {
 	}
 	a, err := o.left.get()
 	// While the operator is deferring, a row without a left half may remain from an outer join.
-	if err != nil || a == nil && !o.Right && !o.k.deferring {
+	if err != nil || a.IsNil() && !o.Right && !o.k.deferring {
 		return err
 	}
 	return o.emitJoined(in.key, a, in.value, false)
 }
 
-func (o *joinOp) repeatRow(key unsafe.Pointer) error {
+func (o *joinOp) repeatRow(key erased.Ref) error {
 	a, err := o.left.get()
 	if err != nil {
 		return err
@@ -136,7 +135,7 @@ func (o *joinOp) repeatRow(key unsafe.Pointer) error {
 	return o.emitJoined(key, a, b, false)
 }
 
-func (o *joinOp) emitJoined(key, a, b unsafe.Pointer, inserted bool) error {
+func (o *joinOp) emitJoined(key, a, b erased.Ref, inserted bool) error {
 	if o.k.deferring && o.matches(a, b) {
 		return nil
 	}

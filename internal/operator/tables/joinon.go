@@ -2,9 +2,9 @@ package tables
 
 import (
 	"cmp"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -16,7 +16,7 @@ import (
 type ForeignKey struct {
 	*Joiner
 	// Reference calls the function of the user, and assigns the foreign key to *to.
-	Reference func(a, to unsafe.Pointer) (refers bool)
+	Reference func(a, to erased.Ref) (refers bool)
 	// Subscriptions hold the rows of A, and Answers those of the result.
 	Subscriptions, Answers *Envelopes
 }
@@ -60,7 +60,7 @@ type referencesOp struct {
 	// direct is declared only for a left join.
 	direct state.Value[bool]
 	// to is the foreign key of the current row.
-	to unsafe.Pointer
+	to erased.Ref
 	// moves counts the moves of the subtask. usedDirect is true once it has sent a direct answer.
 	moves      int64
 	usedDirect bool
@@ -71,7 +71,7 @@ func (o *referencesOp) bind(k *keyed) {
 	o.subscriptions = newOutput(k.Main, o.A.Type, o.Subscriptions)
 	if side := k.Sides[directTag]; side != nil { // The operator that only declares the states has no sides.
 		o.answers = newOutput(side, o.Result, o.Answers)
-		*(*route)(o.answers.record) = directRoute
+		*erased.As[route](o.answers.address) = directRoute
 	}
 	o.reference = newStoredKey(k.Registry, "reference", o.Subscriptions.address)
 	k.In[0].Receive = k.changes(o.A.Type, o.apply)
@@ -86,8 +86,8 @@ func (o *referencesOp) bind(k *keyed) {
 }
 
 func (o *referencesOp) apply(in change, _ uint32) error {
-	var a, to unsafe.Pointer // a stays nil if the row is deleted or set aside, and to if it refers to nothing.
-	if in.value != nil {
+	var a, to erased.Ref // a stays nil if the row is deleted or set aside, and to if it refers to nothing.
+	if !in.value.IsNil() {
 		err := o.k.Context.Try(func() error {
 			if o.Reference(in.value, o.to) {
 				to = o.to
@@ -108,11 +108,11 @@ func (o *referencesOp) apply(in change, _ uint32) error {
 	case referred && !stays:
 		move = o.nextMove()
 		o.subscribe(o.reference.old, left, -move)
-	case !referred && to != nil && o.usedDirect:
+	case !referred && !to.IsNil() && o.usedDirect:
 		move = o.nextMove()
 		o.answers.send(left, -move)
 	}
-	if to == nil {
+	if to.IsNil() {
 		return o.answerDirectly(in, a, move)
 	}
 	o.subscribe(to, in, move)
@@ -124,8 +124,8 @@ func (o *referencesOp) apply(in change, _ uint32) error {
 
 // relay answers a row that refers to nothing. matchOp repeats the results of the other rows.
 func (o *referencesOp) relay(in change) error {
-	referred, _, err := o.reference.compare(nil)
-	if referred || in.value == nil || err != nil {
+	referred, _, err := o.reference.compare(erased.Ref{})
+	if referred || in.value.IsNil() || err != nil {
 		return err
 	}
 	refers := true
@@ -133,7 +133,7 @@ func (o *referencesOp) relay(in change) error {
 	if refers || err != nil {
 		return err
 	}
-	result, err := o.join(o.k.Context, in.value, nil, o.answers.value)
+	result, err := o.join(o.k.Context, in.value, erased.Ref{}, o.answers.value)
 	if err == nil {
 		o.usedDirect, o.answers.partial = true, true
 		o.answers.send(change{key: in.key, value: result}, 0)
@@ -148,19 +148,19 @@ func (o *referencesOp) nextMove() int64 {
 	return o.moves*int64(o.k.Context.Parallelism) + int64(o.k.Context.Subtask)
 }
 
-func (o *referencesOp) subscribe(to unsafe.Pointer, c change, move int64) {
-	o.Subscriptions.address.Set(o.subscriptions.record, to)
+func (o *referencesOp) subscribe(to erased.Ref, c change, move int64) {
+	o.Subscriptions.address.Set(o.subscriptions.address, to)
 	o.subscriptions.send(c, move)
 }
 
-func (o *referencesOp) answerDirectly(in change, a unsafe.Pointer, move int64) error {
-	result, err := o.join(o.k.Context, a, nil, o.answers.value)
+func (o *referencesOp) answerDirectly(in change, a erased.Ref, move int64) error {
+	result, err := o.join(o.k.Context, a, erased.Ref{}, o.answers.value)
 	if err != nil {
 		return err
 	}
-	o.usedDirect = o.usedDirect || result != nil || !in.inserted || move != 0
+	o.usedDirect = o.usedDirect || !result.IsNil() || !in.inserted || move != 0
 	o.answers.send(change{in.key, result, in.inserted}, move)
-	return cmp.Or(o.reference.Clear(), o.markDirect(a != nil))
+	return cmp.Or(o.reference.Clear(), o.markDirect(!a.IsNil()))
 }
 
 func (o *referencesOp) markDirect(direct bool) error {
@@ -195,10 +195,10 @@ func (o *matchOp) bind(k *keyed) {
 	}
 }
 
-func (o *matchOp) subscribe(_ unsafe.Pointer, hash uint32, envelope unsafe.Pointer) error {
+func (o *matchOp) subscribe(_ erased.Ref, hash uint32, envelope erased.Ref) error {
 	in, move := o.A.read(o.Subscriptions.row(envelope)), *o.Subscriptions.move(envelope)
-	if in.value == nil {
-		return cmp.Or(o.left.Remove(in.key), o.answer(in, nil, hash, move))
+	if in.value.IsNil() {
+		return cmp.Or(o.left.Remove(in.key), o.answer(in, erased.Ref{}, hash, move))
 	}
 	if move == 0 && o.k.ignoresRepeats() {
 		if same, err := o.left.holds(in.key, in.value); same || err != nil {
@@ -213,7 +213,7 @@ func (o *matchOp) subscribe(_ unsafe.Pointer, hash uint32, envelope unsafe.Point
 		if move == 0 {
 			return nil
 		}
-		return o.answer(change{key: in.key, inserted: in.inserted}, nil, hash, move) // No move may stay incomplete.
+		return o.answer(change{key: in.key, inserted: in.inserted}, erased.Ref{}, hash, move) // No move may stay incomplete.
 	}
 	b, err := o.right.get()
 	if err != nil {
@@ -233,7 +233,7 @@ func (o *matchOp) applyRight(in change, hash uint32) error {
 	return o.answerAll(in.value, hash)
 }
 
-func (o *matchOp) repeatRow(unsafe.Pointer) error {
+func (o *matchOp) repeatRow(erased.Ref) error {
 	b, err := o.right.get()
 	if err != nil {
 		return err
@@ -242,15 +242,15 @@ func (o *matchOp) repeatRow(unsafe.Pointer) error {
 }
 
 // answerAll answers all subscribers. Emitting waits for the consumers, which bounds the memory.
-func (o *matchOp) answerAll(b unsafe.Pointer, hash uint32) error {
-	return o.left.each(nil, func(key, a unsafe.Pointer) (bool, error) {
+func (o *matchOp) answerAll(b erased.Ref, hash uint32) error {
+	return o.left.each(nil, func(key, a erased.Ref) (bool, error) {
 		return true, o.answer(change{key: key, value: a}, b, hash, 0)
 	})
 }
 
-func (o *matchOp) answer(a change, b unsafe.Pointer, hash uint32, move int64) (err error) {
+func (o *matchOp) answer(a change, b erased.Ref, hash uint32, move int64) (err error) {
 	if a.value, err = o.join(o.k.Context, a.value, b, o.answers.value); err == nil {
-		*(*route)(o.answers.record) = route(hash)
+		*erased.As[route](o.answers.address) = route(hash)
 		o.answers.partial = o.k.out.partial
 		o.answers.send(a, move)
 	}

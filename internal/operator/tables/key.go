@@ -3,9 +3,9 @@ package tables
 import (
 	"bytes"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
@@ -18,9 +18,9 @@ type Key struct {
 	*anycodec.Type
 	keyed *operator.KeyType
 	// same reports whether two normalized keys have the same encoding.
-	same func(a, b unsafe.Pointer) bool
+	same func(a, b erased.Ref) bool
 	// normalize is the keygroup.Normalizer, or nil.
-	normalize func(unsafe.Pointer)
+	normalize func(erased.Ref)
 	// stored holds the options of a state whose values are keys.
 	stored []state.Option
 }
@@ -32,8 +32,8 @@ func KeyOf[K comparable]() *Key {
 	k := &Key{Type: anycodec.TypeOf[K](), keyed: operator.KeyTypeOf[K]()}
 	k.normalize = keygroup.Normalizer(k.Reflect)
 	encoding, err := keygroup.NewEncoding[K]() // The operators report the error.
-	k.same = func(a, b unsafe.Pointer) bool {
-		x, y := *(*K)(a), *(*K)(b)
+	k.same = func(a, b erased.Ref) bool {
+		x, y := *erased.As[K](a), *erased.As[K](b)
 		return x == y || x != x && bytes.Equal(encoding.Append(nil, x), encoding.Append(nil, y)) // All NaNs are one key.
 	}
 	// The default codec of a struct with strings would refuse unexported fields, which a key may have.
@@ -55,10 +55,10 @@ type collections struct {
 
 // keyList is a state.List of keys.
 type keyList struct {
-	add   func(key unsafe.Pointer) error
+	add   func(key erased.Ref) error
 	clear func() error
 	// each reads the keys into *key, until yield returns false.
-	each func(key unsafe.Pointer, yield func() bool) error
+	each func(key erased.Ref, yield func() bool) error
 }
 
 func collectionsOf[K comparable]() collections { return collections{cell.MapIn[K], listIn[K]} }
@@ -66,11 +66,11 @@ func collectionsOf[K comparable]() collections { return collections{cell.MapIn[K
 func listIn[K comparable](r *state.Registry, name string, opts []state.Option) keyList {
 	l := state.ListIn[K](r, name, opts...)
 	return keyList{
-		add:   func(key unsafe.Pointer) error { return l.Add(*(*K)(key)) },
+		add:   func(key erased.Ref) error { return l.Add(*erased.As[K](key)) },
 		clear: l.Clear,
-		each: func(key unsafe.Pointer, yield func() bool) error {
+		each: func(key erased.Ref, yield func() bool) error {
 			l.All()(func(k K) bool {
-				*(*K)(key) = k
+				*erased.As[K](key) = k
 				return yield()
 			})
 			return l.Err()
@@ -83,7 +83,7 @@ type storedKey struct {
 	cell.UntypedValue
 	key *Key
 	// old is the result of compare.
-	old unsafe.Pointer
+	old erased.Ref
 }
 
 func newStoredKey(r *state.Registry, name string, key *Key) storedKey {
@@ -92,11 +92,11 @@ func newStoredKey(r *state.Registry, name string, key *Key) storedKey {
 
 // compare reads the stored key into s.old, and reports whether there is one and whether it equals *to. It
 // normalizes *to, unless to is nil.
-func (s *storedKey) compare(to unsafe.Pointer) (found, same bool, err error) {
-	if to != nil && s.key.normalize != nil {
+func (s *storedKey) compare(to erased.Ref) (found, same bool, err error) {
+	if !to.IsNil() && s.key.normalize != nil {
 		s.key.normalize(to)
 	}
-	s.key.Clear(s.old, 1)
+	s.key.Clear(s.old)
 	found, err = s.Lookup(s.old)
-	return found, found && to != nil && s.key.same(s.old, to), err
+	return found, found && !to.IsNil() && s.key.same(s.old, to), err
 }

@@ -3,23 +3,23 @@ package tables
 import (
 	"cmp"
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/state"
 )
 
 // Latest adds the operator that stores the rows of table.From and table.Latest. c has the options, and rows
 // is c or a part of it. value returns the row of a record, or nil for a deletion.
-func Latest(c, rows *declare.Call, t *Type, value func(record unsafe.Pointer) unsafe.Pointer) *Table {
+func Latest(c, rows *declare.Call, t *Type, value func(record erased.Ref) erased.Ref) *Table {
 	stored, loss := rowOptions(c, t), trackLoss(rows, c, "rows", t)
 	return addTable(rows, t, func() logic { return &latestOp{value: value, stored: stored, loss: loss} })
 }
 
 type latestOp struct {
 	k      *keyed
-	value  func(record unsafe.Pointer) unsafe.Pointer
+	value  func(record erased.Ref) erased.Ref
 	stored []state.Option
 	loss   lossCheck
 	rows   storedRows
@@ -34,27 +34,27 @@ func (o *latestOp) bind(k *keyed) {
 	k.isSource = true
 }
 
-func (o *latestOp) repeatRow(key unsafe.Pointer) error {
+func (o *latestOp) repeatRow(key erased.Ref) error {
 	v, err := o.rows.get()
-	if v != nil {
+	if !v.IsNil() {
 		o.k.out.emit(change{key: key, value: v})
 	}
 	return err
 }
 
-func (o *latestOp) apply(key unsafe.Pointer, _ uint32, record unsafe.Pointer) error {
-	_, err := o.store(key, nil, record)
+func (o *latestOp) apply(key erased.Ref, _ uint32, record erased.Ref) error {
+	_, err := o.store(key, erased.Ref{}, record)
 	return err
 }
 
 // store applies a record. old is the stored row, or nil if the caller has not read it. stored is false after an
 // error, and if the record was diverted.
-func (o *latestOp) store(key, old, record unsafe.Pointer) (stored bool, _ error) {
-	var v unsafe.Pointer
+func (o *latestOp) store(key, old, record erased.Ref) (stored bool, _ error) {
+	var v erased.Ref
 	var changed bool
 	err := o.k.Context.Try(func() (err error) {
 		v = o.value(record)
-		if old == nil {
+		if old.IsNil() {
 			old, err = o.rows.get()
 		}
 		if err == nil {
@@ -67,7 +67,7 @@ func (o *latestOp) store(key, old, record unsafe.Pointer) (stored bool, _ error)
 		o.k.noteLoss(o.loss, v)
 	}
 	if changed || stored && o.k.owesRows && o.k.Context.Table.Reloads {
-		o.k.out.emit(change{key, v, old == nil && o.k.marksInsertions})
+		o.k.out.emit(change{key, v, old.IsNil() && o.k.marksInsertions})
 	}
 	return stored, err
 }
@@ -76,7 +76,7 @@ func (o *latestOp) store(key, old, record unsafe.Pointer) (stored bool, _ error)
 type Edit struct {
 	Kind       uint8
 	Generation uint32
-	Value      unsafe.Pointer
+	Value      erased.Ref
 }
 
 const (
@@ -89,22 +89,22 @@ const (
 func (e Edit) appliesToAll() bool { return e.Kind == truncate || e.Kind == prune }
 
 // FromEdits adds the operator of table.FromEdits. read returns the fields of a record.
-func FromEdits(c *declare.Call, t *Type, read func(record unsafe.Pointer) Edit) *Table {
+func FromEdits(c *declare.Call, t *Type, read func(record erased.Ref) Edit) *Table {
 	for i := range c.Inputs {
-		c.Inputs[i].Body = stage.BroadcastHashEdge{HashEdge: c.In[0].Edge, ToAll: func(e unsafe.Pointer) bool { return read(e).appliesToAll() }}
+		c.Inputs[i].Body = stage.BroadcastHashEdge{HashEdge: c.In[0].Edge, ToAll: func(e erased.Ref) bool { return read(e).appliesToAll() }}
 	}
 	stored, loss := rowOptions(c, t), trackLoss(c, c, "rows", t)
 	patches, _ := c.Take(patchesOption)
 	fields, _ := patches.([]Field)
 	return addTable(c, t, func() logic {
-		return &editOp{latestOp: latestOp{value: func(v unsafe.Pointer) unsafe.Pointer { return v }, stored: stored, loss: loss}, patcher: patcher{fields: fields}, read: read}
+		return &editOp{latestOp: latestOp{value: func(v erased.Ref) erased.Ref { return v }, stored: stored, loss: loss}, patcher: patcher{fields: fields}, read: read}
 	})
 }
 
 type editOp struct {
 	latestOp
 	patcher
-	read       func(record unsafe.Pointer) Edit
+	read       func(record erased.Ref) Edit
 	generation state.Value[uint32]
 	// newest is the generation of the last Set. generations counts how often it has changed, from the first Set on.
 	newest      uint32
@@ -129,12 +129,12 @@ func (o *editOp) editAll(e Edit) error {
 	if e.Kind == prune && o.k.Context.Restore == nil && o.generations == 1 && e.Generation == o.newest {
 		return nil // The first load has nothing to prune.
 	}
-	err := o.k.EachKey(o.k.counted(func(key unsafe.Pointer) error {
+	err := o.k.EachKey(o.k.counted(func(key erased.Ref) error {
 		if generation, err := o.generation.Get(); err != nil || e.Kind == prune && generation == e.Generation {
 			return err
 		}
 		o.k.out.emit(change{key: key})
-		return cmp.Or(o.generation.Clear(), o.rows.set(nil))
+		return cmp.Or(o.generation.Clear(), o.rows.set(erased.Ref{}))
 	}))
 	if err != nil {
 		return o.k.Fail(err)
@@ -142,7 +142,7 @@ func (o *editOp) editAll(e Edit) error {
 	return o.k.Main.Err()
 }
 
-func (o *editOp) edit(key unsafe.Pointer, _ uint32, record unsafe.Pointer) (err error) {
+func (o *editOp) edit(key erased.Ref, _ uint32, record erased.Ref) (err error) {
 	e := o.read(record)
 	switch e.Kind {
 	case setRow:
@@ -151,7 +151,7 @@ func (o *editOp) edit(key unsafe.Pointer, _ uint32, record unsafe.Pointer) (err 
 		}
 		err = o.generation.Set(e.Generation)
 	case deleteRow:
-		e.Value, err = nil, o.generation.Clear()
+		e.Value, err = erased.Ref{}, o.generation.Clear()
 	default:
 		if e.Kind <= PatchRow && e.Kind >= KeepField && o.fields != nil {
 			return o.patch(key, e)
@@ -161,14 +161,14 @@ func (o *editOp) edit(key unsafe.Pointer, _ uint32, record unsafe.Pointer) (err 
 	if err != nil {
 		return err
 	}
-	return o.put(key, nil, e.Value)
+	return o.put(key, erased.Ref{}, e.Value)
 }
 
 // put is store for a row, or for nil. If a table with patches diverts a row, it deletes the previous one, from
 // which the next patch would take outdated values.
-func (o *editOp) put(key, old, v unsafe.Pointer) error {
+func (o *editOp) put(key, old, v erased.Ref) error {
 	if stored, err := o.store(key, old, v); stored || err != nil || o.fields == nil {
 		return err
 	}
-	return cmp.Or(o.generation.Clear(), o.apply(key, 0, nil))
+	return cmp.Or(o.generation.Clear(), o.apply(key, 0, erased.Ref{}))
 }

@@ -1,9 +1,8 @@
 package tables
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/rowloss"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -12,7 +11,7 @@ import (
 // This file tracks whether the stored rows from which tables are computed again are whole.
 
 // lossCheck returns what storing a row would lose, or "". It is nil if storing loses nothing.
-type lossCheck func(row unsafe.Pointer) (cause string)
+type lossCheck func(row erased.Ref) (cause string)
 
 // trackLoss declares that the operator of c computes its results from the rows in a state. options is the call
 // that has the codec of the rows.
@@ -28,8 +27,8 @@ func trackLoss(c, options *declare.Call, state string, t *Type) lossCheck {
 }
 
 // noteLoss records in later snapshots if storing a row loses a part of it. row may be nil.
-func (k *keyed) noteLoss(check lossCheck, row unsafe.Pointer) {
-	if check == nil || row == nil || k.Context.Table.Stored.Loss.Lasting {
+func (k *keyed) noteLoss(check lossCheck, row erased.Ref) {
+	if check == nil || row.IsNil() || k.Context.Table.Stored.Loss.Lasting {
 		return
 	}
 	if cause := check(row); cause != "" {

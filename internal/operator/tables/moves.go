@@ -2,10 +2,10 @@ package tables
 
 import (
 	"errors"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/state"
 )
@@ -51,7 +51,7 @@ type moves struct {
 }
 
 type movingKey struct {
-	key  unsafe.Pointer
+	key  erased.Ref
 	hash uint32
 	// next is the next element of the bucket or of the free list.
 	next *movingKey
@@ -69,7 +69,7 @@ func newMoves(keys *Key) moves {
 
 // admit records an answer, and reports whether it is the current result. ordered is true if all earlier
 // answers for the key have arrived.
-func (m *moves) admit(key unsafe.Pointer, hash uint32, from route, move int64) (current, ordered bool) {
+func (m *moves) admit(key erased.Ref, hash uint32, from route, move int64) (current, ordered bool) {
 	if move != 0 && m.n == len(m.buckets) {
 		m.grow()
 	}
@@ -136,7 +136,7 @@ func (m *moves) grow() {
 	}
 }
 
-func (m *moves) take(key unsafe.Pointer, hash uint32) *movingKey {
+func (m *moves) take(key erased.Ref, hash uint32) *movingKey {
 	k := m.free
 	if k == nil {
 		k = &movingKey{key: m.keys.New()}
@@ -170,7 +170,7 @@ func (o *resultsOp) receive(rows *stage.Rows) error {
 	for i, hash := range rows.Hashes {
 		envelope := rows.Val(i)
 		answer := o.Result.read(o.Answers.row(envelope))
-		if current, ordered := o.moves.admit(answer.key, hash, *(*route)(envelope), *o.Answers.move(envelope)); current {
+		if current, ordered := o.moves.admit(answer.key, hash, *erased.As[route](o.Answers.addressField.In(envelope)), *o.Answers.move(envelope)); current {
 			answer.inserted = answer.inserted && ordered // An overtaken deletion is dropped.
 			o.out.partial = o.Result.isPartial(o.Answers.row(envelope))
 			o.out.emit(answer)

@@ -4,7 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"testing"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // sentAnswer is an answer whose result is its version, or 0 for the end of a route.
@@ -28,7 +29,7 @@ func TestMovesAdmitOnlyNewerAnswersAndLeaveNoState(t *testing.T) {
 		deliver := func(r int) {
 			a := queues[r][0]
 			queues[r], arrived[a.key][a.version] = queues[r][1:], true
-			current, ordered := m.admit(unsafe.Pointer(&keys[a.key]), uint32(a.key/2)<<31, route(r-1), a.move)
+			current, ordered := m.admit(erased.RefTo(&keys[a.key]), uint32(a.key/2)<<31, route(r-1), a.move)
 			if !current {
 				return
 			}

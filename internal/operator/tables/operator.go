@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/tableinputs"
 	"github.com/weirstream/weir/state"
@@ -38,7 +38,7 @@ type keyed struct {
 	// The logic sets the following fields if it needs them.
 
 	// repeatRow emits the rows of the current key, and deletes those that other functions may have given it.
-	repeatRow func(key unsafe.Pointer) error
+	repeatRow func(key erased.Ref) error
 	// relay emits the results of a partial row as partial rows, and changes no state.
 	relay func(in change) error
 	// open runs after the state is restored. The other hooks run before those methods of keyed.
@@ -152,18 +152,17 @@ func (k *keyed) EndInput() error {
 // loop returns the record loop of one input.
 //
 //go:noinline
-func (k *keyed) loop(handle func(key unsafe.Pointer, hash uint32, record unsafe.Pointer) error) func(*stage.Rows) error {
+func (k *keyed) loop(handle func(key erased.Ref, hash uint32, record erased.Ref) error) func(*stage.Rows) error {
 	return func(rows *stage.Rows) error {
 		if err := k.BeginBatch(rows, rows.Times); err != nil {
 			return err
 		}
 		k.ShowRecords(rows)
-		keySize, recordSize := rows.Layout.Keys.Size, rows.Layout.Records.Size
 		for i, hash := range rows.Hashes {
 			k.Tick(i)
 			k.Seek(i)
 			k.count.subtract()
-			if err := handle(unsafe.Add(rows.Keys.First, uintptr(i)*keySize), hash, unsafe.Add(rows.Vals.First, uintptr(i)*recordSize)); err != nil {
+			if err := handle(rows.Key(i), hash, rows.Val(i)); err != nil {
 				return k.FailKey(err)
 			}
 			k.count.add()
@@ -178,7 +177,7 @@ func (k *keyed) loop(handle func(key unsafe.Pointer, hash uint32, record unsafe.
 //
 //go:noinline
 func (k *keyed) changes(t *Type, handle func(c change, hash uint32) error) func(*stage.Rows) error {
-	return k.loop(func(_ unsafe.Pointer, hash uint32, row unsafe.Pointer) error {
+	return k.loop(func(_ erased.Ref, hash uint32, row erased.Ref) error {
 		switch {
 		case !t.isPartial(row) || !k.Context.Table.Keeps:
 			return handle(t.read(row), hash)
@@ -190,8 +189,8 @@ func (k *keyed) changes(t *Type, handle func(c change, hash uint32) error) func(
 }
 
 // counted keeps the number of rows for a function of EachKey or VisitKeys that adds or removes rows.
-func (k *keyed) counted(visit func(key unsafe.Pointer) error) func(key unsafe.Pointer) error {
-	return func(key unsafe.Pointer) error {
+func (k *keyed) counted(visit func(key erased.Ref) error) func(key erased.Ref) error {
+	return func(key erased.Ref) error {
 		k.count.subtract()
 		err := visit(key)
 		if err == nil {

@@ -2,9 +2,9 @@ package tables
 
 import (
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -24,8 +24,8 @@ const RowExpected = 1
 
 // Field is a part of a row.
 type Field struct {
-	Offset uintptr
-	Type   reflect.Type
+	erased.Field
+	Type reflect.Type
 }
 
 const patchesOption = "Patches"
@@ -41,10 +41,10 @@ type patcher struct {
 	fields []Field
 	// kept holds the indexes of the fields of the current patch.
 	kept   []uint32
-	merged unsafe.Pointer
+	merged erased.Ref
 }
 
-func (o *editOp) patch(key unsafe.Pointer, e Edit) error {
+func (o *editOp) patch(key erased.Ref, e Edit) error {
 	if e.Kind == KeepField {
 		o.kept = append(o.kept, e.Generation)
 		return nil
@@ -52,20 +52,20 @@ func (o *editOp) patch(key unsafe.Pointer, e Edit) error {
 	kept := o.kept
 	o.kept = o.kept[:0]
 	old, err := o.rows.get()
-	if old == nil {
+	if old.IsNil() {
 		if err == nil && e.Generation == RowExpected {
 			health.WarnOnce(o.k.Context.Context, "an update omits an unchanged large value of a row that the table lacks, so the row stays absent; "+
 				"if the row was set aside, take a new snapshot with postgres.snapshot")
 		}
 		return err
 	}
-	if o.merged == nil {
+	if o.merged.IsNil() {
 		o.merged = o.rows.values.NewPadded()
 	}
 	o.rows.values.Set(o.merged, e.Value)
 	for _, i := range kept {
 		f := o.fields[i]
-		reflect.NewAt(f.Type, unsafe.Add(o.merged, f.Offset)).Elem().Set(reflect.NewAt(f.Type, unsafe.Add(old, f.Offset)).Elem())
+		f.In(o.merged).Reflect(f.Type).Elem().Set(f.In(old).Reflect(f.Type).Elem())
 	}
 	return o.put(key, old, o.merged)
 }

@@ -3,7 +3,6 @@ package tables
 import (
 	"cmp"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -26,9 +25,9 @@ const unpublishedState = "unpublished"
 type Publication struct {
 	Table       *Table
 	ExactlyOnce bool
-	// Emit emits a record of the type Upserts. row is nil for a deletion.
-	Upserts *erased.Type
-	Emit    func(to *stage.Emitter, key, row unsafe.Pointer)
+	// Describe sets *result, which has the type Upserts. row is nil for a deletion.
+	Upserts  *erased.Type
+	Describe func(key, row, result erased.Ref)
 
 	stored               []state.Option
 	immediate, unbounded bool
@@ -50,6 +49,8 @@ func Publish(c *declare.Call, p Publication) declare.Stream {
 type publishOp struct {
 	Publication
 	k *keyed
+	// upsert is the next record.
+	upsert erased.Ref
 	// A key that has changed has its new row in pending, unless the row is deleted.
 	published, pending storedRows
 	changed            state.Value[bool]
@@ -66,6 +67,7 @@ type publishOp struct {
 func (o *publishOp) bind(k *keyed) {
 	t := o.Table.Type
 	o.k = k
+	o.upsert = o.Upserts.NewPadded()
 	o.published, o.pending = newStoredRows(k.Registry, "rows", t, o.stored), newStoredRows(k.Registry, "pending", t, o.stored)
 	o.changed, o.unpublished = state.ValueIn[bool](k.Registry, "changed"), state.UnionListIn[bool](k.Registry, unpublishedState)
 	k.In[0].Receive, k.count.of = k.changes(t, o.apply), o.published.count
@@ -105,7 +107,7 @@ func (o *publishOp) apply(in change, hash uint32) error {
 		}
 	}
 	if !listed && !o.search {
-		o.Table.Key.Append(&o.keys, in.key, 1)
+		o.Table.Key.Append(&o.keys, in.key)
 		o.hashes = append(o.hashes, hash)
 		o.search = o.keys.Len == maxChangedKeys
 	}
@@ -119,12 +121,12 @@ func (o *publishOp) skipsRepeats() bool {
 }
 
 // isPublished reports whether the sink has received v, which may be nil. The key must have no pending row.
-func (o *publishOp) isPublished(v unsafe.Pointer) (bool, error) {
+func (o *publishOp) isPublished(v erased.Ref) (bool, error) {
 	old, err := o.published.get()
 	if err != nil {
 		return false, err
 	}
-	if same := o.published.repeats(old, v); same || old == nil || v == nil {
+	if same := o.published.repeats(old, v); same || old.IsNil() || v.IsNil() {
 		return same, nil
 	}
 	// Storing can change a row.
@@ -135,7 +137,7 @@ func (o *publishOp) isPublished(v unsafe.Pointer) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return o.published.repeats(old, stored), o.pending.set(nil)
+	return o.published.repeats(old, stored), o.pending.set(erased.Ref{})
 }
 
 // publish emits the changed keys if the table is loaded.
@@ -161,7 +163,7 @@ func (o *publishOp) publish() (err error) {
 	return nil
 }
 
-func (o *publishOp) publishKey(key unsafe.Pointer) error {
+func (o *publishOp) publishKey(key erased.Ref) error {
 	switch changed, err := o.changed.Get(); {
 	case err == nil && !changed && o.resends:
 		return o.resend(key)
@@ -175,15 +177,15 @@ func (o *publishOp) publishKey(key unsafe.Pointer) error {
 	_, differs, err := o.published.replace(v)
 	// Any other sink may hold a value from after the restored checkpoint.
 	if differs || !o.ExactlyOnce || o.resends {
-		o.Emit(o.k.Main, key, v)
+		o.emit(key, v)
 	}
-	return cmp.Or(err, o.changed.Clear(), o.pending.set(nil))
+	return cmp.Or(err, o.changed.Clear(), o.pending.set(erased.Ref{}))
 }
 
-func (o *publishOp) resend(key unsafe.Pointer) error {
+func (o *publishOp) resend(key erased.Ref) error {
 	v, err := o.published.get()
-	if v != nil {
-		o.Emit(o.k.Main, key, v)
+	if !v.IsNil() {
+		o.emit(key, v)
 	}
 	return err
 }
@@ -209,4 +211,9 @@ func (o *publishOp) endInput() error {
 		o.k.Context.Logger.Warn("the table is not written, because the job was drained before the end of the initial load")
 	}
 	return o.publish()
+}
+
+func (o *publishOp) emit(key, row erased.Ref) {
+	o.Describe(key, row, o.upsert)
+	o.k.Main.Emit(o.upsert, connector.NoTimestamp)
 }

@@ -3,9 +3,9 @@ package tables
 import (
 	"context"
 	"errors"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/buildinfo"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
 
@@ -77,7 +77,7 @@ func (k *keyed) repeatRows() error {
 	}
 	k.out.partial = !k.deferring
 	k.owesRows, k.deferring = false, false
-	err := k.EachKey(func(key unsafe.Pointer) error {
+	err := k.EachKey(func(key erased.Ref) error {
 		if k.Main.Err() != nil || k.Context.Context.Err() != nil {
 			return errInterrupted
 		}

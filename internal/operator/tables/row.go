@@ -1,9 +1,6 @@
 package tables
 
 import (
-	"reflect"
-	"unsafe"
-
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -38,13 +35,12 @@ type Type struct {
 	Value *anycodec.Type
 
 	// edge distributes records of the type row by their keys.
-	edge *stage.HashEdge
-	// valueAt and flagsAt are offsets in a row.
-	valueAt, flagsAt uintptr
+	edge   *stage.HashEdge
+	fields rowFields
 }
 
-// flags has the layout of the last fields of a row.
-type flags struct{ deleted, inserted, partial bool }
+// rowFields locates the fields of a row.
+type rowFields struct{ key, value, deleted, inserted, partial erased.Field }
 
 // TypeOf returns the description of a table.
 //
@@ -55,42 +51,41 @@ func TypeOf[K comparable, V any]() *Type {
 
 func newType(key *Key, value *anycodec.Type, edge *stage.HashEdge) *Type {
 	records := edge.Layout().Records.Reflect
-	return &Type{key, value, edge, offsetOf(records, "Value"), offsetOf(records, "Deleted")}
-}
-
-func offsetOf(t reflect.Type, field string) uintptr {
-	f, _ := t.FieldByName(field)
-	return f.Offset
+	return &Type{key, value, edge, rowFields{
+		key:      erased.FieldNamed(records, "Key"),
+		value:    erased.FieldNamed(records, "Value"),
+		deleted:  erased.FieldNamed(records, "Deleted"),
+		inserted: erased.FieldNamed(records, "Inserted"),
+		partial:  erased.FieldNamed(records, "Partial"),
+	}}
 }
 
 func (t *Type) records() *erased.Type { return t.edge.Layout().Records }
 
 // change is a row without its type. value is nil for a deletion.
 type change struct {
-	key, value unsafe.Pointer
+	key, value erased.Ref
 	inserted   bool
 }
 
 // read returns the fields of a row.
-func (t *Type) read(row unsafe.Pointer) change {
-	f := (*flags)(unsafe.Add(row, t.flagsAt))
-	if f.deleted {
-		return change{row, nil, f.inserted}
+func (t *Type) read(row erased.Ref) change {
+	c := change{key: t.fields.key.In(row), inserted: *erased.As[bool](t.fields.inserted.In(row))}
+	if !*erased.As[bool](t.fields.deleted.In(row)) {
+		c.value = t.fields.value.In(row)
 	}
-	return change{row, unsafe.Add(row, t.valueAt), f.inserted}
+	return c
 }
 
-func (t *Type) isPartial(row unsafe.Pointer) bool {
-	return (*flags)(unsafe.Add(row, t.flagsAt)).partial
-}
+func (t *Type) isPartial(row erased.Ref) bool { return *erased.As[bool](t.fields.partial.In(row)) }
 
 // Envelopes describes the envelopes of the rows of one Type. It is immutable.
 type Envelopes struct {
 	// address is nil if the envelopes are distributed by the keys of their rows.
-	address       *Key
-	collections   collections
-	edge          *stage.HashEdge
-	moveAt, rowAt uintptr
+	address                           *Key
+	collections                       collections
+	edge                              *stage.HashEdge
+	addressField, moveField, rowField erased.Field
 }
 
 // Addressed returns the envelopes that bring rows to a group or a foreign key of the type A.
@@ -109,16 +104,16 @@ func Answers[K comparable, V any]() *Envelopes {
 
 func newEnvelopes(address *Key, c collections, edge *stage.HashEdge) *Envelopes {
 	records := edge.Layout().Records.Reflect
-	return &Envelopes{address, c, edge, offsetOf(records, "Move"), offsetOf(records, "Row")}
+	return &Envelopes{address, c, edge, erased.FieldNamed(records, "Address"), erased.FieldNamed(records, "Move"), erased.FieldNamed(records, "Row")}
 }
 
 func (e *Envelopes) records() *erased.Type { return e.edge.Layout().Records }
 
-func (e *Envelopes) move(envelope unsafe.Pointer) *int64 {
-	return (*int64)(unsafe.Add(envelope, e.moveAt))
+func (e *Envelopes) move(envelope erased.Ref) *int64 {
+	return erased.As[int64](e.moveField.In(envelope))
 }
 
-func (e *Envelopes) row(envelope unsafe.Pointer) unsafe.Pointer { return unsafe.Add(envelope, e.rowAt) }
+func (e *Envelopes) row(envelope erased.Ref) erased.Ref { return e.rowField.In(envelope) }
 
 // input returns a stream of the envelopes as an input that is keyed by key.
 func (e *Envelopes) input(s declare.Stream, key *Key) declare.Input {
@@ -129,10 +124,12 @@ func (e *Envelopes) input(s declare.Stream, key *Key) declare.Input {
 type output struct {
 	rows *Type
 	to   *stage.Emitter
-	// record is the next record, and row and value point into it. A function may write its result to *value.
-	record, row, value unsafe.Pointer
-	// move is nil unless the records are envelopes, whose address is at record.
-	move *int64
+	// record is the next record, and the following fields point into it. A function may write its result to *value.
+	record, key, value erased.Ref
+	flags              struct{ deleted, inserted, partial *bool }
+	// address and move are nil unless the records are envelopes.
+	address erased.Ref
+	move    *int64
 	// partial is row.Partial of the next records.
 	partial bool
 }
@@ -140,17 +137,22 @@ type output struct {
 // newOutput returns the output of an emitter. envelopes is nil if the records are rows.
 func newOutput(to *stage.Emitter, rows *Type, envelopes *Envelopes) output {
 	o := output{rows: rows, to: to, record: to.Records().NewPadded()}
-	o.row = o.record
+	row := o.record
 	if envelopes != nil {
-		o.row, o.move = envelopes.row(o.record), envelopes.move(o.record)
+		o.address = envelopes.addressField.In(o.record)
+		o.move = envelopes.move(o.record)
+		row = envelopes.row(o.record)
 	}
-	o.value = unsafe.Add(o.row, rows.valueAt)
+	o.key, o.value = rows.fields.key.In(row), rows.fields.value.In(row)
+	o.flags.deleted = erased.As[bool](rows.fields.deleted.In(row))
+	o.flags.inserted = erased.As[bool](rows.fields.inserted.In(row))
+	o.flags.partial = erased.As[bool](rows.fields.partial.In(row))
 	return o
 }
 
 // emit emits a change, unless it deletes a row that no consumer has.
 func (o *output) emit(c change) {
-	if c.value != nil || !c.inserted {
+	if !c.value.IsNil() || !c.inserted {
 		o.write(c)
 	}
 }
@@ -167,12 +169,14 @@ func (o *output) send(c change, move int64) {
 
 func (o *output) write(c change) {
 	t := o.rows
-	t.Key.Set(o.row, c.key)
-	if c.value == nil {
-		t.Value.Clear(o.value, 1)
+	t.Key.Set(o.key, c.key)
+	if c.value.IsNil() {
+		t.Value.Clear(o.value)
 	} else if c.value != o.value {
 		t.Value.Set(o.value, c.value)
 	}
-	*(*flags)(unsafe.Add(o.row, t.flagsAt)) = flags{c.value == nil, c.inserted, o.partial}
+	*o.flags.deleted = c.value.IsNil()
+	*o.flags.inserted = c.inserted
+	*o.flags.partial = o.partial
 	o.to.Emit(o.record, connector.NoTimestamp)
 }

@@ -47,10 +47,10 @@ const maxEncoded = 1 << 20
 
 func (o *serveOp) apply(in change, _ uint32) error {
 	had := o.rows.Has()
-	if err := o.rows.set(in.value); err != nil || in.value == nil && !had {
+	if err := o.rows.set(in.value); err != nil || in.value.IsNil() && !had {
 		return err
 	}
-	if in.value == nil {
+	if in.value.IsNil() {
 		return o.sorted.Delete(in.key)
 	}
 	value, err := o.k.AppendStored(o.encoded[:0], o.field)

@@ -2,8 +2,8 @@ package tables
 
 import (
 	"reflect"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/identical"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/anycodec"
@@ -19,7 +19,7 @@ type storedRows struct {
 	flat                   bool
 	identical, butForZones identical.Func
 	// read and written hold rows that would otherwise be allocated.
-	read, written unsafe.Pointer
+	read, written erased.Ref
 }
 
 func newStoredRows(r *state.Registry, name string, t *Type, opts []state.Option) storedRows {
@@ -53,36 +53,36 @@ func isFlat(t reflect.Type) bool {
 func (s *storedRows) count() (rows, unmatched int64) { return oneIf(s.Has()) }
 
 // get returns the row of the current key, or nil. The pointer is valid until the next call.
-func (s *storedRows) get() (unsafe.Pointer, error) { return s.readInto(s.read) }
+func (s *storedRows) get() (erased.Ref, error) { return s.readInto(s.read) }
 
-func (s *storedRows) readInto(v unsafe.Pointer) (unsafe.Pointer, error) {
-	s.values.Clear(v, 1)
+func (s *storedRows) readInto(v erased.Ref) (erased.Ref, error) {
+	s.values.Clear(v)
 	if found, err := s.Lookup(v); !found {
-		return nil, err
+		return erased.Ref{}, err
 	}
 	return v, nil
 }
 
 // set stores the row of the current key, or deletes it if v is nil.
-func (s *storedRows) set(v unsafe.Pointer) error {
-	if v == nil {
+func (s *storedRows) set(v erased.Ref) error {
+	if v.IsNil() {
 		return s.Clear()
 	}
 	return s.Set(v)
 }
 
-func (s *storedRows) same(a, b unsafe.Pointer) bool {
-	return a == b || a != nil && b != nil && s.identical(a, b)
+func (s *storedRows) same(a, b erased.Ref) bool {
+	return a == b || !a.IsNil() && !b.IsNil() && s.identical(a, b)
 }
 
 // repeats is same for a row that is computed again and the row that an output has received. The latter lacks the
 // names of its time zones if an earlier release has stored it, and that alone is no change.
-func (s *storedRows) repeats(old, v unsafe.Pointer) bool {
-	return old == v || old != nil && v != nil && s.butForZones(old, v)
+func (s *storedRows) repeats(old, v erased.Ref) bool {
+	return old == v || !old.IsNil() && !v.IsNil() && s.butForZones(old, v)
 }
 
 // replace is get followed by set. changed is false after an error.
-func (s *storedRows) replace(v unsafe.Pointer) (old unsafe.Pointer, changed bool, err error) {
+func (s *storedRows) replace(v erased.Ref) (old erased.Ref, changed bool, err error) {
 	if old, err = s.get(); err == nil {
 		changed, err = s.supersede(old, v)
 	}
@@ -90,11 +90,11 @@ func (s *storedRows) replace(v unsafe.Pointer) (old unsafe.Pointer, changed bool
 }
 
 // supersede is replace for a caller that has the result of get.
-func (s *storedRows) supersede(old, v unsafe.Pointer) (changed bool, err error) {
+func (s *storedRows) supersede(old, v erased.Ref) (changed bool, err error) {
 	if s.same(old, v) {
 		return false, nil
 	}
-	if err = s.set(v); err != nil || old == nil || v == nil || s.flat {
+	if err = s.set(v); err != nil || old.IsNil() || v.IsNil() || s.flat {
 		return err == nil, err
 	}
 	// Storing can change a value, for example the zone of a time, so the stored forms are compared.
@@ -107,9 +107,9 @@ type rowMap struct {
 	cell.UntypedMap
 	rows *Type
 	// key and value hold the row that get or each has read.
-	key, value unsafe.Pointer
+	key, value erased.Ref
 	// before and identical are nil until holds needs them.
-	before    unsafe.Pointer
+	before    erased.Ref
 	identical identical.Func
 }
 
@@ -119,22 +119,22 @@ func newRowMap(r *state.Registry, name string, t *Type, keys collections, opts [
 }
 
 // get returns the row of a primary key, or nil. The pointer is valid until the next call.
-func (m *rowMap) get(key unsafe.Pointer) (unsafe.Pointer, error) {
-	m.Values.Clear(m.value, 1)
+func (m *rowMap) get(key erased.Ref) (erased.Ref, error) {
+	m.Values.Clear(m.value)
 	if found, err := m.Get(key, m.value); !found {
-		return nil, err
+		return erased.Ref{}, err
 	}
 	return m.value, nil
 }
 
 // holds reports whether storing v would leave the row of a primary key as it is.
-func (m *rowMap) holds(key, v unsafe.Pointer) (bool, error) {
-	if m.before == nil {
+func (m *rowMap) holds(key, v erased.Ref) (bool, error) {
+	if m.before.IsNil() {
 		m.before, m.identical = m.Values.NewPadded(), identical.Of(m.Values.Reflect)
 	}
 	old, err := m.get(key)
-	if old == nil || m.identical(old, v) {
-		return old != nil, err
+	if old.IsNil() || m.identical(old, v) {
+		return !old.IsNil(), err
 	}
 	m.Values.Set(m.before, old)
 	if err := m.Put(key, v); err != nil {
@@ -148,11 +148,11 @@ func (m *rowMap) holds(key, v unsafe.Pointer) (bool, error) {
 }
 
 // each visits the rows in the order of their keys, from the encoded key from on, or all rows if from is nil.
-func (m *rowMap) each(from []byte, visit func(key, value unsafe.Pointer) (more bool, err error)) (err error) {
-	m.Values.Clear(m.value, 1)
+func (m *rowMap) each(from []byte, visit func(key, value erased.Ref) (more bool, err error)) (err error) {
+	m.Values.Clear(m.value)
 	failed := m.Each(from, m.key, m.value, func() (more bool) {
 		more, err = visit(m.key, m.value)
-		m.Values.Clear(m.value, 1)
+		m.Values.Clear(m.value)
 		return more && err == nil
 	})
 	if err == nil {

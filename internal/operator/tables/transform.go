@@ -1,10 +1,9 @@
 package tables
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 )
@@ -12,7 +11,7 @@ import (
 // Transform adds the operator of table.Map or table.Filter, which has no state. f returns the new row, or nil
 // if there is none. It may write the row to *spare. A row that is set aside is deleted, so that its old result
 // does not stay.
-func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spare unsafe.Pointer) unsafe.Pointer) *Table {
+func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spare erased.Ref) erased.Ref) *Table {
 	if c.Parallelism != 0 {
 		c.Job.Failf(c.Site, "Parallelism does not apply to a %s, which keeps the changes of a key in order by running with its input", c.Kind)
 	}
@@ -29,8 +28,8 @@ func Transform(c *declare.Call, in *Table, result *Type, f func(key, value, spar
 				}
 				row := in.read(rows.Val(i))
 				o.Context.Current.Index = i
-				if value := row.value; value != nil {
-					row.value = nil
+				if value := row.value; !value.IsNil() {
+					row.value = erased.Ref{}
 					if err := o.Context.Try(func() error { row.value = f(row.key, value, out.value); return nil }); err != nil {
 						return o.Fail(err)
 					}

@@ -1,8 +1,6 @@
 package timeline
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -19,7 +17,7 @@ type Records struct {
 	// is decoded once. It is allocated by the first Get.
 	shares  bool
 	cache   erased.Slice
-	decoded unsafe.Pointer
+	decoded erased.Ref
 }
 
 const (
@@ -51,7 +49,7 @@ func Declare(cur *entry.Cursor, c Config, declare func(*entry.Field) entry.Encod
 }
 
 // Add adds a copy of *v after the records with the same or an earlier time.
-func (r *Records) Add(time, note int64, v unsafe.Pointer) error {
+func (r *Records) Add(time, note int64, v erased.Ref) error {
 	b, err := r.values.Encode(v)
 	if err != nil {
 		return err
@@ -60,16 +58,16 @@ func (r *Records) Add(time, note int64, v unsafe.Pointer) error {
 }
 
 // Encode returns the encoding of *v, which is valid until the next call of Encode or Add.
-func (r *Records) Encode(v unsafe.Pointer) ([]byte, error) { return r.values.Encode(v) }
+func (r *Records) Encode(v erased.Ref) ([]byte, error) { return r.values.Encode(v) }
 
 // Added is Get for the record of the last Add, which must not have been removed.
-func (r *Records) Added() (unsafe.Pointer, error) { return r.Get(&r.added.Item) }
+func (r *Records) Added() (erased.Ref, error) { return r.Get(&r.added.Item) }
 
 // Get returns the record of an item. The pointer is valid until the next call, and the caller must
 // not write through it. A copy of the value belongs to the caller.
-func (r *Records) Get(it *Item) (unsafe.Pointer, error) {
+func (r *Records) Get(it *Item) (erased.Ref, error) {
 	if it.onDisk() {
-		r.typ.Clear(r.decoded, 1)
+		r.typ.Clear(r.decoded)
 		return r.decoded, r.values.Decode(it.diskRecord(), r.decoded)
 	}
 	key, slot := cacheKey{location: it.location}, int(it.cacheSlot())
@@ -80,7 +78,7 @@ func (r *Records) Get(it *Item) (unsafe.Pointer, error) {
 }
 
 // GetOutside is Get for an encoded record that is in no timeline. id is not 0, and no other record ever has it.
-func (r *Records) GetOutside(id uint64, src []byte) (unsafe.Pointer, error) {
+func (r *Records) GetOutside(id uint64, src []byte) (erased.Ref, error) {
 	key, slot := cacheKey{id: id}, int(id*0x9e3779b97f4a7c15>>(64-cacheBits))
 	if r.cached[slot] == key {
 		return r.typ.At(r.cache, slot), nil
@@ -89,7 +87,7 @@ func (r *Records) GetOutside(id uint64, src []byte) (unsafe.Pointer, error) {
 }
 
 // decode decodes a record, into a slot of the cache if the record can be shared.
-func (r *Records) decode(key cacheKey, slot int, src []byte) (unsafe.Pointer, error) {
+func (r *Records) decode(key cacheKey, slot int, src []byte) (erased.Ref, error) {
 	v, caches := r.decoded, r.shares && len(src) <= maxCached
 	if caches {
 		if r.cache.Len == 0 {
@@ -98,7 +96,7 @@ func (r *Records) decode(key cacheKey, slot int, src []byte) (unsafe.Pointer, er
 		}
 		v, r.cached[slot] = r.typ.At(r.cache, slot), cacheKey{}
 	}
-	r.typ.Clear(v, 1)
+	r.typ.Clear(v)
 	err := r.values.Decode(src, v)
 	if caches && err == nil {
 		r.cached[slot] = key

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/state"
@@ -47,7 +48,7 @@ func newRig(t testing.TB, note NoteKind) *rig {
 }
 
 func (r *rig) add(t testing.TB, v record) {
-	if err := r.Add(v.time, v.note, unsafe.Pointer(&v.value)); err != nil {
+	if err := r.Add(v.time, v.note, erased.RefTo(&v.value)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -59,7 +60,7 @@ func (r *rig) read(t testing.TB, from int64, n int) (all []record) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, record{it.Time, it.Note, *(*string)(v)})
+		all = append(all, record{it.Time, it.Note, *erased.As[string](v)})
 	}
 	return all
 }
@@ -235,7 +236,7 @@ func BenchmarkAddOutOfOrder(b *testing.B) {
 	}
 	v := "record"
 	for i := int64(kept); b.Loop(); i++ {
-		if err := r.Add(i-rng.Int64N(kept/2), 0, unsafe.Pointer(&v)); err != nil {
+		if err := r.Add(i-rng.Int64N(kept/2), 0, erased.RefTo(&v)); err != nil {
 			b.Fatal(err)
 		}
 		r.Timeline.RemoveFirst()

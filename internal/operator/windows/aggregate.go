@@ -2,7 +2,6 @@ package windows
 
 import (
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
@@ -29,12 +28,12 @@ type aggregator struct {
 	// detach is true if a result could point into the accumulator.
 	detach bool
 
-	init       func(acc unsafe.Pointer)
-	add, merge func(acc, v unsafe.Pointer) error
+	init       func(acc erased.Ref)
+	add, merge func(acc, v erased.Ref) error
 	// skipped is nil unless the aggregator can ignore values.
-	skipped func(acc unsafe.Pointer) int64
+	skipped func(acc erased.Ref) int64
 	// emit emits the result of an accumulator, if it has one.
-	emit func(to *stage.Emitter, key unsafe.Pointer, w window.Span, acc unsafe.Pointer, at int64)
+	emit func(to *stage.Emitter, key erased.Ref, w window.Span, acc erased.Ref, at int64)
 	// migrate is state.Accumulator.
 	migrate func(stored codec.Format, same bool) (int, entry.Conversion, error)
 
@@ -58,19 +57,19 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 		declare.CheckAdd(c, a)
 	}
 	c.Check(state.CheckMigrations[Acc](g.migrations...))
-	g.init = func(acc unsafe.Pointer) { a.Init((*Acc)(acc)) }
-	g.add = func(acc, v unsafe.Pointer) error { return a.Add((*Acc)(acc), *(*In)(v)) }
-	g.merge = func(acc, other unsafe.Pointer) error { return a.Merge((*Acc)(acc), (*Acc)(other)) }
+	g.init = func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) }
+	g.add = func(acc, v erased.Ref) error { return a.Add(erased.As[Acc](acc), *erased.As[In](v)) }
+	g.merge = func(acc, other erased.Ref) error { return a.Merge(erased.As[Acc](acc), erased.As[Acc](other)) }
 	if skips, ok := a.(interface{ Skipped(*Acc) int64 }); ok {
-		g.skipped = func(acc unsafe.Pointer) int64 { return skips.Skipped((*Acc)(acc)) }
+		g.skipped = func(acc erased.Ref) int64 { return skips.Skipped(erased.As[Acc](acc)) }
 	}
-	g.emit = func(to *stage.Emitter, key unsafe.Pointer, w window.Span, p unsafe.Pointer, at int64) {
-		acc := (*Acc)(p)
+	g.emit = func(to *stage.Emitter, key erased.Ref, w window.Span, p erased.Ref, at int64) {
+		acc := erased.As[Acc](p)
 		if g.detach {
 			acc = alias.Copy(acc)
 		}
 		if r, ok := a.Result(acc); ok {
-			(*stage.Out[Out])(to).Emit(emit(*(*K)(key), w, r), at)
+			(*stage.Out[Out])(to).Emit(emit(*erased.As[K](key), w, r), at)
 		}
 	}
 	g.migrate = func(stored codec.Format, same bool) (int, entry.Conversion, error) {
@@ -138,7 +137,7 @@ func (a *aggregator) convert(stored codec.Format, kind string) (int, entry.Conve
 }
 
 // fire emits the result of a window of the current key, and reports the values that it leaves out.
-func (a *aggregator) fire(d *drops, key unsafe.Pointer, w window.Span, acc unsafe.Pointer, at int64) {
+func (a *aggregator) fire(d *drops, key erased.Ref, w window.Span, acc erased.Ref, at int64) {
 	if a.skipped != nil {
 		d.leftOut(w, a.skipped(acc))
 	}

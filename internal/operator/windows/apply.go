@@ -2,7 +2,6 @@ package windows
 
 import (
 	"iter"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -22,7 +21,7 @@ func Apply[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func
 				return err
 			}
 			all := erased.Values[In](stored)
-			return r.try(&all, nil, func() error { return f(*(*K)(r.op.key), r.span, all, emit) })
+			return r.try(&all, nil, func() error { return f(*erased.As[K](r.op.key), r.span, all, emit) })
 		}
 	}, declare.StorableOf[In]())
 }
@@ -34,7 +33,7 @@ func ApplySeq[K comparable, In, Out any](c *declare.Call, w window.Assigner, f f
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
 		emit := stage.EmitAt[Out](r.op.Main, &r.at)
 		return func() error {
-			return r.tryLeased(func(l *lease) error { return f(*(*K)(r.op.key), r.span, sequence[In](l, 0), emit) })
+			return r.tryLeased(func(l *lease) error { return f(*erased.As[K](r.op.key), r.span, sequence[In](l, 0), emit) })
 		}
 	}, declare.StorableOf[In]())
 }
@@ -55,7 +54,7 @@ func CoGroup[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f 
 				return err
 			}
 			as, bs := erased.Values[A](first), erased.Values[B](second)
-			return r.try(new(as), new(bs), func() error { return f(*(*K)(r.op.key), r.span, as, bs, emit) })
+			return r.try(new(as), new(bs), func() error { return f(*erased.As[K](r.op.key), r.span, as, bs, emit) })
 		}
 	}, declare.StorableOf[A](), declare.StorableOf[B]())
 }
@@ -67,7 +66,9 @@ func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w window.Assigner,
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
 		emit := stage.EmitAt[Out](r.op.Main, &r.at)
 		return func() error {
-			return r.tryLeased(func(l *lease) error { return f(*(*K)(r.op.key), r.span, sequence[A](l, 0), sequence[B](l, 1), emit) })
+			return r.tryLeased(func(l *lease) error {
+				return f(*erased.As[K](r.op.key), r.span, sequence[A](l, 0), sequence[B](l, 1), emit)
+			})
 		}
 	}, declare.StorableOf[A](), declare.StorableOf[B]())
 }
@@ -78,9 +79,9 @@ func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w window.Assigner,
 func Join[A, B, Out any](c *declare.Call, w window.Assigner, join func(A, B) Out) declare.Stream {
 	return addRecords(c, w, join != nil, erased.Of[Out](), func(r *records) func() error {
 		out := stage.OutOf[Out](r.op.Main)
-		pair := func(a, b unsafe.Pointer) error {
-			return r.op.Context.TryStored(stage.Stored{Value: (*A)(a), Partner: (*B)(b), EventTime: r.at}, func() error {
-				out.Emit(join(*(*A)(a), *(*B)(b)), r.at)
+		pair := func(a, b erased.Ref) error {
+			return r.op.Context.TryStored(stage.Stored{Value: erased.As[A](a), Partner: erased.As[B](b), EventTime: r.at}, func() error {
+				out.Emit(join(*erased.As[A](a), *erased.As[B](b)), r.at)
 				return nil
 			})
 		}
@@ -91,6 +92,6 @@ func Join[A, B, Out any](c *declare.Call, w window.Assigner, join func(A, B) Out
 //go:noinline
 func sequence[T any](l *lease, input int) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		l.each(input, func(v unsafe.Pointer) bool { return yield(*(*T)(v)) })
+		l.each(input, func(v erased.Ref) bool { return yield(*erased.As[T](v)) })
 	}
 }

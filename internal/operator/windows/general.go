@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windows/general"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -26,7 +26,7 @@ type generalOp struct {
 	inputs   []*input
 
 	// key is the key of the record that the engine is adding, or of the timer that fires.
-	key unsafe.Pointer
+	key erased.Ref
 	// earliest is a slice of math.MinInt64.
 	earliest []int64
 	end      inputEnd
@@ -71,7 +71,7 @@ func (o *generalOp) Open(c *stage.Context) error {
 		return nil
 	}
 	o.readClock()
-	return o.EachKey(func(unsafe.Pointer) error { return o.engine.Replan() })
+	return o.EachKey(func(erased.Ref) error { return o.engine.Replan() })
 }
 
 // Snapshot implements stage.Operator. The kit stores no watermark without event timers or during the
@@ -91,7 +91,7 @@ func (o *generalOp) EndInput() error {
 	if err := o.Keyed.EndInput(); err != nil || !o.engine.OutlivesInput() {
 		return err
 	}
-	err := o.EachKey(func(key unsafe.Pointer) error {
+	err := o.EachKey(func(key erased.Ref) error {
 		o.key = key
 		return o.engine.CountRemaining()
 	})
@@ -101,7 +101,7 @@ func (o *generalOp) EndInput() error {
 	return nil
 }
 
-func (o *generalOp) onTimer(key unsafe.Pointer, domain entry.Domain, at int64) error {
+func (o *generalOp) onTimer(key erased.Ref, domain entry.Domain, at int64) error {
 	o.key = key
 	if err := o.engine.OnTimer(domain, at); err != nil {
 		return o.FailKey(err)

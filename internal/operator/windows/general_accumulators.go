@@ -3,9 +3,9 @@ package windows
 import (
 	"bytes"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/windows/general"
 	"github.com/weirstream/weir/window"
 )
@@ -18,23 +18,26 @@ type accumulators struct {
 	// acc and other hold flat accumulators while they are used.
 	acc, other []byte
 	// merged is the accumulator of a window of several rows.
-	merged unsafe.Pointer
+	merged erased.Ref
+	// mergedValue is the same variable.
+	mergedValue reflect.Value
 }
 
 // bind is a binder.
 func (a *aggregator) bind(o *generalOp) {
-	contents := &accumulators{agg: a, table: o.engine.Rows, merged: reflect.New(a.acc).UnsafePointer()}
+	contents := &accumulators{agg: a, table: o.engine.Rows, merged: erased.New(a.acc)}
+	contents.mergedValue = contents.merged.Reflect(a.acc).Elem()
 	o.contents, contents.in = contents, o.addInput(contents.store)
 	contents.in.shortcutLoop = a.generalLoop
 }
 
 // write returns the accumulator of a row for a change. keep must follow.
-func (a *accumulators) write(row int) unsafe.Pointer {
+func (a *accumulators) write(row int) erased.Ref {
 	if !a.table.Flat() {
-		return a.table.Write(row)
+		return a.agg.at(a.table.Write(row))
 	}
 	a.acc = a.table.OpenBytes(row)
-	return unsafe.Pointer(&a.acc)
+	return erased.RefTo(&a.acc)
 }
 
 func (a *accumulators) keep(row int) {
@@ -44,15 +47,15 @@ func (a *accumulators) keep(row int) {
 }
 
 // read returns the accumulator of a row, for reading only.
-func (a *accumulators) read(row int) unsafe.Pointer {
+func (a *accumulators) read(row int) erased.Ref {
 	if !a.table.Flat() {
-		return a.table.Read(row)
+		return a.agg.at(a.table.Read(row))
 	}
 	a.other = a.table.ReadBytes(row)
-	return unsafe.Pointer(&a.other)
+	return erased.RefTo(&a.other)
 }
 
-func (a *accumulators) store(row int, v unsafe.Pointer) error {
+func (a *accumulators) store(row int, v erased.Ref) error {
 	err := a.agg.add(a.write(row), v)
 	a.keep(row)
 	return err
@@ -91,10 +94,10 @@ func (a *accumulators) Emit(w window.Span, i, j int, at int64) error {
 func (a *accumulators) mergeRows(i, j int) error {
 	var flat *[]byte
 	if a.table.Flat() {
-		flat = (*[]byte)(a.merged)
+		flat = erased.As[[]byte](a.merged)
 		*flat = (*flat)[:0]
 	} else {
-		clear(unsafe.Slice((*byte)(a.merged), a.agg.acc.Size())) // The accumulator has no pointers.
+		a.mergedValue.SetZero()
 	}
 	a.agg.init(a.merged)
 	for ; i < j; i++ {

@@ -3,7 +3,6 @@ package windows
 import (
 	"fmt"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -14,7 +13,7 @@ import (
 type input struct {
 	op *generalOp
 	// store adds a record to a row. It must not keep or change *v, which belongs to the batch.
-	store func(row int, v unsafe.Pointer) error
+	store func(row int, v erased.Ref) error
 	// shortcutLoop, unless it is nil, replaces loop while the engine has a shortcut.
 	shortcutLoop func(*input, *stage.Rows) error
 	drops        drops
@@ -22,11 +21,11 @@ type input struct {
 	gapOf   func(any) time.Duration
 	gap     int64
 	records *erased.Type
-	record  unsafe.Pointer
+	record  erased.Ref
 }
 
 // addInput appends the next input.
-func (o *generalOp) addInput(store func(row int, v unsafe.Pointer) error) *input {
+func (o *generalOp) addInput(store func(row int, v erased.Ref) error) *input {
 	kind := o.spec.Windows.Spec()
 	in := &input{op: o, store: store, gap: kind.Gap, records: o.spec.call.In[len(o.inputs)].Records}
 	in.gapOf, _ = kind.GapOf.(func(any) time.Duration)

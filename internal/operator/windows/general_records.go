@@ -3,7 +3,6 @@ package windows
 import (
 	"cmp"
 	"reflect"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -66,8 +65,8 @@ func (r *records) Emit(w window.Span, i, j int, at int64) error {
 func (r *records) all(input int) (erased.Slice, error) { return r.inputs[input].Get(r.i, r.j) }
 
 // each calls fn with each record of an input until fn or the task fails.
-func (r *records) each(input int, fn func(unsafe.Pointer) error) (err error) {
-	r.inputs[input].Each(r.i, r.j, func(v unsafe.Pointer) bool {
+func (r *records) each(input int, fn func(erased.Ref) error) (err error) {
+	r.inputs[input].Each(r.i, r.j, func(v erased.Ref) bool {
 		if err = fn(v); err == nil {
 			err = r.op.Context.Aborted()
 		}
@@ -85,7 +84,7 @@ func (r *records) try(value, partner any, call func() error) error {
 func (r *records) divert(failure stage.BadRecord) (err error) {
 	for i, in := range r.inputs {
 		t := in.Type()
-		err = cmp.Or(err, r.each(i, func(v unsafe.Pointer) error {
+		err = cmp.Or(err, r.each(i, func(v erased.Ref) error {
 			record := t.New()
 			t.Set(record, v)
 			failure.Value, failure.Partner = t.Pointer(record), nil
@@ -108,10 +107,10 @@ func (r *records) tryLeased(call func(*lease) error) error {
 	return r.try(&r.span, nil, func() error { return call(l) })
 }
 
-func (l *lease) each(input int, yield func(unsafe.Pointer) bool) {
+func (l *lease) each(input int, yield func(erased.Ref) bool) {
 	l.require()
 	r := l.records
-	r.inputs[input].Each(r.i, r.j, func(v unsafe.Pointer) bool {
+	r.inputs[input].Each(r.i, r.j, func(v erased.Ref) bool {
 		more := yield(v)
 		if more {
 			l.require() // iter.Pull can suspend the sequence.
@@ -131,14 +130,14 @@ func (l *lease) require() {
 const maxDecodedPartners = 1 << 20
 
 // eachPair calls pair with each record of the first input and each record of the second.
-func (r *records) eachPair(pair func(a, b unsafe.Pointer) error) (err error) {
+func (r *records) eachPair(pair func(a, b erased.Ref) error) (err error) {
 	second := r.inputs[1]
 	if r.inputs[0].Count(r.i, r.j) == 0 || second.Count(r.i, r.j) == 0 {
 		return nil
 	}
 	if second.Exceeds(r.i, r.j, maxDecodedPartners) {
-		return r.each(0, func(a unsafe.Pointer) error {
-			return r.each(1, func(b unsafe.Pointer) error { return pair(a, b) })
+		return r.each(0, func(a erased.Ref) error {
+			return r.each(1, func(b erased.Ref) error { return pair(a, b) })
 		})
 	}
 	decoded, err := r.all(1)
@@ -146,7 +145,7 @@ func (r *records) eachPair(pair func(a, b unsafe.Pointer) error) (err error) {
 		return err
 	}
 	t := second.Type()
-	return r.each(0, func(a unsafe.Pointer) (err error) {
+	return r.each(0, func(a erased.Ref) (err error) {
 		for i := 0; i < decoded.Len && err == nil; i++ {
 			err = pair(a, t.At(decoded, i))
 		}

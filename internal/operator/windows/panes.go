@@ -3,10 +3,10 @@ package windows
 import (
 	"fmt"
 	"math"
-	"unsafe"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windows/general"
 	"github.com/weirstream/weir/internal/operator/windows/pane"
@@ -119,7 +119,7 @@ func addToPanes[In, Acc, Mid any](o *paneOp, a agg.Aggregator[In, Acc, Mid], row
 			continue
 		}
 		// The accumulator is opened only once for the following records that have this key and slice.
-		acc := (*Acc)(o.panes.At(o.onTime.Start))
+		acc := erased.As[Acc](o.panes.At(o.onTime.Start))
 		for o.Repeats(i+1) && o.isOnTime(times[i+1]) {
 			i++
 			o.Tick(i)
@@ -230,7 +230,7 @@ func (o *paneOp) due(start int64) (at int64, ok bool) {
 }
 
 // refire emits the updated results of those windows of a late record that have already fired.
-func (o *paneOp) refire(key unsafe.Pointer, ts int64) error {
+func (o *paneOp) refire(key erased.Ref, ts int64) error {
 	for w := range o.windows.Windows(ts) {
 		if w.MaxTimestamp() > o.Watermark {
 			break
@@ -244,7 +244,7 @@ func (o *paneOp) refire(key unsafe.Pointer, ts int64) error {
 	return nil
 }
 
-func (o *paneOp) emitWindow(key unsafe.Pointer, w window.Span) error {
+func (o *paneOp) emitWindow(key erased.Ref, w window.Span) error {
 	acc, ok, err := o.panes.Window(w)
 	if err != nil {
 		return fmt.Errorf("window %v: %w", w, err)
@@ -257,7 +257,7 @@ func (o *paneOp) emitWindow(key unsafe.Pointer, w window.Span) error {
 
 // onTimer fires the window whose last millisecond is at, drops the expired slices, and sets the
 // key's next timer.
-func (o *paneOp) onTimer(key unsafe.Pointer, _ entry.Domain, at int64) error {
+func (o *paneOp) onTimer(key erased.Ref, _ entry.Domain, at int64) error {
 	if o.panes.EndsAt(at) {
 		if err := o.emitWindow(key, o.windows.Ending(at+1)); err != nil {
 			return o.FailKey(err)

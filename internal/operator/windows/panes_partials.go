@@ -2,9 +2,9 @@ package windows
 
 import (
 	"errors"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 var errLatePartial = errors.New("a partial aggregate has arrived after its window has fired; this is a bug in Weir")
@@ -14,7 +14,7 @@ func (o *paneOp) receivePartials(rows *stage.Rows) error {
 	o.Context.Current.Batch = nil // A failure must not present a partial aggregate as a record.
 	var records int64
 	for i := range rows.Len() {
-		records += *stage.PartialRecords(rows.Layout.Records, rows.Val(i))
+		records += *rows.PartialRecords(i)
 	}
 	o.Count(rows, rows.Times)
 	o.CountIn(int(records) - rows.Len())
@@ -26,7 +26,7 @@ func (o *paneOp) mergeIntoPanes(rows *stage.Rows) error {
 	for i, ts := range rows.Times {
 		o.Tick(i)
 		o.Seek(i)
-		if err := o.merge(rows.Val(i), ts); err != nil {
+		if err := o.merge(rows.PartialAcc(i), ts); err != nil {
 			return err
 		}
 	}
@@ -34,7 +34,7 @@ func (o *paneOp) mergeIntoPanes(rows *stage.Rows) error {
 }
 
 // merge is add for a partial aggregate.
-func (o *paneOp) merge(partial unsafe.Pointer, ts int64) error {
+func (o *paneOp) merge(partial erased.Ref, ts int64) error {
 	slice, _ := o.panes.Locate(ts)
 	if slice.MaxTimestamp() <= o.Watermark {
 		return errLatePartial

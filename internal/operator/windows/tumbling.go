@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/windows/pane"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -201,17 +202,20 @@ func addToTable[In, Acc, Mid any](o *paneOp, t *windowTable, a agg.Aggregator[In
 	return nil
 }
 
+// at returns the accumulator of a fixed size that is stored at p.
+func (a *aggregator) at(p unsafe.Pointer) erased.Ref { return erased.FromRaw(a.acc, p) }
+
 // mergeIntoTable is addToTable for partial aggregates.
 func (o *paneOp) mergeIntoTable(t *windowTable, rows *stage.Rows) error {
 	for i := range rows.Len() {
 		o.Tick(i)
 		o.Seek(i)
-		acc := t.field.At(o.Cursor.P)
+		acc := o.agg.at(t.field.At(o.Cursor.P))
 		if !t.field.Has(o.Cursor.P) {
 			*entry.Bits(o.Cursor.P) |= t.field.Bit
 			o.agg.init(acc)
 		}
-		if err := o.agg.merge(acc, rows.Val(i)); err != nil {
+		if err := o.agg.merge(acc, rows.PartialAcc(i)); err != nil {
 			return err
 		}
 	}
@@ -229,8 +233,8 @@ func (o *paneOp) Advance(wm int64, budget int) (more bool, err error) {
 			return more, err
 		}
 		o.expired.Fired(at)
-		drained, more := o.Drain(t.SideStore, at, budget-fired, func(key unsafe.Pointer) {
-			o.agg.fire(&o.drops, key, t.span, t.field.At(o.Cursor.P), at)
+		drained, more := o.Drain(t.SideStore, at, budget-fired, func(key erased.Ref) {
+			o.agg.fire(&o.drops, key, t.span, o.agg.at(t.field.At(o.Cursor.P)), at)
 		})
 		if more {
 			return true, nil

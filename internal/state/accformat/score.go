@@ -4,7 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"reflect"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 const sign = 1 << 63
@@ -23,35 +24,19 @@ func ScoreName(k reflect.Kind) string {
 }
 
 // AppendScore appends the score at p so that the order of the bytes is the order of the scores.
-func AppendScore(dst []byte, k reflect.Kind, p unsafe.Pointer) []byte {
+func AppendScore(dst []byte, k reflect.Kind, p erased.Ref) []byte {
 	var u uint64
 	switch k {
 	case reflect.String:
-		return append(dst, *(*string)(p)...)
-	case reflect.Int:
-		u = uint64(*(*int)(p)) ^ sign
-	case reflect.Int8:
-		u = uint64(*(*int8)(p)) ^ sign
-	case reflect.Int16:
-		u = uint64(*(*int16)(p)) ^ sign
-	case reflect.Int32:
-		u = uint64(*(*int32)(p)) ^ sign
-	case reflect.Int64:
-		u = uint64(*(*int64)(p)) ^ sign
-	case reflect.Uint, reflect.Uintptr:
-		u = uint64(*(*uint)(p))
-	case reflect.Uint8:
-		u = uint64(*(*uint8)(p))
-	case reflect.Uint16:
-		u = uint64(*(*uint16)(p))
-	case reflect.Uint32:
-		u = uint64(*(*uint32)(p))
-	case reflect.Uint64:
-		u = *(*uint64)(p)
+		return append(dst, *erased.As[string](p)...)
+	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
+		u = p.Integer(k) ^ sign
+	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
+		u = p.Integer(k)
 	case reflect.Float32:
-		u = orderedBits(float64(*(*float32)(p)))
+		u = orderedBits(float64(*erased.As[float32](p)))
 	default:
-		u = orderedBits(*(*float64)(p))
+		u = orderedBits(*erased.As[float64](p))
 	}
 	return binary.BigEndian.AppendUint64(dst, u)
 }

@@ -5,7 +5,8 @@ import (
 	"math"
 	"reflect"
 	"testing"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 func TestScoresKeepTheirOrder(t *testing.T) {
@@ -17,7 +18,7 @@ func TestScoresKeepTheirOrder(t *testing.T) {
 	} {
 		var before []byte
 		for i, v := range reflect.ValueOf(ascending).Seq2() {
-			score := AppendScore(nil, v.Kind(), unsafe.Pointer(v.UnsafeAddr()))
+			score := AppendScore(nil, v.Kind(), erased.RefOf(v.Addr()))
 			if i.Int() > 0 && bytes.Compare(before, score) >= 0 {
 				t.Errorf("%T: %v is not above the previous score", ascending, v)
 			}

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
@@ -32,7 +31,7 @@ func TypeOf[T any]() *Type { return &Type{erased.Of[T](), avrotype.Of[T]()} }
 
 // Decoder decodes exactly src into the zero value at v, and does not keep that address. After an error the
 // caller must discard the value.
-type Decoder = func(src []byte, v unsafe.Pointer) error
+type Decoder = func(src []byte, v erased.Ref) error
 
 // Codec is a codec.Codec of one type.
 type Codec struct {
@@ -41,7 +40,7 @@ type Codec struct {
 	Values reflect.Type
 	Format codec.Format
 	// Append does not keep the address v.
-	Append func(dst []byte, v unsafe.Pointer) ([]byte, error)
+	Append func(dst []byte, v erased.Ref) ([]byte, error)
 	Decode Decoder
 	// Plan may be used in place of Append and Decode, unless it is nil.
 	Plan *avroplan.Plan
@@ -70,7 +69,7 @@ func Of[T any](c codec.Codec[T]) *Codec {
 	_, ownRules := c.(codec.Resolver[T])
 	return withOptionalMethods(&Codec{
 		Given: c, Values: reflect.TypeOf((*T)(nil)).Elem(), Format: c.Format(), Decode: decoderOf(c), OwnRules: ownRules,
-		Append: func(dst []byte, v unsafe.Pointer) ([]byte, error) { return c.Append(dst, *(*T)(v)) },
+		Append: func(dst []byte, v erased.Ref) ([]byte, error) { return c.Append(dst, *erased.As[T](v)) },
 		Resolve: func(stored codec.Format) (Decoder, []change.Note, error) {
 			resolved, err := codec.Resolve(c, stored)
 			return decoderOf(resolved), change.NotesOf(resolved), err
@@ -86,8 +85,8 @@ func Of[T any](c codec.Codec[T]) *Codec {
 
 //go:noinline
 func decoderOf[T any](c codec.Codec[T]) Decoder {
-	return func(src []byte, v unsafe.Pointer) (err error) {
-		*(*T)(v), err = c.Decode(src)
+	return func(src []byte, v erased.Ref) (err error) {
+		*erased.As[T](v), err = c.Decode(src)
 		return err
 	}
 }
@@ -115,8 +114,8 @@ type coder interface {
 	avroplan.Planned
 	Format() codec.Format
 	Replaced() (coder any, ok bool)
-	AppendFrom(dst []byte, v unsafe.Pointer) ([]byte, error)
-	DecodeInto(src []byte, v unsafe.Pointer) error
+	AppendFrom(dst []byte, v erased.Ref) ([]byte, error)
+	DecodeInto(src []byte, v erased.Ref) error
 	ResolveInto(stored codec.Format) (Decoder, []change.Note, error)
 	LossyFormat(stored codec.Format) (codec.Format, bool)
 }
@@ -203,12 +202,12 @@ func (t *Type) Row() *Codec {
 // OmittedFromRow returns a function that names a field which is not zero in the row at v, but which a table does
 // not store. That function returns "" if there is no such field, and accepts only rows that a table has
 // stored. OmittedFromRow returns nil if a table without a codec of the user omits nothing.
-func (t *Type) OmittedFromRow() func(v unsafe.Pointer) (path string) {
+func (t *Type) OmittedFromRow() func(v erased.Ref) (path string) {
 	find := library().RowLayout(t.avro).OmittedData()
 	if find == nil || !t.Pointers && !marshaler.ContainsEnum(t.Reflect) { // State copies the memory of such a type.
 		return nil
 	}
-	return func(v unsafe.Pointer) string { return find(reflect.NewAt(t.Reflect, v).Elem()) }
+	return func(v erased.Ref) string { return find(v.Reflect(t.Reflect).Elem()) }
 }
 
 // Reader returns the codec of t in the form of the stored format; see schema.Form. It returns nil if the wanted

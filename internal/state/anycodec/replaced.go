@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // DefaultFormat returns the format of c.Replaced, or that of c if it replaces no codec.
@@ -24,7 +24,7 @@ func (c *Codec) ReadingReplaced() *Codec {
 	}
 	both, wasJSON := *c, c.Replaced.Format.ID == "json"
 	both.Plan = nil
-	both.Decode = func(src []byte, v unsafe.Pointer) error {
+	both.Decode = func(src []byte, v erased.Ref) error {
 		// JSON is often a valid sequence of Avro numbers, whereas Avro is practically never an object with members.
 		if wasJSON && bytes.HasPrefix(src, []byte(`{"`)) && json.Valid(src) && old(src, v) == nil {
 			return nil

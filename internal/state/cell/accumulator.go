@@ -1,8 +1,7 @@
 package cell
 
 import (
-	"unsafe"
-
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -19,7 +18,7 @@ func NewAccumulator(r *Registry, name string, o Options) Single {
 
 // InitAccumulator completes the field for accumulators of the type typ. fresh initializes an empty accumulator, and is
 // never called for a []byte.
-func (c *Single) InitAccumulator(typ *anycodec.Type, fresh func(acc unsafe.Pointer)) (err error) {
+func (c *Single) InitAccumulator(typ *anycodec.Type, fresh func(acc erased.Ref)) (err error) {
 	if c.Representation, err = AccumulatorRepresentation(typ); err != nil {
 		return err
 	}

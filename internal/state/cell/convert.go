@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -169,7 +169,7 @@ func (f *Representation) through(size int, decode anycodec.Decoder) Conversion {
 // decoderAfter returns the decoder of the values that c converts to the format of f.
 func (f *Representation) decoderAfter(c Conversion) anycodec.Decoder {
 	var b []byte
-	return func(src []byte, v unsafe.Pointer) (err error) {
+	return func(src []byte, v erased.Ref) (err error) {
 		if c.Append != nil {
 			if b, err = c.Append(b[:0], src); err != nil {
 				return err
@@ -244,7 +244,7 @@ func (f *Representation) accumulator(stored codec.Format, same bool, chain Migra
 var errAmbiguousMigrations = errors.New("several old types of its migrations have the same stored format: keep only the migration from the type that wrote the snapshot")
 
 // AccumulatorConversion is state.Accumulator without its type parameter.
-func AccumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(unsafe.Pointer), o Options) (size int, conv entry.Conversion, err error) {
+func AccumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(erased.Ref), o Options) (size int, conv entry.Conversion, err error) {
 	f, err := AccumulatorRepresentation(typ)
 	if err != nil {
 		return 0, conv, err

@@ -1,8 +1,6 @@
 package cell
 
 import (
-	"unsafe"
-
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -43,8 +41,8 @@ func (e *encodedValues) adopt(f *entry.Field, chain Migrations) {
 	}
 }
 
-func (e *encodedValues) Type() *erased.Type                      { return e.Representation.Type.Type }
-func (e *encodedValues) Encode(v unsafe.Pointer) ([]byte, error) { return e.canonical(v) }
-func (e *encodedValues) Decode(src []byte, v unsafe.Pointer) error {
+func (e *encodedValues) Type() *erased.Type                  { return e.Representation.Type.Type }
+func (e *encodedValues) Encode(v erased.Ref) ([]byte, error) { return e.canonical(v) }
+func (e *encodedValues) Decode(src []byte, v erased.Ref) error {
 	return e.DecodeCanonical(src, nil, v)
 }

@@ -110,7 +110,7 @@ func (c *List) write(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
 		if c.plain {
 			w.Buf = append(w.Buf, b[:size]...)
 		} else {
-			w.Buf = c.Place.layout.Append(append(w.Buf, b[:c.Head]...), Start(value))
+			w.Buf = c.Place.layout.AppendRaw(append(w.Buf, b[:c.Head]...), Start(value))
 		}
 		b = b[size:]
 	}
@@ -168,7 +168,7 @@ func (c *List) loadElement(src []byte, timed bool, p entry.Ptr, a *memory.Arena,
 	if c.Head > 0 {
 		putTime(e, at)
 	}
-	if err := c.Place.layout.Load(unsafe.Add(e, c.Head), b); err != nil {
+	if err := c.Place.layout.LoadRaw(unsafe.Add(e, c.Head), b); err != nil {
 		return nil, err
 	}
 	return rest, nil

@@ -2,8 +2,8 @@ package cell
 
 import (
 	"reflect"
-	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -46,7 +46,7 @@ func (c *cell) partBytes(pieces [][]byte) (n int) {
 
 // Serve lets live reads decode the state. result converts a value to the type t, or returns nil if the
 // value gives no result. Any goroutine may decode, if result allows that.
-func (c *Single) Serve(t reflect.Type, result func(v unsafe.Pointer) any) {
+func (c *Single) Serve(t reflect.Type, result func(v erased.Ref) any) {
 	c.Field.Result, c.Field.PartBytes = t, c.partBytes
 	c.Field.Decode = func(pieces [][]byte) (out any, err error) {
 		err = eachStored(c.Field, pieces, func(_, value []byte) error {
@@ -70,7 +70,7 @@ func (c *List) serve() {
 			n := list.Len()
 			list.Grow(1)
 			list.SetLen(n + 1)
-			return c.DecodeCanonical(value, nil, list.Index(n).Addr().UnsafePointer())
+			return c.DecodeCanonical(value, nil, erased.RefOf(list.Index(n).Addr()))
 		})
 		return list.Interface(), err
 	}
@@ -87,7 +87,7 @@ func (c *cell) serveMap(keys reflect.Type, key func(encoded []byte) (reflect.Val
 				return err
 			}
 			v.Elem().SetZero()
-			err = c.DecodeCanonical(value, nil, v.UnsafePointer())
+			err = c.DecodeCanonical(value, nil, erased.RefOf(v))
 			entries.SetMapIndex(k, v.Elem())
 			return err
 		})

@@ -96,11 +96,11 @@ func (m *MapKey[K]) Bytes(k K) ([]byte, error) {
 	if m.codec == nil {
 		b = m.enc.Append(b, k)
 	} else {
-		if m.nilable && IsNil(unsafe.Pointer(&k)) {
+		if m.nilable && IsNil(m.codec.Values, erased.RefTo(&k)) {
 			return nil, ErrNil
 		}
 		var err error
-		if b, err = m.codec.Append(b, erased.Borrow(unsafe.Pointer(&k))); err != nil {
+		if b, err = m.codec.Append(b, erased.Borrow(erased.RefTo(&k))); err != nil {
 			return nil, fmt.Errorf("state: encode a map key: %w", err)
 		}
 		if m.Size > 0 && len(b) != m.Size {
@@ -173,7 +173,7 @@ func (m *MapKey[K]) Decode(b []byte) (k K, err error) {
 		b = bytes.Clone(b)
 	}
 	if m.codec != nil {
-		err = m.codec.Decode(b, erased.Borrow(unsafe.Pointer(&k)))
+		err = m.codec.Decode(b, erased.Borrow(erased.RefTo(&k)))
 	} else {
 		k, err = m.enc.Decode(b)
 	}
@@ -209,7 +209,7 @@ func convertKeys(c *anycodec.Codec, stored, wanted codec.Format, size int) (Conv
 func recodeKeys(c *anycodec.Codec, stored codec.Format, notes ...change.Note) (Conversion, error) {
 	decode, _, err := c.Resolve(stored)
 	return Conversion{Size: stored.Size, Notes: notes, Append: func(dst, src []byte) ([]byte, error) {
-		k := reflect.New(c.Values).UnsafePointer()
+		k := erased.New(c.Values)
 		if err := decode(src, k); err != nil {
 			return dst, fmt.Errorf("decode a map key: %w", err)
 		}

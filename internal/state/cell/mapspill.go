@@ -1,8 +1,7 @@
 package cell
 
 import (
-	"unsafe"
-
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -90,7 +89,7 @@ func (d *diskMap) each(p entry.Ptr, from []byte, yield func(key, value []byte) b
 	}
 }
 
-func (c *Map[K]) getSpilled(p entry.Ptr, k K, v unsafe.Pointer) (ok bool, err error) {
+func (c *Map[K]) getSpilled(p entry.Ptr, k K, v erased.Ref) (ok bool, err error) {
 	b, ok, err := c.findSpilled(p, k)
 	if ok {
 		err = c.DecodeCanonical(b, c.Cursor.Arena, v)
@@ -106,7 +105,7 @@ func (c *Map[K]) findSpilled(p entry.Ptr, k K) (value []byte, ok bool, err error
 	return value, ok, err
 }
 
-func (c *Map[K]) putSpilled(p entry.Ptr, k K, v unsafe.Pointer) error {
+func (c *Map[K]) putSpilled(p entry.Ptr, k K, v erased.Ref) error {
 	value, err := c.canonical(v)
 	if err != nil {
 		return err
@@ -118,7 +117,7 @@ func (c *Map[K]) putSpilled(p entry.Ptr, k K, v unsafe.Pointer) error {
 	return err
 }
 
-func (c *Map[K]) eachSpilled(p entry.Ptr, from []byte, v unsafe.Pointer, yield func(K) bool) {
+func (c *Map[K]) eachSpilled(p entry.Ptr, from []byte, v erased.Ref, yield func(K) bool) {
 	c.disk.each(p, from, func(key, value []byte) bool {
 		k, err := c.key.stored(key, c.Cursor.Arena)
 		if err == nil {

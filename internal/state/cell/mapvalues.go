@@ -3,6 +3,7 @@ package cell
 import (
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/hashmap"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -11,7 +12,7 @@ import (
 // This file holds the operations of a map that read or write its values.
 
 // Lookup reads the value of k into the zero value *v.
-func (c *Map[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
+func (c *Map[K]) Lookup(k K, v erased.Ref) (ok bool, err error) {
 	p := c.Cursor.P
 	if p == nil {
 		return false, ErrNoKey
@@ -28,7 +29,7 @@ func (c *Map[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
 		return c.getTimed(c.Slot(p), i, e, v)
 	}
 	if c.Place.Class == Inline { // This shortcut saves a call.
-		c.Type.Set(v, unsafe.Add(e, c.Maps.ValueOffset))
+		c.Type.Set(v, c.valueAt(unsafe.Add(e, c.Maps.ValueOffset)))
 		return true, nil
 	}
 	err = c.Get(unsafe.Add(e, c.Maps.ValueOffset), c.Cursor.Arena, v)
@@ -36,7 +37,7 @@ func (c *Map[K]) Lookup(k K, v unsafe.Pointer) (ok bool, err error) {
 }
 
 // Store sets the value of k to *v.
-func (c *Map[K]) Store(k K, v unsafe.Pointer) error {
+func (c *Map[K]) Store(k K, v erased.Ref) error {
 	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey
@@ -53,7 +54,7 @@ func (c *Map[K]) Store(k K, v unsafe.Pointer) error {
 		e = c.Maps.Own(s, a, i, e)
 	}
 	if c.Place.Class == Inline {
-		c.Type.Set(unsafe.Add(e, c.Maps.ValueOffset), v)
+		c.Type.Set(c.valueAt(unsafe.Add(e, c.Maps.ValueOffset)), v)
 	} else if err := c.put(unsafe.Add(e, c.Maps.ValueOffset), a, true, v); err != nil {
 		return err
 	}
@@ -70,7 +71,7 @@ func (c *Map[K]) Store(k K, v unsafe.Pointer) error {
 }
 
 // getTimed is Lookup for an entry that may have expired.
-func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e unsafe.Pointer, v unsafe.Pointer) (ok bool, err error) {
+func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e unsafe.Pointer, v erased.Ref) (ok bool, err error) {
 	a, at := c.Cursor.Arena, *TimeAt(e)
 	if c.TTL.Visible(at, c.Cursor.Now) {
 		if err = c.Get(unsafe.Add(e, c.Maps.ValueOffset), a, v); err != nil {
@@ -83,7 +84,7 @@ func (c *Map[K]) getTimed(s *hashmap.Slot, i int, e unsafe.Pointer, v unsafe.Poi
 }
 
 // Insert adds a key that has no value yet. On an error the map is unchanged.
-func (c *Map[K]) Insert(p entry.Ptr, k K, v unsafe.Pointer) (err error) {
+func (c *Map[K]) Insert(p entry.Ptr, k K, v erased.Ref) (err error) {
 	if c.Field.Spilled(p) > 0 {
 		return c.putSpilled(p, k, v)
 	}
@@ -118,7 +119,7 @@ func (c *Map[K]) Insert(p entry.Ptr, k K, v unsafe.Pointer) (err error) {
 
 // Each calls yield for the entries of the current map in key order. A non-nil from is the lowest key to
 // visit. It reads each value into *v, which must be zero at the start and after each call of yield.
-func (c *Map[K]) Each(from *K, v unsafe.Pointer, yield func(K) bool) {
+func (c *Map[K]) Each(from *K, v erased.Ref, yield func(K) bool) {
 	p := c.Cursor.P
 	c.Err = nil
 	if p == nil {
@@ -162,7 +163,7 @@ func (c *Map[K]) Each(from *K, v unsafe.Pointer, yield func(K) bool) {
 }
 
 // visit reads the i-th entry.
-func (c *Map[K]) visit(p entry.Ptr, i int, v unsafe.Pointer) (k K, ok bool, err error) {
+func (c *Map[K]) visit(p entry.Ptr, i int, v erased.Ref) (k K, ok bool, err error) {
 	s, a, t := c.Slot(p), c.Cursor.Arena, &c.Maps
 	e := t.At(s, a, i)
 	if !t.Timed || c.TTL.Visible(*TimeAt(e), c.Cursor.Now) {

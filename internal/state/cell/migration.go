@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
@@ -129,7 +129,7 @@ func (ms Migrations) without(t reflect.Type) Migrations {
 type Migration struct {
 	Old     *anycodec.Type
 	To      reflect.Type
-	Convert func(from, to unsafe.Pointer) error
+	Convert func(from, to erased.Ref) error
 	// Codec is nil if the old type had the default representation.
 	Codec *anycodec.Codec
 	// accumulators is true if the old type was stored as an accumulator, and keyed if in other keyed state.
@@ -188,7 +188,7 @@ func (f *Representation) migrated(stored codec.Format, m *Migration, chain Migra
 		return Conversion{}, err
 	}
 	decode := old.decoderAfter(before)
-	c := f.through(before.Size, func(src []byte, v unsafe.Pointer) error {
+	c := f.through(before.Size, func(src []byte, v erased.Ref) error {
 		was := m.Old.New()
 		if err := decode(src, was); err != nil {
 			return err

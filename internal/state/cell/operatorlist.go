@@ -35,7 +35,7 @@ func (l *operatorList) Encode() ([][]byte, error) {
 	items := make([][]byte, 0, l.items.Len)
 	for i := range l.items.Len {
 		v := l.repr.Type.At(l.items, i)
-		if l.repr.nilable && IsNil(v) {
+		if l.repr.nilable && IsNil(l.repr.Type.Reflect, v) {
 			return nil, fmt.Errorf("element %d: %w", i, ErrNil)
 		}
 		b, err := l.repr.Codec.Append(nil, v)

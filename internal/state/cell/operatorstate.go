@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -75,7 +75,7 @@ func OperatorRepresentation(typ *anycodec.Type, o Options) (f Representation, er
 }
 
 // DecodeStored decodes a value of an operator state into the zero value *v.
-func (f *Representation) DecodeStored(c Conversion, src []byte, v unsafe.Pointer) (err error) {
+func (f *Representation) DecodeStored(c Conversion, src []byte, v erased.Ref) (err error) {
 	if c.Append != nil {
 		if src, err = c.Append(nil, src); err != nil {
 			return err

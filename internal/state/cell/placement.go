@@ -108,9 +108,9 @@ func (f *Placement) drop(p unsafe.Pointer, a *memory.Arena) {
 func (f *Placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 	switch f.Class {
 	case Inline:
-		return f.layout.Append(dst, p)
+		return f.layout.AppendRaw(dst, p)
 	case Block:
-		return f.layout.Append(dst, Start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
+		return f.layout.AppendRaw(dst, Start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
 	}
 	if f.packed != nil {
 		return f.packed.AppendAvro(dst, memory.ByteStringAt(p).Frozen(v))
@@ -140,7 +140,7 @@ func (f *Placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
 		return nil
 	}
 	to := f.Writable(p, a, false)
-	err := f.layout.Load(to, src)
+	err := f.layout.LoadRaw(to, src)
 	if err != nil {
 		f.drop(p, a)
 	}

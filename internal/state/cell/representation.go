@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -38,11 +39,11 @@ type Representation struct {
 	// rows is true for the rows of a table, whether or not their type has a row form.
 	rows bool
 	// fresh initializes an empty accumulator. It is nil for other values.
-	fresh func(unsafe.Pointer)
+	fresh func(erased.Ref)
 	// scratch is where values are encoded, on the owner's goroutine only.
 	scratch []byte
 	// Spare is a zero variable for the next Update, or nil.
-	Spare unsafe.Pointer
+	Spare erased.Ref
 }
 
 // newRepresentation chooses the representation of a type. A non-nil c overrides the default.
@@ -127,13 +128,13 @@ func AccumulatorRepresentation(typ *anycodec.Type) (Representation, error) {
 //
 // Only a value that replaces another is packed. A value that is written once is read by many snapshots, each
 // of which would have to convert it.
-func (f *Representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v unsafe.Pointer) error {
+func (f *Representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v erased.Ref) error {
 	if f.Place.Class <= Block {
-		f.Type.Set(f.Place.Writable(p, a, held), v)
+		f.Type.Set(f.valueAt(f.Place.Writable(p, a, held)), v)
 		return nil
 	}
-	if held && f.Place.packed != nil && !(f.nilable && IsNil(v)) {
-		if b, ok := f.Place.packed.Append(f.scratch[:0], v); ok {
+	if held && f.Place.packed != nil && !(f.nilable && IsNil(f.Type.Reflect, v)) {
+		if b, ok := f.Place.packed.Append(f.scratch[:0], v.Raw(f.Type.Reflect)); ok {
 			f.keepScratch(b)
 			memory.ByteStringAt(p).Set(a, b)
 			return nil
@@ -152,19 +153,19 @@ func (f *Representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v uns
 }
 
 // Bytes returns the bytes to store in a memory.ByteString for *v. They are valid until the next call.
-func (f *Representation) Bytes(v unsafe.Pointer) ([]byte, error) {
+func (f *Representation) Bytes(v erased.Ref) ([]byte, error) {
 	switch f.Place.Class {
 	case String:
-		s := *(*string)(v)
+		s := *erased.As[string](v)
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
 	case Bytes:
-		return *(*[]byte)(v), nil
+		return *erased.As[[]byte](v), nil
 	}
-	if f.nilable && IsNil(v) {
+	if f.nilable && IsNil(f.Type.Reflect, v) {
 		return nil, ErrNil
 	}
 	if f.plan != nil {
-		if b, ok := f.plan.Append(f.scratch[:0], v); ok {
+		if b, ok := f.plan.Append(f.scratch[:0], v.Raw(f.Type.Reflect)); ok {
 			f.keepScratch(b)
 			return b, nil
 		}
@@ -183,7 +184,7 @@ func (f *Representation) Bytes(v unsafe.Pointer) ([]byte, error) {
 }
 
 // canonical is like Bytes, but returns the snapshot encoding for every class.
-func (f *Representation) canonical(v unsafe.Pointer) ([]byte, error) {
+func (f *Representation) canonical(v erased.Ref) ([]byte, error) {
 	if f.Place.layout == nil {
 		return f.Bytes(v)
 	}
@@ -192,7 +193,7 @@ func (f *Representation) canonical(v unsafe.Pointer) ([]byte, error) {
 }
 
 // DecodeCanonical is the inverse of canonical. Its arguments are those of Decode.
-func (f *Representation) DecodeCanonical(src []byte, a *memory.Arena, v unsafe.Pointer) error {
+func (f *Representation) DecodeCanonical(src []byte, a *memory.Arena, v erased.Ref) error {
 	if f.Place.layout == nil {
 		return f.Decode(src, a, v)
 	}
@@ -214,25 +215,25 @@ func Nilable(t reflect.Type) bool {
 	return t.Kind() == reflect.Pointer || t.Kind() == reflect.Interface
 }
 
-// IsNil reports whether a value of a nilable type is nil.
-func IsNil(v unsafe.Pointer) bool { return *(*unsafe.Pointer)(v) == nil }
+// IsNil reports whether a value of the nilable type t is nil.
+func IsNil(t reflect.Type, v erased.Ref) bool { return *(*unsafe.Pointer)(v.Raw(t)) == nil }
 
 // Decode is the inverse of Bytes. It sets the zero value *v, which does not alias b. a is as for FailOnPanic.
-func (f *Representation) Decode(b []byte, a *memory.Arena, v unsafe.Pointer) error {
+func (f *Representation) Decode(b []byte, a *memory.Arena, v erased.Ref) error {
 	switch {
 	case f.decoder != nil:
 		if f.decoder.Decode(b, v) {
 			return nil
 		}
-		f.Type.Clear(v, 1)
+		f.Type.Clear(v)
 		if f.Place.packed != nil {
 			b = f.Place.packed.AppendAvro(nil, b)
 		}
 	case f.Place.Class == String:
-		*(*string)(v) = string(b)
+		*erased.As[string](v) = string(b)
 		return nil
 	case f.Place.Class == Bytes:
-		*(*[]byte)(v) = append(make([]byte, 0, len(b)), b...)
+		*erased.As[[]byte](v) = append(make([]byte, 0, len(b)), b...)
 		return nil
 	}
 	defer FailOnPanic(a)
@@ -265,22 +266,27 @@ func (f *Representation) input(b []byte) []byte {
 	return b
 }
 
-// Borrow returns a zero variable. It allocates only for the first call and for nested calls.
-func (f *Representation) Borrow() (p unsafe.Pointer) {
-	p, f.Spare = f.Spare, nil
-	if p == nil {
+// TakeSpare returns a zero variable. It allocates only for the first call and for nested calls.
+func (f *Representation) TakeSpare() (p erased.Ref) {
+	p, f.Spare = f.Spare, erased.Ref{}
+	if p.IsNil() {
 		return f.Type.New()
 	}
 	return p
 }
 
+// valueAt returns the value that is stored at p in its Go memory layout.
+func (f *Representation) valueAt(p unsafe.Pointer) erased.Ref {
+	return erased.FromRaw(f.Type.Reflect, p)
+}
+
 // Get reads the value that a slot holds into the zero value *v.
-func (f *Representation) Get(p unsafe.Pointer, a *memory.Arena, v unsafe.Pointer) error {
+func (f *Representation) Get(p unsafe.Pointer, a *memory.Arena, v erased.Ref) error {
 	switch f.Place.Class {
 	case Inline:
-		f.Type.Set(v, p)
+		f.Type.Set(v, f.valueAt(p))
 	case Block:
-		f.Type.Set(v, f.Place.BlockAt(p, a))
+		f.Type.Set(v, f.valueAt(f.Place.BlockAt(p, a)))
 	default:
 		return f.Decode(memory.ByteStringAt(p).Bytes(a), a, v)
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -63,7 +64,7 @@ func NewSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, o 
 }
 
 // Lookup reads the value of the current key into the zero value *v, and reports whether there is one.
-func (c *Single) Lookup(v unsafe.Pointer) (ok bool, err error) {
+func (c *Single) Lookup(v erased.Ref) (ok bool, err error) {
 	p := c.Cursor.P
 	switch {
 	case p == nil:
@@ -76,13 +77,13 @@ func (c *Single) Lookup(v unsafe.Pointer) (ok bool, err error) {
 		if c.decoder.Decode(memory.ByteStringAt(c.Slot(p)).Bytes(c.Cursor.Arena), v) {
 			return true, nil
 		}
-		c.Type.Clear(v, 1)
+		c.Type.Clear(v)
 	}
 	err = c.Get(c.Slot(p), c.Cursor.Arena, v)
 	return err == nil, err
 }
 
-func (c *Single) lookupTimed(p entry.Ptr, v unsafe.Pointer) (ok bool, err error) {
+func (c *Single) lookupTimed(p entry.Ptr, v erased.Ref) (ok bool, err error) {
 	if ok = !c.IsHidden(*TimeAt(c.Field.At(p))); ok {
 		if err := c.Get(c.Slot(p), c.Cursor.Arena, v); err != nil {
 			return false, err
@@ -102,7 +103,7 @@ func (c *Single) Read(p entry.Ptr) {
 }
 
 // Store stores *v for the current key.
-func (c *Single) Store(v unsafe.Pointer) error {
+func (c *Single) Store(v erased.Ref) error {
 	p := c.Cursor.P
 	if p == nil {
 		return ErrNoKey

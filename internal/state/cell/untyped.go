@@ -1,8 +1,7 @@
 package cell
 
 import (
-	"unsafe"
-
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -22,10 +21,10 @@ func ValueIn(r *Registry, name string, values *anycodec.Type, o Options) Untyped
 func (v UntypedValue) Has() bool { return v.c.Field.Has(v.c.Cursor.P) }
 
 // Lookup reads the value into the zero value *p, and reports whether there is one.
-func (v UntypedValue) Lookup(p unsafe.Pointer) (bool, error) { return v.c.Lookup(p) }
+func (v UntypedValue) Lookup(p erased.Ref) (bool, error) { return v.c.Lookup(p) }
 
 // Set stores *p.
-func (v UntypedValue) Set(p unsafe.Pointer) error { return v.c.Store(p) }
+func (v UntypedValue) Set(p erased.Ref) error { return v.c.Store(p) }
 
 // Clear removes the value.
 func (v UntypedValue) Clear() error { return v.c.Remove() }
@@ -34,16 +33,16 @@ func (v UntypedValue) Clear() error { return v.c.Remove() }
 type UntypedMap struct {
 	Values *anycodec.Type
 
-	Get    func(key, v unsafe.Pointer) (found bool, err error)
-	Put    func(key, v unsafe.Pointer) error
-	Remove func(key unsafe.Pointer) error
+	Get    func(key, v erased.Ref) (found bool, err error)
+	Put    func(key, v erased.Ref) error
+	Remove func(key erased.Ref) error
 	Len    func() int
 	// Each reads the entries into *key and *v, in order, until yield returns false. yield must zero *v. from is
 	// nil, or the encoding of the lowest key to visit.
-	Each func(from []byte, key, v unsafe.Pointer, yield func() bool) error
+	Each func(from []byte, key, v erased.Ref, yield func() bool) error
 	// Encode returns the bytes by which entry.Collection.Order sorts a key. They are valid until the next use
 	// of the map.
-	Encode func(key unsafe.Pointer) ([]byte, error)
+	Encode func(key erased.Ref) ([]byte, error)
 }
 
 // MapIn declares a map state with keys of the type K.
@@ -52,12 +51,12 @@ type UntypedMap struct {
 func MapIn[K comparable](r *Registry, name string, values *anycodec.Type, o Options) UntypedMap {
 	c := NewMap[K](r, name, values, o)
 	m := UntypedMap{Values: values}
-	m.Get = func(key, v unsafe.Pointer) (bool, error) { return c.Lookup(*(*K)(key), v) }
-	m.Put = func(key, v unsafe.Pointer) error { return c.Store(*(*K)(key), v) }
-	m.Remove = func(key unsafe.Pointer) error { return c.Remove(*(*K)(key)) }
+	m.Get = func(key, v erased.Ref) (bool, error) { return c.Lookup(*erased.As[K](key), v) }
+	m.Put = func(key, v erased.Ref) error { return c.Store(*erased.As[K](key), v) }
+	m.Remove = func(key erased.Ref) error { return c.Remove(*erased.As[K](key)) }
 	m.Len = func() int { return c.Len(c.Cursor.P) }
-	m.Encode = func(key unsafe.Pointer) ([]byte, error) { return c.key.Bytes(*(*K)(key)) }
-	m.Each = func(from []byte, key, v unsafe.Pointer, yield func() bool) error {
+	m.Encode = func(key erased.Ref) ([]byte, error) { return c.key.Bytes(*erased.As[K](key)) }
+	m.Each = func(from []byte, key, v erased.Ref, yield func() bool) error {
 		var first *K
 		if from != nil {
 			k, err := c.key.Decode(from)
@@ -67,7 +66,7 @@ func MapIn[K comparable](r *Registry, name string, values *anycodec.Type, o Opti
 			first = &k
 		}
 		c.Each(first, v, func(k K) bool {
-			*(*K)(key) = k
+			*erased.As[K](key) = k
 			return yield()
 		})
 		return c.Err

@@ -1,29 +1,25 @@
 package entry
 
-import (
-	"unsafe"
-
-	"github.com/weirstream/weir/internal/gotype/erased"
-)
+import "github.com/weirstream/weir/internal/gotype/erased"
 
 // Encoding encodes and decodes the values of a field that a built-in operator stores by itself. One
 // goroutine owns it.
 type Encoding interface {
 	Type() *erased.Type
 	// Encode returns the snapshot encoding of *v, which is valid until the next call.
-	Encode(v unsafe.Pointer) ([]byte, error)
+	Encode(v erased.Ref) ([]byte, error)
 	// Decode sets the zero value *v to the value that src encodes. The value does not alias src.
-	Decode(src []byte, v unsafe.Pointer) error
+	Decode(src []byte, v erased.Ref) error
 }
 
 // Values is an Encoding of values of the type T. The released function state.EncodedMapIn returns it.
 type Values[T any] struct{ Encoding Encoding }
 
 // Encode is that method of Encoding.
-func (e Values[T]) Encode(v *T) ([]byte, error) { return e.Encoding.Encode(unsafe.Pointer(v)) }
+func (e Values[T]) Encode(v *T) ([]byte, error) { return e.Encoding.Encode(erased.RefTo(v)) }
 
 // Decode is that method of Encoding.
-func (e Values[T]) Decode(src []byte, v *T) error { return e.Encoding.Decode(src, unsafe.Pointer(v)) }
+func (e Values[T]) Decode(src []byte, v *T) error { return e.Encoding.Decode(src, erased.RefTo(v)) }
 
 // Refusal is an error of Field.Convert that names its own remedy.
 type Refusal string

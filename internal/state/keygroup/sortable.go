@@ -8,9 +8,9 @@ import (
 	"math"
 	"reflect"
 	"strconv"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -31,12 +31,12 @@ func NewSortable(t reflect.Type) (*Sortable, error) {
 }
 
 // Append appends the sortable form of *key to dst.
-func (s *Sortable) Append(dst []byte, key unsafe.Pointer) []byte {
+func (s *Sortable) Append(dst []byte, key erased.Ref) []byte {
 	if s.plan.text {
-		return append(dst, *(*string)(key)...)
+		return append(dst, *(*string)(key.Raw(s.typ))...)
 	}
 	first := len(dst)
-	dst = s.plan.append(dst, key)
+	dst = s.plan.append(dst, key.Raw(s.typ))
 	end := len(dst)
 	dst = s.order.AppendSortable(dst, dst[first:end])
 	return append(dst[:first], dst[end:]...)
@@ -46,7 +46,7 @@ func (s *Sortable) Append(dst []byte, key unsafe.Pointer) []byte {
 func (s *Sortable) Of(key any) []byte {
 	p := reflect.New(s.typ)
 	p.Elem().Set(reflect.ValueOf(key))
-	return s.Append(make([]byte, 0, 32), p.UnsafePointer())
+	return s.Append(make([]byte, 0, 32), erased.RefOf(p))
 }
 
 // Key is the inverse of Of. src must be a result of Of or Append.

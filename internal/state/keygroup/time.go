@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"time"
 	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // timeSize is eight bytes of seconds since the Unix epoch and four of nanoseconds, as in codec.Time.
@@ -14,7 +16,7 @@ const timeSize = 12
 // Normalizer returns a function that sets the times in a key of type t to UTC, without a reading of the
 // monotonic clock. Decoded keys have that form, in which == compares instants. The result is nil if t has no
 // time or cannot be a key.
-func Normalizer(t reflect.Type) func(key unsafe.Pointer) {
+func Normalizer(t reflect.Type) func(key erased.Ref) {
 	p, err := newPlan(t)
 	if err != nil {
 		return nil
@@ -28,9 +30,9 @@ func Normalizer(t reflect.Type) func(key unsafe.Pointer) {
 	if offsets == nil {
 		return nil
 	}
-	return func(key unsafe.Pointer) {
+	return func(key erased.Ref) {
 		for _, off := range offsets {
-			at := (*time.Time)(unsafe.Add(key, off))
+			at := (*time.Time)(unsafe.Add(key.Raw(t), off))
 			*at = at.UTC()
 		}
 	}

@@ -6,9 +6,9 @@ import (
 	"reflect"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 type day time.Time
@@ -32,8 +32,8 @@ func TestTimesInKeysAreInstants(t *testing.T) {
 	}
 	decoded, err := e.Decode(e.Append(nil, a))
 	normalize := Normalizer(reflect.TypeFor[reading]())
-	normalize(unsafe.Pointer(&a))
-	normalize(unsafe.Pointer(&b))
+	normalize(erased.RefTo(&a))
+	normalize(erased.RefTo(&b))
 	if err != nil || a != b || a != decoded {
 		t.Errorf("the normalized keys are %v and %v, and the decoded key is %v, %v", a, b, decoded, err)
 	}

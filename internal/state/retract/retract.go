@@ -5,7 +5,8 @@ package retract
 
 import (
 	"slices"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Kind is how a Term combines its numbers.
@@ -28,9 +29,9 @@ type Term struct {
 	// Signed is true if the numbers of a Sum are int64 values.
 	Signed bool
 	// Of returns the number of a row. A Greatest skips the row if ok is false.
-	Of func(row unsafe.Pointer) (number uint64, ok bool)
+	Of func(row erased.Ref) (number uint64, ok bool)
 	// Append replaces Of for a Distinct. It appends the value of a row.
-	Append func(dst []byte, row unsafe.Pointer) []byte
+	Append func(dst []byte, row erased.Ref) []byte
 }
 
 // Bag counts the occurrences of values. It is outside the Total, because it grows with the rows.
@@ -49,7 +50,7 @@ type Value struct {
 type Aggregate struct {
 	Terms []Term
 	// Result sets the zero value *out, and reports whether there is a result. It does not keep out.
-	Result func(values []Value, out unsafe.Pointer) bool
+	Result func(values []Value, out erased.Ref) bool
 }
 
 // NeedsBag reports whether a has a Distinct. a may be nil.

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"math/bits"
 	"slices"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // keptNumbers bounds the numbers that a Greatest remembers. Under random changes, so many are almost never
@@ -41,7 +42,7 @@ func (t *Total) Reset(a *Aggregate) {
 }
 
 // Add adds a row.
-func (t *Total) Add(a *Aggregate, row unsafe.Pointer) {
+func (t *Total) Add(a *Aggregate, row erased.Ref) {
 	t.Changes++
 	for i := range a.Terms {
 		term, p := &a.Terms[i], &t.parts[i]
@@ -60,7 +61,7 @@ func (t *Total) Add(a *Aggregate, row unsafe.Pointer) {
 }
 
 // Remove removes a row that was added.
-func (t *Total) Remove(a *Aggregate, row unsafe.Pointer) {
+func (t *Total) Remove(a *Aggregate, row erased.Ref) {
 	t.Changes++
 	for i := range a.Terms {
 		term, p := &a.Terms[i], &t.parts[i]
@@ -79,7 +80,7 @@ func (t *Total) Remove(a *Aggregate, row unsafe.Pointer) {
 }
 
 // count counts the value of a row in the bag, which the terms share, and returns its occurrences.
-func (t *Total) count(index int, term *Term, row unsafe.Pointer, delta int64) int64 {
+func (t *Total) count(index int, term *Term, row erased.Ref, delta int64) int64 {
 	t.value = term.Append(binary.AppendUvarint(t.value[:0], uint64(index)), row)
 	return t.Bag.Count(t.value, delta)
 }

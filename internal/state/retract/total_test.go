@@ -6,10 +6,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
-	"unsafe"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
-func number(row unsafe.Pointer) (uint64, bool) { return *(*uint64)(row), true }
+func number(row erased.Ref) (uint64, bool) { return *erased.As[uint64](row), true }
 
 var (
 	greatest = &Aggregate{Terms: []Term{{Kind: Greatest, Of: number}}}
@@ -20,10 +21,10 @@ var (
 func change(t *testing.T, random *rand.Rand, a *Aggregate, total *Total, rows []uint64, size int, row uint64) []uint64 {
 	t.Helper()
 	if i := random.IntN(2 * size); i < len(rows) {
-		total.Remove(a, unsafe.Pointer(&rows[i]))
+		total.Remove(a, erased.RefTo(&rows[i]))
 		rows = slices.Delete(rows, i, i+1)
 	} else {
-		total.Add(a, unsafe.Pointer(&row))
+		total.Add(a, erased.RefTo(&row))
 		rows = append(rows, row)
 	}
 	if err := total.Decode(a, total.Append(a, nil)); err != nil {
@@ -49,7 +50,7 @@ func TestGreatestIsRightAndSeldomLost(t *testing.T) {
 				lost++
 				total.Reset(greatest)
 				for i := range rows {
-					total.Add(greatest, unsafe.Pointer(&rows[i]))
+					total.Add(greatest, erased.RefTo(&rows[i]))
 				}
 			case values[0].Empty != (len(rows) == 0) || len(rows) > 0 && values[0].Number != slices.Max(rows):
 				t.Fatalf("%+v: the value is %+v for the rows %v", c, values[0], rows)

@@ -7,11 +7,11 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -20,7 +20,7 @@ import (
 // Rows describes the storage of one type of rows.
 type Rows struct {
 	// Check returns what storing a row loses, as in snapshot.RowLoss.Cause, or "". It is nil if all rows stay whole.
-	Check func(row unsafe.Pointer) (cause string)
+	Check func(row erased.Ref) (cause string)
 
 	typ   reflect.Type
 	given *anycodec.Codec
@@ -34,17 +34,17 @@ func Of(t *anycodec.Type, given *anycodec.Codec) Rows {
 		r.Check = checkOfDefault(t)
 	} else if given.Format.ID == "json" && lossOfJSON(r.typ) != "" {
 		check := jsonChecks{}.of(r.typ, "")
-		r.Check = func(row unsafe.Pointer) string { return check(reflect.NewAt(t.Reflect, row).Elem()) }
+		r.Check = func(row erased.Ref) string { return check(row.Reflect(t.Reflect).Elem()) }
 	}
 	return r
 }
 
-func checkOfDefault(t *anycodec.Type) func(unsafe.Pointer) string {
+func checkOfDefault(t *anycodec.Type) func(erased.Ref) string {
 	find := t.OmittedFromRow()
 	if find == nil {
 		return nil
 	}
-	return func(row unsafe.Pointer) string {
+	return func(row erased.Ref) string {
 		if path := find(row); path != "" {
 			return omitted(path)
 		}

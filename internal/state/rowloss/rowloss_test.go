@@ -5,10 +5,10 @@ import (
 	"sync"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/anycodec"
 )
 
@@ -66,7 +66,7 @@ func TestJSONLosesOnlySomeValues(t *testing.T) {
 		merged("Tags"):  {Tags: []string{}},
 		omitted("Cost"): {Parts: map[string][]*Part{"a": {{}, {Cost: 1}}}},
 	} {
-		if got := check(unsafe.Pointer(&row)); got != want {
+		if got := check(erased.RefTo(&row)); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -75,7 +75,7 @@ func TestJSONLosesOnlySomeValues(t *testing.T) {
 func TestAnOmittedFieldCountsUnlessItIsZero(t *testing.T) {
 	check := Of(anycodec.TypeOf[cached](), nil).Check
 	for want, row := range map[string]cached{"": {Name: "a"}, omitted("Cache"): {Cache: 1}} {
-		if got := check(unsafe.Pointer(&row)); got != want {
+		if got := check(erased.RefTo(&row)); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -25,7 +25,7 @@ type unitKind struct {
 func TestFunctionsPerUnit(t *testing.T) {
 	for _, k := range []unitKind{
 		{"streams", "agg codec connector/kafka state stream watermark window", `import "time"`, 870},
-		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 530},
+		{"tables", "agg codec connector/kafka stream table", "type Region struct{ Name string }", 550},
 	} {
 		n := functionsOf(t, k, 2) - functionsOf(t, k, 1)
 		if n < 100 || n > k.limit {

@@ -2,69 +2,62 @@ package layout
 
 import (
 	"go/ast"
+	"go/types"
 	"maps"
 	"slices"
 	"testing"
 )
 
-// untyped is the reason of the packages that need unsafe only for package erased.
-const untyped = "handles records without their type; see docs/internals/generic-code.md"
+// rawUsers has the reason of each package that may convert between a raw pointer and an erased.Ref, an erased.Slice or
+// an entry.Ptr. These packages may also import unsafe.
+var rawUsers = map[string]string{
+	"codec":                              "passes values to plans without moving them to the heap",
+	"connector/postgres/internal/column": "encodes the elements of arrays, and defined types as their underlying types",
+	"internal/encoding/avroplan":         "reads and writes fields by offset at every access to state",
+	"internal/encoding/fixed":            "copies pointer-free values to and from state memory",
+	"internal/encoding/jsonplan":         "reads and writes the fields of every JSON record by offset",
+	"internal/encoding/wire":             "encodes the records that pass between processes, including unexported fields",
+	"internal/engine/stage":              "scatters the records of a keyed edge in a loop that must fit into registers",
+	"internal/gotype/erased":             "implements the checked references",
+	"internal/gotype/identical":          "compares the rows of tables by field offsets",
+	"internal/gotype/tiebreak":           "compares records by field offsets within rankings",
+	"internal/gotype/typewalk":           "gives the plans access to slices and maps",
+	"internal/operator":                  "prefetches the records of a batch, and reads string keys in place",
+	"internal/operator/windows":          "uses accumulators in place in state memory",
+	"internal/operator/windows/pane":     "stores slices of windows in state memory",
+	"internal/state/cell":                "lays out values, lists and maps in state memory",
+	"internal/state/heap":                "stores its hash tables in state memory",
+	"internal/state/keygroup":            "hashes the key of every record by field offsets",
+}
 
-// unsafeUsers has the reason of each package that may import unsafe.
+// unsafeUsers has the reason of each further package that may import unsafe.
 var unsafeUsers = map[string]string{
-	"agg":                               "uses accumulators in place in state memory",
-	"codec":                             "passes values to plans without moving them to the heap",
-	"connector/filesink":                "reads CSV cells by offset; with reflection, BenchmarkCSV takes 1.12 times as long",
-	"connector/kafka":                   "passes elements to cores without their type, and StringKey promises not to copy the key",
-	"connector/splitreader":             "passes batches and outputs to a core without the type of their records",
-	"internal/encoding/avroplan":        "reads and writes fields by offset at every access to state",
-	"internal/encoding/fixed":           "copies pointer-free values to and from state memory",
-	"internal/encoding/jsonplan":        "reads and writes the fields of every JSON record by offset",
-	"internal/encoding/wire":            "encodes the records that pass between processes, including unexported fields",
-	"internal/engine/stage":             "scatters the records of a keyed edge in a loop that must fit into registers",
-	"internal/gotype/alias":             "compares the addresses of accumulators",
-	"internal/gotype/identical":         "compares the rows of tables by field offsets",
-	"internal/gotype/tiebreak":          "compares records by field offsets within rankings",
-	"internal/gotype/typewalk":          "gives the plans access to slices and maps",
-	"internal/operator":                 "holds the addresses of a batch's entries in state memory",
-	"internal/operator/windows/pane":    "stores slices of windows in state memory",
-	"internal/operator/recordlog":       "stores a log of records in state memory",
-	"internal/operator/timeline":        "stores a tree of records in state memory",
-	"internal/operator/windows/general": "stores windows in state memory",
-	"internal/state/accformat":          "encodes the scores of rankings without a type parameter",
-	"internal/state/cell":               "lays out values, lists and maps in state memory",
-	"internal/state/entry":              "defines the fields of an entry in state memory",
-	"internal/state/rowloss":            "checks the rows of tables, which have no type parameter",
-	"internal/state/hashmap":            "stores the entries of map states in the arena",
-	"internal/state/heap":               "stores its hash tables in state memory",
-	"internal/state/keygroup":           "hashes the key of every record by field offsets",
-	"internal/state/sequence":           "keeps its nodes in the arena",
-	"internal/state/spill":              "keeps the heads of collections in entries",
-	"internal/state/memory":             "maps state memory outside the Go heap",
-	"state":                             "reads and writes typed values in state memory",
-	"stream":                            "passes typed records and accumulators to the untyped code of the engine",
-
-	"internal/engine/graph":         untyped,
-	"internal/engine/liveread":      untyped,
-	"internal/gotype/erased":        untyped,
-	"internal/operator/async":       untyped,
-	"internal/operator/declare":     untyped,
-	"internal/operator/dedupe":      untyped,
-	"internal/operator/endpoint":    untyped,
-	"internal/operator/function":    untyped,
-	"internal/operator/join":        untyped,
-	"internal/operator/patterns":    untyped,
-	"internal/operator/running":     untyped,
-	"internal/operator/windows":     untyped,
-	"internal/state/anycodec":       untyped,
-	"internal/testutil/backendtest": untyped,
-	"internal/operator/tables":      untyped,
-	"internal/state/retract":        untyped,
-	"table":                         untyped,
-
-	"connector/postgres":                  "reads columns by offset; with reflection, BenchmarkAppendRow takes 1.6 times as long",
-	"connector/postgres/internal/column":  "encodes those columns",
+	"connector/kafka":                     "promises that StringKey does not copy the key",
 	"connector/postgres/internal/logical": "writes the columns of each row into an edit by offset",
+	"internal/gotype/alias":               "compares the addresses of accumulators",
+	"internal/operator/join":              "stores the index of its logs in state memory",
+	"internal/operator/recordlog":         "stores a log of records in state memory",
+	"internal/operator/tables":            "looks up the distinct value of each row as a string without a copy",
+	"internal/operator/timeline":          "stores a tree of records in state memory",
+	"internal/operator/windows/general":   "stores windows in state memory",
+	"internal/state/entry":                "defines the fields of an entry in state memory",
+	"internal/state/hashmap":              "stores the entries of map states in the arena",
+	"internal/state/memory":               "maps state memory outside the Go heap",
+	"internal/state/sequence":             "keeps its nodes in the arena",
+	"internal/state/spill":                "keeps the heads of collections in entries",
+	"state":                               "reads and writes typed values in state memory",
+}
+
+// borrowers has the reason of each package that may hide an address from the compiler.
+var borrowers = map[string]string{
+	"agg":                        "passes values to codecs and results to aggregators without an allocation",
+	"codec":                      "keeps values on the stack although its fallback uses reflection",
+	"internal/encoding/avroplan": "keeps values on the stack although it uses reflection",
+	"internal/encoding/jsonplan": "keeps values on the stack although it uses reflection",
+	"internal/engine/stage":      "normalizes a key on an edge that all subtasks share",
+	"internal/gotype/typewalk":   "gives the plans a reflect.Value of a variable on the stack",
+	"internal/state/cell":        "passes the keys of maps to codecs without an allocation",
+	"state":                      "passes the values of handles to cells without an allocation",
 }
 
 // tagReaders has the reason of each package that may read struct tags.
@@ -93,12 +86,23 @@ func importsUnsafe(n ast.Node) bool {
 	return ok && spec.Path.Value == `"unsafe"`
 }
 
+// selects matches x.NAME for each of the names.
+func selects(n ast.Node, names ...string) bool {
+	s, ok := n.(*ast.SelectorExpr)
+	return ok && slices.Contains(names, s.Sel.Name)
+}
+
+// convertsRaw matches the functions of package erased with Raw in their names, and conversions to entry.Ptr. A
+// raw pointer can be converted to any other without an import of unsafe.
+func convertsRaw(n ast.Node) bool {
+	if call, ok := n.(*ast.CallExpr); ok && len(call.Args) == 1 {
+		return selects(call.Fun, "Raw") || types.ExprString(call.Fun) == "entry.Ptr"
+	}
+	return selects(n, "FromRaw", "RawSlice", "RawFirst", "SetRawFirst", "RawMapLen", "BorrowRaw")
+}
+
 // readsTag matches x.Tag.Get, x.Tag.Lookup and reflect.StructTag.
 func readsTag(n ast.Node) bool {
-	selects := func(n ast.Node, names ...string) bool {
-		s, ok := n.(*ast.SelectorExpr)
-		return ok && slices.Contains(names, s.Sel.Name)
-	}
 	return selects(n, "StructTag") || selects(n, "Get", "Lookup") && selects(n.(*ast.SelectorExpr).X, "Tag")
 }
 
@@ -107,8 +111,19 @@ func withReason(reasons map[string]string) []string {
 }
 
 func TestOnlyListedPackagesImportUnsafe(t *testing.T) {
-	wantListed(t, moduleSources(t).packagesWith(importsUnsafe), withReason(unsafeUsers), "unsafeUsers",
-		"remove its import of unsafe, or show the gain with a benchmark and add the reason")
+	wantListed(t, moduleSources(t).packagesWith(importsUnsafe), slices.Concat(withReason(rawUsers), withReason(unsafeUsers)), "unsafeUsers",
+		"use package erased instead of unsafe, or show the gain with a benchmark and add the reason")
+}
+
+func TestOnlyListedPackagesConvertRawPointers(t *testing.T) {
+	wantListed(t, moduleSources(t).packagesWith(convertsRaw), withReason(rawUsers), "rawUsers",
+		"use erased.As, erased.Field or erased.Type, which check the types")
+}
+
+func TestOnlyListedPackagesBorrow(t *testing.T) {
+	borrows := func(n ast.Node) bool { return selects(n, "Borrow", "BorrowRaw") }
+	wantListed(t, moduleSources(t).packagesWith(borrows), withReason(borrowers), "borrowers",
+		"let the operator own the variable; see erased.Type.NewPadded")
 }
 
 func TestOnlyListedPackagesReadStructTags(t *testing.T) {

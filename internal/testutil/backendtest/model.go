@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 )
@@ -276,7 +277,7 @@ func (r *run[K]) age(c *content) {
 
 func (r *run[K]) window(c *content, v int64) {
 	start := v % 5 * slide
-	*(*int64)(r.panes.At(start)) += v
+	*erased.As[int64](r.panes.At(start)) += v
 	r.panes.Keep()
 	if c.Panes == nil {
 		c.Panes = map[int64]int64{}

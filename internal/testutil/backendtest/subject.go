@@ -9,9 +9,9 @@ import (
 	"slices"
 	"testing"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/windows/pane"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -67,8 +67,8 @@ func newSubject[K comparable](t testing.TB, b Backend, r keygroup.Range, now *in
 	s.sum = state.AggregatingIn[int64](reg, "sum", add)
 	var err error
 	if s.panes, err = pane.New(pane.Config{Name: "windows", Windows: window.Tumbling(slide * time.Millisecond),
-		Kind: add.Kind(), Accumulator: reflect.TypeFor[int64](), Init: func(acc unsafe.Pointer) { add.Init((*int64)(acc)) },
-		Merge: func(acc, other unsafe.Pointer) error { return add.Merge((*int64)(acc), (*int64)(other)) }}); err != nil {
+		Kind: add.Kind(), Accumulator: reflect.TypeFor[int64](), Init: func(acc erased.Ref) { add.Init(erased.As[int64](acc)) },
+		Merge: func(acc, other erased.Ref) error { return add.Merge(erased.As[int64](acc), erased.As[int64](other)) }}); err != nil {
 		t.Fatal(err)
 	}
 	fields := append(slices.Clone(reg.Fields()), s.panes.Field(), heap.NewTimerField(entry.EventTime), heap.NewTimerField(entry.ProcessingTime))
@@ -219,7 +219,7 @@ func (s *subject[K]) read() *content {
 			if c.Panes == nil {
 				c.Panes = map[int64]int64{}
 			}
-			c.Panes[start] = *(*int64)(acc)
+			c.Panes[start] = *erased.As[int64](acc)
 		}
 	}
 	return c

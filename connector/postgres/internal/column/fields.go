@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"unsafe"
 
 	"github.com/weirstream/weir/connector/internal/columns"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // RecordType lists the fields of a record type that fill columns.
@@ -24,10 +24,9 @@ type Field struct {
 	GoName string
 	name   columns.Field
 	Type   reflect.Type
-	// Pointers holds the offset of each pointer on the way from the record to the field.
-	Pointers []uintptr
-	// Offset is the field's offset after the last pointer.
-	Offset uintptr
+	// Path locates the field in a record, and index is the sequence that it was made from.
+	erased.Path
+	index []int
 }
 
 // NewRecordType lists the fields of a struct, or of a pointer to a struct.
@@ -53,11 +52,7 @@ func NewRecordType(t reflect.Type) (*RecordType, error) {
 		}) {
 			return nil, fmt.Errorf("the record type %v embeds several fields named %s; rename them, or name their columns with the tag db", t, f.Name)
 		}
-		pointers := f.Pointers
-		if root != t {
-			pointers = slices.Concat([]uintptr{0}, pointers)
-		}
-		r.Fields = append(r.Fields, Field{GoName: f.Path, name: columns.FieldOf(f.StructField, f.TagName), Type: f.Type, Pointers: pointers, Offset: f.Offset})
+		r.Fields = append(r.Fields, Field{GoName: f.Path, name: columns.FieldOf(f.StructField, f.TagName), Type: f.Type, Path: erased.PathOf(t, f.Index...), index: f.Index})
 	}
 	if len(r.Fields) == 0 {
 		return nil, fmt.Errorf("the record type %v has no exported field to write; export one field for each column", t)
@@ -141,14 +136,11 @@ func isValue(t reflect.Type) bool {
 	return Implements(t, valuerType) || Implements(t, textMarshalerType)
 }
 
-// In returns the address of the field in a record, or nil if a pointer on the way is nil.
-func (f *Field) In(record unsafe.Pointer) unsafe.Pointer {
-	for _, offset := range f.Pointers {
-		if record = *(*unsafe.Pointer)(unsafe.Add(record, offset)); record == nil {
-			return nil
-		}
-	}
-	return unsafe.Add(record, f.Offset)
+// Within returns the field as a part of the struct outer, whose field i is the record or points to it.
+func (f Field) Within(outer reflect.Type, i int) Field {
+	f.index = slices.Concat([]int{i}, f.index)
+	f.Path = erased.PathOf(outer, f.index...)
+	return f
 }
 
 // Match returns the name of each field's column.
@@ -180,7 +172,7 @@ func (r *RecordType) Match(t *catalog.Table) ([]string, error) {
 // single value belongs to the first of keyColumns.
 func KeyFields(key reflect.StructField, t *catalog.Table, keyColumns []string) ([]Field, []string, error) {
 	if !isFlattened(key.Type) {
-		return []Field{{GoName: key.Name, name: columns.FieldOf(key, keyColumns[0]), Type: key.Type}}, []string{keyColumns[0]}, nil
+		return []Field{{GoName: key.Name, name: columns.FieldOf(key, keyColumns[0]), Type: key.Type, Path: erased.PathOf(key.Type)}}, []string{keyColumns[0]}, nil
 	}
 	for f := range key.Type.Fields() {
 		if !f.IsExported() && !f.Anonymous {

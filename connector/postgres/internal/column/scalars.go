@@ -9,30 +9,32 @@ import (
 	"reflect"
 	"strconv"
 	"time"
-	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // scalarEncoder encodes booleans, numbers and times. It returns errNoConversion for other types.
 func scalarEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	switch kind := t.Kind(); {
 	case t == DurationType && to.OID == pgtype.IntervalOID:
-		return ValueEncoder{WireText, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-			return appendInterval(dst, *(*time.Duration)(p)), false, nil
+		return ValueEncoder{WireText, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+			return appendInterval(dst, *erased.As[time.Duration](p)), false, nil
 		}}, nil
-	case kind == reflect.Struct && t.ConvertibleTo(TimeType):
+	case t == TimeType:
 		return timeEncoder(to)
+	case kind == reflect.Struct && t.ConvertibleTo(TimeType):
+		return definedTimeEncoder(t, to)
 	case kind == reflect.Bool && to.OID == pgtype.BoolOID:
-		return ValueEncoder{wireBool, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-			return append(dst, *(*byte)(p)), false, nil
+		return ValueEncoder{wireBool, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+			return append(dst, *(*byte)(p.Raw(t))), false, nil
 		}}, nil
 	case kind == reflect.Float32 || kind == reflect.Float64:
 		return floatEncoder(t, to)
 	case kind >= reflect.Int && kind <= reflect.Uint64:
-		return integerEncoder(IntegerLayout{t.Size(), kind <= reflect.Int64}, to)
+		return integerEncoder(integerKind(kind), to)
 	}
 	return ValueEncoder{}, errNoConversion
 }
@@ -47,29 +49,13 @@ func appendInterval(dst []byte, d time.Duration) []byte {
 	return time.Time{}.Add(d%time.Hour).AppendFormat(dst, ":04:05.000000")
 }
 
-// IntegerLayout describes a Go integer type.
-type IntegerLayout struct {
-	Size   uintptr
-	Signed bool
-}
+// integerKind is the kind of a Go integer type.
+type integerKind reflect.Kind
 
 // read returns the integer at p. If huge is true, the integer is uint64(n).
-func (l IntegerLayout) read(p unsafe.Pointer) (n int64, huge bool) {
-	switch l.Size {
-	case 8:
-		n = *(*int64)(p)
-		return n, n < 0 && !l.Signed
-	case 4:
-		n = int64(*(*int32)(p))
-	case 2:
-		n = int64(*(*int16)(p))
-	default:
-		n = int64(*(*int8)(p))
-	}
-	if !l.Signed {
-		n &= 1<<(8*l.Size) - 1
-	}
-	return n, false
+func (k integerKind) read(p erased.Ref) (n int64, huge bool) {
+	n = int64(p.Integer(reflect.Kind(k)))
+	return n, n < 0 && reflect.Kind(k) > reflect.Int64
 }
 
 func appendInteger(dst []byte, n int64, huge bool) []byte {
@@ -79,32 +65,32 @@ func appendInteger(dst []byte, n int64, huge bool) []byte {
 	return strconv.AppendInt(dst, n, 10)
 }
 
-func integerEncoder(l IntegerLayout, to catalog.Type) (ValueEncoder, error) {
+func integerEncoder(k integerKind, to catalog.Type) (ValueEncoder, error) {
 	switch to.OID {
 	case pgtype.Int2OID:
-		return l.toInteger(wireInt2), nil
+		return k.toInteger(wireInt2), nil
 	case pgtype.Int4OID:
-		return l.toInteger(wireInt4), nil
+		return k.toInteger(wireInt4), nil
 	case pgtype.Int8OID:
-		return l.toInteger(wireInt8), nil
+		return k.toInteger(wireInt8), nil
 	case pgtype.Float4OID:
-		return l.toFloat(wireFloat4, 24), nil
+		return k.toFloat(wireFloat4, 24), nil
 	case pgtype.Float8OID:
-		return l.toFloat(wireFloat8, 53), nil
+		return k.toFloat(wireFloat8, 53), nil
 	case pgtype.NumericOID:
-		return ValueEncoder{WireText, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-			n, huge := l.read(p)
+		return ValueEncoder{WireText, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+			n, huge := k.read(p)
 			return appendInteger(dst, n, huge), false, nil
 		}}, nil
 	}
 	return ValueEncoder{}, errNoConversion
 }
 
-func (l IntegerLayout) toInteger(w WireType) ValueEncoder {
+func (k integerKind) toInteger(w WireType) ValueEncoder {
 	size := WireTypes[w].Size
 	unused := uint(64 - 8*size)
-	return ValueEncoder{w, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		n, huge := l.read(p)
+	return ValueEncoder{w, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		n, huge := k.read(p)
 		if huge || n<<unused>>unused != n {
 			return dst, false, fmt.Errorf("%s is out of the column's range", appendInteger(nil, n, huge))
 		}
@@ -113,9 +99,9 @@ func (l IntegerLayout) toInteger(w WireType) ValueEncoder {
 }
 
 // toFloat encodes the integers that fit into the given number of significant bits.
-func (l IntegerLayout) toFloat(w WireType, precision int) ValueEncoder {
-	return ValueEncoder{w, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		n, huge := l.read(p)
+func (k integerKind) toFloat(w WireType, precision int) ValueEncoder {
+	return ValueEncoder{w, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		n, huge := k.read(p)
 		magnitude, sign := uint64(n), 1.0
 		if n < 0 && !huge {
 			magnitude, sign = -magnitude, -1
@@ -147,12 +133,12 @@ func floatEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	default:
 		return ValueEncoder{}, errNoConversion
 	}
-	return ValueEncoder{w, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return ValueEncoder{w, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		var f float64
 		if size == 32 {
-			f = float64(*(*float32)(p))
+			f = float64(*erased.As[float32](p))
 		} else {
-			f = *(*float64)(p)
+			f = *erased.As[float64](p)
 		}
 		switch {
 		case w == WireText:
@@ -172,6 +158,14 @@ var (
 // InTimeRange reports whether the server can store t.
 func InTimeRange(t time.Time) bool { return t.Unix() >= minSeconds && t.Unix() < maxSeconds }
 
+// definedTimeEncoder is timeEncoder for a type that is defined as a time.Time.
+func definedTimeEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
+	inner, err := timeEncoder(to)
+	return ValueEncoder{inner.Wire, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		return inner.Append(dst, erased.FromRaw(TimeType, p.Raw(t)))
+	}}, err
+}
+
 func timeEncoder(to catalog.Type) (ValueEncoder, error) {
 	switch to.OID {
 	case pgtype.TimestamptzOID:
@@ -184,8 +178,8 @@ func timeEncoder(to catalog.Type) (ValueEncoder, error) {
 	return ValueEncoder{}, errNoConversion
 }
 
-func appendTimestamp(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-	t := *(*time.Time)(p)
+func appendTimestamp(dst []byte, p erased.Ref) ([]byte, bool, error) {
+	t := *erased.As[time.Time](p)
 	if !InTimeRange(t) {
 		return dst, false, errTimeRange
 	}
@@ -193,8 +187,8 @@ func appendTimestamp(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
 }
 
 // appendDate accepts midnight in UTC or in the time's own location.
-func appendDate(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-	t := *(*time.Time)(p)
+func appendDate(dst []byte, p erased.Ref) ([]byte, bool, error) {
+	t := *erased.As[time.Time](p)
 	seconds := t.Unix()
 	if seconds%SecondsPerDay != 0 {
 		_, offset := t.Zone()

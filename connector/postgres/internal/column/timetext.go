@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"time"
-	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // timeTextAppender makes the result of MarshalText follow the rules for a time.Time. The server
@@ -23,7 +23,7 @@ func timeTextAppender(inner appendFunc, to catalog.Type) appendFunc {
 	}
 	var t time.Time
 	var encoded []byte
-	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		out, null, err := inner(dst, p)
 		if err != nil || null {
 			return out, null, err
@@ -39,7 +39,7 @@ func timeTextAppender(inner appendFunc, to catalog.Type) appendFunc {
 		case !ok:
 			return dst, false, fmt.Errorf("the column might discard a part of %s; return RFC 3339 from MarshalText, or use time.Time", printable.Excerpt(text))
 		}
-		if encoded, _, err = e.Append(encoded[:0], unsafe.Pointer(&t)); err != nil {
+		if encoded, _, err = e.Append(encoded[:0], erased.RefTo(&t)); err != nil {
 			return dst, false, err
 		}
 		return e.Wire.AppendText(dst, encoded), false, nil

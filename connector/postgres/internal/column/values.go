@@ -17,11 +17,12 @@ import (
 
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // appendFunc appends the encoding of the Go value at p. It appends nothing if the value is NULL.
-type appendFunc func(dst []byte, p unsafe.Pointer) (out []byte, null bool, err error)
+type appendFunc func(dst []byte, p erased.Ref) (out []byte, null bool, err error)
 
 // ValueEncoder encodes the values of one Go type for one PostgreSQL type. It may have buffers, so
 // each writer needs its own.
@@ -110,10 +111,10 @@ func nilAsEmpty(inner appendFunc, t reflect.Type) appendFunc {
 	} else {
 		empty.Elem().Set(reflect.MakeSlice(t, 0, 0))
 	}
-	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		out, null, err := inner(dst, p)
-		if err == nil && null && *(*unsafe.Pointer)(p) == nil { // Both kinds begin with a pointer.
-			return inner(dst, empty.UnsafePointer())
+		if err == nil && null && p.Reflect(t).Elem().IsNil() {
+			return inner(dst, erased.RefOf(empty))
 		}
 		return out, null, err
 	}
@@ -121,7 +122,7 @@ func nilAsEmpty(inner appendFunc, t reflect.Type) appendFunc {
 
 // limited rejects the results of inner that have more than limit bytes.
 func limited(inner appendFunc, limit int) appendFunc {
-	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		out, null, err := inner(dst, p)
 		if size := len(out) - len(dst); err == nil && size > limit {
 			err = fmt.Errorf("the text has %d bytes, and the column would truncate it to %d", size, limit)
@@ -137,8 +138,8 @@ func chooseEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	case IsSQLNull(t):
 		return nullEncoder(t, to)
 	case to.OID == pgtype.UUIDOID && t.Kind() == reflect.Array && t.Len() == 16 && t.Elem().Kind() == reflect.Uint8:
-		return ValueEncoder{wireUUID, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-			return append(dst, (*[16]byte)(p)[:]...), false, nil
+		return ValueEncoder{wireUUID, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+			return append(dst, (*[16]byte)(p.Raw(t))[:]...), false, nil
 		}}, nil
 	case InheritsPartially(t, valuerType):
 		return ValueEncoder{}, errPartialMethod(t, "Value")
@@ -174,8 +175,8 @@ func pointerEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 		return ValueEncoder{}, errNoConversion
 	}
 	inner, err := NewValueEncoder(t.Elem(), to)
-	return ValueEncoder{inner.Wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		if p = *(*unsafe.Pointer)(p); p == nil {
+	return ValueEncoder{inner.Wire, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		if p = p.Target(t); p.IsNil() {
 			return dst, true, nil
 		}
 		return inner.Append(dst, p)
@@ -186,30 +187,31 @@ func pointerEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 // Valid. Their method Value would allocate.
 func nullEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	inner, err := NewValueEncoder(t.Field(0).Type, to)
-	valid := t.Field(1).Offset
-	return ValueEncoder{inner.Wire, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		if !*(*bool)(unsafe.Add(p, valid)) {
+	value, valid := erased.FieldOf(t, 0), erased.FieldOf(t, 1)
+	return ValueEncoder{inner.Wire, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		if !*erased.As[bool](valid.In(p)) {
 			return dst, true, nil
 		}
-		return inner.Append(dst, p)
+		return inner.Append(dst, value.In(p))
 	}}, err
 }
 
 // rawAppender appends a string or a byte slice unchanged.
 func rawAppender(t reflect.Type) appendFunc {
 	if t.Kind() == reflect.String {
-		return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-			return append(dst, *(*string)(p)...), false, nil
+		return func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+			return append(dst, *erased.As[string](p)...), false, nil
 		}
 	}
-	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		return append(dst, *(*[]byte)(p)...), *(*[]byte)(p) == nil, nil
+	return func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		b := *(*[]byte)(p.Raw(t)) // The elements may have a defined type.
+		return append(dst, b...), b == nil, nil
 	}
 }
 
 func marshalerAppender(t reflect.Type) appendFunc {
-	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		v := reflect.NewAt(t, p)
+	return func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		v := p.Reflect(t)
 		if isNil(v.Elem()) {
 			return dst, true, nil
 		}
@@ -231,7 +233,7 @@ var (
 
 // checkedText rejects the results of inner that are not valid text for the server.
 func checkedText(inner appendFunc) appendFunc {
-	return func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		out, null, err := inner(dst, p)
 		switch {
 		case err != nil:
@@ -258,8 +260,8 @@ func jsonEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 			return ValueEncoder{}, err
 		}
 		checker := new(jsonloss.Checker)
-		text = checkedText(func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-			v := reflect.NewAt(t, p)
+		text = checkedText(func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+			v := p.Reflect(t)
 			if isNil(v.Elem()) {
 				return dst, true, nil
 			}
@@ -279,7 +281,7 @@ func jsonEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 	if to.OID == pgtype.JSONOID {
 		return ValueEncoder{WireText, text}, nil
 	}
-	return ValueEncoder{wireJSONB, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return ValueEncoder{wireJSONB, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		out, null, err := text(append(dst, jsonbVersion), p)
 		if null {
 			out = dst
@@ -294,8 +296,8 @@ func valuerEncoder(t reflect.Type, to catalog.Type) ValueEncoder {
 	to.NotNull = false // Nil bytes from the method Value mean NULL.
 	encoders := map[reflect.Type]ValueEncoder{}
 	var buffer []byte
-	return ValueEncoder{WireText, checkedText(func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
-		value, err := reflect.NewAt(t, p).Interface().(driver.Valuer).Value()
+	return ValueEncoder{WireText, checkedText(func(dst []byte, p erased.Ref) ([]byte, bool, error) {
+		value, err := p.Reflect(t).Interface().(driver.Valuer).Value()
 		if err != nil || value == nil {
 			return dst, true, err
 		}
@@ -315,7 +317,7 @@ func valuerEncoder(t reflect.Type, to catalog.Type) ValueEncoder {
 			encoders[v.Type()] = e
 		}
 		var null bool
-		if buffer, null, err = e.Append(buffer[:0], v.UnsafePointer()); err != nil || null {
+		if buffer, null, err = e.Append(buffer[:0], erased.RefOf(v)); err != nil || null {
 			return dst, null, err
 		}
 		return e.Wire.AppendText(dst, buffer), false, nil
@@ -333,16 +335,18 @@ func arrayEncoder(t reflect.Type, to catalog.Type, dimension int) (ValueEncoder,
 	if nested {
 		element, err = arrayEncoder(t.Elem(), to, dimension+1)
 	}
-	size, isSlice := t.Elem().Size(), t.Kind() == reflect.Slice
+	elem := t.Elem()
+	size, isSlice := elem.Size(), t.Kind() == reflect.Slice
 	var encoded, text []byte
-	return ValueEncoder{WireText, func(dst []byte, p unsafe.Pointer) ([]byte, bool, error) {
+	return ValueEncoder{WireText, func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 		var length int
+		first := p.Raw(t)
 		if !isSlice {
 			length = t.Len()
-		} else if header := *(*[]struct{})(p); header == nil {
+		} else if header := erased.RawSlice(first); header.RawFirst() == nil {
 			return dst, true, nil
 		} else {
-			length, p = len(header), unsafe.Pointer(unsafe.SliceData(header))
+			length, first = header.Len, header.RawFirst()
 		}
 		dst = append(dst, '{')
 		for i := range length {
@@ -351,7 +355,7 @@ func arrayEncoder(t reflect.Type, to catalog.Type, dimension int) (ValueEncoder,
 			}
 			var null bool
 			var err error
-			encoded, null, err = element.Append(encoded[:0], unsafe.Add(p, uintptr(i)*size))
+			encoded, null, err = element.Append(encoded[:0], erased.FromRaw(elem, unsafe.Add(first, uintptr(i)*size)))
 			switch {
 			case err != nil:
 				return dst, false, fmt.Errorf("element %d: %w", i, err)

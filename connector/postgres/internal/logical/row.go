@@ -77,8 +77,9 @@ func newRowDecoder(declared *Table, t *catalog.Table) (*rowDecoder, error) {
 			part = declared.key
 		}
 		parse := parsers.nullable(f.Type, c.Type)
+		field, direct := f.Direct()
 		switch kind := f.Type.Kind(); {
-		case len(f.Pointers) > 0:
+		case !direct:
 			return nil, fmt.Errorf("field %s is reached through a pointer to a struct; use the struct itself", f.GoName)
 		case parse == nil:
 			return nil, fmt.Errorf("field %s of type %v cannot hold column %q of type %s; change the type of the field, or implement sql.Scanner", f.GoName, f.Type, c.Name, c.Declared)
@@ -87,7 +88,7 @@ func newRowDecoder(declared *Table, t *catalog.Table) (*rowDecoder, error) {
 		case !slices.Contains(d.columns, c.Name):
 			d.columns = append(d.columns, c.Name)
 		}
-		d.fields = append(d.fields, fieldDecoder{part.Name + "." + f.GoName, part.Offset + f.Offset, slices.Index(d.columns, c.Name), c, f.Type, parse})
+		d.fields = append(d.fields, fieldDecoder{part.Name + "." + f.GoName, part.Offset + field.Offset(), slices.Index(d.columns, c.Name), c, f.Type, parse})
 	}
 	return d, nil
 }

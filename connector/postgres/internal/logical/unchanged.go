@@ -23,7 +23,8 @@ func (t *Table) Patches() declare.Option {
 	var fields []operators.Field
 	if t.fields != nil { // The source reports an invalid type.
 		for _, f := range t.fields.Fields {
-			fields = append(fields, operators.Field{Offset: f.Offset, Type: f.Type})
+			field, _ := f.Direct() // The source refuses a field behind a pointer.
+			fields = append(fields, operators.Field{Field: field, Type: f.Type})
 		}
 	}
 	return operators.Patches(fields)

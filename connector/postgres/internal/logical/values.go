@@ -185,16 +185,19 @@ func floatParser(bits int) parseFunc {
 }
 
 // integerParser parses into an integer field.
-type integerParser column.IntegerLayout
+type integerParser struct {
+	size   uintptr
+	signed bool
+}
 
 func (l integerParser) parse(text []byte, p unsafe.Pointer) (err error) {
 	var n uint64
-	if l.Signed {
+	if l.signed {
 		var signed int64
-		signed, err = strconv.ParseInt(string(text), 10, int(8*l.Size))
+		signed, err = strconv.ParseInt(string(text), 10, int(8*l.size))
 		n = uint64(signed)
 	} else {
-		n, err = strconv.ParseUint(string(text), 10, int(8*l.Size))
+		n, err = strconv.ParseUint(string(text), 10, int(8*l.size))
 	}
 	switch {
 	case err != nil:
@@ -202,11 +205,11 @@ func (l integerParser) parse(text []byte, p unsafe.Pointer) (err error) {
 			return l.parse(whole, p)
 		}
 		return fmt.Errorf("%s is not an integer in the range of the field's type; use another type", printable.Value(string(text)))
-	case l.Size == 8:
+	case l.size == 8:
 		*(*uint64)(p) = n
-	case l.Size == 4:
+	case l.size == 4:
 		*(*uint32)(p) = uint32(n)
-	case l.Size == 2:
+	case l.size == 2:
 		*(*uint16)(p) = uint16(n)
 	default:
 		*(*uint8)(p) = uint8(n)

@@ -3,7 +3,6 @@ package general
 import (
 	"cmp"
 	"fmt"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -26,7 +25,7 @@ func NewRecords(name string, windows *Rows, input int, declare func(*entry.Field
 func (s *Records) Type() *erased.Type { return s.values.Type() }
 
 // Add appends a copy of *v to a row.
-func (s *Records) Add(row int, v unsafe.Pointer) error {
+func (s *Records) Add(row int, v erased.Ref) error {
 	encoded, err := s.values.Encode(v)
 	if err != nil {
 		return err
@@ -59,10 +58,10 @@ func (s *Records) Get(i, j int) (records erased.Slice, err error) {
 // Each calls fn with each record of the rows from i to j-1, until fn returns false. The pointer is valid
 // during the call, and a copy of the value belongs to fn. fn may call Each again, but must not add records.
 // User code may be on the stack, so a record that cannot be decoded is a failure of the store.
-func (s *Records) Each(i, j int, fn func(unsafe.Pointer) bool) {
+func (s *Records) Each(i, j int, fn func(erased.Ref) bool) {
 	v := s.Type().New()
 	s.Buffer.eachDecoded(i, j, func(encoded []byte) error {
-		s.Type().Clear(v, 1)
+		s.Type().Clear(v)
 		return s.values.Decode(encoded, v)
 	}, func() bool { return fn(v) })
 }

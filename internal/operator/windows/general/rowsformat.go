@@ -81,7 +81,7 @@ func (rs *Rows) appendField(dst []byte, p entry.Ptr, v memory.View) ([]byte, err
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(w.End))
 		switch {
 		case rs.field.ItemSize > 0:
-			dst = rs.layout.Append(dst, acc)
+			dst = rs.layout.AppendRaw(dst, acc)
 		case rs.Flat() && (*bytesRef)(acc).block != 0:
 			r := (*bytesRef)(acc)
 			dst = snapshot.AppendItem(dst, 0, v.Bytes(r.block, int(r.len)))
@@ -111,7 +111,7 @@ func (rs *Rows) load(src []byte, _ bool, p entry.Ptr, a *memory.Arena, _ int64) 
 		to := unsafe.Add(rs.insertIn(p, a, n, w), spanSize)
 		n, last = n+1, w
 		if !rs.Flat() {
-			return rs.layout.Load(to, acc)
+			return rs.layout.LoadRaw(to, acc)
 		}
 		if len(acc) > 0 {
 			(*bytesRef)(to).replace(a, acc, len(acc))

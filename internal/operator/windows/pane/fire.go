@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/window"
 )
@@ -21,10 +22,10 @@ func (s *Store) Len() int {
 // Window returns the accumulator of a window of the current key, merged from its slices in time
 // order. The window must not have expired, and the caller must not change the accumulator. ok is
 // false if the window holds no record. err is the error of Merge when it is applied slice by slice.
-func (s *Store) Window(span window.Span) (acc unsafe.Pointer, ok bool, err error) {
+func (s *Store) Window(span window.Span) (acc erased.Ref, ok bool, err error) {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
-		return nil, false, nil
+		return erased.Ref{}, false, nil
 	}
 	base, n := s.slices(p, a)
 	i := 0
@@ -32,7 +33,7 @@ func (s *Store) Window(span window.Span) (acc unsafe.Pointer, ok bool, err error
 		i, _ = s.search(base, n, span.Start)
 	}
 	if i == n || *startOf(s.slice(base, i)) >= span.End {
-		return nil, false, nil
+		return erased.Ref{}, false, nil
 	}
 	if i+1 == n || *startOf(s.slice(base, i+1)) >= span.End {
 		return s.read(s.slice(base, i), a), true, nil
@@ -43,7 +44,7 @@ func (s *Store) Window(span window.Span) (acc unsafe.Pointer, ok bool, err error
 	s.reset()
 	for ; i < n && *startOf(s.slice(base, i)) < span.End; i++ {
 		if err := s.fold(s.read(s.slice(base, i), a)); err != nil {
-			return nil, false, err
+			return erased.Ref{}, false, err
 		}
 	}
 	return s.merged, true, nil
@@ -71,7 +72,7 @@ func (s *Store) mergeParts(r *run, i int, span window.Span) bool {
 }
 
 // fold merges other into merged.
-func (s *Store) fold(other unsafe.Pointer) error {
+func (s *Store) fold(other erased.Ref) error {
 	err := s.merge(s.merged, other)
 	// A Merge into an empty accumulator may adopt the bytes of the other one. The
 	// next Merge, or the next window, would then write into that slice's state.
@@ -84,7 +85,7 @@ func (s *Store) fold(other unsafe.Pointer) error {
 // mergeBytes implements partials.merge.
 func (s *Store) mergeBytes(acc, other []byte) ([]byte, error) {
 	if !s.flat {
-		return acc, s.merge(unsafe.Pointer(unsafe.SliceData(acc)), s.view(other))
+		return acc, s.merge(s.layout.View(acc), s.view(other))
 	}
 	*bytesOf(s.acc) = acc
 	err := s.merge(s.acc, s.view(other))
@@ -92,12 +93,12 @@ func (s *Store) mergeBytes(acc, other []byte) ([]byte, error) {
 }
 
 // view returns the accumulator that is stored in b, for reading only.
-func (s *Store) view(b []byte) unsafe.Pointer {
+func (s *Store) view(b []byte) erased.Ref {
 	if s.flat {
 		*bytesOf(s.other) = b[:len(b):len(b)]
 		return s.other
 	}
-	return unsafe.Pointer(unsafe.SliceData(b))
+	return s.layout.View(b)
 }
 
 // reset makes merged an empty accumulator.
@@ -106,23 +107,23 @@ func (s *Store) reset() {
 		b := bytesOf(s.merged)
 		*b = (*b)[:0]
 	} else {
-		s.zero(s.merged)
+		s.zero(s.merged.Raw(s.accType))
 	}
 	s.init(s.merged)
 }
 
 // read returns the accumulator of a slice, for reading only.
-func (s *Store) read(r unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
+func (s *Store) read(r unsafe.Pointer, a *memory.Arena) erased.Ref {
 	if s.flat {
 		return s.view(bytesRefOf(r).bytes(a))
 	}
-	return unsafe.Add(r, startSize)
+	return s.accOf(r)
 }
 
 // Each calls fn with the start and the accumulator of each slice of the
 // current key that starts in span, in ascending order. fn must not change them
 // or the entry; its error ends the iteration and is returned.
-func (s *Store) Each(span window.Span, fn func(start int64, acc unsafe.Pointer) error) error {
+func (s *Store) Each(span window.Span, fn func(start int64, acc erased.Ref) error) error {
 	p, a := s.cur.P, s.cur.Arena
 	if !s.field.Has(p) {
 		return nil

@@ -3,6 +3,7 @@ package pane
 import (
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/sequence"
@@ -107,7 +108,7 @@ func copyBytes(to, from unsafe.Pointer, n uintptr) {
 }
 
 // initAcc sets the accumulator of a new slice to the empty accumulator.
-func (s *Store) initAcc(r unsafe.Pointer) unsafe.Pointer {
+func (s *Store) initAcc(r unsafe.Pointer) erased.Ref {
 	s.added = true
 	if s.flat {
 		s.open = bytesRefOf(r)
@@ -116,10 +117,15 @@ func (s *Store) initAcc(r unsafe.Pointer) unsafe.Pointer {
 		s.init(s.acc)
 		return s.acc
 	}
-	acc := unsafe.Add(r, startSize)
-	s.zero(acc)
+	acc := s.accOf(r)
+	s.zero(acc.Raw(s.accType))
 	s.init(acc)
 	return acc
+}
+
+// accOf returns the accumulator of a slice. It must not be flat.
+func (s *Store) accOf(r unsafe.Pointer) erased.Ref {
+	return erased.FromRaw(s.accType, unsafe.Add(r, startSize))
 }
 
 // zero clears an accumulator that is not flat. Most have a few words, for which a loop is faster than a call.
@@ -130,10 +136,10 @@ func (s *Store) zero(acc unsafe.Pointer) {
 }
 
 // bytesOf returns a flat accumulator as the []byte that it is.
-func bytesOf(acc unsafe.Pointer) *[]byte { return (*[]byte)(acc) }
+func bytesOf(acc erased.Ref) *[]byte { return erased.As[[]byte](acc) }
 
 // openFlat returns the accumulator of a flat slice, to be changed in place.
-func (s *Store) openFlat(r unsafe.Pointer, a *memory.Arena) unsafe.Pointer {
+func (s *Store) openFlat(r unsafe.Pointer, a *memory.Arena) erased.Ref {
 	t := bytesRefOf(r)
 	if t.block != 0 && !a.Writable(t.block) {
 		old := *t

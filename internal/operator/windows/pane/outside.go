@@ -42,7 +42,7 @@ func (s *Store) AppendMerged(dst, stored []byte, further []Outside) []byte {
 		for len(stored) > 0 && int64(binary.LittleEndian.Uint64(stored)) < o.Start {
 			dst, stored = append(dst, stored[:size]...), stored[size:]
 		}
-		dst = s.layout.Append(binary.LittleEndian.AppendUint64(dst, uint64(o.Start)), o.Acc)
+		dst = s.layout.AppendRaw(binary.LittleEndian.AppendUint64(dst, uint64(o.Start)), o.Acc)
 	}
 	return append(dst, stored...)
 }

@@ -43,7 +43,7 @@ func (s *Store) appendSlices(dst []byte, base unsafe.Pointer, n int, v memory.Vi
 		r := s.slice(base, i)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(*startOf(r)))
 		if !s.flat {
-			dst = s.layout.Append(dst, unsafe.Add(r, startSize))
+			dst = s.layout.AppendRaw(dst, unsafe.Add(r, startSize))
 			continue
 		}
 		t := bytesRefOf(r)
@@ -120,7 +120,7 @@ func (s *Store) loadSlices(src []byte, count int, p entry.Ptr, a *memory.Arena) 
 func (s *Store) fill(r unsafe.Pointer, acc []byte, a *memory.Arena) error {
 	if !s.flat {
 		s.zero(unsafe.Add(r, startSize))
-		return s.layout.Load(unsafe.Add(r, startSize), acc)
+		return s.layout.LoadRaw(unsafe.Add(r, startSize), acc)
 	}
 	*bytesRefOf(r) = bytesRef{}
 	if len(acc) > 0 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/fixed"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/window"
@@ -34,8 +35,8 @@ type Config struct {
 	// Accumulator, Kind, Init and Merge come from the agg.Aggregator.
 	Accumulator reflect.Type
 	Kind        string
-	Init        func(acc unsafe.Pointer)
-	Merge       func(acc, other unsafe.Pointer) error
+	Init        func(acc erased.Ref)
+	Merge       func(acc, other erased.Ref) error
 	// Schema describes the contents of a []byte accumulator; see package accschema.
 	Schema string
 	// Convert returns the conversion from stored accumulators of another format, and the
@@ -52,8 +53,8 @@ type Store struct {
 	locator
 	windows  window.Assigner
 	lateness int64
-	init     func(unsafe.Pointer)
-	merge    func(acc, other unsafe.Pointer) error
+	init     func(erased.Ref)
+	merge    func(acc, other erased.Ref) error
 	convert  func(stored codec.Format, kind string) (int, entry.Conversion, error)
 	// flat is true if the accumulator is a []byte. Other accumulators have a fixed layout.
 	flat   bool
@@ -76,8 +77,10 @@ type Store struct {
 	// open is the flat slice whose bytes acc holds. spare is a buffer for the first bytes of a new
 	// flat slice. other and merged are scratch values of Window.
 	open               *bytesRef
-	acc, other, merged unsafe.Pointer
-	spare              []byte
+	acc, other, merged erased.Ref
+	// accType is the type of the accumulators, or nil if they are flat.
+	accType reflect.Type
+	spare   []byte
 	// flats holds these three values if they are flat.
 	flats [3][]byte
 }
@@ -114,16 +117,19 @@ func New(c Config) (*Store, error) {
 			return nil, fmt.Errorf("accumulator: %w; keep it in a []byte", err)
 		}
 		schema = l.String()
+		s.accType = t
 		s.layout, s.size = l, startSize+(t.Size()+7)&^7
 	}
 	if s.flat {
-		s.acc = unsafe.Pointer(&s.flats[0])
-		s.other = unsafe.Pointer(&s.flats[1])
-		s.merged = unsafe.Pointer(&s.flats[2])
+		s.acc = erased.RefTo(&s.flats[0])
+		s.other = erased.RefTo(&s.flats[1])
+		s.merged = erased.RefTo(&s.flats[2])
 	} else {
 		const padding = 128 // It keeps the values out of the cache lines of other subtasks.
-		s.acc = unsafe.Add(unsafe.Pointer(&make([]uint64, (3*s.size+2*padding)/8)[0]), padding)
-		s.other, s.merged = unsafe.Add(s.acc, s.size), unsafe.Add(s.acc, 2*s.size)
+		first := unsafe.Add(unsafe.Pointer(&make([]uint64, (3*s.size+2*padding)/8)[0]), padding)
+		s.acc = erased.FromRaw(s.accType, first)
+		s.other = erased.FromRaw(s.accType, unsafe.Add(first, s.size))
+		s.merged = erased.FromRaw(s.accType, unsafe.Add(first, 2*s.size))
 	}
 	s.inline, s.maxShift = inline(c.Windows, s.lateness, s.size), maxShift(c.Windows, s.size)
 	s.partials = newPartials(c.Windows)
@@ -183,7 +189,7 @@ func (s *Store) Locate(ts int64) (slice window.Span, ok bool) {
 
 // At returns the accumulator of the current key's slice that starts at start, for the caller to
 // change. A new slice has an empty accumulator. Call Keep after the change.
-func (s *Store) At(start int64) unsafe.Pointer {
+func (s *Store) At(start int64) erased.Ref {
 	p, a := s.cur.P, s.cur.Arena
 	s.added = false
 	if !s.field.Has(p) {
@@ -210,7 +216,7 @@ func (s *Store) At(start int64) unsafe.Pointer {
 	if s.flat {
 		return s.openFlat(r, a)
 	}
-	return unsafe.Add(r, startSize)
+	return s.accOf(r)
 }
 
 // Added reports whether the last call of At has added a slice.

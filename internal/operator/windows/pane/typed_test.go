@@ -3,9 +3,9 @@ package pane
 import (
 	"reflect"
 	"time"
-	"unsafe"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/window"
 )
@@ -25,19 +25,19 @@ type typedStore[Acc any] struct{ *Store }
 func newTyped[Acc any](c typedConfig[Acc]) (*typedStore[Acc], error) {
 	s, err := New(Config{
 		Name: c.Name, Kind: c.Kind, Schema: c.Schema, Windows: c.Windows, Lateness: c.Lateness, Convert: c.Convert, Accumulator: reflect.TypeFor[Acc](),
-		Init:  func(acc unsafe.Pointer) { c.Init((*Acc)(acc)) },
-		Merge: func(acc, other unsafe.Pointer) error { return c.Merge((*Acc)(acc), (*Acc)(other)) },
+		Init:  func(acc erased.Ref) { c.Init(erased.As[Acc](acc)) },
+		Merge: func(acc, other erased.Ref) error { return c.Merge(erased.As[Acc](acc), erased.As[Acc](other)) },
 	})
 	return &typedStore[Acc]{s}, err
 }
 
-func (s *typedStore[Acc]) At(start int64) *Acc { return (*Acc)(s.Store.At(start)) }
+func (s *typedStore[Acc]) At(start int64) *Acc { return erased.As[Acc](s.Store.At(start)) }
 
 func (s *typedStore[Acc]) Window(span window.Span) (*Acc, bool, error) {
 	acc, ok, err := s.Store.Window(span)
-	return (*Acc)(acc), ok, err
+	return erased.As[Acc](acc), ok, err
 }
 
 func (s *typedStore[Acc]) Each(span window.Span, fn func(int64, *Acc) error) error {
-	return s.Store.Each(span, func(start int64, acc unsafe.Pointer) error { return fn(start, (*Acc)(acc)) })
+	return s.Store.Each(span, func(start int64, acc erased.Ref) error { return fn(start, erased.As[Acc](acc)) })
 }
