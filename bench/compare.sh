@@ -5,6 +5,7 @@
 #
 #   bench/compare.sh [JOB ...]      default: all synthetic jobs; "kafka" is all
 #                                   Kafka jobs, "state" compares lsm with RocksDB
+#   bench/compare.sh events [heap] [lsm]
 #   bench/compare.sh production [JOB ...]
 #   bench/compare.sh orders [JOB ...]
 #   bench/compare.sh tables [plain] [mini-batch]
@@ -21,6 +22,8 @@
 # 1 and 8 GB), which are written once and then updated with the uniform and the hot
 # distribution. The first size also runs with a checkpoint every second. UPDATES is the
 # number of updates.
+#
+# events compares the pipeline of bench/events, and fails unless the results are equal; see events.sh.
 #
 # production compares jobs with state in memory and with checkpoints; see production.sh.
 #
@@ -75,13 +78,20 @@ workload() {
 json() { sed -n "s/.*\"$1\":\([0-9.e+-]*\).*/\1/p"; }  # NAME
 anchor() { sed -n "s/.*$1=\([0-9.]*\).*/\1/p" | tail -1; } # NAME
 
-# start_kafka starts a broker, unless one is running, and loads the input topic once.
+# build builds a benchmark as deploy/Dockerfile builds a job.
+build() { CGO_ENABLED=0 go build -trimpath -tags timetzdata -ldflags=-w -o "$bin/$1" "./$1"; } # NAME
+
+# start_broker starts a broker, unless one is running.
+start_broker() {
+  [ -z "${KAFKA:-}" ] || return 0
+  broker=$bin/kafka
+  KAFKA=$(../scripts/kafka/kafka.sh start "$broker" "${KAFKA_PORT:-19392}")
+}
+
+# start_kafka starts a broker and loads the input topic once.
 start_kafka() { # RECORDS KEYS
   [ -z "${loaded:-}" ] || return 0
-  if [ -z "${KAFKA:-}" ]; then
-    broker=$bin/kafka
-    KAFKA=$(../scripts/kafka/kafka.sh start "$broker" "${KAFKA_PORT:-19392}")
-  fi
+  start_broker
   "$bin/rate" -job kafka-load -records "$1" -keys "$2" -bootstrap-servers "$KAFKA" >&2
   loaded=yes
 }
@@ -221,7 +231,7 @@ orders_pair() { # JOB
 compare_orders() { # [JOB ...]
   local job status=0
   [ $# -gt 0 ] || set -- index buffer sessions join totals pattern
-  go build -o "$bin/orders" ./orders
+  build orders
   printf '| job | records | keys | Flink M/s | Weir M/s | ratio | Weir peak resident MB | sum |\n|---|---|---|---|---|---|---|---|\n'
   for _ in $(seq "${PAIRS:-1}"); do
     for job; do orders_pair "$job"; done
@@ -232,7 +242,7 @@ compare_orders() { # [JOB ...]
 compare_tables() { # [MODE ...]
   local mode flink weir k=${KEYS:-1000000} n=${RECORDS:-10000000}
   [ $# -gt 0 ] || set -- plain mini-batch
-  go build -o "$bin/tables" ./tables
+  build tables
   printf '| Flink SQL | Flink M/s | Weir M/s | ratio | CPU µs/record Flink / Weir | Weir peak resident MB |\n|---|---|---|---|---|---|\n'
   for _ in $(seq "${PAIRS:-1}"); do
     for mode; do
@@ -250,7 +260,12 @@ if [[ ${1:-} == @(orders|tables) ]]; then
   "compare_$1" "${@:2}"
   exit
 fi
-go build -o "$bin/rate" ./rate
+if [ "${1:-}" = events ]; then
+  . ./events.sh
+  compare_events "${@:2}"
+  exit
+fi
+build rate
 if [ "${1:-}" = production ]; then
   . ./production.sh
   compare_production "${@:2}"

@@ -74,7 +74,8 @@ plain_row() { # JOB
 compare_plain() { # [JOB ...]
   local job
   [ $# -gt 0 ] || set -- totals join sessions buffer pattern index profile tumbling
-  go build -o "$bin/" ./orders ./plain
+  build orders
+  build plain
   printf '| job | records | keys | CPU ns/record loop / Weir | ratio | range | peak resident MB loop / Weir | sum |\n|---|---|---|---|---|---|---|---|\n'
   for job; do plain_row "$job"; done
 }

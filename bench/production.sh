@@ -72,7 +72,7 @@ production_row() { # JOB
 compare_production() { # [JOB ...]
   local job
   [ $# -gt 0 ] || set -- totals join sessions buffer pattern index profile bigmap tumbling tumbling-1000 kafka-read kafka-window
-  go build -o "$bin/orders" ./orders
+  build orders
   printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | range | Weir peak resident MB | seconds | sum |\n|---|---|---|---|---|---|---|---|---|---|\n'
   for job; do production_row "$job"; done
 }

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/bench/internal/events"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// row is the sum of a key in the window that ends at End.
+type row struct {
+	Key string `json:"key"`
+	End int64  `json:"end"`
+	Sum int64  `json:"sum"`
+}
+
+// pipeline is the job. ../flink/src/main/java/anchor/Events.java must do the same.
+type pipeline struct {
+	servers string
+	// in is the input topic, and out is the prefix of the output topics.
+	in, out string
+	// rows and sum cover the results of both reports.
+	rows, sum atomic.Int64
+}
+
+func (p *pipeline) outputs() []string {
+	return []string{p.out + "clean", p.out + "pages", p.out + "visits"}
+}
+
+func (p *pipeline) build(j *stream.Job) {
+	brokers := kafka.Brokers(p.servers)
+	user := func(e events.Event) string { return e.User }
+	source := kafka.Source(p.in, codec.JSON[events.Event](), brokers, kafka.StartAt(kafka.Earliest()), kafka.Until(kafka.Latest()))
+	all := stream.From(j, "in", source, watermark.Bounded(2*time.Second, func(e events.Event) time.Time { return e.Time }))
+	clean := stream.Dedupe(stream.KeyBy(all, func(e events.Event) string { return e.ID }), "dedupe", time.Hour)
+	topic := p.out + "clean"
+	stream.To(clean, "clean", kafka.KeyedSink(topic, kafka.StringKey(user), codec.JSON[events.Event](), brokers, kafka.ExactlyOnce(topic)))
+	p.report(clean, "pages", func(e events.Event) string { return e.Page.Path }, window.Tumbling(time.Minute))
+	p.report(clean, "visits", user, window.Session(30*time.Second))
+}
+
+// report writes the milliseconds per key and window to a topic.
+func (p *pipeline) report(clean stream.Stream[events.Event], name string, key func(events.Event) string, windows window.Assigner) {
+	small := stream.Map(clean, func(e events.Event) row { return row{Key: key(e), Sum: e.Millis} })
+	rowKey := func(r row) string { return r.Key }
+	sums := stream.Aggregate(stream.KeyBy(small, rowKey), name, windows, agg.Sum(func(r row) int64 { return r.Sum }),
+		func(key string, w window.Span, millis int64) row {
+			p.rows.Add(1)
+			p.sum.Add(millis)
+			return row{key, w.End, millis}
+		})
+	topic := p.out + name
+	stream.To(sums, name+"-out", kafka.KeyedSink(topic, kafka.StringKey(rowKey), codec.JSON[row](), kafka.Brokers(p.servers), kafka.ExactlyOnce(topic)))
+}

@@ -1,0 +1,97 @@
+// Command events measures a whole pipeline from Kafka to Kafka, on records of an ordinary size and shape. Run it once
+// with -load. ../README.md describes the job, and ../flink has the same one.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/bench/internal/process"
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+)
+
+type options struct {
+	load, incremental                 bool
+	events, parallelism               int
+	servers, backend, memory, profile string
+}
+
+func main() {
+	var o options
+	flag.BoolVar(&o.load, "load", false, "fill the input topic and exit")
+	flag.IntVar(&o.events, "n", 6e6, "number of events")
+	flag.StringVar(&o.servers, "servers", "127.0.0.1:19392", "HOST:PORT of the broker")
+	flag.StringVar(&o.backend, "backend", "heap", "heap or lsm")
+	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
+	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints on heap too")
+	flag.IntVar(&o.parallelism, "p", 2, "parallelism")
+	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
+	flag.Parse()
+	if err := run(o); err != nil {
+		fmt.Fprintln(os.Stderr, "events:", err)
+		os.Exit(1)
+	}
+}
+
+func run(o options) error {
+	if o.events <= 0 {
+		return errors.New("-n must be positive")
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	client, err := kgo.NewClient(kgo.SeedBrokers(o.servers), kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.ProducerBatchMaxBytes(64<<10))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	p := &pipeline{servers: o.servers, in: fmt.Sprint("events-", o.events), out: fmt.Sprintf("out-%d-", time.Now().UnixMilli())}
+	if o.load {
+		return load(ctx, client, p.in, o.events)
+	}
+	if err := createTopics(ctx, client, outputPartitions, p.outputs()...); err != nil {
+		return err
+	}
+	err = measure(ctx, o, p)
+	return errors.Join(err, deleteTopics(context.WithoutCancel(ctx), client, p.outputs()...))
+}
+
+// measure runs the job and prints one line. The rate covers the whole job, including its last commit.
+func measure(ctx context.Context, o options, p *pipeline) error {
+	stopProfile, err := process.Profile(o.profile)
+	if err != nil {
+		return err
+	}
+	defer stopProfile()
+	dir, err := os.MkdirTemp("", "events")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	began := time.Now()
+	err = runner.Run(ctx, "events", func(j *stream.Job) {
+		j.Parallelism(o.parallelism)
+		j.StateBackend(stream.StateBackend(o.backend))
+		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: 10 * time.Second})
+		p.build(j)
+	}, runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
+		runner.WithOption("execution.checkpointing.incremental", strconv.FormatBool(o.incremental || o.backend == "lsm")),
+		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"))
+	if err = errors.Join(err, ctx.Err()); err != nil {
+		return err
+	}
+	fmt.Printf("events %s rows=%d sum=%d cpu=%dns rss=%dMB written=%dMB rate=%.0f/s\n", o.backend, p.rows.Load(), p.sum.Load(),
+		process.CPUTime().Nanoseconds()/int64(o.events), process.PeakMemory()>>20, process.Written()>>20, float64(o.events)/time.Since(began).Seconds())
+	return nil
+}
