@@ -112,3 +112,14 @@ func TestDenseTablesAreAtLeastAlmostHalfFull(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeTablesAreWellFilledAtEverySize(t *testing.T) {
+	c := newCounters(t, growthPhases, 0)
+	c.core.largeTable = 2048
+	for n := int64(30_000); n < 200_000; n += n / 16 {
+		c.count(n, everyKey)
+		if s := c.Stats(); s.Keys != int(n) || s.Keys*100 < 61*s.Positions {
+			t.Fatalf("%d keys are %d entries in %d positions", n, s.Keys, s.Positions)
+		}
+	}
+}

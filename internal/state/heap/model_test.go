@@ -253,6 +253,9 @@ func compare[K comparable](got, want map[K]content) error {
 // concurrently. It returns the sections of the last snapshot.
 func (r *rig[K]) run(seed uint64, steps int, key func(*rand.Rand) K) []section {
 	r.store.core.dense = seed%2 == 1
+	if seed%3 == 0 {
+		r.store.core.largeTable = pagePositions
+	}
 	r.t.Helper()
 	rng := rand.New(rand.NewPCG(seed, 11))
 	type result struct {

@@ -51,7 +51,7 @@ type Options struct {
 	// (Frozen.EncodeDelta). With a tier, this holds only while the state fits in memory. It costs
 	// 8 bytes per key, which a store with a tier spends anyway.
 	Incremental bool
-	// Dense makes a full table grow by a third or a half instead of doubling. That saves a seventh of the
+	// Dense makes a small table grow by a third or a half instead of doubling. That saves a seventh of the
 	// tables' memory on average, and costs a few nanoseconds per lookup. It has no effect with a tier.
 	Dense bool
 }
@@ -98,6 +98,8 @@ type core struct {
 	groups   keygroup.Range
 	tables   []table
 	dense    bool
+	// largeTable is the result of firstLargeSize.
+	largeTable uint32
 	// emptySlot is a single free position that all empty tables share. A key group without state thus takes no memory, and
 	// a lookup needs no special case for it.
 	emptySlot []uint64
@@ -233,6 +235,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		tables: make([]table, o.Range.Len()), size: size, perEntry: reciprocal(uint64(size)),
 		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder, dense: o.Dense && o.Tier == nil,
+		largeTable: firstLargeSize(size, o.MaxParallelism),
 	}
 	for i := range c.tables {
 		c.tables[i] = c.emptyTable()

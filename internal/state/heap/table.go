@@ -26,7 +26,7 @@ const (
 // save an indirection.
 type table struct {
 	base unsafe.Pointer
-	// size is the number of positions: a power of 2 unless the store is dense. More than a page are whole pages.
+	// size is the number of positions; see tablesize.go. More than a page are whole pages.
 	size uint32
 	// used counts the occupied positions, and displaced the entries at a secondary home. The table
 	// grows when used reaches limit.
@@ -172,29 +172,11 @@ func (t *table) positions() uint32 {
 	return t.size
 }
 
-// grownTo returns the size that grow(group, n) would give the table.
-func (c *core) grownTo(t *table, n uint32) uint32 {
-	positions := max(c.nextSize(t.positions()), minPositions)
-	for limit(positions) < t.used+n {
-		positions = c.nextSize(positions)
-	}
-	return positions
-}
-
-// nextSize returns the size to which a table grows. A dense table stops halfway to each power of 2,
-// unless that would be a page and a half.
-func (c *core) nextSize(positions uint32) uint32 {
-	if !c.dense || positions < minPositions || positions == pagePositions {
-		return 2 * positions
-	}
-	return positions + 1<<(bits.Len32(positions)-2)
-}
-
 // grow enlarges a table, or gives it its first array, until n more keys fit.
 func (c *core) grow(group int, n uint32) {
 	t := &c.tables[group]
 	old := *t
-	*t = c.newTable(c.grownTo(t, n))
+	*t = c.newTable(c.grownTo(group, n))
 	if c.cache.tier != nil {
 		c.cache.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
 	}
@@ -219,9 +201,6 @@ func (c *core) newTable(positions uint32) table {
 	}
 	return table{base: a.base, size: positions, limit: limit(positions), array: a}
 }
-
-// limit returns the number of keys that a table holds before it grows: a load factor of 0.7.
-func limit(positions uint32) uint32 { return uint32(uint64(positions) * 7 / 10) }
 
 // transfer copies an entry into a table that has room for it. If clustered is true, a displaced
 // entry stays displaced.

@@ -30,7 +30,7 @@ func (c *core) makeRoom(g int, n uint32) {
 			return
 		}
 	}
-	grown := c.bytesOf(c.grownTo(t, n))
+	grown := c.bytesOf(c.grownTo(g, n))
 	if c.cache.share.Fits(grown - c.bytesOf(t.positions())) {
 		c.grow(g, n)
 		return

@@ -1,0 +1,60 @@
+package heap
+
+import "math/bits"
+
+// This file decides the sizes of tables.
+//
+// A table that has just doubled is only 35 % full, and since all key groups have about the same number of keys, all tables
+// double at the same time. That is fast and harmless while the state is small. Large tables grow by a fifth instead, and
+// each key group has its own sequence of sizes. Together they are then about 64 % full at any number of keys, and a
+// snapshot keeps only the old arrays of the few tables that grow while it is written. In return, an entry is copied five
+// times on average and not twice, in passes that read and write memory in order.
+
+const (
+	// largeTables is the size in bytes, over all key groups of an operator, from which tables are large. It does not
+	// depend on the parallelism.
+	largeTables = 64 << 20
+	// growthShare is the inverse of the share by which a large table grows.
+	growthShare = 5
+	// growthPhases is the number of different sequences of sizes.
+	growthPhases = 16
+)
+
+// limit returns the number of keys that a table holds before it grows: a load factor of 0.7.
+func limit(positions uint32) uint32 { return uint32(uint64(positions) * 7 / 10) }
+
+// grownTo returns the size that grow(group, n) would give the table.
+func (c *core) grownTo(group int, n uint32) uint32 {
+	t := &c.tables[group]
+	positions := c.nextSize(group, t.positions())
+	for limit(positions) < t.used+n {
+		positions = c.nextSize(group, positions)
+	}
+	return positions
+}
+
+// nextSize returns the size to which a table grows.
+func (c *core) nextSize(group int, positions uint32) uint32 {
+	switch {
+	case positions >= c.largeTable && c.cache.tier == nil: // The share of a tier bounds the memory of its cache.
+		step := positions / growthShare
+		if positions == c.largeTable { // The sequences of the key groups part here.
+			step += step * (uint32(c.groups.First+group) % growthPhases) / growthPhases
+		}
+		return wholePages(positions + step)
+	case c.dense && positions >= minPositions && positions != pagePositions:
+		// A dense table stops halfway to each power of 2, unless that would be a page and a half.
+		return positions + 1<<(bits.Len32(positions)-2)
+	}
+	return max(2*positions, minPositions)
+}
+
+// firstLargeSize returns the number of positions from which a table is large, a power of 2.
+func firstLargeSize(entrySize uintptr, keyGroups int) uint32 {
+	positions := uint32(largeTables / uintptr(keyGroups) / entrySize)
+	return max(uint32(1)<<bits.Len32(positions), pagePositions)
+}
+
+func wholePages(positions uint32) uint32 {
+	return (positions + pagePositions - 1) &^ (pagePositions - 1)
+}
