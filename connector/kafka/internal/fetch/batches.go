@@ -193,12 +193,15 @@ func (u *unpacker) unpack(b *batch) error {
 	if err != nil {
 		return err
 	}
-	if oversized(cap(out), len(out)) {
-		out = bytes.Clone(out)
-	}
 	b.records = out
 	b.codec = kgo.CodecNone
 	b.unpacked = true
+	if oversized(cap(out), len(out)) {
+		// The pool keeps the large buffer. If it got the copy instead, the next large batch would have to grow that.
+		own := bytes.Clone(out)
+		u.release(b)
+		b.records = own
+	}
 	largest := u.largest.Load()
 	u.largest.Store(max(int64(len(out)), largest-largest/64))
 	return nil
