@@ -30,6 +30,9 @@ func (c *Single) adopt() {
 		}
 	}
 	c.Field.Size = c.at + c.Place.slot
+	if c.Place.Class == Inline {
+		c.Field.Size = c.at + c.Place.mem // The store may use the padding.
+	}
 	c.Field.Append = c.appendTo
 	c.Field.Load = c.load
 	c.Field.Clear = c.Clear

@@ -70,7 +70,7 @@ type Field struct {
 	Lifetime int64
 	Sweep    int
 
-	// Size is the number of bytes in the entry. Plan sets Off and Bit.
+	// Size is the number of bytes in the entry. The padding after them belongs to the backend. Plan sets Off and Bit.
 	Size uintptr
 	Off  uintptr
 	Bit  uint32

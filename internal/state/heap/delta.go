@@ -96,10 +96,10 @@ func (c *core) newRemovals() *removals {
 func (c *core) markBatch() {
 	c.delta.touched = c.seq
 	c.preserveBatch()
-	seq, at := c.seq, c.size-metaSize
+	seq, at := c.seq, c.size-seqSize
 	for _, p := range c.ptrs {
-		if m := (*entryMeta)(unsafe.Add(unsafe.Pointer(p), at)); m.seq&^inTierBit != seq {
-			m.seq = inTierBit | seq
+		if marked := (*uint32)(unsafe.Add(unsafe.Pointer(p), at)); *marked&^inTierBit != seq {
+			*marked = inTierBit | seq
 		}
 	}
 }
@@ -118,7 +118,7 @@ func (c *core) recordRemoval(group int, p entry.Ptr) {
 	i := &c.delta
 	i.touched = c.seq
 	r := i.removed[len(i.removed)-1]
-	if m := c.metaOf(p); m.seq == c.seq || r.lost {
+	if *c.seqOf(p) == c.seq || r.lost {
 		return
 	}
 	before := len(r.groups[group])

@@ -37,7 +37,7 @@ func (f *Frozen) patches(field *entry.Field, st snapshot.State, since uint32, w 
 // markExpired marks an entry as changed if a large map of it has lost expired entries since the
 // last snapshot. It must be preserved.
 func (c *core) markExpired(p entry.Ptr) {
-	if !c.delta.on || !c.cur.LargeMaps || c.metaOf(p).changedSince(c.seq) {
+	if !c.delta.on || !c.cur.LargeMaps || c.entryChangedSince(p, c.seq) {
 		return
 	}
 	for _, f := range c.maps {

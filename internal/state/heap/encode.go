@@ -174,7 +174,7 @@ func (f *Frozen) collectPage(p *capture, page uint32, inTable, copied uint64, si
 		if copied&left&-left != 0 {
 			e = saved.entry(s.index[pos]-1, c.size)
 		}
-		if since != 0 && !c.metaOf(e).changedSince(since) {
+		if since != 0 && !c.entryChangedSince(e, since) {
 			continue
 		}
 		from := unsafe.Slice((*uint64)(unsafe.Pointer(e)), words)

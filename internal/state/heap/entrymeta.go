@@ -3,6 +3,7 @@ package heap
 import (
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/base/invariants"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -12,17 +13,19 @@ import (
 // it stays dirty. The heat rises by one for each interval in which the entry is used again, so a
 // row is repeated about as often as it has changed.
 
-// entryMeta follows the fields of an entry if the store has a tier or writes deltas.
+// entryMeta ends an entry if the store has a tier. A store that only writes deltas has just the field seq, which then
+// often fits into the padding of the last field.
 type entryMeta struct {
+	// use is the number of the last batch that used the entry, plus its heat.
+	use uint32
 	// seq is the number of snapshots taken before the entry was last current, plus inTierBit if the
 	// tier may have a row for the entry.
 	seq uint32
-	// use is the number of the last batch that used the entry, plus its heat.
-	use uint32
 }
 
 const (
 	metaSize  = unsafe.Sizeof(entryMeta{})
+	seqSize   = unsafe.Sizeof(entryMeta{}.seq)
 	inTierBit = 1 << 31
 	// maxHeat is the greatest heat and also its bit mask. The higher bits count batches.
 	maxHeat   = 3
@@ -39,7 +42,45 @@ func (m *entryMeta) changedSince(snapshot uint32) bool { return m.seq&^inTierBit
 // changed reports whether an entry is dirty, that is, may differ from its row in the tier.
 func (c *core) changed(m *entryMeta) bool { return m.changedSince(c.cache.flushed) }
 
+// metaBytes returns what the metadata adds to the size of an entry.
+func metaBytes(o Options) uintptr {
+	var padding uintptr
+	if n := len(o.Fields); n > 0 {
+		padding = -o.Fields[n-1].Size % 8
+	}
+	if o.Tier != nil || o.Incremental && padding < seqSize {
+		return metaSize
+	}
+	return 0
+}
+
+// seqOf returns the address of entryMeta.seq.
+func (c *core) seqOf(p entry.Ptr) *uint32 {
+	return (*uint32)(unsafe.Add(unsafe.Pointer(p), c.size-seqSize))
+}
+
+// entryChangedSince is entryMeta.changedSince for a store with or without a tier.
+func (c *core) entryChangedSince(p entry.Ptr, snapshot uint32) bool {
+	if c.hasMeta {
+		return c.metaOf(p).changedSince(snapshot)
+	}
+	return *c.seqOf(p)&^inTierBit >= snapshot
+}
+
+// setMeta stores as much of m as the entry has room for.
+func (c *core) setMeta(p entry.Ptr, m entryMeta) {
+	if c.hasMeta {
+		*c.metaOf(p) = m
+	} else {
+		*c.seqOf(p) = m.seq
+	}
+}
+
+// metaOf requires a tier.
 func (c *core) metaOf(p entry.Ptr) *entryMeta {
+	if invariants.Enabled && !c.hasMeta {
+		panic("heap: the entries of a store without a tier have no entryMeta")
+	}
 	return (*entryMeta)(unsafe.Add(unsafe.Pointer(p), c.size-metaSize))
 }
 
@@ -54,11 +95,12 @@ func (c *core) markUsed(p entry.Ptr) {
 
 // markChanged marks an entry as changed. It must be preserved.
 func (c *core) markChanged(p entry.Ptr) {
-	m := c.metaOf(p)
-	if m.seq&^inTierBit == c.seq {
+	seq := c.seqOf(p)
+	if *seq&^inTierBit == c.seq {
 		return
 	}
 	if c.cache.lastFlush != nil { // snapshots flush to the tier
+		m := c.metaOf(p)
 		if !m.changedSince(c.seq) {
 			at := c.locationOf(p)
 			c.tables[at.group].array.markDirty(at.pos)
@@ -69,8 +111,8 @@ func (c *core) markChanged(p entry.Ptr) {
 		}
 		m.use = m.batch() | heat
 	}
-	m.seq = inTierBit | c.seq // a snapshot taken since may have written it to the tier
+	*seq = inTierBit | c.seq // a snapshot taken since may have written it to the tier
 }
 
 // markNew initializes the metadata of a new entry.
-func (c *core) markNew(p entry.Ptr) { *c.metaOf(p) = entryMeta{c.seq, c.cache.batch} }
+func (c *core) markNew(p entry.Ptr) { c.setMeta(p, entryMeta{use: c.cache.batch, seq: c.seq}) }

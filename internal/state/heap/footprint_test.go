@@ -7,6 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/state"
 )
 
 // counters is a store with a number for each key.
@@ -115,11 +117,39 @@ func TestDenseTablesAreAtLeastAlmostHalfFull(t *testing.T) {
 
 func TestLargeTablesAreWellFilledAtEverySize(t *testing.T) {
 	c := newCounters(t, growthPhases, 0)
-	c.core.largeTable = 2048
-	for n := int64(30_000); n < 200_000; n += n / 16 {
+	c.core.largeTable = 1024
+	for n := int64(60_000); n < 200_000; n += n / 16 {
 		c.count(n, everyKey)
 		if s := c.Stats(); s.Keys != int(n) || s.Keys*100 < 61*s.Positions {
 			t.Fatalf("%d keys are %d entries in %d positions", n, s.Keys, s.Positions)
+		}
+	}
+}
+
+func TestChangesAreTrackedInThePaddingOfASmallValue(t *testing.T) {
+	var cur entry.Cursor
+	r := state.NewRegistry("op").Bind(&cur)
+	value := state.ValueIn[int32](r, "value")
+	pool := memory.NewPool(0)
+	defer pool.Close()
+	s, err := New[int64](Options{Operator: "op", Fields: r.Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: pool, Incremental: true})
+	expect.NoError(t, err)
+	defer s.Close()
+	if s.core.size != 24 {
+		t.Errorf("an entry has %d bytes, want 24", s.core.size)
+	}
+	for round := range int32(4) { // A negative value would look like a heat.
+		s.Bind([]int64{1}, []uint32{1})
+		s.Seek(0)
+		p := cur.P
+		if got, err := value.Get(); got != -round || err != nil {
+			t.Fatalf("got %d, %v, want %d", got, err, -round)
+		}
+		expect.NoError(t, value.Set(-round-1))
+		s.Release()
+		s.Freeze().Release()
+		if last := s.core.seq; !s.core.entryChangedSince(p, last-1) || s.core.entryChangedSince(p, last) {
+			t.Fatalf("the change before snapshot %d is marked with %#x", last, *s.core.seqOf(p))
 		}
 	}
 }

@@ -27,7 +27,7 @@ func TestPeekChangesNothing(t *testing.T) {
 	defer s.Close()
 	s.Bind([]int64{1}, []uint32{1})
 	s.Seek(0)
-	meta := s.core.metaOf(cur.P)
+	meta := s.core.seqOf(cur.P)
 	if err := errors.Join(text.Set("a"), empty.Set("")); err != nil {
 		t.Fatal(err)
 	}

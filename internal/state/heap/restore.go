@@ -154,7 +154,7 @@ func (c *core) keepRestored(p entry.Ptr) {
 		c.empties = append(c.empties, c.locationOf(p))
 		c.removeEmpties()
 	} else if c.delta.on {
-		*c.metaOf(p) = restoredMeta
+		c.setMeta(p, restoredMeta)
 		c.markExpired(p)
 	}
 }

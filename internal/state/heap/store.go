@@ -49,7 +49,7 @@ type Options struct {
 	AlwaysFlush bool
 	// Incremental allows a snapshot to be encoded as a delta against an earlier snapshot
 	// (Frozen.EncodeDelta). With a tier, this holds only while the state fits in memory. It costs
-	// 8 bytes per key, which a store with a tier spends anyway.
+	// up to 8 bytes per key, which a store with a tier spends anyway.
 	Incremental bool
 	// Dense makes a small table grow by a third or a half instead of doubling. That saves a seventh of the
 	// tables' memory on average, and costs a few nanoseconds per lookup. It has no effect with a tier.
@@ -104,8 +104,10 @@ type core struct {
 	// a lookup needs no special case for it.
 	emptySlot []uint64
 	// size is the size of an entry in bytes, and perEntry is its reciprocal, which saves a division.
-	size      uintptr
-	perEntry  uint64
+	size     uintptr
+	perEntry uint64
+	// hasMeta is true if entries end with a whole entryMeta.
+	hasMeta   bool
 	keyLayout keyLayout
 	keyBytes  int
 	seed      maphash.Seed
@@ -226,16 +228,14 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	if o.Tier != nil && o.Share == nil {
 		return errors.New("invalid options: a tier requires a memory share")
 	}
-	if o.Tier != nil || o.Incremental { // Both must know which entries have changed; see entrymeta.go.
-		size += metaSize
-	}
+	size += metaBytes(o)
 	*c = core{
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
 		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), size: size, perEntry: reciprocal(uint64(size)),
 		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder, dense: o.Dense && o.Tier == nil,
-		largeTable: firstLargeSize(size, o.MaxParallelism),
+		hasMeta: o.Tier != nil, largeTable: firstLargeSize(size, o.MaxParallelism),
 	}
 	for i := range c.tables {
 		c.tables[i] = c.emptyTable()

@@ -17,7 +17,7 @@ const (
 	// growthShare is the inverse of the share by which a large table grows.
 	growthShare = 5
 	// growthPhases is the number of different sequences of sizes.
-	growthPhases = 16
+	growthPhases = 64
 )
 
 // limit returns the number of keys that a table holds before it grows: a load factor of 0.7.
