@@ -74,3 +74,13 @@ func TestIterationKeepsItsStateWhenTheHandleChanges(t *testing.T) {
 	}
 	equals(t, "values", values, []int64{10, 20})
 }
+
+func TestInvariantsAdmitBytesOfADefinedType(t *testing.T) {
+	type stars uint8
+	s, v := newStore(t, 1, func(r *Registry) Value[[]stars] { return ValueIn[[]stars](r, "v") })
+	s.seek(0)
+	ok(t, v.Update(func(all *[]stars) error { *all = append(*all, 5); return nil }))
+	got, err := v.Get()
+	ok(t, err)
+	equals(t, "value", got, []stars{5})
+}

@@ -159,7 +159,7 @@ func (f *Representation) Bytes(v erased.Ref) ([]byte, error) {
 		s := *erased.As[string](v)
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
 	case Bytes:
-		return *erased.As[[]byte](v), nil
+		return *f.asBytes(v), nil
 	}
 	if f.nilable && IsNil(f.Type.Reflect, v) {
 		return nil, ErrNil
@@ -182,6 +182,9 @@ func (f *Representation) Bytes(v erased.Ref) ([]byte, error) {
 	}
 	return b, nil
 }
+
+// asBytes returns a value of the class Bytes, whose elements may have a defined type.
+func (f *Representation) asBytes(v erased.Ref) *[]byte { return (*[]byte)(v.Raw(f.Type.Reflect)) }
 
 // canonical is like Bytes, but returns the snapshot encoding for every class.
 func (f *Representation) canonical(v erased.Ref) ([]byte, error) {
@@ -233,7 +236,7 @@ func (f *Representation) Decode(b []byte, a *memory.Arena, v erased.Ref) error {
 		*erased.As[string](v) = string(b)
 		return nil
 	case f.Place.Class == Bytes:
-		*erased.As[[]byte](v) = append(make([]byte, 0, len(b)), b...)
+		*f.asBytes(v) = append(make([]byte, 0, len(b)), b...)
 		return nil
 	}
 	defer FailOnPanic(a)
