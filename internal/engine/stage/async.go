@@ -149,10 +149,10 @@ func (t *Task) anyBarrierIsLate(now time.Time) bool {
 // holdSources closes or opens the gates of the upstream sources. Without them, each barrier would
 // move the refilled queues into an operator that may never catch up.
 func (t *Task) holdSources(hold bool) {
-	if t.holding == hold {
+	if t.upstreamClosed == hold {
 		return
 	}
-	t.holding = hold
+	t.upstreamClosed = hold
 	for _, g := range t.Upstream {
 		if hold {
 			g.Close()

@@ -68,7 +68,7 @@ func (t *Task) prepareLoad() {
 		}
 	}
 	if l.second == graph.LoadSecondFirst {
-		t.holding = true
+		t.upstreamClosed = true
 		t.showWaiting(true)
 	}
 }

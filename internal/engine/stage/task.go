@@ -110,9 +110,9 @@ type Task struct {
 	finalPending bool
 	// async is nil unless the first operator is Asynchronous.
 	async *asyncHead
-	// holding is true while the task keeps Upstream closed.
-	holding bool
-	initial initialLoad
+	// upstreamClosed is true while the task keeps Upstream closed.
+	upstreamClosed bool
+	initial        initialLoad
 	// reads is nil unless the task answers live reads.
 	reads *liveReads
 	// aborted is the first failure of the task. Once it is set, no batch and no barrier is passed on.

@@ -13,8 +13,8 @@
 //
 // A Slice holds no type, because it shares its memory with a []T. Its owner keeps the Type beside it.
 //
-// The functions with Raw in their names convert to and from an unsafe.Pointer. Only encoders and the owners of state
-// memory may call them; internal/tests/layout lists these packages.
+// The functions with Raw in their names convert to and from an unsafe.Pointer. internal/tests/layout lists the
+// packages that may call them.
 //
 // # Assumptions
 //

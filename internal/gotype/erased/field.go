@@ -8,8 +8,8 @@ import (
 	"github.com/weirstream/weir/internal/base/invariants"
 )
 
-// Field locates a variable within the values of one type: a field of a struct or an element of an array, at any depth,
-// or the whole value.
+// Field locates a variable within the values of one type: a field of a struct at any depth, or the whole value.
+// FieldAt can also locate an element of an array.
 type Field struct {
 	owner, typ invariants.Value[reflect.Type]
 	offset     uintptr

@@ -19,7 +19,7 @@ import (
 type sourceOp struct {
 	operator.Base
 	factory *Source
-	// strategy takes the records as a []struct{} with their address; see watermark.Strategy.
+	// strategy takes the records as a []erased.Opaque with their address; see watermark.Strategy.
 	strategy watermark.Strategy[erased.Opaque]
 	splits   *splittime.Tracker
 	// reader is nil until it has been created.

@@ -46,7 +46,7 @@ type moves struct {
 	buckets []*movingKey
 	n       int
 	free    *movingKey
-	// halves holds the incomplete moves that are not the half of their key.
+	// halves holds the incomplete moves for which movingKey.half was already taken.
 	halves map[int64]struct{}
 }
 
