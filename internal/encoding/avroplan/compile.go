@@ -143,7 +143,7 @@ func (c *compiler) pointer(s *step, o op, n *typewalk.Node) {
 }
 
 func (c *compiler) mapping(s *step, n *typewalk.Node) {
-	s.op, s.elem, s.native = opMap, c.program(n.Elem), nativeMapOf(n.Type)
+	s.op, s.elem, s.native = opMap, c.program(n.Elem), typewalk.NativeMapOf(n.Type)
 	if n.Key.Kind == reflect.String { // The marshalers of such a key are ignored.
 		s.key = c.newProgram(n.Key)
 		s.key.steps = []step{{op: opString}}

@@ -5,55 +5,24 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // maxMapHint bounds the memory that a corrupt count allocates for a map.
 const maxMapHint = 4096
 
-// nativeMap identifies the value type of a map with string keys that is accessed
-// without reflection.
-type nativeMap uint8
-
-const (
-	reflectedMap nativeMap = iota
-	int64Map
-	intMap
-	float64Map
-	stringMap
-	boolMap
-)
-
-func nativeMapOf(t reflect.Type) nativeMap {
-	if t.Key() != reflect.TypeFor[string]() {
-		return reflectedMap
-	}
-	switch t.Elem() {
-	case reflect.TypeFor[int64]():
-		return int64Map
-	case reflect.TypeFor[int]():
-		return intMap
-	case reflect.TypeFor[float64]():
-		return float64Map
-	case reflect.TypeFor[string]():
-		return stringMap
-	case reflect.TypeFor[bool]():
-		return boolMap
-	}
-	return reflectedMap
-}
-
 // writeMap writes the entries in the order of iteration, as the references do.
 func (s *step) writeMap(dst []byte, at unsafe.Pointer, depth int) (_ []byte, ok bool) {
 	switch s.native {
-	case int64Map:
+	case typewalk.Int64Map:
 		return writeNative[int64](s, dst, at, depth)
-	case intMap:
+	case typewalk.IntMap:
 		return writeNative[int](s, dst, at, depth)
-	case float64Map:
+	case typewalk.Float64Map:
 		return writeNative[float64](s, dst, at, depth)
-	case stringMap:
+	case typewalk.StringMap:
 		return writeNative[string](s, dst, at, depth)
-	case boolMap:
+	case typewalk.BoolMap:
 		return writeNative[bool](s, dst, at, depth)
 	}
 	n := erased.RawMapLen(at)
@@ -96,15 +65,15 @@ func writeNative[V any](s *step, dst []byte, at unsafe.Pointer, depth int) (_ []
 func (r *reader) readMap(s *step, i int, at unsafe.Pointer, depth int) int {
 	n, i := count(r.src, i, s.key.minBytes+s.elem.minBytes)
 	switch s.native {
-	case int64Map:
+	case typewalk.Int64Map:
 		return readNative[int64](r, s, i, n, at, depth)
-	case intMap:
+	case typewalk.IntMap:
 		return readNative[int](r, s, i, n, at, depth)
-	case float64Map:
+	case typewalk.Float64Map:
 		return readNative[float64](r, s, i, n, at, depth)
-	case stringMap:
+	case typewalk.StringMap:
 		return readNative[string](r, s, i, n, at, depth)
-	case boolMap:
+	case typewalk.BoolMap:
 		return readNative[bool](r, s, i, n, at, depth)
 	}
 	m := reflect.MakeMapWithSize(s.typ, min(n, maxMapHint))

@@ -80,7 +80,7 @@ type step struct {
 	// zero is the value that is written for a nil opTarget. If it is nil, the plan declines.
 	zero unsafe.Pointer
 	// native selects the code for a map type that needs no reflection.
-	native nativeMap
+	native typewalk.NativeMap
 	// entries provides the variables of a map step.
 	entries typewalk.MapEntries
 }

@@ -119,7 +119,7 @@ func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 	switch s.op {
 	case opTime:
 		start := len(dst)
-		out, err := (*time.Time)(at).AppendText(append(dst, 0))
+		out, err := timetext.AppendRFC3339(append(dst, 0), *(*time.Time)(at))
 		if err != nil {
 			return nil, false
 		}

@@ -10,8 +10,7 @@ import (
 
 // Append appends the text of t. If RFC 3339 cannot express the offset, the time is written in UTC.
 func Append(dst []byte, t time.Time) []byte {
-	const day = 24 * 60 * 60
-	if _, offset := t.Zone(); offset%60 != 0 || offset <= -day || offset >= day {
+	if _, offset := t.Zone(); offset%60 != 0 || offset <= -secondsPerDay || offset >= secondsPerDay {
 		t = t.UTC()
 	}
 	return t.AppendFormat(dst, time.RFC3339Nano)
@@ -20,7 +19,7 @@ func Append(dst []byte, t time.Time) []byte {
 // AppendStandard appends the text of time.Time.MarshalText, which drops the seconds of an offset. For the
 // times that MarshalText refuses, it equals Append.
 func AppendStandard(dst []byte, t time.Time) []byte {
-	if out, err := t.AppendText(dst); err == nil {
+	if out, err := AppendRFC3339(dst, t); err == nil {
 		return out
 	}
 	return Append(dst, t)
@@ -28,7 +27,7 @@ func AppendStandard(dst []byte, t time.Time) []byte {
 
 // Parse is the inverse of Append. For a year from 0 to 9999 it equals time.Time.UnmarshalText.
 func Parse(text []byte) (t time.Time, err error) {
-	if err = t.UnmarshalText(text); err == nil || len(text) == 0 {
+	if t, err = ParseRFC3339(text); err == nil || len(text) == 0 {
 		return t, err
 	}
 	end := 1 + bytes.IndexByte(text[1:], '-')
