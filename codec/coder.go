@@ -76,19 +76,24 @@ func (c *coder) decodeFast(src []byte, v unsafe.Pointer) bool {
 // decodeBatch decodes srcs into the consecutive zero values at first. The coder is for JSON, or is
 // a view.
 func (c *coder) decodeBatch(srcs [][]byte, first unsafe.Pointer) error {
+	if c.json != nil {
+		return c.json.DecodeBatch(srcs, first, c.decodeDeclined)
+	}
 	for i, src := range srcs {
 		at := unsafe.Add(first, uintptr(i)*c.size)
-		if c.json != nil && c.json.Read(src, at) || c.scalar != notScalar && c.decodeScalar(src, at) {
+		if c.scalar != notScalar && c.decodeScalar(src, at) {
 			continue
 		}
-		v := reflect.NewAt(c.typ, at)
-		v.Elem().SetZero()
-		if err := c.reference.decode(src, v.Interface()); err != nil {
+		if err := c.decodeDeclined(src, at); err != nil {
 			return err
 		}
 	}
-	if c.json != nil {
-		c.json.CopyStrings(first, len(srcs), c.size)
-	}
 	return nil
+}
+
+// decodeDeclined lets the reference replace a value of a batch, which a fast path may have written in part.
+func (c *coder) decodeDeclined(src []byte, at unsafe.Pointer) error {
+	v := reflect.NewAt(c.typ, at)
+	v.Elem().SetZero()
+	return c.reference.decode(src, v.Interface())
 }

@@ -29,7 +29,9 @@ func Compile(t reflect.Type, parsers Parsers) *Plan {
 	if c.refused || NeedsStandard(reflect.PointerTo(t)) {
 		return nil
 	}
-	return &Plan{root: root, texts: root.appendTexts(nil, 0), onHeap: c.hooksInPlace(t)}
+	p := &Plan{root: root, texts: root.appendTexts(nil, 0), onHeap: c.hooksInPlace(t)}
+	p.scratch.New = func() any { return new([]byte) }
+	return p
 }
 
 func (c *compiler) refuseIf(condition bool) { c.refused = c.refused || condition }
@@ -65,9 +67,14 @@ func (c *compiler) describe(f *field, t reflect.Type) {
 		f.indirect, f.elem = true, c.value(t.Elem())
 	case f.kind == reflect.Map:
 		f.indirect, f.key, f.elem = true, c.key(t.Key()), c.value(t.Elem())
+		f.native = typewalk.NativeMapOf(t)
 		f.entries = typewalk.NewMapEntries(t, !c.mayReferToItself(t.Key()) && !c.mayReferToItself(t.Elem()))
-	default:
-		c.refuseIf(t == reflect.TypeFor[stdjson.Number]())
+	case t == reflect.TypeFor[stdjson.Number]():
+		c.refused = true
+	case f.kind == reflect.String:
+		f.shortcut = plainString
+	case f.kind == reflect.Int64, f.kind == reflect.Int && f.size == 8:
+		f.shortcut = plainInt64
 	}
 }
 
@@ -132,12 +139,12 @@ func (c *compiler) addFields(p *object, t reflect.Type, offset uintptr) {
 		}
 		added := field{offset: offset + f.Offset, name: name, member: `"` + name + `":`, omitEmpty: options == "omitempty"}
 		c.refuseIf(!isPlainName(name) || options != "" && !added.omitEmpty)
-		c.refuseIf(slices.ContainsFunc(p.fields, func(other field) bool { return strings.EqualFold(other.name, name) }))
+		c.refuseIf(slices.ContainsFunc(p.fields, func(other *field) bool { return strings.EqualFold(other.name, name) }))
 		if c.refused {
 			return
 		}
 		c.describe(&added, f.Type)
-		p.add(added)
+		p.add(&added)
 	}
 }
 
@@ -147,8 +154,7 @@ func (f *field) appendTexts(texts []uintptr, offset uintptr) []uintptr {
 	case f.kind == reflect.String && !f.indirect:
 		return append(texts, offset)
 	case f.nested != nil:
-		for i := range f.nested.fields {
-			inner := &f.nested.fields[i]
+		for _, inner := range f.nested.fields {
 			texts = inner.appendTexts(texts, offset+inner.offset)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/encoding/timetext"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -19,7 +20,10 @@ type Parsers map[reflect.Type]Parser
 
 var timeType = reflect.TypeFor[time.Time]()
 
-func parseTime(text []byte, at unsafe.Pointer) error { return (*time.Time)(at).UnmarshalText(text) }
+func parseTime(text []byte, at unsafe.Pointer) (err error) {
+	*(*time.Time)(at), err = timetext.ParseRFC3339(text)
+	return err
+}
 
 // read reads a number or a string at position i, as field.value does.
 func (parse Parser) read(src []byte, i int, at unsafe.Pointer) int {
@@ -30,8 +34,8 @@ func (parse Parser) read(src []byte, i int, at unsafe.Pointer) int {
 		}
 		return end
 	}
-	end, plain := scanText(src, i+1)
-	if end == 0 || !plain || parse(src[i+1:end], erased.BorrowRaw(at)) != nil {
+	end := skipPlain(src, i+1)
+	if !has(src, end, '"') || parse(src[i+1:end], erased.BorrowRaw(at)) != nil {
 		return 0
 	}
 	return end + 1
@@ -39,7 +43,7 @@ func (parse Parser) read(src []byte, i int, at unsafe.Pointer) int {
 
 // appendTimestamp appends a time in quotes. It returns false if the time cannot be encoded as JSON.
 func appendTimestamp(dst []byte, t time.Time) ([]byte, bool) {
-	out, err := t.AppendText(append(dst, '"'))
+	out, err := timetext.AppendRFC3339(append(dst, '"'), t)
 	if err != nil {
 		return dst, false
 	}

@@ -4,7 +4,7 @@ import (
 	"encoding"
 	stdjson "encoding/json"
 	"reflect"
-	"unsafe"
+	"sync"
 
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
@@ -19,24 +19,28 @@ import (
 //     from that type; the input only selects among the fields.
 //   - The target of reading is zero, so a pointer, slice or map that is not nil means a repeated
 //     member. After a plan declines, the library starts from a zero value.
-//   - Only the strings in texts may alias the input, and CopyStrings runs before user code receives
+//   - Only the strings in texts may alias the input, and reader.finish runs before user code receives
 //     the value. The bytes of a copied string never change.
 //   - Targets of pointers and elements of slices are allocated with their own types, so the garbage
 //     collector scans them.
 //   - A hook may keep its receiver, so it never receives an address on the stack. A Parser may.
 type Plan struct {
 	root *field
-	// texts holds the offsets of the strings that Read leaves pointing into its input: the root,
+	// texts holds the offsets of the strings that point into the input until reader.finish runs: the root,
 	// or the fields of the root and of its nested structs.
 	texts []uintptr
 	// onHeap is true if a hook receives an address within the root value. The plan then works on
 	// a copy on the heap.
 	onHeap bool
+	// scratch holds empty buffers for reader.scratch.
+	scratch sync.Pool
 }
 
 // object is the plan of a struct. It includes the fields of embedded structs.
 type object struct {
-	fields []field
+	fields []*field
+	// first begins the list of the fields that field.next links.
+	first *field
 	// lengths has bit n set if some name has n bytes.
 	lengths uint64
 }
@@ -53,31 +57,42 @@ const (
 	jsonMethods
 )
 
+// shortcut identifies the commonest fields, which the loops over the fields of an object handle without further tests.
+type shortcut uint8
+
+const (
+	noShortcut shortcut = iota
+	plainString
+	plainInt64
+)
+
 // field is the plan of a struct field. Without offset and name it is the plan of a root, an
 // element, a key or the target of a pointer.
 type field struct {
 	offset    uintptr
 	kind      reflect.Kind
+	shortcut  shortcut
 	omitEmpty bool
 	hook      hook
 	// indirect is true for hooks, pointers, lists and maps.
 	indirect bool
-	index    int // in the object
+	next     *field // in the object
 	name     string
 	member   string // "name":
 	nested   *object
 	// parse is set for time.Time and for the types of Parsers.
 	parse Parser
-	// word holds the first 8 bytes of member. mask selects the bytes in use if member is shorter.
-	word, mask uint64
+	// words holds the first 16 bytes of member. masks selects the bytes in use if member is shorter.
+	words, masks [2]uint64
 
 	typ  reflect.Type
 	size uintptr
 	// elem is for the target of a pointer, the element of a list or the value of a map. It is nil
 	// for a slice that is written in base64.
 	elem *field
-	// key and entries are for a map.
+	// key, native and entries are for a map.
 	key     *field
+	native  typewalk.NativeMap
 	entries typewalk.MapEntries
 }
 
@@ -86,11 +101,15 @@ var hooks = []reflect.Type{
 	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextUnmarshaler](),
 }
 
-func (p *object) add(f field) {
-	f.index = len(p.fields)
-	for i := range min(8, len(f.member)) {
-		f.word |= uint64(f.member[i]) << (8 * i)
-		f.mask |= 0xFF << (8 * i)
+func (p *object) add(f *field) {
+	if p.first == nil {
+		p.first = f
+	} else {
+		p.fields[len(p.fields)-1].next = f
+	}
+	for i := range min(16, len(f.member)) {
+		f.words[i/8] |= uint64(f.member[i]) << (i % 8 * 8)
+		f.masks[i/8] |= 0xFF << (i % 8 * 8)
 	}
 	p.fields = append(p.fields, f)
 	p.lengths |= 1 << len(f.name)
@@ -128,7 +147,7 @@ func (p *object) find(name []byte) (f *field, ok bool) {
 			continue
 		}
 		if string(name) == p.fields[i].name {
-			return &p.fields[i], true
+			return p.fields[i], true
 		}
 		ok = false
 	}
@@ -147,27 +166,4 @@ func equalIgnoringCaseBit(a string, b []byte) bool {
 		}
 	}
 	return true
-}
-
-// CopyStrings copies the strings of n consecutive values of the given size into one block of
-// memory, so that they no longer alias the input.
-func (p *Plan) CopyStrings(base unsafe.Pointer, n int, size uintptr) {
-	if len(p.texts) == 0 {
-		return
-	}
-	total := 0
-	for i := range uintptr(n) {
-		for _, o := range p.texts {
-			total += len(*(*string)(unsafe.Add(base, i*size+o)))
-		}
-	}
-	block := make([]byte, 0, total)
-	for i := range uintptr(n) {
-		for _, o := range p.texts {
-			s := (*string)(unsafe.Add(base, i*size+o))
-			from := len(block)
-			block = append(block, *s...)
-			*s = unsafe.String(unsafe.SliceData(block[from:]), len(*s))
-		}
-	}
 }

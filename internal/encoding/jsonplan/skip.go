@@ -81,9 +81,7 @@ func nextElement(src []byte, i int, closing byte) (at int, more bool) {
 
 // skipText returns the position after the closing quote of a string.
 func skipText(src []byte, i int) int {
-	if end, _ := scanText(src, i); end > 0 {
-		return end + 1
-	}
+	i = skipPlain(src, i)
 	for i < len(src) {
 		switch c := src[i]; {
 		case c == '"':
@@ -93,7 +91,8 @@ func skipText(src []byte, i int) int {
 			if n == 0 {
 				return 0
 			}
-			i += n
+			i = skipPlain(src, i+1+n)
+			continue
 		case c < ' ':
 			return 0
 		}
@@ -111,15 +110,9 @@ func escape(src []byte) int {
 	case '"', '\\', '/', 'b', 'f', 'n', 'r', 't':
 		return 1
 	case 'u':
-		if len(src) < 5 {
-			return 0
+		if hexRune(src[1:]) >= 0 {
+			return 5
 		}
-		for _, c := range src[1:5] {
-			if c-'0' > 9 && (c|0x20)-'a' > 5 {
-				return 0
-			}
-		}
-		return 5
 	}
 	return 0
 }

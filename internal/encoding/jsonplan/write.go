@@ -1,14 +1,10 @@
 package jsonplan
 
 import (
-	"encoding/binary"
-	stdjson "encoding/json"
-	"math"
 	"reflect"
+	"slices"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -30,22 +26,40 @@ func (p *Plan) Append(dst []byte, base unsafe.Pointer) ([]byte, bool) {
 }
 
 func (p *object) write(dst []byte, base unsafe.Pointer, depth int) ([]byte, bool) {
-	dst = append(dst, '{')
-	more := false
-	for n := range p.fields {
-		f := &p.fields[n]
+	separator := byte('{')
+	for f := p.first; f != nil; f = f.next {
 		at := unsafe.Add(base, f.offset)
 		if f.omitEmpty && f.empty(at) {
 			continue
 		}
-		if more {
-			dst = append(dst, ',')
+		start, n := len(dst), len(f.member)
+		dst = slices.Grow(dst, 1+n)[:start+1+n]
+		out, member := &dst[start], unsafe.StringData(f.member)
+		*out, separator = separator, ','
+		switch { // Two stores that overlap are faster than a call of copy. A member has at least four bytes.
+		case n <= 8:
+			store32(out, 1, load32(member, 0))
+			store32(out, 1+n-4, load32(member, n-4))
+		case n <= 16:
+			store64(out, 1, load64(member, 0))
+			store64(out, 1+n-8, load64(member, n-8))
+		default:
+			copy(dst[start+1:], f.member)
 		}
-		more = true
-		var ok bool
-		if dst, ok = f.write(append(dst, f.member...), at, depth); !ok {
-			return dst, false
+		switch f.shortcut {
+		case plainString:
+			dst = AppendString(dst, *(*string)(at))
+		case plainInt64:
+			dst = appendInt(dst, *(*int64)(at))
+		default:
+			var ok bool
+			if dst, ok = f.write(dst, at, depth); !ok {
+				return dst, false
+			}
 		}
+	}
+	if separator == '{' {
+		dst = append(dst, '{')
 	}
 	return append(dst, '}'), true
 }
@@ -98,91 +112,7 @@ func (f *field) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 		return f.nested.write(dst, at, depth)
 	}
 	if f.kind >= reflect.Uint {
-		return strconv.AppendUint(dst, loadUint(f.kind, at), 10), true
+		return appendUint(dst, loadUint(f.kind, at)), true
 	}
-	return strconv.AppendInt(dst, loadInt(f.kind, at), 10), true
-}
-
-func loadInt(kind reflect.Kind, at unsafe.Pointer) int64 {
-	switch kind {
-	case reflect.Int8:
-		return int64(*(*int8)(at))
-	case reflect.Int16:
-		return int64(*(*int16)(at))
-	case reflect.Int32:
-		return int64(*(*int32)(at))
-	case reflect.Int:
-		return int64(*(*int)(at))
-	}
-	return *(*int64)(at)
-}
-
-func loadUint(kind reflect.Kind, at unsafe.Pointer) uint64 {
-	switch kind {
-	case reflect.Uint8:
-		return uint64(*(*uint8)(at))
-	case reflect.Uint16:
-		return uint64(*(*uint16)(at))
-	case reflect.Uint32:
-		return uint64(*(*uint32)(at))
-	case reflect.Uint:
-		return uint64(*(*uint)(at))
-	}
-	return *(*uint64)(at)
-}
-
-// AppendString appends a string in quotes.
-func AppendString(dst []byte, s string) []byte {
-	if !verbatim(s) {
-		b, err := stdjson.Marshal(s)
-		if err != nil {
-			panic(err) // every string can be encoded
-		}
-		return append(dst, b...)
-	}
-	dst = append(dst, '"')
-	dst = append(dst, s...)
-	return append(dst, '"')
-}
-
-// verbatim reports whether s needs no escaping. encoding/json escapes characters that are special
-// in JSON, HTML or JavaScript.
-func verbatim(s string) bool {
-	i, plain := 0, true
-	b := unsafe.Slice(unsafe.StringData(s), len(s))
-	for ; i+8 <= len(b); i += 8 {
-		w := binary.LittleEndian.Uint64(b[i:])
-		html := (zeros(w^'<'*everyByte) | zeros(w^'>'*everyByte) | zeros(w^'&'*everyByte)) & highBits
-		if specialBytes(w)|html != 0 {
-			break
-		}
-	}
-	for _, c := range b[i:] {
-		switch {
-		case c < ' ', c == '"', c == '\\', c == '<', c == '>', c == '&':
-			return false
-		case c >= utf8.RuneSelf:
-			plain = false
-		}
-	}
-	return plain || utf8.ValidString(s) && !strings.Contains(s, "\u2028") && !strings.Contains(s, "\u2029")
-}
-
-// appendFloat appends a number as encoding/json does, with an exponent only if the number is very
-// large or very small.
-func appendFloat(dst []byte, v float64, size int) ([]byte, bool) {
-	if math.IsInf(v, 0) || math.IsNaN(v) {
-		return dst, false
-	}
-	form := byte('f')
-	abs := math.Abs(v)
-	if abs != 0 && (size == 64 && (abs < 1e-6 || abs >= 1e21) || size == 32 && (float32(abs) < 1e-6 || float32(abs) >= 1e21)) {
-		form = 'e'
-	}
-	dst = strconv.AppendFloat(dst, v, form, -1, size)
-	if n := len(dst); form == 'e' && n >= 4 && dst[n-4] == 'e' && dst[n-2] == '0' {
-		dst[n-2] = dst[n-1] // drop the exponent's leading zero
-		dst = dst[:n-1]
-	}
-	return dst, true
+	return appendInt(dst, loadInt(f.kind, at)), true
 }
