@@ -5,6 +5,7 @@ import (
 	stdjson "encoding/json"
 	"reflect"
 	"sync"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
@@ -94,6 +95,8 @@ type field struct {
 	key     *field
 	native  typewalk.NativeMap
 	entries typewalk.MapEntries
+	// known holds the sorted keys of a native map that was written earlier, or nil. It affects only the speed.
+	known atomic.Pointer[[]knownKey]
 }
 
 var hooks = []reflect.Type{

@@ -2,6 +2,7 @@ package jsonplan
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"unsafe"
@@ -32,32 +33,77 @@ func (f *field) writeMap(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool
 	return f.writeReflected(dst, at, depth)
 }
 
-// smallMap is the number of entries up to which a map is sorted without an allocation.
-const smallMap = 16
+const (
+	// smallMap bounds the number of keys in field.known, and gives the size of the buffers on the stack.
+	smallMap = 16
+	// maxKnownKey bounds the length of a key in field.known.
+	maxKnownKey = 128
+	// relearnEvery is the average number of maps with other keys after which field.known is replaced. Maps whose keys always
+	// differ must rarely pay for that.
+	relearnEvery = 1024
+)
 
-type mapEntry[V any] struct {
-	key   string
-	value V
-}
+// knownKey is a key of an earlier map. member is its encoding with the colon.
+type knownKey struct{ key, member string }
 
-// writeNative hides the addresses of the values, as readNative does.
+// writeNative first tries the keys of an earlier map. The maps of a field mostly have the same keys, and looking them
+// up is faster than iterating, sorting and escaping. It hides the addresses of the values, as readNative does.
 func writeNative[V any](f *field, dst []byte, m map[string]V, depth int) (_ []byte, ok bool) {
-	var small [smallMap]mapEntry[V]
-	entries := slices.Grow(small[:0], len(m))
-	for key, value := range m {
-		entries = append(entries, mapEntry[V]{key, value})
+	known := f.known.Load()
+	if known == nil || len(*known) != len(m) {
+		return writeSorted(f, dst, m, depth)
 	}
-	slices.SortFunc(entries, func(a, b mapEntry[V]) int { return strings.Compare(a.key, b.key) })
-	dst = append(dst, '{')
-	for i := range entries {
-		dst = append(AppendString(dst, entries[i].key), ':')
-		if dst, ok = f.elem.write(dst, erased.BorrowRaw(unsafe.Pointer(&entries[i].value)), depth); !ok {
+	var values [smallMap]V
+	for i, k := range *known {
+		if values[i], ok = m[k.key]; !ok {
+			return writeSorted(f, dst, m, depth)
+		}
+	}
+	separator := byte('{')
+	for i, k := range *known {
+		dst = append(append(dst, separator), k.member...)
+		separator = ','
+		if at := unsafe.Pointer(&values[i]); f.native == typewalk.StringMap {
+			dst = AppendString(dst, *(*string)(at))
+		} else if dst, ok = f.elem.write(dst, erased.BorrowRaw(at), depth); !ok {
 			return dst, false
 		}
-		dst = append(dst, ',')
 	}
-	dst[len(dst)-1] = '}'
-	return dst, true
+	return append(dst, '}'), true
+}
+
+// writeSorted is writeNative for a map with unknown keys.
+func writeSorted[V any](f *field, dst []byte, m map[string]V, depth int) (_ []byte, ok bool) {
+	keys := slices.Grow(make([]string, 0, 4*smallMap), len(m))
+	for key := range m {
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
+	if len(keys) <= smallMap && (f.known.Load() == nil || rand.N(relearnEvery) == 0) {
+		f.learn(keys)
+	}
+	separator := byte('{')
+	for _, key := range keys {
+		dst = append(AppendString(append(dst, separator), key), ':')
+		separator = ','
+		value := m[key]
+		if dst, ok = f.elem.write(dst, erased.BorrowRaw(unsafe.Pointer(&value)), depth); !ok {
+			return dst, false
+		}
+	}
+	return append(dst, '}'), true
+}
+
+// learn replaces f.known with copies of the sorted keys.
+func (f *field) learn(keys []string) {
+	if slices.ContainsFunc(keys, func(key string) bool { return len(key) > maxKnownKey }) {
+		return
+	}
+	known := make([]knownKey, len(keys))
+	for i, key := range keys {
+		known[i] = knownKey{strings.Clone(key), string(AppendString(nil, key)) + ":"}
+	}
+	f.known.Store(&known)
 }
 
 // memberSpan locates an encoded map entry and its comma. The key, with its quotes, ends at colon.

@@ -26,8 +26,16 @@ func copyPlain(out *byte, s string) int {
 	in, n := unsafe.StringData(s), len(s)
 	switch {
 	case n >= 8:
-		last := n - 8
-		for i := 0; i < last; i += 8 {
+		i, last := 0, n-8
+		for ; i+8 < last; i += 16 {
+			v, w := load64(in, i), load64(in, i+8)
+			store64(out, i, v)
+			store64(out, i+8, w)
+			if escapedBytes(v)|escapedBytes(w) != 0 {
+				break
+			}
+		}
+		for ; i < last; i += 8 {
 			w := load64(in, i)
 			store64(out, i, w)
 			if marks := escapedBytes(w); marks != 0 {
