@@ -52,6 +52,7 @@ func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		return nil, errors.New("avro codec for a schema registry: the registry is nil; create it with registry.New")
 	}
 	c := &avroCodec[T]{registry: r}
+	c.variables.reuse = isReusable(reflect.TypeFor[T]())
 	var err error
 	if c.config, err = newConfig(opts); err != nil {
 		return nil, err
@@ -147,6 +148,8 @@ type avroCodec[T any] struct {
 	mu      sync.Mutex // held to change the fields below, and to get the id
 	readers atomic.Pointer[map[schemaID]reader]
 
+	variables variables[T]
+
 	warned sync.Map // the warnings that were logged
 }
 
@@ -185,14 +188,16 @@ func (c *avroCodec[T]) decodeFramed(by caller, src []byte) (v T, err error) {
 		}
 		return v, undecodable(1, err)
 	}
-	rest, _, err := decoder.Decode(src[size:], &v)
+	own := c.variables.take()
+	rest, _, err := decoder.Decode(src[size:], own)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes too many", len(rest))
 	}
 	if err != nil {
-		var zero T
-		return zero, undecodable(len(src)-len(rest), err)
+		return v, undecodable(len(src)-len(rest), err)
 	}
+	v = *own
+	c.variables.release(own)
 	return v, nil
 }
 
@@ -250,10 +255,13 @@ func (c *avroCodec[T]) encode(by caller, dst []byte, v T) ([]byte, error) {
 			return dst, err
 		}
 	}
-	out, err := c.encoder.Append(by.context(), append(dst, *prefix...), &v)
+	own := c.variables.take()
+	*own = v
+	out, err := c.encoder.Append(by.context(), append(dst, *prefix...), own)
 	if err != nil {
 		return dst, fmt.Errorf("encode avro: %w", err)
 	}
+	c.variables.release(own)
 	return out, nil
 }
 

@@ -129,3 +129,30 @@ func TestAvroDefaultsOfNamedAndCompositeTypes(t *testing.T) {
 		Pair: [2]int32{1, 2}, Gaps: []*int{nil, new(1)}, At: 5,
 	}, orderSchema, order{"a", 1})
 }
+
+// selfAware keeps the address at which it was decoded.
+type selfAware struct {
+	text string
+	self *selfAware
+}
+
+func (s *selfAware) UnmarshalText(text []byte) error {
+	s.text, s.self = string(text), s
+	return nil
+}
+
+func TestAvroValuesOutliveLaterRecords(t *testing.T) {
+	const text, list = `"string"`, `{"type":"array","items":"string"}`
+	s := newServer(t)
+	s.SeedSchema("texts", 1, 1, sr.Schema{Schema: text})
+	s.SeedSchema("lists", 1, 2, sr.Schema{Schema: list})
+	if got, err := newAvro[selfAware](t, s.client()).Decode(record(t, 1, text, "a")); err != nil || got.self.text != "a" {
+		t.Errorf("the unmarshaler's receiver became %+v (error %v)", got.self, err)
+	}
+	c := newAvro[[]string](t, s.client())
+	first, _ := c.Decode(record(t, 2, list, []string{"a"}))
+	second, err := c.Decode(record(t, 2, list, []string{"b"}))
+	if fmt.Sprint(first, second) != "[a] [b]" {
+		t.Errorf("got %v and %v (error %v)", first, second, err)
+	}
+}

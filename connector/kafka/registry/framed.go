@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/sr"
@@ -22,6 +21,7 @@ func Framed[T any](r *Registry, encoding payload.Encoding[T], opts ...Option) (c
 		return nil, fmt.Errorf("%s codec for a schema registry: the registry is nil; create it with registry.New", encoding.Name)
 	}
 	f := &framing[T]{registry: r, encoding: encoding, turn: make(chan struct{}, 1), unknown: map[schemaID]unknownID{}}
+	f.decoders.Store(&map[schemaID]payloadDecoder[T]{})
 	var err error
 	if f.config, err = newConfig(opts); err != nil {
 		return nil, err
@@ -41,8 +41,9 @@ type framing[T any] struct {
 	encoding payload.Encoding[T]
 	writer   *payload.Schema
 
-	encoder  atomic.Pointer[payloadEncoder[T]] // nil before the writer's schema has an id
-	decoders sync.Map                          // from id to payloadDecoder[T]
+	encoder atomic.Pointer[payloadEncoder[T]] // nil before the writer's schema has an id
+	// decoders is replaced, never changed, by the holder of turn.
+	decoders atomic.Pointer[map[schemaID]payloadDecoder[T]]
 
 	// turn is a lock whose wait can be canceled. It guards unknown, and is held during requests so
 	// that each request is sent once.

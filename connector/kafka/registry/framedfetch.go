@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -30,14 +31,13 @@ type unknownID struct {
 // decoder returns the decoder for a schema id. An error means that the record is undecodable,
 // unless it wraps codec.ErrUnavailable.
 func (f *framing[T]) decoder(by caller, id schemaID) (func([]byte) (T, error), error) {
-	cached, ok := f.decoders.Load(id)
+	d, ok := (*f.decoders.Load())[id]
 	if !ok {
 		if err := f.fetchDecoder(by, id); err != nil {
 			return nil, err
 		}
-		cached, _ = f.decoders.Load(id)
+		d = (*f.decoders.Load())[id]
 	}
-	d := cached.(payloadDecoder[T])
 	return d.decode, d.err
 }
 
@@ -47,7 +47,7 @@ func (f *framing[T]) fetchDecoder(by caller, id schemaID) error {
 		return err
 	}
 	defer f.unlock()
-	if _, ok := f.decoders.Load(id); ok {
+	if _, ok := (*f.decoders.Load())[id]; ok {
 		return nil
 	}
 	if u, ok := f.unknown[id]; ok && f.registry.now().Before(u.until) {
@@ -62,7 +62,9 @@ func (f *framing[T]) fetchDecoder(by caller, id schemaID) error {
 	})
 	switch {
 	case err == nil:
-		f.decoders.Store(id, d)
+		decoders := maps.Clone(*f.decoders.Load())
+		decoders[id] = d
+		f.decoders.Store(&decoders)
 	case !errors.Is(err, codec.ErrUnavailable):
 		if len(f.unknown) >= maxUnknown {
 			clear(f.unknown)
