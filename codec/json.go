@@ -12,7 +12,7 @@ import (
 
 // JSON returns a codec that encodes and decodes like encoding/json, including struct tags,
 // marshalers, unknown and repeated members (the last wins), null and invalid UTF-8 (replaced by
-// U+FFFD). It is faster, especially for types without interfaces; see docs/internals/adr/0003-json.md.
+// U+FFFD). It is faster; see docs/internals/adr/0003-json.md.
 //
 // Append encodes a pointer to the value, so MarshalJSON and MarshalText methods with pointer
 // receivers are called too, except for map keys, map values and values inside interfaces.

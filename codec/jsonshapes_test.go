@@ -27,7 +27,13 @@ type (
 		Plain `json:"plain"`
 		Next  *jsonEmbedded `json:"next,omitempty"`
 	}
+	jsonLabels    map[string]string
+	zeroIfOdd     int
+	zeroByPointer struct{ N int }
 )
+
+func (n zeroIfOdd) IsZero() bool      { return n%2 != 0 }
+func (z *zeroByPointer) IsZero() bool { return z.N < 0 }
 
 // jsonLeaves are types without parts that a plan could reach.
 var jsonLeaves = []any{
@@ -35,6 +41,8 @@ var jsonLeaves = []any{
 	"", "", planName(""), []byte{}, []planByte{}, [3]byte{}, [0]int{}, struct{}{}, time.Time{}, time.Second,
 	Level(0), netip.Addr{}, net.IP{}, planLabel(""), planKey{}, big.Int{}, json.RawMessage{},
 	codec.UnixMillis(0), codec.LenientInt(0), codec.Timestamp{}, jsonLoop{}, jsonEmbedded{}, planTree{},
+	json.Number(""), []any{}, map[string]any{}, struct{ V any }{}, jsonLabels{}, map[string]float64{}, map[string]bool{}, map[string]int64{},
+	zeroIfOdd(0), zeroByPointer{}, &zeroByPointer{},
 }
 
 func randomJSONType(r *rand.Rand, depth int) reflect.Type {
@@ -52,10 +60,18 @@ func randomJSONType(r *rand.Rand, depth int) reflect.Type {
 	case 3, 4:
 		return reflect.MapOf(pick("", "", planName(""), int8(0), int64(0), uint64(0), Level(0), netip.Addr{}, time.Time{}), randomJSONType(r, depth-1))
 	}
+	names := []string{"user-id", "@timestamp", "http.request.method", "first name", "größe", "名前", "$#:/!%()*+;=?[]^{|}~", "a<b"}
 	fields := make([]reflect.StructField, 1+r.IntN(4))
 	for i := range fields {
-		tags := []string{"", "", `json:",omitempty"`, fmt.Sprintf(`json:"n%d"`, i), `json:"-"`}
-		fields[i] = reflect.StructField{Name: fmt.Sprint("F", i), Type: randomJSONType(r, depth-1), Tag: reflect.StructTag(tags[r.IntN(len(tags))])}
+		tags := []string{
+			"", "", `json:",omitempty"`, fmt.Sprintf(`json:"n%d"`, i), `json:"-"`, `json:",omitzero"`, `json:",omitzero,omitempty"`,
+			fmt.Sprintf(`json:"%v%d"`, names[r.IntN(len(names))], i),
+		}
+		typ := randomJSONType(r, depth-1)
+		if typ.Kind() <= reflect.Float64 {
+			tags = append(tags, `json:",string"`, `json:",omitempty,string"`, `json:",string,omitzero"`)
+		}
+		fields[i] = reflect.StructField{Name: fmt.Sprint("F", i), Type: typ, Tag: reflect.StructTag(tags[r.IntN(len(tags))])}
 	}
 	return reflect.StructOf(fields)
 }
@@ -104,6 +120,7 @@ func compareJSONType(t *testing.T, seed uint64, src []byte) (planned int) {
 		var spaced bytes.Buffer
 		_ = json.Indent(&spaced, got, " ", "\t")
 		compareJSONDecoding(t, p, spaced.Bytes())
+		compareJSONDecoding(t, p, bytes.ToLower(got))
 		for range 12 {
 			compareJSONDecoding(t, p, mutateJSON(r, got))
 		}

@@ -17,6 +17,7 @@ type compiler struct {
 	objects map[reflect.Type]*object
 	values  map[reflect.Type]*field
 	parsers Parsers
+	dynamic *dynamic
 	// refused is true if the type gets no plan.
 	refused bool
 }
@@ -26,10 +27,10 @@ func Compile(t reflect.Type, parsers Parsers) *Plan {
 	c := &compiler{objects: map[reflect.Type]*object{}, values: map[reflect.Type]*field{}, parsers: parsers}
 	root := c.value(t)
 	// Among the types that need encoding/json are those with hooks that it cannot call.
-	if c.refused || NeedsStandard(reflect.PointerTo(t)) {
+	if c.refused || hasUnusualHooks(reflect.PointerTo(t)) {
 		return nil
 	}
-	p := &Plan{root: root, texts: root.appendTexts(nil, 0), onHeap: c.hooksInPlace(t)}
+	p := &Plan{root: root, texts: root.appendTexts(nil, 0), onHeap: c.hooksInPlace(t), dynamic: c.dynamic}
 	p.scratch.New = func() any { return new([]byte) }
 	return p
 }
@@ -50,12 +51,15 @@ func (c *compiler) value(t reflect.Type) *field {
 func (c *compiler) describe(f *field, t reflect.Type) {
 	f.typ, f.kind, f.size, f.parse = t, t.Kind(), t.Size(), c.parser(t)
 	switch f.kind {
-	case reflect.Interface, reflect.Chan, reflect.Func, reflect.UnsafePointer,
+	case reflect.Chan, reflect.Func, reflect.UnsafePointer,
 		reflect.Complex64, reflect.Complex128, reflect.Uintptr:
 		c.refused = true
 	}
 	switch {
 	case f.parse != nil:
+	case f.kind == reflect.Interface:
+		c.refuseIf(t != reflect.TypeFor[any]())
+		f.indirect, f.dynamic = true, c.dynamicPlan()
 	case hasHook(t):
 		f.indirect, f.hook = true, c.hook(t)
 	case f.kind == reflect.Struct:
@@ -70,7 +74,7 @@ func (c *compiler) describe(f *field, t reflect.Type) {
 		f.native = typewalk.NativeMapOf(t)
 		f.entries = typewalk.NewMapEntries(t, !c.mayReferToItself(t.Key()) && !c.mayReferToItself(t.Elem()))
 	case t == reflect.TypeFor[stdjson.Number]():
-		c.refused = true
+		f.indirect, f.isNumber = true, true
 	case f.kind == reflect.String:
 		f.shortcut = plainString
 	case f.kind == reflect.Int64, f.kind == reflect.Int && f.size == 8:
@@ -104,7 +108,7 @@ func (c *compiler) key(t reflect.Type) *field {
 	case hasHook(t): // A string is written as it is, but read by its hook.
 		c.refuseIf(f.hook != textMethods || f.kind == reflect.String || !t.Implements(reflect.TypeFor[encoding.TextMarshaler]()))
 	default:
-		c.refuseIf(f.kind != reflect.String && (f.kind < reflect.Int || f.kind > reflect.Uint64))
+		c.refuseIf(f.isNumber || f.kind != reflect.String && (f.kind < reflect.Int || f.kind > reflect.Uint64))
 	}
 	return c.value(t)
 }
@@ -124,7 +128,7 @@ func (c *compiler) object(t reflect.Type) *object {
 func (c *compiler) addFields(p *object, t reflect.Type, offset uintptr) {
 	for f := range t.Fields() {
 		tag := jsonfields.TagOf(f)
-		name, options := tag.Name, tag.Options
+		name := tag.Name
 		switch {
 		case !jsonfields.Reachable(f):
 			continue
@@ -137,14 +141,33 @@ func (c *compiler) addFields(p *object, t reflect.Type, offset uintptr) {
 		if name == "" {
 			name = f.Name
 		}
-		added := field{offset: offset + f.Offset, name: name, member: `"` + name + `":`, omitEmpty: options == "omitempty"}
-		c.refuseIf(!isPlainName(name) || options != "" && !added.omitEmpty)
+		added := field{offset: offset + f.Offset, name: name, member: `"` + name + `":`}
+		c.refuseIf(!isPlainName(name))
 		c.refuseIf(slices.ContainsFunc(p.fields, func(other *field) bool { return strings.EqualFold(other.name, name) }))
 		if c.refused {
 			return
 		}
 		c.describe(&added, f.Type)
+		c.applyOptions(&added, tag)
 		p.add(&added)
+	}
+}
+
+// applyOptions completes a described field.
+func (c *compiler) applyOptions(f *field, tag jsonfields.Tag) {
+	for option := range strings.SplitSeq(tag.Options, ",") {
+		switch option {
+		case "":
+		case "omitempty":
+			f.omits, f.omitEmpty = true, true
+		case "omitzero":
+			f.omits, f.omitZero = true, c.zeroTest(f.typ)
+		case "string":
+			c.refuseIf(f.kind > reflect.Float64 || hasHook(f.typ))
+			f.indirect, f.quoted, f.shortcut, f.elem = true, true, noShortcut, c.value(f.typ)
+		default:
+			c.refused = true
+		}
 	}
 }
 

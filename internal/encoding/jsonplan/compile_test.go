@@ -73,17 +73,21 @@ func TestPlanCovers(t *testing.T) {
 		want bool
 	}{
 		{click{}, true}, {nested{}, true}, {struct{}{}, true},
-		{hooked{}, true}, {twice{}, false}, {document{}, false}, {struct{ nested }{}, true}, {struct{ *nested }{}, false}, {struct{ P *int }{}, true},
+		{hooked{}, true}, {twice{}, false}, {document{}, true}, {struct{ nested }{}, true}, {struct{ *nested }{}, false}, {struct{ P *int }{}, true},
 		{struct {
 			N int `json:"n,string"`
-		}{}, false},
+		}{}, true},
 		{struct {
 			N int `json:"ñ"`
-		}{}, false},
+		}{}, true},
 		{struct {
 			N int `json:"n,omitzero"`
+		}{}, true},
+		{struct{ N json.Number }{}, true}, {level(1), true}, {map[string]int{}, true}, {map[bool]int{}, false}, {[]any{}, true},
+		{[]error{}, false}, {map[json.Number]int{}, false}, {map[any]int{}, false}, {quoted{}, false},
+		{struct {
+			N int `json:"a&b"`
 		}{}, false},
-		{struct{ N json.Number }{}, false}, {level(1), true}, {map[string]int{}, true}, {map[bool]int{}, false}, {[]any{}, false},
 	} {
 		if got := Compile(reflect.TypeOf(c.v), nil) != nil; got != c.want {
 			t.Errorf("plan for %T: %v", c.v, got)
@@ -117,10 +121,5 @@ func TestNeedsStandard(t *testing.T) {
 		if got := NeedsStandard(c.t); got != c.want {
 			t.Errorf("%v: %v", c.t, got)
 		}
-	}
-	if Compile(reflect.TypeFor[struct {
-		N int `json:",string"`
-	}](), nil) != nil || Compile(reflect.TypeFor[quoted](), nil) != nil {
-		t.Error("a plan accepts the tag option string")
 	}
 }

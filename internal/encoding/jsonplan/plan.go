@@ -4,8 +4,10 @@ import (
 	"encoding"
 	stdjson "encoding/json"
 	"reflect"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"unicode"
 
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
@@ -18,7 +20,7 @@ import (
 //   - A plan gives the result of the library or declines. It has no errors of its own.
 //   - The address given to a field points to a value of exactly its type. Offsets and kinds come
 //     from that type; the input only selects among the fields.
-//   - The target of reading is zero, so a pointer, slice or map that is not nil means a repeated
+//   - The target of reading is zero, so a pointer, slice, map or interface that is not nil means a repeated
 //     member. After a plan declines, the library starts from a zero value.
 //   - Only the strings in texts may alias the input, and reader.finish runs before user code receives
 //     the value. The bytes of a copied string never change.
@@ -33,6 +35,8 @@ type Plan struct {
 	// onHeap is true if a hook receives an address within the root value. The plan then works on
 	// a copy on the heap.
 	onHeap bool
+	// dynamic is nil unless the type contains an interface.
+	dynamic *dynamic
 	// scratch holds empty buffers for reader.scratch.
 	scratch sync.Pool
 }
@@ -70,12 +74,19 @@ const (
 // field is the plan of a struct field. Without offset and name it is the plan of a root, an
 // element, a key or the target of a pointer.
 type field struct {
-	offset    uintptr
-	kind      reflect.Kind
-	shortcut  shortcut
+	offset   uintptr
+	kind     reflect.Kind
+	shortcut shortcut
+	// omits is true if omitEmpty or omitZero is set.
+	omits     bool
 	omitEmpty bool
-	hook      hook
-	// indirect is true for hooks, pointers, lists and maps.
+	omitZero  zeroTest
+	// quoted is true for the tag option string. elem is then the plan of the value within the quotes.
+	quoted bool
+	// isNumber is true for json.Number.
+	isNumber bool
+	hook     hook
+	// indirect is true for hooks, pointers, lists, maps and interfaces, and if quoted or isNumber is set.
 	indirect bool
 	next     *field // in the object
 	name     string
@@ -91,6 +102,8 @@ type field struct {
 	// elem is for the target of a pointer, the element of a list or the value of a map. It is nil
 	// for a slice that is written in base64.
 	elem *field
+	// dynamic is for an interface.
+	dynamic *dynamic
 	// key, native and entries are for a map.
 	key     *field
 	native  typewalk.NativeMap
@@ -118,11 +131,12 @@ func (p *object) add(f *field) {
 	p.lengths |= 1 << len(f.name)
 }
 
-// isPlainName reports whether name consists of 1 to 63 ASCII letters, digits and underscores, which
-// need no escaping in JSON.
+// isPlainName reports whether name has 1 to 63 bytes, is valid in a tag and needs no escaping in JSON. It excludes the
+// long s and the Kelvin sign, which match ASCII letters when case is ignored.
 func isPlainName(name string) bool {
-	for _, c := range []byte(name) {
-		if c != '_' && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z') {
+	for _, c := range name {
+		valid := unicode.IsLetter(c) || unicode.IsDigit(c) || strings.ContainsRune("_-.@$#:/ !%()*+;=?[]^{|}~", c)
+		if !valid || c == '\u017f' || c == '\u212a' {
 			return false
 		}
 	}
@@ -138,35 +152,16 @@ func hasHook(t reflect.Type) bool {
 	return false
 }
 
-// find returns the field with an ASCII name, or nil. ok is false if the name may match a field
-// case-insensitively, which the library must handle.
-func (p *object) find(name []byte) (f *field, ok bool) {
+// find returns the field that takes a member with an ASCII name, or nil. At most one field matches, because the names
+// of a plan differ in more than case.
+func (p *object) find(name string) *field {
 	if len(name) >= 64 || p.lengths&(1<<len(name)) == 0 {
-		return nil, true
+		return nil
 	}
-	ok = true
-	for i := range p.fields {
-		if !equalIgnoringCaseBit(p.fields[i].name, name) {
-			continue
-		}
-		if string(name) == p.fields[i].name {
-			return p.fields[i], true
-		}
-		ok = false
-	}
-	return nil, ok
-}
-
-// equalIgnoringCaseBit compares a and b, ignoring the bit that distinguishes the case of ASCII
-// letters.
-func equalIgnoringCaseBit(a string, b []byte) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range b {
-		if (a[i]^b[i])&^0x20 != 0 {
-			return false
+	for _, f := range p.fields {
+		if len(f.name) == len(name) && (f.name[0]^name[0])&^0x20 == 0 && (f.name == name || strings.EqualFold(f.name, name)) {
+			return f
 		}
 	}
-	return true
+	return nil
 }

@@ -125,14 +125,15 @@ func (p *object) member(src []byte, i int, expected *field) (*field, int) {
 		return nil, 0
 	}
 	end := skipPlain(src, i+1)
-	if !has(src, end, '"') {
-		return nil, 0
+	if has(src, end, '"') {
+		return p.find(view(src[i+1 : end])), after(src, skipSpace(src, end+1), ':')
 	}
-	f, ok := p.find(src[i+1 : end])
-	if !ok {
-		return nil, 0
+	for _, f := range p.fields { // A name that is not ASCII must match exactly.
+		if end := literal(src, i, f.member); end > 0 {
+			return f, end
+		}
 	}
-	return f, after(src, skipSpace(src, end+1), ':')
+	return nil, 0
 }
 
 // value reads the value of a field.

@@ -12,18 +12,24 @@ import (
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
-// readIndirect reads a pointer, a list, a map or a value with a hook.
+// readIndirect reads a value for which field.indirect is true.
 func (f *field) readIndirect(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	switch {
 	case f.hook != noHook:
 		return f.readHooked(src, i, at)
+	case f.quoted && src[i] == 'n':
+		return literal(src, i, "null")
+	case f.quoted:
+		return f.elem.readQuoted(r, src, i, at)
 	case r.depth == maxDepth:
 		return 0
 	case f.kind != reflect.Array && *(*unsafe.Pointer)(at) != nil:
 		return 0 // The member is repeated, and the library merges the two values.
 	case src[i] == 'n':
 		return literal(src, i, "null")
-	case f.elem == nil:
+	case f.isNumber:
+		return r.readNumber(src, i, (*string)(at))
+	case f.kind == reflect.Slice && f.elem == nil:
 		return readBase64(src, i, (*[]byte)(at))
 	}
 	r.depth++
@@ -32,6 +38,8 @@ func (f *field) readIndirect(r *reader, src []byte, i int, at unsafe.Pointer) in
 		target := reflect.New(f.elem.typ).UnsafePointer()
 		*(*unsafe.Pointer)(at) = target
 		i = f.elem.value(r, src, i, target)
+	case reflect.Interface:
+		*(*any)(at), i = f.dynamic.read(r, src, i)
 	case reflect.Slice:
 		i = f.readSlice(r, src, i, at)
 	case reflect.Array:

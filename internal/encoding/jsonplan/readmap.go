@@ -94,8 +94,5 @@ func (f *field) readKey(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	case !f.isIntegerKey():
 		return f.value(r, src, i, at)
 	}
-	if i = f.integer(src, i+1, at); i == 0 {
-		return 0
-	}
-	return literal(src, i, `"`)
+	return f.readQuoted(r, src, i, at)
 }

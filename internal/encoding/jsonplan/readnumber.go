@@ -152,3 +152,28 @@ func eightDigits(w uint64) uint64 {
 	w = w*10 + w>>8
 	return (w&0x000000ff000000ff*(100+1_000_000<<32) + w>>16&0x000000ff000000ff*(1+10_000<<32)) >> 32
 }
+
+// readQuoted reads a number or a boolean in quotes. It declines a quoted null.
+func (f *field) readQuoted(r *reader, src []byte, i int, at unsafe.Pointer) int {
+	if src[i] != '"' || has(src, i+1, 'n') {
+		return 0
+	}
+	if i = f.value(r, src, i+1, at); i == 0 {
+		return 0
+	}
+	return after(src, i, '"')
+}
+
+// readNumber reads a json.Number, which may be in quotes.
+func (r *reader) readNumber(src []byte, i int, at *string) int {
+	start := max(i, after(src, i, '"'))
+	end := number(src, start)
+	if end == 0 {
+		return 0
+	}
+	*at = r.keep(src[start:end], len(src)-start)
+	if start > i {
+		return after(src, end, '"')
+	}
+	return end
+}

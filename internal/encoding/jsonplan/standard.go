@@ -16,10 +16,21 @@ import (
 //   - It calls hooks with pointer receivers on map keys and values, which are not addressable.
 //
 // The dynamic types of interfaces cannot be checked here.
-func NeedsStandard(t reflect.Type) bool { return standardWalk{}.needs(t, true) }
+func NeedsStandard(t reflect.Type) bool {
+	return standardWalk{visited: map[standardVisit]bool{}, quoted: true}.needs(t, true)
+}
 
-// standardWalk is the set of visited types, which ends the walk of recursive types.
-type standardWalk map[standardVisit]bool
+// hasUnusualHooks is like NeedsStandard, but ignores the tag option "string".
+func hasUnusualHooks(t reflect.Type) bool {
+	return standardWalk{visited: map[standardVisit]bool{}}.needs(t, true)
+}
+
+type standardWalk struct {
+	// visited ends the walk of recursive types.
+	visited map[standardVisit]bool
+	// quoted is true if the tag option "string" counts.
+	quoted bool
+}
 
 type standardVisit struct {
 	t           reflect.Type
@@ -28,10 +39,10 @@ type standardVisit struct {
 
 func (w standardWalk) needs(t reflect.Type, addressable bool) bool {
 	visit := standardVisit{t, addressable}
-	if w[visit] {
+	if w.visited[visit] {
 		return false
 	}
-	w[visit] = true
+	w.visited[visit] = true
 	if !addressable && hasPointerHook(t) {
 		return true
 	}
@@ -47,7 +58,7 @@ func (w standardWalk) needs(t reflect.Type, addressable bool) bool {
 		return w.needs(t.Key(), false) || w.needs(t.Elem(), false)
 	case reflect.Struct:
 		for f := range t.Fields() {
-			if jsonfields.Reachable(f) && (jsonfields.TagOf(f).Quoted() || w.needs(f.Type, addressable)) {
+			if jsonfields.Reachable(f) && (w.quoted && jsonfields.TagOf(f).Quoted() || w.needs(f.Type, addressable)) {
 				return true
 			}
 		}

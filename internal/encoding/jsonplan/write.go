@@ -7,13 +7,15 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // Append appends the value at base. It returns false if the plan does not handle the value; the caller
 // must then discard the returned slice.
 func (p *Plan) Append(dst []byte, base unsafe.Pointer) ([]byte, bool) {
+	if p.dynamic != nil && p.dynamic.foreign.Load() {
+		return dst, false
+	}
 	if p.onHeap {
 		own := reflect.New(p.root.typ)
 		own.Elem().Set(typewalk.ValueAt(p.root.typ, base))
@@ -29,7 +31,7 @@ func (p *object) write(dst []byte, base unsafe.Pointer, depth int) ([]byte, bool
 	separator := byte('{')
 	for f := p.first; f != nil; f = f.next {
 		at := unsafe.Add(base, f.offset)
-		if f.omitEmpty && f.empty(at) {
+		if f.omits && (f.omitEmpty && f.empty(at) || f.omitZero != neverZero && f.zero(at)) {
 			continue
 		}
 		start, n := len(dst), len(f.member)
@@ -62,34 +64,6 @@ func (p *object) write(dst []byte, base unsafe.Pointer, depth int) ([]byte, bool
 		dst = append(dst, '{')
 	}
 	return append(dst, '}'), true
-}
-
-// empty reports whether omitempty omits the field. A struct is never empty.
-func (f *field) empty(at unsafe.Pointer) bool {
-	switch f.kind {
-	case reflect.String:
-		return *(*string)(at) == ""
-	case reflect.Bool:
-		return !*(*bool)(at)
-	case reflect.Float32:
-		return *(*float32)(at) == 0
-	case reflect.Float64:
-		return *(*float64)(at) == 0
-	case reflect.Struct:
-		return false
-	case reflect.Pointer:
-		return *(*unsafe.Pointer)(at) == nil
-	case reflect.Slice:
-		return erased.RawSlice(at).Len == 0
-	case reflect.Array:
-		return f.typ.Len() == 0
-	case reflect.Map:
-		return erased.RawMapLen(at) == 0
-	}
-	if f.kind >= reflect.Uint {
-		return loadUint(f.kind, at) == 0
-	}
-	return loadInt(f.kind, at) == 0
 }
 
 func (f *field) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {

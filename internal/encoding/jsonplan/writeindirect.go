@@ -10,13 +10,19 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
-// writeIndirect appends a pointer, a list, a map or a value with a hook.
+// writeIndirect appends a value for which field.indirect is true.
 func (f *field) writeIndirect(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 	switch {
 	case f.hook != noHook:
 		return f.writeHooked(dst, at)
 	case depth > maxDepth:
 		return dst, false
+	case f.quoted:
+		return f.elem.writeQuoted(dst, at)
+	case f.isNumber:
+		return appendNumber(dst, *(*string)(at))
+	case f.dynamic != nil:
+		return f.dynamic.write(dst, *(*any)(at), depth)
 	case f.kind == reflect.Array:
 		return f.elem.writeList(dst, at, f.typ.Len(), depth)
 	case *(*unsafe.Pointer)(at) == nil: // The first word of a pointer, a slice or a map.

@@ -146,8 +146,7 @@ func (f *field) writeReflected(dst []byte, at unsafe.Pointer, depth int) (_ []by
 // the order.
 func (f *field) writeKey(dst []byte, at unsafe.Pointer, sorted bool) (_ []byte, ok bool) {
 	if f.isIntegerKey() {
-		dst, ok = f.write(append(dst, '"'), at, 0)
-		return append(dst, '"'), ok
+		return f.writeQuoted(dst, at)
 	}
 	start := len(dst)
 	dst, ok = f.write(dst, at, 0)

@@ -1,6 +1,7 @@
 package jsonplan
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"reflect"
@@ -105,4 +106,16 @@ func appendFloat(dst []byte, v float64, size int) ([]byte, bool) {
 		dst = dst[:n-1]
 	}
 	return dst, true
+}
+
+// writeQuoted appends a number or a boolean in quotes.
+func (f *field) writeQuoted(dst []byte, at unsafe.Pointer) ([]byte, bool) {
+	dst, ok := f.write(append(dst, '"'), at, 0)
+	return append(dst, '"'), ok
+}
+
+// appendNumber appends a json.Number, whose zero value stands for 0.
+func appendNumber(dst []byte, text string) ([]byte, bool) {
+	out := append(dst, cmp.Or(text, "0")...)
+	return out, number(out, len(dst)) == len(out)
 }
