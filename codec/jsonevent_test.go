@@ -109,7 +109,8 @@ func FuzzJSONEvent(f *testing.F) {
 
 func TestJSONSpecialCharactersAtEveryPosition(t *testing.T) {
 	c := newEventCodecs()
-	specials := []string{"é", "éж", "日", "😀", "\u2028", "\u2029", "\ufffd", "\xc0\x80", "\xed\xa0\x80", `\/`, `\u00E9`, `\ud83d\ude00`, `\ud83d`, "&\xff"}
+	specials := []string{"é", "éж", "日", "😀", "\u2028", "\u2029", "\ufffd", "\xc0\x80", "\xed\xa0\x80", `\/`, `\u00E9`, `\ud83d\ude00`, `\ud83d`}
+	specials = append(specials, "&\xff", "\xe3\x80", "\xe0\x80\x80", "ж 日\u2028")
 	for b := range 256 {
 		specials = append(specials, string([]byte{byte(b)}))
 	}

@@ -24,8 +24,8 @@ import (
 //     member. After a plan declines, the library starts from a zero value.
 //   - Only the strings in texts may alias the input, and reader.finish runs before user code receives
 //     the value. The bytes of a copied string never change.
-//   - Targets of pointers and elements of slices are allocated with their own types, so the garbage
-//     collector scans them.
+//   - Targets of pointers and elements of slices are allocated with their own types, or with types of the
+//     same layout, so the garbage collector scans them.
 //   - A hook may keep its receiver, so it never receives an address on the stack. A Parser may.
 type Plan struct {
 	root *field

@@ -68,7 +68,7 @@ func (f *field) readSlice(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	i, more := firstElement(src, i, '[', ']')
 	for ; more; i, more = nextElement(src, i, ']') {
 		if list.Len == list.Cap {
-			typewalk.ValueAt(f.typ, at).Grow(max(1, list.Len, f.elem.guessCount(src[i:], list.Len)))
+			f.grow(at, max(1, list.Len, f.elem.guessCount(src[i:], list.Len)))
 		}
 		list.Len++
 		if i = f.elem.value(r, src, i, unsafe.Add(list.RawFirst(), uintptr(list.Len-1)*f.elem.size)); i == 0 {
@@ -79,9 +79,26 @@ func (f *field) readSlice(r *reader, src []byte, i int, at unsafe.Pointer) int {
 	return i
 }
 
+// grow adds room for n elements to the slice at the given address. The common kinds need no reflection, because
+// their layout does not depend on the name of their type.
+func (f *field) grow(at unsafe.Pointer, n int) {
+	switch kind := f.elem.kind; {
+	case kind == reflect.String:
+		growSlice((*[]string)(at), n)
+	case kind == reflect.Interface:
+		growSlice((*[]any)(at), n)
+	case kind <= reflect.Float64 && f.elem.size == 8:
+		growSlice((*[]uint64)(at), n)
+	default:
+		typewalk.ValueAt(f.typ, at).Grow(n)
+	}
+}
+
+func growSlice[E any](list *[]E, n int) { *list = append(make([]E, 0, len(*list)+n), *list...) }
+
 // guessCount estimates how many elements of a list remain in src after n have been read.
 func (f *field) guessCount(src []byte, n int) int {
-	if n > 0 || f.indirect {
+	if n > 0 || f.indirect && f.dynamic == nil {
 		return min(4, int(256/(f.size+1)))
 	}
 	src = src[:min(len(src), 4096)]
@@ -92,8 +109,8 @@ func (f *field) guessCount(src []byte, n int) int {
 		return min(bytes.Count(src, []byte{'{'}), 4, int(256/(f.size+1)))
 	}
 	n = bytes.Count(src, []byte{','}) + 1
-	if f.kind == reflect.String || f.kind == reflect.Struct {
-		return min(n, 8) // The commas may be within the strings.
+	if f.kind > reflect.Float64 {
+		return min(n, 8) // The commas may be within the elements.
 	}
 	return n
 }

@@ -24,17 +24,34 @@ func skipPlain(src []byte, i int) int {
 
 // skipUnicode continues skipPlain from its result i, and also passes over valid UTF-8.
 func skipUnicode(src []byte, i int) int {
-	for i+1 < len(src) && src[i] >= utf8.RuneSelf {
-		size := 2
-		if !isTwoByteRune(src[i], src[i+1]) {
-			_, size = utf8.DecodeRune(src[i:])
-		}
-		if size == 1 {
+	for i < len(src) && src[i] >= utf8.RuneSelf {
+		if end := skipLetters(view(src), i); end > i {
+			i = end
+		} else if _, size := utf8.DecodeRune(src[i:]); size > 1 {
+			i += size
+		} else {
 			break
 		}
-		i += size
 		if i < len(src) && src[i] < utf8.RuneSelf {
 			i = skipPlain(src, i)
+		}
+	}
+	return i
+}
+
+// skipLetters passes over spaces and over the characters from U+0080 to U+07FF and from U+3000 to U+CFFF. They make up
+// most text in other scripts than Latin, are simple to validate and need no escapes.
+func skipLetters(s string, i int) int {
+	for i+2 < len(s) {
+		switch c, continues := s[i], s[i+1]&0xc0 == 0x80; {
+		case continues && 0xc2 <= c && c <= 0xdf:
+			i += 2
+		case continues && 0xe3 <= c && c <= 0xec && s[i+2]&0xc0 == 0x80:
+			i += 3
+		case c == ' ':
+			i++
+		default:
+			return i
 		}
 	}
 	return i

@@ -79,18 +79,18 @@ func appendEscaped(dst []byte, s string, i int) []byte {
 		case c < utf8.RuneSelf:
 			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&0xf])
 			i++
-		case i+1 < len(s) && isTwoByteRune(c, s[i+1]):
-			dst = append(dst, c, s[i+1])
-			i += 2
 		default:
+			if end := skipLetters(s, i); end > i {
+				dst = append(dst, s[i:end]...)
+				i = end
+				break
+			}
 			r, size := utf8.DecodeRuneInString(s[i:])
 			switch {
 			case size == 1:
 				return appendInvalid(dst[:start], s)
 			case r == '\u2028' || r == '\u2029':
 				dst = append(dst, '\\', 'u', '2', '0', '2', hexDigits[r&0xf])
-			case size == 3:
-				dst = append(dst, c, s[i+1], s[i+2])
 			default:
 				dst = append(dst, s[i:i+size]...)
 			}
@@ -107,11 +107,6 @@ func appendEscaped(dst []byte, s string, i int) []byte {
 }
 
 const hexDigits = "0123456789abcdef"
-
-// isTwoByteRune reports whether two bytes are the UTF-8 of one character.
-func isTwoByteRune(first, second byte) bool {
-	return 0xc2 <= first && first < 0xe0 && second&0xc0 == 0x80
-}
 
 // appendInvalid appends a string that is not UTF-8. encoding/json decides how the replacement character is spelled.
 func appendInvalid(dst []byte, s string) []byte {
