@@ -25,6 +25,7 @@ func (c *Single) adopt() {
 	if c.TTL.On() {
 		c.at = timeSize
 		c.Field.Expire, c.Field.Prune = c.expire, c.TTL.pruneValue
+		c.Field.Expired = c.expired
 		if c.Field.Format.Size > 0 {
 			c.Field.Format.Size += timeSize
 		}
@@ -141,8 +142,12 @@ func (c *Single) Clear(p entry.Ptr, a *memory.Arena) {
 	*entry.Bits(p) &^= c.Field.Bit
 }
 
+func (c *Single) expired(p entry.Ptr, now int64) bool {
+	return c.TTL.expired(*TimeAt(c.Field.At(p)), now)
+}
+
 func (c *Single) expire(p entry.Ptr, a *memory.Arena, now int64) {
-	if c.TTL.expired(*TimeAt(c.Field.At(p)), now) {
+	if c.expired(p, now) {
 		c.Clear(p, a)
 	}
 }

@@ -2,6 +2,7 @@ package heap
 
 import (
 	"testing"
+	"time"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -120,7 +121,7 @@ func TestLargeTablesAreWellFilledAtEverySize(t *testing.T) {
 	c.core.largeTable = 1024
 	for n := int64(60_000); n < 200_000; n += n / 16 {
 		c.count(n, everyKey)
-		if s := c.Stats(); s.Keys != int(n) || s.Keys*100 < 61*s.Positions {
+		if s := c.Stats(); s.Keys != int(n) || s.Keys*100 < 65*s.Positions {
 			t.Fatalf("%d keys are %d entries in %d positions", n, s.Keys, s.Positions)
 		}
 	}
@@ -151,5 +152,31 @@ func TestChangesAreTrackedInThePaddingOfASmallValue(t *testing.T) {
 		if last := s.core.seq; !s.core.entryChangedSince(p, last-1) || s.core.entryChangedSince(p, last) {
 			t.Fatalf("the change before snapshot %d is marked with %#x", last, *s.core.seqOf(p))
 		}
+	}
+}
+
+func TestTheSweepSavesNoLiveEntryForASnapshot(t *testing.T) {
+	const keys = 10_000
+	var cur entry.Cursor
+	r := state.NewRegistry("op").Bind(&cur)
+	seen := state.ValueIn[bool](r, "seen", state.TTL(time.Hour))
+	c := &counters{pool: memory.NewPool(0), add: func(*entry.Cursor) { expect.NoError(t, seen.Set(true)) }}
+	defer c.pool.Close()
+	c.hasher, _ = keygroup.NewHasher[int64]()
+	var err error
+	c.Store, err = New[int64](Options{
+		Operator: "op", Fields: r.Fields(), Cursor: &cur, MaxParallelism: 1, Range: whole(1), Pool: c.pool, Clock: func() int64 { return 0 },
+	})
+	expect.NoError(t, err)
+	defer c.Close()
+	c.count(keys, everyKey)
+	defer c.Freeze().Release()
+	c.count(1, everyKey)
+	before := c.pool.InUse()
+	for range keys {
+		c.count(1, everyKey)
+	}
+	if more := c.pool.InUse() - before; more > 0 {
+		t.Errorf("the sweep has taken %d bytes", more)
 	}
 }

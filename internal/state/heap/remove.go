@@ -132,7 +132,7 @@ func (c *core) expireRun(t *table, to, mask uint32) {
 	for pos := c.sweep.pos; pos < to; pos++ {
 		p := c.at(t, pos)
 		bits := *entry.Bits(p)
-		if bits&mask == 0 || bits&entry.Used == 0 {
+		if bits&mask == 0 || bits&entry.Used == 0 || !c.mayHaveExpired(p) {
 			continue
 		}
 		c.preserveAt(g, t, pos)
@@ -152,4 +152,14 @@ func (c *core) expireRun(t *table, to, mask uint32) {
 		}
 	}
 	c.sweep.pos = to
+}
+
+// mayHaveExpired lets the sweep pass an entry without saving it for the pending snapshots.
+func (c *core) mayHaveExpired(p entry.Ptr) bool {
+	for _, f := range c.expiring {
+		if f.Has(p) && (f.Expired == nil || f.Expired(p, c.cur.Now)) {
+			return true
+		}
+	}
+	return false
 }

@@ -199,7 +199,7 @@ func (c *core) newTable(positions uint32) table {
 			a.pages[i].Store(c.seq << 1)
 		}
 	}
-	return table{base: a.base, size: positions, limit: limit(positions), array: a}
+	return table{base: a.base, size: positions, limit: c.limit(positions), array: a}
 }
 
 // transfer copies an entry into a table that has room for it. If clustered is true, a displaced

@@ -6,7 +6,7 @@ import "math/bits"
 //
 // A table that has just doubled is only 35 % full, and since all key groups have about the same number of keys, all tables
 // double at the same time. That is fast and harmless while the state is small. Large tables grow by a fifth instead, and
-// each key group has its own sequence of sizes. Together they are then about 64 % full at any number of keys, and a
+// each key group has its own sequence of sizes. Together they are then about 68 % full at any number of keys, and a
 // snapshot keeps only the old arrays of the few tables that grow while it is written. In return, an entry is copied five
 // times on average and not twice, in passes that read and write memory in order.
 
@@ -20,14 +20,25 @@ const (
 	growthPhases = 64
 )
 
-// limit returns the number of keys that a table holds before it grows: a load factor of 0.7.
-func limit(positions uint32) uint32 { return uint32(uint64(positions) * 7 / 10) }
+// limit returns the number of keys that a table holds before it grows: a load factor of 0.7, or of 0.75 if the
+// table is large. Above that, many keys would be further than maxProbe from their homes.
+func (c *core) limit(positions uint32) uint32 {
+	if c.isLarge(positions) {
+		return positions / 4 * 3
+	}
+	return uint32(uint64(positions) * 7 / 10)
+}
+
+// isLarge is false for the cache of a tier, whose share bounds its memory.
+func (c *core) isLarge(positions uint32) bool {
+	return positions >= c.largeTable && c.cache.tier == nil
+}
 
 // grownTo returns the size that grow(group, n) would give the table.
 func (c *core) grownTo(group int, n uint32) uint32 {
 	t := &c.tables[group]
 	positions := c.nextSize(group, t.positions())
-	for limit(positions) < t.used+n {
+	for c.limit(positions) < t.used+n {
 		positions = c.nextSize(group, positions)
 	}
 	return positions
@@ -36,7 +47,7 @@ func (c *core) grownTo(group int, n uint32) uint32 {
 // nextSize returns the size to which a table grows.
 func (c *core) nextSize(group int, positions uint32) uint32 {
 	switch {
-	case positions >= c.largeTable && c.cache.tier == nil: // The share of a tier bounds the memory of its cache.
+	case c.isLarge(positions):
 		step := positions / growthShare
 		if positions == c.largeTable { // The sequences of the key groups part here.
 			step += step * (uint32(c.groups.First+group) % growthPhases) / growthPhases
