@@ -65,8 +65,8 @@ type batch struct {
 	codec        kgo.CompressionCodecType
 	// appendTime is true if millis is the timestamp of all records, and not their base.
 	appendTime bool
-	// unpacked is true if records is a buffer of the decompressor.
-	unpacked bool
+	// unpacked is true if records is a buffer of the decompressor, or a result of bytePool.clone if cloned is true too.
+	unpacked, cloned bool
 }
 
 // parseBatches checks the batches of a response to a request for an offset. It omits a batch that
@@ -198,9 +198,10 @@ func (u *unpacker) unpack(b *batch) error {
 	b.unpacked = true
 	if oversized(cap(out), len(out)) {
 		// The pool keeps the large buffer. If it got the copy instead, the next large batch would have to grow that.
-		own := bytes.Clone(out)
+		own := u.pool.clone(out)
 		u.release(b)
 		b.records = own
+		b.unpacked, b.cloned = true, true
 	}
 	largest := u.largest.Load()
 	u.largest.Store(max(int64(len(out)), largest-largest/64))
@@ -209,8 +210,13 @@ func (u *unpacker) unpack(b *batch) error {
 
 // release frees the memory of a batch.
 func (u *unpacker) release(b *batch) {
-	if b.unpacked && u.pool != nil {
+	switch {
+	case u.pool == nil:
+	case b.cloned:
+		u.pool.putClone(b.records)
+	case b.unpacked:
 		u.pool.PutDecompressBytes(b.records)
 	}
-	b.records, b.unpacked = nil, false
+	b.records = nil
+	b.unpacked, b.cloned = false, false
 }

@@ -296,3 +296,27 @@ func TestBatchesAreDecompressedAheadOnlyWithinTheRoom(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchesOfMixedSizesKeepTheirBytesInReusedBuffers(t *testing.T) {
+	pool := new(bytePool)
+	u := &unpacker{decompressor: kgo.DefaultDecompressor(pool), pool: pool}
+	valueAt := func(offset int64) []byte { return bytes.Repeat([]byte{byte(offset)}, 1<<(offset*7%17)) }
+	var p kmsg.FetchResponseTopicPartition
+	for offset := range int64(100) {
+		p.RecordBatches = appendBatch(p.RecordBatches, kmsg.RecordBatch{FirstOffset: offset}, compressors[2], kmsg.Record{Value: valueAt(offset)})
+	}
+	b, err := parseBatches(&p, 0, true, u)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for c := new(Chunk); !b.Done(); b.Discard(c, len(c.Values)) {
+		if err := b.Peek(c, Limits{Records: 10, Bytes: math.MaxInt, Stop: 100}); err != nil {
+			t.Fatal(err)
+		}
+		for i, value := range c.Values {
+			if held := b.list[i].records; !bytes.Equal(value, valueAt(c.Ends[i]-1)) || oversized(cap(held), len(held)) {
+				t.Fatalf("the value before offset %d is wrong, or its %d bytes occupy %d", c.Ends[i], len(held), cap(held))
+			}
+		}
+	}
+}

@@ -1,6 +1,8 @@
 package fetch
 
 import (
+	"bytes"
+	"math/bits"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -33,7 +35,11 @@ func (p *recordPool) GetRecords(n int) []kgo.Record {
 func (p *recordPool) PutRecords(s []kgo.Record) { p.pool.Put(&s) }
 
 // bytePool recycles decompression buffers.
-type bytePool struct{ pool sync.Pool }
+type bytePool struct {
+	pool sync.Pool
+	// clones[i] holds results of clone with the capacity 1<<i.
+	clones [bits.UintSize]sync.Pool
+}
 
 func (p *bytePool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecType) []byte {
 	if s, ok := p.pool.Get().(*[]byte); ok {
@@ -43,3 +49,18 @@ func (p *bytePool) GetDecompressBytes(compressed []byte, _ kgo.CompressionCodecT
 }
 
 func (p *bytePool) PutDecompressBytes(s []byte) { p.pool.Put(&s) }
+
+// clone copies a batch that is small for its buffer. p may be nil.
+func (p *bytePool) clone(b []byte) []byte {
+	if p == nil {
+		return bytes.Clone(b)
+	}
+	class := bits.Len(uint(len(b)))
+	if s, ok := p.clones[class].Get().(*[]byte); ok {
+		return append((*s)[:0], b...)
+	}
+	return append(make([]byte, 0, 1<<class), b...)
+}
+
+// putClone takes back a result of clone.
+func (p *bytePool) putClone(s []byte) { p.clones[bits.Len(uint(len(s)))].Put(&s) }
