@@ -1,11 +1,14 @@
 package kafka
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/weirstream/weir/connector/kafka/internal/fetch"
 )
 
 // chunk is a batch of records to produce, together with the memory that holds them. It is reused
@@ -18,6 +21,7 @@ type chunk struct {
 
 	pool         *chunkPool
 	tracker      *produceTracker
+	size         int              // in bytes, while the chunk is in flight
 	pending      atomic.Int64     // records that are neither acknowledged nor failed
 	lastIdentity producerIdentity // of the last acknowledged record
 	acked        bool             // true once a record is acknowledged
@@ -56,16 +60,48 @@ type chunkPool struct {
 	free []*chunk
 	// sent holds the time at which each chunk in flight was handed to a client.
 	sent map[*chunk]time.Time
+	// inFlight is the sum of their sizes. limit bounds it, unless it is 0.
+	inFlight, limit int
+	// returned is nil unless markSent is waiting. put closes it.
+	returned chan struct{}
 }
 
-// markSent notes that a chunk is in flight until it is put back.
-func (h *chunkPool) markSent(c *chunk) {
+// maxInFlight is the default of chunkPool.limit. The client itself bounds only the number of records, and
+// kgo.MaxBufferedBytes would reject a record that exceeds it.
+const maxInFlight = 8 << 20
+
+// markSent notes that a chunk is in flight until it is put back. It first waits until the chunks in flight are below the
+// limit, or until ctx ends.
+func (h *chunkPool) markSent(ctx context.Context, c *chunk) {
+	size := len(c.records) * int(fetch.RecordOverhead)
+	for i := range c.records {
+		size += len(c.records[i].Key) + len(c.records[i].Value)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	for h.limit > 0 && h.inFlight >= h.limit && ctx.Err() == nil {
+		h.awaitPutLocked(ctx)
+	}
 	if h.sent == nil {
 		h.sent = map[*chunk]time.Time{}
 	}
 	h.sent[c] = time.Now()
+	c.size = size
+	h.inFlight += size
+}
+
+// awaitPutLocked releases the lock while it waits.
+func (h *chunkPool) awaitPutLocked(ctx context.Context) {
+	if h.returned == nil {
+		h.returned = make(chan struct{})
+	}
+	returned := h.returned
+	h.mu.Unlock()
+	defer h.mu.Lock()
+	select {
+	case <-returned:
+	case <-ctx.Done():
+	}
 }
 
 // oldest returns when the oldest chunk in flight was sent, or false if there is none.
@@ -111,4 +147,10 @@ func (h *chunkPool) put(c *chunk) {
 	defer h.mu.Unlock()
 	h.free = append(h.free, c)
 	delete(h.sent, c)
+	h.inFlight -= c.size
+	c.size = 0
+	if h.returned != nil {
+		close(h.returned)
+		h.returned = nil
+	}
 }

@@ -1,8 +1,10 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/weirstream/weir/codec"
@@ -93,4 +95,31 @@ func TestStringKey(t *testing.T) {
 	if k := key(""); k == nil || len(k) != 0 {
 		t.Errorf("key %v of an empty string, which is a key", k)
 	}
+}
+
+func TestChunksInFlightAreBoundedInBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pool := chunkPool{limit: 1}
+		var p produceTracker
+		ctx, cancel := context.WithCancel(t.Context())
+		chunks := []*chunk{inFlight(t, &pool, &p, 1), inFlight(t, &pool, &p, 1), inFlight(t, &pool, &p, 1)}
+		sent := 0
+		go func() {
+			for _, c := range chunks {
+				pool.markSent(ctx, c)
+				sent++
+			}
+		}()
+		wantSent := func(want int, when string) {
+			synctest.Wait()
+			if sent != want {
+				t.Errorf("%d chunks are sent %s, want %d", sent, when, want)
+			}
+		}
+		wantSent(1, "at first")
+		chunks[0].promise(by(1, 0), nil)
+		wantSent(2, "after an acknowledgment")
+		cancel()
+		wantSent(3, "after the end of the context")
+	})
 }

@@ -69,14 +69,31 @@ func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 		createsTopics: cl.OptValue(kgo.AllowAutoTopicCreation).(bool),
 		partitioner:   cl.OptValue(kgo.RecordPartitioner).(kgo.Partitioner),
 	}
+	if hasDefaultBuffer(cl) {
+		o.chunks.limit = maxInFlight
+	}
 	return o, nil
+}
+
+const (
+	defaultLinger = 5 * time.Millisecond
+	// defaultBufferedRecords differs by one from the client's default, which distinguishes it from a value of the user.
+	defaultBufferedRecords = 50_000 + 1
+)
+
+// hasDefaultBuffer is false if the user has sized the client's buffer, or lets the client hold records for longer.
+// A limit of the sink would then slow it down.
+func hasDefaultBuffer(cl *kgo.Client) bool {
+	return cl.OptValue(kgo.MaxBufferedRecords).(int64) == defaultBufferedRecords && cl.OptValue(kgo.MaxBufferedBytes).(int64) == 0 &&
+		cl.OptValue(kgo.ProducerLinger).(time.Duration) <= defaultLinger && !cl.OptValue(kgo.ManualFlushing).(bool)
 }
 
 // producerDefaults are the options of producing clients that kafka.Client may change.
 func (o *output) producerDefaults() []kgo.Opt {
 	return []kgo.Opt{
 		kgo.RecordPartitioner(newPartitioner()),
-		kgo.ProducerLinger(5 * time.Millisecond),
+		kgo.ProducerLinger(defaultLinger),
+		kgo.MaxBufferedRecords(defaultBufferedRecords),
 		kgo.ProducerBatchMaxBytesFn(o.targets.batchBytes),
 		kgo.WithLogger(&o.stalls),
 		kgo.WithHooks(&o.stalls),

@@ -140,7 +140,7 @@ func (p *produceTracker) chunkDone(records []kgo.Record) {
 	}
 }
 
-// produce passes a chunk to the client, and blocks while the client's buffer is full. The caller
+// produce passes a chunk to the client, and blocks while too much is in flight. The caller
 // must not use the chunk afterwards: its callback returns it to the pool.
 func produce(cl *kgo.Client, c *chunk, p *produceTracker) {
 	records, promise := c.records, c.promise
@@ -149,7 +149,7 @@ func produce(cl *kgo.Client, c *chunk, p *produceTracker) {
 		return
 	}
 	c.tracker = p
-	c.pool.markSent(c)
+	c.pool.markSent(p.ctx, c)
 	c.pending.Store(int64(len(records)))
 	for i := range records {
 		cl.Produce(p.ctx, &records[i], promise)
