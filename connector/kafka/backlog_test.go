@@ -50,7 +50,7 @@ func TestBacklogOfACompressedTopicFitsInTheContainer(t *testing.T) {
 	if err := client.Flush(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for budget, limit := range map[string]int{"0": 384, "16mb": 128} { // 0 is the default, here 128 MiB.
+	for budget, limit := range map[string]int{"0": 384, "16mb": 128} { // 0 is the default, here 64 MiB.
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$")
 		cmd.Env = []string{"BACKLOG_BROKER=" + cluster.ListenAddrs()[0], "BACKLOG_BUDGET=" + budget, "GOMAXPROCS=2", "GOGC=100"}
 		out, err := cmd.CombinedOutput()

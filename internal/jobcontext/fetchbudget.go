@@ -17,7 +17,7 @@ type FetchBudget struct {
 // process with the available bytes of memory, which are 0 if they are unknown.
 func NewFetchBudget(bytes, available int64) *FetchBudget {
 	if bytes == 0 {
-		bytes = max(128<<20, int64(runtime.GOMAXPROCS(0))*16<<20)
+		bytes = max(64<<20, int64(runtime.GOMAXPROCS(0))*16<<20)
 		if available > 0 {
 			bytes = min(bytes, available/16)
 		}

@@ -59,7 +59,7 @@ var kafkaOptions = []*Option{
 		Help: "The compression of the records that the Kafka sinks write. Azure Event Hubs needs none or gzip."},
 	{Key: jobcontext.DecimalFormKey, VariableYields: true, Kind: choice(jobcontext.DecimalDigits, jobcontext.DecimalBase64), DefaultText: "the form of the restored state, or digits",
 		Help: "What a string field of a row gets for a decimal in Debezium's JSON with a schema. Stored rows keep their form until they change."},
-	{Key: KafkaSourceMemory, Kind: size(), DefaultText: "16 mb per CPU and at least 128 mb, but at most 1/16 of the available memory",
+	{Key: KafkaSourceMemory, Kind: size(), DefaultText: "16 mb per CPU and at least 64 mb, but at most 1/16 of the available memory",
 		Help: "Memory for the fetched and decompressed records of all Kafka sources and subtasks in the process. 0 selects the default."},
 }
 
