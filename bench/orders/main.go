@@ -32,6 +32,7 @@ type options struct {
 	records                       int64
 	keys                          uint64
 	interval, limit               time.Duration
+	incremental                   bool
 }
 
 func main() {
@@ -42,6 +43,7 @@ func main() {
 	flag.StringVar(&o.backend, "backend", "lsm", "heap or lsm")
 	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
 	flag.DurationVar(&o.interval, "checkpoint-interval", 5*time.Second, "time between checkpoints")
+	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints of the heap backend, as the files in deploy/ do")
 	flag.DurationVar(&o.limit, "limit", 15*time.Minute, "cancel the job after this time, and report the rate so far")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
 	flag.Parse()
@@ -93,7 +95,7 @@ func measure(ctx context.Context, o options, dir string) error {
 	err := runner.Run(ctx, "orders", func(j *stream.Job) {
 		j.Parallelism(parallelism)
 		j.StateBackend(stream.StateBackend(o.backend))
-		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval})
+		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval, Incremental: o.incremental})
 		s := stream.From(j, "source", datagen.Source(o.records, generate),
 			watermark.Bounded[order](100*time.Millisecond, nil).WithTimestamps(func(o order, _ int64) int64 { return o.TS }))
 		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
