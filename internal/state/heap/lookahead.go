@@ -163,3 +163,14 @@ func (c *core) prefetchPairs(positions []entry.Ptr) {
 		memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(positions))), len(positions)), c.pairBytes())
 	}
 }
+
+// PrefetchOnly sets entry.Field.ForTimers for all states except one, or clears it for all if only is nil.
+func (c *core) PrefetchOnly(only *entry.Field) {
+	c.recordSpans = c.timerSpans
+	for _, f := range c.fields[:len(c.states)] {
+		f.ForTimers = only != nil && f != only
+		if f.ForTimers {
+			c.recordSpans &^= f.Bit
+		}
+	}
+}
