@@ -1,23 +1,15 @@
 package operator
 
 import (
+	"slices"
 	"unsafe"
 
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 )
 
-// This file serves the operators that keep state by time, beside the store. See the package comment. All
-// but CanSupplement require that it returns true.
-
-// CanSupplement reports whether a snapshot can include state outside the store. The files of the LSM
-// backend and incremental checkpoints cannot, because they follow the changes of entries.
-func (k *Keyed) CanSupplement() bool { return k.Context.Tier == nil && !k.Context.Incremental }
-
-// Supplement adds state to the result of Keyed.Snapshot.
-func Supplement(part stage.Part, s heap.Supplement) { part.Keyed.(keyedPart).Supplement(s) }
+// This file serves the operators that keep state by time, beside the store. See the package comment.
 
 // Contains sets found[i] to whether the key i has state in the store. No batch may be in progress.
 func (k *Keyed) Contains(keys erased.Slice, hashes []uint32, found []bool) {
@@ -30,6 +22,9 @@ func (k *Keyed) UseKey(key erased.Ref) {
 	k.unbound = key
 	k.running = keyedCode
 }
+
+// PrefetchOnly makes records prefetch the blocks of only one field, or of all fields if f is nil. It affects only speed.
+func (k *Keyed) PrefetchOnly(f *entry.Field) { k.main.PrefetchOnly(f) }
 
 // AppendKey appends the snapshot encoding of *key.
 func (k *Keyed) AppendKey(dst []byte, key erased.Ref) []byte { return k.store.appendKey(dst, key) }
@@ -61,7 +56,7 @@ func (k *Keyed) DecodeKey(l *KeyList, i int, hash uint32, src []byte) error {
 }
 
 // A SideStore is a further store of an operator, for state that all its keys lose at the same time. It has
-// one field of a fixed size, and no timers. The operator adds it to snapshots with Supplement.
+// one field of a fixed size, and no timers. The operator adds it to snapshots in FreezeByTime.
 type SideStore struct {
 	store  *store
 	cursor entry.Cursor
@@ -79,6 +74,40 @@ func (k *Keyed) NewSideStore(field *entry.Field) (_ *SideStore, err error) {
 	side.cursor.Arena.OnFailure(k.abort)
 	k.sideStores = append(k.sideStores, side)
 	return side, nil
+}
+
+// CloseSideStore releases a side store early. Pending snapshots can still read it.
+func (k *Keyed) CloseSideStore(side *SideStore) {
+	k.sideStores = slices.DeleteFunc(k.sideStores, func(s *SideStore) bool { return s == side })
+	side.store.Close()
+}
+
+// VisitSideStore calls fn with each entry of a side store, while its key is the current key of the main store.
+// No batch may be in progress.
+func (k *Keyed) VisitSideStore(side *SideStore, fn func(entry.Ptr)) error {
+	var list KeyList
+	k.Resize(&list, eachKeyBatch)
+	entries := make([]entry.Ptr, 0, eachKeyBatch)
+	flush := func() error {
+		left := entries
+		entries = entries[:0]
+		return k.VisitKeys(k.keys.Sub(list.Keys, 0, len(left)), list.Hashes, func(erased.Ref) error {
+			fn(left[0])
+			left = left[1:]
+			return nil
+		})
+	}
+	for p := range side.store.Scattered() {
+		if len(entries) == eachKeyBatch {
+			if err := flush(); err != nil {
+				return err
+			}
+		}
+		side.store.loadKey(k.keys.At(list.Keys, len(entries)))
+		list.Hashes[len(entries)] = *entry.Hash(p)
+		entries = append(entries, p)
+	}
+	return flush()
 }
 
 // Freeze starts a snapshot of the side store. The caller must release it.

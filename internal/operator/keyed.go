@@ -40,6 +40,7 @@ type Keyed struct {
 	// store is main, except while the operator works on one of sideStores.
 	store, main *store
 	sideStores  []*SideStore
+	placement   placement
 
 	batch batch
 	// tick is the method tickAt, bound once. It keeps Tick small enough to be inlined.
@@ -225,12 +226,17 @@ func (k *Keyed) withKey(err error) error {
 }
 
 // Snapshot freezes the keyed state and the timers, and adds the watermark.
-func (k *Keyed) Snapshot(*stage.Barrier) (stage.Part, error) {
+func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
+	if err := k.placeAtBarrier(b); err != nil {
+		return stage.Part{}, err
+	}
 	var raw []state.RawPart
 	if r := k.states.registry; r != nil {
 		raw = r.FreezeRaw()
 	}
-	part := stage.Part{Keyed: newKeyedPart(k.store, k.keys.format, raw), MaxEventTime: k.storedMaxEventTime()}
+	keyed := newKeyedPart(k.store, k.keys.format, raw)
+	k.supplement(keyed.Frozen)
+	part := stage.Part{Keyed: keyed, MaxEventTime: k.storedMaxEventTime()}
 	if k.eventTimers {
 		part.Watermark, part.Interrupted = k.storedWatermark(), k.due.overdue()
 	}

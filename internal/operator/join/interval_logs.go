@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/recordlog"
+	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -52,7 +53,7 @@ type intervalLogs struct {
 
 // newLogs returns nil if the operator cannot use logs. An outer join needs a timer for each unmatched record.
 func (o *intervalOp) newLogs() *intervalLogs {
-	if o.spec.outer != [2]bool{} || !o.CanSupplement() {
+	if o.spec.outer != [2]bool{} || !o.KeepByTime(o) {
 		return nil
 	}
 	l := &intervalLogs{watermark: math.MinInt64, snapshot: 1}
@@ -72,8 +73,14 @@ func (o *intervalOp) expireLogs() {
 	}
 }
 
-// freezeLogs returns the logs for the snapshot that has just begun.
-func (o *intervalOp) freezeLogs() *recordlog.Frozen {
+// LogSize implements operator.ByTime.
+func (o *intervalOp) LogSize() (records, outside int) {
+	l := o.logs
+	return l.logs[0].records + l.logs[1].records, l.index.bytes()
+}
+
+// FreezeByTime implements operator.ByTime.
+func (o *intervalOp) FreezeByTime() heap.Supplement {
 	l := o.logs
 	f := &recordlog.Frozen{Number: l.snapshot, MaxParallelism: o.Context.MaxParallelism}
 	for i := range l.logs {
@@ -83,16 +90,30 @@ func (o *intervalOp) freezeLogs() *recordlog.Frozen {
 	return f
 }
 
+// route passes a batch to receiveWithLogs, or to toStore while all state must be in the store.
+func (o *intervalOp) route(input int, rows *stage.Rows, toStore func(*stage.Rows) error) error {
+	if o.IsByTime() { // These steps can fill the store, so they precede Place.
+		if err := o.tidyLogs(rows.Len()); err != nil {
+			return o.Fail(err)
+		}
+		if err := o.findBuckets(input, rows); err != nil {
+			return o.Fail(err)
+		}
+	}
+	if err := o.Place(rows); err != nil {
+		return err
+	}
+	if !o.IsByTime() {
+		return toStore(rows)
+	}
+	return o.receiveWithLogs(input, rows)
+}
+
 // receiveWithLogs is the record loop of an operator with logs.
 func (o *intervalOp) receiveWithLogs(input int, rows *stage.Rows) error {
 	l := o.logs
 	o.Count(rows, rows.Times)
-	if err := o.tidyLogs(rows.Len()); err != nil {
-		return o.Fail(err)
-	}
-	if err := o.divide(input, rows); err != nil {
-		return o.Fail(err)
-	}
+	o.divide(rows)
 	stored, next := &l.forStore, 0
 	if err := o.BeginKeys(stored.Keys, stored.Hashes, stored.Times); err != nil {
 		return err
@@ -142,7 +163,7 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 		for ; log.owed > 0 && len(log.segments) > 1 && err == nil; log.owed-- {
 			log.segments[0].Each(arena.View(), func(p recordlog.Position, r *recordlog.Record) {
 				if err == nil && !r.Moved() && log.isLive(p, r) {
-					err = o.moveToStore(l.index.of(r.Hash))
+					err = o.moveBucket(l.index.of(r.Hash))
 				}
 			})
 			log.dropFirst()
@@ -150,7 +171,7 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 		log.owed = 0
 	}
 	for ; len(l.crowded) > 0 && err == nil; l.crowded = l.crowded[1:] {
-		err = o.moveToStore(l.index.of(l.crowded[0]))
+		err = o.moveBucket(l.index.of(l.crowded[0]))
 	}
 	for err == nil && l.index.len() < min(2*(l.logs[0].records+l.logs[1].records+more), maxBuckets) {
 		old, err := l.index.grow(o.Context.Pool)
@@ -167,9 +188,9 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 	return err
 }
 
-// divide decides for each key of a batch whether the store or the logs take its records. It first empties the
-// buckets in which the batch would search a full chain. Those chains do not grow during the batch.
-func (o *intervalOp) divide(input int, rows *stage.Rows) error {
+// findBuckets finds the bucket of each record of a batch. It empties the buckets in which the batch would
+// search a full chain. Those chains do not grow during the batch.
+func (o *intervalOp) findBuckets(input int, rows *stage.Rows) error {
 	l, n := o.logs, rows.Len()
 	l.buckets, l.stored = slices.Grow(l.buckets[:0], n)[:n], slices.Grow(l.stored[:0], n)[:n]
 	for i, hash := range rows.Hashes {
@@ -178,11 +199,17 @@ func (o *intervalOp) divide(input int, rows *stage.Rows) error {
 	memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(l.buckets))), n), 1)
 	for i, b := range l.buckets {
 		if searched := b[1-input]; searched.count() == maxCount && l.logs[1-input].leadsTo(searched, rows.Hashes[i]) {
-			if err := o.moveToStore(b); err != nil {
+			if err := o.moveBucket(b); err != nil {
 				return err
 			}
 		}
 	}
+	return nil
+}
+
+// divide decides for each key of a batch whether the store or the logs take its records.
+func (o *intervalOp) divide(rows *stage.Rows) {
+	l := o.logs
 	clear(l.stored)
 	if o.Len() > 0 {
 		o.Contains(rows.Keys, rows.Hashes, l.stored)
@@ -192,15 +219,44 @@ func (o *intervalOp) divide(input int, rows *stage.Rows) error {
 			l.forStore.AddKeyed(rows, i)
 		}
 	}
+}
+
+// MoveToStore implements operator.ByTime. It frees each segment at once, so that the store can reuse the memory.
+func (o *intervalOp) MoveToStore() error {
+	l := o.logs
+	o.expireLogs()
+	l.index.close(o.Context.Pool)
+	l.crowded, l.buckets = nil, nil
+	for input := range l.logs {
+		for log := &l.logs[input]; len(log.segments) > 0; log.dropFirst() {
+			l.found = l.found[:0]
+			log.segments[0].Each(o.Cursor.Arena.View(), func(p recordlog.Position, r *recordlog.Record) {
+				if !r.Moved() && log.isLive(p, r) {
+					l.found = append(l.found, located{r, p})
+				}
+			})
+			if err := o.moveFound((1 - input) * len(l.found)); err != nil {
+				return o.Fail(err)
+			}
+		}
+		l.logs[input].untilCheck, l.logs[input].owed = 0, 0
+	}
+	l.found = nil
 	return nil
 }
 
-// moveToStore moves all records of a bucket to the timelines of their keys. No batch may be in progress.
-func (o *intervalOp) moveToStore(b *bucket) error {
+// moveBucket moves all records of a bucket to the timelines of their keys. No batch may be in progress.
+func (o *intervalOp) moveBucket(b *bucket) error {
 	l := o.logs
 	l.found = l.logs[0].chain(l.found[:0], b[0])
 	firsts := len(l.found)
 	l.found, *b = l.logs[1].chain(l.found, b[1]), bucket{}
+	return o.moveFound(firsts)
+}
+
+// moveFound moves the records in found to the timelines of their keys. Those before the index firsts belong to the first input.
+func (o *intervalOp) moveFound(firsts int) error {
+	l := o.logs
 	o.Resize(&l.keys, len(l.found))
 	for i, r := range l.found {
 		if err := o.DecodeKey(&l.keys, i, r.Hash, r.Key()); err != nil {

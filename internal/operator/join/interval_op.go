@@ -21,7 +21,7 @@ type intervalOp struct {
 	spec  *intervalSpec
 	emit  emitFunc
 	sides [2]intervalSide
-	// logs is nil if all keys are in the store.
+	// logs is nil if all keys are always in the store.
 	logs *intervalLogs
 }
 
@@ -94,7 +94,8 @@ func (o *intervalOp) Open(c *stage.Context) error {
 	o.logs = o.newLogs()
 	if o.logs != nil {
 		for input := range o.In {
-			o.In[input].Receive = func(rows *stage.Rows) error { return o.receiveWithLogs(input, rows) }
+			toStore := o.In[input].Receive
+			o.In[input].Receive = func(rows *stage.Rows) error { return o.route(input, rows, toStore) }
 		}
 	}
 	if _, changed := o.ChangedDetail(declare.InputNames[0]); changed {
@@ -113,11 +114,7 @@ func (o *intervalOp) Advance(wm int64, budget int) (more bool, err error) {
 // Snapshot implements stage.Operator.
 func (o *intervalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	o.expireLogs()
-	part, err := o.Keyed.Snapshot(b)
-	if err == nil && o.logs != nil {
-		operator.Supplement(part, o.freezeLogs())
-	}
-	return part, err
+	return o.Keyed.Snapshot(b)
 }
 
 // Close implements stage.Operator.

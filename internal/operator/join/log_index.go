@@ -98,6 +98,8 @@ type index struct {
 
 func (x *index) len() int { return int(x.round) + int(x.next) }
 
+func (x *index) bytes() int { return len(x.pages) * int(unsafe.Sizeof(*x.pages[0])) }
+
 func (x *index) at(i uint32) *bucket { return &x.pages[i/pageBuckets][i%pageBuckets] }
 
 // of returns the bucket of a hash. The index must not be empty.

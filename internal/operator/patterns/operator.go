@@ -11,7 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
-	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/operator/timeline"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
@@ -48,16 +47,16 @@ type matchOp struct {
 	passedFinal bool
 }
 
-const waitingState = "waiting records"
+const (
+	waitingState = "waiting records"
+	matchedState = "matched until"
+)
 
 func (o *matchOp) DeclareStates(r *state.Registry) (operator.States, error) {
 	o.declare(r, o.spec)
 	o.waiting = timeline.Declare(&o.Cursor, timeline.Config{Name: waitingState, Waits: true}, o.spec.stored.In(r))
 	o.captured = o.spec.newRecords(o)
 	o.declareLarge(r)
-	for _, f := range r.Fields() { // Without the queue, an arriving record only joins the waiting ones.
-		f.ForTimers = f.Name != waitingState && o.Context != nil && !o.CanSupplement()
-	}
 	o.In[0].Receive = o.Loop(o.add)
 	o.OnTimer = o.onTimer
 	o.Windowed = true
@@ -74,7 +73,7 @@ func (o *matchOp) Open(c *stage.Context) error {
 	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched; "+
 		"raise the bound of the watermark strategy, or keep such records with stream.LateTo and stream.SideOutput")
 	o.sent, o.horizon = o.Watermark, math.MaxInt64
-	if err == nil && o.CanSupplement() {
+	if err == nil {
 		err = o.openQueue()
 	}
 	if _, changed := o.ChangedDetail(partialMatchesState); err != nil || !changed {
@@ -102,6 +101,7 @@ func (o *matchOp) add(rows *stage.Rows, i int) error {
 	o.check(o.waiting.Add(at, 0, rows.Val(i)))
 	if o.err == nil {
 		o.Schedule(entry.EventTime, at)
+		o.newestStored = max(o.newestStored, at)
 	}
 	return o.err
 }
@@ -114,7 +114,7 @@ func (o *matchOp) Advance(wm int64, budget int) (more bool, err error) {
 		o.sent = max(o.sent, wm)
 	}
 	o.Announce(wm)
-	if o.queue != nil {
+	if o.IsByTime() {
 		budget, more, err = o.matchQueue(wm, budget)
 	}
 	if !more {
@@ -128,9 +128,8 @@ func (o *matchOp) Advance(wm int64, budget int) (more bool, err error) {
 func (o *matchOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
 	operator.StoreSentWatermark(&part, o.sent, o.passedFinal)
-	if err == nil && o.queue != nil {
-		logs := []recordlog.FrozenLog{o.queue.freeze(o.waiting.Timeline)}
-		operator.Supplement(part, &recordlog.Frozen{Logs: logs, MaxParallelism: o.Context.MaxParallelism})
+	if o.IsByTime() { // The queue may be in use again from this barrier on.
+		o.PrefetchOnly(nil)
 	}
 	return part, err
 }

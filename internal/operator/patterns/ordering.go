@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
 	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/heap"
 )
 
 const (
@@ -29,8 +30,9 @@ const (
 //
 // Among the records of a key and time, those in the timeline have arrived before those in the queue.
 type ordering struct {
-	// queue is nil if all records wait in timelines.
-	queue *queue
+	// queue is nil if all records always wait in timelines. toTimelines is the record loop without the queue.
+	queue       *queue
+	toTimelines func(*stage.Rows) error
 	// newestStored is the latest time of a record in a timeline, as far as it is known. It affects only the order
 	// between keys.
 	newestStored int64
@@ -52,6 +54,11 @@ type ordering struct {
 }
 
 func (o *matchOp) openQueue() error {
+	if !o.KeepByTime(o) {
+		o.PrefetchOnly(o.waiting.Field()) // Without the queue, an arriving record only joins the waiting ones.
+		return nil
+	}
+	o.toTimelines = o.In[0].Receive
 	o.queue, o.In[0].Receive = newQueue(recordlog.Memory{Arena: o.Cursor.Arena, State: o.waiting.Field()}), o.receive
 	o.newestStored, o.restoredUntil = math.MinInt64, math.MinInt64
 	// A record must be diverted only once. The check of the input has tried the first step already.
@@ -62,14 +69,41 @@ func (o *matchOp) openQueue() error {
 			o.newestStored = *r.MaxEventTime
 		}
 	}
-	return o.EachKey(func(erased.Ref) error {
-		o.restoredUntil = max(o.restoredUntil, o.matchedUntil())
-		return o.err
+	if o.Len() == 0 {
+		return nil
+	}
+	matched := o.Field(matchedState)
+	return o.EachStored(matched, func(_ erased.Ref, value []byte) error { // EachKey would put all keys into the next delta.
+		at, err := matched.Decode([][]byte{value})
+		if err == nil {
+			o.restoredUntil = max(o.restoredUntil, at.(int64))
+		}
+		return err
 	})
 }
 
-// receive adds a batch to the queue.
+// LogSize implements operator.ByTime.
+func (o *matchOp) LogSize() (records, outside int) { return o.queue.records, o.queue.indexBytes() }
+
+// FreezeByTime implements operator.ByTime.
+func (o *matchOp) FreezeByTime() heap.Supplement {
+	return &recordlog.Frozen{Logs: []recordlog.FrozenLog{o.queue.freeze(o.waiting.Timeline)}, MaxParallelism: o.Context.MaxParallelism}
+}
+
+// MoveToStore implements operator.ByTime.
+func (o *matchOp) MoveToStore() error {
+	o.PrefetchOnly(o.waiting.Field())
+	return o.emptyQueue()
+}
+
+// receive adds a batch to the queue, or to the timelines while all state must be in the store.
 func (o *matchOp) receive(rows *stage.Rows) error {
+	if err := o.Place(rows); err != nil {
+		return err
+	}
+	if !o.IsByTime() {
+		return o.toTimelines(rows)
+	}
 	o.Count(rows, rows.Times)
 	strings := rows.Strings()
 	strings.Prefetch(0, 2*prefetchRecords)
@@ -175,6 +209,11 @@ func (o *matchOp) compact() error {
 	if !o.queue.isSparse() {
 		return nil
 	}
+	return o.emptyQueue()
+}
+
+// emptyQueue moves all records to the timelines.
+func (o *matchOp) emptyQueue() error {
 	for _, ok := o.queue.earliest(); ok; _, ok = o.queue.earliest() {
 		chunk := o.queue.take(math.MaxInt64, chunkRecords)
 		if err := o.handle(chunk, func(it item, _ bool) { o.moveToTimeline(it) }); err != nil {
@@ -182,6 +221,7 @@ func (o *matchOp) compact() error {
 		}
 		o.queue.release(chunk)
 	}
+	o.queue.shrink()
 	o.horizon = math.MaxInt64
 	return nil
 }

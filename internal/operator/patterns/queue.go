@@ -3,6 +3,7 @@ package patterns
 import (
 	"cmp"
 	"slices"
+	"unsafe"
 
 	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/operator/timeline"
@@ -11,8 +12,8 @@ import (
 // queue orders the records of all keys that wait for the watermark, by time, hash and arrival.
 type queue struct {
 	memory recordlog.Memory
-	// bytes is the size of the records that wait.
-	bytes int
+	// records and bytes are the number and the size of the records that wait.
+	records, bytes int
 	// Records are appended to segments[open]. free lists the other segments that are zero. created counts all
 	// that there have been.
 	segments []segment
@@ -71,6 +72,7 @@ func (q *queue) add(size int, hash uint32, time int64, key, value []byte) *recor
 		q.last = run{time: time, first: p, segment: q.open}
 	}
 	q.last.count++
+	q.records++
 	q.bytes += size
 	return r
 }
@@ -150,6 +152,7 @@ func (q *queue) readyMillisecond() {
 
 // release frees the records that take has returned.
 func (q *queue) release(items []item) {
+	q.records -= len(items)
 	for _, it := range items {
 		s := &q.segments[it.segment]
 		q.bytes -= it.Size()
@@ -165,6 +168,16 @@ func (q *queue) release(items []item) {
 	if q.taken > len(q.ready)/2 {
 		q.ready, q.taken = slices.Delete(q.ready, 0, q.taken), 0
 	}
+}
+
+// indexBytes returns the memory that orders the records.
+func (q *queue) indexBytes() int {
+	return cap(q.runs)*int(unsafe.Sizeof(run{})) + cap(q.ready)*int(unsafe.Sizeof(item{}))
+}
+
+// shrink frees the memory of an empty queue. Later records still get new positions, which identify them in a cache.
+func (q *queue) shrink() {
+	*q = queue{memory: q.memory, segments: make([]segment, 1), created: q.created}
 }
 
 // isSparse reports whether a few waiting records keep many segments alive.

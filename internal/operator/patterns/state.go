@@ -40,7 +40,7 @@ func (s *matchState) declare(r *state.Registry, spec *spec) {
 	s.held = state.ListIn[matcher.Held](r, "held matches")
 	s.captures.stored = state.MapIn[matcher.CaptureID, matcher.Capture](r, "captures")
 	s.uses.stored = state.MapIn[matcher.RecordID, int32](r, "record uses")
-	s.matched = state.ValueIn[int64](r, "matched until")
+	s.matched = state.ValueIn[int64](r, matchedState)
 	state.EventTimers(r)
 }
 

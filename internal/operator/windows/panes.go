@@ -81,9 +81,6 @@ func (o *paneOp) Open(c *stage.Context) error {
 func (o *paneOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	part, err := o.Keyed.Snapshot(b)
 	part.Expiry = o.expired.Stored(o.Watermark)
-	if err == nil && o.tumbling != nil {
-		operator.Supplement(part, o.freezeTables())
-	}
 	return part, err
 }
 

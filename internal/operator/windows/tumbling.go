@@ -23,8 +23,8 @@ const (
 // tumbling holds the windows of a paneOp that have a table of their own. An entry of such a table is only a
 // key and its accumulator, and the window fires by a scan of the table.
 //
-// A window is either wholly in a table or wholly in the store. The store has the restored windows, and those
-// that began while all tables were in use.
+// A window is either wholly in a table or wholly in the store. The store has the restored windows, those
+// that began while all tables were in use, and those that were open while IsByTime was false.
 type tumbling struct {
 	// open is in time order.
 	open, spare []*windowTable
@@ -47,7 +47,7 @@ type windowTable struct {
 
 // newTumbling returns nil if the operator cannot use tables.
 func (o *paneOp) newTumbling() *tumbling {
-	if o.lateness > 0 || o.windows.Size() != o.windows.Slide() || !o.panes.FitsEntry() || !o.CanSupplement() {
+	if o.lateness > 0 || o.windows.Size() != o.windows.Slide() || !o.panes.FitsEntry() || !o.KeepByTime(o) {
 		return nil
 	}
 	w := &tumbling{stored: o.panes.Loaded(), limit: maxTables}
@@ -102,6 +102,13 @@ type loops struct {
 // keep their order.
 func (o *paneOp) route(rows *stage.Rows, l loops) error {
 	if o.tumbling == nil || rows.Len() == 0 {
+		return o.run(nil, rows, l)
+	}
+	if err := o.Place(rows); err != nil {
+		return err
+	}
+	if !o.IsByTime() {
+		o.noteStored(rows.Times)
 		return o.run(nil, rows, l)
 	}
 	t, span, err := o.tableOf(rows.Times[0])

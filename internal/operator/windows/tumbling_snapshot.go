@@ -32,7 +32,8 @@ type frozenTable struct {
 	left heap.Entries
 }
 
-func (o *paneOp) freezeTables() *frozenTables {
+// FreezeByTime implements operator.ByTime.
+func (o *paneOp) FreezeByTime() heap.Supplement {
 	f := &frozenTables{panes: o.panes}
 	for _, t := range o.tumbling.open {
 		f.tables = append(f.tables, frozenTable{Frozen: t.Freeze(), span: t.span, field: &t.field})

@@ -111,6 +111,8 @@ func (c *Chain) last(p ChainPart, up *snapshot.Upload) *link {
 		p.Completed(l.number)
 		return l
 	}
+	// If the changes since a link are lost for p, they are lost for all later snapshots.
+	c.links = slices.DeleteFunc(c.links, func(l *link) bool { return l.number < p.Number() && !p.CanEncodeDelta(l.number) })
 	return nil
 }
 

@@ -47,8 +47,15 @@ type Part struct {
 	Write func(w *snapshot.PieceWriter, i int, stored Pieces) error
 }
 
-// Supplement adds state to the snapshot. The store must have no tier and no delta tracking.
-func (f *Frozen) Supplement(s Supplement) { f.supplement = s }
+// Supplement adds state to the snapshot. The stage calls it right after Freeze. The store must have no tier.
+//
+// Changes to a supplement are not tracked, so the snapshot is no delta, and no later delta builds on it.
+func (f *Frozen) Supplement(s Supplement) {
+	f.supplement, f.removed = s, nil
+	if f.core.delta.on {
+		f.core.discardRemovals()
+	}
+}
 
 // Entries returns copies of the entries of a key group, in the order of their keys. It replaces EncodeGroup
 // for a store that is the Supplement of another. The result is valid until the next call.

@@ -33,25 +33,10 @@ func uniqueKeys(step int64) []rec {
 	return records
 }
 
-func TestUsualKeysNeedNoEntry(t *testing.T) {
-	for name, add := range map[string]operatorOf{
-		"join": join(0, 10*ms), "window": tumbling(10 * ms), "pattern": matching(pattern.Begin("a", is(0)).Next("b", is(1))),
-	} {
-		s := newSubtask(t, add, false)
-		for step := range int64(50) {
-			s.push(false, uniqueKeys(step))
-			s.advance(step - 5)
-			if s.entries() > 0 {
-				t.Fatalf("%s: the store has %d keys in step %d", name, s.entries(), step)
-			}
-		}
-	}
-}
-
 func TestEarlyRecordsDoNotKeepALogAlive(t *testing.T) {
 	const steps, future = 400, 1_000_000
 	for name, add := range map[string]operatorOf{"join": join(0, 10*ms), "pattern": matching(pattern.Begin("a", is(0)))} {
-		s := newSubtask(t, add, false)
+		s := newSubtask(t, add, full)
 		var early []rec
 		for step := range int64(steps) {
 			batch := uniqueKeys(step)
@@ -76,7 +61,7 @@ func TestEarlyRecordsDoNotKeepALogAlive(t *testing.T) {
 }
 
 func TestRestoredFutureWindowLeavesTablesInUse(t *testing.T) {
-	s := newSubtask(t, tumbling(10*ms), false)
+	s := newSubtask(t, tumbling(10*ms), full)
 	s.push(false, []rec{{Key: "early", At: 1_000_000}})
 	s.restart(false)
 	s.push(false, uniqueKeys(0))
@@ -99,7 +84,7 @@ func (d *discard) StreamSection(_ snapshot.State, _, size int, write func(io.Wri
 }
 
 func TestSnapshotDoesNotCopyTheRecordsOfAHotKey(t *testing.T) {
-	s := newSubtask(t, matching(pattern.Begin("a", is(0))), false)
+	s := newSubtask(t, matching(pattern.Begin("a", is(0))), full)
 	batch := slices.Repeat([]rec{{Key: "hot", Text: strings.Repeat("x", 4000)}}, 500)
 	for step := range 20 {
 		s.push(false, batch)
@@ -121,7 +106,7 @@ func TestSnapshotDoesNotCopyTheRecordsOfAHotKey(t *testing.T) {
 }
 
 func TestLogCountsForItsState(t *testing.T) {
-	s := newSubtask(t, matching(pattern.Begin("a", is(0))), false)
+	s := newSubtask(t, matching(pattern.Begin("a", is(0))), full)
 	for step := range int64(40) {
 		s.push(false, uniqueKeys(step))
 	}
@@ -144,7 +129,7 @@ func TestLogCountsForItsState(t *testing.T) {
 }
 
 func TestKeyWithManyRecordsMovesToTheStore(t *testing.T) {
-	s := newSubtask(t, join(time.Hour, time.Hour), false)
+	s := newSubtask(t, join(time.Hour, time.Hour), full)
 	for step := range int64(40) {
 		s.push(step%2 == 0, []rec{{Key: "hot", At: step}})
 	}
@@ -196,7 +181,7 @@ func (w *collecting) Section(st snapshot.State, count int, data []byte) error {
 func TestSnapshotOfEmptyAccumulatorsSurvivesACollection(t *testing.T) {
 	s := newSubtask(t, func(a, _ stream.Keyed[string, rec]) stream.Stream[string] {
 		return stream.Aggregate(a, "op", window.Tumbling(ms), agg.Aggregator[rec, struct{}, bool](seen{}), func(key string, _ window.Span, _ bool) string { return key })
-	}, false)
+	}, full)
 	const keys = 16
 	for _, r := range uniqueKeys(0)[:keys] {
 		s.push(false, []rec{r})

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -109,11 +110,24 @@ func (w *workload) batch() []rec {
 // compare sends the same random steps to an operator and to one that uses only the store. The first is also
 // interrupted, restored, and frozen long before its snapshots are encoded.
 func compare(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
+	for _, on := range settings {
+		t.Run(string(on), func(t *testing.T) { compareOn(t, on, seed, add, inputs, sameSnapshots) })
+	}
+}
+
+func compareOn(t *testing.T, on setting, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
 	w := &workload{Rand: rand.New(rand.NewPCG(seed, 51)), keys: []int{20, 300, 5000}[seed%3]}
-	got, want := newSubtask(t, add, false), newSubtask(t, add, true)
+	got, want := newSubtask(t, add, on), newSubtask(t, add, storeOnly)
 	wm := int64(math.MinInt64)
 	var pending []func()
+	other, switches, byTime := newDisturber(got, newSubtask(t, add, full), seed), 0, true
 	for range 300 {
+		if on != full {
+			other.step()
+		}
+		if got.isByTime() != byTime {
+			switches, byTime = switches+1, !byTime
+		}
 		switch k := w.IntN(100); {
 		case k < 60:
 			w.now += w.Int64N(6)
@@ -161,17 +175,77 @@ func compare(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshot
 	for _, encode := range pending {
 		encode()
 	}
+	requireSameResults(t, got, want)
+	if got.metrics.Late.Load() != want.metrics.Late.Load() {
+		t.Errorf("%d late records, want %d", got.metrics.Late.Load(), want.metrics.Late.Load())
+	}
+	if on != full && switches < 2 {
+		t.Errorf("the state has changed its location only %d times", switches)
+	}
+	if left := got.encode(got.freeze()); len(left) > 0 {
+		t.Errorf("the state %q remains after the final watermark", left[0].state.Name)
+	}
+}
+
+func requireSameResults(t *testing.T, got, want *subtask) {
+	t.Helper()
 	results := got.byKey()
 	for key, want := range want.byKey() {
 		if !slices.Equal(results[key], want) {
 			t.Fatalf("key %s:\n got %v\nwant %v", key, results[key], want)
 		}
 	}
-	if len(got.results) != len(want.results) || len(want.results) == 0 || got.metrics.Late.Load() != want.metrics.Late.Load() {
-		t.Errorf("%d results and %d late records, want %d and %d", len(got.results), got.metrics.Late.Load(), len(want.results), want.metrics.Late.Load())
+	if len(got.results) != len(want.results) || len(want.results) == 0 {
+		t.Fatalf("%d results, want %d", len(got.results), len(want.results))
 	}
-	if left := got.encode(got.freeze()); len(left) > 0 {
-		t.Errorf("the state %q remains after the final watermark", left[0].state.Name)
+}
+
+// disturber does what makes a subtask move its state: checkpoints at irregular intervals, which overlap and
+// fail, shortages of memory, and restores on other backends.
+type disturber struct {
+	*rand.Rand
+	// reader restores the checkpoints of s.
+	s, reader *subtask
+	pending   []func()
+}
+
+func newDisturber(s, reader *subtask, seed uint64) *disturber {
+	return &disturber{Rand: rand.New(rand.NewPCG(seed, 64)), s: s, reader: reader}
+}
+
+func (d *disturber) step() {
+	switch s, k := d.s, d.IntN(200); {
+	case k < 20:
+		c := s.take(snapshot.Checkpoint)
+		want := s.encode(s.freeze())
+		d.pending = append(d.pending, func() { d.finish(c, want) })
+	case k < 100 && len(d.pending) > 0:
+		i := d.IntN(len(d.pending))
+		d.pending[i]()
+		d.pending = slices.Delete(d.pending, i, i+1)
+	case k >= 198 || k >= 180 && s.short:
+		s.toggleMemory()
+	case k >= 194:
+		usual := s.setting
+		s.setting = settings[d.IntN(len(settings))]
+		s.restore(s.checkpoint())
+		s.setting = usual
+		s.restart(false)
+	}
+}
+
+// finish ends a checkpoint in one of the possible ways. Its files must equal a savepoint of the same moment.
+func (d *disturber) finish(c *taken, want []section) {
+	if d.IntN(8) == 0 {
+		c.part.Keyed.Release()
+		return
+	}
+	d.reader.restore(c.write())
+	if !reflect.DeepEqual(d.reader.encode(d.reader.freeze()), want) {
+		d.s.t.Fatalf("checkpoint %d differs from the savepoint: %+v", c.barrier.ID, c.sub)
+	}
+	if d.IntN(8) > 0 {
+		c.complete()
 	}
 }
 

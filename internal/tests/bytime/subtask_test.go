@@ -3,6 +3,7 @@
 package bytime
 
 import (
+	"fmt"
 	"log/slog"
 	"math"
 	"slices"
@@ -11,9 +12,12 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/lsm"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/testutil/batchtest"
 	"github.com/weirstream/weir/stream"
 )
@@ -35,19 +39,52 @@ type result struct {
 
 const groups = 3
 
+// A setting is a backend with its kind of checkpoints.
+type setting string
+
+const (
+	full        setting = "full"
+	incremental setting = "incremental"
+	onLSM       setting = "lsm"
+	// storeOnly has a tier and no deltas, so the operator keeps all state in the store.
+	storeOnly setting = "store only"
+)
+
+var settings = []setting{full, incremental}
+
+// A store with a tier is guaranteed ownMemory bytes, and can usually take commonMemory more.
+const ownMemory, commonMemory = 16 << 10, 1 << 30
+
 // subtask calls an operator as a stage does.
 type subtask struct {
 	t       testing.TB
 	factory stage.Factory
-	// If storeOnly is true, checkpoints are incremental, so the operator keeps all state in the store.
-	storeOnly bool
-	op        stage.Operator
-	pool      *memory.Pool
-	metrics   *stage.Metrics
-	results   []result
+	// setting applies from the next call of open.
+	setting                    setting
+	index, parallelism, groups int
+	op                         stage.Operator
+	pool                       *memory.Pool
+	metrics                    *stage.Metrics
+	results                    []result
+
+	disk   *lsm.Disk
+	budget *memory.Budget
+	// short is true while the common memory is taken.
+	short bool
+
+	blobs    storage.Blobs
+	uploads  *snapshot.Uploads
+	barriers int64
+	// reused and database are the restored files that the operator builds on.
+	reused   []snapshot.File
+	database *lsm.Stored
 }
 
-func newSubtask(t testing.TB, add operatorOf, storeOnly bool) *subtask {
+func newSubtask(t testing.TB, add operatorOf, on setting) *subtask {
+	return newSubtaskAt(t, add, on, 0, 1, groups)
+}
+
+func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, groups int) *subtask {
 	j := stream.NewJob("test")
 	input := func(id string) stream.Keyed[string, rec] {
 		return stream.KeyBy(stream.FromSlice(j, id, []rec{}), rec.key)
@@ -58,10 +95,16 @@ func newSubtask(t testing.TB, add operatorOf, storeOnly bool) *subtask {
 	g, err := j.Build()
 	check(t, err)
 	node := g.Nodes[slices.IndexFunc(g.Nodes, func(n *graph.Node) bool { return n.ID == "op" })]
-	s := &subtask{t: t, factory: node.Body.(stage.Factory), storeOnly: storeOnly, pool: memory.NewPool(0), metrics: new(stage.Metrics)}
+	s := &subtask{
+		t: t, factory: node.Body.(stage.Factory), setting: on, index: index, parallelism: parallelism, groups: groups,
+		pool: memory.NewPool(0), metrics: new(stage.Metrics), budget: memory.NewBudget(2*commonMemory, commonMemory/ownMemory), blobs: mem.New(),
+	}
+	s.disk, err = lsm.Open(lsm.Options{Dir: t.TempDir(), Memory: 64 << 20, Stores: 1, Incremental: true, Logger: slog.New(slog.DiscardHandler)})
+	check(t, err)
 	s.open(nil)
 	t.Cleanup(func() {
 		check(t, s.op.Close())
+		check(t, s.disk.Close())
 		if !t.Failed() && s.pool.InUse() != 0 {
 			t.Errorf("%d bytes are in use after Close", s.pool.InUse())
 		}
@@ -85,11 +128,42 @@ func (s *subtask) open(from *stage.Restore) {
 		}
 		return nil
 	}}))
-	check(s.t, s.op.Open(&stage.Context{
-		Context: s.t.Context(), Operator: "op", Parallelism: 1, MaxParallelism: groups, Pool: s.pool, Restore: from, Incremental: s.storeOnly,
-		Logger: slog.New(slog.DiscardHandler), Metrics: s.metrics, Now: func() int64 { return 0 },
-	}))
+	s.uploads = snapshot.NewUploads(snapshot.Writer{Lineage: fmt.Sprint("after", s.barriers), Attempt: 1, Stage: "op", Subtask: s.index}, s.reused)
+	c := &stage.Context{
+		Context: s.t.Context(), Operator: "op", Subtask: s.index, Parallelism: s.parallelism, MaxParallelism: s.groups, Pool: s.pool, Restore: from,
+		Incremental: s.setting == incremental, Logger: slog.New(slog.DiscardHandler), Metrics: s.metrics, Now: func() int64 { return 0 },
+	}
+	if s.setting == onLSM || s.setting == storeOnly {
+		c.Tier = s.openTier
+	}
+	check(s.t, s.op.Open(c))
+	if s.setting == storeOnly && s.isByTime() {
+		s.t.Fatal("the reference keeps state by time")
+	}
 }
+
+func (s *subtask) openTier(o *heap.Options) (err error) {
+	o.Share, o.AlwaysFlush, o.Incremental = s.budget.Share(), s.setting == onLSM, s.setting == onLSM
+	if s.database == nil {
+		o.Tier, err = s.disk.Tier("op")
+		return err
+	}
+	o.Filled = true
+	o.Tier, err = s.disk.Reopen(s.t.Context(), "op", o.Range, []*lsm.Stored{s.database})
+	return err
+}
+
+// toggleMemory takes or returns the common memory, as other subtasks do.
+func (s *subtask) toggleMemory() {
+	s.short = !s.short
+	if s.short {
+		s.budget.Reduce(commonMemory)
+	} else {
+		s.budget.Reduce(-commonMemory)
+	}
+}
+
+func (s *subtask) isByTime() bool { return s.op.(interface{ IsByTime() bool }).IsByTime() }
 
 func (s *subtask) push(second bool, records []rec) {
 	times := make([]int64, len(records))
@@ -114,11 +188,7 @@ func (s *subtask) advance(wm int64) {
 	}
 }
 
-func (s *subtask) freeze() stage.Part {
-	part, err := s.op.Snapshot(nil)
-	check(s.t, err)
-	return part
-}
+func (s *subtask) freeze() stage.Part { return s.take(snapshot.Savepoint).part }
 
 type section struct {
 	group, count int
@@ -139,33 +209,11 @@ func (w *sections) Section(st snapshot.State, count int, data []byte) error {
 // encode writes a part and releases it.
 func (s *subtask) encode(part stage.Part) []section {
 	var w sections
-	for w.group = range groups {
+	for w.group = part.Keyed.Groups().First; w.group <= part.Keyed.Groups().Last; w.group++ {
 		check(s.t, part.Keyed.EncodeGroup(w.group, &w))
 	}
 	part.Keyed.Release()
 	return w.all
-}
-
-// restart replaces the operator with one that has restored its snapshot.
-// If lowered is true, it starts without a watermark, as it does when the job has a new source.
-func (s *subtask) restart(lowered bool) {
-	part := s.freeze()
-	if lowered {
-		part.Watermark, part.Interrupted, part.Expiry = nil, false, new(snapshot.NoExpiry())
-	}
-	from := &stage.Restore{States: part.Keyed.States(), KeyFormat: part.Keyed.KeyFormat(), Watermark: part.Watermark, Interrupted: part.Interrupted, MaxEventTime: part.MaxEventTime}
-	if part.Expiry != nil {
-		from.Expiry = *part.Expiry
-	}
-	all := s.encode(part)
-	from.Keyed = func(_ keygroup.Range, to snapshot.Loader) error {
-		for _, sec := range all {
-			check(s.t, to.RestoreSection(sec.group, sec.state, sec.count, []byte(sec.data)))
-		}
-		return nil
-	}
-	check(s.t, s.op.Close())
-	s.open(from)
 }
 
 // byKey returns the results of each key, in order.

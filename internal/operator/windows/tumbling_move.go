@@ -1,0 +1,74 @@
+package windows
+
+import (
+	"slices"
+	"unsafe"
+
+	"github.com/weirstream/weir/internal/operator/windows/general"
+	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/window"
+)
+
+// LogSize implements operator.ByTime. Windows have no logs.
+func (o *paneOp) LogSize() (records, outside int) { return 0, 0 }
+
+// MoveToStore implements operator.ByTime. If a window has begun to fire, its remaining keys get overdue timers.
+func (o *paneOp) MoveToStore() error {
+	w := o.tumbling
+	for _, t := range w.spare {
+		o.CloseSideStore(t.SideStore)
+	}
+	var timers []int64
+	for _, t := range w.open {
+		w.stored.Add(t.span.Start)
+		err := o.VisitSideStore(t.SideStore, func(from entry.Ptr) {
+			to := o.panes.At(t.span.Start).Raw(o.agg.acc)
+			copy(unsafe.Slice((*byte)(to), t.field.Size), unsafe.Slice((*byte)(t.field.At(from)), t.field.Size))
+			o.panes.Keep()
+			timers = o.scheduleMoved(t.span.MaxTimestamp(), timers)
+		})
+		if err != nil {
+			return o.Fail(err)
+		}
+		o.CloseSideStore(t.SideStore)
+	}
+	w.open, w.spare = nil, nil
+	return nil
+}
+
+// scheduleMoved makes a further window of the current key fire, which is due at a time. It returns the empty
+// slice buffer, or a larger one, for the next call.
+func (o *paneOp) scheduleMoved(due int64, buffer []int64) []int64 {
+	first, ok := o.NextTimer(entry.EventTime)
+	if !ok || o.marks == nil {
+		o.Schedule(entry.EventTime, due)
+		return buffer
+	}
+	later := o.LaterTimers(entry.EventTime)
+	timers := append(slices.Grow(buffer, 1+later.Len), first)
+	for i := range later.Len {
+		timers = append(timers, later.At(i))
+	}
+	for _, at := range timers {
+		o.Cursor.Timers.Delete(entry.EventTime, at)
+	}
+	timers = general.AddTimer(timers, due)
+	for _, at := range timers {
+		o.SetTimer(entry.EventTime, at)
+	}
+	return timers[:0]
+}
+
+// noteStored records that the windows of these event times are in the store, so that they never get a table.
+func (o *paneOp) noteStored(times []int64) {
+	var last window.Span
+	for _, ts := range times {
+		if last.Contains(ts) {
+			continue
+		}
+		if span, ok := o.panes.Locate(ts); ok {
+			o.tumbling.stored.Add(span.Start)
+			last = span
+		}
+	}
+}
