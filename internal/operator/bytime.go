@@ -11,7 +11,8 @@ import (
 
 // This file serves the operators that keep state by time, beside the store. See the package comment.
 
-// Contains sets found[i] to whether the key i has state in the store. No batch may be in progress.
+// Contains sets found[i] to whether the key i has state in the store. No batch may be in progress. If the store has
+// moved keys to the disk since the last call of Place, it may also report keys without state.
 func (k *Keyed) Contains(keys erased.Slice, hashes []uint32, found []bool) {
 	k.store.contains(keys, hashes, found)
 }

@@ -10,7 +10,8 @@ import (
 )
 
 // This file decides whether a subtask keeps state by time or only in the store. A snapshot with state by time
-// contains all state, because a delta follows only the changes of entries.
+// contains all state, because a delta follows only the changes of entries. It is written from memory, so
+// with a tier all state must fit there.
 
 const (
 	// The state moves to the store if less than slowTurnover of it has changed between two checkpoints. With the
@@ -19,6 +20,8 @@ const (
 	fastTurnover = 1.0 / 3
 	// A move of noticeableMove keys and records delays the subtask enough to be logged at the level Info.
 	noticeableMove = 100_000
+	// A snapshot needs sortBytes for each record of a log.
+	sortBytes = 24
 )
 
 // ByTime is an operator that can keep state by time. The kit calls it between batches, possibly during an
@@ -35,17 +38,19 @@ type ByTime interface {
 
 // placement is where a subtask keeps its state.
 type placement struct {
-	// op is nil if the subtask uses only the store for the rest of the attempt.
+	// op is nil if the subtask always uses only the store.
 	op ByTime
 	// While byTime is false, all state is in the store.
 	byTime bool
 	// turnover is nil unless checkpoints can be deltas.
 	turnover *turnover
+	// charged is the number of bytes outside the store that count against the memory of its tier.
+	charged int64
 }
 
 // KeepByTime registers an opened operator. If it returns false, the operator must use only the store.
 func (k *Keyed) KeepByTime(op ByTime) bool {
-	if k.Context.Tier != nil {
+	if !k.main.CanSupplement() {
 		return false
 	}
 	k.placement = placement{op: op, byTime: true}
@@ -63,7 +68,33 @@ func (k *Keyed) Place(rows *stage.Rows) error {
 	if t := k.placement.turnover; t != nil {
 		t.add(rows.Hashes)
 	}
-	return nil
+	return k.FitMemory()
+}
+
+// FitMemory moves the state by time to the store if the memory of a tier runs short. Place includes it. An operator
+// whose store can grow without input also calls it in each step of an advance.
+func (k *Keyed) FitMemory() error {
+	if k.Context.Tier == nil || !k.placement.byTime || k.charge() && k.main.CanSupplement() {
+		return nil
+	}
+	return k.moveToStore("it does not fit in state.backend.lsm.memory")
+}
+
+// charge counts the state by time against the memory of the tier, if there is one. It reports whether there is also
+// room for the tables of the side stores to double, and for a snapshot to sort the logs.
+func (k *Keyed) charge() (fits bool) {
+	if k.Context.Tier == nil {
+		return true
+	}
+	p := &k.placement
+	var tables int64
+	for _, side := range k.sideStores {
+		tables += side.store.Footprint()
+	}
+	records, outside := p.op.LogSize()
+	change := tables + int64(outside) - p.charged
+	p.charged += change
+	return k.main.ChargeSupplement(change) >= tables+int64(records)*sortBytes
 }
 
 // placeAtBarrier decides where the state is in a snapshot and after it. Only checkpoints end an interval: a
@@ -78,10 +109,10 @@ func (k *Keyed) placeAtBarrier(b *stage.Barrier) error {
 				return err
 			}
 		}
-		p.byTime = p.byTime || share >= fastTurnover
+		p.byTime = p.byTime || share >= fastTurnover && k.main.CanSupplement()
 		*p.turnover = turnover{allocated: k.Cursor.Arena.Allocated()}
 	}
-	return nil
+	return k.FitMemory()
 }
 
 // countByTime returns the number of keys in the largest side store, and of records in logs. Side stores
@@ -114,6 +145,7 @@ func (k *Keyed) moveToStore(reason string) error {
 		return err
 	}
 	c.Current = current
+	k.charge()
 	level := slog.LevelDebug
 	if keys+records >= noticeableMove {
 		level = slog.LevelInfo

@@ -114,6 +114,9 @@ func (o *matchOp) Advance(wm int64, budget int) (more bool, err error) {
 		o.sent = max(o.sent, wm)
 	}
 	o.Announce(wm)
+	if err := o.FitMemory(); err != nil {
+		return true, err
+	}
 	if o.IsByTime() {
 		budget, more, err = o.matchQueue(wm, budget)
 	}

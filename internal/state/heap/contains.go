@@ -3,7 +3,7 @@ package heap
 import "unsafe"
 
 // Contains ends the current batch, and sets found[i] to whether keys[i] has state. Unlike Bind, it creates no
-// entry. The store must have no tier.
+// entry. It does not read a tier: once a key group has rows there, all its keys count as found.
 func (s *Store[K]) Contains(keys []K, hashes []uint32, found []bool) {
 	s.Release()
 	s.encode(keys)
@@ -21,8 +21,9 @@ func (c *core) contains(hashes []uint32, found []bool) {
 		c.sink = sum
 	}
 	for i, hash := range hashes {
-		t := &c.tables[int(c.batch[i])-c.groups.First]
-		found[i] = t.used > 0 && c.find(t, hash, i) != nil
+		g := int(c.batch[i]) - c.groups.First
+		t := &c.tables[g]
+		found[i] = t.used > 0 && c.find(t, hash, i) != nil || c.cache.written && c.cache.groups[g].partial
 	}
 	c.ptrs, c.keys = c.ptrs[:0], encodedKeys{}
 }

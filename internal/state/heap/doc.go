@@ -66,6 +66,7 @@
 //	tier_fetch.go    loading the keys that a batch misses
 //	tier_evict.go    eviction by the clock algorithm, and write-back
 //	tier_budget.go   keeping the arena and the batches within the share
+//	tier_bytime.go   the memory of state that is kept by time
 //	tier_heavy.go    keeping one key with a large row cached
 //	tier_spill.go    when collections move to rows of their own (package spill)
 //	tier_timers.go   loading evicted keys whose timers are due

@@ -47,7 +47,7 @@ type Part struct {
 	Write func(w *snapshot.PieceWriter, i int, stored Pieces) error
 }
 
-// Supplement adds state to the snapshot. The stage calls it right after Freeze. The store must have no tier.
+// Supplement adds state to the snapshot. The stage calls it right after Freeze, and only if CanSupplement.
 //
 // Changes to a supplement are not tracked, so the snapshot is no delta, and no later delta builds on it.
 func (f *Frozen) Supplement(s Supplement) {

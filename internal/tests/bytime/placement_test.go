@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -97,6 +98,39 @@ func TestBusyKeysDoNotHideSlowState(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestLSMBoundsTheMemoryOfStateByTime(t *testing.T) {
+	const budget, steps = 1 << 20, 100
+	forOperators(t, time.Hour, []setting{onLSM}, func(t *testing.T, add operatorOf, on setting) {
+		got, want := newSubtaskAt(t, add, on, 0, 1, 16), newSubtask(t, add, full)
+		got.budget = memory.NewBudget(budget, 1)
+		got.restart(false)
+		var peak, byTime int64
+		for step := range int64(steps) {
+			batch := uniqueKeys(step)
+			batch[0].N = 0
+			got.push(false, batch)
+			want.push(false, batch)
+			peak = max(peak, got.pool.InUse())
+			if got.isByTime() {
+				byTime = got.pool.InUse()
+			}
+		}
+		// As for any state, the wheel of timers cannot move to the disk.
+		const timers = steps * 500 * 16
+		if byTime < budget/4 || byTime > budget || peak > budget*3/2+timers || want.pool.InUse() < 3*budget {
+			t.Errorf("with a budget of %d bytes, the state took %d by time and %d at most; without a budget it takes %d", budget, byTime, peak, want.pool.InUse())
+		}
+		got.restart(false)
+		for _, s := range []*subtask{got, want} {
+			for step := range int64(steps) {
+				s.push(s.op.Input(true).Receive != nil, uniqueKeys(step)[:1])
+			}
+			s.advance(math.MaxInt64)
+		}
+		requireSameResults(t, got, want)
+	})
 }
 
 // The subtasks choose independently, so a new subtask restores bases, deltas and files of tiers together.

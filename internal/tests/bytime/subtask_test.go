@@ -50,7 +50,7 @@ const (
 	storeOnly setting = "store only"
 )
 
-var settings = []setting{full, incremental}
+var settings = []setting{full, incremental, onLSM}
 
 // A store with a tier is guaranteed ownMemory bytes, and can usually take commonMemory more.
 const ownMemory, commonMemory = 16 << 10, 1 << 30
