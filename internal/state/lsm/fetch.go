@@ -1,7 +1,6 @@
 package lsm
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -9,8 +8,6 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
-
-	"github.com/weirstream/weir/internal/state/ordered"
 )
 
 const (
@@ -151,29 +148,4 @@ func (r *reader) deliver(t *Tier, keys [][]byte, found func(i int, row []byte) e
 		return nil
 	}
 	return t.fetch(keys, r.next, found)
-}
-
-// ScanHashes implements heap.Tier.
-func (t *Tier) ScanHashes(prefixes [][]byte, found func(i int, key, row []byte) error) (err error) {
-	it, err := t.db.NewIter(nil)
-	if err != nil {
-		return err
-	}
-	defer func() { err = cmp.Or(err, it.Close()) }()
-	for i, prefix := range prefixes {
-		it.SetBounds(prefix, ordered.PrefixEnd(prefix))
-		for ok := it.SeekGE(prefix); ok; ok = it.Next() {
-			row, err := it.ValueAndErr()
-			if err == nil {
-				err = found(i, it.Key(), row)
-			}
-			if err != nil {
-				return err
-			}
-		}
-		if err := it.Error(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
