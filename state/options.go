@@ -73,8 +73,9 @@ func (m ttlMode) apply(t *cell.TTL) error {
 // CleanupIncremental sets the number of slots of the key table that are checked for expired values
 // per record, from 1 to 1,000. The default is 4. At the default, a full pass over a large table
 // takes about as many records as the table has keys; doubling n halves that. In the lsm backend,
-// n/4 keys on local disk are checked, and at least one. The largest n of an operator's states
-// applies to all of them.
+// n/4 keys on local disk are checked, and at least one; while none of them has expired, the check
+// pauses for up to 1/64 of the TTL at a time. The largest n of an operator's states applies to all
+// of them.
 func CleanupIncremental(n int) TTLOption { return cleanup(n) }
 
 type cleanup int

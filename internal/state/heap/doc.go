@@ -64,12 +64,15 @@
 //	tier_row.go      the encoding of an entry as a row
 //	tier_patch.go    appending the changes of large maps to their rows
 //	tier_fetch.go    loading the keys that a batch misses
+//	tier_absent.go   filters that spare new keys the read
 //	tier_evict.go    eviction by the clock algorithm, and write-back
+//	tier_round.go    evicting from all tables into one bulk load
 //	tier_budget.go   keeping the arena and the batches within the share
 //	tier_bytime.go   the memory of state that is kept by time
 //	tier_heavy.go    keeping one key with a large row cached
 //	tier_spill.go    when collections move to rows of their own (package spill)
 //	tier_timers.go   loading evicted keys whose timers are due
+//	tier_prefetch.go loading the keys of the next timers in row order
 //	tier_expire.go   the TTL sweep over rows on disk
 //	tier_dirty.go    per-page bitmaps of dirty entries
 //	tier_flush.go    writing dirty entries to the tier for a snapshot

@@ -152,7 +152,7 @@ func (c *core) unref() {
 		c.domains[d].wheel.close()
 	}
 	if c.cache.tier != nil {
-		c.cache.tier.Close()
+		c.closeTier()
 	}
 	c.copies.Close()
 	c.arena.Close()

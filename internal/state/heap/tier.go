@@ -18,8 +18,8 @@ import (
 var ErrTier = errors.New("state on disk")
 
 // Tier is the on-disk storage behind a store whose tables are a cache. It holds rows sorted by the
-// bytes of their keys. The stage reads and writes it. One other goroutine at a time may bulk-load
-// rows and take snapshots.
+// bytes of their keys. The stage reads and writes it. One goroutine at a time, which need not be the
+// stage, may bulk-load rows and take snapshots.
 type Tier interface {
 	// Fetch calls found for each key that has a row. The keys must be ascending and distinct. row
 	// is valid only during the call.
@@ -119,12 +119,13 @@ type tierCache struct {
 	// changes holds the uncommitted evictions, or nil. changeBytes is their size.
 	changes     Changes
 	changeBytes int
+	turnover    turnover
 	// arena is the number of bytes charged to the share for the arena. turn is the next key group
 	// to evict from when the arena is full.
 	arena int64
 	turn  int
-	// wheels is the number of bytes charged for the timer wheels.
-	wheels int64
+	// wheels is the number of bytes charged for the timer wheels, and filters that for the filters of absent keys.
+	wheels, filters int64
 	// trimmed is the arena's live bytes after the last trim. growth is what recent batches have added to
 	// that per key, and rowBytes is the mean size of recent rows.
 	trimmed, growth, rowBytes int
@@ -138,8 +139,7 @@ type tierCache struct {
 	// measured is true once all cached collections have been measured. keepHeads is true while the hands
 	// leave the entries with spilled collections in the cache.
 	measured, keepHeads bool
-	// timerCounts backs evictedTimers.
-	timerCounts []uint8
+	evictedTimers       timerCounts
 	// While capped is true, a fetch stops once it has filled a buffer, and sets cutShort. bound is the
 	// arena's live bytes after the last fetch for a batch or for timers.
 	capped, cutShort bool
@@ -149,6 +149,7 @@ type tierCache struct {
 	// missing holds the indexes of the batch's keys that have no entry. keys holds the row keys to
 	// fetch for them, backed by keyBuf, and found their new entries.
 	missing []int
+	order   []uint64
 	keyBuf  []byte
 	keys    [][]byte
 	found   []entry.Ptr
@@ -160,6 +161,9 @@ type tierCache struct {
 	swept  []byte
 	credit int
 	pruned []byte
+	// The sweep skips its next rests turns, unless the clock reaches restUntil.
+	rests     int
+	restUntil int64
 	// restoring buffers the sections of group until the key group is complete.
 	restoring []storedSection
 	group     int
@@ -176,8 +180,11 @@ type cachedGroup struct {
 	// which the hand last passed it.
 	hand    uint32
 	visited []uint32
+	// cursor is the position at which the next round of evictions begins.
+	cursor uint32
 	// vacant counts entries that wait for their deletion to be written.
 	vacant uint32
+	filter rowFilter
 }
 
 func (b *tierCache) init(o *Options) {

@@ -17,9 +17,13 @@ const (
 	handStride = 7
 )
 
-// makeRoom grows a key group's table or evicts from it until n more entries fit. It moves entries.
+// makeRoom grows a key group's table or evicts from it until n more entries fit. It moves the entries
+// of all tables.
 func (c *core) makeRoom(g int, n uint32) {
 	t := &c.tables[g]
+	if t.used+n > t.limit && n <= t.limit/2 && !c.mayGrow(g, n) {
+		c.evictRound(false)
+	}
 	if t.used+n <= t.limit {
 		return
 	}
@@ -30,8 +34,7 @@ func (c *core) makeRoom(g int, n uint32) {
 			return
 		}
 	}
-	grown := c.bytesOf(c.grownTo(g, n))
-	if c.cache.share.Fits(grown - c.bytesOf(t.positions())) {
+	if c.mayGrow(g, n) {
 		c.grow(g, n)
 		return
 	}
@@ -42,6 +45,13 @@ func (c *core) makeRoom(g int, n uint32) {
 	if t.used+n > t.limit {
 		c.grow(g, n) // the batch alone exceeds the table
 	}
+}
+
+// mayGrow reports whether the share allows a table to grow for n more entries. Tables never shrink, so they
+// leave room for the filters.
+func (c *core) mayGrow(g int, n uint32) bool {
+	b, t := &c.cache, &c.tables[g]
+	return b.share.Fits(c.bytesOf(c.grownTo(g, n)) - c.bytesOf(t.positions()) + b.filterLimit() - b.filters)
 }
 
 // dropVacant removes the empty entries of a key group and writes their deletions to the tier.
@@ -83,10 +93,17 @@ func (c *core) advanceHand(g int, n uint32, kept bool) (evicted uint32) {
 	if pages := len(t.array.pages); len(b.visited) != pages {
 		b.visited, b.hand = make([]uint32, pages), 0
 	}
+	spare := n * sparedPerEviction
 	for left := 2 * t.size; left > 0 && evicted < n; left-- {
 		pos := b.hand & (t.size - 1) // With a tier, the size is a power of 2.
 		p := c.at(t, pos)
-		if m := c.metaOf(p); *entry.Bits(p)&(entry.Used|c.cache.spared) == entry.Used && c.isIdle(m, b.visited[pos>>pageShift]) && !(kept && c.changed(m)) {
+		switch m := c.metaOf(p); {
+		case *entry.Bits(p)&(entry.Used|c.cache.spared) != entry.Used || !c.isIdle(m, b.visited[pos>>pageShift]) || kept && c.changed(m):
+		case spare > 0 && (kept || left > t.size) && c.isPlanned(p):
+			if !kept { // Waiting for the flush costs less than reading the key again.
+				spare--
+			}
+		default:
 			stays := c.spillIdle(g, pos, kept)
 			if !c.isHeavy(p) {
 				evicted++
@@ -146,11 +163,12 @@ func (c *core) evictAt(g int, pos uint32) {
 	}
 	if present != 0 {
 		c.cache.groups[g].partial, c.cache.written = true, true
+		b.groups[g].filter.noteEviction(*entry.Hash(p))
 		c.detachTimers(g, p)
 	}
 	c.clearFields(p)
 	c.remove(g, t, pos)
-	if c.cache.changeBytes >= c.commitBytes() {
+	if c.cache.changeBytes >= c.changeLimit() {
 		c.commitEvictions()
 	}
 }
@@ -175,6 +193,7 @@ func (c *core) writeBack(g int, p entry.Ptr, deleted bool) (err error) {
 		b.changes = b.tier.Change()
 	}
 	b.keyBuf = c.appendRowKey(b.keyBuf[:0], g+c.groups.First, p, c.arena.View())
+	b.changeBytes += len(b.keyBuf)
 	if empty {
 		return b.changes.Delete(b.keyBuf)
 	}
@@ -200,7 +219,7 @@ func (c *core) detachTimers(g int, p entry.Ptr) {
 		if *entry.Bits(p)&entry.Displaced != 0 {
 			d.wheel.add(ref{t.ref, *entry.Hash(p), uint32(g)}) // rows are not displaced
 		}
-		c.countEvictedTimers(*entry.Hash(p), 1)
+		c.countEvictedTimers(*entry.Hash(p), t.ref, 1)
 		t.indexed = 0 // the reference stays live
 	}
 }

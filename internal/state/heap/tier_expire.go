@@ -13,6 +13,9 @@ const (
 	sweepTogether = 1024
 	// rowShare is how many table positions cost as much to sweep as one row.
 	rowShare = 4
+	// Rows are in hash order, so those of a turn are a random sample. If none has expired, the sweep skips
+	// sweepRests turns, but for at most 1/lifetimeShare of the shortest TTL.
+	sweepRests, lifetimeShare = 31, 64
 )
 
 // sweepTier counts the processed records and, when a sweep is due, removes expired state from the
@@ -24,9 +27,24 @@ func (c *core) sweepTier(records int) {
 		return
 	}
 	b.credit = 0
+	if b.rests > 0 && c.cur.Now < b.restUntil {
+		b.rests--
+	} else {
+		c.sweepRows()
+	}
+	if b.spill.Used() {
+		b.spill.Sweep(sweepTogether*c.perRecord, c.cur.Now)
+	}
+}
+
+// sweepRows removes expired state from the next rows.
+func (c *core) sweepRows() {
+	b := &c.cache
 	var mask uint32
+	lifetime := c.expiring[0].Lifetime
 	for _, f := range c.expiring {
 		mask |= f.Bit
+		lifetime = min(lifetime, f.Lifetime)
 	}
 	rows, seen := sweepTogether*max(1, c.perRecord/rowShare), 0
 	err := b.tier.Walk(b.swept, func(key, row []byte) (more bool, err error) {
@@ -42,10 +60,10 @@ func (c *core) sweepTier(records int) {
 	}
 	c.keys = encodedKeys{}
 	c.panicOnTierError(err)
-	c.commitEvictions()
-	if b.spill.Used() {
-		b.spill.Sweep(sweepTogether*c.perRecord, c.cur.Now)
+	if seen == rows && b.changes == nil {
+		b.rests, b.restUntil = sweepRests, c.cur.Now+lifetime/lifetimeShare
 	}
+	c.commitEvictions()
 }
 
 // sweepRow removes the expired state from a row, and deletes the row if nothing remains. A key that

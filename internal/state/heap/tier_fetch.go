@@ -60,8 +60,26 @@ func (c *core) sortMissing(hashes []uint32) {
 		}
 		return bytes.Compare(c.batchKey(i), c.batchKey(j))
 	}
+	c.presortMissing(hashes)
 	slices.SortFunc(m, compare)
 	c.cache.missing = slices.CompactFunc(m, func(i, j int) bool { return compare(i, j) == 0 })
+}
+
+// presortMissing sorts the missing keys by key group and hash, as plain integers, which is several times as
+// fast as a sort by a function. It does nothing if the batch's indexes do not fit beside the hashes.
+func (c *core) presortMissing(hashes []uint32) {
+	b := &c.cache
+	if len(hashes) > math.MaxUint16 {
+		return
+	}
+	b.order = resize(b.order, len(b.missing))
+	for k, i := range b.missing {
+		b.order[k] = uint64(c.batch[i])<<48 | uint64(hashes[i])<<16 | uint64(i)
+	}
+	slices.Sort(b.order)
+	for k, x := range b.order {
+		b.missing[k] = int(uint16(x))
+	}
 }
 
 // batchKey returns the encoding of the batch's key i.
@@ -84,10 +102,12 @@ func (c *core) fetchMissing(hashes []uint32) {
 	b.keys = b.keys[:0]
 	b.found = b.found[:0]
 	b.keyBuf = b.keyBuf[:0]
+	b.turnover.miss(len(b.missing))
+	c.touchFilters(hashes)
 	for _, i := range b.missing {
 		p, _ := c.insert(hashes[i], i)
 		c.markNew(p)
-		if g := int(c.batch[i]); b.groups[g-c.groups.First].partial {
+		if g := int(c.batch[i]); b.groups[g-c.groups.First].partial && !b.groups[g-c.groups.First].filter.excludes(hashes[i]) {
 			start := len(b.keyBuf)
 			b.keyBuf = append(appendPrefix(b.keyBuf, g, hashes[i]), c.batchKey(i)...)
 			b.keys = append(b.keys, b.keyBuf[start:])
@@ -100,6 +120,16 @@ func (c *core) fetchMissing(hashes []uint32) {
 	c.readTime()
 	room := c.fetchRoom()
 	c.endFetch(b.tier.Fetch(b.keys, func(i int, row []byte) error { return c.loadEvicted(b.found[i], row, &room) }))
+	if room < 0 { // The fetch has stopped early.
+		return
+	}
+	for i, p := range b.found {
+		if c.metaOf(p).seq&inTierBit == 0 {
+			c.noteMiss(int(binary.BigEndian.Uint16(b.keys[i])) - c.groups.First)
+		} else {
+			b.turnover.found++
+		}
+	}
 }
 
 // fetchRoom returns the bytes of rows after which a fetch stops. The limit of a batch is only an estimate.
@@ -124,7 +154,7 @@ func (c *core) loadEvicted(p entry.Ptr, row []byte, room *int) error {
 	err := c.loadRow(p, row)
 	for i := range c.domains {
 		if f := c.domains[i].field; f != nil && f.Has(p) {
-			c.countEvictedTimers(*entry.Hash(p), -1)
+			c.countEvictedTimers(*entry.Hash(p), (*timers)(f.At(p)).ref, -1)
 		}
 	}
 	*room -= len(row)
@@ -149,13 +179,9 @@ func (c *core) makeRoomFor(n int, group func(i int) int) {
 }
 
 // fetchHashes loads every row that has the hash of one of the references and no entry yet. It moves
-// entries.
+// entries. The references must be as sortRefs returns them.
 func (c *core) fetchHashes(refs []ref) {
 	b := &c.cache
-	slices.SortFunc(refs, func(x, y ref) int {
-		return cmp.Or(cmp.Compare(x.where, y.where), cmp.Compare(x.hash, y.hash))
-	})
-	refs = slices.CompactFunc(refs, func(x, y ref) bool { return x.where == y.where && x.hash == y.hash })
 	c.makeRoomFor(len(refs), func(i int) int { return int(refs[i].where) })
 	b.keys, b.keyBuf = b.keys[:0], b.keyBuf[:0]
 	for _, r := range refs {

@@ -121,7 +121,7 @@ func (c *core) indexRowTimers(g int, key, row []byte) error {
 			d.live++
 			hash := binary.BigEndian.Uint32(key[groupBytes:])
 			d.wheel.add(ref{at, hash, uint32(g)})
-			c.countEvictedTimers(hash, 1)
+			c.countEvictedTimers(hash, at, 1)
 		}
 	}
 	return nil

@@ -1,7 +1,9 @@
 package heap
 
 import (
+	"cmp"
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/entry"
 )
@@ -9,25 +11,45 @@ import (
 // A timer reference stays in the wheel when its entry is evicted. When it becomes due, the rows
 // with its hash are loaded from the tier, together with those of the other due references.
 
+// timerCounts counts the timer fields in the rows of the keys without an entry, so that most stale references
+// need no read. It counts them by hash, and by the time of their references, because loadAhead leaves no rows
+// for the nearest times. Many hashes or times share a counter.
+type timerCounts struct {
+	byHash []uint8
+	byTime []uint32
+}
+
+// timeShift is log2 of the consecutive milliseconds that share a counter.
+const timeShift = 3
+
+func (t *timerCounts) ofHash(hash uint32) *uint8 {
+	return &t.byHash[uint64(hash)*uint64(len(t.byHash))>>32]
+}
+
+func (t *timerCounts) ofTime(at int64) *uint32 {
+	return &t.byTime[uint32(at>>timeShift)%uint32(len(t.byTime))]
+}
+
 // mayBeInTier reports whether the row of a reference may be in the tier.
 func (c *core) mayBeInTier(r ref) bool {
-	return r.where&displacedRef == 0 && c.cache.groups[r.where].partial && *c.evictedTimers(r.hash) > 0
+	t := &c.cache.evictedTimers
+	return t.byHash != nil && r.where&displacedRef == 0 && c.cache.groups[r.where].partial && *t.ofTime(r.at) > 0 && *t.ofHash(r.hash) > 0
 }
 
-// evictedTimers returns a counter that many hashes share. It counts the timer fields in the rows of the keys
-// without an entry, so that most stale references need no read.
-func (c *core) evictedTimers(hash uint32) *uint8 {
-	b := &c.cache
-	if b.timerCounts == nil {
-		b.timerCounts = make([]uint8, max(min(b.share.Guaranteed()/bufferShare/2, maxBuffer), 64))
+// countEvictedTimers adds 1 or -1 to the counters of a reference. A counter that has overflowed stays at its
+// maximum.
+func (c *core) countEvictedTimers(hash uint32, at int64, change int) {
+	t, share := &c.cache.evictedTimers, c.cache.share
+	if t.byHash == nil {
+		n := max(min(share.Guaranteed()/bufferShare/2, maxBuffer), 64)
+		t.byHash, t.byTime = make([]uint8, n), make([]uint32, n/16|1) // An odd number spreads round times.
+		share.Add(int64(len(t.byHash) + 4*len(t.byTime)))
 	}
-	return &b.timerCounts[uint64(hash)*uint64(len(b.timerCounts))>>32]
-}
-
-// countEvictedTimers adds 1 or -1 to a counter. A counter that has overflowed stays at its maximum.
-func (c *core) countEvictedTimers(hash uint32, change int) {
-	if n := c.evictedTimers(hash); *n < math.MaxUint8 {
+	if n := t.ofHash(hash); *n < math.MaxUint8 {
 		*n += uint8(change)
+	}
+	if n := t.ofTime(at); *n < math.MaxUint32 {
+		*n += uint32(change)
 	}
 }
 
@@ -47,15 +69,27 @@ func (c *core) loadDue(d *domain) {
 			d.loaded[i] = true
 		}
 	}
-	if len(absent) > 0 {
-		c.cache.capped, c.cache.cutShort = true, false
-		c.fetchHashes(absent)
-		c.cache.capped = false
-		if c.cache.cutShort {
-			clear(d.loaded)
-		}
+	if len(absent) > 0 && !c.fetchCapped(sortRefs(absent)) {
+		clear(d.loaded)
+	}
+	if c.loadAhead(d, len(absent)) || len(absent) > 0 {
 		c.relocate(d)
 	}
+}
+
+// fetchCapped is fetchHashes, but stops once it has filled a buffer. It reports whether it has loaded all rows.
+func (c *core) fetchCapped(refs []ref) bool {
+	c.cache.capped, c.cache.cutShort = true, false
+	c.fetchHashes(refs)
+	c.cache.capped = false
+	return !c.cache.cutShort
+}
+
+// sortRefs sorts references in row order, and keeps one for each hash.
+func sortRefs(refs []ref) []ref {
+	prefix := func(r ref) uint64 { return uint64(r.where)<<32 | uint64(r.hash) }
+	slices.SortFunc(refs, func(x, y ref) int { return cmp.Compare(prefix(x), prefix(y)) })
+	return slices.CompactFunc(refs, func(x, y ref) bool { return prefix(x) == prefix(y) })
 }
 
 // loadRef loads the row of one reference and returns its entry, or nil.

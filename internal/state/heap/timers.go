@@ -42,6 +42,7 @@ type domain struct {
 	resumed int
 	// loaded is true for each due reference whose rows were loaded from the tier.
 	loaded []bool
+	ahead  readAhead
 }
 
 func (d *domain) init(f *entry.Field, pool *memory.Pool, fail func(error)) {
@@ -198,6 +199,9 @@ func (c *core) nextDue(d *domain, to int64) (r ref, p entry.Ptr, ok bool) {
 		d.due = resize(d.due, min(dueBatch, c.batchLimit()))
 		d.due = d.due[:d.wheel.take(to, d.due)]
 		d.next = 0
+		if d.ahead.left > 0 {
+			d.ahead.pass(d.due)
+		}
 		c.resolve(d)
 	}
 	late := d.wheel.overdue

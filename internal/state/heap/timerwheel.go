@@ -1,6 +1,7 @@
 package heap
 
 import (
+	"iter"
 	"math/bits"
 	"unsafe"
 
@@ -131,6 +132,30 @@ func (w *wheel) first() (level int, digit uint, start uint64, ok bool) {
 		}
 	}
 	return 0, 0, 0, false
+}
+
+// upcoming yields the occupied slots and their levels, in time order.
+func (w *wheel) upcoming(yield func(level int, s slot) bool) {
+	for level, m := range w.occupied {
+		for ; m != 0; m &= m - 1 {
+			if !yield(level, w.slots[level][bits.TrailingZeros64(m)]) {
+				return
+			}
+		}
+	}
+}
+
+// refsOf returns the references of a slot, in the order of drain.
+func (w *wheel) refsOf(s slot) iter.Seq[ref] {
+	return func(yield func(ref) bool) {
+		for k, n := s.head, s.n; k != 0; k, n = w.chunks.links[k], chunkRefs {
+			for i := range n {
+				if !yield(*w.chunks.ref(k, n-1-i)) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // drain moves references from the slot to out.

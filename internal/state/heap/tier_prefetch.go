@@ -1,0 +1,170 @@
+package heap
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// Rows are in hash order, so the rows of a few due timers are far apart, and each costs a block of every level
+// of the tier. The rows of many timers share these blocks. So when a due timer's key is on disk, the store
+// plans to load the keys of the next timers too, in row order. That only fills the cache: a key that the plan
+// omits, or that is evicted again, is loaded when its timer is due.
+const (
+	// A plan covers at most 1/aheadShare of the entries that the cache can hold, and at most maxAhead.
+	aheadShare = 3
+	maxAhead   = 1 << 18
+	// A plan inspects at most aheadRefs references for each key that it may cover. It has room for refsPerKey of
+	// them, because a timer that is set again can leave two equal references.
+	aheadRefs, refsPerKey = 8, 2
+	// For each entry that it must evict, a hand passes over at most sparedPerEviction entries of a plan.
+	sparedPerEviction = 8
+	// aheadStep is how many keys are loaded together, which bounds the delay of a barrier.
+	aheadStep = 4096
+	// maxBackoff bounds readAhead.backoff.
+	maxBackoff = 6
+)
+
+// readAhead is the plan of a time domain.
+type readAhead struct {
+	// refs[next:] are the references whose keys are still to be loaded, in row order.
+	refs []ref
+	next int
+	// keys is the number of keys that the plan covers, on disk or not.
+	keys int
+	// The plan covers the references before the time through, and left more at that time.
+	through int64
+	left    int
+	// missed counts the due references that needed a read although the plan had been carried out. If they are
+	// many, the cache does not keep the keys long enough, and backoff rises. Each unit halves a plan.
+	missed, backoff int
+}
+
+// pass records that references are due.
+func (a *readAhead) pass(due []ref) {
+	for _, r := range due {
+		if r.at > a.through {
+			a.left = -1
+		} else if r.at == a.through {
+			a.left--
+		}
+	}
+}
+
+// loadAhead continues or renews the plan. absent is the number of due references that have needed a read.
+// It reports whether entries may have moved.
+func (c *core) loadAhead(d *domain, absent int) bool {
+	a := &d.ahead
+	switch {
+	case a.next < len(a.refs):
+	case a.left > 0:
+		a.missed += absent
+	case absent > 0:
+		c.planAhead(d)
+	}
+	step := a.refs[a.next:min(a.next+min(aheadStep, c.batchLimit()), len(a.refs))]
+	a.next += len(step)
+	step = c.withinTables(slices.DeleteFunc(step, func(r ref) bool { return !c.mayBeInTier(r) }))
+	if len(step) == 0 {
+		return false
+	}
+	if !c.fetchCapped(step) {
+		a.next = len(a.refs) // The rows are larger than the plan has assumed.
+	}
+	return true
+}
+
+// withinTables removes the sorted references for which a table would have to grow beyond the share.
+func (c *core) withinTables(refs []ref) []ref {
+	kept := refs[:0]
+	for len(refs) > 0 {
+		n := 1
+		for n < len(refs) && refs[n].where == refs[0].where {
+			n++
+		}
+		t, room := &c.tables[refs[0].where], n
+		if !c.mayGrow(int(refs[0].where), uint32(n)) {
+			room = min(n, int(t.limit/2))
+		}
+		kept, refs = append(kept, refs[:room]...), refs[n:]
+	}
+	return kept
+}
+
+// planAhead selects the next references whose keys may be on disk.
+func (c *core) planAhead(d *domain) {
+	a := &d.ahead
+	if a.missed > a.keys/2 {
+		a.backoff = min(a.backoff+1, maxBackoff)
+	} else {
+		a.backoff = max(a.backoff-1, 0)
+	}
+	most := c.aheadLimit() >> a.backoff
+	*a = readAhead{refs: a.refs[:0], backoff: a.backoff}
+	if n := most * refsPerKey; n > cap(a.refs) {
+		c.cache.share.Add(int64((n - cap(a.refs)) * refBytes))
+		a.refs = make([]ref, 0, n)
+	}
+	c.collectAhead(d, most)
+	a.keys = len(a.refs)
+	a.refs = sortRefs(slices.DeleteFunc(a.refs, func(r ref) bool { return !c.mayBeInTier(r) }))
+}
+
+// collectAhead adds the references of the next keys to the plan, slot by slot. Cached keys count too, because
+// they must stay in the cache.
+func (c *core) collectAhead(d *domain, most int) {
+	a, inspected := &d.ahead, 0
+	for level, s := range d.wheel.upcoming {
+		before, room, whole := *a, most*refsPerKey, true
+		if level == 0 {
+			room = most
+		}
+		for r := range d.wheel.refsOf(s) {
+			inspected++
+			whole = len(a.refs) < room && inspected <= most*aheadRefs
+			if !whole {
+				break
+			}
+			a.cover(r.at)
+			if c.mayBeInTier(r) || c.lookup(d, r, c.start(r)) != nil {
+				a.refs = append(a.refs, r)
+			}
+		}
+		a.refs = a.refs[:len(before.refs)+len(sortRefs(a.refs[len(before.refs):]))]
+		if !whole || len(a.refs) > most {
+			if level > 0 { // Only the lowest level is in the order in which references become due.
+				*a = before
+			}
+			return
+		}
+	}
+}
+
+// isPlanned reports whether a plan relies on an entry to stay in the cache.
+func (c *core) isPlanned(p entry.Ptr) bool {
+	for i := range c.domains {
+		if d := &c.domains[i]; d.ahead.left > 0 && d.field.Has(p) && (*timers)(d.field.At(p)).ref < d.ahead.through {
+			return true
+		}
+	}
+	return false
+}
+
+// cover extends the plan by a reference with this time.
+func (a *readAhead) cover(at int64) {
+	if a.left == 0 || at > a.through {
+		a.through, a.left = at, 1
+	} else if at == a.through {
+		a.left++
+	}
+}
+
+// aheadLimit returns the number of keys that a plan may cover.
+func (c *core) aheadLimit() int {
+	b := &c.cache
+	entries := max(b.share.Room(), 0) / int64(3*int(c.size)+b.rowBytes)
+	for g := range c.tables {
+		entries += int64(c.tables[g].limit)
+	}
+	return int(min(entries, int64(c.arenaLimit()/max(b.rowBytes, 1)), maxAhead*aheadShare) / aheadShare)
+}
