@@ -275,13 +275,17 @@ func (s *mapStore) checkpoint() *mapSnapshot {
 type countingTier struct {
 	heap.Tier
 	evicted, flushed, overlaid written
+	calls                      tierCalls
 	// failing makes the next bulk load report an error, before or after it is committed.
 	failing, afterCommit bool
 }
 
 var errInjected = errors.New("injected failure")
 
-func (c *countingTier) Change() heap.Changes { return countedChanges{c.Tier.Change(), &c.evicted} }
+func (c *countingTier) Change() heap.Changes {
+	c.calls.batches++
+	return countedChanges{c.Tier.Change(), &c.evicted}
+}
 
 func (c *countingTier) Load() (heap.Changes, error) {
 	l, err := c.Tier.Load()
