@@ -21,8 +21,10 @@ const (
 	// the arena.
 	minRoundEntries = 1 << 12
 	maxRoundEntry   = 1 << 10
-	// sampledAges is the number of entries from which the ages in a table are estimated.
-	sampledAges = 256
+	// sampledEntries is the number of entries from which the ranks in a table are estimated.
+	sampledEntries = 256
+	// youngPercent of the entries count as recently used, and are evicted last whatever their timers.
+	youngPercent = 45
 	// turnoverKeys is about the number of recent keys that turnover describes.
 	turnoverKeys = 1 << 16
 )
@@ -76,33 +78,23 @@ func (c *core) evictPart(g int, share uint32, forArena bool) {
 		full = t.used
 	}
 	if keep := full - full/share; t.used > keep+full/share/evictShare { // Fewer entries are not worth the sample.
-		c.evictOldest(g, t.used-keep)
+		c.evictRanked(g, t.used-keep)
 	}
 }
 
-// evictOldest evicts up to n entries of a key group that have been unused for longest. The clock cannot select
-// so many at once: it would pass pages twice, and then take their new entries too.
-func (c *core) evictOldest(g int, n uint32) {
+// evictRanked evicts up to n entries of a key group that have the highest ranks. The clock cannot select so many
+// at once: it would pass pages twice, and then take their new entries too.
+func (c *core) evictRanked(g int, n uint32) {
 	t, b := &c.tables[g], &c.cache.groups[g]
-	ages, sampled := make([]uint32, 0, sampledAges), 0
-	for i := uint32(0); i < t.size && sampled < sampledAges; i++ {
-		p := c.at(t, t.wrap(b.cursor+i))
-		if *entry.Bits(p)&entry.Used != 0 {
-			sampled++
-		}
-		if age := c.evictableAge(p); age > 0 {
-			ages = append(ages, age)
-		}
-	}
-	if len(ages) == 0 {
-		return
-	}
-	slices.Sort(ages)
+	buf := make([]uint64, 0, sampledEntries)
+	ages := c.sampleTable(buf, g, c.ageOf)
+	young := ages[len(ages)*youngPercent/100]
+	ranks := c.sampleTable(buf, g, func(p entry.Ptr) uint64 { return c.evictionRank(p, young) })
 	// Accepting at least 1/evictShare of the entries bounds the positions that are scanned for each eviction.
-	oldest := max(int(uint64(sampled)*uint64(n)/uint64(t.used)), sampled/evictShare) + 1
-	least := ages[max(len(ages)-oldest, 0)]
+	highest := max(int(uint64(len(ranks))*uint64(n)/uint64(t.used)), len(ranks)/evictShare) + 1
+	least := max(ranks[max(len(ranks)-highest, 0)], 1)
 	for left := t.size; left > 0 && n > 0; {
-		if p := c.at(t, b.cursor); c.evictableAge(p) >= least && !c.spillIdle(g, b.cursor, false) && !c.isHeavy(p) {
+		if p := c.at(t, b.cursor); c.evictionRank(p, young) >= least && !c.spillIdle(g, b.cursor, false) && !c.isHeavy(p) {
 			c.evictAt(g, b.cursor)
 			n--
 			continue // another entry may have moved here
@@ -112,12 +104,38 @@ func (c *core) evictOldest(g int, n uint32) {
 	}
 }
 
-// evictableAge returns how long the entry at a position has been unused, or 0 if there is none that may be evicted.
-func (c *core) evictableAge(p entry.Ptr) uint32 {
+// sampleTable fills buf with a measure of the entries at a key group's cursor, in ascending order.
+func (c *core) sampleTable(buf []uint64, g int, measure func(entry.Ptr) uint64) []uint64 {
+	t := &c.tables[g]
+	for i := uint32(0); i < t.size && len(buf) < cap(buf); i++ {
+		if p := c.at(t, t.wrap(c.cache.groups[g].cursor+i)); *entry.Bits(p)&entry.Used != 0 {
+			buf = append(buf, measure(p))
+		}
+	}
+	slices.Sort(buf)
+	return buf
+}
+
+// ageOf returns how long an entry has been unused. It is 0 for the entries of the current batch.
+func (c *core) ageOf(p entry.Ptr) uint64 { return uint64(c.cache.batch - c.metaOf(p).batch()) }
+
+// evictionRank returns 0 if a position has no entry that may be evicted. Otherwise old entries rank highest. But
+// the oldest timers are due first, so once timers load evicted keys, entries older than young rank by their timers.
+func (c *core) evictionRank(p entry.Ptr, young uint64) uint64 {
 	if *entry.Bits(p)&(entry.Used|c.cache.spared) != entry.Used || c.timed && c.isPlanned(p) {
 		return 0
 	}
-	return c.cache.batch - c.metaOf(p).batch()
+	const withTimer, withoutTimer = 1 << 62, 1 << 63
+	age := c.ageOf(p)
+	if age <= young {
+		return age
+	}
+	for i := range c.domains {
+		if d := &c.domains[i]; d.ahead.keys > 0 && d.field.Has(p) {
+			return withTimer | bias((*timers)(d.field.At(p)).ref)>>2
+		}
+	}
+	return withoutTimer | age
 }
 
 // changeLimit returns the size at which the uncommitted evictions are committed.
