@@ -3,7 +3,6 @@ package patterns
 import (
 	"cmp"
 	"slices"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/operator/timeline"
@@ -172,7 +171,8 @@ func (q *queue) release(items []item) {
 
 // indexBytes returns the memory that orders the records.
 func (q *queue) indexBytes() int {
-	return cap(q.runs)*int(unsafe.Sizeof(run{})) + cap(q.ready)*int(unsafe.Sizeof(item{}))
+	const each = 24 // This is the size of a run and of an item.
+	return (cap(q.runs) + cap(q.ready)) * each
 }
 
 // shrink frees the memory of an empty queue. Later records still get new positions, which identify them in a cache.
