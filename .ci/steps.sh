@@ -167,6 +167,7 @@ step_upgrade() {
 }
 
 step_large_state() {
+  go test -count=1 ./internal/tests/bytime -all
   go test -count=1 -v -timeout 20m ./internal/tests/largestate -run BudgetHolds -all
   go test -count=1 -v -timeout 30m ./internal/tests/largestate -run BudgetHolds -state 3072 -budget 256
 }

@@ -4,6 +4,7 @@ package bytime
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -26,6 +27,8 @@ import (
 )
 
 const ms = time.Millisecond
+
+var allCases = flag.Bool("all", false, "run every seed with every setting, and the rescaling also on lsm")
 
 func join(lower, upper time.Duration) operatorOf {
 	return func(a, b stream.Keyed[string, rec]) stream.Stream[string] {
@@ -111,6 +114,9 @@ func (w *workload) batch() []rec {
 // interrupted, restored, and frozen long before its snapshots are encoded.
 func compare(t *testing.T, seed uint64, add operatorOf, inputs int, sameSnapshots bool) {
 	for _, on := range settings {
+		if on != full && seed != 7 && !*allCases {
+			continue
+		}
 		t.Run(string(on), func(t *testing.T) { compareOn(t, on, seed, add, inputs, sameSnapshots) })
 	}
 }
