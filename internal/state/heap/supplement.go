@@ -51,6 +51,9 @@ type Part struct {
 //
 // Changes to a supplement are not tracked, so the snapshot is no delta, and no later delta builds on it.
 func (f *Frozen) Supplement(s Supplement) {
+	if f.flush != nil {
+		panic("heap: a snapshot that is written from the tier would omit its supplement")
+	}
 	f.supplement, f.removed = s, nil
 	if f.core.delta.on {
 		f.core.discardRemovals()

@@ -21,6 +21,8 @@ const (
 	sparedPerEviction = 8
 	// aheadStep is how many keys are loaded together, which bounds the delay of a barrier.
 	aheadStep = 4096
+	// For each reference that a plan covers, duePerCovered may become due, including those of newer timers.
+	duePerCovered = 4
 	// maxBackoff bounds readAhead.backoff.
 	maxBackoff = 6
 )
@@ -35,6 +37,9 @@ type readAhead struct {
 	// The plan covers the references before the time through, and left more at that time.
 	through int64
 	left    int
+	// lasts is the number of due references after which the plan ends in any case. Otherwise a plan that covers one
+	// distant timer would keep all newer keys in the cache until then.
+	lasts int
 	// missed counts the due references that needed a read although the plan had been carried out. If they are
 	// many, the cache does not keep the keys long enough, and backoff rises. Each unit halves a plan.
 	missed, backoff int
@@ -48,6 +53,10 @@ func (a *readAhead) pass(due []ref) {
 		} else if r.at == a.through {
 			a.left--
 		}
+	}
+	a.lasts -= len(due)
+	if a.lasts < 0 {
+		a.left = -1
 	}
 }
 
@@ -152,6 +161,7 @@ func (c *core) isPlanned(p entry.Ptr) bool {
 
 // cover extends the plan by a reference with this time.
 func (a *readAhead) cover(at int64) {
+	a.lasts += duePerCovered
 	if a.left == 0 || at > a.through {
 		a.through, a.left = at, 1
 	} else if at == a.through {
