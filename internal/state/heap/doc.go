@@ -37,7 +37,7 @@
 // key takes the next free position, at most maxProbe positions further on. If there is none, the
 // key is displaced to a secondary home. That home comes from a randomly seeded hash, so keys that
 // were chosen to collide cannot cause long probes. Keys that are inserted in hash order are also
-// displaced for a while (cluster.go).
+// displaced for a while (cluster.go). tablesize.go decides when and how far a table grows.
 //
 // # Snapshots
 //

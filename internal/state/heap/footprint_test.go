@@ -180,3 +180,12 @@ func TestTheSweepSavesNoLiveEntryForASnapshot(t *testing.T) {
 		t.Errorf("the sweep has taken %d bytes", more)
 	}
 }
+
+func TestLargeTablesNeedNoRoomToDouble(t *testing.T) {
+	c := newCounters(t, 16, 4<<20)
+	c.core.largeTable = 1024
+	c.count(64_000, everyKey)
+	if u := c.pool.Usage(); u.InUse < u.Budget/2 || u.Spent > u.Budget*3/4 {
+		t.Errorf("%d of %d bytes are in use, and %d count as spent", u.InUse, u.Budget, u.Spent)
+	}
+}

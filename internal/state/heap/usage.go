@@ -97,14 +97,17 @@ func (c *core) resampleUsage() {
 	}
 }
 
-// reportTables tells the pool how soon the tables double.
+// reportTables tells the pool how soon the tables double. Large tables grow a little at a time, so they need no forecast.
 func (c *core) reportTables() {
-	var keys, room int64
+	var keys, room, bytes int64
 	for i := range c.tables {
-		keys, room = keys+int64(c.tables[i].used), room+int64(c.tables[i].limit)
+		if t := &c.tables[i]; t.array != nil && !c.isLarge(t.size) {
+			keys += int64(t.used)
+			room += int64(t.limit)
+			bytes += int64(len(t.array.mem))
+		}
 	}
-	u := &c.usage
-	u.accounts[0].SetTables(u.arrays, int64(float64(u.arrays)*float64(keys)/float64(max(room, 1))))
+	c.usage.accounts[0].SetTables(bytes, int64(float64(bytes)*float64(keys)/float64(max(room, 1))))
 }
 
 // guessUsage estimates the shares by dividing the arena evenly among the variable-size states.
