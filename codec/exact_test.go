@@ -1,6 +1,7 @@
 package codec_test
 
 import (
+	"bytes"
 	"database/sql"
 	"encoding/json"
 	"errors"
@@ -199,6 +200,7 @@ func TestGoldenExactForm(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			shown = bytes.ReplaceAll(shown, []byte("\ufffd"), []byte(`\ufffd`)) // Go 1.27 does not escape it.
 			text = fmt.Appendf(text, "%x %s\n", src, shown)
 		}
 	}
