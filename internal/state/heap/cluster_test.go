@@ -21,6 +21,9 @@ func (forgetfulTier) Fetch([][]byte, func(int, []byte) error) error { return nil
 func (f forgetfulTier) Change() Changes                             { return f }
 func (forgetfulTier) Put(_, _ []byte) error                         { return nil }
 func (forgetfulTier) Commit() error                                 { return nil }
+func (f forgetfulTier) Load() (Changes, error)                      { return f, nil }
+
+func (forgetfulTier) Walk([]byte, func(_, _ []byte) (bool, error)) error { return nil }
 
 // longestRun returns the longest run of occupied positions, which a removal has to scan.
 func (c *core) longestRun(t *table) (longest int) {

@@ -17,7 +17,7 @@ const (
 	filterShare = 4
 	// A new filter has filterBits bits per key if they fit, which leaves room for several times as many keys.
 	// With fewer than minFilterBits, it would exclude too few keys to be worth its scan.
-	filterBits, minFilterBits = 64, 2
+	filterBits, minFilterBits = 24, 2
 	// A miss costs as much as a scan of missRows small rows. A row counts once more for each rowUnit bytes.
 	missRows, rowUnit = 16, 256
 	// While a filter is being built, stepMisses misses pay for stepRows rows.

@@ -57,7 +57,6 @@ func (c *core) shrinkTo(target int) {
 	b := &c.cache
 	c.stopDeltas()
 	b.batch += batchStep // the last batch is over
-	c.evictRound(true)
 	large := b.spill != nil && c.arena.Live() > c.Len()*minSpilledTail
 	for turns, idle := 0, 0; c.arena.Live() > target && idle < len(c.tables); turns++ {
 		t := &c.tables[b.turn]

@@ -22,7 +22,7 @@ const (
 func (c *core) makeRoom(g int, n uint32) {
 	t := &c.tables[g]
 	if t.used+n > t.limit && n <= t.limit/2 && !c.mayGrow(g, n) {
-		c.evictRound(false)
+		c.evictRound()
 	}
 	if t.used+n <= t.limit {
 		return

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -23,8 +24,8 @@ const (
 	maxRoundEntry   = 1 << 10
 	// sampledEntries is the number of entries from which the ranks in a table are estimated.
 	sampledEntries = 256
-	// youngPercent of the entries count as recently used, and are evicted last whatever their timers.
-	youngPercent = 45
+	// youngPercent of the evictable entries count as recently used, and go last whatever their timers.
+	youngPercent = 55
 	// turnoverKeys is about the number of recent keys that turnover describes.
 	turnoverKeys = 1 << 16
 )
@@ -39,9 +40,9 @@ func (t *turnover) miss(keys int) {
 	t.missed += keys
 }
 
-// evictRound evicts a round if that is worthwhile. If forArena is false, it evicts only from the tables that
-// are nearly full. It moves the entries of all tables.
-func (c *core) evictRound(forArena bool) {
+// evictRound evicts from all tables that are nearly full, if that is worthwhile. It moves their entries. A full
+// arena starts no round: the smaller cache would cost more reads than the round saves in compactions.
+func (c *core) evictRound() {
 	b := &c.cache
 	if !b.written || b.turnover.missed <= 3*b.turnover.found || b.lastFlush.inProgress() {
 		return
@@ -58,7 +59,7 @@ func (c *core) evictRound(forArena bool) {
 	share := uint32(max(roundShare, entries/maxRound))
 	// If the rows of one key group fill a buffer, evictAt commits them, which ends the round.
 	for g := 0; g < len(c.tables) && b.changes == Changes(rows); g++ {
-		c.evictPart(g, share, forArena)
+		c.evictPart(g, share)
 		if len(rows.data) >= rows.least {
 			c.panicOnTierError(rows.drain())
 			b.changeBytes = 0
@@ -68,16 +69,12 @@ func (c *core) evictRound(forArena bool) {
 }
 
 // evictPart evicts a table's part of a round.
-func (c *core) evictPart(g int, share uint32, forArena bool) {
+func (c *core) evictPart(g int, share uint32) {
 	t := &c.tables[g]
 	if c.cache.groups[g].vacant > t.used/share/evictShare {
 		c.dropVacant(g)
 	}
-	full := t.limit
-	if forArena {
-		full = t.used
-	}
-	if keep := full - full/share; t.used > keep+full/share/evictShare { // Fewer entries are not worth the sample.
+	if keep := t.limit - t.limit/share; t.used > keep+t.limit/share/evictShare { // Fewer entries are not worth the sample.
 		c.evictRanked(g, t.used-keep)
 	}
 }
@@ -87,7 +84,9 @@ func (c *core) evictPart(g int, share uint32, forArena bool) {
 func (c *core) evictRanked(g int, n uint32) {
 	t, b := &c.tables[g], &c.cache.groups[g]
 	buf := make([]uint64, 0, sampledEntries)
-	ages := c.sampleTable(buf, g, c.ageOf)
+	ages := c.sampleTable(buf, g, func(p entry.Ptr) uint64 { return c.evictionRank(p, math.MaxUint64) })
+	kept, _ := slices.BinarySearch(ages, 1)
+	ages = ages[min(kept, len(ages)-1):]
 	young := ages[len(ages)*youngPercent/100]
 	ranks := c.sampleTable(buf, g, func(p entry.Ptr) uint64 { return c.evictionRank(p, young) })
 	// Accepting at least 1/evictShare of the entries bounds the positions that are scanned for each eviction.
@@ -116,9 +115,6 @@ func (c *core) sampleTable(buf []uint64, g int, measure func(entry.Ptr) uint64) 
 	return buf
 }
 
-// ageOf returns how long an entry has been unused. It is 0 for the entries of the current batch.
-func (c *core) ageOf(p entry.Ptr) uint64 { return uint64(c.cache.batch - c.metaOf(p).batch()) }
-
 // evictionRank returns 0 if a position has no entry that may be evicted. Otherwise old entries rank highest. But
 // the oldest timers are due first, so once timers load evicted keys, entries older than young rank by their timers.
 func (c *core) evictionRank(p entry.Ptr, young uint64) uint64 {
@@ -126,7 +122,7 @@ func (c *core) evictionRank(p entry.Ptr, young uint64) uint64 {
 		return 0
 	}
 	const withTimer, withoutTimer = 1 << 62, 1 << 63
-	age := c.ageOf(p)
+	age := uint64(c.cache.batch - c.metaOf(p).batch()) // It is 0 for the entries of the current batch.
 	if age <= young {
 		return age
 	}

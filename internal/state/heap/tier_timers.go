@@ -22,6 +22,9 @@ type timerCounts struct {
 // timeShift is log2 of the consecutive milliseconds that share a counter.
 const timeShift = 3
 
+// The counters by hash take 1/countShare of the memory that is guaranteed to the store.
+const countShare = 64
+
 func (t *timerCounts) ofHash(hash uint32) *uint8 {
 	return &t.byHash[uint64(hash)*uint64(len(t.byHash))>>32]
 }
@@ -41,8 +44,8 @@ func (c *core) mayBeInTier(r ref) bool {
 func (c *core) countEvictedTimers(hash uint32, at int64, change int) {
 	t, share := &c.cache.evictedTimers, c.cache.share
 	if t.byHash == nil {
-		n := max(min(share.Guaranteed()/bufferShare/2, maxBuffer), 64)
-		t.byHash, t.byTime = make([]uint8, n), make([]uint32, n/16|1) // An odd number spreads round times.
+		n := max(min(share.Guaranteed()/countShare, maxBuffer), 64)
+		t.byHash, t.byTime = make([]uint8, n), make([]uint32, n/8|1) // An odd number spreads round times.
 		share.Add(int64(len(t.byHash) + 4*len(t.byTime)))
 	}
 	if n := t.ofHash(hash); *n < math.MaxUint8 {
