@@ -33,22 +33,22 @@ func TestInvariantsNameBothTypes(t *testing.T) {
 		use          func()
 		actual, used string
 	}{
-		"As":                {func() { As[int64](row) }, "erased.order", "int64"},
-		"two defined types": {func() { As[customerID](id.In(row)) }, "erased.orderID", "erased.customerID"},
-		"equal sizes":       {func() { As[float64](key) }, "int64", "float64"},
-		"first field":       {func() { As[orderID](row) }, "erased.order", "erased.orderID"},
+		"As":                {func() { _ = As[int64](row) }, "erased.order", "int64"},
+		"two defined types": {func() { _ = As[customerID](id.In(row)) }, "erased.orderID", "erased.customerID"},
+		"equal sizes":       {func() { _ = As[float64](key) }, "int64", "float64"},
+		"first field":       {func() { _ = As[orderID](row) }, "erased.order", "erased.orderID"},
 		"Set, target":       {func() { orders.Set(key, row) }, "int64", "erased.order"},
 		"Set, source":       {func() { orders.Set(row, key) }, "int64", "erased.order"},
 		"Clear":             {func() { orders.Clear(key) }, "int64", "erased.order"},
 		"Append":            {func() { orders.Append(new(Slice), key) }, "int64", "erased.order"},
-		"At":                {func() { As[order](numbers.At(SliceOf([]int64{1}), 0)) }, "int64", "erased.order"},
-		"In":                {func() { id.In(key) }, "int64", "erased.order"},
-		"Target":            {func() { key.Target(reflect.TypeFor[*order]()) }, "int64", "*erased.order"},
-		"Raw":               {func() { key.Raw(orders.Reflect) }, "int64", "erased.order"},
-		"Borrow":            {func() { As[order](Borrow(key)) }, "int64", "erased.order"},
+		"At":                {func() { _ = As[order](numbers.At(SliceOf([]int64{1}), 0)) }, "int64", "erased.order"},
+		"In":                {func() { _ = id.In(key) }, "int64", "erased.order"},
+		"Target":            {func() { _ = key.Target(reflect.TypeFor[*order]()) }, "int64", "*erased.order"},
+		"Raw":               {func() { _ = key.Raw(orders.Reflect) }, "int64", "erased.order"},
+		"Borrow":            {func() { _ = As[order](Borrow(key)) }, "int64", "erased.order"},
 		"SliceVariable":     {func() { orders.SliceVariable(new([]int64)) }, "[]int64", "[]erased.order"},
-		"Convert, slices":   {func() { Convert[list[string]](new(list[int])) }, "erased.list[int]", "erased.list[string]"},
-		"Convert, values":   {func() { Convert[single[Opaque]](new(single[int])) }, "erased.single[int]", reflect.TypeFor[single[Opaque]]().String()},
+		"Convert, slices":   {func() { _ = Convert[list[string]](new(list[int])) }, "erased.list[int]", "erased.list[string]"},
+		"Convert, values":   {func() { _ = Convert[single[Opaque]](new(single[int])) }, "erased.single[int]", reflect.TypeFor[single[Opaque]]().String()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer func() {
