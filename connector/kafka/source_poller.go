@@ -333,6 +333,13 @@ func (f *poller) verifyTopics(ctx context.Context) error {
 
 func (f *poller) Close() error {
 	f.probe.close()
+	// The client begins to fetch an added partition when its metadata arrives, even while it closes. A
+	// response to that fetch would never be polled, and would keep a goroutine of the client alive.
+	numbers := map[string][]int32{}
+	for p := range f.splits {
+		numbers[p.topic] = append(numbers[p.topic], p.number)
+	}
+	f.client.RemoveConsumePartitions(numbers)
 	f.client.Close()
 	f.direct.Close()
 	return nil
