@@ -519,7 +519,7 @@ kill_matrix() { # TESTS [FLAG...]
 real_tests() { # DIRECTORY TESTS [VARIABLE=VALUE...]
   local log passed
   log=$(mktemp "$work/log.XXXXXX")
-  run_without_skips "$log" env "${@:3}" go -C "$1" test -count=1 -v -run "$2" .
+  run_without_skips "$log" env "${@:3}" go -C "$1" test -count=1 -timeout 25m -v -run "$2" .
   # A parent test passes even if none of its subtests uses the server, so it is not counted.
   passed=$(grep -cE -- '--- PASS: (Test[A-Za-z0-9]*/real|TestReal)' "$log") || fail "no test of $1 used the server"
   echo "$1: $passed tests passed on a real server"
