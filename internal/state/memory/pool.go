@@ -26,6 +26,8 @@ const (
 	maxGrowth = 64 << 20
 	// minReturned is the amount of free memory below which only the budget makes the pool return any.
 	minReturned = 16 << 20
+	// The pool returns free memory before it grows, if more than 1/freeShare of its memory is free.
+	freeShare = 32
 )
 
 // Pool allocates runs of state memory. It is safe for concurrent use; it is
@@ -139,7 +141,7 @@ func (p *Pool) bestFit(size int, list func(*region) *runs) (best *region, off in
 // it first returns free memory if there is much of it or if the budget requires that.
 func (p *Pool) carve(size int) (r *region, off int, fresh bool, err error) {
 	exceeds := func() bool { return p.budget > 0 && p.carved+int64(size) > p.budget }
-	if canReturn && (exceeds() || p.carved-p.inUse > max(p.carved/4, minReturned)) {
+	if canReturn && (exceeds() || p.carved-p.inUse > max(p.carved/freeShare, minReturned)) {
 		p.returnFree(size)
 	}
 	if exceeds() {

@@ -172,3 +172,25 @@ func TestTablesThatCannotDoubleSpendTheBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestGrowingRunsLeaveFewGaps(t *testing.T) {
+	if !canReturn {
+		t.Skip("this system does not take memory back")
+	}
+	p := NewPool(0)
+	defer p.Close()
+	tables := make([][]byte, 128)
+	for size := 512 << 10; size < 2<<20; size += size / 5 {
+		for _, i := range rand.New(rand.NewPCG(1, uint64(size))).Perm(len(tables)) {
+			larger, _, err := p.alloc(size)
+			if err != nil {
+				t.Fatal(err)
+			}
+			p.Free(tables[i])
+			tables[i] = larger
+			if gaps := p.Reserved() - p.InUse(); gaps > minReturned+4<<20 {
+				t.Fatalf("%d bytes are free beside %d bytes in use", gaps, p.InUse())
+			}
+		}
+	}
+}
