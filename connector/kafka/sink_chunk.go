@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"math/bits"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,7 @@ type chunk struct {
 	failures []encodeFailure
 
 	pool         *chunkPool
+	class        int // the index in pool.free
 	tracker      *produceTracker
 	size         int              // in bytes, while the chunk is in flight
 	pending      atomic.Int64     // records that are neither acknowledged nor failed
@@ -54,10 +56,13 @@ func (c *chunk) done(r *kgo.Record, err error) {
 	}
 }
 
-// chunkPool recycles chunks. It grows to the largest number that were in flight at once.
+// chunkPool recycles chunks, and bounds those in flight.
 type chunkPool struct {
-	mu   sync.Mutex
-	free []*chunk
+	// free[i] holds the chunks for a number of records that has i bits. With a single list, every small batch in
+	// flight would come to occupy the memory of the largest batch.
+	free [bits.UintSize]sync.Pool
+
+	mu sync.Mutex
 	// sent holds the time at which each chunk in flight was handed to a client.
 	sent map[*chunk]time.Time
 	// inFlight is the sum of their sizes. limit bounds it, unless it is 0.
@@ -116,15 +121,13 @@ func (h *chunkPool) oldest() (sent time.Time, ok bool) {
 	return sent, ok
 }
 
-func (h *chunkPool) get() *chunk {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if n := len(h.free); n > 0 {
-		c := h.free[n-1]
-		h.free = h.free[:n-1]
+// get returns an empty chunk for about so many records.
+func (h *chunkPool) get(records int) *chunk {
+	class := bits.Len(uint(records))
+	if c, ok := h.free[class].Get().(*chunk); ok {
 		return c
 	}
-	c := &chunk{pool: h}
+	c := &chunk{pool: h, class: class, records: make([]kgo.Record, 0, records)}
 	c.promise = c.done
 	return c
 }
@@ -145,10 +148,10 @@ func (h *chunkPool) put(c *chunk) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.free = append(h.free, c)
 	delete(h.sent, c)
 	h.inFlight -= c.size
 	c.size = 0
+	h.free[c.class].Put(c)
 	if h.returned != nil {
 		close(h.returned)
 		h.returned = nil

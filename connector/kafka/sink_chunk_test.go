@@ -13,7 +13,7 @@ import (
 // inFlight is a chunk of n records that were handed to a client.
 func inFlight(t *testing.T, home *chunkPool, p *produceTracker, n int) *chunk {
 	t.Helper()
-	c := home.get()
+	c := home.get(n)
 	s := Sink("t", codec.Int64())
 	err := newEncoder(t.Context(), s).batch(c, &s.config, eraseValues(make([]int64, n)), make([]int64, n))
 	if err != nil || len(c.records) != n {
@@ -35,15 +35,14 @@ func TestChunkIsReusedWhenAllItsRecordsHaveAnOutcome(t *testing.T) {
 	c := inFlight(t, &home, &p, 3)
 	c.promise(by(1, 0), nil)
 	c.promise(by(1, 0), nil)
-	if other := inFlight(t, &home, &p, 1); other == c {
+	if other := inFlight(t, &home, &p, 3); other == c || len(c.records) != 3 {
 		t.Fatal("a chunk was used again before its last record arrived")
 	}
 	c.promise(by(1, 0), errors.New("refused"))
-	again := home.get()
-	if again != c || len(again.records) != 0 || len(again.values) != 0 {
-		t.Fatalf("got a chunk with %d records", len(again.records))
+	if len(c.records) != 0 || len(c.values) != 0 {
+		t.Fatalf("got a chunk with %d records", len(c.records))
 	}
-	for _, r := range again.records[:cap(again.records)] {
+	for _, r := range c.records[:cap(c.records)] {
 		if r.Value != nil || r.Topic != "" {
 			t.Fatal("a chunk holds on to records")
 		}
@@ -122,4 +121,14 @@ func TestChunksInFlightAreBoundedInBytes(t *testing.T) {
 		cancel()
 		wantSent(3, "after the end of the context")
 	})
+}
+
+func TestSmallBatchDoesNotOccupyALargeChunk(t *testing.T) {
+	parallel(t)
+	var pool chunkPool
+	var p produceTracker
+	pool.put(inFlight(t, &pool, &p, 1000))
+	if c := inFlight(t, &pool, &p, 2); cap(c.records) > 8 {
+		t.Errorf("two records occupy a chunk for %d", cap(c.records))
+	}
 }

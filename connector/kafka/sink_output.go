@@ -138,7 +138,7 @@ func (o *output) prepare(e *encoder, vals []opaque, times []int64) (*chunk, erro
 	if o.failed != nil {
 		return nil, o.failed
 	}
-	c := o.chunks.get()
+	c := o.chunks.get(len(vals))
 	o.failed = e.batch(c, o.config, vals, times)
 	if o.failed == nil {
 		o.failed = o.checkChunk(c, func(i int) (any, int64) { return e.elements.Value(e.at(vals, i)), times[i] })

@@ -155,7 +155,7 @@ func (s *publishSession) publish(b *writeahead.Batch[*kgo.Record]) error {
 // produceRecords returns when all records of the batch are acknowledged.
 func (s *publishSession) produceRecords(b *writeahead.Batch[*kgo.Record]) error {
 	s.offsets = s.producer.produced.beginBatch()
-	c, size := s.chunks.get(), 0
+	c, size := s.chunks.get(publishChunkRecords), 0
 	err := b.Encoded(s.ctx.Context(), func(data []byte, timestamp int64) error {
 		r := c.add()
 		if err := s.decoder.decode(r, data); err != nil {
@@ -169,7 +169,7 @@ func (s *publishSession) produceRecords(b *writeahead.Batch[*kgo.Record]) error 
 			return nil
 		}
 		full := c
-		c, size = s.chunks.get(), 0
+		c, size = s.chunks.get(publishChunkRecords), 0
 		return s.produceChunk(full)
 	})
 	if err == nil {
@@ -235,7 +235,7 @@ func (s *publishSession) produceMarker(m writeahead.Marker) error {
 	if err != nil {
 		return err
 	}
-	c := s.chunks.get()
+	c := s.chunks.get(1)
 	*c.add() = kgo.Record{Topic: s.markers.name, Partition: markerPartition, Key: []byte(s.key.String()), Value: value}
 	s.send(c)
 	return s.markers.explain(s.explain(s.flush()))
