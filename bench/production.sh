@@ -41,9 +41,9 @@ run_weir() { # JOB RECORDS KEYS
   case $1 in
     tumbling* | profile | bigmap) flags=(-checkpoint-interval 5s) ;;
     kafka-*)                      flags=(-bootstrap-servers "$KAFKA") ;;
-    *) "$bin/orders" -job "$1" -records "$2" -keys "$3" -backend heap; return ;;
+    *) "$bin/orders" -job "$1" -records "$2" -keys "$3" -backend heap -incremental; return ;;
   esac
-  result=$("$bin/rate" -job "${1%-1000}" -records "$2" -keys "$3" -parallelism 2 "${flags[@]}" -json | tail -1) || return
+  result=$("$bin/rate" -job "${1%-1000}" -records "$2" -keys "$3" -parallelism 2 -incremental "${flags[@]}" -json | tail -1) || return
   echo "rss=$(($(json peak_rss_bytes <<< "$result") >> 20)) rate=$(json records_per_second <<< "$result")"
 }
 
