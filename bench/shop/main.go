@@ -2,137 +2,94 @@
 // 50,000 rows. It loads the rows, and takes checkpoints without further input. Then it prints the peak memory,
 // the size of the last checkpoint and a digest of the reports.
 //
+// With -life it runs the job in child processes, and prints one line for each of these phases:
+//
+//	load        the initial load and a checkpoint
+//	changes     in the same process, single changes with a Sync during 30 checkpoints, and then SIGKILL
+//	restart     a restore, changes during 3 checkpoints, and a stop
+//	deployment  the same by another executable with one changed report
+//	fresh       an initial load of the final rows by that executable
+//
+// rss is the peak memory of the process so far, cpu the CPU time of the phase, change-cpu that of one change and its
+// Sync, and checkpoint-cpu that of one checkpoint. first and last are digests of the reports before and after the
+// changes. The command fails unless the restart keeps the reports, and the deployment gives those of the fresh load.
+//
 // The command imports only public packages, so that bench/compile/run.sh can compile it against any release.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
-	"hash/fnv"
-	"io/fs"
+	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/runner"
-	"github.com/weirstream/weir/state"
-	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
+// settings holds the flags.
+type settings struct {
+	scale, checkpoints, changes int64
+	parallelism                 int
+	idle                        time.Duration
+	life, contention            bool
+	dir, until, profiles, child string
+	options                     []runner.Option
+}
+
 func main() {
-	idle := flag.Duration("idle", 10*time.Second, "how long the job runs after its load, with a checkpoint every second")
-	dir := flag.String("dir", "", "checkpoint directory, which is kept; the default is a temporary one")
-	opts := []runner.Option{runner.WithParallelism(2)}
-	flag.Func("D", "configuration `key=value`, such as execution.checkpointing.incremental=true", func(s string) error {
-		key, value, _ := strings.Cut(s, "=")
-		opts = append(opts, runner.WithOption(key, value))
+	var s settings
+	flag.IntVar(&s.parallelism, "p", 2, "parallelism")
+	flag.Int64Var(&s.scale, "scale", 1, "size of the database, in units of about 50,000 rows")
+	flag.DurationVar(&s.idle, "idle", 10*time.Second, "without -life: how long the job runs after its load, with a checkpoint every second")
+	flag.StringVar(&s.dir, "dir", "", "checkpoint directory, which is kept; the default is a temporary one")
+	flag.BoolVar(&s.life, "life", false, "measure the life cycle, by default with incremental checkpoints")
+	flag.Int64Var(&s.checkpoints, "checkpoints", 30, "with -life: number of checkpoints in the phase changes")
+	flag.Int64Var(&s.changes, "changes", 10, "with -life: number of changes before each checkpoint")
+	flag.StringVar(&s.until, "until", "fresh", "with -life: the last `phase`: changes, restart, deployment or fresh")
+	flag.StringVar(&s.profiles, "profiles", "", "with -life: `directory` for the profiles PHASE.cpu and PHASE.heap")
+	flag.BoolVar(&s.contention, "contention", false, "with -profiles: also write PHASE.mutex and PHASE.block, which costs CPU time")
+	flag.StringVar(&s.child, "child", "", "set by -life: the `phase` that this process runs")
+	flag.Func("D", "configuration `key=value`, such as execution.checkpointing.incremental=true", func(option string) error {
+		key, value, _ := strings.Cut(option, "=")
+		s.options = append(s.options, runner.WithOption(key, value))
 		return nil
 	})
 	flag.Func("http", "`address` of the dashboard", func(address string) error {
-		opts = append(opts, runner.WithHTTP(address))
+		s.options = append(s.options, runner.WithHTTP(address))
+		return nil
+	})
+	flag.BoolFunc("v", "write the job's log to standard error", func(string) error {
+		s.options = append(s.options, runner.WithLogger(slog.Default()))
 		return nil
 	})
 	flag.Parse()
-	if err := run(context.Background(), *dir, *idle, opts); err != nil {
+	if err := run(context.Background(), s); err != nil {
 		fmt.Fprintln(os.Stderr, "shop:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, dir string, idle time.Duration, opts []runner.Option) (err error) {
-	if dir == "" {
-		if dir, err = os.MkdirTemp("", "shop"); err != nil {
+func run(ctx context.Context, s settings) (err error) {
+	if flag.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q; the command takes only flags", flag.Arg(0))
+	}
+	if least := min(s.scale, s.checkpoints, s.changes); least < 1 {
+		return fmt.Errorf("-scale, -checkpoints and -changes must be at least 1, not %d", least)
+	}
+	if s.dir == "" {
+		if s.dir, err = os.MkdirTemp("", "shop"); err != nil {
 			return err
 		}
-		defer os.RemoveAll(dir)
+		defer os.RemoveAll(s.dir)
 	}
-	var served []report
-	job, err := runner.Start(ctx, "shop", func(j *stream.Job) {
-		j.Checkpoints(checkpoint.Options{Dir: dir, Interval: time.Second})
-		source := quietSource{datagen.Source(totalRows, func(i int64) int64 { return i })}
-		served = reports(loadShop(stream.From(j, "database", source, watermark.NoEventTime[int64]())))
-	}, opts...)
-	if err != nil {
-		return err
+	switch {
+	case s.child != "":
+		return runChild(ctx, s)
+	case s.life:
+		return runLife(ctx, s)
 	}
-	defer func() { err = errors.Join(err, job.Stop(ctx)) }()
-	if _, err := awaitDigest(ctx, job, served); err != nil {
-		return err
-	}
-	before := cpuTime()
-	time.Sleep(idle)
-	idleCPU := cpuTime() - before
-	digest, err := awaitDigest(ctx, job, served)
-	if err != nil {
-		return err
-	}
-	began := time.Now()
-	id, err := job.Checkpoint(ctx)
-	if err != nil {
-		return err
-	}
-	files, bytes, err := writtenFor(dir, id, began)
-	if err != nil {
-		return err
-	}
-	fmt.Printf("digest=%x rss=%dMB files=%d bytes=%d idle-cpu=%.1f%%\n", digest, peakMemory()>>20, files, bytes, 100*idleCPU.Seconds()/idle.Seconds())
-	return nil
-}
-
-// awaitDigest waits for the end of the load, and returns a digest of all reports.
-func awaitDigest(ctx context.Context, job *runner.Handle, served []report) (uint64, error) {
-	digest := fnv.New64a()
-	for _, write := range served {
-		err := write(ctx, digest)
-		for ; errors.Is(err, state.ErrNotReady); err = write(ctx, digest) {
-			select {
-			case <-job.Done():
-				return 0, errors.Join(err, job.Wait())
-			case <-time.After(20 * time.Millisecond):
-			}
-		}
-		if err != nil {
-			return 0, err
-		}
-	}
-	return digest.Sum64(), nil
-}
-
-// writtenFor counts the files below dir that were written for a checkpoint, which was requested at a time.
-func writtenFor(dir string, id int64, since time.Time) (files int, bytes int64, err error) {
-	const clockTick = 10 * time.Millisecond // File times come from a coarse clock.
-	err = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
-		if errors.Is(err, fs.ErrNotExist) { // An earlier checkpoint is being removed.
-			return nil
-		}
-		if err == nil && strings.HasPrefix(info.Name(), "chk-") && info.IsDir() && info.Name() != fmt.Sprint("chk-", id) {
-			return filepath.SkipDir
-		}
-		if err == nil && !info.IsDir() && info.ModTime().After(since.Add(-clockTick)) {
-			files, bytes = files+1, bytes+info.Size()
-		}
-		return err
-	})
-	return files, bytes, err
-}
-
-func cpuTime() time.Duration {
-	var u syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // The arguments are valid.
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
-}
-
-// peakMemory returns the largest resident size in bytes on Linux, and 0 elsewhere.
-func peakMemory() (bytes int64) {
-	status, _ := os.ReadFile("/proc/self/status")
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	_, _ = fmt.Sscan(peak, &bytes)
-	return bytes << 10
+	return runIdle(ctx, s)
 }

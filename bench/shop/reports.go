@@ -63,14 +63,17 @@ type (
 	}
 )
 
-// report writes the rows of a served table.
-type report func(context.Context, io.Writer) error
+// report is a served table.
+type report struct {
+	sync  func(context.Context) error
+	write func(context.Context, io.Writer) error
+}
 
 // serve serves a table whose keys are name(prefix, 0) to name(prefix, n-1).
 func serve[V any](t table.Table[string, V], id, prefix string, n int64) report {
 	view := table.NewView[string, V]()
 	table.Serve(t, id, view)
-	return func(ctx context.Context, w io.Writer) error {
+	return report{view.Sync, func(ctx context.Context, w io.Writer) error {
 		for key := range n {
 			row, found, err := view.Get(ctx, name(prefix, key))
 			if err != nil {
@@ -81,11 +84,11 @@ func serve[V any](t table.Table[string, V], id, prefix string, n int64) report {
 			}
 		}
 		return nil
-	}
+	}}
 }
 
-// reports adds 18 joins and 12 groupings, and serves ten results.
-func reports(s shop) []report {
+// reports adds 18 joins and 12 groupings, and serves ten results. The last report adds a fee to each debt.
+func reports(s shop, scale, fee int64) []report {
 	places := table.JoinOn(s.cities, s.countries, "places", func(c city) (int64, bool) { return c.Country, true },
 		func(c city, n country) place { return place{c.Name, n.Name} })
 	locations := table.JoinOn(s.addresses, places, "locations", func(a address) (int64, bool) { return a.City, true },
@@ -139,7 +142,7 @@ func reports(s shop) []report {
 		return balance{due, *paid}
 	})
 	unpaid := table.Filter(balances, func(_ int64, b balance) bool { return b.Paid < b.Due })
-	debts := table.Join(unpaid, purchases, "debts", func(b balance, p purchase) debt { return debt{p.Country, b.Due - b.Paid} })
+	debts := table.Join(unpaid, purchases, "debts", func(b balance, p purchase) debt { return debt{p.Country, b.Due - b.Paid + fee} })
 
 	cents, days := func(r receipt) int64 { return r.Cents }, func(d delivery) int32 { return d.Days }
 	revenues := agg.Fields(
@@ -153,7 +156,7 @@ func reports(s shop) []report {
 	return []report{
 		serve(table.GroupBy(receipts, "by-country", func(r receipt) string { return r.Country }, revenues), "country-revenue", "country", nCountries),
 		serve(table.GroupBy(receipts, "by-month", func(r receipt) string { return r.Month }, agg.Sum(cents)), "month-revenue", "month", 12),
-		serve(table.GroupBy(receipts, "by-customer", func(r receipt) string { return r.Customer }, revenues), "customer-revenue", "customer", nCustomers),
+		serve(table.GroupBy(receipts, "by-customer", func(r receipt) string { return r.Customer }, revenues), "customer-revenue", "customer", scale*nCustomers),
 		serve(table.GroupBy(tills, "by-clerk", func(t takings) string { return t.Clerk }, agg.Sum(func(t takings) int64 { return t.Cents })),
 			"clerk-takings", "employee", nStaff),
 		serve(table.GroupBy(lines, "by-category", func(l line) string { return l.Category }, lineCents), "category-sales", "category", nCategories),
