@@ -168,9 +168,6 @@ func (a *attempt) workerConfig() worker.Config {
 		Blobs: a.progress.observe(a.blobs), FirstCheckpoint: recorded.NextID, PublishFrom: recorded.Reprocess.PublishFrom,
 		OnFlush: func() func() { return a.progress.assume(o.Checkpoint.Timeout) },
 	}
-	if recorded.Share {
-		c.SharedFiles = recorded.Restored.Files
-	}
 	if o.StateBackend == LSM {
 		c.LSM = &worker.LSMConfig{Dir: o.LSMDir, Memory: o.LSMMemory}
 	}

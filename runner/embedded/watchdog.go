@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/stall"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -25,7 +26,7 @@ func (j *Job) startWatchdog() (stop func()) {
 		if bound := worker.LSMProcessMemory(j.opts.LSMMemory); j.opts.StateBackend == LSM && (limit == 0 || bound < limit) {
 			limit = bound
 		}
-		memory.HoldBallast(ctx, limit)
+		memory.HoldBallast(ctx, limit, j.watchRestores())
 	})
 	running.Go(func() {
 		stalls := stall.NewDetector(j.log)
@@ -39,6 +40,30 @@ func (j *Job) startWatchdog() (stop func()) {
 		cancel()
 		running.Wait()
 		j.health.Flush()
+	}
+}
+
+// watchRestores returns a function that reports whether the job may have been reading a snapshot since its previous call.
+func (j *Job) watchRestores() func() bool {
+	var opened int64 // This is the last attempt whose subtasks were all found open.
+	return func() bool {
+		j.mu.Lock()
+		a := j.current
+		j.mu.Unlock()
+		if a == nil {
+			return true
+		}
+		if a.master.Restored() == nil || a.number() == opened {
+			return false
+		}
+		now := time.Now()
+		for _, u := range a.wiring.Load().utilization {
+			if observe.ReadUtilization(u, now).Total() == 0 { // A task counts its time once it is open.
+				return true
+			}
+		}
+		opened = a.number()
+		return true
 	}
 }
 

@@ -26,6 +26,8 @@ type keyedRestore struct {
 	subtask  int
 	// disk is nil with the heap backend.
 	disk disk
+	// limit applies without a disk, which has its own.
+	limit restoreLimit
 }
 
 // openTier opens the LSM tier and completes the options of the store above it.
@@ -45,7 +47,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
 	read := func() error { return k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to) }
 	if k.disk == nil {
-		return k.from.explain(read())
+		return k.from.explain(k.limit.do(k.ctx, k.from.filesWith(k.operator, groups), read))
 	}
 	return k.from.explain(k.disk.Stream(k.ctx, read))
 }
@@ -74,6 +76,22 @@ func (r *Restored) readKeyed(ctx context.Context, op *snapshot.Operator, groups 
 		}
 	}
 	return nil
+}
+
+// filesWith returns the files that can hold the state of an operator in groups.
+func (r *Restored) filesWith(operator string, groups keygroup.Range) (files []snapshot.File) {
+	op := r.Operator(operator)
+	if op == nil {
+		return nil
+	}
+	for i := range op.Subtasks {
+		if s := &op.Subtasks[i]; mayHold(op, s, groups) {
+			for _, name := range s.DataFiles() {
+				files = append(files, r.files[name])
+			}
+		}
+	}
+	return files
 }
 
 // mayHold reports whether the files of a stored subtask can hold any of groups. A subtask stores only

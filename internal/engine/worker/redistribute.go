@@ -3,6 +3,7 @@ package worker
 import (
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/reprocess"
@@ -34,12 +35,8 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if op.KeyFormat != nil {
 		out.KeyFormat = *op.KeyFormat
 	}
-	lists := make([][]snapshot.ListState, len(op.Subtasks))
-	for i, s := range op.Subtasks {
-		lists[i] = s.Lists
-	}
 	if !n.Asynchronous { // See restoreCalls.
-		out.Lists = snapshot.Redistribute(lists, parallelism)[subtask]
+		out.Lists = r.lists.of(op, parallelism)[subtask]
 	}
 	if r.sourcesKnown && n.Asynchronous {
 		out.Watermark, out.Interrupted = heldWatermark(n, op, subtask, parallelism)
@@ -52,6 +49,27 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	}
 	out.Keyed = keyed.read
 	return out
+}
+
+// redistributedLists computes the operator state of all subtasks of an operator once, so that they share the items
+// of a union list. It is safe for concurrent use.
+type redistributedLists struct {
+	mu         sync.Mutex
+	byOperator map[string][][]snapshot.ListState
+}
+
+// of returns the lists of op by subtask. The caller must not change them.
+func (l *redistributedLists) of(op *snapshot.Operator, parallelism int) [][]snapshot.ListState {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.byOperator[op.ID]) != parallelism {
+		stored := make([][]snapshot.ListState, len(op.Subtasks))
+		for i, s := range op.Subtasks {
+			stored[i] = s.Lists
+		}
+		l.byOperator[op.ID] = snapshot.Redistribute(stored, parallelism)
+	}
+	return l.byOperator[op.ID]
 }
 
 // reassignsSplits reports whether n is a source whose splits may move to other subtasks at any restore.

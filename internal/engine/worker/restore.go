@@ -35,6 +35,7 @@ type Restored struct {
 	sourceRemoved bool
 	atLeastOnce   bool
 	files         map[string]snapshot.File
+	lists         *redistributedLists
 	// name describes the snapshot in messages. It names the job that wrote the
 	// snapshot if that is another job, because that may be a mistake.
 	name    string
@@ -60,6 +61,7 @@ type RestoreOptions struct {
 func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Restored, error) {
 	drop := o.AllowNonRestoredState
 	r := &Restored{meta: m, ops: map[string]*snapshot.Operator{}, files: map[string]snapshot.File{}, sourcesKnown: true}
+	r.lists = &redistributedLists{byOperator: map[string][][]snapshot.ListState{}}
 	r.atLeastOnce = o.AtLeastOnce
 	r.name = fmt.Sprintf("snapshot %d", m.ID)
 	if m.Job != g.Job {

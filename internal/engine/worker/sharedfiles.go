@@ -6,9 +6,24 @@ import (
 	"path"
 	"sync"
 
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
+
+// sharedFilesOf returns the restored files to which the checkpoints of a subtask may refer. r may be nil.
+func (r *Restored) sharedFilesOf(s *graph.Stage, subtask int) (files []snapshot.File) {
+	if r == nil || !r.ShareFiles {
+		return nil
+	}
+	for _, n := range s.Nodes {
+		if n.Keyed {
+			files = append(files, r.filesWith(n.ID, keygroup.RangeOf(subtask, s.Parallelism, s.MaxParallelism))...)
+		}
+	}
+	return files
+}
 
 // sharedFiles checks before each checkpoint that the files of earlier checkpoints to which it would
 // refer still exist. If such a file was deleted, every checkpoint that refers to it is useless, and

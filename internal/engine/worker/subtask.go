@@ -80,7 +80,7 @@ type Subtask struct {
 // and reads no files. The end of ctx interrupts the restore, the operators and the
 // writing of snapshots. An ID may be used again once its previous subtask has ended.
 func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, error) {
-	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.filesOf(c.ID)}
+	s := &Subtask{ctx: ctx, worker: w, stage: w.stages[c.ID.Stage], reporter: c.Reporter, files: w.filesOf(c.ID, c.From)}
 	var reads *stage.ReadConfig
 	if c.Peers == nil {
 		reads = &stage.ReadConfig{Checkpoints: w.cfg.Checkpoint.Enabled(), Waiting: w.gates.waiting}
@@ -154,7 +154,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Context {
 	w, index := s.worker, sub.ID.Subtask
 	cfg := &w.cfg
-	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk}
+	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk, limit: w.restores}
 	c := &stage.Context{
 		Context: jobcontext.With(health.WithOperator(s.ctx, n.ID), func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
 		Job:     cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,

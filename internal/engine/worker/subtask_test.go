@@ -57,7 +57,7 @@ func TestSubtaskAnswersEachBarrierOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		id, got := stage.TaskID{Stage: "op"}, &recorder{}
-		s := &Subtask{Task: &stage.Task{}, ctx: t.Context(), worker: w, stage: st, reporter: got, files: w.filesOf(id)}
+		s := &Subtask{Task: &stage.Task{}, ctx: t.Context(), worker: w, stage: st, reporter: got, files: w.filesOf(id, nil)}
 		s.ID = id
 		s.files.abort(c.aborted)
 		b := &stage.Barrier{ID: 7, Kind: snapshot.Savepoint}

@@ -20,11 +20,8 @@ type Config struct {
 	Job, Lineage string
 	Attempt      int64
 	// Plan is the plan of the attempt, with the max parallelism of the restored state.
-	Plan *graph.Plan
-	// SharedFiles are the files of the restored snapshot to which the attempt's
-	// checkpoints may refer.
-	SharedFiles []snapshot.File
-	Checkpoint  checkpoint.Options
+	Plan       *graph.Plan
+	Checkpoint checkpoint.Options
 	// Blobs is the checkpoint storage, in which sinks have their directories.
 	Blobs storage.Blobs
 	// FirstCheckpoint is the id of the attempt's first checkpoint.
@@ -76,6 +73,8 @@ type Worker struct {
 	// alignment and gates connect the subtasks that have no Peers.
 	alignment alignment.Groups
 	gates     gates
+	// restores limits the memory of the restores of the heap backend.
+	restores restoreLimit
 	// disk is nil if all state is in memory.
 	disk disk
 
@@ -91,6 +90,7 @@ func New(c Config) (*Worker, error) {
 	}
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
 	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}
+	w.restores = newRestoreLimit()
 	if !c.Slot {
 		w.gates = newGates(c.Plan)
 	}
@@ -112,12 +112,12 @@ func New(c Config) (*Worker, error) {
 }
 
 // filesOf returns the files of a subtask. A subtask that replaces another gets the same files.
-func (w *Worker) filesOf(id stage.TaskID) *taskFiles {
+func (w *Worker) filesOf(id stage.TaskID, from *Restored) *taskFiles {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.files[id] == nil {
 		writer := snapshot.Writer{Lineage: w.cfg.Lineage, Attempt: w.cfg.Attempt, Stage: id.Stage, Subtask: id.Subtask}
-		w.files[id] = &taskFiles{uploads: snapshot.NewUploads(writer, w.cfg.SharedFiles)}
+		w.files[id] = &taskFiles{uploads: snapshot.NewUploads(writer, from.sharedFilesOf(w.stages[id.Stage], id.Subtask))}
 	}
 	return w.files[id]
 }

@@ -38,7 +38,7 @@ func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) er
 	serving, cancel := context.WithCancel(health.NewContext(jobcontext.With(ctx, func(v *jobcontext.Values) { v.SeparateProcesses = true }), w.health))
 	defer cancel()
 	running.Go(func() { watchHealth(serving, w.health) })
-	running.Go(func() { memory.HoldBallast(serving, budget) })
+	running.Go(func() { memory.HoldBallast(serving, budget, nil) })
 	running.Go(func() {
 		<-serving.Done()
 		_ = l.Close() // Closing only ends Accept.
@@ -150,9 +150,6 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err err
 		r.Dir = dir
 		r.ShareFiles = s.From.Share
 		r.FollowsStop, r.Rewound = s.From.FollowsStop, s.From.Rewound
-		if r.ShareFiles {
-			c.SharedFiles = from.Files
-		}
 	}
 	var heap int64
 	if j.LSM {

@@ -32,12 +32,19 @@ type Ballast struct {
 
 // HoldBallast allocates a ballast once the heap is small and is collected often, and holds it until ctx ends.
 // limit is the result of Limit. The first checks come early, so that short jobs gain too.
-func HoldBallast(ctx context.Context, limit int64) {
+//
+// restoring, which may be nil, reports whether the job has been restoring state since the previous call. Such collections
+// do not count, or a restarted job would keep a ballast that it did not need before.
+func HoldBallast(ctx context.Context, limit int64, restoring func() bool) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
 	b := &Ballast{cycles: readCollector().cycles, limit: limit}
 	for wait := time.Second / 4; b.held == nil && backoff.Sleep(ctx, wait); wait = min(2*wait, time.Second) {
+		if restoring != nil && restoring() {
+			b.cycles = readCollector().cycles
+			continue
+		}
 		b.observe(readCollector())
 	}
 	<-ctx.Done()
