@@ -155,7 +155,7 @@ func (c *Chain) name() string {
 
 // readIfPresent is like ReadOperator, but returns an empty reader if the file lacks the key group.
 func (f *FileReader) readIfPresent(ctx context.Context, g int, operator string) (*GroupReader, error) {
-	if !slices.ContainsFunc(f.groups, func(x groupIndex) bool { return x.group == g }) {
+	if _, ok := f.search(g); !ok {
 		return &GroupReader{Group: g}, nil
 	}
 	return f.ReadOperator(ctx, g, operator)

@@ -48,7 +48,7 @@ func (c *Chain) LoadRange(ctx context.Context, groups keygroup.Range, op *Operat
 	budget := int64(to.BufferBytes())
 	size := func(g int) (n int64) {
 		for _, f := range c.files {
-			for _, r := range f.Scan(ctx, g, op.ID).ranges {
+			for _, r := range f.partRanges(g, op.ID) {
 				n += r.end - r.off
 			}
 		}
@@ -65,6 +65,9 @@ func (c *Chain) LoadRange(ctx context.Context, groups keygroup.Range, op *Operat
 		return held, err
 	}
 	window := concurrent.Window[int]{Items: storage.Concurrency(c.files[0].blobs), Bytes: budget, Size: size}
+	if !slices.ContainsFunc(c.files, func(f *FileReader) bool { return int64(len(f.ahead)) < f.want.Size }) {
+		window.Items = 1 // All files are in memory, so further goroutines would have nothing to wait for.
+	}
 	return concurrent.InOrder(ctx, window, wanted, prefetch, func(g int, held *Chain, err error) error {
 		if err != nil {
 			return err
@@ -78,8 +81,8 @@ func (c *Chain) LoadRange(ctx context.Context, groups keygroup.Range, op *Operat
 func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error {
 	m := groupMerger{group: g, op: op, to: to}
 	defer m.close()
-	held, room := Chain{slices.Clone(c.files)}, int64(to.BufferBytes())
-	for i, f := range slices.Backward(c.files) {
+	held, room := c.filesFor(g), int64(to.BufferBytes())
+	for i, f := range slices.Backward(held.files) {
 		f, err := f.holding(ctx, g, op.ID, &room)
 		if err == nil {
 			held.files[i], err = f, m.addFile(ctx, f)
@@ -111,6 +114,17 @@ func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error 
 	return c.inGroup(g, err)
 }
 
+// filesFor returns a copy of the chain without the deltas that have no effect on key group g. The newest file always
+// has one, because it replaces all raw state.
+func (c *Chain) filesFor(g int) (needed Chain) {
+	for i, f := range c.files {
+		if _, holds := f.search(g); holds || i == 0 || i == len(c.files)-1 {
+			needed.files = append(needed.files, f)
+		}
+	}
+	return needed
+}
+
 func (c *Chain) inGroup(g int, err error) error {
 	if err == nil {
 		return nil
@@ -121,7 +135,7 @@ func (c *Chain) inGroup(g int, err error) error {
 // holding returns a reader of the same file that has prefetched the sections of an operator in key group
 // g, if they need at most *room bytes. It subtracts their size from *room.
 func (f *FileReader) holding(ctx context.Context, g int, operator string, room *int64) (*FileReader, error) {
-	ranges := f.Scan(ctx, g, operator).ranges
+	ranges := f.partRanges(g, operator)
 	if len(ranges) != 1 || ranges[0].end-ranges[0].off > *room {
 		return f, nil
 	}

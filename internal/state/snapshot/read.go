@@ -139,8 +139,13 @@ func (f *FileReader) Operators() []string {
 	return slices.Compact(ids)
 }
 
+// search returns the position of key group g in f.groups, and whether the file holds it.
+func (f *FileReader) search(g int) (int, bool) {
+	return slices.BinarySearchFunc(f.groups, g, func(x groupIndex, g int) int { return x.group - g })
+}
+
 func (f *FileReader) find(g int) (groupIndex, error) {
-	i, ok := slices.BinarySearchFunc(f.groups, g, func(x groupIndex, g int) int { return x.group - g })
+	i, ok := f.search(g)
 	if !ok {
 		return groupIndex{}, f.wrap(fmt.Errorf("it does not hold key group %d", g))
 	}

@@ -44,17 +44,21 @@ type byteRange struct{ off, end int64 }
 // Scan returns a scanner over only the sections of one operator in key group g. The scanner is
 // empty if the operator has no state in g or the file lacks g.
 func (f *FileReader) Scan(ctx context.Context, g int, operator string) *Scanner {
-	s := &Scanner{ctx: ctx, file: f, what: fmt.Sprintf("key group %d, operator %s", g, operator)}
-	index, err := f.find(g)
-	if err != nil {
-		return s
+	return &Scanner{ctx: ctx, file: f, what: fmt.Sprintf("key group %d, operator %s", g, operator), ranges: f.partRanges(g, operator)}
+}
+
+// partRanges returns the byte ranges of the sections of an operator in key group g.
+func (f *FileReader) partRanges(g int, operator string) (ranges []byteRange) {
+	at, ok := f.search(g)
+	if !ok {
+		return nil
 	}
-	for i, p := range index.parts {
+	for i, p := range f.groups[at].parts {
 		if p.operator == operator {
-			s.ranges = append(s.ranges, index.partRange(i))
+			ranges = append(ranges, f.groups[at].partRange(i))
 		}
 	}
-	return s
+	return ranges
 }
 
 // partRange returns the byte range in the file of the payload's i-th part.

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"maps"
 	"os"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -35,22 +35,26 @@ type Uploads struct {
 	mu        sync.Mutex
 	seq       int64
 	completed int64
-	usable    map[string]File
+	usable    sortedFiles
 	// done holds, by checkpoint, the files of finished uploads whose checkpoint has not completed
 	// yet.
-	done map[int64][]File
+	done map[int64]sortedFiles
+}
+
+// sortedFiles is sorted by name, and is never modified. A map would take several times the memory for few files.
+type sortedFiles []File
+
+func sortFiles(files []File) sortedFiles {
+	files = slices.Clone(files)
+	slices.SortFunc(files, func(a, b File) int { return strings.Compare(a.Name, b.Name) })
+	return files
 }
 
 // NewUploads returns the Uploads of a subtask. restored lists the files of the restored snapshot
 // that new checkpoints may refer to. Files that are not shared are ignored.
 func NewUploads(w Writer, restored []File) *Uploads {
-	u := &Uploads{writer: w, usable: map[string]File{}, done: map[int64][]File{}}
-	for _, f := range restored {
-		if IsShared(f.Name) {
-			u.usable[f.Name] = f
-		}
-	}
-	return u
+	usable := slices.DeleteFunc(sortFiles(restored), func(f File) bool { return !IsShared(f.Name) })
+	return &Uploads{writer: w, usable: usable, done: map[int64]sortedFiles{}}
 }
 
 // Complete records that a checkpoint has completed, so later checkpoints may refer to its files. It
@@ -62,10 +66,7 @@ func (u *Uploads) Complete(checkpoint int64) {
 	if !ok || checkpoint <= u.completed {
 		return // a savepoint
 	}
-	u.completed, u.usable = checkpoint, map[string]File{}
-	for _, f := range files {
-		u.usable[f.Name] = f
-	}
+	u.completed, u.usable = checkpoint, files
 	for id := range u.done {
 		if id <= checkpoint {
 			delete(u.done, id)
@@ -80,7 +81,7 @@ func (u *Uploads) Forget(gone func(name string) bool) []string {
 	usable := u.usable
 	u.mu.Unlock()
 	var names []string
-	for _, f := range StoredFiles(slices.Collect(maps.Values(usable))) {
+	for _, f := range StoredFiles(usable) {
 		if IsShared(f.Name) && gone(f.Name) {
 			names = append(names, f.Name)
 		}
@@ -91,8 +92,7 @@ func (u *Uploads) Forget(gone func(name string) bool) []string {
 	slices.Sort(names)
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.usable = maps.Clone(u.usable)
-	maps.DeleteFunc(u.usable, func(_ string, f File) bool {
+	u.usable = slices.DeleteFunc(slices.Clone(u.usable), func(f File) bool {
 		_, found := slices.BinarySearch(names, f.Stored())
 		return found
 	})
@@ -107,7 +107,7 @@ func (u *Uploads) Begin(checkpoint int64, blobs storage.Blobs, dir string, share
 	defer u.mu.Unlock()
 	up := &Upload{all: u, id: checkpoint, blobs: blobs, dir: dir, share: share}
 	if share {
-		up.usable = u.usable // the map is replaced, never modified
+		up.usable = u.usable
 	}
 	return up
 }
@@ -128,7 +128,7 @@ type Upload struct {
 	blobs  storage.Blobs
 	dir    string
 	share  bool
-	usable map[string]File
+	usable sortedFiles
 	// packs is nil unless small files are packed.
 	packs *packLayout
 
@@ -165,8 +165,11 @@ func (u *Upload) newName(share bool) string {
 // Usable reports whether the snapshot may refer to the named file of an earlier snapshot, and
 // returns the file's size and checksum.
 func (u *Upload) Usable(name string) (File, bool) {
-	f, ok := u.usable[name]
-	return f, ok
+	i, ok := slices.BinarySearchFunc(u.usable, name, func(f File, name string) int { return strings.Compare(f.Name, name) })
+	if !ok {
+		return File{}, false
+	}
+	return u.usable[i], true
 }
 
 // Refer adds an existing file to the snapshot. f must come from Usable.
@@ -305,7 +308,7 @@ func (u *Upload) Done() {
 	u.all.mu.Lock()
 	defer u.all.mu.Unlock()
 	if u.id > u.all.completed {
-		u.all.done[u.id] = u.files
+		u.all.done[u.id] = sortFiles(u.files)
 	}
 }
 

@@ -289,8 +289,8 @@ type FileWriter struct {
 	group  GroupWriter
 	groups []groupIndex
 	number int // the current key group
-	// resumed is when the writer was created or last returned from yielding.
-	resumed time.Time
+	// nextYield is the time from which Yield has an effect.
+	nextYield time.Time
 }
 
 // groupIndex locates a payload and its parts in a file.
@@ -317,7 +317,7 @@ func NewPatchWriter(w io.Writer, c Compression) *FileWriter {
 
 func newFileWriter(w io.Writer, c Compression, version uint32) *FileWriter {
 	mem := bufferPool.Get().(*buffers)
-	f := &FileWriter{out: output{w: w, buf: mem.out[:0]}, resumed: time.Now()}
+	f := &FileWriter{out: output{w: w, buf: mem.out[:0]}, nextYield: time.Now().Add(firstYieldAfter)}
 	f.group = GroupWriter{out: &f.out, version: version, compression: c, mem: mem, raw: mem.raw[:0]}
 	h := make([]byte, 0, fileHeaderSize)
 	h = append(h, fileMagic...)
@@ -363,16 +363,19 @@ func (f *FileWriter) EndGroup() error {
 	return f.out.err
 }
 
-// yieldAfter is how long a writer works before Yield has an effect. Most small files are finished by then,
-// so few of them hold buffers at the same time.
-const yieldAfter = time.Millisecond
+// A writer works for firstYieldAfter before Yield has an effect, and then for yieldAfter between two effects. Most small
+// files are finished before the first, so few of them hold buffers at the same time.
+const (
+	firstYieldAfter = 5 * time.Millisecond
+	yieldAfter      = time.Millisecond
+)
 
 // Yield lets other goroutines run first, so that a snapshot does not delay the processing of records. Call
 // it after each key group.
 func (f *FileWriter) Yield() {
-	if time.Since(f.resumed) >= yieldAfter {
+	if time.Until(f.nextYield) <= 0 {
 		runtime.Gosched()
-		f.resumed = time.Now()
+		f.nextYield = time.Now().Add(yieldAfter)
 	}
 }
 
