@@ -95,6 +95,8 @@ type Notice struct {
 	Bytes, FullBytes int64
 	// Unchanged is the sum of the tasks' Ack.Unchanged.
 	Unchanged int64
+	// WholeBytes is the part of Bytes that holds keyed state in a format without deltas.
+	WholeBytes int64
 	// Native is true if a savepoint was requested in the state backend's native format.
 	Native bool
 	// AsyncNanos is the sum of the tasks' Ack.AsyncNanos, and BarrierNanos is the maximum of their

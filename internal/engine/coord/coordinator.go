@@ -3,6 +3,8 @@ package coord
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -200,6 +202,10 @@ func (c *Coordinator) Status() Status {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	status := c.mu.status
+	status.Pending = slices.Clone(status.Pending)
+	for i, n := range status.Pending {
+		status.Pending[i].Stages = maps.Clone(n.Stages)
+	}
 	status.Stop.Steps += c.commitSteps.Load()
 	return status
 }

@@ -151,8 +151,7 @@ func (d *driver) step(ev Event) {
 	d.updateStatus()
 }
 
-// updateStatus publishes the status of the snapshots in progress. It builds a new slice, because
-// readers may still hold the previous slice.
+// updateStatus publishes the status of the snapshots in progress.
 func (d *driver) updateStatus() {
 	var pending []Notice
 	for _, p := range d.core.pending {
@@ -285,6 +284,9 @@ func (d *driver) ack(a Ack) {
 		return
 	}
 	for _, op := range a.Operators {
+		if len(op.Committables) == 0 {
+			continue
+		}
 		var data [][]byte
 		for _, c := range op.Committables {
 			data = append(data, c.Data)
@@ -300,7 +302,9 @@ func (d *driver) ack(a Ack) {
 		return
 	}
 	b.acks[a.Task] = a
+	d.mu.Lock() // The status shares the progress of the stages.
 	b.progress.add(a, time.Duration(d.now()-b.Triggered)*time.Millisecond)
+	d.mu.Unlock()
 	if len(b.missing) == 0 {
 		d.deleteShared(d.shares.Closed(b.ID))
 	}

@@ -71,7 +71,11 @@ func (b *barrier) metadata(p *committablePool) *snapshot.Metadata {
 // subtasks are sorted by index, and files are sorted by name. A file that several tasks refer to is
 // listed once.
 func Assemble(acks []Ack) ([]snapshot.Operator, []snapshot.File) {
-	ops, files := []snapshot.Operator{}, []snapshot.File{}
+	count := 0
+	for _, ack := range acks {
+		count += len(ack.Files)
+	}
+	ops, files := []snapshot.Operator{}, make([]snapshot.File, 0, count)
 	at := map[string]int{}
 	for _, ack := range acks {
 		files = append(files, ack.Files...)
@@ -96,7 +100,7 @@ func Assemble(acks []Ack) ([]snapshot.Operator, []snapshot.File) {
 // merge adds one subtask's part of an operator.
 func merge(into *snapshot.Operator, part snapshot.Operator) {
 	if into.ID == "" {
-		subtasks := slices.Clone(part.Subtasks)
+		subtasks := slices.Grow(slices.Clone(part.Subtasks), max(part.Parallelism-1, 0))
 		*into = part
 		into.Subtasks = subtasks
 		return
@@ -159,20 +163,22 @@ func (t target) filesOf(ack Ack) []string {
 }
 
 // notice describes the snapshot without its StateBytes. now is in ms since the epoch. Its cost does not
-// depend on the number of files, because the status needs it after each acknowledgement.
+// depend on the size of the job, because the status needs it after each acknowledgement. Its Stages are therefore
+// not a copy: they change under the coordinator's lock.
 func (b *barrier) notice(now int64) Notice {
 	p := &b.progress
 	return Notice{
 		ID: b.ID, Kind: b.Kind, Native: b.Native, Path: b.path, Triggered: b.Triggered, Tasks: b.tasks, Acked: len(b.acks),
-		Duration: time.Duration(now-b.Triggered) * time.Millisecond, Stages: maps.Clone(p.stages),
-		Bytes: p.bytes, FullBytes: p.fullBytes, Unchanged: p.unchanged, AsyncNanos: p.asyncNanos, BarrierNanos: p.barrierNanos,
+		Duration: time.Duration(now-b.Triggered) * time.Millisecond, Stages: p.stages,
+		Bytes: p.bytes, FullBytes: p.fullBytes, WholeBytes: p.wholeBytes, Unchanged: p.unchanged,
+		AsyncNanos: p.asyncNanos, BarrierNanos: p.barrierNanos,
 	}
 }
 
 // finalNotice is the notice of a snapshot that has ended.
 func (b *barrier) finalNotice(now int64) Notice {
 	n := b.notice(now)
-	n.StateBytes = maps.Clone(b.progress.stateBytes)
+	n.Stages, n.StateBytes = maps.Clone(n.Stages), maps.Clone(b.progress.stateBytes)
 	return n
 }
 
@@ -181,8 +187,10 @@ func sortedTasks[V any](m map[stage.TaskID]V) []stage.TaskID {
 	for t := range m {
 		tasks = append(tasks, t)
 	}
-	slices.SortFunc(tasks, func(a, b stage.TaskID) int {
-		return cmp.Or(cmp.Compare(a.Stage, b.Stage), cmp.Compare(a.Subtask, b.Subtask))
-	})
+	slices.SortFunc(tasks, compareTasks)
 	return tasks
+}
+
+func compareTasks(a, b stage.TaskID) int {
+	return cmp.Or(cmp.Compare(a.Stage, b.Stage), cmp.Compare(a.Subtask, b.Subtask))
 }

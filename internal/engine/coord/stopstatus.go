@@ -2,6 +2,8 @@ package coord
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -36,19 +38,20 @@ func (d *driver) stopWaitsFor(held bool) string {
 	case held:
 		return "a failed region to restart"
 	case c.draining != nil:
-		var running []stage.TaskID
-		for t, ended := range c.tasks {
-			if !ended {
-				running = append(running, t)
+		running := func(yield func(stage.TaskID) bool) {
+			for t, ended := range c.tasks {
+				if !ended && !yield(t) {
+					return
+				}
 			}
 		}
-		return DescribeTasks(running) + " to process the rest of the input"
+		return describeTasks(running) + " to process the rest of the input"
 	case s == nil && c.cancel == notCanceled:
 		return ""
 	case s != nil && s.phase == stopWanted:
 		return "the next try of the final snapshot"
 	case s != nil && s.phase == stopPending && len(s.snapshot.waiting) > 0:
-		return fmt.Sprintf("%s to acknowledge snapshot %d", DescribeTasks(sortedTasks(s.snapshot.waiting)), s.snapshot.id)
+		return fmt.Sprintf("%s to acknowledge snapshot %d", describeTasks(maps.Keys(s.snapshot.waiting)), s.snapshot.id)
 	case c.publishing != nil:
 		return fmt.Sprintf("the storage to write the metadata of snapshot %d", c.publishing.id)
 	case s != nil && s.phase == stopCommitting, c.cancel == cancelCommitting:
@@ -64,15 +67,26 @@ func (d *driver) stopWaitsFor(held bool) string {
 }
 
 // DescribeTasks names tasks in a message, like "tasks count/0, count/1 and 6 more".
-func DescribeTasks(tasks []stage.TaskID) string {
+func DescribeTasks(tasks []stage.TaskID) string { return describeTasks(slices.Values(tasks)) }
+
+// describeTasks sorts only the tasks that it names, because a stop calls it after each acknowledgement.
+func describeTasks(tasks iter.Seq[stage.TaskID]) string {
 	const shown = 4
-	names := taskNames(tasks)
-	slices.Sort(names)
+	var first []stage.TaskID
+	count := 0
+	for t := range tasks {
+		count++
+		if len(first) < shown || compareTasks(t, first[shown-1]) < 0 {
+			at, _ := slices.BinarySearchFunc(first, t, compareTasks)
+			first = slices.Insert(first, at, t)[:min(count, shown)]
+		}
+	}
+	names := taskNames(first)
 	switch {
-	case len(names) == 1:
+	case count == 1:
 		return "task " + names[0]
-	case len(names) > shown:
-		return fmt.Sprintf("tasks %s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
+	case count > shown:
+		return fmt.Sprintf("tasks %s and %d more", strings.Join(names, ", "), count-shown)
 	}
 	return "tasks " + strings.Join(names, ", ")
 }
