@@ -5,6 +5,7 @@ package anycodec
 import (
 	"cmp"
 	"reflect"
+	"sync"
 	"time"
 
 	"github.com/weirstream/weir/codec"
@@ -22,12 +23,20 @@ import (
 type Type struct {
 	*erased.Type
 	avro avrotype.Type
+	// state and row hold the results of those methods, so that all subtasks share one schema and one plan.
+	state, row cachedCodec
+}
+
+type cachedCodec struct {
+	once  sync.Once
+	codec *Codec
+	err   error
 }
 
 // TypeOf returns the description of T.
 //
 //go:noinline
-func TypeOf[T any]() *Type { return &Type{erased.Of[T](), avrotype.Of[T]()} }
+func TypeOf[T any]() *Type { return &Type{Type: erased.Of[T](), avro: avrotype.Of[T]()} }
 
 // Decoder decodes exactly src into the zero value at v, and does not keep that address. After an error the
 // caller must discard the value.
@@ -149,8 +158,13 @@ func (t *Type) Default() (*Codec, error) {
 }
 
 // State returns the codec of the values in state other than tables. It is Default, unless that would change
-// a value or refuses the type.
+// a value or refuses the type. The caller must not change the result.
 func (t *Type) State() (*Codec, error) {
+	t.state.once.Do(func() { t.state.codec, t.state.err = t.newState() })
+	return t.state.codec, t.state.err
+}
+
+func (t *Type) newState() (*Codec, error) {
 	if t.Reflect == reflect.TypeFor[time.Time]() {
 		return t.Default()
 	}
@@ -191,12 +205,14 @@ func (c *Codec) InState() *Codec {
 }
 
 // Row returns the codec of the rows of a table, which keeps nil and time zones. It returns nil if the rows have
-// the default codec.
+// the default codec. The caller must not change the result.
 func (t *Type) Row() *Codec {
-	if found, ok := library().Row(t.avro); ok {
-		return codecOf(t.Reflect, found)
-	}
-	return nil
+	t.row.once.Do(func() {
+		if found, ok := library().Row(t.avro); ok {
+			t.row.codec = codecOf(t.Reflect, found)
+		}
+	})
+	return t.row.codec
 }
 
 // OmittedFromRow returns a function that names a field which is not zero in the row at v, but which a table does

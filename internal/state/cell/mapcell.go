@@ -47,7 +47,7 @@ func NewMap[K comparable](r *Registry, name string, values *anycodec.Type, o Opt
 		if err = c.initKey(o); err != nil {
 			return err
 		}
-		if c.Representation, err = representationOf(values, o); err == nil {
+		if c.Representation, err = representationOf(r.shared(values), o); err == nil {
 			c.adopt()
 		}
 		return err

@@ -36,19 +36,34 @@ func (r *Registry) DeclareOperatorState(name string, s OperatorState, err error)
 		r.Fail(name, err)
 	} else if r.claimName(name) {
 		r.lists = append(r.lists, s)
-		r.listFields = append(r.listFields, &entry.Field{
-			Name: name, Format: s.Describe().Format, Type: s.ValueType(),
-			Convert: func(stored snapshot.State) (entry.Conversion, error) {
-				notes, err := s.Check(stored.Key, stored.Format)
-				return entry.Conversion{Notes: notes}, err
-			},
-		})
+		if r.declared == nil {
+			r.listFields = append(r.listFields, listField(s))
+		}
 	}
 }
 
 // ListFields describes the operator states. Each field has only a Name, a Format, a Type, a Migration, and a
 // Convert that returns notes.
-func (r *Registry) ListFields() []*entry.Field { return r.listFields }
+func (r *Registry) ListFields() (fields []*entry.Field) {
+	if r.declared == nil {
+		return r.listFields
+	}
+	for _, s := range r.lists {
+		fields = append(fields, listField(s))
+	}
+	return fields
+}
+
+func listField(s OperatorState) *entry.Field {
+	d := s.Describe()
+	return &entry.Field{
+		Name: d.Name, Format: d.Format, Type: s.ValueType(),
+		Convert: func(stored snapshot.State) (entry.Conversion, error) {
+			notes, err := s.Check(stored.Key, stored.Format)
+			return entry.Conversion{Notes: notes}, err
+		},
+	}
+}
 
 // OperatorRepresentation returns the representation of an operator state's values, which always
 // uses a codec.
@@ -87,7 +102,7 @@ func (f *Representation) DecodeStored(c Conversion, src []byte, v erased.Ref) (e
 // SnapshotLists encodes the operator states in declaration order. Later changes to the states do
 // not affect the result.
 func (r *Registry) SnapshotLists() ([]snapshot.ListState, error) {
-	var lists []snapshot.ListState
+	lists := slices.Grow([]snapshot.ListState(nil), len(r.lists))
 	for _, l := range r.lists {
 		s := l.Describe()
 		var err error
@@ -134,7 +149,7 @@ func (r *Registry) checkList(stored snapshot.ListState) (*entry.Field, error) {
 	for i, l := range r.lists {
 		if d := l.Describe(); d.Name == stored.Name && d.Kind == stored.Kind {
 			_, err := l.Check(stored.Key, stored.Format)
-			return r.listFields[i], err
+			return r.ListFields()[i], err
 		}
 	}
 	return nil, entry.ErrKind

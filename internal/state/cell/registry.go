@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -22,8 +23,10 @@ type Registry struct {
 	domains  []entry.Domain
 	lists    []OperatorState
 	raws     []*RawGroups
-	// listFields has the description of each state in lists.
+	// listFields has the description of each state in lists, but only in the constructor's first run.
 	listFields []*entry.Field
+	// types holds the types of the values that the constructor's first run has declared.
+	types []*anycodec.Type
 	// stored is the argument of SetStored.
 	stored []snapshot.State
 	// groups are the key groups of the subtask. maxParallelism is the total number of key groups,
@@ -47,6 +50,20 @@ func NewRegistry(operator string) *Registry {
 // from those in r.
 func (r *Registry) Bind(cur *entry.Cursor) *Registry {
 	return &Registry{stored: r.stored, operator: r.operator, declared: r, cur: cur}
+}
+
+// shared returns the description of a type from the constructor's first run, whose codecs all subtasks share.
+func (r *Registry) shared(typ *anycodec.Type) *anycodec.Type {
+	if r.declared == nil {
+		r.types = append(r.types, typ)
+		return typ
+	}
+	for _, first := range r.declared.types {
+		if first.Reflect == typ.Reflect {
+			return first
+		}
+	}
+	return typ
 }
 
 // Fields returns the keyed states in declaration order. It excludes timers; see TimerDomains.
