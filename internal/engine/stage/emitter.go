@@ -98,6 +98,16 @@ func (e *Emitter) Flush() error {
 	return e.err
 }
 
+// Len returns the number of collected records.
+func (e *Emitter) Len() int { return e.rows.Vals.Len }
+
+// Shrink is Flush, and also frees the memory of the batch.
+func (e *Emitter) Shrink() error {
+	err := e.Flush()
+	e.rows.Vals, e.rows.Times = erased.Slice{}, nil
+	return err
+}
+
 // Pass flushes the collected records and then passes on these records without copying them.
 func (e *Emitter) Pass(vals erased.Slice, times []int64, origin Origin) error {
 	if err := e.Flush(); err != nil || vals.Len == 0 {

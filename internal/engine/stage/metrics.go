@@ -151,7 +151,27 @@ func (m *Metrics) Each(fn func(name string, value int64)) {
 
 // Histogram counts durations in buckets whose relative width is at most one eighth. One goroutine
 // adds, and any goroutine may read.
-type Histogram struct{ counts [64 * 8]atomic.Int64 }
+type Histogram struct {
+	// A block is allocated with its first count, because each subtask has a histogram and uses few of its buckets.
+	blocks [histogramBuckets / histogramBlock]atomic.Pointer[[histogramBlock]atomic.Int64]
+}
+
+const histogramBuckets, histogramBlock = 64 * 8, 32
+
+func (h *Histogram) addTo(bucket int, n int64) {
+	block := &h.blocks[bucket/histogramBlock]
+	if block.Load() == nil {
+		block.Store(new([histogramBlock]atomic.Int64))
+	}
+	block.Load()[bucket%histogramBlock].Add(n)
+}
+
+func (h *Histogram) count(bucket int) int64 {
+	if block := h.blocks[bucket/histogramBlock].Load(); block != nil {
+		return block[bucket%histogramBlock].Load()
+	}
+	return 0
+}
 
 // Add counts a duration in nanoseconds.
 func (h *Histogram) Add(nanos int64) {
@@ -159,13 +179,13 @@ func (h *Histogram) Add(nanos int64) {
 		nanos = 8
 	}
 	exp := bits.Len64(uint64(nanos)) - 1
-	h.counts[exp*8+int(nanos>>(exp-3)&7)].Add(1)
+	h.addTo(exp*8+int(nanos>>(exp-3)&7), 1)
 }
 
 // AddAll adds the counts of o.
 func (h *Histogram) AddAll(o *Histogram) {
-	for i := range o.counts {
-		h.counts[i].Add(o.counts[i].Load())
+	for i := range histogramBuckets {
+		h.addTo(i, o.count(i))
 	}
 }
 
@@ -173,12 +193,12 @@ func (h *Histogram) AddAll(o *Histogram) {
 // the quantile q, 0 if nothing was counted.
 func (h *Histogram) Quantile(q float64) int64 {
 	var total int64
-	for i := range h.counts {
-		total += h.counts[i].Load()
+	for i := range histogramBuckets {
+		total += h.count(i)
 	}
 	rank := int64(math.Ceil(q * float64(total)))
-	for i := range h.counts {
-		rank -= h.counts[i].Load()
+	for i := range histogramBuckets {
+		rank -= h.count(i)
 		if rank <= 0 && total > 0 {
 			exp, sub := i/8, i%8
 			return int64(sub+9) << exp >> 3

@@ -23,6 +23,7 @@ type Utilization struct {
 	// nil unless the task runs.
 	since   atomic.Int64
 	current atomic.Pointer[atomic.Int64]
+	_       Padding
 }
 
 // begin notes that the time after now belongs to counter, or to none if it is nil.

@@ -192,14 +192,16 @@ func (l *filterLoop) receive(b *stage.Rows) error {
 		})
 	}
 	o.CountIn(b.Len())
-	if n := b.Len(); l.vals.Cap < n {
-		l.vals = b.Layout.Records.Make(n)
-		l.times = make([]int64, n)
+	if n := b.Len(); len(l.kept.Indexes) < n {
 		l.kept.Indexes = make([]int32, n)
 	}
 	o.EnterUserCode()
 	n := l.choose(b, l.kept.Indexes, &o.Context.Current.Index)
 	o.LeaveUserCode()
+	if l.vals.Cap < n { // A filter that keeps few records needs little memory.
+		room := min(2*n, len(l.kept.Indexes))
+		l.vals, l.times = b.Layout.Records.Make(room), make([]int64, room)
+	}
 	l.vals.Len = n
 	l.gather(b, l.kept.Indexes[:n], l.vals, l.times)
 	var origin stage.Origin

@@ -49,8 +49,17 @@ func setRevision(c *declare.Call) {
 	})
 }
 
-// FinishLoad implements stage.LoadAware.
-func (k *keyed) FinishLoad() error { return k.repeatRows() }
+// FinishLoad implements stage.LoadAware. Later changes rarely need batches as large as those of the load.
+func (k *keyed) FinishLoad() error {
+	if err := k.repeatRows(); err != nil {
+		return err
+	}
+	return k.Main.Shrink()
+}
+
+// repeatedBatch is the number of repeated rows from which an operator passes them on. All subtasks repeat their rows at
+// about the same time, so full batches would take more memory than the running job does.
+const repeatedBatch = 32
 
 // repeatUnlessReloading is repeatRows at a point that follows the repeated rows, but need not follow a reload.
 func (k *keyed) repeatUnlessReloading() error {
@@ -78,6 +87,9 @@ func (k *keyed) repeatRows() error {
 	k.out.partial = !k.deferring
 	k.owesRows, k.deferring = false, false
 	err := k.EachKey(func(key erased.Ref) error {
+		if k.Main.Len() >= repeatedBatch {
+			_ = k.Main.Flush() // The emitter keeps the error.
+		}
 		if k.Main.Err() != nil || k.Context.Context.Err() != nil {
 			return errInterrupted
 		}
