@@ -1,6 +1,7 @@
 package heap
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -27,6 +28,8 @@ const (
 	// whichever is more. Beyond that they are discarded and no delta can be written.
 	minRemovedBytes = 1 << 20
 	removedShare    = 4
+	// The removals that only merges need may take 1/earlierShare of that memory in addition.
+	earlierShare = 4
 )
 
 // deltaTracker is the stage's bookkeeping for deltas.
@@ -42,6 +45,10 @@ type deltaTracker struct {
 	// touched is the number of snapshots taken before the state was last accessed.
 	touched uint32
 	spare   *removals
+	// mergeFrom is the oldest snapshot against which a merged delta may be requested, or 0. earlier holds the
+	// removals from there up to removed, as far as they fit.
+	mergeFrom atomic.Uint32
+	earlier   earlierRemovals
 }
 
 // removals are the keys removed in an interval between two snapshots.
@@ -49,7 +56,7 @@ type removals struct {
 	// since is the snapshot that the interval begins with.
 	since uint32
 	// groups holds the hash and key of each removal (see appendRemoved), indexed by key group
-	// relative to the range's first.
+	// relative to the range's first. It is nil until the first removal.
 	groups [][]byte
 	bytes  int
 	// lost is true if the interval's keys were discarded.
@@ -73,6 +80,7 @@ func (c *core) stopDeltas() {
 	c.delta.on = false
 	c.delta.removed = nil
 	c.delta.spare = nil
+	c.delta.earlier = earlierRemovals{}
 }
 
 // Chain returns the writer of incremental snapshots, or nil if the store was created without delta
@@ -83,7 +91,7 @@ func (c *core) newRemovals() *removals {
 	r := c.delta.spare
 	c.delta.spare = nil
 	if r == nil {
-		return &removals{since: c.seq, groups: make([][]byte, len(c.tables))}
+		return &removals{since: c.seq}
 	}
 	for i := range r.groups {
 		r.groups[i] = r.groups[i][:0]
@@ -121,6 +129,9 @@ func (c *core) recordRemoval(group int, p entry.Ptr) {
 	if *c.seqOf(p) == c.seq || r.lost {
 		return
 	}
+	if r.groups == nil {
+		r.groups = make([][]byte, len(c.tables))
+	}
 	before := len(r.groups[group])
 	r.groups[group] = appendRemoved(r.groups[group], *entry.Hash(p), c.keyBytes, c.encodedKey(p, c.arena.View()))
 	n := len(r.groups[group]) - before
@@ -135,7 +146,7 @@ func (c *core) recordRemoval(group int, p entry.Ptr) {
 // completes.
 func (c *core) discardRemovals() {
 	i := &c.delta
-	i.bytes = 0
+	i.bytes, i.earlier = 0, earlierRemovals{}
 	i.removed = []*removals{{since: c.seq, lost: true}}
 }
 
@@ -146,13 +157,14 @@ func (c *core) endInterval() (removed []*removals, floor uint32) {
 	keep := i.keep.Load()
 	for len(i.removed) > 1 && i.removed[0].since < keep {
 		i.bytes -= i.removed[0].bytes
+		i.earlier = i.earlier.with(i.removed[0], i.mergeFrom.Load(), i.limit/earlierShare)
 		if len(c.pending) == 0 && !i.removed[0].lost {
 			i.spare = i.removed[0] // no pending snapshot reads it
 		}
 		i.removed = slices.Delete(i.removed, 0, 1)
 	}
 	removed = slices.Clone(i.removed)
-	floor = removed[0].since
+	floor = cmp.Or(i.earlier.since, removed[0].since)
 	if removed[0].lost {
 		floor = c.seq
 		if len(removed) > 1 {
@@ -193,6 +205,10 @@ func (f *Frozen) Completed(number uint32) {
 	}
 }
 
+// MayMergeFrom asks the store to allow deltas against the snapshots from number on in spite of Completed, for as
+// long as that takes little memory. Any goroutine may call it.
+func (f *Frozen) MayMergeFrom(number uint32) { f.core.delta.mergeFrom.Store(number) }
+
 // Bytes estimates the size of the state in memory. It is 0 without delta tracking.
 func (f *Frozen) Bytes() int64 { return f.bytes }
 
@@ -222,9 +238,11 @@ func (f *Frozen) encodeChanges(since uint32, g int, w GroupWriter) error {
 		f.collect(p, since)
 		f.order(p)
 	}
-	s.removed = s.removed[:0]
+	if s.removed, err = f.earlier.appendKeys(s.removed[:0], since, g-f.core.groups.First, f.core.keyBytes); err != nil {
+		return err
+	}
 	for _, r := range f.removed {
-		if r.since < since {
+		if r.since < since || r.groups == nil {
 			continue
 		}
 		if s.removed, err = parseRemoved(s.removed, r.groups[g-f.core.groups.First], f.core.keyBytes); err != nil {

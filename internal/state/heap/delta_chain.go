@@ -51,6 +51,8 @@ type link struct {
 	// which the rewrite continues, relative to the range's first; it is 0 if no rewrite is in
 	// progress.
 	from, next int
+	// tiny describes the last files, as far as they may be merged; see delta_merge.go.
+	tiny []tinyDelta
 }
 
 // ChainPart is the snapshot that a Chain writes: a Frozen, or a wrapper that adds its own sections.
@@ -66,6 +68,7 @@ type ChainPart interface {
 	EncodeGroup(g int, w GroupWriter) error
 	EncodeDelta(since uint32, g int, w GroupWriter) error
 	Completed(number uint32)
+	MayMergeFrom(number uint32)
 	Bytes() int64
 	Release()
 }
@@ -108,6 +111,7 @@ func (c *Chain) last(p ChainPart, up *snapshot.Upload) *link {
 			continue
 		}
 		c.links = slices.Clone(c.links[i:])
+		p.MayMergeFrom(l.mergeFrom())
 		p.Completed(l.number)
 		return l
 	}
@@ -141,14 +145,18 @@ func (l *link) usable(p ChainPart, up *snapshot.Upload) bool {
 // write writes the delta that follows the link, or a new base. l may be nil.
 func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*link, error) {
 	w := &chainWriter{part: p, operator: p.Operator(), all: p.Groups()}
-	next := &link{number: p.Number()}
+	next, level := &link{number: p.Number()}, 0
 	if l != nil && !l.rewritesAtOnce() {
-		w.since, w.all = l.number, l.part(p.Groups())
+		w.all = l.part(p.Groups())
 		if w.all.Len() == 0 && p.Unchanged(l.number) {
 			*next = *l
 			next.number = p.Number()
 			return next, nil
 		}
+		if w.all.Len() == 0 {
+			l, level = l.beforeMerge(p)
+		}
+		w.since = l.number
 	}
 	f, err := up.PutData(ctx, func(to io.Writer) error { return w.write(ctx, to) })
 	if err != nil {
@@ -161,6 +169,7 @@ func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*li
 	next.files = append(slices.Clone(l.files), f.Name)
 	next.base, next.changes = l.base, l.changes+f.Size
 	if w.all.Len() == 0 {
+		next.tiny = l.tinyAfter(f, level)
 		return next, nil
 	}
 	next.from, next.next = l.from, w.all.Last+1-p.Groups().First

@@ -3,6 +3,7 @@ package heap
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -24,6 +25,65 @@ func parseRemoved(keys []Key, list []byte, keyBytes int) ([]Key, error) {
 		}
 		keys = append(keys, Key{binary.LittleEndian.Uint32(list), key})
 		list = rest
+	}
+	return keys, nil
+}
+
+// earlierRemovals holds the keys that were removed in consecutive intervals before the last completed checkpoint.
+// An interval without removals takes no memory. A value never changes, so a snapshot can keep it.
+type earlierRemovals struct {
+	// since is the snapshot that the first interval begins with, or 0 if there is no interval.
+	since uint32
+	// groups is indexed like removals.groups, and has the oldest interval first. It is nil without removals.
+	groups [][]removedKeys
+	bytes  int
+}
+
+// removedKeys is the part of removals for one key group.
+type removedKeys struct {
+	since uint32
+	list  []byte
+}
+
+// removedKeysBytes is the size of a removedKeys without its list.
+const removedKeysBytes = 32
+
+// with adds a copy of the next interval. The result is empty if no merge reaches back to that interval, or if it
+// would exceed limit bytes.
+func (e earlierRemovals) with(r *removals, mergeFrom uint32, limit int) earlierRemovals {
+	if r.lost || mergeFrom == 0 || r.since < mergeFrom || e.bytes+r.bytes > limit {
+		return earlierRemovals{}
+	}
+	if e.since == 0 {
+		e.since = r.since
+	}
+	if r.bytes == 0 {
+		return e
+	}
+	groups := make([][]removedKeys, len(r.groups))
+	copy(groups, e.groups)
+	for g, list := range r.groups {
+		if len(list) > 0 {
+			groups[g] = append(groups[g], removedKeys{r.since, slices.Clone(list)})
+			e.bytes += removedKeysBytes + len(list)
+		}
+	}
+	e.groups = groups
+	return e
+}
+
+// appendKeys appends the keys of a key group that were removed after the snapshot since.
+func (e earlierRemovals) appendKeys(keys []Key, since uint32, group, keyBytes int) (_ []Key, err error) {
+	if e.groups == nil {
+		return keys, nil
+	}
+	for _, r := range slices.Backward(e.groups[group]) {
+		if r.since < since {
+			break
+		}
+		if keys, err = parseRemoved(keys, r.list, keyBytes); err != nil {
+			return nil, err
+		}
 	}
 	return keys, nil
 }

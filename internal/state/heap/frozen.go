@@ -22,9 +22,10 @@ type Frozen struct {
 	// finished is the number of leading captures whose saved entries are freed. It belongs to the stage.
 	finished int
 	scratch  *scratch
-	// floor is the oldest snapshot against which a delta can be written, and removed lists the keys
+	// floor is the oldest snapshot against which a delta can be written, and earlier and removed list the keys
 	// removed since then. See deltaTracker.
 	floor   uint32
+	earlier earlierRemovals
 	removed []*removals
 	// touched is the number of snapshots taken before the state was last accessed.
 	touched uint32
@@ -56,7 +57,7 @@ type snapshots struct {
 	// seq numbers the snapshots.
 	seq     uint32
 	pending []*Frozen
-	// copies holds the saved entries. It is empty while no snapshot is pending.
+	// copies holds the saved entries. It is nil before the first, and empty while no snapshot is pending.
 	copies *memory.Arena
 
 	// holders counts the store and its unreleased snapshots. The last holder to leave frees the
@@ -78,7 +79,7 @@ func (c *core) Freeze() *Frozen {
 	f.largeMaps = c.cur.LargeMaps
 	if c.delta.on {
 		f.removed, f.floor = c.endInterval()
-		f.touched = c.delta.touched
+		f.earlier, f.touched = c.delta.earlier, c.delta.touched
 		f.bytes = int64(c.Len())*int64(c.size) + int64(c.arena.Live())
 	}
 	for i := range c.tables {
@@ -154,7 +155,9 @@ func (c *core) unref() {
 	if c.cache.tier != nil {
 		c.closeTier()
 	}
-	c.copies.Close()
+	if c.copies != nil {
+		c.copies.Close()
+	}
 	c.arena.Close()
 	c.closeUsage()
 }
@@ -174,7 +177,7 @@ func (c *core) reclaim() {
 		c.thaw(f)
 		return true
 	})
-	if len(c.pending) == 0 {
+	if len(c.pending) == 0 && c.copies != nil {
 		c.copies.Close()
 	}
 }

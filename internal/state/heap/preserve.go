@@ -115,6 +115,10 @@ func (c *core) save(f *Frozen, p *capture, pos uint32) {
 	e := unsafe.Add(a.base, uintptr(pos)*c.size)
 	if *entry.Bits(entry.Ptr(e))&entry.Used != 0 && (f.flush == nil || c.changed(c.metaOf(entry.Ptr(e)))) {
 		if s.n%bufferEntries == 0 {
+			if c.copies == nil {
+				c.copies = memory.NewArena(c.pool)
+				c.copies.OnFailure(c.arena.Fail)
+			}
 			h := c.copies.Alloc(bufferEntries * (positionBytes + int(c.size)))
 			s.buffers[len(s.blocks)], s.blocks = c.copies.At(h), append(s.blocks, h)
 		}

@@ -48,7 +48,9 @@ func (c *core) Stats() Stats {
 			sum += probe
 		}
 	}
-	s.Bytes += c.copies.Extent()
+	if c.copies != nil {
+		s.Bytes += c.copies.Extent()
+	}
 	if s.Keys > 0 {
 		s.MeanProbe = float64(sum) / float64(s.Keys)
 	}

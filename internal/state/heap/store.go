@@ -249,8 +249,6 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		spills.Options = spill.Options{Table: o.Tier.Elements(), Host: spillHost{c}, Arena: c.arena, Groups: c.groups, MaxParallelism: c.max}
 	}
 	c.holders.Store(1) // Each snapshot is a further holder, and may outlive Close.
-	c.copies = memory.NewArena(o.Pool)
-	c.copies.OnFailure(c.arena.Fail)
 	if o.Incremental && !o.Filled {
 		c.startDeltas()
 	}

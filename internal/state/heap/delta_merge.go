@@ -1,0 +1,60 @@
+package heap
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// Tiny deltas would reach chainFiles long before their size justifies a new base. A checkpoint therefore merges the
+// last of them: it writes its delta against the snapshot before them, from memory, and drops their files.
+//
+// Merges work like the carries of a counter. A delta has level 0, and mergeWidth deltas of one level become one of
+// the next. After n checkpoints the chain has O(log n) such files, and each change has been written O(log n) times.
+
+const (
+	mergeWidth = 4
+	// A delta is tiny below 1/tinyShare of the base. Larger deltas cause a rewrite by their size before their number does.
+	tinyShare = chainShare * chainFiles
+)
+
+// tinyDelta describes a file that a merge may replace.
+type tinyDelta struct {
+	// since is the snapshot that the files before it hold.
+	since uint32
+	level int
+	size  int64
+}
+
+// mergeFrom returns the oldest snapshot against which a delta after l may be written.
+func (l *link) mergeFrom() uint32 {
+	if len(l.tiny) == 0 {
+		return l.number
+	}
+	return l.tiny[0].since
+}
+
+// beforeMerge returns the link without the deltas that the delta of p replaces, and the level of that delta.
+func (l *link) beforeMerge(p ChainPart) (rest *link, level int) {
+	const replaced = mergeWidth - 1
+	rest = new(*l)
+	rest.tiny = slices.DeleteFunc(slices.Clone(l.tiny), func(d tinyDelta) bool { return !p.CanEncodeDelta(d.since) })
+	// Levels never rise toward the end of the chain, so it is enough to check the first replaced delta.
+	for first := len(rest.tiny) - replaced; first >= 0 && rest.tiny[first].level == level; first -= replaced {
+		for _, d := range rest.tiny[first:] {
+			rest.changes -= d.size
+		}
+		rest.number = rest.tiny[first].since
+		rest.tiny, rest.files = rest.tiny[:first], rest.files[:len(rest.files)-replaced]
+		level++
+	}
+	return rest, level
+}
+
+// tinyAfter returns link.tiny for the link that adds the delta f to l.
+func (l *link) tinyAfter(f snapshot.File, level int) []tinyDelta {
+	if f.Size >= l.base/tinyShare {
+		return nil
+	}
+	return append(slices.Clip(l.tiny), tinyDelta{l.number, level, f.Size})
+}
