@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
@@ -27,6 +28,7 @@ type committer struct {
 	recovered bool
 	// endCleanup is nil until a removal of stale uploads has begun.
 	endCleanup func()
+	tiny       tinyFiles
 	// mu guards inherited and the calls of ctx.Count while several files are being committed.
 	mu sync.Mutex
 }
@@ -44,6 +46,7 @@ func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committe
 
 // Commit implements connector.Committer.
 func (c *committer) Commit(ctx context.Context, committables []Committable) error {
+	c.tiny.observe(ctx, committables, time.Now())
 	return c.forEach(ctx, committables, func(ctx context.Context, in store, f *fileState) error {
 		killpoint.Reach("commit.send")
 		commit := c.commitClosed

@@ -34,6 +34,11 @@ type Values struct {
 	// BadRecords has no keys and no limit in any other context.
 	BadRecords *BadRecords
 
+	// The engine sets this field for a committer.
+
+	// CheckpointsOnDemand is true once a source has requested a checkpoint in order to acknowledge records.
+	CheckpointsOnDemand bool
+
 	// The engine sets this field for a reader whose records reach a served table.
 
 	// Track replaces the Tail of the reader's subtask, until untrack is called. It does nothing in any other context.

@@ -3,6 +3,7 @@ package master
 import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -15,6 +16,25 @@ func (e *enumerator) declareAcknowledgments() {
 		health.WarnOnce(e.ctx, onlyCopy+"they end with the process: outside tests, use a checkpoint directory")
 	case o.Retention == checkpoint.DeleteOnCancel || o.Retention == checkpoint.DeleteAtEnd:
 		health.WarnOnce(e.ctx, onlyCopy+"a cancellation deletes them: retain the checkpoints")
+	}
+}
+
+// costlyCheckpoint is the size in bytes from which a full checkpoint noticeably delays an acknowledgment.
+const costlyCheckpoint = 4 << 20
+
+// requestCheckpoint implements connector.RequestCheckpoint.
+func (m *Master) requestCheckpoint(e *enumerator) {
+	defer m.coordinator.WantCheckpoint()
+	if !e.acknowledges.Load() {
+		return
+	}
+	m.onDemand.Store(true)
+	if m.cfg.Checkpoint.Incremental {
+		return
+	}
+	if last := m.coordinator.Status().Last; last != nil && last.Kind == snapshot.Checkpoint && last.WholeBytes >= costlyCheckpoint {
+		health.WarnOnce(e.ctx, "this source requests a checkpoint whenever a record waits, and each checkpoint writes all state, which has exceeded "+
+			humanize.BinarySize(costlyCheckpoint)+": set execution.checkpointing.incremental=true to write only the changes")
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/codec"
@@ -14,6 +15,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -37,7 +39,7 @@ func (m *Master) openCommitters(ctx context.Context, attempt *recovery.Attempt) 
 		err := worker.Guard(func() error {
 			c, err := b.NewCommitter(limitedContext{host, bad})
 			if c != nil {
-				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat(), bad}
+				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat(), bad, &m.onDemand}
 			}
 			return err
 		})
@@ -123,9 +125,11 @@ type guardedCommitter struct {
 	operator string
 	format   codec.Format
 	bad      *stage.ConnectorRecords
+	onDemand *atomic.Bool
 }
 
 func (g guardedCommitter) bind(ctx context.Context) context.Context {
+	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.CheckpointsOnDemand = g.onDemand.Load() })
 	return g.bad.Bind(health.WithOperator(ctx, g.operator))
 }
 

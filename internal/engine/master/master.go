@@ -64,6 +64,8 @@ type Master struct {
 	// links is replaced as a whole, inside the gate, when a region restarts.
 	links atomic.Pointer[Links]
 	gate  gate
+	// onDemand is jobcontext.Values.CheckpointsOnDemand.
+	onDemand atomic.Bool
 	// handover is set by the snapshot of a stop.
 	handover atomic.Pointer[reprocess.Handover]
 }
@@ -112,7 +114,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 			m.enumerators[n.ID].reload = m.restored.Reloads(n)
 			m.enumerators[n.ID].attempt = m.attempt
 			m.enumerators[n.ID].options = m.cfg.Checkpoint
-			m.enumerators[n.ID].checkpoint = func() { m.coordinator.WantCheckpoint() }
+			m.enumerators[n.ID].checkpoint = func() { m.requestCheckpoint(m.enumerators[n.ID]) }
 		}
 	}
 	m.coordinator, err = coord.New(coord.Config{
