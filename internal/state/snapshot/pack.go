@@ -30,8 +30,8 @@ const (
 	// packerMemory is the number of checkpoint ids that a Packer remembers. A subtask that lags further
 	// behind begins another pack.
 	packerMemory = 64
-	// blockSize is the capacity of Packed.Data.
-	blockSize = 4 << 10
+	// blockSize is the capacity of Packed.Data. Each file takes at least one block, and many deltas are smaller.
+	blockSize = 1 << 10
 )
 
 // blockPool recycles the memory of packs. As garbage it would double the Go heap of an idle job.
@@ -142,7 +142,7 @@ func StorePacks(ctx context.Context, blobs storage.Blobs, dir string, parts []Pa
 // writePack writes the parts of one pack. They leave no gap, because a subtask that does not deliver
 // its files fails the checkpoint.
 func writePack(to io.Writer, parts []Packed) error {
-	w := bufio.NewWriterSize(to, 16*blockSize)
+	w := bufio.NewWriterSize(to, 64<<10)
 	slices.SortFunc(parts, func(a, b Packed) int { return cmp.Compare(a.Offset, b.Offset) })
 	var size int64
 	for _, p := range parts {

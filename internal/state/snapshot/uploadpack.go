@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"path"
+	"slices"
 )
 
 // PackWith lets PutData and PutAs keep small files for a pack instead of storing them. The caller must
@@ -55,9 +56,10 @@ func (u *Upload) pack(name string, content [][]byte) File {
 	u.add(f, f.Size)
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	at := f.Offset
+	pack, at := f.Stored(), f.Offset
+	u.packed = slices.Grow(u.packed, len(content))
 	for _, b := range content {
-		u.packed = append(u.packed, Packed{f.Stored(), at, b})
+		u.packed = append(u.packed, Packed{pack, at, b})
 		at += int64(len(b))
 	}
 	return f
