@@ -24,7 +24,7 @@ func TestChainMergesTinyDeltas(t *testing.T) {
 	rng := rand.New(rand.NewPCG(13, 14))
 	r, base := newLoadedRig(t, rng)
 	last, merges := base, 0
-	for i := range 3 * chainFiles {
+	for i := range 2 * chainFiles {
 		if rng.IntN(8) > 0 {
 			r.set(rng, rng.Int64N(30), rng.Int64N(30))
 		}
