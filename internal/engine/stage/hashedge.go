@@ -103,29 +103,41 @@ func (e *HashEdge) NewWriter(_ graph.Partition, targets []Channel, _, maxParalle
 func (e *HashEdge) newWriter(targets []Channel, maxParallelism int) *hashWriter {
 	w := &hashWriter{
 		channels: targets, edge: e, open: make([]*Rows, len(targets)), free: newFreeList(e.layout, targets),
-		lanes: make([]lane, len(targets)+2*spareLanes)[spareLanes:][:len(targets)], laneOf: make([]*lane, maxParallelism),
+		lanes: make([]lane, len(targets)+2*spareLanes)[spareLanes:][:len(targets)], maxParallelism: maxParallelism,
 	}
-	for group, t := range keygroup.Table(len(targets), maxParallelism) {
-		w.laneOf[group], w.lanes[t].target = &w.lanes[t], int(t)
+	table := keygroup.Table(len(targets), maxParallelism)
+	if len(targets) >= manyTargets {
+		w.targetOf, table = table, keygroup.Table(len(targets), len(targets))
+	}
+	w.laneOf = make([]*lane, len(table))
+	for i, t := range table {
+		w.laneOf[i], w.lanes[t].target = &w.lanes[t], int(t)
 	}
 	return w
 }
+
+// manyTargets is the number of targets from which a writer keeps two bytes for each key group instead of a pointer,
+// at the cost of a lookup per record. Both the writers and the key groups grow in number with the parallelism.
+const manyTargets = 8
 
 type hashWriter struct {
 	_ Padding
 	channels
 	consumer
 	edge *HashEdge
-	// open and lanes are indexed by target, and laneOf by key group.
-	open   []*Rows
-	lanes  []lane
-	laneOf []*lane
-	free   *freeList
+	// open and lanes are indexed by target, and laneOf by key group. With manyTargets, laneOf is indexed by
+	// target too, and targetOf has the target of each key group.
+	open           []*Rows
+	lanes          []lane
+	laneOf         []*lane
+	targetOf       []uint16
+	maxParallelism int
+	free           *freeList
 	// keys and hashes are those of the current batch, and at is the record whose key is being computed.
 	keys   erased.Slice
 	hashes []uint32
 	at     int
-	// groups has room for one more element than a batch, which scatter reads but does not use.
+	// groups has the index in laneOf of each record, and room for one more, which scatter reads but does not use.
 	groups []uint16
 	// lastSize is the number of records in the last batch that was pushed.
 	lastSize uintptr
@@ -179,7 +191,12 @@ func (w *hashWriter) releaseKeys() { w.edge.layout.Keys.Empty(&w.keys) }
 func (w *hashWriter) route(b *Rows, keys erased.Slice, hashes []uint32) {
 	n := b.Len()
 	w.groups = slices.Grow(w.groups[:0], n+1)[:n]
-	keygroup.Groups(hashes, len(w.laneOf), w.groups)
+	keygroup.Groups(hashes, w.maxParallelism, w.groups)
+	if groups, targetOf := w.groups, w.targetOf; targetOf != nil {
+		for i, g := range groups {
+			groups[i] = targetOf[g]
+		}
+	}
 	for i := 0; i < n; {
 		var l *lane
 		i, l = w.edge.scatter(w, b, keys, hashes, i)
