@@ -67,10 +67,13 @@ type Channel struct {
 	// their cache lines away from the other ends.
 	length atomic.Int64
 
-	mu   sync.Mutex
-	ring []stage.Element
-	head int
-	n    int
+	mu sync.Mutex
+	// ring is single until it grows, and again after each barrier or load that leaves it empty. Most channels of a
+	// wide job are idle, and they outnumber everything else.
+	ring   []stage.Element
+	single [1]stage.Element
+	head   int
+	n      int
 	// batches and records count the data in the ring.
 	batches, records int
 	// refused is true from a HasRoom that returned false until the producer is woken.
@@ -92,10 +95,12 @@ type Channel struct {
 func New(producer *Producer, consumer *stage.Waker, intake *stage.Intake, width int, abort <-chan struct{}) *Channel {
 	intake.AddQueue()
 	depth := min(max(subtaskBatches/width-1, minDepth), Bound)
-	return &Channel{
+	c := &Channel{
 		producer: producer, consumer: consumer, intake: intake, abort: abort,
-		width: width, depth: depth, ring: make([]stage.Element, 2*depth),
+		width: width, depth: depth,
 	}
+	c.ring = c.single[:]
+	return c
 }
 
 // BatchCapacity implements stage.Channel.
@@ -144,6 +149,7 @@ func (c *Channel) grow() {
 	k := copy(ring, c.ring[c.head:])
 	copy(ring[k:], c.ring[:c.head])
 	c.ring, c.head = ring, 0
+	clear(c.single[:])
 }
 
 // HasRoom implements stage.Channel.
@@ -212,6 +218,9 @@ func (c *Channel) Poll() (stage.Element, bool) {
 	c.ring[c.head] = stage.Element{}
 	c.head = (c.head + 1) % len(c.ring)
 	c.n--
+	if c.n == 0 && (e.Kind == stage.CheckpointBarrier || e.Kind == stage.Loaded) {
+		c.ring, c.head = c.single[:], 0
+	}
 	c.length.Store(int64(c.n))
 	if e.Kind == stage.Data {
 		c.count(-1, -e.Batch.Len())
