@@ -134,10 +134,10 @@ func (b *bank) build(j *stream.Job) {
 	tables.Serve(tables.GroupBy(holdings, "sum", func(holding) int { return 0 }, agg.Sum(func(s holding) int64 { return s.Balance })), "total", b.total)
 }
 
-// run starts the job with a random parallelism and backend. kill ends it without a snapshot.
-func (b *bank) run() (kill func()) {
+// run starts the job with a random backend. kill ends it without a snapshot.
+func (b *bank) run(parallelism int) (kill func()) {
 	o := b.options
-	o.Parallelism = 1 + b.rng.IntN(4)
+	o.Parallelism = parallelism
 	o.Checkpoint.Interval = 50 * time.Millisecond
 	o.Restart = checkpoint.None{}
 	if b.rng.IntN(2) == 0 {
@@ -267,8 +267,12 @@ func runBank(t *testing.T, seed uint64, lives, transactions int) {
 	}
 	b.record()
 	defer b.read()()
-	for range lives {
-		kill := b.run()
+	for life := range lives {
+		parallelism := 1 + b.rng.IntN(4)
+		if life%3 == 1 {
+			parallelism = 16
+		}
+		kill := b.run(parallelism)
 		for i := range transactions {
 			b.transact(b.rng.IntN(12) == 0)
 			if i > 5 && b.rng.IntN(4) == 0 {

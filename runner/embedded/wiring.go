@@ -111,6 +111,7 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Utilization: out.utilization[id],
 			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage], Epochs: epochs, Replaces: out.task(id) != nil,
 		}
+		c.Member = epochs.NewMember(out.stageOf(id), c.Waker.Wake)
 		if w.paced {
 			c.Intake = &stage.Intake{}
 		}
@@ -143,10 +144,14 @@ func servedStages(plan *graph.Plan, ids []stage.TaskID) (served []*graph.Stage) 
 	return served
 }
 
+func (w *wiring) stageOf(id stage.TaskID) *graph.Stage {
+	return w.plan.Stages[slices.IndexFunc(w.plan.Stages, func(s *graph.Stage) bool { return s.ID == id.Stage })]
+}
+
 // renewMetrics installs and returns new metrics for the operators of a subtask. They
 // succeed the metrics of the subtask that is being replaced, if there is one.
 func (w *wiring) renewMetrics(id stage.TaskID) map[string]*stage.Metrics {
-	s := w.plan.Stages[slices.IndexFunc(w.plan.Stages, func(s *graph.Stage) bool { return s.ID == id.Stage })]
+	s := w.stageOf(id)
 	renewed := map[string]*stage.Metrics{}
 	for _, n := range s.Nodes {
 		m := &stage.Metrics{}
@@ -181,7 +186,7 @@ func (w wirer) connect(e graph.CrossEdge, configs map[stage.TaskID]*worker.Subta
 			}
 			consumer := configs[stage.TaskID{Stage: e.To.ID, Subtask: c}]
 			q := w.newQueue(producer, consumer, width)
-			targets = append(targets, q)
+			targets = append(targets, stage.InEpochs(q, producer.Member, consumer.Member))
 			consumer.Inputs, consumer.Second = append(consumer.Inputs, q), append(consumer.Second, e.Edge.Second)
 		}
 		targets, err := w.check.channels(e, targets)

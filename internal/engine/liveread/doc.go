@@ -16,21 +16,39 @@
 //
 // # Served tables
 //
-// Only the committed reads of a served table follow the rules above. For all others, each subtask keeps a second copy
-// of its rows in an ordered.Store (writer.go), of which readers see snapshots on their own goroutines. A cut is a
-// point that all subtasks pass with the same input. Each subtask takes a snapshot there, and the last one publishes
-// the snapshots of all tables of the region in one step (publish.go). There are three kinds of cuts: a checkpoint, the
-// end of the input, and the end of an epoch (epochs.go):
-//
-//  1. A subtask with unpublished changes asks for an epoch, and so does Sync.
-//  2. When no epoch is in flight, the pause has passed and no reader is within a transaction (feed.go), every source
-//     sends the end of the epoch.
-//  3. The tasks that lead to a served table align it and pass it on.
-//
-// A cut is not published if a reader was within a transaction, and an epoch is not if it has crossed a checkpoint.
-// Another epoch then follows. A table is left out until it is loaded.
+// Only the committed reads of a served table follow the rules above. For all others, each subtask also keeps its rows
+// in an ordered.Store (writer.go), of which readers see snapshots on their own goroutines. A cut is a point that all
+// subtasks pass with the same input. The subtasks take snapshots there, and those of all tables of the region are
+// published in one step (publish.go). There are three kinds of cuts: a checkpoint, the end of the input, and the end of an
+// epoch. A cut is not published if a reader was within a transaction; another epoch then follows. A table is left out
+// until it is loaded.
 //
 // A publication computes the changed rows once if the table has watchers (changelog.go). A watcher holds no snapshot
 // while its subscriber runs (watch.go). Sync asks the sources for their ends, waits for their readers, and then for
-// an epoch (sync.go).
+// an epoch (sync.go), or for several if it meets asynchronous calls (drain.go).
+//
+// # Epochs
+//
+// Each subtask that leads to a served table is a Member. The end of an epoch does not travel through the queues.
+// Each stage counts its work instead (progress.go):
+//
+//  1. A subtask with unpublished changes asks for an epoch, and so does Sync.
+//  2. When no epoch is in flight, the pause has passed, no reader is within a transaction and no barrier has left only
+//     some sources, the epoch is closed in all source stages (epochs.go, feed.go). It is now in flight.
+//  3. A member of a closed stage handles the remaining elements of the epoch, flushes, and enters the next epoch.
+//  4. A closed stage without work has finished. A stage is closed when all its producers have finished.
+//  5. When all stages have finished, the epoch is published.
+//
+// These invariants hold:
+//
+//   - Every queued element has the epoch of its producer, and is handled within that epoch. An element of the next epoch
+//     blocks its input. The results of timers and calls belong to the epoch in which they are emitted.
+//   - An element is counted before it is queued, while its producer counts too. A finished epoch thus gets no new work.
+//   - A member runs operators only within an epoch. It rests only if it waits for input, has flushed, and has no
+//     unpublished rows, open transaction or pending calls. An epoch does not wake a member at rest. A subtask whose input
+//     has ended rests like any other.
+//   - A member of the epoch in flight has queued nothing of the next one, so alignment never blocks its outputs.
+//   - A barrier has the same epoch at all sources, and therefore everywhere. The two alignments never wait for each other.
+//     The end of an epoch waits for nothing that a late barrier would overtake.
+//   - A failed member keeps its count, so its epoch is never published. A restarted region has new Epochs.
 package liveread

@@ -1,6 +1,7 @@
 package liveread
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -24,34 +25,38 @@ type Epochs struct {
 	cancel context.CancelFunc
 	// stepped is true if the reader's goroutine drives the subtasks.
 	stepped bool
-	// These fields are constant once a subtask runs. leads holds the stages from which records reach a table.
-	leads   map[*graph.Stage]bool
+	// These fields are constant once a subtask runs. stages holds the stages from which records reach a table.
+	stages  map[*graph.Stage]*progress
 	tables  []*servedTable
 	sources map[*graph.Node]*source
-	parts   int
+	// feeds counts the subtasks of the sources, and asyncDepth is the largest of all stages.
+	feeds, asyncDepth int
 
 	// current is nil before the first state and after close.
 	current atomic.Pointer[publication]
 
 	mu sync.Mutex
-	// begun counts the epochs. The last one is in flight while awaited parts have not sealed it.
+	// begun counts the epochs. The last one is in flight while awaited stages have not finished it.
 	begun   int64
 	awaited int
 	began   time.Time
-	// void is true if the epoch in flight does not separate the same records everywhere.
+	// void is true if the epoch in flight ends within a transaction.
 	void bool
-	// onVoid has the arguments of OnVoid for that epoch.
-	onVoid []func()
+	// barriers is the largest number of barriers that a feed has begun to send. unsent counts those that the feeds owe.
+	barriers int64
+	unsent   int
 	// dirty counts the parts that have changed since their last epoch. again asks for an epoch in any case.
 	dirty int
 	again bool
 	// unsettled counts the readers that are within a transaction. spoiled is the newest checkpoint that has met one.
 	unsettled int
 	spoiled   int64
-	// Sync waits for an epoch from the number syncWanted on. synced is the newest epoch that has served it.
+	// Sync waits for an epoch from the number syncWanted on. synced is the newest epoch that has served it, and
+	// syncs is raised when it grows.
 	syncWanted int64
 	synced     atomic.Int64
-	syncing    bool
+	syncs      signal
+	round      syncRound
 	notBefore  time.Time
 	// pause is nil unless an epoch waits for notBefore.
 	pause *time.Timer
@@ -63,7 +68,7 @@ func NewEpochs(ctx context.Context, served []*graph.Stage, stepped bool) *Epochs
 	if len(served) == 0 {
 		return nil
 	}
-	e := &Epochs{stepped: stepped, leads: map[*graph.Stage]bool{}, sources: map[*graph.Node]*source{}}
+	e := &Epochs{stepped: stepped, stages: map[*graph.Stage]*progress{}, sources: map[*graph.Node]*source{}}
 	e.ctx, e.cancel = context.WithCancel(ctx)
 	for _, s := range served {
 		t := &servedTable{
@@ -71,10 +76,13 @@ func NewEpochs(ctx context.Context, served []*graph.Stage, stepped bool) *Epochs
 			log: changeLog{watchers: map[*watcher]struct{}{}}, reloadable: reloadableTables(s.Head()),
 		}
 		e.include(t, s, map[*graph.Stage]bool{})
-		e.tables, e.parts = append(e.tables, t), e.parts+s.Parallelism
+		e.tables = append(e.tables, t)
 	}
 	// The first epoch ends before the first poll, so a restored table answers even if a source is stuck at once.
-	e.begun, e.awaited = 1, e.parts
+	e.begun, e.awaited = 1, len(e.stages)
+	for _, s := range e.sources {
+		s.stage.closed.Store(e.begun)
+	}
 	return e
 }
 
@@ -83,10 +91,12 @@ func (e *Epochs) include(t *servedTable, s *graph.Stage, seen map[*graph.Stage]b
 	if seen[s] {
 		return
 	}
-	seen[s], e.leads[s] = true, true
+	seen[s] = true
+	p := e.progressOf(s)
 	if n := s.Head(); n.Role == graph.Source {
 		if e.sources[n] == nil {
-			e.sources[n] = &source{node: n, feeds: make([]*Feed, s.Parallelism), turn: make(chan struct{}, 1)}
+			e.sources[n] = &source{node: n, stage: p, feeds: make([]*Feed, s.Parallelism), turn: make(chan struct{}, 1)}
+			e.feeds += s.Parallelism
 		}
 		t.sources = append(t.sources, e.sources[n])
 	}
@@ -95,43 +105,31 @@ func (e *Epochs) include(t *servedTable, s *graph.Stage, seen map[*graph.Stage]b
 	}
 }
 
-// Includes reports whether the ends of epochs pass through a stage. e may be nil.
-func (e *Epochs) Includes(s *graph.Stage) bool { return e != nil && e.leads[s] }
-
-// Void discards the epoch in flight. Its end must still reach all tables.
-func (e *Epochs) Void() {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.void = true
-	for _, notify := range e.onVoid {
-		notify()
+// progressOf returns the progress of a stage. The first call connects it to that of its producers.
+func (e *Epochs) progressOf(s *graph.Stage) *progress {
+	if p := e.stages[s]; p != nil {
+		return p
 	}
-	e.onVoid = nil
-}
-
-// OnVoid calls notify if the epoch in flight is void or becomes so. notify must neither block nor use e.
-func (e *Epochs) OnVoid(notify func()) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.void {
-		notify()
-	} else {
-		e.onVoid = append(e.onVoid, notify)
+	p := &progress{epochs: e, inputs: len(s.Inputs)}
+	for _, in := range s.Inputs {
+		from := e.progressOf(in.From)
+		from.consumers = append(from.consumers, p)
+		p.asyncDepth = max(p.asyncDepth, from.asyncDepth)
 	}
+	if s.Head().Asynchronous {
+		p.asyncDepth++
+	}
+	e.stages[s], e.asyncDepth = p, max(e.asyncDepth, p.asyncDepth)
+	return p
 }
 
-// Syncing reports whether the end of the epoch in flight must follow the results of all earlier records, because
-// Sync waits for it.
-func (e *Epochs) Syncing() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.syncing
-}
+// Includes reports whether a stage leads to a served table. e may be nil.
+func (e *Epochs) Includes(s *graph.Stage) bool { return e != nil && e.stages[s] != nil }
 
-// beginLocked tells the sources to end an epoch, if one is wanted and possible. urgent skips the pause.
+// beginLocked closes an epoch at the sources, if that is wanted and possible. urgent skips the pause.
 func (e *Epochs) beginLocked(urgent bool) {
-	syncing := e.syncWanted > e.synced.Load()
-	if e.awaited > 0 || e.unsettled > 0 || e.dirty == 0 && !e.again && !syncing || e.ctx.Err() != nil {
+	syncing := e.syncWanted > e.synced.Load() && e.round.draining == 0
+	if e.awaited > 0 || e.unsettled > 0 || e.unsent > 0 || e.dirty == 0 && !e.again && !syncing || e.ctx.Err() != nil {
 		return
 	}
 	now := time.Now()
@@ -143,12 +141,17 @@ func (e *Epochs) beginLocked(urgent bool) {
 	}
 	e.begun = e.begun + 1
 	e.began = now
-	e.awaited = e.parts
-	e.void, e.again, e.syncing = false, false, syncing
+	e.awaited = len(e.stages)
+	e.void, e.again = false, false
+	e.round.inFlight, e.round.metCalls = syncing, false
+	if syncing {
+		e.round.first = cmp.Or(e.round.first, e.begun)
+	}
 	for _, s := range e.sources {
-		for _, f := range s.feeds {
-			f.task.PostEpoch()
-		}
+		s.stage.closeLocked()
+	}
+	if e.awaited == 0 {
+		e.endLocked()
 	}
 }
 
@@ -159,29 +162,21 @@ func (e *Epochs) endPause() {
 	e.beginLocked(false)
 }
 
-// endLocked follows the last seal of the epoch in flight.
+// endLocked is called when all stages have finished the epoch in flight.
 func (e *Epochs) endLocked() {
+	if e.ctx.Err() != nil {
+		return
+	}
 	e.again = e.again || e.void
 	if !e.void {
 		e.publishLocked(epochCut)
-	}
-	e.unsealLocked(epochCut)
-	e.onVoid = e.onVoid[:0]
-	if e.syncing && !e.void {
-		e.synced.Store(e.begun)
-		e.wakeReaders()
+		e.advanceRoundLocked()
 	}
 	now := time.Now()
 	if e.begun > 1 { // The first epoch includes the restore.
 		e.notBefore = now.Add(min(max(pauseFactor*now.Sub(e.began), minPause), maxPause))
 	}
 	e.beginLocked(false)
-}
-
-func (e *Epochs) wakeReaders() {
-	for _, t := range e.tables {
-		t.target.events.raise()
-	}
 }
 
 // close makes all tables of the region unavailable, and gives up their snapshots.

@@ -25,7 +25,11 @@ type epochRig struct {
 	epochs  *Epochs
 	feed    *Feed
 	writers [2]*Writer
-	// posted receives an element for each epoch that begins.
+	// source and members never rest unless a test says so. posted receives an element when source is woken.
+	source  *Member
+	members [2]*Member
+	// woken counts the wake-ups of members.
+	woken         [2]int
 	posted        chan struct{}
 	inTransaction bool
 }
@@ -34,7 +38,6 @@ type servedBody struct{ target *Target }
 
 func (b servedBody) ReadTarget() *Target { return b.target }
 
-func (r *epochRig) PostEpoch()                       { r.posted <- struct{}{} }
 func (r *epochRig) PostObserve()                     {}
 func (r *epochRig) End(context.Context) (any, error) { return 0, nil }
 func (r *epochRig) Reached(any) bool                 { return true }
@@ -58,7 +61,10 @@ func newEpochRig[K comparable](t *testing.T) *epochRig {
 	r.feed = r.epochs.NewFeed(source, 0)
 	r.feed.Track(r)
 	r.feed.Bind(r)
+	r.source = r.epochs.NewMember(source, func() { r.posted <- struct{}{} })
+	r.posted <- struct{}{}
 	for i, s := range served {
+		r.members[i] = r.epochs.NewMember(s, func() { r.woken[i]++ })
 		r.writers[i] = r.epochs.NewWriter(s, 0, func() (ordered.Store, error) { return memtree.New(memory.NewPool(0), ""), nil })
 		r.check(r.writers[i].Open(field))
 	}
@@ -86,12 +92,23 @@ func (r *epochRig) set(value string) {
 func (r *epochRig) passEpoch(tables int) {
 	<-r.posted
 	r.feed.EndEpoch(true)
-	for _, w := range r.writers[:tables] {
-		r.check(w.EndEpoch())
+	r.source.Next()
+	for i := range tables {
+		r.endEpoch(i)
 	}
 }
 
+func (r *epochRig) endEpoch(table int) {
+	r.t.Helper()
+	if !r.members[table].Due() {
+		r.t.Fatalf("the epoch is not due in table %d", table)
+	}
+	r.check(r.writers[table].EndEpoch())
+	r.members[table].Next()
+}
+
 func (r *epochRig) passCheckpoint(id int64) {
+	r.feed.BeginCheckpoint()
 	r.feed.Checkpoint(id, true)
 	for _, w := range r.writers {
 		r.check(w.Checkpoint(id))
@@ -143,7 +160,7 @@ func TestTablesAdvanceTogetherAndOnlyOnDemand(t *testing.T) {
 		r.set("b")
 		r.passEpoch(1)
 		r.want("aa")
-		r.check(r.writers[1].EndEpoch())
+		r.endEpoch(1)
 		r.want("bb")
 		r.wantIdle()
 		r.writers[1].Close()
@@ -151,16 +168,60 @@ func TestTablesAdvanceTogetherAndOnlyOnDemand(t *testing.T) {
 	})
 }
 
-func TestVoidEpochIsRepeated(t *testing.T) {
+func TestEpochPassesMembersAtRest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newLoadedRig(t)
-		r.set("b")
-		r.epochs.Void()
-		r.passEpoch(2)
+		r.source.Rest()
+		r.members[1].Rest()
+		r.woken = [2]int{}
+		for _, row := range []string{"b", "c", "d", "e", "f"} {
+			r.check(r.writers[0].Set(erased.RefTo(new(int)), []byte(row)))
+			r.endEpoch(0)
+			r.want(row + "a")
+			r.wantIdle()
+		}
+		r.members[0].Rest()
+		r.check(r.epochs.tables[1].awaitEpoch(t.Context()))
+		if r.woken != [2]int{5, 0} {
+			t.Errorf("the tables were woken %v times, want 5 and 0", r.woken)
+		}
+	})
+}
+
+func TestEpochWaitsForItsElementsAndHoldsBackLaterOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newLoadedRig(t)
+		m := r.members[1]
+		m.Rest()
+		early := r.source.Send(m)
+		r.check(r.writers[0].Set(erased.RefTo(new(int)), []byte("b")))
+		r.passEpoch(1)
+		late := r.source.Send(m)
 		r.want("aa")
+		m.Resume()
+		if m.Due() || !m.Admits(early) || m.Admits(late) {
+			t.Fatal("the member has not resumed within the epoch of its first element")
+		}
+		m.Received()
+		m.Rest() // The later element keeps it within the epoch.
+		r.want("aa")
+		r.endEpoch(1)
+		r.want("ba")
+		if !m.Admits(late) {
+			t.Error("the later element still waits")
+		}
+	})
+}
+
+func TestNoEpochIsClosedWhileABarrierLeavesTheSources(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newLoadedRig(t)
+		r.feed.BeginCheckpoint()
+		r.set("b")
+		r.wantIdle()
+		r.feed.Checkpoint(1, true)
 		r.passEpoch(2)
 		r.want("bb")
-		r.wantIdle()
 	})
 }
 
@@ -193,7 +254,7 @@ func TestOlderEpochDoesNotReplaceACheckpoint(t *testing.T) {
 		r.set("c")
 		r.passCheckpoint(1)
 		r.want("cc")
-		r.check(r.writers[1].EndEpoch())
+		r.endEpoch(1)
 		r.want("cc")
 	})
 }

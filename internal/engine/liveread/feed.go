@@ -11,7 +11,8 @@ import (
 
 // source is a source whose records reach a served table.
 type source struct {
-	node *graph.Node
+	node  *graph.Node
+	stage *progress
 	// feeds is indexed by subtask.
 	feeds []*Feed
 
@@ -41,10 +42,8 @@ type goal struct {
 	reached chan struct{}
 }
 
-// SourceTask is the task of a Feed. Any goroutine may call its methods, which do not block.
+// SourceTask is the task of a Feed. Any goroutine may call its method, which does not block.
 type SourceTask interface {
-	// PostEpoch makes the task call Feed.EndEpoch between two polls, and then send the end of the epoch.
-	PostEpoch()
 	// PostObserve makes the task call Feed.Observe between two polls.
 	PostObserve()
 }
@@ -58,6 +57,8 @@ type Feed struct {
 	// tail is nil unless the reader has called connector.TrackTail.
 	tail      atomic.Pointer[jobcontext.Tail]
 	unsettled bool
+	// barriers counts the calls of BeginCheckpoint.
+	barriers int64
 }
 
 // NewFeed returns the feed of a subtask, or nil unless it is a source that leads to a served table. e may be nil.
@@ -70,11 +71,10 @@ func (e *Epochs) NewFeed(s *graph.Stage, subtask int) *Feed {
 	return f
 }
 
-// Bind must be called before any subtask runs. It posts the end of the first epoch.
+// Bind must be called before any subtask runs.
 func (f *Feed) Bind(task SourceTask) {
 	if f != nil {
 		f.task = task
-		task.PostEpoch()
 	}
 }
 
@@ -123,22 +123,49 @@ func (e *Epochs) noteUnsettled(unsettled bool) {
 	e.beginLocked(true)
 }
 
-// EndEpoch precedes the end of an epoch.
+// Unsettled reports whether the reader was within a transaction at the last call of Observe.
+func (f *Feed) Unsettled() bool { return f != nil && f.unsettled }
+
+// EndEpoch precedes Member.Next.
 func (f *Feed) EndEpoch(loaded bool) {
 	f.Observe(loaded)
-	if f != nil && f.unsettled {
-		f.epochs.Void()
+	if f.Unsettled() {
+		f.epochs.mu.Lock()
+		defer f.epochs.mu.Unlock()
+		f.epochs.void = true
+	}
+}
+
+// BeginCheckpoint keeps further epochs from being closed until all feeds have called Checkpoint. The host must give every
+// barrier to all sources, even if it is aborted. Between the two calls, the subtask must end an epoch that is due.
+func (f *Feed) BeginCheckpoint() {
+	if f == nil {
+		return
+	}
+	e := f.epochs
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	f.barriers++
+	if f.barriers > e.barriers {
+		e.barriers = f.barriers
+		e.unsent += e.feeds
 	}
 }
 
 // Checkpoint precedes the barrier of a checkpoint.
 func (f *Feed) Checkpoint(id int64, loaded bool) {
-	f.Observe(loaded)
-	if f != nil && f.unsettled {
-		f.epochs.mu.Lock()
-		defer f.epochs.mu.Unlock()
-		f.epochs.spoiled = max(f.epochs.spoiled, id)
+	if f == nil {
+		return
 	}
+	f.Observe(loaded)
+	e := f.epochs
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if f.unsettled {
+		e.spoiled = max(e.spoiled, id)
+	}
+	e.unsent--
+	e.beginLocked(false)
 }
 
 // changeGoals replaces the goals with the result of change, which receives a copy.

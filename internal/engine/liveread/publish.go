@@ -37,7 +37,8 @@ type servedTable struct {
 
 // part is what one subtask has handed to its table.
 type part struct {
-	// sealed has the version at the newest cut of each kind, until that cut is published or given up.
+	// sealed has the version at the newest cut of each kind, until that cut is published or given up. The version
+	// of an epoch remains, because it also holds for the later epochs in which the subtask has no changes.
 	sealed     [cutKinds]*version
 	checkpoint int64
 	dirty      bool
@@ -107,8 +108,8 @@ func (p *publication) release() {
 	}
 }
 
-// seal takes the version of a subtask at a cut, and publishes the cut if it was the last. v is nil if the subtask
-// is not loaded. touched has a number of 0 if v is not new.
+// seal takes the version of a subtask at a cut, and publishes a checkpoint or the end if it was the last. v is nil if
+// the subtask is not loaded. touched has a number of 0 if v is not new.
 func (t *servedTable) seal(subtask int, kind cutKind, checkpoint int64, v *version, touched touchedKeys) {
 	e, p := t.epochs, &t.parts[subtask]
 	e.mu.Lock()
@@ -122,10 +123,6 @@ func (t *servedTable) seal(subtask int, kind cutKind, checkpoint int64, v *versi
 	switch kind {
 	case epochCut:
 		e.setDirtyLocked(p, false)
-		e.awaited--
-		if e.awaited == 0 {
-			e.endLocked()
-		}
 	case checkpointCut:
 		p.checkpoint = checkpoint
 		if e.allParts(func(p *part) bool { return p.checkpoint == checkpoint }) {
@@ -211,19 +208,23 @@ func (e *Epochs) publishLocked(kind cutKind) {
 	}
 }
 
-// newer returns the sealed versions of a cut, or nil unless they are loaded and newer than the published ones. Tables
-// without a common source can pass an epoch and a checkpoint in different orders.
+// newer returns the sealed versions of a cut, or nil unless they are loaded and newer than the published ones. The end
+// of the input can be published before an earlier epoch.
 func (t *servedTable) newer(kind cutKind, published []*version) []*version {
-	versions, advances := make([]*version, len(t.parts)), published == nil
+	advances := published == nil
 	for i := range t.parts {
 		v := t.parts[i].sealed[kind]
 		if v == nil || published != nil && v.number < published[i].number {
 			return nil
 		}
-		versions[i], advances = v, advances || v.number > published[i].number
+		advances = advances || v.number > published[i].number
 	}
 	if !advances {
 		return nil
+	}
+	versions := make([]*version, len(t.parts))
+	for i := range versions {
+		versions[i] = t.parts[i].sealed[kind]
 	}
 	return versions
 }

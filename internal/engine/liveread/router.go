@@ -93,7 +93,7 @@ type Router struct {
 	committed      map[*committedRead]bool
 
 	// served is nil unless the operator is a served table with a published state. events is raised when the
-	// table publishes a state, serves a Sync, or learns of the end of its job.
+	// table publishes a state or learns of the end of its job.
 	served atomic.Pointer[servedTable]
 	events signal
 }

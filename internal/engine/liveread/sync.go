@@ -148,7 +148,7 @@ func (s *source) findEnd(ctx context.Context) (foundEnd, error) {
 	return s.last, nil
 }
 
-// awaitEpoch waits until the tables show an epoch whose end leaves the sources after the call.
+// awaitEpoch waits until the tables show an epoch that is closed at the sources after the call.
 func (t *servedTable) awaitEpoch(ctx context.Context) error {
 	e := t.epochs
 	e.mu.Lock()
@@ -157,7 +157,7 @@ func (t *servedTable) awaitEpoch(ctx context.Context) error {
 	e.beginLocked(true)
 	e.mu.Unlock()
 	for {
-		event := t.target.events.next()
+		event := e.syncs.next()
 		if e.synced.Load() >= wanted {
 			return nil
 		}

@@ -137,6 +137,9 @@ func (w *Writer) apply() (err error) {
 	return nil
 }
 
+// Dirty reports whether the rows have changed since the last call of EndEpoch. w may be nil.
+func (w *Writer) Dirty() bool { return w != nil && w.asked }
+
 // EndEpoch, Checkpoint and EndInput follow the last change before a cut. w may be nil.
 func (w *Writer) EndEpoch() error { return w.seal(epochCut, 0) }
 

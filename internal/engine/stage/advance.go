@@ -95,6 +95,11 @@ func (t *Task) advance() error {
 // readAhead reads one element during an advance if that lets a barrier pass. An element
 // that must not overtake the timers is kept until the advance is done.
 func (t *Task) readAhead(now time.Time) (took bool, err error) {
+	if t.wm == math.MaxInt64 || t.interruptible != nil && t.anyBarrierIsLate(now) { // The barrier may be in the next epoch.
+		if ended, err := t.endDueEpoch(); ended || err != nil {
+			return true, err
+		}
+	}
 	for i := range t.Inputs {
 		urgent := t.interruptible != nil && t.barrierIsLate(i, now)
 		if t.blocked[i] || !urgent && t.wm != math.MaxInt64 {
@@ -106,7 +111,7 @@ func (t *Task) readAhead(now time.Time) (took bool, err error) {
 		}
 		// A record without a key, as of a broadcast input, can affect every key.
 		global := e.Kind == Data && !e.Batch.Keyed()
-		if e.Kind == CheckpointBarrier || e.Kind == EpochEnd || e.Kind == End || e.Kind == Loaded || e.Kind == Drained || urgent && !global {
+		if e.Kind == CheckpointBarrier || e.Kind == End || e.Kind == Loaded || e.Kind == Drained || urgent && !global {
 			return true, t.receive(i, e)
 		}
 		t.kept[i] = keptElement{e, true}
@@ -130,18 +135,27 @@ func (t *Task) expect(id int64) {
 	t.expected = append(t.expected, expectedBarrier{id, time.Now()})
 }
 
-// keptElement is what readAhead has taken from an input but not processed.
+// keptElement is what the task has taken from an input but not processed.
 type keptElement struct {
 	element Element
 	ok      bool
 }
 
-// poll reads from an input, starting with the element that readAhead has kept.
+// poll reads from an input, starting with its kept element. It keeps an element of the next epoch, which thereby
+// blocks the input.
 func (t *Task) poll(i int) (Element, bool) {
-	if k := &t.kept[i]; k.ok {
-		e := k.element
-		*k = keptElement{}
-		return e, true
+	k := &t.kept[i]
+	if !k.ok {
+		e, ok := t.Inputs[i].Poll()
+		if !ok || t.Epoch.Member.Admits(e.Epoch) {
+			return e, ok
+		}
+		*k = keptElement{e, true}
 	}
-	return t.Inputs[i].Poll()
+	if !t.Epoch.Member.Admits(k.element.Epoch) {
+		return Element{}, false
+	}
+	e := k.element
+	*k = keptElement{}
+	return e, true
 }

@@ -33,6 +33,17 @@ type asyncHead struct {
 	Asynchronous
 	// idle and ended describe the inputs. They take effect when the operator is empty.
 	idle, ended bool
+	// draining is true while Sync waits for the operator to become empty.
+	draining bool
+}
+
+// awaitsResults reports whether the task has an Asynchronous operator that is not empty.
+func (t *Task) awaitsResults() bool {
+	if t.async == nil {
+		return false
+	}
+	_, empty := t.async.Released()
+	return !empty
 }
 
 // stepAsync emits results and reads input. It does both, so that a steady flow of results cannot
@@ -42,11 +53,12 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 	if err != nil {
 		return worked, err
 	}
-	if released, err := t.releaseEpoch(); released || err != nil {
-		return worked, err
+	if t.async.draining && !t.awaitsResults() {
+		t.async.draining = false
+		t.Epoch.Drained()
 	}
-	// The end of the initial load, or of an epoch for which Sync waits, passes once the operator is empty.
-	ready := t.async.Ready() && !(t.initial.complete && t.owesLoaded()) && !t.epoch.held
+	// The end of the initial load passes once the operator is empty.
+	ready := t.async.Ready() && !(t.initial.complete && t.owesLoaded()) && !t.async.draining
 	if ready {
 		t.holdSources(false)
 		o, err := t.pollInputs()
@@ -170,7 +182,7 @@ func (t *Task) asyncSleep(d time.Duration) time.Duration {
 	}
 	for _, b := range t.expected {
 		for i := range t.kept {
-			if t.kept[i].ok && t.align.awaits(i, b.id) {
+			if t.kept[i].ok && t.Epoch.Member.Admits(t.kept[i].element.Epoch) && t.align.awaits(i, b.id) {
 				d = min(d, maxBarrierWait-time.Since(b.since))
 			}
 		}

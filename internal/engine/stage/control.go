@@ -6,6 +6,15 @@ import (
 	"time"
 )
 
+// trigger sends a barrier from a source. It follows the epoch in flight, as it does in all other sources.
+func (t *Task) trigger(b *Barrier) error {
+	t.Epoch.Feed.BeginCheckpoint()
+	if _, err := t.endDueEpoch(); err != nil {
+		return err
+	}
+	return t.barrier(b)
+}
+
 // barrier takes the task's snapshot. It flushes the records that precede the barrier, forwards the
 // barrier, and then freezes the state.
 func (t *Task) barrier(b *Barrier) error {
@@ -85,9 +94,8 @@ func releaseParts(parts []Part) {
 	}
 }
 
-// unblock reads all inputs again, which also ends the alignment of an epoch.
+// unblock reads all inputs again.
 func (t *Task) unblock() {
-	t.voidEpoch()
 	t.aligning = 0
 	clear(t.blocked)
 }
@@ -112,7 +120,7 @@ func (t *Task) handleMessages() error {
 func (t *Task) mustWait(l message) bool {
 	stops := l.drain || l.trigger != nil && l.trigger.Stop
 	switch {
-	case l.trigger == nil && !l.epoch && !l.drain:
+	case l.trigger == nil && !l.drain:
 		return false
 	case stops && !t.closing && !t.stopped && !t.source.PrepareStop():
 		return true
@@ -123,9 +131,7 @@ func (t *Task) mustWait(l message) bool {
 func (t *Task) handleMessage(l message) error {
 	switch {
 	case l.trigger != nil:
-		return t.barrier(l.trigger)
-	case l.epoch:
-		return t.endEpoch()
+		return t.trigger(l.trigger)
 	case l.expect != 0:
 		t.expect(l.expect)
 		return nil

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -26,13 +27,13 @@ const (
 	Loaded
 	// Drained precedes the End of a channel whose initial load a drain has left incomplete.
 	Drained
-	// EpochEnd is a barrier without a snapshot, on the way to a served table. It may follow End.
-	EpochEnd
 )
 
 // Element is what travels through a channel, in order.
 type Element struct {
-	Kind    Kind
+	Kind Kind
+	// Epoch is set only on the way to a served table.
+	Epoch   liveread.Stamp
 	Time    int64
 	Batch   Batch
 	Barrier *Barrier

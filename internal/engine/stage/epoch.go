@@ -6,16 +6,12 @@ import (
 	"github.com/weirstream/weir/internal/engine/liveread"
 )
 
-// The end of an epoch is a barrier without a snapshot; see package liveread. At most one is in flight, so it
-// needs no id. A task aligns it like the barrier of a checkpoint, by not reading the inputs that have delivered it.
-//
-// Sources can send an epoch and a checkpoint in different orders, and the two alignments would then wait for each
-// other. The epoch gives way: a task that meets both voids the epoch, and then no task blocks an input for it. A task
-// that has met only the epoch could otherwise stop a producer that has yet to pass on the checkpoint.
+// This file is a task's part in the epochs of served tables. Package liveread states the protocol.
 
 // EpochConfig connects a task that leads to a served table to the epochs of its region.
 type EpochConfig struct {
 	*liveread.Epochs
+	Member *liveread.Member
 	// Outputs are the writers that lead to a served table.
 	Outputs []Writer
 	// Feed is nil unless the task has a source, and Table unless its first operator serves a table.
@@ -23,22 +19,43 @@ type EpochConfig struct {
 	Table *liveread.Writer
 }
 
-// epochEnd is the alignment of the end of an epoch.
-type epochEnd struct {
-	// delivered counts the inputs that have delivered it.
-	delivered int
-	void      bool
-	// number counts the ends that all inputs have delivered.
-	number int64
-	// held is true while it waits for the results of an Asynchronous operator.
-	held bool
+// epochChannel counts the elements between two members, and stamps them with their epoch.
+type epochChannel struct {
+	Channel
+	from, to *liveread.Member
 }
 
-// PostEpoch implements liveread.SourceTask.
-func (t *Task) PostEpoch() { t.mail.post(message{epoch: true}) }
+// InEpochs returns the producer's end of a channel between two subtasks. to is nil unless the consumer leads to a
+// served table.
+func InEpochs(c Channel, from, to *liveread.Member) Channel {
+	if to == nil {
+		return c
+	}
+	return &epochChannel{c, from, to}
+}
+
+func (c *epochChannel) Push(e Element) {
+	e.Epoch = c.from.Send(c.to)
+	c.Channel.Push(e)
+}
 
 // PostObserve implements liveread.SourceTask.
-func (t *Task) PostObserve() { t.mail.post(message{read: t.observeSource}) }
+func (t *Task) PostObserve() {
+	select {
+	case t.observe <- struct{}{}:
+	default:
+	}
+}
+
+// stepFeed is what a source does for its epochs before each step, even under back-pressure.
+func (t *Task) stepFeed() (endedEpoch bool, err error) {
+	select {
+	case <-t.observe:
+		t.observeSource()
+	default:
+	}
+	return t.endDueEpoch()
+}
 
 // observeSource shows the position of the reader to the feed, unless the task holds back records before it.
 func (t *Task) observeSource() {
@@ -47,77 +64,52 @@ func (t *Task) observeSource() {
 	}
 }
 
-// alignEpoch handles the end of an epoch on one input.
-func (t *Task) alignEpoch(input int) error {
-	t.epoch.delivered++
-	if t.aligning != 0 {
-		t.voidEpoch()
-	}
-	if t.epoch.delivered < len(t.Inputs) {
-		t.blocked[input] = !t.epoch.void
-		if t.blocked[input] && t.epoch.delivered == 1 {
-			t.giveWayOnVoid()
-		}
-		return nil
-	}
-	if !t.epoch.void {
-		clear(t.blocked)
-	}
-	t.epoch = (epochEnd{number: t.epoch.number + 1})
-	if t.async != nil && t.Epoch.Syncing() {
-		t.epoch.held = true
-		return nil
-	}
-	return t.endEpoch()
-}
-
-// giveWayOnVoid ends the alignment in progress if another task voids its epoch.
-func (t *Task) giveWayOnVoid() {
-	number := t.epoch.number
-	giveWay := func() {
-		if t.epoch.number == number && !t.epoch.void { // No checkpoint is being aligned, or the epoch would be void here.
-			t.epoch.void = true
-			clear(t.blocked)
-		}
-	}
-	t.Epoch.OnVoid(func() { t.mail.post(message{read: giveWay}) })
-}
-
-// voidEpoch gives up the alignment of an epoch, if one is in progress. It reports whether it has.
-func (t *Task) voidEpoch() bool {
-	if t.epoch.delivered == 0 || t.epoch.void {
-		return false
-	}
-	t.epoch.void = true
-	t.Epoch.Void()
-	return true
-}
-
-// releaseEpoch passes on a held end once the Asynchronous operator is empty.
-func (t *Task) releaseEpoch() (released bool, err error) {
-	if !t.epoch.held {
+// endDueEpoch moves the task to the next epoch if it has handled all input of its own, and reports whether it has.
+func (t *Task) endDueEpoch() (ended bool, err error) {
+	if !t.Epoch.Member.Due() || t.source != nil && t.source.Pending() {
 		return false, nil
 	}
-	if _, empty := t.async.Released(); !empty {
-		return false, nil
+	if err := t.flushEpoch(); err != nil {
+		return false, err
 	}
-	t.epoch.held = false
-	return true, t.endEpoch()
+	t.Epoch.Feed.EndEpoch(t.initial.passed.Load())
+	if err := t.Epoch.Table.EndEpoch(); err != nil {
+		return false, t.tableError(err)
+	}
+	if t.awaitsResults() && t.Epoch.MustDrain() {
+		t.async.draining = true
+	}
+	t.Epoch.Member.Next()
+	return true, nil
 }
 
-// endEpoch flushes the records of the epoch, and passes on its end.
-func (t *Task) endEpoch() error {
+// flushEpoch sends all results that are on their way to a served table.
+func (t *Task) flushEpoch() error {
 	if _, err := t.passLoaded(); err != nil {
 		return err
 	}
 	if err := t.flushOperators(); err != nil {
 		return err
 	}
-	t.Epoch.Feed.EndEpoch(t.initial.passed.Load())
 	for _, w := range t.Epoch.Outputs {
-		w.Control(Element{Kind: EpochEnd})
+		w.Flush()
 	}
-	return t.tableError(t.Epoch.Table.EndEpoch())
+	return t.aborted
+}
+
+// rest lets epochs pass while the task waits for input, unless it has something to do at the end of an epoch.
+func (t *Task) rest() error {
+	if t.Epoch.Member == nil || t.awaitsResults() || t.source != nil && t.source.Pending() {
+		return nil
+	}
+	if err := t.flushEpoch(); err != nil {
+		return err
+	}
+	t.observeSource()
+	if !t.Epoch.Table.Dirty() && !t.Epoch.Feed.Unsettled() {
+		t.Epoch.Member.Rest()
+	}
+	return nil
 }
 
 // tableError names the served table in an error of its sorted rows. err may be nil.

@@ -92,6 +92,7 @@ func (t *Task) pollInputs() (outcome, error) {
 }
 
 func (t *Task) receive(ch int, e Element) error {
+	t.Epoch.Member.Received()
 	t.rejoiners[ch].observe(t.Inputs[ch], e, t.combiner.Watermark())
 	switch e.Kind {
 	case Data:
@@ -141,11 +142,9 @@ func (t *Task) receive(ch int, e Element) error {
 		}
 		t.combiner.Ended(ch)
 		return t.inputTime()
-	case EpochEnd:
-		return t.alignEpoch(ch)
 	case CheckpointBarrier:
 		v := t.align.barrier(ch, e.Barrier)
-		if v.block && t.voidEpoch() || v.unblock {
+		if v.unblock {
 			t.unblock()
 		}
 		if v.block {

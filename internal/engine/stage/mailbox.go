@@ -14,7 +14,6 @@ type message struct {
 	committed int64
 	event     *SourceEvent
 	drain     bool
-	epoch     bool
 	read      func()
 }
 

@@ -84,20 +84,22 @@ type Task struct {
 	deferred []message
 	// source is nil if the task has inputs.
 	source Source
+	// observe carries PostObserve, and is nil without a source. Unlike mail, it does not make a waiting task take steps,
+	// which would cost each Sync a visit to all operators and queues of all idle readers.
+	observe chan struct{}
 
 	// These slices have an element for each input. An input is blocked while the task waits for the others to deliver
-	// the same barrier or the end of the same epoch.
+	// the same barrier.
 	heads     []*Receiver
 	blocked   []bool
 	ended     []bool
-	kept      []keptElement // See readAhead.
+	kept      []keptElement // See readAhead and poll.
 	rejoiners []rejoiner
 
 	combiner *splittime.Combiner
 	align    *aligner
 	// aligning is the id of the barrier for which inputs are blocked, or 0.
 	aligning int64
-	epoch    epochEnd
 	expected []expectedBarrier
 	// next is the input that is polled next. The inputs take turns, so that a busy one cannot starve the others.
 	next  int
@@ -155,7 +157,7 @@ func NewTask(c TaskConfig) *Task {
 	t.kept = make([]keptElement, len(c.Inputs))
 	t.combiner, t.rejoiners = splittime.NewCombiner(len(c.Inputs)), make([]rejoiner, len(c.Inputs))
 	if s, ok := c.Operators[0].(Source); ok && len(c.Inputs) == 0 {
-		t.source = s
+		t.source, t.observe = s, make(chan struct{}, 1)
 		s.OnActive(func() { t.idleNext = false; t.setIdle(false) })
 	}
 	c.Epoch.Feed.Bind(t)
@@ -334,7 +336,13 @@ func (t *Task) loop(ctx context.Context) error {
 			preparedToWait = true
 			continue // Check for work once more before waiting.
 		}
+		if o == noInput {
+			if err := t.rest(); err != nil {
+				return err
+			}
+		}
 		t.wait(o)
+		t.Epoch.Member.Resume()
 		preparedToWait, t.streak = false, false
 	}
 }
@@ -348,10 +356,7 @@ func (t *Task) wait(o outcome) {
 	t.timer.Reset(t.maxSleep(o))
 	t.Utilization.Waiting.Store(true)
 	defer t.Utilization.Waiting.Store(false)
-	select {
-	case <-t.Waker.C:
-	case <-t.timer.C:
-	}
+	t.sleep()
 	t.Waker.CancelWait()
 	t.last = time.Now()
 	waited := int64(t.last.Sub(now))
@@ -367,6 +372,20 @@ func (t *Task) wait(o outcome) {
 			// The consumer wants larger batches. A buffer timeout that has run out during
 			// the wait would send it the result of one small step.
 			t.lastFlush = t.last
+		}
+	}
+}
+
+// sleep blocks until the Waker or the timer ends the wait.
+func (t *Task) sleep() {
+	for {
+		select {
+		case <-t.Waker.C:
+			return
+		case <-t.timer.C:
+			return
+		case <-t.observe:
+			t.observeSource()
 		}
 	}
 }
@@ -412,6 +431,11 @@ func (t *Task) maxSleep(o outcome) time.Duration {
 // step does one piece of work: fires timers that are due, or reads one
 // element. It reads nothing while an output has no room.
 func (t *Task) step(now time.Time) (outcome, error) {
+	if t.Epoch.Feed != nil {
+		if ended, err := t.stepFeed(); ended || err != nil {
+			return worked, err
+		}
+	}
 	for _, w := range t.Outputs {
 		if !w.HasRoom() {
 			return full, nil
@@ -454,6 +478,9 @@ func (t *Task) stepInput(now time.Time) (outcome, error) {
 	}
 	if t.source != nil {
 		return t.pollSource(now)
+	}
+	if ended, err := t.endDueEpoch(); ended || err != nil {
+		return worked, err
 	}
 	if t.async != nil {
 		return t.stepAsync(now)

@@ -42,6 +42,8 @@ type SubtaskConfig struct {
 	Replaces bool
 	// Epochs is nil unless the subtask's region serves a table.
 	Epochs *liveread.Epochs
+	// Member is nil unless the subtask leads to a served table.
+	Member *liveread.Member
 }
 
 // Peers connects a subtask with the subtasks of other processes.

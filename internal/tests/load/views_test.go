@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
@@ -347,10 +348,77 @@ func TestSyncWaitsForAsynchronousCallsButOtherStatesDoNot(t *testing.T) {
 	in.Push(good{place{"a", 1}, "slow"}, good{place{"a", 2}, "fast"})
 	wantUpdates(t, next, "a2:->fast")
 	s.wantResponse("view/rows?sync=1&wait=100", 503, "deadline exceeded")
-	_, err := s.Checkpoint(t.Context()) // It overtakes the end of the epoch.
+	_, err := s.Checkpoint(t.Context()) // It does not wait for the call.
 	check(t, err)
 	gate.Open()
 	s.wantResponse("view/rows?sync=1", 200, "slow")
+}
+
+func TestSyncWaitsForAChainOfAsynchronousCalls(t *testing.T) {
+	in, view := streamtest.NewSource[good](t), table.NewView[place, good]()
+	serve(t, func(j *stream.Job) {
+		all := in.Stream(j, "in")
+		for _, id := range []string{"first", "second", "third"} {
+			all = stream.AsyncMap(all, id, func(ctx context.Context, g good) (good, error) {
+				backoff.Sleep(ctx, time.Duration(g.At.Slot%4)*time.Millisecond)
+				return g, nil
+			})
+		}
+		serveGoods(all, view)
+	}, runner.WithParallelism(3))
+	var clients sync.WaitGroup
+	for _, shelf := range []string{"a", "b", "c"} {
+		clients.Go(func() {
+			for slot := range 20 {
+				at := place{shelf, slot}
+				in.Push(good{at, "nut"})
+				synced := view.Sync(t.Context())
+				if _, found, err := view.Get(t.Context(), at); !found {
+					t.Errorf("the view lacks %v after Sync: %v, %v", at, synced, err)
+				}
+			}
+		})
+	}
+	clients.Wait()
+}
+
+// Each record of two saturated sources adds as much as it takes away, while checkpoints follow each other closely.
+func TestViewsAreConsistentUnderBackPressure(t *testing.T) {
+	for _, parallelism := range []int{3, 16} {
+		view := table.NewView[int, int64]()
+		s := serve(t, func(j *stream.Job) {
+			transfers := func(id string, firstKey int) stream.Stream[event] {
+				return stream.FlatMap(stream.From(j, id, datagen.Source(-1, func(i int64) int { return int(i) })),
+					func(n int, emit func(event)) {
+						emit(event{firstKey + n%500, n})
+						emit(event{firstKey + n%500 + 500, -n})
+					}, stream.Parallelism(1))
+			}
+			all := stream.KeyBy(stream.Union(transfers("left", 0), transfers("right", 1000)), func(e event) int { return e.Key })
+			sums := table.GroupBy(table.Latest(all, "accounts"), "sums", func(e event) int { return e.Key % 37 }, agg.Sum(func(e event) int { return e.N }))
+			table.Serve(sums, "view", view)
+		}, runner.WithParallelism(parallelism))
+		sums, states := map[int]int64{}, 0
+		for u, err := range view.Watch(t.Context(), table.Range[int]{}) {
+			check(t, err)
+			for _, c := range u.Changes {
+				sums[c.Key] = *c.New
+			}
+			var total int64
+			for _, sum := range sums {
+				total += sum
+			}
+			if total != 0 {
+				t.Fatalf("parallelism %d: state %d has the total %d", parallelism, states, total)
+			}
+			states++
+			if states == 20 {
+				break
+			}
+		}
+		s.Cancel()
+		<-s.Done()
+	}
 }
 
 func TestSyncRefusesSourcesWithoutAnEnd(t *testing.T) {
@@ -453,7 +521,7 @@ func TestViewsShowOnlyStatesOfTheirInput(t *testing.T) {
 		}
 		shelves.Push(below(10)...)
 		moves.Push(0)
-		for run, parallelism := range []int{2, 3, 1} {
+		for run, parallelism := range []int{2, 16, 1} {
 			s := serve(t, build, runner.WithParallelism(parallelism), runner.WithOption("execution.checkpointing.dir", dir),
 				runner.WithOption("state.backend.type", string(backend)), runner.WithOption("state.backend.lsm.dir", t.TempDir()))
 			check(t, errors.Join(tokens.Sync(t.Context()), sums.Sync(t.Context())))
