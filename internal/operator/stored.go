@@ -15,9 +15,21 @@ func (k *Keyed) Field(state string) *entry.Field {
 	return k.states.fields[slices.IndexFunc(k.states.fields, func(f *entry.Field) bool { return f.Name == state })]
 }
 
-// AppendStored appends the value that the current key has in a field.
-func (k *Keyed) AppendStored(dst []byte, f *entry.Field) ([]byte, error) {
-	return f.Append(dst, k.Cursor.P, k.Cursor.Arena.View())
+// EachEntry is EachStored for a store without a tier. It passes the entries, which visit must not change.
+func (k *Keyed) EachEntry(f *entry.Field, visit func(key erased.Ref, p entry.Ptr) error) error {
+	key, groups := k.keys.New(), groupsOf(k.Context)
+	for g := groups.First; g <= groups.Last && k.Context.Context.Err() == nil; g++ {
+		err := k.store.EachEntry(g, f, func(encoded []byte, p entry.Ptr) error {
+			if err := k.store.decodeKey(encoded, key); err != nil {
+				return err
+			}
+			return visit(key, p)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return k.Context.Context.Err()
 }
 
 // EachStored calls visit with each key that has a single value in a field. Unlike EachKey it caches no entry and

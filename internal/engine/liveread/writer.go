@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/ordered"
 )
 
@@ -21,7 +22,7 @@ const (
 )
 
 // Writer keeps the sorted rows of one subtask of a served table. It belongs to the subtask's goroutine. The operator
-// calls Open, Set, Delete and Close, and its task calls the other methods.
+// calls Open, Share, Set, SetBlock and Delete, and its task calls the other methods.
 type Writer struct {
 	table    *servedTable
 	subtask  int
@@ -29,11 +30,17 @@ type Writer struct {
 	store    ordered.Store
 	field    *entry.Field
 	open     sync.WaitGroup
+	// sharer is the store, and blocks the arena of its values. Both are nil unless Share has succeeded.
+	sharer ordered.Sharer
+	blocks *memory.Arena
 
 	// pending has the changes that the store lacks, and data their keys and values. Only the last change of a key
 	// reaches the store.
 	pending []pendingChange
 	data    []byte
+	// spans has the blocks of the pending changes, and spanBytes is their size.
+	spans     []memory.Span
+	spanBytes int
 	// touched has the keys that the store has received since the last version.
 	touched touchedKeys
 
@@ -49,7 +56,9 @@ type pendingChange struct {
 	rank            uint64
 	key, value, end int
 	// index is the position of arrival. The offsets do not tell it, because a key and a value can be empty.
-	index   int32
+	index int32
+	// span is the position in spans, from 1, or 0 if the value is in data.
+	span    uint16
 	deletes bool
 }
 
@@ -69,21 +78,38 @@ func (w *Writer) Open(field *entry.Field) (err error) {
 	return err
 }
 
+// Share reports whether the store is an ordered.Sharer, and calls its method if so.
+func (w *Writer) Share(blocks *memory.Arena, convert func(dst, block []byte) []byte) bool {
+	sharer, ok := w.store.(ordered.Sharer)
+	if ok {
+		sharer.Share(blocks, convert)
+		w.sharer, w.blocks = sharer, blocks
+	}
+	return ok
+}
+
+// SetBlock is Set with the contract of ordered.Sharer.PutBlock. Share must have succeeded.
+func (w *Writer) SetBlock(key erased.Ref, value memory.Span) error {
+	w.spans = append(w.spans, value)
+	w.spanBytes += value.Len
+	return w.add(key, nil, pendingChange{span: uint16(len(w.spans))})
+}
+
 // Set sets the row of *key to a value in the encoding of snapshots.
-func (w *Writer) Set(key erased.Ref, value []byte) error { return w.add(key, value, false) }
+func (w *Writer) Set(key erased.Ref, value []byte) error { return w.add(key, value, pendingChange{}) }
 
 // Delete deletes the row of *key, if there is one.
-func (w *Writer) Delete(key erased.Ref) error { return w.add(key, nil, true) }
+func (w *Writer) Delete(key erased.Ref) error { return w.add(key, nil, pendingChange{deletes: true}) }
 
-func (w *Writer) add(key erased.Ref, value []byte, deletes bool) error {
-	c := pendingChange{key: len(w.data), index: int32(len(w.pending)), deletes: deletes}
+func (w *Writer) add(key erased.Ref, value []byte, c pendingChange) error {
+	c.key, c.index = len(w.data), int32(len(w.pending))
 	w.data = w.table.target.sortable.Append(w.data, key)
 	c.rank, c.value = keygroup.Order{}.Rank(w.data[c.key:]), len(w.data)
 	w.data = append(w.data, value...)
 	c.end = len(w.data)
 	w.pending = append(w.pending, c)
 	w.changed()
-	if len(w.data) >= maxPendingBytes || len(w.pending) >= maxPendingChanges {
+	if len(w.data)+w.spanBytes >= maxPendingBytes || len(w.pending) >= maxPendingChanges {
 		return w.apply()
 	}
 	return nil
@@ -118,12 +144,18 @@ func (w *Writer) apply() (err error) {
 	for i, c := range w.pending {
 		key := w.keyOf(c)
 		if i+1 < len(w.pending) && bytes.Equal(key, w.keyOf(w.pending[i+1])) {
+			if c.span > 0 {
+				w.blocks.Free(w.spans[c.span-1].Block)
+			}
 			continue
 		}
 		w.touched.add(key)
-		if c.deletes {
+		switch {
+		case c.deletes:
 			err = w.store.Delete(key)
-		} else {
+		case c.span > 0:
+			err = w.sharer.PutBlock(key, w.spans[c.span-1])
+		default:
 			err = w.store.Put(key, w.data[c.value:c.end])
 		}
 		if err != nil {
@@ -131,6 +163,7 @@ func (w *Writer) apply() (err error) {
 		}
 	}
 	w.pending, w.data = w.pending[:0], w.data[:0]
+	w.spans, w.spanBytes = w.spans[:0], 0
 	if cap(w.data) > 4*maxPendingBytes {
 		w.data = nil
 	}

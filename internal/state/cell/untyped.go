@@ -29,6 +29,20 @@ func (v UntypedValue) Set(p erased.Ref) error { return v.c.Store(p) }
 // Clear removes the value.
 func (v UntypedValue) Clear() error { return v.c.Remove() }
 
+// Disown removes the value without freeing its block, which then belongs to the caller.
+func (v UntypedValue) Disown() { *entry.Bits(v.c.Cursor.P) &^= v.c.Field.Bit }
+
+// BlockEncoder returns a function that appends the snapshot encoding of the block of a value, or nil if the block has
+// that encoding. It applies only to a value that was restored, or set while its key had none, because any other may be
+// packed. The function is safe for concurrent use.
+func (v UntypedValue) BlockEncoder() func(dst, block []byte) []byte {
+	layout := v.c.Place.layout
+	if layout == nil {
+		return nil
+	}
+	return func(dst, block []byte) []byte { return layout.AppendRaw(dst, Start(block)) }
+}
+
 // UntypedMap is a state.Map without its type parameters.
 type UntypedMap struct {
 	Values *anycodec.Type

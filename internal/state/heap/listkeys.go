@@ -30,3 +30,16 @@ func (s *Store[K]) Keys(group int) (keys []K, hashes []uint32) {
 	}
 	return keys, hashes
 }
+
+// EachEntry calls visit with each entry of a key group that is in memory and has a field. visit must not change the store.
+func (c *core) EachEntry(group int, f *entry.Field, visit func(encodedKey []byte, p entry.Ptr) error) error {
+	t, view := &c.tables[group-c.groups.First], c.arena.View()
+	for pos := range t.size {
+		if p := c.at(t, pos); *entry.Bits(p)&entry.Used != 0 && f.Has(p) {
+			if err := visit(c.encodedKey(p, view), p); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

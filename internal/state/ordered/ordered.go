@@ -3,7 +3,11 @@
 // any checkpoint.
 package ordered
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/weirstream/weir/internal/state/memory"
+)
 
 // Store is a map that is sorted by the bytes of its keys. One goroutine owns it. It keeps no argument.
 type Store interface {
@@ -13,6 +17,17 @@ type Store interface {
 	Snapshot() (Snapshot, error)
 	// Close releases the store. All its snapshots must be closed.
 	Close()
+}
+
+// Sharer is a Store whose values can remain in the arena of keyed state, so that they are stored only once.
+type Sharer interface {
+	Store
+	// Share precedes all changes. The arena must outlive the store, and belong to the same goroutine. convert appends
+	// the value of a block, on any goroutine. It is nil if a block is its value.
+	Share(values *memory.Arena, convert func(dst, block []byte) []byte)
+	// PutBlock is Put for a block that never changes. Only the store may free it, and does so once the key has changed
+	// again and no snapshot contains the block. Close frees no blocks.
+	PutBlock(key []byte, value memory.Span) error
 }
 
 // Snapshot is one version of a Store. It is safe for concurrent use until Close.

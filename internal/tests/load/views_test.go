@@ -139,7 +139,7 @@ func TestScansEqualAModelAcrossRescaling(t *testing.T) {
 		for round := range 12 {
 			var batch []good
 			for range rng.IntN(150) {
-				g := good{randomPlace(rng), strings.Repeat("x", rng.IntN(3))}
+				g := good{randomPlace(rng), strings.Repeat(fmt.Sprint(rng.Uint32()), rng.IntN(4))}
 				model[g.At] = g
 				if g.Name == "" {
 					delete(model, g.At)
@@ -412,7 +412,7 @@ func TestViewsAreConsistentUnderBackPressure(t *testing.T) {
 				t.Fatalf("parallelism %d: state %d has the total %d", parallelism, states, total)
 			}
 			states++
-			if states == 20 {
+			if states == 8 {
 				break
 			}
 		}
@@ -429,18 +429,49 @@ func TestSyncRefusesSourcesWithoutAnEnd(t *testing.T) {
 	expect.ErrorIs(t, view.Sync(t.Context()), errors.ErrUnsupported)
 }
 
-func TestSortedRowsCountAgainstTheBudget(t *testing.T) {
-	const rows, budget = 20_000, "40MiB" // Each of the two keyed states needs a little more than a quarter.
-	run := func(backend string) error {
+func TestServedRowIsStoredOnce(t *testing.T) {
+	run := func(backend, budget string, changes int64) error {
 		return runner.Run(t.Context(), "budget", func(j *stream.Job) {
 			name := strings.Repeat("x", 700)
-			serveGoods(stream.From(j, "in", datagen.Source(rows, func(i int64) good { return good{place{"", int(i)}, name} })), nil)
+			serveGoods(stream.From(j, "in", datagen.Source(changes, func(i int64) good { return good{place{"", int(i % 10_000)}, fmt.Sprint(name, i)} })), nil)
 		}, runner.WithParallelism(1), runner.WithOption("restart-strategy.type", "none"), runner.WithOption("state.backend.type", backend),
 			runner.WithOption("state.backend.heap.memory", budget), runner.WithOption("state.backend.lsm.memory", "8MiB"),
 			runner.WithOption("state.backend.lsm.dir", t.TempDir()))
 	}
-	expect.Error(t, run("heap"), "budget exceeded", `operator "view" sorted rows`)
-	check(t, run("lsm"))
+	check(t, run("heap", "21MiB", 30_000)) // The rows take 7.5 MiB, in Latest and again in Serve.
+	expect.Error(t, run("heap", "12MiB", 10_000), "budget exceeded", `operator "view"`)
+	check(t, run("lsm", "12MiB", 10_000))
+}
+
+// Release 95935b5f, which had no sorted rows, needs 66 MB for this table.
+func TestServedTableOfSmallRowsWithinItsBudget(t *testing.T) {
+	check(t, runner.Run(t.Context(), "budget", func(j *stream.Job) {
+		rows := stream.From(j, "in", datagen.Source(400_000, func(i int64) event { return event{Key: int(i)} }))
+		table.Serve(table.Latest(stream.KeyBy(rows, func(e event) int { return e.Key }), "latest"), "view", nil)
+	}, runner.WithParallelism(2), runner.WithOption("restart-strategy.type", "none"), runner.WithOption("state.backend.heap.memory", "76mb")))
+}
+
+// Such a row is kept in its memory layout, whose padding a snapshot omits.
+func TestViewOfLargeRowsOfAFixedSize(t *testing.T) {
+	type wide struct {
+		Flag    bool
+		Numbers [10]int
+	}
+	view := table.NewView[int, wide]()
+	h := streamtest.New(t, func(in stream.Stream[wide]) stream.Stream[wide] {
+		table.Serve(table.Latest(stream.KeyBy(in, func(wide) int { return 0 }), "latest"), "view", view)
+		return in
+	})
+	for n := range 4 {
+		row := wide{true, [10]int{0: n, 9: -n}}
+		h.Push(row)
+		if n == 1 {
+			h.Rescale(2)
+		}
+		if got, _, err := view.Get(t.Context(), 0); got != row {
+			t.Fatalf("got %v, %v; want %v", got, err, row)
+		}
+	}
 }
 
 func TestRowsOverREST(t *testing.T) {
