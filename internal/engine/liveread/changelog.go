@@ -3,8 +3,11 @@ package liveread
 import (
 	"bytes"
 	"cmp"
+	"math/rand/v2"
 	"slices"
 	"sync"
+
+	"github.com/weirstream/weir/internal/state/ordered"
 )
 
 // The bounds on what a table keeps for its watchers. docs/jobs/views.md states them too.
@@ -27,18 +30,40 @@ type delta struct {
 }
 
 // changeLog holds the deltas that a watcher has yet to take. All watchers share them, so a slow watcher costs
-// the job nothing but their bounded memory.
+// the job nothing but their bounded memory. The zero value is ready.
 type changeLog struct {
 	mu sync.Mutex
 	// first is the position of deltas[0].
 	first    int64
 	deltas   []*delta
 	bytes    int
-	watchers map[*watcher]struct{}
+	watchers *rangeNode
+	// reading has the watchers for which the log has a delta.
+	reading map[*watcher]struct{}
+	// created counts the watchers, and priorities gives them their levels in the tree.
+	created    int64
+	priorities rand.PCG
 }
 
-// watcher is the position of the next delta of a subscriber. It is guarded by changeLog.mu.
-type watcher struct{ at int64 }
+// watcher is a subscriber's place in the log.
+type watcher struct {
+	bounds   ordered.Bounds
+	number   int64
+	priority uint64
+	// wake receives an element when the watcher gets a delta or falls behind.
+	wake chan struct{}
+
+	// changeLog.mu guards these fields. The watcher has yet to take the deltas from the position at up to end.
+	at, end int64
+	behind  bool
+}
+
+func (w *watcher) notify() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
 
 // note keeps the keys of a new version.
 func (p *part) note(t touchedKeys) {
@@ -120,25 +145,54 @@ func (d *delta) compare(touched []touchedKeys, before, after *version) (ok bool)
 func (l *changeLog) isWatched() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return len(l.watchers) > 0
+	return l.watchers != nil
 }
 
 func (l *changeLog) endLocked() int64 { return l.first + int64(len(l.deltas)) }
 
+// add wakes the watchers whose range contains a change of d.
 func (l *changeLog) add(d *delta) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.deltas, l.bytes = append(l.deltas, d), l.bytes+d.bytes
-	needed := l.endLocked()
-	for w := range l.watchers {
-		if w.at >= l.first {
+	end := l.endLocked()
+	l.watchers.eachAffected(d.changes, func(w *watcher) {
+		if w.at == w.end {
+			w.at, l.reading[w] = end-1, struct{}{}
+		}
+		w.end = end
+		w.notify()
+	})
+	for l.bytes > maxLogBytes {
+		l.dropLocked(l.first + 1)
+	}
+	needed := end
+	for w := range l.reading {
+		if w.behind || w.at < l.first {
+			w.behind = true
+			delete(l.reading, w)
+		} else {
 			needed = min(needed, w.at)
 		}
 	}
-	for l.first < needed || l.bytes > maxLogBytes {
+	l.dropLocked(needed)
+}
+
+// dropLocked removes the deltas before a position.
+func (l *changeLog) dropLocked(position int64) {
+	for l.first < position {
 		l.bytes -= l.deltas[0].bytes
 		l.deltas[0] = nil
 		l.first, l.deltas = l.first+1, l.deltas[1:]
+	}
+}
+
+// finishLocked notes that a watcher needs no delta of the log.
+func (l *changeLog) finishLocked(w *watcher) {
+	w.at = w.end
+	delete(l.reading, w)
+	if len(l.reading) == 0 {
+		l.dropLocked(l.endLocked())
 	}
 }
 
@@ -146,34 +200,55 @@ func (l *changeLog) add(d *delta) {
 func (l *changeLog) interrupt() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.first = l.endLocked() + 1
-	l.deltas = nil
-	l.bytes = 0
+	l.watchers.each(func(w *watcher) {
+		l.finishLocked(w)
+		w.behind = true
+		w.notify()
+	})
+}
+
+// newWatcher returns a watcher that has yet to join.
+func (l *changeLog) newWatcher(b ordered.Bounds) *watcher {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.reading == nil {
+		l.reading = map[*watcher]struct{}{}
+	}
+	l.created++
+	return &watcher{bounds: b, number: l.created, priority: l.priorities.Uint64(), wake: make(chan struct{}, 1)}
 }
 
 // join adds a watcher, or moves it, to the end of the log.
 func (l *changeLog) join(w *watcher) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	w.at, l.watchers[w] = l.endLocked(), struct{}{}
+	l.finishLocked(w)
+	w.behind, l.watchers = false, l.watchers.with(w)
 }
 
 func (l *changeLog) leave(w *watcher) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	delete(l.watchers, w)
-	if len(l.watchers) == 0 {
-		l.first, l.deltas, l.bytes = l.endLocked(), nil, 0
-	}
+	l.finishLocked(w)
+	l.watchers = l.watchers.without(w)
 }
 
-// take returns the next delta of a watcher, or nil. behind is true if the log no longer has it.
-func (l *changeLog) take(w *watcher) (d *delta, behind bool) {
+// peek returns the next delta of a watcher, or nil. behind is true if the log no longer has it.
+func (l *changeLog) peek(w *watcher) (d *delta, behind bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if w.at < l.first || w.at == l.endLocked() {
-		return nil, w.at < l.first
+	if w.behind || w.at == w.end {
+		return nil, w.behind
 	}
+	return l.deltas[w.at-l.first], false
+}
+
+// advance moves a watcher past the delta that peek has returned.
+func (l *changeLog) advance(w *watcher) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	w.at++
-	return l.deltas[w.at-1-l.first], false
+	if w.at >= w.end {
+		l.finishLocked(w)
+	}
 }

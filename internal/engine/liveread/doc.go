@@ -23,9 +23,10 @@
 // epoch. A cut is not published if a reader was within a transaction; another epoch then follows. A table is left out
 // until it is loaded.
 //
-// A publication computes the changed rows once if the table has watchers (changelog.go). A watcher holds no snapshot
-// while its subscriber runs (watch.go). Sync asks the sources for their ends, waits for their readers, and then for
-// an epoch (sync.go), or for several if it meets asynchronous calls (drain.go).
+// A publication computes the changed rows once if the table has watchers (changelog.go). It wakes only the watchers
+// whose range has a change (ranges.go). While its subscriber runs, a watcher holds no snapshot (watch.go), and the memory of
+// its update is counted (loans.go). Sync asks the sources for their ends, waits for their readers, and then for an epoch
+// (sync.go), or for several if it meets asynchronous calls (drain.go).
 //
 // # Epochs
 //

@@ -73,7 +73,7 @@ func NewEpochs(ctx context.Context, served []*graph.Stage, stepped bool) *Epochs
 	for _, s := range served {
 		t := &servedTable{
 			epochs: e, index: len(e.tables), stage: s, target: TargetOf(s.Head()), parts: make([]part, s.Parallelism),
-			log: changeLog{watchers: map[*watcher]struct{}{}}, reloadable: reloadableTables(s.Head()),
+			loans: &processBudget.loans, reloadable: reloadableTables(s.Head()),
 		}
 		e.include(t, s, map[*graph.Stage]bool{})
 		e.tables = append(e.tables, t)

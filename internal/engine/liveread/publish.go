@@ -33,6 +33,7 @@ type servedTable struct {
 	// parts is indexed by subtask, and guarded by Epochs.mu.
 	parts []part
 	log   changeLog
+	loans *loans
 }
 
 // part is what one subtask has handed to its table.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
@@ -72,10 +73,10 @@ func (t *Target) Watch(ctx context.Context, r Range, yield func(reset bool, rows
 
 // watch is Watch for one reset. It returns nil if another must follow.
 func (t *servedTable) watch(ctx context.Context, s Selection, yield func(reset bool, rows []Row) bool) error {
-	w := new(watcher)
+	w := t.log.newWatcher(s.Bounds)
 	defer t.log.leave(w)
 	var field *entry.Field
-	err := t.deliver(ctx, true, yield, func(into *collector) error {
+	err := t.deliver(ctx, func(rows []Row) bool { return yield(true, rows) }, func(into *collector) error {
 		p := t.subscribe(w)
 		if p == nil {
 			return errNotRunning
@@ -87,21 +88,29 @@ func (t *servedTable) watch(ctx context.Context, s Selection, yield func(reset b
 	if errors.Is(err, errNotRunning) {
 		return nil
 	}
+	// The delta is looked up for each try, so that a watcher that waits for memory does not keep it.
+	readDelta := func(into *collector) error {
+		if d, _ := t.log.peek(w); d != nil {
+			into.field = field
+			d.selectInto(s, into)
+		}
+		return nil
+	}
+	yieldDelta := func(rows []Row) bool {
+		t.log.advance(w)
+		return len(rows) == 0 || yield(false, rows)
+	}
 	for err == nil {
 		// No delta follows the end, so the watcher takes all that the table has published.
-		event, ended := t.target.events.next(), t.epochs.ctx.Err() != nil
-		switch d, behind := t.log.take(w); {
+		ended := t.epochs.ctx.Err() != nil
+		switch d, behind := t.log.peek(w); {
 		case d != nil:
-			err = t.deliver(ctx, false, yield, func(into *collector) error {
-				into.field = field
-				d.selectInto(s, into)
-				return nil
-			})
+			err = t.deliver(ctx, yieldDelta, readDelta)
 		case behind || ended:
 			return nil
 		default:
 			select {
-			case <-event:
+			case <-w.wake:
 			case <-t.epochs.ctx.Done():
 			case <-ctx.Done():
 				err = context.Cause(ctx)
@@ -119,20 +128,43 @@ func (t *servedTable) subscribe(w *watcher) *publication {
 	return t.epochs.acquire()
 }
 
-// deliver passes the rows that read collects to yield. It holds nothing of the table meanwhile.
-func (t *servedTable) deliver(ctx context.Context, reset bool, yield func(bool, []Row) bool, read func(*collector) error) error {
-	var c Claim
-	rows, err := t.target.collect(ctx, &c, read)
-	c.Release()
-	if err == nil && (reset || len(rows) > 0) && !yield(reset, rows) {
+// deliver passes the rows that read collects to yield. It holds nothing of the table meanwhile. If other subscribers
+// hold too much memory, it discards the rows, waits, and reads again.
+func (t *servedTable) deliver(ctx context.Context, yield func([]Row) bool, read func(*collector) error) error {
+	var lent int64
+	defer func() { t.loans.change(-lent) }()
+	rows, size, err := t.collectUpdate(ctx, read)
+	switch {
+	case err != nil || size <= smallUpdate:
+	case t.loans.tryLend(size):
+		lent = size
+	default:
+		if err := t.loans.lend(ctx, size, t.warn); err != nil {
+			return err
+		}
+		rows, lent, err = t.collectUpdate(ctx, read)
+		t.loans.change(lent - size)
+	}
+	if err == nil && !yield(rows) {
 		return errLeft
 	}
 	return err
 }
 
+// collectUpdate returns the rows that read collects, and the memory that they need.
+func (t *servedTable) collectUpdate(ctx context.Context, read func(*collector) error) (rows []Row, size int64, err error) {
+	var c Claim
+	defer c.Release()
+	rows, err = t.target.collect(ctx, &c, read)
+	return rows, c.used, err
+}
+
+func (t *servedTable) warn(message string) {
+	health.WarnOnce(health.WithOperator(t.epochs.ctx, t.stage.ID), message)
+}
+
 func (d *delta) selectInto(s Selection, into *collector) {
-	first, _ := slices.BinarySearchFunc(d.changes, s.Lower, func(c change, key []byte) int { return slices.Compare(c.key, key) })
-	for _, c := range d.changes[first:] {
+	for _, c := range changesFrom(d.changes, s.Lower) {
 		if !s.Contains(c.key) {
 			break
 		}
