@@ -112,6 +112,7 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 			Metrics: out.renewMetrics(id), Frontier: out.frontiers[id.Stage], Epochs: epochs, Replaces: out.task(id) != nil,
 		}
 		c.Member = epochs.NewMember(out.stageOf(id), c.Waker.Wake)
+		c.Queues = stage.NewEpochQueues(c.Member)
 		if w.paced {
 			c.Intake = &stage.Intake{}
 		}
@@ -186,7 +187,7 @@ func (w wirer) connect(e graph.CrossEdge, configs map[stage.TaskID]*worker.Subta
 			}
 			consumer := configs[stage.TaskID{Stage: e.To.ID, Subtask: c}]
 			q := w.newQueue(producer, consumer, width)
-			targets = append(targets, stage.InEpochs(q, producer.Member, consumer.Member))
+			targets = append(targets, producer.Queues.Add(q, consumer.Member))
 			consumer.Inputs, consumer.Second = append(consumer.Inputs, q), append(consumer.Second, e.Edge.Second)
 		}
 		targets, err := w.check.channels(e, targets)

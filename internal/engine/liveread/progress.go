@@ -125,9 +125,12 @@ func (m *Member) Received() {
 	}
 }
 
+// Empty reports whether the subtask is known to have no queued element of its epoch. m may be nil.
+func (m *Member) Empty() bool { return m != nil && m.queued.of(m.epoch).Load() == 0 }
+
 // Due reports whether the subtask has received all input of its epoch, and must call Next. m may be nil.
 func (m *Member) Due() bool {
-	return m != nil && m.stage.closed.Load() == m.epoch && m.queued.of(m.epoch).Load() == 0
+	return m != nil && m.stage.closed.Load() == m.epoch && m.Empty()
 }
 
 // Next moves the subtask to the next epoch. It must have sent all results of its epoch.
@@ -140,7 +143,7 @@ func (m *Member) Next() {
 // Rest lets epochs pass without the subtask, which must have sent all its results. It does nothing if elements are
 // queued, because their queues may not wake the subtask again.
 func (m *Member) Rest() {
-	if m.queued.of(m.epoch).Load() == 0 && m.queued.of(m.epoch+1).Load() == 0 {
+	if m.Empty() && m.queued.of(m.epoch+1).Load() == 0 {
 		m.within.Store(false)
 		m.stage.release(m.epoch)
 	}

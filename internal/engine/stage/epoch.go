@@ -12,31 +12,12 @@ import (
 type EpochConfig struct {
 	*liveread.Epochs
 	Member *liveread.Member
-	// Outputs are the writers that lead to a served table.
-	Outputs []Writer
+	// Outputs are the writers that lead to a served table, and Queues has their channels. Others are the remaining writers.
+	Outputs, Others []Writer
+	Queues          *EpochQueues
 	// Feed is nil unless the task has a source, and Table unless its first operator serves a table.
 	Feed  *liveread.Feed
 	Table *liveread.Writer
-}
-
-// epochChannel counts the elements between two members, and stamps them with their epoch.
-type epochChannel struct {
-	Channel
-	from, to *liveread.Member
-}
-
-// InEpochs returns the producer's end of a channel between two subtasks. to is nil unless the consumer leads to a
-// served table.
-func InEpochs(c Channel, from, to *liveread.Member) Channel {
-	if to == nil {
-		return c
-	}
-	return &epochChannel{c, from, to}
-}
-
-func (c *epochChannel) Push(e Element) {
-	e.Epoch = c.from.Send(c.to)
-	c.Channel.Push(e)
 }
 
 // PostObserve implements liveread.SourceTask.
@@ -102,7 +83,8 @@ func (t *Task) rest() error {
 	if t.Epoch.Member == nil || t.awaitsResults() || t.source != nil && t.source.Pending() {
 		return nil
 	}
-	if err := t.flushEpoch(); err != nil {
+	t.Epoch.Queues.forgetUsed()
+	if err := t.flushEpoch(); err != nil { // Even a step without work, or a message, may have emitted records.
 		return err
 	}
 	t.observeSource()

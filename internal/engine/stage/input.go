@@ -73,6 +73,9 @@ func (t *Task) setIdle(idle bool) {
 }
 
 func (t *Task) pollInputs() (outcome, error) {
+	if t.Epoch.Member.Empty() { // This saves a cache miss for each input.
+		return noInput, nil
+	}
 	for range t.Inputs {
 		i := t.next
 		t.next++

@@ -436,10 +436,8 @@ func (t *Task) step(now time.Time) (outcome, error) {
 			return worked, err
 		}
 	}
-	for _, w := range t.Outputs {
-		if !w.HasRoom() {
-			return full, nil
-		}
+	if !t.hasRoom() {
+		return full, nil
 	}
 	if t.timersYield(now) {
 		_, err := t.stepInput(now)
@@ -453,6 +451,23 @@ func (t *Task) step(now time.Time) (outcome, error) {
 	}
 	t.firingSince = time.Time{}
 	return t.stepInput(now)
+}
+
+// hasRoom reports whether all outputs have room.
+func (t *Task) hasRoom() bool {
+	writers := t.Outputs
+	if q := t.Epoch.Queues; q != nil {
+		if !q.hasRoom() {
+			return false
+		}
+		writers = t.Epoch.Others
+	}
+	for _, w := range writers {
+		if !w.HasRoom() {
+			return false
+		}
+	}
+	return true
 }
 
 // timersYield reports whether processing-time timers have taken every step for so

@@ -23,7 +23,10 @@ func (w *Worker) epochConfig(s *graph.Stage, c *SubtaskConfig) stage.EpochConfig
 		}
 		return w.disk.Ordered(fmt.Sprintf("%s-%d-sorted", s.ID, subtask))
 	}
-	return stage.EpochConfig{Epochs: c.Epochs, Member: c.Member, Feed: c.Epochs.NewFeed(s, subtask), Table: c.Epochs.NewWriter(s, subtask, newStore)}
+	return stage.EpochConfig{
+		Epochs: c.Epochs, Member: c.Member, Queues: c.Queues,
+		Feed: c.Epochs.NewFeed(s, subtask), Table: c.Epochs.NewWriter(s, subtask, newStore),
+	}
 }
 
 // offerTracking lets the reader of a source pass its connector.Tail to a feed, which may be nil.

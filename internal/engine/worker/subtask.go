@@ -42,8 +42,9 @@ type SubtaskConfig struct {
 	Replaces bool
 	// Epochs is nil unless the subtask's region serves a table.
 	Epochs *liveread.Epochs
-	// Member is nil unless the subtask leads to a served table.
+	// Member and Queues are nil unless the subtask leads to a served table.
 	Member *liveread.Member
+	Queues *stage.EpochQueues
 }
 
 // Peers connects a subtask with the subtasks of other processes.
@@ -146,6 +147,8 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		task.Outputs = append(task.Outputs, delayWatermarks(out.Writer, s.stage.Head().WatermarkDelay))
 		if c.Epochs.Includes(out.Edge.To) {
 			task.Epoch.Outputs = append(task.Epoch.Outputs, out.Writer)
+		} else if c.Member != nil {
+			task.Epoch.Others = append(task.Epoch.Others, out.Writer)
 		}
 	}
 	s.Task = stage.NewTask(task)
