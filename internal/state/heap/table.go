@@ -173,10 +173,13 @@ func (t *table) positions() uint32 {
 }
 
 // grow enlarges a table, or gives it its first array, until n more keys fit.
-func (c *core) grow(group int, n uint32) {
+func (c *core) grow(group int, n uint32) { c.resize(group, c.grownTo(group, n)) }
+
+// resize moves the entries of a table to a new array, in which they must fit.
+func (c *core) resize(group int, positions uint32) {
 	t := &c.tables[group]
 	old := *t
-	*t = c.newTable(c.grownTo(group, n))
+	*t = c.newTable(positions)
 	if c.cache.tier != nil {
 		c.cache.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
 	}
