@@ -49,6 +49,8 @@ type Writer struct {
 	stale, loaded bool
 	// asked is true if an epoch will follow the changes so far.
 	asked bool
+	// pendingLimit is this subtask's part of maxPendingChanges.
+	pendingLimit int
 }
 
 // pendingChange has its key in data[key:value], and its value in data[value:end].
@@ -68,7 +70,9 @@ func (e *Epochs) NewWriter(s *graph.Stage, subtask int, newStore func() (ordered
 		return nil
 	}
 	t := e.tables[slices.IndexFunc(e.tables, func(t *servedTable) bool { return t.stage == s })]
-	return &Writer{table: t, subtask: subtask, newStore: newStore, touched: touchedKeys{lost: true}}
+	// The buffers of a table do not grow with its parallelism, down to those for a small batch.
+	limit := maxPendingChanges / min(max(s.Parallelism/2, 1), 16)
+	return &Writer{table: t, subtask: subtask, newStore: newStore, touched: touchedKeys{lost: true}, pendingLimit: limit}
 }
 
 // Open creates the store. field is the state that holds the rows. Its Decode must be safe for concurrent use.
@@ -109,7 +113,7 @@ func (w *Writer) add(key erased.Ref, value []byte, c pendingChange) error {
 	c.end = len(w.data)
 	w.pending = append(w.pending, c)
 	w.changed()
-	if len(w.data)+w.spanBytes >= maxPendingBytes || len(w.pending) >= maxPendingChanges {
+	if len(w.data)+w.spanBytes >= maxPendingBytes || len(w.pending) >= w.pendingLimit {
 		return w.apply()
 	}
 	return nil
