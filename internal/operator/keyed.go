@@ -89,6 +89,7 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	}
 	k.tick, k.Cursor.Diverts = k.tickAt, c.Diverts()
 	k.Cursor.Arena.OnFailure(k.abort)
+	k.answerRecalls()
 	if !k.Windowed { // A timer of the user may set the next one without end.
 		k.guard = &timerGuard{limit: k.TimerLimit, keys: k.Len, latest: math.MinInt64}
 	}

@@ -23,6 +23,7 @@ type closingTier struct {
 
 func (c *closingTier) Size([]byte) (int64, error)                         { return 0, nil }
 func (c *closingTier) Walk([]byte, func(_, _ []byte) (bool, error)) error { return nil }
+func (c *closingTier) Maintain(int64) error                               { return nil }
 func (c *closingTier) Close()                                             { c.closed++ }
 
 func (c *closingTier) Scan(group []byte, found func(key, row []byte) error) error {

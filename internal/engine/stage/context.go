@@ -39,6 +39,8 @@ type Context struct {
 	// Tier opens the operator's LSM tier and adds it to the options of the store. It is nil for
 	// the heap backend. It sets o.Filled if the tier already holds all restored keyed state.
 	Tier func(o *heap.Options) error
+	// Post is Task.PostCall. It is nil without a Tier, and if no task runs the operator.
+	Post func(call func() error)
 	// Incremental is true if checkpoints of state in memory store only the changes.
 	Incremental bool
 	// Now is the wall clock in ms since the epoch: processing time and TTL.

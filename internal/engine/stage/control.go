@@ -140,6 +140,8 @@ func (t *Task) handleMessage(l message) error {
 	case l.read != nil:
 		l.read()
 		return nil
+	case l.call != nil:
+		return l.call()
 	case l.drain:
 		return t.drain()
 	case l.aborted != 0:

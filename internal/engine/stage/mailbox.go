@@ -7,6 +7,7 @@ import (
 
 // message is a control message from the host to a task. Exactly one field is set.
 type message struct {
+	call      func() error
 	trigger   *Barrier
 	expect    int64
 	complete  int64
@@ -33,6 +34,9 @@ func (m *mailbox) post(l message) {
 	m.mu.Unlock()
 	m.waker.Wake()
 }
+
+// PostCall makes the task call a function between two steps. An error fails the task. Any goroutine may call PostCall.
+func (t *Task) PostCall(call func() error) { t.mail.post(message{call: call}) }
 
 // take removes and returns all messages.
 func (m *mailbox) take() []message {

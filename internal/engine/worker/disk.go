@@ -11,12 +11,12 @@ import (
 // disk is the local disk of the lsm backend. It is an interface because every package that can reach Pebble's types
 // through the fields of a Worker would compile Pebble's generic trees again.
 type disk interface {
-	// addTier opens a tier and completes the options of the store above it. stored is empty for an empty tier.
+	// addTier opens a tier and completes the options of the store above it. The tier is empty unless it sets o.Filled.
 	addTier(ctx context.Context, name string, stored []*lsm.Stored, o *heap.Options) error
 
 	// The other methods are those of lsm.Disk.
 
-	Ordered(name string) (ordered.Store, error)
+	Ordered(name string, small ordered.Store) ordered.Store
 	Stream(ctx context.Context, fn func() error) error
 	Dir() string
 	Close() error
@@ -24,12 +24,12 @@ type disk interface {
 
 type lsmDisk struct{ *lsm.Disk }
 
-func (d lsmDisk) addTier(ctx context.Context, name string, stored []*lsm.Stored, o *heap.Options) (err error) {
-	o.Share = d.Share()
+func (d lsmDisk) addTier(ctx context.Context, name string, stored []*lsm.Stored, o *heap.Options) error {
+	o.Share, o.Turn = d.Share(), d.Turn
 	o.AlwaysFlush, o.Incremental = true, true
-	if len(stored) == 0 {
-		o.Tier, err = d.Tier(name)
-		return err
+	if !d.IsWorthReopening(o.Range, stored) {
+		o.Tier = d.LazyTier(name)
+		return nil
 	}
 	t, err := d.Reopen(ctx, name, o.Range, stored)
 	if err != nil {

@@ -18,10 +18,11 @@ func (w *Worker) epochConfig(s *graph.Stage, c *SubtaskConfig) stage.EpochConfig
 	}
 	subtask := c.ID.Subtask
 	newStore := func() (ordered.Store, error) {
+		inMemory := memtree.New(w.cfg.Pool, s.ID)
 		if w.disk == nil {
-			return memtree.New(w.cfg.Pool, s.ID), nil
+			return inMemory, nil
 		}
-		return w.disk.Ordered(fmt.Sprintf("%s-%d-sorted", s.ID, subtask))
+		return w.disk.Ordered(fmt.Sprintf("%s-%d-sorted", s.ID, subtask), inMemory), nil
 	}
 	return stage.EpochConfig{
 		Epochs: c.Epochs, Member: c.Member, Queues: c.Queues,

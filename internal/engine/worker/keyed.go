@@ -17,7 +17,7 @@ import (
 // Open calls its two steps in order, on the task's goroutine:
 //
 //  1. openTier (stage.Context.Tier), only with the lsm backend. If the snapshot holds
-//     lsm files with the operator's layout, they become the tier, and the restore is done.
+//     lsm files with the operator's layout and more than a little state, they become the tier, and the restore is done.
 //  2. read (stage.Restore.Keyed), which delivers the state in all other cases.
 type keyedRestore struct {
 	ctx      context.Context
@@ -36,11 +36,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 	if err != nil {
 		return k.from.explain(err)
 	}
-	err = k.disk.addTier(k.ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o)
-	if len(stored) == 0 { // The snapshot has no part in the error.
-		return err
-	}
-	return k.from.explain(err)
+	return k.from.explain(k.disk.addTier(k.ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o))
 }
 
 // read passes the stored state of groups to a loader.

@@ -173,7 +173,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	if w.disk != nil {
-		c.Tier = keyed.openTier
+		c.Tier, c.Post = keyed.openTier, func(call func() error) { s.PostCall(call) }
 	}
 	if cfg.Checkpoint.Interval > 0 {
 		c.CheckpointInterval, c.CheckpointTimeout = cfg.Checkpoint.Interval.Milliseconds(), cfg.Checkpoint.Timeout.Milliseconds()

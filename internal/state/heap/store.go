@@ -40,6 +40,9 @@ type Options struct {
 	Tier   Tier
 	Share  *memory.Share
 	Filled bool
+	// Turn, if not nil, waits until a snapshot may write its dirty entries, and returns the function that ends
+	// the turn. It bounds the buffers of all stores.
+	Turn func() (done func())
 	// Stored lists the tier's files that the restored snapshot already holds. Later snapshots may
 	// refer to them instead of uploading them again.
 	Stored []snapshot.NativeFile

@@ -35,7 +35,7 @@ type Tier interface {
 	// Change returns an empty write batch, which takes no patches.
 	Change() Changes
 	// Load returns an empty bulk load. It may be large, and its keys must be added in strictly
-	// ascending order.
+	// ascending order. Readers may see its rows before Commit, in which case Abort fails the tier.
 	Load() (Changes, error)
 	// Snapshot returns a point-in-time view of the tier.
 	Snapshot() (TierSnapshot, error)
@@ -43,6 +43,9 @@ type Tier interface {
 	Files() TierFiles
 	// Size estimates the bytes taken by the rows whose keys begin with prefix.
 	Size(prefix []byte) (int64, error)
+	// Maintain lets the tier reorganize itself, and may commit the writes to Elements. The stage calls it regularly,
+	// while no Changes are open and no snapshot is being flushed. cached is the size of the store in bytes.
+	Maintain(cached int64) error
 	// Close deletes all data of the tier. All snapshots must be closed first. Any goroutine may
 	// call it.
 	Close()
@@ -106,7 +109,9 @@ type tierCache struct {
 	share *memory.Share
 	// alwaysFlush is Options.AlwaysFlush.
 	alwaysFlush bool
-	stored      storedFiles
+	// awaitTurn is Options.Turn.
+	awaitTurn func() (done func())
+	stored    storedFiles
 	// batch numbers the batches, in steps of batchStep. It wraps around.
 	batch uint32
 	// flushed is the number of the newest snapshot that the tier fully contains. lastFlush is the
@@ -124,6 +129,8 @@ type tierCache struct {
 	// to evict from when the arena is full.
 	arena int64
 	turn  int
+	// vacated is the size of the arena that vacateArena could not free.
+	vacated int
 	// wheels is the number of bytes charged for the timer wheels, and filters that for the filters of absent keys.
 	wheels, filters int64
 	// trimmed is the arena's live bytes after the last trim. growth is what recent batches have added to
@@ -191,6 +198,7 @@ func (b *tierCache) init(o *Options) {
 	b.tier = o.Tier
 	b.share = o.Share
 	b.alwaysFlush = o.AlwaysFlush
+	b.awaitTurn = o.Turn
 	b.batch = batchStep
 	b.stored.init(o.Stored)
 	b.groups = make([]cachedGroup, o.Range.Len())

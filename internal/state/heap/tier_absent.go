@@ -93,9 +93,7 @@ func (c *core) noteMiss(g int) {
 func (c *core) resetFilter(g int) {
 	b := &c.cache
 	f := &b.groups[g].filter
-	c.chargeFilter(-len(f.mem))
-	c.pool.Free(f.mem)
-	*f = rowFilter{}
+	c.dropFilter(f)
 	var rows int64
 	end, cost := c.walkHashes(g, 0, sampledRows, func(uint32) { rows++ })
 	f.rows, f.cost = rows*allHashes/int64(end), cost*allHashes/int64(end) // Hashes are evenly distributed.
@@ -110,6 +108,12 @@ func (c *core) resetFilter(g int) {
 	f.mem = mem
 	c.chargeFilter(len(mem))
 	c.extendFilter(g)
+}
+
+func (c *core) dropFilter(f *rowFilter) {
+	c.chargeFilter(-len(f.mem))
+	c.pool.Free(f.mem)
+	*f = rowFilter{}
 }
 
 // extendFilter continues the scan that builds the filter of a key group.

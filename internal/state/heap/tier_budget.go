@@ -14,7 +14,7 @@ const (
 	firstBatch = 64
 )
 
-// arenaLimit returns the bytes that the arena may take. Tables never shrink, so the arena has a minimum.
+// arenaLimit returns the bytes that the arena may take. Tables rarely shrink, so the arena has a minimum.
 func (c *core) arenaLimit() int {
 	b := &c.cache
 	return int(max(b.arena+b.share.Room(), b.share.Guaranteed()/2, minArena))
@@ -31,6 +31,7 @@ func (c *core) charge() {
 		b.share.Add(n - b.arena)
 		b.arena = n
 	}
+	b.share.Describe(b.written, int64(c.arena.Needed())-b.arena)
 }
 
 // trim spills collections and evicts entries until the arena is within its limit. No batch may be bound.
@@ -47,6 +48,9 @@ func (c *core) trim() {
 	c.arena.Tidy(limit + limit/arenaReserve)
 	if b.spill.Used() {
 		c.panicOnTierError(b.spill.Table.Idle())
+	}
+	if b.changes == nil && c.load.rows == nil && !b.lastFlush.inProgress() {
+		c.panicOnTierError(b.tier.Maintain(c.Footprint()))
 	}
 	b.trimmed = c.arena.Live()
 }

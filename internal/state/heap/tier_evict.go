@@ -47,11 +47,11 @@ func (c *core) makeRoom(g int, n uint32) {
 	}
 }
 
-// mayGrow reports whether the share allows a table to grow for n more entries. Tables never shrink, so they
+// mayGrow reports whether the share allows a table to grow for n more entries. Tables rarely shrink, so they
 // leave room for the filters.
 func (c *core) mayGrow(g int, n uint32) bool {
 	b, t := &c.cache, &c.tables[g]
-	return b.share.Fits(c.bytesOf(c.grownTo(g, n)) - c.bytesOf(t.positions()) + b.filterLimit() - b.filters)
+	return b.share.Fits(c.bytesOf(c.grownTo(g, n)) - c.bytesOf(t.positions()) + max(b.filterLimit()-b.filters, 0))
 }
 
 // dropVacant removes the empty entries of a key group and writes their deletions to the tier.
@@ -235,8 +235,8 @@ func (c *core) commitEvictions() {
 	c.panicOnTierError(changes.Commit())
 }
 
-// evictAll empties the cache, so that the next use of any key reads its row. Without it, the
-// smallest tables would hold all keys of a typical test.
+// evictAll empties the cache, so that the next use of any key reads its row. With NoBudget, the
+// smallest tables would otherwise hold all keys of a typical test.
 func (c *core) evictAll() {
 	c.stopDeltas()
 	c.cache.batch += batchStep // the last batch is over

@@ -153,6 +153,9 @@ var errNotFlushed = errors.New("flushing the snapshot's dirty entries did not fi
 // writeDirty writes the dirty entries to the tier or, if overlayOnly is true, to the overlay.
 func (f *Frozen) writeDirty(files, overlayOnly bool) error {
 	c := f.core
+	if c.cache.awaitTurn != nil { // The earlier flushes have ended, so no holder of a turn waits for this one.
+		defer c.cache.awaitTurn()()
+	}
 	changes, err := c.cache.tier.Load()
 	if err != nil {
 		return c.tierError(err)

@@ -19,6 +19,7 @@ func (c *core) restoreFromTier() error {
 	b := &c.cache
 	b.written, b.flushed, c.seq = true, 1, 1
 	c.readTime()
+	c.charge()
 	fits, err := c.fitsInMemory()
 	if err == nil && b.spill != nil {
 		err = errors.Join(b.spill.Reopen(), b.spill.Table.Idle())
@@ -27,6 +28,8 @@ func (c *core) restoreFromTier() error {
 		if err != nil {
 			break
 		}
+		c.charge()
+		fits = fits && b.share.Room() >= 0 // Other stores are being restored too.
 		switch {
 		case fits:
 			err = c.scanGroup(g, c.loadCleanRow)

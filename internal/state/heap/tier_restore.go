@@ -75,7 +75,7 @@ func (c *core) restoreGroup() error {
 func (c *core) admitGroup(g, keys int, size int64) bool {
 	b := &c.cache
 	b.restored[g] = true
-	// Tables never shrink, so leave room for the key groups that have no table yet. Each has about
+	// Tables rarely shrink, so leave room for the key groups that have no table yet. Each has about
 	// as many keys as this group.
 	others := int64(len(c.tables)-1-b.resident) * int64(keys) * int64(c.size)
 	if !b.share.Fits(c.bytesOf(uint32(4*min(keys, 1<<29))) + 2*size + others) {

@@ -13,7 +13,8 @@ import (
 // noTier is a tier that is never called.
 type noTier struct{ Tier }
 
-func (noTier) Close() {}
+func (noTier) Close()               {}
+func (noTier) Maintain(int64) error { return nil }
 
 // Arbitrary bytes either load as a row or fail with an error, and a loaded row encodes to a valid
 // row.

@@ -17,8 +17,8 @@ const (
 	// without a tail, whose every access reads the tier once they have spilled.
 	minSpilledTail  = 1 << 10
 	minSpilledWhole = 4 << 10
-	// A row, a batch of entries and the buffer of writes may each take 1/bufferShare of the memory that is
-	// guaranteed to the store, within these bounds.
+	// A row, a batch of entries and the buffer of writes may each take 1/bufferShare of the store's
+	// nominal memory, within these bounds.
 	bufferShare = 8
 	minBuffer   = 256 << 10
 	maxBuffer   = 64 << 20
@@ -31,7 +31,7 @@ func (c *core) BufferBytes() int {
 	if c.cache.tier == nil {
 		return maxBuffer / 2
 	}
-	return int(min(max(c.cache.share.Guaranteed()/bufferShare, minBuffer), maxBuffer))
+	return int(min(max(c.cache.share.Nominal()/bufferShare, minBuffer), maxBuffer))
 }
 
 // commitBytes returns the size at which writes are committed to the tier. It is a small part of a memtable.

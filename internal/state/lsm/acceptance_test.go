@@ -14,6 +14,7 @@ import (
 func TestS18SameProgramOnEveryBackend(t *testing.T) {
 	for _, b := range []backendtest.Backend{backend("tiny", 1000), backend("small", 400<<10), backend("ample", 64<<20),
 		incremental("tiny and incremental", 1000), incremental("small and incremental", 400<<10), incremental("ample and incremental", 64<<20),
+		incremental("tiny and parked", 1000), both("parked at last", 100<<10),
 		both("small at last", 400<<10), both("less at last", 100<<10), both("ample at last", 64<<20)} {
 		t.Run(b.Name, func(t *testing.T) {
 			backendtest.Run(t, b, backendtest.Options{Seeds: *seeds, Steps: 120, Brief: !strings.HasPrefix(b.Name, "tiny"), Others: []backendtest.Backend{backendtest.Heap, backend("other", 20<<10)}})

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path/filepath"
 	"strings"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -11,6 +12,9 @@ import (
 // writeBuffer is how many bytes of a table are written at a time. Pebble writes each 4 KiB block
 // separately; without a buffer, system calls take a sixth of a compaction's time.
 const writeBuffer = 128 << 10
+
+// writeBuffers holds unused buffers. The tables of a parked database are much smaller than a buffer.
+var writeBuffers = sync.Pool{New: func() any { return new([writeBuffer]byte) }}
 
 // isWrittenOnce reports whether the named file is never read before it is closed.
 func isWrittenOnce(name string) bool {
@@ -25,7 +29,7 @@ type bufferedFile struct {
 }
 
 func newBufferedFile(f vfs.File) *bufferedFile {
-	return &bufferedFile{File: f, buffer: make([]byte, 0, writeBuffer)}
+	return &bufferedFile{File: f, buffer: writeBuffers.Get().(*[writeBuffer]byte)[:0]}
 }
 
 func (f *bufferedFile) Write(p []byte) (int, error) {
@@ -58,4 +62,12 @@ func (f *bufferedFile) Stat() (vfs.FileInfo, error) {
 
 func (f *bufferedFile) Sync() error     { return errors.Join(f.flush(), f.File.Sync()) }
 func (f *bufferedFile) SyncData() error { return errors.Join(f.flush(), f.File.SyncData()) }
-func (f *bufferedFile) Close() error    { return errors.Join(f.flush(), f.File.Close()) }
+
+func (f *bufferedFile) Close() error {
+	err := errors.Join(f.flush(), f.File.Close())
+	if f.buffer != nil {
+		writeBuffers.Put((*[writeBuffer]byte)(f.buffer[:writeBuffer]))
+		f.buffer = nil
+	}
+	return err
+}

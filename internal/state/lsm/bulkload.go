@@ -26,11 +26,17 @@ type bulkLoad struct {
 
 // Load implements heap.Tier. It starts a flush of the memtable, which the ingestion would otherwise
 // have to run first.
-func (t *Tier) Load() (heap.Changes, error) { return &bulkLoad{tier: t}, t.flush() }
+func (t *Tier) Load() (heap.Changes, error) {
+	err := t.flush()
+	if t.parked != nil {
+		return &sharedLoad{tier: t, commit: t.commitParked}, err
+	}
+	return &bulkLoad{tier: t}, err
+}
 
 // flush starts an asynchronous flush of the memtable.
 func (t *Tier) flush() error {
-	if err := t.health.err(); err != nil || !t.dirty.Swap(false) {
+	if err := t.usable(); err != nil || !t.dirty.Swap(false) {
 		return err
 	}
 	flushing, err := t.db.AsyncFlush()
@@ -44,6 +50,13 @@ func (t *Tier) flush() error {
 
 // awaitFlush waits for the last flush of the memtable, even if an aborted load started it.
 func (t *Tier) awaitFlush() error { return t.health.wait(t.flushing) }
+
+func (t *Tier) flushAndWait() error {
+	if err := t.flush(); err != nil {
+		return err
+	}
+	return t.awaitFlush()
+}
 
 func (l *bulkLoad) Put(key, row []byte) error {
 	if err := l.ensureWriter(); err != nil {

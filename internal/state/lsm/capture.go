@@ -51,18 +51,22 @@ func (c *capture) Capture() error {
 	return withDiskFullHint(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
 }
 
-// link flushes the memtable and creates the directory as a Pebble checkpoint.
-func (c *capture) link() error {
-	t := c.tier
-	err := t.flush()
-	if err == nil {
-		err = t.awaitFlush()
-	}
-	if err != nil {
+// checkpoint creates a directory with the files that hold all rows.
+func (t *Tier) checkpoint(dir string) error {
+	if err := t.flushAndWait(); err != nil {
 		return err
 	}
-	if err := t.db.Checkpoint(c.dir); err != nil {
-		return withDiskFullHint(err)
+	if t.parked != nil {
+		return t.linkParked(dir)
+	}
+	return withDiskFullHint(t.db.Checkpoint(dir))
+}
+
+// link creates the directory and lists its files.
+func (c *capture) link() error {
+	t := c.tier
+	if err := t.checkpoint(c.dir); err != nil {
+		return err
 	}
 	names, err := t.disk.fs.List(c.dir)
 	if err != nil {
@@ -106,11 +110,17 @@ func (c *capture) Close() error {
 
 // Size implements heap.Tier.
 func (t *Tier) Size(prefix []byte) (int64, error) {
+	if err := t.open(); err != nil {
+		return 0, err
+	}
+	if t.parked != nil && len(prefix) == 0 { // The shared database may have all rows in its memtable.
+		return t.parked.size + t.parked.journal.size, nil
+	}
 	end := ordered.PrefixEnd(prefix)
 	if len(prefix) == 0 {
 		end = spill.GroupKey(0)
 	}
-	n, err := t.db.EstimateDiskUsage(prefix, end)
+	n, err := t.db.EstimateDiskUsage(t.space.bounds(prefix, end))
 	return int64(n), err
 }
 

@@ -38,9 +38,6 @@ const (
 	openFiles = 1024
 	// One stream runs at a time for each streamMemory bytes of the memory.
 	streamMemory = 64 << 20
-	// The buffers of a store do not shrink below a budget of storeMemory. The process has room for those of
-	// freeStores stores in any case.
-	storeMemory, freeStores = 8 << 20, 4
 )
 
 // Options configures a Disk. All fields except Incremental and FS are required.
@@ -73,21 +70,28 @@ type Disk struct {
 	growCache func()
 	// streams has an element for each call of Stream in progress.
 	streams chan struct{}
+	// turns and restores have an element for each Turn and each Reopen in progress.
+	turns, restores chan struct{}
+	databases       databases
+	// shared is the newest shared database, or nil. sharing guards it.
+	sharing sync.Mutex
+	shared  *sharedDatabase
 	next    atomic.Int64
 	open    sync.WaitGroup
-	// trimmer runs trimUntil until closed is closed.
+	// trimmer runs trimUntil and recallUntilClosed until closed is closed.
 	trimmer sync.WaitGroup
 	closed  chan struct{}
 	// fetches counts the fetches in progress that use several readers.
 	fetches atomic.Int32
-	// slowRead is the constant slowRead, unless a test overrides it.
-	slowRead time.Duration
+	// slowRead and maxParked are the constants of these names, unless a test overrides them.
+	maxParked int64
+	slowRead  time.Duration
 }
 
 // Open removes the directories that killed processes left in o.Dir and creates a locked directory
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
-	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
+	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
@@ -100,22 +104,36 @@ func Open(o Options) (*Disk, error) {
 			return nil, rootError(err)
 		}
 	}
-	if want := int64(o.Stores-freeStores) * storeMemory; o.Memory != memory.NoBudget && o.Memory < want {
+	if want := int64(o.Stores-freeStores) * minStoreMemory; o.Memory != memory.NoBudget && o.Memory < want {
 		o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks, so the process may need more than twice that amount; raise it or lower the parallelism",
 			"subtasks", o.Stores, "bytes", o.Memory, "needed", want)
 	}
 	pebbles, more := o.Memory/pebbleShare, o.Memory/filterShare
-	memTables := 2 * int64(o.Stores) * int64(d.memTable()) // Pebble takes them out of the cache.
-	d.cache = pebble.NewCache(max(pebbles/pebbleCost, memTables+minBlockCache) + more/pebbleCost)
+	memTables, turns := 2*int64(o.Stores)*int64(d.memTable(o.Stores)), o.coveredStores() // Pebble takes memtables out of the cache.
+	if o.parks() {
+		memTables, turns = 2*int64(d.sharedMemTable()), max(cap(d.streams), 2)
+	}
+	d.turns, d.restores = make(chan struct{}, turns), make(chan struct{}, o.coveredStores())
+	d.cache = pebble.NewCache(max(pebbles/pebbleCost, memTables+minBlockCache) + more/pebbleCost + int64(o.spareMemTables(0)))
+	d.databases.release = d.cache.Reserve(o.spareMemTables(0))
 	release := d.cache.Reserve(int(more / pebbleCost))
 	d.growCache = sync.OnceFunc(func() {
-		d.budget.Reduce(more)
+		if o.parks() { // Many stores keep more than their guarantees, because an arena has a minimum.
+			d.budget.Withhold(more)
+		} else {
+			d.budget.Reduce(more)
+		}
 		release()
 	})
 	d.files = pebble.NewFileCache(1, openFiles)
 	d.budget = memory.NewBudget(o.Memory-pebbles, o.Stores)
 	d.closed = make(chan struct{})
-	d.trimmer.Go(func() { trimUntil(d.closed, max(pebbles, minTrim)) })
+	step := pebbles
+	if o.parks() { // The fixed costs of the subtasks leave less room for free memory.
+		step /= 4
+	}
+	d.trimmer.Go(func() { trimUntil(d.closed, max(step, minTrim)) })
+	d.trimmer.Go(d.recallUntilClosed)
 	return d, nil
 }
 
@@ -211,25 +229,12 @@ func (d *Disk) Stream(ctx context.Context, fn func() error) error {
 // Share returns a new share of the memory budget, for one store.
 func (d *Disk) Share() *memory.Share { return d.budget.Share() }
 
-// Tier creates an empty tier. name labels its directory and its log messages.
-func (d *Disk) Tier(name string) (*Tier, error) { return d.openTier(name, d.newDir(name)) }
+// Tier creates an empty tier whose database stays open. name labels its directory and its log messages.
+func (d *Disk) Tier(name string) (*Tier, error) { return d.openTier(name, d.newDir(name), forStore) }
 
 // newDir returns a unique directory path for a new tier.
 func (d *Disk) newDir(name string) string {
 	return d.fs.PathJoin(d.dir, strconv.FormatInt(d.next.Add(1), 10)+"-"+sanitize(name))
-}
-
-// openTier opens the database in dir, and creates it if there is none.
-func (d *Disk) openTier(name, dir string) (*Tier, error) {
-	h := newHealth()
-	t := &Tier{disk: d, dir: dir, health: h, options: d.options(name, dir, h), filters: filters{credit: d.cache.MaxSize()}}
-	db, err := pebble.Open(dir, t.options)
-	if err != nil {
-		return nil, fmt.Errorf("open local state %s: %w", dir, err)
-	}
-	t.db, t.elements = db, elements{tier: t, filters: t.filters}
-	d.open.Add(1)
-	return t, nil
 }
 
 // sanitize makes name safe as a file name of at most 64 bytes.

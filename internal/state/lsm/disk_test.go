@@ -191,11 +191,11 @@ func TestPebbleStaysWithinItsMemoryShare(t *testing.T) {
 	}
 	defer d.Close()
 	d.growCache()
-	entries := d.Share().Room() + (stores-1)*d.Share().Guaranteed()
+	entries := d.Share().Room()
 	if got := d.cache.MaxSize()*pebbleCost + entries; got != given {
 		t.Errorf("the block cache and the entries take %d bytes, want %d", got, given)
 	}
-	if got := 2 * stores * int64(d.memTable()) * pebbleCost; got != given/pebbleShare/2 {
+	if got := 2 * stores * int64(d.memTable(stores)) * pebbleCost; got != given/pebbleShare/2 {
 		t.Errorf("memtables take %d bytes, want %d", got, given/pebbleShare/2)
 	}
 }
@@ -203,7 +203,7 @@ func TestPebbleStaysWithinItsMemoryShare(t *testing.T) {
 func TestWarningsAboutTheBudget(t *testing.T) {
 	for budget, want := range map[int64]int{32 << 20: 1, 1 << 30: 0} {
 		var log strings.Builder
-		d, err := Open(Options{Dir: t.TempDir(), Memory: budget, Stores: 32, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		d, err := Open(Options{Dir: t.TempDir(), Memory: budget, Stores: 320, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -3,12 +3,13 @@
 //
 // A Disk holds the resources of one attempt: a private directory, a block cache and the memory
 // budget of its stores. Each store has a Tier in that directory, which is one Pebble database and
-// implements heap.Tier.
+// implements heap.Tier. The database is created when the store first needs it. If the memory does not
+// cover an open database for each store, the small databases are parked (parked.go).
 //
 // # Order of calls
 //
 //  1. Open, once per attempt.
-//  2. For each store: Disk.Share, and either Disk.Tier for an empty tier or Disk.Reopen to restore
+//  2. For each store: Disk.Share, and either Disk.LazyTier for an empty tier or Disk.Reopen to restore
 //     a native snapshot (see NewStored). Pass both to heap.New; the store then closes the tier.
 //  3. Disk.Close, which waits until all tiers are closed.
 //

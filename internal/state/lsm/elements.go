@@ -37,10 +37,18 @@ func (e *elements) writer() *pebble.Batch {
 func (e *elements) open(it **pebble.Iterator, o *pebble.IterOptions) (err error) {
 	if *it != nil {
 		(*it).SetOptions(o)
-	} else if err = e.tier.health.err(); err == nil {
+	} else if err = e.tier.usable(); err == nil {
 		*it, err = e.writer().NewIter(o)
 	}
 	return err
+}
+
+func (e *elements) openCursor(from, to []byte) error {
+	if err := e.tier.open(); err != nil {
+		return err
+	}
+	from, to = e.tier.space.bounds(from, to)
+	return e.open(&e.cursor, &pebble.IterOptions{LowerBound: from, UpperBound: to})
 }
 
 func (e *elements) Get(key []byte) ([]byte, error) {
@@ -60,7 +68,7 @@ func (e *elements) Get(key []byte) ([]byte, error) {
 		return nil, err
 	}
 	e.gets++
-	if !e.lookup.SeekPrefixGE(key) {
+	if !e.lookup.SeekPrefixGE(e.tier.space.key(&e.tier.key, key)) {
 		return nil, e.lookup.Error()
 	}
 	e.hits++
@@ -77,12 +85,12 @@ func (e *elements) reportGets() {
 }
 
 func (e *elements) Scan(from, to []byte, fn func(key, value []byte) bool) error {
-	if err := e.open(&e.cursor, &pebble.IterOptions{LowerBound: from, UpperBound: to}); err != nil {
+	if err := e.openCursor(from, to); err != nil {
 		return err
 	}
 	// Unlike Next, NextPrefix seeks past the many old versions of a row that changes often.
 	for ok := e.cursor.First(); ok; ok = e.cursor.NextPrefix() {
-		if value, err := e.cursor.ValueAndErr(); err != nil || !fn(e.cursor.Key(), value) {
+		if value, err := e.cursor.ValueAndErr(); err != nil || !fn(e.cursor.Key()[len(e.tier.space):], value) {
 			return err
 		}
 	}
@@ -90,24 +98,36 @@ func (e *elements) Scan(from, to []byte, fn func(key, value []byte) bool) error 
 }
 
 func (e *elements) Last(from, to []byte) ([]byte, error) {
-	if err := e.open(&e.cursor, &pebble.IterOptions{LowerBound: from, UpperBound: to}); err != nil {
+	if err := e.openCursor(from, to); err != nil {
 		return nil, err
 	}
 	if !e.cursor.Last() {
 		return nil, e.cursor.Error()
 	}
-	return e.cursor.Key(), nil
+	return e.cursor.Key()[len(e.tier.space):], nil
 }
 
 func (e *elements) Put(key, value []byte) error {
+	if err := e.tier.open(); err != nil {
+		return err
+	}
 	return writeBatch{e.tier, e.writer()}.Put(key, value)
 }
 
 func (e *elements) Delete(key []byte, size int) error {
-	return e.writer().DeleteSized(key, uint32(size), nil)
+	if err := e.tier.open(); err != nil {
+		return err
+	}
+	return e.writer().DeleteSized(e.tier.space.key(&e.tier.key, key), uint32(size), nil)
 }
 
-func (e *elements) DeleteRange(from, to []byte) error { return e.writer().DeleteRange(from, to, nil) }
+func (e *elements) DeleteRange(from, to []byte) error {
+	if err := e.tier.open(); err != nil {
+		return err
+	}
+	from, to = e.tier.space.bounds(from, to)
+	return e.writer().DeleteRange(from, to, nil)
+}
 
 func (e *elements) Uncommitted() int {
 	if e.batch == nil || e.batch.Empty() {

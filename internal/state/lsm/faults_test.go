@@ -105,13 +105,19 @@ type numbers struct {
 
 func newNumbers(t *testing.T, d *Disk, bytes int64) *numbers {
 	t.Helper()
+	return numbersOn(t, heap.Options{Tier: d.LazyTier("op"), Share: memory.NewBudget(bytes, 1).Share()})
+}
+
+// numbersOn completes options that have a tier and a share.
+func numbersOn(t *testing.T, o heap.Options) *numbers {
+	t.Helper()
 	s, cur := &numbers{t: t, pool: memory.NewPool(0)}, &entry.Cursor{}
 	reg := state.NewRegistry("op").Bind(cur)
 	s.n = state.ValueIn[int64](reg, "n")
-	tier, err := d.Tier("op")
-	s.check(err)
-	s.Store, err = heap.New[int64](heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 4,
-		Range: keygroup.Range{First: 0, Last: 3}, Pool: s.pool, Tier: tier, Share: memory.NewBudget(bytes, 1).Share(), AlwaysFlush: true})
+	o.Operator, o.Fields, o.Cursor, o.Pool = "op", reg.Fields(), cur, s.pool
+	o.MaxParallelism, o.Range, o.AlwaysFlush = 4, keygroup.Range{First: 0, Last: 3}, true
+	var err error
+	s.Store, err = heap.New[int64](o)
 	s.check(err)
 	return s
 }

@@ -25,7 +25,7 @@ const (
 
 // Fetch implements heap.Tier.
 func (t *Tier) Fetch(keys [][]byte, found func(i int, row []byte) error) error {
-	if err := t.health.err(); err != nil {
+	if err := t.usable(); err != nil {
 		return err
 	}
 	hits, size := 0, 0
@@ -54,8 +54,9 @@ func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) err
 			err = cerr
 		}
 	}()
+	var buf []byte
 	for i := first; i < len(keys); i++ {
-		if !it.SeekPrefixGE(keys[i]) {
+		if !it.SeekPrefixGE(t.space.key(&buf, keys[i])) {
 			if err := it.Error(); err != nil {
 				return err
 			}

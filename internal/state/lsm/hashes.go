@@ -16,6 +16,9 @@ const (
 
 // ScanHashes implements heap.Tier.
 func (t *Tier) ScanHashes(prefixes [][]byte, found func(i int, key, row []byte) error) error {
+	if err := t.open(); err != nil {
+		return err
+	}
 	done, err := t.scanDense(prefixes, found)
 	if err != nil || done == len(prefixes) {
 		return err
@@ -31,11 +34,11 @@ func (t *Tier) scanDense(prefixes [][]byte, found func(i int, key, row []byte) e
 	}
 	last := prefixes[len(prefixes)-1]
 	// The size includes deleted and replaced rows, which the scan passes without seeing them.
-	if size, err := t.db.EstimateDiskUsage(prefixes[0], last); err != nil || size > uint64(len(prefixes))*seekBytes {
+	if size, err := t.db.EstimateDiskUsage(t.space.bounds(prefixes[0], last)); err != nil || size > uint64(len(prefixes))*seekBytes {
 		return 0, err
 	}
 	credit := minScanned * seekRows
-	err = walk(t.db, prefixes[0], ordered.PrefixEnd(last), func(key, row []byte) (bool, error) {
+	err = t.space.walk(t.db, prefixes[0], ordered.PrefixEnd(last), func(key, row []byte) (bool, error) {
 		for bytes.Compare(key, prefixes[done]) >= 0 {
 			if bytes.HasPrefix(key, prefixes[done]) {
 				return true, found(done, key, row)
@@ -58,13 +61,14 @@ func (t *Tier) seekHashes(prefixes [][]byte, first int, found func(i int, key, r
 		return err
 	}
 	defer func() { err = cmp.Or(err, it.Close()) }()
+	var buf []byte
 	for i := first; i < len(prefixes); i++ {
-		prefix := prefixes[i]
+		prefix := t.space.key(&buf, prefixes[i])
 		it.SetBounds(prefix, ordered.PrefixEnd(prefix))
 		for ok := it.SeekGE(prefix); ok; ok = it.Next() {
 			row, err := it.ValueAndErr()
 			if err == nil {
-				err = found(i, it.Key(), row)
+				err = found(i, it.Key()[len(t.space):], row)
 			}
 			if err != nil {
 				return err

@@ -21,12 +21,12 @@ type health struct {
 	// ended is closed once cause is set.
 	ended chan struct{}
 	cause error
-	// flushes receives a signal after each flush.
-	flushes chan struct{}
+	// flushes receives a signal after each flush, and compactions after each compaction.
+	flushes, compactions chan struct{}
 }
 
 func newHealth() *health {
-	return &health{ended: make(chan struct{}), flushes: make(chan struct{}, 1)}
+	return &health{ended: make(chan struct{}), flushes: make(chan struct{}, 1), compactions: make(chan struct{}, 1)}
 }
 
 func (h *health) fail(err error) {
@@ -70,6 +70,13 @@ func (h *health) wait(flushed <-chan struct{}) error {
 // table. It does not export the error.
 const flushedNothing = "pebble: empty table"
 
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
 // listener returns a Pebble event listener that updates h.
 func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 	return &pebble.EventListener{
@@ -78,11 +85,9 @@ func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 				h.fail(fmt.Errorf("flush the memtable: %w", i.Err))
 				return
 			}
-			select {
-			case h.flushes <- struct{}{}:
-			default:
-			}
+			signal(h.flushes)
 		},
+		CompactionEnd: func(pebble.CompactionInfo) { signal(h.compactions) },
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
 			h.fail(fmt.Errorf("file %s is corrupt: %w", i.Path, i.Details))
 		},

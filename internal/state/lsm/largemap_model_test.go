@@ -369,7 +369,8 @@ func TestLargeMapsMatchModel(t *testing.T) {
 			for seed := range uint64(*seeds) {
 				r := &mapRun{mapJob: mapJob{t: t, blobs: mem.New()}, rng: rand.New(rand.NewPCG(seed, uint64(i))), patches: patches}
 				parallelism := 1
-				for _, b := range []mapBackend{b, b, b, all[(i+1+int(seed)%3)%len(all)]} {
+				for life, b := range []mapBackend{b, b, b, all[(i+1+int(seed)%3)%len(all)]} {
+					r.mapJob.stores = life % 2 * manyStores // Every second life parks its databases.
 					r.restart(b, parallelism)
 					for range 20 {
 						for range r.rng.IntN(10) {

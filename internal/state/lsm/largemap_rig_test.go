@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -47,6 +48,9 @@ type mapJob struct {
 	now     int64
 	attempt int64
 	last    int64 // the id of the newest snapshot
+	// stores is Options.Stores. maxParked, if not 0, replaces the constant.
+	stores    int
+	maxParked int64
 	// declare, if not nil, declares more states.
 	declare func(*state.Registry)
 }
@@ -103,8 +107,9 @@ func (j *mapJob) open(b mapBackend, groups keygroup.Range, from []*mapSnapshot) 
 	var d *Disk
 	var err error
 	if b.memory > 0 {
-		d, err = Open(Options{Dir: "state", Memory: 1 << 20, Stores: 1, Incremental: true, FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
+		d, err = Open(Options{Dir: "state", Memory: 1 << 20, Stores: j.stores, Incremental: true, FS: vfs.NewMem(), Logger: slog.New(slog.DiscardHandler)})
 		j.check(err)
+		d.maxParked = cmp.Or(j.maxParked, maxParked)
 		s.openTier(d, &o, from)
 		o.Share = memory.NewBudget(b.memory, 1).Share()
 	}
@@ -155,7 +160,7 @@ func (s *mapStore) openTier(d *Disk, o *heap.Options, from []*mapSnapshot) {
 	if o.Filled {
 		tier, err = d.Reopen(s.job.t.Context(), "op", s.groups, stored)
 	} else {
-		tier, err = d.Tier("op")
+		tier = d.LazyTier("op")
 	}
 	s.job.check(err)
 	s.tier = &countingTier{Tier: tier}

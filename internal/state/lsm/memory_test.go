@@ -81,7 +81,7 @@ func TestMemoryLimitIsRespected(t *testing.T) {
 }
 
 // When a snapshot larger than memory is restored, the first key groups do not take all memory:
-// tables never shrink, and the other key groups would have no cache.
+// tables rarely shrink, and the other key groups would have no cache.
 func TestRestoreLeavesMemoryToAllGroups(t *testing.T) {
 	const groups, keys, hot = 64, 200_000, 10_000
 	pool := memory.NewPool(0)

@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"math"
 	"strconv"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -50,19 +51,28 @@ func SupportsFormat(format string) bool {
 }
 
 // options returns the Pebble options of the database in dir.
-func (d *Disk) options(name, dir string, h *health) *pebble.Options {
+func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	log := d.o.Logger.With("state", name)
 	o := &pebble.Options{
 		FS: manifestWatchFS{d.fs, dir, h}, Cache: d.cache, FileCache: d.files,
 		DisableWAL: true, FormatMajorVersion: formatVersion, Merger: newMerger(),
 		// Tier.awaitRoom stalls writes instead of Pebble.
-		MemTableSize: d.memTable(), MemTableStopWritesThreshold: 1 << 20,
+		MemTableSize: d.memTable(d.o.Stores), MemTableStopWritesThreshold: 1 << 20,
 		L0CompactionThreshold: d.l0Threshold(), L0StopWritesThreshold: 1000,
 		MaxManifestFileSize:        256 << 10, // every snapshot has a copy
 		LBaseMaxBytes:              64 << 20,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 		Logger:                     logger{log},
 		EventListener:              h.listener(log),
+	}
+	switch r {
+	case forStore:
+	case forAll:
+		o.MemTableSize, o.L0CompactionThreshold = d.sharedMemTable(), 2*(sharedSublevels-1)
+		o.LBaseMaxBytes = sharedSublevels * int64(o.MemTableSize) // Each compaction of level 0 rewrites that level.
+	case forUpdate: // Closing would waste a compaction in the background.
+		o.MemTableSize, o.DisableAutomaticCompactions, o.DisableTableStats = updateMemTable, true, true
+		o.L0StopWritesThreshold = math.MaxInt32
 	}
 	o.TargetFileSizes[0] = 16 << 20
 	o.Levels[0].BlockSize = 4 << 10
@@ -85,8 +95,12 @@ func (d *Disk) l0Threshold() int {
 	return 4
 }
 
-// memTable returns the size of a memtable. Two memtables per store take half of Pebble's memory.
-func (d *Disk) memTable() uint64 {
-	n := d.o.Memory / pebbleShare / pebbleCost / 4 / int64(max(d.o.Stores, 1))
+// memTable returns the size of a memtable. Two memtables per database take half of Pebble's memory.
+func (d *Disk) memTable(databases int) uint64 {
+	n := d.o.Memory / pebbleShare / pebbleCost / 4 / int64(max(databases, 1))
 	return uint64(min(max(n, minMemTable), maxMemTable))
 }
+
+// sharedMemTable returns the size of a memtable of the shared database. Its flushes span the rows of all tiers, so
+// small ones would cause many compactions.
+func (d *Disk) sharedMemTable() uint64 { return max(d.memTable(1), 4<<20) }

@@ -28,15 +28,6 @@ type orderedStore struct {
 	key     []byte
 }
 
-// Ordered creates an empty ordered store, which counts as one of Options.Stores. name is as for Tier.
-func (d *Disk) Ordered(name string) (ordered.Store, error) {
-	t, err := d.Tier(name)
-	if err != nil {
-		return nil, err
-	}
-	return &orderedStore{tier: t}, nil
-}
-
 func tagged(dst, key []byte) []byte { return append(append(dst, orderedTag), key...) }
 
 func onDisk(err error) error {

@@ -15,16 +15,67 @@ import (
 	"github.com/weirstream/weir/internal/state/spill"
 )
 
+// entryGrowth is about how many times as much memory entries take as their rows take in files.
+const entryGrowth = 4
+
+// IsWorthReopening reports whether stored databases have too many rows in groups for a small store. If not, a store
+// that reads them like any other snapshot needs no database.
+func (d *Disk) IsWorthReopening(groups keygroup.Range, stored []*Stored) bool {
+	return storedBytes(groups, stored)*entryGrowth > d.budget.Small()
+}
+
+// storedBytes estimates the size of the files that hold groups.
+func storedBytes(groups keygroup.Range, stored []*Stored) (total int64) {
+	for _, s := range stored {
+		var size int64
+		if s.Overlay != nil {
+			size = s.Overlay.Size
+		}
+		for _, f := range s.Files {
+			size += f.Size
+		}
+		total += size * int64(groups.Intersect(s.Groups).Len()) / int64(s.Groups.Len())
+	}
+	return total
+}
+
 // Reopen restores a tier with the rows of groups from stored databases; stored must not be empty.
 // The database that covers the most of these key groups is opened directly, and its other key
 // groups are excised. The rows from the remaining databases are bulk-loaded.
 func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, stored []*Stored) (*Tier, error) {
+	select {
+	case d.restores <- struct{}{}:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	defer func() { <-d.restores }()
+	if !d.o.parks() || storedBytes(groups, stored) > d.maxParked {
+		return d.reopen(ctx, name, groups, stored, forStore)
+	}
+	own, err := d.reopen(ctx, name, groups, stored, forUpdate)
+	if err != nil {
+		return nil, err
+	}
+	t, err := d.parkRestored(own)
+	if err != nil {
+		return nil, baseOf(groups, stored).wrapCorruption(err)
+	}
+	return t, nil
+}
+
+// baseOf returns the database that covers the most of groups.
+func baseOf(groups keygroup.Range, stored []*Stored) *Stored {
 	base := stored[0]
 	for _, s := range stored[1:] {
 		if groups.Intersect(s.Groups).Len() > groups.Intersect(base.Groups).Len() {
 			base = s
 		}
 	}
+	return base
+}
+
+func (d *Disk) reopen(ctx context.Context, name string, groups keygroup.Range, stored []*Stored, r role) (*Tier, error) {
+	base := baseOf(groups, stored)
 	if err := base.check(ctx); err != nil {
 		return nil, err
 	}
@@ -32,7 +83,7 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 	if err := base.copyTo(ctx, d.fs, dir); err != nil {
 		return nil, errors.Join(err, d.fs.RemoveAll(dir))
 	}
-	t, err := d.openTier(name, dir)
+	t, err := d.openTier(name, dir, r)
 	if err != nil {
 		return nil, errors.Join(base.wrapCorruption(err), d.fs.RemoveAll(dir))
 	}

@@ -154,6 +154,9 @@ func (h *history) declareAll(r *state.Registry) []func() {
 	}
 }
 
+// parkingLimits has the value of maxParked for the backends that park their databases, by name.
+var parkingLimits = map[string]int64{"parked": maxParked, "parked at first": 96 << 10}
+
 // runHistory returns what a history reads. Each life of the job has one of the backends, and ends with a crash
 // that loses the steps which ran while its last checkpoint was pending.
 func runHistory(t *testing.T, seed uint64, lives ...mapBackend) (read []string, spilled bool) {
@@ -161,6 +164,10 @@ func runHistory(t *testing.T, seed uint64, lives ...mapBackend) (read []string, 
 	hasher, _ := keygroup.NewHasher[int64]()
 	var completed []*mapSnapshot
 	for _, b := range lives {
+		h.stores, h.maxParked = 1, parkingLimits[b.name]
+		if h.maxParked > 0 {
+			h.stores = manyStores
+		}
 		var uses [][]func()
 		h.declare = func(r *state.Registry) { uses = append(uses, h.declareAll(r)) }
 		stores := make([]*mapStore, 1+h.rng.IntN(3))
@@ -214,10 +221,12 @@ func runHistory(t *testing.T, seed uint64, lives ...mapBackend) (read []string, 
 // The heap backend is the model for maps and lists that spill, after every operation or now and then.
 func TestSpilledCollectionsMatchModel(t *testing.T) {
 	always, sometimes := mapBackend{"always", memory.NoBudget, true}, mapBackend{"sometimes", 150 << 10, true}
+	parked, atFirst := mapBackend{"parked", memory.NoBudget, true}, mapBackend{"parked at first", memory.NoBudget, true}
 	for seed := range uint64(*seeds) {
 		want, _ := runHistory(t, seed, heapDeltas, heapDeltas, heapDeltas, heapDeltas)
 		for _, lives := range [][]mapBackend{
 			{always, always, always, heapDeltas}, {sometimes, sometimes, cachedMaps, heapDeltas}, {heapDeltas, always, cachedMaps, sometimes},
+			{atFirst, parked, parked, always},
 		} {
 			got, spilled := runHistory(t, seed, lives...)
 			for i := range min(len(got), len(want)) {

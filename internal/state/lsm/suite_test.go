@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -18,12 +19,19 @@ import (
 // seeds is how many random runs there are of each kind.
 var seeds = flag.Int("seeds", 1, "random runs of each kind")
 
+// manyStores is a number of stores whose databases are parked.
+const manyStores = 8
+
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// backend is lsm with an amount of memory per store.
+// backend is lsm with an amount of memory per store. It parks its databases if its name contains "parked".
 func backend(name string, bytes int64) backendtest.Backend {
 	disk := func(t testing.TB) *Disk {
-		d, err := Open(Options{Dir: t.TempDir(), Memory: bytes, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
+		stores := 1
+		if strings.Contains(name, "parked") {
+			stores = manyStores
+		}
+		d, err := Open(Options{Dir: t.TempDir(), Memory: bytes, Stores: stores, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,11 +47,7 @@ func backend(name string, bytes int64) backendtest.Backend {
 	}
 	return backendtest.Backend{Name: name, Prepare: func(t testing.TB, o *heap.Options) {
 		d := disk(t)
-		var err error
-		if o.Tier, err = d.Tier(o.Operator); err != nil {
-			t.Fatal(err)
-		}
-		o.Share = d.Share()
+		o.Tier, o.Share, o.Turn = d.LazyTier(o.Operator), d.Share(), d.Turn
 	}}
 }
 

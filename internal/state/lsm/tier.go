@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -17,11 +18,24 @@ import (
 
 // Tier is the heap.Tier of one store.
 type Tier struct {
-	disk    *Disk
-	dir     string
+	disk *Disk
+	dir  string
+	name string
+	// opening sets the fields from openErr to parked. Afterwards only Maintain changes them.
+	opening sync.Once
+	openErr error
+	role    role
 	options *pebble.Options
-	db      *pebble.DB
-	stored  []snapshot.NativeFile
+	// db is the shared database while the tier's own database is parked. Otherwise space and parked are nil.
+	db     *pebble.DB
+	space  keySpace
+	parked *parked
+	// large is true if the store is too large for a parked database.
+	large atomic.Bool
+	// key is the stage's buffer for keySpace.key.
+	key []byte
+
+	stored []snapshot.NativeFile
 	// loads numbers the files of bulk loads, and captures the capture directories.
 	loads    atomic.Int64
 	captures int
@@ -49,20 +63,27 @@ var _ heap.Tier = (*Tier)(nil)
 
 // Scan implements heap.Tier.
 func (t *Tier) Scan(prefix []byte, found func(key, row []byte) error) error {
-	return scan(t.db, prefix, found)
+	if err := t.open(); err != nil {
+		return err
+	}
+	return t.space.scan(t.db, prefix, found)
 }
 
-func scan(r pebble.Reader, prefix []byte, found func(key, row []byte) error) error {
-	return walk(r, prefix, ordered.PrefixEnd(prefix), func(key, row []byte) (bool, error) { return true, found(key, row) })
+func (s keySpace) scan(r pebble.Reader, prefix []byte, found func(key, row []byte) error) error {
+	return s.walk(r, prefix, ordered.PrefixEnd(prefix), func(key, row []byte) (bool, error) { return true, found(key, row) })
 }
 
 // Walk implements heap.Tier.
 func (t *Tier) Walk(first []byte, fn func(key, row []byte) (more bool, err error)) error {
-	return walk(t.db, first, spill.GroupKey(0), fn)
+	if err := t.open(); err != nil {
+		return err
+	}
+	return t.space.walk(t.db, first, spill.GroupKey(0), fn)
 }
 
 // walk iterates over the keys in [first, end). An empty first or a nil end means no bound.
-func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more bool, err error)) (err error) {
+func (s keySpace) walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more bool, err error)) (err error) {
+	first, end = s.bounds(first, end)
 	if len(first) == 0 {
 		first = nil // Pebble needs a non-nil bound to have a first byte
 	}
@@ -81,7 +102,7 @@ func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more boo
 		if err != nil {
 			return err
 		}
-		if more, err := fn(it.Key(), row); err != nil || !more {
+		if more, err := fn(it.Key()[len(s):], row); err != nil || !more {
 			return err
 		}
 	}
@@ -89,7 +110,12 @@ func walk(r pebble.Reader, first, end []byte, fn func(key, row []byte) (more boo
 }
 
 // Change implements heap.Tier.
-func (t *Tier) Change() heap.Changes { return writeBatch{t, t.db.NewBatch()} }
+func (t *Tier) Change() heap.Changes {
+	if err := t.open(); err != nil {
+		return failedChanges{err}
+	}
+	return writeBatch{t, t.db.NewBatch()}
+}
 
 // writeBatch is a small set of changes that goes through the memtable.
 type writeBatch struct {
@@ -99,13 +125,18 @@ type writeBatch struct {
 
 func (c writeBatch) Put(key, row []byte) error {
 	c.tier.checkSize(row)
-	return c.b.Set(key, row, nil)
+	return c.b.Set(c.tier.space.key(&c.tier.key, key), row, nil)
 }
 
-func (c writeBatch) Delete(key []byte) error { return c.b.Delete(key, nil) }
-func (c writeBatch) Abort()                  { c.b.Close() }
+func (c writeBatch) Delete(key []byte) error {
+	return c.b.Delete(c.tier.space.key(&c.tier.key, key), nil)
+}
+func (c writeBatch) Abort() { c.b.Close() }
 
 func (c writeBatch) Commit() error {
+	if c.tier.parked != nil {
+		return c.tier.commitParked(c.b)
+	}
 	if err := c.tier.awaitRoom(c.b.Len()); err != nil {
 		return errors.Join(err, c.b.Close())
 	}
@@ -134,6 +165,9 @@ func (t *Tier) awaitRoom(n int) error {
 		return t.health.err()
 	}
 	t.added = 0
+	if t.role == forAll {
+		t.awaitCompactions()
+	}
 	for t.health.err() == nil && t.db.Metrics().MemTable.Size > uint64(maxMemTables*size) {
 		select {
 		case <-t.health.flushes:
@@ -144,20 +178,50 @@ func (t *Tier) awaitRoom(n int) error {
 }
 
 // Snapshot implements heap.Tier.
-func (t *Tier) Snapshot() (heap.TierSnapshot, error) { return tierSnapshot{t.db.NewSnapshot()}, nil }
-
-type tierSnapshot struct{ s *pebble.Snapshot }
-
-func (m tierSnapshot) Scan(prefix []byte, found func(key, row []byte) error) error {
-	return scan(m.s, prefix, found)
+func (t *Tier) Snapshot() (heap.TierSnapshot, error) {
+	if err := t.open(); err != nil {
+		return nil, err
+	}
+	m := tierSnapshot{s: t.db.NewSnapshot(), space: t.space}
+	if t.parked != nil {
+		m.shared = t.parked.shared
+		m.shared.retain()
+	}
+	return m, nil
 }
 
-func (m tierSnapshot) Close() error { return m.s.Close() }
+type tierSnapshot struct {
+	s     *pebble.Snapshot
+	space keySpace
+	// shared is nil for a snapshot of the tier's own database. The tier may leave it before the snapshot ends.
+	shared *sharedDatabase
+}
+
+func (m tierSnapshot) Scan(prefix []byte, found func(key, row []byte) error) error {
+	return m.space.scan(m.s, prefix, found)
+}
+
+func (m tierSnapshot) Close() error {
+	if m.shared != nil {
+		defer m.shared.release()
+	}
+	return m.s.Close()
+}
 
 // Close implements heap.Tier.
 func (t *Tier) Close() {
 	defer t.disk.open.Done()
-	if err := errors.Join(t.elements.Idle(), t.db.Close(), t.disk.fs.RemoveAll(t.dir)); err != nil {
+	err := t.elements.Idle()
+	switch {
+	case t.parked != nil:
+		err = errors.Join(err, t.leaveShared())
+	case t.db != nil:
+		err = errors.Join(err, t.db.Close())
+		if t.role == forStore {
+			t.disk.countDatabases(-1)
+		}
+	}
+	if err := errors.Join(err, t.disk.fs.RemoveAll(t.dir)); err != nil {
 		t.disk.o.Logger.Warn("cannot close local state", "dir", t.dir, "error", err)
 	}
 }

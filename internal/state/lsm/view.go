@@ -130,7 +130,7 @@ func (v *View) group(g int, fn func(key, row []byte) error) error {
 // scan calls fn with the rows of the database whose keys begin with prefix. It ignores the overlay.
 func (v *View) scan(prefix []byte, fn func(key, row []byte) error) error {
 	var failed error
-	err := walk(v.db, prefix, ordered.PrefixEnd(prefix), func(key, row []byte) (bool, error) {
+	err := keySpace(nil).walk(v.db, prefix, ordered.PrefixEnd(prefix), func(key, row []byte) (bool, error) {
 		failed = fn(key, row)
 		return failed == nil, nil
 	})

@@ -52,7 +52,7 @@ const (
 
 var settings = []setting{full, incremental, onLSM}
 
-// A store with a tier is guaranteed ownMemory bytes, and can usually take commonMemory more.
+// A store with a tier is guaranteed up to ownMemory bytes, and can usually take commonMemory more.
 const ownMemory, commonMemory = 16 << 10, 1 << 30
 
 // subtask calls an operator as a stage does.
@@ -97,7 +97,7 @@ func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, 
 	node := g.Nodes[slices.IndexFunc(g.Nodes, func(n *graph.Node) bool { return n.ID == "op" })]
 	s := &subtask{
 		t: t, factory: node.Body.(stage.Factory), setting: on, index: index, parallelism: parallelism, groups: groups,
-		pool: memory.NewPool(0), metrics: new(stage.Metrics), budget: memory.NewBudget(2*commonMemory, commonMemory/ownMemory), blobs: mem.New(),
+		pool: memory.NewPool(0), metrics: new(stage.Metrics), budget: memory.NewBudget(commonMemory, 2*commonMemory/ownMemory), blobs: mem.New(),
 	}
 	s.disk, err = lsm.Open(lsm.Options{Dir: t.TempDir(), Memory: 64 << 20, Stores: 1, Incremental: true, Logger: slog.New(slog.DiscardHandler)})
 	check(t, err)
@@ -157,9 +157,9 @@ func (s *subtask) openTier(o *heap.Options) (err error) {
 func (s *subtask) toggleMemory() {
 	s.short = !s.short
 	if s.short {
-		s.budget.Reduce(commonMemory)
+		s.budget.Withhold(commonMemory)
 	} else {
-		s.budget.Reduce(-commonMemory)
+		s.budget.Withhold(-commonMemory)
 	}
 }
 

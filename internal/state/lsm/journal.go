@@ -1,0 +1,131 @@
+package lsm
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// journalHeader is the size of the length and the checksum that precede each batch.
+const journalHeader = 8
+
+// journal is a local file with the write batches that a parked database has not received yet.
+type journal struct {
+	fs   vfs.FS
+	path string
+	// file is nil while the journal is empty.
+	file vfs.File
+	size int64
+}
+
+// add appends a batch. After an error the journal is unusable.
+func (j *journal) add(batch []byte) error {
+	if j.file == nil {
+		f, err := j.fs.Create(j.path, vfs.WriteCategoryUnspecified)
+		if err != nil {
+			return err
+		}
+		j.file = f
+	}
+	buf := writeBuffers.Get().(*[writeBuffer]byte) // A vfs.File may change the bytes that it writes.
+	defer writeBuffers.Put(buf)
+	record := binary.LittleEndian.AppendUint32(buf[:0], uint32(len(batch)))
+	record = append(binary.LittleEndian.AppendUint32(record, crc32.ChecksumIEEE(batch)), batch...)
+	j.size += int64(len(record))
+	_, err := j.file.Write(record)
+	return err
+}
+
+// replay applies all batches, whose keys are in a key space, to a tier's own database.
+func (j *journal) replay(from keySpace, to *Tier) error {
+	if j.file == nil {
+		return nil
+	}
+	f, err := j.fs.Open(j.path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	r := bufio.NewReader(f)
+	var batch []byte
+	for left := j.size; left > 0; left -= int64(journalHeader + len(batch)) {
+		if batch, err = readBatch(r, batch, left); err != nil {
+			return fmt.Errorf("read %s: %w", j.path, err)
+		}
+		changes := writeBatch{to, to.db.NewBatch()}
+		if err := copyBatch(changes.b, batch, len(from)); err != nil {
+			changes.Abort()
+			return err
+		}
+		if err := changes.Commit(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var errCorruptJournal = errors.New("the file is corrupt")
+
+// readBatch reads a batch of at most limit bytes into buf.
+func readBatch(r io.Reader, buf []byte, limit int64) ([]byte, error) {
+	var header [journalHeader]byte
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return nil, err
+	}
+	n := int64(binary.LittleEndian.Uint32(header[:]))
+	if n < batchrepr.HeaderLen || n > limit {
+		return nil, errCorruptJournal
+	}
+	buf = slices.Grow(buf[:0], int(n))[:n]
+	if _, err := io.ReadFull(r, buf); err != nil {
+		return nil, err
+	}
+	if crc32.ChecksumIEEE(buf) != binary.LittleEndian.Uint32(header[4:]) {
+		return nil, errCorruptJournal
+	}
+	return buf, nil
+}
+
+// copyBatch adds the writes of an encoded batch to another batch, without the first skip bytes of their keys.
+func copyBatch(to *pebble.Batch, batch []byte, skip int) error {
+	r := batchrepr.Read(batch)
+	for {
+		kind, key, value, ok, err := r.Next()
+		if !ok {
+			return err
+		}
+		switch kind {
+		case pebble.InternalKeyKindSet:
+			err = to.Set(key[skip:], value, nil)
+		case pebble.InternalKeyKindMerge:
+			err = to.Merge(key[skip:], value, nil)
+		case pebble.InternalKeyKindDelete, pebble.InternalKeyKindDeleteSized:
+			err = to.Delete(key[skip:], nil)
+		case pebble.InternalKeyKindRangeDelete:
+			err = to.DeleteRange(key[skip:], value[skip:], nil)
+		default:
+			err = fmt.Errorf("unexpected write of kind %v in a journal", kind)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// reset empties the journal and removes its file.
+func (j *journal) reset() error {
+	f := j.file
+	if f == nil {
+		return nil
+	}
+	j.file, j.size = nil, 0
+	return errors.Join(f.Close(), j.fs.Remove(j.path))
+}

@@ -1,0 +1,169 @@
+package lsm
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// An open database takes about a megabyte however few rows it has. So in a job with many stores, a tier with few
+// rows parks its database: it keeps the database closed, reads and writes a copy of the rows in the shared
+// database, and appends each write to a journal. Before a snapshot takes the files, the tier opens its database for a
+// moment and applies the journal. Snapshots therefore do not depend on whether a database is parked.
+//
+// The parked database and the journal together always have the same rows as the tier's key space.
+const (
+	// A database is not parked if its files or the cache of its store exceed maxParked bytes. A journal of that
+	// size is applied without a snapshot.
+	maxParked = 8 << 20
+	// A parked database is compacted when it has more than parkedTables tables.
+	parkedTables = 8
+	// updateMemTable is the size of the memtables through which a journal is applied.
+	updateMemTable = 1 << 20
+)
+
+// parked describes a parked database. It belongs to the goroutine that may write to the tier.
+type parked struct {
+	shared  *sharedDatabase
+	journal journal
+	// files lists the tier's directory. It is empty until the database is created. size is that of the tables.
+	files []string
+	size  int64
+}
+
+// commitParked commits a batch of the shared database, and closes it.
+func (t *Tier) commitParked(b *pebble.Batch) error {
+	err := t.health.err()
+	if err == nil {
+		err = t.parked.journal.add(b.Repr())
+	}
+	if err != nil {
+		return errors.Join(t.failOn(err), b.Close())
+	}
+	return t.failOn(t.parked.shared.commit(b))
+}
+
+// failOn makes an error permanent, because the two copies of the rows may differ after it.
+func (t *Tier) failOn(err error) error {
+	if err == nil {
+		return nil
+	}
+	t.health.fail(err)
+	return t.health.err()
+}
+
+// Maintain implements heap.Tier. It bounds the journal, and permanently opens a database that has become large.
+func (t *Tier) Maintain(cached int64) error {
+	limit := t.disk.maxParked
+	if cached > limit && !t.large.Load() {
+		t.large.Store(true)
+	}
+	p := t.parked
+	if p == nil || max(cached, p.size, p.journal.size) <= limit {
+		return nil
+	}
+	if err := t.elements.Commit(); err != nil {
+		return err
+	}
+	defer t.disk.Turn()()
+	if err := t.update(); err != nil || max(cached, p.size) <= limit {
+		return err
+	}
+	t.elements.batch = nil // It is empty, and belongs to the shared database.
+	t.openErr = errors.Join(t.leaveShared(), t.openDatabase(forStore))
+	if t.openErr != nil {
+		return t.openErr
+	}
+	return t.openManifest()
+}
+
+// openManifest makes a change without effect; see cut.
+func (t *Tier) openManifest() error {
+	return t.db.Excise(context.Background(), pebble.KeyRange{Start: lastKey, End: slices.Concat(lastKey, lastKey)})
+}
+
+// update brings the parked database up to date.
+func (t *Tier) update() error {
+	p := t.parked
+	if err := t.usable(); err != nil || p.journal.size == 0 && len(p.files) > 0 {
+		return err
+	}
+	own, err := t.disk.openTier(t.name, t.dir, forUpdate)
+	if err != nil {
+		return t.failOn(err)
+	}
+	if err := errors.Join(own.openManifest(), p.journal.replay(t.space, own), p.journal.reset()); err != nil {
+		own.Close()
+		return t.failOn(err)
+	}
+	return t.failOn(p.park(own))
+}
+
+// park closes a database, and leaves only the files of its current state in its directory.
+func (p *parked) park(own *Tier) error {
+	fs, next := own.disk.fs, own.dir+"-next"
+	err := own.flushAndWait()
+	if err == nil && own.db.Metrics().Total().TablesCount > parkedTables {
+		err = own.db.Compact(context.Background(), []byte{0}, lastKey, false)
+	}
+	if err == nil {
+		p.size = own.db.Metrics().Total().TablesSize
+		err = errors.Join(own.db.Checkpoint(next), own.health.err())
+	}
+	own.Close()
+	if err == nil {
+		err = fs.Rename(next, own.dir)
+	}
+	if err != nil {
+		return errors.Join(err, fs.RemoveAll(next))
+	}
+	p.files, err = fs.List(own.dir)
+	return err
+}
+
+// linkParked is DB.Checkpoint for a parked database.
+func (t *Tier) linkParked(dir string) error {
+	fs := t.disk.fs
+	if err := t.update(); err != nil {
+		return err
+	}
+	err := fs.MkdirAll(dir, 0o777)
+	for _, name := range t.parked.files {
+		from, to := fs.PathJoin(t.dir, name), fs.PathJoin(dir, name)
+		switch {
+		case err != nil:
+		case isTable(name):
+			err = vfs.LinkOrCopy(fs, from, to)
+		case strings.HasPrefix(name, manifestPrefix):
+			err = vfs.Copy(fs, from, to)
+		}
+	}
+	return withDiskFullHint(err)
+}
+
+// parkRestored returns a tier with the rows of a database that was opened forUpdate. It closes own.
+func (d *Disk) parkRestored(own *Tier) (*Tier, error) {
+	t := d.newTier(own.name, own.dir)
+	t.stored = own.stored
+	t.patched.Store(own.patched.Load())
+	t.spilled.Store(own.spilled.Load())
+	err := t.open()
+	if err == nil {
+		l := &sharedLoad{tier: t, commit: t.parked.shared.commit}
+		err = errors.Join(own.Scan(nil, l.Put), l.Commit())
+	}
+	if err == nil {
+		err = t.parked.park(own)
+	} else {
+		own.Close()
+	}
+	if err != nil {
+		t.Close()
+		return nil, err
+	}
+	return t, nil
+}
