@@ -40,7 +40,7 @@ type budget struct {
 	returned chan struct{}
 }
 
-var processBudget = &budget{pool: poolBytes, free: memory.Free, collect: debug.FreeOSMemory, loans: loans{limit: sync.OnceValue(loanLimit)}}
+var processBudget = &budget{pool: poolBytes, free: memory.Free, collect: debug.FreeOSMemory, loans: loans{limit: sync.OnceValue(loanLimit), free: memory.Free}}
 
 // tryGrant grants bytes, or returns a channel that is closed when it is worth trying again. One read may
 // take all free memory, but several take at most half of it, so that the job keeps the rest.

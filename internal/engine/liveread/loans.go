@@ -18,15 +18,21 @@ const (
 	smallUpdate = 64 << 10
 	// loanWarning is how long an update waits before the job logs that.
 	loanWarning = 10 * time.Second
+	// overdraftPause lies between two loans beyond the limit, so that the free memory shows the first before the second.
+	overdraftPause = time.Second
 )
 
 // loans counts the memory of the updates that subscribers are handling. It is apart from the grants of reads, because
 // a subscriber can keep its update for any time, and can read meanwhile. It is safe for concurrent use.
 type loans struct {
 	// limit returns 0 if there is none.
-	limit    func() int64
+	limit func() int64
+	// free is memory.Free.
+	free     func() (bytes int64, known bool)
 	lent     atomic.Int64
 	returned signal
+	// overdrawn is the time of the last loan beyond the limit, or nil.
+	overdrawn atomic.Pointer[time.Time]
 }
 
 func loanLimit() int64 { return memory.Limit() / loanShare }
@@ -44,7 +50,22 @@ func (l *loans) tryLend(bytes int64) bool {
 	}
 }
 
-// lend waits until tryLend succeeds. It calls warn if that takes long.
+// tryOverdraft lends beyond the limit, if twice the limit then remains free.
+func (l *loans) tryOverdraft(bytes int64) bool {
+	last := l.overdrawn.Load()
+	if last != nil && time.Since(*last) < overdraftPause {
+		return false
+	}
+	free, known := l.free()
+	if known && free-bytes < 2*l.limit() || !l.overdrawn.CompareAndSwap(last, new(time.Now())) {
+		return false
+	}
+	l.lent.Add(bytes)
+	return true
+}
+
+// lend waits until tryLend succeeds. If that takes long, it calls warn and also accepts an overdraft, because the
+// holders may be waiting for this subscriber, as when one Watch runs within another.
 func (l *loans) lend(ctx context.Context, bytes int64, warn func(message string)) error {
 	late := time.After(loanWarning)
 	for {
@@ -57,6 +78,10 @@ func (l *loans) lend(ctx context.Context, bytes int64, warn func(message string)
 		case <-late:
 			warn(fmt.Sprintf("a subscriber waits for a large update, because slow subscribers hold the %s that all updates may take; "+
 				"give the work in each loop over Watch a deadline, watch smaller ranges, or give the process more memory", humanize.BinarySize(l.limit())))
+			if l.tryOverdraft(bytes) {
+				return nil
+			}
+			late = time.After(overdraftPause)
 		case <-ctx.Done():
 			return fmt.Errorf("waiting for %s of memory that slow subscribers hold: %w", humanize.BinarySize(bytes), context.Cause(ctx))
 		}

@@ -59,7 +59,8 @@ func TestSlowSubscribersHoldBoundedMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newLoadedRig(t)
 		table := r.epochs.tables[0]
-		table.loans = &loans{limit: func() int64 { return 5 * smallUpdate }}
+		var free atomic.Int64
+		table.loans = &loans{limit: func() int64 { return 5 * smallUpdate }, free: func() (int64, bool) { return free.Load(), true }}
 		setLarge := func(letter string) {
 			r.check(r.writers[0].Set(erased.RefTo(new(1)), []byte(strings.Repeat(letter, smallUpdate))))
 			r.passEpoch(2)
@@ -101,6 +102,21 @@ func TestSlowSubscribersHoldBoundedMemory(t *testing.T) {
 		wantUpdates(12)
 		close(proceed)
 		wantUpdates(20)
+
+		// Nested subscribers would wait for each other. They pass late, because the process has room.
+		free.Store(100 * smallUpdate)
+		var nest func(depth int)
+		nest = func(depth int) {
+			r.check(table.target.Watch(t.Context(), Range{}, func(bool, []Row) bool {
+				updates.Add(1)
+				if depth > 1 {
+					nest(depth - 1)
+				}
+				return false
+			}))
+		}
+		nest(5)
+		wantUpdates(25)
 		if lent := table.loans.lent.Load(); lent != 0 {
 			t.Errorf("%d bytes are still lent", lent)
 		}

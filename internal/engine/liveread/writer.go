@@ -207,6 +207,9 @@ func (w *Writer) renewVersion() error {
 	if err := w.apply(); err != nil {
 		return err
 	}
+	if w.last == nil { // Later changes rarely need the buffers of the load.
+		w.pending, w.data, w.spans = nil, nil, nil
+	}
 	s, err := w.store.Snapshot()
 	if err != nil {
 		return err
