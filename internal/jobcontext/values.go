@@ -36,8 +36,8 @@ type Values struct {
 
 	// The engine sets this field for a committer.
 
-	// CheckpointsOnDemand is true once a source has requested a checkpoint in order to acknowledge records.
-	CheckpointsOnDemand bool
+	// CheckpointRequests counts how often sources have requested a checkpoint in order to acknowledge records.
+	CheckpointRequests int64
 
 	// The engine sets this field for a reader whose records reach a served table.
 

@@ -28,7 +28,7 @@ func (m *Master) requestCheckpoint(e *enumerator) {
 	if !e.acknowledges.Load() {
 		return
 	}
-	m.onDemand.Store(true)
+	m.requests.Add(1)
 	if m.cfg.Checkpoint.Incremental {
 		return
 	}

@@ -39,7 +39,7 @@ func (m *Master) openCommitters(ctx context.Context, attempt *recovery.Attempt) 
 		err := worker.Guard(func() error {
 			c, err := b.NewCommitter(limitedContext{host, bad})
 			if c != nil {
-				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat(), bad, &m.onDemand}
+				m.committers[n.ID] = guardedCommitter{c, n.ID, b.CommittableFormat(), bad, &m.requests}
 			}
 			return err
 		})
@@ -125,11 +125,11 @@ type guardedCommitter struct {
 	operator string
 	format   codec.Format
 	bad      *stage.ConnectorRecords
-	onDemand *atomic.Bool
+	requests *atomic.Int64
 }
 
 func (g guardedCommitter) bind(ctx context.Context) context.Context {
-	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.CheckpointsOnDemand = g.onDemand.Load() })
+	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.CheckpointRequests = g.requests.Load() })
 	return g.bad.Bind(health.WithOperator(ctx, g.operator))
 }
 

@@ -64,8 +64,8 @@ type Master struct {
 	// links is replaced as a whole, inside the gate, when a region restarts.
 	links atomic.Pointer[Links]
 	gate  gate
-	// onDemand is jobcontext.Values.CheckpointsOnDemand.
-	onDemand atomic.Bool
+	// requests is jobcontext.Values.CheckpointRequests.
+	requests atomic.Int64
 	// handover is set by the snapshot of a stop.
 	handover atomic.Pointer[reprocess.Handover]
 }
