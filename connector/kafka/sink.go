@@ -37,6 +37,7 @@ type sinkConfig struct {
 	prefix   string
 	timeout  time.Duration
 	witness  bool
+	free     *freeChunks
 	// skipUnwritable is also true with a deadLetterTopic.
 	skipUnwritable  bool
 	deadLetterTopic string
@@ -125,7 +126,7 @@ func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 }
 
 func newSinkConfig(topic string, opts []SinkOption) sinkConfig {
-	c := sinkConfig{Config: client.NewConfig(), topic: topic, delivery: connector.AtLeastOnce, timeout: defaultTransactionTimeout}
+	c := sinkConfig{Config: client.NewConfig(), topic: topic, delivery: connector.AtLeastOnce, timeout: defaultTransactionTimeout, free: new(freeChunks)}
 	for _, o := range opts {
 		o.sink(&c)
 	}

@@ -56,11 +56,14 @@ func (c *chunk) done(r *kgo.Record, err error) {
 	}
 }
 
-// chunkPool recycles chunks, and bounds those in flight.
+// freeChunks holds at the index i the chunks for a number of records that has i bits. With a single list, every small
+// batch in flight would come to occupy the memory of the largest batch.
+type freeChunks [bits.UintSize]sync.Pool
+
+// chunkPool recycles the chunks of one subtask, and bounds those in flight.
 type chunkPool struct {
-	// free[i] holds the chunks for a number of records that has i bits. With a single list, every small batch in
-	// flight would come to occupy the memory of the largest batch.
-	free [bits.UintSize]sync.Pool
+	// free is shared by the subtasks of a sink. If it is nil, get creates it.
+	free *freeChunks
 
 	mu sync.Mutex
 	// sent holds the time at which each chunk in flight was handed to a client.
@@ -71,9 +74,15 @@ type chunkPool struct {
 	returned chan struct{}
 }
 
-// maxInFlight is the default of chunkPool.limit. The client itself bounds only the number of records, and
+// The subtasks of a sink in one process divide maxInFlight bytes for each CPU. Each gets at most that, and at least
+// minInFlight.
+const minInFlight, maxInFlight = 256 << 10, 8 << 20
+
+// inFlightLimit returns the default of chunkPool.limit. The client itself bounds only the number of records, and
 // kgo.MaxBufferedBytes would reject a record that exceeds it.
-const maxInFlight = 8 << 20
+func inFlightLimit(subtasks, cpus int) int {
+	return max(maxInFlight/subtasks*min(cpus, subtasks), minInFlight)
+}
 
 // markSent notes that a chunk is in flight until it is put back. It first waits until the chunks in flight are below the
 // limit, or until ctx ends.
@@ -123,8 +132,12 @@ func (h *chunkPool) oldest() (sent time.Time, ok bool) {
 
 // get returns an empty chunk for about so many records.
 func (h *chunkPool) get(records int) *chunk {
+	if h.free == nil {
+		h.free = new(freeChunks)
+	}
 	class := bits.Len(uint(records))
 	if c, ok := h.free[class].Get().(*chunk); ok {
+		c.pool = h
 		return c
 	}
 	c := &chunk{pool: h, class: class, records: make([]kgo.Record, 0, records)}

@@ -132,3 +132,11 @@ func TestSmallBatchDoesNotOccupyALargeChunk(t *testing.T) {
 		t.Errorf("two records occupy a chunk for %d", cap(c.records))
 	}
 }
+
+func TestBytesInFlightFollowTheCPUs(t *testing.T) {
+	for _, c := range []struct{ subtasks, cpus, total int }{{1, 64, 8 << 20}, {16, 16, 128 << 20}, {16, 2, 16 << 20}, {64, 2, 16 << 20}, {256, 2, 64 << 20}} {
+		if got := c.subtasks * inFlightLimit(c.subtasks, c.cpus); got != c.total {
+			t.Errorf("%d subtasks on %d CPUs may have %d bytes in flight, want %d", c.subtasks, c.cpus, got, c.total)
+		}
+	}
+}

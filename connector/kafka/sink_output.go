@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // outputContext is the part of a connector.SinkContext that an output uses.
@@ -20,6 +22,7 @@ type outputContext interface {
 	connector.Counter
 	Logger() *slog.Logger
 	Subtask() int
+	Parallelism() int
 }
 
 // output is the part of a writer that is the same with and without transactions. It
@@ -53,7 +56,7 @@ type clientOptions struct {
 // newOutput does not connect. The caller must call start, and finally close.
 func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 	c = c.withJobConfig(ctx.Context())
-	o := &output{ctx: ctx, config: c, stopWatch: func() {}}
+	o := &output{ctx: ctx, config: c, chunks: chunkPool{free: c.free}, stopWatch: func() {}}
 	o.targets = targets{ctx: ctx, config: c, known: map[string]*target{}}
 	o.stalls.config, o.stalls.chunks = &c.Config, &o.chunks
 	// Options are opaque, so their values are read from a client that is never used.
@@ -70,7 +73,11 @@ func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 		partitioner:   cl.OptValue(kgo.RecordPartitioner).(kgo.Partitioner),
 	}
 	if hasDefaultBuffer(cl) {
-		o.chunks.limit = maxInFlight
+		subtasks := max(ctx.Parallelism(), 1)
+		if jobcontext.From(ctx.Context()).SeparateProcesses {
+			subtasks = 1
+		}
+		o.chunks.limit = inFlightLimit(subtasks, runtime.GOMAXPROCS(0))
 	}
 	return o, nil
 }

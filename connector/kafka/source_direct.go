@@ -109,7 +109,7 @@ func (f *poller) pollDirect(ctx context.Context) {
 // may also pass offsets that have no records to deliver. readable is false if it has ended the direct
 // fetches instead.
 func (f *fetcher) decodeChunk(r *activeSplit, b *fetch.Batches, into elementBatch) (n int, readable bool, err error) {
-	c, limits := &f.chunk, fetch.Limits{Records: f.batchLimit, Bytes: batchBytes, Stop: r.Stop, Whole: f.decode.many == nil || f.single > 0}
+	c, limits := &f.chunk, fetch.Limits{Records: f.batchLimit, Bytes: f.limiter.BatchBytes(), Stop: r.Stop, Whole: f.decode.many == nil || f.single > 0}
 	if r.Stop == NoStop {
 		limits.Stop = math.MaxInt64
 	}

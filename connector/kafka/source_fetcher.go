@@ -22,10 +22,6 @@ import (
 // decoding to several elements.
 const batchRecords = 1024
 
-// batchBytes is the size of the records at which a batch ends. A few batches of each paused split
-// may wait in the reader.
-const batchBytes = 256 << 10
-
 // fetcher polls the client and decodes the records into batches, each from one split.
 type fetcher struct {
 	*poller
@@ -145,7 +141,7 @@ func (f *fetcher) decodeNext(into elementBatch) {
 			}
 			return
 		}
-		n, err := f.decodeRecords(r, oneBatch(l.records, f.batchLimit), into)
+		n, err := f.decodeRecords(r, oneBatch(l.records, f.batchLimit, f.limiter.BatchBytes()), into)
 		f.limit.Observe(n, time.Since(began))
 		if err != nil {
 			// The records before the failing record are read again after the restart.
@@ -178,11 +174,11 @@ func (f *poller) takeUndecoded() fetched {
 }
 
 // oneBatch cuts records off at batchBytes, if the first limit records reach that size.
-func oneBatch(records []*kgo.Record, limit int) []*kgo.Record {
+func oneBatch(records []*kgo.Record, limit, batchBytes int) []*kgo.Record {
 	var size int64
 	for i, rec := range records[:min(len(records), limit)] {
 		size += payloadBytes(rec)
-		if size >= batchBytes {
+		if size >= int64(batchBytes) {
 			return records[:i+1]
 		}
 	}

@@ -21,8 +21,9 @@ const (
 	strainedScanPause = 15 * time.Second
 	// scanBytes is the maximum number of bytes in the response to a scan.
 	scanBytes = 1 << 20
-	// strainedScanBytes replaces scanBytes for the probe while a slow link or a quota limits the fetches.
-	strainedScanBytes = 32 << 10
+	// smallScanBytes replaces scanBytes for the probe while a slow link or a quota limits the fetches, and until it
+	// has found a gap. Under back-pressure every reader scans, and that memory is outside the budget.
+	smallScanBytes = 32 << 10
 	// scanDecompressed is the number of decompressed bytes at which the scan of a partition ends.
 	scanDecompressed = 2 << 20
 )

@@ -388,8 +388,8 @@ func (p *probe) scan(ctx context.Context, s Split, from int64) (emptyTo int64, d
 	defer cancel()
 	req := p.config.scanRequest(1)
 	req.Topics = append(req.Topics, scanTopic(s, from))
-	if p.limiter.Strained() {
-		req.Topics[0].Partitions[0].PartitionMaxBytes = strainedScanBytes
+	if from == s.Next || p.limiter.Strained() {
+		req.Topics[0].Partitions[0].PartitionMaxBytes = smallScanBytes
 	}
 	answer, err := p.client.Broker(int(leader)).Request(ctx, req)
 	if err != nil {

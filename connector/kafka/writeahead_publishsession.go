@@ -63,6 +63,7 @@ type publishContext struct {
 
 func (c publishContext) Context() context.Context { return c.ctx }
 func (c publishContext) Subtask() int             { return 0 }
+func (c publishContext) Parallelism() int         { return 1 }
 
 // newPublishSession does not connect. The session takes only the values of ctx: the job's
 // configuration and the receiver of its reports.

@@ -138,6 +138,18 @@ func (l *Limiter) Direct() *Direct {
 // HeldLimit returns how much memory the records of paused splits may take.
 func (l *Limiter) HeldLimit() int64 { return allowance(l.budget) }
 
+// A reader decodes 1/batchesPerShare of its share at a time, within these bounds in bytes. It holds about four such
+// batches, and a few for each paused split. Decoded records take several times their encoded size.
+const batchesPerShare, minBatchBytes, maxBatchBytes = 16, 32 << 10, 256 << 10
+
+// BatchBytes returns the size of the records at which a decoded batch ends. l may be nil.
+func (l *Limiter) BatchBytes() int {
+	if l == nil {
+		return maxBatchBytes
+	}
+	return int(min(max(l.budget.Share()/batchesPerShare, minBatchBytes), maxBatchBytes))
+}
+
 // Strained reports whether a slow link or a quota has recently limited the fetches. l may be nil.
 func (l *Limiter) Strained() bool {
 	if l == nil {
