@@ -21,11 +21,12 @@ func (t *Task) pollSource(now time.Time) (outcome, error) {
 		return worked, err
 	}
 	t.observeSource()
+	t.noteBacklog()
 	if st == connector.End {
 		t.closing, t.initial.complete = true, true
 		return worked, t.beginAdvance(math.MaxInt64)
 	}
-	if !t.Batch && (forward || st == connector.Nothing || now.Sub(t.lastWatermark) >= t.WatermarkInterval) {
+	if !t.Batch && (forward || st == connector.Nothing && !t.lingering || now.Sub(t.lastWatermark) >= t.WatermarkInterval) {
 		if err := t.sourceWatermark(now); err != nil {
 			return worked, err
 		}
@@ -76,6 +77,10 @@ func (t *Task) pollInputs() (outcome, error) {
 	if t.Epoch.Member.Empty() { // This saves a cache miss for each input.
 		return noInput, nil
 	}
+	merging := !t.mergingSince.IsZero()
+	if merging && time.Since(t.mergingSince) >= t.BufferTimeout {
+		return worked, t.inputTime()
+	}
 	for range t.Inputs {
 		i := t.next
 		t.next++
@@ -89,7 +94,14 @@ func (t *Task) pollInputs() (outcome, error) {
 		if !ok {
 			continue
 		}
+		if merging && e.Kind != Data && (e.Kind != Watermark || e.Time == math.MaxInt64) {
+			t.kept[i] = keptElement{e, true}
+			return worked, t.inputTime()
+		}
 		return worked, t.receive(i, e)
+	}
+	if merging {
+		return worked, t.inputTime()
 	}
 	return noInput, nil
 }
@@ -115,7 +127,10 @@ func (t *Task) receive(ch int, e Element) error {
 		e.Batch.Recycle()
 		return err
 	case Watermark:
-		t.combiner.Advance(ch, e.Time)
+		change := t.combiner.Advance(ch, e.Time)
+		if e.Time != math.MaxInt64 && t.mergeWatermark(change.Advanced) {
+			return nil
+		}
 		return t.inputTime()
 	case Idle:
 		t.combiner.SetIdle(ch)
@@ -163,6 +178,7 @@ func (t *Task) receive(ch int, e Element) error {
 
 // inputTime applies a change of the inputs' combined event time.
 func (t *Task) inputTime() error {
+	t.mergingSince = time.Time{}
 	wm, idle := t.combiner.Watermark(), t.combiner.Idle()
 	if t.async != nil {
 		t.fence(wm, idle)

@@ -25,6 +25,25 @@ const (
 	maxRecent = 1 << 20
 )
 
+// If tasks far outnumber the cores, they also wait for a core, and so do their consumers. That must not shrink the
+// batches, because small batches take more CPU time and so lengthen the waits. It matters most in a wide task, which
+// divides its intake among many queues.
+const (
+	// A delay that follows at least quickSteps steps without one can only halve the measurement. A slow
+	// function delays nearly every step.
+	quickSteps = 8
+	// A task with at least wideQueues queues is wide.
+	wideQueues = 8
+	// A wide task that handles at least minFast records per window admits fastWindows times as many. Only an
+	// overdraft fills such an intake, so its producers do not count the time for which it waits for a core.
+	minFast     = 256
+	fastWindows = 4
+	// Instead, one batch from each queue together is at most its input of the last trafficWindow, so that the queues
+	// of many tasks do not add up to a long wait. That bound is at least minTraffic.
+	trafficWindow = 500 * time.Millisecond
+	minTraffic    = 1024
+)
+
 // meter estimates how many units of work were done in the last paceWindow.
 type meter struct{ recent float64 }
 
@@ -46,6 +65,8 @@ func (m *meter) perStep() int { return int(m.recent)/stepsPerWindow + 1 }
 type Intake struct {
 	// recent is the number of records that the task handled in the last paceWindow.
 	recent atomic.Int64
+	// batched is the number of records for one batch in each queue.
+	batched atomic.Int64
 	// queued is the number of records in all queues into the task.
 	queued atomic.Int64
 	// queues is the number of these queues. It is constant once the task runs.
@@ -60,12 +81,18 @@ func (in *Intake) AddQueue() { in.queues++ }
 func (in *Intake) Queued(n int) { in.queued.Add(int64(n)) }
 
 // Full reports whether the queues hold as many records as the task admits.
-func (in *Intake) Full() bool { return in.queued.Load() >= max(in.recent.Load(), minQueued) }
+func (in *Intake) Full() bool {
+	admitted := in.recent.Load()
+	if in.queues >= wideQueues && admitted >= minFast {
+		admitted *= fastWindows
+	}
+	return in.queued.Load() >= max(admitted, minQueued)
+}
 
 // BatchLimit is the largest number of records for one batch, at least one. Every
 // queue accepts one batch even if the intake is full, so many queues mean
 // smaller batches.
-func (in *Intake) BatchLimit() int { return int(in.recent.Load())/max(in.queues, stepsPerWindow) + 1 }
+func (in *Intake) BatchLimit() int { return int(in.batched.Load())/max(in.queues, stepsPerWindow) + 1 }
 
 // Pacer measures the work of a task and sizes its steps. It belongs to the
 // task's goroutine. A nil *Pacer sets no limits.
@@ -78,6 +105,13 @@ type Pacer struct {
 	// overhead of its duration does not depend on their number.
 	handled, fired int
 	overhead       time.Duration
+	// skipped is the part of overhead for which the task has waited.
+	skipped time.Duration
+	// traffic estimates the records of the last trafficWindow, which includes all waits.
+	traffic float64
+	// quick counts the steps with records since the last delay. The measurement stays above floor until the next one.
+	quick int
+	floor float64
 	// unflushed counts the records since the operators were last flushed.
 	unflushed int
 }
@@ -148,7 +182,7 @@ func (p *Pacer) measure(now time.Time) {
 		return
 	}
 	d := max(0, now.Sub(p.measured)-p.overhead)
-	p.records.add(p.handled, d)
+	p.measureRecords(d)
 	// While timers fire, waits for consumers count for them too.
 	if p.fired > 0 || p.handled == 0 && d >= paceWindow/stepsPerWindow {
 		p.timers.add(p.fired, d)
@@ -156,9 +190,36 @@ func (p *Pacer) measure(now time.Time) {
 	p.measured = now
 	p.handled = 0
 	p.fired = 0
-	p.overhead = 0
-	if recent := min(int64(p.records.recent), maxRecent); recent != p.intake.recent.Load() {
-		p.intake.recent.Store(recent)
+	p.overhead, p.skipped = 0, 0
+	recent := min(int64(p.records.recent), maxRecent)
+	publish(&p.intake.recent, recent)
+	if p.intake.queues >= wideQueues {
+		recent = min(recent, max(int64(p.traffic), minTraffic))
+	}
+	publish(&p.intake.batched, recent)
+}
+
+// measureRecords adds a step that took d.
+func (p *Pacer) measureRecords(d time.Duration) {
+	if p.handled > 0 {
+		p.floor = 0
+		if p.quick >= quickSteps || p.intake.queues >= wideQueues {
+			p.floor = p.records.recent / 2
+		}
+		p.quick++
+	}
+	if d >= paceWindow/stepsPerWindow {
+		p.quick = 0
+	}
+	p.records.add(p.handled, d)
+	p.records.recent = max(p.records.recent, p.floor)
+	p.traffic = (p.traffic + float64(p.handled)) / (1 + float64(d+p.skipped)/float64(trafficWindow))
+}
+
+// publish stores only a new value, because other cores read it.
+func publish(to *atomic.Int64, n int64) {
+	if to.Load() != n {
+		to.Store(n)
 	}
 }
 
@@ -166,6 +227,7 @@ func (p *Pacer) measure(now time.Time) {
 func (p *Pacer) skip(waited time.Duration) {
 	if p != nil {
 		p.overhead += waited
+		p.skipped += waited
 	}
 }
 

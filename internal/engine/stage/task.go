@@ -98,6 +98,9 @@ type Task struct {
 
 	combiner *splittime.Combiner
 	align    *aligner
+	// mergingSince is zero unless the combiner has advanced without the operators. wide.go describes it and lingering.
+	mergingSince time.Time
+	lingering    bool
 	// aligning is the id of the barrier for which inputs are blocked, or 0.
 	aligning int64
 	expected []expectedBarrier
@@ -327,7 +330,8 @@ func (t *Task) loop(ctx context.Context) error {
 			continue
 		}
 		if !preparedToWait {
-			if o != full { // No record will fill the open batches soon. Under back-pressure, they keep growing.
+			// No record will fill the open batches soon. Under back-pressure, they keep growing.
+			if o != full && (!t.lingering || now.Sub(t.lastFlush) >= t.BufferTimeout) {
 				if err := t.flush(now); err != nil {
 					return err
 				}
@@ -358,7 +362,13 @@ func (t *Task) wait(o outcome) {
 	defer t.Utilization.Waiting.Store(false)
 	t.sleep()
 	t.Waker.CancelWait()
+	if o == noInput {
+		t.gatherInput()
+	}
 	t.last = time.Now()
+	if o == noInput && !t.lingering && t.isWide() { // The task has flushed before the wait, so no record has waited.
+		t.lastFlush = t.last
+	}
 	waited := int64(t.last.Sub(now))
 	t.Utilization.begin(&t.Utilization.Busy, t.last)
 	counter.Add(waited)
@@ -412,6 +422,9 @@ func (t *Task) maxSleep(o outcome) time.Duration {
 	}
 	if t.source != nil {
 		d = min(d, max(t.WatermarkInterval, time.Millisecond))
+	}
+	if t.lingering {
+		d = min(d, t.BufferTimeout-time.Since(t.lastFlush))
 	}
 	if t.async != nil {
 		d = t.asyncSleep(d)
@@ -576,7 +589,7 @@ func (t *Task) finish() error {
 
 // flush passes on everything collected.
 func (t *Task) flush(now time.Time) error {
-	t.lastFlush = now
+	t.lastFlush, t.lingering = now, false
 	if err := t.flushOperators(); err != nil {
 		return err
 	}

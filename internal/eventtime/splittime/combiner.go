@@ -61,7 +61,11 @@ func (c *Combiner) Advance(i int, watermark int64) Change {
 	if watermark == End {
 		return c.Ended(i)
 	}
+	ahead := c.channels[i].watermark > c.output
 	c.raise(i, watermark)
+	if ahead { // Another channel holds the output back.
+		return Change{}
+	}
 	return c.recompute(false)
 }
 

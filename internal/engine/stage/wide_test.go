@@ -1,0 +1,136 @@
+package stage
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/gotype/erased"
+)
+
+// clock is an operator that logs its watermarks and snapshots.
+type clock struct {
+	quiet
+	log []string
+}
+
+func (o *clock) Advance(wm int64, _ int) (bool, error) {
+	o.log = append(o.log, fmt.Sprint(wm))
+	return false, nil
+}
+
+func (o *clock) Snapshot(*Barrier) (Part, error) {
+	o.log = append(o.log, "snapshot")
+	return Part{}, nil
+}
+
+func TestWideTaskMergesQueuedWatermarks(t *testing.T) {
+	each := []string{"1", "2", "snapshot", "3", "4"}
+	for _, c := range []struct {
+		inputs  int
+		timeout time.Duration
+		want    []string
+	}{
+		{wideQueues, time.Hour, []string{"2", "snapshot", "4"}},
+		{wideQueues, 0, each},
+		{wideQueues - 1, time.Hour, each},
+	} {
+		inputs := make([]Input, c.inputs)
+		for i := range inputs {
+			inputs[i] = &queue{
+				{Kind: Watermark, Time: 1}, {Kind: Watermark, Time: 2}, {Kind: CheckpointBarrier, Barrier: &Barrier{ID: 1}},
+				{Kind: Watermark, Time: 3}, {Kind: Watermark, Time: 4},
+			}
+		}
+		op := &clock{}
+		task, _ := tickingTask(inputs, op)
+		task.pacer, task.BufferTimeout = &Pacer{intake: &Intake{}}, c.timeout
+		task.steps(t, 10*c.inputs)
+		if !slices.Equal(op.log, c.want) {
+			t.Errorf("%d inputs and a timeout of %v: got %v, want %v", c.inputs, c.timeout, op.log, c.want)
+		}
+	}
+}
+
+// burst is a source that reads some records at once, and then has nothing but a watermark.
+type burst struct {
+	Source
+	pacer    *Pacer
+	records  int
+	advanced chan time.Time
+}
+
+func (*burst) OnActive(func())                     {}
+func (*burst) Open(*Context) error                 { return nil }
+func (*burst) Close() error                        { return nil }
+func (*burst) Flush() error                        { return nil }
+func (*burst) Loaded() bool                        { return false }
+func (*burst) Pending() bool                       { return false }
+func (*burst) NextProcessingTime() (int64, bool)   { return math.MaxInt64, false }
+func (*burst) Watermark(int64, bool) (int64, bool) { return 1, false }
+
+func (s *burst) Poll() (connector.Status, bool, error) {
+	if s.records == 0 {
+		return connector.Nothing, false, nil
+	}
+	s.pacer.Handled(s.records)
+	s.records = 0
+	return connector.More, false, nil
+}
+
+func (s *burst) Advance(int64, int) (bool, error) {
+	s.advanced <- time.Now()
+	return false, nil
+}
+
+func TestWideSourceLingersOnlyAfterManyRecords(t *testing.T) {
+	for records, want := range map[int]time.Duration{1: 0, lingerRecords: time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			source := &burst{pacer: &Pacer{intake: &Intake{}}, records: records, advanced: make(chan time.Time, 1)}
+			_, targets := lines(wideQueues)
+			w, err := SpreadEdge{Records: erased.Of[int]()}.NewWriter(graph.Rebalance, targets, 0, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			task, _ := tickingTask(nil, source)
+			task.pacer, task.Outputs = source.pacer, []Writer{w}
+			task.BufferTimeout, task.WatermarkInterval = time.Second, time.Minute
+			task.Contexts[0].Parallelism = wideQueues
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			began := time.Now()
+			go func() { _ = task.Run(ctx) }()
+			if got := (<-source.advanced).Sub(began); got != want {
+				t.Errorf("the watermark follows %d records after %v, want %v", records, got, want)
+			}
+		})
+	}
+}
+
+// A commit, a new transaction and a wait for a core can delay successive steps.
+func TestSuccessiveDelaysKeepTheBatchesOfAWideTask(t *testing.T) {
+	p, now := &Pacer{intake: &Intake{queues: 64}}, time.Now()
+	p.start(now)
+	steps := func(n int, took time.Duration) {
+		for range n {
+			now = now.Add(took)
+			p.Handled(p.intake.BatchLimit())
+			p.measure(now)
+		}
+	}
+	steps(1000, 100*time.Microsecond)
+	steps(3, time.Second)
+	if got := p.intake.BatchLimit(); got < 16 {
+		t.Errorf("after three delays, a batch has %d records", got)
+	}
+	steps(16, time.Second)
+	if got := p.intake.BatchLimit(); got != 1 {
+		t.Errorf("behind a slow function, a batch has %d records", got)
+	}
+}
