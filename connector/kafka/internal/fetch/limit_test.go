@@ -8,7 +8,7 @@ import (
 
 func TestDecodedBatchesFollowTheBudget(t *testing.T) {
 	const budget = 64 << 20
-	l := &Limiter{budget: jobcontext.NewFetchBudget(budget)}
+	l := &Limiter{budget: jobcontext.NewFetchBudget(budget, 0)}
 	for readers := 1; readers <= 128; readers++ {
 		l.budget.Join()
 		if got := l.BatchBytes(); got < minBatchBytes || readers*got > budget/batchesPerShare {
