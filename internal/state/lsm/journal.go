@@ -14,40 +14,58 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// journalHeader is the size of the length and the checksum that precede each batch.
-const journalHeader = 8
+const (
+	// journalHeader is the size of the length and the checksum that precede each batch.
+	journalHeader = 8
+	// journalTail is the number of bytes that a journal collects before it opens its file.
+	journalTail = 4 << 10
+)
 
-// journal is a local file with the write batches that a parked database has not received yet.
+// journal is a local file with the write batches that a parked database has not received yet. The file is open only
+// during a call, because a job can have more journals than the process has file descriptors.
 type journal struct {
 	fs   vfs.FS
 	path string
-	// file is nil while the journal is empty.
-	file vfs.File
-	size int64
+	// The file has the first written bytes, and exists only if there are any. tail has the rest of size.
+	size, written int64
+	tail          []byte
 }
 
 // add appends a batch. After an error the journal is unusable.
 func (j *journal) add(batch []byte) error {
-	if j.file == nil {
-		f, err := j.fs.Create(j.path, vfs.WriteCategoryUnspecified)
-		if err != nil {
-			return err
-		}
-		j.file = f
+	j.size += int64(journalHeader + len(batch))
+	if j.size-j.written <= journalTail {
+		j.tail = appendBatch(slices.Grow(j.tail, journalTail-len(j.tail)), batch)
+		return nil
 	}
-	buf := writeBuffers.Get().(*[writeBuffer]byte) // A vfs.File may change the bytes that it writes.
+	buf := writeBuffers.Get().(*[writeBuffer]byte)
 	defer writeBuffers.Put(buf)
-	record := binary.LittleEndian.AppendUint32(buf[:0], uint32(len(batch)))
-	record = append(binary.LittleEndian.AppendUint32(record, crc32.ChecksumIEEE(batch)), batch...)
-	j.size += int64(len(record))
-	_, err := j.file.Write(record)
-	return err
+	return j.write(appendBatch(append(buf[:0], j.tail...), batch))
+}
+
+func appendBatch(dst, batch []byte) []byte {
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(batch)))
+	return append(binary.LittleEndian.AppendUint32(dst, crc32.ChecksumIEEE(batch)), batch...)
+}
+
+// write appends the bytes that the file lacks.
+func (j *journal) write(rest []byte) error {
+	f, err := j.fs.OpenReadWrite(j.path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(rest, j.written)
+	j.written, j.tail = j.size, j.tail[:0]
+	return errors.Join(err, f.Close())
 }
 
 // replay applies all batches, whose keys are in a key space, to a tier's own database.
 func (j *journal) replay(from keySpace, to *Tier) error {
-	if j.file == nil {
+	if j.size == 0 {
 		return nil
+	}
+	if err := j.write(j.tail); err != nil {
+		return err
 	}
 	f, err := j.fs.Open(j.path)
 	if err != nil {
@@ -122,10 +140,10 @@ func copyBatch(to *pebble.Batch, batch []byte, skip int) error {
 
 // reset empties the journal and removes its file.
 func (j *journal) reset() error {
-	f := j.file
-	if f == nil {
+	exists := j.written > 0
+	j.size, j.written, j.tail = 0, 0, nil
+	if !exists {
 		return nil
 	}
-	j.file, j.size = nil, 0
-	return errors.Join(f.Close(), j.fs.Remove(j.path))
+	return j.fs.Remove(j.path)
 }

@@ -2,6 +2,7 @@ package lsm
 
 import (
 	"cmp"
+	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/state/ordered"
 )
@@ -16,45 +17,99 @@ const orderedShares = 4
 type growingStore struct {
 	// Store is the store that has the entries.
 	ordered.Store
-	// small stays open after the move, because readers may have its snapshots.
-	small ordered.Store
-	moved bool
+	// small is nil after the move.
+	small *smallStore
 	disk  *Disk
 	name  string
-	// measured is the size at the last measurement, which is withheld from the budget. added counts the bytes
-	// that were put since then.
-	measured, added int64
+	// entries is the number of entries at the last measurement. Since then, added bytes were put and deleted keys
+	// were deleted.
+	entries, added, deleted int64
+}
+
+// smallStore is the memory of a growingStore. It stays open and withheld from the budget until both it and its
+// snapshots are closed, which any goroutine may do last.
+type smallStore struct {
+	ordered.Store
+	disk     *Disk
+	withheld int64
+	users    atomic.Int64
+}
+
+func (s *smallStore) withhold(size int64) {
+	s.disk.budget.Withhold(size - s.withheld)
+	s.withheld = size
+}
+
+func (s *smallStore) Snapshot() (ordered.Snapshot, error) {
+	version, err := s.Store.Snapshot()
+	if err != nil {
+		return nil, err
+	}
+	s.users.Add(1)
+	return smallSnapshot{version, s}, nil
+}
+
+func (s *smallStore) Close() {
+	if s.users.Add(-1) == 0 {
+		s.Store.Close()
+		s.withhold(0)
+	}
+}
+
+type smallSnapshot struct {
+	ordered.Snapshot
+	store *smallStore
+}
+
+func (s smallSnapshot) Close() {
+	s.Snapshot.Close()
+	s.store.Close()
 }
 
 // Ordered creates an empty ordered store, which counts as one of Options.Stores. name is as for Tier. The store
 // keeps its entries in small, which must be empty, until they are worth a database. It also closes small.
 func (d *Disk) Ordered(name string, small ordered.Store) ordered.Store {
-	return &growingStore{Store: small, small: small, disk: d, name: name}
+	s := &smallStore{Store: small, disk: d}
+	s.users.Store(1)
+	return &growingStore{Store: s, small: s, disk: d, name: name}
 }
 
 func (s *growingStore) Put(key, value []byte) error {
-	if err := s.Store.Put(key, value); err != nil || s.moved {
+	if err := s.Store.Put(key, value); err != nil || s.small == nil {
 		return err
 	}
 	s.added += int64(len(key) + len(value) + orderedEntryBytes)
 	if s.added < s.disk.budget.Small() {
 		return nil
 	}
+	return s.measure()
+}
+
+func (s *growingStore) Delete(key []byte) error {
+	if err := s.Store.Delete(key); err != nil || s.small == nil {
+		return err
+	}
+	s.deleted++
+	if s.entries == 0 || 2*s.deleted < s.entries {
+		return nil
+	}
+	return s.measure()
+}
+
+// measure withholds the size of the entries from the budget, and moves them if they are worth a database.
+func (s *growingStore) measure() error {
 	var size int64
-	err := s.eachSmall(func(key, value []byte) error {
+	s.entries, s.added, s.deleted = 0, 0, 0
+	err := s.small.each(func(key, value []byte) error {
+		s.entries++
 		size += int64(len(key) + len(value) + orderedEntryBytes)
 		return nil
 	})
+	s.small.withhold(size)
 	if err != nil || size <= orderedShares*s.disk.budget.Small() {
-		s.setSize(size)
 		return err
 	}
 	return s.move()
-}
-
-func (s *growingStore) setSize(size int64) {
-	s.disk.budget.Withhold(size - s.measured)
-	s.measured, s.added = size, 0
 }
 
 func (s *growingStore) move() error {
@@ -62,14 +117,15 @@ func (s *growingStore) move() error {
 	if err != nil {
 		return onDisk(err)
 	}
-	s.Store, s.moved = &orderedStore{tier: t}, true
-	s.setSize(0)
-	return s.eachSmall(func(key, value []byte) error { return cmp.Or(s.Store.Put(key, value), s.small.Delete(key)) })
+	small := s.small
+	defer small.Close()
+	s.Store, s.small = &orderedStore{tier: t}, nil
+	return small.each(s.Store.Put)
 }
 
-// eachSmall calls fn for each entry that is in memory now.
-func (s *growingStore) eachSmall(fn func(key, value []byte) error) error {
-	all, err := s.small.Snapshot()
+// each calls fn for each entry.
+func (s *smallStore) each(fn func(key, value []byte) error) error {
+	all, err := s.Snapshot()
 	if err != nil {
 		return err
 	}
@@ -82,12 +138,4 @@ func (s *growingStore) eachSmall(fn func(key, value []byte) error) error {
 		err = fn(key, value)
 	}
 	return cmp.Or(err, c.Close())
-}
-
-func (s *growingStore) Close() {
-	s.setSize(0)
-	s.small.Close()
-	if s.moved {
-		s.Store.Close()
-	}
 }

@@ -163,7 +163,7 @@ func TestFailureOfAParkedDatabaseIsPermanent(t *testing.T) {
 	for _, part := range []string{"-journal", "-next", "-shared"} {
 		var healed atomic.Bool
 		d := parkingDisk(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
-			if !healed.Load() && (op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpMkdirAll) && strings.Contains(op.Path, part) {
+			if !healed.Load() && (op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpFileWriteAt || op.Kind == errorfs.OpMkdirAll) && strings.Contains(op.Path, part) {
 				return syscall.ENOSPC
 			}
 			return nil
@@ -184,6 +184,64 @@ func TestFailureOfAParkedDatabaseIsPermanent(t *testing.T) {
 		}
 		failed.Close()
 		next.Close()
+	}
+}
+
+func TestSmallNativeRestoreNeedsNoDatabase(t *testing.T) {
+	const keys = 200
+	from := newModeled(t, parkingDisk(t, vfs.NewMem(), 16<<20).LazyTier("op"), heap.Options{Share: memory.NewBudget(memory.NoBudget, 1).Share()})
+	from.set(keys, 1)
+	f, blobs, dir := from.Freeze(), mem.New(), snapshot.CheckpointDir("job", 1)
+	defer f.Release()
+	up := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil).Begin(1, blobs, dir, true)
+	native, err := f.StoreNative(t.Context(), up)
+	from.check(err)
+	stored := from.wantStored(up, blobs, dir, native, from.model)
+
+	d := parkingDisk(t, vfs.NewMem(), 256<<20)
+	if d.IsWorthReopening(stored.Groups, []*Stored{stored}) {
+		t.Fatalf("%d bytes are worth a database", storedBytes(stored.Groups, []*Stored{stored}))
+	}
+	s := newModeled(t, d.LazyTier("op"), heap.Options{Share: d.Share()})
+	v, err := OpenSnapshot(t.Context(), stored)
+	s.check(err)
+	op := &snapshot.Operator{KeyFormat: new(s.KeyFormat()), States: native.States}
+	s.check(errors.Join(v.Load(stored.Groups, op, native.States, s.Core()), v.Close(), s.Restored()))
+	s.model = from.model
+	s.verify(keys)
+	if s.tier.db != nil {
+		t.Error("the restore has opened a database")
+	}
+}
+
+func TestSortedRowsReturnTheirMemory(t *testing.T) {
+	d, pool := parkingDisk(t, vfs.NewMem(), 16<<20), memory.NewPool(0)
+	defer pool.Close()
+	s, share := d.Ordered("op", memtree.New(pool, "op")), d.Share()
+	defer s.Close()
+	room, value := share.Room(), make([]byte, d.budget.Small()/8)
+	set := func(key []byte) error { return s.Put(key, value) }
+	withheldAfter := func(keys byte, change func([]byte) error) int64 {
+		for key := range keys {
+			if err := change([]byte{key}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return room - share.Room()
+	}
+	if full, empty := withheldAfter(16, set), withheldAfter(16, s.Delete); full == 0 || empty != 0 {
+		t.Errorf("%d bytes are withheld for the rows, and %d after their deletion", full, empty)
+	}
+	version, err := s.Snapshot()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if n := withheldAfter(100, set); n <= databaseCost {
+		t.Errorf("%d bytes are withheld for a database and an older snapshot", n)
+	}
+	version.Close()
+	if n := room - share.Room(); n != databaseCost || pool.InUse() != 0 {
+		t.Errorf("after the last snapshot, %d bytes are withheld and %d are in use", n, pool.InUse())
 	}
 }
 

@@ -90,8 +90,8 @@ func (a *Arena) anyPending(from, to uint32) bool {
 	return false
 }
 
-// View returns a view of the current blocks without freezing them. Use it only on the owner's
-// goroutine, before the next change.
+// View returns a view of the current blocks without freezing them. Only the owner may call it. Any goroutine
+// may then read one of these blocks through the view, as long as the owner neither changes nor frees that block.
 func (a *Arena) View() View {
 	if invariants.Enabled {
 		return View{shadow: a.shadow, chunks: a.chunks}
