@@ -161,7 +161,7 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 	defer c.endAdvance()
 	c.cache.bound = c.arena.Live()
 	for ; max > 0 && (c.cache.tier == nil || !c.HasGrown()); max-- {
-		r, p, ok := c.nextDue(d, to)
+		r, p, ok := c.nextDue(d, to, max)
 		if !ok {
 			return fired, false, nil
 		}
@@ -193,10 +193,15 @@ func (c *core) endAdvance() {
 	}
 }
 
-// nextDue returns the earliest reference at or before to, and its entry or nil.
-func (c *core) nextDue(d *domain, to int64) (r ref, p entry.Ptr, ok bool) {
+// nextDue returns the earliest reference at or before to, and its entry or nil. budget is the number of references
+// that the current step may still handle.
+func (c *core) nextDue(d *domain, to int64, budget int) (r ref, p entry.Ptr, ok bool) {
 	if d.next == len(d.due) {
-		d.due = resize(d.due, min(dueBatch, c.batchLimit()))
+		n := dueBatch
+		if c.cache.tier != nil { // A small cache evicts the rest after the step, so every step would load it again.
+			n = min(n, budget, c.batchLimit())
+		}
+		d.due = resize(d.due, n)
 		d.due = d.due[:d.wheel.take(to, d.due)]
 		d.next = 0
 		if d.ahead.left > 0 {
