@@ -71,6 +71,8 @@ type subtask struct {
 	budget *memory.Budget
 	// short is true while the common memory is taken.
 	short bool
+	// posted has the calls with which the operator has woken its task.
+	posted []func() error
 
 	blobs    storage.Blobs
 	uploads  *snapshot.Uploads
@@ -135,6 +137,7 @@ func (s *subtask) open(from *stage.Restore) {
 	}
 	if s.setting == onLSM || s.setting == storeOnly {
 		c.Tier = s.openTier
+		c.Post = func(call func() error) { s.posted = append(s.posted, call) }
 	}
 	check(s.t, s.op.Open(c))
 	if s.setting == storeOnly && s.isByTime() {
