@@ -112,6 +112,7 @@ func Open(o Options) (*Disk, error) {
 	memTables, turns := 2*int64(o.Stores)*int64(d.memTable(o.Stores)), o.coveredStores() // Pebble takes memtables out of the cache.
 	if o.parks() {
 		memTables, turns = 2*int64(d.sharedMemTable()), max(cap(d.streams), 2)
+		more /= 2 // The other half covers the batches between the many subtasks.
 	}
 	d.turns, d.restores = make(chan struct{}, turns), make(chan struct{}, o.coveredStores())
 	d.cache = pebble.NewCache(max(pebbles/pebbleCost, memTables+minBlockCache) + more/pebbleCost + int64(o.spareMemTables(0)))
@@ -119,7 +120,7 @@ func Open(o Options) (*Disk, error) {
 	release := d.cache.Reserve(int(more / pebbleCost))
 	d.growCache = sync.OnceFunc(func() {
 		if o.parks() { // Many stores keep more than their guarantees, because an arena has a minimum.
-			d.budget.Withhold(more)
+			d.budget.Withhold(2 * more)
 		} else {
 			d.budget.Reduce(more)
 		}

@@ -31,7 +31,7 @@ func (t *Tier) Fetch(keys [][]byte, found func(i int, row []byte) error) error {
 	hits, size := 0, 0
 	count := func(i int, row []byte) error { hits, size = hits+1, size+len(row); return found(i, row) }
 	n := 1
-	if t.diskBound {
+	if t.diskBound && t.parked == nil { // The many users of the shared database already read concurrently.
 		n = max(min(len(keys)/readerKeys, readers), 1)
 	}
 	err := t.fetchTogether(keys, n, count)
