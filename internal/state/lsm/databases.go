@@ -58,7 +58,7 @@ func (d *Disk) countDatabases(n int) {
 	if all.open > d.o.coveredStores() && d.o.Memory != memory.NoBudget && !all.warned {
 		all.warned = true
 		d.o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks with large state, so the process may need more than twice that amount; raise it or lower the parallelism",
-			"subtasks", all.open, "bytes", d.o.Memory, "needed", int64(all.open-freeStores)*storeMemory)
+			"subtasks", all.open, "bytes", d.o.Memory, "needed_so_far", int64(all.open-freeStores)*storeMemory)
 	}
 }
 

@@ -105,7 +105,7 @@ func Open(o Options) (*Disk, error) {
 		}
 	}
 	if want := int64(o.Stores-freeStores) * minStoreMemory; o.Memory != memory.NoBudget && o.Memory < want {
-		o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks, so the process may need more than twice that amount; raise it or lower the parallelism",
+		o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks, so the job slows down, and the process may need more than twice that amount; raise it or lower the parallelism",
 			"subtasks", o.Stores, "bytes", o.Memory, "needed", want)
 	}
 	pebbles, more := o.Memory/pebbleShare, o.Memory/filterShare
