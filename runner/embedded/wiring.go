@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
 // wiring holds the subtasks of a plan and their metrics. It is not changed once an
@@ -106,6 +108,7 @@ type wirer struct {
 func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error {
 	configs := map[stage.TaskID]*worker.SubtaskConfig{}
 	epochs := liveread.NewEpochs(ctx, servedStages(out.plan, ids), !w.paced)
+	share := queueShare(len(out.ids))
 	for _, id := range ids {
 		c := &worker.SubtaskConfig{
 			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Utilization: out.utilization[id],
@@ -114,7 +117,7 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 		c.Member = epochs.NewMember(out.stageOf(id), c.Waker.Wake)
 		c.Queues = stage.NewEpochQueues(c.Member)
 		if w.paced {
-			c.Intake = &stage.Intake{}
+			c.Intake = &stage.Intake{Bytes: share}
 		}
 		configs[id] = c
 	}
@@ -133,6 +136,17 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 		out.tasks[out.index[id]] = t
 	}
 	return nil
+}
+
+// queueShare returns the part of the job's memory for queues that each of its subtasks gets. docs/operate/deploy.md states
+// the bounds.
+func queueShare(subtasks int) int64 {
+	const perCPU, leastTotal, limitShare, leastShare = 32 << 20, 512 << 20, 8, 512 << 10
+	total := max(perCPU*int64(runtime.GOMAXPROCS(0)), leastTotal)
+	if limit := memory.Limit(); limit > 0 {
+		total = min(total, limit/limitShare)
+	}
+	return max(total/int64(max(subtasks, 1)), leastShare)
 }
 
 // servedStages returns the stages that serve a table and have a subtask among ids.

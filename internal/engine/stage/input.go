@@ -122,6 +122,7 @@ func (t *Task) receive(ch int, e Element) error {
 		current := &t.Contexts[0].Current
 		current.Batch, _ = e.Batch.(*Rows)
 		current.Index = NoRecord
+		t.pacer.sample(current.Batch)
 		err := e.Batch.DeliverTo(t.heads[ch])
 		current.Batch = nil
 		e.Batch.Recycle()

@@ -32,7 +32,8 @@ const (
 	// A delay that follows at least quickSteps steps without one can only halve the measurement. A slow
 	// function delays nearly every step.
 	quickSteps = 8
-	// A task with at least wideQueues queues is wide.
+	// A task with at least wideQueues queues is wide. Any of its steps can only halve the measurement, which then
+	// falls within the batches that are queued already.
 	wideQueues = 8
 	// A wide task that handles at least minFast records per window admits fastWindows times as many. Only an
 	// overdraft fills such an intake, so its producers do not count the time for which it waits for a core.
@@ -63,6 +64,8 @@ func (m *meter) perStep() int { return int(m.recent)/stepsPerWindow + 1 }
 // Intake is how much input a task accepts. The task updates it; the queues into
 // the task and their producers read it concurrently.
 type Intake struct {
+	// Bytes is the memory for the records on their way to the task, or 0 for no bound. It is constant.
+	Bytes int64
 	// recent is the number of records that the task handled in the last paceWindow.
 	recent atomic.Int64
 	// batched is the number of records for one batch in each queue.
@@ -112,6 +115,7 @@ type Pacer struct {
 	// quick counts the steps with records since the last delay. The measurement stays above floor until the next one.
 	quick int
 	floor float64
+	size  recordSize
 	// unflushed counts the records since the operators were last flushed.
 	unflushed int
 }
@@ -137,6 +141,13 @@ func (p *Pacer) Handled(records int) {
 	if p != nil {
 		p.handled += records
 		p.unflushed += records
+	}
+}
+
+// sample learns the size of the records from a batch, which may be nil.
+func (p *Pacer) sample(b *Rows) {
+	if p != nil && b != nil && p.intake.Bytes > 0 {
+		p.size.observe(b)
 	}
 }
 
@@ -192,6 +203,10 @@ func (p *Pacer) measure(now time.Time) {
 	p.fired = 0
 	p.overhead, p.skipped = 0, 0
 	recent := min(int64(p.records.recent), maxRecent)
+	if p.size.bytes > 0 {
+		// The queues hold up to fastWindows times the measurement, and the producers fill one more batch each.
+		recent = min(recent, int64(float64(p.intake.Bytes/(fastWindows+1))/p.size.bytes))
+	}
 	publish(&p.intake.recent, recent)
 	if p.intake.queues >= wideQueues {
 		recent = min(recent, max(int64(p.traffic), minTraffic))
