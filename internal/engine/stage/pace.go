@@ -70,6 +70,8 @@ type Intake struct {
 	recent atomic.Int64
 	// batched is the number of records for one batch in each queue.
 	batched atomic.Int64
+	// recordBytes is the estimated size of a record, or 0 before the first batch.
+	recordBytes atomic.Int64
 	// queued is the number of records in all queues into the task.
 	queued atomic.Int64
 	// queues is the number of these queues. It is constant once the task runs.
@@ -90,6 +92,13 @@ func (in *Intake) Full() bool {
 		admitted *= fastWindows
 	}
 	return in.queued.Load() >= max(admitted, minQueued)
+}
+
+// Overflows reports whether the queued records have used up Bytes, so that the queues allow no overdraft.
+func (in *Intake) Overflows() bool {
+	// queuedOverhead covers a record's key, its time and its part of a small batch.
+	const queuedOverhead = 256
+	return in.Bytes > 0 && in.queued.Load()*(in.recordBytes.Load()+queuedOverhead) >= in.Bytes
 }
 
 // BatchLimit is the largest number of records for one batch, at least one. Every
@@ -148,6 +157,7 @@ func (p *Pacer) Handled(records int) {
 func (p *Pacer) sample(b *Rows) {
 	if p != nil && b != nil && p.intake.Bytes > 0 {
 		p.size.observe(b)
+		publish(&p.intake.recordBytes, int64(p.size.bytes))
 	}
 }
 

@@ -108,7 +108,7 @@ func (c *Channel) BatchCapacity(full int) int {
 	return min(max(full*subtaskBatches/(c.width*(c.depth+1)), minCapacity), full)
 }
 
-// Push implements stage.Channel. If the overdraft is exhausted, pushing data into a full channel
+// Push implements stage.Channel. If the overdraft or the consumer's memory is exhausted, pushing data into a full channel
 // blocks until the channel is below its depth. The wait thus depends only on this channel's consumer.
 // If the attempt is aborted first, the data and all later elements are dropped. Control elements
 // never block.
@@ -117,7 +117,7 @@ func (c *Channel) Push(e stage.Element) {
 		return
 	}
 	c.mu.Lock()
-	for e.Kind == stage.Data && c.batches >= c.depth && c.producer.overdrawn() {
+	for e.Kind == stage.Data && c.batches >= c.depth && (c.producer.overdrawn() || c.intake.Overflows()) {
 		if c.relief == nil {
 			c.relief = make(chan struct{})
 		}

@@ -156,3 +156,21 @@ func TestAWideEdgeQueuesFewerBatches(t *testing.T) {
 		t.Fatal("no room after a batch was taken")
 	}
 }
+
+func TestOverdraftEndsAtTheConsumersMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{Bytes: 1 << 10}, 1, t.Context().Done())
+		go func() {
+			for i := range int64(4 * Bound) {
+				c.Push(batch(i, 100))
+			}
+		}()
+		for i := range int64(4 * Bound) {
+			synctest.Wait()
+			queued := c.length.Load()
+			if e, ok := c.Poll(); !ok || e.Time != i || queued > Bound {
+				t.Fatalf("element %d is %d, %t, of %d queued elements", i, e.Time, ok, queued)
+			}
+		}
+	})
+}
