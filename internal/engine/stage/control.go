@@ -48,7 +48,6 @@ func (t *Task) barrier(b *Barrier) error {
 	t.stopped = t.stopped || b.Stop
 	t.unblock()
 	took := time.Since(begin)
-	t.pacer.skip(took) // Smaller batches would not shorten a barrier.
 	t.Utilization.BarrierMax.Store(max(t.Utilization.BarrierMax.Load(), int64(took)))
 	t.Host.Snapshot(t.ID, b, parts, took)
 	return nil

@@ -29,9 +29,6 @@ const (
 // batches, because small batches take more CPU time and so lengthen the waits. It matters most in a wide task, which
 // divides its intake among many queues.
 const (
-	// A delay that follows at least quickSteps steps without one can only halve the measurement. A slow
-	// function delays nearly every step.
-	quickSteps = 8
 	// A task with at least wideQueues queues is wide. Any of its steps can only halve the measurement, which then
 	// falls within the batches that are queued already.
 	wideQueues = 8
@@ -121,8 +118,7 @@ type Pacer struct {
 	skipped time.Duration
 	// traffic estimates the records of the last trafficWindow, which includes all waits.
 	traffic float64
-	// quick counts the steps with records since the last delay. The measurement stays above floor until the next one.
-	quick int
+	// floor is the lowest measurement until the next batch.
 	floor float64
 	size  recordSize
 	// unflushed counts the records since the operators were last flushed.
@@ -226,15 +222,12 @@ func (p *Pacer) measure(now time.Time) {
 
 // measureRecords adds a step that took d.
 func (p *Pacer) measureRecords(d time.Duration) {
-	if p.handled > 0 {
-		p.floor = 0
-		if p.quick >= quickSteps || p.intake.queues >= wideQueues {
-			p.floor = p.records.recent / 2
-		}
-		p.quick++
-	}
-	if d >= paceWindow/stepsPerWindow {
-		p.quick = 0
+	switch {
+	case p.intake.queues < wideQueues:
+	case p.handled > 0:
+		p.floor = p.records.recent / 2
+	case p.fired > 0: // No batch may follow for long, and the queues must not stay full meanwhile.
+		p.floor = min(p.floor, p.records.recent/2)
 	}
 	p.records.add(p.handled, d)
 	p.records.recent = max(p.records.recent, p.floor)

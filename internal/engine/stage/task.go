@@ -366,7 +366,7 @@ func (t *Task) wait(o outcome) {
 		t.gatherInput()
 	}
 	t.last = time.Now()
-	if o == noInput && !t.lingering { // The task has flushed before the wait, so no record has waited.
+	if o == noInput && !t.lingering && (t.isWide() || len(t.Inputs) >= wideQueues) { // The task has flushed before the wait, so no record has waited.
 		t.lastFlush = t.last
 	}
 	waited := int64(t.last.Sub(now))
