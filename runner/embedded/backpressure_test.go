@@ -60,6 +60,12 @@ func (v *virtualJob) checkpointWithin(limit time.Duration) {
 
 func TestSlowFunctionOnABacklogCompletesCheckpointsAndStops(t *testing.T) {
 	t.Parallel()
+	slowFunctionOnABacklog(t, 4)
+	slowFunctionOnABacklog(t, 16)
+}
+
+func slowFunctionOnABacklog(t *testing.T, parallelism int) {
+	t.Helper()
 	type ints = stream.Stream[int64]
 	slow := func(s ints) ints {
 		return stream.Map(s, func(v int64) int64 { elapse(20 * ms); return v })
@@ -80,8 +86,7 @@ func TestSlowFunctionOnABacklogCompletesCheckpointsAndStops(t *testing.T) {
 		"chained after a keyed stream": func(s ints) ints { return slow(passKeyed(s)) },
 		"in the sink":                  nil,
 	} {
-		virtualTest(t, name, func(t *testing.T) {
-			const parallelism = 4
+		virtualTest(t, fmt.Sprint(name, " at parallelism ", parallelism), func(t *testing.T) {
 			job := startVirtual(t, parallelism, func(j *stream.Job) {
 				if shape == nil {
 					stream.To(stream.Rebalance(backlog(j)), "out", newCostly(0, 20*ms))
@@ -95,7 +100,7 @@ func TestSlowFunctionOnABacklogCompletesCheckpointsAndStops(t *testing.T) {
 				job.checkpointWithin(2 * time.Second)
 			}
 			// Short queues must not leave the slow subtasks without work.
-			if out, possible := job.Status().RecordsOut, int64(parallelism*time.Since(began)/(20*ms)); out < possible*7/10 {
+			if out, possible := job.Status().RecordsOut, int64(parallelism)*int64(time.Since(began)/(20*ms)); out < possible*7/10 {
 				t.Errorf("%d records of %d possible were processed", out, possible)
 			}
 			began = time.Now()
