@@ -25,7 +25,7 @@ const (
 // loans counts the memory of the updates that subscribers are handling. It is apart from the grants of reads, because
 // a subscriber can keep its update for any time, and can read meanwhile. It is safe for concurrent use.
 type loans struct {
-	// limit returns 0 if there is none.
+	// limit returns 0 if the memory is unlimited.
 	limit func() int64
 	// free is memory.Free.
 	free     func() (bytes int64, known bool)

@@ -31,7 +31,7 @@ func (d *Disk) newTier(name, dir string) *Tier {
 	return t
 }
 
-// openTier opens the database in dir, and creates it if there is none.
+// openTier opens the database in dir, and creates it if it does not exist.
 func (d *Disk) openTier(name, dir string, r role) (*Tier, error) {
 	t := d.newTier(name, dir)
 	t.opening.Do(func() { t.openErr = t.openDatabase(r) })

@@ -42,7 +42,7 @@ func (l *sharedLoad) Delete(key []byte) error {
 	return l.batch.Delete(l.tier.space.key(&l.key, key), nil)
 }
 
-// ensureBatch begins a batch if there is none or the current batch is full.
+// ensureBatch begins a batch if no batch is open or the current batch is full.
 func (l *sharedLoad) ensureBatch() error {
 	if l.batch != nil && l.batch.Len() >= loadBatch {
 		if err := l.Commit(); err != nil {
