@@ -26,7 +26,11 @@ func start(ctx context.Context, s settings, checkpoints checkpoint.Options, chan
 	job.Handle, err = runner.Start(ctx, "shop", func(j *stream.Job) {
 		j.Checkpoints(checkpoints)
 		indices := stream.From(j, "database", job.database, watermark.NoEventTime[int64]())
-		job.served = reports(loadShop(indices, s.scale), s.scale, fee)
+		tables := loadShop(indices, s.scale)
+		job.served = reports(tables, s.scale, fee)
+		if s.analytics {
+			job.served = append(analytics(tables, s.scale), job.served...)
+		}
 	}, append([]runner.Option{runner.WithParallelism(s.parallelism)}, s.options...)...)
 	return job, err
 }

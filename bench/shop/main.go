@@ -34,7 +34,7 @@ type settings struct {
 	scale, checkpoints, changes int64
 	parallelism                 int
 	idle                        time.Duration
-	life, contention            bool
+	life, contention, analytics bool
 	dir, until, profiles, child string
 	options                     []runner.Option
 }
@@ -43,6 +43,7 @@ func main() {
 	var s settings
 	flag.IntVar(&s.parallelism, "p", 2, "parallelism")
 	flag.Int64Var(&s.scale, "scale", 1, "size of the database, in units of about 50,000 rows")
+	flag.BoolVar(&s.analytics, "analytics", false, "add five reports that share the largest table or use a total")
 	flag.DurationVar(&s.idle, "idle", 10*time.Second, "without -life: how long the job runs after its load, with a checkpoint every second")
 	flag.StringVar(&s.dir, "dir", "", "checkpoint directory, which is kept; the default is a temporary one")
 	flag.BoolVar(&s.life, "life", false, "measure the life cycle, by default with incremental checkpoints")
