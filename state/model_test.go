@@ -83,9 +83,9 @@ func lifeOptions(l life) []Option {
 	return []Option{TTL(time.Duration(l.ttl)*time.Millisecond, update)}
 }
 
-func value[T any](gen func(*rand.Rand) T) declare {
+func value[T any](gen func(*rand.Rand) T, opts ...Option) declare {
 	return func(r *Registry, name string, l life) subject {
-		return &valueSubject[T]{life: l, h: ValueIn[T](r, name, lifeOptions(l)...), gen: gen, model: map[int]timed[T]{}}
+		return &valueSubject[T]{life: l, h: ValueIn[T](r, name, append(lifeOptions(l), opts...)...), gen: gen, model: map[int]timed[T]{}}
 	}
 }
 
@@ -101,9 +101,9 @@ func list[T any](gen func(*rand.Rand) T) declare {
 	}
 }
 
-func mapping[K comparable, V any](key func(*rand.Rand) K, gen func(*rand.Rand) V) declare {
+func mapping[K comparable, V any](key func(*rand.Rand) K, gen func(*rand.Rand) V, opts ...Option) declare {
 	return func(r *Registry, name string, l life) subject {
-		return &mapSubject[K, V]{life: l, h: MapIn[K, V](r, name, lifeOptions(l)...), key: key, gen: gen, model: map[int]map[K]timed[V]{}}
+		return &mapSubject[K, V]{life: l, h: MapIn[K, V](r, name, append(lifeOptions(l), opts...)...), key: key, gen: gen, model: map[int]map[K]timed[V]{}}
 	}
 }
 
@@ -142,6 +142,14 @@ var kinds = map[string]declare{
 	"map/float/pointer": mapping(func(r *rand.Rand) float64 { return float64(r.IntN(30)) / 4 }, genPointer),
 	"map/int64/packed":  mapping(func(r *rand.Rand) int64 { return r.Int64N(20) }, genVisit),
 	"map/bytes16/24":    mapping(func(r *rand.Rand) [16]byte { return [16]byte{3: byte(r.IntN(40))} }, gen24),
+
+	"compact/value/string":      value(genString, compact),
+	"compact/map/int64/24":      mapping(func(r *rand.Rand) int64 { return r.Int64N(3000) }, gen24, compact),
+	"compact/map/int64/80":      mapping(func(r *rand.Rand) int64 { return r.Int64N(20) }, gen80, compact),
+	"compact/map/string/string": mapping(genString, genString, compact),
+	"compact/map/pair/pointer":  mapping(func(r *rand.Rand) pair { return pair{int8(r.IntN(4)), r.Int64N(10)} }, genPointer, compact),
+	"interned/string":           value(func(r *rand.Rand) string { return strings.Repeat("ab", r.IntN(3)*20) }, interned),
+	"interned/pointer":          value(genPointer, interned),
 
 	"aggregating/flat": func(r *Registry, name string, l life) subject {
 		return &aggSubject[[]byte]{l, AggregatingIn(r, name, lastFlat{}, lifeOptions(l)...), map[int]timed[[]uint16]{}, lastCount}

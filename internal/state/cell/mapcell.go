@@ -28,6 +28,8 @@ type Map[K comparable] struct {
 	key  MapKey[K]
 	// plain is true if the snapshot encoding of the entries equals their bytes in memory.
 	plain bool
+	// compact is hashmap.Config.Compact.
+	compact bool
 	// Direct is true if the entries hold their values as Go values, without a time. Get and Put then save a
 	// tenth of their time by copying them themselves.
 	Direct bool
@@ -48,6 +50,7 @@ func NewMap[K comparable](r *Registry, name string, values *anycodec.Type, o Opt
 			return err
 		}
 		if c.Representation, err = representationOf(r.shared(values), o); err == nil {
+			c.compact = o.Packing == Compact && !c.TTL.On() && max(c.Place.slot, c.Place.mem) > memory.MinWidth
 			c.adopt()
 		}
 		return err
@@ -87,9 +90,15 @@ func (c *Map[K]) adopt() {
 }
 
 func (c *Map[K]) layOut() {
+	if c.compact {
+		c.Place.slot = memory.MinWidth
+		if c.Place.layout != nil {
+			c.Place.Class = Varints
+		}
+	}
 	config := hashmap.Config{
 		Cursor: c.Cursor, Timed: c.TTL.On(), KeySize: c.key.Size, ValueSize: c.Place.slot,
-		Order: c.key.order, Signed: c.key.signed,
+		Order: c.key.order, Signed: c.key.signed, Compact: c.compact,
 	}
 	if c.key.Size == 0 || c.Place.Class != Inline {
 		config.Release = c.releaseEntry
@@ -99,7 +108,7 @@ func (c *Map[K]) layOut() {
 	c.Direct = c.Place.Class == Inline && !config.Timed
 	// A memory.ByteString has no fixed size, and sizes that are not a multiple of 8 are padded.
 	c.plain = c.Place.Class == Inline && c.Place.layout.Plain() &&
-		uintptr(c.key.Size)+uintptr(c.Place.layout.Size()) == t.Stride-t.KeyOffset
+		uintptr(c.key.Size)+uintptr(c.Place.layout.Size()) == t.ValueOffset+c.Place.slot-t.KeyOffset
 }
 
 // Slot returns the map's part of an entry. Its contents are valid only if the entry has the field.
@@ -350,8 +359,16 @@ func (c *Map[K]) loadEntry(src []byte, timed bool, p entry.Ptr, a *memory.Arena,
 			return nil, errDuplicateKey
 		}
 	}
-	e := c.Maps.Insert(s, a, key)
-	if err := c.Place.load(v, unsafe.Add(e, c.Maps.ValueOffset), a); err != nil {
+	if c.Place.Class == Varints {
+		v, err = c.loadVarints(v)
+		if err != nil {
+			return nil, err
+		}
+	}
+	e := c.Maps.Insert(s, a, key, len(v))
+	if c.compact {
+		c.Place.store(unsafe.Add(e, c.Maps.ValueOffset), c.Maps.Width(s), a, false, v)
+	} else if err := c.Place.load(v, unsafe.Add(e, c.Maps.ValueOffset), a); err != nil {
 		c.key.drop(unsafe.Add(e, c.Maps.KeyOffset), a)
 		s.Count--
 		return nil, err

@@ -25,16 +25,17 @@ func (m mapEntries) appendTo(dst []byte, p entry.Ptr, v memory.View) ([]byte, er
 
 // write implements entry.Collection.Write.
 func (m mapEntries) write(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
-	t := m.maps
-	t.Runs((*hashmap.Slot)(m.Field.At(p)), v, func(entries []byte) {
+	s, t := (*hashmap.Slot)(m.Field.At(p)), m.maps
+	stride := t.Stride(s)
+	t.Runs(s, v, func(entries []byte) {
 		if m.plain {
 			w.Buf = append(w.Buf, entries...)
-			w.Added(len(entries) / int(t.Stride))
+			w.Added(len(entries) / stride)
 			return
 		}
-		for i := 0; len(entries) > 0; i, entries = i+1, entries[t.Stride:] {
+		for i := 0; len(entries) > 0; i, entries = i+1, entries[stride:] {
 			if t.OwnsMemory() && i%touchedEntries == 0 {
-				m.touch(entries, v)
+				m.touch(entries, stride, v)
 			}
 			w.Buf = appendEntry(w.Buf, t, Start(entries), &m.Place, v)
 			w.Added(1)
@@ -46,10 +47,10 @@ func (m mapEntries) write(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
 const touchedEntries = 32
 
 // touch prefetches the blocks of the first entries. The blocks of a map are scattered over the arena.
-func (m mapEntries) touch(entries []byte, v memory.View) {
+func (m mapEntries) touch(entries []byte, stride int, v memory.View) {
 	t := m.maps
 	spans := make([]memory.Span, 0, 2*touchedEntries)
-	for i := 0; i < touchedEntries && len(entries) > 0; i, entries = i+1, entries[t.Stride:] {
+	for i := 0; i < touchedEntries && len(entries) > 0; i, entries = i+1, entries[stride:] {
 		if t.KeyBytes == 0 {
 			spans = append(spans, memory.ByteStringAt(Start(entries[t.KeyOffset:])).Span())
 		}
@@ -63,12 +64,13 @@ func (m mapEntries) touch(entries []byte, v memory.View) {
 // bytes implements entry.Collection.Bytes.
 func (m mapEntries) bytes(p entry.Ptr, v memory.View, limit int) int {
 	s, t := (*hashmap.Slot)(m.Field.At(p)), m.maps
-	n := int(s.Count) * int(t.Stride)
+	stride := t.Stride(s)
+	n := int(s.Count) * stride
 	if !t.OwnsMemory() || n > limit {
 		return n
 	}
 	t.Runs(s, v, func(entries []byte) {
-		for ; len(entries) > 0 && n <= limit; entries = entries[t.Stride:] {
+		for ; len(entries) > 0 && n <= limit; entries = entries[stride:] {
 			if t.KeyBytes == 0 {
 				n += memory.ByteStringAt(Start(entries[t.KeyOffset:])).Span().Len
 			}

@@ -55,7 +55,7 @@ func (c *Map[K]) Store(k K, v erased.Ref) error {
 	}
 	if c.Place.Class == Inline {
 		c.Type.Set(c.valueAt(unsafe.Add(e, c.Maps.ValueOffset)), v)
-	} else if err := c.put(unsafe.Add(e, c.Maps.ValueOffset), a, true, v); err != nil {
+	} else if err := c.put(unsafe.Add(e, c.Maps.ValueOffset), c.Maps.Width(s), a, true, v); err != nil {
 		return err
 	}
 	if c.Maps.Timed {
@@ -102,16 +102,16 @@ func (c *Map[K]) Insert(p entry.Ptr, k K, v erased.Ref) (err error) {
 	if !c.Field.Has(p) {
 		*s = hashmap.Slot{}
 	}
-	e := c.Maps.Insert(s, a, key)
+	e := c.Maps.Insert(s, a, key, len(b))
 	*entry.Bits(p) |= c.Field.Bit
 	if c.Maps.Timed {
 		*TimeAt(e) = c.Cursor.Now
 	}
 	at := unsafe.Add(e, c.Maps.ValueOffset)
 	if c.Place.Class > Block {
-		memory.ByteStringAt(at).Init(a, b, len(b))
+		memory.ByteStringAt(at).Init(a, b, c.Maps.Width(s))
 	} else {
-		err = c.put(at, a, false, v)
+		err = c.put(at, c.Place.slot, a, false, v)
 	}
 	c.Field.Grown(p)
 	return err

@@ -13,8 +13,30 @@ type Options struct {
 	// Codec and KeyCodec are nil for the default.
 	Codec, KeyCodec *anycodec.Codec
 	Migrations      Migrations
+	// Packing applies to values and maps without a TTL.
+	Packing Packing
 	// Err reports an invalid option.
 	Err error
+}
+
+// Packing is a way to save state memory at some cost in time. It does not change what snapshots store.
+type Packing uint8
+
+const (
+	// Compact gives a single value the narrowest slot, which suits long values. A map fits its slots to its values, and
+	// stores numbers as varints.
+	Compact Packing = iota + 1
+	// Interned stores equal single values once, unless they are pointer-free.
+	Interned
+)
+
+// Packed returns a state.Option that sets Options.Packing.
+func Packed[F ~func(*O), O anyTarget](p Packing) F {
+	return func(o *O) {
+		changed := Target(*o)
+		changed.options.Packing = p
+		*o = O(changed)
+	}
 }
 
 // Target is what a state.Option changes. The parameter of that function has a type that is defined from Target, so

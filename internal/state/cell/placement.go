@@ -26,6 +26,8 @@ const (
 	Bytes
 	// Coded values are encoded by a codec and stored as a memory.ByteString.
 	Coded
+	// Varints are pointer-free values that are stored as a memory.ByteString; see varints.go.
+	Varints
 )
 
 // maxInline is the size in bytes up to which a value is inline.
@@ -35,7 +37,7 @@ const maxInline = 48
 // An empty slot owns no memory, and its bytes are undefined.
 type Placement struct {
 	Class Class
-	// slot is the size of a slot, a multiple of 8. mem is the size of a value in its Go memory
+	// slot is the size of a slot, a multiple of 8 without an interner. mem is the size of a value in its Go memory
 	// layout, at least 1.
 	slot, mem uintptr
 	// layout is the layout of a pointer-free type, and nil for other types.
@@ -45,6 +47,8 @@ type Placement struct {
 	Type   reflect.Type
 	// packed is nil unless a coded value in a slot may be in the packed form.
 	packed *avroplan.Packed
+	// interner is nil unless the slot holds one of its handles in place of a memory.ByteString.
+	interner *memory.Interner
 }
 
 // inByteString returns the placement of values that are stored as a memory.ByteString.
@@ -93,12 +97,38 @@ func (f *Placement) Writable(p unsafe.Pointer, a *memory.Arena, held bool) unsaf
 	return f.BlockAt(p, a)
 }
 
+// stored returns the bytes of a slot whose class is above Block.
+func (f *Placement) stored(p unsafe.Pointer, v memory.View) []byte {
+	if f.interner != nil {
+		return v.Interned(*(*memory.Handle)(p))
+	}
+	return memory.ByteStringAt(p).Frozen(v)
+}
+
+// store is the inverse of stored for a slot of some width. held is true if the slot already holds a value.
+func (f *Placement) store(p unsafe.Pointer, width uintptr, a *memory.Arena, held bool, b []byte) {
+	switch {
+	case f.interner != nil:
+		h := f.interner.Add(a, b)
+		if held {
+			f.drop(p, a)
+		}
+		*(*memory.Handle)(p) = h
+	case held:
+		memory.ByteStringAt(p).Set(a, b, width)
+	default:
+		memory.ByteStringAt(p).Init(a, b, width)
+	}
+}
+
 // drop frees the memory that a slot's value owns.
 func (f *Placement) drop(p unsafe.Pointer, a *memory.Arena) {
-	switch f.Class {
-	case Inline:
-	case Block:
+	switch {
+	case f.Class == Inline:
+	case f.Class == Block:
 		a.Free(*(*memory.Handle)(p))
+	case f.interner != nil:
+		f.interner.Remove(a, *(*memory.Handle)(p))
 	default:
 		memory.ByteStringAt(p).Drop(a)
 	}
@@ -111,11 +141,13 @@ func (f *Placement) append(dst []byte, p unsafe.Pointer, v memory.View) []byte {
 		return f.layout.AppendRaw(dst, p)
 	case Block:
 		return f.layout.AppendRaw(dst, Start(v.Bytes(*(*memory.Handle)(p), int(f.mem))))
+	case Varints:
+		return expandVarints(dst, f.stored(p, v), f.Format.Size)
 	}
 	if f.packed != nil {
-		return f.packed.AppendAvro(dst, memory.ByteStringAt(p).Frozen(v))
+		return f.packed.AppendAvro(dst, f.stored(p, v))
 	}
-	return append(dst, memory.ByteStringAt(p).Frozen(v)...)
+	return append(dst, f.stored(p, v)...)
 }
 
 // appendItem is append with the length in front, unless it is fixed.
@@ -127,16 +159,16 @@ func (f *Placement) appendItem(dst []byte, p unsafe.Pointer, v memory.View) []by
 		dst, _ = snapshot.SetItemLength(f.append(append(dst, 0), p, v), len(dst), 1)
 		return dst
 	}
-	return snapshot.AppendItem(dst, 0, memory.ByteStringAt(p).Frozen(v))
+	return snapshot.AppendItem(dst, 0, f.stored(p, v))
 }
 
-// load decodes exactly src into a slot that is empty.
+// load decodes exactly src into a slot that is empty, and is not that of a compact map.
 func (f *Placement) load(src []byte, p unsafe.Pointer, a *memory.Arena) error {
 	if f.Format.Size > 0 && len(src) != f.Format.Size {
 		return fmt.Errorf("invalid length of %d bytes: a %s takes %d", len(src), f.Type, f.Format.Size)
 	}
 	if f.layout == nil {
-		memory.ByteStringAt(p).Init(a, src, len(src))
+		f.store(p, f.slot, a, false, src)
 		return nil
 	}
 	to := f.Writable(p, a, false)

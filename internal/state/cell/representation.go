@@ -93,7 +93,9 @@ func representationOf(typ *anycodec.Type, o Options) (Representation, error) {
 	}
 	if f.Codec != nil && f.Codec.Plan != nil {
 		f.plan, f.decoder = f.Codec.Plan, f.Codec.Plan.NewDecoder()
-		f.Place.packed = f.plan.Packed()
+		if o.Packing == 0 { // The packed form is faster, but longer.
+			f.Place.packed = f.plan.Packed()
+		}
 		if f.Place.packed != nil {
 			f.decoder = f.Place.packed.NewDecoder()
 		}
@@ -123,12 +125,12 @@ func AccumulatorRepresentation(typ *anycodec.Type) (Representation, error) {
 	return Representation{Place: place, Type: typ}, err
 }
 
-// put stores *v in a slot. held is true if the slot already holds a value. On an error, that value
+// put stores *v in a slot of some width. held is true if the slot already holds a value. On an error, that value
 // is unchanged.
 //
 // Only a value that replaces another is packed. A value that is written once is read by many snapshots, each
 // of which would have to convert it.
-func (f *Representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v erased.Ref) error {
+func (f *Representation) put(p unsafe.Pointer, width uintptr, a *memory.Arena, held bool, v erased.Ref) error {
 	if f.Place.Class <= Block {
 		f.Type.Set(f.valueAt(f.Place.Writable(p, a, held)), v)
 		return nil
@@ -136,7 +138,7 @@ func (f *Representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v era
 	if held && f.Place.packed != nil && !(f.nilable && IsNil(f.Type.Reflect, v)) {
 		if b, ok := f.Place.packed.Append(f.scratch[:0], v.Raw(f.Type.Reflect)); ok {
 			f.keepScratch(b)
-			memory.ByteStringAt(p).Set(a, b)
+			memory.ByteStringAt(p).Set(a, b, width)
 			return nil
 		}
 	}
@@ -144,11 +146,7 @@ func (f *Representation) put(p unsafe.Pointer, a *memory.Arena, held bool, v era
 	if err != nil {
 		return err
 	}
-	if held {
-		memory.ByteStringAt(p).Set(a, b)
-	} else {
-		memory.ByteStringAt(p).Init(a, b, len(b))
-	}
+	f.Place.store(p, width, a, held, b)
 	return nil
 }
 
@@ -160,6 +158,8 @@ func (f *Representation) Bytes(v erased.Ref) ([]byte, error) {
 		return unsafe.Slice(unsafe.StringData(s), len(s)), nil
 	case Bytes:
 		return *f.asBytes(v), nil
+	case Varints:
+		return f.varintsOf(v), nil
 	}
 	if f.nilable && IsNil(f.Type.Reflect, v) {
 		return nil, ErrNil
@@ -221,7 +221,7 @@ func Nilable(t reflect.Type) bool {
 // IsNil reports whether a value of the nilable type t is nil.
 func IsNil(t reflect.Type, v erased.Ref) bool { return *(*unsafe.Pointer)(v.Raw(t)) == nil }
 
-// Decode is the inverse of Bytes. It sets the zero value *v, which does not alias b. a is as for FailOnPanic.
+// Decode is the inverse of Bytes for a type with pointers. It sets the zero value *v, which does not alias b. a is as for FailOnPanic.
 func (f *Representation) Decode(b []byte, a *memory.Arena, v erased.Ref) error {
 	switch {
 	case f.decoder != nil:
@@ -290,8 +290,11 @@ func (f *Representation) Get(p unsafe.Pointer, a *memory.Arena, v erased.Ref) er
 		f.Type.Set(v, f.valueAt(p))
 	case Block:
 		f.Type.Set(v, f.valueAt(f.Place.BlockAt(p, a)))
+	case Varints:
+		f.scratch = f.Place.append(f.scratch[:0], p, a.View())
+		return f.Place.layout.Load(v, f.scratch)
 	default:
-		return f.Decode(memory.ByteStringAt(p).Bytes(a), a, v)
+		return f.Decode(f.Place.stored(p, a.View()), a, v)
 	}
 	return nil
 }

@@ -19,6 +19,17 @@ type Single struct {
 	at uintptr
 }
 
+// pack changes the placement before adopt.
+func (c *Single) pack(p Packing) {
+	switch {
+	case c.Place.Class <= Block || c.TTL.On():
+	case p == Compact:
+		c.Place.slot = memory.MinWidth
+	case p == Interned:
+		c.Place.slot, c.Place.interner = unsafe.Sizeof(memory.Handle(0)), new(memory.Interner)
+	}
+}
+
 // adopt completes the field for the representation.
 func (c *Single) adopt() {
 	c.Field.Format, c.Field.Type = c.Place.Format, c.Place.Type
@@ -39,9 +50,9 @@ func (c *Single) adopt() {
 	c.Field.Clear = c.Clear
 	c.Field.Convert, c.Field.Stored = c.convert, nil
 	if c.Place.Class > Block && c.Place.packed == nil && !c.TTL.On() && c.Field.Format.Size <= 0 {
-		c.Field.Stored = func(p entry.Ptr, v memory.View) []byte { return memory.ByteStringAt(c.Slot(p)).Frozen(v) }
+		c.Field.Stored = func(p entry.Ptr, v memory.View) []byte { return c.Place.stored(c.Slot(p), v) }
 	}
-	if c.Place.Class != Inline {
+	if c.Place.Class != Inline && c.Place.interner == nil {
 		c.prefetch(func(p entry.Ptr, _ bool) memory.Span { return c.Place.span(c.Slot(p)) })
 	}
 	if c.Place.Class == Block {
@@ -59,6 +70,7 @@ func NewSingle(r *Registry, name string, kind entry.Kind, typ *anycodec.Type, o 
 	c.Field = &entry.Field{Name: name, Kind: kind, TTL: o.TTL.On()}
 	r.Declare(c.Field, o, func() (err error) {
 		if c.Representation, err = representationOf(r.shared(typ), o); err == nil {
+			c.pack(o.Packing)
 			c.adopt()
 			c.Serve(typ.Reflect, typ.Value)
 		}
@@ -77,7 +89,7 @@ func (c *Single) Lookup(v erased.Ref) (ok bool, err error) {
 		return false, nil
 	case c.TTL.On():
 		return c.lookupTimed(p, v)
-	case c.decoder != nil: // This shortcut saves two calls.
+	case c.decoder != nil && c.Place.interner == nil: // This shortcut saves two calls.
 		if c.decoder.Decode(memory.ByteStringAt(c.Slot(p)).Bytes(c.Cursor.Arena), v) {
 			return true, nil
 		}
@@ -112,7 +124,7 @@ func (c *Single) Store(v erased.Ref) error {
 	if p == nil {
 		return ErrNoKey
 	}
-	if err := c.put(c.Slot(p), c.Cursor.Arena, c.Field.Has(p), v); err != nil {
+	if err := c.put(c.Slot(p), c.Place.slot, c.Cursor.Arena, c.Field.Has(p), v); err != nil {
 		return err
 	}
 	c.Written(p)

@@ -23,6 +23,16 @@ func (v UntypedValue) Has() bool { return v.c.Field.Has(v.c.Cursor.P) }
 // Lookup reads the value into the zero value *p, and reports whether there is one.
 func (v UntypedValue) Lookup(p erased.Ref) (bool, error) { return v.c.Lookup(p) }
 
+// HasBytesOf reports whether the value is interned and has the encoding of *p. Unlike Lookup, it allocates nothing.
+func (v UntypedValue) HasBytesOf(p erased.Ref) bool {
+	c := v.c
+	if c.Place.interner == nil || !v.Has() {
+		return false
+	}
+	b, err := c.Bytes(p)
+	return err == nil && string(b) == string(c.Place.stored(c.Slot(c.Cursor.P), c.Cursor.Arena.View()))
+}
+
 // Set stores *p.
 func (v UntypedValue) Set(p erased.Ref) error { return v.c.Store(p) }
 

@@ -28,6 +28,9 @@ const (
 	MaxFields = 30
 	// Present masks the presence bits of all fields.
 	Present uint32 = 1<<MaxFields - 1
+	// Mark is a presence bit that an operator with fewer than MaxFields fields may set on an entry with state. The
+	// store must have no tier, and no entry may have the bit at a snapshot.
+	Mark uint32 = 1 << (MaxFields - 1)
 )
 
 // Kind is the kind of a state.

@@ -16,5 +16,7 @@
 // order between iterations (order.go). To iterate, call [Maps.StartWalk], [Maps.Plan], [Maps.Step] until it
 // returns false, and [Walk.End].
 //
+// A compact map fits the size of its entries to the lengths of its values (compact.go).
+//
 // The model tests of maps are in package state, which supplies the values and the snapshots.
 package hashmap

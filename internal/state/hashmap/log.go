@@ -236,8 +236,9 @@ func (s *Slot) Changed(v memory.View, since uint32) (removed [][]byte, written [
 
 // FrozenAt returns the i-th entry of a map in pages, for a snapshot.
 func (t *Maps) FrozenAt(s *Slot, v memory.View, i int) unsafe.Pointer {
-	first := start(v.Bytes(*page(unsafe.Pointer(frozenHead(s, v)), i>>t.pageShift), 1))
-	return unsafe.Add(first, uintptr(i&(t.perPage()-1))*t.Stride)
+	k, at := t.locate(i)
+	first := start(v.Bytes(*page(unsafe.Pointer(frozenHead(s, v)), k), 1))
+	return unsafe.Add(first, at*t.Stride(s))
 }
 
 // StartLog starts the log of a map in pages that equals its stored version. It reports false if the backend

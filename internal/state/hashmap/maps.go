@@ -3,6 +3,7 @@ package hashmap
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"math"
 	"math/bits"
 	"unsafe"
 
@@ -15,12 +16,17 @@ import (
 // Maps implements the hash maps of one map state. Each map is identified by its Slot. Call Init before any
 // other method. Callers may change only the field Unswept.
 type Maps struct {
-	// KeyOffset and ValueOffset are offsets within an entry, and Stride is the size of an entry.
-	KeyOffset, ValueOffset, Stride uintptr
+	// KeyOffset and ValueOffset are offsets within an entry, and minStride is the least size of an entry.
+	KeyOffset, ValueOffset, minStride uintptr
+	// widthMask selects the bits of Slot.sweep that add to minStride. It is 0 unless the maps are compact.
+	widthMask uint32
+	// tagBytes is the number of hash bytes before the entries of a block.
+	tagBytes int
 	// Timed is true if each entry begins with the time of its last access.
 	Timed bool
-	// pageShift is the binary logarithm of the number of entries of a page.
-	pageShift uint8
+	// perPage is the number of entries of a page, and pageReciprocal saves the division by it.
+	perPage        int
+	pageReciprocal uint64
 	// A key is stored as an 8-byte word if word is true. signed is Config.Signed.
 	word, signed bool
 	// KeyBytes is the encoded size of a key. It is 0 if keys are stored as a memory.ByteString.
@@ -53,7 +59,8 @@ type Slot struct {
 	// Count is the number of entries.
 	Count uint32
 	index memory.Handle
-	// sweep holds the position that the scan for expired entries has reached, and pagedBit.
+	// sweep holds the position that the scan for expired entries has reached, and pagedBit. A compact map does
+	// not expire, and holds the width of its values there.
 	sweep uint32
 }
 
@@ -82,6 +89,9 @@ type Config struct {
 	KeySize int
 	// ValueSize is the size of a value's slot, a multiple of 8.
 	ValueSize uintptr
+	// Compact makes the maps smaller and their growth slower; see compact.go. Each value must be a memory.ByteString,
+	// ValueSize must be memory.MinWidth, and Timed must be false.
+	Compact bool
 	// Order is the order of iteration. Signed is true if a key's word is its value as an int64.
 	Order  keygroup.Order
 	Signed bool
@@ -102,9 +112,14 @@ func (t *Maps) Init(c Config) {
 	if c.KeySize > 0 {
 		t.ValueOffset = t.KeyOffset + uintptr(c.KeySize+7)&^7
 	}
-	t.Stride = t.ValueOffset + c.ValueSize
-	for t.pageShift = 3; t.Stride<<(t.pageShift+1) <= pageBytes; t.pageShift++ {
+	t.minStride = t.ValueOffset + c.ValueSize
+	t.perPage = max(pageBytes/int(t.minStride), minPerPage)
+	if c.Compact {
+		t.widthMask, t.perPage = math.MaxUint8, compactPerPage
+	} else {
+		t.tagBytes = small
 	}
+	t.pageReciprocal = math.MaxUint64/uint64(t.perPage) + 1
 	t.mul1 = maphash.Bytes(t.seed, []byte{1})
 	t.mul2 = maphash.Bytes(t.seed, []byte{2}) | 1
 }
@@ -159,9 +174,12 @@ func (t *Maps) same(e unsafe.Pointer, a *memory.Arena, k Key) bool {
 }
 
 // entry returns the i-th entry of a block.
-func (t *Maps) entry(base unsafe.Pointer, i int) unsafe.Pointer {
-	return unsafe.Add(base, small+uintptr(i)*t.Stride)
+func (t *Maps) entry(s *Slot, base unsafe.Pointer, i int) unsafe.Pointer {
+	return unsafe.Add(base, t.tagBytes+i*t.Stride(s))
 }
+
+// Stride returns the size of a map's entries.
+func (t *Maps) Stride(s *Slot) int { return int(t.minStride) + int(s.sweep&t.widthMask) }
 
 func base(s *Slot, a *memory.Arena) unsafe.Pointer { return a.At(s.entries) }
 
@@ -171,15 +189,18 @@ func (t *Maps) At(s *Slot, a *memory.Arena, i int) unsafe.Pointer { return t.in(
 // in is At for a map whose base is b.
 func (t *Maps) in(s *Slot, b unsafe.Pointer, a *memory.Arena, i int) unsafe.Pointer {
 	if s.Paged() {
-		return t.inPages(b, a, i)
+		return t.inPages(s, b, a, i)
 	}
-	return t.entry(b, i)
+	return t.entry(s, b, i)
 }
 
 // Find returns the position of the key's entry and the entry, or -1.
 func (t *Maps) Find(s *Slot, a *memory.Arena, k Key) (int, unsafe.Pointer) {
 	if s.index != 0 {
 		return t.findIndexed(s, a, k)
+	}
+	if t.compact() {
+		return t.scan(s, a, k)
 	}
 	b := base(s, a)
 	for half := 0; half < int(s.Count); half += 8 {
@@ -189,7 +210,7 @@ func (t *Maps) Find(s *Slot, a *memory.Arena, k Key) (int, unsafe.Pointer) {
 			if i >= int(s.Count) {
 				break
 			}
-			if e := t.entry(b, i); t.same(e, a, k) {
+			if e := t.entry(s, b, i); t.same(e, a, k) {
 				return i, e
 			}
 		}
@@ -202,6 +223,9 @@ func (t *Maps) FindWord(s *Slot, a *memory.Arena, w uint64) (int, unsafe.Pointer
 	if s.index != 0 {
 		return t.findIndexed(s, a, t.WordKey(w))
 	}
+	if t.compact() {
+		return t.scan(s, a, Key{word: w})
+	}
 	hi, lo := bits.Mul64(w^t.mul1, t.mul2)
 	b, n := base(s, a), int(s.Count)
 	for half := 0; half < n; half += 8 {
@@ -211,7 +235,7 @@ func (t *Maps) FindWord(s *Slot, a *memory.Arena, w uint64) (int, unsafe.Pointer
 			if i >= n {
 				break
 			}
-			if e := t.entry(b, i); *(*uint64)(unsafe.Add(e, t.KeyOffset)) == w {
+			if e := t.entry(s, b, i); *(*uint64)(unsafe.Add(e, t.KeyOffset)) == w {
 				return i, e
 			}
 		}
@@ -236,19 +260,36 @@ func matches(tags, hash uint64) uint64 {
 // its low bits and bits of the hash above them.
 type index struct {
 	cells []uint32
-	bits  int
+	// mask selects the bits of the position.
+	mask uint32
 }
 
+const cellSize = 4
+
+// indexOf returns the index of a map, which takes all of its block.
 func indexOf(s *Slot, a *memory.Arena) index {
-	n := (bits.Len(uint(a.Cap(s.index))) - 3) & 63
-	return index{unsafe.Slice((*uint32)(a.At(s.index)), 1<<n), n}
+	n := uint32(min(uint64(a.Cap(s.index)/cellSize), math.MaxUint32))
+	return index{unsafe.Slice((*uint32)(a.At(s.index)), n), math.MaxUint32 >> bits.LeadingZeros32(n)}
 }
 
-func (x index) home(hash uint64) int      { return int(hash >> (-x.bits & 63)) }
-func (x index) next(c int) int            { return (c + 1) & (len(x.cells) - 1) }
-func (x index) mask() uint32              { return uint32(len(x.cells) - 1) }
-func (x index) tag(hash uint64) uint32    { return uint32(hash) &^ x.mask() }
-func (x index) position(cell uint32) int  { return int(cell&x.mask()) - 1 }
+func (x index) next(c int) int {
+	if c+1 == len(x.cells) {
+		return 0
+	}
+	return c + 1
+}
+
+// distance returns the number of steps from one cell to another.
+func (x index) distance(from, to int) int {
+	if to < from {
+		return to - from + len(x.cells)
+	}
+	return to - from
+}
+
+func (x index) home(hash uint64) int      { return int(hash >> 32 * uint64(len(x.cells)) >> 32) }
+func (x index) tag(hash uint64) uint32    { return uint32(hash) &^ x.mask }
+func (x index) position(cell uint32) int  { return int(cell&x.mask) - 1 }
 func (x index) set(c, i int, hash uint64) { x.cells[c] = x.tag(hash) | uint32(i+1) }
 
 // findIndexed is Find for a map with an index.
@@ -256,7 +297,7 @@ func (t *Maps) findIndexed(s *Slot, a *memory.Arena, k Key) (int, unsafe.Pointer
 	x, b := indexOf(s, a), base(s, a)
 	tag := x.tag(k.hash)
 	for c := x.home(k.hash); x.cells[c] != 0; c = x.next(c) {
-		if x.cells[c]&^x.mask() == tag {
+		if x.cells[c]&^x.mask == tag {
 			i := x.position(x.cells[c])
 			if e := t.in(s, b, a, i); t.same(e, a, k) {
 				return i, e
@@ -287,7 +328,7 @@ func (x index) insert(i int, hash uint64) {
 func (x index) remove(c int, hashAt func(i int) uint64) {
 	for n := x.next(c); x.cells[n] != 0; n = x.next(n) {
 		home := x.home(hashAt(x.position(x.cells[n])))
-		if (n-home)&(len(x.cells)-1) >= (n-c)&(len(x.cells)-1) {
+		if x.distance(home, n) >= x.distance(c, n) {
 			x.cells[c] = x.cells[n]
 			c = n
 		}

@@ -22,7 +22,7 @@ func TestMapGrowsAndShrinks(t *testing.T) {
 
 	const many, few = 100_000, 100
 	for k := range uint64(many) {
-		*value(m.Insert(&s, a, m.WordKey(k))) = ^k
+		*value(m.Insert(&s, a, m.WordKey(k), 0)) = ^k
 		if s.index != 0 && 2*int(s.Count) > len(indexOf(&s, a).cells) {
 			t.Fatalf("%d entries in %d cells", s.Count, len(indexOf(&s, a).cells))
 		}
@@ -66,7 +66,7 @@ func TestSmallMapsAndCopiesAreTight(t *testing.T) {
 		}
 	}
 	for k := range uint64(small) {
-		m.Insert(&s, a, m.WordKey(k))
+		m.Insert(&s, a, m.WordKey(k), 0)
 		check()
 	}
 	for s.Count > 6 {

@@ -1,6 +1,7 @@
 package hashmap
 
 import (
+	"math/bits"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/memory"
@@ -12,8 +13,10 @@ import (
 // and the handles of the pages that its count reaches.
 
 const (
-	// pageBytes is the maximum size of a page, unless the minimum of 8 entries needs more.
-	pageBytes = 8<<10 - 8
+	// pageBytes is the maximum size of a page, unless minPerPage entries need more. With its header it is a size class
+	// of the arena.
+	pageBytes  = 8<<10 - 8
+	minPerPage = 8
 	// maxBlockBytes is the size up to which entries are stored in one block.
 	maxBlockBytes = 64 << 10
 	// pagedBit marks a slot whose entries are stored in pages.
@@ -33,10 +36,13 @@ func headOf(directory unsafe.Pointer) *directoryHead { return (*directoryHead)(d
 // Paged reports whether the entries are stored in pages.
 func (s *Slot) Paged() bool { return s.sweep&pagedBit != 0 }
 
-// perPage is the number of entries of a page, a power of 2.
-func (t *Maps) perPage() int { return 1 << t.pageShift }
+// locate returns the page of the i-th entry, and the entry's position in it.
+func (t *Maps) locate(i int) (k, at int) {
+	quotient, _ := bits.Mul64(uint64(i), t.pageReciprocal)
+	return int(quotient), i - int(quotient)*t.perPage
+}
 
-func (t *Maps) pageSize() int { return int(t.Stride) << t.pageShift }
+func (t *Maps) pageSize(s *Slot) int { return t.Stride(s) * t.perPage }
 
 // pageCount returns the address of a directory's page count.
 func pageCount(directory unsafe.Pointer) *uint32 { return &headOf(directory).pages }
@@ -47,9 +53,9 @@ func page(directory unsafe.Pointer, k int) *memory.Handle {
 }
 
 // inPages returns the i-th entry of the map with a directory.
-func (t *Maps) inPages(directory unsafe.Pointer, a *memory.Arena, i int) unsafe.Pointer {
-	h := *page(directory, i>>t.pageShift)
-	return unsafe.Add(a.At(h), uintptr(i&(t.perPage()-1))*t.Stride)
+func (t *Maps) inPages(s *Slot, directory unsafe.Pointer, a *memory.Arena, i int) unsafe.Pointer {
+	k, at := t.locate(i)
+	return unsafe.Add(a.At(*page(directory, k)), at*t.Stride(s))
 }
 
 // ownPage makes the page of the i-th entry, e, writable, logs the write and returns the entry.
@@ -57,17 +63,17 @@ func (t *Maps) ownPage(s *Slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe
 	if t.Logs(s, a) {
 		t.logWrite(s, a, i)
 	}
-	k := i >> t.pageShift
+	k, _ := t.locate(i)
 	h := *page(a.At(s.entries), k)
 	if a.Writable(h) {
 		return e
 	}
 	t.ownDirectory(s, a, 0)
-	own := a.Alloc(t.pageSize())
-	copy(a.Bytes(own, t.pageSize()), a.Bytes(h, t.pageSize()))
+	own := a.Alloc(t.pageSize(s))
+	copy(a.Bytes(own, t.pageSize(s)), a.Bytes(h, t.pageSize(s)))
 	a.Free(h)
 	*page(base(s, a), k) = own
-	return t.inPages(base(s, a), a, i)
+	return t.inPages(s, base(s, a), a, i)
 }
 
 // ownDirectory makes the directory writable, with room for more pages.
@@ -94,21 +100,21 @@ func (t *Maps) toPages(s *Slot, a *memory.Arena) {
 	*headOf(base(s, a)) = directoryHead{log: changeLog{from: t.interval() + 1}}
 	t.cur.LargeMaps = true
 	b := start(a.Bytes(old, 1))
-	for i := 0; i < int(s.Count); i += t.perPage() {
+	for i := 0; i < int(s.Count); i += t.perPage {
 		t.addPage(s, a)
-		n := min(t.perPage(), int(s.Count)-i) * int(t.Stride)
-		copy(unsafe.Slice((*byte)(t.At(s, a, i)), n), unsafe.Slice((*byte)(t.entry(b, i)), n))
+		n := min(t.perPage, int(s.Count)-i) * t.Stride(s)
+		copy(unsafe.Slice((*byte)(t.At(s, a, i)), n), unsafe.Slice((*byte)(t.entry(s, b, i)), n))
 	}
 	a.Free(old)
 }
 
 // toBlock moves the entries of pages to a block for n of them.
 func (t *Maps) toBlock(s *Slot, a *memory.Arena, n int) {
-	block := a.Alloc(small + n*int(t.Stride))
+	block := a.Alloc(t.tagBytes + n*t.Stride(s))
 	b := start(a.Bytes(block, 1))
-	for i := 0; i < int(s.Count); i += t.perPage() {
-		n := min(t.perPage(), int(s.Count)-i) * int(t.Stride)
-		copy(unsafe.Slice((*byte)(t.entry(b, i)), n), unsafe.Slice((*byte)(t.At(s, a, i)), n))
+	for i := 0; i < int(s.Count); i += t.perPage {
+		n := min(t.perPage, int(s.Count)-i) * t.Stride(s)
+		copy(unsafe.Slice((*byte)(t.entry(s, b, i)), n), unsafe.Slice((*byte)(t.At(s, a, i)), n))
 	}
 	t.freePages(s, a)
 	s.entries = block
@@ -121,7 +127,7 @@ func (t *Maps) addPage(s *Slot, a *memory.Arena) {
 	if int(headSize)+int(handleSize)*(k+1) > a.Cap(s.entries) {
 		t.ownDirectory(s, a, k+1)
 	}
-	h := a.Alloc(t.pageSize())
+	h := a.Alloc(t.pageSize(s))
 	d := base(s, a)
 	*page(d, k) = h
 	*pageCount(d) = uint32(k + 1)
@@ -131,14 +137,14 @@ func (t *Maps) addPage(s *Slot, a *memory.Arena) {
 // become small back into one block.
 func (t *Maps) dropPages(s *Slot, a *memory.Arena) {
 	n := int(s.Count)
-	used := (n + t.perPage() - 1) >> t.pageShift
+	used, _ := t.locate(n + t.perPage - 1)
 	for int(*pageCount(base(s, a))) > used+1 {
 		t.ownDirectory(s, a, 0)
 		d := base(s, a)
 		*pageCount(d)--
 		a.Free(*page(d, int(*pageCount(d))))
 	}
-	if 4*n*int(t.Stride) <= maxBlockBytes {
+	if 4*n*t.Stride(s) <= t.maxBlock() {
 		t.toBlock(s, a, max(2*n, small))
 		t.reindex(s, a, 4*max(n, small))
 	} else if 16*n < len(indexOf(s, a).cells) {
@@ -160,13 +166,13 @@ func (t *Maps) freePages(s *Slot, a *memory.Arena) {
 
 // Runs calls fn with each contiguous run of a map's entries in a snapshot.
 func (t *Maps) Runs(s *Slot, v memory.View, fn func(entries []byte)) {
-	n, stride := int(s.Count), int(t.Stride)
+	n, stride := int(s.Count), t.Stride(s)
 	if !s.Paged() {
-		fn(v.Range(s.entries, small, small+n*stride)) // An insert changes the hash bytes in place.
+		fn(v.Range(s.entries, t.tagBytes, t.tagBytes+n*stride)) // An insert changes the hash bytes in place.
 		return
 	}
 	d := start(v.Bytes(s.entries, int(headSize)))
-	for i := 0; i < n; i += t.perPage() {
-		fn(v.Bytes(*page(d, i>>t.pageShift), min(t.perPage(), n-i)*stride))
+	for i := 0; i < n; i += t.perPage {
+		fn(v.Bytes(*page(d, i/t.perPage), min(t.perPage, n-i)*stride))
 	}
 }

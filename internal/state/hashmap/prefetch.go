@@ -55,8 +55,8 @@ func (t *Maps) addressOf(f *entry.Field, p entry.Ptr, w uint64, follow bool) uin
 		return uintptr(unsafe.Pointer(&x.cells[c]))
 	}
 	for ; x.cells[c] != 0; c = x.next(c) {
-		if x.cells[c]&^x.mask() == x.tag(hash) {
-			return uintptr(t.inPages(base(s, a), a, x.position(x.cells[c])))
+		if x.cells[c]&^x.mask == x.tag(hash) {
+			return uintptr(t.inPages(s, base(s, a), a, x.position(x.cells[c])))
 		}
 	}
 	return uintptr(unsafe.Pointer(p))
@@ -67,7 +67,7 @@ func (t *Maps) addressOf(f *entry.Field, p entry.Ptr, w uint64, follow bool) uin
 func (t *Maps) Span(s *Slot, frozen bool) memory.Span {
 	switch {
 	case s.index == 0:
-		return memory.Span{Block: s.entries, Len: small + int(s.Count)*int(t.Stride)}
+		return memory.Span{Block: s.entries, Len: t.tagBytes + int(s.Count)*t.Stride(s)}
 	case frozen:
 		return memory.Span{}
 	default:

@@ -1,7 +1,6 @@
 package hashmap
 
 import (
-	"math/bits"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/memory"
@@ -16,7 +15,7 @@ func (t *Maps) Own(s *Slot, a *memory.Arena, i int, e unsafe.Pointer) unsafe.Poi
 		return e
 	}
 	t.resize(s, a, min(t.capacity(s, a), withRoom(int(s.Count))))
-	return t.entry(base(s, a), i)
+	return t.entry(s, base(s, a), i)
 }
 
 // withRoom returns a capacity a little above n entries. It is for the copies that cost little, or are made anyway.
@@ -27,17 +26,17 @@ func (t *Maps) ownAt(s *Slot, a *memory.Arena, i int) { t.Own(s, a, i, t.At(s, a
 // capacity returns the number of entries that fit into the block or the pages.
 func (t *Maps) capacity(s *Slot, a *memory.Arena) int {
 	if s.Paged() {
-		return int(*pageCount(base(s, a))) << t.pageShift
+		return int(*pageCount(base(s, a))) * t.perPage
 	}
-	return (a.Cap(s.entries) - small) / int(t.Stride)
+	return (a.Cap(s.entries) - t.tagBytes) / t.Stride(s)
 }
 
 // resize moves the entries to a block for n of them.
 func (t *Maps) resize(s *Slot, a *memory.Arena, n int) {
-	size := small + n*int(t.Stride)
+	size := t.tagBytes + n*t.Stride(s)
 	h := a.Alloc(size)
 	if s.Count > 0 {
-		used := small + int(s.Count)*int(t.Stride)
+		used := t.tagBytes + int(s.Count)*t.Stride(s)
 		copy(a.Bytes(h, used), a.Bytes(s.entries, used))
 	}
 	if s.entries != 0 {
@@ -47,13 +46,13 @@ func (t *Maps) resize(s *Slot, a *memory.Arena, n int) {
 }
 
 // Insert appends an entry for a key that has none and returns it; its value
-// slot is empty and its time undefined.
-func (t *Maps) Insert(s *Slot, a *memory.Arena, k Key) unsafe.Pointer {
+// slot is empty and its time undefined. length is that of the value, and matters only in a compact map.
+func (t *Maps) Insert(s *Slot, a *memory.Arena, k Key, length int) unsafe.Pointer {
 	i := int(s.Count)
-	t.grow(s, a)
+	t.grow(s, a, length)
 	if s.index != 0 {
 		indexOf(s, a).insert(i, k.hash)
-	} else {
+	} else if !t.compact() {
 		*(*byte)(unsafe.Add(base(s, a), i)) = byte(k.hash >> 56)
 	}
 	s.Count++
@@ -73,7 +72,7 @@ func (t *Maps) Insert(s *Slot, a *memory.Arena, k Key) unsafe.Pointer {
 	case t.KeyBytes > 0:
 		copy(unsafe.Slice((*byte)(at), t.KeyBytes), k.bytes)
 	default:
-		memory.ByteStringAt(at).Init(a, k.bytes, len(k.bytes))
+		memory.ByteStringAt(at).Init(a, k.bytes, memory.ByteStringSize)
 	}
 	if len(t.orders) > 0 {
 		t.orderInsert(s, i)
@@ -83,29 +82,43 @@ func (t *Maps) Insert(s *Slot, a *memory.Arena, k Key) unsafe.Pointer {
 }
 
 // grow makes room for one more entry, in the block and in the index.
-func (t *Maps) grow(s *Slot, a *memory.Arena) {
+func (t *Maps) grow(s *Slot, a *memory.Arena, length int) {
 	n := int(s.Count)
 	switch {
-	case s.entries == 0:
-		t.resize(s, a, withRoom(0))
-	case n < t.capacity(s, a):
-	case s.Paged() || n >= small && 2*n*int(t.Stride) > maxBlockBytes:
+	case s.entries != 0 && n < t.capacity(s, a):
+	case s.Paged() || n >= small && 2*n*t.Stride(s) > t.maxBlock():
 		if !s.Paged() {
 			t.toPages(s, a)
 		}
 		if n == t.capacity(s, a) {
 			t.addPage(s, a)
 		}
+	case t.compact():
+		t.refitBlock(s, a, length)
 	case n < small:
 		t.resize(s, a, withRoom(n))
 	default:
 		t.resize(s, a, 2*n)
 	}
-	if n < small {
-		return
+	if n >= small {
+		t.growIndex(s, a, length)
 	}
-	if s.index == 0 || 2*(n+1) > len(indexOf(s, a).cells) {
+}
+
+// growIndex keeps the index at most half full with one more entry, or two thirds if the map is compact.
+func (t *Maps) growIndex(s *Slot, a *memory.Arena, length int) {
+	n, cells := int(s.Count), 0
+	if s.index != 0 {
+		cells = len(indexOf(s, a).cells)
+	}
+	switch {
+	case !t.compact() && 2*(n+1) > cells:
 		t.reindex(s, a, 4*n)
+	case 3*(n+1) > 2*cells:
+		t.reindex(s, a, 2*n)
+		if s.Paged() {
+			t.refitPages(s, a, length)
+		}
 	}
 }
 
@@ -114,7 +127,7 @@ func (t *Maps) reindex(s *Slot, a *memory.Arena, cells int) {
 	order := t.orderOf(s)
 	delete(t.orders, s.index)
 	a.Free(s.index)
-	s.index = a.Alloc(4 << bits.Len(uint(cells-1)))
+	s.index = a.Alloc(cellSize * cells)
 	if order != nil {
 		t.orders[s.index] = order
 	}
@@ -163,10 +176,10 @@ func (t *Maps) move(s *Slot, a *memory.Arena, from, to int) {
 		hash := t.keyOf(src, a).hash
 		x := indexOf(s, a)
 		x.set(x.cellOf(from, hash), to, hash)
-	} else {
+	} else if !t.compact() {
 		*(*byte)(unsafe.Add(b, to)) = *(*byte)(unsafe.Add(b, from))
 	}
-	copy(unsafe.Slice((*byte)(dst), t.Stride), unsafe.Slice((*byte)(src), t.Stride))
+	copy(unsafe.Slice((*byte)(dst), t.Stride(s)), unsafe.Slice((*byte)(src), t.Stride(s)))
 }
 
 // shrink frees memory when most of the capacity is unused.

@@ -54,8 +54,8 @@ type Options struct {
 	// (Frozen.EncodeDelta). With a tier, this holds only while the state fits in memory. It costs
 	// up to 8 bytes per key, which a store with a tier spends anyway.
 	Incremental bool
-	// Dense makes a small table grow by a third or a half instead of doubling. That saves a seventh of the
-	// tables' memory on average, and costs a few nanoseconds per lookup. It has no effect with a tier.
+	// Dense makes tables grow in smaller steps from the start. That saves about a quarter of their memory, and
+	// costs a few nanoseconds per lookup. It has no effect with a tier.
 	Dense bool
 }
 
@@ -239,6 +239,9 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder, dense: o.Dense && o.Tier == nil,
 		hasMeta: o.Tier != nil, largeTable: firstLargeSize(size, o.MaxParallelism),
+	}
+	if c.dense {
+		c.largeTable = min(c.largeTable, largeDenseTable)
 	}
 	for i := range c.tables {
 		c.tables[i] = c.emptyTable()

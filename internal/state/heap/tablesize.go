@@ -14,6 +14,8 @@ const (
 	// largeTables is the size in bytes, over all key groups of an operator, from which tables are large. It does not
 	// depend on the parallelism.
 	largeTables = 64 << 20
+	// With Options.Dense, a table is also large from largeDenseTable positions on.
+	largeDenseTable = 256
 	// growthShare is the inverse of the share by which a large table grows.
 	growthShare = 5
 	// growthPhases is the number of different sequences of sizes.
@@ -21,9 +23,12 @@ const (
 )
 
 // limit returns the number of keys that a table holds before it grows: a load factor of 0.7, or of 0.75 if the
-// table is large. Above that, many keys would be further than maxProbe from their homes.
+// table is large, or of 0.78 if it is also dense. Above that, many keys would be further than maxProbe from their homes.
 func (c *core) limit(positions uint32) uint32 {
-	if c.isLarge(positions) {
+	switch large := c.isLarge(positions); {
+	case large && c.dense:
+		return positions / 32 * 25
+	case large:
 		return positions / 4 * 3
 	}
 	return uint32(uint64(positions) * 7 / 10)

@@ -190,6 +190,9 @@ func (a *Arena) refill(class int, units uint32) {
 		}
 	}
 	a.releaseLarge()
+	if a.extendByRemainder(units) {
+		return
+	}
 	if units = max(units, uint32(min(max(a.extent, firstBytes), chunkBytes)/unit)); a.extend(units) == nil {
 		return
 	}
@@ -200,6 +203,24 @@ func (a *Arena) refill(class int, units uint32) {
 	if err := a.extend(units); err != nil {
 		a.Fail(err)
 	}
+}
+
+// extendByRemainder is extend with a result of Pool.takeRemainder, and reports whether there was one. Each such run
+// uses up the handles of a whole chunk, so a very large arena takes none.
+func (a *Arena) extendByRemainder(units uint32) bool {
+	const leastBlocks, mostRuns = 4, maxChunks / 64
+	if a.extent < keptBytes || len(a.runs) > mostRuns {
+		return false
+	}
+	b := a.pool.takeRemainder(max(leastBlocks*int(units)*unit, firstBytes))
+	if b == nil {
+		return false
+	}
+	if a.growing != nil {
+		a.growing(len(b))
+	}
+	a.addRun(b)
+	return true
 }
 
 // extend takes a run from the pool and makes it the unused rest.
@@ -214,6 +235,11 @@ func (a *Arena) extend(units uint32) error {
 	if err != nil {
 		return err
 	}
+	a.addRun(b)
+	return nil
+}
+
+func (a *Arena) addRun(b []byte) {
 	i := max(len(a.runs), 1)
 	if last := len(a.vacant) - 1; last >= 0 {
 		i, a.vacant = a.vacant[last], a.vacant[:last]
@@ -222,10 +248,9 @@ func (a *Arena) extend(units uint32) error {
 		a.runs, a.chunks = append(a.runs, nil), append(a.chunks, nil)
 	}
 	a.runs[i], a.chunks[i] = b, unsafe.Pointer(unsafe.SliceData(b))
-	a.next, a.left = uint32(i<<chunkShift), units
+	a.next, a.left = uint32(i<<chunkShift), uint32(len(b)/unit)
 	a.extent += len(b)
 	a.copies = max(a.copies, a.withheld)
-	return nil
 }
 
 // Bytes returns the first n bytes of the block; the capacity of the slice is

@@ -2,36 +2,52 @@ package memory
 
 import (
 	"encoding/binary"
+	"fmt"
+	"math"
 	"unsafe"
 )
 
-// ByteString is a variable-length string of bytes in state memory. Up to maxShort bytes are stored
-// inline, and longer strings in an arena block. The zero value is empty and owns no memory.
+// ByteString is the start of a slot that holds a variable-length string of bytes in state memory. A string that is
+// shorter than the slot is stored inline, and any other in an arena block. Only writers need the width of the slot. The
+// zero value is empty and owns no memory.
 //
-//	byte 0       the length, or isLong
-//	bytes 1-23   the bytes, if short
-//	bytes 4-7    the handle, if long
-//	bytes 8-15   the length, if long
-type ByteString [ByteStringSize]byte
+//	short:  twice the length (1 byte), then the bytes
+//	long:   twice the length plus 1 (4 bytes, little-endian), then the handle
+type ByteString [MinWidth]byte
 
 const (
-	// ByteStringSize is the size of a ByteString in bytes.
+	// MinWidth and MaxWidth bound the size of a slot in bytes.
+	MinWidth, MaxWidth = 8, 128
+	// ByteStringSize is the usual width, which the methods without that parameter require.
 	ByteStringSize = 24
 	maxShort       = ByteStringSize - 1
-	isLong         = 0xFF
 )
 
 // ByteStringAt returns the ByteString at an address.
 func ByteStringAt(p unsafe.Pointer) *ByteString { return (*ByteString)(p) }
 
-func (t *ByteString) long() bool     { return t[0] == isLong }
-func (t *ByteString) handle() Handle { return Handle(binary.NativeEndian.Uint32(t[4:])) }
-func (t *ByteString) len() int       { return int(binary.NativeEndian.Uint64(t[8:])) }
+func (t *ByteString) long() bool     { return t[0]&1 != 0 }
+func (t *ByteString) handle() Handle { return Handle(binary.LittleEndian.Uint32(t[4:])) }
+func (t *ByteString) len() int       { return int(binary.LittleEndian.Uint32(t[:]) >> 1) }
+func (t *ByteString) short() []byte  { return unsafe.Slice(&t[1], t[0]>>1) }
 
-func (t *ByteString) setLong(h Handle, n int) {
-	t[0] = isLong
-	binary.NativeEndian.PutUint32(t[4:], uint32(h))
-	binary.NativeEndian.PutUint64(t[8:], uint64(n))
+func (t *ByteString) setLong(a *Arena, h Handle, n int) {
+	if n > math.MaxInt32 {
+		a.failOnLength(n)
+	}
+	binary.LittleEndian.PutUint64(t[:], uint64(h)<<32|uint64(n)<<1|1)
+}
+
+func (a *Arena) failOnLength(n int) {
+	a.Fail(fmt.Errorf("memory: a value of %d bytes exceeds the limit of 1 GiB; keep its parts in a list or a map", n))
+}
+
+// Len returns the number of bytes.
+func (t *ByteString) Len() int {
+	if t.long() {
+		return t.len()
+	}
+	return int(t[0] >> 1)
 }
 
 // Bytes returns a view of the bytes that is valid until the next change.
@@ -39,7 +55,7 @@ func (t *ByteString) Bytes(a *Arena) []byte {
 	if t.long() {
 		return a.View().Bytes(t.handle(), t.len()) // Unlike Arena.Bytes, it does not read the block's header.
 	}
-	return t[1 : 1+t[0]]
+	return t.short()
 }
 
 // Frozen is Bytes for a snapshot.
@@ -47,51 +63,65 @@ func (t *ByteString) Frozen(v View) []byte {
 	if t.long() {
 		return v.Bytes(t.handle(), t.len())
 	}
-	return t[1 : 1+t[0]]
+	return t.short()
 }
 
 // Set replaces the bytes with a copy of b, which must not alias t.
-func (t *ByteString) Set(a *Arena, b []byte) {
+func (t *ByteString) Set(a *Arena, b []byte, width uintptr) {
 	if t.long() {
 		h := t.handle()
-		if block := a.Bytes(h, 0); len(b) > maxShort && fits(len(b), cap(block)) && a.Writable(h) {
+		if block := a.Bytes(h, 0); len(b) >= int(width) && fits(len(b), cap(block)) && a.Writable(h) {
 			copy(block[:len(b)], b)
-			t.setLong(h, len(b))
+			t.setLong(a, h, len(b))
 			return
 		}
 		a.Free(h)
 	}
-	t.Init(a, b, len(b))
+	t.Init(a, b, width)
 }
 
 // fits reports whether n bytes fit into a block without wasting most of it.
 func fits(n, block int) bool { return n <= block && block <= 4*n+64 }
 
-// Init stores a copy of b in t, which must own no memory. If b needs a block, the block has a
-// capacity of at least room bytes.
-func (t *ByteString) Init(a *Arena, b []byte, room int) {
-	if len(b) <= maxShort {
-		t[0] = byte(len(b))
-		copy(t[1:], b)
+// Init stores a copy of b in t, which must own no memory.
+func (t *ByteString) Init(a *Arena, b []byte, width uintptr) {
+	if len(b) >= int(width) {
+		t.initLong(a, b, len(b))
 		return
 	}
-	h := a.Alloc(max(room, len(b)))
+	t[0] = byte(len(b) << 1)
+	copy(t.short(), b)
+}
+
+// initLong stores a copy of b in a block of at least room bytes.
+func (t *ByteString) initLong(a *Arena, b []byte, room int) {
+	h := a.Alloc(room)
 	copy(a.Bytes(h, len(b)), b)
-	t.setLong(h, len(b))
+	t.setLong(a, h, len(b))
+}
+
+// MoveTo gives the bytes to an empty slot of any width. It does not write to t, which a snapshot may still read.
+func (t *ByteString) MoveTo(a *Arena, to *ByteString, width uintptr) {
+	if t.long() && t.len() >= int(width) {
+		*to = *t
+		return
+	}
+	to.Init(a, t.Bytes(a), width)
+	t.Drop(a)
 }
 
 // Open returns the bytes as a slice that may be changed, and appended to
 // within its capacity; Close must follow.
 func (t *ByteString) Open(a *Arena) []byte {
 	if !t.long() {
-		return t[1 : 1+t[0] : ByteStringSize]
+		return unsafe.Slice(&t[1], maxShort)[:t[0]>>1]
 	}
 	h, n := t.handle(), t.len()
 	if !a.Writable(h) {
 		own := a.Alloc(a.Cap(h))
 		copy(a.Bytes(own, n), a.Bytes(h, n))
 		a.Free(h)
-		t.setLong(own, n)
+		t.setLong(a, own, n)
 		h = own
 	}
 	return a.Bytes(h, n)
@@ -101,18 +131,16 @@ func (t *ByteString) Open(a *Arena) []byte {
 func (t *ByteString) Close(a *Arena, b []byte) {
 	switch {
 	case !t.long() && sameStart(b, t[1:]):
-		t[0] = byte(len(b))
+		t[0] = byte(len(b) << 1)
 	case t.long() && sameStart(b, a.Bytes(t.handle(), t.len())):
-		t.setLong(t.handle(), len(b))
+		t.setLong(a, t.handle(), len(b))
 	default:
 		// b may point into the old block, so copy it before freeing that block.
 		old, had := t.handle(), t.long()
 		if len(b) <= maxShort {
-			var short [maxShort]byte
-			t[0] = byte(copy(short[:], b))
-			copy(t[1:], short[:])
+			t.Init(a, b, ByteStringSize)
 		} else {
-			t.Init(a, b, len(b)+len(b)/2)
+			t.initLong(a, b, len(b)+len(b)/2)
 		}
 		if had {
 			a.Free(old)

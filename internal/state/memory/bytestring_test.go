@@ -7,7 +7,7 @@ func TestByteStringMovesBetweenInlineAndArena(t *testing.T) {
 	defer p.Close()
 	a := NewArena(p)
 	defer a.Close()
-	var s ByteString
+	s := (*ByteString)(make([]byte, ByteStringSize))
 	check := func(step, want string) {
 		t.Helper()
 		if got := string(s.Bytes(a)); got != want {
@@ -19,7 +19,7 @@ func TestByteStringMovesBetweenInlineAndArena(t *testing.T) {
 		long[i] = byte(i)
 	}
 	for _, n := range []int{0, 1, maxShort, maxShort + 1, 1000, 24, 23, 500, 3, 0, 100} {
-		s.Set(a, long[:n])
+		s.Set(a, long[:n], ByteStringSize)
 		check("Set", string(long[:n]))
 		s.Close(a, append(s.Open(a), 'x'))
 		check("appending", string(long[:n])+"x")

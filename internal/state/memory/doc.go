@@ -5,7 +5,7 @@
 // from the Go heap. An Arena divides such runs into blocks with 32-bit handles, which state entries
 // store instead of pointers. A Budget divides a memory limit among the caches of the LSM backend;
 // it only counts and allocates nothing. A Ballast makes up for the small Go heap that results. A
-// ByteString stores bytes inline or in a block.
+// ByteString stores bytes inline or in a block, and an Interner stores equal strings once.
 //
 // # Order of calls
 //

@@ -95,6 +95,22 @@ func (p *Pool) alloc(n int) (b []byte, fresh bool, err error) {
 	return unsafe.Slice((*byte)(unsafe.Add(r.base, off)), size)[:n], fresh, nil
 }
 
+// takeRemainder returns a whole free run of at least n bytes that is smaller than a chunk, or nil. Growing tables leave
+// many such runs, which are too small for their next arrays and for the system to take back.
+func (p *Pool) takeRemainder(n int) []byte {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range p.regions {
+		if i := slices.IndexFunc(r.free, func(f run) bool { return f.n >= n && f.n < chunkBytes }); i >= 0 {
+			f := r.free[i]
+			r.free = slices.Delete(r.free, i, i+1)
+			p.inUse += int64(f.n)
+			return unsafe.Slice((*byte)(unsafe.Add(r.base, f.off)), f.n)
+		}
+	}
+	return nil
+}
+
 // Charge counts n bytes of the Go heap against the budget, or returns them if n is negative. The error
 // wraps ErrBudget.
 func (p *Pool) Charge(n int64) error {

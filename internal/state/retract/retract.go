@@ -58,6 +58,11 @@ func (a *Aggregate) NeedsBag() bool {
 	return a != nil && slices.ContainsFunc(a.Terms, func(t Term) bool { return t.Kind == Distinct })
 }
 
+// IsInvertible reports whether a Total never needs the rows again. a may be nil.
+func (a *Aggregate) IsInvertible() bool {
+	return a != nil && !slices.ContainsFunc(a.Terms, func(t Term) bool { return t.Kind == Greatest })
+}
+
 // Of returns the description of an aggregator, or nil if its result depends on the order of the rows. That is
 // so for sums of floats, whose rounding errors would accumulate.
 func Of(aggregator any) *Aggregate {
