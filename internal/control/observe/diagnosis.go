@@ -251,14 +251,6 @@ func (f *facts) failedOperator(message string) string {
 	return ""
 }
 
-// name returns the quoted name of an operator.
-func (f *facts) name(operator string) string {
-	if i := slices.IndexFunc(f.Operators, func(o rest.OperatorReport) bool { return o.ID == operator }); i >= 0 {
-		return quote(f.Operators[i].Name)
-	}
-	return quote(operator)
-}
-
 func (f *facts) age(millis int64) string { return humanize.Age(f.Time - millis) }
 
 func quote(name string) string { return "`" + plain(name) + "`" }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/humanize"
@@ -115,11 +114,7 @@ func (f *facts) describeBottleneck(b bottleneck) rest.Finding {
 	if operator, ok := f.busiest[s.ID]; ok {
 		x.Operator, name = operator, f.name(operator)
 	} else if len(s.Operators) > 1 {
-		var names []string
-		for _, id := range s.Operators {
-			names = append(names, f.name(id))
-		}
-		name = "the stage of " + strings.Join(names, ", ")
+		name = f.stageName(s)
 	}
 	x.Summary = fmt.Sprintf("%s is busy %.0f %% on subtask %d", name, 100*s.Subtasks[b.subtask].Busy, b.subtask)
 	share, skewed := f.trend.skew(s.ID, b.subtask)
