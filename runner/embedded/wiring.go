@@ -108,7 +108,7 @@ type wirer struct {
 func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error {
 	configs := map[stage.TaskID]*worker.SubtaskConfig{}
 	epochs := liveread.NewEpochs(ctx, servedStages(out.plan, ids), !w.paced)
-	share := queueShare(len(out.ids))
+	share := queueShare(len(out.plan.Stages), len(out.ids))
 	for _, id := range ids {
 		c := &worker.SubtaskConfig{
 			ID: id, From: w.from, Reporter: w.reporter, Waker: stage.NewWaker(), Utilization: out.utilization[id],
@@ -140,12 +140,15 @@ func (w wirer) wire(ctx context.Context, ids []stage.TaskID, out *wiring) error 
 
 // queueShare returns the part of the job's memory for queues that each of its subtasks gets. docs/operate/deploy.md states
 // the bounds.
-func queueShare(subtasks int) int64 {
-	const perCPU, leastTotal, limitShare, leastShare = 32 << 20, 512 << 20, 8, 512 << 10
+func queueShare(stages, subtasks int) int64 {
+	const perCPU, leastTotal, limitShare, leastShare = 32 << 20, 512 << 20, 8, 256 << 10
 	total := max(perCPU*int64(runtime.GOMAXPROCS(0)), leastTotal)
 	if limit := memory.Limit(); limit > 0 {
 		total = min(total, limit/limitShare)
 	}
+	// The more stages there are, the less an empty queue matters, because its core has other work.
+	const fewStages = 16
+	total = total * fewStages / int64(max(stages, fewStages))
 	return max(total/int64(max(subtasks, 1)), leastShare)
 }
 

@@ -102,6 +102,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 			ack.Unchanged = s.files.unchangedBytes(file, parts)
 		}
 	}
+	defer s.worker.writes.await(ctx)()
 	rest, err := storeParts(ctx, b, up, parts, ack.Operators)
 	if err == nil && len(rest) > 0 {
 		err = s.stream(ctx, b.ID, func(ctx context.Context) error { return writeFile(ctx, up, groups, parts, rest, measure) })

@@ -75,6 +75,7 @@ type Worker struct {
 	gates     gates
 	// restores limits the memory of the restores of the heap backend.
 	restores restoreLimit
+	writes   writeTurns
 	// disk is nil if all state is in memory.
 	disk disk
 
@@ -91,6 +92,7 @@ func New(c Config) (*Worker, error) {
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
 	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}
 	w.restores = newRestoreLimit()
+	w.writes = newWriteTurns()
 	if !c.Slot {
 		w.gates = newGates(c.Plan)
 	}
