@@ -3,6 +3,7 @@ package operator
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/printable"
@@ -136,13 +137,38 @@ func (k *Keyed) Peek(item liveread.Item) (any, error) {
 // eachKeyBatch is the number of keys that EachKey looks up together.
 const eachKeyBatch = 256
 
+// minShuffled is the number of keys in a key group up to which a cluster does no harm.
+const minShuffled = 32
+
 // EachKey makes each key that has state or timers the current key and calls fn with it. It
 // stops at the first error, which it returns with the key. No batch may be in progress.
-func (k *Keyed) EachKey(fn func(key erased.Ref) error) error {
+func (k *Keyed) EachKey(fn func(key erased.Ref) error) error { return k.eachKey(false, fn) }
+
+// EachKeyShuffled is EachKey for keys that may fill another store. In the order of their hashes, they would cluster in
+// its tables. A tier reads fastest in that order, and keeps it.
+func (k *Keyed) EachKeyShuffled(fn func(key erased.Ref) error) error {
+	return k.eachKey(k.Context.Tier == nil, fn)
+}
+
+// shuffle gives the same keys the same order in each run.
+func (k *Keyed) shuffle(keys erased.Slice, hashes []uint32) {
+	t, spare := k.keys, k.keys.New()
+	rand.New(rand.NewPCG(1, 1)).Shuffle(keys.Len, func(i, j int) {
+		hashes[i], hashes[j] = hashes[j], hashes[i]
+		t.Set(spare, t.At(keys, i))
+		t.Set(t.At(keys, i), t.At(keys, j))
+		t.Set(t.At(keys, j), spare)
+	})
+}
+
+func (k *Keyed) eachKey(shuffled bool, fn func(key erased.Ref) error) error {
 	k.requireIntact()
 	groups := groupsOf(k.Context)
 	for g := groups.First; g <= groups.Last; g++ {
 		keys, hashes := k.store.keys(g)
+		if shuffled && keys.Len > minShuffled {
+			k.shuffle(keys, hashes)
+		}
 		if err := k.VisitKeys(keys, hashes, fn); err != nil {
 			return err
 		}

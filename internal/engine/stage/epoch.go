@@ -69,6 +69,9 @@ func (t *Task) flushEpoch() error {
 	if _, err := t.passLoaded(); err != nil {
 		return err
 	}
+	if t.hold.active() && t.loading() { // No view after the task shows this epoch.
+		t.hold.offer(false)
+	}
 	if err := t.flushOperators(); err != nil {
 		return err
 	}
@@ -80,7 +83,7 @@ func (t *Task) flushEpoch() error {
 
 // rest lets epochs pass while the task waits for input, unless it has something to do at the end of an epoch.
 func (t *Task) rest() error {
-	if t.Epoch.Member == nil || t.awaitsResults() || t.source != nil && t.source.Pending() {
+	if t.Epoch.Member == nil || t.awaitsResults() || t.hold.active() || t.source != nil && t.source.Pending() {
 		return nil
 	}
 	t.Epoch.Queues.forgetUsed()

@@ -47,7 +47,7 @@ type initialLoad struct {
 	second graph.Load
 	// overtaken is true if a record of the first input has arrived meanwhile.
 	overtaken bool
-	// ofTable is true if the first operator emits a table.
+	// ofTable is true if the first operator emits a table, or prunes one.
 	ofTable bool
 }
 
@@ -61,7 +61,7 @@ func (t *Task) prepareLoad() {
 	if t.Head != nil && t.Head.Load != graph.LoadAwaited {
 		l.second = t.Head.Load
 	}
-	l.ofTable = t.Head != nil && t.Head.Rows != graph.NoRows
+	l.ofTable = t.Head != nil && (t.Head.Rows != graph.NoRows || t.Contexts[0].Table.Prunes)
 	if l.ofTable && t.Contexts[0].Load == graph.LoadIgnored && t.Head.BeginsTable() {
 		for i := range t.Inputs {
 			t.inputLoaded(i)

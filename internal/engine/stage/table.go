@@ -20,6 +20,9 @@ type TablePlan struct {
 	Reloads bool
 	// AwaitsReload is true if only the end of the load follows the repeated rows, and a barrier may not.
 	AwaitsReload bool
+	// Rebuilds is true if the operator is computed again from empty state, so that it deletes no old results. Prunes is
+	// true for an output after such an operator, which must delete the rows that are not repeated.
+	Rebuilds, Prunes bool
 	// SinksCurrent is true if the operator has its stored version, and no sink has received anything since the
 	// snapshot.
 	SinksCurrent bool

@@ -118,6 +118,7 @@ type Task struct {
 	// upstreamClosed is true while the task keeps Upstream closed.
 	upstreamClosed bool
 	initial        initialLoad
+	hold           hold
 	// reads is nil unless the task answers live reads.
 	reads *liveReads
 	// aborted is the first failure of the task. Once it is set, no batch and no barrier is passed on.
@@ -319,10 +320,12 @@ func (t *Task) loop(ctx context.Context) error {
 				t.Utilization.begin(&t.Utilization.Busy, now)
 				t.Utilization.Busy.Add(int64(now.Sub(t.last)))
 				t.last = now
+				t.hold.offer(true)
 				if err := t.flush(now); err != nil {
 					return err
 				}
 			} else if t.pacer.needsFlush() {
+				t.hold.offer(true)
 				if err := t.flushOperators(); err != nil {
 					return err
 				}
@@ -332,6 +335,7 @@ func (t *Task) loop(ctx context.Context) error {
 		if !preparedToWait {
 			// No record will fill the open batches soon. Under back-pressure, they keep growing.
 			if o != full && (!t.lingering || now.Sub(t.lastFlush) >= t.BufferTimeout) {
+				t.hold.offer(false)
 				if err := t.flush(now); err != nil {
 					return err
 				}
@@ -512,5 +516,7 @@ func (t *Task) flush(now time.Time) error {
 // flushOperators makes each operator pass on what it has collected.
 func (t *Task) flushOperators() error {
 	t.pacer.flushed()
+	t.hold.beginFlush()
+	defer t.hold.endFlush()
 	return t.each(Operator.Flush)
 }

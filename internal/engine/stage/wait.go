@@ -26,7 +26,10 @@ func (t *Task) wait(o outcome) {
 	if o == pending {
 		return // The task is the bottleneck, and its pace must reflect the calls.
 	}
-	t.held = t.held || o == full
+	if o == full {
+		t.held = true
+		t.hold.waited(time.Duration(waited), t.last)
+	}
 	if o == noInput || !t.throttled() {
 		t.pacer.skip(time.Duration(waited))
 		if o == full && t.pacer.PollLimit() < batchMax {
@@ -76,6 +79,9 @@ func (t *Task) maxSleep(o outcome) time.Duration {
 	}
 	if t.lingering {
 		d = min(d, t.BufferTimeout-time.Since(t.lastFlush))
+	}
+	if t.hold.active() {
+		d = min(d, time.Until(t.hold.until))
 	}
 	if t.async != nil {
 		d = t.asyncSleep(d)

@@ -169,7 +169,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
 		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.Failures, Limit: w.limits[n.ID],
-		Load: s.stage.Load, Table: sub.From.tablePlanFor(n, index),
+		Load: s.stage.Load, Table: sub.From.tablePlanFor(n, index, w.disk != nil),
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	if w.disk != nil {

@@ -43,6 +43,8 @@ type tableStep struct {
 	unfinished bool
 	// repeats is stage.Restore.RepeatRows.
 	repeats bool
+	// forgets is true if neither the operator nor those after it need deletions of the old results of its inputs.
+	forgets bool
 	plan    stage.TablePlan
 }
 
@@ -63,6 +65,15 @@ func (r *Restored) planTables(g *graph.Graph) {
 			source := &r.tables[n.Sources()[0].ID].plan
 			source.Repeating, source.AwaitsReload = true, true
 		}
+	}
+	for _, n := range slices.Backward(g.Nodes) {
+		r.tables[n.ID].planRebuild()
+	}
+	for _, n := range g.Nodes {
+		s := r.tables[n.ID]
+		s.plan.Prunes = n.Rows == graph.NoRows && s.Recomputed && slices.ContainsFunc(n.TableInputs(), func(in *graph.Node) bool {
+			return r.tables[in.ID].plan.Rebuilds
+		})
 	}
 }
 
@@ -178,6 +189,15 @@ func (s *tableStep) completePlan() {
 	p.Stored.Pending = false
 }
 
+// planRebuild decides whether the operator starts empty, once that is known of its consumers. It must receive all its
+// rows, whole and before the first barrier. A lookup would see obsolete rows until it has pruned them.
+func (s *tableStep) planRebuild() {
+	n := s.node
+	replaced := s.Recomputed && s.Lossy == nil && !s.unfinished && !s.plan.AwaitsReload && !n.Lookup
+	s.forgets = (replaced || s.isNew || !n.Stateful) && !slices.ContainsFunc(s.consumers, func(c *tableStep) bool { return !c.forgets })
+	s.plan.Rebuilds = replaced && s.forgets && n.Rows != graph.NoRows
+}
+
 // hasOldResults reports whether an operator after s continues with its stored rows. If none does, all results
 // follow from the rows of s as they are stored, so these count as whole from now on.
 func (s *tableStep) hasOldResults(seen map[*tableStep]bool) bool {
@@ -188,13 +208,16 @@ func (s *tableStep) hasOldResults(seen map[*tableStep]bool) bool {
 }
 
 // tablePlanFor returns the plan of one subtask. r may be nil.
-func (r *Restored) tablePlanFor(n *graph.Node, subtask int) stage.TablePlan {
+func (r *Restored) tablePlanFor(n *graph.Node, subtask int, onDisk bool) stage.TablePlan {
 	if r == nil {
 		return stage.TablePlan{}
 	}
 	s := r.tables[n.ID]
 	p := s.plan
 	p.SinksCurrent, p.Rewound = r.FollowsStop && !s.otherVersion && !s.isNew, r.Rewound
+	if onDisk { // An evicted row would lose the mark by which it is pruned.
+		p.Rebuilds, p.Prunes = false, false
+	}
 	if subtask > 0 { // Only the sum has a meaning.
 		p.Stored.SetAside = 0
 	}

@@ -9,16 +9,22 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables/foldtree"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/retract"
 	"github.com/weirstream/weir/state"
 )
 
 const (
-	// maxOpenGroups is the number of changed groups at which results are emitted before the next flush.
-	maxOpenGroups = 1024
+	// Results are emitted before the next flush once a subtask has its share of maxOpenGroups changed groups, and at
+	// least minOpenGroups.
+	maxOpenGroups, minOpenGroups = 2048, 128
 	// maxStaleKeys is the number of keys in one update of a tree.
 	maxStaleKeys = 1 << 16
+	// A group of up to fewRows rows keeps nothing but them, unless it has a bag. Each result reads them again.
+	fewRows = 4
 )
+
+const partialsState, staleState = "partials", "stale"
 
 // aggregateOp is the operator of GroupBy that is keyed by the group. Only the rows outlive a run: a
 // restored accumulator could stem from other functions.
@@ -42,9 +48,11 @@ type aggregateOp struct {
 	// retractable is that of the aggregator.
 	retractable *retract.Aggregate
 
-	rows     *rowMap
-	head     state.Value[groupHead]
-	total    state.Value[[]byte]
+	rows  *rowMap
+	head  state.Value[groupHead]
+	total state.Value[[]byte]
+	// partials and stale are declared if hasTree is true.
+	hasTree  bool
 	partials state.Map[int64, []byte]
 	stale    keyList
 	bag      bag
@@ -57,6 +65,8 @@ type aggregateOp struct {
 	open   []openGroup
 	keys   erased.Slice
 	hashes []uint32
+	// repeated is the group of repeatRow.
+	repeated openGroup
 }
 
 // groupHead is the stored bookkeeping of a group.
@@ -82,14 +92,18 @@ func (o *aggregateOp) bind(k *keyed) {
 	k.Registry.Fields()[0].SetDetail(o.kind, func(stored string) ([]notes.Note, error) {
 		return []notes.Note{notes.Info.Notef("the aggregate changes from %s to %s, so all groups are computed again", stored, o.kind)}, nil
 	})
-	o.head, o.total = state.ValueIn[groupHead](k.Registry, "head"), state.ValueIn[[]byte](k.Registry, "total")
-	o.partials, o.stale = state.MapIn[int64, []byte](k.Registry, "partials"), o.Members.collections.listIn(k.Registry, "stale", o.In.Key.stored)
+	o.head, o.total = state.ValueIn[groupHead](k.Registry, "head"), state.ValueIn[[]byte](k.Registry, "total", cell.Packed[state.Option](cell.Compact))
+	o.hasTree = o.needsTree()
+	if o.hasTree {
+		o.partials = state.MapIn[int64, []byte](k.Registry, partialsState)
+		o.stale = o.Members.collections.listIn(k.Registry, staleState, o.In.Key.stored)
+	}
 	if o.Aggregator != nil && o.Aggregator.retractable.NeedsBag() {
 		o.bag.declare(k.Registry)
 	}
 	apply := k.loop(o.apply)
 	k.In[0].Receive = func(rows *stage.Rows) error {
-		if err := apply(rows); err != nil || len(o.open) < maxOpenGroups {
+		if err := apply(rows); err != nil || len(o.open) < max(maxOpenGroups/k.Context.Parallelism, minOpenGroups) {
 			return err
 		}
 		return k.Flush()
@@ -187,8 +201,7 @@ func (o *aggregateOp) load(g *openGroup) (err error) {
 	case err != nil:
 		return err
 	case g.head.Run != o.run:
-		g.head.Run = o.run
-		g.head.Rows = int64(rows)
+		g.head = groupHead{Run: o.run, Rows: int64(rows)}
 		g.hasTotal = g.hasTotal && g.isNew
 		if g.hasTotal {
 			g.total.Reset(o.retractable)
@@ -206,12 +219,18 @@ func (o *aggregateOp) load(g *openGroup) (err error) {
 }
 
 func (o *aggregateOp) dropTree(h *groupHead) error {
+	if !o.hasTree {
+		return nil
+	}
 	h.Tree, h.Stale = foldtree.Root{}, 0
 	return cmp.Or(o.partials.Clear(), o.stale.clear())
 }
 
-// flush emits the result of each group that has changed. The stage calls it before every barrier.
+// flush emits the result of each group that has changed, unless the task lets it collect further changes.
 func (o *aggregateOp) flush() error {
+	if len(o.open) == 0 || o.k.Context.Hold() {
+		return nil
+	}
 	next := 0
 	err := o.k.VisitKeys(o.keys, o.hashes, func(group erased.Ref) error {
 		next++
@@ -226,7 +245,7 @@ func (o *aggregateOp) flush() error {
 }
 
 func (o *aggregateOp) repeatRow(group erased.Ref) error {
-	g := new(openGroup)
+	g := &o.repeated
 	if err := o.load(g); err != nil {
 		return err
 	}
@@ -239,7 +258,7 @@ func (o *aggregateOp) finish(group erased.Ref, g *openGroup) (err error) {
 	result := change{key: group, inserted: g.isNew && o.k.marksInsertions}
 	if g.head.Rows == 0 {
 		out.emit(result)
-		return cmp.Or(o.head.Clear(), o.total.Clear(), o.dropTree(&g.head))
+		return o.keepOnlyRows(g)
 	}
 	if !o.k.deferring {
 		o.Result.Value.Clear(out.value)
@@ -252,11 +271,18 @@ func (o *aggregateOp) finish(group erased.Ref, g *openGroup) (err error) {
 		}
 		out.emit(result)
 	}
+	if g.head.Rows <= fewRows && !o.bag.declared {
+		return o.keepOnlyRows(g)
+	}
 	if g.hasTotal {
 		o.buffer = g.total.Append(o.retractable, o.buffer[:0])
 		err = o.total.Set(o.buffer)
 	}
 	return cmp.Or(err, o.head.Set(g.head))
+}
+
+func (o *aggregateOp) keepOnlyRows(g *openGroup) error {
+	return cmp.Or(o.head.Clear(), o.total.Clear(), o.dropTree(&g.head))
 }
 
 // result sets the zero value *to to the result of the current group, and reports whether there is one.
@@ -297,6 +323,9 @@ func (o *aggregateOp) scan(g *openGroup) error {
 
 // fold updates the tree of the current group, and leaves the accumulator of all rows in o.folder.acc.
 func (o *aggregateOp) fold(g *openGroup) (err error) {
+	if !o.hasTree {
+		return o.folder.foldAll()
+	}
 	var changed [][]byte
 	key := o.In.Key.New()
 	failed := o.stale.each(key, func() bool {

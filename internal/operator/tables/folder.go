@@ -124,6 +124,12 @@ func (f *folder) Fold(from, to []byte, leaf func(first, acc []byte) error) error
 	return f.foldRun(f.values.Len, leaf)
 }
 
+// foldAll leaves the accumulator of all rows in f.acc.
+func (f *folder) foldAll() error {
+	f.agg.reset(f.acc)
+	return f.rows.each(nil, func(_, row erased.Ref) (bool, error) { return true, f.agg.Add(f.acc, row) })
+}
+
 // foldRun turns the first n collected rows into a leaf.
 func (f *folder) foldRun(n int, leaf func(first, acc []byte) error) error {
 	t := f.rows.rows

@@ -18,6 +18,11 @@ type Grouping struct {
 	Aggregator *Aggregator
 }
 
+// needsTree reports whether a result may have to come from a tree of partial accumulators.
+func (g *Grouping) needsTree() bool {
+	return g.Aggregator == nil || !g.Aggregator.retractable.IsInvertible()
+}
+
 // GroupBy adds two operators. groupsOp sends each row to its group, and aggregateOp keeps the groups.
 func GroupBy(c *declare.Call, g *Grouping) *Table {
 	var kind string
@@ -37,6 +42,9 @@ func GroupBy(c *declare.Call, g *Grouping) *Table {
 	c.Describe("aggregate", kind)
 	if g.Aggregator == nil || !g.Aggregator.retractable.NeedsBag() {
 		c.Retired = []string{distinctState}
+	}
+	if !g.needsTree() {
+		c.Retired = append(c.Retired, partialsState, staleState)
 	}
 	stored := rowOptions(c, g.In.Type)
 	trackLoss(c, c, "rows", g.In.Type) // New rows need no check, because the aggregator sees them only as they are stored.

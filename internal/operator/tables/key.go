@@ -87,14 +87,19 @@ type storedKey struct {
 }
 
 func newStoredKey(r *state.Registry, name string, key *Key) storedKey {
-	return storedKey{cell.ValueIn((*cell.Registry)(r), name, key.Type, cell.Collect(key.stored)), key, key.NewPadded()}
+	options := cell.Collect(key.stored)
+	options.Packing = cell.Interned
+	return storedKey{cell.ValueIn((*cell.Registry)(r), name, key.Type, options), key, key.NewPadded()}
 }
 
-// compare reads the stored key into s.old, and reports whether there is one and whether it equals *to. It
+// compare reports whether there is a stored key and whether it equals *to, and reads any other into s.old. It
 // normalizes *to, unless to is nil.
 func (s *storedKey) compare(to erased.Ref) (found, same bool, err error) {
 	if !to.IsNil() && s.key.normalize != nil {
 		s.key.normalize(to)
+	}
+	if !to.IsNil() && s.HasBytesOf(to) {
+		return true, true, nil
 	}
 	s.key.Clear(s.old)
 	found, err = s.Lookup(s.old)

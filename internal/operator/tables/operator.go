@@ -31,6 +31,9 @@ type keyed struct {
 	// owesRows is true until the operator has emitted all its rows after a restore, and deferring if it emits no
 	// results until then; see repeat.go.
 	owesRows, deferring bool
+	// pruning is true while restored rows are marked, and apply handles a change; see rebuild.go.
+	pruning bool
+	apply   func(c change, hash uint32) error
 	// out and marksInsertions are set for the operators of addTable.
 	out             output
 	marksInsertions bool
@@ -78,13 +81,19 @@ func runHook(hook func() error) error {
 func (k *keyed) Open(c *stage.Context) error {
 	k.owesRows = c.Restore != nil && c.Restore.RepeatRows || c.Table.Reloads
 	k.deferring = k.owesRows && !c.Table.Keeps
+	if c.Table.Rebuilds {
+		c.Restore = withoutState(*c.Restore)
+	}
 	if err := k.Keyed.Open(c); err != nil {
 		return err
 	}
 	if err := k.count.restore(k); err != nil {
 		return k.Fail(err)
 	}
-	return runHook(k.open)
+	if err := runHook(k.open); err != nil {
+		return err
+	}
+	return k.markRestoredRows()
 }
 
 // Overdue implements stage.Interruptible.
@@ -177,8 +186,11 @@ func (k *keyed) loop(handle func(key erased.Ref, hash uint32, record erased.Ref)
 //
 //go:noinline
 func (k *keyed) changes(t *Type, handle func(c change, hash uint32) error) func(*stage.Rows) error {
+	k.apply = handle
 	return k.loop(func(_ erased.Ref, hash uint32, row erased.Ref) error {
 		switch {
+		case k.pruning:
+			return k.applyWhilePruning(t.read(row), hash)
 		case !t.isPartial(row) || !k.Context.Table.Keeps:
 			return handle(t.read(row), hash)
 		case k.relay != nil && k.Context.Restore.RepeatRows:

@@ -11,7 +11,7 @@ import (
 
 // After a restore, tables repeat their rows for each operator that is new or has another revision; see
 // stage.Restore.RepeatRows. Every operator remembers what a key has contributed, so the repeated rows replace
-// the old results.
+// the old results. Where it can, it starts empty instead; see rebuild.go.
 //
 // An operator that stores source rows repeats them at once. The stored inputs of any other operator may be
 // outdated, and a new function may fail on a row that a new Filter is about to delete. Such an operator therefore
@@ -79,14 +79,14 @@ func (k *keyed) repeatRows() error {
 	}
 	if k.repeatRow == nil || k.Context.Table.Reloads {
 		k.owesRows, k.deferring = false, false
-		return nil
+		return k.prune()
 	}
 	if err := runHook(k.flush); err != nil {
 		return err
 	}
 	k.out.partial = !k.deferring
 	k.owesRows, k.deferring = false, false
-	err := k.EachKey(func(key erased.Ref) error {
+	err := k.EachKeyShuffled(func(key erased.Ref) error {
 		if k.Main.Len() >= repeatedBatch {
 			_ = k.Main.Flush() // The emitter keeps the error.
 		}

@@ -22,9 +22,16 @@ type storedRows struct {
 	read, written erased.Ref
 }
 
+// shortRow is the size of a Go type above which its encoded rows rarely fit into an entry.
+const shortRow = 32
+
 func newStoredRows(r *state.Registry, name string, t *Type, opts []state.Option) storedRows {
 	v := t.Value
-	stored := cell.ValueIn((*cell.Registry)(r), name, v, cell.Collect(opts))
+	options := cell.Collect(opts)
+	if v.Size > shortRow {
+		options.Packing = cell.Compact
+	}
+	stored := cell.ValueIn((*cell.Registry)(r), name, v, options)
 	return storedRows{
 		UntypedValue: stored, values: v, flat: isFlat(v.Reflect), identical: identical.Of(v.Reflect),
 		butForZones: identical.ButForZones(v.Reflect), read: v.NewPadded(), written: v.NewPadded(),
@@ -114,7 +121,9 @@ type rowMap struct {
 }
 
 func newRowMap(r *state.Registry, name string, t *Type, keys collections, opts []state.Option) *rowMap {
-	m := keys.mapIn((*cell.Registry)(r), name, t.Value, cell.Collect(opts))
+	options := cell.Collect(opts)
+	options.Packing = cell.Compact
+	m := keys.mapIn((*cell.Registry)(r), name, t.Value, options)
 	return &rowMap{UntypedMap: m, rows: t, key: t.Key.NewPadded(), value: t.Value.NewPadded()}
 }
 
