@@ -8,7 +8,9 @@ import (
 
 const (
 	turnsPerCPU = 2
-	// maxTurnWait bounds the delay that a slow or stalled storage causes for the other writers.
+	// A writer that takes longer than maxTurn may be waiting for the storage, so it continues without its turn.
+	maxTurn = 100 * time.Millisecond
+	// maxTurnWait bounds the delay that many such writers cause for the last.
 	maxTurnWait = 2 * time.Second
 )
 
@@ -23,7 +25,12 @@ func newWriteTurns() writeTurns { return make(writeTurns, turnsPerCPU*runtime.GO
 func (t writeTurns) await(ctx context.Context) (done func()) {
 	select {
 	case t <- struct{}{}:
-		return func() { <-t }
+		expiry := time.AfterFunc(maxTurn, func() { <-t })
+		return func() {
+			if expiry.Stop() {
+				<-t
+			}
+		}
 	case <-time.After(maxTurnWait):
 	case <-ctx.Done():
 	}
