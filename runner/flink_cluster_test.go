@@ -260,3 +260,17 @@ func TestFlinkControl(t *testing.T) {
 	h, code = c.run(t, newHarness(nil, nil), "cancel", c.url)
 	wantOutput(t, h, code, exitFailed, "is not a Weir job")
 }
+
+func TestFlinkSubmitNamesTheNeedsOfTheJob(t *testing.T) {
+	c := newMockCluster(t, map[string]response{
+		"GET /jobmanager/config": {body: `[{"key":"parallelism.default","value":"60"}]`},
+		"GET /taskmanagers":      {body: `{"taskmanagers":[{"id":"tm","freeSlots":2,"memoryConfiguration":{"networkMemory":3145728}}]}`},
+	})
+	h, code := c.submit(t, "--detach")
+	wantOutput(t, h, code, exitDone, "the job needs 60 slots", "2 mb of network memory for each slot",
+		"up to 4 mb of network memory in 2 slots of TaskManager tm, which has 3 mb", "taskmanager.memory.network.min")
+	h, code = c.submit(t, "--detach", "-q", "-p", "2")
+	if code != exitDone || h.err.Len() > 0 {
+		t.Errorf("exit code %d:\n%s", code, &h.err)
+	}
+}

@@ -91,7 +91,7 @@ func (p *program) planJar(inv *invocation, j *job, defaults *shippedJob, flagsEr
 		return nil, exitUsage
 	}
 	job := j.remoteJob(shipped, p.opts.schemes)
-	plan, err := job.Check()
+	layout, err := job.Check()
 	if err != nil {
 		p.report("the job cannot run on Flink", err)
 		return nil, exitFailed
@@ -105,7 +105,7 @@ func (p *program) planJar(inv *invocation, j *job, defaults *shippedJob, flagsEr
 		p.warn(w)
 	}
 	return &flink.Jar{Job: data, Plan: flink.Plan{
-		Protocol: frame.Version, Fingerprint: job.Fingerprint(plan), Graph: plan,
+		Protocol: frame.Version, Fingerprint: job.Fingerprint(layout), Layout: layout,
 		Parallelism: job.Parallelism, MaxParallelism: job.MaxParallelism,
 		Args: p.leadingArgs, InstalledBinary: inv.flink.installedBinary, ChildDir: inv.flink.childDir, Settings: settings,
 	}}, exitDone

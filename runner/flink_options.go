@@ -191,7 +191,7 @@ func (j *job) remoteJob(s *shippedJob, schemes []storage.Scheme) remote.Job {
 		},
 		BufferTimeout: o.BufferTimeout, WatermarkInterval: o.WatermarkInterval,
 		LSM: j.text(config.StateBackend) == config.LSM, LSMDir: o.LSMDir, LSMMemory: o.LSMMemory, HeapMemory: o.HeapMemory,
-		Schemes: schemes,
+		Schemes: schemes, ShareVertices: map[string]*bool{config.ShareAlways: new(true), config.ShareNever: new(false)}[j.text(config.ShareVertices)],
 	}
 }
 

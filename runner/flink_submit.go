@@ -44,7 +44,7 @@ func (p *program) submit(inv *invocation) int {
 		}
 		return exitFailed
 	}
-	watcher := client.Watch(f.id, jar.Plan.Graph)
+	watcher := client.Watch(f.id, jar.Plan.Layout.Plan)
 	f.submitted(watcher.Status(), client.Dashboard(f.id))
 	if inv.flink.detach {
 		return exitDone

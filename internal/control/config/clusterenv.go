@@ -65,7 +65,7 @@ func (s *Set) unusedOnCluster(variable string, o *Option, sinks []string) string
 		return "this job has no such option"
 	case strings.HasPrefix(o.Key, "http.") || slices.Contains([]string{MetricsAddress, LogFormat, StopTimeout, Failover}, o.Key):
 		return "the option has no effect on Flink"
-	case strings.HasPrefix(o.Key, "restart-strategy.") || o.Key == Parallelism || o.Key == RuntimeMode,
+	case strings.HasPrefix(o.Key, "restart-strategy.") || o.Key == Parallelism || o.Key == RuntimeMode || o.Key == ShareVertices,
 		o.Template == BadRecordsDir && !s.IsSet(o.Key): // The directory adds a sink to the plan.
 		return "the option must be set when the job is submitted"
 	case o.Template == BadRecordsTable || o.Template == BadRecordsTopic:

@@ -5,6 +5,13 @@ import (
 	"strings"
 )
 
+// The values of ShareVertices.
+const (
+	ShareAuto   = "auto"
+	ShareAlways = "always"
+	ShareNever  = "never"
+)
+
 // A configuration file may be that of a Flink installation. Its keys for the cluster and
 // the JVM are ignored with one warning. Keys that decide what a job computes or where its
 // data goes, such as s3.endpoint, are not among them and remain errors.

@@ -12,6 +12,7 @@ const (
 	MaxParallelism    = "pipeline.max-parallelism"
 	WatermarkInterval = "pipeline.auto-watermark-interval"
 	CheckWire         = "pipeline.check-wire"
+	ShareVertices     = "pipeline.share-vertices"
 	RuntimeMode       = "execution.runtime-mode"
 	BufferTimeout     = "execution.buffer-timeout.interval"
 
@@ -114,6 +115,8 @@ var options = append([]*Option{
 		Help: "Number of subtasks for each operator that does not set its own parallelism."},
 	{Key: MaxParallelism, Kind: integer(1, 1<<15), DefaultText: "128, more above 85 subtasks", Specials: []Special{{Text: "-1"}},
 		Help: "Number of key groups, which is the upper limit of the parallelism. It cannot change after the job's first snapshot. -1 selects the default."},
+	{Key: ShareVertices, VariableYields: true, Kind: choice(ShareAuto, ShareAlways, ShareNever), Default: ShareAuto,
+		Help: "Whether the stages of one depth and parallelism share a vertex on Flink. With auto, they do in a job of more than 64 stages."},
 	{Key: WatermarkInterval, Kind: duration(1e6), Default: "200 ms",
 		Specials: []Special{{Text: "0", Note: "periodic watermarks cannot be turned off, so the default interval applies"}},
 		Help:     "How often sources emit watermarks."},

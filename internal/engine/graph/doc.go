@@ -3,7 +3,8 @@
 // and Edge.Body are opaque to it.
 //
 // Package stream builds a Graph and calls Graph.Validate. A host then calls Graph.Plan with
-// the job's parallelism, and Plan.Regions to find the subtasks that must restart together.
+// the job's parallelism, and Plan.Regions to find the subtasks that must restart together. A cluster
+// host also needs a Layout.
 //
 // Invariants of a valid graph:
 //

@@ -64,10 +64,19 @@ func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 // can rescale them one by one. A node that sets its own parallelism never shares a stage with a node
 // that does not, and every keyed operator heads a stage. byStage overrides the parallelism of the stages whose IDs it contains.
 func (g *Graph) PlanScalable(parallelism int, byStage map[string]int, maxParallelism int) (*Plan, error) {
+	return g.planByStage(parallelism, byStage, maxParallelism, false)
+}
+
+// PlanFused is like PlanScalable, but an InPlace edge counts as a Forward edge, as in Plan.
+func (g *Graph) PlanFused(parallelism int, byStage map[string]int, maxParallelism int) (*Plan, error) {
+	return g.planByStage(parallelism, byStage, maxParallelism, true)
+}
+
+func (g *Graph) planByStage(parallelism int, byStage map[string]int, maxParallelism int, fuse bool) (*Plan, error) {
 	return g.plan(
 		func(n *Node) int { return n.Parallelism },
 		func(head *Node) int { return cmp.Or(byStage[head.ID], head.Parallelism, parallelism) },
-		maxParallelism, false)
+		maxParallelism, fuse)
 }
 
 // plan chains only nodes of the same class. parallelism is called for the head of each stage. It chains

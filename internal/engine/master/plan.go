@@ -19,17 +19,22 @@ import (
 type PlanOptions struct {
 	// Parallelism and MaxParallelism are as in graph.Graph.Plan.
 	Parallelism, MaxParallelism int
-	// ByStage, if it is not nil, selects graph.Graph.PlanScalable.
+	// ByStage, if it is not nil, selects graph.Graph.PlanScalable or, with Fused, graph.Graph.PlanFused.
 	ByStage map[string]int
+	Fused   bool
 	worker.RestoreOptions
 }
 
 // stages divides the job into stages. from may be nil.
-func (o PlanOptions) stages(g *graph.Graph, from *snapshot.Metadata) (*graph.Plan, error) {
-	if o.ByStage == nil {
-		if plan, err := g.Plan(o.Parallelism, o.MaxParallelism); err != nil || from == nil || !mixesKeyGroups(plan, from) {
-			return plan, err
-		}
+func (o PlanOptions) stages(g *graph.Graph, from *snapshot.Metadata) (plan *graph.Plan, err error) {
+	switch {
+	case o.ByStage == nil:
+		plan, err = g.Plan(o.Parallelism, o.MaxParallelism)
+	case o.Fused:
+		plan, err = g.PlanFused(o.Parallelism, o.ByStage, o.MaxParallelism)
+	}
+	if err != nil || plan != nil && (from == nil || !mixesKeyGroups(plan, from)) {
+		return plan, err
 	}
 	return g.PlanScalable(o.Parallelism, o.ByStage, o.MaxParallelism)
 }

@@ -28,7 +28,8 @@ func connectorOf(n *graph.Node) any {
 // reason says why, as a clause such as "it keeps its records in memory".
 func InProcess(n *graph.Node) (reason string, ok bool) {
 	if n.Served {
-		return "it answers live reads (table.To can write the table to a database instead)", true
+		return "it answers live reads (write the table to a compacted topic with table.To and kafka.TableSink, " +
+			"and let the service follow that topic with kafka.TableSource and table.Serve; see docs/operate/flink.md#views)", true
 	}
 	if c, bound := connectorOf(n).(connector.ProcessBound); bound {
 		return c.InProcess()

@@ -15,7 +15,7 @@ type Plan struct {
 	// Protocol is the version of the frames, and Fingerprint identifies the job's plan.
 	Protocol    int
 	Fingerprint string
-	Graph       *graph.Plan
+	Layout      *graph.Layout
 	// Parallelism and MaxParallelism apply to the stages whose operators do not set their own
 	// parallelism. 0 leaves the choice to the cluster.
 	Parallelism, MaxParallelism int
@@ -30,20 +30,10 @@ type Plan struct {
 	Settings map[string]string
 }
 
-// Slots returns the number of slots that the job needs at least. Its stages share slots.
-func (p *Plan) Slots() int {
-	slots := 1
-	for _, s := range p.Graph.Stages {
-		parallelism, _ := p.parallelism(s)
-		slots = max(slots, parallelism)
-	}
-	return slots
-}
-
-// parallelism returns the parallelism of a stage and its upper limit. The limit keeps Flink from
-// rescaling a stage whose operators set their own parallelism.
-func (p *Plan) parallelism(s *graph.Stage) (parallelism, limit int) {
-	if own := s.Head().Parallelism; own > 0 {
+// parallelism returns the parallelism of a vertex and its upper limit. The limit keeps Flink from
+// rescaling a vertex whose operators set their own parallelism.
+func (p *Plan) parallelism(v *graph.Vertex) (parallelism, limit int) {
+	if own := v.Parallelism; own > 0 {
 		return own, own
 	}
 	return p.Parallelism, p.MaxParallelism
@@ -61,7 +51,7 @@ func (p *Plan) Properties() []byte {
 		fmt.Fprintf(&b, "%s=%s\n", fmt.Sprintf(key, args...), text)
 	}
 	set(p.Protocol, "protocol")
-	set(p.Graph.Job, "name")
+	set(p.Layout.Plan.Job, "name")
 	set(p.Fingerprint, "fingerprint")
 	set(len(p.Args), "args")
 	for i, arg := range p.Args {
@@ -73,26 +63,42 @@ func (p *Plan) Properties() []byte {
 	if p.ChildDir != "" {
 		set(p.ChildDir, "directory")
 	}
-	set(len(p.Graph.Stages), "stages")
-	var edges []graph.CrossEdge
-	for i, s := range p.Graph.Stages {
-		parallelism, limit := p.parallelism(s)
-		set(s.ID, "stage.%d.id", i)
-		set(stageName(s), "stage.%d.name", i)
-		set(stageDescription(s), "stage.%d.description", i)
+	// To the shim, each vertex is one stage.
+	set(len(p.Layout.Vertices), "stages")
+	for i, v := range p.Layout.Vertices {
+		parallelism, limit := p.parallelism(v)
+		name, description := p.describe(v)
+		set(v.ID, "stage.%d.id", i)
+		set(name, "stage.%d.name", i)
+		set(description, "stage.%d.description", i)
 		set(parallelism, "stage.%d.parallelism", i)
 		set(limit, "stage.%d.max-parallelism", i)
-		edges = append(edges, s.Inputs...)
 	}
-	set(len(edges), "edges")
-	for i, e := range edges {
-		set(slices.Index(p.Graph.Stages, e.From), "edge.%d.from", i)
-		set(slices.Index(p.Graph.Stages, e.To), "edge.%d.to", i)
+	set(len(p.Layout.Links), "edges")
+	for i, l := range p.Layout.Links {
+		set(l.From, "edge.%d.from", i)
+		set(l.To, "edge.%d.to", i)
 	}
 	for _, key := range slices.Sorted(maps.Keys(p.Settings)) {
 		set(p.Settings[key], "flink.%s", key)
 	}
 	return b.Bytes()
+}
+
+// describe returns the texts of a vertex. The name of a shared vertex does not depend on its stages, because
+// it is a part of the names of metrics.
+func (p *Plan) describe(v *graph.Vertex) (name, description string) {
+	if !p.Layout.Shared {
+		return stageName(v.Stages[0]), stageDescription(v.Stages[0])
+	}
+	if len(v.Stages) == 0 {
+		return v.ID, "Idle, unless the job restores tables that were stored with different max parallelisms"
+	}
+	var lines []string
+	for _, s := range v.Stages {
+		lines = append(lines, stageName(s))
+	}
+	return v.ID, strings.Join(lines, "\n")
 }
 
 // stageName lists the stage's operators. It leaves out those in the middle of a long chain, because

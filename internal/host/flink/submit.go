@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/control/rest"
 )
 
@@ -81,14 +80,11 @@ func (c Client) admit(ctx context.Context, p *Plan, warn func(string)) error {
 		return fmt.Errorf("list the cluster's jobs: %w", err)
 	}
 	for _, j := range jobs {
-		if j.Name == p.Graph.Job {
+		if j.Name == p.Layout.Plan.Job {
 			return fmt.Errorf("a job named %s is already %s on the cluster (%s): end it with \"flink stop\" or \"flink cancel\", then submit again", j.Name, j.State, j.ID)
 		}
 	}
-	if need := p.Slots(); need > o.SlotsAvailable {
-		warn(fmt.Sprintf("the job needs %s, but the cluster has %d, of which %d are free; unless the cluster adds TaskManagers, the job waits and then fails: lower --parallelism or add TaskManagers",
-			humanize.Count(need, "slot"), o.SlotsTotal, o.SlotsAvailable))
-	}
+	c.warnOfNeeds(ctx, p, o, warn)
 	return nil
 }
 

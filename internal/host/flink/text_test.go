@@ -56,7 +56,7 @@ func TestProperties(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := Plan{Protocol: 1, Fingerprint: "f", Graph: plan, MaxParallelism: 64, Args: []string{" a\\b\n"}, ChildDir: "/run", Settings: map[string]string{"b": "2", "a": "1"}}
+	p := Plan{Protocol: 1, Fingerprint: "f", Layout: graph.SeparateLayout(plan), MaxParallelism: 64, Args: []string{" a\\b\n"}, ChildDir: "/run", Settings: map[string]string{"b": "2", "a": "1"}}
 	const want = `protocol=1
 name=größe
 fingerprint=f

@@ -65,9 +65,9 @@ func (s *saboteur) pick(n int, faults ...testhost.Fault) testhost.Fault {
 
 func TestExactlyOnceUnderFaults(t *testing.T) {
 	t.Parallel()
-	for i, backend := range []string{"heap", "incremental", "lsm", "packed heap", "packed incremental"} {
+	for i, backend := range []string{"heap", "incremental", "lsm", "packed heap", "packed incremental", "shared vertices"} {
 		for n := range *seeds {
-			seed := uint64(5*n + i)
+			seed := uint64(6*n + i)
 			t.Run(fmt.Sprintf("%s/%d", backend, seed), func(t *testing.T) {
 				f, in := newFixture(t), newFeed(3000)
 				f.countAndSum(in)
@@ -80,6 +80,7 @@ func TestExactlyOnceUnderFaults(t *testing.T) {
 				if strings.HasPrefix(backend, "packed") {
 					f.job.Parallelism = 5 // The job then has enough files to pack them.
 				}
+				f.job.ShareVertices = new(*shareVertices || backend == "shared vertices")
 				c := &f.job.Checkpoint
 				c.Interval, c.MaxConcurrent, c.TolerableFailures = 2*time.Millisecond, 1+s.random.IntN(3), checkpoint.Unlimited
 				c.Incremental = strings.HasSuffix(backend, "incremental")

@@ -29,6 +29,8 @@ import (
 
 var patience = flag.Duration("patience", 2*time.Minute, "time after which a job on the test host counts as hanging")
 
+var shareVertices = flag.Bool("share-vertices", false, "let the stages of all test jobs share vertices")
+
 // TestMain also fails if a goroutine of Weir outlives the tests.
 func TestMain(m *testing.M) {
 	testparallel.AtLeast(8)
@@ -77,6 +79,7 @@ func newFixture(t *testing.T) *fixture {
 		Schemes:    []storage.Scheme{f.checkpoints, f.savepoints},
 		Logger:     slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
+	f.job.ShareVertices = shareVertices
 	f.host = testhost.Config{JobID: "first", MaxDelay: time.Millisecond}
 	return f
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
@@ -26,6 +27,11 @@ type grant struct {
 	Consumed, Window, Batch int64
 	// Rejoined is the value for stage.Channel.Rejoined.
 	Rejoined int64
+	// Spare is the number of records that the consumer could take beyond Window, which grows only gradually.
+	Spare int64
+	// Slow is true if the cost of records, in the consumer or after it, limits Window. Otherwise a producer
+	// waits only for the round trip of grants, which says nothing about the rate that the job can reach.
+	Slow bool
 }
 
 // grantList is encoded as varints in Base64. A wide edge has several grants per channel and second, which
@@ -35,7 +41,11 @@ type grantList []grant
 func (l grantList) MarshalText() ([]byte, error) {
 	var data []byte
 	for _, g := range l {
-		for _, v := range [...]int64{int64(g.Edge), int64(g.From), int64(g.To), g.Consumed, g.Window, g.Batch, g.Rejoined} {
+		var slow int64
+		if g.Slow {
+			slow = 1
+		}
+		for _, v := range [...]int64{int64(g.Edge), int64(g.From), int64(g.To), g.Consumed, g.Window, g.Batch, g.Rejoined, g.Spare, slow} {
 			data = binary.AppendUvarint(data, uint64(v))
 		}
 	}
@@ -45,7 +55,7 @@ func (l grantList) MarshalText() ([]byte, error) {
 func (l *grantList) UnmarshalText(text []byte) error {
 	data, err := base64.StdEncoding.AppendDecode(nil, text)
 	for err == nil && len(data) > 0 {
-		var fields [7]int64
+		var fields [9]int64
 		for i := range fields {
 			v, n := binary.Uvarint(data)
 			if n <= 0 {
@@ -53,34 +63,54 @@ func (l *grantList) UnmarshalText(text []byte) error {
 			}
 			fields[i], data = int64(v), data[n:]
 		}
-		*l = append(*l, grant{int(fields[0]), int(fields[1]), int(fields[2]), fields[3], fields[4], fields[5], fields[6]})
+		*l = append(*l, grant{int(fields[0]), int(fields[1]), int(fields[2]), fields[3], fields[4], fields[5], fields[6], fields[7], fields[8] != 0})
 	}
 	return err
 }
 
 // firstGrant returns the grant that both ends of a channel assume at the start.
-func firstGrant(index int, e graph.CrossEdge, from, to int) grant {
-	const records = 16
-	return grant{Edge: index, From: from, To: to, Window: max(minWindow, records/int64(e.From.Parallelism)), Batch: 1}
+// tables is the result of tableStages.
+func firstGrant(index int, e graph.CrossEdge, from, to int, tables map[*graph.Stage]bool) grant {
+	const records, rows = 16, 256
+	g := grant{Edge: index, From: from, To: to, Window: max(minWindow, records/int64(e.From.Parallelism)), Batch: 1}
+	if tables[e.To] {
+		g.Window = max(minWindow, rows/int64(e.From.Parallelism))
+		g.Batch = g.Window / 2
+	}
+	return g
 }
 
-// grantInterval is the shortest time between two messages with grants from or to one subtask.
-func grantInterval(plan *graph.Plan) time.Duration {
-	subtasks := 0
-	for _, s := range plan.Stages {
-		subtasks += s.Parallelism
+// tableStages returns the stages in and after which the job only computes and publishes tables. Their windows start
+// larger and grow faster, because the functions of tables do not call other systems, and their operators do not
+// put off the work for a row.
+func tableStages(plan *graph.Plan) map[*graph.Stage]bool {
+	publishes := func(n *graph.Node) bool { return n.Kind == "table-sink-rows" }
+	other := func(n *graph.Node) bool {
+		return n.Rows == graph.NoRows && !publishes(n) && (n.Role != graph.Sink || !publishes(n.Inputs[0].From))
 	}
-	return min(max(time.Duration(subtasks)*time.Millisecond, 20*time.Millisecond), 100*time.Millisecond)
+	tables := map[*graph.Stage]bool{}
+	for _, s := range slices.Backward(plan.Stages) {
+		tables[s] = !slices.ContainsFunc(s.Nodes, other) && !slices.ContainsFunc(s.Outputs, func(e graph.CrossEdge) bool { return !tables[e.To] })
+	}
+	return tables
+}
+
+// grantInterval is the shortest time between two messages with grants from or to one task of the host.
+func grantInterval(parallelism []int) time.Duration {
+	tasks := 0
+	for _, n := range parallelism {
+		tasks += n
+	}
+	return min(max(time.Duration(tasks)*time.Millisecond, 20*time.Millisecond), 100*time.Millisecond)
 }
 
 // grantHorizon is the work that may be in flight to one subtask. It must exceed the round trip of a
 // record and its grant, which includes the host's buffer timeout. A barrier waits for the horizon on
 // each edge, so it is shorter in a deep job.
 func grantHorizon(plan *graph.Plan, bufferTimeout time.Duration) time.Duration {
-	deepest, depth := 1, map[*graph.Stage]int{}
-	for _, e := range Edges(plan) {
-		depth[e.To] = max(depth[e.To], depth[e.From]+1)
-		deepest = max(deepest, depth[e.To])
+	deepest := 1
+	for _, depth := range plan.Depths() {
+		deepest = max(deepest, depth)
 	}
 	return min(max(2*time.Second/time.Duration(deepest), 500*time.Millisecond), time.Second) + 2*bufferTimeout
 }

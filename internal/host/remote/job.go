@@ -23,8 +23,10 @@ import (
 // without a comment are as in embedded.Options, with the same defaults.
 type Job struct {
 	Graph *graph.Graph
-	// Parallelism serves only Check. The host chooses the parallelism of each stage.
-	Parallelism                      int
+	// Parallelism serves only Check. The host chooses the parallelism of each vertex.
+	Parallelism int
+	// ShareVertices also serves only Check. If it is nil, stages share vertices in a job of more than largeJob stages.
+	ShareVertices                    *bool
 	MaxParallelism                   int
 	Checkpoint                       checkpoint.Options
 	Restore                          Restore
@@ -49,10 +51,26 @@ type Restore struct {
 // ErrNoSharedDir is the error of Check for a job without a checkpoint directory, or with one in memory.
 var ErrNoSharedDir = errors.New("a job on a cluster needs a checkpoint directory that all its machines can reach: set --checkpoint-dir to a URL or a shared mount")
 
-// Check returns the stages of the job, or all reasons why it cannot run in several processes. It
+// largeJob is the number of stages up to which each keeps its own vertex, by which the cluster's metrics and
+// settings name it.
+const largeJob = 64
+
+// Check returns the layout of the job, or all reasons why it cannot run in several processes. It
 // opens no storage, source or sink.
-func (j Job) Check() (*graph.Plan, error) {
-	_, err := j.prepare()
+func (j Job) Check() (*graph.Layout, error) {
+	separate, shared, err := j.layouts()
+	if err != nil {
+		return nil, err
+	}
+	if *cmp.Or(j.ShareVertices, new(len(separate.Vertices) > largeJob)) {
+		return shared, nil
+	}
+	return separate, nil
+}
+
+// layouts returns both layouts in which the job can run, or the error of Check.
+func (j Job) layouts() (separate, shared *graph.Layout, err error) {
+	_, err = j.prepare()
 	errs := []error{err}
 	switch {
 	case j.Checkpoint.Dir == "" || j.Checkpoint.Dir == checkpoint.Memory:
@@ -67,44 +85,39 @@ func (j Job) Check() (*graph.Plan, error) {
 	}
 	plan, err := j.Graph.PlanScalable(max(j.Parallelism, 1), nil, j.MaxParallelism)
 	if err != nil {
-		return nil, errors.Join(append(errs, err)...)
+		return nil, nil, errors.Join(append(errs, err)...)
 	}
-	for _, e := range Edges(plan) {
+	for _, e := range plan.Edges() {
 		_, err := stage.NewBatchCodec(j.Graph, e)
 		errs = append(errs, err)
 	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
+	fused, err := j.Graph.PlanFused(max(j.Parallelism, 1), nil, j.MaxParallelism)
+	if err := errors.Join(append(errs, err)...); err != nil {
+		return nil, nil, err
 	}
-	return plan, nil
+	return graph.SeparateLayout(plan), graph.SharedLayout(plan, fused), nil
 }
 
-// Fingerprint summarizes the stages, operators, edges and record types of a plan from Check. It does
-// not depend on the parallelism.
-func (j Job) Fingerprint(plan *graph.Plan) string {
-	h := sha256.New()
+// Fingerprint summarizes the vertices, stages, operators, edges and record types of a layout from Check. It
+// does not depend on the parallelism. Released jars that name an installed binary hold it, so it must not change.
+func (j Job) Fingerprint(layout *graph.Layout) string {
+	h, plan := sha256.New(), layout.Plan
+	if layout.Shared {
+		fmt.Fprintln(h, "shared", layout.Links)
+	}
 	fmt.Fprintf(h, "%q\n", plan.Job)
 	for _, s := range plan.Stages {
 		for _, n := range s.Nodes {
 			fmt.Fprintf(h, "%q %q %q %d\n", s.ID, n.ID, n.Kind, n.Parallelism)
 		}
 	}
-	for _, e := range Edges(plan) {
+	for _, e := range plan.Edges() {
 		fmt.Fprintf(h, "%q %q %q %q %t", e.Producer.ID, e.Edge.Tag, e.Consumer.ID, e.Edge.Partition, e.Edge.Second)
 		if codec, err := stage.NewBatchCodec(j.Graph, e); err == nil {
 			fmt.Fprintf(h, " %q\n", codec.Signature())
 		}
 	}
 	return fmt.Sprintf("%x", h.Sum(nil)[:16])
-}
-
-// Edges returns the edges between the stages of a plan. The position of an edge is its frame.Header.Edge.
-func Edges(plan *graph.Plan) []graph.CrossEdge {
-	var edges []graph.CrossEdge
-	for _, s := range plan.Stages {
-		edges = append(edges, s.Inputs...)
-	}
-	return edges
 }
 
 // prepare applies the defaults and normalizes the locations. The caller must close the opener if it uses it.
@@ -129,40 +142,40 @@ func (j *Job) prepare() (*location.Opener, error) {
 	return opener, nil
 }
 
-func (j *Job) planOptions(byStage map[string]int) master.PlanOptions {
+func (j *Job) planOptions(layout *graph.Layout, byVertex []int) master.PlanOptions {
 	return master.PlanOptions{
-		ByStage: byStage, MaxParallelism: j.MaxParallelism,
+		ByStage: layout.ByStage(byVertex), Fused: layout.Shared, MaxParallelism: j.MaxParallelism,
 		RestoreOptions: worker.RestoreOptions{AllowNonRestoredState: j.Restore.AllowNonRestoredState},
 	}
 }
 
 // identity is what a process knows about its job before an attempt begins.
 type identity struct {
-	stages      []*graph.Stage
-	fingerprint string
+	// layouts is keyed by fingerprint. The host has chosen the layout, possibly with the jar of an earlier release.
+	layouts map[string]*graph.Layout
 	// err is the reason why the job cannot run.
 	err error
 }
 
 func (j Job) identify() identity {
 	j.Parallelism = 1
-	plan, err := j.Check()
+	separate, shared, err := j.layouts()
 	if err != nil {
 		return identity{err: err}
 	}
-	return identity{stages: plan.Stages, fingerprint: j.Fingerprint(plan)}
+	return identity{layouts: map[string]*graph.Layout{j.Fingerprint(separate): separate, j.Fingerprint(shared): shared}}
 }
 
-// check reads the version and the fingerprint that begin the first frame of the host.
-func (id identity) check(f *frame.Fields) error {
+// check reads the version and the fingerprint that begin the first frame of the host, and returns its layout.
+func (id identity) check(f *frame.Fields) (*graph.Layout, error) {
 	version, fingerprint := f.Int(), f.Text()
 	switch {
 	case id.err != nil:
-		return id.err
+		return nil, id.err
 	case version != frame.Version:
-		return fmt.Errorf("the host speaks protocol %d, but this binary speaks %d: submit the job with the binary that the cluster runs", version, frame.Version)
-	case fingerprint != id.fingerprint:
-		return errors.New("this process has built another job than the one that was submitted: use the same program, and do not let the job's operators depend on the environment or on local files")
+		return nil, fmt.Errorf("the host speaks protocol %d, but this binary speaks %d: submit the job with the binary that the cluster runs", version, frame.Version)
+	case id.layouts[fingerprint] == nil:
+		return nil, errors.New("this process has built another job than the one that was submitted: use the same program, and do not let the job's operators depend on the environment or on local files")
 	}
-	return nil
+	return id.layouts[fingerprint], nil
 }

@@ -44,5 +44,5 @@ func TestCheckRefusesLiveReads(t *testing.T) {
 		return in
 	})
 	_, err := f.job.Check()
-	expect.Error(t, err, `operator "view" cannot run on a cluster: it answers live reads`)
+	expect.Error(t, err, `operator "view" cannot run on a cluster: it answers live reads`, "compacted topic")
 }

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/worker"
@@ -62,18 +64,19 @@ type masterAttempt struct {
 	health *health.Monitor
 	// expected is as in recovery.StartOptions.
 	expected recovery.Claimant
-	// links has the subtasks by stage index and subtask.
-	links    [][]*link
+	layout   *graph.Layout
+	// tasks is indexed by vertex and subtask.
+	tasks    [][]*taskLink
 	carriers *carriers
 	grants   *grantRouter
-	shared   *sharedTime
 	metrics  *masterMetrics
 
-	// run sets master before any subtask is started, and so before any report can arrive.
+	// run sets master and shared before any subtask is started, and so before any report can arrive.
 	master *master.Master
+	shared *sharedTime
 	// paths maps each storage that recovery has opened to the path that names the snapshot in it.
 	paths sync.Map
-	// ready and closed have room for one answer from each subtask.
+	// ready and closed have room for one answer from each task.
 	ready, closed chan struct{}
 	savepoints    savepointRequests
 
@@ -88,20 +91,19 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := job.identify()
-	if err := id.check(f); err != nil {
+	layout, err := job.identify().check(f)
+	if err != nil {
 		return nil, err
 	}
-	m := &masterAttempt{out: s.out, parent: s.ctx}
-	m.begin = begin{jobID: f.Text(), recorded: f.Int(), restored: pointer{f.Text(), f.Int(), f.Text()}, parallelism: map[string]int{}}
-	subtasks := 0
-	for i, stage := range id.stages {
+	m := &masterAttempt{out: s.out, parent: s.ctx, layout: layout}
+	m.begin = begin{jobID: f.Text(), recorded: f.Int(), restored: pointer{f.Text(), f.Int(), f.Text()}}
+	for i, v := range layout.Vertices {
 		n := f.Int()
 		if f.Err() != nil || n < 1 || n > maxSubtasks {
-			return nil, fmt.Errorf("%w: stage %q has the parallelism %d", frame.ErrMalformed, stage.ID, n)
+			return nil, fmt.Errorf("%w: vertex %q has the parallelism %d", frame.ErrMalformed, v.ID, n)
 		}
-		m.begin.parallelism[stage.ID], subtasks = int(n), subtasks+int(n)
-		m.links = append(m.links, m.newLinks(i, stage, int(n)))
+		m.begin.parallelism = append(m.begin.parallelism, int(n))
+		m.tasks = append(m.tasks, m.newTaskLinks(i, int(n)))
 	}
 	asked := job.Restore
 	job.Restore, m.expected = m.begin.request(asked)
@@ -116,10 +118,11 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 	}
 	m.health = health.NewMonitor(m.log)
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
-	m.ready, m.closed = make(chan struct{}, subtasks), make(chan struct{}, subtasks)
+	tasks := len(slices.Concat(m.tasks...))
+	m.ready, m.closed = make(chan struct{}, tasks), make(chan struct{}, tasks)
 	m.grants = newGrantRouter()
 	m.carriers = &carriers{host: m, out: s.out, log: m.log}
-	m.shared, m.metrics = newSharedTime(m.links), newMasterMetrics(&m.job, id.stages, m.begin.parallelism, m.health, m.log)
+	m.metrics = newMasterMetrics(&m.job, layout, m.begin.parallelism, m.health, m.log)
 	return m, nil
 }
 
@@ -128,6 +131,7 @@ const maxSubtasks = 1 << 15
 
 // run runs the attempt, and returns nil if the job has finished or stopped.
 func (m *masterAttempt) run() error {
+	defer m.flushCommands()
 	defer m.running.Wait()
 	defer m.carriers.close()
 	defer m.cancel(errAttemptEnded)
@@ -163,7 +167,7 @@ var errAttemptEnded = errors.New("the attempt has ended")
 func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 	r := m.job.Restore
 	return master.Config{
-		Graph: m.job.Graph, Plan: m.job.planOptions(m.begin.parallelism), Checkpoint: m.job.Checkpoint,
+		Graph: m.job.Graph, Plan: m.job.planOptions(m.layout, m.begin.parallelism), Checkpoint: m.job.Checkpoint,
 		Start: recovery.StartOptions{
 			Blobs: blobs, RestorePath: r.Path, OpenPath: m.openPath, Claim: r.Claim, Rewind: r.Rewind, Fresh: r.Fresh,
 			Nth: r.Nth, AcceptLoss: r.AcceptLoss, After: m.begin.after(), Expected: m.expected, Process: m.begin.jobID,
@@ -211,7 +215,7 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 // warnOfRebalancing reports the edges that keep the order of their records in the job's own plan, but
 // not at the parallelisms that the cluster has chosen.
 func (m *masterAttempt) warnOfRebalancing() {
-	for _, e := range Edges(m.master.Plan()) {
+	for _, e := range m.master.Plan().Edges() {
 		if e.Partition != e.Edge.Partition && e.Producer.Parallelism == e.Consumer.Parallelism {
 			m.log.Warn("the cluster runs two connected stages at different parallelisms, so their records are rebalanced and lose their order; "+
 				"if the order matters, give both vertices the same parallelism and exclude them from autoscaling",
@@ -227,7 +231,9 @@ func (m *masterAttempt) coordinate() error {
 	m.broadcast(command{Run: true})
 	m.master.StartEnumerators(m.spawn)
 	m.running.Go(func() { m.shared.run(m.ctx) })
-	m.running.Go(func() { m.grants.run(m.ctx, m.master.Plan(), m.links) })
+	m.running.Go(func() {
+		m.grants.run(m.ctx, grantInterval(m.begin.parallelism), m.producers())
+	})
 	m.carriers.start()
 	err := c.Run(m.ctx)
 	if err == nil {
@@ -255,7 +261,7 @@ func (m *masterAttempt) closeSubtasks() {
 	m.sendMetrics()
 }
 
-// await waits for one answer from each subtask.
+// await waits for one answer from each task.
 func (m *masterAttempt) await(ctx context.Context, answers <-chan struct{}) error {
 	for range cap(answers) {
 		select {
@@ -279,11 +285,11 @@ func (m *masterAttempt) handle(t frame.Type, body []byte) error {
 	f := frame.Parse(body)
 	switch t {
 	case frame.Control:
-		stage, subtask := f.Int(), f.Int()
-		if stage < 0 || stage >= int64(len(m.links)) || subtask < 0 || subtask >= int64(len(m.links[stage])) {
-			return fmt.Errorf("%w: the job has no stage %d with a subtask %d", frame.ErrMalformed, stage, subtask)
+		vertex, subtask := f.Int(), f.Int()
+		if vertex < 0 || vertex >= int64(len(m.tasks)) || subtask < 0 || subtask >= int64(len(m.tasks[vertex])) {
+			return fmt.Errorf("%w: the job has no vertex %d with a subtask %d", frame.ErrMalformed, vertex, subtask)
 		}
-		return m.links[stage][subtask].receive(f)
+		return m.tasks[vertex][subtask].receive(f)
 	case frame.Carrier:
 		c := (carrier{id: f.Int(), purpose: frame.Purpose(f.Int()), native: f.Bool(), path: f.Text()})
 		if f.Err() == nil {

@@ -6,9 +6,10 @@ import "github.com/weirstream/weir/internal/engine/recovery"
 type begin struct {
 	jobID string
 	// recorded is the last attempt that the host remembers, or 0. It forgets when it fails over.
-	recorded    int64
-	restored    pointer
-	parallelism map[string]int
+	recorded int64
+	restored pointer
+	// parallelism has an entry for each vertex.
+	parallelism []int
 }
 
 // pointer is what a checkpoint or savepoint of the cluster stores. The zero value stands for none.

@@ -44,6 +44,7 @@ type carrierHost interface {
 	request(c *carrier)
 	withdraw(barrier int64)
 	broadcast(command)
+	flushCommands()
 }
 
 // carriers pairs Weir's barriers with the cluster's checkpoints. Either side may come first. It is safe
@@ -138,7 +139,10 @@ func (c *carriers) load(b heldBarrier) {
 	c.open, carrier.barrier = nil, b.ID
 	c.loaded = append(c.loaded, carrier)
 	b.Carrier, b.Completed = carrier.id, c.completed
-	b.send(func() { c.out.Send(frame.Loaded, frame.Body{}.Int(carrier.id)) })
+	b.send(func() {
+		c.host.flushCommands() // The host holds back the commands that follow Loaded.
+		c.out.Send(frame.Loaded, frame.Body{}.Int(carrier.id))
+	})
 }
 
 func (c *carriers) withdrawWaiting() {

@@ -2,10 +2,8 @@ package remote
 
 import (
 	"context"
-	"slices"
 	"sync"
-
-	"github.com/weirstream/weir/internal/engine/graph"
+	"time"
 )
 
 // grantRouter regroups the grants of all consumers into one command for each producer. It is safe for
@@ -33,14 +31,18 @@ func (r *grantRouter) take() (grants []grant) {
 	return grants
 }
 
-// run forwards the grants until ctx ends. links is indexed by stage and subtask.
-func (r *grantRouter) run(ctx context.Context, plan *graph.Plan, links [][]*link) {
-	var producers [][]*link
-	for _, e := range Edges(plan) {
-		producers = append(producers, links[slices.Index(plan.Stages, e.From)])
+// producers returns the tasks at which the edges begin, by edge and subtask.
+func (m *masterAttempt) producers() (tasks [][]*taskLink) {
+	for _, e := range m.master.Plan().Edges() {
+		tasks = append(tasks, m.tasks[m.layout.VertexOf(e.From)])
 	}
-	onSignal(ctx, r.added, grantInterval(plan), func() {
-		commands := map[*link][]grant{}
+	return tasks
+}
+
+// run forwards the grants until ctx ends.
+func (r *grantRouter) run(ctx context.Context, interval time.Duration, producers [][]*taskLink) {
+	onSignal(ctx, r.added, interval, func() {
+		commands := map[*taskLink][]grant{}
 		for _, g := range r.take() {
 			l := producers[g.Edge][g.From]
 			commands[l] = append(commands[l], g)

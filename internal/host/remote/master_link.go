@@ -2,6 +2,7 @@ package remote
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
@@ -12,37 +13,46 @@ import (
 	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 
-// link is the master's end of the connection to one subtask. It implements master.Link.
-type link struct {
+// taskLink is the master's end of the connection to one task of the host.
+type taskLink struct {
 	attempt *masterAttempt
-	id      stage.TaskID
-	head    *graph.Node
-	out     controlWriter
-	// started is true once the subtask may send reports.
+	out     *controlWriter
+	// started is true once the task may send reports. members, which are in the order of the plan, are then constant.
 	started atomic.Bool
+	members []*link
 	// in belongs to the goroutine that reads the socket.
 	in controlReader
 }
 
-func (m *masterAttempt) newLinks(index int, s *graph.Stage, parallelism int) []*link {
-	links := make([]*link, parallelism)
-	for i := range links {
-		links[i] = &link{
-			attempt: m, id: stage.TaskID{Stage: s.ID, Subtask: i}, head: s.Head(),
-			out: controlWriter{out: m.out, to: address{int64(index), int64(i)}},
-		}
-	}
-	return links
+// link is the way to one subtask. It implements master.Link.
+type link struct {
+	task   *taskLink
+	member int
+	id     stage.TaskID
+	head   *graph.Node
 }
 
-// connect passes the links to the master.
+func (m *masterAttempt) newTaskLinks(vertex, parallelism int) []*taskLink {
+	tasks := make([]*taskLink, parallelism)
+	for i := range tasks {
+		tasks[i] = &taskLink{attempt: m, out: newControlWriter(m.out, m.layout, address{int64(vertex), int64(i)})}
+	}
+	return tasks
+}
+
+// connect assigns the subtasks of the attempt's plan to the tasks, and passes their links to the master.
 func (m *masterAttempt) connect() error {
-	links, sources := master.Links{}, map[string]master.Source{}
-	m.shared.setPlan(m.master.Plan())
-	for i, s := range m.master.Plan().Stages {
-		for _, l := range m.links[i] {
+	plan, links, sources := m.master.Plan(), master.Links{}, map[string]master.Source{}
+	byStage := make([][]*link, len(plan.Stages))
+	for index, s := range plan.Stages {
+		for i, t := range m.tasks[m.layout.VertexOf(s)] {
+			l := &link{task: t, member: len(t.members), id: stage.TaskID{Stage: s.ID, Subtask: i}, head: s.Head()}
+			t.members, byStage[index] = append(t.members, l), append(byStage[index], l)
 			links[l.id] = l
 		}
+	}
+	m.shared = newSharedTime(plan, byStage)
+	for _, s := range plan.Stages {
 		if s.Head().Role == graph.Source {
 			sources[s.ID] = master.Source{Config: m.sourceConfig(s), Metrics: m.metrics.central[s.ID], Frontier: m.shared.frontier(s.ID)}
 		}
@@ -50,8 +60,8 @@ func (m *masterAttempt) connect() error {
 	if err := m.master.Connect(links, sources); err != nil {
 		return err
 	}
-	for _, l := range links {
-		l.(*link).started.Store(true)
+	for _, t := range slices.Concat(m.tasks...) {
+		t.started.Store(true)
 	}
 	return nil
 }
@@ -66,55 +76,81 @@ func (m *masterAttempt) sourceConfig(s *graph.Stage) connector.Config {
 }
 
 func (m *masterAttempt) broadcast(c command) {
-	for _, links := range m.links {
-		for _, l := range links {
-			l.out.send(c)
-		}
+	for _, t := range slices.Concat(m.tasks...) {
+		t.out.send(c)
 	}
 }
 
-func (l *link) PostTrigger(b *stage.Barrier) { l.out.send(command{Trigger: encodeBarrier(b)}) }
-func (l *link) PostExpect(id int64)          { l.out.send(command{Expect: id}) }
-func (l *link) PostDrain()                   { l.out.send(command{Drain: true}) }
-func (l *link) PostComplete(id int64)        { l.out.send(command{Complete: id}) }
-func (l *link) PostAborted(id int64)         { l.out.send(command{Aborted: id}) }
-func (l *link) PostCommitted(id int64)       { l.out.send(command{Committed: id}) }
+// flushCommands sends the commands that linger.
+func (m *masterAttempt) flushCommands() {
+	for _, t := range slices.Concat(m.tasks...) {
+		t.out.flush()
+	}
+}
+
+func (l *link) send(c command) {
+	c.Member = l.member
+	if c.Expect != 0 || c.Complete != 0 || c.Committed != 0 {
+		l.task.out.sendSoon(c)
+	} else {
+		l.task.out.send(c)
+	}
+}
+
+func (l *link) PostTrigger(b *stage.Barrier) { l.send(command{Trigger: encodeBarrier(b)}) }
+func (l *link) PostExpect(id int64)          { l.send(command{Expect: id}) }
+func (l *link) PostDrain()                   { l.send(command{Drain: true}) }
+func (l *link) PostComplete(id int64)        { l.send(command{Complete: id}) }
+func (l *link) PostAborted(id int64)         { l.send(command{Aborted: id}) }
+func (l *link) PostCommitted(id int64)       { l.send(command{Committed: id}) }
 
 func (l *link) PostEvent(e stage.SourceEvent) {
 	event := &sourceEvent{Seq: e.Seq, Splits: e.Splits, NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned}
 	var err error
 	if event.Custom, err = encodeEvent(l.head, e.Custom); err != nil {
-		l.attempt.cancel(err)
+		l.task.attempt.cancel(err)
 		return
 	}
-	l.out.send(command{Event: event})
+	l.send(command{Event: event})
 }
 
-// receive takes a Control frame of the subtask.
-func (l *link) receive(f *frame.Fields) error {
-	var r report
-	complete, err := l.in.receive(f, &r)
-	if complete && !l.started.Load() {
-		err = fmt.Errorf("%w: a report has arrived before the start", frame.ErrMalformed)
-	} else if complete {
-		err = l.handle(&r)
-	}
-	if err != nil {
-		return fmt.Errorf("stage %q, subtask %d: %w", l.id.Stage, l.id.Subtask, err)
+// receive takes a Control frame of the task.
+func (t *taskLink) receive(f *frame.Fields) error {
+	if err := receiveEach(&t.in, f, t.handle); err != nil {
+		return fmt.Errorf("vertex %q, subtask %d: %w", t.attempt.layout.Vertices[t.out.to.vertex].ID, t.out.to.subtask, err)
 	}
 	return nil
 }
 
-func (l *link) handle(r *report) error {
-	m := l.attempt
-	c := m.master.Coordinator()
+func (t *taskLink) handle(r *report) error {
+	m := t.attempt
 	switch {
+	case !t.started.Load():
+		return fmt.Errorf("%w: a report has arrived before the start", frame.ErrMalformed)
 	case r.Grants != nil:
 		m.grants.add(r.Grants)
 	case r.Ready:
 		notify(m.ready)
 	case r.Closed:
 		notify(m.closed)
+	case r.Fail != nil:
+		m.cancel(r.Fail.err())
+	case r.Opened != nil:
+		m.savepoints.opened(r.Opened)
+	case r.Progress != nil:
+		m.metrics.update(int(t.out.to.subtask), r.Progress)
+	case r.Member < 0 || r.Member >= len(t.members):
+		return fmt.Errorf("%w: the vertex has no stage %d", frame.ErrMalformed, r.Member)
+	default:
+		return t.members[r.Member].handle(r)
+	}
+	return nil
+}
+
+func (l *link) handle(r *report) error {
+	m := l.task.attempt
+	c := m.master.Coordinator()
+	switch {
 	case r.Prepared != nil:
 		c.Prepared(l.id, r.Prepared.ID, r.Prepared.Operator, r.Prepared.Format, r.Prepared.Committables)
 	case r.Ack != nil:
@@ -125,18 +161,12 @@ func (l *link) handle(r *report) error {
 		c.Decline(l.id, r.Dropped, coord.ErrCarrierGone)
 	case r.Ended:
 		c.Ended(l.id)
-	case r.Fail != nil:
-		m.cancel(r.Fail.err())
 	case r.Reader != nil:
 		event, err := decodeEvent(l.head, r.Reader.Event)
 		if err != nil {
 			return err
 		}
 		m.master.ToEnumerator(l.id.Stage, stage.ReaderMessage{Subtask: l.id.Subtask, Request: r.Reader.Request, Host: r.Reader.Host, Event: event})
-	case r.Opened != nil:
-		m.savepoints.opened(r.Opened)
-	case r.Progress != nil:
-		m.metrics.update(l.id, r.Progress)
 	default:
 		m.shared.handle(l, r)
 	}

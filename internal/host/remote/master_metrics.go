@@ -1,8 +1,10 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -40,7 +42,7 @@ type masterMetrics struct {
 	// coordinator is nil until the subtasks run.
 	coordinator *coord.Coordinator
 	attempt     int64
-	// subtasks has the last report of each subtask, and reported those subtasks whose report is unread.
+	// subtasks has the last report of each subtask, and reported those subtasks whose report is unread or quiet.
 	subtasks          map[stage.TaskID]*progress
 	reported          map[stage.TaskID]bool
 	completed, failed int64
@@ -53,26 +55,34 @@ type masterMetrics struct {
 	loggedAt   time.Time
 }
 
-func newMasterMetrics(job *Job, stages []*graph.Stage, parallelism map[string]int, monitor *health.Monitor, log *slog.Logger) *masterMetrics {
+func newMasterMetrics(job *Job, layout *graph.Layout, parallelism []int, monitor *health.Monitor, log *slog.Logger) *masterMetrics {
 	m := &masterMetrics{
 		job: job, log: log, health: monitor, recorder: observe.NewRecorder(time.Now), stalls: stall.NewDetector(log),
-		interval: time.Duration(progressEvery(parallelism)) * metricsInterval, complete: make(chan struct{}, 1),
+		interval: time.Duration(progressEvery(layout, parallelism)) * metricsInterval, complete: make(chan struct{}, 1),
 		plan: &graph.Plan{Job: job.Graph.Job}, central: map[string]*stage.Metrics{},
 		subtasks: map[stage.TaskID]*progress{}, reported: map[stage.TaskID]bool{},
 	}
-	for _, s := range stages {
+	for _, s := range layout.Plan.Stages {
 		scaled := *s
-		scaled.Parallelism = parallelism[s.ID]
+		scaled.Parallelism = parallelism[layout.VertexOf(s)]
 		m.plan.Stages = append(m.plan.Stages, &scaled)
-		for i := range scaled.Parallelism {
-			m.subtasks[stage.TaskID{Stage: s.ID, Subtask: i}] = &progress{}
-		}
 		for _, n := range s.Nodes {
 			m.central[n.ID] = &stage.Metrics{}
 		}
 	}
+	m.addSubtasks()
 	m.recorder.AttemptBegan()
 	return m
+}
+
+// addSubtasks adds an empty report for each new subtask of the plan.
+func (m *masterMetrics) addSubtasks() {
+	for _, s := range m.plan.Stages {
+		for i := range s.Parallelism {
+			id := stage.TaskID{Stage: s.ID, Subtask: i}
+			m.subtasks[id] = cmp.Or(m.subtasks[id], &progress{})
+		}
+	}
 }
 
 // runs records that the subtasks of an attempt run.
@@ -83,6 +93,7 @@ func (m *masterMetrics) runs(a *recovery.Attempt, plan *graph.Plan, c *coord.Coo
 	m.attempt = a.Number
 	m.plan = plan
 	m.coordinator = c
+	m.addSubtasks() // The snapshot may have divided fused stages.
 }
 
 func (m *masterMetrics) count(operator, name string, n int64) {
@@ -100,12 +111,17 @@ func (m *masterMetrics) observe(n coord.Notice) {
 	m.completed, m.last = m.completed+1, n
 }
 
-func (m *masterMetrics) update(id stage.TaskID, p *progress) {
+// update takes the report of the task that runs the subtasks with an index.
+func (m *masterMetrics) update(subtask int, all taskProgress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.subtasks[id], m.reported[id] = p, true
+	for of, p := range all {
+		id := stage.TaskID{Stage: of, Subtask: subtask}
+		p.received = time.Now()
+		m.subtasks[id], m.reported[id] = p, true
+	}
 	if len(m.reported) == len(m.subtasks) {
-		clear(m.reported)
+		maps.DeleteFunc(m.reported, func(id stage.TaskID, _ bool) bool { return !m.subtasks[id].Quiet })
 		notify(m.complete)
 	}
 }

@@ -38,6 +38,8 @@ type sharedTime struct {
 	mu      sync.Mutex
 	stages  map[string]*graph.Stage
 	sources map[string]*sharedSource
+	// aligns is true once a reader has joined a group. Until then there are no limits to send.
+	aligns bool
 }
 
 type sharedSource struct {
@@ -56,7 +58,8 @@ type sharedReader struct {
 	holders int
 }
 
-func newSharedTime(links [][]*link) *sharedTime {
+// newSharedTime takes the links by stage index and subtask.
+func newSharedTime(plan *graph.Plan, links [][]*link) *sharedTime {
 	s := &sharedTime{stages: map[string]*graph.Stage{}, sources: map[string]*sharedSource{}}
 	for _, ofStage := range links {
 		if ofStage[0].head.Role != graph.Source {
@@ -68,19 +71,13 @@ func newSharedTime(links [][]*link) *sharedTime {
 		}
 		s.sources[ofStage[0].id.Stage] = source
 	}
-	return s
-}
-
-// setPlan must precede the first report.
-func (s *sharedTime) setPlan(plan *graph.Plan) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	for _, st := range plan.Stages {
 		s.stages[st.ID] = st
 	}
 	for id, holders := range worker.PausedAtStart(plan) {
 		s.sources[id.Stage].readers[id.Subtask].holders = holders
 	}
+	return s
 }
 
 func (s *sharedTime) frontier(source string) *frontier.Frontier { return s.sources[source].frontier }
@@ -101,6 +98,7 @@ func (s *sharedTime) handle(from *link, r *report) {
 		switch c := r.Alignment; {
 		case c.Group != "":
 			reader.member = s.groups.Join(c.Group, c.Drift, func() {})
+			s.aligns = true
 		case c.Leave:
 			reader.member.Leave()
 		default:
@@ -120,15 +118,18 @@ func (s *sharedTime) hold(holder stage.TaskID, hold bool) {
 			reader.holders--
 		}
 		if is := reader.holders > 0; is != was {
-			reader.link.out.send(command{Pause: &is})
+			reader.link.send(command{Pause: &is})
 		}
 	}
 }
 
 // run sends the limits and views that have changed, until ctx ends.
 func (s *sharedTime) run(ctx context.Context) {
-	for elapsed := time.Duration(0); ; elapsed += limitInterval {
+	for elapsed, pause := time.Duration(0), viewInterval; ; elapsed += pause {
 		s.mu.Lock()
+		if s.aligns {
+			pause = limitInterval
+		}
 		for _, source := range s.sources {
 			source.sendLimits()
 			if elapsed%unwantedViewInterval == 0 || source.wanted && elapsed%viewInterval == 0 {
@@ -136,7 +137,7 @@ func (s *sharedTime) run(ctx context.Context) {
 			}
 		}
 		s.mu.Unlock()
-		if !backoff.Sleep(ctx, limitInterval) {
+		if !backoff.Sleep(ctx, pause) {
 			return
 		}
 	}
@@ -146,7 +147,7 @@ func (s *sharedSource) sendLimits() {
 	for i := range s.readers {
 		if r := &s.readers[i]; r.member != nil && r.member.Limit() != r.limit {
 			r.limit = r.member.Limit()
-			r.link.out.send(command{Limit: &r.limit})
+			r.link.send(command{Limit: &r.limit})
 		}
 	}
 }
@@ -155,7 +156,7 @@ func (s *sharedSource) sendViews() {
 	for i, v := range s.frontier.Views() {
 		if r := &s.readers[i]; v != r.view {
 			r.view = v
-			r.link.out.send(command{View: &v})
+			r.link.send(command{View: &v})
 		}
 	}
 }

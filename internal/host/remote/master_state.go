@@ -4,6 +4,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/observe"
@@ -27,7 +28,7 @@ func (m *masterMetrics) state() observe.State {
 		for i := range of.Parallelism {
 			id := stage.TaskID{Stage: of.ID, Subtask: i}
 			reports[id].addTo(&s, of, metrics)
-			utilization[id] = &reports[id].Utilization
+			utilization[id] = reports[id].utilizationAt(time.Now())
 		}
 	}
 	if coordinator == nil {

@@ -9,10 +9,12 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// command is a message from the master to a subtask. Exactly one field is set.
+// command is a message from the master to a task of the host. Exactly one field besides Member is set.
 type command struct {
-	Start *start `json:",omitzero"`
-	Run   bool   `json:",omitzero"`
+	// Member is the index of the subtask within the task. Start, Run, Abandon, Open, Grants and Close are for all.
+	Member int    `json:",omitzero"`
+	Start  *start `json:",omitzero"`
+	Run    bool   `json:",omitzero"`
 	// These fields are the methods of master.Link.
 	Trigger   *barrier     `json:",omitzero"`
 	Expect    int64        `json:",omitzero"`
@@ -36,9 +38,11 @@ type command struct {
 	Close bool `json:",omitzero"`
 }
 
-// report is a message from a subtask to the master. Exactly one field is set.
+// report is a message from a task of the host to the master. Exactly one field besides Member is set.
 type report struct {
-	Ready bool `json:",omitzero"`
+	// Member is as in command. Ready, Fail, Opened, Grants, Progress and Closed are about the whole task.
+	Member int  `json:",omitzero"`
+	Ready  bool `json:",omitzero"`
 	// These fields are the methods of worker.Reporter.
 	Prepared *prepared      `json:",omitzero"`
 	Ack      *coord.Ack     `json:",omitzero"`
@@ -55,17 +59,18 @@ type report struct {
 	// Grants are for the subtask's producers.
 	Grants grantList `json:",omitzero"`
 	// Hold is true while an asynchronous operator needs its sources to pause.
-	Hold     *bool     `json:",omitzero"`
-	Progress *progress `json:",omitzero"`
-	Closed   bool      `json:",omitzero"`
+	Hold     *bool        `json:",omitzero"`
+	Progress taskProgress `json:",omitzero"`
+	Closed   bool         `json:",omitzero"`
 }
 
 // start describes an attempt to its subtasks.
 type start struct {
 	Lineage         string
 	Attempt, NextID int64
-	Parallelism     map[string]int
-	PublishFrom     *int64
+	// Parallelism has an entry for each vertex.
+	Parallelism []int
+	PublishFrom *int64
 	// Record is a ledger record of the attempt.
 	Record witness
 	// Sinks is in each local directory of a sink.

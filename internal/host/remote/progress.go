@@ -1,6 +1,10 @@
 package remote
 
 import (
+	"cmp"
+	"slices"
+	"time"
+
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -10,10 +14,10 @@ import (
 
 // progressEvery returns the number of metrics intervals between two reports of progress. It grows with
 // the job, because all reports pass through the one master.
-func progressEvery(parallelism map[string]int) int {
+func progressEvery(layout *graph.Layout, parallelism []int) int {
 	const reportsPerInterval, longest = 50, 5
 	subtasks := 0
-	for _, n := range parallelism {
+	for _, n := range layout.ByStage(parallelism) {
 		subtasks += n
 	}
 	return min(1+subtasks/reportsPerInterval, longest)
@@ -28,6 +32,19 @@ type progress struct {
 	Utilization observe.Utilization `json:"Load"`
 	// Memory is that of the whole process, without ByOperator.
 	Memory memory.Usage
+	// Quiet is true if the subtask will not report again while it stays idle and nothing else changes.
+	Quiet bool `json:",omitzero"`
+	// received is set by the master.
+	received time.Time
+}
+
+// utilizationAt returns the times of the subtask, including the silence after a quiet report.
+func (p *progress) utilizationAt(now time.Time) *observe.Utilization {
+	u := p.Utilization
+	if p.Quiet {
+		u.Idle += now.Sub(p.received)
+	}
+	return &u
 }
 
 // operatorProgress is a copy of the stage.Metrics of an operator, with its drops and its memory.
@@ -63,6 +80,7 @@ func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgre
 	for id, value := range m.Gauges() {
 		p.Gauges = append(p.Gauges, gaugeValue{id, value})
 	}
+	slices.SortFunc(p.Gauges, func(a, b gaugeValue) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Split, b.Split)) })
 	for _, consumer := range g.Nodes {
 		for port, in := range consumer.Inputs {
 			id := (stage.TapID{Consumer: consumer.ID, Port: port})

@@ -20,8 +20,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// ServeWorkers runs one subtask for each connection to l, until ctx ends. The subtasks of one attempt
-// must belong to different stages. budget is the memory of the process in bytes, or 0 if it is unknown.
+// ServeWorkers runs one task of the host for each connection to l, until ctx ends. The tasks of one attempt
+// must belong to different vertices. budget is the memory of the process in bytes, or 0 if it is unknown.
 // ServeWorkers closes l, and returns when all subtasks have ended. The error is nil unless l has failed.
 func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) error {
 	w := &workers{identity: job.identify(), budget: budget, attempts: map[attemptKey]*workerAttempt{}}
@@ -85,20 +85,21 @@ type workerAttempt struct {
 	err      error
 	blobs    storage.Blobs
 	plan     *graph.Plan
+	tables   map[*graph.Stage]bool
 	restored *worker.Restored
 	pool     *memory.Pool
 	worker   *worker.Worker
 }
 
 // join returns the resources of an attempt. The caller must call leave, also if the attempt's err is set.
-func (w *workers) join(ctx context.Context, s *start) *workerAttempt {
+func (w *workers) join(ctx context.Context, layout *graph.Layout, s *start) *workerAttempt {
 	key := attemptKey{s.Lineage, s.Attempt}
 	w.mu.Lock()
 	a := cmp.Or(w.attempts[key], &workerAttempt{key: key})
 	w.attempts[key] = a
 	a.users++
 	w.mu.Unlock()
-	a.opening.Do(func() { a.err = worker.Guard(func() error { return w.open(ctx, a, s) }) })
+	a.opening.Do(func() { a.err = worker.Guard(func() error { return w.open(ctx, a, layout, s) }) })
 	return a
 }
 
@@ -121,7 +122,7 @@ func (w *workers) leave(a *workerAttempt) {
 	}
 }
 
-func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err error) {
+func (w *workers) open(ctx context.Context, a *workerAttempt, layout *graph.Layout, s *start) (err error) {
 	j := &w.job
 	if a.blobs, err = w.opener.Open(ctx, j.Checkpoint.Dir); err != nil {
 		return err
@@ -137,9 +138,10 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, s *start) (err err
 		return err
 	}
 	// The master has logged what the restore drops or converts.
-	if a.plan, a.restored, err = master.Plan(j.Graph, from, j.planOptions(s.Parallelism), slog.New(slog.DiscardHandler)); err != nil {
+	if a.plan, a.restored, err = master.Plan(j.Graph, from, j.planOptions(layout, s.Parallelism), slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
+	a.tables = tableStages(a.plan)
 	c := worker.Config{
 		Job: j.Graph.Job, Lineage: s.Lineage, Attempt: s.Attempt, Plan: a.plan, Checkpoint: j.Checkpoint, Blobs: a.blobs,
 		FirstCheckpoint: s.NextID, BufferTimeout: j.BufferTimeout, WatermarkInterval: j.WatermarkInterval, Now: wallMillis,

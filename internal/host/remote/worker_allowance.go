@@ -23,12 +23,15 @@ type allowance struct {
 	sent tally
 	// until is the number of sent records at which the channel has no room.
 	until, window, batch atomic.Int64
-	rejoined             atomic.Int64
+	rejoined, spare      atomic.Int64
+	slow                 atomic.Bool
 }
 
 func (a *allowance) apply(g grant) {
 	a.window.Store(g.Window)
 	a.rejoined.Store(g.Rejoined)
+	a.spare.Store(g.Spare)
+	a.slow.Store(g.Slow)
 	a.batch.Store(g.Batch)
 	a.until.Store(g.Consumed + g.Window)
 }
@@ -43,8 +46,10 @@ func (a *allowance) batchLimit() int64 { return max(a.batch.Load(), -a.left()/8)
 // time, so a producer that waited for a grant would never reach the barrier. It is safe for concurrent use.
 type lender struct {
 	channels []*allowance
-	waker    *stage.Waker
-	began    chan struct{}
+	// tables is true for one of the tableStages, whose channels get a whole window per loan unless they are slow.
+	tables bool
+	waker  *stage.Waker
+	began  chan struct{}
 
 	mu sync.Mutex
 	// expected is the newest announced barrier, and resolved the newest that has passed or was aborted.
@@ -88,7 +93,11 @@ func (l *lender) lend(part float64) bool {
 		l.scale *= loanGrowth
 	}
 	for _, a := range l.channels {
-		loan := 1 + int64(min(float64(a.window.Load())*part*l.scale, fastBudget))
+		windows := part
+		if l.tables && !a.slow.Load() {
+			windows = 1
+		}
+		loan := 1 + int64(min(float64(a.window.Load())*windows*l.scale, fastBudget))
 		// The swap fails if a grant has arrived meanwhile. A loan must never lower a grant.
 		until := a.until.Load()
 		a.until.CompareAndSwap(until, max(until, a.sent.total.Load()+loan))

@@ -56,7 +56,7 @@ func (in *inputs) arrived(encoded *barrier) (*stage.Barrier, error) {
 		// Each channel delivers barriers in order, so no older barrier will arrive.
 		maps.DeleteFunc(b.recent, func(id int64, _ *arrival) bool { return id < b.whole })
 	}
-	return in.subtask.resolve(encoded)
+	return in.subtask.host.resolve(encoded)
 }
 
 // complete notifies the task of a completed checkpoint, unless it knows of a later one.
@@ -76,7 +76,7 @@ func (in *inputs) abort(id int64) {
 	if a := in.barriers.of(id); !a.aborted {
 		a.aborted = true
 		in.task.PostAborted(id)
-		in.subtask.abandon(a.carrier)
+		in.subtask.host.outlet.abandon(a.carrier)
 	}
 }
 
@@ -104,12 +104,12 @@ func (in *inputs) aligned(carrier int64) {
 		}
 		in.decline(id, a)
 	}
-	in.subtask.abandon(carrier)
+	in.subtask.host.outlet.abandon(carrier)
 }
 
 func (in *inputs) decline(id int64, a *arrival) {
 	if !a.aborted {
 		in.abort(id)
-		in.subtask.reports.send(report{Dropped: id})
+		in.subtask.report(report{Dropped: id})
 	}
 }

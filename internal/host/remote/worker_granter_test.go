@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/engine/stage"
 )
 
 // consumer drives a granter with a virtual clock.
@@ -14,7 +16,7 @@ type consumer struct {
 }
 
 func newConsumer(channels int) *consumer {
-	c := &consumer{granter: granter{horizon: time.Second}}
+	c := &consumer{granter: granter{horizon: time.Second, growth: maxGrowth}}
 	for range channels {
 		c.inputs = append(c.inputs, &account{granted: grant{Window: minWindow}})
 	}
@@ -137,7 +139,7 @@ func FuzzGrantList(f *testing.F) {
 
 func TestAGrantConfirmsThatAChannelHasRejoined(t *testing.T) {
 	for _, records := range []int64{0, 50_000} {
-		c, q := newConsumer(1), &queue{inputs: &inputs{}}
+		c, q := newConsumer(1), &queue{inputs: &inputs{inlet: &inlet{}}}
 		c.inputs[0] = &q.account
 		c.consume(5, time.Microsecond, records)
 		q.Rejoin(3)
@@ -150,6 +152,36 @@ func TestAGrantConfirmsThatAChannelHasRejoined(t *testing.T) {
 		ch.allowance.apply(grants[0])
 		if ch.Rejoined() != 3 {
 			t.Errorf("after %d records: Rejoined returns %d, want 3", records, ch.Rejoined())
+		}
+	}
+}
+
+// In a deep job, a window that had to grow after the next stage's would take a round trip per stage.
+func TestAStageGrowsItsWindowsTogetherWithItsConsumer(t *testing.T) {
+	for cost, slow := range map[time.Duration]bool{time.Microsecond: false, 100 * time.Millisecond: true} {
+		last := newConsumer(1)
+		last.consume(1, cost, 8)
+		middle := newConsumer(1)
+		middle.outputs = []*allowance{{}}
+		middle.outputs[0].apply(last.inputs[0].granted)
+		middle.consume(1, time.Microsecond, 80)
+		if g := middle.inputs[0].granted; g.Slow != slow || (g.Window < 800) != slow {
+			t.Errorf("ahead of a cost of %v, the grant is %+v", cost, g)
+		}
+	}
+}
+
+func TestAWaitForAGrantIsNotWork(t *testing.T) {
+	for _, slow := range []bool{false, true} {
+		c := &channel{outputs: &outputs{utilization: &stage.Utilization{}}}
+		c.allowance.apply(grant{Slow: slow})
+		if c.HasRoom() {
+			t.Fatal("the channel has room without a window")
+		}
+		c.utilization.BackPressured.Add(5)
+		throttled := c.Throttled()
+		if throttled != slow || c.heldBack.Load() != 0 {
+			t.Errorf("Slow is %t, but Throttled is %t, and %d ns count", slow, throttled, c.heldBack.Load())
 		}
 	}
 }

@@ -13,6 +13,30 @@ import (
 	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 
+// inlet is what the inputs of the subtasks of a hostTask share. It is safe for concurrent use.
+type inlet struct {
+	out *frame.Writer
+	// consumed is signaled when inputs.changed has been set.
+	consumed chan struct{}
+	// least is the credit that is worth a frame. The host has more than that besides the window.
+	least int64
+
+	mu     sync.Mutex
+	window frame.Window
+	owed   int64
+}
+
+// returnCredit notes that a subtask has taken an element of size bytes.
+func (in *inlet) returnCredit(size int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.owed += in.window.Consumed(size, time.Now())
+	if in.owed > in.least {
+		in.out.Send(frame.Credit, frame.Body{}.Int(in.owed))
+		in.owed = 0
+	}
+}
+
 // inputs decodes the elements for a subtask and sorts them into one queue per channel. The codecs
 // and the barriers belong to the goroutine that reads the socket.
 type inputs struct {
@@ -24,14 +48,13 @@ type inputs struct {
 	channels int
 	barriers barrierArrivals
 
-	utilization *stage.Utilization
-	intake      *stage.Intake
-	// accounts has an entry for each queue. consumed is signaled when a count has risen.
+	inlet  *inlet
+	intake *stage.Intake
+	// accounts has an entry for each queue. changed is true if an account has changed since the last grants.
 	accounts []*account
-	consumed chan struct{}
+	changed  atomic.Bool
 
 	// The remaining fields belong to the task's goroutine.
-	window frame.Window
 	// current is the account of the batch that the task has taken last, or nil. Its records count as
 	// consumed at the next poll, so that their cost is known by then.
 	current *account
@@ -47,20 +70,20 @@ type inputEdge struct {
 func newInputs(s *subtask, c *worker.SubtaskConfig) *inputs {
 	return &inputs{
 		subtask: s, waker: c.Waker, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals(),
-		utilization: c.Utilization, intake: c.Intake, consumed: make(chan struct{}, 1),
+		inlet: &s.host.inlet, intake: c.Intake,
 	}
 }
 
 // add creates the queues of an edge and adds them to c.
 func (in *inputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) error {
-	codec, err := stage.NewBatchCodec(in.subtask.workers.job.Graph, e)
+	codec, err := stage.NewBatchCodec(in.subtask.host.workers.job.Graph, e)
 	if err != nil {
 		return err
 	}
 	queues := make([]*queue, e.From.Parallelism)
 	for from := range queues {
 		if e.Partition != graph.Forward || from == c.ID.Subtask {
-			queues[from] = &queue{inputs: in, account: account{granted: firstGrant(index, e, from, c.ID.Subtask)}}
+			queues[from] = &queue{inputs: in, account: account{granted: firstGrant(index, e, from, c.ID.Subtask, in.subtask.tables)}}
 			in.accounts = append(in.accounts, &queues[from].account)
 			in.intake.AddQueue()
 			c.Inputs, c.Second = append(c.Inputs, queues[from]), append(c.Second, e.Edge.Second)
@@ -71,29 +94,33 @@ func (in *inputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 	return nil
 }
 
-// receive takes the body of an Element frame.
-func (in *inputs) receive(body []byte) error {
-	h, payload, err := frame.ParseElement(body)
-	if err != nil {
-		return err
-	}
+// accountChanged asks for new grants.
+func (in *inputs) accountChanged() {
+	in.changed.Store(true)
+	notify(in.inlet.consumed)
+}
+
+// receive takes an element that has used size bytes of credit.
+func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) {
 	edge := in.edges[h.Edge]
-	if int(h.To) != in.subtask.id.Subtask || int(h.From) >= len(edge.queues) || edge.queues[h.From] == nil {
+	if int64(h.To) != in.subtask.host.at.subtask || int(h.From) >= len(edge.queues) || edge.queues[h.From] == nil {
 		return fmt.Errorf("%w: the subtask has no channel from %d to %d on edge %d", frame.ErrMalformed, h.From, h.To, h.Edge)
 	}
 	q := edge.queues[h.From]
 	in.overtaken(q.lastBarrier)
+	in.subtask.host.overtaken(q.carrier)
+	q.carrier = 0
 	e := stage.Element{Kind: stage.Kind(h.Kind)}
 	switch e.Kind {
 	case stage.Data:
-		return q.pushBatches(edge.codec, payload, len(body))
+		return q.pushBatches(edge.codec, payload, size)
 	case stage.Watermark:
 		f := frame.Parse(payload)
 		e.Time, err = f.Int(), f.Err()
 	case stage.CheckpointBarrier:
 		var b barrier
 		if err = json.Unmarshal(payload, &b); err == nil {
-			q.lastBarrier = b.ID
+			q.lastBarrier, q.carrier = b.ID, b.Carrier
 			e.Barrier, err = in.arrived(&b)
 		}
 	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained:
@@ -101,9 +128,9 @@ func (in *inputs) receive(body []byte) error {
 		err = frame.ErrMalformed
 	}
 	if err != nil {
-		return fmt.Errorf("input of stage %q: %w", in.subtask.id.Stage, err)
+		return fmt.Errorf("input of stage %q: %w", in.subtask.stage.ID, err)
 	}
-	q.push(queued{e, len(body)})
+	q.push(queued{e, size})
 	in.waker.Wake()
 	return nil
 }
@@ -118,8 +145,9 @@ type queued struct {
 type queue struct {
 	inputs  *inputs
 	account account
-	// lastBarrier is the ID of the channel's newest barrier. It belongs to the reader of the socket.
-	lastBarrier int64
+	// lastBarrier is the ID of the channel's newest barrier, and carrier its carrier until an element follows.
+	// They belong to the reader of the socket.
+	lastBarrier, carrier int64
 	// taken holds the elements from next on, which the task has moved out of pushed.
 	taken []queued
 	next  int
@@ -142,7 +170,7 @@ func (q *queue) pushBatches(codec stage.BatchCodec, payload []byte, size int) er
 		watermark := f.Int()
 		batch, err := codec.Decode(f.Bytes())
 		if err != nil {
-			return fmt.Errorf("input of stage %q: %w", q.inputs.subtask.id.Stage, err)
+			return fmt.Errorf("input of stage %q: %w", q.inputs.subtask.stage.ID, err)
 		}
 		if watermark != noWatermark {
 			q.push(queued{Element: stage.Element{Kind: stage.Watermark, Time: watermark}})
@@ -156,7 +184,7 @@ func (q *queue) pushBatches(codec stage.BatchCodec, payload []byte, size int) er
 // Rejoin implements stage.RejoinInput. The next grant carries the value.
 func (q *queue) Rejoin(idles int64) {
 	q.account.rejoined.Store(idles)
-	notify(q.inputs.consumed)
+	q.inputs.accountChanged()
 }
 
 func (q *queue) Poll() (stage.Element, bool) {
@@ -164,7 +192,7 @@ func (q *queue) Poll() (stage.Element, bool) {
 	if in.current != nil {
 		in.current.consumed.total.Add(int64(in.records))
 		in.current = nil
-		notify(in.consumed)
+		in.accountChanged()
 	}
 	if q.next == len(q.taken) {
 		if !q.filled.Load() {
@@ -181,8 +209,6 @@ func (q *queue) Poll() (stage.Element, bool) {
 	if e.Kind == stage.Data {
 		in.current, in.records = &q.account, e.Batch.Len()
 	}
-	if credit := in.window.Consumed(e.size, time.Now()); credit > 0 {
-		in.subtask.out.Send(frame.Credit, frame.Body{}.Int(credit))
-	}
+	in.inlet.returnCredit(e.size)
 	return e.Element, true
 }

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"time"
 
@@ -9,15 +10,88 @@ import (
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/state/memory"
 )
 
-// utilizationWindow is the number of metrics intervals that the host's shares of time cover. Flink's own
-// shares cover a minute too.
-const utilizationWindow = 60
+const (
+	// utilizationWindow is the number of metrics intervals that the host's shares of time cover. Flink's own
+	// shares cover a minute too.
+	utilizationWindow = 60
+	// quietGauges is the number of metrics intervals between the gauges of a quiet task, in which only times change.
+	quietGauges = 10
+	// quietShare is the share of its time up to which a quiet subtask may work, as it does for barriers.
+	quietShare = 0.01
+)
+
+// taskProgress has the progress of each subtask of a hostTask, by stage.
+type taskProgress map[string]*progress
+
+// quietSince reports whether the subtasks were idle since an earlier reading, and their operators are unchanged.
+func (p taskProgress) quietSince(earlier taskProgress) bool {
+	for id, now := range p {
+		then := earlier[id]
+		if then == nil || now.Operators == nil || len(now.Retries)+len(then.Retries) > 0 || !reflect.DeepEqual(now.Operators, then.Operators) {
+			return false
+		}
+		elapsed, idle := now.Utilization.Total()-then.Utilization.Total(), now.Utilization.Idle-then.Utilization.Idle
+		if float64(elapsed-idle) >= quietShare*float64(elapsed) {
+			return false
+		}
+	}
+	return true
+}
+
+// withMemory returns a copy with the memory of the process and of each operator.
+func (p taskProgress) withMemory(usage memory.Usage) taskProgress {
+	all := taskProgress{}
+	for of, plain := range p {
+		full := *plain
+		full.Memory, full.Operators = usage, map[string]operatorProgress{}
+		full.Memory.ByOperator = nil
+		for id, o := range plain.Operators {
+			if size, ok := usage.ByOperator[id]; ok {
+				o.Memory = &size
+			}
+			full.Operators[id] = o
+		}
+		all[of] = &full
+	}
+	return all
+}
+
+// progressFilter leaves out the reports that the master can derive from the last report.
+type progressFilter struct {
+	last  taskProgress
+	quiet bool
+}
+
+// needs reports whether the master needs p, and sets progress.Quiet.
+func (f *progressFilter) needs(p taskProgress) bool {
+	quiet := p.quietSince(f.last)
+	for id, now := range p {
+		quiet = quiet && now.Memory.InUse == f.last[id].Memory.InUse
+	}
+	for _, now := range p {
+		now.Quiet = quiet
+	}
+	needed := !quiet || !f.quiet
+	f.last, f.quiet = p, quiet
+	return needed
+}
+
+// taskMetrics sends the gauges of a hostTask to the host, and its progress to the master. One goroutine uses it.
+type taskMetrics struct {
+	task *hostTask
+	// readings has the recent times of each subtask, oldest first.
+	readings map[*subtask][]observe.Utilization
+	// gauged is the progress at the last gauges.
+	gauged taskProgress
+	filter progressFilter
+}
 
 // startMetrics begins to send the metrics to the host and the progress to the master. The result sends
 // the last metrics and waits for the goroutine.
-func (s *subtask) startMetrics(ctx context.Context, every int) (stop func()) {
+func (t *hostTask) startMetrics(ctx context.Context, every int) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
@@ -25,20 +99,14 @@ func (s *subtask) startMetrics(ctx context.Context, every int) (stop func()) {
 		// A ticker does not drift, so each reading of the master covers the same time of every subtask.
 		ticker := time.NewTicker(metricsInterval)
 		defer ticker.Stop()
-		readings := []observe.Utilization{{}}
-		for round, running := 1, true; running; round++ {
+		m := taskMetrics{task: t, readings: map[*subtask][]observe.Utilization{}}
+		for round := 1; ; round++ {
 			select {
 			case <-ticker.C:
+				m.send(round%quietGauges == 0, round%every == 0)
 			case <-ctx.Done():
-				running = false
-			}
-			b := s.built.Load()
-			if b != nil {
-				readings = append(readings[max(len(readings)-utilizationWindow, 0):], observe.ReadUtilization(b.Utilization, time.Now()))
-				s.out.Send(frame.Metrics, s.gauges(b, readings[0], readings[len(readings)-1]))
-			}
-			if running && round%every == 0 {
-				s.reports.send(report{Progress: s.progress(b, readings[len(readings)-1])})
+				m.send(true, false)
+				return
 			}
 		}
 	}()
@@ -48,46 +116,97 @@ func (s *subtask) startMetrics(ctx context.Context, every int) (stop func()) {
 	}
 }
 
-// gauges returns the metrics of the subtask. Its shares of time cover the time between the two readings.
-func (s *subtask) gauges(b *builtSubtask, from, to observe.Utilization) (g gauges) {
-	for id, m := range b.metrics {
-		g.addOperator(id, m)
+// send takes a reading. Unless gaugesDue is true, a quiet task sends no gauges.
+func (m *taskMetrics) send(gaugesDue, progressDue bool) {
+	t, b := m.task, m.task.built.Load()
+	p := t.progress(b)
+	if len(p) == 0 {
+		return
 	}
-	if s.head.Role == graph.Source {
-		g.add(hostMetric, "numRecordsIn", b.metrics[s.head.ID].RecordsOut.Load())
+	if b != nil {
+		for _, s := range b.subtasks {
+			old := m.readings[s]
+			if old == nil {
+				old = []observe.Utilization{{}}
+			}
+			m.readings[s] = append(old[max(len(old)-utilizationWindow, 0):], p[s.stage.ID].Utilization)
+		}
+		if gaugesDue || !p.quietSince(m.gauged) {
+			m.gauged = p
+			t.out.Send(frame.Metrics, m.gauges(b))
+		}
 	}
-	elapsed := max(to.Total()-from.Total(), 1)
-	add := func(own, hostTotal, hostShare string, from, to time.Duration) {
-		g.add(s.id.Stage, own, to.Milliseconds())
-		g.add(hostMetric, hostTotal, to.Milliseconds())
-		g.add(hostMetric, hostShare, int64(min(1000*max(to-from, 0)/elapsed, 1000)))
+	if !progressDue {
+		return
 	}
-	add("busy_ms", "accumulateBusyTimeMs", "busyTimeMsPerSecond", from.Busy, to.Busy)
-	add("idle_ms", "accumulateIdleTimeMs", "idleTimeMsPerSecond", from.Idle, to.Idle)
-	add("back_pressured_ms", "accumulateBackPressuredTimeMs", "backPressuredTimeMsPerSecond", from.BackPressured, to.BackPressured)
+	if b != nil {
+		p = p.withMemory(b.pool.Usage())
+	}
+	// Sources always report, because reports set the pace of the master's readings.
+	if b == nil || len(b.consumers) == 0 || m.filter.needs(p) {
+		t.reports.send(report{Progress: p})
+	}
+}
+
+// gauges returns the metrics of the subtasks. The host's own times are those of the subtask that limits the task.
+func (m *taskMetrics) gauges(b *builtTask) (g gauges) {
+	var read int64
+	for _, s := range b.subtasks {
+		for id, operator := range s.metrics {
+			g.addOperator(id, operator)
+		}
+		read += s.metrics[s.stage.ID].RecordsOut.Load()
+	}
+	if len(b.consumers) == 0 {
+		g.add(hostMetric, "numRecordsIn", read)
+	}
+	add := func(own, hostTotal, hostShare string, pick func([]int64) int64, of func(observe.Utilization) time.Duration) {
+		var totals, shares []int64
+		for s, readings := range m.readings {
+			from, to := readings[0], readings[len(readings)-1]
+			g.add(s.stage.ID, own, of(to).Milliseconds())
+			totals = append(totals, of(to).Milliseconds())
+			shares = append(shares, int64(min(1000*max(of(to)-of(from), 0)/max(to.Total()-from.Total(), 1), 1000)))
+		}
+		g.add(hostMetric, hostTotal, pick(totals))
+		g.add(hostMetric, hostShare, pick(shares))
+	}
+	add("busy_ms", "accumulateBusyTimeMs", "busyTimeMsPerSecond", slices.Max, func(u observe.Utilization) time.Duration { return u.Busy })
+	add("idle_ms", "accumulateIdleTimeMs", "idleTimeMsPerSecond", slices.Min, func(u observe.Utilization) time.Duration { return u.Idle })
+	add("back_pressured_ms", "accumulateBackPressuredTimeMs", "backPressuredTimeMsPerSecond", slices.Max,
+		func(u observe.Utilization) time.Duration { return u.BackPressured })
 	return g
 }
 
-// progress returns the report for the master. b is nil until the subtask is built. The process runs at
-// most one subtask of a stage, so its figures for an operator of this stage are those of this subtask.
-func (s *subtask) progress(b *builtSubtask, u observe.Utilization) *progress {
-	monitor, nodes := s.workers.health, s.workers.stages[s.index].Nodes
-	p := &progress{Utilization: u, Retries: slices.DeleteFunc(monitor.Problems(), func(p health.Problem) bool {
-		return p.Operator != "" && !slices.ContainsFunc(nodes, func(n *graph.Node) bool { return n.ID == p.Operator })
-	})}
+// progress returns the report without memory. b is nil until the subtasks are built. The process runs at
+// most one subtask of a stage, so its figures for an operator of that stage are those of the subtask.
+func (t *hostTask) progress(b *builtTask) taskProgress {
+	monitor, all := t.workers.health, taskProgress{}
 	if b == nil {
-		return p
-	}
-	p.Memory, p.Operators = b.pool.Usage(), map[string]operatorProgress{}
-	late, skipped := monitor.DroppedByOperator(health.Late), monitor.DroppedByOperator(health.Skipped)
-	for _, n := range nodes {
-		o := copyMetrics(s.workers.job.Graph, n, b.metrics[n.ID])
-		o.DroppedLate, o.Skipped = late[n.ID], skipped[n.ID]
-		if size, ok := p.Memory.ByOperator[n.ID]; ok {
-			o.Memory = &size
+		for _, of := range t.layout.Vertices[t.at.vertex].Stages {
+			all[of.ID] = &progress{Retries: retriesOf(of, monitor)}
 		}
-		p.Operators[n.ID] = o
+		return all
 	}
-	p.Memory.ByOperator = nil
-	return p
+	late, skipped := monitor.DroppedByOperator(health.Late), monitor.DroppedByOperator(health.Skipped)
+	for _, s := range b.subtasks {
+		p := &progress{
+			Retries: retriesOf(s.stage, monitor), Operators: map[string]operatorProgress{},
+			Utilization: observe.ReadUtilization(s.task.Utilization, time.Now()),
+		}
+		for _, n := range s.stage.Nodes {
+			o := copyMetrics(t.workers.job.Graph, n, s.metrics[n.ID])
+			o.DroppedLate, o.Skipped = late[n.ID], skipped[n.ID]
+			p.Operators[n.ID] = o
+		}
+		all[s.stage.ID] = p
+	}
+	return all
+}
+
+// retriesOf returns the value of progress.Retries for a stage.
+func retriesOf(of *graph.Stage, monitor *health.Monitor) []health.Problem {
+	return slices.DeleteFunc(monitor.Problems(), func(p health.Problem) bool {
+		return p.Operator != "" && !slices.ContainsFunc(of.Nodes, func(n *graph.Node) bool { return n.ID == p.Operator })
+	})
 }

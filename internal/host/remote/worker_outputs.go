@@ -29,15 +29,20 @@ const (
 	maxBatchBytes = frame.MaxBody - 2*joinedBytes
 )
 
-// outputs encodes the elements of a subtask and sends them to the host. Except for credit, apply and
+// outputs encodes the elements of a subtask and sends them to the host. Except for apply and
 // sendWatermarks, its methods belong to the task's goroutine.
 type outputs struct {
-	ctx     context.Context
-	subtask *subtask
-	waker   *stage.Waker
-	// balance is the remaining credit, and granted is signaled when it has risen.
-	balance atomic.Int64
-	granted chan struct{}
+	ctx         context.Context
+	subtask     *subtask
+	waker       *stage.Waker
+	utilization *stage.Utilization
+	// lane is nil for a stage without outputs.
+	lane *lane
+	// heldBack is the part of the back-pressured time, in nanoseconds, that the network has caused.
+	// waited is all that time at the end of the last wait, and hindered is true if the current wait adds to heldBack.
+	heldBack atomic.Int64
+	waited   int64
+	hindered bool
 
 	// channels is keyed by edge and consumer.
 	channels map[[2]int]*channel
@@ -53,18 +58,20 @@ type outputs struct {
 	body      []byte
 }
 
-func newOutputs(ctx context.Context, s *subtask, waker *stage.Waker) *outputs {
+func newOutputs(ctx context.Context, s *subtask, c *worker.SubtaskConfig) *outputs {
 	o := &outputs{
-		ctx: ctx, subtask: s, waker: waker, granted: make(chan struct{}, 1), channels: map[[2]int]*channel{},
-		lender: lender{waker: waker, began: make(chan struct{}, 1)}, newWatermark: make(chan struct{}, 1),
+		ctx: ctx, subtask: s, waker: c.Waker, utilization: c.Utilization, channels: map[[2]int]*channel{},
+		lender: lender{tables: s.tables[s.stage], waker: c.Waker, began: make(chan struct{}, 1)}, newWatermark: make(chan struct{}, 1),
 	}
-	o.balance.Store(frame.InitialCredit)
+	if len(s.stage.Outputs) > 0 {
+		o.lane = s.host.outlet.addLane(c.Waker)
+	}
 	return o
 }
 
 // add creates the writer of an edge and adds it to c.
 func (o *outputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) error {
-	codec, err := stage.NewBatchCodec(o.subtask.workers.job.Graph, e)
+	codec, err := stage.NewBatchCodec(o.subtask.host.workers.job.Graph, e)
 	if err != nil {
 		return err
 	}
@@ -72,13 +79,14 @@ func (o *outputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 	if e.Partition == graph.Forward {
 		width = 1
 	}
+	link := o.subtask.host.layout.LinkIndex(index, e)
 	var targets []stage.Channel
 	limit := new(minCapacity) // The size of the records is not known yet.
 	for to := range e.To.Parallelism {
 		if e.Partition != graph.Forward || to == from {
-			header := frame.Header{Edge: uint32(index), From: uint32(from), To: uint32(to)}
+			header := frame.Header{Link: uint32(link), Edge: uint32(index), From: uint32(from), To: uint32(to)}
 			ch := &channel{outputs: o, codec: codec, header: header, width: width, edge: &e, limit: limit, unsent: unsent{watermark: noWatermark}}
-			ch.allowance.apply(firstGrant(index, e, from, to))
+			ch.allowance.apply(firstGrant(index, e, from, to, o.subtask.tables))
 			o.channels[[2]int{index, to}] = ch
 			targets, o.lender.channels = append(targets, ch), append(o.lender.channels, &ch.allowance)
 		}
@@ -91,32 +99,26 @@ func (o *outputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 	return nil
 }
 
-// credit handles frame.Credit.
-func (o *outputs) credit(n int64) {
-	o.balance.Add(n)
-	notify(o.granted)
+// apply takes the grant of a consumer.
+func (o *outputs) apply(g grant) {
+	o.channels[[2]int{g.Edge, g.To}].allowance.apply(g)
 	o.waker.Wake()
 }
 
-// apply takes the grants of consumers.
-func (o *outputs) apply(grants []grant) {
-	for _, g := range grants {
-		o.channels[[2]int{g.Edge, g.To}].allowance.apply(g)
+// endWait accounts for a wait for room. Further calls for the same wait have no effect.
+func (o *outputs) endWait() {
+	waited := o.utilization.BackPressured.Load()
+	if o.hindered {
+		o.heldBack.Add(waited - o.waited)
 	}
-	o.waker.Wake()
-}
-
-// send queues an element and deducts its credit.
-func (o *outputs) send(body []byte) {
-	o.balance.Add(-int64(len(body)))
-	o.subtask.out.Send(frame.Element, body)
+	o.waited, o.hindered = waited, false
 }
 
 // awaitCredit blocks while the overdraft is exhausted. It returns false if the subtask has ended.
 func (o *outputs) awaitCredit() bool {
-	for o.balance.Load() < -overdraft && o.ctx.Err() == nil {
+	for o.lane.balance() < -overdraft && o.ctx.Err() == nil {
 		select {
-		case <-o.granted:
+		case <-o.lane.credited:
 		case <-o.ctx.Done():
 		}
 	}
@@ -141,10 +143,15 @@ type channel struct {
 func (c *channel) HasRoom() bool {
 	if c.allowance.left() <= 0 {
 		c.flush() // The consumer cannot grant more before it has these records.
-		c.throttled = true
+		c.throttled = c.allowance.slow.Load()
+		c.hindered = false
 		return false
 	}
-	return c.balance.Load() > 0
+	if !c.lane.hasCredit() {
+		c.hindered = c.lane.heldBytes.Load() == 0
+		return false
+	}
+	return true
 }
 
 func (c *channel) BatchLimit() int { return int(min(int64(*c.limit), c.allowance.batchLimit())) }
@@ -152,6 +159,7 @@ func (c *channel) BatchLimit() int { return int(min(int64(*c.limit), c.allowance
 func (c *channel) Rejoined() int64 { return c.allowance.rejoined.Load() }
 
 func (c *channel) Throttled() (throttled bool) {
+	c.endWait()
 	throttled, c.throttled = c.throttled, false
 	return throttled
 }
@@ -181,7 +189,7 @@ func (c *channel) Push(e stage.Element) {
 	}
 	if err != nil {
 		// A restart would read the same records. The errors of the codec name the edge.
-		c.subtask.fail(connector.Fatal(err))
+		c.subtask.host.fail(connector.Fatal(err))
 		return
 	}
 	if cap(body) <= overdraft {
@@ -193,7 +201,7 @@ func (c *channel) Push(e stage.Element) {
 		return
 	}
 	c.flushAll()
-	c.send(body)
+	c.lane.send(body)
 	if e.Kind != stage.CheckpointBarrier {
 		return
 	}
@@ -203,7 +211,7 @@ func (c *channel) Push(e stage.Element) {
 		c.forwarded = 0
 		c.lender.resolve(e.Barrier.ID)
 		if e.Barrier.Carrier != 0 {
-			c.subtask.out.Send(frame.Passed, frame.Body{}.Int(e.Barrier.Carrier))
+			c.lane.pass(e.Barrier.Carrier)
 		}
 	}
 }

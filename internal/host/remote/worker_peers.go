@@ -16,8 +16,8 @@ import (
 // peers is a subtask's end of the master's sharedTime. It implements alignment.Joiner and
 // alignment.Member for a source, and stage.GateControl for a subtask that pauses sources.
 type peers struct {
-	reports *controlWriter
-	waker   *stage.Waker
+	send  func(report)
+	waker *stage.Waker
 	// frontier is nil unless the subtask is a source.
 	frontier *frontier.Replica
 	gate     stage.Gate
@@ -25,12 +25,12 @@ type peers struct {
 }
 
 // newPeers returns the peers of a subtask whose first operator is head, and adds them to c.
-func newPeers(reports *controlWriter, c *worker.SubtaskConfig, head *graph.Node) *peers {
-	p := &peers{reports: reports, waker: c.Waker}
+func newPeers(send func(report), c *worker.SubtaskConfig, head *graph.Node) *peers {
+	p := &peers{send: send, waker: c.Waker}
 	p.limit.Store(math.MinInt64)
 	c.Peers = &worker.Peers{Alignment: p, Upstream: []stage.GateControl{p}}
 	if head.Role == graph.Source {
-		p.frontier = frontier.NewReplica(func(c frontier.Change) { reports.send(report{Frontier: &c}) })
+		p.frontier = frontier.NewReplica(func(c frontier.Change) { send(report{Frontier: &c}) })
 		c.Frontier, c.Peers.Gate = p.frontier, &p.gate
 	}
 	return p
@@ -66,15 +66,15 @@ func (p *peers) obey(c *command) {
 }
 
 func (p *peers) Join(group string, drift int64, _ func()) alignment.Member {
-	p.reports.send(report{Alignment: &alignmentChange{Group: group, Drift: drift}})
+	p.send(report{Alignment: &alignmentChange{Group: group, Drift: drift}})
 	return p
 }
 
 func (p *peers) Report(watermark int64, idle bool) {
-	p.reports.send(report{Alignment: &alignmentChange{Watermark: watermark, Idle: idle}})
+	p.send(report{Alignment: &alignmentChange{Watermark: watermark, Idle: idle}})
 }
 
-func (p *peers) Leave()       { p.reports.send(report{Alignment: &alignmentChange{Leave: true}}) }
+func (p *peers) Leave()       { p.send(report{Alignment: &alignmentChange{Leave: true}}) }
 func (p *peers) Limit() int64 { return p.limit.Load() }
-func (p *peers) Close()       { p.reports.send(report{Hold: new(true)}) }
-func (p *peers) Open()        { p.reports.send(report{Hold: new(false)}) }
+func (p *peers) Close()       { p.send(report{Hold: new(true)}) }
+func (p *peers) Open()        { p.send(report{Hold: new(false)}) }

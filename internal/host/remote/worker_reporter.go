@@ -10,24 +10,24 @@ import (
 type reporter struct{ *subtask }
 
 func (r reporter) Prepared(_ stage.TaskID, id int64, operator string, format *codec.Format, committables [][]byte) {
-	r.reports.send(report{Prepared: &prepared{id, operator, format, committables}})
+	r.report(report{Prepared: &prepared{id, operator, format, committables}})
 }
 
-func (r reporter) Ack(a coord.Ack) { r.reports.send(report{Ack: &a}) }
+func (r reporter) Ack(a coord.Ack) { r.report(report{Ack: &a}) }
 
 func (r reporter) Decline(_ stage.TaskID, id int64, err error) {
-	r.reports.send(report{Decline: newFailure(id, err)})
+	r.report(report{Decline: newFailure(id, err)})
 }
 
-func (r reporter) Ended(stage.TaskID) { r.reports.send(report{Ended: true}) }
+func (r reporter) Ended(stage.TaskID) { r.report(report{Ended: true}) }
 
-func (r reporter) Fail(err error) { r.fail(err) }
+func (r reporter) Fail(err error) { r.host.fail(err) }
 
 func (r reporter) ToEnumerator(_ string, m stage.ReaderMessage) {
-	event, err := encodeEvent(r.head, m.Event)
+	event, err := encodeEvent(r.stage.Head(), m.Event)
 	if err != nil {
-		r.fail(err)
+		r.host.fail(err)
 		return
 	}
-	r.reports.send(report{Reader: &readerMessage{Request: m.Request, Host: m.Host, Event: event}})
+	r.report(report{Reader: &readerMessage{Request: m.Request, Host: m.Host, Event: event}})
 }

@@ -69,7 +69,7 @@ func (c *channel) sendBatches() {
 	h := c.header
 	h.Kind, h.Records = uint8(stage.Data), uint32(u.records)
 	h.Append(u.batches[:0])
-	c.send(u.batches)
+	c.lane.send(u.batches)
 	c.buffers.Put(new(u.batches[:0]))
 	u.batches, u.records = nil, 0
 }
@@ -90,7 +90,7 @@ func (c *channel) flushAll() {
 	if u.watermark != noWatermark {
 		h := c.header
 		h.Kind = uint8(stage.Watermark)
-		c.send(frame.Body(h.Append(make([]byte, 0, 32))).Int(u.watermark))
+		c.lane.send(frame.Body(h.Append(make([]byte, 0, 32))).Int(u.watermark))
 		u.watermark = noWatermark
 	}
 }

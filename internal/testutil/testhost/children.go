@@ -1,6 +1,7 @@
 package testhost
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"path/filepath"
@@ -44,12 +45,12 @@ func PlanOf(job remote.Job) (Plan, error) {
 	if err != nil {
 		return Plan{}, err
 	}
-	p, index := Plan{Fingerprint: job.Fingerprint(checked)}, map[string]int{}
-	for i, s := range checked.Stages {
-		p.Parallelism, index[s.ID] = append(p.Parallelism, s.Parallelism), i
+	p := Plan{Fingerprint: job.Fingerprint(checked)}
+	for _, v := range checked.Vertices {
+		p.Parallelism = append(p.Parallelism, cmp.Or(v.Parallelism, job.Parallelism, 1))
 	}
-	for _, e := range remote.Edges(checked) {
-		p.Edges = append(p.Edges, Edge{index[e.From.ID], index[e.To.ID]})
+	for _, l := range checked.Links {
+		p.Edges = append(p.Edges, Edge(l))
 	}
 	return p, nil
 }

@@ -34,12 +34,12 @@ type Config struct {
 // Plan is the job graph.
 type Plan struct {
 	Fingerprint string
-	// Parallelism has an entry for each stage.
+	// Parallelism has an entry for each vertex.
 	Parallelism []int
 	Edges       []Edge
 }
 
-// Edge connects two stages, by their indexes.
+// Edge connects two vertices, by their indexes.
 type Edge struct{ From, To int }
 
 // Failure is an error that has ended an attempt.

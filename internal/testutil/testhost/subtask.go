@@ -161,11 +161,11 @@ func (s *subtask) runMail() {
 func (s *subtask) emit(element []byte) {
 	a := s.attempt
 	h, _, err := frame.ParseElement(element)
-	if err != nil || int(h.To) >= len(s.outputs[h.Edge]) || int(h.Kind) >= len(a.host.traffic.elements) {
+	if err != nil || int(h.To) >= len(s.outputs[h.Link]) || int(h.Kind) >= len(a.host.traffic.elements) {
 		a.fail(fmt.Errorf("a worker has sent an element with the header %+v", h))
 		return
 	}
-	c := s.outputs[h.Edge][h.To]
+	c := s.outputs[h.Link][h.To]
 	for c.full(cmp.Or(a.host.cfg.ChannelCapacity, 8)) && s.room.wait(a.ctx) {
 	}
 	c.push(item{element: element})

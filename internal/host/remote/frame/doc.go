@@ -1,6 +1,5 @@
 // Package frame defines the protocol between a Weir child process and the host that has started
-// it. The Flink shim implements the same protocol in Java. Both ends come from one job jar, so
-// nothing here is a stored format.
+// it. The Flink shim implements the same protocol in Java. Nothing here is stored, but see [Version].
 //
 // A frame is a big-endian uint32, which is the length of the rest, a [Type] in one byte, and a body.
 // A body is a sequence of fields: an integer is a big-endian int64, and a string is its length as an

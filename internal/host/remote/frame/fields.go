@@ -25,6 +25,9 @@ func (b Body) Bool(v bool) Body {
 // Text appends a string.
 func (b Body) Text(s string) Body { return append(b.Int(int64(len(s))), s...) }
 
+// Bytes appends bytes as a string.
+func (b Body) Bytes(s []byte) Body { return append(b.Int(int64(len(s))), s...) }
+
 // Fields reads the fields of a body in order. After an error, all reads return zero values.
 type Fields struct {
 	rest []byte
@@ -67,21 +70,24 @@ func (f *Fields) take(n int64) []byte {
 	return b
 }
 
-// Header begins the body of an Element, as four big-endian uint32 and one byte.
+// Header begins the body of an Element, as five big-endian uint32 and one byte. The host reads only Link, To
+// and Records.
 type Header struct {
-	// Edge is the index of the edge in the plan, and From and To are subtask indexes.
-	Edge, From, To uint32
+	// Link is the index of the edge in the host's graph, and From and To are subtask indexes.
+	Link, From, To uint32
 	// Records is the number of records in the payload.
 	Records uint32
+	// Edge is the index of the edge between stages. A link can carry several.
+	Edge uint32
 	// Kind is a stage.Kind.
 	Kind uint8
 }
 
-const headerSize = 17
+const headerSize = 21
 
 // Append appends the header to dst.
 func (h Header) Append(dst []byte) []byte {
-	for _, v := range [...]uint32{h.Edge, h.From, h.To, h.Records} {
+	for _, v := range [...]uint32{h.Link, h.From, h.To, h.Records, h.Edge} {
 		dst = binary.BigEndian.AppendUint32(dst, v)
 	}
 	return append(dst, h.Kind)
@@ -93,5 +99,5 @@ func ParseElement(body []byte) (h Header, payload []byte, err error) {
 		return h, nil, ErrMalformed
 	}
 	u := binary.BigEndian.Uint32
-	return Header{u(body), u(body[4:]), u(body[8:]), u(body[12:]), body[16]}, body[headerSize:], nil
+	return Header{u(body), u(body[4:]), u(body[8:]), u(body[12:]), u(body[16:]), body[20]}, body[headerSize:], nil
 }

@@ -31,7 +31,7 @@ func TestFramesMatchTheShim(t *testing.T) {
 	}
 	got := write(t, func(w *Writer) {
 		w.Send(Carrier, Body{}.Int(1<<40).Int(int64(Drain)).Bool(true).Text("/größe"))
-		w.Send(Element, append(Header{Edge: 1, From: 2, To: 300, Records: 4, Kind: 5}.Append(nil), 6))
+		w.Send(Element, append(Header{Link: 1, From: 2, To: 300, Records: 4, Edge: 7, Kind: 5}.Append(nil), 6))
 		w.Send(Finished, nil)
 	})
 	if !bytes.Equal(got, want) {

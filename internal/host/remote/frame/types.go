@@ -1,6 +1,8 @@
 package frame
 
-// Version is the version of the protocol.
+// Version is the version of all that the host reads and writes. It does not cover the bytes that the host only
+// passes from one child to another, because all children run one binary. The shim of a released jar can start a
+// newer installed binary, which must therefore accept this version.
 const Version = 2
 
 // Type is the type of a frame.
@@ -8,7 +10,7 @@ type Type uint8
 
 // The frames on the socket of a subtask.
 const (
-	// Hello is the first frame of the host: Version, fingerprint, stage index, subtask.
+	// Hello is the first frame of the host: Version, fingerprint, vertex index, subtask.
 	Hello Type = 1
 	// Element travels in both directions, and through the cluster's network: a Header and a payload.
 	Element Type = 2
@@ -17,7 +19,7 @@ const (
 	// Aligned reports to the worker that all elements ahead of a carrier have been delivered: carrier.
 	Aligned Type = 4
 	// Passed follows the last element that must precede a carrier: carrier. The host emits no later
-	// element until the carrier has passed or is abandoned. A stage without outputs sends none.
+	// element until the carrier has passed or is abandoned. A vertex without outputs sends none.
 	Passed Type = 5
 	// Abandoned releases the host from waiting for Passed, and from holding elements back after it:
 	// carrier. It takes effect on arrival, ahead of the queued elements.
@@ -28,7 +30,7 @@ const (
 
 // The frames on both kinds of socket.
 const (
-	// Control is a piece of a message between the master and a subtask: stage index, subtask, and
+	// Control is a piece of a message between the master and a subtask: vertex index, subtask, and
 	// further fields. The host relays the frame unchanged.
 	Control Type = 8
 	// Metrics is a list of gauges: operator, name, 1 for a text and 0 for an integer, and the value,
@@ -42,7 +44,7 @@ const (
 const (
 	// Begin is the first frame of the host, once all subtasks are connected: Version, fingerprint, the
 	// cluster's job id, the last attempt of Recorded or 0, the restored pointer, and then the parallelism
-	// of each stage. The pointer is the job id, the attempt and the savepoint's path of the carrier that
+	// of each vertex. The pointer is the job id, the attempt and the savepoint's path of the carrier that
 	// the cluster restores, or "", 0 and "".
 	Begin Type = 11
 	// Recorded reports that the ledger has the attempt: attempt.

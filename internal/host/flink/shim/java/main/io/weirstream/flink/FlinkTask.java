@@ -6,6 +6,7 @@ import org.apache.flink.api.common.operators.MailboxExecutor;
 import org.apache.flink.metrics.Counter;
 import org.apache.flink.metrics.Gauge;
 import org.apache.flink.metrics.Metric;
+import org.apache.flink.runtime.io.network.api.writer.ResultPartitionWriter;
 import org.apache.flink.runtime.memory.OpaqueMemoryResource;
 import org.apache.flink.runtime.metrics.MetricRegistry;
 import org.apache.flink.runtime.metrics.groups.AbstractMetricGroup;
@@ -30,6 +31,13 @@ record FlinkTask(StreamTask<?, ?> task) {
                         "weir-worker-" + task.getEnvironment().getJobID(),
                         bytes -> new Child(plan, "worker", bytes),
                         1.0);
+    }
+
+    /** Lets the consumers read all that the task has emitted. */
+    void flushOutputs() {
+        for (ResultPartitionWriter output : task.getEnvironment().getAllWriters()) {
+            output.flushAll();
+        }
     }
 
     /** Fails the task. Any thread may call it. */

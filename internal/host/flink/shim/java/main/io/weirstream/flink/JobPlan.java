@@ -10,11 +10,12 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
 import java.util.stream.IntStream;
+import org.apache.flink.util.TimeUtils;
 
 /** The content of weir/plan.properties, which the Go side writes. */
 record JobPlan(Properties properties) implements Serializable {
     /**
-     * A stage of the job.
+     * A vertex of the job. The worker may run several of Weir's stages in it.
      *
      * @param parallelism 0 for Flink's default parallelism
      * @param maxParallelism 0 if it is not set
@@ -126,6 +127,10 @@ record JobPlan(Properties properties) implements Serializable {
             }
         }
         return settings;
+    }
+
+    long bufferTimeoutNanos() {
+        return TimeUtils.parseDuration(text(FLINK_PREFIX + "execution.buffer-timeout.interval")).toNanos();
     }
 
     private String text(String key) {

@@ -3,6 +3,7 @@ package io.weirstream.flink;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
 import org.apache.flink.api.common.functions.Partitioner;
 import org.apache.flink.api.common.typeinfo.PrimitiveArrayTypeInfo;
@@ -17,6 +18,7 @@ import org.apache.flink.streaming.api.datastream.SingleOutputStreamOperator;
 import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.streaming.api.graph.StreamGraphHasherV2;
 import org.apache.flink.util.OutputTag;
+import org.slf4j.LoggerFactory;
 
 /** Builds the Flink job from the plan in the jar. */
 public final class Main {
@@ -43,6 +45,8 @@ public final class Main {
         c.setString("execution.runtime-mode", "STREAMING");
         c.setString("pipeline.object-reuse", "true");
         c.setString("pipeline.operator-chaining.enabled", "true");
+        // Flusher replaces the thread that Flink would start for each output.
+        c.setString("execution.buffer-timeout.enabled", "false");
         // Weir asks for each checkpoint, but without an interval Flink would not align barriers.
         c.setString("execution.checkpointing.interval", "3650d");
         // Flink 2.3 begins its first periodic checkpoint after this pause. It delays no other kind.
@@ -106,7 +110,7 @@ public final class Main {
 
     /** Applies the parallelisms that the autoscaler has chosen. Flink 2.3 itself ignores that option. */
     private static void applyOverrides(StreamExecutionEnvironment env) throws WeirFailure {
-        Map<String, String> overrides = env.getConfiguration().get(PipelineOptions.PARALLELISM_OVERRIDES);
+        Map<String, String> overrides = new TreeMap<>(env.getConfiguration().get(PipelineOptions.PARALLELISM_OVERRIDES));
         if (overrides.isEmpty()) {
             return;
         }
@@ -125,6 +129,15 @@ public final class Main {
                                 .formatted(PipelineOptions.PARALLELISM_OVERRIDES.key(), stage.getName(), value, limit));
             }
             stage.setParallelism(Integer.parseInt(value));
+        }
+        ids.values().forEach(id -> overrides.remove(new JobVertexID(id).toHexString()));
+        if (!overrides.isEmpty()) {
+            LoggerFactory.getLogger("weir")
+                    .warn(
+                            "Ignoring {} in {}, because the job has no such vertices: use the current ids or, if the stages"
+                                    + " have begun to share vertices, give the job -Dpipeline.share-vertices=never",
+                            overrides,
+                            PipelineOptions.PARALLELISM_OVERRIDES.key());
         }
     }
 

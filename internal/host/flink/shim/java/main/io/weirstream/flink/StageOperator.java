@@ -9,6 +9,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
@@ -49,6 +50,7 @@ final class StageOperator extends AbstractStreamOperator<byte[]>
     private OpaqueMemoryResource<Child> worker;
     private Connection connection;
     private Thread reader;
+    private Flusher flusher;
 
     // Both threads use these fields.
     /** The frames ELEMENT and PASSED, in order. Credit bounds them. */
@@ -92,6 +94,7 @@ final class StageOperator extends AbstractStreamOperator<byte[]>
     @Override
     public void open() throws Exception {
         mail = task.allMail();
+        flusher = new Flusher(plan.bufferTimeoutNanos(), System.nanoTime(), task::flushOutputs, this::flushAfter);
         worker = task.leaseWorker(plan);
         connection = worker.getResourceHandle().connect();
         int subtask = getRuntimeContext().getTaskInfo().getIndexOfThisSubtask();
@@ -160,10 +163,11 @@ final class StageOperator extends AbstractStreamOperator<byte[]>
 
     private void emit() throws WeirFailure {
         scheduled.set(false);
+        boolean emitted = false;
         for (int i = 0; !holding() && !done && !queue.isEmpty(); i++) {
             if (i == FRAMES_PER_MAIL) {
                 schedule();
-                return;
+                break;
             }
             Frame frame = queue.remove();
             if (frame.type() == Frame.PASSED) {
@@ -172,12 +176,21 @@ final class StageOperator extends AbstractStreamOperator<byte[]>
             }
             byte[] element = frame.body();
             output.collect(outputs.get(Frame.edge(element)), record.replace(element));
+            emitted = true;
             task.recordsOut().inc(Frame.records(element) - 1L); // Flink has counted one.
             long grant = window.consumed(element.length, System.nanoTime());
             if (grant > 0) {
                 write(Frame.of(Frame.CREDIT, grant));
             }
         }
+        if (emitted) {
+            flusher.emitted(System.nanoTime());
+        }
+    }
+
+    private void flushAfter(long nanos) {
+        long due = getProcessingTimeService().getCurrentProcessingTime() + TimeUnit.NANOSECONDS.toMillis(nanos);
+        getProcessingTimeService().registerTimer(due, time -> flusher.flush(System.nanoTime()));
     }
 
     /** Reports whether Weir's barrier has left and Flink's has yet to follow. */

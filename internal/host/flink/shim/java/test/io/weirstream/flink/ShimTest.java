@@ -89,6 +89,17 @@ final class ShimTest {
         }
     }
 
+    void testFlusherFlushesOncePerTimeout() {
+        StringBuilder calls = new StringBuilder();
+        Flusher flusher = new Flusher(10, 0, () -> calls.append("flush "), nanos -> calls.append(nanos + " "));
+        flusher.emitted(0);
+        flusher.emitted(3);
+        flusher.emitted(4);
+        flusher.flush(10);
+        flusher.emitted(25);
+        equal("flush 7 flush flush ", calls.toString());
+    }
+
     void testPointerVersion1() throws Exception {
         byte[] golden = Files.readAllBytes(testdata.resolve("pointer1"));
         Pointer pointer =
