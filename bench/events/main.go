@@ -1,5 +1,6 @@
 // Command events measures a whole pipeline from Kafka to Kafka, on records of an ordinary size and shape. Run it once
-// with -load. ../README.md describes the job, and ../flink has the same one.
+// with -load. ../README.md describes the job, and ../flink has the same one. With the first argument "job" it is an
+// ordinary Weir program.
 package main
 
 import (
@@ -10,6 +11,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"slices"
 	"strconv"
 	"syscall"
 	"time"
@@ -29,6 +31,11 @@ type options struct {
 }
 
 func main() {
+	if len(os.Args) > 1 && os.Args[1] == "job" {
+		os.Args = slices.Delete(os.Args, 1, 2)
+		runProgram()
+		return
+	}
 	var o options
 	flag.BoolVar(&o.load, "load", false, "fill the input topic and exit")
 	flag.IntVar(&o.events, "n", 6e6, "number of events")
@@ -43,6 +50,16 @@ func main() {
 		fmt.Fprintln(os.Stderr, "events:", err)
 		os.Exit(1)
 	}
+}
+
+// runProgram runs the pipeline as an ordinary Weir program, which ../onflink submits to a cluster.
+func runProgram() {
+	var p pipeline
+	runner.Main("events", p.build, runner.Flags(func(f *flag.FlagSet) {
+		f.StringVar(&p.servers, "servers", "127.0.0.1:19392", "HOST:PORT of the broker.")
+		f.StringVar(&p.in, "in", "events", "Input topic.")
+		f.StringVar(&p.out, "out", "out-", "Prefix of the output topics.")
+	}))
 }
 
 func run(o options) error {

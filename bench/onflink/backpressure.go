@@ -89,7 +89,7 @@ func (b *bench) reportBackPressure(ctx context.Context) error {
 // measureBackPressure runs a job with an endless backlog. It returns the durations of the checkpoints,
 // and the part of the time that the busiest subtask has spent in the function.
 func (b *bench) measureBackPressure(ctx context.Context, shape string, delay time.Duration) (seconds []float64, busy float64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, runTimeout)
+	ctx, cancel := context.WithTimeout(ctx, b.limit)
 	defer cancel()
 	dir, err := os.MkdirTemp(b.dir, shape+"-")
 	if err != nil {

@@ -69,7 +69,7 @@ func (c cluster) runJar(ctx context.Context, args []string) (string, error) {
 		return "", err
 	}
 	if len(jars.Files) != 1 {
-		return "", fmt.Errorf("the cluster has %d jars, and must have only the jar of Count.java", len(jars.Files))
+		return "", fmt.Errorf("the cluster has %d jars, and must have only the jar of the Java job", len(jars.Files))
 	}
 	var started struct{ JobID string }
 	err := c.call(ctx, http.MethodPost, "/jars/"+jars.Files[0].ID+"/run", map[string]any{"programArgsList": args}, &started)

@@ -1,5 +1,6 @@
 // Command onflink measures the keyed count side by side: as a Weir job on a Flink cluster, as a Java
-// and as a PyFlink job on the same cluster, and on Weir's embedded runner. Start it with run.sh.
+// and as a PyFlink job on the same cluster, and on Weir's embedded runner. It also measures bench/shop and
+// bench/events on that cluster. Start it with run.sh.
 //
 // With the first argument "job" it is the Weir job itself.
 package main
@@ -28,9 +29,6 @@ const (
 	stringKeys  = "string"
 )
 
-// runTimeout limits one run of a job.
-const runTimeout = 10 * time.Minute
-
 type job struct {
 	engine, keyType string
 	records         int64
@@ -51,11 +49,11 @@ type bench struct {
 	cluster cluster
 	// dir holds the cluster and the files of the runs.
 	dir string
-	// self, flink, python and script are the paths of this program, Flink's client, PyFlink's
+	// program, flink, python and script are the paths of the Weir job, Flink's client, PyFlink's
 	// interpreter and count.py.
-	self, flink, python, script string
-	pythonMode                  string
-	interval                    time.Duration
+	program, flink, python, script string
+	pythonMode, brokers            string
+	interval, limit, idle          time.Duration
 }
 
 func main() {
@@ -75,9 +73,14 @@ func run() (err error) {
 	rounds := flag.Int("rounds", 3, "number of runs of each job, except for PyFlink, which runs once")
 	scale := flag.Float64("scale", 1, "factor for the numbers of records")
 	only := flag.String("jobs", "", "comma-separated jobs, such as weir-integer,java-string (default all)")
-	flag.DurationVar(&b.interval, "checkpoint-interval", 5*time.Second, "checkpoint interval of all jobs")
+	flag.DurationVar(&b.interval, "checkpoint-interval", 5*time.Second, "checkpoint interval of the keyed count")
 	flag.StringVar(&b.pythonMode, "python-mode", "thread", "PyFlink's execution mode: thread or process")
 	backPressure := flag.Bool("back-pressure", false, "measure the checkpoints of Weir on Flink behind slow functions instead")
+	flag.DurationVar(&b.limit, "limit", 10*time.Minute, "longest time for one run of a job")
+	flag.DurationVar(&b.idle, "idle", 3*shopInterval, "time for which the idle shop is measured, or 0")
+	workload := flag.String("workload", "count", "count, shop or events; set by run.sh")
+	flag.StringVar(&b.program, "program", "", "path of the Weir job; set by run.sh")
+	flag.StringVar(&b.brokers, "brokers", "", "address of the Kafka broker; set by run.sh")
 	url := flag.String("url", "", "address of the cluster; set by run.sh")
 	flag.StringVar(&b.dir, "dir", "", "directory of the cluster; set by run.sh")
 	flag.StringVar(&b.flink, "flink", "", "path of Flink's client; set by run.sh")
@@ -87,14 +90,11 @@ func run() (err error) {
 	if *url == "" {
 		return errors.New("there is no cluster: start the benchmark with bench/onflink/run.sh")
 	}
-	if *rounds < 1 || !(*scale >= 0.001) || b.interval < time.Millisecond {
-		return errors.New("-rounds must be at least 1, -scale at least 0.001 and -checkpoint-interval at least 1ms")
+	if *rounds < 0 || *rounds == 0 && *workload != "shop" || !(*scale >= 0.001) || b.interval < time.Millisecond {
+		return errors.New("-rounds must be at least 1 (0 for the shop), -scale at least 0.001 and -checkpoint-interval at least 1ms")
 	}
 	jobs, err := selectJobs(*only, *scale)
 	if err != nil {
-		return err
-	}
-	if b.self, err = os.Executable(); err != nil {
 		return err
 	}
 	if b.cluster, err = openCluster(*url, b.dir); err != nil {
@@ -102,12 +102,17 @@ func run() (err error) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if *backPressure {
+	switch {
+	case *workload == "shop":
+		return b.reportShop(ctx, *rounds, flag.Args())
+	case *workload == "events":
+		return b.reportEvents(ctx, int(*scale*3e6), *rounds)
+	case *backPressure:
 		return b.reportBackPressure(ctx)
 	}
 	runs := map[string][]figures{}
 	for _, s := range schedule(jobs, *rounds) {
-		limited, cancel := context.WithTimeout(ctx, runTimeout)
+		limited, cancel := context.WithTimeout(ctx, b.limit)
 		f, err := b.measure(limited, s.job)
 		cancel()
 		if err != nil {

@@ -66,12 +66,16 @@ func steadyFigures(p progress, samples []sample) (figures, error) {
 		return figures{}, errors.New("the run was too short to measure: raise -scale")
 	}
 	first, last := samples[0], samples[len(samples)-1]
-	records, micros := p.recordsAt(last.at)-p.recordsAt(first.at), float64(last.at-first.at)
+	return figuresBetween(first, last, p.recordsAt(last.at)-p.recordsAt(first.at)), nil
+}
+
+func figuresBetween(first, last sample, records float64) figures {
+	micros := float64(last.at - first.at)
 	cpu, jvm := last.cpuSince(first)
 	return figures{
 		Rate: records / micros * 1e6, CPU: float64(cpu) / records, JVM: float64(jvm) / records,
 		Seconds: micros / 1e6, OtherCores: max(0, float64(last.busy-first.busy-cpu)/micros),
-	}, nil
+	}
 }
 
 // arguments returns the program arguments of a job.
@@ -91,7 +95,7 @@ func (b *bench) arguments(j job, progressDir, checkpointDir string) []string {
 
 func (b *bench) runEmbedded(ctx context.Context, _ job, args []string) ([]sample, error) {
 	var output bytes.Buffer
-	cmd := exec.CommandContext(ctx, b.self, append([]string{"job", "run"}, args...)...)
+	cmd := exec.CommandContext(ctx, b.program, append([]string{"job", "run"}, args...)...)
 	cmd.Stdout, cmd.Stderr = &output, &output
 	if err := cmd.Start(); err != nil {
 		return nil, err
@@ -133,28 +137,38 @@ func (b *bench) runOnCluster(ctx context.Context, j job, args []string) ([]sampl
 var jobID = regexp.MustCompile(`\b[0-9a-f]{32}\b`)
 
 // submit starts a job on the cluster and returns its id. No client keeps running.
-func (b *bench) submit(ctx context.Context, j job, args []string) (string, error) {
-	var command []string
+func (b *bench) submit(ctx context.Context, j job, args []string) (id string, err error) {
 	switch j.engine {
 	case java:
 		return b.cluster.runJar(ctx, args)
 	case pyFlink:
-		command = []string{
-			b.flink, "run", "--detached", "--jobmanager", strings.TrimPrefix(b.cluster.url, "http://"),
+		id, _, err = runClient(ctx, b.flink, append([]string{
+			"run", "--detached", "--jobmanager", strings.TrimPrefix(b.cluster.url, "http://"),
 			"-pyclientexec", b.python, "-pyexec", b.python, "--python", b.script,
-		}
+		}, args...))
 	default:
-		command = []string{b.self, "job", "flink", "submit", b.cluster.url, "--detach"}
+		id, _, err = b.submitProgram(ctx, args)
 	}
-	output, err := exec.CommandContext(ctx, command[0], append(command[1:], args...)...).CombinedOutput()
+	return id, err
+}
+
+// submitProgram submits the Weir job. Its results are those of runClient.
+func (b *bench) submitProgram(ctx context.Context, args []string) (id string, cpu time.Duration, err error) {
+	return runClient(ctx, b.program, append([]string{"job", "flink", "submit", b.cluster.url, "--detach"}, args...))
+}
+
+// runClient runs a command that submits a job, and returns the job's id and the command's CPU time.
+func runClient(ctx context.Context, command string, args []string) (id string, cpu time.Duration, err error) {
+	cmd := exec.CommandContext(ctx, command, args...)
+	output, err := cmd.CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("submit: %w: %s", err, output)
+		return "", 0, fmt.Errorf("submit: %w: %s", err, output)
 	}
-	id := jobID.Find(output)
-	if id == nil {
-		return "", fmt.Errorf("submit: the output has no job id: %s", output)
+	id = string(jobID.Find(output))
+	if id == "" {
+		return "", 0, fmt.Errorf("submit: the output has no job id: %s", output)
 	}
-	return string(id), nil
+	return id, cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
 }
 
 func sampleUntil(ctx context.Context, roots []int, done func() (bool, error)) (samples []sample, err error) {

@@ -14,6 +14,8 @@
 // Sync, and checkpoint-cpu that of one checkpoint. first and last are digests of the reports before and after the
 // changes. The command fails unless the restart keeps the reports, and the deployment gives those of the fresh load.
 //
+// With the first argument "job" it is an ordinary Weir program with table sinks in place of the views.
+//
 // The command imports only public packages, so that bench/compile/run.sh can compile it against any release.
 package main
 
@@ -23,6 +25,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,6 +43,11 @@ type settings struct {
 }
 
 func main() {
+	if len(os.Args) > 1 && os.Args[1] == "job" {
+		os.Args = slices.Delete(os.Args, 1, 2)
+		runProgram()
+		return
+	}
 	var s settings
 	flag.IntVar(&s.parallelism, "p", 2, "parallelism")
 	flag.Int64Var(&s.scale, "scale", 1, "size of the database, in units of about 50,000 rows")

@@ -69,8 +69,13 @@ type report struct {
 	write func(context.Context, io.Writer) error
 }
 
-// serve serves a table whose keys are name(prefix, 0) to name(prefix, n-1).
-func serve[V any](t table.Table[string, V], id, prefix string, n int64) report {
+// serve serves a table whose keys are name(prefix, 0) to name(prefix, n-1). If the shop has an output
+// directory, it writes the table there instead.
+func serve[V any](s shop, t table.Table[string, V], id, prefix string, n int64) report {
+	if s.output != "" {
+		writeTable(t, s.id(id), s.output)
+		return report{}
+	}
 	view := table.NewView[string, V]()
 	table.Serve(t, id, view)
 	return report{view.Sync, func(ctx context.Context, w io.Writer) error {
@@ -89,60 +94,60 @@ func serve[V any](t table.Table[string, V], id, prefix string, n int64) report {
 
 // reports adds 18 joins and 12 groupings, and serves ten results. The last report adds a fee to each debt.
 func reports(s shop, scale, fee int64) []report {
-	places := table.JoinOn(s.cities, s.countries, "places", func(c city) (int64, bool) { return c.Country, true },
+	places := table.JoinOn(s.cities, s.countries, s.id("places"), func(c city) (int64, bool) { return c.Country, true },
 		func(c city, n country) place { return place{c.Name, n.Name} })
-	locations := table.JoinOn(s.addresses, places, "locations", func(a address) (int64, bool) { return a.City, true },
+	locations := table.JoinOn(s.addresses, places, s.id("locations"), func(a address) (int64, bool) { return a.City, true },
 		func(a address, p place) location { return location{a.Street, p.Country} })
 	active := table.Filter(s.customers, func(_ int64, c customer) bool { return c.Active })
-	residents := table.JoinOn(active, locations, "residents", func(c customer) (int64, bool) { return c.Address, true },
+	residents := table.JoinOn(active, locations, s.id("residents"), func(c customer) (int64, bool) { return c.Address, true },
 		func(c customer, l location) resident { return resident{c.Name, l.Country} })
-	purchases := table.JoinOn(s.orders, residents, "purchases", func(o order) (int64, bool) { return o.Customer, true },
+	purchases := table.JoinOn(s.orders, residents, s.id("purchases"), func(o order) (int64, bool) { return o.Customer, true },
 		func(o order, r resident) purchase {
 			return purchase{r.Name, r.Country, name("month", int64(o.Placed.UTC().Month()-1))}
 		})
-	receipts := table.JoinOn(s.payments, purchases, "receipts", func(p payment) (int64, bool) { return p.Order, true },
+	receipts := table.JoinOn(s.payments, purchases, s.id("receipts"), func(p payment) (int64, bool) { return p.Order, true },
 		func(p payment, o purchase) receipt { return receipt{o.Customer, o.Country, o.Month, p.Cents} })
 
-	fronts := table.JoinOn(s.stores, locations, "fronts", func(s store) (int64, bool) { return s.Address, true },
+	fronts := table.JoinOn(s.stores, locations, s.id("fronts"), func(s store) (int64, bool) { return s.Address, true },
 		func(s store, l location) shopFront { return shopFront{s.Name, l.Country} })
-	clerks := table.JoinOn(s.staff, fronts, "clerks", func(e employee) (int64, bool) { return e.Store, true },
+	clerks := table.JoinOn(s.staff, fronts, s.id("clerks"), func(e employee) (int64, bool) { return e.Store, true },
 		func(e employee, f shopFront) clerk { return clerk{e.Name, f.Store} })
-	handlers := table.JoinOn(s.orders, clerks, "handlers", func(o order) (int64, bool) { return o.Employee, true },
+	handlers := table.JoinOn(s.orders, clerks, s.id("handlers"), func(o order) (int64, bool) { return o.Employee, true },
 		func(_ order, c clerk) handled { return handled{c.Name, c.Store} })
-	tills := table.JoinOn(s.payments, handlers, "tills", func(p payment) (int64, bool) { return p.Order, true },
+	tills := table.JoinOn(s.payments, handlers, s.id("tills"), func(p payment) (int64, bool) { return p.Order, true },
 		func(p payment, h handled) takings { return takings{h.Clerk, h.Store, p.Cents} })
 
-	listings := table.JoinOn(s.products, s.categories, "listings", func(p product) (int64, bool) { return p.Category, true },
+	listings := table.JoinOn(s.products, s.categories, s.id("listings"), func(p product) (int64, bool) { return p.Category, true },
 		func(p product, c category) listing { return listing{p.Title, c.Title, p.Supplier, p.Cents} })
-	offers := table.LeftJoinOn(listings, s.suppliers, "offers", func(l listing) (int64, bool) { return l.Supplier, true },
+	offers := table.LeftJoinOn(listings, s.suppliers, s.id("offers"), func(l listing) (int64, bool) { return l.Supplier, true },
 		func(l listing, s *supplier) offer {
 			if s == nil {
 				return offer{l.Title, l.Category, "", l.Cents}
 			}
 			return offer{l.Title, l.Category, s.Company, l.Cents}
 		})
-	lines := table.JoinOn(s.items, offers, "lines", func(i item) (int64, bool) { return i.Product, true },
+	lines := table.JoinOn(s.items, offers, s.id("lines"), func(i item) (int64, bool) { return i.Product, true },
 		func(i item, o offer) line { return line{o.Category, o.Supplier, i.Order, i.Units * o.Cents} })
-	holdings := table.JoinOn(s.stock, s.products, "holdings", func(s stock) (int64, bool) { return s.Product, true },
+	holdings := table.JoinOn(s.stock, s.products, s.id("holdings"), func(s stock) (int64, bool) { return s.Product, true },
 		func(s stock, p product) holding { return holding{s.Store, s.Units * p.Cents} })
-	worths := table.JoinOn(holdings, s.stores, "worths", func(h holding) (int64, bool) { return h.Store, true },
+	worths := table.JoinOn(holdings, s.stores, s.id("worths"), func(h holding) (int64, bool) { return h.Store, true },
 		func(h holding, s store) worth { return worth{s.Name, h.Cents} })
-	deliveries := table.JoinOn(s.shipments, s.carriers, "deliveries", func(s shipment) (int64, bool) { return s.Carrier, true },
+	deliveries := table.JoinOn(s.shipments, s.carriers, s.id("deliveries"), func(s shipment) (int64, bool) { return s.Carrier, true },
 		func(s shipment, c carrier) delivery { return delivery{c.Brand, s.Days} })
-	ratings := table.JoinOn(s.reviews, listings, "ratings", func(r review) (int64, bool) { return r.Product, true },
+	ratings := table.JoinOn(s.reviews, listings, s.id("ratings"), func(r review) (int64, bool) { return r.Product, true },
 		func(r review, l listing) rating { return rating{l.Category, r.Stars} })
 
 	lineCents := agg.Sum(func(l line) int64 { return l.Cents })
-	due := table.GroupBy(lines, "due", func(l line) int64 { return l.Order }, lineCents)
-	paid := table.GroupBy(s.payments, "paid", func(p payment) int64 { return p.Order }, agg.Sum(func(p payment) int64 { return p.Cents }))
-	balances := table.LeftJoin(due, paid, "balances", func(due int64, paid *int64) balance {
+	due := table.GroupBy(lines, s.id("due"), func(l line) int64 { return l.Order }, lineCents)
+	paid := table.GroupBy(s.payments, s.id("paid"), func(p payment) int64 { return p.Order }, agg.Sum(func(p payment) int64 { return p.Cents }))
+	balances := table.LeftJoin(due, paid, s.id("balances"), func(due int64, paid *int64) balance {
 		if paid == nil {
 			return balance{Due: due}
 		}
 		return balance{due, *paid}
 	})
 	unpaid := table.Filter(balances, func(_ int64, b balance) bool { return b.Paid < b.Due })
-	debts := table.Join(unpaid, purchases, "debts", func(b balance, p purchase) debt { return debt{p.Country, b.Due - b.Paid + fee} })
+	debts := table.Join(unpaid, purchases, s.id("debts"), func(b balance, p purchase) debt { return debt{p.Country, b.Due - b.Paid + fee} })
 
 	cents, days := func(r receipt) int64 { return r.Cents }, func(d delivery) int32 { return d.Days }
 	revenues := agg.Fields(
@@ -154,19 +159,19 @@ func reports(s shop, scale, fee int64) []report {
 		agg.Into(func(s *speed) *int32 { return &s.Fastest }, agg.Min(days)),
 		agg.Into(func(s *speed) *int32 { return &s.Slowest }, agg.Max(days)))
 	return []report{
-		serve(table.GroupBy(receipts, "by-country", func(r receipt) string { return r.Country }, revenues), "country-revenue", "country", nCountries),
-		serve(table.GroupBy(receipts, "by-month", func(r receipt) string { return r.Month }, agg.Sum(cents)), "month-revenue", "month", 12),
-		serve(table.GroupBy(receipts, "by-customer", func(r receipt) string { return r.Customer }, revenues), "customer-revenue", "customer", scale*nCustomers),
-		serve(table.GroupBy(tills, "by-clerk", func(t takings) string { return t.Clerk }, agg.Sum(func(t takings) int64 { return t.Cents })),
+		serve(s, table.GroupBy(receipts, s.id("by-country"), func(r receipt) string { return r.Country }, revenues), "country-revenue", "country", nCountries),
+		serve(s, table.GroupBy(receipts, s.id("by-month"), func(r receipt) string { return r.Month }, agg.Sum(cents)), "month-revenue", "month", 12),
+		serve(s, table.GroupBy(receipts, s.id("by-customer"), func(r receipt) string { return r.Customer }, revenues), "customer-revenue", "customer", scale*nCustomers),
+		serve(s, table.GroupBy(tills, s.id("by-clerk"), func(t takings) string { return t.Clerk }, agg.Sum(func(t takings) int64 { return t.Cents })),
 			"clerk-takings", "employee", nStaff),
-		serve(table.GroupBy(lines, "by-category", func(l line) string { return l.Category }, lineCents), "category-sales", "category", nCategories),
-		serve(table.GroupBy(lines, "by-supplier", func(l line) string { return l.Supplier }, agg.Count[line]()), "supplier-lines", "supplier", nSuppliers),
-		serve(table.GroupBy(worths, "by-store", func(w worth) string { return w.Store }, agg.Sum(func(w worth) int64 { return w.Cents })),
+		serve(s, table.GroupBy(lines, s.id("by-category"), func(l line) string { return l.Category }, lineCents), "category-sales", "category", nCategories),
+		serve(s, table.GroupBy(lines, s.id("by-supplier"), func(l line) string { return l.Supplier }, agg.Count[line]()), "supplier-lines", "supplier", nSuppliers),
+		serve(s, table.GroupBy(worths, s.id("by-store"), func(w worth) string { return w.Store }, agg.Sum(func(w worth) int64 { return w.Cents })),
 			"store-stock", "store", nStores),
-		serve(table.GroupBy(deliveries, "by-carrier", func(d delivery) string { return d.Carrier }, speeds), "carrier-speed", "carrier", nCarriers),
-		serve(table.GroupBy(ratings, "by-rating", func(r rating) string { return r.Category }, agg.Avg(func(r rating) int16 { return r.Stars })),
+		serve(s, table.GroupBy(deliveries, s.id("by-carrier"), func(d delivery) string { return d.Carrier }, speeds), "carrier-speed", "carrier", nCarriers),
+		serve(s, table.GroupBy(ratings, s.id("by-rating"), func(r rating) string { return r.Category }, agg.Avg(func(r rating) int16 { return r.Stars })),
 			"category-stars", "category", nCategories),
-		serve(table.GroupBy(debts, "by-debt", func(d debt) string { return d.Country }, agg.Sum(func(d debt) int64 { return d.Cents })),
+		serve(s, table.GroupBy(debts, s.id("by-debt"), func(d debt) string { return d.Country }, agg.Sum(func(d debt) int64 { return d.Cents })),
 			"country-debt", "country", nCountries),
 	}
 }

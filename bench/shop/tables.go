@@ -112,6 +112,10 @@ type shop struct {
 	shipments  table.Table[int64, shipment]
 	carriers   table.Table[int64, carrier]
 	reviews    table.Table[int64, review]
+
+	// output is the directory of the reports, or "" if they are served. copy counts the copies of the reports from 0.
+	output string
+	copy   int
 }
 
 // loader divides the indices of one source among the tables, as the source of a database does with its changes.

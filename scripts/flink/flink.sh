@@ -30,7 +30,8 @@
 #
 # Needs Java 17 or newer, curl, and python3 with pip. FLINK_DIST is where Flink is kept
 # (default: ${XDG_CACHE_HOME:-$HOME/.cache}/weir/flink). The JVMs are small and tuned to start
-# quickly. FLINK_BENCHMARK=1 gives them more memory and the JVM's default compilers instead.
+# quickly. FLINK_BENCHMARK=1 gives them more memory, the JVM's default compilers and Flink's
+# default heartbeats instead.
 # FLINK_VERSION selects a release, such as 1.20.5 (default: the newest tested version).
 set -euo pipefail
 versions=(1.20.5 2.0.2 2.1.3 2.2.1 2.3.0)
@@ -65,8 +66,8 @@ processes_in() { # DIR
 
 # configure prints the settings of a process. It reads the variables of start.
 configure() { # PROCESS
-  local n=${1##*-} heap=256m
-  [ -z "${FLINK_BENCHMARK:-}" ] || heap=2g
+  local n=${1##*-} heap=256m network=64m heartbeat='500 ms' silence='15 s'
+  [ -z "${FLINK_BENCHMARK:-}" ] || heap=2g network=512m heartbeat='10 s' silence='50 s'
   cat <<CONF
 env.java.opts.all: $(opens)
 io.tmp.dirs: $dir/$1/tmp
@@ -80,8 +81,8 @@ jobmanager.rpc.port: $((port + 2))
 jobmanager.memory.heap.size: 384m
 pekko.startup-timeout: 120 s
 pekko.ask.timeout: 60 s
-heartbeat.interval: 500 ms
-heartbeat.timeout: 15 s
+heartbeat.interval: $heartbeat
+heartbeat.timeout: $silence
 cluster.registration.max-timeout: 500 ms
 cluster.registration.error-delay: 500 ms
 cluster.registration.refused-registration-delay: 500 ms
@@ -103,8 +104,8 @@ taskmanager.memory.framework.heap.size: 128m
 taskmanager.memory.framework.off-heap.size: 128m
 taskmanager.memory.task.heap.size: $heap
 taskmanager.memory.task.off-heap.size: 64m
-taskmanager.memory.network.min: 64m
-taskmanager.memory.network.max: 64m
+taskmanager.memory.network.min: $network
+taskmanager.memory.network.max: $network
 taskmanager.memory.managed.size: ${slots}g
 taskmanager.memory.jvm-metaspace.size: 256m
 taskmanager.memory.jvm-overhead.min: 192m
@@ -156,8 +157,8 @@ CONF
       ;;
     taskmanager-*)
       configure "$1" > "$own/config.yaml"
-      [ -z "${FLINK_BENCHMARK:-}" ] || jvm=(-Xms2176m -Xmx2176m)
       jvm+=(-XX:MaxDirectMemorySize=256m)
+      [ -z "${FLINK_BENCHMARK:-}" ] || jvm=(-Xms2176m -Xmx2176m -XX:MaxDirectMemorySize=704m)
       main=(org.apache.flink.runtime.taskexecutor.TaskManagerRunner --configDir "$own")
       ;;
   esac
