@@ -390,7 +390,7 @@ step_flink_all() {
   prepare_sinks
   go test -count=1 ./internal/host/remote -run 'UnderFaults|TestExamples|TestScale' -seeds 25 -examples -scale 256 -patience 9m
   (cd internal/tests/killmatrix && WEIR_FLINK=1 run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 90m -test.run Flink \
-    -test.skip FlinkUpgrade -s3 "$work/s3" -postgres "$work/postgres")
+    -test.skip 'FlinkUpgrade|FlinkShop' -s3 "$work/s3" -postgres "$work/postgres")
   grep -e '^--- PASS' -e 'kill matrix on' "$log"
   stop_servers
   prepare_kafka
@@ -415,6 +415,19 @@ step_flink_oldest() {
   FLINK_VERSION=$oldest scripts/flink/flink.sh install
   build_kill_matrix
   FLINK_VERSION=$oldest WEIR_FLINK=1 kill_matrix 'Flink(Kills|JobManagerKills|ApplicationMode|Upgrade|Health|Autoscaling)$' -flink-kills 10 -jobmanager-kills 2
+}
+
+step_flink_shop() {
+  local version
+  prepare_flink
+  build_kill_matrix
+  go -C bench build -o "$work/shop" ./shop
+  for version in $(scripts/flink/flink.sh versions | sed -n '1p;$p'); do
+    echo "Flink $version"
+    (cd internal/tests/killmatrix && FLINK_VERSION=$version WEIR_FLINK=1 run_without_skips "$work/shop.log" "$work/killmatrix" \
+      -test.v -test.timeout 30m -test.run FlinkShop -shop "$work/shop")
+    grep '^--- PASS' "$work/shop.log"
+  done
 }
 
 step_flink_parity() {
