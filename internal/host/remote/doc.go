@@ -4,10 +4,16 @@
 // control messages, and restarts everything after any failure. Recovery, snapshots and commits are
 // those of the embedded runner, so the ledger alone decides what a restart restores.
 //
+// # Vertices
+//
+// The host knows only the vertices and links of a graph.Layout. One task of the host has one connection, and
+// runs one subtask for each stage of its vertex. These subtasks share the credit, the control messages and
+// the carriers, but each has its own goroutine, queues and grants.
+//
 // # An attempt
 //
-//  1. When all subtasks are connected, the master recovers the job and sends start to each subtask.
-//  2. A worker confirms that it sees the attempt's ledger record, builds the subtask, and answers
+//  1. When all tasks are connected, the master recovers the job and sends start to each task.
+//  2. A worker confirms that it sees the attempt's ledger record, builds the subtasks, and answers
 //     ready. When all are ready, the master lets them run and starts the enumerators.
 //  3. The attempt ends when its coordinator does, when a subtask reports a failure, or when the host
 //     closes the socket. After the last snapshot of a job, the master closes the subtasks first.
@@ -28,6 +34,9 @@
 // holds back the commands for a subtask until the carrier has passed that subtask, so a producer that
 // expects a barrier continues without grants, at the last rate.
 //
+// The wait for a grant does not count as work. Instead, a grant states what the consumer could take, and the
+// producer admits no more input than it can pass on. The windows of a deep job therefore grow together.
+//
 // # Watermarks
 //
 // A channel keeps its newest watermark and sends it within the next batch. A quiet channel sends it
@@ -41,7 +50,9 @@
 //     is late, lost or aborted can fail a snapshot, but cannot make it wrong.
 //   - A worker queues no element behind an incomplete barrier that has a carrier. If one arrives, the
 //     carrier is gone, and the worker declines the barrier. Input therefore never blocks for ever.
-//   - Control messages between the master and a subtask are numbered. A gap fails the attempt.
+//   - In a shared vertex, no element passes between a subtask's barrier and its carrier, unless the carrier is
+//     gone. A subtask that waits for the barriers of its neighbors takes no credit from them.
+//   - Control messages between the master and a task are numbered. A gap fails the attempt.
 //   - A barrier names the newest completed checkpoint, because it can overtake that notification.
 //   - Barriers leave in the order of their IDs. A barrier that cannot is withdrawn.
 package remote

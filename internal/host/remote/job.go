@@ -99,7 +99,7 @@ func (j Job) layouts() (separate, shared *graph.Layout, err error) {
 }
 
 // Fingerprint summarizes the vertices, stages, operators, edges and record types of a layout from Check. It
-// does not depend on the parallelism. Released jars that name an installed binary hold it, so it must not change.
+// does not depend on the parallelism. Released jars that name an installed binary hold it, so its format must stay.
 func (j Job) Fingerprint(layout *graph.Layout) string {
 	h, plan := sha256.New(), layout.Plan
 	if layout.Shared {

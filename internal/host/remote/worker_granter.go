@@ -125,15 +125,7 @@ func (g *granter) update(now time.Time, worked time.Duration, batch int64) (gran
 	// A connector with a high cost per call needs whole batches, however low its rate is.
 	own := max(records/g.recentWork*g.horizon.Seconds(), 2*float64(batch-1)*channels)
 	// A fast stage ahead of a slow stage feels no back-pressure until a burst is already in flight.
-	capacity, slow := passable, slowOutput
-	if own < passable {
-		capacity, slow = own, g.recentWork >= saturation*measurementTime.Seconds()
-	}
-	if !slow {
-		// A wait for a core, or the first results for a consumer, must not shrink all windows upstream at once.
-		capacity = max(capacity, g.capacity)
-	}
-	g.capacity = min(capacity, 2*fastBudget)
+	slow := g.setCapacity(own, passable, slowOutput)
 	budget := min(g.capacity, g.growth*g.peak)
 	g.fast = budget >= fastBudget || g.fast && budget >= fastBudget/2
 	// If the budget far exceeds the traffic, each channel counts as having had a few more records, so
@@ -159,6 +151,21 @@ func (g *granter) update(now time.Time, worked time.Duration, batch int64) (gran
 		}
 	}
 	return grants
+}
+
+// setCapacity takes the limits of the subtask itself and of its outputs, and reports whether a slow subtask has set
+// the capacity. Only such a subtask lowers it at once. A wait for a core, or the first results for a consumer,
+// would otherwise shrink all windows upstream.
+func (g *granter) setCapacity(own, passable float64, slowOutput bool) (slow bool) {
+	limit := math.Inf(1)
+	if slowOutput {
+		limit = passable
+	}
+	if g.recentWork >= saturation*measurementTime.Seconds() {
+		limit = min(limit, own)
+	}
+	g.capacity = min(max(min(own, passable), g.capacity), limit, 2*fastBudget)
+	return g.capacity == limit
 }
 
 // measure returns the recent number of consumed records, and the number whose results the fullest output channel
