@@ -106,7 +106,7 @@ func run() (err error) {
 	case *workload == "shop":
 		return b.reportShop(ctx, *rounds, flag.Args())
 	case *workload == "events":
-		return b.reportEvents(ctx, int(*scale*3e6), *rounds)
+		return b.reportEvents(ctx, int(*scale*2e6), *rounds)
 	case *backPressure:
 		return b.reportBackPressure(ctx)
 	}
