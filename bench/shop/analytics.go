@@ -40,12 +40,12 @@ func analytics(s shop, scale int64) []report {
 		func(s stock, all volume) compared { return compared{s.Store, s.Units*all.Rows > all.Units} })
 	plenty := table.Filter(comparisons, func(_ int64, c compared) bool { return c.AboveAverage })
 	return []report{
-		serve(table.GroupBy(s.items, "by-product", func(i item) string { return name("product", i.Product) }, agg.Sum(units)),
+		serve(s, table.GroupBy(s.items, "by-product", func(i item) string { return name("product", i.Product) }, agg.Sum(units)),
 			"product-units", "product", scale*nProducts),
-		serve(table.GroupBy(s.items, "by-quantity", func(i item) string { return name("units", i.Units) }, agg.Count[item]()), "quantity-items", "units", 6),
-		serve(table.GroupBy(withStatus, "by-status", func(o ordered) string { return o.Status }, volumeOf(func(o ordered) int64 { return o.Units })),
+		serve(s, table.GroupBy(s.items, "by-quantity", func(i item) string { return name("units", i.Units) }, agg.Count[item]()), "quantity-items", "units", 6),
+		serve(s, table.GroupBy(withStatus, "by-status", func(o ordered) string { return o.Status }, volumeOf(func(o ordered) int64 { return o.Units })),
 			"status-volume", "status", 4),
-		serve(table.GroupBy(s.items, "all-items", func(item) string { return whole }, agg.Sum(units)), "total-units", "whole", 1),
-		serve(table.GroupBy(plenty, "by-plenty", func(c compared) string { return name("store", c.Store) }, agg.Count[compared]()), "store-plenty", "store", nStores),
+		serve(s, table.GroupBy(s.items, "all-items", func(item) string { return whole }, agg.Sum(units)), "total-units", "whole", 1),
+		serve(s, table.GroupBy(plenty, "by-plenty", func(c compared) string { return name("store", c.Store) }, agg.Count[compared]()), "store-plenty", "store", nStores),
 	}
 }
