@@ -97,7 +97,8 @@ func TestHistory(t *testing.T) {
 	dir := t.TempDir()
 	gate := jobtest.NewGate()
 	keys := numbered("k", 5)
-	build := countJob(collect.NewExactlyOnce[string](), script(records(keys...), hold(gate)))
+	// With transactions, a savepoint that still lists those of the checkpoint would cause a further checkpoint.
+	build := countJob(collect.New[string](), script(records(keys...), hold(gate)))
 	r := launch(t, dir, embedded.Options{Parallelism: 2}, build)
 	r.reach(gate)
 	r.checkpoint() // 1
