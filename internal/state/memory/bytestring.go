@@ -16,8 +16,10 @@ import (
 type ByteString [MinWidth]byte
 
 const (
-	// MinWidth and MaxWidth bound the size of a slot in bytes.
-	MinWidth, MaxWidth = 8, 128
+	// MinWidth is the size in bytes of the narrowest slot.
+	MinWidth = 8
+	// MaxWidth is that of the widest.
+	MaxWidth = 128
 	// ByteStringSize is the usual width, which the methods without that parameter require.
 	ByteStringSize = 24
 	maxShort       = ByteStringSize - 1
