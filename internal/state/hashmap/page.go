@@ -124,9 +124,7 @@ func (t *Maps) toBlock(s *Slot, a *memory.Arena, n int) {
 // addPage appends an empty page.
 func (t *Maps) addPage(s *Slot, a *memory.Arena) {
 	k := int(*pageCount(base(s, a)))
-	if int(headSize)+int(handleSize)*(k+1) > a.Cap(s.entries) {
-		t.ownDirectory(s, a, k+1)
-	}
+	t.ownDirectory(s, a, 1)
 	h := a.Alloc(t.pageSize(s))
 	d := base(s, a)
 	*page(d, k) = h
