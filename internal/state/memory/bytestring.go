@@ -2,8 +2,6 @@ package memory
 
 import (
 	"encoding/binary"
-	"fmt"
-	"math"
 	"unsafe"
 )
 
@@ -13,6 +11,9 @@ import (
 //
 //	short:  twice the length (1 byte), then the bytes
 //	long:   twice the length plus 1 (4 bytes, little-endian), then the handle
+//
+// From 1 GiB on, the top bit of those 4 bytes is set. Such a block starts its run, so the position in its handle is 0,
+// and the upper bits of the length take that place.
 type ByteString [MinWidth]byte
 
 const (
@@ -23,31 +24,37 @@ const (
 	// ByteStringSize is the usual width, which the methods without that parameter require.
 	ByteStringSize = 24
 	maxShort       = ByteStringSize - 1
+	hugeBytes      = 1 << 30
 )
 
 // ByteStringAt returns the ByteString at an address.
 func ByteStringAt(p unsafe.Pointer) *ByteString { return (*ByteString)(p) }
 
-func (t *ByteString) long() bool     { return t[0]&1 != 0 }
-func (t *ByteString) handle() Handle { return Handle(binary.LittleEndian.Uint32(t[4:])) }
-func (t *ByteString) len() int       { return int(binary.LittleEndian.Uint32(t[:]) >> 1) }
-func (t *ByteString) short() []byte  { return unsafe.Slice(&t[1], t[0]>>1) }
+func (t *ByteString) long() bool    { return t[0]&1 != 0 }
+func (t *ByteString) short() []byte { return unsafe.Slice(&t[1], t[0]>>1) }
 
-func (t *ByteString) setLong(a *Arena, h Handle, n int) {
-	if n > math.MaxInt32 {
-		a.failOnLength(n)
+// block returns the handle and the length of a long string.
+func (t *ByteString) block() (Handle, int) {
+	h, n := binary.LittleEndian.Uint32(t[4:]), int(binary.LittleEndian.Uint32(t[:])>>1)
+	if n >= hugeBytes {
+		upper := h % chunkUnits
+		return Handle(h - upper), int(upper)*hugeBytes + n%hugeBytes
 	}
-	binary.LittleEndian.PutUint64(t[:], uint64(h)<<32|uint64(n)<<1|1)
+	return Handle(h), n
 }
 
-func (a *Arena) failOnLength(n int) {
-	a.Fail(fmt.Errorf("memory: a value of %d bytes exceeds the limit of 1 GiB; keep its parts in a list or a map", n))
+func (t *ByteString) setLong(h Handle, n int) {
+	if n >= hugeBytes {
+		h, n = h+Handle(n/hugeBytes), hugeBytes+n%hugeBytes
+	}
+	binary.LittleEndian.PutUint64(t[:], uint64(h)<<32|uint64(n)<<1|1)
 }
 
 // Len returns the number of bytes.
 func (t *ByteString) Len() int {
 	if t.long() {
-		return t.len()
+		_, n := t.block()
+		return n
 	}
 	return int(t[0] >> 1)
 }
@@ -55,7 +62,7 @@ func (t *ByteString) Len() int {
 // Bytes returns a view of the bytes that is valid until the next change.
 func (t *ByteString) Bytes(a *Arena) []byte {
 	if t.long() {
-		return a.View().Bytes(t.handle(), t.len()) // Unlike Arena.Bytes, it does not read the block's header.
+		return a.View().Bytes(t.block()) // Unlike Arena.Bytes, it does not read the block's header.
 	}
 	return t.short()
 }
@@ -63,7 +70,7 @@ func (t *ByteString) Bytes(a *Arena) []byte {
 // Frozen is Bytes for a snapshot.
 func (t *ByteString) Frozen(v View) []byte {
 	if t.long() {
-		return v.Bytes(t.handle(), t.len())
+		return v.Bytes(t.block())
 	}
 	return t.short()
 }
@@ -71,10 +78,10 @@ func (t *ByteString) Frozen(v View) []byte {
 // Set replaces the bytes with a copy of b, which must not alias t.
 func (t *ByteString) Set(a *Arena, b []byte, width uintptr) {
 	if t.long() {
-		h := t.handle()
+		h, _ := t.block()
 		if block := a.Bytes(h, 0); len(b) >= int(width) && fits(len(b), cap(block)) && a.Writable(h) {
 			copy(block[:len(b)], b)
-			t.setLong(a, h, len(b))
+			t.setLong(h, len(b))
 			return
 		}
 		a.Free(h)
@@ -99,12 +106,12 @@ func (t *ByteString) Init(a *Arena, b []byte, width uintptr) {
 func (t *ByteString) initLong(a *Arena, b []byte, room int) {
 	h := a.Alloc(room)
 	copy(a.Bytes(h, len(b)), b)
-	t.setLong(a, h, len(b))
+	t.setLong(h, len(b))
 }
 
 // MoveTo gives the bytes to an empty slot of any width. It does not write to t, which a snapshot may still read.
 func (t *ByteString) MoveTo(a *Arena, to *ByteString, width uintptr) {
-	if t.long() && t.len() >= int(width) {
+	if t.long() && t.Len() >= int(width) {
 		*to = *t
 		return
 	}
@@ -118,12 +125,12 @@ func (t *ByteString) Open(a *Arena) []byte {
 	if !t.long() {
 		return unsafe.Slice(&t[1], maxShort)[:t[0]>>1]
 	}
-	h, n := t.handle(), t.len()
+	h, n := t.block()
 	if !a.Writable(h) {
 		own := a.Alloc(a.Cap(h))
 		copy(a.Bytes(own, n), a.Bytes(h, n))
 		a.Free(h)
-		t.setLong(a, own, n)
+		t.setLong(own, n)
 		h = own
 	}
 	return a.Bytes(h, n)
@@ -134,19 +141,17 @@ func (t *ByteString) Close(a *Arena, b []byte) {
 	switch {
 	case !t.long() && sameStart(b, t[1:]):
 		t[0] = byte(len(b) << 1)
-	case t.long() && sameStart(b, a.Bytes(t.handle(), t.len())):
-		t.setLong(a, t.handle(), len(b))
+	case t.long() && sameStart(b, a.Bytes(t.block())):
+		t.setLong(t.Span().Block, len(b))
 	default:
 		// b may point into the old block, so copy it before freeing that block.
-		old, had := t.handle(), t.long()
+		old := t.Span().Block
 		if len(b) <= maxShort {
 			t.Init(a, b, ByteStringSize)
 		} else {
 			t.initLong(a, b, len(b)+len(b)/2)
 		}
-		if had {
-			a.Free(old)
-		}
+		a.Free(old)
 	}
 }
 
@@ -157,14 +162,16 @@ func sameStart(a, b []byte) bool {
 // Drop frees the block, if there is one.
 func (t *ByteString) Drop(a *Arena) {
 	if t.long() {
-		a.Free(t.handle())
+		h, _ := t.block()
+		a.Free(h)
 	}
 }
 
 // Span returns the bytes in the block, if there is one.
 func (t *ByteString) Span() Span {
 	if t.long() {
-		return Span{Block: t.handle(), Len: t.len()}
+		h, n := t.block()
+		return Span{Block: h, Len: n}
 	}
 	return Span{}
 }

@@ -31,3 +31,15 @@ func TestByteStringMovesBetweenInlineAndArena(t *testing.T) {
 		t.Errorf("%d bytes remain allocated", a.Live())
 	}
 }
+
+// A job without checkpoints can store a value of any size that a block can have.
+func TestByteStringKeepsTheLengthOfAHugeBlock(t *testing.T) {
+	const first = Handle((maxChunks - 1) << chunkShift)
+	for _, n := range []int{1<<30 - 1, 1 << 30, 1<<31 - 1, 1 << 31, 5<<30 + 7, 32 << 30} {
+		var s ByteString
+		s.setLong(first, n)
+		if got, want := s.Span(), (Span{Block: first, Len: n}); got != want || s.Len() != n {
+			t.Errorf("got %+v and the length %d, want %+v", got, s.Len(), want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package memory
 
 import (
 	"bytes"
+	"fmt"
 	"hash/maphash"
 	"math"
 	"unsafe"
@@ -63,8 +64,8 @@ func (in *Interner) Add(a *Arena, b []byte) Handle {
 			return h
 		}
 	}
-	if len(b) > math.MaxInt32 {
-		a.failOnLength(len(b))
+	if uint64(len(b)) > math.MaxUint32 {
+		a.Fail(fmt.Errorf("memory: a key of %d bytes is too long; use a shorter key", len(b)))
 	}
 	h := a.Alloc(internedSize + len(b))
 	*a.interned(h) = interned{users: 1, next: *chain, length: uint32(len(b))}
