@@ -35,3 +35,13 @@ func TestTheStagesOfAVertexAcknowledgeInOneFrame(t *testing.T) {
 		}
 	})
 }
+
+func TestProcessesOfDifferentReleasesRefuseEachOther(t *testing.T) {
+	var master taskLink
+	master.started.Store(true)
+	expect.Error(t, master.handle(&report{Ready: true}), "different releases")
+
+	worker := hostTask{start: make(chan *start, 1)}
+	worker.start <- &start{}
+	expect.Error(t, worker.work(t.Context()), "different releases")
+}

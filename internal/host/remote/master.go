@@ -186,7 +186,10 @@ func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 // startSubtasks connects the master and waits until every subtask is built.
 func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 	a := m.master.Attempt()
-	s := &start{Lineage: a.Lineage, Attempt: a.Number, NextID: a.NextID, PublishFrom: a.Reprocess.PublishFrom, Parallelism: m.begin.parallelism, Record: witness{Name: a.NewestRecord()}}
+	s := &start{
+		Revision: revision, Lineage: a.Lineage, Attempt: a.Number, NextID: a.NextID, PublishFrom: a.Reprocess.PublishFrom,
+		Parallelism: m.begin.parallelism, Record: witness{Name: a.NewestRecord()},
+	}
 	var err error
 	if s.Record.Content, err = blobs.Get(m.ctx, s.Record.Name); err != nil {
 		return fmt.Errorf("read ledger record %s in %s: %w", s.Record.Name, blobs, err)

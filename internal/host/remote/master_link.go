@@ -129,6 +129,8 @@ func (t *taskLink) handle(r *report) error {
 		return fmt.Errorf("%w: a report has arrived before the start", frame.ErrMalformed)
 	case r.Grants != nil:
 		m.grants.add(r.Grants)
+	case r.Ready && r.Revision != revision:
+		return errMixedReleases
 	case r.Ready:
 		notify(m.ready)
 	case r.Closed:

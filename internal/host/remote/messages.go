@@ -1,6 +1,8 @@
 package remote
 
 import (
+	"errors"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/recovery"
@@ -8,6 +10,13 @@ import (
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
+
+// revision numbers the form of the messages and records that the processes of an attempt exchange. Unlike
+// frame.Version and the fingerprint, it is not stored in a jar, so a release may raise it.
+const revision = 1
+
+// errMixedReleases is not fatal, because it ends when the installed binary has been replaced on all machines.
+var errMixedReleases = errors.New("the job's processes were built with different releases of Weir: install the same binary on all machines of the cluster")
 
 // command is a message from the master to a task of the host. Exactly one field besides Member is set.
 type command struct {
@@ -38,11 +47,13 @@ type command struct {
 	Close bool `json:",omitzero"`
 }
 
-// report is a message from a task of the host to the master. Exactly one field besides Member is set.
+// report is a message from a task of the host to the master. Exactly one field besides Member and Revision is set.
 type report struct {
 	// Member is as in command. Ready, Fail, Opened, Grants, Progress and Closed are about the whole task.
 	Member int  `json:",omitzero"`
 	Ready  bool `json:",omitzero"`
+	// Revision accompanies Ready.
+	Revision int `json:",omitzero"`
 	// These fields are the methods of worker.Reporter.
 	Prepared *prepared      `json:",omitzero"`
 	Ack      *coord.Ack     `json:",omitzero"`
@@ -66,6 +77,7 @@ type report struct {
 
 // start describes an attempt to its subtasks.
 type start struct {
+	Revision        int
 	Lineage         string
 	Attempt, NextID int64
 	// Parallelism has an entry for each vertex.

@@ -116,6 +116,9 @@ func (t *hostTask) work(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
+	if begin.Revision != revision {
+		return errMixedReleases
+	}
 	defer t.startMetrics(ctx, progressEvery(t.layout, begin.Parallelism))()
 	attempt := t.workers.join(ctx, t.layout, begin)
 	defer t.workers.leave(attempt)
@@ -133,7 +136,7 @@ func (t *hostTask) work(ctx context.Context) error {
 		t.inlet.least = neighborCredit / 4
 	}
 	t.built.Store(b)
-	t.reports.send(report{Ready: true})
+	t.reports.send(report{Ready: true, Revision: revision})
 	select {
 	case <-t.run:
 	case <-ctx.Done():
