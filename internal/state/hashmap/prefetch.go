@@ -55,7 +55,7 @@ func (t *Maps) addressOf(f *entry.Field, p entry.Ptr, w uint64, follow bool) uin
 		return uintptr(unsafe.Pointer(&x.cells[c]))
 	}
 	for ; x.cells[c] != 0; c = x.next(c) {
-		if x.cells[c]&^x.mask == x.tag(hash) {
+		if x.mayHold(x.cells[c], hash) {
 			return uintptr(t.inPages(s, base(s, a), a, x.position(x.cells[c])))
 		}
 	}

@@ -175,7 +175,7 @@ func (t *Maps) move(s *Slot, a *memory.Arena, from, to int) {
 	if s.index != 0 {
 		hash := t.keyOf(src, a).hash
 		x := indexOf(s, a)
-		x.set(x.cellOf(from, hash), to, hash)
+		x.setPosition(x.cellOf(from, hash), to)
 	} else if !t.compact() {
 		*(*byte)(unsafe.Add(b, to)) = *(*byte)(unsafe.Add(b, from))
 	}
