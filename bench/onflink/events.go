@@ -42,9 +42,8 @@ func (b *bench) reportEvents(ctx context.Context, events, rounds int) error {
 			rates[engine], costs[engine] = append(rates[engine], f.Rate), append(costs[engine], f.CPU)
 		}
 	}
-	// A run of the Java job can write fewer rows than the others, so one equal run suffices.
-	if own := slices.Compact(results[onFlink]); len(own) > 1 || !slices.Contains(results[java], own[0]) {
-		return fmt.Errorf("the results differ: Weir has written %+v, and Java %+v", own, results[java])
+	if len(slices.Compact(slices.Concat(results[onFlink], results[java]))) > 1 {
+		return fmt.Errorf("the results differ: Weir has written %+v, and Java %+v", results[onFlink], results[java])
 	}
 	median := func(all []float64) float64 { return slices.Sorted(slices.Values(all[1:]))[rounds/2] }
 	fmt.Printf("Weir on Flink against Java: %.2f× by rate, %.2f× by CPU time\n",
