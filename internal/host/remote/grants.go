@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -104,15 +105,32 @@ func grantInterval(parallelism []int) time.Duration {
 	return min(max(time.Duration(tasks)*time.Millisecond, 20*time.Millisecond), 100*time.Millisecond)
 }
 
-// grantHorizon is the work that may be in flight to one subtask. It must exceed the round trip of a
-// record and its grant, which includes the host's buffer timeout. A barrier waits for the horizon on
-// each edge, so it is shorter in a deep job.
-func grantHorizon(plan *graph.Plan, bufferTimeout time.Duration) time.Duration {
-	deepest := 1
-	for _, depth := range plan.Depths() {
+// grantLimits are the constants of the grants in one attempt. A barrier waits for the records on all edges ahead of
+// a slow function, so a deep job has lower limits for each edge.
+type grantLimits struct {
+	// interval is the grantInterval.
+	interval time.Duration
+	// horizon is the work that may be in flight to one subtask. It must exceed the round trip of a record and its
+	// grant, which includes the host's buffer timeout.
+	horizon time.Duration
+	// outputWindows replaces the constant of that name outside the tableStages. Until the first grant of a slow
+	// function has reached the sources, the factors of all stages multiply.
+	outputWindows float64
+}
+
+// grantLimitsOf returns the limits of a plan. tables is the result of tableStages.
+func grantLimitsOf(plan *graph.Plan, tables map[*graph.Stage]bool, interval, bufferTimeout time.Duration) grantLimits {
+	deepest, deepestFunction := 1, 1
+	for s, depth := range plan.Depths() {
 		deepest = max(deepest, depth)
+		if !tables[s] {
+			deepestFunction = max(deepestFunction, depth)
+		}
 	}
-	return min(max(2*time.Second/time.Duration(deepest), 500*time.Millisecond), time.Second) + 2*bufferTimeout
+	horizon := min(max(2*time.Second/time.Duration(deepest), 500*time.Millisecond), time.Second)
+	roundTrip := max(5*interval, 200*time.Millisecond)
+	horizon = min(horizon, max(3*time.Second/time.Duration(deepestFunction), roundTrip))
+	return grantLimits{interval, horizon + 2*bufferTimeout, math.Pow(outputWindows, min(1, 2/float64(deepestFunction)))}
 }
 
 // onSignal calls do after each signal, with a pause between two calls, until ctx ends.

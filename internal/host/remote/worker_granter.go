@@ -63,7 +63,7 @@ type account struct {
 // granter computes the budget of a subtask, which is the number of records that may be in flight to
 // it, and divides the budget into a window for each input channel.
 type granter struct {
-	horizon time.Duration
+	grantLimits
 	// growth is maxGrowth or tableGrowth.
 	growth  float64
 	inputs  []*account
@@ -83,17 +83,18 @@ type granter struct {
 }
 
 // grant reports new grants as the subtasks consume records, until ctx ends.
-func (t *hostTask) grant(ctx context.Context, subtasks []*subtask, interval, horizon time.Duration) {
+func (t *hostTask) grant(ctx context.Context, subtasks []*subtask, limits grantLimits) {
 	granters := make([]granter, len(subtasks))
 	for i, s := range subtasks {
-		granters[i] = granter{horizon: horizon, growth: maxGrowth, inputs: s.inputs.accounts, outputs: s.outputs.lender.channels}
+		granters[i] = granter{grantLimits: limits, growth: maxGrowth, inputs: s.inputs.accounts, outputs: s.outputs.lender.channels}
 		if s.tables[s.stage] {
 			granters[i].growth = tableGrowth
+			granters[i].outputWindows = outputWindows
 		}
 	}
-	onSignal(ctx, t.inlet.consumed, interval/2, func() {
+	onSignal(ctx, t.inlet.consumed, limits.interval/2, func() {
 		// Chained operators may still be working on the records.
-		backoff.Sleep(ctx, interval/2)
+		backoff.Sleep(ctx, limits.interval/2)
 		var grants []grant
 		for i, s := range subtasks {
 			if s.inputs.changed.Swap(false) {
@@ -187,7 +188,7 @@ func (g *granter) measure(now time.Time, worked time.Duration) (records, passabl
 	skew := 1 / (1 - equalShare + equalShare*records/busiest/float64(len(g.inputs)))
 	passable = math.Inf(1)
 	for _, out := range g.outputs {
-		windows := outputWindows
+		windows := max(g.outputWindows, skew)
 		if out.slow.Load() {
 			windows = skew
 		}

@@ -16,7 +16,7 @@ type consumer struct {
 }
 
 func newConsumer(channels int) *consumer {
-	c := &consumer{granter: granter{horizon: time.Second, growth: maxGrowth}}
+	c := &consumer{granter: granter{grantLimits: grantLimits{horizon: time.Second, outputWindows: outputWindows}, growth: maxGrowth}}
 	for range channels {
 		c.inputs = append(c.inputs, &account{granted: grant{Window: minWindow}})
 	}

@@ -144,11 +144,11 @@ func (t *hostTask) work(ctx context.Context) error {
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	horizon := grantHorizon(attempt.plan, t.workers.job.BufferTimeout)
+	limits := grantLimitsOf(attempt.plan, attempt.tables, grantInterval(begin.Parallelism), t.workers.job.BufferTimeout)
 	for _, s := range b.subtasks {
-		running.Go(func() { s.work(ctx, horizon) })
+		running.Go(func() { s.work(ctx, limits.horizon) })
 	}
-	running.Go(func() { t.grant(ctx, b.subtasks, grantInterval(begin.Parallelism), horizon) })
+	running.Go(func() { t.grant(ctx, b.subtasks, limits) })
 	return nil
 }
 
