@@ -32,7 +32,7 @@ func (p *program) submit(inv *invocation) int {
 	}
 	ctx, stop := p.untilSignal()
 	defer stop()
-	f := &follower{program: p, screen: &console{w: p.stderr}, quiet: inv.quiet}
+	f := &follower{program: p, screen: &console{w: p.stderr}, quiet: inv.quiet, summary: client.Summary}
 	if inv.output == "json" {
 		f.json = p.stdout
 	}
@@ -74,6 +74,8 @@ type follower struct {
 	json  io.Writer
 	quiet bool
 	id    string
+	// summary is flink.Client.Summary.
+	summary func(ctx context.Context, id string) (observe.Summary, error)
 
 	began time.Time
 	// changed is the sample at which the rates in and out were last computed. Flink samples metrics
@@ -83,6 +85,9 @@ type follower struct {
 	// printed is the last progress line of the text output, and printedAt its time.
 	printed   string
 	printedAt time.Time
+	// diagnosed is the time of the last call of summary, and rule is that of the last warning.
+	diagnosed time.Time
+	rule      string
 }
 
 // staleRates is the time without a change after which the rates are zero. It exceeds the default
@@ -119,6 +124,7 @@ func (f *follower) follow(ctx context.Context, w *flink.Watcher) error {
 			return err
 		}
 		f.progress(w.Status())
+		f.explainStandstill(ctx, time.Now())
 		if !backoff.Sleep(ctx, cmp.Or(f.program.flinkPoll, flink.PollInterval)) {
 			return context.Cause(ctx)
 		}
@@ -159,6 +165,27 @@ func (f *follower) progress(s flink.Status) {
 	if text := status(countsOf(s), now, f.in, f.out); text != f.printed && now.at.Sub(f.printedAt) >= plainEvery {
 		f.note("%s", text)
 		f.printed, f.printedAt = text, now.at
+	}
+}
+
+// explainStandstill prints each new warning about a job whose counts do not change. Such a job may be quiet or
+// blocked, or Flink may have stopped collecting its metrics.
+func (f *follower) explainStandstill(ctx context.Context, now time.Time) {
+	if now.Sub(f.changed.at) <= staleRates {
+		f.rule = ""
+		return
+	}
+	if now.Sub(f.diagnosed) < staleRates {
+		return
+	}
+	f.diagnosed = now
+	s, err := f.summary(ctx, f.id)
+	if err != nil {
+		return // The watcher reports a cluster that does not answer.
+	}
+	if h := s.Report.Health; h.Level == rest.LevelWarning && h.Rule != f.rule {
+		f.rule = h.Rule
+		f.program.warn(h.Summary + ". " + h.Advice)
 	}
 }
 

@@ -117,7 +117,8 @@ func (c Client) currentAttempt(ctx context.Context, id string, job jobDetails, f
 	if age >= staleAge.Milliseconds() {
 		s.Report.Health = rest.Finding{
 			Level: rest.LevelWarning, Rule: "no-report", Summary: "Unknown: the job has not reported through Flink for " + humanize.Age(age),
-			Advice: "Check the JobManager's log, and that the cluster's metrics.fetcher.update-interval is between 1 and 30 seconds.",
+			Advice: "Flink can stop collecting metrics for minutes after it loses a TaskManager; the job is running if its checkpoints complete. " +
+				"Otherwise check the JobManager's log, and that the cluster's metrics.fetcher.update-interval is between 1 and 30 seconds.",
 		}
 	}
 	return s, err
