@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime"
 	"runtime/debug"
 	"strconv"
 	"strings"
@@ -57,14 +55,13 @@ func (w workload) digest(ctx context.Context) (digest, error) {
 // onFlink runs the query on Flink, twice in one JVM. The first run gives the digest and warms up
 // the JVM, and the second gives the rate.
 func (w workload) onFlink(ctx context.Context) (rate float64, d digest, err error) {
-	_, source, _, _ := runtime.Caller(0)
-	script := filepath.Join(filepath.Dir(source), "..", "flink", "run.sh")
+	const script = "flink/run.sh"
 	debug.FreeOSMemory()
 	cmd := exec.CommandContext(ctx, script, "nexmark", w.query.name, strconv.FormatInt(w.events, 10), strconv.Itoa(w.parallelism))
 	cmd.Stderr = os.Stderr
 	printed, err := cmd.Output()
 	if err != nil {
-		return 0, d, fmt.Errorf("run Flink with %s, which needs Java 17 or newer, Maven and 11 GB of memory: %w", script, err)
+		return 0, d, fmt.Errorf("run Flink with %s, which needs bench as the working directory, Java 17 or newer, Maven and 11 GB of memory: %w", script, err)
 	}
 	text := strings.TrimSpace(string(printed))
 	last := text[strings.LastIndexByte(text, '\n')+1:]
