@@ -303,7 +303,12 @@ func isUnknownTopic(err error) bool {
 	return errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.InconsistentTopicID)
 }
 
+// isTransient reports whether the source continues after a fetch error. That includes a refused connection,
+// because a restarting broker refuses some. If the refusals last, poller.refused ends the source.
 func isTransient(err error) bool {
+	if client.HandshakeRemedy(err) != "" {
+		return true
+	}
 	lost := (*kgo.ErrDataLoss)(nil)
 	return !client.IsPermanent(err) && !errors.As(err, &lost) && !errors.Is(err, kgo.ErrClientClosed) // for example, a network error
 }

@@ -2,9 +2,11 @@ package kafka
 
 import (
 	"context"
+	"crypto/x509"
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -62,4 +64,17 @@ func TestClosingReaderBeginsNoFetch(t *testing.T) {
 	if began.Load() {
 		t.Error("the client began to fetch a partition while it closed")
 	}
+}
+
+// From version 1.22.5, franz-go returns refused connections from a poll, long before the grace period ends.
+func TestPolledRefusalDoesNotEndTheSource(t *testing.T) {
+	f := &poller{probe: &probe{}}
+	for _, refusal := range []error{kerr.SaslAuthenticationFailed, x509.UnknownAuthorityError{}} {
+		f.handleFetchError(partition{number: -1}, refusal)
+		if f.failed != nil {
+			t.Fatalf("the source failed: %v", f.failed)
+		}
+	}
+	f.handleFetchError(partition{number: -1}, kerr.ClusterAuthorizationFailed)
+	wantFatal(t, f.failed, true)
 }
