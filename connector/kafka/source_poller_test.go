@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"sync/atomic"
 	"testing"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
 )
 
@@ -76,5 +78,7 @@ func TestPolledRefusalDoesNotEndTheSource(t *testing.T) {
 		}
 	}
 	f.handleFetchError(partition{number: -1}, kerr.ClusterAuthorizationFailed)
-	wantFatal(t, f.failed, true)
+	if !errors.Is(f.failed, connector.ErrFatal) {
+		t.Errorf("a missing permission gave %v, want a fatal error", f.failed)
+	}
 }
