@@ -56,6 +56,7 @@ type round struct {
 func (a *acknowledger) add(safe []delivery) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	before := len(a.safe)
 	for _, d := range safe {
 		if d.ack == nil {
 			a.inbox.release(d)
@@ -63,6 +64,7 @@ func (a *acknowledger) add(safe []delivery) {
 			a.safe = append(a.safe, d)
 		}
 	}
+	a.inbox.noteAcksDue(len(a.safe) - before)
 	select {
 	case a.more <- struct{}{}:
 	default:
@@ -82,6 +84,7 @@ func (a *acknowledger) run() error {
 		for i, d := range safe {
 			safe[i] = delivery{}
 			calls.Go(func() error {
+				defer a.inbox.noteAckEnded()
 				if ctx.Err() != nil {
 					return context.Cause(ctx)
 				}
@@ -119,10 +122,41 @@ func (a *acknowledger) callWithRetries(ctx context.Context, d delivery) error {
 	a.mu.Unlock()
 	loop := retry.Loop{Operation: "acknowledging records", First: 100 * time.Millisecond, Limit: 2 * time.Second}
 	return loop.Do(a.inbox.ctx.Context(), func(*connector.Retry) (final bool, _ error) {
+		if err := a.retryFailed(ctx); errors.Is(err, connector.ErrFatal) {
+			return true, err
+		}
 		err := a.call(ctx, d)
 		tries++
 		return once || tries == ackTries || time.Since(began) > ackTimeout+loop.Limit || errors.Is(err, connector.ErrFatal), err
 	})
+}
+
+// retryFailed tries the failed deliveries again, oldest first, so that a stored offset does not go back after an outage.
+// It stops at the first error, because 1,000 deliveries would otherwise make 500,000 calls during the outage.
+// Concurrent acknowledgments have no order to keep.
+func (a *acknowledger) retryFailed(ctx context.Context) error {
+	if a.concurrent > 1 {
+		return nil
+	}
+	a.mu.Lock()
+	failed := a.failed
+	a.mu.Unlock()
+	for _, d := range failed {
+		if err := a.call(ctx, d); err != nil {
+			return err
+		}
+		a.noteRecovery()
+	}
+	return nil
+}
+
+// noteRecovery notes the success of the oldest failed delivery.
+func (a *acknowledger) noteRecovery() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.failed = a.failed[1:]
+	a.worked = true
+	a.failingSince = time.Now()
 }
 
 func (a *acknowledger) call(ctx context.Context, d delivery) error {
@@ -131,7 +165,7 @@ func (a *acknowledger) call(ctx context.Context, d delivery) error {
 	began := time.Now()
 	err := d.ack(bounded)
 	if err == nil {
-		a.inbox.measureAck(time.Since(began) / time.Duration(a.concurrent))
+		a.inbox.measureAck(began, a.concurrent)
 	}
 	return err
 }

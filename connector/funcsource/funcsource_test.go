@@ -350,9 +350,9 @@ func TestFailingAcknowledgments(t *testing.T) {
 		err   string
 	}{
 		{"recovers", func(_ context.Context, call int) error { return map[bool]error{true: errDown}[call < 3] }, 4, ""},
-		{"stays down", func(context.Context, int) error { return errDown }, 7, "the queue is down"},
+		{"stays down", func(context.Context, int) error { return errDown }, 8, "the queue is down"},
 		{"fatal", func(context.Context, int) error { return connector.Fatal(errDown) }, 1, "the queue is down"},
-		{"silent", func(ctx context.Context, _ int) error { return pause(ctx, time.Hour) }, 3, "deadline exceeded"},
+		{"silent", func(ctx context.Context, _ int) error { return pause(ctx, time.Hour) }, 4, "deadline exceeded"},
 		{"panics", func(context.Context, int) error { panic("no connection") }, 1, "panic: no connection"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -377,18 +377,24 @@ func TestFailingAcknowledgments(t *testing.T) {
 
 // Redis and RabbitMQ would keep the first two messages until the next restart.
 func TestFailedAcknowledgmentsAreTriedAgainAfterAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		q, calls := newQueue([]int{1}, []int{2}, []int{3}), 0
-		q.before = func(context.Context) error {
-			calls++
-			return map[bool]error{true: errors.New("down")}[calls <= 7]
-		}
-		a := begin(t, funcsource.Receive(q.receive))
-		a.checkpoint(1)
-		<-time.After(time.Minute)
-		a.settle()
-		want(t, "acknowledged", q.acknowledged(), [][]int{{3}, {1}, {2}})
-	})
+	for refusals, order := range map[int][][]int{
+		6: {{1}, {2}, {3}},
+		7: {{2}, {1}, {3}}, // The outage ends between two calls, so only the last try is left.
+		8: {{1}, {2}, {3}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			q, calls := newQueue([]int{1}, []int{2}, []int{3}), 0
+			q.before = func(context.Context) error {
+				calls++
+				return map[bool]error{true: errors.New("down")}[calls <= refusals]
+			}
+			a := begin(t, funcsource.Receive(q.receive))
+			a.checkpoint(1)
+			<-time.After(time.Minute)
+			a.settle()
+			want(t, "acknowledged", q.acknowledged(), order)
+		})
+	}
 }
 
 func TestAFunctionThatEndsFailsTheAttempt(t *testing.T) {

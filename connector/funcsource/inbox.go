@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -47,6 +48,12 @@ type inbox struct {
 	// progressed wakes awaitDemand.
 	progressed sync.Cond
 	pace       pace
+	progress   ackProgress
+	// stopEnd is accepted at the time when Emit first returned during a stop, or math.MaxInt64. The stop does not wait
+	// for later records, which may keep coming.
+	stopEnd int64
+	// overfull is true once a stop has accepted a delivery without room. Emit then waits even during a stall.
+	overfull bool
 	// waiting is in the order of acceptance. Its first marked deliveries have a checkpoint, and those ids ascend.
 	waiting []delivery
 	marked  int
@@ -68,7 +75,7 @@ type inbox struct {
 }
 
 func newInbox(ctx connector.ReaderContext, limit int) *inbox {
-	b := &inbox{ctx: ctx, limit: limit, room: semaphore.NewWeighted(int64(limit))}
+	b := &inbox{ctx: ctx, limit: limit, stopEnd: math.MaxInt64, room: semaphore.NewWeighted(int64(limit))}
 	b.open, b.cancel = context.WithCancelCause(context.WithoutCancel(ctx.Context()))
 	b.receiving, b.stopReceiving = context.WithCancel(b.open)
 	b.progressed.L = &b.mu
@@ -141,6 +148,7 @@ func (b *inbox) accept(ctx context.Context, n int, ack func(context.Context) err
 		return 0, err
 	}
 	store()
+	b.overfull = b.overfull || room == 0
 	if b.accepted == b.emitted {
 		b.watchUnread()
 	}

@@ -4,6 +4,7 @@ import "time"
 
 // A queue repeats a message that waits too long, so what waits in the source is bounded in time. Emit accepts its
 // records first and waits afterwards. The user's function thus holds no message meanwhile, and receives none during a stop.
+// The exception is a stall of the acknowledgments; see ackProgress.
 
 const (
 	// pollsAhead is how many polls of records may wait for the job. The engine sizes a poll at about 25 ms of work.
@@ -20,6 +21,9 @@ type pace struct {
 	poll int
 	// ack is the average time from one acknowledgment to the next while some are waiting.
 	ack time.Duration
+	// call is the average duration of one acknowledgment, and measured is true after the first.
+	call     time.Duration
+	measured bool
 	// checkpoint is how long the last checkpoint has taken from its request to its completion.
 	checkpoint time.Duration
 }
@@ -30,27 +34,44 @@ func (p *pace) acksLag(deliveries int) bool {
 	return deliveries > minUnread && time.Duration(deliveries)*p.ack > ackBacklog+2*p.checkpoint
 }
 
-// measureAck adds one successful acknowledgment to the average.
-func (b *inbox) measureAck(d time.Duration) {
+// measureAck adds one successful acknowledgment to the averages, without the time for which Emit may have blocked it.
+func (b *inbox) measureAck(began time.Time, concurrent int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.pace.ack == 0 {
-		b.pace.ack = d
+	took := min(time.Since(began), time.Since(b.progress.releasedAt))
+	p := &b.pace
+	if !p.measured {
+		p.call, p.measured = took, true
 	}
-	b.pace.ack += (d - b.pace.ack) / 8
+	p.call += (took - p.call) / 8
+	p.ack = p.call / time.Duration(concurrent)
 }
 
-// awaitDemand waits until the job wants the records that follow the delivery with this end. If the inbox ends first,
-// it returns an error unless a checkpoint holds that delivery.
+// awaitDemand waits until the job wants the records that follow the delivery with this end, or until the
+// acknowledgments stall. If the inbox ends first, it returns an error unless a checkpoint holds that delivery.
 func (b *inbox) awaitDemand(end int64) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for b.open.Err() == nil {
-		full := end-b.emitted > int64(max(pollsAhead*b.pace.poll, minUnread)) || b.pace.acksLag(b.deliveries)
-		if !full && b.receiving.Err() == nil {
+		unread := end-b.emitted > int64(max(pollsAhead*b.pace.poll, minUnread))
+		stopping := b.receiving.Err() != nil
+		if !unread && !stopping && !b.pace.acksLag(b.deliveries) {
 			return nil
 		}
-		b.progressed.Wait()
+		switch left, limited := b.untilStall(unread); {
+		case !limited:
+			b.progressed.Wait()
+		case left > 0:
+			timer := time.AfterFunc(left, b.wakeEmit)
+			b.progressed.Wait()
+			timer.Stop()
+		default:
+			b.progress.release()
+			if stopping {
+				b.stopEnd = min(b.stopEnd, b.accepted)
+			}
+			return nil
+		}
 	}
 	if end > b.completed {
 		return errEnded
@@ -58,10 +79,24 @@ func (b *inbox) awaitDemand(end int64) error {
 	return nil
 }
 
+func (b *inbox) wakeEmit() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.progressed.Broadcast()
+}
+
 // StopReceiving implements jobcontext.Queue.
-func (b *inbox) StopReceiving() (unread bool) {
+func (b *inbox) StopReceiving() (unread int64) {
 	b.stopReceiving()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.emitted < b.accepted || b.entering.Load() > 0
+	b.progressed.Broadcast() // A stop shortens untilStall.
+	return max(min(b.accepted, b.stopEnd)-b.emitted, 0) + b.entering.Load()
+}
+
+// leftByStop returns the number of records that were accepted after stopEnd and that no checkpoint holds.
+func (b *inbox) leftByStop() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return max(b.accepted-max(b.stopEnd, b.completed), 0)
 }

@@ -18,12 +18,18 @@ import (
 // function of [Receive] must then return, and should first hand back these messages and any others that it holds.
 // Emit is safe for concurrent use, and does not keep the slice.
 //
+// The caller may hold what an acknowledgment needs, such as a connection. Emit therefore stops waiting and returns nil
+// while acknowledgments make no progress, also during a stop; only [MaxPending] still applies. That begins after four
+// times their usual duration, but at least 500 ms, or 5 s while Emit waits for the job to read. The caller must not
+// hold what the job's functions or sinks need.
+//
 // The job calls ack on another goroutine, once a completed checkpoint holds the effect of the records; see
 // [ConcurrentAcks]. ack must return when its context ends, which is after 30 s. ack may be nil, and there may be no
 // records, as for a message that the job ignores.
 //
 // A failed call is repeated five times within about 3 s, or once after a timeout. The job then warns, goes on with the
-// other acknowledgments, repeats none of those for 30 s, and tries each failed one a last time after the next success.
+// other acknowledgments, and repeats none of those for 30 s. Unless they are concurrent, it first tries the failed ones
+// again before each of them, oldest first, until one fails. Each failed one gets a last try after the next success.
 // The attempt fails if none has ever succeeded and none is waiting, or if at least three fail in a row and either no
 // acknowledgment of their checkpoint succeeds or 30 s pass. An error that matches [connector.ErrFatal] ends the job.
 type Emit[T any] func(ack func(context.Context) error, records ...T) error
@@ -35,8 +41,9 @@ type Emit[T any] func(ack func(context.Context) error, records ...T) error
 // died. A job with event time needs [RedeliveryDelay], and a queue that gives up on messages needs [MaxDeliveries].
 //
 // A stop first processes the records that emit has accepted. It gives up on them, with a warning, if none is read for
-// 5 s, and after a minute or half the checkpoint timeout. ctx ends only after the acknowledgments of the final snapshot,
-// so they can use the function's connection. They have 10 s for that.
+// 5 s, or as soon as their pace shows that they need more than a minute or half the checkpoint timeout. ctx ends only
+// after the acknowledgments of the final snapshot, so they can use the function's connection.
+// They have 10 s for that.
 //
 // If receive returns before ctx has ended, even without an error, the attempt fails and the job restarts according
 // to its restart strategy. An error that matches [connector.ErrFatal] ends the job. To set undecodable messages
@@ -126,7 +133,7 @@ func (r *receiver) acknowledge(safe []delivery) {
 }
 
 func (r *receiver) end() {
-	r.stopReceiving()
+	r.StopReceiving()
 	if r.acks != nil {
 		close(r.acks.more)
 		timeout := time.AfterFunc(endTimeout, r.finish)
@@ -137,4 +144,8 @@ func (r *receiver) end() {
 	}
 	r.finish()
 	r.function.Wait()
+	if n := r.leftByStop(); n > 0 {
+		r.ctx.Logger().Warn("emit has returned during the stop because an acknowledgment made no progress, "+
+			"so the queue will repeat the records that were received after that", "records", n)
+	}
 }

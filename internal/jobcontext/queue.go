@@ -5,9 +5,9 @@ import "time"
 // Queue is a reader whose system hands out messages instead of keeping a log. The system repeats a message that is not
 // acknowledged, perhaps after newer ones. The engine calls the methods between polls.
 type Queue interface {
-	// StopReceiving makes the reader take no more messages from its system. It reports whether the reader has
-	// records that no poll has returned yet, and is called again while it has.
-	StopReceiving() (unread bool)
+	// StopReceiving makes the reader take no more messages from its system. It returns the number of records
+	// that polls should still read before the stop, and is called again while there are any.
+	StopReceiving() (unread int64)
 	// RedeliveryDelay returns the longest time until the system repeats a message. ok is false if it is unknown.
 	RedeliveryDelay() (d time.Duration, ok bool)
 }

@@ -217,8 +217,8 @@ func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	o.rest.Vals, o.rest.Times = records.Sub(o.rest.Vals, n, o.rest.Len()), o.rest.Times[n:]
 	o.origin.passed += n
 	o.status = st
-	if o.queue.stopping {
-		o.queue.lastRead = o.clock.now()
+	if o.queue.stop != nil {
+		o.queue.stop.noteRead(o.clock.now(), n)
 	}
 	if o.rest.Len() > 0 {
 		return connector.More, forward, err

@@ -67,7 +67,7 @@ func (a *aligner) leave() {
 func (o *sourceOp) isHeld() (bool, error) {
 	a := &o.align
 	// The other sources may be waiting for the load, or may have stopped.
-	if a.member == nil || o.load.awaited(o.Context) || o.queue.stopping {
+	if a.member == nil || o.load.awaited(o.Context) || o.queue.stop != nil {
 		return false, nil
 	}
 	own := o.splits.Watermark()

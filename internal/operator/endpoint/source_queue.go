@@ -16,9 +16,8 @@ type sourceQueue struct {
 	reader jobcontext.Queue
 	// redelivery is nil unless event time waits for the messages of an earlier run.
 	redelivery *redeliveryWait
-	// stopping is true from stopBegan on. lastRead is when the source last passed on records since then.
-	stopping            bool
-	stopBegan, lastRead time.Duration
+	// stop is nil until a stop waits for the reader's records.
+	stop *stopWait
 }
 
 // declareQueue implements jobcontext.Values.DeclareQueue.
@@ -97,25 +96,59 @@ func (o *sourceOp) timeLimit(reading bool) int64 {
 const (
 	stopStall = 5 * time.Second
 	stopLimit = time.Minute
+	// stopSample is the time of reading from which the pace counts as measured. It spans about 80 polls of 25 ms.
+	stopSample = 2 * time.Second
 )
+
+// stopWait decides how long a stop waits for the records of a queue.
+type stopWait struct {
+	began, deadline time.Duration
+	// records counts what the source has passed on since began, most recently at lastRead.
+	records  int64
+	lastRead time.Duration
+	// longestPause does not count for the pace, because a sink that blocks once for 3 s may be fast afterwards.
+	longestPause time.Duration
+}
+
+func (w *stopWait) noteRead(now time.Duration, records int) {
+	w.records += int64(records)
+	w.longestPause = max(w.longestPause, now-w.lastRead)
+	w.lastRead = now
+}
+
+// canFinish reports whether the unread records may still be read in time. With 100 records in the first 2 s, another
+// 2,000 need 40 s and can finish, but 4,000 cannot.
+func (w *stopWait) canFinish(now time.Duration, unread int64) bool {
+	if now-w.lastRead >= stopStall || now >= w.deadline {
+		return false
+	}
+	measured := w.lastRead - w.began - w.longestPause
+	if measured < stopSample {
+		return true
+	}
+	perSecond := float64(w.records) / measured.Seconds()
+	return float64(unread) <= perSecond*(w.deadline-w.lastRead).Seconds()
+}
 
 // PrepareStop implements stage.Source.
 func (o *sourceOp) PrepareStop() (ready bool) {
 	q, now := &o.queue, o.clock.now()
-	if q.reader == nil || !q.reader.StopReceiving() {
+	if q.reader == nil {
 		return true
 	}
-	if !q.stopping {
-		q.stopping = true
-		q.stopBegan = now
-		q.lastRead = now
+	unread := q.reader.StopReceiving()
+	if unread == 0 {
+		return true
 	}
-	limit := min(stopLimit, o.Context.Config().CheckpointTimeout/2)
-	if now-q.lastRead < stopStall && now-q.stopBegan < limit {
+	if q.stop == nil {
+		limit := min(stopLimit, o.Context.Config().CheckpointTimeout/2)
+		q.stop = &stopWait{began: now, lastRead: now, deadline: now + limit}
+	}
+	if q.stop.canFinish(now, unread) {
 		return false
 	}
 	q.reader = nil
 	o.Context.Logger.Warn("the job stops before it has read all records that the source has accepted, so the queue will deliver them again",
-		"waited", (now - q.stopBegan).Round(time.Second))
+		"waited", (now - q.stop.began).Round(time.Second), "read", q.stop.records, "unread", unread)
 	return true
 }
