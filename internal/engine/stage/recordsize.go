@@ -16,7 +16,8 @@ type recordSize struct {
 	// bytes is the average, or 0 before the first batch.
 	bytes float64
 	// skip is the number of records until the next sample.
-	skip int
+	skip   int
+	shared sharedValues
 }
 
 func (s *recordSize) observe(b *Rows) {
@@ -28,13 +29,7 @@ func (s *recordSize) observe(b *Rows) {
 	t := b.Layout.Records
 	size := float64(t.Size) + 1
 	if t.Pointers {
-		v := b.Val(b.Len() / 2).Reflect(t.Reflect).Elem()
-		shared := v.Kind() == reflect.Pointer && !v.IsNil()
-		if shared {
-			v = v.Elem()
-			size += float64(v.Type().Size())
-		}
-		size += referencedBytes(v, sampleDepth, shared)
+		size += s.shared.measure(b, b.Len()/2)
 	}
 	if s.bytes == 0 {
 		s.bytes = size
@@ -42,22 +37,44 @@ func (s *recordSize) observe(b *Rows) {
 	s.bytes += (size - s.bytes) / 8
 }
 
-// referencedBytes estimates the strings, slices and maps of v. It follows neither pointers nor interfaces, whose targets
-// many records may share and other goroutines may change. If v itself is shared, it skips unexported fields, which a
-// lock may guard.
-func referencedBytes(v reflect.Value, depth int, shared bool) (bytes float64) {
+// measureRecord estimates the memory that record i refers to. shareOf returns the part of a large value that counts.
+func measureRecord(b *Rows, i int, shareOf func(reflect.Value) float64) float64 {
+	v := b.Val(i).Reflect(b.Layout.Records.Reflect).Elem()
+	var target float64
+	indirect := v.Kind() == reflect.Pointer && !v.IsNil()
+	if indirect {
+		v = v.Elem()
+		target = float64(v.Type().Size())
+	}
+	_, counted := referencedBytes(v, sampleDepth, indirect, shareOf)
+	return target + counted
+}
+
+// referencedBytes estimates all strings, slices and maps of v, and the part of them that counts for one record. It follows
+// neither pointers nor interfaces, whose targets many records may share and other goroutines may change. If v itself is
+// such a target, it skips unexported fields, which a lock may guard.
+func referencedBytes(v reflect.Value, depth int, indirect bool, shareOf func(reflect.Value) float64) (all, counted float64) {
 	switch kind := v.Kind(); {
-	case depth == 0, shared && !v.CanInterface():
+	case depth == 0, indirect && !v.CanInterface():
 	case kind == reflect.String:
-		return float64(v.Len())
+		all = float64(v.Len())
+		counted = all
 	case kind == reflect.Slice && v.Len() > 0:
-		return float64(v.Len()) * (float64(v.Type().Elem().Size()) + referencedBytes(v.Index(0), depth-1, shared))
+		n, element := float64(v.Len()), float64(v.Type().Elem().Size())
+		all, counted = referencedBytes(v.Index(0), depth-1, indirect, shareOf)
+		all, counted = n*(element+all), n*(element+counted)
 	case kind == reflect.Map:
-		return float64(v.Len()) * float64(v.Type().Key().Size()+v.Type().Elem().Size()+mapEntryBytes)
+		all = float64(v.Len()) * float64(v.Type().Key().Size()+v.Type().Elem().Size()+mapEntryBytes)
+		counted = all
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
-			bytes += referencedBytes(v.Field(i), depth-1, shared)
+			fieldAll, fieldCounted := referencedBytes(v.Field(i), depth-1, indirect, shareOf)
+			all, counted = all+fieldAll, counted+fieldCounted
 		}
+		return all, counted
 	}
-	return bytes
+	if all >= largeValue {
+		counted = min(counted, all*shareOf(v))
+	}
+	return all, counted
 }
