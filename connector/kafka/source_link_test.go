@@ -5,6 +5,7 @@ package kafka
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -153,4 +154,27 @@ func TestSessionFollowsPausesAndEvictions(t *testing.T) {
 			c.Error("direct fetches have failed")
 		}
 	})
+}
+
+func TestReaderClosesItsSession(t *testing.T) {
+	parallel(t)
+	c := newCluster(t)
+	c.byClient = false
+	var used atomic.Int32
+	var closed atomic.Bool
+	topic := c.topic(1)
+	l := newLimited(c, 1<<20, topic)
+	l.pollUntil(func() bool { return !l.direct.LastEnd(topic, 0).At.IsZero() })
+	c.fake.ControlKey(int16(kmsg.Fetch), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		switch r := req.(*kmsg.FetchRequest); {
+		case r.SessionEpoch > 0:
+			used.Store(r.SessionID)
+		case r.SessionEpoch == -1 && r.SessionID != 0 && r.SessionID == used.Load():
+			closed.Store(true)
+		}
+		return nil, nil, false
+	})
+	l.pollUntil(func() bool { return used.Load() != 0 })
+	c.mustWrite(l.poller.Close())
+	c.eventually(closed.Load)
 }

@@ -345,6 +345,7 @@ func (f *poller) Close() error {
 		numbers[p.topic] = append(numbers[p.topic], p.number)
 	}
 	f.client.RemoveConsumePartitions(numbers)
+	f.direct.CloseSessions()
 	f.client.Close()
 	f.direct.Close()
 	return nil

@@ -126,6 +126,7 @@ func (d *Direct) Begin(positions []Position) bool {
 func (d *Direct) End() {
 	if d.Active() {
 		d.run.cancel()
+		d.noteUnpolledSessions()
 		d.run = nil
 		d.ends.reset()
 		for _, s := range d.sessions {
@@ -181,6 +182,7 @@ func (d *Direct) Poll(ctx context.Context) ([]*Batches, error) {
 		return nil, nil
 	}
 	if a.err != nil {
+		d.noteSessionID(a)
 		return nil, a.err
 	}
 	if a.request.inSession() {

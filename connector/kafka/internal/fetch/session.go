@@ -1,8 +1,11 @@
 package fetch
 
 import (
+	"context"
 	"errors"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,4 +68,44 @@ func (s *session) answered(a answer) {
 // isSessionLost reports whether a new session cures an error. A broker may evict a session at any time.
 func isSessionLost(err error) bool {
 	return errors.Is(err, kerr.FetchSessionIDNotFound) || errors.Is(err, kerr.InvalidFetchSessionEpoch)
+}
+
+// noteSessionID keeps the id of a session whose answer is otherwise discarded, so that the session can be replaced or closed.
+func (d *Direct) noteSessionID(a answer) {
+	if a.request.inSession() && a.sessionID != 0 {
+		d.sessions[a.request.leader].id = a.sessionID
+	}
+}
+
+func (d *Direct) noteUnpolledSessions() {
+	for len(d.run.answers) > 0 {
+		d.noteSessionID(<-d.run.answers)
+	}
+}
+
+// closeTimeout is how long a silent broker may delay a stop. The client allows as much for its own sessions.
+const closeTimeout = time.Second
+
+// CloseSessions ends d, and removes its sessions from the brokers' caches, which all consumers share. The client must
+// still be open. d may be nil.
+func (d *Direct) CloseSessions() {
+	if d == nil {
+		return
+	}
+	d.End()
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	var requests sync.WaitGroup
+	for leader, s := range d.sessions {
+		if s.id == 0 {
+			continue
+		}
+		last := kmsg.NewPtrFetchRequest()
+		last.SessionID, last.SessionEpoch = s.id, -1
+		requests.Go(func() {
+			_, _ = last.RequestWith(ctx, d.limiter.client.Broker(int(leader))) // After a failure, the broker evicts the session later.
+		})
+	}
+	requests.Wait()
+	clear(d.sessions)
 }
