@@ -13,9 +13,10 @@ type scenario struct {
 	job string
 	// rows holds the number of rows that a correct run leaves in each destination.
 	rows map[string]int
-	// uninterrupted processes the whole input with one process, and upgraded each half with another binary.
+	// uninterrupted processes the whole input with one process. upgraded processes the first half with a release,
+	// and the second half with two builds of the checkout.
 	uninterrupted func(d *deployment, binary string)
-	upgraded      func(d *deployment, old, current string)
+	upgraded      func(d *deployment, old, current, redeployed string)
 }
 
 // half is the number of records in each half of the files. It ends within a window of the job state.
@@ -45,16 +46,17 @@ func readFiles(d *deployment, binary string) {
 	d.start(binary).wait()
 }
 
-func upgradeBetweenFiles(d *deployment, old, current string) {
-	for i, binary := range []string{old, current} {
-		end := (i + 1) * half
-		writeNumbers(d, end-half, end)
+func upgradeBetweenFiles(d *deployment, old, current, redeployed string) {
+	bounds := []int{0, half, half + half/2, 2 * half}
+	for i, binary := range []string{old, current, redeployed} {
+		end := bounds[i+1]
+		writeNumbers(d, bounds[i], end)
 		p := d.start(binary, "--watch", "--pending-from", fmt.Sprint(end-6))
 		d.await(p, fmt.Sprintf("SELECT count(*) >= %d FROM progress", end))
 		p.stop()
 	}
 	// This run finds the input at its end, and so completes the pending calls and windows.
-	d.start(current).wait()
+	d.start(redeployed).wait()
 }
 
 // insertOrders adds 1,000 orders, of which 900 have no refund, and 100 products.
@@ -82,8 +84,12 @@ func changeOrders(d *deployment) {
 		DELETE FROM products WHERE id = 2`)
 }
 
-func finishOrders(d *deployment, p *process) {
+func awaitChangedOrders(d *deployment, p *process) {
 	d.await(p, "SELECT EXISTS (SELECT FROM unrefunded WHERE id = 20)")
+}
+
+func finishOrders(d *deployment, p *process) {
+	awaitChangedOrders(d, p)
 	// The job must also follow a change that is made while it runs.
 	d.exec(`INSERT INTO products VALUES (0, '{"7":1}', 1)`)
 	d.await(p, "SELECT EXISTS (SELECT FROM stock WHERE id = 0)")
@@ -96,8 +102,11 @@ func followOrders(d *deployment, binary string) {
 	finishOrders(d, p)
 }
 
-func upgradeBetweenOrders(d *deployment, old, current string) {
+func upgradeBetweenOrders(d *deployment, old, current, redeployed string) {
 	startOrders(d, old).stop()
 	changeOrders(d)
-	finishOrders(d, d.start(current))
+	p := d.start(current)
+	awaitChangedOrders(d, p)
+	p.stop()
+	finishOrders(d, d.start(redeployed))
 }

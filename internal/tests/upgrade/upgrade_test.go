@@ -28,8 +28,8 @@ func TestRealUpgrade(t *testing.T) {
 	}
 	checkout := filepath.Join(dir, "checkout")
 	releases, err := filepath.Glob(filepath.Join(dir, "release-*"))
-	if err != nil || len(releases) != 2 {
-		t.Fatalf("%s has the releases %q (error: %v), want two: run scripts/build-upgrade-jobs.sh with an empty directory", dir, releases, err)
+	if err != nil || len(releases) < 3 {
+		t.Fatalf("%s has the releases %q (error: %v), want all since 95935b5f: run scripts/build-upgrade-jobs.sh with an empty directory", dir, releases, err)
 	}
 	for _, s := range scenarios {
 		t.Run(s.job, func(t *testing.T) {
@@ -52,7 +52,7 @@ func TestRealUpgrade(t *testing.T) {
 				for _, c := range setups {
 					t.Run(fmt.Sprintf("%s/%s-%d", filepath.Base(release), c.backend, c.parallelism), func(t *testing.T) {
 						d := deploy(t, s, c)
-						s.upgraded(d, release, checkout)
+						s.upgraded(d, release, checkout, filepath.Join(dir, "redeployed"))
 						compare(t, d.output(), want, wrongAfterDeployment[filepath.Base(release)]...)
 					})
 				}

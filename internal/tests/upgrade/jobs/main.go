@@ -1,6 +1,6 @@
 //go:build long
 
-// Command jobs holds the jobs of the upgrade tests. It is also compiled against the two newest releases, so it
+// Command jobs holds the jobs of the upgrade tests. It is also compiled against the releases since 95935b5f, so it
 // uses only their public API. The output of a job has only values that those releases compute correctly in an
 // uninterrupted run.
 package main
