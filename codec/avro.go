@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/avro"
@@ -98,7 +99,9 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
 	}
-	c := newCoder(t, Format{ID: "avro", Version: 1, Schema: library.schema.String()}, library)
+	format := Format{ID: "avro", Version: 1, Schema: library.schema.String()}
+	library.zeroText = sync.OnceValue(func() decoder { return zeroTextDecoder(t, format) })
+	c := newCoder(t, format, library)
 	if shape.tagged == "" {
 		c.avro = avroplan.Library(t)
 	}
@@ -141,6 +144,8 @@ type avroLibrary struct {
 	schema *avro.Schema
 	// box is the type that the schema describes if values are boxed, and otherwise nil.
 	box reflect.Type
+	// zeroText returns the result of zeroTextDecoder.
+	zeroText func() decoder
 }
 
 // record returns the pointer v as a pointer to the type that the schema describes.
@@ -161,6 +166,10 @@ func (l avroLibrary) append(dst []byte, v any) ([]byte, error) {
 
 func (l avroLibrary) decode(src []byte, v any) error {
 	rest, err := l.schema.Decode(src, l.record(v))
+	if err != nil && l.zeroText() != nil {
+		reflect.ValueOf(v).Elem().SetZero()
+		return l.zeroText()(src, v)
+	}
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d trailing bytes", len(rest))
 	}

@@ -2,7 +2,6 @@ package codec
 
 import (
 	"bytes"
-	"encoding"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/timetext"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // decode decodes exactly src into v, which must be addressable and zero.
@@ -139,7 +139,7 @@ func (r *fieldReader) number(kind nodeKind, v reflect.Value) {
 }
 
 func (r *fieldReader) marshaled(n *fieldPlan, v reflect.Value) {
-	b := bytes.Clone(r.take(r.long())) // A method may retain or change its argument.
+	b := r.take(r.long())
 	if r.err != nil || len(b) == 0 && (n.zeroIsEmpty || n.kind == jsonNode) {
 		return
 	}
@@ -150,13 +150,13 @@ func (r *fieldReader) marshaled(n *fieldPlan, v reflect.Value) {
 	case zonedTimeNode:
 		*(*time.Time)(v.Addr().UnsafePointer()), err = timetext.ParseZoned(b)
 	case anyJSONNode:
-		err = json.Unmarshal(b, target)
+		err = json.Unmarshal(bytes.Clone(b), target) // A method may retain or change its argument.
 	case binaryNode:
-		err = target.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
+		err = marshaler.ByBinary.Unmarshal(b, target)
 	case jsonNode:
-		err = target.(json.Unmarshaler).UnmarshalJSON(b)
+		err = marshaler.ByJSON.Unmarshal(b, target)
 	default:
-		err = target.(encoding.TextUnmarshaler).UnmarshalText(b)
+		err = marshaler.ByText.Unmarshal(b, target)
 	}
 	switch {
 	case err == nil:

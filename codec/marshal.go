@@ -4,6 +4,8 @@ import (
 	"encoding"
 	"fmt"
 	"reflect"
+
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // textual is the reference for types that implement encoding.TextMarshaler and, by pointer,
@@ -31,7 +33,8 @@ func (r *textual) decode(src []byte, v any) error {
 	if r.allocates {
 		allocateEmbedded(reflect.ValueOf(v).Elem(), reflect.TypeFor[encoding.TextUnmarshaler]())
 	}
-	if err := v.(encoding.TextUnmarshaler).UnmarshalText(src); err != nil {
+	err := v.(encoding.TextUnmarshaler).UnmarshalText(src)
+	if err := marshaler.ByText.AcceptZero(src, v, err); err != nil {
 		return &DecodeError{Format: "text", Offset: len(src), Err: fmt.Errorf("%v: %w", reflect.TypeOf(v).Elem(), err)}
 	}
 	return nil
@@ -57,7 +60,8 @@ func (r *binaryForm) decode(src []byte, v any) error {
 	if r.allocates {
 		allocateEmbedded(reflect.ValueOf(v).Elem(), reflect.TypeFor[encoding.BinaryUnmarshaler]())
 	}
-	if err := v.(encoding.BinaryUnmarshaler).UnmarshalBinary(src); err != nil {
+	err := v.(encoding.BinaryUnmarshaler).UnmarshalBinary(src)
+	if err := marshaler.ByBinary.AcceptZero(src, v, err); err != nil {
 		return &DecodeError{Format: "binary", Offset: len(src), Err: fmt.Errorf("%v: %w", reflect.TypeOf(v).Elem(), err)}
 	}
 	return nil

@@ -1,10 +1,7 @@
 package avroplan
 
 import (
-	"bytes"
-	"encoding"
 	"encoding/binary"
-	"encoding/json"
 	"math"
 	"reflect"
 	"time"
@@ -12,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/encoding/timetext"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -295,13 +293,12 @@ func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
 	if len(b) == 0 && (s.zeroIsEmpty || s.op == opJSON) { // The conversion of older values also leaves a new field empty.
 		return nil
 	}
-	b = bytes.Clone(b) // The method may retain or change its argument.
 	switch v := reflect.NewAt(s.typ, erased.BorrowRaw(at)).Interface(); s.op {
 	case opBinary:
-		return v.(encoding.BinaryUnmarshaler).UnmarshalBinary(b)
+		return marshaler.ByBinary.Unmarshal(b, v)
 	case opJSON:
-		return v.(json.Unmarshaler).UnmarshalJSON(b)
+		return marshaler.ByJSON.Unmarshal(b, v)
 	default:
-		return v.(encoding.TextUnmarshaler).UnmarshalText(b)
+		return marshaler.ByText.Unmarshal(b, v)
 	}
 }
