@@ -204,6 +204,7 @@ func (r *ranking[T]) reinsert(stored accformat.Ranking, old codec.Codec[T]) (acc
 		if f.buf, err = r.codec.Append(f.buf[:0], f.candidate); err != nil {
 			return nil, err
 		}
+		f.fresh = true // The new codec may omit a field that the old codec has stored.
 		at, ok, err := list.Position(r.n, e.Score, f)
 		if err != nil {
 			return nil, err

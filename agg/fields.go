@@ -15,8 +15,8 @@ import (
 type Field[In, R any] struct {
 	part *fieldPart
 	add  func(acc erased.Ref, in In) error
-	// forRows returns the same field for a table; see rows.go.
-	forRows func() Field[In, R]
+	// variant returns the same field with a variant of its aggregator.
+	variant func(variant) Field[In, R]
 }
 
 // Into assigns the result of a to a field of R, for Fields. field must return the address of that
@@ -72,7 +72,7 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 	}
 	return Field[In, R]{
 		part: p, add: func(acc erased.Ref, in In) error { return a.Add(erased.As[Acc](acc), in) },
-		forRows: func() Field[In, R] { return newField(field, forRows(a), assign) },
+		variant: func(of variant) Field[In, R] { return newField(field, of(a).(Aggregator[In, Acc, Out]), assign) },
 	}
 }
 
@@ -98,16 +98,17 @@ func Fields[In, R any](fields ...Field[In, R]) Aggregator[In, []byte, R] {
 	}
 	a.set = newFieldSet(reflect.TypeFor[R](), parts)
 	for _, m := range a.set.members {
-		a.adds, a.forRows = append(a.adds, fields[m.argument].add), append(a.forRows, fields[m.argument].forRows)
+		a.adds = append(a.adds, fields[m.argument].add)
+		a.variants = append(a.variants, fields[m.argument].variant)
 	}
 	return a
 }
 
 type fieldsAggregator[In, R any] struct {
 	set *fieldSet
-	// adds and forRows are in the order of set.members.
-	adds    []func(acc erased.Ref, in In) error
-	forRows []func() Field[In, R]
+	// adds and variants are in the order of set.members.
+	adds     []func(acc erased.Ref, in In) error
+	variants []func(variant) Field[In, R]
 }
 
 func (a *fieldsAggregator[In, R]) Err() error                     { return a.set.err }

@@ -6,20 +6,14 @@ import "github.com/weirstream/weir/internal/state/anycodec"
 // types that stores records as tables store rows, so that nil stays apart from empty. Its accumulators never
 // reach another run.
 
-func forRows[In, Acc, Out any](a Aggregator[In, Acc, Out]) Aggregator[In, Acc, Out] {
+func forRows(a any) any {
 	if r, ok := a.(interface{ ForRows() any }); ok {
-		return r.ForRows().(Aggregator[In, Acc, Out])
+		return r.ForRows()
 	}
 	return a
 }
 
-func (r *ranking[T]) ForRows() any {
-	c := anycodec.TypeOf[T]().Row()
-	if c == nil {
-		return r
-	}
-	return &ranking[T]{n: r.n, score: r.score, compare: r.compare, ties: r.ties, rereads: r.rereads, codec: storedCodec[T]{c}, kind: r.kind, err: r.err}
-}
+func (r *ranking[T]) ForRows() any { return r.withCodec(anycodec.TypeOf[T]().Row()) }
 
 func (c *collector[T, V]) ForRows() any {
 	exact := anycodec.TypeOf[V]().Row()
@@ -29,17 +23,8 @@ func (c *collector[T, V]) ForRows() any {
 	return &collector[T, V]{of: c.of, codec: storedCodec[V]{exact}, err: c.err}
 }
 
-func (p *pair[In, AccA, OutA, AccB, OutB]) ForRows() any { return Pair(forRows(p.a), forRows(p.b)) }
+func (p *pair[In, AccA, OutA, AccB, OutB]) ForRows() any { return pairOf(p.a, p.b, forRows) }
 
-func (s *swapped[In, AccA, OutA, AccB, OutB]) ForRows() any { return Pair(forRows(s.b), forRows(s.a)) }
+func (s *swapped[In, AccA, OutA, AccB, OutB]) ForRows() any { return pairOf(s.b, s.a, forRows) }
 
-func (a *fieldsAggregator[In, R]) ForRows() any {
-	if a.set.err != nil {
-		return a
-	}
-	fields := make([]Field[In, R], len(a.forRows))
-	for i, field := range a.forRows {
-		fields[i] = field()
-	}
-	return Fields(fields...)
-}
+func (a *fieldsAggregator[In, R]) ForRows() any { return a.withParts(forRows) }

@@ -42,7 +42,7 @@ func (p *program) checkRestore(inv *invocation) int {
 		return exitFailed
 	case len(c.Refusals) > 0:
 		return exitFailed
-	case inv.strict && slices.ContainsFunc(c.Notes, isWarning):
+	case inv.strict && slices.ContainsFunc(c.Notes, change.FailsStrictCheck):
 		p.report("the strict check failed", errors.New("the restore would drop state or may misread it; follow the warnings, or accept them by checking without --strict"))
 		return exitFailed
 	}

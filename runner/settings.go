@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/storage"
 	"github.com/weirstream/weir/stream"
@@ -132,6 +133,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 		return nil, usageError{err}
 	}
 	g.SetDecimalForm(j.text(jobcontext.DecimalFormKey))
+	g.JSONForm = snapshot.JSONForm(j.text(snapshot.JSONFormKey))
 	g.Reprocess.StartAt, g.Reprocess.PublishFrom = values.Millis(config.StartAt), values.Millis(config.PublishFrom)
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))
 	if err != nil {

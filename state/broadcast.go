@@ -153,7 +153,7 @@ type broadcastEntry[K comparable, V any] struct {
 
 func (m *broadcastMap[K, V]) init(o cell.Options) error {
 	var err error
-	if m.values, err = cell.OperatorRepresentation(anycodec.TypeOf[V](), o); err != nil {
+	if m.values, err = m.reg.OperatorRepresentation(anycodec.TypeOf[V](), o); err != nil {
 		return err
 	}
 	m.migrations = o.Migrations

@@ -3,11 +3,14 @@ package operator
 import (
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/liveread"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
 )
@@ -18,6 +21,7 @@ type Factory struct {
 	// Reads is nil if the operator has no state for live reads.
 	Reads *liveread.Target
 
+	id string
 	// declared is the registry in which the states were declared when the job was built.
 	declared *state.Registry
 	states   States
@@ -30,6 +34,9 @@ type Factory struct {
 	newOperator func() Stateful
 	// evolution is nil for a function of the user.
 	evolution *Evolution
+	// inJSON returns the factory for snapshot.FormJSON. If that is another factory, its field exact points back.
+	inJSON func() *Factory
+	exact  *Factory
 }
 
 // A host treats stored state as unclaimed if the factory lacks one of these interfaces.
@@ -39,23 +46,32 @@ var _ interface {
 	stage.RestoreNoter
 	stage.StateDeclarer
 	liveread.Factory
+	graph.JSONFormer
 } = (*Factory)(nil)
 
 // NewFactory returns the factory of an operator whose main output has records of the type out. keys is nil
 // unless the operator embeds Keyed. newOperator is called once now, and once per subtask and attempt. The
 // factory is usable even if there is an error, which names the operator.
 func NewFactory(id string, keys *KeyType, out *erased.Type, newOperator func() Stateful) (*Factory, error) {
-	f := &Factory{declared: state.NewRegistry(id), keys: keys, out: out, sides: map[string]*erased.Type{}, newOperator: newOperator}
-	probe := f.newStateful()
-	probe.unkeyed().Registry = f.declared
-	var err error
-	if f.states, err = probe.DeclareStates(f.declared); err != nil {
-		err = fmt.Errorf("operator %q: %w", id, err)
-	}
+	f := &Factory{id: id, keys: keys, out: out, sides: map[string]*erased.Type{}, newOperator: newOperator}
+	f.inJSON = sync.OnceValue(f.declareInJSON)
+	err := f.declareStates(snapshot.FormExact)
 	if keys != nil {
 		f.Reads = keys.newTarget(f.states.fields)
 	}
-	return f, errors.Join(f.declared.Err(), err)
+	return f, err
+}
+
+// declareStates sets f.declared and f.states.
+func (f *Factory) declareStates(form snapshot.JSONForm) (err error) {
+	f.declared = state.NewRegistry(f.id)
+	(*cell.Registry)(f.declared).SetJSONForm(form)
+	probe := f.newStateful()
+	probe.unkeyed().Registry = f.declared
+	if f.states, err = probe.DeclareStates(f.declared); err != nil {
+		err = fmt.Errorf("operator %q: %w", f.id, err)
+	}
+	return errors.Join(f.declared.Err(), err)
 }
 
 func (f *Factory) newStateful() Stateful {

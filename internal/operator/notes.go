@@ -76,7 +76,7 @@ func (f *Factory) JSONMembers() map[string][]string {
 func (f *Factory) Warnings() (warnings []string) {
 	for _, field := range f.states.all() {
 		format := field.Format
-		if format.ID == "json" && field.Type != nil {
+		if format.ID == "json" && field.Type != nil && !slices.Contains(f.jsonStates(), field.Name) {
 			warnings = append(warnings, exact.JSONWarnings(field.Type)...)
 		}
 		if field.Kind == entry.Slices {

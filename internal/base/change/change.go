@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 )
 
 // Rebuild is the remedy for a change that the stored state cannot serve.
@@ -23,6 +24,8 @@ const (
 	NewField
 	// Incomplete reports that the state lacks something that the new job would have stored.
 	Incomplete
+	// Caution is shown as a warning, but no stored value is dropped or misread, so a strict check passes.
+	Caution
 	// Warning reports that stored values are dropped or may be misread.
 	Warning
 	// Refused reports that stored values would change. The restore must fail.
@@ -53,10 +56,20 @@ func (n Note) String() string {
 	switch n.Kind {
 	case Incomplete:
 		return IncompleteLabel + n.Text
+	case Caution:
+		return WarningLabel + n.Text + cautionSuffix
 	case Warning:
 		return WarningLabel + n.Text
 	}
 	return n.Text
+}
+
+// cautionSuffix tells a Caution from a Warning, both for the user and in the public result of a check, which has only text.
+const cautionSuffix = " (check --strict accepts this)"
+
+// FailsStrictCheck reports whether a result of Note.String is that of a Warning.
+func FailsStrictCheck(note string) bool {
+	return strings.HasPrefix(note, WarningLabel) && !strings.HasSuffix(note, cautionSuffix)
 }
 
 // Prefixed returns copies of the notes whose texts begin with prefix.

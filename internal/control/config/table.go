@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // The keys of the options.
@@ -182,6 +184,8 @@ var options = append([]*Option{
 		Help: "Memory budget of the lsm backend, across all subtasks. The process should have twice this amount."},
 	{Key: LSMDir, Kind: text(), DefaultText: "weir-state in the temporary directory", Old: []string{"state.backend.rocksdb.localdir"},
 		Help: "Local directory of the lsm backend. Jobs may share it. Files left by a killed process are removed at the next start."},
+	{Key: snapshot.JSONFormKey, VariableYields: true, Kind: choice(string(snapshot.FormExact), string(snapshot.FormJSON)), DefaultText: "the form of the restored state, or exact",
+		Help: "How state outside tables stores a type for which codec.For writes JSON. exact stores it field by field. json applies its json tags and JSON methods. A restore converts state of the other form."},
 
 	{Key: RestartType, Kind: choice(RestartNone, "off=none", "disable=none", RestartFixed, "fixeddelay="+RestartFixed, RestartFailureRate, "failurerate="+RestartFailureRate,
 		RestartExponential, "exponentialdelay="+RestartExponential),

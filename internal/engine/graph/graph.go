@@ -126,7 +126,7 @@ type Calls struct {
 	// KeyHashes decodes the records in the lists of one subtask, and returns the hashes of the keys by
 	// which the input is distributed. If the keys are unknown, KeyHashes is nil or returns nil. It runs
 	// user code.
-	KeyHashes func([]snapshot.ListState) ([]uint32, error)
+	KeyHashes func(snapshot.JSONForm, []snapshot.ListState) ([]uint32, error)
 }
 
 // Edge is an incoming edge of a node.
@@ -159,6 +159,8 @@ type Graph struct {
 	RemovedSetAside any
 	// Reprocess holds the times that the configuration sets. An attempt may also have stored times.
 	Reprocess snapshot.Reprocess
+	// JSONForm is empty unless the configuration selects a form.
+	JSONForm snapshot.JSONForm
 }
 
 // Label returns the node's name, or its id if it has no name.

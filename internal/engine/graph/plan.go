@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Plan is a graph divided into stages.
@@ -12,6 +13,8 @@ type Plan struct {
 	Job string
 	// Stages are in topological order, sources first.
 	Stages []*Stage
+	// JSONForm is the form of the attempt. It is empty until the plan is matched with the snapshot to restore.
+	JSONForm snapshot.JSONForm
 }
 
 // Stage is a tree of chained operators. They run on one goroutine per subtask and pass batches by

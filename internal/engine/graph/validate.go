@@ -59,7 +59,7 @@ func (g *Graph) Warnings() []string {
 func (g *Graph) operatorWarnings() (out []string) {
 	seen := map[string]bool{}
 	for _, n := range g.Nodes {
-		factory, ok := n.Body.(interface{ Warnings() []string })
+		factory, ok := n.BodyIn(g.JSONForm).(interface{ Warnings() []string })
 		if !ok {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -52,6 +53,9 @@ func (c *Findings) refuse(err error) {
 
 // checkState runs the checks of Plan, and collects their results instead of failing.
 func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOptions) error {
+	if err := declareInForm(g, g.JSONFormAfter(m)); err != nil {
+		return err
+	}
 	if err := refuseNewer(g, m, o.RestoreOptions); err != nil {
 		c.refuse(err)
 		return nil
@@ -65,7 +69,7 @@ func (c *Findings) checkState(g *graph.Graph, m *snapshot.Metadata, o PlanOption
 		c.Notes = append(c.Notes, change.WarningLabel+d+" is dropped because --allow-non-restored-state is set")
 	}
 	c.refuse(checkOperators(r, g))
-	for _, n := range append(restoreNotes(r, g, m), tableNotes(r, g)...) {
+	for _, n := range slices.Concat(restoreNotes(r, g, m), jsonFormNotes(r, g), tableNotes(r, g)) {
 		c.Notes = append(c.Notes, n.String())
 	}
 	plan, err := o.stages(g, m)

@@ -64,8 +64,15 @@ func mixesKeyGroups(plan *graph.Plan, from *snapshot.Metadata) bool {
 // fatal error (see recovery.Fatal). Dropped and converted states are logged.
 func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logger) (*graph.Plan, *worker.Restored, error) {
 	plan, err := o.stages(g, from)
-	if err != nil || from == nil {
-		return plan, nil, err
+	if err != nil {
+		return nil, nil, err
+	}
+	plan.JSONForm = g.JSONFormAfter(from)
+	if err := declareInForm(g, plan.JSONForm); err != nil {
+		return nil, nil, recovery.AsFatal(err)
+	}
+	if from == nil {
+		return plan, nil, nil
 	}
 	if err := refuseNewer(g, from, o.RestoreOptions); err != nil {
 		return nil, nil, recovery.AsFatal(err)
@@ -90,8 +97,11 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 			log.Info("state is converted", "snapshot", from.ID, "note", note.Text)
 		}
 	}
+	for _, note := range jsonFormNotes(r, g) {
+		log.Warn("state stays JSON, as in the restored snapshot", "snapshot", from.ID, "note", note.Text)
+	}
 	for _, note := range tableNotes(r, g) {
-		if note.Kind == change.Warning {
+		if note.Kind == change.Warning || note.Kind == change.Caution {
 			log.Warn("the stored rows of a table are not whole", "snapshot", from.ID, "note", note.Text)
 		} else {
 			log.Info("restoring tables", "snapshot", from.ID, "note", note.Text)
@@ -115,8 +125,11 @@ func checkOperators(r *worker.Restored, g *graph.Graph) error {
 }
 
 func checkOperator(r *worker.Restored, n *graph.Node) error {
-	c, ok := n.Body.(stage.RestoreChecker)
-	if !ok || r.Operator(n.ID) == nil {
+	if r.Operator(n.ID) == nil {
+		return nil
+	}
+	c, ok := n.BodyIn(r.JSONForm).(stage.RestoreChecker)
+	if !ok {
 		return nil
 	}
 	if err := r.CheckNativeFormat(n.ID); err != nil {
@@ -128,7 +141,7 @@ func checkOperator(r *worker.Restored, n *graph.Node) error {
 // restoreNotes describes how stored state is converted, and which results are incomplete.
 func restoreNotes(r *worker.Restored, g *graph.Graph, m *snapshot.Metadata) (notes []change.Note) {
 	for _, n := range g.Nodes {
-		c, ok := n.Body.(stage.RestoreNoter)
+		c, ok := n.BodyIn(r.JSONForm).(stage.RestoreNoter)
 		switch {
 		case !ok:
 		case r.Table(n.ID).Recomputed:

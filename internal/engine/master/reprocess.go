@@ -22,6 +22,7 @@ func (m *Master) startTime(source *graph.Node) *jobcontext.StartTime {
 // annotate is the coordinator's Config.Annotate.
 func (m *Master) annotate(meta *snapshot.Metadata, stops bool) {
 	meta.Reprocess, meta.Stopped = m.attempt.Reprocess, stops
+	meta.JSONForm = m.plan.JSONForm
 	for i, op := range meta.Operators {
 		if e := m.enumerators[op.ID]; e != nil {
 			meta.Operators[i].StartPosition = e.startPosition.Get()

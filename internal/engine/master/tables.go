@@ -61,7 +61,7 @@ func tableReason(r *worker.Restored, n *graph.Node) change.Note {
 	case v.Recomputed:
 		return change.Warning.Notef("are computed again for %s, although %s; %s", versionOrNone(n.Revision), loss, risk)
 	}
-	return change.Warning.Notef("are kept, because %s; a changed function applies only to the rows that change afterwards; "+
+	return change.Caution.Notef("are kept, because %s; a changed function applies only to the rows that change afterwards; "+
 		"if no function depends on the difference, give %q a new table.Version to compute them again, and otherwise start with --fresh", loss, v.Lossy.CallID())
 }
 

@@ -19,7 +19,7 @@ func (r *Restored) restoreCalls(s *graph.Stage, c *stage.Context) error {
 	if op == nil {
 		return nil
 	}
-	p := callPlacement{stage: s, before: len(op.Subtasks), groups: keyGroupsOfInput(s)}
+	p := callPlacement{form: r.JSONForm, stage: s, before: len(op.Subtasks), groups: keyGroupsOfInput(s)}
 	displaced := 0
 	for i, old := range op.Subtasks {
 		targets, inOrder, err := p.place(i, old.Lists)
@@ -55,6 +55,7 @@ func hashesInput(n *graph.Node) bool { return len(n.Inputs) > 0 && n.Inputs[0].P
 // callPlacement assigns stored records to the subtasks of a stage.
 type callPlacement struct {
 	stage *graph.Stage
+	form  snapshot.JSONForm
 	// before is the stored parallelism, and groups the result of keyGroupsOfInput.
 	before, groups int
 }
@@ -80,7 +81,7 @@ func (p callPlacement) place(old int, lists []snapshot.ListState) (targets []int
 		return targets, sole, nil
 	}
 	var hashes []uint32
-	if err := Guard(func() (err error) { hashes, err = n.Calls.KeyHashes(lists); return err }); err != nil {
+	if err := Guard(func() (err error) { hashes, err = n.Calls.KeyHashes(p.form, lists); return err }); err != nil {
 		return nil, false, err
 	}
 	// A record that does not belong to its old subtask has not kept the key of the operator upstream.

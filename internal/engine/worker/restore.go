@@ -23,6 +23,8 @@ type Restored struct {
 	ShareFiles bool
 	// FollowsStop and Rewound are as in recovery.Attempt. The caller sets them too.
 	FollowsStop, Rewound bool
+	// JSONForm is the form in which the job continues.
+	JSONForm snapshot.JSONForm
 
 	meta *snapshot.Metadata
 	// ops are the stored operators by ID, without the states that are dropped.
@@ -95,6 +97,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 		}
 	}
 	r.planTables(g)
+	r.JSONForm = g.JSONFormAfter(m)
 	r.decimalForm = r.findDecimalForm(g)
 	return r, errors.Join(append(errs, r.matchTables(g))...)
 }

@@ -231,7 +231,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 	if node.Decimals != nil {
 		op.DecimalForm = s.decimals.Form
 	}
-	if f, ok := node.Body.(stage.RestoreNoter); ok {
+	if f, ok := node.BodyIn(s.worker.cfg.Plan.JSONForm).(stage.RestoreNoter); ok {
 		op.JSONMembers = f.JSONMembers()
 	}
 	if p.Keyed != nil {

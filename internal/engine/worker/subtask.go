@@ -101,7 +101,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
-		op := n.Body.(stage.Factory).NewOperator()
+		op := n.BodyIn(w.cfg.Plan.JSONForm).(stage.Factory).NewOperator()
 		opCtx := s.operatorContext(n, &c)
 		if n.Asynchronous {
 			if err := c.From.restoreCalls(s.stage, opCtx); err != nil {
@@ -168,7 +168,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Metrics: sub.Metrics[n.ID], Now: cfg.Now, Batch: cfg.Batch, Wake: sub.Waker.Wake, Fail: s.reporter.Fail,
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
-		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.Failures, Limit: w.limits[n.ID],
+		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.FailuresIn(cfg.Plan.JSONForm), Limit: w.limits[n.ID],
 		Load: s.stage.Load, Table: sub.From.tablePlanFor(n, index, w.disk != nil),
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)

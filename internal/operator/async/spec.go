@@ -62,7 +62,12 @@ func (s *spec) add(c *declare.Call, out *erased.Type) declare.Stream {
 		c.Failf("AsyncMap stores its input in snapshots, with the codec of stream.RecordCodec if that is given")
 	}
 	if s.keys != nil {
-		c.Calls.KeyHashes = func(lists []snapshot.ListState) ([]uint32, error) { return s.storedHashes(f.Registry(), lists) }
+		c.Calls.KeyHashes = func(form snapshot.JSONForm, lists []snapshot.ListState) ([]uint32, error) {
+			if form == snapshot.FormJSON {
+				return s.storedHashes(f.RegistryInJSON(), lists)
+			}
+			return s.storedHashes(f.Registry(), lists)
+		}
 	}
 	if s.failures.Wrap != nil {
 		if err := f.DeclareSide(s.failures.Tag, s.failures.Records); err != nil {

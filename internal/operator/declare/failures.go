@@ -4,12 +4,15 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 )
 
 // FailureTag is the value of stream.FailuresTo.
@@ -67,15 +70,30 @@ func (j *Job) enableFailureOutputs(n *graph.Node) {
 // AddCheck appends a check to graph.Failures.Checks. With the checks, an operator can divert a record and
 // still keep its state consistent.
 func (c *Call) AddCheck(input int, check func(record erased.Ref) error) {
-	earlier := c.Failures.Checks[input].Run
-	c.Failures.Checks[input] = graph.Check{Records: c.In[input].Records.Reflect, Run: func(v erased.Ref) error {
-		if earlier != nil {
-			if err := earlier(v); err != nil {
-				return err
-			}
+	c.addCheckByForm(input, check, check)
+}
+
+type recordCheck = func(record erased.Ref) error
+
+// addCheckByForm is AddCheck with a check for each snapshot.JSONForm.
+func (c *Call) addCheckByForm(input int, exact, inJSON recordCheck) {
+	earlier := c.Failures.Checks[input]
+	c.Failures.Checks[input] = graph.Check{
+		Records: c.In[input].Records.Reflect, Run: inTurn(earlier.Run, exact), RunInJSON: inTurn(earlier.RunInJSON, inJSON),
+	}
+}
+
+// inTurn combines two checks, of which the first may be nil.
+func inTurn(first, second recordCheck) recordCheck {
+	if first == nil {
+		return second
+	}
+	return func(v erased.Ref) error {
+		if err := first(v); err != nil {
+			return err
 		}
-		return check(v)
-	}}
+		return second(v)
+	}
 }
 
 // CheckAdd adds a check that adds each record to an empty accumulator, because an Add that fails may have
@@ -85,7 +103,8 @@ func (c *Call) AddCheck(input int, check func(record erased.Ref) error) {
 func CheckAdd[In, Acc, Mid any](c *Call, a agg.Aggregator[In, Acc, Mid]) {
 	// A ranking calls its comparison only with a second record.
 	compares := strings.Contains(a.Kind(), "ranking(")
-	c.AddCheck(0, func(v erased.Ref) error {
+	c.checkAggregator(a, func(aggregator any, v erased.Ref) error {
+		a := aggregator.(agg.Aggregator[In, Acc, Mid])
 		acc := new(Acc)
 		a.Init(acc)
 		err := a.Add(acc, *erased.As[In](v))
@@ -94,4 +113,10 @@ func CheckAdd[In, Acc, Mid any](c *Call, a agg.Aggregator[In, Acc, Mid]) {
 		}
 		return err
 	})
+}
+
+// checkAggregator adds a check that receives the aggregator in the form of the job.
+func (c *Call) checkAggregator(a any, check func(aggregator any, record erased.Ref) error) {
+	inJSON := sync.OnceValue(func() any { return anycodec.Recode(a, (*cell.Registry)(c.Factory.RegistryInJSON()).StoredCodec) })
+	c.addCheckByForm(0, func(v erased.Ref) error { return check(a, v) }, func(v erased.Ref) error { return check(inJSON(), v) })
 }

@@ -57,13 +57,18 @@ func (s *latestSpec) addChecks(c *declare.Call) {
 		c.CheckStorable(0, s.types[0].Type)
 	}
 	c.CheckStorable(1, s.types[1].Type)
-	check := c.Failures.Checks[1].Run
 	if s.isDeletion != nil {
-		c.Failures.Checks[1].Run = func(v erased.Ref) error {
-			if s.isDeletion(v) {
-				return nil
-			}
-			return check(v)
+		check := &c.Failures.Checks[1]
+		check.Run = s.exceptDeletions(check.Run)
+		check.RunInJSON = s.exceptDeletions(check.RunInJSON)
+	}
+}
+
+func (s *latestSpec) exceptDeletions(check func(erased.Ref) error) func(erased.Ref) error {
+	return func(v erased.Ref) error {
+		if s.isDeletion(v) {
+			return nil
 		}
+		return check(v)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/gotype/tiebreak"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
+	"github.com/weirstream/weir/state"
 )
 
 // ties orders a new record among the stored records of its rank. It compares the record as state would return it,
@@ -21,13 +23,15 @@ type ties struct {
 	candidate erased.Ref
 }
 
-// tiesOf returns a function that creates the ties of one subtask.
-func tiesOf(c *declare.Call, records *anycodec.Type) func() *ties {
+// tiesOf returns a function that creates the ties of one subtask, once it has declared its state.
+func tiesOf(c *declare.Call, records *anycodec.Type) func(*state.Registry) *ties {
 	order, codecOf := tiebreak.Of(records.Reflect), c.StoredCodec(records)
 	if !c.HasRecordCodec(records.Reflect) && (!records.Pointers || !tiebreak.ReadsHidden(records.Reflect)) {
-		return func() *ties { return &ties{order: order} }
+		return func(*state.Registry) *ties { return &ties{order: order} }
 	}
-	return func() *ties { return &ties{order: order, codec: codecOf(), decoded: reflect.New(records.Reflect)} }
+	return func(r *state.Registry) *ties {
+		return &ties{order: order, codec: (*cell.Registry)(r).StoredCodec(codecOf()), decoded: reflect.New(records.Reflect)}
+	}
 }
 
 func (t *ties) nextRecord() { t.candidate = erased.Ref{} }

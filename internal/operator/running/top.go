@@ -34,7 +34,8 @@ func Top[K comparable, T, Out any](c *declare.Call, n int, compare func(a, b T) 
 	c.CheckStorable(0, records)
 	newTies := tiesOf(c, records)
 	return add(c, erased.Of[Out](), operator.MigrateRecords, c.RecordOptions(records.Reflect), func(e *env) fold {
-		r := &ranking[T]{n: n, compare: compare, ties: newTies(), list: state.ListIn[T](e.registry, "ranking", e.options...)}
+		r := &ranking[T]{n: n, compare: compare, list: state.ListIn[T](e.registry, "ranking", e.options...)}
+		r.ties = newTies(e.registry)
 		storeRankingLength(e.registry.Fields()[0], n)
 		out := stage.OutOf[Out](e.out)
 		return fold{

@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/window"
@@ -27,6 +28,9 @@ type aggregator struct {
 	migrations []state.Option
 	// detach is true if a result could point into the accumulator.
 	detach bool
+
+	// use sets given and the following functions of g for an agg.Aggregator of the same types.
+	use func(g *aggregator, given any)
 
 	init       func(acc erased.Ref)
 	add, merge func(acc, v erased.Ref) error
@@ -50,13 +54,26 @@ type aggregator struct {
 //go:noinline
 func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.Assigner, a agg.Aggregator[In, Acc, Mid], emit func(K, window.Span, Mid) Out) declare.Stream {
 	s := newSpec(c, w)
-	g := &aggregator{given: a, acc: reflect.TypeOf((*Acc)(nil)).Elem(), result: reflect.TypeOf((*Mid)(nil)).Elem(), out: erased.Of[Out](), migrations: c.TakeMigrations()}
+	g := &aggregator{acc: reflect.TypeOf((*Acc)(nil)).Elem(), result: reflect.TypeOf((*Mid)(nil)).Elem(), out: erased.Of[Out](), migrations: c.TakeMigrations()}
 	c.Require(emit != nil, "emit")
 	c.Require(a != nil, "the aggregator")
 	if a != nil {
 		declare.CheckAdd(c, a)
 	}
 	c.Check(state.CheckMigrations[Acc](g.migrations...))
+	g.use = func(g *aggregator, given any) {
+		a, _ := given.(agg.Aggregator[In, Acc, Mid]) // It may be nil.
+		setFunctions(g, w, a, emit)
+	}
+	g.use(g, a)
+	return s.addAggregate(g)
+}
+
+// setFunctions sets the fields of g that depend on the aggregator.
+//
+//go:noinline
+func setFunctions[K comparable, In, Acc, Mid, Out any](g *aggregator, w window.Assigner, a agg.Aggregator[In, Acc, Mid], emit func(K, window.Span, Mid) Out) {
+	g.given = a
 	g.init = func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) }
 	g.add = func(acc, v erased.Ref) error { return a.Add(erased.As[Acc](acc), *erased.As[In](v)) }
 	g.merge = func(acc, other erased.Ref) error { return a.Merge(erased.As[Acc](acc), erased.As[Acc](other)) }
@@ -94,7 +111,25 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 		return nil
 	}
 	g.preAggregate = func(e *stage.HashEdge) *stage.AggregatingEdge { return stage.NewAggregatingEdge[K](e, w, a) }
-	return s.addAggregate(g)
+}
+
+// inFormOf returns the spec and the aggregator for the form of JSON types that r has. An aggregator that stores
+// records is not commutative, so no partial aggregate arrives in another form.
+func (s *spec) inFormOf(r *state.Registry, a *aggregator) (*spec, *aggregator) {
+	if a == nil {
+		return s, nil
+	}
+	registry := (*cell.Registry)(r)
+	given := registry.DeclareAggregator(a.given)
+	if len(registry.JSONTypes()) == 0 {
+		return s, a
+	}
+	a = new(*a)
+	a.use(a, given)
+	s = new(*s)
+	s.Convert = a.convert
+	s.Schema = accschema.Text(a.given)
+	return s, a
 }
 
 // addAggregate chooses the operator of an aggregate and adds it to the job.
@@ -113,7 +148,7 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 		c.Describe("aggregate", s.Kind)
 	}
 	if !c.Valid() || s.Trigger != nil || s.Windows.Spec().Kind != windowkind.Periodic || !s.Windows.Spec().EventTime() {
-		return s.addGeneral(a.out, a.bind)
+		return s.add(a.out, func() operator.Stateful { return &generalOp{spec: s, agg: a, bind: bindAccumulators} })
 	}
 	if order, ok := a.given.(interface{ Commutative() bool }); ok && order.Commutative() {
 		edge := a.preAggregate(c.In[0].Edge)

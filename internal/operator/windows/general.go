@@ -18,7 +18,9 @@ import (
 // generalOp is the operator of all windows that paneOp does not run.
 type generalOp struct {
 	operator.Keyed
-	spec   *spec
+	spec *spec
+	// agg is nil if the windows hold records.
+	agg    *aggregator
 	bind   binder
 	engine *general.Engine
 	// bind sets contents and inputs.
@@ -38,10 +40,11 @@ type generalOp struct {
 type binder func(o *generalOp)
 
 func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err error) {
-	s := o.spec
-	if !s.call.Valid() {
+	if !o.spec.call.Valid() {
 		return operator.States{}, nil
 	}
+	o.spec, o.agg = o.spec.inFormOf(r, o.agg)
+	s := o.spec
 	if o.engine, err = general.New(&s.Config, r, &o.Cursor); err != nil {
 		return operator.States{}, err
 	}

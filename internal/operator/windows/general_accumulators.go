@@ -23,8 +23,9 @@ type accumulators struct {
 	mergedValue reflect.Value
 }
 
-// bind is a binder.
-func (a *aggregator) bind(o *generalOp) {
+// bindAccumulators is a binder.
+func bindAccumulators(o *generalOp) {
+	a := o.agg
 	contents := &accumulators{agg: a, table: o.engine.Rows, merged: erased.New(a.acc)}
 	contents.mergedValue = contents.merged.Reflect(a.acc).Elem()
 	o.contents, contents.in = contents, o.addInput(contents.store)

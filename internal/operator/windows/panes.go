@@ -46,7 +46,8 @@ type paneOp struct {
 	marks *general.Marks
 }
 
-func (o *paneOp) DeclareStates(*state.Registry) (_ operator.States, err error) {
+func (o *paneOp) DeclareStates(r *state.Registry) (_ operator.States, err error) {
+	o.spec, o.agg = o.spec.inFormOf(r, o.agg)
 	s := o.spec
 	o.panes, err = pane.New(pane.Config{
 		Name: "windows", Windows: s.Windows, Lateness: s.Lateness,

@@ -84,6 +84,11 @@ func (s Schema) hasRevised() bool {
 	return s.Revised || s.Replaced != nil || slices.ContainsFunc(s.Parts, Schema.hasRevised)
 }
 
+// ReplacesJSON reports whether the aggregator or one of its parts stores records in an exact form in place of JSON.
+func (s Schema) ReplacesJSON() bool {
+	return s.Replaced != nil && s.Replaced.Records.ID == "json" || slices.ContainsFunc(s.Parts, Schema.ReplacesJSON)
+}
+
 // describes reports whether a stored schema has more than a Kind.
 func (s Schema) describes() bool { return s.Records != codec.Format{} || s.Parts != nil }
 

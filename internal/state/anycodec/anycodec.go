@@ -25,6 +25,8 @@ type Type struct {
 	avro avrotype.Type
 	// state and row hold the results of those methods, so that all subtasks share one schema and one plan.
 	state, row cachedCodec
+	// exact is nil unless this is a result of InJSON. It is then the receiver of that call.
+	exact *Type
 }
 
 type cachedCodec struct {
@@ -56,6 +58,8 @@ type Codec struct {
 
 	// Replaced is the codec of codec.For if this codec has an exact form and the type has such a codec.
 	Replaced *Codec
+	// Exact is nil unless InJSON has put this codec in the place of another. It is then that other codec.
+	Exact *Codec
 
 	// Resolve is codec.Resolve. OwnRules is true if the codec is a codec.Resolver.
 	Resolve  func(stored codec.Format) (Decoder, []change.Note, error)
@@ -165,6 +169,10 @@ func (t *Type) State() (*Codec, error) {
 }
 
 func (t *Type) newState() (*Codec, error) {
+	if t.exact != nil {
+		c, err := t.exact.State()
+		return c.InJSON(), err
+	}
 	if t.Reflect == reflect.TypeFor[time.Time]() {
 		return t.Default()
 	}

@@ -21,7 +21,7 @@ type operatorList struct {
 
 // NewOperatorList declares a list and returns the address of its elements.
 func NewOperatorList(r *Registry, name string, kind snapshot.ListKind, typ *anycodec.Type, o Options) *erased.Slice {
-	repr, err := OperatorRepresentation(r.shared(typ), o)
+	repr, err := r.OperatorRepresentation(typ, o)
 	l := &operatorList{name: name, kind: kind, repr: repr, migrations: o.Migrations}
 	r.DeclareOperatorState(name, l, err)
 	return &l.items

@@ -67,7 +67,11 @@ func listField(s OperatorState) *entry.Field {
 
 // OperatorRepresentation returns the representation of an operator state's values, which always
 // uses a codec.
-func OperatorRepresentation(typ *anycodec.Type, o Options) (f Representation, err error) {
+func (r *Registry) OperatorRepresentation(typ *anycodec.Type, o Options) (Representation, error) {
+	return r.inJSONForm(typ, o, operatorRepresentation)
+}
+
+func operatorRepresentation(typ *anycodec.Type, o Options) (f Representation, err error) {
 	if o.Err != nil {
 		return f, o.Err
 	}

@@ -35,17 +35,22 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// storedSnapshot is a snapshot that a test turns into one of the next release.
+// storedSnapshot is a snapshot whose metadata a test changes.
 type storedSnapshot struct {
 	*snapshot.Metadata
 	t   *testing.T
 	dir string
 }
 
-func ofNextRelease(t *testing.T, dir string) storedSnapshot {
+func loadSnapshot(t *testing.T, dir string) storedSnapshot {
 	m := must(snapshot.DecodeMetadata(must(os.ReadFile(filepath.Join(dir, snapshot.MetadataName)))))
-	m.Release++
 	return storedSnapshot{m, t, dir}
+}
+
+func ofNextRelease(t *testing.T, dir string) storedSnapshot {
+	s := loadSnapshot(t, dir)
+	s.Release++
+	return s
 }
 
 func (s storedSnapshot) operator(id string) *snapshot.Operator {

@@ -6,13 +6,20 @@ package promises
 
 import (
 	"fmt"
+	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/tests/upgrade/shapes"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -20,33 +27,40 @@ import (
 // At the gate, each state holds three records of each type: one with nil, one with empty and one with filled slices
 // and maps. They must come out as they do when d5441e0d restores them, so a value that it has lost stays lost.
 func TestGoldenShapes(t *testing.T) {
+	goldenjob.ResumeLikeWriter(t, "testdata/shapes-d5441e0d", storedShapes)
+}
+
+// These savepoints have the exact forms, and the job must keep them although no member records that.
+func TestGoldenExactShapes(t *testing.T) {
+	goldenjob.ResumeLikeWriter(t, "testdata/shapes-a4740e91", storedShapes)
+}
+
+func storedShapes(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
 	const keys = 3
-	goldenjob.ResumeLikeWriter(t, "testdata/shapes-d5441e0d", func(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
-		var script []jobtest.Item[int64]
-		for n := range int64(2 * keys) {
-			if n == keys {
-				script = append(script, jobtest.WM[int64](1), jobtest.Hold[int64](gate))
+	var script []jobtest.Item[int64]
+	for n := range int64(2 * keys) {
+		if n == keys {
+			script = append(script, jobtest.WM[int64](1), jobtest.Hold[int64](gate))
+		}
+		script = append(script, jobtest.R(n, n))
+	}
+	in := shapes.Input{
+		Numbers: jobtest.Script(j, "in", script...),
+		Keys:    keys,
+		Pending: func(int64) bool { return !gate.IsOpen() },
+		Describe: func(r shapes.Record) string {
+			if r.Number() >= keys {
+				return "new"
 			}
-			script = append(script, jobtest.R(n, n))
-		}
-		in := shapes.Input{
-			Numbers: jobtest.Script(j, "in", script...),
-			Keys:    keys,
-			Pending: func(int64) bool { return !gate.IsOpen() },
-			Describe: func(r shapes.Record) string {
-				if r.Number() >= keys {
-					return "new"
-				}
-				return r.Kept() + " " + r.Fragile()
-			},
-		}
-		windows := window.Tumbling(time.Second)
-		distinct := stream.AggregateAll(in.Numbers, "distinct", windows, agg.DistinctExact(func(n int64) string { return fmt.Sprint(n / 2) }),
-			func(_ window.Span, count int64) string { return fmt.Sprint("distinct ", count) })
-		return stream.Union(shapes.All(in), distinct,
-			collected(in, "plain", windows, shapes.NewPlain), collected(in, "nested", windows, shapes.NewNested),
-			collected(in, "hidden", windows, shapes.NewHidden), collected(in, "dynamic", windows, shapes.NewDynamic))
-	})
+			return r.Kept() + " " + r.Fragile()
+		},
+	}
+	windows := window.Tumbling(time.Second)
+	distinct := stream.AggregateAll(in.Numbers, "distinct", windows, agg.DistinctExact(func(n int64) string { return fmt.Sprint(n / 2) }),
+		func(_ window.Span, count int64) string { return fmt.Sprint("distinct ", count) })
+	return stream.Union(shapes.All(in), distinct,
+		collected(in, "plain", windows, shapes.NewPlain), collected(in, "nested", windows, shapes.NewNested),
+		collected(in, "hidden", windows, shapes.NewHidden), collected(in, "dynamic", windows, shapes.NewDynamic))
 }
 
 // collected keeps records in agg.Collect, which the releases before d5441e0d lack.
@@ -54,4 +68,47 @@ func collected[T shapes.Record](in shapes.Input, name string, windows window.Ass
 	records := shapes.Keyed(in, stream.Map(in.Numbers, newRecord, stream.Parallelism(1)))
 	return stream.Aggregate(records, name+"-collect", windows, agg.Collect(func(r T) T { return r }),
 		func(_ int64, _ window.Span, all []T) string { return shapes.Line(in, name+" collect", all...) })
+}
+
+// resumeShapes runs the job of the golden savepoints to its end, and returns its sorted results and its warnings.
+func resumeShapes(t *testing.T, savepoint string, opts ...runner.Option) (lines []string, warnings string) {
+	out := collect.New[string]()
+	gate := jobtest.NewGate()
+	gate.Open()
+	var log strings.Builder
+	opts = append(opts, runner.WithRestore(golden.Copy(t, savepoint, nil)), warningsTo(&log))
+	build := func(j *stream.Job) { stream.To(storedShapes(j, gate), "out", out) }
+	expect.NoError(t, runner.Run(t.Context(), "test", build, inDirectory(t.TempDir(), opts)...))
+	return slices.Sorted(slices.Values(out.Values())), log.String()
+}
+
+func TestGoldenShapesAreConvertedToTheExactForm(t *testing.T) {
+	want := strings.Split(strings.TrimSpace(string(must(os.ReadFile("testdata/shapes-d5441e0d/results/after")))), "\n")
+	for _, backend := range []string{"heap", "lsm"} {
+		lines, _ := resumeShapes(t, "testdata/shapes-d5441e0d/"+backend, inForm("exact"))
+		wantLines(t, lines, want...)
+	}
+}
+
+func TestGoldenShapesStayJSONOutsideTables(t *testing.T) {
+	_, warnings := resumeShapes(t, "testdata/shapes-d5441e0d/heap")
+	for _, id := range []string{"keyed", "unkeyed", "window", "join", "pattern", "async", "top", "top-n", "collect", "table"} {
+		if named := strings.Contains(warnings, `hidden-`+id+`\" stores state`); named != (id != "table") {
+			t.Errorf("the log names the operator %s: %t\n%s", id, named, warnings)
+		}
+	}
+}
+
+func TestGoldenShapesAreConvertedToJSONOutsideTables(t *testing.T) {
+	exact, _ := resumeShapes(t, "testdata/shapes-a4740e91/heap")
+	lines, warnings := resumeShapes(t, "testdata/shapes-a4740e91/lsm", inForm("json"))
+	if len(lines) != len(exact) {
+		t.Errorf("got %d results, want %d", len(lines), len(exact))
+	}
+	for _, line := range lines {
+		if strings.HasPrefix(line, "hidden ") && strings.Contains(line, `"north"`) != strings.HasPrefix(line, "hidden table") {
+			t.Errorf("only a table must keep the hidden field: %s", line)
+		}
+	}
+	wantParts(t, warnings, "it is converted to JSON, which drops the hidden field Hidden.Tenant")
 }
