@@ -509,7 +509,7 @@ kill_with_state_in_memory() {
 
 kill_with_state_on_disk() {
   WEIR_TEST_STATE_BACKEND=lsm go test -count=1 ./runner/embedded
-  kill_matrix 'RandomMoments|EveryPoint|ConfirmedSend' -lsm
+  kill_matrix 'RandomMoments|EveryPoint|ConfirmedSend|LocalFiles' -lsm
 }
 
 # whole_kill_matrix kills the job at 50 random moments and at every kill point.

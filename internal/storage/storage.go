@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"errors"
 	"time"
 
 	"github.com/weirstream/weir/storage"
@@ -13,10 +12,6 @@ var (
 	ErrExists   = storage.ErrExists
 	ErrFatal    = storage.ErrFatal
 )
-
-// ErrUnsynced means that syncing a local file failed. Its content may be lost even if it still
-// reads correctly, and a later successful sync proves nothing.
-var ErrUnsynced = errors.New("the file could not be synced to disk")
 
 // Blobs is a flat namespace of immutable blobs.
 type Blobs = storage.Blobs

@@ -7,12 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
 )
 
 // A local disk failure during a snapshot fails the attempt, however many failed checkpoints are
@@ -39,4 +42,23 @@ func TestALostLocalDiskFailsTheAttempt(t *testing.T) {
 	if err := <-r.done; !errors.Is(err, heap.ErrTier) || !strings.Contains(err.Error(), left[0]) {
 		t.Errorf("the job ended with %v", err)
 	}
+}
+
+// A region that restarted alone would keep the directory that has failed.
+func TestAFailureOfTheLocalDiskRestartsAllRegions(t *testing.T) {
+	t.Parallel()
+	var failed atomic.Bool
+	r := launch(t, t.TempDir(), embedded.Options{Parallelism: 2, Restart: soon}, func(j *stream.Job) {
+		in := jobtest.Splits(j, "in", 0, script(records("a")), script(records("b")))
+		stream.To(stream.TryMap(in, func(v string) (string, error) {
+			if !failed.Swap(true) {
+				panic(heap.ErrTier) // A store reports the failure in this way.
+			}
+			return v, nil
+		}), "out", collect.New[string]())
+	})
+	if e := r.wait(embedded.Failed); !errors.Is(e.Err, heap.ErrTier) {
+		t.Errorf("the attempt failed with %v", e.Err)
+	}
+	r.end()
 }

@@ -3,7 +3,6 @@ package embedded
 import (
 	"context"
 	"io"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,41 +51,9 @@ func (p *storageProgress) count(err error) error {
 	return err
 }
 
-// adopter and linker are the optional methods by which snapshots and the lsm
-// backend exchange local files with a storage without copying them.
-type (
-	adopter interface {
-		Adopt(ctx context.Context, name, path string) error
-	}
-	linker interface {
-		Link(ctx context.Context, name, path string) error
-	}
-)
-
 // observe returns a storage that passes everything to b and reports to p.
 func (p *storageProgress) observe(b storage.Blobs) storage.Blobs {
-	observed := observedBlobs{b, p}
-	adopts, canAdopt := b.(adopter)
-	links, canLink := b.(linker)
-	switch {
-	case canAdopt && canLink:
-		return struct {
-			observedBlobs
-			adopter
-			linker
-		}{observed, observedAdopter{adopts, p}, links}
-	case canAdopt:
-		return struct {
-			observedBlobs
-			adopter
-		}{observed, observedAdopter{adopts, p}}
-	case canLink:
-		return struct {
-			observedBlobs
-			linker
-		}{observed, links}
-	}
-	return observed
+	return observedBlobs{b, p}
 }
 
 type observedBlobs struct {
@@ -139,19 +106,6 @@ func (w *observedWriter) Write(p []byte) (written int, err error) {
 	}
 	w.size += int64(written)
 	return written, err
-}
-
-type observedAdopter struct {
-	inner    adopter
-	progress *storageProgress
-}
-
-// Adopt implements adopter.
-func (a observedAdopter) Adopt(ctx context.Context, name, path string) error {
-	if info, err := os.Stat(path); err == nil {
-		defer a.progress.assumeSync(info.Size())()
-	}
-	return a.progress.count(a.inner.Adopt(ctx, name, path))
 }
 
 // activeSet holds the things that are active at the moment. The zero value is

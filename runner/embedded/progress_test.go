@@ -9,8 +9,6 @@ import (
 
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/storage/file"
-	"github.com/weirstream/weir/internal/storage/mem"
 )
 
 // slowSync accepts a file at once and calls sync before Put returns.
@@ -42,17 +40,4 @@ func TestSyncOfALargeFileIsProgressForALimitedTime(t *testing.T) {
 			t.Errorf("the sync counted for %d s after %d transfers, error %v; want 3 s and 31", seconds, transfers, err)
 		}
 	})
-}
-
-// Without these methods the files of the lsm backend would be copied.
-func TestObservedStorageKeepsItsOptionalMethods(t *testing.T) {
-	t.Parallel()
-	for local, blobs := range map[bool]storage.Blobs{true: file.New(t.TempDir()), false: mem.New()} {
-		observed := new(storageProgress).observe(blobs)
-		_, adopts := observed.(adopter)
-		_, links := observed.(linker)
-		if adopts != local || links != local {
-			t.Errorf("%s: adopts %v, links %v", blobs, adopts, links)
-		}
-	}
 }

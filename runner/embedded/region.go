@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/host/exchange"
+	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/state"
 )
 
@@ -102,7 +103,8 @@ func (r *region) renew() {
 func (l *regionRun) fail(err error) {
 	l.failed.Do(func() {
 		a := l.region.attempt
-		if !l.region.restartsAlone || a.ctx.Err() != nil || recovery.Fatal(err) || errors.Is(err, state.ErrIncompatible) || a.master.LimitsFailures() {
+		diskFailed := errors.Is(err, heap.ErrTier) // Only a new attempt gets a new local directory.
+		if !l.region.restartsAlone || diskFailed || a.ctx.Err() != nil || recovery.Fatal(err) || errors.Is(err, state.ErrIncompatible) || a.master.LimitsFailures() {
 			a.fail(err)
 			return
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
-	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
 
@@ -81,14 +80,13 @@ type TierFiles interface {
 	// The tier itself does not receive them. Write them in ascending order, before Capture.
 	Overlay() Rows
 	// Capture records the current files. The tier must not change during the call. Call it before
-	// Format, List, Open and Path.
+	// Format, List and Open.
 	Capture() error
 	// Format names the format of the files, which a restore checks.
 	Format() string
 	List() []TierFile
+	// Open returns a reader that fails before its end unless it has the content that the tier wrote.
 	Open(name string) (io.ReadCloser, error)
-	// Path returns the path of a file in the local file system, or "" if it has none.
-	Path(name string) string
 	// Close releases the files.
 	Close() error
 }
@@ -96,11 +94,13 @@ type TierFiles interface {
 // TierFile is a file of a tier.
 type TierFile struct {
 	Name string
-	// Immutable is true if the file has the same content whenever this name is listed again. Other
-	// files belong to this capture only.
+	// Immutable is true if later captures may list the same file. Other files belong to this capture only.
 	Immutable bool
-	// Sum holds the size and checksum of the overlay. It is zero for other files.
-	Sum snapshot.File
+	// Exclusive is true if the file is stored in the directory of the snapshot, and not among the shared files.
+	Exclusive bool
+	// Size and CRC, a CRC32C, identify the content that the tier wrote.
+	Size int64
+	CRC  uint32
 }
 
 // tierCache is the state that a store needs to act as the cache of a tier.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 
 	"github.com/weirstream/weir/internal/base/concurrent"
@@ -27,12 +26,13 @@ func (s *storedFiles) init(stored []snapshot.NativeFile) {
 	}
 }
 
-// usable returns an uploaded copy of a local file that the snapshot may refer to.
-func (s *storedFiles) usable(up *snapshot.Upload, local string) (snapshot.File, bool) {
+// usable returns an uploaded copy of a local file that the snapshot may refer to. The size and the checksum must
+// match too, because every database numbers its files alike: two databases both have a 000005.sst.
+func (s *storedFiles) usable(up *snapshot.Upload, local TierFile) (snapshot.File, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, name := range s.names[local] {
-		if f, ok := up.Usable(name); ok {
+	for _, name := range s.names[local.Name] {
+		if f, ok := up.Usable(name); ok && f.Size == local.Size && f.CRC == local.CRC {
 			return f, true
 		}
 	}
@@ -78,15 +78,6 @@ func (f *Frozen) HasFiles() bool { return f.flush != nil && f.core.cache.alwaysF
 // object storage holds them in memory. A larger file is uploaded alone.
 const uploadMiB = 16
 
-// mebibytes returns the size of a local file, rounded up, or 1 if the size is unknown.
-func mebibytes(path string) int {
-	info, err := os.Stat(path)
-	if err != nil {
-		return 1
-	}
-	return int(info.Size()>>20) + 1
-}
-
 // StoreNative stores the snapshot as the tier's files, through up. It reuses files that earlier
 // checkpoints uploaded. HasFiles must be true, and FlushDirty(false) must not have been called.
 func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapshot.Native, error) {
@@ -103,7 +94,7 @@ func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapsho
 	budget := concurrent.NewBudget(uploadMiB)
 	err := concurrent.InOrder(ctx, concurrent.Window[TierFile]{Items: storage.MaxRequests}, list,
 		func(ctx context.Context, file TierFile) (name string, err error) {
-			err = budget.Do(ctx, mebibytes(files.Path(file.Name)), func() (err error) {
+			err = budget.Do(ctx, int(file.Size>>20)+1, func() (err error) {
 				name, err = f.storeFile(ctx, up, file)
 				return err
 			})
@@ -121,7 +112,8 @@ func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapsho
 }
 
 // storeFile uploads a file, unless the snapshot can refer to an earlier upload, and returns its
-// name in storage.
+// name in storage. It always copies: with a hard link, a change to the local file would also change
+// completed checkpoints.
 func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFile) (string, error) {
 	stored := &f.core.cache.stored
 	write := func(w io.Writer) error {
@@ -133,25 +125,15 @@ func (f *Frozen) storeFile(ctx context.Context, up *snapshot.Upload, file TierFi
 		_, err = io.Copy(w, contextReader{ctx, r})
 		return err
 	}
-	if !file.Immutable && file.Sum.Size == 0 { // small, and not worth a link
+	if file.Exclusive {
 		s, err := up.PutExclusive(ctx, write)
 		return s.Name, err
 	}
-	if s, ok := stored.usable(up, file.Name); ok {
+	if s, ok := stored.usable(up, file); ok {
 		up.Refer(s)
 		return s.Name, nil
 	}
-	var s snapshot.File
-	var adopted bool
-	var err error
-	if local := f.flush.files.Path(file.Name); local != "" {
-		if s, adopted, err = up.Adopt(ctx, local, file.Sum); err != nil {
-			return "", fmt.Errorf("%w: %w", ErrTier, err)
-		}
-	}
-	if !adopted {
-		s, err = up.Put(ctx, write)
-	}
+	s, err := up.Put(ctx, write)
 	if err == nil && file.Immutable {
 		stored.put(file.Name, s.Name)
 	}

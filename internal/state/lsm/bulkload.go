@@ -64,16 +64,16 @@ func (l *bulkLoad) Put(key, row []byte) error {
 	}
 	if heap.IsPatch(row) {
 		l.tier.patched.Store(true)
-		return withDiskFullHint(l.w.Merge(key, row))
+		return withRemedy(l.w.Merge(key, row))
 	}
-	return withDiskFullHint(l.w.Set(key, row))
+	return withRemedy(l.w.Set(key, row))
 }
 
 func (l *bulkLoad) Delete(key []byte) error {
 	if err := l.ensureWriter(); err != nil {
 		return err
 	}
-	return withDiskFullHint(l.w.Delete(key))
+	return withRemedy(l.w.Delete(key))
 }
 
 // ensureWriter opens a new file if there is none or the current file is full.
@@ -90,7 +90,7 @@ func (l *bulkLoad) ensureWriter() error {
 	name := t.disk.fs.PathJoin(t.dir, fmt.Sprintf("%s%d", loadPrefix, t.loads.Add(1)))
 	f, err := t.disk.fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
-		return withDiskFullHint(err)
+		return withRemedy(err)
 	}
 	l.files = append(l.files, name)
 	l.w = sstable.NewWriter(objstorageprovider.NewFileWritable(f), t.options.MakeWriterOptions(0, t.db.TableFormat()))
@@ -104,7 +104,7 @@ func (l *bulkLoad) end() error {
 	if w == nil {
 		return nil
 	}
-	return withDiskFullHint(w.Close())
+	return withRemedy(w.Close())
 }
 
 // Commit implements heap.Changes.

@@ -6,8 +6,6 @@ import (
 	"io"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/ordered"
 	"github.com/weirstream/weir/internal/state/spill"
@@ -48,7 +46,7 @@ func (c *capture) Capture() error {
 	}
 	c.files = append(c.files, f)
 	fs := c.tier.disk.fs
-	return withDiskFullHint(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
+	return withRemedy(fs.Rename(c.overlay.path, fs.PathJoin(c.dir, f.Name)))
 }
 
 // checkpoint creates a directory with the files that hold all rows.
@@ -59,7 +57,7 @@ func (t *Tier) checkpoint(dir string) error {
 	if t.parked != nil {
 		return t.linkParked(dir)
 	}
-	return withDiskFullHint(t.db.Checkpoint(dir))
+	return withRemedy(t.db.Checkpoint(dir))
 }
 
 // link creates the directory and lists its files.
@@ -73,12 +71,15 @@ func (c *capture) link() error {
 		return err
 	}
 	for _, name := range names {
-		switch {
-		case strings.HasSuffix(name, tableSuffix):
-			c.files = append(c.files, heap.TierFile{Name: name, Immutable: true})
-		case strings.HasPrefix(name, manifestPrefix):
-			c.files = append(c.files, heap.TierFile{Name: name})
+		if !isTable(name) && !strings.HasPrefix(name, manifestPrefix) {
+			continue
 		}
+		r, err := t.disk.fs.record(t.disk.fs.PathJoin(c.dir, name))
+		if err != nil {
+			return err
+		}
+		sum := r.written()
+		c.files = append(c.files, heap.TierFile{Name: name, Immutable: isTable(name), Exclusive: !isTable(name), Size: sum.size, CRC: sum.crc})
 	}
 	return t.health.err() // the manifest may be incomplete
 }
@@ -90,14 +91,6 @@ func (c *capture) List() []heap.TierFile { return c.files }
 func (c *capture) Open(name string) (io.ReadCloser, error) {
 	fs := c.tier.disk.fs
 	return fs.Open(fs.PathJoin(c.dir, name))
-}
-
-func (c *capture) Path(name string) string {
-	fs := c.tier.disk.fs
-	if vfs.Root(fs) != vfs.Default {
-		return ""
-	}
-	return fs.PathJoin(c.dir, name)
 }
 
 func (c *capture) Close() error {
@@ -121,7 +114,7 @@ func (t *Tier) Size(prefix []byte) (int64, error) {
 		end = spill.GroupKey(0)
 	}
 	n, err := t.db.EstimateDiskUsage(t.space.bounds(prefix, end))
-	return int64(n), err
+	return int64(n), withRemedy(err)
 }
 
 // lastKey sorts after all row keys.

@@ -62,7 +62,7 @@ type Disk struct {
 	// unlock and remove undo claim.
 	unlock, remove func() error
 
-	fs     vfs.FS
+	fs     *checkedFS
 	cache  *pebble.Cache
 	files  *pebble.FileCache
 	budget *memory.Budget
@@ -91,11 +91,11 @@ type Disk struct {
 // Open removes the directories that killed processes left in o.Dir and creates a locked directory
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
-	d := &Disk{o: o, dir: o.Dir, fs: o.FS, slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
+	d := &Disk{o: o, dir: o.Dir, fs: newCheckedFS(o.FS), slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
-		d.fs = noSyncFS{asyncReadFS{vfs.Default, &d.fetches}}
+		d.fs = newCheckedFS(noSyncFS{asyncReadFS{vfs.Default, &d.fetches}})
 		root := file.New(o.Dir)
 		if err := sweep(root, o.Dir, o.Logger); err != nil {
 			return nil, rootError(err)
@@ -139,7 +139,7 @@ func Open(o Options) (*Disk, error) {
 }
 
 func rootError(err error) error {
-	return fmt.Errorf("local state directory (state.backend.lsm.dir): %w", withDiskFullHint(err))
+	return fmt.Errorf("local state directory (state.backend.lsm.dir): %w", withRemedy(err))
 }
 
 const (
@@ -169,7 +169,11 @@ func (d *Disk) claim(lock func(name string) (unlock func() error, err error)) er
 	}
 	d.dir = filepath.Join(d.o.Dir, lockedPrefix+strings.TrimPrefix(filepath.Base(fresh), tempPrefix))
 	d.remove = func() error {
-		return errors.Join(os.Rename(d.dir, fresh), os.RemoveAll(fresh))
+		err := os.Rename(d.dir, fresh)
+		if errors.Is(err, os.ErrNotExist) { // Another program has removed the directory.
+			return nil
+		}
+		return errors.Join(err, os.RemoveAll(fresh))
 	}
 	if err := os.Rename(fresh, d.dir); err != nil {
 		return errors.Join(err, os.RemoveAll(fresh), d.unlock())
@@ -272,7 +276,8 @@ func (l logger) Infof(format string, args ...any) {
 
 func (l logger) Errorf(format string, args ...any) { l.log.Error(fmt.Sprintf(format, args...)) }
 
-// Fatalf must not return: Pebble's internal state is undefined afterwards.
+// Fatalf must not return: Pebble's internal state is undefined afterwards. Only a broken invariant of Pebble leads here,
+// because health and manifestWatchFS intercept the failures of the disk.
 func (l logger) Fatalf(format string, args ...any) {
 	panic("local state: " + fmt.Sprintf(format, args...))
 }

@@ -20,7 +20,10 @@
 //   - Local files do not outlive the attempt; only checkpoints are durable. So the write-ahead log
 //     is off and no file is synced. The next Open of the same root removes the directories of
 //     killed processes.
-//   - A failed flush, a failed manifest write or a corrupt block fails the tier permanently
-//     (health.go). The task fails, but the process does not exit or hang.
-//   - Table files are immutable, so snapshots may hard-link and share them.
+//   - The disk is not trusted. Every access goes through checkedFS, so the read of a file that is missing,
+//     shortened or replaced fails.
+//   - A failed flush or compaction, a failed manifest write or a corrupt block fails the tier permanently
+//     (health.go). The attempt fails, but the process does not exit or hang.
+//   - Table files are immutable, so snapshots may share them. A local file is never a hard link to a file
+//     in checkpoint storage.
 package lsm

@@ -69,7 +69,7 @@ func (e *elements) Get(key []byte) ([]byte, error) {
 	}
 	e.gets++
 	if !e.lookup.SeekPrefixGE(e.tier.space.key(&e.tier.key, key)) {
-		return nil, e.lookup.Error()
+		return nil, withRemedy(e.lookup.Error())
 	}
 	e.hits++
 	return e.lookup.ValueAndErr()
@@ -94,7 +94,7 @@ func (e *elements) Scan(from, to []byte, fn func(key, value []byte) bool) error 
 			return err
 		}
 	}
-	return e.cursor.Error()
+	return withRemedy(e.cursor.Error())
 }
 
 func (e *elements) Last(from, to []byte) ([]byte, error) {
@@ -102,7 +102,7 @@ func (e *elements) Last(from, to []byte) ([]byte, error) {
 		return nil, err
 	}
 	if !e.cursor.Last() {
-		return nil, e.cursor.Error()
+		return nil, withRemedy(e.cursor.Error())
 	}
 	return e.cursor.Key()[len(e.tier.space):], nil
 }

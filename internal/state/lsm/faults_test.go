@@ -111,6 +111,12 @@ func newNumbers(t *testing.T, d *Disk, bytes int64) *numbers {
 // numbersOn completes options that have a tier and a share.
 func numbersOn(t *testing.T, o heap.Options) *numbers {
 	t.Helper()
+	s, err := tryNumbersOn(t, o)
+	s.check(err)
+	return s
+}
+
+func tryNumbersOn(t *testing.T, o heap.Options) (*numbers, error) {
 	s, cur := &numbers{t: t, pool: memory.NewPool(0)}, &entry.Cursor{}
 	reg := state.NewRegistry("op").Bind(cur)
 	s.n = state.ValueIn[int64](reg, "n")
@@ -118,8 +124,7 @@ func numbersOn(t *testing.T, o heap.Options) *numbers {
 	o.MaxParallelism, o.Range, o.AlwaysFlush = 4, keygroup.Range{First: 0, Last: 3}, true
 	var err error
 	s.Store, err = heap.New[int64](o)
-	s.check(err)
-	return s
+	return s, err
 }
 
 func (s *numbers) check(err error) {

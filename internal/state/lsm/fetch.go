@@ -36,7 +36,7 @@ func (t *Tier) Fetch(keys [][]byte, found func(i int, row []byte) error) error {
 	}
 	err := t.fetchTogether(keys, n, count)
 	t.filters.fetched(len(keys), hits, t.read.Swap(0)-int64(size))
-	return err
+	return withRemedy(err)
 }
 
 // fetch reads keys[first:]. It uses one iterator for all keys, which looks up the tables of a level

@@ -21,9 +21,9 @@ func (t *Tier) ScanHashes(prefixes [][]byte, found func(i int, key, row []byte) 
 	}
 	done, err := t.scanDense(prefixes, found)
 	if err != nil || done == len(prefixes) {
-		return err
+		return withRemedy(err)
 	}
-	return t.seekHashes(prefixes, done, found)
+	return withRemedy(t.seekHashes(prefixes, done, found))
 }
 
 // scanDense reads the first prefixes by one scan, as long as that costs less than a seek for each. It returns

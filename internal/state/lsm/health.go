@@ -1,12 +1,9 @@
 package lsm
 
 import (
-	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync"
-	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -30,19 +27,11 @@ func newHealth() *health {
 }
 
 func (h *health) fail(err error) {
-	err = withDiskFullHint(err)
+	err = withRemedy(err)
 	h.once.Do(func() {
 		h.cause = err
 		close(h.ended)
 	})
-}
-
-// withDiskFullHint adds the remedy to an error that reports a full disk.
-func withDiskFullHint(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("%w: free space on that disk, or set state.backend.lsm.dir to another disk", err)
-	}
-	return err
 }
 
 // err returns the fatal error, or nil while the database is usable.
@@ -78,7 +67,7 @@ func signal(c chan<- struct{}) {
 }
 
 // listener returns a Pebble event listener that updates h.
-func (h *health) listener(log *slog.Logger) *pebble.EventListener {
+func (h *health) listener() *pebble.EventListener {
 	return &pebble.EventListener{
 		FlushEnd: func(i pebble.FlushInfo) {
 			if i.Err != nil && i.Err.Error() != flushedNothing {
@@ -87,20 +76,23 @@ func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 			}
 			signal(h.flushes)
 		},
-		CompactionEnd: func(pebble.CompactionInfo) { signal(h.compactions) },
-		DataCorruption: func(i pebble.DataCorruptionInfo) {
-			h.fail(fmt.Errorf("file %s is corrupt: %w", i.Path, i.Details))
-		},
-		BackgroundError: func(err error) {
-			if h.err() == nil { // after a fatal error Pebble retries in a tight loop
-				log.Error("background write of local state failed", "error", err)
-			}
-		},
+		CompactionEnd:   func(pebble.CompactionInfo) { signal(h.compactions) },
+		DataCorruption:  func(i pebble.DataCorruptionInfo) { h.fail(corruptFile(i)) },
+		BackgroundError: func(err error) { h.fail(fmt.Errorf("background work of the database: %w", err)) },
 	}
 }
 
-// manifestWatchFS is a file system that reports failed writes to the manifest of the database in
-// dir.
+// manifestMarkerPrefix starts the name of the empty file that names the current manifest.
+const manifestMarkerPrefix = "marker.manifest."
+
+// isVital reports whether Pebble calls Fatalf if it cannot create the file with this base name. It creates an empty
+// write-ahead log even if that log is off.
+func isVital(base string) bool {
+	return strings.HasPrefix(base, manifestPrefix) || strings.HasPrefix(base, manifestMarkerPrefix) || strings.HasSuffix(base, ".log")
+}
+
+// manifestWatchFS is a file system that fails the database in dir if its manifest, or another vital file, cannot be
+// written. Pebble does not see these errors, because it would call Fatalf, possibly on a goroutine of its own.
 type manifestWatchFS struct {
 	vfs.FS
 	dir    string
@@ -109,10 +101,24 @@ type manifestWatchFS struct {
 
 func (w manifestWatchFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	f, err := w.FS.Create(name, c)
-	if err != nil || w.PathDir(name) != w.dir || !strings.HasPrefix(w.PathBase(name), manifestPrefix) {
+	base := w.PathBase(name)
+	if w.PathDir(name) != w.dir || !isVital(base) {
 		return f, err
 	}
+	if err != nil {
+		w.health.fail(err)
+		return vfs.NewMem().Create(base, c)
+	}
 	return manifestFile{f, w.health}, nil
+}
+
+// GetDiskUsage keeps its failure from becoming a background error, because Pebble only tunes compactions with the result.
+func (w manifestWatchFS) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+	usage, err := w.FS.GetDiskUsage(path)
+	if err != nil {
+		return usage, vfs.ErrUnsupported
+	}
+	return usage, nil
 }
 
 func (w manifestWatchFS) Unwrap() vfs.FS { return w.FS }
@@ -129,4 +135,11 @@ func (f manifestFile) Write(p []byte) (int, error) {
 		f.health.fail(fmt.Errorf("write the manifest: %w", err))
 	}
 	return len(p), nil
+}
+
+func (f manifestFile) Close() error {
+	if err := f.File.Close(); err != nil {
+		f.health.fail(err)
+	}
+	return nil
 }

@@ -90,7 +90,7 @@ func (j *journal) replay(from keySpace, to *Tier) error {
 	return nil
 }
 
-var errCorruptJournal = errors.New("the file is corrupt")
+var errCorruptJournal = fmt.Errorf("the file is corrupt: %w", errUnsafeDir)
 
 // readBatch reads a batch of at most limit bytes into buf.
 func readBatch(r io.Reader, buf []byte, limit int64) ([]byte, error) {

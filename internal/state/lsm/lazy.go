@@ -66,7 +66,7 @@ func (t *Tier) openDatabase(r role) error {
 	options := t.disk.options(t.name, t.dir, t.health, r)
 	db, err := pebble.Open(t.dir, options)
 	if err != nil {
-		return fmt.Errorf("open local state %s: %w", t.dir, withDiskFullHint(err))
+		return fmt.Errorf("open local state %s: %w", t.dir, withRemedy(err))
 	}
 	t.db, t.options, t.role = db, options, r
 	if r == forStore {

@@ -3,12 +3,7 @@ package lsm
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"slices"
-	"syscall"
 	"testing"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -17,9 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
-	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/mem"
-	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/state"
 )
 
@@ -117,49 +110,6 @@ func copyOf(r io.ReadCloser) func(io.Writer) error {
 	}
 }
 
-// Tables restored from a storage on the same file system are hard links, and survive the deletion
-// of the snapshot.
-func TestTablesAreLinks(t *testing.T) {
-	dir := t.TempDir()
-	d := open(t, Options{Dir: filepath.Join(dir, "local")})
-	blobs := file.New(filepath.Join(dir, "snapshots"))
-	groups := keygroup.Range{First: 0, Last: 3}
-	tier, err := d.Tier("op")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c := tier.Change()
-	if err := errors.Join(c.Put(append(groupKey(2), "12345"...), []byte("row")), c.Commit()); err != nil {
-		t.Fatal(err)
-	}
-	s := storeFiles(t, tier, blobs, 1, groups)
-	tier.Close()
-	if tier, err = d.Reopen(context.Background(), "op", groups, []*Stored{s}); err != nil {
-		t.Fatal(err)
-	}
-	for i := range s.Files {
-		f := &s.Files[i]
-		stored, err := os.Stat(filepath.Join(dir, "snapshots", s.name(f)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		local, err := os.Stat(filepath.Join(tier.dir, f.Local))
-		if isTable(f.Local) && (err != nil || !os.SameFile(stored, local)) {
-			t.Errorf("%s is not a link; error %v", f.Local, err)
-		}
-	}
-	if err := os.RemoveAll(filepath.Join(dir, "snapshots")); err != nil {
-		t.Fatal(err)
-	}
-	if rows := rowsOf(t, tier); len(rows) != 1 {
-		t.Errorf("rows %q, want one", rows)
-	}
-	tier.Close()
-	if err := d.Close(); err != nil {
-		t.Error(err)
-	}
-}
-
 // numbered returns a store with state for the given number of keys, and its tier.
 func numbered(t *testing.T, keys int64) (*heap.Store[int64], *Tier) {
 	t.Helper()
@@ -179,61 +129,6 @@ func numbered(t *testing.T, keys int64) (*heap.Store[int64], *Tier) {
 		}
 	})
 	return s, o.Tier.(*Tier)
-}
-
-// A storage on the same file system links the tables of a checkpoint instead of writing them again.
-// Any other storage gets copies.
-func TestTablesAreStoredAsLinks(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "snapshots")
-	for name, blobs := range map[string]storage.Blobs{"links": file.New(dir), "copies": storagetest.NewFaulty(file.New(dir))} {
-		s, tier := numbered(t, 1000)
-		f := s.Freeze()
-		up := snapshot.NewUploads(snapshot.Writer{Lineage: name, Attempt: 1, Stage: "op"}, nil).Begin(1, blobs, "job/chk-1", true)
-		n, err := f.StoreNative(t.Context(), up)
-		if err != nil {
-			t.Fatal(err)
-		}
-		tables := 0
-		for _, stored := range up.Files() {
-			i := slices.IndexFunc(n.Files, func(f snapshot.NativeFile) bool { return f.File == stored.Name })
-			at := filepath.Join("job/chk-1", stored.Name)
-			if err := snapshot.VerifyFile(t.Context(), blobs, at, stored, func(int64) {}); err != nil {
-				t.Errorf("%s: %v", name, err)
-			}
-			if !isTable(n.Files[i].Local) {
-				continue
-			}
-			tables++
-			x, xerr := os.Stat(filepath.Join(dir, at))
-			y, yerr := os.Stat(filepath.Join(tier.dir, n.Files[i].Local))
-			if err := errors.Join(xerr, yerr); err != nil || os.SameFile(x, y) != (name == "links") {
-				t.Errorf("%s: same file is %t, %v", name, os.SameFile(x, y), err)
-			}
-		}
-		if tables != 1 {
-			t.Errorf("%s: %d tables, want 1", name, tables)
-		}
-		f.Release()
-	}
-}
-
-// unsyncable is a storage on a disk that fails.
-type unsyncable struct{ storage.Blobs }
-
-func (unsyncable) Adopt(context.Context, string, string) error {
-	return fmt.Errorf("%w: %w", storage.ErrUnsynced, syscall.EIO)
-}
-
-// A table that cannot be synced is not copied either: its cached contents may be lost, and later
-// checkpoints would refer to it. The local state is abandoned.
-func TestTableThatIsNotSynced(t *testing.T) {
-	s, _ := numbered(t, 1000)
-	f := s.Freeze()
-	defer f.Release()
-	up := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil).Begin(1, unsyncable{mem.New()}, "job/chk-1", true)
-	if _, err := f.StoreNative(t.Context(), up); !errors.Is(err, heap.ErrTier) || !errors.Is(err, syscall.EIO) {
-		t.Errorf("got %v, want an error that reports the failure of the state on disk", err)
-	}
 }
 
 // Savepoints have their own files, which no checkpoint may refer to. After any number of

@@ -63,7 +63,7 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 		LBaseMaxBytes:              64 << 20,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 		Logger:                     logger{log},
-		EventListener:              h.listener(log),
+		EventListener:              h.listener(),
 	}
 	switch r {
 	case forStore:

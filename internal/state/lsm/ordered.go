@@ -34,7 +34,7 @@ func onDisk(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w: %w", heap.ErrTier, err)
+	return fmt.Errorf("%w: %w", heap.ErrTier, withRemedy(err))
 }
 
 func (s *orderedStore) Put(key, value []byte) error {

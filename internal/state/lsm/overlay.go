@@ -47,7 +47,7 @@ type overlayWriter struct {
 func (o *overlayWriter) Put(key, row []byte) error {
 	if g := int(binary.BigEndian.Uint16(key)); g != o.group || o.w == nil || len(o.rows) >= overlaySection {
 		if err := o.beginSection(g); err != nil {
-			return withDiskFullHint(err)
+			return withRemedy(err)
 		}
 	}
 	o.rows = snapshot.AppendItem(snapshot.AppendItem(o.rows, 0, key), 0, row)
@@ -95,7 +95,7 @@ func (o *overlayWriter) close() (heap.TierFile, error) {
 	_ = o.endGroup() // Close returns the same error
 	size, crc, err := o.w.Close()
 	o.w = nil
-	return heap.TierFile{Name: overlayName, Sum: snapshot.File{Size: size, CRC: crc}}, withDiskFullHint(errors.Join(err, o.file.Close()))
+	return heap.TierFile{Name: overlayName, Size: size, CRC: crc}, withRemedy(errors.Join(err, o.file.Close()))
 }
 
 // overlay reads the overlay of a stored database. Without a file it has no rows.

@@ -142,7 +142,7 @@ func (t *Tier) linkParked(dir string) error {
 			err = vfs.Copy(fs, from, to)
 		}
 	}
-	return withDiskFullHint(err)
+	return withRemedy(err)
 }
 
 // parkRestored returns a tier with the rows of a database that was opened forUpdate. It closes own.

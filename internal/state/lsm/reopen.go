@@ -1,6 +1,7 @@
 package lsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,7 @@ func (d *Disk) Reopen(ctx context.Context, name string, groups keygroup.Range, s
 	}
 	t, err := d.parkRestored(own)
 	if err != nil {
-		return nil, baseOf(groups, stored).wrapCorruption(err)
+		return nil, baseOf(groups, stored).explainCopy(ctx, err)
 	}
 	return t, nil
 }
@@ -85,14 +86,14 @@ func (d *Disk) reopen(ctx context.Context, name string, groups keygroup.Range, s
 	}
 	t, err := d.openTier(name, dir, r)
 	if err != nil {
-		return nil, errors.Join(base.wrapCorruption(err), d.fs.RemoveAll(dir))
+		return nil, errors.Join(base.explainCopy(ctx, err), d.fs.RemoveAll(dir))
 	}
 	t.stored = base.nativeFiles()
 	t.patched.Store(slices.ContainsFunc(stored, func(s *Stored) bool { return s.patched }))
 	t.spilled.Store(slices.ContainsFunc(stored, func(s *Stored) bool { return s.spilled }))
 	if err := t.cut(ctx, groups, base.Groups); err != nil {
 		t.Close()
-		return nil, base.wrapCorruption(err)
+		return nil, base.explainCopy(ctx, err)
 	}
 	if err := t.loadOverlay(ctx, groups.Intersect(base.Groups), base); err != nil {
 		t.Close()
@@ -117,6 +118,20 @@ func (s *Stored) check(ctx context.Context) error {
 		return err
 	}
 	return v.Close()
+}
+
+// explainCopy returns the cause of an error of the local copy of s. A corrupt snapshot ends the job, whereas a restart
+// replaces a corrupt copy. So after an error that reports corruption, explainCopy reads the snapshot itself.
+func (s *Stored) explainCopy(ctx context.Context, local error) error {
+	if !pebble.IsCorruptionError(local) {
+		return onDisk(local)
+	}
+	v, err := OpenSnapshot(ctx, s)
+	if err != nil {
+		return err
+	}
+	err = v.scan(nil, func(_, _ []byte) error { return nil })
+	return cmp.Or(errors.Join(err, v.Close()), onDisk(local))
 }
 
 // cut excises the rows outside groups; there holds the key groups that the database may have. It

@@ -14,7 +14,7 @@ import (
 
 const (
 	// Writers wait while more than sharedSublevels files overlap in level 0, but for at most maxStall at a time,
-	// because compactions may be failing.
+	// because a compaction may take long.
 	sharedSublevels = 5
 	maxStall        = time.Second
 	// parkedCost is the memory that a store with a parked database takes outside its share: its buffers, and the
@@ -124,6 +124,8 @@ func (t *Tier) awaitCompactions() {
 	for t.db.Metrics().Levels[0].Sublevels > sharedSublevels {
 		select {
 		case <-t.health.compactions:
+		case <-t.health.ended:
+			return
 		case <-limit.C:
 			return
 		}

@@ -133,11 +133,6 @@ func (s *Stored) read(ctx context.Context, f *StoredFile, w io.Writer) error {
 	return nil
 }
 
-// linker is a storage that can hard-link its files into the local file system.
-type linker interface {
-	Link(ctx context.Context, name, path string) error
-}
-
 // copyChunks is the number of chunks that copyTo reads at once.
 const copyChunks = 8
 
@@ -156,20 +151,14 @@ func (s *Stored) copyTo(ctx context.Context, fs vfs.FS, dir string) error {
 	return s.makeMarkers(fs, dir)
 }
 
-// copyFile copies a file. Tables are immutable, so it links them if possible. Either way it reads
-// the whole file once to verify the checksum.
+// copyFile copies a file and verifies its checksum. With a hard link, a change to the local file would also change
+// the snapshot.
 func (s *Stored) copyFile(ctx context.Context, fs vfs.FS, dir string, f *StoredFile) error {
-	to := fs.PathJoin(dir, f.Local)
-	if l, ok := s.Blobs.(linker); ok && vfs.Root(fs) == vfs.Default && isTable(f.Local) {
-		if err := l.Link(ctx, s.name(f), to); err == nil {
-			return s.read(ctx, f, io.Discard)
-		}
-	}
-	out, err := fs.Create(to, vfs.WriteCategoryUnspecified)
+	out, err := fs.Create(fs.PathJoin(dir, f.Local), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	return errors.Join(s.read(ctx, f, out), out.Close())
+	return withRemedy(errors.Join(s.read(ctx, f, out), out.Close()))
 }
 
 // makeMarkers creates Pebble's marker files, whose names give the current manifest and the format

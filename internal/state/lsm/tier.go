@@ -66,7 +66,7 @@ func (t *Tier) Scan(prefix []byte, found func(key, row []byte) error) error {
 	if err := t.open(); err != nil {
 		return err
 	}
-	return t.space.scan(t.db, prefix, found)
+	return withRemedy(t.space.scan(t.db, prefix, found))
 }
 
 func (s keySpace) scan(r pebble.Reader, prefix []byte, found func(key, row []byte) error) error {
@@ -78,7 +78,7 @@ func (t *Tier) Walk(first []byte, fn func(key, row []byte) (more bool, err error
 	if err := t.open(); err != nil {
 		return err
 	}
-	return t.space.walk(t.db, first, spill.GroupKey(0), fn)
+	return withRemedy(t.space.walk(t.db, first, spill.GroupKey(0), fn))
 }
 
 // walk iterates over the keys in [first, end). An empty first or a nil end means no bound.
@@ -198,7 +198,7 @@ type tierSnapshot struct {
 }
 
 func (m tierSnapshot) Scan(prefix []byte, found func(key, row []byte) error) error {
-	return m.space.scan(m.s, prefix, found)
+	return withRemedy(m.space.scan(m.s, prefix, found))
 }
 
 func (m tierSnapshot) Close() error {
@@ -229,7 +229,7 @@ func (t *Tier) Close() {
 // ingest adds the files of a bulk load to the database.
 func (t *Tier) ingest(files []string) error {
 	if err := t.db.Ingest(context.Background(), files); err != nil {
-		return fmt.Errorf("load %d files: %w", len(files), err)
+		return fmt.Errorf("load %d files: %w", len(files), withRemedy(err))
 	}
 	return nil
 }

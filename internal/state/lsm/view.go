@@ -53,8 +53,11 @@ func OpenSnapshot(ctx context.Context, s *Stored) (*View, error) {
 	o.FileCache = pebble.NewFileCache(1, viewFiles)
 	defer o.FileCache.Unref()
 	db, err := pebble.Open(viewDir, o)
-	if err != nil {
+	if pebble.IsCorruptionError(err) {
 		return nil, s.wrapCorruption(err)
+	}
+	if err != nil { // Open uses only the manifest and the sizes of the tables, which are in memory, so a retry cannot help.
+		return nil, s.corrupt(snapshot.ErrMalformed, fmt.Errorf("its manifest and its tables do not belong together: %w", err))
 	}
 	if err := checkKnown(s, db); err != nil {
 		return nil, errors.Join(err, db.Close())
@@ -68,7 +71,12 @@ func (s *Stored) wrapCorruption(err error) error {
 	if err == nil || !pebble.IsCorruptionError(err) {
 		return err
 	}
-	return fmt.Errorf("database of key groups %v of snapshot %s in %s: %w: %w", s.Groups, s.Dir, s.Blobs, snapshot.ErrChecksum, err)
+	return s.corrupt(snapshot.ErrChecksum, err)
+}
+
+// corrupt returns the error for a corrupt database. kind is an error value of package snapshot.
+func (s *Stored) corrupt(kind, cause error) error {
+	return fmt.Errorf("database of key groups %v of snapshot %s in %s is corrupt: %w: %w", s.Groups, s.Dir, s.Blobs, kind, cause)
 }
 
 // Sections calls fn with the sections of a range of key groups, in the canonical format. layout

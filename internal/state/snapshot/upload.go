@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -138,8 +137,6 @@ type Upload struct {
 	packed  []Packed
 	written []string
 	bytes   int64
-	// cannotAdopt is true once Adopt has failed, so that it is not tried again.
-	cannotAdopt atomic.Bool
 }
 
 // Name returns the name of the subtask's data file. In a savepoint the name includes the lineage,
@@ -208,39 +205,6 @@ func (u *Upload) put(ctx context.Context, name string, write func(io.Writer) err
 	return f, nil
 }
 
-// adopter is a storage that can add a local file without copying it.
-type adopter interface {
-	Adopt(ctx context.Context, name, path string) error
-}
-
-// Adopt adds the immutable local file at path local to the snapshot without copying it. It returns
-// false and no error if the storage cannot do that; the caller should then use Put. An error wraps
-// storage.ErrUnsynced and means that the file may not be durable. If f.Size is 0, Adopt reads the
-// file to compute its size and checksum; otherwise it takes them from f.
-func (u *Upload) Adopt(ctx context.Context, local string, f File) (File, bool, error) {
-	blobs, ok := u.blobs.(adopter)
-	if !ok || u.cannotAdopt.Load() {
-		return File{}, false, nil
-	}
-	f.Name = u.newName(u.share)
-	at := path.Join(u.dir, f.Name)
-	u.willWrite(at)
-	err := blobs.Adopt(ctx, at, local)
-	if errors.Is(err, storage.ErrUnsynced) {
-		return File{}, false, err
-	}
-	if err == nil && f.Size == 0 {
-		f.Size, f.CRC, err = sumFile(local)
-	}
-	if err != nil {
-		u.cannotAdopt.Store(true)
-		_ = u.blobs.Delete(ctx, at) // the sweep removes any leftover
-		return File{}, false, nil   //nolint:nilerr // The caller falls back to Put, which reports any lasting failure.
-	}
-	u.add(f, f.Size)
-	return f, true, nil
-}
-
 // willWrite notes a file for Abandon. The file may exist even if its write fails.
 func (u *Upload) willWrite(name string) {
 	u.mu.Lock()
@@ -253,17 +217,6 @@ func (u *Upload) add(f File, written int64) {
 	defer u.mu.Unlock()
 	u.files = append(u.files, f)
 	u.bytes += written
-}
-
-func sumFile(path string) (size int64, sum uint32, err error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, 0, err
-	}
-	defer f.Close()
-	all := &summingWriter{w: io.Discard}
-	_, err = io.Copy(all, f)
-	return all.size, all.sum, err
 }
 
 // summingWriter tracks the size and the checksum of the written bytes, and the storage's error.
@@ -287,7 +240,7 @@ func (s *summingWriter) Write(p []byte) (int, error) {
 // Files returns all files that the snapshot refers to, both new and existing, in no fixed order.
 func (u *Upload) Files() []File { return u.files }
 
-// Bytes returns the total size of the files that this upload wrote, packed or adopted.
+// Bytes returns the total size of the files that this upload wrote or packed.
 func (u *Upload) Bytes() int64 { return u.bytes }
 
 // storageError marks an error of Put that came from the storage.

@@ -6,8 +6,7 @@
 // files, but never a partial blob under its name. RemoveStale deletes the stray files. Windows
 // cannot sync a directory, so there a power loss can undo the most recent writes and deletions.
 //
-// LockDir keeps two processes from using the same directory. Link and Adopt share files with local
-// state through hard links, without copying them.
+// LockDir keeps two processes from using the same directory.
 package file
 
 import (

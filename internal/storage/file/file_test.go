@@ -4,7 +4,6 @@ package file_test
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"io"
 	"os"
@@ -289,65 +288,6 @@ func TestFailedPutLeavesNoDirectory(t *testing.T) {
 	}
 	if got, err := b.Get(t.Context(), "job/chk-1/a"); err != nil || string(got) != "x" {
 		t.Errorf("the neighboring blob: %q, %v", got, err)
-	}
-}
-
-// An adopted file is an ordinary blob, and remains when the original is removed.
-func TestAdopt(t *testing.T) {
-	root := t.TempDir()
-	b, from := file.New(filepath.Join(root, "blobs")), filepath.Join(root, "table")
-	for _, content := range []string{"one", "two"} { // the second file replaces the first
-		if err := os.WriteFile(from, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		for range 2 { // adopt the blob's own file
-			if err := b.Adopt(t.Context(), "job/shared/1", from); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := os.Remove(from); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := b.Get(t.Context(), "job/shared/1"); err != nil || string(got) != content {
-			t.Errorf("%q, %v, want %q", got, err, content)
-		}
-	}
-	if err := b.Adopt(t.Context(), "job/other/1", from); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("of a file that is not there: %v", err)
-	}
-	if left, err := filepath.Glob(filepath.Join(root, "blobs", "job", "*", "*")); err != nil || len(left) != 1 {
-		t.Errorf("left: %q, %v", left, err)
-	}
-	if left, err := os.ReadDir(filepath.Join(root, "blobs", "job", "shared")); err != nil || len(left) != 1 {
-		t.Errorf("left: %v, %v", left, err)
-	}
-}
-
-// ending is a context that reports cancellation from the second check on.
-type ending struct {
-	context.Context
-	asked *int
-}
-
-func (e ending) Err() error {
-	*e.asked++
-	if *e.asked > 1 {
-		return context.Canceled
-	}
-	return nil
-}
-
-func TestFailedAdoptLeavesNoDirectory(t *testing.T) {
-	root := t.TempDir()
-	from := filepath.Join(root, "table")
-	if err := os.WriteFile(from, []byte("one"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := file.New(filepath.Join(root, "blobs")).Adopt(ending{t.Context(), new(int)}, "job/chk-1/1", from); !errors.Is(err, context.Canceled) {
-		t.Fatal(err)
-	}
-	if left, err := os.ReadDir(filepath.Join(root, "blobs")); err != nil || len(left) > 0 {
-		t.Errorf("left: %v, %v", left, err)
 	}
 }
 

@@ -40,22 +40,21 @@ func lockLikeNFS(f *os.File, mode lockMode) error {
 	return err
 }
 
-// writeInEveryWay calls each method that syncs, and leaves job/chk-1/adopted.
+// writeInEveryWay calls each method that syncs, and leaves job/chk-1/kept.
 func writeInEveryWay(t *testing.T, b *Blobs) {
 	t.Helper()
-	ctx, table := t.Context(), filepath.Join(t.TempDir(), "table")
+	ctx := t.Context()
 	err := errors.Join(
-		os.WriteFile(table, []byte("rows"), 0o600),
 		b.Put(ctx, "job/chk-1/data", func(w io.Writer) error { _, err := io.WriteString(w, "data"); return err }),
 		b.PutIfAbsent(ctx, "job/ledger/1", []byte("claim")),
-		b.Adopt(ctx, "job/chk-1/adopted", table),
+		b.PutIfAbsent(ctx, "job/chk-1/kept", []byte("rows")),
 		b.Delete(ctx, "job/chk-1/data"),
 	)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := b.Get(ctx, "job/chk-1/adopted"); err != nil || string(got) != "rows" {
-		t.Errorf("the adopted blob is %q, %v", got, err)
+	if got, err := b.Get(ctx, "job/chk-1/kept"); err != nil || string(got) != "rows" {
+		t.Errorf("the kept blob is %q, %v", got, err)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // account records what the tests of one run have covered.
 type account struct {
-	kills, halts, zombies, leaders, serverCrashes, neighborStatements, records atomic.Int64
+	kills, halts, zombies, leaders, serverCrashes, neighborStatements, localDamages, records atomic.Int64
 
 	mu     sync.Mutex
 	points map[string]int
@@ -60,6 +60,9 @@ func (a *account) String() string {
 	}
 	if n := a.leaders.Load(); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d brokers killed", n))
+	}
+	if n := a.localDamages.Load(); n > 0 {
+		parts = append(parts, fmt.Sprintf("%d losses of local files", n))
 	}
 	if n := a.serverCrashes.Load(); n > 0 {
 		parts = append(parts, fmt.Sprintf("%d crashes of PostgreSQL", n))
