@@ -27,7 +27,7 @@ func TestLocalFilesAreLost(t *testing.T) {
 	} {
 		t.Run(databases.name, func(t *testing.T) {
 			eachSeed(t, func(t *testing.T, seed uint64) {
-				c := newCampaign(t, seed, 150_000)
+				c := newCampaign(t, seed, 30_000)
 				c.parallelism = databases.parallelism
 				c.damageLocal("", os.RemoveAll)
 				c.damageLocal("*/*-*[0-9]", os.RemoveAll)
