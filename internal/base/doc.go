@@ -8,6 +8,7 @@
 //   - humanize: numbers, sizes and times as text.
 //   - invariants: the build tag that switches on expensive checks.
 //   - killpoint: labelled points at which a test kills or pauses the process.
+//   - memlimit: the memory limit of the process.
 //   - newer: the error for data that a newer version of Weir has stored.
 //   - printable: safe and short excerpts of users' data.
 //   - redact: removal of secrets from messages, and the bound on their length.

@@ -43,6 +43,8 @@ type Watch struct {
 	// paused is true while the operation waits for its caller, not for the server.
 	paused  bool
 	stopped bool
+	// resource is what the operation waits for before its next request, or empty.
+	resource string
 }
 
 type watchKey struct{}
@@ -83,7 +85,11 @@ func (w *Watch) check() {
 			return
 		}
 		// During the client's backoff, the failure before it is the better cause.
-		if !w.paused && !w.failed {
+		switch {
+		case w.paused, w.failed:
+		case w.resource != "":
+			w.retry.Failed(w.address, fmt.Errorf("no progress for %v while waiting for %s", idle.Round(time.Second), w.resource))
+		default:
 			w.retry.Failed(w.address, fmt.Errorf("no response for %v", idle.Round(time.Second)))
 		}
 		w.timer.Reset(StallAfter)
@@ -122,6 +128,12 @@ func (w *Watch) Progress() {
 			w.retry.Succeeded()
 		}
 	})
+}
+
+// WaitingFor names a resource of the process that the operation waits for, as the cause of a stall. An empty name ends
+// the wait.
+func (w *Watch) WaitingFor(resource string) {
+	w.update(func() { w.resource = resource })
 }
 
 func (w *Watch) pause(paused bool) {

@@ -67,6 +67,7 @@ func (s scheme) open(ctx context.Context, u *url.URL, retry ...gcloud.RetryOptio
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "gs://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: emulator, Classify: classify, Closers: []io.Closer{client, conns},
 		Reach: "the network route to storage.googleapis.com, or STORAGE_EMULATOR_HOST", RewritesLimited: true,
+		ClientParts: 1, // The client sends one part at a time, from one buffer.
 	}), nil
 }
 

@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/retry"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/smithy-go/logging"
@@ -41,7 +40,8 @@ import (
 // web_identity_token_file), anonymous, dualstack, fips, request_checksum_calculation,
 // response_checksum_validation, and for server-side encryption ssetype (AES256, aws:kms or
 // aws:kms:dsse) and kmskeyid. There is no parameter for credentials, because URLs are logged.
-// AWS_CA_BUNDLE names the certificates to trust.
+// AWS_CA_BUNDLE names the certificates to trust. A request is tried ten times, unless AWS_MAX_ATTEMPTS
+// or the profile's max_attempts sets another number.
 func Storage(options ...func(*s3.Options)) storage.Scheme { return scheme{options} }
 
 type scheme struct{ options []func(*s3.Options) }
@@ -69,6 +69,7 @@ func (s scheme) Open(ctx context.Context, u *url.URL) (storage.Blobs, error) {
 	}
 	return bucket.New(bucket.Config{
 		Bucket: b, Name: "s3://" + u.Host + u.Path, Path: strings.Trim(u.Path, "/"), Endpoint: endpointHost(o.BaseEndpoint),
+		Multipart: multipartIn(client, u.Host, options), ClientParts: clientParts,
 		Altered: noChecksums, Classify: classify, Stale: stale(client, u.Host), Closers: []io.Closer{conns}, Reach: "the endpoint (?endpoint=, AWS_ENDPOINT_URL) or the region (?region=, AWS_REGION), or trust its certificate (AWS_CA_BUNDLE)",
 	}), nil
 }
@@ -85,11 +86,6 @@ func endpointHost(endpoint *string) string {
 	}
 	return u.Host
 }
-
-// conflicts are the error codes of requests that collided with a concurrent request and should be
-// retried. versitygw returns the last code when a write races with the removal of an empty
-// directory.
-var conflicts = []string{"ConditionalRequestConflict", "OperationAborted", "ExistingObjectIsDirectory"}
 
 const defaultRegion = "us-east-1"
 
@@ -116,7 +112,7 @@ func (s scheme) client(ctx context.Context, params url.Values, conns *idleconn.D
 	own := func(o *s3.Options) {
 		o.APIOptions = append(o.APIOptions, withGrace)
 		if o.Retryer != nil {
-			o.Retryer = retry.AddWithErrorCodes(o.Retryer, conflicts...)
+			o.Retryer = extendRetries(ctx, o.Retryer, cfg)
 		}
 		if endpoint != "" {
 			o.BaseEndpoint = aws.String(endpoint)

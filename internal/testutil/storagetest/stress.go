@@ -179,6 +179,19 @@ func large(t *testing.T, b storage.Blobs) {
 	}
 }
 
+// largeNames writes blobs of less than one part, also under names that some clients escape.
+func largeNames(t *testing.T, b storage.Blobs) {
+	const size = 5 << 20
+	for _, name := range []string{"day=1 2+ü", "100%", "a__0x41__"} {
+		expect.NoError(t, b.Put(t.Context(), name, func(w io.Writer) error { return writeLarge(w, size) }))
+		got, err := b.GetRange(t.Context(), name, size-128, 128)
+		expect.NoError(t, err)
+		if !bytes.Equal(got, largePart(size-128, 128)) {
+			t.Errorf("the end of %s differs from the written bytes", name)
+		}
+	}
+}
+
 // largeFails fails a write after some of its parts have been uploaded.
 func largeFails(t *testing.T, b storage.Blobs) {
 	broken := errors.New("broken")

@@ -44,6 +44,7 @@ func Run(t *testing.T, open func(t *testing.T) storage.Blobs) {
 		{"OddNames", oddNames},
 		{"ListMany", listMany},
 		{"Large", large},
+		{"LargeNames", largeNames},
 		{"LargeFails", largeFails},
 		{"LargeCancelled", largeCancelled},
 		{"Faults", faults},

@@ -23,7 +23,7 @@ import (
 
 const (
 	// partSize is the size of an upload part. S3 allows 10,000 parts, so the largest blob is 160
-	// GB. A writer uses partSize times concurrency bytes of memory.
+	// GB. Some compatible servers demand parts of equal size. A writer sends at most concurrency parts at once.
 	partSize    = 16 << 20
 	concurrency = 3
 	// smallPart is the part size for PutIfAbsent, which writes small blobs. It is the minimum that
@@ -35,8 +35,9 @@ const (
 	// maxReadTries limits the tries of a read whose response is interrupted.
 	maxReadTries = 3
 	// nonceKey is the metadata key by which PutIfAbsent recognizes its own blob.
-	nonceKey    = "weir-put"
-	contentType = "application/octet-stream"
+	nonceKey = "weir-put"
+	// ContentType is the media type of all blobs.
+	ContentType = "application/octet-stream"
 	// reading names the only operation that may return ErrNotFound.
 	reading = "read"
 )
@@ -77,6 +78,10 @@ type Config struct {
 	// Stale aborts the unfinished uploads to keys with the prefix that began before the given time,
 	// and returns their number. It may be nil.
 	Stale func(ctx context.Context, prefix string, before time.Time) (int, error)
+	// Multipart returns the requests for a large blob. It is nil if only the client's own uploader can write one.
+	Multipart func(key string) Multipart
+	// ClientParts is the number of parts that the client's own uploader holds in memory.
+	ClientParts int64
 	// Altered is the advice for a server that returns other bytes than were written.
 	// May be empty.
 	Altered string
@@ -93,6 +98,7 @@ type Config struct {
 // Blobs is a storage in a bucket.
 type Blobs struct {
 	Config
+	budget *budget
 	worked atomic.Bool
 	// namespace is the kind of namespace, once a deletion has shown it.
 	namespace atomic.Int32
@@ -105,7 +111,7 @@ var (
 )
 
 // New returns the storage that c describes.
-func New(c Config) *Blobs { return &Blobs{Config: c} }
+func New(c Config) *Blobs { return &Blobs{Config: c, budget: processBudget()} }
 
 // String returns the URL.
 func (b *Blobs) String() string { return b.Name }
@@ -215,8 +221,8 @@ func (b *Blobs) failed(ctx context.Context, what, name string, err error) error 
 	return fmt.Errorf("%s %s: %w", what, where, err)
 }
 
-// Put implements storage.Blobs. A large blob is uploaded in parts while it is written. A failed
-// upload leaves no blob.
+// Put implements storage.Blobs. A large blob is uploaded in parts while it is written, within
+// the budget of the process. A failed upload leaves no blob.
 func (b *Blobs) Put(ctx context.Context, name string, write func(io.Writer) error) error {
 	key, err := b.key(ctx, name)
 	if err != nil {
