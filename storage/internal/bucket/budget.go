@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync"
 	"time"
 
@@ -16,6 +17,9 @@ const (
 	// Uploads get 1/limitShare of the memory limit, as Kafka sources do: 256 MiB of 4 GiB. They get at least the parts
 	// that one upload needs for its full speed.
 	limitShare = 16
+	// partsPerCPU bounds the budget on a machine with much memory. Four connections of 50 MB/s carry about as much as one
+	// CPU encodes, so more parts would mostly cost memory.
+	partsPerCPU = 4
 	// assumedLimit applies on systems that report no limit.
 	assumedLimit = 4 << 30
 	// A caller that takes idleTime to produce activeBytes is idle. At 0.5 MiB a second it is far slower than any
@@ -25,7 +29,7 @@ const (
 )
 
 // processBudget is shared by all storages and jobs, because they share the memory limit.
-var processBudget = sync.OnceValue(func() *budget { return newBudget(memlimit.Limit()) })
+var processBudget = sync.OnceValue(func() *budget { return newBudget(memlimit.Limit(), runtime.GOMAXPROCS(0)) })
 
 // budget bounds the memory of large uploads, in units of partSize. Uploads get it in the order of their requests.
 type budget struct {
@@ -35,11 +39,11 @@ type budget struct {
 	buffers sync.Pool
 }
 
-func newBudget(memoryLimit int64) *budget {
+func newBudget(memoryLimit int64, cpus int) *budget {
 	if memoryLimit == 0 {
 		memoryLimit = assumedLimit
 	}
-	parts := max(memoryLimit/limitShare/partSize, concurrency)
+	parts := min(max(memoryLimit/limitShare/partSize, concurrency), partsPerCPU*int64(cpus))
 	return &budget{parts: parts, free: semaphore.NewWeighted(parts), buffers: sync.Pool{New: func() any { return new([partSize]byte) }}}
 }
 
@@ -49,7 +53,7 @@ func (b *budget) reserve(ctx context.Context, parts int64) (*reservation, error)
 	if !b.free.TryAcquire(parts) {
 		watch := storage.WatchOf(ctx)
 		watch.WaitingFor(fmt.Sprintf("the %d MiB of memory for uploads, which unfinished requests hold: "+
-			"check the storage's speed, or raise the memory limit of the process", b.parts*partSize>>20))
+			"check the storage's speed, or give the process more memory and CPUs", b.parts*partSize>>20))
 		defer watch.WaitingFor("")
 		if err := b.free.Acquire(ctx, parts); err != nil {
 			return nil, err

@@ -79,7 +79,7 @@ func withService(t *testing.T, test func(*testing.T, *service, *Blobs)) {
 			Bucket: blob.NewBucket(s), Escaped: "%", ClientParts: 1, Multipart: func(string) Multipart { return s },
 			Classify: func(error) (Kind, string) { return Transient, "" },
 		})
-		b.budget = newBudget(1)
+		b.budget = newBudget(1, 1)
 		test(t, s, b)
 		expect.NoError(t, b.Close())
 		if !b.budget.free.TryAcquire(3) {
@@ -110,8 +110,8 @@ func putOf(ctx context.Context, t *testing.T, b *Blobs, name string, write func(
 }
 
 func TestBudgetFollowsTheMemoryLimit(t *testing.T) {
-	for limit, want := range map[int64]int64{0: 16, 256 << 20: 3, 2 << 30: 8} {
-		if got := newBudget(limit).parts; got != want {
+	for limit, want := range map[int64]int64{0: 16, 256 << 20: 3, 2 << 30: 8, 64 << 30: 32} {
+		if got := newBudget(limit, 8).parts; got != want {
 			t.Errorf("%d parts at a limit of %d, want %d", got, limit, want)
 		}
 	}
