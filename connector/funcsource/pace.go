@@ -7,7 +7,7 @@ import "time"
 // The exception is a stall of the acknowledgments; see ackProgress.
 
 const (
-	// pollsAhead is how many polls of records may wait for the job. The engine sizes a poll at about 25 ms of work.
+	// pollsAhead is how many polls of records may wait for the job. The engine sizes a poll at up to 25 ms of work.
 	pollsAhead = 4
 	// minUnread is the number of records that may wait for even the slowest job.
 	minUnread = 8

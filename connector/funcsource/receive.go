@@ -13,7 +13,7 @@ import (
 )
 
 // Emit passes records to the job, together with the function that acknowledges them all. It does not wait for their
-// checkpoint, but returns only when the job wants more: it waits while about 100 ms of work is unread, while
+// checkpoint, but returns only when the job wants more: it waits while up to 100 ms of work is unread, while
 // acknowledgments lag, at the limit of [MaxPending], and during a stop. It fails only when the attempt has ended. The
 // function of [Receive] must then return, and should first hand back these messages and any others that it holds.
 // Emit is safe for concurrent use, and does not keep the slice.

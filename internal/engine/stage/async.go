@@ -60,8 +60,8 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 	// The end of the initial load passes once the operator is empty.
 	ready := t.async.Ready() && !(t.initial.complete && t.owesLoaded()) && !t.async.draining
 	if ready {
-		t.holdSources(false)
-		o, err := t.pollInputs()
+		t.pauseSources(false)
+		o, err := t.pollInputs(now)
 		if err != nil {
 			return worked, err
 		}
@@ -102,7 +102,7 @@ func (t *Task) emitResults() (did bool, err error) {
 		return n > 0, nil
 	}
 	// The results must precede the idle status, which flushes only the writers.
-	if err := t.flushOperators(); err != nil {
+	if err := t.flush(flushChain, forced); err != nil {
 		return true, err
 	}
 	return true, t.eventTime(wm, idle)
@@ -140,7 +140,7 @@ func (t *Task) readForBarrier(now time.Time) (took bool, err error) {
 					t.kept[i] = keptElement{e, true}
 					break
 				}
-				t.holdSources(true)
+				t.pauseSources(true)
 			}
 			if err := t.receive(i, e); err != nil {
 				return true, err
@@ -158,15 +158,15 @@ func (t *Task) anyBarrierIsLate(now time.Time) bool {
 	})
 }
 
-// holdSources closes or opens the gates of the upstream sources. Without them, each barrier would
+// pauseSources closes or opens the gates of the upstream sources. Without them, each barrier would
 // move the refilled queues into an operator that may never catch up.
-func (t *Task) holdSources(hold bool) {
-	if t.upstreamClosed == hold {
+func (t *Task) pauseSources(pause bool) {
+	if t.upstreamClosed == pause {
 		return
 	}
-	t.upstreamClosed = hold
+	t.upstreamClosed = pause
 	for _, g := range t.Upstream {
-		if hold {
+		if pause {
 			g.Close()
 		} else {
 			g.Open()

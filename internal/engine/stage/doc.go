@@ -14,7 +14,7 @@
 // the Post methods, and receives snapshots and the end of the input through Host.
 //
 // Each step of a task handles the control messages, then fires due processing-time timers,
-// continues an advance of event time, or reads one element from an input or the source. If the
+// continues an advance of event time, or reads one batch or control element. If the
 // first operator is Asynchronous, the step lets it emit results before it reads.
 //
 // # Invariants
@@ -39,8 +39,9 @@
 //   - A task outlives the end of its input, and keeps taking part in checkpoints until its
 //     context ends.
 //
-// pace.go bounds the work that is ahead of a barrier, advance.go lets a barrier pass while
-// timers fire, and async.go lets a barrier pass while an operator is not ready.
+// pace.go and intake.go bound the work that is ahead of a barrier, joinbatches.go joins queued batches, and
+// flushpolicy.go decides when output is sent; docs/internals/flow-control.md explains them together.
+// advance.go lets a barrier pass while timers fire, and async.go lets a barrier pass while an operator is not ready.
 // initialload.go tracks the end of the initial load, and pauses the input that waits for it.
 // epoch.go aligns the barriers after which served tables show a new state.
 // badrecord.go names the record on which an operator fails, and divert.go sends it to an output.

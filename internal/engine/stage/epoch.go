@@ -69,10 +69,11 @@ func (t *Task) flushEpoch() error {
 	if _, err := t.passLoaded(); err != nil {
 		return err
 	}
-	if t.hold.active() && t.loading() { // No view after the task shows this epoch.
-		t.hold.offer(false)
+	cause := forced
+	if t.flushing.holdsResults() && t.loading() { // No view after the task shows this epoch.
+		cause = whileIdle
 	}
-	if err := t.flushOperators(); err != nil {
+	if err := t.flush(flushChain, cause); err != nil {
 		return err
 	}
 	for _, w := range t.Epoch.Outputs {
@@ -83,7 +84,7 @@ func (t *Task) flushEpoch() error {
 
 // rest lets epochs pass while the task waits for input, unless it has something to do at the end of an epoch.
 func (t *Task) rest() error {
-	if t.Epoch.Member == nil || t.awaitsResults() || t.hold.active() || t.source != nil && t.source.Pending() {
+	if t.Epoch.Member == nil || t.awaitsResults() || t.flushing.holdsResults() || t.source != nil && t.source.Pending() {
 		return nil
 	}
 	t.Epoch.Queues.forgetUsed()

@@ -14,31 +14,45 @@ func TestBatchesOfAWideTask(t *testing.T) {
 		work, throttled, idle, delay time.Duration
 		least, most                  int
 	}{
-		"fast":             {work: us, least: batchMax, most: maxRecent},
-		"waits for a core": {work: 10 * us, delay: 500 * ms, least: 32, most: batchMax},
-		"little traffic":   {work: us, idle: 10 * ms, least: 64, most: 65},
+		"fast":             {work: us, least: batchMax, most: maxAdmitted},
+		"waits for a core": {work: 10 * us, delay: 500 * ms, least: 16, most: batchMax},
+		"little traffic":   {work: us, idle: 10 * ms, least: 16, most: 17},
 		"slow function":    {work: 20 * ms, least: 1, most: 1},
 		"slow consumer":    {work: us, throttled: time.Second, least: 1, most: 1},
 	} {
-		p, now := &Pacer{intake: &Intake{queues: 16}}, time.Unix(0, 0)
+		p, now := &Pacer{intake: &Intake{queues: 16}, wide: true}, time.Unix(0, 0)
 		p.start(now)
 		pass := func(d time.Duration) {
 			now = now.Add(d)
 			p.measure(now)
 		}
-		for i := range 2000 {
+		for i := range 6000 {
 			limit := p.intake.BatchLimit()
-			if i > 1000 && (limit < c.least || limit > c.most) {
+			if i > 4000 && (limit < c.least || limit > c.most) {
 				t.Fatalf("%s: batch %d has the limit %d, want %d to %d", name, i, limit, c.least, c.most)
 			}
 			n := min(limit, 64)
 			p.Handled(n)
-			pass(time.Duration(n) * c.work)
-			p.skip(time.Duration(n) * c.idle)
-			pass(time.Duration(n) * (c.idle + c.throttled))
+			p.waitedForInput(time.Duration(n) * c.idle)
+			pass(time.Duration(n) * (c.work + c.idle + c.throttled))
 			if i%100 == 0 {
 				pass(c.delay)
 			}
+		}
+	}
+}
+
+func TestOneStalledCallDoesNotLengthenSteps(t *testing.T) {
+	p, now := &Pacer{intake: &Intake{}}, time.Unix(0, 0)
+	p.start(now)
+	var cost CallCost
+	for i, call := range []time.Duration{time.Microsecond, time.Minute, time.Microsecond} {
+		cost.Observe(p, 1, call)
+		p.Handled(1)
+		now = now.Add(call + 50*time.Millisecond) // A chained function is slow.
+		p.measure(now)
+		if n := p.PollLimit(); n != 1 {
+			t.Errorf("after call %d, a step takes %d records", i, n)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func (t *Task) Work() (did bool, err error) {
 		}
 		did = did || posted || o == worked
 		if o != worked {
-			return did, t.flush(now)
+			return did, t.flush(flushAll, forced)
 		}
 	}
 	return true, nil

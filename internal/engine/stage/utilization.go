@@ -23,7 +23,9 @@ type Utilization struct {
 	// nil unless the task runs.
 	since   atomic.Int64
 	current atomic.Pointer[atomic.Int64]
-	_       Padding
+	// intake is that of the running task, or nil.
+	intake atomic.Pointer[Intake]
+	_      Padding
 }
 
 // begin notes that the time after now belongs to counter, or to none if it is nil.
@@ -43,6 +45,14 @@ func (u *Utilization) Times(now time.Time) (busy, idle, backPressured time.Durat
 		return time.Duration(n)
 	}
 	return read(&u.Busy), read(&u.Idle), read(&u.BackPressured)
+}
+
+// Queued returns the number of records in the queues into the task. It is 0 if the host does not count them.
+func (u *Utilization) Queued() int64 {
+	if in := u.intake.Load(); in != nil {
+		return in.queued.Load()
+	}
+	return 0
 }
 
 // Working reports whether the task is busy at this moment.

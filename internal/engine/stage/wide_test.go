@@ -2,9 +2,7 @@ package stage
 
 import (
 	"context"
-	"fmt"
 	"math"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,50 +11,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
-
-// clock is an operator that logs its watermarks and snapshots.
-type clock struct {
-	quiet
-	log []string
-}
-
-func (o *clock) Advance(wm int64, _ int) (bool, error) {
-	o.log = append(o.log, fmt.Sprint(wm))
-	return false, nil
-}
-
-func (o *clock) Snapshot(*Barrier) (Part, error) {
-	o.log = append(o.log, "snapshot")
-	return Part{}, nil
-}
-
-func TestWideTaskMergesQueuedWatermarks(t *testing.T) {
-	each := []string{"1", "2", "snapshot", "3", "4"}
-	for _, c := range []struct {
-		inputs  int
-		timeout time.Duration
-		want    []string
-	}{
-		{wideQueues, time.Hour, []string{"2", "snapshot", "4"}},
-		{wideQueues, 0, each},
-		{wideQueues - 1, time.Hour, each},
-	} {
-		inputs := make([]Input, c.inputs)
-		for i := range inputs {
-			inputs[i] = &queue{
-				{Kind: Watermark, Time: 1}, {Kind: Watermark, Time: 2}, {Kind: CheckpointBarrier, Barrier: &Barrier{ID: 1}},
-				{Kind: Watermark, Time: 3}, {Kind: Watermark, Time: 4},
-			}
-		}
-		op := &clock{}
-		task, _ := tickingTask(inputs, op)
-		task.pacer, task.BufferTimeout = &Pacer{intake: &Intake{}}, c.timeout
-		task.steps(t, 10*c.inputs)
-		if !slices.Equal(op.log, c.want) {
-			t.Errorf("%d inputs and a timeout of %v: got %v, want %v", c.inputs, c.timeout, op.log, c.want)
-		}
-	}
-}
 
 // burst is a source that reads some records at once, and then has nothing but a watermark.
 type burst struct {
@@ -100,7 +54,7 @@ func TestWideSourceLingersOnlyAfterManyRecords(t *testing.T) {
 			}
 			task, _ := tickingTask(nil, source)
 			task.pacer, task.Outputs = source.pacer, []Writer{w}
-			task.BufferTimeout, task.WatermarkInterval = time.Second, time.Minute
+			task.flushing.timeout, task.WatermarkInterval = time.Second, time.Minute
 			task.Contexts[0].Parallelism = wideQueues
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
@@ -115,12 +69,12 @@ func TestWideSourceLingersOnlyAfterManyRecords(t *testing.T) {
 
 // A commit, a new transaction and a wait for a core can delay successive steps.
 func TestSuccessiveDelaysKeepTheBatchesOfAWideTask(t *testing.T) {
-	p, now := &Pacer{intake: &Intake{queues: 64}}, time.Now()
+	p, now := &Pacer{intake: &Intake{queues: 64}, wide: true}, time.Now()
 	p.start(now)
 	steps := func(n int, took time.Duration) {
 		for range n {
 			now = now.Add(took)
-			p.Handled(p.intake.BatchLimit())
+			p.Handled(min(p.PollLimit(), batchMax))
 			p.measure(now)
 		}
 	}

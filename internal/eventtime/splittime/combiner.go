@@ -55,6 +55,9 @@ func (c *Combiner) Watermark() int64 { return c.output }
 // Idle reports whether no channel is active although some have not ended.
 func (c *Combiner) Idle() bool { return c.idle }
 
+// Active reports whether channel i is neither idle nor ended.
+func (c *Combiner) Active(i int) bool { return c.channels[i].state == active }
+
 // Advance records that channel i has reached watermark. A watermark that does not exceed the
 // channel's previous watermark is ignored. Advance(i, End) is the same as Ended(i).
 func (c *Combiner) Advance(i int, watermark int64) Change {

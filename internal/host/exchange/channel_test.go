@@ -8,8 +8,32 @@ import (
 	"github.com/weirstream/weir/internal/testutil/batchtest"
 )
 
-// data is an element without records, to which only the element bound applies.
-func data(n int64) stage.Element { return batch(n, 0) }
+// data is an element with the memory of a full batch.
+func data(n int64) stage.Element { return reserved[int](n, 1024) }
+
+// reserved is an element with memory for some records. It holds none, so the intake does not apply.
+func reserved[T any](n int64, records int) stage.Element {
+	return stage.Element{Kind: stage.Data, Time: n, Batch: batchtest.Rows(make([]T, 0, records), nil)}
+}
+
+func TestRoomCountsRecords(t *testing.T) {
+	for name, c := range map[string]struct {
+		element stage.Element
+		want    int
+	}{
+		"small batches": {reserved[int](0, 8), Bound * 1024 / 8},
+		"large records": {reserved[[1024]byte](0, 8), Bound * 256 / 8},
+		"watermarks":    {stage.Element{Kind: stage.Watermark}, Bound},
+	} {
+		ch := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, nil)
+		for ch.HasRoom() {
+			ch.Push(c.element)
+		}
+		if ch.n != c.want {
+			t.Errorf("%s: room for %d elements, want %d", name, ch.n, c.want)
+		}
+	}
+}
 
 func batch(n int64, records int) stage.Element {
 	return stage.Element{Kind: stage.Data, Time: n, Batch: batchtest.Rows(make([]int, records), nil)}
@@ -71,14 +95,14 @@ func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 		abort := make(chan struct{})
 		c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, abort)
 		for i := range int64(Bound + Overdraft) {
-			c.Push(batch(i, 256))
+			c.Push(data(i))
 		}
 		pushed := 0
 		go func() {
-			c.Push(batch(-1, 256))
+			c.Push(data(-1))
 			pushed++
 			for range Bound + Overdraft {
-				c.Push(batch(-2, 256))
+				c.Push(data(-2))
 			}
 			pushed++
 		}()
@@ -131,8 +155,8 @@ func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 		for i := range int64(1000) {
 			c.Push(batch(i, 1))
 		}
-		if c.HasRoom() || c.BatchLimit() != 1000/Bound {
-			t.Errorf("in an overdraft room is %t and the batch limit is %d", c.HasRoom(), c.BatchLimit())
+		if c.HasRoom() {
+			t.Error("room in an overdraft")
 		}
 	})
 }
@@ -140,12 +164,13 @@ func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 func TestAWideEdgeQueuesFewerBatches(t *testing.T) {
 	producer := stage.NewWaker()
 	c := New(&Producer{Waker: producer}, stage.NewWaker(), &stage.Intake{}, 64, nil)
-	c.Push(data(0))
+	full := reserved[int](0, c.BatchCapacity(1024))
+	c.Push(full)
 	c.Push(stage.Element{Kind: stage.Watermark})
 	if !c.HasRoom() {
 		t.Fatal("a watermark takes the place of a batch")
 	}
-	c.Push(data(1))
+	c.Push(full)
 	producer.PrepareWait()
 	if c.HasRoom() {
 		t.Fatal("room for a third batch")

@@ -14,12 +14,7 @@ type fastChannel struct{ *Channel }
 
 func (c fastChannel) BatchLimit() int { return 1 << 20 }
 
-func (c fastChannel) HasRoom() bool {
-	queued := c.records
-	c.intake.Queued(-queued)
-	defer c.intake.Queued(queued)
-	return c.Channel.HasRoom()
-}
+func (c fastChannel) HasRoom() bool { return !c.filled.Load() }
 
 // allocatedRecords lets a producer write until it has no room, and returns the number of records
 // for which it has allocated batches.

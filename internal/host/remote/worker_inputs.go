@@ -54,10 +54,12 @@ type inputs struct {
 	accounts []*account
 	changed  atomic.Bool
 
-	// The remaining fields belong to the task's goroutine.
-	// current is the account of the batch that the task has taken last, or nil. Its records count as
-	// consumed at the next poll, so that their cost is known by then.
-	current *account
+	// processing lists the batches of the task's current step, and belongs to its goroutine.
+	processing []takenBatch
+}
+
+type takenBatch struct {
+	account *account
 	records int
 }
 
@@ -68,10 +70,24 @@ type inputEdge struct {
 }
 
 func newInputs(s *subtask, c *worker.SubtaskConfig) *inputs {
-	return &inputs{
+	in := &inputs{
 		subtask: s, waker: c.Waker, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals(),
 		inlet: &s.host.inlet, intake: c.Intake,
 	}
+	c.Intake.StepEnded = in.stepEnded
+	return in
+}
+
+// stepEnded counts the records of a step as consumed. Grants that counted them earlier would not know their cost.
+func (in *inputs) stepEnded() {
+	if len(in.processing) == 0 {
+		return
+	}
+	for _, b := range in.processing {
+		b.account.consumed.total.Add(int64(b.records))
+	}
+	in.processing = in.processing[:0]
+	in.accountChanged()
 }
 
 // add creates the queues of an edge and adds them to c.
@@ -189,11 +205,6 @@ func (q *queue) Rejoin(idles int64) {
 
 func (q *queue) Poll() (stage.Element, bool) {
 	in := q.inputs
-	if in.current != nil {
-		in.current.consumed.total.Add(int64(in.records))
-		in.current = nil
-		in.accountChanged()
-	}
 	if q.next == len(q.taken) {
 		if !q.filled.Load() {
 			return stage.Element{}, false
@@ -207,7 +218,7 @@ func (q *queue) Poll() (stage.Element, bool) {
 	q.taken[q.next] = queued{}
 	q.next++
 	if e.Kind == stage.Data {
-		in.current, in.records = &q.account, e.Batch.Len()
+		in.processing = append(in.processing, takenBatch{&q.account, e.Batch.Len()})
 	}
 	in.inlet.returnCredit(e.size)
 	return e.Element, true
