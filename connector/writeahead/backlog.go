@@ -35,9 +35,13 @@ type backlog struct {
 	// record is the name of the attempt's published record.
 	record string
 	limit  int
-	log    *slog.Logger
+	// interval is the checkpoint interval, or 0 without periodic checkpoints.
+	interval time.Duration
+	log      *slog.Logger
 	// pending holds the writer's unpublished committables, oldest first.
 	pending []pendingCommittable
+	// blocked is the total time for which the writer has waited.
+	blocked time.Duration
 	// unconfirmed holds the completed checkpoints that the engine has not reported as committed.
 	unconfirmed []int64
 	// slowed is true from the warning about the pauses until the commits have caught up.
@@ -48,16 +52,21 @@ type pendingCommittable struct {
 	checkpoint int64
 	// completions counts the completed checkpoints that cover the committable.
 	completions int
+	// added is the time of the barrier, and completed that of the first completion, by backlog.now.
+	added, completed time.Time
 }
 
 func (b *backlog) add(checkpoint int64) {
-	b.pending = append(b.pending, pendingCommittable{checkpoint: checkpoint})
+	b.pending = append(b.pending, pendingCommittable{checkpoint: checkpoint, added: b.now()})
 }
 
 func (b *backlog) completed(checkpoint int64) {
 	b.unconfirmed = append(b.unconfirmed, checkpoint)
 	for i := range b.pending {
 		if p := &b.pending[i]; p.checkpoint <= checkpoint {
+			if p.completions == 0 {
+				p.completed = b.now()
+			}
 			p.completions++
 		}
 	}
@@ -78,21 +87,47 @@ func (b *backlog) published(checkpoint int64) {
 	}
 }
 
-func (b *backlog) full() bool { return len(b.pending) > 0 && b.pending[0].completions >= b.limit }
+// now reads a clock that stands still while the writer is blocked.
+func (b *backlog) now() time.Time { return time.Now().Add(-b.blocked) }
+
+// full reports whether the oldest committable has waited for limit checkpoints, or while the writer has run for one
+// interval more than that. Slow commits make checkpoints rare, so their number alone would not bound the log: at a
+// destination with a third of the writer's rate, each checkpoint would hold three times the records of the last.
+func (b *backlog) full(now time.Time) bool {
+	if len(b.pending) == 0 || b.pending[0].completions == 0 {
+		return false
+	}
+	oldest := b.pending[0]
+	// A checkpoint that takes longer than the interval delays the next.
+	interval := max(b.interval, oldest.completed.Sub(oldest.added))
+	overdue := b.interval > 0 && now.Sub(oldest.completed)/interval > time.Duration(b.limit)
+	return overdue || oldest.completions >= b.limit
+}
+
+// longestPoll returns the longest pause between two reads of the committer's progress. The committer may be idle during
+// the last pause, so with an interval of 100 ms that pause takes at most 25 ms.
+func (b *backlog) longestPoll() time.Duration {
+	if b.interval <= 0 {
+		return maxBacklogPoll
+	}
+	return min(max(b.interval/4, minBacklogPoll), maxBacklogPoll)
+}
 
 // wait blocks until the backlog is within its limit.
 func (b *backlog) wait(ctx context.Context) error {
-	if !b.full() {
+	now := b.now()
+	if !b.full(now) {
 		return b.pause(ctx)
 	}
-	for pause := backoff.New(minBacklogPoll, maxBacklogPoll); ; {
+	defer func() { b.blocked = time.Since(now) }()
+	for pause := backoff.New(minBacklogPoll, b.longestPoll()); ; {
 		for slot := range publishedSlots {
 			record, err := readPublished(ctx, b.blobs, slotName(b.record, slot))
 			if err != nil {
 				return fmt.Errorf("wait until the write-ahead log is published: %w", err)
 			}
 			b.published(record.Checkpoint)
-			if !b.full() {
+			if !b.full(now) {
 				return nil
 			}
 			if record == (publishedRecord{}) {

@@ -54,7 +54,7 @@ type upload struct {
 func newLogWriter(ctx connector.SinkContext, blobs storage.Blobs, c *config, format codec.Format) *logWriter {
 	w := &logWriter{
 		ctx: ctx, blobs: blobs, segmentBytes: c.segmentBytes, buffer: []byte(segmentHeader),
-		backlog: backlog{blobs: blobs, record: publishedName(ctx.Lineage(), ctx.Attempt()), limit: c.maxBacklog, log: ctx.Logger()},
+		backlog: backlog{blobs: blobs, record: publishedName(ctx.Lineage(), ctx.Attempt()), limit: c.maxBacklog, interval: ctx.CheckpointInterval(), log: ctx.Logger()},
 		open:    storedCommittable{Lineage: ctx.Lineage(), Attempt: ctx.Attempt(), Subtask: ctx.Subtask(), Format: format},
 	}
 	w.uploadCtx, w.cancelUploads = context.WithCancel(ctx.Context())

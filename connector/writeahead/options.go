@@ -55,9 +55,11 @@ func MaxBatchBytes(n int64) Option {
 }
 
 // MaxBacklog sets how far publishing may fall behind: a writer blocks while its records of the
-// n-th newest completed checkpoint are not published. The default is 3, and the maximum is 12. The
-// checkpoint storage holds the output of about n+1 checkpoint intervals. A blocked writer also
-// delays barriers, so an outage that lasts longer than the checkpoint timeout restarts the job.
+// n-th newest completed checkpoint are not published, or those of a checkpoint after which it has
+// written for n+1 intervals. The default is 3, and the maximum is 12. The checkpoint storage holds
+// the output of about n+1 checkpoint intervals, and twice that while each commit takes longer than
+// the interval. A blocked writer also delays barriers, so an outage that lasts longer than the
+// checkpoint timeout restarts the job.
 // When the job's commits are 12 checkpoints behind, all other writers slow down to one batch per
 // second.
 func MaxBacklog(n int) Option {

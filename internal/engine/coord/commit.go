@@ -15,6 +15,8 @@ const (
 	sweepPause = time.Minute
 	// sweepTimeout limits one sweep, because commits wait for it.
 	sweepTimeout = 10 * time.Second
+	// paceReportPause limits a sink whose commits are always slow to 6 lines of the log per hour.
+	paceReportPause = 10 * time.Minute
 )
 
 // sink is the commit state of one sink. At most one call of its committer is in progress;
@@ -28,6 +30,8 @@ type sink struct {
 	// sent and queued are the times at which the oldest checkpoint of the running call and of the next
 	// call completed. Each is zero if there is no such call.
 	sent, queued time.Time
+	// reported is when the log last named the sink for its slow commits.
+	reported time.Time
 }
 
 // commit commits the committables up to the completed checkpoint id. Each sink commits on its own
@@ -75,11 +79,26 @@ func (d *driver) commitNext(op string, s *sink) {
 			s.busy, s.done, s.sent = false, id, time.Time{}
 			d.pool.confirm(op)
 			d.commitNext(op, s)
+			before := d.core.committed
 			d.committed()
+			if d.core.committed > before { // This sink was the last.
+				d.reportPace(op, s)
+			}
 			d.steps++
 			d.updateStatus()
 		})
 	})
+}
+
+// reportPace logs if the commit of s has set a pace that delays checkpoints.
+func (d *driver) reportPace(op string, s *sink) {
+	pace, interval := d.core.pace, d.core.opt.Interval
+	if interval == 0 || pace.each <= interval || time.Since(s.reported) < paceReportPause {
+		return
+	}
+	s.reported = time.Now()
+	d.cfg.Logger.Info("a commit took longer than the checkpoint interval; while that lasts, checkpoints and the output of all sinks follow the commits",
+		"sink", op, "commit", time.Duration(pace.each)*time.Millisecond, "interval", time.Duration(interval)*time.Millisecond)
 }
 
 // CommitLags returns, for each sink with a committer, how long its oldest uncommitted checkpoint has

@@ -66,6 +66,7 @@ type Core struct {
 	orphans []int64
 	// uncommitted are the completed checkpoints that await their commits, ascending.
 	uncommitted []int64
+	pace        commitPace
 	// committed is the checkpoint up to which all commits have returned.
 	committed int64
 	// reusable is the last NotifyCommitted.

@@ -69,7 +69,7 @@ func (c *Core) periodicAt() (at int64, ok bool) {
 	if c.wanted > c.latest && !slices.ContainsFunc(c.pending, c.isWanted) {
 		at = min(at, c.wantedAt)
 	}
-	return max(at, c.pauseUntil), true
+	return max(at, c.pauseUntil, c.pace.end(len(c.uncommitted))-c.opt.Interval), true
 }
 
 // isWanted reports whether the completion of p would satisfy the last Wanted.
