@@ -63,8 +63,8 @@ func (f *facts) diagnose() {
 	switch f.state.Phase {
 	case Running:
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(),
-			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.slowSnapshots(), f.overdueCheckpoint(), f.retainedWAL(), f.drops(),
-			f.unchangedState())
+			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
+			f.retainedWAL(), f.drops(), f.unchangedState())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:

@@ -81,7 +81,7 @@ func (f *facts) overdueCheckpoint() []rest.Finding {
 	}
 	return []rest.Finding{{
 		Level: rest.LevelWarning, Rule: "checkpoint-overdue", Summary: "No checkpoint has begun for " + f.age(since),
-		Advice: "Checkpoints pause while too many commits are outstanding. Check the systems that the sinks commit to.",
+		Advice: "Checkpoints pause while commits are slow, or too many are outstanding. Check the systems that the sinks commit to.",
 	}}
 }
 

@@ -45,7 +45,7 @@ type operatorReading struct {
 
 type taskReading struct {
 	busy, backPressured time.Duration
-	records             int64
+	records, queued     int64
 	watermark           int64
 	// If working is true, the task was running the operator at this position of its chain.
 	working  bool
@@ -69,7 +69,7 @@ func read(s State, now time.Time) *reading {
 			u := s.Utilization[stage.TaskID{Stage: st.ID, Subtask: i}]
 			t := taskReading{
 				busy: u.Busy, backPressured: u.BackPressured, working: u.Working, operator: u.Operator,
-				records: m.RecordsIn.Load(), watermark: m.Watermark.Load(),
+				records: m.RecordsIn.Load(), queued: u.Queued, watermark: m.Watermark.Load(),
 			}
 			if st.Head().Role == graph.Source {
 				t.records = m.RecordsOut.Load()

@@ -109,12 +109,14 @@ type Utilization struct {
 	// If Working is true, the subtask was running the operator at the position Operator of its chain.
 	Working  bool
 	Operator int32
+	// Queued is the number of records in the queues into the subtask. It is 0 on a cluster.
+	Queued int64 `json:"-"`
 }
 
 // ReadUtilization returns the value of u at the time now.
 func ReadUtilization(u *stage.Utilization, now time.Time) Utilization {
 	busy, idle, backPressured := u.Times(now)
-	return Utilization{busy, idle, backPressured, u.Working(), u.Operator.Load()}
+	return Utilization{busy, idle, backPressured, u.Working(), u.Operator.Load(), u.Queued()}
 }
 
 // Total returns the sum of the times.
