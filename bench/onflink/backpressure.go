@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/connector"
@@ -23,6 +24,10 @@ const (
 	middle = "middle"
 	// skewed is middle with one key in 90 % of the records.
 	skewed = "skewed"
+	// deep has the function in the last of 12 keyed stages.
+	deep = "deep"
+	// call has two fast keyed stages, and a sink that takes the same time for any batch.
+	call = "call"
 )
 
 // checkpointsPerRun is the number of checkpoints after which a job with a slow function is canceled.
@@ -36,16 +41,26 @@ func buildSlowJob(s stream.Stream[Event], shape string, delay time.Duration, dir
 		return e.Key
 	}
 	ids := []string{"before", "slow", "after"}
-	if shape == direct {
+	switch shape {
+	case direct:
 		ids = []string{"slow"}
+	case deep:
+		ids = strings.Fields("a b c d e f g h i j k slow")
+	case call:
+		ids = []string{"a", "b"}
 	}
-	for _, id := range ids {
-		s = stream.Process(stream.KeyBy(s, key), id, func(*state.Registry) *sleeper {
+	for i, id := range ids {
+		keyed := stream.KeyBy(s, func(e Event) int64 { return key(e) + int64(i)*keys })
+		s = stream.Process(keyed, id, func(*state.Registry) *sleeper {
 			if id != "slow" {
 				return &sleeper{}
 			}
 			return &sleeper{delay, progressFile{dir: dir}}
 		})
+	}
+	if shape == call {
+		stream.To(s, "slow", slowSink{Sink: connector.Discard[Event](), sleeper: sleeper{delay, progressFile{dir: dir}}})
+		return
 	}
 	stream.To(s, "discard", connector.Discard[Event]())
 }
@@ -61,20 +76,48 @@ func (s *sleeper) Process(ctx *stream.Ctx[int64, Event], e Event) error {
 	if s.delay == 0 {
 		return nil
 	}
+	return s.sleep(1, 1)
+}
+
+// sleep is the work for some records, of which it could have taken most. Only the used part of its time counts.
+func (s *sleeper) sleep(records, most int64) error {
 	began := time.Now()
 	time.Sleep(s.delay)
-	s.progress.records++
-	s.progress.sum += time.Since(began).Microseconds()
+	s.progress.records += records
+	s.progress.sum += time.Since(began).Microseconds() * records / most
 	return s.progress.mark()
 }
 
 func (s *sleeper) Close() error { return s.progress.close() }
 
+// slowSink is the sink of the shape call, and its writer.
+type slowSink struct {
+	connector.Sink[Event, connector.NoCommit]
+	connector.Writer[Event, connector.NoCommit]
+	sleeper sleeper
+}
+
+func (s slowSink) NewWriter(c connector.SinkContext) (_ connector.Writer[Event, connector.NoCommit], err error) {
+	s.Writer, err = s.Sink.NewWriter(c)
+	return &s, err
+}
+
+func (s *slowSink) Write(vals []Event, _ []int64) error {
+	return s.sleeper.sleep(int64(len(vals)), 1024)
+}
+
+func (s *slowSink) Close() error { return s.sleeper.Close() }
+
 // reportBackPressure prints a table of the checkpoint durations behind slow functions.
-func (b *bench) reportBackPressure(ctx context.Context) error {
-	fmt.Println("| Shape | Time per record | Median checkpoint | Longest checkpoint | Busiest subtask works |\n|---|---|---|---|---|")
-	for _, shape := range []string{direct, middle, skewed} {
-		for _, delay := range []time.Duration{2 * time.Millisecond, 20 * time.Millisecond} {
+func (b *bench) reportBackPressure(ctx context.Context, shapes []string) error {
+	const ms = time.Millisecond
+	delays := map[string][]time.Duration{direct: {2 * ms, 20 * ms}, middle: {2 * ms, 20 * ms}, skewed: {2 * ms, 20 * ms}, deep: {5 * ms}, call: {20 * ms, 500 * ms}}
+	fmt.Println("| Shape | Time per record or call | Median checkpoint | Longest checkpoint | Busiest subtask works |\n|---|---|---|---|---|")
+	for _, shape := range shapes {
+		if delays[shape] == nil {
+			return fmt.Errorf("there is no shape %q: use direct, middle, skewed, deep or call", shape)
+		}
+		for _, delay := range delays[shape] {
 			seconds, busy, err := b.measureBackPressure(ctx, shape, delay)
 			if err != nil {
 				return fmt.Errorf("%s, %v: %w", shape, delay, err)
@@ -116,7 +159,7 @@ func (b *bench) measureBackPressure(ctx context.Context, shape string, delay tim
 	}
 	p, err := readProgress(progressDir)
 	for _, marks := range p {
-		first, last := marks[0], marks[len(marks)-2]
+		first, last := marks[len(marks)/4], marks[len(marks)-2]
 		busy = max(busy, float64(last.sum-first.sum)/float64(last.at-first.at))
 	}
 	return seconds, busy, err

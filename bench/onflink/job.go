@@ -50,7 +50,7 @@ func runJob() {
 	}, runner.Flags(func(f *flag.FlagSet) {
 		f.Int64Var(&records, "records", 0, "Number of records.")
 		f.BoolVar(&stringKeys, "string-keys", false, "Key by a 36-character id.")
-		f.StringVar(&shape, "shape", "", "Run a slow function instead of the count: direct, middle or skewed.")
+		f.StringVar(&shape, "shape", "", "Run a slow function instead of the count: direct, middle, skewed, deep or call.")
 		f.DurationVar(&delay, "delay", 0, "Time that the slow function takes per record.")
 		f.StringVar(&dir, "progress-dir", "", "Directory in which each subtask creates its progress file.")
 	}))

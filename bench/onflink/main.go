@@ -76,6 +76,7 @@ func run() (err error) {
 	flag.DurationVar(&b.interval, "checkpoint-interval", 5*time.Second, "checkpoint interval of the keyed count")
 	flag.StringVar(&b.pythonMode, "python-mode", "thread", "PyFlink's execution mode: thread or process")
 	backPressure := flag.Bool("back-pressure", false, "measure the checkpoints of Weir on Flink behind slow functions instead")
+	shapes := flag.String("shapes", "direct,middle,skewed,deep,call", "comma-separated jobs of -back-pressure")
 	flag.DurationVar(&b.limit, "limit", 10*time.Minute, "longest time for one run of a job")
 	flag.DurationVar(&b.idle, "idle", 3*shopInterval, "time for which the idle shop is measured, or 0")
 	workload := flag.String("workload", "count", "count, shop or events; set by run.sh")
@@ -108,7 +109,7 @@ func run() (err error) {
 	case *workload == "events":
 		return b.reportEvents(ctx, int(*scale*2e6), *rounds)
 	case *backPressure:
-		return b.reportBackPressure(ctx)
+		return b.reportBackPressure(ctx, strings.Split(*shapes, ","))
 	}
 	runs := map[string][]figures{}
 	for _, s := range schedule(jobs, *rounds) {

@@ -35,7 +35,7 @@ if [ "$workload" = count ]; then
   javac -proc:none -cp "$home/lib/*" -d "$dir/classes" "$here/Count.java"
   jar --create --file "$dir/java.jar" --main-class Count -C "$dir/classes" .
   version=${home##*/}
-  if [ ! -f "$venv/installed-$version" ]; then
+  if [[ ! -f $venv/installed-$version && " $* " != *" -back-pressure "* ]]; then
     python3 -m venv "$venv"
     "$venv/bin/pip" install -q --no-compile --disable-pip-version-check "apache-flink==$version" >&2
     touch "$venv/installed-$version"

@@ -14,6 +14,7 @@
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
 //   - load: inputs that are loaded first, live reads and views.
+//   - overload: slow functions, sinks and commits, on a simulated clock.
 //   - patterns: pattern matching.
 //   - promises: programs that work on a release.
 //   - replace: the handover to a rebuilt job, and dry runs.
