@@ -22,7 +22,7 @@
 //     killed processes.
 //   - The disk is not trusted. Every access goes through checkedFS, so the read of a file that is missing,
 //     shortened or replaced fails.
-//   - A failed flush or compaction, a failed manifest write or a corrupt block fails the tier permanently
+//   - A failed flush, a failed manifest write, a lost file or a corrupt block fails the tier permanently
 //     (health.go). The attempt fails, but the process does not exit or hang.
 //   - Table files are immutable, so snapshots may share them. A local file is never a hard link to a file
 //     in checkpoint storage.

@@ -1,7 +1,9 @@
 package lsm
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 
@@ -67,7 +69,7 @@ func signal(c chan<- struct{}) {
 }
 
 // listener returns a Pebble event listener that updates h.
-func (h *health) listener() *pebble.EventListener {
+func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 	return &pebble.EventListener{
 		FlushEnd: func(i pebble.FlushInfo) {
 			if i.Err != nil && i.Err.Error() != flushedNothing {
@@ -76,9 +78,16 @@ func (h *health) listener() *pebble.EventListener {
 			}
 			signal(h.flushes)
 		},
-		CompactionEnd:   func(pebble.CompactionInfo) { signal(h.compactions) },
-		DataCorruption:  func(i pebble.DataCorruptionInfo) { h.fail(corruptFile(i)) },
-		BackgroundError: func(err error) { h.fail(fmt.Errorf("background work of the database: %w", err)) },
+		CompactionEnd:  func(pebble.CompactionInfo) { signal(h.compactions) },
+		DataCorruption: func(i pebble.DataCorruptionInfo) { h.fail(corruptFile(i)) },
+		BackgroundError: func(err error) {
+			switch {
+			case errors.Is(withRemedy(err), errUnsafeDir): // No retry brings back a file.
+				h.fail(fmt.Errorf("background work of the database: %w", err))
+			case h.err() == nil: // After a fatal error, Pebble retries in a tight loop.
+				log.Error("background write of local state failed", "error", err)
+			}
+		},
 	}
 }
 

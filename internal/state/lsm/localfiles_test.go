@@ -5,6 +5,7 @@ package lsm
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"os"
@@ -283,10 +284,10 @@ func TestDirectoryIsRemovedWhileADatabaseOpens(t *testing.T) {
 	must(t, d.Close())
 }
 
-func TestFailedCompactionFailsTheTier(t *testing.T) {
+func TestCompactionOfAShortenedTableFailsTheTier(t *testing.T) {
 	d, tier := faulty(t, func(op errorfs.Op) error {
 		if op.Kind == errorfs.OpFileReadAt && isTable(op.Path) {
-			return syscall.EIO
+			return io.EOF
 		}
 		return nil
 	})
@@ -295,9 +296,18 @@ func TestFailedCompactionFailsTheTier(t *testing.T) {
 		err = errors.Join(put(tier, 0), tier.flushAndWait())
 	}
 	<-tier.health.ended
-	if err := put(tier, 0); !errors.Is(err, syscall.EIO) {
+	if err := put(tier, 0); !errors.Is(err, errUnsafeDir) {
 		t.Errorf("error %v", err)
 	}
 	tier.Close()
 	must(t, d.Close())
+}
+
+func TestCompactionOnAFullDiskIsLoggedAndRetried(t *testing.T) {
+	var log strings.Builder
+	h := newHealth()
+	h.listener(slog.New(slog.NewTextHandler(&log, nil))).BackgroundError(syscall.ENOSPC)
+	if h.err() != nil || !strings.Contains(log.String(), syscall.ENOSPC.Error()) {
+		t.Errorf("the tier has the error %v, and the log %q", h.err(), &log)
+	}
 }

@@ -63,7 +63,7 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 		LBaseMaxBytes:              64 << 20,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 		Logger:                     logger{log},
-		EventListener:              h.listener(),
+		EventListener:              h.listener(log),
 	}
 	switch r {
 	case forStore:
