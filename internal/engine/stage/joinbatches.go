@@ -37,7 +37,7 @@ func (t *Task) joinQueued(first int, b *Rows, now time.Time) *Rows {
 			t.kept[i] = keptElement{e, true}
 			return b
 		default:
-			b = t.takeRecords(b, i, e, min(more.Len(), limit-b.Len()))
+			b = t.takeRecords(b, i, e, limit)
 			tried = 0
 		}
 	}
@@ -52,15 +52,18 @@ func (t *Task) mayJoin(b, more *Rows, limit int) bool {
 	return !more.Layout.Partials && more.Layout.equals(b.Layout) && t.passesWatermark(more)
 }
 
-// takeRecords appends the first n records of an element of an input to b, and keeps the rest as the input's next element.
-func (t *Task) takeRecords(b *Rows, input int, e Element, n int) *Rows {
+// takeRecords extends b by the records of an input's element, up to limit, and keeps the rest as the input's next element.
+func (t *Task) takeRecords(b *Rows, input int, e Element, limit int) *Rows {
 	free := t.joined[t.port(input)]
 	if free == nil || !free.layout.equals(b.Layout) {
 		free = freeListUpTo(b.Layout, BatchLimit(b.Layout.Records))
 		t.joined[t.port(input)] = free
 	}
 	more := e.Batch.(*Rows)
-	b = free.reserve(b, n)
+	n := min(more.Len(), limit-b.Len())
+	if b.Len()+n > b.Vals.Cap {
+		b = free.reserve(b, limit-b.Len()) // Doubling would copy the first records several times.
+	}
 	b.addAll(more, 0, n)
 	t.checkLoadOrder(input)
 	if left := more.Len() - n; left > 0 {
