@@ -15,7 +15,7 @@ func TestBatchesOfAWideTask(t *testing.T) {
 		least, most                  int
 	}{
 		"fast":             {work: us, least: batchMax, most: maxAdmitted},
-		"waits for a core": {work: 10 * us, delay: 500 * ms, least: 16, most: batchMax},
+		"waits for a core": {work: 10 * us, delay: 80 * ms, least: 32, most: batchMax},
 		"little traffic":   {work: us, idle: 10 * ms, least: 16, most: 17},
 		"slow function":    {work: 20 * ms, least: 1, most: 1},
 		"slow consumer":    {work: us, throttled: time.Second, least: 1, most: 1},

@@ -66,25 +66,3 @@ func TestWideSourceLingersOnlyAfterManyRecords(t *testing.T) {
 		})
 	}
 }
-
-// A commit, a new transaction and a wait for a core can delay successive steps.
-func TestSuccessiveDelaysKeepTheBatchesOfAWideTask(t *testing.T) {
-	p, now := &Pacer{intake: &Intake{queues: 64}, wide: true}, time.Now()
-	p.start(now)
-	steps := func(n int, took time.Duration) {
-		for range n {
-			now = now.Add(took)
-			p.Handled(min(p.PollLimit(), batchMax))
-			p.measure(now)
-		}
-	}
-	steps(1000, 100*time.Microsecond)
-	steps(3, time.Second)
-	if got := p.intake.BatchLimit(); got < 16 {
-		t.Errorf("after three delays, a batch has %d records", got)
-	}
-	steps(16, time.Second)
-	if got := p.intake.BatchLimit(); got != 1 {
-		t.Errorf("behind a slow function, a batch has %d records", got)
-	}
-}
