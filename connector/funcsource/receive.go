@@ -19,7 +19,8 @@ import (
 // Emit is safe for concurrent use, and does not keep the slice.
 //
 // The caller may hold what an acknowledgment needs, such as a connection. Emit therefore stops waiting and returns nil
-// while acknowledgments make no progress, also during a stop; only [MaxPending] still applies. That begins after four
+// while acknowledgments make no progress, also during a stop; it does so 128 times, that number doubles each
+// second, and [MaxPending] still applies. That begins after four
 // times their usual duration, but at least 500 ms, or 5 s while Emit waits for the job to read. The caller must not
 // hold what the job's functions or sinks need.
 //

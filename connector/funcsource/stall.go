@@ -1,6 +1,9 @@
 package funcsource
 
-import "time"
+import (
+	"math/bits"
+	"time"
+)
 
 // The caller of Emit may hold what an acknowledgment needs, such as the only connection to a database. The source sees
 // only that the acknowledgments stall, and then lets Emit return.
@@ -19,6 +22,10 @@ const (
 	// unreadStall replaces minStall while Emit waits for the job to read, which needs no acknowledgment. Otherwise the 3 s
 	// of retries for an expired receipt would let in 10,000 messages, which a job of 20 ms per record reads in 200 s.
 	unreadStall = 5 * time.Second
+	// A stall lets Emit return firstReleases times, and that number doubles after each releaseStep. One slow call of 1 s thus
+	// lets in 128 messages and not 10,000, and a caller that holds a connection for 1,000 rows frees it after 3 s more.
+	firstReleases = 128
+	releaseStep   = time.Second
 )
 
 // ackProgress detects stalled acknowledgments. The inbox's mutex guards it.
@@ -28,6 +35,8 @@ type ackProgress struct {
 	due, ended int64
 	// since is when the last one ended, or when one became due while none was left.
 	since time.Time
+	// releases counts how often Emit has returned since then because of a stall.
+	releases uint
 	// releasedAt is when Emit first returned because of the last stall, and dueAtStall is due at that time.
 	releasedAt time.Time
 	dueAtStall int64
@@ -38,6 +47,7 @@ type ackProgress struct {
 // release notes that Emit returns because of a stall. After two stalls among the same acknowledgments, each of them
 // probably needs Emit's caller. The rest are exempt, because 100 of them would otherwise take 100 stalls, or 50 s.
 func (p *ackProgress) release() {
+	p.releases++
 	if p.releasedAt.After(p.since) || p.exempt() {
 		return
 	}
@@ -64,6 +74,7 @@ func (b *inbox) noteAckEnded() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.progress.ended++
+	b.progress.releases = 0
 	b.progress.since = time.Now()
 }
 
@@ -86,5 +97,6 @@ func (b *inbox) untilStall(unread bool) (left time.Duration, limited bool) {
 	case stopping:
 		limit = min(limit, stopStall)
 	}
+	limit += releaseStep * time.Duration(bits.Len(b.progress.releases/firstReleases))
 	return limit - time.Since(b.progress.since), true
 }

@@ -66,6 +66,35 @@ func TestOutboxWithOneConnection(t *testing.T) {
 	}
 }
 
+func TestOneSlowAcknowledgmentLetsInFewMessages(t *testing.T) {
+	t.Parallel()
+	withQueue(t, 0, func(q *hidingQueue) {
+		var received, calls atomic.Int64
+		ack := func(ctx context.Context) error {
+			if calls.Add(1) == 300 {
+				return pause(ctx, time.Second)
+			}
+			return pause(ctx, 10*time.Millisecond)
+		}
+		q.runWith(taking(0), func(ctx context.Context, emit funcsource.Emit[int]) (err error) {
+			for err == nil {
+				received.Add(1)
+				err = emit(ack, 1)
+				if calls.Load() < 10 { // The source has yet to measure the acknowledgments.
+					_ = pause(ctx, 20*time.Millisecond)
+				}
+			}
+			return err
+		})
+		for calls.Load() <= 300 {
+			<-time.After(100 * time.Millisecond)
+		}
+		if waiting := received.Load() - calls.Load(); waiting > 400 {
+			q.Errorf("%d messages wait for their acknowledgments", waiting)
+		}
+	})
+}
+
 // One goroutine owns the connection, so acknowledgments pass through its loop.
 func TestAcknowledgmentsThroughTheReceivingLoop(t *testing.T) {
 	t.Parallel()
