@@ -74,6 +74,11 @@ var scenarios = map[string]func(*probe, *stream.Job){
 		m.lanes, m.fullBatch = float64(*p), 1024
 		m.to(stages(m.source(j, 0)), func(vals []int64) { m.sleep(d, len(vals)) })
 	},
+	// One record in 500 takes 200 ms, like the record that fills the buffer of a sink.
+	"pauses": func(m *probe, j *stream.Job) {
+		m.lanes = float64(*p)
+		m.drop(stream.Process(stream.KeyBy(stages(m.source(j, 0)), mix), "pauses", func(*state.Registry) *pausing { return &pausing{m: m} }))
+	},
 	// A commit takes three checkpoint intervals, however many records it has. The limit is the rate of the source.
 	"write-ahead": func(m *probe, j *stream.Job) {
 		s := m.count(stages(m.source(j, 20_000)))
@@ -192,6 +197,21 @@ func stages(s ints) ints {
 		s = keyed(s, i)
 	}
 	return s
+}
+
+type pausing struct {
+	m *probe
+	n int
+}
+
+func (f *pausing) Process(c *stream.Ctx[int64, int64], v int64) error {
+	const buffer = 500
+	f.n++
+	if f.n%buffer == 0 {
+		f.m.sleep(cmp.Or(*cost, 200*ms), buffer)
+	}
+	c.Emit(v)
+	return nil
 }
 
 type counter struct{ n state.Value[int64] }

@@ -15,7 +15,7 @@ func TestBatchesOfAWideTask(t *testing.T) {
 		least, most                  int
 	}{
 		"fast":             {work: us, least: batchMax, most: maxAdmitted},
-		"waits for a core": {work: 10 * us, delay: 80 * ms, least: 32, most: batchMax},
+		"waits for a core": {work: 10 * us, delay: 80 * ms, least: 32, most: 4 * batchMax},
 		"little traffic":   {work: us, idle: 10 * ms, least: 16, most: 17},
 		"slow function":    {work: 20 * ms, least: 1, most: 1},
 		"slow consumer":    {work: us, throttled: time.Second, least: 1, most: 1},
@@ -33,7 +33,8 @@ func TestBatchesOfAWideTask(t *testing.T) {
 			}
 			n := min(limit, 64)
 			p.Handled(n)
-			p.waitedForInput(time.Duration(n) * c.idle)
+			p.waited(full, time.Duration(n)*c.throttled)
+			p.waited(noInput, time.Duration(n)*c.idle)
 			pass(time.Duration(n) * (c.work + c.idle + c.throttled))
 			if i%100 == 0 {
 				pass(c.delay)

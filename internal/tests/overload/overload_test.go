@@ -153,6 +153,32 @@ func TestCostlyCallsGetFullBatches(t *testing.T) {
 	}
 }
 
+// pausing takes 200 ms for one record in 500, like a sink with a buffer.
+type pausing struct {
+	t *testing.T
+	n int
+}
+
+func (f *pausing) Process(c *stream.Ctx[int64, int64], v int64) error {
+	f.n++
+	if f.n%500 == 0 {
+		elapse(f.t, 200*ms)
+	}
+	c.Emit(v)
+	return nil
+}
+
+func TestPausesOfOneSubtaskDoNotStopTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		job := start(t, 4, func(j *stream.Job) {
+			keyed := stream.KeyBy(source(j), func(v int64) int64 { return v })
+			to(stream.Process(keyed, "pauses", func(*state.Registry) *pausing { return &pausing{t: t} }), func(int) {})
+		})
+		job.wantRate(30*time.Second, 0.8*4*2500)
+		job.stopWithin(2 * time.Second)
+	})
+}
+
 func TestFanOutBeforeACostlyCallTakesShortSteps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		job := start(t, 1, func(j *stream.Job) {
