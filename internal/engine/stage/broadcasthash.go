@@ -6,7 +6,7 @@ import (
 )
 
 // BroadcastHashEdge is a HashEdge that sends some records to all subtasks, in order with the other records
-// of their producer. Such a record is alone in its batch, and the consumer must not look up its key.
+// of their producer. Such a record can be anywhere in a batch, and the consumer must not look up its key.
 type BroadcastHashEdge struct {
 	*HashEdge
 	ToAll func(record erased.Ref) bool

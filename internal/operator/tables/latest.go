@@ -105,6 +105,7 @@ type editOp struct {
 	latestOp
 	patcher
 	read       func(record erased.Ref) Edit
+	editKeys   func(*stage.Rows) error
 	generation state.Value[uint32]
 	// newest is the generation of the last Set. generations counts how often it has changed, from the first Set on.
 	newest      uint32
@@ -114,15 +115,43 @@ type editOp struct {
 func (o *editOp) bind(k *keyed) {
 	o.latestOp.bind(k)
 	o.generation = state.ValueIn[uint32](k.Registry, "generation")
-	edit := k.loop(o.edit)
-	k.In[0].Receive = func(rows *stage.Rows) error {
-		if rows.Len() == 1 {
-			if e := o.read(rows.Val(0)); e.appliesToAll() {
-				return o.editAll(e)
-			}
+	o.editKeys = k.loop(o.edit)
+	k.In[0].Receive = o.receive
+}
+
+// receive divides a batch at the edits that apply to all rows, because their keys may belong to another subtask.
+func (o *editOp) receive(rows *stage.Rows) error {
+	from := 0
+	for i := range rows.Len() {
+		e := o.read(rows.Val(i))
+		if !e.appliesToAll() {
+			continue
 		}
-		return edit(rows)
+		if err := o.editPart(rows, from, i); err != nil {
+			return err
+		}
+		if err := o.editAll(e); err != nil {
+			return err
+		}
+		from = i + 1
 	}
+	if from == 0 {
+		return o.editKeys(rows)
+	}
+	return o.editPart(rows, from, rows.Len())
+}
+
+// editPart applies the edits in [from, to) as a batch of their own.
+func (o *editOp) editPart(rows *stage.Rows, from, to int) error {
+	if from == to {
+		return nil
+	}
+	part := &stage.Rows{}
+	for i := from; i < to; i++ {
+		part.AddKeyed(rows, i)
+	}
+	o.k.Context.Current.Batch = part // A failure names its record by the index in this batch.
+	return o.editKeys(part)
 }
 
 func (o *editOp) editAll(e Edit) error {
