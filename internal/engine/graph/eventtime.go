@@ -24,10 +24,10 @@ const (
 )
 
 // Sources returns the sources upstream of the node, each once.
-func (n *Node) Sources() []*Node { return n.sources(true) }
+func (n *Node) Sources() []*Node { return n.sources(nil) }
 
-// sources follows the second input of a Lookup only if lookedUp is true.
-func (n *Node) sources(lookedUp bool) []*Node {
+// sources does not follow the second input of a node for which firstOnly returns true. firstOnly may be nil.
+func (n *Node) sources(firstOnly func(*Node) bool) []*Node {
 	var sources []*Node
 	seen := map[*Node]bool{}
 	var visit func(*Node)
@@ -40,7 +40,7 @@ func (n *Node) sources(lookedUp bool) []*Node {
 			sources = append(sources, n)
 		}
 		for _, e := range n.Inputs {
-			if lookedUp || !n.Lookup || !e.Second {
+			if !e.Second || firstOnly == nil || !firstOnly(n) {
 				visit(e.From)
 			}
 		}

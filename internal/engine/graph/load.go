@@ -47,38 +47,78 @@ func (p *Plan) AwaitLoad(n *Node) {
 	p.trackLoads()
 }
 
-// inputSources returns the sources that the node pauses for its first input, or awaits for its second input.
-func (n *Node) inputSources(second bool) (sources []*Node) {
+// inputSources returns the sources of the node's first or second input; see Node.sources.
+func (n *Node) inputSources(second bool, firstOnly func(*Node) bool) (sources []*Node) {
 	for _, e := range n.Inputs {
 		if e.Second == second {
-			sources = append(sources, e.From.sources(second)...)
+			sources = append(sources, e.From.sources(firstOnly)...)
 		}
 	}
 	return sources
 }
 
+func (n *Node) isLookup() bool   { return n.Lookup }
+func (n *Node) loadsFirst() bool { return n.Load == LoadSecondFirst }
+
+// loadOrder maps each paused source to the sources whose loads it awaits directly.
+type loadOrder map[*Node][]*Node
+
+// add records that n pauses the sources until its second input is loaded.
+func (o loadOrder) add(n *Node, paused []*Node) {
+	awaited := n.inputSources(true, nil)
+	for _, s := range paused {
+		o[s] = append(o[s], awaited...)
+	}
+}
+
+// needs returns the sources that must run before the second input of n is loaded.
+func (o loadOrder) needs(n *Node) []*Node {
+	needed := n.inputSources(true, nil)
+	for i := 0; i < len(needed); i++ {
+		for _, s := range o[needed[i]] {
+			if !slices.Contains(needed, s) {
+				needed = append(needed, s)
+			}
+		}
+	}
+	return needed
+}
+
+// pausedSources returns the sources that each node with LoadSecondFirst pauses.
+//
+// These are the sources of its first input, with one exception. A source keeps running if the node's load needs it, and
+// if it reaches the first input only as the load of an earlier operator. For example, if rules load first for "key" and
+// then for "alert", "alert" pauses the transactions, but not the rules.
+func pausedSources(nodes []*Node) map[*Node][]*Node {
+	paused, order := map[*Node][]*Node{}, loadOrder{}
+	for _, n := range nodes {
+		if n.loadsFirst() {
+			paused[n] = n.inputSources(false, (*Node).isLookup)
+			order.add(n, paused[n])
+		}
+	}
+	for n, sources := range paused {
+		needed, direct := order.needs(n), n.inputSources(false, (*Node).loadsFirst)
+		paused[n] = slices.DeleteFunc(sources, func(s *Node) bool { return slices.Contains(needed, s) && !slices.Contains(direct, s) })
+	}
+	return paused
+}
+
 // loads refuses a job in which a source would wait for its own load.
 func (v *validation) loads(nodes []*Node) {
-	awaited := map[*Node][]*Node{} // by paused source
+	paused, order := pausedSources(nodes), loadOrder{}
 	for _, n := range nodes {
-		if n.Load != LoadSecondFirst {
+		if !n.loadsFirst() {
 			continue
 		}
-		needed := n.inputSources(true)
-		for i := 0; i < len(needed); i++ {
-			for _, s := range awaited[needed[i]] {
-				if !slices.Contains(needed, s) {
-					needed = append(needed, s)
-				}
-			}
+		needed := order.needs(n)
+		i := slices.IndexFunc(paused[n], func(s *Node) bool { return slices.Contains(needed, s) })
+		if i < 0 {
+			order.add(n, paused[n])
+			continue
 		}
-		for _, s := range n.inputSources(false) {
-			if slices.Contains(needed, s) {
-				v.at(n, "source %q must wait until the second input is loaded, but that load depends on the same source; "+
-					"read the data twice, with a separate source and id for each input", s.Label())
-				break
-			}
-			awaited[s] = append(awaited[s], needed...)
-		}
+		v.at(n, "source %q must wait until the second input is loaded, but that load depends on the same source; "+
+			"if the source is the second stream of an earlier operator, pass stream.LoadFirst() to that operator too; "+
+			"otherwise read the data twice, with a separate source and id for each input", paused[n][i].Label())
 	}
 }

@@ -33,6 +33,8 @@ type Stage struct {
 	// Load is LoadAwaited or LoadWatched if an operator in or after the stage depends in that way on the
 	// stage's initial load. It is also LoadAwaited if all inputs of the stage have that value.
 	Load Load
+	// Pauses are the sources that the head pauses if it has LoadSecondFirst.
+	Pauses []*Node
 }
 
 // CrossEdge is an edge between two stages.
@@ -111,6 +113,9 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fus
 	}
 	p.connect(home)
 	p.trackLoads()
+	for n, sources := range pausedSources(g.Nodes) {
+		home[n].Pauses = sources
+	}
 	return p, nil
 }
 

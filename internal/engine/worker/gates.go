@@ -40,11 +40,17 @@ func newGates(p *graph.Plan) gates {
 	return g
 }
 
-// UpstreamSources returns the source subtasks whose records can reach the first input of t.
+// UpstreamSources returns the source subtasks that t may pause. Their records can reach the first input of t.
 func UpstreamSources(t graph.Task) []stage.TaskID {
 	first := *t.Stage
 	first.Inputs = slices.DeleteFunc(slices.Clone(first.Inputs), func(e graph.CrossEdge) bool { return e.Edge.Second })
-	return collectSources(nil, graph.Task{Stage: &first, Subtask: t.Subtask}, map[graph.Task]bool{})
+	sources := collectSources(nil, graph.Task{Stage: &first, Subtask: t.Subtask}, map[graph.Task]bool{})
+	if t.Stage.Head().Load != graph.LoadSecondFirst {
+		return sources
+	}
+	return slices.DeleteFunc(sources, func(id stage.TaskID) bool {
+		return !slices.ContainsFunc(t.Stage.Pauses, func(n *graph.Node) bool { return n.ID == id.Stage })
+	})
 }
 
 // PausedAtStart returns the source subtasks that wait for an initial load, each with the number of

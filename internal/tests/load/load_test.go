@@ -115,6 +115,49 @@ func TestOperatorsLoadFirstAcrossCrashesAndRescaling(t *testing.T) {
 	}
 }
 
+// signedPrices passes an order on if its price has 20 versions. Otherwise it drops the order.
+type signedPrices struct{ allPrices[stream.NoKey] }
+
+func newSignedPrices(r *state.Registry) signedPrices {
+	return signedPrices{newAllPrices[stream.NoKey](r)}
+}
+
+func (p signedPrices) Process(ctx *stream.Ctx[stream.NoKey, int], order int) error {
+	n, _, err := p.versions.Get(order % keys)
+	if n == 20 {
+		ctx.Emit(order)
+	}
+	return err
+}
+
+// twice looks up each order in two operators in a row.
+func twice(id string, orders, first, second numbers, opts ...stream.Option) numbers {
+	signed := stream.BroadcastProcess(stream.Connect(orders, stream.Broadcast(first)), id+"-sign", newSignedPrices, opts...)
+	return stream.KeyedBroadcastProcess(stream.Connect(byKey(signed), stream.Broadcast(second)), id+"-price", newAllPrices[int], stream.LoadFirst())
+}
+
+func TestOneStreamLoadsFirstForOperatorsInARow(t *testing.T) {
+	for name, apply := range map[string]func(orders, a, b numbers) numbers{
+		"one stream": func(o, a, b numbers) numbers {
+			stream.To(b, "unused", collect.New[int]())
+			return stream.Union(twice("x", o, a, a, stream.LoadFirst()), twice("y", o, a, a, stream.LoadFirst()))
+		},
+		"two streams in both orders": func(o, a, b numbers) numbers {
+			return stream.Union(twice("x", o, a, b, stream.LoadFirst()), twice("y", o, b, a, stream.LoadFirst()))
+		},
+	} {
+		for _, parallelism := range []int{1, 16} {
+			t.Run(fmt.Sprint(name, "/", parallelism), func(t *testing.T) {
+				got := streamtest.Run(t, func(j *stream.Job) numbers {
+					prices := func(id string) numbers { return stream.FromSlice(j, id, below(20*keys)) }
+					return apply(stream.FromSlice(j, "orders", below(100)), prices("a"), prices("b"))
+				}, streamtest.Parallelism(parallelism), streamtest.CheckpointEvery(40), streamtest.AtRecord(90).Then(3), streamtest.AtRecord(170).Then(parallelism))
+				wantAll(t, got, 200, 20)
+			})
+		}
+	}
+}
+
 func TestSourcesReportTheirLoad(t *testing.T) {
 	const versions = 300
 	prices, values := below(versions*keys), codec.JSON[int]()
@@ -236,6 +279,11 @@ func TestMistakesAreBuildErrors(t *testing.T) {
 		`source "a" must wait`: func(a, b numbers) numbers { return join(a, stream.Union(a, b), stream.LoadFirst()) },
 		`source "b" must wait`: func(a, b numbers) numbers {
 			return stream.Union(join(a, b, stream.LoadFirst()), stream.CoProcess(stream.Connect(byKey(b), byKey(a)), "op", newKeyedPrices, stream.LoadFirst()))
+		},
+		"to that operator too": func(a, b numbers) numbers { return twice("x", a, b, b) },
+		`"x-price": source "b"`: func(a, b numbers) numbers {
+			signed := stream.BroadcastProcess(stream.Connect(a, stream.Broadcast(b)), "sign", newSignedPrices, stream.LoadFirst())
+			return stream.KeyedBroadcastProcess(stream.Connect(byKey(stream.Union(signed, b)), stream.Broadcast(b)), "x-price", newAllPrices[int], stream.LoadFirst())
 		},
 		"LoadFirst is an option of": func(a, _ numbers) numbers { return stream.Map(a, func(n int) int { return n }, stream.LoadFirst()) },
 	} {
