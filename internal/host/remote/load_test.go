@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/table"
 )
 
+// The same rows load first for two joins in a row.
 func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
 	f := newFixture(t)
 	orders := newFeed(500).release(500)
@@ -19,7 +20,10 @@ func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
 		index := func(r record) int64 { return r.Index }
 		rows := read(j, "table", prices)
 		both := stream.Connect(stream.KeyBy(read(j, "orders", orders), index), stream.KeyBy(rows, index))
-		joined := stream.LatestJoin(both, "join", stream.KeepForever, func(_, row record) record { return row }, stream.WaitForValue(0), stream.LoadFirst())
+		row := func(_, row record) record { return row }
+		joined := stream.LatestJoin(both, "join", stream.KeepForever, row, stream.WaitForValue(0), stream.LoadFirst())
+		again := stream.Connect(stream.KeyBy(joined, index), stream.KeyBy(rows, index))
+		joined = stream.LatestJoin(again, "again", stream.KeepForever, row, stream.WaitForValue(0), stream.LoadFirst())
 		return stream.Union(labeled(rows, "table"), labeled(joined, "joined"))
 	})
 	e := f.start()
@@ -27,7 +31,7 @@ func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
 	f.must(e.Request(frame.Stop, savepointURL))
 	e.finish()
 
-	f.job.Parallelism, f.host.JobID = 3, "second"
+	f.job.Parallelism, f.host.JobID = 16, "second"
 	e = f.start()
 	e.checkpoint()
 	f.wantRows("joined", nil)
