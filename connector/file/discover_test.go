@@ -329,10 +329,9 @@ func TestVanished(t *testing.T) {
 
 func TestChangedWhileItWasRead(t *testing.T) {
 	for name, change := range map[string]func(tree){
-		"grown":             func(f tree) { put(f, "in/a", numbered(0, 3001), epoch) },
-		"cut":               func(f tree) { put(f, "in/a", numbered(0, 2000), epoch) },
-		"replaced":          func(f tree) { put(f, "in/a", numbered(0, 3000), epoch.Add(time.Second)) },
-		"replaced and gone": func(f tree) { put(f, "in/b", "other\n", epoch) },
+		"grown":    func(f tree) { put(f, "in/a", numbered(0, 3001), epoch) },
+		"cut":      func(f tree) { put(f, "in/a", numbered(0, 2000), epoch) },
+		"replaced": func(f tree) { put(f, "in/a", numbered(0, 3000), epoch.Add(time.Second)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			fsys := files("in/a", numbered(0, 3000), "in/b", "b\n")
@@ -468,8 +467,13 @@ func TestCodecs(t *testing.T) {
 func FuzzCodecs(f *testing.F) {
 	b, _ := enumerationCodec{}.Append(nil, Enumeration{Started: true, Seen: []Info{{"a", 1, epoch}}, Unassigned: []Split{{Info: Info{"b", 2, epoch}, To: 2}}})
 	f.Add(b)
+	b, _ = enumerationCodec{}.Append(nil, Enumeration{Seen: []Info{{filterNote + "x", 1, epoch}, {skippedNote + "a", 1, epoch}}})
+	f.Add(b)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if e, err := (enumerationCodec{}).Decode(b); err == nil {
+			m := newSeenFiles(defaultRemember)
+			m.restore(&e)
+			m.take([]Info{{Path: "a"}, {Path: "b"}}, epoch)
 			again, _ := enumerationCodec{}.Append(nil, e)
 			if _, err := (enumerationCodec{}).Decode(again); err != nil {
 				t.Error(err)

@@ -29,6 +29,10 @@ type enumerator struct {
 	seen       seenFiles
 	unassigned []Split
 	waiting    []int // subtasks whose request has not been answered with a split
+	// owned holds, by subtask, the ids of unassigned splits that go back to that reader without a request.
+	owned map[int]map[string]bool
+	// assigning is true once the attempt may have assigned a split. Until then, unassigned holds all unfinished splits.
+	assigning bool
 
 	discovery *connector.Discovery
 	retry     *connector.Retry
@@ -49,7 +53,8 @@ type listing struct {
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, splittable bool, restored *Enumeration) *enumerator {
-	e := &enumerator{ctx: ctx, config: c, seen: newSeenFiles(c.remember)}
+	e := &enumerator{ctx: ctx, config: c, seen: newSeenFiles(c.remember), owned: map[int]map[string]bool{}}
+	e.seen.reread = c.reread
 	e.storage, e.release = c.connect()
 	if splittable {
 		e.split = c.splitSize
@@ -69,8 +74,10 @@ func (e *enumerator) Start() error {
 		e.loading = jobcontext.From(e.ctx.Context()).Load == jobcontext.LoadPending
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
+	case e.started && len(e.unassigned) > 0:
+		e.ctx.CallAsync(e.discover, e.relisted, 0, 0)
 	case e.started:
-		e.ready = true // a bounded source lists its files only once
+		e.ready = true // a bounded source discovers its files only once
 	default:
 		e.ctx.CallAsync(e.discover, e.discovered, 0, 0)
 	}
@@ -96,9 +103,11 @@ func (e *enumerator) discover(ctx context.Context) (any, error) {
 			return nil, &discoveryError{e.config.withStorage(t.where), err}
 		}
 	}
-	slices.SortStableFunc(found, func(a, b Info) int { return strings.Compare(a.Path, b.Path) })
+	slices.SortStableFunc(found, byPath)
 	return listing{slices.CompactFunc(found, func(a, b Info) bool { return a.Path == b.Path }), done}, nil
 }
+
+func byPath(a, b Info) int { return strings.Compare(a.Path, b.Path) }
 
 // discoveryError is a listing that failed.
 type discoveryError struct {
@@ -121,16 +130,16 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	e.retry.Succeeded()
 	found := result.(listing).files
-	quiet := found
-	if e.config.quiet > 0 {
-		quiet = e.quiet(found, time.Now())
+	quiet := e.quiet(found, time.Now())
+	if err := e.correct(quiet); err != nil {
+		return err
 	}
 	fresh, odd := quiet, []fileWarning(nil)
 	if e.config.every > 0 {
 		fresh, odd = e.seen.take(quiet, time.Now())
 	}
 	for _, o := range odd {
-		e.ctx.Logger().Warn("file source: "+o.what, "file", o.file.Path, "size", o.file.Size, "modified", o.file.ModTime)
+		e.ctx.Logger().Warn("file source: "+o.what, o.attrs...)
 	}
 	if len(fresh) == 0 && !e.started {
 		e.ctx.Logger().Warn("file source found no files", "where", e.config.withStorage(e.config.where()))
@@ -144,7 +153,19 @@ func (e *enumerator) discovered(result any, err error) error {
 		e.ctx.Logger().Warn("the initial load waits for files that were modified within the file.QuietFor period; move a file that never stops changing out of the source",
 			"files", len(e.writing), "first", slices.Min(slices.Collect(maps.Keys(e.writing))))
 	}
-	e.started, e.ready = true, true
+	e.started, e.ready, e.assigning = true, true, true
+	return e.serveWaiting()
+}
+
+// relisted handles the listing of a restored bounded source, which only looks for corrected files. If the listing has
+// failed, the readers report the files that they cannot read.
+func (e *enumerator) relisted(result any, _ error) error {
+	if l, ok := result.(listing); ok {
+		if err := e.correct(e.quiet(l.files, time.Now())); err != nil {
+			return err
+		}
+	}
+	e.ready, e.assigning = true, true
 	return e.serveWaiting()
 }
 
@@ -173,12 +194,15 @@ func (e *enumerator) awaitAssignment(l listing, quiet []Info) {
 
 // quiet filters out the files that were modified too recently for QuietFor.
 func (e *enumerator) quiet(found []Info, now time.Time) []Info {
+	if e.config.quiet <= 0 {
+		return found
+	}
 	latest := now.Add(-e.config.quiet)
 	var quiet []Info
 	for _, f := range found {
 		if !f.ModTime.After(latest) {
 			quiet = append(quiet, f)
-		} else if e.config.every <= 0 {
+		} else if e.config.every <= 0 && !e.started {
 			e.ctx.Logger().Warn("file source skips a file that was modified within the file.QuietFor period", "file", f.Path, "modified", f.ModTime)
 		}
 	}
@@ -211,11 +235,19 @@ func (e *enumerator) failed(err error) error {
 
 // AddReader drops any request from an earlier reader of the subtask.
 func (e *enumerator) AddReader(subtask int) error {
+	e.dropRequest(subtask)
+	if !e.ready {
+		return nil
+	}
+	return e.returnOwned()
+}
+
+func (e *enumerator) dropRequest(subtask int) {
 	e.waiting = slices.DeleteFunc(e.waiting, func(s int) bool { return s == subtask })
-	return nil
 }
 
 func (e *enumerator) HandleSplitRequest(subtask int, _ string) error {
+	e.dropRequest(subtask) // An earlier request may have crossed the return of the reader's splits.
 	e.waiting = append(e.waiting, subtask)
 	if !e.ready {
 		return nil
@@ -226,6 +258,9 @@ func (e *enumerator) HandleSplitRequest(subtask int, _ string) error {
 // serveWaiting answers as many waiting requests as possible, and drops the requests of readers that
 // have failed.
 func (e *enumerator) serveWaiting() error {
+	if err := e.returnOwned(); err != nil {
+		return err
+	}
 	var still []int
 	readers := e.ctx.Readers()
 	for _, subtask := range e.waiting {
@@ -257,16 +292,6 @@ func (e *enumerator) serveWaiting() error {
 		e.done = nil
 	}
 	return nil
-}
-
-// AddSplitsBack puts the splits at the front of the queue, because they are the oldest.
-func (e *enumerator) AddSplitsBack(splits []Split, _ int) error {
-	e.unassigned = append(slices.Clone(splits), e.unassigned...)
-	e.backlog += len(splits)
-	if !e.ready {
-		return nil
-	}
-	return e.serveWaiting()
 }
 
 func (e *enumerator) Snapshot(int64) (Enumeration, error) {

@@ -56,7 +56,9 @@ func (e *UndecodableError) Error() string {
 func (e *UndecodableError) Unwrap() error { return e.Err }
 
 // ChangedError reports that a file changed after it was discovered. The error is fatal, because
-// positions in the old content are meaningless in the new content.
+// positions in the old content may be meaningless in the new content. If the job is started again, it
+// reads the new content if its checkpoint holds no record of the file. Otherwise it needs
+// [ResumeChanged] or [RereadChanged].
 type ChangedError struct {
 	// Found describes the file at its discovery, and Now its current state.
 	Found, Now Info
@@ -65,13 +67,29 @@ type ChangedError struct {
 // Is reports whether target is [connector.ErrFatal].
 func (e *ChangedError) Is(target error) bool { return target == connector.ErrFatal }
 
-// Error returns the old and the new size and modification time, and the remedy.
+// Error returns the old and the new size and modification time, and the remedies.
 func (e *ChangedError) Error() string {
+	return e.describe() + "; start the job again: it reads the new content if its checkpoint holds no record of the file, " +
+		"and otherwise needs file.ResumeChanged or file.RereadChanged; " + completeFiles
+}
+
+const completeFiles = "files must be complete when they are discovered: write them under another name and rename them, or wait for them with file.QuietFor"
+
+func (e *ChangedError) describe() string {
 	const layout = "2006-01-02T15:04:05.999999999Z07:00"
-	return fmt.Sprintf("file source: %s changed before it was completely read: it had %d bytes (modified %s) when it was discovered, and now has %d bytes (modified %s); "+
-		"files are read once and must be complete when they are discovered: write them under another name and rename them, or wait for them with file.QuietFor",
+	return fmt.Sprintf("file source: %s changed before it was completely read: it had %d bytes (modified %s) when it was discovered, and now has %d bytes (modified %s)",
 		printable.Line(e.Found.Path), e.Found.Size, e.Found.ModTime.Format(layout), e.Now.Size, e.Now.ModTime.Format(layout))
 }
+
+// restartError is a ChangedError that is not fatal, because the enumerator of the next attempt may be able to continue.
+type restartError struct{ changed *ChangedError }
+
+func (e restartError) Error() string {
+	return e.changed.describe() + "; the job must restart to read the new content; " + completeFiles
+}
+
+// As finds the ChangedError, which Unwrap would also expose to errors.Is.
+func (e restartError) As(target any) bool { return errors.As(e.changed, target) }
 
 // sameVersion reports whether two infos have the same size and modification time.
 func sameVersion(a, b Info) bool { return a.Size == b.Size && a.ModTime.Equal(b.ModTime) }

@@ -50,11 +50,13 @@ type activeSplit[T any] struct {
 	Split
 	id      string
 	records RecordReader[T]
+	// begun is true once records of the split may have been emitted, in this attempt or an earlier one.
+	begun bool
 }
 
 func (f *fetcher[T]) HandleSplits(added []Split) error {
 	for _, s := range added {
-		f.splits = append(f.splits, &activeSplit[T]{Split: s, id: s.SplitID()})
+		f.splits = append(f.splits, &activeSplit[T]{Split: s, id: s.SplitID(), begun: s.Next != Begin})
 	}
 	return nil
 }
@@ -88,6 +90,7 @@ func (f *fetcher[T]) Fetch(ctx context.Context, into *splitreader.Batch[T]) erro
 	err := f.read(r, into)
 	switch {
 	case err == nil:
+		r.begun = true
 		return nil
 	case f.ctx.Err() != nil:
 		return f.ctx.Err()
@@ -130,16 +133,21 @@ func (f *fetcher[T]) read(r *activeSplit[T], into *splitreader.Batch[T]) (err er
 	return err
 }
 
-// unchanged returns a ChangedError if the file has changed since its discovery.
+// unchanged returns a ChangedError if the file has changed since its discovery, or a restartError if the next attempt may
+// read the new content.
 func (f *fetcher[T]) unchanged(r *activeSplit[T]) error {
 	now, err := f.storage.Stat(f.ctx, r.Path)
 	if err != nil {
 		return err
 	}
-	if !sameVersion(now, r.Info) {
-		return &ChangedError{r.Info, now}
+	if sameVersion(now, r.Info) {
+		return nil
 	}
-	return nil
+	changed := &ChangedError{r.Info, now}
+	if f.config.reread || !r.begun {
+		return restartError{changed}
+	}
+	return changed
 }
 
 // explain wraps an error from reading a split. It first checks whether the file has changed, which

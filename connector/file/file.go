@@ -2,7 +2,7 @@
 // Files may be compressed, and may be stored in the local file system, an object storage, HDFS or a
 // custom [Storage]. Subpackages read Avro and Parquet.
 //
-// Each file is read once and must not change after it is discovered. Every record is read exactly
+// Each file is read once and must not change while it is read. Every record is read exactly
 // once, even after failures. Large files are split into ranges that several subtasks read in
 // parallel. Files are assigned in the order of their paths.
 package file
@@ -44,6 +44,8 @@ type sourceConfig struct {
 	remember     time.Duration
 	quiet        time.Duration
 	skipVanished bool
+	reread       bool
+	resumed      []string
 	undecodable  func(Undecodable) error
 	skip         bool
 	err          error
@@ -142,8 +144,9 @@ func Ignore(patterns ...string) Option {
 }
 
 // Watch makes the source unbounded: it scans for new files at the given interval, which must be
-// positive, and reads each file once. A file is identified by its path, so a file that is touched
-// or appended to is not read again. [Remember] sets how long a path is remembered.
+// positive, and reads each file once. A file is identified by its path, so a file that is touched,
+// replaced or appended to causes a warning and is not read again, unless [RereadChanged] is set.
+// [Remember] sets how long a path is remembered.
 func Watch(every time.Duration) Option {
 	return func(c *sourceConfig) {
 		if every <= 0 {
@@ -155,7 +158,8 @@ func Watch(every time.Duration) Option {
 
 // Remember sets how long a source with [Watch] remembers the paths that it has discovered. It
 // remembers the files that were modified at most d before the newest file. A new file that is older
-// than that is not read, and is logged if it appears while the job runs. A path can be reused once
+// than that is skipped, with a warning. After a restart with a longer d, the source reads the skipped
+// files that d covers, but no file that it may have read before. A path can be reused once
 // its old file is forgotten. d must be positive. The default is 24 h.
 func Remember(d time.Duration) Option {
 	return func(c *sourceConfig) {
@@ -195,6 +199,32 @@ func Compressed(how Compression) Option {
 // in "filesVanished". By default such a file fails the job.
 func SkipVanished() Option { return func(c *sourceConfig) { c.skipVanished = true } }
 
+// RereadChanged reads a file from its beginning whenever its size or modification time has changed, as
+// for an export that is replaced under one name. A file that is touched or appended to is therefore
+// also read again in full. With [Watch], this applies to all files that the source remembers, and
+// otherwise to the files that it has not finished.
+//
+// If a file changes before it is completely read, the job restarts if necessary, warns, and drops the
+// rest of the old content. The records that it has already emitted stay, so they may repeat.
+// [ResumeChanged] repeats none.
+func RereadChanged() Option { return func(c *sourceConfig) { c.reread = true } }
+
+// ResumeChanged lets a job that starts from a snapshot continue corrected files at their stored
+// positions, with a warning. Each name is a path as a [ChangedError] gives it, or only its last element.
+// The option takes precedence over [RereadChanged], and has no effect on a file that is unchanged,
+// unread or finished.
+//
+// Use it only if all records that were read are unchanged and at the same positions, as when a cut-off
+// upload is repeated, or a record after the positions is corrected. The source cannot check that.
+func ResumeChanged(names ...string) Option {
+	return func(c *sourceConfig) {
+		if len(names) == 0 {
+			c.fail("file.ResumeChanged needs the name of the corrected file")
+		}
+		c.resumed = append(c.resumed, names...)
+	}
+}
+
 // SkipUndecodable skips records that cannot be decoded, and counts them in "recordsUndecodable". By
 // default such a record fails the job with an [UndecodableError].
 func SkipUndecodable() Option { return func(c *sourceConfig) { c.skip = true } }
@@ -228,6 +258,11 @@ func (c *sourceConfig) ignores(file string) bool {
 	return false
 }
 
+// resumes reports whether a file was passed to ResumeChanged.
+func (c *sourceConfig) resumes(file string) bool {
+	return slices.Contains(c.resumed, file) || slices.Contains(c.resumed, path.Base(filepath.ToSlash(file)))
+}
+
 // where returns the list of targets, for messages.
 func (c *sourceConfig) where() string {
 	names := make([]string, len(c.targets))
@@ -247,6 +282,11 @@ func (c *sourceConfig) withStorage(where string) string {
 
 // Bounded reports whether the source is finite, which is true unless [Watch] is set.
 func (s *Files[T]) Bounded() bool { return s.config.every <= 0 }
+
+// ReassignSplits implements [connector.SplitReassigner]. It returns true, so that a restored
+// enumerator knows how far each file was read. A source that wraps this one must forward the method,
+// or the job cannot continue after a file is corrected.
+func (s *Files[T]) ReassignSplits() bool { return true }
 
 // SplitCodec returns the codec of splits.
 func (s *Files[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }

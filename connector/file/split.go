@@ -80,8 +80,8 @@ type Enumeration struct {
 	// Started is true if the first discovery is done.
 	Started bool
 	// Seen holds the discovered files that a later listing may return again. A file that is not in
-	// Seen and was last modified before Horizon counts as handled. Only sources with Watch use
-	// these fields.
+	// Seen and was last modified before Horizon counts as handled. An entry whose Path begins with
+	// a NUL byte is not a file, but a note of the source about skipped and forgotten files.
 	Seen    []Info
 	Horizon time.Time
 	// Unassigned holds the splits that are not assigned to a reader.

@@ -47,7 +47,7 @@ type numbered struct {
 const goldenRecords = 12
 
 // TestGoldenPositions resumes from the positions that released versions stored. Each record
-// must be read exactly once, either before the snapshot or after it.
+// must be read exactly once, either before the snapshot or after it, also if the file is uploaded again.
 func TestGoldenPositions(t *testing.T) {
 	repeat := func(head, row string) []byte {
 		content := []byte(head)
@@ -101,12 +101,12 @@ func gzipOf(t *testing.T, content []byte) []byte {
 }
 
 func checkPositions(t *testing.T, name string, format file.Format[numbered], content []byte, opts ...file.Option) {
-	source := func(content []byte) *file.Files[numbered] {
-		fsys := fstest.MapFS{"d/" + name: {Data: content, ModTime: time.Unix(1, 0).UTC()}}
-		return file.Source("d", format, append(slices.Clip(opts), file.In(file.FS(fsys)))...)
+	source := func(content []byte, modified int64, more ...file.Option) *file.Files[numbered] {
+		fsys := fstest.MapFS{"d/" + name: {Data: content, ModTime: time.Unix(modified, 0).UTC()}}
+		return file.Source("d", format, append(slices.Concat(opts, more), file.In(file.FS(fsys)))...)
 	}
 	if *writePositions != "" {
-		data, err := json.Marshal(storedPositions{content, takeSnapshots(t, source(content))})
+		data, err := json.Marshal(storedPositions{content, takeSnapshots(t, source(content, 1))})
 		check(t, err)
 		check(t, os.WriteFile(filepath.Join("testdata", *writePositions+"-"+name+".json"), append(data, '\n'), 0o600))
 	}
@@ -120,10 +120,12 @@ func checkPositions(t *testing.T, name string, format file.Format[numbered], con
 		check(t, err)
 		check(t, json.Unmarshal(data, &stored))
 		for _, snapshot := range stored.Snapshots {
-			all := slices.Concat(snapshot.Read, resume(t, source(stored.Content), snapshot.Source))
-			slices.Sort(all)
-			if len(all) != goldenRecords || len(slices.Compact(slices.Clone(all))) != goldenRecords {
-				t.Errorf("%s, after %v: the records are %v", path, snapshot.Read, all)
+			for _, src := range []*file.Files[numbered]{source(stored.Content, 1), source(stored.Content, 2, file.ResumeChanged(name))} {
+				all := slices.Concat(snapshot.Read, resume(t, src, snapshot.Source))
+				slices.Sort(all)
+				if len(all) != goldenRecords || len(slices.Compact(slices.Clone(all))) != goldenRecords {
+					t.Errorf("%s, after %v: the records are %v", path, snapshot.Read, all)
+				}
 			}
 		}
 	}

@@ -1,0 +1,83 @@
+package file
+
+import (
+	"context"
+	"slices"
+)
+
+// AddSplitsBack puts the splits at the front of the queue, because they are the oldest. The splits that a reader had in
+// the snapshot go back to it, so that they hold back event time and get their watermarks back.
+func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
+	e.unassigned = append(slices.Clone(splits), e.unassigned...)
+	e.backlog += len(splits)
+	for _, s := range splits {
+		if !e.assigning || s.Next != Begin {
+			e.own(subtask%e.ctx.Parallelism(), s)
+		}
+	}
+	switch {
+	case e.assigning:
+		e.checkReturned(slices.Clone(splits))
+		return e.serveWaiting()
+	case e.ready: // A restored bounded source had no reason to list its files so far.
+		e.ready = false
+		e.ctx.CallAsync(e.discover, e.relisted, 0, 0)
+	}
+	return nil
+}
+
+func (e *enumerator) own(subtask int, s Split) {
+	if e.owned[subtask] == nil {
+		e.owned[subtask] = map[string]bool{}
+	}
+	e.owned[subtask][s.SplitID()] = true
+}
+
+// returnOwned gives each registered reader those of its splits that are still unassigned.
+func (e *enumerator) returnOwned() error {
+	if len(e.owned) == 0 {
+		return nil
+	}
+	for _, subtask := range e.ctx.Readers() {
+		own := e.takeOwned(subtask)
+		if len(own) == 0 {
+			continue
+		}
+		e.backlog -= len(own)
+		e.dropRequest(subtask)
+		if err := e.ctx.Assign(subtask, own...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeOwned removes the splits of a subtask from the queue. It takes each id once, because two versions of a file have
+// equal ids.
+func (e *enumerator) takeOwned(subtask int) (own []Split) {
+	ids := e.owned[subtask]
+	delete(e.owned, subtask)
+	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
+		if len(ids) == 0 || !ids[s.SplitID()] {
+			return false
+		}
+		delete(ids, s.SplitID())
+		own = append(own, s)
+		return true
+	})
+	return own
+}
+
+// checkReturned restarts the whole job if the file of a failed reader has changed. Other readers may have ranges of that
+// file, so only the enumerator of a new attempt knows how far it was read.
+func (e *enumerator) checkReturned(splits []Split) {
+	splits = slices.CompactFunc(splits, func(a, b Split) bool { return a.Path == b.Path })
+	e.ctx.CallAsync(func(ctx context.Context) (any, error) {
+		for _, s := range splits {
+			if now, err := e.storage.Stat(ctx, s.Path); err == nil && !sameVersion(now, s.Info) {
+				return nil, restartError{&ChangedError{s.Info, now}}
+			}
+		}
+		return nil, nil
+	}, func(_ any, err error) error { return err }, 0, 0)
+}
