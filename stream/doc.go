@@ -20,6 +20,10 @@
 //
 //   - [Map], [Filter], [FlatMap]; with a function that can fail, [TryMap], [TryFilter], [TryFlatMap].
 //
+// Give records their event time, if the source cannot:
+//
+//   - [AssignEventTime].
+//
 // Route records (these take no options):
 //
 //   - Between subtasks: [KeyBy], [Rebalance], [Broadcast], [PartitionBy], [ToOne].

@@ -1,8 +1,8 @@
 // Package watermark defines how a source assigns event times to its records and how its watermark
 // advances.
 //
-// A job passes a [Strategy] to each source. Most jobs need only [Bounded], for records that are out
-// of order by a known bound, or [Monotonous]:
+// A job passes a [Strategy] to each source, or later to stream.AssignEventTime. Most jobs need only [Bounded], for records
+// that are out of order by a known bound, or [Monotonous]:
 //
 //	watermark.Bounded(5*time.Second, Click.Time).Idle(time.Minute)
 //

@@ -6,17 +6,20 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // reader requests a split only when it has no split, because a split that waits unread would hold
 // back event time.
 type reader[T any] struct {
 	*splitreader.Reader[T, Split]
-	ctx    connector.ReaderContext
-	stop   context.CancelFunc // interrupts the read in progress
-	splits int
-	asked  bool
-	noMore bool
+	ctx  connector.ReaderContext
+	stop context.CancelFunc // interrupts the read in progress
+	// awaitBatch is that field of jobcontext.Values.
+	awaitBatch func()
+	splits     int
+	asked      bool
+	noMore     bool
 	// loaded is true once the enumerator has had no file for the reader.
 	loaded bool
 }
@@ -28,7 +31,7 @@ func newReader[T any](ctx connector.ReaderContext, c *sourceConfig, f Format[T])
 		paused: map[string]bool{}, warning: splitreader.PanicWarning{Log: ctx.Logger()},
 	}
 	fetcher.storage, fetcher.release = c.connect()
-	return &reader[T]{Reader: splitreader.New[T, Split](ctx, fetcher), ctx: ctx, stop: stop}
+	return &reader[T]{Reader: splitreader.New[T, Split](ctx, fetcher), ctx: ctx, stop: stop, awaitBatch: jobcontext.From(reading).AwaitBatch}
 }
 
 func (r *reader[T]) AddSplits(splits []Split) error {
@@ -48,6 +51,9 @@ func (r *reader[T]) NoMoreSplits() error {
 func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 	status, err := r.Reader.Poll(out)
 	r.splits -= len(out.FinishedSplits())
+	if r.splits > 0 && status == connector.Nothing { // Otherwise, which records are late would depend on the speed of the storage.
+		r.awaitBatch()
+	}
 	if r.splits == 0 && !r.asked && !r.noMore && err == nil {
 		r.asked = true
 		r.ctx.RequestSplit()

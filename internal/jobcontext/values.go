@@ -20,10 +20,13 @@ type Values struct {
 	// Lineage identifies the attempts of the job that share one history.
 	Lineage string
 
-	// The engine sets this field for a reader.
+	// The engine sets these fields for a reader.
 
 	// DeclareQueue must be called on the reader's goroutine, when it gets its split. It does nothing in any other context.
 	DeclareQueue func(Queue)
+	// AwaitBatch is called within a poll that returns connector.Nothing although the reader's next batch is certain to
+	// come. The watermark then waits for its interval. It does nothing in any other context.
+	AwaitBatch func()
 
 	// The engine sets this field for a reader of upserts.
 
@@ -88,5 +91,6 @@ var outsideJob = Values{
 	DeclareAcknowledgments: func() {},
 	LimitFailures:          func(*FailureLimit) {},
 	DeclareQueue:           func(Queue) {},
+	AwaitBatch:             func() {},
 	Track:                  func(Tail) func() { return func() {} },
 }

@@ -66,7 +66,7 @@
 // These add operators to a job:
 //
 //   - declare: the nodes of a job, options, call sites and mistakes.
-//   - endpoint: sources and sinks.
+//   - endpoint: sources, sinks and stream.AssignEventTime.
 //   - function: maps, filters and process functions.
 //   - windows: aggregates and functions over windows.
 //   - running: results after each record.

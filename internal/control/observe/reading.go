@@ -102,7 +102,7 @@ func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 		// A failed asynchronous call can be set aside too.
 		o.failed += counters[stage.FailedCounter] + max(counters[connector.DeadLetteredCounter], counters["asyncFailures"])
 		wm := finite(m.Watermark.Load())
-		if n.Role == graph.Source && m.Slowest.Load() == nil {
+		if n.IsTimeOrigin() && m.Slowest.Load() == nil {
 			wm = nil // An idle subtask keeps its last watermark, which holds nothing back.
 		}
 		o.watermark = lowest(o.watermark, wm)

@@ -13,7 +13,8 @@ const (
 	PassesEventTime EventTime = iota
 	// UsesEventTime is an operator with windows or event timers.
 	UsesEventTime
-	// MakesWatermarks is a source with a watermark strategy.
+	// MakesWatermarks is a source with a watermark strategy. This value and the following ones also apply to an
+	// operator with a strategy; see Node.ReplacesEventTime.
 	MakesWatermarks
 	// HoldsUntilEnd is a bounded source without watermarks.
 	HoldsUntilEnd
@@ -57,11 +58,16 @@ func (g *Graph) eventTimeWarnings() []string {
 		if n.EventTime != UsesEventTime {
 			continue
 		}
-		for _, s := range n.Sources() {
+		for _, s := range n.TimeOrigins() {
 			if s.EventTime != HoldsForever || warned[s] {
 				continue
 			}
 			warned[s] = true
+			if s.ReplacesEventTime() {
+				warnings = append(warnings, fmt.Sprintf("%s: the strategy of %s makes no watermarks, so the windows and event timers of %s %q never fire; "+
+					"begin the strategy with watermark.Bounded, Monotonous or Custom", site(s), s.DescribeOrigin(), kind(n), n.Label()))
+				continue
+			}
 			warnings = append(warnings, fmt.Sprintf("%s: source %q is unbounded and has no watermark strategy, so the windows and event timers of %s %q never fire; "+
 				"add watermark.Bounded(5*time.Second, eventTimeOfRecord) as the last argument of stream.From, or watermark.NoEventTime[T]() if the source takes no part in event time",
 				site(s), s.Label(), kind(n), n.Label()))
@@ -75,7 +81,7 @@ func (v *validation) eventTime(n *Node) {
 	if n.EventTime != UsesEventTime {
 		return
 	}
-	if sources := n.Sources(); len(sources) > 0 && !slices.ContainsFunc(sources, func(s *Node) bool { return s.EventTime != NoEventTime }) {
-		v.at(n, "it has windows or event timers, but all its sources use watermark.NoEventTime: give source %q a strategy such as watermark.Bounded", sources[0].Label())
+	if sources := n.TimeOrigins(); len(sources) > 0 && !slices.ContainsFunc(sources, func(s *Node) bool { return s.EventTime != NoEventTime }) {
+		v.at(n, "it has windows or event timers, but all its sources use watermark.NoEventTime: give %s a strategy such as watermark.Bounded", sources[0].DescribeOrigin())
 	}
 }

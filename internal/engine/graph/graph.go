@@ -91,9 +91,9 @@ type Node struct {
 	WatermarkDelay int64
 	// KeepsWindowsClosed is true if no restore lowers the watermark of the node's windows.
 	KeepsWindowsClosed bool
-	// AssignsTimestamps is true for a source whose watermark strategy has a timestamp function.
+	// AssignsTimestamps is true for a node whose watermark strategy has a timestamp function.
 	AssignsTimestamps bool
-	// OutOfOrderness is the bound of a source's watermark strategy, or 0.
+	// OutOfOrderness is the bound of the node's watermark strategy, or 0.
 	OutOfOrderness time.Duration
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows

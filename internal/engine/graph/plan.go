@@ -58,8 +58,8 @@ func (s *Stage) Head() *Node { return s.Nodes[0] }
 // its parallelism.
 //
 // A node joins the stage of its producer if it has one input, a Forward edge and the same
-// parallelism, is not asynchronous, and does not need a WatermarkDelay of the producer. Otherwise
-// it is the head of a new stage. An InPlace edge counts as a Forward edge.
+// parallelism, is not asynchronous, keeps the event time of its input, and does not need a WatermarkDelay of the producer.
+// Otherwise it is the head of a new stage. An InPlace edge counts as a Forward edge.
 func (g *Graph) Plan(parallelism, maxParallelism int) (*Plan, error) {
 	of := func(n *Node) int { return cmp.Or(n.Parallelism, parallelism) }
 	return g.plan(of, of, maxParallelism, true)
@@ -121,7 +121,7 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fus
 
 // chainable reports whether the input of n allows it to join the stage of its producer.
 func chainable(n *Node) bool {
-	if len(n.Inputs) != 1 || n.Asynchronous {
+	if len(n.Inputs) != 1 || n.Asynchronous || n.ReplacesEventTime() {
 		return false
 	}
 	in := n.Inputs[0]

@@ -46,6 +46,10 @@ func (u untimedOutputs) output(n *Node) untimed {
 		}
 	case "map", "async-map", "dedupe", "reduce", "running-aggregate", "running-top":
 		return u.input(n, false)
+	case "assign-event-time":
+		if !n.AssignsTimestamps {
+			return u.input(n, false)
+		}
 	case "filter", "flatmap", "latest-join":
 		return untimed{source: u.input(n, false).source}
 	}

@@ -16,7 +16,7 @@ func (m *Master) startTime(source *graph.Node) *jobcontext.StartTime {
 	if r.StartAt == nil || !slices.Contains(r.Sources, source.ID) {
 		return nil
 	}
-	return &jobcontext.StartTime{At: time.UnixMilli(*r.StartAt).Add(-source.OutOfOrderness)}
+	return &jobcontext.StartTime{At: time.UnixMilli(*r.StartAt).Add(-m.cfg.Graph.OutOfOrdernessOf(source))}
 }
 
 // annotate is the coordinator's Config.Annotate.

@@ -146,6 +146,9 @@ func upstreamOf(n *graph.Node, op *snapshot.Operator, known map[*graph.Node]upst
 		in := known[e.From]
 		up = upstream{up.usesEventTime || in.usesEventTime, min(up.watermark, in.watermark), max(up.lateness, in.lateness), max(up.wallClock, in.wallClock)}
 	}
+	if n.ReplacesEventTime() { // The earlier watermarks say nothing about the new times.
+		up.watermark = math.MaxInt64
+	}
 	if followsWallClock(n) {
 		up.wallClock = n.ID
 	}

@@ -59,7 +59,7 @@ func startFromScratch(g *graph.Graph, r *snapshot.Reprocess, log *slog.Logger) e
 			for w := range n.Windows.Assigner.Windows(from - 1) {
 				from = w.End
 			}
-		case n.Role == graph.Operator && n.Stateful && !n.Asynchronous:
+		case n.Role == graph.Operator && n.Stateful && !n.Asynchronous && !n.ReplacesEventTime():
 			unbounded = append(unbounded, n.ID)
 		}
 		complete[n] = from

@@ -67,11 +67,11 @@ type Context struct {
 	PollLimit int
 	// Pacer sizes the steps of the task. NewTask sets it; it may be nil.
 	Pacer *Pacer
-	// WatermarkInterval is how often a source that has nothing to read is polled.
+	// WatermarkInterval is how often a source that has nothing to read is polled, and a TimeAssigner is asked.
 	WatermarkInterval time.Duration
 	// Frontier is the event time that the subtasks of a source share. It is nil for other operators.
 	Frontier frontier.Shared
-	// FeedsEventTime is true for a source whose records reach an operator that uses event time.
+	// FeedsEventTime is true for a source or a TimeAssigner whose watermarks reach an operator that uses event time.
 	FeedsEventTime bool
 	// Restarted is true if an earlier run of the job may have read input, even if it has left no snapshot.
 	Restarted bool
@@ -127,7 +127,7 @@ type Restore struct {
 	// Splits are the encoded splits of this subtask.
 	Splits      [][]byte
 	SplitFormat *codec.Format
-	// Source has all stored subtasks of a source, and is nil for other operators. It must not be changed.
+	// Source has all stored subtasks of a source or a TimeAssigner, and is otherwise nil. It must not be changed.
 	Source *snapshot.Operator
 	// SourcesDiffer is true if a source was added to the job or removed from it.
 	SourcesDiffer bool

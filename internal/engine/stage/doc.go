@@ -42,6 +42,7 @@
 // pace.go and intake.go bound the work that is ahead of a barrier, joinbatches.go joins queued batches, and
 // flushpolicy.go decides when output is sent; docs/internals/flow-control.md explains them together.
 // advance.go lets a barrier pass while timers fire, and async.go lets a barrier pass while an operator is not ready.
+// assigner.go replaces the event time of the inputs with that of the first operator.
 // initialload.go tracks the end of the initial load, and pauses the input that waits for it.
 // epoch.go aligns the barriers after which served tables show a new state.
 // badrecord.go names the record on which an operator fails, and divert.go sends it to an output.

@@ -81,7 +81,8 @@ type Source interface {
 	// OnActive gives the source the function to call before it emits the
 	// first record after Watermark said it was idle.
 	OnActive(func())
-	// Poll emits at most one batch. If forward is true, the stage must call Watermark next.
+	// Poll emits at most one batch. If forward is true, the stage must call Watermark next. It also does so
+	// after connector.Nothing. After connector.Held it waits in the same way, but leaves the watermark to its interval.
 	Poll() (st connector.Status, forward bool, err error)
 	// Pending reports whether a watermark has cut off a part of the last batch, which the next poll
 	// emits. A barrier must wait for that part, because the reader's position is already after it.

@@ -39,7 +39,7 @@ type Stall struct {
 	Since    time.Time
 	// Cause names the source or split that holds event time, with a remedy.
 	Cause string
-	// Source holds event time, and Split is the responsible split, if there is one. Both are empty if
+	// Source is the time origin that holds event time, and Split is the responsible split, if there is one. Both are empty if
 	// the watermarks are only queued behind a slow operator.
 	Source, Split string
 }
@@ -116,7 +116,7 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 		*stage.SlowestSplit
 	}
 	var holders []holder
-	for _, source := range n.Sources() {
+	for _, source := range n.TimeOrigins() {
 		for subtask, m := range metrics[source.ID] {
 			if slowest := m.Slowest.Load(); slowest != nil {
 				holders = append(holders, holder{source, subtask, slowest})
@@ -127,7 +127,7 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 		return Stall{}
 	}
 	h := slices.MinFunc(holders, func(a, b holder) int { return cmp.Compare(a.Watermark, b.Watermark) })
-	source := fmt.Sprintf("source %q (%s)", h.source.ID, h.source.Site)
+	source := fmt.Sprintf("%s %q (%s)", h.source.Role, h.source.ID, h.source.Site)
 	s := Stall{Source: h.source.ID}
 	switch {
 	case h.source.EventTime == graph.HoldsUntilEnd:
@@ -139,16 +139,22 @@ func eventTimeHolder(n *graph.Node, metrics map[string][]*stage.Metrics, waterma
 		s.Cause = source + " waits for a discovery of new splits to finish (AwaitDiscovery); check that discovery succeeds and that its interval is short"
 	case h.Watermark > watermark:
 		s.Source, s.Cause = "", "the watermarks of the sources are queued behind a slow operator; see which stage is busy"
+	case h.source.ReplacesEventTime():
+		s.Cause = fmt.Sprintf("subtask %d of %s has %s; if the subtask gets no records, add Idle or FollowWallClock to the watermark strategy, otherwise check the timestamps of its records",
+			h.subtask, source, describeWatermark(h.Watermark))
 	case h.ID == "":
 		s.Cause = fmt.Sprintf("subtask %d of %s is waiting for a split", h.subtask, source)
 	default:
 		s.Split = h.ID
-		has := "no watermark yet"
-		if h.Watermark != math.MinInt64 {
-			has = "the watermark " + humanize.EventTime(h.Watermark)
-		}
 		s.Cause = fmt.Sprintf("split %q of %s has %s; if the split is quiet, add Idle or FollowWallClock to the watermark strategy, otherwise check the timestamps of its records",
-			h.ID, source, has)
+			h.ID, source, describeWatermark(h.Watermark))
 	}
 	return s
+}
+
+func describeWatermark(millis int64) string {
+	if millis == math.MinInt64 {
+		return "no watermark yet"
+	}
+	return "the watermark " + humanize.EventTime(millis)
 }

@@ -26,7 +26,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if latest, exact := snapshot.MaxEventTime(op.Subtasks); exact {
 		out.MaxEventTime = &latest
 	}
-	if n.Role == graph.Source {
+	if n.IsTimeOrigin() {
 		out.Source, out.SourcesDiffer = op, !r.sourcesKnown || r.sourceRemoved
 	}
 	if n.Role == graph.Sink {

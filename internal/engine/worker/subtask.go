@@ -184,11 +184,14 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	if n.WritesResults() {
 		c.PublishFrom = cfg.PublishFrom
 	}
+	if n.IsTimeOrigin() {
+		c.WatermarkInterval, c.FeedsEventTime = cfg.WatermarkInterval, w.feedsEventTime[n]
+	}
 	if n.Role == graph.Source {
 		s.decimals = sub.From.decimalsFor(n)
 		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) { v.Decimals = s.decimals })
-		c.Frontier, c.WatermarkInterval = sub.Frontier, cfg.WatermarkInterval
-		c.FeedsEventTime, c.Restarted = w.feedsEventTime[n], cfg.Attempt > 1 || sub.From != nil || sub.Replaces
+		c.Frontier = sub.Frontier
+		c.Restarted = cfg.Attempt > 1 || sub.From != nil || sub.Replaces
 		c.ToEnumerator = func(m stage.ReaderMessage) {
 			if s.ctx.Err() == nil { // otherwise another reader has replaced this reader, or will
 				s.reporter.ToEnumerator(n.ID, m)

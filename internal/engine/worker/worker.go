@@ -65,7 +65,7 @@ type Worker struct {
 	stages map[string]*graph.Stage
 	// limits holds the limit of bad records for each operator, by ID.
 	limits map[string]*stage.Limit
-	// feedsEventTime holds the sources of the operators that use event time.
+	// feedsEventTime holds the time origins of the operators that use event time.
 	feedsEventTime map[*graph.Node]bool
 	shared         sharedFiles
 	// packer is nil if each file is stored separately.
@@ -101,8 +101,8 @@ func New(c Config) (*Worker, error) {
 		for _, n := range s.Nodes {
 			w.limits[n.ID] = stage.NewLimit(n, c.Now)
 			if n.EventTime == graph.UsesEventTime {
-				for _, source := range n.Sources() {
-					w.feedsEventTime[source] = true
+				for _, origin := range n.TimeOrigins() {
+					w.feedsEventTime[origin] = true
 				}
 			}
 		}

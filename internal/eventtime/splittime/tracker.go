@@ -77,6 +77,9 @@ func NewTracker(s Strategy) *Tracker {
 	}
 }
 
+// Strategy returns the argument of NewTracker.
+func (s *Tracker) Strategy() Strategy { return s.strategy }
+
 // Add registers a split, which holds back the output until its first record arrives. Adding a known
 // split has no effect.
 func (s *Tracker) Add(id string) { s.get(id) }

@@ -51,11 +51,11 @@ const (
 	AllSources
 )
 
-// Untimed returns the share of the sources upstream that use watermark.NoEventTime.
+// Untimed returns the share of the time origins upstream that use watermark.NoEventTime.
 func (c *Call) Untimed() Share { return untimedSources(c.Inputs) }
 
 func untimedSources(edges []graph.Edge) Share {
-	sources := (&graph.Node{Role: graph.Operator, Inputs: edges}).Sources()
+	sources := (&graph.Node{Role: graph.Operator, Inputs: edges}).TimeOrigins()
 	all := len(sources)
 	switch len(slices.DeleteFunc(sources, func(s *graph.Node) bool { return s.EventTime == graph.NoEventTime })) {
 	case all:

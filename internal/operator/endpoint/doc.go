@@ -1,4 +1,5 @@
-// Package endpoint holds the operators that run the sources and the sinks of a job.
+// Package endpoint holds the operators that run the sources and the sinks of a job, and the assigner, which applies
+// the watermark strategy of a source in the middle of a job.
 //
 // NewSource and NewSink take a connector apart. Only the calls that pass records depend on their type,
 // and only the codecs depend on the types of splits and committables.

@@ -27,8 +27,8 @@ type sourceOp struct {
 	host           connectorContext
 	active         func()
 	align          aligner
-	ahead          int64 // the records that the counter recordsAhead already includes
-	warnedNoSplits bool  // true once the warning about a reader without splits has been logged
+	ahead          aheadCount
+	warnedNoSplits bool // true once the warning about a reader without splits has been logged
 
 	// rest holds the records of the last batch that follow a punctuated watermark.
 	rest   stage.Rows
@@ -67,9 +67,11 @@ func (o *sourceOp) Open(c *stage.Context) error {
 		limit = min(limit, c.PollLimit)
 	}
 	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
-	o.splits = (*splittime.Tracker)(watermark.NewSplits(o.strategy))
+	o.splits = newTracker(o.strategy)
 	o.host = newConnectorContext(c)
-	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { v.DeclareQueue = o.declareQueue }) //nolint:fatcontext // Open runs once.
+	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { //nolint:fatcontext // Open runs once.
+		v.DeclareQueue, v.AwaitBatch = o.declareQueue, o.hold.awaitBatch
+	})
 	r, err := o.factory.newReader(readerContext{o.host}, limit)
 	if err != nil {
 		return o.Fail(err)
@@ -255,10 +257,7 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 		o.warnedNoSplits = true
 		o.Context.Logger.Warn("a reader without splits holds back event time; if it is to get no split, its enumerator must call Assign without splits, or NoMoreSplits")
 	}
-	if n := o.splits.Ahead(); n > o.ahead {
-		o.Context.Metrics.Counter("recordsAhead").Add(n - o.ahead)
-		o.ahead = n
-	}
+	o.ahead.publish(o.Context.Metrics, o.splits)
 	o.warnIfStanding()
 	return o.shared.advance(o.splits, o.timeLimit(reading))
 }

@@ -75,19 +75,9 @@ func (s *Source) Records() *erased.Type { return s.records }
 // Describe makes n the node of the source. It returns the error of the strategy.
 func (s *Source) Describe(n *graph.Node) error {
 	n.Role, n.Stateful, n.Body = graph.Source, true, s
-	n.AssignsTimestamps, n.OutOfOrderness = s.strategy.AssignsTimestamps(), s.strategy.OutOfOrderness()
 	n.Decimals = s.decimals()
-	n.Options = map[string]string{"bounded": fmt.Sprint(s.Bounded()), "watermarks": s.strategy.String()}
-	switch {
-	case !s.strategy.HasEventTime():
-		n.EventTime = graph.NoEventTime
-	case s.strategy.Generates():
-		n.EventTime = graph.MakesWatermarks
-	case s.Bounded():
-		n.EventTime = graph.HoldsUntilEnd
-	default:
-		n.EventTime = graph.HoldsForever
-	}
+	describeStrategy(n, s.strategy, s.Bounded())
+	n.Options["bounded"] = fmt.Sprint(s.Bounded())
 	return s.strategy.Err()
 }
 

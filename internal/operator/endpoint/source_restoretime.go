@@ -32,20 +32,15 @@ type restoredTime struct {
 
 // loadTimes reads the event time of the restored snapshot.
 func (o *sourceOp) loadTimes(from *stage.Restore) {
-	r, strategy := &o.restored, o.splits.Save().Strategy
+	r, strategy := &o.restored, o.splits.Strategy().Identity
 	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
 	for _, s := range from.Source.Subtasks {
-		switch {
-		case s.EventTime == nil:
-			r.lost = "the snapshot has no watermarks, as after a drain or an upgrade"
-		case from.SourcesDiffer:
-			r.lost = "the sources of the job have changed"
-		case s.EventTime.Strategy != strategy:
-			r.lost = "the watermark strategy has changed"
-		default:
-			for _, t := range o.notAhead(slices.Clone(s.EventTime.Splits)) {
-				r.unclaimed[t.ID] = t
-			}
+		if why := whyDiscarded(from, &s, strategy); why != "" {
+			r.lost = why
+			continue
+		}
+		for _, t := range notAhead(s.EventTime.Splits, o.Context.Now()) {
+			r.unclaimed[t.ID] = t
 		}
 	}
 	if len(r.unclaimed) == 0 || from.Source.Acknowledgments != "" {
@@ -63,12 +58,6 @@ func (o *sourceOp) loadTimes(from *stage.Restore) {
 func (o *sourceOp) describePosition(split []byte) string {
 	id, position, _ := o.factory.DescribeSplit(split) // The split has been decoded before.
 	return id + "\x00" + position
-}
-
-// notAhead removes the watermarks that are ahead of the clock, so that a restart cures an absurd timestamp.
-func (o *sourceOp) notAhead(times []splittime.Split) []splittime.Split {
-	now := o.Context.Now()
-	return slices.DeleteFunc(times, func(t splittime.Split) bool { return t.Watermark > now })
 }
 
 // claimAssigned is claimTime for a split that has come from the snapshot or from the enumerator.
@@ -125,7 +114,7 @@ func (o *sourceOp) saveTimes() *splittime.Saved {
 			saved.Splits[i] = splittime.Split{ID: t.ID, Watermark: min(t.Watermark, wait.limit)}
 		}
 	}
-	saved.Splits = o.notAhead(saved.Splits)
+	saved.Splits = notAhead(saved.Splits, o.Context.Now())
 	return &saved
 }
 

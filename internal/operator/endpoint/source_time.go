@@ -65,19 +65,8 @@ func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, 
 		}
 	}
 	s.emitted = max(s.emitted, wm)
-	s.publish(slowest, active)
+	publishSlowest(s.ctx.Metrics, slowest, active)
 	return s.emitted, idle
-}
-
-// publish stores the slowest split in the metrics, for the warning about event
-// time that stands still.
-func (s *sharedTime) publish(slowest stage.SlowestSplit, active bool) {
-	published := &s.ctx.Metrics.Slowest
-	if !active {
-		published.Store(nil)
-	} else if old := published.Load(); old == nil || *old != slowest {
-		published.Store(new(slowest))
-	}
 }
 
 // leave is called when the input of the subtask has ended.

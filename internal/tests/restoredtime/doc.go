@@ -1,2 +1,2 @@
-// Package restoredtime tests which watermarks of Kafka's partitions survive a restart.
+// Package restoredtime tests which watermarks survive a restart, and the event time that is assigned after a source.
 package restoredtime

@@ -1,0 +1,90 @@
+package stage
+
+import "time"
+
+// TimeAssigner is an operator that replaces the event time of its input. It heads its stage and has one input. The rest
+// of the chain and the outputs see only its watermarks, and the final one when the inputs have ended.
+//
+// The task asks for the watermark at the watermark interval, and when the event time of the inputs has changed. Unlike a
+// source, it does not ask whenever the input is empty: that may be a pause between two batches of a backlog.
+type TimeAssigner interface {
+	// OnForward gives the operator the function that makes the task active and passes on a watermark within a batch. The
+	// watermark may be math.MinInt64.
+	OnForward(func(wm int64) error)
+	// Watermark returns the operator's event time and whether it is idle. inputIdle is true if all inputs that have not
+	// ended are idle. reading is true if the task was free to read all inputs since the last call.
+	Watermark(inputIdle, reading bool) (wm int64, idle bool)
+}
+
+// assignerHead is the input side of a task whose first operator is a TimeAssigner.
+type assignerHead struct {
+	TimeAssigner
+	// idle holds the status of each input. The combiner cannot tell it, because it takes an input without event time
+	// for one that has ended.
+	idle []bool
+	// wm and allIdle are the event time of the inputs. changed is true until the operator has been asked about it.
+	wm      int64
+	allIdle bool
+	changed bool
+}
+
+func (t *Task) prepareAssigner() {
+	op, ok := t.Operators[0].(TimeAssigner)
+	if !ok {
+		return
+	}
+	// A restored watermark precedes the first record.
+	t.assigner = &assignerHead{TimeAssigner: op, idle: make([]bool, len(t.Inputs)), wm: t.wm, changed: true}
+	op.OnForward(func(wm int64) error { return t.forwardAssigned(wm, false) })
+}
+
+// noteStatus records the idle status of an input. a may be nil.
+func (a *assignerHead) noteStatus(input int, idle bool) {
+	if a != nil {
+		a.idle[input] = idle
+	}
+}
+
+// noteInputTime records a change of the inputs' event time.
+func (t *Task) noteInputTime(wm int64) {
+	a, allIdle := t.assigner, true
+	for i, idle := range a.idle {
+		allIdle = allIdle && (idle || t.ended[i])
+	}
+	a.changed = a.changed || wm != a.wm || allIdle != a.allIdle
+	a.wm, a.allIdle = wm, allIdle
+}
+
+// assignsWatermarks reports whether the task has a TimeAssigner whose watermarks it passes on.
+func (t *Task) assignsWatermarks() bool {
+	return t.assigner != nil && !t.Batch && !t.closing && !t.stopped
+}
+
+// assignWatermark passes on the event time of the TimeAssigner if that is due. A stepped task must not depend on the
+// real clock, so it asks in each step.
+func (t *Task) assignWatermark(now time.Time) error {
+	a := t.assigner
+	if !a.changed && !t.Contexts[0].Stepped && now.Sub(t.lastWatermark) < t.WatermarkInterval {
+		return nil
+	}
+	wm, idle := a.Watermark(a.allIdle, !t.backPressured && t.aligning == 0)
+	a.changed = false
+	t.backPressured = false
+	t.lastWatermark = now
+	if idle && !t.idle { // The records must precede the idle status, which flushes only the writers.
+		if err := t.flush(flushChain, forced); err != nil {
+			return err
+		}
+	}
+	return t.forwardAssigned(wm, idle)
+}
+
+// forwardAssigned is eventTime, but completes the advance. That is quick, because an operator with event timers heads
+// another stage.
+func (t *Task) forwardAssigned(wm int64, idle bool) error {
+	err := t.eventTime(wm, idle)
+	for err == nil && t.advancing {
+		err = t.advance()
+	}
+	return err
+}

@@ -1,0 +1,185 @@
+package endpoint
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/watermark"
+)
+
+// Assigner is the stage.Factory of stream.AssignEventTime.
+type Assigner struct {
+	Records *erased.Type
+	// Strategy is a strategy for the records; see watermark.Strategy.
+	Strategy watermark.Strategy[erased.Opaque]
+}
+
+// Describe makes n, which has its inputs, the node of the assigner. It returns what is wrong with the strategy.
+func (a *Assigner) Describe(n *graph.Node) error {
+	n.Stateful, n.Body = true, a
+	unbounded := slices.ContainsFunc(n.Sources(), func(s *graph.Node) bool { return !s.Body.(stage.SourceFactory).Bounded() })
+	describeStrategy(n, a.Strategy, !unbounded)
+	// A subtask that reads one producer receives the records in that producer's order.
+	if n.Parallelism == 0 && len(n.Inputs) == 1 && n.Inputs[0].Partition == graph.Forward {
+		n.Parallelism = n.Inputs[0].From.Parallelism
+	}
+	switch {
+	case a.Strategy.Alignment().Group != "":
+		return errors.New("Align pauses splits, which only a source can do: remove it, or pass the strategy to stream.From") //nolint:staticcheck // Align is a name.
+	case a.Strategy.AwaitsDiscovery():
+		return errors.New("AwaitDiscovery waits for new splits, which only a source has: remove it, or pass the strategy to stream.From")
+	}
+	return a.Strategy.Err()
+}
+
+// NewOperator implements stage.Factory.
+func (a *Assigner) NewOperator() stage.Operator {
+	o := &assignerOp{Base: operator.Base{Main: stage.NewEmitter(a.Records)}, strategy: a.Strategy}
+	o.stamper = stamper{op: &o.Base, strategy: a.Strategy}
+	o.rows.Layout = &stage.Layout{Records: a.Records}
+	o.In[0].Receive = o.receive
+	return o
+}
+
+// inputSplit is the id of the one split as which a subtask of an assigner tracks its input. Snapshots store it.
+const inputSplit = "input"
+
+// assignerOp applies a watermark strategy to the records of its input.
+type assignerOp struct {
+	operator.Base
+	strategy watermark.Strategy[erased.Opaque]
+	stamper  stamper
+	splits   *splittime.Tracker
+	forward  func(wm int64) error
+	clock    pollClock
+	ahead    aheadCount
+	// rows holds the current batch with its new times, and kept is the buffer of the stamper.
+	rows stage.Rows
+	kept []int
+	// idle is the status that the stage has last been given.
+	idle bool
+	// lost is why no watermark was restored, until warnIfStanding has nothing more to do. Otherwise it is "".
+	lost string
+}
+
+var _ stage.TimeAssigner = (*assignerOp)(nil)
+
+func (o *assignerOp) OnForward(f func(wm int64) error) { o.forward = f }
+
+func (o *assignerOp) Open(c *stage.Context) error {
+	if err := o.Base.Open(c); err != nil {
+		return err
+	}
+	if c.Batch {
+		o.strategy = o.strategy.TimestampsOnly()
+	}
+	o.clock = newPollClock(c.WatermarkInterval)
+	o.splits = newTracker(o.strategy)
+	o.EnterUserCode() // the constructor of the watermark generator
+	o.splits.Add(inputSplit)
+	o.LeaveUserCode()
+	if c.Restore != nil && o.strategy.Generates() {
+		o.restore(c.Restore)
+	}
+	return nil
+}
+
+func (o *assignerOp) receive(in *stage.Rows) error {
+	o.CountIn(in.Len())
+	o.EnterUserCode() // the timestamp function
+	vals, times, err := o.stamp(in)
+	if err != nil {
+		return err
+	}
+	o.LeaveUserCode()
+	if !o.strategy.Generates() {
+		return o.Main.Pass(vals, times, nil)
+	}
+	records := o.rows.Layout.Records
+	for from := 0; from < vals.Len; {
+		n, err := o.pass(records.Sub(vals, from, vals.Len), times[from:])
+		if err != nil {
+			return err
+		}
+		from += n
+	}
+	return nil
+}
+
+// stamp returns the records of a batch that are not diverted, with their new times. It does not change the batch.
+func (o *assignerOp) stamp(in *stage.Rows) (vals erased.Slice, times []int64, err error) {
+	b := &o.rows
+	b.Times = append(b.Times[:0], in.Times...)
+	if o.Context.Diverts() { // The stamper then moves records.
+		b.Vals.Len = 0
+		for i := range in.Len() {
+			b.Layout.Records.Append(&b.Vals, in.Val(i))
+		}
+	} else {
+		b.Vals = in.Vals
+	}
+	o.kept, err = o.stamper.stamp(b, o.kept[:0])
+	return b.Vals, b.Times, err
+}
+
+// pass emits the records up to the point at which the watermark must be forwarded, and returns their number.
+func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
+	o.EnterUserCode() // the watermark generator
+	step := o.splits.OnBatch(inputSplit, vals, times, o.Context.Now())
+	if step.Forward {
+		o.splits.Advance()
+	}
+	o.LeaveUserCode()
+	if o.idle {
+		o.idle = false
+		if err := o.forward(watermark.None); err != nil {
+			return 0, err
+		}
+	}
+	n = step.Taken
+	if err := o.Main.Pass(o.rows.Layout.Records.Sub(vals, 0, n), times[:n], nil); err != nil || !step.Forward {
+		return n, err
+	}
+	return n, o.forward(o.splits.Watermark())
+}
+
+// Watermark implements stage.TimeAssigner. An idle input makes the subtask idle, so that a source subtask without splits
+// holds nothing back here either.
+func (o *assignerOp) Watermark(inputIdle, reading bool) (wm int64, idle bool) {
+	if !o.strategy.HasEventTime() {
+		return watermark.End, false
+	}
+	c := o.Context
+	o.EnterUserCode() // the watermark generator
+	o.splits.Tick(o.quietClock(), reading)
+	o.splits.FollowWallClock(c.Now())
+	o.splits.Advance()
+	o.LeaveUserCode()
+	wm = o.splits.Watermark()
+	o.idle = o.splits.Idle() || inputIdle && o.strategy.WallClockLag() == 0
+	o.ahead.publish(c.Metrics, o.splits)
+	publishSlowest(c.Metrics, stage.SlowestSplit{Watermark: wm}, !o.idle)
+	o.warnIfStanding()
+	return wm, o.idle
+}
+
+// quietClock returns the time in milliseconds on which the idle timeout runs. A harness has only its virtual clock.
+func (o *assignerOp) quietClock() int64 {
+	if o.Context.Stepped {
+		return o.Context.Now()
+	}
+	now := o.clock.now()
+	o.clock.add(now, now, true) // A record would have woken the stage.
+	return o.clock.polled.Milliseconds()
+}
+
+func (o *assignerOp) EndInput() error {
+	o.ahead.publish(o.Context.Metrics, o.splits)
+	o.Context.Metrics.Slowest.Store(nil)
+	return nil
+}

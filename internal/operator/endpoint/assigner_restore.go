@@ -1,0 +1,70 @@
+package endpoint
+
+import (
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/watermark"
+)
+
+func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
+	if !o.strategy.Generates() {
+		return stage.Part{}, nil
+	}
+	o.EnterUserCode() // the watermark generator
+	saved := o.splits.Save()
+	o.LeaveUserCode()
+	own := splittime.Split{ID: inputSplit, Watermark: watermark.None, Idle: o.idle}
+	for _, t := range saved.Splits {
+		own.Watermark = t.Watermark
+	}
+	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
+	return stage.Part{EventTime: &saved}, nil
+}
+
+// latestRestorable returns the highest watermark that survives a restore. The clock of a harness begins in 1970, so it
+// sets no limit.
+func (o *assignerOp) latestRestorable() int64 {
+	if o.Context.Stepped {
+		return watermark.End
+	}
+	return o.Context.Now()
+}
+
+// restore gives the subtask the watermark that the consumers derive from all stored subtasks: the lowest of the active
+// subtasks or, if all were idle, the highest. Its own may no longer hold, because a restore can distribute splits and
+// keys differently even at the same parallelism.
+func (o *assignerOp) restore(from *stage.Restore) {
+	strategy := o.splits.Strategy().Identity
+	lowest, highest := watermark.End, watermark.None
+	for i := range from.Source.Subtasks {
+		s := &from.Source.Subtasks[i]
+		if s.Ended {
+			continue
+		}
+		if o.lost = whyDiscarded(from, s, strategy); o.lost != "" {
+			return
+		}
+		times := notAhead(s.EventTime.Splits, o.latestRestorable())
+		if len(times) == 0 {
+			o.lost = "a watermark was ahead of the clock"
+			return
+		}
+		highest = max(highest, times[0].Watermark)
+		if !times[0].Idle {
+			lowest = min(lowest, times[0].Watermark)
+		}
+	}
+	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: min(lowest, highest)})
+}
+
+// warnIfStanding is that method of a source.
+func (o *assignerOp) warnIfStanding() {
+	if o.lost == "" || o.clock.polled < standsAfter {
+		return
+	}
+	if o.Context.FeedsEventTime && !o.idle && o.splits.Watermark() == watermark.None {
+		o.Context.Logger.Warn("event time stands still after the restore, because " + o.lost + ": windows, joins and event timers wait " +
+			"for the next record of this subtask; with Idle in the watermark strategy, a record of any subtask is enough")
+	}
+	o.lost = ""
+}

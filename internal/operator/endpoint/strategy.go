@@ -1,0 +1,72 @@
+package endpoint
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/watermark"
+)
+
+// This file has what sources and assigners both do with a watermark strategy.
+
+// describeStrategy enters a strategy into its node. bounded is true if the input of the node ends.
+func describeStrategy(n *graph.Node, s watermark.Strategy[erased.Opaque], bounded bool) {
+	n.AssignsTimestamps, n.OutOfOrderness = s.AssignsTimestamps(), s.OutOfOrderness()
+	n.Options = map[string]string{"watermarks": s.String()}
+	switch {
+	case !s.HasEventTime():
+		n.EventTime = graph.NoEventTime
+	case s.Generates():
+		n.EventTime = graph.MakesWatermarks
+	case bounded:
+		n.EventTime = graph.HoldsUntilEnd
+	default:
+		n.EventTime = graph.HoldsForever
+	}
+}
+
+func newTracker(s watermark.Strategy[erased.Opaque]) *splittime.Tracker {
+	return (*splittime.Tracker)(watermark.NewSplits(s))
+}
+
+// aheadCount is the number of records that the counter recordsAhead already includes.
+type aheadCount int64
+
+// publish adds the records that the tracker has counted since the last call.
+func (a *aheadCount) publish(m *stage.Metrics, splits *splittime.Tracker) {
+	if n := aheadCount(splits.Ahead()); n > *a {
+		m.Counter("recordsAhead").Add(int64(n - *a))
+		*a = n
+	}
+}
+
+// publishSlowest stores the slowest split in the metrics, for the warning about event time that stands still.
+func publishSlowest(m *stage.Metrics, slowest stage.SlowestSplit, active bool) {
+	if !active {
+		m.Slowest.Store(nil)
+	} else if old := m.Slowest.Load(); old == nil || *old != slowest {
+		m.Slowest.Store(new(slowest))
+	}
+}
+
+// whyDiscarded returns why the event time of a stored subtask does not hold for a strategy, or "" if it holds.
+func whyDiscarded(from *stage.Restore, s *snapshot.Subtask, strategy string) string {
+	switch {
+	case s.EventTime == nil:
+		return "the snapshot has no watermarks, as after a drain or an upgrade"
+	case from.SourcesDiffer:
+		return "the sources of the job have changed"
+	case s.EventTime.Strategy != strategy:
+		return "the watermark strategy has changed"
+	}
+	return ""
+}
+
+// notAhead returns the watermarks that are not ahead of the clock, so that a restart cures an absurd timestamp.
+func notAhead(times []splittime.Split, now int64) []splittime.Split {
+	return slices.DeleteFunc(slices.Clone(times), func(t splittime.Split) bool { return t.Watermark > now })
+}

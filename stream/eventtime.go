@@ -1,0 +1,31 @@
+package stream
+
+import (
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/operator/endpoint"
+	"github.com/weirstream/weir/watermark"
+)
+
+// AssignEventTime replaces the timestamps and the watermarks of a stream with those of a strategy, as Flink's
+// assignTimestampsAndWatermarks does. Use it if the time of a record is known only after a transformation. Otherwise
+// pass the strategy to From, which tracks each split separately and knows whether a split is really empty. The source
+// of s needs no strategy. The id identifies the watermark in snapshots.
+//
+// Each subtask treats all that it receives as one split, so the out-of-orderness bound must hold across the splits and
+// the subtasks that it reads from. The default parallelism is that of the preceding operator, unless s is repartitioned
+// or a union. Watermarks follow at the job's watermark interval, and punctuated ones immediately.
+//
+// A subtask holds back event time until it gets a record, unless its input has ended or is idle, as that of a source
+// subtask without splits is. The timeouts of Idle and FollowWallClock run while the subtask waits for records, whatever
+// keeps them away. A strategy with Align or AwaitDiscovery is a build error, because these options need splits.
+func AssignEventTime[T any](s Stream[T], id string, strategy watermark.Strategy[T], opts ...Option) Stream[T] {
+	return Stream[T](addAssigner(s.input(), id, *erased.Convert[watermark.Strategy[erased.Opaque]](&strategy), opts))
+}
+
+func addAssigner(in declare.Input, id string, strategy watermark.Strategy[erased.Opaque], opts []Option) declare.Stream {
+	c := begin(id, "assign-event-time", opts, in)
+	assigner := &endpoint.Assigner{Records: in.Records, Strategy: strategy}
+	c.Check(assigner.Describe(c.Node))
+	return c.Add()
+}
