@@ -34,6 +34,8 @@ type coder struct {
 	// layout is nil unless the coder has an exact form. replaced is then the default coder, or nil.
 	layout   *exact.Layout
 	replaced *coder
+	// fresh is nil, or points to the value from which a conversion takes the fields that are not stored.
+	fresh any
 }
 
 // reference encodes and decodes every value of a type, and reports the errors. v is a pointer to

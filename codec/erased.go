@@ -81,6 +81,8 @@ func (c *coder) ResolveInto(stored Format) (func([]byte, erased.Ref) error, []ch
 	return onHeap(c.typ, decode), notes, nil
 }
 
+func (c *coder) WithFresh(pointer any) any { return c.withFresh(pointer) }
+
 func (c *coder) LossyFormat(stored Format) (Format, bool) {
 	if lossy := c.lossyFor(stored); lossy != nil {
 		return lossy.format, true

@@ -99,7 +99,7 @@ func (c *coder) resolveDefault(stored Format) (decoder, []change.Note, error) {
 		return c.storedJSON(), nil, nil
 	case (base == schema.JSONBase || base == schema.NoBase) && hasFields(stored):
 		// The type had another default when it was stored. The fieldwise encoding is closest to that one.
-		if between, conv, err := fieldwiseConversion(stored, c.typ); err == nil {
+		if between, conv, err := c.fieldwiseConversion(stored); err == nil {
 			return converted(stored, conv, between.decode), conv.Notes, nil
 		}
 		return c.convert(stored, true)

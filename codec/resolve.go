@@ -105,7 +105,7 @@ func (c *coder) findDecoder(stored Format) (decoder, []change.Note, error) {
 		return nil, nil, nil
 	}
 	if other := formReader(c.typ, stored, wanted); other != nil {
-		return other.reading(other.convert(stored, schema.FormOf(wanted.Schema).Base == schema.JSONBase))
+		return other.reading(other.withFresh(c.fresh).convert(stored, schema.FormOf(wanted.Schema).Base == schema.JSONBase))
 	}
 	if c.layout != nil && schema.FormOf(stored.Schema) == (schema.Form{}) {
 		return c.resolveDefault(stored)
@@ -140,7 +140,7 @@ func (c *coder) convert(stored Format, byJSONTags bool) (decoder, []change.Note,
 	if byJSONTags {
 		to = to.AnnotateJSON(c.typ)
 	}
-	conv, err := schema.Convert(from, to, nil)
+	conv, err := schema.Convert(from, to, encodeFresh(c.reference, c.fresh))
 	switch {
 	case err != nil:
 		return nil, nil, incompatible(stored, wanted, err)
@@ -148,6 +148,29 @@ func (c *coder) convert(stored Format, byJSONTags bool) (decoder, []change.Note,
 		return nil, nil, nil
 	}
 	return converted(stored, conv, c.decode), conv.Notes, nil
+}
+
+// withFresh returns a copy of c with another field fresh, or nil if c is nil.
+func (c *coder) withFresh(fresh any) *coder {
+	if c == nil {
+		return nil
+	}
+	own := *c
+	own.fresh = fresh
+	own.replaced = c.replaced.withFresh(fresh)
+	return &own
+}
+
+// encodeFresh returns the last argument of schema.Convert for a coder.fresh.
+func encodeFresh(r reference, fresh any) []byte {
+	if fresh == nil {
+		return nil
+	}
+	b, err := r.append(nil, fresh)
+	if err != nil { // Such a value, as a nil pointer, has no fields to supply.
+		return nil
+	}
+	return b
 }
 
 // converted returns the decoder that applies conv and then decode.

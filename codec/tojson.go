@@ -15,7 +15,7 @@ func hasFields(f Format) bool { return f.ID == "avro" || f.ID == "struct" || f.I
 // resolveToJSON is Resolve for a JSON codec and a stored format that has fields. The values pass
 // through the fieldwise encoding, which has a schema even for the types that For stores as JSON.
 func (c *coder) resolveToJSON(stored Format) (decoder, []change.Note, error) {
-	exact, conv, err := fieldwiseConversion(stored, c.typ)
+	exact, conv, err := c.fieldwiseConversion(stored)
 	if err != nil {
 		return nil, nil, incompatible(stored, c.format, err)
 	}
@@ -41,7 +41,8 @@ func (c *coder) resolveToJSON(stored Format) (decoder, []change.Note, error) {
 var errLostInJSON = errors.New(`the type is now stored as JSON, which would lose a part of a stored value, such as a string that is not UTF-8 ` +
 	`or a field with the tag json:"-"; change that field, or keep a type that Avro can store`)
 
-func fieldwiseConversion(stored Format, t reflect.Type) (fieldwise, *schema.Conversion, error) {
+func (c *coder) fieldwiseConversion(stored Format) (fieldwise, *schema.Conversion, error) {
+	t := c.typ
 	root, format, err := planFieldwise(t)
 	if err != nil {
 		return fieldwise{}, nil, err
@@ -51,8 +52,9 @@ func fieldwiseConversion(stored Format, t reflect.Type) (fieldwise, *schema.Conv
 		return fieldwise{}, nil, err
 	}
 	root.toJSON = true
-	conv, err := schema.Convert(from, to.AnnotateJSON(t), nil)
-	return fieldwise{root: root}, conv, err
+	between := fieldwise{root: root}
+	conv, err := schema.Convert(from, to.AnnotateJSON(t), encodeFresh(between, c.fresh))
+	return between, conv, err
 }
 
 // decodesTo reports whether *v equals *want after encoding and decoding, which makes a nil slice or

@@ -66,9 +66,9 @@ func (m *Mismatch) Error() string {
 	return strings.Join(m.Fields, "; ")
 }
 
-// Convert returns the conversion from the stored schema to the wanted schema. If wanted uses the
-// encoding of package fixed, fresh may be an encoded value that supplies the fields that are not
-// stored; nil means zero. The error is a *Mismatch.
+// Convert returns the conversion from the stored schema to the wanted schema. fresh may be a value in the
+// wanted encoding that supplies the fields that are not stored; nil means zero. The conversion keeps fresh.
+// The error is a *Mismatch.
 func Convert(stored, wanted *Schema, fresh []byte) (*Conversion, error) {
 	w, r := stored.Root.unboxed(), wanted.Root.unboxed()
 	c := &compiler{from: stored.avro, to: wanted.avro, json: wanted.json, records: map[pair]*compiled{}}
@@ -126,9 +126,9 @@ func (c *compiler) differ(path string, stored, wanted *Node) step {
 func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 	switch {
 	case r.Kind == Optional:
-		return c.optional(w, r, path)
+		return c.optional(w, r, path, freshTarget(r, fresh))
 	case w.isNilable():
-		return c.nilAsEmpty(w, r, path)
+		return c.nilAsEmpty(w, r, path, fresh)
 	case w.ID != r.ID, w.zoned && !r.zoned:
 		return c.differ(path, w, r)
 	case w.Kind == r.Kind && isFloat(w.Kind):
@@ -165,9 +165,19 @@ func (c *compiler) raw(n *Node) step {
 	}
 }
 
-func (c *compiler) optional(w, r *Node, path string) step {
+// freshTarget returns the value within a fresh Optional, or nil if that is null.
+func freshTarget(n *Node, fresh []byte) []byte {
+	branch, target, err := cutLong(fresh)
+	if err != nil || branch == int64(n.nullAt) {
+		return nil
+	}
+	return target
+}
+
+// optional converts to an Optional. fresh is a value of its Elem.
+func (c *compiler) optional(w, r *Node, path string, fresh []byte) step {
 	if w.Kind != Optional {
-		inner := c.value(w, r.Elem, path, nil)
+		inner := c.value(w, r.Elem, path, fresh)
 		if inner == nil {
 			return nil
 		}
@@ -178,7 +188,7 @@ func (c *compiler) optional(w, r *Node, path string) step {
 	if w.ID != r.ID {
 		return c.differ(path, w, r)
 	}
-	inner := c.value(w.Elem, r.Elem, path, nil)
+	inner := c.value(w.Elem, r.Elem, path, fresh)
 	if inner == nil {
 		return nil
 	}
@@ -237,8 +247,7 @@ func (c *compiler) record(w, r *Node, path string, fresh []byte) step {
 		}
 		var part []byte
 		if fresh != nil {
-			n := fixedSize(r.Fields[i].Type)
-			part, fresh = fresh[:n:n], fresh[n:]
+			part, fresh, _ = cut(c.to, r.Fields[i].Type, fresh) // The wanted encoding has written it.
 		}
 		fields[i] = c.field(w, &r.Fields[i], sources[i], path, part)
 	}

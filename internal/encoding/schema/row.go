@@ -19,8 +19,8 @@ func IsRow(schema string) bool { return strings.Contains(schema, RowDoc) }
 func (n *Node) isNilable() bool { return n.Kind == Optional && n.Elem.nilable }
 
 // nilAsEmpty converts a slice or a map that may be nil to a value that has no nil.
-func (c *compiler) nilAsEmpty(w, r *Node, path string) step {
-	inner := c.value(w.Elem, r, path, nil)
+func (c *compiler) nilAsEmpty(w, r *Node, path string, fresh []byte) step {
+	inner := c.value(w.Elem, r, path, fresh)
 	if inner == nil {
 		return nil
 	}

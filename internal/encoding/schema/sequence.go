@@ -10,11 +10,7 @@ func (c *compiler) sequence(w, r *Node, path string, fresh []byte) step {
 	if w.Kind == Array && r.Kind == Array && w.Size != r.Size {
 		return c.differ(path, w, r)
 	}
-	var part []byte
-	if fresh != nil && r.Size > 0 {
-		part = fresh[:len(fresh)/r.Size]
-	}
-	elem := c.value(w.Elem, r.Elem, path+"[]", part)
+	elem := c.value(w.Elem, r.Elem, path+"[]", c.freshElement(r, fresh))
 	if elem == nil {
 		return nil
 	}
@@ -43,6 +39,18 @@ func (c *compiler) sequence(w, r *Node, path string, fresh []byte) step {
 		}
 		return appendBlock(dst, n, all), rest, nil
 	}
+}
+
+// freshElement returns the first element of a fresh Go array. The elements of a slice have no fresh value.
+func (c *compiler) freshElement(n *Node, fresh []byte) (first []byte) {
+	if fresh == nil || n.Size == 0 && n.length == 0 {
+		return nil
+	}
+	if c.to {
+		_, fresh, _ = cutLong(fresh) // The count.
+	}
+	first, _, _ = cut(c.to, n.Elem, fresh) // The wanted encoding has written it.
+	return first
 }
 
 func (c *compiler) mapping(w, r *Node, path string) step {

@@ -64,6 +64,9 @@ type Codec struct {
 	// Resolve is codec.Resolve. OwnRules is true if the codec is a codec.Resolver.
 	Resolve  func(stored codec.Format) (Decoder, []change.Note, error)
 	OwnRules bool
+	// WithFresh is nil unless this package has chosen the codec. It returns the same codec, whose Resolve takes the
+	// fields that are not stored from the value at fresh.
+	WithFresh func(fresh erased.Ref) *Codec
 	// LossyFormat returns the format of the codec through which the stored format must be read, if there
 	// is one; see oldcodec.For.
 	LossyFormat func(stored codec.Format) (codec.Format, bool)
@@ -131,6 +134,7 @@ type coder interface {
 	DecodeInto(src []byte, v erased.Ref) error
 	ResolveInto(stored codec.Format) (Decoder, []change.Note, error)
 	LossyFormat(stored codec.Format) (codec.Format, bool)
+	WithFresh(pointer any) (coder any)
 }
 
 // coders is the unexported type codec.coders.
@@ -248,6 +252,7 @@ func codecOf(t reflect.Type, found any) *Codec {
 	out := &Codec{
 		Values: t, Format: c.Format(), Append: c.AppendFrom, Decode: c.DecodeInto, Plan: c.AvroPlan(),
 		Resolve: c.ResolveInto, LossyFormat: c.LossyFormat,
+		WithFresh: func(fresh erased.Ref) *Codec { return codecOf(t, c.WithFresh(fresh.Reflect(t).Interface())) },
 	}
 	if replaced, ok := c.Replaced(); ok {
 		out.Replaced = codecOf(t, replaced)
