@@ -9,8 +9,16 @@ package agg
 
 // Aggregator folds records of type In into an accumulator and reads a result from it.
 // Implementations must be stateless: all state is in the accumulator, which the engine stores. An
-// accumulator is either a pointer-free value, which is updated in place in state memory, or a
-// []byte in the aggregator's own encoding (a flat accumulator).
+// accumulator can have any type that state can store without a codec:
+//
+//   - A pointer-free value is updated in place in state memory, which is fastest.
+//   - A []byte has the aggregator's own encoding (a flat accumulator), and is also updated in place.
+//   - Any other value, such as a struct with a string, a map or a time, is decoded before each call and
+//     encoded after Add and Merge. A record therefore costs time in proportion to the accumulator's size.
+//     If the accumulator itself is a pointer, Add and Merge must not leave it nil.
+//
+// A restore converts an accumulator whose type has changed, as it does other state. An added field gets
+// its value from Init.
 //
 // All subtasks share one Aggregator and call it concurrently, but never for the same accumulator. A
 // method must not keep acc or other after it returns. A result may point into the accumulator: if

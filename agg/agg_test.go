@@ -246,9 +246,9 @@ func checkPair(t *testing.T, p agg.Aggregator[float64, []byte, agg.Both[agg.Both
 	}
 }
 
-func TestPairRefusesPointers(t *testing.T) {
-	p := agg.Pair(agg.Count[string](), agg.Reduce(func(a, b string) string { return a }))
-	if err := agg.Err(p); err == nil || !strings.Contains(err.Error(), "free of pointers") {
+func TestPairRefusesWhatStateCannotStore(t *testing.T) {
+	p := agg.Pair(agg.Count[chan int](), agg.Reduce(func(a, _ chan int) chan int { return a }))
+	if err := agg.Err(p); err == nil || !strings.Contains(err.Error(), "cannot be encoded") {
 		t.Errorf("%v", err)
 	}
 }

@@ -225,7 +225,7 @@ func (a *fieldsAggregator[In, R]) ConvertAccumulator(stored accschema.Schema) (e
 }
 
 func (p *pair[In, AccA, OutA, AccB, OutB]) nested() nestedList {
-	return nestedList{nestedOf(p.a, p.left.layout), nestedOf(p.b, p.right.layout)}
+	return nestedList{p.left.part, p.right.part}
 }
 
 func (p *pair[In, AccA, OutA, AccB, OutB]) AccumulatorSchema() accschema.Schema {

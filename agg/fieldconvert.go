@@ -14,7 +14,7 @@ import (
 
 func (s *fieldSet) nested() (l nestedList) {
 	for _, m := range s.members {
-		l = append(l, nested{m.name, m.aggregator, m.acc, m.layout, m.init})
+		l = append(l, m.nested)
 	}
 	return l
 }

@@ -4,14 +4,13 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/state/retract"
 	"reflect"
 	"runtime"
 	"strings"
 
-	"github.com/weirstream/weir/internal/encoding/fixed"
-	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/acccodec"
+	"github.com/weirstream/weir/internal/state/retract"
 )
 
 // unalignedAccess is true if the processor can use a number at any address.
@@ -19,19 +18,17 @@ const unalignedAccess = runtime.GOARCH == "amd64" || runtime.GOARCH == "arm64"
 
 // fieldPart is a Field without its type parameters. It does not change after Into returns.
 type fieldPart struct {
-	// name is the path of the field in the result, and field and size locate it.
-	name  string
+	// The name of nested is the path of the field in the result. field and size locate it.
+	nested
 	field erased.Field
 	size  uintptr
-	// acc is the type of the accumulator. layout is nil if that is a []byte.
-	acc    reflect.Type
-	layout *fixed.Layout
+	// acc is the type that the following functions take: that of the accumulator, or []byte if it has a coder.
+	acc reflect.Type
 	// inPlace is true if the aggregator works directly on the encoded accumulator.
 	inPlace bool
 	kind    string
 	err     error
 
-	aggregator accschema.Aggregator
 	// These functions call the aggregator. skipped may be nil.
 	init    func(acc erased.Ref)
 	merge   func(acc, other erased.Ref) error
@@ -43,20 +40,27 @@ type fieldPart struct {
 
 // newFieldPart describes an aggregator and its field. address returns the address of the field in a
 // result.
-func newFieldPart(result, field, acc reflect.Type, kind string, invalid error, address func(erased.Ref) erased.Ref) *fieldPart {
-	p := &fieldPart{size: field.Size(), acc: acc, kind: kind}
+func newFieldPart(result, field reflect.Type, n nested, invalid error, address func(erased.Ref) erased.Ref) *fieldPart {
+	p := &fieldPart{nested: n, size: field.Size(), acc: n.typ.Reflect, kind: n.aggregator.Kind()}
 	p.err = errors.Join(invalid, p.locate(result, field, address))
-	if acc == reflect.TypeFor[[]byte]() {
-		return p
-	}
-	var err error
-	if p.layout, err = fixed.Of(acc); err != nil {
-		p.err = errors.Join(p.err, fmt.Errorf("accumulator: %w; keep it in a []byte", err))
-	} else {
+	if p.layout != nil {
 		p.kind += " " + p.layout.String()
 		p.inPlace = p.layout.Plain() && unalignedAccess
 	}
 	return p
+}
+
+// encode makes the functions take the []byte of the coder.
+func (p *fieldPart) encode() {
+	value := func(acc erased.Ref) erased.Ref { return p.coder.Value(*erased.As[[]byte](acc)) }
+	result, skipped := p.result, p.skipped
+	p.acc = reflect.TypeFor[[]byte]()
+	p.init = acccodec.Reset
+	p.merge = p.coder.Merging(p.merge)
+	p.result = func(acc, dst erased.Ref) bool { return result(value(acc), dst) }
+	if skipped != nil {
+		p.skipped = func(acc erased.Ref) int64 { return skipped(value(acc)) }
+	}
 }
 
 // locate sets the name and the place of the field.

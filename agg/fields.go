@@ -2,12 +2,11 @@ package agg
 
 import (
 	"errors"
-
-	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/state/retract"
 	"reflect"
 
 	"github.com/weirstream/weir/internal/gotype/alias"
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/retract"
 )
 
 // Field is an aggregate of records of type In and the field of the struct R that receives its
@@ -35,9 +34,9 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 	if field == nil || a == nil {
 		return Field[In, R]{part: &fieldPart{err: errors.New("its function or its aggregator is nil")}}
 	}
-	p := newFieldPart(reflect.TypeFor[R](), reflect.TypeFor[F](), reflect.TypeFor[Acc](), a.Kind(), Err(a),
+	n, err := nestedOf(a)
+	p := newFieldPart(reflect.TypeFor[R](), reflect.TypeFor[F](), n, errors.Join(Err(a), err),
 		func(r erased.Ref) erased.Ref { return erased.RefTo(field(erased.As[R](r))) })
-	p.aggregator = a
 	p.init = func(acc erased.Ref) {
 		var zero Acc
 		*erased.As[Acc](acc) = zero
@@ -70,8 +69,15 @@ func newField[R, In, Acc, Out, F any](field func(*R) *F, a Aggregator[In, Acc, O
 			return ok
 		}}
 	}
+	add := func(acc erased.Ref, in In) error { return a.Add(erased.As[Acc](acc), in) }
+	if p.coder != nil {
+		p.encode()
+		add = func(acc erased.Ref, in In) error {
+			return p.coder.Update(erased.As[[]byte](acc), func(value erased.Ref) error { return a.Add(erased.As[Acc](value), in) })
+		}
+	}
 	return Field[In, R]{
-		part: p, add: func(acc erased.Ref, in In) error { return a.Add(erased.As[Acc](acc), in) },
+		part: p, add: add,
 		variant: func(of variant) Field[In, R] { return newField(field, of(a).(Aggregator[In, Acc, Out]), assign) },
 	}
 }

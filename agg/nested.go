@@ -3,15 +3,17 @@ package agg
 import (
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/anycodec"
+	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -20,45 +22,76 @@ type nested struct {
 	// name is empty in a pair.
 	name       string
 	aggregator accschema.Aggregator
-	acc        reflect.Type
-	// layout is nil for a []byte.
+	typ        *anycodec.Type
+	// fresh is the aggregator's Init.
+	fresh func(acc erased.Ref)
+	// An accumulator without pointers has a layout, and one with pointers has a coder. A []byte has neither.
 	layout *fixed.Layout
-	init   func(acc erased.Ref)
+	coder  *acccodec.Coder
 }
 
-func nestedOf[In, Acc, Out any](a Aggregator[In, Acc, Out], layout *fixed.Layout) nested {
-	return nested{aggregator: a, acc: reflect.TypeFor[Acc](), layout: layout, init: func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) }}
+//go:noinline
+func nestedOf[In, Acc, Out any](a Aggregator[In, Acc, Out]) (nested, error) {
+	return newNested(a, anycodec.TypeOf[Acc](), func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) })
 }
 
-func (n nested) schema() accschema.Schema {
-	if n.layout != nil {
-		return accschema.Schema{Name: n.name, Kind: n.aggregator.Kind(), Layout: n.layout.String()}
+func newNested(a accschema.Aggregator, typ *anycodec.Type, fresh func(erased.Ref)) (n nested, err error) {
+	n = nested{aggregator: a, typ: typ, fresh: fresh}
+	n.layout, _ = fixed.Of(typ.Reflect) // A type with pointers has none.
+	n.coder, err = acccodec.New(typ, fresh)
+	return n, err
+}
+
+// isBytes reports whether the aggregator works on a []byte itself.
+func (n *nested) isBytes() bool { return n.layout == nil && n.coder == nil }
+
+func (n *nested) schema() (s accschema.Schema) {
+	switch {
+	case n.layout != nil:
+		s = accschema.Schema{Kind: n.aggregator.Kind(), Layout: n.layout.String()}
+	case n.coder != nil:
+		s = n.coder.Schema(n.aggregator)
+	default:
+		s = accschema.Of(n.aggregator)
 	}
-	s := accschema.Of(n.aggregator)
 	s.Name = n.name
 	return s
 }
 
-// empty returns the encoding of an empty accumulator.
-func (n nested) empty() []byte {
-	acc := erased.New(n.acc)
-	n.init(acc)
-	if n.layout == nil {
-		return *erased.As[[]byte](acc)
+// append appends the encoding of an accumulator.
+func (n *nested) append(dst []byte, acc erased.Ref) ([]byte, error) {
+	switch {
+	case n.layout != nil:
+		return n.layout.Append(dst, acc), nil
+	case n.coder != nil:
+		return n.coder.Append(dst, acc)
 	}
-	return n.layout.Append(nil, acc)
+	return append(dst, *erased.As[[]byte](acc)...), nil
 }
 
-func (n nested) otherAggregator(stored string) error {
+// empty returns the encoding of an empty accumulator.
+func (n *nested) empty() []byte {
+	if n.coder != nil {
+		return nil
+	}
+	acc := n.typ.New()
+	n.fresh(acc)
+	encoded, _ := n.append(nil, acc) // Only a coder can fail.
+	return encoded
+}
+
+func (n *nested) otherAggregator(stored string) error {
 	return fmt.Errorf("an accumulator of %s cannot be restored into a different aggregator, %s; %s", stored, n.aggregator.Kind(), change.Rebuild)
 }
 
 var errParts = errors.New("the stored accumulator has other parts; " + change.Rebuild)
 
 // from returns the conversion from a stored accumulator.
-func (n nested) from(stored accschema.Schema) (entry.Conversion, error) {
+func (n *nested) from(stored accschema.Schema) (entry.Conversion, error) {
 	own := n.schema()
 	switch {
+	case n.coder != nil || stored.Value.ID != "":
+		return n.throughValue(stored)
 	case (stored.Layout == "") != (own.Layout == ""), n.layout != nil && stored.Kind != own.Kind:
 		return entry.Conversion{}, n.otherAggregator(stored.Kind)
 	case n.layout == nil:
@@ -75,21 +108,37 @@ func (n nested) from(stored accschema.Schema) (entry.Conversion, error) {
 	if err := errors.Join(errFrom, errTo); err != nil {
 		return entry.Conversion{}, err
 	}
-	conv, err := schema.Convert(from, to.Annotate(n.acc), n.empty())
+	conv, err := schema.Convert(from, to.Annotate(n.typ.Reflect), n.empty())
 	if err != nil {
 		return entry.Conversion{}, fmt.Errorf("the accumulator of %s: %w; %s", own.Kind, err, change.Rebuild)
 	}
 	return entry.Conversion{Notes: conv.Notes, Append: conv.Append}, nil
 }
 
+// throughValue is from if the stored or the declared accumulator is encoded.
+func (n *nested) throughValue(stored accschema.Schema) (entry.Conversion, error) {
+	if stored.Kind != n.aggregator.Kind() {
+		return entry.Conversion{}, n.otherAggregator(stored.Kind)
+	}
+	_, conv, err := cell.AccumulatorConversion(n.typ, stored.Format(), true, n.fresh, cell.Options{})
+	if err != nil {
+		return conv, fmt.Errorf("the accumulator of %s: %w; %s", stored.Kind, err, change.Rebuild)
+	}
+	conv.Notes = append(conv.Notes, accschema.WrappedNotes(n.aggregator, stored.Format())...)
+	return conv, nil
+}
+
 // withoutSchema is from for a part of a pair of which the snapshot has only the Kind.
-func (n nested) withoutSchema(kind string) (entry.Conversion, error) {
+func (n *nested) withoutSchema(kind string) (entry.Conversion, error) {
+	if n.coder != nil {
+		return entry.Conversion{}, errNoRecordSchema
+	}
 	if n.layout == nil || kind != n.aggregator.Kind() {
 		return n.from(accschema.Schema{Kind: kind})
 	}
-	return entry.Conversion{Notes: uncheckedNote(n.acc), Append: func(dst, src []byte) ([]byte, error) {
+	return entry.Conversion{Notes: uncheckedNote(n.typ.Reflect), Append: func(dst, src []byte) ([]byte, error) {
 		if len(src) != n.layout.Size() {
-			return dst, fmt.Errorf("a stored accumulator has %d bytes, but %v has %d; %s", len(src), n.acc, n.layout.Size(), change.Rebuild)
+			return dst, fmt.Errorf("a stored accumulator has %d bytes, but %v has %d; %s", len(src), n.typ, n.layout.Size(), change.Rebuild)
 		}
 		return append(dst, src...), nil
 	}}, nil

@@ -98,7 +98,7 @@ func (l nestedList) pairRemainder(err error) func(erased.Ref) {
 		return nil
 	}
 	return func(p erased.Ref) {
-		if l[1].layout != nil { // Both parts have a fixed size, so the failed Add has changed neither.
+		if l[1].layout != nil { // Neither part is a []byte, so the failed Add has changed neither.
 			return
 		}
 		acc := erased.As[[]byte](p)

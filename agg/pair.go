@@ -7,10 +7,10 @@ import (
 	"reflect"
 	"sync"
 
-	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
+	"github.com/weirstream/weir/internal/state/entry"
 )
 
 // Both is the result of Pair. FirstOK and SecondOK report whether the respective aggregator has a
@@ -24,11 +24,12 @@ type Both[A, B any] struct {
 // Pair computes two aggregates of one input. It has a result if at least one of the two has a
 // result. The accumulator is a []byte that holds both accumulators. Pairs may be nested.
 func Pair[In, AccA, OutA, AccB, OutB any](a Aggregator[In, AccA, OutA], b Aggregator[In, AccB, OutB]) Aggregator[In, []byte, Both[OutA, OutB]] {
-	left, errA := newSide[AccA, OutA]()
-	right, errB := newSide[AccB, OutB]()
+	left, errA := newSide(a)
+	right, errB := newSide(b)
 	err := errors.Join(errA, errB, Err(a), Err(b))
-	if left.layout == nil && right.layout != nil {
-		// The part that grows comes last, so that it can grow in place.
+	if left.part.isBytes() && !right.part.isBytes() {
+		// The part that grows comes last, so that it can grow in place. An encoded part keeps the position of a
+		// fixed one, so that an accumulator can gain a string.
 		return &swapped[In, AccB, OutB, AccA, OutA]{pair[In, AccB, OutB, AccA, OutA]{a: b, b: a, left: right, right: left, err: err}}
 	}
 	return &pair[In, AccA, OutA, AccB, OutB]{a: a, b: b, left: left, right: right, err: err}
@@ -48,6 +49,8 @@ type pair[In, AccA, OutA, AccB, OutB any] struct {
 type frame[AccA, AccB any] struct {
 	a, otherA AccA
 	b, otherB AccB
+	// encoded is the buffer of storeEncoded.
+	encoded []byte
 }
 
 func (p *pair[In, AccA, OutA, AccB, OutB]) frame() *frame[AccA, AccB] {
@@ -58,7 +61,7 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) frame() *frame[AccA, AccB] {
 }
 
 func (p *pair[In, AccA, OutA, AccB, OutB]) release(f *frame[AccA, AccB]) {
-	*f = frame[AccA, AccB]{}
+	*f = frame[AccA, AccB]{encoded: f.encoded}
 	p.frames.Put(f)
 }
 
@@ -76,8 +79,10 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) Add(acc *[]byte, in In) error {
 	if err == nil {
 		part, err = 1, p.b.Add(&f.b, in)
 	}
-	if err == nil || p.right.layout == nil && errors.Is(err, ErrOverflow) { // A flat part may have changed in place; see splittable.
-		*acc = p.store(*acc, &f.a, &f.b)
+	if err == nil || p.right.part.layout == nil && errors.Is(err, ErrOverflow) { // A flat part may have changed in place; see splittable.
+		if err := p.store(acc, f); err != nil {
+			return err
+		}
 	}
 	if err != nil {
 		return &partError{index: part, err: err}
@@ -103,8 +108,7 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) Merge(acc, other *[]byte) error {
 	if err := p.b.Merge(&f.b, &f.otherB); err != nil {
 		return err
 	}
-	*acc = p.store(*acc, &f.a, &f.b)
-	return nil
+	return p.store(acc, f)
 }
 
 // openOrInit puts the two accumulators into f.
@@ -130,9 +134,33 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) open(src []byte, a *AccA, b *AccB) er
 	return p.right.open(b, second)
 }
 
-// store writes both accumulators. It writes in place if the first kept its size and no flat
+// store writes both accumulators of f. After an error, *acc has not been assigned.
+func (p *pair[In, AccA, OutA, AccB, OutB]) store(acc *[]byte, f *frame[AccA, AccB]) error {
+	if p.left.part.coder != nil || p.right.part.coder != nil {
+		return storeEncoded(acc, &f.encoded, &p.left.part, &p.right.part, erased.RefTo(&f.a), erased.RefTo(&f.b))
+	}
+	*acc = p.storeInPlace(*acc, &f.a, &f.b)
+	return nil
+}
+
+// storeEncoded is store for a pair with an encoded part, whose size is unknown until it is encoded.
+func storeEncoded(acc, buffer *[]byte, left, right *nested, a, b erased.Ref) error {
+	out, err := left.append(append((*buffer)[:0], make([]byte, accformat.PairHeader)...), a)
+	if err != nil {
+		return err
+	}
+	binary.LittleEndian.PutUint32(out, uint32(len(out)-accformat.PairHeader))
+	if out, err = right.append(out, b); err != nil {
+		return err
+	}
+	*buffer = out
+	*acc = append((*acc)[:0], out...)
+	return nil
+}
+
+// storeInPlace is store for a pair without an encoded part. It writes in place if the first kept its size and no flat
 // accumulator has moved, and to new memory otherwise.
-func (p *pair[In, AccA, OutA, AccB, OutB]) store(dst []byte, a *AccA, b *AccB) []byte {
+func (p *pair[In, AccA, OutA, AccB, OutB]) storeInPlace(dst []byte, a *AccA, b *AccB) []byte {
 	sizeA, sizeB := p.left.size(a), p.right.size(b)
 	end := accformat.PairHeader + sizeA
 	if len(dst) >= end && int(binary.LittleEndian.Uint32(dst)) == sizeA && cap(dst) >= end+sizeB &&
@@ -147,14 +175,20 @@ func (p *pair[In, AccA, OutA, AccB, OutB]) store(dst []byte, a *AccA, b *AccB) [
 		out = make([]byte, 0, 2*(end+sizeB))
 	}
 	out = binary.LittleEndian.AppendUint32(out, uint32(sizeA))
-	out = p.left.append(out, a)
-	return p.right.append(out, b)
+	out, _ = p.left.part.append(out, erased.RefTo(a)) // Only an encoded part can fail.
+	out, _ = p.right.part.append(out, erased.RefTo(b))
+	return out
 }
 
 func (p *pair[In, AccA, OutA, AccB, OutB]) Result(acc *[]byte) (out Both[OutA, OutB], ok bool) {
 	f := p.frame()
 	defer p.release(f)
-	if len(*acc) == 0 || p.open(*acc, &f.a, &f.b) != nil {
+	if len(*acc) == 0 {
+		return out, false
+	}
+	if err := p.open(*acc, &f.a, &f.b); errors.Is(err, entry.ErrDecode) {
+		panic(err)
+	} else if err != nil {
 		return out, false
 	}
 	out.First, out.FirstOK = p.a.Result(p.left.forResult(&f.a))
@@ -189,30 +223,24 @@ func (p *swapped[In, AccB, OutB, AccA, OutA]) Kind() string {
 	return fmt.Sprintf("pair(%s,%s)", p.b.Kind(), p.a.Kind())
 }
 
-// side describes how one accumulator is encoded within a pair: in its fixed layout, or unchanged if
-// it is a []byte (layout is nil).
+// side describes how one accumulator is encoded within a pair.
 type side[Acc any] struct {
-	layout *fixed.Layout
+	part nested
 	// detach is true if a result could point into the frame, which is reused.
 	detach bool
 }
 
-func newSide[Acc, Out any]() (side[Acc], error) {
-	t := reflect.TypeFor[Acc]()
-	detach := alias.Possible(t, reflect.TypeFor[Out]())
-	if t == reflect.TypeFor[[]byte]() {
-		return side[Acc]{detach: detach}, nil
-	}
-	l, err := fixed.Of(t)
+func newSide[In, Acc, Out any](a Aggregator[In, Acc, Out]) (side[Acc], error) {
+	part, err := nestedOf(a)
 	if err != nil {
-		return side[Acc]{}, fmt.Errorf("pair: accumulator: %w; keep it in a []byte", err)
+		err = fmt.Errorf("pair: %w", err)
 	}
-	return side[Acc]{l, detach}, nil
+	return side[Acc]{part, alias.Possible(part.typ.Reflect, reflect.TypeFor[Out]())}, err
 }
 
 // forResult returns the accumulator to pass to Result. The copy is shallow: the
 // bytes of a flat accumulator belong to the caller of the pair's Result.
-func (s side[Acc]) forResult(acc *Acc) *Acc {
+func (s *side[Acc]) forResult(acc *Acc) *Acc {
 	if !s.detach {
 		return acc
 	}
@@ -222,37 +250,33 @@ func (s side[Acc]) forResult(acc *Acc) *Acc {
 
 func flat[Acc any](acc *Acc) *[]byte { return erased.As[[]byte](erased.RefTo(acc)) }
 
-func (s side[Acc]) open(acc *Acc, src []byte) error {
-	if s.layout == nil {
+func (s *side[Acc]) open(acc *Acc, src []byte) error {
+	if s.part.coder != nil {
+		return s.part.coder.Load(erased.RefTo(acc), src)
+	}
+	if s.part.layout == nil {
 		*flat(acc) = src
 		return nil
 	}
-	return s.layout.Load(erased.RefTo(acc), src)
+	return s.part.layout.Load(erased.RefTo(acc), src)
 }
 
-func (s side[Acc]) size(acc *Acc) int {
-	if s.layout == nil {
+func (s *side[Acc]) size(acc *Acc) int {
+	if s.part.layout == nil {
 		return len(*flat(acc))
 	}
-	return s.layout.Size()
+	return s.part.layout.Size()
 }
 
 // within reports whether the accumulator can be written in place: it has a fixed layout, or it is
 // flat and still starts at dst.
-func (s side[Acc]) within(acc *Acc, dst []byte) bool {
-	return s.layout != nil || cap(*flat(acc)) > 0 && cap(dst) > 0 && &(*flat(acc))[:1][0] == &dst[:1][0]
+func (s *side[Acc]) within(acc *Acc, dst []byte) bool {
+	return s.part.layout != nil || cap(*flat(acc)) > 0 && cap(dst) > 0 && &(*flat(acc))[:1][0] == &dst[:1][0]
 }
 
 // write stores the accumulator in dst. A flat accumulator is already there.
-func (s side[Acc]) write(dst []byte, acc *Acc) {
-	if s.layout != nil {
-		s.layout.Append(dst[:0], erased.RefTo(acc))
+func (s *side[Acc]) write(dst []byte, acc *Acc) {
+	if s.part.layout != nil {
+		s.part.layout.Append(dst[:0], erased.RefTo(acc))
 	}
-}
-
-func (s side[Acc]) append(dst []byte, acc *Acc) []byte {
-	if s.layout == nil {
-		return append(dst, *flat(acc)...)
-	}
-	return s.layout.Append(dst, erased.RefTo(acc))
 }

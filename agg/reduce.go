@@ -14,8 +14,8 @@ type Folded[T any] struct {
 }
 
 // Reduce combines records pairwise with f, which must be associative. When the slices of a window
-// are merged, the earlier slice is the first argument. T must not contain pointers; for other types
-// use ReduceEncoded.
+// are merged, the earlier slice is the first argument. T can be any type that state can store. f may
+// modify and return its first argument.
 func Reduce[T any](f func(a, b T) T) Aggregator[T, Folded[T], T] { return reduce[T]{f} }
 
 type reduce[T any] struct{ f func(a, b T) T }
@@ -40,7 +40,7 @@ func (r reduce[T]) Merge(acc, other *Folded[T]) error {
 func (reduce[T]) Result(acc *Folded[T]) (T, bool) { return acc.Value, acc.Seen }
 func (reduce[T]) Kind() string                    { return "reduce" }
 
-// ReduceEncoded is Reduce for types that hold pointers: the accumulator is the
+// ReduceEncoded is Reduce with a codec of your choice: the accumulator is the
 // value encoded by c, decoded and encoded again for each record. If c cannot decode
 // the accumulator, Result panics, which fails the task. A restore converts the
 // value of an older T as codec.Resolve describes.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/accformat"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
@@ -53,8 +55,27 @@ func (s *Snapshot) newEntryDecoder(op *snapshot.Operator, st snapshot.State) *en
 			d.sizeUnknown = !d.sizeUnknown
 		}
 	}
-	d.value = s.decoder(format)
+	d.value = s.valueDecoder(format)
 	return d
+}
+
+// valueDecoder is decoder, except that it also decodes the values within encoded accumulators.
+func (s *Snapshot) valueDecoder(stored codec.Format) func([]byte) any {
+	format, encoded := accschema.ValueFormat(stored)
+	decode := s.decoder(format)
+	if !encoded {
+		return decode
+	}
+	return func(acc []byte) any {
+		if len(acc) == 0 { // Only the aggregator knows the value of Init.
+			return nil
+		}
+		value, err := accformat.CutEncoded(acc)
+		if err != nil {
+			return Undecoded{stored, slices.Clone(acc), err.Error()}
+		}
+		return decode(value)
+	}
 }
 
 // decode yields each value of an entry. more is false if yield stopped the iteration.

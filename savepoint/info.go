@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -167,7 +168,10 @@ func (s *Snapshot) Operators() []Operator {
 }
 
 // AccumulatorFormat returns the encoding of the accumulators in a state of kind Slices.
-func AccumulatorFormat(s State) codec.Format { return entry.SliceFormat(s.Format.Schema) }
+func AccumulatorFormat(s State) codec.Format {
+	f, _ := accschema.ValueFormat(entry.SliceFormat(s.Format.Schema))
+	return f
+}
 
 func millis(n int64) time.Time { return time.UnixMilli(n).UTC() }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -22,20 +23,21 @@ type Aggregating[In, Acc, Out any] struct{ c *aggregate[In, Acc, Out] }
 type aggregate[In, Acc, Out any] struct {
 	base cell.Single
 	agg  agg.Aggregator[In, Acc, Out]
-	// flat is true if the accumulator is a byte slice.
-	flat bool
+	// flat is true if the state holds a byte slice. coder is nil unless that slice encodes the accumulator.
+	flat  bool
+	coder *acccodec.Coder
 	// detach is true if a result could point into the accumulator.
 	detach bool
 	// combines is true if a function of the user receives stored records.
 	combines bool
 	// acc is the accumulator being used, or a copy of one that is used in place.
 	acc Acc
-	// before is a copy of a flat accumulator during Add.
+	// before is a copy of a flat or encoded accumulator during Add.
 	before []byte
 }
 
-// AggregatingIn declares an aggregating state. The aggregator's accumulator must be a pointer-free
-// type or a []byte. The Codec option is not allowed.
+// AggregatingIn declares an aggregating state. agg.Aggregator describes the types that an accumulator
+// can have. The Codec option is not allowed.
 func AggregatingIn[In, Acc, Out any](r *Registry, name string, a agg.Aggregator[In, Acc, Out], opts ...Option) Aggregating[In, Acc, Out] {
 	o := collect(opts)
 	a, _ = r.core().DeclareAggregator(a).(agg.Aggregator[In, Acc, Out]) // init reports a nil aggregator.
@@ -52,21 +54,22 @@ func (c *aggregate[In, Acc, Out]) init(o cell.Options) error {
 		return errAccumulatorCodec
 	}
 	fresh := func(acc erased.Ref) { c.agg.Init(erased.As[Acc](acc)) }
-	if err := c.base.InitAccumulator(anycodec.TypeOf[Acc](), fresh); err != nil {
+	typ := anycodec.TypeOf[Acc]()
+	if err := c.base.InitAccumulator(c.agg, typ, fresh); err != nil {
 		return err
 	}
+	c.coder, _ = acccodec.New(typ, fresh) // InitAccumulator has checked the type.
 	c.base.Serve(reflect.TypeFor[Out](), func(acc erased.Ref) any {
+		if c.coder != nil {
+			acc = c.coder.Value(*erased.As[[]byte](acc))
+		}
 		if out, ok := c.agg.Result(erased.As[Acc](acc)); ok {
 			return out
 		}
 		return nil
 	})
-	c.base.Field.Detail = c.agg.Kind()
 	c.combines = strings.Contains(c.base.Field.Detail, "reduce") || strings.Contains(c.base.Field.Detail, "ranking(")
 	c.flat = c.base.Place.Class == cell.Bytes
-	if c.flat {
-		c.base.DescribeContents(c.agg)
-	}
 	c.detach = alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[Out]())
 	return nil
 }
@@ -138,6 +141,9 @@ func (c *aggregate[In, Acc, Out]) combine(acc *Acc, held bool, v In) (err error)
 
 func (c *aggregate[In, Acc, Out]) addFlat(p entry.Ptr, a *memory.Arena, held bool, v In) (err error) {
 	t := memory.ByteStringAt(c.base.Slot(p))
+	if c.coder != nil {
+		return c.addEncoded(t, a, held, v)
+	}
 	if !held {
 		t.Init(a, nil, 0)
 	}
@@ -163,6 +169,21 @@ func (c *aggregate[In, Acc, Out]) addFlat(p entry.Ptr, a *memory.Arena, held boo
 	err = c.combine(&c.acc, held, v)
 	failed = err != nil
 	return err
+}
+
+// addEncoded leaves the state unchanged if it fails.
+func (c *aggregate[In, Acc, Out]) addEncoded(stored *memory.ByteString, a *memory.Arena, held bool, v In) error {
+	c.before = c.before[:0]
+	if held {
+		c.before = append(c.before, stored.Bytes(a)...)
+	}
+	err := c.coder.Update(&c.before, func(acc erased.Ref) error {
+		return c.combine(erased.As[Acc](acc), held && c.base.Cursor.Diverts, v)
+	})
+	if err != nil {
+		return err
+	}
+	return c.base.Store(erased.RefTo(&c.before))
 }
 
 // Get returns the result, and false if nothing was added or the aggregator
@@ -192,6 +213,10 @@ func (s *Aggregating[In, Acc, Out]) Get() (out Out, ok bool, err error) {
 }
 
 func (c *aggregate[In, Acc, Out]) result(p entry.Ptr, a *memory.Arena) (out Out, ok bool) {
+	if c.coder != nil {
+		value := c.coder.Value(memory.ByteStringAt(c.base.Slot(p)).Bytes(a))
+		return c.agg.Result(erased.As[Acc](value))
+	}
 	acc := &c.acc
 	switch c.base.Place.Class {
 	case cell.Inline:

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -41,7 +42,7 @@ func untypedAggregator[V, Acc, R any](a agg.Aggregator[V, Acc, R]) *tables.Aggre
 	}
 	detach := alias.Possible(reflect.TypeFor[Acc](), reflect.TypeFor[R]())
 	return &tables.Aggregator{
-		Given: a, Err: agg.Err(a), Acc: erased.Of[Acc](),
+		Given: a, Err: agg.Err(a), Acc: anycodec.TypeOf[Acc](),
 		Init:  func(acc erased.Ref) { a.Init(erased.As[Acc](acc)) },
 		Add:   func(acc, row erased.Ref) error { return a.Add(erased.As[Acc](acc), *erased.As[V](row)) },
 		Merge: func(acc, other erased.Ref) error { return a.Merge(erased.As[Acc](acc), erased.As[Acc](other)) },

@@ -1,5 +1,6 @@
 // Package state is the layer of keyed state and the files that store it.
 //
+//   - acccodec: accumulators with pointers as flat accumulators.
 //   - accformat: the stored formats of rankings, lists of values, pairs and the members of agg.Fields.
 //   - accschema: the schemas of the types inside []byte accumulators.
 //   - anycodec: codecs without their type parameter.

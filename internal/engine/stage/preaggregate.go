@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/window"
 )
 
@@ -103,6 +104,36 @@ func NewAggregatingEdge[K comparable, T, Acc, Out any](e *HashEdge, windows wind
 			}
 			return nil
 		},
+	}
+}
+
+// NewFlatAggregatingEdge is NewAggregatingEdge for an aggregator without types. Its accumulator is a []byte that begins empty.
+//
+//go:noinline
+func NewFlatAggregatingEdge[K comparable](e *HashEdge, windows window.Assigner, add func(acc, record erased.Ref) error) *AggregatingEdge {
+	partials := &HashEdge{layout: partialLayout(e.layout.Keys, erased.Of[Partial[[]byte]]()), scatter: scatter[K, Partial[[]byte]]}
+	return &AggregatingEdge{HashEdge: e, partials: partials, windows: windows, findRows: findRows[K], init: acccodec.Reset, add: addingUntyped(add)}
+}
+
+// addingUntyped returns an AggregatingEdge.add.
+//
+//go:noinline
+func addingUntyped(add func(acc, record erased.Ref) error) func(*aggregatingWriter, *Rows, int) error {
+	return func(w *aggregatingWriter, b *Rows, to int) error {
+		partials := &w.table.rows
+		for i := w.at; i < to; i++ {
+			if w.rows[i] == noRow {
+				continue
+			}
+			row := int(w.rows[i])
+			w.at = i
+			partials.Times[row] = max(partials.Times[row], b.Times[i])
+			*partials.PartialRecords(row)++
+			if err := add(partials.PartialAcc(row), b.Val(i)); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 }
 

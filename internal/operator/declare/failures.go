@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 )
@@ -103,11 +104,15 @@ func inTurn(first, second recordCheck) recordCheck {
 func CheckAdd[In, Acc, Mid any](c *Call, a agg.Aggregator[In, Acc, Mid]) {
 	// A ranking calls its comparison only with a second record.
 	compares := strings.Contains(a.Kind(), "ranking(")
+	coder, _ := acccodec.New(anycodec.TypeOf[Acc](), nil) // The operator reports the error.
 	c.checkAggregator(a, func(aggregator any, v erased.Ref) error {
 		a := aggregator.(agg.Aggregator[In, Acc, Mid])
 		acc := new(Acc)
 		a.Init(acc)
 		err := a.Add(acc, *erased.As[In](v))
+		if err == nil && coder != nil {
+			_, err = coder.Append(nil, erased.RefTo(acc))
+		}
 		if err == nil && compares {
 			_ = a.Merge(acc, alias.Copy(acc)) // Only a panic counts: an error could be an overflow of the doubled value.
 		}

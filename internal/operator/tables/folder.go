@@ -2,13 +2,13 @@ package tables
 
 import (
 	"cmp"
-	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/internal/encoding/fixed"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/tables/foldtree"
+	"github.com/weirstream/weir/internal/state/acccodec"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/retract"
 )
@@ -18,7 +18,7 @@ type Aggregator struct {
 	// Given is the aggregator, and Err is its agg.Err.
 	Given interface{ Kind() string }
 	Err   error
-	Acc   *erased.Type
+	Acc   *anycodec.Type
 
 	Init  func(acc erased.Ref)
 	Add   func(acc, row erased.Ref) error
@@ -33,14 +33,24 @@ type Aggregator struct {
 }
 
 // prepare completes a, and returns an error if it is invalid.
-func (a *Aggregator) prepare() (err error) {
-	if a.Acc.Reflect != reflect.TypeFor[[]byte]() {
-		if a.layout, err = fixed.Of(a.Acc.Reflect); err != nil {
-			err = fmt.Errorf("accumulator: %w; keep it in a []byte", err)
-		}
+func (a *Aggregator) prepare() error {
+	coder, err := acccodec.New(a.Acc, a.Init)
+	if coder != nil {
+		a.encodeBy(coder)
 	}
+	a.layout, _ = fixed.Of(a.Acc.Reflect) // A []byte has none.
 	a.retractable = retract.Of(a.Given)
 	return cmp.Or(a.Err, err)
+}
+
+// encodeBy makes an accumulator with pointers a flat one.
+func (a *Aggregator) encodeBy(coder *acccodec.Coder) {
+	result := a.Result
+	a.Acc = anycodec.TypeOf[[]byte]()
+	a.Init = acccodec.Reset
+	a.Add = coder.Adding(a.Add)
+	a.Merge = coder.Merging(a.Merge)
+	a.Result = func(acc, out erased.Ref) bool { return result(coder.Value(*erased.As[[]byte](acc)), out) }
 }
 
 // try adds a row to an empty accumulator.

@@ -11,7 +11,9 @@ import (
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/declare"
+	"github.com/weirstream/weir/internal/state/acccodec"
 	"github.com/weirstream/weir/internal/state/accschema"
+	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/cell"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/state"
@@ -21,16 +23,20 @@ import (
 // aggregator is an agg.Aggregator and the function emit of stream.Aggregate, without their types.
 type aggregator struct {
 	// given is the agg.Aggregator, or nil.
-	given       accschema.Aggregator
+	given accschema.Aggregator
+	// acc is the type that the operator stores. It is []byte if coder is not nil.
 	acc, result reflect.Type
 	out         *erased.Type
+	// coder is nil unless the accumulator has pointers. init, add and merge then take the encoded accumulator,
+	// and skipped and emit take its value.
+	coder *acccodec.Coder
 	// migrations are options of state.Migrate.
 	migrations []state.Option
 	// detach is true if a result could point into the accumulator.
 	detach bool
 
 	// use sets given and the following functions of g for an agg.Aggregator of the same types.
-	use func(g *aggregator, given any)
+	use func(g *aggregator, given any) error
 
 	init       func(acc erased.Ref)
 	add, merge func(acc, v erased.Ref) error
@@ -61,11 +67,16 @@ func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.As
 		declare.CheckAdd(c, a)
 	}
 	c.Check(state.CheckMigrations[Acc](g.migrations...))
-	g.use = func(g *aggregator, given any) {
+	g.use = func(g *aggregator, given any) error {
 		a, _ := given.(agg.Aggregator[In, Acc, Mid]) // It may be nil.
 		setFunctions(g, w, a, emit)
+		err := g.encodeIfNeeded(anycodec.TypeOf[Acc]())
+		if g.coder != nil {
+			g.preAggregate = func(e *stage.HashEdge) *stage.AggregatingEdge { return stage.NewFlatAggregatingEdge[K](e, w, g.add) }
+		}
+		return err
 	}
-	g.use(g, a)
+	c.Check(g.use(g, a))
 	return s.addAggregate(g)
 }
 
@@ -113,6 +124,30 @@ func setFunctions[K comparable, In, Acc, Mid, Out any](g *aggregator, w window.A
 	g.preAggregate = func(e *stage.HashEdge) *stage.AggregatingEdge { return stage.NewAggregatingEdge[K](e, w, a) }
 }
 
+// encodeIfNeeded makes an accumulator with pointers a flat one. The typed record loops gain nothing for it, because
+// each record is followed by an encoding.
+func (a *aggregator) encodeIfNeeded(typ *anycodec.Type) (err error) {
+	a.coder, err = acccodec.New(typ, a.init)
+	if a.coder == nil && err == nil {
+		return nil
+	}
+	a.acc = reflect.TypeFor[[]byte]() // After an error, the operator need not report the type again.
+	a.init = acccodec.Reset
+	a.add = a.coder.Adding(a.add)
+	a.merge = a.coder.Merging(a.merge)
+	a.paneLoop = (*paneOp).addAll
+	a.generalLoop = nil
+	return err
+}
+
+// schema returns the description of flat accumulators; see pane.Config.
+func (a *aggregator) schema() string {
+	if a.coder != nil {
+		return a.coder.Schema(a.given).Text()
+	}
+	return accschema.Text(a.given)
+}
+
 // inFormOf returns the spec and the aggregator for the form of JSON types that r has. An aggregator that stores
 // records is not commutative, so no partial aggregate arrives in another form.
 func (s *spec) inFormOf(r *state.Registry, a *aggregator) (*spec, *aggregator) {
@@ -125,17 +160,17 @@ func (s *spec) inFormOf(r *state.Registry, a *aggregator) (*spec, *aggregator) {
 		return s, a
 	}
 	a = new(*a)
-	a.use(a, given)
+	_ = a.use(a, given) // Aggregate has checked the type.
 	s = new(*s)
 	s.Convert = a.convert
-	s.Schema = accschema.Text(a.given)
+	s.Schema = a.schema()
 	return s, a
 }
 
 // addAggregate chooses the operator of an aggregate and adds it to the job.
 func (s *spec) addAggregate(a *aggregator) declare.Stream {
 	c := s.call
-	a.detach = alias.Possible(a.acc, a.result)
+	a.detach = a.coder == nil && alias.Possible(a.acc, a.result)
 	if checked, ok := a.given.(interface{ Err() error }); ok {
 		c.Check(checked.Err())
 	}
@@ -144,7 +179,7 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 		s.Accumulator = a.acc
 		s.Convert = a.convert
 		s.Incremental = true
-		s.Schema = accschema.Text(a.given)
+		s.Schema = a.schema()
 		c.Describe("aggregate", s.Kind)
 	}
 	if !c.Valid() || s.Trigger != nil || s.Windows.Spec().Kind != windowkind.Periodic || !s.Windows.Spec().EventTime() {
@@ -161,18 +196,23 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 
 // convert returns the conversion of stored accumulators; see pane.Config.
 func (a *aggregator) convert(stored codec.Format, kind string) (int, entry.Conversion, error) {
-	if stored.ID == "bytes" && a.acc == reflect.TypeFor[[]byte]() {
+	if accschema.IsFlat(stored) && a.acc == reflect.TypeFor[[]byte]() && a.coder == nil {
 		conv, err := accschema.MigrateOrConvert(a.given, kind, stored.Schema, func() (entry.Conversion, error) {
 			_, conv, err := a.migrate(stored, false)
 			return conv, err
 		})
 		return 0, conv, err
 	}
-	return a.migrate(stored, kind == a.given.Kind())
+	size, conv, err := a.migrate(stored, kind == a.given.Kind())
+	conv.Notes = append(conv.Notes, accschema.WrappedNotes(a.given, stored)...)
+	return size, conv, err
 }
 
 // fire emits the result of a window of the current key, and reports the values that it leaves out.
 func (a *aggregator) fire(d *drops, key erased.Ref, w window.Span, acc erased.Ref, at int64) {
+	if a.coder != nil {
+		acc = a.coder.Value(*erased.As[[]byte](acc))
+	}
 	if a.skipped != nil {
 		d.leftOut(w, a.skipped(acc))
 	}

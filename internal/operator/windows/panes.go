@@ -132,6 +132,18 @@ func addToPanes[In, Acc, Mid any](o *paneOp, a agg.Aggregator[In, Acc, Mid], row
 
 func (o *paneOp) isOnTime(ts int64) bool { return o.onTime.Start <= ts && ts < o.onTime.End }
 
+// addAll is the record loop that takes the general path for each record.
+func (o *paneOp) addAll(rows *stage.Rows) error {
+	for i := range rows.Len() {
+		o.Tick(i)
+		o.Seek(i)
+		if err := o.add(rows, i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // add is the general path for a record of the current key.
 func (o *paneOp) add(rows *stage.Rows, i int) error {
 	v, ts := rows.Val(i), rows.Times[i]

@@ -3,6 +3,7 @@
 package accschema
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -28,6 +29,8 @@ type Schema struct {
 	Kind string `json:"kind"`
 	// Layout is the type of an accumulator of fixed size, and empty for a []byte.
 	Layout string `json:"layout,omitempty"`
+	// Value is the format of an accumulator with pointers, which is encoded into a []byte.
+	Value codec.Format `json:"value,omitzero"`
 	// Records is the format of the records that the accumulator holds.
 	Records codec.Format `json:"records,omitzero"`
 	// Members describes records that are stored as JSON; see schema.JSONMembers.
@@ -68,13 +71,13 @@ func (s Schema) reads(stored Schema) bool {
 	return contents(stored) == contents(s) || contents(stored) == contents(s.beforeExactForms())
 }
 
-// RecordFormats returns the formats of all records that a result of Text describes.
+// RecordFormats returns the formats of all records and encoded accumulators that a result of Text describes.
 func RecordFormats(text string) (formats []codec.Format) {
 	queue := make([]Schema, 1)
 	_ = json.Unmarshal([]byte(text), &queue[0]) // Other text describes no records.
 	for ; len(queue) > 0; queue = slices.Concat(queue[1:], queue[0].Parts, queue[0].Wraps) {
-		if queue[0].Records.ID != "" {
-			formats = append(formats, queue[0].Records)
+		if f := cmp.Or(queue[0].Records, queue[0].Value); f.ID != "" {
+			formats = append(formats, f)
 		}
 	}
 	return formats
@@ -223,10 +226,29 @@ func Text(a Aggregator) string {
 	if find(a, 0) == nil {
 		return ""
 	}
-	s := Of(a)
+	return Of(a).Text()
+}
+
+// Text returns the stored form of s.
+func (s Schema) Text() string {
 	s.Version = version
 	text, _ := json.Marshal(s) // A Schema has only strings and integers.
 	return string(text)
+}
+
+// parse is the inverse of Schema.Text, and returns the zero Schema for "". The error is an entry.Refusal.
+func parse(text string) (s Schema, _ error) {
+	if text == "" {
+		return s, nil
+	}
+	err := json.Unmarshal([]byte(text), &s)
+	if s.Version > version {
+		return Schema{}, entry.Refusal("the schema of the accumulator was written by a newer version of Weir; upgrade Weir")
+	}
+	if err != nil {
+		return Schema{}, entry.Refusal(fmt.Sprintf("the schema of the accumulator is corrupt: %v; restore another snapshot", err))
+	}
+	return s, nil
 }
 
 // ErrOtherAggregator reports that no rule converts the accumulators of the stored Kind.
@@ -260,15 +282,9 @@ func Convert(a Aggregator, stored Schema) (entry.Conversion, error) {
 // ConvertText is Convert for a stored Kind and a stored result of Text. Its error is ErrOtherAggregator or
 // an entry.Refusal.
 func ConvertText(a Aggregator, kind, text string) (entry.Conversion, error) {
-	var stored Schema
-	if text != "" {
-		err := json.Unmarshal([]byte(text), &stored)
-		if stored.Version > version {
-			return entry.Conversion{}, entry.Refusal("the schema of the accumulator was written by a newer version of Weir; upgrade Weir")
-		}
-		if err != nil {
-			return entry.Conversion{}, entry.Refusal(fmt.Sprintf("the schema of the accumulator is corrupt: %v; restore another snapshot", err))
-		}
+	stored, err := parse(text)
+	if err != nil {
+		return entry.Conversion{}, err
 	}
 	stored.Kind = kind
 	conv, err := Convert(a, stored)

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/base/newer"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -151,11 +152,12 @@ func describe(s snapshot.State) string {
 // same type can also be stored without Avro.
 func describeFormat(f codec.Format) string {
 	if f.ID == "slices" { // the schema is that of the accumulators
-		if entry.SliceFormat(f.Schema).ID == "bytes" {
-			return "bytes"
+		if entry.SliceFormat(f.Schema).ID != "bytes" {
+			return f.Schema
 		}
-		return f.Schema
+		f = entry.SliceFormat(f.Schema)
 	}
+	f, _ = accschema.ValueFormat(f)
 	text := f.Describe()
 	if f.ID == "avro" && !strings.HasPrefix(text, "avro") {
 		return "avro " + text

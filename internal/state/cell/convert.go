@@ -108,7 +108,11 @@ func (f *Representation) resolved(stored codec.Format) (Conversion, error) {
 
 // throughCodec converts with codec.Resolve.
 func (f *Representation) throughCodec(stored codec.Format) (Conversion, error) {
-	decode, notes, err := f.Codec.Resolve(stored)
+	coder := f.Codec
+	if f.fresh != nil && coder.WithFresh != nil {
+		coder = coder.WithFresh(f.freshValue())
+	}
+	decode, notes, err := coder.Resolve(stored)
 	if err != nil {
 		return Conversion{}, err
 	}
@@ -152,12 +156,17 @@ func sizeOf(stored, wanted codec.Format) int {
 // freshBytes returns the encoding of an empty accumulator, which supplies the values of fields that
 // the snapshot lacks. It returns nil for other values.
 func (f *Representation) freshBytes() []byte {
-	if f.fresh == nil || f.Place.layout == nil {
+	if f.fresh == nil || f.Place.Class == Bytes {
 		return nil
 	}
+	b, _ := f.canonical(f.freshValue()) // A value without an encoding, such as a nil pointer, supplies no fields.
+	return slices.Clone(b)
+}
+
+func (f *Representation) freshValue() erased.Ref {
 	v := f.Type.New()
 	f.fresh(v)
-	return f.Place.layout.Append(nil, v)
+	return v
 }
 
 // through converts by decoding and encoding again.
@@ -211,12 +220,17 @@ func sameKeys(stored, wanted codec.Format) bool {
 
 // convert is entry.Field.Convert.
 func (c *Single) convert(stored snapshot.State) (entry.Conversion, error) {
+	return c.convertBy(c.accumulator, stored)
+}
+
+// convertBy is convert with a function that has the contract of Representation.accumulator.
+func (c *Single) convertBy(from func(codec.Format, bool, Migrations) (Conversion, error), stored snapshot.State) (entry.Conversion, error) {
 	format := stored.Format
 	if stored.TTL && format.Size > 0 {
 		format.Size -= timeSize
 	}
-	conv, err := c.accumulator(format, stored.Detail == c.Field.Detail, c.migrations)
-	return conv.field(stored.TTL, func(dst, src []byte) ([]byte, error) { return conv.Append(dst, src) }), err
+	conv, err := from(format, stored.Detail == c.Field.Detail, c.migrations)
+	return conv.field(stored.TTL, conv.Append), err
 }
 
 // accumulator is like From, for an accumulator. same is true if an aggregator of the same Kind
@@ -248,17 +262,6 @@ func (f *Representation) accumulator(stored codec.Format, same bool, chain Migra
 }
 
 var errAmbiguousMigrations = errors.New("several old types of its migrations have the same stored format: keep only the migration from the type that wrote the snapshot")
-
-// AccumulatorConversion is state.Accumulator without its type parameter.
-func AccumulatorConversion(typ *anycodec.Type, stored codec.Format, same bool, fresh func(erased.Ref), o Options) (size int, conv entry.Conversion, err error) {
-	f, err := AccumulatorRepresentation(typ)
-	if err != nil {
-		return 0, conv, err
-	}
-	f.fresh = fresh
-	c, err := f.accumulator(stored, same, o.Migrations.ofAccumulators())
-	return c.Size, entry.Conversion{Append: c.Append, Notes: c.Notes}, err
-}
 
 // field builds the conversion of a whole field from c. If timed is true, the time of last access is
 // copied and each receives the bytes after it.

@@ -114,19 +114,6 @@ func representationOf(typ *anycodec.Type, o Options) (Representation, error) {
 	return f, o.Migrations.distinct(typ.Reflect, f.Place.Format, true)
 }
 
-// AccumulatorRepresentation returns the representation of accumulators. They keep their Go memory
-// layout, so enumerations in them are stored by number.
-func AccumulatorRepresentation(typ *anycodec.Type) (Representation, error) {
-	if typ.Reflect == reflect.TypeFor[[]byte]() {
-		return newRepresentation(typ, nil)
-	}
-	place, err := inMemoryLayout(typ.Reflect)
-	if err != nil {
-		err = fmt.Errorf("accumulator: %w; keep it in a []byte", err)
-	}
-	return Representation{Place: place, Type: typ}, err
-}
-
 // put stores *v in a slot of some width. held is true if the slot already holds a value. On an error, that value
 // is unchanged.
 //

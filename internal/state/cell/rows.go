@@ -61,6 +61,7 @@ func (f *Representation) otherForm(stored codec.Format) *Representation {
 		return nil
 	}
 	other, _ := newRepresentation(f.Type, c) // A given codec causes no error.
+	other.fresh = f.fresh
 	return &other
 }
 

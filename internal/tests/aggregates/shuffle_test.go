@@ -96,6 +96,7 @@ func addTwins[Acc, Out any](w *twins, in bids, name string, a agg.Aggregator[bid
 func (w *twins) add(in bids) {
 	addTwins(w, in, "fixed", agg.Sum(checkedPrice))
 	addTwins(w, in, "flat", agg.Pair(agg.Count[bid](), agg.QuantileOf(0.9, checkedPrice)))
+	addTwins(w, in, "encoded", priceCounts{})
 }
 
 func (w *twins) wantSameOutput(t *testing.T) {

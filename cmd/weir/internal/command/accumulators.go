@@ -10,13 +10,26 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/state/accformat"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/savepoint"
 )
 
+// valueFormat returns the format of the values that package savepoint reads from a state.
+func valueFormat(s *savepoint.State) codec.Format {
+	if s.Kind == savepoint.Slices {
+		return savepoint.AccumulatorFormat(*s)
+	}
+	f, _ := accschema.ValueFormat(s.Format)
+	return f
+}
+
 // readAccumulator decodes a sketch, or an accumulator of agg.Fields, agg.Pair, agg.Top or agg.TopFunc; see
-// docs/internals/format/aggregates.md. It returns other values and invalid bytes unchanged.
-func readAccumulator(kind string, v any) any {
+// docs/internals/format/aggregates.md. described may be zero. It returns other values and invalid bytes unchanged.
+func readAccumulator(kind string, described accschema.Schema, v any) any {
 	src, flat := v.([]byte)
+	if value, err := accformat.CutEncoded(src); err == nil && described.Value.ID != "" {
+		return decodeOrKeep(described.Value, value)
+	}
 	name, rest, _ := strings.Cut(kind, "(")
 	arguments, closed := strings.CutSuffix(rest, ")")
 	if !flat || !closed {
@@ -26,11 +39,11 @@ func readAccumulator(kind string, v any) any {
 	var ok bool
 	switch name {
 	case "fields":
-		decoded, ok = readFields(arguments, src)
+		decoded, ok = readFields(arguments, described, src)
 	case "ranking":
 		decoded, ok = readRanking(strings.SplitN(arguments, ",", 3), src)
 	case "pair":
-		decoded, ok = readPair(splitOutsideBrackets(arguments, ','), src)
+		decoded, ok = readPair(splitOutsideBrackets(arguments, ','), described, src)
 	case "quantile":
 		decoded, ok = readQuantiles(arguments, src)
 	case "distinct":
@@ -70,17 +83,23 @@ func readDistinct(precision string, src []byte) (r codec.Record, ok bool) {
 
 // readPair decodes the parts of a pair. A part of a fixed size, whose kind has no arguments, is
 // stored before a part that grows.
-func readPair(kinds []string, src []byte) (r codec.Record, ok bool) {
+func readPair(kinds []string, described accschema.Schema, src []byte) (r codec.Record, ok bool) {
 	first, second, err := accformat.SplitPair(src)
 	if len(kinds) != 2 || err != nil {
 		return nil, false
 	}
 	parts := [][]byte{first, second}
-	if strings.Contains(kinds[0], "(") && !strings.Contains(kinds[1], "(") {
+	schemas := []accschema.Schema{partOf(described, 0), partOf(described, 1)}
+	swapped := strings.Contains(kinds[0], "(") && !strings.Contains(kinds[1], "(")
+	if described.Parts != nil {
+		swapped = schemas[0].Kind != kinds[0]
+	}
+	if swapped {
 		slices.Reverse(parts)
+		slices.Reverse(schemas)
 	}
 	for i, name := range []string{"First", "Second"} {
-		value := readAccumulator(kinds[i], parts[i])
+		value := readAccumulator(kinds[i], schemas[i], parts[i])
 		if kinds[i] == "count" || kinds[i] == "sum" {
 			value = decodeOrKeep(integer, parts[i])
 		}
@@ -89,9 +108,17 @@ func readPair(kinds []string, src []byte) (r codec.Record, ok bool) {
 	return r, true
 }
 
+// partOf returns the description of a part in stored order, which is zero if the snapshot has none.
+func partOf(described accschema.Schema, i int) accschema.Schema {
+	if i < len(described.Parts) {
+		return described.Parts[i]
+	}
+	return accschema.Schema{}
+}
+
 // readFields decodes the members, each of which is described as "NAME: KIND" or "NAME: KIND LAYOUT".
-func readFields(members string, src []byte) (r codec.Record, ok bool) {
-	for _, member := range splitOutsideBrackets(members, ',') {
+func readFields(members string, described accschema.Schema, src []byte) (r codec.Record, ok bool) {
+	for i, member := range splitOutsideBrackets(members, ',') {
 		name, kind, _ := strings.Cut(strings.TrimSpace(member), ": ")
 		words := splitOutsideBrackets(kind, ' ')
 		layout := savepoint.AccumulatorFormat(savepoint.State{Format: codec.Format{Schema: words[len(words)-1]}})
@@ -106,7 +133,7 @@ func readFields(members string, src []byte) (r codec.Record, ok bool) {
 			if !ok {
 				return nil, false
 			}
-			value, src = readAccumulator(kind, flat), rest
+			value, src = readAccumulator(kind, partOf(described, i), flat), rest
 		}
 		r = append(r, codec.Field{Name: name, Value: hexIfBytes(value)})
 	}

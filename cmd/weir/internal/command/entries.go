@@ -134,14 +134,13 @@ func columnsOf(op *savepoint.Operator, st *savepoint.State) []column {
 		add("subtask", integer, func(e savepoint.Entry) any { return int64(e.Subtask) })
 		index()
 	}
-	value := st.Format
+	value := valueFormat(st)
 	switch st.Kind {
 	case savepoint.List:
 		index()
 	case savepoint.Map:
 		key("map_key", st.MapKeyFormat, func(e savepoint.Entry) any { return e.MapKey })
 	case savepoint.Slices:
-		value = savepoint.AccumulatorFormat(*st)
 		add("start", instant, func(e savepoint.Entry) any { return e.Start })
 		add("end", instant, func(e savepoint.Entry) any { return e.End })
 	case savepoint.EventTimers, savepoint.ProcessingTimers:

@@ -203,12 +203,9 @@ func typeText(s savepoint.State) (text string, notes []string) {
 
 // storedType describes the keys and values of a state, each with describe.
 func storedType(s savepoint.State, describe func(codec.Format) string) string {
-	text := describe(s.Format)
-	switch s.Kind {
-	case savepoint.EventTimers, savepoint.ProcessingTimers:
+	text := describe(valueFormat(&s))
+	if s.Kind == savepoint.EventTimers || s.Kind == savepoint.ProcessingTimers {
 		text = "time"
-	case savepoint.Slices:
-		text = describe(savepoint.AccumulatorFormat(s))
 	}
 	if key := s.MapKeyFormat; key != nil {
 		if strings.HasPrefix(key.Schema, "struct{") { // The id of such a key may omit the names of the fields.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -24,7 +25,8 @@ func textColumnsOf(op *savepoint.Operator, st *savepoint.State) []column {
 		columns[i].value = func(e savepoint.Entry) any { return f(stored(e)) }
 	}
 	if kind, ok := aggregatorKind(op, st); ok {
-		convert(value, func(v any) any { return readAccumulator(kind, v) })
+		described, _ := accschema.OfFormat(valueFormat(st)) // Without a description, some parts stay bytes.
+		convert(value, func(v any) any { return readAccumulator(kind, described, v) })
 	}
 	windows := windowsOf(op)
 	counted := strings.HasPrefix(windows, "count(") // The bounds of count windows are positions.

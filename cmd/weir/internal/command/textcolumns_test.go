@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/savepoint"
 )
 
@@ -19,6 +20,8 @@ var operatorSnapshots = map[string]string{
 	"patterns":   "../../../../internal/tests/patterns/testdata/golden/v1",
 	"aggregates": "../../../../internal/tests/aggregates/testdata/golden/batch1",
 	"async":      "../../../../internal/tests/async/testdata/queue1",
+	"encoded":    "../../../../internal/tests/evolution/testdata/golden/encoded1",
+	"parts":      "../../../../internal/tests/evolution/testdata/golden/encoded-parts1",
 }
 
 func TestInspectExplainsBuiltInOperators(t *testing.T) {
@@ -86,7 +89,7 @@ func TestRankingInAWindowIsDecoded(t *testing.T) {
 	fields := slices.Concat(size, size, acc, make([]byte, 8))
 	for kind, whole := range map[string][]byte{top.Kind(): acc, "fields(A: " + top.Kind() + ", B: count int64)": fields} {
 		for n := range len(whole) + 1 {
-			if _, raw := readAccumulator(kind, whole[:n]).([]byte); raw != (n < len(whole)) {
+			if _, raw := readAccumulator(kind, accschema.Schema{}, whole[:n]).([]byte); raw != (n < len(whole)) {
 				t.Errorf("%s, %d of %d bytes: shown unchanged is %v", kind, n, len(whole), raw)
 			}
 		}
@@ -111,10 +114,20 @@ func TestSketchesAreShownAsEstimates(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := cell(readAccumulator(a.Kind(), acc)); got != want {
+		if got := cell(readAccumulator(a.Kind(), accschema.Schema{}, acc)); got != want {
 			t.Errorf("%s: got %s, want %s", a.Kind(), got, want)
 		}
 	}
+}
+
+func TestInspectDecodesAccumulatorsWithPointers(t *testing.T) {
+	const value = `{"Unit":"EUR","Limits":{"day":9},"Rate":7,"Cents":5000}`
+	for _, state := range []string{"slices/windows", "sessions/windows", "running/accumulator"} {
+		weir(t, "", "inspect", operatorSnapshots["encoded"], "--state", state).want(t, exitDone, value)
+		weir(t, "", "inspect", operatorSnapshots["encoded"], "--state", state, "--output", "json").want(t, exitDone, value)
+		weir(t, "", "inspect", operatorSnapshots["parts"], "--state", state).want(t, exitDone, `{"Alone":`+value+`,"Both":{"First":`+value)
+	}
+	weir(t, "", "inspect", operatorSnapshots["encoded"]).want(t, exitDone, "Unit")
 }
 
 func TestInspectShowsAKeyInAllOperators(t *testing.T) {
