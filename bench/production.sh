@@ -9,6 +9,7 @@
 production_workload() { # JOB
   case $1 in
     totals)        echo Flink 20000000 100000 ;;
+    reduce)        echo Flink 20000000 100000 ;;
     join)          echo Flink 8000000 100000 ;;
     sessions)      echo Flink 7000000 100000 ;;
     buffer)        echo Flink 18600000 10000 ;; # A window fires just before the warm-up ends.
@@ -71,7 +72,7 @@ production_row() { # JOB
 
 compare_production() { # [JOB ...]
   local job
-  [ $# -gt 0 ] || set -- totals join sessions buffer pattern index profile bigmap tumbling tumbling-1000 kafka-read kafka-window
+  [ $# -gt 0 ] || set -- totals reduce join sessions buffer pattern index profile bigmap tumbling tumbling-1000 kafka-read kafka-window
   build orders
   printf '| job | keys | baseline | baseline M/s | Weir M/s | ratio | range | Weir peak resident MB | seconds | sum |\n|---|---|---|---|---|---|---|---|---|---|\n'
   for job; do production_row "$job"; done

@@ -13,7 +13,7 @@ import (
 )
 
 // jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java.
-var jobs = []string{"index", "buffer", "sessions", "join", "totals", "pattern"}
+var jobs = []string{"index", "buffer", "sessions", "join", "totals", "reduce", "pattern"}
 
 type order struct {
 	ID, Customer, Note string
@@ -59,6 +59,17 @@ func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 	case "totals":
 		return stream.Aggregate(stream.KeyBy(s, customer), "op", window.Tumbling(time.Minute),
 			agg.Sum(func(o order) int64 { return o.Amount }), func(_ string, _ window.Span, sum int64) int64 { return sum })
+	case "reduce": // The accumulator is a whole order: the latest, with the sum of all amounts.
+		latest := func(a, b order) order {
+			sum := a.Amount + b.Amount
+			if b.TS > a.TS {
+				a = b
+			}
+			a.Amount = sum
+			return a
+		}
+		return stream.Aggregate(stream.KeyBy(s, customer), "op", window.Tumbling(time.Minute),
+			agg.Reduce(latest), func(_ string, _ window.Span, o order) int64 { return o.Amount + o.TS })
 	case "pattern":
 		p := pattern.Begin("small", func(o order) bool { return o.Amount < 256 }).Times(3).Consecutive().
 			Next("large", func(o order) bool { return o.Amount >= 512 }).Within(time.Minute)

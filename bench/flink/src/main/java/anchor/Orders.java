@@ -76,6 +76,8 @@ public class Orders {
       case "sessions": return s.keyBy(o -> o.customer).window(EventTimeSessionWindows.withGap(Duration.ofSeconds(20))).apply(new Size());
       case "buffer": return s.keyBy(o -> o.customer).window(TumblingEventTimeWindows.of(Duration.ofMinutes(5))).apply(new Size());
       case "totals": return s.keyBy(o -> o.customer).window(TumblingEventTimeWindows.of(Duration.ofMinutes(1))).aggregate(new Total());
+      case "reduce": return s.keyBy(o -> o.customer).window(TumblingEventTimeWindows.of(Duration.ofMinutes(1))).reduce(new Latest())
+          .map(o -> o.amount + o.ts).returns(Types.LONG);
       case "pattern": return CEP.pattern(s.keyBy(o -> o.customer),
           Pattern.<Order>begin("small").where(SimpleCondition.of(o -> o.amount < 256)).times(3).consecutive()
               .next("large").where(SimpleCondition.of(o -> o.amount >= 512)).within(Duration.ofMinutes(1)))
@@ -96,6 +98,14 @@ public class Orders {
     @Override public Long add(Order o, Long sum) { return sum + o.amount; }
     @Override public Long getResult(Long sum) { return sum; }
     @Override public Long merge(Long a, Long b) { return a + b; }
+  }
+  /** Changes its first argument, which is the stored value. */
+  static class Latest implements ReduceFunction<Order> {
+    @Override public Order reduce(Order a, Order b) {
+      if (b.ts > a.ts) { a.id = b.id; a.note = b.note; a.ts = b.ts; a.payment = b.payment; }
+      a.amount += b.amount;
+      return a;
+    }
   }
   static class Index extends KeyedProcessFunction<String, Order, Long> {
     transient MapState<String, Order> byId;
