@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/testutil/released"
 	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 	"github.com/weirstream/weir/watermark"
@@ -86,6 +87,17 @@ func (s instrumentedSource) NewReader(ctx connector.ReaderContext) (connector.Re
 	return s.Sequence.NewReader(ctx)
 }
 
+// instrumentedFunction has a gauge and a histogram.
+type instrumentedFunction struct{}
+
+func (instrumentedFunction) Open(r *stream.Runtime) error {
+	r.Gauge("gauge")(1)
+	r.Histogram("histogram")(1)
+	return nil
+}
+
+func (instrumentedFunction) Process(*stream.Ctx[stream.NoKey, int64], int64) error { return nil }
+
 func TestReleasedMetrics(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	missing := released.Lines(t, "metrics.txt")
@@ -106,6 +118,8 @@ func TestReleasedMetrics(t *testing.T) {
 		source := instrumentedSource{datagen.Source(-1, func(i int64) int64 { return i }, datagen.Rate(1000))}
 		numbers := stream.From(j, "numbers", source, watermark.Monotonous(time.UnixMilli))
 		table.Serve(table.Latest(stream.KeyBy(numbers, func(n int64) int64 { return n % 2 }), "rows"), "view", nil)
+		measured := stream.ProcessUnkeyed(numbers, "measure", func(*state.Registry) instrumentedFunction { return instrumentedFunction{} })
+		stream.To(measured, "measured", connector.Discard[int64]())
 		stream.To(stream.Map(numbers, gather), "nowhere", connector.Discard[int64]())
 	}, WithRegisterer(registry), WithParallelism(1),
 		WithOption("execution.checkpointing.dir", "memory:"), WithOption("execution.checkpointing.interval", "10 ms"))

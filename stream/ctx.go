@@ -105,3 +105,32 @@ func (r *Runtime) Counter(name string) func(n int64) {
 	c := r.op.Metrics.Counter(name)
 	return func(n int64) { c.Add(n) }
 }
+
+// Gauge returns a function that sets a named gauge of this subtask, such as the size of a cache. Call
+// Gauge in Open and keep the result, which allocates nothing and may be called from any goroutine. It
+// ignores NaN and infinite values, with a warning.
+//
+// A gauge is not part of a snapshot: it has no value until it is set, also after a restart. Its name
+// cannot collide with a counter, a histogram or a metric of Weir.
+//
+// A name has 1 to 200 bytes, and a function has at most 100 gauges in each subtask. Beyond these limits,
+// Gauge logs a warning, adds to the counter "metricsRefused", and returns a function that does nothing.
+func (r *Runtime) Gauge(name string) func(value float64) { return r.op.Gauge(name) }
+
+// Histogram returns a function that counts a value, such as a duration, in a named histogram of the
+// operator. Call Histogram in Open and keep the result, which allocates nothing and may be called from any
+// goroutine. It ignores NaN and infinite values, with a warning.
+//
+// The bounds are the inclusive upper bounds of the buckets, in any order. Bounds that are not finite are
+// ignored, and a last bucket counts the values above all bounds. The default is 0.001, 0.002, 0.005, 0.01
+// and so on up to 1,000,000. If the subtasks pass different bounds, only the common ones are reported.
+//
+// A histogram is not part of a snapshot. Like a counter, it starts empty in each attempt, continues
+// through the restart of a region, and counts records again that are replayed.
+//
+// A name has 1 to 200 bytes, and a function has at most 20 histograms in each subtask, each with at most 50
+// bounds. Beyond these limits, or if the name is in use with other bounds, Histogram logs a warning, adds
+// to the counter "metricsRefused", and returns a function that does nothing.
+func (r *Runtime) Histogram(name string, bounds ...float64) func(value float64) {
+	return r.op.Histogram(name, bounds)
+}

@@ -255,18 +255,6 @@ func (c *core) stop() {
 	}
 }
 
-// sum returns the sum of a value over all subtasks of all operators.
-func (c *core) sum(of func(embedded.Subtask) int64) (sum int64) {
-	c.t.Helper()
-	c.ensureRunning("Late or Counter")
-	for _, n := range c.graph.Nodes {
-		for _, s := range c.run.Subtasks(n.ID) {
-			sum += of(s)
-		}
-	}
-	return sum
-}
-
 func formatMillis(millis int64) string {
 	return time.UnixMilli(millis).UTC().Format("2006-01-02T15:04:05.000Z")
 }

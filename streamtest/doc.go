@@ -24,8 +24,8 @@
 // # Checking output and state
 //
 // Reading an Output consumes it: Take, TakeRecords and Expect see only the records emitted since
-// the previous call of any of them. Side returns a side output. Late and Counter return metrics.
-// Log output of functions goes to the test's log.
+// the previous call of any of them. Side returns a side output. Late, Counter, Gauge and Histogram
+// return metrics. Log output of functions goes to the test's log.
 //
 // Value, List, Map, Aggregating and Keys inspect keyed state. OperatorList, UnionList, Broadcast,
 // Raw and KeyedRaw inspect the state of subtasks. Timers inspects timers. An inspection has no side

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/storage/mem"
-	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
@@ -183,28 +182,6 @@ func (h *Harness[In, Out]) Try(steps func()) (err error) {
 	}()
 	steps()
 	return nil
-}
-
-// Late returns the number of records that arrived too late for their windows since the harness
-// started or was last restored.
-func (h *Harness[In, Out]) Late() int64 {
-	h.core.t.Helper()
-	return h.core.sum(func(s embedded.Subtask) int64 { return s.Context.Metrics.Late.Load() })
-}
-
-// Counter returns the value of a named counter, summed over all operators and subtasks, since the
-// harness started or was last restored. It returns 0 for an unknown name. It also reads the
-// counters of the built-in operators, such as processingTimersDropped and duplicatesDropped.
-func (h *Harness[In, Out]) Counter(name string) (sum int64) {
-	h.core.t.Helper()
-	return h.core.sum(func(s embedded.Subtask) (n int64) {
-		s.Context.Metrics.Each(func(counter string, value int64) {
-			if counter == name {
-				n = value
-			}
-		})
-		return n
-	})
 }
 
 // Close stops the harness as a failure would: it calls Close on the functions, but not EndInput. An

@@ -24,6 +24,7 @@ type metrics struct {
 
 	records, late, utilization, watermark *prometheus.Desc
 	custom, gauges                        *prometheus.Desc
+	functionGauges, functionHistograms    *prometheus.Desc
 	restarts, checkpointed                *prometheus.Desc
 	duration, size                        *prometheus.Desc
 	dropped, problems, retries            *prometheus.Desc
@@ -80,6 +81,9 @@ func newMetrics(j *Job) *metrics {
 		budget:         d("state_budget_ratio", "Share of the memory budget that keyed state has used up. The job fails at 1."),
 		commitLag:      d("commit_lag_seconds", "Time since the oldest checkpoint completed whose output a sink has not committed, or 0.", "operator"),
 		busiest:        d("busiest_subtask_ratio", "Share of the last five seconds in which the busiest subtask of a stage was busy.", "stage"),
+
+		functionGauges:     d("operator_value", "Gauges of functions.", "operator", "name", "subtask"),
+		functionHistograms: d("operator_observations", "Histograms of functions, since the attempt began.", "operator", "name"),
 
 		counters: map[[2]string]int64{},
 	}
@@ -146,7 +150,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		m.records, m.late, m.utilization, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
 		m.dropped, m.problems, m.retries, m.state, m.changed, m.health, m.jobRecords, m.pending, m.lag, m.interval,
-		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag, m.tableRows,
+		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag, m.tableRows, m.functionGauges, m.functionHistograms,
 	} {
 		ch <- d
 	}
@@ -164,6 +168,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	m.collectState(s, gauge)
 	m.collectReport(m.job.recorder.Report(), gauge)
 	m.collectCommitLags(gauge)
+	m.collectFunctions(ch, gauge)
 	counter(m.jobRecords, float64(s.RecordsIn), "in")
 	counter(m.jobRecords, float64(s.RecordsOut), "out")
 	counter(m.restarts, float64(s.Restarts))

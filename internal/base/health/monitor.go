@@ -19,7 +19,7 @@ type Monitor struct {
 	// failures counts the failed tries by operator.
 	failures map[string]int64
 	drops    []*Drops
-	// once holds the operator and the message of each call of WarnOnce.
+	// once holds the operator and the key of each call of FirstTime.
 	once sync.Map
 }
 
@@ -68,11 +68,18 @@ func WithOperator(ctx context.Context, operator string) context.Context {
 
 // WarnOnce logs a warning unless any subtask or attempt of the operator has logged the same message.
 func WarnOnce(ctx context.Context, message string) {
-	s := scopeOf(ctx)
-	if s.monitor == nil {
-		return
-	}
-	if _, logged := s.monitor.once.LoadOrStore([2]string{s.operator, message}, true); !logged {
+	if s := scopeOf(ctx); s.monitor != nil && FirstTime(ctx, message) {
 		s.monitor.log.Warn(message, "operator", s.operator)
 	}
+}
+
+// FirstTime reports whether no subtask or attempt of the operator has passed this key before. It lets the
+// caller log a warning with attributes once. Without a monitor it always returns true.
+func FirstTime(ctx context.Context, key string) bool {
+	s := scopeOf(ctx)
+	if s.monitor == nil {
+		return true
+	}
+	_, seen := s.monitor.once.LoadOrStore([2]string{s.operator, key}, true)
+	return !seen
 }

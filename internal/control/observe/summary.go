@@ -36,13 +36,22 @@ func (r *Recorder) Summary() Summary {
 }
 
 // Encode returns the summary as JSON without secrets, compressed with gzip and encoded with base64. To
-// stay within maxSummaryText it omits splits first, then calls, and then all details.
+// stay within maxSummaryText it omits splits first, then the metrics of functions, then calls, and then all
+// details.
 func (s Summary) Encode() string {
 	r := &s.Report
 	text := s.encode()
 	for len(text) > maxSummaryText && len(r.Splits) > 0 {
 		keep := len(r.Splits) / 4
 		r.Splits, r.SplitsOmitted = r.Splits[:keep], r.SplitsOmitted+len(r.Splits)-keep
+		text = s.encode()
+	}
+	if len(text) > maxSummaryText && slices.ContainsFunc(r.Operators, func(o rest.OperatorReport) bool { return o.Metrics != nil }) {
+		r.Operators = slices.Clone(r.Operators)
+		for i := range r.Operators {
+			r.Operators[i].Metrics = nil
+		}
+		r.Findings = append(slices.Clip(r.Findings), detailsOmitted("the gauges and histograms of its functions"))
 		text = s.encode()
 	}
 	if len(text) > maxSummaryText && r.Calls != nil {
@@ -57,11 +66,15 @@ func (s Summary) Encode() string {
 	r.Edges = r.Edges[:0]
 	s.Snapshots = s.Snapshots[:0]
 	r.Health.Advice = firstLine(r.Health.Advice)
-	r.Findings = []rest.Finding{{
-		Level: rest.LevelInfo, Rule: "details-omitted", Summary: "The details of the job are too large for a gauge of Flink",
-		Advice: "The gauges of each vertex have the figures of its operators.",
-	}}
+	r.Findings = []rest.Finding{detailsOmitted("the figures of its operators")}
 	return s.encode()
+}
+
+func detailsOmitted(what string) rest.Finding {
+	return rest.Finding{
+		Level: rest.LevelInfo, Rule: "details-omitted", Summary: "The details of the job are too large for a gauge of Flink",
+		Advice: "The gauges of each vertex have " + what + ".",
+	}
 }
 
 func (s Summary) encode() string {

@@ -34,6 +34,13 @@ func TestSummaryFitsIntoAGauge(t *testing.T) {
 	if got := decoded(); got.SplitsOmitted == 0 || len(got.Splits)+got.SplitsOmitted != len(s.Report.Splits) || len(got.Operators) != 3 {
 		t.Errorf("%d splits, %d omitted, %d operators", len(got.Splits), got.SplitsOmitted, len(got.Operators))
 	}
+	s.Report.Operators[1].Metrics = &rest.FunctionMetrics{}
+	for _, split := range s.Report.Splits {
+		s.Report.Operators[1].Metrics.Gauges = append(s.Report.Operators[1].Metrics.Gauges, rest.GaugeReport{Name: split.ID})
+	}
+	if got := decoded(); len(got.Operators) != 3 || got.Operators[1].Metrics != nil || got.Findings[0].Rule != "details-omitted" {
+		t.Errorf("operators %+v, findings %+v", got.Operators, got.Findings)
+	}
 	for _, split := range s.Report.Splits {
 		s.Report.Calls = append(s.Report.Calls, rest.CallReport{Operators: []string{split.ID}})
 	}

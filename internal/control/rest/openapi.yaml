@@ -1033,6 +1033,41 @@ components:
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
         state-bytes: {type: integer, format: int64, description: The stored size of the state in the last completed checkpoint.}
         memory-bytes: {type: integer, format: int64, description: The memory that the keyed state uses.}
+        metrics: {$ref: "#/components/schemas/FunctionMetrics"}
+    FunctionMetrics:
+      description: >-
+        The gauges and histograms of an operator's function over all its subtasks, ordered by name. Absent if the function
+        has none, and in the report of a call.
+      type: object
+      required: [gauges, histograms, refused]
+      properties:
+        gauges: {type: array, items: {$ref: "#/components/schemas/GaugeReport"}}
+        histograms: {type: array, items: {$ref: "#/components/schemas/HistogramReport"}}
+        refused: {type: integer, format: int64, description: The requests for a gauge or a histogram that have exceeded a limit. The log has the cause.}
+    GaugeReport:
+      description: A gauge in the subtasks that have set it.
+      type: object
+      required: [name, sum, min, max]
+      properties:
+        name: {type: string}
+        sum: {type: number}
+        min: {type: number}
+        max: {type: number}
+    HistogramReport:
+      description: The values that a histogram has observed in the current attempt.
+      type: object
+      required: [name, count, sum, buckets]
+      properties:
+        name: {type: string}
+        count: {type: integer, format: int64, description: "All values, including those above the highest bound."}
+        sum: {type: number}
+        buckets: {type: array, items: {$ref: "#/components/schemas/Bucket"}, description: In ascending order.}
+    Bucket:
+      type: object
+      required: [bound, count]
+      properties:
+        bound: {type: number}
+        count: {type: integer, format: int64, description: "The values that do not exceed the bound, including those of all lower buckets."}
     CallReport:
       description: >-
         The operators that one call in the job's program has added, such as a join of tables, with their sinks for bad
@@ -1060,6 +1095,7 @@ components:
         watermark-lag: {type: integer, format: int64, description: Milliseconds from the watermark to the wall clock.}
         state-bytes: {type: integer, format: int64, description: The sum over the operators.}
         memory-bytes: {type: integer, format: int64, description: The sum over the operators.}
+        metrics: {$ref: "#/components/schemas/FunctionMetrics"}
     EdgeReport:
       description: An edge between two operators, within a stage or between stages.
       type: object

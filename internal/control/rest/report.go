@@ -148,6 +148,38 @@ type OperatorReport struct {
 	MemoryBytes *int64 `json:"memory-bytes,omitempty"`
 	// StateBytes is the stored size of the operator's state in the last completed checkpoint.
 	StateBytes *int64 `json:"state-bytes,omitempty"`
+	// Metrics is nil unless the operator's function has gauges or histograms.
+	Metrics *FunctionMetrics `json:"metrics,omitempty"`
+}
+
+// FunctionMetrics has the gauges and histograms of a function over all its subtasks, ordered by name.
+type FunctionMetrics struct {
+	Gauges     []GaugeReport     `json:"gauges"`
+	Histograms []HistogramReport `json:"histograms"`
+	// Refused counts the requests for a gauge or a histogram that have exceeded a limit.
+	Refused int64 `json:"refused"`
+}
+
+// GaugeReport describes a gauge in the subtasks that have set it.
+type GaugeReport struct {
+	Name string  `json:"name"`
+	Sum  float64 `json:"sum"`
+	Min  float64 `json:"min"`
+	Max  float64 `json:"max"`
+}
+
+// HistogramReport describes the values that a histogram has observed in the current attempt.
+type HistogramReport struct {
+	Name    string   `json:"name"`
+	Count   int64    `json:"count"`
+	Sum     float64  `json:"sum"`
+	Buckets []Bucket `json:"buckets"`
+}
+
+// Bucket counts the values that do not exceed a bound, including those of all lower buckets.
+type Bucket struct {
+	Bound float64 `json:"bound"`
+	Count int64   `json:"count"`
 }
 
 // CallReport describes the operators that one call in the job's program has added, such as a join of tables.

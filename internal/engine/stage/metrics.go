@@ -27,6 +27,8 @@ type Metrics struct {
 	// Slowest is the split that limits the event time of a source. It is nil for
 	// other operators, and while the source holds no event time.
 	Slowest atomic.Pointer[SlowestSplit]
+	// Function has the gauges and histograms of the user's function.
+	Function FunctionMetrics
 
 	mu       sync.Mutex
 	counters map[string]*atomic.Int64
@@ -45,14 +47,15 @@ type SlowestSplit struct {
 	AwaitsRedelivery bool
 }
 
-// Successor returns the metrics for a task that replaces this one. The counters continue, and the
-// gauges are dropped.
+// Successor returns the metrics for a task that replaces this one. The counters and histograms
+// continue, and the gauges are dropped.
 func (m *Metrics) Successor() *Metrics {
 	next := &Metrics{}
 	next.RecordsIn.Store(m.RecordsIn.Load())
 	next.RecordsOut.Store(m.RecordsOut.Load())
 	next.Late.Store(m.Late.Load())
 	m.Each(func(name string, v int64) { next.Counter(name).Store(v) })
+	m.Function.continueIn(&next.Function)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	next.taps = maps.Clone(m.taps)
@@ -129,6 +132,16 @@ func (m *Metrics) Counter(name string) *atomic.Int64 {
 		m.counters[name] = c
 	}
 	return c
+}
+
+// CounterValue returns the value of the named counter, or 0 if there is none.
+func (m *Metrics) CounterValue(name string) int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if c := m.counters[name]; c != nil {
+		return c.Load()
+	}
+	return 0
 }
 
 // Count adds to a named counter of a connector. Skipped records are also reported to

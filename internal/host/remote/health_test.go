@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -79,6 +81,41 @@ func TestMasterSumsTheRowsOfATable(t *testing.T) {
 		return slices.ContainsFunc(r.Calls, func(c rest.CallReport) bool { return c.ID == "latest" && c.Rows != nil && *c.Rows == keys })
 	})
 	e.await("the gauge", func() bool { return e.MasterGauge("latest", "table_rows") == int64(keys) })
+}
+
+// measuring sets a gauge with the name of one of the engine, and observes -1 and 3 in each subtask.
+type measuring struct{}
+
+func (measuring) Open(r *stream.Runtime) error {
+	r.Gauge("late")(float64(r.Subtask()) + 0.5)
+	r.Gauge("")(1)
+	observe := r.Histogram("size", -0.5, 2)
+	observe(-1)
+	observe(3)
+	return nil
+}
+
+func (measuring) Process(*stream.Ctx[int64, record], record) error { return nil }
+
+func TestMetricsOfFunctionsReachTheHostAndTheMaster(t *testing.T) {
+	f, in := newFixture(t), newFeed(1000).release(10)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		return stream.Process(stream.KeyBy(read(j, "in", in), record.key), "op", func(*state.Registry) measuring { return measuring{} }, stream.Parallelism(16))
+	})
+	e := f.start()
+	want := &rest.FunctionMetrics{
+		Gauges:     []rest.GaugeReport{{Name: "late", Sum: 128, Min: 0.5, Max: 15.5}},
+		Histograms: []rest.HistogramReport{{Name: "size", Count: 32, Sum: 32, Buckets: []rest.Bucket{{Bound: -0.5, Count: 16}, {Bound: 2, Count: 16}}}},
+		Refused:    16,
+	}
+	e.awaitReport("the metrics of all subtasks", func(r rest.Report) bool {
+		return slices.ContainsFunc(r.Operators, func(o rest.OperatorReport) bool { return o.ID == "op" && reflect.DeepEqual(o.Metrics, want) })
+	})
+	for name, value := range map[string]any{
+		"late": int64(0), "gauge_late": 3.5, "histogram_size_count": 2.0, "histogram_size_sum": 2.0, "histogram_size_le_minus0_5": 1.0, "histogram_size_le_2": 1.0,
+	} {
+		e.await("the gauge "+name, func() bool { return e.Gauge(3, "op", name) == value })
+	}
 }
 
 // rebalanceWarnings counts the warnings about rebalanced records.

@@ -3,6 +3,8 @@ package remote
 import (
 	"context"
 	"math"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
@@ -21,11 +23,15 @@ type gauges frame.Body
 const hostMetric = ""
 
 func (g *gauges) add(operator, name string, value int64) {
-	*g = gauges(frame.Body(*g).Text(operator).Text(name).Bool(false).Int(value))
+	*g = gauges(frame.Body(*g).Text(operator).Text(name).Int(frame.IntGauge).Int(value))
 }
 
 func (g *gauges) addText(operator, name, value string) {
-	*g = gauges(frame.Body(*g).Text(operator).Text(name).Bool(true).Text(value))
+	*g = gauges(frame.Body(*g).Text(operator).Text(name).Int(frame.TextGauge).Text(value))
+}
+
+func (g *gauges) addFloat(operator, name string, value float64) {
+	*g = gauges(frame.Body(*g).Text(operator).Text(name).Int(frame.FloatGauge).Int(int64(math.Float64bits(value))))
 }
 
 // addOperator adds all metrics of an operator in one subtask.
@@ -37,9 +43,32 @@ func (g *gauges) addOperator(operator string, m *stage.Metrics) {
 		g.add(operator, "watermark", wm)
 	}
 	g.addCustom(operator, m)
+	g.addFunction(operator, m.Function.Values())
 }
 
-// addCustom adds the counters and gauges of functions and connectors.
+// addFunction adds the gauges and histograms of a function. The prefixes keep a name such as "late" apart
+// from the engine's gauge, and "pendingRecords" out of the backlog that Flink's autoscaler adds up.
+func (g *gauges) addFunction(operator string, v stage.FunctionValues) {
+	for name, value := range v.Gauges {
+		g.addFloat(operator, "gauge_"+name, value)
+	}
+	for name, d := range v.Histograms {
+		prefix := "histogram_" + name
+		g.addFloat(operator, prefix+"_count", float64(d.Count))
+		g.addFloat(operator, prefix+"_sum", d.Sum)
+		for i, bound := range d.Bounds {
+			g.addFloat(operator, prefix+"_le_"+boundInName(bound), float64(d.AtMost[i]))
+		}
+	}
+}
+
+// boundInName formats -0.5 as "minus0_5". A dot separates the parts of a name in Flink, and its
+// reporters do not keep a minus sign.
+func boundInName(bound float64) string {
+	return strings.NewReplacer("-", "minus", ".", "_").Replace(strconv.FormatFloat(bound, 'f', -1, 64))
+}
+
+// addCustom adds the counters of functions and connectors, and the gauges of connectors.
 func (g *gauges) addCustom(operator string, m *stage.Metrics) {
 	m.Each(func(name string, value int64) { g.add(operator, name, value) })
 	for id, value := range m.Gauges() {

@@ -49,13 +49,14 @@ func (p *progress) utilizationAt(now time.Time) *observe.Utilization {
 
 // operatorProgress is a copy of the stage.Metrics of an operator, with its drops and its memory.
 type operatorProgress struct {
-	In, Out, Late, Watermark int64               `json:",omitzero"`
-	TableRows                int64               `json:",omitzero"`
-	Slowest                  *stage.SlowestSplit `json:",omitzero"`
-	Counters                 map[string]int64    `json:",omitempty"`
-	Gauges                   []gaugeValue        `json:",omitzero"`
-	Taps                     []tapCount          `json:",omitzero"`
-	DroppedLate, Skipped     int64               `json:",omitzero"`
+	In, Out, Late, Watermark int64                `json:",omitzero"`
+	TableRows                int64                `json:",omitzero"`
+	Slowest                  *stage.SlowestSplit  `json:",omitzero"`
+	Counters                 map[string]int64     `json:",omitempty"`
+	Gauges                   []gaugeValue         `json:",omitzero"`
+	Function                 stage.FunctionValues `json:",omitzero"`
+	Taps                     []tapCount           `json:",omitzero"`
+	DroppedLate, Skipped     int64                `json:",omitzero"`
 	// Memory is nil for an operator without keyed state.
 	Memory *int64 `json:",omitzero"`
 }
@@ -74,7 +75,7 @@ type tapCount struct {
 func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgress {
 	p := operatorProgress{
 		In: m.RecordsIn.Load(), Out: m.RecordsOut.Load(), Late: m.Late.Load(), Watermark: m.Watermark.Load(),
-		TableRows: m.TableRows.Load(), Slowest: m.Slowest.Load(), Counters: map[string]int64{},
+		TableRows: m.TableRows.Load(), Slowest: m.Slowest.Load(), Counters: map[string]int64{}, Function: m.Function.Values(),
 	}
 	m.Each(func(name string, value int64) { p.Counters[name] = value })
 	for id, value := range m.Gauges() {
@@ -107,6 +108,7 @@ func (p operatorProgress) metrics() *stage.Metrics {
 	for _, g := range p.Gauges {
 		m.SetGauge(g.GaugeID, g.Value)
 	}
+	m.Function.SetValues(p.Function)
 	for _, t := range p.Taps {
 		m.Tap(t.TapID).Records.Store(t.Records)
 	}

@@ -174,7 +174,7 @@ func (a *attempt) fromMaster(t frame.Type, body []byte) {
 	case frame.Finished:
 		a.finish(a.find(f.Int()))
 	case frame.Metrics:
-		a.host.storeGauges(f)
+		a.host.storeGauges(masterSubtask, f)
 	default:
 		a.fail(fmt.Errorf("the master has sent a frame of type %d", t))
 	}

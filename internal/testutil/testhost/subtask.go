@@ -107,6 +107,7 @@ func (s *subtask) receive(t frame.Type, body []byte) {
 	case frame.Control:
 		s.report(func() { s.attempt.toMaster(s.at, body) })
 	case frame.Metrics:
+		s.attempt.host.storeGauges(s.at.subtask, frame.Parse(body))
 	default:
 		s.attempt.fail(fmt.Errorf("a worker has sent a frame of type %d", t))
 	}

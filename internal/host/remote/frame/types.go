@@ -33,7 +33,7 @@ const (
 	// Control is a piece of a message between the master and a subtask: vertex index, subtask, and
 	// further fields. The host relays the frame unchanged.
 	Control Type = 8
-	// Metrics is a list of gauges: operator, name, 1 for a text and 0 for an integer, and the value,
+	// Metrics is a list of gauges: operator, name, the type (such as IntGauge), and the value,
 	// repeated. An empty operator stands for the host's own metric of that name.
 	Metrics Type = 9
 	// Failed ends the attempt: 1 if a restart is pointless and otherwise 0, message.
@@ -79,4 +79,12 @@ const (
 	Savepoint
 	Stop
 	Drain
+)
+
+// The types of the values in a Metrics frame.
+const (
+	IntGauge  = 0
+	TextGauge = 1
+	// FloatGauge is the bits of a float64. Only the gauges and histograms of functions have this type.
+	FloatGauge = 2
 )

@@ -15,6 +15,10 @@ final class Gauges {
     /** Flink cannot remove a gauge, and a source can have one for each split that it has ever read. */
     private static final int LIMIT = 2000;
 
+    /** The types of values other than integers. Only the gauges and histograms of functions are floats. */
+    private static final long TEXT = 1;
+    private static final long FLOAT = 2;
+
     private record Key(String operator, String name) {}
 
     private static final Key RECORDS_IN = new Key("", "numRecordsIn");
@@ -22,6 +26,8 @@ final class Gauges {
     private final MetricGroup group;
     private final FlinkTask task;
     private final Map<Key, AtomicReference<Object>> values = new HashMap<>();
+    /** These have a limit of their own, so that they cannot displace a later gauge, such as a watermark. */
+    private final Map<Key, AtomicReference<Object>> valuesOfFunctions = new HashMap<>();
     private final AtomicLong omitted = new AtomicLong();
 
     Gauges(MetricGroup operator, FlinkTask task) {
@@ -34,14 +40,17 @@ final class Gauges {
         long beyond = 0;
         for (Frame.Fields f = metrics.fields(); f.rest().hasRemaining(); ) {
             Key key = new Key(f.text(), f.text());
-            Object value = f.number() != 0 ? f.text() : (Object) f.number();
+            long type = f.number();
+            Object value = read(type, f);
+            Map<Key, AtomicReference<Object>> known = type == FLOAT ? valuesOfFunctions : values;
             if (key.equals(RECORDS_IN)) {
                 // Only tasks that receive no elements send it, so no other thread writes the counter.
                 task.recordsIn().inc((Long) value - task.recordsIn().getCount());
-            } else if (values.containsKey(key)) {
-                values.get(key).set(value);
-            } else if (values.size() < LIMIT || key.operator().isEmpty()) {
-                register(key, new AtomicReference<>(value));
+            } else if (known.containsKey(key)) {
+                known.get(key).set(value);
+            } else if (known.size() < LIMIT || key.operator().isEmpty()) {
+                known.put(key, new AtomicReference<>(value));
+                register(key, known.get(key));
             } else {
                 beyond++;
             }
@@ -49,8 +58,17 @@ final class Gauges {
         omitted.set(beyond);
     }
 
+    private static Object read(long type, Frame.Fields f) {
+        if (type == TEXT) {
+            return f.text();
+        }
+        if (type == FLOAT) {
+            return Double.longBitsToDouble(f.number());
+        }
+        return f.number();
+    }
+
     private void register(Key key, AtomicReference<Object> value) {
-        values.put(key, value);
         if (key.operator().isEmpty()) {
             task.replaceGauge(key.name(), value::get);
         } else {
