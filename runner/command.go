@@ -35,7 +35,7 @@ func (p *program) runJob(inv *invocation) int {
 	if err := r.check(j); err != nil {
 		return p.misuse("run", "%v", err)
 	}
-	screen := &console{w: p.stderr}
+	screen := p.newConsole()
 	if p.live(inv, j) {
 		screen.width = p.width
 	}
@@ -95,7 +95,7 @@ func (p *program) supervise(x *execution, r *reporter) int {
 					continue
 				}
 				quit()
-				fmt.Fprintf(p.stderr, "%s: %v: exiting immediately; a restart resumes from the last checkpoint\n", p.name, s)
+				r.screen.say(p.name, slog.LevelWarn, fmt.Sprintf("%v: exiting immediately; a restart resumes from the last checkpoint", s))
 				return exitInterrupted
 			}
 			switch {
@@ -119,7 +119,7 @@ func (p *program) supervise(x *execution, r *reporter) int {
 				return exitDone
 			}
 			p.report("the job failed", o.err)
-			fmt.Fprint(p.stderr, nextStart(x.tracker.snapshot().LastID, o.err))
+			p.advise(nextStart(x.tracker.snapshot().LastID, o.err))
 			return exitFailed
 		}
 	}
@@ -139,9 +139,9 @@ func nextStart(id int64, err error) string {
 }
 
 // live reports whether to show a continuously updated status line. That requires standard error to
-// be an interactive terminal, text output without --quiet, and a job without a print sink.
+// be an interactive terminal, text output and a text log without --quiet, and a job without a print sink.
 func (p *program) live(inv *invocation, j *job) bool {
-	if inv.quiet || inv.output == "json" || p.width == nil || p.width() == 0 {
+	if inv.quiet || p.jsonLog || inv.output == "json" || p.width == nil || p.width() == 0 {
 		return false
 	}
 	for _, kv := range p.environ {

@@ -1,7 +1,10 @@
 package runner
 
 import (
+	"context"
+	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"sync"
 
@@ -17,9 +20,27 @@ type console struct {
 	w io.Writer
 	// width returns the width of the terminal. If it is nil, there is no status line.
 	width func() int
+	// json is true if the messages of say are entries of a JSON log.
+	json bool
 
 	mu     sync.Mutex
 	status string
+}
+
+func (p *program) newConsole() *console { return &console{w: p.stderr, json: p.jsonLog} }
+
+// say writes a message of the program name. The level appears only in a JSON log, and filters nothing.
+func (c *console) say(name string, level slog.Level, text string) {
+	if c.json {
+		c.logJSON(name, level, text)
+		return
+	}
+	fmt.Fprintf(c, "%s: %s\n", name, text)
+}
+
+// logJSON writes a message of the program name as an entry of a JSON log.
+func (c *console) logJSON(name string, level slog.Level, message string, attrs ...any) {
+	slog.New(slog.NewJSONHandler(c, nil)).With("job", name).Log(context.Background(), level, message, attrs...)
 }
 
 // Write writes whole lines above the status line, and escapes their control characters.

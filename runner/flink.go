@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"slices"
 
-	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/base/redact"
 )
 
@@ -94,5 +94,9 @@ func (p *program) untilSignal() (ctx context.Context, stop func()) {
 }
 
 func (p *program) warn(text string) {
-	fmt.Fprintf(p.stderr, "%s: warning: %s\n", p.name, printable.Text(redact.Text(text)))
+	text = redact.Text(text)
+	if !p.jsonLog {
+		text = "warning: " + text
+	}
+	p.newConsole().say(p.name, slog.LevelWarn, text)
 }

@@ -173,6 +173,15 @@ func TestFlinkSubmitFollowsTheJob(t *testing.T) {
 	}
 }
 
+func TestFlinkSubmitWithAJSONLog(t *testing.T) {
+	c := newMockCluster(t, nil,
+		map[string]response{detailsRoute: details("RUNNING", "RUNNING", 100)},
+		map[string]response{exceptionsRoute: oneFailure},
+		map[string]response{detailsRoute: details("FAILED", "FAILED", 100)})
+	h, _ := c.submit(t, "--log-format", "json")
+	wantJSONLog(t, h.err.String(), `"level":"WARN"`, "submitting to", `"msg":"the job failed"`, "boom")
+}
+
 func TestFlinkSubmitOutcomes(t *testing.T) {
 	waiting := make([]map[string]response, 12)
 	waiting[0] = map[string]response{detailsRoute: details("RUNNING", "SCHEDULED", -1)}

@@ -160,7 +160,7 @@ func (j *job) flinkWarnings() []string {
 		{config.HTTPAddress, noHTTP},
 		{config.StopTimeout, "a stop is limited by " + config.CheckpointTimeout},
 		{config.Failover, "every failure restarts the whole job"},
-		{config.LogFormat, "the job's log is a part of Flink's"},
+		{config.LogFormat, "the job's log is a part of Flink's, so only the messages of this command have this format"},
 	}
 	for _, key := range accessKeys {
 		ignoredKeys = append(ignoredKeys, [2]string{key, noHTTP})

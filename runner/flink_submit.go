@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/backoff"
@@ -32,7 +33,7 @@ func (p *program) submit(inv *invocation) int {
 	}
 	ctx, stop := p.untilSignal()
 	defer stop()
-	f := &follower{program: p, screen: &console{w: p.stderr}, quiet: inv.quiet, summary: client.Summary}
+	f := &follower{program: p, screen: p.newConsole(), quiet: inv.quiet, summary: client.Summary}
 	if inv.output == "json" {
 		f.json = p.stdout
 	}
@@ -54,7 +55,8 @@ func (p *program) submit(inv *invocation) int {
 	switch {
 	case err != nil && ctx.Err() != nil:
 		f.write(f.line("detached", status))
-		fmt.Fprintf(f.screen, "%[1]s: %[2]v: detached; the job continues on the cluster. To end it, run: %[1]s flink stop %[3]s DIR, or %[1]s flink cancel %[3]s\n", p.name, context.Cause(ctx), client.Address())
+		const detached = "%[2]v: detached; the job continues on the cluster. To end it, run: %[1]s flink stop %[3]s DIR, or %[1]s flink cancel %[3]s"
+		f.screen.say(p.name, slog.LevelInfo, fmt.Sprintf(detached, p.name, context.Cause(ctx), client.Address()))
 		return exitDone
 	case err != nil:
 		l := f.line("detached", status)
@@ -96,7 +98,7 @@ const staleRates = 15 * time.Second
 
 func (f *follower) note(format string, args ...any) {
 	if !f.quiet && f.json == nil {
-		fmt.Fprintf(f.screen, "%s: %s\n", f.program.name, redact.Message(fmt.Sprintf(format, args...)))
+		f.screen.say(f.program.name, slog.LevelInfo, redact.Message(fmt.Sprintf(format, args...)))
 	}
 }
 

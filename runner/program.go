@@ -1,10 +1,12 @@
 package runner
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -46,6 +48,10 @@ type program struct {
 	leadingArgs []string
 	// flinkPoll is the time between two requests to a cluster. 0 selects the default.
 	flinkPoll time.Duration
+	// jsonLog is true once the options have selected JSON for all lines on stderr.
+	jsonLog bool
+	// redirectLogs, if not nil, sends the default logs of the process to a writer as JSON.
+	redirectLogs func(io.Writer)
 }
 
 // run executes the command in args and returns the exit code.
@@ -114,9 +120,13 @@ func (p *program) help(args []string) int {
 // withFlags parses the flags of a command and then calls do.
 func (p *program) withFlags(command string, args []string, do func(*invocation) int) int {
 	inv, err := newInvocation(command, p.opts.flags)
-	if err == nil {
-		err = inv.parse(args)
+	if err != nil {
+		return p.misuse(command, "%v", err)
 	}
+	if err = inv.parse(args); err != nil {
+		inv.entries = logFormatFlags(args)
+	}
+	p.chooseLogFormat(p.settingsOf(inv))
 	switch {
 	case errors.Is(err, flag.ErrHelp):
 		inv.writeHelp(p.stdout, p.name)
@@ -129,22 +139,37 @@ func (p *program) withFlags(command string, args []string, do func(*invocation) 
 
 // misuse reports an invalid command line and returns exitUsage.
 func (p *program) misuse(command, format string, args ...any) int {
-	fmt.Fprintf(p.stderr, "%s: %s\n", p.name, printable.Text(redact.Message(fmt.Sprintf(format, args...))))
-	fmt.Fprintf(p.stderr, "Try: %s\n", strings.TrimSpace(p.name+" help "+command))
+	p.newConsole().say(p.name, slog.LevelError, redact.Message(fmt.Sprintf(format, args...)))
+	p.advise("Try: " + strings.TrimSpace(p.name+" help "+command) + "\n")
 	return exitUsage
+}
+
+// advise prints the line that follows an error. An empty line prints nothing.
+func (p *program) advise(line string) {
+	switch {
+	case line == "":
+	case p.jsonLog:
+		p.newConsole().logJSON(p.name, slog.LevelInfo, strings.TrimSpace(line))
+	default:
+		fmt.Fprint(p.stderr, line)
+	}
 }
 
 // prepare builds and configures the job. On failure it reports the error and returns an exit code
 // other than exitDone.
 func (p *program) prepare(inv *invocation) (*job, int) {
-	file := inv.configFile
-	if file == "" {
-		file = p.opts.configFile
+	j, code := p.prepareWith(p.settingsOf(inv))
+	if code == exitDone {
+		p.setLogFormat(j.values)
 	}
-	return p.prepareWith(settings{
-		configFile: file, environ: p.environment(), calls: p.opts.entries, flags: inv.entries, http: p.http,
+	return j, code
+}
+
+func (p *program) settingsOf(inv *invocation) settings {
+	return settings{
+		configFile: cmp.Or(inv.configFile, p.opts.configFile), environ: p.environment(), calls: p.opts.entries, flags: inv.entries, http: p.http,
 		onFlink: inv.shipsJob(), atSubmit: inv.shipsJob(), schemes: p.opts.schemes,
-	})
+	}
 }
 
 // prepareWith is like prepare, with any sources of options.
@@ -172,7 +197,12 @@ func (p *program) environment() []string {
 
 // report prints an error to stderr. A multi-line error is indented below the heading.
 func (p *program) report(what string, err error) {
-	text := printable.Text(strings.TrimSpace(redact.Message(err.Error())))
+	text := strings.TrimSpace(redact.Message(err.Error()))
+	if p.jsonLog {
+		p.newConsole().logJSON(p.name, slog.LevelError, what, "error", text)
+		return
+	}
+	text = printable.Text(text)
 	if strings.Contains(text, "\n") {
 		text = "\n  " + strings.ReplaceAll(text, "\n", "\n  ")
 	} else {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 	"time"
 
@@ -82,7 +83,7 @@ func (r *reporter) run(stop <-chan struct{}) {
 // note prints a message, unless the reporter is quiet.
 func (r *reporter) note(text string) {
 	if !r.quiet {
-		fmt.Fprintf(r.screen, "%s: %s\n", r.name, text)
+		r.screen.say(r.name, slog.LevelInfo, text)
 	}
 }
 
@@ -172,7 +173,7 @@ func (r *reporter) progress() {
 	default:
 		c := r.x.tracker.snapshot()
 		if text := status(c, now.timeless(), in, out); text != r.printed {
-			fmt.Fprintf(r.screen, "%s: %s\n", r.name, status(c, now, in, out))
+			r.note(status(c, now, in, out))
 			r.printed = text
 		}
 	}

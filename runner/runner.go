@@ -34,6 +34,9 @@ import (
 // SIGTERM suspends the job: it takes a final snapshot, and running the same command again resumes
 // from that snapshot.
 //
+// With --log-format json, every line on standard error is JSON. Main then also replaces the default
+// logger of the packages log and log/slog, unless the program has set its handler or its output.
+//
 // The flink command runs the job on an Apache Flink cluster. The cluster starts the same program
 // again, with the arguments that preceded the word flink, and each of those processes calls build.
 //
@@ -48,7 +51,7 @@ func Main(name string, build func(*stream.Job), opts ...Option) {
 		environ: os.Environ(), stdout: os.Stdout, stderr: os.Stderr,
 		signals: signals, width: stderrWidth, newEngine: newEmbedded,
 		http: defaultHTTP, runtimeDirs: discovery.Dirs(os.Getenv("XDG_RUNTIME_DIR")),
-		stdin: os.Stdin, leadingArgs: leadingArgs(startArgs, os.Args[1:]),
+		stdin: os.Stdin, leadingArgs: leadingArgs(startArgs, os.Args[1:]), redirectLogs: redirectDefaultLogs,
 	}
 	os.Exit(p.run(os.Args[1:]))
 }
