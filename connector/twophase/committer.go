@@ -90,10 +90,22 @@ func (c *committer[C]) Sweep(ctx context.Context, stillNewest func() error) erro
 			return fmt.Errorf("abort transaction %s of attempt %d: %w", t.Name, t.Name.Attempt, err)
 		}
 		killpoint.Reach("sweep.aborted")
-		c.ctx.Logger().Info("aborted a transaction that an earlier attempt left open", "transaction", t.Name.String())
-		c.ctx.Count("transactionsAborted", 1)
+		owner := c.contextOf(t.Name.Operator)
+		owner.Logger().Info("aborted a transaction that an earlier attempt left open", "transaction", t.Name.String())
+		owner.Count("transactionsAborted", 1)
 	}
 	return nil
+}
+
+// contextOf returns the context that logs and counts for a sink. A sweep aborts the transactions of all
+// sinks of the job that it finds, because a removed sink has no committer that would abort its own.
+func (c *committer[C]) contextOf(sink string) connector.CommitterContext {
+	if host, ok := c.ctx.(interface {
+		OfSink(id string) connector.CommitterContext
+	}); ok {
+		return host.OfSink(sink)
+	}
+	return c.ctx
 }
 
 // earlier reports whether the transaction was opened by an earlier attempt of this job, in its

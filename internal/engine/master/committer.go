@@ -102,10 +102,28 @@ func (c committerContext) Count(name string, n int64) {
 	}
 }
 
+// OfSink returns the context in which package twophase reports an aborted transaction of any sink.
+func (c committerContext) OfSink(id string) connector.CommitterContext {
+	if !slices.ContainsFunc(c.cfg.Graph.Nodes, func(n *graph.Node) bool { return n.ID == id }) {
+		return removedSinkContext{c, id}
+	}
+	c.op = id
+	return c
+}
+
 func (c committerContext) FirstCheckpoint() int64 { return c.attempt.NextID }
 func (c committerContext) SinkStorage() storage.Blobs {
 	return storage.Sub(c.cfg.Observe(c.cfg.Start.Blobs), snapshot.SinkDir(c.cfg.Graph.Job, c.op))
 }
+
+// removedSinkContext logs for a sink that the job no longer has. Such a sink has no metrics, so the sink
+// that cleans up after it counts.
+type removedSinkContext struct {
+	committerContext
+	id string
+}
+
+func (c removedSinkContext) Logger() *slog.Logger { return c.cfg.Logger.With("operator", c.id) }
 
 // limitedContext adds the records that a committer skips to their limit.
 type limitedContext struct {
