@@ -31,6 +31,8 @@ type limits struct {
 	compacted   bool
 	// maxAhead and maxAge bound, in ms, how far a timestamp may be from the broker's clock.
 	maxAhead, maxAge int64
+	// retention is the age of a timestamp, in ms, from which the topic accepts a record only to delete it.
+	retention int64
 }
 
 // parseLimits returns the limits of a topic with these settings. It uses defaults for
@@ -39,6 +41,7 @@ func parseLimits(settings map[string]string, kafka4 bool) limits {
 	l := limits{
 		maxBytes: defaultBatchBytes, sizeSetting: "the default for a topic whose max.message.bytes the job cannot read",
 		compacted: strings.Contains(settings["cleanup.policy"], "compact"), maxAhead: unlimited, maxAge: unlimited,
+		retention: parseRetention(settings),
 	}
 	number := func(key string) (int64, bool) {
 		n, err := strconv.ParseInt(settings[key], 10, 64)

@@ -34,6 +34,7 @@ type target struct {
 	// checkedIn is the batch in which missing and partitions were read.
 	checkedIn       int64
 	warnedTimestamp bool
+	warnedRetention bool
 }
 
 // check returns why the topic can never accept a record, or nil.

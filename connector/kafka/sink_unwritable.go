@@ -134,14 +134,20 @@ func (s *checkCounts) report(ctx connector.Counter) {
 }
 
 // checkRecord returns why a topic cannot accept a record, and then leaves the record unchanged.
-// Otherwise it replaces a timestamp that the topic would refuse.
+// Otherwise it replaces a timestamp that the topic would refuse, and warns of one that is older than the
+// topic's retention.
 func (o *output) checkRecord(t *target, r *kgo.Record, now int64, outcome *checkCounts) error {
 	if t.missing != nil || r.Timestamp.IsZero() {
 		return t.check(r)
 	}
-	setting := t.limits.timestampSetting(r.Timestamp.UnixMilli(), now)
+	timestamp := r.Timestamp.UnixMilli()
+	setting := t.limits.timestampSetting(timestamp, now)
 	if setting == "" {
-		return t.check(r)
+		err := t.check(r)
+		if err == nil && timestamp < now-t.limits.retention && !t.warnedRetention {
+			o.warnOfRetention(t, r)
+		}
+		return err
 	}
 	retimed := *r
 	retimed.Headers = append(slices.Clip(r.Headers), eventTimeHeader(r))
