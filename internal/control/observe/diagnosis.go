@@ -205,42 +205,6 @@ func (f *facts) instability() []rest.Finding {
 	}}
 }
 
-func (f *facts) stalls() []rest.Finding {
-	var all []rest.Finding
-	for _, s := range f.state.Stalls {
-		unread := slices.ContainsFunc(f.Splits, func(p rest.SplitReport) bool {
-			return p.Source == s.Source && p.ID == s.Split && p.Pending != nil && *p.Pending > minBacklog
-		})
-		if _, slow := f.findBottleneck(); s.Source == "" || slow && unread {
-			continue // The rule for the throughput names the slow operator.
-		}
-		x := rest.Finding{
-			Level: rest.LevelWarning, Rule: "event-time-held", Operator: s.Source,
-			Summary: "No output: event time is held by " + f.holder(s.Source, s.Split),
-			Advice:  fmt.Sprintf("No window or event timer of %s has fired for %s: %s.", f.name(s.Operator), f.age(s.Since.UnixMilli()), plain(s.Cause)),
-		}
-		if !slices.ContainsFunc(all, func(o rest.Finding) bool { return o.Summary == x.Summary }) {
-			all = append(all, x)
-		}
-	}
-	return all
-}
-
-// holder names a split, or its source if split is "". A split with the id TOPIC-NUMBER that reports
-// its pending records is taken to be a partition, as those of Kafka are.
-func (f *facts) holder(source, split string) string {
-	if split == "" {
-		return f.name(source)
-	}
-	hasLag := slices.ContainsFunc(f.Splits, func(s rest.SplitReport) bool { return s.Source == source && s.ID == split && s.Pending != nil })
-	if i := strings.LastIndex(split, "-"); hasLag && i > 0 {
-		if number, err := strconv.Atoi(split[i+1:]); err == nil {
-			return fmt.Sprintf("partition %d of %s", number, quote(split[:i]))
-		}
-	}
-	return fmt.Sprintf("split %s of %s", quote(split), f.name(source))
-}
-
 // failedOperator returns the operator that an error message names, or "".
 func (f *facts) failedOperator(message string) string {
 	for _, o := range f.Operators {
