@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/funcsink"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/state"
@@ -44,7 +45,9 @@ func (j job) build(s *stream.Job) {
 	clicks := stream.From(s, "clicks", kafka.Source("clicks", codec.JSON[click](), servers),
 		watermark.Bounded(time.Second, func(c click) time.Time { return time.UnixMilli(c.Time) }))
 	enriched := stream.Process(stream.KeyBy(clicks, func(c click) string { return c.User }), "enrich",
-		func(r *state.Registry) *enrich { return &enrich{j.scenario, state.ValueIn[string](r, "last-page")} })
+		func(r *state.Registry) *enrich {
+			return &enrich{scenario: j.scenario, lastPage: state.ValueIn[string](r, "last-page")}
+		})
 	counts := stream.Aggregate(stream.KeyBy(enriched, func(c click) string { return c.Page }), "count",
 		window.Tumbling(2*time.Second), agg.Count[click](),
 		func(page string, w window.Span, n int64) views { return views{page, w.End, n} })
@@ -57,6 +60,23 @@ func (j job) build(s *stream.Job) {
 	if j.scenario == "tables" {
 		reports(clicks)
 	}
+	if j.scenario == "many-stages" {
+		manyStages(enriched)
+	}
+}
+
+// manyStages adds 29 stages: a chain of 20, and a branch with a sink after every second of the first 18.
+func manyStages(clicks stream.Stream[click]) {
+	pass := func(in stream.Stream[click], id string) stream.Stream[click] {
+		return stream.Filter(stream.Rebalance(in), func(click) bool { return true }, stream.ID(id))
+	}
+	for i := range 20 {
+		clicks = pass(clicks, fmt.Sprint("step-", i))
+		if i < 18 && i%2 == 0 {
+			stream.To(pass(clicks, fmt.Sprint("branch-", i)), fmt.Sprint("copy-", i), connector.Discard[click]())
+		}
+	}
+	stream.To(clicks, "end", connector.Discard[click]())
 }
 
 // reports adds a table of 31 pages, a join of each user's last click with it, and nine served tables.
@@ -91,6 +111,19 @@ func archive(clicks stream.Stream[click]) {
 type enrich struct {
 	scenario string
 	lastPage state.Value[string]
+	// observeLength measures the path of a page.
+	observeLength func(float64)
+}
+
+// Open sets a gauge to 0.5 in the first subtask and 1.5 in the second. The first also asks for a gauge
+// without a name in the scenario many-stages, which is refused.
+func (e *enrich) Open(r *stream.Runtime) error {
+	r.Gauge("weight")(float64(r.Subtask()) + 0.5)
+	e.observeLength = r.Histogram("path length", 5, 7)
+	if e.scenario == "many-stages" && r.Subtask() == 0 {
+		r.Gauge("")
+	}
+	return nil
 }
 
 // Process waits instead of computing where it is slow, so that a scenario does not depend on the
@@ -108,6 +141,7 @@ func (e *enrich) Process(ctx *stream.Ctx[string, click], c click) error {
 	case "busy":
 		c.Query = fingerprint(c.User)
 	}
+	e.observeLength(float64(len(c.Page)))
 	ctx.Emit(c)
 	return e.lastPage.Set(c.Page)
 }

@@ -8,6 +8,7 @@
 //	silent-partition  partition 2 receives only one record
 //	failing           the operator enrich fails on every record
 //	tables            the job has tables too, and the first part of the join visits fails on some rows
+//	many-stages       the job has 32 stages, in a long chain and in many branches
 //	busy              nothing, and the operator enrich uses some CPU time
 //
 // The broker stops when standard input is closed. The arguments are those of every job.

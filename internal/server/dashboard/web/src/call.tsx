@@ -2,6 +2,7 @@ import type { Call, Report } from "./api";
 import { alone, lostRecords, markOf, marksOf, partsOf, routeTo, sharesOf } from "./calls";
 import * as format from "./format";
 import { captionOf } from "./layout";
+import { FunctionMetrics } from "./metrics";
 import { Badge, Card, Figure, nameOf, Table } from "./parts";
 import { linkTo } from "./route";
 
@@ -23,6 +24,9 @@ export function CallCard({ report, call }: { report: Report; call: Call }) {
     <Card title={call.name} note={noteOf(call)}>
       <Figures call={call} />
       <Table columns={["Part", ">Busy", ">Back-pr.", ">State"]} rows={rows} />
+      {partsOf(report, call).map((o) => (
+        <FunctionMetrics key={o.id} operator={o} />
+      ))}
       <Edges report={report} operators={call.operators} />
     </Card>
   );

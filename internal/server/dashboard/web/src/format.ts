@@ -8,6 +8,12 @@ const short = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3, nota
 
 export const count = known((n) => whole.format(n));
 export const compact = known((n) => (n < 100 ? rounded : n < 10_000 ? whole : short).format(n));
+/** Formats a value of a function's gauge or histogram, whose unit and size are unknown. */
+export const measure = known((n) => {
+  const size = Math.abs(n);
+  if (size >= 1e15 || (size > 0 && size < 1e-6)) return n.toExponential(2);
+  return (size < 100 ? rounded : whole).format(n);
+});
 export const rate = known((n) => `${compact(n)}/s`);
 export const percent = known((share) => `${Math.round(100 * share)} %`);
 

@@ -5,6 +5,7 @@ import { alone, routeTo } from "./calls";
 import { Chart, type Line } from "./chart";
 import * as format from "./format";
 import type { Timeline } from "./history";
+import { FunctionMetrics } from "./metrics";
 import { Card } from "./parts";
 import { linkTo } from "./route";
 
@@ -19,6 +20,7 @@ export function OperatorCard({ report, operator: o, timeline }: { report: Report
     <Card title={o.name} note={noteOf(alone(o))} aside={call && !own && <a href={linkTo(routeTo(call))}>Part of {call.name}</a>}>
       <Figures call={own ?? alone(o)} />
       {timeline && <Chart timeline={timeline} lines={lines} format={format.rate} height={130} />}
+      <FunctionMetrics operator={o} />
       {stage && <Subtasks key={stage.id} stage={stage} />}
       {report.calls && <Edges report={report} operators={[o.id]} />}
     </Card>

@@ -2,9 +2,11 @@ import type { ComponentChildren } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Box } from "./layout";
 
-/** A large graph shrinks to minZoom, and then scrolls. Below compactZoom it shows only names. */
+/** A large graph shrinks to minZoom, and then scrolls, unless the user asks for all of it. Below compactZoom it shows only names. */
 const minZoom = 0.2;
 const compactZoom = 0.6;
+/** Below tinyZoom the rate of an edge would be less than 4 pixels high, and only hide the edge. */
+const tinyZoom = 0.3;
 /** A flat graph has no room for larger names, so it shrinks below readableZoom only on request. */
 const readableZoom = 0.8;
 const maxZoom = 1.5;
@@ -27,8 +29,8 @@ export function Viewport(props: { width: number; height: number; focus?: Box; fl
     if (!element) return;
     const measure = () => {
       setRoomX(element.offsetWidth);
-      // A flat graph may be as high as the window, once the page is scrolled to it.
-      const top = flat ? flatTop : element.getBoundingClientRect().top + scrollY;
+      // A flat graph, or one that is too high for minZoom, may be as high as the window, once the page is scrolled to it.
+      const top = flat || height * minZoom > minHeight ? flatTop : element.getBoundingClientRect().top + scrollY;
       setRoomY(Math.max(Math.floor(innerHeight - top) - bottomMargin, minHeight));
     };
     measure();
@@ -36,8 +38,8 @@ export function Viewport(props: { width: number; height: number; focus?: Box; fl
     return () => removeEventListener("resize", measure);
   });
   const fit = Math.min((roomX - 2) / width, (roomY - 2) / height, 1);
-  const wanted = chosen === "fit" ? fit : (chosen ?? (flat ? Math.max(fit, readableZoom) : fit));
-  const zoom = Math.min(Math.max(wanted, minZoom), maxZoom);
+  const wanted = chosen === "fit" ? fit : (chosen ?? Math.max(fit, flat ? readableZoom : minZoom));
+  const zoom = Math.min(Math.max(wanted, Math.min(fit, minZoom)), maxZoom);
   useLayoutEffect(() => {
     const element = frame.current;
     if (!element || !focus) return;
@@ -61,8 +63,8 @@ export function Viewport(props: { width: number; height: number; focus?: Box; fl
       </div>
       <div class="graph" ref={frame} style={{ maxHeight: `${roomY}px` }}>
         <div
-          class={`canvas ${flat ? "flat" : "staged"}${zoom < compactZoom ? " compact" : ""}`}
-          style={{ width: `${width}px`, height: `${height}px`, zoom }}
+          class={`canvas ${flat ? "flat" : "staged"}${zoom < compactZoom ? " compact" : ""}${zoom < tinyZoom ? " tiny" : ""}`}
+          style={{ width: `${width}px`, height: `${height}px`, zoom, "--pixel": `${1 / Math.min(zoom, 1)}px` }}
         >
           {props.children}
         </div>

@@ -50,7 +50,7 @@ describe("the dashboard", { concurrency: 5 }, () => {
 
   scenario("names a silent partition", "silent-partition", {}, async (d) => {
     await d.open("Splits");
-    await d.showsHealth(/^No output: event time is held by partition 2 of clicks$/);
+    await d.showsHealth(/^Partial output: event time is held by partition 2 of clicks$/);
     await d.shows("tr", /clicks-2 lowest watermark/);
     await d.screenshot("silent-partition");
   });
@@ -108,6 +108,39 @@ describe("the dashboard", { concurrency: 5 }, () => {
     await awaitVisible(".node", 15, 15);
     await d.open("State");
     await d.shows("tr", /enrich.*\d\s\w?B.*\d\s\w?B/);
+  });
+
+  scenario("fits 32 stages, with visible edges", "many-stages", {}, async (d) => {
+    await d.shows(".node", "step-19");
+    assert.equal(await d.page.locator(".stage").count(), 32);
+    await d.screenshot("many-stages");
+    await d.press("Fit");
+    await d.page.waitForFunction(() => {
+      const frame = document.querySelector(".graph")?.getBoundingClientRect();
+      const inside = (box: DOMRect) =>
+        frame && frame.left <= box.left && box.right <= frame.right && frame.top <= box.top && box.bottom <= frame.bottom;
+      const all = Array.from(document.querySelectorAll(".stage"), (stage) => stage.getBoundingClientRect());
+      return frame && frame.height <= innerHeight && all.every(inside);
+    });
+    const widths = await d.page
+      .locator(".line")
+      .evaluateAll((lines) => lines.map((line) => Number.parseFloat(getComputedStyle(line).strokeWidth) * line.currentCSSZoom));
+    assert.ok(widths.length > 32 && widths.every((width) => width >= 1), `the edges are ${widths[0]} pixels wide`);
+    assert.equal(await d.page.locator(".edge:visible").count(), 0, "rates hide the edges");
+    await d.screenshot("many-stages-fit");
+    for (let i = 0; i < 3; i++) await d.press("Zoom in");
+    await d.shows(".edge", /^[1-9]/);
+  });
+
+  scenario("shows the gauges and histograms of a function", "many-stages", {}, async (d) => {
+    await d.page.evaluate(() => location.assign("#operator=enrich"));
+    await d.shows(".metrics tr", /^weight20\.51\.5$/);
+    await d.shows(".metrics h3", "path length");
+    await d.shows(".metrics .note", /^[\d,]+ values in this attempt, mean 7\.\d+$/);
+    await d.shows(".metrics tr", /^5 to 7[\d,]+ %$/);
+    await d.shows(".metrics tr", /^above 7[\d,]+100 %$/);
+    await d.shows(".metrics .dropped", "Not recorded: 1 request");
+    await d.screenshot("function-metrics");
   });
 
   const setAside = (id: string) => ({ args: [`-Dbad-records.${id}.dir=bad`, `-Dbad-records.${id}.max-per-hour=-1`] });
