@@ -173,8 +173,13 @@ func (r *Recorder) Handover() *reprocess.Handover {
 
 // Published returns the document of Handover, or nil.
 func (r *Recorder) Published() *rest.Published {
-	if h := r.Handover(); h != nil {
-		return &rest.Published{Until: h.Time(), Message: h.Message}
+	h := r.Handover()
+	if h == nil {
+		return nil
 	}
-	return nil
+	doc := &rest.Published{Until: h.Time(), Message: h.Message}
+	if p := h.Partial; p != nil {
+		doc.Partial = &rest.PartlyPublished{Until: reprocess.Format(p.Until), Repeating: p.Repeating}
+	}
+	return doc
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/reprocess"
 )
 
 func TestDocumentsOfAJobThatHasNotStartedHaveNoNullLists(t *testing.T) {
@@ -48,5 +49,14 @@ func TestHistoryCoversAnHour(t *testing.T) {
 	}
 	if rate := f.Report().Totals.RateIn; rate != 84_012 {
 		t.Errorf("after the clock was set back, the rate is %v", rate)
+	}
+}
+
+func TestPartialHandoverLeavesUntilEmpty(t *testing.T) {
+	f := newFixture(t)
+	f.Stopped(&reprocess.Handover{Message: "m", Partial: &reprocess.Partial{Until: 1000, Repeating: []string{"dead"}}})
+	const want = `{"message":"m","partial":{"until":"1970-01-01T00:00:01Z","repeating":["dead"]}}`
+	if got, err := json.Marshal(f.Published()); err != nil || string(got) != want {
+		t.Errorf("got %s, %v", got, err)
 	}
 }

@@ -910,6 +910,16 @@ components:
       properties:
         until: {type: string, description: The value for `--publish-from` in RFC 3339 format. Absent if there is no exact time.}
         message: {type: string, description: A sentence with that time or with the reason why there is none.}
+        partial: {$ref: "#/components/schemas/PartlyPublished"}
+    PartlyPublished:
+      description: >-
+        A value for `--publish-from` that misses no result, and repeats results only in some sinks, such as a sink for dead
+        letters. Present only if no time is exact for all sinks.
+      type: object
+      required: [until, repeating]
+      properties:
+        until: {type: string, description: The value in RFC 3339 format.}
+        repeating: {type: array, items: {type: string}, description: The ids of the sinks that publish results again.}
     Failure:
       type: object
       required: [class, stack-trace, serialized-throwable]

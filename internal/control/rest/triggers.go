@@ -79,6 +79,16 @@ type Published struct {
 	Until string `json:"until,omitempty"`
 	// Message is a sentence with Until, or with the reason why it is empty.
 	Message string `json:"message"`
+	// Partial is nil unless Until is empty and a time is exact for some of the sinks.
+	Partial *PartlyPublished `json:"partial,omitempty"`
+}
+
+// PartlyPublished is a value for --publish-from that misses no result, and repeats results only in some sinks.
+type PartlyPublished struct {
+	// Until is in RFC 3339 format.
+	Until string `json:"until"`
+	// Repeating has the ids of the sinks that publish results again.
+	Repeating []string `json:"repeating"`
 }
 
 // Failure describes why an operation failed.

@@ -22,6 +22,8 @@ type Handover struct {
 	Until int64
 	// Message is a sentence with Until, or with the reason why there is no such time.
 	Message string
+	// Partial is nil if the handover is exact, or if no time is exact for any sink.
+	Partial *Partial
 }
 
 // Time returns Until as the flags accept it, or "" if the handover is not exact.
@@ -46,9 +48,19 @@ func Measure(g *graph.Graph, m *snapshot.Metadata) Handover {
 	if from := m.Reprocess.PublishFrom; from != nil {
 		heldBefore = *from
 	}
-	// No sink has published a result at or after until, and no result before pending can follow.
-	until, pending := heldBefore, int64(math.MaxInt64)
-	var ahead, behind string
+	sinks := sinksOf(g, m)
+	h := ofAllSinks(sinks, heldBefore)
+	if h.Exact {
+		return h
+	}
+	if h.Partial = partial(sinks, heldBefore); h.Partial != nil {
+		h.Message += ". " + h.Partial.sentence()
+	}
+	return h
+}
+
+// sinksOf describes the sinks that write results.
+func sinksOf(g *graph.Graph, m *snapshot.Metadata) (sinks []sinkResults) {
 	upstreams := map[*graph.Node]upstream{}
 	for _, n := range g.Nodes {
 		op := operatorIn(m, n.ID)
@@ -57,26 +69,43 @@ func Measure(g *graph.Graph, m *snapshot.Metadata) Handover {
 		if !n.WritesResults() {
 			continue
 		}
-		p, _ := op.Published()
+		s := sinkResults{id: n.ID}
+		s.Published, _ = op.Published()
+		s.pending, s.cause = pendingFrom(op, s.Published, up)
 		switch {
 		case up.wallClock != "":
-			return Inexact("operator %q has processing-time windows", up.wallClock)
-		case p.Untimed:
-			return Inexact("sink %q has published results without event time", n.ID)
-		case p.Newest != none && p.Watermark == math.MaxInt64 && up.usesEventTime:
-			return Inexact("the input of sink %q has ended, which fires incomplete windows", n.ID)
-		case p.Newest != none && p.Newest >= until:
-			until, ahead = min(p.Newest, math.MaxInt64-1)+1, n.ID
+			s.unusable = fmt.Sprintf("operator %q has processing-time windows", up.wallClock)
+		case s.Newest != none && s.Watermark == math.MaxInt64 && up.usesEventTime:
+			s.unusable = fmt.Sprintf("the input of sink %q has ended, which fires incomplete windows", n.ID)
 		}
-		if from, cause := pendingFrom(op, p, up); max(from, heldBefore) < pending {
-			pending, behind = max(from, heldBefore), fmt.Sprintf("sink %q %s", n.ID, cause)
+		sinks = append(sinks, s)
+	}
+	return sinks
+}
+
+// ofAllSinks returns the handover without Partial. heldBefore is the job's own --publish-from, or none.
+func ofAllSinks(sinks []sinkResults, heldBefore int64) Handover {
+	// No sink has published a result at or after until, and no result before pending can follow.
+	until, pending := heldBefore, int64(math.MaxInt64)
+	var ahead, behind string
+	for _, s := range sinks {
+		switch {
+		case s.unusable != "":
+			return Inexact("%s", s.unusable)
+		case s.Untimed:
+			return Inexact("sink %q has published results without event time", s.id)
+		case s.Newest != none && s.Newest >= until:
+			until, ahead = min(s.Newest, math.MaxInt64-1)+1, s.id
+		}
+		if from := max(s.pending, heldBefore); from < pending {
+			pending, behind = from, fmt.Sprintf("sink %q %s", s.id, s.cause)
 		}
 	}
 	switch {
 	case until == none:
 		return Handover{Message: "the job has published no result, so a job that replaces it needs no --publish-from"}
 	case until <= pending:
-		return Handover{true, until, fmt.Sprintf("results are published up to %[1]s; a job that replaces this job continues with --publish-from %[1]s", Format(until))}
+		return Handover{Exact: true, Until: until, Message: fmt.Sprintf("results are published up to %[1]s; a job that replaces this job continues with --publish-from %[1]s", Format(until))}
 	}
 	h := Inexact("sink %q has published a result at %s, but %s. --publish-from %s repeats no result", ahead, Format(until-1), behind, Format(until))
 	if pending != none {

@@ -45,7 +45,7 @@ func TestReportOfAStop(t *testing.T) {
 		"pending call":     {logic: secondCallHangs, until: 60},
 		"open lateness":    {logic: hourly(stream.AllowedLateness(26 * time.Minute)), inexact: []string{"allowed lateness of 26m", text(120) + " repeats no", text(119) + " misses none"}},
 		"early trigger":    {logic: hourly(stream.Trigger(window.CountTrigger(1))), inexact: []string{"02:59:59.999Z", "early triggers"}},
-		"second sink":      {logic: twoSinks, inexact: []string{`sink "raw" has published a result at ` + text(150)}},
+		"second sink":      {logic: twoSinks, inexact: []string{`sink "raw" has published a result at ` + text(150), "With --publish-from " + text(120) + `, sink "raw" repeats`}},
 		"no result":        {logic: aggregate(window.Tumbling(24*time.Hour), agg.Count[int]()), inexact: []string{"published no result"}},
 	} {
 		t.Run(name, func(t *testing.T) {
