@@ -68,7 +68,7 @@ func (r *reader[T]) CaughtUp(string) (time.Time, bool) { return time.Time{}, tru
 
 // InitialBacklog implements connector.LoadReporter.
 func (r *reader[T]) InitialBacklog() (records int64, ok bool) {
-	if r.loaded {
+	if r.loaded && r.splits == 0 { // The answer to a request may follow the return of a restored split.
 		return 0, true
 	}
 	return -1, true
