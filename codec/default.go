@@ -36,7 +36,8 @@ import (
 //
 // For returns an error if part of a value would be lost: unexported struct fields, interfaces,
 // channels or functions. Give such types a custom codec, or omit the field deliberately with the
-// tag avro:"-".
+// tag avro:"-". For also refuses Protobuf messages: state stores them without a codec, and connectors
+// take protobuf.For.
 func For[T any]() (Codec[T], error) {
 	t := avrotype.Of[T]()
 	if c, ok := predeclared(t.Go).(Codec[T]); ok {

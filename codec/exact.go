@@ -35,6 +35,9 @@ func stateCoder(g avrotype.Type) (*coder, error) {
 	if c := cmp.Or(replacement(g.Go, byDefault), byDefault); c != nil {
 		return c, nil
 	}
+	if l := exact.Of(g.Go, schema.Form{Base: schema.NoBase}); l.HasMessage { // The error may name a message, which state accepts.
+		_, err = planExactCoder(l)
+	}
 	return nil, err
 }
 
@@ -57,25 +60,37 @@ func tableCoder(g avrotype.Type) *coder {
 		return nil
 	}
 	rows := rowCoder(g, byDefault)
+	if rows != nil && l.HasMessage { // The row form calls a marshaler that encloses the message.
+		return rows
+	}
 	if l.Form.Base == schema.JSONBase || l.BaseAlters || l.HasTime || rows == nil && l.HasNil {
 		return cmp.Or(exactCoder(l, byDefault), rows)
 	}
 	return rows
 }
 
-// exactCoder returns the coder of a layout, or nil if the type cannot be stored. byDefault may be nil.
+// exactCoder returns the coder of a layout, or nil if the type cannot be stored. byDefault may be nil. A default
+// coder that stores a Protobuf message through a marshaler is not replaced, because no release has replaced it.
 func exactCoder(l *exact.Layout, byDefault *coder) *coder {
+	c, err := planExactCoder(l)
+	if err != nil || l.HasMessage && byDefault != nil {
+		return nil
+	}
+	c.replaced = byDefault
+	return c
+}
+
+func planExactCoder(l *exact.Layout) (*coder, error) {
 	p := newPlanner(l.Form.KeepsNil())
 	p.follow(l)
 	root, format, err := p.root(l.Root, fieldwiseDoc+l.Form.Doc())
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	c := newCoder(l.Root, format, fieldwise{root: root})
 	c.avro = avroplan.Exact(l)
 	c.layout = l
-	c.replaced = byDefault
-	return c
+	return c, nil
 }
 
 // formReader returns the coder through which a codec of t with the wanted format reads a stored format that has

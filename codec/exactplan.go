@@ -49,6 +49,8 @@ func exactLeaf(t reflect.Type, kind exact.Leaf) (*fieldPlan, any) {
 		return &fieldPlan{kind: textNode}, "string"
 	case exact.Binary:
 		return &fieldPlan{kind: binaryNode}, "bytes"
+	case exact.Message:
+		return planMessage(t)
 	case exact.JSON:
 		n := &fieldPlan{kind: anyJSONNode}
 		if marshaler.JSONPair(t) {

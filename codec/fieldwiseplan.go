@@ -2,6 +2,7 @@ package codec
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"strings"
 
@@ -21,6 +22,8 @@ type fieldPlan struct {
 	fields []nodeField
 	// name is the name of a record in the schema.
 	name string
+	// message is set for a messageNode.
+	message *typewalk.Message
 	// toJSON is set at the root if the decoded values go on to be stored as JSON.
 	toJSON bool
 	// zeroIsEmpty and writable are as in exact.Part.
@@ -57,6 +60,7 @@ const (
 	// jsonNode calls the JSON methods of a type, and anyJSONNode calls encoding/json.
 	jsonNode
 	anyJSONNode
+	messageNode
 	// pointerNode is a chain of pointers as one union, and optionalNode is a single pointer.
 	pointerNode
 	optionalNode
@@ -237,6 +241,9 @@ func (p *planner) mapping(t reflect.Type, path string, depth int) (*fieldPlan, a
 	var keys, values any
 	var err error
 	if t.Key().Kind() != reflect.String {
+		if p.layout != nil && exact.Of(t.Key(), p.layout.Form).HasMessage {
+			return nil, nil, fmt.Errorf("%s is a map whose keys hold a Protobuf message, which Go compares by its address; use a field of the message as the key", path)
+		}
 		if n.key, keys, err = p.plan(t.Key(), path+"[key]", depth+1); err != nil {
 			return nil, nil, err
 		}
@@ -258,6 +265,9 @@ func (p *planner) mapping(t reflect.Type, path string, depth int) (*fieldPlan, a
 func (p *planner) record(t reflect.Type, path string) (*fieldPlan, any, error) {
 	if n := p.records[t]; n != nil {
 		return n, n.name, nil
+	}
+	if err := refuseMessage(t, path); err != nil {
+		return nil, nil, err
 	}
 	n := &fieldPlan{kind: recordNode, name: uniqueName(p.names, t.Name())}
 	p.records[t] = n

@@ -151,6 +151,8 @@ func (r *fieldReader) marshaled(n *fieldPlan, v reflect.Value) {
 		*(*time.Time)(v.Addr().UnsafePointer()), err = timetext.ParseZoned(b)
 	case anyJSONNode:
 		err = json.Unmarshal(bytes.Clone(b), target) // A method may retain or change its argument.
+	case messageNode:
+		err = n.message.Decode(b, v.Addr().UnsafePointer())
 	case binaryNode:
 		err = marshaler.ByBinary.Unmarshal(b, target)
 	case jsonNode:

@@ -106,6 +106,8 @@ func (n *fieldPlan) writeMarshaled(dst []byte, v reflect.Value) (_ []byte, err e
 		dst = timetext.AppendZoned(dst, *(*time.Time)(v.Addr().UnsafePointer()))
 	case anyJSONNode:
 		b, err = json.Marshal(target)
+	case messageNode:
+		dst, err = n.message.Append(dst, v.Addr().UnsafePointer())
 	case appendedTextNode:
 		dst, err = target.(encoding.TextAppender).AppendText(dst)
 	case textNode:

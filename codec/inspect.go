@@ -110,6 +110,9 @@ func (s *shape) walkStruct(t reflect.Type, path string) error {
 	if s.repeated(t) {
 		return nil
 	}
+	if err := refuseMessage(t, path); err != nil {
+		return err
+	}
 	// Avro identifies records by name.
 	if other, ok := s.names[t.Name()]; ok && other != t {
 		s.json(path, "one of two types with the name "+t.Name())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/exact"
+	"github.com/weirstream/weir/internal/encoding/protoshape"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
@@ -103,6 +104,10 @@ func (c *coder) findDecoder(stored Format) (decoder, []change.Note, error) {
 	wanted := c.format
 	if stored == wanted {
 		return nil, nil, nil
+	}
+	if m := rootMessage(c.typ); m != nil && c.layout != nil && stored.ID == protoshape.FormatID && stored.Version == 1 {
+		decode, err := c.resolveMessage(m, stored)
+		return decode, nil, err
 	}
 	if other := formReader(c.typ, stored, wanted); other != nil {
 		return other.reading(other.withFresh(c.fresh).convert(stored, schema.FormOf(wanted.Schema).Base == schema.JSONBase))

@@ -99,8 +99,9 @@ type Decoder func(src []byte) (any, error)
 
 // Untyped returns a decoder for a format, for programs that do not have the Go type. Bools,
 // numbers, strings, []byte and time.Time decode as those types, structs as Record, arrays and
-// slices as []any, maps as map[string]any, and JSON as json.RawMessage. ok is false if the format
-// does not belong to this package or its schema is invalid.
+// slices as []any, maps as map[string]any, and JSON as json.RawMessage. A Protobuf message that state has
+// stored without a codec is a Record of the fields that are set, or a time.Time if it is a Timestamp. ok is false
+// if the format does not belong to this package or its schema is invalid.
 func Untyped(f Format) (d Decoder, ok bool) {
 	if f.Version != 1 {
 		return nil, false

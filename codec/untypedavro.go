@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/avro"
 
+	"github.com/weirstream/weir/internal/encoding/protoshape"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/encoding/timetext"
 )
@@ -21,7 +22,7 @@ func untypedAvro(text string) (Decoder, bool) {
 	root := s.Root()
 	// See avrotype.Type.Box.
 	boxed := root.Type == "record" && root.Name == "value" && len(root.Fields) == 1 && root.Fields[0].Name == "value"
-	order := avroOrder{named: map[string]*avro.SchemaNode{}}
+	order := avroOrder{named: map[string]*avro.SchemaNode{}, shapes: map[*avro.SchemaNode]*protoshape.Shape{}}
 	order.collect(root, 0)
 	return func(src []byte) (v any, err error) {
 		defer func() {
@@ -76,8 +77,11 @@ func entriesAsMap(entries []any) any {
 	return m
 }
 
-// avroOrder puts the fields of records in the order of the schema.
-type avroOrder struct{ named map[string]*avro.SchemaNode }
+// avroOrder puts the fields of records in the order of the schema, and decodes Protobuf messages.
+type avroOrder struct {
+	named  map[string]*avro.SchemaNode
+	shapes map[*avro.SchemaNode]*protoshape.Shape
+}
 
 func fullName(n *avro.SchemaNode) string {
 	if n.Namespace != "" {
@@ -86,13 +90,19 @@ func fullName(n *avro.SchemaNode) string {
 	return n.Name
 }
 
-// collect indexes the named types, to which other types can refer.
+// collect indexes the named types, to which other types can refer, and the shapes of messages.
 func (o avroOrder) collect(n *avro.SchemaNode, depth int) {
 	if n == nil || depth > maxLayoutDepth {
 		return
 	}
 	if n.Type == "record" {
 		o.named[fullName(n)] = n
+	}
+	if stored, ok := n.Props[schema.MessageKey]; ok && n.LogicalType == schema.MessageType {
+		text, _ := json.Marshal(stored) // It was decoded from JSON.
+		if shape, err := protoshape.Parse(string(text)); err == nil {
+			o.shapes[n] = &shape
+		}
 	}
 	for i := range n.Fields {
 		o.collect(&n.Fields[i].Type, depth+1)
@@ -111,6 +121,10 @@ func (o avroOrder) value(n *avro.SchemaNode, v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		return o.object(n, v)
+	case []byte:
+		if shape := o.shapes[cmp.Or(branch(n, "bytes", o), n)]; shape != nil {
+			return untypedMessage(shape, shape.Message, v, 0)
+		}
 	case []any:
 		item := n
 		if n.Type == "union" {

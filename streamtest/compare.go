@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
-// Records are compared as by reflect.DeepEqual, except that times are compared as instants and NaN
-// equals NaN.
+// Records are compared as by reflect.DeepEqual, except that times are compared as instants, Protobuf
+// messages as by proto.Equal, and NaN equals NaN.
 
 // difference reports whether two records differ. part is the path to the first differing field or
 // element, or "" if the records differ at the top level.
@@ -50,6 +52,9 @@ func (c comparison) differ(a, b reflect.Value) (part string, differ bool) {
 	if t, ok := instant(a); ok {
 		u, _ := instant(b)
 		return "", !t.Equal(u)
+	}
+	if m := typewalk.MessageOf(a.Type()); m != nil {
+		return "", !m.Equal(a.Addr().UnsafePointer(), b.Addr().UnsafePointer())
 	}
 	switch a.Kind() {
 	case reflect.Float32, reflect.Float64:

@@ -5,6 +5,9 @@ import (
 	"hash/maphash"
 	"math"
 	"reflect"
+	"strings"
+
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // digester hashes values. Values between which difference finds no difference have equal hashes.
@@ -51,8 +54,11 @@ func (d digester) write(h *maphash.Hash, v reflect.Value, deep int) {
 		float(h, real(v.Complex()))
 		float(h, imag(v.Complex()))
 	case reflect.Struct:
+		isMessage := typewalk.IsMessage(v.Type())
 		for i := range v.NumField() {
-			d.write(h, field(v, i), deep)
+			if !isMessage || sameInEqualMessages(v.Type().Field(i)) {
+				d.write(h, field(v, i), deep)
+			}
 		}
 	case reflect.Array:
 		for i := range v.Len() {
@@ -63,6 +69,13 @@ func (d digester) write(h *maphash.Hash, v reflect.Value, deep int) {
 			d.reference(h, v, deep-1)
 		}
 	}
+}
+
+// sameInEqualMessages reports whether a field has one hash in all equal Protobuf messages. They can differ in their
+// caches, and in whether a list or a map is nil or empty.
+func sameInEqualMessages(f reflect.StructField) bool {
+	isCache := !f.IsExported() || strings.HasPrefix(f.Name, "XXX_")
+	return !isCache && f.Type.Comparable() && f.Type.Kind() != reflect.Interface
 }
 
 func (d digester) reference(h *maphash.Hash, v reflect.Value, deep int) {

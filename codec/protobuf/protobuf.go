@@ -1,6 +1,6 @@
-// Package protobuf is the codec of Protobuf messages without any framing, for records
-// and for state. For records with the id of a schema registry, see
-// connector/kafka/registry/protoschema.
+// Package protobuf is the codec of Protobuf messages without any framing, for connectors. State
+// needs it only for dynamic messages, because it stores generated messages by itself. For records with
+// the id of a schema registry, see connector/kafka/registry/protoschema.
 package protobuf
 
 import (
@@ -13,9 +13,10 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/protoshape"
+	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
-const formatID = "protobuf"
+const formatID = protoshape.FormatID
 
 // For returns the codec of the messages that have the type of example, whose content is ignored:
 //
@@ -29,16 +30,16 @@ const formatID = "protobuf"
 // The codec is a codec.Resolver. State can be restored after fields were added, removed, renamed,
 // made repeated or widened (int32 to int64). The restore fails if the full name of the message has
 // changed, if a field number has a type that could lose a value, or if two stored fields newly
-// share a oneof.
+// share a oneof. The codec also reads the messages that state has stored without a codec.
 //
 // For panics if example is a nil interface.
 func For[M proto.Message](example M) codec.Codec[M] {
 	typ := example.ProtoReflect().Type()
-	schema, err := json.Marshal(protoshape.Of(typ.Descriptor()))
+	text, err := json.Marshal(protoshape.Of(typ.Descriptor()).WithoutNames())
 	if err != nil {
 		panic(err) // A shape has only strings, numbers and booleans.
 	}
-	return &messageCodec[M]{typ, typ.Descriptor(), codec.Format{ID: formatID, Version: 1, Schema: string(schema)}}
+	return &messageCodec[M]{typ, typ.Descriptor(), codec.Format{ID: formatID, Version: 1, Schema: string(text)}}
 }
 
 type messageCodec[M proto.Message] struct {
@@ -78,15 +79,44 @@ func (c *messageCodec[M]) Decode(src []byte) (M, error) {
 
 // Resolve implements codec.Resolver.
 func (c *messageCodec[M]) Resolve(stored codec.Format) (codec.Codec[M], error) {
-	if stored.ID != formatID || stored.Version != 1 {
-		return nil, fmt.Errorf("%w: stored as %s, wanted as the Protobuf message %s", codec.ErrIncompatible, stored.Describe(), c.descriptor.FullName())
-	}
-	var shape protoshape.Shape
-	if err := json.Unmarshal([]byte(stored.Schema), &shape); err != nil {
-		return nil, fmt.Errorf("%w: the stored Protobuf schema is corrupt: %w", codec.ErrIncompatible, err)
-	}
-	if err := shape.ReadableAs(c.descriptor); err != nil {
+	cut, err := checkStored(stored, c.descriptor)
+	switch {
+	case err != nil:
 		return nil, fmt.Errorf("%w: %w", codec.ErrIncompatible, err)
+	case cut != nil:
+		return embeddedReader[M]{c, cut}, nil
 	}
 	return c, nil
+}
+
+// checkStored returns an error unless the reader can read the stored messages. cut is nil if they are in the format
+// of For. Otherwise it returns the message in a value that state has stored without a codec.
+func checkStored(stored codec.Format, reader protoreflect.MessageDescriptor) (cut func([]byte) ([]byte, error), err error) {
+	if stored.ID == formatID && stored.Version == 1 {
+		shape, err := protoshape.Parse(stored.Schema)
+		if err != nil {
+			return nil, err
+		}
+		return nil, shape.ReadableAs(protoshape.Of(reader))
+	}
+	if tree, err := schema.Parse(stored.ID, stored.Version, stored.Schema, stored.Size); err == nil {
+		if shape, cut := tree.Message(); shape != nil {
+			return cut, shape.ReadableAs(protoshape.Of(reader))
+		}
+	}
+	return nil, fmt.Errorf("stored as %s, wanted as the Protobuf message %s", stored.Describe(), reader.FullName())
+}
+
+// embeddedReader decodes the message that cut finds in a stored value.
+type embeddedReader[M any] struct {
+	codec.Codec[M]
+	cut func([]byte) ([]byte, error)
+}
+
+func (r embeddedReader[M]) Decode(src []byte) (v M, err error) {
+	message, err := r.cut(src)
+	if err != nil {
+		return v, &codec.DecodeError{Format: formatID, Err: err}
+	}
+	return r.Codec.Decode(message)
 }

@@ -7,7 +7,7 @@
 //   - exact: how state stores the types whose default encoding would change a value.
 //   - fixed: pointer-free values as little-endian bytes.
 //   - jsonplan: JSON through offsets that are computed once per type.
-//   - protoshape: compatibility between two versions of a Protobuf message.
+//   - protoshape: the stored schema of a Protobuf message, and compatibility between two versions of it.
 //   - schema: schema evolution of stored values.
 //   - timetext: a time of any year as text, with or without its zone.
 //   - varint: a bounds-checked reader for the splits and committables of connectors.

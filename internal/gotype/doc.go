@@ -7,5 +7,5 @@
 //   - jsonfields: the names of fields in JSON, and the fields that a document misses by mistake.
 //   - marshaler: whether the marshaling methods of a type describe the whole value.
 //   - tiebreak: an order of the values of any type.
-//   - typewalk: a type as a graph of offsets, from which codecs compile their plans.
+//   - typewalk: a type as a graph of offsets, from which codecs compile their plans; calls of the Protobuf runtime.
 package gotype

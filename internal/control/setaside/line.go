@@ -11,7 +11,6 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/redact"
-	"github.com/weirstream/weir/internal/encoding/protoshape"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/dump"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
@@ -104,7 +103,7 @@ func encodeValue(pointer any) (data json.RawMessage, text string, binary []byte)
 	v := reflect.ValueOf(pointer).Elem()
 	cyclic := cycleWalk{}.finds(v)
 	if !cyclic {
-		binary = protoshape.Binary(v.Interface())
+		binary = messageBytes(v.Interface())
 	}
 	if binary == nil { // The dump precedes the JSON, because a marshaling method may change the value.
 		text = dump.Value(v.Interface())

@@ -102,6 +102,9 @@ func (c *compiler) add(p *program, n *typewalk.Node, offset uintptr, levels int)
 		if f, ok := c.rules.(exactForm); ok {
 			s.zeroIsEmpty = f.Parts[n.Type].ZeroIsEmpty
 		}
+		if s.op == opMessage {
+			s.message = typewalk.MessageOf(n.Type)
+		}
 	case n.Kind == reflect.Struct:
 		c.rules.record(c, p, n, offset, levels+1)
 		return

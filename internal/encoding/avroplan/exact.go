@@ -32,6 +32,8 @@ func (f exactForm) leaf(c *compiler, n *typewalk.Node) (op, bool) {
 	case exact.JSON:
 		c.refuseIf(!marshaler.JSONPair(n.Type))
 		return opJSON, true
+	case exact.Message:
+		return opMessage, true
 	}
 	return 0, false
 }

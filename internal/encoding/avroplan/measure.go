@@ -31,7 +31,7 @@ func (r *reader) measure(p *program, i, depth int, last bool) int {
 			n, i = count(src, i, 1)
 			r.expect(n)
 			i += n
-		case opTime, opExactTime, opZonedTime, opAppendText, opText, opBinary, opJSON:
+		case opTime, opExactTime, opZonedTime, opAppendText, opText, opBinary, opJSON, opMessage:
 			n, i = count(src, i, 1)
 			i += n
 		case opFloat32:

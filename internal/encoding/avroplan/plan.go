@@ -79,6 +79,8 @@ type step struct {
 	packs bool
 	// zero is the value that is written for a nil opTarget. If it is nil, the plan declines.
 	zero unsafe.Pointer
+	// message is set for opMessage.
+	message *typewalk.Message
 	// native selects the code for a map type that needs no reflection.
 	native typewalk.NativeMap
 	// entries provides the variables of a map step.
@@ -116,6 +118,7 @@ const (
 	opText
 	opBinary
 	opJSON
+	opMessage
 )
 
 // maxDepth is well below the depth at which the references report an error.

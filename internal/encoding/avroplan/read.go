@@ -290,6 +290,9 @@ func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
 		*(*time.Time)(at), err = timetext.ParseZoned(b)
 		return err
 	}
+	if s.op == opMessage {
+		return s.message.Decode(b, erased.BorrowRaw(at))
+	}
 	if len(b) == 0 && (s.zeroIsEmpty || s.op == opJSON) { // The conversion of older values also leaves a new field empty.
 		return nil
 	}

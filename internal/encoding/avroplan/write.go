@@ -142,6 +142,12 @@ func (s *step) write(dst []byte, at unsafe.Pointer, depth int) ([]byte, bool) {
 		return s.writeMap(dst, at, depth)
 	case opOptional, opTarget:
 		return s.writePointer(dst, *(*unsafe.Pointer)(at), depth)
+	case opMessage: // Plan.onHeap ensures that at points into the heap.
+		out, err := s.message.Append(append(dst, 0), erased.BorrowRaw(at))
+		if err != nil {
+			return nil, false
+		}
+		return setLength(out, len(dst)), true
 	}
 	return s.writeMarshaled(dst, at)
 }

@@ -22,6 +22,8 @@ type Layout struct {
 	BaseAlters bool
 	// HasTime is true if a part is a time. HasNil is true if a base could lose that a part is nil.
 	HasTime, HasNil bool
+	// HasMessage is true if a part has the leaf Message.
+	HasMessage bool
 
 	// inlined has the embedded structs whose fields the base stores, whatever marshalers they have.
 	inlined map[reflect.Type]bool
@@ -75,6 +77,7 @@ func (l *Layout) add(t reflect.Type, path string) {
 	kind := t.Kind()
 	l.BaseAlters = l.BaseAlters || l.baseCallsOneWay(t, part.Leaf)
 	l.HasTime = l.HasTime || part.Leaf == Time
+	l.HasMessage = l.HasMessage || part.Leaf == Message
 	l.HasNil = l.HasNil || kind == reflect.Slice || kind == reflect.Map || kind == reflect.Pointer && t.Elem().Kind() == reflect.Pointer
 	part.ZeroIsEmpty = l.replacesJSON() && needsEmptyZero(t, part.Leaf)
 	l.noteMask(t, part.Leaf, path)

@@ -26,21 +26,27 @@ const (
 	Binary
 	// JSON calls encoding/json.
 	JSON
+	// Message is for a generated Protobuf message to which none of the others applies.
+	Message
 )
 
 func (l *Layout) leaf(t reflect.Type) Leaf {
 	if leaf := l.pair(t); leaf != NoLeaf {
 		return leaf
 	}
-	if !l.replacesJSON() || l.inlined[t] {
-		return NoLeaf
-	}
-	// UnmarshalJSON may rebuild what the fields lack, such as an index. MarshalJSON may leave out what would never
-	// end, such as the pointer to a parent.
-	if marshaler.ReadsJSON(t) && !l.whole(t) || marshaler.WritesJSON(t) && mayCycle(t, jsonfields.Reachable) || containsItself(t) {
+	switch {
+	case l.replacesJSON() && !l.inlined[t] && l.needsJSON(t):
 		return JSON
+	case typewalk.MessageOf(t) != nil:
+		return Message
 	}
 	return NoLeaf
+}
+
+// needsJSON reports whether a form in place of JSON must leave t to JSON. UnmarshalJSON may rebuild what the fields
+// lack, such as an index. MarshalJSON may leave out what would never end, such as the pointer to a parent.
+func (l *Layout) needsJSON(t reflect.Type) bool {
+	return marshaler.ReadsJSON(t) && !l.whole(t) || marshaler.WritesJSON(t) && mayCycle(t, jsonfields.Reachable) || containsItself(t)
 }
 
 // pair is leaf for a time, and for a type that needs its complete pair of marshalers.

@@ -1,18 +1,23 @@
 // Package protoshape decides whether a Protobuf message type reads what another version
 // of it has written. The Protobuf library does not: it skips a field of another wire
 // type and truncates integers, without an error.
+//
+// State uses this package for every job, so it must not import that library.
 package protoshape
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/reflect/protoreflect"
-
 	"github.com/weirstream/weir/internal/base/printable"
 )
+
+// FormatID is the id of the format of protobuf.For, whose schema is a Shape.
+const FormatID = "protobuf"
 
 // Shape is the part of a message type that determines its encoding. Its JSON form is
 // stored in snapshots.
@@ -22,6 +27,8 @@ type Shape struct {
 	// Types has the message and those that it contains, by full name. The fields of a
 	// message that is missing here are not checked.
 	Types map[string]Fields `json:"types"`
+	// Enums has the names of the values of each enum, by its full name.
+	Enums map[string]map[int32]string `json:"enums,omitempty"`
 }
 
 // Fields are the fields of a message by number.
@@ -39,6 +46,11 @@ type Field struct {
 	Map bool `json:"map,omitempty"`
 	// Oneof is the position of the field's oneof in the message, counted from 1, or 0.
 	Oneof int `json:"oneof,omitempty"`
+
+	// Name, OneofName and Enum, which is a full name, do not affect the encoding. Errors and inspection show them.
+	Name      string `json:"name,omitempty"`
+	OneofName string `json:"oneof_name,omitempty"`
+	Enum      string `json:"enum,omitempty"`
 }
 
 // String returns the type as a .proto file has it.
@@ -56,68 +68,62 @@ func (f Field) String() string {
 	return name
 }
 
-// Of returns the shape of a message type.
-func Of(m protoreflect.MessageDescriptor) Shape {
-	s := Shape{Message: string(m.FullName()), Types: map[string]Fields{}}
-	s.add(m)
-	return s
+// Parse reads the JSON of a stored shape.
+func Parse(text string) (s Shape, err error) {
+	if err := json.Unmarshal([]byte(text), &s); err != nil {
+		return Shape{}, fmt.Errorf("the stored Protobuf schema is corrupt: %w", err)
+	}
+	return s, nil
 }
 
-func (s Shape) add(m protoreflect.MessageDescriptor) {
-	if s.Types[string(m.FullName())] != nil {
-		return
-	}
-	fields := Fields{}
-	s.Types[string(m.FullName())] = fields
-	for i := range m.Fields().Len() {
-		f := m.Fields().Get(i)
-		fields[int32(f.Number())] = fieldOf(f)
-		if f.Message() != nil {
-			s.add(f.Message())
+// WithoutNames returns a copy of s that has only what affects the encoding.
+func (s Shape) WithoutNames() Shape {
+	bare := Shape{Message: s.Message, Types: map[string]Fields{}}
+	for message, fields := range s.Types {
+		bare.Types[message] = Fields{}
+		for number, f := range fields {
+			f.Name, f.OneofName, f.Enum = "", "", ""
+			bare.Types[message][number] = f
 		}
 	}
+	return bare
 }
 
-func fieldOf(f protoreflect.FieldDescriptor) Field {
-	field := Field{Kind: f.Kind().String(), Repeated: f.Cardinality() == protoreflect.Repeated, Map: f.IsMap()}
-	if o := f.ContainingOneof(); o != nil && !o.IsSynthetic() {
-		field.Oneof = o.Index() + 1
-	}
-	if f.Message() != nil {
-		field.Type = string(f.Message().FullName())
-	}
-	return field
-}
-
-// ReadableAs returns an error unless reader is a message of the same name in which each
+// ReadableAs returns an error unless reader, which is a result of Of, is a message of the same name in which each
 // field number that both have keeps all values.
-func (s Shape) ReadableAs(reader protoreflect.MessageDescriptor) error {
-	if s.Message != string(reader.FullName()) {
-		return fmt.Errorf("the message was written as %s, not as %s", printable.Excerpt(s.Message), reader.FullName())
+func (s Shape) ReadableAs(reader Shape) error {
+	if s.Message != reader.Message {
+		return fmt.Errorf("the message was written as %s, not as %s", printable.Excerpt(s.Message), reader.Message)
 	}
-	return s.compare(s.Message, reader, map[[2]string]bool{})
+	return comparison{s, reader, map[[2]string]bool{}}.messages(s.Message, reader.Message)
 }
 
-func (s Shape) compare(name string, reader protoreflect.MessageDescriptor, seen map[[2]string]bool) error {
-	pair := [2]string{name, string(reader.FullName())}
-	if seen[pair] {
+type comparison struct {
+	writer, reader Shape
+	seen           map[[2]string]bool
+}
+
+// messages compares a message of the writer with a message of the reader, given their full names.
+func (c comparison) messages(from, to string) error {
+	if c.seen[[2]string{from, to}] {
 		return nil
 	}
-	seen[pair] = true
-	if err := s.Types[name].checkOneofs(reader); err != nil {
+	c.seen[[2]string{from, to}] = true
+	written, read := c.writer.Types[from], c.reader.Types[to]
+	if err := written.checkOneofs(read, to); err != nil {
 		return err
 	}
-	for _, number := range slices.Sorted(maps.Keys(s.Types[name])) {
-		written, f := s.Types[name][number], reader.Fields().ByNumber(protoreflect.FieldNumber(number))
-		if f == nil {
+	for _, number := range slices.Sorted(maps.Keys(written)) {
+		f, ok := read[number]
+		if !ok {
 			continue
 		}
-		if !written.fits(f) {
-			return fmt.Errorf("field %s (number %d) was written as %s and cannot be read as %s; keep its type, or give the new field a new number",
-				f.FullName(), number, printable.Excerpt(written.String()), fieldOf(f))
+		if !written[number].fits(f) {
+			return fmt.Errorf("field %s.%s (number %d) was written as %s and cannot be read as %s; keep its type, or give the new field a new number",
+				to, f.Name, number, printable.Excerpt(written[number].String()), f)
 		}
-		if f.Message() != nil {
-			if err := s.compare(written.Type, f.Message(), seen); err != nil {
+		if f.IsMessage() {
+			if err := c.messages(written[number].Type, f.Type); err != nil {
 				return err
 			}
 		}
@@ -125,22 +131,19 @@ func (s Shape) compare(name string, reader protoreflect.MessageDescriptor, seen 
 	return nil
 }
 
-// checkOneofs returns an error if a oneof of reader has two fields that could both be set
+// checkOneofs returns an error if a oneof of the reader's message has two fields that could both be set
 // when they were written. Decoding would keep only the last.
-func (written Fields) checkOneofs(reader protoreflect.MessageDescriptor) error {
-	for i := range reader.Oneofs().Len() {
-		oneof := reader.Oneofs().Get(i)
-		var first protoreflect.FieldDescriptor
-		for j := range oneof.Fields().Len() {
-			f := oneof.Fields().Get(j)
-			switch w, ok := written[int32(f.Number())]; {
-			case !ok:
-			case first == nil:
-				first = f
-			case w.Oneof == 0 || w.Oneof != written[int32(first.Number())].Oneof:
-				return fmt.Errorf("fields %s (number %d) and %s (number %d) were not written in one oneof, and oneof %s would keep only one of them; keep them apart, or give the new fields new numbers",
-					first.FullName(), first.Number(), f.FullName(), f.Number(), oneof.Name())
-			}
+func (written Fields) checkOneofs(read Fields, message string) error {
+	firsts := map[int]int32{} // It has the first written field of each oneof of the reader.
+	for _, number := range slices.Sorted(maps.Keys(written)) {
+		w, f := written[number], read[number]
+		switch first, ok := firsts[f.Oneof]; {
+		case f.Oneof == 0:
+		case !ok:
+			firsts[f.Oneof] = number
+		case w.Oneof == 0 || w.Oneof != written[first].Oneof:
+			return fmt.Errorf("fields %s.%s (number %d) and %s.%s (number %d) were not written in one oneof, and oneof %s would keep only one of them; keep them apart, or give the new fields new numbers",
+				message, read[first].Name, first, message, f.Name, number, f.OneofName)
 		}
 	}
 	return nil
@@ -156,18 +159,14 @@ var wider = map[string][]string{
 	"bytes":  {"string"},
 }
 
-func (f Field) fits(reader protoreflect.FieldDescriptor) bool {
-	to := fieldOf(reader)
+func (f Field) fits(to Field) bool {
 	switch {
 	case f.Repeated && !to.Repeated:
 		return false
 	case to.Map: // A map keeps one entry for each key. Its entry is named after the field.
 		return f.Map
 	case f.Kind == "":
-		if reader.Enum() != nil {
-			to.Type = string(reader.Enum().FullName())
-		}
-		return strings.HasSuffix("."+to.Type, "."+f.Type)
+		return strings.HasSuffix("."+cmp.Or(to.Enum, to.Type), "."+f.Type)
 	case f.Kind == to.Kind:
 		return f.Type == to.Type
 	}

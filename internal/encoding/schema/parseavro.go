@@ -20,9 +20,10 @@ type avroType struct {
 	Values    json.RawMessage `json:"values"`
 	Symbols   []string        `json:"symbols"`
 	Fields    []avroField     `json:"fields"`
-	// Doc and Nilable are raw, because other schemas may give them any type.
+	// Doc, Nilable and Shape are raw, because other schemas may give them any type.
 	Doc     json.RawMessage `json:"doc"`
 	Nilable json.RawMessage `json:"nilable"`
+	Shape   json.RawMessage `json:"shape"`
 }
 
 type avroField struct {
@@ -146,6 +147,9 @@ func (p *avroParser) object(t *avroType, depth int) (n *Node, err error) {
 		return nil, err
 	}
 	n.nilable = string(t.Nilable) == "true"
+	if t.Logical == MessageType && n.Kind == Bytes && t.Shape != nil {
+		return n, n.asMessage(t.Shape)
+	}
 	return t.logical(n), nil
 }
 

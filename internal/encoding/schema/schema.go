@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/encoding/protoshape"
 )
 
 // Kind is the type of a Node.
@@ -64,6 +65,8 @@ type Node struct {
 	nilable bool
 	// zoned is true for a time whose text may name its zone.
 	zoned bool
+	// message is the shape of a Protobuf message, and nil for other nodes.
+	message *protoshape.Shape
 	// box is true for the record that wraps a non-record value.
 	box bool
 }

@@ -149,7 +149,7 @@ func (c *compiler) compileParts(n *typewalk.Node, p *plan) {
 
 func (c *compiler) compileStruct(n *typewalk.Node, p *plan) {
 	p.form = formStruct
-	plain := !isMessage(n)
+	plain := !typewalk.IsMessage(n.Type)
 	for _, f := range n.Fields {
 		if f.Type.Size() == 0 || isMessageCache(n, f) {
 			continue

@@ -12,23 +12,14 @@ import (
 // A generated Protobuf message travels part by part, without its caches. This file does not import
 // the Protobuf runtime, which a job must link only if it uses it.
 
-// isMessage reports whether n is the struct of a generated message.
-func isMessage(n *typewalk.Node) bool {
-	if len(n.Fields) == 0 {
-		return false
-	}
-	first := n.Fields[0].Type
-	return first.Name() == "MessageState" && first.PkgPath() == "google.golang.org/protobuf/internal/impl"
-}
-
 // isMessageCache reports whether the runtime fills the field f of n when it needs it.
 func isMessageCache(n *typewalk.Node, f typewalk.Field) bool {
-	return isMessage(n) && (f.Index[0] == 0 || f.Name == "sizeCache")
+	return typewalk.IsMessage(n.Type) && (f.Index[0] == 0 || f.Name == "sizeCache")
 }
 
 // variants returns the pointer types that the field f of n can hold if it is a oneof, or nil.
 func (c *compiler) variants(n *typewalk.Node, f typewalk.Field) []*typewalk.Node {
-	if f.Type.Kind() != reflect.Interface || !isMessage(n) {
+	if f.Type.Kind() != reflect.Interface || !typewalk.IsMessage(n.Type) {
 		return nil
 	}
 	if known, ok := c.oneofs[f.Type]; ok {

@@ -193,7 +193,7 @@ func (t *Type) newState() (*Codec, error) {
 func (t *Type) MapKey() (*Codec, error) {
 	l := library().RowLayout(t.avro)
 	alters := l.BaseAlters || l.Form.Base == schema.JSONBase && l.OneWayInJSON() != nil
-	if alters && !l.HasTime && !l.HasHiddenField() {
+	if alters && !l.HasTime && !l.HasMessage && !l.HasHiddenField() {
 		return t.State()
 	}
 	return t.Default()

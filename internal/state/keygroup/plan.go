@@ -2,6 +2,7 @@ package keygroup
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 	"reflect"
@@ -100,6 +101,9 @@ func (p *plan) add(t reflect.Type, off uintptr) (string, error) {
 		}
 		return p.addStruct(t, off)
 	default:
+		if kind == reflect.Pointer && typewalk.IsMessage(t.Elem()) {
+			return "", errors.New("it holds a Protobuf message, whose bytes can differ between builds")
+		}
 		return "", fmt.Errorf("it holds a %v", kind)
 	}
 	return kind.String(), nil

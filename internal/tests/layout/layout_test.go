@@ -141,6 +141,21 @@ func TestModulesOfAStreamUser(t *testing.T) {
 	}
 }
 
+// State stores Protobuf messages through the functions that a message hands out. Only the hosts link the runtime,
+// for their metrics.
+func TestAJobWithoutProtobufCompilesNoCodeForIt(t *testing.T) {
+	for _, pkg := range list(t, "-deps", "./stream", "./table") {
+		if strings.Contains(pkg, "protobuf") {
+			t.Errorf("the API of jobs imports %s", pkg)
+		}
+	}
+	for _, pkg := range list(t, "-deps", "./runner", "./streamtest") {
+		if pkg == module+"/codec/protobuf" || strings.Contains(pkg, "vtprotobuf") {
+			t.Errorf("every job imports %s", pkg)
+		}
+	}
+}
+
 // Operators reach keyed state only through internal/operator.
 func TestStreamImportsNoBackend(t *testing.T) {
 	for _, imp := range list(t, "-f", `{{join .Imports "\n"}}`, "./stream") {
@@ -178,7 +193,7 @@ var heavy = map[string][]string{
 	"github.com/klauspost/compress":       {"internal/state/snapshot", "connector/file", "connector/filesink", "connector/file/avro", "connector/file/parquet"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
 	"github.com/prometheus/client_golang": {"runner", "runner/embedded"},
-	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/server/sampling", "internal/encoding/protoshape", "internal/testutil/prototest"},
+	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/server/sampling", "internal/control/setaside", "internal/testutil/prototest", "internal/testutil/prototest/trippb"},
 	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/testutil/prototest"},
 	"github.com/jackc":                    {"connector/postgres", "connector/postgres/internal/catalog", "connector/postgres/internal/client", "connector/postgres/internal/column", "connector/postgres/internal/logical"},
 	"golang.org/x/term":                   {"runner", "cmd/weir/internal/command"},

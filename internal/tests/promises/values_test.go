@@ -142,6 +142,7 @@ func TestValuesComeOutOfStateAsTheyWentIn(t *testing.T) {
 	t.Run("in place of Avro", checkValues[oneWayValue](tolerance{nilAsEmpty: true}))
 	t.Run("in place of JSON", checkValues[nestedValue](tolerance{}))
 	t.Run("without a default", checkValues[unusualValue](tolerance{}))
+	t.Run("with messages", checkValues[messageValue](tolerance{}))
 }
 
 func TestTheBuildNamesHiddenFields(t *testing.T) {

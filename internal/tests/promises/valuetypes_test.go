@@ -14,6 +14,10 @@ import (
 	"slices"
 	"time"
 	_ "time/tzdata"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // cents reads an amount such as 19.99, and has no MarshalJSON.
@@ -137,6 +141,8 @@ func fill(r *rand.Rand, v reflect.Value, depth int) {
 	case asTime(v) != nil:
 		zone := choose(r, time.UTC, time.Local, must(time.LoadLocation("Europe/Berlin")), time.FixedZone("", 19800), time.FixedZone("EST", -18000))
 		v.Set(reflect.ValueOf(time.Unix(r.Int64N(1<<choose(r, 31, 39)), r.Int64N(1e9)).In(zone)).Convert(t))
+	case typewalk.IsMessage(t):
+		fillMessage(r, v.Addr().Interface().(proto.Message).ProtoReflect(), depth)
 	case t == reflect.TypeFor[netip.Addr]():
 		v.Set(reflect.ValueOf(netip.AddrFrom4([4]byte{192, 0, 2, byte(r.Int())})))
 	case v.CanInt():
@@ -186,6 +192,8 @@ func (o tolerance) describe(v reflect.Value) string {
 		return fmt.Sprint(asTime(v), asTime(v).Location(), asTime(v).AddDate(0, 6, 0).Unix())
 	case v.Type() == reflect.TypeFor[netip.Addr]():
 		return fmt.Sprint(v)
+	case typewalk.IsMessage(v.Type()):
+		return describeMessage(v)
 	case kind == reflect.Pointer:
 		return "&" + o.describe(v.Elem())
 	case (kind == reflect.Slice || kind == reflect.Map) && v.IsNil() && !o.nilAsEmpty:

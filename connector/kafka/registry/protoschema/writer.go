@@ -37,7 +37,7 @@ func (w *writerSchema) check(m *message) error {
 	if m.name == string(w.reader.FullName()) {
 		return w.mismatch
 	}
-	return protoshape.Shape{Message: m.name}.ReadableAs(w.reader)
+	return protoshape.Shape{Message: m.name}.ReadableAs(protoshape.Shape{Message: string(w.reader.FullName())})
 }
 
 // choose returns which of two messages at the same indexes a record is. It is the one with
@@ -77,7 +77,7 @@ func parseWriter(text string, imports []string, reader protoreflect.MessageDescr
 		w.root = d.add(file.GetPackage(), file.GetMessageType(), file.GetEnumType())
 	}
 	w.declared, w.shape = d, d.shape(string(reader.FullName()))
-	w.mismatch = w.shape.ReadableAs(reader)
+	w.mismatch = w.shape.ReadableAs(protoshape.Of(reader))
 	return w, nil
 }
 

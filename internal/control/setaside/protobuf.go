@@ -1,4 +1,4 @@
-package protoshape
+package setaside
 
 import (
 	"reflect"
@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// Binary returns the wire encoding of v, or nil unless v is a message that can be encoded.
-func Binary(v any) []byte {
+// messageBytes returns the wire encoding of v, or nil unless v is a message that can be encoded.
+func messageBytes(v any) []byte {
 	defer func() { _ = recover() }() // The value may embed a nil message.
 	// A struct that embeds a message has its methods, but more content.
 	if m, ok := v.(proto.Message); ok && reflect.TypeOf(m.ProtoReflect().Interface()) == reflect.TypeOf(m) {
