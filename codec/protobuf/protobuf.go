@@ -32,23 +32,30 @@ const formatID = protoshape.FormatID
 // changed, if a field number has a type that could lose a value, or if two stored fields newly
 // share a oneof. The codec also reads the messages that state has stored without a codec.
 //
-// For panics if example is a nil interface.
-func For[M proto.Message](example M) codec.Codec[M] {
+// For panics if example is a nil interface. For a faster codec, see New and VTProtobuf.
+func For[M proto.Message](example M) codec.Codec[M] { return newCodec(example) }
+
+func newCodec[M proto.Message](example M) *messageCodec[M] {
 	typ := example.ProtoReflect().Type()
 	text, err := json.Marshal(protoshape.Of(typ.Descriptor()).WithoutNames())
 	if err != nil {
 		panic(err) // A shape has only strings, numbers and booleans.
 	}
-	return &messageCodec[M]{typ, typ.Descriptor(), codec.Format{ID: formatID, Version: 1, Schema: string(text)}}
+	return &messageCodec[M]{typ: typ, descriptor: typ.Descriptor(), format: codec.Format{ID: formatID, Version: 1, Schema: string(text)}}
 }
 
 type messageCodec[M proto.Message] struct {
 	typ        protoreflect.MessageType
 	descriptor protoreflect.MessageDescriptor
 	format     codec.Format
+	// vt is nil without the option VTProtobuf.
+	vt *vtMethods
 }
 
 func (c *messageCodec[M]) Format() codec.Format { return c.format }
+
+// Descriptor is for protoschema.Wrap.
+func (c *messageCodec[M]) Descriptor() protoreflect.MessageDescriptor { return c.descriptor }
 
 func (c *messageCodec[M]) Append(dst []byte, v M) ([]byte, error) {
 	if any(v) == nil || !v.ProtoReflect().IsValid() {
@@ -58,6 +65,9 @@ func (c *messageCodec[M]) Append(dst []byte, v M) ([]byte, error) {
 	if d := v.ProtoReflect().Descriptor(); d != c.descriptor && d.FullName() != c.descriptor.FullName() {
 		return dst, fmt.Errorf("encode protobuf: the message is a %s, not a %s", d.FullName(), c.descriptor.FullName())
 	}
+	if out, ok := c.vt.append(dst, v); ok {
+		return out, nil
+	}
 	out, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, v)
 	if err != nil {
 		return dst, fmt.Errorf("encode protobuf: %w", err)
@@ -66,8 +76,11 @@ func (c *messageCodec[M]) Append(dst []byte, v M) ([]byte, error) {
 }
 
 func (c *messageCodec[M]) Decode(src []byte) (M, error) {
+	if v := c.vt.decode(src); v != nil {
+		return v.(M), nil
+	}
 	v := c.typ.New().Interface()
-	if err := proto.Unmarshal(src, v); err != nil {
+	if err := (proto.UnmarshalOptions{Merge: true}).Unmarshal(src, v); err != nil { // A new message needs no reset.
 		if len(src) > 0 && src[0] == 0 { // No field has the number 0.
 			err = fmt.Errorf("%w; it begins with 0 like a record of a schema registry, which protoschema.New reads", err)
 		}

@@ -43,7 +43,24 @@ import (
 // Failures of the registry are reported as by registry.Avro. The codec is a
 // codec.ContextBinder. New panics if example is a nil interface.
 func New[M proto.Message](r *registry.Registry, example M, opts ...registry.Option) (codec.Codec[M], error) {
-	plain, descriptor := protobuf.For(example), example.ProtoReflect().Descriptor()
+	return Wrap(r, protobuf.For(example), opts...)
+}
+
+// Wrap is New for a codec that protobuf.New has made, so that its options apply to the messages:
+//
+//	fast, err := protobuf.New(&shoppb.Order{}, protobuf.VTProtobuf())
+//	...
+//	protoschema.Wrap(r, fast, registry.Subject("orders-value"))
+//
+// It returns an error for a codec that is not a result of protobuf.New or protobuf.For.
+func Wrap[M proto.Message](r *registry.Registry, plain codec.Codec[M], opts ...registry.Option) (codec.Codec[M], error) {
+	described, ok := plain.(interface {
+		Descriptor() protoreflect.MessageDescriptor
+	})
+	if !ok {
+		return nil, fmt.Errorf("protoschema.Wrap: the codec is a %T; make it with protobuf.New", plain)
+	}
+	descriptor := described.Descriptor()
 	appendAfter := func(indexes []byte) func([]byte, M) ([]byte, error) {
 		return func(dst []byte, v M) ([]byte, error) { return plain.Append(append(dst, indexes...), v) }
 	}

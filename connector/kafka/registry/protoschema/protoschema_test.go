@@ -17,10 +17,13 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/codec/protobuf"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/prototest"
+	"github.com/weirstream/weir/internal/testutil/prototest/trippb"
 )
 
 var shop = prototest.Files{
@@ -101,6 +104,23 @@ func wantRead(t *testing.T, url string, src []byte, want *dynamicpb.Message) {
 	if got, err := newCodec(t, url, want).Decode(src); err != nil || !proto.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
+}
+
+func TestWrapAppliesTheOptionsOfTheCodec(t *testing.T) {
+	r, err := registry.New(sr.URLs(newFake(t).URL()))
+	expect.NoError(t, err)
+	want := &trippb.Trip{Name: "\xff"} // Only the generated methods accept this text.
+	fast, err := protobuf.New(want, protobuf.VTProtobuf())
+	expect.NoError(t, err)
+	c, err := Wrap(r, fast, registry.Subject("trips"))
+	expect.NoError(t, err)
+	src, err := c.Append(nil, want)
+	expect.NoError(t, err)
+	if got, err := c.Decode(src); err != nil || !proto.Equal(got, want) || string(src) != "\x00\x00\x00\x00\x01\x00\x0a\x01\xff" {
+		t.Errorf("got %v, %v from %x", got, err, src)
+	}
+	_, err = Wrap(r, c)
+	expect.Error(t, err, "make it with protobuf.New")
 }
 
 type fault int
