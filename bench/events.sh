@@ -1,12 +1,14 @@
 # The comparison "compare.sh events", which sources this file. Flink and each backend of Weir alternate PAIRS times
-# (default 3), and the table has every run. RECORDS is the number of events.
+# (default 3), and the table has every run. RECORDS is the number of events. FORMAT is json (the default) or
+# protobuf. With CODEC=library, Weir handles Protobuf without the methods that vtprotobuf generates.
 
 compare_events() { # [BACKEND ...]
   local n=${RECORDS:-6000000} backend flink weir before
+  local input=(-n "$n" -format "${FORMAT:-json}" -codec "${CODEC:-vtprotobuf}")
   [ $# -gt 0 ] || set -- heap lsm
   build events
   start_broker
-  "$bin/events" -load -n "$n" -servers "$KAFKA"
+  "$bin/events" -load "${input[@]}" -servers "$KAFKA"
   printf '| backend | Flink M/s | Weir M/s | ratio | Weir peak resident MB | CPU µs/event: Flink, Weir, its broker |\n|---|---|---|---|---|---|\n'
   for _ in $(seq "${PAIRS:-3}"); do
     mkdir "$bin/flink"
@@ -14,7 +16,7 @@ compare_events() { # [BACKEND ...]
     rm -rf "$bin/flink"
     for backend; do
       before=$(broker_ms)
-      weir=$("$bin/events" -n "$n" -servers "$KAFKA" -backend "$backend" -incremental)
+      weir=$("$bin/events" "${input[@]}" -servers "$KAFKA" -backend "$backend" -incremental)
       [[ $weir == *"rows=$(anchor rows <<< "$flink") sum=$(anchor sum <<< "$flink") "* ]] || { echo "the results differ: Flink $flink, Weir $weir" >&2; return 1; }
       awk -v b="$backend" -v f="$(anchor rate <<< "$flink")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" \
         -v fc="$(anchor cpu <<< "$flink")" -v wc="$(anchor cpu <<< "$weir")" -v bc="$((($(broker_ms) - before) * 1000000 / n))" \

@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/bench/codecs/eventpb"
 	"github.com/weirstream/weir/bench/internal/events"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/codec/protobuf"
 	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/connector/kafka/registry/protoschema"
 )
@@ -23,6 +24,10 @@ func registryGroups(url string, values []events.Event) []group {
 	must(err)
 	asProtobuf, err := protoschema.New(r, &eventpb.Event{}, registry.Subject("protobuf"))
 	must(err)
+	generated, err := protobuf.New(&eventpb.Event{}, protobuf.VTProtobuf())
+	must(err)
+	asGenerated, err := protoschema.Wrap(r, generated, registry.Subject("protobuf"))
+	must(err)
 
 	var messages []*eventpb.Event
 	var unframed [][]byte
@@ -38,6 +43,7 @@ func registryGroups(url string, values []events.Event) []group {
 			decodingBy("json", values, asJSON),
 			decodingBy("avro", values, asAvro),
 			decodingBy("protobuf", messages, asProtobuf),
+			decodingBy("protobuf, vtprotobuf", messages, asGenerated),
 			decoding("protobuf, library alone", messages, unframed, oneByOne[*eventpb.Event](func(src []byte, v any) error {
 				m := new(eventpb.Event)
 				*v.(**eventpb.Event) = m
@@ -49,6 +55,7 @@ func registryGroups(url string, values []events.Event) []group {
 			encodingBy("avro", values, asAvro),
 			encodingBy("avro, latest schema", values, asLatest),
 			encodingBy("protobuf", messages, asProtobuf),
+			encodingBy("protobuf, vtprotobuf", messages, asGenerated),
 			encoding("protobuf, library alone", messages, func(dst []byte, m **eventpb.Event) ([]byte, error) {
 				return proto.MarshalOptions{}.MarshalAppend(dst, *m)
 			}),

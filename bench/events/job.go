@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/agg"
-	"github.com/weirstream/weir/bench/internal/events"
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/stream"
@@ -20,7 +19,7 @@ type row struct {
 	Sum int64  `json:"sum"`
 }
 
-// pipeline is the job. ../flink/src/main/java/anchor/Events.java must do the same.
+// pipeline is the job. ../flink/src/main/java/anchor/Events.java and ProtobufEvents.java must do the same.
 type pipeline struct {
 	servers string
 	// in is the input topic, and out is the prefix of the output topics.
@@ -33,21 +32,21 @@ func (p *pipeline) outputs() []string {
 	return []string{p.out + "clean", p.out + "pages", p.out + "visits"}
 }
 
-func (p *pipeline) build(j *stream.Job) {
+func (p *pipeline) build(j *stream.Job) { build(j, p, inJSON()) }
+
+func build[E any](j *stream.Job, p *pipeline, f format[E]) {
 	brokers := kafka.Brokers(p.servers)
-	user := func(e events.Event) string { return e.User }
-	source := kafka.Source(p.in, codec.JSON[events.Event](), brokers, kafka.StartAt(kafka.Earliest()), kafka.Until(kafka.Latest()))
-	all := stream.From(j, "in", source, watermark.Bounded(2*time.Second, func(e events.Event) time.Time { return e.Time }))
-	clean := stream.Dedupe(stream.KeyBy(all, func(e events.Event) string { return e.ID }), "dedupe", time.Hour)
+	source := kafka.Source(p.in, f.codec, brokers, kafka.StartAt(kafka.Earliest()), kafka.Until(kafka.Latest()))
+	all := stream.From(j, "in", source, watermark.Bounded(2*time.Second, f.time))
+	clean := stream.Dedupe(stream.KeyBy(all, f.id), "dedupe", time.Hour)
 	topic := p.out + "clean"
-	stream.To(clean, "clean", kafka.KeyedSink(topic, kafka.StringKey(user), codec.JSON[events.Event](), brokers, kafka.ExactlyOnce(topic)))
-	p.report(clean, "pages", func(e events.Event) string { return e.Page.Path }, window.Tumbling(time.Minute))
-	p.report(clean, "visits", user, window.Session(30*time.Second))
+	stream.To(clean, "clean", kafka.KeyedSink(topic, kafka.StringKey(f.user), f.codec, brokers, kafka.ExactlyOnce(topic)))
+	p.report(stream.Map(clean, f.pageRow), "pages", window.Tumbling(time.Minute))
+	p.report(stream.Map(clean, f.userRow), "visits", window.Session(30*time.Second))
 }
 
 // report writes the milliseconds per key and window to a topic.
-func (p *pipeline) report(clean stream.Stream[events.Event], name string, key func(events.Event) string, windows window.Assigner) {
-	small := stream.Map(clean, func(e events.Event) row { return row{Key: key(e), Sum: e.Millis} })
+func (p *pipeline) report(small stream.Stream[row], name string, windows window.Assigner) {
 	rowKey := func(r row) string { return r.Key }
 	sums := stream.Aggregate(stream.KeyBy(small, rowKey), name, windows, agg.Sum(func(r row) int64 { return r.Sum }),
 		func(key string, w window.Span, millis int64) row {

@@ -28,6 +28,7 @@ type options struct {
 	load, incremental                 bool
 	events, parallelism               int
 	servers, backend, memory, profile string
+	format, codec                     string
 }
 
 func main() {
@@ -40,6 +41,8 @@ func main() {
 	flag.BoolVar(&o.load, "load", false, "fill the input topic and exit")
 	flag.IntVar(&o.events, "n", 6e6, "number of events")
 	flag.StringVar(&o.servers, "servers", "127.0.0.1:19392", "HOST:PORT of the broker")
+	flag.StringVar(&o.format, "format", "json", "format of the events: json or protobuf")
+	flag.StringVar(&o.codec, "codec", "vtprotobuf", "code that handles Protobuf: vtprotobuf or library")
 	flag.StringVar(&o.backend, "backend", "heap", "heap or lsm")
 	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
 	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints on heap too")
@@ -66,6 +69,10 @@ func run(o options) error {
 	if o.events <= 0 {
 		return errors.New("-n must be positive")
 	}
+	chosen, err := variantOf(o.format, o.codec)
+	if err != nil {
+		return err
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	client, err := kgo.NewClient(kgo.SeedBrokers(o.servers), kgo.ProducerBatchCompression(kgo.Lz4Compression()), kgo.ProducerBatchMaxBytes(64<<10))
@@ -73,19 +80,19 @@ func run(o options) error {
 		return err
 	}
 	defer client.Close()
-	p := &pipeline{servers: o.servers, in: fmt.Sprint("events-", o.events), out: fmt.Sprintf("out-%d-", time.Now().UnixMilli())}
+	p := &pipeline{servers: o.servers, in: fmt.Sprint(chosen.topicPrefix, o.events), out: fmt.Sprintf("out-%d-", time.Now().UnixMilli())}
 	if o.load {
-		return load(ctx, client, p.in, o.events)
+		return load(ctx, client, p.in, o.events, chosen.encode)
 	}
 	if err := createTopics(ctx, client, outputPartitions, p.outputs()...); err != nil {
 		return err
 	}
-	err = measure(ctx, o, p)
+	err = measure(ctx, o, p, chosen)
 	return errors.Join(err, deleteTopics(context.WithoutCancel(ctx), client, p.outputs()...))
 }
 
 // measure runs the job and prints one line. The rate covers the whole job, including its last commit.
-func measure(ctx context.Context, o options, p *pipeline) error {
+func measure(ctx context.Context, o options, p *pipeline, chosen variant) error {
 	stopProfile, err := process.Profile(o.profile)
 	if err != nil {
 		return err
@@ -101,7 +108,7 @@ func measure(ctx context.Context, o options, p *pipeline) error {
 		j.Parallelism(o.parallelism)
 		j.StateBackend(stream.StateBackend(o.backend))
 		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: 10 * time.Second})
-		p.build(j)
+		chosen.build(j, p)
 	}, runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
 		runner.WithOption("execution.checkpointing.incremental", strconv.FormatBool(o.incremental || o.backend == "lsm")),
 		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -17,13 +16,13 @@ const (
 )
 
 // load creates a topic with n events.
-func load(ctx context.Context, client *kgo.Client, topic string, n int) error {
+func load(ctx context.Context, client *kgo.Client, topic string, n int, encode func(events.Event) ([]byte, error)) error {
 	if err := createTopics(ctx, client, inputPartitions, topic); err != nil {
 		return err
 	}
 	results := kgo.AbortingFirstErrPromise(client)
 	for e := range events.Generate(n) {
-		value, err := json.Marshal(e)
+		value, err := encode(e)
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@ import (
 )
 
 //go:generate protoc --go_out=. --go_opt=paths=source_relative event.proto
+//go:generate protoc --go-vtproto_out=. --go-vtproto_opt=paths=source_relative,features=marshal+unmarshal+unmarshal_unsafe+size event.proto
 
 // From returns the message with the content of e.
 func From(e events.Event) *Event {
