@@ -51,7 +51,10 @@ func (c *Ctx[K, Out]) Millis() int64 { return c.call.Time }
 
 // Watermark returns the operator's current watermark in milliseconds since the epoch. It is
 // math.MinInt64 before the first watermark, and watermark.End once the input has ended.
-func (c *Ctx[K, Out]) Watermark() int64 { return c.call.Op.Watermark }
+//
+// If a restore keeps the watermarks of the sources, the first record already sees the stored watermark. If a split
+// without a restored watermark then delivers records, the result falls back to the watermark that has actually arrived.
+func (c *Ctx[K, Out]) Watermark() int64 { return c.call.Op.VisibleWatermark() }
 
 // ProcessingTime returns the current wall-clock time.
 func (c *Ctx[K, Out]) ProcessingTime() time.Time {

@@ -12,6 +12,7 @@ func inlineInJobs(k *operator.Keyed, t *hashmap.Maps, s *hashmap.Slot, r erased.
 	_ = r.IsNil()
 	k.Tick(0)
 	k.Seek(0)
+	_ = k.VisibleWatermark()
 	_, _, _, _ = k.Repeats(0), s.Paged(), s.Writable(k.Cursor.Arena), t.WordKey(0)
 }
 

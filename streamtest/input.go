@@ -33,6 +33,9 @@ func (c *core) resume(from *Snapshot) {
 	for i, in := range c.inputs {
 		in.times = nil
 		in.wm = math.MinInt64
+		if c.opts.restoresWatermarks && len(from.watermarks) == len(c.inputs) {
+			in.wm = from.watermarks[i]
+		}
 		in.ended = from.ended[i]
 	}
 }

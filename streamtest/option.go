@@ -30,6 +30,8 @@ type options struct {
 	// start is the time given with StartAt, or nil.
 	start *time.Time
 	from  *Snapshot
+	// restoresWatermarks is true with RestoreWatermarks.
+	restoresWatermarks bool
 	// timestamps holds the func(In) time.Time of each Timestamps option. In may differ between
 	// them.
 	timestamps []any
@@ -118,6 +120,11 @@ func From(s *Snapshot) Option {
 		}
 	})
 }
+
+// RestoreWatermarks makes Restore, Rescale and From resume from the watermarks that the inputs had in the snapshot, as a
+// job does. By default they reset these watermarks, as a job does when it has to discard them. They are also reset if the
+// snapshot is from a harness with another number of inputs.
+func RestoreWatermarks() Option { return option(func(o *options) { o.restoresWatermarks = true }) }
 
 func optionsOf(opts []Option) (options, error) {
 	o := options{parallelism: 1}

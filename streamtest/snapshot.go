@@ -9,7 +9,9 @@ type Snapshot struct {
 	// ended is true for each input that had ended when the snapshot was taken. The only input
 	// of a Harness fills both elements.
 	ended [2]bool
-	clock clock
+	// watermarks has the watermark of each input.
+	watermarks []int64
+	clock      clock
 	// attempt is the number of the attempt that took the snapshot.
 	attempt int64
 }
@@ -29,6 +31,9 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 	for i := range s.ended {
 		s.ended[i] = h.core.inputs[min(i, len(h.core.inputs)-1)].ended
 	}
+	for _, in := range h.core.inputs {
+		s.watermarks = append(s.watermarks, in.wm)
+	}
 	return s
 }
 
@@ -36,8 +41,8 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 // functions are created again, so they lose everything that they hold outside of state. Pass
 // Parallelism to restore with a different parallelism, or Backend to change the backend.
 //
-// The watermark is reset, as in a job whose sources restart. The wall clock keeps its time, or
-// moves forward to the time of the snapshot if that is later. Records that were already emitted
+// The watermarks of the inputs are reset, unless the harness has the option RestoreWatermarks. The wall clock keeps its
+// time, or moves forward to the time of the snapshot if that is later. Records that were already emitted
 // stay in the outputs.
 func (h *Harness[In, Out]) Restore(from *Snapshot, opts ...SharedOption) *Harness[In, Out] {
 	h.core.t.Helper()

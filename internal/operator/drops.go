@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // Late handles the late records of one input.
@@ -37,9 +38,18 @@ func (l *Late) Add(record erased.Ref, ts, closed int64) {
 		l.side.Emit(record, ts)
 	}
 	if l.Drops.NeedsExample() {
-		l.Drops.SetExample(DescribeRecord(l.op.CurrentKey(), ts), fmt.Sprintf(l.cause, humanize.EventTime(closed)))
+		l.Drops.SetExample(DescribeRecord(l.op.CurrentKey(), ts), l.explain(closed))
 	}
 	l.Drops.Add(1)
+}
+
+// explain returns why a record that has missed the time closed is dropped.
+func (l *Late) explain(closed int64) string {
+	cause := fmt.Sprintf(l.cause, humanize.EventTime(closed))
+	if r := l.op.Context.Restore; r != nil && r.Watermark != nil && *r.Watermark == l.op.Watermark {
+		cause += "; the watermark is still that of the snapshot, and " + snapshot.DiscardRemedy
+	}
+	return cause
 }
 
 // DescribeRecord identifies a record by its key and its event time.

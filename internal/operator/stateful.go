@@ -48,6 +48,22 @@ func (u *Unkeyed) declare(c *stage.Context, cur *entry.Cursor) (States, error) {
 	return u.self.DeclareStates(u.Registry)
 }
 
+// VisibleWatermark returns the watermark that a function of the user sees; see stage.Context.WatermarkFloor.
+func (u *Unkeyed) VisibleWatermark() int64 {
+	if floor := u.Context.WatermarkFloor; floor != nil {
+		return max(u.Watermark, *floor)
+	}
+	return u.Watermark
+}
+
+// StoreVisibleWatermark enters VisibleWatermark into a part, so that the next restore can show it at once. An
+// interrupted part keeps the watermark up to which its timers are due.
+func (u *Unkeyed) StoreVisibleWatermark(part *stage.Part) {
+	if wm := u.VisibleWatermark(); wm != math.MinInt64 && wm != math.MaxInt64 && !part.Interrupted {
+		part.Watermark = &wm
+	}
+}
+
 // Advance implements stage.Operator.
 func (u *Unkeyed) Advance(wm int64, _ int) (bool, error) {
 	u.Watermark = wm

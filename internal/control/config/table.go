@@ -168,6 +168,8 @@ var options = append([]*Option{
 		Help: "Who owns the restored snapshot. With no-claim you keep it, and the job's checkpoints soon stop depending on its files. With claim the job owns it and deletes it like its own checkpoints, so no other job may restore from it."},
 	{Key: AllowNonRestored, Kind: boolean(), Default: "false", Flag: "allow-non-restored-state", Short: "n", Old: []string{"execution.savepoint.ignore-unclaimed-state"},
 		Help: "Drop restored state that matches no operator of the job, or no state name of its operator, instead of refusing to start."},
+	{Key: snapshot.DiscardEventTimeKey, VariableYields: true, Kind: text(), DefaultText: "event time is restored",
+		Help: "Discard all restored watermarks, as after a correction of timestamps. The value is any label, such as today's date. It applies once: snapshots record the label, and only another label discards again. Windows that have fired can fire again."},
 	{Key: StartAt, Kind: instant(), DefaultText: "the start position of each source", Flag: "start-at", FlagYields: true, Arg: "TIME",
 		Help: "When the job starts with empty state, begin its Kafka and JetStream sources at this event time, such as 2026-03-01T09:00:00Z. Sources with watermark.NoEventTime keep their own start. The job remembers the time."},
 	{Key: PublishFrom, Kind: instant(), DefaultText: "all results; with a start time, from the first complete window", Flag: "publish-from", FlagYields: true, Arg: "TIME",

@@ -95,6 +95,10 @@ type Node struct {
 	AssignsTimestamps bool
 	// OutOfOrderness is the bound of the node's watermark strategy, or 0.
 	OutOfOrderness time.Duration
+	// StrategyID is splittime.Saved.Strategy for the node's watermark strategy, or "".
+	StrategyID string
+	// MaxAhead is that option of the strategy in milliseconds, or nil.
+	MaxAhead *int64
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.
@@ -161,6 +165,9 @@ type Graph struct {
 	Reprocess snapshot.Reprocess
 	// JSONForm is empty unless the configuration selects a form.
 	JSONForm snapshot.JSONForm
+	// DiscardLabel is the value of snapshot.DiscardEventTimeKey. A restore discards event time if the label is neither
+	// empty nor that of the snapshot.
+	DiscardLabel string
 }
 
 // Label returns the node's name, or its id if it has no name.

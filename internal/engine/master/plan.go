@@ -87,6 +87,13 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 	if dropped := r.Dropped(); len(dropped) > 0 {
 		log.Warn("dropping state that the job does not declare, because --allow-non-restored-state is set", "snapshot", from.ID, "dropped", dropped)
 	}
+	if r.DiscardsEventTime() {
+		log.Warn("discarding the restored event time, because "+snapshot.DiscardEventTimeKey+" has a new value; windows that have fired can fire again",
+			"snapshot", from.ID, "label", g.DiscardLabel)
+	}
+	if ahead := r.AheadOfMaxAhead(); len(ahead) > 0 {
+		log.Warn("discarding a stored watermark that exceeds MaxAhead by more than an hour; windows that it has fired can fire again", "snapshot", from.ID, "operators", ahead)
+	}
 	for _, note := range restoreNotes(r, g, from) {
 		switch note.Kind {
 		case change.Warning:

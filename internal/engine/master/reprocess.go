@@ -23,6 +23,10 @@ func (m *Master) startTime(source *graph.Node) *jobcontext.StartTime {
 func (m *Master) annotate(meta *snapshot.Metadata, stops bool) {
 	meta.Reprocess, meta.Stopped = m.attempt.Reprocess, stops
 	meta.JSONForm = m.plan.JSONForm
+	meta.DiscardLabel = m.cfg.Graph.DiscardLabel
+	if from := m.attempt.Restored; from != nil && meta.DiscardLabel == "" { // A key that returns must not apply again.
+		meta.DiscardLabel = from.DiscardLabel
+	}
 	for i, op := range meta.Operators {
 		if e := m.enumerators[op.ID]; e != nil {
 			meta.Operators[i].StartPosition = e.startPosition.Get()

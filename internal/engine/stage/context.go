@@ -47,6 +47,8 @@ type Context struct {
 	Now func() int64
 	// Restore is what a snapshot holds for the operator, nil on a fresh start.
 	Restore *Restore
+	// WatermarkFloor is the lowest watermark that a function sees after a restore, or nil; see WithdrawRestoredTime.
+	WatermarkFloor *int64
 	// Table applies to the operators of tables, including those that are new or have no state.
 	Table TablePlan
 	// Wake makes the stage check for work. Any goroutine may call it.

@@ -46,6 +46,7 @@ type Restored struct {
 	tables map[string]*tableStep
 	// decimalForm is the result of DecimalForm.
 	decimalForm string
+	time        restoredTime
 }
 
 // RestoreOptions control how NewRestored matches a snapshot with a job.
@@ -96,6 +97,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 			r.sourcesKnown = false
 		}
 	}
+	r.planEventTime(g)
 	r.planTables(g)
 	r.JSONForm = g.JSONFormAfter(m)
 	r.decimalForm = r.findDecimalForm(g)

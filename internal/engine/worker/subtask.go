@@ -172,6 +172,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Load: s.stage.Load, Table: sub.From.tablePlanFor(n, index, w.disk != nil),
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
+	c.WatermarkFloor = sub.From.watermarkFloor(c)
 	if w.disk != nil {
 		c.Tier, c.Post = keyed.openTier, func(call func() error) { s.PostCall(call) }
 	}

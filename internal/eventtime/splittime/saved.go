@@ -16,6 +16,19 @@ type Split struct {
 	Idle      bool  `json:"idle,omitempty"`
 }
 
+// Combine returns the watermark that follows from saved splits: the lowest of the active splits or, if all are idle,
+// the highest. It returns None if there is no split.
+func Combine(splits []Split) int64 {
+	lowest, highest := End, None
+	for _, s := range splits {
+		highest = max(highest, s.Watermark)
+		if !s.Idle {
+			lowest = min(lowest, s.Watermark)
+		}
+	}
+	return min(lowest, highest)
+}
+
 // Save returns the event time of the splits after all records so far. It does not change the output.
 func (s *Tracker) Save() Saved {
 	saved := Saved{Strategy: s.strategy.Identity}

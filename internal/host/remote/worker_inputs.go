@@ -139,7 +139,7 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 			q.lastBarrier, q.carrier = b.ID, b.Carrier
 			e.Barrier, err = in.arrived(&b)
 		}
-	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained:
+	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn:
 	default:
 		err = frame.ErrMalformed
 	}

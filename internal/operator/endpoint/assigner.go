@@ -65,6 +65,9 @@ type assignerOp struct {
 	idle bool
 	// lost is why no watermark was restored, until warnIfStanding has nothing more to do. Otherwise it is "".
 	lost string
+	// awaitsFirst is true from a restore until the first record. resumed is then the restored watermark, or None.
+	awaitsFirst bool
+	resumed     int64
 }
 
 var _ stage.TimeAssigner = (*assignerOp)(nil)
@@ -99,6 +102,9 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 	o.LeaveUserCode()
 	if !o.strategy.Generates() {
 		return o.Main.Pass(vals, times, nil)
+	}
+	if o.awaitsFirst && vals.Len > 0 {
+		o.checkFirstBatch(times)
 	}
 	records := o.rows.Layout.Records
 	for from := 0; from < vals.Len; {

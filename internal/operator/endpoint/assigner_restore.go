@@ -30,12 +30,12 @@ func (o *assignerOp) latestRestorable() int64 {
 	return o.Context.Now()
 }
 
-// restore gives the subtask the watermark that the consumers derive from all stored subtasks: the lowest of the active
-// subtasks or, if all were idle, the highest. Its own may no longer hold, because a restore can distribute splits and
-// keys differently even at the same parallelism.
+// restore gives the subtask the watermark that the consumers derive from all stored subtasks. Its own may no
+// longer hold, because a restore can distribute splits and keys differently even at the same parallelism.
 func (o *assignerOp) restore(from *stage.Restore) {
+	o.resumed, o.awaitsFirst = watermark.None, true
 	strategy := o.splits.Strategy().Identity
-	lowest, highest := watermark.End, watermark.None
+	var stored []splittime.Split
 	for i := range from.Source.Subtasks {
 		s := &from.Source.Subtasks[i]
 		if s.Ended {
@@ -49,12 +49,20 @@ func (o *assignerOp) restore(from *stage.Restore) {
 			o.lost = "a watermark was ahead of the clock"
 			return
 		}
-		highest = max(highest, times[0].Watermark)
-		if !times[0].Idle {
-			lowest = min(lowest, times[0].Watermark)
-		}
+		stored = append(stored, times...)
 	}
-	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: min(lowest, highest)})
+	o.resumed = splittime.Combine(stored)
+	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
+}
+
+// checkFirstBatch compares the first records after a restore with the restored watermark.
+func (o *assignerOp) checkFirstBatch(times []int64) {
+	o.awaitsFirst = false
+	if o.resumed == watermark.None {
+		o.Context.WithdrawRestoredTime()
+	} else {
+		warnIfBehind(o.Context, times, o.resumed)
+	}
 }
 
 // warnIfStanding is that method of a source.

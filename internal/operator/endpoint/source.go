@@ -195,6 +195,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 	if id := o.reader.SplitID(); o.newSplit.watches(id) {
 		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted())
 	}
+	o.checkRestoredTime(o.reader.SplitID(), o.rest.Times)
 	if wait := o.queue.redelivery; wait != nil {
 		wait.observe(o.rest.Times, o.splits.Watermark())
 	}
@@ -234,6 +235,7 @@ func (o *sourceOp) finishSplits() bool {
 		o.splits.Release(id)
 		o.newSplit.remove(id)
 		delete(o.restored.claimed, id)
+		delete(o.restored.resumed, id)
 		o.Context.Metrics.DropGauges(id)
 	}
 	return len(ids) > 0

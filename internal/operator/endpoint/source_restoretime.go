@@ -22,6 +22,9 @@ type restoredTime struct {
 	positions map[string]bool
 	// claimed has the times of the subtask's own splits, until they take effect.
 	claimed map[string]splittime.Split
+	// resumed has the subtask's splits that have a restored time. The value is the watermark until the split's first
+	// record, and then watermark.None.
+	resumed map[string]int64
 	// settled is true once the subtask has all splits that the enumerator found at its start.
 	settled bool
 	// lost is why a watermark was not restored, or "".
@@ -34,6 +37,7 @@ type restoredTime struct {
 func (o *sourceOp) loadTimes(from *stage.Restore) {
 	r, strategy := &o.restored, o.splits.Strategy().Identity
 	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
+	r.resumed = map[string]int64{}
 	for _, s := range from.Source.Subtasks {
 		if why := whyDiscarded(from, &s, strategy); why != "" {
 			r.lost = why
@@ -78,14 +82,32 @@ func (o *sourceOp) claimAssigned(id string, encoded []byte) {
 // claimTime takes the stored time of a split that the subtask has just added, if there is one.
 func (o *sourceOp) claimTime(id string) {
 	r := &o.restored
-	switch t, stored := r.unclaimed[id]; {
-	case !stored:
-	case r.settled:
+	t, stored := r.unclaimed[id]
+	if !stored {
+		return
+	}
+	if r.settled {
 		o.splits.Restore(t)
-	default:
+	} else {
 		r.claimed[id] = t
 	}
+	r.resumed[id] = t.Watermark
 	delete(r.unclaimed, id)
+}
+
+// checkRestoredTime compares a batch of a split with the split's restored watermark, before the batch is emitted.
+func (o *sourceOp) checkRestoredTime(id string, times []int64) {
+	r := &o.restored
+	if r.resumed == nil {
+		return
+	}
+	switch wm, ok := r.resumed[id]; {
+	case !ok:
+		o.Context.WithdrawRestoredTime()
+	case wm != watermark.None:
+		r.resumed[id] = watermark.None
+		warnIfBehind(o.Context, times, wm)
+	}
 }
 
 // applyTimes handles stage.SourceEvent.FirstSplitsAssigned.

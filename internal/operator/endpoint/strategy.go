@@ -3,6 +3,7 @@ package endpoint
 import (
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
@@ -16,6 +17,11 @@ import (
 // describeStrategy enters a strategy into its node. bounded is true if the input of the node ends.
 func describeStrategy(n *graph.Node, s watermark.Strategy[erased.Opaque], bounded bool) {
 	n.AssignsTimestamps, n.OutOfOrderness = s.AssignsTimestamps(), s.OutOfOrderness()
+	tracked := newTracker(s).Strategy()
+	n.StrategyID = tracked.Identity
+	if tracked.LimitsAhead {
+		n.MaxAhead = &tracked.MaxAhead
+	}
 	n.Options = map[string]string{"watermarks": s.String()}
 	switch {
 	case !s.HasEventTime():
@@ -57,13 +63,25 @@ func publishSlowest(m *stage.Metrics, slowest stage.SlowestSplit, active bool) {
 func whyDiscarded(from *stage.Restore, s *snapshot.Subtask, strategy string) string {
 	switch {
 	case s.EventTime == nil:
-		return "the snapshot has no watermarks, as after a drain or an upgrade"
+		return "the snapshot has no watermarks, as after a drain or an upgrade, or the configuration has discarded them"
 	case from.SourcesDiffer:
 		return "the sources of the job have changed"
 	case s.EventTime.Strategy != strategy:
 		return "the watermark strategy has changed"
 	}
 	return ""
+}
+
+// warnIfBehind warns if all times of the first batch after a restore are at or before the restored watermark. That is the
+// only sign of a change within a timestamp function.
+func warnIfBehind(c *stage.Context, times []int64, restored int64) {
+	newest := watermark.None
+	for _, at := range times {
+		newest = max(newest, at)
+	}
+	if newest != watermark.None && newest <= restored {
+		health.WarnOnce(c.Context, "the first records after the restore are behind the restored watermark, so they are late; "+snapshot.DiscardRemedy)
+	}
 }
 
 // notAhead returns the watermarks that are not ahead of the clock, so that a restart cures an absurd timestamp.

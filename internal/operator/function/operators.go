@@ -41,7 +41,9 @@ func (o *unkeyedOp) Close() error                         { return o.f.close() }
 
 func (o *unkeyedOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 	lists, err := o.f.snapshotLists()
-	return stage.Part{Lists: lists}, err
+	part := stage.Part{Lists: lists}
+	o.StoreVisibleWatermark(&part)
+	return part, err
 }
 
 // keyedOp runs a function whose first input is keyed.
@@ -122,6 +124,7 @@ func (o *keyedOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	}
 	part, err := o.Keyed.Snapshot(b)
 	part.Lists = lists
+	o.StoreVisibleWatermark(&part)
 	return part, err
 }
 

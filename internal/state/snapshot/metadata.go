@@ -57,6 +57,8 @@ type Metadata struct {
 	KeyHash   string `json:"key_hash"`
 	// Reprocess holds the times of the attempt.
 	Reprocess Reprocess `json:"reprocess,omitzero"`
+	// DiscardLabel is the last value of DiscardEventTimeKey with which the job has run, or empty.
+	DiscardLabel string `json:"discard_event_time,omitempty"`
 	// Deletes lists the snapshots that are deleted when this snapshot completes.
 	Deletes   []string   `json:"deletes,omitempty"`
 	Operators []Operator `json:"operators"`
@@ -171,7 +173,7 @@ type Subtask struct {
 	Lists []ListState `json:"lists,omitempty"`
 	// Splits holds the encoded splits of a source reader.
 	Splits [][]byte `json:"splits,omitempty"`
-	// EventTime is nil unless the subtask belongs to a source with watermarks and its input continues, and in
+	// EventTime is nil unless the subtask has a strategy that makes watermarks and its input continues, and in
 	// snapshots up to d5441e0d.
 	EventTime *splittime.Saved `json:"event_time,omitempty"`
 	// Watermark is the event time of the subtask, or nil if the operator tracks none. After a

@@ -1,0 +1,151 @@
+package worker
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// aheadTolerance is how far a stored watermark may exceed MaxAhead. It covers the differences between the clocks of
+// machines. With MaxAhead(5*time.Minute), a snapshot from 12:00 keeps watermarks up to 13:05.
+const aheadTolerance = time.Hour
+
+// restoredTime is what a restore has decided about the stored event time.
+type restoredTime struct {
+	// discardsAll is true if the configuration discards all event time.
+	discardsAll bool
+	// ahead lists the operators that have discarded a watermark because of MaxAhead.
+	ahead []string
+	// resumed has the watermark from which the time origins of an operator resume, if they do.
+	resumed map[string]int64
+}
+
+// DiscardsEventTime reports whether the key snapshot.DiscardEventTimeKey applies to this restore.
+func (r *Restored) DiscardsEventTime() bool { return r.time.discardsAll }
+
+// AheadOfMaxAhead returns the ids of the operators whose stored watermark is discarded because it exceeds MaxAhead.
+func (r *Restored) AheadOfMaxAhead() []string { return r.time.ahead }
+
+// keepsWatermark reports whether a sink resumes with its stored watermark.
+func (r *Restored) keepsWatermark(sink *graph.Node) bool {
+	return r.sourcesKnown && !r.time.discardsAll && !slices.Contains(r.time.ahead, sink.ID)
+}
+
+// planEventTime removes the event time that the job discards from r.ops, and sets r.time.
+func (r *Restored) planEventTime(g *graph.Graph) {
+	t := &r.time
+	t.discardsAll = g.DiscardLabel != "" && g.DiscardLabel != r.meta.DiscardLabel
+	t.resumed = map[string]int64{}
+	for _, n := range g.Nodes {
+		op := r.ops[n.ID]
+		if op == nil {
+			continue
+		}
+		if t.discardsAll {
+			r.ops[n.ID] = withoutEventTime(op, func(snapshot.Subtask) bool { return true })
+			continue
+		}
+		origins := n.TimeOrigins()
+		limit := latestPlausible(origins, r.meta.Triggered)
+		isAhead := func(s snapshot.Subtask) bool { return storedWatermark(n, s) > limit }
+		if slices.ContainsFunc(op.Subtasks, isAhead) {
+			r.ops[n.ID] = withoutEventTime(op, isAhead)
+			t.ahead = append(t.ahead, n.ID)
+		}
+		if lowestWatermark(op) != nil {
+			t.resumed[n.ID] = r.resumedWatermark(origins)
+		}
+	}
+}
+
+// latestPlausible returns the highest watermark that the origins may have caused by a time, or math.MaxInt64 if one of
+// them has no limit. The time is that of the snapshot, so that all processes of a cluster decide alike.
+func latestPlausible(origins []*graph.Node, at int64) int64 {
+	ahead := int64(-1)
+	for _, n := range origins {
+		if n.EventTime != graph.MakesWatermarks {
+			continue
+		}
+		if n.MaxAhead == nil {
+			return math.MaxInt64
+		}
+		ahead = max(ahead, *n.MaxAhead)
+	}
+	if ahead < 0 {
+		return math.MaxInt64
+	}
+	return at + ahead + aheadTolerance.Milliseconds()
+}
+
+// storedWatermark returns the highest watermark that a stored subtask of n can give to a restore, or math.MinInt64.
+func storedWatermark(n *graph.Node, s snapshot.Subtask) int64 {
+	wm := int64(math.MinInt64)
+	if s.Watermark != nil {
+		wm = *s.Watermark
+	}
+	if s.Expiry != nil && n.KeepsWindowsClosed {
+		wm = max(wm, s.Expiry.Removed)
+	}
+	if s.Published != nil && s.Published.Watermark != math.MaxInt64 {
+		wm = max(wm, s.Published.Watermark)
+	}
+	return wm
+}
+
+// withoutEventTime returns a copy of op in which the selected subtasks have seen no watermark. op is not changed.
+func withoutEventTime(op *snapshot.Operator, selects func(snapshot.Subtask) bool) *snapshot.Operator {
+	kept := *op
+	kept.Subtasks = slices.Clone(op.Subtasks)
+	for i := range kept.Subtasks {
+		if s := &kept.Subtasks[i]; selects(*s) {
+			s.Watermark, s.Interrupted = nil, false
+			s.EventTime, s.Expiry = nil, nil
+		}
+	}
+	return &kept
+}
+
+// resumedWatermark returns the watermark from which the origins resume. It is math.MinInt64 if the snapshot and the job
+// already show that one of them discards its event time. The other reasons show only when the sources run; see
+// stage.Context.WithdrawRestoredTime.
+func (r *Restored) resumedWatermark(origins []*graph.Node) int64 {
+	if !r.sourcesKnown || r.sourceRemoved {
+		return math.MinInt64
+	}
+	var splits []splittime.Split
+	for _, n := range origins {
+		op := r.ops[n.ID]
+		if n.EventTime == graph.NoEventTime {
+			continue
+		}
+		if op == nil {
+			return math.MinInt64
+		}
+		for _, s := range op.Subtasks {
+			if s.EventTime != nil && s.EventTime.Strategy == n.StrategyID {
+				splits = append(splits, s.EventTime.Splits...)
+			} else if !s.Ended {
+				return math.MinInt64
+			}
+		}
+	}
+	return splittime.Combine(splits)
+}
+
+// watermarkFloor returns c.WatermarkFloor for a context that has its other fields. The operator's own stored watermark
+// bounds it, because an operator before it may hold back event time. A harness restores watermarks only on request.
+func (r *Restored) watermarkFloor(c *stage.Context) *int64 {
+	if c.Restore == nil || c.Restore.Watermark == nil || c.Batch || c.Stepped {
+		return nil
+	}
+	resumed, ok := r.time.resumed[c.Operator]
+	if !ok || resumed == math.MinInt64 || resumed > c.Now() { // The sources discard a watermark that is ahead of the clock.
+		return nil
+	}
+	return new(min(resumed, *c.Restore.Watermark))
+}
