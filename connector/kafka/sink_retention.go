@@ -1,10 +1,13 @@
 package kafka
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/internal/base/health"
 )
@@ -23,6 +26,17 @@ func parseRetention(settings map[string]string) int64 {
 		return unlimited // The brokers replace the timestamp.
 	}
 	return millis
+}
+
+// inheritRetention gives a topic without a retention of its own that of the broker. Kafka does so itself. The
+// broker of weir dev and kafkatest keeps all records, but lists the default of 7 days beside log.retention.ms=-1.
+func inheritRetention(settings map[string]string, described []kadm.Config) {
+	isDefault := slices.ContainsFunc(described, func(c kadm.Config) bool {
+		return c.Key == "retention.ms" && c.Source == kmsg.ConfigSourceDefaultConfig
+	})
+	if ofBroker, listed := settings["log.retention.ms"]; listed && isDefault {
+		settings["retention.ms"] = ofBroker
+	}
 }
 
 // warnOfRetention warns that a record is older than the retention of its topic. It warns once for each

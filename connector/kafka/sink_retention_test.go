@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -95,6 +96,21 @@ func TestRetentionWarningFollowsTheTopicOfEachRecord(t *testing.T) {
 	}
 	t.Run("fake", func(t *testing.T) { run(t, newCluster(t)) })
 	t.Run("real", func(t *testing.T) { run(t, realCluster(t)) })
+}
+
+// The broker of weir dev and kafkatest has this setting.
+func TestTopicInheritsTheRetentionOfTheBroker(t *testing.T) {
+	parallel(t)
+	c := newCluster(t, kfake.BrokerConfigs(map[string]string{"log.retention.ms": "-1"}))
+	for topic, warnings := range map[string]int{c.topic(1): 0, c.topicWith(weekOfRetention): 1} {
+		ctx, log := loggingContext()
+		w := c.writer(Sink(topic, text{}, c.brokers()), ctx)
+		c.mustWrite(w.Write([]string{"a"}, []int64{daysAgo(8).UnixMilli()}))
+		c.mustWrite(w.Flush(c.deadline()))
+		if strings.Count(log.String(), retentionWarning) != warnings {
+			t.Errorf("want %d warnings for topic %s in %q", warnings, topic, log)
+		}
+	}
 }
 
 func TestUnknownRetentionCausesNoWarning(t *testing.T) {

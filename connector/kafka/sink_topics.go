@@ -198,6 +198,7 @@ func (ts *targets) readLimits(name string) (l limits, unreadable, err error) {
 		for _, setting := range config.Configs {
 			settings[setting.Key] = setting.MaybeValue()
 		}
+		inheritRetention(settings, config.Configs)
 		return nil
 	})
 	if err != nil {
