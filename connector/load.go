@@ -33,3 +33,13 @@ func InitialBacklog(reader any) (records int64, ok bool) {
 // MayReload returns true, checkpoints do not store that the source is loaded, and each attempt asks the
 // [LoadReporter] again. A source that wraps another source forwards the method.
 type Reloader interface{ MayReload() bool }
+
+// BacklogReporter is an optional interface of a [Source] that knows the backlog of each start: the records that
+// have arrived until that start. stream.LoadFirstAtEachStart waits for that backlog, and a scheduled run
+// (--until-caught-up) ends with it. A scheduled run refuses any other unbounded source.
+//
+// If ReportsBacklog returns true, the [LoadReporter] of each reader may also be asked after a finished load is
+// restored. Its answer must refer to the end of the input when the reader started, not to a stored end. A bounded source
+// returns true only if it ends at the backlog of the job's first start; the job then warns if it is started again after
+// it has finished. A source that wraps another source forwards the method.
+type BacklogReporter interface{ ReportsBacklog() bool }

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/storage"
@@ -54,6 +55,7 @@ func (r resetFlags) check(j *job) error {
 // execution is a job about to run, or running.
 type execution struct {
 	engine  engine
+	graph   *graph.Graph
 	tracker *tracker
 	// recorder holds the figures and the diagnosis of the job.
 	recorder *observe.Recorder
@@ -75,7 +77,7 @@ type execution struct {
 func (j *job) start(s startOptions) (*execution, error) {
 	s.logger = redact.Logger(s.logger)
 	registerer, gatherer := metricsOf(s.registerer)
-	x := &execution{tracker: newTracker(s.events), recorder: observe.NewRecorder(time.Now), log: s.logger, kafka: j.kafka, postgres: j.values.Postgres()}
+	x := &execution{graph: j.graph, tracker: newTracker(s.events), recorder: observe.NewRecorder(time.Now), log: s.logger, kafka: j.kafka, postgres: j.values.Postgres()}
 	x.canceled, x.cancel = context.WithCancel(context.Background())
 	o := j.engineOptions()
 	o.Rewind = s.reset.rewind > 0
@@ -145,6 +147,7 @@ func (x *execution) run(ctx context.Context) (finishedBefore bool, err error) {
 	err = redact.Error(x.engine.Run(jobcontext.With(ctx, func(v *jobcontext.Values) { v.Kafka, v.Postgres = x.kafka, x.postgres })))
 	if errors.Is(err, recovery.ErrFinished) {
 		x.log.Info("nothing to do", "reason", err)
+		warnOfFixedEnds(x.graph, x.log)
 		finishedBefore, err = true, nil
 	}
 	if failure := redact.Error(stopServices()); failure != nil {

@@ -273,7 +273,7 @@ func (inv *invocation) writeHelp(w io.Writer, name string) {
 	fmt.Fprintf(w, "Usage: %s %s [flags]\n\n%s\nFlags:\n", name, usage, wrap(strings.ToUpper(what[:1])+what[1:]+".", ""))
 	for _, r := range inv.flagSpecs() {
 		// These flags are declared only so that they can be refused with a reason, or ignored.
-		if inv.shipsJob() && slices.Contains([]string{"standby", "http", "metrics", "log-format", "dry-run"}, r.long) ||
+		if inv.shipsJob() && slices.Contains([]string{"standby", "http", "metrics", "log-format", "dry-run", "until-caught-up"}, r.long) ||
 			inv.command == flinkJar && (r.long == "output" || r.long == "quiet") {
 			continue
 		}

@@ -132,6 +132,9 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	if err := j.configureDryRun(s.onFlink); err != nil {
 		return nil, usageError{err}
 	}
+	if err := j.configureScheduledRun(s.onFlink); err != nil {
+		return nil, usageError{err}
+	}
 	g.SetDecimalForm(j.text(jobcontext.DecimalFormKey))
 	g.JSONForm = snapshot.JSONForm(j.text(snapshot.JSONFormKey))
 	g.DiscardLabel = j.text(snapshot.DiscardEventTimeKey)

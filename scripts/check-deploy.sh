@@ -58,7 +58,7 @@ start_job() { # NAME FILE ROOT PORT
   mkdir -p "$3/tmp" "$3/etc/visits"
   [ -e "$3/etc/visits/token" ] || install -m 440 <(echo "$token") "$3/etc/visits/token"
   mapfile -t words < <(sed -E "s#(^|=)/#\1$3/#; s#0\.0\.0\.0:9464#127.0.0.1:$4#; s#127\.0\.0\.1:8081#127.0.0.1:$(($4 + 1))#; s#^run\$#$job\nrun#" "$2")
-  env -i "TMPDIR=$3/tmp" "${words[@]}" > /dev/null 2> "$work/$1.log" &
+  env -i "TMPDIR=$3/tmp" "${words[@]}" > "$work/$1.out" 2> "$work/$1.log" &
   pids[$1]=$! ports[$1]=$4
 }
 
@@ -125,7 +125,7 @@ start_api_server() {
 # check_manifest writes the job's container to NAME.json, and its words for start_job to NAME.words.
 check_manifest() { # NAME
   local apply=(apply --dry-run=server --validate=strict --warnings-as-errors)
-  kubectl "${apply[@]}" -f "deploy/kubernetes/$1.yaml" -o json | jq '.items[0].spec' > "$work/spec.json"
+  kubectl "${apply[@]}" -f "deploy/kubernetes/$1.yaml" -o json | jq '.items[0].spec | .jobTemplate.spec // .' > "$work/spec.json"
   # The server matches volume mounts to volumes only in a pod, which a controller would create.
   jq '[.volumeClaimTemplates[]?.metadata.name | {name: ., persistentVolumeClaim: {claimName: .}}] as $claims
     | .template | .apiVersion = "v1" | .kind = "Pod" | .metadata.name = "visits" | .spec.volumes += $claims' "$work/spec.json" |
@@ -154,6 +154,19 @@ run_statefulset() {
   await_leader rescaled 2
   stop_job rescaled
   echo "StatefulSet: the job runs, stops and resumes with another parallelism"
+}
+
+# The first run leaves its window open, and the second run closes it.
+run_cronjob() {
+  local input=$work/cron/var/lib/visits/input second
+  mkdir -p "$input"
+  for second in 01 11; do
+    echo "{\"Page\": \"home\", \"At\": \"2026-01-01T00:00:${second}Z\"}" > "$input/$second.jsonl"
+    start_job "cron-$second" "$work/cronjob.words" "$work/cron" 19624
+    wait "${pids[cron-$second]}" || fail "a scheduled run exited with code $?"
+  done
+  [ ! -s "$work/cron-01.out" ] && grep -q '00:00:00 home 1' "$work/cron-11.out" || fail "the second scheduled run does not continue the first"
+  echo "CronJob: each run exits with code 0, and the next run continues"
 }
 
 start_replica() { # NAME PORT
@@ -192,8 +205,10 @@ build_as_the_dockerfile_does
 start_api_server
 check_manifest statefulset
 check_manifest deployment
+check_manifest cronjob
 { kill -9 "${pids[apiserver]}" "${pids[etcd]}"; wait "${pids[apiserver]}" "${pids[etcd]}" || true; } 2> /dev/null
 rm "$work"/{apiserver,etcd}.log
 check_unit
 run_statefulset
+run_cronjob
 run_deployment

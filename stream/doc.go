@@ -51,7 +51,7 @@
 //   - [IntervalJoin], [LeftIntervalJoin], [RightIntervalJoin], [FullIntervalJoin]: [ExclusiveLower],
 //     [ExclusiveUpper], [KeepFirstTime], [LateFirstTo], [LateSecondTo].
 //   - [TemporalJoin], [LeftTemporalJoin]: [DeleteWhen], [LateFirstTo], [LateSecondTo].
-//   - [LatestJoin], [LeftLatestJoin]: [DeleteWhen], [WaitForValue], [LoadFirst].
+//   - [LatestJoin], [LeftLatestJoin]: [DeleteWhen], [WaitForValue], [LoadFirst], [LoadFirstAtEachStart].
 //
 // Detect a sequence of records:
 //
@@ -61,7 +61,7 @@
 //
 //   - With keys and timers, [Process], [CoProcess], [KeyedBroadcastProcess]: [TimerLimit].
 //   - Without keys: [ProcessUnkeyed], [BroadcastProcess].
-//   - Those with two inputs also take [LoadFirst].
+//   - Those with two inputs also take [LoadFirst] and [LoadFirstAtEachStart].
 //
 // # Building and running
 //

@@ -27,7 +27,7 @@ import (
 // join passes on the lower watermark of its streams, so give a second stream without watermarks
 // watermark.NoEventTime if windows or event timers follow.
 //
-// The options are LoadFirst, WaitForValue, DeleteWhen, RecordCodec and MigrateRecords. Without LoadFirst,
+// The options are LoadFirst, LoadFirstAtEachStart, WaitForValue, DeleteWhen, RecordCodec and MigrateRecords. Without LoadFirst,
 // the job logs a warning if it joins while the second stream still has its initial backlog.
 func LatestJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, ttl time.Duration,
 	join func(a A, latest B) Out, opts ...Option) Stream[Out] {

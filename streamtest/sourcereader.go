@@ -174,6 +174,9 @@ func (r *logReader) emitWatermark(millis int64) error {
 	return nil
 }
 
+// ReportsBacklog implements connector.BacklogReporter.
+func (s *logSource[T]) ReportsBacklog() bool { return true }
+
 // InitialBacklog implements connector.LoadReporter.
 func (r *logReader) InitialBacklog() (records int64, ok bool) {
 	return int64(max(0, r.initial-r.position.Records)), true

@@ -11,7 +11,8 @@ import (
 //
 // The sources of s wait until those of t have delivered their initial load, so one source cannot feed
 // both. Afterwards a record sees the changes that have arrived before it; for the row at the record's
-// event time, use stream.TemporalJoin. Enrich stores the rows of t, and also accepts stream.FailuresTo.
+// event time, use stream.TemporalJoin. Enrich stores the rows of t, and also accepts stream.FailuresTo and
+// stream.LoadFirstAtEachStart.
 //
 //go:noinline
 func Enrich[K comparable, A, B, R any](s stream.Keyed[K, A], t Table[K, B], id string, f func(A, *B) R, opts ...stream.Option) stream.Stream[R] {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // enumerator runs the enumerator of the current source, and switches to the next source when all
@@ -40,12 +41,18 @@ func (e *enumerator[T]) Start() error {
 	return e.begin(e.state.State)
 }
 
+var errNoBacklog = errors.New("the source is unbounded and does not know what has arrived until now, so --until-caught-up would never end; " +
+	"run the job continuously, or implement connector.BacklogReporter")
+
 // begin creates and starts the enumerator of the current source.
 func (e *enumerator[T]) begin(state *State) error {
 	m := e.state.Member
 	src, err := e.source.members[m].open(e.state.Positions[m])
 	if err != nil {
 		return e.fail(err)
+	}
+	if jobcontext.From(e.ctx.Context()).ScheduledRun && !e.source.members[m].bounded() && !reportsBacklog(src.connector()) {
+		return e.fail(connector.Fatal(errNoBacklog))
 	}
 	ctx, stop := context.WithCancel(e.ctx.Context())
 	e.member = &innerContext{

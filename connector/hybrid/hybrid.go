@@ -98,6 +98,21 @@ func (s *Source[T]) MayReload() bool {
 	return ok && r.MayReload()
 }
 
+// ReportsBacklog implements [connector.BacklogReporter] for the last source. An endless source that is
+// created at the switch is assumed to report its backlog. If it does not, a scheduled run fails at the switch.
+func (s *Source[T]) ReportsBacklog() bool {
+	last, ok := s.members[s.last()].(fixed[T])
+	if !ok {
+		return !s.Bounded()
+	}
+	return reportsBacklog(last.source.connector())
+}
+
+func reportsBacklog(source any) bool {
+	r, ok := source.(connector.BacklogReporter)
+	return ok && r.ReportsBacklog()
+}
+
 // ReassignSplits implements [connector.SplitReassigner]. It returns true if any source reassigns
 // its splits, or is created at the switch and therefore might. The splits of the other sources
 // still go to the readers as they would without reassignment.

@@ -100,6 +100,7 @@ func StartAt(p Position) SourceOption {
 }
 
 // Until makes the source bounded. It ends before the position, which is resolved when the job first starts.
+// To read what has arrived at each start, use the job's option --until-caught-up instead.
 func Until(p Position) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.stop = &p })
 }
@@ -132,6 +133,11 @@ func OnUndecodable(fn func(m Message, err error) error) SourceOption {
 
 // Bounded reports whether the source has the option [Until].
 func (s *StreamSource[T]) Bounded() bool { return s.config.stop != nil }
+
+// ReportsBacklog implements [connector.BacklogReporter]. It returns false if [Until] has another position than [Latest].
+func (s *StreamSource[T]) ReportsBacklog() bool {
+	return s.config.stop == nil || s.config.stop.kind == latest
+}
 
 // ReassignSplits implements connector.SplitReassigner. It returns true, so that the filters are
 // distributed evenly after a restore too.

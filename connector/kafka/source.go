@@ -136,7 +136,8 @@ func StartAt(p Position) SourceOption {
 }
 
 // Until makes the source bounded. The source ends at the position, which is resolved to offsets
-// when the job first starts.
+// when the job first starts. To read what has arrived at each start, use the job's option
+// --until-caught-up instead.
 func Until(p Position) SourceOption {
 	return sourceOption(func(c *sourceConfig) { c.stop = &p })
 }
@@ -209,6 +210,11 @@ func OnUndecodable(fn func(r Record, err error) error) SourceOption {
 
 // Bounded reports whether the source has the option Until.
 func (s *TopicSource[T]) Bounded() bool { return s.config.stop != nil }
+
+// ReportsBacklog implements [connector.BacklogReporter]. It returns false if [Until] has another position than [Latest].
+func (s *TopicSource[T]) ReportsBacklog() bool {
+	return s.config.stop == nil || s.config.stop.kind == latest
+}
 
 // SplitCodec returns the codec that stores splits in snapshots.
 func (s *TopicSource[T]) SplitCodec() codec.Codec[Split] { return splitCodec{s.config.decimalFields} }

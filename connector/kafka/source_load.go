@@ -1,6 +1,13 @@
 package kafka
 
-import "github.com/weirstream/weir/internal/jobcontext"
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/jobcontext"
+)
 
 // InitialBacklog implements connector.LoadReporter. The load of an unbounded source ends at the high
 // watermarks that the reader has seen first. The last stable offsets would leave out the committed
@@ -44,6 +51,21 @@ func (p *probe) initialBacklog(splits []Split) (offsets int64) {
 		offsets += max(0, end-p.passedLocked(s))
 	}
 	return offsets
+}
+
+// warnIfTransactionDelays warns if a scheduled run has read a partition up to an open transaction within its backlog.
+func (p *probe) warnIfTransactionDelays(ctx context.Context) {
+	if !jobcontext.From(ctx).ScheduledRun {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for part, pr := range p.partitions {
+		if pr.lag() == 0 && pr.Stop == NoStop && pr.readable < p.initialEnds[part] && time.Since(pr.movedAt) >= stuckAfter {
+			health.WarnOnce(ctx, fmt.Sprintf("the run waits for a Kafka transaction that was open at its start, at offset %d of %s; "+
+				"it continues when the producer ends the transaction, or when the transaction times out", pr.readable, part))
+		}
+	}
 }
 
 // passedLocked returns the offset before which a split at its emitted position has nothing left to deliver.

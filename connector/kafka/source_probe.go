@@ -217,6 +217,7 @@ func (p *probe) run(ctx context.Context) {
 		} else {
 			retry.Succeeded()
 		}
+		p.warnIfTransactionDelays(ctx)
 	}
 }
 

@@ -71,6 +71,12 @@ func (s *Source[T, S, E]) MayReload() bool {
 	return ok && r.MayReload()
 }
 
+// ReportsBacklog implements [connector.BacklogReporter] for the wrapped source.
+func (s *Source[T, S, E]) ReportsBacklog() bool {
+	r, ok := s.source.(connector.BacklogReporter)
+	return ok && r.ReportsBacklog()
+}
+
 // NewReader creates a reader of the wrapped source and limits its rate.
 func (s *Source[T, S, E]) NewReader(ctx connector.ReaderContext) (connector.Reader[T, S], error) {
 	share, err := s.limiter.Join(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/internal/testutil/natstest"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -48,6 +49,29 @@ func TestRealCountsContinueAfterASuspension(t *testing.T) {
 		// The next round finds no marker, as after the stream's retention.
 		if err := out.Purge(t.Context()); err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestRealScheduledRunsReadWhatHasArrived(t *testing.T) {
+	o := options{url: natstest.Start(t).URL()}
+	client := natstest.Connect(t, o.url)
+	client.Create(jetstream.StreamConfig{Name: "IN", Subjects: []string{"in.>"}})
+	client.Create(jetstream.StreamConfig{Name: "OUT", Subjects: []string{"out.>"}, AllowAtomicPublish: true})
+	dir := t.TempDir()
+	var want []string
+	for round, records := range []int{0, 300, 0, 7} {
+		for range records {
+			n := len(want)
+			client.Put(fmt.Sprint("in.", n%3), fmt.Sprintf(`{"n":%d,"account":"a%d"}`, n, n%3))
+			want = append(want, fmt.Sprintf(`{"n":%d,"account":"a%d","count":%d}`, n, n%3, n/3+1))
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		err := runner.Run(ctx, "counts", o.build, runner.WithParallelism(1+5*round), runner.WithOption("execution.until-caught-up", "true"),
+			runner.WithOption("execution.checkpointing.dir", dir), runner.WithOption("execution.checkpointing.interval", "1 min"))
+		cancel()
+		if got := client.Values("OUT", "out.counts"); err != nil || !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
+			t.Fatalf("round %d: got %d results and the error %v, want %d results", round, len(got), err, len(want))
 		}
 	}
 }

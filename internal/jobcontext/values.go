@@ -10,6 +10,8 @@ type Values struct {
 	Kafka    *Kafka
 	Postgres Postgres
 	DryRun   bool
+	// ScheduledRun is true if the job stops once it has read the backlog of this start.
+	ScheduledRun bool
 	// SeparateProcesses is true if each subtask is the only one of its stage in its process.
 	SeparateProcesses bool
 	// Memory is the memory of the process in bytes, or 0 if the process may use all that the system allows.
@@ -22,6 +24,8 @@ type Values struct {
 
 	// The engine sets these fields for a reader.
 
+	// TracksBacklog is true if the job depends on the end of the source's backlog; see LateBacklog.
+	TracksBacklog bool
 	// DeclareQueue must be called on the reader's goroutine, when it gets its split. It does nothing in any other context.
 	DeclareQueue func(Queue)
 	// AwaitBatch is called within a poll that returns connector.Nothing although the reader's next batch is certain to

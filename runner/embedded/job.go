@@ -24,6 +24,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
@@ -154,6 +155,7 @@ func (j *Job) supervise(ctx context.Context) error {
 	j.started = time.Now()
 	j.mu.Unlock()
 	ctx = health.NewContext(j.attachRecorder(ctx), j.health)
+	ctx = jobcontext.With(ctx, func(v *jobcontext.Values) { v.ScheduledRun = j.graph.ScheduledRun })
 	liveread.SetEnded(j.graph, false)
 	defer liveread.SetEnded(j.graph, true)
 	defer j.startWatchdog()()

@@ -77,9 +77,10 @@ func (r *region) wire(out *wiring, from *worker.Restored) error {
 }
 
 // permitRestarts marks the regions that may restart within the attempt. A region with a committer
-// may not, because its transactions belong to the attempt.
+// may not, because its transactions belong to the attempt. In a scheduled run no region may, because
+// the attempt counts the tasks that have caught up.
 func (a *attempt) permitRestarts() {
-	if _, never := a.opts.Restart.(checkpoint.None); never || a.opts.Failover != FailoverRegion || len(a.regions) == 1 {
+	if _, never := a.opts.Restart.(checkpoint.None); never || a.opts.Failover != FailoverRegion || len(a.regions) == 1 || a.job.graph.ScheduledRun {
 		return
 	}
 	for _, r := range a.regions {

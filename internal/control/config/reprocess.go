@@ -2,11 +2,12 @@ package config
 
 import "time"
 
-// The keys for reprocessing and dry runs.
+// The keys for reprocessing, dry runs and scheduled runs.
 const (
-	StartAt     = "execution.start-at"
-	PublishFrom = "execution.publish-from"
-	DryRunDir   = "execution.dry-run.dir"
+	StartAt       = "execution.start-at"
+	PublishFrom   = "execution.publish-from"
+	DryRunDir     = "execution.dry-run.dir"
+	UntilCaughtUp = "execution.until-caught-up"
 )
 
 // instant is the kind of a point in time. The value is its text in UTC.

@@ -176,6 +176,8 @@ var options = append([]*Option{
 		Help: "Hold back from the sinks all results before this event time, which includes the windows that end at it. A stop reports the time for the job that takes over. The job remembers the time."},
 	{Key: DryRunDir, Kind: text(), DefaultText: "no dry run", Flag: "dry-run", FlagYields: true, Arg: "DIR",
 		Help: "Rehearse beside the running job: restore a copy of its snapshot, read the real sources, and write the records of each sink as JSON lines to this new local directory. The job's own functions still make their calls."},
+	{Key: UntilCaughtUp, Kind: boolean(), Default: "false", Flag: "until-caught-up", FlagYields: true, VariableYields: true,
+		Help: "Read what has arrived until this start, commit the output, take a final snapshot and exit with code 0. Open windows stay open, and the same command continues from there. It needs a checkpoint directory."},
 
 	{Key: StateBackend, Kind: backend(), Default: Heap,
 		Flag: "state-backend", Arg: "NAME", Old: []string{"state.backend"},

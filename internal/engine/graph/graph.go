@@ -59,6 +59,8 @@ type Node struct {
 	Asynchronous bool
 	// Load is how the operator depends on the initial load of its inputs.
 	Load Load
+	// LoadsAtEachStart extends LoadSecondFirst to the backlog of each start.
+	LoadsAtEachStart bool
 	// Lookup is true if only the records of the first input cause results. An operator after it then need
 	// not pause the sources of the second input.
 	Lookup bool
@@ -168,6 +170,8 @@ type Graph struct {
 	// DiscardLabel is the value of snapshot.DiscardEventTimeKey. A restore discards event time if the label is neither
 	// empty nor that of the snapshot.
 	DiscardLabel string
+	// ScheduledRun is true if the job stops once it has processed the backlog of its start. Only the embedded host supports that.
+	ScheduledRun bool
 }
 
 // Label returns the node's name, or its id if it has no name.

@@ -37,6 +37,31 @@ func (p *Plan) trackLoads() {
 	}
 }
 
+// trackBacklogs sets Stage.Backlog.
+func (p *Plan) trackBacklogs() {
+	for _, s := range slices.Backward(p.Stages) {
+		if p.ScheduledRun {
+			s.Backlog = max(s.Backlog, LoadWatched)
+		}
+		second := min(s.Head().Load, LoadWatched)
+		if s.Head().AwaitsBacklog(p.ScheduledRun) {
+			second = LoadAwaited
+		}
+		for _, e := range s.Inputs {
+			e.From.Backlog = max(e.From.Backlog, s.Backlog)
+			if e.Edge.Second {
+				e.From.Backlog = max(e.From.Backlog, second)
+			}
+		}
+	}
+}
+
+// AwaitsBacklog reports whether the node pauses its first input at each start. Every scheduled run begins
+// with a backlog on both inputs, which a continuous job would have read in their order of arrival.
+func (n *Node) AwaitsBacklog(scheduledRun bool) bool {
+	return n.loadsFirst() && (n.LoadsAtEachStart || scheduledRun)
+}
+
 // AwaitLoad plans a node as if it had LoadAwaited.
 func (p *Plan) AwaitLoad(n *Node) {
 	for _, s := range p.Stages {

@@ -15,6 +15,8 @@ type Plan struct {
 	Stages []*Stage
 	// JSONForm is the form of the attempt. It is empty until the plan is matched with the snapshot to restore.
 	JSONForm snapshot.JSONForm
+	// ScheduledRun is Graph.ScheduledRun.
+	ScheduledRun bool
 }
 
 // Stage is a tree of chained operators. They run on one goroutine per subtask and pass batches by
@@ -33,6 +35,8 @@ type Stage struct {
 	// Load is LoadAwaited or LoadWatched if an operator in or after the stage depends in that way on the
 	// stage's initial load. It is also LoadAwaited if all inputs of the stage have that value.
 	Load Load
+	// Backlog is like Load, for the backlog of this start. In a scheduled run it is at least LoadWatched.
+	Backlog Load
 	// Pauses are the sources that the head pauses if it has LoadSecondFirst.
 	Pauses []*Node
 }
@@ -87,7 +91,7 @@ func (g *Graph) planByStage(parallelism int, byStage map[string]int, maxParallel
 // plan chains only nodes of the same class. parallelism is called for the head of each stage. It chains
 // InPlace edges only if fuse is true.
 func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fuse bool) (*Plan, error) {
-	p := &Plan{Job: g.Job}
+	p := &Plan{Job: g.Job, ScheduledRun: g.ScheduledRun}
 	home := make(map[*Node]*Stage, len(g.Nodes))
 	var v validation
 	for _, n := range g.Nodes {
@@ -113,6 +117,7 @@ func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fus
 	}
 	p.connect(home)
 	p.trackLoads()
+	p.trackBacklogs()
 	for n, sources := range pausedSources(g.Nodes) {
 		home[n].Pauses = sources
 	}

@@ -101,6 +101,8 @@ func newEnumerator(id string, factory stage.SourceFactory, s Source, readers []L
 // loadOf returns the status of the initial load of a source's stage.
 func (m *Master) loadOf(s *graph.Stage) jobcontext.Load {
 	switch {
+	case s.Backlog == graph.LoadAwaited:
+		return jobcontext.LoadPending
 	case s.Load != graph.LoadAwaited:
 		return jobcontext.LoadNotAwaited
 	case m.restored.Loaded(s.Head().ID):

@@ -54,10 +54,11 @@ func (e *enumerator) CallAsync(call func(context.Context) (any, error), handle f
 		handle = e.awaitFirstResult(handle)
 	}
 	e.calls.Go(func() {
-		for d := delay; ; d = period {
-			if !backoff.Sleep(e.ctx, d) {
-				return
-			}
+		if !backoff.Sleep(e.ctx, delay) {
+			return
+		}
+		lastRound := e.frontier.LastRoundDue()
+		for {
 			var v any
 			var err error
 			panicked := worker.Guard(func() error {
@@ -82,6 +83,15 @@ func (e *enumerator) CallAsync(call func(context.Context) (any, error), handle f
 			select {
 			case <-handled:
 			case <-e.ctx.Done():
+				return
+			}
+			select {
+			case <-time.After(period):
+			case <-lastRound:
+				lastRound = nil
+			case <-e.ctx.Done():
+			}
+			if e.ctx.Err() != nil {
 				return
 			}
 		}

@@ -57,8 +57,9 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 		t.async.draining = false
 		t.Epoch.Drained()
 	}
-	// The end of the initial load passes once the operator is empty.
-	ready := t.async.Ready() && !(t.initial.complete && t.owesLoaded()) && !t.async.draining
+	// The end of the initial load or of the backlog passes once the operator is empty.
+	mustEmpty := t.initial.complete && t.owesLoaded() || t.backlog.complete && t.owesCaughtUp()
+	ready := t.async.Ready() && !mustEmpty && !t.async.draining
 	if ready {
 		t.pauseSources(false)
 		o, err := t.pollInputs(now)

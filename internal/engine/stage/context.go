@@ -60,8 +60,10 @@ type Context struct {
 	Alignment alignment.Joiner
 	// Batch is true if event time does not advance until the input ends.
 	Batch bool
-	// Load is graph.Stage.Load.
-	Load graph.Load
+	// Load and Backlog are those of the graph.Stage.
+	Load, Backlog graph.Load
+	// ScheduledRun is that of the graph.Plan.
+	ScheduledRun bool
 	// Stepped is true if the host drives the task with Task.Work, and Now is a virtual clock.
 	Stepped bool
 	// PollLimit, if positive, limits the records of one poll of a source to fewer than a full

@@ -98,6 +98,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Utilization: c.Utilization,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
 		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads, Epoch: w.epochConfig(s.stage, &c),
+		OnCaughtUp: w.cfg.OnCaughtUp,
 	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
@@ -169,7 +170,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
 		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.FailuresIn(cfg.Plan.JSONForm), Limit: w.limits[n.ID],
-		Load: s.stage.Load, Table: sub.From.tablePlanFor(n, index, w.disk != nil),
+		Load: s.stage.Load, Backlog: s.stage.Backlog, ScheduledRun: cfg.Plan.ScheduledRun, Table: sub.From.tablePlanFor(n, index, w.disk != nil),
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	c.WatermarkFloor = sub.From.watermarkFloor(c)
@@ -190,7 +191,9 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	}
 	if n.Role == graph.Source {
 		s.decimals = sub.From.decimalsFor(n)
-		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) { v.Decimals = s.decimals })
+		c.Context = jobcontext.With(c.Context, func(v *jobcontext.Values) {
+			v.Decimals, v.TracksBacklog = s.decimals, c.Backlog != graph.LoadIgnored
+		})
 		c.Frontier = sub.Frontier
 		c.Restarted = cfg.Attempt > 1 || sub.From != nil || sub.Replaces
 		c.ToEnumerator = func(m stage.ReaderMessage) {

@@ -45,6 +45,8 @@ type Config struct {
 	// OnFlush is called before dirty state is flushed to the local disk, a step that
 	// cannot report its progress, and done is called afterwards. It may be nil.
 	OnFlush func() (done func())
+	// OnCaughtUp is as in stage.TaskConfig.
+	OnCaughtUp func()
 	// Logger receives the worker's own messages. The loggers of the operators are
 	// derived from OperatorLogger. Both are required.
 	Logger, OperatorLogger *slog.Logger

@@ -49,6 +49,8 @@ type member struct {
 	// sent is the number of the last event for the subtask.
 	sent int64
 	left bool
+	// caughtUp is true once the subtask has called Frontier.CaughtUp.
+	caughtUp bool
 }
 
 // Frontier is the shared event time of one source in one attempt. It is safe for
@@ -70,11 +72,12 @@ type Frontier struct {
 	// idleSince is zero unless all subtasks are idle. discoveredAt is the beginning of
 	// the last finished round.
 	idleSince, discoveredAt time.Time
+	last                    lastRound
 }
 
 // New returns the frontier of a source with the given number of subtasks.
 func New(parallelism int) *Frontier {
-	f := &Frontier{members: make([]member, parallelism)}
+	f := &Frontier{members: make([]member, parallelism), last: lastRound{due: make(chan struct{})}}
 	for i := range f.members {
 		f.Join(i, false)
 	}
@@ -223,13 +226,15 @@ func (f *Frontier) Discovers() bool {
 type Round struct {
 	epoch, reached int64
 	began          time.Time
+	// last is true if the round has begun after the backlog of a scheduled run.
+	last bool
 }
 
 // Begin is called before the enumerator lists the input.
 func (f *Frontier) Begin() Round {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return Round{f.epoch, f.reached, time.Now()}
+	return Round{f.epoch, f.reached, time.Now(), f.last.isDue}
 }
 
 // Done is called when all splits that the round has found were sent to subtasks.
@@ -238,6 +243,7 @@ func (f *Frontier) Done(r Round) {
 	defer f.mu.Unlock()
 	if r.epoch == f.epoch {
 		f.bound, f.discoveredAt = max(f.bound, r.reached), r.began
+		f.last.done = f.last.done || r.last
 		f.update()
 	}
 }

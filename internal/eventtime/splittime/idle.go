@@ -57,8 +57,11 @@ func (s *Tracker) wakeLagging() {
 	s.combined.recompute(false)
 }
 
+// quietTimeout returns the longest quiet time in milliseconds that the strategy waits for, or 0.
+func (s *Tracker) quietTimeout() int64 { return max(s.strategy.Idle, s.strategy.WallLag) }
+
 func (s *Tracker) tick(sp *split, passed int64) {
-	timeout := max(s.strategy.Idle, s.strategy.WallLag)
+	timeout := s.quietTimeout()
 	switch {
 	case timeout == 0:
 	case sp.sawRecords:
@@ -89,6 +92,9 @@ func (sp *split) confirm(at time.Time, timeout int64) {
 	}
 	if at.IsZero() || sp.confirmed.IsZero() {
 		sp.quiet, sp.confirmed = 0, at
+		if !at.IsZero() && !sp.hadRecords && sp.quietSince != 0 {
+			sp.quiet = max(0, at.UnixMilli()-sp.quietSince)
+		}
 		return
 	}
 	// A long gap between two confirmations may be a freeze of the whole machine,

@@ -1,5 +1,7 @@
 package splittime
 
+import "time"
+
 // Saved is the event time of the splits of one subtask.
 type Saved struct {
 	// Strategy identifies the watermark strategy. The watermarks are valid only for an equal one.
@@ -14,6 +16,9 @@ type Split struct {
 	// Watermark is in milliseconds since the epoch. It is math.MinInt64 if there is none.
 	Watermark int64 `json:"watermark"`
 	Idle      bool  `json:"idle,omitempty"`
+	// QuietSince is the wall clock in milliseconds since which the split has had no records. It is 0 unless
+	// SaveQuiet has set it.
+	QuietSince int64 `json:"quiet_since,omitempty"`
 }
 
 // Combine returns the watermark that follows from saved splits: the lowest of the active splits or, if all are idle,
@@ -33,16 +38,20 @@ func Combine(splits []Split) int64 {
 func (s *Tracker) Save() Saved {
 	saved := Saved{Strategy: s.strategy.Identity}
 	for _, sp := range s.order {
-		c := s.combined.channels[sp.channel]
-		t := Split{ID: sp.id, Watermark: c.watermark, Idle: c.state == idle || sp.wasIdle}
-		if sp.generator != nil {
-			t.Watermark = max(t.Watermark, min(sp.generator.Current(), End-1))
-		}
-		if t.Watermark != None || t.Idle {
+		if t := s.save(sp); t.Watermark != None || t.Idle {
 			saved.Splits = append(saved.Splits, t)
 		}
 	}
 	return saved
+}
+
+func (s *Tracker) save(sp *split) Split {
+	c := s.combined.channels[sp.channel]
+	t := Split{ID: sp.id, Watermark: c.watermark, Idle: c.state == idle || sp.wasIdle}
+	if sp.generator != nil {
+		t.Watermark = max(t.Watermark, min(sp.generator.Current(), End-1))
+	}
+	return t
 }
 
 // Restore raises the watermark of a known split to a saved value, and makes the split active. If it was idle and has
@@ -53,7 +62,10 @@ func (s *Tracker) Restore(saved Split) {
 		return
 	}
 	s.combined.raise(sp.channel, min(saved.Watermark, End-1))
-	sp.wasIdle = saved.Idle && !sp.hadRecords
+	sp.wasIdle, sp.quietSince = saved.Idle && !sp.hadRecords, saved.QuietSince
+	if sp.quietSince != 0 { // The next confirmation applies the stored time.
+		sp.confirmed = time.Time{}
+	}
 	// Only the change from active to idle releases the watermark of a quiet split.
 	if c := &s.combined.channels[sp.channel]; c.state == idle {
 		c.state = active

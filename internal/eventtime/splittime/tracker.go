@@ -58,6 +58,8 @@ type split struct {
 	sawRecords bool
 	// hadRecords is true after the first record. Until then, wasIdle is true if the split was restored as idle.
 	hadRecords, wasIdle bool
+	// quietSince is the restored Split.QuietSince. It applies until hadRecords is true.
+	quietSince int64
 	// confirmed is the reader's confirmation up to which quiet has counted, or zero.
 	confirmed time.Time
 	// unconfirmed is the part of quiet that was added without confirmations since the last

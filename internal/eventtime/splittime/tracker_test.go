@@ -42,7 +42,7 @@ func TestIdleClockPauses(t *testing.T) {
 	s.Advance()
 	wantSaved(t, s)
 	s.pass(10_100)
-	wantSaved(t, s, Split{"a", None, true})
+	wantSaved(t, s, Split{ID: "a", Watermark: None, Idle: true})
 	s.Resume("b")
 	s.Tick(11_100, true)
 	if c := s.Advance(); c != (Change{Switched: true}) || !s.Idle() {
@@ -55,7 +55,7 @@ func TestSaveIncludesTheRecordsSinceTheLastAdvance(t *testing.T) {
 	s.Restore(Split{ID: "b", Watermark: 50})
 	s.feed("a", 10)
 	s.feed("b", 20)
-	wantSaved(t, s, Split{"a", 9, false}, Split{"b", 50, false})
+	wantSaved(t, s, Split{ID: "a", Watermark: 9}, Split{ID: "b", Watermark: 50})
 }
 
 func TestARestoredIdleSplitHoldsEventTimeUntilItIsKnownToBeEmpty(t *testing.T) {
@@ -63,8 +63,8 @@ func TestARestoredIdleSplitHoldsEventTimeUntilItIsKnownToBeEmpty(t *testing.T) {
 		s := twoSplits()
 		var confirmed time.Time
 		s.Confirm(func(string) (time.Time, bool) { return confirmed, true })
-		s.Restore(Split{"a", 100, true})
-		s.Restore(Split{"b", 500, false})
+		s.Restore(Split{ID: "a", Watermark: 100, Idle: true})
+		s.Restore(Split{ID: "b", Watermark: 500})
 		s.pass(0, 5000)
 		if s.Watermark() != 100 {
 			t.Fatalf("got the watermark %d before the confirmation", s.Watermark())
@@ -83,8 +83,8 @@ func TestARestoredIdleSplitHoldsEventTimeUntilItIsKnownToBeEmpty(t *testing.T) {
 func TestRestoreAppliesToSplitsThatHaveBecomeIdle(t *testing.T) {
 	s := twoSplits()
 	s.pass(0, 1000)
-	s.Restore(Split{"a", 100, false})
-	s.Restore(Split{"b", 500, false})
+	s.Restore(Split{ID: "a", Watermark: 100})
+	s.Restore(Split{ID: "b", Watermark: 500})
 	s.pass(1001, 2001)
 	if s.Watermark() != 500 || !s.Idle() {
 		t.Errorf("got the watermark %d, idle %t", s.Watermark(), s.Idle())

@@ -139,7 +139,7 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 			q.lastBarrier, q.carrier = b.ID, b.Carrier
 			e.Barrier, err = in.arrived(&b)
 		}
-	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn:
+	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.CaughtUp:
 	default:
 		err = frame.ErrMalformed
 	}

@@ -60,10 +60,18 @@ func (c *Call) TakeMigrations() (opts []state.Option) {
 	return opts
 }
 
-// TakeLoadFirst applies stream.LoadFirst.
+// TakeLoadFirst applies stream.LoadFirst and stream.LoadFirstAtEachStart.
 func (c *Call) TakeLoadFirst() {
 	if c.TakeFlag("LoadFirst") {
 		c.Load = graph.LoadSecondFirst
+	}
+	c.TakeLoadFirstAtEachStart()
+}
+
+// TakeLoadFirstAtEachStart applies stream.LoadFirstAtEachStart.
+func (c *Call) TakeLoadFirstAtEachStart() {
+	if c.TakeFlag("LoadFirstAtEachStart") {
+		c.Load, c.LoadsAtEachStart = graph.LoadSecondFirst, true
 	}
 }
 

@@ -11,11 +11,11 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 		return stage.Part{}, nil
 	}
 	o.EnterUserCode() // the watermark generator
-	saved := o.splits.Save()
+	saved := saveSplitTimes(o.Context, o.splits)
 	o.LeaveUserCode()
 	own := splittime.Split{ID: inputSplit, Watermark: watermark.None, Idle: o.idle}
 	for _, t := range saved.Splits {
-		own.Watermark = t.Watermark
+		own.Watermark, own.QuietSince = t.Watermark, t.QuietSince
 	}
 	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
 	return stage.Part{EventTime: &saved}, nil
@@ -53,6 +53,7 @@ func (o *assignerOp) restore(from *stage.Restore) {
 	}
 	o.resumed = splittime.Combine(stored)
 	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
+	o.resumeQuietTime(stored)
 }
 
 // checkFirstBatch compares the first records after a restore with the restored watermark.

@@ -43,6 +43,8 @@ type sourceOp struct {
 	load     sourceLoad
 	restored restoredTime
 	queue    sourceQueue
+	// timeCaughtUp is set by checkTimeCaughtUp.
+	timeCaughtUp bool
 }
 
 func (o *sourceOp) OnActive(f func()) { o.active = f }
@@ -52,7 +54,7 @@ func (o *sourceOp) Join(c *stage.Context) {
 	if c.Batch {
 		o.strategy = o.strategy.TimestampsOnly()
 	}
-	o.load.begin(c)
+	o.load.begin(c, o.factory)
 	o.align.join(c, o.strategy.Alignment())
 	o.shared.join(c, o.strategy.AwaitsDiscovery(), o.strategy.WallClockLag())
 }
@@ -254,14 +256,17 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 	o.splits.Advance()
 	o.LeaveUserCode()
 	o.newSplit.warn(false)
-	o.align.report(now, o.splits.Watermark(), o.splits.Idle())
+	aligned, alignedIdle := o.alignedTime()
+	o.align.report(now, aligned, alignedIdle)
 	if !o.warnedNoSplits && o.splits.Waiting() >= time.Minute {
 		o.warnedNoSplits = true
 		o.Context.Logger.Warn("a reader without splits holds back event time; if it is to get no split, its enumerator must call Assign without splits, or NoMoreSplits")
 	}
 	o.ahead.publish(o.Context.Metrics, o.splits)
 	o.warnIfStanding()
-	return o.shared.advance(o.splits, o.timeLimit(reading))
+	wm, idle := o.shared.advance(o.splits, o.timeLimit(reading))
+	o.checkTimeCaughtUp()
+	return wm, idle
 }
 
 func (o *sourceOp) Pending() bool { return o.rest.Len() > 0 }

@@ -18,6 +18,8 @@ type aligner struct {
 	member alignment.Member
 	// limit is the alignment limit with which the splits were last compared.
 	limit int64
+	// own is the watermark of the last call of report.
+	own int64
 	// dueSplits is true if splits may have advanced since that comparison.
 	dueSplits bool
 	// reportedWatermark is the last reported watermark, and reportedAt is the time of that
@@ -30,7 +32,7 @@ type aligner struct {
 }
 
 func (a *aligner) join(c *stage.Context, to watermark.Alignment) {
-	a.Alignment = to
+	a.Alignment, a.own = to, watermark.None
 	if to.Group != "" && c.Alignment != nil {
 		a.member = c.Alignment.Join(to.Group, to.Drift, c.Wake)
 		a.limit, a.dueSplits = a.member.Limit(), true
@@ -41,6 +43,7 @@ func (a *aligner) join(c *stage.Context, to watermark.Alignment) {
 // drift, because other sources may then have reached their limit.
 func (a *aligner) report(now, watermark int64, idle bool) {
 	a.wasHeld, a.dueSplits = a.held, true
+	a.own = watermark
 	if a.member == nil || !idle && watermark == connector.NoTimestamp {
 		return
 	}
@@ -70,7 +73,7 @@ func (o *sourceOp) isHeld() (bool, error) {
 	if a.member == nil || o.load.awaited(o.Context) || o.queue.stop != nil {
 		return false, nil
 	}
-	own := o.splits.Watermark()
+	own := a.own
 	if limit := a.member.Limit(); limit != a.limit || a.dueSplits {
 		a.limit, a.dueSplits = limit, false
 		if err := o.alignSplits(min(limit, addCapped(own, a.Drift))); err != nil {

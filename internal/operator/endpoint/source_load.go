@@ -5,23 +5,38 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
-// sourceLoad is a source subtask's part of the initial load.
+// sourceLoad is a source subtask's part of the initial load, and of the backlog of this start.
 type sourceLoad struct {
 	// active is true while an operator depends on a load that is not done.
 	active, done bool
+	// behind is true while the job depends on a backlog that is not read.
+	behind bool
+	// asking is true until the reader has reported the end of either.
+	asking bool
 }
 
-func (l *sourceLoad) begin(c *stage.Context) {
+func (l *sourceLoad) begin(c *stage.Context, source *Source) {
 	l.done = c.Restore != nil && c.Restore.Loaded
 	l.active = !l.done && c.Load != graph.LoadIgnored
+	known := source.Bounded() || source.ReportsBacklog()
+	l.behind = known && c.Backlog != graph.LoadIgnored
+	l.asking = l.active || l.behind
+	if !known && l.done && c.Backlog == graph.LoadAwaited {
+		health.WarnOnce(c.Context, "the source does not report its backlog after a restart, "+
+			"so stream.LoadFirstAtEachStart does not wait for it; implement connector.BacklogReporter")
+	}
 	if l.awaited(c) {
 		c.Metrics.SetGauge(stage.GaugeID{Name: stage.LoadingGauge}, 1)
 	}
 }
 
-func (l *sourceLoad) awaited(c *stage.Context) bool { return l.active && c.Load == graph.LoadAwaited }
+// awaited reports whether an operator waits for records that the subtask has yet to read.
+func (l *sourceLoad) awaited(c *stage.Context) bool {
+	return l.active && c.Load == graph.LoadAwaited || l.behind && c.Backlog == graph.LoadAwaited
+}
 
 // update asks the reader for its progress.
 func (l *sourceLoad) update(c *stage.Context, reader any, bounded bool) {
@@ -31,35 +46,64 @@ func (l *sourceLoad) update(c *stage.Context, reader any, bounded bool) {
 			health.WarnOnce(c.Context, "the source is unbounded and does not report the end of its initial load, "+
 				"so no operator waits for its backlog; implement connector.LoadReporter in its reader")
 		}
-		l.finish(c)
+		l.finishLoad(c)
 	case ok && records == 0:
-		l.finish(c)
+		l.finishLoad(c)
 	case ok && records > 0 && l.awaited(c):
 		c.Metrics.SetGauge(stage.GaugeID{Name: stage.LoadPendingGauge}, records)
 	}
 }
 
-func (l *sourceLoad) finish(c *stage.Context) {
-	if l.active {
-		l.active, l.done = false, true
+func (l *sourceLoad) finishLoad(c *stage.Context) {
+	l.done = l.done || l.active
+	l.active, l.asking = false, false
+	if !l.awaited(c) {
 		c.Metrics.SetGauge(stage.GaugeID{Name: stage.LoadingGauge}, connector.UnknownGauge)
 		c.Metrics.SetGauge(stage.GaugeID{Name: stage.LoadPendingGauge}, connector.UnknownGauge)
+	}
+}
+
+// finish ends both the load and the backlog.
+func (l *sourceLoad) finish(c *stage.Context) {
+	if l.active || l.behind {
+		l.behind = false
+		l.finishLoad(c)
+	}
+}
+
+func (o *sourceOp) askForLoad() {
+	if o.load.asking {
+		o.EnterUserCode()
+		o.load.update(o.Context, o.reader.untypedReader, o.factory.Bounded())
+		o.LeaveUserCode()
 	}
 }
 
 // Loaded implements stage.Source.
 func (o *sourceOp) Loaded() bool {
 	if o.load.active {
-		o.EnterUserCode()
-		o.load.update(o.Context, o.reader.untypedReader, o.factory.Bounded())
-		o.LeaveUserCode()
+		o.askForLoad()
 	}
 	return o.load.done
 }
 
+// CaughtUp implements stage.Source.
+func (o *sourceOp) CaughtUp() bool {
+	o.askForLoad()
+	if o.load.asking {
+		return false
+	}
+	if late, ok := o.reader.untypedReader.(jobcontext.LateBacklog); ok && o.load.behind && !late.BacklogRead() {
+		return false
+	}
+	o.load.finish(o.Context)
+	hasWatermarks := o.strategy.HasEventTime() && o.strategy.Generates()
+	return !o.Context.ScheduledRun || !hasWatermarks || o.timeCaughtUp
+}
+
 // assignNothing passes an assignment without splits to a reader that reports a backlog.
 func (o *sourceOp) assignNothing() error {
-	if !o.load.active {
+	if !o.load.asking {
 		return nil
 	}
 	return o.RunUserCode(func() error {
@@ -69,4 +113,10 @@ func (o *sourceOp) assignNothing() error {
 		_, add, _ := o.factory.prepareSplits(o.reader.untypedReader, nil)
 		return add()
 	})
+}
+
+// ReportsBacklog implements connector.BacklogReporter.
+func (s *Source) ReportsBacklog() bool {
+	r, ok := s.connector.(connector.BacklogReporter)
+	return ok && r.ReportsBacklog()
 }

@@ -122,7 +122,7 @@ func (o *sourceOp) applyTimes() {
 // saveTimes returns the event time for a snapshot. It includes the restored times that have not taken effect yet.
 func (o *sourceOp) saveTimes() *splittime.Saved {
 	o.EnterUserCode() // the watermark generators
-	saved := o.splits.Save()
+	saved := saveSplitTimes(o.Context, o.splits)
 	o.LeaveUserCode()
 	for _, t := range o.restored.claimed {
 		saved.Splits = append(saved.Splits, t)

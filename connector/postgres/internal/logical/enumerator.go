@@ -29,6 +29,8 @@ type sourceEvent struct {
 	OldestRetained int64
 	// Copied tells the enumerator that the reader has its own copy of the slot.
 	Copied bool
+	// NeedsCheckpoint asks the enumerator to request a checkpoint.
+	NeedsCheckpoint bool `json:",omitempty"`
 	// SetAside is a reader's note of the rows that it has set aside, for the enumerator.
 	SetAside *keyRange `json:",omitempty"`
 }
@@ -294,6 +296,9 @@ func (e *enumerator) assign() error {
 func (e *enumerator) HandleSourceEvent(_ int, event any) error {
 	if event.(sourceEvent).Copied {
 		e.admin.disconnect()
+	}
+	if event.(sourceEvent).NeedsCheckpoint {
+		connector.RequestCheckpoint(e.ctx.Context())
 	}
 	if note := event.(sourceEvent).SetAside; note != nil && e.log != nil {
 		e.takeBack([]Split{{Range: note}})

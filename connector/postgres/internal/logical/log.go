@@ -111,6 +111,9 @@ func (s *logStream) open(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if err := s.findBacklogEnd(ctx); err != nil {
+		return err
+	}
 	former, slot := cmp.Or(s.slot, o.Slot), o.Slot
 	process, _, err := o.verifySlot(ctx, queries.Connection, former, at.LSN)
 	switch {
@@ -267,7 +270,11 @@ func (s *logStream) tick(ctx context.Context) error {
 	}
 	s.nextTick = time.Now().Add(statusPeriod)
 	// A server that shuts down waits until the last status has flushed everything, or has no flush position.
-	return errors.Join(s.sendStatus(released, false), s.sendStatus(0, true), s.conn.Conn().SetReadDeadline(s.nextTick))
+	err := errors.Join(s.sendStatus(released, false), s.sendStatus(0, true), s.conn.Conn().SetReadDeadline(s.nextTick))
+	if err == nil {
+		s.reader.confirm(uint64(released))
+	}
+	return err
 }
 
 // sendStatus advances the slot to flushed, unless that is 0. The function of pglogrepl would replace 0

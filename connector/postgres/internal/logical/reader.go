@@ -63,7 +63,8 @@ type Reader struct {
 	// released is the position before which no retained checkpoint needs the log.
 	released atomic.Uint64
 	// sender is the server process that has last sent the log to this reader. Only the fetcher uses it.
-	sender uint32
+	sender  uint32
+	backlog backlog
 }
 
 type storedPosition struct {
@@ -210,6 +211,7 @@ func (r *Reader) Snapshot(checkpoint int64) ([]Split, error) {
 
 // HandleEvent implements connector.Reader.
 func (r *Reader) HandleEvent(event any) error {
+	r.backlog.requested = false
 	for oldest := event.(sourceEvent).OldestRetained; len(r.stored) > 0 && r.stored[0].checkpoint <= oldest; r.stored = r.stored[1:] {
 		r.released.Store(uint64(r.stored[0].at))
 	}

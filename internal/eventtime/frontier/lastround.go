@@ -1,0 +1,29 @@
+package frontier
+
+import "slices"
+
+// lastRound is the discovery that releases the event time of a scheduled run's backlog. Without it, a run that is
+// shorter than the discovery interval would release no event time at all.
+type lastRound struct {
+	// due is closed when isDue is set.
+	due         chan struct{}
+	isDue, done bool
+}
+
+// CaughtUp is called by a subtask that awaits discovery, after it has reported the event time at the end of its backlog.
+// It reports whether Released includes the backlogs of all subtasks.
+func (f *Frontier) CaughtUp(subtask int) (released bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.members[subtask].caughtUp = true
+	reading := slices.ContainsFunc(f.members, func(m member) bool { return !m.caughtUp && !m.left })
+	if !f.last.isDue && !reading && f.started && !f.inFlight() {
+		f.last.isDue = true
+		close(f.last.due)
+	}
+	return f.last.isDue && (f.last.done || !f.discovers) && !f.inFlight()
+}
+
+// LastRoundDue returns a channel that is closed when all subtasks have called CaughtUp. The enumerator should
+// then not wait for its next discovery.
+func (f *Frontier) LastRoundDue() <-chan struct{} { return f.last.due }
