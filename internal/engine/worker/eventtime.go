@@ -52,8 +52,9 @@ func (r *Restored) planEventTime(g *graph.Graph) {
 		}
 		origins := n.TimeOrigins()
 		limit := latestPlausible(origins, r.meta.Triggered)
-		isAhead := func(s snapshot.Subtask) bool { return storedWatermark(n, s) > limit }
-		if slices.ContainsFunc(op.Subtasks, isAhead) {
+		isAhead := func(s snapshot.Subtask) bool { return storedWatermark(s) > limit }
+		// Closed windows can be ahead with correct timestamps: a drain at 12:00 closes the daily window until 24:00.
+		if !n.KeepsWindowsClosed && slices.ContainsFunc(op.Subtasks, isAhead) {
 			r.ops[n.ID] = withoutEventTime(op, isAhead)
 			t.ahead = append(t.ahead, n.ID)
 		}
@@ -82,14 +83,11 @@ func latestPlausible(origins []*graph.Node, at int64) int64 {
 	return at + ahead + aheadTolerance.Milliseconds()
 }
 
-// storedWatermark returns the highest watermark that a stored subtask of n can give to a restore, or math.MinInt64.
-func storedWatermark(n *graph.Node, s snapshot.Subtask) int64 {
+// storedWatermark returns the highest watermark that a stored subtask can give to a restore, or math.MinInt64.
+func storedWatermark(s snapshot.Subtask) int64 {
 	wm := int64(math.MinInt64)
 	if s.Watermark != nil {
 		wm = *s.Watermark
-	}
-	if s.Expiry != nil && n.KeepsWindowsClosed {
-		wm = max(wm, s.Expiry.Removed)
 	}
 	if s.Published != nil && s.Published.Watermark != math.MaxInt64 {
 		wm = max(wm, s.Published.Watermark)

@@ -186,7 +186,7 @@ func TestMaxAheadRepairsAJobAfterATimestampFromTheFuture(t *testing.T) {
 			f.put("a", 0, 200, 300)
 			var log logText
 			h := f.start(16, build, log.option())
-			if variant == "one of two sources" { // The other source may be ahead on purpose.
+			if variant == "one of two sources" || variant == "closed windows" { // These may be ahead on purpose.
 				f.runUntil(h, 5, 100, future)
 				log.want(t, snapshot.DiscardEventTimeKey, true)
 				return
@@ -198,6 +198,32 @@ func TestMaxAheadRepairsAJobAfterATimestampFromTheFuture(t *testing.T) {
 			f.runUntil(f.start(2, build), 7, 100, future, 200, 300)
 		})
 	}
+}
+
+// The drain closes a window that ends years after MaxAhead, although no timestamp is from the future.
+func TestMaxAheadKeepsTheWindowsOfADrainClosed(t *testing.T) {
+	const century = 100 * 365 * 24 * time.Hour
+	f := newFixture(t, 1)
+	build := func(j *stream.Job) stream.Stream[int64] {
+		in := stream.KeyBy(f.from(j, "a", f.topic("a"), inOrder.MaxAhead(time.Hour)), oneKey)
+		return stream.Aggregate(in, "centuries", window.Tumbling(century), agg.Sum(same),
+			func(_ int64, _ window.Span, sum int64) int64 { return sum }, stream.KeepWindowsClosed())
+	}
+	drain := func(n int, opts ...runner.Option) string {
+		h := f.start(1, build, opts...)
+		f.settle(h, n)
+		path, err := h.DrainWithSavepoint(f.ctx, t.TempDir())
+		f.must(err)
+		return path
+	}
+	f.put("a", 0, 100)
+	path := drain(1)
+	f.put("a", 0, 200)
+	f.dir = t.TempDir()
+	var log logText
+	drain(2, runner.WithRestore(path), log.option())
+	f.want(100)
+	log.want(t, "exceeds MaxAhead", false)
 }
 
 func TestKeyDiscardsEventTimeOnce(t *testing.T) {
