@@ -76,7 +76,7 @@ step_newest_deps() {
     tar -c --null -T - | tar -x -C "$copy"
   go -C "$copy" get -u ./...
   go -C "$copy" mod tidy # The tests need checksums that go get does not add.
-  go -C "$copy" test ./connector/...
+  go -C "$copy" test ./connector/... ./codec/protobuf
 }
 
 # The tag checks the type of every erased.Ref and every access to state memory; see internal/gotype/erased and

@@ -107,16 +107,26 @@ func MessageOf(t reflect.Type) *Message {
 	bind(&m.marshal, methods.FieldByName("Marshal"))
 	bind(&m.unmarshal, methods.FieldByName("Unmarshal"))
 	bind(&m.equal, methods.FieldByName("Equal"))
-	resolver, _ := methods.FieldByName("Unmarshal").Type().In(0).FieldByName("Resolver")
-	reflect.NewAt(resolver.Type, unsafe.Pointer(&m.extensions)).Elem().Set(extensionRegistry(descriptor))
+	if registry := extensionRegistry(descriptor); registry.IsValid() {
+		resolver, _ := methods.FieldByName("Unmarshal").Type().In(0).FieldByName("Resolver")
+		reflect.NewAt(resolver.Type, unsafe.Pointer(&m.extensions)).Elem().Set(registry)
+	}
 	return m
 }
 
 // extensionRegistry returns protoregistry.GlobalTypes, without which the runtime cannot decode an extension. The
-// descriptor of each generated file refers to it.
+// descriptor of each generated file refers to it in a private field. If a later runtime lacks that field, the result
+// is zero, so that only messages with extensions are affected.
 func extensionRegistry(message reflect.Value) reflect.Value {
 	file := message.MethodByName("ParentFile").Call(nil)[0].Elem().Elem()
-	field := file.FieldByName("builder").FieldByName("TypeResolver")
+	builder := file.FieldByName("builder")
+	if builder.Kind() != reflect.Struct {
+		return reflect.Value{}
+	}
+	field := builder.FieldByName("TypeResolver")
+	if field.Kind() != reflect.Interface {
+		return reflect.Value{}
+	}
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem().Elem()
 }
 
