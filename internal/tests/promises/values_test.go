@@ -64,7 +64,7 @@ func (p *previous[T]) Process(c *stream.Ctx[int, returned], v T) error {
 	return errors.Join(err, p.list.Err(), p.entries.Err(), p.value.Set(v), p.list.Clear(), p.list.Add(v), p.entries.Put(0, v))
 }
 
-var valuePlaces = []string{"value", "list", "map", "operator", "window", "join", "pattern", "table", "top", "collect", "wire"}
+var valuePlaces = []string{"value", "list", "map", "operator", "window", "join", "pattern", "table", "top", "collect", "reduce", "wire"}
 
 // everyPlace returns each record from each place, once the record of the next second has arrived.
 func everyPlace[T any](in stream.Stream[T]) stream.Stream[returned] {
@@ -87,7 +87,8 @@ func everyPlace[T any](in stream.Stream[T]) stream.Stream[returned] {
 			}
 		}),
 		aggregate("top", agg.Top(1, func(T) int { return 0 })),
-		aggregate("collect", agg.Collect(func(v T) T { return v })))
+		aggregate("collect", agg.Collect(func(v T) T { return v })),
+		stream.Aggregate(keyed, "reduce", second, agg.Reduce(func(a, _ T) T { return a }), func(_ int, _ window.Span, v T) returned { return returned{"reduce", v} }))
 }
 
 func throughWire[T any](v T) (out T) {
@@ -128,7 +129,7 @@ func checkReturned(t *testing.T, all []returned, given any, outsideTables tolera
 	}
 	for _, place := range valuePlaces {
 		allowed := outsideTables
-		if place == "table" || place == "wire" {
+		if place == "table" || place == "reduce" || place == "wire" {
 			allowed = tolerance{}
 		}
 		if got, want := allowed.describe(reflect.ValueOf(byPlace[place])), allowed.describe(reflect.ValueOf(given)); got != want {
