@@ -36,6 +36,7 @@ type config struct {
 	// wallLag is the argument of FollowWallClock in milliseconds, or 0.
 	wallLag        int64
 	awaitDiscovery bool
+	orderFiles     bool
 	excluded       bool
 	// name describes the constructor.
 	name string
@@ -184,7 +185,8 @@ func (c *config) withFollowWallClock(lag time.Duration) *config {
 // of partitions, topics or files allows. The records of a split that is added
 // while the job runs are then not late, provided that the out-of-orderness bound
 // holds for the input as a whole. Results are delayed by up to the discovery
-// interval, and event time stands still while discovery fails.
+// interval, and event time stands still while discovery fails. For files that
+// overlap in time, use [Strategy.OrderFiles].
 func (s Strategy[T]) AwaitDiscovery() Strategy[T] {
 	return Strategy[T]{config: s.config.clone().withAwaitDiscovery()}
 }
@@ -192,6 +194,24 @@ func (s Strategy[T]) AwaitDiscovery() Strategy[T] {
 func (c *config) withAwaitDiscovery() *config {
 	c.awaitDiscovery = true
 	return c.needsGenerator("AwaitDiscovery")
+}
+
+// OrderFiles replays files that overlap in time without making their records late, also within a hybrid
+// source. At each start, and for each new file, the file source reads the first records of every unread
+// file, or of every range of a large file. It assigns them in the order of their event times instead of their
+// paths, and holds event time at the earliest one that is not yet read. The out-of-orderness bound must hold
+// within each file. Windows and joins keep the event time that the files being read span, however long
+// the history is.
+//
+// The option includes [Strategy.AwaitDiscovery], which is its only effect on other sources. The format and the
+// timestamp function see the first records twice, on different goroutines, and must give the same results.
+func (s Strategy[T]) OrderFiles() Strategy[T] {
+	return Strategy[T]{config: s.config.clone().withOrderFiles()}
+}
+
+func (c *config) withOrderFiles() *config {
+	c.awaitDiscovery, c.orderFiles = true, true
+	return c.needsGenerator("OrderFiles")
 }
 
 func (c *config) needsGenerator(option string) *config {
@@ -265,6 +285,9 @@ func (c *config) describe() string {
 	option(c.align.Group != "", "align:"+c.align.Group, c.align.Drift)
 	if c.awaitDiscovery {
 		text += " await-discovery"
+	}
+	if c.orderFiles {
+		text += " order-files"
 	}
 	return text
 }

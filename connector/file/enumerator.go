@@ -23,6 +23,8 @@ type enumerator struct {
 	release func() error
 	// split is the maximum size of a split in bytes, or 0 for whole files.
 	split int64
+	// order is nil unless the watermark strategy has OrderFiles.
+	order *timeOrder
 
 	started    bool // the first discovery of the job is done
 	ready      bool // the first discovery of this attempt is done, or is not needed
@@ -78,6 +80,7 @@ func (e *enumerator) Start() error {
 		e.ctx.CallAsync(e.discover, e.relisted, 0, 0)
 	case e.started:
 		e.ready = true // a bounded source discovers its files only once
+		return e.serveQueue()
 	default:
 		e.ctx.CallAsync(e.discover, e.discovered, 0, 0)
 	}
@@ -154,7 +157,7 @@ func (e *enumerator) discovered(result any, err error) error {
 			"files", len(e.writing), "first", slices.Min(slices.Collect(maps.Keys(e.writing))))
 	}
 	e.started, e.ready, e.assigning = true, true, true
-	return e.serveWaiting()
+	return e.serveQueue()
 }
 
 // relisted handles the listing of a restored bounded source, which only looks for corrected files. If the listing has
@@ -166,7 +169,7 @@ func (e *enumerator) relisted(result any, _ error) error {
 		}
 	}
 	e.ready, e.assigning = true, true
-	return e.serveWaiting()
+	return e.serveQueue()
 }
 
 // awaitAssignment makes l the pending listing, whose files must be assigned before it is reported.
@@ -258,6 +261,9 @@ func (e *enumerator) HandleSplitRequest(subtask int, _ string) error {
 // serveWaiting answers as many waiting requests as possible, and drops the requests of readers that
 // have failed.
 func (e *enumerator) serveWaiting() error {
+	if e.order != nil && e.order.previewing {
+		return nil
+	}
 	if err := e.returnOwned(); err != nil {
 		return err
 	}
@@ -267,9 +273,7 @@ func (e *enumerator) serveWaiting() error {
 		switch {
 		case !slices.Contains(readers, subtask):
 		case len(e.unassigned) > 0:
-			next := e.unassigned[0]
-			e.unassigned, e.backlog = e.unassigned[1:], e.backlog-1
-			if err := e.ctx.Assign(subtask, next); err != nil {
+			if err := e.assignNext(subtask); err != nil {
 				return err
 			}
 		case e.config.every <= 0:
@@ -287,7 +291,8 @@ func (e *enumerator) serveWaiting() error {
 		}
 	}
 	e.waiting = still
-	if e.done != nil && len(e.writing) == 0 && e.backlog <= 0 {
+	// With OrderFiles, the hold on event time covers the splits that remain in the queue.
+	if e.done != nil && len(e.writing) == 0 && (e.backlog <= 0 || e.order != nil) {
 		e.done()
 		e.done = nil
 	}

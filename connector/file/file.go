@@ -4,7 +4,8 @@
 //
 // Each file is read once and must not change while it is read. Every record is read exactly
 // once, even after failures. Large files are split into ranges that several subtasks read in
-// parallel. Files are assigned in the order of their paths.
+// parallel. Files are assigned in the order of their paths, or of their event times if the watermark
+// strategy has OrderFiles.
 package file
 
 import (
@@ -299,7 +300,9 @@ func (s *Files[T]) NewEnumerator(ctx connector.EnumeratorContext[Split], restore
 	if s.config.err != nil {
 		return nil, s.config.err
 	}
-	return newEnumerator(ctx, &s.config, s.format.Splittable(), restored), nil
+	e := newEnumerator(ctx, &s.config, s.format.Splittable(), restored)
+	e.order = newTimeOrder(ctx.Context(), previewOf(s.format))
+	return e, nil
 }
 
 // NewReader creates the reader of one subtask. It returns a fatal error if the configuration is

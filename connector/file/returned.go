@@ -6,19 +6,20 @@ import (
 )
 
 // AddSplitsBack puts the splits at the front of the queue, because they are the oldest. The splits that a reader had in
-// the snapshot go back to it, so that they hold back event time and get their watermarks back.
+// the snapshot go back to it, so that they hold back event time and get their watermarks back. With OrderFiles, they
+// wait for their turn instead.
 func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 	e.unassigned = append(slices.Clone(splits), e.unassigned...)
 	e.backlog += len(splits)
 	for _, s := range splits {
-		if !e.assigning || s.Next != Begin {
+		if e.order == nil && (!e.assigning || s.Next != Begin) {
 			e.own(subtask%e.ctx.Parallelism(), s)
 		}
 	}
 	switch {
 	case e.assigning:
 		e.checkReturned(slices.Clone(splits))
-		return e.serveWaiting()
+		return e.serveQueue()
 	case e.ready: // A restored bounded source had no reason to list its files so far.
 		e.ready = false
 		e.ctx.CallAsync(e.discover, e.relisted, 0, 0)

@@ -39,7 +39,7 @@ func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 	if e.assigned != nil {
 		e.assigned.add(subtask, ev.Splits)
 	}
-	ev.Seq = e.frontier.Send(subtask)
+	ev.Seq, ev.FirstWatermark = e.frontier.Send(subtask), e.frontier.Sending()
 	send := func() { e.readers[subtask].PostEvent(ev) }
 	if e.held {
 		e.outbox = append(e.outbox, send)

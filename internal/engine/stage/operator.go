@@ -110,6 +110,8 @@ type SourceEvent struct {
 	Seq int64
 	// Splits are encoded by the source's split codec.
 	Splits [][]byte
+	// FirstWatermark precedes all records of Splits. It is nil if it is unknown.
+	FirstWatermark *int64
 	// NoMoreSplits is true if no further splits will be assigned.
 	NoMoreSplits bool
 	// FirstSplitsAssigned follows the splits that the enumerator has restored or found at its start. The

@@ -18,6 +18,8 @@
 // that discovery is done, except for the splits that it found, and those take part
 // in the minimum from the moment at which they are sent to a subtask.
 //
+// An enumerator that knows where its unassigned splits begin holds Released there; see [Order].
+//
 // All subtasks emit the same Released value. It therefore does not matter
 // downstream which subtask gets a new split, or whether that subtask was idle.
 package frontier
@@ -48,9 +50,23 @@ type member struct {
 	Report
 	// sent is the number of the last event for the subtask.
 	sent int64
-	left bool
+	// last is the first watermark of the splits in that event, and earlier is the lowest one of the events
+	// before it that were not reported when it was sent.
+	last, earlier int64
+	left          bool
 	// caughtUp is true once the subtask has called Frontier.CaughtUp.
 	caughtUp bool
+}
+
+// unreported returns a watermark that precedes the splits in the events that the subtask has yet to report.
+func (m *member) unreported() int64 {
+	switch {
+	case m.left || m.Seq >= m.sent:
+		return unlimited
+	case m.Seq == m.sent-1:
+		return m.last
+	}
+	return min(m.last, m.earlier)
 }
 
 // Frontier is the shared event time of one source in one attempt. It is safe for
@@ -69,6 +85,9 @@ type Frontier struct {
 	// bound is the value that reached had at the beginning of the last finished round.
 	reached, bound    int64
 	released, emitted int64
+	// hold and holdComplete are the arguments of Order.Hold. sending is that of Order.Assign during the call, or none.
+	hold, sending int64
+	holdComplete  bool
 	// idleSince is zero unless all subtasks are idle. discoveredAt is the beginning of
 	// the last finished round.
 	idleSince, discoveredAt time.Time
@@ -77,7 +96,7 @@ type Frontier struct {
 
 // New returns the frontier of a source with the given number of subtasks.
 func New(parallelism int) *Frontier {
-	f := &Frontier{members: make([]member, parallelism), last: lastRound{due: make(chan struct{})}}
+	f := &Frontier{members: make([]member, parallelism), hold: unlimited, sending: none, last: lastRound{due: make(chan struct{})}}
 	for i := range f.members {
 		f.Join(i, false)
 	}
@@ -110,12 +129,14 @@ func (f *Frontier) Leave(subtask int) {
 }
 
 // Send numbers an event of the enumerator for a subtask. Event time is not
-// released until the subtask has reported that number.
+// released, or only up to the event's first watermark, until the subtask has reported that number.
 func (f *Frontier) Send(subtask int) (seq int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.members[subtask].sent++
-	return f.members[subtask].sent
+	m := &f.members[subtask]
+	m.earlier, m.last = m.unreported(), f.sending
+	m.sent++
+	return m.sent
 }
 
 // Report updates the event time of a subtask.
@@ -131,8 +152,9 @@ func (f *Frontier) Report(subtask int, r Report) {
 func (f *Frontier) update() {
 	lowest, emitted := int64(unlimited), int64(unlimited)
 	idleLowest, idleEmitted := int64(none), int64(none)
-	active := false
+	active, waiting := false, f.hold
 	for _, m := range f.members {
+		waiting = min(waiting, m.unreported())
 		switch {
 		case m.left:
 		case m.Idle:
@@ -153,11 +175,12 @@ func (f *Frontier) update() {
 		lowest, emitted = max(idleLowest, f.reached), idleEmitted
 	}
 	f.emitted = max(f.emitted, emitted)
-	if !f.started || f.inFlight() {
+	if !f.started {
 		return
 	}
+	lowest = min(lowest, waiting)
 	f.reached = max(f.reached, lowest)
-	if f.discovers {
+	if f.discovers && !f.holdComplete {
 		lowest = min(lowest, f.bound)
 	}
 	f.released = max(f.released, lowest)
@@ -191,7 +214,7 @@ func (f *Frontier) Released() (watermark int64, limited, idle bool) {
 
 func (f *Frontier) releasedLocked() (watermark int64, limited, idle bool) {
 	limited = f.discovers && f.released == f.bound && f.bound < f.reached
-	return f.released, limited, !f.idleSince.IsZero() && f.released >= f.reached && !f.inFlight()
+	return f.released, limited, !f.idleSince.IsZero() && f.released >= f.reached && !f.inFlight() && f.hold == unlimited
 }
 
 // QuietAt returns the beginning of the last finished discovery, if all subtasks

@@ -80,3 +80,34 @@ func TestSourceThatDoesNotDiscoverIsNotHeld(t *testing.T) {
 	f.EnumeratorStarted()
 	wantReleased(t, f, 10)
 }
+
+func TestOrderReleasesEventTimeWhileSplitsAreInFlight(t *testing.T) {
+	f := discovering(2)
+	o := OrderOf(WithOrder(NewContext(t.Context(), f), nil))
+	assign := func(subtask int, first int64) (seq int64) {
+		_ = o.Assign(first, func() error {
+			seq = f.Send(subtask)
+			return nil
+		})
+		return seq
+	}
+	o.Hold(10, true)
+	f.Report(0, Report{Lowest: 100})
+	f.Report(1, Report{Lowest: none, Idle: true})
+	wantReleased(t, f, 10)
+	seq := assign(1, 10)
+	assign(1, 20)
+	o.Hold(30, true)
+	wantReleased(t, f, 10)
+	f.Report(1, Report{Lowest: 25, Seq: seq})
+	wantReleased(t, f, 20)
+	f.Report(1, Report{Lowest: 50, Seq: seq + 1, Idle: true})
+	f.Report(0, Report{Lowest: 100, Idle: true})
+	if wm, _, idle := f.Released(); wm != 30 || idle {
+		t.Fatalf("released %d, idle %t; want 30 and not idle", wm, idle)
+	}
+	o.Hold(40, false) // Beyond the backlog, event time awaits discovery.
+	wantReleased(t, f, 30)
+	f.Done(f.Begin())
+	wantReleased(t, f, 40)
+}

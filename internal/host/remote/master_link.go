@@ -105,7 +105,7 @@ func (l *link) PostAborted(id int64)         { l.send(command{Aborted: id}) }
 func (l *link) PostCommitted(id int64)       { l.send(command{Committed: id}) }
 
 func (l *link) PostEvent(e stage.SourceEvent) {
-	event := &sourceEvent{Seq: e.Seq, Splits: e.Splits, NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned}
+	event := &sourceEvent{Seq: e.Seq, Splits: e.Splits, FirstWatermark: e.FirstWatermark, NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned}
 	var err error
 	if event.Custom, err = encodeEvent(l.head, e.Custom); err != nil {
 		l.task.attempt.cancel(err)

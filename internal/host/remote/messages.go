@@ -128,6 +128,7 @@ func (b *barrier) decode() *stage.Barrier {
 type sourceEvent struct {
 	Seq                               int64
 	Splits                            [][]byte
+	FirstWatermark                    *int64 `json:",omitzero"`
 	NoMoreSplits, FirstSplitsAssigned bool
 	Custom                            *[]byte
 }

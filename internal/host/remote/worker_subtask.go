@@ -107,7 +107,10 @@ func (s *subtask) obey(c *command) error {
 			return err
 		}
 		e := c.Event
-		s.task.PostEvent(stage.SourceEvent{Seq: e.Seq, Splits: e.Splits, NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned, Custom: custom})
+		s.task.PostEvent(stage.SourceEvent{
+			Seq: e.Seq, Splits: e.Splits, FirstWatermark: e.FirstWatermark,
+			NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned, Custom: custom,
+		})
 	default:
 		s.peers.obey(c)
 	}

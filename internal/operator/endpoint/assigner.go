@@ -31,6 +31,8 @@ func (a *Assigner) Describe(n *graph.Node) error {
 	switch {
 	case a.Strategy.Alignment().Group != "":
 		return errors.New("Align pauses splits, which only a source can do: remove it, or pass the strategy to stream.From") //nolint:staticcheck // Align is a name.
+	case newTracker(a.Strategy).Strategy().OrderFiles:
+		return errors.New("OrderFiles orders the splits of a source: remove it, or pass the strategy to stream.From")
 	case a.Strategy.AwaitsDiscovery():
 		return errors.New("AwaitDiscovery waits for new splits, which only a source has: remove it, or pass the strategy to stream.From")
 	}

@@ -70,6 +70,7 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	}
 	o.clock, o.newSplit.log = newPollClock(c.WatermarkInterval), c.Logger
 	o.splits = newTracker(o.strategy)
+	o.newSplit.remedy = lateSplitRemedy(o.strategy.AwaitsDiscovery(), o.splits.Strategy().OrderFiles)
 	o.host = newConnectorContext(c)
 	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { //nolint:fatcontext // Open runs once.
 		v.DeclareQueue, v.AwaitBatch = o.declareQueue, o.hold.awaitBatch
@@ -94,10 +95,11 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	if o.strategy.Generates() {
 		o.loadTimes(c.Restore)
 	}
-	return o.addSplits(c.Restore.Splits)
+	return o.addSplits(c.Restore.Splits, nil)
 }
 
-func (o *sourceOp) addSplits(encoded [][]byte) error {
+// addSplits passes splits to the reader. first is stage.SourceEvent.FirstWatermark.
+func (o *sourceOp) addSplits(encoded [][]byte, first *int64) error {
 	if len(encoded) == 0 {
 		return nil
 	}
@@ -108,6 +110,9 @@ func (o *sourceOp) addSplits(encoded [][]byte) error {
 	for i, id := range ids {
 		o.addSplit(id)
 		o.claimAssigned(id, encoded[i])
+		if first != nil {
+			o.splits.Restore(splittime.Split{ID: id, Watermark: *first})
+		}
 	}
 	if err := o.resumeSplits(); err != nil {
 		return err
@@ -121,7 +126,7 @@ func (o *sourceOp) addSplits(encoded [][]byte) error {
 // addSplit makes a split take part in the source's watermark.
 func (o *sourceOp) addSplit(id string) {
 	o.splits.Add(id)
-	o.newSplit.add(id, o.Context.Frontier.Emitted())
+	o.newSplit.add(id, max(o.Context.Frontier.Emitted(), o.shared.emitted))
 }
 
 func (o *sourceOp) Event(e stage.SourceEvent) error {
@@ -133,7 +138,7 @@ func (o *sourceOp) Event(e stage.SourceEvent) error {
 			o.splits.Unassigned()
 			return o.assignNothing()
 		}
-		return o.addSplits(e.Splits)
+		return o.addSplits(e.Splits, e.FirstWatermark)
 	case e.FirstSplitsAssigned:
 		o.applyTimes()
 	case e.NoMoreSplits:
@@ -195,7 +200,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 		return st, o.finishSplits(), err
 	}
 	if id := o.reader.SplitID(); o.newSplit.watches(id) {
-		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted())
+		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted(), o.shared.emitted)
 	}
 	o.checkRestoredTime(o.reader.SplitID(), o.rest.Times)
 	if wait := o.queue.redelivery; wait != nil {

@@ -12,10 +12,12 @@ import (
 const newSplitWarnInterval = 5 * time.Second
 
 // newSplits warns about splits whose first records are behind the event time that
-// the source has already emitted. A split is watched until it brings a batch that
-// is on time.
+// the source has already emitted. A split is watched until it has caught up with
+// its subtask.
 type newSplits struct {
-	log     *slog.Logger
+	log *slog.Logger
+	// remedy is the result of lateSplitRemedy.
+	remedy  string
 	watched map[string]*lateSplit
 	// pending are the splits with late records that no warning has covered, oldest first.
 	pending  []*lateSplit
@@ -29,7 +31,18 @@ type lateSplit struct {
 	firstAt                      time.Time
 }
 
-// add begins to watch a split, unless the source has no event time yet.
+// lateSplitRemedy names the options against late splits that the strategy lacks.
+func lateSplitRemedy(awaitsDiscovery, ordersFiles bool) string {
+	switch {
+	case ordersFiles:
+		return "allow for more out-of-orderness, because the split is further behind the earlier input than the watermark strategy permits"
+	case awaitsDiscovery:
+		return "if the splits are files, add OrderFiles() to the watermark strategy; otherwise allow for more out-of-orderness"
+	}
+	return "add AwaitDiscovery() to the watermark strategy, or OrderFiles() if the splits are files, or allow for more out-of-orderness"
+}
+
+// add begins to watch a split, unless no watermark has been emitted yet.
 func (n *newSplits) add(id string, emitted int64) {
 	if emitted == watermark.None {
 		return
@@ -42,11 +55,13 @@ func (n *newSplits) add(id string, emitted int64) {
 
 func (n *newSplits) watches(id string) bool { return n.watched[id] != nil }
 
-// observe counts the late records in a batch of a watched split.
-func (n *newSplits) observe(id string, times []int64, emitted int64) {
+// observe counts the late records in a batch of a watched split. emitted is the event time of the source, and own that
+// of the subtask. Records between the two are on time only until the other subtasks advance.
+func (n *newSplits) observe(id string, times []int64, emitted, own int64) {
 	s := n.watched[id]
-	before := s.records
+	behind := false
 	for _, t := range times {
+		behind = behind || t <= max(emitted, own) && t != watermark.None
 		if t > emitted || t == watermark.None {
 			continue
 		}
@@ -58,7 +73,7 @@ func (n *newSplits) observe(id string, times []int64, emitted int64) {
 		}
 		s.records++
 	}
-	if s.records == before {
+	if !behind {
 		n.remove(id)
 	}
 }
@@ -93,6 +108,5 @@ func (n *newSplits) warn(force bool) {
 		}
 	}
 	n.pending, n.warnedAt = nil, now
-	n.log.Warn("the first records of a new split are late: event time had passed them before the split was found; "+
-		"add AwaitDiscovery() to the watermark strategy, or allow for more out-of-orderness", attrs...)
+	n.log.Warn("the first records of a new split are late: event time had passed them before the split was read; "+n.remedy, attrs...)
 }
