@@ -40,6 +40,19 @@ func TestLoadFirstPausesTheStreamAcrossRescaling(t *testing.T) {
 	f.wantRows("joined", records(orders.end))
 }
 
+func TestLoadFirstAtEachStartResumesTheStream(t *testing.T) {
+	f := newFixture(t)
+	orders, prices := newFeed(300).release(300), newFeed(300).release(300)
+	f.build(func(j *stream.Job) stream.Stream[record] {
+		index := func(r record) int64 { return r.Index }
+		both := stream.Connect(stream.KeyBy(read(j, "orders", orders), index), stream.KeyBy(read(j, "table", prices), index))
+		row := func(_, row record) record { return row }
+		return labeled(stream.LatestJoin(both, "join", stream.KeepForever, row, stream.WaitForValue(0), stream.LoadFirstAtEachStart()), "joined")
+	})
+	f.start().finish()
+	f.wantRows("joined", records(orders.end))
+}
+
 func TestCheckRefusesLiveReads(t *testing.T) {
 	f := newFixture(t)
 	f.build(func(j *stream.Job) stream.Stream[record] {
