@@ -46,6 +46,8 @@ type enumerator struct {
 	backlog int
 	// loading is true while an awaited initial load lacks files of the first listing.
 	loading bool
+	// catchingUp is true in a scheduled run until all readers have had nothing to read at once.
+	catchingUp bool
 }
 
 // listing is the result of one discovery.
@@ -73,7 +75,8 @@ func (e *enumerator) Start() error {
 	e.retry = connector.NewRetry(e.ctx.Context(), "listing files")
 	switch {
 	case e.config.every > 0:
-		e.loading = jobcontext.From(e.ctx.Context()).Load == jobcontext.LoadPending
+		job := jobcontext.From(e.ctx.Context())
+		e.loading, e.catchingUp = job.Load == jobcontext.LoadPending, job.ScheduledRun
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started && len(e.unassigned) > 0:
@@ -132,6 +135,9 @@ func (e *enumerator) discovered(result any, err error) error {
 		return e.failed(err)
 	}
 	e.retry.Succeeded()
+	if e.catchingUp && e.ready && !e.loading {
+		return nil // Otherwise a writer that is faster than the job would keep the run from ending.
+	}
 	found := result.(listing).files
 	quiet := e.quiet(found, time.Now())
 	if err := e.correct(quiet); err != nil {
@@ -291,6 +297,7 @@ func (e *enumerator) serveWaiting() error {
 		}
 	}
 	e.waiting = still
+	e.catchingUp = e.catchingUp && (e.loading || len(still) < e.ctx.Parallelism())
 	// With OrderFiles, the hold on event time covers the splits that remain in the queue.
 	if e.done != nil && len(e.writing) == 0 && (e.backlog <= 0 || e.order != nil) {
 		e.done()

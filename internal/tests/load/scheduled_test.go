@@ -279,7 +279,7 @@ func TestScheduledRunEndsAlthoughAlignedSplitsEndAtOtherTimes(t *testing.T) {
 
 // Each record that the job reads causes a further record.
 func TestScheduledRunEndsAlthoughItsInputKeepsGrowing(t *testing.T) {
-	for _, source := range []string{"kafka"} {
+	for _, source := range []string{"kafka", "files"} {
 		t.Run(source, func(t *testing.T) {
 			s, dir := newSeries(t, "late"), t.TempDir()
 			write := func(n int) error {
