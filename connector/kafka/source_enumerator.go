@@ -210,7 +210,8 @@ type recreatedError struct{ topic string }
 func (e *recreatedError) Is(target error) bool { return target == connector.ErrFatal }
 
 func (e *recreatedError) Error() string {
-	return fmt.Sprintf("kafka topic %s was deleted and recreated since the source first saw it: the stored offsets are invalid for the new topic; start from scratch with --fresh, or give the source another id", e.topic)
+	return fmt.Sprintf("kafka topic %s was deleted and recreated since the source first saw it: the stored offsets are invalid for the new topic; "+
+		"start from scratch with --fresh, or give the source another id and start with --allow-non-restored-state, which keeps the job's other state", e.topic)
 }
 
 // AddReader assigns the known splits of a reader that has just registered.

@@ -134,6 +134,10 @@ func (a offsetChecker) reposition(s Split, start, end, stable int64) (Split, err
 		a.counter.Count("offsetsSkipped", to-s.Next)
 		connector.ReportSkipped(a.counter, to-s.Next, fmt.Sprintf("%s at offset %d", s.partition(), s.Next),
 			fmt.Errorf("the offset no longer exists, and kafka.OnMissingOffset resumes at %d", to))
+	} else if s.Next > end {
+		health.Logger(a.counter.Context()).Warn("the partition ends before the source's offset, as after a truncation, and kafka.OnMissingOffset resumes at an earlier offset; "+
+			"GoToEarliest can repeat records, and GoToLatest skips those that were written since the truncation",
+			"partition", s.partition().String(), "offset", s.Next, "resumes_at", to)
 	}
 	return s.At(to, -1), nil
 }

@@ -239,7 +239,7 @@ func nextMatchTimer(m *matcher.Matcher, waiting *timeline.Timeline) (at int64, o
 // overLimit handles a key with too many partial matches. With ShedTo it sheds them to emit and reports
 // that. Otherwise it returns an error.
 func (s *spec) overLimit(c *stage.Context, m *matcher.Matcher, key any, at int64, emit func(matcher.Chain)) error {
-	const remedy = "end partial matches sooner with Within, Until or a skip strategy, or raise stream.MaxPartialMatches"
+	const remedy = "end partial matches sooner with Within, or raise stream.MaxPartialMatches (adding Until or a skip strategy needs a start with --fresh)"
 	partial, held := m.Len()
 	oldest, _ := m.Oldest()
 	cause := fmt.Sprintf("%d partial matches and %d matches that wait for them exceed the limit of %d at %s; the oldest began at %s",

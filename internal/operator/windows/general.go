@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -70,11 +71,18 @@ func (o *generalOp) Open(c *stage.Context) error {
 		return err
 	}
 	o.engine.Sent = o.Watermark // The windows downstream restore their watermark too.
-	if stored, changed := o.ChangedDetail(o.engine.Field().Name); !changed || !o.engine.NeedsReplan(stored) {
-		return nil
+	switch stored, changed := o.ChangedDetail(o.engine.Field().Name); {
+	case changed && o.engine.NeedsReplan(stored):
+		o.readClock()
+		return o.EachKey(func(erased.Ref) error { return o.engine.Replan() })
+	case changed && o.engine.NeedsEndTimers(stored):
+		at := connector.NoTimestamp
+		if c.Restore.MaxEventTime != nil {
+			at = *c.Restore.MaxEventTime
+		}
+		return o.EachKey(func(erased.Ref) error { return o.engine.SetEndTimer(at) })
 	}
-	o.readClock()
-	return o.EachKey(func(erased.Ref) error { return o.engine.Replan() })
+	return nil
 }
 
 // Snapshot implements stage.Operator. The kit stores no watermark without event timers or during the
@@ -125,8 +133,11 @@ func (o *generalOp) CountUnfired(w window.Span, n int64) {
 	skipped.Add(n)
 }
 
+// otherTriggerNote follows the advice to replace a trigger, which a restore refuses.
+const otherTriggerNote = ", such as window.EarlyProcessingTime, and start with --fresh"
+
 func (o *generalOp) describeUnfired(w window.Span) (records, cause string) {
-	records, cause = "records", "the window was removed before its trigger fired for them; use a trigger that also fires at the end of the window"
+	records, cause = "records", "the window was removed before its trigger fired for them; use a trigger that also fires at the end of the window"+otherTriggerNote
 	if !operator.IsNoKey(o.CurrentKey()) {
 		records = "key " + printable.Value(o.CurrentKey())
 	}
@@ -136,7 +147,7 @@ func (o *generalOp) describeUnfired(w window.Span) (records, cause string) {
 	case o.spec.Trigger == nil:
 		cause = "the input ended before the count window was complete; use window.EmitPartialAtEnd to emit such windows"
 	default:
-		cause = "the input ended before the trigger of the global window fired for them; use a trigger that also fires at the end of the input"
+		cause = "the input ended before the trigger of the global window fired for them; use a trigger that also fires at the end of the input" + otherTriggerNote
 	}
 	return records, cause
 }

@@ -36,7 +36,7 @@ const (
 func (c *chain) extend(a *memory.Arena, n int, tight bool) ([]byte, error) {
 	held := int(c.bytes)
 	if n > maxRunBytes-held {
-		return nil, fmt.Errorf("the records of one key and window exceed %d bytes; use the lsm backend, stream.Aggregate, shorter windows or more keys", maxRunBytes)
+		return nil, fmt.Errorf("the records of one key and window exceed %d bytes; use the lsm backend, or start with --fresh and stream.Aggregate, shorter windows or more keys", maxRunBytes)
 	}
 	if n > int(c.room) {
 		room := 2 * held

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	errChanged entry.Refusal = "the windows and the trigger of an operator cannot change, except for the gap of sessions " +
-		"and the interval or count of a built-in trigger; " + change.Rebuild
+	errChanged entry.Refusal = "the windows and the trigger of an operator cannot change, except for the gap of sessions, " +
+		"the interval or count of a built-in trigger, and an added window.EmitPartialAtEnd; " + change.Rebuild
 	errContents entry.Refusal = "the windows hold the contents of another kind of operator; " + change.Rebuild
 )
 
@@ -50,6 +50,10 @@ func (c *Config) storedKind(detail string) (kind string, notes []change.Note, ok
 		}
 		rest, notes = detail[:at], []change.Note{change.Info.Notef("the trigger changes from %s to %s", detail[at+len(triggerPrefix):], c.Trigger.Kind())}
 	}
+	if c.addsPartial(rest) {
+		rest = strings.TrimSuffix(rest, ")") + c.partialSuffix()
+		notes = append(notes, change.Info.Notef("the windows get window.EmitPartialAtEnd"))
+	}
 	if kind, ok = strings.CutSuffix(rest, windowsPrefix+c.Windows.String()); ok {
 		return kind, notes, true
 	}
@@ -64,6 +68,33 @@ func (c *Config) storedKind(detail string) (kind string, notes []change.Note, ok
 		note.Delay = max(gap.Milliseconds()-c.Windows.Spec().Gap, 0)
 	}
 	return rest[:at], append(notes, note), afterGap(rest[at:]) == afterGap(c.Windows.String())
+}
+
+// addsPartial reports whether the windows have window.EmitPartialAtEnd, and a stored detail without its trigger lacks it.
+func (c *Config) addsPartial(detail string) bool {
+	return c.Windows.Spec().Partial && !strings.HasSuffix(detail, c.partialSuffix())
+}
+
+// partialSuffix returns ",partial-at-end)" for windows with window.EmitPartialAtEnd, which is their last argument.
+func (c *Config) partialSuffix() string {
+	text := c.Windows.String()
+	return text[strings.LastIndex(text, ","):]
+}
+
+// NeedsEndTimers reports whether the count windows of a restored detail lack the timers that fire them at the end of
+// the input. The operator must then call SetEndTimer for each key.
+func (e *Engine) NeedsEndTimers(detail string) bool {
+	return e.spec.Kind == windowkind.Count && e.config.addsPartial(detail)
+}
+
+// SetEndTimer makes the incomplete count window of the current key fire at the end of the input. The snapshot lacks the
+// time of the key's last record, so the result has the event time at, unless the key gets another record.
+func (e *Engine) SetEndTimer(at int64) error {
+	if e.Rows.len() == 0 {
+		return nil
+	}
+	e.arm(entry.EventTime, window.Forever().MaxTimestamp())
+	return e.latest.Set(at)
 }
 
 // cutParameter splits the Kind of a trigger, such as "purging(count(5))", before its innermost parameter.
