@@ -52,6 +52,7 @@ func (o *paneOp) DeclareStates(r *state.Registry) (_ operator.States, err error)
 	o.panes, err = pane.New(pane.Config{
 		Name: "windows", Windows: s.Windows, Lateness: s.Lateness,
 		Accumulator: s.Accumulator, Kind: s.Kind, Schema: s.Schema, Init: o.agg.init, Merge: o.agg.merge, Convert: o.agg.convert,
+		Encoded: o.agg.coder != nil,
 	})
 	if err != nil {
 		return operator.States{}, err
@@ -60,7 +61,7 @@ func (o *paneOp) DeclareStates(r *state.Registry) (_ operator.States, err error)
 	o.In[0].Receive, o.In[0].Partials = o.receive, o.receivePartials
 	o.OnTimer = o.onTimer
 	o.Windowed = true
-	o.Folds = true
+	o.Folds = o.agg.coder == nil // An accumulator with pointers may store the strings of a record.
 	return operator.FieldStates([]*entry.Field{o.panes.Field()}, entry.EventTime), nil
 }
 

@@ -24,7 +24,7 @@ const (
 	inlineBytes = 96
 )
 
-// Config describes the windows of an operator. All fields except Lateness, Schema and Convert are
+// Config describes the windows of an operator. All fields except Lateness, Schema, Encoded and Convert are
 // required.
 type Config struct {
 	// Name is the name of the state.
@@ -39,6 +39,8 @@ type Config struct {
 	Merge       func(acc, other erased.Ref) error
 	// Schema describes the contents of a []byte accumulator; see package accschema.
 	Schema string
+	// Encoded is true if each record reads all bytes of a []byte accumulator. It affects only speed.
+	Encoded bool
 	// Convert returns the conversion from stored accumulators of another format, and the
 	// size of a stored accumulator, or 0 if it varies. kind is the Kind of the aggregator that
 	// stored them. Convert is nil if the accumulator has only one format.
@@ -145,6 +147,8 @@ func New(c Config) (*Store, error) {
 	}
 	if !s.flat {
 		s.field.Span = s.blockSpan
+	} else if c.Encoded {
+		s.field.Span = s.newestSpan
 	}
 	if c.Convert != nil {
 		s.field.Convert = s.conversion
@@ -251,6 +255,17 @@ func (l *locator) blockSpan(p entry.Ptr, _ bool) memory.Span {
 		return memory.Span{}
 	}
 	return memory.Span{Block: h.block, Len: int(*dropped(h)+h.count) * int(l.size), Ends: true}
+}
+
+// newestSpan implements entry.Field.Span for encoded accumulators. It returns the bytes of the newest slice if the
+// entry itself locates them.
+func (l *locator) newestSpan(p entry.Ptr, frozen bool) memory.Span {
+	h := (*head)(l.field.At(p))
+	if h.block != 0 || h.count == 0 {
+		return l.blockSpan(p, frozen)
+	}
+	newest := bytesRefOf(unsafe.Add(unsafe.Pointer(h), headSize+uintptr(h.count-1)*l.size))
+	return memory.Span{Block: newest.block, Len: int(newest.len)}
 }
 
 // dropped returns the count of dropped slices at the front of the block. The field must have a
