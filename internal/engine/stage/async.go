@@ -58,7 +58,7 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 		t.Epoch.Drained()
 	}
 	// The end of the initial load or of the backlog passes once the operator is empty.
-	mustEmpty := t.initial.complete && t.owesLoaded() || t.backlog.complete && t.owesCaughtUp()
+	mustEmpty := t.initial.complete && t.owesLoaded() || t.backlog.complete && t.owesCaughtUp() && t.backlogIsAwaited()
 	ready := t.async.Ready() && !mustEmpty && !t.async.draining
 	if ready {
 		t.pauseSources(false)

@@ -32,6 +32,12 @@ func (t *Task) owesCaughtUp() bool {
 	return !t.backlog.passed && t.Contexts[0].Backlog != graph.LoadIgnored
 }
 
+// backlogIsAwaited reports whether an operator or the end of the run waits for the backlog. Otherwise CaughtUp serves only
+// a warning, for which no asynchronous call is awaited.
+func (t *Task) backlogIsAwaited() bool {
+	return t.Contexts[0].ScheduledRun || t.Contexts[0].Backlog == graph.LoadAwaited
+}
+
 // inputCaughtUp notes that an input has delivered its backlog.
 func (t *Task) inputCaughtUp(input int) {
 	t.backlog.delivered[input] = true
@@ -65,7 +71,7 @@ func (t *Task) passCaughtUp(now time.Time) (did bool, err error) {
 			return true, t.sourceWatermark(now)
 		}
 	}
-	if !t.backlog.complete || t.awaitsResults() || t.async != nil && t.async.ended {
+	if !t.backlog.complete || t.backlogIsAwaited() && t.awaitsResults() || t.async != nil && t.async.ended {
 		return false, nil
 	}
 	if scheduled && t.assignsWatermarks() && t.assigner.changed {

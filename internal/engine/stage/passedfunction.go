@@ -20,7 +20,7 @@ var (
 	ownPackages = []string{
 		"bufio", "bytes", "cmp", "container/list", "context", "encoding", "encoding/binary", "encoding/json", "errors", "fmt", "hash/crc32", "hash/maphash",
 		"io", "iter", "log/slog", "maps", "math", "math/bits", "math/rand/v2", "os", "path", "path/filepath", "reflect", "regexp",
-		"runtime", "runtime/debug", "runtime/pprof", "slices", "sort", "strconv", "strings", "sync", "sync/atomic", "time", "unicode", "unsafe",
+		"runtime", "runtime/debug", "runtime/pprof", "slices", "sort", "strconv", "strings", "sync", "sync/atomic", "time", "unicode", "unicode/utf8", "unsafe",
 	}
 	ownModules = []string{
 		"github.com/cockroachdb/pebble", "github.com/klauspost/", "github.com/zeebo/xxh3", "github.com/twmb/avro",

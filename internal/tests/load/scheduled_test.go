@@ -186,6 +186,30 @@ func TestBacklogThatIsOvertakenAfterDowntimeNamesTheOption(t *testing.T) {
 	await(t, "the job warns", func() bool { return s.log.Load() > 0 })
 }
 
+// Without an option, nothing waits for the backlog after a restart.
+func TestSlowCallInTheBacklogDelaysNoLaterRecord(t *testing.T) {
+	s := newSeries(t, "")
+	called := collect.New[int]()
+	build := func(j *stream.Job) numbers {
+		prices := stream.AsyncMap(stream.From(j, "b", s.topic("b")), "call", func(ctx context.Context, n int) (int, error) {
+			if n == 1 {
+				<-ctx.Done()
+			}
+			return n, ctx.Err()
+		}, stream.AsyncUnordered(), stream.AsyncTimeout(time.Hour))
+		stream.To(prices, "called", called)
+		return join(stream.From(j, "a", s.topic("a")), prices)
+	}
+	s.put("b", 0, 0, 1)
+	s.run(build, runner.WithParallelism(1))
+	s.put("b", 0, 1, 3)
+	s.start(t.Context(), build, runner.WithParallelism(1), runner.WithOption("execution.checkpointing.interval", "1 h"))
+	for n := 2; n < 20; n++ { // The end of the backlog reaches the operator before most of these records.
+		await(t, "the call has its result", func() bool { return slices.Contains(called.Values(), n) })
+		s.put("b", 0, n+1, n+2)
+	}
+}
+
 // Each run is first killed at a record. A window is open at the end of each run.
 func TestScheduledRunsGiveTheOutputOfOneJob(t *testing.T) {
 	for name, read := range map[string]func(*series, *stream.Job) numbers{
