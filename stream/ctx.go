@@ -53,7 +53,7 @@ func (c *Ctx[K, Out]) Millis() int64 { return c.call.Time }
 // math.MinInt64 before the first watermark, and watermark.End once the input has ended.
 //
 // If a restore keeps the watermarks of the sources, the first record already sees the stored watermark. If a split
-// without a restored watermark then delivers records, the result falls back to the watermark that has actually arrived.
+// without a restored watermark delivers the first records of a subtask, the result falls back to the watermark that has actually arrived.
 func (c *Ctx[K, Out]) Watermark() int64 { return c.call.Op.VisibleWatermark() }
 
 // ProcessingTime returns the current wall-clock time.

@@ -102,9 +102,9 @@ func (o *sourceOp) checkRestoredTime(id string, times []int64) {
 		return
 	}
 	switch wm, ok := r.resumed[id]; {
-	case !ok:
+	case !ok && o.shared.emitted == watermark.None: // A later split cannot lower the watermark of the subtask.
 		o.Context.WithdrawRestoredTime()
-	case wm != watermark.None:
+	case ok && wm != watermark.None:
 		r.resumed[id] = watermark.None
 		warnIfBehind(o.Context, times, wm)
 	}
