@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // assignment is an encoded split that was assigned to a reader.
@@ -109,8 +110,7 @@ func (r *SourceRun[T, S, E]) addSplitsBack(subtask int) error {
 }
 
 func (r *SourceRun[T, S, E]) reassigns() bool {
-	s, ok := r.source.(connector.SplitReassigner)
-	return ok && s.ReassignSplits()
+	return jobcontext.ReassignsSplits(r.source)
 }
 
 // Pause calls PauseSplits on the reader of a subtask.

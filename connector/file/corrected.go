@@ -3,7 +3,10 @@ package file
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
+
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // oldVersion is what remains to be read of a file that has changed since its discovery.
@@ -37,6 +40,24 @@ func (e *enumerator) correct(found []Info) error {
 	}
 	e.unassigned, e.backlog = queue, len(queue)
 	return nil
+}
+
+// awaitsCorrection reports whether the attempt must begin with a later listing, because QuietFor excludes the new version
+// of an unfinished file. A reader would fail on that file.
+func (e *enumerator) awaitsCorrection(found, quiet []Info) bool {
+	if e.assigning || len(quiet) == len(found) {
+		return false
+	}
+	writing := changedFiles(e.unassigned, found)
+	for path := range changedFiles(e.unassigned, quiet) {
+		delete(writing, path)
+	}
+	if len(writing) == 0 {
+		return false
+	}
+	health.WarnOnce(e.ctx.Context(), "file source: an unfinished file has changed within the file.QuietFor period, so the source waits until that period has passed: "+
+		slices.Min(slices.Collect(maps.Keys(writing))))
+	return true
 }
 
 // changedFiles returns, by path, the files of the splits that a listing has in another version.

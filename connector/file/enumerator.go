@@ -67,12 +67,14 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, spli
 		e.started = restored.Started
 		e.unassigned = slices.Clone(restored.Unassigned)
 		e.seen.restore(restored)
+		e.seen.noteUnread(e.unassigned)
 	}
 	return e
 }
 
 func (e *enumerator) Start() error {
 	e.retry = connector.NewRetry(e.ctx.Context(), "listing files")
+	e.ownBegun()
 	switch {
 	case e.config.every > 0:
 		job := jobcontext.From(e.ctx.Context())
@@ -140,6 +142,9 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	found := result.(listing).files
 	quiet := e.quiet(found, time.Now())
+	if e.awaitsCorrection(found, quiet) {
+		return nil
+	}
 	if err := e.correct(quiet); err != nil {
 		return err
 	}
@@ -170,7 +175,12 @@ func (e *enumerator) discovered(result any, err error) error {
 // failed, the readers report the files that they cannot read.
 func (e *enumerator) relisted(result any, _ error) error {
 	if l, ok := result.(listing); ok {
-		if err := e.correct(e.quiet(l.files, time.Now())); err != nil {
+		quiet := e.quiet(l.files, time.Now())
+		if e.awaitsCorrection(l.files, quiet) {
+			e.ctx.CallAsync(e.discover, e.relisted, e.config.quiet, 0)
+			return nil
+		}
+		if err := e.correct(quiet); err != nil {
 			return err
 		}
 	}

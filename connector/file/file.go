@@ -19,12 +19,14 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
 // Files is a source that reads files. It implements [connector.Source].
 type Files[T any] struct {
 	timestampUse
+	reassigner
 	format Format[T]
 	config sourceConfig
 }
@@ -72,6 +74,7 @@ const (
 // invalid argument or option fails the job with a fatal error.
 func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	s := &Files[T]{format: format, config: sourceConfig{storage: Local(), splitSize: defaultSplitSize, remember: defaultRemember}}
+	s.reassigner = jobcontext.ReassignerOf(s)
 	if f, ok := format.(timestamps.Format); ok {
 		s.timestampUse = timestamps.Declare(s, f.Timestamps())
 	}
@@ -283,11 +286,6 @@ func (c *sourceConfig) withStorage(where string) string {
 
 // Bounded reports whether the source is finite, which is true unless [Watch] is set.
 func (s *Files[T]) Bounded() bool { return s.config.every <= 0 }
-
-// ReassignSplits implements [connector.SplitReassigner]. It returns true, so that a restored
-// enumerator knows how far each file was read. A source that wraps this one must forward the method,
-// or the job cannot continue after a file is corrected.
-func (s *Files[T]) ReassignSplits() bool { return true }
 
 // SplitCodec returns the codec of splits.
 func (s *Files[T]) SplitCodec() codec.Codec[Split] { return splitCodec{} }

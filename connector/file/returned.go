@@ -3,6 +3,8 @@ package file
 import (
 	"context"
 	"slices"
+
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // AddSplitsBack puts the splits at the front of the queue, because they are the oldest. The splits that a reader had in
@@ -11,6 +13,7 @@ import (
 func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 	e.unassigned = append(slices.Clone(splits), e.unassigned...)
 	e.backlog += len(splits)
+	e.seen.noteUnread(splits)
 	for _, s := range splits {
 		if e.order == nil && (!e.assigning || s.Next != Begin) {
 			e.own(subtask%e.ctx.Parallelism(), s)
@@ -25,6 +28,18 @@ func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 		e.ctx.CallAsync(e.discover, e.relisted, 0, 0)
 	}
 	return nil
+}
+
+// ownBegun distributes the begun splits of a restored queue among the readers. A snapshot during the first listing
+// holds them there. One after the other, all but the first would be late.
+func (e *enumerator) ownBegun() {
+	begun := 0
+	for _, s := range e.unassigned {
+		if e.order == nil && s.Next != Begin {
+			e.own(begun%e.ctx.Parallelism(), s)
+			begun++
+		}
+	}
 }
 
 func (e *enumerator) own(subtask int, s Split) {
@@ -82,3 +97,6 @@ func (e *enumerator) checkReturned(splits []Split) {
 		return nil, nil
 	}, func(_ any, err error) error { return err }, 0, 0)
 }
+
+// reassigner makes a restore return all splits to the enumerator, which then knows how far each file was read.
+type reassigner = jobcontext.Reassigner

@@ -55,6 +55,19 @@ func (m *seenFiles) queue(f Info) {
 	delete(m.skipped, f.Path)
 }
 
+// noteUnread completes a restored state without notes. Such a state holds the newest version of a file even if only an
+// older one is among the unfinished splits.
+func (m *seenFiles) noteUnread(unfinished []Split) {
+	if m.forgotten.valid {
+		return
+	}
+	for _, s := range unfinished {
+		if known, ok := m.seen[s.Path]; ok && !sameVersion(known, s.Info) {
+			m.changed[s.Path] = true
+		}
+	}
+}
+
 // queued reports whether this version of a file has been queued for reading.
 func (m *seenFiles) queued(f Info) bool {
 	known, ok := m.seen[f.Path]

@@ -6,8 +6,10 @@ import (
 	"strings"
 )
 
-// Enumeration cannot gain fields, so Enumeration.Seen also holds notes, whose Path begins with one of these prefixes.
-// No path of a file begins with NUL. docs/internals/format/file-source.md specifies the notes.
+// Enumeration cannot gain fields, and programs take each element of Enumeration.Seen for a file. The rest of the state
+// therefore follows Seen within its capacity, as notes whose Path begins with one of these prefixes. No path of a file
+// begins with NUL. If a wrapper of the enumerator drops the notes, old files count as possibly read.
+// docs/internals/format/file-source.md specifies the notes.
 const (
 	notePrefix  = "\x00"
 	changedNote = notePrefix + "changed:"
@@ -15,6 +17,24 @@ const (
 	filterNote  = notePrefix + "filter:"
 	listedNote  = notePrefix + "listed:"
 )
+
+func isNote(f Info) bool { return strings.HasPrefix(f.Path, notePrefix) }
+
+// hideNotes returns the files that precede the notes.
+func hideNotes(all []Info) []Info {
+	if first := slices.IndexFunc(all, isNote); first >= 0 {
+		return all[:first]
+	}
+	return all
+}
+
+// withNotes is the inverse of hideNotes.
+func withNotes(seen []Info) []Info {
+	for len(seen) < cap(seen) && isNote(seen[:len(seen)+1][len(seen)]) {
+		seen = seen[:len(seen)+1]
+	}
+	return seen
+}
 
 func (m *seenFiles) store(e *Enumeration) {
 	e.Horizon = m.horizon
@@ -28,12 +48,13 @@ func (m *seenFiles) store(e *Enumeration) {
 	if g := &m.forgotten; g.valid {
 		e.Seen = append(e.Seen, Info{filterNote + string(g.filter), g.added, g.since}, Info{Path: listedNote, Size: g.listed})
 	}
+	e.Seen = hideNotes(e.Seen)
 }
 
 func (m *seenFiles) restore(e *Enumeration) {
 	m.horizon = e.Horizon
-	for _, f := range e.Seen {
-		if !strings.HasPrefix(f.Path, notePrefix) {
+	for _, f := range withNotes(e.Seen) {
+		if !isNote(f) {
 			m.seen[f.Path] = f
 			continue
 		}

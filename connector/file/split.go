@@ -80,8 +80,8 @@ type Enumeration struct {
 	// Started is true if the first discovery is done.
 	Started bool
 	// Seen holds the discovered files that a later listing may return again. A file that is not in
-	// Seen and was last modified before Horizon counts as handled. An entry whose Path begins with
-	// a NUL byte is not a file, but a note of the source about skipped and forgotten files.
+	// Seen and was last modified before Horizon counts as handled. Only sources with Watch use
+	// these fields. Pass the slice on unchanged: with a copy, the source no longer knows which old files it has skipped.
 	Seen    []Info
 	Horizon time.Time
 	// Unassigned holds the splits that are not assigned to a reader.
@@ -116,8 +116,9 @@ func (enumerationCodec) Append(dst []byte, e Enumeration) ([]byte, error) {
 	}
 	dst = binary.AppendVarint(dst, started)
 	dst = appendTime(dst, e.Horizon)
-	dst = binary.AppendVarint(dst, int64(len(e.Seen)))
-	for _, f := range e.Seen {
+	seen := withNotes(e.Seen)
+	dst = binary.AppendVarint(dst, int64(len(seen)))
+	for _, f := range seen {
 		dst = appendInfo(dst, f)
 	}
 	dst = binary.AppendVarint(dst, int64(len(e.Unassigned)))
@@ -133,6 +134,7 @@ func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
 	for range r.Count() {
 		e.Seen = append(e.Seen, decodeInfo(r))
 	}
+	e.Seen = hideNotes(e.Seen)
 	for range r.Count() {
 		e.Unassigned = append(e.Unassigned, decodeSplit(r))
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // member is one source of a chain, with its split and state types erased.
@@ -103,8 +104,7 @@ func (s typed[T, S, E]) CanRewind() bool {
 }
 
 func (s typed[T, S, E]) ReassignSplits() bool {
-	r, ok := s.Source.(connector.SplitReassigner)
-	return ok && r.ReassignSplits()
+	return jobcontext.ReassignsSplits(s.Source)
 }
 
 // switched is a member that is created at the switch.

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // Limiter divides a limit among the readers of a source. [Rate] and [Checkpoints] implement it. A
@@ -99,8 +100,7 @@ func (s *Source[T, S, E]) CanRewind() bool {
 
 // ReassignSplits implements connector.SplitReassigner for the source.
 func (s *Source[T, S, E]) ReassignSplits() bool {
-	r, ok := s.source.(connector.SplitReassigner)
-	return ok && r.ReassignSplits()
+	return jobcontext.ReassignsSplits(s.source)
 }
 
 // InProcess implements connector.ProcessBound for the source.

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/watermark"
@@ -109,8 +110,7 @@ func (s *Source) CanRewind() bool {
 
 // ReassignSplits implements connector.SplitReassigner.
 func (s *Source) ReassignSplits() bool {
-	r, ok := s.connector.(connector.SplitReassigner)
-	return ok && r.ReassignSplits()
+	return jobcontext.ReassignsSplits(s.connector)
 }
 
 func (s *Source) mayReload() bool {
