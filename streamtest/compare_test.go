@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"testing"
 	"time"
+
+	"google.golang.org/protobuf/types/known/structpb"
 )
 
 type hidden struct{ secret int }
@@ -145,5 +147,20 @@ func TestCompareManyPointers(t *testing.T) {
 	lost, extra := compare(want, got)
 	if len(lost) != 1 || len(extra) != 1 || lost[0].Name != "17" || extra[0].Name != "17" {
 		t.Errorf("%d lost, %d too many", len(lost), len(extra))
+	}
+}
+
+func TestDigestTellsMessagesApartByOneofsAndLists(t *testing.T) {
+	d := newDigester()
+	digests := map[uint64]bool{}
+	for _, m := range []*structpb.Value{
+		structpb.NewNumberValue(1), structpb.NewNumberValue(2),
+		structpb.NewListValue(&structpb.ListValue{Values: []*structpb.Value{structpb.NewBoolValue(true)}}),
+		structpb.NewListValue(&structpb.ListValue{}), structpb.NewListValue(&structpb.ListValue{Values: []*structpb.Value{}}), // These two are equal.
+	} {
+		digests[d.digest(reflect.ValueOf(&m).Elem())] = true
+	}
+	if len(digests) != 4 {
+		t.Errorf("got %d digests, want 4", len(digests))
 	}
 }

@@ -65,17 +65,21 @@ func (d digester) write(h *maphash.Hash, v reflect.Value, deep int) {
 			d.write(h, v.Index(i), deep)
 		}
 	case reflect.Slice, reflect.Map, reflect.Pointer, reflect.Interface:
-		if !v.IsNil() && deep > 0 {
+		// Equal Protobuf messages can differ in whether a list or a map is nil or empty.
+		isEmpty := v.IsNil() || (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && v.Len() == 0
+		if !isEmpty && deep > 0 {
 			d.reference(h, v, deep-1)
 		}
 	}
 }
 
 // sameInEqualMessages reports whether a field has one hash in all equal Protobuf messages. They can differ in their
-// caches, and in whether a list or a map is nil or empty.
+// caches. A message of the opaque API hides its fields, and may decode those that are messages only on demand.
 func sameInEqualMessages(f reflect.StructField) bool {
-	isCache := !f.IsExported() || strings.HasPrefix(f.Name, "XXX_")
-	return !isCache && f.Type.Comparable() && f.Type.Kind() != reflect.Interface
+	if strings.HasPrefix(f.Name, "xxx_hidden_") {
+		return !typewalk.HoldsMessage(f.Type)
+	}
+	return f.IsExported() && !strings.HasPrefix(f.Name, "XXX_")
 }
 
 func (d digester) reference(h *maphash.Hash, v reflect.Value, deep int) {
