@@ -1,11 +1,13 @@
 package runner
 
 import (
+	"context"
 	"io"
 	"log"
 	"log/slog"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/internal/base/redact"
 	"github.com/weirstream/weir/internal/control/config"
@@ -49,19 +51,29 @@ func logFormatFlags(args []string) (entries []config.Entry) {
 }
 
 // redirectDefaultLogs writes the output of the packages log and log/slog to w as JSON, because libraries and
-// the job's own code log there. It changes nothing if the program has chosen another destination or handler.
+// the job's own code log there. It replaces only the writer of package log, through which the default handler of
+// slog writes too. A program that chooses another destination or handler, earlier or later, is thus not affected.
+//
+//nolint:forbidigo // It writes nothing with package log.
 func redirectDefaultLogs(w io.Writer) {
-	// slog.SetDefault replaces this writer too.
-	if log.Writer() != os.Stderr { //nolint:forbidigo // It only asks where the package writes.
-		return
+	if log.Writer() == os.Stderr {
+		log.SetOutput(jsonEntries{redact.Logger(slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})))})
 	}
-	o := &slog.HandlerOptions{Level: defaultLogLevel()}
-	slog.SetDefault(redact.Logger(slog.New(slog.NewJSONHandler(w, o))))
 }
 
-// defaultLogLevel returns the level of the built-in default logger, for which package slog has only a setter.
-func defaultLogLevel() slog.Level {
-	level := slog.SetLogLoggerLevel(slog.LevelInfo)
-	slog.SetLogLoggerLevel(level)
-	return level
+// jsonEntries turns each entry of package log, which is one call of Write, into an entry of a logger.
+type jsonEntries struct{ to *slog.Logger }
+
+func (j jsonEntries) Write(entry []byte) (int, error) {
+	const stamp = "2006/01/02 15:04:05 "
+	text := strings.TrimSuffix(string(entry), "\n")
+	if _, err := time.Parse(stamp, text[:min(len(stamp), len(text))]); err == nil {
+		text = text[len(stamp):]
+	}
+	level := slog.LevelInfo
+	if word, rest, _ := strings.Cut(text, " "); word == strings.ToUpper(word) && level.UnmarshalText([]byte(word)) == nil {
+		text = rest
+	}
+	j.to.Log(context.Background(), level, text)
+	return len(entry), nil
 }

@@ -117,6 +117,11 @@ func TestJSONLogIncludesTheDefaultLogs(t *testing.T) {
 	got := run("json")
 	wantJSONLog(t, got, `"level":"INFO","msg":"from a library"`, `"level":"WARN","msg":"from the job"`)
 	var own strings.Builder
+	log.SetOutput(&own) // A build function may do that too.
+	slog.Info("later")
+	if !strings.HasSuffix(own.String(), " INFO later\n") {
+		t.Errorf("a destination that is set after the start gets %q", &own)
+	}
 	reset(&own)
 	if strings.Contains(got, "hidden") || strings.Contains(run("json"), "from a library") || !strings.Contains(own.String(), "from a library") {
 		t.Errorf("the level or the program's own destination has changed:\n%s\n%s", got, &own)
