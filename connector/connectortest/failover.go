@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
