@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 )
@@ -44,6 +45,20 @@ func TestGoldenOptionalMembers(t *testing.T) {
 		return m
 	}
 	dir := filepath.Join("testdata", "v3", "members")
+	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
+		storeMetadata(t, file.New(dir), Zstd, want())
+	}
+	golden(t, file.New(dir), want())
+}
+
+func TestGoldenMembersOfEventTime(t *testing.T) {
+	want := func() *Metadata {
+		m := sampleMetadata3(maxInline + 4)
+		m.DiscardLabel = "2026-12-31"
+		m.Operators[0].Subtasks[0].EventTime = &splittime.Saved{Strategy: "monotonous", Splits: []splittime.Split{{ID: "a", Watermark: 1, QuietSince: 2}}}
+		return m
+	}
+	dir := filepath.Join("testdata", "v3", "event-time")
 	if _, err := os.Stat(dir); os.IsNotExist(err) && *writeGolden {
 		storeMetadata(t, file.New(dir), Zstd, want())
 	}
