@@ -213,7 +213,7 @@ orders_pair() { # JOB
   case $1 in
     index | buffer)   n=4000000 k=10000 ;;
     sessions | join)  n=3000000 k=100000 ;;
-    totals)           n=4000000 k=100000 ;;
+    totals | reduce)  n=4000000 k=100000 ;;
     pattern)          n=1000000 k=100000 ;;
     *) echo "unknown job $1" >&2; exit 2 ;;
   esac

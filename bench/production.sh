@@ -9,7 +9,7 @@
 production_workload() { # JOB
   case $1 in
     totals)        echo Flink 20000000 100000 ;;
-    reduce)        echo Flink 20000000 100000 ;;
+    reduce)        echo Flink 10000000 100000 ;;
     join)          echo Flink 8000000 100000 ;;
     sessions)      echo Flink 7000000 100000 ;;
     buffer)        echo Flink 18600000 10000 ;; # A window fires just before the warm-up ends.
