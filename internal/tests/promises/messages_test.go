@@ -94,6 +94,7 @@ func TestMessageAloneIsARecordAndAnAccumulator(t *testing.T) {
 	h.Expect(wrapperspb.String("annbob"), wrapperspb.String("annbob"))
 }
 
+//nolint:govet // The row holds a message by value on purpose, so passing the row copies that message.
 func TestEqualMessagesAreAnUnchangedRow(t *testing.T) {
 	row := func(id int, name string) (v messageValue) {
 		v.Fleet = fmt.Sprint(id)
