@@ -179,17 +179,20 @@ func TestAWaitingRecordIsNotLateAfterRescaling(t *testing.T) {
 				out := collect.New[string]()
 				dir := t.TempDir()
 				done := make(chan error, 1)
+				started := jobtest.NewGate() // If a ended before b has started, the join would never reach 5000.
 				run := func(parallelism int) *embedded.Job {
 					o := embedded.Options{
 						Parallelism: parallelism, StateBackend: embedded.Heap,
 						Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour, Mode: mode},
 					}
 					job := jobtest.Job(t, o, func(j *stream.Job) {
-						a := jobtest.Script(j, "a", jobtest.R(r("a", 5), 5), jobtest.WM[rec](5000))
+						a := jobtest.Script(j, "a", jobtest.Hold[rec](started), jobtest.R(r("a", 5), 5), jobtest.WM[rec](5000))
 						results := latest(true, time.Hour, stream.WaitForValue(time.Minute))(connect(a, b.Stream(j, "b", watermark.NoEventTime[rec]())))
 						stream.To(stream.ProcessUnkeyed(results, "stamp", func(*state.Registry) stamper { return stamper{} }), "out", out)
 					})
 					go func() { done <- job.Run(t.Context()) }()
+					backoff.Sleep(t.Context(), time.Second)
+					started.Open()
 					backoff.Sleep(t.Context(), time.Second)
 					return job
 				}
