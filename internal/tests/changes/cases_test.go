@@ -223,8 +223,10 @@ func windowChanges() map[string][]change {
 		"The kind, size, offset or time zone of windows": {
 			refused(counts(tumbling), counts(window.Tumbling(time.Hour)), "cannot change; "+rebuild),
 			refused(counts(tumbling), counts(window.Session(time.Hour)), "cannot change; "+rebuild),
-			refused(counts(window.Days(time.UTC)), counts(window.Days(time.FixedZone("east", 3600))), "trigger; "+rebuild),
+			refused(counts(window.Days(time.UTC)), counts(window.Days(time.FixedZone("east", 3600))), "EmitPartialAtEnd; "+rebuild),
 		},
+		"`window.EmitPartialAtEnd` is added":   {{counts(window.Count(5)), counts(window.Count(5, window.EmitPartialAtEnd())), "a1 a2 | a3 .", "3@3", ""}},
+		"`window.EmitPartialAtEnd` is removed": {refused(counts(window.Count(5, window.EmitPartialAtEnd())), counts(window.Count(5)), rebuild)},
 		"The gap of sessions": {
 			{counts(window.Session(10 * ms)), counts(window.Session(20 * ms)), "a1 | a15 w99", "1@10 1@34", from(22)},
 			{counts(window.Session(20 * ms)), counts(window.Session(10 * ms)), "a1 | a15 w99", "2@24", from(22)},

@@ -64,12 +64,14 @@ func start(t *testing.T, j job, opts ...streamtest.Option) *run {
 	return r
 }
 
-// play applies steps such as "a1 b2 w3 c4": records, a watermark, and milliseconds of the wall clock.
+// play applies steps such as "a1 b2 w3 c4 .": records, a watermark, milliseconds of the wall clock, and the end.
 func (r *run) play(steps string) {
 	for step := range strings.FieldsSeq(steps) {
 		switch n, _ := strconv.ParseInt(step[1:], 10, 64); step[0] {
 		case 'w':
 			r.Watermark(time.UnixMilli(n))
+		case '.':
+			r.End()
 		case 'c':
 			r.AdvanceClock(time.Duration(n) * ms)
 		default:
