@@ -118,7 +118,9 @@ func (f *fixture) background(run func(context.Context) error) *execution {
 		defer close(e.ended)
 		e.err = run(ctx)
 	}()
+	canceled := make(chan struct{})
 	stop := context.AfterFunc(f.ctx, func() {
+		defer close(canceled)
 		if errors.Is(context.Cause(f.ctx), errHangs) {
 			var stacks bytes.Buffer
 			_ = pprof.Lookup("goroutine").WriteTo(&stacks, 1) // A buffer does not fail.
@@ -127,7 +129,9 @@ func (f *fixture) background(run func(context.Context) error) *execution {
 		cancel(context.Cause(f.ctx))
 	})
 	f.Cleanup(func() {
-		stop()
+		if !stop() {
+			<-canceled // The function must not log after the test has ended.
+		}
 		cancel(nil)
 		<-e.ended
 	})
