@@ -33,8 +33,8 @@ func (c *core) resume(from *Snapshot) {
 	for i, in := range c.inputs {
 		in.times = nil
 		in.wm = math.MinInt64
-		if c.opts.restoresWatermarks && len(from.watermarks) == len(c.inputs) {
-			in.wm = from.watermarks[i]
+		if c.opts.restoresWatermarks && from.watermarks != nil && len(*from.watermarks) == len(c.inputs) {
+			in.wm = (*from.watermarks)[i]
 		}
 		in.ended = from.ended[i]
 	}

@@ -9,8 +9,8 @@ type Snapshot struct {
 	// ended is true for each input that had ended when the snapshot was taken. The only input
 	// of a Harness fills both elements.
 	ended [2]bool
-	// watermarks has the watermark of each input.
-	watermarks []int64
+	// watermarks has the watermark of each input. It is a pointer so that a Snapshot stays comparable.
+	watermarks *[]int64
 	clock      clock
 	// attempt is the number of the attempt that took the snapshot.
 	attempt int64
@@ -31,8 +31,9 @@ func (h *Harness[In, Out]) Snapshot() *Snapshot {
 	for i := range s.ended {
 		s.ended[i] = h.core.inputs[min(i, len(h.core.inputs)-1)].ended
 	}
+	s.watermarks = new([]int64)
 	for _, in := range h.core.inputs {
-		s.watermarks = append(s.watermarks, in.wm)
+		*s.watermarks = append(*s.watermarks, in.wm)
 	}
 	return s
 }
