@@ -202,7 +202,8 @@ func TestAssignerGivesExactResultsInEachModeAndHost(t *testing.T) {
 		return assigned(watermark.Bounded(4*time.Second, timeOf))(stream.FromSlice(j, "in", records))
 	}
 	check := func(name string, got []int64) {
-		if slices.Sort(got); !slices.Equal(got, want) {
+		slices.Sort(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s: the %d results differ from the %d expected ones", name, len(got), len(want))
 		}
 	}
