@@ -12,10 +12,16 @@ import (
 
 // JSON returns a codec that encodes and decodes like encoding/json, including struct tags,
 // marshalers, unknown and repeated members (the last wins), null and invalid UTF-8 (replaced by
-// U+FFFD). It is faster; see docs/internals/adr/0003-json.md.
+// U+FFFD). It is faster; see docs/internals/adr/0003-json.md. It differs from encoding/json in two
+// known cases:
+//
+//   - If a member is repeated, a later null does not clear a []byte or a net.IP that the earlier
+//     member has set. {"B":"AQ==","B":null} leaves B with one byte instead of nil.
+//   - For the elements of an array inside an interface, such as any([1]T{}), it calls marshalers
+//     with pointer receivers.
 //
 // Append encodes a pointer to the value, so MarshalJSON and MarshalText methods with pointer
-// receivers are called too, except for map keys, map values and values inside interfaces.
+// receivers are called too, except for map keys, map values and other values inside interfaces.
 //
 // JSON does not preserve every Go value: it loses unexported fields, the dynamic types of
 // interfaces, and string bytes that are not UTF-8. Like encoding/json it calls a marshaler that a
