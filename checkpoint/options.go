@@ -73,7 +73,9 @@ type Options struct {
 	// Incremental makes checkpoints of in-memory keyed state write only the changes since the
 	// previous checkpoint. From time to time they also rewrite part of the unchanged state, which
 	// bounds how much a restore has to read. It needs 8 bytes of memory per key and operator.
-	// Checkpoints of the lsm backend are always incremental; savepoints never are.
+	// The lsm backend writes only changes even without this option. With either backend, interval
+	// joins, tumbling windows and patterns may write their whole state while much of it changes.
+	// Savepoints are never incremental.
 	Incremental bool
 	// Dir is where checkpoints and the ledger are stored, in one subdirectory per job. It is a
 	// path, a URL (see runner.WithStorage) or Memory. Empty, the default, disables checkpoints.
