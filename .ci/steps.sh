@@ -82,14 +82,14 @@ step_newest_deps() {
 # The tag checks the type of every erased.Ref and every access to state memory; see internal/gotype/erased and
 # internal/state/memory. Nearly all the time of the short form goes to compiling.
 step_invariants_short() {
-  go test -tags disable_grpc_modules,invariants -ldflags=-w ./internal/gotype/erased ./stream ./table
+  go test -tags disable_grpc_modules,invariants -ldflags=-w ./internal/gotype/erased ./stream ./table ./internal/tests/operators
 }
 
 step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -ldflags=-w -timeout 20m \
-    ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,tests/async,tests/tables}
+    ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,tests/async,tests/operators,tests/tables}
   go test -tags disable_grpc_modules,long,invariants -ldflags=-w -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
-    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/pane,windows/general,timeline} ./internal/tests/{aggregates,bytime,join,patterns,windows}
+    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/pane,windows/general,timeline} ./internal/tests/{aggregates,bytime,windows}
 }
 
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
@@ -107,6 +107,7 @@ backend_packages=(./internal/state/{heap,lsm})
 step_race() {
   go test -race -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
   go test -race -run 'Fed|Feed|Source' ./streamtest # Its other tests use a single goroutine.
+  go test -race -run Async ./internal/tests/operators
   # Most tests of the backends use a single goroutine.
   go test -race -run 'UnderSnapshots|WithPendingSnapshot|FetchTogether|InUse|Abandoned|FailedFlush|InTheBackground' "${backend_packages[@]}"
 }
@@ -190,6 +191,7 @@ step_sinks_all() {
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -race -skip=^TestRealSlow"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
   WEIR_POSTGRES=$work/postgres go test -count=1 -parallel=2 ./internal/tests/tables -seeds 20 -members 1000000
+  go test -count=1 -parallel=2 ./internal/tests/operators -run TablesAtEveryCheckpoint -seeds 20
   concurrently 'sink_matrix Random|EveryPoint|Stops|Paused postgres-'{write-ahead,two-phase,upsert}
   for mode in write-ahead two-phase upsert; do
     sink_matrix ServerCrashes "postgres-$mode"

@@ -11,7 +11,7 @@ import (
 
 // exclusion returns why a pattern is not compared, or "" if it is: either Flink refuses the pattern,
 // or Flink's output contradicts the pattern. docs/jobs/patterns.md has an example of each reason. The model
-// in internal/tests/patterns checks these patterns too.
+// in internal/tests/operators checks these patterns too.
 func exclusion(p patterntest.Pattern) string {
 	for i, s := range p.Steps {
 		if s.Negated() {

@@ -1,5 +1,5 @@
 // Package tests is the layer of the test suites that span several packages. Most need the
-// build tag long. Without it, only thirdparty and a part of async, layout and patterns run.
+// build tag long. Without it, only operators, thirdparty and a part of layout run.
 //
 //   - aggregates: running aggregates, deduplication and partitioning.
 //   - async: asynchronous calls.
@@ -14,6 +14,7 @@
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
 //   - load: inputs that are loaded first, live reads and views.
+//   - operators: each family of operators against a model and through a crash, on both backends.
 //   - overload: slow functions, sinks and commits, on a simulated clock.
 //   - patterns: pattern matching.
 //   - promises: programs that work on a release.

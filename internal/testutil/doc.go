@@ -8,13 +8,15 @@
 //   - goldenjob: jobs that resume from checked-in savepoints.
 //   - jobtest: whole jobs in tests.
 //   - natstest: real NATS servers.
-//   - patterntest: random patterns.
+//   - patterntest: random patterns, and a harness for a pattern.
 //   - prototest: Protobuf messages without generated code.
 //   - released: the lists of released names.
 //   - script: data-driven tests.
 //   - storagetest: the acceptance suite of storages, and a storage that fails on demand.
+//   - tabletest: queries of tables, their model, and random changes.
 //   - tcpproxy: connections that lag or go silent.
 //   - testhost: a cluster host without Java.
 //   - testjob: the job of the browser tests.
 //   - testparallel: more parallel tests in packages whose tests mostly wait.
+//   - windowtest: window operators whose results list their records, and random windows.
 package testutil

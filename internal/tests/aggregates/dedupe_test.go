@@ -3,10 +3,6 @@
 package aggregates
 
 import (
-	"fmt"
-	"math"
-	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 
@@ -62,34 +58,6 @@ func TestDedupeWithLatenessPassesFirstRecordsOfOpenWindows(t *testing.T) {
 	h.Watermark(time.UnixMilli(60_999))
 	if keys := streamtest.Keys[string](h, "passed"); keys != nil || h.Late() != 0 {
 		t.Errorf("the keys %v remain, and %d records were late", keys, h.Late())
-	}
-}
-
-// The model forgets nothing, so a restore with a higher lateness must not admit a forgotten duplicate.
-func TestDedupeWithChangingLatenessAgainstAModel(t *testing.T) {
-	const ttl = 10
-	rng := rand.New(rand.NewPCG(1, 32))
-	var passed []bid
-	var wm int64
-	lateThrough, opts := int64(math.MinInt64), []streamtest.Option{}
-	for range 30 {
-		lateness := rng.Int64N(4) * 10
-		h := streamtest.New(t, func(in bids) bids {
-			return inEventTime(in, ttl*time.Millisecond, stream.AllowedLateness(time.Duration(lateness)*time.Millisecond))
-		}, append(opts, streamtest.Timestamps(bid.time), streamtest.Parallelism(1+rng.IntN(3)))...)
-		for range 30 {
-			v, before := bid{Key: fmt.Sprint(rng.IntN(4)), At: wm + 10 - rng.Int64N(50)}, len(passed)
-			if v.At > lateThrough && !slices.ContainsFunc(passed, func(p bid) bool { return p.Key == v.Key && max(p.At-v.At, v.At-p.At) < ttl }) {
-				passed = append(passed, v)
-			}
-			h.Push(v)
-			h.Expect(passed[before:]...)
-			wm++
-			h.Watermark(time.UnixMilli(wm))
-			lateThrough = max(lateThrough, wm-lateness)
-		}
-		opts = []streamtest.Option{streamtest.From(h.Snapshot())}
-		h.Close()
 	}
 }
 

@@ -3,15 +3,11 @@
 package aggregates
 
 import (
-	"fmt"
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
-	"github.com/weirstream/weir/watermark"
 )
 
 func TestNaNIsCountedOnce(t *testing.T) {
@@ -43,23 +39,4 @@ func TestRecordCodecMayReplaceTheDefault(t *testing.T) {
 	h = streamtest.New(t, func(in bids) bids { return stream.Union(highest(in), top(in, 1)) }, streamtest.From(h.Snapshot()))
 	h.Push(one)
 	h.Expect(two)
-}
-
-func TestBatchModeEmitsFinalResults(t *testing.T) {
-	var in, want []bid
-	for i := range int64(60) {
-		in = append(in, bid{Key: fmt.Sprint(i % 3), Price: i * 7 % 60, At: 1000 - i})
-	}
-	for _, key := range []string{"0", "1", "2"} {
-		own := slices.DeleteFunc(slices.Clone(in), func(b bid) bool { return b.Key != key })
-		want = append(want, best(own, 1)[0], topNote(key, best(own, 2)))
-	}
-	for _, backend := range []stream.StateBackend{stream.Heap, stream.LSM} {
-		got := streamtest.Survives(t, func(j *stream.Job) bids {
-			j.RuntimeMode(stream.Batch)
-			s := stream.FromSlice(j, "in", in, watermark.Monotonous(bid.time))
-			return stream.Union(highest(s, stream.TimeToLive(time.Millisecond)), top(s, 2))
-		}, streamtest.Backend(backend), streamtest.AtRecord(30).Then(2))
-		wantSame(t, got, want...)
-	}
 }

@@ -4,21 +4,17 @@ package join
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
-	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/streamtest"
-	"github.com/weirstream/weir/watermark"
 )
 
 func check(t testing.TB, err error) {
@@ -27,40 +23,6 @@ func check(t testing.TB, err error) {
 		t.Fatal(err)
 	}
 }
-
-// disordered returns n records that are out of order by less than 20 ms. Half of them have the key 0.
-func disordered(prefix string, n int) []rec {
-	rng, records := rand.New(rand.NewPCG(uint64(prefix[0]), 21)), make([]rec, n)
-	for i := range records {
-		records[i] = rec{rng.Int64N(2) * rng.Int64N(40), fmt.Sprint(prefix, i), int64(i) - rng.Int64N(20)}
-	}
-	return records
-}
-
-// allJoins has results that do not depend on the order between its inputs.
-func allJoins(j *stream.Job) stream.Stream[string] {
-	source := func(id string, records []rec) stream.Stream[rec] {
-		return stream.From(j, id, datagen.FromSlice(records), watermark.Bounded(20*ms, rec.time))
-	}
-	var values []rec
-	for key := range int64(30) {
-		values = append(values, rec{key, fmt.Sprint("v", key), 0})
-	}
-	a := source("a", disordered("a", 500))
-	c := connect(a, source("b", disordered("b", 500)))
-	return stream.Union(
-		stream.FullIntervalJoin(c, "interval", -3*ms, 4*ms, full),
-		stream.LeftTemporalJoin(c, "temporal", 50*ms, left),
-		stream.LeftLatestJoin(connect(a, source("values", values)), "latest", time.Hour, left, stream.WaitForValue(time.Hour)))
-}
-
-func TestJoinsSurviveCrashes(t *testing.T) {
-	for _, b := range []stream.StateBackend{stream.Heap, stream.LSM} {
-		streamtest.Survives(t, allJoins, streamtest.Backend(b), streamtest.AtRecord(300).Then(3), streamtest.AfterCheckpoint(2).Then(1), streamtest.AtRandom(1))
-	}
-}
-
-func TestBatchModeGivesSameResults(t *testing.T) { jobtest.SameInBatch(t, allJoins) }
 
 // goldenJob fills every state of the joins before the gate.
 func goldenJob(out *collect.Sink[string], gate *jobtest.Gate) func(*stream.Job) {

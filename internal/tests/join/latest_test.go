@@ -3,10 +3,6 @@
 package join
 
 import (
-	"fmt"
-	"math"
-	"math/rand/v2"
-	"slices"
 	"testing"
 	"time"
 
@@ -132,90 +128,4 @@ func TestInvalidLatestJoins(t *testing.T) {
 	} {
 		expectError(t, buildError(join), "latest_test.go:", want)
 	}
-}
-
-// latestModel is a naive latest join.
-type latestModel struct {
-	left               bool
-	ttl, wait, now, wm int64
-	values             map[int64]arrived
-	waiting            []arrived
-	results            []string
-}
-
-type arrived struct {
-	rec
-	when int64
-}
-
-func (m *latestModel) emit(a rec, b *rec) {
-	if b != nil || m.left {
-		m.results = append(m.results, timed(left(a, b), max(a.At, m.wm+1)))
-	}
-}
-
-func (m *latestModel) release(b *rec, ends func(arrived) bool) {
-	m.waiting = slices.DeleteFunc(m.waiting, func(a arrived) bool {
-		if ends(a) {
-			m.emit(a.rec, b)
-		}
-		return ends(a)
-	})
-}
-
-func (m *latestModel) record(a rec) {
-	if v, ok := m.values[a.Key]; ok && m.now < v.when+m.ttl {
-		m.emit(a, &v.rec)
-		return
-	}
-	m.waiting = append(m.waiting, arrived{a, m.now})
-	m.advanceClock(0)
-}
-
-func (m *latestModel) value(b rec) {
-	delete(m.values, b.Key)
-	if !b.deleted() {
-		m.values[b.Key] = arrived{b, m.now}
-		m.release(&b, func(a arrived) bool { return a.Key == b.Key })
-	}
-}
-
-func (m *latestModel) advanceClock(d int64) {
-	m.now += d
-	m.release(nil, func(a arrived) bool { return a.when+m.wait <= m.now })
-}
-
-func TestLatestJoinsAgainstModel(t *testing.T) {
-	forSeeds(t, 10, func(t *testing.T, seed uint64, rng *rand.Rand) {
-		m := &latestModel{left: seed%2 == 0, ttl: 1 + rng.Int64N(20), wait: 5 * rng.Int64N(4), wm: math.MinInt64, values: map[int64]arrived{}}
-		h := start(t, latest(m.left, time.Duration(m.ttl)*ms, stream.WaitForValue(time.Duration(m.wait)*ms)), streamtest.MaxParallelism(8))
-		const steps = 300
-		for step := range int64(steps + 1) {
-			v := rec{rng.Int64N(5), fmt.Sprint([]string{"v", "v", "del"}[rng.IntN(3)], step), step - rng.Int64N(20)}
-			switch k := rng.IntN(100); {
-			case step == steps:
-				h.End()
-				m.advanceClock(m.wait)
-			case k < 50:
-				h.Push(v)
-				m.record(v)
-			case k < 70:
-				h.PushSecond(v)
-				m.value(v)
-			case k < 90:
-				h.AdvanceClock(time.Duration(k%5) * ms)
-				m.advanceClock(int64(k % 5))
-			case k < 99:
-				m.wm = step - 10
-				h.Watermark(at(m.wm))
-			default:
-				restore(h, rng)
-			}
-			if got, want := slices.Sorted(slices.Values(take(h))), slices.Sorted(slices.Values(m.results)); !slices.Equal(got, want) {
-				t.Fatalf("step %d: got %q, want %q", step, got, want)
-			}
-			m.results = nil
-		}
-		expectKeys(t, h, []string{"waiting"})
-	})
 }

@@ -3,7 +3,6 @@
 package join
 
 import (
-	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -101,94 +100,4 @@ func TestInvalidTemporalJoins(t *testing.T) {
 	expectError(t, h.Try(func() { h.PushAt(time.Time{}, r("a", 0)) }), "first stream: record has no timestamp")
 	h = start(t, temporal(false, ms))
 	expectError(t, h.Try(func() { h.PushSecondAt(time.Time{}, r("v", 0)) }), "second stream: record has no timestamp")
-}
-
-type temporalModel struct {
-	left              bool
-	retention         int64 // 0 for none
-	records, versions []rec
-}
-
-// newest returns the last version of a key at or before a time, or nil.
-func (m *temporalModel) newest(key, t int64) (newest *rec) {
-	for i, v := range m.versions {
-		if v.Key == key && v.At <= t && (newest == nil || v.At >= newest.At) {
-			newest = &m.versions[i]
-		}
-	}
-	return newest
-}
-
-func (m *temporalModel) expired(v *rec, t int64) bool {
-	return m.retention > 0 && t >= v.At+m.retention
-}
-
-func (m *temporalModel) join(a rec) []string {
-	v := m.newest(a.Key, a.At)
-	if v != nil && (v.deleted() || m.expired(v, a.At)) {
-		v = nil
-	}
-	if v == nil && !m.left {
-		return nil
-	}
-	return []string{timed(left(a, v), a.At)}
-}
-
-// forgetDeleted models that without a retention, nothing remains of a deleted key.
-func (m *temporalModel) forgetDeleted(wm int64) {
-	var kept []rec
-	for _, v := range m.versions {
-		if m.retention > 0 || v.At > wm || !m.newest(v.Key, wm).deleted() {
-			kept = append(kept, v)
-		}
-	}
-	m.versions = kept
-}
-
-func (m *temporalModel) push(input int, v rec, wm int64) (results []string, late bool) {
-	switch {
-	case input == 1:
-		m.versions = append(m.versions, v)
-		m.forgetDeleted(wm)
-		return nil, v.At <= wm
-	case v.At == wm:
-		return m.join(v), false
-	}
-	m.records = append(m.records, v)
-	return nil, v.At < wm
-}
-
-func (m *temporalModel) advance(from, to int64) (results []string) {
-	for _, a := range m.records {
-		if from < a.At && a.At <= to {
-			results = append(results, m.join(a)...)
-		}
-	}
-	m.forgetDeleted(to)
-	return results
-}
-
-func (m *temporalModel) keys(wm int64) (keys []int64) {
-	for _, a := range m.records {
-		if a.At > wm {
-			keys = append(keys, a.Key)
-		}
-	}
-	for _, v := range m.versions {
-		if !m.expired(&v, wm) {
-			keys = append(keys, v.Key)
-		}
-	}
-	return keys
-}
-
-func TestTemporalJoinsAgainstModel(t *testing.T) {
-	forSeeds(t, 15, func(t *testing.T, seed uint64, rng *rand.Rand) {
-		m, retention := &temporalModel{left: seed%2 == 0}, stream.KeepForever
-		if seed%3 > 0 {
-			m.retention = 1 + rng.Int64N(15)
-			retention = time.Duration(m.retention) * ms
-		}
-		compareWithModel(t, rng, temporal(m.left, retention, keepLate...), temporalStates, m)
-	})
 }

@@ -22,6 +22,14 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
+// forward passes its records on. Build cannot know that it leaves their timestamps unchanged.
+type forward struct{}
+
+func (forward) Process(ctx *stream.Ctx[stream.NoKey, rec], v rec) error {
+	ctx.Emit(v)
+	return nil
+}
+
 func TestBuildRefusesOnlyJobsWhoseRecordsAllLackATimestamp(t *testing.T) {
 	type recs = stream.Stream[rec]
 	one, assigned := []rec{r("a", 1)}, watermark.Monotonous(func(v rec) time.Time { return at(v.At) })
@@ -56,7 +64,7 @@ func TestBuildRefusesOnlyJobsWhoseRecordsAllLackATimestamp(t *testing.T) {
 			func() recs { return stream.From(j, "in", hybrid.Then(hybrid.New(stamped), bare)) },
 			func() recs { return stream.From(j, "in", struct{ *datagen.Sequence[rec] }{bare}) },
 			func() recs {
-				return stream.ProcessUnkeyed(plain(), "stamp", func(*state.Registry) onTime { return onTime{} })
+				return stream.ProcessUnkeyed(plain(), "stamp", func(*state.Registry) forward { return forward{} })
 			},
 		},
 	}

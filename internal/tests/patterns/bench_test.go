@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -30,7 +31,7 @@ func BenchmarkMatch(b *testing.B) {
 			jobtest.Run(b, embedded.Options{}, func(job *stream.Job) {
 				job.WatermarkInterval(time.Millisecond)
 				in := stream.From(job, "in", datagen.FromSlice(events), watermark.Bounded(time.Minute, func(e event) time.Time { return at(int64(e.Value)) }))
-				stream.Print(stream.Filter(matched(in, p), func(string) bool { return false }), "out")
+				stream.Print(stream.Filter(patterntest.Matched(in, p), func(string) bool { return false }), "out")
 			})
 		})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 )
@@ -63,8 +64,8 @@ func TestInvalidPatternsAreBuildErrors(t *testing.T) {
 		{a.NotNext("b", isB).SkipToLast("b"), `SkipToLast("b"): no step`},
 		{a.SkipToNext().SkipPastLast(), "already has the skip strategy SkipToNext"},
 	} {
-		err := buildError(func(in stream.Stream[event]) stream.Stream[string] { return matched(in, c.pattern) })
-		expect.Error(t, err, "harness_test.go:", `operator "match": invalid pattern: `, c.want)
+		err := buildError(func(in stream.Stream[event]) stream.Stream[string] { return patterntest.Matched(in, c.pattern) })
+		expect.Error(t, err, "harness.go:", `operator "match": invalid pattern: `, c.want)
 	}
 }
 
@@ -75,20 +76,20 @@ func TestInvalidOptionsAreBuildErrors(t *testing.T) {
 		"the tag of TimedOutTo has the type":               {stream.TimedOutTo(stream.NewTag[pattern.Match[int]]("t"))},
 		"the tag of ShedTo has the type":                   {stream.ShedTo(stream.NewTag[pattern.Match[int]]("t"))},
 		"TimedOutTo: a tag needs a name":                   {stream.TimedOutTo(stream.NewTag[match](""))},
-		`tag "late" is used with two types`:                {stream.LateTo(lateTag), stream.TimedOutTo(stream.NewTag[match]("late"))},
+		`tag "late" is used with two types`:                {stream.LateTo(patterntest.LateTag), stream.TimedOutTo(stream.NewTag[match]("late"))},
 		"is an option of windows":                          {stream.AllowedLateness(time.Second)},
 	} {
 		expect.Error(t, buildError(func(in stream.Stream[event]) stream.Stream[string] {
-			return matched(in, a.Within(time.Second), opts...)
+			return patterntest.Matched(in, a.Within(time.Second), opts...)
 		}), want)
 	}
 	for want, build := range map[string]func(stream.Stream[event]) stream.Stream[string]{
 		"add Within to the pattern": func(in stream.Stream[event]) stream.Stream[string] {
-			return matched(in, a, stream.TimedOutTo(timedOutTag))
+			return patterntest.Matched(in, a, stream.TimedOutTo(patterntest.TimedOutTag))
 		},
 		"pass the tag to LateTo, TimedOutTo or ShedTo": func(in stream.Stream[event]) stream.Stream[string] {
-			out := matched(in, a)
-			stream.SideOutput(out, timedOutTag)
+			out := patterntest.Matched(in, a)
+			stream.SideOutput(out, patterntest.TimedOutTag)
 			return out
 		},
 		"emit is nil": func(in stream.Stream[event]) stream.Stream[string] {

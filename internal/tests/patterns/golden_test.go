@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
@@ -30,7 +31,7 @@ func goldenJob(gate *jobtest.Gate, out *collect.Sink[string]) func(*stream.Job) 
 		job.MaxParallelism(4)
 		in := jobtest.Script(job, "in", record(1, 0, 10), record(2, 0, 20), record(3, 1, 20), jobtest.WM[event](3),
 			record(5, 1, 10), record(4, 0, 30), jobtest.Hold[event](gate), record(6, 1, 30))
-		stream.To(matched(in, p), "out", out)
+		stream.To(patterntest.Matched(in, p), "out", out)
 	}
 }
 
@@ -57,7 +58,7 @@ func TestGoldenSnapshotIsReadable(t *testing.T) {
 		t.Fatal(err)
 	}
 	var got []string
-	for _, name := range states {
+	for _, name := range patterntest.States {
 		var entries []string
 		for e, err := range s.Entries(t.Context(), "match", name) {
 			if err != nil {
@@ -91,7 +92,7 @@ func burstJob(gate *jobtest.Gate, out *collect.Sink[string]) func(*stream.Job) {
 	items = append(items, jobtest.R(event{Key: 7, ID: 71, Kind: 1}, 71))
 	return func(job *stream.Job) {
 		job.MaxParallelism(4)
-		stream.To(matched(jobtest.Script(job, "in", items...), guessed.Within(65*time.Millisecond).SkipPastLast()), "out", out)
+		stream.To(patterntest.Matched(jobtest.Script(job, "in", items...), guessed.Within(65*time.Millisecond).SkipPastLast()), "out", out)
 	}
 }
 
@@ -104,7 +105,7 @@ func TestGoldenSnapshotWithGroupsRestores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range largeStates {
+	for _, name := range patterntest.LargeStates {
 		entries := 0
 		for _, err := range s.Entries(t.Context(), "match", name) {
 			entries++

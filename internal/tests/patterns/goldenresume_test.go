@@ -46,8 +46,8 @@ func TestGoldenPatternsResume(t *testing.T) {
 				return id + " " + strings.Join(steps, " ")
 			}
 			matches := stream.Match(stream.KeyBy(in, func(e event) int { return e.Key }), id, p,
-				func(_ int, m match) string { return text(m) }, stream.TimedOutTo(timedOutTag))
-			return stream.Union(matches, stream.Map(stream.SideOutput(matches, timedOutTag), func(m match) string { return text(m) + " timed out" }))
+				func(_ int, m match) string { return text(m) }, stream.TimedOutTo(patterntest.TimedOutTag))
+			return stream.Union(matches, stream.Map(stream.SideOutput(matches, patterntest.TimedOutTag), func(m match) string { return text(m) + " timed out" }))
 		}
 		const within = 20 * time.Millisecond
 		a := pattern.Begin("a", isA)

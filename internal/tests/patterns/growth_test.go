@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/operator/patterns/matcher"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -36,7 +37,7 @@ func (c growthCase) run(t *testing.T, n, within int) *host {
 		}
 		for _, kind := range word {
 			id++
-			h.push(timed{event{ID: id, Kind: strings.IndexRune(letters, kind)}, int64(id)})
+			h.push(timed{event{ID: id, Kind: strings.IndexRune(patterntest.Letters, kind)}, int64(id)})
 		}
 	}
 	h.end(t)
@@ -131,41 +132,41 @@ func run(first, last int) string {
 
 func TestBurstOfFailedLoginsDoesNotStopTheJob(t *testing.T) {
 	for backend, n := range map[stream.StateBackend]int{stream.Heap: 1000, stream.LSM: 100} {
-		h := newHarness(t, guessed.Within(time.Duration(4*n)*time.Millisecond).SkipPastLast(), false, streamtest.Backend(backend))
-		h.push(1, strings.Repeat("a", 3*n))
+		h := patterntest.NewHarness(t, guessed.Within(time.Duration(4*n)*time.Millisecond).SkipPastLast(), false, streamtest.Backend(backend))
+		h.PushKinds(1, strings.Repeat("a", 3*n))
 		h.PushAt(at(50), event{Key: 1, ID: 1}, event{Key: 1, ID: 2}, event{Key: 1, ID: 3}, event{Key: 1, ID: 4, Kind: 1})
 		h.Watermark(at(int64(3 * n)))
-		equal(t, "the other account", h.takeMatches(), "a1 a2 a3 b4 @50")
+		equal(t, "the other account", h.TakeMatches(), "a1 a2 a3 b4 @50")
 		groups := streamtest.List[matcher.Group](h.Harness, "groups", 0)
 		members := streamtest.Map[matcher.Slot, matcher.Member](h.Harness, "group members", 0)
 		if len(groups) > 5 || len(members) < 3*n-50 || len(members) > 3*n {
 			t.Errorf("%d groups have %d members; want few groups with most of the %d partial matches", len(groups), len(members), 3*n)
 		}
 		h.Rescale(2)
-		h.push(3*n+1, strings.Repeat("a", 2*n)+"b")
+		h.PushKinds(3*n+1, strings.Repeat("a", 2*n)+"b")
 		h.Watermark(at(int64(5*n + 1)))
-		equal(t, "the locked account", h.takeMatches(), fmt.Sprintf("%s b%d @%[2]d", run(n+2, 5*n), 5*n+1))
-		h.expectNoState()
+		equal(t, "the locked account", h.TakeMatches(), fmt.Sprintf("%s b%d @%[2]d", run(n+2, 5*n), 5*n+1))
+		h.ExpectNoState()
 	}
 }
 
 func TestDefaultLimitAllowsABurstWithoutASkipStrategy(t *testing.T) {
-	h := newHarness(t, guessed.Within(time.Second), false)
-	h.push(1, strings.Repeat("a", 200))
-	h.push(2001, "aaab")
+	h := patterntest.NewHarness(t, guessed.Within(time.Second), false)
+	h.PushKinds(1, strings.Repeat("a", 200))
+	h.PushKinds(2001, "aaab")
 	h.End()
 	h.Expect("a2001 a2002 a2003 b2004")
-	h.expectNoState()
+	h.ExpectNoState()
 }
 
 func TestGroupsFollowChangedConditions(t *testing.T) {
-	h := newHarness(t, guessed.SkipPastLast(), false)
-	h.push(1, strings.Repeat("a", 100))
+	h := patterntest.NewHarness(t, guessed.SkipPastLast(), false)
+	h.PushKinds(1, strings.Repeat("a", 100))
 	h.Watermark(at(100))
-	h = newHarness(t, failures.Where(func(_ event, earlier pattern.Captures[event]) bool {
+	h = patterntest.NewHarness(t, failures.Where(func(_ event, earlier pattern.Captures[event]) bool {
 		return earlier.Count("a") < 102
 	}).FollowedBy("b", isB).SkipPastLast(), false, streamtest.From(h.Snapshot()))
-	h.push(101, "aaaab")
+	h.PushKinds(101, "aaaab")
 	h.End()
 	h.Expect(run(1, 102) + " b105")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -21,13 +22,13 @@ import (
 var heldMatch = aThenB.Where(func(_ event, earlier pattern.Captures[event]) bool { return earlier.First("a").ID == 2 }).SkipPastLast()
 
 func TestHeldMatchFollowsTheRestoredWatermark(t *testing.T) {
-	h := newHarness(t, heldMatch, false)
-	h.push(1, "aab")
+	h := patterntest.NewHarness(t, heldMatch, false)
+	h.PushKinds(1, "aab")
 	h.Watermark(at(50))
 	h.Rescale(2).Watermark(at(5))
 	h.Rescale(1).Watermark(at(6))
 	h.End()
-	equal(t, "matches", h.takeMatches(), "a2 b3 @51")
+	equal(t, "matches", h.TakeMatches(), "a2 b3 @51")
 }
 
 func TestHeldMatchesSurviveACheckpointDuringTheFinalAdvance(t *testing.T) {
@@ -40,7 +41,7 @@ func TestHeldMatchesSurviveACheckpointDuringTheFinalAdvance(t *testing.T) {
 		items = append(items, jobtest.WM[event](60_000))
 		out, emitted := collect.NewExactlyOnce[int64](), 0
 		build := func(j *stream.Job) {
-			slow := stream.Map(matched(jobtest.Script(j, "in", items...), heldMatch), func(s string) string {
+			slow := stream.Map(patterntest.Matched(jobtest.Script(j, "in", items...), heldMatch), func(s string) string {
 				backoff.Sleep(t.Context(), time.Millisecond)
 				emitted++
 				return s

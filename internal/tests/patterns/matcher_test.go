@@ -3,6 +3,7 @@
 package patterns
 
 import (
+	"flag"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -13,6 +14,14 @@ import (
 	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 )
+
+var seeds = flag.Uint64("seeds", 2000, "number of random patterns")
+
+// timed is a record with its event time.
+type timed struct {
+	event
+	at int64
+}
 
 // table is a map state that counts its accesses, and panics if a required entry is missing.
 type table[K comparable, V any] struct {
@@ -130,7 +139,7 @@ func (h *host) addResult(prefix string, c matcher.Chain) {
 		}
 		m.Records[capture.Position] = pattern.Record[event]{Step: h.steps[capture.Step].Name, Value: h.Record(id)}
 	}
-	h.results = append(h.results, prefix+withTime(patterntest.Text(m), at(h.now)))
+	h.results = append(h.results, prefix+patterntest.WithTime(patterntest.Text(m), at(h.now)))
 }
 
 func (h *host) listed() int { return len(h.Partials) + len(h.Held) + len(h.Groups) }
@@ -171,10 +180,10 @@ func (h *host) end(t *testing.T) {
 	}
 }
 
-// The model checks a matcher that uses lists alone. This test extends that to groups, runs and pruning,
-// with inputs that are too long for the model.
+// The model of package operators checks a matcher that uses lists alone. This test extends that to groups, runs and
+// pruning, with inputs that are too long for the model.
 func TestGroupsRunsAndPruningChangeNoResult(t *testing.T) {
-	for seed := range 4 * *seeds {
+	for seed := range *seeds {
 		r := rand.New(rand.NewPCG(seed, 1))
 		p, timeouts := patterntest.Random(r), r.IntN(4) == 0
 		p.Within *= 1 + r.Int64N(3)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/patterntest"
 	"github.com/weirstream/weir/pattern"
 )
 
@@ -49,8 +50,8 @@ func TestExamples(t *testing.T) {
 		{a.NotFollowedBy("b", isB).FollowedBy("c", isC).AtLeast(0).Greedy().Next("d", isC), "ac", ""},
 	} {
 		t.Run(c.pattern.String(), func(t *testing.T) {
-			h := newHarness(t, c.pattern, false)
-			h.push(1, c.input)
+			h := patterntest.NewHarness(t, c.pattern, false)
+			h.PushKinds(1, c.input)
 			h.End()
 			if got := strings.Join(h.Take(), ", "); got != c.want {
 				t.Errorf("%s gives %q, want %q", c.input, got, c.want)
@@ -65,8 +66,8 @@ func TestConditionsSeeEarlierCaptures(t *testing.T) {
 		seen = append(seen, []int{earlier.First("a").ID, earlier.Last("a").ID, earlier.Count("a"), earlier.Count("b"), earlier.All("a")[0].ID})
 		return true
 	}).Where(func(e event, _ pattern.Captures[event]) bool { return e.ID > 4 })
-	h := newHarness(t, p, false)
-	h.push(1, "axabb")
+	h := patterntest.NewHarness(t, p, false)
+	h.PushKinds(1, "axabb")
 	h.End()
 	h.Expect("a1 a3 b5")
 	if want := []int{1, 3, 2, 0, 1}; len(seen) == 0 || !slices.Equal(seen[0], want) {
@@ -76,10 +77,10 @@ func TestConditionsSeeEarlierCaptures(t *testing.T) {
 
 func TestConditionThatNamesNoRecordFailsTheJob(t *testing.T) {
 	for step, want := range map[string]string{"typo": `the pattern has no step "typo"`, "a": `no record is captured for step "a"`} {
-		h := newHarness(t, pattern.Begin("a", isA).Where(func(_ event, earlier pattern.Captures[event]) bool {
+		h := patterntest.NewHarness(t, pattern.Begin("a", isA).Where(func(_ event, earlier pattern.Captures[event]) bool {
 			return earlier.Last(step).ID > 0
 		}), false)
-		h.push(1, "a")
+		h.PushKinds(1, "a")
 		expect.Error(t, h.Try(h.End), want, `"match"`, "key 0")
 	}
 }

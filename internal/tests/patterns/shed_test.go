@@ -31,25 +31,25 @@ func TestShedTo(t *testing.T) {
 		{guessed, 4800, strings.Repeat("a", 100), []string{run(1, 100) + " @100"}},
 		{guessed.SkipPastLast(), 99, strings.Repeat("a", 100), []string{run(1, 100) + " @100"}},
 	} {
-		h := &harness{t: t, Harness: streamtest.New(t, func(in stream.Stream[event]) stream.Stream[string] {
-			return matched(in, c.pattern, stream.MaxPartialMatches(c.limit), stream.ShedTo(shedTag))
+		h := &patterntest.Harness{T: t, Harness: streamtest.New(t, func(in stream.Stream[event]) stream.Stream[string] {
+			return patterntest.Matched(in, c.pattern, stream.MaxPartialMatches(c.limit), stream.ShedTo(shedTag))
 		})}
 		shed := streamtest.Side(h.Harness, shedTag)
-		h.push(1, c.input+"b")
+		h.PushKinds(1, c.input+"b")
 		h.Watermark(at(1000))
 		var got []string
 		for _, r := range shed.TakeRecords() {
-			got = append(got, withTime(patterntest.Text(r.Value), r.Time))
+			got = append(got, patterntest.WithTime(patterntest.Text(r.Value), r.Time))
 		}
 		equal(t, c.pattern.String(), got, c.want...)
 		h.Expect()
-		h.expectNoState()
+		h.ExpectNoState()
 	}
 }
 
 func TestMatchingContinuesAfterShedding(t *testing.T) {
 	h := streamtest.New(t, func(in stream.Stream[event]) stream.Stream[string] {
-		return matched(in, aThenB, stream.MaxPartialMatches(1), stream.ShedTo(shedTag))
+		return patterntest.Matched(in, aThenB, stream.MaxPartialMatches(1), stream.ShedTo(shedTag))
 	})
 	h.PushAt(at(1), event{Key: 8, ID: 1})
 	h.PushAt(at(2), event{ID: 2}, event{ID: 3}, event{ID: 4}, event{ID: 5, Kind: 1})
@@ -66,7 +66,7 @@ func TestSheddingIsCountedAndLogged(t *testing.T) {
 	var log bytes.Buffer
 	j := jobtest.Run(t, embedded.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
 		in := jobtest.Script(j, "in", jobtest.R(event{Key: 7}, 1), jobtest.R(event{Key: 7}, 2))
-		stream.To(matched(in, aThenB, stream.MaxPartialMatches(1), stream.ShedTo(shedTag)), "out", connector.Discard[string]())
+		stream.To(patterntest.Matched(in, aThenB, stream.MaxPartialMatches(1), stream.ShedTo(shedTag)), "out", connector.Discard[string]())
 	})
 	if n := j.Status().RecordsSkipped; n != 2 {
 		t.Errorf("%d records are skipped, want 2", n)

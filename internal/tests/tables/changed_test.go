@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
@@ -27,15 +28,15 @@ import (
 
 // stopped is a job that was stopped before the last changes of its only input.
 type stopped struct {
-	database
+	tabletest.Database
 	script []jobtest.Item[item]
 	path   string
 }
 
 func stop(t *testing.T, build func(orders items)) *stopped {
-	h, gate := newHistory(1), jobtest.NewGate()
-	s := &stopped{database: database{h.orders, h.orders}}
-	for n, i := range h.changes(h.orders, 205, 60, 9) {
+	h, gate := tabletest.NewHistory(1), jobtest.NewGate()
+	s := &stopped{Database: tabletest.Database{Orders: h.Orders, Customers: h.Orders}}
+	for n, i := range h.Changes(h.Orders, 205, 60, 9) {
 		if n == 200 {
 			s.script = append(s.script, jobtest.Hold[item](gate))
 		}
@@ -47,7 +48,7 @@ func stop(t *testing.T, build func(orders items)) *stopped {
 }
 
 func (s *stopped) job(build func(orders items)) func(*stream.Job) {
-	return func(j *stream.Job) { build(latest(jobtest.Script(j, "in", s.script...), "orders")) }
+	return func(j *stream.Job) { build(tabletest.Latest(jobtest.Script(j, "in", s.script...), "orders")) }
 }
 
 func serveOrders(orders items) { table.Serve(orders, "view", nil) }
@@ -56,17 +57,17 @@ func TestAddedOperatorsReceiveAllRows(t *testing.T) {
 	t.Parallel()
 	all := func(orders items) map[string]items {
 		serveOrders(orders)
-		results := queries(orders, orders)
+		results := tabletest.Queries(orders, orders)
 		for name, result := range results {
 			table.To(result, name+"-old", connector.Discard[upsert]())
 		}
 		return results
 	}
 	for _, s := range []*stopped{stop(t, serveOrders), stop(t, func(orders items) { all(orders) })} {
-		for name, want := range s.results() {
+		for name, want := range s.Results() {
 			out := collect.New[upsert]()
 			jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: s.path}, s.job(func(orders items) { table.To(all(orders)[name], "new", out) }))
-			wantRows(t, out.Values(), want)
+			tabletest.ExpectRows(t, out.Values(), want)
 		}
 	}
 }
@@ -74,7 +75,7 @@ func TestAddedOperatorsReceiveAllRows(t *testing.T) {
 func TestStoredOperatorOnANewTableIsRefused(t *testing.T) {
 	s := stop(t, serveOrders)
 	err := s.restore(t, s.path, func(orders items) {
-		serveOrders(table.Filter(table.GroupBy(orders, "totals", item.ref, totals(item.n)), isLarge))
+		serveOrders(table.Filter(table.GroupBy(orders, "totals", item.GetRef, tabletest.Totals(item.GetN)), tabletest.IsLarge))
 	})
 	expect.Error(t, err, `operator "view", but not of its input "totals"`)
 }
@@ -82,7 +83,7 @@ func TestStoredOperatorOnANewTableIsRefused(t *testing.T) {
 // twoTables returns a job that passes the orders, and their totals with the given id, to use.
 func twoTables(id string, use func(orders, sums items)) func(items) {
 	return func(orders items) {
-		sums := table.GroupBy(orders, id, item.ref, totals(item.n))
+		sums := table.GroupBy(orders, id, item.GetRef, tabletest.Totals(item.GetN))
 		table.Serve(sums, "sums", nil)
 		use(orders, sums)
 	}
@@ -94,10 +95,10 @@ func (s *stopped) restore(t *testing.T, path string, build func(items)) error {
 }
 
 func consume(a, b items) {
-	serveOrders(table.Filter(a, isLarge))
+	serveOrders(table.Filter(a, tabletest.IsLarge))
 	table.To(a, "out", connector.Discard[upsert]())
-	table.Serve(table.Join(a, b, "key", inner), "key-view", nil)
-	table.Serve(table.JoinOn(a, b, "on", item.reference, inner), "on-view", nil)
+	table.Serve(table.Join(a, b, "key", tabletest.Inner), "key-view", nil)
+	table.Serve(table.JoinOn(a, b, "on", item.Reference, tabletest.Inner), "on-view", nil)
 }
 
 func TestStoredOperatorOnAnotherStoredTableIsRefused(t *testing.T) {
@@ -138,40 +139,40 @@ func TestTableThatTakesTheIDOfADroppedTableIsRefused(t *testing.T) {
 // the earlier rounds report any repeated change.
 func TestRepeatedRowsSurviveCrashesAndRescaling(t *testing.T) {
 	t.Parallel()
-	h, in := newHistory(1), streamtest.NewSource[item](t)
-	d, mirrors := database{h.orders, h.orders}, []*mirror{newMirror(t, database{})}
+	h, in := tabletest.NewHistory(1), streamtest.NewSource[item](t)
+	d, mirrors := tabletest.Database{Orders: h.Orders, Customers: h.Orders}, []*tabletest.Mirror{tabletest.NewMirror(t, tabletest.Database{})}
 	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		j.MaxParallelism(4)
 		s := in.Stream(j, "in")
-		orders := latest(s, "orders")
-		all := queries(orders, orders)
+		orders := tabletest.Latest(s, "orders")
+		all := tabletest.Queries(orders, orders)
 		for _, name := range slices.Sorted(maps.Keys(all)) {
 			for i, m := range mirrors {
-				m.attachAs(fmt.Sprint(name, i), name, all[name])
+				m.AttachAs(fmt.Sprint(name, i), name, all[name])
 			}
 		}
 		return s
 	})
 	job.SetTimeout(5 * time.Minute) // With the race detector, a round on disk can exceed the default.
 	const changes = 300
-	in.Push(h.changes(h.orders, changes, 60, 9)...)
+	in.Push(h.Changes(h.Orders, changes, 60, 9)...)
 	job.Next(changes)
 	job.Checkpoint()
-	mirrors[0].check(d)
+	mirrors[0].Check(d)
 	for _, backend := range []stream.StateBackend{stream.LSM, stream.Heap} {
-		mirrors = append(mirrors, newMirror(t, database{}))
-		in.Push(h.changes(h.orders, changes, h.size, 9)...)
+		mirrors = append(mirrors, tabletest.NewMirror(t, tabletest.Database{}))
+		in.Push(h.Changes(h.Orders, changes, h.Size, 9)...)
 		for _, parallelism := range []int{3, 2} {
 			job.Crash()
 			for _, m := range mirrors {
-				m.rollBack()
+				m.RollBack()
 			}
 			job.Restore(streamtest.Parallelism(parallelism), streamtest.Backend(backend))
 		}
 		job.Next(changes)
 		job.Checkpoint()
 		for _, m := range mirrors {
-			m.check(d)
+			m.Check(d)
 		}
 	}
 }
@@ -186,14 +187,14 @@ func TestEditedTableFillsTheOperatorsThatAreDropped(t *testing.T) {
 	from, err := savepoint.Open(t.Context(), s.path)
 	expect.NoError(t, err)
 	w := savepoint.From(from)
-	s.orders[100] = item{ID: 100}
+	s.Orders[100] = item{ID: 100}
 	expect.NoError(t, savepoint.Edit(w, "orders", func(r *state.Registry) state.Value[item] { return state.ValueIn[item](r, "rows") },
-		func(key int64, row state.Value[item]) error { return row.Set(s.orders[key]) }, 100))
+		func(key int64, row state.Value[item]) error { return row.Set(s.Orders[key]) }, 100))
 	expect.NoError(t, w.Drop("out-rows"))
 	expect.NoError(t, w.Write(t.Context(), edited))
 	if !strings.Contains(log.String(), "does not reach the operators after it") {
 		t.Errorf("the log is %q", &log)
 	}
 	jobtest.Run(t, embedded.Options{RestorePath: edited}, s.job(build))
-	wantRows(t, out.Values(), s.orders)
+	tabletest.ExpectRows(t, out.Values(), s.Orders)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/stream"
@@ -19,7 +20,7 @@ import (
 )
 
 // wantCounts compares the metric of the rows of each call with the model.
-func wantCounts(t *testing.T, registry *prometheus.Registry, d database) {
+func wantCounts(t *testing.T, registry *prometheus.Registry, d tabletest.Database) {
 	t.Helper()
 	families, err := registry.Gather()
 	expect.NoError(t, err)
@@ -33,11 +34,11 @@ func wantCounts(t *testing.T, registry *prometheus.Registry, d database) {
 			}
 		}
 	}
-	want := map[string]int{"orders": len(d.orders)}
-	for name, result := range d.results() {
+	want := map[string]int{"orders": len(d.Orders)}
+	for name, result := range d.Results() {
 		want[name], want[name+"-view"] = len(result), len(result)
 	}
-	want["per_customer"], want["parts"] = len(groupRows(d.orders, inner)), len(splitRows(d.orders))
+	want["per_customer"], want["parts"] = len(tabletest.GroupRows(d.Orders, tabletest.Inner)), len(tabletest.SplitRows(d.Orders))
 	if !maps.Equal(got, want) {
 		t.Errorf("the numbers of rows are %v, want %v", got, want)
 	}
@@ -46,13 +47,13 @@ func wantCounts(t *testing.T, registry *prometheus.Registry, d database) {
 func TestEachCallCountsItsRowsAcrossRestores(t *testing.T) {
 	t.Parallel()
 	for _, stored := range []bool{true, false} {
-		h := newHistory(1)
+		h := tabletest.NewHistory(1)
 		first := jobtest.NewGate()
 		second := jobtest.NewGate()
-		script := slices.Concat(heldAfter(first, h.changes(h.orders, 300, 60, 9)...), heldAfter(second, h.changes(h.orders, 30, 80, 9)...))
+		script := slices.Concat(heldAfter(first, h.Changes(h.Orders, 300, 60, 9)...), heldAfter(second, h.Changes(h.Orders, 30, 80, 9)...))
 		build := func(j *stream.Job) {
-			orders := latest(jobtest.Script(j, "in", script...), "orders")
-			for name, result := range queries(orders, orders) {
+			orders := tabletest.Latest(jobtest.Script(j, "in", script...), "orders")
+			for name, result := range tabletest.Queries(orders, orders) {
 				table.Serve(result, name+"-view", nil)
 			}
 		}
@@ -63,7 +64,7 @@ func TestEachCallCountsItsRowsAcrossRestores(t *testing.T) {
 		first.Open()
 		registry := prometheus.NewRegistry()
 		runToGate(t, embedded.Options{Parallelism: 3, RestorePath: path, Registerer: registry}, second, build, func(*embedded.Job) {
-			wantCounts(t, registry, database{h.orders, h.orders})
+			wantCounts(t, registry, tabletest.Database{Orders: h.Orders, Customers: h.Orders})
 		})
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/operator/declare"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -57,7 +58,7 @@ func (p program) build(orders, customers items, called func()) map[string]items 
 	both := func(a, b *item) item {
 		require(keepsOrder, a)
 		require(keepsCustomer, b)
-		r := outer(a, b)
+		r := tabletest.Outer(a, b)
 		r.Text += fmt.Sprint(r.N % (1 + p[joinFunction]))
 		return r
 	}
@@ -75,9 +76,9 @@ func (p program) build(orders, customers items, called func()) map[string]items 
 	} else {
 		all["on"] = table.LeftJoinOn(kept, partners, "on", reference, leftOnly)
 	}
-	a := totals(amount)
+	a := tabletest.Totals(amount)
 	if p[aggregator] == 2 {
-		a = agg.ReduceEncoded(func(a, b item) item { amount(a); amount(b); return concat(a, b) }, codec.JSON[item]())
+		a = agg.ReduceEncoded(func(a, b item) item { amount(a); amount(b); return tabletest.Concat(a, b) }, codec.JSON[item]())
 	}
 	all["groups"] = table.GroupBy(all["on"], "groups", func(i item) int64 { return i.ID % (5 + p[groupFunction]) }, a)
 	switch p[joinKind] {
@@ -91,20 +92,20 @@ func (p program) build(orders, customers items, called func()) map[string]items 
 	parts := table.FlatMap(orders, "parts", func(key int64, i item, emit func(int64, item)) {
 		called()
 		i.N += p[splitFunction]
-		split(key, i, emit)
+		tabletest.Split(key, i, emit)
 	})
-	all["distinct"] = table.GroupBy(parts, "distinct", item.ref, distinct())
+	all["distinct"] = table.GroupBy(parts, "distinct", item.GetRef, tabletest.Distinct())
 	return all
 }
 
 // freshResults runs a program without state on the rows of d.
-func (p program) freshResults(t *testing.T, d database) map[string]rows {
+func (p program) freshResults(t *testing.T, d tabletest.Database) map[string]rows {
 	sinks, results := map[string]*collect.Sink[upsert]{}, map[string]rows{}
 	jobtest.Run(t, embedded.Options{Parallelism: 1, Checkpoint: rareCheckpoints}, func(j *stream.Job) {
 		read := func(id string, r rows) items {
-			return latest(stream.FromSlice(j, id+"-in", slices.Collect(maps.Values(r))), id)
+			return tabletest.Latest(stream.FromSlice(j, id+"-in", slices.Collect(maps.Values(r))), id)
 		}
-		for name, result := range p.build(read("orders", d.orders), read("customers", d.customers), func() {}) {
+		for name, result := range p.build(read("orders", d.Orders), read("customers", d.Customers), func() {}) {
 			sinks[name] = collect.NewExactlyOnce[upsert]()
 			table.To(result, name+"-out", sinks[name])
 		}
@@ -133,7 +134,7 @@ func applyDifferences(t *testing.T, upserts []upsert) rows {
 
 // deployments is a job that is stopped, and restored with other programs.
 type deployments struct {
-	*history
+	*tabletest.History
 	t                  *testing.T
 	job                *streamtest.Job[item]
 	program            program
@@ -148,7 +149,7 @@ func (d *deployments) build(j *stream.Job) stream.Stream[item] {
 	runAs(j, d.program)
 	j.MaxParallelism(8)
 	in := d.othersIn.Stream(j, "customer-changes")
-	all := d.program.build(latest(d.ordersIn.Stream(j, "order-changes"), "orders"), latest(in, "customers"), func() {
+	all := d.program.build(tabletest.Latest(d.ordersIn.Stream(j, "order-changes"), "orders"), tabletest.Latest(in, "customers"), func() {
 		if d.callsLeft.Add(-1) == 0 {
 			panic("injected crash")
 		}
@@ -173,13 +174,13 @@ func (p program) change(random *rand.Rand) program {
 
 func (d *deployments) restore(p program) {
 	d.program = p
-	backend := []stream.StateBackend{stream.Heap, stream.LSM}[d.random.IntN(2)]
-	d.job.Restore(streamtest.Parallelism(1+d.random.IntN(3)), streamtest.Backend(backend))
+	backend := []stream.StateBackend{stream.Heap, stream.LSM}[d.Random.IntN(2)]
+	d.job.Restore(streamtest.Parallelism(1+d.Random.IntN(3)), streamtest.Backend(backend))
 }
 
 // stopAndCheck compares the views before any checkpoint, and then the sinks, with those of a fresh job.
 func (d *deployments) stopAndCheck() {
-	want := d.program.freshResults(d.t, d.database)
+	want := d.program.freshResults(d.t, d.Database)
 	for name, view := range d.views {
 		expect.NoError(d.t, view.Sync(d.t.Context()))
 		found, err := view.Scan(d.t.Context(), table.Range[int64]{})
@@ -188,13 +189,13 @@ func (d *deployments) stopAndCheck() {
 		for _, row := range found {
 			got[row.Key] = row.Value
 		}
-		if diff := difference(got, want[name]); diff != "" {
+		if diff := tabletest.Difference(got, want[name]); diff != "" {
 			d.t.Fatalf("view %s of %v: %s", name, d.program, diff)
 		}
 	}
 	d.job.Stop()
 	for name, sink := range d.sinks {
-		if diff := difference(applyDifferences(d.t, sink.Values()), want[name]); diff != "" {
+		if diff := tabletest.Difference(applyDifferences(d.t, sink.Values()), want[name]); diff != "" {
 			d.t.Fatalf("sink %s of %v: %s", name, d.program, diff)
 		}
 	}
@@ -210,24 +211,24 @@ func TestRandomChangesOfFunctionsEndLikeAFreshJob(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			d := &deployments{
-				history: newHistory(seed), t: t, ordersIn: streamtest.NewSource[item](t), othersIn: streamtest.NewSource[item](t),
+				History: tabletest.NewHistory(seed), t: t, ordersIn: streamtest.NewSource[item](t), othersIn: streamtest.NewSource[item](t),
 				sinks: map[string]*collect.Sink[upsert]{}, views: map[string]*table.View[int64, item]{},
 			}
-			d.size = min(d.size, 200)
-			d.push(d.changes(d.orders, 400, d.size, 9), d.changes(d.customers, 20, 8, 2))
+			d.Size = min(d.Size, 200)
+			d.push(d.Changes(d.Orders, 400, d.Size, 9), d.Changes(d.Customers, 20, 8, 2))
 			d.job = streamtest.Start(t, d.build, streamtest.Parallelism(2))
 			d.job.SetTimeout(5 * time.Minute)
 			d.stopAndCheck()
 			for round := range 9 {
-				stored, storedOrders, next := d.program, int64(len(d.orders)), d.program.change(d.random)
-				if d.random.IntN(3) > 0 { // These changes arrive while the tables are computed again.
-					d.push(d.next())
+				stored, storedOrders, next := d.program, int64(len(d.Orders)), d.program.change(d.Random)
+				if d.Random.IntN(3) > 0 { // These changes arrive while the tables are computed again.
+					d.push(d.Next())
 				}
 				if round%3 == 2 && storedOrders > 0 { // FlatMap alone is called for each stored order.
-					d.callsLeft.Store(1 + d.random.Int64N(storedOrders))
+					d.callsLeft.Store(1 + d.Random.Int64N(storedOrders))
 					d.restore(next)
 					expect.Error(t, d.job.Failure(), "injected crash")
-					next = []program{next, stored, next.change(d.random)}[round/3]
+					next = []program{next, stored, next.change(d.Random)}[round/3]
 				}
 				d.restore(next)
 				d.stopAndCheck()

@@ -1,2 +1,2 @@
-// Package tables tests package table against a model and against PostgreSQL.
+// Package tables tests package table through restores and changes of the job, and against PostgreSQL.
 package tables

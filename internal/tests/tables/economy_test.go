@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -61,11 +62,11 @@ func TestFilterSendsNothingForANewRowThatItRejects(t *testing.T) {
 	}
 	gate := jobtest.NewGate()
 	runToGate(t, embedded.Options{Parallelism: 2}, gate, func(j *stream.Job) {
-		orders := latest(jobtest.Script(j, "in", heldAfter(gate, changes...)...), "orders")
-		table.Serve(table.Filter(table.Map(orders, func(_ int64, i item) item { return i }), isLarge), "large", nil)
-		groups := table.GroupBy(orders, "totals", item.ref, totals(func(item) int64 { return 0 }))
+		orders := tabletest.Latest(jobtest.Script(j, "in", heldAfter(gate, changes...)...), "orders")
+		table.Serve(table.Filter(table.Map(orders, func(_ int64, i item) item { return i }), tabletest.IsLarge), "large", nil)
+		groups := table.GroupBy(orders, "totals", item.GetRef, tabletest.Totals(func(item) int64 { return 0 }))
 		table.Serve(table.Filter(groups, func(group int64, _ item) bool { return group == 1 }), "first", nil)
-		table.Serve(table.JoinOn(orders, table.Filter(orders, func(int64, item) bool { return false }), "on", item.reference, inner), "joined", nil)
+		table.Serve(table.JoinOn(orders, table.Filter(orders, func(int64, item) bool { return false }), "on", item.Reference, tabletest.Inner), "joined", nil)
 	}, func(job *embedded.Job) {
 		if got := recordsIn(t, job, "large"); got != 2 {
 			t.Errorf("the filter has sent %d changes, want the one row and its deletion", got)
@@ -83,8 +84,8 @@ func TestFilterSendsNothingForANewRowThatItRejects(t *testing.T) {
 func TestSinkThatIsNotExactGetsEveryDeletion(t *testing.T) {
 	gate := jobtest.NewGate()
 	runToGate(t, embedded.Options{}, gate, func(j *stream.Job) {
-		orders := latest(jobtest.Script(j, "in", heldAfter(gate, item{ID: 1})...), "orders")
-		table.To(table.Filter(orders, isLarge), "out", connector.Discard[upsert]())
+		orders := tabletest.Latest(jobtest.Script(j, "in", heldAfter(gate, item{ID: 1})...), "orders")
+		table.To(table.Filter(orders, tabletest.IsLarge), "out", connector.Discard[upsert]())
 	}, func(job *embedded.Job) {
 		if got := recordsIn(t, job, "out-rows"); got != 1 {
 			t.Errorf("the filter has sent %d deletions, want 1", got)
@@ -94,10 +95,10 @@ func TestSinkThatIsNotExactGetsEveryDeletion(t *testing.T) {
 
 func TestOperatorsWithTheSameKeyShareAStage(t *testing.T) {
 	job := jobtest.Job(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
-		orders := latest(jobtest.Script[item](j, "in"), "orders")
-		joined := table.JoinOn(table.Filter(orders, isLarge), orders, "on", item.reference, inner)
-		table.To(table.GroupBy(joined, "totals", item.ref, totals(item.n)), "out", connector.Discard[upsert]())
-		table.Serve(table.GroupBy(orders, "apart", item.ref, totals(item.n), stream.Parallelism(3)), "view", nil)
+		orders := tabletest.Latest(jobtest.Script[item](j, "in"), "orders")
+		joined := table.JoinOn(table.Filter(orders, tabletest.IsLarge), orders, "on", item.Reference, tabletest.Inner)
+		table.To(table.GroupBy(joined, "totals", item.GetRef, tabletest.Totals(item.GetN)), "out", connector.Discard[upsert]())
+		table.Serve(table.GroupBy(orders, "apart", item.GetRef, tabletest.Totals(item.GetN), stream.Parallelism(3)), "view", nil)
 	})
 	stageOf := map[string]string{}
 	for _, s := range job.Plan().Stages {
@@ -113,11 +114,11 @@ func TestOperatorsWithTheSameKeyShareAStage(t *testing.T) {
 }
 
 func TestOperatorsWithOtherKeyGroupsStayApart(t *testing.T) {
-	h, gate := newHistory(1), jobtest.NewGate()
-	script := slices.Concat(heldAfter(gate, h.changes(h.orders, 200, 60, 9)...), heldAfter(gate, h.changes(h.orders, 200, 60, 9)...))
+	h, gate := tabletest.NewHistory(1), jobtest.NewGate()
+	script := slices.Concat(heldAfter(gate, h.Changes(h.Orders, 200, 60, 9)...), heldAfter(gate, h.Changes(h.Orders, 200, 60, 9)...))
 	build := func(out *collect.Sink[upsert], opts ...stream.Option) func(*stream.Job) {
 		return func(j *stream.Job) {
-			table.To(table.GroupBy(latest(jobtest.Script(j, "in", script...), "orders"), "totals", item.ref, totals(item.n), opts...), "out", out)
+			table.To(table.GroupBy(tabletest.Latest(jobtest.Script(j, "in", script...), "orders"), "totals", item.GetRef, tabletest.Totals(item.GetN), opts...), "out", out)
 		}
 	}
 	// From 86 subtasks on, the default number of key groups is higher.
@@ -125,5 +126,5 @@ func TestOperatorsWithOtherKeyGroupsStayApart(t *testing.T) {
 	gate.Open()
 	out := collect.New[upsert]()
 	jobtest.Run(t, embedded.Options{Parallelism: 2, RestorePath: path, Checkpoint: checkpoint.Options{Dir: checkpoint.Memory}}, build(out))
-	wantRows(t, out.Values(), groupRows(h.orders, func(t, i item) item { return item{ID: t.ID + 1, Ref: t.Ref + i.N, N: max(t.N, i.N)} }))
+	tabletest.ExpectRows(t, out.Values(), tabletest.GroupRows(h.Orders, func(t, i item) item { return item{ID: t.ID + 1, Ref: t.Ref + i.N, N: max(t.N, i.N)} }))
 }

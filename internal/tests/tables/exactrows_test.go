@@ -4,11 +4,12 @@ package tables
 
 import (
 	"encoding/json"
-	"github.com/weirstream/weir/codec"
 	"reflect"
 	"testing"
 
 	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -154,7 +155,7 @@ func (c roundingCodec) Append(dst []byte, i item) ([]byte, error) {
 func TestGroupTakesBackTheRowThatItHasStored(t *testing.T) {
 	h := streamtest.New(t, func(s stream.Stream[item]) stream.Stream[change] {
 		rounded := stream.RecordCodec[item](roundingCodec{codec.JSON[item]()})
-		return table.Changes(table.GroupBy(latest(s, "orders"), "totals", item.ref, totals(item.n), rounded), "changes")
+		return table.Changes(table.GroupBy(tabletest.Latest(s, "orders"), "totals", item.GetRef, tabletest.Totals(item.GetN), rounded), "changes")
 	})
 	h.Push(item{ID: 1, N: 100}, item{ID: 2, N: 999}, item{ID: 2, Deleted: true})
 	if all := h.Take(); *all[len(all)-1].New != (item{ID: 1, Ref: 100, N: 100}) {

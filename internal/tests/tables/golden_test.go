@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/ratelimit"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -34,6 +35,9 @@ func goldenChanges(r rows, from, to, keys, refs int64) (all []item) {
 	}
 	return all
 }
+
+// laterQueries are the queries that the savepoints before "v2-all" lack.
+var laterQueries = []string{"outer", "part_totals", "distinct", "lists"}
 
 // quota lets a source emit a number of records, and then closes spent.
 type quota struct {
@@ -57,66 +61,66 @@ func (q *quota) Used(n int, _ bool) {
 // sinks show are loaded before the savepoint, so a sink that is exactly-once receives only the later
 // changes, although this executable computes all tables again.
 func TestGoldenTablesResume(t *testing.T) {
-	before := database{rows{}, rows{}}
-	firstOrders, firstCustomers := goldenChanges(before.orders, 0, 30, 20, 6), goldenChanges(before.customers, 100, 108, 5, 2)
-	after := database{maps.Clone(before.orders), maps.Clone(before.customers)}
-	laterOrders, laterCustomers := goldenChanges(after.orders, 30, 44, 24, 6), goldenChanges(after.customers, 108, 111, 6, 2)
+	before := tabletest.Database{Orders: rows{}, Customers: rows{}}
+	firstOrders, firstCustomers := goldenChanges(before.Orders, 0, 30, 20, 6), goldenChanges(before.Customers, 100, 108, 5, 2)
+	after := tabletest.Database{Orders: maps.Clone(before.Orders), Customers: maps.Clone(before.Customers)}
+	laterOrders, laterCustomers := goldenChanges(after.Orders, 30, 44, 24, 6), goldenChanges(after.Customers, 108, 111, 6, 2)
 	regions := []upsert{{Key: 1, Value: &item{N: 1}}, {Key: 2, Value: &item{N: 2}}, {Key: 3, Value: &item{N: 3}}, {Key: 1}, {Key: 2, Value: &item{N: 2}}}
 
 	type run struct {
 		orders, customers, probes *streamtest.Source[item]
 		edits                     *streamtest.Source[edit]
 		regions                   *quota
-		mirror                    *mirror
+		mirror                    *tabletest.Mirror
 		joined, stock             *collect.Sink[upsert]
 		enriched                  *collect.Sink[item]
 		build                     func(*stream.Job)
 	}
-	newRun := func(t *testing.T, d database, regionCount int) *run {
+	newRun := func(t *testing.T, d tabletest.Database, regionCount int) *run {
 		r := &run{
 			orders: streamtest.NewSource[item](t), customers: streamtest.NewSource[item](t), probes: streamtest.NewSource[item](t),
-			edits: streamtest.NewSource[edit](t), regions: &quota{regionCount, make(chan struct{})}, mirror: newMirror(t, d),
+			edits: streamtest.NewSource[edit](t), regions: &quota{regionCount, make(chan struct{})}, mirror: tabletest.NewMirror(t, d),
 			joined: collect.NewExactlyOnce[upsert](), stock: collect.New[upsert](), enriched: collect.New[item](),
 		}
 		r.orders.Push(firstOrders...)
 		r.customers.Push(firstCustomers...)
 		r.edits.Push(edit{Generation: 6, Key: 1, Value: item{N: 1}}, edit{Generation: 7, Key: 2, Value: item{N: 2}}, edit{Generation: 7, Key: 3, Value: item{N: 3}})
 		r.build = func(j *stream.Job) {
-			all := queries(latest(r.orders.Stream(j, "order-changes"), "orders"), latest(r.customers.Stream(j, "customer-changes"), "customers"))
+			all := tabletest.Queries(tabletest.Latest(r.orders.Stream(j, "order-changes"), "orders"), tabletest.Latest(r.customers.Stream(j, "customer-changes"), "customers"))
 			for _, name := range slices.Sorted(maps.Keys(all)) {
-				r.mirror.attach(name, all[name])
+				r.mirror.Attach(name, all[name])
 			}
 			table.To(all["on"], "joined", r.joined)
 			stock := table.Map(table.FromEdits(r.edits.Stream(j, "edits"), "stock"), func(_ int64, i item) item { return item{Ref: 10 * i.N} })
 			table.To(stock, "stock-out", r.stock, table.Immediately())
 			table.Serve(stock, "view", nil)
-			stream.To(table.Enrich(stream.KeyBy(r.probes.Stream(j, "probes"), item.ref), stock, "enrich", left), "enriched", r.enriched)
-			r.mirror.attach("regions", table.From(j, "regions", ratelimit.Limit(datagen.FromSlice(regions), r.regions), stream.Parallelism(1)))
+			stream.To(table.Enrich(stream.KeyBy(r.probes.Stream(j, "probes"), item.GetRef), stock, "enrich", tabletest.Left), "enriched", r.enriched)
+			r.mirror.Attach("regions", table.From(j, "regions", ratelimit.Limit(datagen.FromSlice(regions), r.regions), stream.Parallelism(1)))
 		}
 		return r
 	}
 
 	take := func(o embedded.Options) string {
-		r, ready := newRun(t, database{}, 3), make(chan struct{})
-		r.mirror.current["regions"] = rows{}
+		r, ready := newRun(t, tabletest.Database{}, 3), make(chan struct{})
+		r.mirror.Current["regions"] = rows{}
 		o.Checkpoint.Interval = 10 * time.Millisecond
 		go func() {
 			defer close(ready)
 			<-r.regions.spent
-			if err := errors.Join(r.joined.Wait(t.Context(), len(before.results()["on"])), r.stock.Wait(t.Context(), 3)); err != nil {
+			if err := errors.Join(r.joined.Wait(t.Context(), len(before.Results()["on"])), r.stock.Wait(t.Context(), 3)); err != nil {
 				t.Error(err)
 			}
 		}()
 		path := goldenjob.Stop(t, o, ready, r.build)
-		r.mirror.check(before)
+		r.mirror.Check(before)
 		return path
 	}
 	resume := func(t *testing.T, o embedded.Options, lacks []string) {
 		r := newRun(t, before, len(regions))
 		for _, name := range lacks {
-			r.mirror.current[name] = rows{}
+			r.mirror.Current[name] = rows{}
 		}
-		r.mirror.current["regions"] = rows{1: {N: 1}, 2: {N: 2}, 3: {N: 3}}
+		r.mirror.Current["regions"] = rows{1: {N: 1}, 2: {N: 2}, 3: {N: 3}}
 		r.orders.Push(laterOrders...)
 		r.customers.Push(laterCustomers...)
 		r.edits.Push(edit{Kind: table.Delete, Key: 3}, edit{Kind: table.Prune, Generation: 7})
@@ -128,12 +132,12 @@ func TestGoldenTablesResume(t *testing.T) {
 		o.Checkpoint = rareCheckpoints
 		jobtest.Run(t, o, r.build)
 
-		r.mirror.check(after)
-		if diff := difference(r.mirror.current["regions"], rows{2: {N: 2}, 3: {N: 3}}); diff != "" {
+		r.mirror.Check(after)
+		if diff := tabletest.Difference(r.mirror.Current["regions"], rows{2: {N: 2}, 3: {N: 3}}); diff != "" {
 			t.Error(diff)
 		}
-		wantUpserts(t, r.joined.Values(), before.results()["on"], after.results()["on"])
-		wantRows(t, append([]upsert{{Key: 1, Value: &item{}}, {Key: 3, Value: &item{}}}, r.stock.Values()...), rows{2: {Ref: 20}})
+		wantUpserts(t, r.joined.Values(), before.Results()["on"], after.Results()["on"])
+		tabletest.ExpectRows(t, append([]upsert{{Key: 1, Value: &item{}}, {Key: 3, Value: &item{}}}, r.stock.Values()...), rows{2: {Ref: 20}})
 		if got := r.enriched.Values(); !slices.Equal(got, []item{{ID: 9, Ref: 20}}) {
 			t.Errorf("the enriched records are %v", got)
 		}
@@ -152,7 +156,7 @@ func wantUpserts(t *testing.T, upserts []upsert, from, to rows) {
 	for key, row := range from {
 		all = append(all, upsert{Key: key, Value: &row})
 	}
-	wantRows(t, append(all, upserts...), to)
+	tabletest.ExpectRows(t, append(all, upserts...), to)
 	for _, u := range upserts {
 		if old, had := from[u.Key]; had && u.Value != nil && old == *u.Value {
 			t.Errorf("the sink has received the unchanged row %v", old)

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/operator/tables/foldtree"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/table"
@@ -52,7 +53,7 @@ func workPerChange(t *testing.T, n int64, retracts bool) float64 {
 	var work atomic.Int64
 	inferred, err := codec.For[item]()
 	expect.NoError(t, err)
-	counted, a := stream.RecordCodec[item](countingCodec{inferred, &work}), totals(item.n)
+	counted, a := stream.RecordCodec[item](countingCodec{inferred, &work}), tabletest.Totals(item.GetN)
 	if !retracts {
 		a = countingAggregator{a, &work}
 	}
@@ -63,8 +64,8 @@ func workPerChange(t *testing.T, n int64, retracts bool) float64 {
 				emit(item{ID: id, Ref: 1, N: id})
 			}
 		})
-		joined := table.JoinOn(latest(orders, "orders"), latest(customers, "customers"), "on", item.reference, inner, counted)
-		return table.Changes(table.GroupBy(joined, "totals", item.ref, a, counted), "changes")
+		joined := table.JoinOn(tabletest.Latest(orders, "orders"), tabletest.Latest(customers, "customers"), "on", item.Reference, tabletest.Inner, counted)
+		return table.Changes(table.GroupBy(joined, "totals", item.GetRef, a, counted), "changes")
 	})
 	h.PushSecond(item{ID: 1})
 	const spare = 50 // Deleting so many of the largest rows makes the operator build its tree.
@@ -104,7 +105,7 @@ func TestWorkPerChangeIsLogarithmic(t *testing.T) {
 func TestMaxDoesNotFoldItsGroupUnderRandomChanges(t *testing.T) {
 	const n, changes = 200, 4000
 	calls, random := 0, rand.New(rand.NewPCG(1, 2))
-	h := streamtest.New(t, grouped(totals(func(i item) int64 { calls++; return i.N }), item.ref))
+	h := streamtest.New(t, grouped(tabletest.Totals(func(i item) int64 { calls++; return i.N }), item.GetRef))
 	for i := range int64(n + changes) {
 		h.Push(item{ID: i % n, N: random.Int64N(1 << 40)})
 	}
@@ -116,7 +117,7 @@ func TestMaxDoesNotFoldItsGroupUnderRandomChanges(t *testing.T) {
 func TestDistinctCountReadsOnlyTheChangedRows(t *testing.T) {
 	const n, changes = 2000, 200
 	calls := 0
-	h := streamtest.New(t, grouped(agg.Fields(agg.Into(func(i *item) *int64 { return &i.N }, agg.DistinctExact(func(i item) int64 { calls++; return i.N }))), item.ref))
+	h := streamtest.New(t, grouped(agg.Fields(agg.Into(func(i *item) *int64 { return &i.N }, agg.DistinctExact(func(i item) int64 { calls++; return i.N }))), item.GetRef))
 	for i := range int64(n + changes) {
 		h.Push(item{ID: i % n, N: i / 2})
 	}

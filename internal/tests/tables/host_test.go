@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/host/remote"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -32,23 +33,23 @@ func (unbounded) Bounded() bool { return false }
 func TestCheckpointsOnTheFlinkHost(t *testing.T) {
 	t.Parallel()
 	checksum := func(i item) int64 { return i.ID*i.ID + 1009*i.Ref + i.N*i.N }
-	h, d := newHistory(0), database{rows{}, rows{}}
+	h, d := tabletest.NewHistory(0), tabletest.Database{Orders: rows{}, Customers: rows{}}
 	var events []item
 	var want []int64
 	for position := range int64(4000) {
-		e := h.changes(d.orders, 1, 30, 9)[0]
-		e.Text, d.customers = fmt.Sprint(position), d.orders
+		e := h.Changes(d.Orders, 1, 30, 9)[0]
+		e.Text, d.Customers = fmt.Sprint(position), d.Orders
 		events, want = append(events, e), append(want, 0)
-		for _, r := range groupRows(joinRows(d.orders, d.customers, byRef, false), addToTotals) {
+		for _, r := range tabletest.GroupRows(tabletest.JoinRows(d.Orders, d.Customers, tabletest.ByRef, false), tabletest.AddToTotals) {
 			want[position] += checksum(r)
 		}
 	}
 	var checked, last atomic.Int64
 	j := stream.NewJob("tables")
 	in := stream.From(j, "in", unbounded{datagen.FromSlice(events, datagen.Rate(4000))})
-	orders, zero := latest(in, "orders"), func(item) int64 { return 0 }
-	revenue := table.GroupBy(table.JoinOn(orders, orders, "on", item.reference, inner), "revenue", item.ref, totals(item.n))
-	summary := table.LeftJoin(table.Latest(stream.KeyBy(in, zero), "position"), table.GroupBy(revenue, "sum", zero, totals(checksum)), "summary", left)
+	orders, zero := tabletest.Latest(in, "orders"), func(item) int64 { return 0 }
+	revenue := table.GroupBy(table.JoinOn(orders, orders, "on", item.Reference, tabletest.Inner), "revenue", item.GetRef, tabletest.Totals(item.GetN))
+	summary := table.LeftJoin(table.Latest(stream.KeyBy(in, zero), "position"), table.GroupBy(revenue, "sum", zero, tabletest.Totals(checksum)), "summary", tabletest.Left)
 	table.To(summary, "out", funcsink.New(func(_ context.Context, batch []upsert) error {
 		for _, u := range batch {
 			position, err := strconv.Atoi(u.Value.Text)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
@@ -17,6 +18,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka/kafkatest"
 	"github.com/weirstream/weir/connector/kafka/registry"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -34,7 +36,7 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 	t.Parallel()
 	b := kafkatest.Start(t)
 	in := streamtest.NewSource[item](t)
-	h := newHistory(0)
+	h := tabletest.NewHistory(0)
 	b.CreateTopic("orders", 3)
 	b.CreateTopic("logged", 3)
 	keys := codec.Int64()
@@ -42,13 +44,13 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 	end := kafka.Until(kafka.Latest())
 	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		s := in.Stream(j, "in")
-		orders := latest(s, "orders")
+		orders := tabletest.Latest(s, "orders")
 		table.To(orders, "out", kafka.TableSink("orders", keys, values, kafka.Brokers(b.Addr())))
 		table.To(orders, "logged", kafka.TableSink("logged", keys, values, kafka.Brokers(b.Addr())).WriteAhead("log"))
 		return s
 	})
 	for round := range 4 {
-		in.Push(h.changes(h.orders, 100, 30, 9)...)
+		in.Push(h.Changes(h.Orders, 100, 30, 9)...)
 		if round == 2 {
 			job.Crash()
 			job.Restore(streamtest.Parallelism(2))
@@ -60,7 +62,7 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 	for _, topic := range []string{"orders", "logged"} {
 		got, err := readTable(t, b, kafka.TableSource(topic, keys, values, end))
 		expect.NoError(t, err)
-		wantRows(t, got, h.orders)
+		tabletest.ExpectRows(t, got, h.Orders)
 	}
 
 	b.Produce("orders", "{}")
@@ -68,7 +70,7 @@ func TestTableTravelsThroughKafka(t *testing.T) {
 	expect.Error(t, err, "has no key", "kafka.SkipUndecodable", "bad-records.in.dir")
 	got, err := readTable(t, b, kafka.TableSource("orders", keys, values, end, kafka.SkipUndecodable()))
 	expect.NoError(t, err)
-	wantRows(t, got, h.orders)
+	tabletest.ExpectRows(t, got, h.Orders)
 }
 
 func TestDebeziumInAvro(t *testing.T) {
@@ -103,7 +105,7 @@ func TestDebeziumInAvro(t *testing.T) {
 	produce(2, "d", "before", "b")
 	got, err := readTable(t, b, source)
 	expect.NoError(t, err)
-	wantRows(t, got, rows{1: {ID: 1, Text: "c"}})
+	tabletest.ExpectRows(t, got, rows{1: {ID: 1, Text: "c"}})
 
 	produce(1, "u", "after", "__debezium_unavailable_value")
 	_, err = readTable(t, b, source)

@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
@@ -97,23 +99,23 @@ func (s *server) content(table string) (text string) {
 	return text
 }
 
-func (s *server) attach(name string, t items) {
+func (s *server) Attach(name string, t items) {
 	s.exec("CREATE TABLE IF NOT EXISTS got_" + name + " (k bigint PRIMARY KEY, id bigint NOT NULL, ref bigint, n bigint, text text)")
 	table.To(t, name+"-out", postgres.TableSink[int64, item]("got_"+name, postgres.URL(s.url)))
 }
 
-func (*server) rollBack() {}
+func (*server) RollBack() {}
 
-// check waits for the commits, which follow the checkpoint.
-func (s *server) check(d database) {
-	for name, r := range map[string]rows{"orders": d.orders, "customers": d.customers} {
+// Check waits for the commits, which follow the checkpoint.
+func (s *server) Check(d tabletest.Database) {
+	for name, r := range map[string]rows{"orders": d.Orders, "customers": d.Customers} {
 		s.exec("DELETE FROM " + name)
 		s.exec("INSERT INTO "+name+` SELECT "ID", nullif("Ref", 0), "N", "Text"
 			FROM json_to_recordset($1) r("ID" bigint, "Ref" bigint, "N" bigint, "Text" text)`, slices.AppendSeq([]item{}, maps.Values(r)))
 	}
 	ctx, cancel := context.WithTimeout(s.t.Context(), 30*time.Second)
 	defer cancel()
-	for name := range d.results() {
+	for name := range d.Results() {
 		for want := s.content("want_" + name); s.content("got_"+name) != want; {
 			if !backoff.Sleep(ctx, 5*time.Millisecond) {
 				s.t.Fatalf("%s:\ngot  %s\nwant %s", name, s.content("got_"+name), want)
@@ -123,7 +125,7 @@ func (s *server) check(d database) {
 }
 
 func TestRealEveryCheckpointEqualsPostgreSQL(t *testing.T) {
-	runHistories(t, func(t *testing.T) observer { return newServer(t, views) })
+	tabletest.RunHistories(t, *seeds, func(t *testing.T) tabletest.Observer { return newServer(t, views) })
 }
 
 func TestRealTableSinkNeedsTheKeyOfTheTable(t *testing.T) {

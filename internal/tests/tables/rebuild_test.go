@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -25,8 +26,8 @@ func TestDeploymentBuildsDerivedTablesFromEmpty(t *testing.T) {
 	build := func(group int64, gate *jobtest.Gate, out *collect.Sink[upsert]) func(*stream.Job) {
 		return func(j *stream.Job) {
 			runAs(j, group)
-			orders := latest(jobtest.Script(j, "in", heldAfter(gate, changes...)...), "orders")
-			sums := table.GroupBy(orders, "sums", func(item) int64 { return group }, totals(item.n))
+			orders := tabletest.Latest(jobtest.Script(j, "in", heldAfter(gate, changes...)...), "orders")
+			sums := table.GroupBy(orders, "sums", func(item) int64 { return group }, tabletest.Totals(item.GetN))
 			table.To(sums, "out", out)
 		}
 	}
@@ -39,7 +40,7 @@ func TestDeploymentBuildsDerivedTablesFromEmpty(t *testing.T) {
 			t.Errorf("the groups have received %d changes for %d rows", got, n)
 		}
 	})
-	wantRows(t, out.Values(), rows{2: {ID: n, Ref: n, N: 1}})
+	tabletest.ExpectRows(t, out.Values(), rows{2: {ID: n, Ref: n, N: 1}})
 }
 
 // Changes heads its stage here, and no checkpoint follows the restore. It must delete the obsolete row at once, and
@@ -47,7 +48,7 @@ func TestDeploymentBuildsDerivedTablesFromEmpty(t *testing.T) {
 func TestChangesAfterARebuiltTableShowOnlyTheDifferences(t *testing.T) {
 	pipeline := func(least int64) func(stream.Stream[item]) stream.Stream[change] {
 		return func(s stream.Stream[item]) stream.Stream[change] {
-			orders := latest(s, "orders")
+			orders := tabletest.Latest(s, "orders")
 			kept := table.Filter(orders, func(_ int64, i item) bool { return i.N >= least })
 			joined := table.Join(orders, kept, "joined", scaled(1), table.Version(int(least)))
 			return table.Changes(joined, "changes", stream.Parallelism(2))
@@ -68,8 +69,8 @@ func TestKeptTableLosesTheObsoleteRowsOfItsInput(t *testing.T) {
 	build := func(group int64, gate *jobtest.Gate, out *collect.Sink[upsert]) func(*stream.Job) {
 		return func(j *stream.Job) {
 			runAs(j, group)
-			orders := latest(jobtest.Script(j, "in", heldAfter(gate, item{ID: 1, N: 3}, item{ID: 2, N: 4})...), "orders")
-			sums := table.GroupBy(orders, "sums", func(item) int64 { return group }, totals(item.n))
+			orders := tabletest.Latest(jobtest.Script(j, "in", heldAfter(gate, item{ID: 1, N: 3}, item{ID: 2, N: 4})...), "orders")
+			sums := table.GroupBy(orders, "sums", func(item) int64 { return group }, tabletest.Totals(item.GetN))
 			table.To(table.Join(orders, sums, "joined", scaled(1), table.Version(1)), "out", out)
 		}
 	}
@@ -78,5 +79,5 @@ func TestKeptTableLosesTheObsoleteRowsOfItsInput(t *testing.T) {
 	o.RestorePath = jobtest.StopAtGate(t, o, gate, build(1, gate, collect.NewExactlyOnce[upsert]()))
 	gate.Open()
 	jobtest.Run(t, o, build(2, gate, out))
-	wantRows(t, out.Values(), rows{2: {N: 4}})
+	tabletest.ExpectRows(t, out.Values(), rows{2: {N: 4}})
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -59,8 +60,8 @@ func (s *scaledJob) results(j *stream.Job) items {
 	for id := range s.n {
 		changes = append(changes, item{ID: id + 1, Ref: 1, N: id + 1})
 	}
-	orders := table.Latest(stream.KeyBy(jobtest.Script(j, "in", heldAfter(s.gate, changes...)...), item.id), "orders", s.source...)
-	return table.JoinOn(orders, orders, "on", item.reference, func(a, b item) item { s.calls.Add(1); return scaled(s.factor)(a, b) }, s.join...)
+	orders := table.Latest(stream.KeyBy(jobtest.Script(j, "in", heldAfter(s.gate, changes...)...), item.GetID), "orders", s.source...)
+	return table.JoinOn(orders, orders, "on", item.Reference, func(a, b item) item { s.calls.Add(1); return scaled(s.factor)(a, b) }, s.join...)
 }
 
 func (s *scaledJob) stop(t *testing.T) string {
@@ -87,7 +88,7 @@ func (s *scaledJob) resume(t *testing.T, path string, factor int64, notes ...str
 	for id := range s.n {
 		want[id+1] = item{N: factor * (id + 1)}
 	}
-	wantRows(t, s.out.Values(), want)
+	tabletest.ExpectRows(t, s.out.Values(), want)
 }
 
 func TestAnotherExecutableComputesTheTablesAgain(t *testing.T) {
@@ -147,9 +148,9 @@ func TestVersionsDecideWhetherTablesAreComputedAgain(t *testing.T) {
 func TestChangesFollowANewVersionAtOnce(t *testing.T) {
 	pipeline := func(version int, factor int64) func(stream.Stream[item]) stream.Stream[change] {
 		return func(s stream.Stream[item]) stream.Stream[change] {
-			orders := latest(s, "orders")
-			joined := table.JoinOn(orders, orders, "on", item.reference, scaled(factor), table.Version(version))
-			return table.Changes(table.GroupBy(joined, "totals", item.ref, totals(item.n)), "changes")
+			orders := tabletest.Latest(s, "orders")
+			joined := table.JoinOn(orders, orders, "on", item.Reference, scaled(factor), table.Version(version))
+			return table.Changes(table.GroupBy(joined, "totals", item.GetRef, tabletest.Totals(item.GetN)), "changes")
 		}
 	}
 	h := streamtest.New(t, pipeline(1, 1))
@@ -174,7 +175,7 @@ func TestReadsAndEnrichWaitForTheNewRows(t *testing.T) {
 	enter := sync.OnceFunc(func() { close(entered) })
 	job := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		runAs(j, factor)
-		orders, factor := latest(in.Stream(j, "in"), "orders"), factor
+		orders, factor := tabletest.Latest(in.Stream(j, "in"), "orders"), factor
 		joined := table.Join(orders, orders, "joined", func(a, b item) item {
 			if factor == 2 {
 				enter()
@@ -183,7 +184,7 @@ func TestReadsAndEnrichWaitForTheNewRows(t *testing.T) {
 			return scaled(factor)(a, b)
 		})
 		table.Serve(joined, "view", view)
-		return table.Enrich(stream.KeyBy(probes.Stream(j, "probes"), item.id), joined, "enrich", func(_ item, row *item) item { return *row })
+		return table.Enrich(stream.KeyBy(probes.Stream(j, "probes"), item.GetID), joined, "enrich", func(_ item, row *item) item { return *row })
 	})
 	in.Push(item{ID: 1, N: 5})
 	job.Stop()

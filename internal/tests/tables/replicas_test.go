@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -155,7 +156,7 @@ func TestFollowersOfATopicRollWithoutAPause(t *testing.T) {
 	b.CreateTopic("orders", 2)
 	writer := streamtest.Start(t, func(j *stream.Job) stream.Stream[item] {
 		s := in.Stream(j, "in")
-		table.To(latest(s, "orders"), "out", kafka.TableSink("orders", keys, values, kafka.Brokers(b.Addr())))
+		table.To(tabletest.Latest(s, "orders"), "out", kafka.TableSink("orders", keys, values, kafka.Brokers(b.Addr())))
 		return s
 	})
 	(&fleet{

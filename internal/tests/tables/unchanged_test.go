@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/table"
 )
@@ -19,8 +20,8 @@ func TestDeploymentSendsNothingToASink(t *testing.T) {
 		withCopy := false
 		version := []stream.Option(nil)
 		build := func(j *stream.Job) {
-			orders := table.Latest(stream.KeyBy(r.input(j, records, numbered(1000)), item.id), "orders", version...)
-			joined := table.JoinOn(orders, orders, "on", func(i item) (int64, bool) { return i.ID / 2, true }, inner)
+			orders := table.Latest(stream.KeyBy(r.input(j, records, numbered(1000)), item.GetID), "orders", version...)
+			joined := table.JoinOn(orders, orders, "on", func(i item) (int64, bool) { return i.ID / 2, true }, tabletest.Inner)
 			chosen := table.Filter(joined, func(id int64, _ item) bool { return id%divisor == 0 })
 			r.to(chosen, "out")
 			if withCopy {
@@ -57,7 +58,9 @@ func TestDeploymentSendsNothingToASink(t *testing.T) {
 func TestRewindSendsAllRowsToAnExactlyOnceSink(t *testing.T) {
 	t.Parallel()
 	r, records, out := &rollout{t: t, dir: t.TempDir()}, 10, collect.NewExactlyOnce[upsert]()
-	build := func(j *stream.Job) { table.To(latest(r.input(j, records, numbered(10)), "orders"), "out", out) }
+	build := func(j *stream.Job) {
+		table.To(tabletest.Latest(r.input(j, records, numbered(10)), "orders"), "out", out)
+	}
 	r.deploy(release{executable: "same"}, build)
 	records = 1
 	r.deploy(release{executable: "same", rewinds: true, killed: true}, build)
@@ -78,7 +81,7 @@ func TestDeploymentWithRowsThatWereSetAside(t *testing.T) {
 		limit := stream.MaxBadRecordsPerHour(10)
 		price := func(i item) item { return item{N: i.N / (i.ID % divisor)} }
 		build := func(j *stream.Job) {
-			orders := latest(r.input(j, records, numbered(1200)), "orders")
+			orders := tabletest.Latest(r.input(j, records, numbered(1200)), "orders")
 			r.to(table.Map(orders, func(_ int64, i item) item { return price(i) }, stream.ID("price"), limit), "prices")
 			r.to(table.Join(orders, orders, "join", func(a, _ item) item { return price(a) }, limit), "joined")
 		}

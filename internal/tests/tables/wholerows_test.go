@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/golden"
+	"github.com/weirstream/weir/internal/testutil/tabletest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -77,7 +78,7 @@ func revenueQueries(orders table.Table[int64, Order], partners items, stored ...
 	parts := table.FlatMap(orders, "parts", func(_ int64, o Order, emit func(int64, item)) { emit(0, of(o)) })
 	return map[string]items{
 		"map":   table.Map(orders, func(_ int64, o Order) item { return of(o) }),
-		"group": table.GroupBy(parts, "groups", item.id, totals(item.n)),
+		"group": table.GroupBy(parts, "groups", item.GetID, tabletest.Totals(item.GetN)),
 		"on": table.LeftJoinOn(orders, partners, "join", func(o Order) (int64, bool) { return -1, o.ID%2 == 0 },
 			func(o Order, _ *item) item { return of(o) }, stored...),
 	}
@@ -109,7 +110,7 @@ func TestTablesKeepTheirRowsUntilANewVersion(t *testing.T) {
 		withNew := false
 		build := func(j *stream.Job) {
 			in := r.input(j, records, numbered(53))
-			orders, whole := table.Latest(stream.KeyBy(stream.Map(in, orderOf), Order.id), "orders", source...), latest(in, "items")
+			orders, whole := table.Latest(stream.KeyBy(stream.Map(in, orderOf), Order.id), "orders", source...), tabletest.Latest(in, "items")
 			r.to(table.Map(whole, func(_ int64, i item) item { return item{N: factor * i.N} }), "whole")
 			for name, result := range revenueQueries(orders, whole, joins...) {
 				r.to(result, name)
@@ -151,7 +152,7 @@ func TestTablesKeepTheirRowsUntilANewVersion(t *testing.T) {
 // JSON returns a nil Refund as the text null. Only the join stores orders.
 func joinOfJSON(r *rollout, records int, all []item) func(*stream.Job) {
 	return func(j *stream.Job) {
-		whole := latest(r.input(j, records, all), "items")
+		whole := tabletest.Latest(r.input(j, records, all), "items")
 		orders := table.Map(whole, func(_ int64, i item) Order { return orderOf(i) })
 		results := revenueQueries(orders, whole, stream.RecordCodec(codec.JSON[Order]()))
 		for _, name := range []string{"on", "group", "map"} {

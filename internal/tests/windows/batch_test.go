@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -50,7 +51,7 @@ func TestProcessingTimersOfATriggerFireOnceInBatchMode(t *testing.T) {
 		out := collect.New[string]()
 		err := jobtest.Job(t, embedded.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
 			in := jobtest.Script(j, "in", jobtest.R(rec{Key: "k", ID: 1}, 1), jobtest.R(rec{Key: "k", ID: 2}, 2), jobtest.R(rec{Key: "k", ID: 3}, 15))
-			stream.To(aggregateFixed(in, "windows", c.w, stream.Trigger(c.trigger)), "out", out)
+			stream.To(windowtest.AggregateFixed(in, "windows", c.w, stream.Trigger(c.trigger)), "out", out)
 		}).Run(t.Context())
 		if got := out.Values(); err != nil || !slices.Equal(got, c.want) {
 			t.Errorf("%v by %s: got %q and the error %v, want %q", c.w, c.trigger.Kind(), got, err, c.want)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -27,7 +28,7 @@ func TestInvalidDeclarations(t *testing.T) {
 	}{
 		{window.Assigner{}, stream.Trigger(window.CountTrigger(1)), "no window is given"},
 		{window.Session(0), nil, "session gap 0s: it must be positive"},
-		{window.SessionBy(func(int) time.Duration { return ms }), nil, "takes a int, but the records have the type windows.rec"},
+		{window.SessionBy(func(int) time.Duration { return ms }), nil, "takes a int, but the records have the type windowtest.Record"},
 		{window.Global(), nil, "would never fire"},
 		{window.Global(), stream.Trigger(window.ProcessingTimeTrigger()), "would never fire"},
 		{window.Global(), stream.Trigger(window.Purging(window.ProcessingTimeTrigger())), "would never fire"},
@@ -46,32 +47,32 @@ func TestInvalidDeclarations(t *testing.T) {
 		if c.opt != nil {
 			opts = append(opts, c.opt)
 		}
-		for _, o := range operators {
-			expectError(t, buildError(o.op, c.w, opts...), "rig_test.go:", `operator "windows"`, c.want)
+		for _, o := range windowtest.Operators {
+			expectError(t, buildError(o.Op, c.w, opts...), "operators.go:", `operator "windows"`, c.want)
 		}
 	}
-	expectError(t, buildError(apply, processing, stream.LateTo(lateTag)), "needs event-time windows")
-	expectError(t, buildError(coGroup, second, stream.LateTo(lateTag)), "use LateFirstTo and LateSecondTo")
-	expectError(t, buildError(apply, second, stream.MigrateAccumulator(bitsOfList)), "use MigrateRecords")
+	expectError(t, buildError(windowtest.Apply, processing, stream.LateTo(lateTag)), "needs event-time windows")
+	expectError(t, buildError(windowtest.CoGroup, second, stream.LateTo(lateTag)), "use LateFirstTo and LateSecondTo")
+	expectError(t, buildError(windowtest.Apply, second, stream.MigrateAccumulator(bitsOfList)), "use MigrateRecords")
 	expectError(t, buildError(func(in stream.Stream[rec], id string, w window.Assigner, _ ...stream.Option) stream.Stream[string] {
-		return stream.Apply[string, rec, string](stream.KeyBy(in, keyOf), id, w, nil)
+		return stream.Apply[string, rec, string](stream.KeyBy(in, windowtest.KeyOf), id, w, nil)
 	}, second), "the function is nil")
 }
 
 func TestGlobalWindowAcceptsATriggerThatEmbedsTheProcessingTimeTrigger(t *testing.T) {
-	check(t, buildError(apply, window.Global(), stream.Trigger(window.Purging(untilLogout{window.ProcessingTimeTrigger()}))))
+	check(t, buildError(windowtest.Apply, window.Global(), stream.Trigger(window.Purging(untilLogout{window.ProcessingTimeTrigger()}))))
 }
 
 func TestGapOfARecordMustBePositive(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.SessionBy(gapOf))
+	h := newRig(t, windowtest.AggregateFixed, window.SessionBy(windowtest.GapOf))
 	expectError(t, h.Try(func() { h.push(1, 1) }), "key k", "returns 0s")
 }
 
-// bitsOfList converts the accumulator of idList to that of idSet.
-func bitsOfList(list []byte) (bits idBits, err error) {
-	ids, _ := idList{}.Result(&list)
+// bitsOfList converts the accumulator of windowtest.IDList to that of windowtest.IDSet.
+func bitsOfList(list []byte) (bits windowtest.IDBits, err error) {
+	ids, _ := windowtest.IDList{}.Result(&list)
 	for _, id := range ids {
-		if err := (idSet{}).Add(&bits, rec{ID: id}); err != nil {
+		if err := (windowtest.IDSet{}).Add(&bits, rec{ID: id}); err != nil {
 			return bits, err
 		}
 	}

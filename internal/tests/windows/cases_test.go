@@ -9,6 +9,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -52,7 +53,7 @@ func TestW10RecordBridgesSessions(t *testing.T) {
 }
 
 func TestW11LateRecordJoinsNoLaterSession(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.Session(5*ms), stream.LateTo(lateTag))
+	h := newRig(t, windowtest.AggregateFixed, window.Session(5*ms), stream.LateTo(lateTag))
 	late := streamtest.Side(h.Harness, lateTag)
 	h.push(1, 10)
 	h.watermark(20)
@@ -104,7 +105,7 @@ func TestW15AllowedLateness(t *testing.T) {
 
 func TestW17PeriodicTriggerFiresOnceAtTheEnd(t *testing.T) {
 	want := []string{"k[0,10)[1]", "k[0,10)[1 2]", "k[0,10)[1 2 3]"}
-	h := newRig(t, aggregateFixed, window.Tumbling(10*ms), stream.Trigger(window.EarlyEventTime(4*ms)))
+	h := newRig(t, windowtest.AggregateFixed, window.Tumbling(10*ms), stream.Trigger(window.EarlyEventTime(4*ms)))
 	for i, step := range [][2]int64{{1, 4}, {5, 8}, {9, 9}} {
 		h.push(int64(i+1), step[0])
 		h.watermark(step[1])
@@ -114,7 +115,7 @@ func TestW17PeriodicTriggerFiresOnceAtTheEnd(t *testing.T) {
 	h.End()
 	h.Expect()
 
-	h = newRig(t, aggregateFixed, window.Tumbling(10*ms, window.ProcessingTime()), stream.Trigger(window.EarlyProcessingTime(4*ms)))
+	h = newRig(t, windowtest.AggregateFixed, window.Tumbling(10*ms, window.ProcessingTime()), stream.Trigger(window.EarlyProcessingTime(4*ms)))
 	for i, d := range []time.Duration{4 * ms, 4 * ms, 2 * ms} {
 		h.Push(rec{Key: "k", ID: int64(i + 1)})
 		h.AdvanceClock(d)
@@ -157,7 +158,7 @@ func TestW20SlidingCountWhileFilling(t *testing.T) {
 }
 
 func TestW21LastTwoRecordsSurviveARestore(t *testing.T) {
-	h := newRig(t, apply, window.SlidingCount(2, 1))
+	h := newRig(t, windowtest.Apply, window.SlidingCount(2, 1))
 	h.pushIDs(1, 4)
 	h.Expect("k[1]", "k[1 2]", "k[2 3]", "k[3 4]")
 	h.Rescale(2)
@@ -168,13 +169,13 @@ func TestW21LastTwoRecordsSurviveARestore(t *testing.T) {
 func TestW23HugeJumpInEventTime(t *testing.T) {
 	const far = 1_600_000_000_000
 	for _, opts := range [][]stream.Option{nil, {stream.Trigger(window.EarlyEventTime(ms))}} {
-		h := newRig(t, apply, window.Tumbling(time.Second), opts...)
+		h := newRig(t, windowtest.Apply, window.Tumbling(time.Second), opts...)
 		h.push(1, 1)
 		h.push(2, far)
 		h.End()
 		h.Expect("k[0,1000)[1]", "k[1600000000000,1600000001000)[2]")
 	}
-	h := newRig(t, apply, window.Global(), stream.Trigger(window.EarlyEventTime(ms)))
+	h := newRig(t, windowtest.Apply, window.Global(), stream.Trigger(window.EarlyEventTime(ms)))
 	h.push(1, 1)
 	h.watermark(far)
 	h.End()
@@ -190,9 +191,9 @@ func TestW24CalendarDays(t *testing.T) {
 		return time.Date(2026, month, day, hour, 0, 0, 0, time.UTC).UnixMilli()
 	}
 	span := func(start, end, id int64) string {
-		return result("k", window.Span{Start: start, End: end}, []int64{id})
+		return windowtest.Result("k", window.Span{Start: start, End: end}, []int64{id})
 	}
-	h := newRig(t, aggregateFixed, window.Days(zone))
+	h := newRig(t, windowtest.AggregateFixed, window.Days(zone))
 	h.push(1, at(3, 9, 4)-1)
 	h.push(2, at(3, 9, 4)+30*60_000)
 	h.push(3, at(11, 1, 6))
@@ -200,14 +201,14 @@ func TestW24CalendarDays(t *testing.T) {
 	h.End()
 	h.Expect(span(at(3, 8, 5), at(3, 9, 4), 1), span(at(3, 9, 4), at(3, 10, 4), 2), span(at(11, 1, 4), at(11, 2, 5), 3))
 
-	h = newRig(t, aggregateFixed, window.Days(zone, window.Offset(17*time.Hour)))
+	h = newRig(t, windowtest.AggregateFixed, window.Days(zone, window.Offset(17*time.Hour)))
 	h.push(1, at(3, 8, 21)-1)
 	h.push(2, at(3, 8, 21))
 	h.Rescale(2)
 	h.End()
 	h.Expect(span(at(3, 7, 22), at(3, 8, 21), 1), span(at(3, 8, 21), at(3, 9, 21), 2))
 
-	h = newRig(t, apply, window.Months(zone), stream.AllowedLateness(time.Hour))
+	h = newRig(t, windowtest.Apply, window.Months(zone), stream.AllowedLateness(time.Hour))
 	h.watermark(at(4, 1, 4))
 	h.push(1, at(3, 15, 0))
 	h.Expect(span(at(3, 1, 5), at(4, 1, 4), 1))
@@ -261,14 +262,14 @@ func TestC22LateRecordStaysLate(t *testing.T) {
 }
 
 func windowJoin(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-	return stream.WindowJoin(connect(in, id), id, w, func(a, b rec) string { return fmt.Sprint(a.ID, "+", b.ID) }, opts...)
+	return stream.WindowJoin(windowtest.Connect(in, id), id, w, func(a, b rec) string { return fmt.Sprint(a.ID, "+", b.ID) }, opts...)
 }
 
 func TestJ05NoResultBeforeTheWindowEnds(t *testing.T) {
 	for _, c := range []struct {
 		op   operator
 		want []string
-	}{{coGroup, []string{"k[0,10)[0 1 3 4]@9", "m[10,20)[2]@19"}}, {windowJoin, []string{"0+1@9", "0+3@9", "4+1@9", "4+3@9"}}} {
+	}{{windowtest.CoGroup, []string{"k[0,10)[0 1 3 4]@9", "m[10,20)[2]@19"}}, {windowJoin, []string{"0+1@9", "0+3@9", "4+1@9", "4+3@9"}}} {
 		second := stream.NewTag[rec]("second")
 		h := newRig(t, c.op, window.Tumbling(10*ms), stream.LateFirstTo(lateTag), stream.LateSecondTo(second))
 		lateFirst, lateSecond := streamtest.Side(h.Harness, lateTag), streamtest.Side(h.Harness, second)
@@ -290,11 +291,11 @@ func TestJ05NoResultBeforeTheWindowEnds(t *testing.T) {
 
 func TestWindowsWithoutKey(t *testing.T) {
 	aggregateAll := func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-		return stream.AggregateAll(in, id, w, idSet{}, func(w window.Span, ids []int64) string { return result("", w, ids) }, opts...)
+		return stream.AggregateAll(in, id, w, windowtest.IDSet{}, func(w window.Span, ids []int64) string { return windowtest.Result("", w, ids) }, opts...)
 	}
 	applyAll := func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
 		return stream.ApplyAll(in, id, w, func(w window.Span, records []rec, emit func(string)) error {
-			emit(result("", w, idsOf(records)))
+			emit(windowtest.Result("", w, windowtest.IDsOf(records)))
 			return nil
 		}, opts...)
 	}
@@ -314,11 +315,11 @@ func TestWindowsWithoutKey(t *testing.T) {
 
 func TestApplyKeepsTheOrderOfRecords(t *testing.T) {
 	inOrder := func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-		return stream.Apply(stream.KeyBy(in, keyOf), id, w, func(key string, w window.Span, records []rec, emit func(string)) error {
+		return stream.Apply(stream.KeyBy(in, windowtest.KeyOf), id, w, func(key string, w window.Span, records []rec, emit func(string)) error {
 			if records[0].ID == 99 {
 				return errors.New("refused")
 			}
-			emit(result(key, w, idsOf(records)))
+			emit(windowtest.Result(key, w, windowtest.IDsOf(records)))
 			return nil
 		}, opts...)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/internal/testutil/goldenjob"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -33,7 +34,7 @@ func TestGoldenWindowsResume(t *testing.T) {
 		}
 		in := jobtest.Script(j, "in", items...)
 		count := func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-			return stream.Aggregate(stream.KeyBy(in, keyOf), id, w, agg.Count[rec](), func(key string, w window.Span, n int64) string {
+			return stream.Aggregate(stream.KeyBy(in, windowtest.KeyOf), id, w, agg.Count[rec](), func(key string, w window.Span, n int64) string {
 				return fmt.Sprintf("%s[%d,%d) %d", key, w.Start, w.End, n)
 			}, opts...)
 		}
@@ -43,10 +44,10 @@ func TestGoldenWindowsResume(t *testing.T) {
 		tumbling, lateness := window.Tumbling(10*ms), stream.AllowedLateness(12*ms)
 		return stream.Union(
 			add(count, "count", tumbling),
-			add(aggregateFixed, "fixed", tumbling),
-			add(aggregateFixed, "fixed-late", tumbling, lateness),
-			add(aggregateFlat, "flat-late", tumbling, lateness),
-			add(aggregateFlat, "sliding", window.Sliding(20*ms, 10*ms)),
-			add(apply, "records-late", tumbling, lateness))
+			add(windowtest.AggregateFixed, "fixed", tumbling),
+			add(windowtest.AggregateFixed, "fixed-late", tumbling, lateness),
+			add(windowtest.AggregateFlat, "flat-late", tumbling, lateness),
+			add(windowtest.AggregateFlat, "sliding", window.Sliding(20*ms, 10*ms)),
+			add(windowtest.Apply, "records-late", tumbling, lateness))
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
@@ -48,7 +49,7 @@ func TestANewSourceFiresExactlyTheWindowsOfItsRecords(t *testing.T) {
 		{"untouched tumbling", window.Tumbling(10 * ms), time.Second, early, 6, "k[0,10)[1 3]"},
 		{"untouched session", window.Session(4 * ms), time.Second, early, 6, "k[5,10)[1 3]"},
 	} {
-		for _, op := range []operator{aggregateFixed, apply} {
+		for _, op := range []operator{windowtest.AggregateFixed, windowtest.Apply} {
 			out, gate := collect.New[string](), jobtest.NewGate()
 			path := saveAtGate(t, gate, scriptedJob(op, c.w, c.lateness, out, "old", append(slices.Clone(c.old), jobtest.Hold[rec](gate))...))
 			out = collect.New[string]()
@@ -69,7 +70,7 @@ func TestGoldenSnapshotWithMarks(t *testing.T) {
 			in := jobtest.Script(j, source, items...)
 			w := window.Sliding(20*ms, 10*ms)
 			kept := stream.AllowedLateness(time.Second)
-			stream.To(stream.Union(aggregateFixed(in, "slices", w, kept), apply(in, "rows", w, kept)), "out", out)
+			stream.To(stream.Union(windowtest.AggregateFixed(in, "slices", w, kept), windowtest.Apply(in, "rows", w, kept)), "out", out)
 		}
 	}
 	path := golden.Copy(t, "testdata/golden/marks1", func() string {
@@ -165,7 +166,7 @@ func containsAll(ids, part []int64) bool {
 	return !slices.ContainsFunc(part, func(id int64) bool { return !slices.Contains(ids, id) })
 }
 
-// parseResult is the inverse of result.
+// parseResult is the inverse of windowtest.Result.
 func parseResult(t *testing.T, text string) (k keyedSpan, ids []int64) {
 	fields := strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune("[,) ]", r) })
 	for _, f := range fields[1:] {
@@ -202,19 +203,19 @@ func TestLoweredWatermarksAgainstModel(t *testing.T) {
 
 func compareWithLoweredModel(t *testing.T, seed int) {
 	r := rand.New(rand.NewPCG(uint64(seed), 23))
-	o, a, b, unit := operators[seed%3], 2+r.Int64N(24), 1+r.Int64N(8), int64(1)
+	o, a, b, unit := windowtest.Operators[seed%3], 2+r.Int64N(24), 1+r.Int64N(8), int64(1)
 	d := func(n int64) time.Duration { return time.Duration(n) * ms }
 	var w window.Assigner
 	var windowsOf func(rec, int64) []window.Span // nil for sessions
 	switch seed / 3 % 6 {
 	case 0, 1:
-		w, windowsOf = window.Sliding(d(a), d(b)), fixedWindows(b, 0, a)
+		w, windowsOf = window.Sliding(d(a), d(b)), windowtest.FixedWindows(b, 0, a)
 	case 2:
-		w, windowsOf = window.Cumulative(d(5*b), d(b)), fixedWindows(5*b, 0, b, 2*b, 3*b, 4*b, 5*b)
+		w, windowsOf = window.Cumulative(d(5*b), d(b)), windowtest.FixedWindows(5*b, 0, b, 2*b, 3*b, 4*b, 5*b)
 	case 3:
 		w = window.Session(d(b))
 	case 4:
-		w, windowsOf = window.Tumbling(d(a)), fixedWindows(a, 0, a)
+		w, windowsOf = window.Tumbling(d(a)), windowtest.FixedWindows(a, 0, a)
 	case 5:
 		const day = 24 * 3600 * 1000
 		w, unit = window.Days(time.UTC), day/8
@@ -258,15 +259,15 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 			}
 		}
 		options.Parallelism, options.StateBackend = 1+r.IntN(2), []embedded.Backend{embedded.Heap, embedded.Heap, embedded.LSM}[r.IntN(3)]
-		t.Logf("run %d: %s of %v, %s, lateness %d, %v", run, o.name, w, source, m.lateness, options.StateBackend)
+		t.Logf("run %d: %s of %v, %s, lateness %d, %v", run, o.Name, w, source, m.lateness, options.StateBackend)
 		out := collect.New[string]()
 		if run == runs-1 {
 			m.advance(math.MaxInt64)
-			jobtest.Run(t, options, scriptedJob(o.op, w, d(m.lateness), out, source, items...))
+			jobtest.Run(t, options, scriptedJob(o.Op, w, d(m.lateness), out, source, items...))
 		} else {
 			gate := jobtest.NewGate()
 			items = append(items, jobtest.Hold[rec](gate))
-			options.RestorePath = continueToGate(t, options, gate, scriptedJob(o.op, w, d(m.lateness), out, source, items...))
+			options.RestorePath = continueToGate(t, options, gate, scriptedJob(o.Op, w, d(m.lateness), out, source, items...))
 			gate.Open()
 		}
 		if windowsOf != nil {
@@ -279,7 +280,7 @@ func compareWithLoweredModel(t *testing.T, seed int) {
 
 func TestLoweredWatermarkReopensTheWindowsOfACompactedRow(t *testing.T) {
 	w := window.Cumulative(40*ms, 10*ms)
-	for name, op := range map[string]operator{"fixed": aggregateFixed, "flat": aggregateFlat} {
+	for name, op := range map[string]operator{"fixed": windowtest.AggregateFixed, "flat": windowtest.AggregateFlat} {
 		out, gate := collect.New[string](), jobtest.NewGate()
 		path := saveAtGate(t, gate, scriptedJob(op, w, 0, out, "old", recordAt(1, 5), recordAt(2, 25), jobtest.WM[rec](30), jobtest.Hold[rec](gate)))
 		out = collect.New[string]()

@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -56,7 +57,7 @@ func (j *untimedJob) run() {
 		if j.timed != nil {
 			in = stream.Union(in, j.timed.Stream(job, "timed"))
 		}
-		results := aggregateFixed(in, "windows", j.w, j.opts...)
+		results := windowtest.AggregateFixed(in, "windows", j.w, j.opts...)
 		stream.To(stream.ProcessUnkeyed(results, "mark", func(*state.Registry) lateMarker { return lateMarker{} }), "out", j.out)
 	})
 	ctx, cancel := context.WithCancel(j.t.Context())
@@ -159,7 +160,7 @@ func TestEarlyEventTimeNeedsASourceWithEventTime(t *testing.T) {
 	eachOperator(t, func(t *testing.T, op operator) {
 		for _, w := range []window.Assigner{window.Global(), window.Tumbling(time.Hour, window.ProcessingTime())} {
 			for _, trigger := range []window.Trigger{early, window.Purging(early)} {
-				expectError(t, build(op, w, trigger, false), "rig_test.go:", "all its sources use watermark.NoEventTime", `give source "untimed" a strategy`)
+				expectError(t, build(op, w, trigger, false), "operators.go:", "all its sources use watermark.NoEventTime", `give source "untimed" a strategy`)
 				check(t, build(op, w, trigger, true))
 			}
 			check(t, build(op, w, window.EarlyProcessingTime(time.Second), false))
@@ -169,7 +170,7 @@ func TestEarlyEventTimeNeedsASourceWithEventTime(t *testing.T) {
 }
 
 func TestNoResultIsRaisedToTheHighestTime(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.Count(1))
+	h := newRig(t, windowtest.AggregateFixed, window.Count(1))
 	h.watermark(math.MaxInt64 - 1)
 	h.push(1, 5)
 	h.expectTimed("k[1]@5")
@@ -188,7 +189,7 @@ func TestTheWatermarkBeforeAHeldFinalOneIsSentAfterARestore(t *testing.T) {
 			o := embedded.Options{Parallelism: parallelism, StateBackend: embedded.Heap, Checkpoint: checkpoint.Options{Dir: dir, Interval: time.Hour}}
 			job := jobtest.Job(t, o, func(j *stream.Job) {
 				in := stream.Union(untimed.Stream(j, "untimed", watermark.NoEventTime[rec]()), jobtest.Script(j, "timed", jobtest.Hold[rec](gate), jobtest.WM[rec](100)))
-				stream.To(aggregateFixed(in, "windows", window.Count(5)), "out", collect.New[string]())
+				stream.To(windowtest.AggregateFixed(in, "windows", window.Count(5)), "out", collect.New[string]())
 			})
 			go func() { done <- job.Run(t.Context()) }()
 			backoff.Sleep(t.Context(), time.Second)

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/savepoint"
 	"github.com/weirstream/weir/state"
@@ -36,14 +37,14 @@ func TestIncompatibleChangesAreRefused(t *testing.T) {
 		opts []stream.Option
 	}
 	declarations := []declaration{
-		{aggregateFixed, session, nil}, {aggregateFlat, session, nil}, {apply, session, nil}, {coGroup, session, nil},
-		{aggregateFixed, session, count}, {aggregateFixed, session, []stream.Option{stream.Trigger(window.Purging(window.CountTrigger(5)))}},
-		{aggregateFixed, window.Session(5*ms, window.ProcessingTime()), nil},
-		{aggregateFixed, window.Tumbling(5 * ms), nil}, {aggregateFixed, window.Tumbling(5 * ms), count},
-		{aggregateFixed, window.Count(3), nil}, {aggregateFixed, window.Count(4), nil},
-		{aggregateFixed, window.Days(time.FixedZone("zone", 0)), nil},
-		{aggregateFixed, window.Days(time.FixedZone("zone", 0), window.Offset(6*time.Hour)), nil},
-		{aggregateFixed, window.Months(time.FixedZone("zone", 0), window.Offset(-6*time.Hour)), nil},
+		{windowtest.AggregateFixed, session, nil}, {windowtest.AggregateFlat, session, nil}, {windowtest.Apply, session, nil}, {windowtest.CoGroup, session, nil},
+		{windowtest.AggregateFixed, session, count}, {windowtest.AggregateFixed, session, []stream.Option{stream.Trigger(window.Purging(window.CountTrigger(5)))}},
+		{windowtest.AggregateFixed, window.Session(5*ms, window.ProcessingTime()), nil},
+		{windowtest.AggregateFixed, window.Tumbling(5 * ms), nil}, {windowtest.AggregateFixed, window.Tumbling(5 * ms), count},
+		{windowtest.AggregateFixed, window.Count(3), nil}, {windowtest.AggregateFixed, window.Count(4), nil},
+		{windowtest.AggregateFixed, window.Days(time.FixedZone("zone", 0)), nil},
+		{windowtest.AggregateFixed, window.Days(time.FixedZone("zone", 0), window.Offset(6*time.Hour)), nil},
+		{windowtest.AggregateFixed, window.Months(time.FixedZone("zone", 0), window.Offset(-6*time.Hour)), nil},
 	}
 	for i, old := range declarations {
 		h := newRig(t, old.op, old.w, old.opts...)
@@ -58,9 +59,9 @@ func TestIncompatibleChangesAreRefused(t *testing.T) {
 }
 
 func TestChangedRulesOfATimeZoneAreRefused(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.Days(time.FixedZone("zone", 0)))
+	h := newRig(t, windowtest.AggregateFixed, window.Days(time.FixedZone("zone", 0)))
 	h.push(1, 1)
-	h = h.successor(aggregateFixed, window.Days(time.FixedZone("zone", 3600)))
+	h = h.successor(windowtest.AggregateFixed, window.Days(time.FixedZone("zone", 3600)))
 	expectError(t, h.Try(h.End), "the time zone has changed")
 }
 
@@ -97,20 +98,20 @@ func TestHigherLatenessReopensNoExpiredWindow(t *testing.T) {
 }
 
 func TestMigrateAccumulatorOfSessions(t *testing.T) {
-	h := newRig(t, aggregateFlat, window.Session(5*ms))
+	h := newRig(t, windowtest.AggregateFlat, window.Session(5*ms))
 	h.push(1, 0)
 	h.push(2, 8)
-	h = h.successor(aggregateFixed, window.Session(5*ms), stream.MigrateAccumulator(bitsOfList))
+	h = h.successor(windowtest.AggregateFixed, window.Session(5*ms), stream.MigrateAccumulator(bitsOfList))
 	h.push(3, 4)
 	h.End()
 	h.Expect("k[0,13)[1 2 3]")
 }
 
 func TestRecordCodec(t *testing.T) {
-	h := newRig(t, coGroup, window.Session(5*ms), stream.RecordCodec(codec.JSON[rec]()))
+	h := newRig(t, windowtest.CoGroup, window.Session(5*ms), stream.RecordCodec(codec.JSON[rec]()))
 	h.push(1, 0)
 	h.push(2, 8)
-	h = h.successor(coGroup, window.Session(5*ms))
+	h = h.successor(windowtest.CoGroup, window.Session(5*ms))
 	h.push(3, 4)
 	h.End()
 	h.Expect("k[0,13)[1 2 3]")
@@ -122,7 +123,7 @@ type unsized struct{ codec.Codec[rec] }
 func (unsized) Format() codec.Format { return codec.Format{ID: "unsized", Version: 1, Size: -1} }
 
 func TestRecordCodecWithNegativeSize(t *testing.T) {
-	h := newRig(t, coGroup, window.Session(5*ms), stream.RecordCodec[rec](unsized{codec.JSON[rec]()}))
+	h := newRig(t, windowtest.CoGroup, window.Session(5*ms), stream.RecordCodec[rec](unsized{codec.JSON[rec]()}))
 	h.push(1, 0)
 	h.push(2, 4)
 	h.End()
@@ -134,7 +135,7 @@ func TestProcessingTimeWindowsFireInBatchMode(t *testing.T) {
 	for _, opts := range [][]stream.Option{nil, {stream.Trigger(window.EarlyProcessingTime(ms))}} {
 		out := collect.New[string]()
 		jobtest.Run(t, embedded.Options{RuntimeMode: stream.Batch}, func(j *stream.Job) {
-			stream.To(aggregateFixed(stream.FromSlice(j, "in", []rec{{ID: 1}, {ID: 2}}), "windows", w, opts...), "out", out)
+			stream.To(windowtest.AggregateFixed(stream.FromSlice(j, "in", []rec{{ID: 1}, {ID: 2}}), "windows", w, opts...), "out", out)
 		})
 		if got := out.Values(); len(got) != 3 {
 			t.Errorf("got %q, want a result for each of three windows", got)
@@ -148,10 +149,10 @@ func goldenJob(out *collect.Sink[string], gate *jobtest.Gate) func(*stream.Job) 
 		record := func(id, at int64) jobtest.Item[rec] { return jobtest.R(rec{Key: "k", ID: id}, at) }
 		in := jobtest.Script(j, "in", record(1, 0), record(2, 8), jobtest.Hold[rec](gate), record(3, 4))
 		stream.To(stream.Union(
-			aggregateFixed(in, "sessions", window.Session(5*ms)),
-			aggregateFlat(in, "cumulative", window.Cumulative(10*ms, 5*ms)),
-			apply(in, "count", window.Count(4, window.EmitPartialAtEnd())),
-			coGroup(in, "triggered", window.Tumbling(20*ms), stream.Trigger(window.CountTrigger(3))),
+			windowtest.AggregateFixed(in, "sessions", window.Session(5*ms)),
+			windowtest.AggregateFlat(in, "cumulative", window.Cumulative(10*ms, 5*ms)),
+			windowtest.Apply(in, "count", window.Count(4, window.EmitPartialAtEnd())),
+			windowtest.CoGroup(in, "triggered", window.Tumbling(20*ms), stream.Trigger(window.CountTrigger(3))),
 		), "out", out)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -30,7 +31,7 @@ var raisingWindows = []struct {
 func TestResultsStayAfterTheRestoredWatermark(t *testing.T) {
 	for _, c := range raisingWindows {
 		for _, lower := range []bool{false, true} {
-			h := newRig(t, aggregateFixed, c.w, c.opts...)
+			h := newRig(t, windowtest.AggregateFixed, c.w, c.opts...)
 			h.push(1, 5)
 			h.push(2, 5)
 			h.watermark(5000)
@@ -51,7 +52,7 @@ func TestResultsStayAfterTheRestoredWatermark(t *testing.T) {
 
 func TestWatermarkIsStoredUntilTheInputHasEnded(t *testing.T) {
 	for _, c := range raisingWindows {
-		s := newSubtask(t, aggregateFixed, c.w, c.opts...)
+		s := newSubtask(t, windowtest.AggregateFixed, c.w, c.opts...)
 		stored := func() *int64 {
 			part, err := s.op.Snapshot(&stage.Barrier{})
 			check(t, err)

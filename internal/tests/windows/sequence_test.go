@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/golden"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -21,9 +22,9 @@ import (
 
 // applySeq differs from an operator in that it keeps the order of the records.
 func applySeq(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-	return stream.ApplySeq(stream.KeyBy(in, keyOf), id, w, func(key string, w window.Span, records iter.Seq[rec], emit func(string)) error {
+	return stream.ApplySeq(stream.KeyBy(in, windowtest.KeyOf), id, w, func(key string, w window.Span, records iter.Seq[rec], emit func(string)) error {
 		for range records { // Iterations may nest and stop early.
-			emit(result(key, w, idsOf(slices.Collect(records))))
+			emit(windowtest.Result(key, w, windowtest.IDsOf(slices.Collect(records))))
 			break
 		}
 		return nil
@@ -31,8 +32,8 @@ func applySeq(in stream.Stream[rec], id string, w window.Assigner, opts ...strea
 }
 
 func coGroupSeq(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-	return stream.CoGroupSeq(connect(in, id), id, w, func(key string, w window.Span, first, second iter.Seq[rec], emit func(string)) error {
-		emit(result(key, w, idsOf(slices.AppendSeq(slices.Collect(first), second))))
+	return stream.CoGroupSeq(windowtest.Connect(in, id), id, w, func(key string, w window.Span, first, second iter.Seq[rec], emit func(string)) error {
+		emit(windowtest.Result(key, w, windowtest.IDsOf(slices.AppendSeq(slices.Collect(first), second))))
 		return nil
 	}, opts...)
 }
@@ -79,7 +80,7 @@ func TestGoldenMergedRuns(t *testing.T) {
 			open.Open()
 			o.RestorePath = path
 			jobtest.Run(t, o, job(open))
-			if got := out.Values(); !slices.Equal(got, []string{result("k", window.Span{End: 30}, ids)}) {
+			if got := out.Values(); !slices.Equal(got, []string{windowtest.Result("k", window.Span{End: 30}, ids)}) {
 				t.Errorf("%s on %q: got %v", path, o.StateBackend, got)
 			}
 		}
@@ -96,7 +97,7 @@ func TestSequenceThatCannotBeReadFailsTheJob(t *testing.T) {
 	for want, c := range map[string]codec.Codec[rec]{"unreadable": unreadable{codec.JSON[rec]()}, "after its function has returned": codec.JSON[rec]()} {
 		kept = nil
 		j := jobtest.Job(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
-			in := stream.KeyBy(jobtest.Script(j, "in", recordAt(1, 0), recordAt(2, 5000)), keyOf)
+			in := stream.KeyBy(jobtest.Script(j, "in", recordAt(1, 0), recordAt(2, 5000)), windowtest.KeyOf)
 			stream.To(stream.ApplySeq(in, "w", window.Tumbling(time.Second), func(_ string, _ window.Span, records iter.Seq[rec], emit func(int)) error {
 				if kept == nil {
 					kept = records

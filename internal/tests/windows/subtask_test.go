@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/testutil/batchtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -75,7 +76,7 @@ func (s *subtask) batches(records []rec, times []int64) (batches []*stage.Rows) 
 				vals, at = append(vals, r), append(at, times[i])
 			}
 		}
-		batches = append(batches, batchtest.Keyed(vals, at, keyOf))
+		batches = append(batches, batchtest.Keyed(vals, at, windowtest.KeyOf))
 	}
 	return batches
 }
@@ -133,8 +134,8 @@ func TestInterruptedAdvanceAndPendingSnapshot(t *testing.T) {
 
 func compareWithPlainSubtask(t *testing.T, seed int) {
 	r := rand.New(rand.NewPCG(uint64(seed), 22))
-	s, o := randomSetup(r), operators[seed%len(operators)]
-	plain, disturbed := newSubtask(t, o.op, s.assigner, s.options()...), newSubtask(t, o.op, s.assigner, s.options()...)
+	s, o := windowtest.RandomSetup(r), windowtest.Operators[seed%len(windowtest.Operators)]
+	plain, disturbed := newSubtask(t, o.Op, s.Assigner, s.Options()...), newSubtask(t, o.Op, s.Assigner, s.Options()...)
 	at, wm, disorder, delay := int64(0), int64(-100), 1+r.Int64N(80), r.Int64N(60)
 	for first := int64(0); first < 250; first += 25 {
 		var records []rec
@@ -152,7 +153,7 @@ func compareWithPlainSubtask(t *testing.T, seed int) {
 		disturbed.send(records, times)
 		disturbed.advance(wm)
 		if got := pending(); !maps.Equal(got, want) {
-			t.Fatalf("%s of %v: later records have changed a pending snapshot", o.name, s.assigner)
+			t.Fatalf("%s of %v: later records have changed a pending snapshot", o.Name, s.Assigner)
 		}
 		wm = at - delay
 	}
@@ -164,9 +165,9 @@ func compareWithPlainSubtask(t *testing.T, seed int) {
 	}
 	slices.Sort(plain.out)
 	if !slices.Equal(plain.out, slices.Sorted(slices.Values(disturbed.out))) {
-		t.Fatalf("%s of %v:\n got %q\nwant %q", o.name, s.assigner, disturbed.out, plain.out)
+		t.Fatalf("%s of %v:\n got %q\nwant %q", o.Name, s.Assigner, disturbed.out, plain.out)
 	}
-	if s.partial || s.windowsOf != nil && !s.global && !s.processing {
+	if s.Partial || s.WindowsOf != nil && !s.Global && !s.Processing {
 		plain.expectNoState()
 		disturbed.expectNoState()
 	}
@@ -188,7 +189,7 @@ func TestW10W15NoStateRemainsAfterExpiry(t *testing.T) {
 }
 
 func TestW21EvictedRecordsLeaveTheState(t *testing.T) {
-	s := newSubtask(t, apply, window.SlidingCount(2, 1))
+	s := newSubtask(t, windowtest.Apply, window.SlidingCount(2, 1))
 	s.send([]rec{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}, make([]int64, 4))
 	_, rest, err := snapshot.Item([]byte(s.freeze()()["records"]), 0) // the key
 	check(t, err)
@@ -218,10 +219,10 @@ func TestPurgedWindowsLeaveNoState(t *testing.T) {
 // the same millisecond.
 func BenchmarkRecord(b *testing.B) {
 	count := func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-		return stream.Aggregate(stream.KeyBy(in, keyOf), id, w, agg.Count[rec](), func(string, window.Span, int64) string { return "" }, opts...)
+		return stream.Aggregate(stream.KeyBy(in, windowtest.KeyOf), id, w, agg.Count[rec](), func(string, window.Span, int64) string { return "" }, opts...)
 	}
 	first := func(in stream.Stream[rec], id string, w window.Assigner, opts ...stream.Option) stream.Stream[string] {
-		return stream.Apply(stream.KeyBy(in, keyOf), id, w, func(string, window.Span, []rec, func(string)) error { return nil }, opts...)
+		return stream.Apply(stream.KeyBy(in, windowtest.KeyOf), id, w, func(string, window.Span, []rec, func(string)) error { return nil }, opts...)
 	}
 	const size = 10 * time.Second
 	for _, c := range []struct {

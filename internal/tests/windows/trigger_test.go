@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -46,11 +47,11 @@ func (deadline) Kind() string                                       { return "de
 
 func (r rig) pushDeadline(key string, id, deadline int64) {
 	r.t.Helper()
-	r.PushAt(time.UnixMilli(0), rec{key, id, deadline})
+	r.PushAt(time.UnixMilli(0), rec{Key: key, ID: id, Gap: deadline})
 }
 
 func TestT01T03T06T10T11TimersOfATrigger(t *testing.T) {
-	h := newRig(t, apply, window.Tumbling(time.Second), stream.Trigger(deadline{}))
+	h := newRig(t, windowtest.Apply, window.Tumbling(time.Second), stream.Trigger(deadline{}))
 	h.pushDeadline("a", 1, 100)
 	h.pushDeadline("a", 2, 100)
 	h.pushDeadline("b", 3, 100)
@@ -77,7 +78,7 @@ func TestT01T03T06T10T11TimersOfATrigger(t *testing.T) {
 }
 
 func TestT05GlobalWindowFiresAtTheEnd(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.Global(), stream.Trigger(window.EventTimeTrigger()))
+	h := newRig(t, windowtest.AggregateFixed, window.Global(), stream.Trigger(window.EventTimeTrigger()))
 	h.pushIDs(1, 2)
 	h.watermark(9e18)
 	h.Rescale(2)
@@ -87,7 +88,7 @@ func TestT05GlobalWindowFiresAtTheEnd(t *testing.T) {
 }
 
 func TestT09ProcessingTimeWindowsAtTheEnd(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.Session(time.Hour, window.ProcessingTime()))
+	h := newRig(t, windowtest.AggregateFixed, window.Session(time.Hour, window.ProcessingTime()))
 	h.pushIDs(1, 2)
 	h.End()
 	h.Expect()
@@ -97,18 +98,18 @@ func TestT09ProcessingTimeWindowsAtTheEnd(t *testing.T) {
 }
 
 func TestEndlessTimersOfATrigger(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.Global(), stream.Trigger(deadline{new(int64(0))}))
+	h := newRig(t, windowtest.AggregateFixed, window.Global(), stream.Trigger(deadline{new(int64(0))}))
 	h.pushDeadline("k", 1, 5)
 	expectError(t, h.Try(h.End), "trigger deadline", "set it to a later time")
 
-	h = newRig(t, aggregateFixed, window.Global(), stream.Trigger(deadline{new(int64(1))}))
+	h = newRig(t, windowtest.AggregateFixed, window.Global(), stream.Trigger(deadline{new(int64(1))}))
 	h.pushDeadline("k", 1, 5)
 	h.End()
 	h.Expect("k[1]", "k[1]")
 }
 
 func TestCountTriggerOfMergedSessions(t *testing.T) {
-	h := newRig(t, apply, window.Session(5*ms), stream.Trigger(window.Purging(window.CountTrigger(3))))
+	h := newRig(t, windowtest.Apply, window.Session(5*ms), stream.Trigger(window.Purging(window.CountTrigger(3))))
 	h.push(1, 0)
 	h.push(2, 8)
 	h.push(3, 4)
@@ -121,7 +122,7 @@ func TestCountTriggerOfMergedSessions(t *testing.T) {
 }
 
 func TestEarlyResultsByTheWallClock(t *testing.T) {
-	h := newRig(t, aggregateFixed, window.Tumbling(time.Hour), stream.Trigger(window.EarlyProcessingTime(time.Second)), stream.AllowedLateness(time.Hour))
+	h := newRig(t, windowtest.AggregateFixed, window.Tumbling(time.Hour), stream.Trigger(window.EarlyProcessingTime(time.Second)), stream.AllowedLateness(time.Hour))
 	h.push(1, 0)
 	h.AdvanceClock(999 * ms)
 	h.Expect()
@@ -147,7 +148,7 @@ func (t untilLogout) OnRecord(c *window.TriggerContext) (window.Action, error) {
 func (untilLogout) Kind() string { return "until-logout" }
 
 func TestTriggerThatEmbedsAnother(t *testing.T) {
-	h := newRig(t, apply, window.Session(5*ms), stream.Trigger(untilLogout{window.EventTimeTrigger()}))
+	h := newRig(t, windowtest.Apply, window.Session(5*ms), stream.Trigger(untilLogout{window.EventTimeTrigger()}))
 	h.push(1, 0)
 	h.push(0, 2)
 	h.Expect("k[0,7)[0 1]")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/windowtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
@@ -34,7 +35,7 @@ func TestW19UnfiredRecordsAreCountedAtTheEnd(t *testing.T) {
 		{window.SlidingCount(2, 9), nil, 0},
 	} {
 		for _, backend := range []stream.StateBackend{stream.Heap, stream.LSM} {
-			h := newRig(t, operators[i%len(operators)].op, c.w, c.opts...)
+			h := newRig(t, windowtest.Operators[i%len(windowtest.Operators)].Op, c.w, c.opts...)
 			h.pushIDs(1, 5)
 			h.Restore(h.Snapshot(), streamtest.Parallelism(2), streamtest.Backend(backend))
 			h.End()
@@ -58,7 +59,7 @@ func TestUnfiredRecordsAreLoggedAsSkipped(t *testing.T) {
 		var log bytes.Buffer
 		j := jobtest.Run(t, embedded.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(j *stream.Job) {
 			in := jobtest.Script(j, "in", jobtest.R(rec{Key: "k", ID: 1}, 1), jobtest.R(rec{Key: "k", ID: 2}, 2))
-			stream.To(aggregateFixed(in, "windows", c.w, c.opts...), "out", connector.Discard[string]())
+			stream.To(windowtest.AggregateFixed(in, "windows", c.w, c.opts...), "out", connector.Discard[string]())
 		})
 		if n := j.Status().RecordsSkipped; n != 2 {
 			t.Errorf("%v: %d records are skipped, want 2", c.w, n)

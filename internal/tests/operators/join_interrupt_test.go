@@ -1,6 +1,4 @@
-//go:build long
-
-package join
+package operators
 
 import (
 	"fmt"
@@ -10,16 +8,18 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/testutil/batchtest"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 )
 
-// driver calls the operator of a join as a stage does that waits for a barrier: records arrive while
+// joinDriver calls the operator of a join as a stage does that waits for a barrier: records arrive while
 // timers are still due. A harness always finishes an advance first.
-type driver struct {
+type joinDriver struct {
 	t       *testing.T
 	op      stage.Operator
 	results []string
@@ -29,24 +29,26 @@ type driver struct {
 	atRecord bool
 }
 
-func newDriver(t *testing.T, join joiner) *driver {
-	g, err := build(join)
-	check(t, err)
+func newJoinDriver(t *testing.T, m joinModel) *joinDriver {
+	j := stream.NewJob("test")
+	stream.To(m.join(connect(stream.FromSlice(j, "a", []rec{}), stream.FromSlice(j, "b", []rec{}))), "out", connector.Discard[string]())
+	g, err := j.Build()
+	expect.NoError(t, err)
 	node := g.Nodes[slices.IndexFunc(g.Nodes, func(n *graph.Node) bool { return n.ID == "join" })]
-	d, pool := &driver{t: t, op: node.Body.(stage.Factory).NewOperator(), sent: math.MinInt64, target: math.MinInt64}, memory.NewPool(0)
+	d, pool := &joinDriver{t: t, op: node.Body.(stage.Factory).NewOperator(), sent: math.MinInt64, target: math.MinInt64}, memory.NewPool(0)
 	t.Cleanup(func() {
-		check(t, d.op.Close())
-		check(t, pool.Close())
+		expect.NoError(t, d.op.Close())
+		expect.NoError(t, pool.Close())
 	})
-	check(t, d.op.Connect("", &stage.Receiver{Receive: d.receive}))
-	check(t, d.op.Open(&stage.Context{
+	expect.NoError(t, d.op.Connect("", &stage.Receiver{Receive: d.receive}))
+	expect.NoError(t, d.op.Open(&stage.Context{
 		Context: t.Context(), Operator: "join", Parallelism: 1, MaxParallelism: 2, Pool: pool,
 		Logger: slog.New(slog.DiscardHandler), Metrics: new(stage.Metrics), Now: func() int64 { return 0 },
 	}))
 	return d
 }
 
-func (d *driver) receive(b *stage.Rows) error {
+func (d *joinDriver) receive(b *stage.Rows) error {
 	vals := stage.Vals[string](b)
 	for i, ts := range b.Times {
 		if ts < d.sent || ts == d.sent && !d.atRecord {
@@ -57,16 +59,16 @@ func (d *driver) receive(b *stage.Rows) error {
 	return nil
 }
 
-func (d *driver) push(input int, v rec) {
-	to, b := d.op.Input(input == 1), batchtest.Keyed([]rec{v}, []int64{v.At}, func(v rec) int64 { return v.Key })
+func (d *joinDriver) push(input int, v rec) {
+	to, b := d.op.Input(input == 1), batchtest.Keyed([]rec{v}, []int64{v.At}, rec.ref)
 	d.atRecord = true
-	check(d.t, b.DeliverTo(to))
-	check(d.t, d.op.Flush())
+	expect.NoError(d.t, b.DeliverTo(to))
+	expect.NoError(d.t, d.op.Flush())
 	d.atRecord = false
 }
 
 // step fires at most one timer. Once the target is reached, the newest watermark is the next target.
-func (d *driver) step(newest int64) {
+func (d *joinDriver) step(newest int64) {
 	if d.sent == d.target {
 		d.target = newest
 	}
@@ -74,37 +76,35 @@ func (d *driver) step(newest int64) {
 		return
 	}
 	more, err := d.op.Advance(d.target, 1)
-	check(d.t, err)
-	check(d.t, d.op.Flush())
+	expect.NoError(d.t, err)
+	expect.NoError(d.t, d.op.Flush())
 	if !more {
 		d.sent = d.target
 	}
 }
 
-func TestRecordsDuringAnAdvance(t *testing.T) {
-	forSeeds(t, 30, func(t *testing.T, seed uint64, rng *rand.Rand) {
-		c := []struct {
-			join joiner
-			m    model
-		}{
-			{interval("inner", -3*ms, 0), &intervalModel{lower: -3}},
-			{interval("full", -2*ms, 4*ms), &intervalModel{lower: -2, upper: 4, outer: [2]bool{true, true}}},
-			{temporal(true, 9*ms), &temporalModel{left: true, retention: 9}},
-			{temporal(true, stream.KeepForever), &temporalModel{left: true}},
+func TestJoinsOfRecordsDuringAnAdvanceAgainstModel(t *testing.T) {
+	forSeeds(t, 30, func(t *testing.T, seed uint64) {
+		rng := rand.New(rand.NewPCG(seed, 21))
+		m := []joinModel{
+			&intervalModel{lower: -3},
+			&intervalModel{lower: -2, upper: 4, outer: [2]bool{true, true}},
+			&temporalModel{left: true, retention: 9},
+			&temporalModel{left: true},
 		}[seed%4]
-		d, wm := newDriver(t, c.join), int64(math.MinInt64)
+		d, wm := newJoinDriver(t, m), int64(math.MinInt64)
 		var want []string
 		announce := func(to int64) {
 			d.op.(stage.Interruptible).Announce(to)
-			want, wm = append(want, c.m.advance(wm, to)...), to
+			want, wm = append(want, m.advance(wm, to)...), to
 		}
 		for step := range int64(1000) {
 			now := step / 3
 			switch k := rng.IntN(100); {
 			case k < 70:
-				v := rec{rng.Int64N(6), fmt.Sprint([]string{"v", "v", "del"}[rng.IntN(3)], step), now - rng.Int64N(12)}
+				v := joinRec(rng.Int64N(6), fmt.Sprint([]string{"v", "v", "del"}[rng.IntN(3)], step), now-rng.Int64N(12))
 				d.push(k%2, v)
-				results, _ := c.m.push(k%2, v, wm)
+				results, _ := m.push(k%2, v, wm)
 				want = append(want, results...)
 			case k < 76 && now-5 > wm:
 				announce(now - 5)

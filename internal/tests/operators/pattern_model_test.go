@@ -1,6 +1,4 @@
-//go:build long
-
-package patterns
+package operators
 
 import (
 	"cmp"
@@ -15,7 +13,9 @@ import (
 // The model has all records of a key at hand. It lists every sequence of captures by backtracking,
 // with the span in which that sequence waits, and applies the skip strategy afterwards.
 
-type timed struct {
+type event = patterntest.Event
+
+type timedEvent struct {
 	event
 	at int64
 }
@@ -39,17 +39,17 @@ type sequence struct {
 
 func (s sequence) first() int { return s.captures[0].record }
 
-type model struct {
+type patternModel struct {
 	patterntest.Pattern
-	records           []timed
+	records           []timedEvent
 	partials, matches []sequence
 }
 
-func (m *model) momentOf(record int) moment {
+func (m *patternModel) momentOf(record int) moment {
 	return moment(m.records[record].at*perMilli + int64(record) + 1)
 }
 
-func (m *model) earlier(captures []capture) func(string) []event {
+func (m *patternModel) earlier(captures []capture) func(string) []event {
 	return func(step string) (events []event) {
 		for _, c := range captures {
 			if m.Steps[c.step].Name == step {
@@ -60,17 +60,17 @@ func (m *model) earlier(captures []capture) func(string) []event {
 	}
 }
 
-func (m *model) satisfies(captures []capture, step, record int) bool {
+func (m *patternModel) satisfies(captures []capture, step, record int) bool {
 	return m.Steps[step].Satisfied(m.records[record].event, m.earlier(captures))
 }
 
-func (m *model) ends(captures []capture, step, record int) bool {
+func (m *patternModel) ends(captures []capture, step, record int) bool {
 	s := m.Steps[step]
 	return s.Until.Has(m.records[record].event) && len(m.earlier(captures)(s.Name)) >= s.UntilAfter
 }
 
 // reserved reports whether a greedy step in [from, to) keeps a record from the steps after it.
-func (m *model) reserved(captures []capture, from, to, record int) bool {
+func (m *patternModel) reserved(captures []capture, from, to, record int) bool {
 	for g := from; g < to; g++ {
 		if s := m.Steps[g]; s.Greedy && s.Varies() && m.satisfies(captures, g, record) && !m.ends(captures, g, record) {
 			return true
@@ -81,7 +81,7 @@ func (m *model) reserved(captures []capture, from, to, record int) bool {
 
 // following returns the negated steps after a step, and the steps that can capture next. The index
 // len(m.Steps) is the end of the pattern.
-func (m *model) following(step int) (negated, targets []int) {
+func (m *patternModel) following(step int) (negated, targets []int) {
 	for j := step + 1; j < len(m.Steps); j++ {
 		if m.Steps[j].Negated() {
 			negated = append(negated, j)
@@ -97,7 +97,7 @@ func (m *model) following(step int) (negated, targets []int) {
 
 // explore lists all that follows from a sequence of captures. If doomed is true, the last record is
 // forbidden, and the sequence counts only if it is a match already.
-func (m *model) explore(captures []capture, doomed bool) {
+func (m *patternModel) explore(captures []capture, doomed bool) {
 	last := captures[len(captures)-1]
 	s, end := m.Steps[last.step], len(m.Steps)
 	count := len(m.earlier(captures)(s.Name))
@@ -178,7 +178,7 @@ func compareMatches(a, b sequence) int {
 		}))
 }
 
-func (m *model) text(s sequence, at int64) string {
+func (m *patternModel) text(s sequence, at int64) string {
 	var parts []string
 	for _, c := range s.captures {
 		parts = append(parts, fmt.Sprint(m.Steps[c.step].Name, m.records[c.record].ID))
@@ -187,7 +187,7 @@ func (m *model) text(s sequence, at int64) string {
 }
 
 // resume returns the first record with which a match after s may begin.
-func (m *model) resume(s sequence) int {
+func (m *patternModel) resume(s sequence) int {
 	named := slices.DeleteFunc(slices.Clone(s.captures), func(c capture) bool { return m.Steps[c.step].Name != m.SkipTo })
 	switch {
 	case m.Skip == "SkipToNext":
@@ -202,11 +202,11 @@ func (m *model) resume(s sequence) int {
 	return 0
 }
 
-// expected returns the results for the records of a key that are not late, in order of arrival.
+// expectedMatches returns the results for the records of a key that are not late, in order of arrival.
 // watermark is the last before the end of the input.
-func expected(p patterntest.Pattern, records []timed, watermark int64) (matches, timedOut []string) {
-	m := &model{Pattern: p, records: records}
-	slices.SortStableFunc(records, func(a, b timed) int { return cmp.Compare(a.at, b.at) })
+func expectedMatches(p patterntest.Pattern, records []timedEvent, watermark int64) (matches, timedOut []string) {
+	m := &patternModel{Pattern: p, records: records}
+	slices.SortStableFunc(records, func(a, b timedEvent) int { return cmp.Compare(a.at, b.at) })
 	moments := []moment{never}
 	_, first := m.following(-1)
 	for k, r := range records {

@@ -1,6 +1,4 @@
-//go:build long
-
-package join
+package operators
 
 import (
 	"fmt"
@@ -33,9 +31,9 @@ type chainLink struct {
 
 func merged(a, b *rec) rec {
 	if a == nil {
-		return rec{b.Key, full(a, b), b.At}
+		return joinRec(b.Ref, pairText(a, b), b.At)
 	}
-	return rec{a.Key, full(a, b), a.At}
+	return joinRec(a.Ref, pairText(a, b), a.At)
 }
 
 func (l chainLink) join(id string, first, second stream.Stream[rec]) (out stream.Stream[rec]) {
@@ -59,7 +57,7 @@ func (l chainLink) nestedLoops(first, second []rec) (out []rec) {
 	for _, a := range first {
 		before := len(out)
 		for _, b := range second {
-			if a.Key == b.Key && a.At+l.lower <= b.At && b.At <= a.At+l.upper {
+			if a.Ref == b.Ref && a.At+l.lower <= b.At && b.At <= a.At+l.upper {
 				out, matched[b] = append(out, merged(&a, &b)), true
 			}
 		}
@@ -75,43 +73,39 @@ func (l chainLink) nestedLoops(first, second []rec) (out []rec) {
 	return out
 }
 
-func TestChainedJoinsThatKeepTheFirstTimeAgainstAModel(t *testing.T) {
-	forSeeds(t, 24, func(t *testing.T, seed uint64, rng *rand.Rand) {
-		lower := rng.Int64N(20) - 14
-		paid := chainLink{lower, lower + rng.Int64N(15), [2]bool{seed&1 == 0, seed&2 != 0}}
-		shipped := chainLink{0, rng.Int64N(15), [2]bool{true, false}}
-		h := streamtest.NewConnected(t, func(orders, events stream.Stream[rec]) stream.Stream[rec] {
-			return shipped.join("shipped", paid.join("paid", orders, events), events)
-		})
-		var tables [2][]rec
-		var wm int64
-		for step := range 150 {
-			switch k := rng.IntN(50); {
-			case k < 35:
-				v := rec{rng.Int64N(4), fmt.Sprint(step), wm + 1 + rng.Int64N(8)}
-				tables[k%2] = append(tables[k%2], v)
-				[]func(time.Time, ...rec){h.PushAt, h.PushSecondAt}[k%2](at(v.At), v)
-			case k < 49:
-				wm += 1 + rng.Int64N(5)
-				h.Watermark(at(wm))
-			default:
-				h.Rescale(1 + rng.IntN(3))
-			}
+func TestChainedJoinsThatKeepTheFirstTimeAgainstModel(t *testing.T) {
+	forSeedsAndBackends(t, 24, ifLong(4, 1), compareWithChainModel)
+}
+
+func compareWithChainModel(t *testing.T, seed uint64, backend stream.StateBackend) {
+	rng := rand.New(rand.NewPCG(seed, 21))
+	lower := rng.Int64N(20) - 14
+	paid := chainLink{lower, lower + rng.Int64N(15), [2]bool{seed&1 == 0, seed&2 != 0}}
+	shipped := chainLink{0, rng.Int64N(15), [2]bool{true, false}}
+	h := streamtest.NewConnected(t, func(orders, events stream.Stream[rec]) stream.Stream[rec] {
+		return shipped.join("shipped", paid.join("paid", orders, events), events)
+	}, streamtest.Backend(backend))
+	var tables [2][]rec
+	var wm int64
+	for step := range 150 {
+		switch k := rng.IntN(50); {
+		case k < 35:
+			v := joinRec(rng.Int64N(4), fmt.Sprint(step), wm+1+rng.Int64N(8))
+			tables[k%2] = append(tables[k%2], v)
+			[]func(time.Time, ...rec){h.PushAt, h.PushSecondAt}[k%2](at(v.At), v)
+		case k < 49:
+			wm += 1 + rng.Int64N(5)
+			h.Watermark(at(wm))
+		default:
+			h.Rescale(1 + rng.IntN(3))
 		}
-		if seed < 12 {
-			h.Watermark(at(wm + 60))
-		} else {
-			h.End()
-		}
-		sorted := func(records []rec) (texts []string) {
-			for _, v := range records {
-				texts = append(texts, fmt.Sprint(v))
-			}
-			slices.Sort(texts)
-			return texts
-		}
-		if got, want := sorted(h.Take()), sorted(shipped.nestedLoops(paid.nestedLoops(tables[0], tables[1]), tables[1])); !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	})
+	}
+	if seed < 12 {
+		h.Watermark(at(wm + 60))
+	} else {
+		h.End()
+	}
+	if got, want := sortedTexts(h.Take()), sortedTexts(shipped.nestedLoops(paid.nestedLoops(tables[0], tables[1]), tables[1])); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
 }

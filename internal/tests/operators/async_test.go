@@ -1,6 +1,4 @@
-//go:build long
-
-package async
+package operators
 
 import (
 	"context"
@@ -15,24 +13,34 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
+)
+
+type int64s = stream.Stream[int64]
+
+var (
+	failed       = stream.NewTag[stream.AsyncFailure[int64]]("failed")
+	errTransient = errors.New("the service is busy")
+	errPermanent = errors.New("no such record")
 )
 
 // The model uses the times of case J07. Durations are multiples of 10 ms, so that a completion, a
 // retry and a timeout often coincide.
 const (
-	modelTimeout  = 100 * ms
-	modelDelay    = 20 * ms
-	modelAttempts = 3
+	callTimeout  = 100 * ms
+	retryDelay   = 20 * ms
+	callAttempts = 3
 )
 
-func modelOptions(limit int, unordered bool) []stream.Option {
+func asyncOptions(limit int, unordered bool) []stream.Option {
 	opts := []stream.Option{
-		stream.AsyncLimit(limit), stream.AsyncTimeout(modelTimeout), stream.AsyncFailuresTo(failed),
-		stream.AsyncRetry{Attempts: modelAttempts, Delay: modelDelay, If: func(err error) bool { return errors.Is(err, errTransient) }},
+		stream.AsyncLimit(limit), stream.AsyncTimeout(callTimeout), stream.AsyncFailuresTo(failed),
+		stream.AsyncRetry{Attempts: callAttempts, Delay: retryDelay, If: func(err error) bool { return errors.Is(err, errTransient) }},
 	}
 	if unordered {
 		opts = append(opts, stream.AsyncUnordered())
@@ -53,15 +61,15 @@ func modelOutcome(v int64) string {
 		d, err := behavior(v, attempt)
 		now += d
 		switch {
-		case now >= modelTimeout:
+		case now >= callTimeout:
 			return fmt.Sprint("timeout ", attempt)
 		case err == nil:
 			return "result"
-		case errors.Is(err, errPermanent) || attempt == modelAttempts:
+		case errors.Is(err, errPermanent) || attempt == callAttempts:
 			return fmt.Sprint(err, " ", attempt)
 		}
-		now += modelDelay << (attempt - 1)
-		if now >= modelTimeout {
+		now += retryDelay << (attempt - 1)
+		if now >= callTimeout {
 			return fmt.Sprint("timeout ", attempt)
 		}
 	}
@@ -112,7 +120,7 @@ func (s *service) resolve(v int64, outcome string) {
 // pipeline returns the results, and records the failures.
 func (s *service) pipeline(in stream.Stream[int64], opts []stream.Option, see func(v, wm int64)) stream.Stream[int64] {
 	out := stream.AsyncMap(in, "lookup", s.call, opts...)
-	stream.To(stream.Map(stream.SideOutput(out, failed), func(f failure) int64 {
+	stream.To(stream.Map(stream.SideOutput(out, failed), func(f stream.AsyncFailure[int64]) int64 {
 		if errors.Is(f.Err, stream.ErrAsyncTimeout) {
 			s.resolve(f.Record, fmt.Sprint("timeout ", f.Attempts))
 		} else {
@@ -120,10 +128,20 @@ func (s *service) pipeline(in stream.Stream[int64], opts []stream.Option, see fu
 		}
 		return f.Record
 	}), "failures", collect.New[int64]())
-	return observe(out, func(v, wm int64) {
-		s.resolve(v, "result")
-		see(v, wm)
-	})
+	return stream.ProcessUnkeyed(out, "observe", func(*state.Registry) resultObserver { return resultObserver{s, see} })
+}
+
+// resultObserver records each result, calls see with the watermark at which it arrives, and passes it on.
+type resultObserver struct {
+	service *service
+	see     func(v, wm int64)
+}
+
+func (o resultObserver) Process(ctx *stream.Ctx[stream.NoKey, int64], v int64) error {
+	o.service.resolve(v, "result")
+	o.see(v, ctx.Watermark())
+	ctx.Emit(v)
+	return nil
 }
 
 func (s *service) check(first, end int64, limit int) {
@@ -138,24 +156,22 @@ func (s *service) check(first, end int64, limit int) {
 	}
 }
 
-func TestJ07AgainstAModel(t *testing.T) {
-	for seed := range uint64(100) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { runModel(t, seed) })
-	}
+func TestJ07AsyncCallsAgainstModel(t *testing.T) {
+	forSeedsAndBackends(t, ifLong(100, 30), 4, compareWithAsyncModel)
 }
 
-func runModel(t *testing.T, seed uint64) {
+func compareWithAsyncModel(t *testing.T, seed uint64, backend stream.StateBackend) {
 	r := rand.New(rand.NewPCG(seed, 21))
 	limit, unordered, restores, rescales := 1+r.IntN(8), r.IntN(2) == 0, r.IntN(3) > 0, r.IntN(2) == 0
 	s, pushedAt := newService(t), map[int64]int64{}
 	h := streamtest.New(t, func(in stream.Stream[int64]) stream.Stream[int64] {
-		return s.pipeline(in, modelOptions(limit, unordered), func(v, wm int64) {
+		return s.pipeline(in, asyncOptions(limit, unordered), func(v, wm int64) {
 			// A restore forgets the watermarks between its records.
 			if wm > pushedAt[v] || !restores && wm != pushedAt[v] {
 				t.Errorf("record %d was pushed at the watermark %d, and its result arrives at %d", v, pushedAt[v], wm)
 			}
 		})
-	})
+	}, streamtest.Backend(backend))
 	first := int64(seed) * 100
 	wm, widest := int64(math.MinInt64), 1
 	for v := first; v < first+100; v++ {
@@ -192,13 +208,31 @@ func runModel(t *testing.T, seed uint64) {
 }
 
 // The goroutines of a real job race where events coincide.
-func TestJ07InARunningJob(t *testing.T) {
+func TestJ07AsyncCallsInARunningJob(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const records, limit = 10_000, 200
 		s := newService(t)
 		jobtest.Run(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
-			stream.To(s.pipeline(numbers(j, records), modelOptions(limit, true), func(int64, int64) {}), "out", collect.New[int64]())
+			in := stream.From(j, "numbers", datagen.Source(records, func(i int64) int64 { return i }))
+			stream.To(s.pipeline(in, asyncOptions(limit, true), func(int64, int64) {}), "out", collect.New[int64]())
 		})
 		s.check(0, records, 2*limit)
 	})
+}
+
+// The calls take up to 2 ms of real time, so that the checkpoints hold unfinished calls.
+func TestAsyncCallsSurviveACrash(t *testing.T) {
+	call := func(ctx context.Context, v int64) (int64, error) { return 2 * v, streamtest.Sleep(ctx, millis(v%3)) }
+	var in []int64
+	var want []string
+	for v := range int64(200) {
+		in = append(in, v)
+		want = append(want, fmt.Sprint(4*v))
+	}
+	got := survives(t, func(j *stream.Job) texts {
+		doubled := stream.KeyedAsyncMap(byLastDigit(stream.FromSlice(j, "in", in)), "keyed", call)
+		results := stream.AsyncMap(latest(doubled), "unordered", call, stream.AsyncLimit(8), stream.AsyncUnordered())
+		return stream.Map(results, func(v int64) string { return fmt.Sprint(v) })
+	}, streamtest.AtRecord(110).Then(3))
+	equal(t, "results", got, sorted(want)...)
 }

@@ -1,6 +1,4 @@
-//go:build long
-
-package aggregates
+package operators
 
 import (
 	"fmt"
@@ -16,16 +14,41 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
+// stats is the result of an aggregator with several fields.
+type stats struct {
+	Count int64
+	Mean  float64
+	Best  []rec
+}
+
+func statsOf() agg.Aggregator[rec, []byte, stats] {
+	return agg.Fields(
+		agg.Into(func(s *stats) *int64 { return &s.Count }, agg.Count[rec]()),
+		agg.Into(func(s *stats) *float64 { return &s.Mean }, agg.Avg(rec.score)),
+		agg.Into(func(s *stats) *[]rec { return &s.Best }, agg.Top(1, rec.n)),
+	)
+}
+
+func statsText(key string, s stats) rec { return rec{Key: key, Text: fmt.Sprint(s)} }
+
+func expectedStats(all []rec) stats {
+	sum := 0.0
+	for _, b := range all {
+		sum += b.score()
+	}
+	return stats{int64(len(all)), sum / float64(len(all)), best(all, 1)}
+}
+
 // Sliding windows merge the accumulators of Fields and Top in state memory.
 func TestFieldsInSlidingWindows(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 5))
-	h := streamtest.New(t, func(in bids) bids {
+	h := streamtest.New(t, func(in recs) recs {
 		return stream.Aggregate(byKey(in), "stats", window.Sliding(40*time.Millisecond, 10*time.Millisecond), statsOf(),
-			func(key string, w window.Span, s stats) bid { return statsNote(fmt.Sprint(key, w.End), s) })
-	}, streamtest.Timestamps(bid.time), streamtest.MaxParallelism(4))
-	windows := map[string][]bid{}
+			func(key string, w window.Span, s stats) rec { return statsText(fmt.Sprint(key, w.End), s) })
+	}, streamtest.Timestamps(rec.time), streamtest.MaxParallelism(4))
+	windows := map[string][]rec{}
 	for i := range int64(300) {
-		b := bid{string(rune('a' + r.IntN(3))), r.Int64N(5), fmt.Sprintf("%*d", r.IntN(200), i), i + r.Int64N(30)}
+		b := rec{Key: string(rune('a' + r.IntN(3))), N: r.Int64N(5), Text: fmt.Sprintf("%*d", r.IntN(200), i), At: i + r.Int64N(30)}
 		for end := b.At/10*10 + 10; end <= b.At+40; end += 10 {
 			key := fmt.Sprint(b.Key, end)
 			windows[key] = append(windows[key], b)
@@ -37,37 +60,37 @@ func TestFieldsInSlidingWindows(t *testing.T) {
 		}
 	}
 	h.End()
-	var want []bid
+	var want []rec
 	for key, all := range windows {
-		want = append(want, statsNote(key, expectedStats(all)))
+		want = append(want, statsText(key, expectedStats(all)))
 	}
-	wantSame(t, h.Take(), want...)
+	equal(t, "results", sortedTexts(h.Take()), sortedTexts(want)...)
 }
 
 // Collect and DistinctExact keep all values, through merged slices and restores on both backends.
 func TestValuesInWindows(t *testing.T) {
 	const slide = 10
-	note := func(b bid) string { return b.Note }
+	note := func(b rec) string { return b.Text }
 	for _, size := range []int64{slide, 4 * slide} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			windows := window.Sliding(time.Duration(size)*time.Millisecond, slide*time.Millisecond)
 			if size == slide {
 				windows = window.Tumbling(slide * time.Millisecond)
 			}
-			result := func(key string, end int64, v any) bid { return bid{Key: key, At: end, Note: fmt.Sprintf("%#v", v)} }
-			h := streamtest.New(t, func(in bids) bids {
+			result := func(key string, end int64, v any) rec { return rec{Key: key, At: end, Text: fmt.Sprintf("%#v", v)} }
+			h := streamtest.New(t, func(in recs) recs {
 				return stream.Union(
 					stream.Aggregate(byKey(in), "collect", windows, agg.Collect(note),
-						func(key string, w window.Span, notes []string) bid { return result(key, w.End, notes) }),
+						func(key string, w window.Span, notes []string) rec { return result(key, w.End, notes) }),
 					stream.Aggregate(byKey(in), "distinct", windows, agg.DistinctExact(note),
-						func(key string, w window.Span, n int64) bid { return result(key, w.End, n) }))
-			}, streamtest.Timestamps(bid.time), streamtest.MaxParallelism(4))
+						func(key string, w window.Span, n int64) rec { return result(key, w.End, n) }))
+			}, streamtest.Timestamps(rec.time), streamtest.MaxParallelism(4))
 			r := rand.New(rand.NewPCG(6, 6))
-			groups := map[bid][]bid{} // by the key and the end of the window
+			groups := map[rec][]rec{} // by the key and the end of the window
 			for i := range int64(600) {
-				b := bid{Key: string(rune('a' + r.IntN(2))), Note: strings.Repeat("x", r.IntN(150)), At: i/6 + r.Int64N(30)}
+				b := rec{Key: string(rune('a' + r.IntN(2))), Text: strings.Repeat("x", r.IntN(150)), At: i/6 + r.Int64N(30)}
 				for end := b.At/slide*slide + slide; end <= b.At+size; end += slide {
-					group := bid{Key: b.Key, At: end}
+					group := rec{Key: b.Key, At: end}
 					groups[group] = append(groups[group], b)
 				}
 				h.Push(b)
@@ -80,17 +103,17 @@ func TestValuesInWindows(t *testing.T) {
 				}
 			}
 			h.End()
-			var want []bid
+			var want []rec
 			for group, all := range groups {
-				slices.SortStableFunc(all, func(a, b bid) int { return int(a.At/slide - b.At/slide) })
+				slices.SortStableFunc(all, func(a, b rec) int { return int(a.At/slide - b.At/slide) })
 				var notes []string
 				for _, b := range all {
-					notes = append(notes, b.Note)
+					notes = append(notes, b.Text)
 				}
 				distinct := slices.Compact(slices.Sorted(slices.Values(notes)))
 				want = append(want, result(group.Key, group.At, notes), result(group.Key, group.At, len(distinct)))
 			}
-			wantSame(t, h.Take(), want...)
+			equal(t, "results", sortedTexts(h.Take()), sortedTexts(want)...)
 		})
 	}
 }

@@ -1,0 +1,5 @@
+//go:build !long
+
+package operators
+
+const long = false
