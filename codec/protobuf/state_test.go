@@ -1,3 +1,5 @@
+//go:build long
+
 package protobuf_test
 
 // These tests cover the messages that state stores without a codec. They are here so that the tests of package codec
