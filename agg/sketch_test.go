@@ -12,7 +12,7 @@ import (
 
 // exactQuantile interpolates between the closest ranks of sorted values.
 func exactQuantile(sorted []float64, q float64) float64 {
-	rank := q * float64(len(sorted)-1)
+	rank := float64(q * float64(len(sorted)-1))
 	i := int(rank)
 	if part := rank - float64(i); part > 0 {
 		return sorted[i]*(1-part) + sorted[i+1]*part
@@ -34,6 +34,30 @@ func TestSketchMixedSigns(t *testing.T) {
 	for i, want := range vs {
 		if math.Abs(got[i]-want) > 0.0101*math.Abs(want) {
 			t.Errorf("rank %d: %v, exact %v", i, got[i], want)
+		}
+	}
+}
+
+// The rank 0.95 * 20 is whole only after rounding. The test fails if the compiler fuses that product with a sum, as it may on arm64.
+func TestQuantileAtAWholeRank(t *testing.T) {
+	for _, greatest := range []float64{1000, math.Inf(1)} {
+		got, _ := result(t, agg.Quantile(0.95, same[float64]), append(make([]float64, 20), greatest)...)
+		if got != 0 {
+			t.Errorf("the 95th percentile of twenty zeros and %v is %v", greatest, got)
+		}
+	}
+}
+
+// A fused product and sum would give another last digit.
+func TestInterpolationRoundsAlikeOnAllProcessors(t *testing.T) {
+	for _, c := range []struct{ q, low, high, want float64 }{
+		{0.1, 11, 12, 11.100000000000001},
+		{0.3, 3, 9, 4.799999999999999},
+		{0.7, 7, 10, 9.100000000000001},
+	} {
+		got, _ := result(t, agg.Quantile(c.q, same[float64]), c.low, c.high)
+		if got != c.want {
+			t.Errorf("the quantile %v of %v and %v is %v, want %v", c.q, c.low, c.high, got, c.want)
 		}
 	}
 }

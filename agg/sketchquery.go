@@ -43,7 +43,9 @@ func wordCount(w uint64, width int) uint64 {
 // quantile returns the q-quantile of the n > 0 values of a valid sketch. Between
 // two values it interpolates: of 1 and 2 the median is 1.5.
 func (s *scale) quantile(b []byte, n uint64, q float64) float64 {
-	rank := q * float64(n-1)
+	// The outer conversion rounds the product. Without it, Go fuses the product with the subtraction below on
+	// arm64, and 0.95 * 20 gives the rank 19 with the part -8.9e-16 instead of 0.
+	rank := float64(q * float64(n-1))
 	low := uint64(rank)
 	part := rank - float64(low)
 	if b[0] == formValues {
@@ -67,7 +69,7 @@ func between(x, y, part float64) float64 {
 	if part == 0 || x == y || math.IsInf(x, 0) && math.IsInf(y, 0) {
 		return x
 	}
-	return x*(1-part) + y*part
+	return float64(x*(1-part)) + float64(y*part) // The conversions prevent fusing, so all processors round alike.
 }
 
 // ranked returns the values of the zero-based ranks k and k+1. b must be in the bins format.

@@ -99,11 +99,11 @@ func newAnswer(cs []packedClick) answer {
 // error and a margin for rounding.
 func percentile(sorted []float64, q float64) bounds {
 	const rounding = 1e-9
-	rank := q * float64(len(sorted)-1)
+	rank := float64(q * float64(len(sorted)-1)) // The outer conversions keep arm64 from fusing a product with a sum.
 	low := int(math.Floor(rank))
 	high := min(low+1, len(sorted)-1)
 	part := rank - float64(low)
-	exact := sorted[low]*(1-part) + sorted[high]*part
+	exact := float64(sorted[low]*(1-part)) + float64(sorted[high]*part)
 	return bounds{
 		low:  exact * (1 - sketchError) * (1 - rounding),
 		high: exact * (1 + sketchError) * (1 + rounding),

@@ -222,7 +222,9 @@ func parseDuration(text []byte, p unsafe.Pointer) error {
 	if err := v.Scan(string(text)); err != nil {
 		return err
 	}
-	if v.Months != 0 || math.Abs(float64(v.Days)*column.SecondsPerDay*1e9+float64(v.Microseconds)*1e3) >= math.MaxInt64 {
+	// The outer conversions keep arm64 from fusing a product with the sum, so all processors refuse the same intervals.
+	nanos := float64(float64(v.Days)*column.SecondsPerDay*1e9) + float64(float64(v.Microseconds)*1e3)
+	if v.Months != 0 || math.Abs(nanos) >= math.MaxInt64 {
 		return fmt.Errorf("the interval %s has months or is too long for a time.Duration; use a string", printable.Value(string(text)))
 	}
 	*(*time.Duration)(p) = time.Duration(v.Days)*24*time.Hour + time.Duration(v.Microseconds)*time.Microsecond
