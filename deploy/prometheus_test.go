@@ -28,6 +28,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
@@ -61,6 +62,7 @@ type process struct {
 
 func startProcess(t *testing.T, dir string) process {
 	t.Helper()
+	expect.SkipWithoutLocks(t)
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	job, err := runner.Start(t.Context(), "visits", lateJob, runner.WithStandby(), runner.WithRegisterer(registry), runner.WithParallelism(1),

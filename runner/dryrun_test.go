@@ -2,17 +2,16 @@ package runner
 
 import (
 	"flag"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestInvalidReprocessingAndDryRuns(t *testing.T) {
 	dir, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(dir, link); err != nil {
-		t.Fatal(err)
-	}
+	expect.Symlink(t, dir, link)
 	for args, want := range map[string]string{
 		"run --start-at 2026-03-01T09:00:00":           "must be a time with a zone",
 		"run --publish-from 2026-03-01T09:00:00.0001Z": "at most milliseconds",

@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -243,6 +244,7 @@ func TestHandleStopsDuringARestart(t *testing.T) {
 }
 
 func TestHandleStopsBeforeTheJobRuns(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	s := newService(t)
 	s.must(s.start().Stop(t.Context()))
 	h := s.start()

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/weirstream/weir/internal/control/config"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -83,6 +84,7 @@ func TestProbesFollowTheJob(t *testing.T) {
 }
 
 func TestAddressInUse(t *testing.T) {
+	expect.SkipOnWindows(t, "the error EADDRINUSE")
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

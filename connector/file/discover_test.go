@@ -66,12 +66,8 @@ func TestLocal(t *testing.T) {
 	}
 	write("x/a.txt", "1\n2\n")
 	write("x/y/b.txt.gz", gzipped("3\n"))
-	if err := os.Symlink(filepath.Join(dir, "x", "a.txt"), filepath.Join(dir, "x", "link")); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Symlink(filepath.Join(dir, "x"), filepath.Join(dir, "linked")); err != nil {
-		t.Fatal(err)
-	}
+	expect.Symlink(t, filepath.Join(dir, "x", "a.txt"), filepath.Join(dir, "x", "link"))
+	expect.Symlink(t, filepath.Join(dir, "x"), filepath.Join(dir, "linked"))
 	want(t, read(t, Source(filepath.Join(dir, "x"), Lines(), SplitSize(2))), "1", "2", "1", "2", "3")
 	want(t, read(t, Source(filepath.Join(dir, "linked"), Lines(), Ignore("link"))), "1", "2", "3")
 	want(t, read(t, Source(filepath.Join(dir, "x", "*.txt"), Lines())), "1", "2")

@@ -294,6 +294,7 @@ func TestGoldenSavepoint(t *testing.T) {
 }
 
 func TestAStandbyTakesNoRecords(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	t.Parallel()
 	leader := newSumming(t)
 	h := leader.start()

@@ -9,15 +9,17 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestWatchRunsUntilInterrupted(t *testing.T) {
-	if testing.Short() || runtime.GOOS == "windows" {
-		t.Skip("sends a signal to a child process")
+	expect.SkipOnWindows(t, "SIGINT for a child process")
+	if testing.Short() {
+		t.Skip("runs a child process")
 	}
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

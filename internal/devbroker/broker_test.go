@@ -4,7 +4,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
 	"time"
 
@@ -14,9 +13,7 @@ import (
 )
 
 func TestADirectoryHasOneBroker(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("needs file locks")
-	}
+	expect.SkipWithoutLocks(t)
 	f := newFixture(t, nil)
 	_, err := Start(f.config)
 	expect.Error(t, err, "is in use by another process")

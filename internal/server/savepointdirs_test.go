@@ -9,9 +9,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func TestConfineDirectories(t *testing.T) {
+	expect.SkipOnWindows(t, "Unix paths and symbolic links")
 	t.Chdir(t.TempDir())
 	top, err := os.Getwd()
 	err = errors.Join(err, os.MkdirAll("data/sp", 0o700), os.MkdirAll("data2/sp", 0o700),

@@ -2,18 +2,16 @@ package server
 
 import (
 	"fmt"
-	"os"
 	"testing"
 
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
 func TestDisposalByAnotherName(t *testing.T) {
 	h, dir := newHarness(t), t.TempDir()
 	t.Chdir(dir)
-	if err := os.Symlink(dir, "link"); err != nil {
-		t.Fatal(err)
-	}
+	expect.Symlink(t, dir, "link")
 	h.job.history.LastRestored = &embedded.RestoredStatus{Path: dir, Time: start}
 	for _, path := range []string{".", "_metadata", "link/", dir + "/link/_metadata"} {
 		h.refused("POST", "/savepoint-disposal", fmt.Sprintf(`{"savepoint-path":%q}`, path), 409, "is still needed")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/weirstream/weir/agg"
@@ -83,7 +84,7 @@ func TestDrainFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := r.job.DrainWithSavepoint(r.ctx, filepath.Join(file, "below"))
-	expect.Error(t, err, "savepoint 2 failed", "not a directory")
+	expect.Error(t, err, "savepoint 2 failed", syscall.ENOTDIR.Error())
 	r.wait(embedded.Restarting)
 	gate.Open()
 	r.end()
@@ -111,7 +112,7 @@ func TestHistory(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = r.job.Savepoint(r.ctx, filepath.Join(file, "below"))
-	expect.Error(t, err, "not a directory")
+	expect.Error(t, err, syscall.ENOTDIR.Error())
 	h := r.job.History()
 	if h.Completed != 2 || h.Failed != 1 || h.Restored != 0 || h.LastRestored != nil || len(h.Snapshots) != 3 {
 		t.Fatalf("got %+v", h)

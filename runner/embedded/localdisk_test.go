@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
@@ -21,6 +22,7 @@ import (
 // A local disk failure during a snapshot fails the attempt, however many failed checkpoints are
 // tolerated, because the state on that disk may be lost.
 func TestALostLocalDiskFailsTheAttempt(t *testing.T) {
+	expect.SkipOnWindows(t, "the removal of open files")
 	t.Parallel()
 	o := lsm(t)
 	o.Checkpoint.TolerableFailures = checkpoint.Unlimited

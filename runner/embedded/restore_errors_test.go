@@ -340,6 +340,7 @@ func TestBadMaxParallelism(t *testing.T) {
 }
 
 func TestBadTwoProcesses(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	t.Parallel()
 	dir, gate := t.TempDir(), jobtest.NewGate()
 	build := countJob(collect.New[string](), script(records("a"), hold(gate)))

@@ -10,12 +10,14 @@ import (
 
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
 // A standby takes over when the running job has died, and resumes from its last checkpoint.
 func TestRule16StandbyTakesOver(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	t.Parallel()
 	dir := t.TempDir()
 	gate := jobtest.NewGate()
@@ -49,6 +51,7 @@ func TestRule16StandbyTakesOver(t *testing.T) {
 
 // A standby that is stopped has done nothing, and leaves the lock alone.
 func TestRule16StandbyIsStopped(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	t.Parallel()
 	dir := t.TempDir()
 	gate := jobtest.NewGate()

@@ -3,6 +3,7 @@ package s3
 import (
 	"fmt"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 
@@ -51,8 +52,8 @@ func below(where, path string) string { return strings.Replace(where, "?", path+
 
 func TestParameters(t *testing.T) {
 	t.Setenv("AWS_REGION", "")
-	t.Setenv("AWS_CONFIG_FILE", "/dev/null")
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", "/dev/null")
+	t.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 	for query, want := range map[string]string{
 		"endpoint=ftp://x":                      "https://minio.example:9000",
 		"endpoint=https://key:secret@x":         "https://minio.example:9000",

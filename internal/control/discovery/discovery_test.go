@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func entry(job, id string) Entry {
@@ -67,6 +68,7 @@ func TestAnnounce(t *testing.T) {
 
 // The entry of a killed process is unlocked, so the next List or Announce removes it.
 func TestDeadProcess(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	dir := private(t)
 	dead := filepath.Join(dir, "dead")
 	half := filepath.Join(dir, "half") // its process was killed before writing it
@@ -100,6 +102,7 @@ func TestDeadProcess(t *testing.T) {
 // A half-created entry is skipped. If another process has locked an entry to remove it as stale,
 // Announce uses another name.
 func TestHalfCreatedEntry(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	dir := private(t)
 	e := entry("j", "1")
 	unlock, err := file.New(dir).LockDir(e.ID + "-0")
@@ -115,6 +118,7 @@ func TestHalfCreatedEntry(t *testing.T) {
 
 // A directory that other users can write to is not trusted.
 func TestDirectoryWritableByOthers(t *testing.T) {
+	expect.SkipOnWindows(t, "Unix permissions")
 	dir, good := private(t), filepath.Join(t.TempDir(), "good")
 	withdraw := announced(t, []string{dir}, entry("j", "1"))
 	if err := os.Chmod(dir, 0o777); err != nil {
@@ -127,9 +131,7 @@ func TestDirectoryWritableByOthers(t *testing.T) {
 		t.Error("announced in a directory that others may write to")
 	}
 	link := filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(dir, link); err != nil {
-		t.Fatal(err)
-	}
+	expect.Symlink(t, dir, link)
 	if _, err := List([]string{link}); err == nil {
 		t.Error("a link is followed")
 	}
@@ -155,6 +157,7 @@ func TestWrongEntry(t *testing.T) {
 }
 
 func TestDirs(t *testing.T) {
+	expect.SkipOnWindows(t, "Unix paths")
 	got := Dirs("/run/user/7")
 	if len(got) != 2 || got[0] != "/run/user/7/weir" || !strings.HasPrefix(got[1], os.TempDir()) {
 		t.Errorf("got %v", got)

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 func open(t *testing.T, o Options) *Disk {
@@ -33,6 +34,7 @@ func open(t *testing.T, o Options) *Disk {
 // Open removes the directory of a killed process and keeps that of a running process. An orderly
 // Close leaves nothing.
 func TestStaleDirectoriesAreSwept(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	root := t.TempDir()
 	left := filepath.Join(root, lockedPrefix+"dead", "1-op")
 	if err := os.MkdirAll(left, 0o777); err != nil {
@@ -64,6 +66,7 @@ func TestStaleDirectoriesAreSwept(t *testing.T) {
 // Open also removes the temporary directory of a killed process, unless it is so new that its owner
 // may still lock it. The user's own directories stay.
 func TestDirectoriesWithoutANameAreSwept(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	root := t.TempDir()
 	for name, age := range map[string]time.Duration{tempPrefix + "left": 2 * tempGrace, tempPrefix + "new": 0, "state-2024": 2 * tempGrace, "temp-1": 2 * tempGrace} {
 		if err := os.MkdirAll(filepath.Join(root, name, "1-op"), 0o777); err != nil {

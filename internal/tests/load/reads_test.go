@@ -234,6 +234,7 @@ func wantFirstAnswer(t *testing.T, want int, read func() (int, bool, error)) {
 }
 
 func TestViewIsReadyAfterTheLoadAndOnAStandbyAfterTheRestore(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	in := streamtest.NewSource[int](t)
 	gate := jobtest.NewGate()
 	dir := runner.WithOption("execution.checkpointing.dir", t.TempDir())

@@ -63,6 +63,7 @@ func (v *vanishing) GetRange(ctx context.Context, name string, off, n int64) ([]
 }
 
 func TestDryRunWritesOnlyToItsDirectory(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	for _, backend := range []string{"heap", "lsm"} {
 		t.Run(backend, func(t *testing.T) {
 			f := newFixture(t, func(in stream.Stream[int]) stream.Stream[string] {

@@ -189,6 +189,7 @@ func (p *process) awaitKill(t *testing.T, afterCheckpoint bool) {
 }
 
 func TestRebuiltJobTakesOver(t *testing.T) {
+	expect.SkipOnWindows(t, "SIGTERM")
 	onBrokers(t, func(t *testing.T, c *cluster) {
 		c.produce(0, 210)
 		old := c.launch()
@@ -214,6 +215,7 @@ func TestRebuiltJobTakesOver(t *testing.T) {
 }
 
 func TestDryRunBesideTheRunningJob(t *testing.T) {
+	expect.SkipOnWindows(t, "SIGTERM")
 	onBrokers(t, func(t *testing.T, c *cluster) {
 		c.produce(0, 90)
 		production := start(t, c.build, c.dir, new(output))

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/weirstream/weir/connector"
@@ -110,5 +111,5 @@ func TestCheck(t *testing.T) {
 	check("same", dir, "--", "--none").want(t, exitUsage, "unknown flag", "check that it uses runner.Main")
 	weir(t, "", "check", program).want(t, exitUsage, "needs a snapshot")
 	weir(t, "", "check", "-s", dir).want(t, exitUsage, "needs one program")
-	weir(t, "", "check", "/none/such", "-s", dir).want(t, exitFailed, "no such file")
+	weir(t, "", "check", filepath.Join(t.TempDir(), "none"), "-s", dir).want(t, exitFailed, syscall.ENOENT.Error())
 }

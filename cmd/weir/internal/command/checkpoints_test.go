@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/weirstream/weir/codec"
@@ -168,7 +169,7 @@ func TestWrongUsage(t *testing.T) {
 		weir(t, "", args...).want(t, exitUsage, want, "weir help")
 	}
 	weir(t, "", "checkpoints", empty).want(t, exitFailed, "neither a job directory nor a checkpoint directory")
-	weir(t, "", "checkpoints", filepath.Join(empty, "gone")).want(t, exitFailed, "no such file")
+	weir(t, "", "checkpoints", filepath.Join(empty, "gone")).want(t, exitFailed, syscall.ENOENT.Error())
 	weir(t, "", "help").want(t, exitDone, "weir checkpoints DIR", "Exit codes")
 	weir(t, "", "help", "checkpoints").want(t, exitDone, "--verify", "The command is read-only")
 	weir(t, "", "help", "kafka-transactions").want(t, exitDone, "--lineage L", "--accept-duplicates", "weir kafka-transactions list|commit|abort")

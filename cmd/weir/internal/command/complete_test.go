@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // completions returns the values that completion offers at the end of line, separated by spaces.
@@ -103,6 +105,7 @@ func FuzzComplete(f *testing.F) {
 }
 
 func TestCompletionScriptInBash(t *testing.T) {
+	expect.SkipOnWindows(t, "a native bash")
 	weir(t, "", "completion", "tcsh").want(t, exitUsage, "must be bash, zsh or fish")
 	if _, err := exec.LookPath("bash"); err != nil {
 		t.Skip("bash is not installed")

@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -169,7 +171,7 @@ func TestR01NoDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := m.weir("savepoint", "test", filepath.Join(file, "below"), "--output", "json")
-	r.want(t, exitFailed, "savepoint of job test failed: ", "not a directory", `"class": "error"`, `"status": "COMPLETED"`)
+	r.want(t, exitFailed, "savepoint of job test failed: ", syscall.ENOTDIR.Error(), `"class": "error"`, `"status": "COMPLETED"`)
 	if s := l.job.Status().State; s != "running" {
 		t.Errorf("the job is %s", s)
 	}
@@ -252,9 +254,7 @@ func TestDispose(t *testing.T) {
 		m.weir(append([]string{"savepoint", "--dispose", last}, more...)...).want(t, exitFailed, "is not deleted: a restart of job test resumes from it")
 	}
 	link := filepath.Join(t.TempDir(), "link")
-	if err := os.Symlink(filepath.Dir(last), link); err != nil {
-		t.Fatal(err)
-	}
+	expect.Symlink(t, filepath.Dir(last), link)
 	linked := filepath.Join(link, filepath.Base(last))
 	m.weir("savepoint", "--dispose", linked).want(t, exitFailed, linked+" is not deleted: a restart of job test resumes from it")
 	m.start(embedded.Options{})

@@ -17,6 +17,7 @@ import (
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/server"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner/embedded"
 	keyed "github.com/weirstream/weir/state"
@@ -79,6 +80,7 @@ func (m *machine) start(o embedded.Options) *live {
 // standby starts a standby, which waits for the running job to end.
 func (m *machine) standby() *live {
 	m.Helper()
+	expect.SkipWithoutLocks(m)
 	l, waiting := m.launch(embedded.Options{Standby: true}, embedded.StandingBy)
 	<-waiting
 	return l

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // copyOf returns a copy of the checkpoint directory.
@@ -69,6 +70,7 @@ func TestTransactionsSeenFromACopy(t *testing.T) {
 // A copy in the same checkpoint directory claims the job's lineage. No transaction of that lineage
 // is leftover, and the original job's lock applies.
 func TestTransactionsOfAJobCopiedInTheSameDirectory(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
 		unlock, err := d.blobs.LockDir("pages")
@@ -107,9 +109,7 @@ func TestTransactionsSeenThroughALink(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, left := crashed(b)
 		link := filepath.Join(t.TempDir(), "link")
-		if err := os.Symlink(d.root, link); err != nil {
-			t.Fatal(err)
-		}
+		expect.Symlink(t, d.root, link)
 		b.run("", d, "abort", "--yes", "--id", left, "--checkpoint-dir", link).want(t, exitDone, left+": aborted")
 	})
 }
@@ -180,6 +180,7 @@ func TestListOfTheWrongCluster(t *testing.T) {
 
 // The output distinguishes a running job from a crashed job.
 func TestListOfARunningJob(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, _ := crashed(b)
 		unlock, err := d.blobs.LockDir("pages")
@@ -196,6 +197,7 @@ func TestListOfARunningJob(t *testing.T) {
 
 // A signal at the prompt counts as no, and the lock is released.
 func TestSignalAtThePrompt(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, left := crashed(b)
 		ctx, cancel := context.WithCancel(t.Context())

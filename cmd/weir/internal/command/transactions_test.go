@@ -26,6 +26,7 @@ import (
 	"github.com/weirstream/weir/connector/twophase"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 // brokers runs a test with both transaction protocols, and on a real broker if
@@ -207,6 +208,7 @@ func (b *broker) watchInits() {
 // Case 48: transactions that a snapshot lists are committed, and others are aborted. The opposite
 // needs a flag that accepts the consequences.
 func TestTransactionsOfADeadJob(t *testing.T) {
+	expect.SkipWithoutLocks(t)
 	brokers(t, func(t *testing.T, b *broker) {
 		d, listed, left := crashed(b)
 		b.watchInits()
