@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -103,6 +104,9 @@ func (p *Program) binary(ctx context.Context, path string) (program string, remo
 		_ = os.RemoveAll(dir) // it is temporary
 	}
 	program = filepath.Join(dir, "job")
+	if runtime.GOOS == "windows" {
+		program += ".exe" // Windows starts no file without an extension.
+	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-o", program, ".")
 	cmd.Dir = path
 	cmd.Stdout = p.rawStderr
