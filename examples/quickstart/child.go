@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"syscall"
 )
 
 // event is a line that the job prints with --output json.
@@ -68,7 +67,7 @@ type child struct {
 
 // newChild prepares the command line that runs this executable as the job.
 func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, logf func(string, ...any)) *child {
-	command := []string{"job", "run"}
+	command := []string{"job", "run", "--http", "0"}
 	if o.flink != "" {
 		command = []string{"job", "flink", "submit", o.flink}
 	}
@@ -90,9 +89,9 @@ func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, 
 
 // start starts the job's process. The command line is the same every time.
 func (c *child) start() error {
-	self, err := os.Executable()
+	self, err := executable()
 	if err != nil {
-		return fmt.Errorf("locating the quickstart executable: %w", err)
+		return err
 	}
 	log, err := os.OpenFile(c.logFile, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
@@ -100,6 +99,7 @@ func (c *child) start() error {
 	}
 	defer log.Close()
 	cmd := exec.Command(self, c.args...)
+	cmd.Env = append(os.Environ(), "XDG_RUNTIME_DIR="+c.work) // The job announces its address there; see discover.
 	cmd.Stderr = log
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
@@ -118,6 +118,19 @@ func (c *child) start() error {
 	})
 	go c.follow(cmd, stdout, c.ended)
 	return nil
+}
+
+// executable returns the command that starts this program. It prefers os.Args[0], because under an emulator only
+// that path can be executed; see scripts/qemu-arm64.sh.
+func executable() (string, error) {
+	if filepath.IsAbs(os.Args[0]) {
+		return os.Args[0], nil
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return "", fmt.Errorf("locating the quickstart executable: %w", err)
+	}
+	return self, nil
 }
 
 // follow handles the process's events until the process exits, and then closes ended.
@@ -213,14 +226,15 @@ func (c *child) kill() error {
 	return nil
 }
 
-// suspend makes the job take a final snapshot, by SIGTERM or through Flink, and waits for the
-// process to exit.
+// suspend stops the job with a savepoint, through the REST API of the job or of Flink, and waits for
+// the process to exit.
 func (c *child) suspend(ctx context.Context) (err error) {
 	c.expectExit()
+	savepoints := filepath.Join(c.work, "savepoints")
 	if c.flink == "" {
-		err = c.process.Process.Signal(syscall.SIGTERM)
+		err = c.requestStop(ctx, savepoints)
 	} else {
-		err = c.flinkCommand(ctx, "stop", filepath.Join(c.work, "savepoints"))
+		err = c.flinkCommand(ctx, "stop", savepoints)
 	}
 	if err != nil {
 		return fmt.Errorf("suspending the job: %w", err)

@@ -76,9 +76,9 @@ func (c *child) killWorker(ctx context.Context) error {
 
 // flinkCommand runs a command such as "job flink stop URL".
 func (c *child) flinkCommand(ctx context.Context, command string, args ...string) error {
-	self, err := os.Executable()
+	self, err := executable()
 	if err != nil {
-		return fmt.Errorf("locating the quickstart executable: %w", err)
+		return err
 	}
 	out, err := exec.CommandContext(ctx, self, append([]string{"job", "flink", command, c.flink}, args...)...).CombinedOutput()
 	if err != nil {
