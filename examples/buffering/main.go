@@ -10,11 +10,10 @@ package main
 import (
 	"flag"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/examples/internal/sample"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -46,13 +45,7 @@ func (e event) String() string { return fmt.Sprintf("event%d", int(e)) }
 // group is a list of events that are emitted together.
 type group []event
 
-func (g group) String() string {
-	s := make([]string, len(g))
-	for i, e := range g {
-		s[i] = e.String()
-	}
-	return "[" + strings.Join(s, ",") + "]"
-}
+func (g group) String() string { return sample.List(g) }
 
 // collector buffers events in a field and copies the buffer to operator state for each snapshot.
 type collector struct {
@@ -97,16 +90,8 @@ func (c *collector) Snapshot() error {
 func (o *options) groups(job *stream.Job) stream.Stream[group] {
 	job.Parallelism(1)
 	job.Checkpoints(checkpoint.Options{Interval: interval})
-	events := make([]event, o.events)
-	for i := range events {
-		events[i] = event(i + 1)
-	}
-	var limit []datagen.Option
-	if o.rate > 0 {
-		limit = append(limit, datagen.Rate(o.rate))
-	}
-	s := stream.From(job, "events", datagen.FromSlice(events, limit...))
-	return stream.ProcessUnkeyed(s, "collect", o.newCollector)
+	events := stream.From(job, "events", sample.Source(o.events, o.rate, func(i int) event { return event(i + 1) }))
+	return stream.ProcessUnkeyed(events, "collect", o.newCollector)
 }
 
 func main() {

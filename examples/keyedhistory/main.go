@@ -6,8 +6,8 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
+	"github.com/weirstream/weir/examples/internal/sample"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -24,13 +24,7 @@ func (r reading) String() string { return fmt.Sprintf("(%s,%d)", r.User, r.Value
 // history holds the readings that one user has sent so far.
 type history []reading
 
-func (h history) String() string {
-	s := make([]string, len(h))
-	for i, r := range h {
-		s[i] = r.String()
-	}
-	return "[" + strings.Join(s, ",") + "]"
-}
+func (h history) String() string { return sample.List(h) }
 
 // recorder appends each record to its key's list and emits the list.
 type recorder struct{ seen state.List[int] }

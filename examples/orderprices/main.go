@@ -7,11 +7,10 @@ package main
 
 import (
 	"flag"
-	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/examples/internal/sample"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -26,34 +25,6 @@ type options struct {
 func (o *options) define(f *flag.FlagSet) {
 	f.IntVar(&o.orders, "orders", 8, "number of orders")
 	f.Float64Var(&o.rate, "rate", 0, "orders per second; 0 means unlimited")
-}
-
-var (
-	items     = []string{"bread", "cheese", "olives", "wine"}
-	customers = []string{"ann", "ben", "eve"}
-)
-
-type order struct {
-	Number         int
-	Customer, Item string
-}
-
-func (o order) customer() string { return o.Customer }
-
-// price sets the current price of an item.
-type price struct {
-	Item  string
-	Cents int64
-}
-
-// bill is an order with its price.
-type bill struct {
-	order
-	cents int64
-}
-
-func (b bill) String() string {
-	return fmt.Sprintf("%s pays %d for order %d, %s", b.Customer, b.cents, b.Number, b.Item)
 }
 
 // pricing keeps all prices in broadcast state and each customer's waiting orders in keyed state.
@@ -109,20 +80,8 @@ func (p *pricing) ProcessBroadcast(ctx *stream.Ctx[string, bill], v price) error
 func (o *options) build(job *stream.Job) stream.Stream[bill] {
 	job.Parallelism(2)
 	job.Checkpoints(checkpoint.Options{Interval: 500 * time.Millisecond})
-	orders := make([]order, o.orders)
-	for i := range orders {
-		orders[i] = order{i + 1, customers[i%len(customers)], items[i%len(items)]}
-	}
-	prices := make([]price, len(items))
-	for i := range prices {
-		prices[i] = price{items[i], int64(i+1) * 100}
-	}
-	var limit []datagen.Option
-	if o.rate > 0 {
-		limit = append(limit, datagen.Rate(o.rate))
-	}
-	ordered := stream.From(job, "orders", datagen.FromSlice(orders, limit...))
-	priced := stream.From(job, "prices", datagen.FromSlice(prices))
+	ordered := stream.From(job, "orders", sample.Source(o.orders, o.rate, newOrder))
+	priced := stream.From(job, "prices", sample.Source(len(items), 0, newPrice))
 	connected := stream.Connect(stream.KeyBy(ordered, order.customer), stream.Broadcast(priced))
 	return stream.KeyedBroadcastProcess(connected, "pricing", newPricing, stream.LoadFirst())
 }

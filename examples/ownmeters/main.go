@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
-	"github.com/weirstream/weir/connector/datagen"
+	"github.com/weirstream/weir/examples/internal/sample"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
@@ -34,6 +34,8 @@ func (o *options) define(f *flag.FlagSet) {
 
 // reading is one measurement of a meter.
 type reading struct{ Meter, Count int }
+
+func (o *options) newReading(i int) reading { return reading{Meter: i % o.meters, Count: i + 1} }
 
 // meter is the running total of a meter.
 type meter struct{ Number, Total int }
@@ -85,16 +87,8 @@ func (t *totals) Snapshot() error {
 func (o *options) build(job *stream.Job) stream.Stream[meter] {
 	job.Parallelism(2)
 	job.Checkpoints(checkpoint.Options{Interval: 500 * time.Millisecond})
-	readings := make([]reading, o.readings)
-	for i := range readings {
-		readings[i] = reading{Meter: i % o.meters, Count: i + 1}
-	}
-	var limit []datagen.Option
-	if o.rate > 0 {
-		limit = append(limit, datagen.Rate(o.rate))
-	}
-	s := stream.From(job, "readings", datagen.FromSlice(readings, limit...))
-	return stream.ProcessUnkeyed(stream.Broadcast(s), "totals", newTotals)
+	readings := stream.From(job, "readings", sample.Source(o.readings, o.rate, o.newReading))
+	return stream.ProcessUnkeyed(stream.Broadcast(readings), "totals", newTotals)
 }
 
 func main() {

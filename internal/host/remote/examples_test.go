@@ -46,7 +46,7 @@ func TestExamplesGiveTheirEmbeddedOutput(t *testing.T) {
 	bin := t.TempDir()
 	for _, entry := range entries {
 		name := entry.Name()
-		if !entry.IsDir() || slices.Contains(examplesWithServers, name) {
+		if !entry.IsDir() || name == "internal" || slices.Contains(examplesWithServers, name) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
