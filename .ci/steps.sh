@@ -293,6 +293,22 @@ step_platforms() {
   go test -tags purego ./internal/{state/keygroup,operator} # The code that other platforms use instead of assembly.
 }
 
+# The core computes, encodes and stores a job's results.
+core_packages=(
+  ./{agg,codec,pattern,state,stream,table,watermark,window} ./internal/{encoding,eventtime,gotype,operator,state}/...
+  ./internal/engine/stage ./internal/tests/operators
+)
+
+# On arm64, Go fuses products with sums, and Weir uses no assembly. An emulator on amd64 cannot show weak memory ordering.
+# It is also slow, so the long tests are omitted.
+step_arm64() {
+  local emulator=$PWD/scripts/qemu-arm64.sh
+  need qemu-aarch64 qemu-user
+  local -x GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="$user_goflags -vet=off -ldflags=-w"
+  go run -exec "$emulator" ./examples/quickstart --records 100000
+  go test -exec "$emulator" -timeout 30m "${core_packages[@]}"
+}
+
 # The tests start their own servers, and mostly wait.
 step_jetstream() {
   local -x WEIR_NATS
