@@ -129,6 +129,18 @@ install_and_run() { # NAME
   ! grep -qs '^replace' "$work/$1"*/go.mod || fail "a go.mod has a replace directive"
 }
 
+# download_dependencies fills the module cache, because the installations use no other proxy.
+download_dependencies() (
+  go -C "$root" mod download
+  # A job's go mod tidy also fetches what the tests of its dependencies import. Weir's go.mod does not list all
+  # those modules, so a job can select other versions than Weir does.
+  mkdir "$work/dependencies"
+  cd "$work/dependencies"
+  go mod init example.com/visits 2> /dev/null
+  go mod edit -replace "$module=$root"
+  GOWORK=off write_job
+)
+
 # check_footprint downloads the first job's modules into an empty cache.
 check_footprint() {
   local downloaded
@@ -143,10 +155,8 @@ check_footprint() {
 }
 
 git -C "$root" diff --quiet HEAD || echo "check-install: uncommitted changes are not checked" >&2
-# The download verifies the dependencies against go.sum, so no checksum database is needed.
-# go mod tidy also fetches what the tests of the dependencies import.
-go -C "$root" mod download
-go -C "$root" mod tidy -diff
+# The download verifies the dependencies, so the installations need no checksum database.
+download_dependencies
 version=$("$root/scripts/module-proxy.sh" "$work/folder")
 export GOSUMDB=off GOWORK=off
 
