@@ -10,12 +10,12 @@ import (
 	"github.com/weirstream/weir/agg"
 )
 
-// exactQuantile interpolates between the closest ranks of sorted values.
+// exactQuantile interpolates between the closest ranks of sorted values. Its conversions prevent fusing, as in the sketch.
 func exactQuantile(sorted []float64, q float64) float64 {
 	rank := float64(q * float64(len(sorted)-1))
 	i := int(rank)
 	if part := rank - float64(i); part > 0 {
-		return sorted[i]*(1-part) + sorted[i+1]*part
+		return float64(sorted[i]*(1-part)) + float64(sorted[i+1]*part)
 	}
 	return sorted[i]
 }
