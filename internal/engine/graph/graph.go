@@ -101,6 +101,11 @@ type Node struct {
 	StrategyID string
 	// MaxAhead is that option of the strategy in milliseconds, or nil.
 	MaxAhead *int64
+	// AlignGroup and AlignDrift are the arguments of the strategy's Align. AlignGroup is empty without that option.
+	AlignGroup string
+	AlignDrift time.Duration
+	// JoinsInEventTime is true if the operator keeps the records of two inputs until its watermark has passed them.
+	JoinsInEventTime bool
 	// Windows is nil unless the node is a window operator.
 	Windows *Windows
 	// Parallelism is the number of subtasks, or 0 for the job's parallelism.

@@ -71,6 +71,7 @@ func untimedSources(edges []graph.Edge) Share {
 // refuses a join of two such streams.
 func (c *Call) JoinInEventTime() {
 	c.EventTime = graph.UsesEventTime
+	c.JoinsInEventTime = true
 	if c.Failures.CheckTime == nil { // Windows have a stricter check.
 		c.Failures.CheckTime = operator.RequireTime(NoTimestamp(0), NoTimestamp(1))
 	}

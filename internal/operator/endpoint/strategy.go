@@ -2,6 +2,7 @@ package endpoint
 
 import (
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -22,6 +23,8 @@ func describeStrategy(n *graph.Node, s watermark.Strategy[erased.Opaque], bounde
 	if tracked.LimitsAhead {
 		n.MaxAhead = &tracked.MaxAhead
 	}
+	n.AlignGroup = s.Alignment().Group
+	n.AlignDrift = time.Duration(s.Alignment().Drift) * time.Millisecond
 	n.Options = map[string]string{"watermarks": s.String()}
 	switch {
 	case !s.HasEventTime():
