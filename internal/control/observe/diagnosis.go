@@ -62,8 +62,9 @@ func (f *facts) diagnose() {
 	var all []rest.Finding
 	switch f.state.Phase {
 	case Running:
-		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(),
-			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
+		aheadAsCause, aheadOtherwise := f.inputsAhead()
+		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(), aheadAsCause,
+			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
 			f.retainedWAL(), f.drops(), f.unchangedState())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
@@ -83,7 +84,7 @@ func (f *facts) diagnose() {
 }
 
 // remarks are the rules whose findings at the level info leave a job healthy.
-var remarks = []string{"restarted", "late-records", "skipped-records", "unchanged-state"}
+var remarks = []string{"restarted", "input-ahead", "late-records", "skipped-records", "unchanged-state"}
 
 func (f *facts) regions() []rest.Finding {
 	if f.regionsDown == 0 {

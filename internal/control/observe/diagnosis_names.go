@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/control/rest"
+	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // maxNamedCalls is the number of calls by which a sentence names a stage.
@@ -53,4 +54,17 @@ func (f *facts) stageName(s *rest.StageReport) string {
 		return fmt.Sprintf("the stage of %s and %d other calls", strings.Join(names[:maxNamedCalls], ", "), others)
 	}
 	return "the stage of " + strings.Join(names, ", ")
+}
+
+// names lists the calls of one or more operators, as in "`a`, `b` and `c`".
+func (f *facts) names(operators []*graph.Node) string {
+	var names []string
+	for _, n := range operators {
+		names = append(names, f.name(n.ID))
+	}
+	last := len(names) - 1
+	if last < 1 {
+		return strings.Join(names, "")
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
 }

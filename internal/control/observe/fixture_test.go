@@ -24,7 +24,13 @@ func newFixture(t *testing.T) *fixture {
 	source := &graph.Node{ID: "clicks", Role: graph.Source, Stateful: true}
 	p99 := &graph.Node{ID: "p99", Role: graph.Operator, Stateful: true, Inputs: []graph.Edge{{From: source, Partition: graph.Hash}}}
 	sink := &graph.Node{ID: "rows", Role: graph.Sink, Inputs: []graph.Edge{{From: p99, Partition: graph.Forward}}}
-	plan, err := (&graph.Graph{Job: "pages", Nodes: []*graph.Node{source, p99, sink}}).Plan(subtasks, 0)
+	return newFixtureOf(t, source, p99, sink)
+}
+
+// newFixtureOf returns a fixture with other nodes. Its method run does not apply to them.
+func newFixtureOf(t *testing.T, nodes ...*graph.Node) *fixture {
+	t.Helper()
+	plan, err := (&graph.Graph{Job: "pages", Nodes: nodes}).Plan(subtasks, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,6 +30,8 @@ type reading struct {
 	memory        int64
 	// opening is an operator that is being opened, or "".
 	opening string
+	// joins has the joins in event time. Recorder.followJoins sets it before the reading is used.
+	joins map[string]joinReading
 }
 
 type counts struct{ in, out, late, skipped int64 }

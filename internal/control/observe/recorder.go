@@ -83,6 +83,7 @@ func (r *Recorder) Tick() {
 	now := read(s, r.now())
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.followJoins(s, now)
 	report := r.figures(s, now)
 	r.history.Add(&report)
 	r.readings = slices.DeleteFunc(r.readings, func(old *reading) bool {
@@ -98,6 +99,7 @@ func (r *Recorder) Report() rest.Report {
 	now := read(s, r.now())
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.followJoins(s, now)
 	report := r.figures(s, now)
 	f := facts{
 		Report: &report, state: s, snapshots: r.snapshots, attempts: r.attempts, runningSince: r.runningSince, regionsDown: r.regionsDown,
