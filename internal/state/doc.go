@@ -4,6 +4,7 @@
 //   - accformat: the stored formats of rankings, lists of values, pairs and the members of agg.Fields.
 //   - accschema: the schemas of the types inside []byte accumulators.
 //   - anycodec: codecs without their type parameter.
+//   - bloom: Bloom filters, which spare absent keys a read of the disk.
 //   - cell: the core of the public package state, without the type of the values.
 //   - entry: the memory layout of the state of one key.
 //   - hashmap: the hash maps of state.Map, in arenas.
