@@ -62,8 +62,9 @@ func (k *Keyed) BeginBatch(rows *stage.Rows, times []int64) error {
 	return k.BeginKeys(rows.Keys, rows.Hashes, times)
 }
 
-// Count is the part of BeginBatch that accounts for the records.
+// Count is the part of BeginBatch that accounts for the records. No batch may be in progress.
 func (k *Keyed) Count(rows *stage.Rows, times []int64) {
+	k.leaveTier(rows.Keys.Len)
 	k.CountIn(rows.Keys.Len)
 	latest := k.Observe(times)
 	if k.eventTimers && k.guard != nil {

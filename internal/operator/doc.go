@@ -46,7 +46,7 @@
 // operator may keep such state in a structure that expires as a whole, and leave the unusual cases to the
 // store. Snapshots have the same format either way, and a restore fills only the store. The operator implements
 // ByTime, registers with KeepByTime, and calls Place for each batch. The kit adds the structure to snapshots,
-// and decides when its content moves to the store.
+// and decides when its content moves to local files (Spiller) or to the store.
 //
 // # Invariants
 //

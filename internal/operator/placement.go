@@ -10,8 +10,8 @@ import (
 )
 
 // This file decides whether a subtask keeps state by time or only in the store. A snapshot with state by time
-// contains all state, because a delta follows only the changes of entries. It is written from memory, so
-// with a tier all state must fit there.
+// contains all state, because a delta follows only the changes of entries. It cannot include the rows of a tier,
+// so the entries of the store must fit in memory. The state by time must fit too, unless its operator is a Spiller.
 
 const (
 	// The state moves to the store if less than slowTurnover of it has changed between two checkpoints. With the
@@ -19,7 +19,8 @@ const (
 	slowTurnover = 1.0 / 8
 	fastTurnover = 1.0 / 3
 	// A move of noticeableMove keys and records delays the subtask enough to be logged at the level Info.
-	noticeableMove = 100_000
+	// One of longMove takes seconds, so its start is logged too.
+	noticeableMove, longMove = 100_000, 1_000_000
 	// A snapshot needs sortBytes for each record of a log.
 	sortBytes = 24
 )
@@ -34,6 +35,17 @@ type ByTime interface {
 	FreezeByTime() heap.Supplement
 	// MoveToStore moves all state by time to the store, and frees its memory. It emits nothing.
 	MoveToStore() error
+	// InspectStore is called when the store has loaded all its state from the disk. The operator may not have seen
+	// that state yet, because a restore can leave it there.
+	InspectStore() error
+}
+
+// A Spiller is a ByTime that can keep a part of its logs in local files. LogSize counts only the records in memory.
+type Spiller interface {
+	// Spill frees memory by writing records to a file. It returns false if that would not help. It emits nothing.
+	Spill() (bool, error)
+	// SpilledRecords returns the number of records in files.
+	SpilledRecords() int
 }
 
 // placement is where a subtask keeps its state.
@@ -42,19 +54,25 @@ type placement struct {
 	op ByTime
 	// While byTime is false, all state is in the store.
 	byTime bool
+	// onDisk is true from the store's use of its tier until InspectStore.
+	onDisk bool
+	// spilled is true once the first call of Spill has been logged.
+	spilled bool
 	// turnover is nil unless checkpoints can be deltas.
 	turnover *turnover
 	// charged is the number of bytes outside the store that count against the memory of its tier.
 	charged int64
 }
 
-// KeepByTime registers an opened operator. If it returns false, the operator must use only the store.
+// KeepByTime registers an opened operator. If it returns false, the operator must use only the store. Otherwise
+// IsByTime is false at first only if the restore has left state on the disk.
 func (k *Keyed) KeepByTime(op ByTime) bool {
-	if !k.main.CanSupplement() {
+	if !k.main.MayEverSupplement() {
 		return false
 	}
-	k.placement = placement{op: op, byTime: true}
-	if k.main.Chain() != nil {
+	inMemory := k.main.CanSupplement()
+	k.placement = placement{op: op, byTime: inMemory, onDisk: !inMemory}
+	if k.main.Chain() != nil || !inMemory {
 		k.placement.turnover = &turnover{allocated: k.Cursor.Arena.Allocated()}
 	}
 	return true
@@ -65,20 +83,70 @@ func (k *Keyed) IsByTime() bool { return k.placement.byTime }
 
 // Place must be called once for each batch, before it begins. Afterwards IsByTime applies to the whole batch.
 func (k *Keyed) Place(rows *stage.Rows) error {
-	if t := k.placement.turnover; t != nil {
-		t.add(rows.Hashes)
+	p := &k.placement
+	if p.turnover != nil {
+		p.turnover.add(rows.Hashes)
+	}
+	if p.onDisk && k.main.CanSupplement() { // The subtask begins again as a new one does.
+		if err := p.op.InspectStore(); err != nil {
+			return k.Fail(err)
+		}
+		p.onDisk, p.byTime = false, true
 	}
 	return k.FitMemory()
 }
 
-// FitMemory moves the state by time to the store if the memory of a tier runs short. Place includes it. An operator
-// whose store can grow without input also calls it in each step of an advance.
+// leaveTier lets a store that uses the disk return to memory, before a batch of records begins.
+func (k *Keyed) leaveTier(records int) {
+	if c := k.Context; c.Tier != nil && k.main.LeaveTier(records) {
+		k.placement.onDisk = k.placement.op != nil
+		c.Logger.Info("the state fits in state.backend.lsm.memory again, and has left the local disk", "keys", k.Len())
+	}
+}
+
+// FitMemory moves state by time to local files or to the store if the memory of a tier runs short. Place includes it. An
+// operator whose store can grow without input also calls it in each step of an advance.
 func (k *Keyed) FitMemory() error {
-	if k.Context.Tier == nil || !k.placement.byTime || k.charge() && k.main.CanSupplement() {
+	if k.Context.Tier == nil || !k.placement.byTime {
 		return nil
+	}
+	for k.main.CanSupplement() {
+		if k.charge() {
+			return nil
+		}
+		spilled, err := k.spill()
+		if err != nil {
+			return err
+		}
+		if !spilled {
+			break
+		}
 	}
 	return k.moveToStore("it does not fit in state.backend.lsm.memory")
 }
+
+// spill is Spiller.Spill for any operator. A failure names no record, because no record has caused it.
+func (k *Keyed) spill() (spilled bool, err error) {
+	c, p := k.Context, &k.placement
+	op, ok := p.op.(Spiller)
+	if !ok {
+		return false, nil
+	}
+	current := c.Current
+	c.Current = stage.Current{}
+	if spilled, err = op.Spill(); err != nil {
+		return false, k.Fail(err)
+	}
+	c.Current = current
+	if spilled && !p.spilled {
+		p.spilled = true
+		c.Logger.Info("the buffered records exceed state.backend.lsm.memory, so the oldest go to local files")
+	}
+	return spilled, nil
+}
+
+// NewLocalFile creates a file for a Spiller.
+func (k *Keyed) NewLocalFile() (heap.LocalFile, error) { return k.main.NewLocalFile() }
 
 // charge counts the state by time against the memory of the tier, if there is one. It reports whether there is also
 // room for the tables of the side stores to double, and for a snapshot to sort the logs.
@@ -109,7 +177,7 @@ func (k *Keyed) placeAtBarrier(b *stage.Barrier) error {
 				return err
 			}
 		}
-		p.byTime = p.byTime || share >= fastTurnover && k.main.CanSupplement()
+		p.byTime = p.byTime || share >= fastTurnover && !p.onDisk && k.main.CanSupplement()
 		*p.turnover = turnover{allocated: k.Cursor.Arena.Allocated()}
 	}
 	return k.FitMemory()
@@ -125,6 +193,9 @@ func (k *Keyed) countByTime() (keys, records int) {
 		keys = max(keys, side.store.Len())
 	}
 	records, _ = k.placement.op.LogSize()
+	if op, ok := k.placement.op.(Spiller); ok {
+		records += op.SpilledRecords()
+	}
 	return keys, records
 }
 
@@ -141,15 +212,19 @@ func (k *Keyed) moveToStore(reason string) error {
 	c, begin := k.Context, time.Now()
 	current := c.Current
 	c.Current, k.placement.byTime = stage.Current{}, false
+	level := slog.LevelDebug
+	if keys+records >= noticeableMove {
+		level = slog.LevelInfo
+	}
+	if keys+records >= longMove {
+		c.Logger.Info("the subtask pauses to store by key what it has stored by time", "reason", reason, "keys", keys, "records", records)
+	}
+	k.main.AbsorbSupplement()
 	if err := k.placement.op.MoveToStore(); err != nil {
 		return err
 	}
 	c.Current = current
 	k.charge()
-	level := slog.LevelDebug
-	if keys+records >= noticeableMove {
-		level = slog.LevelInfo
-	}
 	c.Logger.Log(c.Context, level, "state that was stored by time is now stored by key", "reason", reason, "keys", keys, "records", records, "took", time.Since(begin))
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
-	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/recordlog"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -25,7 +24,8 @@ const (
 )
 
 // intervalLogs holds the records of an inner join whose keys have few records. Such a key has no entry and no
-// timer: its records are in the log of their input, and the index finds them by hash.
+// timer: its records are in the log of their input, and the index finds them by hash. If the memory of a tier
+// runs short, the oldest records of a log go to local files (interval_spill.go).
 //
 // The records of a key are either all in the logs or all in the store. The store has the restored keys, those
 // that would keep an expired part of a log alive, and those of a bucket with a full chain, because its trees suit
@@ -41,14 +41,17 @@ type intervalLogs struct {
 	crowding uint
 	crowded  []uint32
 
-	// buckets and stored have an element for each record of the batch. forStore holds the stored records.
+	// While prepared is true, buckets and stored have an element for each record of the batch. forStore holds the stored records.
+	prepared bool
 	buckets  []*bucket
 	stored   []bool
 	forStore stage.Rows
 
 	key   []byte
 	found []located
-	keys  operator.KeyList
+	// blocks holds the records in found that were read from files.
+	blocks []byte
+	keys   operator.KeyList
 }
 
 // newLogs returns nil if the operator cannot use logs. An outer join needs a timer for each unmatched record.
@@ -76,8 +79,11 @@ func (o *intervalOp) expireLogs() {
 // LogSize implements operator.ByTime.
 func (o *intervalOp) LogSize() (records, outside int) {
 	l := o.logs
-	return l.logs[0].records + l.logs[1].records, l.index.bytes()
+	return l.logs[0].records + l.logs[1].records, l.index.bytes() + l.runBytes()
 }
+
+// InspectStore implements operator.ByTime. The join asks the store about each key instead.
+func (o *intervalOp) InspectStore() error { return nil }
 
 // FreezeByTime implements operator.ByTime.
 func (o *intervalOp) FreezeByTime() heap.Supplement {
@@ -92,16 +98,21 @@ func (o *intervalOp) FreezeByTime() heap.Supplement {
 
 // route passes a batch to receiveWithLogs, or to toStore while all state must be in the store.
 func (o *intervalOp) route(input int, rows *stage.Rows, toStore func(*stage.Rows) error) error {
-	if o.IsByTime() { // These steps can fill the store, so they precede Place.
+	if err := o.Place(rows); err != nil {
+		return err
+	}
+	l := o.logs
+	for l.prepared = false; o.IsByTime() && !l.prepared; {
 		if err := o.tidyLogs(rows.Len()); err != nil {
 			return o.Fail(err)
 		}
 		if err := o.findBuckets(input, rows); err != nil {
 			return o.Fail(err)
 		}
-	}
-	if err := o.Place(rows); err != nil {
-		return err
+		l.prepared = true
+		if err := o.FitMemory(); err != nil { // The steps above can fill the store, and this one can replace the index.
+			return err
+		}
 	}
 	if !o.IsByTime() {
 		return toStore(rows)
@@ -163,20 +174,29 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 		for ; log.owed > 0 && len(log.segments) > 1 && err == nil; log.owed-- {
 			log.segments[0].Each(arena.View(), func(p recordlog.Position, r *recordlog.Record) {
 				if err == nil && !r.Moved() && log.isLive(p, r) {
-					err = o.moveBucket(l.index.of(r.Hash))
+					err = o.moveBucket(r.Hash)
 				}
 			})
 			log.dropFirst()
 		}
 		log.owed = 0
 	}
-	for ; len(l.crowded) > 0 && err == nil; l.crowded = l.crowded[1:] {
-		err = o.moveBucket(l.index.of(l.crowded[0]))
+	if err == nil {
+		err = o.moveCrowded()
 	}
-	for err == nil && l.index.len() < min(2*(l.logs[0].records+l.logs[1].records+more), maxBuckets) {
+	if err == nil {
+		o.growIndex(l.logs[0].records + l.logs[1].records + more)
+	}
+	return err
+}
+
+// growIndex makes room in the index for a number of records.
+func (o *intervalOp) growIndex(records int) {
+	l := o.logs
+	for l.index.len() < min(2*records, maxBuckets) {
 		old, err := l.index.grow(o.Context.Pool)
 		if err != nil {
-			arena.Fail(err)
+			o.Cursor.Arena.Fail(err)
 		}
 		for i := range l.logs {
 			l.found = l.logs[i].chain(l.found[:0], old[i])
@@ -185,7 +205,6 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 			}
 		}
 	}
-	return err
 }
 
 // findBuckets finds the bucket of each record of a batch. It empties the buckets in which the batch would
@@ -199,7 +218,7 @@ func (o *intervalOp) findBuckets(input int, rows *stage.Rows) error {
 	memory.Prefetch(unsafe.Slice((*uintptr)(unsafe.Pointer(unsafe.SliceData(l.buckets))), n), 1)
 	for i, b := range l.buckets {
 		if searched := b[1-input]; searched.count() == maxCount && l.logs[1-input].leadsTo(searched, rows.Hashes[i]) {
-			if err := o.moveBucket(b); err != nil {
+			if err := o.moveBucket(rows.Hashes[i]); err != nil {
 				return err
 			}
 		}
@@ -219,58 +238,6 @@ func (o *intervalOp) divide(rows *stage.Rows) {
 			l.forStore.AddKeyed(rows, i)
 		}
 	}
-}
-
-// MoveToStore implements operator.ByTime. It frees each segment at once, so that the store can reuse the memory.
-func (o *intervalOp) MoveToStore() error {
-	l := o.logs
-	o.expireLogs()
-	l.index.close(o.Context.Pool)
-	l.crowded, l.buckets = nil, nil
-	for input := range l.logs {
-		for log := &l.logs[input]; len(log.segments) > 0; log.dropFirst() {
-			l.found = l.found[:0]
-			log.segments[0].Each(o.Cursor.Arena.View(), func(p recordlog.Position, r *recordlog.Record) {
-				if !r.Moved() && log.isLive(p, r) {
-					l.found = append(l.found, located{r, p})
-				}
-			})
-			if err := o.moveFound((1 - input) * len(l.found)); err != nil {
-				return o.Fail(err)
-			}
-		}
-		l.logs[input].untilCheck, l.logs[input].owed = 0, 0
-	}
-	l.found = nil
-	return nil
-}
-
-// moveBucket moves all records of a bucket to the timelines of their keys. No batch may be in progress.
-func (o *intervalOp) moveBucket(b *bucket) error {
-	l := o.logs
-	l.found = l.logs[0].chain(l.found[:0], b[0])
-	firsts := len(l.found)
-	l.found, *b = l.logs[1].chain(l.found, b[1]), bucket{}
-	return o.moveFound(firsts)
-}
-
-// moveFound moves the records in found to the timelines of their keys. Those before the index firsts belong to the first input.
-func (o *intervalOp) moveFound(firsts int) error {
-	l := o.logs
-	o.Resize(&l.keys, len(l.found))
-	for i, r := range l.found {
-		if err := o.DecodeKey(&l.keys, i, r.Hash, r.Key()); err != nil {
-			return err
-		}
-	}
-	next := 0
-	return o.VisitKeys(l.keys.Keys, l.keys.Hashes, func(erased.Ref) error {
-		r, side := l.found[next], &o.sides[flag(next >= firsts)]
-		next++
-		r.MarkMoved(l.snapshot)
-		o.scheduleExpiry(side, r.Time)
-		return side.line.AddEncoded(r.Time, 0, r.Value())
-	})
 }
 
 // addToLog is add for the record i of a batch, whose key is not in the store.
@@ -304,7 +271,13 @@ func (o *intervalOp) addToLog(input int, rows *stage.Rows, i int) error {
 			l.crowded = append(l.crowded, hash)
 		}
 	}
-	l.found = l.logs[1-input].find(l.found[:0], b[1-input], hash, l.key, operator.Shift(ts, own.from), operator.Shift(ts, own.to))
+	from, to := operator.Shift(ts, own.from), operator.Shift(ts, own.to)
+	l.found = l.logs[1-input].find(l.found[:0], b[1-input], hash, l.key, from, to)
+	if len(l.logs[1-input].runs) > 0 {
+		if err := l.findSpilled(&l.logs[1-input], hash, from, to); err != nil {
+			return err
+		}
+	}
 	for _, r := range l.found {
 		partner, err := other.line.GetOutside(uint64(r.at), r.Value())
 		if err == nil && !own.line.Immutable {

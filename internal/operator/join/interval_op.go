@@ -119,8 +119,11 @@ func (o *intervalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 
 // Close implements stage.Operator.
 func (o *intervalOp) Close() error {
-	if o.logs != nil {
-		o.logs.index.close(o.Context.Pool)
+	if l := o.logs; l != nil {
+		l.index.close(o.Context.Pool)
+		for i := range l.logs {
+			l.logs[i].dropRuns(0, len(l.logs[i].runs))
+		}
 	}
 	return o.Keyed.Close()
 }

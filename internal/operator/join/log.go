@@ -2,6 +2,7 @@ package join
 
 import (
 	"math"
+	"slices"
 
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/operator/recordlog"
@@ -34,6 +35,8 @@ type log struct {
 	segments []segment
 	tail     recordlog.Position
 	records  int
+	// runs hold the records before the tail that had to leave memory, oldest first.
+	runs []*recordlog.Run
 	// keep is the time by which the watermark must pass a record.
 	keep int64
 
@@ -96,9 +99,17 @@ func (l *log) expire(watermark int64) {
 	if watermark < math.MaxInt64 {
 		l.through = operator.Shift(watermark, -l.keep)
 	}
+	l.fresh = l.tail
 	if n := len(l.segments); n > 0 {
 		l.fresh = l.segments[n-1].End()
 	}
+	l.runs = slices.DeleteFunc(l.runs, func(run *recordlog.Run) bool {
+		expired := run.Newest <= l.through
+		if expired {
+			run.Release()
+		}
+		return expired
+	})
 	for len(l.segments) > 0 && l.segments[0].newest <= l.through {
 		l.dropFirst()
 	}
@@ -110,13 +121,23 @@ func (l *log) dropFirst() {
 	l.segments, l.tail = l.segments[1:], l.tail+1<<recordlog.OffsetBits
 }
 
-// freeze returns the log for a snapshot at a watermark. The timer of a key is that of scheduleExpiry.
-func (l *log) freeze(line *timeline.Timeline, watermark int64) recordlog.FrozenLog {
-	keep, segments := l.keep, make([]recordlog.Segment, len(l.segments))
+// oldest returns a copy of the list of the first n segments.
+func (l *log) oldest(n int) []recordlog.Segment {
+	segments := make([]recordlog.Segment, n)
 	for i := range segments {
 		segments[i] = l.segments[i].Segment
 	}
-	return recordlog.FrozenLog{Segments: segments, Line: line, IsLive: l.expiry.isLive, Due: func(time int64) int64 {
+	return segments
+}
+
+// freeze returns the log for a snapshot at a watermark. The timer of a key is that of scheduleExpiry.
+func (l *log) freeze(line *timeline.Timeline, watermark int64) recordlog.FrozenLog {
+	keep := l.keep
+	f := recordlog.FrozenLog{Segments: l.oldest(len(l.segments)), Line: line, IsLive: l.expiry.isLive, Due: func(time int64) int64 {
 		return max(operator.Shift(time, keep), operator.Shift(watermark, 1))
 	}}
+	for _, run := range l.runs {
+		f.Runs = append(f.Runs, run.Share())
+	}
+	return f
 }

@@ -69,6 +69,14 @@ func (o *matchOp) openQueue() error {
 			o.newestStored = *r.MaxEventTime
 		}
 	}
+	if !o.IsByTime() {
+		return nil
+	}
+	return o.InspectStore()
+}
+
+// InspectStore implements operator.ByTime. It finds restoredUntil.
+func (o *matchOp) InspectStore() error {
 	if o.Len() == 0 {
 		return nil
 	}

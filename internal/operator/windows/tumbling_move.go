@@ -12,6 +12,12 @@ import (
 // LogSize implements operator.ByTime. Windows have no logs.
 func (o *paneOp) LogSize() (records, outside int) { return 0, 0 }
 
+// InspectStore implements operator.ByTime. A window with slices in the store must not get a table.
+func (o *paneOp) InspectStore() error {
+	o.tumbling.stored.AddAll(o.panes.Loaded())
+	return nil
+}
+
 // MoveToStore implements operator.ByTime. If a window has begun to fire, its remaining keys get overdue timers.
 func (o *paneOp) MoveToStore() error {
 	w := o.tumbling

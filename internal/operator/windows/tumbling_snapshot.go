@@ -17,11 +17,13 @@ type frozenTables struct {
 	tables []frozenTable
 
 	// The slices of keys[i] are those from ends[i] to ends[i+1]. dues holds the time at which each fires.
-	keys   []heap.Key
-	ends   []int
-	slices []pane.Outside
-	dues   []int64
-	timers []int64
+	// current is the index of the key that eachKey is passing.
+	keys    []heap.Key
+	current int
+	ends    []int
+	slices  []pane.Outside
+	dues    []int64
+	timers  []int64
 }
 
 type frozenTable struct {
@@ -41,15 +43,15 @@ func (o *paneOp) FreezeByTime() heap.Supplement {
 	return f
 }
 
-// Keys implements heap.Supplement.
-func (f *frozenTables) Keys(group int, _ memory.View) (_ []heap.Key, err error) {
+// BeginGroup implements heap.Supplement.
+func (f *frozenTables) BeginGroup(group int, _ memory.View) (err error) {
 	f.keys = f.keys[:0]
 	f.ends = f.ends[:0]
 	f.slices = f.slices[:0]
 	f.dues = f.dues[:0]
 	for i := range f.tables {
 		if f.tables[i].left, err = f.tables[i].Entries(group); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	for t, key := f.lowest(); t != nil; t, key = f.lowest() {
@@ -60,7 +62,7 @@ func (f *frozenTables) Keys(group int, _ memory.View) (_ []heap.Key, err error) 
 		f.dues = append(f.dues, t.span.MaxTimestamp())
 	}
 	f.ends = append(f.ends, len(f.slices))
-	return f.keys, nil
+	return nil
 }
 
 // lowest returns the lowest key that is left and the earliest table that has it, or nil.
@@ -77,17 +79,32 @@ func (f *frozenTables) lowest() (table *frozenTable, lowest heap.Key) {
 
 // Part implements heap.Supplement.
 func (f *frozenTables) Part(field *entry.Field) heap.Part {
-	if field == f.panes.Field() {
-		return heap.Part{Append: f.appendSlices}
+	switch {
+	case len(f.keys) == 0:
+		return heap.Part{}
+	case field == f.panes.Field():
+		return heap.Part{Keys: f.eachKey, Append: f.appendSlices}
 	}
-	return heap.Part{Append: f.appendTimers}
+	return heap.Part{Keys: f.eachKey, Append: f.appendTimers}
 }
 
-func (f *frozenTables) appendSlices(dst []byte, i int, stored []byte) []byte {
+func (f *frozenTables) eachKey(fn func(heap.Key) error) error {
+	for i, key := range f.keys {
+		f.current = i
+		if err := fn(key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *frozenTables) appendSlices(dst, stored []byte) []byte {
+	i := f.current
 	return f.panes.AppendMerged(dst, stored, f.slices[f.ends[i]:f.ends[i+1]])
 }
 
-func (f *frozenTables) appendTimers(dst []byte, i int, stored []byte) []byte {
+func (f *frozenTables) appendTimers(dst, stored []byte) []byte {
+	i := f.current
 	f.timers = heap.ParseTimers(f.timers[:0], stored)
 	for _, at := range f.dues[f.ends[i]:f.ends[i+1]] {
 		f.timers = general.AddTimer(f.timers, at)

@@ -74,8 +74,8 @@ func (c *core) startDeltas() {
 	c.chain = &Chain{}
 }
 
-// stopDeltas turns delta tracking off when the state outgrows its memory. From then on, the tier's
-// files make checkpoints incremental.
+// stopDeltas turns delta tracking off when the state outgrows its memory. The tier's files then make
+// checkpoints incremental.
 func (c *core) stopDeltas() {
 	c.delta.on = false
 	c.delta.removed = nil
@@ -83,8 +83,20 @@ func (c *core) stopDeltas() {
 	c.delta.earlier = earlierRemovals{}
 }
 
-// Chain returns the writer of incremental snapshots, or nil if the store was created without delta
-// tracking.
+// resumeDeltas turns delta tracking on again. The changes so far are unknown, so the next snapshot is a base.
+func (c *core) resumeDeltas() {
+	i := &c.delta
+	i.on = true
+	i.limit = minRemovedBytes
+	i.touched = c.seq
+	c.discardRemovals()
+	if c.chain == nil {
+		c.chain = &Chain{}
+	}
+}
+
+// Chain returns the writer of incremental snapshots, or nil if the store has never tracked
+// deltas.
 func (c *core) Chain() *Chain { return c.chain }
 
 func (c *core) newRemovals() *removals {

@@ -64,11 +64,12 @@
 //	tier_row.go      the encoding of an entry as a row
 //	tier_patch.go    appending the changes of large maps to their rows
 //	tier_fetch.go    loading the keys that a batch misses
-//	tier_absent.go   filters that spare new keys the read
 //	tier_evict.go    eviction by the clock algorithm, and write-back
 //	tier_round.go    evicting from all tables into one bulk load
 //	tier_budget.go   keeping the arena and the batches within the share
+//	tier_recall.go   returning memory that other stores need
 //	tier_bytime.go   the memory of state that is kept by time
+//	tier_leave.go    dropping the tier when the state fits in memory again
 //	tier_heavy.go    keeping one key with a large row cached
 //	tier_spill.go    when collections move to rows of their own (package spill)
 //	tier_timers.go   loading evicted keys whose timers are due

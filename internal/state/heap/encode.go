@@ -55,7 +55,7 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 	case f.flush != nil:
 		return f.encodeFromTier(g, w)
 	case f.supplement != nil:
-		if f.supplemented, err = f.supplement.Keys(g, f.view); err != nil {
+		if err := f.supplement.BeginGroup(g, f.view); err != nil {
 			return err
 		}
 	}
@@ -250,7 +250,7 @@ func (f *Frozen) compare(a, b entry.Ptr) int {
 // section writes the values of one field. If patched is true, it omits the values whose changes
 // since a snapshot can be written as patches.
 func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
-	if _, more := f.supplementOf(field); len(more) > 0 {
+	if f.supplementOf(field).Keys != nil {
 		return f.buildSection(field, st, false, 0, f.core.BufferBytes(), w)
 	}
 	s := f.scratch
@@ -314,45 +314,66 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 // buildSection is section in bounded memory, and with the keys of the supplement. If the section has more than
 // limit bytes, it encodes each value twice.
 func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched bool, since uint32, limit int, w GroupWriter) error {
-	s, words := f.scratch, int(f.core.size/8)
+	s := f.scratch
 	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes, limit: limit, largeValue: snapshot.PieceBytes, data: s.data[:0]}
 	defer func() { s.data = b.data }()
-	part, more := f.supplementOf(field)
-	pass := func() (err error) {
-		next := 0
-		for i := 0; i < len(s.entries) && err == nil; i += words {
-			e := entry.Ptr(unsafe.Pointer(&s.entries[i]))
-			if !field.Has(e) || patched && field.CanPatch(e, f.view, since) {
-				continue
+	part := f.supplementOf(field)
+	var left Entries
+	// addBefore adds the values of the entries before a key, or of all if key is nil. It returns the key's own entry if
+	// that has a value.
+	addBefore := func(key *Key) (own entry.Ptr, err error) {
+		for !left.Empty() && err == nil {
+			order := -1
+			if key != nil {
+				order = left.Key().Compare(*key)
 			}
-			key := f.keyOf(e)
-			for ; next < len(more) && more[next].Compare(key) < 0; next++ {
-				if err := f.addSupplement(&b, field, part, next, nil); err != nil {
-					return err
-				}
+			if order > 0 {
+				break
 			}
-			switch {
-			case next < len(more) && more[next].Compare(key) == 0:
-				err = f.addSupplement(&b, field, part, next, e)
-				next++
-			case field.Exceeds(e, f.view, b.largeValue):
-				err = b.addPieces(key.Encoded, f.piecesOf(field, e))
+			switch e := left.Pop(); {
+			case !field.Has(e) || patched && field.CanPatch(e, f.view, since):
+			case order == 0:
+				return e, nil
 			default:
-				var value []byte
-				if value, err = f.value(field, e); value != nil {
-					err = b.add(key.Encoded, value)
-				}
+				err = f.addEntry(&b, field, e)
 			}
 		}
-		for ; next < len(more) && err == nil; next++ {
-			err = f.addSupplement(&b, field, part, next, nil)
+		return nil, err
+	}
+	addKey := func(key Key) error {
+		own, err := addBefore(&key)
+		if err != nil {
+			return err
 		}
+		return f.addSupplement(&b, field, part, key.Encoded, own)
+	}
+	pass := func() error {
+		left = Entries{f, s.entries}
+		if part.Keys != nil {
+			if err := part.Keys(addKey); err != nil {
+				return err
+			}
+		}
+		_, err := addBefore(nil)
 		return err
 	}
 	if err := pass(); err != nil {
 		return err
 	}
 	return b.finish(w, pass)
+}
+
+// addEntry adds the value of an entry to a section, unless it has expired.
+func (f *Frozen) addEntry(b *sectionBuilder, field *entry.Field, e entry.Ptr) error {
+	key := f.core.encodedKey(e, f.view)
+	if field.Exceeds(e, f.view, b.largeValue) {
+		return b.addPieces(key, f.piecesOf(field, e))
+	}
+	value, err := f.value(field, e)
+	if value == nil {
+		return err
+	}
+	return b.add(key, value)
 }
 
 // piecesOf returns the unexpired elements of a collection.

@@ -32,9 +32,8 @@ type Frozen struct {
 	bytes   int64
 	// largeMaps is false if no entry has a large map.
 	largeMaps bool
-	// supplement is nil unless Supplement was called. supplemented has its keys in the key group being encoded.
-	supplement   Supplement
-	supplemented []Key
+	// supplement is nil unless Supplement was called.
+	supplement Supplement
 	// flush is nil if the tables hold all state.
 	flush *dirtyFlush
 	// released is set last by Release; ended guards against a second call.
@@ -125,7 +124,7 @@ func (f *Frozen) Release() {
 	}
 	if f.supplement != nil {
 		f.supplement.Release()
-		f.supplement, f.supplemented = nil, nil
+		f.supplement = nil
 	}
 	if f.scratch != nil {
 		scratches.Put(f.scratch)
@@ -153,7 +152,7 @@ func (c *core) unref() {
 		c.domains[d].wheel.close()
 	}
 	if c.cache.tier != nil {
-		c.closeTier()
+		c.cache.tier.Close()
 	}
 	if c.copies != nil {
 		c.copies.Close()

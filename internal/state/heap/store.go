@@ -48,7 +48,7 @@ type Options struct {
 	Stored []snapshot.NativeFile
 	// AlwaysFlush makes every snapshot flush its dirty entries to the tier, even if all state fits
 	// in memory, so that the snapshot can be stored as the tier's files. With Incremental, this
-	// starts only when the state outgrows its memory.
+	// applies only while the state does not fit in memory.
 	AlwaysFlush bool
 	// Incremental allows a snapshot to be encoded as a delta against an earlier snapshot
 	// (Frozen.EncodeDelta). With a tier, this holds only while the state fits in memory. It costs

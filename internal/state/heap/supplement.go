@@ -29,22 +29,27 @@ func (k Key) Compare(other Key) int {
 // stores it as values of the store's fields, so the format does not depend on where state was kept, and a
 // restore puts everything into the tables. The goroutine that writes the snapshot makes the calls.
 type Supplement interface {
-	// Keys returns the distinct keys of a key group, in the order of Key.Compare. They are valid until
-	// the next call. v shows the store's arena.
-	Keys(group int, v memory.View) ([]Key, error)
+	// BeginGroup selects the key group to which Part refers. v shows the store's arena.
+	BeginGroup(group int, v memory.View) error
 	// Part returns what the supplement adds to a field, which has no TTL, or the zero Part.
 	Part(field *entry.Field) Part
 	// Release is called when the snapshot ends.
 	Release()
 }
 
-// Part gives the values of a Supplement in one field. Its functions receive the index of a key in the last result
-// of Keys, and the key's value in the tables, or nil. Their result replaces that value.
+// Part gives the values of a Supplement in one field and one key group.
 type Part struct {
+	// Keys calls fn with each key that has a value, in the order of Key.Compare. The key is valid only during that call,
+	// so the keys need not fit in memory. Keys may be called more than once.
+	Keys func(fn func(Key) error) error
+
+	// The other functions apply to the key of the current call of fn. They receive its value in the tables, or nil, and
+	// their result replaces that value.
+
 	// Append is for a field that is no collection. It appends the encoded value.
-	Append func(dst []byte, i int, stored []byte) []byte
-	// Write is for a collection. It writes the elements, if there are any.
-	Write func(w *snapshot.PieceWriter, i int, stored Pieces) error
+	Append func(dst, stored []byte) []byte
+	// Write is for a collection. It writes the elements.
+	Write func(w *snapshot.PieceWriter, stored Pieces) error
 }
 
 // Supplement adds state to the snapshot. The stage calls it right after Freeze, and only if CanSupplement.
@@ -95,18 +100,16 @@ func (f *Frozen) keyOf(e entry.Ptr) Key {
 }
 
 // supplementOf returns what the supplement adds to a field in the current key group.
-func (f *Frozen) supplementOf(field *entry.Field) (part Part, keys []Key) {
-	if len(f.supplemented) > 0 {
-		if part = f.supplement.Part(field); part.Append != nil || part.Write != nil {
-			keys = f.supplemented
-		}
+func (f *Frozen) supplementOf(field *entry.Field) Part {
+	if f.supplement == nil {
+		return Part{}
 	}
-	return part, keys
+	return f.supplement.Part(field)
 }
 
-// addSupplement adds the supplement's key i to a section. e is its entry if that has the field, or else nil.
-func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part, i int, e entry.Ptr) (err error) {
-	s, key := f.scratch, f.supplemented[i].Encoded
+// addSupplement adds the supplement's current key to a section. e is its entry if that has the field, or else nil.
+func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part, key []byte, e entry.Ptr) (err error) {
+	s := f.scratch
 	if part.Write != nil {
 		var stored Pieces
 		if e != nil {
@@ -114,7 +117,7 @@ func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part,
 		}
 		return b.addPieces(key, func(emit func([]byte) error) error {
 			s.merged.Reset(emit)
-			return cmp.Or(part.Write(&s.merged, i, stored), s.merged.Flush())
+			return cmp.Or(part.Write(&s.merged, stored), s.merged.Flush())
 		})
 	}
 	var stored []byte
@@ -123,6 +126,6 @@ func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part,
 			return err
 		}
 	}
-	s.live = part.Append(s.live[:0], i, stored)
+	s.live = part.Append(s.live[:0], stored)
 	return b.add(key, s.live)
 }

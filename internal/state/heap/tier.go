@@ -45,9 +45,27 @@ type Tier interface {
 	// Maintain lets the tier reorganize itself, and may commit the writes to Elements. The stage calls it regularly,
 	// while no Changes are open and no snapshot is being flushed. cached is the size of the store in bytes.
 	Maintain(cached int64) error
+	// Successor returns a new, empty tier on the same disk.
+	Successor() Tier
+	// NewFile creates a temporary file on the same disk. The file may outlive the tier.
+	NewFile() (LocalFile, error)
 	// Close deletes all data of the tier. All snapshots must be closed first. Any goroutine may
 	// call it.
 	Close()
+}
+
+// LocalFile is a temporary file that is written once and then read. No checkpoint refers to it. Its errors wrap ErrTier.
+type LocalFile interface {
+	// Append adds bytes at the end.
+	Append(p []byte) error
+	// Seal ends the writing. Afterwards any goroutine may call ReadAt and Damaged.
+	Seal() error
+	// ReadAt fills p. It does not notice changed bytes, so the caller must have a checksum for them.
+	ReadAt(p []byte, offset int64) error
+	// Damaged returns the error for a checksum that does not match.
+	Damaged() error
+	// Remove deletes the file. It must be the last call, also after an error.
+	Remove()
 }
 
 // Rows receives rows and deletions. It does not retain keys or rows after a call.
@@ -131,8 +149,12 @@ type tierCache struct {
 	turn  int
 	// vacated is the size of the arena that vacateArena could not free.
 	vacated int
-	// wheels is the number of bytes charged for the timer wheels, and filters that for the filters of absent keys.
-	wheels, filters int64
+	// wheels is the number of bytes charged for the timer wheels.
+	wheels int64
+	// supplemented is true while an operator keeps its supplement within the share; see ChargeSupplement.
+	supplemented bool
+	// leaving is the state of the search for the moment at which the tier can be dropped.
+	leaving leaving
 	// trimmed is the arena's live bytes after the last trim. growth is what recent batches have added to
 	// that per key, and rowBytes is the mean size of recent rows.
 	trimmed, growth, rowBytes int
@@ -191,7 +213,6 @@ type cachedGroup struct {
 	cursor uint32
 	// vacant counts entries that wait for their deletion to be written.
 	vacant uint32
-	filter rowFilter
 }
 
 func (b *tierCache) init(o *Options) {
@@ -200,6 +221,7 @@ func (b *tierCache) init(o *Options) {
 	b.alwaysFlush = o.AlwaysFlush
 	b.awaitTurn = o.Turn
 	b.batch = batchStep
+	b.leaving = leaving{allowed: o.Incremental && !o.Share.IsNone(), wait: minLeaveWait}
 	b.stored.init(o.Stored)
 	b.groups = make([]cachedGroup, o.Range.Len())
 	b.restored = make([]bool, o.Range.Len())

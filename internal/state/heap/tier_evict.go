@@ -47,11 +47,11 @@ func (c *core) makeRoom(g int, n uint32) {
 	}
 }
 
-// mayGrow reports whether the share allows a table to grow for n more entries. Tables rarely shrink, so they
-// leave room for the filters.
+// mayGrow reports whether the share allows a table to grow for n more entries. The table may take the memory of a
+// supplement, which shrinks before the next batch.
 func (c *core) mayGrow(g int, n uint32) bool {
-	b, t := &c.cache, &c.tables[g]
-	return b.share.Fits(c.bytesOf(c.grownTo(g, n)) - c.bytesOf(t.positions()) + max(b.filterLimit()-b.filters, 0))
+	more := c.bytesOf(c.grownTo(g, n)) - c.bytesOf(c.tables[g].positions())
+	return c.cache.share.Fits(more - int64(c.supplementBytes()))
 }
 
 // dropVacant removes the empty entries of a key group and writes their deletions to the tier.
@@ -163,7 +163,6 @@ func (c *core) evictAt(g int, pos uint32) {
 	}
 	if present != 0 {
 		c.cache.groups[g].partial, c.cache.written = true, true
-		b.groups[g].filter.noteEviction(*entry.Hash(p))
 		c.detachTimers(g, p)
 	}
 	c.clearFields(p)

@@ -103,11 +103,10 @@ func (c *core) fetchMissing(hashes []uint32) {
 	b.found = b.found[:0]
 	b.keyBuf = b.keyBuf[:0]
 	b.turnover.miss(len(b.missing))
-	c.touchFilters(hashes)
 	for _, i := range b.missing {
 		p, _ := c.insert(hashes[i], i)
 		c.markNew(p)
-		if g := int(c.batch[i]); b.groups[g-c.groups.First].partial && !b.groups[g-c.groups.First].filter.excludes(hashes[i]) {
+		if g := int(c.batch[i]); b.groups[g-c.groups.First].partial {
 			start := len(b.keyBuf)
 			b.keyBuf = append(appendPrefix(b.keyBuf, g, hashes[i]), c.batchKey(i)...)
 			b.keys = append(b.keys, b.keyBuf[start:])
@@ -123,10 +122,8 @@ func (c *core) fetchMissing(hashes []uint32) {
 	if room < 0 { // The fetch has stopped early.
 		return
 	}
-	for i, p := range b.found {
-		if c.metaOf(p).seq&inTierBit == 0 {
-			c.noteMiss(int(binary.BigEndian.Uint16(b.keys[i])) - c.groups.First)
-		} else {
+	for _, p := range b.found {
+		if c.metaOf(p).seq&inTierBit != 0 {
 			b.turnover.found++
 		}
 	}

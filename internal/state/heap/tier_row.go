@@ -106,10 +106,14 @@ func (r *rowParser) start(row []byte) error {
 // next returns the next value, which belongs to fields[i]. For a timer field, ref is the time of
 // its reference. Call next only while left is not 0.
 func (r *rowParser) next(fields []*entry.Field) (i int, value []byte, ref int64, err error) {
-	if i, value, ref, err = r.cutNext(fields); err == nil && r.left == 0 && len(r.rest) > 0 {
+	if i, value, ref, err = r.cutNext(fields); err != nil || r.left != 0 {
+		return i, value, ref, err
+	}
+	if len(r.rest) > 0 {
 		return 0, nil, 0, errRow
 	}
-	return i, value, ref, err
+	r.rest = nil // Even an empty rest would keep the tier's memory alive: a memtable of 4 MB for each idle store.
+	return i, value, ref, nil
 }
 
 // cutNext is like next, but allows bytes after the last value.

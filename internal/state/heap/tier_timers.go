@@ -25,6 +25,8 @@ const timeShift = 3
 // The counters by hash take 1/countShare of the memory that is guaranteed to the store.
 const countShare = 64
 
+func (t *timerCounts) bytes() int64 { return int64(len(t.byHash) + 4*len(t.byTime)) }
+
 func (t *timerCounts) ofHash(hash uint32) *uint8 {
 	return &t.byHash[uint64(hash)*uint64(len(t.byHash))>>32]
 }
@@ -46,7 +48,7 @@ func (c *core) countEvictedTimers(hash uint32, at int64, change int) {
 	if t.byHash == nil {
 		n := max(min(share.Guaranteed()/countShare, maxBuffer), 64)
 		t.byHash, t.byTime = make([]uint8, n), make([]uint32, n/8|1) // An odd number spreads round times.
-		share.Add(int64(len(t.byHash) + 4*len(t.byTime)))
+		share.Add(t.bytes())
 	}
 	if n := t.ofHash(hash); *n < math.MaxUint8 {
 		*n += uint8(change)

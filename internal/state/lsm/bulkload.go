@@ -62,6 +62,7 @@ func (l *bulkLoad) Put(key, row []byte) error {
 	if err := l.ensureWriter(); err != nil {
 		return err
 	}
+	l.tier.filter.add(key)
 	if heap.IsPatch(row) {
 		l.tier.patched.Store(true)
 		return withRemedy(l.w.Merge(key, row))

@@ -24,9 +24,9 @@ const (
 	// 1/pebbleShare of the memory goes to the block cache and memtables. Rows are in hash order, so
 	// caching a data block is of little use: the cache is for indexes and filters.
 	pebbleShare = 8
-	// Each entry of a spilled map is in the filters. So once such an entry is read, another 1/filterShare
-	// moves from the cached entries to the block cache.
-	filterShare = 4
+	// Each entry of a spilled map is a row, which the indexes and filters must cover. So once such an entry is read from
+	// the disk, another 1/moreCacheShare moves from the cached entries to the block cache: 64 of 256 MB.
+	moreCacheShare = 4
 
 	// Without a block cache, each read would load a filter and an index from every level.
 	minBlockCache = 4 << 20 / pebbleCost
@@ -66,8 +66,10 @@ type Disk struct {
 	cache  *pebble.Cache
 	files  *pebble.FileCache
 	budget *memory.Budget
-	// growCache applies filterShare at its first call.
+	// growCache applies moreCacheShare at its first call.
 	growCache func()
+	// filterBytes is the size of the key filters of all tiers.
+	filterBytes atomic.Int64
 	// streams has an element for each call of Stream in progress.
 	streams chan struct{}
 	// turns and restores have an element for each Turn and each Reopen in progress.
@@ -108,7 +110,7 @@ func Open(o Options) (*Disk, error) {
 		o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks, so the job slows down, and the process may need more than twice that amount; raise it or lower the parallelism",
 			"subtasks", o.Stores, "bytes", o.Memory, "needed", want)
 	}
-	pebbles, more := o.Memory/pebbleShare, o.Memory/filterShare
+	pebbles, more := o.Memory/pebbleShare, o.Memory/moreCacheShare
 	memTables, turns := 2*int64(o.Stores)*int64(d.memTable(o.Stores)), o.coveredStores() // Pebble takes memtables out of the cache.
 	if o.parks() {
 		memTables, turns = 2*int64(d.sharedMemTable()), max(cap(d.streams), 2)

@@ -14,14 +14,7 @@ type elements struct {
 	batch *pebble.Batch
 	// Opening an iterator costs more than a read, so lookup and cursor stay open until Commit or Idle.
 	lookup, cursor *pebble.Iterator
-	// options are those of lookup. gets and hits count its reads since filters last heard of them.
-	options    pebble.IterOptions
-	filters    filters
-	gets, hits int
 }
-
-// filterGets is the number of reads after which the use of filters is reconsidered.
-const filterGets = 64
 
 // Elements implements heap.Tier.
 func (t *Tier) Elements() spill.Table { return &t.elements }
@@ -52,36 +45,21 @@ func (e *elements) openCursor(from, to []byte) error {
 }
 
 func (e *elements) Get(key []byte) ([]byte, error) {
-	if e.gets == filterGets {
-		e.reportGets()
-		if e.filters.wanted() != e.options.UseL6Filters {
-			if err := e.Idle(); err != nil {
-				return nil, err
-			}
-		}
+	t := e.tier
+	if t.filter.excludes(key) {
+		return nil, t.health.err()
 	}
 	if e.lookup == nil {
-		e.tier.disk.growCache()
-		e.options.UseL6Filters = e.filters.wanted()
+		t.disk.growCache()
 	}
-	if err := e.open(&e.lookup, &e.options); err != nil {
+	if err := e.open(&e.lookup, &pebble.IterOptions{}); err != nil {
 		return nil, err
 	}
-	e.gets++
-	if !e.lookup.SeekPrefixGE(e.tier.space.key(&e.tier.key, key)) {
+	if !e.lookup.SeekPrefixGE(t.space.key(&t.key, key)) {
+		t.filter.misses++
 		return nil, withRemedy(e.lookup.Error())
 	}
-	e.hits++
 	return e.lookup.ValueAndErr()
-}
-
-func (e *elements) reportGets() {
-	if e.gets > 0 {
-		stats := e.lookup.Stats().InternalStats
-		e.lookup.ResetStats()
-		e.filters.fetched(e.gets, e.hits, int64(stats.BlockBytes-stats.BlockBytesInCache))
-		e.gets, e.hits = 0, 0
-	}
 }
 
 func (e *elements) Scan(from, to []byte, fn func(key, value []byte) bool) error {
@@ -147,7 +125,6 @@ func (e *elements) Commit() error {
 }
 
 func (e *elements) Idle() (err error) {
-	e.reportGets()
 	for _, it := range [...]*pebble.Iterator{e.lookup, e.cursor} {
 		if it != nil {
 			err = errors.Join(err, it.Close())

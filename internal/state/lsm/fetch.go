@@ -1,13 +1,12 @@
 package lsm
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
 	"sync"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 const (
@@ -28,32 +27,38 @@ func (t *Tier) Fetch(keys [][]byte, found func(i int, row []byte) error) error {
 	if err := t.usable(); err != nil {
 		return err
 	}
-	hits, size := 0, 0
-	count := func(i int, row []byte) error { hits, size = hits+1, size+len(row); return found(i, row) }
+	t.wanted, t.indexes = t.wanted[:0], t.indexes[:0]
+	for i, key := range keys {
+		if !t.filter.excludes(key) {
+			t.wanted, t.indexes = append(t.wanted, key), append(t.indexes, i)
+		}
+	}
+	if len(t.wanted) == 0 {
+		return nil
+	}
 	n := 1
 	if t.diskBound && t.parked == nil { // The many users of the shared database already read concurrently.
-		n = max(min(len(keys)/readerKeys, readers), 1)
+		n = max(min(len(t.wanted)/readerKeys, readers), 1)
 	}
-	err := t.fetchTogether(keys, n, count)
-	t.filters.fetched(len(keys), hits, t.read.Swap(0)-int64(size))
+	misses := len(t.wanted)
+	err := t.fetchTogether(t.wanted, n, func(i int, row []byte) error {
+		misses--
+		return found(t.indexes[i], row)
+	})
+	if err == nil {
+		t.filter.misses += int64(misses)
+	}
 	return withRemedy(err)
 }
 
 // fetch reads keys[first:]. It uses one iterator for all keys, which looks up the tables of a level
 // once instead of once per key.
 func (t *Tier) fetch(keys [][]byte, first int, found func(i int, row []byte) error) (err error) {
-	it, err := t.db.NewIter(&pebble.IterOptions{UseL6Filters: t.filters.wanted()})
+	it, err := t.db.NewIter(nil)
 	if err != nil {
 		return err
 	}
-	defer func() {
-		stats := it.Stats().InternalStats
-		t.read.Add(int64(stats.BlockBytes - stats.BlockBytesInCache))
-		cerr := it.Close()
-		if err == nil {
-			err = cerr
-		}
-	}()
+	defer func() { err = cmp.Or(err, it.Close()) }()
 	var buf []byte
 	for i := first; i < len(keys); i++ {
 		if !it.SeekPrefixGE(t.space.key(&buf, keys[i])) {

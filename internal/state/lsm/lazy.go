@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/weirstream/weir/internal/state/heap"
 )
 
 // role is the purpose for which a database is open.
@@ -23,10 +25,12 @@ const (
 // store does not use its tier while all its state fits in memory.
 func (d *Disk) LazyTier(name string) *Tier { return d.newTier(name, d.newDir(name)) }
 
+// Successor implements heap.Tier.
+func (t *Tier) Successor() heap.Tier { return t.disk.LazyTier(t.name) }
+
 func (d *Disk) newTier(name, dir string) *Tier {
 	t := &Tier{disk: d, name: name, dir: dir, health: newHealth()}
-	t.filters.credit = d.cache.MaxSize() - int64(d.o.spareMemTables(0))
-	t.elements = elements{tier: t, filters: t.filters}
+	t.elements = elements{tier: t}
 	d.open.Add(1)
 	return t
 }

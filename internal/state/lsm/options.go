@@ -78,6 +78,8 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	o.Levels[0].BlockSize = 4 << 10
 	o.Levels[0].BlockSizeThreshold = 1 // A large row starts a block, so that reads of its neighbors skip it.
 	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10)
+	// The last level has nine tenths of the keys. Its filters would only help with absent keys, which keyFilter excludes.
+	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy
 	// Decompression would take 1 µs of the 6 µs of a read that misses the block cache.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	o.EnsureDefaults()

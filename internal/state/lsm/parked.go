@@ -56,8 +56,8 @@ func (t *Tier) failOn(err error) error {
 	return t.health.err()
 }
 
-// Maintain implements heap.Tier. It bounds the journal, and permanently opens a database that has become large.
-func (t *Tier) Maintain(cached int64) error {
+// maintainParked bounds the journal, and permanently opens a database that has become large.
+func (t *Tier) maintainParked(cached int64) error {
 	limit := t.disk.maxParked
 	if cached > limit && !t.large.Load() {
 		t.large.Store(true)

@@ -28,6 +28,7 @@ func (l *sharedLoad) Put(key, row []byte) error {
 	if err := l.ensureBatch(); err != nil {
 		return err
 	}
+	l.tier.filter.add(key)
 	if heap.IsPatch(row) {
 		l.tier.patched.Store(true)
 		return l.batch.Merge(l.tier.space.key(&l.key, key), row, nil)

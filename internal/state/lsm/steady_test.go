@@ -11,11 +11,16 @@ import (
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
-// tierCalls counts the keys of Fetch, the calls and prefixes of ScanHashes, the rows of Walk, and the write batches.
+// tierCalls counts the keys that Fetch must read, the calls and prefixes of ScanHashes, the rows of Walk, and the
+// write batches.
 type tierCalls struct{ fetched, scans, hashes, walked, batches int }
 
 func (c *countingTier) Fetch(keys [][]byte, found func(int, []byte) error) error {
-	c.calls.fetched += len(keys)
+	for _, key := range keys {
+		if !c.Tier.(*Tier).filter.excludes(key) {
+			c.calls.fetched++
+		}
+	}
 	return c.Tier.Fetch(keys, found)
 }
 

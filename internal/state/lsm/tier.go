@@ -48,10 +48,11 @@ type Tier struct {
 	patched, spilled atomic.Bool
 	elements         elements
 	// added counts the bytes written since awaitRoom last checked the memtables.
-	added   int
-	filters filters
-	// read counts the bytes that the current fetch did not find in the block cache.
-	read atomic.Int64
+	added  int
+	filter keyFilter
+	// wanted has the keys of the current fetch that the filter does not exclude, and indexes their places among all keys.
+	wanted  [][]byte
+	indexes []int
 	// warned is true once checkSize has logged.
 	warned bool
 	// diskBound is true if the last fetch waited for the disk.
@@ -125,6 +126,7 @@ type writeBatch struct {
 
 func (c writeBatch) Put(key, row []byte) error {
 	c.tier.checkSize(row)
+	c.tier.filter.add(key)
 	return c.b.Set(c.tier.space.key(&c.tier.key, key), row, nil)
 }
 
@@ -177,6 +179,14 @@ func (t *Tier) awaitRoom(n int) error {
 	return t.health.err()
 }
 
+// Maintain implements heap.Tier.
+func (t *Tier) Maintain(cached int64) error {
+	if err := t.maintainParked(cached); err != nil {
+		return err
+	}
+	return t.maintainFilter(cached)
+}
+
 // Snapshot implements heap.Tier.
 func (t *Tier) Snapshot() (heap.TierSnapshot, error) {
 	if err := t.open(); err != nil {
@@ -211,6 +221,7 @@ func (m tierSnapshot) Close() error {
 // Close implements heap.Tier.
 func (t *Tier) Close() {
 	defer t.disk.open.Done()
+	t.replaceFilter(0)
 	err := t.elements.Idle()
 	switch {
 	case t.parked != nil:

@@ -8,7 +8,7 @@
 // # Invariants
 //
 //   - A collection has a head and an id exactly while it has rows. The head counts their elements.
-//   - No two collections of a key group have the same id, and a Store never uses an id twice.
+//   - No two collections of a key group have the same id, and a Store never uses an id twice in one table.
 //   - Only the stage writes rows, through a buffer that its reads see. The buffer is committed at each
 //     barrier, and never while a snapshot flushes its dirty entries. So the snapshot captures the rows and
 //     the heads as of its barrier.

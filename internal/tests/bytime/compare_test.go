@@ -229,6 +229,8 @@ func (d *disturber) step() {
 		i := d.IntN(len(d.pending))
 		d.pending[i]()
 		d.pending = slices.Delete(d.pending, i, i+1)
+	case k >= 160 && k < 180:
+		s.surveyNow()
 	case k >= 198 || k >= 180 && s.short:
 		s.toggleMemory()
 	case k >= 194:

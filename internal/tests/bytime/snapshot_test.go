@@ -43,11 +43,18 @@ func (c *taken) dir() string { return snapshot.CheckpointDir("job", c.barrier.ID
 
 // write stores a checkpoint, and releases its state.
 func (c *taken) write() *taken {
+	check(c.of.t, c.store())
+	return c
+}
+
+func (c *taken) store() error {
 	s := c.of
 	defer c.part.Keyed.Release()
 	up := c.uploads.Begin(c.barrier.ID, s.blobs, c.dir(), true)
 	stored, err := c.part.Keyed.(stage.StoringPart).Store(s.t.Context(), &c.barrier, up, &c.sub)
-	check(s.t, err)
+	if err != nil {
+		return err
+	}
 	if !stored {
 		c.sections = s.encode(c.part)
 	}
@@ -56,7 +63,7 @@ func (c *taken) write() *taken {
 		c.files[f.Name] = f
 	}
 	c.bytes = up.Bytes()
-	return c
+	return nil
 }
 
 // complete lets later checkpoints refer to the files.

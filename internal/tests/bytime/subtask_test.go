@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -101,8 +103,7 @@ func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, 
 		t: t, factory: node.Body.(stage.Factory), setting: on, index: index, parallelism: parallelism, groups: groups,
 		pool: memory.NewPool(0), metrics: new(stage.Metrics), budget: memory.NewBudget(commonMemory, 2*commonMemory/ownMemory), blobs: mem.New(),
 	}
-	s.disk, err = lsm.Open(lsm.Options{Dir: t.TempDir(), Memory: 64 << 20, Stores: 1, Incremental: true, Logger: slog.New(slog.DiscardHandler)})
-	check(t, err)
+	s.openDisk(nil)
 	s.open(nil)
 	t.Cleanup(func() {
 		check(t, s.op.Close())
@@ -113,6 +114,13 @@ func newSubtaskAt(t testing.TB, add operatorOf, on setting, index, parallelism, 
 		check(t, s.pool.Close())
 	})
 	return s
+}
+
+// openDisk opens a disk on a file system, or on the real one if fs is nil.
+func (s *subtask) openDisk(fs vfs.FS) {
+	var err error
+	s.disk, err = lsm.Open(lsm.Options{Dir: s.t.TempDir(), FS: fs, Memory: 64 << 20, Stores: 1, Incremental: true, Logger: slog.New(slog.DiscardHandler)})
+	check(s.t, err)
 }
 
 func check(t testing.TB, err error) {
@@ -168,13 +176,17 @@ func (s *subtask) toggleMemory() {
 
 func (s *subtask) isByTime() bool { return s.op.(interface{ IsByTime() bool }).IsByTime() }
 
-func (s *subtask) push(second bool, records []rec) {
+func (s *subtask) push(second bool, records []rec) { check(s.t, s.tryPush(second, records)) }
+
+func (s *subtask) tryPush(second bool, records []rec) error {
 	times := make([]int64, len(records))
 	for i, r := range records {
 		times[i] = r.At
 	}
-	check(s.t, batchtest.Keyed(records, times, rec.key).DeliverTo(s.op.Input(second)))
-	check(s.t, s.op.Flush())
+	if err := batchtest.Keyed(records, times, rec.key).DeliverTo(s.op.Input(second)); err != nil {
+		return err
+	}
+	return s.op.Flush()
 }
 
 // step does one step of an advance.

@@ -26,6 +26,13 @@ func (s *Starts) slot(start int64) *uint64 { return &s.latest[uint64(start)*0x9E
 // Add adds a start.
 func (s *Starts) Add(start int64) { *s.slot(start) = max(*s.slot(start), uint64(start)^1<<63) }
 
+// AddAll adds the starts of another set.
+func (s *Starts) AddAll(other Starts) {
+	for i, latest := range other.latest {
+		s.latest[i] = max(s.latest[i], latest)
+	}
+}
+
 // MayHave reports whether a start may have been added.
 func (s *Starts) MayHave(start int64) bool { return uint64(start)^1<<63 <= *s.slot(start) }
 

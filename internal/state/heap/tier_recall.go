@@ -18,9 +18,6 @@ func (c *core) ReturnMemory() {
 	b, before := &c.cache, c.Footprint()
 	b.spared = entry.Displaced // An advance may be in progress; see endAdvance.
 	c.charge()
-	for g := 0; g < len(b.groups) && b.filters > b.filterLimit(); g++ { // The guarantee has fallen.
-		c.dropFilter(&b.groups[g].filter)
-	}
 	c.shrinkTables()
 	c.trim()
 	c.vacateArena()
@@ -103,7 +100,7 @@ func (c *core) vacateArena() {
 		return
 	}
 	c.arena.Compact()
-	if c.arena.Needed() > limit {
+	if c.arena.Needed() > limit && c.supplementBytes() == 0 { // A supplement soon replaces its blocks, or frees them all.
 		c.evictAll()
 		c.arena.Compact()
 		b.vacated = c.arena.Needed()

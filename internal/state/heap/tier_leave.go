@@ -1,0 +1,213 @@
+package heap
+
+import (
+	"cmp"
+	"encoding/binary"
+
+	"github.com/weirstream/weir/internal/state/entry"
+)
+
+// A store that uses its tier is slower even if every key is cached: it writes deletions, keeps large collections on
+// disk, and takes snapshots through the tier. So when its state has shrunk to half of the memory that it could have,
+// the store loads all rows and replaces the tier with an empty one. It is then like a store that has never used the
+// disk. The other half keeps a state of a steady size from moving back and forth.
+//
+// The size of the tier's files includes deleted rows, so only a scan can tell that the state fits. The input pays for
+// that survey: after one that has read 10,000 rows, the next waits for 640,000 records.
+const (
+	// recordsPerSurveyedRow keeps the surveys below a hundredth of the CPU time.
+	recordsPerSurveyedRow = 64
+	// A row counts once more for each surveyedBytes of its size.
+	surveyedBytes = 256
+	// minLeaveWait is the lowest number of records between two surveys. It pays for the seeks, and for a new database
+	// if the state soon grows again.
+	minLeaveWait = 1 << 16
+)
+
+// leaving decides when the store surveys its state.
+type leaving struct {
+	// allowed is false for a store whose snapshots always go through the tier.
+	allowed bool
+	// wait is the number of records until the next survey.
+	wait int64
+	// first is the table with which the next survey begins.
+	first int
+}
+
+// survey is the size that the state would have in memory.
+type survey struct {
+	bytes, limit int64
+	// cost counts the rows that were read.
+	cost int64
+	// absent has the number of rows without an entry, for each table.
+	absent []uint32
+}
+
+// add counts a row, of which bytes are not in memory yet. It reports whether the state still fits.
+func (s *survey) add(row []byte, bytes int) bool {
+	s.cost += 1 + int64(len(row)/surveyedBytes)
+	s.bytes += int64(bytes)
+	return s.bytes <= s.limit
+}
+
+// LeaveTier counts input records, and moves all state from the tier to memory if a survey is due and finds that it
+// fits. It reports whether it has. No batch may be bound, and the store must have a tier.
+func (c *core) LeaveTier(records int) bool {
+	b, l := &c.cache, &c.cache.leaving
+	if !l.allowed || c.CanSupplement() {
+		return false
+	}
+	l.wait -= int64(records)
+	if l.wait > 0 {
+		return false
+	}
+	c.Release()
+	if len(c.pending) > 0 || c.holders.Load() > 1 { // A snapshot still reads the tier.
+		return false
+	}
+	s := survey{absent: make([]uint32, len(c.tables))}
+	fits, err := c.survey(&s)
+	l.wait = max(s.cost*recordsPerSurveyedRow, minLeaveWait)
+	if fits && err == nil {
+		err = c.loadAll(s.absent)
+	}
+	c.keys = encodedKeys{}
+	c.panicOnTierError(cmp.Or(err, b.tier.Elements().Idle()))
+	if fits {
+		c.forgetTier()
+		c.compactTables()
+		c.trim()
+	}
+	return fits
+}
+
+// survey reports whether the state fits. It gives up when the tables so far have twice their part of the memory, so a
+// state far above the limit costs little: with 64 tables, the rows of 1/32 of the limit. Each survey begins with
+// another table, because one large key would otherwise end them all.
+func (c *core) survey(s *survey) (fits bool, err error) {
+	b, n := &c.cache, int64(len(c.tables))
+	c.charge()
+	limit := (int64(c.arenaLimit())+c.usage.arrays)/2 - int64(c.arena.Live())
+	first := b.leaving.first
+	b.leaving.first = (first + 1) % len(c.tables)
+	for i := range n {
+		s.limit = min(limit, 2*limit*(i+1)/n)
+		if err := c.surveyTable(s, (first+int(i))%len(c.tables)); err != nil || s.bytes > s.limit {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// surveyTable adds the entries, the other rows and the spilled collections of a key group.
+func (c *core) surveyTable(s *survey, g int) error {
+	b, t := &c.cache, &c.tables[g]
+	entryBytes := 2 * int(c.size) // A table is about half full.
+	for pos := range t.positions() {
+		if bits := *entry.Bits(c.at(t, pos)); bits&entry.Used != 0 && bits&entry.Present != 0 {
+			s.add(nil, entryBytes)
+		}
+	}
+	if b.groups[g].partial && s.bytes <= s.limit {
+		err := c.scanGroup(g, func(_ int, key, row []byte) error {
+			cached, err := c.hasEntry(key)
+			bytes := 0
+			if !cached {
+				s.absent[g]++
+				bytes = entryBytes + len(key) + len(row)
+			}
+			if !s.add(row, bytes) {
+				return cmp.Or(err, errStopScan)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if !b.spill.Used() || s.bytes > s.limit {
+		return nil
+	}
+	return b.spill.EachRow(g+c.groups.First, func(key, row []byte) bool { return s.add(row, len(key)+len(row)) })
+}
+
+// loadAll loads the rows that have no entry, and then the elements of all spilled collections.
+func (c *core) loadAll(absent []uint32) error {
+	b := &c.cache
+	c.readTime()
+	for g := range c.tables {
+		t := &c.tables[g]
+		if absent[g] > 0 {
+			if t.used+absent[g] > t.limit { // Keys that arrive in hash order would cluster in a table that grows.
+				c.grow(g, absent[g])
+			}
+			if err := c.scanGroup(g, c.loadAbsentRow); err != nil {
+				return err
+			}
+		}
+		for pos := uint32(0); b.spill.Used() && pos < t.positions(); pos++ {
+			if p := c.at(t, pos); *entry.Bits(p)&entry.Used != 0 {
+				if err := b.spill.Recall(p, c.cur.Now); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (c *core) loadAbsentRow(g int, key, row []byte) error {
+	p, err := c.insertIfAbsent(ref{hash: binary.BigEndian.Uint32(key[groupBytes:]), where: uint32(g)}, key[prefixBytes:])
+	if p == nil || err != nil {
+		return err
+	}
+	return c.loadRow(p, row)
+}
+
+// forgetTier replaces the tier with an empty one, and resets everything that describes its rows. All entries become
+// dirty, and the next snapshot is the base of a chain.
+func (c *core) forgetTier() {
+	b := &c.cache
+	old := b.tier
+	b.tier = old.Successor()
+	old.Close()
+	if b.spill != nil {
+		b.spill.Reset(b.tier.Elements())
+	}
+	b.written, b.measured = false, false
+	b.flushed, b.lastFlush = 0, nil
+	b.swept, b.large.rows = nil, nil
+	b.stored.init(nil)
+	b.share.Add(-b.evictedTimers.bytes())
+	b.evictedTimers = timerCounts{}
+	clear(b.groups)
+	for g := range c.tables {
+		if a := c.tables[g].array; a != nil {
+			for page := range a.dirty {
+				a.dirty[page].Store(a.allPositions())
+			}
+		}
+	}
+	c.resumeDeltas()
+}
+
+// compactTables removes the entries that waited for their deletion to be written, and gives each table the size that
+// its keys need.
+func (c *core) compactTables() {
+	for g := range c.tables {
+		t := &c.tables[g]
+		for pos := uint32(0); pos < t.positions(); pos++ {
+			if *entry.Bits(c.at(t, pos))&(entry.Used|entry.Present) == entry.Used {
+				c.empties = append(c.empties, location{g, pos})
+			}
+		}
+		c.removeEmpties()
+		size := t.positions()
+		for size > minPositions && t.used < c.limit(size/2) {
+			size /= 2
+		}
+		if size < t.positions() {
+			c.resize(g, size)
+		}
+	}
+}

@@ -1,0 +1,216 @@
+//go:build long
+
+package bytime
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/operator"
+	"github.com/weirstream/weir/internal/state/heap"
+	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+// newSpilling returns a subtask on lsm with a budget of its own.
+func newSpilling(t *testing.T, add operatorOf, budget int64) *subtask {
+	s := newSubtask(t, add, onLSM)
+	s.budget = memory.NewBudget(budget, 1)
+	s.restart(false)
+	return s
+}
+
+func (s *subtask) spilledRecords() int { return s.op.(operator.Spiller).SpilledRecords() }
+
+// runFiles returns the paths of the files with spilled records.
+func (s *subtask) runFiles() []string {
+	paths, err := filepath.Glob(filepath.Join(s.disk.Dir(), "*.records"))
+	check(s.t, err)
+	return paths
+}
+
+func requireSameSnapshots(t *testing.T, got, want []section) {
+	t.Helper()
+	if !reflect.DeepEqual(withoutTimes(got), withoutTimes(want)) {
+		t.Fatal("the snapshots differ")
+	}
+}
+
+// One input runs far ahead, with keys that repeat, collide and crowd, while snapshots are pending.
+func TestSpilledJoinEqualsTheStore(t *testing.T) {
+	forSeeds(t, 4, func(t *testing.T, seed uint64) {
+		const lead = 700
+		add := join(-20*ms, 30*ms)
+		got, want := newSpilling(t, add, 3<<20), newSubtask(t, add, storeOnly)
+		w := &workload{Rand: rand.New(rand.NewPCG(seed, 81)), keys: 30_000}
+		batch := func(ahead int64) []rec {
+			records := w.batch()
+			for i := range records {
+				r := &records[i]
+				r.At += ahead
+				r.Text = strings.Repeat("x", min(len(r.Text), 5000)+w.IntN(600))
+				if strings.HasPrefix(r.Key, "hot") && w.IntN(4) > 0 { // The store must keep the crowded keys in memory.
+					r.Key = fmt.Sprint(w.IntN(w.keys))
+				}
+			}
+			return records
+		}
+		var pending func()
+		most := 0
+		for step := range 1200 {
+			w.now += w.Int64N(3)
+			second := step%2 == int(seed%2)
+			records := batch(lead * int64(step%2))
+			for _, s := range []*subtask{got, want} {
+				s.push(second, records)
+				s.advance(w.now - 15)
+			}
+			most = max(most, got.spilledRecords())
+			if step%300 == 200 {
+				part, stored := got.freeze(), want.encode(want.freeze())
+				pending = func() { requireSameSnapshots(t, got.encode(part), stored) }
+			} else if step%300 == 299 {
+				pending()
+			}
+		}
+		if most < 10_000 || !got.isByTime() {
+			t.Errorf("at most %d records were in files, and IsByTime is %t", most, got.isByTime())
+		}
+		if seed < 2 {
+			got.restore(got.checkpoint())
+		} else {
+			got.toggleMemory() // The files move to the store.
+		}
+		for step := range 200 {
+			w.now += w.Int64N(6)
+			records := batch(0)
+			got.push(step%2 == 0, records)
+			want.push(step%2 == 0, records)
+		}
+		if files := got.runFiles(); len(files) > 0 {
+			t.Errorf("%d files remain although the store has all records", len(files))
+		}
+		requireSameSnapshots(t, got.encode(got.freeze()), want.encode(want.freeze()))
+		requireSameResults(t, got, want)
+	})
+}
+
+func TestJoinFarAboveItsBudgetStaysByTime(t *testing.T) {
+	t.Parallel()
+	const budget, steps = 4 << 20, 600
+	s := newSpilling(t, join(0, time.Second), budget)
+	var peak int64
+	files := 0
+	for step := range int64(steps) {
+		s.push(true, uniqueKeys(step))
+		peak, files = max(peak, s.pool.InUse()), max(files, len(s.runFiles()))
+	}
+	// The records take 12 times the budget. Without merges they would need about 60 files.
+	if !s.isByTime() || s.entries() > steps || peak > budget || files > 24 || s.spilledRecords() < steps*500*9/10 {
+		t.Fatalf("%d records are in at most %d files and %d keys in the store, with %d bytes in use", s.spilledRecords(), files, s.entries(), peak)
+	}
+	for step := range int64(steps) {
+		s.push(false, uniqueKeys(step)[:50])
+		s.advance(step)
+	}
+	s.advance(steps + time.Second.Milliseconds())
+	if len(s.results) != steps*50 || len(s.runFiles()) > 0 {
+		t.Errorf("%d results, want %d; %d files remain after their records have expired", len(s.results), steps*50, len(s.runFiles()))
+	}
+}
+
+// fillFiles returns a subtask that has written files, and the function that asks for all their records.
+func fillFiles(t *testing.T) (s *subtask, readAll func() error) {
+	const steps = 40
+	s = newSpilling(t, join(0, time.Second), 1<<20)
+	for step := range int64(steps) {
+		s.push(true, uniqueKeys(step))
+	}
+	if len(s.runFiles()) == 0 {
+		t.Fatal("the subtask has written no file")
+	}
+	return s, func() (err error) {
+		for step := int64(0); step < steps && err == nil; step++ {
+			err = s.tryPush(false, uniqueKeys(step))
+		}
+		return err
+	}
+}
+
+func requireDiskError(t *testing.T, err error, cause string) {
+	t.Helper()
+	if !errors.Is(err, heap.ErrTier) || !strings.Contains(err.Error(), cause) || !strings.Contains(err.Error(), "state.backend.lsm.dir") {
+		t.Errorf("the error is %v, want one of the disk with %q and a remedy", err, cause)
+	}
+}
+
+func TestDamagedFileFailsTheSubtaskAndItsCheckpoint(t *testing.T) {
+	for cause, damage := range map[string]func(path string) error{
+		"is shorter than": func(path string) error { return os.Truncate(path, 1000) },
+		"has changed": func(path string) error {
+			content, err := os.ReadFile(path)
+			content[len(content)/2]++
+			return errors.Join(err, os.WriteFile(path, content, 0o666))
+		},
+	} {
+		s, readAll := fillFiles(t)
+		check(t, damage(s.runFiles()[0]))
+		requireDiskError(t, s.take(snapshot.Checkpoint).store(), cause)
+		requireDiskError(t, readAll(), cause)
+	}
+}
+
+// The open files stay readable, so no record is lost. The next file cannot be created.
+func TestRemovedDirectoryFailsTheSubtaskAndSpoilsNoCheckpoint(t *testing.T) {
+	s, readAll := fillFiles(t)
+	want := s.encode(s.freeze())
+	if err := os.RemoveAll(s.disk.Dir()); err != nil {
+		t.Skip("this system does not remove open files:", err)
+	}
+	reader := newSubtask(t, join(0, time.Second), full)
+	reader.restore(s.checkpoint())
+	requireSameSnapshots(t, reader.encode(reader.freeze()), want)
+	requireDiskError(t, readAll(), "no such file")
+}
+
+// fullFS has no room for spilled records.
+type fullFS struct{ vfs.FS }
+
+type fullFile struct{ vfs.File }
+
+func (fullFile) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
+
+func (fs fullFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.Create(name, c)
+	if err == nil && strings.HasSuffix(name, ".records") {
+		f = fullFile{f}
+	}
+	return f, err
+}
+
+func TestFullDiskFailsTheSubtask(t *testing.T) {
+	s := newSpilling(t, join(0, time.Second), 1<<20)
+	first := s.disk
+	s.openDisk(fullFS{vfs.Default})
+	s.restart(false)
+	check(t, first.Close())
+	var err error
+	for step := int64(0); step < math.MaxInt8 && err == nil; step++ {
+		err = s.tryPush(true, uniqueKeys(step))
+	}
+	requireDiskError(t, err, "free space on that disk")
+	if files := s.runFiles(); len(files) > 0 {
+		t.Errorf("the files %v remain", files)
+	}
+}
