@@ -8,6 +8,7 @@
 #   bench/compare.sh events [heap] [lsm]
 #   bench/compare.sh production [JOB ...]
 #   bench/compare.sh orders [JOB ...]
+#   bench/compare.sh budget [SHARE ...]
 #   bench/compare.sh tables [plain] [mini-batch]
 #   bench/compare.sh streams [yes] [no]
 #   bench/compare.sh plain [JOB ...]
@@ -30,6 +31,10 @@
 # orders compares lsm with RocksDB on the jobs of bench/orders, and fails unless both
 # finish with equal sums. RECORDS and KEYS replace the sizes of every job, and
 # TIME_LIMIT is the number of seconds that one run may take (default 900).
+#
+# budget runs the join of bench/orders on heap, and then on lsm and on RocksDB with each share of its state as
+# their memory, in percent (default "200 50 20 10"). It fails unless the sums are equal. RECORDS is the number of
+# records. A run on RocksDB ends after TIME_LIMIT seconds (default 60).
 #
 # tables compares bench/tables with Flink SQL in the given modes (default: both), and fails
 # unless the results are equal. KEYS is the number of orders, and RECORDS that of changes.
@@ -228,6 +233,27 @@ orders_pair() { # JOB
     'BEGIN { printf "| %s | %d | %d | %.3f | %.3f | %s | %d | %s |\n", j, n, k, f/1e6, w/1e6, f ? sprintf("%.1f×", w/f) : "–", rss, s }'
 }
 
+compare_budget() { # [SHARE ...]
+  local n=${RECORDS:-100000000} heap share memory weir flink
+  [ $# -gt 0 ] || set -- 200 50 20 10
+  build orders
+  printf '| share | memory MB | heap M/s | lsm M/s | against heap | peak resident MB | RocksDB M/s | against RocksDB |\n|---|---|---|---|---|---|---|---|\n'
+  for _ in $(seq "${PAIRS:-1}"); do
+    heap=$("$bin/orders" -job join -records "$n" -backend heap -incremental)
+    for share; do
+      memory=$(($(anchor state <<< "$heap") * share / 100))
+      weir=$("$bin/orders" -job join -records "$n" -memory "${memory}mb")
+      [ "$(anchor sum <<< "$weir")" = "$(anchor sum <<< "$heap")" ] || { printf 'the sums differ:\n%s\n%s\n' "$heap" "$weir" >&2; return 1; }
+      mkdir "$bin/flink"
+      flink=$(HEAP="${HEAP:--Xms5g -Xmx5g} -Djava.io.tmpdir=$bin/flink" MANAGED=${memory}mb \
+        ./flink/run.sh orders-join "$n" 100000 rocksdb "${TIME_LIMIT:-60}" 2>"$bin/log") || { cat "$bin/log" >&2; return 1; }
+      rm -rf "$bin/flink"
+      awk -v s="$share" -v m="$memory" -v h="$(anchor rate <<< "$heap")" -v w="$(anchor rate <<< "$weir")" -v rss="$(anchor rss <<< "$weir")" -v f="$(anchor rate <<< "$flink")" \
+        'BEGIN { printf "| %d %% | %d | %.2f | %.2f | %.2f | %d | %.3f | %.0f× |\n", s, m, h/1e6, w/1e6, w/h, rss, f/1e6, w/f }'
+    done
+  done
+}
+
 compare_orders() { # [JOB ...]
   local job status=0
   [ $# -gt 0 ] || set -- index buffer sessions join totals pattern
@@ -256,7 +282,7 @@ compare_tables() { # [MODE ...]
   done
 }
 
-if [[ ${1:-} == @(orders|tables) ]]; then
+if [[ ${1:-} == @(orders|budget|tables) ]]; then
   "compare_$1" "${@:2}"
   exit
 fi

@@ -9,11 +9,48 @@ import (
 	"github.com/weirstream/weir/pattern"
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
 	"github.com/weirstream/weir/window"
 )
 
-// jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java.
-var jobs = []string{"index", "buffer", "sessions", "join", "totals", "reduce", "pattern"}
+// jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java, which lacks the last two.
+var jobs = []string{"index", "buffer", "sessions", "join", "totals", "reduce", "pattern", "ahead", "catch-up"}
+
+// paymentsLead reports whether the payments of a job are ahead of its orders in event time.
+func paymentsLead(job string) bool { return job == "ahead" || job == "catch-up" }
+
+// leadOf returns by how many records the payments are ahead at the record n of a source subtask. The result is even, and
+// at most full. In catch-up, the payments advance at half the speed from the record full on, so the lead ends at 3*full.
+func leadOf(job string, full, n int64) int64 {
+	switch job {
+	case "ahead":
+		return full
+	case "catch-up":
+		return min(max(full-(n-full)/2&^1, 0), full)
+	}
+	return 0
+}
+
+// sourceTime returns the watermark strategy of the source. If payments lead, it follows only the orders, and keeps the
+// subtasks together, so that the lead alone decides the size of the state.
+func sourceTime(job string) watermark.Strategy[order] {
+	if !paymentsLead(job) {
+		return ownTime()
+	}
+	ofOrders := func(o order, _ int64) int64 {
+		if o.Payment {
+			return 0
+		}
+		return o.TS
+	}
+	return watermark.Bounded[order](disorder, nil).WithTimestamps(ofOrders).Align("source", time.Minute)
+}
+
+const disorder = 100 * time.Millisecond
+
+func ownTime() watermark.Strategy[order] {
+	return watermark.Bounded[order](disorder, nil).WithTimestamps(func(o order, _ int64) int64 { return o.TS })
+}
 
 type order struct {
 	ID, Customer, Note string
@@ -48,10 +85,13 @@ func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 	customer := func(o order) string { return o.Customer }
 	size := func(_ string, _ window.Span, all []order, emit func(int64)) error { emit(int64(len(all))); return nil }
 	switch job {
-	case "join":
+	case "join", "ahead", "catch-up":
 		orders := stream.KeyBy(stream.Filter(s, func(o order) bool { return !o.Payment }), id)
-		payments := stream.KeyBy(stream.Filter(s, func(o order) bool { return o.Payment }), id)
-		return stream.IntervalJoin(stream.Connect(orders, payments), "op", 0, time.Minute, func(_, _ order) int64 { return 1 })
+		payments := stream.Filter(s, func(o order) bool { return o.Payment })
+		if paymentsLead(job) {
+			payments = stream.AssignEventTime(payments, "payment-time", ownTime())
+		}
+		return stream.IntervalJoin(stream.Connect(orders, stream.KeyBy(payments, id)), "op", 0, time.Minute, func(_, _ order) int64 { return 1 })
 	case "sessions":
 		return stream.Apply(stream.KeyBy(s, customer), "op", window.Session(20*time.Second), size)
 	case "buffer":
@@ -82,24 +122,29 @@ func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 	panic("unknown job " + job)
 }
 
+// recordsPerMilli is the number of records in a millisecond of event time, for each source subtask.
+const recordsPerMilli = 5
+
 // generator returns the function that makes record i. Each source subtask reads share records.
-func generator(share int64, customers uint64) func(i int64) order {
+func generator(o options, share int64) func(i int64) order {
+	job, customers, fullLead := o.job, o.keys, o.lead.Milliseconds()*recordsPerMilli&^1
 	var text strings.Builder
 	for i := range uint64(1 << 20) {
 		text.WriteByte('a' + byte(mix(i)%26))
 	}
 	notes := text.String()
 	return func(i int64) order {
-		h, number, payment := mix(^uint64(i)), i, i&1 == 1
+		h, number, place, payment := mix(^uint64(i)), i, i%share, i&1 == 1
 		if payment {
-			number -= 50001
+			lead := leadOf(job, fullLead, place)
+			number, place = number+lead-50001, place+lead
 		}
 		at := h >> 20 % (1<<20 - 100)
 		return order{
 			ID:       "order-" + strconv.FormatUint(mix(uint64(number)), 16),
 			Customer: "customer-" + strconv.FormatUint(mix(uint64(i))%customers, 10),
 			Note:     strings.Clone(notes[at : at+100]),
-			TS:       i % share / 5, Amount: int64(h & 1023), Payment: payment,
+			TS:       place / recordsPerMilli, Amount: int64(h & 1023), Payment: payment,
 		}
 	}
 }

@@ -16,13 +16,14 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/weirstream/weir/bench/internal/process"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/datagen"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
-	"github.com/weirstream/weir/watermark"
 )
 
 const parallelism = 2
@@ -31,7 +32,8 @@ type options struct {
 	job, backend, memory, profile string
 	records                       int64
 	keys                          uint64
-	interval, limit               time.Duration
+	share                         int64
+	interval, limit, lead         time.Duration
 	incremental                   bool
 }
 
@@ -42,6 +44,8 @@ func main() {
 	flag.Uint64Var(&o.keys, "keys", 1e5, "number of customers")
 	flag.StringVar(&o.backend, "backend", "lsm", "heap or lsm")
 	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
+	flag.Int64Var(&o.share, "share", 0, "set -memory to this `percentage` of the job's state, which a first run on heap measures")
+	flag.DurationVar(&o.lead, "lead", 10*time.Minute, "in ahead and catch-up: the event time by which the payments are ahead")
 	flag.DurationVar(&o.interval, "checkpoint-interval", 5*time.Second, "time between checkpoints")
 	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints of the heap backend, as the files in deploy/ do")
 	flag.DurationVar(&o.limit, "limit", 15*time.Minute, "cancel the job after this time, and report the rate so far")
@@ -59,6 +63,13 @@ func run(o options) error {
 	}
 	if o.records <= 0 || o.records%parallelism != 0 || o.keys == 0 {
 		return errors.New("-records must be positive and even, and -keys must be positive")
+	}
+	if o.share > 0 {
+		state, err := measureState()
+		if err != nil {
+			return err
+		}
+		o.memory = fmt.Sprint(max(state*o.share/100, 1), "mb")
 	}
 	stopProfile, err := process.Profile(o.profile)
 	if err != nil {
@@ -79,7 +90,7 @@ func run(o options) error {
 // excludes the first third of the records.
 func measure(ctx context.Context, o options, dir string) error {
 	share := o.records / parallelism
-	record := generator(share, o.keys)
+	record := generator(o, share)
 	var steady, progress, sum atomic.Int64
 	generate := func(i int64) order {
 		if i == share/3 {
@@ -92,15 +103,17 @@ func measure(ctx context.Context, o options, dir string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.limit)
 	defer cancel()
+	metrics := prometheus.NewRegistry()
+	peakState := watchState(metrics)
 	err := runner.Run(ctx, "orders", func(j *stream.Job) {
 		j.Parallelism(parallelism)
 		j.StateBackend(stream.StateBackend(o.backend))
 		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval, Incremental: o.incremental})
-		s := stream.From(j, "source", datagen.Source(o.records, generate),
-			watermark.Bounded[order](100*time.Millisecond, nil).WithTimestamps(func(o order, _ int64) int64 { return o.TS }))
+		s := stream.From(j, "source", datagen.Source(o.records, generate), sourceTime(o.job))
 		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
 	}, runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
-		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"))
+		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"), runner.WithRegisterer(metrics))
+	state := peakState()
 	outcome, read, rate := "finished", o.records, float64(o.records)*2/3/time.Since(time.Unix(0, steady.Load())).Seconds()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		outcome = "unfinished"
@@ -109,7 +122,7 @@ func measure(ctx context.Context, o options, dir string) error {
 	} else if err != nil {
 		return err
 	}
-	fmt.Printf("%s %s keys=%d %s sum=%d rss=%dMB written=%dMB cpu=%.4fus/rec rate=%.0f/s\n", o.job, o.backend, o.keys, outcome, sum.Load(),
-		process.PeakMemory()>>20, process.Written()>>20, process.CPUTime().Seconds()*1e6/float64(read), rate)
+	fmt.Printf("%s %s keys=%d %s sum=%d state=%dMB rss=%dMB written=%dMB cpu=%.4fus/rec rate=%.0f/s\n", o.job, o.backend, o.keys, outcome, sum.Load(),
+		state>>20, process.PeakMemory()>>20, process.Written()>>20, process.CPUTime().Seconds()*1e6/float64(read), rate)
 	return nil
 }
