@@ -1,11 +1,14 @@
 #!/usr/bin/env bash
-# Compares the exported Go API of the working tree with that of each commit in scripts/releases.txt,
-# using apidiff, and fails on an incompatible change. See docs/operate/upgrading.md.
+# Compares the exported Go API of the working tree with that of released commits, using apidiff, and fails on an
+# incompatible change. See docs/operate/upgrading.md.
+#
+#   scripts/check-api.sh [COMMIT...]    default: each commit in scripts/releases.txt
 #
 # The API of a release is computed once and kept in ${XDG_CACHE_HOME:-$HOME/.cache}/weir.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-mapfile -t releases < scripts/releases.txt
+releases=("$@")
+[ $# -gt 0 ] || mapfile -t releases < scripts/releases.txt
 # Released signatures mention these internal packages, which have moved since. Users cannot import
 # them, but apidiff compares their paths, so each release gets the same moves. Each is FROM:TO, below internal.
 moved=(
