@@ -70,6 +70,8 @@ type Disk struct {
 	growCache func()
 	// filterBytes is the size of the key filters of all tiers.
 	filterBytes atomic.Int64
+	// kept has an element for each local file that stays open.
+	kept chan struct{}
 	// streams has an element for each call of Stream in progress.
 	streams chan struct{}
 	// turns and restores have an element for each Turn and each Reopen in progress.
@@ -94,6 +96,7 @@ type Disk struct {
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
 	d := &Disk{o: o, dir: o.Dir, fs: newCheckedFS(o.FS), slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
+	d.kept = make(chan struct{}, keptFiles)
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {

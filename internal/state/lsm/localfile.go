@@ -9,13 +9,18 @@ import (
 	"github.com/weirstream/weir/internal/state/heap"
 )
 
-// localFile is a heap.LocalFile in the directory of the attempt. It stays open, so on Unix it is still readable after
-// another program has deleted it.
+// keptFiles bounds the local files that stay open, over all tiers. Four joins at parallelism 16 can have 3,000 files, and
+// a process may be limited to 1,024 descriptors. The other files are opened for each read.
+const keptFiles = 256
+
+// localFile is a heap.LocalFile in the directory of the attempt. While it is open, Unix keeps it readable even if another
+// program deletes it.
 type localFile struct {
 	disk *Disk
 	path string
-	// file is open for writing until Seal, and then for reading. It is nil if Seal has failed.
+	// file is open for writing until Seal. Afterwards it is open for reading if kept is true, and otherwise nil.
 	file vfs.File
+	kept bool
 }
 
 // NewFile implements heap.Tier.
@@ -27,7 +32,7 @@ func (t *Tier) NewFile() (heap.LocalFile, error) {
 		return nil, onDisk(err)
 	}
 	d.open.Add(1)
-	return &localFile{d, path, file}, nil
+	return &localFile{disk: d, path: path, file: file}, nil
 }
 
 func (f *localFile) Append(p []byte) error {
@@ -38,14 +43,27 @@ func (f *localFile) Append(p []byte) error {
 func (f *localFile) Seal() error {
 	err := f.file.Close()
 	f.file = nil
-	if err == nil {
+	if err != nil {
+		return onDisk(err)
+	}
+	select {
+	case f.disk.kept <- struct{}{}:
+		f.kept = true
 		f.file, err = f.disk.fs.Open(f.path)
+	default:
 	}
 	return onDisk(err)
 }
 
-func (f *localFile) ReadAt(p []byte, offset int64) error {
-	if n, err := f.file.ReadAt(p, offset); n < len(p) {
+func (f *localFile) ReadAt(p []byte, offset int64) (err error) {
+	file := f.file
+	if !f.kept {
+		if file, err = f.disk.fs.Open(f.path); err != nil {
+			return onDisk(err)
+		}
+		defer file.Close()
+	}
+	if n, err := file.ReadAt(p, offset); n < len(p) {
 		return onDisk(err)
 	}
 	return nil
@@ -60,6 +78,9 @@ func (f *localFile) Remove() {
 	var err error
 	if f.file != nil {
 		err = f.file.Close()
+	}
+	if f.kept {
+		<-f.disk.kept
 	}
 	if err := errors.Join(err, f.disk.fs.Remove(f.path)); err != nil {
 		f.disk.o.Logger.Warn("cannot remove a local file", "path", f.path, "error", err)
