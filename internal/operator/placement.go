@@ -213,7 +213,7 @@ func (k *Keyed) moveToStore(reason string) error {
 	current := c.Current
 	c.Current, k.placement.byTime = stage.Current{}, false
 	level := slog.LevelDebug
-	if keys+records >= noticeableMove {
+	if keys+records >= noticeableMove || k.placement.spilled { // The log has announced the files.
 		level = slog.LevelInfo
 	}
 	if keys+records >= longMove {

@@ -1,6 +1,7 @@
 package join
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"unsafe"
@@ -104,10 +105,10 @@ func (o *intervalOp) route(input int, rows *stage.Rows, toStore func(*stage.Rows
 	l := o.logs
 	for l.prepared = false; o.IsByTime() && !l.prepared; {
 		if err := o.tidyLogs(rows.Len()); err != nil {
-			return o.Fail(err)
+			return o.failLogs(err)
 		}
 		if err := o.findBuckets(input, rows); err != nil {
-			return o.Fail(err)
+			return o.failLogs(err)
 		}
 		l.prepared = true
 		if err := o.FitMemory(); err != nil { // The steps above can fill the store, and this one can replace the index.
@@ -149,12 +150,26 @@ func (o *intervalOp) receiveWithLogs(input int, rows *stage.Rows) error {
 			err = o.addToLog(input, rows, i)
 		}
 		if err != nil {
-			return o.FailKey(err)
+			return o.failRecord(err)
 		}
 	}
 	o.EndBatch()
 	stored.Reset()
 	return o.Main.Err()
+}
+
+// failLogs is Fail for an error that no record has caused, so it names none.
+func (o *intervalOp) failLogs(err error) error {
+	o.Context.Current = stage.Current{}
+	return o.Fail(err)
+}
+
+// failRecord is FailKey, unless the disk has failed.
+func (o *intervalOp) failRecord(err error) error {
+	if errors.Is(err, heap.ErrTier) {
+		return o.failLogs(err)
+	}
+	return o.FailKey(err)
 }
 
 // prefetch starts to load the newest record of a chain if the chain may have a hash.

@@ -21,6 +21,9 @@ const (
 	// Each record tests the filters of the other input's runs. If a log has more than maxRuns, the mergedRuns consecutive
 	// ones with the fewest bytes become one. So a log of up to 12 times its memory is written only once.
 	maxRuns, mergedRuns = 24, 8
+	// The subtask pauses if its files must move to the store, and a checkpoint waits for that. With maxSpilled records, the
+	// pause takes a minute or two of the default timeout of ten.
+	maxSpilled = 8_000_000
 )
 
 // SpilledRecords implements operator.Spiller.
@@ -49,7 +52,7 @@ func (o *intervalOp) Spill() (bool, error) {
 	l := o.logs
 	o.expireLogs()
 	first, second := l.logs[0].memory.Bytes(), l.logs[1].memory.Bytes()
-	if first+second < l.runBytes()/2+recordlog.RunCost {
+	if first+second < l.runBytes()/2+recordlog.RunCost || o.SpilledRecords() >= maxSpilled {
 		return false, nil
 	}
 	log := &l.logs[flag(second > first)]

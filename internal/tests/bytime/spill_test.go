@@ -150,8 +150,8 @@ func fillFiles(t *testing.T) (s *subtask, readAll func() error) {
 
 func requireDiskError(t *testing.T, err error, cause string) {
 	t.Helper()
-	if !errors.Is(err, heap.ErrTier) || !strings.Contains(err.Error(), cause) || !strings.Contains(err.Error(), "state.backend.lsm.dir") {
-		t.Errorf("the error is %v, want one of the disk with %q and a remedy", err, cause)
+	if !errors.Is(err, heap.ErrTier) || !strings.Contains(err.Error(), cause) || !strings.Contains(err.Error(), "state.backend.lsm.dir") || strings.Contains(err.Error(), `key "`) {
+		t.Errorf("the error is %v, want one of the disk with %q and a remedy, and without a key", err, cause)
 	}
 }
 
