@@ -2,9 +2,8 @@ package lsm
 
 import (
 	"bytes"
+	"hash/maphash"
 	"sync/atomic"
-
-	"github.com/zeebo/xxh3"
 
 	"github.com/weirstream/weir/internal/state/bloom"
 )
@@ -36,6 +35,7 @@ const (
 type keyFilter struct {
 	// bits is nil before the first scan, and if the keys are too many.
 	bits bloom.Filter
+	seed maphash.Seed
 	// While scanning is true, the filter covers only the keys before next.
 	scanning bool
 	next     []byte
@@ -49,14 +49,14 @@ type keyFilter struct {
 
 // add must be called for each key that is written.
 func (f *keyFilter) add(key []byte) {
-	if f.bits == nil || f.bits.Add(xxh3.Hash(key)) {
+	if f.bits == nil || f.bits.Add(maphash.Bytes(f.seed, key)) {
 		f.added.Add(1)
 	}
 }
 
 // excludes reports whether a key is known to have no row.
 func (f *keyFilter) excludes(key []byte) bool {
-	return f.bits != nil && !f.bits.MayHave(xxh3.Hash(key)) && (!f.scanning || bytes.Compare(key, f.next) < 0)
+	return f.bits != nil && !f.bits.MayHave(maphash.Bytes(f.seed, key)) && (!f.scanning || bytes.Compare(key, f.next) < 0)
 }
 
 // maintainFilter begins or continues the scan, as far as the misses have paid for it. cached is the size of the store.
@@ -103,7 +103,7 @@ func (t *Tier) replaceFilter(size int64) {
 	change := -f.bits.Bytes()
 	f.bits = nil
 	if size > 0 {
-		f.bits = bloom.New(8 * size)
+		f.bits, f.seed = bloom.New(8*size), maphash.MakeSeed()
 	}
 	change += f.bits.Bytes()
 	t.disk.filterBytes.Add(change)
@@ -119,7 +119,7 @@ func (t *Tier) scanKeys(limit int64) error {
 			return false, nil
 		}
 		if f.bits != nil {
-			f.bits.Add(xxh3.Hash(key))
+			f.bits.Add(maphash.Bytes(f.seed, key))
 		}
 		f.keys++
 		f.cost += 1 + int64(len(row)/rowUnit)
