@@ -8,7 +8,7 @@ import (
 )
 
 // This file accounts for the memory of open databases. If Pebble's part of the memory does not cover a database for
-// each store, it goes to the shared database. The cached entries then make room for each database that stays open.
+// each store, it goes to the shared database. In either case the cached entries make room for each database that stays open.
 const (
 	// Pebble's part covers a database for each storeMemory bytes. The process has room for freeStores more.
 	storeMemory, freeStores = 8 << 20, 4
@@ -20,7 +20,7 @@ const (
 	recallInterval = 100 * time.Millisecond
 )
 
-// databases counts the databases that stay open beside the shared database.
+// databases counts the databases that stay open, apart from the shared database.
 type databases struct {
 	mu   sync.Mutex
 	open int
@@ -35,27 +35,33 @@ func (o *Options) coveredStores() int { return int(o.Memory/storeMemory) + freeS
 // parks reports whether tiers park their databases while those are small.
 func (o *Options) parks() bool { return o.Stores > o.coveredStores() }
 
+// perDatabase returns the bytes that an open database takes from the cached entries, and the room in the cache that it
+// gets for its memtables in return. With 256 MB and two stores it takes 8 MB; see memTableShare.
+func (o *Options) perDatabase() (cost, room int64) {
+	if o.parks() {
+		return databaseCost, 2 * minMemTable
+	}
+	cost = min(o.Memory/memTableShare/2/int64(max(o.Stores, 1)), maxMemTable*pebbleCost)
+	return cost, cost / pebbleCost
+}
+
 // spareMemTables returns the room in the cache for the memtables of further databases, if some are open.
 func (o *Options) spareMemTables(open int) int {
-	if !o.parks() {
-		return 0
-	}
-	return 2 * minMemTable * max(o.Stores-open, 0)
+	_, room := o.perDatabase()
+	return int(room) * max(o.Stores-open, 0)
 }
 
 // countDatabases adds n to the number of databases that stay open.
 func (d *Disk) countDatabases(n int) {
-	if !d.o.parks() {
-		return
-	}
 	all := &d.databases
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	all.open += n
-	d.budget.Withhold(int64(n) * databaseCost)
+	cost, _ := d.o.perDatabase()
+	d.budget.Withhold(int64(n) * cost)
 	all.release()
 	all.release = d.cache.Reserve(d.o.spareMemTables(all.open))
-	if all.open > d.o.coveredStores() && d.o.Memory != memory.NoBudget && !all.warned {
+	if d.o.parks() && all.open > d.o.coveredStores() && d.o.Memory != memory.NoBudget && !all.warned {
 		all.warned = true
 		d.o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks with large state, so the process may need more than twice that amount; raise it or lower the parallelism",
 			"subtasks", all.open, "bytes", d.o.Memory, "needed_so_far", int64(all.open-freeStores)*storeMemory)

@@ -24,6 +24,9 @@ const (
 	// 1/pebbleShare of the memory goes to the block cache and memtables. Rows are in hash order, so
 	// caching a data block is of little use: the cache is for indexes and filters.
 	pebbleShare = 8
+	// The memtables take 1/memTableShare of the memory: half of Pebble's part, and as much again from the cached entries once
+	// their databases are open. Each flush spans all keys, so smaller memtables make compactions rewrite the same rows more often.
+	memTableShare = 8
 	// Each entry of a spilled map is a row, which the indexes and filters must cover. So once such an entry is read from
 	// the disk, another 1/moreCacheShare moves from the cached entries to the block cache: 64 of 256 MB.
 	moreCacheShare = 4
@@ -114,7 +117,8 @@ func Open(o Options) (*Disk, error) {
 			"subtasks", o.Stores, "bytes", o.Memory, "needed", want)
 	}
 	pebbles, more := o.Memory/pebbleShare, o.Memory/moreCacheShare
-	memTables, turns := 2*int64(o.Stores)*int64(d.memTable(o.Stores)), o.coveredStores() // Pebble takes memtables out of the cache.
+	// Pebble takes memtables out of the cache. These are the bytes that the spare room does not cover.
+	memTables, turns := 2*int64(o.Stores)*int64(d.memTable(o.Stores))-int64(o.spareMemTables(0)), o.coveredStores()
 	if o.parks() {
 		memTables, turns = 2*int64(d.sharedMemTable()), max(cap(d.streams), 2)
 		more /= 2 // The other half covers the batches between the many subtasks.

@@ -193,13 +193,17 @@ func TestPebbleStaysWithinItsMemoryShare(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.Close()
+	if got := d.Share().Room(); got != given-given/pebbleShare {
+		t.Errorf("without a database, the entries may take %d bytes", got)
+	}
+	d.countDatabases(stores)
 	d.growCache()
 	entries := d.Share().Room()
 	if got := d.cache.MaxSize()*pebbleCost + entries; got != given {
 		t.Errorf("the block cache and the entries take %d bytes, want %d", got, given)
 	}
-	if got := 2 * stores * int64(d.memTable(stores)) * pebbleCost; got != given/pebbleShare/2 {
-		t.Errorf("memtables take %d bytes, want %d", got, given/pebbleShare/2)
+	if got := 2 * stores * int64(d.memTable(stores)) * pebbleCost; got != given/memTableShare {
+		t.Errorf("memtables take %d bytes, want %d", got, given/memTableShare)
 	}
 }
 

@@ -97,9 +97,9 @@ func (d *Disk) l0Threshold() int {
 	return 4
 }
 
-// memTable returns the size of a memtable. Two memtables per database take half of Pebble's memory.
+// memTable returns the size of a memtable. The two memtables of each database together take 1/memTableShare of the memory.
 func (d *Disk) memTable(databases int) uint64 {
-	n := d.o.Memory / pebbleShare / pebbleCost / 4 / int64(max(databases, 1))
+	n := d.o.Memory / memTableShare / pebbleCost / 2 / int64(max(databases, 1))
 	return uint64(min(max(n, minMemTable), maxMemTable))
 }
 
