@@ -2,6 +2,7 @@ package stage
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"unsafe"
 
@@ -20,11 +21,17 @@ type Emitter struct {
 	// passed is the batch of Pass.
 	passed Rows
 	origin expansion
+
+	// Emit borrows the memory of rows from spare, and Flush returns it in lender. Otherwise each emitter would keep the memory
+	// of its largest batch, which is 41 MB in all for bench/shop at -p 16 -scale 20.
+	spare  *sync.Pool
+	lender *Rows
 }
 
 // NewEmitter returns an emitter without receivers. Its batch grows on demand.
 func NewEmitter(records *erased.Type) *Emitter {
-	return &Emitter{limit: BatchLimit(records), rows: Rows{Layout: &Layout{Records: records}}}
+	spare := batchShape{records: records.Reflect}.pool()
+	return &Emitter{limit: BatchLimit(records), rows: Rows{Layout: &Layout{Records: records}}, spare: spare}
 }
 
 // Records returns the type of the records.
@@ -48,11 +55,30 @@ func (e *Emitter) Connected() bool { return e != nil && len(e.to) > 0 }
 // Emit appends a copy of *v, and passes the batch on if it is full. A receiver's error is kept for
 // Flush and Err.
 func (e *Emitter) Emit(v erased.Ref, time int64) {
+	if e.rows.Vals.Cap == 0 {
+		e.borrow()
+	}
 	e.Records().Append(&e.rows.Vals, v)
 	e.rows.Times = append(e.rows.Times, time)
 	if len(e.rows.Times) >= e.limit {
 		e.pass()
 	}
+}
+
+func (e *Emitter) borrow() {
+	e.lender, _ = e.spare.Get().(*Rows)
+	if e.lender == nil {
+		e.lender = new(Rows)
+	}
+	e.rows.Vals, e.rows.Times = e.lender.Vals, e.lender.Times
+}
+
+// giveBack undoes borrow. The batch must be empty.
+func (e *Emitter) giveBack() {
+	e.lender.Vals, e.lender.Times = e.rows.Vals, e.rows.Times
+	e.spare.Put(e.lender)
+	e.lender = nil
+	e.rows.Vals, e.rows.Times = erased.Slice{}, nil
 }
 
 // Out is an Emitter of records of the type T.
@@ -95,18 +121,14 @@ func (e *Emitter) Flush() error {
 	if e.rows.Vals.Len > 0 {
 		e.pass()
 	}
+	if e.lender != nil {
+		e.giveBack()
+	}
 	return e.err
 }
 
 // Len returns the number of collected records.
 func (e *Emitter) Len() int { return e.rows.Vals.Len }
-
-// Shrink is Flush, and also frees the memory of the batch.
-func (e *Emitter) Shrink() error {
-	err := e.Flush()
-	e.rows.Vals, e.rows.Times = erased.Slice{}, nil
-	return err
-}
 
 // Pass flushes the collected records and then passes on these records without copying them.
 func (e *Emitter) Pass(vals erased.Slice, times []int64, origin Origin) error {

@@ -49,12 +49,12 @@ func setRevision(c *declare.Call) {
 	})
 }
 
-// FinishLoad implements stage.LoadAware. Later changes rarely need batches as large as those of the load.
+// FinishLoad implements stage.LoadAware.
 func (k *keyed) FinishLoad() error {
 	if err := k.repeatRows(); err != nil {
 		return err
 	}
-	return k.Main.Shrink()
+	return k.Main.Flush()
 }
 
 // repeatedBatch is the number of repeated rows from which an operator passes them on. All subtasks repeat their rows at
