@@ -98,10 +98,24 @@ func (k *Keyed) Place(rows *stage.Rows) error {
 
 // leaveTier lets a store that uses the disk return to memory, before a batch of records begins.
 func (k *Keyed) leaveTier(records int) {
-	if c := k.Context; c.Tier != nil && k.main.LeaveTier(records) {
+	c := k.Context
+	if c.Tier == nil || !k.main.IsSurveyDue(records) {
+		return
+	}
+	done := k.beginDiskWork()
+	defer done()
+	if k.main.LeaveTier() {
 		k.placement.onDisk = k.placement.op != nil
 		c.Logger.Info("the state fits in state.backend.lsm.memory again, and has left the local disk", "keys", k.Len())
 	}
+}
+
+// beginDiskWork is stage.Context.OnDiskWork.
+func (k *Keyed) beginDiskWork() (done func()) {
+	if k.Context.OnDiskWork == nil {
+		return func() {}
+	}
+	return k.Context.OnDiskWork()
 }
 
 // FitMemory moves state by time to local files or to the store if the memory of a tier runs short. Place includes it. An
@@ -132,6 +146,8 @@ func (k *Keyed) spill() (spilled bool, err error) {
 	if !ok {
 		return false, nil
 	}
+	done := k.beginDiskWork()
+	defer done()
 	current := c.Current
 	c.Current = stage.Current{}
 	if spilled, err = op.Spill(); err != nil {
@@ -147,6 +163,12 @@ func (k *Keyed) spill() (spilled bool, err error) {
 
 // NewLocalFile creates a file for a Spiller.
 func (k *Keyed) NewLocalFile() (heap.LocalFile, error) { return k.main.NewLocalFile() }
+
+// CopyToTier writes the result of FreezeByTime to the tier, for the MoveToStore of a Spiller. The conditions of
+// heap's LoadSupplement apply.
+func (k *Keyed) CopyToTier() error {
+	return k.main.LoadSupplement(k.Context.Context, k.placement.op.FreezeByTime())
+}
 
 // charge counts the state by time against the memory of the tier, if there is one. It reports whether there is also
 // room for the tables of the side stores to double, and for a snapshot to sort the logs.
@@ -219,6 +241,8 @@ func (k *Keyed) moveToStore(reason string) error {
 	if keys+records >= longMove {
 		c.Logger.Info("the subtask pauses to store by key what it has stored by time", "reason", reason, "keys", keys, "records", records)
 	}
+	done := k.beginDiskWork()
+	defer done()
 	k.main.AbsorbSupplement()
 	if err := k.placement.op.MoveToStore(); err != nil {
 		return err

@@ -166,7 +166,7 @@ func (a *attempt) workerConfig() worker.Config {
 		Checkpoint: o.Checkpoint, BufferTimeout: o.BufferTimeout, WatermarkInterval: o.WatermarkInterval,
 		Batch: a.job.batch, Now: a.now, Pool: a.job.pool, Logger: a.job.log, OperatorLogger: o.Logger,
 		Blobs: a.progress.observe(a.blobs), FirstCheckpoint: recorded.NextID, PublishFrom: recorded.Reprocess.PublishFrom,
-		OnFlush: func() func() { return a.progress.assume(o.Checkpoint.Timeout) }, OnCaughtUp: a.suspendWhenCaughtUp(),
+		OnDiskWork: func() func() { return a.progress.assume(o.Checkpoint.Timeout) }, OnCaughtUp: a.suspendWhenCaughtUp(),
 	}
 	if o.StateBackend == LSM {
 		c.LSM = &worker.LSMConfig{Dir: o.LSMDir, Memory: o.LSMMemory}

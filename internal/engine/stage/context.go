@@ -41,6 +41,11 @@ type Context struct {
 	Tier func(o *heap.Options) error
 	// Post is Task.PostCall. It is nil without a Tier, and if no task runs the operator.
 	Post func(call func() error)
+	// OnDiskWork is called before the operator pauses to move state to or from the local disk, and done afterwards. A stop
+	// counts that time as progress. It may be nil.
+	OnDiskWork func() (done func())
+	// MaxSpilled bounds the bytes of state by time in local files, all of which each checkpoint writes.
+	MaxSpilled int64
 	// Incremental is true if checkpoints of state in memory store only the changes.
 	Incremental bool
 	// Now is the wall clock in ms since the epoch: processing time and TTL.

@@ -78,7 +78,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	}
 	blobs, dir := b.Target.Blobs, b.Target.Dir
 	// The flush to the local disk cannot report its progress.
-	flushed := s.worker.cfg.OnFlush()
+	flushed := s.worker.cfg.OnDiskWork()
 	err := flushDirty(parts, allowsOwnFiles(b))
 	flushed()
 	if err != nil {

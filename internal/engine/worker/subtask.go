@@ -98,7 +98,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Utilization: c.Utilization,
 		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
 		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads, Epoch: w.epochConfig(s.stage, &c),
-		OnCaughtUp: w.cfg.OnCaughtUp,
+		OnCaughtUp: w.cfg.OnCaughtUp, LongQueuesInLoad: w.cfg.allowsLongQueues(),
 	}
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
@@ -176,6 +176,8 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	c.WatermarkFloor = sub.From.watermarkFloor(c)
 	if w.disk != nil {
 		c.Tier, c.Post = keyed.openTier, func(call func() error) { s.PostCall(call) }
+		c.OnDiskWork = cfg.OnDiskWork
+		c.MaxSpilled = cfg.maxSpilled(s.stage.Parallelism)
 	}
 	if cfg.Checkpoint.Interval > 0 {
 		c.CheckpointInterval, c.CheckpointTimeout = cfg.Checkpoint.Interval.Milliseconds(), cfg.Checkpoint.Timeout.Milliseconds()

@@ -42,9 +42,9 @@ type Config struct {
 	// Stepped makes a subtask write its snapshots on the goroutine that drives it. See also
 	// stage.Context.Stepped.
 	Stepped bool
-	// OnFlush is called before dirty state is flushed to the local disk, a step that
+	// OnDiskWork is called before state is moved to or from the local disk, a step that
 	// cannot report its progress, and done is called afterwards. It may be nil.
-	OnFlush func() (done func())
+	OnDiskWork func() (done func())
 	// OnCaughtUp is as in stage.TaskConfig.
 	OnCaughtUp func()
 	// Logger receives the worker's own messages. The loggers of the operators are
@@ -88,8 +88,8 @@ type Worker struct {
 // New returns a worker, and opens the local disk if the job needs it. Close must
 // follow unless there is an error.
 func New(c Config) (*Worker, error) {
-	if c.OnFlush == nil {
-		c.OnFlush = func() func() { return func() {} }
+	if c.OnDiskWork == nil {
+		c.OnDiskWork = func() func() { return func() {} }
 	}
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
 	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}

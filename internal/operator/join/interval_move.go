@@ -1,7 +1,6 @@
 package join
 
 import (
-	"context"
 	"slices"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -11,44 +10,38 @@ import (
 // This file moves records from the logs to the timelines of their keys. The records of a log move in the order of their
 // arrival, at least for each key and time, because a timeline keeps that order. No batch may be in progress.
 
-// MoveToStore implements operator.ByTime. It frees each file and segment at once, so that the store can reuse the memory.
+// MoveToStore implements operator.ByTime.
 func (o *intervalOp) MoveToStore() error {
 	l := o.logs
 	o.expireLogs()
 	l.index.close(o.Context.Pool)
 	l.crowded, l.buckets = nil, nil
+	move := o.moveSegments
+	if o.SpilledRecords() > 0 { // The cache would evict nearly all keys again, in a pause several times as long.
+		move = o.CopyToTier
+	}
+	if err := move(); err != nil {
+		return o.Fail(err)
+	}
 	for input := range l.logs {
-		if err := o.moveLog(input); err != nil {
-			return o.Fail(err)
-		}
+		l.logs[input].clear()
 	}
 	l.found, l.blocks = nil, nil
 	return nil
 }
 
-func (o *intervalOp) moveLog(input int) error {
-	l, log := o.logs, &o.logs.logs[input]
+// moveSegments frees each segment at once, so that the store can reuse the memory.
+func (o *intervalOp) moveSegments() error {
+	l := o.logs
 	l.found = l.found[:0]
-	collect := l.collector(log)
-	move := func() error {
-		if err := context.Cause(o.Context.Context); err != nil { // Files can take minutes to move.
-			return err
-		}
-		return o.moveFound(input)
-	}
-	for len(log.runs) > 0 {
-		if err := log.runs[0].Scatter(collect, move); err != nil {
-			return err
-		}
-		log.dropRuns(0, 1)
-	}
-	for ; len(log.segments) > 0; log.dropFirst() {
-		log.segments[0].Each(o.Cursor.Arena.View(), collect)
-		if err := o.moveFound(input); err != nil {
-			return err
+	for input := range l.logs {
+		for log := &l.logs[input]; len(log.segments) > 0; log.dropFirst() {
+			log.segments[0].Each(o.Cursor.Arena.View(), l.collector(log))
+			if err := o.moveFound(input); err != nil {
+				return err
+			}
 		}
 	}
-	log.untilCheck, log.owed = 0, 0
 	return nil
 }
 

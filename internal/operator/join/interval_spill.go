@@ -21,9 +21,6 @@ const (
 	// Each record tests the filters of the other input's runs. If a log has more than maxRuns, the mergedRuns consecutive
 	// ones with the fewest bytes become one. So a log of up to 12 times its memory is written only once.
 	maxRuns, mergedRuns = 24, 8
-	// The subtask pauses if its files must move to the store, and a checkpoint waits for that. With maxSpilled records, the
-	// pause takes a minute or two of the default timeout of ten.
-	maxSpilled = 8_000_000
 )
 
 // SpilledRecords implements operator.Spiller.
@@ -46,13 +43,24 @@ func (l *intervalLogs) runBytes() (n int) {
 	return n
 }
 
+// fileBytes returns the size of the files of all runs.
+func (l *intervalLogs) fileBytes() (n int64) {
+	for i := range l.logs {
+		for _, run := range l.logs[i].runs {
+			n += run.FileBytes()
+		}
+	}
+	return n
+}
+
 // Spill implements operator.Spiller. It refuses once the runs take twice as much memory as the segments, because further
 // runs would be ever smaller. With records of 200 bytes, the files then have about 25 times the size of the memory.
+// It also refuses once the files have reached stage.Context.MaxSpilled.
 func (o *intervalOp) Spill() (bool, error) {
 	l := o.logs
 	o.expireLogs()
 	first, second := l.logs[0].memory.Bytes(), l.logs[1].memory.Bytes()
-	if first+second < l.runBytes()/2+recordlog.RunCost || o.SpilledRecords() >= maxSpilled {
+	if first+second < l.runBytes()/2+recordlog.RunCost || l.fileBytes() >= o.Context.MaxSpilled {
 		return false, nil
 	}
 	log := &l.logs[flag(second > first)]

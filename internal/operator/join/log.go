@@ -121,6 +121,15 @@ func (l *log) dropFirst() {
 	l.segments, l.tail = l.segments[1:], l.tail+1<<recordlog.OffsetBits
 }
 
+// clear removes all records.
+func (l *log) clear() {
+	l.dropRuns(0, len(l.runs))
+	for len(l.segments) > 0 {
+		l.dropFirst()
+	}
+	l.untilCheck, l.owed = 0, 0
+}
+
 // oldest returns a copy of the list of the first n segments.
 func (l *log) oldest(n int) []recordlog.Segment {
 	segments := make([]recordlog.Segment, n)

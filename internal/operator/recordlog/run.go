@@ -3,7 +3,6 @@ package recordlog
 import (
 	"cmp"
 	"hash/crc32"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 	"unsafe"
@@ -112,23 +111,6 @@ func (r *Run) withHash(buf *[]byte, hash uint32, fn func(i uint32, record *Recor
 			fn(i, record)
 		}
 	})
-}
-
-// Scatter calls fn with all records that were not taken, and regularly calls flush, until which the records are valid.
-// The records of a key are in order. The blocks are shuffled, because keys in hash order would cluster in a table.
-func (r *Run) Scatter(fn func(Position, *Record), flush func() error) error {
-	var buf []byte
-	for _, b := range rand.New(rand.NewPCG(1, 1)).Perm(len(r.blocks)) {
-		err := r.read(&buf, b, b+1, func(_ uint32, record *Record) { fn(Position(record.Note), record) })
-		if err == nil && len(buf) >= writeBytes {
-			err = flush()
-			buf = buf[:0]
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return flush()
 }
 
 // blockOf returns the first block that has a rank or a higher one, or else the number of blocks.

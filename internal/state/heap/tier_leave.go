@@ -50,10 +50,10 @@ func (s *survey) add(row []byte, bytes int) bool {
 	return s.bytes <= s.limit
 }
 
-// LeaveTier counts input records, and moves all state from the tier to memory if a survey is due and finds that it
-// fits. It reports whether it has. No batch may be bound, and the store must have a tier.
-func (c *core) LeaveTier(records int) bool {
-	b, l := &c.cache, &c.cache.leaving
+// IsSurveyDue counts input records, and reports whether LeaveTier should be called. No batch may be bound, and the
+// store must have a tier.
+func (c *core) IsSurveyDue(records int) bool {
+	l := &c.cache.leaving
 	if !l.allowed || c.CanSupplement() {
 		return false
 	}
@@ -62,9 +62,13 @@ func (c *core) LeaveTier(records int) bool {
 		return false
 	}
 	c.Release()
-	if len(c.pending) > 0 || c.holders.Load() > 1 { // A snapshot still reads the tier.
-		return false
-	}
+	return len(c.pending) == 0 && c.holders.Load() <= 1 // Otherwise a snapshot still reads the tier.
+}
+
+// LeaveTier moves all state from the tier to memory if a survey finds that it fits. It reports whether it has.
+// It must directly follow a call of IsSurveyDue that has returned true.
+func (c *core) LeaveTier() bool {
+	b, l := &c.cache, &c.cache.leaving
 	s := survey{absent: make([]uint32, len(c.tables))}
 	fits, err := c.survey(&s)
 	l.wait = max(s.cost*recordsPerSurveyedRow, minLeaveWait)

@@ -130,6 +130,42 @@ func TestJoinFarAboveItsBudgetStaysByTime(t *testing.T) {
 	}
 }
 
+// A checkpoint writes all files, so their bound keeps it within its timeout. A stop must know of each pause.
+func TestFilesAtTheirBoundMoveToTheStore(t *testing.T) {
+	t.Parallel()
+	const budget, steps = 4 << 20, 150
+	add := join(0, time.Second)
+	got, want := newSpilling(t, add, budget), newSubtask(t, add, full)
+	got.maxSpilled = budget
+	got.restart(false)
+	for step := range int64(steps) {
+		spilled, announced := got.spilledRecords(), got.diskWork
+		got.push(true, uniqueKeys(step))
+		want.push(true, uniqueKeys(step))
+		if got.spilledRecords() != spilled && got.diskWork == announced {
+			t.Fatalf("the files went from %d to %d records in a pause that was not announced", spilled, got.spilledRecords())
+		}
+		if spilled > 0 && !got.isByTime() && got.entries() > 1000 {
+			t.Errorf("%d keys have passed through the cache", got.entries())
+		}
+	}
+	if got.isByTime() || len(got.runFiles()) > 0 {
+		t.Fatalf("%d records are still in files", got.spilledRecords())
+	}
+	requireSameSnapshots(t, got.encode(got.freeze()), want.encode(want.freeze()))
+	for _, s := range []*subtask{got, want} {
+		for step := range int64(steps) {
+			s.push(false, uniqueKeys(step)[:50])
+			s.advance(step)
+		}
+		s.advance(steps + time.Second.Milliseconds())
+	}
+	if left := got.encode(got.freeze()); len(left) > 0 || len(got.results) != steps*50 {
+		t.Errorf("%d results, want %d; %d sections have not expired", len(got.results), steps*50, len(left))
+	}
+	requireSameResults(t, got, want)
+}
+
 // fillFiles returns a subtask that has written files, and the function that asks for all their records.
 func fillFiles(t *testing.T) (s *subtask, readAll func() error) {
 	const steps = 40
@@ -168,6 +204,11 @@ func TestDamagedFileFailsTheSubtaskAndItsCheckpoint(t *testing.T) {
 		check(t, damage(s.runFiles()[0]))
 		requireDiskError(t, s.take(snapshot.Checkpoint).store(), cause)
 		requireDiskError(t, readAll(), cause)
+
+		s, _ = fillFiles(t)
+		check(t, damage(s.runFiles()[0]))
+		s.toggleMemory() // The files move to the store.
+		requireDiskError(t, s.tryPush(true, uniqueKeys(100)), cause)
 	}
 }
 

@@ -3,6 +3,7 @@
 package bytime
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
@@ -73,6 +74,9 @@ type subtask struct {
 	budget *memory.Budget
 	// short is true while the common memory is taken.
 	short bool
+	// maxSpilled is 0 for no bound. diskWork counts the pauses that the operator has announced and ended.
+	maxSpilled int64
+	diskWork   int
 	// posted has the calls with which the operator has woken its task.
 	posted []func() error
 
@@ -144,7 +148,8 @@ func (s *subtask) open(from *stage.Restore) {
 		Incremental: s.setting == incremental, Logger: slog.New(slog.DiscardHandler), Metrics: s.metrics, Now: func() int64 { return 0 },
 	}
 	if s.setting == onLSM || s.setting == storeOnly {
-		c.Tier = s.openTier
+		c.Tier, c.MaxSpilled = s.openTier, cmp.Or(s.maxSpilled, math.MaxInt64)
+		c.OnDiskWork = func() func() { return func() { s.diskWork++ } }
 		c.Post = func(call func() error) { s.posted = append(s.posted, call) }
 	}
 	check(s.t, s.op.Open(c))
