@@ -85,13 +85,13 @@ step_newest_deps() {
 # The tag checks the type of every erased.Ref and every access to state memory; see internal/gotype/erased and
 # internal/state/memory. Nearly all the time of the short form goes to compiling.
 step_invariants_short() {
-  go test -tags disable_grpc_modules,invariants -ldflags=-w ./internal/gotype/erased ./stream ./table ./internal/tests/operators
+  go test -tags disable_grpc_modules,invariants ./internal/gotype/erased ./stream ./table ./internal/tests/operators
 }
 
 step_invariants() {
-  go test -tags disable_grpc_modules,long,invariants -ldflags=-w -timeout 20m \
+  go test -tags disable_grpc_modules,long,invariants -timeout 20m \
     ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,tests/async,tests/operators,tests/tables}
-  go test -tags disable_grpc_modules,long,invariants -ldflags=-w -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
+  go test -tags disable_grpc_modules,long,invariants -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
     ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/pane,windows/general,timeline} ./internal/tests/{aggregates,bytime,windows}
 }
 
@@ -129,12 +129,7 @@ step_race_all() {
 
 step_kafka() {
   prepare_kafka
-  # The suite mostly waits for the broker, so the idle time compiles for the race step.
-  if [[ " ${steps[*]} " == *" race "* ]]; then
-    nice -n 19 go list -race -export -test "${concurrent_packages[@]}" "${backend_packages[@]}" > /dev/null &
-  fi
   with_broker v2 19192 short_kafka_suite
-  wait
 }
 
 step_kafka_all() {
@@ -166,7 +161,7 @@ step_kill_matrix() {
 step_upgrade() {
   scripts/build-upgrade-jobs.sh "$work/upgrade"
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
-  real_tests ./internal/tests/upgrade ^TestReal "WEIR_POSTGRES=$work/postgres" "WEIR_UPGRADE_JOBS=$work/upgrade" "GOFLAGS=$GOFLAGS -ldflags=-w"
+  real_tests ./internal/tests/upgrade ^TestReal "WEIR_POSTGRES=$work/postgres" "WEIR_UPGRADE_JOBS=$work/upgrade"
   stop_servers
 }
 
@@ -246,8 +241,8 @@ step_debezium() {
 step_examples() {
   local bin=$work/bin status=0
   need curl curl
-  # One command builds the programs concurrently, and -w halves the time to link each.
-  go build -ldflags=-w -o "$bin/" ./examples/... ./cmd/weir
+  # One command builds the programs concurrently.
+  go build -o "$bin/" ./examples/... ./cmd/weir
   "$bin/keyedhistory" run
   "$bin/buffering" run --checkpoint-dir "$work/buffering"
   "$bin/ownmeters" run --checkpoint-dir "$work/ownmeters"
@@ -286,7 +281,7 @@ step_platforms() {
     GOOS=${platform%/*} GOARCH=${platform#*/} go -C "$thirdparty" vet -gcflags='all=-N -l -dwarf=false' ./...
   done
   for program in ./cmd/weir ./examples/quickstart; do
-    CGO_ENABLED=0 go build -ldflags=-w -o "$work/static" "$program"
+    CGO_ENABLED=0 go build -o "$work/static" "$program"
     [[ $(LC_ALL=C ldd "$work/static" 2>&1 || true) == *"not a dynamic executable"* ]] || fail "$program is not static with CGO_ENABLED=0"
     echo "$program is static"
   done
@@ -316,8 +311,8 @@ step_arm64() {
 step_jetstream() {
   local -x WEIR_NATS
   WEIR_NATS=$(scripts/nats/nats.sh install)
-  real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -ldflags=-w -parallel=8"
-  real_tests ./examples/jetstream ^TestReal "GOFLAGS=$GOFLAGS -ldflags=-w"
+  real_tests ./connector/jetstream ^TestReal "GOFLAGS=$GOFLAGS -parallel=8"
+  real_tests ./examples/jetstream ^TestReal
 }
 
 step_jetstream_all() {
@@ -328,7 +323,7 @@ step_jetstream_all() {
   oldest=$(NATS_VERSION=2.12.15 scripts/nats/nats.sh install)
   # These tests need a partial batch in a full account, where 2.12 leaves a gap instead.
   local partial='GapAfterARestartOfAFullServer|PurgeOfAFullAccount|CountOfAPartialBatchExpires'
-  real_tests ./connector/jetstream '^Test(Real|Slow|Oldest)' "WEIR_NATS=$oldest" "GOFLAGS=$GOFLAGS -ldflags=-w -parallel=8 -skip=$partial"
+  real_tests ./connector/jetstream '^Test(Real|Slow|Oldest)' "WEIR_NATS=$oldest" "GOFLAGS=$GOFLAGS -parallel=8 -skip=$partial"
   real_tests ./examples/jetstream ^TestReal "WEIR_NATS=$oldest"
   real_tests ./examples/jetstream ^TestReal
   build_kill_matrix
@@ -539,7 +534,7 @@ whole_kill_matrix() { # [FLAG...]
   kill_matrix 'EveryPoint|Stops|Paused|AtLeastOnce|EventTime|SetAside' "$@"
 }
 
-build_kill_matrix() { go test -c -tags killpoints -ldflags=-w -o "$work/killmatrix" ./internal/tests/killmatrix; }
+build_kill_matrix() { go test -c -tags killpoints -o "$work/killmatrix" ./internal/tests/killmatrix; }
 
 # kill_matrix uses an in-process broker unless the flags name brokers.
 kill_matrix() { # TESTS [FLAG...]
@@ -603,8 +598,6 @@ concurrently() { # COMMAND...
 
 stop_servers() {
   local dir
-  # shellcheck disable=SC2046 # The output is a list of process ids.
-  kill $(jobs -p) 2> /dev/null || true
   for dir in "$work"/{kafka-*,flink,s3,azurite,hdfs,registry,rabbitmq}; do
     [ -d "$dir" ] || continue
     local name=${dir##*/}

@@ -22,7 +22,7 @@ install() {
     local build
     build=$(mktemp -d "$dist/build-XXXXXX")
     # The compiler's settings are the defaults, so the build reuses the cached standard library.
-    GOBIN=$build GOFLAGS='' go install -ldflags='-s -w' "github.com/nats-io/nats-server/v2@$version"
+    GOBIN=$build GOFLAGS='' GOGC=400 go install -ldflags='-s -w' "github.com/nats-io/nats-server/v2@$version"
     mv "$build/nats-server" "$server"
     rmdir "$build"
   fi

@@ -21,7 +21,9 @@ install() {
   mkdir -p "$dist"
   local build
   build=$(mktemp -d "$dist/build-XXXXXX")
-  GOBIN=$build GOFLAGS='' CGO_ENABLED=0 go install -ldflags='-s -w' "github.com/versity/versitygw/cmd/versitygw@$version"
+  # The build reuses the cached standard library. The SDKs are large, and a server on a directory hardly runs their code.
+  GOBIN=$build GOFLAGS='' GOGC=400 go install -gcflags=github.com/{aws,Azure,hashicorp}/...='-N -l -dwarf=false' \
+    -ldflags='-s -w' "github.com/versity/versitygw/cmd/versitygw@$version"
   mv "$build/versitygw" "$server"
   rmdir "$build"
 }
