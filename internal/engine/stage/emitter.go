@@ -23,14 +23,15 @@ type Emitter struct {
 	origin expansion
 
 	// Emit borrows the memory of rows from spare, and Flush returns it in lender. Otherwise each emitter would keep the memory
-	// of its largest batch, which is 41 MB in all for bench/shop at -p 16 -scale 20.
+	// of its largest batch, which is 41 MB in all for bench/shop at -p 16 -scale 20. Out and EmitAt do not borrow, because
+	// every job compiles their code again.
 	spare  *sync.Pool
 	lender *Rows
 }
 
 // NewEmitter returns an emitter without receivers. Its batch grows on demand.
 func NewEmitter(records *erased.Type) *Emitter {
-	spare := batchShape{records: records.Reflect}.pool()
+	spare := batchShape{records: records.Reflect, ofEmitter: true}.pool()
 	return &Emitter{limit: BatchLimit(records), rows: Rows{Layout: &Layout{Records: records}}, spare: spare}
 }
 
