@@ -139,11 +139,12 @@ func (k *Keyed) FitMemory() error {
 	return k.moveToStore("it does not fit in state.backend.lsm.memory")
 }
 
-// spill is Spiller.Spill for any operator. A failure names no record, because no record has caused it.
+// spill is Spiller.Spill for any operator, within stage.Context.MaxSpilled. A failure names no record, because no
+// record has caused it.
 func (k *Keyed) spill() (spilled bool, err error) {
 	c, p := k.Context, &k.placement
 	op, ok := p.op.(Spiller)
-	if !ok {
+	if !ok || k.main.LocalFileBytes() >= c.MaxSpilled {
 		return false, nil
 	}
 	done := k.beginDiskWork()

@@ -44,7 +44,8 @@ type Context struct {
 	// OnDiskWork is called before the operator pauses to move state to or from the local disk, and done afterwards. A stop
 	// counts that time as progress. It may be nil.
 	OnDiskWork func() (done func())
-	// MaxSpilled bounds the bytes of state by time in local files, all of which each checkpoint writes.
+	// MaxSpilled is the size in bytes of the process's files with state by time from which the operator adds none.
+	// Each checkpoint writes all of them.
 	MaxSpilled int64
 	// Incremental is true if checkpoints of state in memory store only the changes.
 	Incremental bool

@@ -9,7 +9,7 @@ import (
 )
 
 func TestShortTimeoutBoundsWhatASnapshotWaitsFor(t *testing.T) {
-	crowded := 8 * runtime.GOMAXPROCS(0)
+	cpus := runtime.GOMAXPROCS(0)
 	for _, c := range []struct {
 		timeout     time.Duration
 		parallelism int
@@ -18,8 +18,8 @@ func TestShortTimeoutBoundsWhatASnapshotWaitsFor(t *testing.T) {
 		longQueues  bool
 	}{
 		{10 * time.Minute, 1, false, 1200e6, true},
-		{10 * time.Minute, crowded, false, 150e6, true},
-		{10 * time.Minute, crowded, true, 1200e6, true},
+		{10 * time.Minute, 8 * cpus, false, 1200e6 * int64(cpus), true},
+		{10 * time.Minute, 8 * cpus, true, 1200e6, true},
 		{10 * time.Second, 1, false, 20e6, false},
 	} {
 		cfg := Config{Checkpoint: checkpoint.Options{Timeout: c.timeout}, Slot: c.slot}

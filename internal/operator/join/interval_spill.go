@@ -43,24 +43,13 @@ func (l *intervalLogs) runBytes() (n int) {
 	return n
 }
 
-// fileBytes returns the size of the files of all runs.
-func (l *intervalLogs) fileBytes() (n int64) {
-	for i := range l.logs {
-		for _, run := range l.logs[i].runs {
-			n += run.FileBytes()
-		}
-	}
-	return n
-}
-
 // Spill implements operator.Spiller. It refuses once the runs take twice as much memory as the segments, because further
 // runs would be ever smaller. With records of 200 bytes, the files then have about 25 times the size of the memory.
-// It also refuses once the files have reached stage.Context.MaxSpilled.
 func (o *intervalOp) Spill() (bool, error) {
 	l := o.logs
 	o.expireLogs()
 	first, second := l.logs[0].memory.Bytes(), l.logs[1].memory.Bytes()
-	if first+second < l.runBytes()/2+recordlog.RunCost || l.fileBytes() >= o.Context.MaxSpilled {
+	if first+second < l.runBytes()/2+recordlog.RunCost {
 		return false, nil
 	}
 	log := &l.logs[flag(second > first)]

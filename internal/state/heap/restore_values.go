@@ -22,6 +22,8 @@ type groupLoad struct {
 	// rows and scratch are nil if the keys go into the table.
 	rows    Changes
 	scratch []uint64
+	// bytes is the size of the rows so far.
+	bytes int
 	// p is the entry of the current key, or nil. loaded has the bits of its fields so far, of which last
 	// is the newest.
 	p      entry.Ptr
@@ -67,10 +69,16 @@ func (c *core) beginRows(group int) error {
 	if err != nil {
 		return c.tierError(err)
 	}
-	c.load = groupLoad{group: group, rows: rows, scratch: make([]uint64, c.size/8)}
-	c.cache.groups[group-c.groups.First].partial, c.cache.written = true, true
+	c.load = groupLoad{rows: rows, scratch: make([]uint64, c.size/8)}
+	c.continueRows(group)
 	c.readTime()
 	return nil
+}
+
+// continueRows makes the open bulk load take the keys of a later key group.
+func (c *core) continueRows(group int) {
+	c.load.group = group
+	c.cache.groups[group-c.groups.First].partial, c.cache.written = true, true
 }
 
 // RestoreValue implements snapshot.Loader. After an error the store is unusable.
@@ -183,6 +191,7 @@ func (c *core) putRestored(p entry.Ptr) (err error) {
 	c.detachTimers(c.load.group-c.groups.First, p)
 	c.clearFields(p)
 	b.noteRow(len(b.row))
+	c.load.bytes += len(b.row)
 	b.keyBuf = c.appendRowKey(b.keyBuf[:0], c.load.group, p, c.arena.View())
 	if err := c.load.rows.Put(b.keyBuf, b.row); err != nil {
 		return c.tierError(err)

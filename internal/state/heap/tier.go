@@ -49,6 +49,8 @@ type Tier interface {
 	Successor() Tier
 	// NewFile creates a temporary file on the same disk. The file may outlive the tier.
 	NewFile() (LocalFile, error)
+	// LocalFileBytes returns the size of the temporary files of all tiers on the same disk.
+	LocalFileBytes() int64
 	// Close deletes all data of the tier. All snapshots must be closed first. Any goroutine may
 	// call it.
 	Close()

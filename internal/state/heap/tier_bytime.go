@@ -51,3 +51,6 @@ func (c *core) MayEverSupplement() bool { return c.CanSupplement() || c.cache.le
 
 // NewLocalFile is Tier.NewFile. The store must have a tier.
 func (c *core) NewLocalFile() (LocalFile, error) { return c.cache.tier.NewFile() }
+
+// LocalFileBytes is Tier.LocalFileBytes. The store must have a tier.
+func (c *core) LocalFileBytes() int64 { return c.cache.tier.LocalFileBytes() }

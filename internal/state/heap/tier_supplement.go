@@ -8,8 +8,12 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
+// supplementLoad is the size from which a bulk load of a supplement ends with its key group. With a load for each key
+// group, a job with 32,768 of them would write and open as many files.
+const supplementLoad = 16 << 20
+
 // LoadSupplement writes a supplement that exceeds the memory straight to the tier, as a restore would, and releases it.
-// Its keys are sorted like rows, so each key group becomes a file that needs no compaction.
+// Its keys are sorted like rows, so their files need no compaction.
 //
 // No key of the supplement may have state in the store, and each must have an event timer. While the Part of the timers
 // visits a key, the other parts must apply to that key too. After an error the store is unusable.
@@ -21,13 +25,19 @@ func (c *core) LoadSupplement(ctx context.Context, s Supplement) error {
 		if err := s.BeginGroup(group, c.arena.View()); err != nil {
 			return err
 		}
-		if err := c.beginRows(group); err != nil {
+		if c.load.rows != nil {
+			c.continueRows(group)
+		} else if err := c.beginRows(group); err != nil {
 			return err
 		}
 		if err := c.loadParts(ctx, s); err != nil {
 			return err
 		}
-		if err := c.EndGroup(); err != nil {
+		end := c.endKey
+		if c.load.bytes >= supplementLoad || group == c.groups.Last {
+			end = c.EndGroup
+		}
+		if err := end(); err != nil {
 			return err
 		}
 	}

@@ -73,6 +73,8 @@ type Disk struct {
 	growCache func()
 	// filterBytes is the size of the key filters of all tiers.
 	filterBytes atomic.Int64
+	// localFileBytes is the size of all local files.
+	localFileBytes atomic.Int64
 	// kept has an element for each local file that stays open.
 	kept chan struct{}
 	// streams has an element for each call of Stream in progress.

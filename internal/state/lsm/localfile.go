@@ -21,6 +21,7 @@ type localFile struct {
 	// file is open for writing until Seal. Afterwards it is open for reading if kept is true, and otherwise nil.
 	file vfs.File
 	kept bool
+	size int64
 }
 
 // NewFile implements heap.Tier.
@@ -35,7 +36,12 @@ func (t *Tier) NewFile() (heap.LocalFile, error) {
 	return &localFile{disk: d, path: path, file: file}, nil
 }
 
+// LocalFileBytes implements heap.Tier.
+func (t *Tier) LocalFileBytes() int64 { return t.disk.localFileBytes.Load() }
+
 func (f *localFile) Append(p []byte) error {
+	f.size += int64(len(p))
+	f.disk.localFileBytes.Add(int64(len(p)))
 	_, err := f.file.Write(p)
 	return onDisk(err)
 }
@@ -75,6 +81,7 @@ func (f *localFile) Damaged() error {
 
 func (f *localFile) Remove() {
 	defer f.disk.open.Done()
+	f.disk.localFileBytes.Add(-f.size)
 	var err error
 	if f.file != nil {
 		err = f.file.Close()

@@ -135,8 +135,8 @@ func TestFilesAtTheirBoundMoveToTheStore(t *testing.T) {
 	t.Parallel()
 	const budget, steps = 4 << 20, 150
 	add := join(0, time.Second)
-	got, want := newSpilling(t, add, budget), newSubtask(t, add, full)
-	got.maxSpilled = budget
+	got, want := newSubtaskAt(t, add, onLSM, 0, 1, 128), newSubtaskAt(t, add, full, 0, 1, 128)
+	got.budget, got.maxSpilled = memory.NewBudget(budget, 1), budget
 	got.restart(false)
 	for step := range int64(steps) {
 		spilled, announced := got.spilledRecords(), got.diskWork
@@ -145,12 +145,19 @@ func TestFilesAtTheirBoundMoveToTheStore(t *testing.T) {
 		if got.spilledRecords() != spilled && got.diskWork == announced {
 			t.Fatalf("the files went from %d to %d records in a pause that was not announced", spilled, got.spilledRecords())
 		}
-		if spilled > 0 && !got.isByTime() && got.entries() > 1000 {
-			t.Errorf("%d keys have passed through the cache", got.entries())
+		if spilled == 0 || got.isByTime() {
+			continue
+		}
+		tables, err := filepath.Glob(filepath.Join(got.disk.Dir(), "*", "*.sst"))
+		check(t, err)
+		if len(tables) != 1 || got.entries() > 1000 {
+			t.Errorf("the move has left %d tables and %d cached keys, want one bulk load", len(tables), got.entries())
 		}
 	}
-	if got.isByTime() || len(got.runFiles()) > 0 {
-		t.Fatalf("%d records are still in files", got.spilledRecords())
+	other := got.disk.LazyTier("other")
+	defer other.Close()
+	if got.isByTime() || len(got.runFiles()) > 0 || other.LocalFileBytes() != 0 {
+		t.Fatalf("%d records and %d bytes are still in files", got.spilledRecords(), other.LocalFileBytes())
 	}
 	requireSameSnapshots(t, got.encode(got.freeze()), want.encode(want.freeze()))
 	for _, s := range []*subtask{got, want} {
