@@ -101,7 +101,7 @@ type Disk struct {
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
 	d := &Disk{o: o, dir: o.Dir, fs: newCheckedFS(o.FS), slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
-	d.kept = make(chan struct{}, keptFiles)
+	d.kept = make(chan struct{}, min(keptFiles, descriptorLimit()/keptFilesShare))
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {

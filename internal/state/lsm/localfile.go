@@ -9,9 +9,12 @@ import (
 	"github.com/weirstream/weir/internal/state/heap"
 )
 
-// keptFiles bounds the local files that stay open, over all tiers. Four joins at parallelism 16 can have 3,000 files, and
-// a process may be limited to 1,024 descriptors. The other files are opened for each read.
+// keptFiles bounds the local files that stay open, over all tiers. Four joins at parallelism 16 can have 3,000 files.
+// The other files are opened for each read.
 const keptFiles = 256
+
+// They also take at most 1/keptFilesShare of the process's descriptors, because the job may need the rest: 8 of 256.
+const keptFilesShare = 32
 
 // localFile is a heap.LocalFile in the directory of the attempt. While it is open, Unix keeps it readable even if another
 // program deletes it.

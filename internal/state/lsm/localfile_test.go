@@ -57,7 +57,7 @@ func TestManyLocalFilesNeedFewDescriptors(t *testing.T) {
 	got := make([]byte, 4)
 	for i, f := range files {
 		check(f.ReadAt(got, 5))
-		if string(got) != fmt.Sprintf("%04d", i) || *fs.open != keptFiles {
+		if string(got) != fmt.Sprintf("%04d", i) || *fs.open != cap(d.kept) {
 			t.Fatalf("file %d has %q, and %d files are open", i, got, *fs.open)
 		}
 	}

@@ -15,11 +15,16 @@ var errUnsafeDir = errors.New("set state.backend.lsm.dir to a healthy disk where
 // errFullDisk is the remedy for a full disk.
 var errFullDisk = errors.New("free space on that disk, or set state.backend.lsm.dir to another disk")
 
-// withRemedy adds the remedy to an error that reports a full disk or a corrupt local file.
+// errFewDescriptors is the remedy for too many open files.
+var errFewDescriptors = errors.New("raise the process's limit of open files (ulimit -n)")
+
+// withRemedy adds the remedy to an error that reports a full disk, too many open files or a corrupt local file.
 func withRemedy(err error) error {
 	switch {
-	case err == nil || errors.Is(err, errUnsafeDir) || errors.Is(err, errFullDisk):
+	case err == nil || errors.Is(err, errUnsafeDir) || errors.Is(err, errFullDisk) || errors.Is(err, errFewDescriptors):
 		return err
+	case errors.Is(err, syscall.EMFILE):
+		return fmt.Errorf("%w: %w", err, errFewDescriptors)
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf("%w: %w", err, errFullDisk)
 	case pebble.IsCorruptionError(err):
