@@ -156,8 +156,9 @@ func (t *Tier) checkSize(row []byte) {
 	}
 }
 
-// maxMemTables is how many memtables may wait to be flushed.
-const maxMemTables = 4
+// maxMemTables is how many memtables may wait to be flushed. The shared database has only sharedMemTables, because
+// hundreds of stores can begin to evict at once, and would fill four memtables of 8 MB before the first flush has ended.
+const maxMemTables, sharedMemTables = 4, 2
 
 // awaitRoom waits until n more bytes may go to the memtable.
 func (t *Tier) awaitRoom(n int) error {
@@ -167,10 +168,12 @@ func (t *Tier) awaitRoom(n int) error {
 		return t.health.err()
 	}
 	t.added = 0
+	limit := maxMemTables
 	if t.role == forAll {
+		limit = sharedMemTables
 		t.awaitCompactions()
 	}
-	for t.health.err() == nil && t.db.Metrics().MemTable.Size > uint64(maxMemTables*size) {
+	for t.health.err() == nil && t.db.Metrics().MemTable.Size > uint64(limit*size) {
 		select {
 		case <-t.health.flushes:
 		case <-t.health.ended:
