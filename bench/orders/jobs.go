@@ -43,8 +43,11 @@ func sourceTime(job string) watermark.Strategy[order] {
 		}
 		return o.TS
 	}
-	return watermark.Bounded[order](disorder, nil).WithTimestamps(ofOrders).Align("source", time.Minute)
+	return watermark.Bounded[order](disorder, nil).WithTimestamps(ofOrders).Align("source", drift)
 }
+
+// With a drift of a minute, the state of catch-up would still be 260 MB after its lead has ended, and exceed the default budget.
+const drift = 20 * time.Second
 
 const disorder = 100 * time.Millisecond
 
