@@ -31,7 +31,7 @@ import (
 // As in Go, a field shadows a field of the same name in an embedded struct; the shadowed field is
 // not written. For keeps it. A nil embedded pointer is written as zero fields.
 //
-// Where the encoding of earlier releases lost a visible field, as it did for struct{ time.Time; N
+// Where the encoding of LossyAvro loses a visible field, as it does for struct{ time.Time; N
 // int }, another encoding is used: an embedded field is a field with the name of its type, logical
 // types in tags are ignored, and a map whose keys are not strings is an array of records with the
 // fields key and value. Decode reads bytes that are invalid in this encoding as LossyAvro does. Old
