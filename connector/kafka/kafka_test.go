@@ -147,24 +147,35 @@ func (c *cluster) transaction(topic string, end string, vals ...string) {
 	if err := cl.BeginTransaction(); err != nil {
 		c.Fatal(err)
 	}
-	var last *kgo.Record
 	for _, v := range vals {
-		last = &kgo.Record{Topic: topic, Value: []byte(v)}
-		if err := cl.ProduceSync(c.Context(), last).FirstErr(); err != nil {
+		if err := cl.ProduceSync(c.Context(), &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr(); err != nil {
 			c.Fatal(err)
 		}
 	}
 	if end == "open" {
 		return
 	}
-	if err := cl.EndTransaction(c.Context(), kgo.TransactionEndTry(end == "commit")); err != nil {
+	c.endTransaction(cl, end == "commit")
+}
+
+// endTransaction ends the transaction of a client, and waits until consumers can see the outcome. A real
+// broker answers before it has written the control records, and the last stable offset moves only then.
+func (c *cluster) endTransaction(cl *kgo.Client, commit kgo.TransactionEndTry) {
+	c.Helper()
+	err := cl.EndTransaction(c.deadline(), commit)
+	if err != nil {
 		c.Fatal(err)
 	}
-	// A real broker answers before it has written the control record.
+	if c.fake != nil {
+		return
+	}
+	producer, _, err := cl.ProducerID(c.deadline())
+	if err != nil {
+		c.Fatal(err)
+	}
 	c.eventually(func() bool {
-		ends, _ := c.adm.ListEndOffsets(c.Context(), topic)
-		o, _ := ends.Lookup(topic, 0)
-		return last == nil || o.Offset > last.Offset+1
+		ending, err := c.adm.ListTransactions(c.Context(), []int64{producer}, []string{"PrepareCommit", "PrepareAbort"})
+		return err == nil && len(ending) == 0
 	})
 }
 

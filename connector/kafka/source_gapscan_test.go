@@ -37,9 +37,7 @@ func (c *cluster) open(topic string, part int32, vals ...string) *kgo.Client {
 
 func (c *cluster) abort(cl *kgo.Client) {
 	c.Helper()
-	if err := cl.EndTransaction(c.Context(), kgo.TryAbort); err != nil {
-		c.Fatal(err)
-	}
+	c.endTransaction(cl, kgo.TryAbort)
 }
 
 // Case 53: the records before the stop offset are aborted, and an open transaction keeps the abort
@@ -118,9 +116,7 @@ func TestFailure53RecordsToComeAreWaitedFor(t *testing.T) {
 				t.Fatal("the source did not ask for the position of the silent partition")
 			}
 		}
-		if err := late.EndTransaction(c.Context(), kgo.TryCommit); err != nil {
-			t.Fatal(err)
-		}
+		c.endTransaction(late, kgo.TryCommit)
 		c.put(topic, 0, "c")
 		if err := r.Run(c.deadline()); err != nil {
 			t.Fatal(err)

@@ -208,7 +208,7 @@ func (j *logJob) begin(r *kgo.Record) (end func(kgo.TransactionEndTry)) {
 	j.mustWrite(err)
 	j.Cleanup(cl.Close)
 	j.mustWrite(errors.Join(cl.BeginTransaction(), cl.ProduceSync(j.deadline(), r).FirstErr()))
-	return func(commit kgo.TransactionEndTry) { j.mustWrite(cl.EndTransaction(j.deadline(), commit)) }
+	return func(commit kgo.TransactionEndTry) { j.endTransaction(cl, commit) }
 }
 
 func (j *logJob) wantMarker(p *publisher, want writeahead.Marker) {
