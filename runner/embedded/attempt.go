@@ -192,6 +192,9 @@ func (a *attempt) work() error {
 	}
 	killpoint.Reach("tasks.started")
 	a.master.StartEnumerators(a.spawn)
+	if a.job.lease == nil {
+		a.spawn(a.watchFence)
+	}
 	recorded := a.master.Attempt()
 	a.job.m.recordRestore(recorded)
 	a.job.recorder.AttemptRuns(a.number(), observe.RestoredPath(recorded))

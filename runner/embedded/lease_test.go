@@ -183,6 +183,21 @@ func TestRule16LedgerChoosesBetweenTwoStarts(t *testing.T) {
 	})
 }
 
+func TestFencedProcessWithoutALeaseEndsDuringASnapshot(t *testing.T) {
+	onBucket(t, func(b *bucketJob) {
+		stuck := storagetest.NewFaulty(b.bucket)
+		stuck.Script(storagetest.Fault{Op: storagetest.Put, Name: "test/chk-*/*", Times: -1, Wait: make(chan struct{})})
+		first := launch(b.T, "", embedded.Options{Storage: stuck, Checkpoint: checkpoint.Options{Interval: time.Second}}, b.build)
+		b.wantState(first, "running")
+		b.wantState(first, "running") // The process has read the ledger by now.
+		second := launch(b.T, "", embedded.Options{Storage: b.bucket}, b.build)
+		second.wait(embedded.Started)
+		b.wantState(first, "failed")
+		expect.Error(b.T, first.result(), "fenced")
+		b.finish(second)
+	})
+}
+
 // The first process is cut off between taking the lease and claiming the job. No checkpoint shows the
 // second one that it is fenced.
 func TestRule16FencedHolderEnds(t *testing.T) {
