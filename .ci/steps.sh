@@ -30,7 +30,7 @@ step_lint() {
 # The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
 step_unused() {
   GOBIN=$work/bin GOFLAGS='' go install -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
-  GOLANGCI_LINT_CACHE=$work/lint "$work/bin/golangci-lint" run --no-config --enable-only unused ./connector/... ./internal/operator
+  GOLANGCI_LINT_CACHE=$work/lint "$work/bin/golangci-lint" run --allow-parallel-runners --no-config --enable-only unused ./connector/... ./internal/operator
 }
 
 # Each release is compatible with the earlier ones, so the newest stands for all. Exporting the API of one takes minutes.
@@ -38,7 +38,17 @@ step_api() { scripts/check-api.sh "$(tail -n 1 scripts/releases.txt)"; }
 
 step_api_all() { scripts/check-api.sh; }
 
+# These tests search exhaustively, measure costs, or repeat a suite with more budgets. With the tool that has all
+# storages, they take about ten minutes of CPU time, so only test-all runs them.
+slow_tests='^Test(Explorer|ExplorerFindsViolationWithout|CostIsLinearInOneKey|BudgetHoldsWithManySubtasks|FunctionsPerUnit)$'
+slow_tests+='|^TestS18SameProgramOnEveryBackend$/^(tiny|small|ample|ample_and_incremental|tiny_and_parked|less_at_last)$'
+
 step_test() {
+  go test -skip "$slow_tests" ./...
+  go -C "$thirdparty" test -count=1 ./{api,plain,rabbit,redis,sketch}test
+}
+
+step_test_all() {
   go test ./...
   go -C "$thirdparty" test -count=1 ./... # The test cache misses changes to the tool that these tests build.
 }
@@ -62,7 +72,7 @@ step_newest_go() {
   toolchain=$(newest_toolchain)
   local -x GOTOOLCHAIN=$toolchain
   go version
-  step_test
+  step_test_all
 }
 
 newest_toolchain() { go list -m -f 'go{{.Version}}' go@latest; }
@@ -129,7 +139,7 @@ step_race_all() {
 
 step_kafka() {
   prepare_kafka
-  with_broker v2 19192 short_kafka_suite
+  with_broker v2 18192 short_kafka_suite # No other step uses this port.
 }
 
 step_kafka_all() {
@@ -571,10 +581,13 @@ need() { # [COMMAND PACKAGE]...
 
 # run_without_skips runs verbose tests and fails if one fails or is skipped.
 run_without_skips() { # LOG COMMAND...
+  local kept
   if ! "${@:2}" > "$1" 2>&1; then
     grep -B 20 -e '--- FAIL' "$1" | tail -150 || true
     tail -60 "$1"
-    fail "failed: ${*:2}"
+    kept=$(mktemp "${TMPDIR:-/tmp}/weir-failed.XXXXXX") # A rare failure may not come again, and $work is deleted.
+    cp "$1" "$kept"
+    fail "failed, with the whole output in $kept: ${*:2}"
   fi
   ! grep -B 2 -e '--- SKIP' "$1" || fail "a test was skipped although its server is running: ${*:2}"
 }
