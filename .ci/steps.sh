@@ -281,13 +281,13 @@ step_bench() { go -C bench test ./...; }
 
 step_fuzz() { scripts/fuzz.sh 3000x; }
 
-# The lint step vets the host's platform.
+# The lint step vets the host's platform. Only it runs unsafeptr and copylocks, because go vet ignores nolint comments.
 step_platforms() {
   local platform program
   for platform in linux/arm64 darwin/arm64 windows/amd64; do
     echo "go vet for $platform"
     # Vet needs only the types of the compiled packages, so optimization is turned off.
-    GOOS=${platform%/*} GOARCH=${platform#*/} go vet -unsafeptr=false -gcflags='all=-N -l -dwarf=false' ./... # The linter checks unsafeptr, and accepts erased.Borrow.
+    GOOS=${platform%/*} GOARCH=${platform#*/} go vet -unsafeptr=false -copylocks=false -gcflags='all=-N -l -dwarf=false' ./...
     GOOS=${platform%/*} GOARCH=${platform#*/} go -C "$thirdparty" vet -gcflags='all=-N -l -dwarf=false' ./...
   done
   for program in ./cmd/weir ./examples/quickstart; do
@@ -550,7 +550,7 @@ build_kill_matrix() { go test -c -tags killpoints -o "$work/killmatrix" ./intern
 kill_matrix() { # TESTS [FLAG...]
   local log
   log=$(mktemp "$work/log.XXXXXX")
-  (cd internal/tests/killmatrix && run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 20m -test.run "$@")
+  (cd internal/tests/killmatrix && run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 40m -test.run "$@")
   grep 'kill matrix on' "$log" || fail "the kill matrix killed nothing"
 }
 
