@@ -3,6 +3,7 @@
 package registry
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"slices"
@@ -65,7 +66,9 @@ func (a *alarm) RoundTrip(req *http.Request) (*http.Response, error) {
 // needs it.
 func TestRealJob(t *testing.T) {
 	const n = 200
-	r, b, ctx := newReal(t), newBroker(t), limit(t)
+	r, b := newReal(t), newBroker(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute) // The registry's restart alone may take a minute.
+	defer cancel()
 	want := b.fill(n, r.register("in-value", firstPayment), r.register("in-value", secondPayment))
 	a := &alarm{failed: make(chan struct{})}
 	job := b.newJob(r.client(sr.HTTPClient(&http.Client{Transport: a})), checkpoint.FixedDelay{Attempts: checkpoint.Unlimited, Delay: 50 * time.Millisecond})
