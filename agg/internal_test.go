@@ -104,6 +104,11 @@ func TestSketchExtremes(t *testing.T) {
 	if !ok || got[0] != -inf || got[1] != 0 || got[2] != inf {
 		t.Errorf("%v", got)
 	}
+}
+
+func TestTinyValuesDoNotEnlargeASketch(t *testing.T) {
+	vs := slices.Repeat([]float64{-1e19, -math.SmallestNonzeroFloat64, math.SmallestNonzeroFloat64, 1}, 10)
+	acc := run(t, agg.Quantile(0.5, same[float64]), vs...)
 	limit := agg.BinsHeader + 2*agg.Bins(0.01)
 	if len(*acc) > limit {
 		t.Errorf("%d bytes, more than %d", len(*acc), limit)

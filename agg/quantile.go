@@ -14,8 +14,8 @@ import (
 //
 // The accumulator is a sketch with logarithmic bins. By default it takes about one byte for every
 // 2% between the smallest and the greatest magnitude, which is a few hundred bytes for a factor of
-// 1,000. It takes more once a bin counts more than 255 values. The bins cover at most 35 orders of
-// magnitude below the greatest value; smaller numbers lose accuracy.
+// 1,000, but 35 KB from 1 to infinity. It takes more once a bin counts more than 255 values. A magnitude
+// below 1e-15 loses accuracy if a value of the same sign is more than 1e35 times as great.
 //
 // Prefer [QuantileOf], which takes numbers of any type.
 func Quantile[T any](q float64, of func(T) float64, opts ...Option) Aggregator[T, []byte, float64] {

@@ -17,8 +17,8 @@ import (
 //	        the bins of the negative store, the bins of the positive store
 //
 // A bin is a counter of width bytes (1, 2, 4 or 8) for the values whose magnitude is between two
-// consecutive powers of gamma. The bins of a store are contiguous. A store keeps the bins of the
-// greatest magnitudes, over 35 orders of magnitude; smaller values are counted in its lowest bin.
+// consecutive powers of gamma. The bins of a store are contiguous. Values that are too small for the
+// store's range are counted in its lowest bin.
 const (
 	formValues = 0
 	formBins   = 1
@@ -39,8 +39,14 @@ const (
 	positive = 1
 )
 
-// orders is the range a store covers, as a natural logarithm.
-const orders = 35 * math.Ln10
+// A store reaches 35 orders of magnitude below its greatest value, or below 1e20 if that is less. Both constants are
+// natural logarithms.
+const (
+	// orders keeps tiny values from enlarging a sketch: 1e-300 beside 1 takes 4,030 bins instead of 34,500.
+	orders = 35 * math.Ln10
+	// outliers lies above all integers. Without it, one infinity would move the values 1 to 100 into the bin of 1e273.
+	outliers = 20 * math.Ln10
+)
 
 // The bits of the smallest normal float64, of √½ and of infinity.
 const (
@@ -60,6 +66,8 @@ type scale struct {
 	// mid is the factor from the upper bound of a bin to its representative value.
 	mid  float64
 	bins int64
+	// alwaysKept is the lowest bin that no value can push out of a store.
+	alwaysKept int64
 	// top is the bin of the greatest finite value; infinity is in the next.
 	top int64
 }
@@ -69,6 +77,7 @@ func newScale(accuracy float64) scale {
 	s := scale{accuracy: accuracy, logGamma: math.Log(gamma), mid: 2 / (1 + gamma)}
 	s.perLog = 1 / s.logGamma
 	s.bins = int64(math.Ceil(orders / s.logGamma))
+	s.alwaysKept = int64(math.Ceil(outliers*s.perLog)) - s.bins
 	s.top = int64(math.Ceil(math.Log(math.MaxFloat64) * s.perLog))
 	return s
 }
@@ -343,7 +352,8 @@ func (s *scale) cover(b []byte, store int, low, high int64) []byte {
 		first = high
 	}
 	high = max(high, first+n-1)
-	low = max(min(low, first), high-s.bins+1)
+	limit := min(high-s.bins+1, s.alwaysKept)
+	low = max(min(low, first), limit)
 	width := int64(b[offWidth])
 	begin := binStart(b, store)
 	var carry uint64

@@ -38,6 +38,30 @@ func TestSketchMixedSigns(t *testing.T) {
 	}
 }
 
+// A division by zero or a placeholder such as math.MaxFloat64 must not change the values of the other ranks.
+func TestQuantileBesideAnOutlier(t *testing.T) {
+	median := agg.Quantile(0.5, same[float64])
+	for _, outlier := range []float64{1e40, math.MaxFloat64, math.Inf(1), -1e40, math.Inf(-1)} {
+		for _, magnitude := range []float64{1e-15, 51, 1e30} {
+			want := math.Copysign(magnitude, outlier)
+			values := slices.Repeat([]float64{want}, 100)
+			merged := run(t, median, slices.Repeat([]float64{outlier}, 40)...)
+			if err := median.Merge(merged, run(t, median, values...)); err != nil {
+				t.Fatal(err)
+			}
+			for name, acc := range map[string]*[]byte{
+				"first":  run(t, median, append([]float64{outlier}, values...)...),
+				"last":   run(t, median, append(values, outlier)...),
+				"merged": merged,
+			} {
+				if got, _ := median.Result(acc); !(math.Abs(got-want) <= 0.0101*magnitude) {
+					t.Errorf("with %v %s, the median is %v, want %v", outlier, name, got, want)
+				}
+			}
+		}
+	}
+}
+
 // The rank 0.95 * 20 is whole only after rounding. The test fails if the compiler fuses that product with a sum, as it may on arm64.
 func TestQuantileAtAWholeRank(t *testing.T) {
 	for _, greatest := range []float64{1000, math.Inf(1)} {
