@@ -180,13 +180,13 @@ func removeDead(dir string) error {
 
 // read returns the entries in dir. It skips incomplete and invalid entries.
 func read(dir string) ([]Entry, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*", entryName))
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	var found []Entry
-	for _, path := range paths {
-		data, err := os.ReadFile(path)
+	for _, entry := range entries {
+		data, err := os.ReadFile(filepath.Join(dir, entry.Name(), entryName))
 		if err != nil {
 			continue
 		}

@@ -45,7 +45,7 @@ func wantList(t *testing.T, dirs []string, want ...Entry) {
 }
 
 func TestAnnounce(t *testing.T) {
-	dirs := []string{filepath.Join(t.TempDir(), "none", "yet"), filepath.Join(t.TempDir(), "other")}
+	dirs := []string{filepath.Join(t.TempDir(), "none", "yet"), filepath.Join(t.TempDir(), "not a [pattern]")}
 	wantList(t, dirs)
 	b := entry("b", "1")
 	a := entry("a", "2")
