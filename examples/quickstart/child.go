@@ -49,9 +49,10 @@ func (h *history) restarts() int { return h.failures + max(0, h.starts-1) }
 type child struct {
 	args []string
 	// flink is the URL of the cluster, or "".
-	flink   string
-	work    string
-	logFile string
+	flink      string
+	work       string
+	savepoints string
+	logFile    string
 	// fail aborts the run if the process exits unexpectedly.
 	fail context.CancelCauseFunc
 	logf func(format string, args ...any)
@@ -67,7 +68,9 @@ type child struct {
 
 // newChild prepares the command line that runs this executable as the job.
 func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, logf func(string, ...any)) *child {
-	command := []string{"job", "run", "--http", "0"}
+	savepoints := filepath.Join(work, "savepoints")
+	// A request may write to the job's own directory even if WEIR_HTTP_SAVEPOINT_DIRS does not list it.
+	command := []string{"job", "run", "--http", "0", "-D", "execution.checkpointing.savepoint-dir=" + savepoints}
 	if o.flink != "" {
 		command = []string{"job", "flink", "submit", o.flink}
 	}
@@ -80,7 +83,7 @@ func newChild(b *broker, o *options, work string, fail context.CancelCauseFunc, 
 			"--clicks", b.topics.clicks, "--results", b.topics.results, "--late", b.topics.late,
 			"--error-file", filepath.Join(work, "error-raised"),
 		),
-		flink: o.flink, work: work,
+		flink: o.flink, work: work, savepoints: savepoints,
 		logFile: filepath.Join(work, "job.log"),
 		fail:    fail, logf: logf,
 		changed: make(chan struct{}),
@@ -230,11 +233,10 @@ func (c *child) kill() error {
 // the process to exit.
 func (c *child) suspend(ctx context.Context) (err error) {
 	c.expectExit()
-	savepoints := filepath.Join(c.work, "savepoints")
 	if c.flink == "" {
-		err = c.requestStop(ctx, savepoints)
+		err = c.requestStop(ctx, c.savepoints)
 	} else {
-		err = c.flinkCommand(ctx, "stop", savepoints)
+		err = c.flinkCommand(ctx, "stop", c.savepoints)
 	}
 	if err != nil {
 		return fmt.Errorf("suspending the job: %w", err)

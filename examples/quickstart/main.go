@@ -128,7 +128,11 @@ func drive(ctx context.Context, o *options, out io.Writer) (*report, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 
-	work, err := os.MkdirTemp("", "weir-quickstart-")
+	temporary, err := filepath.Abs(os.TempDir()) // The job ignores a runtime directory with a relative path.
+	if err != nil {
+		return nil, err
+	}
+	work, err := os.MkdirTemp(temporary, "weir-quickstart-")
 	if err != nil {
 		return nil, err
 	}
@@ -146,7 +150,8 @@ func drive(ctx context.Context, o *options, out io.Writer) (*report, error) {
 		return nil, fmt.Errorf("%w\n(the checkpoints and the job's log are in %s)", err, work)
 	}
 	r := newReport(newVerdict(s.want, got.results, got.late), s.child.currentHistory(), o.flink != "", len(s.traffic.clicks)+len(s.traffic.closing)+len(s.traffic.late), time.Since(began))
-	return r, errors.Join(r.write(out, o.json), s.cleanUp(work, r.exact()))
+	err = s.cleanUp(work, r.exact()) // It can print a line, and the JSON must be the last one.
+	return r, errors.Join(r.write(out, o.json), err)
 }
 
 func (s *scenario) prepareAndRun(ctx context.Context) (_ *output, err error) {

@@ -18,18 +18,32 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestQuickstartIsExact(t *testing.T) { checkRun(t, 40_000, 2) }
+func TestQuickstartIsExact(t *testing.T) { checkRun(t, 40_000, 2, false) }
 
 // More subtasks than partitions: some have nothing to read and must not hold
 // back event time.
-func TestQuickstartIsExactWithIdleSubtasks(t *testing.T) { checkRun(t, 10_000, partitions+1) }
+func TestQuickstartIsExactWithIdleSubtasks(t *testing.T) { checkRun(t, 10_000, partitions+1, false) }
 
-func checkRun(t *testing.T, records, parallelism int) {
+func TestQuickstartIsExactInAnUnusualEnvironment(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("TMPDIR", "relative[1]")
+	t.Setenv("WEIR_HTTP_SAVEPOINT_DIRS", t.TempDir())
+	if err := os.Mkdir("relative[1]", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	checkRun(t, 10_000, 1, true)
+	// Other jobs of the user announce themselves in a shared directory, where the driver could stop the wrong one.
+	if left, err := os.ReadDir("relative[1]"); err != nil || len(left) > 1 {
+		t.Errorf("the temporary directory has %v, %v, want only the work directory", left, err)
+	}
+}
+
+func checkRun(t *testing.T, records, parallelism int, keep bool) {
 	if testing.Short() {
 		t.Skip("runs a job in child processes")
 	}
 	var out bytes.Buffer
-	o := &options{records: records, seed: 42, parallelism: parallelism, json: true, timeout: 2 * time.Minute}
+	o := &options{records: records, seed: 42, parallelism: parallelism, json: true, keep: keep, timeout: 2 * time.Minute}
 	r, err := drive(t.Context(), o, &out)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, &out)

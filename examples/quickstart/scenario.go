@@ -139,7 +139,8 @@ func (s *scenario) produceLate(ctx context.Context) error {
 	if err := s.producer.produce(ctx, s.traffic.late); err != nil {
 		return err
 	}
-	s.logf("producer   sent %d late records, for windows that are already closed", len(s.traffic.late))
+	s.logf("producer   sent %d late records, for windows that are already closed; %d of them are duplicates",
+		len(s.traffic.late), len(s.traffic.late)-len(s.want.late))
 	return s.awaitOutput(ctx, func(o *output) bool { return len(o.late) >= len(s.want.late) })
 }
 
