@@ -249,7 +249,7 @@ step_debezium() {
 }
 
 step_examples() {
-  local bin=$work/bin status=0
+  local bin=$work/bin status=0 wrong
   need curl curl
   # One command builds the programs concurrently.
   go build -o "$bin/" ./examples/... ./cmd/weir
@@ -257,6 +257,9 @@ step_examples() {
   "$bin/buffering" run --checkpoint-dir "$work/buffering"
   "$bin/ownmeters" run --checkpoint-dir "$work/ownmeters"
   "$bin/orderprices" run --checkpoint-dir "$work/orderprices"
+  for wrong in buffering:--events=-1 orderprices:--orders=-1 ownmeters:--{readings=-1,meters=0}; do
+    [[ $("$bin/${wrong%:*}" run "${wrong#*:}" 2>&1 || true) == --* ]] || fail "$wrong: the error does not name the flag"
+  done
   "$bin/logfiles" run
   "$bin/sessions" run --input examples/sessions/testdata/clicks.jsonl
   "$bin/orderpayments" run

@@ -97,6 +97,7 @@ func (o *options) groups(job *stream.Job) stream.Stream[group] {
 func main() {
 	var o options
 	runner.Main("buffering", func(job *stream.Job) {
+		sample.Require(o.events >= 0, "--events must be 0 or more")
 		stream.Print(o.groups(job), "group")
 	}, runner.Flags(o.define))
 }

@@ -89,6 +89,7 @@ func (o *options) build(job *stream.Job) stream.Stream[bill] {
 func main() {
 	var o options
 	runner.Main("orderprices", func(job *stream.Job) {
+		sample.Require(o.orders >= 0, "--orders must be 0 or more")
 		stream.Print(o.build(job), "bill")
 	}, runner.Flags(o.define))
 }

@@ -94,6 +94,8 @@ func (o *options) build(job *stream.Job) stream.Stream[meter] {
 func main() {
 	var o options
 	runner.Main("ownmeters", func(job *stream.Job) {
+		sample.Require(o.readings >= 0, "--readings must be 0 or more")
+		sample.Require(o.meters != 0 || o.readings == 0, "--meters is 0: readings need at least one meter")
 		stream.Print(o.build(job), "total")
 	}, runner.Flags(o.define))
 }

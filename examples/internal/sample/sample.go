@@ -3,6 +3,7 @@ package sample
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/weirstream/weir/connector/datagen"
@@ -19,6 +20,14 @@ func Source[T any](n int, rate float64, record func(i int) T) *datagen.Sequence[
 		return datagen.FromSlice(records, datagen.Rate(rate))
 	}
 	return datagen.FromSlice(records)
+}
+
+// Require prints the message and ends the program with the exit code of a wrong command line, unless ok is true.
+func Require(ok bool, message string) {
+	if !ok {
+		fmt.Fprintln(os.Stderr, message)
+		os.Exit(2)
+	}
 }
 
 // List formats records as [a,b,c].
