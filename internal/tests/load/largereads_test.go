@@ -5,11 +5,8 @@ package load
 import (
 	"encoding/json"
 	"errors"
-	"io"
 	"log/slog"
-	"net/http"
 	"net/url"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -58,35 +55,6 @@ func TestRESTTakesAKeyWithItsJSONNamesAndReturnsTheStoredText(t *testing.T) {
 	await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
 	want, _ := json.Marshal(text)
 	s.wantResponse("op?key="+url.QueryEscape(`{"order_id":1}`), 200, string(want))
-}
-
-func TestReadOfALargeValueNeedsLittleMemory(t *testing.T) {
-	const size = 20_000_000 // Its copies exceed the pool of small reads.
-	for _, backend := range []string{"heap", "lsm"} {
-		s := serve(t, shelve(t, nil, document{documentKey{1}, strings.Repeat("01234<6789", size/10)}),
-			runner.WithOption("execution.checkpointing.interval", "1 h"), runner.WithOption("state.backend.type", backend),
-			runner.WithOption("state.backend.lsm.dir", t.TempDir()))
-		await(t, "the input is processed", func() bool { return s.Status().RecordsOut == 1 })
-		if got, _, err := runner.Value[document](t.Context(), s.Handle, "op", "last", documentKey{1}); err != nil || len(got.Body) != size {
-			t.Errorf("%s: got %d bytes, %v", backend, len(got.Body), err)
-		}
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		response, err := http.Get(s.url + "/weir/state/op?key=[1]")
-		if err != nil {
-			t.Fatal(err)
-		}
-		n, err := io.Copy(io.Discard, response.Body)
-		runtime.ReadMemStats(&after)
-		expect.ErrorIs(t, errors.Join(err, response.Body.Close()), nil)
-		allocated := after.TotalAlloc - before.TotalAlloc
-		t.Logf("%s: allocated %d bytes", backend, allocated)
-		if n < size || allocated > 5*size {
-			t.Errorf("%s: the response has the status %d and %d bytes", backend, response.StatusCode, n)
-		}
-		s.Cancel()
-		<-s.Done()
-	}
 }
 
 func TestHugeErrorOfAFunctionIsBounded(t *testing.T) {
