@@ -35,6 +35,10 @@ func TestGoldenExactShapes(t *testing.T) {
 	goldenjob.ResumeLikeWriter(t, "testdata/shapes-a4740e91", storedShapes)
 }
 
+func TestGoldenShapesWithARecordedForm(t *testing.T) {
+	goldenjob.ResumeLikeWriter(t, "testdata/shapes-cb3a4c40", storedShapes)
+}
+
 func storedShapes(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
 	const keys = 3
 	var script []jobtest.Item[int64]
