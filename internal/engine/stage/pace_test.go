@@ -13,17 +13,14 @@ func TestBatchesOfAWideTask(t *testing.T) {
 		// Each record causes these times, and every hundredth batch is delayed.
 		work, throttled, idle, delay time.Duration
 		least, most                  int
-		loading                      bool
 	}{
 		"fast":             {work: us, least: batchMax, most: maxAdmitted},
 		"waits for a core": {work: 10 * us, delay: 80 * ms, least: 32, most: 4 * batchMax},
 		"little traffic":   {work: us, idle: 10 * ms, least: 16, most: 17},
 		"slow function":    {work: 20 * ms, least: 1, most: 1},
-		"slow job":         {work: us, throttled: 4 * ms, least: 1, most: 2},
-		"slow load":        {work: us, throttled: 4 * ms, loading: true, least: 16, most: 26},
 		"slow consumer":    {work: us, throttled: time.Second, least: 1, most: 1},
 	} {
-		p, now := &Pacer{intake: &Intake{queues: 16}, wide: true, loading: c.loading}, time.Unix(0, 0)
+		p, now := &Pacer{intake: &Intake{queues: 16}, wide: true}, time.Unix(0, 0)
 		p.start(now)
 		pass := func(d time.Duration) {
 			now = now.Add(d)
