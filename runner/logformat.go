@@ -1,7 +1,10 @@
 package runner
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
+	"errors"
 	"io"
 	"log"
 	"log/slog"
@@ -57,14 +60,48 @@ func logFormatFlags(args []string) (entries []config.Entry) {
 //nolint:forbidigo // It writes nothing with package log.
 func redirectDefaultLogs(w io.Writer) {
 	if log.Writer() == os.Stderr {
-		log.SetOutput(jsonEntries{redact.Logger(slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})))})
+		log.SetOutput(newJSONEntries(w))
 	}
 }
 
-// jsonEntries turns each entry of package log, which is one call of Write, into an entry of a logger.
-type jsonEntries struct{ to *slog.Logger }
+// jsonEntries turns each entry of package log, which is one call of Write, into an entry of a logger. An entry that
+// is already JSON keeps its members, on which a collector may rely. Only the secrets in its URLs are masked.
+type jsonEntries struct {
+	to *slog.Logger
+	// raw is the destination of the logger. It must be safe for concurrent use.
+	raw io.Writer
+}
+
+func newJSONEntries(w io.Writer) jsonEntries {
+	handler := slog.NewJSONHandler(w, &slog.HandlerOptions{Level: slog.LevelDebug})
+	return jsonEntries{redact.Logger(slog.New(handler)), w}
+}
+
+// jsonLines returns the lines of an entry that consists of JSON objects, and otherwise "". An indented object becomes
+// one line.
+func jsonLines(entry []byte) string {
+	var lines bytes.Buffer
+	for d := json.NewDecoder(bytes.NewReader(entry)); ; {
+		var object json.RawMessage
+		switch err := d.Decode(&object); {
+		case errors.Is(err, io.EOF):
+			return strings.ToValidUTF8(lines.String(), "\uFFFD")
+		case err != nil || object[0] != '{':
+			return ""
+		case bytes.ContainsAny(object, "\r\n"):
+			_ = json.Compact(&lines, object) // The decoder has validated the object.
+		default:
+			lines.Write(object)
+		}
+		lines.WriteByte('\n')
+	}
+}
 
 func (j jsonEntries) Write(entry []byte) (int, error) {
+	if lines := jsonLines(entry); lines != "" {
+		_, err := io.WriteString(j.raw, redact.Text(lines))
+		return len(entry), err
+	}
 	const stamp = "2006/01/02 15:04:05 "
 	text := strings.TrimSuffix(string(entry), "\n")
 	if _, err := time.Parse(stamp, text[:min(len(stamp), len(text))]); err == nil {

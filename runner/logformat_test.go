@@ -127,3 +127,26 @@ func TestJSONLogIncludesTheDefaultLogs(t *testing.T) {
 		t.Errorf("the level or the program's own destination has changed:\n%s\n%s", got, &own)
 	}
 }
+
+func TestOwnJSONLinesInTheLog(t *testing.T) {
+	written := func(entry string) string {
+		var out strings.Builder
+		if _, err := newJSONEntries(&out).Write([]byte(entry + "\n")); err != nil {
+			t.Fatal(err)
+		}
+		return out.String()
+	}
+	for entry, want := range map[string]string{
+		`{"severity": "ERROR","order":17}`: `{"severity": "ERROR","order":17}`,
+		"{}\r\n{}":                         "{}\n{}",
+		"{\n \"a\": 1\n}":                  `{"a":1}`,
+		`{"url":"http://a:secret@b"}`:      `{"url":"http://a:xxxxx@b"}`,
+	} {
+		if got := written(entry); got != want+"\n" {
+			t.Errorf("%q becomes %q, want %q", entry, got, want)
+		}
+	}
+	for _, entry := range []string{"", "17", "[]", `{"a":`, "{} and text"} {
+		wantJSONLog(t, written(entry), `"level":"INFO","msg":`)
+	}
+}
