@@ -173,9 +173,9 @@ func TestReplacedFile(t *testing.T) {
 	})
 }
 
-var writeGolden = flag.Bool("write-golden", false, "write testdata/enumeration-notes.bin")
+var writeGolden = flag.Bool("write-golden", false, "write testdata/enumeration-horizon.bin")
 
-// In both stored states, in/read is forgotten and in/export is remembered. The state with notes has also skipped
+// In all stored states, in/read is forgotten and in/export is remembered. The states with notes have also skipped
 // in/skipped and a second version of in/export.
 func TestGoldenEnumerations(t *testing.T) {
 	old := epoch.Add(-3 * day)
@@ -184,9 +184,10 @@ func TestGoldenEnumerations(t *testing.T) {
 		m.take([]Info{{"in/export", 3, epoch}, {"in/read", 4, old}}, epoch)
 		m.take([]Info{{"in/export", 6, epoch}, {"in/read", 4, old}, {"in/skipped", 7, old}}, epoch)
 		_, data := stateOf(t, &m, day)
-		expect.NoError(t, os.WriteFile("testdata/enumeration-notes.bin", data, 0o600))
+		expect.NoError(t, os.WriteFile("testdata/enumeration-horizon.bin", data, 0o600))
 	}
-	for name, lines := range map[string][]string{"plain": {"new"}, "notes": {"export", "new", "skipped"}} {
+	all := []string{"export", "new", "skipped"}
+	for name, lines := range map[string][]string{"plain": {"new"}, "notes": all, "horizon": all} {
 		data, err := os.ReadFile("testdata/enumeration-" + name + ".bin")
 		expect.NoError(t, err)
 		fsys := files("in/export", "export", "in/new", "new")
@@ -200,6 +201,26 @@ func TestGoldenEnumerations(t *testing.T) {
 		want(t, r.Values(), lines...)
 		if log.Len() > 0 {
 			t.Errorf("%s: %s", name, &log)
+		}
+	}
+}
+
+func TestWrapperThatRaisesTheHorizon(t *testing.T) {
+	for _, name := range []string{"plain", "notes", "horizon"} {
+		data, err := os.ReadFile("testdata/enumeration-" + name + ".bin")
+		expect.NoError(t, err)
+		e, err := enumerationCodec{}.Decode(data)
+		expect.NoError(t, err)
+		e.Horizon = epoch.Add(-time.Hour)
+		m := newSeenFiles(30 * day)
+		m.restore(&e)
+		found := []Info{{"in/skipped", 7, epoch.Add(-3 * day)}, {"in/old", 1, epoch.Add(-3 * time.Hour)}, {"in/new", 1, epoch}}
+		if fresh, odd := m.take(found, epoch); len(fresh) != 1 || fresh[0].Path != "in/new" || len(odd) > 0 {
+			t.Errorf("%s: %v are read, with the warnings %v", name, fresh, odd)
+		}
+		later, _ := stateOf(t, &m, 60*day)
+		if fresh, _ := later.take(append(found, Info{"in/moved", 1, epoch.Add(-2 * time.Hour)}), epoch); len(fresh) > 0 {
+			t.Errorf("%s: %v are read after another restore", name, fresh)
 		}
 	}
 }

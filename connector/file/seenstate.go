@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Enumeration cannot gain fields, and programs take each element of Enumeration.Seen for a file. The rest of the state
@@ -16,6 +17,7 @@ const (
 	skippedNote = notePrefix + "skipped:"
 	filterNote  = notePrefix + "filter:"
 	listedNote  = notePrefix + "listed:"
+	horizonNote = notePrefix + "horizon:"
 )
 
 func isNote(f Info) bool { return strings.HasPrefix(f.Path, notePrefix) }
@@ -36,6 +38,15 @@ func withNotes(seen []Info) []Info {
 	return seen
 }
 
+// withHorizon records the horizon to which the notes refer, unless there are no notes or it is recorded already.
+func withHorizon(all []Info, horizon time.Time) []Info {
+	recorded := slices.ContainsFunc(all, func(f Info) bool { return f.Path == horizonNote })
+	if recorded || !slices.ContainsFunc(all, isNote) {
+		return all
+	}
+	return append(all, Info{Path: horizonNote, ModTime: horizon})
+}
+
 func (m *seenFiles) store(e *Enumeration) {
 	e.Horizon = m.horizon
 	e.Seen = slices.SortedFunc(maps.Values(m.seen), byPath)
@@ -47,12 +58,14 @@ func (m *seenFiles) store(e *Enumeration) {
 	}
 	if g := &m.forgotten; g.valid {
 		e.Seen = append(e.Seen, Info{filterNote + string(g.filter), g.added, g.since}, Info{Path: listedNote, Size: g.listed})
+		e.Seen = withHorizon(e.Seen, m.horizon)
 	}
 	e.Seen = hideNotes(e.Seen)
 }
 
 func (m *seenFiles) restore(e *Enumeration) {
 	m.horizon = e.Horizon
+	raised := false
 	for _, f := range withNotes(e.Seen) {
 		if !isNote(f) {
 			m.seen[f.Path] = f
@@ -70,6 +83,12 @@ func (m *seenFiles) restore(e *Enumeration) {
 			m.forgotten.since = f.ModTime
 		case listedNote:
 			m.forgotten.listed = f.Size
+		case horizonNote:
+			raised = e.Horizon.After(f.ModTime)
 		}
+	}
+	if raised { // A wrapper has declared all earlier files as handled, including those that the notes show as unread.
+		m.forgotten = forgottenFiles{}
+		clear(m.skipped)
 	}
 }

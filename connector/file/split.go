@@ -82,6 +82,7 @@ type Enumeration struct {
 	// Seen holds the discovered files that a later listing may return again. A file that is not in
 	// Seen and was last modified before Horizon counts as handled. Only sources with Watch use
 	// these fields. Pass the slice on unchanged: with a copy, the source no longer knows which old files it has skipped.
+	// A longer [Remember] reads such files, but never one before a Horizon that a wrapper has raised.
 	Seen    []Info
 	Horizon time.Time
 	// Unassigned holds the splits that are not assigned to a reader.
@@ -134,7 +135,7 @@ func (enumerationCodec) Decode(src []byte) (Enumeration, error) {
 	for range r.Count() {
 		e.Seen = append(e.Seen, decodeInfo(r))
 	}
-	e.Seen = hideNotes(e.Seen)
+	e.Seen = hideNotes(withHorizon(e.Seen, e.Horizon))
 	for range r.Count() {
 		e.Unassigned = append(e.Unassigned, decodeSplit(r))
 	}
