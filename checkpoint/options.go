@@ -47,7 +47,7 @@ const Unlimited = -1
 // Options are the options of a job's checkpoints.
 type Options struct {
 	// Interval is the time between the starts of two periodic checkpoints. A checkpoint that takes
-	// longer delays the next, and so do commits that keep taking longer. The first checkpoint starts
+	// longer delays the next, and so can commits that keep taking longer. The first checkpoint starts
 	// after a random fraction of Interval.
 	// Zero, the default, disables periodic checkpoints. Any other value requires Dir.
 	Interval time.Duration

@@ -137,6 +137,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	}
 	g.SetDecimalForm(j.text(jobcontext.DecimalFormKey))
 	g.JSONForm = snapshot.JSONForm(j.text(snapshot.JSONFormKey))
+	g.CommitPace = j.text(config.CommitPace)
 	g.DiscardLabel = j.text(snapshot.DiscardEventTimeKey)
 	g.Reprocess.StartAt, g.Reprocess.PublishFrom = values.Millis(config.StartAt), values.Millis(config.PublishFrom)
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))

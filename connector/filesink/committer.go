@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // committer gives closed files their final names and records the committed lengths of open files.
@@ -46,6 +48,10 @@ func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committe
 
 // Commit implements connector.Committer.
 func (c *committer) Commit(ctx context.Context, committables []Committable) error {
+	if len(committables) >= concurrentFiles || slices.ContainsFunc(committables, func(c Committable) bool { return c.file.Open }) {
+		// Further checkpoints would wait for these files, or for the earlier parts of an open file.
+		jobcontext.DeclareSerialCommits(ctx)
+	}
 	c.tiny.observe(ctx, committables, time.Now())
 	return c.forEach(ctx, committables, func(ctx context.Context, in store, f *fileState) error {
 		killpoint.Reach("commit.send")

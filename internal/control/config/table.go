@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -28,6 +29,7 @@ const (
 	WorldReadable         = "execution.checkpointing.world-readable"
 	StopTimeout           = "execution.stop.timeout"
 	CheckpointMinPause    = "execution.checkpointing.min-pause"
+	CommitPace            = "execution.checkpointing.commit-pace"
 	CheckpointConcurrent  = "execution.checkpointing.max-concurrent-checkpoints"
 	CheckpointTolerable   = "execution.checkpointing.tolerable-failed-checkpoints"
 	CheckpointRetained    = "execution.checkpointing.num-retained"
@@ -145,6 +147,8 @@ var options = append([]*Option{
 		Help: "A checkpoint that takes longer than this is aborted and counts as failed."},
 	{Key: CheckpointMinPause, Kind: duration(0), Default: "0 ms",
 		Help: "Minimum time from the completion of one checkpoint to the start of the next. A value above 0 requires max-concurrent-checkpoints to be 1."},
+	{Key: CommitPace, VariableYields: true, Kind: choice(coord.PaceAuto, coord.PaceAlways, coord.PaceNever), Default: coord.PaceAuto,
+		Help: "Whether periodic checkpoints wait for a sink whose commits take longer than the interval. auto waits for the sinks that are known to commit one checkpoint after another."},
 	{Key: CheckpointConcurrent, Kind: integer(1, math.MaxInt32), Default: "1",
 		Help: "Maximum number of checkpoints in progress at the same time. Savepoints may exceed it."},
 	{Key: CheckpointTolerable, Kind: tolerable(), Default: "0",

@@ -3,11 +3,13 @@ package coord
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 const (
@@ -30,6 +32,8 @@ type sink struct {
 	// sent and queued are the times at which the oldest checkpoint of the running call and of the next
 	// call completed. Each is zero if there is no such call.
 	sent, queued time.Time
+	// serial is true once the committer has declared that its commits add up.
+	serial atomic.Bool
 	// reported is when the log last named the sink for its slow commits.
 	reported time.Time
 }
@@ -61,12 +65,14 @@ func (d *driver) commitNext(op string, s *sink) {
 	id, data := d.wanted, d.pool.send(op, d.wanted)
 	if len(data) == 0 {
 		s.done, s.queued = id, time.Time{}
+		d.post(func(d *driver) { d.setPace(op, s, id, 0) })
 		return
 	}
 	s.busy = true
 	s.sent = s.queued
 	s.queued = time.Time{}
-	ctx := health.WithProgress(d.ctx, &d.commitSteps)
+	ctx := jobcontext.WatchSerialCommits(health.WithProgress(d.ctx, &d.commitSteps), &s.serial)
+	began := d.now()
 	s.queue.do(func() {
 		killpoint.Reach("commit.begin")
 		err := s.committer.Commit(ctx, data)
@@ -79,25 +85,27 @@ func (d *driver) commitNext(op string, s *sink) {
 			s.busy, s.done, s.sent = false, id, time.Time{}
 			d.pool.confirm(op)
 			d.commitNext(op, s)
-			before := d.core.committed
+			d.setPace(op, s, id, d.now()-began)
 			d.committed()
-			if d.core.committed > before { // This sink was the last.
-				d.reportPace(op, s)
-			}
 			d.steps++
 			d.updateStatus()
 		})
 	})
 }
 
-// reportPace logs if the commit of s has set a pace that delays checkpoints.
-func (d *driver) reportPace(op string, s *sink) {
-	pace, interval := d.core.pace, d.core.opt.Interval
+// setPace passes a commit that took some ms to the core, if the sink sets a pace. It logs a pace that delays checkpoints.
+func (d *driver) setPace(op string, s *sink, id, took int64) {
+	if d.cfg.CommitPace == PaceNever || d.cfg.CommitPace != PaceAlways && !s.serial.Load() {
+		return
+	}
+	d.step(SinkCommitted{op, id, took})
+	pace, interval := d.core.paces[op], d.core.opt.Interval
 	if interval == 0 || pace.each <= interval || time.Since(s.reported) < paceReportPause {
 		return
 	}
 	s.reported = time.Now()
-	d.cfg.Logger.Info("a commit took longer than the checkpoint interval; while that lasts, checkpoints and the output of all sinks follow the commits",
+	d.cfg.Logger.Info("a commit took longer than the checkpoint interval; while that lasts, checkpoints and the output of all sinks follow the commits, "+
+		"unless execution.checkpointing.commit-pace is never",
 		"sink", op, "commit", time.Duration(pace.each)*time.Millisecond, "interval", time.Duration(interval)*time.Millisecond)
 }
 

@@ -46,6 +46,8 @@ type Config struct {
 	// RepeatsRows is true if tables repeat their rows before the first checkpoint. A restart would begin that work
 	// again, so until then a checkpoint that times out does not count as a failure.
 	RepeatsRows bool
+	// CommitPace selects the sinks whose slow commits delay periodic checkpoints. Default: PaceAuto.
+	CommitPace string
 	// Blobs stores the checkpoints. It may be nil if the job takes none.
 	Blobs storage.Blobs
 	Host  Host

@@ -66,7 +66,8 @@ type Core struct {
 	orphans []int64
 	// uncommitted are the completed checkpoints that await their commits, ascending.
 	uncommitted []int64
-	pace        commitPace
+	// paces has the sinks whose commits add up, by id.
+	paces map[string]commitPace
 	// committed is the checkpoint up to which all commits have returned.
 	committed int64
 	// reusable is the last NotifyCommitted.
@@ -122,7 +123,10 @@ func (p *pending) plainSavepoint() bool { return p.kind == snapshot.Savepoint &&
 
 // NewCore returns a core that waits for Started.
 func NewCore(o CoreOptions) *Core {
-	return &Core{opt: o, next: max(o.NextID, 1), completed: slices.Clone(o.Owned), tasks: map[stage.TaskID]bool{}, down: map[stage.TaskID]bool{}}
+	return &Core{
+		opt: o, next: max(o.NextID, 1), completed: slices.Clone(o.Owned), paces: map[string]commitPace{},
+		tasks: map[stage.TaskID]bool{}, down: map[stage.TaskID]bool{},
+	}
 }
 
 // Step handles an event and returns the actions that the caller must perform, in order. now is in
@@ -170,6 +174,8 @@ func (c *Core) handle(ev Event) {
 		c.onRecorded(e)
 	case Marked:
 		c.onMarked(e)
+	case SinkCommitted:
+		c.onSinkCommitted(e)
 	case CommittedUpTo:
 		c.onCommitted(e)
 	case CommitFailed:

@@ -109,9 +109,7 @@ func (c *Core) complete(p *pending) {
 	if p.kind != snapshot.Savepoint {
 		c.completed = append(c.completed, p.id)
 	}
-	if len(c.uncommitted) == 0 {
-		c.pace.began = c.now
-	}
+	c.beginCommits()
 	c.uncommitted = append(c.uncommitted, p.id)
 	oldest := p.id
 	if len(c.completed) > 0 {
@@ -144,9 +142,7 @@ func (c *Core) subsume(id int64) {
 
 func (c *Core) onCommitted(e CommittedUpTo) {
 	c.committed = max(c.committed, e.ID)
-	before := len(c.uncommitted)
 	c.uncommitted = slices.DeleteFunc(c.uncommitted, func(id int64) bool { return id <= e.ID })
-	c.pace.committed(before-len(c.uncommitted), c.now, c.opt.Timeout)
 	for _, p := range c.unmarked {
 		if p.id < c.committed && !p.marking {
 			p.marking = true

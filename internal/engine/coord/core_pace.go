@@ -1,8 +1,65 @@
 package coord
 
-// commitPace measures how long the sinks take to commit a checkpoint. Times are in milliseconds.
+import "fmt"
+
+// The values of Config.CommitPace.
+const (
+	// PaceAuto follows the sinks that call jobcontext.DeclareSerialCommits.
+	PaceAuto   = "auto"
+	PaceAlways = "always"
+	PaceNever  = "never"
+)
+
+// SinkCommitted reports that a sink which sets a pace has committed the checkpoints up to ID, in a call of Took ms. It
+// precedes their CommittedUpTo, unless the sink had nothing to commit.
+type SinkCommitted struct {
+	Sink     string
+	ID, Took int64
+}
+
+func (e SinkCommitted) String() string {
+	return fmt.Sprintf("sink %s committed up to %d in %d ms", e.Sink, e.ID, e.Took)
+}
+
+func (c *Core) onSinkCommitted(e SinkCommitted) {
+	p := c.paces[e.Sink]
+	checkpoints := c.uncommittedAfter(p.done) - c.uncommittedAfter(e.ID)
+	p.began = c.now - e.Took
+	p.committed(max(checkpoints, 1), c.now, c.opt.Timeout)
+	p.done = e.ID
+	c.paces[e.Sink] = p
+}
+
+// beginCommits notes that the idle sinks begin to commit. Call it before a checkpoint is added to c.uncommitted.
+func (c *Core) beginCommits() {
+	for sink, p := range c.paces {
+		if c.uncommittedAfter(p.done) == 0 {
+			p.began = c.now
+			c.paces[sink] = p
+		}
+	}
+}
+
+// pacedAt returns the earliest time that the paces allow for a periodic checkpoint.
+func (c *Core) pacedAt() (at int64) {
+	for _, p := range c.paces {
+		at = max(at, p.end(c.uncommittedAfter(p.done))-c.opt.Interval)
+	}
+	return at
+}
+
+func (c *Core) uncommittedAfter(id int64) (n int) {
+	for _, other := range c.uncommitted {
+		if other > id {
+			n++
+		}
+	}
+	return n
+}
+
+// commitPace measures how long a sink takes to commit a checkpoint. Times are in milliseconds.
 //
-// Many sinks commit one checkpoint at a time, at a cost that hardly depends on its size. If checkpoints were more
+// The sink commits one checkpoint at a time, at a cost that hardly depends on its size. If checkpoints were more
 // frequent than such commits, the output would fall further behind with each of them. A periodic checkpoint therefore
 // begins only when the outstanding commits are expected to end within one interval. With an interval of 1 s and commits
 // of 3 s, it begins 2 s after the last commit has begun.
@@ -10,7 +67,9 @@ package coord
 // Only commits that have returned set the pace. While a fast sink is stuck, checkpoints thus continue up to
 // maxUncommitted, and the other sinks keep publishing.
 type commitPace struct {
-	// began is when the sinks began to commit the oldest uncommitted checkpoint.
+	// done is the checkpoint up to which the sink has committed.
+	done int64
+	// began is when the sink began to commit its oldest uncommitted checkpoint.
 	began int64
 	// each is the time per checkpoint of the last commits, or 0 without a pace.
 	each int64
@@ -25,9 +84,6 @@ const timeoutMargin = 8
 
 // committed notes that the commits of n checkpoints have returned now. timeout is that of a checkpoint.
 func (p *commitPace) committed(n int, now, timeout int64) {
-	if n == 0 {
-		return
-	}
 	p.each = (now - p.began) / int64(n)
 	p.began = now
 	if p.each > timeout/timeoutMargin {

@@ -1,6 +1,15 @@
 package coord
 
-import "testing"
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/jobcontext"
+)
 
 func TestCommitPace(t *testing.T) {
 	// Each call has committed some checkpoints and returned at a time. The first began at 0.
@@ -27,5 +36,57 @@ func TestCommitPace(t *testing.T) {
 		if got := p.end(1) - p.end(0); got != c.want {
 			t.Errorf("%s: a commit is expected to take %d ms, want %d", name, got, c.want)
 		}
+	}
+}
+
+// slowCommitter takes 6 s for each call or, if it is serial, for the two committables of each checkpoint.
+type slowCommitter struct {
+	stage.Committer
+	serial bool
+}
+
+func (s slowCommitter) Commit(ctx context.Context, committables [][]byte) error {
+	took := 6 * time.Second
+	if s.serial {
+		jobcontext.DeclareSerialCommits(ctx)
+		took *= time.Duration(len(committables) / 2)
+	}
+	time.Sleep(took)
+	return nil
+}
+
+func TestWhichCommitsSetAPace(t *testing.T) {
+	for name, c := range map[string]struct {
+		serial bool
+		mode   string
+		// want is the number of checkpoints in the 5 s after the first commit has returned.
+		want int
+	}{
+		"a warehouse that loads all checkpoints at once": {false, PaceAuto, 5},
+		"serial commits": {true, PaceAuto, 0},
+		"turned off":     {true, PaceNever, 5},
+		"turned on":      {false, PaceAlways, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			j := prepare(t, newStore(), checkpoint.Options{Interval: time.Second})
+			j.c.cfg.CommitPace = c.mode
+			j.c.cfg.Committers["rows"] = slowCommitter{j.sink, c.serial}
+			j.run()
+			defer j.crash()
+			completedIn := func(d time.Duration, begin func()) int {
+				before := j.c.Status().Completed
+				begin()
+				time.Sleep(d)
+				synctest.Wait()
+				return int(j.c.Status().Completed - before)
+			}
+			completedIn(7*time.Second, func() {})
+			if got := completedIn(5*time.Second, func() {}); got != c.want {
+				t.Errorf("%s: %d checkpoints, want %d", name, got, c.want)
+			}
+			if completedIn(0, j.c.WantCheckpoint) != 1 {
+				t.Errorf("%s: the checkpoint that Send asks for has to wait", name)
+			}
+		})
 	}
 }

@@ -65,11 +65,11 @@ func (c *Core) periodicAt() (at int64, ok bool) {
 	if c.opt.Interval == 0 || !c.slotFree() || len(c.uncommitted) >= maxUncommitted {
 		return 0, false
 	}
-	at = c.due
+	at = max(c.due, c.pacedAt())
 	if c.wanted > c.latest && !slices.ContainsFunc(c.pending, c.isWanted) {
 		at = min(at, c.wantedAt)
 	}
-	return max(at, c.pauseUntil, c.pace.end(len(c.uncommitted))-c.opt.Interval), true
+	return max(at, c.pauseUntil), true
 }
 
 // isWanted reports whether the completion of p would satisfy the last Wanted.

@@ -175,6 +175,8 @@ type Graph struct {
 	// DiscardLabel is the value of snapshot.DiscardEventTimeKey. A restore discards event time if the label is neither
 	// empty nor that of the snapshot.
 	DiscardLabel string
+	// CommitPace is as in coord.Config.
+	CommitPace string
 	// ScheduledRun is true if the job stops once it has processed the backlog of its start. Only the embedded host supports that.
 	ScheduledRun bool
 }

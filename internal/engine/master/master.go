@@ -122,6 +122,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		Host: coordinatorHost{m}, Committers: m.committers, Now: m.cfg.Start.Now, Logger: m.cfg.Logger,
 		OnEvent: m.cfg.OnEvent, OnFailure: m.cfg.OnFailure, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
 		Seed: rand.Uint64(), Annotate: m.annotate, ExactSavepointPaths: m.cfg.ExactSavepointPaths, RepeatsRows: m.restored.RepeatsRows(),
+		CommitPace: m.cfg.Graph.CommitPace,
 	})
 	return err
 }
