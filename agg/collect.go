@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -81,7 +82,7 @@ func decodeValues[V any](c codec.Codec[V], list []byte) ([]V, error) {
 	}
 	values := make([]V, len(encoded))
 	for i, src := range encoded {
-		if values[i], err = c.Decode(src); err != nil {
+		if values[i], err = readback.Decode(c, src); err != nil {
 			return nil, err
 		}
 	}

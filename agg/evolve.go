@@ -12,6 +12,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
@@ -75,7 +76,7 @@ func (r recordCodec[T]) from(stored accschema.Schema, id string) (convert record
 		if stored.Records == r.Format() {
 			return nil, notes, nil
 		}
-		decode = func(src []byte, _ bool) (T, error) { return old.Decode(bytes.Clone(src)) }
+		decode = func(src []byte, _ bool) (T, error) { return readback.Decode(old, bytes.Clone(src)) }
 		if _, ok := r.Codec.(codec.Resolver[T]); ok {
 			notes = append(notes, change.Info.Notef("the codec of its records converts them from %s", stored.Records.Describe()))
 		}
@@ -198,7 +199,7 @@ func (r *ranking[T]) reinsert(stored accformat.Ranking, old codec.Codec[T]) (acc
 	f := r.frame()
 	defer f.release()
 	for _, e := range entries {
-		if f.candidate, err = old.Decode(e.Record); err != nil {
+		if f.candidate, err = readback.Decode(old, e.Record); err != nil {
 			return nil, err
 		}
 		if f.buf, err = r.codec.Append(f.buf[:0], f.candidate); err != nil {

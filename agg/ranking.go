@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/avroplan"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/tiebreak"
 	"github.com/weirstream/weir/internal/state/accformat"
@@ -127,7 +128,7 @@ func (f *rankingFrame[T]) decode(v *T, src []byte) (err error) {
 	var zero T
 	*v = zero
 	if f.decoder == nil || !f.decoder.Decode(src, erased.RefTo(v)) {
-		*v, err = f.r.codec.Decode(src)
+		*v, err = readback.Decode(f.r.codec, src)
 	}
 	return err
 }
@@ -231,7 +232,7 @@ func (r *ranking[T]) Result(acc *[]byte) ([]T, bool) {
 	}
 	out := make([]T, len(entries))
 	for i, e := range entries {
-		if out[i], err = r.codec.Decode(e.Record); err != nil {
+		if out[i], err = readback.Decode(r.codec, e.Record); err != nil {
 			panic(unreadable(r.kind, err))
 		}
 	}

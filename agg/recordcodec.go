@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/state/anycodec"
 	"github.com/weirstream/weir/internal/state/entry"
@@ -68,11 +69,11 @@ func (r recordCodec[T]) decode(src []byte, revised bool) (v T, err error) {
 	}
 	switch {
 	case revised == r.revised():
-		return r.Decode(src)
+		return readback.Decode(r.Codec, src)
 	case revised:
 		return v, errRevised
 	}
-	return r.lossy.Decode(src)
+	return readback.Decode(r.lossy, src)
 }
 
 // unreadable returns the value with which Result panics if it cannot decode its

@@ -38,6 +38,9 @@ import (
 // bytes can be valid in both encodings by chance, so use LossyAvro for bytes that are known to be
 // old.
 //
+// Decode fails if an UnmarshalText does, except for the text of a zero value that means null, as that
+// of uuid.NullUUID does. State and write-ahead logs read back every zero value that they have stored.
+//
 // The error names the part of T that Avro cannot represent.
 func Avro[T any]() (Codec[T], error) {
 	c, err := losslessAvroCoder(avrotype.Of[T]())
@@ -100,7 +103,9 @@ func avroCoder(g avrotype.Type, shape *shape) (_ *coder, err error) {
 		return nil, fmt.Errorf("no Avro schema for %s: %w", t, err)
 	}
 	format := Format{ID: "avro", Version: 1, Schema: library.schema.String()}
-	library.zeroText = sync.OnceValue(func() decoder { return zeroTextDecoder(t, format) })
+	for _, from := range []marshaler.Origin{marshaler.Stored, marshaler.Input} {
+		library.zeroText[from] = sync.OnceValue(func() decoder { return zeroTextDecoder(t, format, from) })
+	}
 	c := newCoder(t, format, library)
 	if shape.tagged == "" {
 		c.avro = avroplan.Library(t)
@@ -144,8 +149,8 @@ type avroLibrary struct {
 	schema *avro.Schema
 	// box is the type that the schema describes if values are boxed, and otherwise nil.
 	box reflect.Type
-	// zeroText returns the result of zeroTextDecoder.
-	zeroText func() decoder
+	// zeroText returns the result of zeroTextDecoder for each origin.
+	zeroText [2]func() decoder
 }
 
 // record returns the pointer v as a pointer to the type that the schema describes.
@@ -164,11 +169,13 @@ func (l avroLibrary) append(dst []byte, v any) ([]byte, error) {
 	return out, nil
 }
 
-func (l avroLibrary) decode(src []byte, v any) error {
+func (l avroLibrary) decode(src []byte, v any) error { return l.decodeFrom(marshaler.Stored, src, v) }
+
+func (l avroLibrary) decodeFrom(from marshaler.Origin, src []byte, v any) error {
 	rest, err := l.schema.Decode(src, l.record(v))
-	if err != nil && l.zeroText() != nil {
+	if err != nil && l.zeroText[from]() != nil {
 		reflect.ValueOf(v).Elem().SetZero()
-		return l.zeroText()(src, v)
+		return l.zeroText[from]()(src, v)
 	}
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d trailing bytes", len(rest))

@@ -7,6 +7,8 @@ import (
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
+	"github.com/weirstream/weir/internal/encoding/readback"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // coder is a codec without a type parameter. The compiler instantiates all generic code that a
@@ -36,6 +38,8 @@ type coder struct {
 	replaced *coder
 	// fresh is nil, or points to the value from which a conversion takes the fields that are not stored.
 	fresh any
+	// permits is shared with the copies of the coder.
+	permits *readback.Permits
 }
 
 // reference encodes and decodes every value of a type, and reports the errors. v is a pointer to
@@ -46,7 +50,7 @@ type reference interface {
 }
 
 func newCoder(t reflect.Type, format Format, r reference) *coder {
-	return &coder{reference: r, typ: t, size: t.Size(), format: format}
+	return &coder{reference: r, typ: t, size: t.Size(), format: format, permits: new(readback.Permits)}
 }
 
 // appendFast appends the value at v. If it reports false, the caller must discard the returned
@@ -63,12 +67,12 @@ func (c *coder) appendFast(dst []byte, v unsafe.Pointer) ([]byte, bool) {
 
 // decodeFast decodes into the zero value at v. If it reports false, the caller must discard the
 // value.
-func (c *coder) decodeFast(src []byte, v unsafe.Pointer) bool {
+func (c *coder) decodeFast(from marshaler.Origin, src []byte, v unsafe.Pointer) bool {
 	switch {
 	case c.guarded:
-		return c.decodeGuarded(src, v)
+		return c.decodeGuarded(from, src, v)
 	case c.avro != nil:
-		return c.avro.Decode(src, v)
+		return c.avro.DecodeFrom(from, src, v)
 	case c.json != nil:
 		return c.json.Decode(src, v)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // This file holds what package anycodec uses in place of generic code. That package describes the
@@ -67,7 +68,7 @@ func (c *coder) AppendFrom(dst []byte, v erased.Ref) ([]byte, error) {
 }
 
 func (c *coder) DecodeInto(src []byte, v erased.Ref) error {
-	if c.decodeFast(src, v.Raw(c.typ)) {
+	if c.decodeFast(marshaler.Stored, src, v.Raw(c.typ)) {
 		return nil
 	}
 	return c.decodeByReference(src, v)

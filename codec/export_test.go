@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // coderOf returns the coder behind c, or nil.
@@ -151,5 +152,5 @@ func JSONPairOf(t reflect.Type) (JSONPair, bool) {
 // RoundTripsByPlan reports whether the fast path of c encodes v and decodes the result.
 func RoundTripsByPlan[T any](c Codec[T], v T) bool {
 	src, ok := coderOf(c).appendFast(nil, unsafe.Pointer(&v))
-	return ok && coderOf(c).decodeFast(src, unsafe.Pointer(new(T)))
+	return ok && coderOf(c).decodeFast(marshaler.Stored, src, unsafe.Pointer(new(T)))
 }

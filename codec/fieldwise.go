@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/schema"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // fieldwiseDoc is the "doc" of the root record of a fieldwise schema. It
@@ -76,18 +77,20 @@ func (f fieldwise) append(dst []byte, v any) ([]byte, error) {
 	return out, nil
 }
 
-func (f fieldwise) decode(src []byte, v any) error {
+func (f fieldwise) decode(src []byte, v any) error { return f.decodeFrom(marshaler.Stored, src, v) }
+
+func (f fieldwise) decodeFrom(from marshaler.Origin, src []byte, v any) error {
 	value := reflect.ValueOf(v).Elem()
-	err := f.root.decode(src, value)
+	err := f.root.decodeWith(fieldReader{from: from}, src, value)
 	if err == nil || f.lossy == nil {
 		return err
 	}
 	value.SetZero()
-	if f.lossy.decodeFast(src, value.Addr().UnsafePointer()) {
+	if f.lossy.decodeFast(from, src, value.Addr().UnsafePointer()) {
 		return nil
 	}
 	value.SetZero()
-	if f.lossy.reference.decode(src, v) == nil {
+	if decodeFrom(f.lossy.reference, from, src, v) == nil {
 		return nil
 	}
 	return err

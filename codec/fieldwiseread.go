@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"encoding"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -17,7 +18,12 @@ import (
 
 // decode decodes exactly src into v, which must be addressable and zero.
 func (n *fieldPlan) decode(src []byte, v reflect.Value) error {
-	r := fieldReader{rest: src, toJSON: n.toJSON}
+	return n.decodeWith(fieldReader{}, src, v)
+}
+
+// decodeWith is decode with the settings of r.
+func (n *fieldPlan) decodeWith(r fieldReader, src []byte, v reflect.Value) error {
+	r.rest, r.toJSON = src, n.toJSON
 	r.read(n, v, 0)
 	if len(r.rest) > 0 {
 		r.fail(fmt.Errorf("%d trailing bytes", len(r.rest)))
@@ -34,6 +40,10 @@ type fieldReader struct {
 	rest   []byte
 	err    error
 	toJSON bool
+	from   marshaler.Origin
+	// likeLibrary validates as the Avro library does: empty text can be invalid, and UnmarshalText applies even
+	// without a MarshalText.
+	likeLibrary bool
 }
 
 func (r *fieldReader) fail(err error) {
@@ -73,6 +83,12 @@ func (r *fieldReader) read(n *fieldPlan, v reflect.Value, depth int) {
 	}
 	if r.err != nil {
 		return
+	}
+	if r.likeLibrary && (n.kind == stringNode || n.kind == bytesNode) {
+		if _, ok := v.Addr().Interface().(encoding.TextUnmarshaler); ok {
+			r.marshaled(n, v)
+			return
+		}
 	}
 	switch n.kind {
 	case boolNode, intNode, uintNode, float32Node, float64Node:
@@ -154,15 +170,15 @@ func (r *fieldReader) marshaled(n *fieldPlan, v reflect.Value) {
 	case messageNode:
 		err = n.message.Decode(b, v.Addr().UnsafePointer())
 	case binaryNode:
-		err = marshaler.ByBinary.Unmarshal(b, target)
+		err = marshaler.ByBinary.Unmarshal(b, target, r.from)
 	case jsonNode:
-		err = marshaler.ByJSON.Unmarshal(b, target)
+		err = marshaler.ByJSON.Unmarshal(b, target, r.from)
 	default:
-		err = marshaler.ByText.Unmarshal(b, target)
+		err = marshaler.ByText.Unmarshal(b, target, r.from)
 	}
 	switch {
 	case err == nil:
-	case len(b) == 0:
+	case len(b) == 0 && !r.likeLibrary:
 		v.SetZero() // The conversion of older values leaves a new field empty.
 	default:
 		r.fail(fmt.Errorf("%v: %w", v.Type(), err))

@@ -6,6 +6,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/encoding/avrotype"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // Lossy returns the codec that For returned in releases that took a marshaler
@@ -58,9 +59,9 @@ func (c *coder) guard() *coder {
 }
 
 // decodeGuarded declines after a panic, which the reference then reports.
-func (c *coder) decodeGuarded(src []byte, v unsafe.Pointer) (ok bool) {
+func (c *coder) decodeGuarded(from marshaler.Origin, src []byte, v unsafe.Pointer) (ok bool) {
 	defer func() { _ = recover() }()
-	return c.avro != nil && c.avro.Decode(src, v) || c.json != nil && c.json.Decode(src, v)
+	return c.avro != nil && c.avro.DecodeFrom(from, src, v) || c.json != nil && c.json.Decode(src, v)
 }
 
 // guarded is the reference of a guarded coder.
@@ -69,14 +70,16 @@ type guarded struct {
 	of *coder
 }
 
-func (g guarded) decode(src []byte, v any) (err error) {
+func (g guarded) decode(src []byte, v any) error { return g.decodeFrom(marshaler.Stored, src, v) }
+
+func (g guarded) decodeFrom(from marshaler.Origin, src []byte, v any) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &DecodeError{Format: g.of.format.ID, Offset: len(src), Err: fmt.Errorf(
 				"an unmarshaler in %v panicked, which happens if it is promoted from a nil embedded pointer: %v; read the old state with a type that embeds the value instead of a pointer", g.of.typ, p)}
 		}
 	}()
-	return g.reference.decode(src, v)
+	return decodeFrom(g.reference, from, src, v)
 }
 
 // allocateEmbedded allocates the embedded pointers of v through which a method of

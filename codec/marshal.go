@@ -29,12 +29,14 @@ func (r *textual) append(dst []byte, v any) ([]byte, error) {
 	return append(dst, b...), err
 }
 
-func (r *textual) decode(src []byte, v any) error {
+func (r *textual) decode(src []byte, v any) error { return r.decodeFrom(marshaler.Stored, src, v) }
+
+func (r *textual) decodeFrom(from marshaler.Origin, src []byte, v any) error {
 	if r.allocates {
 		allocateEmbedded(reflect.ValueOf(v).Elem(), reflect.TypeFor[encoding.TextUnmarshaler]())
 	}
 	err := v.(encoding.TextUnmarshaler).UnmarshalText(src)
-	if err := marshaler.ByText.AcceptZero(src, v, err); err != nil {
+	if err := marshaler.ByText.AcceptZero(src, v, from, err); err != nil {
 		return &DecodeError{Format: "text", Offset: len(src), Err: fmt.Errorf("%v: %w", reflect.TypeOf(v).Elem(), err)}
 	}
 	return nil
@@ -56,12 +58,14 @@ func (*binaryForm) append(dst []byte, v any) ([]byte, error) {
 	return append(dst, b...), err
 }
 
-func (r *binaryForm) decode(src []byte, v any) error {
+func (r *binaryForm) decode(src []byte, v any) error { return r.decodeFrom(marshaler.Stored, src, v) }
+
+func (r *binaryForm) decodeFrom(from marshaler.Origin, src []byte, v any) error {
 	if r.allocates {
 		allocateEmbedded(reflect.ValueOf(v).Elem(), reflect.TypeFor[encoding.BinaryUnmarshaler]())
 	}
 	err := v.(encoding.BinaryUnmarshaler).UnmarshalBinary(src)
-	if err := marshaler.ByBinary.AcceptZero(src, v, err); err != nil {
+	if err := marshaler.ByBinary.AcceptZero(src, v, from, err); err != nil {
 		return &DecodeError{Format: "binary", Offset: len(src), Err: fmt.Errorf("%v: %w", reflect.TypeOf(v).Elem(), err)}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/schema"
 )
 
@@ -119,7 +120,7 @@ func (m migrating[Old, New]) Resolve(stored Format) (Codec[New], error) {
 
 func (m migrating[Old, New]) convertingFrom(old Codec[Old]) Codec[New] {
 	return &withDecoder[New]{m.Codec, func(src []byte) (v New, err error) {
-		was, err := old.Decode(src)
+		was, err := readback.Decode(old, src)
 		if err != nil {
 			return v, err
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/internal/base/change"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/protoshape"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
@@ -58,7 +59,7 @@ func Resolve[T any](c Codec[T], stored Format) (Codec[T], error) {
 	decode, notes, err := newCoder(reflect.TypeOf((*T)(nil)).Elem(), wanted, referenceFuncs{
 		func(dst []byte, v any) ([]byte, error) { return c.Append(dst, *v.(*T)) },
 		func(src []byte, v any) (err error) {
-			*v.(*T), err = c.Decode(src)
+			*v.(*T), err = readback.Decode(c, src)
 			return err
 		},
 	}).resolve(stored)

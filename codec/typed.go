@@ -35,6 +35,12 @@ func (c *typed[T]) Append(dst []byte, v T) ([]byte, error) {
 }
 
 func (c *typed[T]) Decode(src []byte) (v T, err error) {
+	err = (*coder)(c).decodeInput(src, erased.RefTo(&v))
+	return v, err
+}
+
+// ReadBack is for readback.Decode.
+func (c *typed[T]) ReadBack(src []byte) (v T, err error) {
 	err = (*coder)(c).DecodeInto(src, erased.RefTo(&v))
 	return v, err
 }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/wire"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/operator/declare"
@@ -28,7 +29,7 @@ func WireCodec[T any](j *Job, c codec.Codec[T]) {
 		Site:   declare.Site(),
 		Append: func(dst []byte, p erased.Ref) ([]byte, error) { return c.Append(dst, *erased.As[T](p)) },
 		Decode: func(src []byte, p erased.Ref) (err error) {
-			*erased.As[T](p), err = c.Decode(src)
+			*erased.As[T](p), err = readback.Decode(c, src)
 			return err
 		},
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/encoding/readback"
 )
 
 // checkedRun is a SourceRun that checks every step against the connector contracts. Its methods
@@ -170,7 +171,7 @@ func (r *checkedRun[T, S, E]) Snapshot(id int64) *SourceSnapshot {
 	codec := r.source.SplitCodec()
 	var ids []string
 	for _, b := range snap.Splits {
-		s, err := codec.Decode(b)
+		s, err := readback.Decode(codec, b)
 		r.must(err)
 		again, err := codec.Append(nil, s)
 		r.must(err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/encoding/readback"
 )
 
 // untypedCase is a SinkCase whose records are numbers and whose committables are encoded, so that
@@ -114,7 +115,7 @@ func decoding[C any](c codec.Codec[C], fn func(context.Context, []C) error) func
 	return func(ctx context.Context, encoded [][]byte) (err error) {
 		committables := make([]C, len(encoded))
 		for i, data := range encoded {
-			if committables[i], err = c.Decode(bytes.Clone(data)); err != nil {
+			if committables[i], err = readback.Decode(c, bytes.Clone(data)); err != nil {
 				return fmt.Errorf("decode a committable: %w", err)
 			}
 		}

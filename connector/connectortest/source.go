@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/encoding/readback"
 )
 
 // Emitted is a record that a source emitted.
@@ -98,7 +99,7 @@ func (r *SourceRun[T, S, E]) start(parallelism int, from *SourceSnapshot) (err e
 	var state *E
 	var splits [][]byte
 	if from != nil {
-		restored, err := r.source.EnumeratorCodec().Decode(from.Enumerator)
+		restored, err := readback.Decode(r.source.EnumeratorCodec(), from.Enumerator)
 		if err != nil {
 			return err
 		}
@@ -185,7 +186,7 @@ func (r *SourceRun[T, S, E]) addSplits(subtask int, splits []S) error {
 func (r *SourceRun[T, S, E]) decode(stored [][]byte) (splits []S, err error) {
 	splits = make([]S, len(stored))
 	for i, b := range stored {
-		if splits[i], err = r.source.SplitCodec().Decode(b); err != nil {
+		if splits[i], err = readback.Decode(r.source.SplitCodec(), b); err != nil {
 			return nil, err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/readback"
 )
 
 // publishedCounter is the name under which write-ahead sinks count their published records.
@@ -35,7 +36,7 @@ func (s *WriteAheadSink[T]) publish(ctx context.Context, committer connector.Com
 	change.LogWarnings(committer.Logger(), decoder)
 	var b batch[T]
 	decode := func(data []byte, eventTime int64) error {
-		record, err := decoder.Decode(data)
+		record, err := readback.Decode(decoder, data)
 		switch {
 		case err == nil:
 			b.records, b.times = append(b.records, record), append(b.times, eventTime)

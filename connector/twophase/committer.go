@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/varint"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
@@ -138,7 +139,7 @@ func (c committableCodec[C]) Decode(src []byte) (v Committable[C], err error) {
 	if r.Err() != nil {
 		return Committable[C]{}, errors.New("decode committable: the attempt or checkpoint number is truncated or corrupt")
 	}
-	v.Txn, err = c.handle.Decode(r.Rest)
+	v.Txn, err = readback.Decode(c.handle, r.Rest)
 	return v, err
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -42,7 +43,7 @@ func (b *Batch[T]) Records(ctx context.Context, fn func(record T, eventTime int6
 		decoder = binder.WithContext(ctx)
 	}
 	return b.reader.scan(ctx, func(data []byte, eventTime int64) error {
-		record, err := decoder.Decode(data)
+		record, err := readback.Decode(decoder, data)
 		if errors.Is(err, codec.ErrUnavailable) || err != nil && ctx.Err() != nil {
 			return fmt.Errorf("decode a record of the write-ahead log: %w", err)
 		}

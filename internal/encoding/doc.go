@@ -8,6 +8,7 @@
 //   - fixed: pointer-free values as little-endian bytes.
 //   - jsonplan: JSON through offsets that are computed once per type.
 //   - protoshape: the stored schema of a Protobuf message, and compatibility between two versions of it.
+//   - readback: decoding the job's own bytes, which may hold zero values that input may not.
 //   - schema: schema evolution of stored values.
 //   - timetext: a time of any year as text, with or without its zone.
 //   - varint: a bounds-checked reader for the splits and committables of connectors.

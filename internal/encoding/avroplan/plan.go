@@ -33,6 +33,7 @@ import (
 	"reflect"
 	"unsafe"
 
+	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -138,7 +139,12 @@ func (p *Plan) Append(dst []byte, v unsafe.Pointer) ([]byte, bool) {
 // Decode decodes exactly src into the zero value at v, which does not alias src
 // afterwards. If it reports false, the caller must discard the value.
 func (p *Plan) Decode(src []byte, v unsafe.Pointer) bool {
-	r := reader{src: src}
+	return p.DecodeFrom(marshaler.Stored, src, v)
+}
+
+// DecodeFrom is Decode for bytes that need not be stored ones.
+func (p *Plan) DecodeFrom(from marshaler.Origin, src []byte, v unsafe.Pointer) bool {
+	r := reader{src: src, from: from}
 	r.measure(p.root, 0, 0, true)
 	if !p.onHeap {
 		return r.read(p.root, 0, v, 0) == len(src)

@@ -24,6 +24,7 @@ type reader struct {
 	parts int
 	// unpacker is set by Packed.AppendAvro.
 	unpacker *unpacker
+	from     marshaler.Origin
 }
 
 // long reads a number. It accepts the position declined, and returns it again.
@@ -151,7 +152,7 @@ func (r *reader) read(p *program, i int, base unsafe.Pointer, depth int) int {
 				i = s.readPackedTime(src, i, (*time.Time)(at))
 				continue
 			}
-			if n, i = count(src, i, 1); i < 0 || s.unmarshal(src[i:i+n], at) != nil {
+			if n, i = count(src, i, 1); i < 0 || s.unmarshal(src[i:i+n], at, r.from) != nil {
 				return declined
 			}
 			i += n
@@ -281,7 +282,7 @@ func (r *reader) readPointer(s *step, i int, at unsafe.Pointer, depth int) int {
 
 // unmarshal calls an unmarshaler. Except for a time, Plan.onHeap ensures that at points
 // into the heap.
-func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
+func (s *step) unmarshal(b []byte, at unsafe.Pointer, from marshaler.Origin) (err error) {
 	if s.op == opTime || s.op == opExactTime {
 		*(*time.Time)(at), err = timetext.Parse(b)
 		return err
@@ -298,10 +299,10 @@ func (s *step) unmarshal(b []byte, at unsafe.Pointer) (err error) {
 	}
 	switch v := reflect.NewAt(s.typ, erased.BorrowRaw(at)).Interface(); s.op {
 	case opBinary:
-		return marshaler.ByBinary.Unmarshal(b, v)
+		return marshaler.ByBinary.Unmarshal(b, v, from)
 	case opJSON:
-		return marshaler.ByJSON.Unmarshal(b, v)
+		return marshaler.ByJSON.Unmarshal(b, v, from)
 	default:
-		return marshaler.ByText.Unmarshal(b, v)
+		return marshaler.ByText.Unmarshal(b, v, from)
 	}
 }

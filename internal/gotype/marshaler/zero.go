@@ -2,6 +2,7 @@ package marshaler
 
 import (
 	"bytes"
+	"database/sql/driver"
 	"encoding"
 	"encoding/json"
 	"reflect"
@@ -17,16 +18,27 @@ const (
 	ByJSON
 )
 
+// Origin is where encoded bytes come from.
+type Origin uint8
+
+const (
+	// Stored bytes were written by the job itself.
+	Stored Origin = iota
+	// Input may be invalid.
+	Input
+)
+
 // Unmarshal calls the unmarshaler of v with a copy of src, which the method may retain or change.
 //
 // Some types refuse what they write for their zero value: uuid.NullUUID writes the text "null", and reads only
-// UUIDs. Such bytes give the zero value.
-func (p Pair) Unmarshal(src []byte, v any) error {
-	return p.AcceptZero(src, v, p.unmarshal(bytes.Clone(src), v))
+// UUIDs. Such bytes give the zero value if they are stored. In input they do so only if that value means null,
+// because an enumeration refuses its zero value on purpose.
+func (p Pair) Unmarshal(src []byte, v any, from Origin) error {
+	return p.AcceptZero(src, v, from, p.unmarshal(bytes.Clone(src), v))
 }
 
 // AcceptZero completes Unmarshal for a caller that has called the unmarshaler itself, with the result err.
-func (p Pair) AcceptZero(src []byte, v any, err error) error {
+func (p Pair) AcceptZero(src []byte, v any, from Origin, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -34,8 +46,40 @@ func (p Pair) AcceptZero(src []byte, v any, err error) error {
 	if zero, ok := p.marshalZero(target.Type()); !ok || !bytes.Equal(zero, src) {
 		return err
 	}
+	if from == Input && !ZeroMeansNull(target.Type()) {
+		return err
+	}
 	target.SetZero()
 	return nil
+}
+
+// ZeroMeansNull reports whether the zero value of t stands for an absent value. That is so if it is null as text, in
+// JSON or in SQL, if t has a field Valid as sql.Null does, or if t only wraps such a type.
+func ZeroMeansNull(t reflect.Type) bool {
+	if t.Kind() == reflect.Struct {
+		if valid, ok := t.FieldByName("Valid"); ok && valid.Type.Kind() == reflect.Bool {
+			return true
+		}
+		if t.NumField() == 1 && ZeroMeansNull(t.Field(0).Type) {
+			return true
+		}
+	}
+	return ByText.writesNull(t) || ByJSON.writesNull(t) || isNullInSQL(t)
+}
+
+func (p Pair) writesNull(t reflect.Type) bool {
+	zero, ok := p.marshalZero(t)
+	return ok && bytes.EqualFold(zero, []byte("null"))
+}
+
+func isNullInSQL(t reflect.Type) bool {
+	defer func() { _ = recover() }() // A method need not expect the zero value.
+	valuer, ok := reflect.New(t).Interface().(driver.Valuer)
+	if !ok {
+		return false
+	}
+	v, err := valuer.Value()
+	return v == nil && err == nil
 }
 
 // RefusesZero reports whether the unmarshaler of t refuses what the marshaler writes for the zero value.

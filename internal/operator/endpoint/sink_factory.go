@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
@@ -101,7 +102,7 @@ func (b *commitment[C]) CommittableFormat() codec.Format {
 
 // DescribeCommittable implements stage.CommittableDescriber.
 func (b *commitment[C]) DescribeCommittable(data []byte) (string, error) {
-	c, err := b.sink.CommittableCodec().Decode(data)
+	c, err := readback.Decode(b.sink.CommittableCodec(), data)
 	if err != nil {
 		return "", err
 	}
@@ -125,7 +126,7 @@ func (c *committer[C]) Commit(ctx context.Context, data [][]byte) error {
 func (c *committer[C]) decode(data [][]byte) ([]C, error) {
 	cs := make([]C, len(data))
 	for i, d := range data {
-		v, err := c.codec.Decode(d)
+		v, err := readback.Decode(c.codec, d)
 		if err != nil {
 			return nil, fmt.Errorf("committable: %w", err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/state"
@@ -111,7 +112,7 @@ func (b *enumeration[S, E]) decodeEnumerator(stored []byte) (*E, error) {
 	if stored == nil {
 		return nil, nil
 	}
-	v, err := b.src.EnumeratorCodec().Decode(stored)
+	v, err := readback.Decode(b.src.EnumeratorCodec(), stored)
 	if err != nil {
 		return nil, fmt.Errorf("%w of the enumerator: %w: give a source of another kind a new id, or start with --fresh", state.ErrIncompatible, err)
 	}
@@ -130,7 +131,7 @@ func (b *enumeration[S, E]) decodeSplits(stored [][]byte) ([]S, error) {
 	c := b.src.SplitCodec()
 	splits := make([]S, len(stored))
 	for i, d := range stored {
-		s, err := c.Decode(d)
+		s, err := readback.Decode(c, d)
 		if err != nil {
 			return nil, fmt.Errorf("split: %w: %w", state.ErrIncompatible, err)
 		}
@@ -153,7 +154,7 @@ func (b *enumeration[S, E]) NewEnumerator(c stage.EnumeratorContext, restored []
 
 // DescribeSplit implements stage.SplitDescriber.
 func (b *enumeration[S, E]) DescribeSplit(data []byte) (id, position string, err error) {
-	s, err := b.src.SplitCodec().Decode(data)
+	s, err := readback.Decode(b.src.SplitCodec(), data)
 	if err != nil {
 		return "", "", err
 	}
@@ -237,8 +238,8 @@ func checkStoredFields[T any](what string, c codec.Codec[T], stored *codec.Forma
 	}
 	resolved, err := codec.Resolve(c, *stored)
 	misread := func(data []byte) bool {
-		want, wantErr := resolved.Decode(data)
-		got, gotErr := c.Decode(data)
+		want, wantErr := readback.Decode(resolved, data)
+		got, gotErr := readback.Decode(c, data)
 		return wantErr != nil || gotErr != nil || !reflect.DeepEqual(got, want)
 	}
 	if len(values) == 0 || err == nil && !slices.ContainsFunc(values, misread) {

@@ -13,6 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/encoding/exact"
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
@@ -102,7 +103,7 @@ func Of[T any](c codec.Codec[T]) *Codec {
 //go:noinline
 func decoderOf[T any](c codec.Codec[T]) Decoder {
 	return func(src []byte, v erased.Ref) (err error) {
-		*erased.As[T](v), err = c.Decode(src)
+		*erased.As[T](v), err = readback.Decode(c, src)
 		return err
 	}
 }

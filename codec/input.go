@@ -1,0 +1,52 @@
+package codec
+
+// This file holds the Decode of the public codecs, which validates input. All other decoding in this package is for
+// stored bytes; see package readback.
+
+import (
+	"errors"
+	"reflect"
+
+	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
+)
+
+// validating is a reference whose decode accepts zero values that are invalid in input.
+type validating interface {
+	decodeFrom(from marshaler.Origin, src []byte, v any) error
+}
+
+func decodeFrom(r reference, from marshaler.Origin, src []byte, v any) error {
+	if r, ok := r.(validating); ok {
+		return r.decodeFrom(from, src, v)
+	}
+	return r.decode(src, v)
+}
+
+// decodeInput is DecodeInto for bytes that may be invalid.
+func (c *coder) decodeInput(src []byte, v erased.Ref) error {
+	if c.decodeFast(marshaler.Input, src, v.Raw(c.typ)) {
+		return nil
+	}
+	own, to := reflect.New(c.typ), erased.Borrow(v).Reflect(c.typ).Elem()
+	err := decodeFrom(c.reference, marshaler.Input, src, own.Interface())
+	if refused, ok := errors.AsType[*DecodeError](err); ok && c.decodesAsStored(src, own) {
+		refused.Err = c.permits.Check(c.typ, src, refused.Err)
+		if refused.Err == nil {
+			err = nil
+		}
+	}
+	if err != nil {
+		to.SetZero()
+		return err
+	}
+	to.Set(own.Elem())
+	return nil
+}
+
+// decodesAsStored decodes invalid input into the target of pointer, and reports whether it is valid as stored bytes.
+func (c *coder) decodesAsStored(src []byte, pointer reflect.Value) bool {
+	_, differs := c.reference.(validating)
+	pointer.Elem().SetZero()
+	return differs && c.decode(src, pointer.Interface()) == nil
+}
