@@ -146,7 +146,7 @@ type JSONPair struct {
 func JSONPairOf(t reflect.Type) (JSONPair, bool) {
 	c := jsonCoder(t)
 	encode := func(v any) ([]byte, error) { return c.reference.append(nil, v) }
-	return JSONPair{t, c.appendFast, c.decodeFast, encode, c.reference.decode}, c.json != nil
+	return JSONPair{t, c.appendFast, func(src []byte, v unsafe.Pointer) bool { return c.decodeFast(marshaler.Stored, src, v) }, encode, c.reference.decode}, c.json != nil
 }
 
 // RoundTripsByPlan reports whether the fast path of c encodes v and decodes the result.

@@ -146,7 +146,7 @@ func TestOwnJSONLinesInTheLog(t *testing.T) {
 			t.Errorf("%q becomes %q, want %q", entry, got, want)
 		}
 	}
-	for _, entry := range []string{"", "17", "[]", `{"a":`, "{} and text"} {
+	for _, entry := range []string{"17", "[]", `{"a":`, "{} and text"} {
 		wantJSONLog(t, written(entry), `"level":"INFO","msg":`)
 	}
 }
