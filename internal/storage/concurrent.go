@@ -31,32 +31,3 @@ func DeleteAll(ctx context.Context, b Blobs, names []string) (first error) {
 		})
 	return first
 }
-
-// ChunksAhead is the number of chunks that ReadChunks holds in memory.
-const ChunksAhead = 4
-
-// ReadChunks reads the first size bytes of a blob in concurrent requests of chunk bytes. It passes the
-// chunks to use in order, and returns the first error of a request or of use.
-func ReadChunks(ctx context.Context, b Blobs, name string, size, chunk int64, use func([]byte) error) error {
-	window := concurrent.Window[int64]{Items: min(ChunksAhead, Concurrency(b))}
-	for next := int64(0); next < size; {
-		var offsets []int64
-		for ; next < size && len(offsets) < 1024; next += chunk { // size may come from a corrupt file.
-			offsets = append(offsets, next)
-		}
-		err := concurrent.InOrder(ctx, window, offsets,
-			func(ctx context.Context, off int64) ([]byte, error) {
-				return b.GetRange(ctx, name, off, min(chunk, size-off))
-			},
-			func(_ int64, data []byte, err error) error {
-				if err != nil {
-					return err
-				}
-				return use(data)
-			})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}

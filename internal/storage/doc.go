@@ -17,7 +17,7 @@
 // broken connection is not mistaken for a truncated blob.
 //
 // Requests that do not depend on each other run concurrently; see [Concurrency],
-// [DeleteAll] and [ReadChunks]. No name is written more often than [RewritePause] allows.
+// [DeleteAll] and [Cursor]. No name is written more often than [RewritePause] allows.
 //
 // The subpackages file and mem implement storages, and location opens a storage
 // by its directory or URL.

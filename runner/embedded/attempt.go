@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/state"
 )
@@ -33,6 +34,7 @@ type attempt struct {
 	blobs storage.Blobs
 
 	master *master.Master
+	reader *download.Reader
 	// prepare sets the following fields before any task runs.
 	worker      *worker.Worker
 	coordinator *coord.Coordinator
@@ -67,8 +69,9 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 	if o.CheckWire {
 		a.wireCheck = &wireCheck{j.graph, a.fail}
 	}
+	a.reader = worker.NewReader(o.lsmConfig(), j.log)
 	a.master = master.New(master.Config{
-		Graph: j.graph, Plan: o.planOptions(), Checkpoint: o.Checkpoint,
+		Graph: j.graph, Plan: o.planOptions(), Checkpoint: o.Checkpoint, Reader: a.reader,
 		Start: recovery.StartOptions{
 			Blobs: blobs, RestorePath: o.RestorePath, OpenPath: a.openPath,
 			Claim: o.Claim, Rewind: o.Rewind, Fresh: o.Fresh, Nth: o.Nth, AcceptLoss: o.AcceptLoss,
@@ -168,15 +171,14 @@ func (a *attempt) workerConfig() worker.Config {
 		Blobs: a.progress.observe(a.blobs), FirstCheckpoint: recorded.NextID, PublishFrom: recorded.Reprocess.PublishFrom,
 		OnDiskWork: func() func() { return a.progress.assume(o.Checkpoint.Timeout) }, OnCaughtUp: a.suspendWhenCaughtUp(),
 	}
-	if o.StateBackend == LSM {
-		c.LSM = &worker.LSMConfig{Dir: o.LSMDir, Memory: o.LSMMemory}
-	}
+	c.LSM, c.Reader = o.lsmConfig(), a.reader
 	return c
 }
 
 // close removes the local state and closes the committers.
 func (a *attempt) close() {
 	defer a.master.Close()
+	defer a.reader.Release()
 	if a.worker != nil {
 		a.worker.Close()
 	}

@@ -18,6 +18,14 @@ const (
 	LSM Backend = "lsm"
 )
 
+// lsmConfig returns nil with the heap backend.
+func (o *Options) lsmConfig() *worker.LSMConfig {
+	if o.StateBackend != LSM {
+		return nil
+	}
+	return &worker.LSMConfig{Dir: o.LSMDir, Memory: o.LSMMemory}
+}
+
 // budgetLimit returns the limit against which the budget of the state is validated. A job can work with a
 // budget that exceeds only limit, such as memory.high, so that is a warning. Each limit is 0 if it is unknown.
 func (o *Options) budgetLimit(limit, hardLimit int64) int64 {

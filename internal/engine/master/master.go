@@ -16,11 +16,12 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Config describes an attempt. All fields but Dispatch and ExactSavepointPaths are required.
+// Config describes an attempt. All fields but Reader, Dispatch and ExactSavepointPaths are required.
 type Config struct {
 	Graph      *graph.Graph
 	Plan       PlanOptions
@@ -28,6 +29,8 @@ type Config struct {
 	// Start holds the checkpoint storage, the user's restore request and the identity of
 	// the process. The master sets Job, ExactlyOnceSinks, Reprocess, Prepare and Describer.
 	Start recovery.StartOptions
+	// Reader downloads the snapshot for the subtasks of this process. If it is set, it replaces Start.Verify.
+	Reader *download.Reader
 	// Observe wraps each storage through which snapshots are read or written, so that
 	// the host can measure progress.
 	Observe func(storage.Blobs) storage.Blobs

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/download"
 )
 
 // Recover claims the ledger, chooses and loads the snapshot to resume from, validates
@@ -24,6 +25,9 @@ func (m *Master) Recover(ctx context.Context) error {
 	o.ExactlyOnceSinks = hasExactlyOnceSink(m.cfg.Graph)
 	o.Describer = newDescriber(m.cfg.Graph)
 	o.Reprocess = m.cfg.Graph.Reprocess
+	if m.cfg.Reader != nil {
+		o.Verify = m.download
+	}
 	loaded := false
 	o.Prepare = func(_ context.Context, chosen *recovery.Attempt) (map[string]stage.Committer, error) {
 		loaded = true
@@ -39,12 +43,21 @@ func (m *Master) Recover(ctx context.Context) error {
 	}
 	m.attempt = attempt
 	if r := m.restored; r != nil {
-		r.Blobs = m.cfg.Observe(attempt.RestoredBlobs)
+		blobs := attempt.RestoredBlobs
+		if m.cfg.Reader != nil {
+			blobs = m.cfg.Reader.Open(blobs, attempt.RestoredDir)
+		}
+		r.Blobs = m.cfg.Observe(blobs)
 		r.Dir = attempt.RestoredDir
 		r.ShareFiles = attempt.Share
 		r.FollowsStop, r.Rewound = attempt.FollowsStop, attempt.Rewound
 	}
 	return worker.Guard(func() error { return attempt.ResolveSinks(ctx, m.committers) })
+}
+
+// download implements recovery.StartOptions.Verify for a host that runs all subtasks in this process.
+func (m *Master) download(ctx context.Context, _ recovery.Record, s download.Snapshot) error {
+	return m.cfg.Reader.Download(ctx, s, s.Meta.Files)
 }
 
 // prepare plans the job for the chosen snapshot and creates the committers. It runs

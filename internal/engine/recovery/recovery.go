@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -48,6 +49,9 @@ type StartOptions struct {
 	AcceptLoss int64
 	// Reprocess holds the times that the configuration sets.
 	Reprocess snapshot.Reprocess
+	// Verify replaces snapshot.Verify, so that the host can keep what it reads. It is called for each snapshot that the
+	// attempt tries, and must cover all files of it. It may be nil.
+	Verify func(ctx context.Context, claim Record, s download.Snapshot) error
 	// Prepare is called after the snapshot is chosen and loaded, and before the choice is recorded
 	// in the ledger. It checks that the job is compatible with a.Restored and returns the
 	// committers by operator id. It must change nothing that outlives the process. It may be nil.
@@ -199,7 +203,8 @@ func newStarter(o StartOptions) (*starter, error) {
 		return nil, refuse("--fresh starts from scratch and -s restores a snapshot: use only one of them")
 	}
 	o.ensureDefaults()
-	s := &starter{StartOptions: o, req: req, ledger: newLedger(o.Blobs, o.Job), verify: verify}
+	s := &starter{StartOptions: o, req: req, ledger: newLedger(o.Blobs, o.Job)}
+	s.verify = s.verifyForRestore
 	s.ledger.without = o.Without
 	if o.SummaryEvery > 0 {
 		s.ledger.tuning.summaryEvery = o.SummaryEvery

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -244,6 +245,16 @@ func (s *starter) loadVerified(ctx context.Context, c candidate) (origin, error)
 func verify(ctx context.Context, o origin) error {
 	killpoint.Reach("start.load")
 	return snapshot.Verify(ctx, o.blobs, o.dir, o.meta)
+}
+
+// verifyForRestore is verify by means of StartOptions.Verify, if that is set.
+func (s *starter) verifyForRestore(ctx context.Context, o origin) error {
+	if s.Verify == nil {
+		return verify(ctx, o)
+	}
+	killpoint.Reach("start.load")
+	pending := len(s.view.unproven(o.found)) > 0
+	return s.Verify(ctx, s.claim, download.Snapshot{Blobs: o.blobs, Dir: o.dir, Meta: o.meta, Pending: pending})
 }
 
 // loadExternal loads a snapshot by its user-facing path. If named is not nil, the path comes from

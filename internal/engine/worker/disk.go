@@ -60,7 +60,10 @@ func (w *Worker) openDisk() error {
 	if stores == 0 {
 		return nil
 	}
-	d, err := lsm.Open(lsm.Options{Dir: w.cfg.LSM.Dir, Memory: w.cfg.LSM.Memory, Stores: stores, Incremental: true, Logger: w.cfg.Logger})
+	d, err := lsm.Open(lsm.Options{
+		Dir: w.cfg.LSM.Dir, Memory: w.cfg.LSM.Memory, Stores: stores, Incremental: true, Logger: w.cfg.Logger,
+		Downloads: w.reader.Tables().(*lsm.Downloads),
+	})
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,8 @@ type keyedRestore struct {
 	// disk is nil with the heap backend.
 	disk disk
 	// limit applies without a disk, which has its own.
-	limit restoreLimit
+	limit  restoreLimit
+	reader *restoreReader
 }
 
 // openTier opens the LSM tier and completes the options of the store above it.
@@ -36,12 +37,15 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 	if err != nil {
 		return k.from.explain(err)
 	}
-	return k.from.explain(k.disk.addTier(k.ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o))
+	ctx := k.readingContext(o.Range)
+	return k.from.explain(k.disk.addTier(ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o))
 }
 
 // read passes the stored state of groups to a loader.
 func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
-	read := func() error { return k.from.readKeyed(k.ctx, k.from.Operator(k.operator), groups, to) }
+	read := func() error {
+		return k.from.readKeyed(k.readingContext(groups), k.from.Operator(k.operator), groups, to)
+	}
 	if k.disk == nil {
 		return k.from.explain(k.limit.do(k.ctx, k.from.filesWith(k.operator, groups), read))
 	}

@@ -153,6 +153,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		}
 	}
 	s.Task = stage.NewTask(task)
+	w.reader.built(c.ID)
 	return s, nil
 }
 
@@ -160,7 +161,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Context {
 	w, index := s.worker, sub.ID.Subtask
 	cfg := &w.cfg
-	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk, limit: w.restores}
+	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk, limit: w.restores, reader: w.reader}
 	c := &stage.Context{
 		Context: jobcontext.With(health.WithOperator(s.ctx, n.ID), func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
 		Job:     cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,

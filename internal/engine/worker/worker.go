@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -36,6 +37,8 @@ type Config struct {
 	Pool *memory.Pool
 	// LSM selects the lsm backend. If it is nil, all state is in memory.
 	LSM *LSMConfig
+	// Reader has downloaded the restored snapshot, or is nil. The worker releases it once its subtasks are open.
+	Reader *download.Reader
 	// Slot is true if the process runs at most one subtask of each stage. Every SubtaskConfig must
 	// then have Peers.
 	Slot bool
@@ -77,6 +80,7 @@ type Worker struct {
 	gates     gates
 	// restores limits the memory of the restores of the heap backend.
 	restores restoreLimit
+	reader   *restoreReader
 	writes   writeTurns
 	// disk is nil if all state is in memory.
 	disk disk
@@ -94,6 +98,7 @@ func New(c Config) (*Worker, error) {
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
 	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}
 	w.restores = newRestoreLimit()
+	w.reader = newRestoreReader(&c)
 	w.writes = newWriteTurns()
 	if !c.Slot {
 		w.gates = newGates(c.Plan)
@@ -129,6 +134,7 @@ func (w *Worker) filesOf(id stage.TaskID, from *Restored) *taskFiles {
 // Close removes the state on the local disk, and logs a failure to do so. All subtasks
 // must have ended.
 func (w *Worker) Close() {
+	w.reader.releasing.Wait()
 	if w.disk == nil {
 		return
 	}

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,7 +14,6 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/internal/state/memory"
-	"github.com/weirstream/weir/internal/storage/file"
 )
 
 const (
@@ -43,7 +39,7 @@ const (
 	streamMemory = 64 << 20
 )
 
-// Options configures a Disk. All fields except Incremental and FS are required.
+// Options configures a Disk. All fields except Incremental, Downloads and FS are required.
 type Options struct {
 	// Dir is the root of the local directories; several processes may share it.
 	Dir string
@@ -54,16 +50,16 @@ type Options struct {
 	// Incremental is true if checkpoints store the database files.
 	Incremental bool
 	Logger      *slog.Logger
+	// Downloads has the tables that Reopen need not copy.
+	Downloads *Downloads
 	// FS replaces the file system under Dir in tests.
 	FS vfs.FS
 }
 
 // Disk is the local disk of one attempt. It is safe for concurrent use.
 type Disk struct {
-	o   Options
-	dir string
-	// unlock and remove undo claim.
-	unlock, remove func() error
+	o Options
+	ownedDir
 
 	fs     *checkedFS
 	cache  *pebble.Cache
@@ -100,17 +96,14 @@ type Disk struct {
 // Open removes the directories that killed processes left in o.Dir and creates a locked directory
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
-	d := &Disk{o: o, dir: o.Dir, fs: newCheckedFS(o.FS), slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
+	d := &Disk{o: o, fs: newCheckedFS(o.FS), slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
 	d.kept = make(chan struct{}, min(keptFiles, descriptorLimit()/keptFilesShare))
+	d.dir = o.Dir
 	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
 		d.fs = newCheckedFS(noSyncFS{asyncReadFS{vfs.Default, &d.fetches}})
-		root := file.New(o.Dir)
-		if err := sweep(root, o.Dir, o.Logger); err != nil {
-			return nil, rootError(err)
-		}
-		if err := d.claim(root.LockDir); err != nil {
+		if err := d.create(o.Dir, o.Logger); err != nil {
 			return nil, rootError(err)
 		}
 	}
@@ -151,80 +144,6 @@ func Open(o Options) (*Disk, error) {
 
 func rootError(err error) error {
 	return fmt.Errorf("local state directory (state.backend.lsm.dir): %w", withRemedy(err))
-}
-
-const (
-	// lockedPrefix starts the names of directories that are locked or abandoned. It is distinctive
-	// because the root may also hold the user's files.
-	lockedPrefix = "weir-lsm-state-"
-	// tempPrefix starts the names of directories that are being created or removed, and may be
-	// unlocked for a moment.
-	tempPrefix = "weir-lsm-temp-"
-	// tempGrace is the age after which such a directory counts as abandoned.
-	tempGrace = time.Minute
-)
-
-// claim creates the directory of this attempt. The directory gets its final name only once it is
-// locked; otherwise another process would take it for abandoned.
-func (d *Disk) claim(lock func(name string) (unlock func() error, err error)) error {
-	fresh, err := os.MkdirTemp(d.o.Dir, tempPrefix)
-	if err != nil {
-		return err
-	}
-	unlock, err := lock(filepath.Base(fresh))
-	switch {
-	case err == nil:
-		d.unlock = unlock
-	case !errors.Is(err, errors.ErrUnsupported): // without lock support no process can sweep it either
-		return errors.Join(err, os.RemoveAll(fresh))
-	}
-	d.dir = filepath.Join(d.o.Dir, lockedPrefix+strings.TrimPrefix(filepath.Base(fresh), tempPrefix))
-	d.remove = func() error {
-		err := os.Rename(d.dir, fresh)
-		if errors.Is(err, os.ErrNotExist) { // Another program has removed the directory.
-			return nil
-		}
-		return errors.Join(err, os.RemoveAll(fresh))
-	}
-	if err := os.Rename(fresh, d.dir); err != nil {
-		return errors.Join(err, os.RemoveAll(fresh), d.unlock())
-	}
-	return nil
-}
-
-// sweep removes the directories whose process has ended.
-func sweep(root *file.Blobs, dir string, log *slog.Logger) error {
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		return err
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		if !maybeAbandoned(e) {
-			continue
-		}
-		unlock, err := root.LockDir(e.Name())
-		if err != nil {
-			continue // in use
-		}
-		old := filepath.Join(dir, e.Name())
-		log.Info("removing local state left by an earlier process", "dir", old)
-		if err := errors.Join(os.RemoveAll(old), unlock()); err != nil {
-			log.Warn("cannot remove local state left by an earlier process", "dir", old, "error", err)
-		}
-	}
-	return nil
-}
-
-// maybeAbandoned reports whether the entry may be a directory that an ended process left.
-func maybeAbandoned(e os.DirEntry) bool {
-	if strings.HasPrefix(e.Name(), lockedPrefix) {
-		return true
-	}
-	info, err := e.Info()
-	return err == nil && strings.HasPrefix(e.Name(), tempPrefix) && time.Since(info.ModTime()) > tempGrace
 }
 
 // Dir returns the directory of this attempt.

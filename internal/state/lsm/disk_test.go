@@ -89,9 +89,9 @@ func TestDirectoriesWithoutANameAreSwept(t *testing.T) {
 // A failed Open leaves nothing, however often it is tried.
 func TestFailedClaimLeavesNothing(t *testing.T) {
 	root := t.TempDir()
-	d := &Disk{o: Options{Dir: root, Logger: slog.New(slog.DiscardHandler)}}
+	var d ownedDir
 	lock := func(string) (func() error, error) { return nil, errors.New("no space left") }
-	if err := d.claim(lock); err == nil || !strings.Contains(err.Error(), "no space left") {
+	if err := d.claim(root, lock); err == nil || !strings.Contains(err.Error(), "no space left") {
 		t.Errorf("error %v", err)
 	}
 	if names, err := os.ReadDir(root); len(names) != 0 || err != nil {

@@ -81,7 +81,7 @@ func (d *Disk) reopen(ctx context.Context, name string, groups keygroup.Range, s
 		return nil, err
 	}
 	dir := d.newDir(name)
-	if err := base.copyTo(ctx, d.fs, dir); err != nil {
+	if err := base.copyTo(ctx, d.fs, dir, d.o.Downloads); err != nil {
 		return nil, errors.Join(err, d.fs.RemoveAll(dir))
 	}
 	t, err := d.openTier(name, dir, r)

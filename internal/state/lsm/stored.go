@@ -1,7 +1,6 @@
 package lsm
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,40 +109,29 @@ func (s *Stored) wrap(f *StoredFile, err error) error {
 	return fmt.Errorf("snapshot file %s in %s: %w", s.name(f), s.Blobs, err)
 }
 
-// readChunk is how many bytes of a blob are read at a time.
-const readChunk = 1 << 20
-
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // read copies a file to w in chunks and verifies its checksum.
 func (s *Stored) read(ctx context.Context, f *StoredFile, w io.Writer) error {
-	var sum uint32
-	var writeErr error
-	err := storage.ReadChunks(ctx, s.Blobs, s.name(f), f.Size, readChunk, func(b []byte) error {
-		sum = crc32.Update(sum, castagnoli, b)
-		_, writeErr = w.Write(b)
-		return writeErr
+	return snapshot.ReadFile(ctx, s.Blobs, s.name(f), f.File, func(chunk []byte) error {
+		_, err := w.Write(chunk)
+		return err
 	})
-	if err != nil {
-		return cmp.Or(writeErr, s.wrap(f, err))
-	}
-	if sum != f.CRC {
-		return s.wrap(f, fmt.Errorf("%w: CRC32C %08x, _metadata says %08x", snapshot.ErrChecksum, sum, f.CRC))
-	}
-	return nil
 }
 
-// copyChunks is the number of chunks that copyTo reads at once.
-const copyChunks = 8
+// copiedFiles is the number of files that copyTo reads at once. Each holds one chunk in memory.
+const copiedFiles = 8
 
-// copyTo puts all files of the database into a local directory.
-func (s *Stored) copyTo(ctx context.Context, fs vfs.FS, dir string) error {
+// copyTo puts all files of the database into a local directory. downloads may be nil.
+func (s *Stored) copyTo(ctx context.Context, fs *checkedFS, dir string, downloads *Downloads) error {
 	if err := fs.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
-	chunks := concurrent.NewBudget(copyChunks)
-	err := concurrent.Each(ctx, copyChunks, s.Files, func(ctx context.Context, f StoredFile) error {
-		return chunks.Do(ctx, int(min(f.Size/readChunk+1, storage.ChunksAhead)), func() error { return s.copyFile(ctx, fs, dir, &f) })
+	err := concurrent.Each(ctx, copiedFiles, s.Files, func(ctx context.Context, f StoredFile) error {
+		if downloads.link(f.File, fs, fs.PathJoin(dir, f.Local)) {
+			return nil
+		}
+		return s.copyFile(ctx, fs, dir, &f)
 	})
 	if err != nil {
 		return err

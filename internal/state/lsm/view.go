@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/internal/state/ordered"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // View reads a database directly from checkpoint storage. It reads on demand and writes nothing to
@@ -186,7 +187,7 @@ func (v *viewFS) fill() error {
 func (v *viewFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := v.FS.Open(name, opts...)
 	if t := v.tables[name]; err == nil && t != nil {
-		return &viewFile{File: f, fs: v, table: t}, nil
+		return &viewFile{File: f, fs: v, table: t, cursor: storage.NewCursor(v.ctx, v.stored.Blobs, v.stored.name(t))}, nil
 	}
 	return f, err
 }
@@ -213,9 +214,21 @@ type viewFile struct {
 	fs    *viewFS
 	table *StoredFile
 
-	mu    sync.Mutex
-	start int64
-	held  []byte
+	mu     sync.Mutex
+	cursor *storage.Cursor
+	start  int64
+	held   []byte
+}
+
+// viewAhead is the number of chunks that a viewFile reads ahead once it is read in order. A scan has a table of each
+// level open, and these share the budget.
+const viewAhead = 4
+
+func (f *viewFile) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.cursor.Close()
+	return f.File.Close()
 }
 
 func (f *viewFile) Stat() (vfs.FileInfo, error) {
@@ -235,15 +248,29 @@ func (f *viewFile) ReadAt(p []byte, off int64) (n int, err error) {
 			return n, io.EOF
 		}
 		if at < f.start || at >= f.start+int64(len(f.held)) {
-			chunk := min(max(f.table.Size/viewFiles, readChunk/8), readChunk) // Many small tables are read at once.
-			start := at / chunk * chunk
-			b, err := f.fs.stored.Blobs.GetRange(f.fs.ctx, f.fs.stored.name(f.table), start, min(chunk, f.table.Size-start))
-			if err != nil {
-				return n, f.fs.stored.wrap(f.table, err)
+			if err := f.load(at); err != nil {
+				return n, err
 			}
-			f.start, f.held = start, b
 		}
 		n += copy(p[n:], f.held[at-f.start:])
 	}
 	return n, nil
+}
+
+// load reads the chunk that contains an offset.
+func (f *viewFile) load(at int64) (err error) {
+	size, s := f.table.Size, f.fs.stored
+	chunk := min(max(size/viewFiles, storage.ChunkBytes/8), storage.ChunkBytes) // Many small tables are read at once.
+	start := at / chunk * chunk
+	if n := min(chunk, size-start); start == f.start+int64(len(f.held)) {
+		f.held, err = f.cursor.Read(start, n, min(size, start+n+viewAhead*chunk))
+	} else { // A jump to the index must not discard what was read ahead.
+		f.held, err = s.Blobs.GetRange(f.fs.ctx, s.name(f.table), start, n)
+	}
+	f.start = start
+	if err != nil {
+		f.held = nil
+		return s.wrap(f.table, err)
+	}
+	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"path"
 	"slices"
@@ -54,11 +53,17 @@ func (f *FileReader) wrap(err error) error {
 
 // read reads n bytes at offset off. It returns ErrTruncated if the file is shorter.
 func (f *FileReader) read(ctx context.Context, off, n int64) ([]byte, error) {
-	if at := off - f.aheadAt; at >= 0 && n >= 0 && at+n <= int64(len(f.ahead)) {
+	if f.holds(off, n) {
+		at := off - f.aheadAt
 		return f.ahead[at : at+n : at+n], nil
 	}
 	b, err := f.blobs.GetRange(ctx, f.want.storedAt(f.name), f.want.Offset+off, n)
 	return b, markTruncated(err)
+}
+
+// holds reports whether n bytes at offset off are in memory.
+func (f *FileReader) holds(off, n int64) bool {
+	return off >= f.aheadAt && n >= 0 && off+n <= f.aheadAt+int64(len(f.ahead))
 }
 
 // markTruncated adds ErrTruncated to the error of a read past the end.
@@ -202,51 +207,6 @@ func (f *FileReader) ReadOperator(ctx context.Context, g int, operator string) (
 // Verify reads the whole file and compares its size and checksum with the values in _metadata.
 func (f *FileReader) Verify(ctx context.Context) error {
 	return VerifyFile(ctx, f.blobs, f.name, f.want, func(int64) {})
-}
-
-// verifyChunk is the size of a read of VerifyFile.
-const verifyChunk = 2 << 20
-
-// VerifyFile is like FileReader.Verify, but accepts a file of any format. It calls read with the
-// number of bytes of each read, to report progress.
-func VerifyFile(ctx context.Context, blobs storage.Blobs, name string, want File, read func(n int64)) error {
-	f := &FileReader{blobs: blobs, name: name, want: want}
-	size, crc := f.want.Size, uint32(0)
-	err := f.eachChunk(ctx, func(b []byte) {
-		crc = crc32.Update(crc, castagnoli, b)
-		read(int64(len(b)))
-	})
-	if err != nil {
-		return f.wrap(err)
-	}
-	if crc != f.want.CRC {
-		return f.wrap(fmt.Errorf("%w: CRC32C %08x, _metadata says %08x", ErrChecksum, crc, f.want.CRC))
-	}
-	if want.Pack != "" {
-		return nil // Other files may follow.
-	}
-	if _, err := f.blobs.GetRange(ctx, f.name, size, 1); err == nil {
-		return f.wrap(malformed("the file is longer than the %d bytes that _metadata lists", size))
-	}
-	return nil
-}
-
-// eachChunk passes the content of the file to fn, at most verifyChunk bytes at a time.
-func (f *FileReader) eachChunk(ctx context.Context, fn func([]byte)) error {
-	if f.want.Pack == "" {
-		return markTruncated(storage.ReadChunks(ctx, f.blobs, f.name, f.want.Size, verifyChunk, func(b []byte) error {
-			fn(b)
-			return nil
-		}))
-	}
-	for at := int64(0); at < f.want.Size; at += verifyChunk {
-		b, err := f.read(ctx, at, min(verifyChunk, f.want.Size-at))
-		if err != nil {
-			return err
-		}
-		fn(b)
-	}
-	return nil
 }
 
 // GroupReader iterates over the sections of a key group.

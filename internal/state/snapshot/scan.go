@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // scanAhead is how many stored bytes a Scanner reads at a time.
@@ -26,6 +28,8 @@ type Scanner struct {
 	// decompressed.
 	ranges []byteRange
 	stored []byte
+	// cursor is nil until the scanner reads from the storage.
+	cursor *storage.Cursor
 	// maxAhead, if set, replaces scanAhead for a large section, which saves requests.
 	maxAhead int
 	// raw holds decompressed bytes; those from index at on are not yet consumed.
@@ -159,6 +163,7 @@ func (s *Scanner) fork() *Scanner {
 	c.raw = slices.Clone(s.raw[s.at:][:min(len(s.raw)-s.at, s.left)])
 	c.at = 0
 	c.zstd = nil
+	c.cursor = nil
 	return &c
 }
 
@@ -170,6 +175,7 @@ func (s *Scanner) Close() {
 	if s.zstd != nil {
 		s.zstd.Close()
 	}
+	s.cursor.Close()
 	s.zstd = nil
 	s.raw = nil
 	s.stored = nil
@@ -321,7 +327,7 @@ func (s *Scanner) read(n int64) error {
 		return fmt.Errorf("%w or corrupt: invalid length %d: %d bytes remain", ErrTruncated, n, have+left)
 	}
 	r := &s.ranges[0]
-	b, err := s.file.read(s.ctx, r.off, min(max(n-have, scanAhead, int64(min(s.left/8, s.maxAhead))), left))
+	b, err := s.fetch(*r, min(max(n-have, scanAhead, int64(min(s.left/8, s.maxAhead))), left))
 	if err != nil {
 		return err
 	}
@@ -333,6 +339,24 @@ func (s *Scanner) read(n int64) error {
 	}
 	s.stored = append(append(make([]byte, 0, int64(len(b))+have), s.stored...), b...)
 	return nil
+}
+
+// fetch returns the first n bytes of r. It reads ahead to about the end of the current section, because another
+// scanner may read the next section.
+func (s *Scanner) fetch(r byteRange, n int64) ([]byte, error) {
+	f := s.file
+	if f.holds(r.off, n) {
+		return f.read(s.ctx, r.off, n)
+	}
+	if s.cursor == nil {
+		s.cursor = storage.NewCursor(s.ctx, f.blobs, f.want.storedAt(f.name))
+	}
+	off, ahead := f.want.Offset+r.off, r.end-r.off
+	if int64(s.left) < ahead-scanAhead {
+		ahead = int64(s.left) / storage.ChunkBytes * storage.ChunkBytes
+	}
+	b, err := s.cursor.Read(off, n, off+ahead)
+	return b, markTruncated(err)
 }
 
 // CheckGroup verifies the header and the end marker of key group g. It returns the total

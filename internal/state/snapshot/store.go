@@ -130,29 +130,6 @@ func load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, erro
 	})
 }
 
-// Verify reads every data file of a snapshot, at most 32 MiB at a time, and returns the joined errors of
-// all corrupt or unreadable files. m is the result of Load.
-func Verify(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) error {
-	var errs []error
-	native := m.nativeFiles()
-	const perFile = storage.ChunksAhead * verifyChunk
-	window := concurrent.Window[File]{Items: storage.Concurrency(blobs), Bytes: 4 * perFile, Size: func(f File) int64 { return min(f.Size, perFile) }}
-	_ = concurrent.InOrder(ctx, window, m.Files,
-		func(ctx context.Context, file File) (*FileReader, error) {
-			// Verify the checksum first, because a corrupt file can claim any footer size.
-			f := &FileReader{blobs: blobs, name: path.Join(Dir(dir), file.Name), want: file}
-			if err := f.Verify(ctx); err != nil || native[file.Name] {
-				return nil, err
-			}
-			return OpenFile(ctx, blobs, f.name, file)
-		},
-		func(_ File, _ *FileReader, err error) error {
-			errs = append(errs, err)
-			return nil
-		})
-	return errors.Join(errs...)
-}
-
 // moveOut returns a copy of m without its large byte fields, and a blob that holds those fields. m
 // is not modified.
 func moveOut(m *Metadata) (*Metadata, []byte) {

@@ -1,0 +1,209 @@
+package download
+
+import (
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+	"path"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
+)
+
+const (
+	// blockBytes is the size of the blocks that have a checksum, which takes 6 MB of memory for 100 GB. It divides
+	// storage.ChunkBytes.
+	blockBytes = 64 << 10
+	// The files are kept only while 1/spareShare of their size is free as well: 5 GB for 10 GB. The databases that a
+	// restore writes, and other processes, then never find the disk filled by a download.
+	spareShare = 2
+	// maxInMemory is the size of the largest download to a file system in memory. It is about that of the buffers.
+	maxInMemory = 32 << 20
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+func appendSums(sums []uint32, data []byte) []uint32 {
+	for block := range slices.Chunk(data, blockBytes) {
+		sums = append(sums, crc32.Checksum(block, castagnoli))
+	}
+	return sums
+}
+
+// keptFile is a file of a snapshot on the local disk.
+type keptFile struct {
+	snapshot.File
+	isTable bool
+	// start is the offset in the temporary file, unless isTable is true.
+	start int64
+	// sums has the checksum of each block.
+	sums []uint32
+}
+
+// keptFiles holds the files of one snapshot. It is safe for concurrent use.
+type keptFiles struct {
+	reader *Reader
+	at     location
+	// bytes is the size of all reserved files.
+	bytes atomic.Int64
+	// discarded is set under mu, and is final.
+	discarded atomic.Bool
+
+	mu sync.RWMutex
+	// temp is set when the first file is reserved. tempBytes of it are reserved.
+	temp      *os.File
+	tempBytes int64
+	// whole has the verified files by their path in the storage, which the files of a pack share.
+	whole map[string][]*keptFile
+}
+
+// reserve assigns a place to each of the files.
+func (k *keptFiles) reserve(files map[string]*keptFile) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(files) == 0 || k.discarded.Load() {
+		return nil
+	}
+	var added int64
+	for _, f := range files {
+		added += f.Size
+		if !f.isTable {
+			f.start = k.tempBytes
+			k.tempBytes += f.Size
+		}
+	}
+	k.bytes.Add(added)
+	if k.temp != nil {
+		return k.checkSpace(added)
+	}
+	return k.open()
+}
+
+func (k *keptFiles) open() (err error) {
+	if tables := k.reader.tables; tables != nil {
+		// This comes first, because it frees the space that a killed process has left.
+		if err := tables.Open(); err != nil {
+			return err
+		}
+	}
+	if err := k.checkSpace(k.bytes.Load()); err != nil {
+		return err
+	}
+	if k.temp, err = os.CreateTemp(k.reader.dir, "weir-download-"); err != nil {
+		return err
+	}
+	return os.Remove(k.temp.Name())
+}
+
+// checkSpace returns an error unless the disk has spare room after a further n bytes.
+func (k *keptFiles) checkSpace(n int64) error {
+	size := k.bytes.Load()
+	free, isMemory, err := k.reader.freeSpace(k.reader.dir)
+	switch need := n + size/spareShare; {
+	case err != nil:
+		return err
+	case isMemory && size > maxInMemory:
+		return errors.New("the directory is in memory")
+	case free < need:
+		return fmt.Errorf("%d bytes are free, but %d are needed", free, need)
+	}
+	return nil
+}
+
+// create returns the writer of a reserved file. It returns nil if f is nil or cannot be kept.
+func (k *keptFiles) create(f *keptFile) io.WriteCloser {
+	switch {
+	case f == nil || k.discarded.Load():
+		return nil
+	case !f.isTable:
+		return unclosed{io.NewOffsetWriter(k.temp, f.start)}
+	}
+	out, err := k.reader.tables.Create(f.File)
+	if err != nil {
+		k.discard(err)
+		return nil
+	}
+	return out
+}
+
+type unclosed struct{ io.Writer }
+
+func (unclosed) Close() error { return nil }
+
+// add makes a file available that is written and verified.
+func (k *keptFiles) add(f *keptFile) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.discarded.Load() {
+		name := path.Join(k.at.dir, f.Stored())
+		k.whole[name] = append(k.whole[name], f)
+	}
+}
+
+// find returns the file that holds n bytes at an offset of a blob, or nil.
+func (k *keptFiles) find(name string, off, n int64) *keptFile {
+	k.mu.RLock()
+	defer k.mu.RUnlock()
+	for _, f := range k.whole[name] {
+		if off >= f.Offset && n > 0 && n <= f.Offset+f.Size-off {
+			return f
+		}
+	}
+	return nil
+}
+
+// read returns n bytes at an offset of a file.
+func (k *keptFiles) read(f *keptFile, off, n int64) (_ []byte, err error) {
+	if err := k.checkSpace(0); err != nil {
+		return nil, err
+	}
+	first, end := off/blockBytes, (off+n+blockBytes-1)/blockBytes
+	start := first * blockBytes
+	blocks := make([]byte, min(end*blockBytes, f.Size)-start)
+	if f.isTable {
+		err = k.reader.tables.ReadAt(f.File, blocks, start)
+	} else {
+		_, err = k.temp.ReadAt(blocks, f.start+start)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Equal(appendSums(nil, blocks), f.sums[first:end]) {
+		return nil, fmt.Errorf("the download of %s has changed since it was written", f.Name)
+	}
+	data := blocks[off-start:][:n:n]
+	if len(data) < len(blocks)/2 { // The caller may hold many small results, and counts only their lengths.
+		return slices.Clone(data), nil
+	}
+	return data, nil
+}
+
+// discard deletes all files. cause is nil if they are no longer needed. Reads and writes in progress may fail.
+func (k *keptFiles) discard(cause error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.discarded.Swap(true) {
+		return
+	}
+	r := k.reader
+	if cause != nil {
+		r.log.Info("the restore reads the snapshot again, because the local disk cannot keep it; "+
+			"TMPDIR selects the directory, or state.backend.lsm.dir with the lsm backend",
+			"dir", r.dir, "bytes", k.bytes.Load(), "cause", cause)
+	}
+	k.whole = nil
+	var err error
+	if k.temp != nil {
+		err = k.temp.Close()
+	}
+	if r.tables != nil {
+		err = errors.Join(err, r.tables.Clear())
+	}
+	if err != nil {
+		r.log.Warn("could not remove the download of a snapshot", "dir", r.dir, "error", err)
+	}
+}

@@ -1,0 +1,142 @@
+package download
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"path"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
+)
+
+// Tables is the place of the files that a backend opens as they are. It must be safe for concurrent use.
+type Tables interface {
+	// Takes reports whether a file belongs here. local is as in snapshot.NativeFile.
+	Takes(local string, size int64) bool
+	// Open creates the place, and the directory of the Reader. It may be called again after Clear.
+	Open() error
+	Create(snapshot.File) (io.WriteCloser, error)
+	// ReadAt fills p. It need not detect changed bytes.
+	ReadAt(f snapshot.File, p []byte, off int64) error
+	// Clear removes the place if it exists. Create and ReadAt then fail.
+	Clear() error
+}
+
+// Snapshot is a snapshot that an attempt may restore. Its files are known to have the sizes that Meta lists.
+type Snapshot struct {
+	Blobs storage.Blobs
+	Dir   string
+	Meta  *snapshot.Metadata
+	// Pending is true if transactions wait for their commit until the snapshot is verified.
+	Pending bool
+	// Copied is true if Blobs keeps a local copy of what it reads.
+	Copied bool
+}
+
+// isLocal reports whether a second read of the snapshot costs no more than the read of a temporary file.
+func (s *Snapshot) isLocal() bool { return s.Copied || isDirectory(s.Blobs) }
+
+func isDirectory(b storage.Blobs) bool { return filepath.IsAbs(b.String()) }
+
+// location identifies a snapshot.
+type location struct{ storage, dir string }
+
+func locationOf(b storage.Blobs, dir string) location { return location{b.String(), snapshot.Dir(dir)} }
+
+// Reader supplies the files of a snapshot to one attempt in one process. It is safe for concurrent use.
+type Reader struct {
+	dir    string
+	tables Tables
+	log    *slog.Logger
+	// freeSpace is the function of that name, unless a test overrides it.
+	freeSpace func(dir string) (free int64, isMemory bool, err error)
+	// turn admits one Download at a time, so that their buffers do not add up.
+	turn chan struct{}
+	// kept belongs to the snapshot of the last Download, or is nil.
+	kept atomic.Pointer[keptFiles]
+}
+
+// NewReader returns a reader that keeps files in dir. tables may be nil. It does not touch the disk.
+func NewReader(dir string, tables Tables, log *slog.Logger) *Reader {
+	return &Reader{dir: dir, tables: tables, log: log, freeSpace: freeSpace, turn: make(chan struct{}, 1)}
+}
+
+// Tables returns the argument of NewReader.
+func (r *Reader) Tables() Tables { return r.tables }
+
+// Download verifies some files of a snapshot and keeps them. Its errors are those of snapshot.Verify. It deletes the
+// files of any other snapshot.
+func (r *Reader) Download(ctx context.Context, s Snapshot, files []snapshot.File) error {
+	select {
+	case r.turn <- struct{}{}:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { <-r.turn }()
+	at, kept := locationOf(s.Blobs, s.Dir), r.kept.Load()
+	if kept == nil || kept.at != at {
+		r.Release()
+		kept = &keptFiles{reader: r, at: at, whole: map[string][]*keptFile{}}
+		r.kept.Store(kept)
+	}
+	files = slices.DeleteFunc(slices.Clone(files), func(f snapshot.File) bool {
+		return kept.find(path.Join(at.dir, f.Stored()), f.Offset, f.Size) != nil
+	})
+	p := newPass(s, kept, files)
+	return snapshot.VerifyEach(ctx, r.Open(s.Blobs, s.Dir), s.Dir, s.Meta, files, p.read)
+}
+
+// Open returns a storage that reads the kept files of the snapshot in dir from the local disk, and passes all other
+// requests to blobs.
+func (r *Reader) Open(blobs storage.Blobs, dir string) storage.Blobs {
+	kept := r.kept.Load()
+	if kept == nil || kept.at != locationOf(blobs, dir) {
+		return blobs
+	}
+	return keptBlobs{blobs, kept}
+}
+
+// IsLocal reports whether some files of the snapshot in dir are all read from a file system, which reads ahead itself.
+func (r *Reader) IsLocal(blobs storage.Blobs, dir string, files []snapshot.File) bool {
+	if isDirectory(blobs) {
+		return true
+	}
+	kept := r.kept.Load()
+	return kept != nil && kept.at == locationOf(blobs, dir) && !slices.ContainsFunc(files, func(f snapshot.File) bool {
+		return kept.find(path.Join(dir, f.Stored()), f.Offset, f.Size) == nil
+	})
+}
+
+// Release deletes the kept files. The results of Open remain usable.
+func (r *Reader) Release() {
+	if kept := r.kept.Load(); kept != nil {
+		kept.discard(nil)
+	}
+}
+
+type keptBlobs struct {
+	storage.Blobs
+	kept *keptFiles
+}
+
+// GetRange implements storage.Blobs.
+func (b keptBlobs) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if f := b.kept.find(name, off, n); f != nil {
+		data, err := b.kept.read(f, off-f.Offset, n)
+		if err == nil {
+			return data, nil
+		}
+		b.kept.discard(err)
+	}
+	return b.Blobs.GetRange(ctx, name, off, n)
+}
+
+// MaxConcurrentRequests keeps the result of storage.Concurrency.
+func (b keptBlobs) MaxConcurrentRequests() int { return storage.Concurrency(b.Blobs) }
