@@ -152,9 +152,15 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 			task.Epoch.Others = append(task.Epoch.Others, out.Writer)
 		}
 	}
+	task.OnOpened = s.opened
 	s.Task = stage.NewTask(task)
 	w.reader.built(c.ID)
 	return s, nil
+}
+
+// opened implements stage.TaskConfig.OnOpened.
+func (s *Subtask) opened() {
+	s.worker.reader.opened(s.ID)
 }
 
 // operatorContext returns the context with which the operator of node n is opened.

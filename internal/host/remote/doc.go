@@ -12,7 +12,8 @@
 //
 // # An attempt
 //
-//  1. When all tasks are connected, the master recovers the job and sends start to each task.
+//  1. When all tasks are connected, the master recovers the job. It reads no keyed state: the workers
+//     download and verify each snapshot that it tries. It then sends start to each task.
 //  2. A worker confirms that it sees the attempt's ledger record, builds the subtasks, and answers
 //     ready. When all are ready, the master lets them run and starts the enumerators.
 //  3. The attempt ends when its coordinator does, when a subtask reports a failure, or when the host

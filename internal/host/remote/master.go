@@ -76,7 +76,8 @@ type masterAttempt struct {
 	shared *sharedTime
 	// paths maps each storage that recovery has opened to the path that names the snapshot in it.
 	paths sync.Map
-	// ready and closed have room for one answer from each task.
+	// downloaded, ready and closed have room for one answer from each task.
+	downloaded    chan *downloadResult
 	ready, closed chan struct{}
 	savepoints    savepointRequests
 
@@ -120,6 +121,7 @@ func newMasterAttempt(s *socket, job Job) (*masterAttempt, error) {
 	m.ctx, m.cancel = context.WithCancelCause(health.NewContext(s.ctx, m.health))
 	tasks := len(slices.Concat(m.tasks...))
 	m.ready, m.closed = make(chan struct{}, tasks), make(chan struct{}, tasks)
+	m.downloaded = make(chan *downloadResult, tasks)
 	m.grants = newGrantRouter()
 	m.carriers = &carriers{host: m, out: s.out, log: m.log}
 	m.metrics = newMasterMetrics(&m.job, layout, m.begin.parallelism, m.health, m.log)
@@ -147,6 +149,8 @@ func (m *masterAttempt) run() error {
 	err = m.master.Recover(m.ctx)
 	if recorded := m.master.Attempt(); recorded != nil {
 		m.out.Send(frame.Recorded, frame.Body{}.Int(recorded.Number))
+	} else if m.ctx.Err() != nil {
+		return context.Cause(m.ctx) // With -s, Recover would make the failure of a worker fatal.
 	}
 	if errors.Is(err, recovery.ErrFinished) {
 		m.log.Info("nothing to do", "reason", err)
@@ -171,7 +175,7 @@ func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 		Start: recovery.StartOptions{
 			Blobs: blobs, RestorePath: r.Path, OpenPath: m.openPath, Claim: r.Claim, Rewind: r.Rewind, Fresh: r.Fresh,
 			Nth: r.Nth, AcceptLoss: r.AcceptLoss, After: m.begin.after(), Expected: m.expected, Process: m.begin.jobID,
-			Now: wallMillis, Logger: m.job.Logger,
+			Verify: m.download, Now: wallMillis, Logger: m.job.Logger,
 		},
 		Observe:             func(b storage.Blobs) storage.Blobs { return b },
 		OpenDir:             func(dir string) (storage.Blobs, error) { return m.opener.Open(m.ctx, dir) },
@@ -195,10 +199,8 @@ func (m *masterAttempt) startSubtasks(blobs storage.Blobs) error {
 		return fmt.Errorf("read ledger record %s in %s: %w", s.Record.Name, blobs, err)
 	}
 	if from := a.Restored; from != nil {
-		s.From = &restorePoint{Dir: a.RestoredDir, ID: from.ID, Completed: from.Completed, Share: a.Share, FollowsStop: a.FollowsStop, Rewound: a.Rewound}
-		if path, ok := m.paths.Load(storedAt{a.RestoredBlobs.String(), a.RestoredDir}); ok {
-			s.From.Path = path.(string)
-		}
+		s.From = m.locate(a.RestoredBlobs, a.RestoredDir, from)
+		s.From.Share, s.From.FollowsStop, s.From.Rewound = a.Share, a.FollowsStop, a.Rewound
 	}
 	if err := m.writeSinkWitness(s); err != nil {
 		return err

@@ -17,7 +17,8 @@ import (
 type taskLink struct {
 	attempt *masterAttempt
 	out     *controlWriter
-	// started is true once the task may send reports. members, which are in the order of the plan, are then constant.
+	// started is true once the task may send reports other than those of a download.
+	// members, which are in the order of the plan, are then constant.
 	started atomic.Bool
 	members []*link
 	// in belongs to the goroutine that reads the socket.
@@ -125,6 +126,10 @@ func (t *taskLink) receive(f *frame.Fields) error {
 func (t *taskLink) handle(r *report) error {
 	m := t.attempt
 	switch {
+	case r.Fail != nil:
+		m.cancel(r.Fail.err())
+	case r.Downloaded != nil && len(m.downloaded) < cap(m.downloaded):
+		m.downloaded <- r.Downloaded
 	case !t.started.Load():
 		return fmt.Errorf("%w: a report has arrived before the start", frame.ErrMalformed)
 	case r.Grants != nil:
@@ -135,8 +140,6 @@ func (t *taskLink) handle(r *report) error {
 		notify(m.ready)
 	case r.Closed:
 		notify(m.closed)
-	case r.Fail != nil:
-		m.cancel(r.Fail.err())
 	case r.Opened != nil:
 		m.savepoints.opened(r.Opened)
 	case r.Progress != nil:

@@ -13,7 +13,7 @@ import (
 
 // revision numbers the form of the messages and records that the processes of an attempt exchange. Unlike
 // frame.Version and the fingerprint, it is not stored in a jar, so a release may raise it.
-const revision = 1
+const revision = 2
 
 // errMixedReleases is not fatal, because it ends when the installed binary has been replaced on all machines.
 var errMixedReleases = errors.New("the job's processes were built with different releases of Weir: install the same binary on all machines of the cluster")
@@ -54,6 +54,8 @@ type report struct {
 	Ready  bool `json:",omitzero"`
 	// Revision accompanies Ready.
 	Revision int `json:",omitzero"`
+	// Downloaded answers start.Download, for the whole task.
+	Downloaded *downloadResult `json:",omitzero"`
 	// These fields are the methods of worker.Reporter.
 	Prepared *prepared      `json:",omitzero"`
 	Ack      *coord.Ack     `json:",omitzero"`
@@ -89,6 +91,9 @@ type start struct {
 	Sinks witness
 	// From is nil for a start from scratch.
 	From *restorePoint
+	// Download, if it is set, makes this a request that precedes the start, with only Revision, Lineage, Attempt and From.
+	// It is no command of its own, because a worker of any release compares the revision of a start.
+	Download *downloadRequest `json:",omitzero"`
 }
 
 // restorePoint locates the snapshot that an attempt restores.

@@ -31,7 +31,12 @@ func (w *witness) confirm(ctx context.Context, blobs storage.Blobs, what string)
 	case err != nil && !errors.Is(err, storage.ErrNotFound):
 		return fmt.Errorf("%s %s: %w", what, blobs, err)
 	}
+	return notShared(what, blobs, w.Name)
+}
+
+// notShared returns the fatal error of a worker that misses a file of the master.
+func notShared(what string, blobs storage.Blobs, name string) error {
 	host, _ := os.Hostname() // The message is useful without the name.
 	return recovery.AsFatal(fmt.Errorf("%s %s is not shared: the worker on %s does not see the file %s that the master has written; use a URL, or mount the same directory on all machines of the cluster",
-		what, blobs, host, w.Name))
+		what, blobs, host, name))
 }

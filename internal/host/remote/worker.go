@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -79,6 +80,9 @@ type workerAttempt struct {
 	key attemptKey
 	// users is guarded by workers.mu.
 	users int
+	// reader and candidate serve the downloads, which precede the start.
+	reader    *download.Reader
+	candidate candidate
 
 	// The first subtask sets the remaining fields within opening.
 	opening  sync.Once
@@ -91,16 +95,35 @@ type workerAttempt struct {
 	worker   *worker.Worker
 }
 
-// join returns the resources of an attempt. The caller must call leave, also if the attempt's err is set.
-func (w *workers) join(ctx context.Context, layout *graph.Layout, s *start) *workerAttempt {
-	key := attemptKey{s.Lineage, s.Attempt}
+// join returns the resources of an attempt, which need not be open yet. The caller must call leave.
+func (w *workers) join(key attemptKey) *workerAttempt {
 	w.mu.Lock()
-	a := cmp.Or(w.attempts[key], &workerAttempt{key: key})
-	w.attempts[key] = a
-	a.users++
-	w.mu.Unlock()
-	a.opening.Do(func() { a.err = worker.Guard(func() error { return w.open(ctx, a, layout, s) }) })
-	return a
+	defer w.mu.Unlock()
+	if w.attempts[key] == nil {
+		w.attempts[key] = &workerAttempt{key: key, reader: worker.NewReader(w.lsmConfig(), w.log)}
+	}
+	w.attempts[key].users++
+	return w.attempts[key]
+}
+
+// openOnce opens the resources of an attempt, unless another task has done so.
+func (w *workers) openOnce(ctx context.Context, a *workerAttempt, layout *graph.Layout, s *start) error {
+	a.opening.Do(func() {
+		a.candidate.forget()
+		a.err = worker.Guard(func() error { return w.open(ctx, a, layout, s) })
+	})
+	return a.err
+}
+
+// lsmConfig returns nil with the heap backend.
+func (w *workers) lsmConfig() *worker.LSMConfig {
+	if !w.job.LSM {
+		return nil
+	}
+	return &worker.LSMConfig{
+		Dir:    cmp.Or(w.job.LSMDir, worker.DefaultLSMDir()),
+		Memory: cmp.Or(w.job.LSMMemory, worker.DefaultLSMMemory(w.budget)),
+	}
 }
 
 // leave removes the local state of an attempt when its last subtask has ended.
@@ -112,6 +135,9 @@ func (w *workers) leave(a *workerAttempt) {
 		delete(w.attempts, a.key)
 	}
 	w.mu.Unlock()
+	if last {
+		a.reader.Release()
+	}
 	if last && a.worker != nil {
 		a.worker.Close()
 	}
@@ -148,18 +174,14 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, layout *graph.Layo
 		PublishFrom: s.PublishFrom, Slot: true, Logger: w.log, OperatorLogger: j.Logger,
 	}
 	if r := a.restored; r != nil {
-		r.Blobs = blobs
+		r.Blobs = a.reader.Open(blobs, dir)
 		r.Dir = dir
 		r.ShareFiles = s.From.Share
 		r.FollowsStop, r.Rewound = s.From.FollowsStop, s.From.Rewound
 	}
+	c.LSM, c.Reader = w.lsmConfig(), a.reader
 	var heap int64
-	if j.LSM {
-		c.LSM = &worker.LSMConfig{
-			Dir:    cmp.Or(j.LSMDir, worker.DefaultLSMDir()),
-			Memory: cmp.Or(j.LSMMemory, worker.DefaultLSMMemory(w.budget)),
-		}
-	} else {
+	if !j.LSM {
 		heap = cmp.Or(j.HeapMemory, worker.DefaultHeapMemory(w.budget))
 	}
 	a.pool = memory.NewPool(heap)

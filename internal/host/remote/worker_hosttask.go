@@ -110,20 +110,23 @@ func (w *workers) accept(socket *socket) (*hostTask, error) {
 
 // work builds the subtasks and runs them until ctx ends or an operator fails.
 func (t *hostTask) work(ctx context.Context) error {
-	var begin *start
-	select {
-	case begin = <-t.start:
-	case <-ctx.Done():
-		return nil
+	begin, err := t.nextStart(ctx)
+	if err != nil {
+		return err
 	}
-	if begin.Revision != revision {
-		return errMixedReleases
+	attempt := t.workers.join(attemptKey{begin.Lineage, begin.Attempt})
+	defer t.workers.leave(attempt)
+	for begin.Download != nil {
+		if err := t.download(ctx, attempt, begin); err != nil {
+			return err
+		}
+		if begin, err = t.nextStart(ctx); err != nil {
+			return err
+		}
 	}
 	defer t.startMetrics(ctx, progressEvery(t.layout, begin.Parallelism))()
-	attempt := t.workers.join(ctx, t.layout, begin)
-	defer t.workers.leave(attempt)
-	if attempt.err != nil {
-		return attempt.err
+	if err := t.workers.openOnce(ctx, attempt, t.layout, begin); err != nil {
+		return err
 	}
 	b, err := t.build(ctx, attempt)
 	if err != nil {
@@ -150,6 +153,19 @@ func (t *hostTask) work(ctx context.Context) error {
 	}
 	running.Go(func() { t.grant(ctx, b.subtasks, limits) })
 	return nil
+}
+
+// nextStart waits for a start command.
+func (t *hostTask) nextStart(ctx context.Context) (*start, error) {
+	select {
+	case s := <-t.start:
+		if s.Revision != revision {
+			return nil, errMixedReleases
+		}
+		return s, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 }
 
 func (t *hostTask) build(ctx context.Context, a *workerAttempt) (*builtTask, error) {

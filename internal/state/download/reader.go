@@ -33,12 +33,13 @@ type Snapshot struct {
 	Meta  *snapshot.Metadata
 	// Pending is true if transactions wait for their commit until the snapshot is verified.
 	Pending bool
-	// Copied is true if Blobs keeps a local copy of what it reads.
-	Copied bool
 }
 
 // isLocal reports whether a second read of the snapshot costs no more than the read of a temporary file.
-func (s *Snapshot) isLocal() bool { return s.Copied || isDirectory(s.Blobs) }
+func (s *Snapshot) isLocal() bool {
+	cache, ok := s.Blobs.(interface{ KeepsCopy() bool })
+	return ok && cache.KeepsCopy() || isDirectory(s.Blobs)
+}
 
 func isDirectory(b storage.Blobs) bool { return filepath.IsAbs(b.String()) }
 
