@@ -533,12 +533,13 @@ long_kafka_suite() {
 kill_with_state_in_memory() {
   whole_kill_matrix
   kill_matrix ConfirmedSend -seeds 5 -kills 30
+  kill_matrix LocalCopy
   go test -count=1 -race ./internal/tests/killmatrix -run Random
 }
 
 kill_with_state_on_disk() {
   WEIR_TEST_STATE_BACKEND=lsm go test -count=1 ./runner/embedded
-  kill_matrix 'RandomMoments|EveryPoint|ConfirmedSend|LocalFiles' -lsm
+  kill_matrix 'RandomMoments|EveryPoint|ConfirmedSend|LocalFiles|LocalCopy' -lsm
 }
 
 # whole_kill_matrix kills the job at 50 random moments and at every kill point.

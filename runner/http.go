@@ -23,6 +23,7 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/server/dashboard"
 	"github.com/weirstream/weir/runner/embedded"
@@ -59,7 +60,7 @@ func (j *job) serves(key string) bool {
 // there is no server. Otherwise the caller must close the result.
 func (j *job) serveAPI(x *execution, s startOptions, metrics prometheus.Gatherer) (*jobAPI, error) {
 	probes := func() *http.ServeMux {
-		return handler(x.tracker.snapshot, func() []embedded.Problem { return x.engine.Status().Problems }, metrics)
+		return handler(x.probedCounts, func() []embedded.Problem { return x.engine.Status().Problems }, metrics)
 	}
 	a := &jobAPI{}
 	if j.serves(config.MetricsAddress) { // It is first, so that it may take the default port of --http.
@@ -220,6 +221,15 @@ func address(addr string) (string, error) {
 	return addr, nil
 }
 
+// probedCounts returns the counts of the tracker together with the lag of a standby.
+func (x *execution) probedCounts() counts {
+	c := x.tracker.snapshot()
+	if c.is(observe.StandingBy) {
+		c.StandbyLag = x.recorder.StandbyLag()
+	}
+	return c
+}
+
 // handler serves the probes and the metrics. A job is ready if it is running and no operator is
 // retrying.
 func handler(snapshot func() counts, problems func() []embedded.Problem, metrics prometheus.Gatherer) *http.ServeMux {
@@ -228,11 +238,20 @@ func handler(snapshot func() counts, problems func() []embedded.Problem, metrics
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		c, current := snapshot(), problems()
 		// A rolling update stops the old process only when its standby is ready.
-		active := c.is(observe.Running) || c.is(observe.StandingBy) && r.URL.Query().Get("standby") == "true"
+		standbyReady := r.URL.Query().Get("standby") == "true"
+		var lag *localcopy.Lag
+		if c.is(observe.StandingBy) && r.URL.Query().Get("warm") == "true" {
+			lag = c.StandbyLag
+			standbyReady = lag == nil || lag.Warm // Without a local copy there is nothing to wait for.
+		}
+		active := c.is(observe.Running) || (c.is(observe.StandingBy) && standbyReady)
 		if !active || slices.ContainsFunc(current, func(p embedded.Problem) bool { return p.Kind == embedded.Retrying }) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		fmt.Fprintln(w, c.state())
+		if lag != nil && !lag.Warm {
+			fmt.Fprintln(w, lag)
+		}
 		for _, p := range current {
 			fmt.Fprintln(w, strings.TrimPrefix(p.Operator+": ", ": ")+p.Message)
 		}

@@ -48,6 +48,7 @@ func TestProbesFollowTheJob(t *testing.T) {
 		expect("/readyz", 503, "standing by")
 		expect("/readyz?standby=true", 200, "standing by")
 		expect("/readyz?standby=false", 503, "standing by")
+		expect("/readyz?warm=true", 200, "standing by") // It has no local copy.
 		e.opts.OnEvent(embedded.Event{Kind: embedded.TakingOver})
 		expect("/readyz?standby=true", 503, "starting")
 		expect("/readyz", 503, "starting")

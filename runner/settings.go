@@ -139,6 +139,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	g.JSONForm = snapshot.JSONForm(j.text(snapshot.JSONFormKey))
 	g.CommitPace = j.text(config.CommitPace)
 	g.DiscardLabel = j.text(snapshot.DiscardEventTimeKey)
+	g.LocalCopyDir = j.text(config.LocalCopyDir)
 	g.Reprocess.StartAt, g.Reprocess.PublishFrom = values.Millis(config.StartAt), values.Millis(config.PublishFrom)
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))
 	if err != nil {
@@ -176,6 +177,10 @@ func (j *job) warnings() []string {
 	}
 	if set, raised := j.duration(config.CheckpointInterval), j.checkpoints().Interval; set > 0 && raised > set {
 		out = append(out, fmt.Sprintf("%s is raised from %v to %v, the value of %s", config.CheckpointInterval, set, raised, config.CheckpointMinPause))
+	}
+	if dir := j.text(config.CheckpointDir); j.graph.LocalCopyDir != "" && (dir == "" || dir == config.MemoryDir) {
+		out = append(out, fmt.Sprintf("%s has no effect without a directory or URL in %s",
+			config.LocalCopyDir, config.CheckpointDir))
 	}
 	return append(out, replayWarnings(j.graph)...)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/control/observe"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/runner/embedded"
 )
 
@@ -21,6 +22,8 @@ type counts struct {
 	LastID              int64
 	LastDuration        time.Duration
 	LastBytes           int64 // may be unknownSize
+	// StandbyLag is as in observe.State. Only probedCounts sets it.
+	StandbyLag *localcopy.Lag
 }
 
 // state returns the phase as the progress output and /readyz spell it.

@@ -184,6 +184,7 @@ run_deployment() {
   await_leader old-1 1
   start_replica old-2 19618
   await has_metric old-2 'weir_job_state{.*"standing by".* 1$'
+  await has_metric old-2 'weir_standby_lag_bytes{.* 0$'
   # A rolling update stops an old pod only when a new pod is ready.
   start_replica new-1 19620
   stop_job old-2
@@ -191,6 +192,7 @@ run_deployment() {
   stop_job old-1
   await find_leader new-1 new-2
   await_leader "$leader" 2
+  grep -q "restoring with the local copy" "$work/$leader.log" || fail "$leader has not used its local copy"
   stop_job "$standby"
   stop_job "$leader"
   echo "Deployment: standbys are ready, and one takes over in a rolling update"

@@ -39,6 +39,7 @@ var (
 	delay     = flag.Duration("delay", 30*time.Millisecond, "time for each request to the storage")
 	bandwidth = flag.Float64("bandwidth", 200, "MB/s of the storage in each direction; one request gets two fifths")
 	settle    = flag.Duration("settle", 8*time.Second, "time between events, and for a standby to get ready")
+	localCopy = flag.Bool("local-copy", false, "keep a local copy on each machine, and wait until a standby is warm")
 	options   = flag.String("options", "", "further options, as key=value,key=value; MACHINE stands for the local directory")
 
 	root    = flag.String("child", "", "internal: the directory of the run")
@@ -48,7 +49,7 @@ var (
 )
 
 // figures is what a child reports every 20 ms. An attempt is named by the time of its start, in milliseconds.
-type figures struct{ live, working, committed, commits, read, requests, written, cpu, rss int64 }
+type figures struct{ live, working, committed, commits, read, requests, written, cpu, rss, warm int64 }
 
 type child struct {
 	*exec.Cmd
@@ -69,7 +70,8 @@ func start(dir string) *child {
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			c.mu.Lock()
 			f := &c.now
-			_, _ = fmt.Sscan(lines.Text(), &f.live, &f.working, &f.committed, &f.commits, &f.read, &f.requests, &f.written, &f.cpu, &f.rss)
+			_, _ = fmt.Sscan(lines.Text(), &f.live, &f.working, &f.committed, &f.commits,
+				&f.read, &f.requests, &f.written, &f.cpu, &f.rss, &f.warm)
 			c.mu.Unlock()
 		}
 		_ = c.Wait()
@@ -114,6 +116,7 @@ func cause(event string, old *child, dir string) (*child, figures, time.Time) {
 	case "deploy", "failover": // The leader is stopped or killed, and a standby on another machine takes over.
 		*machine++
 		next := start(dir)
+		next.await(func(f figures) bool { return f.warm > 0 || !*localCopy })
 		time.Sleep(*settle)
 		before, at := next.figures(), time.Now()
 		old.end(signal)

@@ -25,7 +25,7 @@ import (
 )
 
 type options struct {
-	load, incremental                 bool
+	load, incremental, localCopy      bool
 	events, parallelism               int
 	servers, backend, memory, profile string
 	format, codec                     string
@@ -46,6 +46,7 @@ func main() {
 	flag.StringVar(&o.backend, "backend", "heap", "heap or lsm")
 	flag.StringVar(&o.memory, "memory", "256mb", "memory of the lsm backend")
 	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints on heap too")
+	flag.BoolVar(&o.localCopy, "local-copy", false, "keep a local copy of the newest checkpoint")
 	flag.IntVar(&o.parallelism, "p", 2, "parallelism")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
 	flag.Parse()
@@ -103,15 +104,21 @@ func measure(ctx context.Context, o options, p *pipeline, chosen variant) error 
 		return err
 	}
 	defer os.RemoveAll(dir)
+	settings := []runner.Option{
+		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
+		runner.WithOption("execution.checkpointing.incremental", strconv.FormatBool(o.incremental || o.backend == "lsm")),
+		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"),
+	}
+	if o.localCopy {
+		settings = append(settings, runner.WithOption("execution.checkpointing.local-copy-dir", dir+"/copy"))
+	}
 	began := time.Now()
 	err = runner.Run(ctx, "events", func(j *stream.Job) {
 		j.Parallelism(o.parallelism)
 		j.StateBackend(stream.StateBackend(o.backend))
 		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: 10 * time.Second})
 		chosen.build(j, p)
-	}, runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
-		runner.WithOption("execution.checkpointing.incremental", strconv.FormatBool(o.incremental || o.backend == "lsm")),
-		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"))
+	}, settings...)
 	if err = errors.Join(err, ctx.Err()); err != nil {
 		return err
 	}

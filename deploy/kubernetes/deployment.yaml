@@ -5,7 +5,7 @@ metadata:
   name: visits
 spec:
   replicas: 2
-  # A standby counts as ready, so the update starts a new pod before it stops an old one.
+  # A warm standby counts as ready, so the update stops an old pod only when a new one has copied the state.
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
@@ -55,6 +55,7 @@ spec:
           env:
             - {name: WEIR_HTTP_TOKEN_FILE, value: /etc/visits/token}
             - {name: WEIR_STATE_BACKEND_LSM_DIR, value: /var/cache/visits}
+            - {name: WEIR_EXECUTION_CHECKPOINTING_LOCAL_COPY_DIR, value: /var/cache/visits-copy}
           envFrom: # AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, unless the pod has a role.
             - secretRef: {name: visits-s3}
           ports:
@@ -65,11 +66,11 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: "/readyz?standby=true", port: metrics}
+            httpGet: {path: "/readyz?standby=true&warm=true", port: metrics}
             timeoutSeconds: 5
             periodSeconds: 5
           resources:
-            requests: {cpu: "2", memory: 2Gi, ephemeral-storage: 21Gi}
+            requests: {cpu: "2", memory: 2Gi, ephemeral-storage: 35Gi}
             limits: {memory: 2Gi} # The default limits of state are shares of this value.
           securityContext:
             allowPrivilegeEscalation: false
@@ -78,11 +79,14 @@ spec:
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: lsm, mountPath: /var/cache/visits}
+            - {name: copy, mountPath: /var/cache/visits-copy}
             - {name: token, mountPath: /etc/visits, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
         - name: lsm # The backend rebuilds its files from the last checkpoint.
           emptyDir: {sizeLimit: 20Gi}
+        - name: copy # It needs twice the size of a checkpoint. A sizeLimit would evict the pod for a mere cache.
+          emptyDir: {}
         - name: token
           secret: {secretName: visits-token, defaultMode: 0440}
         - name: tmp

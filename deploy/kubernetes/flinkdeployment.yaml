@@ -40,10 +40,13 @@ spec:
         - name: flink-main-container
           volumeMounts:
             - {name: shared, mountPath: /shared}
+            - {name: copy, mountPath: /var/cache/visits-copy}
             - {name: secrets, mountPath: /etc/visits, readOnly: true}
       volumes:
         - name: shared
           persistentVolumeClaim: {claimName: visits} # with the access mode ReadWriteMany
+        - name: copy # It needs twice the size of a checkpoint. A sizeLimit would evict the pod for a mere cache.
+          emptyDir: {}
         - name: secrets
           secret: {secretName: visits, optional: true}
   job:
@@ -53,4 +56,5 @@ spec:
     args:
       - --checkpoint-interval=30s
       - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.
+      - -Dexecution.checkpointing.local-copy-dir=/var/cache/visits-copy # A restart reads the state from there.
       # - -Dpostgres.url-file=/etc/visits/postgres-url

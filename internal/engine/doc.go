@@ -3,6 +3,7 @@
 //   - coord: the checkpoint coordinator.
 //   - graph: the operators and edges of a job, and their division into stages.
 //   - liveread: reads of keyed state and of served tables from outside the job.
+//   - localcopy: the copy of the newest checkpoint on the local disk.
 //   - master: the start of an attempt, enumerators and committers.
 //   - recovery: the ledger and the choice of the snapshot to restore.
 //   - reprocess: the event times at which one job replaces another.

@@ -76,6 +76,7 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 			Blobs: blobs, RestorePath: o.RestorePath, OpenPath: a.openPath,
 			Claim: o.Claim, Rewind: o.Rewind, Fresh: o.Fresh, Nth: o.Nth, AcceptLoss: o.AcceptLoss,
 			After: after, Host: hostname(), PID: os.Getpid(), Process: j.process, Now: wallMillis, Logger: o.Logger,
+			ReadThrough: j.localCopy.Load().Reading,
 		},
 		Observe: a.progress.observe, OpenDir: a.openDir, OnEvent: a.coordinatorEvent, Count: j.m.count, Logger: j.log,
 		OnFailure: func(err error) { a.cancel(err) },
@@ -172,6 +173,7 @@ func (a *attempt) workerConfig() worker.Config {
 		OnDiskWork: func() func() { return a.progress.assume(o.Checkpoint.Timeout) }, OnCaughtUp: a.suspendWhenCaughtUp(),
 	}
 	c.LSM, c.Reader = o.lsmConfig(), a.reader
+	c.LocalCopy = a.job.localCopy.Load()
 	return c
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/liveread"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
@@ -61,6 +62,8 @@ type Job struct {
 	lease *jobLease
 	// waiting is true while a standby has neither the lock nor the lease.
 	waiting atomic.Bool
+	// localCopy is nil until the checkpoint storage is open, and if the job keeps no local copy.
+	localCopy atomic.Pointer[localcopy.Copy]
 
 	mu      sync.Mutex
 	current *attempt
@@ -182,12 +185,14 @@ func (j *Job) run(ctx context.Context) error {
 	defer j.end()
 	defer j.closeStorages()
 	defer j.stopCleanup()
+	defer j.closeCopy()
 	if j.opts.Standby {
 		j.waiting.Store(true)
 		// This fails if the running job uses the same registry. The standby then registers when it starts.
 		_ = j.m.register(j.opts.Registerer)
 	}
 	blobs, unlock, err := j.openStorage(ctx)
+	j.localCopy.Load().StopFollowing()
 	if err == nil {
 		defer unlock()
 		j.waiting.Store(false)

@@ -48,6 +48,7 @@ func (j *Job) openStorage(ctx context.Context) (storage.Blobs, func(), error) {
 	dir := j.opts.Checkpoint.Dir
 	switch {
 	case j.opts.Storage != nil:
+		j.openCopy(ctx, j.opts.Storage)
 		return j.opts.Storage, func() {}, nil
 	case dir == "" || dir == checkpoint.Memory:
 		return mem.New(), func() {}, nil
@@ -57,6 +58,7 @@ func (j *Job) openStorage(ctx context.Context) (storage.Blobs, func(), error) {
 		if err != nil {
 			return nil, nil, err
 		}
+		j.openCopy(ctx, blobs)
 		j.lease = newJobLease(ctx, j, blobs)
 		if j.opts.Standby {
 			if err := j.lease.await(ctx); err != nil {
@@ -68,6 +70,7 @@ func (j *Job) openStorage(ctx context.Context) (storage.Blobs, func(), error) {
 	}
 	fs := file.New(dir)
 	fs.SetWorldReadable(j.opts.Checkpoint.WorldReadable)
+	j.openCopy(ctx, fs)
 	unlock, err := j.lock(ctx, fs)
 	if err != nil {
 		return nil, nil, err
@@ -138,7 +141,7 @@ func (j *Job) lock(ctx context.Context, dir locker) (unlock func() error, err er
 
 // standBy waits until the lock that another process holds is free, and takes it.
 func (j *Job) standBy(ctx context.Context, dir locker, held *file.LockedError) (unlock func() error, err error) {
-	j.beginStandby(held.Holder, held.Dir, held)
+	j.beginStandby(ctx, held.Holder, held.Dir, held)
 	for {
 		suspended := j.pauseOrSuspend(ctx, standbyEvery)
 		switch {
@@ -158,9 +161,11 @@ func (j *Job) standBy(ctx context.Context, dir locker, held *file.LockedError) (
 	}
 }
 
-// beginStandby reports that the job waits for the process holder. held describes that process too.
-func (j *Job) beginStandby(holder, dir string, held error) {
+// beginStandby reports that the job waits for the process holder, and begins to copy its checkpoints.
+// held describes that process too.
+func (j *Job) beginStandby(ctx context.Context, holder, dir string, held error) {
 	j.log.Info("standing by: the job starts here when the process that runs it has ended", "holder", holder, "dir", dir)
+	j.localCopy.Load().Follow(ctx, j.opts.Checkpoint.Interval)
 	j.setPhase(observe.StandingBy, nil)
 	j.event(Event{Kind: StandingBy, Err: held})
 }

@@ -33,6 +33,7 @@ type metrics struct {
 	interval, checkpointTime              *prometheus.Desc
 	memory, budget, tableRows             *prometheus.Desc
 	stateSize, busiest, commitLag         *prometheus.Desc
+	standbyLag                            *prometheus.Desc
 
 	mu                sync.Mutex
 	completed, failed int64
@@ -81,6 +82,7 @@ func newMetrics(j *Job) *metrics {
 		budget:         d("state_budget_ratio", "Share of the memory budget that keyed state has used up. The job fails at 1."),
 		commitLag:      d("commit_lag_seconds", "Time since the oldest checkpoint completed whose output a sink has not committed, or 0.", "operator"),
 		busiest:        d("busiest_subtask_ratio", "Share of the last five seconds in which the busiest subtask of a stage was busy.", "stage"),
+		standbyLag:     d("standby_lag_bytes", "Bytes of the newest checkpoint that the local copy of a standby lacks."),
 
 		functionGauges:     d("operator_value", "Gauges of functions.", "operator", "name", "subtask"),
 		functionHistograms: d("operator_observations", "Histograms of functions, since the attempt began.", "operator", "name"),
@@ -151,6 +153,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 		m.records, m.late, m.utilization, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
 		m.dropped, m.problems, m.retries, m.state, m.changed, m.health, m.jobRecords, m.pending, m.lag, m.interval,
 		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag, m.tableRows, m.functionGauges, m.functionHistograms,
+		m.standbyLag,
 	} {
 		ch <- d
 	}
@@ -169,6 +172,9 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	m.collectReport(m.job.recorder.Report(), gauge)
 	m.collectCommitLags(gauge)
 	m.collectFunctions(ch, gauge)
+	if lag := m.job.standbyLag(); lag != nil && lag.Known {
+		gauge(m.standbyLag, float64(lag.Bytes))
+	}
 	counter(m.jobRecords, float64(s.RecordsIn), "in")
 	counter(m.jobRecords, float64(s.RecordsOut), "out")
 	counter(m.restarts, float64(s.Restarts))

@@ -31,6 +31,7 @@ func (j *Job) observedState() observe.State {
 		s.Failure = j.failure.Error()
 	}
 	j.mu.Unlock()
+	s.StandbyLag = j.standbyLag()
 	if a != nil {
 		s.Memory = j.pool.Usage()
 		w := a.wiring.Load()

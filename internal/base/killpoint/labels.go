@@ -25,6 +25,8 @@ var plainLabels = []string{
 	"resolve.begin", "resolve.committed", "resolve.swept",
 	"sweep.list", "sweep.listed", "sweep.reread", "sweep.abort", "sweep.aborted",
 	"tasks.make", "tasks.start", "tasks.started",
+	// The local copy.
+	"copy.read", "copy.missed", "copy.written", "copy.sweep",
 	// A transaction and its pre-commit.
 	"transaction.begin", "transaction.begun", "kafka.open", "kafka.opened", "precommit.flush", "precommit.flushed", "precommit.done",
 	// A snapshot.

@@ -62,6 +62,26 @@ state.backend.rocksdb.block.cache-size: 8m
 	}
 }
 
+func TestFlinksKeysForLocalRecoveryNameOurs(t *testing.T) {
+	for _, key := range []string{
+		"state.backend.local-recovery", "execution.state-recovery.from-local",
+		"execution.checkpointing.local-backup.dirs", "taskmanager.state.local.root-dirs",
+	} {
+		s := New()
+		err := s.ParseFile("f", []byte(key+": true"))
+		if got := strings.Join(s.Warnings(), "\n"); err != nil || s.IsSet(LocalCopyDir) || !strings.Contains(got, LocalCopyDir) {
+			t.Errorf("%s in a file: error %v, warnings %q", key, err, got)
+		}
+		err = s.Apply(Flag, []Entry{{Key: key, Text: "true"}})
+		if err == nil || !strings.Contains(err.Error(), LocalCopyDir) {
+			t.Errorf("%s as a flag: error %v", key, err)
+		}
+	}
+	if New().Apply(Flag, []Entry{{Key: LocalCopyDir, Text: "s3://bucket/copy"}}) == nil {
+		t.Error("a URL is accepted as the local directory")
+	}
+}
+
 func TestValuesThatFlinkAccepts(t *testing.T) {
 	for _, c := range []struct{ key, text, want string }{
 		{FixedDelay, "0s", "0 ms"}, {RateDelay, "0", "0 ms"}, {FixedAttempts, "0", "0"},

@@ -32,8 +32,19 @@ var clusterNamespaces = []string{
 	"state.backend.forst", "state.backend.local-recovery", "state.backend.rocksdb", "state.storage.fs",
 }
 
-func inClusterNamespace(key string) bool {
-	return slices.ContainsFunc(clusterNamespaces, func(space string) bool {
+// localRecoveryNamespaces are the cluster's keys for local recovery. They do not turn on the local copy,
+// because the job may have no disk for it.
+var localRecoveryNamespaces = []string{
+	"execution.checkpointing.local-backup", "execution.state-recovery.from-local",
+	"state.backend.local-recovery", "taskmanager.state.local",
+}
+
+func inClusterNamespace(key string) bool { return inNamespace(clusterNamespaces, key) }
+
+func isLocalRecoveryKey(key string) bool { return inNamespace(localRecoveryNamespaces, key) }
+
+func inNamespace(namespaces []string, key string) bool {
+	return slices.ContainsFunc(namespaces, func(space string) bool {
 		rest, ok := strings.CutPrefix(key, space)
 		return ok && (rest == "" || rest[0] == '.')
 	})
@@ -60,7 +71,11 @@ func (s *Set) withoutClusterKeys(file string, entries []Entry) []Entry {
 		return cluster
 	})
 	if len(ignored) > 0 {
-		s.warnf("file %s: these keys configure a Flink cluster and have no effect here: %s", file, strings.Join(ignored, ", "))
+		list := strings.Join(ignored, ", ")
+		if slices.ContainsFunc(ignored, isLocalRecoveryKey) {
+			list += "; the key for local recovery is " + LocalCopyDir
+		}
+		s.warnf("file %s: these keys configure a Flink cluster and have no effect here: %s", file, list)
 	}
 	return entries
 }

@@ -87,6 +87,16 @@ func text() Kind {
 	}}
 }
 
+// localDir is the kind of a directory that cannot be at a URL.
+func localDir() Kind {
+	return Kind{Name: "string", Allowed: "the path of a local directory", parse: func(text string) (any, error) {
+		if text == "" || strings.Contains(text, "://") {
+			return nil, errValue
+		}
+		return text, nil
+	}}
+}
+
 // secret is the kind of a string that is never shown. Only Get returns its value.
 func secret() Kind {
 	k := text()

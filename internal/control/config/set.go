@@ -157,6 +157,9 @@ func (s *Set) unknown(origin Origin, key string) error {
 	if matches, err := s.unknownID(origin, key, func(key string) string { return key }); matches {
 		return err
 	}
+	if isLocalRecoveryKey(key) {
+		return &UnknownKey{Key: key, Nearest: LocalCopyDir, Origin: origin}
+	}
 	return &UnknownKey{Key: key, Nearest: nearest(key, s.names), Origin: origin}
 }
 

@@ -22,6 +22,7 @@ const (
 	CheckpointInterval    = "execution.checkpointing.interval"
 	CheckpointDir         = "execution.checkpointing.dir"
 	SavepointDir          = "execution.checkpointing.savepoint-dir"
+	LocalCopyDir          = "execution.checkpointing.local-copy-dir"
 	CheckpointStorage     = "execution.checkpointing.storage"
 	CheckpointMode        = "execution.checkpointing.mode"
 	CheckpointTimeout     = "execution.checkpointing.timeout"
@@ -155,6 +156,9 @@ var options = append([]*Option{
 		Help: "Number of consecutive checkpoints that may fail with storage errors or timeouts before the job fails."},
 	{Key: CheckpointIncremental, Kind: boolean(), Default: "false", Old: []string{"state.backend.incremental"},
 		Help: "With the heap backend, write only the changes since the previous checkpoint. This costs 8 bytes of memory per key. The lsm backend writes only changes even without this option. With either backend, interval joins, tumbling windows and patterns may write their whole state while much of it changes."},
+	{Key: LocalCopyDir, VariableYields: true, Kind: localDir(), DefaultText: "no local copy",
+		Help: "Local directory for a copy of the newest checkpoint. A restart on this machine reads only what the copy " +
+			"lacks, and a standby keeps its copy up to date. Jobs and processes may share the directory."},
 	{Key: WorldReadable, Kind: boolean(), Default: "false",
 		Help: "Give all users access to new files of checkpoints and savepoints, as far as the umask allows. By default only owner and group have access."},
 	{Key: StopTimeout, Kind: duration(0), Default: "25 s",

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/control/rest"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/reprocess"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -76,6 +77,9 @@ func (r *Recorder) state() State {
 	r.mu.Unlock()
 	return read()
 }
+
+// StandbyLag returns the current State.StandbyLag.
+func (r *Recorder) StandbyLag() *localcopy.Lag { return r.state().StandbyLag }
 
 // Tick takes a reading and adds a point to the history. One goroutine calls it, every 1 to 5 seconds.
 func (r *Recorder) Tick() {

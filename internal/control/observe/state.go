@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
 	"github.com/weirstream/weir/internal/state/memory"
@@ -40,6 +41,8 @@ type State struct {
 	Plan     *graph.Plan
 	// CheckpointInterval is 0 without periodic checkpoints.
 	CheckpointInterval time.Duration
+	// StandbyLag is nil unless the process is a standby with a local copy.
+	StandbyLag *localcopy.Lag
 	// Bounded is true if all sources end.
 	Bounded bool
 	// The counts cover all attempts of the process.

@@ -177,6 +177,8 @@ type Graph struct {
 	DiscardLabel string
 	// CommitPace is as in coord.Config.
 	CommitPace string
+	// LocalCopyDir is the directory in which each process keeps a copy of the newest checkpoint, or empty.
+	LocalCopyDir string
 	// ScheduledRun is true if the job stops once it has processed the backlog of its start. Only the embedded host supports that.
 	ScheduledRun bool
 }

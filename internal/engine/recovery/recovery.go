@@ -33,6 +33,9 @@ type StartOptions struct {
 	// directory there. It is called for RestorePath and for external paths
 	// that the ledger names.
 	OpenPath func(path string) (blobs storage.Blobs, dir string, err error)
+	// ReadThrough returns the storage through which the data files of a snapshot in Blobs are read, such
+	// as one with a local copy. It is called once the files are known to exist. It may be nil.
+	ReadThrough func(blobs storage.Blobs, dir string, m *snapshot.Metadata) storage.Blobs
 	// Claim gives the engine ownership of the snapshot at RestorePath: retention deletes it, and if
 	// it is in the job's directory, new checkpoints may refer to its shared files. Otherwise the
 	// user keeps the snapshot, and the job does not depend on it after its first checkpoint.
@@ -85,6 +88,14 @@ type StartOptions struct {
 	// SummaryEvery replaces the number of records at which a start writes a new summary of the ledger,
 	// unless it is 0. Only tests set it.
 	SummaryEvery int
+}
+
+// BlobsFor returns the storage from which the snapshot m in the directory dir of Blobs is restored.
+func (o *StartOptions) BlobsFor(dir string, m *snapshot.Metadata) storage.Blobs {
+	if o.ReadThrough == nil {
+		return o.Blobs
+	}
+	return o.ReadThrough(o.Blobs, dir, m)
 }
 
 // Claimant is an attempt with the StartOptions.Process that made it.

@@ -223,6 +223,9 @@ func (s *starter) load(ctx context.Context, c candidate) (origin, error) {
 // restored record is written, because no fallback is possible afterwards.
 func (s *starter) loadVerified(ctx context.Context, c candidate) (origin, error) {
 	from, err := s.load(ctx, c)
+	if err == nil && !from.ref.External {
+		from.blobs = s.BlobsFor(from.dir, from.meta)
+	}
 	if err == nil {
 		err = s.verify(ctx, from)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"runtime/pprof"
 	"slices"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -69,6 +71,8 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	for _, p := range parts {
 		ack.Operators = append(ack.Operators, s.operator(t, b, p))
 	}
+	local := s.beginCopy(b) // Also without keyed state, so that the checkpoint replaces the restored files.
+	defer local.Close()
 	groups, ok := keyedGroups(parts)
 	if !ok {
 		return ack, nil
@@ -86,12 +90,13 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	}
 	share := b.Kind != snapshot.Savepoint
 	if share {
+		s.files.uploads.Forget(func(name string) bool { return s.worker.cfg.LocalCopy.IsLost(path.Join(dir, name)) })
 		if gone := s.worker.shared.forgetMissing(ctx, s.files.uploads, b.ID, blobs, dir); len(gone) > 0 {
 			s.worker.cfg.Logger.Warn("files of earlier checkpoints were deleted while the job was running: this checkpoint writes their content again, but the earlier checkpoints cannot be restored. Do not delete files in the job's directory by hand",
 				"snapshot", b.ID, "stage", t.Stage, "subtask", t.Subtask, "files", len(gone), "first", gone[0])
 		}
 	}
-	up := s.files.uploads.Begin(b.ID, blobs, dir, share)
+	up := s.files.uploads.Begin(b.ID, local.Through(blobs), dir, share)
 	if share && s.worker.packer != nil {
 		up.PackWith(s.worker.packer)
 	}
@@ -112,10 +117,19 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 		return ack, err
 	}
 	up.Done()
+	local.Done(up.Files(), up.Packed())
 	ack.Files = up.Files()
 	ack.Packed = up.Packed()
 	ack.Bytes = up.Bytes()
 	return ack, nil
+}
+
+// beginCopy returns nil unless the files of the snapshot go to the local copy too.
+func (s *Subtask) beginCopy(b *stage.Barrier) *localcopy.Upload {
+	if b.Kind == snapshot.Savepoint || s.files.isAborted(b.ID) {
+		return nil
+	}
+	return s.worker.cfg.LocalCopy.BeginUpload(s.worker.cfg.Lineage, b.ID, b.Target.Dir)
 }
 
 // stream calls write within the disk's limit of concurrent streams, if the worker has a disk. An

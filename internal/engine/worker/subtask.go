@@ -219,6 +219,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 // the next barrier is sent.
 func (s *Subtask) PostComplete(id int64) {
 	s.files.uploads.Complete(id)
+	s.worker.cfg.LocalCopy.Complete(id)
 	s.Task.PostComplete(id)
 }
 
@@ -226,6 +227,7 @@ func (s *Subtask) PostComplete(id int64) {
 // begun to write its keyed state for that snapshot, it declines instead of writing.
 func (s *Subtask) PostAborted(id int64) {
 	s.files.abort(id)
+	s.worker.cfg.LocalCopy.Abort(id)
 	s.Task.PostAborted(id)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/internal/state/download"
@@ -25,6 +26,8 @@ type Config struct {
 	Checkpoint checkpoint.Options
 	// Blobs is the checkpoint storage, in which sinks have their directories.
 	Blobs storage.Blobs
+	// LocalCopy receives the files of checkpoints too. It may be nil.
+	LocalCopy *localcopy.Copy
 	// FirstCheckpoint is the id of the attempt's first checkpoint.
 	FirstCheckpoint int64
 	// PublishFrom is as in stage.Context.
@@ -95,6 +98,7 @@ func New(c Config) (*Worker, error) {
 	if c.OnDiskWork == nil {
 		c.OnDiskWork = func() func() { return func() {} }
 	}
+	c.LocalCopy.BeginAttempt()
 	w := &Worker{cfg: c, stages: map[string]*graph.Stage{}, limits: map[string]*stage.Limit{}, files: map[stage.TaskID]*taskFiles{}}
 	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}
 	w.restores = newRestoreLimit()

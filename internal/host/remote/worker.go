@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/worker"
@@ -33,6 +34,7 @@ func ServeWorkers(ctx context.Context, l net.Listener, job Job, budget int64) er
 			w.log.Warn("could not close the storages", "error", err)
 		}
 	}()
+	defer func() { w.localCopy.Close(false) }()
 	var running sync.WaitGroup
 	defer running.Wait()
 	w.health = health.NewMonitor(w.log)
@@ -64,6 +66,9 @@ type workers struct {
 	log    *slog.Logger
 	opener *location.Opener
 	health *health.Monitor
+	// localCopy is set within openingCopy, and lasts for all attempts. It is nil if the job keeps no copy.
+	openingCopy sync.Once
+	localCopy   *localcopy.Copy
 
 	mu sync.Mutex
 	// attempts has more than one entry only while the subtasks of a failed attempt are ending.
@@ -180,6 +185,7 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, layout *graph.Layo
 		r.FollowsStop, r.Rewound = s.From.FollowsStop, s.From.Rewound
 	}
 	c.LSM, c.Reader = w.lsmConfig(), a.reader
+	c.LocalCopy = w.copyOf(ctx, a.blobs)
 	var heap int64
 	if !j.LSM {
 		heap = cmp.Or(j.HeapMemory, worker.DefaultHeapMemory(w.budget))
@@ -208,5 +214,18 @@ func (w *workers) load(ctx context.Context, checkpoints storage.Blobs, p *restor
 	if err != nil {
 		return nil, nil, "", fmt.Errorf("a worker cannot read snapshot %d, which the master has read: %w; all machines of the cluster must reach the snapshot under the same path", p.ID, err)
 	}
+	if p.Path == "" {
+		blobs = w.copyOf(ctx, checkpoints).Reading(blobs, dir, m)
+	}
 	return m, blobs, dir, nil
+}
+
+// copyOf returns the local copy of the job's checkpoints, or nil.
+func (w *workers) copyOf(ctx context.Context, checkpoints storage.Blobs) *localcopy.Copy {
+	w.openingCopy.Do(func() {
+		g := w.job.Graph
+		cfg := localcopy.Config{Dir: g.LocalCopyDir, Job: g.Job, Blobs: checkpoints, Logger: w.log}
+		w.localCopy = localcopy.Open(ctx, cfg)
+	})
+	return w.localCopy
 }

@@ -38,10 +38,13 @@ const operatorKind = "accepted-loss"
 // is, jobs with state on disk.
 func sharedPoint(label string) bool { return strings.HasPrefix(label, "shared.") }
 
+// copyPoint reports whether a label is reached only with a local copy. TestLocalCopy covers these labels.
+func copyPoint(label string) bool { return strings.HasPrefix(label, "copy.") }
+
 // needed are the labels at which a process must have been killed.
 func needed() []string {
 	return slices.DeleteFunc(killpoint.Labels(), func(l string) bool {
-		return strings.HasSuffix(l, "."+operatorKind) || sharedPoint(l) && !*onDisk || !reachable(l)
+		return strings.HasSuffix(l, "."+operatorKind) || sharedPoint(l) && !*onDisk || copyPoint(l) || !reachable(l)
 	})
 }
 
@@ -55,7 +58,7 @@ func killCases() (all []killCase) {
 	for _, label := range killpoint.Labels() {
 		group, kind := label[:strings.IndexByte(label, '.')], label[strings.LastIndexByte(label, '.')+1:]
 		switch {
-		case label == discardPoint, kind == operatorKind, sharedPoint(label) && !*onDisk, !reachable(label):
+		case label == discardPoint, kind == operatorKind, sharedPoint(label) && !*onDisk, copyPoint(label), !reachable(label):
 		case group == "file" && kind == "ledger":
 			add(label, 0, 1, 2)             // claim, restored
 			add(label, suspendSignal, 3, 4) // stopping, stopped

@@ -69,6 +69,8 @@ type victim struct {
 	interval    time.Duration
 	// local is the directory of state on local disk, "" for state in memory.
 	local string
+	// localCopy is the directory of the local copy of checkpoints, or "".
+	localCopy string
 	// send selects the job of buildWithSenders.
 	send bool
 }
@@ -84,6 +86,7 @@ func (v *victim) main(args []string) int {
 	f.BoolVar(&v.send, "send", false, "run a job whose records come from senders in its process instead")
 	f.IntVar(&v.parallelism, "parallelism", 1, "parallelism")
 	f.StringVar(&v.local, "local", "", "directory for state on local disk, instead of in memory")
+	f.StringVar(&v.localCopy, "local-copy", "", "directory for the local copy of checkpoints, which are then incremental")
 	f.DurationVar(&v.interval, "interval", 100*time.Millisecond, "checkpoint interval")
 	if err := f.Parse(args); err != nil {
 		return exitFailed
@@ -138,6 +141,7 @@ func (v *victim) make() (*embedded.Job, error) {
 			}
 		},
 	}
+	g.LocalCopyDir, o.Checkpoint.Incremental = v.localCopy, v.localCopy != ""
 	if v.local != "" {
 		// Few key groups, so that most keys are on disk.
 		o.StateBackend = embedded.LSM

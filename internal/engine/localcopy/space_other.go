@@ -1,0 +1,5 @@
+//go:build !(darwin || linux)
+
+package localcopy
+
+func diskSpace(string) space { return space{} }
