@@ -2,8 +2,6 @@ package heap
 
 import (
 	"context"
-	"errors"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -122,18 +120,9 @@ func (r *chainRig) restore(from *chainRig, s stored) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	for _, g := range c.Groups() {
-		p, err := c.ReadOperator(context.Background(), g, "op")
-		for err == nil {
-			var h snapshot.SectionHeader
-			var data []byte
-			if h, data, err = p.Next(); err == nil {
-				err = r.store.RestoreSection(g, h.State, h.Count, data)
-			}
-		}
-		if !errors.Is(err, io.EOF) {
-			r.t.Fatal(err)
-		}
+	op := &snapshot.Operator{ID: "op", States: r.store.States()}
+	if err := c.LoadRange(r.t.Context(), whole(chainGroups), op, r.store.Loader()); err != nil {
+		r.t.Fatal(err)
 	}
 	r.blobs, r.id, r.model = from.blobs, from.id, maps.Clone(s.model)
 }

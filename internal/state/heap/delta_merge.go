@@ -23,7 +23,6 @@ type tinyDelta struct {
 	// since is the snapshot that the files before it hold.
 	since uint32
 	level int
-	size  int64
 }
 
 // mergeFrom returns the oldest snapshot against which a delta after l may be written.
@@ -41,9 +40,6 @@ func (l *link) beforeMerge(p ChainPart) (rest *link, level int) {
 	rest.tiny = slices.DeleteFunc(slices.Clone(l.tiny), func(d tinyDelta) bool { return !p.CanEncodeDelta(d.since) })
 	// Levels never rise toward the end of the chain, so it is enough to check the first replaced delta.
 	for first := len(rest.tiny) - replaced; first >= 0 && rest.tiny[first].level == level; first -= replaced {
-		for _, d := range rest.tiny[first:] {
-			rest.changes -= d.size
-		}
 		rest.number = rest.tiny[first].since
 		rest.tiny, rest.files = rest.tiny[:first], rest.files[:len(rest.files)-replaced]
 		level++
@@ -53,8 +49,8 @@ func (l *link) beforeMerge(p ChainPart) (rest *link, level int) {
 
 // tinyAfter returns link.tiny for the link that adds the delta f to l.
 func (l *link) tinyAfter(f snapshot.File, level int) []tinyDelta {
-	if f.Size >= l.base/tinyShare {
+	if f.Size >= l.baseBytes()/tinyShare {
 		return nil
 	}
-	return append(slices.Clip(l.tiny), tinyDelta{l.number, level, f.Size})
+	return append(slices.Clip(l.tiny), tinyDelta{l.number, level})
 }

@@ -28,6 +28,9 @@ type Loader interface {
 	// values of a key are adjacent, and so are the pieces of a value.
 	RestoreValue(st *State, key, value []byte) error
 	EndGroup() error
+	// NoteBase receives the index of the newest file of a chain that holds the full state of a key group, and the
+	// stored size of that state.
+	NoteBase(group, file int, bytes int64)
 }
 
 // StateNamed returns the state of the operator with a name, or nil.
@@ -91,6 +94,7 @@ func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error 
 			return err
 		}
 		if m.isComplete() {
+			c.noteBase(g, f, to)
 			break
 		}
 	}
@@ -112,6 +116,15 @@ func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error 
 		}
 	}
 	return c.inGroup(g, err)
+}
+
+// noteBase tells a loader that base, or the file of which it is a copy, holds the full state of key group g.
+func (c *Chain) noteBase(g int, base *FileReader, to Loader) {
+	var size int64
+	if i, ok := base.search(g); ok {
+		size = base.groups[i].length
+	}
+	to.NoteBase(g, slices.IndexFunc(c.files, func(f *FileReader) bool { return f.want == base.want }), size)
 }
 
 // filesFor returns a copy of the chain without the deltas that have no effect on key group g. The newest file always

@@ -379,6 +379,13 @@ func (f *FileWriter) Yield() {
 	}
 }
 
+// EachGroup calls fn with the stored size of each ended key group.
+func (f *FileWriter) EachGroup(fn func(group int, size int64)) {
+	for _, g := range f.groups {
+		fn(g.group, g.length)
+	}
+}
+
 // EachPart calls fn with the stored size and a checksum of the state of each operator in each ended key group.
 func (f *FileWriter) EachPart(fn func(operator string, size int64, sum uint32)) {
 	for _, g := range f.groups {

@@ -1,0 +1,133 @@
+package heap
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// This file decides which key groups a checkpoint writes in full. The base of a key group is its newest full state in
+// the chain, and the files before the oldest base are dropped. When the chain is too large for its bases, or has too
+// many files, each checkpoint replaces the oldest bases. So no checkpoint takes much longer than the one before it.
+//
+// The rules use only what a restore finds in the files, so they hold however short the runs of a job are.
+
+const (
+	// Bases are replaced while the rest of the chain exceeds 1/chainShare of their size, or while it has chainFiles.
+	chainShare = 2
+	chainFiles = 64
+	// A checkpoint then replaces at least 1/chainParts of the bases.
+	chainParts = 8
+	// chainSmallBytes is the chain size up to which one checkpoint replaces all bases.
+	chainSmallBytes = 1 << 20
+	// The same happens above chainLimit times the size of the bases. Even changes never get there: if an eighth of the
+	// state changes for each checkpoint, the chain peaks at 3.3 times that size.
+	chainLimit = 4
+)
+
+// groupBase is the base of a key group. The zero value is that of a key group without state in the first file.
+type groupBase struct {
+	// file is an index into link.files.
+	file  int
+	bytes int64
+}
+
+// NoteBase implements snapshot.Loader.
+func (c *core) NoteBase(group, file int, bytes int64) {
+	if c.chain == nil || !c.groups.Contains(group) {
+		return
+	}
+	if c.chain.restored == nil {
+		c.chain.restored = make([]groupBase, c.groups.Len())
+	}
+	c.chain.restored[group-c.groups.First] = groupBase{file, bytes}
+}
+
+// bytes returns the size of all files.
+func (l *link) bytes() (n int64) {
+	for _, f := range l.files {
+		n += f.Size
+	}
+	return n
+}
+
+// baseBytes returns the size of the bases.
+func (l *link) baseBytes() (n int64) {
+	for _, b := range l.bases {
+		n += b.bytes
+	}
+	return n
+}
+
+// isDue reports whether the next file must replace bases. A single file never is, although the footer of a tiny one
+// exceeds its state.
+func (l *link) isDue() bool {
+	base := l.baseBytes()
+	return len(l.files) > 1 && l.bytes() > base+base/chainShare || len(l.files) >= chainFiles
+}
+
+// isOvergrown reports whether the chain is beyond the bounds that replacing it in parts keeps.
+func (l *link) isOvergrown(p ChainPart) bool {
+	state := l.baseBytes()
+	if l.number == firstSnapshot { // Most of the bases may have expired while the job was not running.
+		state = min(state, p.Bytes())
+	}
+	return l.bytes() > max(chainLimit*state, chainSmallBytes) || len(l.files) > chainFiles+chainParts
+}
+
+// basesToReplace returns the number of key groups whose full state the next file holds. Their share is at least that
+// of the state which the last file has changed. Otherwise, if all keys change, eight deltas of the state's size would
+// accumulate before any file is dropped.
+func (l *link) basesToReplace() int {
+	all := len(l.bases)
+	switch {
+	case !l.isDue():
+		return 0
+	case l.bytes() <= chainSmallBytes:
+		return all
+	}
+	last := len(l.files) - 1
+	changes, changedGroups := l.files[last].Size, all
+	for _, b := range l.bases {
+		if b.file == last {
+			changes -= b.bytes
+			changedGroups--
+		}
+	}
+	meanChanges := float64(changes) / float64(max(changedGroups, 1))
+	meanBase := float64(max(l.baseBytes(), 1)) / float64(all)
+	share := min(max(meanChanges/meanBase, 1.0/chainParts), 1)
+	return int(math.Ceil(share * float64(all)))
+}
+
+// oldestBases returns a flag for each key group, which is true for the n with the oldest bases.
+func (l *link) oldestBases(n int) []bool {
+	order := make([]int, len(l.bases))
+	for g := range order {
+		order[g] = g
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(l.bases[a].file, l.bases[b].file) })
+	oldest := make([]bool, len(order))
+	for _, g := range order[:n] {
+		oldest[g] = true
+	}
+	return oldest
+}
+
+// replaceBases records the bases that the last file holds, given the size of each key group in that file, and drops
+// the files before the oldest base.
+func (l *link) replaceBases(whole []bool, sizes []int64) {
+	last := len(l.files) - 1
+	first := last
+	l.bases = slices.Clone(l.bases)
+	for g := range l.bases {
+		if whole[g] {
+			l.bases[g] = groupBase{last, sizes[g]}
+		}
+		first = min(first, l.bases[g].file)
+	}
+	l.files = l.files[first:]
+	for g := range l.bases {
+		l.bases[g].file -= first
+	}
+}
