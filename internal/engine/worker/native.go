@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/lsm"
@@ -13,16 +14,23 @@ import (
 )
 
 // This file restores keyed state that a snapshot holds as files of the lsm backend. If the job
-// declares its states as before, the files are opened as they are. Otherwise, and for the heap
+// still declares the stored states, the files are opened as they are. Otherwise, and for the heap
 // backend, they are converted to the canonical format.
 
-// reusableDatabases returns the stored databases that overlap the store's key groups. It returns
-// none unless all of them are in the native format with the store's layout.
+// reusableDatabases returns the stored databases that overlap the store's key groups. It returns none unless all
+// state of those key groups is in databases whose rows the store can use.
+//
+// It sets o.Layout even for a subtask without a database. All subtasks of an operator thus have the same layout, and a
+// later rescaling can merge their rows.
 func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*lsm.Stored, error) {
-	if r == nil || r.ops[operator] == nil {
+	op := r.Operator(operator)
+	if op == nil || len(op.States) == 0 {
 		return nil, nil
 	}
-	op, layout := r.ops[operator], heap.Layout(o.Fields)
+	o.Layout = commonLayout(op, o.Fields)
+	if o.Layout == nil {
+		return nil, nil
+	}
 	var stored []*lsm.Stored
 	for i := range op.Subtasks {
 		s := &op.Subtasks[i]
@@ -30,7 +38,7 @@ func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*lsm.S
 		if groups.Intersect(o.Range).Len() == 0 {
 			continue
 		}
-		if s.Native == nil || !slices.Equal(s.Native.States, layout) {
+		if s.Native == nil {
 			return nil, nil
 		}
 		n, err := r.database(s, groups)
@@ -40,6 +48,27 @@ func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*lsm.S
 		stored = append(stored, n)
 	}
 	return stored, nil
+}
+
+// commonLayout returns the layout for fields in which the rows of all databases of op are valid. It returns nil if
+// there is no such layout, or no database.
+func commonLayout(op *snapshot.Operator, fields []*entry.Field) []snapshot.State {
+	var stored []snapshot.State
+	spilled := false
+	for _, s := range op.Subtasks {
+		if s.Native == nil {
+			continue
+		}
+		if stored != nil && !slices.Equal(s.Native.States, stored) {
+			return nil
+		}
+		stored = s.Native.States
+		spilled = spilled || lsm.AllowsSpills(s.Native.Format)
+	}
+	if stored == nil {
+		return nil
+	}
+	return heap.ExtendLayout(stored, spilled, fields)
 }
 
 // CheckNativeFormat returns an error if a restored operator has LSM files in a newer format. It reads no files.

@@ -62,6 +62,7 @@
 //
 //	tier.go          the Tier interface, the cache's state, row keys
 //	tier_row.go      the encoding of an entry as a row
+//	tier_layout.go   the order of the states in a row
 //	tier_patch.go    appending the changes of large maps to their rows
 //	tier_fetch.go    loading the keys that a batch misses
 //	tier_evict.go    eviction by the clock algorithm, and write-back

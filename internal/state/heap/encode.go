@@ -96,7 +96,7 @@ func (f *Frozen) begin(g int) (*capture, error) {
 // sections writes the values of the collected entries. If since is not 0, it writes large maps as
 // patches against that snapshot where it can.
 func (f *Frozen) sections(since uint32, w GroupWriter) error {
-	for i, field := range f.core.fields[:len(f.core.states)] {
+	for i, field := range f.core.declared {
 		patched := since != 0 && f.largeMaps && field.Patcher != nil
 		err := f.section(field, f.core.states[i], patched, since, w)
 		if err == nil && patched {

@@ -167,7 +167,7 @@ func (c *core) prefetchPairs(positions []entry.Ptr) {
 // PrefetchOnly sets entry.Field.ForTimers for all states except one, or clears it for all if only is nil.
 func (c *core) PrefetchOnly(only *entry.Field) {
 	c.recordSpans = c.timerSpans
-	for _, f := range c.fields[:len(c.states)] {
+	for _, f := range c.declared {
 		f.ForTimers = only != nil && f != only
 		if f.ForTimers {
 			c.recordSpans &^= f.Bit

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -29,9 +30,10 @@ func (s *Store[K]) Peek(key K, hash uint32, field int, admit func(bytes int) err
 	return s.core.peek(hash, field, admit)
 }
 
-func (c *core) peek(hash uint32, field int, admit func(int) error) (found [][]byte, err error) {
+func (c *core) peek(hash uint32, declared int, admit func(int) error) (found [][]byte, err error) {
 	defer func() { c.keys = encodedKeys{} }()
-	f, g := c.fields[field], keygroup.Group(hash, c.max)
+	f, g := c.declared[declared], keygroup.Group(hash, c.max)
+	field := slices.Index(c.fields, f)
 	var value, heads []byte
 	if p := c.find(c.table(hash), hash, 0); p != nil {
 		value, heads, err = c.peekEntry(p, f, admit)
@@ -89,7 +91,7 @@ func (c *core) peekEntry(p entry.Ptr, f *entry.Field, admit func(int) error) (va
 		value, err = f.Append([]byte{}, p, v)
 	}
 	if err == nil && f.Spilled(p) > 0 {
-		heads, err = c.fields[len(c.states)].Append(nil, p, v)
+		heads, err = c.cache.spill.Heads.Append(nil, p, v)
 	}
 	return value, heads, err
 }
@@ -98,7 +100,7 @@ func (c *core) peekEntry(p entry.Ptr, f *entry.Field, admit func(int) error) (va
 func (c *core) peekRow(key []byte, field int, admit func(int) error) (value, heads []byte, err error) {
 	var refused error // It is kept apart from the errors of the tier.
 	err = c.cache.tier.Fetch([][]byte{key}, func(_ int, row []byte) error {
-		r := RowReader{fields: c.fields, layout: c.states}
+		r := RowReader{fields: c.fields, layout: c.cache.layout, heads: headsIndex(c.cache.layout)}
 		_, stored, err := r.parse(row)
 		if err == nil && c.fields[field].Collection == nil {
 			refused = admit(len(r.values[field]))
@@ -116,6 +118,6 @@ func (c *core) peekSpilled(group int, h spill.StoredHead, tail []byte, add func(
 	table := c.cache.tier.Elements()
 	var w snapshot.PieceWriter
 	w.Reset(func(piece []byte) error { return add(bytes.Clone(piece)) })
-	err := h.Export(&w, h.ScanOf(table, group), group, &c.states[h.Field], tail)
+	err := h.Export(&w, h.ScanOf(table, group), group, &c.cache.layout[h.Field], tail)
 	return cmp.Or(err, w.Flush(), table.Idle())
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"reflect"
-	"slices"
 	"unsafe"
 
 	"github.com/weirstream/weir/codec"
@@ -35,11 +34,13 @@ type Options struct {
 	// unused otherwise. The store reads it once per batch and in Tick.
 	Clock func() int64
 	// Tier, if not nil, makes the store a cache of the tier's rows, limited to the memory of Share.
-	// The store closes the tier. Filled is true if the tier holds the rows of an earlier store with
-	// the same Layout; otherwise the tier must be empty.
+	// The store closes the tier. Filled is true if the tier holds the rows of an earlier store, which
+	// must be valid in Layout; otherwise the tier must be empty.
 	Tier   Tier
 	Share  *memory.Share
 	Filled bool
+	// Layout is the layout of the tier's rows: a result of ExtendLayout, or nil for the order of Fields.
+	Layout []snapshot.State
 	// Turn, if not nil, waits until a snapshot may write its dirty entries, and returns the function that ends
 	// the turn. It bounds the buffers of all stores.
 	Turn func() (done func())
@@ -115,9 +116,10 @@ type core struct {
 	keyBytes  int
 	seed      maphash.Seed
 
-	// fields has a field for each of states, and may end with the heads of spilled collections.
-	fields []*entry.Field
-	states []snapshot.State
+	// declared and states are the operator's states, in its own order. fields has them in the order of their presence
+	// bits, with the heads of spilled collections if there can be any.
+	declared, fields []*entry.Field
+	states           []snapshot.State
 	// maps are the fields with a Patcher.
 	maps []*entry.Field
 	// converters holds the converters of restored states, by state name.
@@ -217,13 +219,12 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		return fmt.Errorf("invalid options: a cursor, a pool and a non-empty range of key groups below %d are required; the range is %v", o.MaxParallelism, o.Range)
 	}
 	layout, slot := keyLayoutOf(f)
-	states := Layout(o.Fields) // It must not include the heads, which are no state of the operator.
-	var spills *spill.Store
-	if o.Tier != nil {
-		if spills = spill.New(o.Fields); spills != nil {
-			o.Fields = append(slices.Clip(o.Fields), spills.Heads)
-		}
+	declared, states := o.Fields, Layout(o.Fields)
+	if o.Layout == nil {
+		o.Layout = states
 	}
+	var spills *spill.Store
+	o.Fields, spills = arrange(&o)
 	size, err := entry.Plan(slot, o.Fields)
 	if err != nil {
 		return err
@@ -236,7 +237,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
 		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), size: size, perEntry: reciprocal(uint64(size)),
-		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), fields: o.Fields, states: states,
+		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), declared: declared, fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder, dense: o.Dense && o.Tier == nil,
 		hasMeta: o.Tier != nil, largeTable: firstLargeSize(size, o.MaxParallelism),
 	}
@@ -272,15 +273,6 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		return nil
 	}
 	return c.restoreFromTier()
-}
-
-// Layout describes the states of fields, in the order in which rows store them.
-func Layout(fields []*entry.Field) []snapshot.State {
-	states := make([]snapshot.State, len(fields))
-	for i, f := range fields {
-		states[i] = f.State()
-	}
-	return states
 }
 
 // registerFields records which fields need prefetching, a TTL sweep or a timer domain.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
 
@@ -102,8 +103,8 @@ type TierFiles interface {
 	// Capture records the current files. The tier must not change during the call. Call it before
 	// Format, List and Open.
 	Capture() error
-	// Format names the format of the files, which a restore checks.
-	Format() string
+	// Format names the format of the files, whose rows have a layout. A restore checks it.
+	Format(layout []snapshot.State) string
 	List() []TierFile
 	// Open returns a reader that fails before its end unless it has the content that the tier wrote.
 	Open(name string) (io.ReadCloser, error)
@@ -127,6 +128,8 @@ type TierFile struct {
 type tierCache struct {
 	tier  Tier
 	share *memory.Share
+	// layout is Options.Layout, and is not nil.
+	layout []snapshot.State
 	// alwaysFlush is Options.AlwaysFlush.
 	alwaysFlush bool
 	// awaitTurn is Options.Turn.
@@ -220,6 +223,7 @@ type cachedGroup struct {
 func (b *tierCache) init(o *Options) {
 	b.tier = o.Tier
 	b.share = o.Share
+	b.layout = o.Layout
 	b.alwaysFlush = o.AlwaysFlush
 	b.awaitTurn = o.Turn
 	b.batch = batchStep

@@ -24,7 +24,10 @@ func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 	if f.scratch == nil {
 		f.scratch = newScratch()
 	}
-	r := &RowReader{fields: c.fields, layout: c.states, keyBytes: c.keyBytes, limit: c.BufferBytes(), prune: f.prune, elements: f.flush.snap.Scan}
+	r := &RowReader{
+		fields: c.fields, layout: c.cache.layout, heads: headsIndex(c.cache.layout),
+		keyBytes: c.keyBytes, limit: c.BufferBytes(), prune: f.prune, elements: f.flush.snap.Scan,
+	}
 	r.entries = func(g int, found func(key, row []byte) error) error {
 		if err := f.flush.snap.Scan(appendPrefix(nil, g, 0)[:groupBytes], found); err != nil {
 			return c.tierError(err)
@@ -36,9 +39,10 @@ func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 
 // RowReader converts the rows of a tier's snapshot to canonical values.
 type RowReader struct {
-	// fields may have the heads of spilled collections after the states of layout.
+	// fields has the order of layout. It may have the heads of spilled collections, at the index heads.
 	fields          []*entry.Field
 	layout          []snapshot.State
+	heads           int
 	keyBytes, limit int
 	entries         GroupScan
 	elements        spill.ScanFunc
@@ -60,7 +64,11 @@ func NewRowReader(key codec.Format, layout []snapshot.State, entries GroupScan, 
 	for _, st := range layout {
 		r.fields = append(r.fields, &entry.Field{Name: st.Name, Kind: entry.Kind(st.Kind), Format: st.Format, Key: st.Key, TTL: st.TTL})
 	}
-	r.fields = append(r.fields, &entry.Field{Name: spill.HeadsName})
+	r.heads = headsIndex(layout)
+	if r.heads == len(layout) {
+		r.fields = append(r.fields, nil)
+	}
+	r.fields[r.heads] = &entry.Field{Name: spill.HeadsName}
 	return r
 }
 
@@ -77,7 +85,7 @@ func (r *RowReader) each(g int, mask uint32, fn valueFunc) error {
 		for i := 0; err == nil && (len(heads) > 0 || present&mask != 0); present &^= 1 << i {
 			if len(heads) > 0 {
 				var h spill.StoredHead
-				if h, heads, err = spill.CutHead(heads); err != nil || h.Field >= len(r.layout) {
+				if h, heads, err = spill.CutHead(heads); err != nil || h.Field >= len(r.layout) || h.Field == r.heads {
 					return errRow
 				}
 				if i = h.Field; mask&(1<<i) != 0 {
@@ -101,7 +109,7 @@ func (r *RowReader) parse(row []byte) (present uint32, heads []byte, err error) 
 	for err = r.rows.open(r.fields, row); err == nil && r.rows.left != 0; {
 		var i int
 		var value []byte
-		if i, value, _, err = r.rows.next(r.fields); i == len(r.layout) {
+		if i, value, _, err = r.rows.next(r.fields); i == r.heads {
 			heads = value
 		} else {
 			r.values[i], present = value, present|1<<i

@@ -89,7 +89,8 @@ func (f *Frozen) StoreNative(ctx context.Context, up *snapshot.Upload) (*snapsho
 		return nil, errors.New("cannot store the snapshot as files: it was flushed to be encoded")
 	}
 	stored := &f.core.cache.stored
-	n := &snapshot.Native{Format: files.Format(), States: f.core.states}
+	layout := f.core.cache.layout
+	n := &snapshot.Native{Format: files.Format(layout), States: layout}
 	list := files.List()
 	budget := concurrent.NewBudget(uploadMiB)
 	err := concurrent.InOrder(ctx, concurrent.Window[TierFile]{Items: storage.MaxRequests}, list,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/ordered"
+	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/state/spill"
 )
 
@@ -28,7 +29,7 @@ func (t *Tier) Files() heap.TierFiles {
 type capture struct {
 	tier    *Tier
 	dir     string
-	format  string
+	has     features
 	files   []heap.TierFile
 	overlay overlayWriter
 }
@@ -36,7 +37,9 @@ type capture struct {
 func (c *capture) Overlay() heap.Rows { return &c.overlay }
 
 func (c *capture) Capture() error {
-	c.format = features{c.overlay.w != nil, c.overlay.patched || c.tier.patched.Load(), c.tier.spilled.Load()}.format()
+	c.has.overlaid = c.overlay.w != nil
+	c.has.patched = c.overlay.patched || c.tier.patched.Load()
+	c.has.spilled = c.tier.spilled.Load()
 	if err := c.link(); err != nil || c.overlay.w == nil {
 		return err
 	}
@@ -84,7 +87,11 @@ func (c *capture) link() error {
 	return t.health.err() // the manifest may be incomplete
 }
 
-func (c *capture) Format() string { return c.format }
+func (c *capture) Format(layout []snapshot.State) string {
+	has := c.has
+	has.listsHeads = heap.ListsHeads(layout)
+	return has.format()
+}
 
 func (c *capture) List() []heap.TierFile { return c.files }
 

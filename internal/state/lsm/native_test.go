@@ -34,7 +34,7 @@ func storeFiles(t *testing.T, tier *Tier, blobs storage.Blobs, id int64, groups 
 	}
 	defer files.Close()
 	up := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: id, Stage: "op"}, nil).Begin(id, blobs, snapshot.CheckpointDir("job", id), true)
-	n := &snapshot.Native{Format: files.Format()}
+	n := &snapshot.Native{Format: files.Format(nil)}
 	stored := map[string]snapshot.File{}
 	for _, f := range files.List() {
 		r, err := files.Open(f.Name)

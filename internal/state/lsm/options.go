@@ -12,18 +12,21 @@ import (
 const formatVersion = pebble.FormatValueSeparation
 
 // features is what a database in a snapshot may have besides the rows of entries: an overlay, patches of
-// rows, and spilled collections.
-type features struct{ overlaid, patched, spilled bool }
+// rows, spilled collections, and a layout for which heap.ListsHeads is true.
+type features struct{ overlaid, patched, spilled, listsHeads bool }
 
 // newestFormat is the number in the name of the newest format.
-const newestFormat = 6
+const newestFormat = 8
 
 // format returns the name of the oldest format with the features.
 func (f features) format() string {
 	n := 1
-	if f.spilled {
+	switch {
+	case f.listsHeads:
+		n = 7
+	case f.spilled:
 		n = 5
-	} else if f.patched {
+	case f.patched:
 		n = 3
 	}
 	if f.overlaid {
@@ -38,7 +41,7 @@ func formatName(n int) string { return "pebble/" + strconv.Itoa(n) }
 func featuresOf(format string) (f features, ok bool) {
 	for n := 1; n <= newestFormat; n++ {
 		if format == formatName(n) {
-			return features{overlaid: n%2 == 0, patched: n >= 3, spilled: n >= 5}, true
+			return features{overlaid: n%2 == 0, patched: n >= 3, spilled: n >= 5, listsHeads: n >= 7}, true
 		}
 	}
 	return f, false
@@ -48,6 +51,12 @@ func featuresOf(format string) (f features, ok bool) {
 func SupportsFormat(format string) bool {
 	_, ok := featuresOf(format)
 	return ok
+}
+
+// AllowsSpills reports whether a database of the given format may have spilled collections.
+func AllowsSpills(format string) bool {
+	f, _ := featuresOf(format)
+	return f.spilled
 }
 
 // options returns the Pebble options of the database in dir.

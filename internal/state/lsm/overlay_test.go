@@ -259,7 +259,7 @@ func TestFormatRequiresTheOverlay(t *testing.T) {
 		{"pebble/2", 0, snapshot.ErrMalformed}, {"pebble/2", 1, nil}, {"pebble/2", 2, snapshot.ErrMalformed},
 		{"pebble/3", 0, nil}, {"pebble/3", 1, snapshot.ErrMalformed},
 		{"pebble/4", 0, snapshot.ErrMalformed}, {"pebble/4", 1, nil},
-		{"pebble/7", 1, snapshot.ErrNewer},
+		{"pebble/9", 1, snapshot.ErrNewer},
 	} {
 		n := &snapshot.Native{Format: c.format, Files: []snapshot.NativeFile{{Local: fmt.Sprint(manifestPrefix, i), File: "f"}}}
 		for range c.overlays {

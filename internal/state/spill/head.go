@@ -19,7 +19,7 @@ type head struct {
 
 // StoredHead is a head as the row of an entry stores it.
 type StoredHead struct {
-	// Field is the index of the collection among the operator's states.
+	// Field is the number of the collection's presence bit.
 	Field int
 	shape entry.Shape
 	head

@@ -3,6 +3,7 @@ package spill
 import (
 	"encoding/binary"
 	"errors"
+	"slices"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
@@ -55,7 +56,7 @@ type Options struct {
 // Store holds the spilled collections of one operator in one subtask.
 type Store struct {
 	Options
-	// Heads is the field that the host must add to the entries, after all others.
+	// Heads is the field that the host must add to the entries.
 	Heads       *entry.Field
 	collections []*collection
 	lastID      uint64
@@ -65,21 +66,25 @@ type Store struct {
 	key, end, value []byte
 }
 
-// New returns a store for the collections among fields, and sets their Spill. It returns nil if there is
-// no collection, or if no presence bit is left for the heads. The caller must set Options.
-func New(fields []*entry.Field) *Store {
-	s := &Store{floors: map[name]*floor{}}
-	for i, f := range fields {
-		if f.Collection != nil && len(fields) < entry.MaxFields {
+// IsPossible reports whether fields include a collection, and leave a presence bit for the heads.
+func IsPossible(fields []*entry.Field) bool {
+	isCollection := func(f *entry.Field) bool { return f.Collection != nil }
+	return len(fields) < entry.MaxFields && slices.ContainsFunc(fields, isCollection)
+}
+
+// New returns a store for the collections among fields, and sets their Spill. IsPossible must be true. The entries
+// must have the fields in all, which has Heads at the index heads. The caller must set Options.
+func New(fields []*entry.Field, heads int) (s *Store, all []*entry.Field) {
+	s = &Store{floors: map[name]*floor{}}
+	s.Heads = s.newHeadsField()
+	all = slices.Insert(slices.Clone(fields), heads, s.Heads)
+	for i, f := range all {
+		if f.Collection != nil {
 			c := &collection{store: s, field: f, state: f.State(), index: i, slot: len(s.collections)}
 			f.Spill, s.collections = c, append(s.collections, c)
 		}
 	}
-	if s.collections == nil {
-		return nil
-	}
-	s.Heads = s.newHeadsField()
-	return s
+	return s, all
 }
 
 // Reopen prepares the store for a table that already has rows.
