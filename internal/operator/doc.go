@@ -44,7 +44,8 @@
 //
 // An entry with a timer is costly for state that lives briefly: it is inserted, found again and removed. An
 // operator may keep such state in a structure that expires as a whole, and leave the unusual cases to the
-// store. Snapshots have the same format either way, and a restore fills only the store. The operator implements
+// store. Snapshots have the same format either way. A restore fills only the store, unless the operator has a
+// FileRestorer. The operator implements
 // ByTime, registers with KeepByTime, and calls Place for each batch. The kit adds the structure to snapshots,
 // and decides when its content moves to local files (Spiller) or to the store.
 //

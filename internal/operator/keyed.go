@@ -21,7 +21,7 @@ type Keyed struct {
 	// Cursor points to the entry of the current key. State handles are bound to it.
 	Cursor entry.Cursor
 
-	// The operator sets the following four fields no later than in DeclareStates.
+	// The operator sets the following five fields no later than in DeclareStates.
 
 	// OnTimer is called for each due timer, with the timer's key as the current key. *key is valid until the
 	// next timer. The time is in milliseconds. An error is returned to the stage as it is; see FailKey.
@@ -35,6 +35,9 @@ type Keyed struct {
 	Windowed bool
 	// Folds is true if the operator stores accumulators instead of records. It affects only speed.
 	Folds bool
+	// Restorer is nil unless the operator is a Spiller that can be restored into its files. After KeepByTime, such an
+	// operator adds those files to its logs and calls FitMemory.
+	Restorer FileRestorer
 
 	keys   *KeyType
 	states States
@@ -83,7 +86,7 @@ func (k *Keyed) Open(c *stage.Context) (err error) {
 	if r := k.states.registry; r != nil {
 		r.BindGroups(groupsOf(c), c.MaxParallelism)
 	}
-	k.main, err = openStore(c, k.keys, &k.Cursor, k.states)
+	k.main, err = openStore(c, k.keys, &k.Cursor, k.states, &diversion{keyed: k})
 	k.store = k.main
 	if err != nil {
 		return err

@@ -56,8 +56,10 @@ type placement struct {
 	byTime bool
 	// onDisk is true from the store's use of its tier until InspectStore.
 	onDisk bool
-	// spilled is true once the first call of Spill has been logged.
+	// spilled is true once the log has announced the files of a Spiller.
 	spilled bool
+	// warmUp is the number of checkpoints that will leave the state by time, however little of it has changed.
+	warmUp int
 	// turnover is nil unless checkpoints can be deltas.
 	turnover *turnover
 	// charged is the number of bytes outside the store that count against the memory of its tier.
@@ -65,15 +67,16 @@ type placement struct {
 }
 
 // KeepByTime registers an opened operator. If it returns false, the operator must use only the store. Otherwise
-// IsByTime is false at first only if the restore has left state on the disk.
+// IsByTime is false at first only if the restore has left state on the disk, and none in the files of a Spiller.
 func (k *Keyed) KeepByTime(op ByTime) bool {
 	if !k.main.MayEverSupplement() {
 		return false
 	}
 	inMemory := k.main.CanSupplement()
-	k.placement = placement{op: op, byTime: inMemory, onDisk: !inMemory}
+	p := &k.placement
+	p.op, p.byTime, p.onDisk = op, inMemory || p.spilled, !inMemory
 	if k.main.Chain() != nil || !inMemory {
-		k.placement.turnover = &turnover{allocated: k.Cursor.Arena.Allocated()}
+		p.turnover = &turnover{allocated: k.Cursor.Arena.Allocated()}
 	}
 	return true
 }
@@ -195,7 +198,9 @@ func (k *Keyed) placeAtBarrier(b *stage.Barrier) error {
 	if p.turnover != nil && b != nil && b.Kind == snapshot.Checkpoint {
 		keys, records := k.countByTime()
 		share := p.turnover.share(k.Len()+keys, records, k.Cursor.Arena)
-		if p.byTime && share < slowTurnover {
+		if p.warmUp > 0 {
+			p.warmUp--
+		} else if p.byTime && share < slowTurnover {
 			if err := k.moveToStore("little of it changes between checkpoints, so they can be deltas"); err != nil {
 				return err
 			}

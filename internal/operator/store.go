@@ -12,8 +12,8 @@ import (
 
 // openStore creates the keyed state of a subtask and restores it from the snapshot, if there
 // is one. If the restore fails, openStore returns the store with the error, and the caller
-// must close the store.
-func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states States) (*store, error) {
+// must close the store. files is nil if the store takes all keys.
+func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states States, files *diversion) (*store, error) {
 	restores := c.Restore != nil && c.Restore.Keyed != nil && len(c.Restore.States) > 0
 	if restores {
 		if err := keys.check(states, c.Operator, &c.Restore.KeyFormat, c.Restore.States); err != nil {
@@ -35,10 +35,11 @@ func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states Sta
 		}
 	}()
 	if !options.Filled { // Otherwise the tier consists of the snapshot's files.
+		files.attach(s)
 		err = c.Restore.Keyed(groupsOf(c), rawLoader{s.Core, states})
 	}
 	if err == nil {
-		err = finishRestore(s, keys, c.Restore)
+		err = finishRestore(s, keys, c.Restore, files)
 	}
 	returned = true
 	return s, err
@@ -75,11 +76,18 @@ func (l rawLoader) RestoreSection(group int, st snapshot.State, count int, data 
 }
 
 // finishRestore ends a restore. If it can, the next checkpoint adds a delta to the restored files.
-func finishRestore(s *store, keys *KeyType, r *stage.Restore) error {
+func finishRestore(s *store, keys *KeyType, r *stage.Restore, files *diversion) error {
+	if err := s.Restored(); err != nil {
+		return err
+	}
+	if files.hasTaken() { // A delta would not list those keys when they expire.
+		files.finish()
+		return nil
+	}
 	if chain := s.Chain(); chain != nil && r.Chain != nil && r.KeyFormat == keys.format {
 		chain.ResumeFrom(r.Chain, r.States)
 	}
-	return s.Restored()
+	return nil
 }
 
 // groupsOf returns the key groups of a subtask.

@@ -63,7 +63,7 @@ func TestStoreThatCannotBeRestoredIsClosed(t *testing.T) {
 			}
 			func() {
 				defer func() { _ = recover() }()
-				s, err := openStore(c, KeyTypeOf[int64](), cur, RegistryStates(reg))
+				s, err := openStore(c, KeyTypeOf[int64](), cur, RegistryStates(reg), nil)
 				if !errors.Is(err, broken) {
 					t.Errorf("%s, filled %v: error %v", name, filled, err)
 				}

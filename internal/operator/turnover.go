@@ -61,6 +61,6 @@ func (t *turnover) share(keys, records int, arena *memory.Arena) float64 {
 	}
 	touched, live := min(t.keys(), float64(keys)), float64(arena.Live())
 	byNumber := max(touched, float64(min(t.records, records))) / float64(keys+records)
-	bySize := (touched*usualEntry + float64(arena.Allocated()-t.allocated)) / (float64(keys)*usualEntry + live)
+	bySize := (touched*usualEntry + float64(arena.Allocated()-t.allocated)) / max(float64(keys)*usualEntry+live, 1)
 	return min(byNumber, bySize)
 }

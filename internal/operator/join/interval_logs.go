@@ -28,9 +28,10 @@ const (
 // timer: its records are in the log of their input, and the index finds them by hash. If the memory of a tier
 // runs short, the oldest records of a log go to local files (interval_spill.go).
 //
-// The records of a key are either all in the logs or all in the store. The store has the restored keys, those
-// that would keep an expired part of a log alive, and those of a bucket with a full chain, because its trees suit
-// keys with many records. No search follows a full chain. A key leaves the store when all its records have expired.
+// The records of a key are either all in the logs or all in the store. The store has the restored keys that have not
+// gone to files (interval_restore.go), those that would keep an expired part of a log alive, and those of a bucket with
+// a full chain, because its trees suit keys with many records. No search follows a full chain. A key leaves the store
+// when all its records have expired.
 type intervalLogs struct {
 	logs  [2]log
 	index index

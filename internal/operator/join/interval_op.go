@@ -85,6 +85,11 @@ func (o *intervalOp) DeclareStates(r *state.Registry) (operator.States, error) {
 }
 
 func (o *intervalOp) Open(c *stage.Context) error {
+	restore := &runRestore{op: o}
+	defer restore.close()
+	if o.spec.outer == [2]bool{} {
+		o.Restorer = restore
+	}
 	if err := o.Keyed.Open(c); err != nil {
 		return err
 	}
@@ -97,6 +102,9 @@ func (o *intervalOp) Open(c *stage.Context) error {
 			toStore := o.In[input].Receive
 			o.In[input].Receive = func(rows *stage.Rows) error { return o.route(input, rows, toStore) }
 		}
+	}
+	if err := restore.finish(); err != nil {
+		return err
 	}
 	if _, changed := o.ChangedDetail(declare.InputNames[0]); changed {
 		return o.EachKey(o.reschedule)

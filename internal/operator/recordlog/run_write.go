@@ -61,14 +61,14 @@ func (w RunWriter) write(sources []*source, most int) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := runBuilder{Run: &Run{
-		Oldest: math.MaxInt64, Newest: math.MinInt64,
-		file: file, filter: bloom.New(int64(most) * filterBits), maxParallelism: w.MaxParallelism, users: new(atomic.Int32),
-	}}
-	b.users.Store(1)
+	b := newRunBuilder(file, w.MaxParallelism)
+	b.filter = bloom.New(int64(most) * filterBits)
 	err = merge(sources, func(records []located) error {
-		if err := b.add(records); err != nil {
-			return err
+		b.filter.Add(uint64(records[0].hash))
+		for _, r := range records {
+			if err := b.add(r); err != nil {
+				return err
+			}
 		}
 		return w.Wrote(records[0].hash, len(records))
 	})
@@ -91,26 +91,32 @@ type runBuilder struct {
 	open    block
 }
 
-// add appends all records of a hash.
-func (b *runBuilder) add(records []located) error {
-	b.filter.Add(uint64(records[0].hash))
-	b.open.last = records[0].rank()
-	for _, r := range records {
-		start := len(b.buf)
-		b.buf = append(b.buf, unsafe.Slice((*byte)(unsafe.Pointer(r.Record)), r.Size())...)
-		(*Record)(unsafe.Pointer(&b.buf[start])).Note = uint64(r.at)
-		b.open.end += int64(r.Size())
-		b.Oldest, b.Newest = min(b.Oldest, r.Time), max(b.Newest, r.Time)
+// newRunBuilder returns the builder of a run without a filter.
+func newRunBuilder(file heap.LocalFile, maxParallelism int) runBuilder {
+	run := &Run{Oldest: math.MaxInt64, Newest: math.MinInt64, file: file, maxParallelism: maxParallelism}
+	run.users = new(atomic.Int32)
+	run.users.Store(1)
+	return runBuilder{Run: run}
+}
+
+// add appends a record. The records with one hash go into one block.
+func (b *runBuilder) add(r located) error {
+	if r.rank() != b.open.last && b.open.end-b.FileBytes() >= blockBytes {
+		b.endBlock()
+		if len(b.buf) >= writeBytes {
+			if err := b.flush(); err != nil {
+				return err
+			}
+		}
 	}
-	b.Len += len(records)
-	if b.open.end-b.FileBytes() < blockBytes {
-		return nil
-	}
-	b.endBlock()
-	if len(b.buf) < writeBytes {
-		return nil
-	}
-	return b.flush()
+	start := len(b.buf)
+	b.buf = append(b.buf, unsafe.Slice((*byte)(unsafe.Pointer(r.Record)), r.Size())...)
+	(*Record)(unsafe.Pointer(&b.buf[start])).Note = uint64(r.at)
+	b.open.last = r.rank()
+	b.open.end += int64(r.Size())
+	b.Oldest, b.Newest = min(b.Oldest, r.Time), max(b.Newest, r.Time)
+	b.Len++
+	return nil
 }
 
 func (b *runBuilder) endBlock() {

@@ -92,6 +92,20 @@ func (l *Timeline) write(w *snapshot.PieceWriter, p entry.Ptr, v memory.View) {
 	})
 }
 
+// EachIfFew calls fn with the encoded records of an entry, in order. They are valid until the entry changes. It
+// returns false instead if the entry has more than most records, or any on disk.
+func (l *Timeline) EachIfFew(p entry.Ptr, most int, fn func(time int64, record []byte)) bool {
+	if !l.field.Has(p) {
+		return l.field.Spilled(p) == 0
+	}
+	t, v := l.tree(p), l.cur.Arena.View()
+	if int(t.count) > most {
+		return false
+	}
+	t.each(v, func(it Item) { fn(it.Time, it.frozen(v)) })
+	return true
+}
+
 // Merger writes the elements of a timeline without notes whose records come from two places. Any goroutine may use
 // it. The records must be added in time order.
 type Merger struct {

@@ -22,6 +22,8 @@ type groupLoad struct {
 	// rows and scratch are nil if the keys go into the table.
 	rows    Changes
 	scratch []uint64
+	// diverted is true if each key is offered to the Diverter.
+	diverted bool
 	// bytes is the size of the rows so far.
 	bytes int
 	// p is the entry of the current key, or nil. loaded has the bits of its fields so far, of which last
@@ -50,6 +52,9 @@ func (c *core) BeginGroup(group, keys int, size int64) error {
 	g := group - c.groups.First
 	if c.tables[g].used > 0 || c.cache.tier != nil && c.cache.restored[g] {
 		return errGroupTwice
+	}
+	if c.beginDiverted(group, keys, size) {
+		return nil
 	}
 	if c.cache.tier != nil && !c.admitGroup(g, keys, size) {
 		return c.beginRows(group)
@@ -161,6 +166,11 @@ func (c *core) endKey() error {
 	c.load.p = nil
 	if p == nil {
 		return nil
+	}
+	if c.load.diverted {
+		if err := c.offer(p); err != nil {
+			return err
+		}
 	}
 	for i := range c.domains {
 		if d := &c.domains[i]; d.field != nil && d.field.Has(p) {

@@ -26,8 +26,8 @@ func (k Key) Compare(other Key) int {
 }
 
 // A Supplement is the state, as of a barrier, that an operator keeps by time instead of by key. A snapshot
-// stores it as values of the store's fields, so the format does not depend on where state was kept, and a
-// restore puts everything into the tables. The goroutine that writes the snapshot makes the calls.
+// stores it as values of the store's fields, so the format does not depend on where state was kept. A restore puts
+// it into the tables, unless a Diverter takes it. The goroutine that writes the snapshot makes the calls.
 type Supplement interface {
 	// BeginGroup selects the key group to which Part refers. v shows the store's arena.
 	BeginGroup(group int, v memory.View) error

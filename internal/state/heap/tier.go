@@ -204,6 +204,8 @@ type tierCache struct {
 	restored  []bool
 	// resident counts the groups that were restored into their tables.
 	resident int
+	// diverter is nil unless Divert was called.
+	diverter Diverter
 }
 
 // cachedGroup is the cache state of a key group.

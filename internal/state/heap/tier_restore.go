@@ -61,7 +61,9 @@ func (c *core) restoreGroup() error {
 		keys, size = max(keys, p.count), size+len(p.data)
 	}
 	restore := c.restoreRows
-	if c.admitGroup(b.group-c.groups.First, keys, int64(size)) {
+	if c.beginDiverted(b.group, keys, int64(size)) {
+		restore = c.mergeSections
+	} else if c.admitGroup(b.group-c.groups.First, keys, int64(size)) {
 		restore = c.restoreTable
 	}
 	err := restore()
@@ -96,10 +98,15 @@ func (c *core) restoreTable() error {
 
 // restoreRows merges the sections into rows.
 func (c *core) restoreRows() error {
-	b := &c.cache
-	if err := c.beginRows(b.group); err != nil {
+	if err := c.beginRows(c.cache.group); err != nil {
 		return err
 	}
+	return c.mergeSections()
+}
+
+// mergeSections restores the sections key by key, and ends their key group.
+func (c *core) mergeSections() error {
+	b := &c.cache
 	for i := range b.restoring {
 		if err := c.advanceSection(&b.restoring[i]); err != nil {
 			return fmt.Errorf("state %q: %w", b.restoring[i].st.Name, err)

@@ -82,7 +82,7 @@ func (c *taken) database() *lsm.Stored {
 }
 
 // load passes the state in some key groups to a loader.
-func (c *taken) load(groups keygroup.Range, to snapshot.Loader) {
+func (c *taken) load(groups keygroup.Range, to snapshot.Loader) error {
 	t, keyed := c.of.t, c.part.Keyed
 	op := &snapshot.Operator{ID: "op", States: keyed.States(), KeyFormat: new(keyed.KeyFormat()), MaxParallelism: c.of.groups}
 	groups = groups.Intersect(keyed.Groups())
@@ -91,7 +91,7 @@ func (c *taken) load(groups keygroup.Range, to snapshot.Loader) {
 	case c.sub.Native != nil:
 		v, err := lsm.OpenSnapshot(t.Context(), c.database())
 		check(t, err)
-		check(t, cmp.Or(v.Load(groups, op, c.sub.Native.States, to), v.Close()))
+		return cmp.Or(v.Load(groups, op, c.sub.Native.States, to), v.Close())
 	case c.sub.File != "":
 		var files []snapshot.File
 		for _, name := range c.sub.DataFiles() {
@@ -99,13 +99,14 @@ func (c *taken) load(groups keygroup.Range, to snapshot.Loader) {
 		}
 		chain, err := snapshot.OpenChain(t.Context(), c.of.blobs, c.dir(), files, groups)
 		check(t, err)
-		check(t, chain.LoadRange(t.Context(), groups, op, to))
+		return chain.LoadRange(t.Context(), groups, op, to)
 	}
 	for _, sec := range c.sections {
 		if groups.Contains(sec.group) {
 			check(t, to.RestoreSection(sec.group, sec.state, sec.count, []byte(sec.data)))
 		}
 	}
+	return nil
 }
 
 // restore replaces the operator with one that has restored the snapshots of all subtasks, which have the
@@ -122,7 +123,9 @@ func (s *subtask) restore(all ...*taken) {
 	}
 	from.Keyed = func(groups keygroup.Range, to snapshot.Loader) error {
 		for _, c := range all {
-			c.load(groups, to)
+			if err := c.load(groups, to); err != nil {
+				return err
+			}
 		}
 		return nil
 	}

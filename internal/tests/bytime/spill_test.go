@@ -98,8 +98,8 @@ func TestSpilledJoinEqualsTheStore(t *testing.T) {
 			got.push(step%2 == 0, records)
 			want.push(step%2 == 0, records)
 		}
-		if files := got.runFiles(); len(files) > 0 {
-			t.Errorf("%d files remain although the store has all records", len(files))
+		if files := got.runFiles(); (len(files) > 0) != (seed < 2) {
+			t.Errorf("%d files remain; a restore keeps records in files, and a lack of memory does not", len(files))
 		}
 		requireSameSnapshots(t, got.encode(got.freeze()), want.encode(want.freeze()))
 		requireSameResults(t, got, want)

@@ -77,6 +77,8 @@ type subtask struct {
 	// maxSpilled is 0 for no bound. diskWork counts the pauses that the operator has announced and ended.
 	maxSpilled int64
 	diskWork   int
+	// onOpen, if not nil, receives the result of Open, which otherwise must succeed.
+	onOpen func(error)
 	// posted has the calls with which the operator has woken its task.
 	posted []func() error
 
@@ -152,7 +154,11 @@ func (s *subtask) open(from *stage.Restore) {
 		c.OnDiskWork = func() func() { return func() { s.diskWork++ } }
 		c.Post = func(call func() error) { s.posted = append(s.posted, call) }
 	}
-	check(s.t, s.op.Open(c))
+	if err := s.op.Open(c); s.onOpen != nil {
+		s.onOpen(err)
+	} else {
+		check(s.t, err)
+	}
 	if s.setting == storeOnly && s.isByTime() {
 		s.t.Fatal("the reference keeps state by time")
 	}
