@@ -104,16 +104,22 @@ func hasFileWith(t *testing.T, dir, text string) bool {
 	})
 }
 
-// Snapshots with large maps, new and checked in, are verified, read and restored into either backend.
-// The checked-in files are written once per version and never rewritten.
-func TestGoldenPatches(t *testing.T) {
-	t.Parallel()
+// changedPages returns the map of a catalog after its change.
+func changedPages() map[string]int32 {
 	want := map[string]int32{"new": 7}
 	for i := range int32(pageCount) {
 		want[strconv.Itoa(int(i))] = i
 	}
 	want["2"] = -2
 	delete(want, "1")
+	return want
+}
+
+// Snapshots with large maps, new and checked in, are verified, read and restored into either backend.
+// The checked-in files are written once per version and never rewritten.
+func TestGoldenPatches(t *testing.T) {
+	t.Parallel()
+	want := changedPages()
 	for _, c := range []struct {
 		name, version string
 		backend       embedded.Backend

@@ -34,7 +34,7 @@ type options struct {
 	keys                          uint64
 	share                         int64
 	interval, limit, lead         time.Duration
-	incremental                   bool
+	incremental, restart          bool
 }
 
 func main() {
@@ -48,6 +48,7 @@ func main() {
 	flag.DurationVar(&o.lead, "lead", 10*time.Minute, "in ahead and catch-up: the event time by which the payments are ahead")
 	flag.DurationVar(&o.interval, "checkpoint-interval", 5*time.Second, "time between checkpoints")
 	flag.BoolVar(&o.incremental, "incremental", false, "take incremental checkpoints of the heap backend, as the files in deploy/ do")
+	flag.BoolVar(&o.restart, "restart", false, "restart the job halfway, and compare the rates before and after")
 	flag.DurationVar(&o.limit, "limit", 15*time.Minute, "cancel the job after this time, and report the rate so far")
 	flag.StringVar(&o.profile, "cpuprofile", "", "file for a CPU profile")
 	flag.Parse()
@@ -83,7 +84,28 @@ func run(o options) error {
 	defer os.RemoveAll(dir)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	if o.restart {
+		return measureRestart(ctx, o, dir)
+	}
 	return measure(ctx, o, dir)
+}
+
+// build returns the job, which adds its results to sum.
+func build(o options, dir string, generate func(int64) order, sum *atomic.Int64) func(*stream.Job) {
+	return func(j *stream.Job) {
+		j.Parallelism(parallelism)
+		j.StateBackend(stream.StateBackend(o.backend))
+		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval, Incremental: o.incremental})
+		s := stream.From(j, "source", datagen.Source(o.records, generate), sourceTime(o.job))
+		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
+	}
+}
+
+func runnerOptions(o options, dir string) []runner.Option {
+	return []runner.Option{
+		runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
+		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"),
+	}
 }
 
 // measure runs the job with its files in dir, and prints one line. The rate of a finished job
@@ -105,14 +127,8 @@ func measure(ctx context.Context, o options, dir string) error {
 	defer cancel()
 	metrics := prometheus.NewRegistry()
 	peakState := watchState(metrics)
-	err := runner.Run(ctx, "orders", func(j *stream.Job) {
-		j.Parallelism(parallelism)
-		j.StateBackend(stream.StateBackend(o.backend))
-		j.Checkpoints(checkpoint.Options{Dir: dir + "/checkpoints", Interval: o.interval, Incremental: o.incremental})
-		s := stream.From(j, "source", datagen.Source(o.records, generate), sourceTime(o.job))
-		stream.To(stream.Map(operator(o.job, s), sum.Add), "out", connector.Discard[int64]())
-	}, runner.WithLogger(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))),
-		runner.WithOption("state.backend.lsm.memory", o.memory), runner.WithOption("state.backend.lsm.dir", dir+"/lsm"), runner.WithRegisterer(metrics))
+	opts := append(runnerOptions(o, dir), runner.WithRegisterer(metrics))
+	err := runner.Run(ctx, "orders", build(o, dir, generate, &sum), opts...)
 	state := peakState()
 	outcome, read, rate := "finished", o.records, float64(o.records)*2/3/time.Since(time.Unix(0, steady.Load())).Seconds()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {

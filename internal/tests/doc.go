@@ -20,6 +20,7 @@
 //   - promises: programs that work on a release.
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - restoredtime: the watermarks that survive a restart.
+//   - shortruns: the files of jobs that are restarted often, also with added states.
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - upgrade: jobs that a release begins and the checkout finishes.

@@ -1,0 +1,92 @@
+//go:build long
+
+package shortruns
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+// An edit changes the states of a function between two runs.
+type edit struct {
+	change func(states []string) []string
+	// rewrites is true if the files of lsm cannot be kept once collections have spilled.
+	rewrites    bool
+	parallelism int
+}
+
+func first(names ...string) edit {
+	return edit{change: func(states []string) []string { return slices.Concat(names, states) }}
+}
+
+func middle(names ...string) edit {
+	return edit{change: func(states []string) []string { return slices.Insert(states, len(states)/2, names...) }}
+}
+
+func last(names ...string) edit {
+	return edit{change: func(states []string) []string { return append(states, names...) }}
+}
+
+// upTo reverses the states, and adds further ones until there are n.
+func upTo(n int) edit {
+	return edit{change: func(states []string) []string {
+		slices.Reverse(states)
+		for len(states) < n {
+			states = append(states, fmt.Sprint("reducing-", len(states)))
+		}
+		return states
+	}}
+}
+
+// The presence bits of a row take a further byte from 8, 15, 22 and 29 bits on. With 30 states, no bit is left for
+// the heads of spilled collections.
+func TestAddedStatesRewriteNoKeys(t *testing.T) {
+	const keys, size = 600, 200
+	full := upTo(30)
+	full.rewrites = true
+	wider, narrower := last("value-wider"), first("value-narrower")
+	wider.parallelism, narrower.parallelism = 3, 2
+	for name, edits := range map[string][]edit{
+		"kinds":     {first("value", "timers"), first("value-ttl"), last("list"), middle("map-ttl"), first("aggregating")},
+		"timers":    {first("map", "list-ttl"), first("timers"), first("list"), upTo(0)},
+		"bits":      {first("list", "timers"), upTo(6), upTo(7), upTo(8), upTo(15), upTo(29), full},
+		"rescaling": {first("map-ttl", "timers"), first("list"), wider, middle("map"), narrower},
+	} {
+		edits = append(edits, last()) // This run reads all keys.
+		var states [][]string
+		var input [][]rec
+		var declared []string
+		for run, e := range edits {
+			declared = e.change(slices.Clone(declared))
+			n := int64(4)
+			if run == 0 || run == len(edits)-1 {
+				n = keys
+			}
+			states, input = append(states, declared), append(input, records(int64(run), 0, n, size))
+		}
+		used := func(run int64) []string { return states[run] }
+		for backend, memory := range map[string]int64{"heap": 0, "lsm": 1000, "lsm with spilled collections": 1} {
+			t.Run(name+" on "+backend, func(t *testing.T) {
+				t.Parallel()
+				s := newSeries(t, memory, input)
+				var before stored
+				for run, e := range edits {
+					if e.parallelism > 0 {
+						s.options.Parallelism = e.parallelism
+					}
+					now := s.runThrough(int64(run), functionIn(int64(run), used))
+					if native := now.subtasks[0].Native != nil; run == 0 && native != (memory > 0) {
+						t.Fatalf("the snapshot does not have the format of its backend: %+v", now.subtasks)
+					}
+					keeps := len(input[run]) < keys && e.parallelism == 0 && !(e.rewrites && memory == 1)
+					if written := now.bytesBeyond(before); keeps && written > keys*size/2 {
+						t.Errorf("with the states %v, the checkpoint writes %d of %d bytes", states[run], written, now.bytes())
+					}
+					before = now
+				}
+				s.compareWithOneRun(functionIn(int64(len(edits)-1), used))
+			})
+		}
+	}
+}
