@@ -107,6 +107,13 @@ func (d *Disk) reopen(ctx context.Context, name string, groups keygroup.Range, s
 			}
 		}
 	}
+	if err := t.compactBacklog(ctx); err != nil {
+		t.Close()
+		if ctx.Err() != nil {
+			return nil, err
+		}
+		return nil, base.explainCopy(ctx, err)
+	}
 	return t, nil
 }
 
