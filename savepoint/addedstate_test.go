@@ -36,12 +36,13 @@ func (j *journal) Process(ctx *stream.Ctx[string, string], command string) error
 }
 
 // journalJob continues the input of catalogJob after its change.
-func journalJob(out *collect.Sink[string], noted *jobtest.Gate) func(*stream.Job) {
+func journalJob(out *collect.Sink[string], noted, again *jobtest.Gate) func(*stream.Job) {
 	open := jobtest.NewGate()
 	open.Open()
 	return func(j *stream.Job) {
 		in := jobtest.Script(j, "in", jobtest.R("fill", 0), jobtest.Hold[string](open), jobtest.R("change", 0),
-			jobtest.Hold[string](open), jobtest.R("note", 0), jobtest.Hold[string](noted), jobtest.R("print", 0))
+			jobtest.Hold[string](open), jobtest.R("note", 0), jobtest.Hold[string](noted),
+			jobtest.R("note", 0), jobtest.Hold[string](again), jobtest.R("print", 0))
 		keyed := stream.KeyBy(in, func(string) string { return "k" })
 		stream.To(stream.Process(keyed, "catalog", func(r *state.Registry) *journal {
 			return &journal{state.ListIn[string](r, "commands"), newCatalog(r)}
@@ -60,9 +61,9 @@ func copyOfGolden(t *testing.T, name string) string {
 
 // addJournal restores a catalog as a journal, and returns the path of a native savepoint after idle checkpoints.
 func addJournal(t *testing.T, from string, idle int) string {
-	o, noted := catalogOptions(t, embedded.LSM), jobtest.NewGate()
+	o, noted, again := catalogOptions(t, embedded.LSM), jobtest.NewGate(), jobtest.NewGate()
 	o.RestorePath, o.Checkpoint.Dir = from, checkpoint.Memory
-	j := jobtest.Job(t, o, journalJob(collect.New[string](), noted))
+	j := jobtest.Job(t, o, journalJob(collect.New[string](), noted, again))
 	done := make(chan error, 1)
 	go func() { done <- j.Run(context.WithoutCancel(t.Context())) }()
 	select {
@@ -70,6 +71,10 @@ func addJournal(t *testing.T, from string, idle int) string {
 	case err := <-done:
 		t.Fatal(err)
 	}
+	_, err := j.Checkpoint(t.Context())
+	check(t, err)
+	noted.Open()
+	<-again.Reached() // A key that changes in consecutive intervals goes to an overlay.
 	for range idle {
 		_, err := j.Checkpoint(t.Context())
 		check(t, err)
@@ -118,7 +123,7 @@ func wantJournal(t *testing.T, path, format string) {
 	}
 	s, err := savepoint.Open(t.Context(), path)
 	check(t, err)
-	for name, want := range map[string]int{"pages": pageCount, "commands": 1} {
+	for name, want := range map[string]int{"pages": pageCount, "commands": 2} {
 		got := 0
 		for _, err := range s.Entries(t.Context(), "catalog", name) {
 			check(t, err)
@@ -132,8 +137,8 @@ func wantJournal(t *testing.T, path, format string) {
 		o, out, open := catalogOptions(t, backend), collect.New[string](), jobtest.NewGate()
 		o.RestorePath = path
 		open.Open()
-		jobtest.Run(t, o, journalJob(out, open))
-		if got := out.Values(); !slices.Equal(got, []string{"[note]", fmt.Sprint(changedPages())}) {
+		jobtest.Run(t, o, journalJob(out, open, open))
+		if got := out.Values(); !slices.Equal(got, []string{"[note note]", fmt.Sprint(changedPages())}) {
 			t.Errorf("%s restores %.100q", backend, got)
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // An edit changes the states of a function between two runs.
@@ -79,8 +81,10 @@ func TestAddedStatesRewriteNoKeys(t *testing.T) {
 					if native := now.subtasks[0].Native != nil; run == 0 && native != (memory > 0) {
 						t.Fatalf("the snapshot does not have the format of its backend: %+v", now.subtasks)
 					}
-					keeps := len(input[run]) < keys && e.parallelism == 0 && !(e.rewrites && memory == 1)
-					if written := now.bytesBeyond(before); keeps && written > keys*size/2 {
+					keeps := len(input[run]) < keys && e.parallelism == 0 && !(e.rewrites && memory > 0)
+					if keeps && memory > 0 {
+						requireKeptRows(t, before, now)
+					} else if written := now.bytesBeyond(before); keeps && written > keys*size/2 {
 						t.Errorf("with the states %v, the checkpoint writes %d of %d bytes", states[run], written, now.bytes())
 					}
 					before = now
@@ -88,5 +92,16 @@ func TestAddedStatesRewriteNoKeys(t *testing.T) {
 				s.compareWithOneRun(functionIn(int64(len(edits)-1), used))
 			})
 		}
+	}
+}
+
+// requireKeptRows fails unless a database continues an earlier one. A compaction may replace its tables at any time,
+// but only the manifest of a new database has the first number.
+func requireKeptRows(t *testing.T, before, now stored) {
+	t.Helper()
+	old, db := before.subtasks[0].Native, now.subtasks[0].Native
+	isNew := slices.ContainsFunc(db.Files, func(f snapshot.NativeFile) bool { return f.Local == "MANIFEST-000001" })
+	if isNew || !slices.Equal(db.States[:len(old.States)], old.States) {
+		t.Errorf("the database %+v does not continue %+v", db, old)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// Each state has more than 1 MiB, so no checkpoint replaces it at once for being small.
+// Each state has more than 1 MiB, so no checkpoint replaces it at once for being small. The size of a database
+// depends on when its compactions end, so package lsm tests its bound.
 func TestCheckpointsStayBoundedThrough30Runs(t *testing.T) {
 	const runs, lasts = 30, 8 * time.Millisecond
 	with := func(names ...string) operatorOf { return functionIn(0, func(int64) []string { return names }) }
@@ -46,17 +47,19 @@ func TestCheckpointsStayBoundedThrough30Runs(t *testing.T) {
 		},
 	} {
 		for backend, memory := range map[string]int64{"heap": 0, "lsm in memory": 256 << 20, "lsm on disk": 512 << 10} {
+			if backend == "lsm in memory" && name != "values" { // It writes the same files as heap.
+				continue
+			}
 			t.Run(name+" on "+backend, func(t *testing.T) {
 				t.Parallel()
 				s := newSeries(t, memory, input)
-				var sizes []int64
 				var most int64
 				for run := range int64(runs) {
-					n := s.runThrough(run, add).bytes()
-					most, sizes = max(most, n), append(sizes, n>>10)
+					if now := s.runThrough(run, add); now.subtasks[0].Native == nil {
+						most = max(most, now.bytes())
+					}
 				}
 				state := s.compareWithOneRun(add).bytes()
-				t.Logf("the state has %d KiB, and the checkpoints %v", state>>10, sizes)
 				if most > 4*state {
 					t.Errorf("a checkpoint has %.1f times the size of the state", float64(most)/float64(state))
 				}
