@@ -54,6 +54,7 @@ type Options struct {
 	// Mode defaults to ExactlyOnce.
 	Mode Mode
 	// Timeout is how long a checkpoint may take before it is aborted. Default 10 minutes.
+	// It does not run while a restore makes progress.
 	Timeout time.Duration
 	// MinPause is the minimum time between the completion of a checkpoint and the start of the next
 	// checkpoint that is periodic or that a source requests. Default 0. It cannot be combined with a

@@ -126,7 +126,8 @@ func (h *Handle) DrainWithSavepoint(ctx context.Context, dir string) (path strin
 // Stop stops the job as SIGTERM stops [Main], and waits until it has ended. The sources stop, a
 // final snapshot is written to the checkpoint directory, and the sinks commit. Open windows and
 // timers are kept, and the next start resumes from that snapshot. A job without a checkpoint
-// directory, or one that has not yet begun to run, just stops.
+// directory, or one that has not yet begun to run, just stops. So does a job that is still restoring
+// its state 2 s after the call.
 //
 // A job that is restarting, or fails during the stop, ends without a final snapshot. Stop then
 // returns an error that wraps the failure, and the next start resumes from the last checkpoint.

@@ -18,6 +18,10 @@ func (r reporter) Prepared(t stage.TaskID, id int64, operator string, format *co
 	r.attempt.coordinator.Prepared(t, id, operator, format, committables)
 }
 
+func (r reporter) Opening(o coord.Opening) { r.attempt.coordinator.Opening(o) }
+
+func (r reporter) Restored() <-chan struct{} { return r.attempt.coordinator.Restored() }
+
 func (r reporter) Ack(a coord.Ack) { r.attempt.coordinator.Ack(a) }
 
 func (r reporter) Decline(t stage.TaskID, id int64, err error) {

@@ -72,7 +72,7 @@ func (j *Job) checkEventTime(d *stall.Detector) {
 	a := j.current
 	j.mu.Unlock()
 	var stalls []stall.Stall
-	if a != nil && !j.batch {
+	if a != nil && !j.batch && j.health.Restore() == nil {
 		stalls = d.Check(j.graph, a.wiring.Load().metrics, time.Now())
 	}
 	j.stalls.Store(&stalls)

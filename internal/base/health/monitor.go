@@ -19,6 +19,7 @@ type Monitor struct {
 	// failures counts the failed tries by operator.
 	failures map[string]int64
 	drops    []*Drops
+	restore  restoreStep
 	// once holds the operator and the key of each call of FirstTime.
 	once sync.Map
 }
@@ -31,6 +32,7 @@ func NewMonitor(log *slog.Logger) *Monitor {
 // Check logs the warnings that are due.
 func (m *Monitor) Check() {
 	m.checkRetries()
+	m.checkRestore()
 	for _, d := range m.allDrops() {
 		d.warn(false)
 	}

@@ -62,6 +62,11 @@ func (f *facts) diagnose() {
 	var all []rest.Finding
 	switch f.state.Phase {
 	case Running:
+		if f.state.Restore != nil { // Back-pressure, stalls and a waiting checkpoint would only be its effects.
+			all = slices.Concat(f.retries(), f.instability(), f.regions(), []rest.Finding{f.restoring("opening")},
+				f.failingCheckpoints(), f.failedRecords(), f.slowCommits(), f.retainedWAL(), f.drops())
+			break
+		}
 		aheadAsCause, aheadOtherwise := f.inputsAhead()
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(), aheadAsCause,
 			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
@@ -97,6 +102,16 @@ func (f *facts) regions() []rest.Finding {
 	}}
 }
 
+// restoring describes a restore in progress. However long it takes, it is a warning only if it stands still.
+func (f *facts) restoring(rule string) rest.Finding {
+	r := f.state.Restore
+	x := rest.Finding{Level: rest.LevelInfo, Rule: rule, Summary: "Starting: " + r.String()}
+	if r.Idle >= slowOpen {
+		x.Level, x.Advice = rest.LevelWarning, "Check the storage, the local disk, and the codecs and migrations of the state."
+	}
+	return x
+}
+
 func (f *facts) open() []rest.Finding {
 	if f.opening == "" {
 		return nil
@@ -106,7 +121,7 @@ func (f *facts) open() []rest.Finding {
 		Summary: fmt.Sprintf("Starting: %s has been opening for %s", f.name(f.opening), f.age(f.runningSince)),
 	}
 	if f.Time-f.runningSince >= slowOpen.Milliseconds() {
-		x.Level, x.Advice = rest.LevelWarning, "The operator is restoring large state, or is blocked in its Open method."
+		x.Level, x.Advice = rest.LevelWarning, "The operator may be blocked in its Open method."
 	}
 	return []rest.Finding{x}
 }
@@ -132,6 +147,9 @@ func (f *facts) phase() rest.Finding {
 	case Canceled:
 		x.Summary = "Canceled: the job ended without a snapshot"
 	default:
+		if f.state.Restore != nil {
+			return f.restoring("starting")
+		}
 		x.Rule, x.Summary = "starting", "Starting: the job is recovering its state"
 	}
 	return x

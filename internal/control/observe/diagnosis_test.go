@@ -140,6 +140,11 @@ func TestStuckJobsAreNotHealthy(t *testing.T) {
 	opening.Idle, opening.Operator = 0, 1
 	f.run(10, second{})
 	f.wantHealth("opening", "Starting: `rows` has been opening for 10 s")
+	f.job.Restore = &health.Restore{Step: health.LoadingState, Done: 1.2e9, Total: 4.8e9, Left: 9 * time.Second}
+	f.wantHealth("opening", "Starting: loading the state, 1.2 GB of 4.8 GB, about 9 s left")
+	f.job.Restore.Idle = 20 * time.Second
+	f.wantHealth("opening", "Starting: loading the state, 1.2 GB of 4.8 GB, no progress for 20 s")
+	f.job.Restore = nil
 	f.run(10, steady)
 	f.RegionFailed(errors.New("disk full"))
 	f.wantHealth("region-restarting", "Restarting a part of the job after a failure: disk full")

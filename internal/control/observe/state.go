@@ -59,6 +59,8 @@ type State struct {
 	// Retries are the operations that keep failing, and Stalls the stalls of event time.
 	Retries []health.Problem
 	Stalls  []stall.Stall
+	// Restore is nil unless the job is restoring its state.
+	Restore *health.Restore
 	// Pending are the snapshots in progress.
 	Pending []coord.Notice
 	// CommitLags is the result of coord.Coordinator.CommitLags.
@@ -69,6 +71,7 @@ type State struct {
 func NewState(phase Phase, plan *graph.Plan, checkpointInterval time.Duration, monitor *health.Monitor) State {
 	return State{
 		Phase: phase, Plan: plan, CheckpointInterval: checkpointInterval, Retries: monitor.Problems(),
+		Restore:     monitor.Restore(),
 		RecordsLate: monitor.Dropped(health.Late), Late: monitor.DroppedByOperator(health.Late),
 		RecordsSkipped: monitor.Dropped(health.Skipped), Skipped: monitor.DroppedByOperator(health.Skipped),
 		Bounded: !slices.ContainsFunc(plan.Stages, func(s *graph.Stage) bool {

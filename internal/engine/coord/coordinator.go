@@ -24,7 +24,8 @@ type Coordinator struct {
 	// wake is signaled when inbox is not empty.
 	wake chan struct{}
 	// done is closed when Run has ended.
-	done chan struct{}
+	done     chan struct{}
+	restored chan struct{}
 	// driver belongs to the goroutine of Run.
 	driver *driver
 	// failure is the result of Run. It may be read once done is closed.
@@ -54,7 +55,7 @@ func New(cfg Config) (*Coordinator, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	c := &Coordinator{cfg: cfg, wake: make(chan struct{}, 1), done: make(chan struct{})}
+	c := &Coordinator{cfg: cfg, wake: make(chan struct{}, 1), done: make(chan struct{}), restored: make(chan struct{})}
 	c.mu.targets = map[int64]target{}
 	c.mu.savepoints = map[string]storage.Blobs{}
 	return c, nil
@@ -69,6 +70,12 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	c.failure = c.driver.run(ctx)
 	return c.failure
 }
+
+// Opening reports how far a task has opened. Its last report must precede its first Ack.
+func (c *Coordinator) Opening(e Opening) { c.post(func(d *driver) { d.opening(e) }) }
+
+// Restored returns a channel that is closed when all tasks have read their keyed state for the first time.
+func (c *Coordinator) Restored() <-chan struct{} { return c.restored }
 
 // Prepared reports the committables that a sink subtask pre-committed at barrier id. The host calls
 // it in barrier order, before it starts to store the task's part, so that the committables reach

@@ -54,6 +54,8 @@ type Core struct {
 	started bool
 	ended   bool // Fail or Finish was returned
 
+	openings openings
+
 	next    int64
 	pending []*pending // ascending by id
 	// publishing is the pending snapshot whose Publish is in progress.
@@ -126,6 +128,7 @@ func NewCore(o CoreOptions) *Core {
 	return &Core{
 		opt: o, next: max(o.NextID, 1), completed: slices.Clone(o.Owned), paces: map[string]commitPace{},
 		tasks: map[stage.TaskID]bool{}, down: map[stage.TaskID]bool{},
+		openings: openings{last: map[stage.TaskID]Opening{}},
 	}
 }
 
@@ -150,6 +153,8 @@ func (c *Core) handle(ev Event) {
 	switch e := ev.(type) {
 	case Started:
 		c.onStarted(e)
+	case Opening:
+		c.onOpening(e)
 	case Requested:
 		c.onRequested(e)
 	case Wanted:
@@ -197,7 +202,7 @@ func (c *Core) handle(ev Event) {
 
 // advance runs the steps that the last event or the current time has made possible.
 func (c *Core) advance() {
-	for _, step := range []func(){c.expire, c.publishNext, c.restoreRegions, c.trigger, c.finishCancel, c.setTimer} {
+	for _, step := range []func(){c.abandonRestore, c.expire, c.publishNext, c.restoreRegions, c.trigger, c.finishCancel, c.setTimer} {
 		if c.ended {
 			return
 		}

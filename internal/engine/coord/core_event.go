@@ -47,7 +47,7 @@ var (
 type Event interface{ fmt.Stringer }
 
 type (
-	// Started reports that all tasks are running. It is the first event.
+	// Started reports that all tasks have begun to open their operators. It is the first event.
 	Started struct{ Tasks []stage.TaskID }
 	// Tick reports that the time of the last SetTimer has come.
 	Tick struct{}

@@ -23,6 +23,7 @@ type stopping struct {
 	// snapshot is the final snapshot. It is nil in phase stopWanted.
 	snapshot *pending
 	failures int
+	began    int64
 }
 
 // suspendTries limits the tries of a suspend's snapshot, however many failures the job tolerates.
@@ -49,6 +50,7 @@ const (
 
 func (c *Core) beginStop(s *stopping) {
 	c.stop = s
+	s.began = c.now
 	c.retryAt = c.now
 	c.reply(c.queue, 0, ErrStopping)
 	c.queue = nil

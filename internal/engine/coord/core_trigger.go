@@ -91,10 +91,13 @@ func (c *Core) followUpWanted() bool {
 // expire fails the snapshots whose time is up.
 func (c *Core) expire() {
 	for _, p := range slices.Clone(c.pending) {
-		if len(p.waiting) == 0 || c.now < p.triggered+c.opt.Timeout || c.ended {
+		if len(p.waiting) == 0 || c.now < c.deadline(p) || c.ended {
 			continue
 		}
 		reason := fmt.Errorf("%w after %d ms: no acknowledgement from %s", ErrTimeout, c.now-p.triggered, c.missing(p))
+		if hang := c.hang(); hang != nil {
+			reason = fmt.Errorf("%w; %w", reason, hang)
+		}
 		if c.opt.RepeatsRows && c.latest == 0 && !p.stop {
 			c.abort(p, fmt.Errorf("%w; the job continues, because its first checkpoint waits for the tables that the restore computes", reason), true)
 		} else {
@@ -160,7 +163,7 @@ func (c *Core) setTimer() {
 	}
 	for _, p := range c.pending {
 		if len(p.waiting) > 0 {
-			earliest(p.triggered + c.opt.Timeout)
+			earliest(c.deadline(p))
 		}
 	}
 	if c.started && c.cancel == notCanceled && len(c.down) == 0 {
@@ -177,6 +180,9 @@ func (c *Core) setTimer() {
 			}
 		}
 	}
+	if t, ok := c.abandonAt(); ok {
+		earliest(t)
+	}
 	if at != c.timer {
 		c.timer = at
 		c.do(SetTimer{at})
@@ -191,6 +197,12 @@ func (c *Core) tooManyFailures(p *pending, reason error) error {
 	switch {
 	case recovery.Fatal(reason) || errors.Is(reason, recovery.ErrLedgerGone):
 		return err
+	case errors.Is(reason, errRestoreHangs):
+		return recovery.WithSuffix(err, counts+"). Check the storage, the local disk, and the codecs and migrations of the state. "+
+			"If one read or call takes this long, raise execution.checkpointing.timeout")
+	case errors.Is(reason, errOpenHangs):
+		return recovery.WithSuffix(err, counts+"). Check what the function or connector waits for. "+
+			"If it needs this long, raise execution.checkpointing.timeout")
 	case errors.Is(reason, ErrTimeout):
 		return recovery.WithSuffix(err, counts+"). A barrier waits behind the records before it, so look for back-pressure first: "+
 			"speed up the busiest operator or raise its parallelism. If writing the state takes this long, raise execution.checkpointing.timeout")

@@ -16,7 +16,8 @@
 //
 //  1. It calls [recovery.Start] and [recovery.Attempt.ResolveSinks].
 //  2. It calls [New], starts the tasks from the restored snapshot, and calls
-//     [Coordinator.Run]. For each barrier, a task calls [Coordinator.Prepared] for its
+//     [Coordinator.Run]. A task calls [Coordinator.Opening] until its operators are open.
+//     For each barrier, a task calls [Coordinator.Prepared] for its
 //     sinks and then [Coordinator.Ack] or [Coordinator.Decline].
 //  3. If the attempt fails, it calls [Coordinator.DiscardUnfinished]. [recovery.Fatal] and a
 //     [Restarter] decide whether another attempt follows.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -97,6 +98,7 @@ func (d *driver) run(parent context.Context) error {
 	defer d.waitForQueues()
 	defer cancel()
 	d.ctx = ctx
+	defer health.EndRestore(ctx)
 	d.timer = time.NewTimer(time.Hour)
 	d.timer.Stop()
 	defer d.timer.Stop()
@@ -143,12 +145,27 @@ func (d *driver) step(ev Event) {
 	for _, a := range d.core.Step(d.now(), ev) {
 		d.perform(a)
 	}
+	if d.core.openings.restoring == 0 {
+		health.EndRestore(d.ctx)
+	}
 	switch ev.(type) {
-	case Tick, Requested, Wanted:
+	case Tick, Requested, Wanted, Opening:
 	default:
 		d.steps++
 	}
 	d.updateStatus()
+}
+
+// opening passes a task's report to the core, and the progress of the restore to a stop and to the job's health.
+func (d *driver) opening(e Opening) {
+	o := &d.core.openings
+	if e.Steps > o.last[e.Task].Steps {
+		d.steps++
+	}
+	d.step(e)
+	if o.restoring > 0 {
+		health.ReportRestore(d.ctx, health.LoadingState, o.done, o.total)
+	}
 }
 
 // updateStatus publishes the status of the snapshots in progress.
@@ -174,6 +191,8 @@ func (d *driver) perform(action Action) {
 	switch a := action.(type) {
 	case Trigger:
 		d.trigger(a)
+	case NotifyRestored:
+		close(d.restored)
 	case Drain:
 		d.cfg.Host.Drain()
 	case Publish:

@@ -113,6 +113,7 @@ func (c *Core) onRegionFailed(e RegionFailed) {
 			c.running++
 		}
 		c.down[t] = true
+		c.openings.forget(t)
 	}
 	for _, p := range slices.Clone(c.pending) {
 		if p != c.publishing {

@@ -19,7 +19,7 @@ type StopStatus struct {
 	// example "sink out to commit". It is empty if the job is not ending or has ended.
 	WaitsFor string
 	// Steps counts the acknowledgements, storage results and commits that the
-	// coordinator has received, and the reports of progress from running commits.
+	// coordinator has received, and the reports of progress from restores and running commits.
 	Steps int64
 }
 
@@ -37,6 +37,8 @@ func (d *driver) stopWaitsFor(held bool) string {
 		return ""
 	case held:
 		return "a failed region to restart"
+	case c.openings.restoring > 0 && (s != nil || c.draining != nil):
+		return "the restore of the state"
 	case c.draining != nil:
 		running := func(yield func(stage.TaskID) bool) {
 			for t, ended := range c.tasks {

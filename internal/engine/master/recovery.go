@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/reprocess"
@@ -57,6 +58,13 @@ func (m *Master) Recover(ctx context.Context) error {
 
 // download implements recovery.StartOptions.Verify for a host that runs all subtasks in this process.
 func (m *Master) download(ctx context.Context, _ recovery.Record, s download.Snapshot) error {
+	var total int64
+	for _, f := range s.Meta.Files {
+		total += f.Size
+	}
+	health.ReportRestore(ctx, health.ReadingSnapshot, 0, total)
+	defer health.EndRestore(ctx)
+	s.OnRead = func(bytes int64) { health.AddRestored(ctx, bytes) }
 	return m.cfg.Reader.Download(ctx, s, s.Meta.Files)
 }
 

@@ -170,4 +170,6 @@ type Restore struct {
 	// Keyed passes the stored state of the given key groups to a loader. It is not needed if
 	// Context.Tier has restored the state.
 	Keyed func(groups keygroup.Range, to snapshot.Loader) error
+	// Step is heap.Options.OnRestore. It may be nil.
+	Step func() error
 }

@@ -11,6 +11,10 @@ import (
 // Reporter receives everything that a subtask has to say to its host. Its methods are
 // called from several goroutines and must not block.
 type Reporter interface {
+	// Opening reports the progress of Subtask.Run until the operators are open.
+	Opening(coord.Opening)
+	// Restored is as in coord.Coordinator.
+	Restored() <-chan struct{}
 	// Prepared reports the committables that a sink pre-committed at barrier id. It
 	// is called in barrier order, before the Ack or Decline of that barrier.
 	Prepared(t stage.TaskID, id int64, operator string, format *codec.Format, committables [][]byte)

@@ -38,6 +38,8 @@ type Restored struct {
 	atLeastOnce   bool
 	files         map[string]snapshot.File
 	lists         *redistributedLists
+	// users counts the operators that have state in each data file.
+	users map[string]int64
 	// name describes the snapshot in messages. It names the job that wrote the
 	// snapshot if that is another job, because that may be a mistake.
 	name    string
@@ -73,6 +75,7 @@ func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Resto
 	for _, f := range m.Files {
 		r.files[f.Name] = f
 	}
+	r.countUsers()
 	if m.KeyHash != keygroup.HashName {
 		return nil, fmt.Errorf("cannot restore snapshot %d: it hashes keys with %q, but this version of Weir uses %q", m.ID, m.KeyHash, keygroup.HashName)
 	}

@@ -73,6 +73,7 @@ type Subtask struct {
 	stage    *graph.Stage
 	reporter Reporter
 	files    *taskFiles
+	opening  opening
 	// decimals is the zero value unless the stage begins with a source of upserts.
 	decimals jobcontext.Decimals
 	// writers are the goroutines that write snapshots.
@@ -159,8 +160,9 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 }
 
 // opened implements stage.TaskConfig.OnOpened.
-func (s *Subtask) opened() {
+func (s *Subtask) opened() error {
 	s.worker.reader.opened(s.ID)
+	return s.awaitRestores()
 }
 
 // operatorContext returns the context with which the operator of node n is opened.
@@ -168,6 +170,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	w, index := s.worker, sub.ID.Subtask
 	cfg := &w.cfg
 	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk, limit: w.restores, reader: w.reader}
+	s.track(n, keyed)
 	c := &stage.Context{
 		Context: jobcontext.With(health.WithOperator(s.ctx, n.ID), func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
 		Job:     cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,

@@ -35,6 +35,8 @@ type recorder struct {
 }
 
 func (r *recorder) Ack(coord.Ack)                      { r.acks++ }
+func (r *recorder) Opening(coord.Opening)              {}
+func (r *recorder) Restored() <-chan struct{}          { return nil }
 func (r *recorder) Decline(stage.TaskID, int64, error) { r.declines++ }
 func (r *recorder) Fail(err error)                     { r.failure = err }
 

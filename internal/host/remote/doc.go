@@ -26,6 +26,7 @@
 // cluster therefore follows each barrier directly, and the cluster's alignment stops the channel.
 // That checkpoint is the barrier's carrier. It holds no state, and completes after Weir's snapshot.
 // No record follows the last barrier of a job, so that barrier has no carrier.
+// While subtasks restore keyed state, the master neither asks for a carrier nor loads one.
 //
 // # Grants
 //

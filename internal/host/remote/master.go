@@ -239,6 +239,10 @@ func (m *masterAttempt) coordinate() error {
 	m.running.Go(func() {
 		m.grants.run(m.ctx, grantInterval(m.begin.parallelism), m.producers())
 	})
+	if m.master.Restored().HasKeyedState() {
+		m.carriers.hold()
+		m.running.Go(m.announceRestored)
+	}
 	m.carriers.start()
 	err := c.Run(m.ctx)
 	if err == nil {
@@ -253,6 +257,16 @@ func (m *masterAttempt) coordinate() error {
 	defer cancel()
 	c.DiscardUnfinished(discarding)
 	return context.Cause(m.ctx) // the first error, which may be a subtask's
+}
+
+// announceRestored releases the subtasks and the carriers that wait for the end of the restore.
+func (m *masterAttempt) announceRestored() {
+	select {
+	case <-m.master.Coordinator().Restored():
+		m.broadcast(command{Restored: true})
+		m.carriers.resume()
+	case <-m.ctx.Done():
+	}
 }
 
 // closeSubtasks lets the operators close before the host ends their processes.

@@ -56,6 +56,8 @@ type carriers struct {
 
 	mu      sync.Mutex
 	running bool
+	// held is true from hold to resume.
+	held bool
 	// waiting holds the barriers of checkpoints that have no carrier yet, in order.
 	waiting []heldBarrier
 	// open is the carrier that waits for a barrier, or nil.
@@ -86,6 +88,25 @@ func (c *carriers) start() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running = true
+}
+
+// hold postpones all carriers during a restore. The cluster's timeout would not wait for the restore, and behind a
+// loaded carrier the cluster would hold back the command that announces its end.
+func (c *carriers) hold() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = true
+}
+
+// resume ends hold.
+func (c *carriers) resume() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.held = false
+	if c.running && c.open != nil {
+		c.serve(c.open)
+	}
+	c.ask()
 }
 
 // close refuses all further carriers. When it returns, host.request is not called any more.
@@ -125,7 +146,7 @@ func (c *carriers) dispatch(b *stage.Barrier, send func(sent func())) {
 	case c.stop != nil:
 		// The barrier would be sent after a drain, whose output only the savepoint may commit.
 		c.host.withdraw(b.ID)
-	case c.open != nil && c.open.purpose == frame.Checkpoint:
+	case !c.held && c.open != nil && c.open.purpose == frame.Checkpoint:
 		c.load(held)
 	default:
 		c.waiting = append(c.waiting, held)
@@ -153,7 +174,7 @@ func (c *carriers) withdrawWaiting() {
 }
 
 func (c *carriers) ask() {
-	if c.running && !c.asked && len(c.waiting) > 0 {
+	if c.running && !c.held && !c.asked && len(c.waiting) > 0 {
 		c.asked = true
 		c.out.Send(frame.Want, nil)
 	}
@@ -190,6 +211,13 @@ func (c *carriers) arrived(arrival *carrier) {
 		return
 	}
 	c.open = arrival
+	if !c.held {
+		c.serve(arrival)
+	}
+}
+
+// serve finds a barrier for the open carrier.
+func (c *carriers) serve(arrival *carrier) {
 	if arrival.purpose == frame.Checkpoint {
 		c.asked, c.unanswered = false, 0
 		if len(c.waiting) > 0 {

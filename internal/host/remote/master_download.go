@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/download"
@@ -23,6 +24,8 @@ func (m *masterAttempt) download(ctx context.Context, claim recovery.Record, s d
 		t := m.tasks[m.layout.VertexOf(share.Stage)][share.Subtask]
 		files[t] = append(files[t], share.File)
 	}
+	health.ReportRestore(ctx, health.ReadingSnapshot, 0, downloadBytes(s.Meta, files))
+	defer health.EndRestore(ctx)
 	from := m.locate(s.Blobs, s.Dir, s.Meta)
 	for t, own := range files {
 		t.out.send(command{Start: &start{
@@ -40,6 +43,16 @@ func (m *masterAttempt) download(ctx context.Context, claim recovery.Record, s d
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// downloadBytes returns the bytes that all tasks read. After a rescale, a file counts for each task that needs it.
+func downloadBytes(meta *snapshot.Metadata, files map[*taskLink][]int) (total int64) {
+	for _, own := range files {
+		for _, i := range slices.Compact(slices.Clone(own)) {
+			total += meta.Files[i].Size
+		}
+	}
+	return total
 }
 
 // locate returns the members of a restorePoint with which a worker finds a snapshot.

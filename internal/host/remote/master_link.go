@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
@@ -128,6 +129,8 @@ func (t *taskLink) handle(r *report) error {
 	switch {
 	case r.Fail != nil:
 		m.cancel(r.Fail.err())
+	case r.Read > 0:
+		health.AddRestored(m.ctx, r.Read)
 	case r.Downloaded != nil && len(m.downloaded) < cap(m.downloaded):
 		m.downloaded <- r.Downloaded
 	case !t.started.Load():
@@ -156,6 +159,8 @@ func (l *link) handle(r *report) error {
 	m := l.task.attempt
 	c := m.master.Coordinator()
 	switch {
+	case r.Opening != nil:
+		c.Opening(*r.Opening)
 	case r.Prepared != nil:
 		c.Prepared(l.id, r.Prepared.ID, r.Prepared.Operator, r.Prepared.Format, r.Prepared.Committables)
 	case r.Ack != nil:

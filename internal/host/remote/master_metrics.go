@@ -144,7 +144,7 @@ func (m *masterMetrics) collect() []byte {
 	m.collecting.Lock()
 	defer m.collecting.Unlock()
 	s := m.state()
-	if s.Metrics != nil {
+	if s.Metrics != nil && s.Restore == nil {
 		s.Stalls = m.stalls.Check(m.job.Graph, s.Metrics, time.Now())
 	}
 	m.recorder.Attach(func() observe.State { return s })

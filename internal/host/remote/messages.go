@@ -24,6 +24,8 @@ type command struct {
 	Member int    `json:",omitzero"`
 	Start  *start `json:",omitzero"`
 	Run    bool   `json:",omitzero"`
+	// Restored is for all subtasks too. It follows coord.NotifyRestored if the snapshot has keyed state.
+	Restored bool `json:",omitzero"`
 	// These fields are the methods of master.Link.
 	Trigger   *barrier     `json:",omitzero"`
 	Expect    int64        `json:",omitzero"`
@@ -54,9 +56,12 @@ type report struct {
 	Ready  bool `json:",omitzero"`
 	// Revision accompanies Ready.
 	Revision int `json:",omitzero"`
+	// Read is the number of bytes that a download has read since its last report.
+	Read int64 `json:",omitzero"`
 	// Downloaded answers start.Download, for the whole task.
 	Downloaded *downloadResult `json:",omitzero"`
 	// These fields are the methods of worker.Reporter.
+	Opening  *coord.Opening `json:",omitzero"`
 	Prepared *prepared      `json:",omitzero"`
 	Ack      *coord.Ack     `json:",omitzero"`
 	Decline  *failure       `json:",omitzero"`

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/state/download"
@@ -79,8 +80,25 @@ func (t *hostTask) download(ctx context.Context, a *workerAttempt, request *star
 		files = append(files, s.Meta.Files[i])
 	}
 	s.Pending = request.Download.Pending
+	s.OnRead = t.readReporter()
 	t.reports.send(report{Downloaded: newDownloadResult(a.reader.Download(ctx, s, files))})
 	return nil
+}
+
+// readReporter returns a download.Snapshot.OnRead that reports to the master at most once per metricsInterval.
+func (t *hostTask) readReporter() func(int64) {
+	var mu sync.Mutex
+	var unreported int64
+	last := time.Now()
+	return func(bytes int64) {
+		mu.Lock()
+		defer mu.Unlock()
+		unreported += bytes
+		if unreported > 0 && time.Since(last) >= metricsInterval {
+			t.reports.send(report{Read: unreported})
+			unreported, last = 0, time.Now()
+		}
+	}
 }
 
 // candidate is the snapshot of the last download, whose metadata the tasks of a process share.

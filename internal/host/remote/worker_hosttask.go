@@ -37,6 +37,9 @@ type hostTask struct {
 	// start and run receive the commands of these names.
 	start chan *start
 	run   chan struct{}
+	// markRestored closes restored.
+	restored     chan struct{}
+	markRestored func()
 	// built is set before the master is told that the task is ready. No element and no further
 	// command arrives before that.
 	built atomic.Pointer[builtTask]
@@ -104,6 +107,8 @@ func (w *workers) accept(socket *socket) (*hostTask, error) {
 		inlet:   inlet{out: socket.out, consumed: make(chan struct{}, 1)},
 		reports: newControlWriter(socket.out, layout, at), start: make(chan *start, 1), run: make(chan struct{}, 1),
 	}
+	t.restored = make(chan struct{})
+	t.markRestored = sync.OnceFunc(func() { close(t.restored) })
 	t.ctx, t.cancel = context.WithCancelCause(socket.ctx)
 	return t, nil
 }
@@ -255,6 +260,8 @@ func (t *hostTask) obey(c *command, b *builtTask) error {
 		return fmt.Errorf("%w: a command has arrived before the subtask was ready", frame.ErrMalformed)
 	case c.Run:
 		notify(t.run)
+	case c.Restored:
+		t.markRestored()
 	case c.Grants != nil:
 		for _, g := range c.Grants {
 			b.producers[g.Edge].outputs.apply(g)

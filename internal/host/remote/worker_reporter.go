@@ -13,6 +13,10 @@ func (r reporter) Prepared(_ stage.TaskID, id int64, operator string, format *co
 	r.report(report{Prepared: &prepared{id, operator, format, committables}})
 }
 
+func (r reporter) Opening(o coord.Opening) { r.report(report{Opening: &o}) }
+
+func (r reporter) Restored() <-chan struct{} { return r.host.restored }
+
 func (r reporter) Ack(a coord.Ack) { r.report(report{Ack: &a}) }
 
 func (r reporter) Decline(_ stage.TaskID, id int64, err error) {

@@ -76,7 +76,7 @@ func (s *subtask) work(ctx context.Context, horizon time.Duration) {
 // report sends a report about this subtask to the master.
 func (s *subtask) report(r report) {
 	r.Member = s.member
-	if r.Ack != nil || r.Prepared != nil {
+	if r.Ack != nil || r.Prepared != nil || r.Opening != nil {
 		s.host.reports.sendSoon(r)
 	} else {
 		s.host.reports.send(r)

@@ -33,6 +33,8 @@ type Snapshot struct {
 	Meta  *snapshot.Metadata
 	// Pending is true if transactions wait for their commit until the snapshot is verified.
 	Pending bool
+	// OnRead receives the size of each read of a download, on any goroutine. It may be nil.
+	OnRead func(bytes int64)
 }
 
 // isLocal reports whether a second read of the snapshot costs no more than the read of a temporary file.
@@ -88,6 +90,9 @@ func (r *Reader) Download(ctx context.Context, s Snapshot, files []snapshot.File
 		return kept.find(path.Join(at.dir, f.Stored()), f.Offset, f.Size) != nil
 	})
 	p := newPass(s, kept, files)
+	if s.OnRead != nil {
+		p.Blobs = storage.Counted(p.Blobs, s.OnRead)
+	}
 	return snapshot.VerifyEach(ctx, r.Open(s.Blobs, s.Dir), s.Dir, s.Meta, files, p.read)
 }
 

@@ -10,6 +10,8 @@ type converter struct {
 	of   snapshot.State
 	conv entry.Conversion
 	buf  []byte
+	// step is Options.OnRestore.
+	step func() error
 }
 
 // converterOf returns the converter from a stored state to the field f. The converter is cached,
@@ -25,7 +27,7 @@ func (c *core) converterOf(f *entry.Field, st snapshot.State) (*converter, error
 	if c.converters == nil {
 		c.converters = map[string]*converter{}
 	}
-	made := &converter{of: st, conv: conv}
+	made := &converter{of: st, conv: conv, step: c.onRestore}
 	c.converters[f.Name] = made
 	return made, nil
 }
@@ -34,6 +36,11 @@ func (c *core) converterOf(f *entry.Field, st snapshot.State) (*converter, error
 func (v *converter) value(stored []byte) (_ []byte, err error) {
 	if v.conv.Same() {
 		return stored, nil
+	}
+	if v.step != nil {
+		if err := v.step(); err != nil {
+			return nil, err
+		}
 	}
 	v.buf, err = v.conv.Append(v.buf[:0], stored)
 	return v.buf, err

@@ -58,6 +58,9 @@ type Options struct {
 	// Dense makes tables grow in smaller steps from the start. That saves about a quarter of their memory, and
 	// costs a few nanoseconds per lookup. It has no effect with a tier.
 	Dense bool
+	// OnRestore is called for each value that a restore converts, because a slow migration reads few bytes. Its error
+	// ends the restore. It may be nil.
+	OnRestore func() error
 }
 
 // Store is the keyed state of one operator in one subtask. It is not safe for concurrent use: the
@@ -124,6 +127,7 @@ type core struct {
 	maps []*entry.Field
 	// converters holds the converters of restored states, by state name.
 	converters map[string]*converter
+	onRestore  func() error
 	decoder    keyDecoder
 	load       groupLoad
 	// touched are the fields with a Touch function. expiring are the fields that the TTL sweep
@@ -235,7 +239,7 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 	size += metaBytes(o)
 	*c = core{
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
-		operator: o.Operator, max: o.MaxParallelism, groups: o.Range,
+		operator: o.Operator, onRestore: o.OnRestore, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), size: size, perEntry: reciprocal(uint64(size)),
 		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), declared: declared, fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder, dense: o.Dense && o.Tier == nil,

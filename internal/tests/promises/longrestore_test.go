@@ -1,0 +1,131 @@
+//go:build long
+
+package promises
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/internal/base/backoff"
+	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/storagetest"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/state"
+	"github.com/weirstream/weir/stream"
+)
+
+// slowLink delays each read of a data file.
+type slowLink struct {
+	storage.Blobs
+	delay *atomic.Int64
+}
+
+func (l slowLink) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
+	return storagetest.Slow{Blobs: l.Blobs, Latency: time.Duration(l.delay.Load())}.GetRange(ctx, name, off, n)
+}
+
+// longRestore is a stopped job with 300 keys in one key group and a checkpoint timeout of 3 s. It runs in virtual time.
+type longRestore struct {
+	*testing.T
+	opts      []runner.Option
+	records   []int64
+	log       strings.Builder
+	readDelay atomic.Int64
+	// converted counts the migrated values, and convertedAtSink is that count when a second pipeline began to write.
+	converted, convertedAtSink atomic.Int64
+}
+
+const longRestoreKeys = 300
+
+func withLongRestore(t *testing.T, test func(*longRestore)) {
+	for _, backend := range []string{"heap", "lsm"} {
+		t.Run(backend, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := &longRestore{T: t}
+				r.opts = inDirectory("test://bucket", []runner.Option{
+					runner.WithStorage(&storagetest.Scheme{Wrap: func(b storage.Blobs) storage.Blobs { return slowLink{b, &r.readDelay} }}),
+					runner.WithOption("state.backend.type", backend), runner.WithOption("state.backend.lsm.dir", t.TempDir()),
+					runner.WithOption("execution.checkpointing.interval", "200ms"), runner.WithOption("execution.checkpointing.timeout", "3s"),
+					runner.WithOption("pipeline.max-parallelism", "1"), runner.WithLogger(slog.New(slog.NewTextHandler(&r.log, nil))),
+				})
+				for key := range int64(longRestoreKeys) {
+					r.records = append(r.records, 1000*key)
+				}
+				process(t, "test://bucket", updating(func(c *charge, _ int64) string { c.Currency = "EUR"; return "" }), r.records, r.opts...)
+				test(r)
+			})
+		})
+	}
+}
+
+// start restores the job with a migration that takes a time for each key.
+func (r *longRestore) start(perKey time.Duration) *runner.Handle {
+	migrated := updating(func(o *owned, _ int64) string { return o.Name }, state.Migrate(func(c charge) (owned, error) {
+		backoff.Sleep(r.Context(), perKey)
+		r.converted.Add(1)
+		return owned{Name: string(c.Currency)}, nil
+	}))
+	h, err := runner.Start(r.Context(), "test", func(j *stream.Job) {
+		scripted(processing(migrated), r.records, jobtest.NewGate(), collect.New[string]())(j)
+		stream.To(stream.Map(jobtest.Script(j, "second", jobtest.R[int64](0, 0)), func(int64) string {
+			r.convertedAtSink.Store(r.converted.Load())
+			return ""
+		}), "transactions", collect.NewExactlyOnce[string]())
+	}, r.opts...)
+	expect.NoError(r.T, err)
+	expect.NoError(r.T, h.WaitRunning(r.Context()))
+	return h
+}
+
+func TestRestoreOutlastsTheTimeout(t *testing.T) {
+	withLongRestore(t, func(r *longRestore) {
+		r.readDelay.Store(int64(2500 * time.Millisecond))
+		h := r.start(100 * time.Millisecond)
+		_, err := h.StopWithSavepoint(r.Context(), "test://bucket/savepoints")
+		expect.NoError(r.T, err)
+		expect.NoError(r.T, h.Wait())
+		wantParts(r.T, r.log.String(), "reading the snapshot, ", "loading the state, ")
+	})
+}
+
+func TestNoTransactionBeginsDuringARestore(t *testing.T) {
+	withLongRestore(t, func(r *longRestore) {
+		h := r.start(100 * time.Millisecond)
+		backoff.Sleep(r.Context(), time.Minute)
+		expect.NoError(r.T, h.Stop(r.Context()))
+		if n := r.convertedAtSink.Load(); n != longRestoreKeys {
+			r.Errorf("the sink got its record after %d of %d keys", n, longRestoreKeys)
+		}
+	})
+}
+
+func TestAStopOrACancelEndsARestore(t *testing.T) {
+	withLongRestore(t, func(r *longRestore) {
+		expect.NoError(r.T, r.start(time.Second).Stop(r.Context()))
+		h := r.start(time.Second)
+		backoff.Sleep(r.Context(), time.Second)
+		h.Cancel()
+		<-h.Done()
+		if n := r.converted.Swap(0); n > 5 {
+			r.Errorf("the restores have continued for %d keys", n)
+		}
+		expect.NoError(r.T, r.start(0).Stop(r.Context()))
+		if n := r.converted.Load(); n != longRestoreKeys {
+			r.Errorf("the next start has restored %d of %d keys", n, longRestoreKeys)
+		}
+	})
+}
+
+func TestARestoreThatHangsIsNamed(t *testing.T) {
+	withLongRestore(t, func(r *longRestore) {
+		expect.Error(r.T, r.start(time.Minute).Wait(), `operator "process": the restore of its state makes no progress`)
+	})
+}
