@@ -24,8 +24,10 @@ func openStore(c *stage.Context, keys *KeyType, cursor *entry.Cursor, states Sta
 		Operator: c.Operator, Fields: states.layout(), Cursor: cursor, MaxParallelism: c.MaxParallelism,
 		Range: groupsOf(c), Pool: c.Pool, Clock: c.Now, Incremental: c.Incremental, Dense: states.Dense,
 	}
-	if restores {
-		options.OnRestore = c.Restore.Step
+	if restores && c.Restore.Progress != nil {
+		c.Restore.Progress.Begin()
+		defer c.Restore.Progress.End()
+		options.OnRestore = c.Restore.Progress.Step
 	}
 	s, err := newStore(c, keys, &options)
 	if err != nil || !restores {

@@ -104,7 +104,9 @@ func (w *endWait) describe(monitor *health.Monitor) string {
 			blocked = append(blocked, t)
 		}
 	}
-	if len(blocked) > 0 {
+	if r := monitor.Restore(); r != nil {
+		parts = append(parts, r.String())
+	} else if len(blocked) > 0 {
 		parts = append(parts, "a call of a function, source or sink has not returned in "+coord.DescribeTasks(blocked)+w.operatorsOf(blocked))
 	}
 	for _, p := range monitor.Problems() {

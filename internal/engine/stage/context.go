@@ -170,6 +170,15 @@ type Restore struct {
 	// Keyed passes the stored state of the given key groups to a loader. It is not needed if
 	// Context.Tier has restored the state.
 	Keyed func(groups keygroup.Range, to snapshot.Loader) error
-	// Step is heap.Options.OnRestore. It may be nil.
-	Step func() error
+	// Progress may be nil.
+	Progress RestoreProgress
+}
+
+// RestoreProgress observes the restore of an operator's keyed state.
+type RestoreProgress interface {
+	// Begin and End enclose the whole restore, and no other part of Open.
+	Begin()
+	End()
+	// Step reports work that reads no bytes. Its error ends the restore.
+	Step() error
 }

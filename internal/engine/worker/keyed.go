@@ -34,8 +34,6 @@ type keyedRestore struct {
 
 // openTier opens the LSM tier and completes the options of the store above it.
 func (k *keyedRestore) openTier(o *heap.Options) error {
-	k.progress.begun.Store(true)
-	defer func() { k.progress.ended.Store(o.Filled) }()
 	stored, err := k.from.reusableDatabases(k.operator, o)
 	if err != nil {
 		return k.from.explain(err)
@@ -46,9 +44,6 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 
 // read passes the stored state of groups to a loader.
 func (k *keyedRestore) read(groups keygroup.Range, to snapshot.Loader) error {
-	k.progress.begun.Store(true)
-	k.progress.ended.Store(false)
-	defer k.progress.ended.Store(true)
 	read := func() error {
 		return k.from.readKeyed(k.readingContext(groups), k.from.Operator(k.operator), groups, to)
 	}

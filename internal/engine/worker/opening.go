@@ -59,8 +59,17 @@ func (s *Subtask) track(n *graph.Node, k *keyedRestore) {
 	k.ctx = health.WithProgress(k.ctx, &p.steps)
 }
 
-// step implements stage.Restore.Step.
-func (k *keyedRestore) step() error {
+// Begin implements stage.RestoreProgress.
+func (k *keyedRestore) Begin() { k.progress.begun.Store(true) }
+
+// End implements stage.RestoreProgress.
+func (k *keyedRestore) End() {
+	k.progress.steps.Add(1)
+	k.progress.ended.Store(true)
+}
+
+// Step implements stage.RestoreProgress.
+func (k *keyedRestore) Step() error {
 	k.progress.steps.Add(1)
 	if k.ctx.Err() != nil {
 		return context.Cause(k.ctx)

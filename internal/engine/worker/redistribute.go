@@ -48,7 +48,7 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 		out.Chain = &op.Subtasks[subtask]
 	}
 	out.Keyed = keyed.read
-	out.Step = keyed.step
+	out.Progress = keyed
 	return out
 }
 

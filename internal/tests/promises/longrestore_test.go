@@ -99,7 +99,7 @@ func TestRestoreOutlastsTheTimeout(t *testing.T) {
 func TestNoTransactionBeginsDuringARestore(t *testing.T) {
 	withLongRestore(t, func(r *longRestore) {
 		h := r.start(100 * time.Millisecond)
-		backoff.Sleep(r.Context(), time.Minute)
+		backoff.Sleep(r.Context(), 32*time.Second)
 		expect.NoError(r.T, h.Stop(r.Context()))
 		if n := r.convertedAtSink.Load(); n != longRestoreKeys {
 			r.Errorf("the sink got its record after %d of %d keys", n, longRestoreKeys)
