@@ -172,7 +172,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk, limit: w.restores, reader: w.reader}
 	s.track(n, keyed)
 	c := &stage.Context{
-		Context: jobcontext.With(health.WithOperator(s.ctx, n.ID), func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
+		Context: jobcontext.With(health.WithOperator(keyed.ctx, n.ID), func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
 		Job:     cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,
 		Operator: n.ID, Subtask: index, Parallelism: s.stage.Parallelism, MaxParallelism: s.stage.MaxParallelism,
 		Logger:  cfg.OperatorLogger.With("operator", n.ID, "subtask", index),
