@@ -29,6 +29,15 @@ func WithReadAhead(ctx context.Context, budget *ReadAhead) context.Context {
 	return context.WithValue(ctx, readAheadKey{}, budget)
 }
 
+// LimitAhead returns the bytes that a caller may prefetch without a Cursor, if it wants to prefetch n bytes. If the
+// budget of ctx is empty, that is at most two chunks, which still join many small reads.
+func LimitAhead(ctx context.Context, n int64) int64 {
+	if budget, ok := ctx.Value(readAheadKey{}).(*ReadAhead); ok && cap(budget.chunks) == 0 {
+		return min(n, 2*ChunkBytes)
+	}
+	return n
+}
+
 // Cursor reads a blob at ascending offsets, and requests the following bytes concurrently. It never waits for the
 // budget, so cursors cannot block each other. It is not safe for concurrent use.
 type Cursor struct {

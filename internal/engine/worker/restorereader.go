@@ -74,7 +74,7 @@ func (r *restoreReader) opened(id stage.TaskID) {
 func (k *keyedRestore) readingContext(groups keygroup.Range) context.Context {
 	files := k.from.filesWith(k.operator, groups)
 	if len(files) == 0 || k.reader.IsLocal(k.from.Blobs, k.from.Dir, files) {
-		return k.ctx
+		return storage.WithReadAhead(k.ctx, storage.NewReadAhead(0))
 	}
 	return storage.WithReadAhead(k.ctx, k.reader.ahead)
 }

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// blockBytes is the size of the blocks that have a checksum, which takes 6 MB of memory for 100 GB. It divides
+	// blockBytes is the size of the blocks that have a checksum, which takes 24 MB of memory for 100 GB. It divides
 	// storage.ChunkBytes.
-	blockBytes = 64 << 10
+	blockBytes = 16 << 10
 	// The files are kept only while 1/spareShare of their size is free as well: 5 GB for 10 GB. The databases that a
 	// restore writes, and other processes, then never find the disk filled by a download.
 	spareShare = 2
@@ -48,6 +48,8 @@ type keptFile struct {
 type keptFiles struct {
 	reader *Reader
 	at     location
+	// cached has the names of the files that are not kept because the storage has them on the local disk.
+	cached sync.Map
 	// bytes is the size of all reserved files.
 	bytes atomic.Int64
 	// discarded is set under mu, and is final.

@@ -39,6 +39,8 @@ func newPass(s Snapshot, kept *keptFiles, files []snapshot.File) *pass {
 		isTable := tables != nil && tables.Takes(local[f.Name], f.Size)
 		if isTable || !s.isLocal() {
 			p.wanted[f.Name] = &keptFile{File: f, isTable: isTable}
+		} else {
+			kept.cached.Store(f.Name, true)
 		}
 	}
 	if err := kept.reserve(p.wanted); err != nil {

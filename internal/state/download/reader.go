@@ -113,7 +113,8 @@ func (r *Reader) IsLocal(blobs storage.Blobs, dir string, files []snapshot.File)
 	}
 	kept := r.kept.Load()
 	return kept != nil && kept.at == locationOf(blobs, dir) && !slices.ContainsFunc(files, func(f snapshot.File) bool {
-		return kept.find(path.Join(dir, f.Stored()), f.Offset, f.Size) == nil
+		_, cached := kept.cached.Load(f.Name)
+		return !cached && kept.find(path.Join(dir, f.Stored()), f.Offset, f.Size) == nil
 	})
 }
 

@@ -40,7 +40,7 @@ func OpenChain(ctx context.Context, blobs storage.Blobs, dir string, files []Fil
 // openChain is OpenChain. If whole is true, it reads each file in one request and keeps it.
 func openChain(ctx context.Context, blobs storage.Blobs, dir string, files []File, groups keygroup.Range, whole bool) (*Chain, error) {
 	c := &Chain{}
-	left, ahead := int64(readAhead), map[*FileReader]byteRange{}
+	left, ahead := storage.LimitAhead(ctx, readAhead), map[*FileReader]byteRange{}
 	err := concurrent.InOrder(ctx, concurrent.Window[File]{Items: storage.Concurrency(blobs)}, files,
 		func(ctx context.Context, want File) (*FileReader, error) {
 			return openFile(ctx, blobs, path.Join(dir, want.Name), want, whole)

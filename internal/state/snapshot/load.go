@@ -48,7 +48,7 @@ func (c *Chain) LoadRange(ctx context.Context, groups keygroup.Range, op *Operat
 	if len(wanted) == 0 {
 		return nil
 	}
-	budget := int64(to.BufferBytes())
+	budget := storage.LimitAhead(ctx, int64(to.BufferBytes()))
 	size := func(g int) (n int64) {
 		for _, f := range c.files {
 			for _, r := range f.partRanges(g, op.ID) {
@@ -79,6 +79,10 @@ func (c *Chain) LoadRange(ctx context.Context, groups keygroup.Range, op *Operat
 	})
 }
 
+// maxMergedGroup is the size of the largest key group that is merged into sections in memory. That takes three further
+// copies, which for a key group of 9 MB are more than the running job needs.
+const maxMergedGroup = 2 << 20
+
 // Load passes the merged state of an operator in key group g to a loader. It skips the states that op does
 // not list. Its memory is bounded by the loader's buffer, the largest element, and the patches of one key.
 func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error {
@@ -98,7 +102,7 @@ func (c *Chain) Load(ctx context.Context, g int, op *Operator, to Loader) error 
 			break
 		}
 	}
-	if m.isComplete() && m.bytes > int64(to.BufferBytes()) {
+	if m.isComplete() && m.bytes > int64(min(to.BufferBytes(), maxMergedGroup)) {
 		return c.inGroup(g, m.run())
 	}
 	sections, err := held.ReadOperator(ctx, g, op.ID)

@@ -102,21 +102,38 @@ func (m *groupMerger) run() error {
 	for _, s := range all {
 		err = cmp.Or(err, s.nextKey())
 	}
-	for err == nil {
-		if all = slices.DeleteFunc(all, func(s *entryScanner) bool { return s.done }); len(all) == 0 {
+	// Most keys are only in the base. They must not cost a comparison for each of a hundred deltas.
+	base := len(m.files) - 1
+	deltas := all[:len(all)-len(m.files[base].sections)]
+	for changed := leastOf(deltas); err == nil; {
+		switch next := leastOf(m.files[base].sections); {
+		case next != nil && (changed == nil || next.key.compare(changed.key) < 0):
+			err = m.mergeKey(next.key, m.files[base:])
+		case changed != nil:
+			err = m.mergeKey(changed.key, m.files)
+			changed = leastOf(deltas)
+		default:
 			return m.to.EndGroup()
 		}
-		least := slices.MinFunc(all, func(a, b *entryScanner) int { return a.key.compare(b.key) }).key
-		m.key = hashedKey{least.hash, append(m.key.key[:0], least.key...)}
-		err = m.mergeKey()
 	}
 	return err
 }
 
-// mergeKey consumes the entries of the current key in all files.
-func (m *groupMerger) mergeKey() error {
+// leastOf returns the scanner with the least key, or nil if all are done.
+func leastOf(scanners []*entryScanner) (least *entryScanner) {
+	for _, s := range scanners {
+		if !s.done && (least == nil || s.key.compare(least.key) < 0) {
+			least = s
+		}
+	}
+	return least
+}
+
+// mergeKey consumes the entries of a key in files, which are all files that may have it.
+func (m *groupMerger) mergeKey(key hashedKey, files []mergedFile) error {
+	m.key = hashedKey{key.hash, append(m.key.key[:0], key.key...)}
 	superseded := false
-	for i, f := range m.files {
+	for i, f := range files {
 		changed := f.whole
 		for _, s := range f.sections {
 			if s.done || s.key.compare(m.key) != 0 {

@@ -337,16 +337,20 @@ func (s *Scanner) read(n int64) error {
 	if r.off == r.end {
 		s.ranges = s.ranges[1:]
 	}
+	if have == 0 {
+		s.stored = b
+		return nil
+	}
 	s.stored = append(append(make([]byte, 0, int64(len(b))+have), s.stored...), b...)
 	return nil
 }
 
-// fetch returns the first n bytes of r. It reads ahead to about the end of the current section, because another
-// scanner may read the next section.
+// fetch returns the first n bytes of r, or all of r if that is in memory. It reads ahead to about the end of the
+// current section, because another scanner may read the next section.
 func (s *Scanner) fetch(r byteRange, n int64) ([]byte, error) {
 	f := s.file
-	if f.holds(r.off, n) {
-		return f.read(s.ctx, r.off, n)
+	if f.holds(r.off, r.end-r.off) {
+		return f.read(s.ctx, r.off, r.end-r.off)
 	}
 	if s.cursor == nil {
 		s.cursor = storage.NewCursor(s.ctx, f.blobs, f.want.storedAt(f.name))
