@@ -246,16 +246,15 @@ func (s *starter) loadVerified(ctx context.Context, c candidate) (origin, error)
 
 // verify reads all data files and compares their checksums.
 func verify(ctx context.Context, o origin) error {
-	killpoint.Reach("start.load")
 	return snapshot.Verify(ctx, o.blobs, o.dir, o.meta)
 }
 
 // verifyForRestore is verify by means of StartOptions.Verify, if that is set.
 func (s *starter) verifyForRestore(ctx context.Context, o origin) error {
+	killpoint.Reach("start.load")
 	if s.Verify == nil {
 		return verify(ctx, o)
 	}
-	killpoint.Reach("start.load")
 	pending := len(s.view.unproven(o.found)) > 0
 	return s.Verify(ctx, s.claim, download.Snapshot{Blobs: o.blobs, Dir: o.dir, Meta: o.meta, Pending: pending})
 }
