@@ -33,6 +33,8 @@ type scratch struct {
 	value          []byte
 	live           []byte
 	pieces, merged snapshot.PieceWriter
+	// sections is RowReader.buffers.
+	sections [][]byte
 	// sink keeps the compiler from optimizing the loads of prefetch away.
 	sink    byte
 	removed []Key

@@ -34,6 +34,13 @@ func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 		}
 		return nil
 	}
+	// A key group that exceeds the limit is scanned twice. Reused buffers leave no garbage, so they can be twice as large
+	// in the same memory.
+	r.limit = min(2*r.limit, maxBuffer)
+	if len(f.scratch.sections) != len(r.layout) {
+		f.scratch.sections = make([][]byte, len(r.layout))
+	}
+	r.buffers = f.scratch.sections
 	return r.Write(g, w)
 }
 
@@ -52,6 +59,8 @@ type RowReader struct {
 	rows   rowParser
 	values [entry.MaxFields][]byte
 	writer snapshot.PieceWriter
+	// buffers is nil, or has a buffer for each state, which Write reuses.
+	buffers [][]byte
 }
 
 // GroupScan calls found with the rows of the entries of a key group, in order.
@@ -142,6 +151,9 @@ func (r *RowReader) Write(g int, w GroupWriter) error {
 	for i, st := range r.layout {
 		sections[i] = sectionBuilder{state: st, keyBytes: r.keyBytes, limit: r.limit / len(sections), largeValue: min(snapshot.LargeValue, r.limit)}
 	}
+	for i, buffer := range r.buffers {
+		sections[i].data = buffer[:0]
+	}
 	add := func(i int, key, value []byte, all Pieces) error {
 		if all != nil {
 			return sections[i].addPieces(key, all)
@@ -155,6 +167,9 @@ func (r *RowReader) Write(g int, w GroupWriter) error {
 		if err := sections[i].finish(w, func() error { return r.each(g, 1<<i, add) }); err != nil {
 			return fmt.Errorf("state %q: %w", r.layout[i].Name, err)
 		}
+	}
+	for i := range r.buffers {
+		r.buffers[i] = sections[i].data
 	}
 	return nil
 }
