@@ -75,9 +75,9 @@ func (c *campaign) flipBit(path string) error {
 
 // The copy is damaged between two processes, during a restore and during a checkpoint. No attempt may fail.
 func TestLocalCopyIsDamaged(t *testing.T) {
-	var points []string
+	var points []killCase
 	if killpoint.On {
-		points = []string{"copy.read,1,stop", "tasks.make,1,stop", "copy.written,3,stop"}
+		points = []killCase{{"copy.read", 1, 0}, {"tasks.make", 1, 0}, {"snapshot.written", 3, 0}}
 	}
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		c := newCampaignWithCopy(t, seed)
@@ -87,9 +87,9 @@ func TestLocalCopyIsDamaged(t *testing.T) {
 			c.damageCopy(damage)
 			c.killAfterCheckpoints(c.start(""))
 			for _, point := range points {
-				p := c.start(point)
-				if p.await(t, "paused").kind != "paused" {
-					t.Fatalf("the process has not reached %s\n%s", point, p.tail())
+				p := c.pause(point)
+				if p == nil {
+					t.Fatalf("the process has not reached %v", point)
 				}
 				c.damageCopy(damage)
 				p.signal(syscall.SIGCONT)
