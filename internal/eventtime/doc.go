@@ -2,7 +2,8 @@
 //
 //   - alignment: pausing of the sources that are ahead.
 //   - frontier: the event time of a source as a whole.
-//   - splittime: the watermarks of splits and of channels.
+//   - inputtime: the watermark of an operator, from those of its channels.
+//   - splittime: the watermarks of splits.
 //   - timestamps: which connectors give no timestamps, and which need them.
 //   - windowkind: the description of a window.Assigner for the engine.
 package eventtime

@@ -1,0 +1,221 @@
+package inputtime
+
+import (
+	"slices"
+
+	"github.com/weirstream/weir/internal/eventtime/splittime"
+)
+
+const none, end = splittime.None, splittime.End
+
+// Combiner computes the watermark of one subtask. It is not safe for concurrent use.
+//
+// The output never decreases. It follows a leader: the lowest channel that counts or, if all are idle, the highest. The
+// other channels can only keep it below the leader; see limit. When all channels have ended, it is splittime.End.
+type Combiner struct {
+	channels []channel
+	edges    []edge
+	origins  []origin
+	output   int64
+	// leading is the watermark of the current leader, or end without one. furthest is the highest of any leader so far.
+	leading, furthest int64
+	idle              bool
+	// awaitsEdges is the argument of AwaitEdges.
+	awaitsEdges bool
+}
+
+type channel struct {
+	edge      *edge
+	producer  int
+	watermark int64
+	// owed is the number of notices that other channels have delivered, and that are on their way through this one.
+	owed int32
+	// saysIdle is the last status that the channel has delivered.
+	saysIdle bool
+	state    state
+}
+
+func (ch *channel) isIdle() bool { return ch.saysIdle && ch.owed == 0 }
+
+// state is the part that a channel has in the output.
+type state uint8
+
+const (
+	// counted is an active channel whose watermark the output does not pass.
+	counted state = iota
+	// behind is a channel that has woken up, and has not caught up yet.
+	behind
+	idle
+	ended
+)
+
+// NewCombiner returns a combiner of n channels, all active and without a watermark.
+func NewCombiner(n int, t Topology) *Combiner {
+	c := &Combiner{
+		channels: make([]channel, n),
+		edges:    make([]edge, max(len(t.Edges), 1)),
+		output:   none,
+		leading:  none,
+		furthest: none,
+	}
+	for i, routes := range t.Edges {
+		c.edges[i].routes = routes
+		for _, r := range routes {
+			if c.origin(r.ID) == nil {
+				c.origins = append(c.origins, origin{Origin: r.Origin})
+			}
+		}
+	}
+	for i := range c.channels {
+		c.channels[i] = channel{edge: &c.edges[0], watermark: none}
+	}
+	for i, p := range t.Producers {
+		c.channels[i].edge = &c.edges[p.Edge]
+		c.channels[i].producer = p.Subtask
+	}
+	c.computeLags()
+	return c
+}
+
+// Watermark returns the current output.
+func (c *Combiner) Watermark() int64 { return c.output }
+
+// Idle reports whether no channel is active although some have not ended.
+func (c *Combiner) Idle() bool { return c.idle }
+
+// Active reports whether channel i is neither idle nor ended.
+func (c *Combiner) Active(i int) bool { return c.channels[i].state <= behind }
+
+// ChannelIdle reports whether channel i is idle, even if it has delivered the final watermark.
+func (c *Combiner) ChannelIdle(i int) bool { return c.channels[i].isIdle() }
+
+// Advance records that channel i has reached a watermark, and reports whether the output has advanced. The watermark
+// splittime.End ends the channel.
+func (c *Combiner) Advance(i int, watermark int64) bool {
+	ch, before := &c.channels[i], c.output
+	if watermark == end {
+		ch.state = ended
+	}
+	matters := ch.state != counted || ch.watermark <= c.leading
+	ch.watermark = max(ch.watermark, watermark)
+	if matters {
+		c.recompute()
+	}
+	return c.output > before
+}
+
+// SetIdle records the status that channel i has delivered.
+func (c *Combiner) SetIdle(i int, isIdle bool) {
+	c.channels[i].saysIdle = isIdle
+	c.recompute()
+}
+
+// AwaitEdges sets whether an edge whose channels are all idle holds back the edges that are active.
+func (c *Combiner) AwaitEdges(await bool) {
+	c.awaitsEdges = await
+	c.recompute()
+}
+
+func (c *Combiner) recompute() {
+	var lowest, highestIdle *channel
+	var in [ended + 1]int
+	for i := range c.channels {
+		ch := &c.channels[i]
+		ch.state = c.stateOf(ch)
+		in[ch.state]++
+		switch {
+		case ch.state == counted && (lowest == nil || ch.watermark < lowest.watermark):
+			lowest = ch
+		case ch.state == idle && (highestIdle == nil || ch.watermark > highestIdle.watermark):
+			highestIdle = ch
+		}
+	}
+	c.idle = in[idle] > 0 && in[counted]+in[behind] == 0
+	c.leading = end
+	switch {
+	case in[ended] == len(c.channels):
+		c.output = end
+	case c.idle:
+		c.follow(highestIdle)
+	case lowest != nil:
+		c.follow(lowest)
+	}
+}
+
+// stateOf returns the next state of a channel. The channel has caught up once its origins have: behind a join that holds
+// back 15 minutes, the watermark 11:45 has caught up with a leader at 12:00.
+func (c *Combiner) stateOf(ch *channel) state {
+	switch {
+	case ch.state == ended:
+		return ended
+	case ch.isIdle():
+		return idle
+	case ch.state == counted, ch.watermark >= min(c.output, earlier(c.furthest, ch.edge.slack)):
+		return counted
+	}
+	return behind
+}
+
+// follow moves the output toward the watermark of the leader.
+func (c *Combiner) follow(leader *channel) {
+	to := leader.watermark
+	c.leading = to
+	c.furthest = max(c.furthest, to)
+	for i := 0; i < len(c.channels) && to > c.output; i++ {
+		if ch := &c.channels[i]; ch.watermark < to {
+			to = min(to, c.limit(ch, leader))
+		}
+	}
+	c.output = max(c.output, to)
+}
+
+// limit returns how far a channel that is idle or behind lets the output follow the leader.
+func (c *Combiner) limit(ch, leader *channel) int64 {
+	switch {
+	case ch.state == behind && c.isAboutToCatchUp(ch):
+		return ch.watermark
+	case ch.watermark == none, ch.edge == leader.edge:
+		return end
+	case c.awaitsEdges && !c.idle && c.isEdgeIdle(ch.edge):
+		return ch.watermark
+	}
+	// An operator's delay also counts while the operator is idle. A join that holds back 15 minutes, and whose sources
+	// have stopped at 12:00, has the watermark 11:45. A payment at 12:05 can still give a result at 11:50, so a leader at
+	// 12:05 moves the output to 11:50. Once other sources have passed 12:15, no record of the join can find a partner that
+	// is on time, and the channel is ignored.
+	delay := max(min(ch.edge.delay, ch.edge.maxLag-leader.edge.minLag), 0)
+	delayed := earlier(leader.watermark, delay)
+	if delay == 0 || (earlier(delayed, delay) > ch.watermark && !c.sharesProgress(leader, ch)) {
+		return end
+	}
+	return max(ch.watermark, delayed)
+}
+
+// isAboutToCatchUp reports whether the sources of a channel have already caught up on another channel, so that their
+// watermark is on its way. The subtasks of an operator behind a shuffle thus count together.
+func (c *Combiner) isAboutToCatchUp(ch *channel) bool {
+	for i := range c.channels {
+		other := &c.channels[i]
+		if other.state == counted && c.sharesProgress(other, ch) && !c.hasOtherSource(ch, other) && related(ch, other) {
+			return true
+		}
+	}
+	return false
+}
+
+// related reports whether a subtask of an origin feeds both channels.
+func related(a, b *channel) bool {
+	return slices.ContainsFunc(a.edge.routes, func(r Route) bool {
+		if r.Shuffled {
+			return b.edge.route(r.ID) != nil
+		}
+		return b.carries(r.ID, a.producer)
+	})
+}
+
+func (c *Combiner) isEdgeIdle(e *edge) bool {
+	return !slices.ContainsFunc(c.channels, func(ch channel) bool { return ch.edge == e && ch.state <= behind })
+}
+
+// earlier returns t - d, and at least none. d is not negative.
+func earlier(t, d int64) int64 { return max(t, none+d) - d }

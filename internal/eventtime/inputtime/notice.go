@@ -1,0 +1,173 @@
+package inputtime
+
+// Notice reports a change in one subtask of an origin.
+type Notice struct {
+	Origin, Subtask int
+	// Seq numbers the notices of the subtask, from 1.
+	Seq   int64
+	Event Event
+	// Millis depends on Event.
+	Millis int64
+}
+
+// Event is the subject of a Notice.
+type Event uint8
+
+const (
+	// Slept means that the subtask is idle or has ended.
+	Slept Event = iota
+	// Woke ends Slept. Millis is the watermark of the subtask.
+	Woke
+	// Resumed follows Woke if the subtask was idle only because others were reading. It has no old records, so its channels
+	// count at once.
+	Resumed
+	// Delays means that the watermark of an assigner trails the times of its input by Millis.
+	Delays
+
+	// The remaining events only explain late records.
+
+	// SplitWoke means that a split which was idle has records again. Millis is the watermark of the split.
+	SplitWoke
+	// Disordered means that a record was behind the watermark of its own split. It is sent once.
+	Disordered
+	// Mixed is Disordered for an assigner whose input has several splits.
+	Mixed
+	// SplitAdded is sent for the first two splits of a subtask whose records reach an assigner.
+	SplitAdded
+)
+
+// origin is what the notices so far have reported about an Origin.
+type origin struct {
+	*Origin
+	// subtasks is nil before the first notice.
+	subtasks []originSubtask
+	// asleep is the number of subtasks whose last status is Slept.
+	asleep int
+	delay  int64
+	evidence
+}
+
+type originSubtask struct {
+	seq    int64
+	asleep bool
+}
+
+func (o *origin) isAwake(subtask int) bool { return o.subtasks == nil || !o.subtasks[subtask].asleep }
+
+// origin returns the origin with an id, or nil if no route begins there.
+func (c *Combiner) origin(id int) *origin {
+	for i := range c.origins {
+		if c.origins[i].ID == id {
+			return &c.origins[i]
+		}
+	}
+	return nil
+}
+
+// Notify records the notices that channel i has delivered. It appends those that are new to news, and the caller must
+// forward them.
+func (c *Combiner) Notify(i int, notices, news []Notice) []Notice {
+	from := &c.channels[i]
+	for _, n := range notices {
+		if !from.carries(n.Origin, n.Subtask) { // The event time of this origin has ended at an operator without any.
+			continue
+		}
+		if c.learn(n) {
+			news = append(news, n)
+		}
+		from.owed--
+		if n.Event == Resumed && from.state == behind && !from.edge.route(n.Origin).Shuffled {
+			from.state = counted
+		}
+	}
+	c.recompute()
+	return news
+}
+
+// learn applies a notice, unless another channel has already delivered it.
+func (c *Combiner) learn(n Notice) (isNew bool) {
+	o := c.origin(n.Origin)
+	if o.subtasks == nil {
+		o.subtasks = make([]originSubtask, o.Parallelism)
+	}
+	s := &o.subtasks[n.Subtask]
+	if n.Seq <= s.seq {
+		return false
+	}
+	s.seq = n.Seq
+	for i := range c.channels {
+		if ch := &c.channels[i]; ch.carries(n.Origin, n.Subtask) {
+			ch.owed++
+		}
+	}
+	switch n.Event {
+	case Slept:
+		s.asleep = true
+		o.asleep++
+	case Woke:
+		s.asleep = false
+		o.asleep--
+	case Delays:
+		o.delay = max(o.delay, n.Millis)
+		c.computeLags()
+	}
+	o.evidence.add(n, c.output)
+	return true
+}
+
+// carries reports whether the channel depends on a subtask of an origin.
+func (ch *channel) carries(origin, subtask int) bool {
+	r := ch.edge.route(origin)
+	if r == nil || subtask < 0 || subtask >= r.Parallelism {
+		return false
+	}
+	return r.Shuffled || subtask == ch.producer
+}
+
+// awake returns the number of subtasks of a route's origin that feed the channel and are not asleep. A derived origin
+// has none, because it has no progress of its own.
+func (c *Combiner) awake(ch *channel, r *Route) int {
+	o := c.origin(r.ID)
+	switch {
+	case r.Derived:
+		return 0
+	case r.Shuffled:
+		return o.Parallelism - o.asleep
+	case o.isAwake(ch.producer):
+		return 1
+	}
+	return 0
+}
+
+// sharesProgress reports whether every subtask that can move the watermark of leader also feeds ch.
+func (c *Combiner) sharesProgress(leader, ch *channel) bool {
+	for i := range leader.edge.routes {
+		r := &leader.edge.routes[i]
+		awake := c.awake(leader, r)
+		if awake == 0 {
+			continue
+		}
+		own := ch.edge.route(r.ID)
+		if own == nil {
+			return false
+		}
+		if own.Shuffled {
+			continue
+		}
+		if c.awake(ch, own) != awake || !leader.carries(r.ID, ch.producer) {
+			return false
+		}
+	}
+	return true
+}
+
+// hasOtherSource reports whether a source that does not feed leader can hold back ch.
+func (c *Combiner) hasOtherSource(ch, leader *channel) bool {
+	for i := range ch.edge.routes {
+		r := &ch.edge.routes[i]
+		if leader.edge.route(r.ID) == nil && c.awake(ch, r) > 0 {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,110 @@
+package inputtime
+
+import "slices"
+
+// Origin is a source, or an operator that assigns event time.
+type Origin struct {
+	// ID is the same in all processes of an attempt.
+	ID int
+	// Name describes the origin in messages.
+	Name        string
+	Parallelism int
+	// Bound is the out-of-orderness of its strategy in milliseconds.
+	Bound int64
+	// Assigns is true for an operator. Derived is true if that operator gets its records from other origins.
+	Assigns, Derived bool
+}
+
+// Route describes all paths from an origin to the outputs of a stage.
+type Route struct {
+	*Origin
+	// Shuffled is true if each subtask of the stage depends on all subtasks of the origin. Otherwise it depends on the
+	// subtask with its own index.
+	Shuffled bool
+	// Replaced is true if, on every path, a later origin replaces the watermarks.
+	Replaced bool
+	// MinDelay and MaxDelay bound the milliseconds by which the operators of one path hold the watermark back.
+	MinDelay, MaxDelay int64
+}
+
+// Merge adds a route to a list that has one route for each origin.
+func Merge(routes []Route, r Route) []Route {
+	i := slices.IndexFunc(routes, func(known Route) bool { return known.Origin == r.Origin })
+	if i < 0 {
+		return append(routes, r)
+	}
+	known := &routes[i]
+	shuffled := known.Shuffled || r.Shuffled
+	switch {
+	case known.Replaced:
+		*known = r
+	case !r.Replaced:
+		known.MinDelay = min(known.MinDelay, r.MinDelay)
+		known.MaxDelay = max(known.MaxDelay, r.MaxDelay)
+	}
+	known.Shuffled = shuffled
+	return routes
+}
+
+// Producer is the other end of a channel.
+type Producer struct {
+	// Edge is the index of the channel's edge among the inputs of the consumer.
+	Edge    int
+	Subtask int
+}
+
+// Topology describes the inputs of a subtask. With the zero value, all channels are independent.
+type Topology struct {
+	// Edges has, for each incoming edge, the routes to the stage of its producers.
+	Edges [][]Route
+	// Producers has an element for each channel.
+	Producers []Producer
+}
+
+// edge is an incoming edge.
+type edge struct {
+	routes []Route
+	// minLag and maxLag bound how far the edge's watermark trails the newest record of an origin. delay is the most that
+	// operators contribute. Behind a source with a bound of 5 s and a join that holds back 900 s, they are 905, 905 and 900.
+	minLag, maxLag, delay int64
+	// slack is how far the edge trails the fastest other edge if the origins of both are equally far.
+	slack int64
+}
+
+// route returns the route from an origin, or nil.
+func (e *edge) route(origin int) *Route {
+	for i := range e.routes {
+		if e.routes[i].ID == origin {
+			return &e.routes[i]
+		}
+	}
+	return nil
+}
+
+// computeLags sets the fields of the edges that follow from their routes and from the delays of the origins.
+func (c *Combiner) computeLags() {
+	for i := range c.edges {
+		e := &c.edges[i]
+		*e = edge{routes: e.routes, minLag: end}
+		for _, r := range e.routes {
+			if r.Replaced {
+				continue
+			}
+			own := max(r.Bound, c.origin(r.ID).delay)
+			e.minLag = min(e.minLag, r.MinDelay+own)
+			e.maxLag = max(e.maxLag, r.MaxDelay+own)
+			if !r.Assigns {
+				own = 0
+			}
+			e.delay = max(e.delay, r.MaxDelay+own)
+		}
+	}
+	for i := range c.edges {
+		e := &c.edges[i]
+		for j, other := range c.edges {
+			if j != i {
+				e.slack = max(e.slack, e.maxLag-other.minLag)
+			}
+		}
+	}
+}
