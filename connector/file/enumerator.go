@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -299,8 +300,7 @@ func (e *enumerator) serveWaiting() error {
 		case e.loading: // An empty assignment would end the reader's load.
 			still = append(still, subtask)
 		default:
-			// A reader that has no file must not hold back event time.
-			if err := e.ctx.Assign(subtask); err != nil {
+			if err := e.assignNothing(subtask); err != nil {
 				return err
 			}
 			still = append(still, subtask)
@@ -314,6 +314,15 @@ func (e *enumerator) serveWaiting() error {
 		e.done = nil
 	}
 	return nil
+}
+
+// assignNothing tells a reader that there is no file for it, so that it does not hold back the other readers.
+func (e *enumerator) assignNothing(subtask int) error {
+	assign := func() error { return e.ctx.Assign(subtask) }
+	if e.config.holdsTime {
+		return frontier.SendWaiting(e.ctx.Context(), frontier.ForInput, assign)
+	}
+	return assign()
 }
 
 func (e *enumerator) Snapshot(int64) (Enumeration, error) {

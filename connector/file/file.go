@@ -48,6 +48,7 @@ type sourceConfig struct {
 	quiet        time.Duration
 	skipVanished bool
 	reread       bool
+	holdsTime    bool
 	resumed      []string
 	undecodable  func(Undecodable) error
 	skip         bool
@@ -159,6 +160,13 @@ func Watch(every time.Duration) Option {
 		c.every = every
 	}
 }
+
+// HoldEventTime makes a source with [Watch] hold event time at the end of its files until the next file arrives, as a quiet
+// Kafka partition does. If the watermark strategy has Idle, the source becomes idle at the first scan after that timeout.
+//
+// By default, a source without unread files is idle at once. The other inputs of a join or a union then move on, and the
+// records of a delayed file are late. The option has no effect on a bounded source.
+func HoldEventTime() Option { return func(c *sourceConfig) { c.holdsTime = true } }
 
 // Remember sets how long a source with [Watch] remembers the paths that it has discovered. It
 // remembers the files that were modified at most d before the newest file. A new file that is older

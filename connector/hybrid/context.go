@@ -119,6 +119,9 @@ func (c typedContext[S]) Assign(subtask int, splits ...S) error {
 	if c.noMoreSent[subtask] && len(splits) > 0 {
 		return fmt.Errorf("split %s is assigned to reader %d after NoMoreSplits, and may never be read", splits[0].SplitID(), subtask)
 	}
+	if len(splits) == 0 && !c.last {
+		return awaitSwitch(c.outer, subtask)
+	}
 	all, err := encode(c.member, c.began, c.codec, splits)
 	if err != nil {
 		return err

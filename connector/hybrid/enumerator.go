@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -141,7 +142,7 @@ func (e *enumerator[T]) HandleSourceEvent(subtask int, event any) error {
 			return e.lead(subtask, ev.lowest)
 		}
 		e.finished[subtask] = true
-		if err := e.ctx.Assign(subtask); err != nil { // so that the reader does not hold back event time
+		if err := awaitSwitch(e.ctx, subtask); err != nil {
 			return err
 		}
 		return e.switchOver()
@@ -176,6 +177,11 @@ func (e *enumerator[T]) lead(subtask, lowest int) error {
 	if next < current {
 		return e.ctx.SendEvent(subtask, noMoreEvent{next})
 	}
+	return e.join(subtask)
+}
+
+// join adds a reader that has begun the current source to the enumerator of that source.
+func (e *enumerator[T]) join(subtask int) error {
 	e.joined[subtask] = true
 	return e.fail(e.inner.AddReader(subtask))
 }
@@ -243,12 +249,25 @@ func (e *enumerator[T]) next(position []byte) error {
 	if err := e.begin(nil); err != nil {
 		return err
 	}
+	// All readers must await their assignment before one of them gets a split, or they would follow its event time.
 	for _, subtask := range e.ctx.Readers() {
-		if err := e.lead(subtask, e.state.Member); err != nil {
+		begin := func() error { return e.ctx.SendEvent(subtask, beginEvent{e.state.Member, position}) }
+		if err := frontier.SendWaiting(e.ctx.Context(), frontier.ForAssignment, begin); err != nil {
+			return err
+		}
+	}
+	for _, subtask := range e.ctx.Readers() {
+		if err := e.join(subtask); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// awaitSwitch tells a reader that the current source, which is not the last, has no split for it. The reader then does
+// not hold back the other readers, but keeps the source from being idle.
+func awaitSwitch(ctx connector.EnumeratorContext[Split], subtask int) error {
+	return frontier.SendWaiting(ctx.Context(), frontier.ForSwitch, func() error { return ctx.Assign(subtask) })
 }
 
 func (e *enumerator[T]) Snapshot(checkpoint int64) (Enumeration, error) {

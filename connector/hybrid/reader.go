@@ -194,7 +194,7 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 func (r *reader[T]) CaughtUp(split string) (time.Time, bool) {
 	if split == "" {
 		if r.inner == nil || r.ended {
-			return time.Time{}, false
+			return time.Time{}, true
 		}
 		return r.inner.CaughtUp("")
 	}

@@ -139,7 +139,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.weir_job }} drops {{ $value | humanizePercentage }} of its records as late."
-          description: Raise the delay of the watermark strategy or the allowed lateness, or send late records to a side output.
+          description: The warning in the log names the cause and its remedy. A side output keeps late records.
 
       - alert: WeirSkippedRecords
         expr: increase(weir_dropped_records_total{reason="skipped"}[15m]) > 0

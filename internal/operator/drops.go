@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -16,19 +17,19 @@ import (
 // Late handles the late records of one input.
 type Late struct {
 	// Drops is nil if the records go to a side output with a consumer.
-	Drops *health.Drops
-	op    *Keyed
-	side  *stage.Emitter
-	cause string
+	Drops        *health.Drops
+	op           *Keyed
+	side         *stage.Emitter
+	missed, keep string
 }
 
-// NewLate returns a handler that sends late records to a tag, which may be empty. cause explains in the
-// log why a record is dropped, and has a %s for the time that it has missed.
-func (k *Keyed) NewLate(tag, cause string) Late {
+// NewLate returns a handler that sends late records to a tag, which may be empty. The other arguments are for the
+// log: missed has a %s for the time that a record has missed, and keep names the options that keep such records.
+func (k *Keyed) NewLate(tag, missed, keep string) Late {
 	if side := k.Sides[tag]; side.Connected() {
 		return Late{op: k, side: side}
 	}
-	return Late{op: k, cause: cause, Drops: health.DropsOf(k.Context.Context, health.Late)}
+	return Late{op: k, missed: missed, keep: keep, Drops: health.DropsOf(k.Context.Context, health.Late)}
 }
 
 // Add counts a record of the current key that has arrived after the time closed, and passes it on or logs it.
@@ -38,18 +39,39 @@ func (l *Late) Add(record erased.Ref, ts, closed int64) {
 		l.side.Emit(record, ts)
 	}
 	if l.Drops.NeedsExample() {
-		l.Drops.SetExample(DescribeRecord(l.op.CurrentKey(), ts), l.explain(closed))
+		l.Drops.SetExample(DescribeRecord(l.op.CurrentKey(), ts), l.explain(ts, closed))
 	}
 	l.Drops.Add(1)
 }
 
-// explain returns why a record that has missed the time closed is dropped.
-func (l *Late) explain(closed int64) string {
-	cause := fmt.Sprintf(l.cause, humanize.EventTime(closed))
+// explain returns why a record with the time ts, which has missed the time closed, is dropped.
+func (l *Late) explain(ts, closed int64) string {
+	cause := fmt.Sprintf(l.missed, humanize.EventTime(closed))
+	cause += "; " + describeCause(l.op.Context.ExplainLate(ts))
+	cause += "; to keep late records, use " + l.keep + " and stream.SideOutput"
 	if r := l.op.Context.Restore; r != nil && r.Watermark != nil && *r.Watermark == l.op.Watermark {
 		cause += "; the watermark is still that of the snapshot, and " + snapshot.DiscardRemedy
 	}
 	return cause
+}
+
+// describeCause names a cause of late records and its remedy.
+func describeCause(cause inputtime.Cause, origin string) string {
+	switch cause {
+	case inputtime.Disorder:
+		return "the records within a split of " + origin + " are further out of order than its watermark strategy allows: " +
+			"raise the bound of the watermark strategy, or, if an upstream job writes them while it catches up, " +
+			"add Align to the sources of that job"
+	case inputtime.Idleness:
+		return "event time moved on while " + origin + ", or one of its splits, was idle: " +
+			"raise or remove the timeout of Idle, or pass file.HoldEventTime to a source that watches files"
+	case inputtime.Mixing:
+		return "several partitions or files were mixed before " + origin + " assigned event time: " +
+			"pass the watermark strategy to stream.From, which has a watermark for each split"
+	}
+	return "no split is out of order or was idle in this run: " +
+		"if the split is new, add AwaitDiscovery or OrderFiles to the watermark strategy; " +
+		"if an operator emits records with earlier times, raise the bound of the watermark strategy"
 }
 
 // DescribeRecord identifies a record by its key and its event time.

@@ -40,6 +40,7 @@ func (e *enumerator) Send(subtask int, ev stage.SourceEvent) error {
 		e.assigned.add(subtask, ev.Splits)
 	}
 	ev.Seq, ev.FirstWatermark = e.frontier.Send(subtask), e.frontier.Sending()
+	ev.Wait = e.frontier.SendingWait()
 	send := func() { e.readers[subtask].PostEvent(ev) }
 	if e.held {
 		e.outbox = append(e.outbox, send)

@@ -75,9 +75,11 @@ func (t *Task) advance() error {
 		t.Contexts[t.at].Metrics.Watermark.Store(t.target)
 		t.at++
 	}
-	for _, w := range t.Outputs {
-		w.Control(Element{Kind: Watermark, Time: t.target})
+	if t.target == math.MaxInt64 {
+		t.setAsleep(true)
 	}
+	t.sendNotices()
+	t.control(Element{Kind: Watermark, Time: t.target})
 	if t.again {
 		t.target, t.again, t.at = t.wm, false, 0
 		return nil

@@ -19,9 +19,6 @@ type TimeAssigner interface {
 // assignerHead is the input side of a task whose first operator is a TimeAssigner.
 type assignerHead struct {
 	TimeAssigner
-	// idle holds the status of each input. The combiner cannot tell it, because it takes an input without event time
-	// for one that has ended.
-	idle []bool
 	// wm and allIdle are the event time of the inputs. changed is true until the operator has been asked about it.
 	wm      int64
 	allIdle bool
@@ -34,22 +31,16 @@ func (t *Task) prepareAssigner() {
 		return
 	}
 	// A restored watermark precedes the first record.
-	t.assigner = &assignerHead{TimeAssigner: op, idle: make([]bool, len(t.Inputs)), wm: t.wm, changed: true}
+	t.assigner = &assignerHead{TimeAssigner: op, wm: t.wm, changed: true}
 	op.OnForward(func(wm int64) error { return t.forwardAssigned(wm, false) })
-}
-
-// noteStatus records the idle status of an input. a may be nil.
-func (a *assignerHead) noteStatus(input int, idle bool) {
-	if a != nil {
-		a.idle[input] = idle
-	}
 }
 
 // noteInputTime records a change of the inputs' event time.
 func (t *Task) noteInputTime(wm int64) {
 	a, allIdle := t.assigner, true
-	for i, idle := range a.idle {
-		allIdle = allIdle && (idle || t.ended[i])
+	// The combiner as a whole takes an input without event time for one that has ended.
+	for i, ended := range t.ended {
+		allIdle = allIdle && (ended || t.combiner.ChannelIdle(i))
 	}
 	a.changed = a.changed || wm != a.wm || allIdle != a.allIdle
 	a.wm, a.allIdle = wm, allIdle

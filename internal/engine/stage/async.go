@@ -114,9 +114,8 @@ func (t *Task) emitResults() (did bool, err error) {
 func (t *Task) fence(wm int64, idle bool) {
 	t.async.Fence(wm)
 	t.async.idle = idle
-	if t.idle && !idle && !t.outputClosed() {
-		t.idleNext = false
-		t.setIdle(false)
+	if !idle {
+		t.becomeActive()
 	}
 }
 

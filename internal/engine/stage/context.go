@@ -155,6 +155,8 @@ type Restore struct {
 	Ended bool
 	// Loaded is true if all subtasks of a source had emitted the initial load.
 	Loaded bool
+	// LoadedOnce is like Loaded, for a source that must report the end of its load again.
+	LoadedOnce bool
 	// RepeatRows is true if the operator is computed again, or if a consumer needs all its rows.
 	// An operator with graph.StoredRows then emits them before it passes on the end of the load or, without
 	// TablePlan.AwaitsReload, any barrier.

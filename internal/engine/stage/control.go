@@ -191,5 +191,6 @@ func (t *Task) drain() error {
 		return nil
 	}
 	t.closing = true
+	t.initial.complete = t.initial.complete || t.Contexts[0].LoadedBeforeRestore()
 	return t.beginAdvance(math.MaxInt64)
 }

@@ -43,6 +43,7 @@
 // flushpolicy.go decides when output is sent; docs/internals/flow-control.md explains them together.
 // advance.go lets a barrier pass while timers fire, and async.go lets a barrier pass while an operator is not ready.
 // assigner.go replaces the event time of the inputs with that of the first operator.
+// notices.go tells later tasks when a source falls idle or wakes up.
 // restoredtime.go withdraws the watermark that functions see after a restore.
 // initialload.go tracks the end of the initial load, and pauses the input that waits for it.
 // backlog.go tracks the end of the backlog of each start.

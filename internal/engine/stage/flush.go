@@ -16,6 +16,7 @@ func (t *Task) flush(scope flushScope, cause flushCause) error {
 	if err := t.each(Operator.Flush); err != nil || scope == flushChain {
 		return err
 	}
+	t.sendNotices()
 	for _, w := range t.Outputs {
 		w.Flush()
 	}

@@ -113,8 +113,8 @@ func (t *Task) mayDefer(input int, e Element) bool {
 // not pass it, or after the buffer timeout.
 func (t *Task) deferWatermark(input int, e Element, now time.Time) {
 	t.rejoiners[input].observe(t.Inputs[input], e, t.combiner.Watermark())
-	change := t.combiner.Advance(input, e.Time)
-	if change.Advanced {
+	advanced := t.combiner.Advance(input, e.Time)
+	if advanced {
 		t.flushing.deferWatermark(now)
 	}
 }

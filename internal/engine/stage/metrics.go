@@ -45,6 +45,8 @@ type SlowestSplit struct {
 	AwaitsDiscovery bool
 	// AwaitsRedelivery is true while event time waits for a queue to repeat its messages.
 	AwaitsRedelivery bool
+	// AwaitsInput is true if the subtask has no split, and holds event time until the next one.
+	AwaitsInput bool
 }
 
 // Successor returns the metrics for a task that replaces this one. The counters and histograms

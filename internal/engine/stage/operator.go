@@ -2,6 +2,7 @@ package stage
 
 import (
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 )
 
 // Factory creates the operators of one node of the graph. All subtasks and attempts share the
@@ -78,8 +79,7 @@ type Source interface {
 	// Join is called before any operator is opened, with the context that Open receives. Aligned
 	// sources therefore wait for a source that is slow to open.
 	Join(c *Context)
-	// OnActive gives the source the function to call before it emits the
-	// first record after Watermark said it was idle.
+	// OnActive gives the source the function to call before it emits records. The function ends the idle status.
 	OnActive(func())
 	// Poll emits at most one batch. If forward is true, the stage must call Watermark next. It also does so
 	// after connector.Nothing. After connector.Held it waits in the same way, but leaves the watermark to its interval.
@@ -112,6 +112,8 @@ type SourceEvent struct {
 	Splits [][]byte
 	// FirstWatermark precedes all records of Splits. It is nil if it is unknown.
 	FirstWatermark *int64
+	// Wait accompanies empty Splits or Custom.
+	Wait frontier.Wait
 	// NoMoreSplits is true if no further splits will be assigned.
 	NoMoreSplits bool
 	// FirstSplitsAssigned follows the splits that the enumerator has restored or found at its start. The

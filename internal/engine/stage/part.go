@@ -28,8 +28,8 @@ type Part struct {
 	Interrupted bool
 	// Ended is true if all input precedes the barrier and has been processed.
 	Ended bool
-	// Loaded is as in snapshot.Subtask.
-	Loaded bool
+	// Loaded and LoadedOnce are as in snapshot.Subtask.
+	Loaded, LoadedOnce bool
 	// Table is as in snapshot.Operator. The task sets it.
 	Table snapshot.Table
 	// Expiry is nil unless the operator has event-time windows.

@@ -20,6 +20,8 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	}
 	out := &stage.Restore{States: op.States, SplitFormat: op.SplitFormat, Ended: inputEnded(op, subtask, parallelism)}
 	out.Loaded, out.RepeatRows = r.Loaded(n.ID), r.repeats(n.ID)
+	out.LoadedOnce = len(op.Subtasks) > 0 &&
+		!slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.LoadedOnce })
 	if !reassignsSplits(n) {
 		out.Splits = splitsFor(op, subtask, parallelism)
 	}

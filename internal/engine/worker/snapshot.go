@@ -238,6 +238,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 	}
 	op.Subtasks[0].MaxEventTime = p.MaxEventTime
 	op.Subtasks[0].Loaded = p.Loaded
+	op.Subtasks[0].LoadedOnce = p.LoadedOnce
 	op.Subtasks[0].EventTime = p.EventTime
 	if node.Rows != graph.NoRows || node.ReloadsTables {
 		op.Table = new(p.Table)

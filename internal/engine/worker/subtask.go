@@ -12,6 +12,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -29,6 +30,8 @@ type SubtaskConfig struct {
 	Waker       *stage.Waker
 	Intake      *stage.Intake
 	Utilization *stage.Utilization
+	// Producers has the other end of each input.
+	Producers []inputtime.Producer
 	// Outputs are the edges that leave the stage.
 	Outputs []Output
 	// Metrics has an entry for each operator of the stage, by operator ID.
@@ -101,6 +104,8 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads, Epoch: w.epochConfig(s.stage, &c),
 		OnCaughtUp: w.cfg.OnCaughtUp,
 	}
+	task.Topology = w.timeRoutes.topology(s.stage, c.Producers)
+	task.Origin = w.timeRoutes.origins[s.stage]
 	ops, contexts := map[*graph.Node]stage.Operator{}, map[*graph.Node]*stage.Context{}
 	for _, n := range s.stage.Nodes {
 		op := n.BodyIn(w.cfg.Plan.JSONForm).(stage.Factory).NewOperator()

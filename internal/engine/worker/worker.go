@@ -75,6 +75,7 @@ type Worker struct {
 	limits map[string]*stage.Limit
 	// feedsEventTime holds the time origins of the operators that use event time.
 	feedsEventTime map[*graph.Node]bool
+	timeRoutes     timeRoutes
 	shared         sharedFiles
 	// packer is nil if each file is stored separately.
 	packer *snapshot.Packer
@@ -104,6 +105,7 @@ func New(c Config) (*Worker, error) {
 	w.restores = newRestoreLimit()
 	w.reader = newRestoreReader(&c)
 	w.writes = newWriteTurns()
+	w.timeRoutes = newTimeRoutes(c.Plan)
 	if !c.Slot {
 		w.gates = newGates(c.Plan)
 	}

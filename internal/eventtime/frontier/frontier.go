@@ -20,6 +20,8 @@
 //
 // An enumerator that knows where its unassigned splits begin holds Released there; see [Order].
 //
+// A subtask without splits can keep the source active; see [Wait].
+//
 // All subtasks emit the same Released value. It therefore does not matter
 // downstream which subtask gets a new split, or whether that subtask was idle.
 package frontier
@@ -44,6 +46,10 @@ type Report struct {
 	Idle    bool
 	// Seq is the number of the last enumerator event that the report reflects.
 	Seq int64
+	// Wait is why the subtask has no splits. A subtask that follows the others reports Idle.
+	Wait Wait `json:",omitzero"`
+	// Floor is the event time that the subtask had reached at the last switch of a hybrid source.
+	Floor int64
 }
 
 type member struct {
@@ -92,6 +98,12 @@ type Frontier struct {
 	// the last finished round.
 	idleSince, discoveredAt time.Time
 	last                    lastRound
+
+	// wait is the argument of SendWaiting during the call, and followed is true from the first call.
+	wait     Wait
+	followed bool
+	// lastReader is a subtask that is not idle or, if all are, the last one that was not.
+	lastReader int
 }
 
 // New returns the frontier of a source with the given number of subtasks.
@@ -110,7 +122,7 @@ func (f *Frontier) Join(subtask int, wanted bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	m := &f.members[subtask]
-	m.Report, m.left = Report{Lowest: none, Emitted: none, Seq: m.sent}, false
+	m.Report, m.left = Report{Lowest: none, Emitted: none, Floor: none, Seq: m.sent}, false
 	f.wanted = wanted
 	f.epoch++
 	f.reached = none
@@ -153,7 +165,7 @@ func (f *Frontier) update() {
 	lowest, emitted := int64(unlimited), int64(unlimited)
 	idleLowest, idleEmitted := int64(none), int64(none)
 	active, waiting := false, f.hold
-	for _, m := range f.members {
+	for i, m := range f.members {
 		waiting = min(waiting, m.unreported())
 		switch {
 		case m.left:
@@ -161,6 +173,7 @@ func (f *Frontier) update() {
 			idleLowest, idleEmitted = max(idleLowest, m.Lowest), max(idleEmitted, m.Emitted)
 		default:
 			active = true
+			f.lastReader = i
 			lowest = min(lowest, m.Lowest)
 			emitted = min(emitted, m.Emitted)
 		}

@@ -10,8 +10,8 @@ type lastRound struct {
 	isDue, done bool
 }
 
-// CaughtUp is called by a subtask that awaits discovery, after it has reported the event time at the end of its backlog.
-// It reports whether Released includes the backlogs of all subtasks.
+// CaughtUp is called by each subtask, after it has reported the event time at the end of its backlog.
+// It reports whether Released and Progress include the backlogs of all subtasks.
 func (f *Frontier) CaughtUp(subtask int) (released bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -19,11 +19,13 @@ func (f *Frontier) CaughtUp(subtask int) (released bool) {
 	reading := slices.ContainsFunc(f.members, func(m member) bool { return !m.caughtUp && !m.left })
 	if !f.last.isDue && !reading && f.started && !f.inFlight() {
 		f.last.isDue = true
-		close(f.last.due)
+		if f.wanted {
+			close(f.last.due)
+		}
 	}
-	return f.last.isDue && (f.last.done || !f.discovers) && !f.inFlight()
+	return f.last.isDue && (f.last.done || !f.discovers || !f.wanted) && !f.inFlight()
 }
 
-// LastRoundDue returns a channel that is closed when all subtasks have called CaughtUp. The enumerator should
-// then not wait for its next discovery.
+// LastRoundDue returns a channel that is closed when all subtasks have called CaughtUp, if they use the rounds.
+// The enumerator should then not wait for its next discovery.
 func (f *Frontier) LastRoundDue() <-chan struct{} { return f.last.due }

@@ -13,6 +13,7 @@ type Shared interface {
 	Emitted() int64
 	Released() (watermark int64, limited, idle bool)
 	QuietAt(d time.Duration) time.Time
+	Progress(subtask int) Progress
 }
 
 // View is what one subtask can learn from a Frontier at one moment.
@@ -25,6 +26,9 @@ type View struct {
 	QuietFor time.Duration
 	// Seq is the Seq of the subtask's last report.
 	Seq int64
+	// Progress is valid if Followed is true; see Frontier.Followed.
+	Followed bool     `json:",omitzero"`
+	Progress Progress `json:",omitzero"`
 }
 
 // Views returns the view of each subtask.
@@ -36,9 +40,14 @@ func (f *Frontier) Views() []View {
 	if !f.idleSince.IsZero() && !f.discoveredAt.IsZero() && !f.inFlight() {
 		v.QuietAt, v.QuietFor = f.discoveredAt.UnixMilli(), f.discoveredAt.Sub(f.idleSince)
 	}
+	if f.followed {
+		v.Followed = true
+		v.Progress = f.progressLocked()
+	}
 	views := make([]View, len(f.members))
 	for i, m := range f.members {
 		v.Seq = m.Seq
+		v.Progress.Relieved = f.followed && f.lastReader != i
 		views[i] = v
 	}
 	return views
@@ -79,7 +88,7 @@ type Replica struct {
 
 // NewReplica returns a replica. forward must not block, and must deliver the changes in order.
 func NewReplica(forward func(Change)) *Replica {
-	first := Report{Lowest: none, Emitted: none}
+	first := Report{Lowest: none, Emitted: none, Floor: none}
 	return &Replica{forward: forward, view: View{Emitted: none, Released: none}, own: first, sent: first}
 }
 
@@ -136,6 +145,7 @@ func (r *Replica) Update(v View) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.view = v
+	r.wanted = r.wanted || v.Followed
 }
 
 // Emitted implements Shared.
@@ -160,6 +170,20 @@ func (r *Replica) QuietAt(d time.Duration) time.Time {
 		return time.Time{}
 	}
 	return time.UnixMilli(r.view.QuietAt)
+}
+
+// Progress implements Shared.
+func (r *Replica) Progress(int) Progress {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.view.Followed {
+		return Progress{Reached: none, Floor: none}
+	}
+	p := r.view.Progress
+	if !r.stillIdle() { // The subtask must not fall idle because of an old view.
+		p.Quiet, p.Relieved = false, false
+	}
+	return p
 }
 
 // stillIdle reports whether the subtask is idle and has received no event since the view was taken.

@@ -1,7 +1,7 @@
 package splittime
 
-// Combiner computes the watermark of an operator from the watermarks of its input channels. Create
-// it with NewCombiner. It is not safe for concurrent use.
+// Combiner computes the watermark of a source subtask from those of its splits, which it calls channels. Package
+// inputtime does that for operators. Create it with NewCombiner. It is not safe for concurrent use.
 //
 // The output is the minimum over the active channels, and it never decreases. An idle channel is
 // excluded. A channel that becomes active while it is behind the output counts again once it has
@@ -54,9 +54,6 @@ func (c *Combiner) Watermark() int64 { return c.output }
 
 // Idle reports whether no channel is active although some have not ended.
 func (c *Combiner) Idle() bool { return c.idle }
-
-// Active reports whether channel i is neither idle nor ended.
-func (c *Combiner) Active(i int) bool { return c.channels[i].state == active }
 
 // Advance records that channel i has reached watermark. A watermark that does not exceed the
 // channel's previous watermark is ignored. Advance(i, End) is the same as Ended(i).

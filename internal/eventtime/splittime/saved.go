@@ -8,7 +8,26 @@ type Saved struct {
 	Strategy string `json:"strategy"`
 	// Splits omits the splits that neither have a watermark nor are idle.
 	Splits []Split `json:"splits,omitempty"`
+	// Finished is nil if a source subtask has nothing to store beyond its splits, and for an assigner.
+	Finished *Finished `json:"finished,omitempty"`
+	// Delay is how far the watermark of an assigner trails the times of its input, in milliseconds, or 0 if it is unknown.
+	Delay int64 `json:"delay,omitempty"`
 }
+
+// Finished is the event time that outlasts the splits of a source subtask.
+type Finished struct {
+	// Watermark is the highest of the finished splits, or math.MinInt64. It applies while the subtask has no split.
+	Watermark int64 `json:"watermark"`
+	// Floor is the event time at the last switch of a hybrid source, or nil. It also applies to later splits.
+	Floor *int64 `json:"floor,omitempty"`
+	// Idle is true if the subtask had no split and was idle.
+	Idle bool `json:"idle,omitempty"`
+	// QuietSince is the wall clock in milliseconds since which the subtask has waited for a split, or 0.
+	QuietSince int64 `json:"quiet_since,omitempty"`
+}
+
+// RestoreFinished raises the result of Finished.
+func (s *Tracker) RestoreFinished(watermark int64) { s.finished = max(s.finished, watermark) }
 
 // Split is the event time of one split.
 type Split struct {
@@ -63,6 +82,7 @@ func (s *Tracker) Restore(saved Split) {
 	}
 	s.combined.raise(sp.channel, min(saved.Watermark, End-1))
 	sp.wasIdle, sp.quietSince = saved.Idle && !sp.hadRecords, saved.QuietSince
+	sp.slept = sp.slept || sp.wasIdle
 	if sp.quietSince != 0 { // The next confirmation applies the stored time.
 		sp.confirmed = time.Time{}
 	}

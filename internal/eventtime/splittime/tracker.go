@@ -45,6 +45,9 @@ type Tracker struct {
 	idleChecked time.Time
 	// wall is the argument of the last FollowWallClock.
 	wall int64
+	// finished is the highest watermark of the released splits.
+	finished  int64
+	lastBatch Batch
 }
 
 // split tracks the generator and the quiet time of one split.
@@ -58,6 +61,8 @@ type split struct {
 	sawRecords bool
 	// hadRecords is true after the first record. Until then, wasIdle is true if the split was restored as idle.
 	hadRecords, wasIdle bool
+	// slept is true from the split's idle status until its next record.
+	slept bool
 	// quietSince is the restored Split.QuietSince. It applies until hadRecords is true.
 	quietSince int64
 	// confirmed is the reader's confirmation up to which quiet has counted, or zero.
@@ -76,6 +81,7 @@ func NewTracker(s Strategy) *Tracker {
 		placeholder: &split{sawRecords: true},
 		reported:    None,
 		limit:       End,
+		finished:    None,
 	}
 }
 
@@ -94,6 +100,16 @@ func (s *Tracker) Unassigned() {
 		s.combined.SetIdle(0)
 	}
 }
+
+// AwaitSplits reverses Unassigned. The subtask must have no splits.
+func (s *Tracker) AwaitSplits() {
+	*s.placeholder = split{sawRecords: true}
+	s.withoutSplits = 0
+	s.combined.SetActive(0)
+}
+
+// Finished returns the highest watermark of the splits that were released, or None.
+func (s *Tracker) Finished() int64 { return s.finished }
 
 // Waiting returns how long the subtask has held back the output without having a split, as counted
 // by Tick. It returns 0 if the subtask has a split or Unassigned was called.
@@ -114,6 +130,7 @@ func (s *Tracker) Release(id string) {
 		return
 	}
 	s.raise(sp)
+	s.finished = max(s.finished, s.combined.channels[sp.channel].watermark)
 	if len(s.order) == 1 {
 		*s.placeholder, s.withoutSplits = split{quiet: sp.quiet, sawRecords: sp.sawRecords}, 0
 		s.combined.channels[0] = s.combined.channels[sp.channel]
@@ -182,6 +199,8 @@ func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int6
 		return Step{}
 	}
 	sp := s.get(id)
+	s.lastBatch = Batch{Watermark: s.combined.channels[sp.channel].watermark, Woke: sp.slept}
+	sp.slept = false
 	sp.sawRecords = true
 	sp.hadRecords = true
 	sp.wasIdle = false
@@ -210,6 +229,19 @@ func (s *Tracker) OnBatch(id string, vals erased.Slice, times []int64, wall int6
 	return step
 }
 
+// Batch describes the records of one call of OnBatch.
+type Batch struct {
+	// Watermark is that of the split before the records.
+	Watermark int64
+	// Woke is true if the split has been idle since its previous records.
+	Woke bool
+	// Disordered is true if a record is at or before Watermark.
+	Disordered bool
+}
+
+// LastBatch describes the records of the last OnBatch.
+func (s *Tracker) LastBatch() Batch { return s.lastBatch }
+
 // Ahead returns the number of records so far that were more than an hour ahead of the wall clock,
 // whether or not they advanced the watermark.
 func (s *Tracker) Ahead() int64 { return s.ahead }
@@ -226,6 +258,7 @@ func (s *Tracker) offer(sp *split, vals erased.Slice, times []int64, wall int64,
 	for _, t := range rest {
 		lowest, highest = min(lowest, t), max(highest, t)
 	}
+	s.lastBatch.Disordered = lowest != None && lowest <= s.lastBatch.Watermark
 	limit := s.strategy.limit(wall)
 	var cut bool
 	switch g, isBounded := sp.generator.(*bounded); {
@@ -303,6 +336,7 @@ func (s *Tracker) raise(sp *split) {
 // idleIfQuiet marks a split as idle if it has been quiet for the idle timeout.
 func (s *Tracker) idleIfQuiet(sp *split) {
 	if !sp.sawRecords && sp.quiet >= s.strategy.Idle {
+		sp.slept = true
 		s.combined.SetIdle(sp.channel)
 	}
 }

@@ -132,7 +132,8 @@ func (s *sharedTime) run(ctx context.Context) {
 		}
 		for _, source := range s.sources {
 			source.sendLimits()
-			if elapsed%unwantedViewInterval == 0 || source.wanted && elapsed%viewInterval == 0 {
+			wanted := source.wanted || source.frontier.Followed()
+			if elapsed%unwantedViewInterval == 0 || (wanted && elapsed%viewInterval == 0) {
 				source.sendViews()
 			}
 		}

@@ -138,7 +138,8 @@ func (b *barrier) decode() *stage.Barrier {
 type sourceEvent struct {
 	Seq                               int64
 	Splits                            [][]byte
-	FirstWatermark                    *int64 `json:",omitzero"`
+	Wait                              frontier.Wait `json:",omitzero"`
+	FirstWatermark                    *int64        `json:",omitzero"`
 	NoMoreSplits, FirstSplitsAssigned bool
 	Custom                            *[]byte
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 )
 
@@ -103,6 +104,7 @@ func (in *inputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 			in.accounts = append(in.accounts, &queues[from].account)
 			in.intake.AddQueue()
 			c.Inputs, c.Second = append(c.Inputs, queues[from]), append(c.Second, e.Edge.Second)
+			c.Producers = append(c.Producers, inputtime.Producer{Edge: e.Port, Subtask: from})
 			in.channels++
 		}
 	}
@@ -139,6 +141,8 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 			q.lastBarrier, q.carrier = b.ID, b.Carrier
 			e.Barrier, err = in.arrived(&b)
 		}
+	case stage.Notices:
+		e.Notices, err = parseNotices(payload)
 	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.CaughtUp:
 	default:
 		err = frame.ErrMalformed

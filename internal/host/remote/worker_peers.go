@@ -41,12 +41,10 @@ func (p *peers) run(ctx context.Context) {
 	if p.frontier == nil {
 		return
 	}
-	interval := unwantedViewInterval
-	if p.frontier.Wanted() {
-		interval = viewInterval
-	}
-	for backoff.Sleep(ctx, interval) {
-		p.frontier.Flush()
+	for elapsed := viewInterval; backoff.Sleep(ctx, viewInterval); elapsed += viewInterval {
+		if p.frontier.Wanted() || elapsed%unwantedViewInterval == 0 {
+			p.frontier.Flush()
+		}
 	}
 }
 

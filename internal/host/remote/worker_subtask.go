@@ -108,7 +108,7 @@ func (s *subtask) obey(c *command) error {
 		}
 		e := c.Event
 		s.task.PostEvent(stage.SourceEvent{
-			Seq: e.Seq, Splits: e.Splits, FirstWatermark: e.FirstWatermark,
+			Seq: e.Seq, Splits: e.Splits, FirstWatermark: e.FirstWatermark, Wait: e.Wait,
 			NoMoreSplits: e.NoMoreSplits, FirstSplitsAssigned: e.FirstSplitsAssigned, Custom: custom,
 		})
 	default:

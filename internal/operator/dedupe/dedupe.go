@@ -104,8 +104,8 @@ func (o *dedupeOp) Open(c *stage.Context) error {
 	err := o.Keyed.Open(c)
 	o.duplicates = c.Metrics.Counter("duplicatesDropped")
 	if o.spec.eventTime {
-		o.late = o.NewLate(o.spec.lateTag, "the watermark, less the allowed lateness, had reached %s; raise the bound of the watermark strategy, "+
-			"pass stream.AllowedLateness to Dedupe, or keep such records with stream.LateTo and stream.SideOutput")
+		o.late = o.NewLate(o.spec.lateTag, "the watermark, less the allowed lateness, had reached %s",
+			"stream.AllowedLateness, or stream.LateTo")
 	}
 	if _, changed := o.ChangedDetail("passed"); err != nil || !changed {
 		return err

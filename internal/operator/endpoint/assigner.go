@@ -65,6 +65,10 @@ type assignerOp struct {
 	kept []int
 	// idle is the status that the stage has last been given.
 	idle bool
+	// inputIdle is the last argument of Watermark.
+	inputIdle bool
+	causes    lateCauses
+	delay     assignerDelay
 	// lost is why no watermark was restored, until warnIfStanding has nothing more to do. Otherwise it is "".
 	lost string
 	// awaitsFirst is true from a restore until the first record. resumed is then the restored watermark, or None.
@@ -83,6 +87,7 @@ func (o *assignerOp) Open(c *stage.Context) error {
 	if c.Batch {
 		o.strategy = o.strategy.TimestampsOnly()
 	}
+	o.delay.newest = watermark.None
 	o.clock = newPollClock(c.WatermarkInterval)
 	o.splits = newTracker(o.strategy)
 	o.EnterUserCode() // the constructor of the watermark generator
@@ -108,6 +113,7 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 	if o.awaitsFirst && vals.Len > 0 {
 		o.checkFirstBatch(times)
 	}
+	o.delay.observe(o.Context, in.Times)
 	records := o.rows.Layout.Records
 	for from := 0; from < vals.Len; {
 		n, err := o.pass(records.Sub(vals, from, vals.Len), times[from:])
@@ -138,7 +144,8 @@ func (o *assignerOp) stamp(in *stage.Rows) (vals erased.Slice, times []int64, er
 // pass emits the records up to the point at which the watermark must be forwarded, and returns their number.
 func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 	o.EnterUserCode() // the watermark generator
-	step := o.splits.OnBatch(inputSplit, vals, times, o.Context.Now())
+	now := o.Context.Now()
+	step := o.splits.OnBatch(inputSplit, vals, times, now)
 	if step.Forward {
 		o.splits.Advance()
 	}
@@ -149,6 +156,7 @@ func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 			return 0, err
 		}
 	}
+	o.causes.observe(o.Context, o.splits, now)
 	n = step.Taken
 	if err := o.Main.Pass(o.rows.Layout.Records.Sub(vals, 0, n), times[:n], nil); err != nil || !step.Forward {
 		return n, err
@@ -163,6 +171,10 @@ func (o *assignerOp) Watermark(inputIdle, reading bool) (wm int64, idle bool) {
 		return watermark.End, false
 	}
 	c := o.Context
+	if o.inputIdle && !inputIdle && o.splits.Idle() { // The subtask wakes up with its input, before the first record.
+		o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: watermark.None})
+	}
+	o.inputIdle = inputIdle
 	o.EnterUserCode() // the watermark generator
 	o.splits.Tick(o.quietClock(), reading)
 	o.splits.FollowWallClock(c.Now())
@@ -170,6 +182,7 @@ func (o *assignerOp) Watermark(inputIdle, reading bool) (wm int64, idle bool) {
 	o.LeaveUserCode()
 	wm = o.splits.Watermark()
 	o.idle = o.splits.Idle() || inputIdle && o.strategy.WallClockLag() == 0
+	o.delay.update(c, wm, o.idle)
 	o.ahead.publish(c.Metrics, o.splits)
 	publishSlowest(c.Metrics, stage.SlowestSplit{Watermark: wm}, !o.idle)
 	o.warnIfStanding()

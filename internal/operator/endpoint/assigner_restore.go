@@ -18,6 +18,7 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 		own.Watermark, own.QuietSince = t.Watermark, t.QuietSince
 	}
 	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
+	saved.Delay = o.delay.measured
 	return stage.Part{EventTime: &saved}, nil
 }
 
@@ -50,6 +51,7 @@ func (o *assignerOp) restore(from *stage.Restore) {
 			return
 		}
 		stored = append(stored, times...)
+		o.delay.measured = max(o.delay.measured, s.EventTime.Delay)
 	}
 	o.resumed = splittime.Combine(stored)
 	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})

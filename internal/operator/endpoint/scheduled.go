@@ -38,8 +38,9 @@ func (o *sourceOp) checkTimeCaughtUp() {
 	o.EnterUserCode() // the reader's CaughtUp
 	o.timeCaughtUp = !o.splits.AwaitsConfirmation()
 	o.LeaveUserCode()
-	if o.timeCaughtUp && o.shared.awaitDiscovery { // A scheduled run has one process, and so no replicas of the frontier.
-		o.timeCaughtUp = o.Context.Frontier.(*frontier.Frontier).CaughtUp(o.Context.Subtask)
+	f := o.Context.Frontier.(*frontier.Frontier) // A scheduled run has one process, and so no replicas of the frontier.
+	if o.timeCaughtUp && (o.shared.awaitDiscovery || f.Followed()) {
+		o.timeCaughtUp = f.CaughtUp(o.Context.Subtask)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/jobcontext"
@@ -43,6 +44,7 @@ type sourceOp struct {
 	load     sourceLoad
 	restored restoredTime
 	queue    sourceQueue
+	causes   lateCauses
 	// timeCaughtUp is set by checkTimeCaughtUp.
 	timeCaughtUp bool
 }
@@ -125,17 +127,22 @@ func (o *sourceOp) addSplits(encoded [][]byte, first *int64) error {
 
 // addSplit makes a split take part in the source's watermark.
 func (o *sourceOp) addSplit(id string) {
+	o.endWait()
+	o.causes.addSplit(o.Context)
 	o.splits.Add(id)
 	o.newSplit.add(id, max(o.Context.Frontier.Emitted(), o.shared.emitted))
 }
 
 func (o *sourceOp) Event(e stage.SourceEvent) error {
 	o.shared.seq = max(o.shared.seq, e.Seq)
+	if e.Wait == frontier.ForAssignment {
+		o.awaitAssignment()
+	}
 	var err error
 	switch {
 	case e.Splits != nil:
 		if len(e.Splits) == 0 {
-			o.splits.Unassigned()
+			o.unassigned(e.Wait)
 			return o.assignNothing()
 		}
 		return o.addSplits(e.Splits, e.FirstWatermark)
@@ -212,12 +219,12 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 // pass emits the records up to the point at which the split's watermark must be forwarded.
 func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	n, forward := o.rest.Len(), false
+	o.active()
 	o.EnterUserCode() // the watermark generator
 	if o.strategy.Generates() {
-		step := o.splits.OnBatch(o.reader.SplitID(), o.rest.Vals, o.rest.Times, o.Context.Now())
-		if step.Active {
-			o.active()
-		}
+		now := o.Context.Now()
+		step := o.splits.OnBatch(o.reader.SplitID(), o.rest.Vals, o.rest.Times, now)
+		o.causes.observe(o.Context, o.splits, now)
 		n, forward = step.Taken, step.Forward
 	}
 	o.LeaveUserCode()
@@ -286,6 +293,7 @@ func (o *sourceOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	}
 	// A bounded source ends again after a restore, and its load includes the results of that end.
 	p.Loaded = o.load.done && !o.factory.Bounded() && !o.factory.mayReload()
+	p.LoadedOnce = !p.Loaded && (o.load.done || o.Context.LoadedBeforeRestore())
 	return p, nil
 }
 

@@ -38,7 +38,8 @@ func (o *sourceOp) loadTimes(from *stage.Restore) {
 	r, strategy := &o.restored, o.splits.Strategy().Identity
 	r.unclaimed, r.claimed = map[string]splittime.Split{}, map[string]splittime.Split{}
 	r.resumed = map[string]int64{}
-	for _, s := range from.Source.Subtasks {
+	finished := make([]*splittime.Finished, len(from.Source.Subtasks))
+	for i, s := range from.Source.Subtasks {
 		if why := whyDiscarded(from, &s, strategy); why != "" {
 			r.lost = why
 			continue
@@ -46,7 +47,9 @@ func (o *sourceOp) loadTimes(from *stage.Restore) {
 		for _, t := range notAhead(s.EventTime.Splits, o.Context.Now()) {
 			r.unclaimed[t.ID] = t
 		}
+		finished[i] = s.EventTime.Finished
 	}
+	o.restoreFinished(finished)
 	if len(r.unclaimed) == 0 || from.Source.Acknowledgments != "" {
 		return
 	}
@@ -137,6 +140,7 @@ func (o *sourceOp) saveTimes() *splittime.Saved {
 		}
 	}
 	saved.Splits = notAhead(saved.Splits, o.Context.Now())
+	saved.Finished = o.saveFinished()
 	return &saved
 }
 

@@ -21,6 +21,7 @@ type sharedTime struct {
 	reported frontier.Report
 	// emitted is the watermark that the subtask has passed on.
 	emitted int64
+	withoutSplits
 }
 
 func (s *sharedTime) join(c *stage.Context, awaitDiscovery bool, wallLagMillis int64) {
@@ -28,6 +29,7 @@ func (s *sharedTime) join(c *stage.Context, awaitDiscovery bool, wallLagMillis i
 		ctx: c, awaitDiscovery: awaitDiscovery, wallLag: time.Duration(wallLagMillis) * time.Millisecond,
 		emitted: watermark.None,
 	}
+	s.floor = watermark.None
 	c.Frontier.Join(c.Subtask, awaitDiscovery || wallLagMillis > 0)
 }
 
@@ -37,6 +39,14 @@ func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, 
 	f := s.ctx.Frontier
 	id, lowest, active := splits.Slowest()
 	wm, idle = splits.Watermark(), splits.Idle()
+	if splits.Len() > 0 { // A reader can also begin a split with its first record.
+		s.wait = frontier.NotWaiting
+	} else if idle {
+		lowest = max(lowest, splits.Finished())
+		if s.wait == frontier.NotWaiting {
+			wm = max(wm, lowest)
+		}
+	}
 	limited := limit < watermark.End
 	if limited {
 		lowest = min(lowest, limit)
@@ -48,7 +58,8 @@ func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, 
 	if !s.awaitDiscovery {
 		s.emitted = max(s.emitted, wm)
 	}
-	if r := (frontier.Report{Lowest: lowest, Emitted: s.emitted, Idle: !active, Seq: s.seq}); r != s.reported {
+	r := frontier.Report{Lowest: lowest, Emitted: s.emitted, Idle: !active, Seq: s.seq, Wait: s.wait, Floor: s.floor}
+	if r != s.reported {
 		s.reported = r
 		f.Report(s.ctx.Subtask, r)
 	}
@@ -64,7 +75,14 @@ func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, 
 			wm, idle = at.Add(-s.wallLag).UnixMilli()-1, false
 		}
 	}
+	if !limited {
+		wm, idle = s.follow(splits, wm, idle)
+	}
 	s.emitted = max(s.emitted, wm)
+	if s.wait == frontier.ForInput && !active && !idle {
+		slowest = stage.SlowestSplit{Watermark: s.emitted, AwaitsInput: true}
+		active = true
+	}
 	publishSlowest(s.ctx.Metrics, slowest, active)
 	return s.emitted, idle
 }

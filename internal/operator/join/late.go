@@ -14,8 +14,8 @@ type lateInput struct {
 }
 
 func newLateInput(o *operator.Keyed, input int, tags [2]string) lateInput {
-	return lateInput{o.NewLate(tags[input], "it arrived on the "+declare.InputNames[input]+" stream after the watermark %s; "+
-		"raise the bound of the watermark strategy, or keep such records with stream."+declare.LateOptions[input]+" and stream.SideOutput"), input}
+	missed := "it arrived on the " + declare.InputNames[input] + " stream after the watermark %s"
+	return lateInput{o.NewLate(tags[input], missed, "stream."+declare.LateOptions[input]), input}
 }
 
 func (l *lateInput) reject(v erased.Ref, ts, watermark int64) error {

@@ -70,8 +70,7 @@ func (o *matchOp) Open(c *stage.Context) error {
 	o.shed = o.Sides[s.shedTag]
 	o.matcher = matcher.NewMatcher(s.program, o, o.timedOut.Connected())
 	err := o.Keyed.Open(c)
-	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched; "+
-		"raise the bound of the watermark strategy, or keep such records with stream.LateTo and stream.SideOutput")
+	o.late = o.NewLate(s.lateTag, "the records up to %s had been matched", "stream.LateTo")
 	o.sent, o.horizon = o.Watermark, math.MaxInt64
 	if err == nil {
 		err = o.openQueue()

@@ -26,8 +26,9 @@ func (s *spec) newDrops(op *operator.Keyed, input int) drops {
 	if len(s.call.In) == 2 {
 		option = declare.LateOptions[input]
 	}
-	return drops{op, op.NewLate(s.lateTags[input], "its windows had closed at the watermark %s; raise the bound of the watermark strategy, "+
-		"use stream.AllowedLateness, or keep such records with stream."+option+" and stream.SideOutput"), health.DropsOf(op.Context.Context, health.Skipped)}
+	late := op.NewLate(s.lateTags[input], "its windows had closed at the watermark %s",
+		"stream.AllowedLateness, or stream."+option)
+	return drops{op, late, health.DropsOf(op.Context.Context, health.Skipped)}
 }
 
 // inNoWindow reports a record in the gap between two windows.

@@ -189,6 +189,8 @@ type Subtask struct {
 	// Loaded is true if an operator depends on the initial load of an unbounded source, and the
 	// subtask had emitted it.
 	Loaded bool `json:"loaded,omitempty"`
+	// LoadedOnce is like Loaded, for a source that is bounded or may reload. It applies only to a drain.
+	LoadedOnce bool `json:"loaded_once,omitempty"`
 	// Expiry is nil unless the operator has event-time windows, and in snapshots up to 62153cb.
 	Expiry *Expiry `json:"expiry,omitempty"`
 	// Published is nil unless the operator is a sink.

@@ -1,0 +1,80 @@
+package frontier
+
+import "context"
+
+// Wait is why a subtask has no splits. An enumerator attaches it to an event with [SendWaiting].
+//
+// A subtask without splits is normally idle, and a source whose subtasks are all idle is ignored. A subtask that waits
+// keeps the source active instead, but follows [Progress.Reached], so that it does not hold back the other subtasks.
+type Wait uint8
+
+const (
+	// NotWaiting is the status of a subtask that has splits, or that is idle.
+	NotWaiting Wait = iota
+	// ForInput lasts until the next split, or for the idle timeout. Each further such event confirms that there is no input.
+	ForInput
+	// ForSwitch lasts until the other subtasks have finished a source of a hybrid source.
+	ForSwitch
+	// ForAssignment lasts from that switch until the first assignment of the next source. The subtask does not follow.
+	ForAssignment
+)
+
+// SendWaiting calls send, whose events make their subtasks wait. ctx is that of an enumerator.
+func SendWaiting(ctx context.Context, w Wait, send func() error) error {
+	if f := FromContext(ctx); f != nil {
+		f.setWait(w)
+		defer f.setWait(NotWaiting)
+	}
+	return send()
+}
+
+func (f *Frontier) setWait(w Wait) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.wait = w
+	f.followed = true
+}
+
+// SendingWait returns the argument of the current call of SendWaiting, or NotWaiting.
+func (f *Frontier) SendingWait() Wait {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.wait
+}
+
+// Followed reports whether a subtask has been told to wait. Its watermark then depends on the reports of the others.
+func (f *Frontier) Followed() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.followed
+}
+
+// Progress is what a waiting subtask needs to know about the others.
+type Progress struct {
+	// Reached is the highest value that the minimum over all splits has had.
+	Reached int64
+	// Floor is the highest Report.Floor.
+	Floor int64
+	// Assigned is true if some subtask does not wait. Quiet is true if no subtask is reading, or about to read.
+	Assigned, Quiet bool
+	// Relieved is true if another subtask is reading, or was the last one to read.
+	Relieved bool
+}
+
+// Progress returns the progress of the source, as a subtask sees it.
+func (f *Frontier) Progress(subtask int) Progress {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	p := f.progressLocked()
+	p.Relieved = f.lastReader != subtask
+	return p
+}
+
+func (f *Frontier) progressLocked() Progress {
+	p := Progress{Reached: f.reached, Floor: none, Quiet: !f.idleSince.IsZero() && !f.inFlight()}
+	for _, m := range f.members {
+		p.Floor = max(p.Floor, m.Floor)
+		p.Assigned = p.Assigned || m.left || m.Wait == NotWaiting
+	}
+	return p
+}
