@@ -7,8 +7,9 @@
 //   - golden: checked-in snapshots.
 //   - goldenjob: jobs that resume from checked-in savepoints.
 //   - jobtest: whole jobs in tests.
+//   - jointest: models of the joins in event time.
 //   - natstest: real NATS servers.
-//   - patterntest: random patterns, and a harness for a pattern.
+//   - patterntest: random patterns, their model, and a harness for a pattern.
 //   - prototest: Protobuf messages without generated code.
 //   - released: the lists of released names.
 //   - script: data-driven tests.
@@ -18,5 +19,5 @@
 //   - testhost: a cluster host without Java.
 //   - testjob: the job of the browser tests.
 //   - testparallel: more parallel tests in packages whose tests mostly wait.
-//   - windowtest: window operators whose results list their records, and random windows.
+//   - windowtest: window operators whose results list their records, random windows, and their model.
 package testutil

@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/testutil/batchtest"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jointest"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -87,16 +88,16 @@ func TestJoinsOfRecordsDuringAnAdvanceAgainstModel(t *testing.T) {
 	forSeeds(t, 30, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 21))
 		m := []joinModel{
-			&intervalModel{lower: -3},
-			&intervalModel{lower: -2, upper: 4, outer: [2]bool{true, true}},
-			&temporalModel{left: true, retention: 9},
-			&temporalModel{left: true},
+			&intervalModel{jointest.Interval{Lower: -3}},
+			&intervalModel{jointest.Interval{Lower: -2, Upper: 4, Outer: [2]bool{true, true}}},
+			&temporalModel{jointest.Temporal{Left: true, Retention: 9}},
+			&temporalModel{jointest.Temporal{Left: true}},
 		}[seed%4]
 		d, wm := newJoinDriver(t, m), int64(math.MinInt64)
 		var want []string
 		announce := func(to int64) {
 			d.op.(stage.Interruptible).Announce(to)
-			want, wm = append(want, m.advance(wm, to)...), to
+			want, wm = append(want, joinTexts(m.Advance(wm, to))...), to
 		}
 		for step := range int64(1000) {
 			now := step / 3
@@ -104,7 +105,7 @@ func TestJoinsOfRecordsDuringAnAdvanceAgainstModel(t *testing.T) {
 			case k < 70:
 				v := joinRec(rng.Int64N(6), fmt.Sprint([]string{"v", "v", "del"}[rng.IntN(3)], step), now-rng.Int64N(12))
 				d.push(k%2, v)
-				results, _ := m.push(k%2, v, wm)
+				results, _ := pushToModel(m, k%2, v, wm)
 				want = append(want, results...)
 			case k < 76 && now-5 > wm:
 				announce(now - 5)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/internal/testutil/jointest"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 )
@@ -64,15 +65,23 @@ func expectKeys(t *testing.T, h *joinHarness, states []string, want ...int64) {
 	equal(t, fmt.Sprint("the keys with state in ", states), slices.Compact(got), want...)
 }
 
-// joinModel is a naive event-time join that never removes a record. Its methods return the results of
-// a step with their times.
+// joinModel is a model with its operator.
 type joinModel interface {
+	jointest.Model
 	// join adds the operator that the model describes.
 	join(c joinInputs, opts ...stream.Option) texts
-	push(input int, v rec, wm int64) (results []string, late bool)
-	advance(from, to int64) []string
-	// keys returns the keys that need state, in any order and with repetitions.
-	keys(wm int64) []int64
+}
+
+func pushToModel(m joinModel, input int, v rec, wm int64) (results []string, late bool) {
+	pairs, late := m.Push(input, jointest.Record{Key: v.Ref, At: v.At, Text: v.Text, Deleted: v.deleted()}, wm)
+	return joinTexts(pairs), late
+}
+
+func joinTexts(pairs []jointest.Result) (results []string) {
+	for _, p := range pairs {
+		results = append(results, timed(p.Text(), p.At))
+	}
+	return results
 }
 
 // compareWithJoinModel sends the same random steps to a join and to its model, with restores at other
@@ -92,20 +101,20 @@ func compareWithJoinModel(t *testing.T, rng *rand.Rand, m joinModel, states ...s
 		switch k := rng.IntN(100); {
 		case step == steps:
 			h.End()
-			want, wm = m.advance(wm, math.MaxInt64), math.MaxInt64
+			want, wm = joinTexts(m.Advance(wm, math.MaxInt64)), math.MaxInt64
 		case k < 86:
 			now += rng.Int64N(2)
 			input, v := k%2, joinRec(rng.Int64N(keys), fmt.Sprint([]string{"v", "v", "v", "del"}[rng.IntN(4)], step), now-rng.Int64N(12))
 			[]func(...rec){h.Push, h.PushSecond}[input](v)
 			var late bool
-			if want, late = m.push(input, v, wm); late {
+			if want, late = pushToModel(m, input, v, wm); late {
 				lates[input].Expect(v)
 			}
 			lates[input].Expect()
 		case k < 99:
 			if to := now - rng.Int64N(10); to > wm {
 				h.Watermark(at(to))
-				want, wm = m.advance(wm, to), to
+				want, wm = joinTexts(m.Advance(wm, to)), to
 			}
 		default:
 			restoreJoin(h, rng)
@@ -117,7 +126,7 @@ func compareWithJoinModel(t *testing.T, rng *rand.Rand, m joinModel, states ...s
 			t.Fatalf("step %d at the watermark %d: got %q, want %q", step, wm, got, want)
 		}
 		if step%50 == 0 {
-			expectKeys(t, h, states, slices.Compact(slices.Sorted(slices.Values(m.keys(wm))))...)
+			expectKeys(t, h, states, slices.Compact(slices.Sorted(slices.Values(m.Keys(wm))))...)
 		}
 	}
 }

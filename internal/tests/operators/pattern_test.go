@@ -14,6 +14,11 @@ import (
 	"github.com/weirstream/weir/streamtest"
 )
 
+type (
+	event      = patterntest.Event
+	timedEvent = patterntest.TimedEvent
+)
+
 func TestPatternsAgainstModel(t *testing.T) { forSeeds(t, ifLong(500, 100), compareWithPatternModel) }
 
 func compareWithPatternModel(t *testing.T, seed uint64) {
@@ -50,10 +55,10 @@ func compareWithPatternModel(t *testing.T, seed uint64) {
 	now, disorder := int64(20), 1+r.Int64N(14)
 	for id := range records {
 		now += r.Int64N(3)
-		e := timedEvent{event{Key: r.IntN(keys), ID: id, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, now - r.Int64N(disorder)}
+		e := timedEvent{Event: event{Key: r.IntN(keys), ID: id, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, At: now - r.Int64N(disorder)}
 		keyOf[strconv.Itoa(id)] = e.Key
-		h.PushAt(at(e.at), e.event)
-		if e.at > watermark {
+		h.PushAt(at(e.At), e.Event)
+		if e.At > watermark {
 			onTime[e.Key] = append(onTime[e.Key], e)
 		} else {
 			late = append(late, id)
@@ -71,7 +76,7 @@ func compareWithPatternModel(t *testing.T, seed uint64) {
 	take()
 
 	for k := range keys {
-		wantMatches, wantTimedOut := expectedMatches(p, onTime[k], watermark)
+		wantMatches, wantTimedOut := patterntest.ExpectedMatches(p, onTime[k], watermark)
 		slices.Sort(wantTimedOut)
 		slices.Sort(timedOut[k])
 		what := fmt.Sprintf("%+v\nrecords %v\n", p, onTime[k])
@@ -103,11 +108,11 @@ func TestPatternKeepsTheResultsOfOneWatermarkInTimeOrder(t *testing.T) {
 		for k := range keys {
 			var records []timedEvent
 			for i := range perKey {
-				e := timedEvent{event{Key: k, ID: k*perKey + i, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, r.Int64N(16)}
-				h.PushAt(at(e.at), e.event)
+				e := timedEvent{Event: event{Key: k, ID: k*perKey + i, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, At: r.Int64N(16)}
+				h.PushAt(at(e.At), e.Event)
 				records = append(records, e)
 			}
-			matches, _ := expectedMatches(p, records, watermark)
+			matches, _ := patterntest.ExpectedMatches(p, records, watermark)
 			want = append(want, matches...)
 		}
 		h.Watermark(at(watermark))
@@ -156,10 +161,10 @@ func matchRecords(in recs, p patterntest.Pattern) texts {
 func expectedMatchesOfRecords(p patterntest.Pattern, in []rec) (all []string) {
 	ofKey := map[int64][]timedEvent{}
 	for _, v := range in {
-		ofKey[v.Ref] = append(ofKey[v.Ref], timedEvent{v.event(), v.At})
+		ofKey[v.Ref] = append(ofKey[v.Ref], timedEvent{Event: v.event(), At: v.At})
 	}
 	for _, events := range ofKey {
-		matches, _ := expectedMatches(p, events, 0)
+		matches, _ := patterntest.ExpectedMatches(p, events, 0)
 		for _, match := range matches {
 			text, _, _ := strings.Cut(match, " @")
 			all = append(all, text)

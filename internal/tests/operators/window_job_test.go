@@ -21,7 +21,7 @@ type windowForm struct {
 	// keyless is true if the records of all keys share their windows.
 	keyless bool
 	// results returns the results of a window. If it is nil, the one result is that of windowtest.SortedResult.
-	results func(w *modelWindow) []string
+	results func(w *windowtest.ModelWindow) []string
 }
 
 func windowForms() []windowForm {
@@ -60,9 +60,9 @@ func windowJoin(in windowRecords, id string, w window.Assigner, opts ...stream.O
 }
 
 // joinedIDs is the model of windowJoin. It pairs each even id with each odd id.
-func joinedIDs(w *modelWindow) (pairs []string) {
-	for _, a := range w.ids {
-		for _, b := range w.ids {
+func joinedIDs(w *windowtest.ModelWindow) (pairs []string) {
+	for _, a := range w.IDs {
+		for _, b := range w.IDs {
 			if a%2 == 0 && b%2 == 1 {
 				pairs = append(pairs, fmt.Sprint(a, "+", b))
 			}
@@ -86,18 +86,18 @@ func (r rec) windowRecord() windowtest.Record { return windowtest.Record{Key: r.
 
 // expected returns the results for an input without late records. The model gets no watermark, so it keeps all windows.
 func (f windowForm) expected(s windowtest.Setup, in []rec) (results []string) {
-	m := newWindowModel(s)
+	m := windowtest.NewModel(s)
 	for _, v := range in {
 		if f.keyless {
 			v.Key = ""
 		}
-		m.add(v.windowRecord(), v.At)
+		m.Add(v.windowRecord(), v.At)
 	}
-	for _, w := range m.windows {
+	for _, w := range m.Windows {
 		if f.results != nil {
 			results = append(results, f.results(w)...)
 		} else {
-			results = append(results, windowtest.SortedResult(w.key, w.span, w.ids))
+			results = append(results, windowtest.SortedResult(w.Key, w.Span, w.IDs))
 		}
 	}
 	return results

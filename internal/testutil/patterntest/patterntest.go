@@ -137,14 +137,18 @@ func randomRepetition(r *rand.Rand, s *Step) {
 }
 
 // Build returns the pattern that p describes.
-func (p Pattern) Build() pattern.Pattern[Event] {
-	var b pattern.Pattern[Event]
+func (p Pattern) Build() pattern.Pattern[Event] { return BuildFor(p, func(e Event) Event { return e }) }
+
+// BuildFor is Build for records of another type, whose conditions see the result of event.
+func BuildFor[T any](p Pattern, event func(T) Event) pattern.Pattern[T] {
+	var b pattern.Pattern[T]
 	for _, s := range p.Steps {
-		add := map[string]func(string, func(Event) bool) pattern.Pattern[Event]{
-			"Begin": pattern.Begin[Event], "Next": b.Next, "FollowedBy": b.FollowedBy, "FollowedByAny": b.FollowedByAny,
+		add := map[string]func(string, func(T) bool) pattern.Pattern[T]{
+			"Begin": pattern.Begin[T], "Next": b.Next, "FollowedBy": b.FollowedBy, "FollowedByAny": b.FollowedByAny,
 			"NotNext": b.NotNext, "NotFollowedBy": b.NotFollowedBy,
 		}[s.Link]
-		b = s.refine(add(s.Name, s.Is.Has))
+		b = add(s.Name, func(v T) bool { return s.Is.Has(event(v)) })
+		b = refine(s, b, event)
 	}
 	if p.Within > 0 {
 		b = b.Within(time.Duration(p.Within) * time.Millisecond)
@@ -162,9 +166,16 @@ func (p Pattern) Build() pattern.Pattern[Event] {
 	return b
 }
 
-func (s Step) refine(b pattern.Pattern[Event]) pattern.Pattern[Event] {
+func refine[T any](s Step, b pattern.Pattern[T], event func(T) Event) pattern.Pattern[T] {
 	if s.Rises != "" || s.Sums != "" {
-		b = b.Where(func(e Event, earlier pattern.Captures[Event]) bool { return s.Satisfied(e, earlier.All) })
+		b = b.Where(func(v T, earlier pattern.Captures[T]) bool {
+			return s.Satisfied(event(v), func(step string) (events []Event) {
+				for _, captured := range earlier.All(step) {
+					events = append(events, event(captured))
+				}
+				return events
+			})
+		})
 	}
 	if s.Max > 0 {
 		b = b.Between(s.Min, s.Max)
@@ -184,11 +195,11 @@ func (s Step) refine(b pattern.Pattern[Event]) pattern.Pattern[Event] {
 		b = b.Greedy()
 	}
 	if s.UntilAfter > 0 {
-		b = b.UntilWhere(func(e Event, earlier pattern.Captures[Event]) bool {
-			return s.Until.Has(e) && earlier.Count(s.Name) >= s.UntilAfter
+		b = b.UntilWhere(func(v T, earlier pattern.Captures[T]) bool {
+			return s.Until.Has(event(v)) && earlier.Count(s.Name) >= s.UntilAfter
 		})
 	} else if s.Until != 0 {
-		b = b.Until(s.Until.Has)
+		b = b.Until(func(v T) bool { return s.Until.Has(event(v)) })
 	}
 	return b
 }

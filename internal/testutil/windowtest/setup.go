@@ -49,7 +49,10 @@ func FixedWindows(period, offset int64, lengths ...int64) func(Record, int64) []
 }
 
 // RandomSetup returns windows of any kind, with a lateness and a trigger where the kind allows them.
-func RandomSetup(r *rand.Rand) (s Setup) {
+func RandomSetup(r *rand.Rand) Setup { return RandomSetupFor(r, GapOf) }
+
+// RandomSetupFor is RandomSetup for records of another type. gap takes the place of GapOf.
+func RandomSetupFor[T any](r *rand.Rand, gap func(T) time.Duration) (s Setup) {
 	var opts []window.Option
 	kind := r.IntN(8)
 	s.Processing = kind < 6 && r.IntN(4) == 0
@@ -73,7 +76,7 @@ func RandomSetup(r *rand.Rand) (s Setup) {
 		s.Assigner, s.Merging = window.Session(d(b), opts...), true
 		s.WindowsOf = func(_ Record, t int64) []window.Span { return []window.Span{{Start: t, End: t + b}} }
 	case 5:
-		s.Assigner, s.Merging = window.SessionBy(GapOf, opts...), true
+		s.Assigner, s.Merging = window.SessionBy(gap, opts...), true
 		s.WindowsOf = func(r Record, t int64) []window.Span { return []window.Span{{Start: t, End: t + r.Gap}} }
 	case 6:
 		s.Size, s.Slide = 1+r.IntN(6), 1+r.IntN(6)

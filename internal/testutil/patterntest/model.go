@@ -1,4 +1,4 @@
-package operators
+package patterntest
 
 import (
 	"cmp"
@@ -6,25 +6,22 @@ import (
 	"math"
 	"slices"
 	"strings"
-
-	"github.com/weirstream/weir/internal/testutil/patterntest"
 )
 
 // The model has all records of a key at hand. It lists every sequence of captures by backtracking,
 // with the span in which that sequence waits, and applies the skip strategy afterwards.
 
-type event = patterntest.Event
-
-type timedEvent struct {
-	event
-	at int64
+// TimedEvent is a record with its event time in milliseconds.
+type TimedEvent struct {
+	Event
+	At int64
 }
 
 // moment orders the events of a key: the timeouts of a millisecond, and then its records.
 type moment int64
 
 const (
-	perMilli = 1000
+	perMilli = 100_000
 	never    = moment(math.MaxInt64)
 )
 
@@ -40,20 +37,20 @@ type sequence struct {
 func (s sequence) first() int { return s.captures[0].record }
 
 type patternModel struct {
-	patterntest.Pattern
-	records           []timedEvent
+	Pattern
+	records           []TimedEvent
 	partials, matches []sequence
 }
 
 func (m *patternModel) momentOf(record int) moment {
-	return moment(m.records[record].at*perMilli + int64(record) + 1)
+	return moment(m.records[record].At*perMilli + int64(record) + 1)
 }
 
-func (m *patternModel) earlier(captures []capture) func(string) []event {
-	return func(step string) (events []event) {
+func (m *patternModel) earlier(captures []capture) func(string) []Event {
+	return func(step string) (events []Event) {
 		for _, c := range captures {
 			if m.Steps[c.step].Name == step {
-				events = append(events, m.records[c.record].event)
+				events = append(events, m.records[c.record].Event)
 			}
 		}
 		return events
@@ -61,12 +58,12 @@ func (m *patternModel) earlier(captures []capture) func(string) []event {
 }
 
 func (m *patternModel) satisfies(captures []capture, step, record int) bool {
-	return m.Steps[step].Satisfied(m.records[record].event, m.earlier(captures))
+	return m.Steps[step].Satisfied(m.records[record].Event, m.earlier(captures))
 }
 
 func (m *patternModel) ends(captures []capture, step, record int) bool {
 	s := m.Steps[step]
-	return s.Until.Has(m.records[record].event) && len(m.earlier(captures)(s.Name)) >= s.UntilAfter
+	return s.Until.Has(m.records[record].Event) && len(m.earlier(captures)(s.Name)) >= s.UntilAfter
 }
 
 // reserved reports whether a greedy step in [from, to) keeps a record from the steps after it.
@@ -119,7 +116,7 @@ func (m *patternModel) explore(captures []capture, doomed bool) {
 	}
 	deadline := never
 	if m.Within > 0 {
-		deadline = moment((m.records[captures[0].record].at + m.Within) * perMilli)
+		deadline = moment((m.records[captures[0].record].At + m.Within) * perMilli)
 	}
 	forbids := func(link string, record int) bool {
 		return slices.ContainsFunc(negated, func(j int) bool { return m.Steps[j].Link == link && m.satisfies(captures, j, record) })
@@ -202,15 +199,15 @@ func (m *patternModel) resume(s sequence) int {
 	return 0
 }
 
-// expectedMatches returns the results for the records of a key that are not late, in order of arrival.
+// ExpectedMatches returns the results for the records of a key that are not late, in order of arrival.
 // watermark is the last before the end of the input.
-func expectedMatches(p patterntest.Pattern, records []timedEvent, watermark int64) (matches, timedOut []string) {
+func ExpectedMatches(p Pattern, records []TimedEvent, watermark int64) (matches, timedOut []string) {
 	m := &patternModel{Pattern: p, records: records}
-	slices.SortStableFunc(records, func(a, b timedEvent) int { return cmp.Compare(a.at, b.at) })
+	slices.SortStableFunc(records, func(a, b TimedEvent) int { return cmp.Compare(a.At, b.At) })
 	moments := []moment{never}
 	_, first := m.following(-1)
 	for k, r := range records {
-		moments = append(moments, m.momentOf(k), moment((r.at+p.Within)*perMilli))
+		moments = append(moments, m.momentOf(k), moment((r.At+p.Within)*perMilli))
 		for _, step := range first {
 			if m.satisfies(nil, step, k) && !m.ends(nil, step, k) && !m.reserved(nil, 0, step, k) {
 				m.explore([]capture{{k, step}}, false)
@@ -239,7 +236,7 @@ func expectedMatches(p patterntest.Pattern, records []timedEvent, watermark int6
 			}
 			at := int64(now / perMilli)
 			if now == never {
-				at = max(watermark+1, records[match.captures[len(match.captures)-1].record].at)
+				at = max(watermark+1, records[match.captures[len(match.captures)-1].record].At)
 			}
 			matches, resume = append(matches, m.text(match, at)), max(resume, m.resume(match))
 			return true
