@@ -18,6 +18,7 @@
 //   - overload: slow functions, sinks and commits, on a simulated clock.
 //   - patterns: pattern matching.
 //   - promises: programs that work on a release.
+//   - randomjobs: random graphs of operators against their models, through random lives.
 //   - replace: the handover to a rebuilt job, and dry runs.
 //   - restoredtime: the watermarks that survive a restart.
 //   - shortruns: the files of jobs that are restarted often, also with added states.

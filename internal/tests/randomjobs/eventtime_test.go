@@ -1,0 +1,143 @@
+//go:build long
+
+package randomjobs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/watermark"
+)
+
+// This file is the model of event time. It bounds each watermark from above, by the records that may be late, and from
+// below. It knows when the test has written what, and nothing about the engine.
+
+// noteOvertaking records which splits may have been idle while others moved on, since the last call of noteRead.
+func (in *input) noteOvertaking() {
+	quiet := func(s *split) bool { return time.Since(s.seen.written) >= in.timeout }
+	for _, s := range in.splits {
+		if s.source.has("FollowWallClock") && quiet(s) && s.seen.reached != watermark.End {
+			s.followed = time.Now().UnixMilli()
+			s.source.overtaken[s.source] = s.followed
+		}
+	}
+	for _, s := range in.splits {
+		mayBeIdle := s.source.restless || s.source.has("Idle") && quiet(s)
+		if !mayBeIdle && !s.ignored {
+			continue
+		}
+		for _, other := range in.splits {
+			if reached := max(other.reached, other.followed); other != s && reached > s.seen.reached {
+				s.ignored = true
+				s.source.overtaken[other.source] = max(s.source.overtaken[other.source], reached)
+			}
+		}
+	}
+}
+
+// noteRead records that the job has read all that alignment allows.
+func (in *input) noteRead() {
+	in.noteOvertaking()
+	for _, s := range in.splits {
+		if in.mayBePaused(s.source) {
+			continue
+		}
+		s.seen = s.progress
+		if s.source.ended() {
+			s.seen.reached = watermark.End
+		}
+	}
+}
+
+// noteCaughtUp records that all watermarks have arrived. If the splits are level, each of them counts again.
+func (in *input) noteCaughtUp() {
+	for _, s := range in.splits {
+		s.ignored = s.ignored && !in.level()
+	}
+}
+
+// noteAsleep records that all idle timeouts have expired, or that a restore may have started them again.
+func (in *input) noteAsleep(expired bool) {
+	for _, s := range in.splits {
+		s.asleep = expired && s.source.has("Idle")
+	}
+}
+
+// mayBePaused reports whether alignment may keep the job from reading all records of a source.
+func (in *input) mayBePaused(s *source) bool {
+	return s.has("Align") && (!in.level() || s.splits[0].followed > 0)
+}
+
+// excusedUntil returns the event time up to which the records of the sources own may be late at an operator that reads
+// the sources all. It returns 0 if none may be late.
+func (in *input) excusedUntil(own, all []int) (until int64) {
+	for _, i := range own {
+		for _, j := range all {
+			until = max(until, in.sources[i].overtaken[in.sources[j]])
+		}
+	}
+	return until
+}
+
+// floor is the least watermark of a stream once the job is at rest.
+type floor struct {
+	watermark int64
+	// idle is true if the stream must be idle.
+	idle bool
+}
+
+// combine returns the lowest floor of the streams that are not idle, or else of those that are.
+func combine(floors []floor) floor {
+	floors = filtered(floors, func(f floor) bool { return f.watermark != watermark.End })
+	if len(floors) == 0 {
+		return floor{watermark: watermark.End}
+	}
+	if active := filtered(floors, func(f floor) bool { return !f.idle }); len(active) > 0 {
+		floors = active
+	}
+	return slices.MinFunc(floors, func(a, b floor) int { return cmp.Compare(a.watermark, b.watermark) })
+}
+
+func (in *input) floor(s *source) floor {
+	switch {
+	case in.mayBePaused(s):
+		return floor{}
+	case s.ended():
+		return floor{watermark: watermark.End}
+	}
+	return combine(mapped(s.splits, func(p *split) floor {
+		return floor{p.reached - in.disorder - 1, p.asleep || s.restless && !s.has("FollowWallClock")}
+	}))
+}
+
+// checkLate checks that each late record so far has an excuse.
+func (j *job) checkLate() error {
+	for i, n := range j.nodes {
+		for input, from := range n.inputs {
+			until := j.input.excusedUntil(j.nodes[from].sources, n.sources)
+			if err := none("late records", after(until, j.outputs[i].everLate[input].Values())); err != nil {
+				return fmt.Errorf("%s (%s), input %s, excused until %d: %w", nodeID(i), n.kind, nodeID(from), until, err)
+			}
+		}
+	}
+	return nil
+}
+
+// checkWatermarks checks that the watermarks of a job at rest, by operator id, have reached their floors.
+func (j *job) checkWatermarks(watermarks map[string]int64) error {
+	floors := mapped(j.input.sources, j.input.floor)
+	for i := len(floors); i < len(j.nodes); i++ {
+		n := j.nodes[i]
+		f := combine(mapped(n.inputs, func(from int) floor { return floors[from] }))
+		if n.delay != nil && f.watermark != watermark.End {
+			f.watermark = n.delay(f.watermark, j.outputs[i].results.Values())
+		}
+		floors = append(floors, f)
+		if got := watermarks[nodeID(i)]; n.timed && f.watermark > 0 && got < f.watermark {
+			return fmt.Errorf("%s (%s) stalls at the watermark %d, want at least %d", nodeID(i), n.kind, got, f.watermark)
+		}
+	}
+	return nil
+}

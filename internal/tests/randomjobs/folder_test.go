@@ -1,0 +1,44 @@
+//go:build long
+
+package randomjobs
+
+import (
+	"fmt"
+	"io/fs"
+	"sync"
+	"testing/fstest"
+	"time"
+
+	"github.com/weirstream/weir/connector/file"
+)
+
+// folder is a file system in memory. Each write adds a file to its directory "in".
+type folder struct {
+	mu    sync.Mutex
+	files fstest.MapFS
+}
+
+func newFolder() *folder { return &folder{files: fstest.MapFS{"in": {Mode: fs.ModeDir}}} }
+
+func (f *folder) Open(name string) (fs.File, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.files.Open(name)
+}
+
+func (f *folder) write(_ int, batch []record) {
+	var lines []byte
+	for _, v := range batch {
+		lines = fmt.Appendf(lines, `{"Key":%d,"At":%d,"Text":%q}`+"\n", v.Key, v.At, v.Text)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.files[fmt.Sprintf("in/%04d.jsonl", len(f.files))] = &fstest.MapFile{Data: lines, ModTime: time.Now()}
+}
+
+// seal does nothing, because a source that does not watch the folder ends by itself.
+func (*folder) seal() {}
+
+func (f *folder) source(opts ...file.Option) *file.Files[record] {
+	return file.Source("in", file.JSONLines[record](), append(opts, file.In(file.FS(f)))...)
+}

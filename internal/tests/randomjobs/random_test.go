@@ -1,0 +1,48 @@
+//go:build long
+
+package randomjobs
+
+import (
+	"flag"
+	"fmt"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+)
+
+var (
+	seeds        = flag.Uint64("seeds", 40, "the number of random jobs in one process")
+	clusterSeeds = flag.Uint64("cluster-seeds", 2, "the number of random jobs on the stand-in for Flink")
+	firstSeed    = flag.Uint64("first-seed", 0, "the seed of the first job")
+	showLog      = flag.Bool("log", false, "show the plan, the log and the watermarks of each job")
+)
+
+func logger(t *testing.T) *slog.Logger {
+	if *showLog {
+		return slog.New(slog.NewTextHandler(t.Output(), nil))
+	}
+	return slog.New(slog.DiscardHandler)
+}
+
+func forPlans(t *testing.T, n uint64, test func(*testing.T, *plan)) {
+	for seed := *firstSeed; seed < *firstSeed+n; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, newPlan(seed)) })
+	}
+}
+
+func TestRandomJobs(t *testing.T) {
+	forPlans(t, *seeds, func(t *testing.T, p *plan) {
+		synctest.Test(t, func(t *testing.T) {
+			j := newJob(p, virtualTimeout)
+			live(t, j, &embeddedHost{t: t, job: j, lsmDir: t.TempDir()})
+		})
+	})
+}
+
+func TestRandomJobsOnACluster(t *testing.T) {
+	forPlans(t, *clusterSeeds, func(t *testing.T, p *plan) {
+		t.Parallel()
+		j := newJob(p, realTimeout)
+		live(t, j, &clusterHost{t: t, job: j, dir: t.TempDir()})
+	})
+}

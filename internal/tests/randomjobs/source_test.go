@@ -1,0 +1,157 @@
+//go:build long
+
+package randomjobs
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/hybrid"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+// discoveryInterval is the time between two listings of a topic or a watched folder.
+const discoveryInterval = 300 * ms
+
+type strategy = watermark.Strategy[record]
+
+// store is where the test writes the records of a source.
+type store interface {
+	write(split int, batch []record)
+	// seal ends a bounded store.
+	seal()
+}
+
+// reading adds a source to a job.
+type reading func(j *stream.Job, id string, times strategy) records
+
+// sourceKind is a way to read records. For the rules of event time, a watched folder counts as one split.
+type sourceKind struct {
+	name      string
+	maxSplits int
+	// bounded is true if the last store ends.
+	bounded bool
+	// archive is true if the first store has only the records from before the first start.
+	archive bool
+	// restless is true if the source is idle whenever it has nothing to read.
+	restless bool
+	// assigned is true if the strategy goes to AssignEventTime, which refuses the options that need splits.
+	assigned bool
+	// open returns the stores in the order in which the source reads them.
+	open func(splits int) ([]store, reading)
+}
+
+var sourceKinds = []sourceKind{
+	{name: "topic", maxSplits: 4, open: openTopic(false)},
+	{name: "partition", maxSplits: 1, open: openTopic(false)},
+	{name: "bounded topic", maxSplits: 3, bounded: true, open: openTopic(true)},
+	{name: "AssignEventTime", maxSplits: 1, assigned: true, open: openAssigned},
+	{name: "archive", maxSplits: 3, bounded: true, archive: true, open: openFolder()},
+	{name: "watched folder", maxSplits: 1, restless: true, open: openFolder(file.Watch(discoveryInterval))},
+	{name: "watched folder with one reader", maxSplits: 1, restless: true, open: openFolderInPathOrder},
+	{name: "archive, then topic", maxSplits: 4, archive: true, open: openArchiveThenTopic},
+	{name: "topic, then topic", maxSplits: 3, open: openTwoTopics(false)},
+	{name: "topic, then bounded topic", maxSplits: 3, bounded: true, open: openTwoTopics(true)},
+}
+
+func openTopic(bounded bool) func(int) ([]store, reading) {
+	return func(splits int) ([]store, reading) {
+		t := newTopic(splits, bounded)
+		return []store{t}, func(j *stream.Job, id string, times strategy) records { return stream.From(j, id, t, times) }
+	}
+}
+
+func openAssigned(splits int) ([]store, reading) {
+	t := newTopic(splits, false)
+	return []store{t}, func(j *stream.Job, id string, times strategy) records {
+		return stream.AssignEventTime(stream.From(j, id, t), id+"-time", times)
+	}
+}
+
+func openFolder(opts ...file.Option) func(int) ([]store, reading) {
+	return func(int) ([]store, reading) {
+		f := newFolder()
+		return []store{f}, func(j *stream.Job, id string, times strategy) records {
+			return stream.From(j, id, f.source(opts...), times.OrderFiles())
+		}
+	}
+}
+
+// openFolderInPathOrder needs no OrderFiles, because one subtask reads the files, whose paths are in the order of time.
+func openFolderInPathOrder(int) ([]store, reading) {
+	f := newFolder()
+	return []store{f}, func(j *stream.Job, id string, times strategy) records {
+		return stream.FromWith(j, id, f.source(file.Watch(discoveryInterval)), []stream.Option{stream.Parallelism(1)}, times)
+	}
+}
+
+func openArchiveThenTopic(splits int) ([]store, reading) {
+	f, t := newFolder(), newTopic(splits, false)
+	return []store{f, t}, func(j *stream.Job, id string, times strategy) records {
+		return stream.From(j, id, hybrid.Then(hybrid.New(f.source()), t), times.OrderFiles())
+	}
+}
+
+func openTwoTopics(bounded bool) func(int) ([]store, reading) {
+	return func(splits int) ([]store, reading) {
+		first, second := newTopic(splits, true), newTopic(splits, bounded)
+		return []store{first, second}, func(j *stream.Job, id string, times strategy) records {
+			return stream.From(j, id, hybrid.Then(hybrid.New(first), second), times)
+		}
+	}
+}
+
+// sourcePlan is a source with the options of its watermark strategy.
+type sourcePlan struct {
+	sourceKind
+	splits  int
+	options []string
+}
+
+func (s sourcePlan) has(option string) bool { return slices.Contains(s.options, option) }
+
+func drawSource(r *rand.Rand, kinds []sourceKind) sourcePlan {
+	s := sourcePlan{sourceKind: pick(r, kinds...)}
+	s.splits = 1 + r.IntN(s.maxSplits)
+	add := func(option string, chosen bool) {
+		if chosen {
+			s.options = append(s.options, option)
+		}
+	}
+	add("Idle", !oneIn(r, 3))
+	add("FollowWallClock", !s.has("Idle") && oneIn(r, 5))
+	add("Punctuated", oneIn(r, 4))
+	add("MaxAhead", oneIn(r, 5))
+	add("Align", !s.assigned && oneIn(r, 5))
+	add("AwaitDiscovery", !s.assigned && oneIn(r, 5))
+	return s
+}
+
+// strategy returns a strategy whose watermark is disorder + 1 ms behind the greatest time.
+func (s sourcePlan) strategy(disorder int64, timeout time.Duration) strategy {
+	times := watermark.Bounded(millis(disorder), record.time)
+	if s.has("Punctuated") {
+		punctuate := func(_ record, at time.Time) (time.Time, bool) { return at.Add(-millis(disorder + 1)), true }
+		times = watermark.Custom(watermark.Punctuated(punctuate), record.time)
+	} else if disorder == 0 {
+		times = watermark.Monotonous(record.time)
+	}
+	for _, option := range s.options {
+		switch option {
+		case "Idle":
+			times = times.Idle(timeout)
+		case "FollowWallClock":
+			times = times.FollowWallClock(timeout)
+		case "MaxAhead":
+			times = times.MaxAhead(time.Hour)
+		case "Align":
+			times = times.Align("all", roundLength*ms/2).AlignInterval(discoveryInterval)
+		case "AwaitDiscovery":
+			times = times.AwaitDiscovery()
+		}
+	}
+	return times
+}
