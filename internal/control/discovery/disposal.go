@@ -8,7 +8,15 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 )
 
-// CheckRunning returns an error if a job of one of the processes has restored the
+// NeededError means that a running job needs the snapshot at Path.
+type NeededError struct{ Path, Job string }
+
+func (e *NeededError) Error() string {
+	return fmt.Sprintf("%s is not deleted: the running job %s was restored from it and has completed no checkpoint since, "+
+		"so a restart needs it. Keep it until that job has completed a checkpoint", e.Path, e.Job)
+}
+
+// CheckRunning returns a *NeededError if a job of one of the processes has restored the
 // savepoint at path and has completed no checkpoint since, because a restart of that
 // job reads the savepoint again.
 //
@@ -29,7 +37,7 @@ func CheckRunning(ctx context.Context, processes []Entry, credentials rest.Crede
 		}
 		if rest.Denied(err) {
 			return fmt.Errorf("%s is not deleted: the job at %s may need it, and cannot be asked: %w\n"+
-				"If the jobs on this machine have different tokens, ask only one of them: weir savepoint --dispose PATH --address URL", path, client.Address(), err)
+				"If the jobs on this machine have different tokens, ask only one of them: add --address URL", path, client.Address(), err)
 		}
 		if err != nil {
 			if err := unreachable(p, err); err != nil {
@@ -44,7 +52,7 @@ func CheckRunning(ctx context.Context, processes []Entry, credentials rest.Crede
 			}
 			from, done := c.Latest.Restored, c.Latest.Completed
 			if from != nil && recovery.SameLocation(from.Path, path) && (done == nil || done.LatestAck < from.Time) {
-				return fmt.Errorf("%s is not deleted: the running job %s was restored from it and has completed no checkpoint since, so a restart needs it. Keep it until that job has completed a checkpoint", path, j.Name)
+				return &NeededError{Path: path, Job: j.Name}
 			}
 		}
 	}

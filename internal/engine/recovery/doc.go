@@ -9,8 +9,8 @@
 // Recovery runs before every attempt, whether that is the first run, a restart in the same process
 // or a new process. [Start] appends a claim, which fences all earlier attempts, chooses and verifies
 // a snapshot, and appends a restored record. If continuing could lose or duplicate exactly-once
-// output, it returns [ErrRefused] with the user's choices. [Inspect] and [Dispose] (inspect*.go) make
-// the same decision without writing to the ledger.
+// output, it returns [ErrRefused] with the user's choices. [Inspect], [Dispose] and [Prune] (inspect*.go)
+// make the same decision without writing to the ledger.
 //
 // # Order of calls
 //

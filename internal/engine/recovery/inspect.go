@@ -102,6 +102,10 @@ type TimelineSnapshot struct {
 	Cost    string `json:"cost,omitempty"`
 	// Deletes are the snapshots that its completion deletes.
 	Deletes []string `json:"deletes,omitempty"`
+	// Leftover is true for a checkpoint that the retention will never delete. Needed is the reason why Prune
+	// keeps it for the job, or "".
+	Leftover bool   `json:"leftover,omitempty"`
+	Needed   string `json:"needed,omitempty"`
 }
 
 // OpenCommittable is a committable that is not proven to be committed.
@@ -192,11 +196,17 @@ const maxScans = 20
 // is read-only and may run while the job does. A corrupt ledger is reported in the result; only
 // storage failures return an error.
 func Inspect(ctx context.Context, o InspectOptions) (*Timeline, error) {
+	_, t, err := o.inspect(ctx)
+	return t, err
+}
+
+// inspect is Inspect, and also returns the scan that the timeline describes.
+func (o InspectOptions) inspect(ctx context.Context) (*starter, *Timeline, error) {
 	check := unverified
 	if o.Verify {
 		var err error
 		if check, err = verifyAll(ctx, o.recovery()); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	for n := 1; ; n++ {
@@ -204,16 +214,16 @@ func Inspect(ctx context.Context, o InspectOptions) (*Timeline, error) {
 		s.verify = check
 		t, err := s.timeline(ctx)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		gone, err := s.deletedDuringScan(ctx, t)
 		switch {
 		case err != nil:
-			return nil, err
+			return nil, nil, err
 		case len(gone) == 0:
-			return t, nil
+			return s, t, nil
 		case n == maxScans:
-			return t, o.dropDeleted(ctx, t, gone)
+			return s, t, o.dropDeleted(ctx, t, gone)
 		}
 	}
 }
@@ -307,6 +317,7 @@ func (s *starter) timeline(ctx context.Context) (*Timeline, error) {
 	snapshots, err := s.snapshots(ctx, t.Next.From)
 	t.Snapshots = append(t.Snapshots, snapshots...)
 	t.addRefusals(notes)
+	s.markLeftovers(t)
 	for _, id := range sortedKeys(s.dirs) {
 		if files := s.dirs[id]; !has(files, snapshot.MetadataName) {
 			t.Unfinished = append(t.Unfinished, UnfinishedSnapshot{snapshot.CheckpointDir(s.Job, id), len(files), sum(files)})

@@ -57,7 +57,7 @@ func checkUnneeded(ctx context.Context, o Opener, path, home string, dirs []Dire
 		return fmt.Errorf("%s is not deleted: a restart of job %s resumes from it. Keep it until that job has completed a checkpoint", path, job)
 	}
 	for _, d := range dirs {
-		job, err := d.resumesFrom(ctx, o, path)
+		job, err := d.ResumesFrom(ctx, o, path)
 		if err != nil {
 			return fmt.Errorf("%s is not deleted: cannot determine whether a job in %s would resume from it: %w", path, d.Blobs, err)
 		}
@@ -79,7 +79,7 @@ func checkUnneeded(ctx context.Context, o Opener, path, home string, dirs []Dire
 	return nil
 }
 
-// resumesInHome is Directory.resumesFrom for a directory that may be gone.
+// resumesInHome is Directory.ResumesFrom for a directory that may be gone.
 func resumesInHome(ctx context.Context, o Opener, home, path string) (job string, err error) {
 	if !location.IsURL(home) {
 		switch info, err := os.Stat(home); {
@@ -95,12 +95,12 @@ func resumesInHome(ctx context.Context, o Opener, home, path string) (job string
 	if err != nil {
 		return "", err
 	}
-	return Directory{Blobs: blobs}.resumesFrom(ctx, o, path)
+	return Directory{Blobs: blobs}.ResumesFrom(ctx, o, path)
 }
 
-// resumesFrom returns a job whose next start restores the snapshot at path, "" if
+// ResumesFrom returns a job whose next start restores the snapshot at path, "" if
 // there is none.
-func (d Directory) resumesFrom(ctx context.Context, o Opener, path string) (job string, err error) {
+func (d Directory) ResumesFrom(ctx context.Context, o Opener, path string) (job string, err error) {
 	jobs := d.Jobs
 	if jobs == nil {
 		if jobs, _, err = Jobs(ctx, d.Blobs); err != nil {

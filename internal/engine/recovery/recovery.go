@@ -331,6 +331,7 @@ func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	a.SharedRefs = s.countSharedRefs(ctx)
 	a.Share = from.found != nil && !from.ref.External && s.ledger.history().engineOwns(from.ref)
 	s.Logger.Info("job started", "job", s.Job, "lineage", a.Lineage, "attempt", a.Number, "from", describeOrigin(from))
+	s.reportLeftovers(from)
 	return a, nil
 }
 

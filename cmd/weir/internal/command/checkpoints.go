@@ -18,15 +18,24 @@ show the job's snapshots: which are superseded and why, which flags restore each
 and with what consequences.
 
 DIR is the directory of one job, or a checkpoint directory with several jobs. It
-may be a URL. The command is read-only and safe to use while the job is running.
+may be a URL. The command is safe to use while the job is running, and is
+read-only without --prune.
+
+A start with -s or --fresh leaves checkpoints that the retention does not delete.
+The list marks them as leftovers. --prune deletes them, unless the job, another
+job in the checkpoint directory or a running job on this machine needs them.
 `
 
 func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	f := newFlags(checkpointsUsage)
 	var job string
-	var verify bool
+	var verify, prune bool
+	var address addressFlag
 	f.text(&job, "job", "NAME", "Show only this job.")
 	f.boolean(&verify, "verify", "Read all data files and verify their checksums. By default only their sizes are checked.")
+	f.boolean(&prune, "prune", "Delete the leftover checkpoints that nothing needs, and their shared files.")
+	f.text(&address.address, "address", "URL", "With --prune: ask only the job at this address whether it needs a leftover. Default: the current user's jobs on this machine.")
+	f.text(&address.access.CAFile, "ca", "FILE", "With --address https://HOST:PORT: PEM file with the CA certificates to trust.")
 	operands, proceed, err := f.parse(p.Stdout, args)
 	if err != nil || !proceed {
 		return err
@@ -34,9 +43,15 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	if len(operands) != 1 {
 		return misuse("checkpoints needs one directory: weir checkpoints DIR")
 	}
+	if !prune && (address.address != "" || address.access.CAFile != "") {
+		return misuse("--address and --ca apply only to --prune")
+	}
 	dir, err := p.openDirectory(ctx, operands[0], job)
 	if err != nil {
 		return err
+	}
+	if prune {
+		return p.prune(ctx, dir, address, verify, f.output)
 	}
 	lines, err := dir.inspect(ctx, verify)
 	if err != nil {
@@ -222,6 +237,10 @@ func snapshotNotes(s recovery.TimelineSnapshot) (notes []string) {
 		note("cannot be restored", s.Refused)
 	}
 	note("consequence", s.Cost)
+	note("leftover, still needed", s.Needed)
+	if s.Leftover && s.Needed == "" {
+		note("leftover", "the job does not need it, and only --prune deletes it")
+	}
 	if len(s.Deletes) > 0 {
 		note("its completion deletes", strings.Join(s.Deletes, ", "))
 	}
