@@ -175,6 +175,8 @@ step_upgrade() {
   stop_servers
 }
 
+step_random_jobs() { go test -count=1 -timeout 60m ./internal/tests/randomjobs -seeds 1000 -cluster-seeds 30; }
+
 step_large_state() {
   go test -count=1 ./internal/tests/bytime -all
   go test -count=1 -v -timeout 20m ./internal/tests/largestate -run BudgetHolds -all

@@ -67,7 +67,8 @@ func (in *input) noteAsleep(expired bool) {
 
 // mayBePaused reports whether alignment may keep the job from reading all records of a source.
 func (in *input) mayBePaused(s *source) bool {
-	return s.has("Align") && (!in.level() || s.splits[0].followed > 0)
+	hasFollowed := slices.ContainsFunc(s.splits, func(p *split) bool { return p.followed > 0 })
+	return s.has("Align") && (!in.level() || hasFollowed)
 }
 
 // excusedUntil returns the event time up to which the records of the sources own may be late at an operator that reads

@@ -29,11 +29,11 @@ type embeddedHost struct {
 }
 
 const (
-	// restTime is the virtual time without a record after which a job is at rest. It covers a restart, two discoveries
-	// and several watermark intervals of 200 ms.
-	restTime = 1500 * ms
+	// restTime is the virtual time without a record after which a job is at rest. It covers the second for which idle
+	// inputs hold event time after a wake-up, two discoveries and two watermark intervals.
+	restTime = 2 * time.Second
 	// virtualTimeout is the idle timeout. A split that gets records in every step stays well below it.
-	virtualTimeout = 10 * time.Second
+	virtualTimeout = 12 * time.Second
 	// lifeLimit ends a job that hangs. A life takes about a minute of virtual time.
 	lifeLimit = 5 * time.Minute
 

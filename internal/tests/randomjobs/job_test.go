@@ -121,7 +121,7 @@ func (j *job) checkResults() error {
 	for i, n := range j.nodes {
 		var err error
 		if i < len(j.sources) {
-			err = same(j.outputs[i].results.Values(), j.input.sources[i].written)
+			err = j.checkSource(j.input.sources[i], j.outputs[i].results.Values())
 		} else {
 			err = n.check(j.outcome(i))
 		}
@@ -130,6 +130,16 @@ func (j *job) checkResults() error {
 		}
 	}
 	return nil
+}
+
+func (j *job) checkSource(s *source, got []record) error {
+	missing := minus(s.written, got)
+	if !j.finite && j.input.mayBePaused(s) {
+		// Alignment pauses a split that has followed the wall clock, and a drain does not read its remaining records.
+		read := slices.Min(mapped(s.splits, func(p *split) int64 { return p.seen.reached }))
+		missing = filtered(missing, func(v record) bool { return v.At < read-j.disorder })
+	}
+	return errors.Join(none("missing records", missing), none("unexpected records", minus(got, s.written)))
 }
 
 func (j *job) outcome(index int) outcome {

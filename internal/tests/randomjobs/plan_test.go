@@ -66,9 +66,12 @@ func (s settings) lsmMemory() int64 {
 func drawSettings(r *rand.Rand) settings {
 	s := settings{
 		parallelism: 1 + r.IntN(4),
-		backend:     pick(r, "heap", "heap", "heap", "heap", "lsm", "lsm", "disk"),
+		backend:     pick(r, "heap", "heap", "heap", "lsm", "lsm"),
 		incremental: oneIn(r, 2),
 		interval:    pick(r, time.Second, 4*time.Second, time.Hour),
+	}
+	if oneIn(r, 10) {
+		s.backend = "disk"
 	}
 	if oneIn(r, 10) {
 		s.parallelism = pick(r, 7, 16)
