@@ -87,6 +87,8 @@ type floor struct {
 	watermark int64
 	// idle is true if the stream must be idle.
 	idle bool
+	// delay is the most by which operators hold back the watermark.
+	delay int64
 }
 
 // combine returns the lowest floor of the streams that are not idle, or else of those that are.
@@ -95,22 +97,54 @@ func combine(floors []floor) floor {
 	if len(floors) == 0 {
 		return floor{watermark: watermark.End}
 	}
+	leaders := floors
 	if active := filtered(floors, func(f floor) bool { return !f.idle }); len(active) > 0 {
-		floors = active
+		leaders = active
 	}
-	return slices.MinFunc(floors, func(a, b floor) int { return cmp.Compare(a.watermark, b.watermark) })
+	leader := slices.MinFunc(leaders, func(a, b floor) int { return cmp.Compare(a.watermark, b.watermark) })
+	combined := leader
+	for _, f := range floors { // The delay of an idle stream still counts.
+		combined.watermark = min(combined.watermark, max(f.watermark, leader.watermark-f.delay))
+		combined.delay = max(combined.delay, f.delay)
+	}
+	return combined
 }
 
 func (in *input) floor(s *source) floor {
 	switch {
 	case in.mayBePaused(s):
 		return floor{}
+	case s.assigned && s.has("FollowWallClock"): // The subtasks without a split hold event time until they follow.
+		return floor{}
 	case s.ended():
 		return floor{watermark: watermark.End}
 	}
-	return combine(mapped(s.splits, func(p *split) floor {
-		return floor{p.reached - in.disorder - 1, p.asleep || s.restless && !s.has("FollowWallClock")}
+	f := combine(mapped(s.splits, func(p *split) floor {
+		return floor{watermark: p.reached - in.disorder - 1, idle: p.asleep || s.restless && !s.has("FollowWallClock")}
 	}))
+	if s.assigned {
+		f.delay = in.disorder
+	}
+	return f
+}
+
+// behind returns the floor after an operator, given some of its results.
+func (f floor) behind(op operator, results []record) floor {
+	if f.watermark == watermark.End {
+		return f
+	}
+	if op.assigns {
+		var newest int64
+		for _, v := range results {
+			if v.At <= f.watermark {
+				newest = max(newest, v.At)
+			}
+		}
+		f.watermark = newest - 1
+	}
+	f.watermark -= op.delay
+	f.delay += op.delay
+	return f
 }
 
 // checkLate checks that each late record so far has an excuse.
@@ -132,9 +166,7 @@ func (j *job) checkWatermarks(watermarks map[string]int64) error {
 	for i := len(floors); i < len(j.nodes); i++ {
 		n := j.nodes[i]
 		f := combine(mapped(n.inputs, func(from int) floor { return floors[from] }))
-		if n.delay != nil && f.watermark != watermark.End {
-			f.watermark = n.delay(f.watermark, j.outputs[i].results.Values())
-		}
+		f = f.behind(n.operator, j.outputs[i].results.Values())
 		floors = append(floors, f)
 		if got := watermarks[nodeID(i)]; n.timed && f.watermark > 0 && got < f.watermark {
 			return fmt.Errorf("%s (%s) stalls at the watermark %d, want at least %d", nodeID(i), n.kind, got, f.watermark)

@@ -130,7 +130,9 @@ func (h *embeddedHost) expectState(states ...string) embedded.Status {
 
 func (h *embeddedHost) rest() map[string]int64 {
 	const tick = 100 * ms
-	for still := time.Duration(0); still < restTime; still += tick {
+	// An early trigger never rests once event time follows the wall clock.
+	limit := time.Now().Add(5 * restTime)
+	for still := time.Duration(0); still < restTime && time.Now().Before(limit); still += tick {
 		before := h.job.stamped.Load()
 		<-time.After(tick)
 		synctest.Wait()

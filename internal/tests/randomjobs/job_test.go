@@ -5,6 +5,7 @@ package randomjobs
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 

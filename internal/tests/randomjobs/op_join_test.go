@@ -83,11 +83,10 @@ func drawIntervalJoin(r *rand.Rand, keepFirstTime bool) operator {
 		return same(o.out, want)
 	}
 	if keepFirstTime {
-		delay := max(upper, 0) + 1
+		op.delay = max(upper, 0) + 1
 		if outer[1] {
-			delay = max(delay, 1-lower)
+			op.delay = max(op.delay, 1-lower)
 		}
-		op.delay = func(wm int64, _ []record) int64 { return wm - delay }
 	}
 	return op
 }

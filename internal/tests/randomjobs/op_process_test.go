@@ -83,13 +83,7 @@ func drawAssign(r *rand.Rand) operator {
 	})
 	op.about = fmt.Sprint("bound ", bound)
 	op.single = true
-	op.delay = func(wm int64, results []record) (delayed int64) {
-		for _, v := range results {
-			if v.At <= wm {
-				delayed = max(delayed, v.At-bound-1)
-			}
-		}
-		return delayed
-	}
+	op.delay = bound
+	op.assigns = true
 	return op
 }

@@ -52,9 +52,10 @@ type operator struct {
 	timed bool
 	// single is true if the operator has one subtask.
 	single bool
-	// delay returns the watermark that the operator passes on at the watermark wm, given a part of its results. If it is
-	// nil, the operator passes on wm.
-	delay func(wm int64, results []record) int64
+	// delay is the number of milliseconds by which the operator holds back the watermark.
+	delay int64
+	// assigns is true if the operator derives its watermark from the times of its results.
+	assigns bool
 }
 
 var lateTags = [2]stream.Tag[record]{stream.NewTag[record]("late-first"), stream.NewTag[record]("late-second")}
