@@ -51,6 +51,14 @@ func (c *Context) ExplainLate(at int64) (cause inputtime.Cause, origin string) {
 	return c.task.combiner.Explain(at)
 }
 
+// Trailing is inputtime.Combiner.Trailing for the inputs of the stage.
+func (c *Context) Trailing(at int64) (millis int64) {
+	if c.task == nil {
+		return 0
+	}
+	return c.task.combiner.Trailing(at)
+}
+
 func (t *Task) notify(event inputtime.Event, millis int64) {
 	if t.Origin == nil || t.Batch {
 		return

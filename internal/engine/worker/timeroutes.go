@@ -39,6 +39,7 @@ func newTimeRoutes(plan *graph.Plan) timeRoutes {
 				Name:        head.DescribeOrigin(),
 				Parallelism: s.Parallelism,
 				Bound:       head.OutOfOrderness.Milliseconds(),
+				InputDelay:  t.inputDelay(s),
 				Assigns:     head.ReplacesEventTime(),
 				Derived:     len(routes) > 0,
 			}})
@@ -64,6 +65,14 @@ func (t timeRoutes) through(s *graph.Stage) (routes []inputtime.Route) {
 		}
 	}
 	return routes
+}
+
+// inputDelay returns inputtime.Origin.InputDelay for the stage of an origin.
+func (t timeRoutes) inputDelay(s *graph.Stage) (delay int64) {
+	for _, e := range s.Inputs {
+		delay = max(delay, inputtime.Delay(t.routes[e.From]))
+	}
+	return delay
 }
 
 // meetsInputTime returns stage.TimeOrigin.MeetsInputTime for the stage of an origin.

@@ -23,6 +23,8 @@ const (
 	Resumed
 	// Delays means that the watermark of an assigner trails the times of its input by Millis.
 	Delays
+	// Trails means that the times of an assigner's input trail the newest records of its sources by Millis.
+	Trails
 
 	// The remaining events only explain late records.
 
@@ -43,7 +45,8 @@ type origin struct {
 	subtasks []originSubtask
 	// asleep is the number of subtasks whose last status is Slept.
 	asleep int
-	delay  int64
+	// delay and trails are the highest values of Delays and Trails.
+	delay, trails int64
 	evidence
 }
 
@@ -109,6 +112,9 @@ func (c *Combiner) learn(n Notice) (isNew bool) {
 		o.asleep--
 	case Delays:
 		o.delay = max(o.delay, n.Millis)
+		c.computeLags()
+	case Trails:
+		o.trails = max(o.trails, n.Millis)
 		c.computeLags()
 	}
 	o.evidence.add(n, c.output)

@@ -11,6 +11,8 @@ type Origin struct {
 	Parallelism int
 	// Bound is the out-of-orderness of its strategy in milliseconds.
 	Bound int64
+	// InputDelay is the most by which the operators before an assigner hold the watermark back, in milliseconds.
+	InputDelay int64
 	// Assigns is true for an operator. Derived is true if that operator gets its records from other origins.
 	Assigns, Derived bool
 }
@@ -44,6 +46,20 @@ func Merge(routes []Route, r Route) []Route {
 	}
 	known.Shuffled = shuffled
 	return routes
+}
+
+// Delay returns the most by which the operators on some routes hold the watermark back, as far as the graph shows it.
+func Delay(routes []Route) (delay int64) {
+	for _, r := range routes {
+		switch {
+		case r.Replaced:
+		case r.Assigns:
+			delay = max(delay, r.InputDelay+r.Bound+r.MaxDelay)
+		default:
+			delay = max(delay, r.MaxDelay)
+		}
+	}
+	return delay
 }
 
 // Producer is the other end of a channel.
@@ -81,6 +97,18 @@ func (e *edge) route(origin int) *Route {
 	return nil
 }
 
+// Trailing returns how far an event time is behind the newest records of the origins, at most. With the watermark 11:45
+// behind a join that holds back 15 minutes, 11:40 trails by 20 minutes. It returns 0 if that is unknown.
+func (c *Combiner) Trailing(at int64) (millis int64) {
+	if at == none || c.output == none || c.output == end {
+		return 0
+	}
+	for _, e := range c.edges {
+		millis = max(millis, c.output-at+e.maxLag+1)
+	}
+	return millis
+}
+
 // computeLags sets the fields of the edges that follow from their routes and from the delays of the origins.
 func (c *Combiner) computeLags() {
 	for i := range c.edges {
@@ -90,13 +118,14 @@ func (c *Combiner) computeLags() {
 			if r.Replaced {
 				continue
 			}
-			own := max(r.Bound, c.origin(r.ID).delay)
+			o := c.origin(r.ID)
+			own := max(r.Bound, o.delay)
 			e.minLag = min(e.minLag, r.MinDelay+own)
-			e.maxLag = max(e.maxLag, r.MaxDelay+own)
+			e.maxLag = max(e.maxLag, r.MaxDelay+own+o.trails)
 			if !r.Assigns {
 				own = 0
 			}
-			e.delay = max(e.delay, r.MaxDelay+own)
+			e.delay = max(e.delay, r.MaxDelay+own+min(o.trails, r.InputDelay))
 		}
 	}
 	for i := range c.edges {

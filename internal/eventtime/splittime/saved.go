@@ -12,6 +12,8 @@ type Saved struct {
 	Finished *Finished `json:"finished,omitempty"`
 	// Delay is how far the watermark of an assigner trails the times of its input, in milliseconds, or 0 if it is unknown.
 	Delay int64 `json:"delay,omitempty"`
+	// InputTime is the highest time in the input of an assigner, or nil.
+	InputTime *int64 `json:"input_time,omitempty"`
 }
 
 // Finished is the event time that outlasts the splits of a source subtask.

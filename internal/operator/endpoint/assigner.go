@@ -69,6 +69,7 @@ type assignerOp struct {
 	inputIdle bool
 	causes    lateCauses
 	delay     assignerDelay
+	trail     assignerTrail
 	// lost is why no watermark was restored, until warnIfStanding has nothing more to do. Otherwise it is "".
 	lost string
 	// awaitsFirst is true from a restore until the first record. resumed is then the restored watermark, or None.
@@ -88,6 +89,7 @@ func (o *assignerOp) Open(c *stage.Context) error {
 		o.strategy = o.strategy.TimestampsOnly()
 	}
 	o.delay.newest = watermark.None
+	o.trail.newest = watermark.None
 	o.clock = newPollClock(c.WatermarkInterval)
 	o.splits = newTracker(o.strategy)
 	o.EnterUserCode() // the constructor of the watermark generator
@@ -114,6 +116,7 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 		o.checkFirstBatch(times)
 	}
 	o.delay.observe(o.Context, in.Times)
+	o.trail.observe(in.Times)
 	records := o.rows.Layout.Records
 	for from := 0; from < vals.Len; {
 		n, err := o.pass(records.Sub(vals, from, vals.Len), times[from:])
@@ -183,6 +186,7 @@ func (o *assignerOp) Watermark(inputIdle, reading bool) (wm int64, idle bool) {
 	wm = o.splits.Watermark()
 	o.idle = o.splits.Idle() || inputIdle && o.strategy.WallClockLag() == 0
 	o.delay.update(c, wm, o.idle)
+	o.trail.update(c, inputIdle)
 	o.ahead.publish(c.Metrics, o.splits)
 	publishSlowest(c.Metrics, stage.SlowestSplit{Watermark: wm}, !o.idle)
 	o.warnIfStanding()

@@ -19,6 +19,7 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 	}
 	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
 	saved.Delay = o.delay.measured
+	saved.InputTime = o.trail.save()
 	return stage.Part{EventTime: &saved}, nil
 }
 
@@ -52,6 +53,7 @@ func (o *assignerOp) restore(from *stage.Restore) {
 		}
 		stored = append(stored, times...)
 		o.delay.measured = max(o.delay.measured, s.EventTime.Delay)
+		o.trail.restore(s.EventTime.InputTime)
 	}
 	o.resumed = splittime.Combine(stored)
 	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})
