@@ -39,6 +39,7 @@ func newTimeRoutes(plan *graph.Plan) timeRoutes {
 				Name:        head.DescribeOrigin(),
 				Parallelism: s.Parallelism,
 				Bound:       head.OutOfOrderness.Milliseconds(),
+				HidesBound:  head.EventTime == graph.MakesWatermarks && head.OutOfOrderness == 0,
 				InputDelay:  t.inputDelay(s),
 				Assigns:     head.ReplacesEventTime(),
 				Derived:     len(routes) > 0,

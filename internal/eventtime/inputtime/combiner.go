@@ -183,7 +183,7 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 	// have stopped at 12:00, has the watermark 11:45. A payment at 12:05 can still give a result at 11:50, so a leader at
 	// 12:05 moves the output to 11:50. Once other sources have passed 12:15, no record of the join can find a partner that
 	// is on time, and the channel is ignored.
-	delay := max(min(ch.edge.delay, ch.edge.maxLag-leader.edge.minLag), 0)
+	delay := max(min(ch.edge.delay, ch.edge.distanceTo(leader.edge)), 0)
 	delayed := earlier(leader.watermark, delay)
 	if delay == 0 || (earlier(delayed, delay) > ch.watermark && !c.sharesProgress(leader, ch)) {
 		return end

@@ -11,6 +11,8 @@ type Origin struct {
 	Parallelism int
 	// Bound is the out-of-orderness of its strategy in milliseconds.
 	Bound int64
+	// HidesBound is true if it makes watermarks and Bound is 0. A custom generator can then trail by any amount.
+	HidesBound bool
 	// InputDelay is the most by which the operators before an assigner hold the watermark back, in milliseconds.
 	InputDelay int64
 	// Assigns is true for an operator. Derived is true if that operator gets its records from other origins.
@@ -83,8 +85,21 @@ type edge struct {
 	// minLag and maxLag bound how far the edge's watermark trails the newest record of an origin. delay is the most that
 	// operators contribute. Behind a source with a bound of 5 s and a join that holds back 900 s, they are 905, 905 and 900.
 	minLag, maxLag, delay int64
+	// minDelay is minLag without the bounds. hidesBound is true if maxLag may lack a bound, and operators add to it.
+	minDelay   int64
+	hidesBound bool
 	// slack is how far the edge trails the fastest other edge if the origins of both are equally far.
 	slack int64
+}
+
+// distanceTo returns how far e trails another edge if the origins of both are equally far. A hidden bound is taken to be
+// that of the other edge. A join that holds back 900 s behind a custom generator thus trails a source with a bound of 5 s
+// by 900 s, and not by 895.
+func (e *edge) distanceTo(other *edge) int64 {
+	if e.hidesBound {
+		return e.maxLag - other.minDelay
+	}
+	return e.maxLag - other.minLag
 }
 
 // route returns the route from an origin, or nil.
@@ -113,7 +128,8 @@ func (c *Combiner) Trailing(at int64) (millis int64) {
 func (c *Combiner) computeLags() {
 	for i := range c.edges {
 		e := &c.edges[i]
-		*e = edge{routes: e.routes, minLag: end}
+		*e = edge{routes: e.routes, minLag: end, minDelay: end}
+		hidden := slices.ContainsFunc(e.routes, func(r Route) bool { return r.HidesBound })
 		for _, r := range e.routes {
 			if r.Replaced {
 				continue
@@ -122,17 +138,19 @@ func (c *Combiner) computeLags() {
 			own := max(r.Bound, o.delay)
 			e.minLag = min(e.minLag, r.MinDelay+own)
 			e.maxLag = max(e.maxLag, r.MaxDelay+own+o.trails)
+			e.minDelay = min(e.minDelay, r.MinDelay+own-r.Bound)
 			if !r.Assigns {
 				own = 0
 			}
 			e.delay = max(e.delay, r.MaxDelay+own+min(o.trails, r.InputDelay))
+			e.hidesBound = e.hidesBound || hidden && e.delay+o.trails > 0
 		}
 	}
 	for i := range c.edges {
 		e := &c.edges[i]
-		for j, other := range c.edges {
+		for j := range c.edges {
 			if j != i {
-				e.slack = max(e.slack, e.maxLag-other.minLag)
+				e.slack = max(e.slack, e.distanceTo(&c.edges[j]))
 			}
 		}
 	}
