@@ -32,7 +32,7 @@ func (h *history) lastRequest() (last Record) {
 	return last
 }
 
-// stoppedAfter reports whether the job has stopped with a descendant of s, which proves that the output of s is committed.
+// stoppedAfter reports whether the job has stopped with a descendant of s, which has committed the output of s.
 // After a stop with a savepoint and --fresh, no snapshot in the job's directory proves that for the last checkpoint.
 func (h *history) stoppedAfter(s Ref) bool {
 	return slices.ContainsFunc(h.finals(), func(last Ref) bool {

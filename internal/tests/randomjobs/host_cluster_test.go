@@ -43,11 +43,13 @@ func (h *clusterHost) start(s settings) {
 	g, err := built.Build()
 	expect.NoError(h.t, err)
 	job := remote.Job{
-		Graph:             g,
-		Parallelism:       min(s.parallelism, 4), // The test host is slow with many subtasks.
-		MaxParallelism:    maxParallelism,
-		ShareVertices:     new(h.job.seed%2 == 1),
-		Checkpoint:        checkpoint.Options{Dir: filepath.Join(h.dir, "checkpoints"), Interval: s.interval, Incremental: s.incremental},
+		Graph:          g,
+		Parallelism:    min(s.parallelism, 4), // The test host is slow with many subtasks.
+		MaxParallelism: maxParallelism,
+		ShareVertices:  new(h.job.seed%2 == 1),
+		Checkpoint: checkpoint.Options{
+			Dir: filepath.Join(h.dir, "checkpoints"), Interval: s.interval, Incremental: s.incremental,
+		},
 		WatermarkInterval: 20 * ms,
 		LSM:               s.backend != "heap",
 		LSMDir:            filepath.Join(h.dir, "lsm"),

@@ -56,7 +56,9 @@ func (h *embeddedHost) launch(s settings, scheduled bool) {
 		options["state.backend.lsm.dir"] = h.lsmDir
 		options["state.backend.lsm.memory"] = s.lsmMemory()
 	}
-	opts := []runner.Option{runner.WithParallelism(s.parallelism), runner.WithStorage(&h.storage), runner.WithLogger(logger(h.t))}
+	opts := []runner.Option{
+		runner.WithParallelism(s.parallelism), runner.WithStorage(&h.storage), runner.WithLogger(logger(h.t)),
+	}
 	for key, value := range options {
 		opts = append(opts, runner.WithOption(key, fmt.Sprint(value)))
 	}

@@ -25,7 +25,8 @@ type windows struct {
 }
 
 func drawWindows(r *rand.Rand) operator {
-	return drawWindowsOf(r, pick(r, "Aggregate", "commutative", "commutative", "AggregateAll", "Apply", "ApplySeq", "ApplyAll"))
+	form := pick(r, "Aggregate", "commutative", "commutative", "AggregateAll", "Apply", "ApplySeq", "ApplyAll")
+	return drawWindowsOf(r, form)
 }
 
 func drawCoGroup(r *rand.Rand) operator { return drawWindowsOf(r, pick(r, "CoGroup", "CoGroupSeq")) }
@@ -34,7 +35,9 @@ func drawWindowsOf(r *rand.Rand, form string) operator {
 	w := windows{Setup: windowtest.RandomSetupFor(r, func(v record) time.Duration { return millis(v.gap()) }), form: form}
 	about := fmt.Sprint(form, " of ", w.Assigner, ", lateness ", w.Lateness)
 	if w.Trigger != nil { // The intervals of windowtest would fire thousands of times in a life.
-		triggers := []window.Trigger{window.CountTrigger(2), window.EarlyEventTime(5 * ms), window.EarlyProcessingTime(5 * time.Second)}
+		triggers := []window.Trigger{
+			window.CountTrigger(2), window.EarlyEventTime(5 * ms), window.EarlyProcessingTime(5 * time.Second),
+		}
 		choice := r.IntN(len(triggers))
 		w.Trigger = triggers[choice]
 		w.byCount = choice == 0

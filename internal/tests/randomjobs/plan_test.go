@@ -49,7 +49,8 @@ type settings struct {
 }
 
 func (s settings) String() string {
-	return fmt.Sprintf("-p %d, %s, incremental %t, checkpoints every %v", s.parallelism, s.backend, s.incremental, s.interval)
+	return fmt.Sprintf("-p %d, %s, incremental %t, checkpoints every %v",
+		s.parallelism, s.backend, s.incremental, s.interval)
 }
 
 // maxParallelism is no multiple of most parallelisms, so that subtasks have different numbers of key groups.

@@ -52,7 +52,10 @@ var sourceKinds = []sourceKind{
 	{name: "archive", maxSplits: 3, bounded: true, archive: true, open: openFolder()},
 	{name: "watched folder", maxSplits: 1, restless: true, open: openFolder(file.Watch(discoveryInterval))},
 	{name: "watched folder with one reader", maxSplits: 1, restless: true, open: openFolderInPathOrder},
-	{name: "folder that holds event time", maxSplits: 1, open: openFolder(file.Watch(discoveryInterval), file.HoldEventTime())},
+	{
+		name: "folder that holds event time", maxSplits: 1,
+		open: openFolder(file.Watch(discoveryInterval), file.HoldEventTime()),
+	},
 	{name: "archive, then topic", maxSplits: 4, archive: true, open: openArchiveThenTopic},
 	{name: "topic, then topic", maxSplits: 3, open: openTwoTopics(false)},
 	{name: "topic, then bounded topic", maxSplits: 3, bounded: true, open: openTwoTopics(true)},

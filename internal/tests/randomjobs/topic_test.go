@@ -62,7 +62,9 @@ func (t *topic) ReportsBacklog() bool             { return !t.bounded }
 func (*topic) SplitCodec() codec.Codec[position]  { return codec.JSON[position]() }
 func (*topic) EnumeratorCodec() codec.Codec[bool] { return codec.JSON[bool]() }
 
-func (t *topic) NewEnumerator(ctx connector.EnumeratorContext[position], assigned *bool) (connector.Enumerator[position, bool], error) {
+func (t *topic) NewEnumerator(
+	ctx connector.EnumeratorContext[position], assigned *bool,
+) (connector.Enumerator[position, bool], error) {
 	return &topicEnumerator{topic: t, ctx: ctx, assigned: assigned != nil && *assigned}, nil
 }
 
