@@ -20,7 +20,7 @@
 //   - promises: programs that work on a release.
 //   - randomjobs: random graphs of operators against their models, through random lives.
 //   - replace: the handover to a rebuilt job, and dry runs.
-//   - restoredtime: the watermarks that survive a restart.
+//   - restoredtime: the watermarks that survive a restart or a pause.
 //   - shortruns: the files of jobs that are restarted often, also with added states.
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
