@@ -48,6 +48,8 @@ type Report struct {
 	Seq int64
 	// Wait is why the subtask has no splits. A subtask that follows the others reports Idle.
 	Wait Wait `json:",omitzero"`
+	// HasRead is true once the subtask has had a split.
+	HasRead bool `json:",omitzero"`
 	// Floor is the event time that the subtask had reached at the last switch of a hybrid source.
 	Floor int64
 }
@@ -102,7 +104,7 @@ type Frontier struct {
 	// wait is the argument of SendWaiting during the call, and followed is true from the first call.
 	wait     Wait
 	followed bool
-	// lastReader is a subtask that is not idle or, if all are, the last one that was not.
+	// lastReader is a subtask that is reading or, if none is, the last one that was.
 	lastReader int
 }
 
@@ -173,7 +175,9 @@ func (f *Frontier) update() {
 			idleLowest, idleEmitted = max(idleLowest, m.Lowest), max(idleEmitted, m.Emitted)
 		default:
 			active = true
-			f.lastReader = i
+			if m.HasRead {
+				f.lastReader = i
+			}
 			lowest = min(lowest, m.Lowest)
 			emitted = min(emitted, m.Emitted)
 		}

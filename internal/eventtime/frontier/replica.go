@@ -84,6 +84,8 @@ type Replica struct {
 	wanted bool
 	// own is the subtask's last report, and sent is the last report that was forwarded.
 	own, sent Report
+	// waitingSince is the Seq of the first report with the current Wait.
+	waitingSince int64
 }
 
 // NewReplica returns a replica. forward must not block, and must deliver the changes in order.
@@ -112,6 +114,9 @@ func (r *Replica) Leave(int) {
 func (r *Replica) Report(_ int, report Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if report.Wait != r.own.Wait {
+		r.waitingSince = report.Seq
+	}
 	r.own = report
 	if r.wanted && (report.Idle != r.sent.Idle || report.Seq != r.sent.Seq || report.Lowest < r.sent.Lowest) {
 		r.flushLocked()
@@ -180,9 +185,8 @@ func (r *Replica) Progress(int) Progress {
 		return Progress{Reached: none, Floor: none}
 	}
 	p := r.view.Progress
-	if !r.stillIdle() { // The subtask must not fall idle because of an old view.
-		p.Quiet, p.Relieved = false, false
-	}
+	p.Quiet = p.Quiet && r.stillIdle() // The subtask must not fall idle because of an old view.
+	p.Relieved = p.Relieved && r.view.Seq >= r.waitingSince
 	return p
 }
 

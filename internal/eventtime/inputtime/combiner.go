@@ -110,7 +110,7 @@ func (c *Combiner) SetIdle(i int, isIdle bool) {
 	c.recompute()
 }
 
-// AwaitEdges sets whether an edge whose channels are all idle holds back the edges that are active.
+// AwaitEdges sets whether an edge whose channels are all idle or behind holds back the other edges.
 func (c *Combiner) AwaitEdges(await bool) {
 	c.awaitsEdges = await
 	c.recompute()
@@ -176,7 +176,7 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 		return ch.watermark
 	case ch.watermark == none, ch.edge == leader.edge:
 		return end
-	case c.awaitsEdges && !c.idle && c.isEdgeIdle(ch.edge):
+	case c.awaitsEdges && !c.idle && c.isEdgeIgnored(ch.edge):
 		return ch.watermark
 	}
 	// An operator's delay also counts while the operator is idle. A join that holds back 15 minutes, and whose sources
@@ -213,8 +213,10 @@ func related(a, b *channel) bool {
 	})
 }
 
-func (c *Combiner) isEdgeIdle(e *edge) bool {
-	return !slices.ContainsFunc(c.channels, func(ch channel) bool { return ch.edge == e && ch.state <= behind })
+// isEdgeIgnored reports whether no channel of an edge counts. A folder wakes up behind if its next file goes to another
+// subtask than the last one did.
+func (c *Combiner) isEdgeIgnored(e *edge) bool {
+	return !slices.ContainsFunc(c.channels, func(ch channel) bool { return ch.edge == e && ch.state == counted })
 }
 
 // earlier returns t - d, and at least none. d is not negative.

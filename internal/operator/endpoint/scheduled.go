@@ -40,7 +40,7 @@ func (o *sourceOp) checkTimeCaughtUp() {
 	o.LeaveUserCode()
 	f := o.Context.Frontier.(*frontier.Frontier) // A scheduled run has one process, and so no replicas of the frontier.
 	if o.timeCaughtUp && (o.shared.awaitDiscovery || f.Followed()) {
-		o.timeCaughtUp = f.CaughtUp(o.Context.Subtask)
+		o.timeCaughtUp = f.CaughtUp(o.Context.Subtask) && !o.shared.handsOver()
 	}
 }
 

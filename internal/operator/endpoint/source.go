@@ -128,6 +128,7 @@ func (o *sourceOp) addSplits(encoded [][]byte, first *int64) error {
 // addSplit makes a split take part in the source's watermark.
 func (o *sourceOp) addSplit(id string) {
 	o.endWait()
+	o.shared.hasRead = true
 	o.causes.addSplit(o.Context)
 	o.splits.Add(id)
 	o.newSplit.add(id, max(o.Context.Frontier.Emitted(), o.shared.emitted))

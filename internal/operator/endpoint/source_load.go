@@ -5,6 +5,7 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -97,8 +98,8 @@ func (o *sourceOp) CaughtUp() bool {
 		return false
 	}
 	o.load.finish(o.Context)
-	hasWatermarks := o.strategy.HasEventTime() && o.strategy.Generates()
-	return !o.Context.ScheduledRun || !hasWatermarks || o.timeCaughtUp
+	movesTime := o.strategy.HasEventTime() && (o.strategy.Generates() || o.shared.wait == frontier.ForInput)
+	return !o.Context.ScheduledRun || !movesTime || o.timeCaughtUp
 }
 
 // assignNothing passes an assignment without splits to a reader that reports a backlog.

@@ -21,6 +21,8 @@ type sharedTime struct {
 	reported frontier.Report
 	// emitted is the watermark that the subtask has passed on.
 	emitted int64
+	// hasRead is true once the subtask has had a split.
+	hasRead bool
 	withoutSplits
 }
 
@@ -59,6 +61,7 @@ func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, 
 		s.emitted = max(s.emitted, wm)
 	}
 	r := frontier.Report{Lowest: lowest, Emitted: s.emitted, Idle: !active, Seq: s.seq, Wait: s.wait, Floor: s.floor}
+	r.HasRead = s.hasRead
 	if r != s.reported {
 		s.reported = r
 		f.Report(s.ctx.Subtask, r)

@@ -19,6 +19,8 @@ type withoutSplits struct {
 	quietSince int64
 	// leftOutSince is when the subtask has first seen that others have their assignment, or zero.
 	leftOutSince time.Time
+	// relievedAt is when the subtask has first seen frontier.Progress.Relieved, or zero; see yields.
+	relievedAt time.Time
 	// yielded is true if the subtask is idle although it waits.
 	yielded bool
 	// wasIdle is true from a restore as an idle subtask until the first split.
@@ -94,12 +96,36 @@ func (s *sharedTime) follow(splits *splittime.Tracker, wm int64, idle bool) (int
 	if !s.awaitDiscovery {
 		wm = max(wm, p.Reached)
 	}
-	// An assigner ignores this watermark, and would hold back the subtasks that read. So only the last reader stays active.
-	yields := p.Relieved && s.ctx.TimeOrigin().FeedsAssigner
+	yields := s.yields(p)
 	// The remaining splits of a source can also be idle. The switch is then not imminent.
 	remainderIsIdle := s.wait == frontier.ForSwitch && p.Assigned && p.Quiet
 	s.yielded = s.yielded || yields
 	return wm, yields || remainderIsIdle
+}
+
+// handOver is how long a subtask stays active after another has relieved it. Their statuses travel on different channels,
+// and if the idle status arrived 1 ms before the active one, the whole source would be idle for that moment.
+const handOver = time.Second
+
+// yields reports whether a waiting subtask must be idle. An assigner ignores the watermark with which the subtask follows,
+// and would hold back the subtasks that read. So only the last reader stays active.
+func (s *sharedTime) yields(p frontier.Progress) bool {
+	if !p.Relieved || !s.ctx.TimeOrigin().FeedsAssigner {
+		s.relievedAt = time.Time{}
+		return false
+	}
+	if s.relievedAt.IsZero() {
+		s.relievedAt = time.Now()
+	}
+	return time.Since(s.relievedAt) >= handOver
+}
+
+// handsOver reports whether the subtask is about to yield.
+func (s *sharedTime) handsOver() bool {
+	if s.wait != frontier.ForInput {
+		return false
+	}
+	return !s.yields(s.ctx.Frontier.Progress(s.ctx.Subtask)) && !s.relievedAt.IsZero()
 }
 
 func (w *withoutSplits) giveUpIfLeftOut(splits *splittime.Tracker, p frontier.Progress) {

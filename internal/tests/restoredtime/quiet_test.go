@@ -115,15 +115,19 @@ func TestIdleEndsTheHoldOfAFolder(t *testing.T) {
 func TestHoldingFolderDoesNotStallAnAssigner(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		ahead, dir := f.export(f.TempDir(), 9000), f.TempDir()
-		h := f.start(4, func(j *stream.Job) stream.Stream[int64] {
+		build := func(j *stream.Job) stream.Stream[int64] {
 			timed := stream.AssignEventTime(stream.From(j, "held", watched(dir, file.HoldEventTime())), "time", inOrder)
 			return minutes(stream.Union(timed, stream.From(j, "ahead", watched(ahead), inOrder)))
-		})
+		}
+		h := f.start(4, build)
 		for i := range int64(10) {
 			f.export(dir, span(i*120, (i+1)*120)...)
 			pass(3 * time.Second)
 			f.wantCount(int(2*i+1), h.Status().RecordsLate)
 		}
+		f.must(h.Stop(f.ctx))
+		f.export(dir, span(1200, 1320)...)
+		f.wantCount(21, f.scheduledRun(3, build))
 	})
 }
 
@@ -171,7 +175,7 @@ func TestDrainAfterARestoreWritesTheTable(t *testing.T) {
 	}
 }
 
-// The snapshot has the members finished, delay and loaded_once. Its folder has read a file up to 3000, and the next scan
+// The snapshot has the members finished, delay, input_time and loaded_once. Its folder has read a file up to 3000, and the next scan
 // had not released that time.
 func TestGoldenEventTimeWithoutSplits(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
@@ -192,7 +196,7 @@ func TestGoldenEventTimeWithoutSplits(t *testing.T) {
 			return path
 		})
 		f.dir, f.out = f.TempDir(), collect.New[int64]()
-		f.wantCount(1, f.scheduledRun(2, build, runner.WithRestore(path)))
-		f.want(2000) // The window at 2500 waits for the assigner, which is at 2400.
+		f.wantCount(3, f.scheduledRun(2, build, runner.WithRestore(path)))
+		f.want(1400, 1900, 2000) // The window at 2500 waits for the assigner, which is at 2400.
 	})
 }
