@@ -40,7 +40,8 @@ var (
 	bandwidth = flag.Float64("bandwidth", 200, "MB/s of the storage in each direction; one request gets two fifths")
 	settle    = flag.Duration("settle", 8*time.Second, "time between events, and for a standby to get ready")
 	localCopy = flag.Bool("local-copy", false, "keep a local copy on each machine, and wait until a standby is warm")
-	options   = flag.String("options", "", "further options, as key=value,key=value; MACHINE stands for the local directory")
+	options   = flag.String("options", "",
+		"further options, as key=value,key=value; MACHINE stands for the local directory")
 
 	root    = flag.String("child", "", "internal: the directory of the run")
 	machine = flag.Int("machine", 0, "internal: selects the local directory")

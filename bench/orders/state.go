@@ -51,7 +51,8 @@ func measureState() (mb int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	cmd := exec.Command(executable, append(os.Args[1:], "-share=0", "-restart=false", "-backend=heap", "-incremental", "-cpuprofile=")...)
+	cmd := exec.Command(executable,
+		append(os.Args[1:], "-share=0", "-restart=false", "-backend=heap", "-incremental", "-cpuprofile=")...)
 	cmd.Stderr = os.Stderr
 	line, err := cmd.Output()
 	if err != nil {

@@ -161,11 +161,12 @@ func Watch(every time.Duration) Option {
 	}
 }
 
-// HoldEventTime makes a source with [Watch] hold event time at the end of its files until the next file arrives, as a quiet
-// Kafka partition does. If the watermark strategy has Idle, the source becomes idle at the first scan after that timeout.
+// HoldEventTime makes a source with [Watch] hold event time at the end of its files until the next file arrives, as a
+// quiet Kafka partition does. If the watermark strategy has Idle, the source becomes idle at the first scan after that
+// timeout.
 //
-// By default, a source without unread files is idle at once. The other inputs of a join or a union then move on, and the
-// records of a delayed file are late. The option has no effect on a bounded source.
+// By default, a source without unread files is idle at once. The other inputs of a join or a union then move on, and
+// the records of a delayed file are late. The option has no effect on a bounded source.
 func HoldEventTime() Option { return func(c *sourceConfig) { c.holdsTime = true } }
 
 // Remember sets how long a source with [Watch] remembers the paths that it has discovered. It

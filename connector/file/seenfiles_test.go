@@ -214,7 +214,8 @@ func TestWrapperThatRaisesTheHorizon(t *testing.T) {
 		e.Horizon = epoch.Add(-time.Hour)
 		m := newSeenFiles(30 * day)
 		m.restore(&e)
-		found := []Info{{"in/skipped", 7, epoch.Add(-3 * day)}, {"in/old", 1, epoch.Add(-3 * time.Hour)}, {"in/new", 1, epoch}}
+		found := []Info{{"in/skipped", 7, epoch.Add(-3 * day)}, {"in/old", 1, epoch.Add(-3 * time.Hour)},
+			{"in/new", 1, epoch}}
 		if fresh, odd := m.take(found, epoch); len(fresh) != 1 || fresh[0].Path != "in/new" || len(odd) > 0 {
 			t.Errorf("%s: %v are read, with the warnings %v", name, fresh, odd)
 		}

@@ -60,7 +60,8 @@ func (l *jobLease) await(ctx context.Context) error {
 	waited := false
 	err := l.lease.Await(ctx, silence, func(holder string) {
 		waited = true
-		j.beginStandby(ctx, holder, j.opts.Checkpoint.Dir, fmt.Errorf("job %q is in use by another process (%s)", j.graph.Job, holder))
+		j.beginStandby(ctx, holder, j.opts.Checkpoint.Dir,
+			fmt.Errorf("job %q is in use by another process (%s)", j.graph.Job, holder))
 	})
 	if err != nil {
 		return err

@@ -14,7 +14,8 @@ const (
 	LoadingState    = "loading the state"
 )
 
-// A step is logged when it has lasted firstRestoreLog, so that a small job logs nothing, and then every restoreLogPause.
+// A step is logged when it has lasted firstRestoreLog, so that a small job logs nothing, and then every
+// restoreLogPause.
 const (
 	firstRestoreLog = 2 * time.Second
 	restoreLogPause = 10 * time.Second

@@ -69,7 +69,8 @@ func TestFlinksKeysForLocalRecoveryNameOurs(t *testing.T) {
 	} {
 		s := New()
 		err := s.ParseFile("f", []byte(key+": true"))
-		if got := strings.Join(s.Warnings(), "\n"); err != nil || s.IsSet(LocalCopyDir) || !strings.Contains(got, LocalCopyDir) {
+		if got := strings.Join(s.Warnings(), "\n"); err != nil || s.IsSet(LocalCopyDir) ||
+			!strings.Contains(got, LocalCopyDir) {
 			t.Errorf("%s in a file: error %v, warnings %q", key, err, got)
 		}
 		err = s.Apply(Flag, []Entry{{Key: key, Text: "true"}})

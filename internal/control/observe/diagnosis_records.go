@@ -61,7 +61,8 @@ func (f *facts) drops() (all []rest.Finding) {
 			all = append(all, x)
 		}
 	}
-	add("late-records", "arrive too late", "The warning in the log names the cause and its remedy. A side output keeps late records.",
+	add("late-records", "arrive too late",
+		"The warning in the log names the cause and its remedy. A side output keeps late records.",
 		f.recent.from.late, f.recent.to.late)
 	add("skipped-records", "are skipped", "The log gives the cause and an example.", f.recent.from.skipped, f.recent.to.skipped)
 	return all

@@ -93,7 +93,8 @@ func (d *driver) commitNext(op string, s *sink) {
 	})
 }
 
-// setPace passes a commit that took some ms to the core, if the sink sets a pace. It logs a pace that delays checkpoints.
+// setPace passes a commit that took some ms to the core, if the sink sets a pace. It logs a pace that delays
+// checkpoints.
 func (d *driver) setPace(op string, s *sink, id, took int64) {
 	if d.cfg.CommitPace == PaceNever || d.cfg.CommitPace != PaceAlways && !s.serial.Load() {
 		return

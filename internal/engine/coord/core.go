@@ -202,7 +202,8 @@ func (c *Core) handle(ev Event) {
 
 // advance runs the steps that the last event or the current time has made possible.
 func (c *Core) advance() {
-	for _, step := range []func(){c.abandonRestore, c.expire, c.publishNext, c.restoreRegions, c.trigger, c.finishCancel, c.setTimer} {
+	for _, step := range []func(){c.abandonRestore, c.expire, c.publishNext, c.restoreRegions, c.trigger,
+		c.finishCancel, c.setTimer} {
 		if c.ended {
 			return
 		}

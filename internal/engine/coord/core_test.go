@@ -65,7 +65,8 @@ func (tr *trace) events(words []string) []Event {
 		return []Event{Started{tr.tasks(words[1:])}}
 	case "restoring", "opening": // TASK STEPS [OPERATOR]
 		restoring := words[0] == "restoring"
-		return []Event{Opening{Task: tr.tasks(words[1:2])[0], Steps: tr.number(words[2]), Operator: arg(3), Restoring: restoring, Unrestored: restoring}}
+		return []Event{Opening{Task: tr.tasks(words[1:2])[0], Steps: tr.number(words[2]), Operator: arg(3),
+			Restoring: restoring, Unrestored: restoring}}
 	case "tick":
 		return []Event{Tick{}}
 	case "wanted":

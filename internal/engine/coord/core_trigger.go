@@ -198,8 +198,9 @@ func (c *Core) tooManyFailures(p *pending, reason error) error {
 	case recovery.Fatal(reason) || errors.Is(reason, recovery.ErrLedgerGone):
 		return err
 	case errors.Is(reason, errRestoreHangs):
-		return recovery.WithSuffix(err, counts+"). Check the storage, the local disk, and the codecs and migrations of the state. "+
-			"If one read or call takes this long, raise execution.checkpointing.timeout")
+		return recovery.WithSuffix(err,
+			counts+"). Check the storage, the local disk, and the codecs and migrations of the state. "+
+				"If one read or call takes this long, raise execution.checkpointing.timeout")
 	case errors.Is(reason, errOpenHangs):
 		return recovery.WithSuffix(err, counts+"). Check what the function or connector waits for. "+
 			"If it needs this long, raise execution.checkpointing.timeout")

@@ -122,7 +122,8 @@ func TestFilesOfOthersStay(t *testing.T) {
 		f.checkpoint(worker, nil, 100)
 		others := f.files()
 		f.checkpoint(ended, nil, 100)
-		for _, path := range []string{filepath.Join(f.dir, randomName()), ended.folder.path("notes"), c.folder.path("notes")} {
+		for _, path := range []string{filepath.Join(f.dir, randomName()), ended.folder.path("notes"),
+			c.folder.path("notes")} {
 			f.must(os.WriteFile(path, nil, 0o600))
 			others = append(others, path)
 		}

@@ -109,7 +109,8 @@ func dirOf(m *snapshot.Metadata) string { return snapshot.CheckpointDir("job", m
 
 func blobOf(m *snapshot.Metadata, i int) string { return path.Join(dirOf(m), m.Files[i].Stored()) }
 
-// upload writes a new shared file of each size, or a file in the checkpoint's directory for a negative size. c may be nil.
+// upload writes a new shared file of each size, or a file in the checkpoint's directory for a negative size. c may be
+// nil.
 func (f *fixture) upload(c *Copy, kept []snapshot.File, sizes ...int) *snapshot.Metadata {
 	f.id++
 	m := &snapshot.Metadata{Job: "job", Lineage: f.lineage, Attempt: 1, ID: f.id, Kind: snapshot.Checkpoint}

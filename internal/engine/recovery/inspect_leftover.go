@@ -13,8 +13,8 @@ import (
 // A leftover is a checkpoint in the job's directory that the retention will never delete, because it is superseded or
 // belongs to the user. For example, each deployment with -s leaves the three retained checkpoints of the run before it.
 
-// isLeftover reports whether f is a leftover. The checkpoint of an attempt that began after the ledger was read is none,
-// although it looks superseded.
+// isLeftover reports whether f is a leftover. The checkpoint of an attempt that began after the ledger was read is
+// none, although it looks superseded.
 func (h *history) isLeftover(f *found) bool {
 	if f.meta == nil || f.meta.Kind == snapshot.Savepoint {
 		return false
@@ -115,11 +115,11 @@ type KeptLeftover struct {
 	Reason string `json:"reason"`
 }
 
-// Prune deletes the leftovers that the job does not need, with the shared files that only they refer to. It may run while
-// the job does. neededElsewhere returns the reason why another job needs the checkpoint at a path, or "".
+// Prune deletes the leftovers that the job does not need, with the shared files that only they refer to. It may run
+// while the job does. neededElsewhere returns the reason why another job needs the checkpoint at a path, or "".
 //
-// The result is valid even with an error. If Prune is interrupted, the job's next attempt deletes the remaining files of
-// the checkpoint that was being deleted.
+// The result is valid even with an error. If Prune is interrupted, the job's next attempt deletes the remaining files
+// of the checkpoint that was being deleted.
 func Prune(ctx context.Context, o InspectOptions, neededElsewhere func(path string) (string, error)) (Pruned, error) {
 	result := Pruned{Job: o.Job, Deleted: []string{}, Kept: []KeptLeftover{}}
 	s, t, err := o.inspect(ctx)
@@ -169,8 +169,8 @@ func (s *starter) checkNoNewAttempt(ctx context.Context) error {
 	return nil
 }
 
-// mayReuse reports whether a checkpoint in progress may refer to a shared file that no stored snapshot refers to. Such a
-// file is left to the job's next attempt. After --fresh, or -s without a claim, the job reuses no earlier file.
+// mayReuse reports whether a checkpoint in progress may refer to a shared file that no stored snapshot refers to. Such
+// a file is left to the job's next attempt. After --fresh, or -s without a claim, the job reuses no earlier file.
 func (h *history) mayReuse(name string) bool {
 	lineage, attempt, ok := snapshot.SharedWriter(name)
 	if !ok || h.lineageOf(attempt) != lineage {

@@ -22,7 +22,8 @@ type pruneJob struct {
 	attempt *Attempt
 }
 
-// newPruneJob returns a job with the checkpoints 1 and 2. They have the shared file 0 in common, and each has one of its own.
+// newPruneJob returns a job with the checkpoints 1 and 2. They have the shared file 0 in common, and each has one of
+// its own.
 func newPruneJob(t *testing.T) *pruneJob {
 	j := &pruneJob{T: t, blobs: file.New(t.TempDir())}
 	j.start(StartOptions{})
@@ -46,7 +47,8 @@ func (j *pruneJob) start(o StartOptions) { expect.NoError(j, j.tryStart(o)) }
 // publish stores a checkpoint that refers to shared files of the first attempt.
 func (j *pruneJob) publish(id int64, operators []snapshot.Operator, shared ...int64) {
 	a, dir := j.attempt, snapshot.CheckpointDir("job", id)
-	m := &snapshot.Metadata{Job: "job", Lineage: a.Lineage, Attempt: a.Number, ID: id, Kind: snapshot.Checkpoint, Operators: operators}
+	m := &snapshot.Metadata{Job: "job", Lineage: a.Lineage, Attempt: a.Number, ID: id, Kind: snapshot.Checkpoint,
+		Operators: operators}
 	for _, n := range shared {
 		f, err := putFile(j.Context(), j.blobs, dir, snapshot.SharedName(a.Lineage, 1, "count", 0, n))
 		expect.NoError(j, err)
@@ -56,10 +58,11 @@ func (j *pruneJob) publish(id int64, operators []snapshot.Operator, shared ...in
 }
 
 func (j *pruneJob) prune(beforeEach func()) (Pruned, error) {
-	return Prune(j.Context(), InspectOptions{Job: "job", Blobs: j.blobs, OpenPath: OpenLocal}, func(string) (string, error) {
-		beforeEach()
-		return "", nil
-	})
+	return Prune(j.Context(), InspectOptions{Job: "job", Blobs: j.blobs, OpenPath: OpenLocal},
+		func(string) (string, error) {
+			beforeEach()
+			return "", nil
+		})
 }
 
 // wantPruned prunes, and compares the remaining checkpoints, the number of shared files, and a part of each reason.
@@ -97,7 +100,8 @@ func TestPruneKeepsTheWayBackUntilTheNextCheckpoint(t *testing.T) {
 
 func TestPruneKeepsPendingOutputWithItsSharedFiles(t *testing.T) {
 	j := newPruneJob(t)
-	j.publish(3, []snapshot.Operator{{ID: "out", Committables: []snapshot.Committable{{Checkpoint: 3, Data: []byte("t")}}}}, 0)
+	j.publish(3, []snapshot.Operator{{ID: "out",
+		Committables: []snapshot.Committable{{Checkpoint: 3, Data: []byte("t")}}}}, 0)
 	j.start(StartOptions{RestorePath: j.path(1), Rewind: true})
 	j.publish(4, nil)
 	j.wantPruned("[3 4]", 1, "not known to be committed")

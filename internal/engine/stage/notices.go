@@ -99,8 +99,8 @@ func (t *Task) sendNotices() {
 // orders and payments at once, the first topic to be fetched would otherwise make all records of the other late.
 const wakeGrace = time.Second
 
-// beginGrace is called when the inputs have woken up. A harness has no real clock, and a scheduled run must not end while
-// it holds back a watermark.
+// beginGrace is called when the inputs have woken up. A harness has no real clock, and a scheduled run must not end
+// while it holds back a watermark.
 func (t *Task) beginGrace() {
 	if c := t.Contexts[0]; len(t.Topology.Edges) > 1 && !c.Stepped && !c.ScheduledRun {
 		t.graceEnds = time.Now().Add(wakeGrace)

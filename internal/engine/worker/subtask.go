@@ -174,11 +174,13 @@ func (s *Subtask) opened() error {
 func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Context {
 	w, index := s.worker, sub.ID.Subtask
 	cfg := &w.cfg
-	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk, limit: w.restores, reader: w.reader}
+	keyed := &keyedRestore{ctx: s.ctx, from: sub.From, operator: n.ID, subtask: index, disk: w.disk, limit: w.restores,
+		reader: w.reader}
 	s.track(n, keyed)
 	c := &stage.Context{
-		Context: jobcontext.With(health.WithOperator(keyed.ctx, n.ID), func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
-		Job:     cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,
+		Context: jobcontext.With(health.WithOperator(keyed.ctx, n.ID),
+			func(v *jobcontext.Values) { v.Lineage = cfg.Lineage }),
+		Job: cfg.Job, Lineage: cfg.Lineage, Attempt: cfg.Attempt,
 		Operator: n.ID, Subtask: index, Parallelism: s.stage.Parallelism, MaxParallelism: s.stage.MaxParallelism,
 		Logger:  cfg.OperatorLogger.With("operator", n.ID, "subtask", index),
 		Metrics: sub.Metrics[n.ID], Now: cfg.Now, Batch: cfg.Batch, Wake: sub.Waker.Wake, Fail: s.reporter.Fail,

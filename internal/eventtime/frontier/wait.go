@@ -11,7 +11,8 @@ type Wait uint8
 const (
 	// NotWaiting is the status of a subtask that has splits, or that is idle.
 	NotWaiting Wait = iota
-	// ForInput lasts until the next split, or for the idle timeout. Each further such event confirms that there is no input.
+	// ForInput lasts until the next split, or for the idle timeout. Each further such event confirms that there is no
+	// input.
 	ForInput
 	// ForSwitch lasts until the other subtasks have finished a source of a hybrid source.
 	ForSwitch

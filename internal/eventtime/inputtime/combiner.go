@@ -142,8 +142,8 @@ func (c *Combiner) recompute() {
 	}
 }
 
-// stateOf returns the next state of a channel. The channel has caught up once its origins have: behind a join that holds
-// back 15 minutes, the watermark 11:45 has caught up with a leader at 12:00.
+// stateOf returns the next state of a channel. The channel has caught up once its origins have: behind a join that
+// holds back 15 minutes, the watermark 11:45 has caught up with a leader at 12:00.
 func (c *Combiner) stateOf(ch *channel) state {
 	switch {
 	case ch.state == ended:

@@ -18,8 +18,8 @@ const (
 	Slept Event = iota
 	// Woke ends Slept. Millis is the watermark of the subtask.
 	Woke
-	// Resumed follows Woke if the subtask was idle only because others were reading. It has no old records, so its channels
-	// count at once.
+	// Resumed follows Woke if the subtask was idle only because others were reading. It has no old records, so its
+	// channels count at once.
 	Resumed
 	// Delays means that the watermark of an assigner trails the times of its input by Millis.
 	Delays

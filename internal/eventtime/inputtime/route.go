@@ -83,7 +83,8 @@ type Topology struct {
 type edge struct {
 	routes []Route
 	// minLag and maxLag bound how far the edge's watermark trails the newest record of an origin. delay is the most that
-	// operators contribute. Behind a source with a bound of 5 s and a join that holds back 900 s, they are 905, 905 and 900.
+	// operators contribute. Behind a source with a bound of 5 s and a join that holds back 900 s, they are 905, 905 and
+	// 900.
 	minLag, maxLag, delay int64
 	// minDelay is minLag without the bounds. hidesBound is true if maxLag may lack a bound, and operators add to it.
 	minDelay   int64
@@ -92,9 +93,9 @@ type edge struct {
 	slack int64
 }
 
-// distanceTo returns how far e trails another edge if the origins of both are equally far. A hidden bound is taken to be
-// that of the other edge. A join that holds back 900 s behind a custom generator thus trails a source with a bound of 5 s
-// by 900 s, and not by 895.
+// distanceTo returns how far e trails another edge if the origins of both are equally far. A hidden bound is taken to
+// be that of the other edge. A join that holds back 900 s behind a custom generator thus trails a source with a bound
+// of 5 s by 900 s, and not by 895.
 func (e *edge) distanceTo(other *edge) int64 {
 	if e.hidesBound {
 		return e.maxLag - other.minDelay

@@ -51,7 +51,8 @@ func (n *noter) Process(ctx *stream.Ctx[int64, record], r record) error {
 func (f *fixture) stopWithNotes(in *feed) (dir string, m *snapshot.Metadata) {
 	f.build(func(j *stream.Job) stream.Stream[record] {
 		keyed := stream.KeyBy(read(j, "in", in), func(r record) int64 { return r.Index % notes })
-		return stream.Process(keyed, "note", func(r *state.Registry) *noter { return &noter{state.ValueIn[string](r, "note")} })
+		return stream.Process(keyed, "note",
+			func(r *state.Registry) *noter { return &noter{state.ValueIn[string](r, "note")} })
 	})
 	in.release(notes)
 	job, e := f.startEmbedded()

@@ -7,8 +7,8 @@ import (
 )
 
 // assignerDelay measures how far the watermark of an assigner trails the times of its input. If the assigner dates each
-// record 10 minutes back and has a bound of 5 s, the delay is 605 s. An operator that also reads the original stream must
-// keep that distance while the assigner is idle.
+// record 10 minutes back and has a bound of 5 s, the delay is 605 s. An operator that also reads the original stream
+// must keep that distance while the assigner is idle.
 type assignerDelay struct {
 	// newest is the highest time of the input, or watermark.None.
 	newest int64

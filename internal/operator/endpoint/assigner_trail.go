@@ -6,9 +6,9 @@ import (
 	"github.com/weirstream/weir/watermark"
 )
 
-// assignerTrail measures how far the records that reach an assigner trail those of its sources. Behind hourly windows, the
-// newest record is of 11:59:59 while the sources are at 12:40. After a pause of all sources, a later operator must accept
-// that distance as caught up, or it would ignore the assigner from then on.
+// assignerTrail measures how far the records that reach an assigner trail those of its sources. Behind hourly windows,
+// the newest record is of 11:59:59 while the sources are at 12:40. After a pause of all sources, a later operator must
+// accept that distance as caught up, or it would ignore the assigner from then on.
 type assignerTrail struct {
 	// newest is the highest time of the input, or watermark.None. Unlike that of assignerDelay, it survives a restore.
 	newest int64

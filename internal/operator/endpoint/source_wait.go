@@ -27,8 +27,8 @@ type withoutSplits struct {
 	wasIdle bool
 }
 
-// leftOutAfter ends the wait for an assignment that other subtasks have received. An enumerator with 2 splits for 4 readers
-// should send the other two an empty assignment, but within a hybrid source it need not.
+// leftOutAfter ends the wait for an assignment that other subtasks have received. An enumerator with 2 splits for 4
+// readers should send the other two an empty assignment, but within a hybrid source it need not.
 const leftOutAfter = 2 * time.Second
 
 // unassigned handles an assignment without splits.
@@ -103,12 +103,12 @@ func (s *sharedTime) follow(splits *splittime.Tracker, wm int64, idle bool) (int
 	return wm, yields || remainderIsIdle
 }
 
-// handOver is how long a subtask stays active after another has relieved it. Their statuses travel on different channels,
-// and if the idle status arrived 1 ms before the active one, the whole source would be idle for that moment.
+// handOver is how long a subtask stays active after another has relieved it. Their statuses travel on different
+// channels, and if the idle status arrived 1 ms before the active one, the whole source would be idle for that moment.
 const handOver = time.Second
 
-// yields reports whether a waiting subtask must be idle. An assigner ignores the watermark with which the subtask follows,
-// and would hold back the subtasks that read. So only the last reader stays active.
+// yields reports whether a waiting subtask must be idle. An assigner ignores the watermark with which the subtask
+// follows, and would hold back the subtasks that read. So only the last reader stays active.
 func (s *sharedTime) yields(p frontier.Progress) bool {
 	if !p.Relieved || !s.ctx.TimeOrigin().FeedsAssigner {
 		s.relievedAt = time.Time{}

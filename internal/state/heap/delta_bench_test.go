@@ -47,7 +47,8 @@ func BenchmarkCheckpoint(b *testing.B) {
 				last.Release()
 				x.each(rng.IntN(keys), changed, func() { n.add(x.cur) })
 				f := x.store.Freeze()
-				w := &chainWriter{part: numberPart{f, x.store.KeyFormat(), x.store.States()}, operator: "op", whole: make([]bool, f.Groups().Len())}
+				w := &chainWriter{part: numberPart{f, x.store.KeyFormat(), x.store.States()}, operator: "op",
+					whole: make([]bool, f.Groups().Len())}
 				if changed > 0 {
 					w.since = last.Number()
 				}
@@ -86,7 +87,8 @@ func benchRestore(b *testing.B, files int) {
 	write := func(since uint32) uint32 {
 		f := x.store.Freeze()
 		defer f.Release()
-		w := &chainWriter{part: numberPart{f, x.store.KeyFormat(), x.store.States()}, operator: "op", since: since, whole: make([]bool, f.Groups().Len())}
+		w := &chainWriter{part: numberPart{f, x.store.KeyFormat(), x.store.States()}, operator: "op", since: since,
+			whole: make([]bool, f.Groups().Len())}
 		name := fmt.Sprint("file-", len(chain))
 		var size int64
 		if err := blobs.Put(b.Context(), name, func(to io.Writer) error {

@@ -96,7 +96,8 @@ type Disk struct {
 // Open removes the directories that killed processes left in o.Dir and creates a locked directory
 // there for this attempt. The caller must close the Disk.
 func Open(o Options) (*Disk, error) {
-	d := &Disk{o: o, fs: newCheckedFS(o.FS), slowRead: slowRead, maxParked: maxParked, streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
+	d := &Disk{o: o, fs: newCheckedFS(o.FS), slowRead: slowRead, maxParked: maxParked,
+		streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
 	d.kept = make(chan struct{}, min(keptFiles, descriptorLimit()/keptFilesShare))
 	d.dir = o.Dir
 	d.unlock = func() error { return nil }

@@ -27,7 +27,8 @@ func TestIntervalJoinsAgainstModel(t *testing.T) {
 	forSeeds(t, 20, func(t *testing.T, seed uint64) {
 		rng := rand.New(rand.NewPCG(seed, 21))
 		kind := []string{"inner", "left", "inner", "right", "full"}[seed%5]
-		m := &intervalModel{jointest.Interval{Lower: rng.Int64N(16) - 10, Outer: [2]bool{kind == "left" || kind == "full", kind == "right" || kind == "full"}}}
+		m := &intervalModel{jointest.Interval{Lower: rng.Int64N(16) - 10,
+			Outer: [2]bool{kind == "left" || kind == "full", kind == "right" || kind == "full"}}}
 		m.Upper = m.Lower + rng.Int64N(10)
 		compareWithJoinModel(t, rng, m, "first", "second")
 	})

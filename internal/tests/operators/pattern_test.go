@@ -55,7 +55,8 @@ func compareWithPatternModel(t *testing.T, seed uint64) {
 	now, disorder := int64(20), 1+r.Int64N(14)
 	for id := range records {
 		now += r.Int64N(3)
-		e := timedEvent{Event: event{Key: r.IntN(keys), ID: id, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, At: now - r.Int64N(disorder)}
+		e := timedEvent{Event: event{Key: r.IntN(keys), ID: id, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)},
+			At: now - r.Int64N(disorder)}
 		keyOf[strconv.Itoa(id)] = e.Key
 		h.PushAt(at(e.At), e.Event)
 		if e.At > watermark {
@@ -108,7 +109,8 @@ func TestPatternKeepsTheResultsOfOneWatermarkInTimeOrder(t *testing.T) {
 		for k := range keys {
 			var records []timedEvent
 			for i := range perKey {
-				e := timedEvent{Event: event{Key: k, ID: k*perKey + i, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)}, At: r.Int64N(16)}
+				e := timedEvent{Event: event{Key: k, ID: k*perKey + i, Kind: r.IntN(patterntest.Kinds), Value: r.IntN(8)},
+					At: r.Int64N(16)}
 				h.PushAt(at(e.At), e.Event)
 				records = append(records, e)
 			}

@@ -51,7 +51,8 @@ func compareWithWindowModel(t *testing.T, seed int, hot bool) {
 		}
 		slices.Sort(want)
 		if !slices.Equal(got, want) || h.Late() != m.Late {
-			t.Fatalf("%s of %v, trigger %s, lateness %d, after %s:\n got %q, %d late\nwant %q, %d late", o.Name, s.Assigner, m.Trigger.Kind(), s.Lateness, step, got, h.Late(), want, m.Late)
+			t.Fatalf("%s of %v, trigger %s, lateness %d, after %s:\n got %q, %d late\nwant %q, %d late", o.Name, s.Assigner,
+				m.Trigger.Kind(), s.Lateness, step, got, h.Late(), want, m.Late)
 		}
 		m.Out = nil
 	}

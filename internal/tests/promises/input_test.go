@@ -100,7 +100,8 @@ func TestAvroInputWithAnInvalidField(t *testing.T) {
 
 func TestStateReadsBackAnEmptyEnumerationWithAnyCodec(t *testing.T) {
 	avro := must(codec.Avro[charge]())
-	for _, opts := range [][]state.Option{nil, {state.Codec(avro)}, {state.Codec[charge](struct{ codec.Codec[charge] }{avro})}} {
+	for _, opts := range [][]state.Option{nil, {state.Codec(avro)},
+		{state.Codec[charge](struct{ codec.Codec[charge] }{avro})}} {
 		show := updating(func(c *charge, _ int64) string { return fmt.Sprint(*c) }, opts...)
 		dir := t.TempDir()
 		wantLines(t, process(t, dir, show, []int64{1, 2}), "{}", "{}")

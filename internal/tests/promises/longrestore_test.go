@@ -51,15 +51,20 @@ func withLongRestore(t *testing.T, test func(*longRestore)) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &longRestore{T: t}
 				r.opts = inDirectory("test://bucket", []runner.Option{
-					runner.WithStorage(&storagetest.Scheme{Wrap: func(b storage.Blobs) storage.Blobs { return slowLink{b, &r.readDelay} }}),
+					runner.WithStorage(&storagetest.Scheme{Wrap: func(b storage.Blobs) storage.Blobs {
+						return slowLink{b,
+							&r.readDelay}
+					}}),
 					runner.WithOption("state.backend.type", backend), runner.WithOption("state.backend.lsm.dir", t.TempDir()),
-					runner.WithOption("execution.checkpointing.interval", "200ms"), runner.WithOption("execution.checkpointing.timeout", "3s"),
+					runner.WithOption("execution.checkpointing.interval",
+						"200ms"), runner.WithOption("execution.checkpointing.timeout", "3s"),
 					runner.WithOption("pipeline.max-parallelism", "1"), runner.WithLogger(slog.New(slog.NewTextHandler(&r.log, nil))),
 				})
 				for key := range int64(longRestoreKeys) {
 					r.records = append(r.records, 1000*key)
 				}
-				process(t, "test://bucket", updating(func(c *charge, _ int64) string { c.Currency = "EUR"; return "" }), r.records, r.opts...)
+				process(t, "test://bucket", updating(func(c *charge, _ int64) string { c.Currency = "EUR"; return "" }),
+					r.records, r.opts...)
 				test(r)
 			})
 		})

@@ -1,6 +1,6 @@
-// Package randomjobs finds features that work alone and fail together. From a seed it generates a plan: sources, a graph
-// of the public operators, and a life in which the sources pause, wake up, switch and end while the job fails, stops,
-// rescales and runs on a schedule. It runs the plan in virtual time, and a few plans on the stand-in for Flink.
+// Package randomjobs finds features that work alone and fail together. From a seed it generates a plan: sources, a
+// graph of the public operators, and a life in which the sources pause, wake up, switch and end while the job fails,
+// stops, rescales and runs on a schedule. It runs the plan in virtual time, and a few plans on the stand-in for Flink.
 //
 //	go test -tags long ./internal/tests/randomjobs -seeds 1000
 //	go test -tags long ./internal/tests/randomjobs -seeds 1000 -run 'TestRandomJobs$/^417$' -v -log

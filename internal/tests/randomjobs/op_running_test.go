@@ -60,7 +60,8 @@ func (v record) number() int64 {
 	return n
 }
 
-// drawRunning sums the ids of each key. The difference between two successive sums is the id of the record between them.
+// drawRunning sums the ids of each key. The difference between two successive sums is the id of the record between
+// them.
 func drawRunning(r *rand.Rand) operator {
 	form := pick(r, "Reduce", "RunningAggregate")
 	opts := pick(r, nil, []stream.Option{stream.TimeToLive(24 * time.Hour)})

@@ -104,8 +104,8 @@ func (p *plan) drawSources(r *rand.Rand) {
 	}
 }
 
-// drawOperators derives the kinds of the first two operators from the seed itself, and chains them. With n kinds, any n²
-// seeds in a row thus have each kind after each kind.
+// drawOperators derives the kinds of the first two operators from the seed itself, and chains them. With n kinds, any
+// n² seeds in a row thus have each kind after each kind.
 func (p *plan) drawOperators(r *rand.Rand) {
 	var weighted []operatorKind
 	for _, k := range operatorKinds {

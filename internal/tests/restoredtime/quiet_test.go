@@ -175,8 +175,8 @@ func TestDrainAfterARestoreWritesTheTable(t *testing.T) {
 	}
 }
 
-// The snapshot has the members finished, delay, input_time and loaded_once. Its folder has read a file up to 3000, and the next scan
-// had not released that time.
+// The snapshot has the members finished, delay, input_time and loaded_once. Its folder has read a file up to 3000, and
+// the next scan had not released that time.
 func TestGoldenEventTimeWithoutSplits(t *testing.T) {
 	inVirtualTime(t, func(f *fixture) {
 		dir, empty := f.TempDir(), f.TempDir()

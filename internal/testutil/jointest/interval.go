@@ -29,7 +29,8 @@ func (m *Interval) Push(input int, v Record, wm int64) (results []Result, late b
 		if input == 1 {
 			a, b = b, a
 		}
-		if other.input != input && (isOuter || !other.expired) && a.Key == b.Key && a.At+m.Lower <= b.At && b.At <= a.At+m.Upper {
+		if other.input != input && (isOuter || !other.expired) && a.Key == b.Key && a.At+m.Lower <= b.At &&
+			b.At <= a.At+m.Upper {
 			a.matched, b.matched = true, true
 			results = append(results, Result{&a.Record, &b.Record, max(a.At, b.At)})
 		}

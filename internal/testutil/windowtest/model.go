@@ -43,7 +43,8 @@ type Model struct {
 
 // NewModel returns a model without records and without a watermark.
 func NewModel(s Setup) *Model {
-	m := &Model{Setup: s, arrivals: map[string][]int64{}, last: map[string]int64{}, Watermark: math.MinInt64, Sent: math.MinInt64}
+	m := &Model{Setup: s, arrivals: map[string][]int64{}, last: map[string]int64{}, Watermark: math.MinInt64,
+		Sent: math.MinInt64}
 	if s.Trigger == nil && s.Processing {
 		m.Trigger = window.ProcessingTimeTrigger()
 	} else if s.Trigger == nil {
@@ -162,7 +163,8 @@ func (m *Model) Fire(domain int, to int64) {
 			continue
 		}
 		w.timers[domain] = window.NoTimer
-		m.call(w, at, [2]func(window.Trigger, *window.TriggerContext) (window.Action, error){window.Trigger.OnEventTime, window.Trigger.OnProcessingTime}[domain])
+		m.call(w, at, [2]func(window.Trigger, *window.TriggerContext) (window.Action, error){window.Trigger.OnEventTime,
+			window.Trigger.OnProcessingTime}[domain])
 	}
 }
 

@@ -60,7 +60,8 @@ func (m *machine) deploy(claim bool) string {
 func TestDeploymentsLeaveCheckpointsThatPruneDeletes(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
-	if warnings := m.deploy(false); !strings.Contains(warnings, "--prune") || !strings.Contains(warnings, "checkpoints=12") {
+	if warnings := m.deploy(false); !strings.Contains(warnings, "--prune") ||
+		!strings.Contains(warnings, "checkpoints=12") {
 		t.Errorf("the job does not report its 12 leftovers: %s", warnings)
 	}
 	m.weir("checkpoints", m.dir).want(t, exitDone, "leftover: the job does not need it")
@@ -124,7 +125,8 @@ func TestPruneKeepsWhatAnotherJobNeeds(t *testing.T) {
 	reader.end()
 	<-reader.ended
 	expect.NoError(t, os.Rename(filepath.Join(elsewhere, "test"), filepath.Join(m.dir, "copy")))
-	m.weir("checkpoints", filepath.Join(m.dir, "test"), "--prune").want(t, exitDone, "a restart of job copy resumes from it")
+	m.weir("checkpoints", filepath.Join(m.dir, "test"), "--prune").want(t, exitDone,
+		"a restart of job copy resumes from it")
 	wantDir(t, leftover)
 
 	expect.NoError(t, os.RemoveAll(filepath.Join(m.dir, "copy")))
