@@ -171,7 +171,7 @@ func TestWrongUsage(t *testing.T) {
 	weir(t, "", "checkpoints", empty).want(t, exitFailed, "neither a job directory nor a checkpoint directory")
 	weir(t, "", "checkpoints", filepath.Join(empty, "gone")).want(t, exitFailed, syscall.ENOENT.Error())
 	weir(t, "", "help").want(t, exitDone, "weir checkpoints DIR", "Exit codes")
-	weir(t, "", "help", "checkpoints").want(t, exitDone, "--verify", "The command is read-only")
+	weir(t, "", "help", "checkpoints").want(t, exitDone, "--verify", "read-only without --prune")
 	weir(t, "", "help", "kafka-transactions").want(t, exitDone, "--lineage L", "--accept-duplicates", "weir kafka-transactions list|commit|abort")
 	weir(t, "", "kafka-transactions", "abort", "--help").want(t, exitDone, "--accept-loss", "--yes")
 }
