@@ -43,6 +43,8 @@ type Copy struct {
 	following     sync.WaitGroup
 	// untidy wakes keepTidy, and unchecked wakes keepInSync.
 	untidy, unchecked signal
+	// checked is raised whenever an original has been verified.
+	checked signal
 
 	mu sync.Mutex
 	// newest holds the files of the checkpoint that was last restored, completed or followed. The map is
@@ -83,6 +85,7 @@ func Open(ctx context.Context, cfg Config) *Copy {
 		monitor:    health.NewMonitor(cfg.Logger),
 		untidy:     make(signal, 1),
 		unchecked:  make(signal, 1),
+		checked:    make(signal, 1),
 		pending:    map[int64]items{},
 		unverified: items{},
 		lost:       map[string]bool{},
@@ -102,6 +105,9 @@ func Open(ctx context.Context, cfg Config) *Copy {
 func (c *Copy) Close(finished bool) {
 	if c == nil {
 		return
+	}
+	if !finished {
+		c.awaitVerification()
 	}
 	c.cancel()
 	c.running.Wait()

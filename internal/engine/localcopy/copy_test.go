@@ -204,6 +204,21 @@ func TestCorruptOriginalsAreWrittenAgain(t *testing.T) {
 	}
 }
 
+func TestAShortRunVerifiesTheOriginalsThatItKeeps(t *testing.T) {
+	for failures, want := range map[int]string{1: "was written again", 1000: "too short to verify"} {
+		withFixture(t, func(f *fixture) {
+			c := f.open()
+			m := f.checkpoint(c, nil, 100)
+			f.corrupt(m, 0)
+			f.restore(c, m, 0)
+			f.blobs.Script(storagetest.Fault{Op: storagetest.GetRange, Times: failures, Err: errors.New("timeout")})
+			f.checkpoint(c, m.Files)
+			c.Close(false)
+			f.wantLog(want)
+		})
+	}
+}
+
 func TestAnOriginalWithoutACopyIsLost(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		c := f.open()

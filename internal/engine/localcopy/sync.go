@@ -20,6 +20,9 @@ const (
 	// restorePause is the time without a read after which a restore counts as over, unless a checkpoint
 	// completes earlier. A job with hourly checkpoints thus does not wait an hour for its verification.
 	restorePause = 10 * time.Second
+	// closeGrace is how long Close waits for the verification. A short run completes its only checkpoint at its
+	// end, and would otherwise never verify anything. At 80 MB/s, each such run verifies 160 MB.
+	closeGrace = 2 * time.Second
 	// maxRetryDelay limits the growing delay after a failure, each of which may waste a download.
 	maxRetryDelay = time.Minute
 )
@@ -116,8 +119,36 @@ func (c *Copy) verifyOriginals(ctx context.Context) (first error) {
 			c.untidy.raise()
 		}
 		c.mu.Unlock()
+		c.checked.raise()
 	}
 	return first
+}
+
+// awaitVerification waits up to closeGrace for the originals on which a checkpoint of this process builds.
+func (c *Copy) awaitVerification() {
+	timeout := time.After(closeGrace)
+	for c.inheritedUnverified() > 0 {
+		select {
+		case <-c.checked:
+		case <-timeout:
+			c.cfg.Logger.Warn("the run was too short to verify all checkpoint files that it restored from the local copy; "+
+				"if all runs are this short, check the storage with weir checkpoints --verify",
+				"files", c.inheritedUnverified())
+			return
+		}
+	}
+}
+
+// inheritedUnverified counts the files of the last completed checkpoint whose originals are not verified.
+func (c *Copy) inheritedUnverified() (n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for key := range c.unverified {
+		if c.completed != 0 && c.newest.has(key) {
+			n++
+		}
+	}
+	return n
 }
 
 func (c *Copy) verifyOriginal(ctx context.Context, it item) error {
