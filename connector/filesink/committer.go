@@ -48,10 +48,10 @@ func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committe
 
 // Commit implements connector.Committer.
 func (c *committer) Commit(ctx context.Context, committables []Committable) error {
-	if len(committables) >= concurrentFiles ||
-		slices.ContainsFunc(committables, func(c Committable) bool { return c.file.Open }) {
-		// Further checkpoints would wait for these files, or for the earlier parts of an open file.
-		jobcontext.DeclareSerialCommits(ctx)
+	// Further checkpoints would wait only for many files, or for the earlier parts of an open file.
+	hasOpenFile := slices.ContainsFunc(committables, func(c Committable) bool { return c.file.Open })
+	if len(committables) < concurrentFiles && !hasOpenFile {
+		jobcontext.DeclareSharedCommit(ctx)
 	}
 	c.tiny.observe(ctx, committables, time.Now())
 	return c.forEach(ctx, committables, func(ctx context.Context, in store, f *fileState) error {

@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/varint"
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // committer adapts a Coordinator to connector.Committer.
@@ -22,7 +21,6 @@ type committer[C any] struct {
 }
 
 func (c *committer[C]) Commit(ctx context.Context, committables []Committable[C]) error {
-	jobcontext.DeclareSerialCommits(ctx)
 	var failed []error
 	for i, t := range committables {
 		commit := c.coordinator.Commit

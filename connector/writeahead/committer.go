@@ -9,7 +9,6 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -78,7 +77,6 @@ func (l *checkpointLog) published(m Marker) int {
 
 // Commit implements connector.Committer.
 func (c *committer) Commit(ctx context.Context, committables []Committable) error {
-	jobcontext.DeclareSerialCommits(ctx)
 	if err := c.destination.open(ctx); err != nil {
 		return err
 	}

@@ -32,8 +32,6 @@ type sink struct {
 	// sent and queued are the times at which the oldest checkpoint of the running call and of the next
 	// call completed. Each is zero if there is no such call.
 	sent, queued time.Time
-	// serial is true once the committer has declared that its commits add up.
-	serial atomic.Bool
 	// reported is when the log last named the sink for its slow commits.
 	reported time.Time
 }
@@ -71,7 +69,8 @@ func (d *driver) commitNext(op string, s *sink) {
 	s.busy = true
 	s.sent = s.queued
 	s.queued = time.Time{}
-	ctx := jobcontext.WatchSerialCommits(health.WithProgress(d.ctx, &d.commitSteps), &s.serial)
+	var shared atomic.Bool
+	ctx := jobcontext.WatchSharedCommit(health.WithProgress(d.ctx, &d.commitSteps), &shared)
 	began := d.now()
 	s.queue.do(func() {
 		killpoint.Reach("commit.begin")
@@ -85,7 +84,11 @@ func (d *driver) commitNext(op string, s *sink) {
 			s.busy, s.done, s.sent = false, id, time.Time{}
 			d.pool.confirm(op)
 			d.commitNext(op, s)
-			d.setPace(op, s, id, d.now()-began)
+			took := d.now() - began
+			if shared.Load() { // Its time does not add up.
+				took = 0
+			}
+			d.setPace(op, s, id, took)
 			d.committed()
 			d.steps++
 			d.updateStatus()
@@ -93,10 +96,10 @@ func (d *driver) commitNext(op string, s *sink) {
 	})
 }
 
-// setPace passes a commit that took some ms to the core, if the sink sets a pace. It logs a pace that delays
+// setPace passes a commit that took some ms to the core, unless the pace is off. It logs a pace that delays
 // checkpoints.
 func (d *driver) setPace(op string, s *sink, id, took int64) {
-	if d.cfg.CommitPace == PaceNever || d.cfg.CommitPace != PaceAlways && !s.serial.Load() {
+	if d.cfg.CommitPace == PaceNever {
 		return
 	}
 	d.step(SinkCommitted{op, id, took})

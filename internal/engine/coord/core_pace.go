@@ -4,10 +4,10 @@ import "fmt"
 
 // The values of Config.CommitPace.
 const (
-	// PaceAuto follows the sinks that call jobcontext.DeclareSerialCommits.
-	PaceAuto   = "auto"
-	PaceAlways = "always"
-	PaceNever  = "never"
+	// PaceAuto follows all commits that do not call jobcontext.DeclareSharedCommit. A committer of unknown kind counts
+	// too: if it takes 3 s for each checkpoint, one per second would soon leave more commits than a stop can wait for.
+	PaceAuto  = "auto"
+	PaceNever = "never"
 )
 
 // SinkCommitted reports that a sink which sets a pace has committed the checkpoints up to ID, in a call of Took ms. It

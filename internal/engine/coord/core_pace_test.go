@@ -47,8 +47,8 @@ type slowCommitter struct {
 
 func (s slowCommitter) Commit(ctx context.Context, committables [][]byte) error {
 	took := 6 * time.Second
-	if s.serial {
-		jobcontext.DeclareSerialCommits(ctx)
+	if !s.serial {
+		jobcontext.DeclareSharedCommit(ctx)
 		took *= time.Duration(len(committables) / 2)
 	}
 	time.Sleep(took)
@@ -62,10 +62,9 @@ func TestWhichCommitsSetAPace(t *testing.T) {
 		// want is the number of checkpoints in the 5 s after the first commit has returned.
 		want int
 	}{
-		"a warehouse that loads all checkpoints at once": {false, PaceAuto, 5},
+		"shared commits": {false, PaceAuto, 5},
 		"serial commits": {true, PaceAuto, 0},
 		"turned off":     {true, PaceNever, 5},
-		"turned on":      {false, PaceAlways, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			j := prepare(t, newStore(), checkpoint.Options{Interval: time.Second})

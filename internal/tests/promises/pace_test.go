@@ -55,8 +55,8 @@ func TestAWriteAheadSinkSetsAPace(t *testing.T) {
 				})
 				stream.To(stream.From(j, "in", datagen.Source(100, sameNumber, datagen.Rate(10))), "upload", upload)
 			}, inDirectory(t.TempDir(), []runner.Option{
-				runner.WithOption("execution.checkpointing.interval",
-					"1s"), runner.WithOption("execution.checkpointing.commit-pace", mode),
+				runner.WithOption("execution.checkpointing.interval", "1s"),
+				runner.WithOption("execution.checkpointing.commit-pace", mode),
 				runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil))),
 			})...))
 			expect.NoError(t, h.Wait())
