@@ -20,6 +20,8 @@ type Combiner struct {
 	// leading is the watermark of the current leader, or end without one. furthest is the highest of any leader so far.
 	leading, furthest int64
 	idle              bool
+	// moves counts the watermarks of all channels. The first of each does not count, because it may be a restored one.
+	moves int64
 	// awaitsEdges is the argument of AwaitEdges.
 	awaitsEdges bool
 }
@@ -28,6 +30,8 @@ type channel struct {
 	edge      *edge
 	producer  int
 	watermark int64
+	// movedAt and countedAt are the values of Combiner.moves at the last watermark, and when the channel last counted.
+	movedAt, countedAt int64
 	// owed is the number of notices that other channels have delivered, and that are on their way through this one.
 	owed int32
 	// saysIdle is the last status that the channel has delivered.
@@ -97,6 +101,10 @@ func (c *Combiner) Advance(i int, watermark int64) bool {
 		ch.state = ended
 	}
 	matters := ch.state != counted || ch.watermark <= c.leading
+	if ch.watermark != none && watermark > ch.watermark {
+		c.moves++
+		ch.movedAt = c.moves
+	}
 	ch.watermark = max(ch.watermark, watermark)
 	if matters {
 		c.recompute()
@@ -121,6 +129,9 @@ func (c *Combiner) recompute() {
 	var in [ended + 1]int
 	for i := range c.channels {
 		ch := &c.channels[i]
+		if ch.state == counted {
+			ch.countedAt = c.moves
+		}
 		ch.state = c.stateOf(ch)
 		in[ch.state]++
 		switch {
@@ -180,15 +191,27 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 		return ch.watermark
 	}
 	// An operator's delay also counts while the operator is idle. A join that holds back 15 minutes, and whose sources
-	// have stopped at 12:00, has the watermark 11:45. A payment at 12:05 can still give a result at 11:50, so a leader at
-	// 12:05 moves the output to 11:50. Once other sources have passed 12:15, no record of the join can find a partner that
-	// is on time, and the channel is ignored.
+	// have paused at 12:00, has the watermark 11:45. Its next result can be of 11:50, so a leader that has paused at
+	// 12:05 moves the output only to 11:50.
 	delay := max(min(ch.edge.delay, ch.edge.distanceTo(leader.edge)), 0)
-	delayed := earlier(leader.watermark, delay)
-	if delay == 0 || (earlier(delayed, delay) > ch.watermark && !c.sharesProgress(leader, ch)) {
+	if delay == 0 || c.hasMovedOn(leader, ch, delay) {
 		return end
 	}
-	return max(ch.watermark, delayed)
+	return max(ch.watermark, earlier(leader.watermark, delay))
+}
+
+// hasMovedOn reports whether the leader has left a channel with a delay behind, so that waiting would stall it. In the
+// example of limit, that is so if the leader passes 12:00 while the join is idle, or has paused after 12:15: no record
+// of the join can then find a partner that is on time.
+func (c *Combiner) hasMovedOn(leader, ch *channel, delay int64) bool {
+	if related(ch, leader) && c.isPaused(ch) && c.isPaused(leader) {
+		return false
+	}
+	reached := earlier(leader.watermark, delay)
+	if leader.movedAt <= ch.countedAt {
+		reached = earlier(reached, delay)
+	}
+	return reached > ch.watermark
 }
 
 // isAboutToCatchUp reports whether the sources of a channel have already caught up on another channel, so that their

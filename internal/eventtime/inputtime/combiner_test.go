@@ -95,10 +95,10 @@ func TestOldRecordsAreIgnoredBehindAnOperatorWithAFreshSource(t *testing.T) {
 func TestDelayCountsWhileIdleAndAfterwards(t *testing.T) {
 	r := newRig(t, []int{0, 1}, []Route{via(sourceA, 900)}, []Route{via(sourceB, 0)})
 	r.sleep(0, 100, sourceA)
-	r.sleep(1, 1000, sourceB)
-	r.want(100)
+	r.sleep(1, 1005, sourceB)
+	r.want(105)
 	r.wake(1, 1300, sourceB)
-	r.want(400)
+	r.want(1300) // The other source has moved on.
 	r.Advance(1, 5000)
 	r.want(5000)
 	r.wake(0, 4100, sourceA)

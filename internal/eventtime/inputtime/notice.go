@@ -145,6 +145,16 @@ func (c *Combiner) awake(ch *channel, r *Route) int {
 	return 0
 }
 
+// isPaused reports whether all sources of a channel are asleep.
+func (c *Combiner) isPaused(ch *channel) bool {
+	for i := range ch.edge.routes {
+		if c.awake(ch, &ch.edge.routes[i]) > 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // sharesProgress reports whether every subtask that can move the watermark of leader also feeds ch.
 func (c *Combiner) sharesProgress(leader, ch *channel) bool {
 	for i := range leader.edge.routes {
