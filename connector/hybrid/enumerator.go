@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
@@ -226,8 +227,16 @@ func (e *enumerator[T]) switchOver() error {
 			return nil // a reader has failed in the meantime and must read some records again
 		}
 		return e.next(position.([]byte))
-	}, 0, 0)
+	}, e.switchDelay(), 0)
 	return nil
+}
+
+// switchDelay is frontier.SwitchDelay. A bounded source needs none, because its end closes all windows.
+func (e *enumerator[T]) switchDelay() time.Duration {
+	if e.source.Bounded() {
+		return 0
+	}
+	return frontier.SwitchDelay(e.ctx.Context())
 }
 
 func (e *enumerator[T]) mayEnd() bool {

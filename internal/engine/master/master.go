@@ -111,6 +111,11 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 	m.enumerators = map[string]*enumerator{}
 	for _, s := range m.plan.Stages {
 		n := s.Head()
+		if n.ReplacesEventTime() {
+			for _, source := range n.Sources() {
+				sources[source.ID].Frontier.FeedsAssigner()
+			}
+		}
 		if factory, ok := n.Body.(stage.SourceFactory); ok {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
 			m.enumerators[n.ID].startTime, m.enumerators[n.ID].load = m.startTime(n), m.loadOf(s)

@@ -105,7 +105,8 @@ type Frontier struct {
 	wait     Wait
 	followed bool
 	// lastReader is a subtask that is reading or, if none is, the last one that was.
-	lastReader int
+	lastReader    int
+	feedsAssigner bool
 }
 
 // New returns the frontier of a source with the given number of subtasks.

@@ -1,6 +1,9 @@
 package frontier
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Wait is why a subtask has no splits. An enumerator attaches it to an event with [SendWaiting].
 //
@@ -48,6 +51,32 @@ func (f *Frontier) Followed() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.followed
+}
+
+// FeedsAssigner records that the records of the source reach an operator that assigns event time.
+func (f *Frontier) FeedsAssigner() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.feedsAssigner = true
+}
+
+// assignerSettles is the time in which waiting subtasks become idle, which takes a second, and the assigner of the last
+// reader emits its watermark.
+const assignerSettles = 2 * time.Second
+
+// SwitchDelay returns how long a hybrid source waits before its switch. An assigner does not know Progress.Floor, so
+// its subtasks without records would afterwards keep the windows of the previous source open.
+func SwitchDelay(ctx context.Context) time.Duration {
+	f := FromContext(ctx)
+	if f == nil {
+		return 0
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.feedsAssigner && len(f.members) > 1 {
+		return assignerSettles
+	}
+	return 0
 }
 
 // Progress is what a waiting subtask needs to know about the others.

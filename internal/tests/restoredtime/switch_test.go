@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/watermark"
 )
@@ -76,6 +78,19 @@ func TestEventTimeReachesTheEndOfTheArchive(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAssignedTimeReachesTheEndOfTheArchive(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		// The file of the second source is not ready, so that its readers never get an assignment.
+		live := watched(f.export(f.TempDir(), 9), file.QuietFor(time.Hour))
+		chain := hybrid.Then(hybrid.New(files(f.export(f.TempDir(), 1, 2, 3))), live)
+		f.start(4, func(j *stream.Job) stream.Stream[int64] {
+			return seconds(stream.AssignEventTime(stream.From(j, "orders", chain), "time", inOrder))
+		}, runner.WithOption("execution.until-caught-up", "true"))
+		pass(time.Minute)
+		f.wantCount(2, 0)
+	})
 }
 
 // terse sends no empty assignments.
