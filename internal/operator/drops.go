@@ -71,6 +71,7 @@ func describeCause(cause inputtime.Cause, origin string) string {
 	}
 	return "no split is out of order or was idle in this run: " +
 		"if the split is new, add AwaitDiscovery or OrderFiles to the watermark strategy; " +
+		"if the strategy has FollowWallClock, raise its lag; " +
 		"if an operator emits records with earlier times, raise the bound of the watermark strategy"
 }
 

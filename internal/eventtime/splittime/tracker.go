@@ -259,6 +259,9 @@ func (s *Tracker) offer(sp *split, vals erased.Slice, times []int64, wall int64,
 		lowest, highest = min(lowest, t), max(highest, t)
 	}
 	s.lastBatch.Disordered = lowest != None && lowest <= s.lastBatch.Watermark
+	if s.lastBatch.Disordered && s.strategy.WallLag > 0 { // The wall clock may have raised that watermark.
+		s.lastBatch.Disordered = lowest <= sp.generator.Current()
+	}
 	limit := s.strategy.limit(wall)
 	var cut bool
 	switch g, isBounded := sp.generator.(*bounded); {

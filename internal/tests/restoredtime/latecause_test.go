@@ -78,3 +78,14 @@ func TestWarningNamesMixedPartitions(t *testing.T) {
 		f.wantCause(build, gate.Open, "several partitions or files were mixed before").want(f, "raise the bound", false)
 	})
 }
+
+func TestWarningDoesNotBlameDisorderForTheWallClock(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		gate := jobtest.NewGate()
+		build := func(j *stream.Job) stream.Stream[int64] {
+			in := jobtest.Splits(j, "in", 0, pausing(100, gate, 101))
+			return stream.AssignEventTime(in, "time", inOrder.FollowWallClock(time.Second))
+		}
+		f.wantCause(build, gate.Open, "FollowWallClock, raise its lag")
+	})
+}
