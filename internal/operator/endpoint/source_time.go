@@ -21,6 +21,8 @@ type sharedTime struct {
 	reported frontier.Report
 	// emitted is the watermark that the subtask has passed on.
 	emitted int64
+	// reached is the last frontier.Progress.Reached that shareQuietTime has seen.
+	reached int64
 	// hasRead is true once the subtask has had a split.
 	hasRead bool
 	withoutSplits
@@ -29,7 +31,7 @@ type sharedTime struct {
 func (s *sharedTime) join(c *stage.Context, awaitDiscovery bool, wallLagMillis int64) {
 	*s = sharedTime{
 		ctx: c, awaitDiscovery: awaitDiscovery, wallLag: time.Duration(wallLagMillis) * time.Millisecond,
-		emitted: watermark.None,
+		emitted: watermark.None, reached: watermark.None,
 	}
 	s.floor = watermark.None
 	c.Frontier.Join(c.Subtask, awaitDiscovery || wallLagMillis > 0)
@@ -38,6 +40,7 @@ func (s *sharedTime) join(c *stage.Context, awaitDiscovery bool, wallLagMillis i
 // advance reports the event time of the subtask's splits, and returns the event
 // time that the subtask passes on. A limit below watermark.End keeps the subtask active, at that watermark.
 func (s *sharedTime) advance(splits *splittime.Tracker, limit int64) (wm int64, idle bool) {
+	s.shareQuietTime(splits)
 	f := s.ctx.Frontier
 	id, lowest, active := splits.Slowest()
 	wm, idle = splits.Watermark(), splits.Idle()

@@ -76,6 +76,20 @@ func (o *sourceOp) endWait() {
 	*w = withoutSplits{floor: w.floor, switched: w.switched}
 }
 
+// shareQuietTime starts the idle timeout of a wait for input again when another subtask has read. If subtask 1 timed out
+// alone and then got the next file, subtask 0 would follow it, and could deliver the watermark before the file's records.
+func (s *sharedTime) shareQuietTime(splits *splittime.Tracker) {
+	if s.quietSince == 0 || splits.Strategy().Idle == 0 || splits.Len() > 0 || !splits.Idle() {
+		return
+	}
+	before := s.reached
+	s.reached = s.ctx.Frontier.Progress(s.ctx.Subtask).Reached
+	if s.reached > before && before != watermark.None { // The first value may come from a restore.
+		s.quietSince = s.ctx.Now()
+		s.wait = frontier.ForInput
+	}
+}
+
 // follow returns the event time of a subtask that may be waiting. wm and idle are what its splits give.
 func (s *sharedTime) follow(splits *splittime.Tracker, wm int64, idle bool) (int64, bool) {
 	if s.wait == frontier.NotWaiting && !s.switched {
@@ -93,10 +107,12 @@ func (s *sharedTime) follow(splits *splittime.Tracker, wm int64, idle bool) (int
 		s.giveUpIfLeftOut(splits, p)
 		return wm, idle
 	}
-	if !s.awaitDiscovery {
+	yields := s.yields(p)
+	// During a handover, later operators may still take the new reader for idle, so its watermark must not arrive here first.
+	handingOver := !yields && !s.relievedAt.IsZero()
+	if !s.awaitDiscovery && !handingOver {
 		wm = max(wm, p.Reached)
 	}
-	yields := s.yields(p)
 	// The remaining splits of a source can also be idle. The switch is then not imminent.
 	remainderIsIdle := s.wait == frontier.ForSwitch && p.Assigned && p.Quiet
 	s.yielded = s.yielded || yields
