@@ -108,7 +108,7 @@ func (in *restoredInput) collect(side *intervalSide, p entry.Ptr) bool {
 		counts[run]++
 		in.records = append(in.records, restoredRecord{time, value, run})
 	})
-	return few && slices.Max(counts[:]) <= maxCount
+	return few && !slices.ContainsFunc(counts[:], func(n int) bool { return n > maxCount })
 }
 
 // divide sets ends to the quantiles of the sample.
