@@ -93,7 +93,9 @@ type meteredFolder struct {
 }
 
 func (f meteredFolder) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
-	f.read.Add(n)
+	if off > 0 || n > 1 { // A later checkpoint reads the first byte of a file to see whether it exists.
+		f.read.Add(n)
+	}
 	return f.Blobs.GetRange(ctx, name, off, n)
 }
 
