@@ -85,7 +85,7 @@ func TestExactlyOnceUnderFaults(t *testing.T) {
 				c.Interval, c.MaxConcurrent, c.TolerableFailures = 2*time.Millisecond, 1+s.random.IntN(3), checkpoint.Unlimited
 				c.Incremental = strings.HasSuffix(backend, "incremental")
 				f.job.LSM, f.job.LSMDir, f.job.LSMMemory = backend == "lsm", t.TempDir(), 1000
-				if (int(n)+i)%2 == 0 {
+				if (n+i)%2 == 0 {
 					f.job.Graph.LocalCopyDir = t.TempDir()
 				}
 				f.runWithRequests(frame.Checkpoint, frame.Savepoint, frame.Savepoint, frame.Stop)

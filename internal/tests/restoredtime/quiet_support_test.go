@@ -27,7 +27,7 @@ func inVirtualTime(t *testing.T, test func(*fixture)) {
 
 // pass lets virtual time pass.
 func pass(d time.Duration) {
-	time.Sleep(d)
+	<-time.After(d)
 	synctest.Wait()
 }
 
