@@ -31,7 +31,8 @@ type embeddedHost struct {
 const (
 	// restTime is the virtual time without a record after which a job is at rest. It covers the second for which idle
 	// inputs hold event time after a wake-up, two discoveries and two watermark intervals.
-	restTime = 2 * time.Second
+	// It also covers the 2 s by which a hybrid source before an assigner delays its switch.
+	restTime = 2500 * ms
 	// virtualTimeout is the idle timeout. A split that gets records in every step stays well below it.
 	virtualTimeout = 12 * time.Second
 	// lifeLimit ends a job that hangs. A life takes about a minute of virtual time.
