@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/internal/encoding/avroplan"
 	"github.com/weirstream/weir/internal/encoding/exact"
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
-	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -38,8 +37,6 @@ type coder struct {
 	replaced *coder
 	// fresh is nil, or points to the value from which a conversion takes the fields that are not stored.
 	fresh any
-	// permits is shared with the copies of the coder.
-	permits *readback.Permits
 }
 
 // reference encodes and decodes every value of a type, and reports the errors. v is a pointer to
@@ -50,7 +47,7 @@ type reference interface {
 }
 
 func newCoder(t reflect.Type, format Format, r reference) *coder {
-	return &coder{reference: r, typ: t, size: t.Size(), format: format, permits: new(readback.Permits)}
+	return &coder{reference: r, typ: t, size: t.Size(), format: format}
 }
 
 // appendFast appends the value at v. If it reports false, the caller must discard the returned

@@ -4,9 +4,9 @@ package codec
 // stored bytes; see package readback.
 
 import (
-	"errors"
 	"reflect"
 
+	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
@@ -30,11 +30,8 @@ func (c *coder) decodeInput(src []byte, v erased.Ref) error {
 	}
 	own, to := reflect.New(c.typ), erased.Borrow(v).Reflect(c.typ).Elem()
 	err := decodeFrom(c.reference, marshaler.Input, src, own.Interface())
-	if refused, ok := errors.AsType[*DecodeError](err); ok && c.decodesAsStored(src, own) {
-		refused.Err = c.permits.Check(c.typ, src, refused.Err)
-		if refused.Err == nil {
-			err = nil
-		}
+	if err != nil && c.decodesAsStored(src, own) && readback.InProgress() {
+		err = nil
 	}
 	if err != nil {
 		to.SetZero()

@@ -3,6 +3,7 @@
 package promises
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -56,12 +57,27 @@ func (m *mailbox) UnmarshalText(text []byte) error {
 
 type charge struct{ Currency currencyCode }
 
+// opaqueCodec hides all that a wrapper can: it creates a codec in each call, copies the bytes and replaces errors.
+type opaqueCodec[T any] struct{ codec.Codec[T] }
+
+func (c opaqueCodec[T]) Decode(src []byte) (T, error) {
+	inner := must(codec.For[T]())
+	if inner.Format() != c.Format() {
+		inner = must(codec.Avro[T]())
+	}
+	v, err := inner.Decode(bytes.Clone(src))
+	if err != nil {
+		return v, errors.New(err.Error())
+	}
+	return v, nil
+}
+
 // wantRefused checks that v is invalid as input, and is read back if it was stored.
 func wantRefused[T comparable](t *testing.T, v T, cause string) {
 	t.Helper()
 	for _, c := range []codec.Codec[T]{must(codec.For[T]()), must(codec.Avro[T]())} {
 		encoded := must(c.Append(nil, v))
-		for _, reader := range []codec.Codec[T]{c, struct{ codec.Codec[T] }{c}} {
+		for _, reader := range []codec.Codec[T]{c, struct{ codec.Codec[T] }{c}, opaqueCodec[T]{c}} {
 			if got, err := readback.Decode(reader, encoded); err != nil || got != v {
 				t.Errorf("%+v is read back as %+v, %v", v, got, err)
 			}
@@ -101,7 +117,7 @@ func TestAvroInputWithAnInvalidField(t *testing.T) {
 func TestStateReadsBackAnEmptyEnumerationWithAnyCodec(t *testing.T) {
 	avro := must(codec.Avro[charge]())
 	for _, opts := range [][]state.Option{nil, {state.Codec(avro)},
-		{state.Codec[charge](struct{ codec.Codec[charge] }{avro})}} {
+		{state.Codec[charge](struct{ codec.Codec[charge] }{avro})}, {state.Codec[charge](opaqueCodec[charge]{avro})}} {
 		show := updating(func(c *charge, _ int64) string { return fmt.Sprint(*c) }, opts...)
 		dir := t.TempDir()
 		wantLines(t, process(t, dir, show, []int64{1, 2}), "{}", "{}")
