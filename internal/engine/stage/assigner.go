@@ -11,9 +11,10 @@ type TimeAssigner interface {
 	// OnForward gives the operator the function that makes the task active and passes on a watermark within a batch. The
 	// watermark may be math.MinInt64.
 	OnForward(func(wm int64) error)
-	// Watermark returns the operator's event time and whether it is idle. inputIdle is true if all inputs that have not
-	// ended are idle. reading is true if the task was free to read all inputs since the last call.
-	Watermark(inputIdle, reading bool) (wm int64, idle bool)
+	// Watermark returns the operator's event time and whether it is idle. input is the watermark of the inputs, and
+	// inputIdle is true if all that have not ended are idle. reading is true if the task was free to read all inputs
+	// since the last call.
+	Watermark(input int64, inputIdle, reading bool) (wm int64, idle bool)
 }
 
 // assignerHead is the input side of a task whose first operator is a TimeAssigner.
@@ -58,7 +59,7 @@ func (t *Task) assignWatermark(now time.Time) error {
 	if !a.changed && !t.Contexts[0].Stepped && now.Sub(t.lastWatermark) < t.WatermarkInterval {
 		return nil
 	}
-	wm, idle := a.Watermark(a.allIdle, !t.backPressured && t.aligning == 0)
+	wm, idle := a.Watermark(a.wm, a.allIdle, !t.backPressured && t.aligning == 0)
 	a.changed = false
 	t.backPressured = false
 	t.lastWatermark = now

@@ -191,24 +191,25 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 		return ch.watermark
 	}
 	// An operator's delay also counts while the operator is idle. A join that holds back 15 minutes, and whose sources
-	// have paused at 12:00, has the watermark 11:45. Its next result can be of 11:50, so a leader that has paused at
-	// 12:05 moves the output only to 11:50.
+	// have paused at 12:00, has the watermark 11:45. It may yet report an order of 11:46 as unpaid, so a leader that has
+	// paused at 12:05 does not move the output.
 	delay := max(min(ch.edge.delay, ch.edge.distanceTo(leader.edge)), 0)
-	if delay == 0 || c.hasMovedOn(leader, ch, delay) {
-		return end
+	pausedTogether := delay > 0 && related(ch, leader) && c.isPaused(ch) && c.isPaused(leader)
+	switch {
+	case !hasMovedOn(leader, ch, delay, pausedTogether):
+		return ch.watermark
+	case pausedTogether: // A branch with few records is far behind, but its next record can have the usual delay.
+		return earlier(leader.watermark, delay)
 	}
-	return max(ch.watermark, earlier(leader.watermark, delay))
+	return end
 }
 
 // hasMovedOn reports whether the leader has left a channel with a delay behind, so that waiting would stall it. In the
 // example of limit, that is so if the leader passes 12:00 while the join is idle, or has paused after 12:15: no record
 // of the join can then find a partner that is on time.
-func (c *Combiner) hasMovedOn(leader, ch *channel, delay int64) bool {
-	if related(ch, leader) && c.isPaused(ch) && c.isPaused(leader) {
-		return false
-	}
+func hasMovedOn(leader, ch *channel, delay int64, pausedTogether bool) bool {
 	reached := earlier(leader.watermark, delay)
-	if leader.movedAt <= ch.countedAt {
+	if pausedTogether || leader.movedAt <= ch.countedAt {
 		reached = earlier(reached, delay)
 	}
 	return reached > ch.watermark

@@ -96,7 +96,7 @@ func TestDelayCountsWhileIdleAndAfterwards(t *testing.T) {
 	r := newRig(t, []int{0, 1}, []Route{via(sourceA, 900)}, []Route{via(sourceB, 0)})
 	r.sleep(0, 100, sourceA)
 	r.sleep(1, 1005, sourceB)
-	r.want(105)
+	r.want(100)
 	r.wake(1, 1300, sourceB)
 	r.want(1300) // The other source has moved on.
 	r.Advance(1, 5000)
@@ -106,6 +106,15 @@ func TestDelayCountsWhileIdleAndAfterwards(t *testing.T) {
 	r.want(5000)
 	r.Advance(0, 5100)
 	r.want(5100)
+}
+
+func TestBranchThatPausesWithItsSourceHoldsForAtMostTwiceItsDelay(t *testing.T) {
+	for source, want := range map[int64]int64{112: 100, 120: 100, 121: 111} {
+		r := newRig(t, []int{0, 1}, []Route{via(sourceA, 10)}, []Route{via(sourceA, 0)})
+		r.sleep(0, 100, sourceA)
+		r.sleep(1, source, sourceA)
+		r.want(want)
+	}
 }
 
 func TestSourceWithALargerBoundCatchesUp(t *testing.T) {

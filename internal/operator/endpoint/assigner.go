@@ -65,11 +65,13 @@ type assignerOp struct {
 	kept []int
 	// idle is the status that the stage has last been given.
 	idle bool
-	// inputIdle is the last argument of Watermark.
-	inputIdle bool
+	// inputWatermark and inputIdle are the last arguments of Watermark.
+	inputWatermark int64
+	inputIdle      bool
+	// overtaken is true if the input has moved on while the subtask was idle by its own timeout.
+	overtaken bool
 	causes    lateCauses
-	delay     assignerDelay
-	trail     assignerTrail
+	lag       assignerLag
 	// lost is why no watermark was restored, until warnIfStanding has nothing more to do. Otherwise it is "".
 	lost string
 	// awaitsFirst is true from a restore until the first record. resumed is then the restored watermark, or None.
@@ -88,8 +90,8 @@ func (o *assignerOp) Open(c *stage.Context) error {
 	if c.Batch {
 		o.strategy = o.strategy.TimestampsOnly()
 	}
-	o.delay.newest = watermark.None
-	o.trail.newest = watermark.None
+	o.inputWatermark = watermark.None
+	o.lag.newest = watermark.None
 	o.clock = newPollClock(c.WatermarkInterval)
 	o.splits = newTracker(o.strategy)
 	o.EnterUserCode() // the constructor of the watermark generator
@@ -115,8 +117,8 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 	if o.awaitsFirst && vals.Len > 0 {
 		o.checkFirstBatch(times)
 	}
-	o.delay.observe(o.Context, in.Times)
-	o.trail.observe(in.Times)
+	o.overtaken = false
+	o.lag.observe(in.Times)
 	records := o.rows.Layout.Records
 	for from := 0; from < vals.Len; {
 		n, err := o.pass(records.Sub(vals, from, vals.Len), times[from:])
@@ -169,15 +171,12 @@ func (o *assignerOp) pass(vals erased.Slice, times []int64) (n int, err error) {
 
 // Watermark implements stage.TimeAssigner. An idle input makes the subtask idle, so that a source subtask without splits
 // holds nothing back here either.
-func (o *assignerOp) Watermark(inputIdle, reading bool) (wm int64, idle bool) {
+func (o *assignerOp) Watermark(input int64, inputIdle, reading bool) (wm int64, idle bool) {
 	if !o.strategy.HasEventTime() {
 		return watermark.End, false
 	}
 	c := o.Context
-	if o.inputIdle && !inputIdle && o.splits.Idle() { // The subtask wakes up with its input, before the first record.
-		o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: watermark.None})
-	}
-	o.inputIdle = inputIdle
+	o.followInput(input, inputIdle)
 	o.EnterUserCode() // the watermark generator
 	o.splits.Tick(o.quietClock(), reading)
 	o.splits.FollowWallClock(c.Now())
@@ -185,12 +184,25 @@ func (o *assignerOp) Watermark(inputIdle, reading bool) (wm int64, idle bool) {
 	o.LeaveUserCode()
 	wm = o.splits.Watermark()
 	o.idle = o.splits.Idle() || inputIdle && o.strategy.WallClockLag() == 0
-	o.delay.update(c, wm, o.idle)
-	o.trail.update(c, inputIdle)
+	o.lag.update(c, wm, o.idle, inputIdle)
 	o.ahead.publish(c.Metrics, o.splits)
 	publishSlowest(c.Metrics, stage.SlowestSplit{Watermark: wm}, !o.idle)
 	o.warnIfStanding()
 	return wm, o.idle
+}
+
+// followInput wakes the subtask up with its input, before the first record, if only a pause of that input has made it
+// idle. A subtask whose last record came at 09:00, and which was ignored all afternoon, holds nothing the next morning.
+func (o *assignerOp) followInput(wm int64, idle bool) {
+	switch {
+	case idle, o.overtaken, !o.splits.Idle():
+	case o.inputIdle:
+		o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: watermark.None})
+	case o.inputWatermark != watermark.None: // The first watermark may be a restored one.
+		o.overtaken = wm > o.inputWatermark
+	}
+	o.inputWatermark = wm
+	o.inputIdle = idle
 }
 
 // quietClock returns the time in milliseconds on which the idle timeout runs. A harness has only its virtual clock.

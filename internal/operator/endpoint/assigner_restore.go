@@ -18,8 +18,7 @@ func (o *assignerOp) Snapshot(*stage.Barrier) (stage.Part, error) {
 		own.Watermark, own.QuietSince = t.Watermark, t.QuietSince
 	}
 	saved.Splits = notAhead([]splittime.Split{own}, o.latestRestorable())
-	saved.Delay = o.delay.measured
-	saved.InputTime = o.trail.save()
+	o.lag.save(&saved)
 	return stage.Part{EventTime: &saved}, nil
 }
 
@@ -52,8 +51,7 @@ func (o *assignerOp) restore(from *stage.Restore) {
 			return
 		}
 		stored = append(stored, times...)
-		o.delay.measured = max(o.delay.measured, s.EventTime.Delay)
-		o.trail.restore(s.EventTime.InputTime)
+		o.lag.restore(s.EventTime)
 	}
 	o.resumed = splittime.Combine(stored)
 	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed})

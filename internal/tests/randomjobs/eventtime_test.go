@@ -103,8 +103,8 @@ func combine(floors []floor) floor {
 	}
 	leader := slices.MinFunc(leaders, func(a, b floor) int { return cmp.Compare(a.watermark, b.watermark) })
 	combined := leader
-	for _, f := range floors { // The delay of an idle stream still counts.
-		combined.watermark = min(combined.watermark, max(f.watermark, leader.watermark-f.delay))
+	for _, f := range floors { // An idle stream holds a leader that is at most twice its delay ahead.
+		combined.watermark = min(combined.watermark, max(f.watermark, leader.watermark-2*f.delay))
 		combined.delay = max(combined.delay, f.delay)
 	}
 	return combined

@@ -62,3 +62,42 @@ func TestSubtasksOfAHoldingFolderFallIdleTogether(t *testing.T) {
 		f.wantCount(2*exports-1, h.Status().RecordsLate)
 	})
 }
+
+// The sources pause at 1000 and 1100, while the join still waits for the payments of the orders from 100 on.
+func TestOuterJoinLosesNoResultWhenInputsPauseAtDifferentTimes(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		a, b := f.export(f.TempDir(), span(0, 1000)...), f.export(f.TempDir(), 1100)
+		h := f.start(2, func(j *stream.Job) stream.Stream[int64] {
+			orders := stream.From(j, "a", watched(a, file.HoldEventTime()), inOrder.Idle(time.Minute))
+			other := stream.From(j, "b", watched(b, file.HoldEventTime()), inOrder.Idle(time.Minute))
+			both := stream.Connect(stream.KeyBy(orders, same), stream.KeyBy(about(orders, 9000), same))
+			order := func(a int64, _ *int64) int64 { return a }
+			unpaid := stream.LeftIntervalJoin(both, "unpaid", 0, 15*time.Minute, order, stream.KeepFirstTime())
+			return minutes(stream.Union(unpaid, other))
+		})
+		pass(2*time.Minute + time.Second/2)
+		f.export(a, 3000)
+		f.export(b, 3000)
+		pass(3 * time.Second)
+		f.wantCount(17+1, h.Status().RecordsLate)
+	})
+}
+
+func TestAssignerThatWasIgnoredBeforeAPauseHoldsNothingAfterIt(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		dir := f.TempDir()
+		h := f.start(1, func(j *stream.Job) stream.Stream[int64] {
+			all := stream.From(j, "all", watched(dir, file.HoldEventTime()), inOrder.Idle(time.Minute))
+			rare := stream.Filter(all, func(n int64) bool { return n == 0 })
+			return minutes(stream.Union(all, stream.AssignEventTime(rare, "time", inOrder.Idle(20*time.Second))))
+		})
+		for minute := range int64(5) {
+			f.export(dir, minute*60)
+			pass(10 * time.Second)
+		}
+		pass(2 * time.Minute)
+		f.export(dir, 300, 360)
+		pass(3 * time.Second)
+		f.wantCount(6, h.Status().RecordsLate)
+	})
+}
