@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -22,6 +23,8 @@ type health struct {
 	cause error
 	// flushes receives a signal after each flush, and compactions after each compaction.
 	flushes, compactions chan struct{}
+	// closing is true once the database is being closed; see closingFS.
+	closing atomic.Bool
 }
 
 func newHealth() *health {
@@ -82,6 +85,7 @@ func (h *health) listener(log *slog.Logger) *pebble.EventListener {
 		DataCorruption: func(i pebble.DataCorruptionInfo) { h.fail(corruptFile(i)) },
 		BackgroundError: func(err error) {
 			switch {
+			case errors.Is(err, errClosing):
 			case errors.Is(withRemedy(err), errUnsafeDir): // No retry brings back a file.
 				h.fail(fmt.Errorf("background work of the database: %w", err))
 			case h.err() == nil: // After a fatal error, Pebble retries in a tight loop.

@@ -63,7 +63,7 @@ func AllowsSpills(format string) bool {
 func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	log := d.o.Logger.With("state", name)
 	o := &pebble.Options{
-		FS: manifestWatchFS{d.fs, dir, h}, Cache: d.cache, FileCache: d.files,
+		FS: manifestWatchFS{closingFS{d.fs, &h.closing}, dir, h}, Cache: d.cache, FileCache: d.files,
 		DisableWAL: true, FormatMajorVersion: formatVersion, Merger: newMerger(),
 		// Tier.awaitRoom stalls writes instead of Pebble.
 		MemTableSize: d.memTable(d.o.Stores), MemTableStopWritesThreshold: 1 << 20,

@@ -230,6 +230,7 @@ func (t *Tier) Close() {
 	case t.parked != nil:
 		err = errors.Join(err, t.leaveShared())
 	case t.db != nil:
+		t.health.closing.Store(true)
 		err = errors.Join(err, t.db.Close())
 		if t.role == forStore {
 			t.disk.countDatabases(-1)
