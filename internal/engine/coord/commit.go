@@ -108,7 +108,8 @@ func (d *driver) setPace(op string, s *sink, id, took int64) {
 		return
 	}
 	s.reported = time.Now()
-	d.cfg.Logger.Info("a commit took longer than the checkpoint interval; while that lasts, checkpoints and the output of all sinks follow the commits, "+
+	d.cfg.Logger.Info("a commit took longer than the checkpoint interval; while that lasts, "+
+		"checkpoints and the output of all sinks follow the commits, "+
 		"unless execution.checkpointing.commit-pace is never",
 		"sink", op, "commit", time.Duration(pace.each)*time.Millisecond, "interval", time.Duration(interval)*time.Millisecond)
 }

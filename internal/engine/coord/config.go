@@ -77,6 +77,9 @@ type Config struct {
 	Version, KeyHash string
 	// Seed chooses the moment of the first periodic checkpoint.
 	Seed uint64
+	// Recovery is how long the attempt took to get its snapshot, or 0 without a snapshot. It counts toward the wait for
+	// the first periodic checkpoint.
+	Recovery time.Duration
 }
 
 // Notice describes a snapshot that completed or, if Err is set, failed.
@@ -213,6 +216,6 @@ func (c *Config) core() *Core {
 		Off: c.off(), Interval: o.Interval.Milliseconds(), MinPause: o.MinPause.Milliseconds(), Timeout: o.Timeout.Milliseconds(),
 		MaxConcurrent: o.MaxConcurrent, TolerableFailures: o.TolerableFailures, Retained: o.Retained, Retention: o.Retention,
 		AtLeastOnce: o.Mode == checkpoint.AtLeastOnce, RepeatsRows: c.RepeatsRows, SavepointDir: o.SavepointDir,
-		NextID: c.Attempt.NextID, Owned: c.Attempt.Owned, Seed: c.Seed,
+		NextID: c.Attempt.NextID, Owned: c.Attempt.Owned, Seed: c.Seed, Recovery: c.Recovery.Milliseconds(),
 	})
 }

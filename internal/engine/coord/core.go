@@ -32,6 +32,8 @@ type CoreOptions struct {
 	Owned []int64
 	// Seed chooses the moment of the first periodic checkpoint.
 	Seed uint64
+	// Recovery is as in Config.
+	Recovery int64
 }
 
 const (

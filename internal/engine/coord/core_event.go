@@ -65,7 +65,8 @@ type (
 		Native bool
 	}
 	// Wanted asks for a checkpoint that is triggered after this event. Unlike a Requested, it follows the
-	// rules of periodic checkpoints other than the pace of commits, and it stands until such a checkpoint has completed.
+	// rules of periodic checkpoints other than the pace of commits, and it stands until such a checkpoint has
+	// completed.
 	Wanted struct{}
 	// Acked reports that a task has stored its part of a snapshot.
 	Acked struct {

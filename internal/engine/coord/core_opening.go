@@ -17,6 +17,10 @@ import (
 // snapshot even if it is stopped just after its start.
 const suspendGrace = 2000
 
+// A checkpoint that is brought forward leaves the open tasks 1/firstOutputShare of the interval to produce output.
+// Without any, the first commit would come a whole interval later.
+const firstOutputShare = 10
+
 var (
 	errRestoreHangs = errors.New("the restore of its state makes no progress")
 	errOpenHangs    = errors.New("its Open has not returned")
@@ -46,9 +50,9 @@ func (NotifyRestored) String() string { return "notify restored" }
 // openings holds the last report of each task.
 type openings struct {
 	last map[stage.TaskID]Opening
-	// done and total are sums over last. restoring and restored count its tasks.
-	done, total         int64
-	restoring, restored int64
+	// done and total are sums over last. restoring, restored and open count its tasks.
+	done, total               int64
+	restoring, restored, open int64
 	// progressed is the time of the last progress.
 	progressed int64
 	notified   bool
@@ -63,6 +67,9 @@ func (o *openings) count(e Opening, sign int64) {
 	}
 	if !e.Unrestored {
 		o.restored += sign
+	}
+	if e.Operator == "" {
+		o.open += sign
 	}
 }
 
@@ -88,6 +95,20 @@ func (c *Core) onOpening(e Opening) {
 		o.notified = true
 		c.do(NotifyRestored{})
 	}
+	if o.open == int64(len(c.tasks)) {
+		c.advanceFirstCheckpoint()
+	}
+}
+
+// advanceFirstCheckpoint deducts the time of the recovery from the wait for the first checkpoint, because the output
+// has already paused for that long. It saves about 0.8 of the 4 s of "kill" in bench/downtime. All tasks must be open,
+// or a slow Open would reach the checkpoint timeout sooner.
+func (c *Core) advanceFirstCheckpoint() {
+	if c.next > max(c.opt.NextID, 1) {
+		return
+	}
+	earliest := c.now + max(c.opt.Interval/firstOutputShare, c.opt.MinPause)
+	c.due = min(c.due, max(c.due-c.opt.Recovery, earliest))
 }
 
 // deadline returns the time at which a snapshot expires.

@@ -159,6 +159,8 @@ func (tr *trace) options(words []string) CoreOptions {
 			o.SavepointDir = value
 		case "next":
 			o.NextID = tr.number(value)
+		case "recovery":
+			o.Recovery = tr.number(value)
 		case "seed":
 			o.Seed = uint64(tr.number(value))
 		case "owned":

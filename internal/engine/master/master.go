@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync/atomic"
+	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
@@ -60,6 +61,8 @@ type Master struct {
 	plan       *graph.Plan
 	restored   *worker.Restored
 	committers map[string]stage.Committer
+	// recoveryTime is coord.Config.Recovery.
+	recoveryTime time.Duration
 
 	// Connect sets these fields.
 	coordinator *coord.Coordinator
@@ -130,7 +133,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		Host: coordinatorHost{m}, Committers: m.committers, Now: m.cfg.Start.Now, Logger: m.cfg.Logger,
 		OnEvent: m.cfg.OnEvent, OnFailure: m.cfg.OnFailure, OpenDir: m.cfg.OpenDir, Version: buildinfo.Read().Weir, KeyHash: keygroup.HashName,
 		Seed: rand.Uint64(), Annotate: m.annotate, ExactSavepointPaths: m.cfg.ExactSavepointPaths, RepeatsRows: m.restored.RepeatsRows(),
-		CommitPace: m.cfg.Graph.CommitPace,
+		CommitPace: m.cfg.Graph.CommitPace, Recovery: m.recoveryTime,
 	})
 	return err
 }

@@ -35,6 +35,7 @@ func (m *Master) Recover(ctx context.Context) error {
 		err := m.prepare(ctx, chosen)
 		return m.committers, err
 	}
+	began := time.Now()
 	attempt, err := recovery.Start(ctx, o)
 	if err != nil {
 		if o.RestorePath != "" && !loaded {
@@ -44,6 +45,7 @@ func (m *Master) Recover(ctx context.Context) error {
 	}
 	m.attempt = attempt
 	if r := m.restored; r != nil {
+		m.recoveryTime = time.Since(began)
 		blobs := attempt.RestoredBlobs
 		if m.cfg.Reader != nil {
 			blobs = m.cfg.Reader.Open(blobs, attempt.RestoredDir)
