@@ -11,6 +11,9 @@ const (
 	ChunkBytes = 1 << 20
 	// chunksPerCursor leaves a part of the budget to other cursors. At 40 ms per request, one cursor reads 300 MB/s.
 	chunksPerCursor = 12
+	// A cursor that reads ahead divides a read of more than maxRequest. A restore sees progress only when a request
+	// returns, and 32 MiB take half a minute at 8 Mbit/s.
+	maxRequest = 2 * ChunkBytes
 )
 
 // ReadAhead is the memory that cursors share for the bytes that their callers have not asked for yet.
@@ -75,6 +78,9 @@ func (c *Cursor) Read(off, n, until int64) ([]byte, error) {
 	if err := c.ctx.Err(); err != nil {
 		return nil, err
 	}
+	if n > maxRequest && cap(c.budget) > 0 {
+		return c.readInChunks(off, n, until)
+	}
 	for len(c.ahead) > 0 && (off < c.ahead[0].off || off >= c.ahead[0].end) {
 		c.dropFirst()
 	}
@@ -104,6 +110,18 @@ func (c *Cursor) Read(off, n, until int64) ([]byte, error) {
 		return nil, err
 	}
 	return append(data, rest...), nil
+}
+
+func (c *Cursor) readInChunks(off, n, until int64) ([]byte, error) {
+	data := make([]byte, 0, n)
+	for end := off + n; off < end; off += ChunkBytes {
+		chunk, err := c.Read(off, min(ChunkBytes, end-off), max(until, end))
+		if err != nil {
+			return nil, err
+		}
+		data = append(data, chunk...)
+	}
+	return data, nil
 }
 
 // request begins to read from off to until, as far as the budget allows.

@@ -97,3 +97,22 @@ func TestCursorsShareTheBudget(t *testing.T) {
 		wantAhead(second, budget)
 	})
 }
+
+func TestCursorDividesALargeRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 5<<20 + 17
+		b, content := newDistantBlobs(t, size)
+		counted := storage.Counted(b, func(n int64) {
+			if n > storage.ChunkBytes {
+				t.Errorf("a request has %d bytes", n)
+			}
+		})
+		c := storage.NewCursor(storage.WithReadAhead(t.Context(), storage.NewReadAhead(size/2)), counted, "blob")
+		defer c.Close()
+		got, err := c.Read(3, size-3, size)
+		expect.NoError(t, err)
+		if !bytes.Equal(got, content[3:]) || b.requested.Load() != size-3 {
+			t.Errorf("equal: %t; %d bytes were requested", bytes.Equal(got, content[3:]), b.requested.Load())
+		}
+	})
+}

@@ -57,7 +57,10 @@ func (f *FileReader) read(ctx context.Context, off, n int64) ([]byte, error) {
 		at := off - f.aheadAt
 		return f.ahead[at : at+n : at+n], nil
 	}
-	b, err := f.blobs.GetRange(ctx, f.want.storedAt(f.name), f.want.Offset+off, n)
+	cursor := storage.NewCursor(ctx, f.blobs, f.want.storedAt(f.name))
+	defer cursor.Close()
+	start := f.want.Offset + off
+	b, err := cursor.Read(start, n, start+n)
 	return b, markTruncated(err)
 }
 
