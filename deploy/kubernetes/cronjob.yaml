@@ -60,8 +60,8 @@ spec:
           volumes:
             - name: data
               persistentVolumeClaim: {claimName: visits-data}
-            - name: tmp
-              emptyDir: {sizeLimit: 64Mi}
+            - name: tmp # The heap backend downloads a remote snapshot here, so a sizeLimit could evict the pod.
+              emptyDir: {}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -89,8 +89,8 @@ spec:
           emptyDir: {}
         - name: token
           secret: {secretName: visits-token, defaultMode: 0440}
-        - name: tmp
-          emptyDir: {sizeLimit: 64Mi}
+        - name: tmp # The heap backend downloads a remote snapshot here, so a sizeLimit could evict the pod.
+          emptyDir: {}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -71,8 +71,8 @@ spec:
       volumes:
         - name: token
           secret: {secretName: visits-token, defaultMode: 0440}
-        - name: tmp
-          emptyDir: {sizeLimit: 64Mi}
+        - name: tmp # The heap backend downloads a remote snapshot here, so a sizeLimit could evict the pod.
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data
