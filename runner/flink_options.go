@@ -51,7 +51,8 @@ func (s *shippedJob) entries(layer config.Layer) []config.Entry {
 
 // pathKeys are the options whose values are local paths, or may be.
 var pathKeys = []string{
-	config.CheckpointDir, config.SavepointDir, config.RestorePath, config.LSMDir, config.LocalCopyDir, config.BadRecordsDir,
+	config.CheckpointDir, config.SavepointDir, config.RestorePath, config.LSMDir, config.LocalCopyDir,
+	config.BadRecordsDir,
 	config.KafkaCA, config.KafkaCertificate, config.KafkaKey, config.KafkaPasswordFile, config.KafkaTokenFile, config.PostgresURLFile,
 }
 

@@ -29,13 +29,14 @@ import (
 )
 
 var (
-	shape     = flag.String("shape", "values", "values, timers, many (40 operators), dedupe, window or join")
-	keys      = flag.Int64("keys", 4e6, "keys; each has about 250 bytes, or 30 in dedupe")
-	backend   = flag.String("backend", "lsm", "heap or lsm")
-	memory    = flag.String("memory", "256mb", "memory of the lsm backend")
-	subtasks  = flag.Int("p", 2, "parallelism")
-	interval  = flag.Duration("interval", 2*time.Second, "checkpoint interval")
-	events    = flag.String("events", "error,kill,move,deploy,failover,rescale,edit,savepoint", "see the function cause")
+	shape    = flag.String("shape", "values", "values, timers, many (40 operators), dedupe, window or join")
+	keys     = flag.Int64("keys", 4e6, "keys; each has about 250 bytes, or 30 in dedupe")
+	backend  = flag.String("backend", "lsm", "heap or lsm")
+	memory   = flag.String("memory", "256mb", "memory of the lsm backend")
+	subtasks = flag.Int("p", 2, "parallelism")
+	interval = flag.Duration("interval", 2*time.Second, "checkpoint interval")
+	events   = flag.String("events", "error,kill,move,deploy,failover,rescale,edit,savepoint",
+		"see the function cause")
 	delay     = flag.Duration("delay", 30*time.Millisecond, "time for each request to the storage")
 	bandwidth = flag.Float64("bandwidth", 200, "MB/s of the storage in each direction; one request gets two fifths")
 	settle    = flag.Duration("settle", 8*time.Second, "time between events, and for a standby to get ready")
@@ -161,7 +162,8 @@ func main() {
 		first := time.Since(at)
 		f := job.await(func(f figures) bool { return f.committed > at.UnixMilli() })
 		fmt.Printf("%s %-9s first=%.1fs commit=%.1fs read=%dMB requests=%d written=%dMB cpu=%.1fs rss=%dMB\n",
-			name, event, first.Seconds(), time.Since(at).Seconds(), (f.read-before.read)/1e6, f.requests-before.requests,
+			name, event, first.Seconds(), time.Since(at).Seconds(),
+			(f.read-before.read)/1e6, f.requests-before.requests,
 			(f.written-before.written)/1e6, float64(f.cpu-before.cpu)/1e9, f.rss)
 		time.Sleep(*settle)
 	}

@@ -176,7 +176,8 @@ func (c *Copy) diskFailed(err error) {
 	err = fmt.Errorf("%w; execution.checkpointing.local-copy-dir needs a writable disk with enough room", err)
 	c.writing.Failed(c.cfg.Dir, err)
 	c.warnDisk.Do(func() {
-		c.cfg.Logger.Warn("the local copy cannot be written, so a restore may take longer", "dir", c.cfg.Dir, "error", err)
+		c.cfg.Logger.Warn("the local copy cannot be written, so a restore may take longer",
+			"dir", c.cfg.Dir, "error", err)
 	})
 }
 

@@ -59,7 +59,8 @@ func TestAStandbyFollowsTheLeader(t *testing.T) {
 		}
 		fourth()
 		f.wantLag(c, 0, "is warm")
-		if puts, deletes := f.blobs.Calls(storagetest.Put), f.blobs.Calls(storagetest.Delete); puts != 3 || deletes != 0 {
+		puts, deletes := f.blobs.Calls(storagetest.Put), f.blobs.Calls(storagetest.Delete)
+		if puts != 3 || deletes != 0 {
 			f.Errorf("got %d writes and %d deletions, want only the 3 writes of the leader", puts, deletes)
 		}
 		c.StopFollowing()

@@ -164,7 +164,8 @@ func (s *starter) checkNoNewAttempt(ctx context.Context) error {
 		return err
 	}
 	if newest := s.ledger.history().claimed; newest != s.view.claimed {
-		return fmt.Errorf("attempt %d has started meanwhile, and may need other checkpoints: run the command again", newest)
+		return fmt.Errorf("attempt %d has started meanwhile, and may need other checkpoints: run the command again",
+			newest)
 	}
 	return nil
 }

@@ -20,8 +20,8 @@ const (
 	// An input gets a run for each memoryPerRun, and at most restoredRuns. Writing a run takes about 100 KB.
 	restoredRuns = 8
 	memoryPerRun = 512 << 10
-	// The first sampledRecords give the times that divide the runs. Keys arrive in the order of their hashes, so that is
-	// a random sample. It goes to the run that expires last.
+	// The first sampledRecords give the times that divide the runs. Keys arrive in the order of their hashes, so that
+	// is a random sample. It goes to the run that expires last.
 	sampledRecords = 1024
 )
 

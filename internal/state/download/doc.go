@@ -12,8 +12,8 @@
 //
 // # Invariants
 //
-//   - The local disk causes no error. If it is missing, short of space or damaged, the Reader logs that, deletes what it
-//     has kept, and reads from the storage again.
+//   - The local disk causes no error. If it is missing, short of space or damaged, the Reader logs that, deletes what
+//     it has kept, and reads from the storage again.
 //   - Each byte that comes from the local disk is compared with a checksum in memory. Damage there is thus never taken
 //     for a corrupt snapshot.
 package download

@@ -49,10 +49,12 @@ func TestChainStaysBoundedThroughShortRuns(t *testing.T) {
 				short = short.restarted(got)
 				got = step(short, run, changed)
 				if want := step(long, run, changed); got.bytes != want.bytes || got.size() != want.size() {
-					t.Fatalf("run %d writes %d of %d bytes, want %d of %d", run, got.bytes, got.size(), want.bytes, want.size())
+					t.Fatalf("run %d writes %d of %d bytes, want %d of %d",
+						run, got.bytes, got.size(), want.bytes, want.size())
 				}
 				if got.size() > chainLimit*base.bytes || changed < largeKeys/10 && got.bytes > base.bytes/3 {
-					t.Fatalf("run %d writes %d of %d bytes, and the state has %d", run, got.bytes, got.size(), base.bytes)
+					t.Fatalf("run %d writes %d of %d bytes, and the state has %d",
+						run, got.bytes, got.size(), base.bytes)
 				}
 			}
 			short.holds(got)

@@ -241,7 +241,8 @@ func (c *core) init(o Options, f codec.Format, decoder keyDecoder) error {
 		cur: o.Cursor, arena: memory.NewArena(o.Pool), pool: o.Pool, clock: o.Clock,
 		operator: o.Operator, onRestore: o.OnRestore, max: o.MaxParallelism, groups: o.Range,
 		tables: make([]table, o.Range.Len()), size: size, perEntry: reciprocal(uint64(size)),
-		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(), declared: declared, fields: o.Fields, states: states,
+		keyLayout: layout, keyBytes: f.Size, seed: maphash.MakeSeed(),
+		declared: declared, fields: o.Fields, states: states,
 		emptySlot: make([]uint64, size/8), decoder: decoder, dense: o.Dense && o.Tier == nil,
 		hasMeta: o.Tier != nil, largeTable: firstLargeSize(size, o.MaxParallelism),
 	}

@@ -34,8 +34,8 @@ func (f *Frozen) encodeFromTier(g int, w GroupWriter) error {
 		}
 		return nil
 	}
-	// A key group that exceeds the limit is scanned twice. Reused buffers leave no garbage, so they can be twice as large
-	// in the same memory.
+	// A key group that exceeds the limit is scanned twice. Reused buffers leave no garbage, so they can be twice as
+	// large in the same memory.
 	r.limit = min(2*r.limit, maxBuffer)
 	if len(f.scratch.sections) != len(r.layout) {
 		f.scratch.sections = make([][]byte, len(r.layout))

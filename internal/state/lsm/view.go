@@ -187,7 +187,8 @@ func (v *viewFS) fill() error {
 func (v *viewFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := v.FS.Open(name, opts...)
 	if t := v.tables[name]; err == nil && t != nil {
-		return &viewFile{File: f, fs: v, table: t, cursor: storage.NewCursor(v.ctx, v.stored.Blobs, v.stored.name(t))}, nil
+		cursor := storage.NewCursor(v.ctx, v.stored.Blobs, v.stored.name(t))
+		return &viewFile{File: f, fs: v, table: t, cursor: cursor}, nil
 	}
 	return f, err
 }

@@ -58,7 +58,8 @@ func killCases() (all []killCase) {
 	for _, label := range killpoint.Labels() {
 		group, kind := label[:strings.IndexByte(label, '.')], label[strings.LastIndexByte(label, '.')+1:]
 		switch {
-		case label == discardPoint, kind == operatorKind, sharedPoint(label) && !*onDisk, copyPoint(label), !reachable(label):
+		case label == discardPoint, kind == operatorKind, sharedPoint(label) && !*onDisk,
+			copyPoint(label), !reachable(label):
 		case group == "file" && kind == "ledger":
 			add(label, 0, 1, 2)             // claim, restored
 			add(label, suspendSignal, 3, 4) // stopping, stopped

@@ -86,7 +86,8 @@ func (v *victim) main(args []string) int {
 	f.BoolVar(&v.send, "send", false, "run a job whose records come from senders in its process instead")
 	f.IntVar(&v.parallelism, "parallelism", 1, "parallelism")
 	f.StringVar(&v.local, "local", "", "directory for state on local disk, instead of in memory")
-	f.StringVar(&v.localCopy, "local-copy", "", "directory for the local copy of checkpoints, which are then incremental")
+	f.StringVar(&v.localCopy, "local-copy", "",
+		"directory for the local copy of checkpoints, which are then incremental")
 	f.DurationVar(&v.interval, "interval", 100*time.Millisecond, "checkpoint interval")
 	if err := f.Parse(args); err != nil {
 		return exitFailed

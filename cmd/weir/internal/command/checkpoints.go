@@ -34,7 +34,8 @@ func (p *Program) checkpoints(ctx context.Context, args []string) error {
 	f.text(&job, "job", "NAME", "Show only this job.")
 	f.boolean(&verify, "verify", "Read all data files and verify their checksums. By default only their sizes are checked.")
 	f.boolean(&prune, "prune", "Delete the leftover checkpoints that nothing needs, and their shared files.")
-	f.text(&address.address, "address", "URL", "With --prune: ask only the job at this address whether it needs a leftover. Default: the current user's jobs on this machine.")
+	f.text(&address.address, "address", "URL", "With --prune: ask only the job at this address whether it needs a "+
+		"leftover. Default: the current user's jobs on this machine.")
 	f.text(&address.access.CAFile, "ca", "FILE",
 		"With --address https://HOST:PORT: PEM file with the CA certificates to trust.")
 	operands, proceed, err := f.parse(p.Stdout, args)

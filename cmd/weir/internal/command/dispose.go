@@ -65,7 +65,9 @@ func (p *Program) checkRunning(ctx context.Context, w addressFlag, path string) 
 			return usageError{err}
 		}
 		if flink.Serves(ctx, client) {
-			return misuse("%s is a Flink cluster, which does not know the savepoints that Weir's jobs need: replace --address by --checkpoint-dir with the job's checkpoint directory, or omit it with --prune", client.Address())
+			return misuse("%s is a Flink cluster, which does not know the savepoints that Weir's jobs need: "+
+				"replace --address by --checkpoint-dir with the job's checkpoint directory, or omit it with --prune",
+				client.Address())
 		}
 		return discovery.CheckRunning(ctx, []discovery.Entry{{URL: w.address}}, credentials, path, func(e discovery.Entry, err error) error {
 			return fmt.Errorf("query %s: %w", redact.URL(e.URL), err)

@@ -42,7 +42,9 @@ func (p *Program) prune(ctx context.Context, dir *directory, address addressFlag
 }
 
 // neededBy returns the reason why one of the jobs in dir, or a running job, needs the checkpoint at path, or "".
-func (p *Program) neededBy(ctx context.Context, dir *directory, jobs []string, address addressFlag, path string) (string, error) {
+func (p *Program) neededBy(ctx context.Context, dir *directory, jobs []string, address addressFlag,
+	path string,
+) (string, error) {
 	if len(jobs) > 0 {
 		job, err := recovery.Directory{Blobs: dir.blobs, Jobs: jobs}.ResumesFrom(ctx, p.opener, path)
 		if err != nil {
@@ -54,7 +56,8 @@ func (p *Program) neededBy(ctx context.Context, dir *directory, jobs []string, a
 	}
 	err := p.checkRunning(ctx, address, path)
 	if needed, ok := errors.AsType[*discovery.NeededError](err); ok {
-		return fmt.Sprintf("the running job %s was restored from it and has completed no checkpoint since", needed.Job), nil
+		return fmt.Sprintf("the running job %s was restored from it and has completed no checkpoint since",
+			needed.Job), nil
 	}
 	return "", err
 }
