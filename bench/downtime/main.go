@@ -46,7 +46,7 @@ var (
 
 	root    = flag.String("child", "", "internal: the directory of the run")
 	machine = flag.Int("machine", 0, "internal: selects the local directory")
-	edited  = flag.Bool("edited", false, "internal: the function declares one more state")
+	edited  = flag.Int("edited", 0, "internal: the function declares that many more states")
 	standby = flag.Bool("standby", false, "internal")
 )
 
@@ -104,6 +104,14 @@ func (c *child) end(signal syscall.Signal) {
 	<-c.ended
 }
 
+// rest waits for -settle, and until the disk is idle. The storage and all imitated machines share one disk, so an event
+// would otherwise wait for the gigabytes that the others have written.
+func rest() {
+	settled := time.After(*settle)
+	syscall.Sync()
+	<-settled
+}
+
 // cause returns the process that continues the job, its figures before the event, and the time of the event.
 func cause(event string, old *child, dir string) (*child, figures, time.Time) {
 	signal := syscall.SIGTERM
@@ -119,7 +127,7 @@ func cause(event string, old *child, dir string) (*child, figures, time.Time) {
 		*machine++
 		next := start(dir)
 		next.await(func(f figures) bool { return f.warm > 0 || !*localCopy })
-		time.Sleep(*settle)
+		rest()
 		before, at := next.figures(), time.Now()
 		old.end(signal)
 		return next, before, at
@@ -129,7 +137,7 @@ func cause(event string, old *child, dir string) (*child, figures, time.Time) {
 	case "rescale": // It is stopped, and is started with one more subtask.
 		*subtasks++
 	case "edit": // It is stopped, and is started with one more state.
-		*edited = true
+		*edited++
 	case "savepoint": // It is stopped with a savepoint, and resumes from that.
 		signal = syscall.SIGUSR2
 	default:
@@ -156,6 +164,7 @@ func main() {
 	to := job.await(func(f figures) bool { return f.commits >= from.commits+4 })
 	fmt.Printf("%s steady    written=%dMB rss=%dMB\n", name, (to.written-from.written)/4e6, to.rss)
 	for _, event := range strings.Split(*events, ",") {
+		rest()
 		next, before, at := cause(event, job, dir)
 		job = next
 		job.await(func(f figures) bool { return f.working > at.UnixMilli() })
@@ -165,7 +174,7 @@ func main() {
 			name, event, first.Seconds(), time.Since(at).Seconds(),
 			(f.read-before.read)/1e6, f.requests-before.requests,
 			(f.written-before.written)/1e6, float64(f.cpu-before.cpu)/1e9, f.rss)
-		time.Sleep(*settle)
+		must(os.RemoveAll(fmt.Sprint(dir, "/machine", *machine-1)))
 	}
 	job.end(syscall.SIGKILL)
 }
