@@ -177,12 +177,12 @@ func (a *attempt) workerConfig() worker.Config {
 	return c
 }
 
-// close removes the local state and closes the committers.
+// close begins to remove the local state, and closes the committers.
 func (a *attempt) close() {
 	defer a.master.Close()
 	defer a.reader.Release()
 	if a.worker != nil {
-		a.worker.Close()
+		a.job.removing.Go(a.worker.Close)
 	}
 }
 

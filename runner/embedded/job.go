@@ -58,6 +58,9 @@ type Job struct {
 	// endCleanup ends the removal of stale files. It is nil if no removal was started. Only the
 	// goroutine of run uses it.
 	endCleanup func()
+	// removing has the goroutine that removes the local state of the last attempt. The delay before a restart passes
+	// meanwhile, and a standby takes over.
+	removing sync.WaitGroup
 	// lease is nil unless the checkpoint directory is a URL. Only the goroutine of run uses it.
 	lease *jobLease
 	// waiting is true while a standby has neither the lock nor the lease.
@@ -183,6 +186,7 @@ func (j *Job) run(ctx context.Context) error {
 		}
 	}()
 	defer j.end()
+	defer j.removing.Wait()
 	defer j.closeStorages()
 	defer j.stopCleanup()
 	defer j.closeCopy()
@@ -241,6 +245,7 @@ func (j *Job) hasEnded() bool {
 func (j *Job) runAttempts(ctx context.Context, blobs storage.Blobs) error {
 	opts, last := j.opts, int64(0)
 	for {
+		j.removing.Wait() // The restore may need the space.
 		j.setPhase(observe.Starting, nil)
 		begin := time.Now()
 		a := newAttempt(j, opts, blobs, last)

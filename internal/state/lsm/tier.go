@@ -221,7 +221,8 @@ func (m tierSnapshot) Close() error {
 	return m.s.Close()
 }
 
-// Close implements heap.Tier.
+// Close implements heap.Tier. The files of a store's open database are removed in the background, because that takes up
+// to 2 s for a gigabyte on a busy disk. Disk.Close waits for it.
 func (t *Tier) Close() {
 	defer t.disk.open.Done()
 	t.replaceFilter(0)
@@ -234,9 +235,16 @@ func (t *Tier) Close() {
 		err = errors.Join(err, t.db.Close())
 		if t.role == forStore {
 			t.disk.countDatabases(-1)
+			t.disk.open.Go(func() { t.removeFiles(err) })
+			return
 		}
 	}
-	if err := errors.Join(err, t.disk.fs.RemoveAll(t.dir)); err != nil {
+	t.removeFiles(err)
+}
+
+// removeFiles deletes the directory. It logs a failure together with closeErr, which may be nil.
+func (t *Tier) removeFiles(closeErr error) {
+	if err := errors.Join(closeErr, t.disk.fs.RemoveAll(t.dir)); err != nil {
 		t.disk.o.Logger.Warn("cannot close local state", "dir", t.dir, "error", err)
 	}
 }
