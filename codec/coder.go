@@ -32,7 +32,7 @@ type coder struct {
 	lossy *coder
 	// isDefault is true for the coder of For, which state may replace.
 	isDefault bool
-	// layout is nil unless the coder has an exact form. replaced is then the default coder, or nil.
+	// layout is nil unless the coder has an exact form. replaced is then the coder of its base, or nil.
 	layout   *exact.Layout
 	replaced *coder
 	// fresh is nil, or points to the value from which a conversion takes the fields that are not stored.

@@ -22,6 +22,8 @@ type coders struct{}
 
 func (coders) Default(t avrotype.Type) (any, error) { return defaultCoder(t) }
 
+func (coders) JSON(t reflect.Type) any { return jsonCoder(t) }
+
 func (coders) State(t avrotype.Type) (any, error) { return stateCoder(t) }
 
 func (coders) Row(t avrotype.Type) (any, bool) { return found(tableCoder(t)) }

@@ -33,7 +33,7 @@ func baseOf(byDefault *coder) schema.Base {
 func stateCoder(g avrotype.Type) (*coder, error) {
 	byDefault, err := defaultCoder(g)
 	if c := cmp.Or(replacement(g.Go, byDefault), byDefault); c != nil {
-		return c, nil
+		return withWireMessages(c, c.layout), nil
 	}
 	if l := exact.Of(g.Go, schema.Form{Base: schema.NoBase}); l.HasMessage { // The error may name a message, which state accepts.
 		_, err = planExactCoder(l)
@@ -64,9 +64,9 @@ func tableCoder(g avrotype.Type) *coder {
 		return rows
 	}
 	if l.Form.Base == schema.JSONBase || l.BaseAlters || l.HasTime || rows == nil && l.HasNil {
-		return cmp.Or(exactCoder(l, byDefault), rows)
+		rows = cmp.Or(exactCoder(l, byDefault), rows)
 	}
-	return rows
+	return withWireMessages(rows, l)
 }
 
 // exactCoder returns the coder of a layout, or nil if the type cannot be stored. byDefault may be nil. A default
@@ -112,7 +112,7 @@ func (c *coder) resolveDefault(stored Format) (decoder, []change.Note, error) {
 	case c.replaced != nil && c.replaced.lossyFor(stored) != nil:
 	case stored.ID == "json" && stored.Version == 1:
 		return c.storedJSON(), nil, nil
-	case (base == schema.JSONBase || base == schema.NoBase) && hasFields(stored):
+	case (base == schema.JSONBase || base == schema.NoBase || base == schema.MessageJSONBase) && hasFields(stored):
 		// The type had another default when it was stored. The fieldwise encoding is closest to that one.
 		if between, conv, err := c.fieldwiseConversion(stored); err == nil {
 			return converted(stored, conv, between.decode), conv.Notes, nil

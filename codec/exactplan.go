@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/internal/encoding/exact"
+	"github.com/weirstream/weir/internal/encoding/messagejson"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
@@ -55,6 +56,7 @@ func exactLeaf(t reflect.Type, kind exact.Leaf) (*fieldPlan, any) {
 		n := &fieldPlan{kind: anyJSONNode}
 		if marshaler.JSONPair(t) {
 			n.kind = jsonNode
+			n.dropped = messagejson.DroppedMembersOf(t)
 		}
 		return n, object{"type": "string", "logicalType": schema.JSONType}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/encoding/exact"
+	"github.com/weirstream/weir/internal/encoding/messagejson"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
@@ -24,6 +25,8 @@ type fieldPlan struct {
 	name string
 	// message is set for a messageNode.
 	message *typewalk.Message
+	// dropped is nil unless the node is a jsonNode of a message.
+	dropped *messagejson.DroppedMembers
 	// toJSON is set at the root if the decoded values go on to be stored as JSON.
 	toJSON bool
 	// zeroIsEmpty and writable are as in exact.Part.
@@ -177,7 +180,7 @@ func planLeaf(t reflect.Type) (*fieldPlan, any) {
 	case t.Kind() == reflect.Struct && marshaler.Binary(t):
 		return leaf(binaryNode, "bytes")
 	case t.Kind() == reflect.Struct && marshaler.JSON(t) && hasUnexportedField(t):
-		return leaf(jsonNode, "string")
+		return &fieldPlan{kind: jsonNode, dropped: messagejson.DroppedMembersOf(t)}, "string"
 	}
 	return planScalar(t)
 }

@@ -173,6 +173,9 @@ func (r *fieldReader) marshaled(n *fieldPlan, v reflect.Value) {
 		err = marshaler.ByBinary.Unmarshal(b, target, r.from)
 	case jsonNode:
 		err = marshaler.ByJSON.Unmarshal(b, target, r.from)
+		if err == nil && n.dropped != nil && r.from == marshaler.Stored {
+			n.dropped.Check(b, target)
+		}
 	default:
 		err = marshaler.ByText.Unmarshal(b, target, r.from)
 	}

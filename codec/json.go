@@ -8,6 +8,7 @@ import (
 	"github.com/goccy/go-json"
 
 	"github.com/weirstream/weir/internal/encoding/jsonplan"
+	"github.com/weirstream/weir/internal/encoding/messagejson"
 )
 
 // JSON returns a codec that encodes and decodes like encoding/json, including struct tags,
@@ -27,6 +28,10 @@ import (
 // interfaces, and string bytes that are not UTF-8. Like encoding/json it calls a marshaler that a
 // struct inherits from an embedded field, and so writes only that field; For keeps all fields.
 //
+// A Protobuf message with the opaque API hides its fields from encoding/json. At any depth, it is
+// therefore written and read in Protobuf's JSON mapping, unless it has JSON methods. Other messages
+// are plain structs; protobuf.JSON applies that mapping to every message.
+//
 // For epoch times, timestamps with a space and numbers in quotes, give a field the type
 // UnixSeconds, UnixMillis, UnixMicros, Timestamp, LenientInt or LenientFloat.
 //
@@ -37,8 +42,12 @@ import (
 func JSON[T any]() Codec[T] { return (*batched[T])(jsonCoder(reflect.TypeOf((*T)(nil)).Elem())) }
 
 func jsonCoder(t reflect.Type) *coder {
-	c := newCoder(t, Format{ID: "json", Version: 1}, jsonLibrary{standard: jsonplan.NeedsStandard(reflect.PointerTo(t))})
-	c.json = jsonplan.Compile(t, fieldTypes)
+	library := jsonLibrary{messages: messagejson.OpaqueIn(t)}
+	library.standard = library.messages.Declared() || jsonplan.NeedsStandard(reflect.PointerTo(t))
+	c := newCoder(t, Format{ID: "json", Version: 1}, library)
+	if !library.messages.Declared() {
+		c.json = jsonplan.Compile(t, fieldTypes)
+	}
 	return c
 }
 
@@ -46,6 +55,7 @@ func jsonCoder(t reflect.Type) *coder {
 type jsonLibrary struct {
 	// standard selects encoding/json instead of goccy/go-json.
 	standard bool
+	messages *messagejson.Opaque
 }
 
 func (l jsonLibrary) append(dst []byte, v any) ([]byte, error) {
@@ -54,6 +64,9 @@ func (l jsonLibrary) append(dst []byte, v any) ([]byte, error) {
 		marshal = stdjson.Marshal
 	}
 	b, err := marshal(v)
+	if err == nil {
+		b, err = l.messages.Complete(b, v)
+	}
 	if err != nil {
 		return dst, fmt.Errorf("encode json: %w", err)
 	}
@@ -67,6 +80,9 @@ func (l jsonLibrary) decode(src []byte, v any) error {
 	}
 	if err := unmarshal(src, v); err != nil {
 		return jsonError(reflect.TypeOf(v).Elem(), src, err)
+	}
+	if err := l.messages.Fill(src, v); err != nil {
+		return &DecodeError{Format: "json", Offset: len(src), Err: err}
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type LenientFloat float64
 func (n *LenientInt) UnmarshalText(text []byte) error {
 	v, ok := parseInteger(text)
 	if !ok {
-		return badValue(text, "an integer of 64 bits; for a fraction or an exponent use codec.LenientFloat")
+		return badNumber(text, "an integer of 64 bits; for a fraction or an exponent use codec.LenientFloat")
 	}
 	*n = LenientInt(v)
 	return nil
@@ -34,7 +34,7 @@ func (n *LenientInt) UnmarshalText(text []byte) error {
 func (n *LenientFloat) UnmarshalText(text []byte) error {
 	v, ok := parseFloat(text)
 	if !ok {
-		return badValue(text, "a finite number such as 19.99")
+		return badNumber(text, "a finite number such as 19.99")
 	}
 	*n = LenientFloat(v)
 	return nil
@@ -94,5 +94,13 @@ func parseFloat(text []byte) (float64, bool) {
 type valueError struct{ excerpt, want string }
 
 func badValue(text []byte, want string) error { return &valueError{printable.Excerpt(text), want} }
+
+// badNumber is badValue for a text that parseInteger or parseFloat has seen.
+func badNumber(text []byte, want string) error {
+	if len(text) > maxNumberBytes {
+		want = "a number within the limit of " + strconv.Itoa(maxNumberBytes) + " bytes; for longer ones use json.Number"
+	}
+	return badValue(text, want)
+}
 
 func (e *valueError) Error() string { return e.excerpt + " is not " + e.want }

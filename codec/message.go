@@ -6,7 +6,11 @@ package codec
 import (
 	"fmt"
 	"reflect"
+	"strings"
 
+	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/exact"
+	"github.com/weirstream/weir/internal/encoding/messagejson"
 	"github.com/weirstream/weir/internal/encoding/protoshape"
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
@@ -16,6 +20,42 @@ func planMessage(t reflect.Type) (*fieldPlan, any) {
 	m := typewalk.MessageOf(t)
 	tree := object{"type": "bytes", "logicalType": schema.MessageType, schema.MessageKey: protoshape.Of(m.Descriptor)}
 	return &fieldPlan{kind: messageNode, message: m}, tree
+}
+
+// withWireMessages returns the coder of schema.MessageJSONBase that replaces c, or c itself if none does. l is the
+// layout of the type with its own base. Both may be nil.
+func withWireMessages(c *coder, l *exact.Layout) *coder {
+	if c == nil || l == nil || l.Form.Base != schema.NoBase || l.JSONMessages == nil {
+		return c
+	}
+	wire := exactCoder(exact.Of(l.Root, schema.Form{Row: l.Form.Row, Base: schema.MessageJSONBase}), nil)
+	if wire == nil { // A message is the key of a map.
+		return c
+	}
+	wire.replaced = c
+	return wire
+}
+
+// resolveMessageJSON is resolve for schema.MessageJSONBase and a stored format of another form, which old has.
+func (c *coder) resolveMessageJSON(old *coder, stored Format) (decoder, []change.Note, error) {
+	decode, notes, err := old.reading(old.withFresh(c.fresh).convert(stored, false))
+	if err != nil {
+		// A message that has only now gained its JSON methods is already stored by its wire encoding.
+		if decode, notes, err := c.reading(c.convert(stored, false)); err == nil {
+			return decode, notes, nil
+		}
+		return nil, nil, err
+	}
+	if old.layout != nil && !strings.Contains(stored.Schema, schema.JSONType) {
+		return decode, notes, nil // The messages are new fields.
+	}
+	for _, t := range exact.Of(c.typ, schema.Form{Base: schema.NoBase}).JSONMessages {
+		if messagejson.HasNamedFields(t) {
+			notes = append(notes, change.Caution.Notef("stored JSON of %v is converted to the wire encoding, and a member "+
+				"that the message lacks is dropped; rename its fields only after the next snapshot", t))
+		}
+	}
+	return decode, notes, nil
 }
 
 // refuseMessage returns the error of codec.For if t is a generated or a dynamic message, and otherwise nil.

@@ -111,6 +111,9 @@ func (c *coder) findDecoder(stored Format) (decoder, []change.Note, error) {
 		return decode, nil, err
 	}
 	if other := formReader(c.typ, stored, wanted); other != nil {
+		if schema.FormOf(wanted.Schema).Base == schema.MessageJSONBase {
+			return c.resolveMessageJSON(other, stored)
+		}
 		return other.reading(other.withFresh(c.fresh).convert(stored, schema.FormOf(wanted.Schema).Base == schema.JSONBase))
 	}
 	if c.layout != nil && schema.FormOf(stored.Schema) == (schema.Form{}) {

@@ -42,7 +42,7 @@ func (u UnixMicros) Time() time.Time { return time.UnixMicro(int64(u)).UTC() }
 func (u *UnixSeconds) UnmarshalText(text []byte) error {
 	v, ok := parseFloat(text)
 	if !ok || v < firstUnixSecond || v >= endUnixSecond {
-		return badValue(text, "a time in seconds since 1970 and before the year 10000; for other units use codec.UnixMillis or codec.UnixMicros, for text codec.Timestamp")
+		return badNumber(text, "a time in seconds since 1970 and before the year 10000; for other units use codec.UnixMillis or codec.UnixMicros, for text codec.Timestamp")
 	}
 	*u = UnixSeconds(v)
 	return nil
@@ -52,7 +52,7 @@ func (u *UnixSeconds) UnmarshalText(text []byte) error {
 func (u *UnixMillis) UnmarshalText(text []byte) error {
 	v, ok := parseInteger(text)
 	if !ok || v < firstUnixSecond*1e3 || v >= endUnixSecond*1e3 {
-		return badValue(text, "a time in whole milliseconds since 1970 and before the year 10000; for other units use codec.UnixSeconds or codec.UnixMicros, for text codec.Timestamp")
+		return badNumber(text, "a time in whole milliseconds since 1970 and before the year 10000; for other units use codec.UnixSeconds or codec.UnixMicros, for text codec.Timestamp")
 	}
 	*u = UnixMillis(v)
 	return nil
@@ -62,7 +62,7 @@ func (u *UnixMillis) UnmarshalText(text []byte) error {
 func (u *UnixMicros) UnmarshalText(text []byte) error {
 	v, ok := parseInteger(text)
 	if !ok || v < firstUnixSecond*1e6 || v >= endUnixSecond*1e6 {
-		return badValue(text, "a time in whole microseconds since 1970 and before the year 10000; for other units use codec.UnixSeconds or codec.UnixMillis, for nanoseconds int64, for text codec.Timestamp")
+		return badNumber(text, "a time in whole microseconds since 1970 and before the year 10000; for other units use codec.UnixSeconds or codec.UnixMillis, for nanoseconds int64, for text codec.Timestamp")
 	}
 	*u = UnixMicros(v)
 	return nil

@@ -5,7 +5,6 @@ import (
 	"hash/maphash"
 	"math"
 	"reflect"
-	"strings"
 
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
@@ -76,10 +75,7 @@ func (d digester) write(h *maphash.Hash, v reflect.Value, deep int) {
 // sameInEqualMessages reports whether a field has one hash in all equal Protobuf messages. They can differ in their
 // caches. A message of the opaque API hides its fields, and may decode those that are messages only on demand.
 func sameInEqualMessages(f reflect.StructField) bool {
-	if strings.HasPrefix(f.Name, "xxx_hidden_") {
-		return !typewalk.HoldsMessage(f.Type)
-	}
-	return f.IsExported() && !strings.HasPrefix(f.Name, "XXX_")
+	return typewalk.IsDeclaredField(f) && (f.IsExported() || !typewalk.HoldsMessage(f.Type))
 }
 
 func (d digester) reference(h *maphash.Hash, v reflect.Value, deep int) {

@@ -1,5 +1,5 @@
-// Package protobuf is the codec of Protobuf messages without any framing, for connectors. State
-// needs it only for dynamic messages, because it stores generated messages by itself. For records with
+// Package protobuf has the codecs of Protobuf messages without any framing, for connectors: [For] and [JSON]. State
+// needs a codec only for dynamic messages, because it stores generated messages by itself. For records with
 // the id of a schema registry, see connector/kafka/registry/protoschema.
 package protobuf
 
@@ -57,13 +57,21 @@ func (c *messageCodec[M]) Format() codec.Format { return c.format }
 // Descriptor is for protoschema.Wrap.
 func (c *messageCodec[M]) Descriptor() protoreflect.MessageDescriptor { return c.descriptor }
 
-func (c *messageCodec[M]) Append(dst []byte, v M) ([]byte, error) {
+// checkType returns an error unless v is a message of the codec's type.
+func (c *messageCodec[M]) checkType(v M) error {
 	if any(v) == nil || !v.ProtoReflect().IsValid() {
-		return dst, errors.New("encode protobuf: the message is nil")
+		return errors.New("encode protobuf: the message is nil")
 	}
 	// M does not determine the type of a dynamic message or of an interface.
 	if d := v.ProtoReflect().Descriptor(); d != c.descriptor && d.FullName() != c.descriptor.FullName() {
-		return dst, fmt.Errorf("encode protobuf: the message is a %s, not a %s", d.FullName(), c.descriptor.FullName())
+		return fmt.Errorf("encode protobuf: the message is a %s, not a %s", d.FullName(), c.descriptor.FullName())
+	}
+	return nil
+}
+
+func (c *messageCodec[M]) Append(dst []byte, v M) ([]byte, error) {
+	if err := c.checkType(v); err != nil {
+		return dst, err
 	}
 	if out, ok := c.vt.append(dst, v); ok {
 		return out, nil

@@ -2,8 +2,7 @@
 
 package protobuf_test
 
-// These tests cover the messages that state stores without a codec. They are here so that the tests of package codec
-// need no Protobuf runtime.
+// These tests cover the messages that state stores without a codec.
 
 import (
 	"encoding/binary"
@@ -19,7 +18,6 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
 	"google.golang.org/protobuf/types/gofeaturespb"
-	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -275,7 +273,6 @@ func TestTypesThatNeededNoCodecKeepTheirForm(t *testing.T) {
 		Hidden *wrapperspb.StringValue `avro:"-" json:"-"`
 	}
 	for c, want := range map[*anycodec.Codec]string{
-		inState[*structpb.Struct](t):    "*JSON", // It has both JSON methods.
 		inState[omitting](t):            "struct{Text string}",
 		inState[inJSON](t):              "struct{Stops []struct{key int64; value int64}; AsJSON JSON}",
 		anycodec.TypeOf[inJSON]().Row(): "struct{Stops []struct{key int64; value int64}; AsJSON JSON}",

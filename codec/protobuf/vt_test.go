@@ -4,6 +4,8 @@ package protobuf_test
 
 import (
 	"bytes"
+	"os"
+	"regexp"
 	"testing"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -124,5 +126,22 @@ func TestTheOptionRefusesMethodsThatWouldLoseAField(t *testing.T) {
 	} {
 		_, err := protobuf.New(example, protobuf.VTProtobuf())
 		expect.Error(t, err, want)
+	}
+}
+
+// The methods of vtprotobuf v0.6.0 omit such a case, so the manual names the version that has generated these.
+func TestGeneratedMethodsKeepAOneofWithoutContent(t *testing.T) {
+	src, err := generated(t, &trippb.Trip{}).Append(nil, &trippb.Trip{End: &trippb.Trip_Next{}})
+	expect.NoError(t, err)
+	if got, err := protobuf.For(&trippb.Trip{}).Decode(src); err != nil || got.GetNext() == nil {
+		t.Errorf("the message is written as {%v}, %v", got, err)
+	}
+	code, err := os.ReadFile("../../internal/testutil/prototest/trippb/trip_vtproto.pb.go")
+	expect.NoError(t, err)
+	manual, err := os.ReadFile("../../docs/reference/types.md")
+	expect.NoError(t, err)
+	version := regexp.MustCompile(`vtproto version: (\S+)`).FindSubmatch(code)[1]
+	if !bytes.Contains(manual, append([]byte("protoc-gen-go-vtproto@"), version...)) {
+		t.Errorf("the manual does not install %s", version)
 	}
 }

@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/codec/protobuf"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/internal/testutil/prototest/trippb"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -242,4 +244,11 @@ func TestCSVOfPointersOmitsFieldsThatJSONOmits(t *testing.T) {
 		User     string `json:"-" csv:"user"`
 	}
 	wantEncoded(t, CSV[*row](), []*row{nil, {"secret", "ann"}}, "user\nann\n", 0)
+}
+
+func TestOpaqueMessagesAsJSONLines(t *testing.T) {
+	messages := []*trippb.Opaque{trippb.Opaque_builder{Count: new(int32(7))}.Build(), {}}
+	const want = `{"count":7}` + "\n{}\n"
+	wantEncoded(t, JSONLines[*trippb.Opaque](), messages, want)
+	wantEncoded(t, LinesOf(protobuf.JSON(&trippb.Opaque{}), ".jsonl"), messages, want)
 }

@@ -7,6 +7,7 @@
 //   - exact: how state stores the types whose default encoding would change a value.
 //   - fixed: pointer-free values as little-endian bytes.
 //   - jsonplan: JSON through offsets that are computed once per type.
+//   - messagejson: the JSON of Protobuf messages.
 //   - protoshape: the stored schema of a Protobuf message, and compatibility between two versions of it.
 //   - readback: decoding the job's own bytes, which may hold zero values that input may not.
 //   - schema: schema evolution of stored values.

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/errorcopy"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // CheckType refuses types whose JSON encoding would fail or lack data. dynamic is true if the type
@@ -78,8 +79,10 @@ func errNoJSON(path string, t reflect.Type, reason string) error {
 	return fmt.Errorf("JSON cannot write %s of type %s: %s; convert the value, give its type a MarshalJSON method, or exclude the field with the tag json:\"-\"", path, t, reason)
 }
 
-// marshalsJSON reports whether JSON writes an addressable t with one of its methods.
-func marshalsJSON(t reflect.Type) bool { return isMarshaler(t) || isMarshaler(reflect.PointerTo(t)) }
+// marshalsJSON reports whether an addressable t is written by one of its methods, or by package messagejson.
+func marshalsJSON(t reflect.Type) bool {
+	return isMarshaler(t) || isMarshaler(reflect.PointerTo(t)) || typewalk.IsOpaqueMessage(t)
+}
 
 func isMarshaler(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[json.Marshaler]()) || t.Implements(reflect.TypeFor[encoding.TextMarshaler]())

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weirstream/weir/internal/encoding/messagejson"
 	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
@@ -102,6 +103,8 @@ func (c *compiler) add(p *program, n *typewalk.Node, offset uintptr, levels int)
 		if f, ok := c.rules.(exactForm); ok {
 			s.zeroIsEmpty = f.Parts[n.Type].ZeroIsEmpty
 		}
+		// Only the reference warns of the members that such a message drops.
+		c.refuseIf(s.op == opJSON && messagejson.HasNamedFields(n.Type))
 		if s.op == opMessage {
 			s.message = typewalk.MessageOf(n.Type)
 		}

@@ -13,6 +13,12 @@ import (
 // AlteredByJSON returns a sorted phrase for each part of these types that the exact form keeps, but JSON can alter.
 func AlteredByJSON(types ...reflect.Type) (parts []string) {
 	for _, root := range types {
+		if messages := Of(root, schema.Form{Base: schema.NoBase}).JSONMessages; messages != nil {
+			for _, t := range messages { // The rest of such a type stays exact.
+				parts = append(parts, "drops unknown and renamed fields of "+t.String())
+			}
+			continue
+		}
 		for t, part := range Of(root, schema.Form{Base: schema.JSONBase}).Parts {
 			parts = append(parts, part.alteredByJSON(t)...)
 		}

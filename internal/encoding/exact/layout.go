@@ -7,6 +7,7 @@ import (
 	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // Layout holds the decisions for a type and all its parts. It does not change after Of has returned.
@@ -24,6 +25,8 @@ type Layout struct {
 	HasTime, HasNil bool
 	// HasMessage is true if a part has the leaf Message.
 	HasMessage bool
+	// JSONMessages has the generated messages with the leaf JSON.
+	JSONMessages []reflect.Type
 
 	// inlined has the embedded structs whose fields the base stores, whatever marshalers they have.
 	inlined map[reflect.Type]bool
@@ -78,6 +81,9 @@ func (l *Layout) add(t reflect.Type, path string) {
 	l.BaseAlters = l.BaseAlters || l.baseCallsOneWay(t, part.Leaf)
 	l.HasTime = l.HasTime || part.Leaf == Time
 	l.HasMessage = l.HasMessage || part.Leaf == Message
+	if part.Leaf == JSON && typewalk.MessageOf(t) != nil {
+		l.JSONMessages = append(l.JSONMessages, t)
+	}
 	l.HasNil = l.HasNil || kind == reflect.Slice || kind == reflect.Map || kind == reflect.Pointer && t.Elem().Kind() == reflect.Pointer
 	part.ZeroIsEmpty = l.replacesJSON() && needsEmptyZero(t, part.Leaf)
 	l.noteMask(t, part.Leaf, path)

@@ -68,6 +68,8 @@ func (l *Layout) pair(t reflect.Type) Leaf {
 		return NoLeaf
 	case marshaler.BinaryPair(t) && (hasUnexported(t) || l.Form.Base == schema.MarshalerBase):
 		return Binary
+	case l.Form.Base == schema.MessageJSONBase && typewalk.MessageOf(t) != nil:
+		return NoLeaf // JSON would lose the value of a renamed field.
 	case marshaler.JSONPair(t) && hasUnexported(t):
 		return JSON
 	}

@@ -1,8 +1,6 @@
 // Package protoshape decides whether a Protobuf message type reads what another version
 // of it has written. The Protobuf library does not: it skips a field of another wire
 // type and truncates integers, without an error.
-//
-// State uses this package for every job, so it must not import that library.
 package protoshape
 
 import (

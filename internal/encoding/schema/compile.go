@@ -129,10 +129,10 @@ func (c *compiler) value(w, r *Node, path string, fresh []byte) step {
 		return c.optional(w, r, path, freshTarget(r, fresh))
 	case w.isNilable():
 		return c.nilAsEmpty(w, r, path, fresh)
-	case w.ID != r.ID, w.zoned && !r.zoned:
-		return c.differ(path, w, r)
 	case w.message != nil && r.message != nil:
 		return c.message(w, r, path)
+	case w.ID != r.ID, w.zoned && !r.zoned:
+		return c.differ(path, w, r)
 	case w.Kind == r.Kind && isFloat(w.Kind):
 		return c.raw(w) // preserves all bits of a NaN
 	case isNumber(w.Kind) && isNumber(r.Kind):

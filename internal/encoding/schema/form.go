@@ -30,11 +30,16 @@ const (
 	JSONBase      Base = "json"
 	// NoBase is for the types that codec.For refuses.
 	NoBase Base = "nothing"
+	// MessageJSONBase is for those of these types that hold a Protobuf message with JSON methods. It replaces the exact
+	// form of NoBase, which calls these methods, and differs from it only by storing the wire encoding instead.
+	MessageJSONBase Base = "the JSON of messages"
 )
 
 // The marks in the Avro schema of an exact form.
 const (
 	exactDoc = "exact form 1 in place of "
+	// messageDoc has a higher version, so that a release without MessageJSONBase knows the form as newer.
+	messageDoc = "exact form 2 in place of " + string(MessageJSONBase)
 	// JSONNameKey is the attribute of a field that holds its name in JSON.
 	JSONNameKey = "json"
 	// ZonedTimeType and JSONType are the logical types of strings that hold a time with its zone, and JSON.
@@ -48,6 +53,9 @@ const (
 func FormOf(schema string) Form {
 	doc := docOf(schema)
 	_, base, _ := strings.Cut(doc, exactDoc)
+	if strings.HasSuffix(doc, messageDoc) {
+		base = string(MessageJSONBase)
+	}
 	return Form{Row: IsRow(doc), Base: Base(base)}
 }
 
@@ -64,7 +72,7 @@ func docOf(schema string) string {
 // checkForm refuses a later version of the exact forms, whose strings may have other meanings.
 func checkForm(schema string) error {
 	doc := docOf(schema)
-	if strings.HasPrefix(doc, "weir: ") && strings.Contains(doc, "exact form ") && !strings.Contains(doc, exactDoc) {
+	if strings.HasPrefix(doc, "weir: ") && strings.Contains(doc, "exact form ") && !FormOf(schema).Exact() {
 		return newer.Errorf("its values have the form %q", doc)
 	}
 	return nil
@@ -75,7 +83,10 @@ func (f Form) Doc() (doc string) {
 	if f.Row {
 		doc += "; " + RowDoc
 	}
-	if f.Exact() {
+	switch {
+	case f.Base == MessageJSONBase:
+		doc += "; " + messageDoc
+	case f.Exact():
 		doc += "; " + exactDoc + string(f.Base)
 	}
 	return doc
@@ -86,7 +97,12 @@ func (f Form) Exact() bool { return f.Base != "" }
 
 // KeepsNil reports whether a nil slice or map stays nil. Otherwise it comes back empty, so that a program can
 // write to such a map, as it can with the base.
-func (f Form) KeepsNil() bool { return f.Row || f.Base == JSONBase || f.Base == NoBase }
+func (f Form) KeepsNil() bool {
+	return f.Row || f.Base == JSONBase || f.Base == NoBase || f.Base == MessageJSONBase
+}
+
+// ReplacesJSON reports whether a job whose form is JSON uses the base of f instead of f.
+func (f Form) ReplacesJSON() bool { return f.ContinuesJSON() || f == Form{Base: MessageJSONBase} }
 
 // ContinuesJSON reports whether f reads stored JSON as leniently as JSON itself does. State has never converted such
 // values, so they can be from any older version of the type.

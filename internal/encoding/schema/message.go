@@ -23,6 +23,11 @@ func (n *Node) asMessage(text []byte) error {
 
 // message checks the rules of Protobuf. A message that passes them keeps its bytes.
 func (c *compiler) message(w, r *Node, path string) step {
+	if w.ID != r.ID {
+		c.mismatch = append(c.mismatch, fmt.Sprintf("%s is %s in the snapshot and %s now, but what was written as %s "+
+			"must keep that name and package", describePath(path), w, r, w.message.Message))
+		return nil
+	}
 	if err := w.message.ReadableAs(*r.message); err != nil {
 		c.mismatch = append(c.mismatch, fmt.Sprintf("%s has changed: %v", describePath(path), err))
 		return nil

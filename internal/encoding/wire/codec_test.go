@@ -447,3 +447,28 @@ func BenchmarkRoundTrip(b *testing.B) {
 		})
 	}
 }
+
+// interned refuses the text of its zero value.
+type interned struct{ name unique.Handle[string] }
+
+func (i interned) MarshalText() ([]byte, error) {
+	if i == (interned{}) {
+		return nil, nil
+	}
+	return []byte(i.name.Value()), nil
+}
+
+func (i *interned) UnmarshalText(text []byte) error {
+	if len(text) == 0 {
+		return errors.New("the name is empty")
+	}
+	i.name = unique.Make(string(text))
+	return nil
+}
+
+func TestZeroValueTravelsAlthoughItsUnmarshalerRefusesIt(t *testing.T) {
+	want := []interned{{}, {unique.Make("a")}}
+	if got := travel(t, nil, want...); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}

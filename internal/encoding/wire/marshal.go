@@ -48,7 +48,7 @@ func binaryCodec(t reflect.Type) Custom {
 			return append(dst, data...), err
 		},
 		Decode: func(src []byte, p erased.Ref) error {
-			return zeroed(t, p).(encoding.BinaryUnmarshaler).UnmarshalBinary(src)
+			return marshaler.ByBinary.Unmarshal(src, zeroed(t, p), marshaler.Stored)
 		},
 	}
 }
@@ -61,7 +61,7 @@ func textCodec(t reflect.Type) Custom {
 			return append(dst, data...), err
 		},
 		Decode: func(src []byte, p erased.Ref) error {
-			return zeroed(t, p).(encoding.TextUnmarshaler).UnmarshalText(src)
+			return marshaler.ByText.Unmarshal(src, zeroed(t, p), marshaler.Stored)
 		},
 	}
 }

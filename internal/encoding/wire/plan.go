@@ -151,7 +151,7 @@ func (c *compiler) compileStruct(n *typewalk.Node, p *plan) {
 	p.form = formStruct
 	plain := !typewalk.IsMessage(n.Type)
 	for _, f := range n.Fields {
-		if f.Type.Size() == 0 || isMessageCache(n, f) {
+		if f.Type.Size() == 0 || typewalk.IsMessageCache(n.Type, f.StructField) {
 			continue
 		}
 		part := c.compileField(n, f)

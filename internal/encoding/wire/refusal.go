@@ -66,7 +66,7 @@ func (c *compiler) partRefusal(n *typewalk.Node, seen map[reflect.Type]bool) *Re
 }
 
 func (c *compiler) fieldRefusal(n *typewalk.Node, f typewalk.Field, seen map[reflect.Type]bool) *RefusedError {
-	if c.isFailureCause(n, f) || isMessageCache(n, f) {
+	if c.isFailureCause(n, f) || typewalk.IsMessageCache(n.Type, f.StructField) {
 		return nil
 	}
 	variants := c.variants(n, f)

@@ -19,6 +19,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // Value returns the text of a value.
@@ -191,10 +193,10 @@ func (d *dumper) fields(v reflect.Value) {
 // goroutines change.
 func isRuntimeState(t reflect.Type) bool {
 	switch t.PkgPath() {
-	case "sync", "context", "reflect", "google.golang.org/protobuf/internal/impl":
+	case "sync", "context", "reflect":
 		return true
 	}
-	return false
+	return typewalk.IsProtobufRuntime(t)
 }
 
 func (d *dumper) elements(v reflect.Value) {

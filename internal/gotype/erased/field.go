@@ -66,6 +66,15 @@ func (r Ref) Target(t reflect.Type) Ref {
 	return Ref{p: *(*unsafe.Pointer)(r.p)}
 }
 
+// SetTarget is the inverse of Target. The target must be on the heap.
+func (r Ref) SetTarget(t reflect.Type, target Ref) {
+	if invariants.Enabled {
+		*(*unsafe.Pointer)(r.Raw(t)) = target.Raw(t.Elem())
+		return
+	}
+	*(*unsafe.Pointer)(r.p) = target.p
+}
+
 // Path is a Field that may lie behind pointers.
 type Path struct {
 	pointers []pointerField

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // Checker compares documents with a type. It is safe for concurrent use. The nil Checker accepts
@@ -39,6 +40,9 @@ func compile(t reflect.Type, seen map[reflect.Type]*Checker) *Checker {
 	}
 	if c := seen[t]; c != nil || reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()) {
 		return c
+	}
+	if typewalk.IsOpaqueMessage(t) {
+		return nil // Its members are not its fields.
 	}
 	c := &Checker{typ: t}
 	switch t.Kind() {

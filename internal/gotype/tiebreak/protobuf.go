@@ -3,25 +3,9 @@ package tiebreak
 import (
 	"cmp"
 	"reflect"
-	"strings"
 	"sync"
 	"unsafe"
 )
-
-// isMessageCache reports whether the Protobuf library changes a field when it encodes or decodes a message.
-func isMessageCache(parent reflect.Type, f reflect.StructField) bool {
-	switch f.Name {
-	case "XXX_sizecache", "XXX_lazyUnmarshalInfo":
-		return true
-	case "state", "sizeCache":
-		return strings.HasPrefix(parent.Field(0).Type.PkgPath(), "google.golang.org/protobuf/internal/")
-	}
-	return false
-}
-
-func isOneof(f reflect.StructField) bool {
-	return f.Type.Kind() == reflect.Interface && f.Tag.Get("protobuf_oneof") != ""
-}
 
 // oneofOrder orders the cases of a oneof by the names of their types, and then by their values. Each case is a
 // pointer to a struct.

@@ -9,6 +9,7 @@ import (
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // Order compares *a and *b, and returns a result as cmp.Compare does. It is safe for
@@ -86,7 +87,7 @@ func (c compiler) fields(t reflect.Type) partOrder {
 	for f := range t.Fields() {
 		switch {
 		case isIgnored(t, f):
-		case isOneof(f):
+		case typewalk.IsOneof(f):
 			fields = append(fields, field{f.Offset, oneofOrder(f.Type)})
 		default:
 			fields = append(fields, field{f.Offset, c.order(f.Type)})
@@ -103,7 +104,8 @@ func (c compiler) fields(t reflect.Type) partOrder {
 }
 
 func isIgnored(parent reflect.Type, f reflect.StructField) bool {
-	return f.Name == "_" || f.Tag.Get("avro") == "-" || f.Type.Size() == 0 || isMessageCache(parent, f)
+	isCache := typewalk.IsMessageCache(parent, f) || typewalk.IsLazyBuffer(f)
+	return f.Name == "_" || f.Tag.Get("avro") == "-" || f.Type.Size() == 0 || isCache
 }
 
 // ReadsHidden reports whether the order of t depends on a field that a codec may omit or normalize, because it is

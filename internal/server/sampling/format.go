@@ -14,6 +14,8 @@ import (
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/types/dynamicpb"
+
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 const (
@@ -203,7 +205,7 @@ func (f *formatter) structure(v reflect.Value) {
 		f.opaque(t)
 		return
 	}
-	message := isGeneratedMessage(t)
+	message := typewalk.IsMessageOfAnyGenerator(t)
 	foreign := f.foreign
 	inMessage := f.inMessage
 	defer func() { f.foreign, f.inMessage = foreign, inMessage }()
@@ -211,14 +213,14 @@ func (f *formatter) structure(v reflect.Value) {
 	f.write("{")
 	for i, start := 0, len(f.text); i < t.NumField() && f.more(); i++ {
 		field, value := t.Field(i), v.Field(i)
-		if field.Name == "_" || message && !isMessageField(field) {
+		if field.Name == "_" || message && !typewalk.IsDeclaredField(field) {
 			continue
 		}
 		if value.CanAddr() { // NewAt gives full access to an unexported field.
 			value = reflect.NewAt(field.Type, value.Addr().UnsafePointer()).Elem()
 		}
 		f.separate(start)
-		f.quote(strings.TrimPrefix(field.Name, hiddenFieldPrefix))
+		f.quote(typewalk.OpenName(field))
 		f.write(": ")
 		f.foreign = foreign || !field.IsExported() && !f.inMessage
 		f.value(value)
@@ -260,7 +262,10 @@ func (f *formatter) wellKnown(v reflect.Value) bool {
 // struct is not read.
 func isShared(t reflect.Type) bool {
 	switch t.PkgPath() {
-	case "sync", "sync/atomic", "context", "reflect", "time", "os", protobufRuntime:
+	case "sync", "sync/atomic", "context", "reflect", "time", "os":
+		return true
+	}
+	if typewalk.IsProtobufRuntime(t) {
 		return true
 	}
 	for field := range t.Fields() {

@@ -5,33 +5,13 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
-)
 
-const (
-	// protobufRuntime is the package of the internal state of a generated message.
-	protobufRuntime = "google.golang.org/protobuf/internal/impl"
-	// hiddenFieldPrefix starts the names of the fields of a message with the opaque API.
-	hiddenFieldPrefix = "xxx_hidden_"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
-
-// isGeneratedMessage reports whether a struct was generated for a protobuf message.
-func isGeneratedMessage(t reflect.Type) bool {
-	for field := range t.Fields() {
-		if field.Type.PkgPath() == protobufRuntime || field.Name == "XXX_sizecache" {
-			return true
-		}
-	}
-	return false
-}
 
 // isMessage reports whether t is a generated or a dynamic protobuf message.
 func isMessage(t reflect.Type) bool {
-	return t == reflect.TypeFor[dynamicpb.Message]() || t.Kind() == reflect.Struct && isGeneratedMessage(t)
-}
-
-// isMessageField reports whether a field of a generated message is declared in the schema.
-func isMessageField(field reflect.StructField) bool {
-	return field.Tag.Get("protobuf") != "" || field.Tag.Get("protobuf_oneof") != ""
+	return t == reflect.TypeFor[dynamicpb.Message]() || typewalk.IsMessageOfAnyGenerator(t)
 }
 
 // dynamicMessage writes the populated fields of a message that has no generated type.

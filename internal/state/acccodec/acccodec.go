@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
@@ -49,7 +50,12 @@ func New(typ *anycodec.Type, init func(value erased.Ref)) (*Coder, error) {
 
 // Schema describes the accumulators of a, whose coder c is.
 func (c *Coder) Schema(a accschema.Aggregator) accschema.Schema {
-	return accschema.Encoded(a, c.format)
+	s := accschema.Encoded(a, c.format)
+	if schema.FormOf(c.format.Schema).Base == schema.MessageJSONBase {
+		r, _ := cell.AccumulatorRepresentation(c.typ) // New has checked the type.
+		s.Replaced = &accschema.Schema{Value: r.Codec.DefaultFormat()}
+	}
+	return s
 }
 
 func (c *Coder) frame() *frame {

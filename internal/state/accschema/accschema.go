@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/base/change"
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
@@ -43,7 +44,8 @@ type Schema struct {
 	// It is not stored.
 	Revised bool `json:"-"`
 	// Replaced is nil unless the records have an exact form. It then describes them in the encoding of
-	// codec.For, which the aggregator reads too. It is not stored.
+	// codec.For, which the aggregator reads too. For schema.MessageJSONBase, it describes the records or the Value in
+	// that base. It is not stored.
 	Replaced *Schema `json:"-"`
 }
 
@@ -51,6 +53,7 @@ type Schema struct {
 func (s Schema) beforeExactForms() Schema {
 	if s.Replaced != nil {
 		s.Records, s.Members = s.Replaced.Records, s.Replaced.Members
+		s.Value = s.Replaced.Value
 	}
 	s.Parts, s.Wraps = slices.Clone(s.Parts), slices.Clone(s.Wraps)
 	for _, list := range [][]Schema{s.Parts, s.Wraps} {
@@ -89,7 +92,8 @@ func (s Schema) hasRevised() bool {
 
 // ReplacesJSON reports whether the aggregator or one of its parts stores records in an exact form in place of JSON.
 func (s Schema) ReplacesJSON() bool {
-	return s.Replaced != nil && s.Replaced.Records.ID == "json" || slices.ContainsFunc(s.Parts, Schema.ReplacesJSON)
+	own := s.Replaced != nil && (s.Replaced.Records.ID == "json" || schema.FormOf(s.Records.Schema).ReplacesJSON())
+	return own || slices.ContainsFunc(s.Parts, Schema.ReplacesJSON)
 }
 
 // describes reports whether a stored schema has more than a Kind.

@@ -57,7 +57,8 @@ type Codec struct {
 	// Plan may be used in place of Append and Decode, unless it is nil.
 	Plan *avroplan.Plan
 
-	// Replaced is the codec of codec.For if this codec has an exact form and the type has such a codec.
+	// Replaced is the codec of codec.For if this codec has an exact form and the type has such a codec. For
+	// schema.MessageJSONBase, it is the codec that calls the JSON methods of the messages.
 	Replaced *Codec
 	// Exact is nil unless InJSON has put this codec in the place of another. It is then that other codec.
 	Exact *Codec
@@ -141,6 +142,7 @@ type coder interface {
 // coders is the unexported type codec.coders.
 type coders interface {
 	Default(avrotype.Type) (coder any, err error)
+	JSON(reflect.Type) (coder any)
 	State(avrotype.Type) (coder any, err error)
 	Row(avrotype.Type) (coder any, ok bool)
 	RowLayout(avrotype.Type) *exact.Layout
@@ -153,6 +155,9 @@ type coders interface {
 // name, so a codec hands them out. They cannot move to an internal package that codec imports, because
 // they create values of its public types Format and DecodeError.
 func library() coders { return codec.Time().(interface{ Coders() any }).Coders().(coders) }
+
+// JSON is codec.JSON.
+func JSON(t reflect.Type) *Codec { return codecOf(t, library().JSON(t)) }
 
 // Default is codec.For.
 func (t *Type) Default() (*Codec, error) {

@@ -16,15 +16,18 @@ import (
 func (t *Type) InJSON() *Type { return &Type{Type: t.Type, avro: t.avro, exact: t} }
 
 // InJSON returns the codec that a job with snapshot.FormJSON uses in place of c. That is c itself, which may be nil,
-// unless c is the exact form of a JSON type outside tables.
+// unless c is the exact form of a JSON type, or of a message with JSON methods, outside tables.
 func (c *Codec) InJSON() *Codec {
-	if c == nil || c.Replaced == nil || !schema.FormOf(c.Format.Schema).ContinuesJSON() {
+	if c == nil || c.Replaced == nil || !schema.FormOf(c.Format.Schema).ReplacesJSON() {
 		return c
 	}
 	inJSON := *c.Replaced
 	inJSON.Exact = c
 	inJSON.Append = c.appendJSON
 	inJSON.Resolve = c.resolveForJSON
+	if c.Replaced.Format.ID != "json" {
+		inJSON.Resolve = c.resolveForMessageJSON
+	}
 	return &inJSON
 }
 
@@ -58,6 +61,16 @@ func (c *Codec) resolveForJSON(stored codec.Format) (Decoder, []change.Note, err
 	}
 	return decode, append(notes, change.Warning.Notef("it is converted to JSON, which %s; set %s=%s to keep the values as they are",
 		strings.Join(altered, ", "), snapshot.JSONFormKey, snapshot.FormExact)), nil
+}
+
+// resolveForMessageJSON is resolveForJSON for a type of which only the messages are stored as JSON.
+func (c *Codec) resolveForMessageJSON(stored codec.Format) (Decoder, []change.Note, error) {
+	decode, notes, err := c.Replaced.Resolve(stored)
+	if err == nil && schema.FormOf(stored.Schema).Base == schema.MessageJSONBase {
+		notes = append(notes, change.Caution.Notef("its messages are converted to JSON, which %s; set %s=%s to keep them",
+			strings.Join(exact.AlteredByJSON(c.Values), ", "), snapshot.JSONFormKey, snapshot.FormExact))
+	}
+	return decode, notes, err
 }
 
 // withRemedy names the key in the errors of a conversion to JSON.

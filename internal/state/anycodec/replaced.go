@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"strings"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -24,9 +25,14 @@ func (c *Codec) ReadingReplaced() *Codec {
 	}
 	both, wasJSON := *c, c.Replaced.Format.ID == "json"
 	both.Plan = nil
+	// A JSON object is practically never a valid wire encoding, but the JSON of a structpb.Value, such as 88, can be one.
+	oldFirst := strings.Contains(c.Format.Schema, `"message":"google.protobuf.Value"`)
 	both.Decode = func(src []byte, v erased.Ref) error {
 		// JSON is often a valid sequence of Avro numbers, whereas Avro is practically never an object with members.
 		if wasJSON && bytes.HasPrefix(src, []byte(`{"`)) && json.Valid(src) && old(src, v) == nil {
+			return nil
+		}
+		if oldFirst && old(src, v) == nil {
 			return nil
 		}
 		err := c.Decode(src, v)

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/schema"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
@@ -31,6 +32,9 @@ func AccumulatorRepresentation(typ *anycodec.Type) (Representation, error) {
 	f, err := rowRepresentation(typ)
 	if err != nil {
 		return f, fmt.Errorf("accumulator: %w; only agg.ReduceEncoded takes a codec, so otherwise change the type, or encode it into a []byte yourself", err)
+	}
+	if schema.FormOf(f.Place.Format.Schema).Base == schema.MessageJSONBase {
+		f.Codec = f.Codec.ReadingReplaced() // A restore cannot convert a part of agg.Pair inside an aggregator of the user.
 	}
 	if f.Codec != nil && f.Codec.Plan != nil {
 		f.plan, f.decoder = f.Codec.Plan, f.Codec.Plan.NewDecoder()

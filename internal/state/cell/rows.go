@@ -22,7 +22,7 @@ func (r *Registry) SetStored(states ...snapshot.State) { r.stored = states }
 func (r *Registry) withStoredForm(name string, o Options) Options {
 	holdsRows := func(s snapshot.State) bool { return s.Name == name && schema.IsRow(s.Format.Schema) }
 	// A table whose rows have the codec of codec.For has the exact form in each job, and so has a state with a migration between JSON types.
-	o.keepsExact = slices.ContainsFunc(r.stored, func(s snapshot.State) bool { return s.Name == name && schema.FormOf(s.Format.Schema).ContinuesJSON() })
+	o.keepsExact = slices.ContainsFunc(r.stored, func(s snapshot.State) bool { return s.Name == name && schema.FormOf(s.Format.Schema).ReplacesJSON() })
 	if o.Codec == nil && slices.ContainsFunc(r.stored, holdsRows) {
 		o.Codec = anycodec.Rows
 	}

@@ -128,6 +128,7 @@ var streamModules = []string{
 	"github.com/twmb/avro",
 	"github.com/zeebo/xxh3",
 	"golang.org/x/sys",
+	"google.golang.org/protobuf",
 }
 
 func TestModulesOfAStreamUser(t *testing.T) {
@@ -141,14 +142,7 @@ func TestModulesOfAStreamUser(t *testing.T) {
 	}
 }
 
-// State stores Protobuf messages through the functions that a message hands out. Only the hosts link the runtime,
-// for their metrics.
-func TestAJobWithoutProtobufCompilesNoCodeForIt(t *testing.T) {
-	for _, pkg := range list(t, "-deps", "./stream", "./table") {
-		if strings.Contains(pkg, "protobuf") {
-			t.Errorf("the API of jobs imports %s", pkg)
-		}
-	}
+func TestAJobWithoutProtobufCompilesNoCodecForIt(t *testing.T) {
 	for _, pkg := range list(t, "-deps", "./runner", "./streamtest") {
 		if pkg == module+"/codec/protobuf" || strings.Contains(pkg, "vtprotobuf") {
 			t.Errorf("every job imports %s", pkg)
@@ -193,7 +187,7 @@ var heavy = map[string][]string{
 	"github.com/klauspost/compress":       {"internal/state/snapshot", "connector/file", "connector/filesink", "connector/file/avro", "connector/file/parquet"},
 	"github.com/parquet-go/parquet-go":    {"connector/file/parquet", "cmd/weir/internal/command"},
 	"github.com/prometheus/client_golang": {"runner", "runner/embedded"},
-	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/server/sampling", "internal/control/setaside", "internal/testutil/prototest", "internal/testutil/prototest/trippb"},
+	"google.golang.org/protobuf":          {"codec/protobuf", "connector/kafka/registry/protoschema", "internal/encoding/messagejson", "internal/encoding/protoshape", "internal/gotype/typewalk", "internal/server/sampling", "internal/control/setaside", "internal/testutil/prototest", "internal/testutil/prototest/trippb"},
 	"github.com/bufbuild/protocompile":    {"connector/kafka/registry/protoschema", "internal/testutil/prototest"},
 	"github.com/jackc":                    {"connector/postgres", "connector/postgres/internal/catalog", "connector/postgres/internal/client", "connector/postgres/internal/column", "connector/postgres/internal/logical"},
 	"golang.org/x/term":                   {"runner", "cmd/weir/internal/command"},

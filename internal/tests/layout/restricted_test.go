@@ -74,9 +74,11 @@ var tagReaders = map[string]string{
 	"internal/gotype/jsonfields":  "lists fields by the rules of encoding/json",
 	"internal/gotype/marshaler":   "finds the fields that a codec would lose",
 	"internal/gotype/tiebreak":    "ignores the fields that state does not store",
+	"internal/gotype/typewalk":    "recognizes the fields of Protobuf messages",
 	"internal/operator/patterns":  "finds the records that may come out of state changed",
-	"internal/server/sampling":    "recognizes the fields of Protobuf messages, and shows unexported fields beside JSON names",
 	"internal/state/rowloss":      "finds the fields of a row that JSON loses",
+
+	"connector/kafka/registry/internal/payload": "defines the meaning of the tag record",
 
 	"connector/postgres/internal/column":  "ignores excluded fields when it checks a promoted method",
 	"connector/postgres/internal/logical": "lists the members of a JSON column that a struct takes",

@@ -17,6 +17,7 @@ import (
 
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
+	"github.com/weirstream/weir/internal/encoding/messagejson"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
@@ -260,6 +261,7 @@ func jsonEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 			return ValueEncoder{}, err
 		}
 		checker := new(jsonloss.Checker)
+		messages := messagejson.OpaqueIn(t)
 		text = checkedText(func(dst []byte, p erased.Ref) ([]byte, bool, error) {
 			v := p.Reflect(t)
 			if isNil(v.Elem()) {
@@ -269,6 +271,9 @@ func jsonEncoder(t reflect.Type, to catalog.Type) (ValueEncoder, error) {
 				return append(dst, *raw...), false, nil // A json column keeps the spaces that Marshal would remove.
 			}
 			data, err := json.Marshal(v.Interface())
+			if err == nil {
+				data, err = messages.Complete(data, v.Interface())
+			}
 			if err == nil && jsonloss.HasReplacement(data) && jsonloss.HasInvalidString(v) {
 				err = ErrInvalidUTF8
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/weirstream/weir/connector/postgres/internal/catalog"
 	"github.com/weirstream/weir/connector/postgres/internal/column"
 	"github.com/weirstream/weir/internal/base/printable"
+	"github.com/weirstream/weir/internal/encoding/messagejson"
 )
 
 // parseFunc stores the value of a column's text in the zero value at p. It does not keep the text.
@@ -94,8 +95,13 @@ func (c parsers) value(t reflect.Type, from catalog.Type) parseFunc {
 	case hasDecimalText:
 		return decimalParser(t, decimal)
 	case is(pgtype.JSONOID, pgtype.JSONBOID) && (!isText || unmarshals || column.Implements(t, jsonUnmarshalerType)):
+		messages := messagejson.OpaqueIn(t)
 		return func(text []byte, p unsafe.Pointer) error {
-			return json.Unmarshal(text, reflect.NewAt(t, p).Interface())
+			v := reflect.NewAt(t, p).Interface()
+			if err := json.Unmarshal(text, v); err != nil {
+				return err
+			}
+			return messages.Fill(text, v)
 		}
 	case is(pgtype.ByteaOID) && isText:
 		return func(text []byte, p unsafe.Pointer) error {
