@@ -370,7 +370,9 @@ step_storages() {
     "real_tests ./storage/hdfs ^TestReal $hdfs" "real_tests ./connector/kafka/registry ^TestReal WEIR_REGISTRY=$work/registry"
   # The tests above stop and restart their servers, so these tests run after them.
   real_tests "$thirdparty/storages" ^TestReal "$s3" "$azurite" "$hdfs"
-  real_tests ./connector/kafka/registry/protoschema ^TestReal "WEIR_REGISTRY=$work/registry"
+  need python3 python3-venv
+  scripts/python.sh install
+  real_tests ./connector/kafka/registry/protoschema ^TestReal "WEIR_REGISTRY=$work/registry" "WEIR_PYTHON=$PWD/scripts/python.sh"
   stop_servers
 }
 

@@ -185,6 +185,9 @@ func (f *fetcher) undecodable(m Message, cause error, setAside func(connector.Ba
 	switch {
 	case errors.Is(cause, codec.ErrUnavailable):
 		return fmt.Errorf("jetstream: decode %s: %w", name, cause)
+	case errors.Is(cause, badrecord.ErrSkippedType):
+		badrecord.SkipType(ctx, name, cause)
+		return nil
 	case badrecord.SetsAside(ctx.Context(), cause, config.onUndecodable != nil):
 		ctx.Count("recordsUndecodable", 1)
 		setAside(connector.BadRecord{Data: m.Data, Key: m.Subject, Position: sequenceBefore(int64(m.Sequence)+1, 0), EventTime: m.Millis(), Err: cause})

@@ -10,8 +10,10 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
 	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/base/health"
@@ -121,7 +123,7 @@ func WithUndecodable[T any](values codec.Codec[T]) Decoder[Decoded[T]] {
 			value = r.ValueWithSchemaID()
 		}
 		v, err := values.Decode(value)
-		if errors.Is(err, codec.ErrUnavailable) {
+		if errors.Is(err, codec.ErrUnavailable) || errors.Is(err, badrecord.ErrSkippedType) {
 			return err
 		}
 		if err != nil {

@@ -287,6 +287,9 @@ func (f *fetcher) decodeRecord(rec *kgo.Record, into elementBatch) error {
 	switch ctx := f.meter.Context(); {
 	case errors.Is(err, codec.ErrUnavailable):
 		return fmt.Errorf("kafka source: decode %s[%d] at offset %d: %w", rec.Topic, rec.Partition, rec.Offset, err)
+	case errors.Is(err, badrecord.ErrSkippedType):
+		badrecord.SkipType(f.meter, recordName(rec), err)
+		return nil
 	case badrecord.SetsAside(ctx, err, f.config.undecodable != nil):
 		f.meter.Count("recordsUndecodable", 1)
 		into.SetAside(connector.BadRecord{Data: rec.Value, Key: string(rec.Key), Position: offsetPosition(rec.Offset+1, 0), EventTime: millis(rec), Err: err})

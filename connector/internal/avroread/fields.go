@@ -47,17 +47,18 @@ func indirect(t reflect.Type) reflect.Type {
 // field is a field of a struct, with what its tag says.
 type field struct {
 	columns.Field
-	typ     reflect.Type
-	index   []int // as for reflect.Value.FieldByIndex
-	depth   int   // of embedding
-	tagged  bool
-	inline  bool
-	lost    bool // a value such as time.Time that the library flattens to no fields
-	aliases []string
-	logical string
-	scale   int
-	preset  *string // the text of the default
-	unknown string  // an option that is not known
+	typ      reflect.Type
+	index    []int // as for reflect.Value.FieldByIndex
+	depth    int   // of embedding
+	tagged   bool
+	inline   bool
+	omitZero bool
+	lost     bool // a value such as time.Time that the library flattens to no fields
+	aliases  []string
+	logical  string
+	scale    int
+	preset   *string // the text of the default
+	unknown  string  // an option that is not known
 }
 
 func parseTag(f reflect.StructField) field {
@@ -81,7 +82,9 @@ func parseTag(f reflect.StructField) field {
 			out.inline = true
 		case option == "uuid" || units[option].kind != "":
 			out.logical = option
-		case option != "omitzero" && key != "type-alias":
+		case option == "omitzero":
+			out.omitZero = true
+		case key != "type-alias":
 			out.unknown = option
 		}
 	}

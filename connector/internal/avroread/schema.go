@@ -209,8 +209,10 @@ func (p *parser) define(n *node, o object, namespace string) string {
 	name, _ := o["name"].(string)
 	n.name = qualify(name, namespace)
 	p.named[n.name] = n
-	return n.name[:max(strings.LastIndexByte(n.name, '.'), 0)]
+	return namespaceOf(n.name)
 }
+
+func namespaceOf(full string) string { return full[:max(strings.LastIndexByte(full, '.'), 0)] }
 
 func (p *parser) parseFields(n *node, o object, namespace string) {
 	fields, ok := o["fields"].([]any)

@@ -16,6 +16,8 @@ type Writer struct {
 	schema *avro.Schema
 	// rounding is nil if the schema cannot round a value of the type.
 	rounding roundingCheck
+	// unions is nil unless a union has several records. rounding is then for the result of unions.tagged.
+	unions *unionPlan
 }
 
 // InferredWriter returns the writer for a schema that was inferred from the type, whose tags have chosen
@@ -29,16 +31,27 @@ func NewWriter(s *avro.Schema, t reflect.Type) (*Writer, error) {
 }
 
 func newWriter(s *avro.Schema, parsed *Schema, t reflect.Type) (*Writer, error) {
-	s, err := convertingEpochs(s, t)
-	if err != nil || parsed == nil {
-		return &Writer{schema: s}, err
+	encoding, err := convertingEpochs(s, t)
+	w := &Writer{schema: encoding, unions: newUnionPlan(s)}
+	if w.unions != nil {
+		t = anyType
 	}
-	return &Writer{s, newRoundingCheck(parsed.root, reflect.PointerTo(t), "")}, nil
+	if parsed != nil {
+		w.rounding = newRoundingCheck(parsed.root, reflect.PointerTo(t), "")
+	}
+	return w, err
 }
 
 // Append appends the value to which pointer points. The first value that a column rounds causes a warning
 // in the log of ctx, and a finite number that would become infinite is an error.
 func (w *Writer) Append(ctx context.Context, dst []byte, pointer any) ([]byte, error) {
+	if w.unions != nil {
+		tagged, err := w.unions.tagged(ctx, reflect.ValueOf(pointer), 0)
+		if err != nil {
+			return nil, printable.Cause(err)
+		}
+		pointer = &tagged
+	}
 	out, err := w.schema.AppendEncode(dst, pointer)
 	if err == nil && w.rounding != nil {
 		err = w.rounding(ctx, reflect.ValueOf(pointer))
@@ -60,14 +73,22 @@ func WriterFor(t reflect.Type, texts ...string) (*Writer, error) {
 	if err := (writeCheck{}).check(parsed.root, t); err != nil {
 		return nil, err
 	}
+	s, err := parseForWriting(texts)
+	if err != nil {
+		return nil, err
+	}
+	return newWriter(s, parsed, t)
+}
+
+// parseForWriting is Parse by the Avro library.
+func parseForWriting(texts []string) (s *avro.Schema, err error) {
 	var cache avro.SchemaCache
-	var s *avro.Schema
 	for _, text := range texts {
 		if s, err = cache.Parse(text, avro.WithLaxNames(nil)); err != nil {
 			return nil, err
 		}
 	}
-	return newWriter(s, parsed, t)
+	return s, nil
 }
 
 // writeCheck holds the result for each part of a schema that is checked or being checked.

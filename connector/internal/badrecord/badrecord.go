@@ -16,6 +16,16 @@ import (
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
+// ErrSkippedType is wrapped by the error of a codec for a record that the program does not want. Such a record is not
+// bad, so a source passes it to SkipType whatever its options are.
+var ErrSkippedType = errors.New("the codec has registry.SkipUnknownTypes")
+
+// SkipType counts a record whose error wraps ErrSkippedType.
+func SkipType(c connector.Counter, record string, cause error) {
+	c.Count("unknownTypesSkipped", 1)
+	connector.ReportSkipped(c, 1, record, cause)
+}
+
 type panicError struct{ error }
 
 func (e panicError) Unwrap() error { return e.error }

@@ -1,24 +1,19 @@
 package registry
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
 	"reflect"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/avro"
-	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/weirstream/weir/codec"
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/internal/base/health"
-	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
 // Avro returns a codec that encodes each value in Avro, preceded by the id of its schema in the
@@ -31,12 +26,16 @@ import (
 // one warning in the job's log unless it has a default or is a pointer. It is an error if no field
 // matches, or if a value does not fit its field. Null is the zero value. A pointer to a struct
 // follows the rules of the struct. Each schema is fetched when its first record is read.
+// Records of any name are accepted, with one warning at the second name; [AvroOneOf] tells types apart.
 //
 // Writing uses the schema of Schema, UseLatest or UseID, or else a schema inferred from T, in which
 // time.Time has millisecond precision unless its tag is avro:",timestamp-micros". The schema is
 // registered when the first value is written. A type is refused if the inferred schema would lose a
 // field, as it does where a struct embeds time.Time. A field that is shadowed by a field of the
 // enclosing struct is omitted without an error.
+//
+// In a union with several records, at any depth, a value takes the record that has the name of its Go type, or else the
+// only one that holds all its fields. If several do, it takes the first, with a warning.
 //
 // A schema that is not inferred may be less precise than T: a float or double column rounds numbers,
 // and a column of times or dates cuts a time.Time or time.Duration to its unit. The first value that
@@ -49,115 +48,38 @@ import (
 // written, returns an invalid schema, or lacks a referenced schema.
 func Avro[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	if r == nil {
-		return nil, errors.New("avro codec for a schema registry: the registry is nil; create it with registry.New")
+		return nil, errNilRegistry("avro")
 	}
-	c := &avroCodec[T]{registry: r}
+	writer, err := singleAvroWriter(r, reflect.TypeFor[T](), avro.SchemaFor[T], opts)
+	if err != nil {
+		return nil, err
+	}
+	c := &avroCodec[T]{registry: r, writer: writer}
 	c.variables.reuse = isReusable(reflect.TypeFor[T]())
-	var err error
-	if c.config, err = newConfig(opts); err != nil {
-		return nil, err
-	}
-	if c.writer, err = writerSchema[T](c.config); err != nil {
-		return nil, err
-	}
-	if err := avroread.Check(reflect.TypeFor[T]()); err != nil {
-		return nil, fmt.Errorf("no Avro schema for %s: %w", reflect.TypeFor[T](), err)
-	}
-	c.encoder = avroread.InferredWriter(c.writer)
-	if c.config.schema != "" {
-		if c.encoder, err = avroread.NewWriter(c.writer, reflect.TypeFor[T]()); err != nil {
-			return nil, fmt.Errorf("writer schema for %s: %w", reflect.TypeFor[T](), err)
-		}
-	}
-	c.readers.Store(&map[schemaID]reader{})
+	c.readers.Store(&map[schemaID]*reader{})
 	return c, nil
-}
-
-// writerSchema returns the schema to write with. It may be nil if the codec only reads, or takes
-// the schema from the registry.
-func writerSchema[T any](c config) (*avro.Schema, error) {
-	t := reflect.TypeFor[T]()
-	if c.schema != "" {
-		schema, err := avro.Parse(c.schema, avro.WithLaxNames(nil))
-		if err != nil {
-			return nil, fmt.Errorf("writer schema for %s: %w", t, err)
-		}
-		return schema, nil
-	}
-	if c.subject == "" || c.selectsSchema() {
-		return nil, nil
-	}
-	if t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if t.Kind() != reflect.Struct {
-		return nil, fmt.Errorf("no Avro schema for %s, which is not a struct: set the schema with registry.Schema", t)
-	}
-	schema, err := inferSchema[T](recordName(t.Name()))
-	if err != nil {
-		return nil, fmt.Errorf("no Avro schema for %s: %w; set the schema with registry.Schema", t, err)
-	}
-	// The AppendText that codec.Timestamp inherits agrees with its own MarshalText.
-	if loss := marshaler.VisibleAvroLoss(t, reflect.TypeFor[codec.Timestamp]()); loss != "" {
-		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; give the embedded field a name, or set the schema with registry.Schema", t, loss)
-	}
-	return schema, nil
-}
-
-// inferSchema returns the schema of a struct. The library refuses the numeric field types
-// of package codec unless they have a logical type in their tag, because they read text
-// but do not write it.
-func inferSchema[T any](name string) (*avro.Schema, error) {
-	if schema, err := avro.SchemaFor[T](avro.WithName(name)); err == nil {
-		return schema, nil
-	}
-	schema, err := avro.SchemaFor[T](avro.WithName(name),
-		avro.CustomType{GoType: reflect.TypeFor[codec.UnixSeconds](), AvroType: "double"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMillis](), AvroType: "long", LogicalType: "timestamp-millis"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMicros](), AvroType: "long", LogicalType: "timestamp-micros"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.LenientInt](), AvroType: "long"},
-		avro.CustomType{GoType: reflect.TypeFor[codec.LenientFloat](), AvroType: "double"})
-	if err != nil {
-		return nil, err
-	}
-	return avro.Parse(schema.String()) // The custom types would match every long and double.
-}
-
-// recordName converts the name of a type to a valid Avro name.
-func recordName(name string) string {
-	name = strings.Map(func(r rune) rune {
-		if r == '_' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
-			return r
-		}
-		return '_'
-	}, name)
-	if name == "" {
-		return "Record"
-	}
-	return name
 }
 
 type avroCodec[T any] struct {
 	registry *Registry
-	config   config
-	writer   *avro.Schema     // the schema that is registered
-	encoder  *avroread.Writer // set before prefix
+	writer   *avroWriter
 
-	prefix atomic.Pointer[[]byte] // the header of written records; nil until the schema has an id
-
-	mu      sync.Mutex // held to change the fields below, and to get the id
-	readers atomic.Pointer[map[schemaID]reader]
+	mu      sync.Mutex // held to change readers
+	readers atomic.Pointer[map[schemaID]*reader]
 
 	variables variables[T]
 
 	warned sync.Map // the warnings that were logged
+	names  recordNames
 }
 
 // reader decodes the records of one writer schema, or holds the reason why it cannot.
 type reader struct {
 	decoder *avroread.Decoder
 	mark    *avroread.DeletionMark
-	err     error
+	// branches is nil unless the schema is a union.
+	branches []*avroread.Schema
+	err      error
 }
 
 // Format identifies the encoding. It has no schema, because the registry stores the schemas.
@@ -181,7 +103,7 @@ func (c *avroCodec[T]) decodeFramed(by caller, src []byte) (v T, err error) {
 	if err != nil {
 		return v, undecodable(0, err)
 	}
-	decoder, err := c.reader(by, id)
+	r, err := c.reader(by, id)
 	if err != nil {
 		if errors.Is(err, codec.ErrUnavailable) {
 			return v, err
@@ -189,12 +111,16 @@ func (c *avroCodec[T]) decodeFramed(by caller, src []byte) (v T, err error) {
 		return v, undecodable(1, err)
 	}
 	own := c.variables.take()
-	rest, _, err := decoder.Decode(src[size:], own)
+	rest, _, err := r.decoder.Decode(src[size:], own)
 	if err == nil && len(rest) > 0 {
 		err = fmt.Errorf("%d bytes too many", len(rest))
 	}
 	if err != nil {
 		return v, undecodable(len(src)-len(rest), err)
+	}
+	if r.branches != nil {
+		index, _ := binary.Varint(src[size:]) // The decoder has accepted it.
+		c.meet(by, id, r.branches[index])
 	}
 	v = *own
 	c.variables.release(own)
@@ -206,19 +132,20 @@ func undecodable(offset int, err error) error {
 }
 
 // reader returns the decoder for records that were written with the schema of an id.
-func (c *avroCodec[T]) reader(by caller, id schemaID) (*avroread.Decoder, error) {
+func (c *avroCodec[T]) reader(by caller, id schemaID) (*reader, error) {
 	if r, ok := (*c.readers.Load())[id]; ok {
-		return r.decoder, r.err
+		return r, r.err
 	}
 	writer, err := c.registry.schema(by, id)
 	if err != nil {
 		return nil, err
 	}
-	var r reader
+	r := &reader{branches: writer.Branches()}
 	if r.decoder, err = avroread.NewDecoder(writer, reflect.TypeFor[T]()); err != nil {
 		r.err = fmt.Errorf("schema %v of the registry as %s: %w", id, reflect.TypeFor[T](), err)
 	} else {
 		c.warn(by, id, r.decoder.Warnings)
+		c.meet(by, id, writer)
 		r.mark = avroread.NewDeletionMark(writer, reflect.TypeFor[T]())
 	}
 	c.mu.Lock()
@@ -226,14 +153,25 @@ func (c *avroCodec[T]) reader(by caller, id schemaID) (*avroread.Decoder, error)
 	readers := maps.Clone(*c.readers.Load())
 	readers[id] = r
 	c.readers.Store(&readers)
-	return r.decoder, r.err
+	return r, r.err
 }
 
 // MarksDeletion reports whether a value that the codec has decoded has the column __deleted set to true,
 // and T has no field for it. kafka.TableSource calls it.
 func (c *avroCodec[T]) MarksDeletion(src []byte) bool {
 	id, size, err := parseSchemaID(src)
-	return err == nil && (*c.readers.Load())[id].mark.IsSet(src[size:])
+	r := (*c.readers.Load())[id]
+	return err == nil && r != nil && r.mark.IsSet(src[size:])
+}
+
+// meet warns if s is the first record with a second name.
+func (c *avroCodec[T]) meet(by caller, id schemaID, s *avroread.Schema) {
+	if !s.IsRecord() {
+		return
+	}
+	if warning := c.names.meet(s.Name(), reflect.TypeFor[T](), "registry.AvroOneOf"); warning != "" {
+		c.warn(by, id, []string{warning})
+	}
 }
 
 // warn logs each warning once, however many schemas and subtasks give rise to it.
@@ -248,82 +186,11 @@ func (c *avroCodec[T]) warn(by caller, id schemaID, warnings []string) {
 func (c *avroCodec[T]) Append(dst []byte, v T) ([]byte, error) { return c.encode(caller{}, dst, v) }
 
 func (c *avroCodec[T]) encode(by caller, dst []byte, v T) ([]byte, error) {
-	prefix := c.prefix.Load()
-	if prefix == nil {
-		var err error
-		if prefix, err = c.register(by); err != nil {
-			return dst, err
-		}
-	}
 	own := c.variables.take()
 	*own = v
-	out, err := c.encoder.Append(by.context(), append(dst, *prefix...), own)
-	if err != nil {
-		return dst, fmt.Errorf("encode avro: %w", err)
+	out, err := c.writer.append(by, dst, own)
+	if err == nil {
+		c.variables.release(own)
 	}
-	c.variables.release(own)
-	return out, nil
-}
-
-// register gets the id of the schema that is written.
-func (c *avroCodec[T]) register(by caller) (*[]byte, error) {
-	if !c.config.writes() {
-		return nil, connector.Fatal(errors.New("encode avro: the codec has no subject; set it with registry.Subject"))
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if p := c.prefix.Load(); p != nil {
-		return p, nil
-	}
-	var id int
-	err := c.registry.call(by, "getting a schema's id from the schema registry", func(ctx context.Context) (err error) {
-		if c.config.selectsSchema() {
-			id, err = c.useSelected(ctx)
-		} else {
-			id, err = c.registry.idOf(ctx, c.config, c.writer.String())
-		}
-		return err
-	})
-	if err != nil {
-		return nil, err
-	}
-	p := binary.BigEndian.AppendUint32([]byte{0}, uint32(id))
-	c.prefix.Store(&p)
-	return &p, nil
-}
-
-// useSelected sets the encoder to the schema of UseLatest or UseID, and returns the schema's id.
-func (c *avroCodec[T]) useSelected(ctx context.Context) (int, error) {
-	s, err := c.registry.selectedSchema(ctx, c.config, sr.TypeAvro)
-	if err != nil {
-		return 0, err
-	}
-	texts, err := c.registry.avroTexts(ctx, schemaID{number: uint32(s.ID)}, s.Schema, map[sr.SchemaReference]bool{})
-	if err != nil {
-		return 0, err
-	}
-	if c.encoder, err = avroread.WriterFor(reflect.TypeFor[T](), texts...); err != nil {
-		return 0, c.registry.cannotWrite(s.ID, err)
-	}
-	return s.ID, nil
-}
-
-// idOf registers a schema, or looks it up.
-func (r *Registry) idOf(ctx context.Context, c config, schema string) (int, error) {
-	s := sr.Schema{Schema: schema}
-	if !c.lookup {
-		id, err := r.client.RegisterSchema(ctx, c.subject, s, -1, -1)
-		if err != nil {
-			return 0, r.failed("register the schema for subject "+c.subject, err)
-		}
-		return id, nil
-	}
-	found, err := r.client.LookupSchema(ctx, c.subject, s)
-	if answer, ok := errors.AsType[*sr.ResponseError](err); ok && sr.IsNotFoundError(answer.ErrorCode) {
-		return 0, r.refused(fmt.Sprintf("schema registry at %s: subject %s", r.urls(), c.subject), describe(answer), "register the schema, or leave out registry.LookUp: "+schema)
-	}
-	if err != nil {
-		return 0, r.failed("look up the schema in subject "+c.subject, err)
-	}
-	return found.ID, nil
+	return out, err
 }

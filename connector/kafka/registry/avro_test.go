@@ -28,7 +28,7 @@ func TestAvroMissingColumnIsLoggedOnce(t *testing.T) {
 	ctx := health.WithOperator(health.NewContext(t.Context(), health.NewMonitor(slog.New(slog.NewTextHandler(&log, nil)))), "orders")
 	c := newAvro[*wider](t, s.client()).(codec.ContextBinder[*wider])
 	for id := 1; id <= 2; id++ {
-		schema := strings.Replace(orderSchema, "Order", strings.Repeat("O", id), 1)
+		schema := strings.Replace(orderSchema, `"int"`, []string{`"int"`, `"long"`}[id-1], 1)
 		s.SeedSchema("orders-value", id, id, sr.Schema{Schema: schema})
 		if got, err := c.WithContext(ctx).Decode(record(t, id, schema, order{"a", 1})); err != nil || *got != (wider{ID: "a"}) {
 			t.Errorf("got %+v, %v", got, err)

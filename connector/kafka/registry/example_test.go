@@ -35,3 +35,31 @@ func ExampleAvro() {
 		stream.To(large, "large", kafka.Sink("large-payments", payments))
 	})
 }
+
+// This job drops the small withdrawals from a topic with two types of events. It needs a broker and a schema registry.
+func ExampleAvroOneOf() {
+	type Transfer struct {
+		Account string `avro:"account"`
+		Cents   int64  `avro:"cents"`
+	}
+	type AccountEvent struct {
+		Deposited *Transfer `record:"bank.Deposited"`
+		Withdrawn *Transfer `record:"bank.Withdrawn"`
+	}
+	schemas, err := registry.New(sr.URLs("https://registry:8081"))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	events, err := registry.AvroOneOf[AccountEvent](schemas,
+		registry.TopicRecordNameStrategy("audit"), registry.SkipUnknownTypes())
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	runner.Main("audit", func(job *stream.Job) {
+		in := stream.From(job, "accounts", kafka.Source("accounts", events))
+		audited := stream.Filter(in, func(e AccountEvent) bool { return e.Withdrawn == nil || e.Withdrawn.Cents > 1000 })
+		stream.To(audited, "audit", kafka.Sink("audit", events))
+	})
+}

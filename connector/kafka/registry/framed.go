@@ -12,26 +12,65 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
+	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
 // Framed returns a codec that puts a schema id before an encoding. It is exported for
 // the subpackages of this package; programs use Avro, JSON or protoschema.New.
 func Framed[T any](r *Registry, encoding payload.Encoding[T], opts ...Option) (codec.Codec[T], error) {
 	if r == nil {
-		return nil, fmt.Errorf("%s codec for a schema registry: the registry is nil; create it with registry.New", encoding.Name)
+		return nil, errNilRegistry(encoding.Name)
 	}
-	f := &framing[T]{registry: r, encoding: encoding, turn: make(chan struct{}, 1), unknown: map[schemaID]unknownID{}}
-	f.decoders.Store(&map[schemaID]payloadDecoder[T]{})
-	var err error
-	if f.config, err = newConfig(opts); err != nil {
+	f := newFraming(r, encoding, config{})
+	if err := f.configure(opts); err != nil {
 		return nil, err
 	}
-	if !f.config.selectsSchema() && (f.config.subject != "" || f.config.schema != "") {
-		if f.writer, err = encoding.Schema(f.config.schema); err != nil {
-			return nil, err
-		}
-	}
 	return framedCodec[T]{framing: f}, nil
+}
+
+func errNilRegistry(format string) error {
+	return fmt.Errorf("%s codec for a schema registry: the registry is nil; create it with registry.New", format)
+}
+
+func newFraming[T any](r *Registry, encoding payload.Encoding[T], c config) *framing[T] {
+	f := &framing[T]{
+		registry: r,
+		config:   c,
+		encoding: encoding,
+		turn:     make(chan struct{}, 1),
+		unknown:  map[schemaID]unknownID{},
+	}
+	f.decoders.Store(&map[schemaID]payloadDecoder[T]{})
+	return f
+}
+
+// configure applies the options, which concern writing.
+func (f *framing[T]) configure(opts []Option) (err error) {
+	if o := f.encoding.OneOf; o != nil {
+		if f.config, err = newOneOfConfig(o, opts); err == nil {
+			f.cases, err = framedWriters(f.registry, o, f.config)
+		}
+		return err
+	}
+	c, err := newConfig(opts)
+	switch name := f.encoding.Record; {
+	case err != nil:
+		return err
+	case c.record != "" && c.record != name:
+		return fmt.Errorf("the schema has its own name %s: leave out registry.RecordName", name)
+	case c.perRecord && name == "":
+		return errNoRecordName
+	}
+	f.config = c.forRecord(f.encoding.Record)
+	return f.prepareSchema()
+}
+
+// prepareSchema sets the schema to register, if the codec needs one.
+func (f *framing[T]) prepareSchema() (err error) {
+	if f.config.infersSchema() || f.config.schema != "" {
+		f.writer, err = f.encoding.Schema(f.config.schema)
+	}
+	return err
 }
 
 // framing is what a codec shares with its bound copies.
@@ -40,6 +79,8 @@ type framing[T any] struct {
 	config   config
 	encoding payload.Encoding[T]
 	writer   *payload.Schema
+	// cases has a writer for each case of encoding.OneOf.
+	cases []caseWriter
 
 	encoder atomic.Pointer[payloadEncoder[T]] // nil before the writer's schema has an id
 	// decoders is replaced, never changed, by the holder of turn.
@@ -114,6 +155,13 @@ func (c framedCodec[T]) decodeFramed(src []byte) (T, error) {
 func (c framedCodec[T]) Append(dst []byte, v T) ([]byte, error) {
 	if !c.config.writes() {
 		return dst, connector.Fatal(fmt.Errorf("encode %s: the codec has no subject; set it with registry.Subject", c.encoding.Name))
+	}
+	if c.cases != nil {
+		i, pointer, err := c.encoding.OneOf.Chosen(erased.RefTo(new(v)))
+		if err != nil {
+			return dst, fmt.Errorf("encode %s: %w", c.encoding.Name, err)
+		}
+		return c.cases[i](c.by, dst, pointer)
 	}
 	e, err := c.loadEncoder(c.by)
 	if err != nil {

@@ -101,12 +101,12 @@ func (f *framing[T]) requestDecoder(ctx context.Context, id schemaID, warn func(
 
 // importedSchemas returns the schemas that s refers to, directly or not, including
 // soft-deleted ones, if the encoding needs them. Its errors wrap codec.ErrUnavailable.
-func (f *framing[T]) importedSchemas(ctx context.Context, s sr.Schema) ([]string, error) {
+func (f *framing[T]) importedSchemas(ctx context.Context, s sr.Schema) (payload.Imports, error) {
 	if !f.encoding.NeedsImports {
 		return nil, nil
 	}
 	r := f.registry
-	var texts []string
+	var imports payload.Imports
 	seen := map[sr.SchemaReference]bool{}
 	for queue := slices.Clone(s.References); len(queue) > 0; queue = queue[1:] {
 		ref := queue[0]
@@ -119,9 +119,10 @@ func (f *framing[T]) importedSchemas(ctx context.Context, s sr.Schema) ([]string
 			what := fmt.Sprintf("get version %d of %s, which has %s", ref.Version, ref.Subject, ref.Name)
 			return nil, r.failedWithoutRecord(what, err, "register the schema that is referred to")
 		}
-		texts, queue = append(texts, found.Schema.Schema), append(queue, found.References...)
+		imports = append(imports, payload.Schema{Name: ref.Name, Text: found.Schema.Schema})
+		queue = append(queue, found.References...)
 	}
-	return texts, nil
+	return imports, nil
 }
 
 // failedWithoutRecord is like failed, for a request that does not depend on a record's content. The

@@ -57,7 +57,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add(append([]byte{1}, make([]byte, 30)...))
 	read := newAvro[shape](f, r)
 	write := newAvro[shape](f, r, Subject("s")).(*avroCodec[shape])
-	write.prefix.Store(&[]byte{0, 0, 0, 0, 1})
+	write.writer.prefix.Store(&[]byte{0, 0, 0, 0, 1})
 	f.Fuzz(func(t *testing.T, src []byte) {
 		src = bytes.Clone(src)
 		if len(src) >= guidHeaderSize && src[0] == 1 {

@@ -5,6 +5,7 @@ package registry
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ import (
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/stream"
 )
@@ -188,4 +190,39 @@ func TestJobEndsAtRefusedLogin(t *testing.T) {
 	restart := checkpoint.FixedDelay{Attempts: 1 << 30, Delay: time.Millisecond}
 	err := b.copyJob(limit(t), s.client(), restart, kafka.SkipUndecodable())
 	expect.Error(t, err, "kafka source: decode in[", "401 Unauthorized", "check sr.BasicAuth")
+}
+
+// The events pass between processes and through state. The unknown type is skipped without an option of the source.
+func TestJobCopiesSeveralTypes(t *testing.T) {
+	b, s, ctx := newBroker(t), newServer(t), limit(t)
+	s.SeedSchema("frozen", 1, 1, sr.Schema{Schema: frozenSchema})
+	b.put(record(t, 1, frozenSchema, Deposited{"k", 1}))
+	want := s.roundTripEvents(AvroOneOf[accountEvent], RecordNameStrategy())
+	for _, value := range slices.Concat(want, want) {
+		b.put(value)
+	}
+	events, err := AvroOneOf[accountEvent](s.client(), RecordNameStrategy(), SkipUnknownTypes())
+	expect.NoError(t, err)
+	var log strings.Builder
+	expect.NoError(t, runner.Run(ctx, "copy", func(j *stream.Job) {
+		in := stream.From(j, "in", kafka.Source("in", events, kafka.Brokers(b.servers...), kafka.Until(kafka.Latest())))
+		byType := stream.KeyBy(in, func(e accountEvent) string { return fmt.Sprint(e.Deposited, e.Withdrawn) })
+		stored := stream.Reduce(byType, "first", func(first, _ accountEvent) accountEvent { return first })
+		stream.To(stored, "out", kafka.Sink("out", events, kafka.Brokers(b.servers...)))
+	}, runner.WithOption("pipeline.check-wire", "true"), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil)))))
+	counts := map[string]int{}
+	for n := 0; n < 2*len(want) && ctx.Err() == nil; {
+		for _, r := range b.client.PollFetches(ctx).Records() {
+			counts[string(r.Value)]++
+			n++
+		}
+	}
+	for _, value := range want {
+		if counts[string(value)] != 2 {
+			t.Errorf("%q was written %d times, want twice", value, counts[string(value)])
+		}
+	}
+	if !strings.Contains(log.String(), "bank.Frozen") {
+		t.Errorf("the log does not name the skipped type:\n%s", &log)
+	}
 }

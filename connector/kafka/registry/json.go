@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,32 +20,59 @@ import (
 // that the schema lists for it. A record is undecodable if no property matches a field of the
 // struct, or if a field would stay zero only because its name differs from a property in
 // underscores, hyphens or spaces. A record with an Avro or Protobuf schema is undecodable too.
+// Schemas of any title are accepted, with one warning at the second title; [JSONOneOf] tells types apart.
 //
 // Writing uses the schema of Schema, UseLatest or UseID, or else a draft-07 schema inferred from T,
 // in which a struct has no "required" list and has "additionalProperties": false, so that adding a
 // field is backward compatible. Failures of the registry are reported as by Avro.
 func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	plain, t := codec.JSON[T](), reflect.TypeFor[T]()
+	c, err := newConfig(opts)
+	if err != nil {
+		return nil, err
+	}
+	name := cmp.Or(titleOf(c.schema), c.record, pointee(t).Name())
+	title := t.Name() // A pointer has none, and a new title would be a new version of the subject.
+	if c.record != "" || c.perRecord {
+		title = name
+	}
+	var names recordNames
 	return Framed(r, payload.Encoding[T]{
 		Name:   "json",
 		Type:   sr.TypeJSON,
+		Record: name,
 		Append: plain.Append,
-		Schema: func(text string) (_ *payload.Schema, err error) {
-			if text == "" {
-				text, err = inferJSONSchema(t)
-			} else if !json.Valid([]byte(text)) {
-				err = errors.New("the text of registry.Schema is not JSON")
-			}
-			if err != nil {
-				return nil, fmt.Errorf("JSON Schema for %s: %w", t, err)
-			}
-			return &payload.Schema{Text: text}, nil
-		},
-		Encoder: func(schema string, _ []string) (func([]byte, T) ([]byte, error), error) {
+		Schema: func(text string) (*payload.Schema, error) { return jsonWriterSchema(t, title, text) },
+		Encoder: func(schema string, _ payload.Imports) (func([]byte, T) ([]byte, error), error) {
 			return plain.Append, checkEach(schema, t, checkWritten)
 		},
-		Decoder: func(writer string, _ []string, _ func(string)) (func([]byte) (T, error), error) {
-			return plain.Decode, checkProperties(writer, t)
+		Decoder: func(writer string, _ payload.Imports, warn func(string)) (func([]byte) (T, error), error) {
+			err := checkProperties(writer, t)
+			if title := titleOf(writer); err == nil && title != "" {
+				if warning := names.meet(title, t, "registry.JSONOneOf"); warning != "" {
+					warn(warning)
+				}
+			}
+			return plain.Decode, err
 		},
 	}, opts...)
+}
+
+// titleOf returns the title of a schema, or "" if it has none or is invalid.
+func titleOf(schema string) string {
+	b, _ := parseJSONBranch(schema)
+	return b.title
+}
+
+// jsonWriterSchema is payload.Encoding.Schema. title is for an inferred schema.
+func jsonWriterSchema(t reflect.Type, title, text string) (_ *payload.Schema, err error) {
+	if text == "" {
+		text, err = inferJSONSchema(t, title)
+	} else if !json.Valid([]byte(text)) {
+		err = errors.New("the text of registry.Schema is not JSON")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("JSON Schema for %s: %w", t, err)
+	}
+	return &payload.Schema{Text: text}, nil
 }

@@ -86,10 +86,10 @@ func TestInferredJSONSchema(t *testing.T) {
 	const want = `{"$schema":"http://json-schema.org/draft-07/schema#","additionalProperties":false,"properties":{` +
 		`"UserID":{"type":"integer"},"at":{"format":"date-time","type":["string","null"]},"id":{"type":"string"},` +
 		`"n":{"type":"string"},"next":{},"raw":{"type":["string","null"]}},"title":"node","type":"object"}`
-	if got, err := inferJSONSchema(reflect.TypeFor[node]()); err != nil || got != want {
+	if got, err := inferJSONSchema(reflect.TypeFor[node](), "node"); err != nil || got != want {
 		t.Errorf("got %s, %v, want %s", got, err, want)
 	}
-	_, err := inferJSONSchema(reflect.TypeFor[struct{ C chan int }]())
+	_, err := inferJSONSchema(reflect.TypeFor[struct{ C chan int }](), "")
 	expect.Error(t, err, "field C")
 }
 

@@ -34,12 +34,17 @@ func checkEach(schema string, t reflect.Type, check func(jsonSchema, reflect.Typ
 	if err := json.Unmarshal([]byte(schema), &root); err != nil {
 		return fmt.Errorf("%w: %w", payload.ErrSchema, err)
 	}
+	return checkParts(root, root, t, check)
+}
+
+// checkParts is checkEach for the schema start within the parsed document root.
+func checkParts(root, start any, t reflect.Type, check func(jsonSchema, reflect.Type) error) error {
 	type visit struct {
 		node uintptr
 		t    reflect.Type
 	}
 	seen := map[visit]bool{} // References may form a cycle.
-	for queue := []jsonTarget{{root, t, ""}}; len(queue) > 0; queue = queue[1:] {
+	for queue := []jsonTarget{{start, t, ""}}; len(queue) > 0; queue = queue[1:] {
 		next := queue[0]
 		node, _ := next.schema.(jsonSchema)
 		v := visit{reflect.ValueOf(node).Pointer(), next.t}
@@ -103,7 +108,7 @@ func (j jsonTarget) children(node jsonSchema) []jsonTarget {
 func checkNames(node jsonSchema, t reflect.Type) error {
 	listed, _ := node["properties"].(jsonSchema)
 	open := slices.ContainsFunc([]string{"$ref", "allOf", "anyOf", "oneOf", "if", "patternProperties"}, func(keyword string) bool { return node[keyword] != nil })
-	if t.Kind() != reflect.Struct || len(listed) == 0 || open {
+	if t.Kind() != reflect.Struct || len(listed) == 0 || open || hasMessageMembers(t) {
 		return nil
 	}
 	properties := slices.Sorted(maps.Keys(listed))
@@ -164,7 +169,7 @@ func jsonTypes(schema any) (names []string) {
 // checkWrittenNames returns an error if t is a struct that lacks a required property, or that has a
 // field which the schema forbids or spells differently.
 func checkWrittenNames(node jsonSchema, t reflect.Type) error {
-	if t.Kind() != reflect.Struct || hasJSONMarshaler(t) {
+	if t.Kind() != reflect.Struct || hasJSONMarshaler(t) || hasMessageMembers(t) {
 		return nil
 	}
 	members := jsonfields.Of(t)

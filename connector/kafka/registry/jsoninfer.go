@@ -10,20 +10,21 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/gotype/jsonfields"
+	"github.com/weirstream/weir/internal/gotype/typewalk"
 )
 
 // jsonSchema is a JSON Schema. An empty schema allows every value.
 type jsonSchema = map[string]any
 
 // inferJSONSchema returns a schema that everything encoding/json writes for a t satisfies.
-func inferJSONSchema(t reflect.Type) (string, error) {
+func inferJSONSchema(t reflect.Type, title string) (string, error) {
 	s, err := jsonSchemaOf(t, nil)
 	if err != nil {
 		return "", err
 	}
 	s["$schema"] = "http://json-schema.org/draft-07/schema#"
-	if t.Name() != "" {
-		s["title"] = t.Name()
+	if title != "" {
+		s["title"] = title
 	}
 	text, err := json.Marshal(s)
 	return string(text), err
@@ -40,6 +41,8 @@ func jsonSchemaOf(t reflect.Type, outer []reflect.Type) (jsonSchema, error) {
 		return jsonSchema{}, nil
 	case t.Implements(reflect.TypeFor[encoding.TextMarshaler]()) && t.Kind() != reflect.Pointer:
 		return jsonSchema{"type": "string"}, nil
+	case t.Kind() == reflect.Struct && hasMessageMembers(t):
+		return jsonSchema{"type": "object"}, nil
 	}
 	outer = append(outer, t)
 	switch t.Kind() {
@@ -69,6 +72,14 @@ func jsonSchemaOf(t reflect.Type, outer []reflect.Type) (jsonSchema, error) {
 func hasJSONMarshaler(t reflect.Type) bool {
 	p, text := reflect.PointerTo(t), reflect.TypeFor[encoding.TextMarshaler]()
 	return p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(text) && !t.Implements(text)
+}
+
+// hasMessageMembers reports whether the struct t is or embeds an opaque Protobuf message, whose members are not its
+// fields.
+func hasMessageMembers(t reflect.Type) bool {
+	return typewalk.IsOpaqueMessage(t) || slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool {
+		return f.Anonymous && typewalk.IsOpaqueMessage(pointee(f.Type))
+	})
 }
 
 func jsonScalarType(kind reflect.Kind) string {

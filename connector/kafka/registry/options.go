@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 )
 
-// Option is an option of Avro, JSON and protoschema.New.
+// Option is an option of the codecs of this package and of package protoschema.
 type Option func(*config)
 
 type config struct {
@@ -18,11 +18,39 @@ type config struct {
 	lookup  bool
 	latest  bool
 	id      *int
+	// record is the name of the record that is written, or "".
+	record string
+	// perRecord is true if the subject is subjectPrefix and the name of the record; see forRecord.
+	perRecord     bool
+	subjectPrefix string
+	skipsUnknown  bool
 }
 
-// Subject sets the subject of the schema that values are written with, usually TOPIC-value. A codec
-// with neither a subject nor [UseID] can only decode.
+// Subject sets the subject of the schema that values are written with, usually TOPIC-value as in Confluent's
+// TopicNameStrategy. A codec without a subject, a strategy for subjects or [UseID] can only decode.
 func Subject(name string) Option { return func(c *config) { c.subject = name } }
+
+// RecordNameStrategy replaces [Subject]: the subject is the full name of the record, such as bank.Deposited. Each type
+// then evolves by itself, and has the same versions in all topics.
+func RecordNameStrategy() Option { return func(c *config) { c.perRecord, c.subjectPrefix = true, "" } }
+
+// TopicRecordNameStrategy is like [RecordNameStrategy], but the subject begins with the topic, as in
+// accounts-bank.Deposited. The topic must not be empty.
+func TopicRecordNameStrategy(topic string) Option {
+	return func(c *config) { c.perRecord, c.subjectPrefix = true, topic+"-" }
+}
+
+// RecordName sets the full name of the record that [Avro] infers, such as com.example.Order, or the title of the schema
+// that [JSON] infers. The default is the name of the Go type, so without the option, renaming that type changes the
+// schema. Nested Avro records get the same namespace. If the Avro schema is not inferred, it must be that record, or
+// a union in which the name selects the branch. The option does not affect reading.
+func RecordName(name string) Option { return func(c *config) { c.record = name } }
+
+// SkipUnknownTypes makes a Kafka or JetStream source skip the records for which a codec of several types, such as
+// [AvroOneOf], has no field. The source counts them as unknownTypesSkipped and recordsSkipped, and neither sets them
+// aside nor passes them to OnUndecodable. Decode still returns an error, which a decoder of your own must return or
+// wrap.
+func SkipUnknownTypes() Option { return func(c *config) { c.skipsUnknown = true } }
 
 // Schema sets the schema to write with, instead of a schema inferred from the type. For Avro, the
 // type needs a field for each field of the schema. codec.Timestamp and the epoch types of codec are
@@ -46,14 +74,30 @@ func UseLatest() Option { return func(c *config) { c.latest = true } }
 // serializers. The id must not be negative. The codec ignores its subject.
 func UseID(id int) Option { return func(c *config) { c.id = &id } }
 
-func newConfig(opts []Option) (c config, err error) {
+// newConfig returns the configuration of a codec of one type.
+func newConfig(opts []Option) (config, error) {
+	c, err := parseOptions(opts)
+	if err == nil && c.skipsUnknown {
+		err = errors.New("registry.SkipUnknownTypes needs a codec of several types: " +
+			"use registry.AvroOneOf, registry.JSONOneOf or protoschema.OneOf, whose struct may have a single field")
+	}
+	return c, err
+}
+
+func parseOptions(opts []Option) (c config, err error) {
 	for _, o := range opts {
 		o(&c)
 	}
 	switch {
 	case c.latest && c.id != nil || c.selectsSchema() && c.schema != "":
 		err = errors.New("registry.Schema, registry.UseLatest and registry.UseID each set the schema to write with; pass only one of them")
-	case c.latest && c.subject == "":
+	case c.perRecord && c.subject != "":
+		err = errors.New("registry.Subject and a strategy such as registry.RecordNameStrategy each set the subject; " +
+			"pass only one of them")
+	case c.subjectPrefix == "-":
+		err = errors.New("the topic of registry.TopicRecordNameStrategy is empty; " +
+			"name it, or use registry.RecordNameStrategy")
+	case c.latest && !c.writes():
 		err = errors.New("registry.UseLatest needs a subject; set it with registry.Subject")
 	case c.id != nil && (*c.id < 0 || *c.id > math.MaxInt32):
 		err = fmt.Errorf("invalid schema id %d: registry.UseID needs an id from 0 to %d", *c.id, math.MaxInt32)
@@ -64,7 +108,22 @@ func newConfig(opts []Option) (c config, err error) {
 // selectsSchema reports whether the schema to write with comes from the registry.
 func (c *config) selectsSchema() bool { return c.latest || c.id != nil }
 
-func (c *config) writes() bool { return c.subject != "" || c.id != nil }
+func (c *config) writes() bool { return c.subject != "" || c.perRecord || c.id != nil }
+
+// infersSchema reports whether the schema to write with comes from the Go type.
+func (c *config) infersSchema() bool { return c.writes() && !c.selectsSchema() && c.schema == "" }
+
+// forRecord returns a copy of c with the subject that its strategy gives a record.
+func (c *config) forRecord(name string) config {
+	own := *c
+	if c.perRecord {
+		own.subject = c.subjectPrefix + name
+	}
+	return own
+}
+
+var errNoRecordName = errors.New("the strategy for subjects needs the name of a record; " +
+	"set it with registry.RecordName")
 
 // selectedSchema fetches the schema of UseLatest or UseID. Its errors wrap codec.ErrUnavailable.
 func (r *Registry) selectedSchema(ctx context.Context, c config, want sr.SchemaType) (s sr.SubjectSchema, err error) {

@@ -4,7 +4,8 @@
 // A record begins with a zero byte and the four-byte id of its schema. The rest of the record is
 // encoded with that schema. The codecs also read the byte 1 and a GUID in place of the id, and
 // kafka.Source takes either kind of id from the header __value_schema_id if a record has that header.
-// Create a client with [New], and a codec with [Avro], [JSON] or protoschema.New.
+// Create a client with [New], and a codec with [Avro], [JSON] or protoschema.New. For a topic with several
+// types of records, use [AvroOneOf], [JSONOneOf] or protoschema.OneOf.
 package registry
 
 import (
@@ -195,7 +196,9 @@ func (r *Registry) failed(what string, err error) error {
 	case sr.IsNotFoundError(answer.ErrorCode):
 		return fmt.Errorf("%s: %w", where, describe(answer))
 	case answer.StatusCode == http.StatusConflict:
-		return r.refused(where, describe(answer), "the subject has another schema: change the type so that it is compatible, or the subject's compatibility level")
+		return r.refused(where, describe(answer), "the subject has another schema: "+
+			"change the type so that it is compatible, or the subject's compatibility level; "+
+			"registry.TopicRecordNameStrategy gives each type of a topic its own subject")
 	case answer.StatusCode == http.StatusRequestTimeout || answer.StatusCode == http.StatusTooManyRequests || answer.StatusCode >= 500:
 		return unavailable{fmt.Errorf("%s: %w; the request will be retried", where, describe(answer))}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/badrecord"
 )
 
 // The sizes of the magic byte 0 with a number, and of the magic byte 1 with a GUID.
@@ -40,6 +41,10 @@ func parseSchemaID(src []byte) (id schemaID, size int, err error) {
 	return id, 0, fmt.Errorf("not in the schema registry wire format: the record or its schema id header begins with %x, not with 0 and a four-byte schema id or with 1 and a GUID", src[:min(len(src), headerSize)])
 }
 
+// maxLikelyID keeps skipped records, which are frequent, from costing a request each. The first branch of a union and
+// the first message of a file begin with the byte 0, like an id, but the byte after it is rarely 0 too.
+const maxLikelyID = 1<<24 - 1
+
 // decodeAfterHeader is for a record on which decode has failed with the error first. Package kafka puts the
 // schema id of a header before the data. A program that copies headers leaves such a header on data that has
 // its own id, so the function calls decode for that data. It returns nil if decode succeeds.
@@ -58,6 +63,9 @@ func decodeAfterHeader(src []byte, isProtobuf bool, first error, decode func(src
 	for _, data := range candidates {
 		id, _, err := parseSchemaID(data)
 		if err != nil || !id.isGUID && (id.number == 0 || id.number > math.MaxInt32) {
+			continue
+		}
+		if (id.isGUID || id.number > maxLikelyID) && errors.Is(first, badrecord.ErrSkippedType) {
 			continue
 		}
 		switch err := decode(data); {

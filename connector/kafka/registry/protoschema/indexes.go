@@ -37,6 +37,8 @@ type message struct {
 	name     string
 	nested   []*message
 	mapEntry bool
+	// reader is nil unless a codec of several types has a field for the message.
+	reader *caseReader
 }
 
 var errIndexes = errors.New("the message indexes after the schema id name no message of the schema")

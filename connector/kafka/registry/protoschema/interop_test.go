@@ -19,6 +19,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/kafka"
 	"github.com/weirstream/weir/connector/kafka/registry"
+	"github.com/weirstream/weir/internal/testutil/prototest/trippb"
 )
 
 // confluent sends a request to testdata/serializers.py and decodes its answer.
@@ -124,5 +125,43 @@ func TestInteropJSON(t *testing.T) {
 	confluent(t, "json", url, b, &written)
 	if got, err := c.Decode(written); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
+}
+
+func TestInteropSeveralTypes(t *testing.T) {
+	needPython(t)
+	checkSeveralTypes(t, newFake(t).URL(), "topic")
+}
+
+func TestRealSeveralTypes(t *testing.T) {
+	needPython(t)
+	url, topic := newReal(t)
+	checkSeveralTypes(t, url, topic)
+}
+
+// checkSeveralTypes lets Confluent's deserializers check the records of three types that Weir writes, and reads those
+// that Confluent's serializers write, with each strategy for subjects.
+func checkSeveralTypes(t *testing.T, url, topic string) {
+	r := newClient(t, url)
+	request := map[string]any{"topic": topic, "files": serializedFiles(t, trippb.File_trip_proto)}
+	strategies := func(topic string) map[string]registry.Option {
+		return map[string]registry.Option{
+			"topic":        registry.Subject(topic + "-value"),
+			"record":       registry.RecordNameStrategy(),
+			"topic-record": registry.TopicRecordNameStrategy(topic),
+		}
+	}
+	for name, option := range strategies(topic + "-avro") {
+		request["avro "+name] = encodeAll(t, must(registry.AvroOneOf[accountEvent](r, option)), accountEvents()...)
+	}
+	for name, option := range strategies(topic + "-protobuf") {
+		request["protobuf "+name] = encodeAll(t, must(OneOf[tripEvent](r, option)), tripEvents()...)
+	}
+	var written map[string][][]byte
+	confluent(t, "several", url, request, &written)
+	for name := range strategies("") {
+		wantDecoded(t, must(registry.AvroOneOf[accountEvent](r)), written["avro "+name], accountEvents(),
+			func(a, b accountEvent) bool { return reflect.DeepEqual(a, b) })
+		wantDecoded(t, must(OneOf[tripEvent](r)), written["protobuf "+name], tripEvents(), sameTrip)
 	}
 }

@@ -1,6 +1,6 @@
 // Package protoschema reads and writes Protobuf records whose schema is in a schema
 // registry, in Confluent's wire format. It is separate from package registry so that
-// only its users link Protobuf.
+// only its users link the parser of .proto files.
 package protoschema
 
 import (
@@ -61,18 +61,35 @@ func Wrap[M proto.Message](r *registry.Registry, plain codec.Codec[M], opts ...r
 		return nil, fmt.Errorf("protoschema.Wrap: the codec is a %T; make it with protobuf.New", plain)
 	}
 	descriptor := described.Descriptor()
-	appendAfter := func(indexes []byte) func([]byte, M) ([]byte, error) {
-		return func(dst []byte, v M) ([]byte, error) { return plain.Append(append(dst, indexes...), v) }
+	encoding := writing(descriptor, plain.Append)
+	encoding.Decoder = func(writer string, imports payload.Imports, warn func(string)) (func([]byte) (M, error), error) {
+		w, err := parseWriter(writer, imports.Texts(), descriptor)
+		if err != nil {
+			return nil, err
+		}
+		w.warn = warn
+		return func(src []byte) (M, error) { return decode(w, plain, src) }, nil
 	}
-	encoder := func(exact bool) func(string, []string) (func([]byte, M) ([]byte, error), error) {
-		return func(schema string, imports []string) (func([]byte, M) ([]byte, error), error) {
-			indexes, err := indexesIn(schema, imports, descriptor, exact)
+	return registry.Framed(r, encoding, opts...)
+}
+
+// writing returns the encoding of a message without its Decoder. write appends the wire encoding.
+func writing[M any](
+	descriptor protoreflect.MessageDescriptor, write func([]byte, M) ([]byte, error),
+) payload.Encoding[M] {
+	appendAfter := func(indexes []byte) func([]byte, M) ([]byte, error) {
+		return func(dst []byte, v M) ([]byte, error) { return write(append(dst, indexes...), v) }
+	}
+	encoder := func(exact bool) func(string, payload.Imports) (func([]byte, M) ([]byte, error), error) {
+		return func(schema string, imports payload.Imports) (func([]byte, M) ([]byte, error), error) {
+			indexes, err := indexesIn(schema, imports.Texts(), descriptor, exact)
 			return appendAfter(indexes), err
 		}
 	}
-	return registry.Framed(r, payload.Encoding[M]{
+	return payload.Encoding[M]{
 		Name:         "protobuf",
 		Type:         sr.TypeProtobuf,
+		Record:       string(descriptor.FullName()),
 		NeedsImports: true,
 		Append:       appendAfter(encodeIndexes(descriptor)),
 		Encoder:      encoder(false),
@@ -83,15 +100,7 @@ func Wrap[M proto.Message](r *registry.Registry, plain codec.Codec[M], opts ...r
 			}
 			return schemaOf(descriptor.ParentFile(), map[string]*payload.Schema{})
 		},
-		Decoder: func(writer string, imports []string, warn func(string)) (func([]byte) (M, error), error) {
-			w, err := parseWriter(writer, imports, descriptor)
-			if err != nil {
-				return nil, err
-			}
-			w.warn = warn
-			return func(src []byte) (M, error) { return decode(w, plain, src) }, nil
-		},
-	}, opts...)
+	}
 }
 
 func decode[M proto.Message](w *writerSchema, plain codec.Codec[M], src []byte) (v M, err error) {
@@ -106,11 +115,17 @@ func decode[M proto.Message](w *writerSchema, plain codec.Codec[M], src []byte) 
 		return v, err
 	}
 	if v, err = plain.Decode(src[size:]); err != nil {
-		if bad, ok := errors.AsType[*codec.DecodeError](err); ok {
-			bad.Offset += size
-		}
+		err = afterIndexes(err, size)
 	}
 	return v, err
+}
+
+// afterIndexes adds the size of the message indexes to the offset in a decoding error.
+func afterIndexes(err error, size int) error {
+	if bad, ok := errors.AsType[*codec.DecodeError](err); ok {
+		bad.Offset += size
+	}
+	return err
 }
 
 // schemaOf returns a file as Confluent's Python client sends it: a FileDescriptorProto

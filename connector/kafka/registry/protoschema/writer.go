@@ -37,7 +37,8 @@ func (w *writerSchema) check(m *message) error {
 	if m.name == string(w.reader.FullName()) {
 		return w.mismatch
 	}
-	return protoshape.Shape{Message: m.name}.ReadableAs(protoshape.Shape{Message: string(w.reader.FullName())})
+	err := protoshape.Shape{Message: m.name}.ReadableAs(protoshape.Shape{Message: string(w.reader.FullName())})
+	return fmt.Errorf("%w; protoschema.OneOf reads a topic with several types", err)
 }
 
 // choose returns which of two messages at the same indexes a record is. It is the one with
@@ -67,7 +68,7 @@ func (w *writerSchema) choose(counted, uncounted *message, content []byte) (*mes
 }
 
 func parseWriter(text string, imports []string, reader protoreflect.MessageDescriptor) (*writerSchema, error) {
-	w := &writerSchema{reader: reader}
+	w := new(writerSchema)
 	d := declarations{messages: map[string]*descriptorpb.DescriptorProto{}, enums: map[string]*descriptorpb.EnumDescriptorProto{}}
 	for _, text := range append(imports, text) { // The writer's own file is the last.
 		file, err := parseFile(text)
@@ -76,9 +77,16 @@ func parseWriter(text string, imports []string, reader protoreflect.MessageDescr
 		}
 		w.root = d.add(file.GetPackage(), file.GetMessageType(), file.GetEnumType())
 	}
-	w.declared, w.shape = d, d.shape(string(reader.FullName()))
-	w.mismatch = w.shape.ReadableAs(protoshape.Of(reader))
-	return w, nil
+	w.declared, w.shape = d, d.shape()
+	return w.withReader(reader), nil
+}
+
+// withReader returns the same schema, compared with a message.
+func (w *writerSchema) withReader(reader protoreflect.MessageDescriptor) *writerSchema {
+	own := &writerSchema{root: w.root, reader: reader, shape: w.shape, declared: w.declared, warn: w.warn}
+	own.shape.Message = string(reader.FullName())
+	own.mismatch = own.shape.ReadableAs(protoshape.Of(reader))
+	return own
 }
 
 // parseFile parses .proto text, or a FileDescriptorProto in base64.
@@ -139,8 +147,8 @@ func qualify(scope, name string) string {
 	return scope + "." + name
 }
 
-func (d declarations) shape(root string) protoshape.Shape {
-	s := protoshape.Shape{Message: root, Types: map[string]protoshape.Fields{}}
+func (d declarations) shape() protoshape.Shape {
+	s := protoshape.Shape{Types: map[string]protoshape.Fields{}}
 	for name, m := range d.messages {
 		fields := protoshape.Fields{}
 		for _, f := range m.GetField() {

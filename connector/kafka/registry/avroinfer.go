@@ -1,0 +1,79 @@
+package registry
+
+import (
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/twmb/avro"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/gotype/marshaler"
+)
+
+// inferFunc is avro.SchemaFor of a type.
+type inferFunc func(...avro.SchemaOpt) (*avro.Schema, error)
+
+// inferRecord returns the result of infer, unless that schema cannot hold the values of t.
+func inferRecord(t reflect.Type, infer func() (*avro.Schema, error)) (*avro.Schema, error) {
+	if t.Kind() != reflect.Struct {
+		return nil, fmt.Errorf("no Avro schema for %s, which is not a struct: set the schema with registry.Schema", t)
+	}
+	schema, err := infer()
+	if err != nil {
+		return nil, fmt.Errorf("no Avro schema for %s: %w; set the schema with registry.Schema", t, err)
+	}
+	// The AppendText that codec.Timestamp inherits agrees with its own MarshalText.
+	if loss := marshaler.VisibleAvroLoss(t, reflect.TypeFor[codec.Timestamp]()); loss != "" {
+		return nil, fmt.Errorf("the inferred Avro schema would lose a part of %s: %s; "+
+			"give the embedded field a name, or set the schema with registry.Schema", t, loss)
+	}
+	return schema, nil
+}
+
+// inferSchema returns the schema of a struct. The library refuses the numeric field types
+// of package codec unless they have a logical type in their tag, because they read text
+// but do not write it.
+func inferSchema(infer inferFunc, namespace, name string) (*avro.Schema, error) {
+	if schema, err := infer(avro.WithNamespace(namespace), avro.WithName(name)); err == nil {
+		return schema, nil
+	}
+	schema, err := infer(avro.WithNamespace(namespace), avro.WithName(name),
+		avro.CustomType{GoType: reflect.TypeFor[codec.UnixSeconds](), AvroType: "double"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMillis](), AvroType: "long", LogicalType: "timestamp-millis"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.UnixMicros](), AvroType: "long", LogicalType: "timestamp-micros"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.LenientInt](), AvroType: "long"},
+		avro.CustomType{GoType: reflect.TypeFor[codec.LenientFloat](), AvroType: "double"})
+	if err != nil {
+		return nil, err
+	}
+	return avro.Parse(schema.String()) // The custom types would match every long and double.
+}
+
+// recordName converts the name of a type to a valid Avro name.
+func recordName(name string) string {
+	name = strings.Map(func(r rune) rune {
+		if r == '_' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
+			return r
+		}
+		return '_'
+	}, name)
+	if name == "" {
+		return "Record"
+	}
+	return name
+}
+
+// splitName splits a full name at its last dot.
+func splitName(full string) (namespace, name string) {
+	dot := strings.LastIndexByte(full, '.')
+	return full[:max(dot, 0)], full[dot+1:]
+}
+
+// pointee returns the type to which t points, or t if it is not a pointer.
+func pointee(t reflect.Type) reflect.Type {
+	if t.Kind() == reflect.Pointer {
+		return t.Elem()
+	}
+	return t
+}
