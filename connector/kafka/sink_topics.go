@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
+	"github.com/weirstream/weir/internal/base/backoff"
 )
 
 // requestOverhead is more than a produce request needs besides its one batch.
@@ -22,6 +24,10 @@ const requestOverhead = 1024
 // notCreatedYet stands for the number of partitions of a topic that its first record will
 // create, as kgo.AllowAutoTopicCreation allows.
 const notCreatedYet = math.MaxInt32
+
+// betweenTopicWaits is how long a writer shortens its waits for topics after a full wait was in vain. That takes 5 s,
+// so records for 100 missing topics would otherwise hold up all others for 8 minutes.
+const betweenTopicWaits = time.Minute
 
 // target is a topic that a writer writes to.
 type target struct {
@@ -63,6 +69,10 @@ type targets struct {
 	apis    brokerAPIs
 	// batch numbers the batches of the writer.
 	batch int64
+	// waitedInVain is the end of the last full wait for a topic that stayed missing. waitedIn is the batch of the
+	// last such wait of any length.
+	waitedInVain time.Time
+	waitedIn     int64
 
 	mu    sync.Mutex // Guards the writes to known, and the reads of batchBytes.
 	known map[string]*target
@@ -86,8 +96,7 @@ func (ts *targets) get(name string, partition int32) (*target, error) {
 	if t != nil && (t.missing == nil && partition < t.partitions || t.checkedIn == ts.batch) {
 		return t, nil
 	}
-	// Only the first lookup waits for a topic that has just been created.
-	partitions, missing, err := ts.countPartitions(name, t == nil)
+	partitions, missing, err := ts.lookUp(name, t == nil)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("kafka sink: topic %s: %w", name, err)
@@ -99,6 +108,24 @@ func (ts *targets) get(name string, partition int32) (*target, error) {
 	t.partitions, t.checkedIn = partitions, ts.batch
 	ts.store(t)
 	return t, nil
+}
+
+// lookUp is countPartitions. The first lookup of a name waits, because the topic may just have been created. One wait
+// serves all records of a batch, and even a short one lets a new topic reach all brokers.
+func (ts *targets) lookUp(name string, first bool) (partitions int32, missing, err error) {
+	full := first && time.Since(ts.waitedInVain) > betweenTopicWaits
+	partitions, missing, err = ts.countPartitions(name, full)
+	switch _, absent := errors.AsType[*client.MissingTopicError](missing); {
+	case err != nil || !absent:
+	case full:
+		ts.waitedInVain = time.Now()
+		ts.waitedIn = ts.batch
+	case first && ts.waitedIn != ts.batch:
+		ts.waitedIn = ts.batch
+		backoff.Sleep(ts.ctx.Context(), metadataLag) // The next call reports the end of the context.
+		return ts.countPartitions(name, false)
+	}
+	return partitions, missing, err
 }
 
 func (ts *targets) store(t *target) {

@@ -62,6 +62,16 @@ func (c *Config) Open(opts ...kgo.Opt) (*kgo.Client, error) {
 
 // OpenWith is Open with defaults that the user's options may change.
 func (c *Config) OpenWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
+	cl, err := c.openAsGiven(defaults, opts)
+	if err != nil || !usesLogin(cl) {
+		return cl, err
+	}
+	cl.Close() // Options are opaque, so only a client shows their values.
+	return c.openAsGiven(defaults, slices.Concat(opts, c.logins.retryingDialer(cl)))
+}
+
+// openAsGiven is OpenWith with the dialer that the options select.
+func (c *Config) openAsGiven(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 	if c.Err != nil {
 		return nil, c.Err
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -34,6 +35,10 @@ func (c *connectionLog) Log(_ kgo.LogLevel, msg string, keyvals ...any) {
 // OnBrokerRead implements kgo.HookBrokerRead. The library does not log that a broker has closed the
 // connection during authentication.
 func (c *connectionLog) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if errors.Is(err, loginRateError{}) {
+		c.note(err.Error())
+		return
+	}
 	if err != nil && (kmsg.Key(key) == kmsg.SASLHandshake || kmsg.Key(key) == kmsg.SASLAuthenticate) {
 		c.note(fmt.Sprintf("the broker closed the connection during SASL authentication, which may mean that the user, the password or the mechanism is wrong: %v", err))
 	}

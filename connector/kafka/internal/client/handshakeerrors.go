@@ -90,8 +90,9 @@ const RefusedInARow = 3
 // maxRefusalGrace is how long a restarting broker may take to load its users.
 const maxRefusalGrace = 15 * time.Second
 
-// logins records whether any broker has accepted a connection, including its login.
-type logins struct{ accepted atomic.Bool }
+// logins records whether any broker has accepted a connection, including its login, and whether any has
+// limited the rate of logins.
+type logins struct{ accepted, limited atomic.Bool }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (l *logins) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/jobcontext"
@@ -69,11 +68,10 @@ func (c *Config) addSecurity(s *jobcontext.Kafka) error {
 // hasLogin reports whether the code has set a SASL mechanism. The client library
 // would keep a second mechanism as a fallback instead of replacing the first.
 func (c *Config) hasLogin() bool {
-	cl, err := c.Open()
+	cl, err := c.openAsGiven(nil, nil)
 	if err != nil {
 		return false // The caller's own client reports the error.
 	}
 	defer cl.Close()
-	mechanisms, _ := cl.OptValue(kgo.SASL).([]sasl.Mechanism)
-	return len(mechanisms) > 0
+	return usesLogin(cl)
 }

@@ -46,6 +46,9 @@ func (c *Config) Throttled(within time.Duration) error {
 // WarnIfThrottled warns about a quota, once for the operator of ctx. Short delays slow a job down
 // without failing any request.
 func (c *Config) WarnIfThrottled(ctx context.Context) {
+	if c.logins.limited.Load() {
+		health.WarnOnce(ctx, loginRateError{}.Error())
+	}
 	if c.Throttled(time.Minute) != nil {
 		health.WarnOnce(ctx, "kafka delays requests because the job exceeds a quota; if the job falls behind, "+quotaRemedy)
 	}

@@ -35,7 +35,7 @@ func (c *Config) tlsOption(s *jobcontext.Kafka) (kgo.Opt, error) {
 // dialsWith reports whether the options in the code leave config in effect, and returns their dial timeout.
 // A kgo.Dialer in the code conflicts with config, whereas it would replace another dialer and its TLS in silence.
 func (c *Config) dialsWith(config *tls.Config) (timeout time.Duration, ok bool) {
-	cl, err := c.OpenWith([]kgo.Opt{kgo.DialTLSConfig(config)}, nil)
+	cl, err := c.openAsGiven([]kgo.Opt{kgo.DialTLSConfig(config)}, nil)
 	if err != nil {
 		return 0, false // The caller's own client reports the error.
 	}
