@@ -18,6 +18,9 @@ const (
 	previewRecords = 16
 	// previewers is how many splits are opened at once. At 150 ms per file in an object storage, 10,000 files take 3 minutes.
 	previewers = 8
+	// largeFile is the size above which only as many files are previewed at once as the source has readers. A preview
+	// can need the memory of a reader: a Parquet page with 1,024 values of 100 kB takes 100 MB, for any number of records.
+	largeFile = 8 << 20
 )
 
 // previewFunc reads the first records of a part. Its results are the arguments of frontier.Order.First.
@@ -104,13 +107,21 @@ func (e *enumerator) startPreview(splits []Split) {
 		e.ctx.Logger().Info("file source reads the first records of each split, to order the splits by event time", "splits", len(splits))
 	}
 	firsts := make([]int64, len(splits))
+	large := make(chan struct{}, e.ctx.Parallelism())
+	preview := func(ctx context.Context, s Split) int64 {
+		if s.Size > largeFile {
+			large <- struct{}{} // Each holder ends with ctx.
+			defer func() { <-large }()
+		}
+		return e.firstWatermark(ctx, s)
+	}
 	e.ctx.CallAsync(func(ctx context.Context) (any, error) {
 		var next atomic.Int64
 		var running sync.WaitGroup
 		for range min(previewers, len(splits)) {
 			running.Go(func() {
 				for i := next.Add(1) - 1; i < int64(len(splits)) && ctx.Err() == nil; i = next.Add(1) - 1 {
-					firsts[i] = e.firstWatermark(ctx, splits[i])
+					firsts[i] = preview(ctx, splits[i])
 				}
 			})
 		}

@@ -5,6 +5,7 @@ package file_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
@@ -14,12 +15,14 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 	"time"
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/splitreader"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/jobtest"
 	"github.com/weirstream/weir/runner"
@@ -182,4 +185,45 @@ func benchmarkReplay(b *testing.B, src *file.Files[int64], w watermark.Strategy[
 		b.Errorf("%d of %d records are counted", counted.Load(), records)
 	}
 	b.ReportMetric(float64(peak/2), "peak-windows")
+}
+
+// slowFormat takes a second to find a file empty, and notes whether more than two files are open.
+type slowFormat struct {
+	open    atomic.Int64
+	crowded atomic.Bool
+}
+
+func (*slowFormat) Splittable() bool { return false }
+
+func (f *slowFormat) Open(*file.Part) (file.RecordReader[int64], error) {
+	if f.open.Add(1) > 2 {
+		f.crowded.Store(true)
+	}
+	return f, nil
+}
+
+func (*slowFormat) Read(*splitreader.Batch[int64], int) error {
+	<-time.After(time.Second)
+	return io.EOF
+}
+
+func (f *slowFormat) Close() error {
+	f.open.Add(-1)
+	return nil
+}
+
+func TestOrderFilesOpensNoMoreLargeFilesThanItsReaders(t *testing.T) {
+	for size, wantCrowded := range map[int]bool{1: true, 9 << 20: false} {
+		synctest.Test(t, func(t *testing.T) {
+			content, format := &fstest.MapFile{Data: make([]byte, size)}, new(slowFormat)
+			fsys := fstest.MapFS{"in/a": content, "in/b": content, "in/c": content}
+			jobtest.Run(t, embedded.Options{Parallelism: 2}, func(j *stream.Job) {
+				src := file.Source("in", format, file.In(file.FS(fsys)))
+				stream.To(stream.From(j, "in", src, watermark.Monotonous(time.UnixMilli).OrderFiles()), "out", collect.New[int64]())
+			})
+			if format.crowded.Load() != wantCrowded {
+				t.Errorf("more than two files of %d bytes were open: %v, want %v", size, !wantCrowded, wantCrowded)
+			}
+		})
+	}
 }
