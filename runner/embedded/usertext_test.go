@@ -24,6 +24,7 @@ type latin1Counters struct{ process func() error }
 func (latin1Counters) Open(r *stream.Runtime) error {
 	r.Counter("caf\xe9")(1)
 	r.Counter("caf\xe8")(1)
+	r.Counter(`caf\xe8`)(1) // This is the escaped form of the previous name.
 	return nil
 }
 

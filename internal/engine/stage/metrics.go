@@ -123,6 +123,7 @@ func (m *Metrics) Gauges() map[GaugeID]int64 {
 
 // Counter returns the named counter, which it creates on first use.
 func (m *Metrics) Counter(name string) *atomic.Int64 {
+	name, _ = metricName(name) // Names that are equal once they are escaped must share one series.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.counters == nil {
@@ -138,6 +139,7 @@ func (m *Metrics) Counter(name string) *atomic.Int64 {
 
 // CounterValue returns the value of the named counter, or 0 if there is none.
 func (m *Metrics) CounterValue(name string) int64 {
+	name, _ = metricName(name)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if c := m.counters[name]; c != nil {
