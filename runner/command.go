@@ -111,7 +111,7 @@ func (p *program) supervise(x *execution, r *reporter) int {
 			x.engine.Suspend()
 		case o := <-done:
 			quit()
-			if errors.Is(o.err, ErrCanceled) {
+			if errors.Is(o.err, ErrCanceled) && !x.graph.FailsIfInterrupted {
 				o.err = nil // exit with 0, so that a supervisor does not restart a cancelled job
 			}
 			r.end(o.finishedBefore, o.err)

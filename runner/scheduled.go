@@ -16,6 +16,7 @@ func (j *job) configureScheduledRun(onFlink bool) error {
 	if !config.Get[bool](j.values, config.UntilCaughtUp) {
 		return nil
 	}
+	j.graph.FailsIfInterrupted = config.Get[bool](j.values, config.FailIfInterrupted)
 	var errs []error
 	for _, n := range j.graph.Nodes {
 		if source, ok := n.Body.(stage.SourceFactory); !ok || source.Bounded() {

@@ -158,8 +158,11 @@ run_statefulset() {
 
 # The first run leaves its window open, and the second run closes it.
 run_cronjob() {
-  local input=$work/cron/var/lib/visits/input second
-  mkdir -p "$input"
+  local input=$work/cron/var/lib/visits/input second mount
+  # A new volume has only the directories that the pod mounts.
+  for mount in $(jq -r '.volumeMounts[].mountPath' "$work/cronjob.json"); do
+    mkdir -p "$work/cron$mount"
+  done
   for second in 01 11; do
     echo "{\"Page\": \"home\", \"At\": \"2026-01-01T00:00:${second}Z\"}" > "$input/$second.jsonl"
     start_job "cron-$second" "$work/cronjob.words" "$work/cron" 19624

@@ -14,7 +14,7 @@
 // Read and write:
 //
 //   - [From], [FromSlice], and [FromWith] for a source with options.
-//   - [To], [Print].
+//   - [To], [KeyedTo], [Print].
 //
 // Change records, without state:
 //

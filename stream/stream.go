@@ -21,6 +21,7 @@ type (
 )
 
 // Rebalance distributes the records of s round-robin, batch by batch, over the consumer's subtasks.
+// The records of a key lose their order, and a later KeyBy does not bring it back.
 func Rebalance[T any](s Stream[T]) Stream[T] {
 	return Stream[T](declare.Stream(s).Partition(graph.Rebalance, nil))
 }

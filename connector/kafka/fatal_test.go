@@ -53,7 +53,7 @@ func TestRecreatedTopicIsFatal(t *testing.T) {
 	}
 	c.create(topic, 1)
 	err := c.failed(src, snap)
-	expect.Error(t, err, "deleted and recreated")
+	expect.Error(t, err, "deleted and recreated", "kafka.StartAt", "Move to a mirrored cluster")
 	wantFatal(t, err, true)
 }
 

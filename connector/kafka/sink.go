@@ -9,10 +9,13 @@ import (
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // TopicSink writes to topics. It implements connector.Sink.
 type TopicSink[T any] struct {
+	keyOrder
 	config sinkConfig
 	// A sink has either fn, or values and optionally key and tombstone.
 	fn        Encoder[T]
@@ -22,6 +25,8 @@ type TopicSink[T any] struct {
 	// newFn, if set, creates the fn of each subtask.
 	newFn func(context.Context) Encoder[T]
 }
+
+type keyOrder = jobcontext.KeyOrder
 
 // SinkOption is an option of sinks. ClientOptions are SinkOptions, too.
 type SinkOption interface{ sink(*sinkConfig) }
@@ -90,8 +95,11 @@ func Sink[T any](topic string, values codec.Codec[T], opts ...SinkOption) *Topic
 // KeyedSink is like Sink, but gives each record a key, which determines its partition. If key
 // returns nil, the record has no key. The bytes of a key are not copied and must stay unchanged
 // until the record is acknowledged, so key must not reuse a buffer.
+//
+// The records of a key keep their order if one subtask writes them all; see stream.KeyedTo.
 func KeyedSink[T any](topic string, key func(T) []byte, values codec.Codec[T], opts ...SinkOption) *TopicSink[T] {
 	s := &TopicSink[T]{config: newSinkConfig(topic, opts), key: key, values: values}
+	s.keyOrder = jobcontext.KeyOrderMatters(key != nil)
 	if values == nil {
 		s.config.Err = invalid("kafka sink: the codec is nil; pass a codec for the values")
 	}
@@ -213,6 +221,7 @@ type committable = twophase.Committable[Transaction]
 
 func (c *sinkConfig) openWriter(ctx connector.SinkContext, e *encoder) (connector.Writer[opaque, committable], error) {
 	if c.delivery == connector.ExactlyOnce {
+		c.warnIfScheduled(ctx.Context())
 		return twophase.Sink(protocol{c, e}, twophase.Pooled()).NewWriter(ctx)
 	}
 	return newWriter(ctx, c, e)
@@ -226,6 +235,15 @@ func (c *sinkConfig) openCommitter(ctx connector.CommitterContext) (connector.Co
 		return nil, nil
 	}
 	return newConfirmingCommitter(ctx, c)
+}
+
+// warnIfScheduled warns that a pending transaction may not last until the next scheduled run.
+func (c *sinkConfig) warnIfScheduled(ctx context.Context) {
+	if jobcontext.From(ctx).ScheduledRun {
+		health.WarnOnce(ctx, fmt.Sprintf("if this run is killed between a snapshot and its commit, Kafka aborts the "+
+			"transactions after %v, and their output is lost unless another run starts before; use the sink's method "+
+			"WriteAhead instead of kafka.ExactlyOnce, which is also the default of kafka.TableSink", c.timeout))
+	}
 }
 
 // committableCodec is not inlined, so that a job does not compile the generic code of package twophase.

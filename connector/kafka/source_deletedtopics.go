@@ -95,7 +95,8 @@ func (r *reader) finished(id string) {
 	r.ctx.SendEvent(splitReturned{s})
 }
 
-// HandleSourceEvent takes back a split from a reader. The next discovery reassigns or forgets it.
+// HandleSourceEvent takes back a split from a reader. The next discovery reassigns or forgets it,
+// unless the last one has found its topic recreated.
 func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	back, ok := event.(splitReturned)
 	if !ok {
@@ -104,7 +105,30 @@ func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	if err := e.AddSplitsBack([]Split{back.split}, subtask); err != nil {
 		return err
 	}
+	if _, ok := e.successors[back.split.partition()]; ok {
+		if err := e.replace(back.split.partition(), subtask); err != nil {
+			return err
+		}
+	}
 	return e.endAssignment(subtask)
+}
+
+// replace forgets a returned partition of a recreated topic, and assigns its successor. A scheduled run would end
+// before the next discovery.
+func (e *enumerator) replace(p partition, subtask int) error {
+	next := e.successors[p]
+	delete(e.successors, p)
+	e.knownMu.Lock()
+	defer e.knownMu.Unlock()
+	e.forget([]partition{p})
+	if next == nil {
+		return nil
+	}
+	e.addKnown(Identity{next.Topic, next.TopicID, next.Partition})
+	e.warnIfNotAwaited(*next)
+	e.ctx.Logger().Warn("kafka source reads a recreated topic from its beginning", "topic", p.topic, "partition", p.number)
+	e.assigned[p] = true
+	return e.ctx.Assign(subtask, *next)
 }
 
 // forget removes the given partitions, which must be unassigned. It also removes returned splits of

@@ -66,7 +66,8 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 	var parts []partition
 	for _, t := range topics {
 		for _, p := range t.Partitions {
-			if id := (partition{t.Topic, p.Partition}); known[id].Topic == "" {
+			id := partition{t.Topic, p.Partition}
+			if k, ok := known[id]; !ok || isRecreated(k.TopicID, t.ID) {
 				parts = append(parts, id)
 			}
 		}

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -29,6 +31,11 @@ type enumerator struct {
 	unassigned []Split            // includes splits of topics that the source no longer reads
 	assigned   map[partition]bool // partitions that a reader has
 	missing    map[string]bool    // topics that were missing in the last discovery
+	// successors has the assigned partitions of recreated topics, until their readers return them. Each maps to the
+	// split of the new topic, or to nil if that has fewer partitions.
+	successors map[partition]*Split
+	// knownMu is held by discover to read known, and by replace, which may run at the same time, to change it.
+	knownMu sync.Mutex
 	// retry reports failed periodic discoveries. failing is true if the last discovery failed.
 	retry   client.Retrier
 	failing bool
@@ -40,6 +47,7 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, cl *
 		discoverer: discoverer{config: c, adm: kadm.NewClient(cl)},
 		known:      map[partition]Identity{},
 		assigned:   map[partition]bool{},
+		successors: map[partition]*Split{},
 		missing:    map[string]bool{},
 	}
 	if restored != nil {
@@ -77,20 +85,23 @@ func (e *enumerator) Start() error {
 	return nil
 }
 
-// discover runs outside the enumerator's goroutine. It needs no lock: only discovered changes the
+// discover runs outside the enumerator's goroutine. Apart from known, only discovered changes the
 // fields that it reads, and the two never run concurrently.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
+	e.knownMu.Lock()
+	known := maps.Clone(e.known)
+	e.knownMu.Unlock()
 	if !e.ready {
 		if _, err := checkBroker(ctx, &e.config.Config, e.client, featureSource); err != nil {
 			return nil, err
 		}
-		return e.discoverer.discoverAtStart(ctx, e.known, e.started)
+		return e.discoverer.discoverAtStart(ctx, known, e.started)
 	}
 	bounded, cancel := e.config.WithStartTimeout(ctx)
 	defer cancel()
 	var found *discovery
 	err := e.retry.Send(bounded, func(ctx context.Context) (err error) {
-		found, err = e.discoverer.discover(ctx, e.known, e.started)
+		found, err = e.discoverer.discover(ctx, known, e.started)
 		return err
 	})
 	if err != nil {
@@ -116,14 +127,17 @@ func (e *enumerator) discovered(result any, err error) error {
 		e.ctx.Logger().Warn("kafka has deleted all records before the start position, and perhaps later records, so the first results may be incomplete; start at a time within the topic's retention",
 			"position", e.config.start.String(), "partitions", d.truncated)
 	}
-	if e.config.table && slices.ContainsFunc(d.found, func(s Split) bool { return e.known[partition{s.Topic, 0}].Topic != "" }) {
+	if e.config.table && slices.ContainsFunc(d.found, e.extendsKnownTopic) {
 		e.ctx.Logger().Warn("a topic of the table has new partitions, so keys move between partitions and an old row can replace a newer row; " +
 			"write the rows to a new topic and start with --fresh")
 	}
 	for _, s := range d.found {
+		if _, awaited := e.successors[s.partition()]; awaited {
+			e.successors[s.partition()] = &s
+		}
 		if e.has(s.partition()) {
 			d.done = nil
-			continue // The split of a deleted topic with this name still exists. The next discovery retries.
+			continue // The split of a deleted topic with this name still exists; see replace.
 		}
 		e.addKnown(Identity{s.Topic, s.TopicID, s.Partition})
 		e.warnIfNotAwaited(s)
@@ -145,6 +159,15 @@ func (e *enumerator) discovered(result any, err error) error {
 	}
 	return nil
 }
+
+// extendsKnownTopic reports whether s is a new partition of a topic that the source already reads.
+func (e *enumerator) extendsKnownTopic(s Split) bool {
+	first, ok := e.known[partition{s.Topic, 0}]
+	return ok && !isRecreated(first.TopicID, s.TopicID) && !e.has(s.partition())
+}
+
+// isRecreated compares two ids of a topic. Old brokers report the id zero.
+func isRecreated(was, is [16]byte) bool { return was != is && was != [16]byte{} && is != [16]byte{} }
 
 // failed handles a failed discovery. Once the source is running, a failure is only logged, unless a
 // topic is missing twice in a row.
@@ -180,15 +203,18 @@ func (e *enumerator) has(p partition) bool {
 func (e *enumerator) checkTopics(d *discovery) error {
 	var missing []string
 	var forgotten []partition
+	clear(e.successors)
 	for _, p := range e.order {
 		k := e.known[p]
 		t, ok := d.topics[k.Topic]
-		recreated := ok && k.TopicID != t.ID && k.TopicID != [16]byte{} && t.ID != [16]byte{}
+		recreated := ok && isRecreated(k.TopicID, t.ID)
 		switch {
 		case ok && !recreated, !e.config.reads(k.Topic):
 		case e.config.toleratesDeletion(k.Topic):
 			if !e.assigned[p] { // Otherwise its reader detects the deletion and returns the split.
 				forgotten = append(forgotten, p)
+			} else if recreated {
+				e.successors[p] = nil
 			}
 		case recreated:
 			return &recreatedError{k.Topic}
@@ -211,7 +237,11 @@ func (e *recreatedError) Is(target error) bool { return target == connector.ErrF
 
 func (e *recreatedError) Error() string {
 	return fmt.Sprintf("kafka topic %s was deleted and recreated since the source first saw it: the stored offsets are invalid for the new topic; "+
-		"start from scratch with --fresh, or give the source another id and start with --allow-non-restored-state, which keeps the job's other state", e.topic)
+		"start from scratch with --fresh, or give the source another id and start with --allow-non-restored-state, "+
+		"which keeps the job's other state; "+
+		"if the job has moved to a mirror of its cluster, also pass kafka.StartAt(kafka.Committed(GROUP)), "+
+		"or it reads all records again: "+
+		"see \"Move to a mirrored cluster\" in docs/reference/kafka.md", e.topic)
 }
 
 // AddReader assigns the known splits of a reader that has just registered.
@@ -248,6 +278,11 @@ func (e *enumerator) assignTo(subtask int) error {
 func (e *enumerator) endAssignment(subtask int) error {
 	if !e.ready {
 		return nil
+	}
+	for p := range e.successors {
+		if owner(p, e.ctx.Parallelism()) == subtask {
+			return nil // The new topic is part of the reader's backlog.
+		}
 	}
 	return e.ctx.Assign(subtask)
 }

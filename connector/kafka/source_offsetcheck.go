@@ -166,7 +166,7 @@ func (a offsetChecker) checkTopics(ctx context.Context, splits []Split) error {
 	}
 	for _, s := range splits {
 		id := [16]byte(listed[s.Topic].ID)
-		if s.TopicID != id && s.TopicID != [16]byte{} && id != [16]byte{} {
+		if isRecreated(s.TopicID, id) {
 			return &recreatedError{s.Topic}
 		}
 	}

@@ -5,10 +5,12 @@ import (
 	"reflect"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/internal/connectjson"
 	"github.com/weirstream/weir/connector/internal/jsonloss"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // TableSource returns a source for table.From that reads a compacted topic. A record sets the row of
@@ -147,7 +149,7 @@ func (d *partDecoder[T]) decode(r *kgo.Record, part connectjson.Record) (v T, su
 // deletion. The topic should be compacted. The options are those of [Sink], but the default delivery is
 // ExactlyOnce("weir-table-" + topic), which needs checkpoints.
 func TableSink[K comparable, V any](topic string, keys codec.Codec[K], values codec.Codec[V], opts ...SinkOption) *TopicSink[connector.Upsert[K, V]] {
-	s := &TopicSink[connector.Upsert[K, V]]{config: newSinkConfig(topic, opts)}
+	s := &TopicSink[connector.Upsert[K, V]]{keyOrder: jobcontext.KeyOrderMatters(true), config: newSinkConfig(topic, opts)}
 	if s.config.deliveryOption == "" {
 		s.config.delivery, s.config.prefix = connector.ExactlyOnce, "weir-table-"+topic
 	}

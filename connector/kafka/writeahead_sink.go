@@ -20,6 +20,7 @@ const (
 // WriteAheadSink writes to topics exactly once through a write-ahead log; see
 // [TopicSink.WriteAhead]. It implements connector.Sink.
 type WriteAheadSink[T any] struct {
+	keyOrder
 	topics TopicSink[T]
 	log    *writeahead.Sink[*kgo.Record]
 }
@@ -41,7 +42,7 @@ type WriteAheadSink[T any] struct {
 // [SkipUnwritable] or DeadLetterTopic. A sink that has ExactlyOnce, [AtLeastOnce], [NoGuarantee] or
 // [Witness] ends the job at its start.
 func (s *TopicSink[T]) WriteAhead(prefix string, opts ...writeahead.Option) *WriteAheadSink[T] {
-	w := &WriteAheadSink[T]{topics: *s}
+	w := &WriteAheadSink[T]{keyOrder: s.keyOrder, topics: *s}
 	w.log = newLogSink(&w.topics.config, prefix, opts)
 	return w
 }

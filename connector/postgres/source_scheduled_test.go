@@ -43,11 +43,18 @@ func TestRealScheduledRunsReadTheLogAndAdvanceTheSlot(t *testing.T) {
 		"DELETE FROM items WHERE id > 10; UPDATE items SET name = 'changed'",
 	} {
 		f.exec(sql)
+		// CHECKPOINT logs a point from which a slot can restart, as a busy server does every 15 s.
+		f.exec("CHECKPOINT")
+		released := f.slotReached("restart_lsn")
+		f.exec("CHECKPOINT")
 		confirmed := f.slotReached("confirmed_flush_lsn")
 		f.options.Parallelism = []int{16, 1, 2}[i]
 		f.runScheduled(out)
 		if !confirmed() {
 			t.Errorf("after %s: the run has not advanced the slot", sql)
+		}
+		if !released() {
+			t.Errorf("after %s: the server keeps the log that the run has read", sql)
 		}
 		rows := map[int]string{}
 		for _, c := range out.Values() {

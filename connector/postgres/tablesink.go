@@ -25,7 +25,7 @@ func TableSink[K comparable, V any](table string, opts ...Option) connector.Sink
 	c := newConfig(tableMode, reflect.TypeFor[V](), table, opts)
 	c.upsertType = reflect.TypeFor[connector.Upsert[K, V]]()
 	c.deletes = func(record erased.Ref) bool { return erased.As[connector.Upsert[K, V]](record).Value == nil }
-	return writeAheadSink[connector.Upsert[K, V]]{&rowLog{config: c}}
+	return writeAheadSink[connector.Upsert[K, V]]{newRowLog(c)}
 }
 
 // matchFields returns the fields of the records, and the name of each field's column.

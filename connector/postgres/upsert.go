@@ -8,21 +8,25 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/gotype/erased"
+	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // UpsertSink returns a sink that inserts each record into a table, or updates the row that has the
-// record's [Key]. Of several records with one key, the last record of a subtask wins, so partition
-// the stream by that key. With [DeleteWhen], a record can also delete its row.
+// record's [Key]. Of several records with one key, the last record of a subtask wins, so feed the sink
+// by that key, as stream.KeyedTo does. With [DeleteWhen], a record can also delete its row.
 //
 // Delivery is at least once. After a failure the job writes records again, so a row can show an
 // older value until the job has caught up. Each subtask writes a batch in one transaction when
 // [BatchSize] or [BatchDelay] is reached, and at every checkpoint. It repeats a batch until the
 // server accepts it.
 func UpsertSink[T any](table string, opts ...Option) connector.Sink[T, connector.NoCommit] {
-	return upsertSink[T]{newConfig(upsertMode, reflect.TypeFor[T](), table, opts)}
+	return upsertSink[T]{jobcontext.KeyOrderMatters(true), newConfig(upsertMode, reflect.TypeFor[T](), table, opts)}
 }
 
-type upsertSink[T any] struct{ config *config }
+type upsertSink[T any] struct {
+	jobcontext.KeyOrder
+	config *config
+}
 
 func (upsertSink[T]) Delivery() connector.Delivery { return connector.AtLeastOnce }
 

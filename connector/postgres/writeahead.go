@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"reflect"
+	"slices"
 	"sync"
 
 	"github.com/weirstream/weir/codec"
@@ -20,7 +21,7 @@ import (
 // that has gone backwards ends the job, unless [writeahead.Retain] has kept the lost rows.
 // Package writeahead describes the guarantees.
 func Sink[T any](table string, opts ...Option) connector.Sink[T, writeahead.Committable] {
-	return writeAheadSink[T]{&rowLog{config: newConfig(writeAheadMode, reflect.TypeFor[T](), table, opts)}}
+	return writeAheadSink[T]{newRowLog(newConfig(writeAheadMode, reflect.TypeFor[T](), table, opts))}
 }
 
 type writeAheadSink[T any] struct{ *rowLog }
@@ -41,8 +42,15 @@ func (w writeAheadWriter[T]) Write(vals []T, times []int64) error {
 	})
 }
 
+func newRowLog(c *config) *rowLog {
+	upserts := func(table *config) bool { return table.mode == upsertTargetMode }
+	ordered := c.mode == tableMode || slices.ContainsFunc(c.targets, upserts)
+	return &rowLog{KeyOrder: jobcontext.KeyOrderMatters(ordered), config: c}
+}
+
 // rowLog is the part of the write-ahead sink that needs no type parameter.
 type rowLog struct {
+	jobcontext.KeyOrder
 	config *config
 
 	// The writers of an attempt share one description of the table, because all rows of a checkpoint

@@ -37,6 +37,7 @@ spec:
               args:
                 - run
                 - --until-caught-up
+                - -Dexecution.fail-if-interrupted=true # A pod that is evicted must not complete the Job.
                 - --checkpoint-dir=/var/lib/visits/checkpoints
                 - --checkpoint-interval=1m
                 - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.
@@ -56,6 +57,7 @@ spec:
               terminationMessagePolicy: FallbackToLogsOnError
               volumeMounts:
                 - {name: data, mountPath: /var/lib/visits}
+                - {name: data, mountPath: /var/lib/visits/input, subPath: input} # This creates the directory on a new volume.
                 - {name: tmp, mountPath: /tmp}
           volumes:
             - name: data

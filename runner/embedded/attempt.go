@@ -32,6 +32,8 @@ type attempt struct {
 	job   *Job
 	opts  Options
 	blobs storage.Blobs
+	// caughtUp is true once all tasks of a scheduled run have processed the backlog.
+	caughtUp atomic.Bool
 
 	master *master.Master
 	reader *download.Reader

@@ -75,9 +75,10 @@ type Job struct {
 	// endStart interrupts an attempt that is not running yet, or the pause before it.
 	endStart    func()
 	phase       observe.Phase
-	suspended   bool // Suspend was called
-	stopped     bool // the job ended by Suspend or by a stop with a savepoint
-	ended       bool // Run has returned, or is about to
+	suspended   bool        // Suspend was called
+	stopped     bool        // the job ended by Suspend or by a stop with a savepoint
+	caughtUp    atomic.Bool // the last attempt has processed and committed the backlog of a scheduled run
+	ended       bool        // Run has returned, or is about to
 	restarts    int
 	restarter   *coord.Restarter
 	lastRestart time.Time // time of the last restart of the job or of a region
@@ -171,7 +172,10 @@ func (j *Job) supervise(ctx context.Context) error {
 		defer func() { result <- err }()
 		err = j.run(ctx)
 	}()
-	return j.await(ctx, result)
+	if err := j.await(ctx, result); err != nil {
+		return err
+	}
+	return j.reportInterruption()
 }
 
 // run is Run without the stop timeout.
@@ -345,6 +349,7 @@ func (j *Job) attempt(parent context.Context, a *attempt) error {
 	}
 	j.recorder.AttemptBegan()
 	err := a.run(parent, starting)
+	j.caughtUp.Store(err == nil && a.caughtUp.Load())
 	j.endAttempt(a)
 	failure := err
 	if parent.Err() != nil || errors.Is(err, errSuspended) || errors.Is(err, recovery.ErrFinished) {

@@ -4,10 +4,11 @@ import "time"
 
 // The keys for reprocessing, dry runs and scheduled runs.
 const (
-	StartAt       = "execution.start-at"
-	PublishFrom   = "execution.publish-from"
-	DryRunDir     = "execution.dry-run.dir"
-	UntilCaughtUp = "execution.until-caught-up"
+	StartAt           = "execution.start-at"
+	PublishFrom       = "execution.publish-from"
+	DryRunDir         = "execution.dry-run.dir"
+	UntilCaughtUp     = "execution.until-caught-up"
+	FailIfInterrupted = "execution.fail-if-interrupted"
 )
 
 // instant is the kind of a point in time. The value is its text in UTC.

@@ -187,6 +187,8 @@ var options = append([]*Option{
 		Help: "Rehearse beside the running job: restore a copy of its snapshot, read the real sources, and write the records of each sink as JSON lines to this new local directory. The job's own functions still make their calls."},
 	{Key: UntilCaughtUp, Kind: boolean(), Default: "false", Flag: "until-caught-up", FlagYields: true, VariableYields: true,
 		Help: "Read what has arrived until this start, commit the output, take a final snapshot and exit with code 0. Open windows stay open, and the same command continues from there. It needs a checkpoint directory."},
+	{Key: FailIfInterrupted, Kind: boolean(), Default: "false", VariableYields: true,
+		Help: "With --until-caught-up, exit with code 1 if the run is stopped or canceled before it has caught up, so that a scheduler repeats it. A stop still takes its final snapshot."},
 
 	{Key: StateBackend, Kind: backend(), Default: Heap,
 		Flag: "state-backend", Arg: "NAME", Old: []string{"state.backend"},

@@ -82,6 +82,8 @@ type Node struct {
 	// Retired names the states that other releases or options store for the operator, and that it does not
 	// need. A restore drops them without a note.
 	Retired []string
+	// NeedsKeyOrder is true for a sink whose result depends on the order of the records of a key.
+	NeedsKeyOrder bool
 	// Served is true if the operator exists for live reads. It ends a stream as a sink does.
 	Served bool
 	// Calls describes an Asynchronous operator.
@@ -181,6 +183,8 @@ type Graph struct {
 	LocalCopyDir string
 	// ScheduledRun is true if the job stops once it has processed the backlog of its start. Only the embedded host supports that.
 	ScheduledRun bool
+	// FailsIfInterrupted is true if a stop before the job has caught up or finished is an error.
+	FailsIfInterrupted bool
 }
 
 // Label returns the node's name, or its id if it has no name.

@@ -98,12 +98,15 @@ func Plan(g *graph.Graph, from *snapshot.Metadata, o PlanOptions, log *slog.Logg
 		switch note.Kind {
 		case change.Warning:
 			log.Warn(change.WarningMessage, "snapshot", from.ID, "note", note.Text)
+		case change.Caution:
+			log.Warn("state is converted", "snapshot", from.ID, "note", note.Text)
 		case change.Incomplete:
 			log.Warn("results are incomplete after a change of the job", "snapshot", from.ID, "note", note.Text)
 		default:
 			log.Info("state is converted", "snapshot", from.ID, "note", note.Text)
 		}
 	}
+	warnOfExpiredState(r, g, from, log)
 	for _, note := range jsonFormNotes(r, g) {
 		log.Warn("state stays JSON, as in the restored snapshot", "snapshot", from.ID, "note", note.Text)
 	}

@@ -78,7 +78,11 @@ func (j *job) build(graph *stream.Job) {
 		}
 		newStamper := func(*state.Registry) *stamper { return &stamper{job: j, slow: n.slow, seen: map[[2]int64]int{}} }
 		results = stream.ProcessUnkeyed(results, id+"-stamp", newStamper, opts...)
-		stream.To(results, id+"-out", j.outputs[i].results, opts...)
+		if i == len(j.nodes)-1 && i%2 == 1 {
+			stream.KeyedTo(byKey(results), id+"-out", j.outputs[i].results)
+		} else {
+			stream.To(results, id+"-out", j.outputs[i].results, opts...)
+		}
 		streams = append(streams, stream.Filter(results, record.passedOn, opts...))
 	}
 }

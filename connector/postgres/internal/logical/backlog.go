@@ -4,6 +4,9 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/jackc/pglogrepl"
+
+	"github.com/weirstream/weir/connector/postgres/internal/client"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -18,6 +21,8 @@ type backlog struct {
 	// A reader releases the log only up to a checkpoint of its own that has become the oldest retained one. A scheduled
 	// run with only its final snapshot would never get there, and the server would keep its log forever.
 	advancesSlot atomic.Bool
+	// logReleased is true once releaseLog has run.
+	logReleased atomic.Bool
 	// requested is true from the request of a checkpoint until one completes.
 	requested bool
 }
@@ -43,11 +48,30 @@ func (s *logStream) findBacklogEnd(ctx context.Context) error {
 	return nil
 }
 
-// confirm notes that the slot has been advanced.
-func (r *Reader) confirm(position uint64) {
-	if r.backlog.confirmed.Swap(position) != position && r.backlog.advancesSlot.Load() {
-		r.ctx.Wake()
+// releaseIsDue reports whether a scheduled run has confirmed its backlog, and has yet to call releaseLog.
+func (b *backlog) releaseIsDue() bool {
+	return b.advancesSlot.Load() && !b.logReleased.Load() && b.confirmed.Load() >= b.end.Load()
+}
+
+// releaseLog lets the server delete its log up to the confirmed position. The slot must not be in use.
+//
+// A confirmation alone does not suffice. The server keeps its log from restart_lsn, and holds only one candidate for
+// that position until the next confirmation. After a backlog that is read at once, the candidate is near its beginning,
+// so the slot would keep the log of two periods. An advance reads the confirmed log again, and takes each candidate.
+func (r *Reader) releaseLog(ctx context.Context, slot string) error {
+	_, err := r.conn.Exec(ctx, `
+		SELECT pg_replication_slot_advance(slot_name, greatest(confirmed_flush_lsn, $2::text::pg_lsn))
+		FROM pg_replication_slots WHERE slot_name = $1`, slot, pglogrepl.LSN(r.backlog.confirmed.Load()).String())
+	switch {
+	case client.HasClass(err, "0A", "42", "XX"): // A managed service may forbid or lack the function.
+		r.ctx.Logger().Warn("the server keeps the log of this run until the next run; "+
+			"allow the role to call pg_replication_slot_advance", "slot", slot, "error", err)
+	case err != nil:
+		return err
 	}
+	r.backlog.logReleased.Store(true)
+	r.ctx.Wake()
+	return nil
 }
 
 // BacklogRead implements jobcontext.LateBacklog.
@@ -72,5 +96,5 @@ func (r *Reader) BacklogRead() bool {
 		b.requested = true
 		r.ctx.SendEvent(sourceEvent{NeedsCheckpoint: true})
 	}
-	return b.confirmed.Load() >= end
+	return b.logReleased.Load()
 }

@@ -29,10 +29,10 @@ const (
 
 var (
 	errStreamEnded = errors.New("the server has ended the replication stream")
-	errRenewal     = errors.New("a reload needs a new replication connection")
+	errRenewal     = errors.New("a reload or the release of the log needs a new replication connection")
 )
 
-// logStream is one replication connection, and those that replace it for a reload.
+// logStream is one replication connection, and those that replace it after errRenewal.
 type logStream struct {
 	reader *Reader
 	conn   *replicationConn
@@ -123,6 +123,9 @@ func (s *logStream) open(ctx context.Context) (err error) {
 		_, err = s.conn.Exec(ctx, fmt.Sprintf("SELECT pg_copy_logical_replication_slot('%s', '%s', true)", former, slot)).ReadAll()
 	case process != 0:
 		err = s.reader.freeSlot(ctx, slot, process)
+	}
+	if err == nil && s.reader.backlog.releaseIsDue() {
+		err = s.reader.releaseLog(ctx, slot)
 	}
 	if err != nil {
 		return err
@@ -271,10 +274,14 @@ func (s *logStream) tick(ctx context.Context) error {
 	s.nextTick = time.Now().Add(statusPeriod)
 	// A server that shuts down waits until the last status has flushed everything, or has no flush position.
 	err := errors.Join(s.sendStatus(released, false), s.sendStatus(0, true), s.conn.Conn().SetReadDeadline(s.nextTick))
-	if err == nil {
-		s.reader.confirm(uint64(released))
+	if err != nil {
+		return err
 	}
-	return err
+	s.reader.backlog.confirmed.Store(uint64(released))
+	if s.reader.backlog.releaseIsDue() && s.reload == nil {
+		return errRenewal
+	}
+	return nil
 }
 
 // sendStatus advances the slot to flushed, unless that is 0. The function of pglogrepl would replace 0

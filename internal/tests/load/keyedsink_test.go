@@ -1,0 +1,58 @@
+//go:build long
+
+package load
+
+import (
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+)
+
+func TestKeyedToKeepsTheOrderThatARebalanceLoses(t *testing.T) {
+	s := newSeries(t, "feed the sink with stream.KeyedTo")
+	const perRun = 10_000
+	s.run(func(j *stream.Job) numbers {
+		in := stream.From(j, "a", s.topic("a"))
+		stream.To(in, "b", s.keyedSink(kafka.ExactlyOnce("b")), stream.Parallelism(2))
+		return in
+	}, runner.WithParallelism(4))
+	s.wantWarnings(1)
+	for i, subtasks := range []int{2, 5} {
+		s.put("a", 0, i*perRun, (i+1)*perRun)
+		s.run(func(j *stream.Job) numbers {
+			in := stream.From(j, "a", s.topic("a"))
+			stream.KeyedTo(byKey(in), "b", s.keyedSink(kafka.ExactlyOnce("b")), stream.Parallelism(subtasks))
+			return in
+		}, runner.WithParallelism(4))
+	}
+	s.wantWarnings(0)
+	seen := map[int]int{}
+	for _, value := range kafkatest.Values(s.broker.Await("b", 2*perRun)) {
+		n, err := strconv.Atoi(value)
+		if err != nil || n/keys != seen[n%keys] {
+			t.Fatalf("%s follows %d records of its key", value, seen[n%keys])
+		}
+		seen[n%keys]++
+	}
+}
+
+func TestKeyedToSetsAsideARecordWithoutAKey(t *testing.T) {
+	s, dir := newSeries(t, ""), t.TempDir()
+	s.put("a", 0, 0, 10)
+	s.run(func(j *stream.Job) numbers {
+		in := stream.From(j, "a", s.topic("a"))
+		stream.KeyedTo(stream.KeyBy(in, func(n int) int { return 5 / n }), "b", s.keyedSink())
+		return in
+	}, runner.WithOption("bad-records.b.dir", dir))
+	files, err := filepath.Glob(filepath.Join(dir, "*.jsonl"))
+	expect.NoError(t, err)
+	if got := len(s.broker.Read("b")); got != 9 || len(files) != 1 {
+		t.Errorf("got %d records and the files %v, want 9 records and one file", got, files)
+	}
+}

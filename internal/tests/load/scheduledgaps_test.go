@@ -1,0 +1,133 @@
+//go:build long
+
+package load
+
+// These tests cover what can happen between two scheduled runs, or end one early.
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/connector/kafka/kafkatest"
+	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+)
+
+func (s *series) wantWarnings(n int64) {
+	s.Helper()
+	if got := s.log.Swap(0); got != n {
+		s.Errorf("got %d warnings with %q, want %d", got, s.log.text, n)
+	}
+}
+
+// keyedSink writes to the topic b.
+func (s *series) keyedSink(opts ...kafka.SinkOption) *kafka.TopicSink[int] {
+	key := func(n int) []byte { return fmt.Append(nil, n%keys) }
+	return kafka.KeyedSink("b", key, codec.JSON[int](), append(opts, kafka.Brokers(s.broker.Addr()))...)
+}
+
+func TestInterruptedRunIsNoSuccess(t *testing.T) {
+	s := newSeries(t, "set execution.fail-if-interrupted")
+	limit, strict := ratelimit.PerSecond(1), runner.WithOption("execution.fail-if-interrupted", "true")
+	build := func(j *stream.Job) numbers { return stream.From(j, "a", ratelimit.Limit(s.topic("a"), limit)) }
+	interrupt := func(opts ...runner.Option) error {
+		before := s.out.Len()
+		h := s.start(t.Context(), build, opts...)
+		await(t, "a record is committed", func() bool { return s.out.Len() > before })
+		return h.Stop(t.Context())
+	}
+	s.put("a", 0, 0, 1000)
+	expect.NoError(t, interrupt(strict))
+	expect.NoError(t, interrupt(untilCaughtUp))
+	expect.Error(t, interrupt(untilCaughtUp, strict), "before it had caught up")
+	expect.NoError(t, limit.Set(1e6))
+	s.run(build, strict)
+	s.want(below(1000))
+	s.wantWarnings(1)
+}
+
+func TestScheduledRunReadsARecreatedTopicOfAPattern(t *testing.T) {
+	s := newSeries(t, "")
+	build := func(j *stream.Job) numbers {
+		return stream.From(j, "in", s.topic("", kafka.Pattern("[ab]")), inSeconds)
+	}
+	s.put("a", 0, 0, 100)
+	s.run(build)
+	for i, partitions := range []int{3, 1} {
+		_, err := kadm.NewClient(s.client).DeleteTopic(t.Context(), "a")
+		expect.NoError(t, err)
+		s.broker.CreateTopic("a", partitions)
+		s.client = s.newClient()
+		s.put("a", 0, 100+50*i, 125+50*i)
+		s.put("a", int32(partitions-1), 125+50*i, 150+50*i)
+		for range 2 {
+			s.run(build, runner.WithParallelism(1+3*i))
+			s.want(below(150 + 50*i))
+		}
+	}
+}
+
+func TestScheduledRunWarnsOfKafkaTransactions(t *testing.T) {
+	s := newSeries(t, "WriteAhead instead")
+	s.run(func(j *stream.Job) numbers {
+		in := stream.From(j, "a", s.topic("a"))
+		stream.To(in, "transactions", s.keyedSink(kafka.ExactlyOnce("transactions")))
+		stream.To(in, "log", s.keyedSink().WriteAhead("log"))
+		return in
+	})
+	s.wantWarnings(1)
+}
+
+func TestDowntimeBeyondATimeToLiveCausesAWarning(t *testing.T) {
+	s := newSeries(t, "longer than a time to live")
+	build := func(j *stream.Job) numbers {
+		in := byKey(stream.From(j, "a", s.topic("a"), inSeconds))
+		return stream.Union(stream.Dedupe(in, "short", time.Millisecond), stream.Dedupe(in, "long", time.Hour),
+			stream.Dedupe(in, "event-time", time.Millisecond, stream.DedupeInEventTime()))
+	}
+	s.put("a", 0, 0, keys)
+	s.run(build)
+	s.wantWarnings(0)
+	ended := time.Now()
+	await(t, "the time to live has passed", func() bool { return time.Since(ended) > time.Millisecond })
+	s.run(build)
+	s.wantWarnings(1)
+}
+
+// The test follows "Move to a mirrored cluster" in docs/reference/kafka.md.
+func TestMoveToAMirroredCluster(t *testing.T) {
+	s := newSeries(t, "")
+	reading := func(id string, opts ...kafka.SourceOption) func(*stream.Job) numbers {
+		return func(j *stream.Job) numbers {
+			in := stream.From(j, id, s.topic("a", append(opts, kafka.Group("job"))...))
+			ones := stream.KeyBy(stream.Map(in, func(int) int { return 1 }), func(int) int { return 0 })
+			counts := stream.Reduce(ones, "count", func(a, b int) int { return a + b })
+			stream.To(counts, id+"-transactions", s.keyedSink(kafka.ExactlyOnce("transactions")))
+			stream.To(counts, id+"-log", s.keyedSink().WriteAhead("log"))
+			return counts
+		}
+	}
+	s.put("a", 0, 0, 100)
+	s.run(reading("old"))
+	committed, err := kadm.NewClient(s.client).FetchOffsets(t.Context(), "job")
+	expect.NoError(t, err)
+
+	s.broker = kafkatest.Start(t)
+	s.broker.CreateTopic("a", 2)
+	s.broker.CreateTopic("b", 2)
+	s.client = s.newClient()
+	s.put("a", 0, 0, 150)
+	expect.NoError(t, kadm.NewClient(s.client).CommitAllOffsets(t.Context(), "job", committed.Offsets()))
+	s.run(reading("new", kafka.StartAt(kafka.Committed("job"))), runner.WithAllowNonRestoredState())
+	s.want(below(151)[1:])
+	if got := len(s.broker.Read("b")); got != 2*50 {
+		t.Errorf("the two sinks have written %d records to the mirror, want 100", got)
+	}
+}
