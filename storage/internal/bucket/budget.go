@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/weirstream/weir/internal/base/memlimit"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -37,6 +38,10 @@ type budget struct {
 	free  *semaphore.Weighted
 	// buffers holds values of the type *[partSize]byte.
 	buffers sync.Pool
+	// memory and cpus are the resources from which parts follows.
+	memory, cpus int64
+	// slots maps the memory of a slot to its *budget. A worker process has one entry.
+	slots sync.Map
 }
 
 func newBudget(memoryLimit int64, cpus int) *budget {
@@ -44,7 +49,23 @@ func newBudget(memoryLimit int64, cpus int) *budget {
 		memoryLimit = assumedLimit
 	}
 	parts := min(max(memoryLimit/limitShare/partSize, concurrency), partsPerCPU*int64(cpus))
-	return &budget{parts: parts, free: semaphore.NewWeighted(parts), buffers: sync.Pool{New: func() any { return new([partSize]byte) }}}
+	return &budget{
+		parts: parts, free: semaphore.NewWeighted(parts), memory: memoryLimit, cpus: int64(cpus),
+		buffers: sync.Pool{New: func() any { return new([partSize]byte) }},
+	}
+}
+
+// within returns the budget of the cluster's slot to which ctx belongs, or else b. The workers of all slots share the
+// container, so a slot has its own memory and the same share of the CPUs, rounded up. With 64 GiB and 8 CPUs, a slot
+// of 4 GiB gets 4 parts instead of 32.
+func (b *budget) within(ctx context.Context) *budget {
+	memory := jobcontext.From(ctx).Memory
+	if memory <= 0 || memory >= b.memory {
+		return b
+	}
+	cpus := (b.cpus*memory + b.memory - 1) / b.memory
+	slot, _ := b.slots.LoadOrStore(memory, newBudget(memory, int(cpus)))
+	return slot.(*budget)
 }
 
 // reserve waits until so many parts are free, or the whole budget if that is less.

@@ -19,6 +19,7 @@ import (
 	"gocloud.dev/gcerrors"
 
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -119,6 +120,26 @@ func TestBudgetFollowsTheMemoryLimit(t *testing.T) {
 	}
 	if a, b := New(Config{}), New(Config{}); a.budget != b.budget {
 		t.Error("two storages have separate budgets")
+	}
+}
+
+func TestUploadsOfAWorkerFollowItsSlot(t *testing.T) {
+	for _, name := range bothWriters {
+		for memory, want := range map[int64]int64{256 << 20: 3, 4 << 30: 4, 0: 6} {
+			withService(t, func(t *testing.T, s *service, b *Blobs) {
+				b.budget = newBudget(64<<30, 8)
+				ctx := jobcontext.With(t.Context(), func(v *jobcontext.Values) { v.Memory = memory })
+				var uploads sync.WaitGroup
+				defer uploads.Wait()
+				for range 6 {
+					uploads.Go(putOf(ctx, t, b, name, mebibytes(5)))
+				}
+				synctest.Wait()
+				if n := s.inFlight.Load(); n != want {
+					t.Errorf("%s: %d requests are in flight in a slot of %d bytes, want %d", name, n, memory, want)
+				}
+			})
+		}
 	}
 }
 

@@ -84,9 +84,9 @@ func (b *Blobs) newWriter(ctx context.Context, key string, o *blob.WriterOptions
 	case !large, o.IfNotExist: // Conditional writes take leases and complete checkpoints, so they must not wait.
 		return b.Bucket.NewWriter(ctx, key, o)
 	case b.Multipart != nil && !b.mayBeEscaped(key):
-		return newPartWriter(ctx, b.Multipart(key), b.budget), nil
+		return newPartWriter(ctx, b.Multipart(key), b.budget.within(ctx)), nil
 	}
-	memory, err := b.budget.reserve(ctx, b.ClientParts)
+	memory, err := b.budget.within(ctx).reserve(ctx, b.ClientParts)
 	if err != nil {
 		return nil, err
 	}
