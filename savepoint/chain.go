@@ -16,8 +16,10 @@ type chain struct {
 	op    *snapshot.Operator
 }
 
-// chainLocations returns the key groups of a subtask whose state is a chain.
-func (s *Snapshot) chainLocations(ctx context.Context, op *snapshot.Operator, sub *snapshot.Subtask) ([]groupLocation, error) {
+// openChain opens the data files of a subtask.
+func (s *Snapshot) openChain(ctx context.Context, op *snapshot.Operator,
+	sub *snapshot.Subtask,
+) (*snapshot.Chain, error) {
 	if op.KeyFormat == nil || op.MaxParallelism <= 0 {
 		return nil, malformed("operator %q has keyed state but no key format or max parallelism", op.ID)
 	}
@@ -32,6 +34,15 @@ func (s *Snapshot) chainLocations(ctx context.Context, op *snapshot.Operator, su
 	c, err := snapshot.OpenChain(ctx, s.blobs, s.dir, files, keygroup.Range{First: 0, Last: op.MaxParallelism - 1})
 	if err != nil {
 		return nil, fmt.Errorf("operator %q, subtask %d: %w", op.ID, sub.Index, err)
+	}
+	return c, nil
+}
+
+// chainLocations returns the key groups of a subtask whose state is a chain.
+func (s *Snapshot) chainLocations(ctx context.Context, op *snapshot.Operator, sub *snapshot.Subtask) ([]groupLocation, error) {
+	c, err := s.openChain(ctx, op, sub)
+	if err != nil {
+		return nil, err
 	}
 	var locations []groupLocation
 	for _, g := range c.Groups() {

@@ -7,7 +7,7 @@
 // corruption, and Diff compares two snapshots.
 //
 // New starts an empty savepoint, and From starts one with the content of an existing snapshot.
-// Bootstrap and Edit add and change state through the job's own handles. Writer.Rename, Writer.Drop
-// and Writer.DropState need no types. Writer.Write writes a canonical savepoint, which a job
-// restores with -s.
+// Bootstrap and Edit add and change state through the job's own handles. Writer.Rename, Writer.Drop,
+// Writer.DropState and Writer.SetMaxParallelism need no types. Writer.Write writes a canonical savepoint,
+// which a job restores with -s.
 package savepoint

@@ -36,8 +36,8 @@ type database struct {
 	states []snapshot.State
 }
 
-// databaseLocations returns the key groups of a subtask whose state is a database.
-func (s *Snapshot) databaseLocations(op *snapshot.Operator, sub *snapshot.Subtask) ([]groupLocation, error) {
+// storedDatabase locates the files of a subtask whose state is a database.
+func (s *Snapshot) storedDatabase(op *snapshot.Operator, sub *snapshot.Subtask) (*lsm.Stored, error) {
 	if op.KeyFormat == nil || keygroup.Check(max(op.Parallelism, 1), op.MaxParallelism) != nil {
 		return nil, malformed("operator %q has keyed state but no valid key format and max parallelism", op.ID)
 	}
@@ -50,9 +50,18 @@ func (s *Snapshot) databaseLocations(op *snapshot.Operator, sub *snapshot.Subtas
 	if err != nil {
 		return nil, fmt.Errorf("operator %q, subtask %d: %w", op.ID, sub.Index, err)
 	}
+	return stored, nil
+}
+
+// databaseLocations returns the key groups of a subtask whose state is a database.
+func (s *Snapshot) databaseLocations(op *snapshot.Operator, sub *snapshot.Subtask) ([]groupLocation, error) {
+	stored, err := s.storedDatabase(op, sub)
+	if err != nil {
+		return nil, err
+	}
 	db := &database{stored, op, sub.Native.States}
 	var locations []groupLocation
-	for g := groups.First; g <= groups.Last; g++ {
+	for g := stored.Groups.First; g <= stored.Groups.Last; g++ {
 		locations = append(locations, groupLocation{group: g, files: db})
 	}
 	return locations, nil

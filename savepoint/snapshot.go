@@ -32,8 +32,8 @@ var (
 	ErrUnknown = errors.New("not in the snapshot")
 )
 
-// Snapshot is a stored snapshot that is open for reading. It reads data files on demand. It is not
-// safe for concurrent use, and does not need to be closed.
+// Snapshot is a stored snapshot that is open for reading. It holds the operator state in memory, and
+// reads keyed state on demand. It is not safe for concurrent use, and does not need to be closed.
 type Snapshot struct {
 	meta     *snapshot.Metadata
 	blobs    storage.Blobs
@@ -100,6 +100,9 @@ func OpenIn(ctx context.Context, blobs storage.Blobs, dir string, opts ...Option
 func load(ctx context.Context, blobs storage.Blobs, dir string) (*Snapshot, error) {
 	m, err := snapshot.Load(ctx, blobs, dir)
 	if err != nil {
+		return nil, err
+	}
+	if err := m.LoadLists(ctx, blobs, dir); err != nil {
 		return nil, err
 	}
 	return &Snapshot{meta: m, blobs: blobs, dir: dir, decoders: map[string]codec.Decoder{}, files: map[string]*snapshot.FileReader{}}, nil

@@ -63,6 +63,9 @@ func VerifyIn(ctx context.Context, blobs storage.Blobs, dir string, progress fun
 	if m == nil {
 		return v.report, nil
 	}
+	if err := v.recordCorruption(m.LoadLists(ctx, blobs, dir)); err != nil {
+		return nil, err
+	}
 	v.s = &Snapshot{meta: m, blobs: blobs, dir: dir, files: map[string]*snapshot.FileReader{}}
 	for _, f := range m.Files {
 		v.total += 2 * f.Size
@@ -291,7 +294,7 @@ func (v *verifier) file(f snapshot.File) error {
 		return nil // a missing file has no structure to check
 	}
 	native, owners := v.owners(f.Name)
-	if native {
+	if native || f.IsList() {
 		return nil
 	}
 	if len(owners) == 0 {

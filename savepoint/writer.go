@@ -42,6 +42,8 @@ type Writer struct {
 	done bool
 
 	worldReadable bool
+	// regroups is true if max applies to the stored operators too.
+	regroups bool
 }
 
 // plannedOperator is an operator of the savepoint that will be written.
@@ -238,6 +240,9 @@ func (w *Writer) WriteIn(ctx context.Context, blobs storage.Blobs, dir string) e
 }
 
 func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (err error) {
+	if err := w.checkRegrouping(); err != nil {
+		return err
+	}
 	m := w.meta
 	m.Kind = snapshot.Savepoint
 	m.Triggered = w.now().UnixMilli()
@@ -256,6 +261,9 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 		}
 		m.Operators = append(m.Operators, p.op)
 	}
+	if err := storeLists(ctx, blobs, dir, &m); err != nil {
+		return err
+	}
 	m.Completed = w.now().UnixMilli()
 	mark, err := w.readMarker(ctx)
 	if err != nil {
@@ -269,6 +277,25 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 	}
 	return nil
 }
+
+// storeLists moves the large operator states of m to files, which it adds to m even after an error.
+func storeLists(ctx context.Context, blobs storage.Blobs, dir string, m *snapshot.Metadata) (err error) {
+	writer := snapshot.Writer{Lineage: randomSuffix(), Attempt: m.Attempt, Stage: "lists"}
+	up := snapshot.NewUploads(writer, nil).Begin(m.ID, blobs, dir, false)
+	defer func() { m.Files = append(m.Files, up.Files()...) }()
+	var lists snapshot.ListWriter
+	for _, op := range m.Operators {
+		for i, sub := range op.Subtasks {
+			if op.Subtasks[i].Lists, err = lists.Put(ctx, up, sub.Lists); err != nil {
+				return fmt.Errorf("operator %q: %w", op.ID, err)
+			}
+		}
+	}
+	return nil
+}
+
+// randomSuffix returns a part of a file's name. Of two writers to one directory, the loser deletes its files.
+func randomSuffix() string { return strings.ToLower(rand.Text()[:8]) }
 
 // deletePartial deletes the files that were written for m. _metadata may exist even though storing
 // it failed. It is deleted before the data files, so that it never refers to missing files.
@@ -309,10 +336,6 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 			slog.WarnContext(ctx, change.WarningMessage, "note", n.Text)
 		}
 	}
-	write := p.write
-	if write == nil {
-		write = w.copy
-	}
 	if p.stored != "" && len(p.op.States) > 0 || p.write != nil {
 		if op, err := w.storedOperator(p); err != nil {
 			return err
@@ -334,12 +357,29 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 		if editsTable {
 			sub.Lists = slices.DeleteFunc(slices.Clone(sub.Lists), func(l snapshot.ListState) bool { return l.Name == tableinputs.CountName })
 		}
-		if p.write == nil && (len(sub.DataFiles()) == 0 || len(p.op.States) == 0) {
+	}
+	store := func(write keyedWriter) error { return w.storeKeyed(ctx, blobs, dir, p, m, write) }
+	if w.movesKeys(p) {
+		return w.regroup(ctx, p, store)
+	}
+	return store(p.write)
+}
+
+// storeKeyed writes a data file for each subtask of an operator. If write is nil, it copies the stored state.
+func (w *Writer) storeKeyed(ctx context.Context, blobs storage.Blobs, dir string, p *plannedOperator,
+	m *snapshot.Metadata, write keyedWriter,
+) error {
+	copies := write == nil
+	if copies {
+		write = w.copy
+	}
+	for i := range p.op.Subtasks {
+		sub := &p.op.Subtasks[i]
+		if copies && (len(sub.DataFiles()) == 0 || len(p.op.States) == 0) {
 			sub.File, sub.Deltas, sub.Native = "", nil, nil
 			continue
 		}
-		// The name is random because, of two writers to one directory, the loser deletes its files.
-		f := snapshot.File{Name: snapshot.Name(p.op.ID, sub.Index, m.Attempt) + "-" + strings.ToLower(rand.Text()[:8])}
+		f := snapshot.File{Name: snapshot.Name(p.op.ID, sub.Index, m.Attempt) + "-" + randomSuffix()}
 		err := blobs.Put(ctx, path.Join(dir, f.Name), func(out io.Writer) error {
 			fw := snapshot.NewFileWriter(out, snapshot.Zstd)
 			err := write(ctx, p, sub, fw)

@@ -29,8 +29,9 @@ var ErrReadOnly = errors.New("broadcast state is read-only here; write it in Pro
 // one broadcast stream arrive in order. If several subtasks or streams produce them, subtasks may
 // see them in different orders.
 //
-// Every subtask stores its own copy in a snapshot. After a restore with a different parallelism,
-// each subtask has the copy of one old subtask.
+// A snapshot has the copy of every subtask. A process stores large copies only once if they have the
+// same entries in the same order, and an incremental checkpoint does not store them again while they
+// are unchanged. After a restore with a different parallelism, each subtask has the copy of one old subtask.
 //
 // Keys are compared by their canonical encoding: all NaN values are one key, and so are -0 and +0.
 type Broadcast[K comparable, V any] struct{ m *broadcastMap[K, V] }

@@ -82,7 +82,7 @@ func (j *Job) RuntimeMode(m RuntimeMode) { j.opts.RuntimeMode = m }
 func (j *Job) Parallelism(n int) { j.opts.Parallelism = n }
 
 // MaxParallelism sets the number of key groups, which is the largest parallelism to which the job's
-// state can be rescaled. The first snapshot fixes it.
+// state can be rescaled. The first snapshot fixes it; the command weir regroup changes it in a snapshot.
 func (j *Job) MaxParallelism(n int) { j.opts.MaxParallelism = n }
 
 // BufferTimeout bounds how long a record waits for its batch to fill. The default is 10 ms.

@@ -5,7 +5,6 @@ package embedded_test
 import (
 	"bytes"
 	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
@@ -23,8 +22,9 @@ var writeGolden = flag.Bool("write-golden", false, "write the snapshots of the p
 
 // golden is the directory of the snapshots in the current format versions. They are written once,
 // with -write-golden, and never again. Only large maps need version 3 of data files; package
-// savepoint has those snapshots.
-var golden = fmt.Sprintf("testdata/golden/data2-metadata%d", snapshot.MetadataVersion)
+// savepoint has those snapshots. Only large operator state needs version 5 of _metadata; see TestGoldenListFiles
+// in internal/host/remote.
+const golden = "testdata/golden/data2-metadata4"
 
 // goldenItems returns the job's records: those before the snapshot and one after it.
 func goldenItems(gate *jobtest.Gate) []jobtest.Item[string] {

@@ -335,7 +335,7 @@ func TestBadMaxParallelism(t *testing.T) {
 	r := launch(t, dir, embedded.Options{MaxParallelism: 16}, build)
 	r.reach(gate)
 	r.suspend()
-	expect.Error(t, failsAtOnce(t, dir, embedded.Options{MaxParallelism: 32}, build), `"count"`, "32", "16", "--fresh")
+	expect.Error(t, failsAtOnce(t, dir, embedded.Options{MaxParallelism: 32}, build), `"count"`, "32", "16", "weir regroup PATH DIR --max-parallelism 32")
 	expect.Error(t, failsAtOnce(t, dir, embedded.Options{Parallelism: 17}, build), `"count"`, "17", "at most 16")
 }
 

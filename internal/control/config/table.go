@@ -119,7 +119,7 @@ var options = append([]*Option{
 	{Key: Parallelism, Kind: integer(1, 1<<15), DefaultText: "number of CPUs", Flag: "parallelism", Short: "p", Arg: "N",
 		Help: "Number of subtasks for each operator that does not set its own parallelism."},
 	{Key: MaxParallelism, Kind: integer(1, 1<<15), DefaultText: "128, more above 85 subtasks", Specials: []Special{{Text: "-1"}},
-		Help: "Number of key groups, which is the upper limit of the parallelism. It cannot change after the job's first snapshot. -1 selects the default."},
+		Help: "Number of key groups, which is the upper limit of the parallelism. After the job's first snapshot, only weir regroup can change it. -1 selects the default."},
 	{Key: ShareVertices, VariableYields: true, Kind: choice(ShareAuto, ShareAlways, ShareNever), Default: ShareAuto,
 		Help: "Whether the stages of one depth and parallelism share a vertex on Flink. With auto, they do in a job of more than 64 stages."},
 	{Key: WatermarkInterval, Kind: duration(1e6), Default: "200 ms",

@@ -71,6 +71,11 @@ func takeSize(s *snapshot.Subtask, fileSizes map[string]int64) (n int64) {
 			files = append(files, f.File)
 		}
 	}
+	for _, l := range s.Lists {
+		for _, f := range l.Files {
+			files = append(files, f.File)
+		}
+	}
 	for _, name := range files {
 		n += fileSizes[name]
 		delete(fileSizes, name)

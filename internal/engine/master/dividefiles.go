@@ -37,6 +37,7 @@ func DivideFiles(g *graph.Graph, m *snapshot.Metadata, o PlanOptions, usesLSM bo
 		if stage == nil {
 			continue
 		}
+		divideListFiles(op, stage, byName)
 		for _, stored := range op.Subtasks {
 			var users []FileShare
 			for _, subtask := range mainUsers(op, stored.Index, stage.Parallelism, usesLSM && stored.Native != nil) {
@@ -57,6 +58,23 @@ func DivideFiles(g *graph.Graph, m *snapshot.Metadata, o PlanOptions, usesLSM bo
 		}
 	}
 	return shares, nil
+}
+
+// divideListFiles adds the subtasks that restore each list file of op to byName. All subtasks need all files of a union
+// list, so each downloads only some and reads the others later, which keeps the requests of the master linear.
+func divideListFiles(op *snapshot.Operator, stage *graph.Stage, byName map[string][]FileShare) {
+	if !op.HasListFiles() {
+		return
+	}
+	for subtask, shares := range op.ListShares(stage.Parallelism) {
+		for _, share := range shares {
+			for i, name := range share.Files() {
+				if share.Kind() != snapshot.UnionList || i%stage.Parallelism == subtask {
+					byName[name] = append(byName[name], FileShare{Stage: stage, Subtask: subtask})
+				}
+			}
+		}
+	}
 }
 
 // mainUsers returns the subtask that restores the most key groups of a stored subtask. The others read their key groups

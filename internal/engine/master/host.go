@@ -28,12 +28,21 @@ func (h coordinatorHost) Trigger(b *stage.Barrier, report enumeratorReport) {
 	own := *b
 	// The coordinator registers the target just before this call, on the same goroutine.
 	own.Target.Blobs, own.Target.Dir, _ = h.coordinator.Target(b.ID)
-	send := func(sent func()) { h.gate.enter(func() { h.pass(&own, report, sent) }) }
+	send := func(sent func()) { h.gate.enter(func() { h.begin(&own, report, sent) }) }
 	if h.cfg.Dispatch == nil {
 		send(func() {})
 		return
 	}
 	h.cfg.Dispatch(&own, send)
+}
+
+// begin calls pass after Config.BeforeBarrier.
+func (h coordinatorHost) begin(b *stage.Barrier, report enumeratorReport, sent func()) {
+	if h.cfg.BeforeBarrier == nil {
+		h.pass(b, report, sent)
+		return
+	}
+	h.cfg.BeforeBarrier(b, func() { h.pass(b, report, sent) })
 }
 
 // pass snapshots the enumerators, sends the barrier, releases the events that the

@@ -45,6 +45,9 @@ type Config struct {
 	// never send goes to coord.Coordinator.Withdraw. The master calls sent, from any goroutine, when
 	// all links have the barrier. If Dispatch is nil, barriers leave at once.
 	Dispatch func(b *stage.Barrier, send func(sent func()))
+	// BeforeBarrier, unless it is nil, is the last step before a barrier leaves, and may change b. It must not block, and
+	// must cause one call of proceed, on any goroutine. Later barriers wait for that call.
+	BeforeBarrier func(b *stage.Barrier, proceed func())
 	// Count adds n to a counter of a sink's committer.
 	Count  func(operator, name string, n int64)
 	Logger *slog.Logger

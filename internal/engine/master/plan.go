@@ -196,15 +196,22 @@ func adoptMaxParallelism(r *worker.Restored, plan *graph.Plan, explicit int) err
 				continue
 			}
 			if explicit != 0 && explicit != op.MaxParallelism {
-				return fmt.Errorf("operator %q: max parallelism is set to %d, but its state was written with %d and the number of key groups cannot change: remove the setting, or start with --fresh",
-					n.ID, explicit, op.MaxParallelism)
+				return fmt.Errorf("operator %q: max parallelism is set to %d, but its state was written with %d: "+
+					"remove the setting, or %s",
+					n.ID, explicit, op.MaxParallelism, regroupAdvice(explicit))
 			}
 			if s.Parallelism > op.MaxParallelism {
-				return fmt.Errorf("operator %q: parallelism %d is above the max parallelism %d its state was written with: use at most %d",
-					n.ID, s.Parallelism, op.MaxParallelism, op.MaxParallelism)
+				return fmt.Errorf("operator %q: parallelism %d is above the max parallelism %d its state was written with: "+
+					"use at most %d, or %s",
+					n.ID, s.Parallelism, op.MaxParallelism, op.MaxParallelism, regroupAdvice(s.MaxParallelism))
 			}
 			s.MaxParallelism = op.MaxParallelism
 		}
 	}
 	return nil
+}
+
+func regroupAdvice(groups int) string {
+	return fmt.Sprintf("convert the snapshot with `weir regroup PATH DIR --max-parallelism %d` and start with -s DIR",
+		groups)
 }

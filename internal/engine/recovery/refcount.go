@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"maps"
 	"slices"
 	"sync"
 
@@ -21,7 +22,7 @@ type SharedRefs struct {
 	// refs maps the storage name of a file to the number of snapshots that refer to it. held maps a
 	// snapshot's directory to its shared files.
 	refs map[string]int
-	held map[string][]string
+	held map[string]map[string]bool
 	// open holds the triggered checkpoints that still await a task's part. That part may refer to
 	// any file that the newest completed checkpoint lists, or listed when the upload began.
 	open map[int64]bool
@@ -33,7 +34,8 @@ type SharedRefs struct {
 // NewSharedRefs returns the counts of an attempt that knows no snapshot.
 func NewSharedRefs(attempt int64, without Rules) *SharedRefs {
 	return &SharedRefs{
-		attempt: attempt, without: without, refs: map[string]int{}, held: map[string][]string{}, open: map[int64]bool{}, waiting: map[string]int64{},
+		attempt: attempt, without: without, refs: map[string]int{}, held: map[string]map[string]bool{},
+		open: map[int64]bool{}, waiting: map[string]int64{},
 	}
 }
 
@@ -42,11 +44,21 @@ func (s *SharedRefs) Hold(dir string, names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, name := range names {
-		if !slices.Contains(s.held[dir], name) {
-			s.held[dir] = append(s.held[dir], name)
+		if s.held[dir] == nil {
+			s.held[dir] = map[string]bool{}
+		}
+		if !s.held[dir][name] {
+			s.held[dir][name] = true
 			s.refs[name]++
 		}
 	}
+}
+
+// Referenced returns the files to which any snapshot refers, in no fixed order.
+func (s *SharedRefs) Referenced() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.refs))
 }
 
 // Drop removes the references of the snapshot in dir and returns the files that can now be deleted.
@@ -57,7 +69,7 @@ func (s *SharedRefs) Drop(dir string) []string {
 	for id := range s.open {
 		newest = max(newest, id)
 	}
-	for _, name := range s.held[dir] {
+	for name := range s.held[dir] {
 		s.refs[name]--
 		if s.refs[name] == 0 || s.without.off(CountReferences) {
 			delete(s.refs, name)

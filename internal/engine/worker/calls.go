@@ -11,25 +11,30 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
+// listReader returns the states with the items of some shares.
+type listReader func([]snapshot.ListShare) ([]snapshot.ListState, error)
+
 // restoreCalls gives a subtask of the asynchronous head of s its share of the stored records. Every
 // subtask computes the same placement, so each record is restored exactly once.
-func (r *Restored) restoreCalls(s *graph.Stage, c *stage.Context) error {
+func (r *Restored) restoreCalls(s *graph.Stage, c *stage.Context, read listReader) error {
 	n := s.Head()
 	op := r.Operator(n.ID)
-	if op == nil {
-		return nil
-	}
-	p := callPlacement{form: r.JSONForm, stage: s, before: len(op.Subtasks), groups: keyGroupsOfInput(s)}
+	p := callPlacement{form: r.JSONForm, stage: s, before: len(op.Subtasks)}
+	p.groups, p.groupsBefore = r.keyGroupsOfInput(s)
 	displaced := 0
 	for i, old := range op.Subtasks {
-		targets, inOrder, err := p.place(i, old.Lists)
+		lists, err := p.readIfNeeded(i, old.Lists, c.Subtask, read)
 		if err != nil {
-			return fmt.Errorf("operator %q: restoring the records of subtask %d: %w", n.ID, i, err)
+			return err
+		}
+		targets, inOrder, err := p.place(i, lists)
+		if err != nil {
+			return fmt.Errorf("restoring the records of subtask %d: %w", i, err)
 		}
 		if !inOrder {
 			displaced += len(targets)
 		}
-		c.Restore.Lists = appendRows(c.Restore.Lists, old.Lists, targets, c.Subtask)
+		c.Restore.Lists = appendRows(c.Restore.Lists, lists, targets, c.Subtask)
 	}
 	if displaced > 0 && n.Calls.Ordered && c.Subtask == 0 {
 		c.Logger.Warn("the parallelism has changed and the keys of the restored records are unknown, so newer records can overtake them; "+
@@ -39,15 +44,18 @@ func (r *Restored) restoreCalls(s *graph.Stage, c *stage.Context) error {
 }
 
 // keyGroupsOfInput returns the number of key groups by which the input of a stage is distributed over
-// its subtasks, or 0 if the input is distributed in another way.
-func keyGroupsOfInput(s *graph.Stage) int {
+// its subtasks, now and in the run that stored the records. Both are 0 if the input is distributed in another way.
+func (r *Restored) keyGroupsOfInput(s *graph.Stage) (now, before int) {
 	for len(s.Inputs) == 1 && s.Inputs[0].Partition == graph.Forward {
 		s = s.Inputs[0].From
 	}
-	if hashesInput(s.Head()) {
-		return s.MaxParallelism
+	if !hashesInput(s.Head()) {
+		return 0, 0
 	}
-	return 0
+	if op := r.Operator(s.Head().ID); op != nil && op.RegroupedFrom > 0 {
+		return s.MaxParallelism, op.RegroupedFrom
+	}
+	return s.MaxParallelism, s.MaxParallelism
 }
 
 func hashesInput(n *graph.Node) bool { return len(n.Inputs) > 0 && n.Inputs[0].Partition == graph.Hash }
@@ -56,8 +64,30 @@ func hashesInput(n *graph.Node) bool { return len(n.Inputs) > 0 && n.Inputs[0].P
 type callPlacement struct {
 	stage *graph.Stage
 	form  snapshot.JSONForm
-	// before is the stored parallelism, and groups the result of keyGroupsOfInput.
-	before, groups int
+	// before is the stored parallelism. groups and groupsBefore are the results of keyGroupsOfInput.
+	before, groups, groupsBefore int
+}
+
+// readIfNeeded returns the lists of an old subtask. It reads their files only if subtask may get any of the records.
+func (p callPlacement) readIfNeeded(old int, lists []snapshot.ListState, subtask int,
+	read listReader,
+) ([]snapshot.ListState, error) {
+	if heir, _ := p.heir(old); heir != subtask && !p.placesByKey(old) {
+		return lists, nil
+	}
+	var shares []snapshot.ListShare
+	for _, l := range lists {
+		shares = append(shares, snapshot.WholeList(l))
+	}
+	return read(shares)
+}
+
+// placesByKey reports whether place needs the keys of an old subtask's records. A keyed operator always places by key,
+// because an unkeyed operator may have written the snapshot.
+func (p callPlacement) placesByKey(old int) bool {
+	n := p.stage.Head()
+	_, sole := p.heir(old)
+	return (!sole || hashesInput(n)) && p.groups > 0 && n.Calls.KeyHashes != nil
 }
 
 // place returns the new subtask of each record of an old subtask. inOrder is true if those subtasks
@@ -66,18 +96,16 @@ func (p callPlacement) place(old int, lists []snapshot.ListState) (targets []int
 	if len(lists) == 0 {
 		return nil, true, nil
 	}
-	n, rows := p.stage.Head(), len(lists[0].Items)
+	n, rows := p.stage.Head(), lists[0].Len()
 	for _, l := range lists {
-		if len(l.Items) != rows {
+		if l.Len() != rows {
 			return nil, false, fmt.Errorf("%w: the list %q has %d elements, but %q has %d; the snapshot was not written by AsyncMap",
-				state.ErrIncompatible, lists[0].Name, rows, l.Name, len(l.Items))
+				state.ErrIncompatible, lists[0].Name, rows, l.Name, l.Len())
 		}
 	}
 	heir, sole := p.heir(old)
 	targets = slices.Repeat([]int{heir}, rows)
-	// A keyed operator always places by key, because an unkeyed operator may have written the snapshot.
-	keyed := hashesInput(n)
-	if sole && !keyed || rows == 0 || p.groups == 0 || n.Calls.KeyHashes == nil {
+	if rows == 0 || !p.placesByKey(old) {
 		return targets, sole, nil
 	}
 	var hashes []uint32
@@ -85,11 +113,12 @@ func (p callPlacement) place(old int, lists []snapshot.ListState) (targets []int
 		return nil, false, err
 	}
 	// A record that does not belong to its old subtask has not kept the key of the operator upstream.
-	if len(hashes) != rows || !keyed && slices.ContainsFunc(hashes, func(h uint32) bool { return p.owner(h, p.before) != old }) {
+	isForeign := func(h uint32) bool { return ownerOf(h, p.before, p.groupsBefore) != old }
+	if len(hashes) != rows || !hashesInput(n) && slices.ContainsFunc(hashes, isForeign) {
 		return targets, false, nil
 	}
 	for i, h := range hashes {
-		targets[i] = p.owner(h, p.stage.Parallelism)
+		targets[i] = ownerOf(h, p.stage.Parallelism, p.groups)
 	}
 	return targets, true, nil
 }
@@ -98,6 +127,9 @@ func (p callPlacement) place(old int, lists []snapshot.ListState) (targets []int
 // true if the heir receives all the input that the old subtask would have received.
 func (p callPlacement) heir(old int) (subtask int, sole bool) {
 	now := p.stage.Parallelism
+	if p.groups != p.groupsBefore {
+		return old * now / p.before, now == 1
+	}
 	if p.groups >= p.before {
 		owned := keygroup.RangeOf(old, p.before, p.groups)
 		subtask = keygroup.Subtask(owned.First, now, p.groups)
@@ -107,8 +139,8 @@ func (p callPlacement) heir(old int) (subtask int, sole bool) {
 	return old * now / p.before, now == p.before || now == 1 || toOne
 }
 
-func (p callPlacement) owner(hash uint32, parallelism int) int {
-	return keygroup.Subtask(keygroup.Group(hash, p.groups), parallelism, p.groups)
+func ownerOf(hash uint32, parallelism, groups int) int {
+	return keygroup.Subtask(keygroup.Group(hash, groups), parallelism, groups)
 }
 
 // appendRows appends the elements of lists whose target is subtask to the lists of the same names in share.

@@ -16,8 +16,9 @@
 // # Restore
 //
 // Restore flows from the snapshot to the operator. NewRestored refuses or drops state
-// that the job does not declare (unclaimed.go). NewSubtask selects the subtask's splits,
-// list state and watermark (redistribute.go). When the operator opens, it first opens its
+// that the job does not declare (unclaimed.go). NewSubtask selects the subtask's splits
+// and watermark (redistribute.go). The subtask reads its share of the operator state before its
+// operators open (lists.go). When the operator opens, it first opens its
 // LSM tier, which reuses the snapshot's lsm files if it can, and otherwise reads the
 // keyed state section by section (keyed.go, native.go).
 //

@@ -3,7 +3,6 @@ package worker
 import (
 	"math"
 	"slices"
-	"sync"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/reprocess"
@@ -12,7 +11,7 @@ import (
 )
 
 // restoreFor returns one subtask's share of a stored operator. It returns nil if the job starts
-// from scratch or the operator is not in the snapshot.
+// from scratch or the operator is not in the snapshot. Subtask.restoreLists adds the operator state.
 func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *keyedRestore) *stage.Restore {
 	op := r.Operator(n.ID)
 	if op == nil {
@@ -37,9 +36,6 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	if op.KeyFormat != nil {
 		out.KeyFormat = *op.KeyFormat
 	}
-	if !n.Asynchronous { // See restoreCalls.
-		out.Lists = r.lists.of(op, parallelism)[subtask]
-	}
 	if r.sourcesKnown && n.Asynchronous {
 		out.Watermark, out.Interrupted = heldWatermark(n, op, subtask, parallelism)
 	} else if r.sourcesKnown || n.KeepsWindowsClosed {
@@ -54,25 +50,9 @@ func (r *Restored) restoreFor(n *graph.Node, subtask, parallelism int, keyed *ke
 	return out
 }
 
-// redistributedLists computes the operator state of all subtasks of an operator once, so that they share the items
-// of a union list. It is safe for concurrent use.
-type redistributedLists struct {
-	mu         sync.Mutex
-	byOperator map[string][][]snapshot.ListState
-}
-
-// of returns the lists of op by subtask. The caller must not change them.
-func (l *redistributedLists) of(op *snapshot.Operator, parallelism int) [][]snapshot.ListState {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.byOperator[op.ID]) != parallelism {
-		stored := make([][]snapshot.ListState, len(op.Subtasks))
-		for i, s := range op.Subtasks {
-			stored[i] = s.Lists
-		}
-		l.byOperator[op.ID] = snapshot.Redistribute(stored, parallelism)
-	}
-	return l.byOperator[op.ID]
+// keepsInput reports whether each subtask gets the same part of the input as the stored subtask with its index.
+func keepsInput(op *snapshot.Operator, parallelism int) bool {
+	return len(op.Subtasks) == parallelism && op.RegroupedFrom == 0
 }
 
 // reassignsSplits reports whether n is a source whose splits may move to other subtasks at any restore.
@@ -115,7 +95,7 @@ func splitsFor(op *snapshot.Operator, subtask, parallelism int) [][]byte {
 // parallelism is unchanged, that depends on the same stored subtask. Otherwise the input of all
 // stored subtasks must have ended.
 func inputEnded(op *snapshot.Operator, subtask, parallelism int) bool {
-	if len(op.Subtasks) == parallelism {
+	if keepsInput(op, parallelism) {
 		return op.Subtasks[subtask].Ended
 	}
 	return len(op.Subtasks) > 0 && !slices.ContainsFunc(op.Subtasks, func(s snapshot.Subtask) bool { return !s.Ended })
@@ -142,7 +122,7 @@ func (r *Restored) watermark(op *snapshot.Operator, subtask, parallelism int) *i
 	switch {
 	case !behind || !r.atLeastOnce:
 		return lowestWatermark(op)
-	case len(op.Subtasks) == parallelism:
+	case keepsInput(op, parallelism):
 		return op.Subtasks[subtask].Watermark
 	}
 	return nil

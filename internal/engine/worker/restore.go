@@ -37,7 +37,7 @@ type Restored struct {
 	sourceRemoved bool
 	atLeastOnce   bool
 	files         map[string]snapshot.File
-	lists         *redistributedLists
+	lists         *listShares
 	// users counts the operators that have state in each data file.
 	users map[string]int64
 	// name describes the snapshot in messages. It names the job that wrote the
@@ -66,7 +66,7 @@ type RestoreOptions struct {
 func NewRestored(m *snapshot.Metadata, g *graph.Graph, o RestoreOptions) (*Restored, error) {
 	drop := o.AllowNonRestoredState
 	r := &Restored{meta: m, ops: map[string]*snapshot.Operator{}, files: map[string]snapshot.File{}, sourcesKnown: true}
-	r.lists = &redistributedLists{byOperator: map[string][][]snapshot.ListState{}}
+	r.lists = &listShares{byOperator: map[string][][]snapshot.ListShare{}}
 	r.atLeastOnce = o.AtLeastOnce
 	r.name = fmt.Sprintf("snapshot %d", m.ID)
 	if m.Job != g.Job {

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
@@ -20,6 +21,9 @@ func (r *Restored) sharedFilesOf(s *graph.Stage, subtask int) (files []snapshot.
 	for _, n := range s.Nodes {
 		if n.Keyed {
 			files = append(files, r.filesWith(n.ID, keygroup.RangeOf(subtask, s.Parallelism, s.MaxParallelism))...)
+		}
+		if op := r.Operator(n.ID); op != nil && op.HasListFiles() {
+			files = append(files, r.listFiles(r.lists.of(op, s.Parallelism)[subtask])...)
 		}
 	}
 	return files
@@ -38,10 +42,14 @@ type sharedFiles struct {
 }
 
 // forgetMissing removes the files that no longer exist from uploads, and returns their names.
-func (s *sharedFiles) forgetMissing(ctx context.Context, uploads *snapshot.Uploads, checkpoint int64, blobs storage.Blobs, dir string) []string {
+func (s *sharedFiles) forgetMissing(ctx context.Context, uploads *snapshot.Uploads, b *stage.Barrier) []string {
+	if b.SharedFilesExist {
+		return nil
+	}
+	blobs, dir := b.Target.Blobs, b.Target.Dir
 	return uploads.Forget(func(name string) bool {
 		name = path.Join(dir, name)
-		names := s.list(ctx, checkpoint, blobs, path.Dir(name))
+		names := s.list(ctx, b.ID, blobs, path.Dir(name))
 		if names == nil || names[name] {
 			return false
 		}

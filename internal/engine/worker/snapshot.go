@@ -64,7 +64,8 @@ func (s *Subtask) writeAndReport(b *stage.Barrier, parts []stage.Part, took time
 	s.reporter.Ack(ack)
 }
 
-// write stores the keyed state of the parts, releases the parts, and returns the acknowledgment.
+// write stores the keyed state and the large operator state of the parts, releases the parts,
+// and returns the acknowledgment.
 func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, parts []stage.Part) (coord.Ack, error) {
 	ack := coord.Ack{Task: t, ID: b.ID}
 	defer release(parts)
@@ -74,7 +75,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	local := s.beginCopy(b) // Also without keyed state, so that the checkpoint replaces the restored files.
 	defer local.Close()
 	groups, ok := keyedGroups(parts)
-	if !ok {
+	if !ok && !hasLargeLists(parts) {
 		return ack, nil
 	}
 	if s.files.isAborted(b.ID) {
@@ -91,7 +92,7 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	share := b.Kind != snapshot.Savepoint
 	if share {
 		s.files.uploads.Forget(func(name string) bool { return s.worker.cfg.LocalCopy.IsLost(path.Join(dir, name)) })
-		if gone := s.worker.shared.forgetMissing(ctx, s.files.uploads, b.ID, blobs, dir); len(gone) > 0 {
+		if gone := s.worker.shared.forgetMissing(ctx, s.files.uploads, b); len(gone) > 0 {
 			s.worker.cfg.Logger.Warn("files of earlier checkpoints were deleted while the job was running: this checkpoint writes their content again, but the earlier checkpoints cannot be restored. Do not delete files in the job's directory by hand",
 				"snapshot", b.ID, "stage", t.Stage, "subtask", t.Subtask, "files", len(gone), "first", gone[0])
 		}
@@ -111,6 +112,10 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	rest, err := storeParts(ctx, b, up, parts, ack.Operators)
 	if err == nil && len(rest) > 0 {
 		err = s.stream(ctx, b.ID, func(ctx context.Context) error { return writeFile(ctx, up, groups, parts, rest, measure) })
+	}
+	if err == nil && hasLargeLists(parts) {
+		release(parts) // A task writes more slowly while its state is frozen.
+		err = s.storeLists(ctx, up, ack.Operators)
 	}
 	if err != nil {
 		s.abandon(b, up)

@@ -110,11 +110,6 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	for _, n := range s.stage.Nodes {
 		op := n.BodyIn(w.cfg.Plan.JSONForm).(stage.Factory).NewOperator()
 		opCtx := s.operatorContext(n, &c)
-		if n.Asynchronous {
-			if err := c.From.restoreCalls(s.stage, opCtx); err != nil {
-				return nil, err
-			}
-		}
 		if src, ok := op.(stage.Source); ok {
 			offerTracking(opCtx, task.Epoch.Feed)
 			src.Join(opCtx)
@@ -158,6 +153,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 			task.Epoch.Others = append(task.Epoch.Others, out.Writer)
 		}
 	}
+	task.BeforeOpen = func() error { return s.restoreLists(c.From) }
 	task.OnOpened = s.opened
 	s.Task = stage.NewTask(task)
 	w.reader.built(c.ID)
@@ -166,6 +162,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 
 // opened implements stage.TaskConfig.OnOpened.
 func (s *Subtask) opened() error {
+	s.releaseLists()
 	s.worker.reader.opened(s.ID)
 	return s.awaitRestores()
 }

@@ -77,6 +77,7 @@ type Worker struct {
 	feedsEventTime map[*graph.Node]bool
 	timeRoutes     timeRoutes
 	shared         sharedFiles
+	lists          snapshot.ListWriter
 	// packer is nil if each file is stored separately.
 	packer *snapshot.Packer
 	// alignment and gates connect the subtasks that have no Peers.
@@ -104,6 +105,7 @@ func New(c Config) (*Worker, error) {
 	w.packer, w.feedsEventTime = newPacker(&c), map[*graph.Node]bool{}
 	w.restores = newRestoreLimit()
 	w.reader = newRestoreReader(&c)
+	w.lists.Incremental = c.Checkpoint.Incremental && c.Checkpoint.Enabled()
 	w.writes = newWriteTurns()
 	w.timeRoutes = newTimeRoutes(c.Plan)
 	if !c.Slot {

@@ -157,6 +157,7 @@ func (f *fixture) startEmbedded() (*embedded.Job, *execution) {
 	f.Helper()
 	j := f.job
 	o := embedded.Options{Parallelism: j.Parallelism, Checkpoint: j.Checkpoint, RestorePath: j.Restore.Path, Schemes: j.Schemes, Logger: j.Logger}
+	o.MaxParallelism = j.MaxParallelism
 	if j.LSM {
 		o.StateBackend = embedded.LSM
 		o.LSMDir = j.LSMDir

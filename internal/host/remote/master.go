@@ -180,6 +180,7 @@ func (m *masterAttempt) masterConfig(blobs storage.Blobs) master.Config {
 		Observe:             func(b storage.Blobs) storage.Blobs { return b },
 		OpenDir:             func(dir string) (storage.Blobs, error) { return m.opener.Open(m.ctx, dir) },
 		ExactSavepointPaths: true, Dispatch: m.carriers.dispatch, Count: m.metrics.count, Logger: m.log,
+		BeforeBarrier: m.checkSharedFiles,
 		OnEvent: func(n coord.Notice) {
 			m.metrics.observe(n)
 			m.carriers.ended(n)

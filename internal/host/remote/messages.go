@@ -13,7 +13,7 @@ import (
 
 // revision numbers the form of the messages and records that the processes of an attempt exchange. Unlike
 // frame.Version and the fingerprint, it is not stored in a jar, so a release may raise it.
-const revision = 2
+const revision = 3
 
 // errMixedReleases is not fatal, because it ends when the installed binary has been replaced on all machines.
 var errMixedReleases = errors.New("the job's processes were built with different releases of Weir: install the same binary on all machines of the cluster")
@@ -121,16 +121,21 @@ type barrier struct {
 	Location           string `json:",omitzero"`
 	Dir                string
 	Carrier, Completed int64
+	SharedFilesExist   bool `json:",omitzero"`
 }
 
 func encodeBarrier(b *stage.Barrier) *barrier {
-	return &barrier{b.ID, b.Kind, b.Native, b.Stop, b.Triggered, b.Target.Location, b.Target.Dir, b.Carrier, b.Completed}
+	return &barrier{
+		b.ID, b.Kind, b.Native, b.Stop, b.Triggered, b.Target.Location, b.Target.Dir,
+		b.Carrier, b.Completed, b.SharedFilesExist,
+	}
 }
 
 // decode returns the barrier without Target.Blobs.
 func (b *barrier) decode() *stage.Barrier {
 	out := &stage.Barrier{ID: b.ID, Kind: b.Kind, Native: b.Native, Stop: b.Stop, Triggered: b.Triggered, Carrier: b.Carrier, Completed: b.Completed}
 	out.Target.Location, out.Target.Dir = b.Location, b.Dir
+	out.SharedFilesExist = b.SharedFilesExist
 	return out
 }
 

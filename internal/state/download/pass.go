@@ -36,6 +36,9 @@ func newPass(s Snapshot, kept *keptFiles, files []snapshot.File) *pass {
 	p := &pass{Snapshot: s, kept: kept, wanted: map[string]*keptFile{}, began: time.Now()}
 	tables, local := kept.reader.tables, localNames(s.Meta)
 	for _, f := range files {
+		if f.IsList() {
+			continue
+		}
 		isTable := tables != nil && tables.Takes(local[f.Name], f.Size)
 		if isTable || !s.isLocal() {
 			p.wanted[f.Name] = &keptFile{File: f, isTable: isTable}
@@ -67,6 +70,10 @@ func localNames(m *snapshot.Metadata) map[string]string {
 
 // read verifies a file, and keeps it if possible.
 func (p *pass) read(ctx context.Context, name string, file snapshot.File) error {
+	if file.IsList() {
+		_, err := p.kept.reader.ListFile(ctx, p.Blobs, name, file)
+		return err
+	}
 	f := p.wanted[file.Name]
 	out := p.kept.create(f)
 	if out == nil {

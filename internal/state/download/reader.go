@@ -7,6 +7,7 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -61,6 +62,8 @@ type Reader struct {
 	turn chan struct{}
 	// kept belongs to the snapshot of the last Download, or is nil.
 	kept atomic.Pointer[keptFiles]
+	// lists maps a listKey to a *heldList.
+	lists sync.Map
 }
 
 // NewReader returns a reader that keeps files in dir. tables may be nil. It does not touch the disk.
@@ -120,6 +123,7 @@ func (r *Reader) IsLocal(blobs storage.Blobs, dir string, files []snapshot.File)
 
 // Release deletes the kept files. The results of Open remain usable.
 func (r *Reader) Release() {
+	r.lists.Clear()
 	if kept := r.kept.Load(); kept != nil {
 		kept.discard(nil)
 	}

@@ -8,6 +8,7 @@
 // state of one operator. A delta is a data file with only the keys that have changed; it
 // may hold a patch instead of a large map. Checkpoints can share files, which are stored in
 // SharedDir. Small data files of a checkpoint may be stored together as a pack (see Packer).
+// Large operator state is in list files (see ListWriter), which Load does not read.
 //
 // # Invariants
 //

@@ -41,10 +41,13 @@ func EncodeMetadata(m *Metadata) ([]byte, error) {
 	return fmt.Appendf(b, "%s%08x\n", crcLine, checksum(b)), nil
 }
 
-// version returns the lowest format version that is safe for m. It is 4 with packs, 3 if older
-// readers would miss files, and 2 if a version 1 reader would mistake a state for an even-split list
+// version returns the lowest format version that is safe for m. It is 5 with list files, 4 with packs,
+// 3 if older readers would miss files, and 2 if a version 1 reader would mistake a state for an even-split list
 // or for per-key state.
 func (m *Metadata) version() int {
+	if slices.ContainsFunc(m.Files, File.IsList) {
+		return 5
+	}
 	if slices.ContainsFunc(m.Files, func(f File) bool { return f.Pack != "" }) {
 		return 4
 	}

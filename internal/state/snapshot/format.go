@@ -16,7 +16,7 @@ const Version = 3
 
 // MetadataVersion is the newest format version of _metadata. Metadata that needs none of its
 // features is written as a lower version, which earlier releases can read.
-const MetadataVersion = 4
+const MetadataVersion = 5
 
 // Compression selects how a writer compresses chunks. A chunk that does not shrink is always stored
 // uncompressed. The values are part of the stored format.

@@ -80,7 +80,7 @@ type Outside struct {
 	CRC uint32 `json:"crc32c"`
 }
 
-// File is a data file, written by one subtask.
+// File is a data file, a list file or a file of a backend, written by one subtask.
 type File struct {
 	// Name is relative to the directory of _metadata. It is either the name of a file in that
 	// directory or a SharedName.
@@ -92,6 +92,8 @@ type File struct {
 	// that file, which is in the directory of Name.
 	Pack   string `json:"pack,omitempty"`
 	Offset int64  `json:"offset,omitempty"`
+	// Digest is the hexadecimal SHA-256 of a list file, by which writers recognize equal content. Other files have none.
+	Digest string `json:"sha256,omitempty"`
 }
 
 // Operator is one operator's part of a snapshot.
@@ -100,6 +102,8 @@ type Operator struct {
 	Kind           string `json:"kind"`
 	Parallelism    int    `json:"parallelism"`
 	MaxParallelism int    `json:"max_parallelism,omitempty"`
+	// RegroupedFrom is the max parallelism with which the subtasks ran, if their keys have since been regrouped, or 0.
+	RegroupedFrom int `json:"regrouped_from,omitempty"`
 	// KeyFormat is the format of the operator's keys, or nil if it has no keyed state.
 	KeyFormat *codec.Format `json:"key_format,omitempty"`
 	// States lists the keyed states with their formats.
@@ -279,6 +283,8 @@ type ListState struct {
 	// Key is the format of the keys of a BroadcastMap.
 	Key   codec.Format `json:"key_format,omitzero"`
 	Items [][]byte     `json:"items"`
+	// Files holds the items of a large state, in order. Items is then empty.
+	Files []ListFile `json:"files,omitempty"`
 }
 
 // Committable is the data that a sink's committer needs to commit the output of one subtask for one

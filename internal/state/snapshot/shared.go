@@ -52,7 +52,7 @@ func checkFileName(name string) error {
 
 // check validates the file names in m and every subtask's references to them.
 func (m *Metadata) check() error {
-	files := make(map[string]bool, len(m.Files))
+	files := make(map[string]File, len(m.Files))
 	native := m.nativeFiles()
 	for _, f := range m.Files {
 		if err := cmp.Or(checkFileName(f.Name), f.checkPack()); err != nil {
@@ -61,10 +61,10 @@ func (m *Metadata) check() error {
 		if f.Pack != "" && native[f.Name] {
 			return malformed("backend file %q is in a pack", f.Name)
 		}
-		if files[f.Name] {
+		if _, ok := files[f.Name]; ok {
 			return malformed("data file %q is listed twice", f.Name)
 		}
-		files[f.Name] = true
+		files[f.Name] = f
 	}
 	for i := range m.Operators {
 		for j := range m.Operators[i].Subtasks {
@@ -76,7 +76,7 @@ func (m *Metadata) check() error {
 	return nil
 }
 
-func (s *Subtask) check(files map[string]bool) error {
+func (s *Subtask) check(files map[string]File) error {
 	switch {
 	case s.File == "" && len(s.Deltas) > 0:
 		return malformed("it lists deltas (increments) but no base file")
@@ -84,8 +84,13 @@ func (s *Subtask) check(files map[string]bool) error {
 		return malformed("it lists both a data file and backend files")
 	}
 	for _, name := range s.DataFiles() {
-		if !files[name] {
+		if f, ok := files[name]; !ok || f.IsList() {
 			return malformed("file %q is not among the snapshot's files", name)
+		}
+	}
+	for i := range s.Lists {
+		if err := s.Lists[i].check(files); err != nil {
+			return err
 		}
 	}
 	if s.Native == nil {
@@ -105,7 +110,7 @@ func (s *Subtask) check(files map[string]bool) error {
 	return nil
 }
 
-// DataFiles returns the names of the subtask's files: File and its deltas, or the backend's files.
+// DataFiles returns the names of the files with keyed state: File and its deltas, or the backend's files.
 func (s *Subtask) DataFiles() []string {
 	var names []string
 	if s.File != "" {

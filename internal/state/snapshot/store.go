@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -130,18 +131,26 @@ func load(ctx context.Context, blobs storage.Blobs, dir string) (*Metadata, erro
 	})
 }
 
-// moveOut returns a copy of m without its large byte fields, and a blob that holds those fields. m
-// is not modified.
+// moveOut returns a copy of m without its large byte fields, and a blob that holds those fields. Equal
+// fields, such as the copies of a broadcast state, share their bytes. m is not modified.
 func moveOut(m *Metadata) (*Metadata, []byte) {
 	var blob []byte
 	var outside []Outside
+	byChecksum := map[uint32]Outside{}
 	out := m.clone()
 	out.byteFields(func(field string, b *[]byte) {
 		if len(*b) <= maxInline {
 			return
 		}
-		outside = append(outside, Outside{Field: field, Offset: int64(len(blob)), Size: int64(len(*b)), CRC: checksum(*b)})
-		blob = append(blob, *b...)
+		sum := checksum(*b)
+		o := byChecksum[sum]
+		if !bytes.Equal(*b, blob[o.Offset:][:o.Size]) {
+			o = Outside{Offset: int64(len(blob)), Size: int64(len(*b)), CRC: sum}
+			byChecksum[sum] = o
+			blob = append(blob, *b...)
+		}
+		o.Field = field
+		outside = append(outside, o)
 		*b = nil
 	})
 	// The name includes the checksum, so that a second Store into the directory cannot replace the
@@ -161,18 +170,31 @@ func (m *Metadata) moveIn(ctx context.Context, limit int, read func(context.Cont
 	}
 	fields := map[string]*[]byte{}
 	m.byteFields(func(field string, b *[]byte) { fields[field] = b })
+	// Of the fields that share a range, only the first is read.
+	rangeOf := func(o Outside) Outside { return Outside{File: o.File, Offset: o.Offset, Size: o.Size, CRC: o.CRC} }
+	first, contents := map[Outside]string{}, map[Outside][]byte{}
+	for _, o := range slices.Backward(m.Outside) {
+		first[rangeOf(o)] = o.Field
+	}
 	var errs []error
 	_ = concurrent.InOrder(ctx, concurrent.Window[Outside]{Items: limit}, m.Outside,
 		func(ctx context.Context, o Outside) ([]byte, error) {
 			if fields[o.Field] == nil || storage.CheckName(o.File) != nil || path.Base(o.File) != o.File {
 				return nil, malformed("invalid entry in outside: field %q in file %q", o.Field, o.File)
 			}
+			if first[rangeOf(o)] != o.Field {
+				return nil, nil
+			}
 			return read(ctx, o)
 		},
 		func(o Outside, content []byte, err error) error {
 			errs = append(errs, err)
-			if err == nil {
-				*fields[o.Field] = content
+			switch {
+			case err != nil:
+			case first[rangeOf(o)] == o.Field:
+				*fields[o.Field], contents[rangeOf(o)] = content, content
+			default:
+				*fields[o.Field] = bytes.Clone(contents[rangeOf(o)])
 			}
 			return nil
 		})

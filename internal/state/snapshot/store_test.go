@@ -128,7 +128,7 @@ func TestLoadRefuses(t *testing.T) {
 		"json":        {withCRC("{}\n"), ErrNotSnapshot},
 		"flink":       {"\x00\x00\x00\x04some other engine's metadata", ErrNotSnapshot},
 		"no checksum": {"{\n  \"format_version\": 1\n}\n", ErrTruncated},
-		"newer":       {withCRC("{\n  \"format_version\": 5\n}\n"), ErrNewer},
+		"newer":       {withCRC("{\n  \"format_version\": 99\n}\n"), ErrNewer},
 		"zero":        {withCRC("{\n  \"format_version\": 0\n}\n"), ErrMalformed},
 		"wrong type":  {withCRC("{\n  \"format_version\": 1, \"job\": 5\n}\n"), ErrMalformed},
 		"outside":     {withCRC(`{"format_version": 1, "outside": [{"field": "/operators/0/enumerator", "file": "x"}]}` + "\n"), ErrMalformed},

@@ -183,8 +183,17 @@ func (u *Upload) PutExclusive(ctx context.Context, write func(io.Writer) error) 
 	return u.put(ctx, u.newName(false), write)
 }
 
-// put stores a file under a name that is relative to the snapshot's directory.
+// put stores a file and adds it to the snapshot.
 func (u *Upload) put(ctx context.Context, name string, write func(io.Writer) error) (File, error) {
+	f, err := u.write(ctx, name, write)
+	if err == nil {
+		u.add(f, f.Size)
+	}
+	return f, err
+}
+
+// write stores a file under a name that is relative to the snapshot's directory.
+func (u *Upload) write(ctx context.Context, name string, write func(io.Writer) error) (File, error) {
 	at := path.Join(u.dir, name)
 	out := &summingWriter{}
 	u.willWrite(at)
@@ -200,9 +209,7 @@ func (u *Upload) put(ctx context.Context, name string, write func(io.Writer) err
 		}
 		return File{}, fmt.Errorf("%s: %w", at, err)
 	}
-	f := File{Name: name, Size: out.size, CRC: out.sum}
-	u.add(f, f.Size)
-	return f, nil
+	return File{Name: name, Size: out.size, CRC: out.sum}, nil
 }
 
 // willWrite notes a file for Abandon. The file may exist even if its write fails.

@@ -82,7 +82,7 @@ func VerifyEach(ctx context.Context, blobs storage.Blobs, dir string, m *Metadat
 		func(ctx context.Context, f File) (*FileReader, error) {
 			// Verify the checksum first, because a corrupt file can claim any footer size.
 			name := path.Join(Dir(dir), f.Name)
-			if err := read(ctx, name, f); err != nil || native[f.Name] {
+			if err := read(ctx, name, f); err != nil || native[f.Name] || f.IsList() {
 				return nil, err
 			}
 			return OpenFile(ctx, blobs, name, f)
