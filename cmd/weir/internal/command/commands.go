@@ -47,6 +47,7 @@ func commands() []command {
 		{"inspect", []operand{path("PATH")}, "[--state S]", "show a snapshot, or the entries of one state", (*Program).inspect},
 		{"diff", []operand{path("PATH"), path("PATH")}, "", "compare two snapshots", (*Program).diff},
 		{"verify", []operand{{text: "PATH...", isPath: true, repeats: true}}, "", "check whole snapshots for corruption", (*Program).verify},
+		{"regroup", []operand{path("PATH"), path("DIR")}, "", "copy a snapshot with another max parallelism", (*Program).regroup},
 		{"check", []operand{path("PROGRAM")}, "-s PATH", "check that a job can restore a snapshot", (*Program).check},
 		{"kafka-transactions", nil, "", "work on the open Kafka transactions of jobs", (*Program).transactions},
 		{"kafka-transactions list", nil, "", "list transactions and what each waits for", nil},
