@@ -25,6 +25,7 @@
 #   namespaces        each TaskManager in its own network namespace, named in
 #                     DIR/PROCESS/namespace. The cluster listens on a private bridge, except
 #                     for the REST API. Needs root and iproute2. Partitions need this option
+#   slots=N           N slots in each TaskManager
 #   application=JAR   an application cluster that runs JAR
 #   argument=WORD     a program argument of that JAR; may be given several times
 #
@@ -231,6 +232,7 @@ start() { # DIR [PORT] [OPTION...]
       adaptive) adaptive=1 ;;
       namespaces) namespaces=1 ;;
       argument=*) arguments+=("${option#*=}") ;;
+      slots=[1-9] | slots=[1-9][0-9]) slots=${option#*=} ;;
       application=*)
         [ -f "${option#*=}" ] || fail "there is no file ${option#*=}"
         application=$(full "$(dirname "${option#*=}")")/$(basename "${option#*=}")

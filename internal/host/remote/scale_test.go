@@ -2,6 +2,7 @@ package remote_test
 
 import (
 	"flag"
+	"fmt"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -20,7 +21,10 @@ var scale = flag.Int("scale", 0, "parallelism of TestScale, which logs what a jo
 
 var scaleInterval = flag.Duration("watermark-interval", 200*time.Millisecond, "watermark interval of TestScale")
 
-// TestScale runs a source and a keyed count with a chained sink. It asserts only the output.
+var scaleTable = flag.Int64("table-kb", 1000, "size of the broadcast table of TestScale")
+
+// TestScale runs a source, a lookup in a broadcast table, and five shuffles with keyed state and incremental
+// checkpoints. It asserts the output, and that a checkpoint costs the master and the storage a fixed amount per subtask.
 func TestScale(t *testing.T) {
 	if *scale == 0 {
 		t.Skip("needs -scale")
@@ -31,16 +35,21 @@ func TestScale(t *testing.T) {
 	in.splits = *scale
 	var counted atomic.Int64
 	f.build(func(j *stream.Job) stream.Stream[record] {
-		spread := stream.Map(read(j, "in", in), func(r record) record {
+		spread := stream.Map(lookUpInTable(j, read(j, "in", in), *scaleTable), func(r record) record {
 			r.Key = r.Index % step
 			return r
 		})
+		for i := range int64(4) {
+			keyed := stream.KeyBy(spread, func(r record) int64 { return r.Key + (i+1)*step })
+			spread = stream.Reduce(keyed, fmt.Sprint("step", i), func(_, b record) record { return b })
+		}
 		return stream.Map(count(spread), func(r record) record {
 			counted.Add(1)
 			return r
 		})
 	})
 	f.job.Parallelism, f.job.Checkpoint.Interval, f.job.BufferTimeout, f.job.WatermarkInterval = *scale, 0, 0, *scaleInterval
+	f.job.Checkpoint.Incremental = true
 	var cut atomic.Bool
 	f.host.Restarts = 1
 	f.host.Inject = func(testhost.Event) testhost.Fault {
@@ -71,6 +80,7 @@ func TestScale(t *testing.T) {
 	})
 	m.measure("checkpoint", e.checkpoint)
 	m.measure("no records", func() { backoff.Sleep(f.ctx, 10*time.Second) })
+	m.wantLinearCheckpoint()
 	m.logSizes()
 	m.measure("restart and first checkpoint", func() {
 		cut.Store(true)
@@ -92,7 +102,7 @@ type meter struct {
 	before testhost.Traffic
 }
 
-func (m *meter) measure(phase string, run func()) {
+func (m *meter) measure(phase string, run func()) (master testhost.Volume, requests map[string]int) {
 	began := time.Now()
 	run()
 	took, now := time.Since(began), m.Traffic()
@@ -100,10 +110,27 @@ func (m *meter) measure(phase string, run func()) {
 		return testhost.Volume{Frames: now.Frames - before.Frames, Bytes: now.Bytes - before.Bytes}
 	}
 	elements := func(k stage.Kind) testhost.Volume { return since(now.Elements[k], m.before.Elements[k]) }
+	to, from := since(now.ToMaster, m.before.ToMaster), since(now.ToSubtasks, m.before.ToSubtasks)
+	requests = m.checkpoints.takeRequests()
 	m.Logf("%s, %v\nto the master %+v, from the master %+v\ndata %+v, watermarks %+v, barriers %+v\nstorage %v",
-		phase, took.Round(time.Millisecond), since(now.ToMaster, m.before.ToMaster), since(now.ToSubtasks, m.before.ToSubtasks),
-		elements(stage.Data), elements(stage.Watermark), elements(stage.CheckpointBarrier), m.checkpoints.takeRequests())
+		phase, took.Round(time.Millisecond), to, from,
+		elements(stage.Data), elements(stage.Watermark), elements(stage.CheckpointBarrier), requests)
 	m.before = now
+	return testhost.Volume{Frames: to.Frames + from.Frames, Bytes: to.Bytes + from.Bytes}, requests
+}
+
+// wantLinearCheckpoint bounds the costs of a checkpoint without changes. The margin covers the reports of a slow run,
+// but from parallelism 32 on not a message for each channel.
+func (m *meter) wantLinearCheckpoint() {
+	const stages, framesEach, bytesEach, listings = 8, 16, 16 << 10, 8
+	master, requests := m.measure("checkpoint without changes", m.checkpoint)
+	subtasks := stages * int64(*scale)
+	if master.Frames > framesEach*subtasks || master.Bytes > bytesEach*subtasks {
+		m.Errorf("%+v have passed the master for %d subtasks", master, subtasks)
+	}
+	if requests["list"] > listings || requests["put"] > *scale {
+		m.Errorf("the requests to the storage are %v", requests)
+	}
 }
 
 func (m *meter) logSizes() {

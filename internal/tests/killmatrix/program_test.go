@@ -37,6 +37,8 @@ type program struct {
 	problem string
 	// tables, if not empty, selects the job with tables, which reads the files in this directory.
 	tables string
+	// broadcast, if not 0, selects a job with a broadcast table of this many rows.
+	broadcast int64
 }
 
 // main does not return.
@@ -71,6 +73,7 @@ func (p *program) define(f *flag.FlagSet) {
 	f.Float64Var(&p.badRate, "bad-rate", 0, "run a job with bad records at this rate instead")
 	f.StringVar(&p.problem, "problem", "", "run a job with this problem instead")
 	f.StringVar(&p.tables, "tables", "", "run a job with tables on this directory instead")
+	f.Int64Var(&p.broadcast, "broadcast", 0, "run a job with a broadcast table of this many rows instead")
 	f.Int64Var(&p.bulk, "bulk", 0, "run a job that stores this many keys instead")
 	f.StringVar(&p.filled, "filled", "", "file to create when all keys are stored")
 }
@@ -88,6 +91,10 @@ func (p *program) build(s *stream.Job) {
 	}
 	if p.tables != "" {
 		buildTables(s, p.tables)
+		return
+	}
+	if p.broadcast != 0 {
+		buildBroadcast(s, p.broadcast)
 		return
 	}
 	if p.badRate != 0 {
