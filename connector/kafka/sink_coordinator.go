@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -12,21 +13,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/twophase"
+	"github.com/weirstream/weir/internal/base/concurrent"
 )
 
 // coordinator implements twophase.Coordinator. It commits the transactions that checkpoints list,
 // and aborts open transactions that no snapshot needs.
 type coordinator struct {
-	ctx       connector.CommitterContext
-	config    *sinkConfig
+	ctx    connector.CommitterContext
+	config *sinkConfig
+	lanes  *txnLanes
+	// txnClient is the client of the first lane. It also serves the calls that overlap with no other.
 	txnClient *txnClient
+
+	mu sync.Mutex
 	// committed holds the transactions that the current call of confirmingCommitter.Commit has committed.
 	committed []Transaction
 }
 
 func newCoordinator(ctx connector.CommitterContext, c *sinkConfig) (*coordinator, error) {
-	return &coordinator{ctx: ctx, config: c, txnClient: newTxnClient(&c.Config)}, nil
+	lanes := newTxnLanes(&c.Config)
+	return &coordinator{ctx: ctx, config: c, lanes: lanes, txnClient: lanes[0].client}, nil
 }
+
+// Concurrency lets package twophase commit, inspect or abort several transactions at once.
+func (c *coordinator) Concurrency() concurrent.Limit { return concurrentTransactions }
 
 // Commit calls RecoverAndCommit, so that normal operation and recovery share one code path.
 func (c *coordinator) Commit(ctx context.Context, t Transaction) error {
@@ -34,11 +44,15 @@ func (c *coordinator) Commit(ctx context.Context, t Transaction) error {
 }
 
 func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error {
-	err := c.txnClient.commit(ctx, t, func(age time.Duration, err error) {
+	txns, release := c.lanes.acquire(t)
+	defer release()
+	err := txns.commit(ctx, t, func(age time.Duration, err error) {
 		c.ctx.Logger().Warn("a transaction is still waiting for its commit because the brokers do not confirm it; if its timeout expires, the brokers abort it and its data is lost",
 			"transaction", t.ID, "age", age, "kafka.TransactionTimeout", t.Timeout, "error", err)
 	})
 	if err == nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
 		c.committed = append(c.committed, t)
 	}
 	return err
@@ -46,9 +60,11 @@ func (c *coordinator) RecoverAndCommit(ctx context.Context, t Transaction) error
 
 // Inspect implements twophase.Inspector.
 func (c *coordinator) Inspect(ctx context.Context, t Transaction) error {
+	txns, release := c.lanes.acquire(t)
+	defer release()
 	ctx, cancel := c.config.WithStartTimeout(ctx)
 	defer cancel()
-	return c.txnClient.inspect(ctx, t)
+	return txns.inspect(ctx, t)
 }
 
 // Open lists the open transactions of the lineages, regardless of their prefix.
@@ -71,9 +87,11 @@ func (c *coordinator) Open(ctx context.Context, lineages []string) ([]twophase.O
 // RecoverAndAbort aborts a transaction that Open has listed. Fencing and aborting each wait up to
 // the StartTimeout.
 func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error {
+	txns, release := c.lanes.acquire(t)
+	defer release()
 	// With the second protocol, the abort raises the epoch and thereby fences the writer.
 	if t.EndTxn < endTxnV2 {
-		err := c.fence(ctx, t.ID)
+		err := c.fence(ctx, txns, t.ID)
 		if err == nil {
 			return nil
 		}
@@ -84,7 +102,7 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 	}
 	ctx, cancel := c.config.WithStartTimeout(ctx)
 	defer cancel()
-	return c.txnClient.abort(ctx, t)
+	return txns.abort(ctx, t)
 }
 
 // fence initializes the id of an open transaction, which aborts the transaction under a new epoch.
@@ -95,10 +113,10 @@ func (c *coordinator) RecoverAndAbort(ctx context.Context, t Transaction) error 
 // Initializing the id destroys no information that is still needed. The id belongs to an earlier
 // attempt, the transactions in that attempt's snapshot are resolved by now, and an id with an open
 // transaction no longer shows the outcome of its earlier transactions.
-func (c *coordinator) fence(ctx context.Context, id string) error {
+func (c *coordinator) fence(ctx context.Context, txns *txnClient, id string) error {
 	ctx, cancel := c.config.WithStartTimeout(ctx)
 	defer cancel()
-	cl, err := c.txnClient.client(ctx, endTxnV1)
+	cl, err := txns.client(ctx, endTxnV1)
 	if err != nil {
 		return err
 	}
@@ -106,7 +124,7 @@ func (c *coordinator) fence(ctx context.Context, id string) error {
 	req.TransactionalID, req.TransactionTimeoutMillis = &id, int32(c.config.timeout.Milliseconds())
 	// Do not send the known id and epoch: the old writer could then reclaim the transactional id.
 	req.ProducerID, req.ProducerEpoch = noIdentity.id, noIdentity.epoch
-	return c.txnClient.retryRequest(ctx, "fencing a Kafka producer", func(ctx context.Context) error {
+	return txns.retryRequest(ctx, "fencing a Kafka producer", func(ctx context.Context) error {
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
 			return err
@@ -116,7 +134,7 @@ func (c *coordinator) fence(ctx context.Context, id string) error {
 }
 
 func (c *coordinator) Close() error {
-	c.txnClient.close()
+	c.lanes.close()
 	return nil
 }
 

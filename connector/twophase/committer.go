@@ -6,13 +6,21 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/encoding/varint"
 )
+
+// concurrentCoordinator is a Coordinator of one of Weir's own connectors, whose methods for single transactions are
+// safe for concurrent use.
+type concurrentCoordinator interface {
+	Concurrency() concurrent.Limit
+}
 
 // committer adapts a Coordinator to connector.Committer.
 type committer[C any] struct {
@@ -20,25 +28,32 @@ type committer[C any] struct {
 	coordinator Coordinator[C]
 }
 
+// limit returns the number of calls that the coordinator takes at once. With 1, they run on the caller's goroutine.
+func (c *committer[C]) limit() int {
+	if coordinator, ok := c.coordinator.(concurrentCoordinator); ok {
+		return int(coordinator.Concurrency())
+	}
+	return 1
+}
+
 func (c *committer[C]) Commit(ctx context.Context, committables []Committable[C]) error {
-	var failed []error
-	for i, t := range committables {
+	attempt := c.ctx.Attempt()
+	return c.forEach(ctx, committables, func(ctx context.Context, t Committable[C]) error {
 		commit := c.coordinator.Commit
-		if t.Attempt != c.ctx.Attempt() {
+		if t.Attempt != attempt {
 			commit = c.coordinator.RecoverAndCommit
 		}
 		killpoint.Reach("commit.send")
-		if err := commit(ctx, t.Txn); err != nil {
-			err = fmt.Errorf("commit of checkpoint %d, written by attempt %d: %w", t.Checkpoint, t.Attempt, err)
-			failed = append(failed, &connector.CommitError{Index: i, Err: err})
-			if !isLostOrUnknown(err) {
-				break
-			}
+		err := commit(ctx, t.Txn)
+		if err == nil || isLostOrUnknown(err) {
+			killpoint.Reach("commit.sent")
+			connector.ReportProgress(ctx)
 		}
-		killpoint.Reach("commit.sent")
-		connector.ReportProgress(ctx)
-	}
-	return errors.Join(failed...)
+		if err != nil {
+			return fmt.Errorf("commit of checkpoint %d, written by attempt %d: %w", t.Checkpoint, t.Attempt, err)
+		}
+		return nil
+	})
 }
 
 // Inspect implements connector.Inspector.
@@ -47,18 +62,45 @@ func (c *committer[C]) Inspect(ctx context.Context, committables []Committable[C
 	if !ok {
 		return nil
 	}
-	var failed []error
-	for i, t := range committables {
-		err := inspector.Inspect(ctx, t.Txn)
-		if err == nil {
-			continue
+	return c.forEach(ctx, committables, func(ctx context.Context, t Committable[C]) error {
+		if err := inspector.Inspect(ctx, t.Txn); err != nil {
+			return fmt.Errorf("checkpoint %d, written by attempt %d: %w", t.Checkpoint, t.Attempt, err)
 		}
-		failed = append(failed, &connector.CommitError{Index: i, Err: fmt.Errorf("checkpoint %d, written by attempt %d: %w", t.Checkpoint, t.Attempt, err)})
-		if !isLostOrUnknown(err) {
-			break
+		return nil
+	})
+}
+
+// forEach calls fn for each committable. The calls for one checkpoint may overlap, and all of them return before
+// the first call for the next checkpoint. It continues after errors that are the final outcome of one transaction.
+func (c *committer[C]) forEach(
+	ctx context.Context, committables []Committable[C], fn func(context.Context, Committable[C]) error,
+) error {
+	outcomes := make([]error, len(committables))
+	for _, indexes := range byCheckpoint(committables) {
+		err := concurrent.Each(ctx, c.limit(), indexes, func(ctx context.Context, i int) error {
+			if err := fn(ctx, committables[i]); isLostOrUnknown(err) {
+				outcomes[i] = &connector.CommitError{Index: i, Err: err}
+			} else if err != nil {
+				return &connector.CommitError{Index: i, Err: err}
+			}
+			return nil
+		})
+		if err != nil {
+			return errors.Join(append(outcomes, err)...)
 		}
 	}
-	return errors.Join(failed...)
+	return errors.Join(outcomes...)
+}
+
+// byCheckpoint divides the indexes of the committables into runs that belong to one checkpoint.
+func byCheckpoint[C any](committables []Committable[C]) (runs [][]int) {
+	for i, t := range committables {
+		if i == 0 || t.Checkpoint != committables[i-1].Checkpoint || t.Attempt != committables[i-1].Attempt {
+			runs = append(runs, nil)
+		}
+		runs[len(runs)-1] = append(runs[len(runs)-1], i)
+	}
+	return runs
 }
 
 // isLostOrUnknown reports whether err is the final outcome of one transaction. Such an error does
@@ -82,20 +124,21 @@ func (c *committer[C]) Sweep(ctx context.Context, stillNewest func() error) erro
 		return err
 	}
 	killpoint.Reach("sweep.reread")
-	for _, t := range open {
-		if !c.earlier(t.Name) {
-			continue
-		}
+	left := slices.DeleteFunc(slices.Clone(open), func(t Open[C]) bool { return !c.earlier(t.Name) })
+	var reporting sync.Mutex
+	return concurrent.Each(ctx, c.limit(), left, func(ctx context.Context, t Open[C]) error {
 		killpoint.Reach("sweep.abort")
 		if err := c.coordinator.RecoverAndAbort(ctx, t.Txn); err != nil {
 			return fmt.Errorf("abort transaction %s of attempt %d: %w", t.Name, t.Name.Attempt, err)
 		}
 		killpoint.Reach("sweep.aborted")
+		reporting.Lock()
+		defer reporting.Unlock()
 		owner := c.contextOf(t.Name.Operator)
 		owner.Logger().Info("aborted a transaction that an earlier attempt left open", "transaction", t.Name.String())
 		owner.Count("transactionsAborted", 1)
-	}
-	return nil
+		return nil
+	})
 }
 
 // contextOf returns the context that logs and counts for a sink. A sweep aborts the transactions of all
