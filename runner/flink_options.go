@@ -209,7 +209,7 @@ func (j *job) flinkSettings() (map[string]string, error) {
 	decimal := func(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 	s := map[string]string{
 		config.BufferTimeout: millis(j.duration(config.BufferTimeout)),
-		// Weir's own timeout must expire first.
+		// Weir's own timeout must expire first. JobPlan.java knows the factor.
 		config.CheckpointTimeout: millis(3 * min(j.checkpoints().Timeout, math.MaxInt64/3)),
 		config.RestartType:       config.RestartNone,
 	}

@@ -5,6 +5,7 @@ import java.io.InputStream;
 import java.io.InputStreamReader;
 import java.io.Serializable;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
@@ -127,6 +128,11 @@ record JobPlan(Properties properties) implements Serializable {
             }
         }
         return settings;
+    }
+
+    /** Returns Weir's checkpoint timeout. The plan gives Flink three times as much. */
+    Duration checkpointTimeout() {
+        return TimeUtils.parseDuration(text(FLINK_PREFIX + "execution.checkpointing.timeout")).dividedBy(3);
     }
 
     long bufferTimeoutNanos() {

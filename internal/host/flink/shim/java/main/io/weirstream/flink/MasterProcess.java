@@ -4,10 +4,11 @@ import java.io.IOException;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 
 /**
- * The master of one attempt. A writer thread owns the process and its reader thread, so no method
- * blocks the JobManager. It is safe for concurrent use.
+ * The master of one attempt. A writer thread owns the process and its other threads, so no method
+ * blocks the JobManager. A master that stays silent fails. It is safe for concurrent use.
  */
 final class MasterProcess {
     /** Receives what the master sends. Its methods may still be called after close. */
@@ -21,6 +22,7 @@ final class MasterProcess {
     private final Listener listener;
     private final BlockingQueue<Frame> outbox = new LinkedBlockingQueue<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
+    private final Silence silence;
     private final Thread writer;
     private volatile Child child;
     private volatile boolean closed;
@@ -29,6 +31,7 @@ final class MasterProcess {
     MasterProcess(JobPlan plan, Listener listener, CompletableFuture<Void> previous) {
         this.plan = plan;
         this.listener = listener;
+        silence = new Silence(plan.checkpointTimeout());
         writer = new Thread(() -> run(previous), "Weir master writer");
         writer.setDaemon(true);
         writer.start();
@@ -68,8 +71,29 @@ final class MasterProcess {
                 Thread reader = new Thread(() -> read(connection), "Weir master reader");
                 reader.setDaemon(true);
                 reader.start();
-                write(connection);
+                // The writer cannot keep the deadline, because it blocks once a frozen master's socket is full.
+                Thread watcher = new Thread(this::watch, "Weir master watcher");
+                watcher.setDaemon(true);
+                watcher.start();
+                try {
+                    write(connection);
+                } finally {
+                    watcher.interrupt();
+                }
             }
+        }
+    }
+
+    private void watch() {
+        try {
+            while (true) {
+                TimeUnit.SECONDS.sleep(1);
+                silence.tick();
+            }
+        } catch (WeirFailure e) {
+            listener.failed(this, e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // The master has been closed.
         }
     }
 
@@ -87,7 +111,9 @@ final class MasterProcess {
     private void read(Connection connection) {
         try {
             while (true) {
-                listener.received(this, connection.read());
+                Frame frame = connection.read();
+                silence.heard();
+                listener.received(this, frame);
             }
         } catch (IOException e) {
             if (!closed) {

@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -65,6 +66,25 @@ final class ShimTest {
         out.write(new Frame(Frame.ELEMENT, element));
         out.write(Frame.of(Frame.FINISHED));
         equal(golden, written.bytes());
+    }
+
+    void testSilenceLastsAtLeastTheCheckpointTimeout() throws Exception {
+        for (Map.Entry<Integer, Integer> limit : Map.of(1_000, 30, 60_500, 61, 600_000, 600).entrySet()) {
+            Silence silence = new Silence(Duration.ofMillis(limit.getKey()));
+            for (int frames = 0; frames < 3; frames++) {
+                silence.heard();
+                for (int i = 0; i < limit.getValue(); i++) {
+                    silence.tick();
+                }
+            }
+            fails(
+                    WeirFailure.class,
+                    "nothing for " + limit.getValue() + " s",
+                    () -> {
+                        silence.tick();
+                        return null;
+                    });
+        }
     }
 
     void testFrameLargerThanTheBuffers() throws Exception {
