@@ -10,6 +10,10 @@
 // runs one subtask for each stage of its vertex. These subtasks share the credit, the control messages and
 // the carriers, but each has its own goroutine, queues and grants.
 //
+// A stage that assigns event time keeps the parallelism of its producer, whatever the host gives its vertex. The tasks
+// take its subtasks in turn: of three subtasks, two tasks run two and one, and the last of four tasks runs none.
+// An element names the task of its consumer. The edge and the producer then identify the subtask.
+//
 // # An attempt
 //
 //  1. When all tasks are connected, the master recovers the job. It reads no keyed state: the workers
@@ -32,9 +36,16 @@
 //
 // The host's buffers can hold minutes of work for a slow function, and a barrier waits behind that
 // work. Each consumer therefore grants its channels about one second of work, in records, and the
-// master forwards the grants to the producers. A fast consumer grants unlimited windows once. The host
-// holds back the commands for a subtask until the carrier has passed that subtask, so a producer that
-// expects a barrier continues without grants, at the last rate.
+// master forwards the grants to the producers. A grant also has a rate, at which the producer refills that window
+// by itself. What a consumer sends depends on its state:
+//
+//   - One that keeps up sends a grant only if the traffic outgrows the rate, or if its own capacity changes.
+//   - One that is behind confirms each quarter of a window. The rate applies only when these grants fail to arrive.
+//   - One that is stuck withdraws the rate.
+//   - A fast one grants unlimited windows once.
+//
+// The host holds back the commands for a subtask until the carrier has passed that subtask, so a producer that
+// expects a barrier continues even without a rate.
 //
 // The wait for a grant does not count as work. Instead, a grant states what the consumer could take, and the
 // producer admits no more input than it can pass on. The windows of a deep job therefore grow together.

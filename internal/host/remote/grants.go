@@ -22,10 +22,16 @@ const (
 )
 
 // grant is a consumer's permission for one channel: the producer may begin a step while it has sent
-// fewer than Consumed+Window records, in batches of at most Batch records. It replaces earlier grants.
+// fewer than Consumed+Window records, in batches of at most Batch records. That limit then advances at Rate,
+// but never beyond one Window of room. A grant holds until the next grant replaces it.
 type grant struct {
 	Edge, From, To          int
 	Consumed, Window, Batch int64
+	// Rate is in records per minute.
+	Rate int64
+	// Behind is true unless the consumer keeps up with its input. It then confirms the records that it consumes, so
+	// Rate applies only if no further grant arrives within the horizon.
+	Behind bool
 	// Rejoined is the value for stage.Channel.Rejoined.
 	Rejoined int64
 	// Spare is the number of records that the consumer could take beyond Window, which grows only gradually.
@@ -35,28 +41,34 @@ type grant struct {
 	Slow bool
 }
 
-// grantList is encoded as varints in Base64. A wide edge has several grants per channel and second, which
-// would overload the master as JSON objects.
+// grantList is encoded as varints in Base64. Under back-pressure, a wide edge has several grants per channel and
+// second, which would overload the master as JSON objects.
 type grantList []grant
 
 func (l grantList) MarshalText() ([]byte, error) {
 	var data []byte
 	for _, g := range l {
-		var slow int64
-		if g.Slow {
-			slow = 1
-		}
-		for _, v := range [...]int64{int64(g.Edge), int64(g.From), int64(g.To), g.Consumed, g.Window, g.Batch, g.Rejoined, g.Spare, slow} {
+		for _, v := range [...]int64{
+			int64(g.Edge), int64(g.From), int64(g.To), g.Consumed, g.Window, g.Batch,
+			g.Rate, bit(g.Behind), g.Rejoined, g.Spare, bit(g.Slow),
+		} {
 			data = binary.AppendUvarint(data, uint64(v))
 		}
 	}
 	return base64.StdEncoding.AppendEncode(nil, data), nil
 }
 
+func bit(set bool) int64 {
+	if set {
+		return 1
+	}
+	return 0
+}
+
 func (l *grantList) UnmarshalText(text []byte) error {
 	data, err := base64.StdEncoding.AppendDecode(nil, text)
 	for err == nil && len(data) > 0 {
-		var fields [9]int64
+		var fields [11]int64
 		for i := range fields {
 			v, n := binary.Uvarint(data)
 			if n <= 0 {
@@ -64,7 +76,10 @@ func (l *grantList) UnmarshalText(text []byte) error {
 			}
 			fields[i], data = int64(v), data[n:]
 		}
-		*l = append(*l, grant{int(fields[0]), int(fields[1]), int(fields[2]), fields[3], fields[4], fields[5], fields[6], fields[7], fields[8] != 0})
+		*l = append(*l, grant{
+			int(fields[0]), int(fields[1]), int(fields[2]), fields[3], fields[4], fields[5],
+			fields[6], fields[7] != 0, fields[8], fields[9], fields[10] != 0,
+		})
 	}
 	return err
 }
@@ -74,6 +89,7 @@ func (l *grantList) UnmarshalText(text []byte) error {
 func firstGrant(index int, e graph.CrossEdge, from, to int, tables map[*graph.Stage]bool) grant {
 	const records, rows = 16, 256
 	g := grant{Edge: index, From: from, To: to, Window: max(minWindow, records/int64(e.From.Parallelism)), Batch: 1}
+	g.Behind = true
 	if tables[e.To] {
 		g.Window = max(minWindow, rows/int64(e.From.Parallelism))
 		g.Batch = g.Window / 2

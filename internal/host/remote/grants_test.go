@@ -51,7 +51,7 @@ func TestADeepJobAdmitsLittleWorkAheadOfASlowFunction(t *testing.T) {
 	for range depth - 1 {
 		c := newConsumer(1)
 		c.grantLimits, c.outputs = next.grantLimits, []*allowance{{}}
-		c.outputs[0].apply(next.inputs[0].granted)
+		c.outputs[0].apply(next.inputs[0].granted, time.Second)
 		c.consume(1, time.Microsecond, 1000)
 		admitted += c.inputs[0].granted.Window
 		next = c

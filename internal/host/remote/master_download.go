@@ -21,7 +21,7 @@ func (m *masterAttempt) download(ctx context.Context, claim recovery.Record, s d
 	}
 	files := map[*taskLink][]int{}
 	for _, share := range shares {
-		t := m.tasks[m.layout.VertexOf(share.Stage)][share.Subtask]
+		t := m.taskOf(share.Stage, share.Subtask)
 		files[t] = append(files[t], share.File)
 	}
 	health.ReportRestore(ctx, health.ReadingSnapshot, 0, downloadBytes(s.Meta, files))

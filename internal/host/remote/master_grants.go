@@ -34,7 +34,11 @@ func (r *grantRouter) take() (grants []grant) {
 // producers returns the tasks at which the edges begin, by edge and subtask.
 func (m *masterAttempt) producers() (tasks [][]*taskLink) {
 	for _, e := range m.master.Plan().Edges() {
-		tasks = append(tasks, m.tasks[m.layout.VertexOf(e.From)])
+		own := make([]*taskLink, e.From.Parallelism)
+		for i := range own {
+			own[i] = m.taskOf(e.From, i)
+		}
+		tasks = append(tasks, own)
 	}
 	return tasks
 }

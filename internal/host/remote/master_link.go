@@ -42,12 +42,19 @@ func (m *masterAttempt) newTaskLinks(vertex, parallelism int) []*taskLink {
 	return tasks
 }
 
+// taskOf returns the task that runs a subtask.
+func (m *masterAttempt) taskOf(s *graph.Stage, subtask int) *taskLink {
+	tasks := m.tasks[m.layout.VertexOf(s)]
+	return tasks[subtask%len(tasks)]
+}
+
 // connect assigns the subtasks of the attempt's plan to the tasks, and passes their links to the master.
 func (m *masterAttempt) connect() error {
 	plan, links, sources := m.master.Plan(), master.Links{}, map[string]master.Source{}
 	byStage := make([][]*link, len(plan.Stages))
 	for index, s := range plan.Stages {
-		for i, t := range m.tasks[m.layout.VertexOf(s)] {
+		for i := range s.Parallelism {
+			t := m.taskOf(s, i)
 			l := &link{task: t, member: len(t.members), id: stage.TaskID{Stage: s.ID, Subtask: i}, head: s.Head()}
 			t.members, byStage[index] = append(t.members, l), append(byStage[index], l)
 			links[l.id] = l
@@ -147,7 +154,7 @@ func (t *taskLink) handle(r *report) error {
 	case r.Opened != nil:
 		m.savepoints.opened(r.Opened)
 	case r.Progress != nil:
-		m.metrics.update(int(t.out.to.subtask), r.Progress)
+		m.metrics.update(r.Progress)
 	case r.Member < 0 || r.Member >= len(t.members):
 		return fmt.Errorf("%w: the vertex has no stage %d", frame.ErrMalformed, r.Member)
 	default:

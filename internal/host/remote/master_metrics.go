@@ -62,9 +62,10 @@ func newMasterMetrics(job *Job, layout *graph.Layout, parallelism []int, monitor
 		plan: &graph.Plan{Job: job.Graph.Job}, central: map[string]*stage.Metrics{},
 		subtasks: map[stage.TaskID]*progress{}, reported: map[stage.TaskID]bool{},
 	}
+	byStage := layout.ByStage(parallelism)
 	for _, s := range layout.Plan.Stages {
 		scaled := *s
-		scaled.Parallelism = parallelism[layout.VertexOf(s)]
+		scaled.Parallelism = byStage[s.ID]
 		m.plan.Stages = append(m.plan.Stages, &scaled)
 		for _, n := range s.Nodes {
 			m.central[n.ID] = &stage.Metrics{}
@@ -111,14 +112,16 @@ func (m *masterMetrics) observe(n coord.Notice) {
 	m.completed, m.last = m.completed+1, n
 }
 
-// update takes the report of the task that runs the subtasks with an index.
-func (m *masterMetrics) update(subtask int, all taskProgress) {
+// update takes the report of a task.
+func (m *masterMetrics) update(all taskProgress) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for of, p := range all {
-		id := stage.TaskID{Stage: of, Subtask: subtask}
+	for _, p := range all {
+		if m.subtasks[p.Of] == nil { // A task that is not built yet reports on subtasks that it may not get.
+			continue
+		}
 		p.received = time.Now()
-		m.subtasks[id], m.reported[id] = p, true
+		m.subtasks[p.Of], m.reported[p.Of] = p, true
 	}
 	if len(m.reported) == len(m.subtasks) {
 		maps.DeleteFunc(m.reported, func(id stage.TaskID, _ bool) bool { return !m.subtasks[id].Quiet })
@@ -128,6 +131,7 @@ func (m *masterMetrics) update(subtask int, all taskProgress) {
 
 // publish calls send until ctx ends. It waits for a new report of every subtask, because a clock of its
 // own would sometimes miss a report, which distorts the rates. It does not wait long for a silent subtask.
+// The host takes a master that sends nothing for 30 s to be frozen, so the pause must stay at 10 s or less.
 func (m *masterMetrics) publish(ctx context.Context, send func()) {
 	for ctx.Err() == nil {
 		send()

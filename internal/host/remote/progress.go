@@ -24,8 +24,9 @@ func progressEvery(layout *graph.Layout, parallelism []int) int {
 }
 
 // progress is the part of an observe.State that one subtask knows. Until the subtask is built, only
-// Retries is set.
+// Of and Retries are set.
 type progress struct {
+	Of stage.TaskID
 	// Retries are those of the subtask's operators, and those of its process that have no operator.
 	Retries     []health.Problem `json:",omitzero"`
 	Operators   map[string]operatorProgress

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,7 +12,8 @@ import (
 )
 
 const (
-	loanInterval = 50 * time.Millisecond
+	// refillInterval is at most a quarter of the horizon, so a window holds several refills.
+	refillInterval = 50 * time.Millisecond
 	// After steadyLoans, each loan is larger by the factor loanGrowth. The last window may be far too
 	// small, as at the start, and the consumer must process all records ahead of the barrier anyway.
 	steadyLoans = 30
@@ -25,15 +27,48 @@ type allowance struct {
 	until, window, batch atomic.Int64
 	rejoined, spare      atomic.Int64
 	slow                 atomic.Bool
+
+	// refiller.mu guards the remaining fields, and all changes of until.
+	rate int64
+	// delay is the time until rate applies, and fraction the part of a record that the last refill has left over.
+	delay    time.Duration
+	fraction float64
+	// permitted is the number of records that were sent within a limit, as of the last grant.
+	permitted int64
 }
 
-func (a *allowance) apply(g grant) {
+// apply replaces the channel's grant.
+func (a *allowance) apply(g grant, horizon time.Duration) {
 	a.window.Store(g.Window)
 	a.rejoined.Store(g.Rejoined)
 	a.spare.Store(g.Spare)
 	a.slow.Store(g.Slow)
 	a.batch.Store(g.Batch)
-	a.until.Store(g.Consumed + g.Window)
+	a.rate = g.Rate
+	a.permitted = max(a.permitted, min(a.until.Load(), a.sent.total.Load()))
+	if g.Behind {
+		a.delay = horizon
+		a.until.Store(g.Consumed + g.Window)
+		return
+	}
+	// The host may have held this grant back for 20 s. The consumer has taken the records of that time without a
+	// further grant, so they are no debt.
+	a.delay = 0
+	a.until.Store(max(g.Consumed+g.Window, a.permitted))
+}
+
+// refill adds the room that the rate gives in the elapsed time. It reports whether a later call can add more.
+func (a *allowance) refill(elapsed time.Duration) bool {
+	if a.rate == 0 {
+		return false
+	}
+	delayed := min(a.delay, elapsed)
+	a.delay -= delayed
+	var records float64
+	records, a.fraction = math.Modf(a.fraction + float64(a.rate)*(elapsed-delayed).Minutes())
+	missing := max(0, a.window.Load()-a.left())
+	a.until.Add(min(int64(records), missing))
+	return int64(records) < missing
 }
 
 // left returns the number of records that may still be sent. One step of a task can make it negative.
@@ -42,14 +77,18 @@ func (a *allowance) left() int64 { return a.until.Load() - a.sent.total.Load() }
 // batchLimit lets batches grow in an overdraft, because a barrier waits for all their records anyway.
 func (a *allowance) batchLimit() int64 { return max(a.batch.Load(), -a.left()/8) }
 
-// lender keeps a producer going while it expects a barrier. The host holds back all commands during that
-// time, so a producer that waited for a grant would never reach the barrier. It is safe for concurrent use.
-type lender struct {
+// refiller gives the channels of a producer room between their grants, at the granted rates.
+//
+// While the producer expects a barrier, it also lends them room. The host holds back all commands during that
+// time, so a producer without a rate would never reach the barrier. A refiller is safe for concurrent use.
+type refiller struct {
 	channels []*allowance
+	horizon  time.Duration
 	// tables is true for one of the tableStages, whose channels get a whole window per loan unless they are slow.
 	tables bool
 	waker  *stage.Waker
-	began  chan struct{}
+	// needed is signaled when a channel may lack a part of its window, or a barrier is expected.
+	needed chan struct{}
 
 	mu sync.Mutex
 	// expected is the newest announced barrier, and resolved the newest that has passed or was aborted.
@@ -59,48 +98,72 @@ type lender struct {
 	scale float64
 }
 
-func (l *lender) expect(id int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.expected, l.loans, l.scale = id, 0, 1
-	notify(l.began)
+// apply gives one of the channels a new grant.
+func (r *refiller) apply(a *allowance, g grant) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a.apply(g, r.horizon)
+	notify(r.needed)
 }
 
-func (l *lender) resolve(id int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.resolved = max(l.resolved, id)
+func (r *refiller) expect(id int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.expected, r.loans, r.scale = id, 0, 1
+	notify(r.needed)
 }
 
-// run lends each channel one window per horizon, which is its consumer's last rate, until ctx ends.
-func (l *lender) run(ctx context.Context, horizon time.Duration) {
-	onSignal(ctx, l.began, 0, func() {
-		for backoff.Sleep(ctx, loanInterval) && l.lend(float64(loanInterval)/float64(horizon)) {
-			l.waker.Wake()
+func (r *refiller) resolve(id int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.resolved = max(r.resolved, id)
+}
+
+// run refills the channels until ctx ends. It has no timer while their windows are whole.
+func (r *refiller) run(ctx context.Context) {
+	onSignal(ctx, r.needed, 0, func() {
+		for last := time.Now(); backoff.Sleep(ctx, refillInterval); {
+			now := time.Now()
+			if !r.refill(now.Sub(last)) {
+				return
+			}
+			last = now
 		}
 	})
 }
 
-// lend gives each channel room for a part of its window. It returns false if no loan is needed.
-func (l *lender) lend(part float64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.expected <= l.resolved || len(l.channels) == 0 {
-		return false
-	}
-	l.loans++
-	if l.loans > steadyLoans {
-		l.scale *= loanGrowth
-	}
-	for _, a := range l.channels {
-		windows := part
-		if l.tables && !a.slow.Load() {
-			windows = 1
+// refill runs once per refillInterval, for as long as it returns true.
+func (r *refiller) refill(elapsed time.Duration) (again bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	lends := r.expected > r.resolved
+	if lends {
+		r.loans++
+		if r.loans > steadyLoans {
+			r.scale *= loanGrowth
 		}
-		loan := 1 + int64(min(float64(a.window.Load())*windows*l.scale, fastBudget))
-		// The swap fails if a grant has arrived meanwhile. A loan must never lower a grant.
-		until := a.until.Load()
-		a.until.CompareAndSwap(until, max(until, a.sent.total.Load()+loan))
 	}
-	return true
+	for _, a := range r.channels {
+		before := a.until.Load()
+		partial := a.refill(elapsed)
+		if lends {
+			r.lend(a)
+		}
+		again = again || partial || lends
+		// The records are counted after the new limit is stored, so a task that has seen the old limit is woken.
+		if a.sent.total.Load() >= before && a.left() > 0 {
+			r.waker.Wake()
+		}
+	}
+	return again
+}
+
+// lend lets a channel send one window per horizon, whatever its debt.
+func (r *refiller) lend(a *allowance) {
+	windows := float64(refillInterval) / float64(r.horizon)
+	if r.tables && !a.slow.Load() {
+		windows = 1
+	}
+	loan := 1 + int64(min(float64(a.window.Load())*windows*r.scale, fastBudget))
+	a.until.Store(max(a.until.Load(), a.sent.total.Load()+loan))
 }

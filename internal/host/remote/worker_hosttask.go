@@ -25,7 +25,7 @@ const neighborCredit = 256 << 10
 // errClosed ends a task after the last snapshot of the job.
 var errClosed = errors.New("the job has ended")
 
-// hostTask is the worker's end of one task of the host. It runs one subtask for each stage of its vertex.
+// hostTask is the worker's end of one task of the host. It runs its part of each stage of its vertex.
 type hostTask struct {
 	workers *workers
 	layout  *graph.Layout
@@ -34,6 +34,9 @@ type hostTask struct {
 	outlet  *outlet
 	inlet   inlet
 	reports *controlWriter
+	// parallelism has the number of tasks of each vertex. It and limits are set before the subtasks are built.
+	parallelism []int
+	limits      grantLimits
 	// start and run receive the commands of these names.
 	start chan *start
 	run   chan struct{}
@@ -60,8 +63,8 @@ type hostTask struct {
 type builtTask struct {
 	// subtasks are in the order of the plan.
 	subtasks []*subtask
-	// consumers and producers are keyed by edge.
-	consumers, producers map[int]*subtask
+	// consumers and producers are keyed by edge and producer.
+	consumers, producers map[[2]int]*subtask
 	pool                 *memory.Pool
 }
 
@@ -104,7 +107,7 @@ func (w *workers) accept(socket *socket) (*hostTask, error) {
 	}
 	t := &hostTask{
 		workers: w, layout: layout, at: at, out: socket.out, outlet: newOutlet(socket.out),
-		inlet:   inlet{out: socket.out, consumed: make(chan struct{}, 1)},
+		inlet:   inlet{out: socket.out, active: make(chan struct{}, 1)},
 		reports: newControlWriter(socket.out, layout, at), start: make(chan *start, 1), run: make(chan struct{}, 1),
 	}
 	t.restored = make(chan struct{})
@@ -133,6 +136,8 @@ func (t *hostTask) work(ctx context.Context) error {
 	if err := t.workers.openOnce(ctx, attempt, t.layout, begin); err != nil {
 		return err
 	}
+	t.parallelism = begin.Parallelism
+	t.limits = grantLimitsOf(attempt.plan, attempt.tables, grantInterval(t.parallelism), t.workers.job.BufferTimeout)
 	b, err := t.build(ctx, attempt)
 	if err != nil {
 		return err
@@ -152,11 +157,10 @@ func (t *hostTask) work(ctx context.Context) error {
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
-	limits := grantLimitsOf(attempt.plan, attempt.tables, grantInterval(begin.Parallelism), t.workers.job.BufferTimeout)
 	for _, s := range b.subtasks {
-		running.Go(func() { s.work(ctx, limits.horizon) })
+		running.Go(func() { s.work(ctx) })
 	}
-	running.Go(func() { t.grant(ctx, b.subtasks, limits) })
+	running.Go(func() { t.grant(ctx, b.subtasks) })
 	return nil
 }
 
@@ -174,17 +178,22 @@ func (t *hostTask) nextStart(ctx context.Context) (*start, error) {
 }
 
 func (t *hostTask) build(ctx context.Context, a *workerAttempt) (*builtTask, error) {
-	b := &builtTask{consumers: map[int]*subtask{}, producers: map[int]*subtask{}, pool: a.pool}
+	b := &builtTask{consumers: map[[2]int]*subtask{}, producers: map[[2]int]*subtask{}, pool: a.pool}
 	for _, of := range a.plan.Stages {
 		if t.layout.VertexOf(of) != int(t.at.vertex) {
 			continue
 		}
-		if err := b.addSubtask(ctx, t, a, of); err != nil {
-			return nil, err
+		for i := int(t.at.subtask); i < of.Parallelism; i += t.tasksOf(of) {
+			if err := b.addSubtask(ctx, t, a, of, i); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return b, nil
 }
+
+// tasksOf returns the number of tasks that take the subtasks of a stage in turn.
+func (t *hostTask) tasksOf(s *graph.Stage) int { return t.parallelism[t.layout.VertexOf(s)] }
 
 // fail ends all subtasks, and reports the first error to the master.
 func (t *hostTask) fail(err error) {
@@ -222,9 +231,9 @@ func (b *builtTask) receive(body []byte) error {
 	if err != nil {
 		return err
 	}
-	s := b.consumers[int(h.Edge)]
+	s := b.consumers[[2]int{int(h.Edge), int(h.From)}]
 	if s == nil {
-		return fmt.Errorf("%w: edge %d does not end at this vertex", frame.ErrMalformed, h.Edge)
+		return fmt.Errorf("%w: the task has no channel from %d on edge %d", frame.ErrMalformed, h.From, h.Edge)
 	}
 	return s.inputs.receive(h, payload, len(body))
 }
@@ -238,7 +247,7 @@ func (t *hostTask) aligned(carrier int64, b *builtTask) {
 	}
 	leaves := func(l graph.Link) bool { return l.From == int(t.at.vertex) }
 	if len(t.outlet.lanes) == 0 && slices.ContainsFunc(t.layout.Links, leaves) {
-		t.outlet.abandon(carrier) // The plan of this attempt uses no link of the vertex, so no barrier will pass.
+		t.outlet.abandon(carrier) // In this attempt the task uses no link of its vertex, so no barrier will pass.
 	}
 }
 
@@ -264,7 +273,7 @@ func (t *hostTask) obey(c *command, b *builtTask) error {
 		t.markRestored()
 	case c.Grants != nil:
 		for _, g := range c.Grants {
-			b.producers[g.Edge].outputs.apply(g)
+			b.producers[[2]int{g.Edge, g.From}].outputs.apply(g)
 		}
 	case c.Abandon != 0:
 		t.outlet.abandon(c.Abandon)

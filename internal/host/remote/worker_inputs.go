@@ -17,8 +17,8 @@ import (
 // inlet is what the inputs of the subtasks of a hostTask share. It is safe for concurrent use.
 type inlet struct {
 	out *frame.Writer
-	// consumed is signaled when inputs.changed has been set.
-	consumed chan struct{}
+	// active is signaled when records have arrived, or inputs.changed has been set.
+	active chan struct{}
 	// least is the credit that is worth a frame. The host has more than that besides the window.
 	least int64
 
@@ -54,14 +54,16 @@ type inputs struct {
 	// accounts has an entry for each queue. changed is true if an account has changed since the last grants.
 	accounts []*account
 	changed  atomic.Bool
+	// waiting counts the batches that have arrived and are not consumed.
+	waiting atomic.Int64
 
 	// processing lists the batches of the task's current step, and belongs to its goroutine.
 	processing []takenBatch
 }
 
 type takenBatch struct {
-	account *account
-	records int
+	account        *account
+	records, bytes int
 }
 
 type inputEdge struct {
@@ -85,8 +87,10 @@ func (in *inputs) stepEnded() {
 		return
 	}
 	for _, b := range in.processing {
+		b.account.bytes.total.Add(int64(b.bytes))
 		b.account.consumed.total.Add(int64(b.records))
 	}
+	in.waiting.Add(-int64(len(in.processing)))
 	in.processing = in.processing[:0]
 	in.accountChanged()
 }
@@ -115,7 +119,7 @@ func (in *inputs) add(index int, e graph.CrossEdge, c *worker.SubtaskConfig) err
 // accountChanged asks for new grants.
 func (in *inputs) accountChanged() {
 	in.changed.Store(true)
-	notify(in.inlet.consumed)
+	notify(in.inlet.active)
 }
 
 // receive takes an element that has used size bytes of credit.
@@ -195,9 +199,11 @@ func (q *queue) pushBatches(codec stage.BatchCodec, payload []byte, size int) er
 		if watermark != noWatermark {
 			q.push(queued{Element: stage.Element{Kind: stage.Watermark, Time: watermark}})
 		}
+		q.inputs.waiting.Add(1)
 		q.push(queued{stage.Element{Kind: stage.Data, Batch: batch}, size - len(f.Rest())})
 	}
 	q.inputs.waker.Wake()
+	notify(q.inputs.inlet.active)
 	return nil
 }
 
@@ -222,7 +228,7 @@ func (q *queue) Poll() (stage.Element, bool) {
 	q.taken[q.next] = queued{}
 	q.next++
 	if e.Kind == stage.Data {
-		in.processing = append(in.processing, takenBatch{&q.account, e.Batch.Len()})
+		in.processing = append(in.processing, takenBatch{&q.account, e.Batch.Len(), e.size})
 	}
 	in.inlet.returnCredit(e.size)
 	return e.Element, true

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/host/remote/frame"
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -23,7 +24,7 @@ const (
 	quietShare = 0.01
 )
 
-// taskProgress has the progress of each subtask of a hostTask, by stage.
+// taskProgress has the progress of each subtask of a hostTask, by the label of its stage.
 type taskProgress map[string]*progress
 
 // quietSince reports whether the subtasks were idle since an earlier reading, and their operators are unchanged.
@@ -129,7 +130,7 @@ func (m *taskMetrics) send(gaugesDue, progressDue bool) {
 			if old == nil {
 				old = []observe.Utilization{{}}
 			}
-			m.readings[s] = append(old[max(len(old)-utilizationWindow, 0):], p[s.stage.ID].Utilization)
+			m.readings[s] = append(old[max(len(old)-utilizationWindow, 0):], p[s.label(s.stage.ID)].Utilization)
 		}
 		if gaugesDue || !p.quietSince(m.gauged) {
 			m.gauged = p
@@ -153,7 +154,7 @@ func (m *taskMetrics) gauges(b *builtTask) (g gauges) {
 	var read int64
 	for _, s := range b.subtasks {
 		for id, operator := range s.metrics {
-			g.addOperator(id, operator)
+			g.addOperator(s.label(id), operator)
 		}
 		read += s.metrics[s.stage.ID].RecordsOut.Load()
 	}
@@ -164,7 +165,7 @@ func (m *taskMetrics) gauges(b *builtTask) (g gauges) {
 		var totals, shares []int64
 		for s, readings := range m.readings {
 			from, to := readings[0], readings[len(readings)-1]
-			g.add(s.stage.ID, own, of(to).Milliseconds())
+			g.add(s.label(s.stage.ID), own, of(to).Milliseconds())
 			totals = append(totals, of(to).Milliseconds())
 			shares = append(shares, int64(min(1000*max(of(to)-of(from), 0)/max(to.Total()-from.Total(), 1), 1000)))
 		}
@@ -179,27 +180,30 @@ func (m *taskMetrics) gauges(b *builtTask) (g gauges) {
 }
 
 // progress returns the report without memory. b is nil until the subtasks are built. The process runs at
-// most one subtask of a stage, so its figures for an operator of that stage are those of the subtask.
+// most one task of a vertex, so its figures for an operator count for the first subtask of that task.
 func (t *hostTask) progress(b *builtTask) taskProgress {
 	monitor, all := t.workers.health, taskProgress{}
 	if b == nil {
 		for _, of := range t.layout.Vertices[t.at.vertex].Stages {
-			all[of.ID] = &progress{Retries: retriesOf(of, monitor)}
+			id := stage.TaskID{Stage: of.ID, Subtask: int(t.at.subtask)}
+			all[of.ID] = &progress{Of: id, Retries: retriesOf(of, monitor)}
 		}
 		return all
 	}
 	late, skipped := monitor.DroppedByOperator(health.Late), monitor.DroppedByOperator(health.Skipped)
 	for _, s := range b.subtasks {
 		p := &progress{
-			Retries: retriesOf(s.stage, monitor), Operators: map[string]operatorProgress{},
+			Of: s.id, Retries: retriesOf(s.stage, monitor), Operators: map[string]operatorProgress{},
 			Utilization: observe.ReadUtilization(s.task.Utilization, time.Now()),
 		}
 		for _, n := range s.stage.Nodes {
 			o := copyMetrics(t.workers.job.Graph, n, s.metrics[n.ID])
-			o.DroppedLate, o.Skipped = late[n.ID], skipped[n.ID]
+			if s.isFirst() {
+				o.DroppedLate, o.Skipped = late[n.ID], skipped[n.ID]
+			}
 			p.Operators[n.ID] = o
 		}
-		all[s.stage.ID] = p
+		all[s.label(s.stage.ID)] = p
 	}
 	return all
 }

@@ -2,8 +2,8 @@ package remote
 
 import (
 	"context"
+	"fmt"
 	"sync"
-	"time"
 
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -15,6 +15,7 @@ type subtask struct {
 	host *hostTask
 	// member is the index of the subtask in its hostTask.
 	member  int
+	id      stage.TaskID
 	stage   *graph.Stage
 	task    *worker.Subtask
 	inputs  *inputs
@@ -25,15 +26,18 @@ type subtask struct {
 	tables map[*graph.Stage]bool
 }
 
-// addSubtask builds the subtask that t runs for a stage.
-func (b *builtTask) addSubtask(ctx context.Context, t *hostTask, a *workerAttempt, of *graph.Stage) (err error) {
+// addSubtask builds the subtask of a stage with an index.
+func (b *builtTask) addSubtask(
+	ctx context.Context, t *hostTask, a *workerAttempt, of *graph.Stage, index int,
+) (err error) {
 	s := &subtask{host: t, member: len(b.subtasks), stage: of, tables: a.tables, metrics: map[string]*stage.Metrics{}}
+	s.id = stage.TaskID{Stage: of.ID, Subtask: index}
 	b.subtasks = append(b.subtasks, s)
 	for _, n := range of.Nodes {
 		s.metrics[n.ID] = &stage.Metrics{}
 	}
 	c := worker.SubtaskConfig{
-		ID: stage.TaskID{Stage: of.ID, Subtask: int(t.at.subtask)}, From: a.restored, Reporter: reporter{s},
+		ID: s.id, From: a.restored, Reporter: reporter{s},
 		Waker: stage.NewWaker(), Intake: &stage.Intake{}, Utilization: &stage.Utilization{}, Metrics: s.metrics,
 	}
 	s.peers = newPeers(s.report, &c, of.Head())
@@ -44,10 +48,14 @@ func (b *builtTask) addSubtask(ctx context.Context, t *hostTask, a *workerAttemp
 	for i, e := range a.plan.Edges() {
 		switch of {
 		case e.To:
-			b.consumers[i] = s
 			err = s.inputs.add(i, e, &c)
+			for from, q := range s.inputs.edges[uint32(i)].queues {
+				if q != nil {
+					b.consumers[[2]int{i, from}] = s
+				}
+			}
 		case e.From:
-			b.producers[i] = s
+			b.producers[[2]int{i, index}] = s
 			err = s.outputs.add(i, e, &c)
 		}
 		if err != nil {
@@ -59,13 +67,24 @@ func (b *builtTask) addSubtask(ctx context.Context, t *hostTask, a *workerAttemp
 	return err
 }
 
+// isFirst reports whether s is the first subtask of its stage in its task. Most stages have no other there.
+func (s *subtask) isFirst() bool { return s.id.Subtask == int(s.host.at.subtask) }
+
+// label returns the name under which the task reports on the stage or on an operator of s.
+func (s *subtask) label(id string) string {
+	if s.isFirst() {
+		return id
+	}
+	return fmt.Sprint(id, "_subtask_", s.id.Subtask)
+}
+
 // work runs the subtask until ctx ends. A failure ends ctx.
-func (s *subtask) work(ctx context.Context, horizon time.Duration) {
+func (s *subtask) work(ctx context.Context) {
 	var reporting sync.WaitGroup
 	defer reporting.Wait()
 	defer s.task.WaitForSnapshots()
 	reporting.Go(func() { s.peers.run(ctx) })
-	reporting.Go(func() { s.outputs.lender.run(ctx, horizon) })
+	reporting.Go(func() { s.outputs.refiller.run(ctx) })
 	reporting.Go(func() {
 		onSignal(ctx, s.outputs.newWatermark, s.host.workers.job.WatermarkInterval, s.outputs.sendWatermarks)
 	})
@@ -87,17 +106,17 @@ func (s *subtask) report(r report) {
 func (s *subtask) obey(c *command) error {
 	switch {
 	case c.Trigger != nil:
-		s.outputs.lender.expect(c.Trigger.ID)
+		s.outputs.refiller.expect(c.Trigger.ID)
 		return s.inputs.trigger(c.Trigger)
 	case c.Expect != 0:
-		s.outputs.lender.expect(c.Expect)
+		s.outputs.refiller.expect(c.Expect)
 		s.task.PostExpect(c.Expect)
 	case c.Drain:
 		s.task.PostDrain()
 	case c.Complete != 0:
 		s.inputs.complete(c.Complete)
 	case c.Aborted != 0:
-		s.outputs.lender.resolve(c.Aborted)
+		s.outputs.refiller.resolve(c.Aborted)
 		s.inputs.abort(c.Aborted)
 	case c.Committed != 0:
 		s.task.PostCommitted(c.Committed)

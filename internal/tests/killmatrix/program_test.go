@@ -35,6 +35,8 @@ type program struct {
 	badRate float64
 	// problem, if not empty, selects a job of buildUnhealthy.
 	problem string
+	// counted, if not empty, selects a job of buildCounted, which writes to the file tally.
+	counted, tally string
 	// tables, if not empty, selects the job with tables, which reads the files in this directory.
 	tables string
 	// broadcast, if not 0, selects a job with a broadcast table of this many rows.
@@ -71,6 +73,8 @@ func takeKillPoint(role string) {
 func (p *program) define(f *flag.FlagSet) {
 	p.job.define(f)
 	f.Float64Var(&p.badRate, "bad-rate", 0, "run a job with bad records at this rate instead")
+	f.StringVar(&p.counted, "counted", "", "run this job of buildCounted instead")
+	f.StringVar(&p.tally, "tally", "", "file that gets one byte for each record of that job")
 	f.StringVar(&p.problem, "problem", "", "run a job with this problem instead")
 	f.StringVar(&p.tables, "tables", "", "run a job with tables on this directory instead")
 	f.Int64Var(&p.broadcast, "broadcast", 0, "run a job with a broadcast table of this many rows instead")
@@ -85,6 +89,10 @@ const (
 )
 
 func (p *program) build(s *stream.Job) {
+	if p.counted != "" {
+		buildCounted(s, p.counted, p.tally)
+		return
+	}
 	if p.problem != "" {
 		buildUnhealthy(s, p.problem)
 		return

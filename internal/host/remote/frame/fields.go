@@ -73,7 +73,8 @@ func (f *Fields) take(n int64) []byte {
 // Header begins the body of an Element, as five big-endian uint32 and one byte. The host reads only Link, To
 // and Records.
 type Header struct {
-	// Link is the index of the edge in the host's graph, and From and To are subtask indexes.
+	// Link is the index of the edge in the host's graph. From is the index of the producing subtask, and To that of
+	// the host's task which runs the consumer.
 	Link, From, To uint32
 	// Records is the number of records in the payload.
 	Records uint32
