@@ -28,7 +28,9 @@ spec:
     # Flink's checkpoints hold only a pointer. The state is in the job's --checkpoint-dir.
     state.checkpoints.dir: file:///shared/flink/checkpoints
     state.savepoints.dir: file:///shared/savepoints
-  jobManager:
+    # Without a window, the operator does not check that checkpoints complete. It must outlast a restore.
+    kubernetes.operator.cluster.health-check.checkpoint-progress.window: 30 min
+  jobManager: # Write-ahead sinks publish all their records from here, and may need more.
     resource: {cpu: 1, memory: 2048m}
   taskManager:
     resource: {cpu: 2, memory: 4096m}
