@@ -16,6 +16,7 @@ import (
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 	"github.com/weirstream/weir/runner"
 	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/savepoint"
 )
 
 // embeddedHost runs a job in virtual time, with its snapshots in memory.
@@ -26,6 +27,8 @@ type embeddedHost struct {
 	lsmDir    string
 	handle    *runner.Handle
 	savepoint string
+	// addedGroups is the number of key groups beyond maxParallelism.
+	addedGroups int
 }
 
 const (
@@ -43,7 +46,7 @@ const (
 
 func (h *embeddedHost) launch(s settings, scheduled bool) {
 	options := map[string]any{
-		"pipeline.max-parallelism":              maxParallelism,
+		"pipeline.max-parallelism":              maxParallelism + h.addedGroups,
 		"execution.checkpointing.dir":           "test://bucket/checkpoints",
 		"execution.checkpointing.interval":      fmt.Sprint(s.interval.Milliseconds(), " ms"),
 		"execution.checkpointing.incremental":   s.incremental,
@@ -104,6 +107,22 @@ func (h *embeddedHost) stop(withSavepoint bool) {
 	}
 	expect.NoError(h.t, err)
 	h.wait()
+	if withSavepoint && h.job.seed%3 == 0 {
+		h.regroup()
+	}
+}
+
+// regroup replaces the savepoint by a copy with more key groups.
+func (h *embeddedHost) regroup() {
+	const suffix = "-regrouped"
+	blobs, dir := h.storage.Bucket("bucket"), strings.TrimPrefix(h.savepoint, "test://bucket/")
+	stored, err := savepoint.OpenIn(h.t.Context(), blobs, dir)
+	expect.NoError(h.t, err)
+	h.addedGroups += 7
+	w := savepoint.From(stored)
+	expect.NoError(h.t, w.SetMaxParallelism(maxParallelism+h.addedGroups))
+	expect.NoError(h.t, w.WriteIn(h.t.Context(), blobs, dir+suffix))
+	h.savepoint += suffix
 }
 
 func (h *embeddedHost) kill() {

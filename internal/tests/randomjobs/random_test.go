@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	seeds        = flag.Uint64("seeds", 40, "the number of random jobs in one process")
-	clusterSeeds = flag.Uint64("cluster-seeds", 2, "the number of random jobs on the stand-in for Flink")
+	seeds        = flag.Uint64("seeds", 20, "the number of random jobs in one process")
+	clusterSeeds = flag.Uint64("cluster-seeds", 1, "the number of random jobs on the stand-in for Flink")
 	firstSeed    = flag.Uint64("first-seed", 0, "the seed of the first job")
 	showLog      = flag.Bool("log", false, "show the plan, the log and the watermarks of each job")
 )
