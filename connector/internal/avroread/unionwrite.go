@@ -161,7 +161,7 @@ func (p *unionPlan) taggedUnion(ctx context.Context, v reflect.Value, depth int)
 	named := slices.DeleteFunc(slices.Clone(p.containers), hasOtherName)
 	switch {
 	case len(named) > 0:
-		return p.choose(ctx, named, v, members, depth)
+		return p.choose(ctx, p.unlessLossy(ctx, named, v, members), v, members, depth)
 	case writesText(t), len(p.containers) == 0: // It may be a time or a decimal.
 		return unchanged(v), nil
 	}
@@ -171,6 +171,23 @@ func (p *unionPlan) taggedUnion(ctx context.Context, v reflect.Value, depth int)
 		return unchanged(v), nil // Another kind of branch may take it, as a fixed takes an avro.Duration.
 	}
 	return tagged, err
+}
+
+// unlessLossy returns the branches that have the name of v, unless they would lose fields that the library's own choice
+// keeps. In the union [OrderV2, Order], a struct Order with the fields of OrderV2 is thus written whole.
+func (p *unionPlan) unlessLossy(
+	ctx context.Context, named []*unionPlan, v reflect.Value, members map[string]member,
+) []*unionPlan {
+	keepsData := func(b *unionPlan) bool { return p.fitOf(b, members) != losesData }
+	if slices.ContainsFunc(named, keepsData) {
+		return named
+	}
+	first := slices.IndexFunc(p.containers, func(b *unionPlan) bool { return b.try(unchanged(v)) == nil })
+	if first < 0 || !keepsData(p.containers[first]) {
+		return named
+	}
+	p.warnOfTie(ctx, v.Type(), p.containers[first], named[0])
+	return p.containers[first : first+1]
 }
 
 // asBranch returns the map that selects p as the branch of v. It tries the value, because the library would go on to

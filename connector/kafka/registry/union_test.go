@@ -13,6 +13,8 @@ import (
 func TestUnionKeepsTheTypeAndTheFieldsOfAValue(t *testing.T) {
 	type (
 		fields = map[string]any
+		// Closed has a field that the record of its name lacks.
+		Closed Withdrawn
 		merged struct {
 			Key string
 			N   *int64
@@ -71,6 +73,10 @@ func TestUnionKeepsTheTypeAndTheFieldsOfAValue(t *testing.T) {
 			},
 			want: "\x00" + "\x02\x06\x02" + withdrawal + "\x04\x02s\x04\x30" + stamp.Format(time.RFC3339Nano) + "\x00" +
 				"\x02\x02a\x02" + withdrawal + "\x00" + "\x02\x04" + withdrawal + "\x00\x00\x00\x00\x02\x02-" + "\xd0\x0f\x02\x02n",
+		},
+		{
+			schema: "[" + withdrawnSchema + "," + closedSchema + "]", value: Closed(w),
+			want: "\x00" + withdrawal, warning: "other=bank.Closed",
 		},
 		{schema: nested, value: cycle, refusal: "refers to itself"},
 	} {
