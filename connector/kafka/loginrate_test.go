@@ -3,6 +3,7 @@
 package kafka
 
 import (
+	"net"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -55,5 +56,32 @@ func TestLimitedLoginsAreRetried(t *testing.T) {
 	})
 	if out.Len() != 10 {
 		t.Errorf("got %v, want 10 records", out.Values())
+	}
+}
+
+// connectionTypes counts the connections that are, and are not, those of the dialer.
+type connectionTypes struct{ plain, wrapped atomic.Int64 }
+
+func (c *connectionTypes) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.Conn, _ error) {
+	if _, ok := conn.(*net.TCPConn); ok {
+		c.plain.Add(1)
+	} else if conn != nil {
+		c.wrapped.Add(1)
+	}
+}
+
+func TestHooksOfAClientWithALoginSeeUnchangedConnections(t *testing.T) {
+	parallel(t)
+	fake, err := kfake.NewCluster(v1(), kfake.NumBrokers(1), kfake.SeedTopics(1, "t"),
+		kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"))
+	expect.NoError(t, err)
+	defer fake.Close()
+	var seen connectionTypes
+	options := Client(kgo.SASL(plain.Auth{User: "user", Pass: "secret"}.AsMechanism()), kgo.WithHooks(&seen))
+	jobtest.Run(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+		stream.To(stream.FromSlice(j, "in", numbers(0, 1)), "out", Sink("t", text{}, Brokers(fake.ListenAddrs()...), options))
+	})
+	if seen.plain.Load() == 0 || seen.wrapped.Load() > 0 {
+		t.Errorf("the hook saw %d plain and %d wrapped connections", seen.plain.Load(), seen.wrapped.Load())
 	}
 }

@@ -63,7 +63,7 @@ func (c *Config) Open(opts ...kgo.Opt) (*kgo.Client, error) {
 // OpenWith is Open with defaults that the user's options may change.
 func (c *Config) OpenWith(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 	cl, err := c.openAsGiven(defaults, opts)
-	if err != nil || !usesLogin(cl) {
+	if err != nil || !usesLogin(cl) || c.exposesConnections() {
 		return cl, err
 	}
 	cl.Close() // Options are opaque, so only a client shows their values.

@@ -38,6 +38,25 @@ func usesLogin(cl *kgo.Client) bool {
 	return len(mechanisms) > 0
 }
 
+// exposesConnections reports whether a hook of the program receives the connections. It may rely on their type, such as
+// *tls.Conn, so they must not be wrapped.
+func (c *Config) exposesConnections() bool {
+	cl, err := c.openAsGiven(nil, nil)
+	if err != nil {
+		return false // The caller's own client reports the error.
+	}
+	defer cl.Close()
+	hooks, _ := cl.OptValue(kgo.WithHooks).([]kgo.Hook)
+	for _, hook := range hooks {
+		switch hook.(type) {
+		case *logins:
+		case kgo.HookBrokerConnect, kgo.HookBrokerDisconnect:
+			return true
+		}
+	}
+	return false
+}
+
 // retryingDialer returns the options for a client that connects as cl does, but retries the logins above the limit.
 func (l *logins) retryingDialer(cl *kgo.Client) []kgo.Opt {
 	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
