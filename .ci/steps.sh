@@ -41,6 +41,7 @@ step_api_all() { scripts/check-api.sh; }
 # These tests search exhaustively, measure costs, or repeat a suite with more budgets. With the tool that has all
 # storages, they take about ten minutes of CPU time, so only test-all runs them.
 slow_tests='^Test(Explorer|ExplorerFindsViolationWithout|CostIsLinearInOneKey|BudgetHoldsWithManySubtasks|FunctionsPerUnit)$'
+slow_tests+='|^TestCheckpointsStayBoundedThrough30Runs$/^(list|map|raw|join|window)'
 slow_tests+='|^TestS18SameProgramOnEveryBackend$/^(tiny|small|ample|ample_and_incremental|tiny_and_parked|less_at_last)$'
 
 step_test() {
