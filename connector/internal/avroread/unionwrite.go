@@ -119,7 +119,7 @@ func (p *unionPlan) taggedRecord(ctx context.Context, v reflect.Value, depth int
 		case !ok && v.Kind() == reflect.Struct:
 			return unchanged(v), nil
 		case !ok, m.omitted && f.HasDefault: // The library writes the default of a missing entry.
-		case m.omitted && len(part.node.Branches) == 2 && part.branch("null") != nil:
+		case m.omitted && part.isUnion() && part.branch("null") != nil:
 			record[f.Name] = nil
 		default:
 			if record[f.Name], err = part.tagged(ctx, m.value, depth); err != nil {
@@ -178,7 +178,13 @@ func (p *unionPlan) taggedUnion(ctx context.Context, v reflect.Value, depth int)
 func (p *unionPlan) unlessLossy(
 	ctx context.Context, named []*unionPlan, v reflect.Value, members map[string]member,
 ) []*unionPlan {
-	keepsData := func(b *unionPlan) bool { return p.fitOf(b, members) != losesData }
+	keepsData := func(b *unionPlan) bool {
+		if f := p.fitOf(b, members); f != sameMembers {
+			return f != losesData
+		}
+		// A branch that refuses the zero value too has other types of fields. One that only refuses v finds v invalid.
+		return b.try(unchanged(v)) == nil || b.try(reflect.New(v.Type()).Interface()) == nil
+	}
 	if slices.ContainsFunc(named, keepsData) {
 		return named
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strings"
 
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -166,6 +167,26 @@ func inferCase(o *payload.OneOf, i int, infer inferFunc) (*avro.Schema, error) {
 		return nil, err
 	}
 	record := s.Root()
+	prefix := strings.TrimSuffix(o.Cases[i].Name, name)
+	renameReferences(record, prefix+record.Name, prefix+name)
 	record.Name = name
 	return record.Schema()
+}
+
+// renameReferences replaces the full name by which a recursive record refers to itself.
+func renameReferences(n *avro.SchemaNode, from, to string) {
+	if n == nil {
+		return
+	}
+	if n.Type == from && n.Name == "" {
+		*n = avro.SchemaNode{Type: to}
+	}
+	for i := range n.Fields {
+		renameReferences(&n.Fields[i].Type, from, to)
+	}
+	for i := range n.Branches {
+		renameReferences(&n.Branches[i], from, to)
+	}
+	renameReferences(n.Items, from, to)
+	renameReferences(n.Values, from, to)
 }

@@ -14,7 +14,11 @@ func TestUnionKeepsTheTypeAndTheFieldsOfAValue(t *testing.T) {
 	type (
 		fields = map[string]any
 		// Closed has a field that the record of its name lacks.
-		Closed Withdrawn
+		Closed   Withdrawn
+		optional struct {
+			Last Withdrawn
+			Note string `avro:",omitzero"`
+		}
 		merged struct {
 			Key string
 			N   *int64
@@ -78,6 +82,15 @@ func TestUnionKeepsTheTypeAndTheFieldsOfAValue(t *testing.T) {
 			schema: "[" + withdrawnSchema + "," + closedSchema + "]", value: Closed(w),
 			want: "\x00" + withdrawal, warning: "other=bank.Closed",
 		},
+		{
+			schema: "[" + strings.Replace(withdrawnSchema, "long", "boolean", 1) + "," + depositedSchema + "]", value: w,
+			want: "\x02" + withdrawal, warning: "other=bank.Withdrawn",
+		},
+		{
+			schema: `{"type":"record","name":"E","fields":[{"name":"Last","type":` + unequal + `},
+				{"name":"Note","type":["null","string","long"]}]}`,
+			value: optional{Last: w}, want: "\x02" + withdrawal + "\x00",
+		},
 		{schema: nested, value: cycle, refusal: "refers to itself"},
 	} {
 		c, log := withLog(t, newAvro[any](t, r, Subject(fmt.Sprint(i)), Schema(test.schema)))
@@ -92,5 +105,19 @@ func TestUnionKeepsTheTypeAndTheFieldsOfAValue(t *testing.T) {
 		if got := log.String(); !strings.Contains(got, test.warning) || strings.Count(got, "\n") != min(1, len(test.warning)) {
 			t.Errorf("case %d: the log is %q", i, got)
 		}
+	}
+}
+
+func TestOneOfRenamesARecursiveType(t *testing.T) {
+	type Node struct{ Children []Node }
+	type event struct {
+		Tree *Node `record:"b.Tree"`
+	}
+	c, err := AvroOneOf[event](newServer(t).client(), RecordNameStrategy())
+	expect.NoError(t, err)
+	encoded, err := c.Append(nil, event{&Node{Children: make([]Node, 2)}})
+	expect.NoError(t, err)
+	if got, err := c.Decode(encoded); err != nil || len(got.Tree.Children) != 2 {
+		t.Errorf("got %+v, %v", got.Tree, err)
 	}
 }
