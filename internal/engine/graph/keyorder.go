@@ -34,18 +34,18 @@ func (p *Plan) OrderWarnings() (warnings []string) {
 }
 
 // addsRebalance reports whether the edge spreads the records of a subtask although the program has not asked for that.
-func (c *CrossEdge) addsRebalance() bool {
-	return c.Edge.Partition == Forward && c.Partition == Rebalance && c.To.Parallelism > 1
+func (e *CrossEdge) addsRebalance() bool {
+	return e.Edge.Partition == Forward && e.Partition == Rebalance && e.To.Parallelism > 1
 }
 
-func (c *CrossEdge) orderWarning(n *Node) string {
-	remedy := fmt.Sprintf("keep the parallelism of %q up to the KeyBy", c.Producer.Label())
-	if n == c.Consumer {
+func (e *CrossEdge) orderWarning(n *Node) string {
+	remedy := fmt.Sprintf("keep the parallelism of %q up to the KeyBy", e.Producer.Label())
+	if n == e.Consumer {
 		remedy = "feed the sink with stream.KeyedTo"
 	} else if n.Role == Sink {
 		remedy += " of a stream.KeyedTo"
 	}
 	return fmt.Sprintf("%s: the records of a key can reach %s %q out of order, because they are rebalanced where the "+
 		"parallelism changes from %d (%q) to %d (%q); %s, or call stream.Rebalance there if their order does not matter",
-		site(n), kind(n), n.Label(), c.From.Parallelism, c.Producer.Label(), c.To.Parallelism, c.Consumer.Label(), remedy)
+		site(n), kind(n), n.Label(), e.From.Parallelism, e.Producer.Label(), e.To.Parallelism, e.Consumer.Label(), remedy)
 }

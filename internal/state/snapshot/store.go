@@ -196,7 +196,7 @@ func (m *Metadata) moveIn(ctx context.Context, limit int, read func(context.Cont
 			default:
 				*fields[o.Field] = bytes.Clone(contents[rangeOf(o)])
 			}
-			return nil
+			return nil //nolint:nilerr // errs collects the errors of all fields.
 		})
 	m.Outside = nil
 	return errors.Join(errs...)
