@@ -105,12 +105,24 @@ func (e *enumerator) HandleSourceEvent(subtask int, event any) error {
 	if err := e.AddSplitsBack([]Split{back.split}, subtask); err != nil {
 		return err
 	}
-	if _, ok := e.successors[back.split.partition()]; ok {
-		if err := e.replace(back.split.partition(), subtask); err != nil {
-			return err
+	if _, ok := e.successors[back.split.partition()]; !ok {
+		return e.endAssignment(subtask)
+	}
+	if err := e.replace(back.split.partition(), subtask); err != nil {
+		return err
+	}
+	return e.assignTo(subtask)
+}
+
+// recreatedTopicsOf returns the recreated topics of which a subtask has yet to return an old split.
+func (e *enumerator) recreatedTopicsOf(subtask int) map[string]bool {
+	topics := map[string]bool{}
+	for p := range e.successors {
+		if owner(p, e.ctx.Parallelism()) == subtask {
+			topics[p.topic] = true
 		}
 	}
-	return e.endAssignment(subtask)
+	return topics
 }
 
 // replace forgets a returned partition of a recreated topic, and assigns its successor. A scheduled run would end

@@ -250,8 +250,10 @@ func (e *enumerator) AddReader(subtask int) error { return e.assignTo(subtask) }
 // assignTo assigns a subtask's splits to its reader, and signals the end of a bounded source.
 func (e *enumerator) assignTo(subtask int) error {
 	var own []Split
+	// A reader drops all splits of a recreated topic by its name, so it gets new ones only after it has done that.
+	recreated := e.recreatedTopicsOf(subtask)
 	e.unassigned = slices.DeleteFunc(e.unassigned, func(s Split) bool {
-		mine := owner(s.partition(), e.ctx.Parallelism()) == subtask && e.config.reads(s.Topic)
+		mine := owner(s.partition(), e.ctx.Parallelism()) == subtask && e.config.reads(s.Topic) && !recreated[s.Topic]
 		if mine {
 			own = append(own, s)
 			e.assigned[s.partition()] = true
@@ -279,10 +281,8 @@ func (e *enumerator) endAssignment(subtask int) error {
 	if !e.ready {
 		return nil
 	}
-	for p := range e.successors {
-		if owner(p, e.ctx.Parallelism()) == subtask {
-			return nil // The new topic is part of the reader's backlog.
-		}
+	if len(e.recreatedTopicsOf(subtask)) > 0 {
+		return nil // The new topic is part of the reader's backlog.
 	}
 	return e.ctx.Assign(subtask)
 }
