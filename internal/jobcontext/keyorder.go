@@ -1,6 +1,6 @@
 package jobcontext
 
-// KeyOrder tells whether the result of the sink that embeds it depends on the order of the records of a key. It gives
+// KeyOrder states whether the result of the sink that embeds it depends on the order of the records of a key. It gives
 // that sink no exported method. The zero value means that it does not.
 type KeyOrder struct{ matters bool }
 
