@@ -22,7 +22,7 @@ type unionPlan struct {
 
 	// alone returns a schema of only this type, to try a value.
 	alone func() (*avro.Schema, error)
-	// structs maps a reflect.Type to the result of fieldsOf.
+	// structs maps a reflect.Type to its *structPlan.
 	structs                   sync.Map
 	warnedOfTie, warnedOfLoss atomic.Bool
 }

@@ -88,11 +88,7 @@ func (p *unionPlan) membersOf(v reflect.Value) map[string]member {
 		}
 		return members
 	}
-	fields, ok := p.structs.Load(v.Type())
-	if !ok {
-		fields, _ = p.structs.LoadOrStore(v.Type(), fieldsOf(v.Type()))
-	}
-	for _, f := range fields.([]field) {
+	for _, f := range p.structPlan(v.Type()).fields {
 		value, err := v.FieldByIndexErr(f.index)
 		if err != nil { // The field is behind a nil embedded pointer.
 			value = reflect.Zero(f.typ)

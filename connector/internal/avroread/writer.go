@@ -16,8 +16,9 @@ type Writer struct {
 	schema *avro.Schema
 	// rounding is nil if the schema cannot round a value of the type.
 	rounding roundingCheck
-	// unions is nil unless a union has several records. rounding is then for the result of unions.tagged.
-	unions *unionPlan
+	// unions is nil unless a union has several records. taggedRounding is for the result of unions.tagged.
+	unions         *unionPlan
+	taggedRounding roundingCheck
 }
 
 // InferredWriter returns the writer for a schema that was inferred from the type, whose tags have chosen
@@ -33,11 +34,11 @@ func NewWriter(s *avro.Schema, t reflect.Type) (*Writer, error) {
 func newWriter(s *avro.Schema, parsed *Schema, t reflect.Type) (*Writer, error) {
 	encoding, err := convertingEpochs(s, t)
 	w := &Writer{schema: encoding, unions: newUnionPlan(s)}
-	if w.unions != nil {
-		t = anyType
-	}
 	if parsed != nil {
 		w.rounding = newRoundingCheck(parsed.root, reflect.PointerTo(t), "")
+	}
+	if parsed != nil && w.unions != nil {
+		w.taggedRounding = newRoundingCheck(parsed.root, reflect.PointerTo(anyType), "")
 	}
 	return w, err
 }
@@ -45,7 +46,9 @@ func newWriter(s *avro.Schema, parsed *Schema, t reflect.Type) (*Writer, error) 
 // Append appends the value to which pointer points. The first value that a column rounds causes a warning
 // in the log of ctx, and a finite number that would become infinite is an error.
 func (w *Writer) Append(ctx context.Context, dst []byte, pointer any) ([]byte, error) {
-	if w.unions != nil {
+	rounding := w.rounding
+	if w.unions != nil && !w.unions.isPlain(reflect.ValueOf(pointer), 0) {
+		rounding = w.taggedRounding
 		tagged, err := w.unions.tagged(ctx, reflect.ValueOf(pointer), 0)
 		if err != nil {
 			return nil, printable.Cause(err)
@@ -53,8 +56,8 @@ func (w *Writer) Append(ctx context.Context, dst []byte, pointer any) ([]byte, e
 		pointer = &tagged
 	}
 	out, err := w.schema.AppendEncode(dst, pointer)
-	if err == nil && w.rounding != nil {
-		err = w.rounding(ctx, reflect.ValueOf(pointer))
+	if err == nil && rounding != nil {
+		err = rounding(ctx, reflect.ValueOf(pointer))
 	}
 	if err != nil {
 		return nil, printable.Cause(err)

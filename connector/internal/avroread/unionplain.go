@@ -1,0 +1,85 @@
+package avroread
+
+// This file finds the values whose unions leave the Avro library no choice. They need no tagged copy, which takes
+// about ten times as long as the encoding in BenchmarkWriteUnion.
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/twmb/avro"
+)
+
+// isPlain reports whether each union in v has only one branch that can take its value, and that branch holds all of
+// the value. It is false in case of doubt.
+func (p *unionPlan) isPlain(v reflect.Value, depth int) bool {
+	v = contentOf(v)
+	switch {
+	case !p.leadsToChoice || !v.IsValid():
+		return true
+	case depth > maxNesting:
+		return false
+	case v.Kind() == reflect.Struct && p.isUnion():
+		b := p.structPlan(v.Type()).onlyBranch
+		return b != nil && b.isPlain(v, depth+1)
+	case v.Kind() == reflect.Struct && isRecord(p.node):
+		return p.hasPlainFields(v, depth+1)
+	case p.node.Type == "array" && isList(v.Type()):
+		for i := range v.Len() {
+			if !p.parts[0].isPlain(v.Index(i), depth+1) {
+				return false
+			}
+		}
+		return true
+	}
+	return !isContainer(v.Type()) && !isList(v.Type())
+}
+
+func (p *unionPlan) hasPlainFields(v reflect.Value, depth int) bool {
+	s := p.structPlan(v.Type())
+	for i, part := range p.parts {
+		if !part.leadsToChoice {
+			continue
+		}
+		at := s.index(p.node.Fields[i].Name)
+		if at < 0 {
+			return false
+		}
+		value, err := v.FieldByIndexErr(s.fields[at].index)
+		if err != nil || !part.isPlain(value, depth) {
+			return false
+		}
+	}
+	return true
+}
+
+// structPlan is what a unionPlan knows of a struct type.
+type structPlan struct {
+	fields []field
+	// onlyBranch is nil unless one record of a union has exactly these fields, and no other branch is a rival.
+	onlyBranch *unionPlan
+}
+
+func (s *structPlan) index(name string) int {
+	return slices.IndexFunc(s.fields, func(f field) bool { return f.Name == name })
+}
+
+func (p *unionPlan) structPlan(t reflect.Type) *structPlan {
+	if s, ok := p.structs.Load(t); ok {
+		return s.(*structPlan)
+	}
+	s := &structPlan{fields: fieldsOf(t)}
+	isAbsent := func(f avro.SchemaField) bool { return s.index(f.Name) < 0 }
+	isMissed := func(f avro.SchemaField) bool { return isAbsent(f) && !f.HasDefault }
+	rivals := slices.DeleteFunc(slices.Clone(p.containers), func(b *unionPlan) bool {
+		return shortName(b.name) != t.Name() && slices.ContainsFunc(b.node.Fields, isMissed)
+	})
+	if len(rivals) == 1 && isRecord(rivals[0].node) && !writesText(t) {
+		columns := rivals[0].node.Fields
+		if len(columns) == len(s.fields) && !slices.ContainsFunc(columns, isAbsent) {
+			s.onlyBranch = rivals[0]
+		}
+	}
+	p.structs.Store(t, s)
+	return s
+}
