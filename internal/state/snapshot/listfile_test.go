@@ -92,7 +92,7 @@ func TestListWriterWritesOnlyNewContent(t *testing.T) {
 }
 
 func TestInvalidReferencesToListFiles(t *testing.T) {
-	blobs, f := mem.New(), describeItems([][]byte{[]byte("abc")})
+	blobs, f := mem.New(), new(listDigests).describe(1, [][]byte{[]byte("abc")})
 	f.Name = "list"
 	check(t, blobs.PutIfAbsent(t.Context(), f.Name, []byte("\x03abc")))
 	for _, l := range []ListState{

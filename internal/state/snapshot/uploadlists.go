@@ -2,8 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
 	"io"
 	"maps"
 	"slices"
@@ -31,6 +29,8 @@ const (
 type ListWriter struct {
 	// Incremental lets checkpoints share their list files.
 	Incremental bool
+
+	digests listDigests
 
 	mu sync.Mutex
 	// chosen holds the files of the last packerMemory snapshots, by the snapshot's id and the digest.
@@ -73,7 +73,7 @@ func (w *ListWriter) putItems(ctx context.Context, up *Upload, items [][]byte) (
 	unwritten := map[string][][]byte{}
 	for len(items) > 0 {
 		n, _ := countUpTo(items, listFileBytes)
-		f, isNew := w.choose(up, describeItems(items[:n]))
+		f, isNew := w.choose(up, w.digests.describe(up.id, items[:n]))
 		if isNew {
 			unwritten[f.Name] = items[:n]
 		}
@@ -86,14 +86,6 @@ func (w *ListWriter) putItems(ctx context.Context, up *Upload, items [][]byte) (
 		_, err := up.write(ctx, name, func(to io.Writer) error { return writeItems(to, unwritten[name]) })
 		return err
 	})
-}
-
-// describeItems returns the list file with some items, without a name.
-func describeItems(items [][]byte) File {
-	digest := sha256.New()
-	out := &summingWriter{w: digest}
-	_ = writeItems(out, items) // A hash does not fail.
-	return File{Size: out.size, CRC: out.sum, Digest: hex.EncodeToString(digest.Sum(nil))}
 }
 
 // choose returns the file that has the content of f in the snapshot of up. If isNew is true, the caller must write it.
