@@ -1,15 +1,3 @@
-// Command rate measures the throughput of a job that is built with the public API and run on the
-// embedded runner:
-//
-//	go run ./rate -job keyed -records 40000000 -keys 1000000 -parallelism 2 -json
-//	go run ./rate -job keyed -scale
-//	go run ./rate -job kafka-load -records 5000000 -keys 10000 -bootstrap-servers localhost:9092
-//	go run ./rate -job kafka-copy -records 5000000 -keys 10000 -bootstrap-servers localhost:9092
-//	go run ./rate -job kafka-copy -rate 100000 -records 3000000 -bootstrap-servers localhost:9092
-//
-// For a synthetic job it reports the steady-state rate, which excludes the first third of the
-// records as warm-up. For a Kafka job it reports the rate of the whole run. With -rate it measures
-// a Kafka job's latency instead.
 package main
 
 import (
