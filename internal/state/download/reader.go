@@ -34,7 +34,7 @@ type Snapshot struct {
 	Meta  *snapshot.Metadata
 	// Pending is true if transactions wait for their commit until the snapshot is verified.
 	Pending bool
-	// OnRead receives the size of each read of a download, on any goroutine. It may be nil.
+	// OnRead receives the new bytes of each read of a download, on any goroutine. It may be nil.
 	OnRead func(bytes int64)
 }
 
