@@ -54,6 +54,13 @@ func programs(all map[string]string) map[string]string {
 func TestPrograms(t *testing.T) {
 	all := pages(t)
 	files := programs(all)
+	linked, err := filepath.Glob("jobs/testdata/*/*.go") // These programs are too long for their pages.
+	if err != nil || len(linked) == 0 {
+		t.Fatalf("found no programs beside the pages: %v", err)
+	}
+	for _, path := range linked {
+		files[filepath.Join(filepath.Base(filepath.Dir(path)), filepath.Base(path))] = read(t, path)
+	}
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
