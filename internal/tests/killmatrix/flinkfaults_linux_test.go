@@ -66,7 +66,7 @@ func TestFlinkFrozenMaster(t *testing.T) {
 }
 
 // The pause outlasts the deadline for a silent master, which is paused too, as in a frozen container.
-func TestFlinkPausedJobManager(t *testing.T) {
+func TestFlinkFrozenJobManager(t *testing.T) {
 	t.Setenv("FLINK_BENCHMARK", "1") // for Flink's default heartbeat timeout of 50 s
 	f := startFlink(t)
 	c, counted := newCountedCampaign(t, "wide")
