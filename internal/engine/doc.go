@@ -7,6 +7,7 @@
 //   - master: the start of an attempt, enumerators and committers.
 //   - recovery: the ledger and the choice of the snapshot to restore.
 //   - reprocess: the event times at which one job replaces another.
+//   - settings: the settings that apply to a whole job, and their defaults.
 //   - stage: the loop of a subtask, with batches, watermarks, barriers and back-pressure.
 //   - stall: the detection of event time that does not advance.
 //   - worker: the construction, restore and snapshots of a subtask.

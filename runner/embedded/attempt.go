@@ -169,8 +169,8 @@ func (a *attempt) workerConfig() worker.Config {
 	o, recorded := a.opts, a.master.Attempt()
 	c := worker.Config{
 		Job: a.job.graph.Job, Lineage: recorded.Lineage, Attempt: recorded.Number, Plan: a.master.Plan(),
-		Checkpoint: o.Checkpoint, BufferTimeout: o.BufferTimeout, WatermarkInterval: o.WatermarkInterval,
-		Batch: a.job.batch, Now: a.now, Pool: a.job.pool, Logger: a.job.log, OperatorLogger: o.Logger,
+		Checkpoint: o.Checkpoint,
+		Batch:      a.job.batch, Now: a.now, Pool: a.job.pool, Logger: a.job.log, OperatorLogger: o.Logger,
 		Blobs: a.progress.observe(a.blobs), FirstCheckpoint: recorded.NextID, PublishFrom: recorded.Reprocess.PublishFrom,
 		OnDiskWork: func() func() { return a.progress.assume(o.Checkpoint.Timeout) }, OnCaughtUp: a.suspendWhenCaughtUp(),
 	}

@@ -95,6 +95,7 @@ type Job struct {
 // against the graph, and opens no storage, source or sink.
 func New(g *graph.Graph, o Options) (*Job, error) {
 	o.ensureDefaults()
+	g = o.configure(g)
 	batch, err := IsBatch(g, o.RuntimeMode)
 	errs := []error{err}
 	if batch {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/redact"
+	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/master"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/storage"
@@ -182,12 +183,6 @@ func (o *Options) ensureDefaults() {
 	if o.Failover == "" {
 		o.Failover = FailoverRegion
 	}
-	if o.BufferTimeout == 0 {
-		o.BufferTimeout = 10 * time.Millisecond
-	}
-	if o.WatermarkInterval == 0 {
-		o.WatermarkInterval = 200 * time.Millisecond
-	}
 	if o.StopTimeout == 0 {
 		o.StopTimeout = DefaultStopTimeout
 	}
@@ -201,6 +196,13 @@ func (o *Options) ensureDefaults() {
 	if o.OnEvent == nil {
 		o.OnEvent = func(Event) {}
 	}
+}
+
+// configure returns g with the engine's settings completed from the options.
+func (o *Options) configure(g *graph.Graph) *graph.Graph {
+	s := g.Settings
+	s.BufferTimeout, s.WatermarkInterval = o.BufferTimeout, o.WatermarkInterval
+	return g.WithSettings(s)
 }
 
 // planOptions returns the options that decide how the job is planned and restored.

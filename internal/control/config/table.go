@@ -1,11 +1,14 @@
 package config
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/settings"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -122,14 +125,15 @@ var options = append([]*Option{
 		Help: "Number of key groups, which is the upper limit of the parallelism. After the job's first snapshot, only weir regroup can change it. -1 selects the default."},
 	{Key: ShareVertices, VariableYields: true, Kind: choice(ShareAuto, ShareAlways, ShareNever), Default: ShareAuto,
 		Help: "Whether the stages of one depth and parallelism share a vertex on Flink. With auto, they do in a job of more than 64 stages."},
-	{Key: WatermarkInterval, Kind: duration(1e6), Default: "200 ms",
+	{Key: WatermarkInterval, Kind: duration(1e6), Default: inMillis(settings.DefaultWatermarkInterval),
 		Specials: []Special{{Text: "0", Note: "periodic watermarks cannot be turned off, so the default interval applies"}},
 		Help:     "How often sources emit watermarks."},
 	{Key: RuntimeMode, Kind: choice(Streaming, Batch, Automatic), Default: Streaming, Flag: "runtime-mode", Arg: "MODE",
 		Help: "STREAMING, BATCH or AUTOMATIC. BATCH needs bounded sources: event time does not advance until they end, and results are emitted once, at the end. AUTOMATIC selects BATCH if all sources are bounded."},
 	{Key: CheckWire, Kind: boolean(), Default: "false", Flag: "check-wire", FlagYields: true,
 		Help: "Encode and decode all records between stages and all events of sources, to find out in one process whether they could travel between processes, as on Flink. The job is slower."},
-	{Key: BufferTimeout, Kind: duration(1e6), Default: "10 ms", Old: []string{"execution.buffer-timeout"},
+	{Key: BufferTimeout, Kind: duration(1e6), Default: inMillis(settings.DefaultBufferTimeout),
+		Old:      []string{"execution.buffer-timeout"},
 		Specials: []Special{{Text: "0", Means: "1 ms"}, {Text: "-1", Note: "a batch never waits without a limit, so the default timeout applies"}},
 		Help:     "Maximum time that a record waits for its batch to fill. 0 means 1 ms."},
 
@@ -271,3 +275,6 @@ func backend() Kind {
 
 // Options returns all options in the order of the documentation. The caller must not modify them.
 func Options() []*Option { return options }
+
+// inMillis formats a default of the engine as the value of an option.
+func inMillis(d time.Duration) string { return fmt.Sprintf("%d ms", d.Milliseconds()) }

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"time"
 
+	"github.com/weirstream/weir/internal/engine/settings"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/window"
 )
@@ -170,21 +171,17 @@ type Graph struct {
 	// RemovedSetAside is nil, or the stage.SinkFactory that commits for each stored operator of
 	// SetAsideKind that is not in Nodes.
 	RemovedSetAside any
-	// Reprocess holds the times that the configuration sets. An attempt may also have stored times.
-	Reprocess snapshot.Reprocess
-	// JSONForm is empty unless the configuration selects a form.
-	JSONForm snapshot.JSONForm
-	// DiscardLabel is the value of snapshot.DiscardEventTimeKey. A restore discards event time if the label is neither
-	// empty nor that of the snapshot.
-	DiscardLabel string
-	// CommitPace is as in coord.Config.
-	CommitPace string
-	// LocalCopyDir is the directory in which each process keeps a copy of the newest checkpoint, or empty.
-	LocalCopyDir string
-	// ScheduledRun is true if the job stops once it has processed the backlog of its start. Only the embedded host supports that.
-	ScheduledRun bool
-	// FailsIfInterrupted is true if a stop before the job has caught up or finished is an error.
-	FailsIfInterrupted bool
+	// Settings lack their defaults until a host calls WithSettings.
+	settings.Settings
+}
+
+// WithSettings returns a graph with the same nodes, whose settings are s with its defaults. It leaves g unchanged,
+// because several hosts may run one graph.
+func (g *Graph) WithSettings(s settings.Settings) *Graph {
+	s.EnsureDefaults()
+	configured := *g
+	configured.Settings = s
+	return &configured
 }
 
 // Label returns the node's name, or its id if it has no name.

@@ -40,11 +40,11 @@ func (p *Plan) trackLoads() {
 // trackBacklogs sets Stage.Backlog.
 func (p *Plan) trackBacklogs() {
 	for _, s := range slices.Backward(p.Stages) {
-		if p.ScheduledRun {
+		if p.Settings.ScheduledRun {
 			s.Backlog = max(s.Backlog, LoadWatched)
 		}
 		second := min(s.Head().Load, LoadWatched)
-		if s.Head().AwaitsBacklog(p.ScheduledRun) {
+		if s.Head().AwaitsBacklog(p.Settings.ScheduledRun) {
 			second = LoadAwaited
 		}
 		for _, e := range s.Inputs {

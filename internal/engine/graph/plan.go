@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/weirstream/weir/internal/engine/settings"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -15,8 +16,8 @@ type Plan struct {
 	Stages []*Stage
 	// JSONForm is the form of the attempt. It is empty until the plan is matched with the snapshot to restore.
 	JSONForm snapshot.JSONForm
-	// ScheduledRun is Graph.ScheduledRun.
-	ScheduledRun bool
+	// Settings are those of the graph.
+	Settings settings.Settings
 }
 
 // Stage is a tree of chained operators. They run on one goroutine per subtask and pass batches by
@@ -91,7 +92,7 @@ func (g *Graph) planByStage(parallelism int, byStage map[string]int, maxParallel
 // plan chains only nodes of the same class. parallelism is called for the head of each stage. It chains
 // InPlace edges only if fuse is true.
 func (g *Graph) plan(class, parallelism func(*Node) int, maxParallelism int, fuse bool) (*Plan, error) {
-	p := &Plan{Job: g.Job, ScheduledRun: g.ScheduledRun}
+	p := &Plan{Job: g.Job, Settings: g.Settings}
 	home := make(map[*Node]*Stage, len(g.Nodes))
 	var v validation
 	for _, n := range g.Nodes {

@@ -8,6 +8,7 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/settings"
 	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -68,8 +69,8 @@ type Context struct {
 	Batch bool
 	// Load and Backlog are those of the graph.Stage.
 	Load, Backlog graph.Load
-	// ScheduledRun is that of the graph.Plan.
-	ScheduledRun bool
+	// Settings are those of the job.
+	settings.Settings
 	// Stepped is true if the host drives the task with Task.Work, and Now is a virtual clock.
 	Stepped bool
 	// PollLimit, if positive, limits the records of one poll of a source to fewer than a full
@@ -77,8 +78,6 @@ type Context struct {
 	PollLimit int
 	// Pacer sizes the steps of the task. NewTask sets it; it may be nil.
 	Pacer *Pacer
-	// WatermarkInterval is how often a source that has nothing to read is polled, and a TimeAssigner is asked.
-	WatermarkInterval time.Duration
 	// Frontier is the event time that the subtasks of a source share. It is nil for other operators.
 	Frontier frontier.Shared
 	// FeedsEventTime is true for a source or a TimeAssigner whose watermarks reach an operator that uses event time.

@@ -100,7 +100,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 	}
 	task := stage.TaskConfig{
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Utilization: c.Utilization,
-		BufferTimeout: w.cfg.BufferTimeout, WatermarkInterval: w.cfg.WatermarkInterval, Batch: w.cfg.Batch, Now: w.cfg.Now,
+		Settings: w.cfg.Plan.Settings, Batch: w.cfg.Batch, Now: w.cfg.Now,
 		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads, Epoch: w.epochConfig(s.stage, &c),
 		OnCaughtUp: w.cfg.OnCaughtUp,
 	}
@@ -184,7 +184,8 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		Restore:     sub.From.restoreFor(n, index, s.stage.Parallelism, keyed),
 		Incremental: cfg.Checkpoint.Incremental && cfg.Checkpoint.Enabled(),
 		Alignment:   sub.Peers.Alignment, Pool: cfg.Pool, Stepped: cfg.Stepped, Failures: n.FailuresIn(cfg.Plan.JSONForm), Limit: w.limits[n.ID],
-		Load: s.stage.Load, Backlog: s.stage.Backlog, ScheduledRun: cfg.Plan.ScheduledRun, Table: sub.From.tablePlanFor(n, index, w.disk != nil),
+		Load: s.stage.Load, Backlog: s.stage.Backlog, Settings: cfg.Plan.Settings,
+		Table: sub.From.tablePlanFor(n, index, w.disk != nil),
 	}
 	c.Metrics.Watermark.Store(math.MinInt64)
 	c.WatermarkFloor = sub.From.watermarkFloor(c)
@@ -203,7 +204,7 @@ func (s *Subtask) operatorContext(n *graph.Node, sub *SubtaskConfig) *stage.Cont
 		c.PublishFrom = cfg.PublishFrom
 	}
 	if n.IsTimeOrigin() {
-		c.WatermarkInterval, c.FeedsEventTime = cfg.WatermarkInterval, w.feedsEventTime[n]
+		c.FeedsEventTime = w.feedsEventTime[n]
 	}
 	if n.Role == graph.Source {
 		s.decimals = sub.From.decimalsFor(n)

@@ -3,7 +3,6 @@ package worker
 import (
 	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -21,7 +20,7 @@ type Config struct {
 	// Job, Lineage and Attempt identify the attempt.
 	Job, Lineage string
 	Attempt      int64
-	// Plan is the plan of the attempt, with the max parallelism of the restored state.
+	// Plan is the plan of the attempt, with the job's settings and the max parallelism of the restored state.
 	Plan       *graph.Plan
 	Checkpoint checkpoint.Options
 	// Blobs is the checkpoint storage, in which sinks have their directories.
@@ -32,10 +31,9 @@ type Config struct {
 	FirstCheckpoint int64
 	// PublishFrom is as in stage.Context.
 	PublishFrom *int64
-	// BufferTimeout, WatermarkInterval, Batch and Now are as in stage.TaskConfig.
-	BufferTimeout, WatermarkInterval time.Duration
-	Batch                            bool
-	Now                              func() int64
+	// Batch and Now are as in stage.TaskConfig.
+	Batch bool
+	Now   func() int64
 	// Pool provides the memory for keyed state.
 	Pool *memory.Pool
 	// LSM selects the lsm backend. If it is nil, all state is in memory.

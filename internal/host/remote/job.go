@@ -123,8 +123,9 @@ func (j Job) Fingerprint(layout *graph.Layout) string {
 // prepare applies the defaults and normalizes the locations. The caller must close the opener if it uses it.
 func (j *Job) prepare() (*location.Opener, error) {
 	j.Checkpoint.EnsureDefaults()
-	j.BufferTimeout = cmp.Or(j.BufferTimeout, 10*time.Millisecond)
-	j.WatermarkInterval = cmp.Or(j.WatermarkInterval, 200*time.Millisecond)
+	s := j.Graph.Settings
+	s.BufferTimeout, s.WatermarkInterval = j.BufferTimeout, j.WatermarkInterval
+	j.Graph = j.Graph.WithSettings(s)
 	j.Logger = redact.Logger(cmp.Or(j.Logger, slog.New(slog.DiscardHandler)))
 	opener := location.NewOpener(j.Schemes...)
 	opener.WorldReadable = j.Checkpoint.WorldReadable

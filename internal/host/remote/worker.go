@@ -175,7 +175,7 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, layout *graph.Layo
 	a.tables = tableStages(a.plan)
 	c := worker.Config{
 		Job: j.Graph.Job, Lineage: s.Lineage, Attempt: s.Attempt, Plan: a.plan, Checkpoint: j.Checkpoint, Blobs: a.blobs,
-		FirstCheckpoint: s.NextID, BufferTimeout: j.BufferTimeout, WatermarkInterval: j.WatermarkInterval, Now: wallMillis,
+		FirstCheckpoint: s.NextID, Now: wallMillis,
 		PublishFrom: s.PublishFrom, Slot: true, Logger: w.log, OperatorLogger: j.Logger,
 	}
 	if r := a.restored; r != nil {

@@ -137,7 +137,7 @@ func (t *hostTask) work(ctx context.Context) error {
 		return err
 	}
 	t.parallelism = begin.Parallelism
-	t.limits = grantLimitsOf(attempt.plan, attempt.tables, grantInterval(t.parallelism), t.workers.job.BufferTimeout)
+	t.limits = grantLimitsOf(attempt.plan, attempt.tables, grantInterval(t.parallelism), attempt.plan.Settings.BufferTimeout)
 	b, err := t.build(ctx, attempt)
 	if err != nil {
 		return err

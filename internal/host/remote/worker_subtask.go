@@ -86,7 +86,7 @@ func (s *subtask) work(ctx context.Context) {
 	reporting.Go(func() { s.peers.run(ctx) })
 	reporting.Go(func() { s.outputs.refiller.run(ctx) })
 	reporting.Go(func() {
-		onSignal(ctx, s.outputs.newWatermark, s.host.workers.job.WatermarkInterval, s.outputs.sendWatermarks)
+		onSignal(ctx, s.outputs.newWatermark, s.host.workers.job.Graph.WatermarkInterval, s.outputs.sendWatermarks)
 	})
 	// The failure must end ctx before the deferred calls wait.
 	supervise(ctx, s.task.Run, s.host.fail)
