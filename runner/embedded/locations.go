@@ -5,42 +5,17 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
-// staleAge is the age at which unfinished files on a storage without locks are removed. Younger
-// files may belong to another process that is still writing them.
-const staleAge = 24 * time.Hour
-
 // cleanupWait is how long the job waits for the removal of stale files.
 const cleanupWait = time.Second
 
-// normalizeLocations validates the directories and URLs in the options, and converts them to the
-// form in which the ledger records them. It opens nothing.
+// normalizeLocations applies location.ForJob to the options.
 func normalizeLocations(o *Options) (*location.Opener, error) {
-	opener := location.NewOpener(o.Schemes...)
-	opener.WorldReadable = o.Checkpoint.WorldReadable
-	for _, option := range []struct {
-		name  string
-		value *string
-	}{
-		{"checkpoint directory", &o.Checkpoint.Dir},
-		{"savepoint directory", &o.Checkpoint.SavepointDir},
-		{"restore path", &o.RestorePath},
-	} {
-		if *option.value == "" || *option.value == checkpoint.Memory {
-			continue
-		}
-		normalized, err := opener.Check(*option.value)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", option.name, err)
-		}
-		*option.value = normalized
-	}
-	return opener, nil
+	return location.ForJob(o.Schemes, &o.Checkpoint, &o.RestorePath)
 }
 
 // probe checks once that the storage at a URL supports the operations that the ledger needs, and
@@ -56,12 +31,6 @@ func (j *Job) probe(ctx context.Context, blobs storage.Blobs) error {
 		return err
 	}
 	j.probed = true
-	stale, ok := blobs.(interface {
-		RemoveStale(ctx context.Context, prefix string, before time.Time) (int, error)
-	})
-	if !ok {
-		return nil
-	}
 	// The search may visit every record of the ledger, so the start waits for it only briefly.
 	cleaning, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	done := make(chan struct{})
@@ -72,11 +41,7 @@ func (j *Job) probe(ctx context.Context, blobs storage.Blobs) error {
 	go func() {
 		defer close(done)
 		defer cancel()
-		if n, err := stale.RemoveStale(cleaning, j.graph.Job, time.Now().Add(-staleAge)); err != nil && cleaning.Err() == nil {
-			j.log.Warn("could not remove the unfinished files of killed processes", "storage", blobs, "error", err)
-		} else if n > 0 {
-			j.log.Info("removed the unfinished files of killed processes", "storage", blobs, "count", n)
-		}
+		storage.RemoveStale(cleaning, blobs, j.graph.Job, j.log)
 	}()
 	backoff.Sleep(cleaning, cleanupWait)
 	return nil

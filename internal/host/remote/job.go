@@ -127,20 +127,7 @@ func (j *Job) prepare() (*location.Opener, error) {
 	s.BufferTimeout, s.WatermarkInterval = j.BufferTimeout, j.WatermarkInterval
 	j.Graph = j.Graph.WithSettings(s)
 	j.Logger = redact.Logger(cmp.Or(j.Logger, slog.New(slog.DiscardHandler)))
-	opener := location.NewOpener(j.Schemes...)
-	opener.WorldReadable = j.Checkpoint.WorldReadable
-	// The opener learns the parameters of each bucket from these URLs.
-	for _, where := range []*string{&j.Checkpoint.Dir, &j.Checkpoint.SavepointDir, &j.Restore.Path} {
-		if *where == "" || *where == checkpoint.Memory {
-			continue
-		}
-		normalized, err := opener.Check(*where)
-		if err != nil {
-			return opener, err
-		}
-		*where = normalized
-	}
-	return opener, nil
+	return location.ForJob(j.Schemes, &j.Checkpoint, &j.Restore.Path)
 }
 
 func (j *Job) planOptions(layout *graph.Layout, byVertex []int) master.PlanOptions {

@@ -143,7 +143,7 @@ func (m *masterAttempt) run() error {
 	if err != nil {
 		return err
 	}
-	m.running.Go(func() { m.removeStale(blobs) })
+	m.running.Go(func() { storage.RemoveStale(m.ctx, blobs, m.job.Graph.Job, m.log) })
 	m.master = master.New(m.masterConfig(blobs))
 	defer m.master.Close()
 	err = m.master.Recover(m.ctx)
