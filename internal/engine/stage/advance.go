@@ -113,7 +113,7 @@ func (t *Task) readAhead(now time.Time) (took bool, err error) {
 		}
 		// A record without a key, as of a broadcast input, can affect every key.
 		global := e.Kind == Data && !e.Batch.Keyed()
-		if e.Kind == CheckpointBarrier || e.Kind == End || e.Kind == Loaded || e.Kind == Drained || e.Kind == CaughtUp || urgent && !global {
+		if e.Kind == CheckpointBarrier || e.Kind == End || e.Kind == Loaded || e.Kind == Drained || e.Kind == BacklogEnd || urgent && !global {
 			return true, t.receive(i, e)
 		}
 		t.kept[i] = keptElement{e, true}

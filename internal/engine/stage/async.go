@@ -37,6 +37,9 @@ type asyncHead struct {
 	draining bool
 }
 
+// endsAfterResults reports whether all inputs of an Asynchronous operator have ended, so that End follows its results.
+func (t *Task) endsAfterResults() bool { return t.async != nil && t.async.ended }
+
 // awaitsResults reports whether the task has an Asynchronous operator that is not empty.
 func (t *Task) awaitsResults() bool {
 	if t.async == nil {
@@ -58,7 +61,7 @@ func (t *Task) stepAsync(now time.Time) (outcome, error) {
 		t.Epoch.Drained()
 	}
 	// The end of the initial load or of the backlog passes once the operator is empty.
-	mustEmpty := t.initial.complete && t.owesLoaded() || t.backlog.complete && t.owesCaughtUp() && t.backlogIsAwaited()
+	mustEmpty := t.ends.needsResults()
 	ready := t.async.Ready() && !mustEmpty && !t.async.draining
 	if ready {
 		t.pauseSources(false)

@@ -31,7 +31,7 @@ func (t *Task) barrier(b *Barrier) error {
 	if err != nil {
 		return err
 	}
-	t.Epoch.Feed.Checkpoint(b.ID, t.initial.passed.Load())
+	t.Epoch.Feed.Checkpoint(b.ID, t.ends.loaded())
 	if err := t.Epoch.Table.Checkpoint(b.ID); err != nil {
 		return t.tableError(err)
 	}
@@ -191,6 +191,8 @@ func (t *Task) drain() error {
 		return nil
 	}
 	t.closing = true
-	t.initial.complete = t.initial.complete || t.Contexts[0].LoadedBeforeRestore()
+	if t.Contexts[0].LoadedBeforeRestore() {
+		t.ends.load.advance(arrived)
+	}
 	return t.beginAdvance(math.MaxInt64)
 }

@@ -45,8 +45,7 @@
 // assigner.go replaces the event time of the inputs with that of the first operator.
 // notices.go tells later tasks when a source falls idle or wakes up.
 // restoredtime.go withdraws the watermark that functions see after a restore.
-// initialload.go tracks the end of the initial load, and pauses the input that waits for it.
-// backlog.go tracks the end of the backlog of each start.
+// loadtracker.go tracks the ends of the initial load and of the backlog; initialload.go and backlog.go act on them.
 // epoch.go aligns the barriers after which served tables show a new state.
 // badrecord.go names the record on which an operator fails, and divert.go sends it to an output.
 // preaggregate.go aggregates records before the shuffle.

@@ -41,7 +41,7 @@ func (t *Task) stepFeed() (endedEpoch bool, err error) {
 // observeSource shows the position of the reader to the feed, unless the task holds back records before it.
 func (t *Task) observeSource() {
 	if t.Epoch.Feed != nil && !t.source.Pending() {
-		t.Epoch.Feed.Observe(t.initial.passed.Load())
+		t.Epoch.Feed.Observe(t.ends.loaded())
 	}
 }
 
@@ -53,7 +53,7 @@ func (t *Task) endDueEpoch() (ended bool, err error) {
 	if err := t.flushEpoch(); err != nil {
 		return false, err
 	}
-	t.Epoch.Feed.EndEpoch(t.initial.passed.Load())
+	t.Epoch.Feed.EndEpoch(t.ends.loaded())
 	if err := t.Epoch.Table.EndEpoch(); err != nil {
 		return false, t.tableError(err)
 	}
@@ -70,7 +70,7 @@ func (t *Task) flushEpoch() error {
 		return err
 	}
 	cause := forced
-	if t.flushing.holdsResults() && t.loading() { // No view after the task shows this epoch.
+	if t.flushing.holdsResults() && t.ends.loading() { // No view after the task shows this epoch.
 		cause = whileIdle
 	}
 	if err := t.flush(flushChain, cause); err != nil {

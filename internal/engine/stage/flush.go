@@ -2,8 +2,6 @@ package stage
 
 import (
 	"time"
-
-	"github.com/weirstream/weir/internal/engine/graph"
 )
 
 // flush passes on what the task has collected.
@@ -43,13 +41,8 @@ func (c *Context) Hold() bool {
 		return false
 	}
 	var lastLoad time.Time
-	if t.loading() {
+	if t.ends.loading() {
 		lastLoad = t.lastWork
 	}
 	return t.flushing.mayHold(time.Now(), lastLoad)
-}
-
-// loading reports whether an output waits for the end of the task's initial load.
-func (t *Task) loading() bool {
-	return t.Contexts[0].Load != graph.LoadIgnored && !t.initial.passed.Load()
 }

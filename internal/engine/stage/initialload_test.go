@@ -30,10 +30,11 @@ func TestBarrierDoesNotOvertakeTheEndOfTheLoad(t *testing.T) {
 		op := &loadObserver{}
 		task, _ := tickingTask([]Input{&queue{}}, op)
 		task.Contexts[0].Load, task.interruptible = graph.LoadAwaited, restored
+		task.prepareLoad()
 		if err := task.open(); err != nil {
 			t.Fatal(err)
 		}
-		task.inputLoaded(0)
+		task.receiveEnd(0, Loaded)
 		if err := task.barrier(&Barrier{ID: 1}); err != nil || !op.loaded {
 			t.Errorf("%s: loaded is %t at the barrier, and the error is %v", name, op.loaded, err)
 		}

@@ -71,5 +71,5 @@ func (t *Task) loadedForReads() bool {
 			return false
 		}
 	}
-	return t.Contexts[0].Load != graph.LoadAwaited || t.initial.passed.Load()
+	return t.Contexts[0].Load != graph.LoadAwaited || t.ends.loaded()
 }

@@ -92,9 +92,9 @@ type Source interface {
 	PrepareStop() (ready bool)
 	// Loaded reports whether the polls so far have emitted the initial load.
 	Loaded() bool
-	// CaughtUp reports whether they have emitted the backlog of this start. In a scheduled run, it also waits
+	// BacklogRead reports whether they have emitted the backlog of this start. In a scheduled run, it also waits
 	// until Watermark would return the event time after that backlog.
-	CaughtUp() bool
+	BacklogRead() bool
 	// Event delivers what the enumerator sent.
 	Event(e SourceEvent) error
 	// Watermark returns the source's event time and whether the source is idle. now is a monotonic

@@ -21,7 +21,12 @@ func TestSleepDurationWithDistantTimers(t *testing.T) {
 		wall + 5: 5 * time.Millisecond, wall: 0, wall - 1: 0, 0: 0, math.MinInt64: 0,
 		wall + 7_200_000: time.Hour, math.MaxInt64: time.Hour,
 	} {
-		task := NewTask(TaskConfig{Operators: []Operator{&waiting{at: at}}, Waker: NewWaker(), Now: func() int64 { return wall }})
+		task := NewTask(TaskConfig{
+			Operators: []Operator{&waiting{at: at}},
+			Contexts:  []*Context{{}},
+			Waker:     NewWaker(),
+			Now:       func() int64 { return wall },
+		})
 		if got := task.maxSleep(noInput); got != want {
 			t.Errorf("timer at %d: sleeps for %v, want %v", at, got, want)
 		}

@@ -25,7 +25,7 @@ func (*burst) Open(*Context) error                 { return nil }
 func (*burst) Close() error                        { return nil }
 func (*burst) Flush() error                        { return nil }
 func (*burst) Loaded() bool                        { return false }
-func (*burst) CaughtUp() bool                      { return false }
+func (*burst) BacklogRead() bool                   { return false }
 func (*burst) Pending() bool                       { return false }
 func (*burst) NextProcessingTime() (int64, bool)   { return math.MaxInt64, false }
 func (*burst) Watermark(int64, bool) (int64, bool) { return 1, false }

@@ -62,7 +62,7 @@ type member struct {
 	// before it that were not reported when it was sent.
 	last, earlier int64
 	left          bool
-	// caughtUp is true once the subtask has called Frontier.CaughtUp.
+	// caughtUp is true once the subtask has called Frontier.BacklogRead.
 	caughtUp bool
 }
 

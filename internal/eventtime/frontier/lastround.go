@@ -10,9 +10,9 @@ type lastRound struct {
 	isDue, done bool
 }
 
-// CaughtUp is called by each subtask, after it has reported the event time at the end of its backlog.
+// BacklogRead is called by each subtask, after it has reported the event time at the end of its backlog.
 // It reports whether Released and Progress include the backlogs of all subtasks.
-func (f *Frontier) CaughtUp(subtask int) (released bool) {
+func (f *Frontier) BacklogRead(subtask int) (released bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.members[subtask].caughtUp = true
@@ -26,6 +26,6 @@ func (f *Frontier) CaughtUp(subtask int) (released bool) {
 	return f.last.isDue && (f.last.done || !f.discovers || !f.wanted) && !f.inFlight()
 }
 
-// LastRoundDue returns a channel that is closed when all subtasks have called CaughtUp, if they use the rounds.
+// LastRoundDue returns a channel that is closed when all subtasks have called BacklogRead, if they use the rounds.
 // The enumerator should then not wait for its next discovery.
 func (f *Frontier) LastRoundDue() <-chan struct{} { return f.last.due }

@@ -147,7 +147,7 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 		}
 	case stage.Notices:
 		e.Notices, err = parseNotices(payload)
-	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.CaughtUp:
+	case stage.Idle, stage.Active, stage.End, stage.Loaded, stage.Drained, stage.Withdrawn, stage.BacklogEnd:
 	default:
 		err = frame.ErrMalformed
 	}

@@ -26,7 +26,7 @@ func (o *assignerOp) resumeQuietTime(stored []splittime.Split) {
 		return
 	}
 	o.splits.Restore(splittime.Split{ID: inputSplit, Watermark: o.resumed, QuietSince: stored[c.Subtask].QuietSince})
-	o.splits.Confirm(func(string) (time.Time, bool) { return time.Now(), c.InputCaughtUp() })
+	o.splits.Confirm(func(string) (time.Time, bool) { return time.Now(), c.BacklogReceived() })
 }
 
 // checkTimeCaughtUp sets o.timeCaughtUp once the next watermark is the one that a continuous job would have after the
@@ -40,7 +40,7 @@ func (o *sourceOp) checkTimeCaughtUp() {
 	o.LeaveUserCode()
 	f := o.Context.Frontier.(*frontier.Frontier) // A scheduled run has one process, and so no replicas of the frontier.
 	if o.timeCaughtUp && (o.shared.awaitDiscovery || f.Followed()) {
-		o.timeCaughtUp = f.CaughtUp(o.Context.Subtask) && !o.shared.handsOver()
+		o.timeCaughtUp = f.BacklogRead(o.Context.Subtask) && !o.shared.handsOver()
 	}
 }
 

@@ -88,8 +88,8 @@ func (o *sourceOp) Loaded() bool {
 	return o.load.done
 }
 
-// CaughtUp implements stage.Source.
-func (o *sourceOp) CaughtUp() bool {
+// BacklogRead implements stage.Source.
+func (o *sourceOp) BacklogRead() bool {
 	o.askForLoad()
 	if o.load.asking {
 		return false
