@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -118,7 +117,7 @@ func (s *starter) checkAcknowledged(f *found) error {
 
 // withScratchLoss corrects a refusal that offers a start from scratch, which would not read all input again.
 func withScratchLoss(err error, acknowledged bool) error {
-	if !acknowledged || !errors.Is(err, ErrRefused) || !strings.Contains(err.Error(), "from scratch") {
+	if !acknowledged || !offersScratch(err) {
 		return err
 	}
 	return fmt.Errorf("%w. Caution: a source of this job cannot read acknowledged records again, so a start from scratch permanently loses them all", err)

@@ -1,9 +1,12 @@
 package recovery
 
 import (
+	"errors"
+	"fmt"
 	"os"
 	"path"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/internal/testutil/golden"
@@ -13,6 +16,18 @@ func TestReceiptsKeepTheirNames(t *testing.T) {
 	want := Ref{Lineage: "3fa8", Attempt: 2, ID: 17, Path: "job/chk-17"}
 	if got, ok := parseReceipt("job", "3fa8-2-17"); !ok || got != want || receiptName("job", want) != "job/acknowledged/3fa8-2-17" {
 		t.Errorf("got %+v, %v and the name %s", got, ok, receiptName("job", want))
+	}
+}
+
+func TestCautionFollowsTheTypeOfARefusalAndNotItsWords(t *testing.T) {
+	for refusal, want := range map[error]bool{
+		refuseOfferingScratch("use --fresh"):  true,
+		refuse("-s /from scratch is missing"): false,
+	} {
+		err := withScratchLoss(fmt.Errorf("job: %w", refusal), true)
+		if !errors.Is(err, ErrRefused) || strings.Contains(err.Error(), "Caution") != want {
+			t.Errorf("got %v, want a refusal with a caution: %t", err, want)
+		}
 	}
 }
 

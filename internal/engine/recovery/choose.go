@@ -59,7 +59,8 @@ func (v *view) ended() error {
 	case r.Outcome == Finished:
 		return fmt.Errorf("%w: attempt %d committed its last output; --fresh starts from scratch", ErrFinished, r.Attempt)
 	case r.Outcome == Canceled:
-		return refuse("attempt %d was cancelled and its checkpoints were deleted, as the retention setting requires; --fresh starts from scratch: all input is read again and all output is published again", r.Attempt)
+		return refuseOfferingScratch("attempt %d was cancelled and its checkpoints were deleted, as the retention setting requires; "+
+			"--fresh starts from scratch: all input is read again and all output is published again", r.Attempt)
 	}
 	return nil
 }

@@ -45,13 +45,13 @@ func (s *starter) checkLedger(ctx context.Context) error {
 		if len(h.restored) > 0 {
 			return nil
 		}
-		return withScratchLoss(refuse("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. Restore the ledger (no loss, no duplicates); %s",
+		return withScratchLoss(refuseOfferingScratch("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. Restore the ledger (no loss, no duplicates); %s",
 			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), withoutLedger), len(listed.receipts) > 0)
 	}
 	for _, u := range unknown {
 		r := u.ref
 		if h.lacksAttemptOf(u.meta) {
-			return refuse("the ledger %s in %s has no record of attempt %d, which wrote %s: its last records are missing, for example because an older copy replaced it. "+
+			return refuseOfferingScratch("the ledger %s in %s has no record of attempt %d, which wrote %s: its last records are missing, for example because an older copy replaced it. "+
 				"Restore the current ledger (no loss, no duplicates); or delete it, and then %s", s.ledger.dir, s.Blobs, r.Attempt, r, strings.TrimPrefix(withoutLedger, "or "))
 		}
 	}
@@ -126,6 +126,7 @@ func (s *starter) refuseLedger(err error) error {
 	if errors.Is(err, snapshot.ErrNewer) {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	return fmt.Errorf("%w: %w. Restore the ledger from a backup (no loss, no duplicates); or use a new checkpoint directory, which starts from scratch: all input is read again, all output is published "+
-		"again, and the uncommitted output in this directory's snapshots is never published", ErrRefused, err)
+	return scratchRefusal{fmt.Errorf("%w: %w. Restore the ledger from a backup (no loss, no duplicates); "+
+		"or use a new checkpoint directory, which starts from scratch: all input is read again, all output is published "+
+		"again, and the uncommitted output in this directory's snapshots is never published", ErrRefused, err)}
 }

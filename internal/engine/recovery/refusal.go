@@ -15,6 +15,18 @@ import (
 // This file builds the messages of refused starts. Each names the obstacle, the user's choices, and
 // the consequence of each choice.
 
+// scratchRefusal is a refusal whose choices include a start from scratch; see withScratchLoss.
+type scratchRefusal struct{ error }
+
+func (r scratchRefusal) Unwrap() error { return r.error }
+
+// refuseOfferingScratch is refuse for a message that offers a start from scratch.
+func refuseOfferingScratch(format string, args ...any) error {
+	return scratchRefusal{refuse(format, args...)}
+}
+
+func offersScratch(err error) bool { return errors.As(err, new(scratchRefusal)) }
+
 // freshCost describes the consequences of --fresh when it may lose output.
 const freshCost = "--fresh starts from scratch: all input is read again, all output is published again, and the uncommitted output in that snapshot is never published"
 
@@ -37,17 +49,20 @@ func (s *starter) deleteDirChoice() string {
 
 // refuseGone returns the refusal for a missing snapshot that the ledger names.
 func (s *starter) refuseGone(r Ref, err error) error {
-	return refuse("the ledger names %s as the restore point, but it is missing: %v. Choices: put it back (no loss, no duplicates); %s. %s", r, err, s.rollbackChoice(r), freshCost)
+	return refuseOfferingScratch("the ledger names %s as the restore point, but it is missing: %v. "+
+		"Choices: put it back (no loss, no duplicates); %s. %s", r, err, s.rollbackChoice(r), freshCost)
 }
 
 // refuseReceipt returns the refusal for a missing snapshot that a receipt names.
 func (s *starter) refuseReceipt(ctx context.Context, r Ref) error {
-	return refuse("a source has acknowledged the records in %s, but that snapshot is missing. Choices: put it back (no loss, no duplicates); %s; %s", r, s.rollbackChoice(r), s.freshChoice(ctx))
+	return refuseOfferingScratch("a source has acknowledged the records in %s, but that snapshot is missing. "+
+		"Choices: put it back (no loss, no duplicates); %s; %s", r, s.rollbackChoice(r), s.freshChoice(ctx))
 }
 
 // refuseUnusable returns the refusal for a corrupt newest snapshot.
 func (s *starter) refuseUnusable(ctx context.Context, r Ref, err error) error {
-	return refuse("the newest snapshot %s cannot be used: %v. Choices: repair it or restore its files from a backup (no loss, no duplicates); %s; %s", r, err, s.rollbackChoice(r), s.freshChoice(ctx))
+	return refuseOfferingScratch("the newest snapshot %s cannot be used: %v. "+
+		"Choices: repair it or restore its files from a backup (no loss, no duplicates); %s; %s", r, err, s.rollbackChoice(r), s.freshChoice(ctx))
 }
 
 // refuseNewer returns the refusal for a snapshot that a newer version of Weir wrote. The snapshot is intact,
@@ -68,7 +83,8 @@ func (s *starter) refuseAll(ctx context.Context, tried []unusable) error {
 	for _, u := range tried {
 		causes = append(causes, fmt.Sprintf("%s: %v", u.ref, u.err))
 	}
-	return refuse("none of the job's snapshots can be used: %s. Choices: repair one or restore its files from a backup (no loss, no duplicates); "+
+	return refuseOfferingScratch("none of the job's snapshots can be used: %s. "+
+		"Choices: repair one or restore its files from a backup (no loss, no duplicates); "+
 		"%s", strings.Join(causes, "; "), s.freshChoice(ctx))
 }
 
@@ -86,11 +102,12 @@ func (v *view) refuseUnmarked(s *found, open map[string][]snapshot.Committable) 
 		"or, if that job will never run again, %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
 }
 
-// alternatives describes what a start without -s would do, and which other snapshots -s accepts.
+// withAlternatives adds to a refusal what a start without -s would do, and which other snapshots -s accepts.
 // refused is the refused snapshot, or nil if its _metadata is unreadable. corruption is its error,
 // or nil if it is intact.
-func (s *starter) alternatives(ctx context.Context, refused *found, corruption error) string {
+func (s *starter) withAlternatives(ctx context.Context, refusal error, refused *found, corruption error) error {
 	var choices []string
+	scratch := false
 	look := *s
 	look.req, look.Logger = RestoreRequest{}, slog.New(slog.DiscardHandler)
 	look.verify = func(_ context.Context, o origin) error { // data files were not read
@@ -102,12 +119,15 @@ func (s *starter) alternatives(ctx context.Context, refused *found, corruption e
 	switch from, err := look.chooseWithoutFlags(ctx); {
 	case err == nil && from.found == nil:
 		choices = append(choices, "Omit -s to start from scratch, which reads all input and publishes all output again")
+		scratch = true
 	case err == nil:
 		choices = append(choices, "Omit -s to resume from "+s.userPath(from.ref))
 	case errors.Is(err, ErrFinished):
 		choices = append(choices, "Without -s nothing is left to do: "+err.Error())
+		scratch = true // That error offers --fresh.
 	case errors.Is(err, ErrRefused):
 		choices = append(choices, "Without -s the start is also refused: "+whyRefused(err))
+		scratch = offersScratch(err)
 	}
 	var takes []string
 	for i := range s.view.found {
@@ -122,7 +142,11 @@ func (s *starter) alternatives(ctx context.Context, refused *found, corruption e
 	if len(takes) > 0 {
 		choices = append(choices, "These snapshots can be restored: "+strings.Join(takes, "; "))
 	}
-	return strings.Join(choices, ". ")
+	refusal = fmt.Errorf("%w. %s", refusal, strings.Join(choices, ". "))
+	if scratch {
+		return scratchRefusal{refusal}
+	}
+	return refusal
 }
 
 // chooseWithoutFlags returns the snapshot that a start without flags would restore.

@@ -92,7 +92,8 @@ func (s *starter) startFresh(ctx context.Context) (origin, error) {
 		case missing(err), errors.Is(err, errReplaced):
 			s.Logger.Warn("the snapshot that the job would resume from is missing", "snapshot", c.ref.String(), "error", err)
 		case unreadable(err) && s.ExactlyOnceSinks:
-			return origin{}, refuse("--fresh would drop %s, which cannot be read (%v): it may hold uncommitted output, which would never be published. "+
+			return origin{}, refuseOfferingScratch("--fresh would drop %s, which cannot be read (%v): "+
+				"it may hold uncommitted output, which would never be published. "+
 				"Choices: repair it, restore its files from a backup, or run the version of Weir that wrote it, and then start once without --fresh; %s", c.ref, err, s.deleteDirChoice())
 		case unreadable(err):
 		case err != nil:
@@ -131,7 +132,7 @@ func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 	case errors.Is(err, snapshot.ErrNewer):
 		return origin{}, refuse("-s %s: %v", s.req.Path, err)
 	case unreadable(err):
-		return origin{}, refuse("-s %s: %v. %s", s.req.Path, err, s.alternatives(ctx, from.found, err))
+		return origin{}, s.withAlternatives(ctx, refuse("-s %s: %v", s.req.Path, err), from.found, err)
 	case err != nil:
 		return origin{}, fmt.Errorf("-s %s: %w", s.req.Path, err)
 	}
@@ -140,7 +141,7 @@ func (s *starter) restoreRequested(ctx context.Context) (origin, error) {
 		err = cmp.Or(s.checkAcknowledged(from.found), err) // The former names all flags that the restore needs.
 	}
 	if err != nil {
-		return origin{}, fmt.Errorf("%w. %s", err, s.alternatives(ctx, from.found, nil))
+		return origin{}, s.withAlternatives(ctx, err, from.found, nil)
 	}
 	if warning != "" {
 		s.Logger.Warn("rewinding: " + warning)
