@@ -2,10 +2,17 @@ package jobcontext
 
 import "context"
 
-// Values is all that a context tells a connector about its job.
+// Values holds the settings and callbacks that a job passes to its connectors, grouped by their receiver.
 type Values struct {
-	// The host sets these fields for everything that the job runs.
+	ForAll
+	ForReader
+	ForCommitter
+	ForEnumerator
+}
 
+// ForAll holds the values that connectors need in several roles. Unless a comment says otherwise, the host sets them for
+// everything that the job runs.
+type ForAll struct {
 	// Kafka is nil if the host has no settings for Kafka. It must not be changed.
 	Kafka    *Kafka
 	Postgres Postgres
@@ -16,14 +23,15 @@ type Values struct {
 	SeparateProcesses bool
 	// Memory is the memory of the process in bytes, or 0 if the process may use all that the system allows.
 	Memory int64
-
-	// The engine sets this field for an enumerator and for everything that a subtask runs.
-
-	// Lineage identifies the attempts of the job that share one history.
+	// Lineage identifies the attempts of the job that share one history. The engine sets it for an enumerator and for
+	// everything that a subtask runs.
 	Lineage string
+	// BadRecords is set for a reader, a writer or a committer. It has no keys and no limit in any other context.
+	BadRecords *BadRecords
+}
 
-	// The engine sets these fields for a reader.
-
+// ForReader holds the values that the engine sets for a reader.
+type ForReader struct {
 	// TracksBacklog is true if the job depends on the end of the source's backlog; see LateBacklog.
 	TracksBacklog bool
 	// DeclareQueue must be called on the reader's goroutine, when it gets its split. It does nothing in any other context.
@@ -31,28 +39,21 @@ type Values struct {
 	// AwaitBatch is called within a poll that returns connector.Nothing although the reader's next batch is certain to
 	// come. The watermark then waits for its interval. It does nothing in any other context.
 	AwaitBatch func()
-
-	// The engine sets this field for a reader of upserts.
-
+	// Decimals is set for a reader of upserts.
 	Decimals Decimals
+	// Track replaces the Tail of the reader's subtask, until untrack is called. It does nothing unless the reader's
+	// records reach a served table.
+	Track func(Tail) (untrack func())
+}
 
-	// The engine sets this field for a reader, a writer or a committer.
-
-	// BadRecords has no keys and no limit in any other context.
-	BadRecords *BadRecords
-
-	// The engine sets this field for a committer.
-
+// ForCommitter holds the values that the engine sets for a committer.
+type ForCommitter struct {
 	// CheckpointRequests counts how often sources have requested a checkpoint in order to acknowledge records.
 	CheckpointRequests int64
+}
 
-	// The engine sets this field for a reader whose records reach a served table.
-
-	// Track replaces the Tail of the reader's subtask, until untrack is called. It does nothing in any other context.
-	Track func(Tail) (untrack func())
-
-	// The engine sets these fields for an enumerator.
-
+// ForEnumerator holds the values that the engine sets for an enumerator.
+type ForEnumerator struct {
 	Load Load
 	// Reload names the tables whose rows the source must all deliver again before it is loaded.
 	Reload []string
@@ -87,14 +88,20 @@ func With(ctx context.Context, change func(*Values)) context.Context {
 }
 
 var outsideJob = Values{
-	BadRecords: &BadRecords{
-		SetAside:   func(_ context.Context, r BadRecord) error { return r.Err },
-		CheckLimit: func(int64) error { return nil },
+	ForAll: ForAll{
+		BadRecords: &BadRecords{
+			SetAside:   func(_ context.Context, r BadRecord) error { return r.Err },
+			CheckLimit: func(int64) error { return nil },
+		},
 	},
-	RequestCheckpoint:      func() {},
-	DeclareAcknowledgments: func() {},
-	LimitFailures:          func(*FailureLimit) {},
-	DeclareQueue:           func(Queue) {},
-	AwaitBatch:             func() {},
-	Track:                  func(Tail) func() { return func() {} },
+	ForEnumerator: ForEnumerator{
+		RequestCheckpoint:      func() {},
+		DeclareAcknowledgments: func() {},
+		LimitFailures:          func(*FailureLimit) {},
+	},
+	ForReader: ForReader{
+		DeclareQueue: func(Queue) {},
+		AwaitBatch:   func() {},
+		Track:        func(Tail) func() { return func() {} },
+	},
 }
