@@ -3,11 +3,14 @@ package file
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector/splitreader"
+	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/watermark"
 )
@@ -143,7 +146,12 @@ func (e *enumerator) startPreview(splits []Split) {
 // so that the split is assigned first, and its reader handles the failure.
 func (e *enumerator) firstWatermark(ctx context.Context, s Split) (first int64) {
 	first = watermark.None
-	defer func() { _ = recover() }()
+	defer func() {
+		if cause := recover(); cause != nil {
+			e.ctx.Logger().Warn("a panic ended the search for the first event time of a split, so the split is read first",
+				"split", s.SplitID(), "panic", printable.Excerpt(fmt.Sprint(cause)), "stack", string(debug.Stack()))
+		}
+	}()
 	p := NewPart(ctx, e.storage, s, e.config.compression)
 	p.charset = e.config.charset
 	p.undecodable = func(int64, []byte, error) error { return nil }
