@@ -56,7 +56,14 @@ func (r recordCodec[T]) schema() accschema.Schema {
 func resolveRecords[T any](c codec.Codec[T], stored accschema.Schema) (codec.Codec[T], []change.Note, error) {
 	old, notes, err := resolve(c, stored.Records)
 	f := c.Format()
-	return old, schema.AppendJSONNotes(notes, stored.Records.ID, f.ID, schema.FormOf(f.Schema), stored.Records == f, stored.Members, reflect.TypeFor[T]()), err
+	return old, schema.AppendJSONNotes(notes, schema.JSONChange{
+		From:   stored.Records.ID,
+		To:     f.ID,
+		Form:   schema.FormOf(f.Schema),
+		Same:   stored.Records == f,
+		Stored: stored.Members,
+		Type:   reflect.TypeFor[T](),
+	}), err
 }
 
 // from returns the conversion of the stored records, or nil if they need no conversion. id names their

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"time"
+
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 )
 
 // shape is the result of inspect.
@@ -143,12 +145,7 @@ func (s *shape) walkStruct(t reflect.Type, path string) error {
 
 // recordName turns a type name such as "Pair[int,string]" into a valid Avro record name.
 func recordName(name string) string {
-	name = strings.Map(func(r rune) rune {
-		if r == '_' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
-			return r
-		}
-		return '_'
-	}, name)
+	name = avrotype.SanitizeName(name)
 	if name == "" || '0' <= name[0] && name[0] <= '9' {
 		return "_" + name
 	}

@@ -31,7 +31,8 @@ func (e *enumerator) AddSplitsBack(splits []Split, subtask int) error {
 }
 
 // ownBegun distributes the begun splits of a restored queue among the readers. A snapshot during the first listing
-// holds them there. One after the other, all but the first would be late.
+// holds them there. They were being read side by side, so they must also resume together. If two files had both reached
+// 10:00 and one were first read on to 11:00, the records of the other would be late.
 func (e *enumerator) ownBegun() {
 	begun := 0
 	for _, s := range e.unassigned {

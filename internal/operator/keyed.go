@@ -265,7 +265,7 @@ func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 		raw = r.FreezeRaw()
 	}
 	keyed := newKeyedPart(k.store, k.keys.format, raw)
-	k.supplement(keyed.Frozen)
+	k.addByTime(keyed.Frozen)
 	part := stage.Part{Keyed: keyed, MaxEventTime: k.storedMaxEventTime()}
 	if k.eventTimers {
 		part.Watermark, part.Interrupted = k.storedWatermark(), k.due.overdue()

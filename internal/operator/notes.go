@@ -115,7 +115,15 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 			continue // CheckRestore reports the error.
 		}
 		same := entry.SameFormat(stored.Format, field.Format)
-		for _, n := range schema.AppendJSONNotes(conv.Notes, stored.Format.ID, field.Format.ID, schema.FormOf(field.Format.Schema), same, op.JSONMembers[field.Name], field.Type) {
+		ofField := schema.AppendJSONNotes(conv.Notes, schema.JSONChange{
+			From:   stored.Format.ID,
+			To:     field.Format.ID,
+			Form:   schema.FormOf(field.Format.Schema),
+			Same:   same,
+			Stored: op.JSONMembers[field.Name],
+			Type:   field.Type,
+		})
+		for _, n := range ofField {
 			if n.Kind == change.Incomplete || n.Kind == change.NewField && (f.evolution != nil || field.Kind == entry.Aggregating) {
 				n = change.Incomplete.Notef("%s; %s", n.Text, f.completeness(op.Subtasks, n.Delay))
 			}

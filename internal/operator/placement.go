@@ -32,7 +32,7 @@ type ByTime interface {
 	// the store's arena. The kit measures the side stores itself.
 	LogSize() (records, outside int)
 	// FreezeByTime returns the state by time for the snapshot that has just begun.
-	FreezeByTime() heap.Supplement
+	FreezeByTime() heap.FrozenByTime
 	// MoveToStore moves all state by time to the store, and frees its memory. It emits nothing.
 	MoveToStore() error
 	// InspectStore is called when the store has loaded all its state from the disk. The operator may not have seen
@@ -69,10 +69,10 @@ type placement struct {
 // KeepByTime registers an opened operator. If it returns false, the operator must use only the store. Otherwise
 // IsByTime is false at first only if the restore has left state on the disk, and none in the files of a Spiller.
 func (k *Keyed) KeepByTime(op ByTime) bool {
-	if !k.main.MayEverSupplement() {
+	if !k.main.MayEverKeepByTime() {
 		return false
 	}
-	inMemory := k.main.CanSupplement()
+	inMemory := k.main.CanKeepByTime()
 	p := &k.placement
 	p.op, p.byTime, p.onDisk = op, inMemory || p.spilled, !inMemory
 	if k.main.Chain() != nil || !inMemory {
@@ -90,7 +90,7 @@ func (k *Keyed) Place(rows *stage.Rows) error {
 	if p.turnover != nil {
 		p.turnover.add(rows.Hashes)
 	}
-	if p.onDisk && k.main.CanSupplement() { // The subtask begins again as a new one does.
+	if p.onDisk && k.main.CanKeepByTime() { // The subtask begins again as a new one does.
 		if err := p.op.InspectStore(); err != nil {
 			return k.Fail(err)
 		}
@@ -127,7 +127,7 @@ func (k *Keyed) FitMemory() error {
 	if k.Context.Tier == nil || !k.placement.byTime {
 		return nil
 	}
-	for k.main.CanSupplement() {
+	for k.main.CanKeepByTime() {
 		if k.charge() {
 			return nil
 		}
@@ -169,9 +169,9 @@ func (k *Keyed) spill() (spilled bool, err error) {
 func (k *Keyed) NewLocalFile() (heap.LocalFile, error) { return k.main.NewLocalFile() }
 
 // CopyToTier writes the result of FreezeByTime to the tier, for the MoveToStore of a Spiller. The conditions of
-// heap's LoadSupplement apply.
+// heap's LoadByTime apply.
 func (k *Keyed) CopyToTier() error {
-	return k.main.LoadSupplement(k.Context.Context, k.placement.op.FreezeByTime())
+	return k.main.LoadByTime(k.Context.Context, k.placement.op.FreezeByTime())
 }
 
 // charge counts the state by time against the memory of the tier, if there is one. It reports whether there is also
@@ -188,7 +188,7 @@ func (k *Keyed) charge() (fits bool) {
 	records, outside := p.op.LogSize()
 	change := tables + int64(outside) - p.charged
 	p.charged += change
-	return k.main.ChargeSupplement(change) >= tables+int64(records)*sortBytes
+	return k.main.ChargeByTime(change) >= tables+int64(records)*sortBytes
 }
 
 // placeAtBarrier decides where the state is in a snapshot and after it. Only checkpoints end an interval: a
@@ -205,7 +205,7 @@ func (k *Keyed) placeAtBarrier(b *stage.Barrier) error {
 				return err
 			}
 		}
-		p.byTime = p.byTime || share >= fastTurnover && !p.onDisk && k.main.CanSupplement()
+		p.byTime = p.byTime || share >= fastTurnover && !p.onDisk && k.main.CanKeepByTime()
 		*p.turnover = turnover{allocated: k.Cursor.Arena.Allocated()}
 	}
 	return k.FitMemory()
@@ -227,10 +227,10 @@ func (k *Keyed) countByTime() (keys, records int) {
 	return keys, records
 }
 
-// supplement adds the state by time to a snapshot. If there is no such state, the snapshot can be a delta.
-func (k *Keyed) supplement(f *heap.Frozen) {
+// addByTime adds the state by time to a snapshot. If there is no such state, the snapshot can be a delta.
+func (k *Keyed) addByTime(f *heap.Frozen) {
 	if keys, records := k.countByTime(); keys+records > 0 {
-		f.Supplement(k.placement.op.FreezeByTime())
+		f.AddByTime(k.placement.op.FreezeByTime())
 	}
 }
 
@@ -249,7 +249,7 @@ func (k *Keyed) moveToStore(reason string) error {
 	}
 	done := k.beginDiskWork()
 	defer done()
-	k.main.AbsorbSupplement()
+	k.main.AbsorbByTime()
 	if err := k.placement.op.MoveToStore(); err != nil {
 		return err
 	}

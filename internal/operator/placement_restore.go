@@ -46,7 +46,7 @@ func (d *diversion) attach(s *store) {
 		return
 	}
 	c := d.keyed.Context
-	if c.Tier == nil || !s.CanSupplement() {
+	if c.Tier == nil || !s.CanKeepByTime() {
 		return
 	}
 	if chain := c.Restore.Chain; chain != nil && len(chain.Deltas) > 0 {
@@ -100,8 +100,8 @@ func (d *diversion) checkBounds() {
 	p := &d.keyed.placement
 	change := int64(d.keyed.Restorer.Bytes()) - p.charged
 	p.charged += change
-	room := d.store.ChargeSupplement(change)
-	d.full = d.full || room < 0 || !d.store.CanSupplement() || d.store.LocalFileBytes() >= d.keyed.Context.MaxSpilled
+	room := d.store.ChargeByTime(change)
+	d.full = d.full || room < 0 || !d.store.CanKeepByTime() || d.store.LocalFileBytes() >= d.keyed.Context.MaxSpilled
 }
 
 // finish records that a successful restore has put keys into files.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/avro"
 
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/internal/encoding/avrotype"
 	"github.com/weirstream/weir/internal/gotype/marshaler"
 )
 
@@ -52,12 +53,7 @@ func inferSchema(infer inferFunc, namespace, name string) (*avro.Schema, error) 
 
 // recordName converts the name of a type to a valid Avro name.
 func recordName(name string) string {
-	name = strings.Map(func(r rune) rune {
-		if r == '_' || '0' <= r && r <= '9' || 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' {
-			return r
-		}
-		return '_'
-	}, name)
+	name = avrotype.SanitizeName(name)
 	if name == "" {
 		return "Record"
 	}

@@ -18,44 +18,58 @@ func JSONMembers(id string, t reflect.Type) []string {
 	return jsonfields.Paths(t)
 }
 
-// AppendJSONNotes completes the notes of a conversion between the formats with the ids from and to. If
-// stored JSON is decoded as a t, it adds the members that are dropped, new or narrower. stored is the
-// result of JSONMembers for the old type, or nil if the snapshot lacks it. same is true if the formats are
-// equal, so that no conversion checks the values. form is that of the wanted format.
-func AppendJSONNotes(notes []change.Note, from, to string, form Form, same bool, stored []string, t reflect.Type) []change.Note {
-	if form.ContinuesJSON() {
-		to, same = "json", true
+// JSONChange describes a conversion whose stored values may be JSON.
+type JSONChange struct {
+	// From and To are the ids of the stored and the wanted format, and Form is the form of the latter.
+	From, To string
+	Form     Form
+	// Same is true if the formats are equal, so that no conversion checks the values.
+	Same bool
+	// Stored is the result of JSONMembers for the old type, or nil if the snapshot lacks it.
+	Stored []string
+	// Type is the new type.
+	Type reflect.Type
+}
+
+// AppendJSONNotes completes the notes of a conversion. If it decodes stored JSON, AppendJSONNotes adds the members that
+// are dropped, new or narrower.
+func AppendJSONNotes(notes []change.Note, c JSONChange) []change.Note {
+	if c.Form.ContinuesJSON() {
+		c.To, c.Same = "json", true
 	}
 	migrated := slices.ContainsFunc(notes, func(n change.Note) bool { return n.Kind == change.Migrated })
-	if from != "json" || t == nil || migrated || stored == nil && to == from {
+	decodesJSON := c.From == "json" && c.Type != nil && !migrated
+	nothingToCompare := c.Stored == nil && c.To == c.From
+	if !decodesJSON || nothingToCompare {
 		return notes
 	}
-	if stored == nil {
-		return append(notes, change.Warning.Notef("the snapshot does not list the members of the stored JSON; any member that %v lacks is dropped", t))
+	if c.Stored == nil {
+		return append(notes, change.Warning.Notef("the snapshot does not list the members of the stored JSON; any member that %v lacks is dropped", c.Type))
 	}
-	wanted := jsonfields.Paths(t)
+	wanted := jsonfields.Paths(c.Type)
 	var tags []string
-	if to != from {
-		tags = jsonfields.Tags(t, "avro")
+	if c.To != c.From {
+		tags = jsonfields.Tags(c.Type, "avro")
 	}
-	for _, path := range missingMembers(wanted, stored) {
+	for _, path := range missingMembers(wanted, c.Stored) {
 		if tag, _ := shapeAt(tags, path); strings.Contains(tag, ",default=") {
 			notes = append(notes, change.Refused.Notef("the default of the new field %s does not apply to stored JSON; add the field after the next snapshot", path))
 		}
 		notes = append(notes, change.NewField.Notef("field %s is new", path))
 	}
-	for _, path := range missingMembers(stored, wanted) {
+	for _, path := range missingMembers(c.Stored, wanted) {
 		notes = append(notes, droppedNote(path, jsonTag(path[strings.LastIndexByte(path, '.')+1:])))
 	}
-	for _, member := range stored {
+	for _, member := range c.Stored {
 		path, was, _ := strings.Cut(member, ",")
-		if tag, _ := shapeAt(tags, path); tag == "-" && to == "avro" && form.Base != JSONBase {
+		if tag, _ := shapeAt(tags, path); tag == "-" && c.To == "avro" && c.Form.Base != JSONBase {
 			notes = append(notes, change.Warning.Notef(`field %s is dropped, because it has the tag avro:"-"`, path))
 		}
 		if now, ok := shapeAt(wanted, path); ok && was != "" && !jsonfields.Holds(now, was) {
 			kind := change.Warning
 			// jsonfields.Exact cannot distinguish a string from bytes in base64.
-			unchecked := same || to != from && strings.HasSuffix(now, "bytes") != strings.HasSuffix(was, "bytes")
+			changesBytes := strings.HasSuffix(now, "bytes") != strings.HasSuffix(was, "bytes")
+			unchecked := c.Same || (c.To != c.From && changesBytes)
 			if unchecked && jsonfields.Alters(now, was) {
 				kind = change.Refused
 			}

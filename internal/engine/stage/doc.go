@@ -39,7 +39,7 @@
 //   - A task outlives the end of its input, and keeps taking part in checkpoints until its
 //     context ends.
 //
-// pace.go and intake.go bound the work that is ahead of a barrier, joinbatches.go joins queued batches, and
+// pace.go and intake.go bound the work that is ahead of a barrier, mergebatches.go merges queued batches, and
 // flushpolicy.go decides when output is sent; docs/internals/flow-control.md explains them together.
 // advance.go lets a barrier pass while timers fire, and async.go lets a barrier pass while an operator is not ready.
 // assigner.go replaces the event time of the inputs with that of the first operator.

@@ -88,7 +88,7 @@ func (o *intervalOp) LogSize() (records, outside int) {
 func (o *intervalOp) InspectStore() error { return nil }
 
 // FreezeByTime implements operator.ByTime.
-func (o *intervalOp) FreezeByTime() heap.Supplement {
+func (o *intervalOp) FreezeByTime() heap.FrozenByTime {
 	l := o.logs
 	f := &recordlog.Frozen{Number: l.snapshot, MaxParallelism: o.Context.MaxParallelism}
 	for i := range l.logs {

@@ -94,7 +94,7 @@ func (o *matchOp) InspectStore() error {
 func (o *matchOp) LogSize() (records, outside int) { return o.queue.records, o.queue.indexBytes() }
 
 // FreezeByTime implements operator.ByTime.
-func (o *matchOp) FreezeByTime() heap.Supplement {
+func (o *matchOp) FreezeByTime() heap.FrozenByTime {
 	return &recordlog.Frozen{Logs: []recordlog.FrozenLog{o.queue.freeze(o.waiting.Timeline)}, MaxParallelism: o.Context.MaxParallelism}
 }
 

@@ -29,7 +29,9 @@ func isPlain(owner reflect.Type, index []int, times *[]erased.Field) bool {
 		return isPlain(t.Elem(), nil, &inner) && len(inner) == 0
 	case t.Kind() == reflect.Struct:
 		for f := range t.Fields() {
-			if !f.IsExported() || f.Anonymous || f.Tag.Get("avro") != "" || strings.HasPrefix(f.Tag.Get("json"), "-") || !isPlain(owner, slices.Concat(index, f.Index), times) {
+			tagged := f.Tag.Get("avro") != "" || strings.HasPrefix(f.Tag.Get("json"), "-")
+			storedAsIs := f.IsExported() && !f.Anonymous && !tagged
+			if !storedAsIs || !isPlain(owner, slices.Concat(index, f.Index), times) {
 				return false
 			}
 		}

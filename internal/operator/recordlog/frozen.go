@@ -13,7 +13,7 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// Frozen is a heap.Supplement. It stores the records of logs as the timelines of their keys, and gives each key
+// Frozen is a heap.FrozenByTime. It stores the records of logs as the timelines of their keys, and gives each key
 // one event timer. Create it together with the snapshot of the store, which keeps the segments from being reused.
 type Frozen struct {
 	// If there are several logs, none of their keys may have records in the store.
@@ -63,7 +63,7 @@ func (f *Frozen) scan(v memory.View) {
 	}
 }
 
-// BeginGroup implements heap.Supplement.
+// BeginGroup implements heap.FrozenByTime.
 func (f *Frozen) BeginGroup(group int, v memory.View) error {
 	if f.groups == nil {
 		f.scan(v)
@@ -77,7 +77,7 @@ func (f *Frozen) BeginGroup(group int, v memory.View) error {
 // allLogs is the argument of keysOf that selects every log.
 const allLogs = -1
 
-// Part implements heap.Supplement.
+// Part implements heap.FrozenByTime.
 func (f *Frozen) Part(field *entry.Field) heap.Part {
 	if len(f.inMemory)+len(f.runs) == 0 {
 		return heap.Part{}
@@ -160,7 +160,7 @@ func addStored(m timeline.Merger, records []located, stored heap.Pieces) (timeli
 	return m, records, err
 }
 
-// Release implements heap.Supplement.
+// Release implements heap.FrozenByTime.
 func (f *Frozen) Release() {
 	for _, l := range f.Logs {
 		for _, run := range l.Runs {

@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// frozenTables is the heap.Supplement of the tables of windows. It stores a key's accumulators as slices, with
+// frozenTables is the heap.FrozenByTime of the tables of windows. It stores a key's accumulators as slices, with
 // the timer that the key would have in the store.
 type frozenTables struct {
 	panes *pane.Store
@@ -35,7 +35,7 @@ type frozenTable struct {
 }
 
 // FreezeByTime implements operator.ByTime.
-func (o *paneOp) FreezeByTime() heap.Supplement {
+func (o *paneOp) FreezeByTime() heap.FrozenByTime {
 	f := &frozenTables{panes: o.panes}
 	for _, t := range o.tumbling.open {
 		f.tables = append(f.tables, frozenTable{Frozen: t.Freeze(), span: t.span, field: &t.field})
@@ -43,7 +43,7 @@ func (o *paneOp) FreezeByTime() heap.Supplement {
 	return f
 }
 
-// BeginGroup implements heap.Supplement.
+// BeginGroup implements heap.FrozenByTime.
 func (f *frozenTables) BeginGroup(group int, _ memory.View) (err error) {
 	f.keys = f.keys[:0]
 	f.ends = f.ends[:0]
@@ -77,7 +77,7 @@ func (f *frozenTables) lowest() (table *frozenTable, lowest heap.Key) {
 	return table, lowest
 }
 
-// Part implements heap.Supplement.
+// Part implements heap.FrozenByTime.
 func (f *frozenTables) Part(field *entry.Field) heap.Part {
 	switch {
 	case len(f.keys) == 0:
@@ -112,7 +112,7 @@ func (f *frozenTables) appendTimers(dst, stored []byte) []byte {
 	return heap.AppendTimers(dst, f.timers...)
 }
 
-// Release implements heap.Supplement.
+// Release implements heap.FrozenByTime.
 func (f *frozenTables) Release() {
 	for _, t := range f.tables {
 		t.Release()

@@ -49,7 +49,7 @@
 // table grows, the snapshots keep the old array.
 //
 // An operator may keep state that expires outside the tables, ordered by time. A snapshot then merges it
-// with the entries (supplement.go). Such state can itself be a store, which Drain empties by a scan.
+// with the entries (frozen_bytime.go). Such state can itself be a store, which Drain empties by a scan.
 //
 // With Options.Incremental, a snapshot can be written as a delta against an earlier snapshot
 // (delta*.go, entrymeta.go).

@@ -56,8 +56,8 @@ func (f *Frozen) encodeGroup(g int, w GroupWriter) error {
 		return err
 	case f.flush != nil:
 		return f.encodeFromTier(g, w)
-	case f.supplement != nil:
-		if err := f.supplement.BeginGroup(g, f.view); err != nil {
+	case f.byTime != nil:
+		if err := f.byTime.BeginGroup(g, f.view); err != nil {
 			return err
 		}
 	}
@@ -252,7 +252,7 @@ func (f *Frozen) compare(a, b entry.Ptr) int {
 // section writes the values of one field. If patched is true, it omits the values whose changes
 // since a snapshot can be written as patches.
 func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, since uint32, w GroupWriter) (err error) {
-	if f.supplementOf(field).Keys != nil {
+	if f.partByTime(field).Keys != nil {
 		return f.buildSection(field, st, false, 0, f.core.BufferBytes(), w)
 	}
 	s := f.scratch
@@ -313,13 +313,13 @@ func (f *Frozen) section(field *entry.Field, st snapshot.State, patched bool, si
 	return w.Section(st, count, data)
 }
 
-// buildSection is section in bounded memory, and with the keys of the supplement. If the section has more than
+// buildSection is section in bounded memory, and with the keys of the state by time. If the section has more than
 // limit bytes, it encodes each value twice.
 func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched bool, since uint32, limit int, w GroupWriter) error {
 	s := f.scratch
 	b := sectionBuilder{state: st, keyBytes: f.core.keyBytes, limit: limit, largeValue: snapshot.PieceBytes, data: s.data[:0]}
 	defer func() { s.data = b.data }()
-	part := f.supplementOf(field)
+	part := f.partByTime(field)
 	var left Entries
 	// addBefore adds the values of the entries before a key, or of all if key is nil. It returns the key's own entry if
 	// that has a value.
@@ -347,7 +347,7 @@ func (f *Frozen) buildSection(field *entry.Field, st snapshot.State, patched boo
 		if err != nil {
 			return err
 		}
-		return f.addSupplement(&b, field, part, key.Encoded, own)
+		return f.addKeyByTime(&b, field, part, key.Encoded, own)
 	}
 	pass := func() error {
 		left = Entries{f, s.entries}

@@ -32,8 +32,8 @@ type Frozen struct {
 	bytes   int64
 	// largeMaps is false if no entry has a large map.
 	largeMaps bool
-	// supplement is nil unless Supplement was called.
-	supplement Supplement
+	// byTime is nil unless AddByTime was called.
+	byTime FrozenByTime
 	// flush is nil if the tables hold all state.
 	flush *dirtyFlush
 	// released is set last by Release; ended guards against a second call.
@@ -122,9 +122,9 @@ func (f *Frozen) Release() {
 			s.files.Close()
 		}
 	}
-	if f.supplement != nil {
-		f.supplement.Release()
-		f.supplement = nil
+	if f.byTime != nil {
+		f.byTime.Release()
+		f.byTime = nil
 	}
 	if f.scratch != nil {
 		scratches.Put(f.scratch)

@@ -2,7 +2,7 @@ package heap
 
 import "github.com/weirstream/weir/internal/state/entry"
 
-// A Diverter takes restored keys away from a store with a tier, to keep them in a Supplement. Each key first becomes an
+// A Diverter takes restored keys away from a store with a tier, to keep them by time. Each key first becomes an
 // entry, so the store has validated and converted its state.
 type Diverter interface {
 	// WantsGroup reports whether the store offers the keys of the key group that begins. bytes estimates the memory

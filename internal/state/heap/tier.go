@@ -156,8 +156,8 @@ type tierCache struct {
 	vacated int
 	// wheels is the number of bytes charged for the timer wheels.
 	wheels int64
-	// supplemented is true while an operator keeps its supplement within the share; see ChargeSupplement.
-	supplemented bool
+	// keepsByTime is true while an operator keeps its state by time within the share; see ChargeByTime.
+	keepsByTime bool
 	// leaving is the state of the search for the moment at which the tier can be dropped.
 	leaving leaving
 	// trimmed is the arena's live bytes after the last trim. growth is what recent batches have added to

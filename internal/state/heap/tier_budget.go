@@ -42,7 +42,7 @@ func (c *core) trim() {
 	target := limit - limit/arenaReserve - min(max(c.arena.Needed()-limit, 0), limit/2)
 	if b.share.IsNone() {
 		c.evictAll()
-	} else if c.arena.Live()-c.supplementBytes() > target {
+	} else if c.arena.Live()-c.bytesByTime() > target {
 		c.shrinkTo(target)
 	}
 	c.arena.Tidy(limit + limit/arenaReserve)

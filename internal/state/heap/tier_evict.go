@@ -48,10 +48,10 @@ func (c *core) makeRoom(g int, n uint32) {
 }
 
 // mayGrow reports whether the share allows a table to grow for n more entries. The table may take the memory of a
-// supplement, which shrinks before the next batch.
+// state by time, which shrinks before the next batch.
 func (c *core) mayGrow(g int, n uint32) bool {
 	more := c.bytesOf(c.grownTo(g, n)) - c.bytesOf(c.tables[g].positions())
-	return c.cache.share.Fits(more - int64(c.supplementBytes()))
+	return c.cache.share.Fits(more - int64(c.bytesByTime()))
 }
 
 // dropVacant removes the empty entries of a key group and writes their deletions to the tier.

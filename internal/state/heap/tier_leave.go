@@ -54,7 +54,7 @@ func (s *survey) add(row []byte, bytes int) bool {
 // store must have a tier.
 func (c *core) IsSurveyDue(records int) bool {
 	l := &c.cache.leaving
-	if !l.allowed || c.CanSupplement() {
+	if !l.allowed || c.CanKeepByTime() {
 		return false
 	}
 	l.wait -= int64(records)

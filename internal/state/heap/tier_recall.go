@@ -100,7 +100,7 @@ func (c *core) vacateArena() {
 		return
 	}
 	c.arena.Compact()
-	if c.arena.Needed() > limit && c.supplementBytes() == 0 { // A supplement soon replaces its blocks, or frees them all.
+	if c.arena.Needed() > limit && c.bytesByTime() == 0 { // State by time soon replaces its blocks, or frees them all.
 		c.evictAll()
 		c.arena.Compact()
 		b.vacated = c.arena.Needed()

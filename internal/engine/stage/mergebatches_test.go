@@ -58,7 +58,7 @@ func scripted(script string) Input {
 	return &q
 }
 
-func TestJoinedBatchesAndDeferredWatermarks(t *testing.T) {
+func TestMergedBatchesAndDeferredWatermarks(t *testing.T) {
 	for name, c := range map[string]struct {
 		inputs []string
 		second []bool

@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// joinQueued extends b, which the task has taken from the input first, by queued batches, up to the size of a step. A
+// mergeQueued extends b, which the task has taken from the input first, by queued batches, up to the size of a step. A
 // task that has fallen behind thus gets large batches, however small those of its producers are. The inputs of the same
 // port take turns, and each keeps its order.
-func (t *Task) joinQueued(first int, b *Rows, now time.Time) *Rows {
+func (t *Task) mergeQueued(first int, b *Rows, now time.Time) *Rows {
 	if t.pacer == nil || t.async != nil || b.Layout.Partials {
 		return b
 	}
 	port := t.port(first)
-	limit := min(t.pacer.joinLimit(), BatchLimit(b.Layout.Records))
+	limit := min(t.pacer.mergeLimit(), BatchLimit(b.Layout.Records))
 	// tried counts the inputs since the last one that had something to take.
 	for i, tried := first, 0; tried < len(t.Inputs) && b.Len() < limit; {
 		i = t.inputAfter(i)
@@ -33,7 +33,7 @@ func (t *Task) joinQueued(first int, b *Rows, now time.Time) *Rows {
 			tried = 0
 		case more == nil:
 			t.kept[i] = keptElement{e, true}
-		case !t.mayJoin(b, more, limit):
+		case !t.mayMerge(b, more, limit):
 			t.kept[i] = keptElement{e, true}
 			return b
 		default:
@@ -44,8 +44,8 @@ func (t *Task) joinQueued(first int, b *Rows, now time.Time) *Rows {
 	return b
 }
 
-// mayJoin reports whether b may be extended by records of more, up to limit.
-func (t *Task) mayJoin(b, more *Rows, limit int) bool {
+// mayMerge reports whether b may be extended by records of more, up to limit.
+func (t *Task) mayMerge(b, more *Rows, limit int) bool {
 	if b.Len()+more.Len() > limit && !t.pacer.fillsBatches() {
 		return false
 	}
@@ -54,10 +54,10 @@ func (t *Task) mayJoin(b, more *Rows, limit int) bool {
 
 // takeRecords extends b by the records of an input's element, up to limit, and keeps the rest as the input's next element.
 func (t *Task) takeRecords(b *Rows, input int, e Element, limit int) *Rows {
-	free := t.joined[t.port(input)]
+	free := t.merged[t.port(input)]
 	if free == nil || !free.layout.equals(b.Layout) {
 		free = freeListUpTo(b.Layout, BatchLimit(b.Layout.Records))
-		t.joined[t.port(input)] = free
+		t.merged[t.port(input)] = free
 	}
 	more := e.Batch.(*Rows)
 	n := min(more.Len(), limit-b.Len())

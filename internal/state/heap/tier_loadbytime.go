@@ -8,16 +8,16 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// supplementLoad is the size from which a bulk load of a supplement ends with its key group. With a load for each key
-// group, a job with 32,768 of them would write and open as many files.
-const supplementLoad = 16 << 20
+// State by time moves to the tier in bulk loads, each of which writes a file. A load takes whole key groups
+// until it has minBulkLoad bytes. For example, 64 MiB in 32,768 key groups become 4 files, and not 32,768.
+const minBulkLoad = 16 << 20
 
-// LoadSupplement writes a supplement that exceeds the memory straight to the tier, as a restore would, and releases it.
+// LoadByTime writes state by time that exceeds the memory straight to the tier, as a restore would, and releases it.
 // Its keys are sorted like rows, so their files need no compaction.
 //
-// No key of the supplement may have state in the store, and each must have an event timer. While the Part of the timers
+// No key of s may have state in the store, and each must have an event timer. While the Part of the timers
 // visits a key, the other parts must apply to that key too. After an error the store is unusable.
-func (c *core) LoadSupplement(ctx context.Context, s Supplement) error {
+func (c *core) LoadByTime(ctx context.Context, s FrozenByTime) error {
 	defer s.Release()
 	c.Release()
 	c.cache.lastFlush.wait()
@@ -34,7 +34,7 @@ func (c *core) LoadSupplement(ctx context.Context, s Supplement) error {
 			return err
 		}
 		end := c.endKey
-		if c.load.bytes >= supplementLoad || group == c.groups.Last {
+		if c.load.bytes >= minBulkLoad || group == c.groups.Last {
 			end = c.EndGroup
 		}
 		if err := end(); err != nil {
@@ -45,8 +45,8 @@ func (c *core) LoadSupplement(ctx context.Context, s Supplement) error {
 	return nil
 }
 
-// loadParts restores the values of the supplement's current key group.
-func (c *core) loadParts(ctx context.Context, s Supplement) error {
+// loadParts restores the values of the current key group of s.
+func (c *core) loadParts(ctx context.Context, s FrozenByTime) error {
 	var loaders []func(key []byte) error
 	for _, f := range c.fields {
 		if part := s.Part(f); part.Keys != nil {

@@ -25,19 +25,19 @@ func (k Key) Compare(other Key) int {
 	return bytes.Compare(k.Encoded, other.Encoded)
 }
 
-// A Supplement is the state, as of a barrier, that an operator keeps by time instead of by key. A snapshot
+// A FrozenByTime is the state, as of a barrier, that an operator keeps by time instead of by key. A snapshot
 // stores it as values of the store's fields, so the format does not depend on where state was kept. A restore puts
 // it into the tables, unless a Diverter takes it. The goroutine that writes the snapshot makes the calls.
-type Supplement interface {
+type FrozenByTime interface {
 	// BeginGroup selects the key group to which Part refers. v shows the store's arena.
 	BeginGroup(group int, v memory.View) error
-	// Part returns what the supplement adds to a field, which has no TTL, or the zero Part.
+	// Part returns what the state by time adds to a field, which has no TTL, or the zero Part.
 	Part(field *entry.Field) Part
 	// Release is called when the snapshot ends.
 	Release()
 }
 
-// Part gives the values of a Supplement in one field and one key group.
+// Part gives the values of a FrozenByTime in one field and one key group.
 type Part struct {
 	// Keys calls fn with each key that has a value, in the order of Key.Compare. The key is valid only during that call,
 	// so the keys need not fit in memory. Keys may be called more than once.
@@ -52,25 +52,25 @@ type Part struct {
 	Write func(w *snapshot.PieceWriter, stored Pieces) error
 }
 
-// Supplement adds state to the snapshot. The stage calls it right after Freeze, and only if CanSupplement.
+// AddByTime adds state by time to the snapshot. The stage calls it right after Freeze, and only if CanKeepByTime.
 //
-// Changes to a supplement are not tracked, so the snapshot is no delta, and no later delta builds on it.
-func (f *Frozen) Supplement(s Supplement) {
+// Changes to state by time are not tracked, so the snapshot is no delta, and no later delta builds on it.
+func (f *Frozen) AddByTime(s FrozenByTime) {
 	if f.flush != nil {
-		panic("heap: a snapshot that is written from the tier would omit its supplement")
+		panic("heap: a snapshot that is written from the tier would omit its state by time")
 	}
-	f.supplement, f.removed = s, nil
+	f.byTime, f.removed = s, nil
 	if f.core.delta.on {
 		f.core.discardRemovals()
 	}
 }
 
 // Entries returns copies of the entries of a key group, in the order of their keys. It replaces EncodeGroup
-// for a store that is the Supplement of another. The result is valid until the next call.
+// for a store that is the FrozenByTime of another. The result is valid until the next call.
 func (f *Frozen) Entries(group int) (Entries, error) {
 	p, err := f.begin(group)
 	if err != nil {
-		return Entries{}, fmt.Errorf("supplement: %w", err)
+		return Entries{}, fmt.Errorf("state by time: %w", err)
 	}
 	f.collectSorted(p)
 	return Entries{f, f.scratch.entries}, nil
@@ -99,16 +99,16 @@ func (f *Frozen) keyOf(e entry.Ptr) Key {
 	return Key{*entry.Hash(e), f.core.encodedKey(e, f.view)}
 }
 
-// supplementOf returns what the supplement adds to a field in the current key group.
-func (f *Frozen) supplementOf(field *entry.Field) Part {
-	if f.supplement == nil {
+// partByTime returns what the state by time adds to a field in the current key group.
+func (f *Frozen) partByTime(field *entry.Field) Part {
+	if f.byTime == nil {
 		return Part{}
 	}
-	return f.supplement.Part(field)
+	return f.byTime.Part(field)
 }
 
-// addSupplement adds the supplement's current key to a section. e is its entry if that has the field, or else nil.
-func (f *Frozen) addSupplement(b *sectionBuilder, field *entry.Field, part Part, key []byte, e entry.Ptr) (err error) {
+// addKeyByTime adds the current key of a part to a section. e is its entry if that has the field, or else nil.
+func (f *Frozen) addKeyByTime(b *sectionBuilder, field *entry.Field, part Part, key []byte, e entry.Ptr) (err error) {
 	s := f.scratch
 	if part.Write != nil {
 		var stored Pieces
