@@ -122,7 +122,11 @@ func (b *backlog) wait(ctx context.Context) error {
 	defer func() { b.blocked = time.Since(now) }()
 	for pause := backoff.New(minBacklogPoll, b.longestPoll()); ; {
 		for slot := range publishedSlots {
-			record, err := readPublished(ctx, b.blobs, slotName(b.record, slot))
+			var record publishedRecord
+			err := retryStorage(ctx, "reading the progress of the write-ahead log", func() (err error) {
+				record, err = readPublished(ctx, b.blobs, slotName(b.record, slot))
+				return err
+			})
 			if err != nil {
 				return fmt.Errorf("wait until the write-ahead log is published: %w", err)
 			}

@@ -108,7 +108,8 @@ func (c *committer) publishCheckpoint(ctx context.Context, cur *cursor, log *che
 		if published == len(log.segments) {
 			cur.checkpoint = max(cur.checkpoint, log.first.Checkpoint)
 		}
-		if err := c.record(ctx, cur); err != nil {
+		err := retryStorage(ctx, "recording the progress of the write-ahead log", func() error { return c.record(ctx, cur) })
+		if err != nil {
 			return err
 		}
 		killpoint.Reach("writeahead.recorded")

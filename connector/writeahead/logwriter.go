@@ -74,9 +74,11 @@ func (w *logWriter) spill() error {
 	go func() {
 		defer close(u.done)
 		u.segment.CRC = checksum(u.data)
-		u.err = w.blobs.Put(w.uploadCtx, name, func(out io.Writer) error {
-			_, err := out.Write(u.data)
-			return err
+		u.err = retryStorage(w.uploadCtx, "appending to the write-ahead log", func() error {
+			return w.blobs.Put(w.uploadCtx, name, func(out io.Writer) error {
+				_, err := out.Write(u.data)
+				return err
+			})
 		})
 	}()
 	w.buffer, w.buffered = nil, 0

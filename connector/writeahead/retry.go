@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"syscall"
 	"time"
 
 	"github.com/weirstream/weir/connector"
@@ -12,7 +13,7 @@ import (
 )
 
 const (
-	// The pauses between two tries of a publisher's call.
+	// The pauses between two tries of a call to the publisher or the storage.
 	minRetryPause = 20 * time.Millisecond
 	maxRetryPause = 5 * time.Second
 	// stallTime is how long a try may make no progress before the job reports it.
@@ -25,8 +26,23 @@ func retryWatched(ctx context.Context, operation string, try func(progress func(
 	loop := retry.Loop{Operation: operation, First: minRetryPause, Limit: maxRetryPause}
 	return loop.Do(ctx, func(report *connector.Retry) (bool, error) {
 		err := watch(report, try)
-		return errors.Is(err, connector.ErrFatal) || errors.Is(err, storage.ErrFatal) || errors.Is(err, errSegmentLost), err
+		return isFatal(err) || errors.Is(err, errSegmentLost), err
 	})
+}
+
+// retryStorage repeats a request to the checkpoint storage until it succeeds or fails permanently, or ctx ends. An outage
+// then only delays checkpoints, whose timeout and tolerable failures decide whether the job restarts. A full disk is
+// not awaited, because a restart frees the segments that no completed checkpoint needs.
+func retryStorage(ctx context.Context, operation string, request func() error) error {
+	loop := retry.Loop{Operation: operation, First: minRetryPause, Limit: maxRetryPause}
+	return loop.Do(ctx, func(*connector.Retry) (bool, error) {
+		err := request()
+		return isFatal(err) || errors.Is(err, syscall.ENOSPC), err
+	})
+}
+
+func isFatal(err error) bool {
+	return errors.Is(err, connector.ErrFatal) || errors.Is(err, storage.ErrFatal)
 }
 
 // watch calls try, and marks the operation as failing while try makes no progress.
