@@ -33,7 +33,7 @@
 //     that an enumeration is stored by name.
 //
 // JSON tags do not change a stored value, and neither does a marshaling method that lacks its inverse.
-// docs/reference/types.md has the rules for nil, time zones and hidden fields.
+// docs/reference/state-types.md has the rules for nil, time zones and hidden fields.
 //
 // A nil []byte is stored as an empty slice. Nil pointers are rejected with [ErrNil].
 //

@@ -13,7 +13,7 @@ import (
 // WireCodec sets how values of type T travel between the processes of a job, as on Flink. It applies
 // to records and keys of that type, and to values of that type inside other types. Most types need
 // none: it is for types that hold an interface, a function, a channel or a lock, or that refer to
-// themselves. docs/reference/types.md has the rules.
+// themselves. docs/reference/state-types.md has the rules.
 //
 // The receiver gets what c decodes, so c must keep all that later operators need. A nil value
 // arrives as nil without a call of c. The codec is not used for state, nor in a job that runs in one

@@ -14,7 +14,7 @@
 // embedded structs, fills one column. The column is the one that the field's tag db names, or else
 // the one that matches the field's name or its JSON name without regard to case and underscores.
 // The tag db:"-" omits a field. A column without a field gets its default. Nil pointers, slices and
-// maps, and invalid sql.Null values, are NULL. docs/reference/types.md lists the types.
+// maps, and invalid sql.Null values, are NULL. docs/reference/postgres.md lists the types.
 //
 // A table name is "table" or "schema.table". Names are case-sensitive. Put a part that contains a
 // dot in double quotes.

@@ -23,7 +23,7 @@ const batchMemory = 32 << 20
 // differs only in case, underscores, hyphens and spaces. Other columns are skipped. A field without
 // a column gets its default (avro:",default=EUR") or its zero value, with a warning unless it has a
 // default or is a pointer. It is an error if no field matches, or if a value does not fit its
-// field. Null is read as the zero value. docs/reference/types.md lists the conversions.
+// field. Null is read as the zero value. docs/reference/file-formats.md lists the conversions.
 //
 // Blocks may be compressed with deflate, snappy, zstandard, bzip2, xz or lz4. Large files are split
 // into ranges. A value that cannot be decoded always fails the job, because the later values of its

@@ -23,7 +23,7 @@ import (
 // Values are converted by the column's logical type; a null is the zero value.
 // A row with a value that does not fit its field is undecodable; see [file.SkipUndecodable].
 // A column or variant that does not fit its field fails the job, as does a file
-// that is corrupt or exceeds the default [Limits]. docs/reference/types.md lists the
+// that is corrupt or exceeds the default [Limits]. docs/reference/file-formats.md lists the
 // conversions.
 //
 // Large files are read in ranges, each with the row groups that begin in it.

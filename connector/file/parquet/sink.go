@@ -29,7 +29,7 @@ const (
 // Each exported field is a column with the name in its parquet tag, or else with the field's name.
 // A field may be a bool, a number, a string, a []byte, a byte array, a time.Time, a struct, a
 // pointer to or a slice of one of these, or a map from strings or integers to booleans, numbers or
-// strings. docs/reference/types.md lists the tag options. Other types and options fail the job when it
+// strings. docs/reference/file-formats.md lists the tag options. Other types and options fail the job when it
 // starts. A codec.Timestamp is written like a time.Time. An epoch type such as codec.UnixMillis is
 // converted to the unit of its timestamp option, and is a plain number without the option.
 //

@@ -204,7 +204,7 @@ func (w writtenField) checkOptions(t reflect.Type) error {
 			supported = t.Kind() == reflect.Array
 		}
 		if !supported {
-			return fmt.Errorf("the Parquet sink does not support the tag option %q for this field of type %s; docs/reference/types.md lists the options", option, t)
+			return fmt.Errorf("the Parquet sink does not support the tag option %q for this field of type %s; docs/reference/file-formats.md lists the options", option, t)
 		}
 	}
 	return nil
