@@ -62,17 +62,19 @@ func MigrateAccumulator[Old, New any](convert func(Old) (New, error)) Option {
 //
 // An event-time window fires when the watermark reaches its last millisecond. The operator then
 // calls emit with the key, the window and the result, and emits the returned record with that
-// millisecond as its event time. A window without records emits nothing. A record that is too late
-// for all its windows is dropped and counted; see AllowedLateness and LateTo. A record without an
-// event time fails the attempt; see FailuresTo.
+// millisecond as its event time. A window without records emits nothing; see EmitEmptyWindows.
+// A record that is too late for all its windows is dropped and counted; see AllowedLateness and LateTo.
+// A record without an event time fails the attempt; see FailuresTo.
 //
 // Package window describes when the other windows fire; see also Trigger. The result of a
 // processing-time window has its last millisecond as its event time. The result of a count window
 // or the global window has the event time of the key's last record, if that record has one. Both
 // are raised to just after the watermark if they would be late.
+//
+// Use ProcessWindow if the function needs a context, or emits any other number of records than one.
 func Aggregate[K comparable, In, Acc, Mid, Out any](s Keyed[K, In], id string, w window.Assigner,
 	a agg.Aggregator[In, Acc, Mid], emit func(key K, w window.Span, result Mid) Out, opts ...Option) Stream[Out] {
-	return Stream[Out](windows.Aggregate(begin(id, "aggregate", opts, s.input()), w, a, emit))
+	return Stream[Out](windows.Aggregate(begin(id, "aggregate", opts, s.input()), w, a, emit, nil))
 }
 
 // AggregateAll is Aggregate for a stream without keys. The operator has one subtask, which receives
@@ -84,7 +86,7 @@ func AggregateAll[In, Acc, Mid, Out any](s Stream[In], id string, w window.Assig
 	if emit != nil {
 		keyed = func(_ NoKey, w window.Span, result Mid) Out { return emit(w, result) }
 	}
-	return Stream[Out](windows.Aggregate(beginAll(id, "aggregate", opts, withoutKey(s)), w, a, keyed))
+	return Stream[Out](windows.Aggregate(beginAll(id, "aggregate", opts, withoutKey(s)), w, a, keyed, nil))
 }
 
 // withoutKey gives all records of a stream the same key.

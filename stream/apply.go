@@ -12,7 +12,7 @@ import (
 // incrementally. Windows, the event times of results, and the options are those of Aggregate, with
 // RecordCodec and MigrateRecords instead of MigrateAccumulator.
 //
-// The function may keep and change records, which is never empty. The records are in order of
+// The function may keep and change records, which is empty only with EmitEmptyWindows. The records are in order of
 // arrival, except that merged sessions, and the slices of overlapping time windows with their
 // default trigger, follow each other in time order. That also holds if the option Trigger names the
 // default, such as window.EventTimeTrigger. emit is valid only during the call. Subtasks call the

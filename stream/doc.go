@@ -40,10 +40,12 @@
 //   - [RunningAggregate]: [TimeToLive], [MigrateAccumulator].
 //   - [Dedupe]: [DedupeInEventTime], and with it [AllowedLateness] and [LateTo].
 //
-// Compute a result for each window. All take [Trigger], [AllowedLateness] and [KeepWindowsClosed]:
+// Compute a result for each window. All take [Trigger], [SkipUnchanged], [AllowedLateness],
+// [KeepWindowsClosed] and [Retract], and all except WindowJoin take [EmitEmptyWindows]:
 //
-//   - [Aggregate], [AggregateAll]: [LateTo], [MigrateAccumulator].
+//   - [Aggregate], [AggregateAll]: [LateTo], [MigrateAccumulator], and [LatestBy] with [DeleteWhen].
 //   - [Apply], [ApplySeq], [ApplyAll], which store all records: [LateTo].
+//   - [ProcessWindow], whose function has a context: the options of Aggregate or, with [AllRecords], of Apply.
 //   - [WindowJoin], [CoGroup], [CoGroupSeq]: [LateFirstTo], [LateSecondTo].
 //
 // Join two streams:

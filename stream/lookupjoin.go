@@ -14,9 +14,9 @@ const KeepForever time.Duration = math.MaxInt64
 
 // DeleteWhen is an option of TemporalJoin and LatestJoin. A record of the second stream for which
 // isDeletion returns true is not a value: it ends the previous value of its key. In table.Latest, such a
-// record deletes the row of its key.
+// record deletes the row of its key. With LatestBy, it removes the record that it would replace.
 func DeleteWhen[B any](isDeletion func(B) bool) Option {
-	return option{Name: "DeleteWhen", Owners: "temporal joins and latest joins", Value: declare.Predicate{
+	return option{Name: "DeleteWhen", Owners: "temporal joins, latest joins and LatestBy", Value: declare.Predicate{
 		Given: isDeletion, Holds: func(v erased.Ref) bool { return isDeletion(*erased.As[B](v)) },
 	}}
 }

@@ -1,7 +1,7 @@
 // Package window defines windows and the triggers that make them fire.
 //
 // A job creates an [Assigner] and passes it to a window operator of package stream. Each result
-// comes with the [Span] of its window. The deprecated names belong to the engine.
+// comes with the [Span] of its window, or with a [Firing]. The deprecated names belong to the engine.
 //
 //   - [Tumbling], [Sliding] and [Cumulative] windows have fixed bounds, which [Offset] shifts.
 //   - [Days] and [Months] follow the calendar of a time zone.

@@ -13,8 +13,10 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java, which lacks the last two.
-var jobs = []string{"index", "buffer", "sessions", "join", "totals", "reduce", "pattern", "ahead", "catch-up"}
+// jobs must compute the same as those of bench/flink/src/main/java/anchor/Orders.java, which lacks the last three.
+var jobs = []string{
+	"index", "buffer", "sessions", "join", "totals", "reduce", "pattern", "ahead", "catch-up", "totals-context",
+}
 
 // paymentsLead reports whether the payments of a job are ahead of its orders in event time.
 func paymentsLead(job string) bool { return job == "ahead" || job == "catch-up" }
@@ -102,6 +104,8 @@ func operator(job string, s stream.Stream[order]) stream.Stream[int64] {
 	case "totals":
 		return stream.Aggregate(stream.KeyBy(s, customer), "op", window.Tumbling(time.Minute),
 			agg.Sum(func(o order) int64 { return o.Amount }), func(_ string, _ window.Span, sum int64) int64 { return sum })
+	case "totals-context":
+		return totalsWithContext(stream.KeyBy(s, customer))
 	case "reduce": // The accumulator is a whole order: the latest, with the sum of all amounts.
 		latest := func(a, b order) order {
 			sum := a.Amount + b.Amount

@@ -122,20 +122,22 @@ func (k *Keyed) BeginIn(side *SideStore, keys erased.Slice, hashes []uint32) {
 
 // Drain removes up to budget keys from a side store, and returns their number. It first calls fn for each, as it
 // would call OnTimer for the time at. If more is true, the side store takes no records until further calls have
-// emptied it.
-func (k *Keyed) Drain(side *SideStore, at int64, budget int, fn func(key erased.Ref)) (n int, more bool) {
+// emptied it. After an error, which must end the task, fn is not called for the remaining keys.
+func (k *Keyed) Drain(side *SideStore, at int64, budget int, fn func(erased.Ref) error) (n int, more bool, err error) {
 	current := &k.Context.Current
 	k.store = side.store
 	k.running = keyedCode
 	current.InTimer = true
 	current.Timer = at
 	n, more = side.store.Drain(budget, func() {
-		k.Cursor.P = side.cursor.P
-		fn(k.LoadKey())
+		if err == nil {
+			k.Cursor.P = side.cursor.P
+			err = fn(k.LoadKey())
+		}
 	})
 	k.store = k.main
 	k.Cursor.P = nil
 	k.running = noUserCode
 	current.InTimer = false
-	return n, more
+	return n, more, err
 }

@@ -23,6 +23,8 @@ import (
 type Evolution struct {
 	// Migration names the option that converts the stored types, such as "stream.MigrateRecords".
 	Migration string
+	// RecordStates names the states for which that option is stream.MigrateRecords, whatever Migration is.
+	RecordStates []string
 	// CompleteFrom returns the event time from which results do not depend on the records up to the
 	// event time latest. It is nil if there is no such time.
 	CompleteFrom func(latest int64) int64
@@ -50,8 +52,22 @@ func BoundedEvolution(span int64) Evolution {
 func (f *Factory) SetEvolution(e Evolution) {
 	f.evolution = &e
 	for _, field := range f.states.all() {
+		if f.evolutionOf(field) == nil {
+			continue
+		}
 		field.Migration = e.Migration
+		if slices.Contains(e.RecordStates, field.Name) {
+			field.Migration = MigrateRecords
+		}
 	}
+}
+
+// evolutionOf returns nil for a state that a function of the user has declared.
+func (f *Factory) evolutionOf(field *entry.Field) *Evolution {
+	if f.states.BuiltIn != nil && !slices.Contains(f.states.BuiltIn, field) {
+		return nil
+	}
+	return f.evolution
 }
 
 // all returns the keyed states and the operator states.
@@ -114,6 +130,7 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 		if err != nil {
 			continue // CheckRestore reports the error.
 		}
+		evolution := f.evolutionOf(field)
 		same := entry.SameFormat(stored.Format, field.Format)
 		ofField := schema.AppendJSONNotes(conv.Notes, schema.JSONChange{
 			From:   stored.Format.ID,
@@ -124,8 +141,9 @@ func (f *Factory) RestoreNotes(op *snapshot.Operator) (all []change.Note) {
 			Type:   field.Type,
 		})
 		for _, n := range ofField {
-			if n.Kind == change.Incomplete || n.Kind == change.NewField && (f.evolution != nil || field.Kind == entry.Aggregating) {
-				n = change.Incomplete.Notef("%s; %s", n.Text, f.completeness(op.Subtasks, n.Delay))
+			builtIn := evolution != nil || field.Kind == entry.Aggregating
+			if n.Kind == change.Incomplete || (n.Kind == change.NewField && builtIn) {
+				n = change.Incomplete.Notef("%s; %s", n.Text, completeness(evolution, op.Subtasks, n.Delay))
 			}
 			all = append(all, n.Kind.Notef("operator %q: state %q: %s", op.ID, field.Name, n.Text))
 		}
@@ -154,10 +172,12 @@ func storedState(op *snapshot.Operator, name string) (snapshot.State, bool) {
 }
 
 // Completeness implements stage.RestoreNoter.
-func (f *Factory) Completeness(stored []snapshot.Subtask) string { return f.completeness(stored, 0) }
+func (f *Factory) Completeness(stored []snapshot.Subtask) string {
+	return completeness(f.evolution, stored, 0)
+}
 
-func (f *Factory) completeness(stored []snapshot.Subtask, delay int64) string {
-	e := cmp.Or(f.evolution, &Evolution{})
+func completeness(e *Evolution, stored []snapshot.Subtask, delay int64) string {
+	e = cmp.Or(e, &Evolution{})
 	if e.CompleteFrom == nil {
 		return cmp.Or(e.Complete, "there is no event time from which all results are complete, because the state of a key has no end in event time")
 	}

@@ -15,6 +15,9 @@ type States struct {
 	timers []entry.Domain
 	// registry is nil for a built-in operator.
 	registry *state.Registry
+	// BuiltIn is nil unless a built-in operator shares its registry with a function of the user. It then has the
+	// operator's own fields, to which alone its Evolution applies.
+	BuiltIn []*entry.Field
 	// Dense is heap.Options.Dense. It suits an operator that keeps its keys for good and does much more than a
 	// lookup for each record.
 	Dense bool

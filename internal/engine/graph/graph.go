@@ -131,6 +131,10 @@ type Windows struct {
 	Lateness time.Duration
 	// Triggered is true if the windows may fire before their end.
 	Triggered bool
+	// Refires is true if a window is known to emit results that replace its earlier ones, without retracting those.
+	Refires bool
+	// KeepsLatest is true if a record replaces an earlier one; see stream.LatestBy.
+	KeepsLatest bool
 }
 
 // Calls is what a restore needs to distribute the stored records of an asynchronous operator.

@@ -35,7 +35,7 @@ func (g *Graph) Validate() error {
 // Warnings returns what is legal but likely a mistake: results that nothing
 // consumes, which is right for an operator with side effects of its own, and event
 // time that cannot advance, which is right for a job that is drained. It also names
-// the hidden fields of stored types.
+// aggregates that count a window several times, and the hidden fields of stored types.
 func (g *Graph) Warnings() []string {
 	consumed := map[*Node]bool{}
 	for _, n := range g.Nodes {
@@ -51,7 +51,7 @@ func (g *Graph) Warnings() []string {
 		}
 	}
 	_, untimed := g.missingTimestamps()
-	return slices.Concat(out, g.eventTimeWarnings(), untimed, g.operatorWarnings())
+	return slices.Concat(out, g.eventTimeWarnings(), untimed, g.refiringWarnings(), g.operatorWarnings())
 }
 
 // operatorWarnings returns the warnings of the factories that have the method Warnings. Many operators may store

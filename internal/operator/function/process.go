@@ -54,6 +54,8 @@ type spec struct {
 	// construct is nil if the constructor is.
 	construct        func(*state.Registry) Instance
 	keyed, broadcast bool
+	// windowed is true if the timers belong to windows, and not to the function.
+	windowed bool
 	// timerLimit is the value of stream.TimerLimit, or 0 for the default.
 	timerLimit int64
 }
@@ -98,7 +100,7 @@ func (s *spec) check(h Hooks, r *state.Registry) error {
 		return errors.New("its constructor returns nil")
 	}
 	errs := []error{h.Err}
-	timers := len(r.TimerDomains()) > 0
+	timers := len(r.TimerDomains()) > 0 && !s.windowed
 	if timers && h.OnTimer == nil && h.Err == nil {
 		errs = append(errs, fmt.Errorf("timers are declared, but %T has no method OnTimer(*stream.Ctx, time.Time) error", h.Function))
 	}

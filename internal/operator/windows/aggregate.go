@@ -55,13 +55,15 @@ type aggregator struct {
 	preAggregate func(*stage.HashEdge) *stage.AggregatingEdge
 }
 
-// Aggregate implements stream.Aggregate.
+// Aggregate implements stream.Aggregate, for which construct is nil, and stream.ProcessWindow, for which emit is.
 //
 //go:noinline
-func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.Assigner, a agg.Aggregator[In, Acc, Mid], emit func(K, window.Span, Mid) Out) declare.Stream {
+func Aggregate[K comparable, In, Acc, Mid, Out any](c *declare.Call, w window.Assigner, a agg.Aggregator[In, Acc, Mid],
+	emit func(K, window.Span, Mid) Out, construct constructor) declare.Stream {
 	s := newSpec(c, w)
+	s.construct = construct
 	g := &aggregator{acc: reflect.TypeOf((*Acc)(nil)).Elem(), result: reflect.TypeOf((*Mid)(nil)).Elem(), out: erased.Of[Out](), migrations: c.TakeMigrations()}
-	c.Require(emit != nil, "emit")
+	c.Require(emit != nil || construct != nil, "emit")
 	c.Require(a != nil, "the aggregator")
 	if a != nil {
 		declare.CheckAdd(c, a)
@@ -182,16 +184,23 @@ func (s *spec) addAggregate(a *aggregator) declare.Stream {
 		s.Schema = a.schema()
 		c.Describe("aggregate", s.Kind)
 	}
-	if !c.Valid() || s.Trigger != nil || s.Windows.Spec().Kind != windowkind.Periodic || !s.Windows.Spec().EventTime() {
-		return s.add(a.out, func() operator.Stateful { return &generalOp{spec: s, agg: a, bind: bindAccumulators} })
+	s.takeLatest()
+	if c.Valid() && s.EmptyFor > 0 && s.construct == nil && !a.hasEmptyResult() {
+		c.Failf("EmitEmptyWindows: the aggregator %s has no result for an empty window; "+
+			"use stream.ProcessWindow, whose function is called for such a window too", s.Kind)
 	}
-	if order, ok := a.given.(interface{ Commutative() bool }); ok && order.Commutative() {
+	if !c.Valid() || s.Trigger != nil || s.Windows.Spec().Kind != windowkind.Periodic || !s.Windows.Spec().EventTime() {
+		return s.add(a.out, func() operator.Stateful {
+			return &generalOp{base: base{spec: s, agg: a}, bind: bindAccumulators}
+		})
+	}
+	if order, ok := a.given.(interface{ Commutative() bool }); ok && order.Commutative() && s.latest == nil {
 		edge := a.preAggregate(c.In[0].Edge)
 		for i := range c.Inputs {
 			c.Inputs[i].Body = edge
 		}
 	}
-	return s.add(a.out, func() operator.Stateful { return &paneOp{spec: s, agg: a} })
+	return s.add(a.out, func() operator.Stateful { return &paneOp{base: base{spec: s, agg: a}} })
 }
 
 // convert returns the conversion of stored accumulators; see pane.Config.
@@ -208,13 +217,19 @@ func (a *aggregator) convert(stored codec.Format, kind string) (int, entry.Conve
 	return size, conv, err
 }
 
-// fire emits the result of a window of the current key, and reports the values that it leaves out.
-func (a *aggregator) fire(d *drops, key erased.Ref, w window.Span, acc erased.Ref, at int64) {
-	if a.coder != nil {
-		acc = a.coder.Value(*erased.As[[]byte](acc))
-	}
-	if a.skipped != nil {
-		d.leftOut(w, a.skipped(acc))
-	}
-	a.emit(d.op.Main, key, w, acc, at)
+// newAccumulator returns an empty accumulator of the stored type.
+func (a *aggregator) newAccumulator() erased.Ref {
+	acc := erased.New(a.acc)
+	a.init(acc)
+	return acc
+}
+
+// hasEmptyResult reports whether an empty accumulator has a result. It uses reflection, because every job would compile
+// a further function in setFunctions.
+func (a *aggregator) hasEmptyResult() bool {
+	given := reflect.ValueOf(a.given)
+	result := given.MethodByName("Result")
+	acc := []reflect.Value{reflect.New(result.Type().In(0).Elem())}
+	given.MethodByName("Init").Call(acc)
+	return result.Call(acc)[1].Bool()
 }

@@ -14,14 +14,14 @@ import (
 //go:noinline
 func Apply[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, []In, func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
-		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
 			stored, err := r.all(0)
 			if err != nil {
 				return err
 			}
 			all := erased.Values[In](stored)
-			return r.try(&all, nil, func() error { return f(*erased.As[K](r.op.key), r.span, all, emit) })
+			return r.try(&all, nil, func() error { return f(*erased.As[K](r.op.key), r.firing.Window, all, emit) })
 		}
 	}, declare.StorableOf[In]())
 }
@@ -31,9 +31,11 @@ func Apply[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func
 //go:noinline
 func ApplySeq[K comparable, In, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, iter.Seq[In], func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
-		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
-			return r.tryLeased(func(l *lease) error { return f(*erased.As[K](r.op.key), r.span, sequence[In](l, 0), emit) })
+			return r.tryLeased(func(l *lease) error {
+				return f(*erased.As[K](r.op.key), r.firing.Window, sequence[In](l, 0), emit)
+			})
 		}
 	}, declare.StorableOf[In]())
 }
@@ -43,7 +45,7 @@ func ApplySeq[K comparable, In, Out any](c *declare.Call, w window.Assigner, f f
 //go:noinline
 func CoGroup[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, []A, []B, func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
-		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
 			first, err := r.all(0)
 			if err != nil {
@@ -54,7 +56,7 @@ func CoGroup[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f 
 				return err
 			}
 			as, bs := erased.Values[A](first), erased.Values[B](second)
-			return r.try(new(as), new(bs), func() error { return f(*erased.As[K](r.op.key), r.span, as, bs, emit) })
+			return r.try(new(as), new(bs), func() error { return f(*erased.As[K](r.op.key), r.firing.Window, as, bs, emit) })
 		}
 	}, declare.StorableOf[A](), declare.StorableOf[B]())
 }
@@ -64,10 +66,10 @@ func CoGroup[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f 
 //go:noinline
 func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w window.Assigner, f func(K, window.Span, iter.Seq[A], iter.Seq[B], func(Out)) error) declare.Stream {
 	return addRecords(c, w, f != nil, erased.Of[Out](), func(r *records) func() error {
-		emit := stage.EmitAt[Out](r.op.Main, &r.at)
+		emit := stage.EmitAt[Out](r.op.results, &r.at)
 		return func() error {
 			return r.tryLeased(func(l *lease) error {
-				return f(*erased.As[K](r.op.key), r.span, sequence[A](l, 0), sequence[B](l, 1), emit)
+				return f(*erased.As[K](r.op.key), r.firing.Window, sequence[A](l, 0), sequence[B](l, 1), emit)
 			})
 		}
 	}, declare.StorableOf[A](), declare.StorableOf[B]())
@@ -78,7 +80,7 @@ func CoGroupSeq[K comparable, A, B, Out any](c *declare.Call, w window.Assigner,
 //go:noinline
 func Join[A, B, Out any](c *declare.Call, w window.Assigner, join func(A, B) Out) declare.Stream {
 	return addRecords(c, w, join != nil, erased.Of[Out](), func(r *records) func() error {
-		out := stage.OutOf[Out](r.op.Main)
+		out := stage.OutOf[Out](r.op.results)
 		pair := func(a, b erased.Ref) error {
 			return r.op.Context.TryStored(stage.Stored{Value: erased.As[A](a), Partner: erased.As[B](b), EventTime: r.at}, func() error {
 				out.Emit(join(*erased.As[A](a), *erased.As[B](b)), r.at)

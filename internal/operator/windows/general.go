@@ -18,10 +18,7 @@ import (
 
 // generalOp is the operator of all windows that paneOp does not run.
 type generalOp struct {
-	operator.Keyed
-	spec *spec
-	// agg is nil if the windows hold records.
-	agg    *aggregator
+	base
 	bind   binder
 	engine *general.Engine
 	// bind sets contents and inputs.
@@ -44,14 +41,13 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 	if !o.spec.call.Valid() {
 		return operator.States{}, nil
 	}
-	o.spec, o.agg = o.spec.inFormOf(r, o.agg)
+	o.beginStates(r)
 	s := o.spec
 	if o.engine, err = general.New(&s.Config, r, &o.Cursor); err != nil {
 		return operator.States{}, err
 	}
 	o.bind(o)
 	o.OnTimer = o.onTimer
-	o.Windowed = true
 	o.end = inputEnd{eventTime: s.Windows.Spec().EventTime(), untimed: s.untimed}
 	if c := o.Context; c != nil {
 		o.engine.Bind(o, o.contents, &o.Watermark, c.Restore != nil)
@@ -63,11 +59,11 @@ func (o *generalOp) DeclareStates(r *state.Registry) (_ operator.States, err err
 			o.In[i].Receive, in.drops = in.receive, s.newDrops(&o.Keyed, i)
 		}
 	}
-	return operator.FieldStates(append([]*entry.Field{o.engine.Field()}, r.Fields()...), o.engine.Domains()...), nil
+	return o.finishStates(r, o.engine.Field(), o.engine.Domains()...)
 }
 
 func (o *generalOp) Open(c *stage.Context) error {
-	if err := o.Keyed.Open(c); err != nil {
+	if err := o.base.Open(c); err != nil {
 		return err
 	}
 	o.engine.Sent = o.Watermark // The windows downstream restore their watermark too.
@@ -88,7 +84,7 @@ func (o *generalOp) Open(c *stage.Context) error {
 // Snapshot implements stage.Operator. The kit stores no watermark without event timers or during the
 // final advance, but results that are raised above the watermark need it until the input has ended.
 func (o *generalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
-	part, err := o.Keyed.Snapshot(b)
+	part, err := o.base.Snapshot(b)
 	part.Expiry = o.engine.Expiry.Stored(o.Watermark)
 	if sent := o.engine.Sent; part.Watermark == nil && sent > math.MinInt64 && !o.finished && !o.spec.Windows.Spec().EventTime() {
 		part.Watermark = &sent
@@ -99,7 +95,7 @@ func (o *generalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 // EndInput implements stage.Operator.
 func (o *generalOp) EndInput() error {
 	o.finished = true
-	if err := o.Keyed.EndInput(); err != nil || !o.engine.OutlivesInput() {
+	if err := o.base.EndInput(); err != nil || !o.engine.OutlivesInput() {
 		return err
 	}
 	err := o.EachKey(func(key erased.Ref) error {
@@ -112,11 +108,24 @@ func (o *generalOp) EndInput() error {
 	return nil
 }
 
-func (o *generalOp) onTimer(key erased.Ref, domain entry.Domain, at int64) error {
+func (o *generalOp) onTimer(key erased.Ref, domain entry.Domain, at int64) (err error) {
 	o.key = key
 	if err := o.engine.OnTimer(domain, at); err != nil {
 		return o.FailKey(err)
 	}
+	if o.retractor == nil || domain != entry.EventTime {
+		return nil
+	}
+	var next int64
+	if o.retractor.sessions {
+		next, err = o.retractor.retractOutgrown(at, o.engine.HasRowEnding(at+1))
+	} else {
+		next, err = o.retractor.expire(at)
+	}
+	if err != nil {
+		return o.FailKey(err)
+	}
+	o.engine.WakeAt(next)
 	return nil
 }
 

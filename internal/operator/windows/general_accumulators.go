@@ -79,16 +79,17 @@ func (a *accumulators) Merge(row int) error {
 func (a *accumulators) Release(int, int) {}
 
 // Emit implements general.Contents.
-func (a *accumulators) Emit(w window.Span, i, j int, at int64) error {
-	acc := a.read(i)
-	if j > i+1 {
+func (a *accumulators) Emit(f window.Firing, i, j int, at int64) error {
+	var acc erased.Ref
+	if j == i+1 {
+		acc = a.read(i)
+	} else if !f.Empty {
 		if err := a.mergeRows(i, j); err != nil {
 			return err
 		}
 		acc = a.merged
 	}
-	a.agg.fire(&a.in.drops, a.in.op.key, w, acc, at)
-	return nil
+	return a.in.op.fire(&a.in.drops, a.in.op.key, f, acc, at)
 }
 
 // mergeRows merges the rows from i to j-1 into merged.

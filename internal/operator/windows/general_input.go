@@ -61,6 +61,9 @@ func (in *input) receive(rows *stage.Rows) error {
 
 func (in *input) loop(rows *stage.Rows) (err error) {
 	o, engine := in.op, in.op.engine
+	if o.latest != nil {
+		return o.latest.loop(&o.base, rows, in.add)
+	}
 	shortcut := engine.HasShortcut()
 	for i := 0; i < rows.Len() && err == nil; i++ {
 		o.Tick(i)

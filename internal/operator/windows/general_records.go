@@ -19,7 +19,7 @@ type records struct {
 	inputs []*general.Records
 	fire   func() error
 
-	span window.Span
+	firing window.Firing
 	// The window consists of the rows from i to j-1. at is the event time of its results.
 	i, j int
 	at   int64
@@ -28,12 +28,18 @@ type records struct {
 // addRecords adds an operator that stores the records of its inputs, which have these types. newFire returns
 // the function that handles a window in one subtask. given is false if the user's function is nil.
 func addRecords(c *declare.Call, w window.Assigner, given bool, out *erased.Type, newFire func(*records) func() error, types ...declare.Storable) declare.Stream {
-	s, names := newSpec(c, w), []string{"records"}
+	s := newSpec(c, w)
 	c.Require(given, "the function")
+	return s.addRecords(out, newFire, types...)
+}
+
+func (s *spec) addRecords(out *erased.Type, newFire func(*records) func() error,
+	types ...declare.Storable) declare.Stream {
+	c, names := s.call, []string{"records"}
 	s.Kind, s.Accumulator = "records", reflect.TypeFor[general.Run]()
 	if len(types) == 2 {
 		s.Accumulator, names = reflect.TypeFor[general.Runs](), declare.InputNames[:]
-		if c.Valid() && w.Spec().EventTime() {
+		if c.Valid() && s.Windows.Spec().EventTime() {
 			c.JoinInEventTime()
 		}
 	}
@@ -56,9 +62,15 @@ func addRecords(c *declare.Call, w window.Assigner, given bool, out *erased.Type
 }
 
 // Emit implements general.Contents.
-func (r *records) Emit(w window.Span, i, j int, at int64) error {
-	r.span, r.i, r.j, r.at = w, i, j, at
-	return r.fire()
+func (r *records) Emit(f window.Firing, i, j int, at int64) error {
+	r.firing, r.i, r.j, r.at = f, i, j, at
+	if err := r.op.beginResults(f.Window); err != nil {
+		return err
+	}
+	if err := r.fire(); err != nil {
+		return err
+	}
+	return r.op.endResults()
 }
 
 // all returns the records of an input in a new slice.
@@ -82,6 +94,9 @@ func (r *records) try(value, partner any, call func() error) error {
 
 // divert diverts all records. It decodes them again, because the failed function may have changed them.
 func (r *records) divert(failure stage.BadRecord) (err error) {
+	if r.firing.Empty { // No record could report the failure.
+		return failure.Err
+	}
 	for i, in := range r.inputs {
 		t := in.Type()
 		err = cmp.Or(err, r.each(i, func(v erased.Ref) error {
@@ -104,7 +119,7 @@ type lease struct {
 func (r *records) tryLeased(call func(*lease) error) error {
 	l := &lease{r}
 	defer func() { l.records = nil }()
-	return r.try(&r.span, nil, func() error { return call(l) })
+	return r.try(&r.firing.Window, nil, func() error { return call(l) })
 }
 
 func (l *lease) each(input int, yield func(erased.Ref) bool) {

@@ -20,9 +20,7 @@ import (
 // for the next window to fire or slice to expire. See general.Marks for the exception. Most tumbling
 // windows have a table of their own instead; see tumbling.
 type paneOp struct {
-	operator.Keyed
-	spec     *spec
-	agg      *aggregator
+	base
 	drops    drops
 	windows  window.Assigner
 	lateness int64 // in milliseconds
@@ -30,6 +28,8 @@ type paneOp struct {
 	panes    *pane.Store
 	// tumbling is nil if all windows are in the store.
 	tumbling *tumbling
+	// empties is nil without stream.EmitEmptyWindows.
+	empties *general.Empties
 
 	// If located is true, slice is the start of the previous record's slice, and expiry is
 	// the watermark from which a record of that slice is too late for all its windows.
@@ -47,7 +47,7 @@ type paneOp struct {
 }
 
 func (o *paneOp) DeclareStates(r *state.Registry) (_ operator.States, err error) {
-	o.spec, o.agg = o.spec.inFormOf(r, o.agg)
+	o.beginStates(r)
 	s := o.spec
 	o.panes, err = pane.New(pane.Config{
 		Name: "windows", Windows: s.Windows, Lateness: s.Lateness,
@@ -60,9 +60,9 @@ func (o *paneOp) DeclareStates(r *state.Registry) (_ operator.States, err error)
 	o.panes.Bind(&o.Cursor)
 	o.In[0].Receive, o.In[0].Partials = o.receive, o.receivePartials
 	o.OnTimer = o.onTimer
-	o.Windowed = true
+	o.empties = general.NewEmpties(&s.Config, r)
 	o.Folds = o.agg.coder == nil // An accumulator with pointers may store the strings of a record.
-	return operator.FieldStates([]*entry.Field{o.panes.Field()}, entry.EventTime), nil
+	return o.finishStates(r, o.panes.Field(), entry.EventTime)
 }
 
 func (o *paneOp) Open(c *stage.Context) error {
@@ -72,7 +72,7 @@ func (o *paneOp) Open(c *stage.Context) error {
 		o.expired.Expiry = c.Restore.Expiry
 		o.marks = &general.Marks{Timers: &o.Keyed, Cursor: &o.Cursor}
 	}
-	err := o.Keyed.Open(c)
+	err := o.base.Open(c)
 	if err == nil {
 		o.drops, o.tumbling = o.spec.newDrops(&o.Keyed, 0), o.newTumbling()
 	}
@@ -81,7 +81,7 @@ func (o *paneOp) Open(c *stage.Context) error {
 
 // Snapshot implements stage.Operator.
 func (o *paneOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
-	part, err := o.Keyed.Snapshot(b)
+	part, err := o.base.Snapshot(b)
 	part.Expiry = o.expired.Stored(o.Watermark)
 	return part, err
 }
@@ -247,35 +247,47 @@ func (o *paneOp) refire(key erased.Ref, ts int64) error {
 			break
 		}
 		if w.MaxTimestamp() > o.expired.ClosedAt(o.Watermark) {
-			if err := o.emitWindow(key, w); err != nil {
+			if err := o.emitWindow(key, w, window.Late); err != nil {
 				return err
 			}
 		}
 	}
+	if o.empties != nil {
+		return o.planEmpties(ts)
+	}
 	return nil
 }
 
-func (o *paneOp) emitWindow(key erased.Ref, w window.Span) error {
+func (o *paneOp) emitWindow(key erased.Ref, w window.Span, timing window.Timing) error {
 	acc, ok, err := o.panes.Window(w)
-	if err != nil {
-		return fmt.Errorf("window %v: %w", w, err)
-	}
 	if ok {
-		o.agg.fire(&o.drops, key, w, acc, w.MaxTimestamp())
+		err = o.fire(&o.drops, key, window.Firing{Window: w, Timing: timing}, acc, w.MaxTimestamp())
 	}
-	return nil
+	return inWindow(w, err)
+}
+
+// inWindow adds a window to an error, which may be nil.
+func inWindow(w window.Span, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("window %v: %w", w, err)
 }
 
 // onTimer fires the window whose last millisecond is at, drops the expired slices, and sets the
 // key's next timer.
-func (o *paneOp) onTimer(key erased.Ref, _ entry.Domain, at int64) error {
+func (o *paneOp) onTimer(key erased.Ref, _ entry.Domain, at int64) (err error) {
 	if o.panes.EndsAt(at) {
-		if err := o.emitWindow(key, o.windows.Ending(at+1)); err != nil {
+		if err := o.emitWindow(key, o.windows.Ending(at+1), window.OnTime); err != nil {
 			return o.FailKey(err)
 		}
 	}
-	o.panes.Expire(at)
-	o.expired.Fired(at)
+	forOptions := window.NoTimer
+	if o.empties == nil && o.spec.Replacing == "" {
+		o.expire(at)
+	} else if forOptions, err = o.expireWithOptions(key, at); err != nil {
+		return o.FailKey(err)
+	}
 	if o.marks != nil && o.marks.Fired() {
 		return nil
 	}
@@ -286,8 +298,20 @@ func (o *paneOp) onTimer(key erased.Ref, _ entry.Domain, at int64) error {
 			next, ok = e, true
 		}
 	}
+	if forOptions != window.NoTimer && (!ok || forOptions < next) {
+		next, ok = forOptions, true
+	}
 	if ok {
 		o.SetTimer(entry.EventTime, next)
 	}
 	return nil
+}
+
+// expire drops the expired slices. The timer of an empty window removes no records, so a restart after a drain need not
+// treat that window as closed.
+func (o *paneOp) expire(at int64) {
+	if o.panes.Len() > 0 {
+		o.panes.Expire(at)
+		o.expired.Fired(at)
+	}
 }

@@ -118,7 +118,7 @@ func (r *windowRig[Acc]) open(a agg.Aggregator[int64, Acc, int64], w window.Assi
 	r.t.Helper()
 	source := declare.Begin("in", "source", nil, declare.SourceInput(new(declare.Job), erased.Of[int64]())).Add()
 	c := declare.Begin("op", "aggregate", []declare.Option{{Name: "AllowedLateness", Value: lateness}}, declare.KeyBy(source, keyOf))
-	Aggregate(c, w, a, result)
+	Aggregate(c, w, a, result, nil)
 	r.ops = nil
 	for sub := range parallelism {
 		op := c.Factory.NewOperator().(*paneOp)

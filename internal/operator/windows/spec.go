@@ -1,6 +1,8 @@
 package windows
 
 import (
+	"time"
+
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/eventtime/windowkind"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -18,6 +20,11 @@ type spec struct {
 	lateTags [2]string
 	// untimed is the share of the sources upstream that take no part in event time.
 	untimed declare.Share
+
+	// These fields are nil without stream.ProcessWindow, stream.LatestBy and stream.Retract, respectively.
+	construct  constructor
+	latest     *Latest
+	retraction *Retraction
 }
 
 // newSpec checks the windows and their options, and describes them in the node.
@@ -25,7 +32,9 @@ func newSpec(c *declare.Call, w window.Assigner) *spec {
 	s := &spec{Config: general.Config{Windows: w, Lateness: c.TakeLateness()}, call: c, untimed: c.Untimed()}
 	c.Describe("window", w)
 	trigger, triggered := c.Take("Trigger")
+	s.SkipUnchanged = c.TakeFlag("SkipUnchanged")
 	c.Check(w.Err())
+	s.takeEmptyWindows()
 	if w.Err() != nil {
 		return s
 	}
@@ -39,7 +48,10 @@ func newSpec(c *declare.Call, w window.Assigner) *spec {
 	if s.Trigger != nil {
 		c.Describe("trigger", s.Trigger.Kind())
 	}
-	c.Windows = &graph.Windows{Assigner: w, Lateness: s.Lateness, Triggered: s.Trigger != nil}
+	if s.SkipUnchanged {
+		c.Describe("skips unchanged", true)
+	}
+	c.Windows = &graph.Windows{Assigner: w, Lateness: s.Lateness, Triggered: s.Trigger != nil, Refires: s.Refires()}
 	kind := w.Spec()
 	if kind.EventTime() {
 		c.EventTime, c.KeepsWindowsClosed = graph.UsesEventTime, c.TakeFlag("KeepWindowsClosed")
@@ -62,16 +74,37 @@ func newSpec(c *declare.Call, w window.Assigner) *spec {
 	return s
 }
 
+// takeEmptyWindows applies stream.EmitEmptyWindows.
+func (s *spec) takeEmptyWindows() {
+	c := s.call
+	switch d, ok := c.Take("EmitEmptyWindows"); {
+	case !ok:
+	case c.Kind == "window-join":
+		c.Failf("EmitEmptyWindows does not apply to WindowJoin, because an empty window has no pairs; use CoGroup")
+	case c.Valid():
+		c.Check(s.SetEmptyFor(d.(time.Duration)))
+		c.Describe("empty windows", d)
+	}
+}
+
 // addGeneral adds a generalOp to the job.
 func (s *spec) addGeneral(out *erased.Type, bind binder) declare.Stream {
-	return s.add(out, func() operator.Stateful { return &generalOp{spec: s, bind: bind} })
+	return s.add(out, func() operator.Stateful { return &generalOp{base: base{spec: s}, bind: bind} })
 }
 
 // add declares the states and the side outputs for late records, and adds the node to the job.
 func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) declare.Stream {
 	c := s.call
+	s.takeRetraction(out)
 	c.Keyed(out, newOperator)
-	s.lateTags = c.DeclareLate()
+	if !c.Factory.DeclaresState(general.EmptiesState) { // It holds no records, so a job may drop the option.
+		c.Retired = append(c.Retired, general.EmptiesState)
+	}
+	if s.construct == nil {
+		s.lateTags = c.DeclareLate()
+	} else { // The function can emit to any further tag.
+		s.lateTags[0] = c.DeclareSide("LateTo", "records", c.In[0].Records.Reflect)
+	}
 	if c.Valid() && s.lateTags != [2]string{} && !s.Windows.Spec().EventTime() {
 		c.Failf("a side output for late records needs event-time windows; no record is late for %v", s.Windows)
 	}
@@ -82,7 +115,7 @@ func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) decla
 }
 
 func (s *spec) evolution() operator.Evolution {
-	e := operator.Evolution{Migration: operator.MigrateRecords}
+	e := operator.Evolution{Migration: operator.MigrateRecords, RecordStates: []string{latestState, emittedState}}
 	if s.Convert != nil {
 		e.Migration = operator.MigrateAccumulator
 	}

@@ -47,6 +47,10 @@ type windowTable struct {
 
 // newTumbling returns nil if the operator cannot use tables.
 func (o *paneOp) newTumbling() *tumbling {
+	// A table fires without the entries of its keys, so the operator must have no keyed state besides its windows.
+	if slices.ContainsFunc(o.Registry.Fields(), func(f *entry.Field) bool { return f != o.panes.Field() }) {
+		return nil
+	}
 	if o.lateness > 0 || o.windows.Size() != o.windows.Slide() || !o.panes.FitsEntry() || !o.KeepByTime(o) {
 		return nil
 	}
@@ -240,11 +244,15 @@ func (o *paneOp) Advance(wm int64, budget int) (more bool, err error) {
 			return more, err
 		}
 		o.expired.Fired(at)
-		drained, more := o.Drain(t.SideStore, at, budget-fired, func(key erased.Ref) {
-			o.agg.fire(&o.drops, key, t.span, o.agg.at(t.field.At(o.Cursor.P)), at)
+		firing := window.Firing{Window: t.span, Timing: window.OnTime}
+		drained, more, err := o.Drain(t.SideStore, at, budget-fired, func(key erased.Ref) error {
+			if err := o.fire(&o.drops, key, firing, o.agg.at(t.field.At(o.Cursor.P)), at); err != nil {
+				return o.FailKey(inWindow(t.span, err))
+			}
+			return nil
 		})
-		if more {
-			return true, nil
+		if more || err != nil {
+			return more, err
 		}
 		budget = budget - fired - drained
 		w.open = slices.Delete(w.open, 0, 1)

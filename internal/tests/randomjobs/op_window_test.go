@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/testutil/windowtest"
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/window"
 )
@@ -32,8 +33,13 @@ func drawWindows(r *rand.Rand) operator {
 func drawCoGroup(r *rand.Rand) operator { return drawWindowsOf(r, pick(r, "CoGroup", "CoGroupSeq")) }
 
 func drawWindowsOf(r *rand.Rand, form string) operator {
-	w := windows{Setup: windowtest.RandomSetupFor(r, func(v record) time.Duration { return millis(v.gap()) }), form: form}
-	about := fmt.Sprint(form, " of ", w.Assigner, ", lateness ", w.Lateness)
+	w, about := drawSetup(r, form)
+	return operator{about: about, build: w.build, check: w.check, timed: w.timed(), single: w.keyless()}
+}
+
+func drawSetup(r *rand.Rand, form string) (w windows, about string) {
+	w = windows{Setup: windowtest.RandomSetupFor(r, func(v record) time.Duration { return millis(v.gap()) }), form: form}
+	about = fmt.Sprint(form, " of ", w.Assigner, ", lateness ", w.Lateness)
 	if w.Trigger != nil { // The intervals of windowtest would fire thousands of times in a life.
 		triggers := []window.Trigger{
 			window.CountTrigger(2), window.EarlyEventTime(5 * ms), window.EarlyProcessingTime(5 * time.Second),
@@ -47,7 +53,7 @@ func drawWindowsOf(r *rand.Rand, form string) operator {
 		}
 		about += ", trigger " + w.Trigger.Kind()
 	}
-	return operator{about: about, build: w.build, check: w.check, timed: w.timed(), single: w.keyless()}
+	return w, about
 }
 
 func (w windows) timed() bool   { return w.WindowsOf != nil && !w.Processing && !w.Global }
@@ -75,7 +81,8 @@ func windowResult(key int64, span window.Span, ids []int64) record {
 
 // window returns the arguments of windowResult.
 func (v record) window() (span window.Span, ids []int64) {
-	numbers := mapped(strings.Fields(v.Text), func(text string) int64 { return record{Text: text}.number() })
+	own, _, _ := strings.Cut(v.Text, "|") // A numberer appends to the text.
+	numbers := mapped(strings.Fields(own), func(text string) int64 { return record{Text: text}.number() })
 	return window.Span{Start: numbers[0], End: numbers[1]}, numbers[2:]
 }
 
@@ -95,6 +102,11 @@ func (w windows) buildWith(s site, opts []stream.Option) records {
 	case "AggregateAll":
 		f := func(span window.Span, ids []int64) record { return windowResult(0, span, ids) }
 		return stream.AggregateAll(s.in[0], s.id, w.Assigner, idList{commutative: true}, f, opts...)
+	case "ProcessWindow":
+		return stream.ProcessWindow(byKey(s.in[0]), s.id, w.Assigner, idList{commutative: true}, w.newNumberer, opts...)
+	case "AllRecords":
+		f := func(r *state.Registry) recordNumberer { return recordNumberer{w.newNumberer(r)} }
+		return stream.ProcessWindow(byKey(s.in[0]), s.id, w.Assigner, stream.AllRecords[record](), f, opts...)
 	case "Apply":
 		return stream.Apply(byKey(s.in[0]), s.id, w.Assigner, apply, opts...)
 	case "ApplySeq":

@@ -31,6 +31,8 @@ var operatorKinds = []operatorKind{
 	{"co-process", 2, 2, drawCoProcess},
 	{"assign event time", 1, 2, drawAssign},
 	{"windows", 1, 5, drawWindows},
+	{"window results", 1, 3, drawWindowResults},
+	{"windows of windows", 1, 2, drawWindowsOfWindows},
 	{"co-group", 2, 2, drawCoGroup},
 	{"window join", 2, 1, drawWindowJoin},
 	{"interval join", 2, 3, func(r *rand.Rand) operator { return drawIntervalJoin(r, false) }},

@@ -16,7 +16,7 @@ import (
 // silent is the Contents of windows without results.
 type silent struct{ Buffers }
 
-func (silent) Emit(window.Span, int, int, int64) error { return nil }
+func (silent) Emit(window.Firing, int, int, int64) error { return nil }
 
 // Rows with records of many sizes grow, merge and are removed while a snapshot is pending.
 func TestBufferAgainstSlices(t *testing.T) {
@@ -29,7 +29,7 @@ func TestBufferAgainstSlices(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := newBuffer("records", table, 0)
-	e, field := &Engine{Rows: table, contents: silent{Buffers{b}}}, b.runs.field
+	e, field := &Engine{config: new(Config), Rows: table, contents: silent{Buffers{b}}}, b.runs.field
 	size, _ := entry.Plan(0, []*entry.Field{table.field, field})
 	words := make([]uint64, size/8)
 	p := entry.Ptr(unsafe.Pointer(&words[0]))

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/codec"
@@ -18,6 +20,12 @@ type Config struct {
 	// Trigger is nil for the default trigger.
 	Trigger  window.Trigger
 	Lateness time.Duration
+	// SkipUnchanged is true with that option of stream. EmptyFor is the argument of stream.EmitEmptyWindows, or 0.
+	SkipUnchanged bool
+	EmptyFor      time.Duration
+	// Replacing is "LatestBy" or "Retract" if the operator has such an option, and thus state that must be removed with
+	// the windows; see Host.ForgetBefore.
+	Replacing string
 
 	// Kind names the contents in snapshots, and Accumulator is their type.
 	Kind        string
@@ -63,8 +71,52 @@ func (c *Config) Check() error {
 	case spec.Processing && c.Trigger != nil && isTrigger(c.Trigger, window.EventTimeTrigger()):
 		return fmt.Errorf("window.EventTimeTrigger does not suit %v: the wall clock removes these windows without waiting for the watermark; "+
 			"use window.ProcessingTimeTrigger, or event-time windows", c.Windows)
+	case c.SkipUnchanged && c.Trigger == nil:
+		return errors.New("SkipUnchanged applies to early results, but these windows have none; " +
+			"pass stream.Trigger a trigger such as window.EarlyProcessingTime")
 	}
 	return nil
+}
+
+// SetReplacing sets Replacing, and returns an error if that option does not suit the windows.
+func (c *Config) SetReplacing(option string) error {
+	c.Replacing = option
+	if !c.Windows.Spec().EventTime() {
+		return fmt.Errorf("%s is an option of event-time windows; it does not apply to %v", option, c.Windows)
+	}
+	if c.isPurging() {
+		return c.purgeError()
+	}
+	return nil
+}
+
+func (c *Config) purgeError() error {
+	return fmt.Errorf("%s needs windows that keep their contents, but the trigger purges them; "+
+		"use a trigger that only fires", c.Replacing)
+}
+
+// isPurging reports whether the trigger is a result of window.Purging.
+func (c *Config) isPurging() bool {
+	return c.Trigger != nil && strings.HasPrefix(c.Trigger.Kind(), "purging(")
+}
+
+// FiresByCount reports whether the trigger is window.CountTrigger.
+func (c *Config) FiresByCount() bool {
+	if c.Trigger == nil {
+		return false
+	}
+	_, parameter := cutParameter(c.Trigger.Kind())
+	count, _ := strconv.Atoi(parameter)
+	return isTrigger(c.Trigger, window.CountTrigger(count))
+}
+
+// Refires reports whether a record can be in several results of one window. It is false for a trigger of the user,
+// which may purge or fire only once.
+func (c *Config) Refires() bool {
+	if c.Trigger == nil {
+		return c.Lateness > 0
+	}
+	return !c.isPurging() && (c.firesEarly() || c.FiresByCount())
 }
 
 // FiresEarlyInEventTime reports whether the trigger is window.EarlyEventTime, which needs watermarks

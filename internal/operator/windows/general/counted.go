@@ -49,7 +49,7 @@ func (c counted) add(in Input, _, ts, _ int64) (Outcome, error) {
 		return Added, err
 	}
 	end := position + 1
-	if err := c.emit(window.Forever(), t.search(end-c.spec.Length), t.len(), ts); err != nil {
+	if err := c.emit(window.Forever(), window.OnTime, t.search(end-c.spec.Length), t.len(), ts); err != nil {
 		return Added, err
 	}
 	err := c.drop(0, t.search(end+c.spec.Step-c.spec.Length))
@@ -70,7 +70,7 @@ func (c counted) fire(entry.Domain, int64) (next int64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if err := c.emit(window.Forever(), first, t.len(), last); err != nil {
+		if err := c.emit(window.Forever(), window.OnTime, first, t.len(), last); err != nil {
 			return 0, err
 		}
 	}

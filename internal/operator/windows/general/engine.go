@@ -21,8 +21,9 @@ type Contents interface {
 	Merge(row int) error
 	// Release frees what the rows from i to j-1 hold elsewhere.
 	Release(i, j int)
-	// Emit emits the result of a window that consists of the rows from i to j-1, with an event time.
-	Emit(w window.Span, i, j int, at int64) error
+	// Emit emits the result of a window that consists of the rows from i to j-1, with an event time. An empty
+	// window has no rows.
+	Emit(f window.Firing, i, j int, at int64) error
 }
 
 // Input is the current record of an operator.
@@ -39,6 +40,9 @@ type Host interface {
 	// CountUnfired reports that a window is removed, or the input has ended, with n records that are
 	// in none of the window's results.
 	CountUnfired(w window.Span, n int64)
+	// ForgetBefore reports that rows were removed, and that the remaining ones begin at start, which is
+	// math.MaxInt64 if none remains. It is called only with Config.Replacing.
+	ForgetBefore(start int64) error
 }
 
 // Outcome is what has happened to a record.
@@ -82,6 +86,8 @@ type Engine struct {
 	// latest is the event time of the key's last record. It is declared only if keepsLatest is true.
 	latest      state.Value[int64]
 	keepsLatest bool
+	// empties is nil without Config.EmptyFor.
+	empties *Empties
 
 	contents  Contents
 	host      Host
@@ -123,6 +129,7 @@ func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
 	default:
 		e.strategy = newSliced(e)
 	}
+	e.empties = NewEmpties(c, r)
 	e.keepsLatest = !e.spec.Timed() && e.domains != nil
 	if e.keepsLatest {
 		e.latest = state.ValueIn[int64](r, "latest")
@@ -195,21 +202,21 @@ func (e *Engine) Add(in Input, ts, gap int64) (Outcome, error) {
 	if e.spec.Processing {
 		return e.strategy.add(in, e.Now, ts, gap)
 	}
-	return e.strategy.add(in, ts, ts, gap)
+	outcome, err := e.strategy.add(in, ts, ts, gap)
+	if e.empties == nil || e.lateness == 0 {
+		return outcome, err
+	}
+	if outcome == Added && err == nil {
+		err = e.planEmpties(ts)
+	}
+	return outcome, err
 }
 
 // OnTimer handles a timer of the current key and sets the next one.
 func (e *Engine) OnTimer(domain entry.Domain, at int64) error {
 	mark := e.marks != nil && e.marks.Fired()
-	if e.Rows.len() == 0 {
-		return nil
-	}
-	if domain == entry.EventTime {
-		e.Expiry.Fired(at)
-	}
-	e.Rows.head(e.Rows.cur.P).open = false
 	for {
-		next, err := e.strategy.fire(domain, at)
+		next, err := e.handleTimer(domain, at)
 		if err != nil || mark || next == window.NoTimer {
 			return err
 		}
@@ -219,6 +226,39 @@ func (e *Engine) OnTimer(domain entry.Domain, at int64) error {
 			return nil
 		}
 		at = next
+	}
+}
+
+// handleTimer returns the time of the next timer in the domain, or window.NoTimer.
+func (e *Engine) handleTimer(domain entry.Domain, at int64) (next int64, err error) {
+	forEmpties := window.NoTimer
+	if e.empties != nil && domain == e.domain {
+		if forEmpties, err = e.fireEmpty(at); err != nil {
+			return 0, err
+		}
+	}
+	if e.Rows.len() == 0 {
+		return forEmpties, nil
+	}
+	if domain == entry.EventTime {
+		e.Expiry.Fired(at)
+	}
+	e.Rows.head(e.Rows.cur.P).open = false
+	next, err = e.strategy.fire(domain, at)
+	return min(next, forEmpties), err
+}
+
+// HasRowEnding reports whether a row has this end.
+func (e *Engine) HasRowEnding(end int64) bool {
+	row := e.Rows.search(end - 1)
+	return row < e.Rows.len() && e.Rows.span(row).End == end
+}
+
+// WakeAt makes the key's event timer fire no later than at, which may be window.NoTimer. A key with Marks waits for its
+// next timer instead, because an earlier one would repeat a window.
+func (e *Engine) WakeAt(at int64) {
+	if !e.marks.InUse() {
+		e.arm(entry.EventTime, at)
 	}
 }
 
@@ -337,20 +377,35 @@ func (e *Engine) drop(i, j int) error {
 	if e.keepsLatest && e.Rows.len() == 0 {
 		return e.latest.Clear()
 	}
-	return nil
+	return e.forgetDropped()
+}
+
+// forgetDropped lets the host remove its state for the windows that have no rows.
+func (e *Engine) forgetDropped() error {
+	switch {
+	case e.config.Replacing == "":
+		return nil
+	case e.Rows.len() == 0:
+		return e.host.ForgetBefore(math.MaxInt64)
+	}
+	return e.host.ForgetBefore(e.Rows.span(0).Start)
 }
 
 // emit emits a window that consists of the rows from i to j-1. last is the event time of the key's
 // last record, which only windows without bounds in time need.
-func (e *Engine) emit(w window.Span, i, j int, last int64) error {
-	at := last
+func (e *Engine) emit(w window.Span, timing window.Timing, i, j int, last int64) error {
+	return e.emitFiring(window.Firing{Window: w, Timing: timing}, i, j, last)
+}
+
+func (e *Engine) emitFiring(f window.Firing, i, j int, last int64) error {
+	w, at := f.Window, last
 	if e.spec.Timed() {
 		at = w.MaxTimestamp()
 	}
 	if !e.spec.EventTime() && at != connector.NoTimestamp && at <= e.Sent && e.Sent < math.MaxInt64-1 {
 		at = e.Sent + 1
 	}
-	if err := e.contents.Emit(w, i, j, at); err != nil {
+	if err := e.contents.Emit(f, i, j, at); err != nil {
 		return fmt.Errorf("window %v: %w", w, err)
 	}
 	return nil

@@ -48,6 +48,15 @@ func (m *Marks) regular() (at int64, ok bool) {
 	return m.Timers.NextTimer(entry.EventTime)
 }
 
+// InUse reports whether the current key has marks. m may be nil.
+func (m *Marks) InUse() bool {
+	if m == nil {
+		return false
+	}
+	_, has := m.regular()
+	return has
+}
+
 // AddTimer returns the ascending timers of a key such that a further window fires, which is due at a time. The
 // regular timer reaches a later window by itself, and an earlier window gets a mark.
 func AddTimer(timers []int64, at int64) []int64 {

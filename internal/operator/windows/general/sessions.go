@@ -46,7 +46,7 @@ func (s sessions) add(in Input, t, _, gap int64) (Outcome, error) {
 		// or before the watermark could make it fire again.
 		s.arm(s.domain, max(s.expiry(w.End), s.completed(now)))
 	}
-	return Added, s.emit(w, row, row+1, 0)
+	return Added, s.emit(w, window.Late, row, row+1, 0)
 }
 
 // usesMarks reports whether the key needs marks. Such a key has no timers for expiry, so usesMarks
@@ -74,7 +74,7 @@ func (s sessions) fire(_ entry.Domain, at int64) (next int64, err error) {
 	next = window.NoTimer
 	row := t.search(completed - 1)
 	if row < t.len() && t.span(row).End == completed {
-		if err := s.emit(t.span(row), row, row+1, 0); err != nil {
+		if err := s.emit(t.span(row), window.OnTime, row, row+1, 0); err != nil {
 			return 0, err
 		}
 		row++

@@ -108,7 +108,7 @@ func (s *sliced) narrow(row int) {
 func (s *sliced) refire(now int64, marked bool) error {
 	end, ok := s.endAfter(s.slice, s.completed(s.Expiry.ClosedAt(now)))
 	for ; ok && s.due(end) <= now; end, ok = s.endAfter(s.slice, end) {
-		if err := s.emitEnding(end); err != nil {
+		if err := s.emitEnding(end, window.Late); err != nil {
 			return err
 		}
 	}
@@ -125,7 +125,7 @@ func (s *sliced) refire(now int64, marked bool) error {
 func (s *sliced) fire(_ entry.Domain, at int64) (next int64, err error) {
 	t, completed := s.Rows, s.completed(at)
 	if end, ok := s.nextEnd(completed - 1); ok && end == completed {
-		if err := s.emitEnding(end); err != nil {
+		if err := s.emitEnding(end, window.OnTime); err != nil {
 			return 0, err
 		}
 	}
@@ -150,17 +150,17 @@ func (s *sliced) fire(_ entry.Domain, at int64) (next int64, err error) {
 }
 
 // emitEnding emits the window with an end, which must cover a row.
-func (s *sliced) emitEnding(end int64) error {
+func (s *sliced) emitEnding(end int64, timing window.Timing) error {
 	j := s.Rows.search(end)
 	if !s.overlap {
-		return s.emit(s.Rows.span(j-1), j-1, j, 0)
+		return s.emit(s.Rows.span(j-1), timing, j-1, j, 0)
 	}
 	w := s.windows.Ending(end)
 	i := s.Rows.search(w.Start)
 	if i == j { // The window ends within a compacted row, so its records have expired.
 		return nil
 	}
-	return s.emit(w, i, j, 0)
+	return s.emit(w, timing, i, j, 0)
 }
 
 // nextEnd returns the earliest end greater than after of a window that covers a row.

@@ -22,6 +22,8 @@ type triggered struct {
 	trigger window.Trigger
 	states  state.Map[window.Span, triggerRow]
 	context window.TriggerContext
+	// rests is true if the trigger is a built-in early one, and plans a result only after a record.
+	rests bool
 	// dueEnds is a buffer of fire.
 	dueEnds []int64
 }
@@ -48,7 +50,12 @@ func (r *triggerRow) timer(domain entry.Domain) *int64 {
 func otherDomain(d entry.Domain) entry.Domain { return entry.EventTime + entry.ProcessingTime - d }
 
 func newTriggered(e *Engine, r *state.Registry) *triggered {
-	return &triggered{Engine: e, trigger: e.config.Trigger, states: state.MapIn[window.Span, triggerRow](r, "triggers")}
+	return &triggered{
+		Engine:  e,
+		trigger: e.config.Trigger,
+		states:  state.MapIn[window.Span, triggerRow](r, "triggers"),
+		rests:   e.config.SkipUnchanged && e.config.firesEarly(),
+	}
 }
 
 func (g *triggered) add(in Input, t, ts, gap int64) (Outcome, error) {
@@ -139,7 +146,7 @@ func (g *triggered) addToRow(in Input, row int, s triggerRow, ts int64) error {
 		return g.failed(w, err)
 	}
 	g.takeChanges(w, &s, g.completedEventTime())
-	if err := g.act(row, &s, action); err != nil {
+	if err := g.act(row, &s, action, g.timingNow(w)); err != nil {
 		return err
 	}
 	kept, err := g.keep(row, &s)
@@ -318,8 +325,47 @@ func (g *triggered) fireRow(row int, s *triggerRow, domain entry.Domain, at int6
 		// No end of the window would stop a periodic event timer.
 		earliest = max(earliest, window.Forever().MaxTimestamp())
 	}
+	timing := g.timingOfTimer(w, s, domain, at)
+	if g.rests && c.State != (window.TriggerState{}) {
+		g.cancelEarlyResult(action)
+	}
 	g.takeChanges(w, s, earliest)
-	return g.act(row, s, action)
+	return g.act(row, s, action, timing)
+}
+
+// cancelEarlyResult removes from the context the early result that a built-in trigger has just planned. The trigger
+// plans another at the next record, as it does in a new window. A purged window needs no timer for its end either.
+func (g *triggered) cancelEarlyResult(action window.Action) {
+	c, rest := &g.context, idleRow
+	if action&window.Purge == 0 {
+		*rest.timer(g.domain) = g.due(c.Window.End)
+	}
+	c.State, c.EventTimer, c.ProcessingTimer = rest.State, rest.EventTimer, rest.ProcessingTimer
+}
+
+// timingNow returns the timing of a result that does not follow from the time of a timer.
+func (g *triggered) timingNow(w window.Span) window.Timing {
+	if g.spec.EventTime() && g.due(w.End) <= g.clock() {
+		return window.Late
+	}
+	return window.Early
+}
+
+// timingOfTimer returns the timing of a timer's result. The watermark alone does not tell, because it can pass an early
+// timer and the end of the window in one step.
+func (g *triggered) timingOfTimer(w window.Span, s *triggerRow, domain entry.Domain, at int64) window.Timing {
+	due := g.due(w.End)
+	switch {
+	case domain == g.domain && at < due:
+		return window.Early
+	case domain == g.domain && at == due:
+		return window.OnTime
+	case *s.timer(g.domain) <= due: // The timer for the end is still pending.
+		return window.Early
+	case g.firesOnce():
+		return window.OnTime
+	}
+	return g.timingNow(w)
 }
 
 func (g *triggered) failed(w window.Span, err error) error {
@@ -350,7 +396,7 @@ func (g *triggered) takeChanges(w window.Span, s *triggerRow, earliest int64) {
 	*own = max(*own, w.Start)
 }
 
-func (g *triggered) act(row int, s *triggerRow, action window.Action) (err error) {
+func (g *triggered) act(row int, s *triggerRow, action window.Action, timing window.Timing) (err error) {
 	w := g.Rows.span(row)
 	if action > window.FireAndPurge {
 		return g.failed(w, fmt.Errorf("invalid action %d", action))
@@ -358,15 +404,19 @@ func (g *triggered) act(row int, s *triggerRow, action window.Action) (err error
 	if action == window.Continue || s.Records == 0 {
 		return nil
 	}
+	if action&window.Purge != 0 && g.config.Replacing != "" {
+		return g.failed(w, g.config.purgeError())
+	}
+	skip := g.config.SkipUnchanged && timing == window.Early && s.Unfired == 0
 	s.Unfired = 0
-	if action&window.Fire != 0 {
+	if action&window.Fire != 0 && !skip {
 		var last int64
 		if g.keepsLatest {
 			if last, err = g.latest.Get(); err != nil {
 				return err
 			}
 		}
-		if err := g.emit(w, row, row+1, last); err != nil {
+		if err := g.emit(w, timing, row, row+1, last); err != nil {
 			return err
 		}
 	}
@@ -380,9 +430,10 @@ func (g *triggered) act(row int, s *triggerRow, action window.Action) (err error
 }
 
 // keep stores the state of a window, or removes a window that does not differ from a new one. An
-// empty session stays, because later records are merged with it.
+// empty session stays, because later records are merged with it. With Empties, a purged window stays
+// to show that it has had records.
 func (g *triggered) keep(row int, s *triggerRow) (kept bool, err error) {
-	if *s == idleRow && g.spec.Kind != windowkind.Session {
+	if *s == idleRow && g.spec.Kind != windowkind.Session && g.empties == nil {
 		return false, g.forget(row)
 	}
 	if g.Rows.len() == 1 && s.ProcessingTimer == window.NoTimer && !g.spec.Processing {

@@ -2,6 +2,7 @@ package pane
 
 import (
 	"bytes"
+	"math"
 	"sort"
 	"unsafe"
 
@@ -166,6 +167,15 @@ func (s *Store) NextEnd(after int64) (end int64, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// FirstStart returns the start of the current key's oldest slice, or math.MaxInt64 if it has none.
+func (s *Store) FirstStart() int64 {
+	if !s.field.Has(s.cur.P) {
+		return math.MaxInt64
+	}
+	base, _ := s.slices(s.cur.P, s.cur.Arena)
+	return *startOf(s.slice(base, 0))
 }
 
 // NextExpiry returns the watermark at which Expire will drop the oldest slice of the current key.
