@@ -26,7 +26,7 @@ func replayWarnings(g *graph.Graph) []string {
 		for _, e := range n.Inputs {
 			feeds[e.From] = sink
 		}
-		if r, ok := n.Body.(connector.Rewinder); ok && !r.CanRewind() {
+		if n.Role == graph.Source && !n.Abilities().CanRewind() {
 			out = append(out, fmt.Sprintf("%s: source %q cannot rewind, but sink %q, which it feeds, is exactly-once: after a failure, the records read since the last checkpoint are missing from the output. Use a replayable source such as Kafka, or accept the loss",
 				n.Site, n.ID, sink.ID))
 		}

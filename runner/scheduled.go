@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -23,7 +22,7 @@ func (j *job) configureScheduledRun(onFlink bool) error {
 			continue
 		}
 		j.graph.ScheduledRun = true
-		if !reportsBacklog(n) {
+		if !n.Abilities().ReportsBacklog() {
 			errs = append(errs, fmt.Errorf("%s: source %q is unbounded and does not know what has arrived until now, so the run would never end: "+
 				"run the job continuously, or implement connector.BacklogReporter, as the sources for Kafka, JetStream, files and PostgreSQL do", n.Site, n.ID))
 		}
@@ -47,16 +46,11 @@ func (j *job) keepsSnapshots() bool {
 	return dir != "" && dir != config.MemoryDir
 }
 
-func reportsBacklog(n *graph.Node) bool {
-	source, ok := n.Body.(connector.BacklogReporter)
-	return ok && source.ReportsBacklog()
-}
-
 // warnOfFixedEnds is called when a job is started after it has finished. It names the sources that ended at the
 // backlog of the first start, because the user may expect them to read the backlog of this start.
 func warnOfFixedEnds(g *graph.Graph, log *slog.Logger) {
 	for _, n := range g.Nodes {
-		if source, ok := n.Body.(stage.SourceFactory); ok && source.Bounded() && reportsBacklog(n) {
+		if source, ok := n.Body.(stage.SourceFactory); ok && source.Bounded() && n.Abilities().ReportsBacklog() {
 			log.Warn("the job has finished, so it does not read what has arrived since: Until(Latest()) ends a source at the job's first start; "+
 				"to read what has arrived at each start, remove Until and pass --until-caught-up, and --fresh to leave the finished run behind; "+
 				"--fresh reads from the source's start position again", "operator", n.ID)

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // assignment is an encoded split that was assigned to a reader.
@@ -109,7 +109,7 @@ func (r *SourceRun[T, S, E]) addSplitsBack(subtask int) error {
 }
 
 func (r *SourceRun[T, S, E]) reassigns() bool {
-	return jobcontext.ReassignsSplits(r.source)
+	return ability.Of(r.source).ReassignSplits()
 }
 
 // Pause calls PauseSplits on the reader of a subtask.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // enumeratorContext implements connector.EnumeratorContext on top of a SourceRun.
@@ -72,10 +73,7 @@ func (c enumeratorContext[T, S, E]) SendEvent(subtask int, event any) error {
 // throughCodec returns the event as it arrives in another process, or unchanged if the source has
 // no codec for it.
 func throughCodec(source, event any) (any, error) {
-	c, ok := source.(connector.EventCodec)
-	if !ok {
-		return event, nil
-	}
+	c := ability.Of(source).Events
 	data, err := c.AppendEvent(nil, event)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return event, nil

@@ -9,20 +9,21 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
 )
 
 // Sequence is a source whose record i is gen(i). Each split stores its next index, so a restore
 // resumes at exactly the right record. It implements [connector.Source].
 type Sequence[T any] struct {
-	timestampUse
+	abilities
 	n int64
 	// fill computes the records from the index first on, step apart.
 	fill    func(records []T, first, step int64)
 	options options
 }
 
-type timestampUse = timestamps.Declaration
+type abilities = ability.Declaration
 
 type options struct {
 	millis     func(i int64) int64
@@ -91,7 +92,7 @@ func Batches[T any](n int64, fill func(records []T, first, step int64), opts ...
 		opt(&s.options)
 	}
 	if s.options.millis == nil && n != 0 {
-		s.timestampUse = timestamps.Declare(s, timestamps.Absent)
+		s.abilities = ability.Declare(s, ability.Private{Timestamps: timestamps.Absent})
 	}
 	if fill == nil {
 		s.options.err = fmt.Errorf("datagen: the function passed to Batches is nil")

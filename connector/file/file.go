@@ -18,20 +18,19 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/storage/location"
 )
 
 // Files is a source that reads files. It implements [connector.Source].
 type Files[T any] struct {
-	timestampUse
-	reassigner
+	abilities
 	format Format[T]
 	config sourceConfig
 }
 
-type timestampUse = timestamps.Declaration
+type abilities = ability.Declaration
 
 // Option configures a file source.
 type Option func(*sourceConfig)
@@ -75,10 +74,12 @@ const (
 // invalid argument or option fails the job with a fatal error.
 func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
 	s := &Files[T]{format: format, config: sourceConfig{storage: Local(), splitSize: defaultSplitSize, remember: defaultRemember}}
-	s.reassigner = jobcontext.ReassignerOf(s)
+	// A restore returns all splits to the enumerator, which then knows how far each file was read.
+	private := ability.Private{ReassignSplits: true}
 	if f, ok := format.(timestamps.Format); ok {
-		s.timestampUse = timestamps.Declare(s, f.Timestamps())
+		private.Timestamps = f.Timestamps()
 	}
+	s.abilities = ability.Declare(s, private)
 	Paths(where)(&s.config)
 	for _, opt := range opts {
 		opt(&s.config)

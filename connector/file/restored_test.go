@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector/connectortest"
-	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
@@ -64,7 +64,7 @@ func TestCorrectedFileIsAwaitedWithQuietFor(t *testing.T) {
 
 func TestSourceThatEmbedsFilesKeepsItsSplitsWithTheReaders(t *testing.T) {
 	src := Source("in", Lines())
-	if embedding := struct{ *Files[string] }{src}; !jobcontext.ReassignsSplits(src) || jobcontext.ReassignsSplits(embedding) {
+	if embedding := struct{ *Files[string] }{src}; !ability.Of(src).ReassignSplits() || ability.Of(embedding).ReassignSplits() {
 		t.Error("want only the file source itself to get its splits back")
 	}
 }

@@ -3,8 +3,6 @@ package file
 import (
 	"context"
 	"slices"
-
-	"github.com/weirstream/weir/internal/jobcontext"
 )
 
 // AddSplitsBack puts the splits at the front of the queue, because they are the oldest. The splits that a reader had in
@@ -98,6 +96,3 @@ func (e *enumerator) checkReturned(splits []Split) {
 		return nil, nil
 	}, func(_ any, err error) error { return err }, 0, 0)
 }
-
-// reassigner makes a restore return all splits to the enumerator, which then knows how far each file was read.
-type reassigner = jobcontext.Reassigner

@@ -19,26 +19,27 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
 )
 
 // Sink writes records of type T to files. It implements [connector.Sink].
 type Sink[T any] struct {
-	timestampUse
+	abilities
 	config
 	format Format[T]
 	folder func(T) string
 	key    func(T) string
 }
 
-type timestampUse = timestamps.Declaration
+type abilities = ability.Declaration
 
 // New returns a sink that writes files of a format to a destination. Several sinks and jobs may
 // share a destination. An invalid argument fails the job when it starts.
 func New[T any](to Destination, format Format[T], opts ...Option) *Sink[T] {
 	s := &Sink[T]{config: newConfig(to, opts), format: format}
 	if s.layout != "" && s.deadLetters == nil {
-		s.timestampUse = timestamps.Declare(s, timestamps.Required)
+		s.abilities = ability.Declare(s, ability.Private{Timestamps: timestamps.Required})
 	}
 	if format == nil {
 		s.invalid("the format is nil; pass filesink.JSONLines[T](), for example")

@@ -53,7 +53,7 @@ func (e *enumerator[T]) begin(state *State) error {
 	if err != nil {
 		return e.fail(err)
 	}
-	if jobcontext.From(e.ctx.Context()).ScheduledRun && !e.source.members[m].bounded() && !reportsBacklog(src.connector()) {
+	if jobcontext.From(e.ctx.Context()).ScheduledRun && !e.source.members[m].bounded() && !src.abilities().ReportsBacklog() {
 		return e.fail(connector.Fatal(errNoBacklog))
 	}
 	ctx, stop := context.WithCancel(e.ctx.Context())
@@ -116,7 +116,7 @@ func (e *enumerator[T]) wants(s Split) bool {
 	if e.started {
 		return !e.kept[s.SplitID()]
 	}
-	return e.current.ReassignSplits()
+	return e.current.abilities().ReassignSplits()
 }
 
 // successor chooses the reader of a restored split as the engine does: the same subtask, or

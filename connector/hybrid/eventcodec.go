@@ -47,11 +47,7 @@ func (s *Source[T]) eventCodec(member int, position []byte) (connector.EventCode
 	if err != nil {
 		return nil, err
 	}
-	c, ok := opened.connector().(connector.EventCodec)
-	if !ok {
-		return nil, fmt.Errorf("%T has no EventCodec: %w", opened.connector(), errors.ErrUnsupported)
-	}
-	return c, nil
+	return opened.abilities().Events, nil
 }
 
 func appendEvent(dst []byte, event any, codecs eventCodecs) ([]byte, error) {

@@ -14,16 +14,17 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/eventtime/timestamps"
 )
 
 // Source is a chain of sources. It implements connector.Source.
 type Source[T any] struct {
-	timestampUse
+	abilities
 	members []member[T]
 }
 
-type timestampUse = timestamps.Declaration
+type abilities = ability.Declaration
 
 // New returns a chain that starts with first. first must be bounded unless it remains the only
 // source.
@@ -34,8 +35,9 @@ func New[T any, S connector.Split, E any](first connector.Source[T, S, E]) *Sour
 // Then returns a new chain with next appended to s. Every source but the last must be bounded.
 func Then[T any, S connector.Split, E any](s *Source[T], next connector.Source[T, S, E]) *Source[T] {
 	chain := s.with(fixed[T]{eraseTypes(next)})
-	if use := timestamps.Of(s); len(s.members) == 0 || use == timestamps.Absent || use == timestamps.AbsentOrEmpty {
-		chain.timestampUse = timestamps.Declare(chain, timestamps.Of(next))
+	use := ability.Of(s).Timestamps
+	if len(s.members) == 0 || use == timestamps.Absent || use == timestamps.AbsentOrEmpty {
+		chain.abilities = ability.Declare(chain, ability.Private{Timestamps: ability.Of(next).Timestamps})
 	}
 	return chain
 }
@@ -81,7 +83,7 @@ func (s *Source[T]) last() int { return len(s.members) - 1 }
 // that is created at the switch is assumed to be able to.
 func (s *Source[T]) CanRewind() bool {
 	for _, m := range s.members {
-		if !m.rewinds() {
+		if !m.abilities().CanRewind() {
 			return false
 		}
 	}
@@ -90,27 +92,13 @@ func (s *Source[T]) CanRewind() bool {
 
 // MayReload implements [connector.Reloader] for the last source, unless that is created at the switch.
 func (s *Source[T]) MayReload() bool {
-	last, ok := s.members[s.last()].(fixed[T])
-	if !ok {
-		return false
-	}
-	r, ok := last.source.connector().(connector.Reloader)
-	return ok && r.MayReload()
+	return s.members[s.last()].abilities().MayReload()
 }
 
 // ReportsBacklog implements [connector.BacklogReporter] for the last source. An endless source that is
 // created at the switch is assumed to report its backlog. If it does not, a scheduled run fails at the switch.
 func (s *Source[T]) ReportsBacklog() bool {
-	last, ok := s.members[s.last()].(fixed[T])
-	if !ok {
-		return !s.Bounded()
-	}
-	return reportsBacklog(last.source.connector())
-}
-
-func reportsBacklog(source any) bool {
-	r, ok := source.(connector.BacklogReporter)
-	return ok && r.ReportsBacklog()
+	return s.members[s.last()].abilities().ReportsBacklog()
 }
 
 // ReassignSplits implements [connector.SplitReassigner]. It returns true if any source reassigns
@@ -118,7 +106,7 @@ func reportsBacklog(source any) bool {
 // still go to the readers as they would without reassignment.
 func (s *Source[T]) ReassignSplits() bool {
 	for _, m := range s.members {
-		if m.reassigns() {
+		if m.abilities().ReassignSplits() {
 			return true
 		}
 	}
@@ -129,7 +117,7 @@ func (s *Source[T]) ReassignSplits() bool {
 // process. A source that is created at the switch is assumed not to be.
 func (s *Source[T]) InProcess() (reason string, ok bool) {
 	for _, m := range s.members {
-		if reason, ok = m.inProcess(); ok {
+		if reason, ok = m.abilities().InProcess(); ok {
 			return reason, true
 		}
 	}

@@ -6,15 +6,13 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // member is one source of a chain, with its split and state types erased.
 type member[T any] interface {
 	bounded() bool
-	rewinds() bool
-	reassigns() bool
-	inProcess() (reason string, ok bool)
+	abilities() ability.Set
 	// position determines the start position of the source.
 	position(ctx context.Context, handed []byte) ([]byte, error)
 	open(position []byte) (openedSource[T], error)
@@ -26,9 +24,7 @@ type member[T any] interface {
 type openedSource[T any] interface {
 	// enumerator creates the enumerator, and restores it from state unless state is nil.
 	enumerator(ctx *innerContext, state *State) (memberEnumerator, error)
-	ReassignSplits() bool
-	// connector returns the source, for its optional interfaces.
-	connector() any
+	abilities() ability.Set
 	reader(ctx connector.ReaderContext, b beginEvent) (memberReader[T], error)
 }
 
@@ -72,7 +68,6 @@ type fixed[T any] struct{ source anySource[T] }
 type anySource[T any] interface {
 	openedSource[T]
 	Bounded() bool
-	CanRewind() bool
 	describe(s Split) string
 }
 
@@ -81,44 +76,28 @@ func eraseTypes[T any, S connector.Split, E any](s connector.Source[T, S, E]) an
 }
 
 func (f fixed[T]) bounded() bool                                  { return f.source.Bounded() }
-func (f fixed[T]) rewinds() bool                                  { return f.source.CanRewind() }
-func (f fixed[T]) reassigns() bool                                { return f.source.ReassignSplits() }
+func (f fixed[T]) abilities() ability.Set                         { return f.source.abilities() }
 func (fixed[T]) position(context.Context, []byte) ([]byte, error) { return nil, nil }
 func (f fixed[T]) open([]byte) (openedSource[T], error)           { return f.source, nil }
 func (f fixed[T]) describe(s Split) string                        { return f.source.describe(s) }
 
-func (f fixed[T]) inProcess() (reason string, ok bool) {
-	if bound, has := f.source.connector().(connector.ProcessBound); has {
-		return bound.InProcess()
-	}
-	return "", false
-}
-
-func (s typed[T, S, E]) connector() any { return s.Source }
+func (s typed[T, S, E]) abilities() ability.Set { return ability.Of(s.Source) }
 
 func (s typed[T, S, E]) describe(split Split) string { return position(s.SplitCodec(), split) }
-
-func (s typed[T, S, E]) CanRewind() bool {
-	r, ok := s.Source.(connector.Rewinder)
-	return !ok || r.CanRewind()
-}
-
-func (s typed[T, S, E]) ReassignSplits() bool {
-	return jobcontext.ReassignsSplits(s.Source)
-}
 
 // switched is a member that is created at the switch.
 type switched[T any, S connector.Split, E any] struct{ Switch[T, S, E] }
 
 func (s switched[T, S, E]) bounded() bool { return !s.Endless }
 
-// rewinds and reassigns cannot ask the source, which does not exist before the switch. Restored
-// splits therefore go to the enumerator, which asks the source then.
-func (s switched[T, S, E]) rewinds() bool   { return true }
-func (s switched[T, S, E]) reassigns() bool { return true }
-
-// inProcess cannot ask the source either.
-func (s switched[T, S, E]) inProcess() (reason string, ok bool) { return "", false }
+// abilities cannot ask the source, which does not exist before the switch. Restored splits therefore go to the
+// enumerator, which asks the source then. It also checks then that an endless source reports its backlog.
+func (s switched[T, S, E]) abilities() ability.Set {
+	assumed := ability.Of(nil)
+	assumed.ReassignSplits = func() bool { return true }
+	assumed.ReportsBacklog = func() bool { return s.Endless }
+	return assumed
+}
 
 // describe names only the format, because the source does not exist yet.
 func (s switched[T, S, E]) describe(split Split) string { return "as a " + split.Format }

@@ -3,14 +3,11 @@
 package ratelimit
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
-	"github.com/weirstream/weir/internal/eventtime/timestamps"
-	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/contract/ability"
 )
 
 // Limiter divides a limit among the readers of a source. [Rate] and [Checkpoints] implement it. A
@@ -37,18 +34,18 @@ type Share interface {
 
 // Source is a source that emits no faster than its limiter allows.
 type Source[T any, S connector.Split, E any] struct {
-	timestampUse
+	abilities
 	source  connector.Source[T, S, E]
 	limiter Limiter
 }
 
-type timestampUse = timestamps.Declaration
+type abilities = ability.Declaration
 
 // Limit wraps src so that l limits its rate. Splits, snapshots and metrics are those of src, so you
 // can add or remove a limit between two runs of a job.
 func Limit[T any, S connector.Split, E any](src connector.Source[T, S, E], l Limiter) *Source[T, S, E] {
 	s := &Source[T, S, E]{source: src, limiter: l}
-	s.timestampUse = timestamps.Declare(s, timestamps.Of(src))
+	s.abilities = ability.Declare(s, ability.Private{Timestamps: ability.Of(src).Timestamps})
 	return s
 }
 
@@ -68,14 +65,12 @@ func (s *Source[T, S, E]) NewEnumerator(ctx connector.EnumeratorContext[S], rest
 
 // MayReload implements [connector.Reloader] for the wrapped source.
 func (s *Source[T, S, E]) MayReload() bool {
-	r, ok := s.source.(connector.Reloader)
-	return ok && r.MayReload()
+	return ability.Of(s.source).MayReload()
 }
 
 // ReportsBacklog implements [connector.BacklogReporter] for the wrapped source.
 func (s *Source[T, S, E]) ReportsBacklog() bool {
-	r, ok := s.source.(connector.BacklogReporter)
-	return ok && r.ReportsBacklog()
+	return ability.Of(s.source).ReportsBacklog()
 }
 
 // NewReader creates a reader of the wrapped source and limits its rate.
@@ -94,42 +89,28 @@ func (s *Source[T, S, E]) NewReader(ctx connector.ReaderContext) (connector.Read
 
 // CanRewind implements connector.Rewinder for the source.
 func (s *Source[T, S, E]) CanRewind() bool {
-	r, ok := s.source.(connector.Rewinder)
-	return !ok || r.CanRewind()
+	return ability.Of(s.source).CanRewind()
 }
 
 // ReassignSplits implements connector.SplitReassigner for the source.
 func (s *Source[T, S, E]) ReassignSplits() bool {
-	return jobcontext.ReassignsSplits(s.source)
+	return ability.Of(s.source).ReassignSplits()
 }
 
 // InProcess implements connector.ProcessBound for the source.
 func (s *Source[T, S, E]) InProcess() (reason string, ok bool) {
-	if bound, has := s.source.(connector.ProcessBound); has {
-		return bound.InProcess()
-	}
-	return "", false
+	return ability.Of(s.source).InProcess()
 }
 
 // AppendEvent implements connector.EventCodec for the source. If the source has no EventCodec, the
 // error wraps errors.ErrUnsupported.
 func (s *Source[T, S, E]) AppendEvent(dst []byte, event any) ([]byte, error) {
-	if c, ok := s.source.(connector.EventCodec); ok {
-		return c.AppendEvent(dst, event)
-	}
-	return dst, errNoEventCodec(s.source)
+	return ability.Of(s.source).Events.AppendEvent(dst, event)
 }
 
 // DecodeEvent implements connector.EventCodec for the source.
 func (s *Source[T, S, E]) DecodeEvent(src []byte) (any, error) {
-	if c, ok := s.source.(connector.EventCodec); ok {
-		return c.DecodeEvent(src)
-	}
-	return nil, errNoEventCodec(s.source)
-}
-
-func errNoEventCodec(source any) error {
-	return fmt.Errorf("%T has no EventCodec: %w", source, errors.ErrUnsupported)
+	return ability.Of(s.source).Events.DecodeEvent(src)
 }
 
 type reader[T any, S connector.Split] struct {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/control/setaside"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -20,7 +19,7 @@ func (d Dir) Redirect(g *graph.Graph) error {
 	var errs []error
 	for _, n := range g.Nodes {
 		n.Failures.Table, n.Failures.Topic = "", ""
-		if r, ok := n.Body.(connector.Rewinder); ok && !r.CanRewind() {
+		if n.Role == graph.Source && !n.Abilities().CanRewind() {
 			errs = append(errs, fmt.Errorf("%s: source %q cannot rewind, so a dry run would take records away from the production job: rehearse with a source that can, such as Kafka", n.Site, n.ID))
 		}
 		if n.Role == graph.Sink {

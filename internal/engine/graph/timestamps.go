@@ -41,7 +41,7 @@ func (u untimedOutputs) input(n *Node, second bool) untimed {
 func (u untimedOutputs) output(n *Node) untimed {
 	switch n.Kind {
 	case "source":
-		if use := declaredTimestamps(n); !n.AssignsTimestamps && (use == timestamps.Absent || use == timestamps.AbsentOrEmpty) {
+		if use := n.Abilities().Timestamps; !n.AssignsTimestamps && (use == timestamps.Absent || use == timestamps.AbsentOrEmpty) {
 			return untimed{n, use == timestamps.Absent}
 		}
 	case "map", "async-map", "dedupe", "reduce", "running-aggregate", "running-top":
@@ -56,17 +56,10 @@ func (u untimedOutputs) output(n *Node) untimed {
 	return untimed{}
 }
 
-func declaredTimestamps(n *Node) timestamps.Use {
-	if f, ok := n.Body.(interface{ Connector() any }); ok {
-		return timestamps.Of(f.Connector())
-	}
-	return timestamps.Unknown
-}
-
 // needsTimestamps reports whether a node fails on each record of an input that has no timestamp.
 func needsTimestamps(n *Node, input int) bool {
 	check := n.Failures.CheckTime
-	return check != nil && check(input, connector.NoTimestamp) != nil || declaredTimestamps(n) == timestamps.Required
+	return check != nil && check(input, connector.NoTimestamp) != nil || n.Abilities().Timestamps == timestamps.Required
 }
 
 // missingTimestamps finds the nodes that need timestamps from a source that has none. It returns an

@@ -10,20 +10,6 @@ import (
 	"github.com/weirstream/weir/internal/engine/graph"
 )
 
-// ConnectorFactory is the factory of a source or a sink.
-type ConnectorFactory interface {
-	// Connector returns the connector.Source or connector.Sink, for its optional interfaces.
-	Connector() any
-}
-
-// connectorOf returns the connector of n, or nil if it has none.
-func connectorOf(n *graph.Node) any {
-	if f, ok := n.Body.(ConnectorFactory); ok {
-		return f.Connector()
-	}
-	return nil
-}
-
 // InProcess reports whether n works only if the whole job runs in one process.
 // reason says why, as a clause such as "it keeps its records in memory".
 func InProcess(n *graph.Node) (reason string, ok bool) {
@@ -31,10 +17,7 @@ func InProcess(n *graph.Node) (reason string, ok bool) {
 		return "it answers live reads (write the table to a compacted topic with table.To and kafka.TableSink, " +
 			"and let the service follow that topic with kafka.TableSource and table.Serve; see docs/operate/flink.md#views)", true
 	}
-	if c, bound := connectorOf(n).(connector.ProcessBound); bound {
-		return c.InProcess()
-	}
-	return "", false
+	return n.Abilities().InProcess()
 }
 
 // SourceFactory is the factory of a source.

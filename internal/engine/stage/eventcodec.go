@@ -41,9 +41,5 @@ func withEventCodec(n *graph.Node, action string, call func(connector.EventCodec
 			err = connector.Fatal(fmt.Errorf("%s: source %q cannot %s another process: %w", n.Site, n.ID, action, err))
 		}
 	}()
-	c, ok := connectorOf(n).(connector.EventCodec)
-	if !ok {
-		return fmt.Errorf("%T has no EventCodec: %w", connectorOf(n), errors.ErrUnsupported)
-	}
-	return call(c)
+	return call(n.Abilities().Events)
 }

@@ -2,8 +2,6 @@
 // need timestamps, so that a job that combines the two gets an error or a warning when it is built.
 package timestamps
 
-import "reflect"
-
 // Use is what a connector declares about timestamps.
 type Use uint8
 
@@ -17,31 +15,6 @@ const (
 	// Required is a sink that fails on each record without a timestamp.
 	Required
 )
-
-// Declaration is embedded in a connector, through an unexported alias. The zero value is Unknown.
-type Declaration struct {
-	owner reflect.Type
-	use   Use
-}
-
-// Declare returns the declaration for a connector.
-func Declare(connector any, use Use) Declaration { return Declaration{reflect.TypeOf(connector), use} }
-
-func (d Declaration) declaration() Declaration { return d }
-
-// Of returns what a connector declares. A user's type that embeds a connector inherits nothing,
-// because the type may add timestamps.
-func Of(connector any) (use Use) {
-	c, ok := connector.(interface{ declaration() Declaration })
-	if !ok {
-		return Unknown
-	}
-	defer func() { _ = recover() }() // The connector, or a pointer that it embeds, may be nil.
-	if d := c.declaration(); d.owner == reflect.TypeOf(connector) {
-		return d.use
-	}
-	return Unknown
-}
 
 // Format is a file format that declares whether its records have timestamps.
 type Format interface{ Timestamps() Use }

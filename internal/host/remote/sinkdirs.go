@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/internal/engine/graph"
-	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/storage/file"
 )
 
@@ -23,7 +22,7 @@ type sinkDir struct{ sink, path string }
 // directory in each process.
 func sinkDirs(g *graph.Graph) (dirs []sinkDir) {
 	for _, n := range g.Nodes {
-		factory, ok := n.Body.(stage.ConnectorFactory)
+		factory, ok := n.Body.(graph.ConnectorFactory)
 		if !ok {
 			continue
 		}

@@ -61,7 +61,7 @@ func (s *Sink) NewOperator() stage.Operator {
 // Delivery implements stage.SinkFactory.
 func (s *Sink) Delivery() connector.Delivery { return s.connector.Delivery() }
 
-// Connector implements stage.ConnectorFactory.
+// Connector implements graph.ConnectorFactory.
 func (s *Sink) Connector() any { return s.connector }
 
 // commitment implements committables.

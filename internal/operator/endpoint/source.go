@@ -293,7 +293,7 @@ func (o *sourceOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 		p.EventTime = o.saveTimes()
 	}
 	// A bounded source ends again after a restore, and its load includes the results of that end.
-	p.Loaded = o.load.done && !o.factory.Bounded() && !o.factory.mayReload()
+	p.Loaded = o.load.done && !o.factory.Bounded() && !o.factory.abilities().MayReload()
 	p.LoadedOnce = !p.Loaded && (o.load.done || o.Context.LoadedBeforeRestore())
 	return p, nil
 }

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/ability"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
-	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/watermark"
@@ -99,24 +99,13 @@ func (s *Source) NewOperator() stage.Operator {
 // Bounded implements stage.SourceFactory.
 func (s *Source) Bounded() bool { return s.connector.Bounded() }
 
-// Connector implements stage.ConnectorFactory.
+// Connector implements graph.ConnectorFactory.
 func (s *Source) Connector() any { return s.connector }
 
-// CanRewind implements connector.Rewinder.
-func (s *Source) CanRewind() bool {
-	r, ok := s.connector.(connector.Rewinder)
-	return !ok || r.CanRewind()
-}
+// ReassignSplits implements stage.SourceFactory.
+func (s *Source) ReassignSplits() bool { return s.abilities().ReassignSplits() }
 
-// ReassignSplits implements connector.SplitReassigner.
-func (s *Source) ReassignSplits() bool {
-	return jobcontext.ReassignsSplits(s.connector)
-}
-
-func (s *Source) mayReload() bool {
-	r, ok := s.connector.(connector.Reloader)
-	return ok && r.MayReload()
-}
+func (s *Source) abilities() ability.Set { return ability.Of(s.connector) }
 
 // CheckRestore implements stage.RestoreChecker.
 func (s *Source) CheckRestore(op *snapshot.Operator) error {

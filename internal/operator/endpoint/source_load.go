@@ -22,7 +22,7 @@ type sourceLoad struct {
 func (l *sourceLoad) begin(c *stage.Context, source *Source) {
 	l.done = c.Restore != nil && c.Restore.Loaded
 	l.active = !l.done && c.Load != graph.LoadIgnored
-	known := source.Bounded() || source.ReportsBacklog()
+	known := source.Bounded() || source.abilities().ReportsBacklog()
 	l.behind = known && c.Backlog != graph.LoadIgnored
 	l.asking = l.active || l.behind
 	if !known && l.done && c.Backlog == graph.LoadAwaited {
@@ -114,10 +114,4 @@ func (o *sourceOp) assignNothing() error {
 		_, add, _ := o.factory.prepareSplits(o.reader.untypedReader, nil)
 		return add()
 	})
-}
-
-// ReportsBacklog implements connector.BacklogReporter.
-func (s *Source) ReportsBacklog() bool {
-	r, ok := s.connector.(connector.BacklogReporter)
-	return ok && r.ReportsBacklog()
 }

@@ -1,0 +1,5 @@
+// Package contract is the layer of what the engine, the wrappers of sources and package connectortest all ask of a
+// connector.
+//
+//   - ability: the optional interfaces of a source, and their defaults.
+package contract

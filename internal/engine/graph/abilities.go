@@ -1,0 +1,17 @@
+package graph
+
+import "github.com/weirstream/weir/internal/contract/ability"
+
+// ConnectorFactory is the factory of a source or a sink.
+type ConnectorFactory interface {
+	// Connector returns the connector.Source or connector.Sink, for its optional interfaces.
+	Connector() any
+}
+
+// Abilities returns those of the node's connector, or the defaults if it has none.
+func (n *Node) Abilities() ability.Set {
+	if f, ok := n.Body.(ConnectorFactory); ok {
+		return ability.Of(f.Connector())
+	}
+	return ability.Of(nil)
+}
