@@ -51,7 +51,8 @@ type Split interface {
 type Source[T any, S Split, E any] interface {
 	// Bounded reports whether the input is finite.
 	Bounded() bool
-	// SplitCodec returns the codec that stores splits in checkpoints.
+	// SplitCodec returns the codec that stores splits in checkpoints. The job warns if it drops a field
+	// that is set, as codec.JSON does with an unexported position.
 	SplitCodec() codec.Codec[S]
 	// EnumeratorCodec returns the codec that stores the enumerator's state in checkpoints.
 	EnumeratorCodec() codec.Codec[E]
@@ -225,7 +226,8 @@ const (
 	// that changes.
 	Nothing
 	// End means that the reader will never emit another record. A reader may return End only after
-	// NoMoreSplits.
+	// NoMoreSplits, and when it has finished all its splits; the job warns otherwise. The first poll
+	// may precede the first split.
 	End
 	// Held is like Nothing, but means that the reader is withholding records that may be available,
 	// as a rate limit does. The reader must call ReaderContext.Wake when it can continue. Time
@@ -279,6 +281,9 @@ type Output[T any] struct {
 	position func(i int) string
 	opened   []string
 	finished []string
+	// replaced and replacedAt are the results of ReplacedSplit.
+	replaced   string
+	replacedAt int
 	// limit is the batch size of this poll. Reset restores it to full.
 	limit, full int
 }
@@ -294,6 +299,7 @@ func (o *Output[T]) Reset() {
 	o.Vals = o.Vals[:0]
 	o.Times = o.Times[:0]
 	o.split = ""
+	o.replaced, o.replacedAt = "", 0
 	o.position = nil
 	o.opened = o.opened[:0]
 	o.finished = o.finished[:0]
@@ -301,8 +307,19 @@ func (o *Output[T]) Reset() {
 }
 
 // SetSplit names the split whose records this poll emits. The engine tracks a separate watermark
-// for each split.
-func (o *Output[T]) SetSplit(id string) { o.split = id }
+// for each split. All records of a poll count for the split of the last call, so a poll must not emit records
+// of two splits; the job warns if it does. A reader that wraps another reader may rename the split after the poll.
+func (o *Output[T]) SetSplit(id string) {
+	replaces := len(o.Vals) > 0 && o.split != "" && o.split != id
+	if replaces && o.replaced == "" {
+		o.replaced, o.replacedAt = o.split, len(o.Vals)
+	}
+	o.split = id
+}
+
+// ReplacedSplit returns the first split since the last Reset that had records when SetSplit named another split,
+// and the number of those records. Otherwise it returns "" and 0. The engine and tests use it to check a poll.
+func (o *Output[T]) ReplacedSplit() (id string, records int) { return o.replaced, o.replacedAt }
 
 // SplitID returns the id passed to SetSplit since the last Reset, or "".
 func (o *Output[T]) SplitID() string { return o.split }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/misuse"
 	"github.com/weirstream/weir/internal/encoding/readback"
 )
 
@@ -21,7 +22,7 @@ import (
 type checkedRun[T any, S connector.Split, E any] struct {
 	*SourceRun[T, S, E]
 	t       *testing.T
-	suite   SourceSuite[T, S, E]
+	suite   suitePart[T, S, E]
 	ctx     context.Context
 	cancel  context.CancelFunc
 	watched []*readerState[T] // by subtask
@@ -41,8 +42,17 @@ type readerState[T any] struct {
 	times  *watermarkTracker[T] // nil if the suite has no Time function
 }
 
-func (s SourceSuite[T, S, E]) start(t *testing.T, parallelism int, from *SourceSnapshot, batch int) *checkedRun[T, S, E] {
+func (s suitePart[T, S, E]) start(t *testing.T, parallelism int, from *SourceSnapshot, batch int) *checkedRun[T, S, E] {
 	t.Helper()
+	r := s.newRun(t, parallelism, batch)
+	if err := r.SourceRun.start(parallelism, from); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// newRun returns a run that has no enumerator and no readers yet.
+func (s suitePart[T, S, E]) newRun(t *testing.T, parallelism, batch int) *checkedRun[T, S, E] {
 	ctx, cancel := context.WithTimeout(context.Background(), s.Timeout)
 	r := &checkedRun[T, S, E]{t: t, suite: s, ctx: ctx, cancel: cancel, driver: goroutine()}
 	r.blocked = time.AfterFunc(s.Timeout+s.Linger+time.Second, func() {
@@ -55,9 +65,6 @@ func (s SourceSuite[T, S, E]) start(t *testing.T, parallelism int, from *SourceS
 	r.SourceRun = newSourceRun(s.New(), &Context{Ctx: ctx})
 	r.Batch, r.observer = batch, r
 	t.Cleanup(r.close)
-	if err := r.SourceRun.start(parallelism, from); err != nil {
-		t.Fatal(err)
-	}
 	return r
 }
 
@@ -217,6 +224,7 @@ func (r *checkedRun[T, S, E]) checkGoroutine() error {
 func (r *checkedRun[T, S, E]) polled(subtask int, out *connector.Output[T], status connector.Status) error {
 	w := r.watched[subtask]
 	r.added(subtask, out.OpenedSplits())
+	r.warn(misuse.MixedSplits(out, len(out.Vals), func(id string) bool { return slices.Contains(w.splits, id) }))
 	split := out.SplitID()
 	switch {
 	case len(out.Vals) == 0:

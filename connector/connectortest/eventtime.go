@@ -59,7 +59,7 @@ func (t *watermarkTracker[T]) finished(id string) {
 // testWatermark uses batches of one record, so that splits can drift apart as far as possible. It
 // runs from the beginning, and from a snapshot in the middle, where one reader gets several splits
 // at once.
-func testWatermark[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testWatermark[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	if s.Time == nil {
 		t.Skip("SourceSuite.Time is not set")
 	}

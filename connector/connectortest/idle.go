@@ -9,7 +9,7 @@ import (
 // testIdle asks each reader about each of its splits after every step, with batches
 // of one record, so that most records are fetched long before they are emitted. The
 // input does not change, so no record may follow a confirmation.
-func testIdle[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testIdle[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	for _, parallelism := range []int{1, 3} {
 		r := s.start(t, parallelism, nil, 1)
 		confirmed, checked := map[string]bool{}, 0

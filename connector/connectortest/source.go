@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/misuse"
 	"github.com/weirstream/weir/internal/encoding/readback"
 )
 
@@ -64,6 +65,7 @@ type sourceReader[T any, S connector.Split] struct {
 type observer[T any] interface {
 	added(subtask int, ids []string)
 	noMore(subtask int)
+	warn(warning string)
 	// checkGoroutine is called whenever the enumerator addresses a reader.
 	checkGoroutine() error
 	polled(subtask int, out *connector.Output[T], status connector.Status) error
@@ -95,7 +97,15 @@ func newSourceRun[T any, S connector.Split, E any](src connector.Source[T, S, E]
 	return r
 }
 
-func (r *SourceRun[T, S, E]) start(parallelism int, from *SourceSnapshot) (err error) {
+func (r *SourceRun[T, S, E]) start(parallelism int, from *SourceSnapshot) error {
+	if err := r.create(parallelism, from); err != nil {
+		return err
+	}
+	return r.register()
+}
+
+// create starts the readers and the enumerator, which does not know the readers yet.
+func (r *SourceRun[T, S, E]) create(parallelism int, from *SourceSnapshot) (err error) {
 	var state *E
 	var splits [][]byte
 	if from != nil {
@@ -134,6 +144,10 @@ func (r *SourceRun[T, S, E]) start(parallelism int, from *SourceSnapshot) (err e
 			return err
 		}
 	}
+	return nil
+}
+
+func (r *SourceRun[T, S, E]) register() error {
 	for i := range r.readers {
 		r.registered = append(r.registered, i)
 		if err := r.enumerator.AddReader(i); err != nil {
@@ -353,6 +367,9 @@ func (r *SourceRun[T, S, E]) Snapshot(id int64) (*SourceSnapshot, error) {
 	if snap.Enumerator, err = r.source.EnumeratorCodec().Append(nil, state); err != nil {
 		return nil, err
 	}
+	if r.observer != nil {
+		r.observer.warn(misuse.DroppedEnumeration(r.source.EnumeratorCodec(), state, snap.Enumerator))
+	}
 	for i, rd := range r.readers {
 		splits, err := rd.reader.Snapshot(id)
 		if err != nil {
@@ -364,6 +381,10 @@ func (r *SourceRun[T, S, E]) Snapshot(id int64) (*SourceSnapshot, error) {
 				return nil, err
 			}
 			t.splits[i] = append(t.splits[i], b)
+		}
+		if r.observer != nil {
+			encoded := func(n int) []byte { return t.splits[i][n] }
+			r.observer.warn(misuse.DroppedPosition(r.source.SplitCodec(), splits, encoded, id))
 		}
 		snap.Splits = append(snap.Splits, t.splits[i]...)
 	}

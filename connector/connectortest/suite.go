@@ -41,6 +41,7 @@ type SourceSuite[T any, S connector.Split, E any] struct {
 //
 //   - Complete: every record is emitted exactly once at any parallelism and batch size, and every
 //     reader ends, but not too early.
+//   - EarlyPoll: no record is lost if a reader is polled before its first split arrives.
 //   - Resume, Rescale: a snapshot taken at any record can be restored repeatedly and at any
 //     parallelism. The source resumes after that record and keeps the order within each split.
 //   - Reassign: when one or several readers fail while the enumerator keeps running, no record is
@@ -52,6 +53,9 @@ type SourceSuite[T any, S connector.Split, E any] struct {
 //   - Idle: a [connector.CatchUpReporter] never confirms that a split is caught up while it has
 //     records left, including records that are fetched but not yet emitted.
 //   - Leak: no goroutine is left behind, wherever a run is interrupted.
+//
+// The suite also logs a warning for a field that a codec drops, and for a poll with records of two splits.
+// These explain a failure, but cause none by themselves; go test -v shows them for a source that passes.
 func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
 	if s.Key == nil {
 		s.Key = func(v T) string { return fmt.Sprintf("%v", v) }
@@ -70,9 +74,10 @@ func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 	}
 	for _, part := range []struct {
 		name string
-		test func(*testing.T, SourceSuite[T, S, E])
+		test func(*testing.T, suitePart[T, S, E])
 	}{
 		{"Complete", testComplete[T, S, E]},
+		{"EarlyPoll", testEarlyPoll[T, S, E]},
 		{"Resume", testResume[T, S, E]},
 		{"Rescale", testRescale[T, S, E]},
 		{"Reassign", testReassign[T, S, E]},
@@ -82,8 +87,8 @@ func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 		{"Leak", testLeak[T, S, E]},
 	} {
 		t.Run(part.name, func(t *testing.T) {
-			defer s.wantNoLeak(t, goleak.IgnoreCurrent())
-			tested := s
+			tested := suitePart[T, S, E]{s, map[string]bool{}}
+			defer tested.wantNoLeak(t, goleak.IgnoreCurrent())
 			if part.name != "Watermark" {
 				tested.Time = nil // only the Watermark subtest checks watermarks
 			}
@@ -92,7 +97,7 @@ func TestSource[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 	}
 }
 
-func testComplete[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testComplete[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	for _, parallelism := range []int{1, 2, 3, 8} {
 		for _, batch := range []int{1, 3, 1024} {
 			r := s.start(t, parallelism, nil, batch)
@@ -111,7 +116,7 @@ func testComplete[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T
 	}
 }
 
-func testResume[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testResume[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	order := s.reference(t, 1)
 	for _, n := range s.points() {
 		first := s.start(t, 1, nil, 1)
@@ -128,7 +133,7 @@ func testResume[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, 
 	}
 }
 
-func testRescale[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testRescale[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	for _, parallelism := range [][3]int{{1, 3, 2}, {3, 1, 4}, {2, 5, 1}} {
 		order := s.reference(t, parallelism[0])
 		for _, n := range s.points() {
@@ -149,7 +154,7 @@ func testRescale[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T,
 	}
 }
 
-func testReassign[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testReassign[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	order := s.reference(t, 2)
 	for _, n := range s.points() {
 		for _, how := range []string{"before any checkpoint", "after a checkpoint", "during a checkpoint", "both, one after the other", "both at once"} {
@@ -180,7 +185,7 @@ func testReassign[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T
 	}
 }
 
-func testPause[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testPause[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	order := s.reference(t, 1)
 	r := s.start(t, 1, nil, 1)
 	for n := 0; n < len(s.Want); n = len(r.records) + 1 {
@@ -207,7 +212,7 @@ func testPause[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S
 
 // testPauseOne pauses one split of each reader while the other splits run, and takes a snapshot. It
 // then finishes both the original run and a run restored from the snapshot.
-func testPauseOne[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E], parallelism int) {
+func testPauseOne[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E], parallelism int) {
 	order := s.reference(t, parallelism)
 	for _, n := range s.points() {
 		r := s.start(t, parallelism, nil, 2)
@@ -235,7 +240,7 @@ func testPauseOne[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T
 	}
 }
 
-func testLeak[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S, E]) {
+func testLeak[T any, S connector.Split, E any](t *testing.T, s suitePart[T, S, E]) {
 	ignored := goleak.IgnoreCurrent()
 	run := newSourceRun(s.New(), &Context{Ctx: t.Context()})
 	defer run.cancel()
@@ -255,7 +260,7 @@ func testLeak[T any, S connector.Split, E any](t *testing.T, s SourceSuite[T, S,
 }
 
 // wantNoLeak waits up to Linger for all goroutines to end, except those that ignored names.
-func (s SourceSuite[T, S, E]) wantNoLeak(t *testing.T, ignored goleak.Option) {
+func (s suitePart[T, S, E]) wantNoLeak(t *testing.T, ignored goleak.Option) {
 	t.Helper()
 	end := time.Now().Add(s.Linger)
 	for {
@@ -271,7 +276,7 @@ func (s SourceSuite[T, S, E]) wantNoLeak(t *testing.T, ignored goleak.Option) {
 }
 
 // points returns the record counts at which to interrupt a run.
-func (s SourceSuite[T, S, E]) points() []int {
+func (s suitePart[T, S, E]) points() []int {
 	n := len(s.Want)
 	step := max(1, (n+s.Points)/s.Points)
 	var points []int
@@ -282,7 +287,7 @@ func (s SourceSuite[T, S, E]) points() []int {
 }
 
 // reference returns the keys of each split's records, in order, from an uninterrupted run.
-func (s SourceSuite[T, S, E]) reference(t *testing.T, parallelism int) map[string][]string {
+func (s suitePart[T, S, E]) reference(t *testing.T, parallelism int) map[string][]string {
 	t.Helper()
 	r := s.start(t, parallelism, nil, 1024)
 	defer r.close()

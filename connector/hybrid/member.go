@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/contract/ability"
+	"github.com/weirstream/weir/internal/contract/misuse"
 )
 
 // member is one source of a chain, with its split and state types erased.
@@ -144,12 +145,13 @@ func (s typed[T, S, E]) enumerator(ctx *innerContext, state *State) (memberEnume
 	if err != nil {
 		return nil, err
 	}
-	return typedEnumerator[T, S, E]{inner, s}, nil
+	return typedEnumerator[T, S, E]{inner, s, ctx}, nil
 }
 
 type typedEnumerator[T any, S connector.Split, E any] struct {
 	connector.Enumerator[S, E]
 	source typed[T, S, E]
+	ctx    *innerContext
 }
 
 func (e typedEnumerator[T, S, E]) addSplitsBack(splits []Split, subtask int) error {
@@ -167,6 +169,9 @@ func (e typedEnumerator[T, S, E]) snapshot(checkpoint int64) (*State, error) {
 	}
 	c := e.source.EnumeratorCodec()
 	data, err := c.Append(nil, v)
+	if err == nil {
+		misuse.Warn(e.ctx.Context(), misuse.DroppedEnumeration(c, v, data))
+	}
 	return &State{c.Format().ID, data, avroSchema(c.Format()), avroSchema(e.source.SplitCodec().Format())}, err
 }
 
@@ -189,13 +194,14 @@ func (s typed[T, S, E]) reader(ctx connector.ReaderContext, b beginEvent) (membe
 	if err != nil {
 		return nil, err
 	}
-	return typedReader[T, S, E]{inner, s, b}, nil
+	return typedReader[T, S, E]{inner, s, b, ctx}, nil
 }
 
 type typedReader[T any, S connector.Split, E any] struct {
 	connector.Reader[T, S]
 	source typed[T, S, E]
 	begin  beginEvent
+	ctx    connector.ReaderContext
 }
 
 func (r typedReader[T, S, E]) InitialBacklog() (records int64, ok bool) {
@@ -219,5 +225,12 @@ func (r typedReader[T, S, E]) snapshot(checkpoint int64) ([]Split, error) {
 	if err != nil {
 		return nil, err
 	}
-	return encode(r.begin.member, r.begin.position, r.source.SplitCodec(), own)
+	c := r.source.SplitCodec()
+	splits, err := encode(r.begin.member, r.begin.position, c, own)
+	if err != nil {
+		return nil, err
+	}
+	encoded := func(i int) []byte { return splits[i].Data }
+	misuse.Warn(r.ctx.Context(), misuse.DroppedPosition(c, own, encoded, checkpoint))
+	return splits, nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/misuse"
 )
 
 // reader runs the reader of the member that the enumerator has selected for it.
@@ -24,6 +25,8 @@ type reader[T any] struct {
 	names           splitIDs
 	firstCheckpoint firstCheckpoint
 	untrack         func() // removes the earlyTail; nil for a bounded source
+	// innerNoMore is true once inner has received NoMoreSplits.
+	innerNoMore bool
 }
 
 func (r *reader[T]) Start() error {
@@ -70,7 +73,7 @@ func (r *reader[T]) HandleEvent(event any) error {
 		return r.begin(ev)
 	case noMoreEvent:
 		if ev.member == r.member {
-			return r.fail(r.inner.NoMoreSplits())
+			return r.passNoMoreSplits()
 		}
 	case customEvent:
 		if ev.member == r.member {
@@ -139,16 +142,21 @@ func (r *reader[T]) resume() error {
 		}
 	}
 	if r.noMore && (r.member == r.source.last() || !r.led) {
-		return r.fail(r.inner.NoMoreSplits())
+		return r.passNoMoreSplits()
 	}
 	return nil
+}
+
+func (r *reader[T]) passNoMoreSplits() error {
+	r.innerNoMore = true
+	return r.fail(r.inner.NoMoreSplits())
 }
 
 func (r *reader[T]) NoMoreSplits() error {
 	r.noMore = true
 	switch {
 	case r.member == r.source.last():
-		return r.fail(r.inner.NoMoreSplits())
+		return r.passNoMoreSplits()
 	case !r.led:
 		return r.beginNextWaiting()
 	}
@@ -179,6 +187,9 @@ func (r *reader[T]) Poll(out *connector.Output[T]) (connector.Status, error) {
 	}
 	r.names.rename(out)
 	if status == connector.End && r.member < r.source.last() {
+		if !r.innerNoMore { // The engine sees only the End of the last source.
+			misuse.Warn(r.ctx.Context(), misuse.EarlyEnd)
+		}
 		r.ended = true
 		if !r.led {
 			return connector.More, r.beginNextWaiting()
@@ -262,7 +273,7 @@ func (r *reader[T]) closeInner() error {
 		return nil
 	}
 	inner := r.inner
-	r.inner = nil
+	r.inner, r.innerNoMore = nil, false
 	return inner.Close()
 }
 

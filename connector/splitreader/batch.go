@@ -24,6 +24,12 @@ func checkBatch(b *anyBatch) error {
 	return nil
 }
 
+// isBlank reports whether a fetch has only named its split. Its End of 0 is then not a position: a split at offset 10
+// whose server had nothing new must not return to its beginning.
+func isBlank(b *anyBatch) bool {
+	return len(b.Vals) == 0 && len(b.bad) == 0 && b.End == 0 && b.Epoch == 0
+}
+
 // maxKept is the largest capacity, in records, that a recycled batch retains.
 const maxKept = 16 << 10
 

@@ -203,7 +203,7 @@ func (f *fetcher) setPaused(ids []string, paused bool) {
 	}
 }
 
-// fetch calls Fetch once. An interrupted fetch is not an error.
+// fetch calls Fetch once. The context's error from an interrupted fetch is not a failure.
 func (f *fetcher) fetch(ctx context.Context, b *anyBatch) error {
 	fetching, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -219,8 +219,14 @@ func (f *fetcher) fetch(ctx context.Context, b *anyBatch) error {
 	f.mu.Lock()
 	f.interrupt = nil
 	f.mu.Unlock()
-	if err != nil && fetching.Err() != nil && errors.Is(err, context.Canceled) {
+	switch {
+	case err == nil || fetching.Err() == nil:
+	case errors.Is(err, context.Canceled):
 		err = nil
+	case !errors.Is(err, connector.ErrFatal):
+		// The error may be a real failure that coincides with the interruption, so it must not be dropped.
+		err = fmt.Errorf("%w (the reader had interrupted this Fetch, because its splits changed; "+
+			"if that caused the error, Fetch must return ctx.Err() instead)", err)
 	}
 	return cmp.Or(err, checkBatch(b), f.check(b))
 }

@@ -58,6 +58,9 @@ type positions struct {
 }
 
 func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err error) {
+	if isBlank(b) {
+		return true, nil
+	}
 	from := b.emitted
 	to := cutBatch(b, out.Room())
 	n := len(b.Vals)

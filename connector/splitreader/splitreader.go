@@ -26,10 +26,13 @@ type Split[S any] interface {
 // SplitReader fetches the records of splits. All its methods are called on the fetcher's goroutine.
 // A panic in any of them fails the reader.
 type SplitReader[T any, S connector.Split] interface {
-	// Fetch waits for records of one split and adds them to into, which is empty. If ctx ends,
-	// Fetch must return early and leave the batch empty: the reader cancels ctx when splits are
-	// added, paused or resumed, and when it closes. Fetch is called only while there are unfinished
-	// splits.
+	// Fetch waits for records of one split and adds them to into, which is empty. It may return
+	// without records. Fetch is called only while there are unfinished splits.
+	//
+	// The reader cancels ctx when splits are added, paused or resumed, and when it closes. Fetch must
+	// then return early, with ctx.Err() or nil; the records that it has appended are still emitted.
+	// Any error that does not wrap context.Canceled fails the reader, so replace a client's own
+	// error for a canceled call with ctx.Err().
 	Fetch(ctx context.Context, into *Batch[T]) error
 	// HandleSplits adds splits. It must not block.
 	HandleSplits(added []S) error
@@ -73,7 +76,9 @@ type Batch[T any] struct {
 	// several polls, but never separates records with equal positions. If Ends is empty, the batch
 	// is emitted as a whole.
 	Ends []int64
-	// End is the split's position after the batch. Append updates it.
+	// End is the split's position after the batch. Append updates it. A batch without records and
+	// without input that is set aside keeps the old position if End and Epoch are both 0. To move a
+	// split back to position 0 with such a batch, set an Epoch other than 0.
 	End int64
 	// Epoch is a second component of the positions, for splits that need it, such as Kafka's leader
 	// epoch.

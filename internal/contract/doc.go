@@ -2,4 +2,5 @@
 // connector.
 //
 //   - ability: the optional interfaces of a source, and their defaults.
+//   - misuse: the slips by which a source loses or repeats records.
 package contract

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/misuse"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
@@ -45,6 +46,7 @@ type sourceOp struct {
 	restored restoredTime
 	queue    sourceQueue
 	causes   lateCauses
+	check    readerCheck
 	// timeCaughtUp is set by checkTimeCaughtUp.
 	timeCaughtUp bool
 }
@@ -97,7 +99,9 @@ func (o *sourceOp) Open(c *stage.Context) error {
 	if o.strategy.Generates() {
 		o.loadTimes(c.Restore)
 	}
-	return o.addSplits(c.Restore.Splits, nil)
+	err = o.addSplits(c.Restore.Splits, nil)
+	o.check.markRestored()
+	return err
 }
 
 // addSplits passes splits to the reader. first is stage.SourceEvent.FirstWatermark.
@@ -131,6 +135,7 @@ func (o *sourceOp) addSplit(id string) {
 	o.shared.hasRead = true
 	o.causes.addSplit(o.Context)
 	o.splits.Add(id)
+	o.check.add(id)
 	o.newSplit.add(id, max(o.Context.Frontier.Emitted(), o.shared.emitted))
 }
 
@@ -150,6 +155,7 @@ func (o *sourceOp) Event(e stage.SourceEvent) error {
 	case e.FirstSplitsAssigned:
 		o.applyTimes()
 	case e.NoMoreSplits:
+		o.check.noMore = true
 		err = o.reader.NoMoreSplits()
 	default:
 		err = o.reader.HandleEvent(e.Custom)
@@ -162,6 +168,9 @@ func (o *sourceOp) Event(e stage.SourceEvent) error {
 
 func (o *sourceOp) Poll() (connector.Status, bool, error) {
 	st, forward, err := o.poll()
+	if st == connector.End && err == nil {
+		misuse.Warn(o.host.ctx, o.check.ended())
+	}
 	if st == connector.End {
 		o.align.leave()
 		o.shared.leave()
@@ -192,6 +201,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 		o.claimTime(id)
 	}
 	n := o.reader.vals.Len
+	o.check.polled(o.host.ctx, o.reader, n)
 	o.clock.add(begin, end, n == 0 && st != connector.More)
 	st = o.hold.polled(st, n)
 	if n == 0 {
@@ -248,6 +258,7 @@ func (o *sourceOp) finishSplits() bool {
 	ids := o.reader.FinishedSplits()
 	for _, id := range ids {
 		o.splits.Release(id)
+		o.check.finish(id)
 		o.newSplit.remove(id)
 		delete(o.restored.claimed, id)
 		delete(o.restored.resumed, id)
@@ -285,7 +296,7 @@ func (o *sourceOp) Watermark(now int64, backPressured bool) (int64, bool) {
 func (o *sourceOp) Pending() bool { return o.rest.Len() > 0 }
 
 func (o *sourceOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
-	p, err := o.factory.snapshotSplits(o.reader.untypedReader, b.ID, o.host.bad.End)
+	p, err := o.factory.snapshotSplits(o.host.ctx, o.reader.untypedReader, b.ID, o.host.bad.End)
 	if err != nil {
 		return stage.Part{}, o.Fail(err)
 	}

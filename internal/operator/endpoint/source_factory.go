@@ -7,6 +7,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/contract/ability"
+	"github.com/weirstream/weir/internal/contract/misuse"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/gotype/erased"
@@ -47,7 +48,7 @@ type untypedReader interface {
 type output interface {
 	Reset()
 	Limit(n int)
-	SplitID() string
+	misuse.Output
 	Position(i int) string
 	OpenedSplits() []string
 	FinishedSplits() []string

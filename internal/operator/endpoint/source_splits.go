@@ -1,12 +1,14 @@
 package endpoint
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/contract/misuse"
 	"github.com/weirstream/weir/internal/encoding/readback"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -25,7 +27,7 @@ type splitSource interface {
 	// prepareSplits decodes splits. It returns their ids, and a function that adds them to a reader.
 	prepareSplits(r untypedReader, encoded [][]byte) (ids []string, add func() error, err error)
 	// snapshotSplits takes the snapshot of a reader. end receives the reader's error, and may replace it.
-	snapshotSplits(r untypedReader, checkpoint int64, end func(error) error) (stage.Part, error)
+	snapshotSplits(ctx context.Context, r untypedReader, checkpoint int64, end func(error) error) (stage.Part, error)
 }
 
 // enumeration implements splitSource.
@@ -57,7 +59,9 @@ func (b *enumeration[S, E]) prepareSplits(r untypedReader, encoded [][]byte) (id
 	return ids, func() error { return r.(interface{ AddSplits([]S) error }).AddSplits(splits) }, err
 }
 
-func (b *enumeration[S, E]) snapshotSplits(r untypedReader, checkpoint int64, end func(error) error) (stage.Part, error) {
+func (b *enumeration[S, E]) snapshotSplits(
+	ctx context.Context, r untypedReader, checkpoint int64, end func(error) error,
+) (stage.Part, error) {
 	splits, err := r.(interface{ Snapshot(int64) ([]S, error) }).Snapshot(checkpoint)
 	if err := end(err); err != nil {
 		return stage.Part{}, err
@@ -65,7 +69,11 @@ func (b *enumeration[S, E]) snapshotSplits(r untypedReader, checkpoint int64, en
 	c := b.src.SplitCodec()
 	p := stage.Part{SplitFormat: new(c.Format())}
 	p.Splits, err = encodeSplits(c, splits)
-	return p, err
+	if err != nil {
+		return p, err
+	}
+	misuse.Warn(ctx, misuse.DroppedPosition(c, splits, func(i int) []byte { return p.Splits[i] }, checkpoint))
+	return p, nil
 }
 
 func encodeSplits[S connector.Split](c codec.Codec[S], splits []S) (encoded [][]byte, err error) {
@@ -149,7 +157,7 @@ func (b *enumeration[S, E]) NewEnumerator(c stage.EnumeratorContext, restored []
 	if err != nil {
 		return nil, err
 	}
-	return &enumerator[S, E]{inner: inner, codec: b.src.EnumeratorCodec(), decode: b.decodeSplits}, nil
+	return &enumerator[S, E]{host: c, inner: inner, codec: b.src.EnumeratorCodec(), decode: b.decodeSplits}, nil
 }
 
 // DescribeSplit implements stage.SplitDescriber.
@@ -166,6 +174,7 @@ func (b *enumeration[S, E]) DescribeSplit(data []byte) (id, position string, err
 
 // enumerator erases the types of an enumerator.
 type enumerator[S connector.Split, E any] struct {
+	host   stage.EnumeratorContext
 	inner  connector.Enumerator[S, E]
 	codec  codec.Codec[E]
 	decode func([][]byte) ([]S, error)
@@ -204,7 +213,12 @@ func (e *enumerator[S, E]) Snapshot(id int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return e.codec.Append(nil, v)
+	encoded, err := e.codec.Append(nil, v)
+	if err != nil {
+		return nil, err
+	}
+	misuse.Warn(e.host.Context(), misuse.DroppedEnumeration(e.codec, v, encoded))
+	return encoded, nil
 }
 
 // enumeratorContext encodes the splits an enumerator assigns.
