@@ -119,7 +119,9 @@ func (p *program) supervise(x *execution, r *reporter) int {
 				return exitDone
 			}
 			p.report("the job failed", o.err)
-			p.advise(nextStart(x.tracker.snapshot().LastID, o.err))
+			if x.resumes {
+				p.advise(nextStart(x.tracker.snapshot().LastID, o.err))
+			}
 			return exitFailed
 		}
 	}

@@ -96,6 +96,26 @@ func (e *dryRunEngine) Suspend() {
 	e.suspend()
 }
 
+// errDryRunSavepoint refuses the savepoints of a dry run. They would lack the state of the real sinks, and a stop with
+// one would let the sources acknowledge the input of the production job.
+var errDryRunSavepoint = errors.New("a dry run takes no savepoint: end it with Stop")
+
+func (*dryRunEngine) Savepoint(context.Context, string) (string, error) {
+	return "", errDryRunSavepoint
+}
+
+func (*dryRunEngine) StopWithSavepoint(context.Context, string) (string, error) {
+	return "", errDryRunSavepoint
+}
+
+func (*dryRunEngine) DrainWithSavepoint(context.Context, string) (string, error) {
+	return "", errDryRunSavepoint
+}
+
+func (*dryRunEngine) SavepointWith(context.Context, embedded.SavepointOptions) (string, error) {
+	return "", errDryRunSavepoint
+}
+
 func (e *dryRunEngine) fail(cause error) error {
 	err := fmt.Errorf("dry run: %w", cause)
 	e.failure.Store(new(redact.Message(err.Error())))

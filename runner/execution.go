@@ -66,6 +66,8 @@ type execution struct {
 	postgres jobcontext.Postgres
 	// dryRunDir is empty unless the job is a dry run.
 	dryRunDir string
+	// resumes is true if the next start finds the snapshots of this one.
+	resumes bool
 	// services is empty in a dry run.
 	services []func(context.Context) error
 	// canceled is done once a client cancels the job over HTTP.
@@ -90,6 +92,7 @@ func (j *job) start(s startOptions) (*execution, error) {
 	o.Registerer = registerer
 	o.OnEvent = x.tracker.event
 	var err error
+	x.resumes = j.keepsSnapshots()
 	x.dryRunDir = string(j.dryRunDir)
 	if j.isDryRun() {
 		x.engine, err = j.newDryRun(o, s.newEngine)

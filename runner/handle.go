@@ -20,9 +20,10 @@ var ErrEnded = errors.New("the job is no longer running")
 // Handle controls a job that [Start] has started. Its methods are safe for concurrent use. The
 // job's own functions must not call the methods that wait, because the job would wait for itself.
 //
-// Checkpoint, Savepoint, StopWithSavepoint and DrainWithSavepoint need a checkpoint directory, and
-// share these rules:
+// Checkpoint, Savepoint, StopWithSavepoint and DrainWithSavepoint share these rules:
 //
+//   - Only Checkpoint needs a checkpoint directory. Without one, the job remembers nothing between
+//     starts, so pass the savepoint to [WithRestore].
 //   - While the job is starting, standing by or restarting, they wait until it runs.
 //   - If the job fails during the request, the error wraps that failure. The request is not
 //     repeated after the restart.

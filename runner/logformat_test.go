@@ -52,7 +52,7 @@ func TestJSONLogHasOnlyJSON(t *testing.T) {
 		want  []string
 	}{
 		{"run --log-format json", buildPipe, finish, []string{`"level":"INFO","msg":"finished after`, `"job":"test-job"`}},
-		{"run --log-format json", buildPipe, fails, []string{`"level":"ERROR","msg":"the job failed"`, `"error":"two\nlines`, "resumes from checkpoint 3"}},
+		{"run --log-format json --checkpoint-dir " + t.TempDir(), buildPipe, fails, []string{`"level":"ERROR","msg":"the job failed"`, `"error":"two\nlines`, "resumes from checkpoint 3"}},
 		{"run --log-format json -q --log-level error", buildPipe, fails, []string{"the job failed"}},
 		{"run --log-format json", unbuildable, finish, []string{"the job cannot be built", "no job"}},
 		{"run --config " + file, unbuildable, finish, []string{"the job cannot be built"}},

@@ -233,7 +233,8 @@ func TestExitCodes(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			maker, _ := fake(tc.body)
 			h := newHarness(buildPipe, maker)
-			if code := h.run([]string{"run"}); code != tc.code || !strings.Contains(h.err.String(), tc.want) {
+			code := h.run([]string{"run", "--checkpoint-dir", t.TempDir()})
+			if code != tc.code || !strings.Contains(h.err.String(), tc.want) {
 				t.Errorf("exit code %d, stderr:\n%s\nwant %d and %q", code, h.err.String(), tc.code, tc.want)
 			}
 			if tc.not != "" && strings.Contains(h.err.String(), tc.not) {
@@ -280,7 +281,7 @@ func TestFirstSignalSuspends(t *testing.T) {
 	})
 	h := newHarness(buildPipe, maker)
 	go func() { h.signal <- syscall.SIGTERM }()
-	if code := h.run([]string{"run"}); code != exitDone {
+	if code := h.run([]string{"run", "--checkpoint-dir", t.TempDir()}); code != exitDone {
 		t.Errorf("exit code %d", code)
 	}
 	for _, want := range []string{"terminated: stopping with a final snapshot", "suspended after", "a restart resumes from here"} {

@@ -239,10 +239,13 @@ func (r *reporter) end(finishedBefore bool, err error) {
 			text += ", " + dropped
 		}
 		text += fmt.Sprintf(", %s, %s", humanize.Count(c.Checkpoints, "checkpoint"), humanize.Count(c.Restarts, "restart"))
-		if r.x.dryRunDir != "" {
+		switch {
+		case r.x.dryRunDir != "":
 			text += "; this was a dry run into " + r.x.dryRunDir
-		} else if c.is(observe.Suspended) {
+		case c.is(observe.Suspended) && r.x.resumes:
 			text += "; a restart resumes from here"
+		case c.is(observe.Suspended):
+			text += "; without a checkpoint directory, a restart resumes only from a savepoint that -s names"
 		}
 		if p := r.x.recorder.Published(); p != nil {
 			r.note(p.Message)

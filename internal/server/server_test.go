@@ -433,7 +433,7 @@ func TestRefusals(t *testing.T) {
 	none := newHarness(t, func(c *Config) { c.Checkpoints.SavepointDir = "" })
 	none.refused("POST", "/jobs/JOB/stop", `{}`, 400, "no savepoint directory")
 	off := newHarness(t, func(c *Config) { c.Checkpoints = checkpoint.Options{} })
-	off.refused("POST", "/jobs/JOB/savepoints", `{"target-directory":"/sp"}`, 400, "set a checkpoint directory")
+	off.want("POST", "/jobs/JOB/savepoints", `{"target-directory":"/sp"}`, 202, nil)
 }
 
 // TestR05Cancel checks that cancelling is idempotent.

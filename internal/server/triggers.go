@@ -67,9 +67,6 @@ func (s *Server) savepoint(r *http.Request, dir, format, trigger string, o embed
 		if dir == "" && s.Checkpoints.SavepointDir == "" {
 			return httpErrorf(http.StatusBadRequest, "%v", coord.ErrNoSavepointDir)
 		}
-		if s.Checkpoints.Dir == "" && s.Checkpoints.Interval == 0 {
-			return httpErrorf(http.StatusBadRequest, "%v", coord.ErrOff)
-		}
 		return s.requireRunning()
 	}
 	kind := savepointKind

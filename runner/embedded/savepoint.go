@@ -36,7 +36,8 @@ func (j *Job) Savepoint(ctx context.Context, dir string) (path string, err error
 
 // StopWithSavepoint ends the job with a savepoint below dir: the sources stop, the savepoint is
 // taken, its committables are committed, and Run returns nil. The same command resumes from the
-// savepoint. If the stop makes no progress for Options.StopTimeout, both StopWithSavepoint and Run
+// savepoint if the job has a checkpoint directory; otherwise set Options.RestorePath.
+// If the stop makes no progress for Options.StopTimeout, both StopWithSavepoint and Run
 // return an error that wraps ErrStopStalled. In other respects it is like Savepoint.
 func (j *Job) StopWithSavepoint(ctx context.Context, dir string) (path string, err error) {
 	return j.savepoint(ctx, coord.Request{Kind: snapshot.Savepoint, Path: dir, Stop: true})

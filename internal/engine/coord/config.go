@@ -39,8 +39,8 @@ type Host interface {
 // Config configures a Coordinator. Attempt and Host are required.
 type Config struct {
 	Attempt *recovery.Attempt
-	// Options are the job's checkpoint options. Without Dir and Interval the coordinator takes no
-	// snapshots and only waits for the tasks to end.
+	// Options are the job's checkpoint options. Without Dir and Interval the coordinator takes only
+	// savepoints.
 	Options checkpoint.Options
 	Job     string
 	// RepeatsRows is true if tables repeat their rows before the first checkpoint. A restart would begin that work
@@ -48,7 +48,7 @@ type Config struct {
 	RepeatsRows bool
 	// CommitPace selects the sinks whose slow commits delay periodic checkpoints. Default: PaceAuto.
 	CommitPace string
-	// Blobs stores the checkpoints. It may be nil if the job takes none.
+	// Blobs stores the checkpoints. It may be nil if the job takes neither checkpoints nor savepoints.
 	Blobs storage.Blobs
 	Host  Host
 	// Committers holds the sinks' committers by operator id. The coordinator uses each from one

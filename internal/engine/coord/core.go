@@ -13,7 +13,9 @@ import (
 
 // CoreOptions configures a Core. Times are in milliseconds.
 type CoreOptions struct {
-	// Off disables all snapshots, for a job without a checkpoint directory.
+	// Off is for a job without a checkpoint directory, which takes only savepoints. Such a job has no exactly-once
+	// sink. If another sink has committables, the checkpoint that follows a savepoint commits them as usual; the host
+	// keeps that checkpoint and the ledger in memory.
 	Off                         bool
 	Interval, MinPause, Timeout int64
 	MaxConcurrent               int
@@ -95,6 +97,8 @@ type Core struct {
 	// ended. It is nil if no drain was requested.
 	draining *stopping
 	cancel   cancelPhase
+	// suspended is true once a job without checkpoints has been asked to suspend.
+	suspended bool
 
 	// down holds the tasks of failed regions. stopped holds the regions whose tasks have ended and
 	// that await their RestoreRegion.
@@ -205,7 +209,7 @@ func (c *Core) handle(ev Event) {
 // advance runs the steps that the last event or the current time has made possible.
 func (c *Core) advance() {
 	for _, step := range []func(){c.abandonRestore, c.expire, c.publishNext, c.restoreRegions, c.trigger,
-		c.finishCancel, c.setTimer} {
+		c.finishCancel, c.finishWithoutSnapshot, c.setTimer} {
 		if c.ended {
 			return
 		}
@@ -242,8 +246,8 @@ func (c *Core) onRequested(r Requested) {
 		c.do(Reply{Token: r.Token, Err: ErrCanceled})
 	case c.opt.Off && suspend:
 		c.do(Reply{Token: r.Token})
-		c.finish(recovery.Stopped)
-	case c.opt.Off:
+		c.suspended = true
+	case c.opt.Off && r.Kind != snapshot.Savepoint:
 		c.do(Reply{Token: r.Token, Err: ErrOff})
 	case !c.started:
 		c.do(Reply{Token: r.Token, Err: ErrNotRunning})
@@ -251,7 +255,7 @@ func (c *Core) onRequested(r Requested) {
 		c.hold(r)
 	case c.stop != nil && suspend && c.stop.kind == snapshot.Final:
 		c.stop.tokens = append(c.stop.tokens, r.Token)
-	case c.stop != nil || c.draining != nil:
+	case c.stop != nil || c.draining != nil || c.endsWithoutSnapshot():
 		c.do(Reply{Token: r.Token, Err: ErrStopping})
 	case r.Kind == snapshot.Savepoint && r.Path == "":
 		c.do(Reply{Token: r.Token, Err: ErrNoSavepointDir})
@@ -287,12 +291,10 @@ func (c *Core) onEnded(e Ended) {
 	c.running--
 	switch {
 	case c.running > 0 || c.stop != nil || c.cancel != notCanceled:
-	case c.opt.Off:
-		c.finish(recovery.Finished)
 	case c.draining != nil:
 		c.beginStop(c.draining)
 		c.draining = nil
-	default:
+	case !c.opt.Off:
 		c.beginStop(&stopping{kind: snapshot.Final, outcome: recovery.Finished})
 	}
 }

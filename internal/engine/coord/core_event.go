@@ -24,7 +24,7 @@ var (
 	// ErrSuspended ends the attempt of a job that was suspended while some of its tasks were not
 	// running. The next attempt resumes from the last checkpoint.
 	ErrSuspended = errors.New("suspended")
-	// ErrOff refuses a snapshot of a job without a checkpoint directory.
+	// ErrOff refuses a checkpoint of a job without a checkpoint directory.
 	ErrOff = errors.New("the job has no storage for snapshots: set a checkpoint directory (execution.checkpointing.dir, --checkpoint-dir)")
 	// ErrNoSavepointDir refuses a savepoint without target.
 	ErrNoSavepointDir = errors.New("no savepoint directory: name one, or set a default (execution.checkpointing.savepoint-dir)")

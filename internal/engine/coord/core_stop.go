@@ -75,6 +75,25 @@ func (c *Core) triggerStop() {
 	c.send(s.snapshot)
 }
 
+// endsWithoutSnapshot reports whether a job without checkpoints is suspended or has reached the end of its input.
+func (c *Core) endsWithoutSnapshot() bool {
+	inputEnded := len(c.tasks) > 0 && c.running == 0
+	return c.opt.Off && (c.suspended || inputEnded)
+}
+
+// finishWithoutSnapshot ends such a job once its savepoints are done, because they hold the only copy of its state.
+func (c *Core) finishWithoutSnapshot() {
+	switch {
+	case !c.endsWithoutSnapshot() || c.cancel != notCanceled:
+	case c.stop != nil || c.draining != nil:
+	case len(c.pending) > 0 || len(c.unmarked) > 0:
+	case c.suspended:
+		c.finish(recovery.Stopped)
+	default:
+		c.finish(recovery.Finished)
+	}
+}
+
 type cancelPhase int
 
 const (
@@ -89,10 +108,6 @@ const (
 // durable, because the job is then about to end.
 func (c *Core) onCancel() {
 	if c.cancel != notCanceled || c.stop != nil && c.stop.phase >= stopRecording {
-		return
-	}
-	if c.opt.Off {
-		c.finish(recovery.Canceled)
 		return
 	}
 	c.cancel = cancelCommitting
@@ -119,7 +134,7 @@ func (c *Core) finishCancel() {
 	if c.cancel != cancelCommitting || c.publishing != nil || len(c.uncommitted) > 0 {
 		return
 	}
-	if c.opt.Retention == checkpoint.RetainAlways || len(c.completed) == 0 {
+	if c.opt.Off || c.opt.Retention == checkpoint.RetainAlways || len(c.completed) == 0 {
 		c.finish(recovery.Canceled)
 		return
 	}

@@ -128,6 +128,9 @@ func (c *Core) failed(p *pending, reason error, discard bool) {
 	c.failures++
 	c.retryAt = c.now + retryPause
 	switch tolerable := c.opt.TolerableFailures; {
+	case p.stop && c.opt.Off:
+		c.fail(recovery.WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason),
+			"the job has no checkpoints to resume from: start it from an earlier savepoint with -s, or from scratch"))
 	case p.stop && p.kind == snapshot.Savepoint:
 		c.fail(recovery.WithAdvice(fmt.Errorf("savepoint %d failed: %w", p.id, reason), "the job was not stopped: it restarts from its last checkpoint if its restart strategy permits"))
 	case p.stop && c.stop.failed():
