@@ -89,7 +89,8 @@ type Options struct {
 	// only owner and group have access. It applies to directories and HDFS.
 	WorldReadable bool
 	// PreferCheckpoint is accepted for configurations written for other
-	// engines and has no effect: a recovery uses the newest snapshot.
+	// engines and has no effect: recovery always prefers the newest checkpoint
+	// to a later savepoint, except that of a stop.
 	PreferCheckpoint bool
 }
 
@@ -139,7 +140,8 @@ func (o *Options) Validate() error {
 // Warn logs a warning for each option that is set but has no effect.
 func (o *Options) Warn(log *slog.Logger) {
 	if o.PreferCheckpoint {
-		log.Warn("prefer-checkpoint has no effect: a recovery always uses the newest snapshot")
+		log.Warn("prefer-checkpoint has no effect: " +
+			"recovery always prefers the newest checkpoint to a later savepoint, except that of a stop")
 	}
 }
 

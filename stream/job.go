@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"reflect"
+	"strings"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -65,8 +67,26 @@ func NewJob(name string) *Job { return &Job{name: name} }
 // Name returns the name of the job.
 func (j *Job) Name() string { return j.name }
 
-// Checkpoints sets the options of checkpoints.
-func (j *Job) Checkpoints(o checkpoint.Options) { j.opts.Checkpoint = o }
+// Checkpoints sets all options of checkpoints. Unlike Flink's setters, calls do not add up: a second call replaces
+// the first, and the job warns if that unsets an option. To change one option, start from Options().Checkpoint.
+func (j *Job) Checkpoints(o checkpoint.Options) {
+	if unset := unsetOptions(j.opts.Checkpoint, o); len(unset) > 0 {
+		j.declared().Warnf(declare.Site(), "job.Checkpoints replaces all checkpoint options, so this call discards "+
+			"the earlier %s; set them in one call, or start from job.Options().Checkpoint", strings.Join(unset, ", "))
+	}
+	j.opts.Checkpoint = o
+}
+
+// unsetOptions returns the names of the fields that are set in before and not in after.
+func unsetOptions(before, after checkpoint.Options) (names []string) {
+	was, is := reflect.ValueOf(before), reflect.ValueOf(after)
+	for i := range was.NumField() {
+		if !was.Field(i).IsZero() && is.Field(i).IsZero() {
+			names = append(names, was.Type().Field(i).Name)
+		}
+	}
+	return names
+}
 
 // Restarts sets the restart strategy.
 func (j *Job) Restarts(r checkpoint.Restart) { j.opts.Restart = r }

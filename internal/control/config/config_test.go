@@ -249,7 +249,7 @@ execution.checkpointing.prefer-checkpoint-for-recovery: true
 		"file f:3: state.checkpoints.num-retained is the old name of execution.checkpointing.num-retained; use the new name",
 		"file f:4: state.savepoints.dir is the old name of execution.checkpointing.savepoint-dir; use the new name",
 		"file f:5: execution.savepoint.path is the old name of execution.state-recovery.path; use the new name",
-		"file f:6: execution.checkpointing.prefer-checkpoint-for-recovery: it has no effect: recovery always uses the newest snapshot of either kind",
+		"file f:6: execution.checkpointing.prefer-checkpoint-for-recovery: it has no effect: recovery always prefers the newest checkpoint to a later savepoint, except that of a stop",
 		"file f:1: state backend filesystem means heap; snapshots go to execution.checkpointing.dir",
 	}
 	if got := s.Warnings(); !slices.Equal(got, want) {

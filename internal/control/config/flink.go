@@ -39,6 +39,14 @@ var localRecoveryNamespaces = []string{
 	"state.backend.local-recovery", "taskmanager.state.local",
 }
 
+// counterparts has the keys of Flink that a job sets in its code. Ignoring them would change where the job's
+// snapshots are or what it computes, so they remain errors.
+var counterparts = map[string]string{
+	"pipeline.name": "the job's name is an argument of runner.Main, runner.Run or runner.Start",
+	"pipeline.watermark-alignment.allow-unaligned-source-splits": "call AlignUnalignedSplits() " +
+		"on the source's watermark strategy",
+}
+
 func inClusterNamespace(key string) bool { return inNamespace(clusterNamespaces, key) }
 
 func isLocalRecoveryKey(key string) bool { return inNamespace(localRecoveryNamespaces, key) }

@@ -147,6 +147,9 @@ type UnknownKey struct {
 
 func (e *UnknownKey) Error() string {
 	s := fmt.Sprintf("%s: unknown key %q", e.Origin, e.Key)
+	if counterpart, ok := counterparts[e.Key]; ok {
+		return s + ": remove this key of Flink; " + counterpart
+	}
 	if e.Nearest != "" {
 		return s + fmt.Sprintf(": did you mean %q?", e.Nearest)
 	}

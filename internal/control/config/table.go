@@ -173,7 +173,7 @@ var options = append([]*Option{
 	{Key: CheckpointRetention, Kind: choice(RetainAlways, DeleteOnCancel, DeleteAlways, "retain="+RetainAlways, "delete-on-cancel="+DeleteOnCancel, "delete="+DeleteAlways), Default: RetainAlways,
 		Help: "What happens to checkpoints when the job ends: they are always retained, deleted if the job is cancelled, or deleted."},
 	{Key: PreferCheckpoint, Kind: boolean(), Default: "false",
-		Note: "it has no effect: recovery always uses the newest snapshot of either kind",
+		Note: "it has no effect: recovery always prefers the newest checkpoint to a later savepoint, except that of a stop",
 		Help: "Has no effect; accepted for old configurations."},
 	{Key: RestorePath, Kind: text(), DefaultText: "the job's newest snapshot, if there is one", Flag: "restore", Short: "s", Arg: "PATH", Old: []string{"execution.savepoint.path"},
 		Help: "Restore from this checkpoint or savepoint (its directory or its _metadata file). It applies once: rerunning the same command resumes from the job's newest snapshot."},

@@ -170,6 +170,8 @@ type Graph struct {
 	// Job is the job's name, under which its snapshots are stored.
 	Job   string
 	Nodes []*Node
+	// BuildWarnings is the part of Warnings that concerns calls of the build function and no node.
+	BuildWarnings []string
 	// WireCodecs holds the codecs of stream.WireCodec, each a wire.Custom.
 	WireCodecs map[reflect.Type]any
 	// RemovedSetAside is nil, or the stage.SinkFactory that commits for each stored operator of

@@ -51,7 +51,7 @@ func (g *Graph) Warnings() []string {
 		}
 	}
 	_, untimed := g.missingTimestamps()
-	return slices.Concat(out, g.eventTimeWarnings(), untimed, g.refiringWarnings(), g.operatorWarnings())
+	return slices.Concat(g.BuildWarnings, out, g.eventTimeWarnings(), untimed, g.refiringWarnings(), g.operatorWarnings())
 }
 
 // operatorWarnings returns the warnings of the factories that have the method Warnings. Many operators may store

@@ -49,14 +49,19 @@ func Measure(g *graph.Graph, m *snapshot.Metadata) Handover {
 		heldBefore = *from
 	}
 	sinks := sinksOf(g, m)
-	h := ofAllSinks(sinks, heldBefore)
+	timed := slices.ContainsFunc(g.Nodes, hasEventTime)
+	h := ofAllSinks(sinks, heldBefore, timed)
 	if h.Exact {
 		return h
 	}
-	if h.Partial = partial(sinks, heldBefore); h.Partial != nil {
+	if h.Partial = partial(sinks, heldBefore); h.Partial != nil && timed {
 		h.Message += ". " + h.Partial.sentence()
 	}
 	return h
+}
+
+func hasEventTime(n *graph.Node) bool {
+	return n.AssignsTimestamps || n.EventTime == graph.MakesWatermarks || n.EventTime == graph.UsesEventTime
 }
 
 // sinksOf describes the sinks that write results.
@@ -84,7 +89,8 @@ func sinksOf(g *graph.Graph, m *snapshot.Metadata) (sinks []sinkResults) {
 }
 
 // ofAllSinks returns the handover without Partial. heldBefore is the job's own --publish-from, or none.
-func ofAllSinks(sinks []sinkResults, heldBefore int64) Handover {
+// timed is false for a job without event time, which gets no advice about that flag.
+func ofAllSinks(sinks []sinkResults, heldBefore int64, timed bool) Handover {
 	// No sink has published a result at or after until, and no result before pending can follow.
 	until, pending := heldBefore, int64(math.MaxInt64)
 	var ahead, behind string
@@ -102,10 +108,14 @@ func ofAllSinks(sinks []sinkResults, heldBefore int64) Handover {
 		}
 	}
 	switch {
+	case until == none && !timed:
+		return Handover{Message: "the job has published no result"}
 	case until == none:
 		return Handover{Message: "the job has published no result, so a job that replaces it needs no --publish-from"}
 	case until <= pending:
 		return Handover{Exact: true, Until: until, Message: fmt.Sprintf("results are published up to %[1]s; a job that replaces this job continues with --publish-from %[1]s", Format(until))}
+	case !timed:
+		return Inexact("the job has no watermarks")
 	}
 	h := Inexact("sink %q has published a result at %s, but %s. --publish-from %s repeats no result", ahead, Format(until-1), behind, Format(until))
 	if pending != none {

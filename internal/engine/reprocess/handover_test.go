@@ -15,7 +15,7 @@ import (
 
 // chain returns a source, an operator with the given windows or none, and a sink.
 func chain(w *graph.Windows) *graph.Graph {
-	in := &graph.Node{ID: "in", Role: graph.Source}
+	in := &graph.Node{ID: "in", Role: graph.Source, EventTime: graph.MakesWatermarks}
 	op := &graph.Node{ID: "op", Role: graph.Operator, Windows: w, Inputs: []graph.Edge{{From: in}}}
 	if w != nil {
 		op.EventTime = graph.UsesEventTime
@@ -56,6 +56,19 @@ func TestMeasure(t *testing.T) {
 	} {
 		if h := Measure(chain(tc.windows), stored(t, tc.op, tc.sink)); h.Exact != (tc.want == exact) || !strings.Contains(h.Message, tc.want) {
 			t.Errorf("%s: got %+v, want %q", name, h, tc.want)
+		}
+	}
+}
+
+func TestOnlyAJobWithEventTimeHearsOfPublishFrom(t *testing.T) {
+	for _, newest := range []int64{none, 1999} {
+		sink := fmt.Sprintf(`{"published": {"newest": %d, "watermark": %d}}`, newest, int64(none))
+		for source, want := range map[graph.EventTime]bool{graph.MakesWatermarks: true, graph.HoldsForever: false} {
+			g := chain(nil)
+			g.Nodes[0].EventTime = source
+			if h := Measure(g, stored(t, ``, sink)); strings.Contains(h.Message, "--publish-from") != want {
+				t.Errorf("%s, with event time %t: got %q", sink, want, h.Message)
+			}
 		}
 	}
 }

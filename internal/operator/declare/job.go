@@ -22,6 +22,8 @@ type Job struct {
 	nodes []*graph.Node
 	calls []*Call
 	errs  []error
+	// warnings is graph.Graph.BuildWarnings.
+	warnings []string
 	// failureTags holds the side outputs that stream.FailuresTo has declared.
 	failureTags map[port]FailureTag
 	// wireCodecs is graph.Graph.WireCodecs.
@@ -31,6 +33,7 @@ type Job struct {
 // Build validates the job and returns its graph. The error joins all mistakes.
 func (j *Job) Build(name string) (*graph.Graph, error) {
 	g := &graph.Graph{Job: name, Nodes: j.nodes, WireCodecs: j.wireCodecs}
+	g.BuildWarnings = j.warnings
 	errs := slices.Clone(j.errs)
 	for _, c := range j.calls {
 		errs = append(errs, c.untaken()...)
@@ -45,6 +48,11 @@ func (j *Job) Build(name string) (*graph.Graph, error) {
 func (j *Job) Failf(site, format string, args ...any) {
 	j.refuseZero(site)
 	j.errs = append(j.errs, fmt.Errorf("%s: %w", site, fmt.Errorf(format, args...)))
+}
+
+// Warnf records a call that is legal but likely a mistake.
+func (j *Job) Warnf(site, format string, args ...any) {
+	j.warnings = append(j.warnings, site+": "+fmt.Sprintf(format, args...))
 }
 
 // refuseZero panics if j is nil. That is the job of a zero Stream, which has nowhere to record an
