@@ -279,6 +279,12 @@ step_examples() {
   "$bin/kafkaexactlyonce" graph
   "$bin/archive" run --records 1000 --out "$work/archive"
   [ "$(sort -u "$work"/archive/*.jsonl | wc -l)" -eq 1000 ] || fail "the archive does not hold 1000 different records"
+  "$bin/ownsource" run --checkpoint-dir "$work/ownsource" --crash-at 12 >"$work/lines" && fail "ownsource did not crash"
+  "$bin/ownsource" run --checkpoint-dir "$work/ownsource" >>"$work/lines"
+  [ "$(cut -d' ' -f2 "$work/lines" | sort -u | wc -l)" -eq 20 ] || fail "ownsource did not print 20 different lines"
+  "$bin/ownsink" run --out "$work/ownsink" --crash-at 600 && fail "ownsink did not crash"
+  "$bin/ownsink" run --out "$work/ownsink"
+  [ "$(sort -n "$work"/ownsink/*.txt)" = "$(seq 1000)" ] || fail "ownsink did not write each number once"
   go run ./examples/quickstart --records 300000 --seed 7
   scripts/operate.sh
 }

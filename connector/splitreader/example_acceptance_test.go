@@ -1,11 +1,11 @@
+//go:build long
+
 package splitreader_test
 
 import (
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/connectortest"
@@ -25,30 +25,4 @@ func TestExampleSource(t *testing.T) {
 		New:  func() connector.Source[string, File, []File] { return Source(paths...) },
 		Want: []string{"1", "2", "3", "4", "5", "6", "7", "8"},
 	})
-}
-
-func TestWatchReadsNewFiles(t *testing.T) {
-	dir := t.TempDir()
-	run, err := connectortest.StartSource(Watch(filepath.Join(dir, "*.txt"), time.Millisecond), 2, nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, line := range []string{"first", "second"} {
-		path := filepath.Join(dir, line)
-		if err := os.WriteFile(path, []byte(line), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Rename(path, path+".txt"); err != nil { // publish the complete file
-			t.Fatal(err)
-		}
-		if err := run.Count(t.Context(), i+1); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := run.Values(); !slices.Equal(got, []string{"first", "second"}) {
-		t.Errorf("%q", got)
-	}
-	if err := run.Close(); err != nil {
-		t.Fatal(err)
-	}
 }

@@ -137,7 +137,7 @@ func (r *fileReader) Close() error {
 	return err
 }
 
-// This source reads the lines of files.
+// This source reads the lines of files. The program examples/ownsource adds the discovery of new files.
 func ExampleNew() {
 	dir, err := os.MkdirTemp("", "example")
 	if err != nil {

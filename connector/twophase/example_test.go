@@ -117,7 +117,7 @@ func (c coordinator) RecoverAndAbort(_ context.Context, txn string) error {
 func (c coordinator) Close() error { return nil }
 
 // This sink writes each transaction to a file, and commits it with a rename. A production sink must also
-// sync the directory, so that the rename survives a power failure.
+// sync the directory, so that the rename survives a power failure; examples/ownsink does.
 func ExampleSink() {
 	dir, err := os.MkdirTemp("", "example")
 	if err != nil {

@@ -1,4 +1,5 @@
 // Package sample generates the records of the examples that read no input, and formats lists of such records.
+// It also lets an example crash.
 package sample
 
 import (

@@ -30,6 +30,8 @@ var exampleFlags = map[string]string{
 	"orderpayments": "--orders $data/orders.jsonl --payments $data/payments.jsonl",
 	"orderprices":   "",
 	"ownmeters":     "",
+	"ownsink":       "--out $dir/out",
+	"ownsource":     "--input $data",
 	"sessions":      "--input $data/clicks.jsonl",
 }
 
@@ -81,7 +83,9 @@ func exampleOutput(t *testing.T, program string, run func(t *testing.T, program 
 	output := subtaskPrefix.ReplaceAllString(run(t, program, flags), "> ")
 	files, err := filepath.Glob(filepath.Join(dir, "out", "*.jsonl"))
 	expect.NoError(t, err)
-	for _, file := range files {
+	texts, err := filepath.Glob(filepath.Join(dir, "out", "*.txt"))
+	expect.NoError(t, err)
+	for _, file := range append(files, texts...) {
 		content, err := os.ReadFile(file)
 		expect.NoError(t, err)
 		output += string(content)

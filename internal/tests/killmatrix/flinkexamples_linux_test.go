@@ -46,6 +46,8 @@ var examples = map[string]func(exampleRun) []string{
 	"orderpayments":    printing("--orders", "orders.jsonl", "--payments", "payments.jsonl"),
 	"orderprices":      printing(),
 	"ownmeters":        printing(),
+	"ownsink":          exampleRun.ownSink,
+	"ownsource":        printing("--input", "."),
 	"sessions":         printing("--input", "clicks.jsonl"),
 }
 
@@ -155,10 +157,14 @@ func (r exampleRun) runEmbedded(done func() bool, flags []string) string {
 	return stdout.String()
 }
 
-func (r exampleRun) archive() (lines []string) {
+func (r exampleRun) archive() []string { return r.writing("*.jsonl", "--records", "1000") }
+func (r exampleRun) ownSink() []string { return r.writing("*.txt") }
+
+// writing runs a bounded example with --out, and returns the lines of the files that match the pattern.
+func (r exampleRun) writing(pattern string, flags ...string) (lines []string) {
 	out := filepath.Join(r.dir, "out")
-	r.run(nil, "--records", "1000", "--out", out, "--parallelism", "2")
-	files, err := filepath.Glob(filepath.Join(out, "*.jsonl"))
+	r.run(nil, append(flags, "--out", out, "--parallelism", "2")...)
+	files, err := filepath.Glob(filepath.Join(out, pattern))
 	r.must(err)
 	for _, name := range files {
 		data, err := os.ReadFile(name)
