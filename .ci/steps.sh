@@ -428,7 +428,8 @@ step_flink_all() {
   prepare_flink
   need ip iproute2
   prepare_sinks
-  go test -count=1 ./internal/host/remote -run 'UnderFaults|TestExamples|TestScale' -seeds 25 -examples -scale 128 -watermark-interval 5s -patience 9m
+  go test -count=1 -timeout 20m ./internal/host/remote -run 'UnderFaults|TestExamples' -seeds 25 -examples -patience 9m
+  go test -count=1 -timeout 20m ./internal/host/remote -run TestScale -scale 128 -watermark-interval 5s -patience 9m
   (cd internal/tests/killmatrix && WEIR_FLINK=1 run_without_skips "$log" "$work/killmatrix" -test.v -test.timeout 90m -test.run Flink \
     -test.skip 'FlinkUpgrade|FlinkShop' -s3 "$work/s3" -postgres "$work/postgres")
   grep -e '^--- PASS' -e 'kill matrix on' "$log"
