@@ -11,6 +11,9 @@ import (
 // A local file holds the content of an item, followed by a table with the CRC32C of its first 0, 1, 2,
 // ... blocks. A block is intact if it leads from one entry to the next, and the last entry is the
 // checksum in _metadata. A read can thus verify its own bytes without a pass over the whole file.
+//
+// The item's key follows the table, because size and checksum do not identify a content. A header that ends with its
+// own CRC32C has no effect on the checksum of its file, so an empty delta and an empty base agree in both.
 const (
 	// blockSize keeps the table at 64 kB for 1 GB, while a read of a few bytes takes only about 20 µs.
 	blockSize = 64 << 10
@@ -24,7 +27,7 @@ var errDamaged = errors.New("its content has changed")
 func blocksIn(size int64) int64 { return (size + blockSize - 1) / blockSize }
 
 // localSize returns the size of the local file for content of the given size.
-func localSize(size int64) int64 { return size + (blocksIn(size)+1)*sumSize }
+func localSize(size int64) int64 { return size + (blocksIn(size)+1)*sumSize + digestLen }
 
 // blockSums computes the table for the content that is written to it.
 type blockSums struct {
@@ -48,16 +51,19 @@ func (s *blockSums) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func (s *blockSums) table() []byte { return binary.LittleEndian.AppendUint32(s.starts, s.sum) }
+// trailer returns what follows the content in the local file of an item.
+func (s *blockSums) trailer(it item) []byte {
+	return append(binary.LittleEndian.AppendUint32(s.starts, s.sum), it.key...)
+}
 
 // readVerified returns n bytes at offset off of the content of an item's local file. The range must lie
 // within the content.
 func readVerified(file io.ReaderAt, it item, off, n int64) ([]byte, error) {
-	last, err := readAt(file, localSize(it.Size)-sumSize, sumSize)
+	last, err := readAt(file, localSize(it.Size)-sumSize-digestLen, sumSize+digestLen)
 	if err != nil {
 		return nil, err
 	}
-	if binary.LittleEndian.Uint32(last) != it.CRC {
+	if binary.LittleEndian.Uint32(last) != it.CRC || string(last[sumSize:]) != it.key {
 		return nil, errDamaged
 	}
 	first, end := off/blockSize, blocksIn(off+n)

@@ -66,7 +66,7 @@ func TestDamageCostsOnlyReads(t *testing.T) {
 		"shortened":      edit(func(b []byte) []byte { return b[:len(b)-1] }),
 		"altered":        edit(func(b []byte) []byte { b[size/2]++; return b }),
 		"altered table":  edit(func(b []byte) []byte { b[size+5]++; return b }),
-		"another's file": edit(func([]byte) []byte { return localFile(make([]byte, size)) }),
+		"another's file": edit(func([]byte) []byte { return localFile(itemWith("other", nil), make([]byte, size)) }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			withFixture(t, func(f *fixture) {
@@ -247,11 +247,11 @@ func TestARepairNeitherRevivesNorOverwritesOtherFiles(t *testing.T) {
 	})
 }
 
-// The checked-in file was written by version 1, whose copy spares an upgraded job its download.
+// The checked-in file was written by version 2, whose copy spares an upgraded job its download.
 func TestTheStoredFormIsUnchanged(t *testing.T) {
 	file := snapshot.File{Name: "op-0-a1", Size: 9, CRC: 0xe3069283}
 	for key, it := range itemsOf("lineage", "job/chk-1", []snapshot.File{file}) {
-		stored, err := os.ReadFile(filepath.Join("testdata", "v1", key))
+		stored, err := os.ReadFile(filepath.Join("testdata", "v2", key))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -261,18 +261,35 @@ func TestTheStoredFormIsUnchanged(t *testing.T) {
 	}
 }
 
-func localFile(content []byte) []byte {
+func TestAnotherFileWithTheSameSizeAndChecksumIsRefused(t *testing.T) {
+	var base, delta bytes.Buffer
+	_, _, _ = snapshot.NewFileWriter(&base, snapshot.S2).Close()
+	_, _, _ = snapshot.NewDeltaWriter(&delta, snapshot.S2).Close()
+	own, other := itemWith("delta", delta.Bytes()), itemWith("base", base.Bytes())
+	if own.File != other.File || bytes.Equal(base.Bytes(), delta.Bytes()) {
+		t.Fatalf("the files do not collide: %+v and %+v", own.File, other.File)
+	}
+	if _, err := readVerified(bytes.NewReader(localFile(other, base.Bytes())), own, 0, own.Size); err == nil {
+		t.Error("the base has stood in for the delta")
+	}
+}
+
+func itemWith(name string, content []byte) item {
 	var sums blockSums
 	_, _ = sums.Write(content)
-	return slices.Concat(content, sums.table())
+	return item{File: snapshot.File{Size: sums.size, CRC: sums.sum}, key: digest(name)}
+}
+
+func localFile(it item, content []byte) []byte {
+	var sums blockSums
+	_, _ = sums.Write(content)
+	return slices.Concat(content, sums.trailer(it))
 }
 
 func FuzzReadVerified(f *testing.F) {
 	content := bytes.Repeat([]byte("0123456"), 20_000)
-	size, intact := uint32(len(content)), localFile(content)
-	var sums blockSums
-	_, _ = sums.Write(content)
-	it := item{File: snapshot.File{Size: sums.size, CRC: sums.sum}}
+	it := itemWith("file", content)
+	size, intact := uint32(len(content)), localFile(it, content)
 	f.Add(uint32(blockSize-1), uint32(2), uint32(blockSize), byte(1), uint32(0))
 	f.Add(uint32(0), size-1, uint32(0), byte(0), uint32(0))
 	f.Fuzz(func(t *testing.T, off, n, at uint32, flip byte, cut uint32) {

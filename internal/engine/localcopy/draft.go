@@ -112,7 +112,7 @@ func (d *draft) publish(it item) error {
 		return snapshot.ErrChecksum
 	}
 	d.withFile(func(f *os.File) error {
-		_, err := f.WriteAt(d.sums.table(), it.Size)
+		_, err := f.WriteAt(d.sums.trailer(it), it.Size)
 		return err
 	})
 	killpoint.Reach("copy.written")

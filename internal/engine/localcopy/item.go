@@ -10,7 +10,7 @@ import (
 
 // version is part of the identity of each file. A release with another layout of the files therefore
 // finds none of them, and deletes them as unused.
-const version = 1
+const version = 2
 
 // item is a data file of a checkpoint. A file in a pack is an item of its own.
 type item struct {
