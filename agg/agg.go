@@ -1,7 +1,7 @@
 // Package agg provides aggregators, which compute a result incrementally from the records of a
 // window or of an aggregating state.
 //
-// [Count], [Sum], [SumFloat], [Avg], [Min], [Max], [Top], [TopFunc] and [DistinctExact] are exact.
+// [Count], [Sum], [SumFloat], [Avg], [Min], [Max], [First], [Last], [Top], [TopFunc] and [DistinctExact] are exact.
 // [QuantileOf], [QuantilesOf] and [Distinct] are approximate; [Accuracy] sets their error. [Collect]
 // keeps all values, [Reduce] applies your own function, and [Fields] combines several aggregators into
 // a struct. For anything else, implement [Aggregator].

@@ -42,8 +42,9 @@ type shape struct {
 	perMilli float64
 	err      error
 	spec     windowkind.Spec
-	// zone is the time zone of days and months.
-	zone *time.Location
+	// zone is the time zone of calendar windows, and firstDay begins a week.
+	zone     *time.Location
+	firstDay time.Weekday
 }
 
 // Option configures an Assigner.
@@ -55,10 +56,10 @@ type Option func(*shape) error
 // ahead of UTC. For Tumbling, Sliding and Cumulative, the offset is fixed and does not follow
 // daylight-saving time.
 //
-// For Days and Months, d is measured on the local clock: Days(zone, Offset(6*time.Hour)) begins
+// For Days, Weeks and Months, d is measured on the local clock: Days(zone, Offset(6*time.Hour)) begins
 // each day at 06:00, in summer and in winter. If the clocks skip that time, the window begins when
 // they change. If they repeat it, the window begins at the first occurrence. The magnitude of d
-// must be less than 24 hours for Days, and less than 28 days for Months.
+// must be less than 24 hours for Days, 7 days for Weeks, and 28 days for Months.
 //
 // Offset does not apply to sessions and count windows.
 func Offset(d time.Duration) Option {

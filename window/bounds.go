@@ -58,13 +58,18 @@ func floorTo(ts, step, offset int64) int64 {
 	return ts - into
 }
 
-// calendarWindow returns the day or month that contains ts.
+// calendarWindow returns the day, week or month that contains ts.
 func (a *shape) calendarWindow(ts int64) Span {
 	// The offset shifts the reading of the local clock, and not the instant.
 	_, ahead := time.UnixMilli(ts).In(a.zone).Zone()
-	year, month, day := time.UnixMilli(ts + int64(ahead)*1000 - a.offset).UTC().Date()
+	wall := time.UnixMilli(ts + int64(ahead)*1000 - a.offset).UTC()
+	year, month, day := wall.Date()
 	months, days := 0, 1
-	if a.spec.Kind == windowkind.Months {
+	switch a.spec.Kind {
+	case windowkind.Weeks:
+		day -= int(wall.Weekday()-a.firstDay+7) % 7
+		days = 7
+	case windowkind.Months:
 		day, months, days = 1, 1, 0
 	}
 	date := time.Date(year, month, day, 0, 0, 0, 0, time.UTC)

@@ -4,10 +4,10 @@
 // comes with the [Span] of its window, or with a [Firing]. The deprecated names belong to the engine.
 //
 //   - [Tumbling], [Sliding] and [Cumulative] windows have fixed bounds, which [Offset] shifts.
-//   - [Days] and [Months] follow the calendar of a time zone.
+//   - [Days], [Weeks] and [Months] follow the calendar of a time zone.
 //   - [Session] and [SessionBy] windows end after a gap without records.
 //   - [Count] and [SlidingCount] windows end after a number of records.
-//   - The [Global] window never ends, and needs a [Trigger].
+//   - The [Global] window never ends, and needs a [Trigger], such as [BatchTrigger].
 //
 // Windows follow event time unless they have the option [ProcessingTime]. They are half-open
 // intervals of milliseconds since the epoch: a record whose timestamp equals the end of a window

@@ -38,6 +38,17 @@ func Days(zone *time.Location, opts ...Option) Assigner {
 	return newCalendar(windowkind.Days, zone, 24*time.Hour, opts)
 }
 
+// Weeks returns an assigner of the calendar weeks of a time zone. A week begins at midnight on firstDay, unless Offset
+// shifts it. The weeks of ISO 8601 begin on time.Monday.
+func Weeks(zone *time.Location, firstDay time.Weekday, opts ...Option) Assigner {
+	a := newCalendar(windowkind.Weeks, zone, 7*24*time.Hour, opts)
+	a.firstDay = firstDay
+	if a.err == nil && (firstDay < time.Sunday || firstDay > time.Saturday) {
+		a.err = fmt.Errorf("first day of the week %d: it must be one of time.Sunday (0) to time.Saturday (6)", firstDay)
+	}
+	return a
+}
+
 // Months returns an assigner of the calendar months of a time zone. A month begins at midnight on
 // its first day, unless Offset shifts it.
 func Months(zone *time.Location, opts ...Option) Assigner {

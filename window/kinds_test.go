@@ -13,6 +13,7 @@ func TestStringAndParseOfAllKinds(t *testing.T) {
 	for want, a := range map[string]window.Assigner{
 		"tumbling(1s,offset=1ms,processing-time,partial-at-end)": window.Tumbling(time.Second, window.EmitPartialAtEnd(), window.ProcessingTime(), window.Offset(ms)),
 		"cumulative(1h0m0s,1m0s,offset=-2m0s)":                   window.Cumulative(time.Hour, time.Minute, window.Offset(-2*time.Minute)),
+		"weeks(UTC,Sunday,offset=6h0m0s)":                        window.Weeks(time.UTC, time.Sunday, window.Offset(6*time.Hour)),
 		"days(UTC)":                                              window.Days(time.UTC),
 		"months(UTC,processing-time)":                            window.Months(time.UTC, window.ProcessingTime()),
 		"days(UTC,offset=6h0m0s)":                                window.Days(time.UTC, window.Offset(6*time.Hour)),
@@ -48,6 +49,8 @@ func TestInvalidArgumentsOfOtherKinds(t *testing.T) {
 		"Offset applies only":        window.Session(ms, window.Offset(ms)),
 		"and calendar windows":       window.Count(1, window.Offset(ms)),
 		"shorter than 24h":           window.Days(time.UTC, window.Offset(-24*time.Hour)),
+		"first day of the week 7":    window.Weeks(time.UTC, 7),
+		"shorter than 168h":          window.Weeks(time.UTC, time.Monday, window.Offset(7*24*time.Hour)),
 		"shorter than 672h":          window.Months(time.UTC, window.Offset(28*24*time.Hour)),
 		"not apply to count windows": window.Count(1, window.ProcessingTime()),
 		"EmitPartialAtEnd applies":   window.Tumbling(ms, window.EmitPartialAtEnd()),
@@ -90,6 +93,7 @@ func TestW24CalendarWindowsDivideTime(t *testing.T) {
 		var all []window.Assigner
 		for _, offset := range []time.Duration{0, 30 * time.Minute, -30 * time.Minute, 150 * time.Minute, 17 * time.Hour} {
 			all = append(all, window.Days(zone, window.Offset(offset)), window.Months(zone, window.Offset(offset)))
+			all = append(all, window.Weeks(zone, time.Sunday, window.Offset(offset)), window.Weeks(zone, time.Friday, window.Offset(offset)))
 		}
 		for _, a := range all {
 			date := func(ts int64) string {
@@ -134,6 +138,9 @@ func TestCalendarOffsetIsALocalTime(t *testing.T) {
 		{window.Days(zone, window.Offset(-7*time.Hour)), "10-31 17:00 -04", "11-01 17:00 -05"},
 		{window.Days(zone, window.Offset(150*time.Minute)), "03-08 03:00 -04", "03-09 02:30 -04"},
 		{window.Days(zone, window.Offset(90*time.Minute)), "11-01 01:30 -04", "11-02 01:30 -05"},
+		{window.Weeks(zone, time.Monday), "03-02 00:00 -05", "03-09 00:00 -04"},
+		{window.Weeks(zone, time.Saturday, window.Offset(-7*time.Hour)), "10-30 17:00 -04", "11-06 17:00 -05"},
+		{window.Weeks(zone, time.Sunday, window.Offset(150*time.Minute)), "03-08 03:00 -04", "03-15 02:30 -04"},
 		{window.Months(zone, window.Offset((14*24+6)*time.Hour)), "02-15 06:00 -05", "03-15 06:00 -04"},
 		{window.Months(zone, window.Offset(-7*time.Hour)), "02-28 17:00 -05", "03-31 17:00 -04"},
 	} {
@@ -147,7 +154,7 @@ func TestCalendarOffsetIsALocalTime(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{"sliding(2s,1s,offset=1ms)", "count(4,2,partial-at-end)", "global()", "session(1s,processing-time)"} {
+	for _, text := range []string{"sliding(2s,1s,offset=1ms)", "count(4,2,partial-at-end)", "global()", "weeks(UTC,Monday)", "session(1s,processing-time)"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -19,7 +19,7 @@ const (
 
 // String names the assigner and its parameters, as a snapshot stores it: "tumbling(10s)",
 // "sliding(1h0m0s,1m0s)", "tumbling(24h0m0s,offset=5h0m0s)", "cumulative(1h0m0s,1m0s)",
-// "days(Europe/Paris)", "session(10s,processing-time)", "session(per-record)", "count(4,2)",
+// "days(Europe/Paris)", "weeks(UTC,Monday)", "session(10s,processing-time)", "session(per-record)", "count(4,2)",
 // "count(3,partial-at-end)", "global()". It returns "invalid" if Err returns an error.
 func (a Assigner) String() string {
 	if a.Err() != nil {
@@ -46,6 +46,8 @@ func (a *shape) arguments() (name, args string) {
 		return "cumulative", fmt.Sprintf("%v,%v", duration(a.size), duration(a.slide))
 	case windowkind.Days:
 		return "days", a.zone.String()
+	case windowkind.Weeks:
+		return "weeks", a.zone.String() + "," + a.firstDay.String()
 	case windowkind.Months:
 		return "months", a.zone.String()
 	case windowkind.Session:
@@ -114,6 +116,13 @@ func parseKind(name string, parts []string, opts []Option) Assigner {
 		return SlidingCount(n[0], n[len(n)-1], opts...)
 	case name == "global" && len(parts) == 1 && parts[0] == "" && opts == nil:
 		return Global()
+	case name == "weeks" && len(parts) == 2:
+		zone, err := time.LoadLocation(parts[0])
+		for day := time.Sunday; err == nil && day <= time.Saturday; day++ {
+			if day.String() == parts[1] {
+				return Weeks(zone, day, opts...)
+			}
+		}
 	case name == "days" || name == "months":
 		zones := parseAll(parts, time.LoadLocation)
 		if len(zones) == 1 && name == "days" {

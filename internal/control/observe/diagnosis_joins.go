@@ -80,6 +80,8 @@ func ownSpan(join *graph.Node) time.Duration {
 		switch spec.Kind {
 		case windowkind.Days:
 			return 24*time.Hour + w.Lateness
+		case windowkind.Weeks:
+			return 7*24*time.Hour + w.Lateness
 		case windowkind.Months:
 			return 31*24*time.Hour + w.Lateness
 		}

@@ -15,6 +15,7 @@ const (
 	Session
 	Count
 	Global
+	Weeks
 )
 
 // Spec holds the parameters of an assigner that its public methods do not return.
@@ -35,6 +36,9 @@ type Spec struct {
 
 // Timed reports whether the windows are intervals of time.
 func (s Spec) Timed() bool { return s.Kind != Count && s.Kind != Global }
+
+// Calendar reports whether the windows follow the calendar of a time zone.
+func (s Spec) Calendar() bool { return s.Kind == Days || s.Kind == Weeks || s.Kind == Months }
 
 // EventTime reports whether the windows are intervals of event time.
 func (s Spec) EventTime() bool { return s.Timed() && !s.Processing }

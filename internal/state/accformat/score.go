@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"reflect"
+	"time"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
@@ -49,10 +50,47 @@ func orderedBits(f float64) uint64 {
 	return math.Float64bits(f) | sign
 }
 
-// ReadScore decodes a score whose encoding has the given ScoreName. It returns invalid bytes unchanged.
+// Earliest and Latest name the encodings of times as scores. They say which time has the highest rank.
+const (
+	Earliest = "earliest"
+	Latest   = "latest"
+)
+
+// A time takes its seconds and its nanoseconds, because nanoseconds alone hold only the years 1678 to 2262.
+const timeScoreSize = 8 + 4
+
+// timeMask returns the bits that the encoding of a time inverts.
+func timeMask(name string) uint64 {
+	if name == Earliest {
+		return math.MaxUint64
+	}
+	return 0
+}
+
+// AppendTimeScore is AppendScore for a time. name is Earliest or Latest.
+func AppendTimeScore(dst []byte, name string, t time.Time) []byte {
+	mask := timeMask(name)
+	dst = binary.BigEndian.AppendUint64(dst, uint64(t.Unix())^sign^mask)
+	return binary.BigEndian.AppendUint32(dst, uint32(t.Nanosecond())^uint32(mask))
+}
+
+func readTimeScore(name string, src []byte) any {
+	if len(src) != timeScoreSize {
+		return src
+	}
+	mask := timeMask(name)
+	seconds := binary.BigEndian.Uint64(src) ^ sign ^ mask
+	nanos := binary.BigEndian.Uint32(src[8:]) ^ uint32(mask)
+	return time.Unix(int64(seconds), int64(nanos)).UTC().Format(time.RFC3339Nano)
+}
+
+// ReadScore decodes a score whose encoding has the given name. It returns invalid bytes unchanged.
 func ReadScore(name string, src []byte) any {
 	if name == "string" {
 		return string(src)
+	}
+	if name == Earliest || name == Latest {
+		return readTimeScore(name, src)
 	}
 	if len(src) != 8 {
 		return src

@@ -5,6 +5,7 @@ import (
 	"math"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
@@ -23,6 +24,14 @@ func TestScoresKeepTheirOrder(t *testing.T) {
 				t.Errorf("%T: %v is not above the previous score", ascending, v)
 			}
 			before = score
+		}
+	}
+}
+
+func TestTimeScoreIsReadBack(t *testing.T) {
+	for _, name := range []string{Earliest, Latest} {
+		if got := ReadScore(name, AppendTimeScore(nil, name, time.Unix(-1, 5))); got != "1969-12-31T23:59:59.000000005Z" {
+			t.Errorf("%s: got %v", name, got)
 		}
 	}
 }

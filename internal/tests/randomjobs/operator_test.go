@@ -41,6 +41,7 @@ var operatorKinds = []operatorKind{
 	{"pattern", 1, 2, drawPattern},
 	{"lookup", 1, 1, drawLookup},
 	{"table", 1, 2, drawTable},
+	{"weeks, first and last, batches", 1, 3, drawWeeksOrBatches},
 }
 
 // operator is an operator with its model.

@@ -109,7 +109,7 @@ func New(c *Config, r *state.Registry, cur *entry.Cursor) (*Engine, error) {
 	if t.Flat() {
 		t.field.Format.Schema = c.Schema
 	}
-	if e.spec.Kind == windowkind.Days || e.spec.Kind == windowkind.Months {
+	if e.spec.Calendar() {
 		t.check = e.checkCalendar
 	}
 	if e.spec.Processing {

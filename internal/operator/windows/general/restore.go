@@ -109,7 +109,15 @@ func (c *Config) adjusts(stored string) bool {
 	name, parameter := cutParameter(c.Trigger.Kind())
 	storedName, _ := cutParameter(stored)
 	count, _ := strconv.Atoi(parameter)
-	return name == storedName && (c.firesEarly() || isTrigger(c.Trigger, window.CountTrigger(count)))
+	return name == storedName && (c.firesEarly() || c.makesBatches() || isTrigger(c.Trigger, window.CountTrigger(count)))
+}
+
+func (c *Config) makesBatches() bool {
+	_, parameters := cutParameter(c.Trigger.Kind())
+	first, second, _ := strings.Cut(parameters, ",")
+	size, _ := strconv.Atoi(first)
+	wait, _ := time.ParseDuration(second)
+	return isTrigger(c.Trigger, window.BatchTrigger(size, wait))
 }
 
 func (c *Config) firesEarly() bool {
