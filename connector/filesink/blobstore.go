@@ -90,6 +90,12 @@ func (s *blobStore) put(ctx context.Context, name string, data []byte) error {
 	return s.putChunks(ctx, name, [][]byte{data})
 }
 
+func (s *blobStore) putBeside(ctx context.Context, _ *fileState, name string, data []byte) error {
+	return s.put(ctx, name, data)
+}
+
+func (s *blobStore) touch(ctx context.Context, name string) error { return s.put(ctx, name, nil) }
+
 func (s *blobStore) putChunks(ctx context.Context, name string, chunks [][]byte) error {
 	return s.retry(ctx, func(b storage.Dated) error {
 		return b.Put(ctx, name, func(w io.Writer) error {

@@ -16,15 +16,26 @@ import (
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// formatVersion is the version of committables, length records and lineage notes.
+// formatVersion is the version of committables, length records and notes.
 const formatVersion = 1
 
 // verbatimVersion is the version of a file whose final name is stored without the escapes that its
 // storage would add. A file keeps its version, so that every process publishes it under one name.
 const verbatimVersion = 2
 
-// Committable describes a staged file at a barrier.
-type Committable struct{ file fileState }
+// progressVersion is the version of a committable that holds a progress instead of a file.
+const progressVersion = 3
+
+// Committable describes a staged file at a barrier or, with [SuccessMarkers], the event time of a subtask.
+type Committable struct {
+	file     fileState
+	progress progress
+}
+
+func (c Committable) isProgress() bool { return c.progress.Version != 0 }
+
+// concernsMarkers reports whether the committable is from a sink with SuccessMarkers.
+func (c Committable) concernsMarkers() bool { return c.isProgress() || c.file.Mark.isSet() }
 
 // fileState is the JSON encoding of a Committable and of a length record.
 type fileState struct {
@@ -43,10 +54,15 @@ type fileState struct {
 	Open bool `json:"open,omitempty"`
 	// DeadLetters is true if the file belongs to the destination of the dead letters.
 	DeadLetters bool `json:"dead_letters,omitempty"`
+	// Mark is set if the folder is to get a marker.
+	Mark fileMark `json:"mark,omitzero"`
 }
 
 // String describes the committable for messages.
 func (c Committable) String() string {
+	if c.isProgress() {
+		return fmt.Sprintf("event time of subtask %d for the markers %s", c.progress.Subtask, markerName)
+	}
 	kind := "file"
 	if c.file.Open {
 		kind = "open file"
@@ -63,16 +79,35 @@ func (committableCodec) Format() codec.Format {
 }
 
 func (committableCodec) Append(dst []byte, c Committable) ([]byte, error) {
-	data, err := json.Marshal(c.file)
+	var content any = c.file
+	if c.isProgress() {
+		content = c.progress
+	}
+	data, err := json.Marshal(content)
 	return append(dst, data...), err
 }
 
 func (committableCodec) Decode(src []byte) (Committable, error) {
-	f, err := parseFileState(src)
+	c, err := parseCommittable(src)
 	if err != nil {
 		return Committable{}, fmt.Errorf("decode the committable of a file sink: %w", err)
 	}
-	return Committable{f}, nil
+	return c, nil
+}
+
+func parseCommittable(data []byte) (c Committable, err error) {
+	var head struct{ Version int }
+	if err := newer.Unmarshal(data, progressVersion, &head); err != nil {
+		return c, err
+	}
+	if head.Version != progressVersion {
+		c.file, err = parseFileState(data)
+		return c, err
+	}
+	if err := json.Unmarshal(data, &c.progress); err != nil {
+		return c, err
+	}
+	return c, c.progress.validate()
 }
 
 func parseFileState(data []byte) (f fileState, err error) {
@@ -95,6 +130,7 @@ const (
 	pieceSuffix    = ".weir-piece"
 	lengthSuffix   = ".weir-length"
 	finishedSuffix = ".weir-finished"
+	folderSuffix   = ".weir-folder"
 	tempSuffix     = ".weir-temp"
 )
 

@@ -42,14 +42,15 @@ func TestOnlyFilesWithEscapedNamesNeedVersion2(t *testing.T) {
 }
 
 func TestLaterVersionIsRefused(t *testing.T) {
-	_, err := committableCodec{}.Decode([]byte(`{"version":3}`))
-	expect.Newer(t, err, "version 3")
+	_, err := committableCodec{}.Decode([]byte(`{"version":4}`))
+	expect.Newer(t, err, "version 4")
 	_, err = parseLineageNote([]byte(`{"version":2}`))
 	expect.Newer(t, err, "version 2")
 }
 
 func FuzzCommittable(f *testing.F) {
 	f.Add(must(os.ReadFile("testdata/v1/committable.json")))
+	f.Add([]byte(`{"version":3,"subtask":1,"parallelism":2,"watermark":5,"idle":true}`))
 	f.Add([]byte(`{"version":1,"lineage":"..","id":"1-0-0-a","folder":"../x","extension":".a","length":1}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		c, err := committableCodec{}.Decode(data)

@@ -31,7 +31,10 @@ type committer struct {
 	// endCleanup is nil until a removal of stale uploads has begun.
 	endCleanup func()
 	tiny       tinyFiles
-	// mu guards inherited and the calls of ctx.Count while several files are being committed.
+	// unmarked holds the folders that await their marker. It is nil until the stored notes have been read.
+	unmarked map[string]folderNote
+	progress barrierProgress
+	// mu guards inherited, the calls of ctx.Count and collected results while several files are being committed.
 	mu sync.Mutex
 }
 
@@ -48,12 +51,20 @@ func newCommitter(ctx connector.CommitterContext, c *config) (connector.Committe
 
 // Commit implements connector.Committer.
 func (c *committer) Commit(ctx context.Context, committables []Committable) error {
+	files := slices.DeleteFunc(slices.Clone(committables), Committable.isProgress)
 	// Further checkpoints would wait only for many files, or for the earlier parts of an open file.
-	hasOpenFile := slices.ContainsFunc(committables, func(c Committable) bool { return c.file.Open })
-	if len(committables) < concurrentFiles && !hasOpenFile {
+	hasOpenFile := slices.ContainsFunc(files, func(c Committable) bool { return c.file.Open })
+	if len(files) < concurrentFiles && !hasOpenFile {
 		jobcontext.DeclareSharedCommit(ctx)
 	}
-	c.tiny.observe(ctx, committables, time.Now())
+	c.tiny.observe(ctx, files, time.Now())
+	if slices.ContainsFunc(committables, Committable.concernsMarkers) {
+		return c.commitAndMark(ctx, committables)
+	}
+	return c.commitFiles(ctx, committables)
+}
+
+func (c *committer) commitFiles(ctx context.Context, committables []Committable) error {
 	return c.forEach(ctx, committables, func(ctx context.Context, in store, f *fileState) error {
 		killpoint.Reach("commit.send")
 		commit := c.commitClosed
@@ -77,12 +88,15 @@ func (c *committer) Inspect(ctx context.Context, committables []Committable) err
 	})
 }
 
-// forEach calls fn for each committable: in order for one file, and concurrently for different
+// forEach calls fn for each committable of a file: in order for one file, and concurrently for different
 // files. It continues after errors that are the final outcome of one committable.
 func (c *committer) forEach(ctx context.Context, committables []Committable, fn func(context.Context, store, *fileState) error) error {
 	var ids []string
 	byID := map[string][]int{}
 	for i, committable := range committables {
+		if committable.isProgress() {
+			continue
+		}
 		f := committable.file
 		if f.DeadLetters && c.deadLetterStore == nil {
 			return connector.Fatal(fmt.Errorf("the snapshot holds the %s, but the sink has no destination for dead letters; "+

@@ -109,6 +109,11 @@ type store interface {
 	size(ctx context.Context, name string) (int64, error)
 	// put stores a small file atomically and durably. An existing file has the same content.
 	put(ctx context.Context, name string, data []byte) error
+	// putBeside is put for a name outside the staging directories. A sweep deletes what a crash leaves of the call,
+	// like the staged data of f. An existing file may be kept.
+	putBeside(ctx context.Context, f *fileState, name string, data []byte) error
+	// touch durably creates an empty file, which may exist.
+	touch(ctx context.Context, name string) error
 	// get returns the content of a small file, or errMissing.
 	get(ctx context.Context, name string) ([]byte, error)
 	// list returns the names of the files below a staging directory, relative to that directory.

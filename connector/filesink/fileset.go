@@ -41,6 +41,8 @@ type fileSet struct {
 	// runFolder is the folder of the run of records that Write is collecting.
 	runFolder   []byte
 	warnedLimit bool
+	// untimedBarriers counts the barriers that had files but no watermark.
+	untimedBarriers int
 }
 
 func newFileSet(ctx connector.SinkContext, c *config) (*fileSet, error) {
@@ -169,7 +171,7 @@ func (s *fileSet) sync(sealed []*openFile) error {
 	}
 	for _, f := range s.ended {
 		err = errors.Join(err, f.data.close())
-		s.closed = append(s.closed, Committable{f.state})
+		s.closed = append(s.closed, Committable{file: f.state})
 	}
 	s.ended = nil
 	return err
@@ -203,7 +205,7 @@ func (s *fileSet) Finish(context.Context) error { return s.flush(0) }
 // Flush implements connector.Writer.
 func (s *fileSet) Flush(context.Context) error { return s.flush(s.config.rollAge) }
 
-// flush closes the files that have reached an age, and syncs the other files.
+// flush closes the files that have reached an age or whose folder may be complete, and syncs the other files.
 func (s *fileSet) flush(age time.Duration) error {
 	if len(s.files)+len(s.ended) == 0 {
 		return nil
@@ -211,7 +213,7 @@ func (s *fileSet) flush(age time.Duration) error {
 	killpoint.Reach("precommit.flush")
 	for _, f := range slices.Clone(s.files) {
 		var err error
-		if f == s.deadLetters || f.records == 0 || time.Since(f.opened) >= age {
+		if f == s.deadLetters || f.records == 0 || time.Since(f.opened) >= age || s.mayBeComplete(f) {
 			err = s.end(f)
 		} else {
 			err = f.seal(f.encoder.Flush)
@@ -229,7 +231,7 @@ func (s *fileSet) flush(age time.Duration) error {
 
 // PreCommit implements connector.Writer. An open file that has not grown needs no committable,
 // because its previous committable records the same length.
-func (s *fileSet) PreCommit(int64) ([]Committable, error) {
+func (s *fileSet) PreCommit(checkpoint int64) ([]Committable, error) {
 	if err := s.sync(nil); err != nil {
 		return nil, err
 	}
@@ -239,12 +241,15 @@ func (s *fileSet) PreCommit(int64) ([]Committable, error) {
 		if f.state.Length > f.state.Previous {
 			state := f.state
 			state.Open = true
-			committables = append(committables, Committable{state})
+			committables = append(committables, Committable{file: state})
 			f.state.Previous = f.state.Length
 		}
 	}
 	if len(committables) > 0 {
 		killpoint.Reach("precommit.done")
+	}
+	if s.config.marks {
+		committables = s.appendProgress(committables, checkpoint)
 	}
 	return committables, nil
 }
@@ -260,7 +265,7 @@ func (s *fileSet) Close() error {
 	var errs []error
 	for _, f := range slices.Concat(s.ended, s.files) {
 		errs = append(errs, f.data.close())
-		s.closed = append(s.closed, Committable{f.state})
+		s.closed = append(s.closed, Committable{file: f.state})
 	}
 	err := concurrent.Each(ctx, concurrentFiles, s.closed, func(ctx context.Context, c Committable) error {
 		switch {

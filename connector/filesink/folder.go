@@ -3,6 +3,7 @@ package filesink
 import (
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"strings"
 	"time"
@@ -64,6 +65,31 @@ func unitOfLayout(layout string) int64 {
 		}
 	}
 	return 1
+}
+
+// maxUnits is the most units that a folder can span: the days of a leap year.
+const maxUnits = 366
+
+// lastOfFolder returns the last millisecond that has the folder of an event time. unit is that of unitOfLayout.
+func lastOfFolder(layout string, unit, eventTime int64) int64 {
+	if eventTime > math.MaxInt64-(maxUnits+1)*unit {
+		return math.MaxInt64
+	}
+	name := func(at int64) string { return time.UnixMilli(at).UTC().Format(layout) }
+	own := name(eventTime)
+	end := eventTime + (unit - (eventTime%unit+unit)%unit)
+	for n := 1; n < maxUnits && name(end) == own; n++ {
+		end += unit
+	}
+	return end - 1
+}
+
+// namesOnePeriod reports whether each folder of a layout stands for one period. "2006-01" does, whereas the folders of
+// "15" return every day. Parsing sets an omitted element to its lowest value, which no element of the example has.
+func namesOnePeriod(layout string) bool {
+	example := time.Date(2031, time.November, 23, 21, 47, 38, 765e6, time.UTC)
+	start, err := time.Parse(layout, example.Format(layout))
+	return err == nil && lastOfFolder(layout, unitOfLayout(layout), start.UnixMilli()) >= example.UnixMilli()
 }
 
 // folderNamer builds the folders of records without allocating.

@@ -163,6 +163,39 @@ func (s *localStore) put(_ context.Context, name string, data []byte) error {
 	return s.explain(err)
 }
 
+func (s *localStore) putBeside(_ context.Context, f *fileState, name string, data []byte) error {
+	tempPrefix := s.path(f.stagedName(""))
+	if err := os.MkdirAll(filepath.Dir(tempPrefix), 0o777); err != nil {
+		return s.explain(err)
+	}
+	return s.ensure(name, func(final string) error {
+		return s.writeNew(tempPrefix, final, bytes.NewReader(data), int64(len(data)))
+	})
+}
+
+func (s *localStore) touch(_ context.Context, name string) error {
+	return s.ensure(name, func(final string) error {
+		file, err := os.OpenFile(final, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+		if err != nil {
+			return err
+		}
+		return errors.Join(file.Sync(), file.Close())
+	})
+}
+
+// ensure makes a file and its directories durable. create receives the file's path, and may return fs.ErrExist.
+func (s *localStore) ensure(name string, create func(final string) error) error {
+	final := s.path(name)
+	err := os.MkdirAll(filepath.Dir(final), 0o777)
+	if err == nil {
+		err = create(final)
+	}
+	if err == nil || errors.Is(err, fs.ErrExist) {
+		err = s.syncToRoot(filepath.Dir(final))
+	}
+	return s.explain(err)
+}
+
 func (s *localStore) get(_ context.Context, name string) ([]byte, error) {
 	data, err := os.ReadFile(s.path(name))
 	return data, s.explain(err)

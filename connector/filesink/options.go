@@ -23,6 +23,8 @@ type config struct {
 	// the same folder.
 	layout     string
 	layoutUnit int64
+	// marks is true with SuccessMarkers.
+	marks bool
 	// adopted holds the arguments of Adopt.
 	adopted []string
 	// lastCleanup is the time of the last search for stale uploads. All attempts share it.
@@ -40,6 +42,12 @@ func newConfig(to Destination, opts []Option) config {
 	}
 	if err := to.validate(); err != nil {
 		c.invalid("%w", err)
+	}
+	if c.marks && c.layout == "" {
+		c.invalid("SuccessMarkers needs folders that end; add filesink.FolderByTime")
+	} else if c.marks && !namesOnePeriod(c.layout) {
+		c.invalid("SuccessMarkers needs folders that end, but those of the layout %q recur; "+
+			"give FolderByTime all elements from the year on, as in \"2006-01-02/15\"", c.layout)
 	}
 	return c
 }
@@ -109,6 +117,19 @@ func FolderByTime(layout string) Option {
 		}
 	}
 }
+
+// SuccessMarkers writes the empty file _SUCCESS to each folder of [FolderByTime] once the watermark has passed the
+// folder's end in all subtasks that are not idle, and the folder's files are committed. The end of the input and a drain
+// complete all folders; a stop does not. A period without records has no folder and no marker.
+//
+// A record that arrives later is still written. The job logs a warning, and counts the record in recordsAfterMarker.
+// Regardless of [RollAge], a checkpoint closes the files of complete folders, and those of an idle subtask.
+//
+// The layout must have all elements from the year on, so that no folder recurs. A marker covers only the files of this
+// sink. The sink remembers unmarked folders in the destination, under the job's name and the sink's id, so two jobs
+// that share a destination must differ in one of these. A job that gains the option, or another name, marks the folders
+// to which it writes from then on.
+func SuccessMarkers() Option { return func(c *config) { c.marks = true } }
 
 // DeadLetters writes bad records to another destination instead of failing the job. Each bad record
 // becomes a JSON line with the members reason, key, event_time and record. These files are closed

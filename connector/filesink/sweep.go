@@ -210,7 +210,7 @@ func (c *committer) finish(ctx context.Context, in store, record string) (found 
 		err = errors.New("its content does not match its name")
 	}
 	if err == nil {
-		if _, err = c.publish(ctx, in, &f); err == nil {
+		if err = c.publishLeftOpen(ctx, in, &f); err == nil {
 			c.ctx.Logger().Info("finished a file that an earlier attempt left open", "file", in.String()+"/"+f.finalName(), "bytes", f.Length)
 			return true, nil
 		}

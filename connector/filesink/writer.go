@@ -68,7 +68,7 @@ func (w *writer[T]) writeRun(folder []byte, records []T, times []int64) error {
 				return w.reject(records, times, bad)
 			}
 			var err error
-			if f, err = w.openIn(string(folder)); err != nil {
+			if f, err = w.openIn(string(folder), times[0]); err != nil {
 				return err
 			}
 		}
@@ -76,6 +76,9 @@ func (w *writer[T]) writeRun(folder []byte, records []T, times []int64) error {
 		n, bad := f.encoder.(Encoder[T]).Encode(group)
 		if err := f.encoded(n, len(group), bad); err != nil {
 			return err
+		}
+		if w.config.marks {
+			f.state.Mark.Records += int64(n)
 		}
 		if bad != nil {
 			if err := w.reject(records[n:n+1], times[n:], bad); err != nil {
@@ -91,11 +94,14 @@ func (w *writer[T]) writeRun(folder []byte, records []T, times []int64) error {
 	return nil
 }
 
-// openIn opens a file and its encoder.
-func (w *writer[T]) openIn(folder string) (*openFile, error) {
+// openIn opens a file and its encoder for a record with an event time.
+func (w *writer[T]) openIn(folder string, eventTime int64) (*openFile, error) {
 	f, err := w.openRecordFile(folder)
 	if err != nil {
 		return nil, err
+	}
+	if w.config.marks {
+		f.state.Mark.Due = lastOfFolder(w.config.layout, w.config.layoutUnit, eventTime)
 	}
 	if f.encoder, err = w.sink.format.NewEncoder(f); err != nil {
 		return nil, fmt.Errorf("begin the file %s: %w", f.state.finalName(), err)

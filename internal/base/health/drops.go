@@ -20,6 +20,8 @@ const (
 	Skipped DropKind = "skipped"
 	// Reopening records are not dropped, but reach a window whose earlier records were.
 	Reopening DropKind = "reopening"
+	// AfterMarker records are not dropped, but written to a folder that readers may have taken for complete.
+	AfterMarker DropKind = "after-marker"
 )
 
 // The time between two warnings about one operator doubles from the minimum to
@@ -116,6 +118,8 @@ func (d *Drops) warn(force bool) {
 		d.monitor.log.Warn("late records were dropped", attrs...)
 	case Reopening:
 		d.monitor.log.Warn("records reopened closed windows, whose new results can lack the earlier records", attrs...)
+	case AfterMarker:
+		d.monitor.log.Warn("records were written to folders that are already marked with _SUCCESS", attrs...)
 	case Skipped:
 		d.monitor.log.Warn("records were skipped", attrs...)
 	}

@@ -38,6 +38,7 @@ var plainLabels = []string{
 	"mark.begin", "mark.end",
 	// The steps of a commit that only one kind of sink has.
 	"writeahead.recorded", "kafkalog.fenced", "kafkalog.produced", "jetstream.staged", "jetstream.committed", "filesink.recorded", "filesink.placed",
+	"filesink.complete", "filesink.marked",
 	// The end of the job.
 	"job.ended",
 }

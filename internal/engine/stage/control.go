@@ -23,6 +23,9 @@ func (t *Task) barrier(b *Barrier) error {
 		return err
 	}
 	err := t.each(func(op Operator) error {
+		if aware, ok := op.(IdleAware); ok {
+			aware.SetIdle(t.idle && !t.advancing) // Due timers can still emit results.
+		}
 		if err := op.PrepareSnapshot(b); err != nil {
 			return err
 		}

@@ -63,6 +63,12 @@ type Interruptible interface {
 	Overdue() (wm int64, overdue bool)
 }
 
+// IdleAware is an operator whose snapshot depends on whether its task is idle.
+type IdleAware interface {
+	// SetIdle is called before each PrepareSnapshot.
+	SetIdle(idle bool)
+}
+
 // PanicContext is an operator that reports what it is running, so that a message can name the
 // operator and the key. Its methods are called on the stage's goroutine, also after a panic.
 type PanicContext interface {

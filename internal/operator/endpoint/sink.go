@@ -2,10 +2,12 @@ package endpoint
 
 import (
 	"log/slog"
+	"math"
 	"time"
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/engine/stage"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/operator"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/storage"
@@ -20,6 +22,8 @@ type sinkOp struct {
 	cost   stage.CallCost
 	host   connectorContext
 	times  sinkTimes
+	// eventTime is what the writer can read. It omits the restored watermark, which the sources may have discarded.
+	eventTime jobcontext.SinkTime
 
 	// flushDelay is the delay of a connector.TimedFlusher in milliseconds, or 0. If flushDue is
 	// true, the writer holds records and is flushed at the processing time flushAt.
@@ -33,6 +37,8 @@ func (o *sinkOp) Open(c *stage.Context) error {
 	}
 	o.EnterUserCode()
 	o.host, o.times = newConnectorContext(c), newSinkTimes(c)
+	o.eventTime.Watermark = math.MinInt64
+	o.host.ctx = jobcontext.WithSinkTime(o.host.ctx, &o.eventTime)
 	w, err := o.sink.newWriter(sinkContext{o.host})
 	if err != nil {
 		return o.Fail(err)
@@ -73,8 +79,14 @@ func (o *sinkOp) receive(b *stage.Rows) error {
 
 func (o *sinkOp) Advance(wm int64, _ int) (bool, error) {
 	o.times.Watermark = max(o.times.Watermark, wm)
+	if wm < math.MaxInt64 {
+		o.eventTime.Watermark = max(o.eventTime.Watermark, wm)
+	}
 	return false, nil
 }
+
+// SetIdle implements stage.IdleAware.
+func (o *sinkOp) SetIdle(idle bool) { o.eventTime.Idle = idle || o.times.Watermark == math.MaxInt64 }
 
 func (o *sinkOp) NextProcessingTime() (int64, bool) { return o.flushAt, o.flushDue }
 
@@ -133,7 +145,10 @@ func (o *sinkOp) Committed(id int64) error {
 	return o.RunUserCode(func() error { return o.writer.Committed(id) })
 }
 
-func (o *sinkOp) EndInput() error { return o.flushWriter(true) }
+func (o *sinkOp) EndInput() error {
+	o.eventTime.Ended = true
+	return o.flushWriter(true)
+}
 
 func (o *sinkOp) Close() error {
 	if o.writer == nil {

@@ -207,6 +207,9 @@ func (c *campaign) finish(n int) {
 // faults compares the output with the input.
 func (c *campaign) faults() []fault {
 	c.Helper()
+	if files, ok := c.output.(fileOutput); ok {
+		files.wantAllMarked()
+	}
 	numbers, totals := c.output.read()
 	faults := append(checkNumbered(c.readings, numbers), checkTotals(c.readings, totals)...)
 	if c.shared && *sinkName == postgresUpsert && !*pooled {

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -24,11 +25,13 @@ type fileOutput struct {
 	url string
 	// seen holds the content of each visible file when it was first observed, by path.
 	seen map[string][]byte
+	// marked holds the number of files in each folder that was observed with a marker.
+	marked map[string]int
 }
 
 func newLocalFileOutput(c *campaign) output {
 	dir := filepath.Join(c.dir, "out")
-	return fileOutput{c, dir, filepath.Join(dir, "%s"), map[string][]byte{}}
+	return fileOutput{c, dir, filepath.Join(dir, "%s"), map[string][]byte{}, map[string]int{}}
 }
 
 func newS3FileOutput(c *campaign) output {
@@ -46,7 +49,7 @@ func newS3FileOutput(c *campaign) output {
 	c.Setenv("AWS_ACCESS_KEY_ID", "test")
 	c.Setenv("AWS_SECRET_ACCESS_KEY", "testsecret")
 	url := "s3://" + bucket + "/%s?endpoint=http://127.0.0.1:" + strings.TrimSpace(string(port))
-	return fileOutput{c, dir, url, map[string][]byte{}}
+	return fileOutput{c, dir, url, map[string][]byte{}, map[string]int{}}
 }
 
 func (o fileOutput) target() string { return o.url }
@@ -86,6 +89,7 @@ func (o fileOutput) content(path string) []byte {
 func (o fileOutput) observe() {
 	o.Helper()
 	for _, sink := range []string{"numbered", "totals"} {
+		o.observeMarkers(sink)
 		visible, _ := o.list(sink)
 		for _, path := range visible {
 			if _, ok := o.seen[path]; !ok {
@@ -108,6 +112,7 @@ func (o fileOutput) read() ([]numbered, []total) {
 func readLines[T any](o fileOutput, sink string) (records []T) {
 	o.Helper()
 	visible, hidden := o.list(sink)
+	hidden = slices.DeleteFunc(hidden, func(path string) bool { return isMarker(path) || isFolderNote(path) })
 	if len(hidden) > 0 {
 		o.Errorf("uncommitted files are left: %v", hidden)
 	}

@@ -32,10 +32,12 @@ func (j *job) addSinks(ns stream.Stream[numbered], ts stream.Stream[total]) {
 		stream.To(ns, "numbered", jetstream.Sink(outStream, "out.numbered", codec.JSON[numbered](), opts...))
 		stream.To(ts, "totals", jetstream.Sink(outStream, "out.totals", codec.JSON[total](), opts...))
 	case localFiles, s3Files:
-		// The files of one sink stay open across checkpoints, and the other sink has several folders.
+		// The files of one sink stay open across checkpoints, and the other sink completes a folder with each window.
 		stream.To(ns, "numbered", filesink.New(j.directory("numbered"), filesink.JSONLines[numbered](),
-			filesink.RollAge(350*time.Millisecond), filesink.RollSize(8<<10)))
-		stream.To(ts, "totals", filesink.New(j.directory("totals"), filesink.JSONLines[total](), filesink.FolderByTime("15-04")))
+			filesink.RollAge(350*time.Millisecond), filesink.RollSize(8<<10),
+			filesink.FolderByTime("20060102-1504"), filesink.SuccessMarkers()))
+		stream.To(ts, "totals", filesink.New(j.directory("totals"), filesink.JSONLines[total](),
+			filesink.FolderByTime("20060102-150405"), filesink.SuccessMarkers()))
 	default:
 		rows := stream.Map(ns, func(n numbered) numberedRow {
 			return numberedRow{n.Reading.Index, n.Reading.Key, n.Reading.Value, n.Reading.At, n.Number}

@@ -149,6 +149,7 @@ func pauses() []killCase {
 		"commit.begin": {2}, "commit.send": {2}, "commit.sent": {2}, "commit.end": {2}, "writeahead.recorded": {2},
 		"kafkalog.fenced": {1}, "kafkalog.produced": {1, 3}, "jetstream.staged": {1, 3}, "jetstream.committed": {2},
 		"filesink.recorded": {2}, "filesink.placed": {2}, "delete.begin": {2}, "delete.half": {1},
+		"filesink.complete": {1}, "filesink.marked": {1},
 	} {
 		for _, n := range counts {
 			all = append(all, killCase{label: label, count: n})
