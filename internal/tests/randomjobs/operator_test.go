@@ -13,20 +13,21 @@ import (
 type operatorKind struct {
 	name   string
 	inputs int
-	// weight is the relative frequency. It is higher for the operators that depend on event time.
+	// weight is the relative frequency. It is higher for windows and interval joins. With a weight of 1, a thousand
+	// seeds miss some pairs of kinds.
 	weight int
 	draw   func(*rand.Rand) operator
 }
 
 var operatorKinds = []operatorKind{
-	{"stateless", 1, 1, drawStateless},
-	{"route", 1, 1, drawRoute},
+	{"stateless", 1, 2, drawStateless},
+	{"route", 1, 2, drawRoute},
 	{"union", 2, 2, drawUnion},
 	{"async", 1, 2, drawAsync},
-	{"dedupe", 1, 1, drawDedupe},
+	{"dedupe", 1, 2, drawDedupe},
 	{"dedupe in event time", 1, 2, drawEventTimeDedupe},
-	{"running", 1, 1, drawRunning},
-	{"top", 1, 1, drawTop},
+	{"running", 1, 2, drawRunning},
+	{"top", 1, 2, drawTop},
 	{"process", 1, 2, drawProcess},
 	{"co-process", 2, 2, drawCoProcess},
 	{"assign event time", 1, 2, drawAssign},
@@ -34,14 +35,14 @@ var operatorKinds = []operatorKind{
 	{"window results", 1, 3, drawWindowResults},
 	{"windows of windows", 1, 2, drawWindowsOfWindows},
 	{"co-group", 2, 2, drawCoGroup},
-	{"window join", 2, 1, drawWindowJoin},
+	{"window join", 2, 2, drawWindowJoin},
 	{"interval join", 2, 3, func(r *rand.Rand) operator { return drawIntervalJoin(r, false) }},
 	{"KeepFirstTime join", 2, 4, func(r *rand.Rand) operator { return drawIntervalJoin(r, true) }},
 	{"temporal join", 2, 2, drawTemporalJoin},
 	{"pattern", 1, 2, drawPattern},
-	{"lookup", 1, 1, drawLookup},
+	{"lookup", 1, 2, drawLookup},
 	{"table", 1, 2, drawTable},
-	{"weeks, first and last, batches", 1, 3, drawWeeksOrBatches},
+	{"weeks, first and last, batches", 1, 4, drawWeeksOrBatches},
 }
 
 // operator is an operator with its model.
