@@ -131,10 +131,14 @@ type Windows struct {
 	Lateness time.Duration
 	// Triggered is true if the windows may fire before their end.
 	Triggered bool
-	// Refires is true if a window is known to emit results that replace its earlier ones, without retracting those.
+	// Refires is true if a window is known to emit results that replace its earlier ones.
 	Refires bool
-	// KeepsLatest is true if a record replaces an earlier one; see stream.LatestBy.
-	KeepsLatest bool
+	// Retracts is true with stream.Retract.
+	Retracts bool
+	// KeepsLatest is true if a record replaces an earlier one; see stream.LatestBy. With Deletes it can also remove it.
+	KeepsLatest, Deletes bool
+	// LateTags names the side output for the late records of each input, or is "".
+	LateTags [2]string
 }
 
 // Calls is what a restore needs to distribute the stored records of an asynchronous operator.

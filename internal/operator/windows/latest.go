@@ -73,6 +73,7 @@ func (s *spec) takeLatest() {
 	c.CheckStorable(0, l.records)
 	c.Describe("keeps latest", true)
 	c.Windows.KeepsLatest = true
+	c.Windows.Deletes = l.isDeletion != nil
 	s.latest = &l
 }
 

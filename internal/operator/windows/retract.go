@@ -61,7 +61,7 @@ func (s *spec) takeRetraction(out *erased.Type) {
 	}
 	if c.Valid() {
 		c.Describe("retracts", true)
-		c.Windows.Refires = false
+		c.Windows.Retracts = true
 		s.retraction = &r
 	}
 }

@@ -105,6 +105,9 @@ func (s *spec) add(out *erased.Type, newOperator func() operator.Stateful) decla
 	} else { // The function can emit to any further tag.
 		s.lateTags[0] = c.DeclareSide("LateTo", "records", c.In[0].Records.Reflect)
 	}
+	if c.Valid() {
+		c.Windows.LateTags = s.lateTags
+	}
 	if c.Valid() && s.lateTags != [2]string{} && !s.Windows.Spec().EventTime() {
 		c.Failf("a side output for late records needs event-time windows; no record is late for %v", s.Windows)
 	}

@@ -81,10 +81,12 @@ func TestAggregateOfRepeatedResultsIsReported(t *testing.T) {
 		{sumOfCounts(tumbling), none, ""},
 		{sumOfCounts(tumbling, late), none, `pass stream.LatestBy to "sum"`},
 		{sumOfCounts(tumbling, everySecond), none, `counts every result of "sum-parts"`},
-		{sumOfCounts(tumbling, late), latestByKey, ""},
+		{sumOfCounts(tumbling, everySecond), latestByKey, ""},
+		{sumOfCounts(tumbling, late), latestByKey, "stream.AllowedLateness with at least 1ms"},
 		{sumOfCounts(tumbling, late, stream.Trigger(window.Purging(window.CountTrigger(1)))), none, ""},
 		{sumOfCounts(session, late), latestByKey, `pass stream.Retract to "sum-parts"`},
-		{sumOfCounts(session, late, retractPart), latestByKey, ""},
+		{sumOfCounts(session, late, retractPart), late, ""},
+		{sumOfCounts(session, everySecond, retractPart), latestByKey, "pass it stream.DeleteWhen"},
 		{sumOfCounts(window.Global(), everySecond), none, "window.Purging"},
 	} {
 		got, err := warningsOf(func(in stream.Stream[rec]) stream.Stream[string] { return c.op(in, "sum", tumbling, c.opt) })
