@@ -164,6 +164,7 @@ CONF
       ;;
   esac
   [ -n "${FLINK_BENCHMARK:-}" ] || jvm+=(-XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote)
+  jvm+=(-Dpekko.remote.classic.startup-timeout=120s) # A busy machine exceeds the default of 10 s.
   # shellcheck disable=SC2207 # a list of words
   local command=(java "${jvm[@]}" $(opens) "-Djava.io.tmpdir=$own/tmp" "-Dlog.file=$own/log"
     "-Dlog4j.configurationFile=file:$own/log4j-console.properties" -cp "$home/lib/*" "${main[@]}")
