@@ -58,3 +58,17 @@ jobs:
         run: |
           read -ra names <<< "$CI_STEPS"
           .ci/run "${names[@]}"
+
+  # This job needs Go's vulnerability database, so it is no step of .ci/run. A new advisory can fail it without a change.
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    container: golang:1.26-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Trust the checkout
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Look for known vulnerabilities
+        run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
