@@ -50,7 +50,7 @@ func LatestBy[In any, ID comparable](id func(In) ID) Option {
 // Retract makes event-time windows take back the results that they replace. Before a window fires again, the operator
 // emits retraction(r) for each record r that the previous firing has emitted to the main output, with the event time
 // of r. A session retracts the results of all sessions that it contains. If it has grown and does not fire in time,
-// the retraction comes alone, so that it is never too late for a window with the same AllowedLateness.
+// the retraction comes alone, in time for a window with the same AllowedLateness, unless EmitAt has dated r back.
 //
 // retraction can negate a value that is summed later, or set a flag for LatestBy with DeleteWhen, or for a sink. It
 // must be safe for concurrent use.
