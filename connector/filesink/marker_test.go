@@ -51,7 +51,7 @@ func startMarking(out output, lineage string, number int64) *markingAttempt {
 	for _, i := range []int{1, 0} {
 		ctx := contextOf(out.t, lineage, number)
 		ctx.JobName, ctx.SubtaskIndex, ctx.SubtaskCount = "job", i, 2
-		ctx.Ctx = jobcontext.WithSinkTime(ctx.Ctx, &m.times[i])
+		ctx.Ctx = jobcontext.WithSinkTime(ctx.Ctx, &m.times[i]) //nolint:fatcontext // Each writer has its own ctx.
 		m.attempt = startIn(out.t, sink, ctx)
 		m.writers[i] = m.writer
 	}

@@ -38,7 +38,7 @@ func (o *sinkOp) Open(c *stage.Context) error {
 	o.EnterUserCode()
 	o.host, o.times = newConnectorContext(c), newSinkTimes(c)
 	o.eventTime.Watermark = math.MinInt64
-	o.host.ctx = jobcontext.WithSinkTime(o.host.ctx, &o.eventTime)
+	o.host.ctx = jobcontext.WithSinkTime(o.host.ctx, &o.eventTime) //nolint:fatcontext // Open runs once.
 	w, err := o.sink.newWriter(sinkContext{o.host})
 	if err != nil {
 		return o.Fail(err)

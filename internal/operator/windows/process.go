@@ -58,7 +58,7 @@ func Process[K comparable, Out, In, Acc, Result any](c *declare.Call, w window.A
 // function's argument from it. Err keeps every operator from using them.
 type AllRecords[In any] struct{}
 
-func (AllRecords[In]) process(c *declare.Call, w window.Assigner, out *erased.Type,
+func (AllRecords[In]) process(c *declare.Call, w window.Assigner, out *erased.Type, //nolint:unused // See Process.
 	construct Constructor[iter.Seq[In]]) declare.Stream {
 	c.Kind = "apply" // The kind tells the readers of a snapshot what the states mean.
 	s := newSpec(c, w)
@@ -71,7 +71,7 @@ func (AllRecords[In]) process(c *declare.Call, w window.Assigner, out *erased.Ty
 }
 
 // fireFunction returns records.fire for stream.ProcessWindow.
-func fireFunction(r *records) func() error {
+func fireFunction(r *records) func() error { //nolint:unused // The linter misses calls through recordSelector.
 	call := func(l *lease) error { return r.op.callFunction(r.op.key, r.firing, erased.RefTo(l), r.at) }
 	return func() error { return r.tryLeased(call) }
 }
