@@ -43,7 +43,9 @@ func documented(t *testing.T) map[string]string {
 
 func TestTableOfChanges(t *testing.T) {
 	rows, cases := documented(t), map[string][]change{}
-	for _, group := range []map[string][]change{jobChanges(), typeChanges(), aggregateChanges(), windowChanges(), joinChanges(), sequenceChanges()} {
+	for _, group := range []map[string][]change{
+		jobChanges(), typeChanges(), aggregateChanges(), windowChanges(), resultChanges(), joinChanges(), sequenceChanges(),
+	} {
 		maps.Copy(cases, group)
 	}
 	for row := range cases {
