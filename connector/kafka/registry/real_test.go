@@ -31,7 +31,8 @@ type real struct {
 func newReal(t *testing.T) *real {
 	t.Helper()
 	r := &real{T: t, Server: storagetest.NewServer(t, "registry", "WEIR_REGISTRY")}
-	r.own = r.client().client
+	// The first request to a new registry can exceed the client's default of 5 s.
+	r.own = r.client(sr.HTTPClient(&http.Client{Timeout: time.Minute})).client
 	return r
 }
 
