@@ -53,7 +53,7 @@ func TestEachSplitHasItsTurn(t *testing.T) {
 
 type writeOnly struct{ codec.Codec[split] }
 
-func (writeOnly) Decode([]byte) (split, error) { panic("not implemented") }
+func (writeOnly) Decode([]byte) (split, error) { panic("this codec only encodes") }
 
 func TestACodecThatCannotDecodeIsNoFinding(t *testing.T) {
 	if got := DroppedEnumeration(writeOnly{codec.JSON[split]()}, split{offset: 1}, nil); got != "" {
