@@ -57,12 +57,6 @@ func Possible(acc, out reflect.Type) bool {
 	if HasPointers(acc) {
 		return HasPointers(out)
 	}
-	return IntoVariable(acc, out)
-}
-
-// IntoVariable reports whether a value of type out can point into a variable of type acc itself. The memory to which
-// that variable points does not count.
-func IntoVariable(acc, out reflect.Type) bool {
 	s := &search{seen: map[reflect.Type]bool{}}
 	s.addParts(acc)
 	return s.reaches(out)

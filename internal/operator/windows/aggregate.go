@@ -151,21 +151,18 @@ func (a *aggregator) schema() string {
 }
 
 // inFormOf returns the spec and the aggregator for the form of JSON types that r has. An aggregator that stores
-// records is not commutative, so no partial aggregate arrives in another form. Each subtask also gets a coder of its own.
+// records is not commutative, so no partial aggregate arrives in another form.
 func (s *spec) inFormOf(r *state.Registry, a *aggregator) (*spec, *aggregator) {
 	if a == nil {
 		return s, nil
 	}
 	registry := (*cell.Registry)(r)
 	given := registry.DeclareAggregator(a.given)
-	if len(registry.JSONTypes()) == 0 && a.coder == nil {
+	if len(registry.JSONTypes()) == 0 {
 		return s, a
 	}
 	a = new(*a)
 	_ = a.use(a, given) // Aggregate has checked the type.
-	if a.coder != nil {
-		a.coder.Confine(a.result)
-	}
 	s = new(*s)
 	s.Convert = a.convert
 	s.Schema = a.schema()

@@ -11,12 +11,10 @@ package acccodec
 
 import (
 	"fmt"
-	"reflect"
 	"sync"
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/internal/encoding/schema"
-	"github.com/weirstream/weir/internal/gotype/alias"
 	"github.com/weirstream/weir/internal/gotype/erased"
 	"github.com/weirstream/weir/internal/state/accformat"
 	"github.com/weirstream/weir/internal/state/accschema"
@@ -25,16 +23,13 @@ import (
 	"github.com/weirstream/weir/internal/state/entry"
 )
 
-// Coder encodes the accumulators of one aggregator. It is safe for concurrent use, unless it is confined.
+// Coder encodes the accumulators of one aggregator. It is safe for concurrent use.
 type Coder struct {
 	typ    *anycodec.Type
 	format codec.Format
 	init   func(value erased.Ref)
 	// frames holds values of the type *frame, because all subtasks share a Coder.
 	frames sync.Pool
-	// own replaces frames in a confined Coder. fired is the variable that its Value reuses, or nil.
-	own   *frame
-	fired erased.Ref
 }
 
 // frame holds the buffers and the variables of one call. The variables are zero between calls.
@@ -63,23 +58,7 @@ func (c *Coder) Schema(a accschema.Aggregator) accschema.Schema {
 	return s
 }
 
-// Confine makes c faster, for use by only one goroutine and without nested calls. result is the type of the aggregator's
-// results. Unless these can point into the accumulator, a result of Value is then valid only until the next call.
-func (c *Coder) Confine(result reflect.Type) {
-	c.own = c.frame()
-	if !alias.IntoVariable(c.typ.Reflect, result) {
-		c.fired = c.typ.NewPadded()
-	}
-}
-
 func (c *Coder) frame() *frame {
-	if c.own != nil {
-		return c.own
-	}
-	return c.sharedFrame()
-}
-
-func (c *Coder) sharedFrame() *frame {
 	if f, ok := c.frames.Get().(*frame); ok {
 		return f
 	}
@@ -89,19 +68,13 @@ func (c *Coder) sharedFrame() *frame {
 
 func (c *Coder) release(f *frame) {
 	c.typ.Clear(f.value)
-	c.put(f)
-}
-
-func (c *Coder) put(f *frame) {
-	if c.own == nil {
-		c.frames.Put(f)
-	}
+	c.frames.Put(f)
 }
 
 // Load decodes an accumulator into the zero value at value. Its error matches entry.ErrDecode.
 func (c *Coder) Load(value erased.Ref, acc []byte) error {
 	f := c.frame()
-	defer c.put(f)
+	defer c.frames.Put(f)
 	return c.load(f, value, acc)
 }
 
@@ -129,7 +102,7 @@ func (f *frame) decode(value erased.Ref, acc []byte) (err error) {
 // Append appends the accumulator that holds a value. After an error it returns dst, whose capacity is unchanged too.
 func (c *Coder) Append(dst []byte, value erased.Ref) ([]byte, error) {
 	f := c.frame()
-	defer c.put(f)
+	defer c.frames.Put(f)
 	return f.append(dst, value)
 }
 
@@ -141,15 +114,10 @@ func (f *frame) append(dst []byte, value erased.Ref) ([]byte, error) {
 	return accformat.AppendEncoded(dst, encoded), nil
 }
 
-// Value returns a variable with the value of an accumulator. It panics if it cannot decode the accumulator,
+// Value returns a new variable with the value of an accumulator. It panics if it cannot decode the accumulator,
 // because the method Result of an aggregator has no error, and "no result" would drop the output silently.
 func (c *Coder) Value(acc []byte) erased.Ref {
-	value := c.fired
-	if value.IsNil() {
-		value = c.typ.New()
-	} else {
-		c.typ.Clear(value)
-	}
+	value := c.typ.New()
 	if err := c.Load(value, acc); err != nil {
 		panic(err)
 	}
@@ -170,11 +138,6 @@ func (c *Coder) update(f *frame, acc *[]byte, change func(value erased.Ref) erro
 	if err := change(f.value); err != nil {
 		return err
 	}
-	return f.store(acc)
-}
-
-// store replaces an accumulator with f.value.
-func (f *frame) store(acc *[]byte) error {
 	changed, err := f.append((*acc)[:0], f.value)
 	if err == nil {
 		*acc = changed
@@ -191,15 +154,7 @@ func Reset(acc erased.Ref) {
 // Adding turns the Add of values into that of the []byte at acc.
 func (c *Coder) Adding(add func(value, record erased.Ref) error) func(acc, record erased.Ref) error {
 	return func(acc, record erased.Ref) error {
-		stored, f := erased.As[[]byte](acc), c.frame()
-		defer c.release(f)
-		if err := c.load(f, f.value, *stored); err != nil {
-			return err
-		}
-		if err := add(f.value, record); err != nil {
-			return err
-		}
-		return f.store(stored)
+		return c.Update(erased.As[[]byte](acc), func(value erased.Ref) error { return add(value, record) })
 	}
 }
 
