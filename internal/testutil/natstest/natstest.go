@@ -205,36 +205,63 @@ func (c Client) Put(subject string, values ...string) {
 }
 
 // Read returns the messages of a stream that match a filter, as a plain consumer receives them.
+//
+// A read that fails begins again with a new consumer. In a cluster, the first fetch can reach the client's server
+// before that server has learned of the consumer, and a busy machine can let the consumer expire.
 func (c Client) Read(stream, filter string) (messages []jetstream.Msg) {
 	c.t.Helper()
-	var consumer jetstream.Consumer
 	Await(c.t, func(ctx context.Context) error {
-		s, err := c.Stream(ctx, stream)
+		consumer, err := c.createConsumerOnLeader(ctx, stream, filter)
 		if err != nil {
 			return err
 		}
-		if consumer, err = s.CreateConsumer(ctx, jetstream.ConsumerConfig{FilterSubject: filter, AckPolicy: jetstream.AckNonePolicy, MemoryStorage: true, Replicas: 1}); err != nil {
-			return err
-		}
-		if on, leader := consumer.CachedInfo().Cluster, s.CachedInfo().Cluster; s.CachedInfo().Config.Replicas > 1 && on.Leader != leader.Leader {
-			return fmt.Errorf("the consumer is on %s, which may lag behind %s", on.Leader, leader.Leader)
-		}
-		return nil
+		messages, err = fetchPending(consumer)
+		return err
 	})
+	return messages
+}
+
+// createConsumerOnLeader returns an error if the cluster has placed the consumer on another server.
+func (c Client) createConsumerOnLeader(ctx context.Context, stream, filter string) (jetstream.Consumer, error) {
+	s, err := c.Stream(ctx, stream)
+	if err != nil {
+		return nil, err
+	}
+	consumer, err := s.CreateConsumer(ctx, jetstream.ConsumerConfig{
+		FilterSubject: filter,
+		AckPolicy:     jetstream.AckNonePolicy,
+		MemoryStorage: true,
+		Replicas:      1,
+	})
+	if err != nil {
+		return nil, err
+	}
+	on, leader := consumer.CachedInfo().Cluster, s.CachedInfo().Cluster
+	if s.CachedInfo().Config.Replicas > 1 && on.Leader != leader.Leader {
+		return nil, fmt.Errorf("the consumer is on %s, which may lag behind %s", on.Leader, leader.Leader)
+	}
+	return consumer, nil
+}
+
+// fetchPending returns the messages that were pending when the consumer was created.
+func fetchPending(consumer jetstream.Consumer) (messages []jetstream.Msg, err error) {
 	for n := int(consumer.CachedInfo().NumPending); len(messages) < n; {
 		before := len(messages)
 		batch, err := consumer.Fetch(min(n-before, 5000))
 		if err != nil {
-			c.t.Fatal(err)
+			return nil, err
 		}
 		for m := range batch.Messages() {
 			messages = append(messages, m)
 		}
-		if batch.Error() != nil || len(messages) == before {
-			c.t.Fatalf("read %d of %d messages: %v", len(messages), n, batch.Error())
+		if err := batch.Error(); err != nil {
+			return nil, fmt.Errorf("read %d of %d messages: %w", len(messages), n, err)
+		}
+		if len(messages) == before {
+			return nil, fmt.Errorf("read only %d of %d messages", len(messages), n)
 		}
 	}
-	return messages
+	return messages, nil
 }
 
 // Values returns the data of the messages that Read returns.
