@@ -55,7 +55,7 @@ func (c *committer) Commit(ctx context.Context, committables []Committable) erro
 	// Further checkpoints would wait only for many files, or for the earlier parts of an open file.
 	hasOpenFile := slices.ContainsFunc(files, func(c Committable) bool { return c.file.Open })
 	if len(files) < concurrentFiles && !hasOpenFile {
-		jobcontext.DeclareSharedCommit(ctx)
+		jobcontext.From(ctx).DeclareSharedCommit()
 	}
 	c.tiny.observe(ctx, files, time.Now())
 	if slices.ContainsFunc(committables, Committable.concernsMarkers) {

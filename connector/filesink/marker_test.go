@@ -53,7 +53,8 @@ func startMarking(out output, lineage string, number int64) *markingAttempt {
 	for _, i := range []int{1, 0} {
 		ctx := contextOf(out.t, lineage, number)
 		ctx.JobName, ctx.SubtaskIndex, ctx.SubtaskCount = "job", i, 2
-		ctx.Ctx = jobcontext.WithSinkTime(ctx.Ctx, &m.times[i]) //nolint:fatcontext // Each writer has its own ctx.
+		//nolint:fatcontext // Each writer has its own ctx.
+		ctx.Ctx = jobcontext.With(ctx.Ctx, func(v *jobcontext.Values) { v.SinkTime = &m.times[i] })
 		m.attempt = startIn(out.t, sink, ctx)
 		m.writers[i] = m.writer
 	}

@@ -35,7 +35,7 @@ func (p progress) validate() error {
 // mayBeComplete reports whether the next commit can mark the folder of a file. The other writers decide that if this
 // writer is idle.
 func (s *fileSet) mayBeComplete(f *openFile) bool {
-	t := jobcontext.SinkTimeOf(s.ctx.Context())
+	t := jobcontext.From(s.ctx.Context()).SinkTime
 	return f.state.Mark.isSet() && (t.Idle || f.state.Mark.Due <= t.Watermark)
 }
 
@@ -45,7 +45,7 @@ const maxUntimedBarriers = 10
 
 // appendProgress appends the writer's progress to the files of a checkpoint.
 func (s *fileSet) appendProgress(files []Committable, checkpoint int64) []Committable {
-	t := jobcontext.SinkTimeOf(s.ctx.Context())
+	t := jobcontext.From(s.ctx.Context()).SinkTime
 	if len(files) > 0 && t.Watermark == math.MinInt64 {
 		s.untimedBarriers++
 		if s.untimedBarriers == maxUntimedBarriers {

@@ -4,6 +4,6 @@
 // A context holds all of them as one [Values], which [From] reads and [With] extends. The package imports
 // no client library, so a job links only the clients that it uses.
 //
-// The same context also carries the job's monitor (package health), the event time that the subtasks of a source share
-// (package frontier), and the flag of [WatchSharedCommit].
+// The same context also carries the job's monitor (package health), and the event time that the subtasks of a source
+// share (package frontier).
 package jobcontext

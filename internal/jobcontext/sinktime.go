@@ -1,10 +1,5 @@
 package jobcontext
 
-import (
-	"context"
-	"math"
-)
-
 // SinkTime is the event time of a subtask of a sink. It is current while the writer is called for a barrier, and only
 // the subtask's goroutine may use it.
 type SinkTime struct {
@@ -15,20 +10,4 @@ type SinkTime struct {
 	Idle bool
 	// Ended is true after the end of the input or a drain.
 	Ended bool
-}
-
-type sinkTimeKey struct{}
-
-// WithSinkTime returns the context for a writer. Unlike an optional method, it also reaches a writer that a program has
-// wrapped.
-func WithSinkTime(ctx context.Context, t *SinkTime) context.Context {
-	return context.WithValue(ctx, sinkTimeKey{}, t)
-}
-
-// SinkTimeOf returns the event time of a writer. Outside a job, that time never advances.
-func SinkTimeOf(ctx context.Context) SinkTime {
-	if t, ok := ctx.Value(sinkTimeKey{}).(*SinkTime); ok {
-		return *t
-	}
-	return SinkTime{Watermark: math.MinInt64}
 }

@@ -1,11 +1,16 @@
 package jobcontext
 
-import "context"
+import (
+	"context"
+	"math"
+)
 
-// Values holds the settings and callbacks that a job passes to its connectors, grouped by their receiver.
+// Values holds the settings and callbacks that a job passes to its connectors, grouped by their receiver. Unlike
+// an optional method, they also reach a connector that a program has wrapped.
 type Values struct {
 	ForAll
 	ForReader
+	ForWriter
 	ForCommitter
 	ForEnumerator
 }
@@ -46,10 +51,19 @@ type ForReader struct {
 	Track func(Tail) (untrack func())
 }
 
+// ForWriter holds the values that the engine sets for a writer.
+type ForWriter struct {
+	// SinkTime must not be changed by the writer. It never advances in any other context.
+	SinkTime *SinkTime
+}
+
 // ForCommitter holds the values that the engine sets for a committer.
 type ForCommitter struct {
 	// CheckpointRequests counts how often sources have requested a checkpoint in order to acknowledge records.
 	CheckpointRequests int64
+	// DeclareSharedCommit reports that the current call of Commit would take no longer with further checkpoints.
+	// It does nothing in any other context.
+	DeclareSharedCommit func()
 }
 
 // ForEnumerator holds the values that the engine sets for an enumerator.
@@ -94,6 +108,8 @@ var outsideJob = Values{
 			CheckLimit: func(int64) error { return nil },
 		},
 	},
+	ForWriter:    ForWriter{SinkTime: &SinkTime{Watermark: math.MinInt64}},
+	ForCommitter: ForCommitter{DeclareSharedCommit: func() {}},
 	ForEnumerator: ForEnumerator{
 		RequestCheckpoint:      func() {},
 		DeclareAcknowledgments: func() {},

@@ -70,7 +70,9 @@ func (d *driver) commitNext(op string, s *sink) {
 	s.sent = s.queued
 	s.queued = time.Time{}
 	var shared atomic.Bool
-	ctx := jobcontext.WatchSharedCommit(health.WithProgress(d.ctx, &d.commitSteps), &shared)
+	ctx := jobcontext.With(health.WithProgress(d.ctx, &d.commitSteps), func(v *jobcontext.Values) {
+		v.DeclareSharedCommit = func() { shared.Store(true) }
+	})
 	began := d.now()
 	s.queue.do(func() {
 		killpoint.Reach("commit.begin")

@@ -4,7 +4,7 @@ import "fmt"
 
 // The values of Config.CommitPace.
 const (
-	// PaceAuto follows all commits that do not call jobcontext.DeclareSharedCommit. A committer of unknown kind counts
+	// PaceAuto follows all commits that do not call DeclareSharedCommit. A committer of unknown kind counts
 	// too: if it takes 3 s for each checkpoint, one per second would soon leave more commits than a stop can wait for.
 	PaceAuto  = "auto"
 	PaceNever = "never"

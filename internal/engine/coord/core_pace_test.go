@@ -48,7 +48,7 @@ type slowCommitter struct {
 func (s slowCommitter) Commit(ctx context.Context, committables [][]byte) error {
 	took := 6 * time.Second
 	if !s.serial {
-		jobcontext.DeclareSharedCommit(ctx)
+		jobcontext.From(ctx).DeclareSharedCommit()
 		took *= time.Duration(len(committables) / 2)
 	}
 	time.Sleep(took)

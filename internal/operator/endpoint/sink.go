@@ -38,7 +38,8 @@ func (o *sinkOp) Open(c *stage.Context) error {
 	o.EnterUserCode()
 	o.host, o.times = newConnectorContext(c), newSinkTimes(c)
 	o.eventTime.Watermark = math.MinInt64
-	o.host.ctx = jobcontext.WithSinkTime(o.host.ctx, &o.eventTime) //nolint:fatcontext // Open runs once.
+	//nolint:fatcontext // Open runs once.
+	o.host.ctx = jobcontext.With(o.host.ctx, func(v *jobcontext.Values) { v.SinkTime = &o.eventTime })
 	w, err := o.sink.newWriter(sinkContext{o.host})
 	if err != nil {
 		return o.Fail(err)
