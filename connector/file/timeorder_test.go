@@ -136,6 +136,26 @@ func TestWarningAboutLateFilesNamesOrderFiles(t *testing.T) {
 	}
 }
 
+func TestPanicInAPreviewIsLogged(t *testing.T) {
+	src := file.Source(writeFiles(t, "1000\n2000\n"), file.JSONLines[int64]())
+	var called atomic.Bool
+	ordered := watermark.Monotonous(func(at int64) time.Time {
+		if !called.Swap(true) {
+			panic("only once")
+		}
+		return time.UnixMilli(at)
+	}).OrderFiles()
+	var log strings.Builder
+	out := collect.New[int64]()
+	options := embedded.Options{Parallelism: 1, Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	jobtest.Run(t, options, func(j *stream.Job) {
+		stream.To(countPerSecond(stream.From(j, "in", src, ordered), 1), "out", out)
+	})
+	if got := sumOf(out.Values()); got != 2 || !strings.Contains(log.String(), `panic="only once"`) {
+		t.Errorf("%d of 2 records are counted, and the log is:\n%s", got, &log)
+	}
+}
+
 // BenchmarkReplayState reports the peak number of open windows while a history is replayed. Two files cover
 // each 20 s, and each second has 500 windows of two records.
 func BenchmarkReplayState(b *testing.B) {
