@@ -71,11 +71,29 @@ func (in tableInput) results() (joined, answers []tableRow) {
 
 func (in tableInput) wantRows(name string, got, want []tableRow) {
 	for _, rows := range [][]tableRow{got, want} {
-		slices.SortFunc(rows, func(a, b tableRow) int { return cmp.Compare(a.ID, b.ID) })
+		slices.SortFunc(rows, func(a, b tableRow) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Ref, b.Ref)) })
 	}
 	if !slices.Equal(got, want) {
 		in.Errorf("%s: got %d rows %.500s, want %d rows %.500s", name, len(got), fmt.Sprint(got), len(want), fmt.Sprint(want))
 	}
+}
+
+// submit starts the job that a flag of the program selects, on this input.
+func (in tableInput) submit(f *flinkCluster, job, parallelism string) *flinkJob {
+	self, err := os.Executable()
+	in.must(err)
+	dir := filepath.Join(in.dir, "checkpoints")
+	return f.submit(in.T, self, dir, job, in.dir, "--installed-binary", self, "-p", parallelism,
+		"--checkpoint-dir", dir, "--checkpoint-interval", "500ms")
+}
+
+// countLines returns the number of lines that a sink has committed so far.
+func (o fileOutput) countLines(sink string) (lines int) {
+	visible, _ := o.list(sink)
+	for _, path := range visible {
+		lines += bytes.Count(o.content(path), []byte("\n"))
+	}
+	return lines
 }
 
 // A worker dies during the initial load. Then the job is rescaled with a new sink, which needs more rows
@@ -84,12 +102,6 @@ func TestFlinkTables(t *testing.T) {
 	const orders, customers = 400_000, 1000
 	f := startFlink(t)
 	in := tableInput{t, t.TempDir(), rand.New(rand.NewPCG(*seed, 0)), map[int64]tableRow{}, map[int64]tableRow{}}
-	self, err := os.Executable()
-	in.must(err)
-	submit := func(parallelism string) *flinkJob {
-		dir := filepath.Join(in.dir, "checkpoints")
-		return f.submit(t, self, dir, "-tables", in.dir, "--installed-binary", self, "-p", parallelism, "--checkpoint-dir", dir, "--checkpoint-interval", "500ms")
-	}
 	_, questions := in.results()
 	in.write("questions/1", questions)()
 	in.write("orders/1", in.change(in.orders, orders, customers))()
@@ -97,25 +109,18 @@ func TestFlinkTables(t *testing.T) {
 	releaseOrders := in.write("orders/2", in.change(in.orders, orders/10, customers))
 	releaseCustomers := in.write("customers/2", in.change(in.customers, customers, tableRegions))
 
-	j := submit("2")
+	j := in.submit(f, "-tables", "2")
 	attempt := j.awaitCheckpoints(3).Attempt
 	releaseOrders()
 	signalAll(syscall.SIGKILL, j.awaitChildren(workerRole)[0].pid)
 	j.awaitRecovery(attempt)
 	releaseCustomers()
 	out := fileOutput{campaign: &campaign{T: t}, dir: in.dir}
-	j.await("the answers", func() bool {
-		visible, _ := out.list("answers")
-		lines := 0
-		for _, path := range visible {
-			lines += bytes.Count(out.content(path), []byte("\n"))
-		}
-		return lines >= tableRegions
-	})
+	j.await("the answers", func() bool { return out.countLines("answers") >= tableRegions })
 	j.stop(false)
 
 	in.must(os.Mkdir(filepath.Join(in.dir, "joined"), 0o755))
-	j = submit("1")
+	j = in.submit(f, "-tables", "1")
 	j.awaitCheckpoints(2)
 	j.stop(true)
 

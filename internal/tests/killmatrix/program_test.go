@@ -39,6 +39,8 @@ type program struct {
 	counted, tally string
 	// tables, if not empty, selects the job with tables, which reads the files in this directory.
 	tables string
+	// windows, if not empty, selects the job of buildWindows, which uses this directory.
+	windows string
 	// broadcast, if not 0, selects a job with a broadcast table of this many rows.
 	broadcast int64
 }
@@ -77,6 +79,7 @@ func (p *program) define(f *flag.FlagSet) {
 	f.StringVar(&p.tally, "tally", "", "file that gets one byte for each record of that job")
 	f.StringVar(&p.problem, "problem", "", "run a job with this problem instead")
 	f.StringVar(&p.tables, "tables", "", "run a job with tables on this directory instead")
+	f.StringVar(&p.windows, "windows", "", "run a job with the options of windows on this directory instead")
 	f.Int64Var(&p.broadcast, "broadcast", 0, "run a job with a broadcast table of this many rows instead")
 	f.Int64Var(&p.bulk, "bulk", 0, "run a job that stores this many keys instead")
 	f.StringVar(&p.filled, "filled", "", "file to create when all keys are stored")
@@ -99,6 +102,10 @@ func (p *program) build(s *stream.Job) {
 	}
 	if p.tables != "" {
 		buildTables(s, p.tables)
+		return
+	}
+	if p.windows != "" {
+		buildWindows(s, p.windows)
 		return
 	}
 	if p.broadcast != 0 {
