@@ -69,6 +69,21 @@ func TestSavepointsOfAJobWithoutCheckpoints(t *testing.T) {
 	}
 }
 
+func TestRunsWithoutCheckpointsShareADirectoryOfSavepoints(t *testing.T) {
+	dir := t.TempDir()
+	for range 3 {
+		j := startWatched(t, summing(collect.New[int64]()))
+		_, err := j.Savepoint(t.Context(), dir)
+		expect.NoError(t, err)
+		_, err = j.StopWithSavepoint(t.Context(), dir)
+		expect.NoError(t, err)
+		j.wantWarnings(0, "another attempt")
+	}
+	if files, _ := os.ReadDir(dir); len(files) != 6 {
+		t.Errorf("got %v, want six savepoints", files)
+	}
+}
+
 func TestAStopIntoAWrongDirectoryKeepsAJobWithoutCheckpoints(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	expect.NoError(t, os.WriteFile(file, nil, 0o600))

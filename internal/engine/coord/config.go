@@ -149,6 +149,9 @@ type Request struct {
 	// Native requests a savepoint in the state backend's own file format, if it has one. Such a
 	// savepoint is faster to write and restore.
 	Native bool
+
+	// minID is Requested.MinID. Trigger sets it.
+	minID int64
 }
 
 // Result identifies the snapshot that a Request produced.

@@ -2,8 +2,6 @@ package coord
 
 import (
 	"context"
-	"crypto/rand"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -33,6 +31,8 @@ type Coordinator struct {
 	failure error
 	// commitSteps counts the reports of progress from running commits.
 	commitSteps atomic.Int64
+	// freeID is the last result of findFreeID, at which its next search begins.
+	freeID atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -149,7 +149,7 @@ func (c *Coordinator) Trigger(ctx context.Context, r Request) (Result, error) {
 		if r.Path == "" {
 			r.Path = c.cfg.Options.SavepointDir
 		}
-		if err := c.openTarget(ctx, r); err != nil {
+		if err := c.openTarget(ctx, &r); err != nil {
 			return Result{}, err
 		}
 	}
@@ -176,39 +176,6 @@ func (c *Coordinator) Trigger(ctx context.Context, r Request) (Result, error) {
 type reply struct {
 	Result
 	err error
-}
-
-func (c *Coordinator) openTarget(ctx context.Context, r Request) error {
-	path := r.Path
-	switch {
-	case path == "":
-		return nil // refused by the core
-	case c.cfg.OpenDir == nil || c.cfg.Blobs == nil:
-		return fmt.Errorf("savepoint to %s: %w", path, ErrOff)
-	}
-	parent, _ := c.cfg.savepointDir(path, 0)
-	blobs, err := c.cfg.OpenDir(parent)
-	if err == nil && r.Stop && c.cfg.off() {
-		err = tryWrite(ctx, blobs)
-	}
-	if err != nil {
-		return fmt.Errorf("savepoint to %s: %w", path, err)
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.mu.savepoints[parent] = blobs
-	return nil
-}
-
-// tryWrite checks that a storage accepts files. A failed stop ends the attempt, so without checkpoints a mistyped or
-// read-only directory would cost the job its state.
-func tryWrite(ctx context.Context, blobs storage.Blobs) error {
-	name := "probe-" + rand.Text()
-	if err := blobs.PutIfAbsent(ctx, name, []byte(name)); err != nil {
-		return fmt.Errorf("a trial write failed, so the job keeps running: %w", err)
-	}
-	_ = blobs.Delete(ctx, name) // A savepoint needs no permission to delete.
-	return nil
 }
 
 // Target returns the storage and directory for the files of snapshot id. ok is false if that

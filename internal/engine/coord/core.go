@@ -240,6 +240,7 @@ func (c *Core) onRequested(r Requested) {
 	if r.Kind == snapshot.Savepoint && r.Path == "" {
 		r.Path = c.opt.SavepointDir
 	}
+	c.next = max(c.next, r.MinID)
 	suspend := r.Stop && r.Kind == snapshot.Final
 	switch {
 	case c.cancel != notCanceled:

@@ -63,6 +63,8 @@ type (
 		Path string
 		// Native asks for a savepoint in the state backend's own files.
 		Native bool
+		// MinID is the lowest id for further snapshots, because Path has savepoints with lower ids. It may be 0.
+		MinID int64
 	}
 	// Wanted asks for a checkpoint that is triggered after this event. Unlike a Requested, it follows the
 	// rules of periodic checkpoints other than the pace of commits, and it stands until such a checkpoint has

@@ -429,7 +429,15 @@ func (d *driver) aborted(a NotifyAborted) {
 func (d *driver) request(r Request, answer chan<- reply) {
 	d.lastToken++
 	d.tokens[d.lastToken] = request{r, answer}
-	d.step(Requested{Token: d.lastToken, Kind: r.Kind, Stop: r.Stop, Drain: r.Drain, Path: r.Path, Native: r.Native})
+	d.step(Requested{
+		Token:  d.lastToken,
+		Kind:   r.Kind,
+		Stop:   r.Stop,
+		Drain:  r.Drain,
+		Path:   r.Path,
+		Native: r.Native,
+		MinID:  r.minID,
+	})
 }
 
 func (d *driver) reply(a Reply) {

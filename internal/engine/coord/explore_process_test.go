@@ -305,7 +305,7 @@ func (p *proc) user() {
 			return
 		}
 		answer := make(chan reply, 1)
-		if err := p.c.openTarget(context.Background(), r); err != nil {
+		if err := p.c.openTarget(context.Background(), &r); err != nil {
 			p.fail(err)
 			return
 		}
