@@ -43,7 +43,8 @@ func DroppedEnumeration[E any](c codec.Codec[E], state E, encoded []byte) string
 func describeDropped(method, field string) string {
 	return fmt.Sprintf("the source's %s does not store the field %s, so a restore resets it, "+
 		"which can repeat or lose records. Export the field or use a codec that stores it; "+
-		"if a restore does not need the field, leave it zero in the result of Snapshot", method, field)
+		"if a restore does not need the field, tag it `json:\"-\"` or leave it zero in the result of Snapshot",
+		method, field)
 }
 
 // droppedBy returns a field that is set in value and is zero after decoding. It trusts the formats of Weir's own
@@ -65,7 +66,7 @@ func droppedBy[T any](c codec.Codec[T], value T, encoded []byte) string {
 }
 
 // findDropped returns the path, such as ".Cursor.offset", of a part that is set in before and zero in after. It ignores
-// other differences, because a codec may normalize a value, and kinds that hold no position, such as flags.
+// other differences, because a codec may normalize a value, and kinds that hold no position, such as functions.
 func findDropped(before, after reflect.Value, depth int) (path string, dropped bool) {
 	switch t := before.Type(); {
 	case depth > maxDepth || t.PkgPath() == "sync":
@@ -74,12 +75,12 @@ func findDropped(before, after reflect.Value, depth int) (path string, dropped b
 		return "", !before.IsZero() && after.IsZero()
 	}
 	switch before.Kind() {
-	case reflect.Bool, reflect.Func, reflect.Chan, reflect.Interface, reflect.UnsafePointer:
+	case reflect.Func, reflect.Chan, reflect.Interface, reflect.UnsafePointer:
 		return "", false
 	case reflect.Struct:
 		return findDroppedField(before, after, depth)
 	case reflect.Map:
-		return "", before.Len() > 0 && after.Len() == 0
+		return findDroppedEntry(before, after, depth)
 	case reflect.Slice:
 		if before.Len() == 0 || after.Len() == 0 {
 			return "", before.Len() > 0
@@ -94,12 +95,29 @@ func findDropped(before, after reflect.Value, depth int) (path string, dropped b
 	return "", !before.IsZero() && after.IsZero()
 }
 
+// findDroppedEntry compares any one entry of two maps, because a codec treats all entries alike.
+func findDroppedEntry(before, after reflect.Value, depth int) (path string, dropped bool) {
+	entry := before.MapRange()
+	if !entry.Next() || after.Len() == 0 {
+		return "", before.Len() > 0
+	}
+	decoded := after.MapIndex(entry.Key())
+	if !decoded.IsValid() {
+		return "", false // The codec has normalized the key.
+	}
+	path, dropped = findDropped(entry.Value(), decoded, depth+1)
+	return "[key]" + path, dropped && path != ""
+}
+
 func findDroppedField(before, after reflect.Value, depth int) (path string, dropped bool) {
 	t := before.Type()
 	if typewalk.IsMessageOfAnyGenerator(t) {
 		return "", false // Its unexported fields are caches.
 	}
 	for i := range t.NumField() {
+		if t.Field(i).Tag.Get("json") == "-" {
+			continue // The field is left out on purpose.
+		}
 		if path, dropped := findDropped(before.Field(i), after.Field(i), depth+1); dropped {
 			return "." + t.Field(i).Name + path, true
 		}

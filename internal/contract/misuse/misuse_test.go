@@ -19,18 +19,22 @@ type split struct {
 	offset int64
 	since  time.Time
 	seen   map[string]bool
-	paused bool
+	done   bool
+	ByName map[string]split
+	Cache  string `json:"-"`
 }
 
 func TestDroppedFields(t *testing.T) {
 	c := codec.JSON[split]()
 	for want, s := range map[string]split{
-		"":                             {Next: 1, At: time.Now(), Parts: []split{}, Parent: &split{}, paused: true},
-		"misuse.split.offset":          {Next: 1, offset: 2},
-		"misuse.split.since":           {since: time.Now()},
-		"misuse.split.seen":            {seen: map[string]bool{"a": true}},
-		"misuse.split.Parent.offset":   {Parent: &split{offset: 2}},
-		"misuse.split.Parts[0].offset": {Parts: []split{{offset: 2}}},
+		"":                                {Next: 1, At: time.Now(), Parts: []split{}, Parent: &split{}, Cache: "a"},
+		"misuse.split.done":               {done: true},
+		"misuse.split.ByName[key].offset": {ByName: map[string]split{"a": {offset: 2}}},
+		"misuse.split.offset":             {Next: 1, offset: 2},
+		"misuse.split.since":              {since: time.Now()},
+		"misuse.split.seen":               {seen: map[string]bool{"a": true}},
+		"misuse.split.Parent.offset":      {Parent: &split{offset: 2}},
+		"misuse.split.Parts[0].offset":    {Parts: []split{{offset: 2}}},
 	} {
 		encoded, err := c.Append(nil, s)
 		if got := droppedBy(c, s, encoded); got != want || err != nil {
