@@ -95,7 +95,11 @@ func (p *program) supervise(x *execution, r *reporter) int {
 					continue
 				}
 				quit()
-				r.screen.say(p.name, slog.LevelWarn, fmt.Sprintf("%v: exiting immediately; a restart resumes from the last checkpoint", s))
+				text := fmt.Sprintf("%v: exiting immediately", s)
+				if x.resumes {
+					text += "; a restart resumes from the last checkpoint"
+				}
+				r.screen.say(p.name, slog.LevelWarn, text)
 				return exitInterrupted
 			}
 			switch {
@@ -103,6 +107,8 @@ func (p *program) supervise(x *execution, r *reporter) int {
 				r.note(fmt.Sprintf("%v: ending the dry run", s))
 			case x.tracker.snapshot().is(observe.StandingBy):
 				r.note(fmt.Sprintf("%v: stopping the standby", s))
+			case !x.resumes:
+				r.note(fmt.Sprintf("%v: stopping without a checkpoint directory; a second signal exits immediately", s))
 			default:
 				r.note(fmt.Sprintf("%v: stopping with a final snapshot; a second signal exits immediately", s))
 			}

@@ -88,7 +88,7 @@ func TestJSONLogOfProgressAndSignals(t *testing.T) {
 		h.environ = []string{"WEIR_LOG_FORMAT=json"}
 		h.width = func() int { return 80 } // A terminal gets no status line.
 		h.run([]string{"run"})
-		wantJSONLog(t, h.err.String(), `"msg":"running, in 0`, "stopping with a final snapshot", "exiting immediately")
+		wantJSONLog(t, h.err.String(), `"msg":"running, in 0`, "stopping without a checkpoint", `exiting immediately"`)
 	})
 }
 

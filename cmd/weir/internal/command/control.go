@@ -39,6 +39,10 @@ If the savepoint fails, the job restarts from its last checkpoint.
 To resume from the savepoint, run the job's command again. To start the job
 elsewhere, pass -s PATH. Standard error shows the event time up to which results
 were published, which is the --publish-from of a job that replaces this job.
+
+A job without a checkpoint directory resumes only with -s PATH, and loses its
+state if the savepoint fails after the sources have stopped.
+
 JOB is a job name, id or id prefix, as shown by weir list.
 `
 
