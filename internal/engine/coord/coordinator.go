@@ -58,6 +58,7 @@ func New(cfg Config) (*Coordinator, error) {
 	}
 	c := &Coordinator{cfg: cfg, wake: make(chan struct{}, 1), done: make(chan struct{}), restored: make(chan struct{})}
 	c.mu.targets = map[int64]target{}
+	c.mu.uncommitted = map[string]time.Time{}
 	c.mu.savepoints = map[string]storage.Blobs{}
 	return c, nil
 }

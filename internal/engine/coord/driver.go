@@ -79,7 +79,6 @@ func newDriver(c *Coordinator) *driver {
 	if d.shares == nil {
 		d.shares = recovery.NewSharedRefs(c.cfg.Attempt.Number, 0)
 	}
-	c.mu.uncommitted = map[string]time.Time{}
 	d.records, d.deleter = d.newQueue(), d.newQueue()
 	for op, committer := range c.cfg.Committers {
 		d.sinks[op] = &sink{committer: committer, queue: d.newQueue()}
