@@ -94,11 +94,7 @@ step_newest_deps() {
 }
 
 # The tag checks the type of every erased.Ref and every access to state memory; see internal/gotype/erased and
-# internal/state/memory. Nearly all the time of the short form goes to compiling.
-step_invariants_short() {
-  go test -tags disable_grpc_modules,invariants ./internal/gotype/erased ./stream ./table ./internal/tests/operators
-}
-
+# internal/state/memory.
 step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -timeout 20m \
     ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,tests/async,tests/operators,tests/tables}
@@ -108,18 +104,28 @@ step_invariants() {
 
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 
+# The race detector and the tag invariants each need another build of the engine, which takes longer than these tests,
+# so they share one. Without the tag long, internal/tests/operators runs whole jobs with each family of operators.
+step_race_short() {
+  local tags=disable_grpc_modules,invariants
+  go test -race -tags "$tags,long" -skip ^TestExplorer ./internal/engine/{coord,localcopy,master,stage,worker} \
+    ./internal/{gotype/erased,host/exchange,host/lease,state/download}
+  go test -race -tags "$tags" ./internal/tests/operators
+  go test -race -tags "$tags,long" -run '^Test(SavepointStopAndResume|DrainFiresAllWindows)$' ./internal/host/remote
+}
+
 # These packages hold the concurrency of the engine and the connectors. The other packages,
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
   ./connector/{collect,funcsink,funcsource,ratelimit,splitreader,twophase,writeahead}
-  ./internal/engine/{coord,master,recovery,stage,worker} ./internal/host/{exchange,lease,remote}
-  ./internal/{server,server/sampling,state/memory,storage,tests/async}
+  ./internal/engine/{coord,localcopy,master,recovery,stage,worker} ./internal/host/{exchange,lease,remote}
+  ./internal/{server,server/sampling,state/download,state/memory,storage,tests/async}
   ./runner/...
 )
 backend_packages=(./internal/state/{heap,lsm})
 
 step_race() {
-  go test -race -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
+  go test -race -timeout 20m -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
   go test -race -run 'Fed|Feed|Source' ./streamtest # Its other tests use a single goroutine.
   go test -race -run Async ./internal/tests/operators
   # Most tests of the backends use a single goroutine.
