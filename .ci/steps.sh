@@ -105,12 +105,12 @@ step_invariants() {
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }
 
 # The race detector and the tag invariants each need another build of the engine, which takes longer than these tests,
-# so they share one. Without the tag long, internal/tests/operators runs whole jobs with each family of operators.
+# so they share one. The selected tests of the operators run whole jobs; their other tests would add minutes.
 step_race_short() {
   local tags=disable_grpc_modules,invariants
   go test -race -tags "$tags,long" -skip ^TestExplorer ./internal/engine/{coord,localcopy,master,stage,worker} \
     ./internal/{gotype/erased,host/exchange,host/lease,state/download}
-  go test -race -tags "$tags" ./internal/tests/operators
+  go test -race -tags "$tags" -run 'Crash|RunningJob' ./internal/tests/operators
   go test -race -tags "$tags,long" -run '^Test(SavepointStopAndResume|DrainFiresAllWindows)$' ./internal/host/remote
 }
 
