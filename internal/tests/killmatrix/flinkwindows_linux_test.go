@@ -5,6 +5,7 @@ package killmatrix
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"syscall"
 	"testing"
 )
@@ -48,7 +49,11 @@ func TestFlinkWindows(t *testing.T) {
 	j.stop(true)
 	j.wantNoFailures()
 	for name, want := range windowResults(rows) {
-		in.wantRows(name, readLines[tableRow](out, name), want)
+		got := readLines[tableRow](out, name)
+		if name == "ended" { // It depends on the wall clock which windows have had only early results that were retracted.
+			got = slices.DeleteFunc(got, func(r tableRow) bool { return r.Cents == 0 })
+		}
+		in.wantRows(name, got, want)
 	}
 }
 
