@@ -63,6 +63,7 @@ var borrowers = map[string]string{
 
 // tagReaders has the reason of each package that may read struct tags.
 var tagReaders = map[string]string{
+	"internal/contract/misuse":    "does not warn of a field that a json tag leaves out on purpose",
 	"codec":                       "defines the meaning of the tags json and avro",
 	"connector/file":              "decides whether a struct is one CSV value, and quotes a wrong tag",
 	"connector/file/parquet":      "follows the tag options of parquet-go",
