@@ -37,8 +37,8 @@ const pageEventJSON = `{"user-id":"a\u0026b","@timestamp":"2026-09-21T14:13:19.2
 
 // eventCodecs compares a plan with its library. The plan is used for many values, so that it has the keys of earlier maps.
 type eventCodecs struct {
-	plan    BatchDecoder[pageEvent]
-	library Codec[pageEvent]
+	plan      BatchDecoder[pageEvent]
+	reference Codec[pageEvent]
 }
 
 func newEventCodecs() eventCodecs {
@@ -48,7 +48,7 @@ func newEventCodecs() eventCodecs {
 
 func (c eventCodecs) compareDecoding(t *testing.T, in string) pageEvent {
 	t.Helper()
-	want, wantErr := c.library.Decode([]byte(in))
+	want, wantErr := c.reference.Decode([]byte(in))
 	src := slices.Clip([]byte(in))
 	batch, batchErr := c.plan.DecodeBatch(nil, [][]byte{src, []byte(pageEventJSON), src})
 	got, err := c.plan.Decode(src)
@@ -66,7 +66,7 @@ func (c eventCodecs) compareDecoding(t *testing.T, in string) pageEvent {
 
 func (c eventCodecs) compareEncoding(t *testing.T, v pageEvent) {
 	t.Helper()
-	want, wantErr := c.library.Append([]byte("x"), v)
+	want, wantErr := c.reference.Append([]byte("x"), v)
 	for range 2 {
 		got, err := c.plan.Append([]byte("x"), v)
 		if fmt.Sprint(err) != fmt.Sprint(wantErr) || !bytes.Equal(got, want) {
