@@ -3,7 +3,6 @@ package file
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -149,7 +148,7 @@ func (e *enumerator) firstWatermark(ctx context.Context, s Split) (first int64) 
 	defer func() {
 		if cause := recover(); cause != nil {
 			e.ctx.Logger().Warn("a panic ended the search for the first event time of a split, so the split is read first",
-				"split", s.SplitID(), "panic", printable.Excerpt(fmt.Sprint(cause)), "stack", string(debug.Stack()))
+				"split", s.SplitID(), "panic", printable.Value(cause), "stack", string(debug.Stack()))
 		}
 	}()
 	p := NewPart(ctx, e.storage, s, e.config.compression)
