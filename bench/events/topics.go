@@ -32,8 +32,11 @@ func load(ctx context.Context, client *kgo.Client, topic string, n int, encode f
 }
 
 func createTopics(ctx context.Context, client *kgo.Client, partitions int32, topics ...string) error {
+	// The events have fixed times in the past. With the default retention of 7 days, the broker would delete results
+	// before they are counted.
+	keep := map[string]*string{"retention.ms": kadm.StringPtr("-1")}
 	for _, topic := range topics {
-		if _, err := kadm.NewClient(client).CreateTopic(ctx, partitions, 1, nil, topic); err != nil {
+		if _, err := kadm.NewClient(client).CreateTopic(ctx, partitions, 1, keep, topic); err != nil {
 			return fmt.Errorf("create the topic %s: %w", topic, err)
 		}
 	}

@@ -62,7 +62,8 @@ func (b *bench) measureEvents(ctx context.Context, engine string, events int) (f
 	defer client.Close()
 	prefix, admin := fmt.Sprintf("out-%d-", time.Now().UnixMilli()), kadm.NewClient(client)
 	topics := []string{prefix + "clean", prefix + "pages", prefix + "visits"}
-	created, err := admin.CreateTopics(ctx, outputPartitions, 1, nil, topics...)
+	keep := map[string]*string{"retention.ms": kadm.StringPtr("-1")} // The events are older than the default of 7 days.
+	created, err := admin.CreateTopics(ctx, outputPartitions, 1, keep, topics...)
 	if err := errors.Join(err, created.Error()); err != nil {
 		return f, t, err
 	}
