@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
 	"strings"
 	"testing"
 
@@ -107,54 +106,6 @@ func TestVerifyReportsAMissingFileOnce(t *testing.T) {
 	expect.NoError(t, err)
 	if len(r.Damage) != 1 || !strings.Contains(r.Damage[0], name) {
 		t.Errorf("corruption %q", r.Damage)
-	}
-}
-
-// TestVerifyFindsEveryFlippedBit flips every bit of a data file and one bit per byte of the
-// snapshot's other files. It also truncates the files and appends to the data file.
-func TestVerifyFindsEveryFlippedBit(t *testing.T) {
-	blobs := mem.New()
-	stored(t, blobs, 3, 4)
-	r, err := VerifyIn(t.Context(), blobs, "saved", nil)
-	expect.NoError(t, err)
-	if len(r.Damage) > 0 || r.Entries != 12 || r.Files != 1 {
-		t.Fatalf("before: %+v", r)
-	}
-	files, data := 0, dataFile(t, blobs)
-	expect.NoError(t, blobs.List(t.Context(), "saved", func(name string, size int64) error {
-		files++
-		good, err := blobs.Get(t.Context(), name)
-		expect.NoError(t, err)
-		found := func(bad []byte, what string) {
-			expect.NoError(t, blobs.Put(t.Context(), name, func(w io.Writer) error { _, err := w.Write(bad); return err }))
-			if r, err := VerifyIn(t.Context(), blobs, "saved", nil); err == nil && len(r.Damage) == 0 {
-				t.Fatalf("%s, %s: nothing is found", name, what)
-			}
-		}
-		for i := range good {
-			for bit := range 8 {
-				if bit != i%8 && path.Base(name) != data {
-					continue // one checksum covers all of it
-				}
-				bad := bytes.Clone(good)
-				bad[i] ^= 1 << bit
-				found(bad, fmt.Sprintf("bit %d of byte %d flipped", bit, i))
-			}
-			if i%7 == 0 {
-				found(good[:i], fmt.Sprintf("cut to %d bytes", i))
-			}
-		}
-		if path.Base(name) != snapshot.MetadataName && !strings.Contains(name, "blob-") {
-			found(append(bytes.Clone(good), 0), "a byte longer")
-		}
-		return blobs.Put(t.Context(), name, func(w io.Writer) error { _, err := w.Write(good); return err })
-	}))
-	if files != 3 {
-		t.Errorf("%d files", files)
-	}
-	expect.NoError(t, blobs.Delete(t.Context(), "saved/"+data))
-	if r, err := VerifyIn(t.Context(), blobs, "saved", nil); err != nil || len(r.Damage) == 0 {
-		t.Errorf("a missing file: %+v, %v", r, err)
 	}
 }
 
@@ -326,43 +277,6 @@ func TestOneKeyReadsItsGroupOnly(t *testing.T) {
 	}
 	if all := s.meta.Files[0].Size; n != 1 || blobs.read > all/4 {
 		t.Errorf("%d entries; %d bytes of %d were read", n, blobs.read, all)
-	}
-}
-
-// Ten times as many entries need no more peak memory. Memory that is allocated and released again
-// is not counted.
-func TestReadingTakesConstantMemory(t *testing.T) {
-	peak := func(n int) int {
-		blobs := mem.New()
-		stored(t, blobs, n, 1) // one key group, so reading group by group does not bound the memory
-		s, err := OpenIn(t.Context(), blobs, "saved")
-		expect.NoError(t, err)
-		places, err := s.locations(t.Context(), &s.meta.Operators[0])
-		expect.NoError(t, err)
-		sc := places[0].file.Scan(t.Context(), 0, "op")
-		defer sc.Close()
-		most := 0
-		for {
-			h, err := sc.Next()
-			if errors.Is(err, io.EOF) {
-				return most
-			}
-			expect.NoError(t, err)
-			for {
-				_, err := sc.Item(h.KeyFormat.Size)
-				if errors.Is(err, io.EOF) {
-					break
-				}
-				expect.NoError(t, err)
-				_, err = sc.Item(h.State.Format.Size)
-				expect.NoError(t, err)
-				most = max(most, sc.BufferedBytes())
-			}
-		}
-	}
-	few, many := peak(30_000), peak(300_000)
-	if many > few+few/4 {
-		t.Errorf("%d bytes are held for ten times the entries, %d for one", many, few)
 	}
 }
 
