@@ -51,7 +51,25 @@ func (f *folder) claim() error {
 		return nil
 	}
 	f.releaseLocked()
-	f.unlock, err = file.New(f.root).LockDir(f.name)
+	if _, err := os.Stat(f.path("")); err == nil {
+		return f.acquireLocked(f.name)
+	}
+	// A sweep of another worker deletes a sibling that is not locked, so the folder gets its name last.
+	staging := f.name + ".new"
+	err = f.acquireLocked(staging)
+	if err == nil {
+		err = os.Rename(filepath.Join(f.root, staging), f.path(""))
+	}
+	if err != nil {
+		f.releaseLocked()
+		_ = f.removeFolder(staging) // The first error names the cause.
+	}
+	return err
+}
+
+// acquireLocked creates a folder below the root, and locks it if the system has file locks.
+func (f *folder) acquireLocked(folder string) (err error) {
+	f.unlock, err = file.New(f.root).LockDir(folder)
 	if errors.Is(err, errors.ErrUnsupported) {
 		return nil
 	}
