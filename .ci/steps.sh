@@ -119,14 +119,19 @@ step_race_short() {
 # and the tests that are slow under the race detector, are in race-all.
 concurrent_packages=(
   ./connector/{collect,funcsink,funcsource,ratelimit,splitreader,twophase,writeahead}
-  ./internal/engine/{coord,localcopy,master,recovery,stage,worker} ./internal/host/{exchange,lease,remote}
+  ./internal/engine/{coord,localcopy,master,recovery,stage,worker} ./internal/host/{exchange,lease}
   ./internal/{server,server/sampling,state/download,state/memory,storage,tests/async}
   ./runner/...
 )
 backend_packages=(./internal/state/{heap,lsm})
 
+# The tests of the remote host usually wait, so eight run at once. With the race detector they compute, and eight jobs
+# that share a processor with other packages miss their deadline of two minutes.
+race_remote_host() { go test -race -timeout 20m -parallel 2 ./internal/host/remote; }
+
 step_race() {
   go test -race -timeout 20m -skip '^(TestExplorer|TestArenaModel)' "${concurrent_packages[@]}"
+  race_remote_host
   go test -race -run 'Fed|Feed|Source' ./streamtest # Its other tests use a single goroutine.
   go test -race -run Async ./internal/tests/operators
   # Most tests of the backends use a single goroutine.
@@ -136,9 +141,10 @@ step_race() {
 step_race_all() {
   local packages
   packages=$(go list -race ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/tests/killmatrix -e /internal/tests/layout -e /internal/state/lsm \
-    -e '/weir/storage/' -e /cmd/weir/storages/)
+    -e '/weir/storage/' -e /cmd/weir/storages/ -e '/internal/host/remote$')
   # shellcheck disable=SC2086 # The variable is a list of words.
   go test -race -timeout 20m $packages
+  race_remote_host
   go -C "$thirdparty" test -race ./apitest ./sketchtest
   # The backend suite is mostly single-threaded, so only the variants with the most
   # background work run under the race detector.
