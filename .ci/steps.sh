@@ -143,12 +143,12 @@ step_race_all() {
   packages=$(go list -race ./... | grep -v -e '/weir/docs$' -e /examples/quickstart -e /internal/tests/killmatrix -e /internal/tests/layout -e /internal/state/lsm \
     -e '/weir/storage/' -e /cmd/weir/storages/ -e '/internal/host/remote$')
   # shellcheck disable=SC2086 # The variable is a list of words.
-  go test -race -timeout 20m $packages
+  go test -race -timeout 40m $packages # The tests of bytime alone take over ten minutes of CPU time.
   race_remote_host
   go -C "$thirdparty" test -race ./apitest ./sketchtest
   # The backend suite is mostly single-threaded, so only the variants with the most
   # background work run under the race detector.
-  go test -race -timeout 20m -skip '^TestS18/^((tiny|small|ample)|(tiny|ample)_and_incremental)$' ./internal/state/lsm
+  go test -race -timeout 40m -skip '^TestS18/^((tiny|small|ample)|(tiny|ample)_and_incremental)$' ./internal/state/lsm
 }
 
 step_kafka() {
