@@ -59,7 +59,8 @@ func TestCheckpointsStayBoundedThrough30Runs(t *testing.T) {
 						most = max(most, now.bytes())
 					}
 				}
-				state := s.compareWithOneRun(add).bytes()
+				s.compareWithOneRun(add)
+				state := newSeries(t, 0, input).runThrough(runs-1, add).bytes()
 				if most > 4*state {
 					t.Errorf("a checkpoint has %.1f times the size of the state", float64(most)/float64(state))
 				}

@@ -167,12 +167,9 @@ func newSeries(t *testing.T, memory int64, input [][]rec) *series {
 	return &series{t: t, options: o, input: input}
 }
 
-// runThrough runs the job until it has read the input of a run, and returns its final snapshot.
-func (s *series) runThrough(last int64, add operatorOf) stored {
-	t := s.t
-	t.Helper()
+// job returns a job that waits at end after the input of a run.
+func (s *series) job(last int64, add operatorOf, out *collect.Sink[string]) (job *embedded.Job, end *jobtest.Gate) {
 	var items []jobtest.Item[rec]
-	var end *jobtest.Gate
 	for run, part := range s.input[:last+1] {
 		for _, r := range part {
 			items = append(items, jobtest.R(r, r.Run))
@@ -183,10 +180,18 @@ func (s *series) runThrough(last int64, add operatorOf) stored {
 		}
 		items = append(items, jobtest.WM[rec](int64(run)), jobtest.Hold[rec](end))
 	}
-	out := collect.New[string]()
-	job := jobtest.Job(t, s.options, func(j *stream.Job) {
+	job = jobtest.Job(s.t, s.options, func(j *stream.Job) {
 		stream.To(add(stream.KeyBy(jobtest.Script(j, "in", items...), func(r rec) int64 { return r.Key })), "out", out)
 	})
+	return job, end
+}
+
+// runThrough runs the job until it has read the input of a run, and returns its final snapshot.
+func (s *series) runThrough(last int64, add operatorOf) stored {
+	t := s.t
+	t.Helper()
+	out := collect.New[string]()
+	job, end := s.job(last, add, out)
 	done := make(chan error, 1)
 	go func() { done <- job.Run(t.Context()) }()
 	select {
@@ -198,6 +203,17 @@ func (s *series) runThrough(last int64, add operatorOf) stored {
 	check(t, <-done)
 	s.results = append(s.results, out.Values()...)
 	return s.newest()
+}
+
+// finish runs the job to the end of its input. Only then are the results complete: the barrier of a suspension can
+// interrupt the firing of timers, and the next run fires the rest.
+func (s *series) finish(add operatorOf) {
+	s.t.Helper()
+	out := collect.New[string]()
+	job, end := s.job(int64(len(s.input)-1), add, out)
+	end.Open()
+	check(s.t, job.Run(s.t.Context()))
+	s.results = append(s.results, out.Values()...)
 }
 
 // stored is the state of the operator in a checkpoint.
@@ -235,15 +251,15 @@ func (s stored) bytesBeyond(other stored) (n int64) {
 
 func (s stored) bytes() int64 { return s.bytesBeyond(stored{}) }
 
-// compareWithOneRun compares the results with those of a job in memory without restarts, and returns its state.
-func (s *series) compareWithOneRun(add operatorOf) stored {
+// compareWithOneRun finishes the job, and compares its results with those of a job in memory without restarts.
+func (s *series) compareWithOneRun(add operatorOf) {
 	s.t.Helper()
 	want := newSeries(s.t, 0, s.input)
-	all := want.runThrough(int64(len(s.input)-1), add)
+	want.finish(add)
+	s.finish(add)
 	slices.Sort(want.results)
 	slices.Sort(s.results)
 	if !slices.Equal(s.results, want.results) || len(want.results) == 0 {
 		s.t.Errorf("the %d results differ from the %d of one run", len(s.results), len(want.results))
 	}
-	return all
 }
