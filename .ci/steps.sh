@@ -14,6 +14,10 @@ step_format() {
   go -C "$thirdparty" mod tidy -diff
 }
 
+# The steps lint, api and test need the same compiled packages. Concurrent go commands share only finished work, so
+# without this step they compile many packages two or three times, which costs about six minutes of CPU time.
+step_build() { go list -buildvcs=false -export -test ./... > /dev/null; }
+
 # The linters include the type checker and the analyzers of go vet.
 step_lint() {
   local lint=$PWD/scripts/golangci-lint.sh
