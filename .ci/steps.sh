@@ -24,11 +24,12 @@ step_lint() {
   # With empty caches this step compiles and analyzes every dependency. Fewer garbage
   # collections make that faster.
   local -x GOGC=400 GOMEMLIMIT=4GiB
-  "$lint" run
+  # Separate runs would each analyze the dependencies that the modules share, for two more minutes each.
+  local -x GOWORK=$work/lint.work
+  go work init "$PWD" "$PWD/bench" "$PWD/$thirdparty"
+  "$lint" run ./... ./bench/... "./$thirdparty/..."
   "$lint" run --build-tags killpoints ./internal/base/killpoint/... # Only this package has files with the tag.
   "$lint" run --build-tags invariants ./internal/base/invariants ./internal/gotype/erased ./internal/state/memory
-  (cd bench && "$lint" run)
-  (cd "$thirdparty" && "$lint" run)
 }
 
 # The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
