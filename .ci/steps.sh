@@ -157,7 +157,8 @@ step_race_all() {
 }
 
 step_kafka() {
-  prepare_kafka
+  install_kafka
+  build_short_kill_matrix
   with_broker v2 18192 short_kafka_suite # No other step uses this port.
 }
 
@@ -203,7 +204,7 @@ step_large_state() {
 }
 
 step_sinks() {
-  prepare_sinks
+  prepare_sinks build_short_kill_matrix
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
   real_tests ./internal/tests/tables ^TestReal "WEIR_POSTGRES=$work/postgres"
@@ -497,19 +498,21 @@ step_flink_parity() {
 
 # Suites that the steps share.
 
-prepare_kafka() { # [kafka3]
+install_kafka() { # [kafka3]
   need java default-jre-headless mvn maven openssl openssl
-  concurrently "scripts/kafka/kafka.sh install ${1:-}" build_kill_matrix
+  scripts/kafka/kafka.sh install "$@"
 }
+
+prepare_kafka() { concurrently "install_kafka ${1:-}" build_kill_matrix; } # [kafka3]
 
 prepare_flink() {
   need java default-jdk-headless javac default-jdk-headless pip python3-pip curl curl
   scripts/flink/flink.sh install
 }
 
-prepare_sinks() {
+prepare_sinks() { # [BUILD_FUNCTION]
   need curl curl
-  concurrently 'scripts/postgres/postgres.sh install' 'scripts/s3/s3.sh install' build_kill_matrix
+  concurrently 'scripts/postgres/postgres.sh install' 'scripts/s3/s3.sh install' "${1:-build_kill_matrix}"
   rm -rf "$work/s3" # Another step may have left its data.
   scripts/postgres/postgres.sh start "$work/postgres" 19850 > /dev/null
   scripts/postgres/postgres.sh pool "$work/postgres" 19851 > /dev/null
@@ -579,6 +582,9 @@ whole_kill_matrix() { # [FLAG...]
 }
 
 build_kill_matrix() { go test -c -tags killpoints -o "$work/killmatrix" ./internal/tests/killmatrix; }
+
+# Kills at random moments need no kill points, whose tag would compile the engine and the connectors again.
+build_short_kill_matrix() { go test -c -o "$work/killmatrix" ./internal/tests/killmatrix; }
 
 # kill_matrix uses an in-process broker unless the flags name brokers.
 kill_matrix() { # TESTS [FLAG...]
