@@ -43,14 +43,22 @@ step_api() { scripts/check-api.sh "$(tail -n 1 scripts/releases.txt)"; }
 
 step_api_all() { scripts/check-api.sh; }
 
-# These tests search exhaustively, measure costs, or repeat a suite with more budgets. With the tool that has all
-# storages, they take about ten minutes of CPU time, so only test-all runs them.
-slow_tests='^Test(Explorer|ExplorerFindsViolationWithout|CostIsLinearInOneKey|BudgetHoldsWithManySubtasks|FunctionsPerUnit)$'
+# With the tool that has all storages, these tests take about 15 minutes of CPU time, so only test-all runs them.
+# The first group searches exhaustively.
+slow_tests='^Test(Explorer|ExplorerFindsViolationWithout|EveryFlippedBitIsFound|DamagedLocalFiles)$'
+# This group measures costs and memory.
+slow_tests+='|^Test(CostIsLinearInOneKey|FunctionsPerUnit|BudgetHolds|BudgetHoldsWithManySubtasks)$'
+slow_tests+='|^Test(LargeKeyInMemoryIsStreamed|BacklogOfACompressedTopicFitsInTheContainer)$'
+# This group repeats a test of the default tier with more kinds of state, budgets or seeds.
+slow_tests+='|^TestHeapIncremental$/^(struct|string)#01$|^TestPatternsAgainstModel$/^seed_[0-9]{3}$'
 slow_tests+='|^TestCheckpointsStayBoundedThrough30Runs$/^(list|map|raw|join|window)'
 slow_tests+='|^TestS18SameProgramOnEveryBackend$/^(tiny|small|ample|ample_and_incremental|tiny_and_parked|less_at_last)$'
+# The steps kafka and sinks run these campaigns on real servers.
+slow_tests+='|^Test(KillsAtRandomMoments|StopsAndResumes|AtLeastOnceIsNotEnough)$'
 
 step_test() {
-  go test -skip "$slow_tests" ./...
+  # Tests wait for a part of their time, so one more package than processors keeps the machine busy.
+  go test -p $(($(getconf _NPROCESSORS_ONLN) + 1)) -skip "$slow_tests" ./...
   go -C "$thirdparty" test -count=1 ./{api,plain,rabbit,redis,sketch}test
 }
 
@@ -159,7 +167,8 @@ step_race_all() {
 step_kafka() {
   install_kafka
   build_short_kill_matrix
-  with_broker v2 18192 short_kafka_suite # No other step uses this port.
+  # The step test runs all tests of the connector on an in-process broker, and kafka-all runs them on real ones.
+  with_broker v2 18192 short_kafka_suite '.*Acceptance' # No other step uses this port.
 }
 
 step_kafka_all() {
@@ -207,7 +216,6 @@ step_sinks() {
   prepare_sinks build_short_kill_matrix
   real_tests ./connector/postgres ^TestReal "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -skip=^TestRealSlow -parallel=6"
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
-  real_tests ./internal/tests/tables ^TestReal "WEIR_POSTGRES=$work/postgres"
   # The campaigns mostly wait, so three run at once.
   concurrently 'sink_matrix RandomMoments|Stops postgres-'{write-ahead,two-phase,upsert}
   concurrently 'sink_matrix RandomMoments|Stops files'{,-s3}
@@ -535,24 +543,24 @@ flink_quickstart() {
 flink_kafka_suite() { WEIR_FLINK=1 kill_matrix FlinkKills -flink-kills 10 -servers "$WEIR_KAFKA"; }
 
 # with_broker runs a function with WEIR_KAFKA set to a new broker.
-with_broker() { # v1|v2|kafka3 PORT FUNCTION
+with_broker() { # v1|v2|kafka3 PORT FUNCTION [ARGUMENT...]
   local dir=$work/kafka-$3-$1 address
   address=$(scripts/kafka/kafka.sh start "$dir" "$2" "$1" 1 secure)
   echo "Kafka ($1) at $address"
-  WEIR_KAFKA=$address WEIR_KAFKA_TLS=$dir/tls "$3"
+  WEIR_KAFKA=$address WEIR_KAFKA_TLS=$dir/tls "${@:3}"
   scripts/kafka/kafka.sh stop "$dir"
 }
 
-kafka_tests() {
-  real_tests ./connector/kafka '^Test.*$/^real$'
+kafka_tests() { # [CONNECTOR_TESTS]
+  real_tests ./connector/kafka "^Test${1:-.*}\$/^real\$"
   real_tests ./cmd/weir/internal/command '^Test.*$/^real$' "GOFLAGS=$GOFLAGS -skip=^TestRealSlots" # That test needs PostgreSQL.
   real_tests ./internal/tests/replace '^Test(Rebuilt|DryRunBeside)/^real$'
   real_tests ./examples/kafkaexactlyonce ^TestReal
   go run ./examples/quickstart --records 200000 --bootstrap-servers "$WEIR_KAFKA"
 }
 
-short_kafka_suite() {
-  kafka_tests
+short_kafka_suite() { # [CONNECTOR_TESTS]
+  kafka_tests "$@"
   concurrently "kill_matrix RandomMoments|Stops|AtLeastOnce -servers $WEIR_KAFKA" \
     "kill_matrix RandomMoments|Stops -sink kafka-write-ahead -servers $WEIR_KAFKA"
 }
