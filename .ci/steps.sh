@@ -54,7 +54,7 @@ slow_tests+='|^TestHeapIncremental$/^(struct|string)#01$|^TestPatternsAgainstMod
 slow_tests+='|^TestCheckpointsStayBoundedThrough30Runs$/^(list|map|raw|join|window)'
 slow_tests+='|^TestS18SameProgramOnEveryBackend$/^(tiny|small|ample|ample_and_incremental|tiny_and_parked|less_at_last)$'
 # The steps kafka and sinks run these campaigns on real servers.
-slow_tests+='|^Test(KillsAtRandomMoments|StopsAndResumes|AtLeastOnceIsNotEnough)$'
+slow_tests+='|^Test(KillsAtRandomMoments|StopsAndResumes)$'
 
 step_test() {
   # Tests wait for a part of their time, so one more package than processors keeps the machine busy.
@@ -561,7 +561,7 @@ kafka_tests() { # [CONNECTOR_TESTS]
 
 short_kafka_suite() { # [CONNECTOR_TESTS]
   kafka_tests "$@"
-  concurrently "kill_matrix RandomMoments|Stops|AtLeastOnce -servers $WEIR_KAFKA" \
+  concurrently "kill_matrix RandomMoments|Stops -servers $WEIR_KAFKA" \
     "kill_matrix RandomMoments|Stops -sink kafka-write-ahead -servers $WEIR_KAFKA"
 }
 
