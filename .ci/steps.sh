@@ -43,7 +43,7 @@ step_api() { scripts/check-api.sh "$(tail -n 1 scripts/releases.txt)"; }
 
 step_api_all() { scripts/check-api.sh; }
 
-# With the tool that has all storages, these tests take about 15 minutes of CPU time, so only test-all runs them.
+# With the tool that has all storages, these tests take over ten minutes of CPU time, so only test-all runs them.
 # The first group searches exhaustively.
 slow_tests='^Test(Explorer|ExplorerFindsViolationWithout|EveryFlippedBitIsFound|DamagedLocalFiles)$'
 # This group measures costs and memory.
@@ -167,7 +167,7 @@ step_race_all() {
 step_kafka() {
   install_kafka
   build_short_kill_matrix
-  # The step test runs all tests of the connector on an in-process broker, and kafka-all runs them on real ones.
+  # The step test checks the connector on an in-process broker, and kafka-all runs its other tests on real ones.
   with_broker v2 18192 short_kafka_suite '.*Acceptance' # No other step uses this port.
 }
 
