@@ -178,7 +178,7 @@ step_kafka_all() {
 }
 
 step_kafka_3() {
-  prepare_kafka kafka3
+  concurrently 'install_kafka kafka3' build_short_kill_matrix
   with_broker kafka3 19492 short_kafka_suite
 }
 
@@ -511,7 +511,7 @@ install_kafka() { # [kafka3]
   scripts/kafka/kafka.sh install "$@"
 }
 
-prepare_kafka() { concurrently "install_kafka ${1:-}" build_kill_matrix; } # [kafka3]
+prepare_kafka() { concurrently install_kafka build_kill_matrix; }
 
 prepare_flink() {
   need java default-jdk-headless javac default-jdk-headless pip python3-pip curl curl
