@@ -193,6 +193,7 @@ func (a *attempt) close() {
 func (a *attempt) work() error {
 	a.job.begin(a) // first, because a caller that sees a task's output may request a snapshot
 	killpoint.Reach("tasks.start")
+	a.reportStart()
 	for _, r := range a.regions {
 		a.spawn(r.Run)
 	}
@@ -201,15 +202,6 @@ func (a *attempt) work() error {
 	if a.job.lease == nil {
 		a.spawn(a.watchFence)
 	}
-	recorded := a.master.Attempt()
-	a.job.m.recordRestore(recorded)
-	a.job.recorder.AttemptRuns(a.number(), observe.RestoredPath(recorded))
-	var from int64
-	if recorded.Restored != nil {
-		from = recorded.Restored.ID
-	}
-	a.job.event(Event{Kind: Started, Attempt: a.number(), Checkpoint: from})
-	a.job.log.Debug("running", "attempt", a.number())
 	canceled := make(chan struct{})
 	stop := context.AfterFunc(a.parent, func() {
 		defer close(canceled)
@@ -231,6 +223,20 @@ func (a *attempt) work() error {
 		a.job.log.Warn("a component failed after the job had already ended", "attempt", a.number(), "error", cause)
 	}
 	return a.reportOutcome(a.coordinator.Status().Outcome)
+}
+
+// reportStart records and announces that the attempt runs. It must precede the start of the regions: observers take
+// Started to mean that no region is down, and a region can fail on its first record.
+func (a *attempt) reportStart() {
+	recorded := a.master.Attempt()
+	a.job.m.recordRestore(recorded)
+	a.job.recorder.AttemptRuns(a.number(), observe.RestoredPath(recorded))
+	var from int64
+	if recorded.Restored != nil {
+		from = recorded.Restored.ID
+	}
+	a.job.event(Event{Kind: Started, Attempt: a.number(), Checkpoint: from})
+	a.job.log.Debug("running", "attempt", a.number())
 }
 
 // discardTimeout bounds one call of discardUnfinished, which delays a restart.

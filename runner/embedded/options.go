@@ -146,7 +146,7 @@ type EventKind string
 
 const (
 	// Started means that the attempt is running. Checkpoint is the ID of the restored snapshot, or
-	// 0.
+	// 0. Started precedes the events of the attempt's regions.
 	Started EventKind = "started"
 	// CheckpointCompleted means that a snapshot has completed. Duration, Encoding, BarrierMax and
 	// Bytes are set.

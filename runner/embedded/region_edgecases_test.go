@@ -4,10 +4,12 @@ package embedded_test
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector"
@@ -17,6 +19,37 @@ import (
 	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 )
+
+// A region that fails on its first record reports that after the start of its attempt, however late the attempt's
+// goroutine is scheduled.
+func TestStartedPrecedesTheEventsOfRegions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		kinds := make(chan embedded.EventKind, 100)
+		o := embedded.Options{Restart: soon}
+		o.Checkpoint.Dir = checkpoint.Memory
+		o.OnEvent = func(e embedded.Event) {
+			if e.Kind == embedded.Started {
+				synctest.Wait() // All other goroutines run first.
+			}
+			kinds <- e.Kind
+		}
+		fail := &breaking{at: "a"}
+		fail.armed.Store(true)
+		job := jobtest.Job(t, o, func(j *stream.Job) {
+			stream.To(jobtest.Script(j, "other", jobtest.R("b", 1)), "unused", collect.New[string]())
+			in := jobtest.Script(j, "in", jobtest.R("a", 1))
+			stream.To(stream.TryMap(in, fail.pass), "out", collect.New[string]())
+		})
+		if err := job.Run(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		got := []embedded.EventKind{<-kinds, <-kinds, <-kinds}
+		want := []embedded.EventKind{embedded.Started, embedded.RegionFailed, embedded.RegionRestarted}
+		if !slices.Equal(got, want) {
+			t.Errorf("the first events are %q, want %q", got, want)
+		}
+	})
+}
 
 // A region that fails while the job stops ends the attempt. That counts as one failure, so the
 // single restart that the strategy allows is enough.
