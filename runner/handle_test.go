@@ -333,3 +333,38 @@ func TestHandleWhileARegionRestarts(t *testing.T) {
 		s.must(h.Wait())
 	})
 }
+
+// The stop arrives after one task of a region has failed, and before the region's other task has ended.
+func TestHandleStopsWhileAFailedRegionEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService(t)
+		other := streamtest.NewSource[string](t)
+		arrived := make(chan struct{})
+		release := make(chan struct{})
+		block := func(word string) string {
+			close(arrived)
+			<-release
+			return word
+		}
+		h, err := Start(t.Context(), "regions", func(j *stream.Job) {
+			stream.To(other.Stream(j, "other"), "unused", collect.New[string]())
+			words := stream.TryMap(s.in.Stream(j, "words"), s.check)
+			stream.To(stream.Map(stream.Rebalance(words), block), "seen", s.seen)
+		}, WithParallelism(2), WithOption("execution.checkpointing.dir", checkpoint.Memory),
+			WithOption("restart-strategy.type", "fixed-delay"))
+		s.must(err)
+		s.in.Push("a")
+		<-arrived
+		s.failNext.Store(true)
+		s.in.Push("b")
+		synctest.Wait()
+		stopped := make(chan error)
+		go func() { stopped <- h.Stop(t.Context()) }()
+		synctest.Wait()
+		close(release)
+		if err := <-stopped; !errors.Is(err, errRefusedWord) {
+			t.Errorf("Stop returns %v", err)
+		}
+		s.must(h.Wait())
+	})
+}

@@ -120,6 +120,12 @@ func (t *tracker) trackRecovery(e embedded.Event) {
 		t.down++
 	case embedded.RegionRestarted:
 		t.down--
+	case embedded.Suspended:
+		// The events of a region can lag behind or run ahead of the coordinator, which decides about the final snapshot.
+		if e.Err != nil {
+			t.failure = e.Err
+			t.down++
+		}
 	}
 }
 

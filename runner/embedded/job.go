@@ -261,9 +261,7 @@ func (j *Job) runAttempts(ctx context.Context, blobs storage.Blobs) error {
 		case err != nil && fenced != nil && ctx.Err() == nil:
 			return fenced
 		case errors.Is(err, errSuspended):
-			j.log.Warn("suspended while part of the job was not running: the same command resumes from the last checkpoint")
-			j.markStopped()
-			j.event(Event{Kind: Suspended, Attempt: a.number()})
+			j.reportSuspended(a, err)
 			return nil
 		case errors.Is(err, recovery.ErrFinished) && j.Status().Restarts > 0:
 			// An earlier attempt of this process finished the job, and only the storage's reply was
@@ -328,6 +326,20 @@ func (j *Job) restarted() {
 // errSuspended ends a suspended attempt that cannot take a final snapshot, because it has not begun
 // to run or has a region that is waiting to restart.
 var errSuspended = coord.ErrSuspended
+
+// reportSuspended reports an attempt that has ended with errSuspended. It names the failure of a region that was down,
+// because a region reports its failure only if its tasks end before the attempt does.
+func (j *Job) reportSuspended(a *attempt, err error) {
+	log := j.log
+	e := Event{Kind: Suspended, Attempt: a.number()}
+	if down, ok := errors.AsType[*coord.RegionDownError](err); ok {
+		e.Err = down.Failure
+		log = log.With("error", down.Failure)
+	}
+	log.Warn("suspended while part of the job was not running: the same command resumes from the last checkpoint")
+	j.markStopped()
+	j.event(e)
+}
 
 // onInterrupt makes Suspend and fence call interrupt until an attempt runs. It returns an error if
 // either has already been called.

@@ -20,25 +20,29 @@ import (
 	"github.com/weirstream/weir/stream"
 )
 
+// failingRegionJob returns a job with two regions, of which one fails once, on its first record.
+func failingRegionJob(t *testing.T, onEvent func(embedded.Event)) *embedded.Job {
+	o := embedded.Options{Restart: soon, OnEvent: onEvent}
+	o.Checkpoint.Dir = checkpoint.Memory
+	fail := &breaking{at: "a"}
+	fail.armed.Store(true)
+	return jobtest.Job(t, o, func(j *stream.Job) {
+		stream.To(jobtest.Script(j, "other", jobtest.R("b", 1)), "unused", collect.New[string]())
+		in := jobtest.Script(j, "in", jobtest.R("a", 1))
+		stream.To(stream.TryMap(in, fail.pass), "out", collect.New[string]())
+	})
+}
+
 // A region that fails on its first record reports that after the start of its attempt, however late the attempt's
 // goroutine is scheduled.
 func TestStartedPrecedesTheEventsOfRegions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kinds := make(chan embedded.EventKind, 100)
-		o := embedded.Options{Restart: soon}
-		o.Checkpoint.Dir = checkpoint.Memory
-		o.OnEvent = func(e embedded.Event) {
+		job := failingRegionJob(t, func(e embedded.Event) {
 			if e.Kind == embedded.Started {
 				synctest.Wait() // All other goroutines run first.
 			}
 			kinds <- e.Kind
-		}
-		fail := &breaking{at: "a"}
-		fail.armed.Store(true)
-		job := jobtest.Job(t, o, func(j *stream.Job) {
-			stream.To(jobtest.Script(j, "other", jobtest.R("b", 1)), "unused", collect.New[string]())
-			in := jobtest.Script(j, "in", jobtest.R("a", 1))
-			stream.To(stream.TryMap(in, fail.pass), "out", collect.New[string]())
 		})
 		if err := job.Run(t.Context()); err != nil {
 			t.Fatal(err)
@@ -49,6 +53,28 @@ func TestStartedPrecedesTheEventsOfRegions(t *testing.T) {
 			t.Errorf("the first events are %q, want %q", got, want)
 		}
 	})
+}
+
+// A stop can reach the coordinator after the event RegionRestarted, but before the region runs. It then takes no
+// snapshot, and says why.
+func TestSuspendedNamesTheFailureOfARegion(t *testing.T) {
+	t.Parallel()
+	var job *embedded.Job
+	var failure error
+	job = failingRegionJob(t, func(e embedded.Event) {
+		switch e.Kind {
+		case embedded.RegionRestarted:
+			job.Suspend()
+		case embedded.Suspended:
+			failure = e.Err
+		}
+	})
+	if err := job.Run(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if failure == nil || !strings.Contains(failure.Error(), "broken at a") {
+		t.Errorf("the event Suspended has the error %v", failure)
+	}
 }
 
 // A region that fails while the job stops ends the attempt. That counts as one failure, so the

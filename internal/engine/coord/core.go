@@ -104,6 +104,8 @@ type Core struct {
 	// that await their RestoreRegion.
 	down    map[stage.TaskID]bool
 	stopped []Region
+	// regionFailure is the error of the region that has failed last.
+	regionFailure error
 	// held are requests that wait until no region is down.
 	held []Requested
 	// latest is the newest checkpoint that the attempt has completed.

@@ -107,6 +107,7 @@ func (c *Core) onRegionFailed(e RegionFailed) {
 		c.fail(e.Err)
 		return
 	}
+	c.regionFailure = e.Err
 	for _, t := range e.Region.Tasks {
 		if c.tasks[t] {
 			c.tasks[t] = false
@@ -156,5 +157,14 @@ func (c *Core) hold(r Requested) {
 		return
 	}
 	c.do(Reply{Token: r.Token, Err: ErrSuspended})
-	c.fail(ErrSuspended)
+	c.fail(&RegionDownError{Failure: c.regionFailure})
 }
+
+// RegionDownError is the ErrSuspended of a suspend that has found a region down.
+type RegionDownError struct {
+	// Failure is the error of the region that has failed last. It is not wrapped, because the attempt has not failed.
+	Failure error
+}
+
+func (*RegionDownError) Error() string { return ErrSuspended.Error() }
+func (*RegionDownError) Unwrap() error { return ErrSuspended }
