@@ -295,7 +295,8 @@ func (p *Program) stop(ctx context.Context, args []string) error {
 		return r.job.client.Stop(ctx, r.job.ID, rest.StopRequest{TargetDirectory: dir, Drain: drain, FormatType: format, TriggerID: trigger})
 	})
 	if err != nil && noDirectory(err) {
-		err = fmt.Errorf("%w. Pass --savepoint DIR, or send SIGTERM, which stops the job with a snapshot in its checkpoint directory", err)
+		err = fmt.Errorf("%w. Pass --savepoint DIR. SIGTERM also stops the job, "+
+			"but keeps its state only if it has a checkpoint directory", err)
 	}
 	return err
 }

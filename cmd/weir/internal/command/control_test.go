@@ -161,7 +161,8 @@ func TestR01NoDirectory(t *testing.T) {
 	m := newMachine(t)
 	l := m.start(embedded.Options{})
 	m.weir("savepoint", "test").want(t, exitFailed, "savepoint of job test: no savepoint directory")
-	m.weir("stop", "test").want(t, exitFailed, "no savepoint directory", "Pass --savepoint DIR")
+	m.weir("stop", "test").want(t, exitFailed, "no savepoint directory", "Pass --savepoint DIR",
+		"only if it has a checkpoint directory")
 	if s := l.job.Status().State; s != "running" {
 		t.Fatalf("the job is %s", s)
 	}
