@@ -144,6 +144,9 @@ func (h *Handle) Stop(ctx context.Context) error {
 		return err
 	}
 	if failure := h.x.tracker.unrecovered(); failure != nil && h.Status().State == string(observe.Suspended) {
+		if !h.x.resumes {
+			return fmt.Errorf("the job stopped without a final snapshot, after it had failed: %w", failure)
+		}
 		return fmt.Errorf("the job stopped without a final snapshot, because it had failed; the next start resumes from the last checkpoint: %w", failure)
 	}
 	return nil

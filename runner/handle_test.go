@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -20,6 +21,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/state"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/streamtest"
 	"github.com/weirstream/weir/window"
@@ -334,7 +336,8 @@ func TestHandleWhileARegionRestarts(t *testing.T) {
 	})
 }
 
-// The stop arrives after one task of a region has failed, and before the region's other task has ended.
+// The stop arrives after one task of a region has failed, and before the region's other task has ended. Meanwhile
+// another region has failed and recovered.
 func TestHandleStopsWhileAFailedRegionEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newService(t)
@@ -346,18 +349,28 @@ func TestHandleStopsWhileAFailedRegionEnds(t *testing.T) {
 			<-release
 			return word
 		}
+		var otherFailed atomic.Bool
+		failOnce := func(word string) (string, error) {
+			if otherFailed.Swap(true) {
+				return word, nil
+			}
+			return "", errBoom
+		}
+		recovered := collect.New[string]()
 		h, err := Start(t.Context(), "regions", func(j *stream.Job) {
-			stream.To(other.Stream(j, "other"), "unused", collect.New[string]())
+			stream.To(stream.TryMap(other.Stream(j, "other"), failOnce), "recovered", recovered)
 			words := stream.TryMap(s.in.Stream(j, "words"), s.check)
 			stream.To(stream.Map(stream.Rebalance(words), block), "seen", s.seen)
 		}, WithParallelism(2), WithOption("execution.checkpointing.dir", checkpoint.Memory),
-			WithOption("restart-strategy.type", "fixed-delay"))
+			WithOption("restart-strategy.type", "fixed-delay"), WithOption("restart-strategy.fixed-delay.attempts", "2"))
 		s.must(err)
 		s.in.Push("a")
 		<-arrived
 		s.failNext.Store(true)
 		s.in.Push("b")
 		synctest.Wait()
+		other.Push("c")
+		s.must(recovered.Wait(t.Context(), 1))
 		stopped := make(chan error)
 		go func() { stopped <- h.Stop(t.Context()) }()
 		synctest.Wait()
@@ -367,4 +380,42 @@ func TestHandleStopsWhileAFailedRegionEnds(t *testing.T) {
 		}
 		s.must(h.Wait())
 	})
+}
+
+// slowCloser refuses every word, and closes only after release.
+type slowCloser struct{ release chan struct{} }
+
+func (slowCloser) Process(*stream.Ctx[stream.NoKey, string], string) error { return errRefusedWord }
+
+func (f slowCloser) Close() error {
+	<-f.release
+	return nil
+}
+
+func TestStopWithoutCheckpointsLogsAFailureThatItOvertakes(t *testing.T) {
+	for _, words := range [][]string{nil, {"a"}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newService(t)
+			f := slowCloser{release: make(chan struct{})}
+			var log strings.Builder
+			h, err := Start(t.Context(), "plain", func(j *stream.Job) {
+				in := stream.Rebalance(s.in.Stream(j, "words"))
+				out := stream.ProcessUnkeyed(in, "refuse", func(*state.Registry) slowCloser { return f })
+				stream.To(out, "seen", s.seen)
+			}, WithParallelism(2), WithLogger(slog.New(slog.NewTextHandler(&log, nil))))
+			s.must(err)
+			s.in.Push(words...)
+			synctest.Wait()
+			stopped := make(chan error)
+			go func() { stopped <- h.Stop(t.Context()) }()
+			synctest.Wait()
+			close(f.release)
+			s.must(<-stopped)
+			for _, text := range []string{"failed before or during the stop", errRefusedWord.Error()} {
+				if n := strings.Count(log.String(), text); n != len(words) {
+					t.Errorf("after the words %q, the log has %q %d times:\n%s", words, text, n, &log)
+				}
+			}
+		})
+	}
 }

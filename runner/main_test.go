@@ -291,6 +291,19 @@ func TestFirstSignalSuspends(t *testing.T) {
 	}
 }
 
+func TestSummaryOfAStopWithoutItsSnapshot(t *testing.T) {
+	maker, _ := fake(func(_ context.Context, e *fakeEngine) error {
+		e.opts.OnEvent(embedded.Event{Kind: embedded.Started, Attempt: 1})
+		e.opts.OnEvent(embedded.Event{Kind: embedded.Suspended, Attempt: 1, Err: errBoom})
+		return nil
+	})
+	h := newHarness(buildPipe, maker)
+	code := h.run([]string{"run", "--checkpoint-dir", t.TempDir()})
+	if code != exitDone || !strings.Contains(h.err.String(), "a failure prevented the final snapshot") {
+		t.Errorf("exit code %d, stderr:\n%s", code, h.err.String())
+	}
+}
+
 func TestStandbyEndsAtASignal(t *testing.T) {
 	for _, standby := range []struct {
 		args string

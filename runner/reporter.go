@@ -242,6 +242,8 @@ func (r *reporter) end(finishedBefore bool, err error) {
 		switch {
 		case r.x.dryRunDir != "":
 			text += "; this was a dry run into " + r.x.dryRunDir
+		case c.is(observe.Suspended) && r.x.resumes && r.x.tracker.unrecovered() != nil:
+			text += "; a failure prevented the final snapshot, so a restart resumes from the last checkpoint, if any"
 		case c.is(observe.Suspended) && r.x.resumes:
 			text += "; a restart resumes from here"
 		case c.is(observe.Suspended):

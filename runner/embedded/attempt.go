@@ -263,6 +263,8 @@ func (a *attempt) reportOutcome(o recovery.Outcome) error {
 		if h := a.master.Handover(); h != nil {
 			a.job.recorder.Stopped(h)
 			a.job.log.Info("the job has stopped", "published", h.Message)
+		} else {
+			a.warnOfFailedRegions()
 		}
 	}
 	a.job.event(Event{Kind: kind, Attempt: a.number()})

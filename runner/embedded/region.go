@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
@@ -42,6 +43,8 @@ type regionRun struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
 	failed sync.Once
+	// failure is the first error that does not merely repeat the end of the attempt, or nil.
+	failure atomic.Pointer[error]
 }
 
 // makeRegions divides the subtasks of the plan into regions.
@@ -102,6 +105,9 @@ func (r *region) renew() {
 // fail ends the run, or the whole attempt if the region cannot restart on its own. Only the first
 // error is kept.
 func (l *regionRun) fail(err error) {
+	if !errors.Is(err, errDone) && !errors.Is(err, context.Canceled) {
+		l.failure.CompareAndSwap(nil, &err)
+	}
 	l.failed.Do(func() {
 		a := l.region.attempt
 		diskFailed := errors.Is(err, heap.ErrTier) // Only a new attempt gets a new local directory.
@@ -112,6 +118,16 @@ func (l *regionRun) fail(err error) {
 		a.coordinator.RegionFailed(l.region.Region, err)
 		l.cancel(err)
 	})
+}
+
+// warnOfFailedRegions logs the failures that a stop without a snapshot has overtaken. Such a stop waits for no task, so
+// it succeeds while a failed task still closes its operators. Call it after the regions have ended.
+func (a *attempt) warnOfFailedRegions() {
+	for _, r := range a.regions {
+		if failure := r.failure.Load(); failure != nil {
+			a.job.log.Warn("a part of the job failed before or during the stop", "error", *failure)
+		}
+	}
 }
 
 // Run runs the tasks of the region until the attempt ends, and restarts them after failures as the

@@ -104,8 +104,8 @@ type Core struct {
 	// that await their RestoreRegion.
 	down    map[stage.TaskID]bool
 	stopped []Region
-	// regionFailure is the error of the region that has failed last.
-	regionFailure error
+	// regionFailures holds the failure of each region that is down, oldest first.
+	regionFailures []RegionFailed
 	// held are requests that wait until no region is down.
 	held []Requested
 	// latest is the newest checkpoint that the attempt has completed.

@@ -107,7 +107,7 @@ func (c *Core) onRegionFailed(e RegionFailed) {
 		c.fail(e.Err)
 		return
 	}
-	c.regionFailure = e.Err
+	c.regionFailures = append(c.regionFailures, e)
 	for _, t := range e.Region.Tasks {
 		if c.tasks[t] {
 			c.tasks[t] = false
@@ -124,6 +124,9 @@ func (c *Core) onRegionFailed(e RegionFailed) {
 }
 
 func (c *Core) onRegionRestarted(e RegionRestarted) {
+	c.regionFailures = slices.DeleteFunc(c.regionFailures, func(f RegionFailed) bool {
+		return f.Region.ID == e.Region.ID
+	})
 	for _, t := range e.Region.Tasks {
 		delete(c.down, t)
 	}
@@ -157,12 +160,12 @@ func (c *Core) hold(r Requested) {
 		return
 	}
 	c.do(Reply{Token: r.Token, Err: ErrSuspended})
-	c.fail(&RegionDownError{Failure: c.regionFailure})
+	c.fail(&RegionDownError{Failure: c.regionFailures[len(c.regionFailures)-1].Err})
 }
 
 // RegionDownError is the ErrSuspended of a suspend that has found a region down.
 type RegionDownError struct {
-	// Failure is the error of the region that has failed last. It is not wrapped, because the attempt has not failed.
+	// Failure is the newest error of a region that is down. It is not wrapped, because the attempt has not failed.
 	Failure error
 }
 
