@@ -133,10 +133,10 @@ func (h *Handle) DrainWithSavepoint(ctx context.Context, dir string) (path strin
 // directory, or one that has not yet begun to run, just stops. So does a job that is still restoring
 // its state 2 s after the call.
 //
-// A job that is restarting, or fails during the stop, ends without a final snapshot. Stop then
-// returns an error that wraps the failure, and the next start resumes from the last checkpoint.
-// Otherwise Stop returns the result of Wait, also if the job has already ended or another caller is
-// stopping it. If ctx ends first, Stop returns its cause and the job continues to stop.
+// A job that is restarting, or fails during the stop, ends without a final snapshot. Stop then returns an error that
+// wraps the failure, and the next start resumes from the last checkpoint. Otherwise Stop returns the result of Wait,
+// also if the job has already ended or another caller is stopping it. If ctx ends first, Stop returns its cause and the
+// job continues to stop. Without a checkpoint directory, a failure just before or during the stop may only be logged.
 func (h *Handle) Stop(ctx context.Context) error {
 	h.x.tracker.suspend()
 	h.x.engine.Suspend()
