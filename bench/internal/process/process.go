@@ -40,16 +40,25 @@ func Written() int64 { return usage().Oublock * 512 }
 // PeakMemory returns the largest resident size in bytes.
 func PeakMemory() int64 {
 	// On Linux, Maxrss is at least the size of the parent process, such as "go run".
-	var kib int64
-	status, _ := os.ReadFile("/proc/self/status")
-	_, peak, _ := strings.Cut(string(status), "VmHWM:")
-	if _, err := fmt.Sscan(peak, &kib); err == nil {
-		return kib << 10
+	if peak := statusBytes("VmHWM:"); peak > 0 {
+		return peak
 	}
 	if runtime.GOOS == "darwin" {
 		return usage().Maxrss
 	}
 	return usage().Maxrss << 10
+}
+
+// Memory returns the resident size in bytes on Linux, and 0 elsewhere.
+func Memory() int64 { return statusBytes("VmRSS:") }
+
+// statusBytes returns a size from the status of the process on Linux, and 0 elsewhere.
+func statusBytes(label string) int64 {
+	var kib int64
+	status, _ := os.ReadFile("/proc/self/status")
+	_, size, _ := strings.Cut(string(status), label)
+	_, _ = fmt.Sscan(size, &kib)
+	return kib << 10
 }
 
 // ResetPeakMemory returns unused memory to the system, and lowers the peak to the current size. Other
