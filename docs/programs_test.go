@@ -108,6 +108,24 @@ func checkReadmeJob(t *testing.T, dir, readme string) {
 	if got, want := slices.Sorted(strings.Lines(string(out))), slices.Sorted(strings.Lines(promised[2])); !slices.Equal(got, want) {
 		t.Errorf("go %s prints %q, but README.md has %q", promised[1], got, want)
 	}
+	checkModulesWithoutLSM(t, jobs[0])
+}
+
+// checkModulesWithoutLSM lists the modules that the job in dir links with the tag weir_nolsm. They are those that
+// go version -m prints as dependencies, but the list needs no build.
+func checkModulesWithoutLSM(t *testing.T, dir string) {
+	t.Helper()
+	const limit = 20 // The default build has 39.
+	const format = "{{with .Module}}{{if not .Main}}{{.Path}}{{end}}{{end}}"
+	out, err := goIn(dir, "list", "-tags=weir_nolsm", "-deps", "-f", format).Output()
+	if err != nil {
+		t.Fatalf("go list: %v", err)
+	}
+	modules := slices.Compact(slices.Sorted(strings.FieldsSeq(string(out))))
+	if len(modules) > limit || strings.Contains(string(out), "cockroachdb") {
+		t.Errorf("with the tag weir_nolsm, the job links %d modules, want at most %d and none of Pebble's: %q",
+			len(modules), limit, modules)
+	}
 }
 
 // stableDir returns a directory with the files, whose path depends only on their

@@ -18,6 +18,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/runner/embedded"
 	"github.com/weirstream/weir/storage"
@@ -115,7 +116,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 		errs = append(errs, values.SetDefault(config.HTTPAddress, s.http))
 	}
 	kafka, err := values.Kafka()
-	err = errors.Join(err, values.CheckPostgres())
+	err = errors.Join(err, values.CheckPostgres(), checkBackend(values))
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return nil, usageError{err}
 	}
@@ -146,6 +147,15 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 		return nil, usageError{err}
 	}
 	return j, nil
+}
+
+// checkBackend returns an error if the options select a state backend that the program lacks.
+func checkBackend(values *config.Set) error {
+	v := values.Value(config.StateBackend)
+	if err := ondisk.Check("use heap"); err != nil && v.Text == config.LSM {
+		return fmt.Errorf("%s: %s is lsm, but %w", v.Origin, v.Key, err)
+	}
+	return nil
 }
 
 // check returns an error for options that conflict with each other or with the job.

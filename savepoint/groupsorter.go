@@ -14,8 +14,8 @@ import (
 
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/lsm"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/ordered"
 	"github.com/weirstream/weir/internal/state/ordered/memtree"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -69,7 +69,7 @@ func withSorter(ctx context.Context, op *snapshot.Operator, groups int, use func
 		return sortError(err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	disk, err := lsm.Open(lsm.Options{Dir: dir, Memory: sorterMemory, Stores: 1, Logger: slog.Default()})
+	disk, err := ondisk.Open(ondisk.Options{Dir: dir, Memory: sorterMemory, Stores: 1, Logger: slog.Default()})
 	if err != nil {
 		return sortError(err)
 	}

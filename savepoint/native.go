@@ -6,23 +6,27 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/lsm"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // UnreadableError reports that the keyed state of an operator is stored in a backend format that
-// this version cannot read. Form names that format.
+// this version cannot read. Form names that format. A program that is built with the tag weir_nolsm
+// reads no backend format.
 type UnreadableError struct{ Operator, Form string }
 
 // Error names the operator, the format and the remedy.
 func (e *UnreadableError) Error() string {
+	if err := ondisk.CheckFiles(); err != nil {
+		return fmt.Sprintf("operator %q: %v", e.Operator, err)
+	}
 	return fmt.Sprintf("operator %q: its keyed state is stored in the backend format %s, which this version cannot read: take a canonical savepoint of the job (weir savepoint), and use that", e.Operator, e.Form)
 }
 
 // checkReadable returns an *UnreadableError if this version cannot read the operator's keyed state.
 func checkReadable(op *snapshot.Operator) error {
 	for _, sub := range op.Subtasks {
-		if sub.Native != nil && !lsm.SupportsFormat(sub.Native.Format) {
+		if sub.Native != nil && !ondisk.SupportsFormat(sub.Native.Format) {
 			return &UnreadableError{op.ID, sub.Native.Format}
 		}
 	}
@@ -31,13 +35,13 @@ func checkReadable(op *snapshot.Operator) error {
 
 // database is the keyed state of a subtask in files of the lsm backend.
 type database struct {
-	stored *lsm.Stored
+	stored *ondisk.Stored
 	op     *snapshot.Operator
 	states []snapshot.State
 }
 
 // storedDatabase locates the files of a subtask whose state is a database.
-func (s *Snapshot) storedDatabase(op *snapshot.Operator, sub *snapshot.Subtask) (*lsm.Stored, error) {
+func (s *Snapshot) storedDatabase(op *snapshot.Operator, sub *snapshot.Subtask) (*ondisk.Stored, error) {
 	if op.KeyFormat == nil || keygroup.Check(max(op.Parallelism, 1), op.MaxParallelism) != nil {
 		return nil, malformed("operator %q has keyed state but no valid key format and max parallelism", op.ID)
 	}
@@ -46,7 +50,7 @@ func (s *Snapshot) storedDatabase(op *snapshot.Operator, sub *snapshot.Subtask) 
 		files[f.Name] = f
 	}
 	groups := keygroup.RangeOf(sub.Index, op.Parallelism, op.MaxParallelism)
-	stored, err := lsm.NewStored(s.blobs, s.dir, sub.Native, files, groups)
+	stored, err := ondisk.NewStored(s.blobs, s.dir, sub.Native, files, groups)
 	if err != nil {
 		return nil, fmt.Errorf("operator %q, subtask %d: %w", op.ID, sub.Index, err)
 	}
@@ -70,7 +74,7 @@ func (s *Snapshot) databaseLocations(op *snapshot.Operator, sub *snapshot.Subtas
 // group reads a key group and converts it to the canonical format. The database is open only during
 // the call.
 func (d *database) group(ctx context.Context, g int) (*snapshot.RawGroup, error) {
-	v, err := lsm.OpenSnapshot(ctx, d.stored)
+	v, err := ondisk.OpenSnapshot(ctx, d.stored)
 	if err != nil {
 		return nil, err
 	}

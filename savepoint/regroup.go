@@ -8,13 +8,13 @@ import (
 
 	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/lsm"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
 // SetMaxParallelism changes the number of key groups of all keyed operators to n, so that the job can run with up to n
 // subtasks. It returns an error unless n is between 1 and 32768. The job must configure the same max parallelism, or
-// none.
+// none. In a program that is built with the tag weir_nolsm, it always returns an error.
 //
 // Write then moves the state and the timers of each key to the key's new group, without needing their types. It sorts
 // one operator at a time in the directory os.TempDir, which needs room for twice that operator's uncompressed state.
@@ -26,6 +26,9 @@ import (
 func (w *Writer) SetMaxParallelism(n int) error {
 	if err := keygroup.Check(1, n); err != nil {
 		return err
+	}
+	if err := ondisk.Check("run weir regroup from a build without it"); err != nil {
+		return fmt.Errorf("changing the max parallelism sorts the state through lsm, but %w", err)
 	}
 	w.max, w.regroups = n, true
 	return nil
@@ -112,7 +115,7 @@ func (s *Snapshot) loadKeyed(ctx context.Context, op *snapshot.Operator, sub *sn
 	if err != nil {
 		return err
 	}
-	v, err := lsm.OpenSnapshot(ctx, stored)
+	v, err := ondisk.OpenSnapshot(ctx, stored)
 	if err != nil {
 		return err
 	}

@@ -243,6 +243,11 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 	if err := w.checkRegrouping(); err != nil {
 		return err
 	}
+	for _, p := range w.ops {
+		if err := w.checkSource(p); err != nil {
+			return fmt.Errorf("operator %q: %w", p.op.ID, err)
+		}
+	}
 	m := w.meta
 	m.Kind = snapshot.Savepoint
 	m.Triggered = w.now().UnixMilli()
@@ -276,6 +281,18 @@ func (w *Writer) write(ctx context.Context, blobs storage.Blobs, dir string) (er
 		return blobs.PutIfAbsent(ctx, path.Join(dir, snapshot.MarkerName), mark)
 	}
 	return nil
+}
+
+// checkSource returns an error if an operator needs stored keyed state that this program cannot read.
+func (w *Writer) checkSource(p *plannedOperator) error {
+	if p.write == nil && (p.stored == "" || len(p.op.States) == 0) {
+		return nil
+	}
+	op, err := w.storedOperator(p)
+	if err != nil || op == nil {
+		return err
+	}
+	return checkReadable(op)
 }
 
 // storeLists moves the large operator states of m to files, which it adds to m even after an error.
@@ -334,15 +351,6 @@ func (w *Writer) operator(ctx context.Context, blobs storage.Blobs, dir string, 
 	for _, n := range p.notes {
 		if n.Kind == change.Warning {
 			slog.WarnContext(ctx, change.WarningMessage, "note", n.Text)
-		}
-	}
-	if p.stored != "" && len(p.op.States) > 0 || p.write != nil {
-		if op, err := w.storedOperator(p); err != nil {
-			return err
-		} else if op != nil {
-			if err := checkReadable(op); err != nil {
-				return err
-			}
 		}
 	}
 	for i := range p.op.Subtasks {

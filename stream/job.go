@@ -57,7 +57,8 @@ const (
 	// Heap keeps all keyed state in memory. It is the default.
 	Heap StateBackend = "heap"
 	// LSM keeps the state that does not fit in memory on local disk. The option
-	// state.backend.lsm.memory sets how much memory it uses.
+	// state.backend.lsm.memory sets how much memory it uses. A program that is built with the tag
+	// weir_nolsm refuses it.
 	LSM StateBackend = "lsm"
 )
 

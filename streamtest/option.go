@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/stream"
 )
 
@@ -77,6 +78,9 @@ func (b backend) checked(r *optionErrors) stream.StateBackend {
 	is := stream.StateBackend(b)
 	if is != stream.Heap && is != stream.LSM {
 		r.reject("Backend(%q): the backend must be stream.Heap or stream.LSM", is)
+	}
+	if err := ondisk.Check("use stream.Heap"); err != nil && is == stream.LSM {
+		r.reject("Backend(stream.LSM): %v", err)
 	}
 	return is
 }

@@ -14,6 +14,7 @@
 //   - lsm: the tier on local disk, below heap.
 //   - memory: arenas and the memory budget.
 //   - oldcodec: the codecs that earlier releases inferred.
+//   - ondisk: the only importer of lsm, which the build tag weir_nolsm leaves out.
 //   - ordered: sorted maps with snapshots, for the rows of served tables; memtree implements them in memory.
 //   - reduction: the check whether a reduce function fails on the stored value.
 //   - retract: counts, sums, minima, maxima and distinct counts from which rows can be removed.

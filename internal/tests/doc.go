@@ -14,6 +14,7 @@
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.
 //   - load: inputs that are loaded first, live reads and views.
+//   - nolsm: the refusals of a build with the tag weir_nolsm, which these tests need.
 //   - operators: each family of operators against a model and through a crash, on both backends.
 //   - overload: slow functions, sinks and commits, on a simulated clock.
 //   - patterns: pattern matching.

@@ -108,7 +108,10 @@ func (a *attempt) run(parent, starting context.Context) (err error) {
 	stop := context.AfterFunc(starting, func() { a.cancel(context.Cause(starting)) })
 	defer stop()
 	defer a.close()
-	err = a.job.probe(a.ctx, a.blobs)
+	err = a.master.CheckBackend(a.ctx)
+	if err == nil {
+		err = a.job.probe(a.ctx, a.blobs)
+	}
 	if err == nil {
 		err = a.master.Recover(a.ctx)
 	}

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/ondisk"
 )
 
 // Backend selects where keyed state is stored while the job runs.
@@ -14,7 +15,8 @@ type Backend string
 const (
 	// Heap keeps all keyed state in memory. It is the default.
 	Heap Backend = "heap"
-	// LSM keeps the keyed state that does not fit into memory on the local disk.
+	// LSM keeps the keyed state that does not fit into memory on the local disk. A program that is built with
+	// the tag weir_nolsm refuses it.
 	LSM Backend = "lsm"
 )
 
@@ -53,6 +55,9 @@ func (o *Options) resolveBackend(limit int64) error {
 	}
 	if o.StateBackend == Heap {
 		return o.resolveHeapMemory(limit, debug.SetMemoryLimit(-1))
+	}
+	if err := ondisk.Check("use heap"); err != nil {
+		return fmt.Errorf("the state backend is lsm, but %w", err)
 	}
 	o.HeapMemory = 0
 	o.LSMDir = cmp.Or(o.LSMDir, worker.DefaultLSMDir())

@@ -1,12 +1,14 @@
 package master
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/weirstream/weir/internal/base/newer"
 	"github.com/weirstream/weir/internal/engine/graph"
 	"github.com/weirstream/weir/internal/engine/worker"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -26,7 +28,10 @@ func refuseNewer(g *graph.Graph, m *snapshot.Metadata, o worker.RestoreOptions) 
 		parts = r.Dropped()
 	}
 	for _, n := range g.Nodes {
-		if checkOperator(r, n) != nil {
+		switch err := checkOperator(r, n); {
+		case errors.Is(err, ondisk.ErrOmitted): // An upgrade would not help.
+			return err
+		case err != nil:
 			parts = append(parts, fmt.Sprintf("the state of operator %q", n.ID))
 		}
 	}

@@ -138,12 +138,12 @@ func checkOperator(r *worker.Restored, n *graph.Node) error {
 	if r.Operator(n.ID) == nil {
 		return nil
 	}
+	if err := r.CheckNativeFormat(n.ID); err != nil {
+		return err
+	}
 	c, ok := n.BodyIn(r.JSONForm).(stage.RestoreChecker)
 	if !ok {
 		return nil
-	}
-	if err := r.CheckNativeFormat(n.ID); err != nil {
-		return err
 	}
 	return worker.Guard(func() error { return c.CheckRestore(r.Operator(n.ID)) })
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -26,7 +27,7 @@ type keyedRestore struct {
 	subtask  int
 	progress restoreProgress
 	// disk is nil with the heap backend.
-	disk disk
+	disk ondisk.Disk
 	// limit applies without a disk, which has its own.
 	limit  restoreLimit
 	reader *restoreReader
@@ -39,7 +40,7 @@ func (k *keyedRestore) openTier(o *heap.Options) error {
 		return k.from.explain(err)
 	}
 	ctx := k.readingContext(o.Range)
-	return k.from.explain(k.disk.addTier(ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o))
+	return k.from.explain(k.disk.AddTier(ctx, fmt.Sprintf("%s-%d", k.operator, k.subtask), stored, o))
 }
 
 // read passes the stored state of groups to a loader.

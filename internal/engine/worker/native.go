@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/lsm"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
@@ -22,7 +22,7 @@ import (
 //
 // It sets o.Layout even for a subtask without a database. All subtasks of an operator thus have the same layout, and a
 // later rescaling can merge their rows.
-func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*lsm.Stored, error) {
+func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*ondisk.Stored, error) {
 	op := r.Operator(operator)
 	if op == nil || len(op.States) == 0 {
 		return nil, nil
@@ -31,7 +31,7 @@ func (r *Restored) reusableDatabases(operator string, o *heap.Options) ([]*lsm.S
 	if o.Layout == nil {
 		return nil, nil
 	}
-	var stored []*lsm.Stored
+	var stored []*ondisk.Stored
 	for i := range op.Subtasks {
 		s := &op.Subtasks[i]
 		groups := groupsOf(op, s)
@@ -63,7 +63,7 @@ func commonLayout(op *snapshot.Operator, fields []*entry.Field) []snapshot.State
 			return nil
 		}
 		stored = s.Native.States
-		spilled = spilled || lsm.AllowsSpills(s.Native.Format)
+		spilled = spilled || ondisk.AllowsSpills(s.Native.Format)
 	}
 	if stored == nil {
 		return nil
@@ -71,13 +71,15 @@ func commonLayout(op *snapshot.Operator, fields []*entry.Field) []snapshot.State
 	return heap.ExtendLayout(stored, spilled, fields)
 }
 
-// CheckNativeFormat returns an error if a restored operator has LSM files in a newer format. It reads no files.
+// CheckNativeFormat returns an error if a restored operator has LSM files in a newer format, or in a program
+// without that backend. It reads no files.
 func (r *Restored) CheckNativeFormat(operator string) error {
 	for _, s := range r.ops[operator].Subtasks {
 		if s.Native == nil {
 			continue
 		}
-		if _, err := r.database(&s, keygroup.Range{}); errors.Is(err, snapshot.ErrNewer) {
+		_, err := r.database(&s, keygroup.Range{})
+		if errors.Is(err, snapshot.ErrNewer) || errors.Is(err, ondisk.ErrOmitted) {
 			return fmt.Errorf("operator %q: %w", operator, err)
 		}
 	}
@@ -89,8 +91,8 @@ func groupsOf(op *snapshot.Operator, s *snapshot.Subtask) keygroup.Range {
 	return keygroup.RangeOf(s.Index, op.Parallelism, op.MaxParallelism)
 }
 
-func (r *Restored) database(s *snapshot.Subtask, groups keygroup.Range) (*lsm.Stored, error) {
-	return lsm.NewStored(r.Blobs, r.Dir, s.Native, r.files, groups)
+func (r *Restored) database(s *snapshot.Subtask, groups keygroup.Range) (*ondisk.Stored, error) {
+	return ondisk.NewStored(r.Blobs, r.Dir, s.Native, r.files, groups)
 }
 
 // readNative is readKeyed for the database of a subtask.
@@ -104,7 +106,7 @@ func (r *Restored) readNative(ctx context.Context, op *snapshot.Operator, s *sna
 	if err != nil {
 		return err
 	}
-	v, err := lsm.OpenSnapshot(ctx, stored)
+	v, err := ondisk.OpenSnapshot(ctx, stored)
 	if err != nil {
 		return err
 	}

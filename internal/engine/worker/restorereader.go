@@ -9,7 +9,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/keygroup"
-	"github.com/weirstream/weir/internal/state/lsm"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/storage"
 )
 
@@ -26,7 +26,7 @@ func NewReader(c *LSMConfig, log *slog.Logger) *download.Reader {
 	if c == nil {
 		return download.NewReader(os.TempDir(), nil, log)
 	}
-	return download.NewReader(c.Dir, lsm.NewDownloads(c.Dir, log), log)
+	return download.NewReader(c.Dir, ondisk.NewDownloads(c.Dir, log), log)
 }
 
 // restoreReader shares the download and the budget for reading ahead between the subtasks of a process.

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/eventtime/alignment"
 	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/ondisk"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -86,7 +87,7 @@ type Worker struct {
 	reader   *restoreReader
 	writes   writeTurns
 	// disk is nil if all state is in memory.
-	disk disk
+	disk ondisk.Disk
 
 	mu    sync.Mutex
 	files map[stage.TaskID]*taskFiles

@@ -146,6 +146,9 @@ func (m *masterAttempt) run() error {
 	m.running.Go(func() { storage.RemoveStale(m.ctx, blobs, m.job.Graph.Job, m.log) })
 	m.master = master.New(m.masterConfig(blobs))
 	defer m.master.Close()
+	if err := m.master.CheckBackend(m.ctx); err != nil {
+		return err
+	}
 	err = m.master.Recover(m.ctx)
 	if recorded := m.master.Attempt(); recorded != nil {
 		m.out.Send(frame.Recorded, frame.Body{}.Int(recorded.Number))

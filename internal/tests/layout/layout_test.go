@@ -194,6 +194,7 @@ var heavy = map[string][]string{
 	"github.com/jackc":                    {"connector/postgres", "connector/postgres/internal/catalog", "connector/postgres/internal/client", "connector/postgres/internal/column", "connector/postgres/internal/logical"},
 	"golang.org/x/term":                   {"runner", "cmd/weir/internal/command"},
 	"github.com/cockroachdb/pebble":       {"internal/state/lsm"},
+	module + "/internal/state/lsm":        {"internal/state/ondisk"},
 	"github.com/tidwall/btree":            {"internal/state/ordered/memtree"},
 	"github.com/aws":                      {"storage/s3"},
 	"github.com/Azure":                    {"storage/azure"},

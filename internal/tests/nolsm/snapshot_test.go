@@ -1,0 +1,125 @@
+//go:build weir_nolsm
+
+package nolsm
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/savepoint"
+	"github.com/weirstream/weir/storage"
+	"github.com/weirstream/weir/stream"
+)
+
+func TestRestoreOfLSMFilesIsRefusedBeforeTheClaim(t *testing.T) {
+	dir, snapshot := suspendedOnLSM(t)
+	before := contents(t, dir)
+	other := t.TempDir()
+	for _, args := range [][]string{
+		runFlags(dir, "--http=off"),
+		runFlags(dir, "--http=off", "-s", snapshot),
+		runFlags(other, "--http=off", "-s", snapshot),
+		{"check", "-s", snapshot},
+	} {
+		wantTagNamed(t, 1, command(t, job, args...), `operator "sum"`, "canonical savepoint")
+	}
+	if !maps.Equal(contents(t, dir), before) {
+		t.Errorf("the refused starts have changed the files in %s", dir)
+	}
+	if files := contents(t, other); len(files) > 0 {
+		t.Errorf("a refused start has written %q", files)
+	}
+}
+
+// directories opens the URL dir://local/PATH as the directory PATH.
+type directories struct{}
+
+func (directories) Schemes() []string { return []string{"dir"} }
+
+func (directories) Open(_ context.Context, u *url.URL) (storage.Blobs, error) {
+	return file.New(u.Path), nil
+}
+
+// At a URL, a start takes the lease from the job that runs there.
+func TestRefusedRestoreTakesNoLease(t *testing.T) {
+	_, snapshot := suspendedOnLSM(t)
+	build := func(j *stream.Job) {
+		keyed := stream.KeyBy(numbers(j), func(n int64) int64 { return n })
+		stream.Print(stream.Reduce(keyed, "sum", func(a, b int64) int64 { return a + b }), "sums")
+	}
+	dir := t.TempDir()
+	err := runner.Run(t.Context(), "job", build, runner.WithRestore(snapshot), runner.WithAllowNonRestoredState(),
+		runner.WithStorage(directories{}), runner.WithOption("execution.checkpointing.dir", "dir://local"+dir))
+	expect.Error(t, err, tag)
+	wantEmpty(t, dir)
+}
+
+func TestJobThatNeedsNoLSMFilesStarts(t *testing.T) {
+	t.Run("after a run on heap", func(t *testing.T) {
+		dir, _ := suspendedOnLSM(t)
+		before := firstCount(t, fullJob, dir)
+		if n := firstCount(t, job, dir); n <= before {
+			t.Errorf("the first count is %d, want more than %d", n, before)
+		}
+	})
+	t.Run("from a canonical savepoint", func(t *testing.T) {
+		_, snapshot := suspendedOnLSM(t)
+		canonical := filepath.Join(t.TempDir(), "canonical")
+		if out, err := command(t, fullJob, "convert", snapshot, canonical).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		if n := firstCount(t, job, t.TempDir(), "-s", canonical); n < 2 {
+			t.Errorf("the first count is %d, so the state was not restored", n)
+		}
+	})
+	t.Run("from scratch", func(t *testing.T) {
+		dir, _ := suspendedOnLSM(t)
+		if n := firstCount(t, job, dir, "--fresh"); n != 1 {
+			t.Errorf("the first count is %d, want 1", n)
+		}
+	})
+	t.Run("without the operator", func(t *testing.T) {
+		dir, _ := suspendedOnLSM(t)
+		t.Setenv("ID_SUFFIX", "-2")
+		if n := firstCount(t, job, dir, "--allow-non-restored-state"); n != 1 {
+			t.Errorf("the first count is %d, want 1", n)
+		}
+	})
+}
+
+func TestTool(t *testing.T) {
+	_, snapshot := suspendedOnLSM(t)
+	out := t.TempDir()
+	wantTagNamed(t, 0, command(t, tool, "inspect", snapshot))
+	wantTagNamed(t, 0, command(t, tool, "verify", snapshot), "intact", "only checksums were compared")
+	wantTagNamed(t, 1, command(t, tool, "inspect", snapshot, "--key", "1"))
+	wantTagNamed(t, 2, command(t, tool, "diff", snapshot, snapshot))
+	wantTagNamed(t, 1, command(t, tool, "regroup", snapshot, filepath.Join(out, "new"), "--max-parallelism=256"))
+	wantEmpty(t, out)
+}
+
+func TestSavepointPackage(t *testing.T) {
+	_, snapshot := suspendedOnLSM(t)
+	s, err := savepoint.Open(t.Context(), snapshot)
+	expect.NoError(t, err)
+	expect.Error(t, savepoint.From(s).SetMaxParallelism(256), tag)
+
+	out := t.TempDir()
+	err = savepoint.From(s).Write(t.Context(), filepath.Join(out, "copy"))
+	if _, ok := errors.AsType[*savepoint.UnreadableError](err); !ok || !strings.Contains(err.Error(), tag) {
+		t.Errorf("Write returns %v, want an UnreadableError that names the tag", err)
+	}
+	wantEmpty(t, out)
+
+	w := savepoint.From(s)
+	expect.NoError(t, w.Drop("sum"))
+	expect.NoError(t, w.Write(t.Context(), filepath.Join(out, "dropped")))
+}
