@@ -39,6 +39,10 @@ func TestGoldenShapesWithARecordedForm(t *testing.T) {
 	goldenjob.ResumeLikeWriter(t, "testdata/shapes-cb3a4c40", storedShapes)
 }
 
+func TestGoldenShapesWithTheInputTime(t *testing.T) {
+	goldenjob.ResumeLikeWriter(t, "testdata/shapes-07f85547", storedShapes)
+}
+
 func storedShapes(j *stream.Job, gate *jobtest.Gate) stream.Stream[string] {
 	const keys = 3
 	var script []jobtest.Item[int64]
