@@ -12,14 +12,11 @@ import (
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/redact"
-	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
 
 const (
-	// A standby lists the checkpoints four times in each interval, within these limits. Listings cost money.
-	minPoll, maxPoll = time.Second, 15 * time.Second
 	// followRequests is the number of requests that a standby sends at once. They hold 32 MiB.
 	followRequests = 8
 	// negligible is the number of bytes that a warm standby may lack because the leader has deleted them
@@ -68,14 +65,15 @@ func (c *Copy) changeLag(change func(*Lag)) {
 	change(&c.lag)
 }
 
-// Follow begins to copy each new checkpoint that another process takes at the given interval.
+// Follow begins to copy each new checkpoint that another process takes. interval is this process's own
+// checkpoint interval, or 0, and sets how often it polls.
 func (c *Copy) Follow(ctx context.Context, interval time.Duration) {
 	if c == nil {
 		return
 	}
 	ctx, c.stopFollowing = context.WithCancel(health.NewContext(ctx, c.monitor))
-	f := follower{Copy: c}
-	c.following.Go(func() { f.run(ctx, min(max(interval/4, minPoll), maxPoll)) })
+	f := follower{Copy: c, search: newSearch(c.cfg.Blobs, c.cfg.Job, interval)}
+	c.following.Go(func() { f.run(ctx) })
 }
 
 // StopFollowing ends the work of Follow, if there is any. The goroutine that has called Follow must
@@ -90,6 +88,7 @@ func (c *Copy) StopFollowing() {
 // follower is the state of Follow.
 type follower struct {
 	*Copy
+	search *search
 	// id and files describe the checkpoint of the last round.
 	id    int64
 	files items
@@ -99,7 +98,8 @@ type follower struct {
 	rounds int
 }
 
-func (f *follower) run(ctx context.Context, poll time.Duration) {
+func (f *follower) run(ctx context.Context) {
+	poll := f.search.poll
 	retry := health.NewRetry(ctx, "copying the leader's checkpoints")
 	delay := backoff.New(poll, maxRetryDelay)
 	for announced := false; ctx.Err() == nil; {
@@ -131,9 +131,13 @@ func (f *follower) round(ctx context.Context) error {
 		f.rounds = 0
 		f.changeLag(func(l *Lag) { l.Warm = false })
 	}
-	err := f.findNewest(ctx)
+	find := f.search.byName
+	if f.rounds < warmRounds { // Only a listing shows that the copy has the newest checkpoint.
+		find = f.search.byListing
+	}
+	err := f.loadNewest(ctx, find)
 	for errors.Is(err, errOutdated) && backoff.Sleep(ctx, minPoll) {
-		err = f.findNewest(ctx)
+		err = f.loadNewest(ctx, f.search.byListing)
 	}
 	if err != nil {
 		return err
@@ -155,19 +159,14 @@ func (f *follower) round(ctx context.Context) error {
 	return nil
 }
 
-var errOutdated = errors.New("the leader has deleted the checkpoint since the listing")
+var errOutdated = errors.New("the leader has deleted the checkpoint since the search")
 
-// findNewest sets id and files. Both are zero if the job has no checkpoint.
-func (f *follower) findNewest(ctx context.Context) error {
-	listing, err := recovery.ListJob(ctx, f.cfg.Blobs, f.cfg.Job)
+// loadNewest sets id and files to those of the checkpoint that find returns. Both are zero if the job has no
+// checkpoint.
+func (f *follower) loadNewest(ctx context.Context, find func(context.Context) (int64, error)) error {
+	newest, err := find(ctx)
 	if err != nil {
 		return err
-	}
-	var newest int64
-	for id, files := range listing.Checkpoints {
-		if _, complete := files[snapshot.MetadataName]; complete {
-			newest = max(newest, id)
-		}
 	}
 	if newest == 0 {
 		f.id, f.files = 0, nil
