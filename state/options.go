@@ -49,7 +49,8 @@ const (
 	// NeverReturnExpired hides expired values even while they are still stored. It is the default.
 	NeverReturnExpired
 	// ReturnExpiredIfNotCleanedUp lets a read return an expired value that is
-	// still stored, once: the read removes it.
+	// still stored, once: the read removes it. The background cleanup of such state has the fixed rate
+	// of CleanupIncremental, which may not keep up in the lsm backend if keys do not repeat.
 	ReturnExpiredIfNotCleanedUp
 	// DisableCleanupInBackground keeps expired values until they are read or a snapshot is
 	// restored. A value that is never read again uses memory indefinitely.
@@ -70,12 +71,15 @@ func (m ttlMode) apply(t *cell.TTL) error {
 	return nil
 }
 
-// CleanupIncremental sets the number of slots of the key table that are checked for expired values
-// per record, from 1 to 1,000. The default is 4. At the default, a full pass over a large table
-// takes about as many records as the table has keys; doubling n halves that. In the lsm backend,
-// n/4 keys on local disk are checked, and at least one; while none of them has expired, the check
-// pauses for up to 1/64 of the TTL at a time. The largest n of an operator's states applies to all
-// of them.
+// CleanupIncremental sets the lowest rate of the background cleanup: the number of slots of the key table
+// that are checked for expired values per record, from 1 to 1,000. The default is 4. At the default, a full
+// pass over a large table takes about as many records as the table has keys; doubling n halves that. In
+// the lsm backend, n/4 keys on local disk are checked, and at least one; while none of them has expired,
+// the check pauses for up to 1/64 of the TTL at a time. The largest n of an operator's states applies to
+// all of them.
+//
+// The cleanup goes faster by itself while more than about a quarter of what it checks has expired, so few
+// jobs need this option. State with ReturnExpiredIfNotCleanedUp is cleaned up at exactly this rate.
 func CleanupIncremental(n int) TTLOption { return cleanup(n) }
 
 type cleanup int

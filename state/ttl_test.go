@@ -215,15 +215,39 @@ func TestTTLSwitchedAtRestore(t *testing.T) {
 	equals(t, "switched off", see(h), full)
 }
 
+// The sweep of a large table visits a hot key rarely, and the map must not outgrow its live entries meanwhile.
+func TestHotMapKeepsUpWithExpiry(t *testing.T) {
+	const perVisit = 1000
+	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] {
+		return MapIn[int64, int64](r, "m", TTL(2*time.Millisecond))
+	})
+	s.seek(0)
+	for k := range int64(50 * perVisit) {
+		if k%perVisit == 0 {
+			s.cur.Now++
+			s.expire()
+		}
+		ok(t, h.Put(k, k))
+	}
+	if n := h.c.Slot(s.cur.P).Count; n > 3*perVisit {
+		t.Errorf("the map has %d entries, of which %d are live", n, 2*perVisit)
+	}
+}
+
 // Each cleanup scans only a part of a large map. Eventually all expired entries are removed, and no
 // others.
 func TestLargeMapExpiresInParts(t *testing.T) {
-	const ttl, n, young = 100, 50_000, 1000
+	t.Run("default", func(t *testing.T) { wantExpiryInParts(t, 200_000, 1<<16, NeverReturnExpired) })
+	t.Run("lenient", func(t *testing.T) { wantExpiryInParts(t, 50_000, 50_000/16, ReturnExpiredIfNotCleanedUp) })
+}
+
+func wantExpiryInParts(t *testing.T, n int64, part int, visibility TTLOption) {
+	const ttl, young = 100, 1000
 	s, h := newStore(t, 1, func(r *Registry) Map[int64, int64] {
-		return MapIn[int64, int64](r, "m", TTL(ttl*time.Millisecond))
+		return MapIn[int64, int64](r, "m", TTL(ttl*time.Millisecond, visibility))
 	})
 	s.seek(0)
-	for k := range int64(n) {
+	for k := range n {
 		if k == n-young {
 			s.cur.Now += ttl
 		}
@@ -233,7 +257,7 @@ func TestLargeMapExpiresInParts(t *testing.T) {
 	for m := h.c.Slot(s.cur.P); m.Count != young; visits++ {
 		before := int(m.Count)
 		s.expire()
-		if gone := before - int(m.Count); gone > n/16 {
+		if gone := before - int(m.Count); gone > part {
 			t.Fatalf("visit %d removed %d entries at once", visits, gone)
 		}
 		if visits > 100 {

@@ -268,13 +268,19 @@ func (c *Map[K]) clear(p entry.Ptr, a *memory.Arena) {
 // last position. Beyond a few entries, insertions and expired entries pay for the scan, because the sweep
 // may visit a hot key every few records. No iteration may be in progress.
 func (c *Map[K]) expire(p entry.Ptr, a *memory.Arena, now int64) {
-	const few, parts, perEntry = 64, 16, 8
+	const few, parts, perEntry, many = 64, 16, 8, 1 << 16
 	s := c.Slot(p)
 	at := s.Sweep()
 	if at == 0 || at > int(s.Count) {
 		at = int(s.Count)
 	}
-	for n, most := 0, max(few, int(s.Count)/parts); n < most && at > 0; n++ {
+	most := max(few, int(s.Count)/parts)
+	if !c.TTL.Lenient {
+		// In a large table, the sweep visits a key rarely. A map that gains 1,000 entries between two visits would
+		// grow to 16,000 entries before a sixteenth of it makes up for them.
+		most = max(most, many)
+	}
+	for n := 0; n < most && at > 0; n++ {
 		if n >= few && n%perEntry == 0 {
 			if c.Maps.Unswept == 0 {
 				break

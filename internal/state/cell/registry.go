@@ -96,7 +96,7 @@ func (r *Registry) Declare(f *entry.Field, o Options, init func() error) {
 	if !r.claimName(f.Name) {
 		return
 	}
-	f.Lifetime, f.Sweep = o.TTL.Millis, o.TTL.Sweep
+	f.Lifetime, f.Sweep, f.Lenient = o.TTL.Millis, o.TTL.Sweep, o.TTL.Lenient
 	r.fields = append(r.fields, f)
 	if err := init(); err != nil {
 		r.Fail(f.Name, err)

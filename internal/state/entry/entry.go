@@ -72,6 +72,8 @@ type Field struct {
 	// for expired values per record, or 0 for none.
 	Lifetime int64
 	Sweep    int
+	// Lenient is true if reads return expired values until a sweep has removed them.
+	Lenient bool
 
 	// Size is the number of bytes in the entry. The padding after them belongs to the backend. Plan sets Off and Bit.
 	Size uintptr

@@ -23,7 +23,7 @@
 //
 // # Invariants
 //
-//   - Entries move when a table grows or an entry is removed. A pointer to an entry is valid only
+//   - Entries move when a table is resized or an entry is removed. A pointer to an entry is valid only
 //     during its batch or timer callback.
 //   - The stage calls preserve on a position before it writes to the position.
 //   - Between batches every entry holds some state. The exception is a cached entry whose deletion
@@ -53,6 +53,10 @@
 //
 // With Options.Incremental, a snapshot can be written as a delta against an earlier snapshot
 // (delta*.go, entrymeta.go).
+//
+// # Maintenance
+//
+// After each batch, the store sweeps some positions for expired state (expire.go).
 //
 // # The cache of the LSM tier
 //

@@ -156,13 +156,13 @@ func TestSweepScansAnEntryOncePerBatch(t *testing.T) {
 	}
 }
 
-// The sweep scans as many positions per record as CleanupIncremental asks for, and none if
-// background cleanup is off.
+// If reads return expired values, the sweep scans as many positions per record as CleanupIncremental asks for and no more.
+// It scans none if background cleanup is off.
 func TestSweepScansTheConfiguredNumberOfPositions(t *testing.T) {
 	const keys = 4000
 	for _, sweep := range []int{0, 1, 8, 64} {
 		f := newText("seen", 1000)
-		f.Sweep = sweep
+		f.Sweep, f.Lenient = sweep, sweep > 0
 		x := expiringField(t, f)
 		x.batch(keys)
 		positions := x.store.Stats().Positions
@@ -177,5 +177,19 @@ func TestSweepScansTheConfiguredNumberOfPositions(t *testing.T) {
 		if want := keys * looks / positions; gone < want*3/4 || gone > want*3/2+sweep {
 			t.Errorf("with %d positions per record %d keys are gone after %d records, want about %d", sweep, gone, records, want)
 		}
+	}
+}
+
+// One position for each new key would let the expired keys outnumber the others.
+func TestSweepKeepsUpAtTheLowestRate(t *testing.T) {
+	const ttl, perBatch = 20, 1000
+	f := newText("seen", ttl)
+	f.Sweep = 1
+	x := expiringField(t, f)
+	for range 20 * ttl {
+		x.batch(perBatch)
+	}
+	if n := x.store.Len(); n > ttl*perBatch*3/2 {
+		t.Errorf("the store has %d keys, of which %d are live", n, ttl*perBatch)
 	}
 }

@@ -25,10 +25,10 @@ func (c *core) Release() {
 	}
 	c.removeEmpties()
 	records := len(c.ptrs)
-	if len(c.expiring) > 0 {
-		c.expire(c.perRecord * records)
+	for _, s := range c.sweeps {
+		c.sweepTables(s, records)
 		if c.cache.tier != nil {
-			c.sweepTier(records)
+			c.sweepTier(s, records)
 		}
 	}
 	if c.timed {
@@ -104,62 +104,4 @@ func (c *core) preserveAt(group int, t *table, pos uint32) {
 	if c.preserves() {
 		c.preserve(group, t, pos)
 	}
-}
-
-// expire drops expired state in the next n positions, going round-robin through the tables. It
-// stops after one round.
-func (c *core) expire(n int) {
-	var mask uint32
-	for _, f := range c.expiring {
-		mask |= f.Bit
-	}
-	for turns := 0; n > 0 && turns <= len(c.tables); {
-		t := &c.tables[c.sweep.group]
-		if t.used == 0 || c.sweep.pos >= t.size {
-			turns++
-			c.sweep = location{(c.sweep.group + 1) % len(c.tables), 0}
-			continue
-		}
-		to := min(uint64(c.sweep.pos)+uint64(n), uint64(t.size))
-		n -= int(uint32(to) - c.sweep.pos)
-		c.expireRun(t, uint32(to), mask)
-	}
-}
-
-// expireRun sweeps the table from the sweep's position up to, but excluding, position to.
-func (c *core) expireRun(t *table, to, mask uint32) {
-	g := c.sweep.group
-	for pos := c.sweep.pos; pos < to; pos++ {
-		p := c.at(t, pos)
-		bits := *entry.Bits(p)
-		if bits&mask == 0 || bits&entry.Used == 0 || !c.mayHaveExpired(p) {
-			continue
-		}
-		c.preserveAt(g, t, pos)
-		for _, f := range c.expiring {
-			if bits&f.Bit != 0 {
-				f.Expire(p, c.arena, c.cur.Now)
-			}
-		}
-		if (c.cache.tier != nil || c.delta.on) && *entry.Bits(p) != bits {
-			c.markChanged(p)
-		}
-		c.markExpired(p)
-		if *entry.Bits(p)&entry.Present == 0 {
-			c.empties = append(c.empties, location{g, pos})
-			c.removeEmpties()
-			pos-- // another entry may have moved here
-		}
-	}
-	c.sweep.pos = to
-}
-
-// mayHaveExpired lets the sweep pass an entry without saving it for the pending snapshots.
-func (c *core) mayHaveExpired(p entry.Ptr) bool {
-	for _, f := range c.expiring {
-		if f.Has(p) && (f.Expired == nil || f.Expired(p, c.cur.Now)) {
-			return true
-		}
-	}
-	return false
 }

@@ -130,11 +130,12 @@ type core struct {
 	onRestore  func() error
 	decoder    keyDecoder
 	load       groupLoad
-	// touched are the fields with a Touch function. expiring are the fields that the TTL sweep
-	// covers; it scans perRecord positions for each record.
-	touched, expiring []*entry.Field
-	perRecord         int
-	now               func() int64
+	// touched are the fields with a Touch function.
+	touched []*entry.Field
+	// sweeps has at most one lenient sweep and one other. Each scans at least perRecord positions for each record.
+	sweeps    []*sweep
+	perRecord int
+	now       func() int64
 	// layered are the fields with a Prefetch function. recordSpans and timerSpans are the presence bits of
 	// the fields whose Span is prefetched for a record and for a timer.
 	layered                 []*entry.Field
@@ -153,10 +154,8 @@ type core struct {
 	unresolved, probing []uint64
 	// sink keeps the compiler from optimizing the touch loops away.
 	sink uint64
-	// empties are positions whose entry may be empty and then must be removed. sweep is where the
-	// TTL sweep continues.
+	// empties are positions whose entry may be empty and then must be removed.
 	empties []location
-	sweep   location
 	drain   drainState
 
 	timed   bool
@@ -299,8 +298,7 @@ func (c *core) registerFields(fields []*entry.Field) error {
 			c.maps = append(c.maps, f)
 		}
 		if f.TTL && f.Expire != nil && f.Sweep > 0 {
-			c.expiring = append(c.expiring, f)
-			c.perRecord = max(c.perRecord, f.Sweep)
+			c.addToSweep(f)
 		}
 		if f.TTL && c.clock == nil {
 			return fmt.Errorf("state %q has a TTL, but the options have no clock", f.Name)

@@ -190,14 +190,8 @@ type tierCache struct {
 	row     []byte
 	rows    rowParser
 	large   largeRows
-	// swept is the row key at which the TTL sweep continues. credit counts the records since the
-	// sweep last ran.
-	swept  []byte
-	credit int
+	// pruned is a buffer of pruneRow.
 	pruned []byte
-	// The sweep skips its next rests turns, unless the clock reaches restUntil.
-	rests     int
-	restUntil int64
 	// restoring buffers the sections of group until the key group is complete.
 	restoring []storedSection
 	group     int

@@ -3,92 +3,151 @@ package heap
 import (
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 
 	"github.com/weirstream/weir/internal/state/entry"
+	"github.com/weirstream/weir/internal/state/spill"
 )
 
-// Expired rows that are never read again would stay in the tier forever. So the TTL sweep also
-// cycles through the rows. It runs once every sweepTogether records.
+// Expired rows that are never read again would stay in the tier forever. So the TTL sweep also cycles through the rows,
+// and through the spilled collections. It takes a turn once every sweepTogether records, and further turns while it is
+// behind (expire.go).
+//
+// No snapshot stores the position of the sweep. If each run began at the first row, short runs would never reach the
+// others. A run therefore begins with a turn at a random position.
 const (
 	sweepTogether = 1024
 	// rowShare is how many table positions cost as much to sweep as one row.
 	rowShare = 4
+	// The sweep is behind while it removes more than 1/expiredShare of the bytes that it reads. It then reads four rows
+	// for each new row, and on average an eighth of the rows have expired.
+	expiredShare = 4
+	// maxTierTurns is maxTurns for the tier: twice the number with which a full batch of new keys keeps up.
+	maxTierTurns = 2 * expiredShare
 	// Rows are in hash order, so those of a turn are a random sample. If none has expired, the sweep skips
 	// sweepRests turns, but for at most 1/lifetimeShare of the shortest TTL.
 	sweepRests, lifetimeShare = 31, 64
 )
 
-// sweepTier counts the processed records and, when a sweep is due, removes expired state from the
+// tierSweep is the progress of a sweep in the tier.
+type tierSweep struct {
+	begun bool
+	// next is the row key at which the sweep continues. credit counts the records since the last turn.
+	next   []byte
+	credit int
+	// The sweep skips its next rests turns, unless the clock reaches restUntil.
+	rests     int
+	restUntil int64
+	elements  spill.Sweep
+	// rowsBehind and elementsBehind are true if the next batch is followed by a turn, whatever the credit.
+	rowsBehind, elementsBehind bool
+}
+
+// sweepTier counts the processed records and, when a turn is due, removes expired state from the
 // next rows.
-func (c *core) sweepTier(records int) {
-	b := &c.cache
-	b.credit = min(b.credit+records, sweepTogether)
-	if !b.written || b.credit < sweepTogether || b.lastFlush.inProgress() {
+func (c *core) sweepTier(s *sweep, records int) {
+	b, t := &c.cache, &s.tier
+	t.credit = min(t.credit+records, sweepTogether)
+	if !b.written || b.lastFlush.inProgress() {
 		return
 	}
-	b.credit = 0
-	if b.rests > 0 && c.cur.Now < b.restUntil {
-		b.rests--
-	} else {
-		c.sweepRows()
+	if !t.begun {
+		c.beginTierSweep(s)
 	}
-	if b.spill.Used() {
-		b.spill.Sweep(sweepTogether*c.perRecord, c.cur.Now)
+	due := t.credit == sweepTogether
+	if due {
+		t.credit = 0
+	}
+	switch {
+	case due && t.rests > 0 && c.cur.Now < t.restUntil:
+		t.rests--
+	case due || t.rowsBehind:
+		t.rowsBehind = s.takeTurns(func() (read, removed int) { return c.sweepRows(s) })
+	}
+	n := sweepTogether * c.perRecord
+	if b.spill.Used() && (due || t.elementsBehind || !s.lenient && b.spill.Unswept(&t.elements) >= n) {
+		t.elementsBehind = s.takeTurns(func() (read, removed int) { return b.spill.Sweep(&t.elements, n, c.cur.Now) })
 	}
 }
 
-// sweepRows removes expired state from the next rows.
-func (c *core) sweepRows() {
-	b := &c.cache
-	var mask uint32
-	lifetime := c.expiring[0].Lifetime
-	for _, f := range c.expiring {
-		mask |= f.Bit
-		lifetime = min(lifetime, f.Lifetime)
+// beginTierSweep chooses the positions of the first turn.
+func (c *core) beginTierSweep(s *sweep) {
+	b, t := &c.cache, &s.tier
+	t.begun = true
+	t.elements.Lenient = s.lenient
+	if s.lenient {
+		return
 	}
-	rows, seen := sweepTogether*max(1, c.perRecord/rowShare), 0
-	err := b.tier.Walk(b.swept, func(key, row []byte) (more bool, err error) {
-		if seen == rows {
-			b.swept = append(b.swept[:0], key...)
+	t.next = appendPrefix(nil, c.groups.First+rand.IntN(len(c.tables)), rand.Uint32())
+	t.rowsBehind = true
+	if b.spill.Used() {
+		b.spill.SweepFromRandomRow(&t.elements)
+		t.elementsBehind = true
+	}
+}
+
+// takeTurns takes a turn, and more while the sweep is behind. It reports whether the sweep still is. turn returns the
+// bytes that it has read and those that it has removed.
+func (s *sweep) takeTurns(turn func() (read, removed int)) (behind bool) {
+	for range maxTierTurns {
+		read, removed := turn()
+		if s.lenient || removed*expiredShare <= read {
+			return false
+		}
+	}
+	return true
+}
+
+// sweepRows removes expired state from the next rows. It returns the bytes that it has read and removed.
+func (c *core) sweepRows(s *sweep) (read, removed int) {
+	b, t := &c.cache, &s.tier
+	left := sweepTogether * max(1, c.perRecord/rowShare)
+	from := t.next
+	t.next = nil // After the last row, the sweep starts again from the first.
+	err := b.tier.Walk(from, func(key, row []byte) (more bool, err error) {
+		if left == 0 {
+			t.next = append([]byte(nil), key...)
 			return false, nil
 		}
-		seen++
-		return true, c.sweepRow(key, row, mask)
+		left--
+		n, err := c.sweepRow(key, row, s.mask)
+		read += len(key) + len(row)
+		removed += n
+		return true, err
 	})
-	if seen < rows {
-		b.swept = b.swept[:0] // reached the end: start again from the first row
-	}
 	c.keys = encodedKeys{}
 	c.panicOnTierError(err)
-	if seen == rows && b.changes == nil {
-		b.rests, b.restUntil = sweepRests, c.cur.Now+lifetime/lifetimeShare
+	t.rests = 0
+	if left == 0 && b.changes == nil {
+		t.rests, t.restUntil = sweepRests, c.cur.Now+s.lifetime/lifetimeShare
 	}
 	c.commitEvictions()
+	return read, removed
 }
 
-// sweepRow removes the expired state from a row, and deletes the row if nothing remains. A key that
-// has an entry is left to the table's sweep.
-func (c *core) sweepRow(key, row []byte, mask uint32) error {
+// sweepRow removes the expired state from a row, and deletes the row if nothing remains. It returns the number of
+// bytes that it has removed. A key that has an entry is left to the table's sweep.
+func (c *core) sweepRow(key, row []byte, mask uint32) (removed int, err error) {
 	// The lookup is cheaper than pruning a large row, but not than pruning a small row.
 	if len(row) > minPatchedRow {
 		if cached, err := c.hasEntry(key); err != nil || cached {
-			return err
+			return 0, err
 		}
 	}
 	if changed, err := c.pruneRow(row, mask); err != nil || !changed {
-		return err
+		return 0, err
 	}
 	if cached, err := c.hasEntry(key); err != nil || cached {
-		return err
+		return 0, err
 	}
 	b := &c.cache
 	if b.changes == nil {
 		b.changes = b.tier.Change()
 	}
 	if len(b.row) == 0 {
-		return b.changes.Delete(key)
+		return len(key) + len(row), b.changes.Delete(key)
 	}
-	return b.changes.Put(key, b.row)
+	return len(row) - len(b.row), b.changes.Put(key, b.row)
 }
 
 // hasEntry reports whether the key of a row is in the cache.

@@ -180,7 +180,10 @@ func (c *core) forgetTier() {
 	}
 	b.written, b.measured = false, false
 	b.flushed, b.lastFlush = 0, nil
-	b.swept, b.large.rows = nil, nil
+	b.large.rows = nil
+	for _, s := range c.sweeps {
+		s.tier = tierSweep{}
+	}
 	b.stored.init(nil)
 	b.share.Add(-b.evictedTimers.bytes())
 	b.evictedTimers = timerCounts{}

@@ -1,14 +1,20 @@
 package lsm
 
 import (
+	"encoding/binary"
 	"errors"
+	"log/slog"
+	"math"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/state/memory"
+	"github.com/weirstream/weir/internal/state/spill"
 	"github.com/weirstream/weir/state"
 )
 
@@ -157,5 +163,103 @@ func TestExpiredRowsAreRemoved(t *testing.T) {
 	fired, _, err := x.s.AdvanceEventTime(10_000, 1000, func(int64) error { return nil })
 	if fired != 100 || err != nil {
 		t.Fatalf("%d timers fire, want 100; error %v", fired, err)
+	}
+}
+
+// sweepingStore returns a store on a tier, whose only state is a map with a TTL of 100 ms.
+func sweepingStore(t *testing.T, tier heap.Tier, d *Disk, filled bool, now *int64, opts ...state.TTLOption) (
+	*heap.Store[int64], state.Map[uint64, int64],
+) {
+	cur, pool := &entry.Cursor{}, memory.NewPool(0)
+	t.Cleanup(func() { _ = pool.Close() })
+	reg := state.NewRegistry("op").Bind(cur)
+	m := state.MapIn[uint64, int64](reg, "map", state.TTL(100*time.Millisecond, opts...))
+	s, err := heap.New[int64](heap.Options{
+		Operator: "op", Cursor: cur, MaxParallelism: 4, Range: keygroup.Range{First: 0, Last: 3}, Pool: pool,
+		Fields: reg.Fields(), Clock: func() int64 { return *now }, Tier: tier, Share: d.Share(), Filled: filled,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s, m
+}
+
+// lentTier outlives the stores that use it.
+type lentTier struct{ *Tier }
+
+func (lentTier) Close() {}
+
+// Each run adds 200 elements to spilled maps, and those of the last 10 runs are live. The runs are too short for a
+// sweep that waits for 1,024 records, or that begins at the first row.
+func TestShortRunsKeepUpWithExpiry(t *testing.T) {
+	const runs, perRun, live = 150, 200, 2000
+	for name, keys := range map[string]int64{"a map for each record": math.MaxInt64, "one map": 1} {
+		t.Run(name, func(t *testing.T) {
+			d, err := Open(Options{Dir: "state", FS: vfs.NewMem(), Memory: memory.NoBudget, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer d.Close()
+			tier := d.LazyTier("op")
+			defer tier.Close()
+			h, _ := keygroup.NewHasher[int64]()
+			now, next := int64(0), int64(0)
+			for run := range runs {
+				s, m := sweepingStore(t, lentTier{tier}, d, run > 0, &now)
+				batch, hashes := make([]int64, perRun), make([]uint32, perRun)
+				for i := range batch {
+					batch[i] = (next + int64(i)) % keys
+					hashes[i] = h.Hash(batch[i])
+				}
+				s.Bind(batch, hashes)
+				for i := range batch {
+					s.Seek(i)
+					err = errors.Join(err, m.Put(uint64(next)*0x9e3779b97f4a7c15, next))
+					next++
+				}
+				f := s.Freeze()
+				err = errors.Join(err, f.FlushDirty(false))
+				f.Release()
+				s.Close()
+				now += 100 * perRun / live
+			}
+			elements := 0
+			err = errors.Join(err, tier.Elements().Scan(spill.GroupKey(0), spill.GroupKey(4), func(key, _ []byte) bool {
+				if binary.BigEndian.Uint64(key[len(spill.GroupKey(0)):]) != 0 { // Owner rows have the id 0.
+					elements++
+				}
+				return true
+			}))
+			if err != nil || elements < live || elements > 3*live {
+				t.Errorf("the tier has %d of %d elements, of which %d are live; error %v", elements, runs*perRun, live, err)
+			}
+		})
+	}
+}
+
+// A faster sweep would change what such reads return.
+func TestStateThatReturnsExpiredValuesKeepsItsRate(t *testing.T) {
+	const keys = 20_000
+	d, err := Open(Options{Dir: "state", FS: vfs.NewMem(), Memory: 1000, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	left := func(opts ...state.TTLOption) (rows int) {
+		now, tier := int64(0), d.LazyTier("op")
+		s, m := sweepingStore(t, tier, d, false, &now, opts...)
+		defer s.Close()
+		eachKey(s, 0, keys, func(k int64) { err = errors.Join(err, m.Put(1, k)) })
+		now += 100
+		eachKey(s, keys, 2048, func(int64) {})
+		err = errors.Join(err, tier.Walk(nil, func(_, _ []byte) (bool, error) {
+			rows++
+			return true, nil
+		}))
+		return rows
+	}
+	strict, lenient := left(), left(state.ReturnExpiredIfNotCleanedUp)
+	if err != nil || strict > keys/10 || lenient < keys*8/10 {
+		t.Errorf("of %d expired rows, 2,048 records leave %d, and %d if reads return them; error %v", keys, strict, lenient, err)
 	}
 }

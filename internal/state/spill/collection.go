@@ -91,7 +91,7 @@ func (c *collection) Add(p entry.Ptr, piece []byte) {
 	}
 	c.setHead(p, h)
 	if c.field.TTL {
-		s.sweep.added += count
+		s.added += count
 	}
 }
 

@@ -19,17 +19,20 @@ const (
 	seekCost = 32
 )
 
-// sweep is the progress of the TTL sweep.
-type sweep struct {
+// Sweep is the progress of a TTL sweep. The zero value begins with the first collection.
+type Sweep struct {
+	// Lenient selects the collections whose field has the same value of Lenient.
+	Lenient bool
 	// group is relative to the first key group. id is that of the current or the last collection.
 	group int
 	id    uint64
 	// in is nil between two collections. next is the position at which the sweep continues.
 	in          *collection
 	owner, next []byte
-	// added counts the elements with a TTL that were spilled since the last call.
-	added  int
-	pruned []byte
+	// paid is the part of Store.added for which the sweep has checked elements.
+	paid int
+	// read and removed count the bytes of the current call.
+	read, removed int
 }
 
 func ownerPosition(id uint64) []byte { return binary.BigEndian.AppendUint64(nil, id) }
@@ -50,34 +53,54 @@ func (c *collection) removeOwner(p entry.Ptr, id uint64) {
 	}
 }
 
-// Sweep checks about n elements, plus twice as many as were added since its last call, and removes those
-// that have expired at now. It stops at the end of a round. No batch may be bound.
-func (s *Store) Sweep(n int, now int64) {
-	const most = 1 << 16 // A restore adds many elements at once.
-	w := &s.sweep
-	extra := min(w.added, most)
-	for n, w.added = n+2*extra, w.added-extra; n > 0; n -= seekCost {
-		if w.in != nil {
-			n -= s.sweepRows(n, now)
-		} else if !s.nextOwner() {
-			w.group, w.id = (w.group+1)%s.Groups.Len(), 0
-			if w.group == 0 {
-				return
-			}
-		}
+// Unswept returns the number of elements that were added since the last call of Sweep with w.
+func (s *Store) Unswept(w *Sweep) int { return s.added - w.paid }
+
+// SweepFromRandomRow moves w to a random element. In a list it moves to the first element, which expires first.
+func (s *Store) SweepFromRandomRow(w *Sweep) {
+	key, err := s.Table.Sample(GroupKey(s.Groups.First), GroupKey(s.Groups.Last+1))
+	s.Host.Check(err)
+	if len(key) < prefixBytes {
+		return
+	}
+	id, position := binary.BigEndian.Uint64(key[groupBytes:]), bytes.Clone(key[prefixBytes:])
+	w.group = int(binary.BigEndian.Uint16(key[1:])) - s.Groups.First
+	w.id, w.in = max(id, 1)-1, nil
+	if s.nextOwner(w) && w.id == id && w.in != nil && !w.in.field.Collection.Shape.HasTail() {
+		w.next = position
 	}
 }
 
+// Sweep checks about n elements, plus twice as many as were added since its last call, and removes those
+// that have expired at now. It stops at the end of a round, and returns the bytes that it has read and removed. No batch
+// may be bound.
+func (s *Store) Sweep(w *Sweep, n int, now int64) (read, removed int) {
+	const most = 1 << 16 // A restore adds many elements at once.
+	extra := min(s.Unswept(w), most)
+	w.paid += extra
+	w.read, w.removed = 0, 0
+	for n += 2 * extra; n > 0; n -= seekCost {
+		if w.in != nil {
+			n -= s.sweepRows(w, n, now)
+		} else if !s.nextOwner(w) {
+			w.group, w.id = (w.group+1)%s.Groups.Len(), 0
+			if w.group == 0 {
+				break
+			}
+		}
+	}
+	return w.read, w.removed
+}
+
 // nextOwner moves to the next collection of the key group, and reports whether there is one.
-func (s *Store) nextOwner() (found bool) {
-	w := &s.sweep
+func (s *Store) nextOwner(w *Sweep) (found bool) {
 	s.scan(s.Groups.First+w.group, ownersID, ownerPosition(w.id+1), nil, func(r entry.Row) bool {
 		found = true
 		w.id = binary.BigEndian.Uint64(r.Position)
 		w.owner = bytes.Clone(r.Piece)
 		w.next = nil
 		for _, c := range s.collections {
-			if uint64(c.index+1) == r.Seq && c.field.Sweep > 0 {
+			if uint64(c.index+1) == r.Seq && c.field.Sweep > 0 && c.field.Lenient == w.Lenient {
 				w.in = c
 			}
 		}
@@ -87,14 +110,13 @@ func (s *Store) nextOwner() (found bool) {
 }
 
 // sweepRows checks about n elements of the current collection and returns their number.
-func (s *Store) sweepRows(n int, now int64) (checked int) {
-	w := &s.sweep
+func (s *Store) sweepRows(w *Sweep, n int, now int64) (checked int) {
 	c, from, expired := w.in, w.next, false
 	prune := func(r entry.Row) (changed bool) {
 		var err error
-		w.pruned, err = c.field.Prune(w.pruned[:0], r.Piece, now)
+		s.pruned, err = c.field.Prune(s.pruned[:0], r.Piece, now)
 		s.Host.Check(err)
-		return len(w.pruned) != len(r.Piece)
+		return len(s.pruned) != len(r.Piece)
 	}
 	w.in, w.next = nil, nil
 	s.scan(s.Groups.First+w.group, w.id, from, nil, func(r entry.Row) bool {
@@ -104,13 +126,15 @@ func (s *Store) sweepRows(n int, now int64) (checked int) {
 		}
 		count, _ := snapshot.OpenPiece(r.Piece)
 		checked, expired = checked+count, expired || prune(r)
+		w.read += len(r.Piece)
 		return true
 	})
 	if expired {
 		s.Host.WithOwner(w.owner, func(p entry.Ptr) {
 			for rows := c.Rows(p, from, w.next); rows.Next(); {
 				if prune(rows.Row()) {
-					c.Replace(p, rows.Row(), w.pruned)
+					w.removed += len(rows.Row().Piece) - len(s.pruned)
+					c.Replace(p, rows.Row(), s.pruned)
 				}
 			}
 		})

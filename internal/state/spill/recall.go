@@ -49,11 +49,11 @@ func (c *collection) recall(p entry.Ptr, h StoredHead, now int64) (err error) {
 	return cmp.Or(err, w.Flush())
 }
 
-// Reset makes the store use an empty table. No entry may have a head.
+// Reset makes the store use an empty table. No entry may have a head, and the caller must discard its sweeps.
 func (s *Store) Reset(empty Table) {
 	s.Table = empty
 	s.lastID = 0
-	s.sweep = sweep{}
+	s.added = 0
 	clear(s.floors)
 	for _, c := range s.collections {
 		c.found = lookup{}

@@ -19,6 +19,9 @@ type Table interface {
 	Scan(from, to []byte, fn func(key, value []byte) bool) error
 	// Last returns the last key in [from, to), or nil.
 	Last(from, to []byte) ([]byte, error)
+	// Sample returns a random key in [from, to), or nil if there is no row. The chance that it is in a part of the range
+	// is roughly that part's share of the bytes.
+	Sample(from, to []byte) ([]byte, error)
 	Put(key, value []byte) error
 	// Delete deletes a row whose value has size bytes.
 	Delete(key []byte, size int) error
@@ -61,9 +64,10 @@ type Store struct {
 	collections []*collection
 	lastID      uint64
 	floors      map[name]*floor
-	sweep       sweep
-	// key, end and value are scratch buffers.
-	key, end, value []byte
+	// added counts the elements with a TTL that were spilled.
+	added int
+	// key, end, value and pruned are scratch buffers.
+	key, end, value, pruned []byte
 }
 
 // IsPossible reports whether fields include a collection, and leave a presence bit for the heads.
