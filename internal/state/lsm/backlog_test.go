@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/storage/mem"
 )
@@ -19,9 +21,13 @@ func TestRestoreFinishesTheCompactionsOfShortRuns(t *testing.T) {
 	}
 	d, groups := open(t, Options{Dir: t.TempDir(), Incremental: true}), keygroup.Range{First: 0, Last: 3}
 	defer func() { must(d.Close()) }()
-	old, err := d.openTier("op", d.newDir("op"), forUpdate) // It never compacts.
+	old, err := d.openTier("op", d.newDir("op"), forUpdate)
 	must(err)
 	defer old.Close()
+	must(old.db.Close())
+	old.options.DisableAutomaticCompactions = true
+	old.db, err = pebble.Open(old.dir, old.options)
+	must(err)
 	for run := range 30 {
 		load, err := old.Load()
 		must(err)

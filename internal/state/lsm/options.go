@@ -68,8 +68,8 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 		// Tier.awaitRoom stalls writes instead of Pebble.
 		MemTableSize: d.memTable(d.o.Stores), MemTableStopWritesThreshold: 1 << 20,
 		L0CompactionThreshold: d.l0Threshold(), L0StopWritesThreshold: 1000,
-		MaxManifestFileSize:        256 << 10, // every snapshot has a copy
-		LBaseMaxBytes:              64 << 20,
+		MaxManifestFileSize:        manifestBytes,
+		LBaseMaxBytes:              d.baseLevelBytes(),
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 		Logger:                     logger{log},
 		EventListener:              h.listener(log),
@@ -79,8 +79,9 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	case forAll:
 		o.MemTableSize, o.L0CompactionThreshold = d.sharedMemTable(), 2*(sharedSublevels-1)
 		o.LBaseMaxBytes = sharedSublevels * int64(o.MemTableSize) // Each compaction of level 0 rewrites that level.
-	case forUpdate: // Closing would waste a compaction in the background.
-		o.MemTableSize, o.DisableAutomaticCompactions, o.DisableTableStats = updateMemTable, true, true
+	case forUpdate:
+		o.MemTableSize, o.L0CompactionThreshold = updateMemTable, 2*parkedTables
+		o.L0CompactionFileThreshold, o.LBaseMaxBytes = parkedTables, parkedBaseLevel
 		o.L0StopWritesThreshold = math.MaxInt32
 	}
 	o.TargetFileSizes[0] = 16 << 20
@@ -93,6 +94,22 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionNone })
 	o.EnsureDefaults()
 	return o
+}
+
+// manifestBytes is the size from which Pebble may replace the manifest with one that lists only the current tables. Every
+// snapshot has a copy, and each checkpoint adds about 300 bytes. Pebble first waits for as many changes as there are
+// tables, so a large database does not rewrite its manifest all the time.
+const manifestBytes = 4 << 10
+
+// baseLevelBytes returns the size of the level into which level 0 is compacted. Each native checkpoint adds a file that
+// spans all keys, so eight checkpoints rewrite that level however little they have changed. With 64 MB, a quiet subtask
+// would upload up to 8 MB for each checkpoint. A smaller level needs more levels below it, through which a busy job
+// writes its rows: the busy job of bench/aging uploads about a tenth more with 1 MB, and half as much again with 256 KiB.
+func (d *Disk) baseLevelBytes() int64 {
+	if d.o.Incremental {
+		return 1 << 20
+	}
+	return 64 << 20
 }
 
 // l0Threshold returns Pebble's L0CompactionThreshold: twice the number of overlapping files at

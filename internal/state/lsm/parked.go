@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -20,8 +21,9 @@ const (
 	// A database is not parked if its files or the cache of its store exceed maxParked bytes. A journal of that
 	// size is applied without a snapshot.
 	maxParked = 8 << 20
-	// A parked database is compacted when it has more than parkedTables tables.
-	parkedTables = 8
+	// Level 0 of a parked database is compacted when it has parkedTables tables, into a level of parkedBaseLevel bytes.
+	// A job may have a thousand such databases, and each then rewrites at most 16 KiB per checkpoint beyond its changes.
+	parkedTables, parkedBaseLevel = 8, 128 << 10
 	// updateMemTable is the size of the memtables through which a journal is applied.
 	updateMemTable = 1 << 20
 )
@@ -107,8 +109,8 @@ func (t *Tier) update() error {
 func (p *parked) park(own *Tier) error {
 	fs, next := own.disk.fs, own.dir+"-next"
 	err := own.flushAndWait()
-	if err == nil && own.db.Metrics().Total().TablesCount > parkedTables {
-		err = own.db.Compact(context.Background(), []byte{0}, lastKey, false)
+	if err == nil {
+		err = own.finishCompactions()
 	}
 	if err == nil {
 		p.size = own.db.Metrics().Total().TablesSize
@@ -123,6 +125,24 @@ func (p *parked) park(own *Tier) error {
 	}
 	p.files, err = fs.List(own.dir)
 	return err
+}
+
+// finishCompactions waits until no compaction runs. Closing the database would waste one, and each update would then
+// begin it again. Pebble retries a failed compaction forever, so a failure ends the wait; the listener has logged it.
+func (t *Tier) finishCompactions() error {
+	tick := time.NewTicker(time.Millisecond) // Pebble reports the end of a compaction before it stops counting it.
+	defer tick.Stop()
+	for {
+		m := t.db.Metrics().Compact
+		if m.NumInProgress == 0 || m.FailedCount > 0 {
+			return nil
+		}
+		select {
+		case <-tick.C:
+		case <-t.health.ended:
+			return t.health.err()
+		}
+	}
 }
 
 // linkParked is DB.Checkpoint for a parked database.

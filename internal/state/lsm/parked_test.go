@@ -141,7 +141,7 @@ func TestParkedDatabases(t *testing.T) {
 	}
 	for salt := range int64(2 * parkedTables) {
 		s.set(keys/4, salt)
-		if n := len(store().Files); n > parkedTables+1 {
+		if n := len(store().Files); n > parkedTables+3 { // A manifest, and two levels below level 0.
 			t.Fatalf("the snapshot has %d files", n)
 		}
 	}
@@ -270,5 +270,46 @@ func TestSortedRowsMoveToADatabase(t *testing.T) {
 				}
 			}
 		}()
+	}
+}
+
+// A checkpoint changes 10 of 120,000 keys. Eight such checkpoints must not rewrite the database, parked or open.
+func TestSmallChangesAreStoredAsSuch(t *testing.T) {
+	const keys, checkpoints = 120_000, 64
+	for _, parks := range []bool{true, false} {
+		d, blobs := parkingDisk(t, vfs.NewMem(), 16<<20), mem.New()
+		tier := d.LazyTier("op")
+		tier.large.Store(!parks)
+		s := newModeled(t, tier, heap.Options{Share: memory.NewBudget(256<<10, 1).Share()})
+		uploads := snapshot.NewUploads(snapshot.Writer{Lineage: "l", Attempt: 1, Stage: "op"}, nil)
+		s.set(keys, 0)
+		seen, size, written := map[string]bool{}, int64(0), int64(0)
+		for id := range int64(2 * checkpoints) {
+			eachKey(s.Store, id*10, 10, func(int64) { s.check(s.n.Set(id)) })
+			f, up := s.Freeze(), uploads.Begin(id+1, blobs, snapshot.CheckpointDir("job", id+1), true)
+			_, err := f.StoreNative(t.Context(), up)
+			s.check(err)
+			f.Release()
+			up.Done()
+			uploads.Complete(id + 1)
+			size = 0
+			for _, file := range up.Files() {
+				size += file.Size
+				if id >= checkpoints && (!seen[file.Name] || !snapshot.IsShared(file.Name)) { // The load has settled.
+					written += file.Size
+				}
+				seen[file.Name] = true
+			}
+			if !parks {
+				s.check(tier.finishCompactions())
+			}
+		}
+		limit := size // A rewrite after every eight checkpoints gives eight times that.
+		if !parks {
+			limit = 5 * size // The state is only 2.7 times as large as the base level.
+		}
+		if (tier.parked != nil) != parks || written > limit {
+			t.Errorf("parked %v: %d checkpoints have written %d bytes for a state of %d", tier.parked != nil, checkpoints, written, size)
+		}
 	}
 }
