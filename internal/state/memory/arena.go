@@ -36,7 +36,7 @@ const (
 
 // header precedes every block. Only the arena's owner reads or writes it.
 type header struct {
-	// epoch is the arena's epoch when the block was allocated, or 0 if the block is in a free list.
+	// epoch is the arena's epoch when the block was allocated, or 0 if the block is free.
 	epoch uint32
 	// units is the size of the block, header included.
 	units uint32
@@ -53,7 +53,8 @@ type header struct {
 //
 //   - A handle is the number of a run and the position of a block's header in the run, in units.
 //     There is no run 0. A run is up to one chunk with small blocks, or one large block.
-//   - Every unit is in exactly one of: an allocated block, a deferred block, a free list, the unused rest.
+//   - Every unit is in exactly one of: an allocated block, a deferred block, a free list, the unused rest,
+//     a free block of a retired run (giveback.go).
 //   - A block never moves. Its size is exactly that of a size class.
 //   - Snapshot s contains the blocks that were allocated in an epoch up to s and not freed in an
 //     epoch up to s. pending is ascending, newest is its last element, and epoch is greater.
@@ -70,6 +71,7 @@ type Arena struct {
 	vacant  []int
 	extent  int
 	sweeper sweeper
+	ebb     ebb
 	// free holds the freed blocks of each size class, linked through their
 	// first bytes.
 	free [classes]Handle
@@ -185,6 +187,12 @@ func (a *Arena) refill(class int, units uint32) {
 			return
 		}
 		a.sweepOnCredit()
+		if a.split(class) {
+			return
+		}
+	}
+	for n := 0; n < sweepRuns && a.ebb.retired > 0; n++ {
+		a.reviveRun()
 		if a.split(class) {
 			return
 		}

@@ -16,7 +16,8 @@
 //
 //   - State memory must not hold Go pointers.
 //   - Freed memory is kept for reuse, because the first touch of a page is the largest cost. The pool
-//     returns memory to the system only in exchange for a run that is larger than all free runs.
+//     returns memory to the system only in exchange for a run that is larger than all free runs, and
+//     after a peak has passed. A Tide decides when that is.
 //   - An arena does not reuse a freed block while a pending snapshot may read it. Callers check
 //     Arena.Writable before they change a block in place.
 //   - A Pool is safe for concurrent use. An Arena belongs to one goroutine; only a frozen View may

@@ -16,12 +16,6 @@ const (
 	// Each freed unit pays for a visit to sweepCredit units, which bounds the work on blocks that
 	// cannot be merged.
 	sweepCredit = 8
-	// An arena of up to keptBytes returns nothing to the pool when it empties.
-	keptBytes = 1 << 20
-	// An arena that fills again within refillCalls calls of Tidy must then stay small for that many calls
-	// before it returns memory. A call that finds the arena unchanged counts as idleCalls.
-	refillCalls = 1 << 14
-	idleCalls   = 1 << 8
 )
 
 // links is the start of a free block. prev is undefined for the first block of a list.
@@ -29,35 +23,10 @@ type links struct{ next, prev Handle }
 
 // sweeper is the progress of merging.
 type sweeper struct {
-	// hand is the run that was visited last. owed is the number of runs that Tidy must still visit.
-	hand, owed int
+	// hand is the run that was visited last.
+	hand int
 	// freed counts the freed units that have not paid for a visit yet.
 	freed uint64
-	// peak is the highest number of live units that Tidy has seen since it last began a round.
-	peak uint64
-	// last is the number of live units at the previous call of Tidy. shrunkFrom is the peak before the
-	// recent rounds, and 0 if there were none.
-	last, shrunkFrom uint64
-	// smallFor counts the calls since the arena has shrunk. refills is true if it grew back in time.
-	smallFor int
-	refills  bool
-}
-
-// hasShrunk reports whether a round should begin. The state that waits for a watermark shrinks and grows
-// with each watermark, and a round for each would visit every block.
-func (s *sweeper) hasShrunk(live uint64) bool {
-	s.smallFor++
-	if live == s.last {
-		s.smallFor += idleCalls
-	}
-	s.peak, s.last = max(s.peak, live), live
-	switch {
-	case live >= max(s.peak, s.shrunkFrom)/2:
-		s.smallFor, s.shrunkFrom, s.refills = 0, 0, s.refills || s.shrunkFrom > 0
-	case s.smallFor > refillCalls:
-		s.smallFor, s.shrunkFrom, s.refills = 0, 0, false
-	}
-	return live < s.peak/2 && !s.refills
 }
 
 func (a *Arena) links(h Handle) *links { return (*links)(a.data(h)) }
@@ -67,6 +36,10 @@ func (a *Arena) links(h Handle) *links { return (*links)(a.data(h)) }
 func (a *Arena) push(h Handle) {
 	if invariants.Enabled {
 		a.forget(h)
+	}
+	if a.ebb.retired > 0 && a.ebb.isRetired(int(h>>chunkShift)) {
+		a.leaveRetired(h)
+		return
 	}
 	p := a.header(h)
 	class, _ := sizeClass(p.units)
@@ -144,36 +117,70 @@ func (a *Arena) sweepOnCredit() {
 // sweep merges the adjacent free blocks of the next n runs.
 func (a *Arena) sweep(n int) {
 	a.retireRest()
-	for s := &a.sweeper; n > 0; n-- {
-		s.hand = (s.hand + 1) % len(a.runs)
-		a.mergeRun(s.hand)
+	for ; n > 0; n-- {
+		a.mergeRun(a.nextRun())
 	}
 }
 
-// mergeRun merges the adjacent free blocks of a run, and returns an empty run to the pool. The unused
-// rest must not be in the run.
+// nextRun advances the hand.
+func (a *Arena) nextRun() int {
+	s := &a.sweeper
+	s.hand = (s.hand + 1) % len(a.runs)
+	return s.hand
+}
+
+// mergeRun merges the adjacent free blocks of a run, and returns an empty run to the pool. It leaves a retired run
+// alone. The unused rest must not be in the run.
 func (a *Arena) mergeRun(i int) {
+	if !a.ebb.isRetired(i) {
+		a.unlinkRun(i)
+		a.linkRun(i)
+	}
+}
+
+// unlinkRun removes the free blocks of a run from their lists, and returns the units of its other blocks.
+func (a *Arena) unlinkRun(i int) (used uint32) {
+	first := Handle(i << chunkShift)
+	for at, size := uint32(0), uint32(len(a.runs[i])/unit); at < size; {
+		p := a.header(first + Handle(at))
+		if p.epoch == 0 {
+			class, _ := sizeClass(p.units)
+			a.unlink(first+Handle(at), class)
+		} else {
+			used += p.units
+		}
+		at += p.units
+	}
+	return used
+}
+
+// linkRun merges the free blocks of a run, which are in no list, and adds them to the lists. It returns an empty run to
+// the pool.
+func (a *Arena) linkRun(i int) {
 	first, size := Handle(i<<chunkShift), uint32(len(a.runs[i])/unit)
 	for at := uint32(0); at < size; {
 		start := at
 		for at < size && a.header(first+Handle(at)).epoch == 0 {
-			units := a.header(first + Handle(at)).units
-			class, _ := sizeClass(units)
-			a.unlink(first+Handle(at), class)
-			at += units
+			at += a.header(first + Handle(at)).units
 		}
 		switch at - start {
 		case 0:
 			at += a.header(first + Handle(at)).units
 		case size:
-			a.extent -= len(a.runs[i])
-			a.copies -= min(a.copies, uint64(size))
-			a.pool.Free(a.runs[i])
-			a.runs[i], a.vacant = nil, append(a.vacant, i)
+			a.releaseRun(i)
 		default:
 			a.pushRange(first+Handle(start), at-start)
 		}
 	}
+}
+
+// releaseRun returns a run to the pool. Its blocks must be free, and in no list.
+func (a *Arena) releaseRun(i int) {
+	size := len(a.runs[i])
+	a.extent -= size
+	a.copies -= min(a.copies, uint64(size/unit))
+	a.pool.Free(a.runs[i])
+	a.runs[i], a.vacant = nil, append(a.vacant, i)
 }
 
 // releaseLarge returns the free blocks that are whole runs to the pool.
@@ -190,36 +197,10 @@ func (a *Arena) compact() {
 	for a.scan > 0 {
 		a.reclaim()
 	}
+	for a.ebb.retired > 0 {
+		a.reviveRun()
+	}
 	a.sweep(len(a.runs))
-}
-
-// Tidy returns some memory to the pool if the live blocks have shrunk by half, or if the arena needs
-// more than limit bytes. Call it regularly: an arena that no longer allocates would otherwise keep its
-// memory.
-func (a *Arena) Tidy(limit int) {
-	if a.extent <= keptBytes {
-		return
-	}
-	s := &a.sweeper
-	if s.hasShrunk(a.live) && len(a.pending) == 0 {
-		s.shrunkFrom = max(s.shrunkFrom, s.peak)
-		s.peak = a.live
-		s.owed = len(a.runs)
-	}
-	if s.owed == 0 && a.Needed() <= limit {
-		return
-	}
-	for n := 0; a.scan > 0 && n < chunkUnits; n++ {
-		a.reclaim()
-	}
-	a.releaseLarge()
-	if s.owed == 0 {
-		a.sweepOnCredit()
-	} else if a.scan == 0 {
-		n := min(s.owed, sweepRuns)
-		s.owed -= n
-		a.sweep(n)
-	}
 }
 
 // sizeClass returns the smallest class that holds n units, and its size: every

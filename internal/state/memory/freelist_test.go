@@ -89,3 +89,59 @@ func TestRefillingArenaKeepsItsMemoryUntilItIsIdle(t *testing.T) {
 		t.Errorf("the idle arena keeps %d bytes", n)
 	}
 }
+
+// After a peak, the live blocks are spread over all runs. Each that replaces another must not take its place.
+func TestBlocksLeaveSparseRuns(t *testing.T) {
+	pool := NewPool(0)
+	defer pool.Close()
+	a, blocks := NewArena(pool), make([]Handle, 100_000)
+	for i := range blocks {
+		blocks[i] = a.Alloc(200)
+	}
+	a.Tidy(math.MaxInt)
+	peak := pool.InUse()
+	rand.New(rand.NewPCG(1, 2)).Shuffle(len(blocks), func(i, j int) { blocks[i], blocks[j] = blocks[j], blocks[i] })
+	for _, h := range blocks[2000:] {
+		a.Free(h)
+	}
+	for range 100 {
+		a.Tidy(math.MaxInt)
+	}
+	if n := pool.InUse(); n < peak*9/10 {
+		t.Fatalf("%d of %d bytes are in use: the case tests nothing", n, peak)
+	}
+	for i := range 3 * 2000 {
+		h := &blocks[i%2000]
+		a.Free(*h)
+		*h = a.Alloc(200)
+		a.Tidy(math.MaxInt)
+	}
+	if n := pool.InUse(); n > 3*int64(a.Live()) {
+		t.Errorf("blocks of %d bytes keep %d bytes, after a peak of %d", a.Live(), n, peak)
+	}
+}
+
+func TestRetiredRunsAreReusedBeforeTheArenaGrows(t *testing.T) {
+	pool := NewPool(0)
+	defer pool.Close()
+	a, blocks := NewArena(pool), make([]Handle, 100_000)
+	for i := range blocks {
+		blocks[i] = a.Alloc(200)
+	}
+	a.Tidy(math.MaxInt)
+	peak := pool.InUse()
+	for i, h := range blocks {
+		if i%10 != 0 {
+			a.Free(h)
+		}
+	}
+	for range 100 {
+		a.Tidy(math.MaxInt)
+	}
+	for range len(blocks) * 9 / 10 {
+		a.Alloc(200)
+	}
+	if n := pool.InUse(); n > peak+peak/idleShare {
+		t.Errorf("the second peak takes %d bytes, and the first %d", n, peak)
+	}
+}

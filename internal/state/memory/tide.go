@@ -1,0 +1,48 @@
+package memory
+
+const (
+	// After a refill, the amount must stay low for refillCalls calls of HasFallen. A call that finds the amount unchanged
+	// counts as idleCalls, so an operator without input waits for 64 calls, and a busy one for about 16,000 batches.
+	refillCalls = 1 << 14
+	idleCalls   = 1 << 8
+)
+
+// Tide decides when a structure returns the memory of a past peak. That is at once when the live amount falls by a
+// third. But the state that waits for a watermark shrinks and grows with each watermark, and shrinking it each time
+// would waste the work. So once the amount has grown back soon, it must stay low for a while. The zero value is ready
+// for use.
+type Tide struct {
+	// peak is the highest amount since the structure has last shrunk, and last is the amount at the previous call.
+	peak, last uint64
+	// The recent shrinks have gone from the amount high to the amount low. high is 0 if there were none.
+	high, low uint64
+	// calm counts the calls since the amount has fallen. refills is true if it grew back before refillCalls.
+	calm    int
+	refills bool
+}
+
+// HasFallen records the live amount, in any unit, and reports whether the structure should shrink. The result stays true
+// until the caller calls Shrunk, or the amount rises again.
+func (t *Tide) HasFallen(live uint64) bool {
+	t.calm++
+	if live == t.last {
+		t.calm += idleCalls
+	}
+	t.peak, t.last = max(t.peak, live), live
+	fallen := 3*live < 2*t.peak
+	switch {
+	case t.high > 0 && live > 2*t.low && live >= t.high/4: // From 100 to 10 and back to 25 is a refill, and to 15 is not.
+		t.high, t.calm, t.refills = 0, 0, true
+	case t.high == 0 && !fallen:
+		t.calm = 0
+	case t.calm > refillCalls:
+		t.high, t.calm, t.refills = 0, 0, false
+	}
+	return fallen && !t.refills
+}
+
+// Shrunk records that the structure shrinks to the amount of the last call of HasFallen.
+func (t *Tide) Shrunk() {
+	t.high = max(t.high, t.peak)
+	t.peak, t.low = t.last, t.last
+}
