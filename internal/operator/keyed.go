@@ -273,12 +273,12 @@ func (k *Keyed) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	return part, nil
 }
 
-// CheckpointComplete implements stage.Operator. It frees the memory of the snapshot, which an operator
-// without input would keep until the next barrier.
+// CheckpointComplete implements stage.Operator. It frees the memory of the snapshot and of past peaks, which an
+// operator without input would keep.
 func (k *Keyed) CheckpointComplete(int64) error {
-	k.store.Release()
+	k.main.Tidy()
 	for _, t := range k.sideStores {
-		t.store.Release()
+		t.store.Tidy()
 	}
 	return nil
 }

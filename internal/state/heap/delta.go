@@ -106,6 +106,9 @@ func (c *core) newRemovals() *removals {
 		return &removals{since: c.seq}
 	}
 	for i := range r.groups {
+		if len(r.groups[i]) < cap(r.groups[i])/4 { // The capacity is that of a past peak.
+			r.groups[i] = nil
+		}
 		r.groups[i] = r.groups[i][:0]
 	}
 	*r = removals{since: c.seq, groups: r.groups}

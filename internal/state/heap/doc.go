@@ -56,7 +56,8 @@
 //
 // # Maintenance
 //
-// After each batch, the store sweeps some positions for expired state (expire.go).
+// After each batch, the store sweeps some positions for expired state (expire.go). After a batch or an advance, and in
+// Tidy, it returns the memory of a past peak (shrink.go).
 //
 // # The cache of the LSM tier
 //

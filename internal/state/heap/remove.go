@@ -1,8 +1,6 @@
 package heap
 
 import (
-	"math"
-
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/keygroup"
 )
@@ -36,10 +34,8 @@ func (c *core) Release() {
 	}
 	if c.cache.tier != nil {
 		c.noteBatch(records)
-		c.trim()
-	} else {
-		c.arena.Tidy(math.MaxInt)
 	}
+	c.maintain(records)
 	c.ptrs = c.ptrs[:0]
 	c.resampleUsage()
 }

@@ -155,8 +155,9 @@ type core struct {
 	// sink keeps the compiler from optimizing the touch loops away.
 	sink uint64
 	// empties are positions whose entry may be empty and then must be removed.
-	empties []location
-	drain   drainState
+	empties   []location
+	drain     drainState
+	shrinking shrinking
 
 	timed   bool
 	domains [2]domain

@@ -88,14 +88,15 @@ func (c *core) position(t *table, p entry.Ptr) uint32 {
 // Multiplication, 1994).
 func reciprocal(d uint64) uint64 { return math.MaxUint64/d + 1 }
 
-func (c *core) newArray(positions uint32) *array {
+// allocArray returns an empty array. Its error wraps memory.ErrBudget.
+func (c *core) allocArray(positions uint32) (*array, error) {
 	pages := int(max(positions>>pageShift, 1))
 	entries := int(positions) * int(c.size)
 	size := entries + pages*c.bytesPerPage()
 	c.reportUsage(size, 0)
 	mem, err := c.pool.Alloc(size)
 	if err != nil {
-		c.arena.Fail(err)
+		return nil, err
 	}
 	c.usage.arrays += int64(len(mem))
 	base := unsafe.Pointer(unsafe.SliceData(mem))
@@ -112,7 +113,7 @@ func (c *core) newArray(positions uint32) *array {
 			a.dirty[i].Store(a.allPositions())
 		}
 	}
-	return a
+	return a, nil
 }
 
 // bytesPerPage returns an array's overhead per page: the page word and, with a tier, the dirty
@@ -177,10 +178,22 @@ func (c *core) grow(group int, n uint32) { c.resize(group, c.grownTo(group, n)) 
 
 // resize moves the entries of a table to a new array, in which they must fit.
 func (c *core) resize(group int, positions uint32) {
+	a, err := c.allocArray(positions)
+	if err != nil {
+		c.arena.Fail(err)
+	}
+	c.moveTo(group, a)
+}
+
+// moveTo is resize for an array that is already allocated.
+func (c *core) moveTo(group int, a *array) {
 	t := &c.tables[group]
 	old := *t
-	*t = c.newTable(positions)
+	*t = c.newTable(a)
 	if c.cache.tier != nil {
+		if a.size < old.size {
+			c.cache.groups[group].cursor = 0
+		}
 		c.cache.share.Add(c.bytesOf(t.positions()) - c.bytesOf(old.positions()))
 	}
 	if old.array == nil {
@@ -195,14 +208,13 @@ func (c *core) resize(group int, positions uint32) {
 	c.drop(old.array)
 }
 
-func (c *core) newTable(positions uint32) table {
-	a := c.newArray(positions)
+func (c *core) newTable(a *array) table {
 	if c.delta.on {
 		for i := range a.pages {
 			a.pages[i].Store(c.seq << 1)
 		}
 	}
-	return table{base: a.base, size: positions, limit: c.limit(positions), array: a}
+	return table{base: a.base, size: a.size, limit: c.limit(a.size), array: a}
 }
 
 // transfer copies an entry into a table that has room for it. If clustered is true, a displaced

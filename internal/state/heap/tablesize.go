@@ -42,8 +42,13 @@ func (c *core) isLarge(positions uint32) bool {
 // grownTo returns the size that grow(group, n) would give the table.
 func (c *core) grownTo(group int, n uint32) uint32 {
 	t := &c.tables[group]
-	positions := c.nextSize(group, t.positions())
-	for c.limit(positions) < t.used+n {
+	return c.sizeFor(group, t.positions(), t.used+n)
+}
+
+// sizeFor returns the first size after positions that holds a number of keys.
+func (c *core) sizeFor(group int, positions, keys uint32) uint32 {
+	positions = c.nextSize(group, positions)
+	for c.limit(positions) < keys {
 		positions = c.nextSize(group, positions)
 	}
 	return positions

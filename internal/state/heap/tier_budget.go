@@ -14,7 +14,7 @@ const (
 	firstBatch = 64
 )
 
-// arenaLimit returns the bytes that the arena may take. Tables rarely shrink, so the arena has a minimum.
+// arenaLimit returns the bytes that the arena may take. Tables shrink only after a peak or a recall, so the arena has a minimum.
 func (c *core) arenaLimit() int {
 	b := &c.cache
 	return int(max(b.arena+b.share.Room(), b.share.Guaranteed()/2, minArena))

@@ -209,12 +209,6 @@ func (c *core) compactTables() {
 			}
 		}
 		c.removeEmpties()
-		size := t.positions()
-		for size > minPositions && t.used < c.limit(size/2) {
-			size /= 2
-		}
-		if size < t.positions() {
-			c.resize(g, size)
-		}
+		c.shrinkTable(g)
 	}
 }

@@ -68,7 +68,6 @@ func (c *core) halve(g int) bool {
 	}
 	c.removeEmpties() // Evictions have listed positions of the large table.
 	c.resize(g, size)
-	b.groups[g].cursor = 0
 	return true
 }
 

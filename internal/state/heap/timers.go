@@ -2,7 +2,6 @@ package heap
 
 import (
 	"fmt"
-	"math"
 	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -158,7 +157,7 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 	}
 	c.readTime()
 	c.resolve(d)
-	defer c.endAdvance()
+	defer func() { c.endAdvance(fired) }()
 	c.cache.bound = c.arena.Live()
 	for ; max > 0 && (c.cache.tier == nil || !c.HasGrown()); max-- {
 		r, p, ok := c.nextDue(d, to, max)
@@ -179,18 +178,14 @@ func (c *core) advance(d *domain, to int64, max int, fn func(at int64) error) (f
 	return fired, c.isDue(d, to), nil
 }
 
-func (c *core) endAdvance() {
+func (c *core) endAdvance(fired int) {
 	c.cur.P = nil
 	c.removeEmpties()
-	if c.cache.tier != nil {
-		// Evicting a displaced entry adds a timer reference. If that happened after every step of an
-		// advance, the advance might never end.
-		c.cache.spared = entry.Displaced
-		c.trim()
-		c.cache.spared = 0
-	} else {
-		c.arena.Tidy(math.MaxInt)
-	}
+	// Evicting a displaced entry adds a timer reference. If that happened after every step of an
+	// advance, the advance might never end.
+	c.cache.spared = entry.Displaced
+	c.maintain(fired)
+	c.cache.spared = 0
 }
 
 // nextDue returns the earliest reference at or before to, and its entry or nil. budget is the number of references

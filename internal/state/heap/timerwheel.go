@@ -3,7 +3,6 @@ package heap
 import (
 	"iter"
 	"math/bits"
-	"unsafe"
 
 	"github.com/weirstream/weir/internal/state/memory"
 )
@@ -38,6 +37,7 @@ type wheel struct {
 	chunks  chunks
 	size    int
 	purge   purgeState
+	tide    memory.Tide
 }
 
 const (
@@ -254,71 +254,20 @@ func (w *wheel) empty(s *slot) {
 	*s = slot{}
 }
 
-// chunks allocates and recycles the chunks that slots consist of. A chunk holds chunkRefs
-// references, and links gives its successor. Chunk 0 means none.
-type chunks struct {
-	// fail is memory.Arena.Fail.
-	fail  func(error)
-	pool  *memory.Pool
-	bases []unsafe.Pointer
-	links []uint32
-	free  uint32
-	slabs [][]byte
-}
-
-const (
-	chunkRefs  = 64
-	refBytes   = int(unsafe.Sizeof(ref{}))
-	chunkBytes = chunkRefs * refBytes
-	// slabChunks is the number of chunks allocated together, at first.
-	slabChunks = 4
-)
-
-// take returns an empty chunk that links to next.
-func (c *chunks) take(next uint32) uint32 {
-	if c.free == 0 {
-		c.extend()
+// shrink frees memory if the number of references has fallen, and reports whether it has freed any chunk.
+func (w *wheel) shrink() bool {
+	if len(w.chunks.slabs) <= keptSlabs && cap(w.overdue) <= keptRefs || !w.tide.HasFallen(uint64(w.size)) {
+		return false
 	}
-	k := c.free
-	c.free, c.links[k] = c.links[k], next
-	c.prefetch(c.free)
-	return k
-}
-
-// release frees a chunk and returns its successor.
-func (c *chunks) release(k uint32) uint32 {
-	next := c.links[k]
-	c.links[k], c.free = c.free, k
-	return next
-}
-
-// prefetch starts to load a chunk, unless k is 0.
-func (c *chunks) prefetch(k uint32) {
-	if k != 0 {
-		memory.Prefetch([]uintptr{uintptr(c.bases[k])}, uintptr(chunkBytes))
+	w.tide.Shrunk()
+	w.overdue = append([]ref(nil), w.overdue...)
+	heads := []*uint32{&w.purge.kept.head}
+	for level := range w.slots {
+		for digit := range w.slots[level] {
+			heads = append(heads, &w.slots[level][digit].head)
+		}
 	}
-}
-
-func (c *chunks) ref(k, i uint32) *ref {
-	return (*ref)(unsafe.Add(c.bases[k], int(i)*refBytes))
-}
-
-func (c *chunks) extend() {
-	if len(c.bases) == 0 {
-		c.bases, c.links = append(c.bases, nil), append(c.links, 0)
-	}
-	n := slabChunks << min(len(c.slabs), 8)
-	slab, err := c.pool.Alloc(n * chunkBytes)
-	if err != nil {
-		c.fail(err)
-	}
-	c.slabs = append(c.slabs, slab)
-	base := unsafe.Pointer(unsafe.SliceData(slab))
-	for i := range n {
-		c.bases = append(c.bases, unsafe.Add(base, i*chunkBytes))
-		c.links = append(c.links, c.free)
-		c.free = uint32(len(c.links) - 1)
-	}
+	return w.chunks.shrink(heads)
 }
 
 func (w *wheel) close() {
