@@ -14,7 +14,7 @@ const (
 type Tide struct {
 	// peak is the highest amount since the structure has last shrunk, and last is the amount at the previous call.
 	peak, last uint64
-	// The recent shrinks have gone from the amount high to the amount low. high is 0 if there were none.
+	// The last fall has gone from the amount high to the amount low. high is 0 if no fall is recent.
 	high, low uint64
 	// calm counts the calls since the amount has fallen. refills is true if it grew back before refillCalls.
 	calm    int
@@ -31,9 +31,11 @@ func (t *Tide) HasFallen(live uint64) bool {
 	t.peak, t.last = max(t.peak, live), live
 	fallen := 3*live < 2*t.peak
 	switch {
-	case t.high > 0 && live > 2*t.low && live >= t.high/4: // From 100 to 10 and back to 25 is a refill, and to 15 is not.
-		t.high, t.calm, t.refills = 0, 0, true
-	case t.high == 0 && !fallen:
+	case t.high > 0 && t.peak > 2*t.high: // After peaks of 100, one of 1,000 is new, and may never come again.
+		t.high, t.refills = 0, false
+	case !t.refills && t.hasGrownBack(live):
+		t.calm, t.refills = 0, true
+	case !fallen && (t.refills || t.high == 0):
 		t.calm = 0
 	case t.calm > refillCalls:
 		t.high, t.calm, t.refills = 0, 0, false
@@ -41,8 +43,15 @@ func (t *Tide) HasFallen(live uint64) bool {
 	return fallen && !t.refills
 }
 
+// hasGrownBack reports whether the last fall was in vain. After one from 100 to 10, that holds for 25 and not for 15.
+func (t *Tide) hasGrownBack(live uint64) bool {
+	return t.high > 0 && live > 2*t.low && live >= t.high/4
+}
+
 // Shrunk records that the structure shrinks to the amount of the last call of HasFallen.
 func (t *Tide) Shrunk() {
-	t.high = max(t.high, t.peak)
+	if t.high == 0 || t.peak > 2*t.low { // Otherwise the last fall continues.
+		t.high, t.calm = t.peak, 0
+	}
 	t.peak, t.low = t.last, t.last
 }
