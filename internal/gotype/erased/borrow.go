@@ -1,4 +1,4 @@
-//go:build gc && !go1.28 && !invariants
+//go:build gc && !go1.29 && !invariants
 
 // The constraint above admits the Go versions with which CI has run the tests. To admit another one, change it here and in
 // borrow_untested.go, and run the step newest-go.

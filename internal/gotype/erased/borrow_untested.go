@@ -1,4 +1,4 @@
-//go:build !gc || go1.28 || invariants
+//go:build !gc || go1.29 || invariants
 
 package erased
 
