@@ -5,12 +5,28 @@
 #
 # The build cannot reach a clone of Weir outside the module, so it uses the copy in vendor.
 
-FROM golang:1.26 AS build
+FROM golang:1.26 AS base
 WORKDIR /src
+# For example, weir_nolsm. Separate several tags with commas.
+ARG TAGS=
+# Without cgo the binary is static. The tag embeds the time zones.
+ENV CGO_ENABLED=0 GOFLAGS="-trimpath -tags=timetzdata,$TAGS"
+
+# This stage lists the packages that the job imports from other modules and from the standard library.
+FROM base AS list
 COPY . .
 ARG PACKAGE=.
-# Without cgo the binary is static. The tag embeds the time zones.
-RUN CGO_ENABLED=0 go build -trimpath -tags timetzdata -ldflags=-w -o /out/job "$PACKAGE"
+RUN go list -deps -f '{{if not (and .Module .Module.Main)}}{{.ImportPath}}{{end}}' "$PACKAGE" > /src/.dependencies
+
+FROM base AS build
+# The next layers keep the compiled dependencies until go.mod, vendor or the list changes.
+COPY go.mod go.sum ./
+COPY vendor vendor
+COPY --from=list /src/.dependencies ./
+RUN xargs go build < .dependencies
+COPY . .
+ARG PACKAGE=.
+RUN go build -ldflags=-w -o /out/job "$PACKAGE"
 RUN mkdir -m 1777 /out/tmp
 
 FROM scratch

@@ -2,7 +2,7 @@
 # Checks the Dockerfile, the systemd unit and the Kubernetes manifests in deploy, without a
 # container engine, a service manager or a node:
 #
-#   - the Dockerfile's build command must produce a static binary;
+#   - the Dockerfile's commands must pass scripts/check-dockerfile.sh, which builds the binary;
 #   - systemd-analyze must accept the unit and rate it as well confined;
 #   - a real Kubernetes API server must accept the manifests under the restricted Pod
 #     Security Standard;
@@ -40,14 +40,6 @@ await() { # COMMAND...
     [ "$SECONDS" -lt "$deadline" ] || fail "timed out: $*"
     sleep 0.2
   done
-}
-
-build_as_the_dockerfile_does() {
-  local command
-  command=$(sed -n 's/^RUN \(.* go build .*\)/\1/p' deploy/Dockerfile)
-  PACKAGE=./deploy/example sh -c "${command//\/out\//$work/out/}"
-  [[ $(LC_ALL=C ldd "$job" 2>&1 || true) == *"not a dynamic executable"* ]] || fail "the Dockerfile's binary is not static"
-  echo "Dockerfile: the build command produces a static binary"
 }
 
 # start_job runs the binary with the words of FILE, one on each line: the variables, "run" and the
@@ -206,7 +198,7 @@ find_leader() { # NAME NAME
   if probe "$1" /readyz; then leader=$1 standby=$2; else probe "$2" /readyz && leader=$2 standby=$1; fi
 }
 
-build_as_the_dockerfile_does
+scripts/check-dockerfile.sh "$work/out"
 start_api_server
 check_manifest statefulset
 check_manifest deployment
