@@ -46,7 +46,7 @@ jobs:
       # Debian 12 has only Node.js 18.
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 24
           package-manager-cache: false
       # The checkout belongs to the runner's user, and Git refuses it for root otherwise.
       - name: Trust the checkout
