@@ -30,6 +30,10 @@ step_lint() {
   "$lint" run ./... ./bench/... "./$thirdparty/..."
   "$lint" run --build-tags killpoints ./internal/base/killpoint/... # Only this package has files with the tag.
   "$lint" run --build-tags invariants ./internal/base/invariants ./internal/gotype/erased ./internal/state/memory
+  # Go ignores the build constraints of files that are named. With --build-tags weir_nolsm, the linter would
+  # analyze all their dependencies again.
+  "$lint" run internal/state/ondisk/{ondisk,omitted}.go
+  "$lint" run internal/tests/nolsm/*.go
 }
 
 # The prebuilt linter cannot check some packages for unused code; see .golangci.yml.
@@ -88,6 +92,21 @@ step_newest_go() {
   local -x GOTOOLCHAIN=$toolchain
   go version
   step_test_all
+  check_release_candidate
+}
+
+# The newest version of Go is a release candidate in the weeks before a release. Pebble's dependency swiss excludes
+# the versions that it does not know, and each of the two tags avoids that.
+check_release_candidate() {
+  local versions tag
+  versions=$(go list -m -versions go)
+  local -x GOTOOLCHAIN=go${versions##* }
+  go version
+  # These tests decide whether the build constraint of erased/borrow.go may admit this version.
+  go test -tags untested_go_version ./{agg,codec,state} ./internal/gotype/erased
+  for tag in weir_nolsm untested_go_version; do
+    go run -tags "$tag" ./examples/quickstart
+  done
 }
 
 newest_toolchain() { go list -m -f 'go{{.Version}}' go@latest; }
@@ -106,6 +125,16 @@ step_newest_deps() {
   go -C "$copy" mod tidy # The tests need checksums that go get does not add.
   go -C "$copy" test ./connector/... ./codec/protobuf
 }
+
+# The tests also build a job and the tool. They miss changes to those programs if their result is cached.
+step_nolsm() { go test -count=1 -tags weir_nolsm ./internal/tests/nolsm; }
+
+step_service() { scripts/check-service.sh pinned; }
+
+step_newest_service() { scripts/check-service.sh newest; }
+
+# The step newest-deps misses a conflict that only the upgrade of another module resolves.
+step_each_dep() { scripts/check-service.sh each; }
 
 # The tag checks the type of every erased.Ref and every access to state memory; see internal/gotype/erased and
 # internal/state/memory.
