@@ -29,6 +29,9 @@ type shrinking struct {
 // a store without them depends on this call. It removes no state.
 func (c *core) Tidy() {
 	c.Release()
+	if c.shrinking.credit > 0 { // The tide must see the last batches first, or it would take this call for another batch.
+		c.shrinking.tide.HasFallen(c.keysWithState())
+	}
 	c.shrink(len(c.tables), tidyPositions)
 	c.tidyArena()
 }
@@ -55,9 +58,9 @@ func (c *core) shrink(handled, positions int) {
 	}
 	s := &c.shrinking
 	s.credit += handled
-	if s.credit >= len(c.tables) && c.usage.arrays > keptTables {
+	if s.credit >= len(c.tables) {
 		s.credit = 0
-		if s.tide.HasFallen(c.keysWithState()) && c.canShrinkTables() {
+		if s.tide.HasFallen(c.keysWithState()) && c.usage.arrays > keptTables && c.canShrinkTables() {
 			s.tide.Shrunk()
 			s.owed = len(c.tables)
 		}

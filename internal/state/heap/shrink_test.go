@@ -55,7 +55,7 @@ func TestMemoryReturnsWithoutInput(t *testing.T) {
 	c.expect("before@200", "after@300")
 }
 
-func TestAlternatingStoreKeepsItsTablesUntilItIsIdle(t *testing.T) {
+func TestAlternatingStoreKeepsItsTablesUntilItIsCalm(t *testing.T) {
 	c := newTimerRig(t, 16, whole(16))
 	core := c.store.Core()
 	for round := range int64(5) {
@@ -68,11 +68,12 @@ func TestAlternatingStoreKeepsItsTablesUntilItIsIdle(t *testing.T) {
 		}
 	}
 	before := core.pool.InUse()
-	for range 70 {
+	for i := range 70 {
+		c.set(strconv.Itoa(i), 100)
 		core.Tidy()
 	}
 	if n := core.pool.InUse(); n > before/4 {
-		t.Errorf("after 70 checkpoints without input, the store keeps %d of %d bytes", n, before)
+		t.Errorf("after 70 checkpoints with one record each, the store keeps %d of %d bytes", n, before)
 	}
 }
 
