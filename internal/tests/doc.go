@@ -1,6 +1,7 @@
 // Package tests is the layer of the test suites that span several packages. Most need the
 // build tag long. Without it, only operators, thirdparty and a part of layout run.
 //
+//   - age: the cost of an old job against that of a young job, for every operator and connector.
 //   - aggregates: running aggregates, deduplication and partitioning.
 //   - async: asynchronous calls.
 //   - badrecords: failures of user functions, and panics that user code recovers.
