@@ -35,6 +35,8 @@ const (
 type intervalLogs struct {
 	logs  [2]log
 	index index
+	// tide follows the number of records in the logs.
+	tide memory.Tide
 	// watermark is the one that the logs have applied. snapshot is the number of the next snapshot.
 	watermark int64
 	snapshot  uint32
@@ -201,7 +203,9 @@ func (o *intervalOp) tidyLogs(more int) (err error) {
 		err = o.moveCrowded()
 	}
 	if err == nil {
-		o.growIndex(l.logs[0].records + l.logs[1].records + more)
+		records := l.logs[0].records + l.logs[1].records + more
+		l.tide.Observe(uint64(records))
+		o.growIndex(records)
 	}
 	return err
 }
@@ -220,6 +224,37 @@ func (o *intervalOp) growIndex(records int) {
 				l.logs[i].push(&l.index.of(r.Hash)[i], r)
 			}
 		}
+	}
+}
+
+// shrinkIndex replaces an index that has four times the size that the records in memory need. That happens after a peak, and
+// when other subtasks take a part of the memory that this one had.
+func (o *intervalOp) shrinkIndex() {
+	l := o.logs
+	records := l.logs[0].records + l.logs[1].records + 1
+	if l.index.len() <= max(4*2*records, pageBuckets) {
+		return
+	}
+	l.index.close(o.Context.Pool)
+	l.prepared = false
+	o.growIndex(records)
+	for input := range l.logs {
+		log := &l.logs[input]
+		for i := range log.segments {
+			log.segments[i].Each(o.Cursor.Arena.View(), func(p recordlog.Position, r *recordlog.Record) {
+				if !r.Moved() && log.isLive(p, r) {
+					log.push(&l.index.of(r.Hash)[input], located{r, p})
+				}
+			})
+		}
+	}
+}
+
+// shrinkIndexAfterPeak calls shrinkIndex unless the records are likely to return soon.
+func (o *intervalOp) shrinkIndexAfterPeak() {
+	if l := o.logs; l != nil && l.tide.HasFallen(uint64(l.logs[0].records+l.logs[1].records)) {
+		l.tide.Shrunk()
+		o.shrinkIndex()
 	}
 }
 

@@ -116,12 +116,14 @@ func (o *intervalOp) Open(c *stage.Context) error {
 func (o *intervalOp) Advance(wm int64, budget int) (more bool, err error) {
 	o.Announce(wm)
 	o.expireLogs()
+	o.shrinkIndexAfterPeak()
 	return o.Keyed.Advance(wm, budget)
 }
 
 // Snapshot implements stage.Operator.
 func (o *intervalOp) Snapshot(b *stage.Barrier) (stage.Part, error) {
 	o.expireLogs()
+	o.shrinkIndexAfterPeak()
 	return o.Keyed.Snapshot(b)
 }
 

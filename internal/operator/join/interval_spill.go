@@ -122,29 +122,6 @@ func (l *log) dropRuns(first, end int) {
 	l.runs = slices.Delete(l.runs, first, end)
 }
 
-// shrinkIndex replaces an index that has four times the size that the records in memory need. That happens when other
-// subtasks take a part of the memory that this one had.
-func (o *intervalOp) shrinkIndex() {
-	l := o.logs
-	records := l.logs[0].records + l.logs[1].records + 1
-	if l.index.len() <= max(4*2*records, pageBuckets) {
-		return
-	}
-	l.index.close(o.Context.Pool)
-	l.prepared = false
-	o.growIndex(records)
-	for input := range l.logs {
-		log := &l.logs[input]
-		for i := range log.segments {
-			log.segments[i].Each(o.Cursor.Arena.View(), func(p recordlog.Position, r *recordlog.Record) {
-				if !r.Moved() && log.isLive(p, r) {
-					log.push(&l.index.of(r.Hash)[input], located{r, p})
-				}
-			})
-		}
-	}
-}
-
 // findSpilled is log.find for the runs of a log. It adds the partners of the record with l.key to l.found.
 func (l *intervalLogs) findSpilled(log *log, hash uint32, from, to int64) error {
 	l.blocks = l.blocks[:0]

@@ -29,9 +29,7 @@ type shrinking struct {
 // a store without them depends on this call. It removes no state.
 func (c *core) Tidy() {
 	c.Release()
-	if c.shrinking.credit > 0 { // The tide must see the last batches first, or it would take this call for another batch.
-		c.shrinking.tide.HasFallen(c.keysWithState())
-	}
+	c.shrinking.tide.Observe(c.keysWithState()) // Otherwise the tide would take this call for the last batch.
 	c.shrink(len(c.tables), tidyPositions)
 	c.tidyArena()
 }

@@ -258,6 +258,7 @@ func (a *Arena) addRun(b []byte) {
 	a.runs[i], a.chunks[i] = b, unsafe.Pointer(unsafe.SliceData(b))
 	a.next, a.left = uint32(i<<chunkShift), uint32(len(b)/unit)
 	a.extent += len(b)
+	a.ebb.tide.Observe(a.live)
 	a.copies = max(a.copies, a.withheld)
 }
 

@@ -21,6 +21,9 @@ type Tide struct {
 	refills bool
 }
 
+// Observe records the live amount at a moment at which the structure cannot shrink, so that no peak is missed.
+func (t *Tide) Observe(live uint64) { t.peak, t.last = max(t.peak, live), live }
+
 // HasFallen records the live amount, in any unit, and reports whether the structure should shrink. The result stays true
 // until the caller calls Shrunk, or the amount rises again.
 func (t *Tide) HasFallen(live uint64) bool {
@@ -28,7 +31,7 @@ func (t *Tide) HasFallen(live uint64) bool {
 	if live == t.last {
 		t.calm += idleCalls
 	}
-	t.peak, t.last = max(t.peak, live), live
+	t.Observe(live)
 	fallen := 3*live < 2*t.peak
 	switch {
 	case t.high > 0 && t.peak > 2*t.high: // After peaks of 100, one of 1,000 is new, and may never come again.

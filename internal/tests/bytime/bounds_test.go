@@ -60,6 +60,31 @@ func TestEarlyRecordsDoNotKeepALogAlive(t *testing.T) {
 	}
 }
 
+func TestMemoryOfAPeakReturnsWithoutInput(t *testing.T) {
+	for name, add := range map[string]operatorOf{
+		"join": join(0, 10*ms), "tumbling": tumbling(1000 * ms), "pattern": matching(pattern.Begin("a", is(0))),
+	} {
+		s := newSubtask(t, add, full)
+		for step := range int64(400) {
+			s.push(false, uniqueKeys(step))
+		}
+		last := []rec{{Key: "last", At: 5000}}
+		s.push(false, last)
+		peak := s.pool.InUse()
+		s.advance(2000)
+		check(t, s.op.CheckpointComplete(1))
+		if used := s.pool.InUse(); used > peak/20 {
+			t.Errorf("%s: one record takes %d bytes after a peak of %d", name, used, peak)
+		}
+		if name == "join" {
+			s.push(true, last)
+			if len(s.results) != 1 {
+				t.Errorf("the record that was left has %d results", len(s.results))
+			}
+		}
+	}
+}
+
 func TestRestoredFutureWindowLeavesTablesInUse(t *testing.T) {
 	s := newSubtask(t, tumbling(10*ms), full)
 	s.push(false, []rec{{Key: "early", At: 1_000_000}})
