@@ -196,7 +196,7 @@ func (r roundingChecks) union(n *node, t reflect.Type, column string) roundingCh
 			return byTag.run(ctx, v)
 		}
 		for i, b := range branches {
-			if takesNumber(b, v) {
+			if takesNumber(b, v) && takesKeys(b, v) {
 				return checks[i].run(ctx, v)
 			}
 		}
@@ -249,6 +249,14 @@ func mayTake(b *node, t reflect.Type) bool {
 		})
 	}
 	return false
+}
+
+// takesKeys is false if v is a map that lacks a column which a record requires.
+func takesKeys(b *node, v reflect.Value) bool {
+	return !hasTextKeys(v.Type()) || !slices.ContainsFunc(b.required, func(name string) bool {
+		_, ok := entry(v, name)
+		return !ok
+	})
 }
 
 // takesNumber is false if v is a number that an int, long or decimal branch refuses.

@@ -39,13 +39,14 @@ type node struct {
 	size     int
 	symbols  []any
 	columns  []string
-	children []*node // the types of the columns, the branches, or the type of the items
+	required []string // the columns without a default
+	children []*node  // the types of the columns, the branches, or the type of the items
 }
 
 type object = map[string]any
 
 // Parse parses the last text; those before it define the named types that it refers to.
-// It accepts any name and ignores defaults, aliases and documentation, which play no part
+// It accepts any name and ignores the values of defaults, aliases and documentation, which play no part
 // in reading what the schema wrote.
 func Parse(texts ...string) (*Schema, error) {
 	p := parser{named: map[string]*node{}}
@@ -226,6 +227,9 @@ func (p *parser) parseFields(n *node, o object, namespace string) {
 			p.fail("record %s has a field without a name", printable.Excerpt(n.name))
 		}
 		n.columns = append(n.columns, name)
+		if _, ok := f["default"]; !ok {
+			n.required = append(n.required, name)
+		}
 		n.children = append(n.children, p.parseField(f, namespace))
 	}
 }

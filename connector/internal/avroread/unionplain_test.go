@@ -2,8 +2,14 @@ package avroread
 
 import (
 	"bytes"
+	"log/slog"
+	"maps"
 	"reflect"
+	"slices"
 	"testing"
+
+	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/testutil/expect"
 )
 
 const paymentsSchema = `{"type":"record","name":"Payments","fields":[{"name":"By","type":{"type":"array","items":["null",
@@ -33,7 +39,11 @@ func TestOnlyValuesWithoutAChoiceSkipTheTags(t *testing.T) {
 		{struct{ IBAN string }{"2"}, true, "\x04\x022"},
 		{struct{ IBAN, BIC string }{"2", "3"}, false, "\x06\x022\x023"},
 		{struct{ Number, Lost string }{"1", "x"}, false, "\x02\x021"},
-		{object{"IBAN": "2"}, false, "\x04\x022"},
+		{object{"IBAN": "2"}, true, "\x04\x022"},
+		{map[string]string{"Number": "1"}, true, "\x02\x021"},
+		{object{"Abroad": object{"IBAN": "2", "BIC": "3"}}, true, "\x06\x022\x023"},
+		{object{"IBAN": "2", "BIC": "3"}, false, "\x06\x022\x023"},
+		{object{"Number": "1", "Lost": "x"}, false, "\x02\x021"},
 	} {
 		p := &payments{[]any{c.value}}
 		if plain := w.unions.isPlain(reflect.ValueOf(p), 0); plain != c.plain {
@@ -42,6 +52,55 @@ func TestOnlyValuesWithoutAChoiceSkipTheTags(t *testing.T) {
 		got, err := w.Append(t.Context(), nil, p)
 		if want := []byte("\x02" + c.want + "\x00"); err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%+v: got %q, %v; want %q", c.value, got, err, want)
+		}
+	}
+}
+
+const methodsSchema = `{"type":"record","name":"Payment","fields":[{"name":"id","type":"string"},{"name":"method","type":[
+	{"type":"record","name":"Card","fields":[{"name":"brand","type":"string"},{"name":"fee","type":"double"}]},
+	{"type":"record","name":"Transfer","fields":[{"name":"account","type":"string"},{"name":"fee","type":"float"},
+		{"name":"note","type":"string","default":""}]}]}]}`
+
+func TestAMapWithOnePossibleBranchIsNotCopied(t *testing.T) {
+	w, err := WriterFor(reflect.TypeFor[object](), methodsSchema)
+	expect.NoError(t, err)
+	payment, buffer := &object{"id": "p1", "method": object{"brand": "a", "fee": 0.5}}, make([]byte, 0, 64)
+	n := testing.AllocsPerRun(100, func() { _, err = w.Append(t.Context(), buffer, payment) })
+	if err != nil || n > 12 { // A tagged copy takes about 40.
+		t.Errorf("%v allocations, %v", n, err)
+	}
+}
+
+func TestAMapIsCheckedForRoundingInItsOwnBranch(t *testing.T) {
+	w, err := WriterFor(reflect.TypeFor[object](), methodsSchema)
+	expect.NoError(t, err)
+	_, err = w.Append(t.Context(), nil, &object{"id": "p1", "method": object{"brand": "a", "fee": 1e60}})
+	expect.NoError(t, err)
+	_, err = w.Append(t.Context(), nil, &object{"id": "p1", "method": object{"account": "a", "fee": 1e60}})
+	expect.Error(t, err, "would become infinite")
+}
+
+// Each subset of the keys is written as its tagged copy would be, whether or not it takes the shortcut.
+func TestTheShortcutForMapsChangesNoResult(t *testing.T) {
+	w, err := WriterFor(reflect.TypeFor[object](), methodsSchema)
+	expect.NoError(t, err)
+	all := object{"brand": "a", "account": "b", "fee": 0.5, "note": "c", "Card": object{"brand": "d", "fee": 1.5}}
+	ctx := health.NewContext(t.Context(), health.NewMonitor(slog.New(slog.DiscardHandler)))
+	for subset := range 1 << len(all) {
+		method := object{}
+		for i, key := range slices.Sorted(maps.Keys(all)) {
+			if subset>>i&1 == 1 {
+				method[key] = all[key]
+			}
+		}
+		payment := &object{"id": "p1", "method": method}
+		var want []byte
+		tagged, wantErr := w.unions.tagged(ctx, reflect.ValueOf(payment), 0)
+		if wantErr == nil {
+			want, wantErr = w.schema.AppendEncode(nil, tagged)
+		}
+		if got, err := w.Append(ctx, nil, payment); !bytes.Equal(got, want) || (err == nil) != (wantErr == nil) {
+			t.Errorf("%v: got %q, %v; want %q, %v", method, got, err, want, wantErr)
 		}
 	}
 }
