@@ -70,6 +70,45 @@ func TestAFetchWithoutRecordsKeepsThePosition(t *testing.T) {
 	}
 }
 
+// A log is truncated, and its reader reports the position 0. That looks like a fetch that has only named its split, so
+// the split keeps its position, and the job warns. With an Epoch, the next run reads the new log from its start.
+func TestAReturnToPositionZeroNeedsAnEpoch(t *testing.T) {
+	for epoch, want := range []struct{ warnings, records int }{{1, 15}, {0, 25}} {
+		out, dir := collect.New[int64](), t.TempDir()
+		run := func(fetch fetchFunc) *watchedJob {
+			return startWatched(t, func(j *stream.Job) {
+				j.Checkpoints(checkpoint.Options{Interval: time.Hour, Dir: dir})
+				stream.To(stream.From(j, "in", fetching([][]shard{{{Name: "a"}}}, fetch)), "out", out)
+			})
+		}
+		fetches, passed := 0, make(chan struct{})
+		first := run(func(ctx context.Context, c *shardClient, into *shardBatch) error {
+			switch fetches++; {
+			case fetches == 1:
+				appendUpTo(10, &c.shards[0], into)
+			case fetches < 10: // The queue holds two batches, so the reader has passed the first of these.
+				into.Split, into.End, into.Epoch = "a", 0, int64(epoch)
+			case fetches == 10:
+				close(passed)
+			default:
+				<-ctx.Done()
+			}
+			return nil
+		})
+		<-passed
+		expect.NoError(t, first.Stop(t.Context()))
+		first.wantWarnings(want.warnings, "Epoch other than 0")
+		expect.NoError(t, run(func(_ context.Context, c *shardClient, into *shardBatch) error {
+			appendUpTo(15, &c.shards[0], into)
+			into.Finished = true
+			return nil
+		}).Wait())
+		if out.Len() != want.records {
+			t.Errorf("epoch %d: %d records, want %d", epoch, out.Len(), want.records)
+		}
+	}
+}
+
 // aloneAndInAChain runs a source by itself, and as the first source of a hybrid source.
 func aloneAndInAChain(t *testing.T, src shardSource, check func(*watchedJob)) {
 	t.Helper()

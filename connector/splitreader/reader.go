@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/gotype/erased"
 )
 
@@ -41,6 +42,7 @@ func positionHooks[S Split[S]](c *core) hooks {
 		s := state.(*S)
 		*s = (*s).At(position, epoch)
 	}}
+	p.moved = map[string]bool{}
 	p.last.position = p.last.describe
 	return hooks{
 		initial: func(s connector.Split) any { return new(s.(S)) },
@@ -55,9 +57,29 @@ type positions struct {
 	records *erased.Type
 	advance func(state any, position, epoch int64)
 	last    polled
+	// moved has the ids of the unfinished splits that this reader has advanced to a position other than 0.
+	moved map[string]bool
+}
+
+const blankBatchWarning = "a SplitReader has named a split in a batch without records whose End and Epoch are 0, " +
+	"so the split keeps its position; if it has returned to position 0, as after a truncation, a restore loses " +
+	"records unless that batch has an Epoch other than 0; otherwise set Batch.End, or leave Batch.Split empty"
+
+// track notes whether a batch leaves its split at position 0. It warns once if a blank batch may be meant as a return
+// to that position, because an End of 0 looks like one that was never set.
+func (p *positions) track(b *anyBatch) {
+	switch {
+	case !b.Finished && (b.End != 0 || b.Epoch != 0):
+		p.moved[b.Split] = true
+		return
+	case !b.Finished && isBlank(b) && p.moved[b.Split] && health.FirstTime(p.ctx.Context(), blankBatchWarning):
+		p.ctx.Logger().Warn(blankBatchWarning, "split", b.Split)
+	}
+	delete(p.moved, b.Split)
 }
 
 func (p *positions) emit(b *anyBatch, state any, out *anyOutput) (done bool, err error) {
+	p.track(b)
 	if isBlank(b) {
 		return true, nil
 	}
