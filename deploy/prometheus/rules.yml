@@ -141,9 +141,15 @@ groups:
           summary: "{{ $labels.weir_job }} drops {{ $value | humanizePercentage }} of its records as late."
           description: The warning in the log names the cause and its remedy. A side output keeps late records.
 
+      # A healthy job may skip records of unknown types, which the first metric leaves out. The second
+      # applies to a process that lacks the first.
       - alert: WeirSkippedRecords
-        expr: increase(weir_dropped_records_total{reason="skipped"}[15m]) > 0
-        labels: {severity: warning}
+        expr: |
+          (
+            increase(weir_unexpected_skips_total[15m])
+            or ignoring (reason) increase(weir_dropped_records_total{reason="skipped"}[15m])
+          ) > 0
+        labels: {severity: warning, reason: skipped}
         annotations:
           summary: "{{ $labels.weir_job }} has skipped records in the last 15 minutes."
           description: The log gives the operator, the cause and an example.

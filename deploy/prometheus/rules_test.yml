@@ -257,7 +257,24 @@ tests:
         eval_time: 11m
         exp_samples: [{labels: '{alertname="WeirLateRecords", weir_job="visits"}', value: 1}]
 
-  - name: a record is skipped
+  - name: a corrupt record is skipped among records of unknown types
+    interval: 1m
+    input_series:
+      - {series: 'weir_job_state{state="running", job="pods", instance="a", weir_job="visits"}', values: 1x40}
+      - {series: 'weir_dropped_records_total{reason="skipped", job="pods", instance="a", weir_job="visits"}', values: 0+600x40}
+      - {series: 'weir_unexpected_skips_total{job="pods", instance="a", weir_job="visits"}', values: 0x9 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: [{labels: '{alertname="WeirSkippedRecords", weir_job="visits"}', value: 1}]
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+
+  - name: a record is skipped by a process without weir_unexpected_skips_total
     interval: 1m
     input_series:
       - {series: 'weir_job_state{state="running", job="pods", instance="a", weir_job="visits"}', values: 1x40}

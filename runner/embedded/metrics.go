@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/base/printable"
 	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/control/rest"
@@ -28,6 +29,7 @@ type metrics struct {
 	restarts, checkpointed                *prometheus.Desc
 	duration, size                        *prometheus.Desc
 	dropped, problems, retries            *prometheus.Desc
+	unexpectedSkips                       *prometheus.Desc
 	state, changed, health                *prometheus.Desc
 	jobRecords, pending, lag              *prometheus.Desc
 	interval, checkpointTime              *prometheus.Desc
@@ -86,6 +88,7 @@ func newMetrics(j *Job) *metrics {
 
 		functionGauges:     d("operator_value", "Gauges of functions.", "operator", "name", "subtask"),
 		functionHistograms: d("operator_observations", "Histograms of functions, since the attempt began.", "operator", "name"),
+		unexpectedSkips:    d("unexpected_skips_total", "Records skipped by this process, except those of unknown types."),
 
 		counters: map[[2]string]int64{},
 	}
@@ -153,7 +156,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 		m.records, m.late, m.utilization, m.watermark, m.custom, m.gauges, m.restarts, m.checkpointed, m.duration, m.size,
 		m.dropped, m.problems, m.retries, m.state, m.changed, m.health, m.jobRecords, m.pending, m.lag, m.interval,
 		m.checkpointTime, m.stateSize, m.busiest, m.memory, m.budget, m.commitLag, m.tableRows, m.functionGauges, m.functionHistograms,
-		m.standbyLag,
+		m.standbyLag, m.unexpectedSkips,
 	} {
 		ch <- d
 	}
@@ -184,6 +187,11 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	gauge(m.size, float64(s.LastCheckpoint.Bytes))
 	counter(m.dropped, float64(s.RecordsLate), "late")
 	counter(m.dropped, float64(s.RecordsSkipped), "skipped")
+	var unexpectedSkips int64
+	for _, n := range m.job.health.UnexpectedByOperator(health.Skipped) {
+		unexpectedSkips += n
+	}
+	counter(m.unexpectedSkips, float64(unexpectedSkips))
 	problems := map[ProblemKind]float64{Retrying: 0, EventTimeStalled: 0}
 	for _, p := range s.Problems {
 		problems[p.Kind]++

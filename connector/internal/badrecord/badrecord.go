@@ -13,6 +13,7 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
 
@@ -20,10 +21,27 @@ import (
 // bad, so a source passes it to SkipType whatever its options are.
 var ErrSkippedType = errors.New("the codec has registry.SkipUnknownTypes")
 
-// SkipType counts a record whose error wraps ErrSkippedType.
+// SkippedType returns the error for the records of a type that the program does not want. The description names that
+// type, and is the same for all its records.
+func SkippedType(description string) error { return &skippedType{description} }
+
+type skippedType struct{ description string }
+
+func (e *skippedType) Error() string { return e.description + ", and " + ErrSkippedType.Error() }
+func (*skippedType) Unwrap() error   { return ErrSkippedType }
+
+// SkipType counts a record whose error wraps that of SkippedType. A healthy job may skip most of a topic, so the log
+// names each type once, and the record causes neither the repeated warning about skipped records nor their alert.
 func SkipType(c connector.Counter, record string, cause error) {
+	ctx := c.Context()
+	drops := health.DropsOf(ctx, health.Skipped)
+	if e, ok := errors.AsType[*skippedType](cause); ok && drops != nil && health.FirstTime(ctx, e.description) {
+		health.Logger(ctx).Warn("the source skips all records of an unknown type; if you need them, add a field, "+
+			"or give a field the tag record with that name", "first", record, "cause", e.Error())
+	}
+	drops.Expect()
 	c.Count("unknownTypesSkipped", 1)
-	connector.ReportSkipped(c, 1, record, cause)
+	c.Count(connector.SkippedCounter, 1)
 }
 
 type panicError struct{ error }

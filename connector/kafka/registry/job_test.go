@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/avro"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -196,7 +197,9 @@ func TestJobEndsAtRefusedLogin(t *testing.T) {
 func TestJobCopiesSeveralTypes(t *testing.T) {
 	b, s, ctx := newBroker(t), newServer(t), limit(t)
 	s.SeedSchema("frozen", 1, 1, sr.Schema{Schema: frozenSchema})
-	b.put(record(t, 1, frozenSchema, Deposited{"k", 1}))
+	for n := range int64(3) {
+		b.put(record(t, 1, frozenSchema, Deposited{"k", n}))
+	}
 	want := s.roundTripEvents(AvroOneOf[accountEvent], RecordNameStrategy())
 	for _, value := range slices.Concat(want, want) {
 		b.put(value)
@@ -204,12 +207,14 @@ func TestJobCopiesSeveralTypes(t *testing.T) {
 	events, err := AvroOneOf[accountEvent](s.client(), RecordNameStrategy(), SkipUnknownTypes())
 	expect.NoError(t, err)
 	var log strings.Builder
+	metrics := prometheus.NewRegistry()
 	expect.NoError(t, runner.Run(ctx, "copy", func(j *stream.Job) {
 		in := stream.From(j, "in", kafka.Source("in", events, kafka.Brokers(b.servers...), kafka.Until(kafka.Latest())))
 		byType := stream.KeyBy(in, func(e accountEvent) string { return fmt.Sprint(e.Deposited, e.Withdrawn) })
 		stored := stream.Reduce(byType, "first", func(first, _ accountEvent) accountEvent { return first })
 		stream.To(stored, "out", kafka.Sink("out", events, kafka.Brokers(b.servers...)))
-	}, runner.WithOption("pipeline.check-wire", "true"), runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil)))))
+	}, runner.WithOption("pipeline.check-wire", "true"), runner.WithRegisterer(metrics),
+		runner.WithLogger(slog.New(slog.NewTextHandler(&log, nil)))))
 	counts := map[string]int{}
 	for n := 0; n < 2*len(want) && ctx.Err() == nil; {
 		for _, r := range b.client.PollFetches(ctx).Records() {
@@ -222,7 +227,20 @@ func TestJobCopiesSeveralTypes(t *testing.T) {
 			t.Errorf("%q was written %d times, want twice", value, counts[string(value)])
 		}
 	}
-	if !strings.Contains(log.String(), "bank.Frozen") {
-		t.Errorf("the log does not name the skipped type:\n%s", &log)
+	if strings.Count(log.String(), "bank.Frozen") != 1 || strings.Contains(log.String(), "records were skipped") {
+		t.Errorf("want the skipped type once in the log, and no other warning about it:\n%s", &log)
+	}
+	families, err := metrics.Gather()
+	expect.NoError(t, err)
+	sums := map[string]float64{}
+	for _, family := range families {
+		for _, m := range family.GetMetric() {
+			sums[family.GetName()] += m.GetCounter().GetValue()
+		}
+	}
+	for name, want := range map[string]float64{"weir_dropped_records_total": 3, "weir_unexpected_skips_total": 0} {
+		if got, ok := sums[name]; !ok || got != want {
+			t.Errorf("%s is %v, want %v", name, got, want)
+		}
 	}
 }

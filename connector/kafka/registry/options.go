@@ -49,7 +49,7 @@ func RecordName(name string) Option { return func(c *config) { c.record = name }
 // SkipUnknownTypes makes a Kafka or JetStream source skip the records for which a codec of several types, such as
 // [AvroOneOf], has no field. The source counts them as unknownTypesSkipped and recordsSkipped, and neither sets them
 // aside nor passes them to OnUndecodable. Decode still returns an error, which a decoder of your own must return or
-// wrap.
+// wrap. The log names each such type once, and the alert for skipped records leaves these records out.
 func SkipUnknownTypes() Option { return func(c *config) { c.skipsUnknown = true } }
 
 // Schema sets the schema to write with, instead of a schema inferred from the type. For Avro, the

@@ -40,6 +40,9 @@ type Drops struct {
 	kind     DropKind
 
 	total atomic.Int64
+	// unexpected is the part of total that the warnings cover. announced counts the calls of Expect that no Add has
+	// used yet.
+	unexpected, announced atomic.Int64
 	// described is true while the next warning has its example.
 	described atomic.Bool
 
@@ -88,10 +91,35 @@ func (d *Drops) SetExample(record, cause string) {
 	}
 }
 
+// Expect announces a record that the program drops on purpose. Call it before Add. The record counts toward the total,
+// but causes no warning.
+func (d *Drops) Expect() {
+	if d != nil {
+		d.announced.Add(1)
+	}
+}
+
 // Add counts n dropped records.
 func (d *Drops) Add(n int64) {
-	if d != nil && n > 0 && d.total.Add(n) == n {
+	if d == nil || n <= 0 {
+		return
+	}
+	d.total.Add(n)
+	n -= d.takeAnnounced(n)
+	if n > 0 && d.unexpected.Add(n) == n {
 		d.warn(true)
+	}
+}
+
+// takeAnnounced uses up at most n calls of Expect, and returns their number. A subtask may use the call of another,
+// whose own record then counts as unexpected. The sum is the same, and an alert never sees it too high.
+func (d *Drops) takeAnnounced(n int64) int64 {
+	for {
+		announced := d.announced.Load()
+		taken := min(announced, n)
+		if taken == 0 || d.announced.CompareAndSwap(announced, announced-taken) {
+			return taken
+		}
 	}
 }
 
@@ -100,7 +128,7 @@ func (d *Drops) Add(n int64) {
 func (d *Drops) warn(force bool) {
 	now := time.Now()
 	d.mu.Lock()
-	total := d.total.Load()
+	total := d.unexpected.Load()
 	if total == d.warnedTotal || !force && now.Sub(d.warnedAt) < d.interval {
 		d.mu.Unlock()
 		return
@@ -142,6 +170,17 @@ func (m *Monitor) DroppedByOperator(kind DropKind) map[string]int64 {
 	for _, d := range m.allDrops() {
 		if d.kind == kind {
 			totals[d.operator] = d.total.Load()
+		}
+	}
+	return totals
+}
+
+// UnexpectedByOperator is DroppedByOperator without the records of Drops.Expect.
+func (m *Monitor) UnexpectedByOperator(kind DropKind) map[string]int64 {
+	totals := map[string]int64{}
+	for _, d := range m.allDrops() {
+		if d.kind == kind {
+			totals[d.operator] = d.unexpected.Load()
 		}
 	}
 	return totals

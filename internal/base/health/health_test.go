@@ -102,3 +102,23 @@ func TestDropsAreLoggedAtOnceAndThenSummarized(t *testing.T) {
 		}
 	})
 }
+
+func TestExpectedDropsAreCountedWithoutAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := watch(t)
+		d := DropsOf(w.ctx, Skipped)
+		d.Expect()
+		d.Add(1)
+		w.after(time.Hour)
+		d.Expect()
+		d.SetExample("offset 7", "corrupt")
+		d.Add(3)
+		w.after(0, "records were skipped", "records=2", "cause=corrupt")
+		d.Expect()
+		d.Add(1)
+		w.after(time.Hour)
+		if all, unexpected := w.Dropped(Skipped), w.UnexpectedByOperator(Skipped)["in"]; all != 5 || unexpected != 2 {
+			t.Errorf("%d records are skipped and %d unexpected, want 5 and 2", all, unexpected)
+		}
+	})
+}

@@ -47,7 +47,8 @@ type State struct {
 	Bounded bool
 	// The counts cover all attempts of the process.
 	RecordsIn, RecordsOut, RecordsLate, RecordsSkipped int64
-	// Late and Skipped divide RecordsLate and RecordsSkipped by operator.
+	// Late and Skipped divide RecordsLate and RecordsSkipped by operator. Skipped lacks the records of unknown types,
+	// which a healthy job may skip.
 	Late, Skipped map[string]int64
 	// Memory is zero unless an attempt is running.
 	Memory memory.Usage
@@ -73,7 +74,7 @@ func NewState(phase Phase, plan *graph.Plan, checkpointInterval time.Duration, m
 		Phase: phase, Plan: plan, CheckpointInterval: checkpointInterval, Retries: monitor.Problems(),
 		Restore:     monitor.Restore(),
 		RecordsLate: monitor.Dropped(health.Late), Late: monitor.DroppedByOperator(health.Late),
-		RecordsSkipped: monitor.Dropped(health.Skipped), Skipped: monitor.DroppedByOperator(health.Skipped),
+		RecordsSkipped: monitor.Dropped(health.Skipped), Skipped: monitor.UnexpectedByOperator(health.Skipped),
 		Bounded: !slices.ContainsFunc(plan.Stages, func(s *graph.Stage) bool {
 			source, ok := s.Head().Body.(stage.SourceFactory)
 			return ok && !source.Bounded()

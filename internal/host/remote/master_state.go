@@ -64,7 +64,8 @@ func (p *progress) addTo(s *observe.State, of *graph.Stage, metrics map[string][
 		}
 		metrics[n.ID] = append(metrics[n.ID], o.metrics())
 		s.Late[n.ID], s.RecordsLate = s.Late[n.ID]+o.DroppedLate, s.RecordsLate+o.DroppedLate
-		s.Skipped[n.ID], s.RecordsSkipped = s.Skipped[n.ID]+o.Skipped, s.RecordsSkipped+o.Skipped
+		s.Skipped[n.ID] += o.UnexpectedSkips
+		s.RecordsSkipped += o.Skipped
 		if o.Memory != nil {
 			s.Memory.ByOperator[n.ID] += *o.Memory
 		}

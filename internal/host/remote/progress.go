@@ -58,6 +58,7 @@ type operatorProgress struct {
 	Function                 stage.FunctionValues `json:",omitzero"`
 	Taps                     []tapCount           `json:",omitzero"`
 	DroppedLate, Skipped     int64                `json:",omitzero"`
+	UnexpectedSkips          int64                `json:",omitzero"`
 	// Memory is nil for an operator without keyed state.
 	Memory *int64 `json:",omitzero"`
 }

@@ -191,6 +191,7 @@ func (t *hostTask) progress(b *builtTask) taskProgress {
 		return all
 	}
 	late, skipped := monitor.DroppedByOperator(health.Late), monitor.DroppedByOperator(health.Skipped)
+	unexpectedSkips := monitor.UnexpectedByOperator(health.Skipped)
 	for _, s := range b.subtasks {
 		p := &progress{
 			Of: s.id, Retries: retriesOf(s.stage, monitor), Operators: map[string]operatorProgress{},
@@ -200,6 +201,7 @@ func (t *hostTask) progress(b *builtTask) taskProgress {
 			o := copyMetrics(t.workers.job.Graph, n, s.metrics[n.ID])
 			if s.isFirst() {
 				o.DroppedLate, o.Skipped = late[n.ID], skipped[n.ID]
+				o.UnexpectedSkips = unexpectedSkips[n.ID]
 			}
 			p.Operators[n.ID] = o
 		}

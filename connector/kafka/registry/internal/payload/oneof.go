@@ -82,8 +82,7 @@ func (o *OneOf) Find(name string) *Case {
 // Unknown returns the error for the records that no case takes.
 func (o *OneOf) Unknown(name string) error {
 	if o.SkipsUnknown {
-		return fmt.Errorf("%s has no field for the type %s, and %w",
-			o.Type, printable.Excerpt(name), badrecord.ErrSkippedType)
+		return badrecord.SkippedType(fmt.Sprintf("%s has no field for the type %s", o.Type, printable.Excerpt(name)))
 	}
 	return fmt.Errorf("%s has no field for the type %s; add one, or pass registry.SkipUnknownTypes",
 		o.Type, printable.Excerpt(name))
