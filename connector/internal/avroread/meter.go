@@ -138,6 +138,8 @@ type walk struct {
 	// corrupt is true if the size of a block is wrong. The decoder would skip by that size,
 	// and so read other values than the walk.
 	corrupt bool
+	// checksRanges also stops at a boolean, an int or an enum that is out of range.
+	checksRanges bool
 }
 
 func (w *walk) long() (int64, bool) {
@@ -167,7 +169,8 @@ func (w *walk) value(n *node, depth int) bool {
 	}
 	switch n.kind {
 	case "boolean":
-		return w.skip(1)
+		src := w.src
+		return w.skip(1) && (!w.checksRanges || src[0] <= 1)
 	case "float":
 		return w.skip(4)
 	case "double":
@@ -175,8 +178,8 @@ func (w *walk) value(n *node, depth int) bool {
 	case "fixed":
 		return w.skip(int64(n.size))
 	case "int", "long", "enum":
-		_, ok := w.long()
-		return ok
+		v, ok := w.long()
+		return ok && (!w.checksRanges || inRange(n, v))
 	case "bytes", "string":
 		return w.text()
 	case "array", "map":

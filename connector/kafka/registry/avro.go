@@ -79,6 +79,7 @@ type reader struct {
 	mark    *avroread.DeletionMark
 	// branches is nil unless the schema is a union.
 	branches []*avroread.Schema
+	isValid  func([]byte) bool
 	err      error
 }
 
@@ -89,12 +90,19 @@ func (c *avroCodec[T]) Decode(src []byte) (T, error) { return c.decode(caller{},
 
 func (c *avroCodec[T]) decode(by caller, src []byte) (v T, err error) {
 	if v, err = c.decodeFramed(by, src); err != nil {
-		err = decodeAfterHeader(src, false, err, func(data []byte) (err error) {
+		err = decodeAfterHeader(src, false, err, c.isValid, func(data []byte) (err error) {
 			v, err = c.decodeFramed(by, data)
 			return err
 		})
 	}
 	return v, err
+}
+
+// isValid reports whether src is the id of a schema that has been fetched, and a value of that schema.
+func (c *avroCodec[T]) isValid(src []byte) bool {
+	id, size, err := parseSchemaID(src)
+	r := (*c.readers.Load())[id]
+	return err == nil && r != nil && r.isValid(src[size:])
 }
 
 // decodeFramed decodes a schema id and the value that follows it.
@@ -140,7 +148,7 @@ func (c *avroCodec[T]) reader(by caller, id schemaID) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{branches: writer.Branches()}
+	r := &reader{branches: writer.Branches(), isValid: writer.Validator()}
 	if r.decoder, err = avroread.NewDecoder(writer, reflect.TypeFor[T]()); err != nil {
 		r.err = fmt.Errorf("schema %v of the registry as %s: %w", id, reflect.TypeFor[T](), err)
 	} else {

@@ -120,12 +120,19 @@ func (c framedCodec[T]) Format() codec.Format {
 
 func (c framedCodec[T]) Decode(src []byte) (v T, err error) {
 	if v, err = c.decodeFramed(src); err != nil {
-		err = decodeAfterHeader(src, c.encoding.Type == sr.TypeProtobuf, err, func(data []byte) (err error) {
+		err = decodeAfterHeader(src, c.encoding.Type == sr.TypeProtobuf, err, c.isValid, func(data []byte) (err error) {
 			v, err = c.decodeFramed(data)
 			return err
 		})
 	}
 	return v, err
+}
+
+// isValid reports whether src is the id of a schema that has been fetched, and data in the encoding of that schema.
+func (f *framing[T]) isValid(src []byte) bool {
+	id, size, err := parseSchemaID(src)
+	isValid := (*f.decoders.Load())[id].isValid
+	return err == nil && isValid != nil && isValid(src[size:])
 }
 
 // decodeFramed decodes a schema id and the value that follows it.

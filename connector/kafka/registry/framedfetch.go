@@ -20,6 +20,8 @@ import (
 type payloadDecoder[T any] struct {
 	decode func([]byte) (T, error)
 	err    error
+	// isValid is the result of validatorOf. It is nil for a schema of another format.
+	isValid func([]byte) bool
 }
 
 // unknownID is the answer for an id that the registry does not have.
@@ -91,6 +93,7 @@ func (f *framing[T]) requestDecoder(ctx context.Context, id schemaID, warn func(
 	if err != nil {
 		return d, err
 	}
+	d.isValid = validatorOf(s, imports)
 	if d.decode, err = f.encoding.Decoder(s.Schema, imports, warn); errors.Is(err, payload.ErrSchema) {
 		return d, r.refused(r.describeRequest(what), err, "check the schema in the registry")
 	} else if err != nil {

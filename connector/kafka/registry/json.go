@@ -20,7 +20,7 @@ import (
 // that the schema lists for it. A record is undecodable if no property matches a field of the
 // struct, or if a field would stay zero only because its name differs from a property in
 // underscores, hyphens or spaces. A record with an Avro or Protobuf schema is undecodable too.
-// Schemas of any title are accepted, with one warning at the second title; [JSONOneOf] tells types apart.
+// Schemas of any name are accepted, with one warning at the second name; [JSONOneOf] tells types apart.
 //
 // Writing uses the schema of Schema, UseLatest or UseID, or else a draft-07 schema inferred from T,
 // in which a struct has no "required" list and has "additionalProperties": false, so that adding a
@@ -48,8 +48,8 @@ func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 		},
 		Decoder: func(writer string, _ payload.Imports, warn func(string)) (func([]byte) (T, error), error) {
 			err := checkProperties(writer, t)
-			if title := titleOf(writer); err == nil && title != "" {
-				if warning := names.meet(title, t, "registry.JSONOneOf"); warning != "" {
+			if name := typeNameOf(writer); err == nil && name != "" {
+				if warning := names.meet(name, t, "registry.JSONOneOf"); warning != "" {
 					warn(warning)
 				}
 			}
@@ -62,6 +62,15 @@ func JSON[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 func titleOf(schema string) string {
 	b, _ := parseJSONBranch(schema)
 	return b.title
+}
+
+// typeNameOf returns the name by which JSONOneOf could tell the type of a schema from others, or "".
+func typeNameOf(schema string) string {
+	title := titleOf(schema)
+	if branches, _ := parseJSONBranches(schema, nil); title == "" && len(branches) == 1 {
+		title = branches[0].title
+	}
+	return withoutSpaces(title)
 }
 
 // jsonWriterSchema is payload.Encoding.Schema. title is for an inferred schema.

@@ -17,14 +17,17 @@ import (
 )
 
 // JSONOneOf is [JSON] for a topic with several types of records. T is as for [AvroOneOf], and the name of a record is
-// the "title" of its schema.
+// the "title" of its schema. A title that no field has is compared without its spaces, so "Order Paid" matches
+// OrderPaid. Without a title, the name is the last part of the "$ref" that leads to the schema, such as
+// "#/$defs/OrderPaid". Confluent's serializers for Java and Go write these two forms.
 //
 // Use [RecordNameStrategy] or [TopicRecordNameStrategy] to write. With only [Subject], each type registers its schema
 // as a version of that subject, which needs the compatibility level NONE.
 //
-// A schema may also be a "oneOf" or "anyOf" of schemas with titles, or of references to them. JSON does not name its
-// branch, so the members of a record must then select exactly one branch by "required", "additionalProperties", "const"
-// and "enum". Any other record is neither read nor written.
+// A schema may also be a "oneOf" or "anyOf" of such schemas, or of references such as
+// "events.json#/definitions/OrderPaid". JSON does not name its branch, so the members of a record must then select
+// exactly one branch by "required", "additionalProperties", "const" and "enum". Any other record is neither read nor
+// written.
 func JSONOneOf[T any](r *Registry, opts ...Option) (codec.Codec[T], error) {
 	o, err := newJSONOneOf(reflect.TypeFor[T](), opts)
 	if err != nil {
@@ -80,7 +83,7 @@ func jsonCaseEncoding(o *payload.OneOf, c *payload.Case) payload.Encoding[any] {
 			if err != nil {
 				return nil, err
 			}
-			own := slices.IndexFunc(branches, func(b jsonBranch) bool { return o.Find(b.title) == c })
+			own := branches.indexOf(o, c)
 			if own < 0 {
 				return nil, fmt.Errorf("neither the schema nor one of its branches has the title %s", c.Name)
 			}
@@ -93,73 +96,6 @@ func jsonCaseEncoding(o *payload.OneOf, c *payload.Case) payload.Encoding[any] {
 			}, checkParts(branches[own].root, branches[own].node, t, checkWritten)
 		},
 	}
-}
-
-// jsonBranch is the schema of one type of record.
-type jsonBranch struct {
-	title string
-	node  jsonSchema
-	// root is the document that contains node.
-	root any
-}
-
-// jsonBranches has the branches of a composition, or else only the schema itself.
-type jsonBranches []jsonBranch
-
-func parseJSONBranches(text string, imports payload.Imports) (branches jsonBranches, _ error) {
-	whole, err := parseJSONBranch(text)
-	if err != nil {
-		return nil, err
-	}
-	oneOf, _ := whole.node["oneOf"].([]any)
-	anyOf, _ := whole.node["anyOf"].([]any)
-	if whole.node["properties"] == nil { // Otherwise the composition only constrains one type.
-		for _, node := range slices.Concat(oneOf, anyOf) {
-			b, err := resolveJSONBranch(newJSONBranch(whole.root, node), imports)
-			if err != nil {
-				return nil, err
-			}
-			if b.node["type"] != "null" {
-				branches = append(branches, b)
-			}
-		}
-	}
-	if branches == nil {
-		branches = jsonBranches{whole}
-	}
-	return branches, nil
-}
-
-func parseJSONBranch(text string) (jsonBranch, error) {
-	var root any
-	if err := json.Unmarshal([]byte(text), &root); err != nil {
-		return jsonBranch{}, fmt.Errorf("%w: %w", payload.ErrSchema, err)
-	}
-	return newJSONBranch(root, root), nil
-}
-
-func newJSONBranch(root, node any) jsonBranch {
-	b := jsonBranch{root: root}
-	b.node, _ = node.(jsonSchema)
-	b.title, _ = b.node["title"].(string)
-	return b
-}
-
-// resolveJSONBranch returns the schema to which b refers, or b itself.
-func resolveJSONBranch(b jsonBranch, imports payload.Imports) (jsonBranch, error) {
-	ref, ok := b.node["$ref"].(string)
-	if !ok {
-		return b, nil
-	}
-	if local := localSchema(b.root, ref); local != nil {
-		return newJSONBranch(b.root, local), nil
-	}
-	for _, imported := range imports {
-		if imported.Name == ref {
-			return parseJSONBranch(imported.Text)
-		}
-	}
-	return b, fmt.Errorf("%w: it has no reference with the name %s", payload.ErrSchema, printable.Excerpt(ref))
 }
 
 func (bs jsonBranches) decoder(o *payload.OneOf) caseDecoder {
@@ -184,7 +120,7 @@ func (b jsonBranch) decoder(o *payload.OneOf) caseDecoder {
 		return refusing(errors.New(`the schema has no "title" that names its type; ` +
 			`add one, or read the topic with registry.JSON`))
 	}
-	c := o.Find(b.title)
+	c := b.caseIn(o)
 	if c == nil {
 		return refusing(o.Unknown(b.title))
 	}

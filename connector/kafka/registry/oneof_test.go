@@ -191,8 +191,8 @@ func TestOnlyUnknownTypesAreSkipped(t *testing.T) {
 			}
 		}
 	}
-	if n := s.count("GET /schemas/ids/107701625"); n != 1 { // The first record looks like this id.
-		t.Errorf("%d requests, want only that of the codec that does not skip", n)
+	if n := s.count("GET /schemas/ids/107701625"); n != 0 { // The first record looks like this id.
+		t.Errorf("%d requests for the data of a valid record", n)
 	}
 }
 
@@ -276,9 +276,12 @@ func FuzzSeveralTypes(f *testing.F) {
 	expect.NoError(f, err)
 	f.Add(accountSchema, []byte("\x04\x02k\x0e"))
 	f.Add(accountComposition, []byte(`{"N":7}`))
+	f.Add(`{"$ref":"#/$defs/a","$defs":{"a":{"oneOf":[{"$ref":"#"},{"$ref":"deposit.json#"}]}}}`, []byte(`{}`))
 	f.Fuzz(func(t *testing.T, schema string, src []byte) {
 		var decoders []caseDecoder
+		beginsAsMessage(src)
 		if s, err := avroread.Parse(schema); err == nil {
+			s.Validator()(src)
 			decoders = append(decoders, avroCaseDecoder(o, s, func(string) {}))
 		}
 		if branches, err := parseJSONBranches(schema, payload.Imports{{Name: "deposit.json", Text: `{"required":["a"]}`}}); err == nil {

@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"encoding/binary"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,7 +15,9 @@ import (
 
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/internal/avroread"
 	"github.com/weirstream/weir/connector/internal/badrecord"
+	"github.com/weirstream/weir/connector/kafka/registry/internal/payload"
 )
 
 // The sizes of the magic byte 0 with a number, and of the magic byte 1 with a GUID.
@@ -41,16 +44,18 @@ func parseSchemaID(src []byte) (id schemaID, size int, err error) {
 	return id, 0, fmt.Errorf("not in the schema registry wire format: the record or its schema id header begins with %x, not with 0 and a four-byte schema id or with 1 and a GUID", src[:min(len(src), headerSize)])
 }
 
-// maxLikelyID keeps skipped records, which are frequent, from costing a request each. The first branch of a union and
-// the first message of a file begin with the byte 0, like an id, but the byte after it is rarely 0 too.
-const maxLikelyID = 1<<24 - 1
-
 // decodeAfterHeader is for a record on which decode has failed with the error first. Package kafka puts the
 // schema id of a header before the data. A program that copies headers leaves such a header on data that has
 // its own id, so the function calls decode for that data. It returns nil if decode succeeds.
 //
+// A record that isValid under its first id has no second one, even if the codec cannot read it or skips its type.
+// Avro writes false, 0 and the first branch of a union as the byte 0, so valid data often looks like an id. Each such
+// record would cost a request, and could be read as another event.
+//
 // A header of Protobuf has message indexes after the id. isProtobuf selects whether that is tried first.
-func decodeAfterHeader(src []byte, isProtobuf bool, first error, decode func(src []byte) error) error {
+func decodeAfterHeader(
+	src []byte, isProtobuf bool, first error, isValid func(src []byte) bool, decode func(src []byte) error,
+) error {
 	_, size, err := parseSchemaID(src)
 	if err != nil || errors.Is(first, codec.ErrUnavailable) {
 		return first
@@ -65,20 +70,45 @@ func decodeAfterHeader(src []byte, isProtobuf bool, first error, decode func(src
 		if err != nil || !id.isGUID && (id.number == 0 || id.number > math.MaxInt32) {
 			continue
 		}
-		if (id.isGUID || id.number > maxLikelyID) && errors.Is(first, badrecord.ErrSkippedType) {
-			continue
+		if isValid(src) {
+			return first
 		}
 		switch err := decode(data); {
 		case err == nil:
 			return nil
 		case errors.Is(err, connector.ErrFatal): // The bytes may be no id, so they must not end the job.
-		case errors.Is(err, codec.ErrUnavailable):
+		case errors.Is(err, codec.ErrUnavailable), errors.Is(err, badrecord.ErrSkippedType) && isValid(data):
 			return err
 		default:
 			result = fmt.Errorf("%w; if the record has a schema id header, its data may have the schema id %v, but: %s", first, id, err.Error())
 		}
 	}
 	return result
+}
+
+// validatorOf returns the function that reports whether data is in the encoding of a schema, whatever the Go type is.
+// It returns nil if the schema cannot be parsed.
+func validatorOf(s sr.Schema, imports payload.Imports) func(data []byte) bool {
+	switch s.Type {
+	case sr.TypeJSON:
+		return json.Valid
+	case sr.TypeProtobuf:
+		return beginsAsMessage
+	}
+	parsed, err := avroread.Parse(append(imports.Texts(), s.Schema)...)
+	if err != nil {
+		return nil
+	}
+	return parsed.Validator()
+}
+
+// minFieldTag is the tag of the Protobuf field 1. There is no field 0, so no message begins as a schema id does.
+const minFieldTag = 1 << 3
+
+// beginsAsMessage reports whether data has message indexes, and after them nothing or a field.
+func beginsAsMessage(data []byte) bool {
+	message := afterIndexes(data)
+	return message != nil && (len(message) == 0 || message[0] >= minFieldTag)
 }
 
 // afterIndexes returns the bytes after the message indexes of Protobuf, or nil if src begins otherwise.

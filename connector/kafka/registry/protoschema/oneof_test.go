@@ -1,7 +1,9 @@
 package protoschema
 
 import (
+	"net/http"
 	"reflect"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -85,6 +87,32 @@ func TestOneOfSkipsOnlyUnknownMessages(t *testing.T) {
 	wantError(t, err, ofRecord, "cannot be read as string")
 	_, err = messageName(reflect.TypeFor[*transfer]())
 	expect.Error(t, err, "is not a message")
+}
+
+// The index 0 of the first message and the four bytes after it look like a schema id.
+func TestOnlyAnInvalidMessageHasASecondID(t *testing.T) {
+	s := newFake(t)
+	const text = `syntax = "proto3"; package weir.test; message Delay { string why = 1; } message Stop { string name = 1; }`
+	const header = "\x00\x00\x00\x00\x01"
+	s.SeedSchema("a", 1, 1, sr.Schema{Schema: text, Type: sr.TypeProtobuf})
+	var requests atomic.Int64
+	s.Intercept(func(http.ResponseWriter, *http.Request) bool {
+		requests.Add(1)
+		return false
+	})
+	for _, opts := range [][]registry.Option{nil, {registry.SkipUnknownTypes()}} {
+		c, err := OneOf[tripEvent](newClient(t, s.URL()), opts...)
+		expect.NoError(t, err)
+		_, err = c.Decode([]byte(header + "\x00\x0a\x04snow"))
+		expect.Error(t, err, "weir.test.Delay")
+		got, err := c.Decode([]byte(header + "\x00" + header + "\x02\x02\x0a\x01a"))
+		if err != nil || got.Stop.GetName() != "a" {
+			t.Errorf("a stop after the header of a delay gives %v, %v", got, err)
+		}
+		if n := requests.Swap(0); n != 1 {
+			t.Errorf("%d requests for one schema", n)
+		}
+	}
 }
 
 type transfer struct {
