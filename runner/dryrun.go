@@ -96,6 +96,9 @@ func (e *dryRunEngine) Suspend() {
 	e.suspend()
 }
 
+// SuspendAfterRestore does not wait, because a dry run keeps no snapshot.
+func (e *dryRunEngine) SuspendAfterRestore() { e.Suspend() }
+
 // errDryRunSavepoint refuses the savepoints of a dry run. They would lack the state of the real sinks, and a stop with
 // one would let the sources acknowledge the input of the production job.
 var errDryRunSavepoint = errors.New("a dry run takes no savepoint: end it with Stop")

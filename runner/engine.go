@@ -15,6 +15,8 @@ type engine interface {
 	Run(ctx context.Context) error
 	// Suspend stops the sources and takes a final snapshot, after which Run returns.
 	Suspend()
+	// SuspendAfterRestore is like Suspend, but waits for the restore of a snapshot that the caller may then delete.
+	SuspendAfterRestore()
 	// Job provides the operations of the REST API.
 	server.Job
 }

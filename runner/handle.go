@@ -131,7 +131,11 @@ func (h *Handle) DrainWithSavepoint(ctx context.Context, dir string) (path strin
 // final snapshot is written to the checkpoint directory, and the sinks commit. Open windows and
 // timers are kept, and the next start resumes from that snapshot. A job without a checkpoint
 // directory, or one that has not yet begun to run, just stops. So does a job that is still restoring
-// its state 2 s after the call.
+// its own checkpoint 2 s after the call.
+//
+// Unlike SIGTERM, Stop waits for a job that is loading the state of [WithRestore], or of another snapshot outside its
+// checkpoint directory. After [Handle.WaitRunning] and a successful Stop, a job with a checkpoint directory thus no
+// longer needs that snapshot. [Handle.Cancel] ends such a restore at once.
 //
 // A job that is restarting, or fails during the stop, ends without a final snapshot. Stop then returns an error that
 // wraps the failure, and the next start resumes from the last checkpoint. Otherwise Stop returns the result of Wait,
@@ -139,7 +143,7 @@ func (h *Handle) DrainWithSavepoint(ctx context.Context, dir string) (path strin
 // job continues to stop. Without a checkpoint directory, a failure just before or during the stop may only be logged.
 func (h *Handle) Stop(ctx context.Context) error {
 	h.x.tracker.suspend()
-	h.x.engine.Suspend()
+	h.x.engine.SuspendAfterRestore()
 	if err := h.awaitEnd(ctx); err != nil {
 		return err
 	}

@@ -63,6 +63,7 @@ type fakeEngine struct {
 
 func (e *fakeEngine) Run(ctx context.Context) error { return e.body(ctx, e) }
 func (e *fakeEngine) Suspend()                      { e.once.Do(func() { close(e.suspended) }) }
+func (e *fakeEngine) SuspendAfterRestore()          { e.Suspend() }
 
 func (e *fakeEngine) Status() embedded.Status {
 	return embedded.Status{RecordsIn: e.in.Load(), RecordsOut: e.out.Load()}

@@ -132,6 +132,7 @@ func WithParallelism(n int) Option {
 
 // WithRestore restores the job from the checkpoint or savepoint at path. It applies once: after a
 // successful restore, later runs with the same option resume from the job's newest snapshot.
+// [Handle.Stop] waits until that state is loaded, and then takes its final snapshot.
 func WithRestore(path string) Option {
 	return func(o *options) { o.set(config.RestorePath, path, "runner.WithRestore") }
 }

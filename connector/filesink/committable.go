@@ -74,6 +74,9 @@ func (c Committable) String() string {
 
 type committableCodec struct{}
 
+// NeverExpires lets the sink take records during a long restore. A staged file has no timeout.
+func (committableCodec) NeverExpires() {}
+
 func (committableCodec) Format() codec.Format {
 	return codec.Format{ID: "weir.filesink", Version: formatVersion}
 }

@@ -30,7 +30,7 @@ func New[T any](opts ...Option) *Source[T] {
 // Send passes a record to the job, and waits until a completed checkpoint holds its effect. No failure then undoes
 // that effect. A view that is ready shows it, unless the record waits in an operator such as a window or an AsyncMap;
 // table.View.Sync waits for the latter. Exactly-once sinks publish their output shortly afterwards. Send also waits
-// while the job is full; see [MaxPending].
+// while the job is full (see [MaxPending]), and while a slow sink has three commits outstanding.
 //
 // After an error the record may or may not count, even if the error is the end of ctx. To be certain, send the
 // record again, and drop repetitions with stream.Dedupe. Only an error that wraps [state.ErrNotReady] means that

@@ -37,6 +37,9 @@ func (c Committable) String() string {
 
 type committableCodec struct{}
 
+// NeverExpires lets the sink take records during a long restore. A segment of the log has no timeout.
+func (committableCodec) NeverExpires() {}
+
 func (committableCodec) Format() codec.Format { return codec.Format{ID: "weir.writeahead", Version: 1} }
 
 func (committableCodec) Append(dst []byte, c Committable) ([]byte, error) {

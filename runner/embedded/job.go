@@ -75,7 +75,7 @@ type Job struct {
 	// endStart interrupts an attempt that is not running yet, or the pause before it.
 	endStart    func()
 	phase       observe.Phase
-	suspended   bool        // Suspend was called
+	suspended   bool        // Suspend or SuspendAfterRestore was called
 	stopped     bool        // the job ended by Suspend or by a stop with a savepoint
 	caughtUp    atomic.Bool // the last attempt has processed and committed the backlog of a scheduled run
 	ended       bool        // Run has returned, or is about to
@@ -336,9 +336,17 @@ func (j *Job) reportSuspended(a *attempt, err error) {
 		e.Err = down.Failure
 		log = log.With("error", down.Failure)
 	}
+	if recorded := a.master.Attempt(); recorded != nil && recorded.Borrowed() && a.completedNothing() {
+		log = log.With("advice", "keep the snapshot that the job was restoring, because the job has taken none since")
+	}
 	log.Warn("suspended while part of the job was not running: the same command resumes from the last checkpoint")
 	j.markStopped()
 	j.event(e)
+}
+
+// completedNothing reports whether an attempt has completed no snapshot.
+func (a *attempt) completedNothing() bool {
+	return a.coordinator == nil || a.coordinator.Status().Completed == 0
 }
 
 // onInterrupt makes Suspend and fence call interrupt until an attempt runs. It returns an error if
@@ -447,15 +455,24 @@ func (j *Job) endAttempt(a *attempt) {
 // Suspend stops the job with a final snapshot from which the same command resumes: the sources
 // stop, the snapshot is taken, the sinks commit, and Run returns nil. Without checkpoints the job
 // just stops. Suspend does not block, and may be called from any goroutine and more than once.
-// Options.StopTimeout limits how long the stop may go without progress.
-func (j *Job) Suspend() {
+// Options.StopTimeout limits how long the stop may go without progress. A job that is still restoring
+// its state 2 s after the call ends without a snapshot; see [Job.SuspendAfterRestore].
+func (j *Job) Suspend() { j.suspend((*coord.Coordinator).Suspend) }
+
+// SuspendAfterRestore is like [Job.Suspend], but a job that is loading the state of Options.RestorePath, or of another
+// snapshot outside its checkpoint directory, finishes that and takes its final snapshot. Use it if the program deletes
+// the restored snapshot afterwards. A call of Suspend ends the wait.
+func (j *Job) SuspendAfterRestore() { j.suspend((*coord.Coordinator).SuspendAfterRestore) }
+
+// suspend passes a request to the running attempt, or else interrupts the start.
+func (j *Job) suspend(request func(*coord.Coordinator)) {
 	j.mu.Lock()
 	j.suspended = true
 	a, endStart := j.current, j.endStart
 	j.mu.Unlock()
 	switch {
 	case a != nil:
-		a.coordinator.Suspend()
+		request(a.coordinator)
 	case endStart != nil:
 		endStart()
 	}

@@ -154,7 +154,7 @@ var options = append([]*Option{
 		Help: "Minimum time from the completion of one checkpoint to the start of the next. A value above 0 requires max-concurrent-checkpoints to be 1."},
 	{Key: CommitPace, VariableYields: true, Kind: choice(coord.PaceAuto, coord.PaceNever),
 		Default: coord.PaceAuto,
-		Help:    "Whether periodic checkpoints wait for a sink whose commits take longer than the interval. Set never if your own sink commits many checkpoints as fast as one."},
+		Help:    "Whether periodic checkpoints, and those that a source asks for, wait for a sink whose commits take longer than the interval. Set never if your own sink commits many checkpoints as fast as one."},
 	{Key: CheckpointConcurrent, Kind: integer(1, math.MaxInt32), Default: "1",
 		Help: "Maximum number of checkpoints in progress at the same time. Savepoints may exceed it."},
 	{Key: CheckpointTolerable, Kind: tolerable(), Default: "0",

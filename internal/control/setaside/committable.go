@@ -28,6 +28,9 @@ type storedCommittable struct {
 
 type committableCodec struct{}
 
+// NeverExpires lets the sink take records during a long restore. A staged file has no timeout.
+func (committableCodec) NeverExpires() {}
+
 func fileCodec() codec.Codec[filesink.Committable] {
 	return new(filesink.Sink[string]).CommittableCodec()
 }

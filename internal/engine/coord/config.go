@@ -46,7 +46,7 @@ type Config struct {
 	// RepeatsRows is true if tables repeat their rows before the first checkpoint. A restart would begin that work
 	// again, so until then a checkpoint that times out does not count as a failure.
 	RepeatsRows bool
-	// CommitPace selects the sinks whose slow commits delay periodic checkpoints. Default: PaceAuto.
+	// CommitPace selects the sinks whose slow commits delay periodic and wanted checkpoints. Default: PaceAuto.
 	CommitPace string
 	// Blobs stores the checkpoints. It may be nil if the job takes neither checkpoints nor savepoints.
 	Blobs storage.Blobs

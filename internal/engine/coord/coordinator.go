@@ -125,13 +125,20 @@ func (c *Coordinator) Withdraw(id int64) { c.post(func(d *driver) { d.withdraw(i
 func (c *Coordinator) Ended(t stage.TaskID) { c.post(func(d *driver) { d.step(Ended{t}) }) }
 
 // WantCheckpoint brings the next periodic checkpoint forward, until a checkpoint that is triggered after
-// the call has completed. The minimum pause still applies.
+// the call has completed. The minimum pause still applies, and so does the pace of three or more outstanding commits.
 func (c *Coordinator) WantCheckpoint() { c.post(func(d *driver) { d.step(Wanted{}) }) }
 
 // Suspend ends the job with a final snapshot, from which a restart resumes. Run returns nil once
 // the snapshot's output is committed. Suspend may be called before Run, and more than once.
 func (c *Coordinator) Suspend() {
 	c.post(func(d *driver) { d.step(Requested{Kind: snapshot.Final, Stop: true}) })
+}
+
+// SuspendAfterRestore is like Suspend, but does not abandon the restore of a borrowed snapshot, unless Suspend is
+// called too. The caller may delete that snapshot once the job has stopped, so the job needs one of its own.
+func (c *Coordinator) SuspendAfterRestore() {
+	r := Requested{Kind: snapshot.Final, Stop: true, AwaitRestore: c.cfg.Attempt.Borrowed()}
+	c.post(func(d *driver) { d.step(r) })
 }
 
 // Cancel ends the job without a snapshot. Run returns nil once the output of the completed

@@ -187,6 +187,8 @@ func (c *Core) handle(ev Event) {
 		c.onRecorded(e)
 	case Marked:
 		c.onMarked(e)
+	case SinkPrepared:
+		c.onSinkPrepared(e)
 	case SinkCommitted:
 		c.onSinkCommitted(e)
 	case CommittedUpTo:
@@ -258,6 +260,7 @@ func (c *Core) onRequested(r Requested) {
 		c.hold(r)
 	case c.stop != nil && suspend && c.stop.kind == snapshot.Final:
 		c.stop.tokens = append(c.stop.tokens, r.Token)
+		c.stop.awaitsRestore = c.stop.awaitsRestore && r.AwaitRestore
 	case c.stop != nil || c.draining != nil || c.endsWithoutSnapshot():
 		c.do(Reply{Token: r.Token, Err: ErrStopping})
 	case r.Kind == snapshot.Savepoint && r.Path == "":
@@ -265,7 +268,10 @@ func (c *Core) onRequested(r Requested) {
 	case r.Stop && r.Drain:
 		c.beginDrain(&stopping{kind: r.Kind, barrier: true, native: r.Native, path: r.Path, outcome: recovery.Finished, tokens: []int64{r.Token}})
 	case r.Stop:
-		c.beginStop(&stopping{kind: r.Kind, barrier: true, native: r.Native, path: r.Path, outcome: recovery.Stopped, tokens: []int64{r.Token}})
+		c.beginStop(&stopping{
+			kind: r.Kind, barrier: true, native: r.Native, path: r.Path, outcome: recovery.Stopped, tokens: []int64{r.Token},
+			awaitsRestore: r.AwaitRestore,
+		})
 	case r.Kind == snapshot.Savepoint:
 		c.send(&pending{kind: r.Kind, native: r.Native, path: r.Path, tokens: []int64{r.Token}})
 	default:

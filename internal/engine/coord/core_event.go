@@ -59,6 +59,8 @@ type (
 		Stop bool
 		// Drain, for a savepoint with Stop, ends the input before the savepoint.
 		Drain bool
+		// AwaitRestore, for a suspend, waits for a restore to its end instead of for suspendGrace.
+		AwaitRestore bool
 		// Path is the target directory of a savepoint.
 		Path string
 		// Native asks for a savepoint in the state backend's own files.
@@ -67,8 +69,8 @@ type (
 		MinID int64
 	}
 	// Wanted asks for a checkpoint that is triggered after this event. Unlike a Requested, it follows the
-	// rules of periodic checkpoints other than the pace of commits, and it stands until such a checkpoint has
-	// completed.
+	// rules of periodic checkpoints, with a looser pace of commits (see pacedWantedAt), and it stands until such a
+	// checkpoint has completed.
 	Wanted struct{}
 	// Acked reports that a task has stored its part of a snapshot.
 	Acked struct {
@@ -199,7 +201,8 @@ func (Drain) String() string     { return "drain" }
 func (Tick) String() string      { return "tick" }
 func (Wanted) String() string    { return "wanted" }
 func (e Requested) String() string {
-	return fmt.Sprintf("requested %s%s%s token %d%s", e.Kind, textIf(e.Stop, " stop"), textIf(e.Drain, " drain"), e.Token, textIf(e.Path != "", " to "+e.Path))
+	flags := textIf(e.Stop, " stop") + textIf(e.Drain, " drain") + textIf(e.AwaitRestore, " after the restore")
+	return fmt.Sprintf("requested %s%s token %d%s", e.Kind, flags, e.Token, textIf(e.Path != "", " to "+e.Path))
 }
 func (e Acked) String() string { return fmt.Sprintf("acked %d by %s", e.ID, taskName(e.Task)) }
 func (e Declined) String() string {

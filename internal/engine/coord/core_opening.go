@@ -137,11 +137,11 @@ func (c *Core) hang() error {
 }
 
 // abandonAt returns the time at which a suspend ends the attempt without a snapshot. ok is false unless a suspend waits
-// for a restore. A stop with a savepoint needs the state, so it waits to the end. So does a suspend during the restart
-// of a region, because the other regions have output to commit.
+// for a restore. A stop with a savepoint needs the state, so it waits to the end. So does a suspend with
+// AwaitRestore, and one during the restart of a region, because the other regions have output to commit.
 func (c *Core) abandonAt() (at int64, ok bool) {
 	s := c.stop
-	if s == nil || s.kind != snapshot.Final || c.openings.restoring == 0 || c.openings.notified {
+	if s == nil || s.kind != snapshot.Final || s.awaitsRestore || c.openings.restoring == 0 || c.openings.notified {
 		return 0, false
 	}
 	return s.began + suspendGrace, true

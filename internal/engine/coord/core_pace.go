@@ -1,6 +1,9 @@
 package coord
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // The values of Config.CommitPace.
 const (
@@ -21,11 +24,28 @@ func (e SinkCommitted) String() string {
 	return fmt.Sprintf("sink %s committed up to %d in %d ms", e.Sink, e.ID, e.Took)
 }
 
+// SinkPrepared reports that a sink which sets a pace has committables of the checkpoint ID. It may be repeated.
+type SinkPrepared struct {
+	Sink string
+	ID   int64
+}
+
+func (e SinkPrepared) String() string { return fmt.Sprintf("sink %s prepared %d", e.Sink, e.ID) }
+
+func (c *Core) onSinkPrepared(e SinkPrepared) {
+	p := c.paces[e.Sink]
+	if !slices.Contains(p.output, e.ID) {
+		p.output = append(p.output, e.ID)
+	}
+	c.paces[e.Sink] = p
+}
+
 func (c *Core) onSinkCommitted(e SinkCommitted) {
 	p := c.paces[e.Sink]
 	checkpoints := c.uncommittedAfter(p.done) - c.uncommittedAfter(e.ID)
 	p.began = c.now - e.Took
 	p.committed(max(checkpoints, 1), c.now, c.opt.Timeout)
+	p.outputCommitted(e, c.now, c.opt.Timeout)
 	p.done = e.ID
 	c.paces[e.Sink] = p
 }
@@ -44,6 +64,21 @@ func (c *Core) beginCommits() {
 func (c *Core) pacedAt() (at int64) {
 	for _, p := range c.paces {
 		at = max(at, p.end(c.uncommittedAfter(p.done))-c.opt.Interval)
+	}
+	return at
+}
+
+// maxUnpacedCommits is the number of outstanding commits at which the pace also delays a Wanted. A sender thus does
+// not wait for one or two slow commits, but five senders a second cannot queue 16 commits of 2 s before a stop.
+const maxUnpacedCommits = 3
+
+// pacedWantedAt returns the earliest time that the paces allow for the checkpoint of a Wanted. That is when fewer than
+// maxUnpacedCommits commits are expected to be outstanding, or when all are expected to end within one interval.
+func (c *Core) pacedWantedAt() (at int64) {
+	for _, p := range c.paces {
+		if n := len(p.output); n >= maxUnpacedCommits {
+			at = max(at, min(p.outputEnd(n-maxUnpacedCommits+1), p.outputEnd(n)-c.opt.Interval))
+		}
 	}
 	return at
 }
@@ -75,6 +110,11 @@ type commitPace struct {
 	each int64
 	// offUntil is the time before which commits set no pace; see timeoutMargin.
 	offUntil int64
+
+	// output has the uncommitted checkpoints in which the sink has committables, and eachOutput is like each for
+	// those. A Wanted follows only these two, because many requests cause no output, and their commits take no time.
+	output     []int64
+	eachOutput int64
 }
 
 // timeoutMargin keeps the pace from causing timeouts. A delayed checkpoint is larger, so its commit can take several
@@ -96,3 +136,18 @@ func (p *commitPace) committed(n int, now, timeout int64) {
 
 // end returns when the commits of n uncommitted checkpoints are expected to end.
 func (p *commitPace) end(n int) int64 { return p.began + int64(n)*p.each }
+
+// outputCommitted updates output and eachOutput. Call it after committed. A commit without output changes neither.
+func (p *commitPace) outputCommitted(e SinkCommitted, now, timeout int64) {
+	before := len(p.output)
+	p.output = slices.DeleteFunc(p.output, func(id int64) bool { return id <= e.ID })
+	if n := before - len(p.output); n > 0 {
+		p.eachOutput = e.Took / int64(n)
+	}
+	if now < p.offUntil || p.eachOutput > timeout/timeoutMargin {
+		p.eachOutput = 0
+	}
+}
+
+// outputEnd returns when the commits of the first n checkpoints of output are expected to end.
+func (p *commitPace) outputEnd(n int) int64 { return p.began + int64(n)*p.eachOutput }

@@ -83,8 +83,9 @@ func TestWhichCommitsSetAPace(t *testing.T) {
 			if got := completedIn(5*time.Second, func() {}); got != c.want {
 				t.Errorf("%s: %d checkpoints, want %d", name, got, c.want)
 			}
-			if completedIn(0, j.c.WantCheckpoint) != 1 {
-				t.Errorf("%s: the checkpoint that Send asks for has to wait", name)
+			// Over three commits are outstanding, so a pace applies to Send too.
+			if got, want := completedIn(0, j.c.WantCheckpoint), min(c.want, 1); got != want {
+				t.Errorf("%s: Send has caused %d checkpoints at once, want %d", name, got, want)
 			}
 		})
 	}

@@ -24,6 +24,8 @@ type stopping struct {
 	snapshot *pending
 	failures int
 	began    int64
+	// awaitsRestore is true if all requests for the stop have AwaitRestore.
+	awaitsRestore bool
 }
 
 // suspendTries limits the tries of a suspend's snapshot, however many failures the job tolerates.

@@ -78,6 +78,8 @@ func (tr *trace) events(words []string) []Event {
 			r.Path = arg(4)
 		}
 		return []Event{r}
+	case "suspend-after-restore": // TOKEN
+		return []Event{Requested{Kind: snapshot.Final, Token: tr.number(words[1]), Stop: true, AwaitRestore: true}}
 	case "ack": // ID TASK...
 		for _, task := range tr.tasks(words[2:]) {
 			events = append(events, Acked{task, tr.number(words[1])})
@@ -105,6 +107,8 @@ func (tr *trace) events(words []string) []Event {
 		return []Event{Marked{tr.number(words[1]), err}}
 	case "committed": // ID
 		return []Event{CommittedUpTo{tr.number(words[1])}}
+	case "sink-prepared": // SINK ID
+		return []Event{SinkPrepared{words[1], tr.number(words[2])}}
 	case "sink-committed": // SINK ID TOOK
 		return []Event{SinkCommitted{words[1], tr.number(words[2]), tr.number(words[3])}}
 	case "commit-failed":

@@ -67,7 +67,7 @@ func (c *Core) periodicAt() (at int64, ok bool) {
 	}
 	at = max(c.due, c.pacedAt())
 	if c.wanted > c.latest && !slices.ContainsFunc(c.pending, c.isWanted) {
-		at = min(at, c.wantedAt)
+		at = min(at, max(c.wantedAt, c.pacedWantedAt()))
 	}
 	return max(at, c.pauseUntil), true
 }

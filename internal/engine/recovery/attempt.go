@@ -96,6 +96,11 @@ func (s *starter) attempt(from origin) *Attempt {
 // Fresh reports whether the attempt has applied --fresh.
 func (a *Attempt) Fresh() bool { return a.from.explicit && a.from.found == nil }
 
+// Borrowed reports whether the attempt restores a snapshot that -s has named, or one outside the job's directory.
+func (a *Attempt) Borrowed() bool {
+	return a.from.found != nil && (a.from.explicit || a.from.ref.External)
+}
+
 // StillNewest reads the ledger and returns ErrFenced if a newer attempt has claimed the job. It
 // returns another error if the ledger cannot be read or was replaced. It is safe for concurrent
 // use.

@@ -75,6 +75,8 @@ type Enumerator interface {
 type SinkFactory interface {
 	Factory
 	Delivery() connector.Delivery
+	// MayExpire is true for an exactly-once sink, unless its uncommitted output is known to last indefinitely.
+	MayExpire() bool
 	// NewCommitter returns nil if there is nothing to commit.
 	NewCommitter(c connector.CommitterContext) (Committer, error)
 	CommittableFormat() codec.Format

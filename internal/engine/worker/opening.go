@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/engine/coord"
@@ -41,7 +40,7 @@ type opening struct {
 
 // track makes the restore of an operator count its progress.
 func (s *Subtask) track(n *graph.Node, k *keyedRestore) {
-	if sink, ok := n.Body.(stage.SinkFactory); ok && sink.Delivery() == connector.ExactlyOnce {
+	if sink, ok := n.Body.(stage.SinkFactory); ok && sink.MayExpire() {
 		s.opening.waits = k.from.HasKeyedState()
 	}
 	p := &k.progress
@@ -163,9 +162,9 @@ func (s *Subtask) restoreReport() coord.Opening {
 	return report
 }
 
-// awaitRestores reports that the operators are open. A subtask with an exactly-once sink then waits until all subtasks
-// are restored. No checkpoint could commit its output sooner, and a transaction with a timeout of 15 minutes would
-// expire in each attempt at a restore of an hour.
+// awaitRestores reports that the operators are open. A subtask with a sink whose output may expire then waits until
+// all subtasks are restored. No checkpoint could commit that output sooner, and a transaction with a timeout of 15
+// minutes would expire in each attempt at a restore of an hour.
 func (s *Subtask) awaitRestores() error {
 	if s.opening.stopReports == nil {
 		return nil

@@ -36,6 +36,7 @@ type committables interface {
 	stage.CommittableDescriber
 	NewCommitter(c connector.CommitterContext) (stage.Committer, error)
 	CommittableFormat() codec.Format
+	neverExpire() bool
 	// preCommit returns the encoded committables of a writer. end receives the writer's error, and may
 	// replace it.
 	preCommit(w untypedWriter, checkpoint int64, end func(error) error) ([][]byte, error)
@@ -60,6 +61,9 @@ func (s *Sink) NewOperator() stage.Operator {
 
 // Delivery implements stage.SinkFactory.
 func (s *Sink) Delivery() connector.Delivery { return s.connector.Delivery() }
+
+// MayExpire implements stage.SinkFactory.
+func (s *Sink) MayExpire() bool { return s.Delivery() == connector.ExactlyOnce && !s.neverExpire() }
 
 // Connector implements graph.ConnectorFactory.
 func (s *Sink) Connector() any { return s.connector }
@@ -98,6 +102,13 @@ func (b *commitment[C]) CommittableFormat() codec.Format {
 		return c.Format()
 	}
 	return codec.Format{}
+}
+
+// neverExpire reports whether the committables are files or parts of a write-ahead log. Their codec has the marker,
+// and not their sink, so that it covers every sink that commits only those, but no sink that adds a transaction.
+func (b *commitment[C]) neverExpire() bool {
+	_, ok := b.sink.CommittableCodec().(interface{ NeverExpires() })
+	return ok
 }
 
 // DescribeCommittable implements stage.CommittableDescriber.

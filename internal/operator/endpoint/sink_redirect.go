@@ -25,6 +25,7 @@ type redirected struct{}
 
 func (redirected) Delivery() connector.Delivery    { return connector.None }
 func (redirected) CommittableFormat() codec.Format { return codec.Format{} }
+func (redirected) neverExpire() bool               { return true }
 
 func (redirected) NewCommitter(connector.CommitterContext) (stage.Committer, error) { return nil, nil }
 

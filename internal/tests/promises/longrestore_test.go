@@ -5,13 +5,17 @@ package promises
 import (
 	"context"
 	"log/slog"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/collect"
+	"github.com/weirstream/weir/connector/filesink"
+	"github.com/weirstream/weir/connector/writeahead"
 	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/testutil/expect"
@@ -41,6 +45,8 @@ type longRestore struct {
 	readDelay atomic.Int64
 	// converted counts the migrated values, and convertedAtSink is that count when a second pipeline began to write.
 	converted, convertedAtSink atomic.Int64
+	// second ends that pipeline. By default its sink has transactions.
+	second func(stream.Stream[string])
 }
 
 const longRestoreKeys = 300
@@ -50,6 +56,7 @@ func withLongRestore(t *testing.T, test func(*longRestore)) {
 		t.Run(backend, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := &longRestore{T: t}
+				r.second = func(s stream.Stream[string]) { stream.To(s, "transactions", collect.NewExactlyOnce[string]()) }
 				r.opts = inDirectory("test://bucket", []runner.Option{
 					runner.WithStorage(&storagetest.Scheme{Wrap: func(b storage.Blobs) storage.Blobs {
 						return slowLink{b,
@@ -80,10 +87,10 @@ func (r *longRestore) start(perKey time.Duration) *runner.Handle {
 	}))
 	h, err := runner.Start(r.Context(), "test", func(j *stream.Job) {
 		scripted(processing(migrated), r.records, jobtest.NewGate(), collect.New[string]())(j)
-		stream.To(stream.Map(jobtest.Script(j, "second", jobtest.R[int64](0, 0)), func(int64) string {
+		r.second(stream.Map(jobtest.Script(j, "second", jobtest.R[int64](0, 0)), func(int64) string {
 			r.convertedAtSink.Store(r.converted.Load())
 			return ""
-		}), "transactions", collect.NewExactlyOnce[string]())
+		}))
 	}, r.opts...)
 	expect.NoError(r.T, err)
 	expect.NoError(r.T, h.WaitRunning(r.Context()))
@@ -110,6 +117,53 @@ func TestNoTransactionBeginsDuringARestore(t *testing.T) {
 			r.Errorf("the sink got its record after %d of %d keys", n, longRestoreKeys)
 		}
 	})
+}
+
+func TestSinksWithoutTransactionsDoNotWaitForARestore(t *testing.T) {
+	withLongRestore(t, func(r *longRestore) {
+		r.second = func(s stream.Stream[string]) {
+			stream.To(s, "archive", filesink.New(filesink.Local(r.TempDir()), filesink.Lines()))
+			stream.To(s, "log", writeahead.Idempotent(codec.String(), func(ctx context.Context, b *writeahead.Batch[string]) error {
+				return b.Records(ctx, func(string, int64) error { return nil })
+			}))
+		}
+		r.convertedAtSink.Store(longRestoreKeys)
+		h := r.start(100 * time.Millisecond)
+		backoff.Sleep(r.Context(), 32*time.Second)
+		expect.NoError(r.T, h.Stop(r.Context()))
+		if n := r.convertedAtSink.Load(); n > 0 {
+			r.Errorf("the sinks got their record after %d keys", n)
+		}
+	})
+}
+
+// A program moves a job to another checkpoint directory: it starts from a savepoint, stops, and removes the savepoint.
+// The restore outlasts the stop timeout. A start that was cancelled leaves the next one with the same savepoint.
+func TestStopWaitsForTheRestoreOfASavepoint(t *testing.T) {
+	for _, cancelsFirst := range []bool{false, true} {
+		withLongRestore(t, func(r *longRestore) {
+			gate := jobtest.NewGate()
+			unchanged := processing(updating(func(*charge, int64) string { return "" }))
+			h := must(runner.Start(r.Context(), "test", scripted(unchanged, r.records, gate, collect.New[string]()), r.opts...))
+			savepoint := must(h.StopWithSavepoint(r.Context(), r.TempDir()))
+
+			r.opts = append(r.opts, runner.WithOption("execution.checkpointing.dir", "test://bucket/moved"),
+				runner.WithRestore(savepoint))
+			if cancelsFirst {
+				h = r.start(time.Second)
+				h.Cancel()
+				<-h.Done()
+				r.converted.Store(0)
+			}
+			expect.NoError(r.T, r.start(100*time.Millisecond).Stop(r.Context()))
+			if n := r.converted.Load(); n != longRestoreKeys {
+				r.Errorf("Stop has returned after %d of %d keys", n, longRestoreKeys)
+			}
+			expect.NoError(r.T, os.RemoveAll(savepoint))
+			r.opts = r.opts[:len(r.opts)-1]
+			expect.NoError(r.T, r.start(0).Stop(r.Context()))
+		})
+	}
 }
 
 func TestAStopOrACancelEndsARestore(t *testing.T) {
