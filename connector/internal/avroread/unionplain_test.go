@@ -56,7 +56,8 @@ func TestOnlyValuesWithoutAChoiceSkipTheTags(t *testing.T) {
 	}
 }
 
-const methodsSchema = `{"type":"record","name":"Payment","fields":[{"name":"id","type":"string"},{"name":"method","type":[
+const methodsSchema = `{"type":"record","name":"Payment","fields":[{"name":"id","type":"string"},
+	{"name":"method","type":[
 	{"type":"record","name":"Card","fields":[{"name":"brand","type":"string"},{"name":"fee","type":"double"}]},
 	{"type":"record","name":"Transfer","fields":[{"name":"account","type":"string"},{"name":"fee","type":"float"},
 		{"name":"note","type":"string","default":""}]}]}]}`

@@ -24,7 +24,8 @@ func TestJSONOneOfWithTheSchemasOfOtherProducers(t *testing.T) {
 	)
 	const (
 		paid = `"type":"object","additionalProperties":false,"required":["cents"],
-			"properties":{"order":{"oneOf":[{"type":"null","title":"Not included"},{"type":"string"}]},"cents":{"type":"integer"}}`
+			"properties":{"order":{"oneOf":[{"type":"null","title":"Not included"},{"type":"string"}]},
+			"cents":{"type":"integer"}}`
 		ofGo    = `{"$ref":"#/$defs/OrderPaid","$defs":{"OrderPaid":{` + paid + `}}}`
 		shipped = `{"title":"OrderShipped","required":["carrier"]}`
 	)

@@ -4,6 +4,7 @@ package promises
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"strings"
@@ -123,9 +124,10 @@ func TestSinksWithoutTransactionsDoNotWaitForARestore(t *testing.T) {
 	withLongRestore(t, func(r *longRestore) {
 		r.second = func(s stream.Stream[string]) {
 			stream.To(s, "archive", filesink.New(filesink.Local(r.TempDir()), filesink.Lines()))
-			stream.To(s, "log", writeahead.Idempotent(codec.String(), func(ctx context.Context, b *writeahead.Batch[string]) error {
+			publish := func(ctx context.Context, b *writeahead.Batch[string]) error {
 				return b.Records(ctx, func(string, int64) error { return nil })
-			}))
+			}
+			stream.To(s, "log", writeahead.Idempotent(codec.String(), publish))
 		}
 		r.convertedAtSink.Store(longRestoreKeys)
 		h := r.start(100 * time.Millisecond)
@@ -137,20 +139,41 @@ func TestSinksWithoutTransactionsDoNotWaitForARestore(t *testing.T) {
 	})
 }
 
+// move takes a savepoint, and makes later starts restore it into another checkpoint directory by their last option.
+func (r *longRestore) move() (savepoint string) {
+	unchanged := processing(updating(func(*charge, int64) string { return "" }))
+	build := scripted(unchanged, r.records, jobtest.NewGate(), collect.New[string]())
+	h := must(runner.Start(r.Context(), "test", build, r.opts...))
+	savepoint = must(h.StopWithSavepoint(r.Context(), r.TempDir()))
+	r.opts = append(r.opts, runner.WithOption("execution.checkpointing.dir", "test://bucket/moved"),
+		runner.WithRestore(savepoint))
+	return savepoint
+}
+
+// A service that fails stops the job as a signal does.
+func TestOtherStopsAbandonTheRestoreOfASavepoint(t *testing.T) {
+	withLongRestore(t, func(r *longRestore) {
+		r.move()
+		r.opts = append(r.opts, runner.WithService(func(ctx context.Context) error {
+			backoff.Sleep(ctx, time.Second)
+			return errors.New("planned failure")
+		}))
+		expect.Error(r.T, r.start(time.Second).Wait(), "planned failure")
+		if n := r.converted.Load(); n > 5 {
+			r.Errorf("the restore has continued for %d keys", n)
+		}
+		wantParts(r.T, r.log.String(), "keep the snapshot that the job was restoring")
+	})
+}
+
 // A program moves a job to another checkpoint directory: it starts from a savepoint, stops, and removes the savepoint.
 // The restore outlasts the stop timeout. A start that was cancelled leaves the next one with the same savepoint.
 func TestStopWaitsForTheRestoreOfASavepoint(t *testing.T) {
 	for _, cancelsFirst := range []bool{false, true} {
 		withLongRestore(t, func(r *longRestore) {
-			gate := jobtest.NewGate()
-			unchanged := processing(updating(func(*charge, int64) string { return "" }))
-			h := must(runner.Start(r.Context(), "test", scripted(unchanged, r.records, gate, collect.New[string]()), r.opts...))
-			savepoint := must(h.StopWithSavepoint(r.Context(), r.TempDir()))
-
-			r.opts = append(r.opts, runner.WithOption("execution.checkpointing.dir", "test://bucket/moved"),
-				runner.WithRestore(savepoint))
+			savepoint := r.move()
 			if cancelsFirst {
-				h = r.start(time.Second)
+				h := r.start(time.Second)
 				h.Cancel()
 				<-h.Done()
 				r.converted.Store(0)
