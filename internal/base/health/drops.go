@@ -166,21 +166,19 @@ func (m *Monitor) Dropped(kind DropKind) int64 {
 
 // DroppedByOperator divides the result of Dropped by operator.
 func (m *Monitor) DroppedByOperator(kind DropKind) map[string]int64 {
-	totals := map[string]int64{}
-	for _, d := range m.allDrops() {
-		if d.kind == kind {
-			totals[d.operator] = d.total.Load()
-		}
-	}
-	return totals
+	return m.byOperator(kind, func(d *Drops) int64 { return d.total.Load() })
 }
 
 // UnexpectedByOperator is DroppedByOperator without the records of Drops.Expect.
 func (m *Monitor) UnexpectedByOperator(kind DropKind) map[string]int64 {
+	return m.byOperator(kind, func(d *Drops) int64 { return d.unexpected.Load() })
+}
+
+func (m *Monitor) byOperator(kind DropKind, count func(*Drops) int64) map[string]int64 {
 	totals := map[string]int64{}
 	for _, d := range m.allDrops() {
 		if d.kind == kind {
-			totals[d.operator] = d.unexpected.Load()
+			totals[d.operator] = count(d)
 		}
 	}
 	return totals
