@@ -29,7 +29,14 @@ func (n *Node) Sources() []*Node { return n.sources(nil) }
 
 // sources does not follow the second input of a node for which firstOnly returns true. firstOnly may be nil.
 func (n *Node) sources(firstOnly func(*Node) bool) []*Node {
-	var sources []*Node
+	return slices.DeleteFunc(n.upstream(firstOnly), func(n *Node) bool { return n.Role != Source })
+}
+
+// Upstream returns the node itself and all nodes upstream of it, each once.
+func (n *Node) Upstream() []*Node { return n.upstream(nil) }
+
+func (n *Node) upstream(firstOnly func(*Node) bool) []*Node {
+	var nodes []*Node
 	seen := map[*Node]bool{}
 	var visit func(*Node)
 	visit = func(n *Node) {
@@ -37,9 +44,7 @@ func (n *Node) sources(firstOnly func(*Node) bool) []*Node {
 			return
 		}
 		seen[n] = true
-		if n.Role == Source {
-			sources = append(sources, n)
-		}
+		nodes = append(nodes, n)
 		for _, e := range n.Inputs {
 			if !e.Second || firstOnly == nil || !firstOnly(n) {
 				visit(e.From)
@@ -47,7 +52,7 @@ func (n *Node) sources(firstOnly func(*Node) bool) []*Node {
 		}
 	}
 	visit(n)
-	return sources
+	return nodes
 }
 
 // eventTimeWarnings names each source that keeps windows or event timers from ever firing.

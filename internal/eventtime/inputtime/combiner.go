@@ -196,7 +196,7 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 	delay := max(min(ch.edge.delay, ch.edge.distanceTo(leader.edge)), 0)
 	pausedTogether := delay > 0 && related(ch, leader) && c.isPaused(ch) && c.isPaused(leader)
 	switch {
-	case !hasMovedOn(leader, ch, delay, pausedTogether):
+	case !c.hasMovedOn(leader, ch, delay, pausedTogether):
 		return ch.watermark
 	case pausedTogether: // A branch with few records is far behind, but its next record can have the usual delay.
 		return earlier(leader.watermark, delay)
@@ -207,17 +207,27 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 // hasMovedOn reports whether the leader has left a channel with a delay behind, so that waiting would stall it. In the
 // example of limit, that is so if the leader passes 12:00 while the join is idle, or has paused after 12:15: no record
 // of the join can then find a partner that is on time.
-func hasMovedOn(leader, ch *channel, delay int64, pausedTogether bool) bool {
+func (c *Combiner) hasMovedOn(leader, ch *channel, delay int64, pausedTogether bool) bool {
 	reached := earlier(leader.watermark, delay)
-	if pausedTogether || leader.movedAt <= ch.countedAt {
+	if pausedTogether || !c.movedWithout(leader, ch) {
 		reached = earlier(reached, delay)
 	}
 	return reached > ch.watermark
 }
 
+// movedWithout reports whether the leader has moved while a channel did not count. The order of arrival cannot show
+// that in a scheduled run: one small file gives a single watermark, which may precede the idle status of a channel that
+// has been quiet for days. There, a leader with records has moved without a channel that has none.
+func (c *Combiner) movedWithout(leader, ch *channel) bool {
+	return leader.movedAt > ch.countedAt || c.hasRecords(leader) && !c.hasRecords(ch)
+}
+
 // isAboutToCatchUp reports whether the sources of a channel have already caught up on another channel, so that their
 // watermark is on its way. The subtasks of an operator behind a shuffle thus count together.
 func (c *Combiner) isAboutToCatchUp(ch *channel) bool {
+	if c.hasQuietAssigner(ch) {
+		return false
+	}
 	for i := range c.channels {
 		other := &c.channels[i]
 		if other.state == counted && c.sharesProgress(other, ch) && !c.hasOtherSource(ch, other) && related(ch, other) {

@@ -1,5 +1,7 @@
 package inputtime
 
+import "slices"
+
 // Notice reports a change in one subtask of an origin.
 type Notice struct {
 	Origin, Subtask int
@@ -14,7 +16,8 @@ type Notice struct {
 type Event uint8
 
 const (
-	// Slept means that the subtask is idle or has ended.
+	// Slept means that the subtask is idle or has ended. An assigner also sends it if it stays active, but no longer
+	// expects a record after a pause.
 	Slept Event = iota
 	// Woke ends Slept. Millis is the watermark of the subtask.
 	Woke
@@ -25,6 +28,8 @@ const (
 	Delays
 	// Trails means that the times of an assigner's input trail the newest records of its sources by Millis.
 	Trails
+	// HasRecords precedes the first record of the subtask in a scheduled run.
+	HasRecords
 
 	// The remaining events only explain late records.
 
@@ -47,6 +52,8 @@ type origin struct {
 	asleep int
 	// delay and trails are the highest values of Delays and Trails.
 	delay, trails int64
+	// hasRecords is true after HasRecords.
+	hasRecords bool
 	evidence
 }
 
@@ -116,6 +123,8 @@ func (c *Combiner) learn(n Notice) (isNew bool) {
 	case Trails:
 		o.trails = max(o.trails, n.Millis)
 		c.computeLags()
+	case HasRecords:
+		o.hasRecords = true
 	}
 	o.evidence.add(n, c.output)
 	return true
@@ -133,10 +142,16 @@ func (ch *channel) carries(origin, subtask int) bool {
 // awake returns the number of subtasks of a route's origin that feed the channel and are not asleep. A derived origin
 // has none, because it has no progress of its own.
 func (c *Combiner) awake(ch *channel, r *Route) int {
+	if r.Derived {
+		return 0
+	}
+	return c.notAsleep(ch, r)
+}
+
+// notAsleep is like awake, but also counts the subtasks of a derived origin.
+func (c *Combiner) notAsleep(ch *channel, r *Route) int {
 	o := c.origin(r.ID)
 	switch {
-	case r.Derived:
-		return 0
 	case r.Shuffled:
 		return o.Parallelism - o.asleep
 	case o.isAwake(ch.producer):
@@ -153,6 +168,22 @@ func (c *Combiner) isPaused(ch *channel) bool {
 		}
 	}
 	return true
+}
+
+// hasQuietAssigner reports whether the progress of a channel's sources ends at assigners that sleep. A channel that
+// owes a notice may be about to report that they have woken up.
+func (c *Combiner) hasQuietAssigner(ch *channel) bool {
+	for i := range ch.edge.routes {
+		if r := &ch.edge.routes[i]; !r.Replaced && c.notAsleep(ch, r) > 0 {
+			return false
+		}
+	}
+	return ch.owed == 0 && !c.isPaused(ch)
+}
+
+// hasRecords reports whether an origin of the channel's watermarks has had records in this scheduled run.
+func (c *Combiner) hasRecords(ch *channel) bool {
+	return slices.ContainsFunc(ch.edge.routes, func(r Route) bool { return !r.Replaced && c.origin(r.ID).hasRecords })
 }
 
 // sharesProgress reports whether every subtask that can move the watermark of leader also feeds ch.

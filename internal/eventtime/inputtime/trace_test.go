@@ -170,7 +170,7 @@ func (tr *trace) deliver(ch int, words []string, news []Notice) []Notice {
 }
 
 var eventNames = []string{
-	Slept: "slept", Woke: "woke", Resumed: "resumed", Delays: "delays", Trails: "trails",
+	Slept: "slept", Woke: "woke", Resumed: "resumed", Delays: "delays", Trails: "trails", HasRecords: "has-records",
 	SplitWoke: "split-woke", Disordered: "disordered", Mixed: "mixed", SplitAdded: "split-added",
 }
 

@@ -5,10 +5,22 @@ import (
 
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/eventtime/inputtime"
 	"github.com/weirstream/weir/internal/eventtime/splittime"
 )
 
 // This file has the event time of sources and assigners in a scheduled run.
+
+// scheduledRecords tells later operators that a subtask has records in this run; see inputtime.HasRecords.
+type scheduledRecords struct{ announced bool }
+
+// observe is called before each batch is emitted.
+func (r *scheduledRecords) observe(c *stage.Context) {
+	if c.ScheduledRun && !r.announced {
+		r.announced = true
+		c.Notify(inputtime.HasRecords, 0)
+	}
+}
 
 // saveSplitTimes returns the event time for a snapshot. Only a scheduled run stores the quiet times.
 func saveSplitTimes(c *stage.Context, splits *splittime.Tracker) splittime.Saved {

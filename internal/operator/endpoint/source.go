@@ -45,6 +45,7 @@ type sourceOp struct {
 	load     sourceLoad
 	restored restoredTime
 	queue    sourceQueue
+	run      scheduledRecords
 	causes   lateCauses
 	check    readerCheck
 	// timeCaughtUp is set by checkTimeCaughtUp.
@@ -235,6 +236,7 @@ func (o *sourceOp) pass(st connector.Status) (connector.Status, bool, error) {
 	if o.strategy.Generates() {
 		now := o.Context.Now()
 		step := o.splits.OnBatch(o.reader.SplitID(), o.rest.Vals, o.rest.Times, now)
+		o.run.observe(o.Context)
 		o.causes.observe(o.Context, o.splits, now)
 		n, forward = step.Taken, step.Forward
 	}

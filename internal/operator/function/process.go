@@ -88,7 +88,9 @@ func Process(c *declare.Call, out *erased.Type, given bool, construct func(*stat
 		}
 	}
 	c.Keyed(out, func() operator.Stateful { return &keyedOp{f: function{spec: s}} })
-	if slices.Contains(c.Factory.Registry().TimerDomains(), entry.EventTime) {
+	domains := c.Factory.Registry().TimerDomains()
+	c.SetsTimers = len(domains) > 0
+	if slices.Contains(domains, entry.EventTime) {
 		c.EventTime = graph.UsesEventTime
 	}
 	return c.Add()

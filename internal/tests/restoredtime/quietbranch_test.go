@@ -1,0 +1,136 @@
+//go:build long
+
+package restoredtime
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/agg"
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+	"github.com/weirstream/weir/window"
+)
+
+// Each run reads an hour of sales from one file. The returns had one record in the first run, and have been idle since.
+// An idle input stalls no other, so each later run publishes its hour.
+func TestScheduledRunsBesideAQuietJoin(t *testing.T) {
+	for name, delayed := range map[string]func(stream.Stream[int64]) stream.Stream[int64]{
+		"KeepFirstTime": func(returns stream.Stream[int64]) stream.Stream[int64] {
+			return pairs(returns, returns, "refunded", 24*time.Hour, stream.KeepFirstTime())
+		},
+		"AssignEventTime": func(returns stream.Stream[int64]) stream.Stream[int64] {
+			return stream.AssignEventTime(returns, "time", watermark.Bounded(24*time.Hour, timeOf))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inVirtualTime(t, func(f *fixture) {
+				sales, returns := f.TempDir(), f.export(f.TempDir(), 3599)
+				build := func(j *stream.Job) stream.Stream[int64] {
+					quiet := delayed(stream.From(j, "returns", watched(returns), inOrder))
+					return minutes(stream.Union(stream.From(j, "sales", watched(sales), inOrder), quiet))
+				}
+				for hour, published := range []int{0, 119, 179, 239, 299} {
+					f.export(sales, span(int64(hour)*3600, int64(hour+1)*3600)...)
+					f.wantCount(published, f.scheduledRun(2, build))
+				}
+			})
+		})
+	}
+}
+
+// In each run, the other input ends 100 s after the orders. Neither that nor a run without input overtakes the join,
+// which still waits for the payments of the last 15 minutes.
+func TestScheduledRunsKeepTheResultsOfAnOuterJoin(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		a, b := f.TempDir(), f.TempDir()
+		build := func(j *stream.Job) stream.Stream[int64] {
+			orders := stream.From(j, "a", watched(a), inOrder)
+			both := stream.Connect(stream.KeyBy(orders, same), stream.KeyBy(about(orders, 90_000), same))
+			order := func(a int64, _ *int64) int64 { return a }
+			unpaid := stream.LeftIntervalJoin(both, "unpaid", 0, 15*time.Minute, order, stream.KeepFirstTime())
+			return minutes(stream.Union(unpaid, stream.From(j, "b", watched(b), inOrder)))
+		}
+		var late int64
+		for hour := range int64(3) {
+			f.export(a, span(hour*3600, (hour+1)*3600)...)
+			f.export(b, (hour+1)*3600+100)
+			late += f.scheduledRun(1, build)
+			late += f.scheduledRun(1, build)
+		}
+		f.wantCount(3*60-16, late)
+	})
+}
+
+// resumeAfterAPause runs a job whose input has the first minute, and pauses for longer than its Idle timeout of 5 s.
+// The input then gets 30 more minutes, one every 2 s. It returns the number of results after 20 of them, and the number
+// of late records at the end.
+func (f *fixture) resumeAfterAPause(
+	build func(stream.Stream[int64]) stream.Stream[int64], opts ...runner.Option,
+) (meanwhile int, late int64) {
+	dir := f.export(f.TempDir(), span(0, 60)...)
+	h := f.start(2, func(j *stream.Job) stream.Stream[int64] {
+		return build(stream.From(j, "in", watched(dir, file.HoldEventTime()), inOrder.Idle(5*time.Second)))
+	}, opts...)
+	pass(20*time.Second + time.Second/2)
+	for minute := int64(1); minute <= 30; minute++ {
+		f.export(dir, span(minute*60, (minute+1)*60)...)
+		pass(2 * time.Second)
+		if minute == 20 {
+			meanwhile = f.out.Len()
+		}
+	}
+	return meanwhile, h.Status().RecordsLate
+}
+
+// One subtask of the assigner gets no records. The windows close while the records flow, and not only at the next pause.
+func TestAssignerWithFewKeysAfterAPause(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		_, late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
+			newest := stream.Reduce(stream.KeyBy(in, oneKey), "newest", func(a, b int64) int64 { return max(a, b) })
+			return minutes(stream.AssignEventTime(newest, "time", inOrder))
+		})
+		f.wantCount(30, late)
+	})
+}
+
+// The branch has no record for 50 s after the pause. The windows close meanwhile, and its next record is on time.
+// After that record, the branch holds event time again, as it does before any pause.
+func TestAssignerInARareBranchAfterAPause(t *testing.T) {
+	for _, c := range []struct {
+		// before is the record of the branch before the pause, or -1. The branch dates its records back by some seconds.
+		before, datedBack int64
+		meanwhile, atEnd  int
+	}{{-1, 0, 20, 25}, {10, 0, 20, 25}, {10, 120, 18 + 1, 23 + 1}} {
+		t.Run(fmt.Sprint(c.before, " ", c.datedBack), func(t *testing.T) {
+			inVirtualTime(t, func(f *fixture) {
+				meanwhile, late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
+					rare := stream.Filter(in, func(n int64) bool { return n == c.before || n == 25*60+1 })
+					timed := stream.AssignEventTime(about(rare, c.datedBack), "time", inOrder, stream.Parallelism(1))
+					return minutes(stream.Union(in, timed))
+				})
+				if meanwhile != c.meanwhile {
+					t.Errorf("got %d results while the branch was quiet, want %d", meanwhile, c.meanwhile)
+				}
+				f.wantCount(c.atEnd, late)
+			})
+		})
+	}
+}
+
+// Behind windows, a subtask without records cannot tell whether it will get any, so it holds event time.
+func TestAssignerWithFewKeysBehindWindowsWarns(t *testing.T) {
+	inVirtualTime(t, func(f *fixture) {
+		var log logText
+		_, late := f.resumeAfterAPause(func(in stream.Stream[int64]) stream.Stream[int64] {
+			last := windowed(in, window.Tumbling(time.Second), agg.Sum(same))
+			return seconds(stream.AssignEventTime(last, "time", inOrder))
+		}, log.option())
+		f.wantCount(58, late)
+		log.want(t, "records arrive but event time stands still", true)
+		log.want(t, "if the subtask gets no records, add Idle", true)
+	})
+}
