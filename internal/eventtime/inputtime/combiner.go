@@ -118,7 +118,7 @@ func (c *Combiner) SetIdle(i int, isIdle bool) {
 	c.recompute()
 }
 
-// AwaitEdges sets whether an edge whose channels are all idle or behind holds back the other edges.
+// AwaitEdges sets whether a channel that is idle or behind holds back the other edges.
 func (c *Combiner) AwaitEdges(await bool) {
 	c.awaitsEdges = await
 	c.recompute()
@@ -187,14 +187,14 @@ func (c *Combiner) limit(ch, leader *channel) int64 {
 		return ch.watermark
 	case ch.watermark == none, ch.edge == leader.edge:
 		return end
-	case c.awaitsEdges && !c.idle && c.isEdgeIgnored(ch.edge):
+	case c.awaitsEdges && !c.idle:
 		return ch.watermark
 	}
 	// An operator's delay also counts while the operator is idle. A join that holds back 15 minutes, and whose sources
 	// have paused at 12:00, has the watermark 11:45. It may yet report an order of 11:46 as unpaid, so a leader that has
 	// paused at 12:05 does not move the output.
 	delay := max(min(ch.edge.delay, ch.edge.distanceTo(leader.edge)), 0)
-	pausedTogether := delay > 0 && related(ch, leader) && c.isPaused(ch) && c.isPaused(leader)
+	pausedTogether := related(ch, leader) && c.isPaused(ch) && c.isPaused(leader)
 	switch {
 	case !c.hasMovedOn(leader, ch, delay, pausedTogether):
 		return ch.watermark
@@ -245,12 +245,6 @@ func related(a, b *channel) bool {
 		}
 		return b.carries(r.ID, a.producer)
 	})
-}
-
-// isEdgeIgnored reports whether no channel of an edge counts. A folder wakes up behind if its next file goes to another
-// subtask than the last one did.
-func (c *Combiner) isEdgeIgnored(e *edge) bool {
-	return !slices.ContainsFunc(c.channels, func(ch channel) bool { return ch.edge == e && ch.state == counted })
 }
 
 // earlier returns t - d, and at least none. d is not negative.

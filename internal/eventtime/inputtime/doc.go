@@ -1,6 +1,6 @@
 // Package inputtime computes the watermark of a subtask from the watermarks of its input channels. It has no clock and
 // does no I/O. docs/internals/event-time.md gives its rule with examples: idleness makes a record late only if its own
-// split was idle while another moved on.
+// split was idle while another moved on. The scripts in testdata show each case.
 //
 // An [Origin] is a source, or an operator that assigns event time. Each of its subtasks issues a numbered [Notice]
 // whenever its status changes. The caller must keep these invariants:

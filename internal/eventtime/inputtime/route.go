@@ -86,7 +86,7 @@ type edge struct {
 	// operators contribute. Behind a source with a bound of 5 s and a join that holds back 900 s, they are 905, 905 and
 	// 900.
 	minLag, maxLag, delay int64
-	// minDelay is minLag without the bounds. hidesBound is true if maxLag may lack a bound, and operators add to it.
+	// minDelay is minLag without the bounds. hidesBound is true if maxLag may lack a bound.
 	minDelay   int64
 	hidesBound bool
 	// slack is how far the edge trails the fastest other edge if the origins of both are equally far.
@@ -130,7 +130,7 @@ func (c *Combiner) computeLags() {
 	for i := range c.edges {
 		e := &c.edges[i]
 		*e = edge{routes: e.routes, minLag: end, minDelay: end}
-		hidden := slices.ContainsFunc(e.routes, func(r Route) bool { return r.HidesBound })
+		e.hidesBound = slices.ContainsFunc(e.routes, func(r Route) bool { return r.HidesBound })
 		for _, r := range e.routes {
 			if r.Replaced {
 				continue
@@ -144,7 +144,6 @@ func (c *Combiner) computeLags() {
 				own = 0
 			}
 			e.delay = max(e.delay, r.MaxDelay+own+min(o.trails, r.InputDelay))
-			e.hidesBound = e.hidesBound || hidden && e.delay+o.trails > 0
 		}
 	}
 	for i := range c.edges {
