@@ -14,7 +14,7 @@ import (
 
 var (
 	everything = flag.Bool("all", false, "add the variations of features, and run jobs without keyed state on lsm too")
-	youngSteps = flag.Int("steps", 16, "the age of the young job in steps, a multiple of 16; most short runs take half")
+	youngSteps = flag.Int("steps", 16, "the steps of the young job, a multiple of 16; short runs on heap take half")
 	perStep    = flag.Int64("records", 192, "the number of records in a step, a multiple of 64 from 192")
 )
 
@@ -96,11 +96,10 @@ func (v variant) newRig(t *testing.T) *rig {
 	return newRig(t, keyBytes, "state.backend.type="+v.backend, fmt.Sprint("state.backend.lsm.memory=", lsmMemory))
 }
 
-// youth returns the steps of the young job. A run keeps its first changes in memory, and Pebble then needs eight
-// checkpoints to compact, so one long run takes more than eight steps to reach its usual size. So do spilled
-// collections, whose garbage leaves late. Other short runs take half the steps, because restarts are expensive.
+// youth returns the steps of the young job. It takes more than eight steps to reach its usual size, because Pebble
+// compacts after eight checkpoints and arenas grow slowly. Short runs on heap have neither reason, and take half.
 func (v variant) youth() int {
-	if v.shortRuns && (v.state != spilled || v.backend != "lsm") {
+	if v.shortRuns && v.backend == "heap" {
 		return *youngSteps / 2
 	}
 	return *youngSteps

@@ -29,7 +29,8 @@ var quantities = [...]quantity{
 	storedBytes: {"bytes in the storage", slices.Max[[]int64], 4 << 10},
 	// A write-ahead log uses up to 15 further names for its note if it publishes several times in a second.
 	storedFiles: {"files in the storage", slices.Max[[]int64], 15},
-	diskBytes:   {"bytes on the local disk", slices.Max[[]int64], 0},
+	// The deletions that await a compaction can double the smallest databases, which have 70 kB.
+	diskBytes: {"bytes on the local disk", slices.Max[[]int64], 96 << 10},
 	// Arenas and timers take their memory in pieces of up to 64 KiB. Keys that never left would add over 1 MB.
 	stateMemory: {"bytes of state memory", slices.Max[[]int64], 256 << 10},
 	// The histories of metrics and checkpoints are bounded, but still fill up at this age, by about 3 kB in a step.
