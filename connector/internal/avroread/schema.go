@@ -39,7 +39,7 @@ type node struct {
 	size     int
 	symbols  []any
 	columns  []string
-	required []string // the columns without a default
+	required []string // the columns without a default; see hasDefault
 	children []*node  // the types of the columns, the branches, or the type of the items
 }
 
@@ -227,10 +227,12 @@ func (p *parser) parseFields(n *node, o object, namespace string) {
 			p.fail("record %s has a field without a name", printable.Excerpt(n.name))
 		}
 		n.columns = append(n.columns, name)
-		if _, ok := f["default"]; !ok {
+		child := p.parseField(f, namespace)
+		n.children = append(n.children, child)
+		defaultsToNull := child.kind == "union" && len(child.children) > 1 && child.children[0].kind == "null"
+		if _, ok := f["default"]; !ok && !defaultsToNull {
 			n.required = append(n.required, name)
 		}
-		n.children = append(n.children, p.parseField(f, namespace))
 	}
 }
 

@@ -123,11 +123,17 @@ func (p *unionPlan) countKeys(m reflect.Value) (known int, complete bool) {
 		f := &p.node.Fields[i]
 		if _, ok := entry(m, f.Name); ok {
 			known++
-		} else if !f.HasDefault {
+		} else if !hasDefault(f) {
 			return known, false
 		}
 	}
 	return known, true
+}
+
+// hasDefault reports whether the library writes a record that lacks the field. It gives a union that begins with null
+// the default null, so a record of only such fields takes any value.
+func hasDefault(f *avro.SchemaField) bool {
+	return f.HasDefault || len(f.Type.Branches) > 1 && f.Type.Branches[0].Type == "null"
 }
 
 // entry looks up a key in a map with text keys. For the usual type it avoids the allocations of MapIndex.
@@ -157,7 +163,7 @@ func (p *unionPlan) structPlan(t reflect.Type) *structPlan {
 	}
 	s := &structPlan{fields: fieldsOf(t)}
 	isAbsent := func(f avro.SchemaField) bool { return s.index(f.Name) < 0 }
-	isMissed := func(f avro.SchemaField) bool { return isAbsent(f) && !f.HasDefault }
+	isMissed := func(f avro.SchemaField) bool { return isAbsent(f) && !hasDefault(&f) }
 	rivals := slices.DeleteFunc(slices.Clone(p.containers), func(b *unionPlan) bool {
 		return shortName(b.name) != t.Name() && slices.ContainsFunc(b.node.Fields, isMissed)
 	})

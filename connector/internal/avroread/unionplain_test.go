@@ -2,10 +2,11 @@ package avroread
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
-	"maps"
+	"math/rand/v2"
 	"reflect"
-	"slices"
+	"strings"
 	"testing"
 
 	"github.com/weirstream/weir/internal/base/health"
@@ -81,27 +82,62 @@ func TestAMapIsCheckedForRoundingInItsOwnBranch(t *testing.T) {
 	expect.Error(t, err, "would become infinite")
 }
 
-// Each subset of the keys is written as its tagged copy would be, whether or not it takes the shortcut.
-func TestTheShortcutForMapsChangesNoResult(t *testing.T) {
-	w, err := WriterFor(reflect.TypeFor[object](), methodsSchema)
+// The library gives the field note the default null, so it would take the first branch and lose the digits.
+func TestABranchOfNullableFieldsTakesNoOtherValue(t *testing.T) {
+	type payment struct{ By any }
+	w, err := WriterFor(reflect.TypeFor[payment](), `{"type":"record","name":"Payment","fields":[{"name":"By","type":[
+		{"type":"record","name":"Cash","fields":[{"name":"Note","type":["null","string"]}]},
+		{"type":"record","name":"Card","fields":[{"name":"Digits","type":"string"}]}]}]}`)
 	expect.NoError(t, err)
-	all := object{"brand": "a", "account": "b", "fee": 0.5, "note": "c", "Card": object{"brand": "d", "fee": 1.5}}
-	ctx := health.NewContext(t.Context(), health.NewMonitor(slog.New(slog.DiscardHandler)))
-	for subset := range 1 << len(all) {
-		method := object{}
-		for i, key := range slices.Sorted(maps.Keys(all)) {
-			if subset>>i&1 == 1 {
-				method[key] = all[key]
+	for _, value := range []any{object{"Digits": "12"}, struct{ Digits string }{"12"}} {
+		if got, err := w.Append(t.Context(), nil, &payment{value}); string(got) != "\x02\x0412" || err != nil {
+			t.Errorf("%T: got %q, %v", value, got, err)
+		}
+	}
+}
+
+// randomUnion returns a record with a union u of three records, each with some of the fields a, b and c.
+func randomUnion(rng *rand.Rand) string {
+	types := []string{
+		`"string"`, `"long"`, `["null","string"]`, `["string","null"]`, `["null","long","string"]`, `"string","default":""`,
+	}
+	var branches []string
+	for i := range 3 {
+		var fields []string
+		for _, name := range []string{"a", "b", "c"} {
+			if rng.IntN(2) == 0 {
+				fields = append(fields, fmt.Sprintf(`{"name":%q,"type":%s}`, name, types[rng.IntN(len(types))]))
 			}
 		}
-		payment := &object{"id": "p1", "method": method}
-		var want []byte
-		tagged, wantErr := w.unions.tagged(ctx, reflect.ValueOf(payment), 0)
-		if wantErr == nil {
-			want, wantErr = w.schema.AppendEncode(nil, tagged)
-		}
-		if got, err := w.Append(ctx, nil, payment); !bytes.Equal(got, want) || (err == nil) != (wantErr == nil) {
-			t.Errorf("%v: got %q, %v; want %q, %v", method, got, err, want, wantErr)
+		branches = append(branches, fmt.Sprintf(`{"type":"record","name":"R%d","fields":[%s]}`, i, strings.Join(fields, ",")))
+	}
+	return `{"type":"record","name":"T","fields":[{"name":"u","type":[` + strings.Join(branches, ",") + `]}]}`
+}
+
+// Each map is written as its tagged copy would be, whether or not it takes the shortcut.
+func TestTheShortcutForMapsChangesNoResult(t *testing.T) {
+	rng, values := rand.New(rand.NewPCG(1, 2)), []any{"s", "t", int64(1), nil, object{"a": "s"}}
+	ctx := health.NewContext(t.Context(), health.NewMonitor(slog.New(slog.DiscardHandler)))
+	for range 200 {
+		schema := randomUnion(rng)
+		w, err := WriterFor(reflect.TypeFor[object](), schema)
+		expect.NoError(t, err)
+		for subset := range 16 {
+			u := object{}
+			for i, key := range []string{"a", "b", "c", "R1"} {
+				if subset>>i&1 == 1 {
+					u[key] = values[rng.IntN(len(values))]
+				}
+			}
+			record := &object{"u": u}
+			var want []byte
+			tagged, wantErr := w.unions.tagged(ctx, reflect.ValueOf(record), 0)
+			if wantErr == nil {
+				want, wantErr = w.schema.AppendEncode(nil, tagged)
+			}
+			if got, err := w.Append(ctx, nil, record); !bytes.Equal(got, want) || (err == nil) != (wantErr == nil) {
+				t.Fatalf("%v in %s: got %q, %v; want %q, %v", u, schema, got, err, want, wantErr)
+			}
 		}
 	}
 }
