@@ -75,15 +75,15 @@ func parseJSONBranches(text string, imports payload.Imports) (jsonBranches, erro
 		return nil, err
 	}
 	f := branchFinder{imports: imports, documents: map[string]any{}, reached: map[uintptr]bool{}}
-	if whole.alternatives() != nil {
-		err = f.addAlternatives(whole)
-	} else if f.add(whole, "", "") != nil {
-		f.found = nil // A reference that leads nowhere makes the records undecodable, and does not end the job.
+	if whole.alternatives() == nil {
+		f.add(whole, "", "")
+	} else if err := f.addAlternatives(whole, whole.title); err != nil {
+		return nil, err
 	}
-	if err == nil && f.found == nil {
+	if len(f.found) == 0 {
 		return jsonBranches{whole}, nil
 	}
-	return f.found, err
+	return f.found, nil
 }
 
 // branchFinder follows the compositions and references of a schema until it reaches a title or a plain schema.
@@ -96,33 +96,52 @@ type branchFinder struct {
 	found   jsonBranches
 }
 
-// add adds the types for which b stands. If b has no title, its type is named by outerTitle, which is the title beside
-// a reference to b, or else by refName.
-func (f *branchFinder) add(b jsonBranch, outerTitle, refName string) error {
-	ref, isRef := b.node["$ref"].(string)
-	switch {
-	case b.node["type"] == "null":
-		return nil
-	case b.title != "" || b.node["required"] != nil: // The alternatives or the target would lack that constraint.
-	case b.alternatives() != nil:
-		return f.addAlternatives(b)
-	case isRef && b.node["properties"] == nil:
-		return f.addTarget(b, ref, outerTitle)
+// add adds the types for which b stands. If b has no title, its type is named by outerTitle, which is the title of a
+// schema that stands only for b, or else by refName.
+func (f *branchFinder) add(b jsonBranch, outerTitle, refName string) {
+	if isNull(b.node) || b.title == "" && f.addBehind(b, outerTitle) {
+		return
 	}
 	b.title = cmp.Or(b.title, outerTitle, refName)
 	f.found = append(f.found, b)
-	return nil
 }
 
-func (f *branchFinder) addAlternatives(of jsonBranch) (err error) {
-	for _, node := range of.alternatives() {
+func isNull(node any) bool { return newJSONBranch(nil, node).node["type"] == "null" }
+
+// addBehind adds the alternatives or the target of b in its place, and reports whether it has. It does not if they
+// would lack a constraint of b. Nor does it if a reference leads nowhere, which must affect only the records of b.
+func (f *branchFinder) addBehind(b jsonBranch, outerTitle string) bool {
+	if b.node["required"] != nil || b.node["properties"] != nil || b.node["additionalProperties"] == any(false) {
+		return false
+	}
+	before := len(f.found)
+	var err error
+	switch ref, isRef := b.node["$ref"].(string); {
+	case b.alternatives() != nil:
+		err = f.addAlternatives(b, outerTitle)
+	case isRef:
+		err = f.addTarget(b, ref, outerTitle)
+	default:
+		return false
+	}
+	if err != nil {
+		f.found = f.found[:before]
+	}
+	return err == nil
+}
+
+// addAlternatives adds the alternatives of a schema. Its title names the alternative if there is only one beside null.
+func (f *branchFinder) addAlternatives(of jsonBranch, title string) error {
+	nodes := slices.DeleteFunc(of.alternatives(), isNull)
+	if len(nodes) > 1 {
+		title = ""
+	}
+	for _, node := range nodes {
 		b := newJSONBranch(of.root, node)
-		if ref, ok := b.node["$ref"].(string); ok {
-			err = f.addTarget(b, ref, b.title)
-		} else {
-			err = f.add(b, "", "")
-		}
-		if err != nil {
+		ref, isRef := b.node["$ref"].(string)
+		if !isRef {
+			f.add(b, title, "")
+		} else if err := f.addTarget(b, ref, cmp.Or(b.title, title)); err != nil {
 			return err
 		}
 	}
@@ -140,7 +159,8 @@ func (f *branchFinder) addTarget(from jsonBranch, ref, outerTitle string) error 
 		return nil
 	}
 	f.reached[id] = true
-	return f.add(target, outerTitle, nameInReference(ref))
+	f.add(target, outerTitle, nameInReference(ref))
+	return nil
 }
 
 // resolve returns the target of a reference in the document root. A reference is a URI: the part before "#" names an

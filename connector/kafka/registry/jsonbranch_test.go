@@ -65,6 +65,10 @@ func TestNamesOfJSONBranches(t *testing.T) {
 	for schema, want := range map[string]string{
 		`{"oneOf":[{"$ref":"a/Paid.schema.json"},{"$ref":"odd#name"},{"type":"null"}]}`:                 "Paid,Odd",
 		`{"anyOf":[{"$ref":"all.json#/$defs/A","title":"a"},{"$ref":"all.json#/$defs/B","title":"c"}]}`: "a,b",
+		`{"title":"Own","oneOf":[{"type":"null"},{"$ref":"all.json#/$defs/A"}]}`:                        "Own",
+		`{"title":"Own","oneOf":[{"$ref":"all.json#/$defs/A"},{"$ref":"odd#name"}]}`:                    "A,Odd",
+		`{"oneOf":[{"title":"A"},{"oneOf":[{"title":"B"},{"$ref":"missing.json"}]}]}`:                   "A,",
+		`{"oneOf":[{"title":"A"},{"additionalProperties":false,"anyOf":[{"title":"B"}]}]}`:              "A,",
 		`{"$ref":"all.json#"}`:                 "A,b",
 		`{"$ref":"all.json#/$defs/C%20D"}`:     "C D",
 		`{"title":"Own","$ref":"odd#name"}`:    "Own",
