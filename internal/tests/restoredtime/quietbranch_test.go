@@ -42,6 +42,34 @@ func TestScheduledRunsBesideAQuietJoin(t *testing.T) {
 	}
 }
 
+// The sales overtake the join while its sources are idle, so the result for a refund of a later run is late.
+// HoldEventTime on the join's sources keeps it on time.
+func TestScheduledRunsOvertakeAQuietJoinUnlessItHolds(t *testing.T) {
+	for wantLate, opts := range [][]file.Option{{file.HoldEventTime()}, nil} {
+		inVirtualTime(t, func(f *fixture) {
+			sales, returns, refunds := f.TempDir(), f.export(f.TempDir(), 3599), f.export(f.TempDir(), 3598)
+			build := func(j *stream.Job) stream.Stream[int64] {
+				a := stream.KeyBy(stream.From(j, "returns", watched(returns, opts...), inOrder), oneKey)
+				b := stream.KeyBy(stream.From(j, "refunds", watched(refunds, opts...), inOrder), oneKey)
+				first := func(a, _ int64) int64 { return a }
+				refunded := stream.IntervalJoin(stream.Connect(a, b), "refunded", 0, 24*time.Hour, first, stream.KeepFirstTime())
+				return minutes(stream.Union(stream.From(j, "sales", watched(sales), inOrder), refunded))
+			}
+			var late int64
+			for hour := range int64(3) {
+				f.export(sales, span(hour*3600, (hour+1)*3600)...)
+				if hour == 2 {
+					f.export(refunds, 3*3600-1)
+				}
+				late += f.scheduledRun(2, build)
+			}
+			if late != int64(wantLate) {
+				f.Errorf("%d records are late, want %d", late, wantLate)
+			}
+		})
+	}
+}
+
 // In each run, the other input ends 100 s after the orders. Neither that nor a run without input overtakes the join,
 // which still waits for the payments of the last 15 minutes.
 func TestScheduledRunsKeepTheResultsOfAnOuterJoin(t *testing.T) {
