@@ -14,6 +14,7 @@ import (
 
 const (
 	// Bases are replaced while the rest of the chain exceeds 1/chainShare of their size, or while it has chainFiles.
+	// They are also replaced once the state has fallen to 1/chainShare, because removing a key adds little to a delta.
 	chainShare = 2
 	chainFiles = 64
 	// A checkpoint then replaces at least 1/chainParts of the bases.
@@ -30,6 +31,8 @@ type groupBase struct {
 	// file is an index into link.files.
 	file  int
 	bytes int64
+	// state is ChainPart.Bytes at the snapshot that wrote the base. For a restored base it is the size of all bases.
+	state int64
 }
 
 // NoteBase implements snapshot.Loader.
@@ -40,7 +43,7 @@ func (c *core) NoteBase(group, file int, bytes int64) {
 	if c.chain.restored == nil {
 		c.chain.restored = make([]groupBase, c.groups.Len())
 	}
-	c.chain.restored[group-c.groups.First] = groupBase{file, bytes}
+	c.chain.restored[group-c.groups.First] = groupBase{file: file, bytes: bytes}
 }
 
 // bytes returns the size of all files.
@@ -61,9 +64,15 @@ func (l *link) baseBytes() (n int64) {
 
 // isDue reports whether the next file must replace bases. A single file never is, although the footer of a tiny one
 // exceeds its state.
-func (l *link) isDue() bool {
+func (l *link) isDue(state int64) bool {
 	base := l.baseBytes()
-	return len(l.files) > 1 && l.bytes() > base+base/chainShare || len(l.files) >= chainFiles
+	return len(l.files) > 1 && l.bytes() > base+base/chainShare || len(l.files) >= chainFiles || l.holdsPeak(state)
+}
+
+// holdsPeak reports whether a base is from a time with much more state than there is now.
+func (l *link) holdsPeak(state int64) bool {
+	isFromPeak := func(b groupBase) bool { return b.state > chainShare*state }
+	return l.bytes() > chainSmallBytes && slices.ContainsFunc(l.bases, isFromPeak)
 }
 
 // isOvergrown reports whether the chain is beyond the bounds that replacing it in parts keeps.
@@ -78,10 +87,10 @@ func (l *link) isOvergrown(p ChainPart) bool {
 // basesToReplace returns the number of key groups whose full state the next file holds. Their share is at least that
 // of the state which the last file has changed. Otherwise, if all keys change, eight deltas of the state's size would
 // accumulate before any file is dropped.
-func (l *link) basesToReplace() int {
+func (l *link) basesToReplace(state int64) int {
 	all := len(l.bases)
 	switch {
-	case !l.isDue():
+	case !l.isDue(state):
 		return 0
 	case l.bytes() <= chainSmallBytes:
 		return all
@@ -116,13 +125,13 @@ func (l *link) oldestBases(n int) []bool {
 
 // replaceBases records the bases that the last file holds, given the size of each key group in that file, and drops
 // the files before the oldest base.
-func (l *link) replaceBases(whole []bool, sizes []int64) {
+func (l *link) replaceBases(whole []bool, sizes []int64, state int64) {
 	last := len(l.files) - 1
 	first := last
 	l.bases = slices.Clone(l.bases)
 	for g := range l.bases {
 		if whole[g] {
-			l.bases[g] = groupBase{last, sizes[g]}
+			l.bases[g] = groupBase{last, sizes[g], state}
 		}
 		first = min(first, l.bases[g].file)
 	}

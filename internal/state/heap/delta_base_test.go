@@ -117,3 +117,27 @@ func TestIdleChainStopsReplacingBases(t *testing.T) {
 		t.Errorf("the checkpoint writes %d of %d bytes, and the state has %d", s.bytes, s.size(), base.bytes)
 	}
 }
+
+// The last removals are too few to make the bases due.
+func TestChainShrinksWithTheState(t *testing.T) {
+	r, rng := newChainRig(t), rand.New(rand.NewPCG(4, 5))
+	r.setRange(rng, 0, largeKeys)
+	base := r.checkpoint(true)
+	for k := range int64(largeKeys - 100) {
+		if r.store.Lookup(k, r.hasher.Hash(k)) {
+			r.n.Clear(r.cur.P, r.cur.Arena)
+			delete(r.model, k)
+		}
+		if k%10_000 == 0 {
+			r.checkpoint(true)
+		}
+	}
+	for range chainParts + 1 {
+		r.checkpoint(true)
+	}
+	s := r.checkpoint(true)
+	if s.bytes > 0 || s.size() > chainSmallBytes {
+		t.Errorf("with 100 keys, the checkpoint writes %d of %d bytes; the peak had %d", s.bytes, s.size(), base.bytes)
+	}
+	r.holds(s)
+}

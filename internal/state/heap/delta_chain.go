@@ -69,6 +69,10 @@ func (c *Chain) ResumeFrom(sub *snapshot.Subtask, states []snapshot.State) {
 		return
 	}
 	l := &link{number: firstSnapshot, states: states, bases: c.restored}
+	stored := l.baseBytes()
+	for g := range l.bases {
+		l.bases[g].state = stored
+	}
 	for _, name := range sub.DataFiles() {
 		l.files = append(l.files, snapshot.File{Name: name})
 	}
@@ -149,9 +153,9 @@ func declaresAll(declared, stored []snapshot.State) bool {
 // write writes the delta that follows the link, or all state. l may be nil.
 func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*link, error) {
 	all := p.Groups().Len()
-	replaced, level := all, 0
+	replaced, level, state := all, 0, p.Bytes()
 	if l != nil {
-		replaced = l.basesToReplace()
+		replaced = l.basesToReplace(state)
 	}
 	switch {
 	case replaced == all:
@@ -171,7 +175,7 @@ func (l *link) write(ctx context.Context, p ChainPart, up *snapshot.Upload) (*li
 	}
 	next := &link{number: p.Number(), files: append(slices.Clone(l.files), f), bases: l.bases}
 	if replaced > 0 {
-		next.replaceBases(w.whole, w.sizes)
+		next.replaceBases(w.whole, w.sizes, state)
 	} else {
 		next.tiny = l.tinyAfter(f, level)
 	}
