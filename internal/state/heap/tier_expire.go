@@ -3,6 +3,7 @@ package heap
 import (
 	"encoding/binary"
 	"fmt"
+	"math"
 	"math/rand/v2"
 
 	"github.com/weirstream/weir/internal/state/entry"
@@ -24,6 +25,9 @@ const (
 	expiredShare = 4
 	// maxTierTurns is maxTurns for the tier: twice the number with which a full batch of new keys keeps up.
 	maxTierTurns = 2 * expiredShare
+	// At a low rate, 1,024 records may take days. A batch is therefore also followed by a turn if the last one was
+	// 1/pauseShare of the shortest TTL ago, and at least minPause milliseconds.
+	pauseShare, minPause = 4, 1000
 	// Rows are in hash order, so those of a turn are a random sample. If none has expired, the sweep skips
 	// sweepRests turns, but for at most 1/lifetimeShare of the shortest TTL.
 	sweepRests, lifetimeShare = 31, 64
@@ -35,6 +39,8 @@ type tierSweep struct {
 	// next is the row key at which the sweep continues. credit counts the records since the last turn.
 	next   []byte
 	credit int
+	// overdue is the time from which a turn needs no credit.
+	overdue int64
 	// The sweep skips its next rests turns, unless the clock reaches restUntil.
 	rests     int
 	restUntil int64
@@ -54,9 +60,9 @@ func (c *core) sweepTier(s *sweep, records int) {
 	if !t.begun {
 		c.beginTierSweep(s)
 	}
-	due := t.credit == sweepTogether
+	due := t.credit == sweepTogether || !s.lenient && c.cur.Now >= t.overdue
 	if due {
-		t.credit = 0
+		t.credit, t.overdue = 0, c.cur.Now+max(s.lifetime/pauseShare, minPause)
 	}
 	switch {
 	case due && t.rests > 0 && c.cur.Now < t.restUntil:
@@ -79,10 +85,9 @@ func (c *core) beginTierSweep(s *sweep) {
 		return
 	}
 	t.next = appendPrefix(nil, c.groups.First+rand.IntN(len(c.tables)), rand.Uint32())
-	t.rowsBehind = true
+	t.overdue = math.MinInt64
 	if b.spill.Used() {
 		b.spill.SweepFromRandomRow(&t.elements)
-		t.elementsBehind = true
 	}
 }
 

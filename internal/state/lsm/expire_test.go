@@ -237,6 +237,30 @@ func TestShortRunsKeepUpWithExpiry(t *testing.T) {
 	}
 }
 
+func TestFewRecordsClearAnExpiredBurstOnDisk(t *testing.T) {
+	d, err := Open(Options{Dir: "state", FS: vfs.NewMem(), Memory: 1000, Stores: 1, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	now, tier := int64(0), d.LazyTier("op")
+	s, m := sweepingStore(t, tier, d, false, &now)
+	defer s.Close()
+	eachKey(s, 0, 20_000, func(k int64) { err = errors.Join(err, m.Put(1, k)) })
+	for range 5 {
+		now += 1000
+		eachKey(s, -1, 1, func(int64) {})
+	}
+	rows := 0
+	err = errors.Join(err, tier.Walk(nil, func(_, _ []byte) (bool, error) {
+		rows++
+		return true, nil
+	}))
+	if err != nil || rows > 2000 {
+		t.Errorf("five records leave %d of 20,000 expired rows; error %v", rows, err)
+	}
+}
+
 // A faster sweep would change what such reads return.
 func TestStateThatReturnsExpiredValuesKeepsItsRate(t *testing.T) {
 	const keys = 20_000
