@@ -2,7 +2,9 @@ package heap
 
 import (
 	"math"
+	"slices"
 
+	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/memory"
 )
 
@@ -94,12 +96,13 @@ func (c *core) keysWithState() (n uint64) {
 
 // canShrinkTables is false while a snapshot would keep the old arrays, and during a drain, which relies on positions. A
 // sweep that is behind has emptied only a part of its table, and the rest would not fit into its part of a smaller one.
-// A lenient sweep would come round sooner in a smaller table, which reads would show.
+// Smaller tables would also remove the expired values of a lenient field sooner, by a sweep or by an eviction.
 func (c *core) canShrinkTables() bool {
-	for _, s := range c.sweeps {
-		if s.behind || s.lenient {
-			return false
-		}
+	if slices.ContainsFunc(c.sweeps, func(s *sweep) bool { return s.behind }) {
+		return false
+	}
+	if slices.ContainsFunc(c.fields, func(f *entry.Field) bool { return f.Lenient }) {
+		return false
 	}
 	return len(c.pending) == 0 && c.drain == drainState{}
 }
