@@ -237,6 +237,7 @@ step_random_jobs() { go test -count=1 -timeout 60m ./internal/tests/randomjobs -
 
 step_large_state() {
   go test -count=1 ./internal/tests/bytime -all
+  go test -count=1 -timeout 20m ./internal/tests/age -all
   go test -count=1 -v -timeout 20m ./internal/tests/largestate -run BudgetHolds -all
   go test -count=1 -v -timeout 30m ./internal/tests/largestate -run BudgetHolds -state 3072 -budget 256
 }
@@ -282,6 +283,7 @@ step_postgres_source() {
   real_tests ./connector/postgres ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres" "GOFLAGS=$GOFLAGS -parallel=4"
   real_tests ./connector/postgres/internal/logical ^TestRealSlowSource "WEIR_POSTGRES=$work/postgres"
   real_tests ./cmd/weir/internal/command ^TestRealSlots "WEIR_POSTGRES=$work/postgres"
+  real_tests ./internal/tests/age ^TestRealPostgres "WEIR_POSTGRES=$work/postgres"
   stop_servers
   source_on_version 14
   source_on_version 18
@@ -397,6 +399,7 @@ step_jetstream_all() {
   local -x WEIR_NATS
   WEIR_NATS=$(scripts/nats/nats.sh install)
   real_tests ./connector/jetstream '^Test(Real|Slow)' "GOFLAGS=$GOFLAGS -race -parallel=4"
+  real_tests ./internal/tests/age ^TestRealJetStream
   local oldest # The oldest series that the connector accepts.
   oldest=$(NATS_VERSION=2.12.15 scripts/nats/nats.sh install)
   # These tests need a partial batch in a full account, where 2.12 leaves a gap instead.
