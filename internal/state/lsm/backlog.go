@@ -9,7 +9,7 @@ import (
 
 // Each run of a job adds a file or two to level 0. If the runs are shorter than a compaction, no checkpoint ever has
 // the result of one, so the checkpoints would grow and the reads slow down without bound. A restore therefore waits for
-// the compactions if more than maxRestoredSublevels files overlap. That is three times the number at which they begin,
+// the compactions if more than maxRestoredSublevels files overlap. That is twice the number at which they begin,
 // so that the restart of a job whose compactions are merely in progress does not wait.
 const maxRestoredSublevels = 24
 

@@ -42,7 +42,7 @@ func TestRestoreFinishesTheCompactionsOfShortRuns(t *testing.T) {
 	tier, err := d.Reopen(t.Context(), "op", groups, []*Stored{storeFiles(t, old, mem.New(), 1, groups)})
 	must(err)
 	defer tier.Close()
-	if n := tier.db.Metrics().Levels[0].Sublevels; n >= 8 || len(rowsOf(t, tier)) != rows {
+	if n := tier.db.Metrics().Levels[0].Sublevels; int(n) >= d.l0Threshold()/2 || len(rowsOf(t, tier)) != rows {
 		t.Errorf("%d files overlap, and have %d rows", n, len(rowsOf(t, tier)))
 	}
 }

@@ -101,24 +101,29 @@ func (d *Disk) options(name, dir string, h *health, r role) *pebble.Options {
 // tables, so a large database does not rewrite its manifest all the time.
 const manifestBytes = 4 << 10
 
+// The base level has 1/baseLevelShare of the memory for each store, within these bounds.
+const baseLevelShare, minBaseLevel, maxBaseLevel = 16, 1 << 20, 8 << 20
+
 // baseLevelBytes returns the size of the level into which level 0 is compacted. Each native checkpoint adds a file that
-// spans all keys, so eight checkpoints rewrite that level however little they have changed. With 64 MB, a quiet subtask
-// would upload up to 8 MB for each checkpoint. A smaller level needs more levels below it, through which a busy job
-// writes its rows: the busy job of bench/aging uploads about a tenth more with 1 MB, and half as much again with 256 KiB.
+// spans all keys, so twelve checkpoints rewrite that level however little they have changed. With 64 MB, a quiet subtask
+// would upload up to 5 MB for each checkpoint. But a small level needs more levels below it, through which a busy job
+// writes its rows: the job index of bench/orders writes a quarter more with 1 MB than with 64. So the size follows the memory,
+// as that of the memtables does. Two stores with 256 MB get 8 MB each, and twenty with 819 MB get 2.6 MB.
 func (d *Disk) baseLevelBytes() int64 {
-	if d.o.Incremental {
-		return 1 << 20
+	if !d.o.Incremental {
+		return 64 << 20
 	}
-	return 64 << 20
+	return min(max(d.o.Memory/baseLevelShare/int64(max(d.o.Stores, 1)), minBaseLevel), maxBaseLevel)
 }
 
 // l0Threshold returns Pebble's L0CompactionThreshold: twice the number of overlapping files at
 // which level 0 is compacted. Each native checkpoint adds a file. Frequent compaction costs more
 // than it saves in reads, and its output must be uploaded again: a changed row of 112 bytes causes
-// 283 written bytes with a threshold of 8, 230 with 16, and 200 with 32.
+// 283 written bytes with a threshold of 8, 230 with 16, and 200 with 32. The busy job of bench/aging uploads a
+// quarter less with 24 than with 16, which makes up for the small base level.
 func (d *Disk) l0Threshold() int {
 	if d.o.Incremental {
-		return 16
+		return 24
 	}
 	return 4
 }

@@ -273,7 +273,7 @@ func TestSortedRowsMoveToADatabase(t *testing.T) {
 	}
 }
 
-// A checkpoint changes 10 of 120,000 keys. Eight such checkpoints must not rewrite the database, parked or open.
+// A checkpoint changes 10 of 120,000 keys. Such checkpoints must not rewrite the database, parked or open.
 func TestSmallChangesAreStoredAsSuch(t *testing.T) {
 	const keys, checkpoints = 120_000, 64
 	for _, parks := range []bool{true, false} {
@@ -304,9 +304,9 @@ func TestSmallChangesAreStoredAsSuch(t *testing.T) {
 				s.check(tier.finishCompactions())
 			}
 		}
-		limit := size // A rewrite after every eight checkpoints gives eight times that.
+		limit := size // A rewrite at each compaction of level 0 gives five to eight times that.
 		if !parks {
-			limit = 5 * size // The state is only 2.7 times as large as the base level.
+			limit = 4 * size // The state is only 2.7 times as large as the base level.
 		}
 		if (tier.parked != nil) != parks || written > limit {
 			t.Errorf("parked %v: %d checkpoints have written %d bytes for a state of %d", tier.parked != nil, checkpoints, written, size)

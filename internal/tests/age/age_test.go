@@ -96,8 +96,8 @@ func (v variant) newRig(t *testing.T) *rig {
 	return newRig(t, keyBytes, "state.backend.type="+v.backend, fmt.Sprint("state.backend.lsm.memory=", lsmMemory))
 }
 
-// youth returns the steps of the young job. It takes more than eight steps to reach its usual size, because Pebble
-// compacts after eight checkpoints and arenas grow slowly. Short runs on heap have neither reason, and take half.
+// youth returns the steps of the young job. It takes more than twelve steps to reach its usual size, because Pebble
+// compacts after twelve checkpoints and arenas grow slowly. Short runs on heap have neither reason, and take half.
 func (v variant) youth() int {
 	if v.shortRuns && v.backend == "heap" {
 		return *youngSteps / 2

@@ -22,7 +22,7 @@ const (
 	requests
 )
 
-// Sizes rise and fall, because Pebble compacts after eight checkpoints. The young job begins empty, so its mean would
+// Sizes rise and fall, because Pebble compacts after twelve checkpoints. The young job begins empty, so its mean would
 // be too low, and its size is the highest that it has had.
 var quantities = [...]quantity{
 	// The metadata of a job without state has 1.7 kB, and gains 0.3 kB after some restarts.
