@@ -35,6 +35,7 @@ func (e *enumerator) correct(found []Info) error {
 				return err
 			}
 			replaced[s.Path] = true
+			e.seen.first.exchange(s.Info, old.now)
 			queue = append(queue, splits...)
 		}
 	}

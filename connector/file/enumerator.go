@@ -83,9 +83,14 @@ func (e *enumerator) Start() error {
 		e.discovery = connector.NewDiscovery(e.ctx.Context())
 		e.ctx.CallAsync(e.discover, e.discovered, 0, e.config.every)
 	case e.started && len(e.unassigned) > 0:
+		e.comparePaths()
 		e.ctx.CallAsync(e.discover, e.relisted, 0, 0)
 	case e.started:
 		e.ready = true // a bounded source discovers its files only once
+		e.comparePaths()
+		if e.seen.first.paths != "" {
+			e.ctx.CallAsync(e.discover, e.relistedAtEnd, 0, 0)
+		}
 		return e.serveQueue()
 	default:
 		e.ctx.CallAsync(e.discover, e.discovered, 0, 0)
@@ -152,6 +157,9 @@ func (e *enumerator) discovered(result any, err error) error {
 	fresh, odd := quiet, []fileWarning(nil)
 	if e.config.every > 0 {
 		fresh, odd = e.seen.take(quiet, time.Now())
+		e.seen.first = firstListing{}
+	} else {
+		e.seen.first = newFirstListing(e.config, quiet)
 	}
 	for _, o := range odd {
 		e.ctx.Logger().Warn("file source: "+o.what, o.attrs...)
@@ -172,7 +180,7 @@ func (e *enumerator) discovered(result any, err error) error {
 	return e.serveQueue()
 }
 
-// relisted handles the listing of a restored bounded source, which only looks for corrected files. If the listing has
+// relisted handles the listing of a restored bounded source, which only looks for changes. If the listing has
 // failed, the readers report the files that they cannot read.
 func (e *enumerator) relisted(result any, _ error) error {
 	if l, ok := result.(listing); ok {
@@ -184,9 +192,19 @@ func (e *enumerator) relisted(result any, _ error) error {
 		if err := e.correct(quiet); err != nil {
 			return err
 		}
+		e.compareFiles(l)
 	}
 	e.ready, e.assigning = true, true
 	return e.serveQueue()
+}
+
+// relistedAtEnd handles the listing of a restored bounded source that has nothing to assign. Nothing waits for that listing,
+// and its failure does not matter.
+func (e *enumerator) relistedAtEnd(result any, _ error) error {
+	if l, ok := result.(listing); ok {
+		e.compareFiles(l)
+	}
+	return nil
 }
 
 // awaitAssignment makes l the pending listing, whose files must be assigned before it is reported.

@@ -162,7 +162,7 @@ func (f *fetcher[T]) explain(r *activeSplit[T], err error) error {
 		return cerr
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("the file was removed before it was completely read; restore it, or skip such files with file.SkipVanished: %w", err)
+		err = fmt.Errorf("the file was removed before it was completely read, or renamed; restore it, or skip such files with file.SkipVanished: %w", err)
 	}
 	return &ReadError{r.Path, err}
 }

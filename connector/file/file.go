@@ -70,6 +70,7 @@ const (
 // "report[1].log", is a pattern only if no file or directory has that name.
 //
 // Without [Watch] the source is bounded: it reads the files that exist when the job first starts.
+// After a restore it warns if its paths or their files have changed.
 // The formats in this package produce no timestamps; assign them with a watermark strategy. An
 // invalid argument or option fails the job with a fatal error.
 func Source[T any](where string, format Format[T], opts ...Option) *Files[T] {
@@ -215,7 +216,7 @@ func SkipVanished() Option { return func(c *sourceConfig) { c.skipVanished = tru
 
 // RereadChanged reads a file from its beginning whenever its size or modification time has changed, as
 // for an export that is replaced under one name. A file that is touched or appended to is therefore
-// also read again in full. With [Watch], this applies to all files that the source remembers, and
+// also read again in full, and so is a log that rotation renames. With [Watch], this applies to all files that the source remembers, and
 // otherwise to the files that it has not finished.
 //
 // If a file changes before it is completely read, the job restarts if necessary, warns, and drops the

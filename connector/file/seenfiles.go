@@ -9,9 +9,11 @@ const maxSkipped = 1000
 // The warnings about files that are not read.
 const (
 	sizeChanged = "the size of a file changed after it was discovered, and its new content is not read; " +
-		"use file.QuietFor to wait until files are complete, or file.RereadChanged to read each version of a file"
+		"use file.QuietFor to wait until files are complete, or file.RereadChanged to read each version of a file" +
+		rereadRepeats
 	timeChanged = "a file was replaced or touched after it was discovered, and is not read again; " +
-		"use file.RereadChanged to read each version of a file"
+		"use file.RereadChanged to read each version of a file" + rereadRepeats
+	rereadRepeats = " in full; that repeats the records of a log that grows or is rotated, so " + datedNames
 	tooOld       = "a new file is too old to be distinguished from files that were already read, and is skipped; "
 	appearedOld  = "unknown files have appeared while the job was down, and are too old to be read; "
 	unreadRemedy = "pass a longer time to file.Remember"
@@ -34,6 +36,8 @@ type seenFiles struct {
 	forgotten forgottenFiles
 	// listed is the last listing of this attempt, nil before the first.
 	listed map[string]struct{}
+	// first is zero unless the source is bounded.
+	first firstListing
 }
 
 // fileWarning is a warning about files, to be logged.
@@ -80,6 +84,7 @@ func (m *seenFiles) take(found []Info, now time.Time) (fresh []Info, odd []fileW
 	if !m.forgotten.valid {
 		m.forgotten.since = m.horizon
 	}
+	odd = m.renamed(found)
 	earliest := m.windowStart(now)
 	listed := make(map[string]struct{}, len(found))
 	var unread, unsure []Info // the files that are too old

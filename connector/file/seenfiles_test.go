@@ -173,7 +173,7 @@ func TestReplacedFile(t *testing.T) {
 	})
 }
 
-var writeGolden = flag.Bool("write-golden", false, "write testdata/enumeration-horizon.bin")
+var writeGolden = flag.Bool("write-golden", false, "write the newest states in testdata")
 
 // In all stored states, in/read is forgotten and in/export is remembered. The states with notes have also skipped
 // in/skipped and a second version of in/export.

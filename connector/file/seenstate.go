@@ -18,6 +18,7 @@ const (
 	filterNote  = notePrefix + "filter:"
 	listedNote  = notePrefix + "listed:"
 	horizonNote = notePrefix + "horizon:"
+	firstNote   = notePrefix + "first:"
 )
 
 func isNote(f Info) bool { return strings.HasPrefix(f.Path, notePrefix) }
@@ -56,6 +57,9 @@ func (m *seenFiles) store(e *Enumeration) {
 	for _, f := range slices.SortedFunc(maps.Values(m.skipped), byPath) {
 		e.Seen = append(e.Seen, Info{skippedNote + f.Path, f.Size, f.ModTime})
 	}
+	if m.first.paths != "" {
+		e.Seen = withHorizon(append(e.Seen, Info{Path: firstNote + m.first.paths, Size: m.first.digest}), m.horizon)
+	}
 	if g := &m.forgotten; g.valid {
 		e.Seen = append(e.Seen, Info{filterNote + string(g.filter), g.added, g.since}, Info{Path: listedNote, Size: g.listed})
 		e.Seen = withHorizon(e.Seen, m.horizon)
@@ -83,6 +87,8 @@ func (m *seenFiles) restore(e *Enumeration) {
 			m.forgotten.since = f.ModTime
 		case listedNote:
 			m.forgotten.listed = f.Size
+		case firstNote:
+			m.first = firstListing{text, f.Size}
 		case horizonNote:
 			raised = e.Horizon.After(f.ModTime)
 		}

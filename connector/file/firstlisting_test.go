@@ -1,0 +1,86 @@
+//go:build long
+
+package file
+
+import (
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/weirstream/weir/connector/connectortest"
+	"github.com/weirstream/weir/internal/testutil/expect"
+)
+
+func TestRestoredBoundedSourceWarnsOfOtherInput(t *testing.T) {
+	const otherFiles = "files of in were added, modified or removed"
+	for name, c := range map[string]struct {
+		change  func(w *watch)
+		warning string
+	}{
+		"nothing":        {func(*watch) {}, ""},
+		"failed listing": {func(w *watch) { w.tree.change(func(f tree) { clear(f) }) }, ""},
+		"path":           {func(w *watch) { w.opts = []Option{Paths("in/a")} }, "from in to in, in/a"},
+		"new file":       {func(w *watch) { w.put("c", "3\n", epoch) }, otherFiles},
+		"edited file":    {func(w *watch) { w.put("a", "9\n", epoch.Add(time.Second)) }, otherFiles},
+	} {
+		t.Run(name, func(t *testing.T) {
+			watching(t, func(_ *testing.T, w *watch) {
+				finished := w.readBounded()
+				c.change(w)
+				w.start(finished)
+				synctest.Wait()
+				w.quiet(time.Second)
+				if c.warning == "" {
+					w.warned(0, "WARN")
+				} else {
+					w.warned(1, c.warning, "--fresh")
+				}
+			})
+		})
+	}
+}
+
+// readBounded reads two files without Watch, and returns the final snapshot.
+func (w *watch) readBounded() *connectortest.SourceSnapshot {
+	w.opts = nil
+	w.put("a", "1\n", epoch)
+	w.put("b", "2\n", epoch)
+	w.start(nil)
+	want(w, w.run.toEnd(), "1", "2")
+	return w.run.snapshot(1)
+}
+
+func TestCorrectedFileIsNoOtherInput(t *testing.T) {
+	watching(t, func(t *testing.T, w *watch) {
+		w.opts = nil
+		old := Info{"in/a", 1, epoch}
+		m := newSeenFiles(day)
+		m.first = firstListing{paths: "in", digest: digestOf(old)}
+		state := Enumeration{Started: true, Unassigned: cut(old, 0)}
+		m.store(&state)
+		data, err := enumerationCodec{}.Append(nil, state)
+		expect.NoError(t, err)
+		w.put("a", "1\n", epoch)
+		w.start(&connectortest.SourceSnapshot{Enumerator: data})
+		want(t, w.run.toEnd(), "1")
+		w.warned(1, "WARN", "only its new content is read")
+	})
+}
+
+func TestGoldenFirstListing(t *testing.T) {
+	const path = "testdata/enumeration-first.bin"
+	watching(t, func(t *testing.T, w *watch) {
+		if finished := w.readBounded(); *writeGolden {
+			expect.NoError(t, os.WriteFile(path, finished.Enumerator, 0o600))
+		}
+		data, err := os.ReadFile(path)
+		expect.NoError(t, err)
+		for warnings := range 2 {
+			w.start(&connectortest.SourceSnapshot{Enumerator: data})
+			w.quiet(time.Second)
+			w.warned(warnings, "were added")
+			w.put("c", "3\n", epoch)
+		}
+	})
+}
