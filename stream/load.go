@@ -21,7 +21,8 @@ func LoadFirst() Option {
 // down. Each restart then takes longer, and an unreachable second stream stops the first.
 //
 // It may be passed with or without LoadFirst, and is also an option of table.Enrich. After a restart, the job does not
-// wait for an unbounded source that is not a connector.BacklogReporter, and warns of that.
+// wait for an unbounded source that is not a connector.BacklogReporter, and warns of that. It also warns of a bounded
+// source that has finished, which it does not read again.
 func LoadFirstAtEachStart() Option {
 	return option{Name: "LoadFirstAtEachStart", Owners: "latest joins, CoProcess, broadcast functions and table.Enrich"}
 }

@@ -68,7 +68,8 @@ func (f *facts) diagnose() {
 			break
 		}
 		aheadAsCause, aheadOtherwise := f.inputsAhead()
-		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(), f.stalls(), aheadAsCause,
+		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(),
+			f.wrongTimeUnits(), f.stalls(), aheadAsCause,
 			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
 			f.retainedWAL(), f.drops(), f.unchangedState())
 	case Starting:

@@ -13,9 +13,27 @@ const (
 	droppedShare   = 0.01
 	failedShare    = 0.05
 	unmatchedShare = 0.5
+	wrongUnitShare = 0.01
 	// minAffected is the number of records within trendWindow below which a share means nothing.
 	minAffected = 5
 )
+
+// wrongTimeUnits reports the operators whose timestamps seem not to be milliseconds. It covers the whole attempt, because
+// event time stays wrong while the input pauses.
+func (f *facts) wrongTimeUnits() (all []rest.Finding) {
+	for _, o := range f.Operators {
+		r := f.trend.to.operators[o.ID]
+		if r.wrongUnit == 0 || float64(r.wrongUnit) < wrongUnitShare*float64(r.out) {
+			continue
+		}
+		all = append(all, rest.Finding{
+			Level: rest.LevelWarning, Rule: "time-unit", Operator: o.ID,
+			Summary: fmt.Sprintf("Wrong event time: the timestamps of %s seem not to be milliseconds", f.name(o.ID)),
+			Advice:  "The warning in the log names the unit and its conversion.",
+		})
+	}
+	return all
+}
 
 // failedRecords reports the operators at which many records give no result although the job keeps running.
 func (f *facts) failedRecords() (all []rest.Finding) {

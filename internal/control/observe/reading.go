@@ -40,6 +40,8 @@ type operatorReading struct {
 	counts
 	// failed counts the records that went to a side output or were set aside because of an error.
 	failed, unmatched int64
+	// wrongUnit counts the records whose timestamps seem not to be milliseconds.
+	wrongUnit int64
 	// tableRows means something only in the sum over a call.
 	tableRows int64
 	watermark *int64
@@ -101,6 +103,7 @@ func (r *reading) readOperator(n *graph.Node, subtasks []*stage.Metrics) {
 		m.Each(func(name string, v int64) { counters[name] = v })
 		o.skipped += counters[connector.SkippedCounter]
 		o.unmatched += counters["recordsUnmatched"]
+		o.wrongUnit += counters[stage.WrongTimeUnitCounter]
 		// A failed asynchronous call can be set aside too.
 		o.failed += counters[stage.FailedCounter] + max(counters[connector.DeadLetteredCounter], counters["asyncFailures"])
 		wm := finite(m.Watermark.Load())

@@ -61,6 +61,16 @@ func TestHighShareOfFailedRecords(t *testing.T) {
 	}
 }
 
+func TestWrongTimeUnitIsAWarningUntilItIsRare(t *testing.T) {
+	f, s := newFixture(t), second{records: [subtasks]int64{100, 100, 100, 100}}
+	f.job.Metrics["p99"][0].Counter(stage.WrongTimeUnitCounter).Add(100)
+	f.run(10, s)
+	f.wantHealth("time-unit", "Wrong event time: the timestamps of `p99` seem not to be milliseconds")
+	f.job.Metrics["p99"][0].RecordsOut.Add(10_001)
+	f.run(61, s)
+	f.wantHealth("healthy", "Healthy: 400 records/s, 0 s behind, no checkpoint yet")
+}
+
 func TestLateRecordsBelongToTheOperatorThatDropsThem(t *testing.T) {
 	f, late := newFixture(t), steady
 	f.job.Metrics["rows"][0].Late.Add(1e9)

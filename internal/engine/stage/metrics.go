@@ -223,3 +223,6 @@ func (h *Histogram) Quantile(q float64) int64 {
 	}
 	return 0
 }
+
+// WrongTimeUnitCounter counts the records of a source or an assigner whose timestamps seem not to be milliseconds.
+const WrongTimeUnitCounter = "recordsWithWrongTimeUnit"

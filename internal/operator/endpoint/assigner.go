@@ -117,6 +117,7 @@ func (o *assignerOp) receive(in *stage.Rows) error {
 		return err
 	}
 	o.LeaveUserCode()
+	checkTimeUnit(o.Context, &o.stamper.strategy, times)
 	if !o.strategy.Generates() {
 		return o.Main.Pass(vals, times, nil)
 	}

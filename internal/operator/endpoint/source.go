@@ -222,6 +222,7 @@ func (o *sourceOp) poll() (connector.Status, bool, error) {
 		o.newSplit.observe(id, o.rest.Times, o.Context.Frontier.Emitted(), o.shared.emitted)
 	}
 	o.checkRestoredTime(o.reader.SplitID(), o.rest.Times)
+	checkTimeUnit(o.Context, &o.factory.strategy, o.rest.Times)
 	if wait := o.queue.redelivery; wait != nil {
 		wait.observe(o.rest.Times, o.splits.Watermark())
 	}

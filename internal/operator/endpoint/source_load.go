@@ -29,6 +29,11 @@ func (l *sourceLoad) begin(c *stage.Context, source *Source) {
 		health.WarnOnce(c.Context, "the source does not report its backlog after a restart, "+
 			"so stream.LoadFirstAtEachStart does not wait for it; implement connector.BacklogReporter")
 	}
+	if source.Bounded() && c.Restore != nil && c.Restore.LoadedOnce && c.Backlog == graph.LoadAwaited {
+		health.WarnOnce(c.Context, "the source is bounded and has finished before the restore, so neither "+
+			"stream.LoadFirstAtEachStart nor a scheduled run reads it again, and changes of its data have no effect; "+
+			"make it unbounded, as with file.Watch and file.RereadChanged")
+	}
 	if l.awaited(c) {
 		c.Metrics.SetGauge(stage.GaugeID{Name: stage.LoadingGauge}, 1)
 	}

@@ -1,0 +1,89 @@
+//go:build long
+
+package load
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/weirstream/weir/connector/file"
+	"github.com/weirstream/weir/connector/ratelimit"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/runner"
+	"github.com/weirstream/weir/stream"
+	"github.com/weirstream/weir/watermark"
+)
+
+func TestEditedFileOfPricesIsReportedAndReadWithTheRemedy(t *testing.T) {
+	s := newSeries(t, "the source is bounded and has finished")
+	path := filepath.Join(t.TempDir(), "prices")
+	order := func(want []int, opts ...file.Option) {
+		s.put("a", 0, 0, 1)
+		h := s.start(t.Context(), func(j *stream.Job) numbers {
+			prices := stream.From(j, "b", file.Source(path, file.JSONLines[int](), opts...))
+			return join(stream.From(j, "a", s.topic("a")), prices, stream.LoadFirstAtEachStart())
+		})
+		await(t, "the order is priced", func() bool { return s.out.Len() == len(want) })
+		expect.NoError(t, h.Stop(t.Context()))
+		s.want(want)
+	}
+	expect.NoError(t, os.WriteFile(path, fmt.Appendln(nil, 0), 0o600))
+	order([]int{1})
+	expect.NoError(t, os.WriteFile(path, fmt.Appendln(nil, keys), 0o600))
+	order([]int{1, 1})
+	order([]int{1, 1, 2}, file.Watch(time.Second), file.RereadChanged())
+	if got := s.log.Load(); got != 1 {
+		t.Errorf("got %d warnings, want one from the second run", got)
+	}
+}
+
+func TestBackfillWithAnotherPathIsReportedAndReadWithTheRemedy(t *testing.T) {
+	s := newSeries(t, "the paths have changed")
+	dir := t.TempDir()
+	expect.NoError(t, os.WriteFile(filepath.Join(dir, "march"), bytes.Repeat([]byte("3\n"), 5_000), 0o600))
+	expect.NoError(t, os.WriteFile(filepath.Join(dir, "april"), []byte("4\n"), 0o600))
+	limit := ratelimit.PerSecond(1e6)
+	backfill := func(month string, opts ...runner.Option) *runner.Handle {
+		return s.start(t.Context(), func(j *stream.Job) numbers {
+			return stream.From(j, "in", ratelimit.Limit(file.Source(filepath.Join(dir, month), file.JSONLines[int]()), limit))
+		}, opts...)
+	}
+	expect.NoError(t, limit.Set(10))
+	march := backfill("march")
+	await(t, "the backfill has begun", func() bool { return s.out.Len() > 0 })
+	expect.NoError(t, march.Stop(t.Context()))
+	expect.NoError(t, limit.Set(1e6))
+	expect.NoError(t, backfill("april").Wait())
+	all := slices.Repeat([]int{3}, 5_000)
+	s.want(all)
+	expect.NoError(t, backfill("april", runner.WithFresh()).Wait())
+	s.want(append(all, 4))
+	if got := s.log.Load(); got != 1 {
+		t.Errorf("got %d warnings, want one from the second run", got)
+	}
+}
+
+func TestSecondsAsMillisecondsAreReportedBySourcesAndAssigners(t *testing.T) {
+	strategy := watermark.Monotonous(func(n int) time.Time { return time.UnixMilli(int64(n)) })
+	for name, build := range map[string]func(*series, *stream.Job) numbers{
+		"source": func(s *series, j *stream.Job) numbers { return stream.From(j, "a", s.topic("a"), strategy) },
+		"assigner": func(s *series, j *stream.Job) numbers {
+			return stream.AssignEventTime(stream.From(j, "a", s.topic("a")), "time", strategy)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSeries(t, "seem to be seconds")
+			s.put("a", 0, 1_700_000_000, 1_700_000_010)
+			s.put("a", 1, 1_700_000_000, 1_700_000_010)
+			s.run(func(j *stream.Job) numbers { return build(s, j) })
+			if got := s.log.Load(); got != 1 {
+				t.Errorf("got %d warnings, want 1", got)
+			}
+		})
+	}
+}
