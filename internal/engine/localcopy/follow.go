@@ -37,7 +37,13 @@ type Lag struct {
 	Warm bool
 	// Failure is the error of the last round, without secrets, or empty.
 	Failure string
+	// due is when the round in progress should have ended. It is zero between two rounds.
+	due time.Time
 }
+
+// Behind reports whether the standby is not warm, or has been copying one checkpoint for longer than an interval.
+// Lacking the newest checkpoint is not enough, because every standby lacks the one that a stop has just written.
+func (l Lag) Behind() bool { return !l.Warm || !l.due.IsZero() && time.Now().After(l.due) }
 
 // String describes the lag in one line.
 func (l Lag) String() string {
@@ -72,7 +78,7 @@ func (c *Copy) Follow(ctx context.Context, interval time.Duration) {
 		return
 	}
 	ctx, c.stopFollowing = context.WithCancel(health.NewContext(ctx, c.monitor))
-	f := follower{Copy: c, search: newSearch(c.cfg.Blobs, c.cfg.Job, interval)}
+	f := follower{Copy: c, search: NewSearch(c.cfg.Blobs, c.cfg.Job, interval)}
 	c.following.Go(func() { f.run(ctx) })
 }
 
@@ -88,7 +94,7 @@ func (c *Copy) StopFollowing() {
 // follower is the state of Follow.
 type follower struct {
 	*Copy
-	search *search
+	search *Search
 	// id and files describe the checkpoint of the last round.
 	id    int64
 	files items
@@ -127,17 +133,19 @@ func (f *follower) run(ctx context.Context) {
 
 // round copies the newest checkpoint.
 func (f *follower) round(ctx context.Context) error {
+	f.changeLag(func(l *Lag) { l.due = time.Now().Add(pollsPerInterval * f.search.poll) })
+	defer f.changeLag(func(l *Lag) { l.due = time.Time{} })
 	if len(f.folder.missing(f.copied)) > 0 { // Another program has removed files.
 		f.rounds = 0
 		f.changeLag(func(l *Lag) { l.Warm = false })
 	}
-	find := f.search.byName
+	find := f.search.ByName
 	if f.rounds < warmRounds { // Only a listing shows that the copy has the newest checkpoint.
-		find = f.search.byListing
+		find = f.search.ByListing
 	}
 	err := f.loadNewest(ctx, find)
 	for errors.Is(err, errOutdated) && backoff.Sleep(ctx, minPoll) {
-		err = f.loadNewest(ctx, f.search.byListing)
+		err = f.loadNewest(ctx, f.search.ByListing)
 	}
 	if err != nil {
 		return err

@@ -68,6 +68,26 @@ func TestAStandbyFollowsTheLeader(t *testing.T) {
 	})
 }
 
+func TestAWarmStandbyIsBehindOnlyAfterALongDownload(t *testing.T) {
+	withFixture(t, func(f *fixture) {
+		c := f.standby()
+		wantBehindIn := func(d time.Duration, want bool) {
+			f.Helper()
+			pass(d)
+			if lag := c.Lag(); !lag.Warm || lag.Behind() != want {
+				f.Errorf("got %#v, want a warm standby with Behind() = %t", lag, want)
+			}
+		}
+		wantBehindIn(time.Minute, false)
+		release := f.holdRead()
+		f.checkpoint(nil, nil, 100)
+		wantBehindIn(3*time.Second, false)
+		wantBehindIn(3*time.Second, true)
+		release()
+		wantBehindIn(time.Millisecond, false)
+	})
+}
+
 func TestAStandbyBesideTheLeaderDownloadsNothing(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		leader, c := f.open(), f.standby()

@@ -29,12 +29,12 @@ const (
 	maxListPause = 90 * time.Second
 )
 
-// search finds the id of the leader's newest checkpoint. It asks for _metadata by name and rarely lists, because a
+// Search finds the id of the leader's newest checkpoint. It asks for _metadata by name and rarely lists, because a
 // listing of a job takes six requests on S3, which cost as much as 75 reads.
 //
 // The standby's interval only sets the pause between polls. The leader may have another interval or none, so the time
 // between its last two checkpoints decides when the next is due.
-type search struct {
+type Search struct {
 	blobs storage.Blobs
 	job   string
 	poll  time.Duration
@@ -48,13 +48,18 @@ type search struct {
 	overdue time.Time
 }
 
-func newSearch(blobs storage.Blobs, job string, interval time.Duration) *search {
+// NewSearch returns a search for a standby whose own checkpoint interval is interval, or 0. It is not safe for
+// concurrent use.
+func NewSearch(blobs storage.Blobs, job string, interval time.Duration) *Search {
 	poll := min(max(interval/pollsPerInterval, minPoll), maxPoll)
-	return &search{blobs: blobs, job: job, poll: poll, seen: time.Now()}
+	return &Search{blobs: blobs, job: job, poll: poll, seen: time.Now()}
 }
 
-// byListing returns the id of the newest checkpoint, or 0 if the job has none.
-func (s *search) byListing(ctx context.Context) (int64, error) {
+// Poll returns the pause between two calls of ByName.
+func (s *Search) Poll() time.Duration { return s.poll }
+
+// ByListing returns the id of the newest checkpoint, or 0 if the job has none.
+func (s *Search) ByListing(ctx context.Context) (int64, error) {
 	listing, err := recovery.ListJob(ctx, s.blobs, s.job)
 	if err != nil {
 		return 0, err
@@ -69,12 +74,12 @@ func (s *search) byListing(ctx context.Context) (int64, error) {
 	return newest, nil
 }
 
-// byName is like byListing, but can miss a checkpoint whose id is not the next. It finds one of the next lookAhead ids
+// ByName is like ByListing, but can miss a checkpoint whose id is not the next. It finds one of the next lookAhead ids
 // when a checkpoint is due, and any other id when a checkpoint is overdue or the leader has deleted the last one.
-func (s *search) byName(ctx context.Context) (int64, error) {
+func (s *Search) ByName(ctx context.Context) (int64, error) {
 	if _, isDirectory := s.blobs.(*file.Blobs); isDirectory {
 		// A listing is free here, and a client of NFS remembers for up to 60 s that a name was missing.
-		return s.byListing(ctx)
+		return s.ByListing(ctx)
 	}
 	due := s.isDue()
 	next, err := s.successor(ctx, due)
@@ -84,24 +89,24 @@ func (s *search) byName(ctx context.Context) (int64, error) {
 	case next != 0:
 		return s.followFrom(ctx, next)
 	case !time.Now().Before(s.overdue):
-		return s.byListing(ctx)
+		return s.ByListing(ctx)
 	case !due || s.id == 0:
 		return s.id, nil
 	}
 	if exists, err := s.exists(ctx, s.id); exists || err != nil {
 		return s.id, err
 	}
-	return s.byListing(ctx)
+	return s.ByListing(ctx)
 }
 
 // isDue reports whether the leader's last gap or the standby's interval has passed since the last checkpoint. Half a
 // poll allows for jitter: after a gap of 10.1 s, the poll after 10 s is due.
-func (s *search) isDue() bool {
+func (s *Search) isDue() bool {
 	return time.Since(s.seen) >= min(s.gap, pollsPerInterval*s.poll)-s.poll/2
 }
 
 // successor returns the id of a checkpoint that closely follows the last one, or 0.
-func (s *search) successor(ctx context.Context, due bool) (int64, error) {
+func (s *Search) successor(ctx context.Context, due bool) (int64, error) {
 	last := s.id + 1
 	if due {
 		last = s.id + lookAhead
@@ -115,7 +120,7 @@ func (s *search) successor(ctx context.Context, due bool) (int64, error) {
 }
 
 // followFrom returns the last of the successive checkpoints that begin with id.
-func (s *search) followFrom(ctx context.Context, id int64) (int64, error) {
+func (s *Search) followFrom(ctx context.Context, id int64) (int64, error) {
 	for range maxSteps {
 		exists, err := s.exists(ctx, id+1)
 		if err != nil {
@@ -127,12 +132,12 @@ func (s *search) followFrom(ctx context.Context, id int64) (int64, error) {
 		}
 		id++
 	}
-	return s.byListing(ctx)
+	return s.ByListing(ctx)
 }
 
 // exists reports whether a checkpoint is complete. It avoids snapshot.Load, which lists the directory of a missing
 // checkpoint for its error message, and GetRange, which takes two requests for a missing object.
-func (s *search) exists(ctx context.Context, id int64) (bool, error) {
+func (s *Search) exists(ctx context.Context, id int64) (bool, error) {
 	var err error
 	name := path.Join(snapshot.CheckpointDir(s.job, id), snapshot.MetadataName)
 	if dated, ok := s.blobs.(storage.Dated); ok {
@@ -148,7 +153,7 @@ func (s *search) exists(ctx context.Context, id int64) (bool, error) {
 
 // record notes the newest id, and sets the time of the next listing. The pause grows with the leader's silence: with an
 // interval of 10 s, an idle leader is listed after 15, 35, 75 and 155 s.
-func (s *search) record(id int64) {
+func (s *Search) record(id int64) {
 	if id != s.id {
 		s.id = id
 		s.gap = time.Since(s.seen)

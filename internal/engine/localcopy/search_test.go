@@ -199,13 +199,13 @@ func TestAStandbyReportsAFailedPoll(t *testing.T) {
 func TestTheSearchInOtherStorages(t *testing.T) {
 	withFixture(t, func(f *fixture) {
 		for blobs, want := range map[storage.Blobs]int64{struct{ storage.Blobs }{f.blobs}: 2, file.New(f.TempDir()): 500} {
-			s := newSearch(blobs, "job", time.Minute)
-			_, err := s.byListing(f.Context())
+			s := NewSearch(blobs, "job", time.Minute)
+			_, err := s.ByListing(f.Context())
 			f.must(err)
 			for _, id := range []int64{1, 2, 500} {
 				f.must(blobs.PutIfAbsent(f.Context(), path.Join(snapshot.CheckpointDir("job", id), snapshot.MetadataName), nil))
 			}
-			if got, err := s.byName(f.Context()); got != want || err != nil {
+			if got, err := s.ByName(f.Context()); got != want || err != nil {
 				f.Errorf("%T: got checkpoint %d and the error %v, want %d", blobs, got, err, want)
 			}
 		}
