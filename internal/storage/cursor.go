@@ -7,20 +7,28 @@ import (
 )
 
 const (
-	// ChunkBytes is the size of a request with which a Cursor reads ahead.
+	// ChunkBytes is the size of a request with which a Cursor reads ahead, unless its budget has another size.
 	ChunkBytes = 1 << 20
 	// chunksPerCursor leaves a part of the budget to other cursors. At 40 ms per request, one cursor reads 300 MB/s.
 	chunksPerCursor = 12
-	// A cursor that reads ahead divides a read of more than maxRequest. A restore sees progress only when a request
-	// returns, and 32 MiB take half a minute at 8 Mbit/s.
-	maxRequest = 2 * ChunkBytes
+	// A cursor that reads ahead divides a read of more than chunksPerRequest chunks. A restore sees progress only when
+	// a request returns, and 32 MiB take half a minute at 8 Mbit/s.
+	chunksPerRequest = 2
 )
 
 // ReadAhead is the memory that cursors share for the bytes that their callers have not asked for yet.
-type ReadAhead struct{ chunks chan struct{} }
+type ReadAhead struct {
+	chunks     chan struct{}
+	chunkBytes int64
+}
 
 // NewReadAhead returns a budget of a number of bytes. With less than ChunkBytes, nothing is read ahead.
-func NewReadAhead(bytes int64) *ReadAhead { return &ReadAhead{make(chan struct{}, bytes/ChunkBytes)} }
+func NewReadAhead(bytes int64) *ReadAhead { return NewReadAheadOf(bytes/ChunkBytes, ChunkBytes) }
+
+// NewReadAheadOf returns a budget of a number of chunks of the given size. Larger chunks take fewer requests.
+func NewReadAheadOf(chunks, chunkBytes int64) *ReadAhead {
+	return &ReadAhead{make(chan struct{}, chunks), chunkBytes}
+}
 
 type readAheadKey struct{}
 
@@ -48,7 +56,8 @@ type Cursor struct {
 	blobs Blobs
 	name  string
 	// budget is nil if nothing is read ahead. It has an element for each element of ahead.
-	budget chan struct{}
+	budget     chan struct{}
+	chunkBytes int64
 	// ahead holds adjacent ranges in ascending order.
 	ahead []*rangeRequest
 }
@@ -67,7 +76,7 @@ type rangeRequest struct {
 func NewCursor(ctx context.Context, b Blobs, name string) *Cursor {
 	c := &Cursor{ctx: ctx, blobs: b, name: name}
 	if budget, ok := ctx.Value(readAheadKey{}).(*ReadAhead); ok {
-		c.budget = budget.chunks
+		c.budget, c.chunkBytes = budget.chunks, budget.chunkBytes
 	}
 	return c
 }
@@ -78,7 +87,7 @@ func (c *Cursor) Read(off, n, until int64) ([]byte, error) {
 	if err := c.ctx.Err(); err != nil {
 		return nil, err
 	}
-	if n > maxRequest && cap(c.budget) > 0 {
+	if n > chunksPerRequest*c.chunkBytes && cap(c.budget) > 0 {
 		return c.readInChunks(off, n, until)
 	}
 	for len(c.ahead) > 0 && (off < c.ahead[0].off || off >= c.ahead[0].end) {
@@ -114,8 +123,8 @@ func (c *Cursor) Read(off, n, until int64) ([]byte, error) {
 
 func (c *Cursor) readInChunks(off, n, until int64) ([]byte, error) {
 	data := make([]byte, 0, n)
-	for end := off + n; off < end; off += ChunkBytes {
-		chunk, err := c.Read(off, min(ChunkBytes, end-off), max(until, end))
+	for end := off + n; off < end; off += c.chunkBytes {
+		chunk, err := c.Read(off, min(c.chunkBytes, end-off), max(until, end))
 		if err != nil {
 			return nil, err
 		}
@@ -126,10 +135,10 @@ func (c *Cursor) readInChunks(off, n, until int64) ([]byte, error) {
 
 // request begins to read from off to until, as far as the budget allows.
 func (c *Cursor) request(off, until int64) {
-	for ; off < until && len(c.ahead) < min(chunksPerCursor, Concurrency(c.blobs)-1); off += ChunkBytes {
+	for ; off < until && len(c.ahead) < min(chunksPerCursor, Concurrency(c.blobs)-1); off += c.chunkBytes {
 		select {
 		case c.budget <- struct{}{}:
-			c.ahead = append(c.ahead, c.start(off, min(off+ChunkBytes, until)))
+			c.ahead = append(c.ahead, c.start(off, min(off+c.chunkBytes, until)))
 		default:
 			return
 		}

@@ -25,6 +25,7 @@
 // # Other packages of this layer
 //
 //   - file: blobs in a file system.
+//   - localdisk: locked folders, free space and verified ranges on the local disk.
 //   - location: directories and URLs as users write them.
 //   - mem: blobs in memory.
 package storage

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"path/filepath"
 	"time"
 
 	"github.com/weirstream/weir/storage"
@@ -55,3 +56,7 @@ func Identity(b Blobs) string {
 	}
 	return b.String()
 }
+
+// IsDirectory reports whether b is a directory of a file system. Such a storage is named by its absolute path, and all
+// others by a URL. Unlike a type or an optional method, the name passes through every wrapper, because Identity needs it.
+func IsDirectory(b Blobs) bool { return filepath.IsAbs(b.String()) }

@@ -94,7 +94,7 @@ func Open(ctx context.Context, cfg Config) *Copy {
 	}
 	ctx, c.cancel = context.WithCancel(health.NewContext(context.WithoutCancel(ctx), c.monitor))
 	c.writing = health.NewRetry(ctx, "writing the local copy")
-	c.diskFailed(c.folder.claim())
+	c.diskFailed(c.folder.Claim())
 	c.running.Go(func() { c.keepTidy(ctx) })
 	c.running.Go(func() { c.keepInSync(ctx) })
 	return c
@@ -116,9 +116,9 @@ func (c *Copy) Close(finished bool) {
 	clear(c.unverified) // The next restore verifies the files that it uses.
 	c.mu.Unlock()
 	c.prune()
-	c.folder.release()
-	if finished || len(c.folder.files(c.folder.name)) == 0 {
-		c.diskFailed(c.folder.removeFolder(c.folder.name))
+	c.folder.Release()
+	if finished || len(c.folder.files()) == 0 {
+		c.diskFailed(c.folder.Remove())
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/localdisk"
 	"github.com/weirstream/weir/internal/testutil/storagetest"
 )
 
@@ -72,7 +73,7 @@ func TestDamageCostsOnlyReads(t *testing.T) {
 			withFixture(t, func(f *fixture) {
 				c := f.open()
 				m := f.checkpoint(c, nil, size)
-				from := c.Reading(f.blobs, dirOf(m), m)
+				from, _ := c.Reading(f.blobs, dirOf(m), m)
 				f.read(from, m)
 				f.must(damage(f.files()[0]))
 				if f.read(from, m) == 0 {
@@ -122,8 +123,8 @@ func TestFilesOfOthersStay(t *testing.T) {
 		f.checkpoint(worker, nil, 100)
 		others := f.files()
 		f.checkpoint(ended, nil, 100)
-		for _, path := range []string{filepath.Join(f.dir, randomName()), ended.folder.path("notes"),
-			c.folder.path("notes")} {
+		for _, path := range []string{filepath.Join(f.dir, localdisk.RandomName()), ended.folder.Path("notes"),
+			c.folder.Path("notes")} {
 			f.must(os.WriteFile(path, nil, 0o600))
 			others = append(others, path)
 		}
@@ -275,15 +276,15 @@ func TestAnotherFileWithTheSameSizeAndChecksumIsRefused(t *testing.T) {
 }
 
 func itemWith(name string, content []byte) item {
-	var sums blockSums
+	sums := localdisk.Sums{Blocks: blocks}
 	_, _ = sums.Write(content)
-	return item{File: snapshot.File{Size: sums.size, CRC: sums.sum}, key: digest(name)}
+	return item{File: snapshot.File{Size: sums.Size, CRC: sums.CRC}, key: digest(name)}
 }
 
 func localFile(it item, content []byte) []byte {
-	var sums blockSums
+	sums := localdisk.Sums{Blocks: blocks}
 	_, _ = sums.Write(content)
-	return slices.Concat(content, sums.trailer(it))
+	return slices.Concat(content, trailer(&sums, it))
 }
 
 func FuzzReadVerified(f *testing.F) {

@@ -6,46 +6,44 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // chunkSize is the size of a request in the background. With 30 ms for a request and 80 MB/s for its
 // bytes, one request after the other reads 50 MB/s.
 const chunkSize = 4 << 20
 
-// chunksOf divides size bytes into requests.
-func chunksOf(size int64) (chunks []span) {
-	for start := int64(0); start < size; start += chunkSize {
-		chunks = append(chunks, span{start, min(start+chunkSize, size)})
-	}
-	return chunks
+// download writes the original of an item to w. It reads ahead within the budget of ctx, if ctx has one.
+func (c *Copy) download(ctx context.Context, it item, w io.Writer) error {
+	cursor := storage.NewCursor(ctx, c.cfg.Blobs, it.blob())
+	defer cursor.Close()
+	return writeChunks(w, it.Size, func(off, n int64) ([]byte, error) {
+		return cursor.Read(it.Offset+off, n, it.Offset+it.Size)
+	})
 }
 
-// download writes the original of an item to w, with the given number of requests at once.
-func (c *Copy) download(ctx context.Context, it item, requests int, w io.Writer) error {
-	return concurrent.InOrder(ctx, concurrent.Window[span]{Items: requests}, chunksOf(it.Size),
-		func(ctx context.Context, s span) ([]byte, error) {
-			if err := ctx.Err(); err != nil {
-				return nil, err
-			}
-			return c.cfg.Blobs.GetRange(ctx, it.blob(), it.Offset+s.start, s.end-s.start)
-		},
-		func(_ span, data []byte, err error) error {
-			if err == nil {
-				_, err = w.Write(data)
-			}
+// writeChunks reads size bytes in chunks, and writes them to w.
+func writeChunks(w io.Writer, size int64, read func(off, n int64) ([]byte, error)) error {
+	for off := int64(0); off < size; off += chunkSize {
+		data, err := read(off, min(chunkSize, size-off))
+		if err != nil {
 			return err
-		})
+		}
+		if _, err := w.Write(data); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // fetch copies an item from the storage. It reads nothing if the disk has no room for the item.
-func (c *Copy) fetch(ctx context.Context, it item, requests int) error {
+func (c *Copy) fetch(ctx context.Context, it item) error {
 	d := c.newDraft(it.Size)
 	defer d.discard()
 	err := d.err
 	if err == nil {
-		err = c.download(ctx, it, requests, d)
+		err = c.download(ctx, it, d)
 	}
 	if err == nil {
 		err = d.publish(it)

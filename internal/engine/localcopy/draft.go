@@ -8,6 +8,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
 // draft is a local file that is being written under a random name. It keeps no file open, because a
@@ -16,7 +17,7 @@ type draft struct {
 	copy *Copy
 	name string
 	// sums covers the content up to its first gap, and ahead holds the ranges after that gap.
-	sums  blockSums
+	sums  localdisk.Sums
 	ahead []span
 	// err is the first failure, which has been reported. Later calls only return it.
 	err error
@@ -26,17 +27,17 @@ type span struct{ start, end int64 }
 
 // newDraft begins a file of at least the given size. The caller must call publish or discard.
 func (c *Copy) newDraft(size int64) *draft {
-	d := &draft{copy: c, name: randomName()}
+	d := &draft{copy: c, name: localdisk.RandomName(), sums: localdisk.Sums{Blocks: blocks}}
 	c.mu.Lock()
 	c.drafts[d.name] = true
 	c.mu.Unlock()
-	d.try(c.folder.claim)
+	d.try(c.folder.Claim)
 	d.try(func() error { return c.space().admit(size) })
 	d.try(func() error { return os.WriteFile(d.path(), nil, 0o660) })
 	return d
 }
 
-func (d *draft) path() string { return d.copy.folder.path(d.name) }
+func (d *draft) path() string { return d.copy.folder.Path(d.name) }
 
 // try runs a step unless an earlier step has failed.
 func (d *draft) try(step func() error) {
@@ -62,7 +63,7 @@ func (d *draft) withFile(use func(*os.File) error) {
 
 // Write appends to the content.
 func (d *draft) Write(p []byte) (int, error) {
-	d.writeAt(p, d.sums.size)
+	d.writeAt(p, d.sums.Size)
 	if d.err != nil {
 		return 0, d.err
 	}
@@ -72,7 +73,7 @@ func (d *draft) Write(p []byte) (int, error) {
 // writeAt adds a range of the content. Ranges may overlap, and may come in any order.
 func (d *draft) writeAt(p []byte, off int64) {
 	end := off + int64(len(p))
-	if end <= d.sums.size {
+	if end <= d.sums.Size {
 		return
 	}
 	d.try(func() error { return d.copy.space().admit(int64(len(p))) })
@@ -80,11 +81,11 @@ func (d *draft) writeAt(p []byte, off int64) {
 		if _, err := f.WriteAt(p, off); err != nil {
 			return err
 		}
-		if off > d.sums.size {
+		if off > d.sums.Size {
 			d.ahead = append(d.ahead, span{off, end})
 			return nil
 		}
-		_, _ = d.sums.Write(p[d.sums.size-off:]) // It cannot fail.
+		_, _ = d.sums.Write(p[d.sums.Size-off:]) // It cannot fail.
 		return d.sumAhead(f)
 	})
 }
@@ -92,13 +93,13 @@ func (d *draft) writeAt(p []byte, off int64) {
 // sumAhead extends the sums over the ranges that no longer follow a gap.
 func (d *draft) sumAhead(f *os.File) error {
 	for {
-		i := slices.IndexFunc(d.ahead, func(s span) bool { return s.start <= d.sums.size })
+		i := slices.IndexFunc(d.ahead, func(s span) bool { return s.start <= d.sums.Size })
 		if i < 0 {
 			return nil
 		}
-		n := max(d.ahead[i].end-d.sums.size, 0)
+		n := max(d.ahead[i].end-d.sums.Size, 0)
 		d.ahead = slices.Delete(d.ahead, i, i+1)
-		if _, err := io.Copy(&d.sums, io.NewSectionReader(f, d.sums.size, n)); err != nil {
+		if _, err := io.Copy(&d.sums, io.NewSectionReader(f, d.sums.Size, n)); err != nil {
 			return err
 		}
 	}
@@ -107,16 +108,16 @@ func (d *draft) sumAhead(f *os.File) error {
 // publish makes the draft the local file of an item. It returns snapshot.ErrChecksum for other content.
 func (d *draft) publish(it item) error {
 	defer d.discard()
-	matches := d.sums.size == it.Size && d.sums.sum == it.CRC
+	matches := d.sums.Size == it.Size && d.sums.CRC == it.CRC
 	if d.err == nil && !matches {
 		return snapshot.ErrChecksum
 	}
 	d.withFile(func(f *os.File) error {
-		_, err := f.WriteAt(d.sums.trailer(it), it.Size)
+		_, err := f.WriteAt(trailer(&d.sums, it), it.Size)
 		return err
 	})
 	killpoint.Reach("copy.written")
-	d.try(func() error { return os.Rename(d.path(), d.copy.folder.path(it.key)) })
+	d.try(func() error { return os.Rename(d.path(), d.copy.folder.Path(it.key)) })
 	return d.err
 }
 

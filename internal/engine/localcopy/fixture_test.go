@@ -96,7 +96,7 @@ func (f *fixture) open() *Copy { return f.openJob("job") }
 func (f *fixture) openJob(job string) *Copy {
 	c := Open(f.Context(), Config{
 		Dir: f.dir, Job: job, Blobs: f.blobs, Logger: slog.New(slog.NewTextHandler(f, nil)),
-		space: func(string) space { return space{free: f.free.Load(), total: 1e9} },
+		space: func(string) space { return space{Free: f.free.Load(), Total: 1e9} },
 	})
 	f.Cleanup(func() {
 		c.StopFollowing()
@@ -173,7 +173,7 @@ func (f *fixture) read(from storage.Blobs, m *snapshot.Metadata) int64 {
 // restore begins an attempt from a checkpoint, and checks how many bytes the storage sends for it.
 func (f *fixture) restore(c *Copy, m *snapshot.Metadata, want int64) {
 	f.Helper()
-	from := c.Reading(f.blobs, dirOf(m), m)
+	from, _ := c.Reading(f.blobs, dirOf(m), m)
 	c.BeginAttempt()
 	if got := f.read(from, m); got != want {
 		f.Errorf("the restore has read %d bytes from the storage, want %d", got, want)

@@ -17,8 +17,9 @@ import (
 )
 
 const (
-	// followRequests is the number of requests that a standby sends at once. They hold 32 MiB.
-	followRequests = 8
+	// A standby reads followFiles files at once, which share followAhead requests for reading ahead. All requests
+	// together hold 48 MiB, and a single large file is read at 200 MB/s.
+	followFiles, followAhead = 8, 4
 	// negligible is the number of bytes that a warm standby may lack because the leader has deleted them
 	// first, as it does with ten checkpoints a second. A restore reads them in about 0.1 s.
 	negligible = 16 << 20
@@ -197,12 +198,11 @@ func (f *follower) loadNewest(ctx context.Context, find func(context.Context) (i
 // fetchAll skips the files that the leader has deleted. It returns the first other failure, but tries
 // all files, so that one corrupt file does not keep the rest from being copied.
 func (f *follower) fetchAll(ctx context.Context, set items) error {
-	limit := min(followRequests, storage.Concurrency(f.cfg.Blobs))
-	budget := concurrent.NewBudget(limit)
+	limit := min(followFiles, storage.Concurrency(f.cfg.Blobs))
+	ctx = storage.WithReadAhead(ctx, storage.NewReadAheadOf(followAhead, chunkSize))
 	first := make(chan error, 1)
 	_ = concurrent.Each(ctx, limit, slices.Collect(maps.Values(set)), func(ctx context.Context, it item) error {
-		requests := int(min(it.Size/chunkSize+1, int64(limit+1)/2))
-		switch err := budget.Do(ctx, requests, func() error { return f.fetch(ctx, it, requests) }); {
+		switch err := f.fetch(ctx, it); {
 		case err == nil:
 			f.changeLag(func(l *Lag) { l.Bytes -= it.Size })
 		case !errors.Is(err, storage.ErrNotFound):

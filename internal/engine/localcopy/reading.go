@@ -11,6 +11,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/base/killpoint"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -19,9 +20,9 @@ import (
 // storage or a wrapper of it, and dir the snapshot's directory there. GetRange of the result serves
 // the data files from the copy where it can, and keeps those that it has read whole from blobs. All
 // other requests go to blobs. A savepoint is not copied, because no later checkpoint uses its files.
-func (c *Copy) Reading(blobs storage.Blobs, dir string, m *snapshot.Metadata) storage.Blobs {
+func (c *Copy) Reading(blobs storage.Blobs, dir string, m *snapshot.Metadata) (storage.Blobs, download.Copy) {
 	if c == nil || m.Kind == snapshot.Savepoint {
-		return blobs
+		return blobs, download.Copy{}
 	}
 	set := itemsOf(m.Lineage, dir, m.Files)
 	missing := c.switchTo(set).size()
@@ -31,11 +32,11 @@ func (c *Copy) Reading(blobs storage.Blobs, dir string, m *snapshot.Metadata) st
 			"local", humanize.Size(set.size()-missing), "missing", humanize.Size(missing))
 	}
 	r := &reading{Blobs: blobs, copy: c, byBlob: map[string][]item{}}
-	r.hasRoom = missing == 0 || (c.folder.claim() == nil && c.space().admit(missing) == nil)
+	hasRoom := missing == 0 || (c.folder.Claim() == nil && c.space().admit(missing) == nil)
 	for _, it := range set {
 		r.byBlob[it.blob()] = append(r.byBlob[it.blob()], it)
 	}
-	return r
+	return r, download.Copy{HasRoom: hasRoom}
 }
 
 // beginsRestore returns false if the attempt has already opened the snapshot in dir. A worker on a
@@ -54,7 +55,7 @@ func (c *Copy) switchTo(set items) (missing items) {
 	c.newest, c.completed, c.lastRead = set, 0, time.Now()
 	maps.DeleteFunc(c.unverified, func(key string, _ item) bool { return !set.has(key) })
 	c.mu.Unlock()
-	c.diskFailed(c.folder.claim())
+	c.diskFailed(c.folder.Claim())
 	c.folder.adopt(set)
 	return c.folder.missing(set)
 }
@@ -64,15 +65,10 @@ type reading struct {
 	copy *Copy
 	// byBlob has several items for a pack.
 	byBlob map[string][]item
-	// hasRoom is true if the disk could take the missing files when the restore began.
-	hasRoom bool
 }
 
 // MaxConcurrentRequests serves storage.Concurrency.
 func (r *reading) MaxConcurrentRequests() int { return storage.Concurrency(r.Blobs) }
-
-// KeepsCopy tells a restore that a second read of a file is local.
-func (r *reading) KeepsCopy() bool { return r.hasRoom }
 
 // GetRange implements storage.Blobs.
 func (r *reading) GetRange(ctx context.Context, name string, off, n int64) ([]byte, error) {
@@ -105,7 +101,7 @@ func (r *reading) read(ctx context.Context, it item, off, n int64) ([]byte, erro
 
 // readLocal reads a range of an item from its local file. It deletes a file that it cannot read.
 func (c *Copy) readLocal(it item, off, n int64) (data []byte, err error) {
-	f, err := os.Open(c.folder.path(it.key))
+	f, err := os.Open(c.folder.Path(it.key))
 	if err != nil {
 		if errors.Is(err, fs.ErrPermission) {
 			c.dropDamaged(it, err)
@@ -121,7 +117,7 @@ func (c *Copy) readLocal(it item, off, n int64) (data []byte, err error) {
 }
 
 func (c *Copy) dropDamaged(it item, cause error) {
-	path := c.folder.path(it.key)
+	path := c.folder.Path(it.key)
 	c.warnDamage.Do(func() {
 		c.cfg.Logger.Warn("a file of the local copy is damaged; such files are read from the storage instead",
 			"file", path, "error", cause)
@@ -167,7 +163,7 @@ func (c *Copy) keep(it item, data []byte, off int64) {
 		f.draft = c.newDraft(it.Size)
 	}
 	f.draft.writeAt(data, off)
-	if f.draft.sums.size == it.Size {
+	if f.draft.sums.Size == it.Size {
 		f.ended = true
 		_ = f.draft.publish(it) // The restore reports a corrupt original, and the draft a failed disk.
 	}

@@ -84,7 +84,7 @@ func (c *Copy) refill(ctx context.Context) error {
 		if !snapshot.IsShared(it.Name) || !c.needs(key) || c.IsLost(it.blob()) || c.untilRestored() > 0 {
 			continue
 		}
-		switch err := c.fetch(ctx, it, 1); {
+		switch err := c.fetch(ctx, it); {
 		case isCorrupt(err):
 			c.markLost(it, err)
 		case err != nil && !errors.Is(err, storage.ErrNotFound):
@@ -152,8 +152,8 @@ func (c *Copy) inheritedUnverified() (n int) {
 }
 
 func (c *Copy) verifyOriginal(ctx context.Context, it item) error {
-	sum := crc32.New(castagnoli)
-	err := c.download(ctx, it, 1, sum)
+	sum := crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	err := c.download(ctx, it, sum)
 	if err == nil && sum.Sum32() != it.CRC {
 		return snapshot.ErrChecksum
 	}
@@ -212,16 +212,10 @@ func (c *Copy) rewrite(ctx context.Context, it item) error {
 
 // writeLocal writes the verified content of an item's local file to w.
 func (c *Copy) writeLocal(ctx context.Context, w io.Writer, it item) error {
-	for _, s := range chunksOf(it.Size) {
-		data, err := c.readLocal(it, s.start, s.end-s.start)
-		if err := cmp.Or(ctx.Err(), err); err != nil {
-			return err
-		}
-		if _, err := w.Write(data); err != nil {
-			return err
-		}
-	}
-	return nil
+	return writeChunks(w, it.Size, func(off, n int64) ([]byte, error) {
+		data, err := c.readLocal(it, off, n)
+		return data, cmp.Or(ctx.Err(), err)
+	})
 }
 
 func (c *Copy) markLost(it item, cause error) {

@@ -38,9 +38,9 @@ func (c *Copy) lastCompleted() (id int64, files items) {
 
 // prune deletes the files that nothing needs. Every file is needed before it gets its name.
 func (c *Copy) prune() {
-	for _, name := range c.folder.files(c.folder.name) {
+	for _, name := range c.folder.files() {
 		if !c.needs(name) {
-			c.diskFailed(removeFile(c.folder.path(name)))
+			c.diskFailed(removeFile(c.folder.Path(name)))
 		}
 	}
 }
@@ -61,12 +61,12 @@ func (c *Copy) yieldSpace() {
 	if !c.space().isShort() {
 		return
 	}
-	for _, name := range c.folder.files(c.folder.name) {
+	for _, name := range c.folder.files() {
 		full := c.space().admit(0)
 		if full == nil {
 			return
 		}
 		c.diskFailed(full)
-		c.diskFailed(removeFile(c.folder.path(name)))
+		c.diskFailed(removeFile(c.folder.Path(name)))
 	}
 }

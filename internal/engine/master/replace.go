@@ -24,7 +24,8 @@ func (m *Master) RestoredAt(ctx context.Context, id int64) (*worker.Restored, er
 	if err != nil {
 		return nil, err
 	}
-	r.Blobs = m.cfg.Observe(m.cfg.Start.BlobsFor(dir, meta))
+	blobs, _ = m.cfg.Start.BlobsFor(dir, meta)
+	r.Blobs = m.cfg.Observe(blobs)
 	r.Dir = dir
 	r.ShareFiles = true
 	return r, nil

@@ -224,7 +224,7 @@ func (s *starter) load(ctx context.Context, c candidate) (origin, error) {
 func (s *starter) loadVerified(ctx context.Context, c candidate) (origin, error) {
 	from, err := s.load(ctx, c)
 	if err == nil && !from.ref.External {
-		from.blobs = s.BlobsFor(from.dir, from.meta)
+		from.blobs, from.copy = s.BlobsFor(from.dir, from.meta)
 	}
 	if err == nil {
 		err = s.verify(ctx, from)
@@ -256,7 +256,8 @@ func (s *starter) verifyForRestore(ctx context.Context, o origin) error {
 		return verify(ctx, o)
 	}
 	pending := len(s.view.unproven(o.found)) > 0
-	return s.Verify(ctx, s.claim, download.Snapshot{Blobs: o.blobs, Dir: o.dir, Meta: o.meta, Pending: pending})
+	chosen := download.Snapshot{Blobs: o.blobs, Dir: o.dir, Meta: o.meta, Copy: o.copy, Pending: pending}
+	return s.Verify(ctx, s.claim, chosen)
 }
 
 // loadExternal loads a snapshot by its user-facing path. If named is not nil, the path comes from

@@ -28,7 +28,7 @@ type StartOptions struct {
 	OpenPath func(path string) (blobs storage.Blobs, dir string, err error)
 	// ReadThrough returns the storage through which the data files of a snapshot in Blobs are read, such
 	// as one with a local copy. It is called once the files are known to exist. It may be nil.
-	ReadThrough func(blobs storage.Blobs, dir string, m *snapshot.Metadata) storage.Blobs
+	ReadThrough func(blobs storage.Blobs, dir string, m *snapshot.Metadata) (storage.Blobs, download.Copy)
 	// Claim gives the engine ownership of the snapshot at RestorePath: retention deletes it, and if
 	// it is in the job's directory, new checkpoints may refer to its shared files. Otherwise the
 	// user keeps the snapshot, and the job does not depend on it after its first checkpoint.
@@ -84,9 +84,9 @@ type StartOptions struct {
 }
 
 // BlobsFor returns the storage from which the snapshot m in the directory dir of Blobs is restored.
-func (o *StartOptions) BlobsFor(dir string, m *snapshot.Metadata) storage.Blobs {
+func (o *StartOptions) BlobsFor(dir string, m *snapshot.Metadata) (storage.Blobs, download.Copy) {
 	if o.ReadThrough == nil {
-		return o.Blobs
+		return o.Blobs, download.Copy{}
 	}
 	return o.ReadThrough(o.Blobs, dir, m)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/internal/jobcontext"
+	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -16,6 +17,8 @@ type origin struct {
 	*found // nil for empty state
 	blobs  storage.Blobs
 	dir    string
+	// copy describes the local copy through which blobs reads.
+	copy download.Copy
 	// explicit is true if -s or --fresh made the choice.
 	explicit bool
 }

@@ -164,12 +164,12 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, layout *graph.Layo
 	if err := confirmSinkWitness(ctx, j.Graph, s); err != nil {
 		return err
 	}
-	from, blobs, dir, err := w.load(ctx, a.blobs, s.From)
+	from, err := w.load(ctx, a.blobs, s.From)
 	if err != nil {
 		return err
 	}
 	// The master has logged what the restore drops or converts.
-	if a.plan, a.restored, err = master.Plan(j.Graph, from, j.planOptions(layout, s.Parallelism), slog.New(slog.DiscardHandler)); err != nil {
+	if a.plan, a.restored, err = master.Plan(j.Graph, from.Meta, j.planOptions(layout, s.Parallelism), slog.New(slog.DiscardHandler)); err != nil {
 		return err
 	}
 	a.tables = tableStages(a.plan)
@@ -179,8 +179,8 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, layout *graph.Layo
 		PublishFrom: s.PublishFrom, Slot: true, Logger: w.log, OperatorLogger: j.Logger,
 	}
 	if r := a.restored; r != nil {
-		r.Blobs = a.reader.Open(blobs, dir)
-		r.Dir = dir
+		r.Blobs = a.reader.Open(from.Blobs, from.Dir)
+		r.Dir = from.Dir
 		r.ShareFiles = s.From.Share
 		r.FollowsStop, r.Rewound = s.From.FollowsStop, s.From.Rewound
 	}
@@ -196,28 +196,28 @@ func (w *workers) open(ctx context.Context, a *workerAttempt, layout *graph.Layo
 	return err
 }
 
-// load reads the metadata of the restored snapshot, and returns it with its location. It is nil if p is.
-func (w *workers) load(ctx context.Context, checkpoints storage.Blobs, p *restorePoint) (m *snapshot.Metadata, blobs storage.Blobs, dir string, err error) {
+// load reads the metadata of the restored snapshot, and returns it with its location. The result is zero if p is nil.
+func (w *workers) load(ctx context.Context, checkpoints storage.Blobs, p *restorePoint) (s download.Snapshot, err error) {
 	if p == nil {
-		return nil, nil, "", nil
+		return s, nil
 	}
-	blobs, dir = checkpoints, p.Dir
+	s.Blobs, s.Dir = checkpoints, p.Dir
 	if p.Path != "" {
-		blobs, dir, err = recovery.OpenPath(ctx, w.opener)(p.Path)
+		s.Blobs, s.Dir, err = recovery.OpenPath(ctx, w.opener)(p.Path)
 	}
 	if err == nil {
-		m, err = snapshot.Load(ctx, blobs, dir)
+		s.Meta, err = snapshot.Load(ctx, s.Blobs, s.Dir)
 	}
-	if err == nil && (m.ID != p.ID || m.Completed != p.Completed) {
-		err = fmt.Errorf("%s holds another snapshot", dir)
+	if err == nil && (s.Meta.ID != p.ID || s.Meta.Completed != p.Completed) {
+		err = fmt.Errorf("%s holds another snapshot", s.Dir)
 	}
 	if err != nil {
-		return nil, nil, "", fmt.Errorf("a worker cannot read snapshot %d, which the master has read: %w; all machines of the cluster must reach the snapshot under the same path", p.ID, err)
+		return download.Snapshot{}, fmt.Errorf("a worker cannot read snapshot %d, which the master has read: %w; all machines of the cluster must reach the snapshot under the same path", p.ID, err)
 	}
 	if p.Path == "" {
-		blobs = w.copyOf(ctx, checkpoints).Reading(blobs, dir, m)
+		s.Blobs, s.Copy = w.copyOf(ctx, checkpoints).Reading(s.Blobs, s.Dir, s.Meta)
 	}
-	return m, blobs, dir, nil
+	return s, nil
 }
 
 // copyOf returns the local copy of the job's checkpoints, or nil.

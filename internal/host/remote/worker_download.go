@@ -118,7 +118,7 @@ func (c *candidate) load(ctx context.Context, w *workers, p *restorePoint) (s do
 	if err != nil {
 		return s, err
 	}
-	s.Meta, s.Blobs, s.Dir, err = w.load(ctx, checkpoints, p)
+	s, err = w.load(ctx, checkpoints, p)
 	switch {
 	case p.Path == "" && errors.Is(err, storage.ErrNotFound):
 		return s, notShared("the checkpoint directory", checkpoints, p.Dir+"/"+snapshot.MetadataName)

@@ -1,23 +1,22 @@
 package download
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"path"
-	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
 const (
-	// blockBytes is the size of the blocks that have a checksum, which takes 24 MB of memory for 100 GB. It divides
-	// storage.ChunkBytes.
-	blockBytes = 16 << 10
+	// The checksums of these blocks take 24 MB of memory for 100 GB.
+	blocks = localdisk.Blocks(16 << 10)
 	// The files are kept only while 1/spareShare of their size is free as well: 5 GB for 10 GB. The databases that a
 	// restore writes, and other processes, then never find the disk filled by a download.
 	spareShare = 2
@@ -25,23 +24,14 @@ const (
 	maxInMemory = 32 << 20
 )
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func appendSums(sums []uint32, data []byte) []uint32 {
-	for block := range slices.Chunk(data, blockBytes) {
-		sums = append(sums, crc32.Checksum(block, castagnoli))
-	}
-	return sums
-}
-
 // keptFile is a file of a snapshot on the local disk.
 type keptFile struct {
 	snapshot.File
 	isTable bool
 	// start is the offset in the temporary file, unless isTable is true.
 	start int64
-	// sums has the checksum of each block.
-	sums []uint32
+	// sums is the table of the blocks, once the file is written.
+	sums []byte
 }
 
 // keptFiles holds the files of one snapshot. It is safe for concurrent use.
@@ -104,14 +94,14 @@ func (k *keptFiles) open() (err error) {
 // checkSpace returns an error unless the disk has spare room after a further n bytes.
 func (k *keptFiles) checkSpace(n int64) error {
 	size := k.bytes.Load()
-	free, isMemory, err := k.reader.freeSpace(k.reader.dir)
+	space, err := k.reader.spaceOf(k.reader.dir)
 	switch need := n + size/spareShare; {
 	case err != nil:
 		return err
-	case isMemory && size > maxInMemory:
+	case space.InMemory && size > maxInMemory:
 		return errors.New("the directory is in memory")
-	case free < need:
-		return fmt.Errorf("%d bytes are free, but %d are needed", free, need)
+	case space.Free < need:
+		return fmt.Errorf("%d bytes are free, but %d are needed", space.Free, need)
 	}
 	return nil
 }
@@ -159,29 +149,32 @@ func (k *keptFiles) find(name string, off, n int64) *keptFile {
 }
 
 // read returns n bytes at an offset of a file.
-func (k *keptFiles) read(f *keptFile, off, n int64) (_ []byte, err error) {
+func (k *keptFiles) read(f *keptFile, off, n int64) ([]byte, error) {
 	if err := k.checkSpace(0); err != nil {
 		return nil, err
 	}
-	first, end := off/blockBytes, (off+n+blockBytes-1)/blockBytes
-	start := first * blockBytes
-	blocks := make([]byte, min(end*blockBytes, f.Size)-start)
+	var content io.ReaderAt = io.NewSectionReader(k.temp, f.start, f.Size)
 	if f.isTable {
-		err = k.reader.tables.ReadAt(f.File, blocks, start)
-	} else {
-		_, err = k.temp.ReadAt(blocks, f.start+start)
+		content = tableReader{k.reader.tables, f.File}
 	}
+	data, err := blocks.Read(content, bytes.NewReader(f.sums), f.Size, off, n)
 	if err != nil {
-		return nil, err
-	}
-	if !slices.Equal(appendSums(nil, blocks), f.sums[first:end]) {
-		return nil, fmt.Errorf("the download of %s has changed since it was written", f.Name)
-	}
-	data := blocks[off-start:][:n:n]
-	if len(data) < len(blocks)/2 { // The caller may hold many small results, and counts only their lengths.
-		return slices.Clone(data), nil
+		return nil, fmt.Errorf("the download of %s: %w", f.Name, err)
 	}
 	return data, nil
+}
+
+// tableReader reads one file of Tables.
+type tableReader struct {
+	tables Tables
+	file   snapshot.File
+}
+
+func (r tableReader) ReadAt(p []byte, off int64) (int, error) {
+	if err := r.tables.ReadAt(r.file, p, off); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
 
 // discard deletes all files. cause is nil if they are no longer needed. Reads and writes in progress may fail.

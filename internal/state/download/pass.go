@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
 // A slow disk must not let transactions expire: 200 GB take 4 minutes at the 800 MB/s of a link, but 27 minutes at the
@@ -79,6 +80,8 @@ func (p *pass) read(ctx context.Context, name string, file snapshot.File) error 
 	if out == nil {
 		return snapshot.ReadFile(ctx, p.Blobs, name, file, func([]byte) error { return nil })
 	}
+	sums := localdisk.Sums{Blocks: blocks}
+	both := io.MultiWriter(&sums, out)
 	last := time.Now()
 	lap := func(sum *atomic.Int64) {
 		sum.Add(int64(time.Since(last)))
@@ -86,7 +89,7 @@ func (p *pass) read(ctx context.Context, name string, file snapshot.File) error 
 	}
 	err := snapshot.ReadFile(ctx, p.Blobs, name, file, func(chunk []byte) error {
 		lap(&p.reading)
-		if err := p.write(out, f, chunk); err != nil {
+		if err := p.write(both, chunk); err != nil {
 			p.kept.discard(err)
 		}
 		lap(&p.writing)
@@ -96,12 +99,13 @@ func (p *pass) read(ctx context.Context, name string, file snapshot.File) error 
 		p.kept.discard(err)
 	}
 	if err == nil {
+		f.sums = sums.Table()
 		p.kept.add(f)
 	}
 	return err
 }
 
-func (p *pass) write(out io.Writer, f *keptFile, chunk []byte) error {
+func (p *pass) write(out io.Writer, chunk []byte) error {
 	if p.kept.discarded.Load() {
 		return nil
 	}
@@ -111,7 +115,6 @@ func (p *pass) write(out io.Writer, f *keptFile, chunk []byte) error {
 	if err := p.kept.checkSpace(0); err != nil {
 		return err
 	}
-	f.sums = appendSums(f.sums, chunk)
 	_, err := out.Write(chunk)
 	return err
 }

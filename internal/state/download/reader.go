@@ -5,13 +5,13 @@ import (
 	"io"
 	"log/slog"
 	"path"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
 // Tables is the place of the files that a backend opens as they are. It must be safe for concurrent use.
@@ -27,11 +27,18 @@ type Tables interface {
 	Clear() error
 }
 
+// Copy describes the local copy through which a snapshot is read. It is zero if there is none.
+type Copy struct {
+	// HasRoom is true if the copy can keep the files that it lacks, so that a second read of any file is local.
+	HasRoom bool
+}
+
 // Snapshot is a snapshot that an attempt may restore. Its files are known to have the sizes that Meta lists.
 type Snapshot struct {
 	Blobs storage.Blobs
 	Dir   string
 	Meta  *snapshot.Metadata
+	Copy  Copy
 	// Pending is true if transactions wait for their commit until the snapshot is verified.
 	Pending bool
 	// OnRead receives the new bytes of each read of a download, on any goroutine. It may be nil.
@@ -39,12 +46,7 @@ type Snapshot struct {
 }
 
 // isLocal reports whether a second read of the snapshot costs no more than the read of a temporary file.
-func (s *Snapshot) isLocal() bool {
-	cache, ok := s.Blobs.(interface{ KeepsCopy() bool })
-	return ok && cache.KeepsCopy() || isDirectory(s.Blobs)
-}
-
-func isDirectory(b storage.Blobs) bool { return filepath.IsAbs(b.String()) }
+func (s *Snapshot) isLocal() bool { return s.Copy.HasRoom || storage.IsDirectory(s.Blobs) }
 
 // location identifies a snapshot.
 type location struct{ storage, dir string }
@@ -56,8 +58,8 @@ type Reader struct {
 	dir    string
 	tables Tables
 	log    *slog.Logger
-	// freeSpace is the function of that name, unless a test overrides it.
-	freeSpace func(dir string) (free int64, isMemory bool, err error)
+	// spaceOf is localdisk.SpaceOf, unless a test overrides it.
+	spaceOf func(dir string) (localdisk.Space, error)
 	// turn admits one Download at a time, so that their buffers do not add up.
 	turn chan struct{}
 	// kept belongs to the snapshot of the last Download, or is nil.
@@ -68,7 +70,7 @@ type Reader struct {
 
 // NewReader returns a reader that keeps files in dir. tables may be nil. It does not touch the disk.
 func NewReader(dir string, tables Tables, log *slog.Logger) *Reader {
-	return &Reader{dir: dir, tables: tables, log: log, freeSpace: freeSpace, turn: make(chan struct{}, 1)}
+	return &Reader{dir: dir, tables: tables, log: log, spaceOf: localdisk.SpaceOf, turn: make(chan struct{}, 1)}
 }
 
 // Tables returns the argument of NewReader.
@@ -111,7 +113,7 @@ func (r *Reader) Open(blobs storage.Blobs, dir string) storage.Blobs {
 
 // IsLocal reports whether some files of the snapshot in dir are all read from a file system, which reads ahead itself.
 func (r *Reader) IsLocal(blobs storage.Blobs, dir string, files []snapshot.File) bool {
-	if isDirectory(blobs) {
+	if storage.IsDirectory(blobs) {
 		return true
 	}
 	kept := r.kept.Load()

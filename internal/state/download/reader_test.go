@@ -21,6 +21,7 @@ import (
 	"github.com/weirstream/weir/internal/state/lsm"
 	"github.com/weirstream/weir/internal/state/snapshot"
 	"github.com/weirstream/weir/internal/storage"
+	"github.com/weirstream/weir/internal/storage/localdisk"
 	"github.com/weirstream/weir/internal/storage/mem"
 	"github.com/weirstream/weir/internal/testutil/expect"
 )
@@ -29,6 +30,8 @@ const (
 	fileBytes  = 2<<20 + 77
 	totalBytes = 2 * fileBytes
 )
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 type countedBlobs struct {
 	storage.Blobs
@@ -66,7 +69,7 @@ func newFixture(t *testing.T) *fixture {
 	dir, log := t.TempDir(), slog.New(slog.NewTextHandler(&f.log, nil))
 	f.snapshot = Snapshot{Blobs: f.blobs, Dir: "chk-1", Meta: m}
 	f.reader = NewReader(dir, lsm.NewDownloads(dir, log), log)
-	f.reader.freeSpace = func(string) (int64, bool, error) { return f.free, false, nil }
+	f.reader.spaceOf = func(string) (localdisk.Space, error) { return localdisk.Space{Free: f.free}, nil }
 	t.Cleanup(func() {
 		f.reader.Release()
 		if left, err := os.ReadDir(dir); len(left) > 0 || err != nil {
@@ -155,7 +158,7 @@ func TestTheLocalDiskCostsOnlyTime(t *testing.T) {
 
 func TestALargeDownloadStaysOutOfMemory(t *testing.T) {
 	f := newFixture(t)
-	f.reader.freeSpace = func(string) (int64, bool, error) { return f.free, true, nil }
+	f.reader.spaceOf = func(string) (localdisk.Space, error) { return localdisk.Space{Free: f.free, InMemory: true}, nil }
 	f.snapshot.Meta.Files[1].Size = maxInMemory
 	expect.ErrorIs(t, f.download(), snapshot.ErrTruncated)
 	if !strings.Contains(f.log.String(), "is in memory") {

@@ -2,7 +2,6 @@ package lsm
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"strconv"
@@ -59,7 +58,9 @@ type Options struct {
 // Disk is the local disk of one attempt. It is safe for concurrent use.
 type Disk struct {
 	o Options
-	ownedDir
+	// dir is the directory of the attempt, and remove deletes it.
+	dir    string
+	remove func() error
 
 	fs     *checkedFS
 	cache  *pebble.Cache
@@ -100,13 +101,14 @@ func Open(o Options) (*Disk, error) {
 		streams: make(chan struct{}, max(o.Memory/streamMemory, 1))}
 	d.kept = make(chan struct{}, min(keptFiles, descriptorLimit()/keptFilesShare))
 	d.dir = o.Dir
-	d.unlock = func() error { return nil }
 	d.remove = func() error { return d.fs.RemoveAll(d.dir) }
 	if o.FS == nil {
 		d.fs = newCheckedFS(noSyncFS{asyncReadFS{vfs.Default, &d.fetches}})
-		if err := d.create(o.Dir, o.Logger); err != nil {
+		folder, err := claimFolder(o.Dir, o.Logger)
+		if err != nil {
 			return nil, rootError(err)
 		}
+		d.dir, d.remove = folder.Dir(), folder.Remove
 	}
 	if want := int64(o.Stores-freeStores) * minStoreMemory; o.Memory != memory.NoBudget && o.Memory < want {
 		o.Logger.Warn("state.backend.lsm.memory is too small for the number of keyed subtasks, so the job slows down, and the process may need more than twice that amount; raise it or lower the parallelism",
@@ -191,7 +193,7 @@ func (d *Disk) Close() error {
 	d.trimmer.Wait()
 	d.cache.Unref()
 	d.files.Unref()
-	return errors.Join(d.remove(), d.unlock())
+	return d.remove()
 }
 
 // logger forwards Pebble's log messages to slog.

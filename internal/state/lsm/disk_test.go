@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -36,7 +35,7 @@ func open(t *testing.T, o Options) *Disk {
 func TestStaleDirectoriesAreSwept(t *testing.T) {
 	expect.SkipWithoutLocks(t)
 	root := t.TempDir()
-	left := filepath.Join(root, lockedPrefix+"dead", "1-op")
+	left := filepath.Join(root, folderPrefix+"dead", "1-op")
 	if err := os.MkdirAll(left, 0o777); err != nil {
 		t.Fatal(err)
 	}
@@ -60,42 +59,6 @@ func TestStaleDirectoriesAreSwept(t *testing.T) {
 	}
 	if names, err := os.ReadDir(root); len(names) != 0 || err != nil {
 		t.Errorf("left at the end: %v, %v", names, err)
-	}
-}
-
-// Open also removes the temporary directory of a killed process, unless it is so new that its owner
-// may still lock it. The user's own directories stay.
-func TestDirectoriesWithoutANameAreSwept(t *testing.T) {
-	expect.SkipWithoutLocks(t)
-	root := t.TempDir()
-	for name, age := range map[string]time.Duration{tempPrefix + "left": 2 * tempGrace, tempPrefix + "new": 0, "state-2024": 2 * tempGrace, "temp-1": 2 * tempGrace} {
-		if err := os.MkdirAll(filepath.Join(root, name, "1-op"), 0o777); err != nil {
-			t.Fatal(err)
-		}
-		at := time.Now().Add(-age)
-		if err := os.Chtimes(filepath.Join(root, name), at, at); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := open(t, Options{Dir: root}).Close(); err != nil {
-		t.Fatal(err)
-	}
-	names, err := os.ReadDir(root)
-	if err != nil || len(names) != 3 || names[2].Name() != tempPrefix+"new" {
-		t.Errorf("left: %v, %v", names, err)
-	}
-}
-
-// A failed Open leaves nothing, however often it is tried.
-func TestFailedClaimLeavesNothing(t *testing.T) {
-	root := t.TempDir()
-	var d ownedDir
-	lock := func(string) (func() error, error) { return nil, errors.New("no space left") }
-	if err := d.claim(root, lock); err == nil || !strings.Contains(err.Error(), "no space left") {
-		t.Errorf("error %v", err)
-	}
-	if names, err := os.ReadDir(root); len(names) != 0 || err != nil {
-		t.Errorf("left: %v, %v", names, err)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
 // minDownloaded is the size of the smallest table that Downloads takes. A job with many subtasks has thousands of
@@ -27,8 +28,8 @@ type Downloads struct {
 
 	mu sync.Mutex
 	// paths is nil unless the directory exists.
-	paths map[snapshot.File]string
-	ownedDir
+	paths  map[snapshot.File]string
+	folder *localdisk.Folder
 }
 
 // NewDownloads returns a place for tables below root, which is Options.Dir. It does not touch the disk.
@@ -45,10 +46,11 @@ func (d *Downloads) Takes(local string, size int64) bool {
 func (d *Downloads) Open() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.create(d.root, d.log); err != nil {
+	folder, err := claimFolder(d.root, d.log)
+	if err != nil {
 		return err
 	}
-	d.paths = map[snapshot.File]string{}
+	d.folder, d.paths = folder, map[snapshot.File]string{}
 	return nil
 }
 
@@ -60,7 +62,7 @@ func (d *Downloads) Create(f snapshot.File) (io.WriteCloser, error) {
 		return nil, os.ErrClosed
 	}
 	if d.paths[f] == "" {
-		d.paths[f] = d.fs.PathJoin(d.dir, "download-"+strconv.Itoa(len(d.paths)))
+		d.paths[f] = d.folder.Path("download-" + strconv.Itoa(len(d.paths)))
 	}
 	return d.fs.Create(d.paths[f], vfs.WriteCategoryUnspecified)
 }
@@ -109,6 +111,6 @@ func (d *Downloads) Clear() error {
 		return nil
 	}
 	d.paths = nil
-	d.fs.forget(d.dir)
-	return errors.Join(d.remove(), d.unlock())
+	d.fs.forget(d.folder.Dir())
+	return d.folder.Remove()
 }

@@ -80,23 +80,34 @@ func (b *Blobs) lock(f *os.File) error {
 // Holder reports whether the lock of a directory below the root is held, and returns the holder as
 // in LockedError. held is false if there is no lock file or the system has no file locks.
 func (b *Blobs) Holder(name string) (holder string, held bool, err error) {
-	f, err := os.Open(filepath.Join(b.dir, filepath.FromSlash(name), LockName))
-	if errors.Is(err, fs.ErrNotExist) {
+	err = b.CheckLock(name)
+	if locked, ok := errors.AsType[*LockedError](err); ok {
+		return locked.Holder, true, nil
+	}
+	if errors.Is(err, errors.ErrUnsupported) {
 		return "", false, nil
 	}
+	return "", false, err
+}
+
+// CheckLock returns nil if a directory below the root is not locked, and a *LockedError if it is. If it has a lock file
+// but the system has no file locks, the error wraps errors.ErrUnsupported. CheckLock writes nothing.
+func (b *Blobs) CheckLock(name string) error {
+	dir := filepath.Join(b.dir, filepath.FromSlash(name))
+	f, err := os.Open(filepath.Join(dir, LockName))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err != nil {
-		return "", false, err
+		return err
 	}
 	defer f.Close()
 	// A shared lock conflicts with the holder's lock and needs only read access.
-	switch err := b.sys.tryLock(f, shared); {
-	case errors.Is(err, errHeld):
-		return readHolder(f), true, nil
-	case errors.Is(err, errors.ErrUnsupported):
-		return "", false, nil
-	default:
-		return "", false, err
+	err = b.sys.tryLock(f, shared)
+	if errors.Is(err, errHeld) {
+		return &LockedError{Dir: dir, Holder: readHolder(f)}
 	}
+	return err
 }
 
 var errHeld = errors.New("the lock is held by another process")

@@ -1,5 +1,0 @@
-//go:build !(darwin || linux)
-
-package localcopy
-
-func diskSpace(string) space { return space{} }
