@@ -215,7 +215,7 @@ step_kafka_cluster() {
   local dir=$work/kafka-three brokers
   prepare_kafka
   brokers=$(scripts/kafka/kafka.sh start "$dir" 19392 v2 3)
-  real_tests ./connector/kafka '^TestRealLeader(less|Changes)' "WEIR_KAFKA=${brokers%%,*}" "WEIR_KAFKA_CLUSTER=$dir"
+  real_tests ./connector/kafka '^TestReal(Leaderless|LeaderChanges|SilentBroker)' "WEIR_KAFKA=${brokers%%,*}" "WEIR_KAFKA_CLUSTER=$dir"
   kill_matrix Leaders -test.skip JetStream -leaders 3 -cluster "$dir" -servers "$brokers"
   kill_matrix Leaders -test.skip JetStream -leaders 3 -cluster "$dir" -servers "$brokers" -sink kafka-write-ahead
   scripts/kafka/kafka.sh stop "$dir"

@@ -11,6 +11,8 @@
 #   kafka.sh stop DIR [N]           stops all brokers that run there, or one
 #   kafka.sh kill DIR N             kills broker N with SIGKILL
 #   kafka.sh restart DIR N          restarts broker N after it has exited
+#   kafka.sh pause DIR N            stops broker N with SIGSTOP, so that it is silent
+#   kafka.sh resume DIR N           continues a paused broker
 #
 # With three brokers or more, topics are replicated three times and two
 # replicas must be in sync. Needs Java 17 or newer and Maven. KAFKA_DIST is
@@ -251,7 +253,7 @@ broker() { # DIR N
 stop() { # DIR [N]
   local n pid
   for n in ${2:-$(nodes_in "$1")}; do
-    if pid=$(pid_of "$1" "$n"); then kill "$pid" 2>/dev/null || true; fi
+    if pid=$(pid_of "$1" "$n"); then kill "$pid" 2>/dev/null && kill -CONT "$pid" 2>/dev/null || true; fi
   done
   for n in ${2:-$(nodes_in "$1")}; do gone "$1" "$n" || kill_node "$1" "$n"; done
 }
@@ -270,6 +272,12 @@ kill_node() { # DIR N
   pid=$(pid_of "$1" "$2") || fail "broker $2 in $1 is not running"
   kill -9 "$pid" 2>/dev/null || true
   gone "$1" "$2" || fail "broker $2 in $1, process $pid, is still running after SIGKILL"
+}
+
+signal_node() { # DIR N SIGNAL
+  local pid
+  pid=$(pid_of "$1" "$2") || fail "broker $2 in $1 is not running"
+  kill "-$3" "$pid"
 }
 
 restart() { # DIR N
@@ -309,12 +317,17 @@ case $command in
     [ $# -eq 1 ] || broker "$dir" "$2"
     stop "$dir" "${@:2}"
     ;;
-  kill | restart)
+  kill | restart | pause | resume)
     arguments "$command" 2 2 $#
     [ -d "$1" ] || fail "there is no directory $1"
     dir=$(full "$1")
     broker "$dir" "$2"
-    if [ "$command" = kill ]; then kill_node "$dir" "$2"; else restart "$dir" "$2"; fi
+    case $command in
+      kill) kill_node "$dir" "$2" ;;
+      restart) restart "$dir" "$2" ;;
+      pause) signal_node "$dir" "$2" STOP ;;
+      resume) signal_node "$dir" "$2" CONT ;;
+    esac
     ;;
   '') usage ;;
   *) usage "there is no command $command" ;;

@@ -27,7 +27,8 @@ type Config struct {
 	createMu *sync.Mutex
 	// ConnLog is the logger of the clients. A client with a logger of its own must forward to it.
 	ConnLog *connectionLog
-	// logins and throttles are shared by all subtasks and attempts of a source or sink.
+	// clusters, logins and throttles are shared by all subtasks and attempts of a source or sink.
+	clusters  *clusters
 	logins    *logins
 	throttles *throttles
 	// token is the function of kafka.OAuthBearer, or nil. tokenAt is the index of its login in Opts.
@@ -51,6 +52,7 @@ func NewConfig() Config {
 	return Config{
 		Servers: []string{"localhost:9092"}, StartTimeout: 30 * time.Second, MaxPause: time.Second, WarnAfter: 10 * time.Second,
 		createMu: &sync.Mutex{}, ConnLog: &connectionLog{}, logins: &logins{}, throttles: &throttles{},
+		clusters: &clusters{byServers: map[string]*cluster{}},
 	}
 }
 
@@ -75,13 +77,14 @@ func (c *Config) openAsGiven(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 	if c.Err != nil {
 		return nil, c.Err
 	}
+	seeds := &member{}
 	common := []kgo.Opt{
 		kgo.ConnIdleTimeout(idleTimeout),
 		kgo.SeedBrokers(c.Servers...),
 		// Discovery and the topic checks need current metadata.
 		kgo.MetadataMinAge(250 * time.Millisecond),
 		kgo.WithLogger(c.ConnLog),
-		kgo.WithHooks(c.ConnLog, c.logins, c.throttles),
+		kgo.WithHooks(c.ConnLog, c.logins, c.throttles, seeds),
 	}
 	all := slices.Concat(common, defaults, c.Opts, opts)
 	c.createMu.Lock()
@@ -90,6 +93,7 @@ func (c *Config) openAsGiven(defaults, opts []kgo.Opt) (*kgo.Client, error) {
 	if err != nil {
 		return nil, connector.Fatal(fmt.Errorf("kafka client for %s: %w", c.Addresses(), err))
 	}
+	seeds.join(c.clusters, cl)
 	return cl, nil
 }
 

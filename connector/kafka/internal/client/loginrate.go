@@ -49,7 +49,7 @@ func (c *Config) exposesConnections() bool {
 	hooks, _ := cl.OptValue(kgo.WithHooks).([]kgo.Hook)
 	for _, hook := range hooks {
 		switch hook.(type) {
-		case *logins:
+		case *logins, *member:
 		case kgo.HookBrokerConnect, kgo.HookBrokerDisconnect:
 			return true
 		}
