@@ -287,7 +287,7 @@ func testSilentBroker(t *testing.T) {
 		backoff.Sleep(t.Context(), 30*time.Second)
 		return job.Status().Checkpoints - before
 	}
-	usual := pace()
+	usual := max(pace(), 20) // Cold brokers on a busy machine must not make the test lenient.
 
 	signal := func(command string) {
 		out, err := exec.CommandContext(t.Context(), "../../scripts/kafka/kafka.sh", command, dir, "3").CombinedOutput()
