@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -23,7 +24,6 @@ import (
 	"github.com/weirstream/weir/internal/control/config"
 	"github.com/weirstream/weir/internal/control/discovery"
 	"github.com/weirstream/weir/internal/control/observe"
-	"github.com/weirstream/weir/internal/engine/localcopy"
 	"github.com/weirstream/weir/internal/server"
 	"github.com/weirstream/weir/internal/server/dashboard"
 	"github.com/weirstream/weir/runner/embedded"
@@ -221,11 +221,11 @@ func address(addr string) (string, error) {
 	return addr, nil
 }
 
-// probedCounts returns the counts of the tracker together with the lag of a standby.
+// probedCounts returns the counts of the tracker together with the state of a standby.
 func (x *execution) probedCounts() counts {
 	c := x.tracker.snapshot()
 	if c.is(observe.StandingBy) {
-		c.StandbyLag = x.recorder.StandbyLag()
+		c.StandbyLag, c.StandbyObjection = x.recorder.Standby()
 	}
 	return c
 }
@@ -237,20 +237,17 @@ func handler(snapshot func() counts, problems func() []embedded.Problem, metrics
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		c, current := snapshot(), problems()
-		// A rolling update stops the old process only when its standby is ready.
-		standbyReady := r.URL.Query().Get("standby") == "true"
-		var lag *localcopy.Lag
-		if c.is(observe.StandingBy) && r.URL.Query().Get("warm") == "true" {
-			lag = c.StandbyLag
-			standbyReady = lag == nil || lag.Warm // Without a local copy there is nothing to wait for.
+		active := c.is(observe.Running)
+		var unmet []string
+		if c.is(observe.StandingBy) {
+			active, unmet = standbyReadiness(c, r.URL.Query())
 		}
-		active := c.is(observe.Running) || (c.is(observe.StandingBy) && standbyReady)
 		if !active || slices.ContainsFunc(current, func(p embedded.Problem) bool { return p.Kind == embedded.Retrying }) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 		fmt.Fprintln(w, c.state())
-		if lag != nil && !lag.Warm {
-			fmt.Fprintln(w, lag)
+		for _, reason := range unmet {
+			fmt.Fprintln(w, reason)
 		}
 		for _, p := range current {
 			fmt.Fprintln(w, strings.TrimPrefix(p.Operator+": ", ": ")+p.Message)
@@ -260,4 +257,18 @@ func handler(snapshot func() counts, problems func() []embedded.Problem, metrics
 		mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
 	}
 	return mux
+}
+
+// standbyReadiness reports whether a standby is ready, and which conditions of the query it does not meet. Each of the
+// parameters counts a standby as ready, because a rolling update stops the old process only when the new one is.
+func standbyReadiness(c counts, query url.Values) (ready bool, unmet []string) {
+	asks := func(parameter string) bool { return query.Get(parameter) == "true" }
+	if asks("compatible") && c.StandbyObjection != "" {
+		unmet = append(unmet, c.StandbyObjection)
+	}
+	// Without a local copy there is nothing to wait for.
+	if asks("warm") && c.StandbyLag != nil && !c.StandbyLag.Warm {
+		unmet = append(unmet, c.StandbyLag.String())
+	}
+	return len(unmet) == 0 && slices.ContainsFunc([]string{"standby", "warm", "compatible"}, asks), unmet
 }

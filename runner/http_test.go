@@ -51,6 +51,7 @@ func TestProbesFollowTheJob(t *testing.T) {
 		expect("/readyz?warm=true", 200, "standing by") // It has no local copy.
 		e.opts.OnEvent(embedded.Event{Kind: embedded.TakingOver})
 		expect("/readyz?standby=true", 503, "starting")
+		expect("/readyz?compatible=true", 503, "starting")
 		expect("/readyz", 503, "starting")
 		e.opts.OnEvent(embedded.Event{Kind: embedded.Started})
 		expect("/readyz", 200, "running")

@@ -89,7 +89,7 @@ func (j *copiedJob) build(s *stream.Job) {
 }
 
 func (j *copiedJob) start(dir string, more ...Option) *Handle {
-	h, err := Start(j.ctx, "job", j.build, append(more,
+	h, err := Start(j.ctx, "job", j.build, append([]Option{
 		WithStorage(j.scheme), WithParallelism(1), WithLogger(slog.New(slog.NewTextHandler(j.Output(), nil))),
 		WithOption("execution.checkpointing.dir", "test://bucket/weir"),
 		WithOption("execution.checkpointing.interval", "1h"),
@@ -98,7 +98,8 @@ func (j *copiedJob) start(dir string, more ...Option) *Handle {
 		WithOption("pipeline.max-parallelism", "2"),
 		WithOption("state.backend.type", j.backend),
 		WithOption("state.backend.lsm.memory", "1000"),
-		WithOption("state.backend.lsm.dir", dir))...)
+		WithOption("state.backend.lsm.dir", dir),
+	}, more...)...)
 	expect.NoError(j.T, err)
 	j.Cleanup(func() { <-h.Done() })
 	return h
@@ -166,23 +167,40 @@ func TestRestartsReadTheLocalCopyAndRepairTheStorage(t *testing.T) {
 	})
 }
 
+// prober returns a function that waits for an answer of the process's HTTP server.
+func (j *copiedJob) prober(h *Handle) func(path string, code int, text string) {
+	return func(path string, code int, text string) {
+		j.Helper()
+		j.await(fmt.Sprintln(path, code, text), func() bool {
+			got, body := get(j.T, h.x.api.url()+path)
+			return got == code && strings.Contains(body, text)
+		})
+	}
+}
+
+func TestARefusalFailsOnlyTheProbeThatAsksForIt(t *testing.T) {
+	withCopiedJobs(t, func(j *copiedJob) {
+		j.checkpoint(j.start(j.TempDir(), WithStandby()))
+		answers := j.prober(j.start(j.TempDir(), WithStandby(), WithHTTP("127.0.0.1:0"),
+			WithOption("pipeline.max-parallelism", "3")))
+		answers("/readyz?standby=true&warm=true&compatible=true", 503, "max parallelism is set to 3")
+		answers("/readyz?standby=true&warm=true", 200, "standing by")
+		answers("/readyz?compatible=true", 503, "standing by\nthis standby would fail if it took over")
+	})
+}
+
 func TestAWarmStandbyTakesOverFromItsCopy(t *testing.T) {
 	withCopiedJobs(t, func(j *copiedJob) {
 		leader := j.start(j.TempDir(), WithStandby())
 		dir, m := j.checkpoint(leader)
 		release, registry := j.holdReads(), prometheus.NewRegistry()
 		standby := j.start(j.TempDir(), WithStandby(), WithHTTP("127.0.0.1:0"), WithRegisterer(registry))
-		answers := func(path string, code int, text string) {
-			j.Helper()
-			j.await(fmt.Sprintln(path, code, text), func() bool {
-				got, body := get(j.T, standby.x.api.url()+path)
-				return got == code && strings.Contains(body, text)
-			})
-		}
+		answers := j.prober(standby)
 		answers("/readyz?standby=true&warm=true", 503, "standing by\nthe local copy is not warm: it lacks")
 		answers("/readyz?standby=true", 200, "standing by")
 		release()
 		answers("/readyz?warm=true", 200, "standing by")
+		answers("/readyz?compatible=true", 200, "standing by")
 		answers("/readyz", 503, "standing by")
 		answers("/metrics", 200, `weir_standby_lag_bytes{job="job",weir_job="job"} 0`)
 		for _, line := range released.Lines(j.T, "standby-metrics.txt") {

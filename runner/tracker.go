@@ -22,8 +22,9 @@ type counts struct {
 	LastID              int64
 	LastDuration        time.Duration
 	LastBytes           int64 // may be unknownSize
-	// StandbyLag is as in observe.State. Only probedCounts sets it.
-	StandbyLag *localcopy.Lag
+	// StandbyLag and StandbyObjection are as in observe.State. Only probedCounts sets them.
+	StandbyLag       *localcopy.Lag
+	StandbyObjection string
 }
 
 // state returns the phase as the progress output and /readyz spell it.

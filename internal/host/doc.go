@@ -5,4 +5,5 @@
 //   - flink: the jar, the Java shim and the REST client for Apache Flink.
 //   - lease: the start of a standby on a storage without locks.
 //   - remote: the master and the workers as separate processes.
+//   - standby: the check of the leader's checkpoint, and the order in which standbys take over.
 package host

@@ -74,16 +74,23 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 	a.reader = worker.NewReader(o.lsmConfig(), j.log)
 	a.master = master.New(master.Config{
 		Graph: j.graph, Plan: o.planOptions(), Checkpoint: o.Checkpoint, Reader: a.reader,
-		Start: recovery.StartOptions{
-			Blobs: blobs, RestorePath: o.RestorePath, OpenPath: a.openPath,
-			Claim: o.Claim, Rewind: o.Rewind, Fresh: o.Fresh, Nth: o.Nth, AcceptLoss: o.AcceptLoss,
-			After: after, Host: hostname(), PID: os.Getpid(), Process: j.process, Now: wallMillis, Logger: o.Logger,
-			ReadThrough: j.localCopy.Load().Reading,
-		},
+		Start:   j.startOptions(o, blobs, after, a.openPath),
 		Observe: a.progress.observe, OpenDir: a.openDir, OnEvent: a.coordinatorEvent, Count: j.m.count, Logger: j.log,
 		OnFailure: func(err error) { a.cancel(err) },
 	})
 	return a
+}
+
+// startOptions returns the options for the recovery of the attempt that follows the attempt after.
+func (j *Job) startOptions(o Options, blobs storage.Blobs, after int64,
+	openPath func(string) (storage.Blobs, string, error),
+) recovery.StartOptions {
+	return recovery.StartOptions{
+		Blobs: blobs, RestorePath: o.RestorePath, OpenPath: openPath,
+		Claim: o.Claim, Rewind: o.Rewind, Fresh: o.Fresh, Nth: o.Nth, AcceptLoss: o.AcceptLoss,
+		After: after, Host: hostname(), PID: os.Getpid(), Process: j.process, Now: wallMillis, Logger: o.Logger,
+		ReadThrough: j.localCopy.Load().Reading,
+	}
 }
 
 // number returns the number of the attempt, or 0 if the ledger has not recorded it.

@@ -67,3 +67,9 @@ func (j *Job) BarriersPassed(id string) int64 {
 	}
 	return j.current.wiring.Load().utilization[stage.TaskID{Stage: id}].BarrierMax.Load()
 }
+
+// StandbyObjection returns the reason for which /readyz?compatible=true fails.
+func (j *Job) StandbyObjection() string { return j.observedState().StandbyObjection }
+
+// SetLocalCopyDir gives the job a local copy, unless dir is empty. Call it before Run.
+func (j *Job) SetLocalCopyDir(dir string) { j.graph.LocalCopyDir = dir }

@@ -56,6 +56,18 @@ func launch(t *testing.T, dir string, o embedded.Options, build func(*stream.Job
 // launchAt is launch with a wall clock, in ms, unless it is nil.
 func launchAt(t *testing.T, dir string, o embedded.Options, now func() int64, build func(*stream.Job)) *run {
 	t.Helper()
+	return launchAdjusted(t, dir, o, build, func(j *embedded.Job) {
+		if now != nil {
+			j.SetClock(now)
+		}
+	})
+}
+
+// launchAdjusted is launch with a call of adjust before the job runs.
+func launchAdjusted(t *testing.T, dir string, o embedded.Options, build func(*stream.Job),
+	adjust func(*embedded.Job),
+) *run {
+	t.Helper()
 	r := &run{t: t, done: make(chan error, 1), more: make(chan struct{})}
 	r.ctx, r.cancel = context.WithTimeout(t.Context(), time.Minute)
 	o.Checkpoint.Dir = dir
@@ -70,9 +82,7 @@ func launchAt(t *testing.T, dir string, o embedded.Options, now func() int64, bu
 	}
 	o.OnEvent = r.note
 	r.job = jobtest.Job(t, o, build)
-	if now != nil {
-		r.job.SetClock(now)
-	}
+	adjust(r.job)
 	go func() { r.done <- r.job.Run(r.ctx) }()
 	return r
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/stall"
+	"github.com/weirstream/weir/internal/host/standby"
 	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/memory"
 	"github.com/weirstream/weir/internal/storage"
@@ -65,6 +66,12 @@ type Job struct {
 	lease *jobLease
 	// waiting is true while a standby has neither the lock nor the lease.
 	waiting atomic.Bool
+	// check is nil unless the process has stood by. It runs in checking until endCheck is called. Only the
+	// goroutine of run uses endCheck and turn.
+	check    atomic.Pointer[standby.Check]
+	checking sync.WaitGroup
+	endCheck context.CancelFunc
+	turn     standby.Turn
 	// localCopy is nil until the checkpoint storage is open, and if the job keeps no local copy.
 	localCopy atomic.Pointer[localcopy.Copy]
 
@@ -201,7 +208,7 @@ func (j *Job) run(ctx context.Context) error {
 		_ = j.m.register(j.opts.Registerer)
 	}
 	blobs, unlock, err := j.openStorage(ctx)
-	j.localCopy.Load().StopFollowing()
+	j.stopWatchingLeader()
 	if err == nil {
 		defer unlock()
 		j.waiting.Store(false)

@@ -25,6 +25,7 @@ const (
 // Job.run calls await, seize and release.
 type jobLease struct {
 	job   *Job
+	blobs storage.Blobs
 	lease *lease.Lease
 	// ctx has the job's values but does not end with the job's context, because a canceled job keeps
 	// the lease while it commits.
@@ -35,7 +36,7 @@ type jobLease struct {
 }
 
 func newJobLease(ctx context.Context, j *Job, blobs storage.Blobs) *jobLease {
-	l := &jobLease{job: j, lease: lease.New(lease.Config{
+	l := &jobLease{job: j, blobs: blobs, lease: lease.New(lease.Config{
 		Blobs: blobs, Job: j.graph.Job, Process: j.process, Host: hostname(), PID: os.Getpid(), Logger: j.log,
 	})}
 	l.ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
@@ -58,9 +59,9 @@ func (l *jobLease) await(ctx context.Context) error {
 		silence = c.Interval + c.Timeout
 	}
 	waited := false
-	err := l.lease.Await(ctx, silence, func(holder string) {
+	err := l.lease.Await(ctx, silence, &j.turn, func(holder string) {
 		waited = true
-		j.beginStandby(ctx, holder, j.opts.Checkpoint.Dir,
+		j.beginStandby(ctx, l.blobs, holder, j.opts.Checkpoint.Dir,
 			fmt.Errorf("job %q is in use by another process (%s)", j.graph.Job, holder))
 	})
 	if err != nil {

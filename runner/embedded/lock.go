@@ -10,7 +10,6 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/base/backoff"
-	"github.com/weirstream/weir/internal/control/observe"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
@@ -23,7 +22,9 @@ const standbyEvery = time.Second
 
 // locker is storage whose directories a process can lock.
 type locker interface {
+	storage.Blobs
 	LockDir(name string) (unlock func() error, err error)
+	Holder(name string) (holder string, held bool, err error)
 }
 
 // checkStandby refuses a standby that has no lock or lease to wait for, or that would discard the
@@ -141,17 +142,22 @@ func (j *Job) lock(ctx context.Context, dir locker) (unlock func() error, err er
 
 // standBy waits until the lock that another process holds is free, and takes it.
 func (j *Job) standBy(ctx context.Context, dir locker, held *file.LockedError) (unlock func() error, err error) {
-	j.beginStandby(ctx, held.Holder, held.Dir, held)
-	for {
-		suspended := j.pauseOrSuspend(ctx, standbyEvery)
+	j.beginStandby(ctx, dir, held.Holder, held.Dir, held)
+	for pause := standbyEvery; ; {
+		suspended := j.pauseOrSuspend(ctx, pause)
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
 		case suspended:
 			return nil, errSuspended
 		}
+		if pause = j.untilTurn(dir); pause > 0 {
+			continue
+		}
 		unlock, err = dir.LockDir(j.graph.Job)
 		if errors.As(err, new(*file.LockedError)) {
+			j.turn.Held()
+			pause = standbyEvery
 			continue
 		}
 		if err == nil {
@@ -161,18 +167,17 @@ func (j *Job) standBy(ctx context.Context, dir locker, held *file.LockedError) (
 	}
 }
 
-// beginStandby reports that the job waits for the process holder, and begins to copy its checkpoints.
-// held describes that process too.
-func (j *Job) beginStandby(ctx context.Context, holder, dir string, held error) {
-	j.log.Info("standing by: the job starts here when the process that runs it has ended", "holder", holder, "dir", dir)
-	j.localCopy.Load().Follow(ctx, j.opts.Checkpoint.Interval)
-	j.setPhase(observe.StandingBy, nil)
-	j.event(Event{Kind: StandingBy, Err: held})
-}
-
-// endStandby reports that the wait is over.
-func (j *Job) endStandby() {
-	j.log.Info("the process that ran the job has ended: starting")
-	j.setPhase(observe.Starting, nil)
-	j.event(Event{Kind: TakingOver})
+// untilTurn returns 0 if the standby may try to take the lock, and otherwise the pause before it asks again.
+func (j *Job) untilTurn(dir locker) time.Duration {
+	if !j.turn.Yields() {
+		return 0
+	}
+	switch _, held, err := dir.Holder(j.graph.Job); {
+	case err != nil: // LockDir reports the error if it lasts.
+		return 0
+	case held:
+		j.turn.Held()
+		return standbyEvery
+	}
+	return min(j.turn.Free(), standbyEvery)
 }

@@ -12,12 +12,14 @@ import (
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/storage"
 	"github.com/weirstream/weir/internal/storage/file"
 	"github.com/weirstream/weir/internal/storage/mem"
 )
 
 // heldLock is a lock that is held for several tries and then returns last.
 type heldLock struct {
+	storage.Blobs
 	tries, held int
 	last        error
 }
@@ -29,6 +31,8 @@ func (l *heldLock) LockDir(string) (func() error, error) {
 	}
 	return func() error { return nil }, l.last
 }
+
+func (l *heldLock) Holder(string) (string, bool, error) { return "", l.tries < l.held, nil }
 
 // lockJob returns a job for lock tests, with its log and its events.
 func lockJob(standby bool) (j *Job, log *bytes.Buffer, events *[]EventKind) {
@@ -44,7 +48,7 @@ func TestStandbyWaitsForTheLock(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		j, log, events := lockJob(true)
-		began, l := time.Now(), &heldLock{held: 5}
+		began, l := time.Now(), &heldLock{Blobs: mem.New(), held: 5}
 		unlock, err := j.lock(t.Context(), l)
 		if err != nil || unlock == nil || time.Since(began) != 5*standbyEvery {
 			t.Errorf("after %v: %v, want the lock after %v", time.Since(began), err, 5*standbyEvery)
@@ -63,7 +67,7 @@ func TestStandbyFailsWithTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j, _, _ := lockJob(true)
 		gone := errors.New("the disk is gone")
-		if _, err := j.lock(t.Context(), &heldLock{held: 2, last: gone}); !errors.Is(err, gone) || !strings.Contains(err.Error(), `"test"`) {
+		if _, err := j.lock(t.Context(), &heldLock{Blobs: mem.New(), held: 2, last: gone}); !errors.Is(err, gone) || !strings.Contains(err.Error(), `"test"`) {
 			t.Errorf("got %v", err)
 		}
 	})
@@ -77,7 +81,7 @@ func TestStandbyEnds(t *testing.T) {
 			ctx, cancel := context.WithCancelCause(t.Context())
 			done := make(chan error)
 			go func() {
-				_, err := j.lock(ctx, &heldLock{held: 1 << 30})
+				_, err := j.lock(ctx, &heldLock{Blobs: mem.New(), held: 1 << 30})
 				done <- err
 			}()
 			synctest.Wait()
@@ -110,7 +114,7 @@ func TestWithoutLocks(t *testing.T) {
 		t.Errorf("got %v, log %s; want a warning", err, log)
 	}
 	j, _, _ = lockJob(false)
-	if _, err := j.lock(t.Context(), &heldLock{held: 1}); err == nil || !strings.Contains(err.Error(), "pid 4711") || !strings.Contains(err.Error(), "--standby") {
+	if _, err := j.lock(t.Context(), &heldLock{Blobs: mem.New(), held: 1}); err == nil || !strings.Contains(err.Error(), "pid 4711") || !strings.Contains(err.Error(), "--standby") {
 		t.Errorf("got %v", err)
 	}
 }

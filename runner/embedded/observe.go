@@ -32,6 +32,7 @@ func (j *Job) observedState() observe.State {
 	}
 	j.mu.Unlock()
 	s.StandbyLag = j.standbyLag()
+	s.StandbyObjection = j.check.Load().Verdict().Reason
 	if a != nil {
 		s.Memory = j.pool.Usage()
 		w := a.wiring.Load()

@@ -78,8 +78,11 @@ func (r *Recorder) state() State {
 	return read()
 }
 
-// StandbyLag returns the current State.StandbyLag.
-func (r *Recorder) StandbyLag() *localcopy.Lag { return r.state().StandbyLag }
+// Standby returns the current State.StandbyLag and State.StandbyObjection.
+func (r *Recorder) Standby() (lag *localcopy.Lag, objection string) {
+	s := r.state()
+	return s.StandbyLag, s.StandbyObjection
+}
 
 // Tick takes a reading and adds a point to the history. One goroutine calls it, every 1 to 5 seconds.
 func (r *Recorder) Tick() {

@@ -43,6 +43,9 @@ type State struct {
 	CheckpointInterval time.Duration
 	// StandbyLag is nil unless the process is a standby with a local copy.
 	StandbyLag *localcopy.Lag
+	// StandbyObjection says why a standby is not known to be compatible with the leader's checkpoints, or is empty.
+	// It keeps its last value after a takeover.
+	StandbyObjection string
 	// Bounded is true if all sources end.
 	Bounded bool
 	// The counts cover all attempts of the process.

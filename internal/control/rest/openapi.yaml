@@ -431,6 +431,7 @@ paths:
       parameters:
         - {name: standby, in: query, description: "If true, a standby that can use its storage is ready too.", schema: {type: boolean, default: false}}
         - {name: warm, in: query, description: "Like standby, but a standby with a local copy is ready only while that copy keeps up with the checkpoints.", schema: {type: boolean, default: false}}
+        - {name: compatible, in: query, description: "Like standby, but a standby is ready only once it has found that it can restore the leader's checkpoint.", schema: {type: boolean, default: false}}
       responses:
         "200": {description: The job is ready., content: {text/plain: {schema: {type: string}}}}
         "403": {$ref: "#/components/responses/Forbidden"}

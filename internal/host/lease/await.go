@@ -26,6 +26,14 @@ const (
 	inspectEvery = 15 * time.Second
 )
 
+// Turn decides when a standby takes a lease that is free.
+type Turn interface {
+	// Free is called in each round that finds the lease free. It returns how much longer to leave it to others.
+	Free() time.Duration
+	// Held is called in each round that finds the job in use.
+	Held()
+}
+
 // Await blocks until this process holds the lease, and takes it from no process that shows signs of
 // life. If it has to wait, it calls waiting once with the host and pid of the other process, after it
 // has successfully read and written the storage.
@@ -37,8 +45,8 @@ const (
 // Await returns the cause of ctx if ctx ends, and an error if the storage is unusable
 // (storage.ErrFatal) or the lease has a newer version. Other failures are retried and reported to the
 // health monitor of ctx.
-func (l *Lease) Await(ctx context.Context, silence time.Duration, waiting func(holder string)) error {
-	s := &standby{Lease: l, silence: silence, direct: l.blobs, stepped: time.Now()}
+func (l *Lease) Await(ctx context.Context, silence time.Duration, turn Turn, waiting func(holder string)) error {
+	s := &standby{Lease: l, silence: silence, turn: turn, direct: l.blobs, stepped: time.Now()}
 	l.blobs = limited{Blobs: s.direct, limit: requestLimit, ended: s.endStep}
 	defer func() { l.blobs = s.direct }()
 	s.ledger = newLedgerTail(l.blobs, l.job)
@@ -66,7 +74,7 @@ func (l *Lease) Await(ctx context.Context, silence time.Duration, waiting func(h
 				waiting(holder)
 			}
 		}
-		if !backoff.Sleep(ctx, pollEvery) {
+		if !backoff.Sleep(ctx, s.pause()) {
 			return context.Cause(ctx)
 		}
 		s.endStep()
@@ -77,6 +85,7 @@ func (l *Lease) Await(ctx context.Context, silence time.Duration, waiting func(h
 type standby struct {
 	*Lease
 	silence time.Duration
+	turn    Turn
 	ledger  *ledgerTail
 	// direct is the storage without deadlines and without calls of endStep.
 	direct storage.Blobs
@@ -103,12 +112,24 @@ type standby struct {
 	// renewal is the last renewal that was read, and renewed is when it or the term was first read.
 	renewal []byte
 	renewed time.Time
+	// sawLife is true once a holder has renewed the lease between two rounds.
+	sawLife bool
+	// yielding is how much longer the last round has left a free lease to others, or 0.
+	yielding time.Duration
 
 	// unleased is true while the standby waits for a process that has no lease.
 	unleased bool
 	// progress is the last ledger record and snapshot of that process, first seen at progressed.
 	progress   [2]int64
 	progressed time.Time
+}
+
+// pause returns the time until the next round.
+func (s *standby) pause() time.Duration {
+	if s.yielding > 0 {
+		return min(s.yielding, pollEvery)
+	}
+	return pollEvery
 }
 
 func (s *standby) endStep() {
@@ -144,11 +165,13 @@ func (s *standby) expired() bool {
 // round reads the lease once, and takes it if it is free.
 func (s *standby) round(ctx context.Context) error {
 	inspect, err := s.needsInspection(ctx)
+	s.yielding = 0
+	term := s.highest
 	if err == nil && inspect {
 		err = s.inspect(ctx)
 	}
 	if err == nil {
-		err = s.readRenewal(ctx)
+		err = s.readRenewal(ctx, s.highest == term)
 	}
 	if err != nil {
 		return err
@@ -170,13 +193,23 @@ func (s *standby) round(ctx context.Context) error {
 	}
 	if s.highest != 0 && !s.current.Released && !s.expired() {
 		s.unleased = false
+		s.turn.Held()
 		return nil
 	}
 	if !inspect {
 		return nil
 	}
 	if wait, err := s.awaitsUnleased(ctx); wait || err != nil {
+		s.turn.Held()
 		return err
+	}
+	// If the holder was dead before this process began, any other standby is ahead of it anyway. A process that a
+	// supervisor restarts after a crash thus waits only for the expiry.
+	if s.sawLife || s.current.Released {
+		s.yielding = s.turn.Free()
+	}
+	if s.yielding > 0 {
+		return nil
 	}
 	return s.take(ctx, s.highest+1, s.current, s.ledger)
 }
@@ -184,7 +217,7 @@ func (s *standby) round(ctx context.Context) error {
 // needsInspection reports whether the lease may be free or may have another holder.
 func (s *standby) needsInspection(ctx context.Context) (bool, error) {
 	switch {
-	case s.reliable.IsZero():
+	case s.reliable.IsZero(), s.yielding > 0:
 		return true, nil
 	case s.unleased:
 		last := s.ledger.last
@@ -245,8 +278,8 @@ func (s *standby) watch(ctx context.Context, term int64) error {
 }
 
 // readRenewal notes whether the renewal has changed. Any change is a sign of life, even if the file
-// is corrupt.
-func (s *standby) readRenewal(ctx context.Context) error {
+// is corrupt. again is true if the previous round has watched the same term.
+func (s *standby) readRenewal(ctx context.Context, again bool) error {
 	if s.highest == 0 || s.current.Released {
 		return nil
 	}
@@ -255,6 +288,7 @@ func (s *standby) readRenewal(ctx context.Context) error {
 		return err
 	}
 	s.renewal, s.renewed = data, time.Now()
+	s.sawLife = s.sawLife || again
 	if s.current.Process == "" { // The term's file is corrupt, and the renewal repeats its content.
 		s.current, err = s.parse(s.highest, renewalFile, data)
 	}

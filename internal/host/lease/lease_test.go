@@ -166,6 +166,12 @@ func (p *process) block(end <-chan struct{}, ops ...storagetest.Op) {
 	}
 }
 
+// atOnce is the Turn of a standby that never lets others go first.
+type atOnce struct{}
+
+func (atOnce) Free() time.Duration { return 0 }
+func (atOnce) Held()               {}
+
 func (w *world) start(name string, standby bool, faults ...storagetest.Fault) *process {
 	p := &process{Faulty: storagetest.NewFaulty(storagetest.Slow{Blobs: w.blobs, Latency: w.latency}), w: w, done: make(chan struct{}), state: "starting"}
 	p.Script(faults...)
@@ -178,7 +184,7 @@ func (w *world) start(name string, standby bool, faults ...storagetest.Fault) *p
 		defer close(p.done)
 		var err error
 		if standby {
-			err = p.lease.Await(ctx, silence, func(holder string) { p.become("waits for " + holder) })
+			err = p.lease.Await(ctx, silence, atOnce{}, func(holder string) { p.become("waits for " + holder) })
 		} else {
 			err = p.lease.Seize(ctx)
 		}

@@ -3,6 +3,7 @@
 package nolsm
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"maps"
@@ -60,6 +61,31 @@ func TestRefusedRestoreTakesNoLease(t *testing.T) {
 		runner.WithStorage(directories{}), runner.WithOption("execution.checkpointing.dir", "dir://local"+dir))
 	expect.Error(t, err, tag)
 	wantEmpty(t, dir)
+}
+
+func TestStandbyRefusesLSMFiles(t *testing.T) {
+	expect.SkipWithoutLocks(t)
+	dir, _ := suspendedOnLSM(t)
+	unlock, err := file.New(dir).LockDir("job")
+	expect.NoError(t, err)
+	before := contents(t, dir)
+	cmd := command(t, job, runFlags(dir, "--http=off", "--standby")...)
+	log, err := cmd.StderrPipe()
+	expect.NoError(t, err)
+	expect.NoError(t, cmd.Start())
+	refused := false
+	for lines := bufio.NewScanner(log); !refused && lines.Scan(); {
+		refused = strings.Contains(lines.Text(), "would fail if it took over") && strings.Contains(lines.Text(), tag)
+	}
+	_ = cmd.Process.Kill() // The standby may have ended already.
+	_ = cmd.Wait()
+	if !refused {
+		t.Error("the standby has logged no refusal that names the tag")
+	}
+	if !maps.Equal(contents(t, dir), before) {
+		t.Errorf("the standby has changed the files in %s", dir)
+	}
+	expect.NoError(t, unlock())
 }
 
 func TestJobThatNeedsNoLSMFilesStarts(t *testing.T) {
