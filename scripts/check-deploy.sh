@@ -7,7 +7,8 @@
 #   - a real Kubernetes API server must accept the manifests under the restricted Pod
 #     Security Standard;
 #   - the binary must run, answer the probes and stop with the arguments and the environment
-#     of each file. Only addresses, the root of paths and the contents of secrets are replaced.
+#     of each file. Only addresses, the root of paths and the contents of secrets are replaced;
+#   - a version that cannot restore the state must never pass the Deployment's readiness probe.
 #
 # It needs curl, jq, openssl, systemd-analyze and micromamba, and the ports 19600 to 19649.
 # KUBERNETES_DIST is where the Kubernetes programs are kept (default:
@@ -44,6 +45,7 @@ await() { # COMMAND...
 
 # start_job runs the binary with the words of FILE, one on each line: the variables, "run" and the
 # flags. Absolute paths are moved below ROOT. The metrics use PORT, and the API the next port.
+# The variable job names the binary.
 start_job() { # NAME FILE ROOT PORT
   local words
   check_free "$4"
@@ -127,6 +129,9 @@ check_manifest() { # NAME
   jq -e '[.volumeMounts[].mountPath + "/"] as $mounts | [.args[], "=" + .env[].value | capture("=(?<path>/.*)").path + "/"]
     | all(. as $path | $mounts | any(. as $mount | $path | startswith($mount)))' "$work/$1.json" > /dev/null ||
     fail "$1.yaml names a path outside its volumes"
+  jq -e '[.volumeMounts[].mountPath + "/"] as $mounts | [.env[] | select(.name | test("(LSM|LOCAL_COPY)_DIR$")).value + "/"]
+    | map(. as $path | $mounts | map(select(. as $mount | $path | startswith($mount))) | max) | unique | length == 1' \
+    "$work/$1.json" > /dev/null || fail "$1.yaml has the lsm folder and the local copy on different mounts"
   echo "Kubernetes $version accepts $1.yaml"
 }
 
@@ -169,6 +174,32 @@ start_replica() { # NAME PORT
   await_probes "$1" deployment
 }
 
+completed_checkpoints() { probe "$1" /metrics | awk '/^weir_checkpoints_total.*"completed"/ { print $2 }'; } # NAME
+
+# stall_rollout starts a version whose operator has another id, and probes it from its start until the leader has
+# completed two more checkpoints.
+stall_rollout() { # LEADER PORT
+  local job=$work/out/renamed path goal written deadline
+  sed 's/"count"/"total"/' deploy/example/main.go > "$work/renamed.go"
+  go build -o "$job" "$work/renamed.go"
+  deadline=$((SECONDS + 120))
+  path=$(jq -r .readinessProbe.httpGet.path "$work/deployment.json")
+  goal=$(($(completed_checkpoints "$1") + 2))
+  written=$(wc -l < "$work/$1.out")
+  start_job renamed "$work/replica.words" "$work/renamed" "$2"
+  until [ "$(completed_checkpoints "$1")" -ge "$goal" ] && [ "$(wc -l < "$work/$1.out")" -gt "$written" ]; do
+    ! probe renamed "$path" > /dev/null 2>&1 || fail "the incompatible version is ready"
+    [ "$SECONDS" -lt "$deadline" ] || fail "$1 makes no progress beside the incompatible version"
+    sleep 0.05
+  done
+  await probe renamed '/readyz?standby=true&warm=true' # Only the check keeps it from being ready.
+  [[ $(curl -sS "http://127.0.0.1:$2$path") == *'state of operator "count"'* ]] || fail "the probe does not give the reason"
+  [ "$(grep -c 'would fail if it took over' "$work/renamed.log")" = 1 ] || fail "the refusal is not logged exactly once"
+  await_leader "$1" 1
+  stop_job renamed
+  echo "Deployment: an incompatible version never becomes ready, and the old one keeps committing"
+}
+
 run_deployment() {
   local endpoint
   endpoint=$(scripts/s3/s3.sh start "$work/s3" "$s3_port")
@@ -180,6 +211,7 @@ run_deployment() {
   start_replica old-2 19618
   await has_metric old-2 'weir_job_state{.*"standing by".* 1$'
   await has_metric old-2 'weir_standby_lag_bytes{.* 0$'
+  stall_rollout old-1 19626
   # A rolling update stops an old pod only when a new pod is ready.
   start_replica new-1 19620
   stop_job old-2

@@ -5,7 +5,7 @@ metadata:
   name: visits
 spec:
   replicas: 2
-  # A warm standby counts as ready, so the update stops an old pod only when a new one has copied the state.
+  # The update stops an old pod only when a new one has copied the state, and has found that it can restore it.
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
@@ -54,8 +54,8 @@ spec:
             - --log-format=json
           env:
             - {name: WEIR_HTTP_TOKEN_FILE, value: /etc/visits/token}
-            - {name: WEIR_STATE_BACKEND_LSM_DIR, value: /var/cache/visits}
-            - {name: WEIR_EXECUTION_CHECKPOINTING_LOCAL_COPY_DIR, value: /var/cache/visits-copy}
+            - {name: WEIR_STATE_BACKEND_LSM_DIR, value: /var/cache/visits/lsm}
+            - {name: WEIR_EXECUTION_CHECKPOINTING_LOCAL_COPY_DIR, value: /var/cache/visits/copy}
           envFrom: # AWS_REGION, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, unless the pod has a role.
             - secretRef: {name: visits-s3}
           ports:
@@ -66,11 +66,11 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: "/readyz?standby=true&warm=true", port: metrics}
+            httpGet: {path: "/readyz?standby=true&warm=true&compatible=true", port: metrics}
             timeoutSeconds: 5
             periodSeconds: 5
           resources:
-            requests: {cpu: "2", memory: 2Gi, ephemeral-storage: 35Gi}
+            requests: {cpu: "2", memory: 2Gi, ephemeral-storage: 1Gi}
             limits: {memory: 2Gi} # The default limits of state are shares of this value.
           securityContext:
             allowPrivilegeEscalation: false
@@ -78,15 +78,17 @@ spec:
             capabilities: {drop: [ALL]}
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
-            - {name: lsm, mountPath: /var/cache/visits}
-            - {name: copy, mountPath: /var/cache/visits-copy}
+            - {name: cache, mountPath: /var/cache/visits} # Hard links between lsm and the copy need one mount.
             - {name: token, mountPath: /etc/visits, readOnly: true}
             - {name: tmp, mountPath: /tmp}
       volumes:
-        - name: lsm # The backend rebuilds its files from the last checkpoint.
-          emptyDir: {sizeLimit: 20Gi}
-        - name: copy # It needs twice the size of a checkpoint. A sizeLimit would evict the pod for a mere cache.
-          emptyDir: {}
+        - name: cache # It lives as long as the pod. Filling an emptyDir instead would make the node evict pods.
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                accessModes: [ReadWriteOnce]
+                resources:
+                  requests: {storage: 35Gi} # See docs/operate/costs.md#disk.
         - name: token
           secret: {secretName: visits-token, defaultMode: 0440}
         - name: tmp # The heap backend downloads a remote snapshot here, so a sizeLimit could evict the pod.

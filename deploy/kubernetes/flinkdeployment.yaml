@@ -42,13 +42,18 @@ spec:
         - name: flink-main-container
           volumeMounts:
             - {name: shared, mountPath: /shared}
-            - {name: copy, mountPath: /var/cache/visits-copy}
+            - {name: cache, mountPath: /var/cache/visits} # Hard links between lsm and the copy need one mount.
             - {name: secrets, mountPath: /etc/visits, readOnly: true}
       volumes:
         - name: shared
           persistentVolumeClaim: {claimName: visits} # with the access mode ReadWriteMany
-        - name: copy # It needs twice the size of a checkpoint. A sizeLimit would evict the pod for a mere cache.
-          emptyDir: {}
+        - name: cache # It lives as long as the pod. Filling an emptyDir instead would make the node evict pods.
+          ephemeral:
+            volumeClaimTemplate:
+              spec:
+                accessModes: [ReadWriteOnce]
+                resources:
+                  requests: {storage: 35Gi} # See docs/operate/costs.md#disk.
         - name: secrets
           secret: {secretName: visits, optional: true}
   job:
@@ -58,5 +63,6 @@ spec:
     args:
       - --checkpoint-interval=30s
       - -Dexecution.checkpointing.incremental=true # A checkpoint writes only the changes.
-      - -Dexecution.checkpointing.local-copy-dir=/var/cache/visits-copy # A restart reads the state from there.
+      - -Dexecution.checkpointing.local-copy-dir=/var/cache/visits/copy # A restart reads the state from there.
+      - -Dstate.backend.lsm.dir=/var/cache/visits/lsm
       # - -Dpostgres.url-file=/etc/visits/postgres-url

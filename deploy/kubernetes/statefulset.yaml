@@ -53,7 +53,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
+            httpGet: {path: "/readyz?compatible=true", port: metrics}
             timeoutSeconds: 5
             periodSeconds: 5
           resources:
