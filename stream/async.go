@@ -41,9 +41,10 @@ func AsyncMap[A, B any](s Stream[A], id string, f func(ctx context.Context, v A)
 // AsyncTimeout. The calls and the results of a key keep their order across a restore at any
 // parallelism; a restore repeats the calls whose outcomes have not been emitted, in their order.
 //
-// The options are those of AsyncMap. With AsyncUnordered, a result can overtake only the results of
-// other keys. A KeyedAsyncMap restores the snapshot of an AsyncMap with the same id. The stored form
-// of a record must contain its key.
+// The options are those of AsyncMap, and AsyncRetryLater, with which a failing key holds up no
+// other. With AsyncUnordered, a result can overtake only the results of other keys. A KeyedAsyncMap
+// restores the snapshot of an AsyncMap with the same id. The stored form of a record must contain
+// its key.
 func KeyedAsyncMap[K comparable, A, B any](s Keyed[K, A], id string, f func(ctx context.Context, v A) (B, error), opts ...Option) Stream[B] {
 	return Stream[B](async.Add(begin(id, "async-map", opts, s.input()), f))
 }
@@ -69,7 +70,7 @@ var ErrAsyncTimeout = async.ErrTimeout
 // it there is one attempt. Retries are logged, and counted as asyncRetries.
 type AsyncRetry struct {
 	// Attempts is the largest number of calls for one record, including the first. It must be at
-	// least 1. A restore starts the count again.
+	// least 1. A restore starts the count again. AsyncRetryLater changes both rules.
 	Attempts int
 	// Delay is the wait before the second attempt, 100 ms if it is zero. Each further wait is twice
 	// as long, up to MaxDelay. If MaxDelay is zero, it is 5 seconds, or Delay if that is longer.
@@ -83,12 +84,42 @@ func (r AsyncRetry) declared() declare.Option {
 	return asyncOption("AsyncRetry", async.Retry(r)).declared()
 }
 
+// AsyncRetryLater lets the records of a failing key wait in the keyed state of a KeyedAsyncMap, so
+// that other keys keep their rate. The key's oldest record is retried, and the rest follow in order
+// once it has an outcome. Waiting records are part of snapshots, and can exceed memory with the lsm
+// backend.
+//
+// within is the time for a record, from its arrival at the operator and including downtime. Each
+// record gets at least one call. When its time is over, it fails with ErrAsyncTimeout. That error
+// wraps the last error of the function, or a copy of it, with which errors.Is works but errors.As
+// does not. A subtask applies back-pressure while maxWaiting of its records wait. The records that
+// it has begun by then, at most twice AsyncLimit, can still join them.
+//
+// The option changes the other options:
+//
+//   - It implies AsyncUnordered, and a result can also overtake a watermark.
+//   - AsyncTimeout limits one call, and a timeout is always retried.
+//   - AsyncRetry is optional. It supplies Delay, MaxDelay and If, and Attempts limits the calls only
+//     if it is not zero. The count of attempts continues after a restore.
+//   - No record occupies a slot of AsyncLimit between its calls. Retries take at most a tenth of
+//     the slots, and at least one.
+//
+// A waiting record does not hold back event time, so a job is refused if a later operator needs
+// event time. Move that operator before the call, or assign the time of the call with
+// AssignEventTime. A stop keeps the waiting records. A drain and the end of the input wait for their
+// outcomes. A job can gain the option at any restore, and can drop it if no record waits.
+func AsyncRetryLater(within time.Duration, maxWaiting int) Option {
+	later := async.Later{Within: within, MaxWaiting: maxWaiting}
+	return option{Name: "AsyncRetryLater", Owners: "KeyedAsyncMap", Value: later}
+}
+
 // AsyncFailure is a record for which the function of an AsyncMap has produced no result.
 type AsyncFailure[T any] struct {
 	Record T
 	// Err is the error of the last attempt, or an error that wraps ErrAsyncTimeout.
 	Err error
-	// Attempts is the number of calls for the record since the job was last restored.
+	// Attempts is the number of calls for the record since the job was last restored. With
+	// AsyncRetryLater it includes the earlier calls that the snapshot has counted.
 	Attempts int
 	// ErrText is the message of Err, as in Failure.
 	ErrText string `json:",omitempty"`

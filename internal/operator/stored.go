@@ -34,7 +34,7 @@ func (k *Keyed) EachEntry(f *entry.Field, visit func(key erased.Ref, p entry.Ptr
 
 // EachStored calls visit with each key that has a single value in a field. Unlike EachKey it caches no entry and
 // marks none as changed. No batch may be in progress.
-func (k *Keyed) EachStored(f *entry.Field, visit func(key erased.Ref, value []byte) error) error {
+func (k *Keyed) EachStored(f *entry.Field, visit func(key erased.Ref, hash uint32, value []byte) error) error {
 	field, groups := slices.Index(k.states.fields, f), groupsOf(k.Context)
 	admit := func(int) error { return nil }
 	for g := groups.First; g <= groups.Last && k.Context.Context.Err() == nil; g++ {
@@ -43,7 +43,7 @@ func (k *Keyed) EachStored(f *entry.Field, visit func(key erased.Ref, value []by
 			key := k.keys.At(keys, i)
 			pieces, err := k.store.peek(liveread.Item{Key: k.keys.Value(key), Hash: hash, Admit: admit}, field)
 			if err == nil && len(pieces) > 0 {
-				err = visit(key, pieces[0])
+				err = visit(key, hash, pieces[0])
 			}
 			if err != nil {
 				return err

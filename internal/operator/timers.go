@@ -58,6 +58,11 @@ func (k *Keyed) ProcessingTime(now int64, budget int) (more bool, err error) {
 	if k.Context.Batch { // In batch mode these timers fire only after the input has ended.
 		k.store.SealProcessingTimers()
 	}
+	return k.FireProcessingTimers(now, budget)
+}
+
+// FireProcessingTimers is ProcessingTime for an operator that fires its timers itself, also in batch mode.
+func (k *Keyed) FireProcessingTimers(now int64, budget int) (more bool, err error) {
 	k.beginTimers(entry.ProcessingTime, now)
 	_, more, err = k.store.AdvanceProcessingTime(now, budget, k.fire)
 	k.endTimers(more)

@@ -2,11 +2,13 @@ package embedded
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/weirstream/weir/internal/base/health"
+	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/engine/coord"
 	"github.com/weirstream/weir/internal/engine/stage"
 )
@@ -17,7 +19,8 @@ import (
 // Progress is a step of the coordinator, snapshot data that is read or written, or a
 // task that processes records or fires timers. Work of tasks does not count while
 // another task or an enumerator is blocked: the stop needs all of them, and sources
-// or timers could keep the other tasks busy for ever.
+// or timers could keep the other tasks busy for ever. While records that wait for a retry
+// hold up a drain, only records count: retries and checkpoints could also go on for ever.
 type endWait struct {
 	// attempt is nil while the job starts or pauses between attempts.
 	attempt  *attempt
@@ -29,6 +32,11 @@ type endWait struct {
 	// sinceStep and sinceWork are the times since steps changed and since a task worked.
 	sinceStep, sinceWork time.Duration
 	tasks                map[stage.TaskID]taskSample
+	// retried describes the waiting records that hold up a drain, by operator. records is the last count of the
+	// records of all tasks less their number, and sinceRecords the time since it changed.
+	retried      map[string]stage.WaitingRecords
+	records      int64
+	sinceRecords time.Duration
 }
 
 // taskSample is the last observation of a task.
@@ -61,6 +69,28 @@ func (w *endWait) observe(elapsed time.Duration) {
 	if w.observeTasks(elapsed) && len(a.master.AwaitedEnumerators()) == 0 {
 		w.sinceWork = 0
 	}
+	w.observeRetries(elapsed)
+}
+
+// observeRetries samples the records that wait for a retry. It follows observeTasks.
+func (w *endWait) observeRetries(elapsed time.Duration) {
+	w.retried = map[string]stage.WaitingRecords{}
+	var records int64
+	if w.attempt.coordinator.Status().Stop.Draining {
+		for id, subtasks := range w.attempt.wiring.Load().metrics {
+			if waiting := stage.WaitingIn(subtasks); waiting.Full || waiting.DelaysEnd {
+				w.retried[id] = waiting
+				records -= waiting.Records // An outcome must not cancel out the result that it emits.
+			}
+		}
+	}
+	for _, t := range w.tasks {
+		records += t.records
+	}
+	w.sinceRecords += elapsed
+	if len(w.retried) == 0 || records != w.records {
+		w.records, w.sinceRecords = records, 0
+	}
 }
 
 // observeTasks samples the running tasks and reports whether any has worked.
@@ -92,7 +122,7 @@ func (w *endWait) stalledFor() time.Duration {
 	for _, s := range w.tasks {
 		withoutWork = max(withoutWork, s.blockedFor)
 	}
-	return min(w.sinceStep, withoutWork)
+	return max(min(w.sinceStep, withoutWork), w.sinceRecords)
 }
 
 // describe completes "waiting for", with the likely causes that are known.
@@ -108,6 +138,11 @@ func (w *endWait) describe(monitor *health.Monitor) string {
 		parts = append(parts, r.String())
 	} else if len(blocked) > 0 {
 		parts = append(parts, "a call of a function, source or sink has not returned in "+coord.DescribeTasks(blocked)+w.operatorsOf(blocked))
+	}
+	for _, id := range slices.Sorted(maps.Keys(w.retried)) {
+		r := w.retried[id]
+		parts = append(parts, fmt.Sprintf("operator %s has %s waiting for a retry, which a plain stop without a drain "+
+			"would keep for the next start; the error of the oldest: %s", id, humanize.Count(r.Records, "record"), r.Cause))
 	}
 	for _, p := range monitor.Problems() {
 		text := p.Operation

@@ -184,7 +184,11 @@ func (o *OperatorStatus) addCustom(m *stage.Metrics, gauges map[stage.GaugeID]in
 		o.Counters[name] += v
 	})
 	for id, v := range m.Gauges() {
-		gauges[id] += v
+		if id.Name == stage.OldestWaitingGauge {
+			gauges[id] = max(gauges[id], v)
+		} else {
+			gauges[id] += v
+		}
 	}
 }
 

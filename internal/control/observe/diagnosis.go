@@ -68,10 +68,11 @@ func (f *facts) diagnose() {
 			break
 		}
 		aheadAsCause, aheadOtherwise := f.inputsAhead()
+		waitingAsCause, waitingOtherwise := f.waitingRecords()
 		all = slices.Concat(f.retries(), f.instability(), f.regions(), f.open(), f.loads(), f.failingCheckpoints(),
-			f.wrongTimeUnits(), f.stalls(), aheadAsCause,
-			f.stateBudget(), f.failedRecords(), f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
-			f.retainedWAL(), f.drops(), f.unchangedState())
+			waitingAsCause, f.wrongTimeUnits(), f.stalls(), aheadAsCause, f.stateBudget(), f.failedRecords(),
+			f.slowCommits(), f.throughput(), aheadOtherwise, f.queuedWork(), f.slowSnapshots(), f.overdueCheckpoint(),
+			f.retainedWAL(), waitingOtherwise, f.drops(), f.unchangedState())
 	case Starting:
 		all = slices.Concat(f.retries(), f.instability(), []rest.Finding{f.phase()})
 	default:

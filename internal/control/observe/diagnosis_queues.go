@@ -17,7 +17,7 @@ const longQueue = 5 * time.Second
 // queuedWork reports how long the bottleneck needs for the records that are on their way to it.
 func (f *facts) queuedWork() []rest.Finding {
 	b, found := f.findBottleneck()
-	if !found {
+	if !found || f.isHeldByWaitingRecords() {
 		return nil
 	}
 	stages := f.state.Plan.Stages

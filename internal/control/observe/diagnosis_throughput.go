@@ -53,7 +53,7 @@ func (f *facts) findBottleneck() (b bottleneck, found bool) {
 
 // throughput reports whether the job keeps up with its input, and marks the bottleneck.
 func (f *facts) throughput() []rest.Finding {
-	if f.trend.elapsed < minTrend || f.opening != "" || f.waitingForLoad() != "" {
+	if f.trend.elapsed < minTrend || f.opening != "" || f.waitingForLoad() != "" || f.isHeldByWaitingRecords() {
 		return nil
 	}
 	t := f.Totals

@@ -15,6 +15,8 @@ type StopStatus struct {
 	// Requested is true once a suspend or a stop with a savepoint has been accepted,
 	// and stays true when the attempt ends. The end of the input is not a request.
 	Requested bool
+	// Draining is true while a drain waits for the tasks to process the rest of their input.
+	Draining bool
 	// WaitsFor names what the coordinator needs next in order to end the job, for
 	// example "sink out to commit". It is empty if the job is not ending or has ended.
 	WaitsFor string
@@ -27,7 +29,9 @@ func (d *driver) stopStatus() StopStatus {
 	c := d.core
 	d.stopRequested = d.stopRequested || c.draining != nil || c.stop != nil && c.stop.barrier
 	held := slices.ContainsFunc(c.held, func(r Requested) bool { return r.Stop })
-	return StopStatus{Requested: d.stopRequested || held, WaitsFor: d.stopWaitsFor(held), Steps: d.steps}
+	return StopStatus{
+		Requested: d.stopRequested || held, Draining: c.draining != nil, WaitsFor: d.stopWaitsFor(held), Steps: d.steps,
+	}
 }
 
 func (d *driver) stopWaitsFor(held bool) string {

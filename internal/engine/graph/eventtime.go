@@ -1,6 +1,7 @@
 package graph
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -79,6 +80,29 @@ func (g *Graph) eventTimeWarnings() []string {
 		}
 	}
 	return warnings
+}
+
+// afterRetries refuses each first operator that needs event time after an operator with Calls.RetriesLater.
+func (v *validation) afterRetries(nodes []*Node) {
+	// postponed has the asynchronous operator for each node whose results can be any time behind its watermark.
+	postponed := map[*Node]*Node{}
+	for _, n := range nodes {
+		var call *Node
+		for _, e := range n.Inputs {
+			call = cmp.Or(call, postponed[e.From])
+		}
+		switch {
+		case n.Calls.RetriesLater:
+			postponed[n] = n
+		case call == nil, n.ReplacesEventTime() && n.AssignsTimestamps:
+		case n.EventTime == UsesEventTime:
+			v.at(n, "it needs event time, but the records that wait for a retry in operator %q (%s) do not hold back "+
+				"event time, so their results would be late; move it before that call, or give the results the time of "+
+				"the call with stream.AssignEventTime", call.Label(), site(call))
+		default:
+			postponed[n] = call
+		}
+	}
 }
 
 // eventTime refuses an operator for which every record would be late.

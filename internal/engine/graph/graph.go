@@ -145,8 +145,13 @@ type Windows struct {
 	LateTags [2]string
 }
 
-// Calls is what a restore needs to distribute the stored records of an asynchronous operator.
+// ArrivalTimes names the operator list that an asynchronous operator stores only with Calls.RetriesLater.
+const ArrivalTimes = "arrival-times"
+
+// Calls describes an asynchronous operator, and how a restore distributes its stored records.
 type Calls struct {
+	// RetriesLater is true if records wait for a retry in keyed state, where they do not hold back event time.
+	RetriesLater bool
 	// Ordered is true if the operator emits its results in the order of its input.
 	Ordered bool
 	// KeyHashes decodes the records in the lists of one subtask, and returns the hashes of the keys by

@@ -22,6 +22,7 @@ func (g *Graph) Validate() error {
 	v.ids(g.Nodes)
 	v.edges(g.Nodes)
 	v.loads(g.Nodes)
+	v.afterRetries(g.Nodes)
 	for _, n := range g.Nodes {
 		v.eventTime(n)
 		if n.Parallelism < 0 {

@@ -171,7 +171,7 @@ const newOperatorNote = "operator %q is not in the snapshot: its state begins em
 
 // missesRecords reports whether a new keyed operator reads a source that resumes from the snapshot.
 func missesRecords(n *graph.Node, m *snapshot.Metadata) bool {
-	return n.Keyed && n.Stateful && slices.ContainsFunc(n.Sources(), func(source *graph.Node) bool {
+	return n.Keyed && n.Stateful && !n.Asynchronous && slices.ContainsFunc(n.Sources(), func(source *graph.Node) bool {
 		return slices.ContainsFunc(m.Operators, func(op snapshot.Operator) bool { return op.ID == source.ID })
 	})
 }

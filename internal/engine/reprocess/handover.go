@@ -78,6 +78,9 @@ func sinksOf(g *graph.Graph, m *snapshot.Metadata) (sinks []sinkResults) {
 		s.Published, _ = op.Published()
 		s.pending, s.cause = pendingFrom(op, s.Published, up)
 		switch {
+		case up.waiting != "":
+			s.unusable = fmt.Sprintf("records wait for a retry in operator %q, and a job that replaces this job "+
+				"would not publish their results", up.waiting)
 		case up.wallClock != "":
 			s.unusable = fmt.Sprintf("operator %q has processing-time windows", up.wallClock)
 		case s.Newest != none && s.Watermark == math.MaxInt64 && up.usesEventTime:
@@ -176,6 +179,8 @@ type upstream struct {
 	lateness int64
 	// wallClock is the id of an operator with processing-time windows, or "".
 	wallClock string
+	// waiting is the id of an operator in which records wait for a retry, or "".
+	waiting string
 }
 
 // upstreamOf combines n with its inputs, which must be in known.
@@ -183,7 +188,13 @@ func upstreamOf(n *graph.Node, op *snapshot.Operator, known map[*graph.Node]upst
 	up := upstream{watermark: math.MaxInt64}
 	for _, e := range n.Inputs {
 		in := known[e.From]
-		up = upstream{up.usesEventTime || in.usesEventTime, min(up.watermark, in.watermark), max(up.lateness, in.lateness), max(up.wallClock, in.wallClock)}
+		up = upstream{
+			up.usesEventTime || in.usesEventTime, min(up.watermark, in.watermark), max(up.lateness, in.lateness),
+			max(up.wallClock, in.wallClock), max(up.waiting, in.waiting),
+		}
+	}
+	if op.HasWaiting() {
+		up.waiting = n.ID
 	}
 	if n.ReplacesEventTime() { // The earlier watermarks say nothing about the new times.
 		up.watermark = math.MaxInt64

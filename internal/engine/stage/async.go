@@ -17,8 +17,8 @@ type Asynchronous interface {
 	// Fence queues a watermark of the input after the records received so far. A watermark that
 	// is not above the previous one has no effect.
 	Fence(wm int64)
-	// Emit emits at most limit results and returns their number. It stops after the first fence
-	// that no record precedes any more.
+	// Emit emits at most limit results, and returns the number of records that it has emitted or postponed. It stops
+	// after the first fence that no record precedes any more.
 	Emit(limit int) (n int, err error)
 	// Released returns the last fence that Emit has passed, or math.MinInt64. empty is true if
 	// neither a record nor a fence is queued.
@@ -27,18 +27,46 @@ type Asynchronous interface {
 	Due() (d time.Duration, ok bool)
 }
 
+// Postponing is an Asynchronous operator that keeps records in its state until a later retry. These waiting records are
+// not queued, so they hold back neither event time nor the end of the load or of the backlog.
+type Postponing interface {
+	// HasWaiting reports whether any record waits.
+	HasWaiting() bool
+	// AwaitWaiting notifies the operator that the task would end but for the waiting records.
+	AwaitWaiting()
+	// HasRetriesDue reports whether a retry that was due at the wall clock, or a call that follows from it, has yet to end.
+	HasRetriesDue(wall int64) bool
+}
+
 // asyncHead is the input side of a task whose first operator is Asynchronous. The event time, the
 // idle status and the end of the task itself are those of the operator's output.
 type asyncHead struct {
 	Asynchronous
+	// postponing is the same operator, or nil.
+	postponing Postponing
 	// idle and ended describe the inputs. They take effect when the operator is empty.
 	idle, ended bool
 	// draining is true while Sync waits for the operator to become empty.
 	draining bool
 }
 
+func newAsyncHead(op Asynchronous) *asyncHead {
+	postponing, _ := op.(Postponing)
+	return &asyncHead{Asynchronous: op, postponing: postponing}
+}
+
+func (a *asyncHead) hasWaiting() bool { return a.postponing != nil && a.postponing.HasWaiting() }
+
 // endsAfterResults reports whether all inputs of an Asynchronous operator have ended, so that End follows its results.
-func (t *Task) endsAfterResults() bool { return t.async != nil && t.async.ended }
+// That is not so while records wait, which can take days.
+func (t *Task) endsAfterResults() bool {
+	return t.async != nil && t.async.ended && !t.async.hasWaiting()
+}
+
+// hasRetriesDue is Postponing.HasRetriesDue for any task.
+func (t *Task) hasRetriesDue(wall int64) bool {
+	return t.async != nil && t.async.hasWaiting() && t.async.postponing.HasRetriesDue(wall)
+}
 
 // awaitsResults reports whether the task has an Asynchronous operator that is not empty.
 func (t *Task) awaitsResults() bool {
@@ -97,9 +125,12 @@ func (t *Task) emitResults() (did bool, err error) {
 	}
 	t.pacer.Handled(n)
 	wm, empty := t.async.Released()
-	if empty && t.async.ended {
+	if empty && t.endsAfterResults() {
 		t.closing = true
 		return true, t.beginAdvance(math.MaxInt64)
+	}
+	if empty && t.async.ended {
+		t.async.postponing.AwaitWaiting()
 	}
 	idle := empty && t.async.idle
 	if wm <= t.wm && idle == t.idle {

@@ -51,7 +51,7 @@ func (t *Task) passBacklogEnd(now time.Time) (did bool, err error) {
 	if t.ScheduledRun && t.assignsWatermarks() && t.assigner.changed {
 		return true, t.assignWatermark(now)
 	}
-	if t.ScheduledRun && t.hasTimerAt(t.backlogArrivedAt) {
+	if t.ScheduledRun && (t.hasTimerAt(t.backlogArrivedAt) || t.hasRetriesDue(t.backlogArrivedAt)) {
 		return false, nil
 	}
 	if err := t.each(Operator.Flush); err != nil {

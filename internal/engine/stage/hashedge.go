@@ -83,9 +83,15 @@ func (e *HashEdge) Layout() *Layout { return e.layout }
 
 // Hashes returns the hash of the key of each record. It calls the key function.
 func (e *HashEdge) Hashes(records erased.Slice) []uint32 {
+	_, hashes := e.KeysAndHashes(records)
+	return hashes
+}
+
+// KeysAndHashes is Hashes for a caller that also needs the keys.
+func (e *HashEdge) KeysAndHashes(records erased.Slice) (erased.Slice, []uint32) {
 	keys, hashes := e.keysOf(&Rows{Layout: e.layout, Vals: records}), make([]uint32, records.Len)
 	e.hash(keys, hashes)
-	return hashes
+	return keys, hashes
 }
 
 func (e *HashEdge) keysOf(b *Rows) erased.Slice {

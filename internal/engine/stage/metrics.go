@@ -27,6 +27,8 @@ type Metrics struct {
 	// Slowest is the split that limits the event time of a source. It is nil for
 	// other operators, and while the source holds no event time.
 	Slowest atomic.Pointer[SlowestSplit]
+	// Waiting is nil unless the operator is Postponing.
+	Waiting atomic.Pointer[WaitingRecords]
 	// Function has the gauges and histograms of the user's function.
 	Function FunctionMetrics
 
@@ -118,7 +120,7 @@ func (m *Metrics) Gauge(name string) int64 {
 func (m *Metrics) Gauges() map[GaugeID]int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return maps.Clone(m.gauges)
+	return m.Waiting.Load().addGauges(maps.Clone(m.gauges))
 }
 
 // Counter returns the named counter, which it creates on first use.

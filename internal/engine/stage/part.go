@@ -32,6 +32,8 @@ type Part struct {
 	Loaded, LoadedOnce bool
 	// Table is as in snapshot.Operator. The task sets it.
 	Table snapshot.Table
+	// Waiting is as in snapshot.Subtask.
+	Waiting *int64
 	// Expiry is nil unless the operator has event-time windows.
 	Expiry *snapshot.Expiry
 	// Published is nil unless the operator is a sink.

@@ -158,3 +158,12 @@ func appendRows(share, lists []snapshot.ListState, targets []int, subtask int) [
 	}
 	return share
 }
+
+// withoutWaiting returns a copy of an asynchronous operator without the states of stream.AsyncRetryLater.
+func withoutWaiting(op *snapshot.Operator) *snapshot.Operator {
+	names := []string{graph.ArrivalTimes}
+	for _, s := range op.States {
+		names = append(names, s.Name)
+	}
+	return without(op, names)
+}

@@ -242,6 +242,7 @@ func (s *Subtask) operator(t stage.TaskID, b *stage.Barrier, p stage.Part) snaps
 		Subtasks: []snapshot.Subtask{{Index: t.Subtask, Lists: p.Lists, Splits: p.Splits, Watermark: p.Watermark, Interrupted: p.Interrupted, Ended: p.Ended, Expiry: p.Expiry, Published: p.Published}},
 	}
 	op.Subtasks[0].MaxEventTime = p.MaxEventTime
+	op.Subtasks[0].Waiting = p.Waiting
 	op.Subtasks[0].Loaded = p.Loaded
 	op.Subtasks[0].LoadedOnce = p.LoadedOnce
 	op.Subtasks[0].EventTime = p.EventTime

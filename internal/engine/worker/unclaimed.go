@@ -25,6 +25,16 @@ func (r *Restored) claim(op *snapshot.Operator, n *graph.Node, drop bool) (*snap
 		r.dropped = append(r.dropped, fmt.Sprintf("operator %q (%s)", op.ID, op.Kind))
 		return nil, nil
 	}
+	if n.Asynchronous && !n.Calls.RetriesLater && op.Kind == n.Kind && len(op.States) > 0 {
+		if op.HasWaiting() && !drop {
+			return nil, fmt.Errorf("%s holds records that wait for a retry in operator %q, which no longer has the option "+
+				"stream.AsyncRetryLater: keep the option until no record waits, %s", r.name, op.ID, choices)
+		}
+		if op.HasWaiting() {
+			r.dropped = append(r.dropped, fmt.Sprintf("the waiting records of operator %q", op.ID))
+		}
+		op = withoutWaiting(op)
+	}
 	if len(n.Retired) > 0 {
 		op = without(op, n.Retired)
 	}

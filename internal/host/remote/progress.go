@@ -50,15 +50,16 @@ func (p *progress) utilizationAt(now time.Time) *observe.Utilization {
 
 // operatorProgress is a copy of the stage.Metrics of an operator, with its drops and its memory.
 type operatorProgress struct {
-	In, Out, Late, Watermark int64                `json:",omitzero"`
-	TableRows                int64                `json:",omitzero"`
-	Slowest                  *stage.SlowestSplit  `json:",omitzero"`
-	Counters                 map[string]int64     `json:",omitempty"`
-	Gauges                   []gaugeValue         `json:",omitzero"`
-	Function                 stage.FunctionValues `json:",omitzero"`
-	Taps                     []tapCount           `json:",omitzero"`
-	DroppedLate, Skipped     int64                `json:",omitzero"`
-	UnexpectedSkips          int64                `json:",omitzero"`
+	In, Out, Late, Watermark int64                 `json:",omitzero"`
+	TableRows                int64                 `json:",omitzero"`
+	Slowest                  *stage.SlowestSplit   `json:",omitzero"`
+	Waiting                  *stage.WaitingRecords `json:",omitzero"`
+	Counters                 map[string]int64      `json:",omitempty"`
+	Gauges                   []gaugeValue          `json:",omitzero"`
+	Function                 stage.FunctionValues  `json:",omitzero"`
+	Taps                     []tapCount            `json:",omitzero"`
+	DroppedLate, Skipped     int64                 `json:",omitzero"`
+	UnexpectedSkips          int64                 `json:",omitzero"`
 	// Memory is nil for an operator without keyed state.
 	Memory *int64 `json:",omitzero"`
 }
@@ -79,6 +80,7 @@ func copyMetrics(g *graph.Graph, n *graph.Node, m *stage.Metrics) operatorProgre
 		In: m.RecordsIn.Load(), Out: m.RecordsOut.Load(), Late: m.Late.Load(), Watermark: m.Watermark.Load(),
 		TableRows: m.TableRows.Load(), Slowest: m.Slowest.Load(), Counters: map[string]int64{}, Function: m.Function.Values(),
 	}
+	p.Waiting = m.Waiting.Load()
 	m.Each(func(name string, value int64) { p.Counters[name] = value })
 	for id, value := range m.Gauges() {
 		p.Gauges = append(p.Gauges, gaugeValue{id, value})
@@ -104,6 +106,7 @@ func (p operatorProgress) metrics() *stage.Metrics {
 	m.Watermark.Store(p.Watermark)
 	m.TableRows.Store(p.TableRows)
 	m.Slowest.Store(p.Slowest)
+	m.Waiting.Store(p.Waiting)
 	for name, value := range p.Counters {
 		m.Counter(name).Store(value)
 	}

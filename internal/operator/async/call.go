@@ -34,17 +34,25 @@ type call struct {
 
 	// Only the stage's goroutine uses these fields.
 	segment *segment
-	// key is the hash of the record's key, and successor the next call that waits for this call.
-	key       uint32
+	key     Key
+	// successor is the next call that waits for this call.
 	successor *call
 	// queued and running are the elements of Queue.calls and Queue.running.
 	queued, running *list.Element
 	// finished is true once the queue has seen the outcome, which no longer changes.
 	finished bool
+	// waiting is nil unless the record is the first of its key's backlog. The call then has no segment, and is not in
+	// Queue.calls.
+	waiting *waitingRecord
+	// With Config.Later, postponed is true if the record must wait for another call. The key is free once the function
+	// has returned and the queue has handled the outcome.
+	postponed, returned, handled bool
 
 	mu       sync.Mutex
 	resolved bool
 	outcome  Outcome
+	// permanent is true if Config.Retryable has refused the error of the outcome.
+	permanent bool
 }
 
 // abandonAt returns when the queue stops waiting for the goroutine.
@@ -62,13 +70,13 @@ func (c *call) begin() (attempt int, ok bool) {
 }
 
 // resolve sets the outcome and reports whether the record had none.
-func (c *call) resolve(err error) bool {
+func (c *call) resolve(err error, permanent bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.resolved {
 		return false
 	}
-	c.resolved, c.outcome.Err = true, err
+	c.resolved, c.outcome.Err, c.permanent = true, err, permanent
 	return true
 }
 
@@ -90,9 +98,14 @@ func (q *Queue) run(ctx context.Context, c *call) {
 	}()
 	err := q.attempts(ctx, c)
 	if !q.closing() {
-		c.resolve(err)
+		c.resolve(err, q.config.Later != nil && q.isPermanent(err))
 	}
 	report.crash = nil
+}
+
+// isPermanent reports whether Config.Retryable refuses an error other than a timeout.
+func (q *Queue) isPermanent(err error) bool {
+	return err != nil && q.config.Retryable != nil && !errors.Is(err, ErrTimeout) && !q.config.Retryable(err)
 }
 
 var errGoexit = errors.New("the function called runtime.Goexit")

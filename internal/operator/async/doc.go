@@ -17,5 +17,15 @@
 //   - A call that ends because the subtask ends has no outcome.
 //   - Close waits for all goroutines.
 //
+// # Retries from state
+//
+// With Config.Later, a record whose call fails leaves the queue for the backlog of its key in keyed state (backlog.go),
+// and so do the later records of the key. A timer causes the next call for the first record (later.go).
+//
+//   - The backlog of a key is older than the key's records in the queue, and none of those is admitted.
+//   - A waiting record stays in the backlog, and so in every snapshot, until its outcome is emitted.
+//   - The next call of a key starts only after the outcome of the previous call has been emitted or stored.
+//   - Outside the state, memory depends on Config.Limit, and not on the number of waiting records or keys.
+//
 // If the host is stepped, the goroutines run one at a time on a virtual clock; see virtual.go.
 package async

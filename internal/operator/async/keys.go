@@ -1,15 +1,21 @@
 package async
 
-// keyOrder lets the calls of a key run one after the other. A key is known by its hash, so two keys
-// with the same hash also wait for each other, which is rare and costs only time.
-type keyOrder struct {
-	// last holds the newest admitted call of each key whose calls have not all returned.
-	last map[uint32]*call
-	// ready are the calls whose predecessors have returned.
-	ready []*call
+// Key identifies the key of a record. Only Config.Later needs the encoding. Without it, two keys with the same hash
+// wait for each other, which is rare and costs only time.
+type Key struct {
+	Hash    uint32
+	Encoded string
 }
 
-// admit reports whether a call can start now. Otherwise takeReady returns the call later.
+// keyOrder lets the calls of a key run one after the other.
+type keyOrder struct {
+	// last holds the newest admitted call of each key whose calls have not all returned.
+	last map[Key]*call
+	// ready are the calls whose predecessors have returned.
+	ready callFIFO
+}
+
+// admit reports whether a call can start now. Otherwise it joins ready later.
 func (k *keyOrder) admit(c *call) bool {
 	previous := k.last[c.key]
 	k.last[c.key] = c
@@ -28,11 +34,16 @@ func (k *keyOrder) returned(c *call) {
 	k.ready, c.successor = append(k.ready, c.successor), nil
 }
 
-// takeReady returns a call that has waited and can start, or nil.
-func (k *keyOrder) takeReady() (c *call) {
-	if len(k.ready) > 0 {
-		c, k.ready[0] = k.ready[0], nil
-		k.ready = k.ready[1:]
+// callFIFO is a queue of calls.
+type callFIFO []*call
+
+func (f *callFIFO) push(c *call) { *f = append(*f, c) }
+
+// pop returns the oldest call, or nil.
+func (f *callFIFO) pop() (c *call) {
+	if len(*f) > 0 {
+		c, (*f)[0] = (*f)[0], nil
+		*f = (*f)[1:]
 	}
 	return c
 }

@@ -27,8 +27,8 @@ type monitor struct {
 	// retry is failing while no call succeeds, and stuck while an abandoned call has not returned.
 	retry, stuck                *health.Retry
 	retries, timeouts, failures *atomic.Int64
-	// nextStuckWarning belongs to the stage's goroutine.
-	nextStuckWarning time.Duration
+	// These belong to the stage's goroutine.
+	nextStuckWarning, nextFullWarning time.Duration
 
 	// The health monitor warns only if all calls keep failing, so occasional retries are summarized
 	// here. unlogged is the number of retries since the last warning, and cause the last error.
@@ -94,6 +94,15 @@ func (m *monitor) abandoned(n int, more bool) {
 	if now := m.now(); now >= m.nextStuckWarning {
 		m.nextStuckWarning = now + warnInterval
 		m.log.Warn("an asynchronous call has not returned after its timeout; "+ignoredContext, "calls", n)
+	}
+}
+
+// full reports that the subtask applies back-pressure because of its waiting records.
+func (m *monitor) full(w stage.WaitingRecords) {
+	if now := m.now(); now >= m.nextFullWarning {
+		m.nextFullWarning = now + warnInterval
+		m.log.Warn("the subtask takes no input, because as many records wait for a retry as stream.AsyncRetryLater allows",
+			"records", w.Records, "keys", w.Keys, "cause", w.Cause)
 	}
 }
 

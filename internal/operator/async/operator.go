@@ -12,27 +12,17 @@ import (
 	"github.com/weirstream/weir/state"
 )
 
-// asyncOp is the operator of stream.AsyncMap and stream.KeyedAsyncMap.
+// asyncOp is the operator of stream.AsyncMap and stream.KeyedAsyncMap, unless they have the option AsyncRetryLater.
 type asyncOp struct {
 	operator.Unkeyed
-	// Queue is nil until the operator has been opened.
-	*Queue
-	spec    *spec
-	records recordList
-	times   state.OperatorList[int64]
-	// check encodes a record. It is nil if every record can be stored.
-	check func(erased.Ref) error
-	// failures is the side output of stream.AsyncFailuresTo, or nil.
-	failures *stage.Emitter
-	// undelivered is the error for the first failure that could not be set aside.
-	undelivered error
+	caller
 }
 
 var _ stage.Asynchronous = (*asyncOp)(nil)
 
 func (o *asyncOp) DeclareStates(r *state.Registry) (operator.States, error) {
-	o.records, o.times = o.spec.declareState(r)
-	o.In[0].Receive, o.failures = o.receive, o.Sides[o.spec.failures.Tag]
+	o.declare(&o.Unkeyed, r)
+	o.In[0].Receive = o.receive
 	return operator.RegistryStates(r), nil
 }
 
@@ -40,40 +30,11 @@ func (o *asyncOp) Open(c *stage.Context) error {
 	if err := o.Unkeyed.Open(c); err != nil {
 		return err
 	}
-	o.check = c.Failures.Checks[0].Run
+	o.open(c)
 	if c.CheckpointInterval == 0 {
 		c.Failures.Checks[0] = graph.Check{} // Without checkpoints, a record passes even if it cannot be stored.
 	}
-	o.Queue = NewQueue(c, o.spec.config, o)
-	if c.Restore == nil {
-		return nil
-	}
-	return o.restore(c.Restore)
-}
-
-// restore queues the stored records.
-func (o *asyncOp) restore(r *stage.Restore) error {
-	o.EnterUserCode() // codecs, migrations and the key function
-	if err := o.Registry.RestoreLists(r.Lists); err != nil {
-		return err
-	}
-	rows := &stage.Rows{Layout: &stage.Layout{Records: o.spec.in.Type}, Vals: o.records.get(), Times: o.times.Get()}
-	if rows.Len() != len(rows.Times) {
-		return o.Fail(fmt.Errorf("%w: the snapshot holds %d records but %d event times; it was not written by AsyncMap", state.ErrIncompatible, rows.Len(), len(rows.Times)))
-	}
-	if o.spec.config.Keyed {
-		rows.Hashes = o.spec.keys.Hashes(rows.Vals)
-	}
-	o.LeaveUserCode()
-	for i := range rows.Len() {
-		o.add(rows, i)
-	}
-	o.clearLists()
-	// The snapshot has held back a watermark. The sources may be quiet, so that no other would follow.
-	if r.Interrupted && r.Watermark != nil && !o.Context.Batch {
-		o.Fence(*r.Watermark)
-	}
-	return nil
+	return o.restore(c.Restore, o.add)
 }
 
 func (o *asyncOp) receive(rows *stage.Rows) error {
@@ -94,65 +55,125 @@ func (o *asyncOp) receive(rows *stage.Rows) error {
 	return nil
 }
 
+// add queues the record i.
+func (o *asyncOp) add(rows *stage.Rows, i int) {
+	var key Key
+	if o.spec.config.Keyed {
+		key.Hash = rows.Hashes[i]
+	}
+	o.Add(o.spec.newItem(rows.Val(i), times{event: rows.Times[i]}, o.Context.Diverts()), key)
+}
+
+func (o *asyncOp) Snapshot(*stage.Barrier) (stage.Part, error) { return o.snapshot() }
+
+func (o *asyncOp) Close() error { return o.close() }
+
+// caller connects a Queue to the outputs and the snapshots of an operator.
+type caller struct {
+	// Queue is nil until the operator has been opened.
+	*Queue
+	kit   *operator.Unkeyed
+	spec  *spec
+	lists lists
+	// check encodes a record. It is nil if every record can be stored.
+	check func(erased.Ref) error
+	// failures is the side output of stream.AsyncFailuresTo, or nil.
+	failures *stage.Emitter
+	// undelivered is the error for the first failure that could not be set aside.
+	undelivered error
+}
+
+func (o *caller) declare(kit *operator.Unkeyed, r *state.Registry) {
+	o.kit, o.lists, o.failures = kit, o.spec.declareLists(r), kit.Sides[o.spec.failures.Tag]
+}
+
+func (o *caller) open(c *stage.Context) {
+	o.check = c.Failures.Checks[0].Run
+	o.Queue = NewQueue(c, o.spec.config, o)
+}
+
+// restore calls add for each stored record. r may be nil.
+func (o *caller) restore(r *stage.Restore, add func(rows *stage.Rows, i int)) error {
+	if r == nil {
+		return nil
+	}
+	o.kit.EnterUserCode() // codecs, migrations and the key function
+	if err := o.kit.Registry.RestoreLists(r.Lists); err != nil {
+		return err
+	}
+	rows := &stage.Rows{Layout: &stage.Layout{Records: o.spec.in.Type}, Vals: o.lists.records.get(), Times: o.lists.eventTimes.Get()}
+	if rows.Len() != len(rows.Times) {
+		return o.kit.Fail(fmt.Errorf("%w: the snapshot holds %d records but %d event times; it was not written by AsyncMap", state.ErrIncompatible, rows.Len(), len(rows.Times)))
+	}
+	if o.spec.config.Keyed {
+		rows.Keys, rows.Hashes = o.spec.keys.KeysAndHashes(rows.Vals)
+	}
+	o.kit.LeaveUserCode()
+	for i := range rows.Len() {
+		add(rows, i)
+	}
+	o.lists.clear()
+	// The snapshot has held back a watermark. The sources may be quiet, so that no other would follow.
+	if r.Interrupted && r.Watermark != nil && !o.kit.Context.Batch {
+		o.Fence(*r.Watermark)
+	}
+	return nil
+}
+
 // storable returns an error if a snapshot cannot hold the record.
-func (o *asyncOp) storable(v erased.Ref) error {
+func (o *caller) storable(v erased.Ref) error {
 	if o.check != nil {
 		return stage.CallUser(func() error { return o.check(v) }, false)
 	}
 	return nil
 }
 
-// add queues the record i.
-func (o *asyncOp) add(rows *stage.Rows, i int) {
-	var key uint32
-	if o.spec.config.Keyed {
-		key = rows.Hashes[i]
-	}
-	o.Add(o.spec.newItem(rows.Val(i), rows.Times[i], o.Context.Diverts()), key)
-}
-
 // Emit implements stage.Asynchronous.
-func (o *asyncOp) Emit(limit int) (int, error) {
+func (o *caller) Emit(limit int) (int, error) {
 	n, err := o.Queue.Emit(limit)
 	if err := cmp.Or(err, o.undelivered); err != nil {
-		return n, o.Fail(err)
+		return n, o.kit.Fail(err)
 	}
-	return n, o.Main.Err()
+	return n, o.kit.Main.Err()
 }
 
 // Deliver implements Output.
-func (o *asyncOp) Deliver(r Record, outcome Outcome) {
-	switch in, out, millis := r.(item).parts(); {
+func (o *caller) Deliver(r Record, outcome Outcome) {
+	switch in, out, at := r.(item).parts(); {
 	case o.undelivered != nil:
 	case outcome.Err == nil:
-		o.Main.Emit(out, millis)
+		o.kit.Main.Emit(out, at.event)
 	case o.failures.Connected():
-		o.failures.Emit(o.spec.failures.Wrap(in, outcome), millis)
+		o.failures.Emit(o.spec.failures.Wrap(in, outcome), at.event)
 	default:
-		if err := o.Context.Divert(o.badRecord(r, outcome.Err)); err != nil {
+		if err := o.kit.Context.Divert(o.badRecord(r, outcome.Err)); err != nil {
 			o.undelivered = o.Describe(r, err)
 		}
 	}
 }
 
 // CheckFailure implements Output.
-func (o *asyncOp) CheckFailure(r Record, outcome Outcome) error {
+func (o *caller) CheckFailure(r Record, outcome Outcome) error {
 	switch {
 	case o.failures.Connected():
-		if err := o.Context.Limit.Add(1); err != nil {
+		if err := o.kit.Context.Limit.Add(1); err != nil {
 			return o.Describe(r, fmt.Errorf("%w; the last cause: %w", err, outcome.Err))
 		}
-	case !o.Context.Diverts() || !o.Context.CausedByRecord(outcome.Err):
+	case !o.kit.Context.Diverts() || !o.kit.Context.CausedByRecord(outcome.Err):
 		return o.Describe(r, o.failureError(outcome))
 	}
 	return nil
 }
 
 // failureError returns the error for a failure that no side output takes.
-func (o *asyncOp) failureError(failure Outcome) error {
+func (o *caller) failureError(failure Outcome) error {
 	remedy := "to keep the job running, send failures to a side output with stream.AsyncFailuresTo"
 	if o.spec.failures.Wrap != nil {
 		remedy = fmt.Sprintf("nothing consumes the side output %q; read it with stream.SideOutput", o.spec.failures.Tag)
+	}
+	if o.spec.config.Later != nil {
+		return fmt.Errorf("the asynchronous function failed in attempt %d, after which stream.AsyncRetryLater and "+
+			"stream.AsyncRetry allow no other: %w; %s", failure.Attempts, failure.Err, remedy)
 	}
 	if errors.Is(failure.Err, ErrTimeout) {
 		remedy = "stream.AsyncTimeout sets the timeout; " + remedy
@@ -162,43 +183,37 @@ func (o *asyncOp) failureError(failure Outcome) error {
 }
 
 // Describe implements Output.
-func (o *asyncOp) Describe(r Record, err error) error {
-	return o.Context.Describe(o.badRecord(r, err), true)
+func (o *caller) Describe(r Record, err error) error {
+	return o.kit.Context.Describe(o.badRecord(r, err), true)
 }
 
-func (o *asyncOp) badRecord(r Record, err error) stage.BadRecord {
-	in, _, millis := r.(item).parts()
-	return stage.BadRecord{Value: o.spec.in.Pointer(in), EventTime: millis, Err: err}
+func (o *caller) badRecord(r Record, err error) stage.BadRecord {
+	in, _, at := r.(item).parts()
+	return stage.BadRecord{Value: o.spec.in.Pointer(in), EventTime: at.event, Err: err}
 }
 
-func (o *asyncOp) Snapshot(*stage.Barrier) (part stage.Part, err error) {
-	defer o.clearLists()
+// snapshot returns a part with the records of the queue.
+func (o *caller) snapshot() (part stage.Part, err error) {
+	defer o.lists.clear()
 	for _, r := range o.Records() {
-		in, _, millis := r.(item).parts()
-		o.records.add(in)
-		o.times.Add(millis)
+		o.lists.add(r.(item))
 	}
-	o.EnterUserCode() // the codec
-	part.Lists, err = o.Registry.SnapshotLists()
-	o.LeaveUserCode()
+	o.kit.EnterUserCode() // the codec
+	part.Lists, err = o.kit.Registry.SnapshotLists()
+	o.kit.LeaveUserCode()
 	part.Watermark, part.Interrupted = o.StoredWatermark()
 	if err == nil {
 		return part, nil
 	}
 	for _, r := range o.Records() {
 		if in, _, _ := r.(item).parts(); o.storable(in) != nil {
-			return part, o.Context.Describe(o.badRecord(r, err), o.Context.CheckpointInterval > 0)
+			return part, o.kit.Context.Describe(o.badRecord(r, err), o.kit.Context.CheckpointInterval > 0)
 		}
 	}
 	return part, err
 }
 
-func (o *asyncOp) clearLists() {
-	o.records.clear()
-	o.times.Clear()
-}
-
-func (o *asyncOp) Close() error {
+func (o *caller) close() error {
 	if o.Queue != nil {
 		o.Queue.Close()
 	}

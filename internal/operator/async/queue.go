@@ -28,6 +28,8 @@ type Config struct {
 	Delay, MaxDelay time.Duration
 	// Retryable selects the errors to retry. If it is nil, all errors are retried.
 	Retryable func(error) bool
+	// Later is nil unless records wait for their retries in keyed state. It needs Keyed and Unordered, and one attempt.
+	Later *Later
 }
 
 // Output takes the outcomes of a queue, on the stage's goroutine.
@@ -57,6 +59,8 @@ type Queue struct {
 	next     *list.Element
 	admitted int
 	keys     keyOrder
+	// later is nil without Config.Later.
+	later *laterCalls
 	// running are the started calls without a known outcome, in the order of their timeouts.
 	running list.List
 	// busy is the number of occupied slots. abandoned of them belong to resolved records.
@@ -85,7 +89,7 @@ type segment struct {
 func NewQueue(c *stage.Context, config Config, out Output) *Queue {
 	q := &Queue{
 		config: config, out: out, wake: c.Wake, stepped: c.Stepped, segments: []*segment{{}},
-		fenced: math.MinInt64, finite: math.MinInt64, released: math.MinInt64, keys: keyOrder{last: map[uint32]*call{}},
+		fenced: math.MinInt64, finite: math.MinInt64, released: math.MinInt64, keys: keyOrder{last: map[Key]*call{}},
 	}
 	q.ctx, q.cancel = context.WithCancel(c.Context)
 	if c.Stepped {
@@ -97,9 +101,8 @@ func NewQueue(c *stage.Context, config Config, out Output) *Queue {
 	return q
 }
 
-// Add appends a record, also if the queue is not ready. key is the hash of the record's key, and is
-// ignored without Config.Keyed.
-func (q *Queue) Add(r Record, key uint32) {
+// Add appends a record, also if the queue is not ready. key is ignored without Config.Keyed.
+func (q *Queue) Add(r Record, key Key) {
 	c := &call{record: r, key: key, segment: q.segments[len(q.segments)-1]}
 	c.segment.size++
 	c.queued = q.calls.PushBack(c)
@@ -181,7 +184,10 @@ func (q *Queue) Emit(limit int) (n int, err error) {
 		if err != nil {
 			return n, err
 		}
-		emitted := q.emit(limit - n)
+		emitted, err := q.emit(limit - n)
+		if err != nil {
+			return n, err
+		}
 		n += emitted
 		if q.release() || n == limit || started+emitted == 0 {
 			return n, nil
@@ -192,30 +198,48 @@ func (q *Queue) Emit(limit int) (n int, err error) {
 // closing reports whether the subtask is ending.
 func (q *Queue) closing() bool { return q.ctx.Err() != nil }
 
-// nextToStart returns a call for a free slot, or nil. Records that wait for their key, and results that
-// wait for an earlier record or for a fence, occupy no slot, but twice the limit bounds them together
-// with the calls.
-func (q *Queue) nextToStart() *call {
-	if c := q.keys.takeReady(); c != nil {
-		return c
+// nextToStart returns a call for a free slot, or nil.
+func (q *Queue) nextToStart() (*call, error) {
+	if q.later != nil {
+		return q.later.nextToStart()
 	}
-	for q.next != nil && q.admitted/2 < q.config.Limit {
-		c := q.next.Value.(*call)
-		q.next = q.next.Next()
-		q.admitted++
+	if c := q.keys.ready.pop(); c != nil {
+		return c, nil
+	}
+	for c := q.admitNext(); c != nil; c = q.admitNext() {
 		if !q.config.Keyed || q.keys.admit(c) {
-			return c
+			return c, nil
 		}
 	}
-	return nil
+	return nil, nil
+}
+
+// admitNext returns the next record of the input, or nil. Records that wait for their key, and results that
+// wait for an earlier record or for a fence, occupy no slot, but twice the limit bounds them together
+// with the calls.
+func (q *Queue) admitNext() *call {
+	if q.next == nil || q.admitted/2 >= q.config.Limit {
+		return nil
+	}
+	c := q.next.Value.(*call)
+	q.next = q.next.Next()
+	q.admitted++
+	return c
+}
+
+// remove takes an admitted record out of the queue.
+func (q *Queue) remove(c *call) {
+	q.calls.Remove(c.queued)
+	c.segment.size--
+	q.admitted--
 }
 
 // start fills the free slots.
 func (q *Queue) start() (n int, err error) {
 	for ; q.busy < q.config.Limit; n++ {
-		c := q.nextToStart()
-		if c == nil {
-			break
+		c, err := q.nextToStart()
+		if c == nil || err != nil {
+			return n, err
 		}
 		q.busy++
 		c.running = q.running.PushBack(c)
@@ -249,7 +273,11 @@ func (q *Queue) takeReports() []ended {
 func (q *Queue) collect(reports []ended) error {
 	defer clear(reports)
 	for _, e := range reports {
-		q.keys.returned(e.call)
+		if q.later != nil {
+			q.later.returned(e.call)
+		} else {
+			q.keys.returned(e.call)
+		}
 		switch {
 		case e.crash != nil:
 			return q.out.Describe(e.call.record, e.crash)
@@ -274,7 +302,7 @@ func (q *Queue) abandon() error {
 			break
 		}
 		e = e.Next()
-		if !c.resolve(q.timeoutError(nil)) {
+		if !c.resolve(q.timeoutError(nil), false) {
 			continue // Its report is about to arrive.
 		}
 		q.abandoned++
@@ -290,10 +318,17 @@ func (q *Queue) abandon() error {
 func (q *Queue) finish(c *call) error {
 	c.finished = true
 	q.running.Remove(c.running)
-	if q.config.Unordered {
+	if q.later != nil {
+		q.later.finish(c)
+	} else if q.config.Unordered {
 		c.segment.finished = append(c.segment.finished, c)
 	}
-	if c.outcome.Err == nil {
+	return q.checkOutcome(c)
+}
+
+// checkOutcome counts a failure, and returns an error if it fails the subtask.
+func (q *Queue) checkOutcome(c *call) error {
+	if c.outcome.Err == nil || c.postponed {
 		return nil
 	}
 	q.monitor.failed(c.outcome.Err)
@@ -301,7 +336,10 @@ func (q *Queue) finish(c *call) error {
 }
 
 // emit emits at most limit records of the first segment.
-func (q *Queue) emit(limit int) (n int) {
+func (q *Queue) emit(limit int) (n int, err error) {
+	if q.later != nil {
+		return q.later.emit(limit)
+	}
 	for s := q.segments[0]; n < limit && s.size > 0; n++ {
 		c := q.calls.Front().Value.(*call)
 		if len(s.finished) > 0 {
@@ -310,15 +348,13 @@ func (q *Queue) emit(limit int) (n int) {
 		} else if !c.finished {
 			break
 		}
-		q.calls.Remove(c.queued)
-		s.size--
-		q.admitted--
+		q.remove(c)
 		q.out.Deliver(c.record, c.outcome)
 	}
 	if q.calls.Len() == 0 {
 		q.monitor.retry.Succeeded() // Nothing is being retried.
 	}
-	return n
+	return n, nil
 }
 
 // release passes the first fence if no record precedes it, and reports whether it did.

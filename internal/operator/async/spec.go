@@ -1,6 +1,7 @@
 package async
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"time"
@@ -42,9 +43,11 @@ type spec struct {
 
 	in *anycodec.Type
 	// newItem copies a record. If catch is true, a panic of the user's function is an error.
-	newItem func(v erased.Ref, millis int64, catch bool) item
+	newItem func(v erased.Ref, at times, catch bool) item
 	// declareList declares the state that holds the records.
 	declareList func(*state.Registry) recordList
+	// recordOptions are the options of each state that holds records.
+	recordOptions []state.Option
 }
 
 // add takes the options and adds the operator to the job.
@@ -56,7 +59,12 @@ func (s *spec) add(c *declare.Call, out *erased.Type) declare.Stream {
 	if s.keys == nil {
 		s.keys = upstreamKeys(c.Inputs)
 	}
-	c.Unkeyed(out, func() operator.Stateful { return &asyncOp{spec: s} })
+	if s.config.Later != nil {
+		c.Calls.RetriesLater, s.recordOptions = true, c.RecordOptions(s.in.Reflect)
+		c.Keyed(out, func() operator.Stateful { return &laterOp{caller: caller{spec: s}} })
+	} else {
+		c.Unkeyed(out, func() operator.Stateful { return &asyncOp{caller: caller{spec: s}} })
+	}
 	f := c.Factory
 	if f.Registry().Err() != nil {
 		c.Failf("AsyncMap stores its input in snapshots, with the codec of stream.RecordCodec if that is given")
@@ -94,8 +102,14 @@ func (s *spec) takeOptions(call *declare.Call) {
 			call.Failf("AsyncTimeout(%v): the timeout must be positive", c.Timeout)
 		}
 	}
-	if v, ok := call.Take("AsyncRetry"); ok {
-		if err := v.(Retry).configure(c); err != nil {
+	if v, ok := call.Take("AsyncRetryLater"); ok {
+		if err := v.(Later).configure(c, call.In[0].Edge != nil); err != nil {
+			call.Failf("AsyncRetryLater: %w", err)
+		}
+	}
+	if v, ok := call.Take("AsyncRetry"); ok || c.Later != nil {
+		retry, _ := v.(Retry)
+		if err := retry.configure(c); err != nil {
 			call.Failf("AsyncRetry: %w", err)
 		}
 	}
@@ -109,9 +123,32 @@ func (s *spec) takeOptions(call *declare.Call) {
 	call.Describe("ordered", !c.Unordered)
 	call.Describe("timeout", c.Timeout)
 	call.Describe("attempts", c.Attempts)
+	if l := c.Later; l != nil {
+		call.Describe("attempts", l.attempts)
+		if l.attempts == 0 {
+			call.Describe("attempts", "unlimited")
+		}
+		call.Describe("retry within", l.Within)
+		call.Describe("max waiting", l.MaxWaiting)
+	}
 }
 
-// configure sets the retry options of c, with their defaults. c.Timeout must be set.
+// configure sets c.Later, and what it implies.
+func (l Later) configure(c *Config, keyed bool) error {
+	if !keyed {
+		return errors.New("the records wait in the state of their key; use stream.KeyBy and stream.KeyedAsyncMap")
+	}
+	c.Later, c.Unordered = &l, true
+	switch {
+	case l.Within < time.Millisecond:
+		return fmt.Errorf("the time %v is too short; give at least a millisecond", l.Within)
+	case l.MaxWaiting < 1:
+		return fmt.Errorf("the number of waiting records is %d, but it must be at least 1", l.MaxWaiting)
+	}
+	return nil
+}
+
+// configure sets the retry options of c, with their defaults. c.Timeout and c.Later must be set.
 func (r Retry) configure(c *Config) error {
 	if r.Delay == 0 {
 		r.Delay = 100 * time.Millisecond
@@ -126,14 +163,20 @@ func (r Retry) configure(c *Config) error {
 	c.Delay = r.Delay
 	c.MaxDelay = r.MaxDelay
 	c.Retryable = r.If
+	if c.Later != nil { // No retry waits in a slot.
+		c.Attempts, c.Later.attempts = 1, r.Attempts
+	}
 	switch {
-	case r.Attempts < 1:
+	case r.Attempts < 0 || c.Attempts < 1:
 		return fmt.Errorf("the field Attempts is %d, but it includes the first call and must be at least 1", r.Attempts)
 	case r.Delay < 0:
 		return fmt.Errorf("the Delay %v is negative", r.Delay)
 	case r.MaxDelay < r.Delay:
 		return fmt.Errorf("the MaxDelay %v is shorter than the Delay %v", r.MaxDelay, r.Delay)
-	case r.Attempts > 1 && c.Timeout > 0 && r.Delay >= c.Timeout:
+	case c.Later != nil && r.Attempts != 1 && r.Delay >= c.Later.Within && c.Later.Within >= time.Millisecond:
+		return fmt.Errorf("the Delay %v leaves no time for a retry within %v; shorten it or raise the time of AsyncRetryLater",
+			r.Delay, c.Later.Within)
+	case c.Attempts > 1 && c.Timeout > 0 && r.Delay >= c.Timeout:
 		return fmt.Errorf("the Delay %v leaves no time for a retry within the timeout of %v; shorten it or raise AsyncTimeout", r.Delay, c.Timeout)
 	}
 	return nil
@@ -152,16 +195,10 @@ func upstreamKeys(in []graph.Edge) *stage.HashEdge {
 	return nil
 }
 
-// declareState declares the records and their event times. The lists have the same length, and hold elements
-// only during a snapshot or a restore.
-func (s *spec) declareState(r *state.Registry) (recordList, state.OperatorList[int64]) {
-	return s.declareList(r), state.OperatorListIn[int64](r, "event-times")
-}
-
 // storedHashes implements graph.Calls.KeyHashes.
 func (s *spec) storedHashes(declared *state.Registry, lists []snapshot.ListState) ([]uint32, error) {
 	r := declared.Bind(new(entry.Cursor))
-	records, _ := s.declareState(r)
+	records := s.declareLists(r).records
 	if err := r.RestoreLists(lists); err != nil {
 		return nil, err
 	}

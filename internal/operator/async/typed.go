@@ -13,8 +13,11 @@ import (
 // item is a record in the queue, with the place for its result.
 type item interface {
 	Record
-	parts() (in, out erased.Ref, millis int64)
+	parts() (in, out erased.Ref, at times)
 }
+
+// times are those of a record, in milliseconds. arrived is the wall clock, and is 0 without Config.Later.
+type times struct{ event, arrived int64 }
 
 // recordList is a state.OperatorList without its type.
 type recordList struct {
@@ -38,8 +41,8 @@ func Add[A, B any](c *declare.Call, f func(context.Context, A) (B, error)) decla
 		err = stage.CallUser(func() (err error) { out, err = f(ctx, v); return err }, false)
 		return out, err
 	}
-	s.newItem = func(v erased.Ref, millis int64, catch bool) item {
-		r := &typedItem[A, B]{f: f, in: *erased.As[A](v), millis: millis}
+	s.newItem = func(v erased.Ref, at times, catch bool) item {
+		r := &typedItem[A, B]{f: f, in: *erased.As[A](v), at: at}
 		if catch {
 			r.f = catching
 		}
@@ -49,10 +52,10 @@ func Add[A, B any](c *declare.Call, f func(context.Context, A) (B, error)) decla
 }
 
 type typedItem[A, B any] struct {
-	f      func(context.Context, A) (B, error)
-	in     A
-	out    B
-	millis int64
+	f   func(context.Context, A) (B, error)
+	in  A
+	out B
+	at  times
 }
 
 func (r *typedItem[A, B]) Invoke(ctx context.Context) (err error) {
@@ -60,6 +63,6 @@ func (r *typedItem[A, B]) Invoke(ctx context.Context) (err error) {
 	return err
 }
 
-func (r *typedItem[A, B]) parts() (in, out erased.Ref, millis int64) {
-	return erased.RefTo(&r.in), erased.RefTo(&r.out), r.millis
+func (r *typedItem[A, B]) parts() (in, out erased.Ref, at times) {
+	return erased.RefTo(&r.in), erased.RefTo(&r.out), r.at
 }

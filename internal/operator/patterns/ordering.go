@@ -81,7 +81,7 @@ func (o *matchOp) InspectStore() error {
 		return nil
 	}
 	matched := o.Field(matchedState)
-	return o.EachStored(matched, func(_ erased.Ref, value []byte) error { // EachKey would put all keys into the next delta.
+	return o.EachStored(matched, func(_ erased.Ref, _ uint32, value []byte) error { // EachKey would put all keys into the next delta.
 		at, err := matched.Decode([][]byte{value})
 		if err == nil {
 			o.restoredUntil = max(o.restoredUntil, at.(int64))

@@ -42,7 +42,7 @@ func (o *serveOp) open() error {
 	case o.shares:
 		err = o.k.EachEntry(o.field, o.sort)
 	default:
-		err = o.k.EachStored(o.field, o.sorted.Set)
+		err = o.k.EachStored(o.field, func(key erased.Ref, _ uint32, row []byte) error { return o.sorted.Set(key, row) })
 	}
 	if err != nil {
 		return o.k.Fail(err)

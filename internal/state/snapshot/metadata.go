@@ -195,10 +195,22 @@ type Subtask struct {
 	Loaded bool `json:"loaded,omitempty"`
 	// LoadedOnce is like Loaded, for a source that is bounded or may reload. It applies only to a drain.
 	LoadedOnce bool `json:"loaded_once,omitempty"`
+	// Waiting is the number of records that wait in keyed state for a retry. It is nil unless the operator has the
+	// option stream.AsyncRetryLater, and if the number is unknown.
+	Waiting *int64 `json:"waiting,omitempty"`
 	// Expiry is nil unless the operator has event-time windows, and in snapshots up to 62153cb.
 	Expiry *Expiry `json:"expiry,omitempty"`
 	// Published is nil unless the operator is a sink.
 	Published *Published `json:"published,omitempty"`
+}
+
+// AsyncKind is the Operator.Kind of stream.AsyncMap and stream.KeyedAsyncMap.
+const AsyncKind = "async-map"
+
+// HasWaiting reports whether records may wait for a retry in the keyed state of the operator.
+func (op *Operator) HasWaiting() bool {
+	mayWait := func(s Subtask) bool { return s.Waiting == nil || *s.Waiting > 0 }
+	return op.Kind == AsyncKind && len(op.States) > 0 && slices.ContainsFunc(op.Subtasks, mayWait)
 }
 
 // Expiry bounds the expired windows of a subtask. Each bound is the last millisecond of a window.

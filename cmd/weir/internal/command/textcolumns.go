@@ -53,12 +53,17 @@ func textColumnsOf(op *savepoint.Operator, st *savepoint.State) []column {
 	case "interval-join/first map", "interval-join/second map", "temporal-join/records map", "temporal-join/versions map",
 		"latest-join/waiting map", "match/waiting records map", "match/captured records map", "match/record uses map":
 		convert(mapKey, withTimes("Time", "EventTime"))
+	case "async-map/waiting map":
+		convert(mapKey, withTimes("Arrived", "EventTime"))
+	case "async-map/backlog":
+		convert(value, withTimes("Since"))
 	case "match/captures map":
 		convert(mapKey, withTimes("Time"))
 		convert(value, withTimes("Time"))
 	case "match/partial matches", "match/held matches":
 		convert(value, withTimes("Time"))
-	case "match/matched until", "async-map/event-times", "reduce/pending", "running-aggregate/pending", "running-top/pending":
+	case "match/matched until", "async-map/event-times", "async-map/arrival-times",
+		"reduce/pending", "running-aggregate/pending", "running-top/pending":
 		convert(value, asTime)
 	case "dedupe/passed map": // The map key follows from the time.
 		convert(value, asTime)
