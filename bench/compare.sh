@@ -12,6 +12,7 @@
 #   bench/compare.sh tables [plain] [mini-batch]
 #   bench/compare.sh streams [yes] [no]
 #   bench/compare.sh plain [JOB ...]
+#   bench/compare.sh live [FLAG ...] [ROW ...]
 #
 # Three groups of the default run have other baselines, and can be named as jobs: "timely"
 # compares with timely dataflow and needs cargo, "windows" compares long sliding windows with
@@ -44,6 +45,9 @@
 #
 # plain compares the CPU time and the memory of jobs with checkpoints with those of the loops of
 # bench/plain, and fails unless the sums are equal. RECORDS and KEYS replace the sizes of every job.
+#
+# live compares the delay and the CPU time of jobs that keep up with a topic; see live/doc.go for its rows and flags.
+# DURATION is the number of seconds that each run is measured (default 60), and PAIRS is 3 by default.
 #
 # PAIRS is the number of runs of each pair (default 1; the table has every run).
 # Needs Go, Java 17 or newer and Maven; the first run downloads the artifacts of
@@ -282,7 +286,15 @@ compare_tables() { # [MODE ...]
   done
 }
 
-if [[ ${1:-} == @(orders|budget|tables) ]]; then
+compare_live() { # [FLAG ...] [ROW ...]
+  local flags=(-compare -pairs "${PAIRS:-3}" -for "${DURATION:-60}s" -flink ./flink/run.sh)
+  build live
+  start_broker
+  [ -z "$broker" ] || flags+=(-broker-pid "$(cat "$broker"/node-1/pid)")
+  "$bin/live" -servers "$KAFKA" "${flags[@]}" "$@"
+}
+
+if [[ ${1:-} == @(orders|budget|tables|live) ]]; then
   "compare_$1" "${@:2}"
   exit
 fi

@@ -1,19 +1,18 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/weirstream/weir/bench/internal/process"
 )
 
 const (
@@ -48,13 +47,8 @@ func (s *setup) startServer(ctx context.Context) (stop func(), err error) {
 
 // serverCPUTime returns 0 on other systems than Linux.
 func (s *setup) serverCPUTime() time.Duration {
-	const tick = 10 * time.Millisecond
-	stat, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.serverID))
-	var user, system time.Duration
-	if fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:])); len(fields) > 12 {
-		_, _ = fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
-	}
-	return (user + system) * tick
+	cpu, _ := process.CPUTimeOf(s.serverID)
+	return cpu
 }
 
 func (s *setup) withClient(fn func(jetstream.JetStream) error, opts ...jetstream.JetStreamOpt) error {

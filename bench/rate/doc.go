@@ -48,13 +48,8 @@
 //
 // # Latency through Kafka
 //
-// kafka-copy maps each record to a struct of three fields, and writes it to another topic. With -rate N, a producer
-// writes N records per second. Each record carries the time at which it was due, so a producer or job that falls
-// behind does not appear fast. With -delivery at-least-once, the latency ends when the brokers acknowledge the
-// result. With exactly-once delivery, it ends when a consumer of committed records has the result. The first 3 s are
-// excluded.
-//
-// A window's latency starts at the record that moves the last partition's watermark past the window's end. All
-// results of a window arrive together, so the number of windows is the sample size. The default -checkpoint-interval
-// is 970 ms here, because with 1 s every window would end at the same distance from a checkpoint.
+// kafka-copy maps each record to a struct of three fields, and writes it to another topic. With -rate N, kafka-copy and
+// kafka-window are the jobs copy and window of the command live, which describes the measurement. They run within this
+// process, on 4 partitions, for as long as -records last at N per second. The first 3 s are excluded. The default
+// -checkpoint-interval is 970 ms here, because with 1 s every window would end at the same distance from a checkpoint.
 package main

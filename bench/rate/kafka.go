@@ -63,7 +63,6 @@ func (k *kafkaFlags) declare() {
 type kafkaJob struct {
 	flags
 	in, out string
-	stamped bool // the values are timestamps and are copied unchanged
 	source  []kafka.SourceOption
 	sink    []kafka.SinkOption
 }
@@ -82,29 +81,22 @@ func runKafka(ctx context.Context, f flags) (err error) {
 	if f.job != "kafka-load" && f.interval == 0 {
 		f.interval = defaultInterval(f.kafka.rate)
 	}
+	if f.kafka.rate > 0 {
+		return latency(ctx, f)
+	}
 	now := strconv.FormatInt(time.Now().UnixMilli(), 10)
 	k := newKafkaJob(f, fmt.Sprintf("anchor-in-%d-%d", f.records, f.keys), "weir-out-"+now)
 	if f.job == "kafka-load" {
 		return load(ctx, f.kafka.servers, k.in, f.records, f.keys)
 	}
-	var made []string
-	if f.kafka.rate > 0 {
-		k.in = "weir-live-" + now
-		made = append(made, k.in)
-	} else if err := checkLoad(ctx, f.kafka.servers, k.in, f.records); err != nil {
+	if err := checkLoad(ctx, f.kafka.servers, k.in, f.records); err != nil {
 		return err
 	}
 	if hasOutputTopic(f.job) {
-		made = append(made, k.out)
-	}
-	defer func() { err = errors.Join(err, deleteTopics(ctx, f.kafka.servers, made)) }()
-	for _, topic := range made {
-		if err := createTopic(ctx, f.kafka.servers, topic); err != nil {
+		defer func() { err = errors.Join(err, deleteTopic(ctx, f.kafka.servers, k.out)) }()
+		if err := createTopic(ctx, f.kafka.servers, k.out); err != nil {
 			return err
 		}
-	}
-	if f.kafka.rate > 0 {
-		return k.latency(ctx)
 	}
 	r, err := k.throughput(ctx)
 	if err != nil {
@@ -145,11 +137,7 @@ func (k *kafkaJob) build(j *stream.Job) error {
 	case "kafka-read":
 		discard(s)
 	case "kafka-copy":
-		row := func(v Visit) Row { return Row{v.Key, v.TS, v.Val*31 + 7} }
-		if k.stamped {
-			row = func(v Visit) Row { return Row{v.Key, v.TS, v.Val} }
-		}
-		k.write(stream.Map(s, row))
+		k.write(stream.Map(s, func(v Visit) Row { return Row{v.Key, v.TS, v.Val*31 + 7} }))
 	case "kafka-window":
 		sum := agg.Sum(func(v Visit) int64 { return v.Val })
 		k.write(stream.Aggregate(stream.KeyBy(s, visitKey), "sum", window.Tumbling(k.kafka.window), sum,
@@ -179,11 +167,8 @@ func createTopic(ctx context.Context, servers, topic string) error {
 	return nil
 }
 
-// deleteTopics deletes the topics of a run, even if ctx is canceled.
-func deleteTopics(ctx context.Context, servers string, topics []string) error {
-	if len(topics) == 0 {
-		return nil
-	}
+// deleteTopic deletes the topic of a run, even if ctx is canceled.
+func deleteTopic(ctx context.Context, servers, topic string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(servers))
@@ -191,16 +176,11 @@ func deleteTopics(ctx context.Context, servers string, topics []string) error {
 		return err
 	}
 	defer cl.Close()
-	answers, err := kadm.NewClient(cl).DeleteTopics(ctx, topics...)
-	if err != nil {
-		return fmt.Errorf("delete %v: %w", topics, err)
+	_, err = kadm.NewClient(cl).DeleteTopic(ctx, topic)
+	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) {
+		return fmt.Errorf("delete topic %s: %w", topic, err)
 	}
-	for _, a := range answers {
-		if a.Err != nil && !errors.Is(a.Err, kerr.UnknownTopicOrPartition) {
-			err = errors.Join(err, fmt.Errorf("delete topic %s: %w", a.Topic, a.Err))
-		}
-	}
-	return err
+	return nil
 }
 
 // checkLoad fails unless a topic holds n records.

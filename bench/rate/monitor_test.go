@@ -72,9 +72,9 @@ func TestFiguresMentionWarnings(t *testing.T) {
 	tr := newMonitor(new(strings.Builder))
 	tr.log.With("operator", "in").WithGroup("g").Warn("slow")
 	tr.log.Info("not a warning")
-	r, err := measured(t, false, 5).sum(latencyResult{Warnings: tr.warnings.Load()})
-	if err != nil || !strings.HasSuffix(r.String(), "1 warnings on standard error: the run was disturbed, so the figures are unreliable") {
-		t.Errorf("%v, %v", r, err)
+	r := latencyResult{Warnings: tr.warnings.Load()}
+	if !strings.HasSuffix(r.String(), "1 warnings on standard error: the run was disturbed, so the figures are unreliable") {
+		t.Errorf("with a warning: %v", r)
 	}
 	r.Warnings = 0
 	if strings.Contains(r.String(), "warnings") {

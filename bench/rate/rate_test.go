@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/weirstream/weir/codec"
 )
 
 func validFlags(job string) flags {
@@ -100,53 +98,5 @@ func TestIntervalDoesNotDivideWindows(t *testing.T) {
 	}
 	if i := defaultInterval(0); i != time.Second {
 		t.Errorf("without latency %v", i)
-	}
-}
-
-func measured(t *testing.T, windows bool, n int) *latencies {
-	t.Helper()
-	l := &latencies{passed: map[int64]time.Time{}, ended: map[int64]bool{}, windows: windows, window: 10}
-	start := time.UnixMilli(0)
-	l.begin(start)
-	for i := range n {
-		end := int64(10 * (1 + i/10)) // ten results of a window
-		due := start.Add(warmUp)
-		l.passed[end] = due
-		row, err := codec.JSON[Row]().Append(nil, Row{Key: "k", End: end, Sum: due.UnixMicro()})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := l.arrive(row, due.Add(time.Duration(i+1)*time.Millisecond)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return l
-}
-
-func TestCopyNeedsAllResults(t *testing.T) {
-	l := measured(t, false, 3)
-	if err := l.complete(4); err == nil || !strings.Contains(err.Error(), "only 3 results of 4 records") {
-		t.Errorf("3 of 4: %v", err)
-	}
-	if err := l.complete(3); err != nil {
-		t.Errorf("3 of 3: %v", err)
-	}
-	l.awaitQuiet(t.Context(), 3, time.Hour) // returns at once: all results have arrived
-	if err := measured(t, true, 3).complete(4); err != nil {
-		t.Errorf("windows: %v", err)
-	}
-}
-
-func TestSlowestThousandthNeedsSamples(t *testing.T) {
-	r, err := measured(t, true, 999).sum(latencyResult{})
-	if err != nil || r.P999 != 0 || strings.Contains(r.String(), "p99.9") || r.Windows != 100 || r.Max != 999 {
-		t.Errorf("%v (%+v), %v", r, r, err)
-	}
-	r, err = measured(t, true, 1000).sum(latencyResult{})
-	if err != nil || r.P999 != 1000 || !strings.Contains(r.String(), "p99.9 1000.0 ms") || !strings.Contains(r.String(), "of 1000 results of 100 windows") {
-		t.Errorf("%v (%+v), %v", r, r, err)
-	}
-	if r, err = measured(t, false, 5).sum(latencyResult{}); err != nil || r.Windows != 0 || strings.Contains(r.String(), "windows") {
-		t.Errorf("%v, %v", r, err)
 	}
 }
