@@ -8,6 +8,8 @@
 // [Transactions] lets tools list, commit and abort these transactions.
 // [TopicSink.WriteAhead] is also exactly-once, and survives outages of any length.
 //
+// [MessageSource] and [MessageSink] pass the key and the headers of each record through a job, as a [Message].
+//
 // The broker addresses and the TLS and SASL settings come from the kafka.* keys of the job's
 // configuration, or from [Brokers] and [Client]. The client library is franz-go.
 package kafka

@@ -123,13 +123,14 @@ func SinkFunc[T any](topic string, fn Encoder[T], opts ...SinkOption) *TopicSink
 // which deleted returns true. A tombstone has the element's key and a nil value, and
 // deletes the key from a compacted topic. The codec is not called for these elements.
 //
-// A Sink has no keys, and the encoder of a SinkFunc leaves the value nil instead. With
-// these sinks, TombstoneIf ends the job at its start.
+// A Sink has no keys, the encoder of a SinkFunc leaves the value nil instead, and a MessageSink
+// reads the field Tombstone. With these sinks, TombstoneIf ends the job at its start.
 func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 	changed := *s
 	changed.tombstone = deleted
 	if s.key == nil {
-		changed.config.Err = invalid("kafka sink: TombstoneIf needs a sink with keys; use kafka.KeyedSink")
+		changed.config.Err = invalid("kafka sink: TombstoneIf needs a sink with keys; use kafka.KeyedSink, " +
+			"or set the field Tombstone for a kafka.MessageSink")
 	}
 	return &changed
 }

@@ -5,6 +5,7 @@ package registry
 import (
 	"encoding/json"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,10 @@ import (
 	"github.com/weirstream/weir/codec"
 	"github.com/weirstream/weir/connector/connectortest"
 	"github.com/weirstream/weir/connector/kafka"
+	"github.com/weirstream/weir/internal/testutil/expect"
+	"github.com/weirstream/weir/internal/testutil/jobtest"
+	"github.com/weirstream/weir/runner/embedded"
+	"github.com/weirstream/weir/stream"
 )
 
 func TestSchemaIDInAHeader(t *testing.T) {
@@ -80,6 +85,33 @@ func TestSchemaIDInAHeader(t *testing.T) {
 		}
 		if n := s.count("GET " + guidPath); n != 1 {
 			t.Errorf("the schema was fetched %d times", n)
+		}
+	}
+}
+
+// A message takes the ids of its key and value from headers, and the sink writes the ids of its own schemas before them.
+func TestMessagesUseAndDropSchemaIDs(t *testing.T) {
+	const payload = "\x02a\x0e"
+	b, s, ctx := newBroker(t), newServer(t), limit(t)
+	s.SeedSchema("in-value", 1, 7, sr.Schema{Schema: orderSchema})
+	trace := kgo.RecordHeader{Key: "traceparent", Value: []byte("00-0af7-b7ad-01")}
+	headers := []kgo.RecordHeader{{Key: "__key_schema_id", Value: prefix(7)}, trace, {Key: "__value_schema_id", Value: prefix(7)}}
+	in := &kgo.Record{Topic: "in", Key: []byte(payload), Value: []byte(payload), Headers: headers}
+	expect.NoError(t, b.client.ProduceSync(ctx, in).FirstErr())
+	keys := newAvro[order](t, s.client(), Subject("out-key"))
+	values := newAvro[order](t, s.client(), Subject("out-value"))
+	to := kafka.Brokers(b.servers...)
+	jobtest.Run(t, embedded.Options{Parallelism: 1}, func(j *stream.Job) {
+		in := stream.From(j, "in", kafka.MessageSource("in", keys, values, to, kafka.Until(kafka.Latest())))
+		stream.To(in, "out", kafka.MessageSink("out", keys, values, to))
+	})
+	out := b.client.PollFetches(ctx).Records()
+	if len(out) != 1 || !reflect.DeepEqual(out[0].Headers, []kgo.RecordHeader{trace}) {
+		t.Fatalf("got %+v, want one record with only the trace header", out)
+	}
+	for _, data := range [][]byte{out[0].Key, out[0].Value} {
+		if got, err := values.Decode(data); err != nil || got != (order{"a", 7}) {
+			t.Errorf("%x decodes as %v, %v", data, got, err)
 		}
 	}
 }
