@@ -14,10 +14,10 @@ const (
 	timeChanged = "a file was replaced or touched after it was discovered, and is not read again; " +
 		"use file.RereadChanged to read each version of a file" + rereadRepeats
 	rereadRepeats = " in full; that repeats the records of a log that grows or is rotated, so " + datedNames
-	tooOld       = "a new file is too old to be distinguished from files that were already read, and is skipped; "
-	appearedOld  = "unknown files have appeared while the job was down, and are too old to be read; "
-	unreadRemedy = "pass a longer time to file.Remember"
-	unsureRemedy = "file.Remember cannot add a file that may have been read before, so touch each file that is to be read"
+	tooOld        = "a new file is too old to be distinguished from files that were already read, and is skipped; "
+	appearedOld   = "unknown files have appeared while the job was down, and are too old to be read; "
+	unreadRemedy  = "pass a longer time to file.Remember"
+	unsureRemedy  = "file.Remember cannot add a file that may have been read before, so touch each file that is to be read"
 )
 
 // seenFiles distinguishes new files from files that were discovered before. It remembers the files
