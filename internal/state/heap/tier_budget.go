@@ -6,7 +6,8 @@ import "math"
 // with what the share has room for. Fragmentation or a large batch can make the arena exceed that; trim
 // then keeps less in the arena until the excess has been returned to the pool.
 const (
-	// 1/arenaReserve of a full arena is kept free.
+	// 1/arenaReserve of a full arena is kept free. The stage uses that part during a flush, when it cannot evict dirty
+	// entries: 4 MB of 64 take 18,000 rows of 220 bytes, which a live job does not receive within a flush of 0.2 s.
 	arenaReserve = 16
 	// minArena is the size of the smallest arena that holds anything.
 	minArena = 64 << 10
@@ -39,7 +40,10 @@ func (c *core) trim() {
 	b := &c.cache
 	c.charge()
 	limit := c.arenaLimit()
-	target := limit - limit/arenaReserve - min(max(c.arena.Needed()-limit, 0), limit/2)
+	target := limit - min(max(c.arena.Needed()-limit, 0), limit/2)
+	if !b.lastFlush.inProgress() {
+		target -= limit / arenaReserve
+	}
 	if b.share.IsNone() {
 		c.evictAll()
 	} else if c.arena.Live()-c.bytesByTime() > target {

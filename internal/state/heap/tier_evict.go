@@ -21,6 +21,9 @@ const (
 // of all tables.
 func (c *core) makeRoom(g int, n uint32) {
 	t := &c.tables[g]
+	if t.array != nil {
+		t.limit = c.cacheLimit(t.size)
+	}
 	if t.used+n > t.limit && n <= t.limit/2 && !c.mayGrow(g, n) {
 		c.evictRound()
 	}
@@ -45,6 +48,16 @@ func (c *core) makeRoom(g int, n uint32) {
 	if t.used+n > t.limit {
 		c.grow(g, n) // the batch alone exceeds the table
 	}
+}
+
+// cacheLimit returns the number of entries that a table of the cache may hold at present. During a flush, dirty entries
+// cannot be evicted, so the table may fill to a load factor of 0.75 instead of 0.7. A cache of 400,000 dirty entries then
+// takes 28,000 more keys before the stage must wait. The arena has a reserve for the same purpose.
+func (c *core) cacheLimit(positions uint32) uint32 {
+	if c.cache.lastFlush.inProgress() {
+		return max(c.limit(positions), positions/4*3)
+	}
+	return c.limit(positions)
 }
 
 // mayGrow reports whether the share allows a table to grow for n more entries. The table may take the memory of a

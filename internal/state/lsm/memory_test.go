@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/internal/state/entry"
 	"github.com/weirstream/weir/internal/state/heap"
@@ -77,6 +78,38 @@ func TestMemoryLimitIsRespected(t *testing.T) {
 	}
 	if most < given*3/4 {
 		t.Errorf("only %d bytes in use, the limit is %d", most, given)
+	}
+}
+
+// A cache that is full of changed keys takes some more while a snapshot writes them, whether its tables or its arena are
+// the limit. Otherwise each checkpoint would stop a live job for the whole flush.
+func TestFullCacheDoesNotWaitForAFlush(t *testing.T) {
+	for length, keys := range map[int]int64{0: 200_000, 200: 40_000} {
+		pool := memory.NewPool(0)
+		defer pool.Close()
+		cur := &entry.Cursor{}
+		reg := state.NewRegistry("op").Bind(cur)
+		text := state.ValueIn[string](reg, "text")
+		o := heap.Options{Operator: "op", Fields: reg.Fields(), Cursor: cur, MaxParallelism: 1, Pool: pool}
+		backend("some", 4<<20).Prepare(t, &o)
+		s, err := heap.New[int64](o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		set := func(int64) { err = errors.Join(err, text.Set(strings.Repeat("x", length))) }
+		eachKey(s, 0, keys, set)
+		eachKey(s, 0, keys, set)
+		f := s.Freeze()
+		rescue := time.AfterFunc(20*time.Second, f.Release)
+		eachKey(s, 0, int64(s.Len()/40), set)
+		if !rescue.Stop() {
+			t.Fatalf("values of %d bytes: the store has waited for the flush", length)
+		}
+		if err := errors.Join(err, f.FlushDirty(false)); err != nil {
+			t.Fatal(err)
+		}
+		f.Release()
 	}
 }
 
