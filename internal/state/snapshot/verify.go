@@ -16,6 +16,8 @@ import (
 const (
 	passCurrent = 8 << 20
 	passAhead   = 24 << 20
+	// passUnit divides passCurrent among as many small files as a storage takes requests.
+	passUnit = passCurrent / storage.MaxRequests
 )
 
 // ReadFile passes a file of any format to use, in chunks of storage.ChunkBytes, and then compares its checksum. name
@@ -72,27 +74,31 @@ func Verify(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) e
 func VerifyEach(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata, files []File,
 	read func(ctx context.Context, name string, f File) error,
 ) error {
-	var errs []error
 	native := m.nativeFiles()
-	window := concurrent.Window[File]{
-		Items: storage.Concurrency(blobs), Bytes: passCurrent,
-		Size: func(f File) int64 { return min(f.Size, storage.ChunkBytes) },
+	verify := func(ctx context.Context, f File) error {
+		// Verify the checksum first, because a corrupt file can claim any footer size.
+		name := path.Join(Dir(dir), f.Name)
+		if err := read(ctx, name, f); err != nil || native[f.Name] || f.IsList() {
+			return err
+		}
+		_, err := OpenFile(ctx, blobs, name, f)
+		return err
 	}
-	_ = concurrent.InOrder(storage.WithReadAhead(ctx, storage.NewReadAhead(passAhead)), window, files,
-		func(ctx context.Context, f File) (*FileReader, error) {
-			// Verify the checksum first, because a corrupt file can claim any footer size.
-			name := path.Join(Dir(dir), f.Name)
-			if err := read(ctx, name, f); err != nil || native[f.Name] || f.IsList() {
-				return nil, err
-			}
-			return OpenFile(ctx, blobs, name, f)
-		},
-		func(_ File, _ *FileReader, err error) error {
-			errs = append(errs, err)
-			if ctx.Err() != nil {
-				return err // The remaining files would repeat it.
-			}
-			return nil
-		})
-	return errors.Join(errs...)
+	indexes := make([]int, len(files))
+	for i := range indexes {
+		indexes[i] = i
+	}
+	// The files end in any order, so a table of 128 MB does not hold back the smaller ones that follow it.
+	errs, budget := make([]error, len(files)), concurrent.NewBudget(passCurrent/passUnit)
+	ctx = storage.WithReadAhead(ctx, storage.NewReadAhead(passAhead))
+	ended := concurrent.Each(ctx, storage.Concurrency(blobs), indexes, func(ctx context.Context, i int) error {
+		units := (min(files[i].Size, storage.ChunkBytes) + passUnit - 1) / passUnit
+		err := budget.Do(ctx, int(units), func() error { return verify(ctx, files[i]) })
+		if ctx.Err() != nil {
+			return err // The remaining files would repeat it.
+		}
+		errs[i] = err
+		return nil
+	})
+	return errors.Join(append(errs, ended)...)
 }
