@@ -89,6 +89,10 @@ func (s *Subtask) write(ctx context.Context, t stage.TaskID, b *stage.Barrier, p
 	if err != nil {
 		return ack, err
 	}
+	reusesTables := s.worker.disk != nil && s.worker.cfg.Checkpoint.Incremental
+	if b.Kind == snapshot.Final && reusesTables && !s.worker.cfg.Stepped {
+		s.worker.awaitEarlierUploads(ctx, s.files, b.ID)
+	}
 	share := b.Kind != snapshot.Savepoint
 	if share {
 		s.files.uploads.Forget(func(name string) bool { return s.worker.cfg.LocalCopy.IsLost(path.Join(dir, name)) })

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -38,6 +39,8 @@ type Uploads struct {
 	// done holds, by checkpoint, the files of finished uploads whose checkpoint has not completed
 	// yet.
 	done map[int64]sortedFiles
+	// progress counts the bytes that were written for each checkpoint after the completed one.
+	progress map[int64]*atomic.Int64
 }
 
 // sortedFiles is sorted by name, and is never modified. A map would take several times the memory for few files.
@@ -53,7 +56,7 @@ func sortFiles(files []File) sortedFiles {
 // that new checkpoints may refer to. Files that are not shared are ignored.
 func NewUploads(w Writer, restored []File) *Uploads {
 	usable := slices.DeleteFunc(sortFiles(restored), func(f File) bool { return !IsShared(f.Name) })
-	return &Uploads{writer: w, usable: usable, done: map[int64]sortedFiles{}}
+	return &Uploads{writer: w, usable: usable, done: map[int64]sortedFiles{}, progress: map[int64]*atomic.Int64{}}
 }
 
 // Complete records that a checkpoint has completed, so later checkpoints may refer to its files. It
@@ -71,6 +74,18 @@ func (u *Uploads) Complete(checkpoint int64) {
 			delete(u.done, id)
 		}
 	}
+	maps.DeleteFunc(u.progress, func(id int64, _ *atomic.Int64) bool { return id <= checkpoint })
+}
+
+// Uncompleted returns the bytes that have been written so far for each checkpoint after the newest completed one.
+func (u *Uploads) Uncompleted() map[int64]int64 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	written := make(map[int64]int64, len(u.progress))
+	for id, n := range u.progress {
+		written[id] = n.Load()
+	}
+	return written
 }
 
 // Forget stops later checkpoints from referring to the shared files for which gone returns true. It
@@ -104,9 +119,12 @@ func (u *Uploads) Forget(gone func(name string) bool) []string {
 func (u *Uploads) Begin(checkpoint int64, blobs storage.Blobs, dir string, share bool) *Upload {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	up := &Upload{all: u, id: checkpoint, blobs: blobs, dir: dir, share: share}
+	up := &Upload{all: u, id: checkpoint, blobs: blobs, dir: dir, share: share, progress: new(atomic.Int64)}
 	if share {
 		up.usable = u.usable
+	}
+	if share && checkpoint > u.completed {
+		u.progress[checkpoint] = up.progress
 	}
 	return up
 }
@@ -130,6 +148,8 @@ type Upload struct {
 	usable sortedFiles
 	// packs is nil unless small files are packed.
 	packs *packLayout
+	// progress counts the bytes that the storage has accepted.
+	progress *atomic.Int64
 
 	// mu guards files, packed, written and bytes while files are being added.
 	mu      sync.Mutex
@@ -199,7 +219,7 @@ func (u *Upload) write(ctx context.Context, name string, write func(io.Writer) e
 	u.willWrite(at)
 	var failed error
 	err := u.blobs.Put(ctx, at, func(w io.Writer) error {
-		*out = summingWriter{w: w}
+		*out = summingWriter{w: countingWriter{w, u.progress}}
 		failed = write(out)
 		return failed
 	})
@@ -224,6 +244,17 @@ func (u *Upload) add(f File, written int64) {
 	defer u.mu.Unlock()
 	u.files = append(u.files, f)
 	u.bytes += written
+}
+
+type countingWriter struct {
+	w     io.Writer
+	count *atomic.Int64
+}
+
+func (c countingWriter) Write(p []byte) (int, error) {
+	n, err := c.w.Write(p)
+	c.count.Add(int64(n))
+	return n, err
 }
 
 // summingWriter tracks the size and the checksum of the written bytes, and the storage's error.
