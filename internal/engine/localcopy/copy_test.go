@@ -67,6 +67,9 @@ func TestDamageCostsOnlyReads(t *testing.T) {
 		"shortened":      edit(func(b []byte) []byte { return b[:len(b)-1] }),
 		"altered":        edit(func(b []byte) []byte { b[size/2]++; return b }),
 		"altered table":  edit(func(b []byte) []byte { b[size+5]++; return b }),
+		"altered mask":   edit(func(b []byte) []byte { b[len(b)-versionSize-1]++; return b }),
+		"without mask":   edit(func(b []byte) []byte { return b[:len(b)-versionSize-maskSize] }),
+		"later version":  edit(func(b []byte) []byte { b[len(b)-versionSize]++; return b }),
 		"another's file": edit(func([]byte) []byte { return localFile(itemWith("other", nil), make([]byte, size)) }),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -248,16 +251,19 @@ func TestARepairNeitherRevivesNorOverwritesOtherFiles(t *testing.T) {
 	})
 }
 
-// The checked-in file was written by version 2, whose copy spares an upgraded job its download.
+// The copy of an earlier release spares an upgraded job its download.
 func TestTheStoredFormIsUnchanged(t *testing.T) {
-	file := snapshot.File{Name: "op-0-a1", Size: 9, CRC: 0xe3069283}
-	for key, it := range itemsOf("lineage", "job/chk-1", []snapshot.File{file}) {
-		stored, err := os.ReadFile(filepath.Join("testdata", "v2", key))
+	it := newItem("lineage", "job/chk-1", snapshot.File{Name: "op-0-a1", Size: 9, CRC: 0xe3069283})
+	for _, version := range []string{"v2", "v3"} {
+		stored, err := os.ReadFile(filepath.Join("testdata", version, it.key))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, err := readVerified(bytes.NewReader(stored), it, 0, 9); string(got) != "123456789" {
-			t.Errorf("got %q, %v", got, err)
+			t.Errorf("%s: got %q, %v", version, got, err)
+		}
+		if written := localFile(it, []byte("123456789")); version == "v3" && !bytes.Equal(written, stored) {
+			t.Errorf("wrote %x, want %x", written, stored)
 		}
 	}
 }
@@ -284,7 +290,10 @@ func itemWith(name string, content []byte) item {
 func localFile(it item, content []byte) []byte {
 	sums := localdisk.Sums{Blocks: blocks}
 	_, _ = sums.Write(content)
-	return slices.Concat(content, trailer(&sums, it))
+	const mask = localdisk.Mask(0x0123456789abcdef)
+	file := slices.Concat(content, trailer(&sums, it, mask))
+	mask.Apply(file[:len(content)], 0)
+	return file
 }
 
 func FuzzReadVerified(f *testing.F) {

@@ -13,6 +13,8 @@
 //     it returns, so nothing needs to be synced.
 //   - Each process writes only to its own locked folder. It takes files from the folders of the job's
 //     other processes by hard links, and deletes such a folder only after its process has ended.
+//   - A file never changes once it has its name. A restore gives the tables to the lsm backend as hard
+//     links, so the copy may delete them at any time, but a program that changes one fails the attempt.
 //   - A folder holds the files of the newest checkpoint, of the checkpoints in progress, and of the
 //     restored checkpoint until their originals are verified.
 //   - The only write to the storage replaces a corrupt file with the bytes that _metadata describes.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"sync"
 
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/state/snapshot"
@@ -16,6 +17,7 @@ import (
 type draft struct {
 	copy *Copy
 	name string
+	mask localdisk.Mask
 	// sums covers the content up to its first gap, and ahead holds the ranges after that gap.
 	sums  localdisk.Sums
 	ahead []span
@@ -27,7 +29,7 @@ type span struct{ start, end int64 }
 
 // newDraft begins a file of at least the given size. The caller must call publish or discard.
 func (c *Copy) newDraft(size int64) *draft {
-	d := &draft{copy: c, name: localdisk.RandomName(), sums: localdisk.Sums{Blocks: blocks}}
+	d := &draft{copy: c, name: localdisk.RandomName(), mask: localdisk.NewMask(), sums: localdisk.Sums{Blocks: blocks}}
 	c.mu.Lock()
 	c.drafts[d.name] = true
 	c.mu.Unlock()
@@ -78,7 +80,7 @@ func (d *draft) writeAt(p []byte, off int64) {
 	}
 	d.try(func() error { return d.copy.space().admit(int64(len(p))) })
 	d.withFile(func(f *os.File) error {
-		if _, err := f.WriteAt(p, off); err != nil {
+		if err := d.writeMasked(f, p, off); err != nil {
 			return err
 		}
 		if off > d.sums.Size {
@@ -90,6 +92,26 @@ func (d *draft) writeAt(p []byte, off int64) {
 	})
 }
 
+type maskBuffer [256 << 10]byte
+
+// maskBuffers holds unused buffers. A restore may have thousands of drafts, so they have none of their own.
+var maskBuffers = sync.Pool{New: func() any { return new(maskBuffer) }}
+
+// writeMasked writes a masked copy of p, in parts that stay in the processor's cache.
+func (d *draft) writeMasked(f *os.File, p []byte, off int64) error {
+	buffer := maskBuffers.Get().(*maskBuffer)
+	defer maskBuffers.Put(buffer)
+	for part := range slices.Chunk(p, len(buffer)) {
+		masked := append(buffer[:0], part...)
+		d.mask.Apply(masked, off)
+		if _, err := f.WriteAt(masked, off); err != nil {
+			return err
+		}
+		off += int64(len(part))
+	}
+	return nil
+}
+
 // sumAhead extends the sums over the ranges that no longer follow a gap.
 func (d *draft) sumAhead(f *os.File) error {
 	for {
@@ -99,7 +121,7 @@ func (d *draft) sumAhead(f *os.File) error {
 		}
 		n := max(d.ahead[i].end-d.sums.Size, 0)
 		d.ahead = slices.Delete(d.ahead, i, i+1)
-		if _, err := io.Copy(&d.sums, io.NewSectionReader(f, d.sums.Size, n)); err != nil {
+		if _, err := io.Copy(&d.sums, io.NewSectionReader(d.mask.Reader(f), d.sums.Size, n)); err != nil {
 			return err
 		}
 	}
@@ -113,7 +135,7 @@ func (d *draft) publish(it item) error {
 		return snapshot.ErrChecksum
 	}
 	d.withFile(func(f *os.File) error {
-		_, err := f.WriteAt(trailer(&d.sums, it), it.Size)
+		_, err := f.WriteAt(trailer(&d.sums, it, d.mask), it.Size)
 		return err
 	})
 	killpoint.Reach("copy.written")

@@ -48,7 +48,7 @@ func (f *folder) files() (names []string) {
 // holds reports whether a folder has a file of the right size for the item.
 func holds(dir string, it item) bool {
 	info, err := os.Lstat(filepath.Join(dir, it.key))
-	return err == nil && info.Size() == localSize(it.Size)
+	return err == nil && isLocalSize(it, info.Size())
 }
 
 // missing returns the items that the folder lacks.

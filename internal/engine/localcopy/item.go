@@ -8,9 +8,9 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
-// version is part of the identity of each file. A release with another layout of the files therefore
-// finds none of them, and deletes them as unused.
-const version = 2
+// keyVersion is part of the identity of each file. A release that cannot read the files of this one must raise it. It
+// then finds none of them, and deletes them as unused.
+const keyVersion = 2
 
 // item is a data file of a checkpoint. A file in a pack is an item of its own.
 type item struct {
@@ -28,14 +28,18 @@ type items map[string]item
 func itemsOf(lineage, dir string, files []snapshot.File) items {
 	set := make(items, len(files))
 	for _, f := range files {
-		owner := lineage
-		if snapshot.IsShared(f.Name) {
-			owner = "" // The name has the lineage of the writer, and a later lineage may refer to the file.
-		}
-		key := digest(fmt.Sprintf("%d %q %q %d %08x", version, owner, path.Join(dir, f.Name), f.Size, f.CRC))
-		set[key] = item{File: f, dir: dir, key: key}
+		it := newItem(lineage, dir, f)
+		set[it.key] = it
 	}
 	return set
+}
+
+func newItem(lineage, dir string, f snapshot.File) item {
+	if snapshot.IsShared(f.Name) {
+		lineage = "" // The name has the lineage of the writer, and a later lineage may refer to the file.
+	}
+	key := digest(fmt.Sprintf("%d %q %q %d %08x", keyVersion, lineage, path.Join(dir, f.Name), f.Size, f.CRC))
+	return item{File: f, dir: dir, key: key}
 }
 
 func (s items) has(key string) bool {

@@ -31,12 +31,12 @@ func (c *Copy) Reading(blobs storage.Blobs, dir string, m *snapshot.Metadata) (s
 		c.cfg.Logger.Info("restoring with the local copy", "snapshot", m.ID,
 			"local", humanize.Size(set.size()-missing), "missing", humanize.Size(missing))
 	}
-	r := &reading{Blobs: blobs, copy: c, byBlob: map[string][]item{}}
+	r := &reading{Blobs: blobs, copy: c, lineage: m.Lineage, dir: dir, byBlob: map[string][]item{}}
 	hasRoom := missing == 0 || (c.folder.Claim() == nil && c.space().admit(missing) == nil)
 	for _, it := range set {
 		r.byBlob[it.blob()] = append(r.byBlob[it.blob()], it)
 	}
-	return r, download.Copy{HasRoom: hasRoom}
+	return r, download.Copy{HasRoom: hasRoom, Link: r.link}
 }
 
 // beginsRestore returns false if the attempt has already opened the snapshot in dir. A worker on a
@@ -62,7 +62,8 @@ func (c *Copy) switchTo(set items) (missing items) {
 
 type reading struct {
 	storage.Blobs
-	copy *Copy
+	copy         *Copy
+	lineage, dir string
 	// byBlob has several items for a pack.
 	byBlob map[string][]item
 }

@@ -2,8 +2,9 @@
 //
 // Recovery must compare all checksums before it records its choice, and operators may open only after the commits that
 // follow that record. A [Reader] therefore keeps the bytes of the first pass on the local disk, and supplies them to
-// the operators. Tables of the lsm backend go to [Tables]. All other files go to one temporary file without a name,
-// which the system removes however the process ends. Only operator state stays in memory; see [Reader.ListFile].
+// the operators. Tables of the lsm backend go to [Tables], as hard links if a local copy has them. All other files go
+// to one temporary file without a name, which the system removes however the process ends. Only operator state stays
+// in memory; see [Reader.ListFile].
 //
 // # Order of calls
 //

@@ -28,6 +28,8 @@ const (
 type keptFile struct {
 	snapshot.File
 	isTable bool
+	// mayLink is true for a table that the local copy may supply. It takes no space until that has failed.
+	mayLink bool
 	// start is the offset in the temporary file, unless isTable is true.
 	start int64
 	// sums is the table of the blocks, once the file is written.
@@ -62,6 +64,9 @@ func (k *keptFiles) reserve(files map[string]*keptFile) error {
 	}
 	var added int64
 	for _, f := range files {
+		if f.mayLink {
+			continue
+		}
 		added += f.Size
 		if !f.isTable {
 			f.start = k.tempBytes

@@ -30,6 +30,8 @@ type pass struct {
 	began  time.Time
 	// reading and writing are sums over all files, in nanoseconds.
 	reading, writing atomic.Int64
+	// linksFail is true once no further table should be linked.
+	linksFail atomic.Bool
 }
 
 // newPass decides which files to keep, and makes room for them.
@@ -42,15 +44,19 @@ func newPass(s Snapshot, kept *keptFiles, files []snapshot.File) *pass {
 		}
 		isTable := tables != nil && tables.Takes(local[f.Name], f.Size)
 		if isTable || !s.isLocal() {
-			p.wanted[f.Name] = &keptFile{File: f, isTable: isTable}
+			p.wanted[f.Name] = &keptFile{File: f, isTable: isTable, mayLink: isTable && s.Copy.Link != nil}
 		} else {
 			kept.cached.Store(f.Name, true)
 		}
 	}
-	if err := kept.reserve(p.wanted); err != nil {
-		kept.discard(err)
-	}
+	p.reserve(p.wanted)
 	return p
+}
+
+func (p *pass) reserve(files map[string]*keptFile) {
+	if err := p.kept.reserve(files); err != nil {
+		p.kept.discard(err)
+	}
 }
 
 // localNames maps the names of a backend's files in the snapshot to their names in the backend.
@@ -76,9 +82,16 @@ func (p *pass) read(ctx context.Context, name string, file snapshot.File) error 
 		return err
 	}
 	f := p.wanted[file.Name]
+	if f != nil && f.mayLink {
+		if linked, err := p.takeFromCopy(ctx, name, f); linked || err != nil {
+			return err
+		}
+		f.mayLink = false
+		p.reserve(map[string]*keptFile{f.Name: f})
+	}
 	out := p.kept.create(f)
 	if out == nil {
-		return snapshot.ReadFile(ctx, p.Blobs, name, file, func([]byte) error { return nil })
+		return p.verify(ctx, name, file)
 	}
 	sums := localdisk.Sums{Blocks: blocks}
 	both := io.MultiWriter(&sums, out)

@@ -21,9 +21,11 @@ type Tables interface {
 	// Open creates the place, and the directory of the Reader. It may be called again after Clear.
 	Open() error
 	Create(snapshot.File) (io.WriteCloser, error)
+	// Link is like Create, but lets link make a file that begins with the masked content. It verifies nothing.
+	Link(f snapshot.File, link func(to string) (localdisk.Mask, error)) error
 	// ReadAt fills p. It need not detect changed bytes.
 	ReadAt(f snapshot.File, p []byte, off int64) error
-	// Clear removes the place if it exists. Create and ReadAt then fail.
+	// Clear removes the place if it exists. Create, Link and ReadAt then fail.
 	Clear() error
 }
 
@@ -31,6 +33,9 @@ type Tables interface {
 type Copy struct {
 	// HasRoom is true if the copy can keep the files that it lacks, so that a second read of any file is local.
 	HasRoom bool
+	// Link makes a hard link to the copy of a file, which begins with the masked content but may be damaged. Its error
+	// wraps fs.ErrNotExist if the copy lacks the file. After any error, the caller removes the link.
+	Link func(f snapshot.File, to string) (localdisk.Mask, error)
 }
 
 // Snapshot is a snapshot that an attempt may restore. Its files are known to have the sizes that Meta lists.

@@ -1,16 +1,16 @@
 package lsm
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
-	"math/bits"
 	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
 // fileSum is the size and the CRC32C of the content of a file.
@@ -26,7 +26,9 @@ func (s *fileSum) add(p []byte) {
 
 // fileRecord identifies a local file.
 type fileRecord struct {
-	mask mask
+	mask localdisk.Mask
+	// hasTrailer is true for a link to the local copy, in which other bytes follow the content.
+	hasTrailer bool
 	// mu guards sum, because a snapshot reads a manifest while Pebble appends to it.
 	mu  sync.Mutex
 	sum fileSum
@@ -38,25 +40,21 @@ func (r *fileRecord) written() fileSum {
 	return r.sum
 }
 
-// mask is a random number for each file, with which every 8 bytes on the disk are XORed. A read of one block of 4 KiB
-// cannot check the sum of a table of 16 MiB, and Pebble's checksum of the block would accept a block of any other
-// table. With the wrong mask, such a block fails that checksum.
-type mask uint64
-
-// apply masks or unmasks p, which is at offset off of the file.
-func (m mask) apply(p []byte, off int64) {
-	word := bits.RotateLeft64(uint64(m), -8*int(off%8))
-	xor := func(b []byte) { binary.LittleEndian.PutUint64(b, binary.LittleEndian.Uint64(b)^word) }
-	for ; len(p) >= 32; p = p[32:] {
-		xor(p[0:8])
-		xor(p[8:16])
-		xor(p[16:24])
-		xor(p[24:32])
+// describe hides the trailer. Pebble compares the size of a table with its manifest, and finds the footer from it.
+func (r *fileRecord) describe(info vfs.FileInfo) vfs.FileInfo {
+	if !r.hasTrailer {
+		return info
 	}
-	for i := range p {
-		p[i] ^= byte(word >> (8 * (i % 8)))
-	}
+	return sizedInfo{info, min(info.Size(), r.written().size)}
 }
+
+// sizedInfo replaces the size of a file.
+type sizedInfo struct {
+	vfs.FileInfo
+	size int64
+}
+
+func (i sizedInfo) Size() int64 { return i.size }
 
 // recordingFile appends to a file and to its record.
 type recordingFile struct {
@@ -84,7 +82,7 @@ func (f *recordingFile) add(p []byte, write func([]byte) (int, error)) (total in
 	defer r.mu.Unlock()
 	for part := range slices.Chunk(p, writeBuffer) {
 		masked := append(buf[:0], part...)
-		r.mask.apply(masked, r.sum.size)
+		r.mask.Apply(masked, r.sum.size)
 		n, err := write(masked)
 		r.sum.add(part[:n])
 		total += n
@@ -98,16 +96,24 @@ func (f *recordingFile) add(p []byte, write func([]byte) (int, error)) (total in
 // checkedFile reads a file and compares it with its record.
 type checkedFile struct {
 	vfs.File
-	name string
-	mask mask
+	name   string
+	record *fileRecord
 	// want describes the written bytes, and got the bytes that Read has returned.
 	want, got fileSum
 }
 
-// ReadAt checks only that the bytes exist. The caller must have a checksum for them; see mask.
+func (f *checkedFile) Stat() (vfs.FileInfo, error) {
+	info, err := f.File.Stat()
+	if err != nil {
+		return nil, err
+	}
+	return f.record.describe(info), nil
+}
+
+// ReadAt checks only that the bytes exist. The caller must have a checksum for them; see localdisk.Mask.
 func (f *checkedFile) ReadAt(p []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(p, off)
-	f.mask.apply(p[:n], off)
+	f.record.mask.Apply(p[:n], off)
 	if errors.Is(err, io.EOF) && off+int64(n) < f.want.size {
 		return n, fmt.Errorf("local file %s is shorter than the %d bytes that were written: %w", f.name, f.want.size, errUnsafeDir)
 	}

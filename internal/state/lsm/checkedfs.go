@@ -3,13 +3,14 @@ package lsm
 import (
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
 // checkedFS is a file system that does not trust the disk. It keeps a record in memory of each file that was written
@@ -75,7 +76,7 @@ func (c *checkedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.Fil
 	if err != nil {
 		return nil, withMissingHint(err)
 	}
-	r := &fileRecord{mask: mask(rand.Uint64())}
+	r := &fileRecord{mask: localdisk.NewMask()}
 	c.remember(name, r)
 	return &recordingFile{f, r}, nil
 }
@@ -103,7 +104,7 @@ func (c *checkedFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) 
 	if err != nil {
 		return nil, withMissingHint(err)
 	}
-	checked := &checkedFile{File: f, name: name, mask: r.mask, want: r.written()}
+	checked := &checkedFile{File: f, name: name, record: r, want: r.written()}
 	if strings.HasPrefix(c.PathBase(name), manifestPrefix) {
 		// Pebble takes the first invalid record for the end of a manifest, so it would stop before the check.
 		return checked.load()
@@ -114,7 +115,13 @@ func (c *checkedFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) 
 // Stat also serves directories, which have no record.
 func (c *checkedFS) Stat(name string) (vfs.FileInfo, error) {
 	info, err := c.FS.Stat(name)
-	return info, withMissingHint(err)
+	if err != nil {
+		return nil, withMissingHint(err)
+	}
+	if r, err := c.record(name); err == nil {
+		return r.describe(info), nil
+	}
+	return info, nil
 }
 
 func (c *checkedFS) OpenDir(name string) (vfs.File, error) {

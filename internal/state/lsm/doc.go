@@ -25,5 +25,5 @@
 //   - A failed flush, a failed manifest write, a lost file or a corrupt block fails the tier permanently
 //     (health.go). The attempt fails, but the process does not exit or hang.
 //   - Table files are immutable, so snapshots may share them. A local file is never a hard link to a file
-//     in checkpoint storage.
+//     in checkpoint storage, but a restored table may be one to the local copy (see Downloads).
 package lsm

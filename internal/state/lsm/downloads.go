@@ -58,13 +58,39 @@ func (d *Downloads) Open() error {
 func (d *Downloads) Create(f snapshot.File) (io.WriteCloser, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	path, err := d.vacate(f)
+	if err != nil {
+		return nil, err
+	}
+	return d.fs.Create(path, vfs.WriteCategoryUnspecified)
+}
+
+// Link implements download.Tables.
+func (d *Downloads) Link(f snapshot.File, link func(to string) (localdisk.Mask, error)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	path, err := d.vacate(f)
+	if err != nil {
+		return err
+	}
+	mask, err := link(path)
+	if err == nil {
+		d.fs.remember(path, &fileRecord{mask: mask, hasTrailer: true, sum: fileSum{f.Size, f.CRC}})
+	}
+	return err
+}
+
+// vacate returns the path of a table, and removes any earlier file there, which may be a link that must not be written.
+// The caller holds mu.
+func (d *Downloads) vacate(f snapshot.File) (string, error) {
 	if d.paths == nil {
-		return nil, os.ErrClosed
+		return "", os.ErrClosed
 	}
-	if d.paths[f] == "" {
-		d.paths[f] = d.folder.Path("download-" + strconv.Itoa(len(d.paths)))
+	if path := d.paths[f]; path != "" {
+		return path, d.fs.Remove(path)
 	}
-	return d.fs.Create(d.paths[f], vfs.WriteCategoryUnspecified)
+	d.paths[f] = d.folder.Path("download-" + strconv.Itoa(len(d.paths)))
+	return d.paths[f], nil
 }
 
 // path returns the path of a table. If there is none, no file has the result as its name.

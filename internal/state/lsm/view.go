@@ -196,18 +196,10 @@ func (v *viewFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 func (v *viewFS) Stat(name string) (vfs.FileInfo, error) {
 	info, err := v.FS.Stat(name)
 	if t := v.tables[name]; err == nil && t != nil {
-		return viewInfo{info, t.Size}, nil
+		return sizedInfo{info, t.Size}, nil
 	}
 	return info, err
 }
-
-// viewInfo reports the real size of a table.
-type viewInfo struct {
-	vfs.FileInfo
-	size int64
-}
-
-func (i viewInfo) Size() int64 { return i.size }
 
 // viewFile reads a table from checkpoint storage. It caches the last chunk.
 type viewFile struct {
@@ -234,7 +226,7 @@ func (f *viewFile) Close() error {
 
 func (f *viewFile) Stat() (vfs.FileInfo, error) {
 	info, err := f.File.Stat()
-	return viewInfo{info, f.table.Size}, err
+	return sizedInfo{info, f.table.Size}, err
 }
 
 func (f *viewFile) Read([]byte) (int, error)    { return 0, os.ErrInvalid }

@@ -7,4 +7,5 @@
 //   - A [Folder] belongs to one process, and another process deletes it after that one has ended.
 //   - [SpaceOf] returns the free space.
 //   - [Blocks] verifies a range of a file without reading the whole file.
+//   - A [Mask] keeps the blocks of one file from passing for those of another.
 package localdisk
