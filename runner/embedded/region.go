@@ -73,8 +73,9 @@ func (r *region) wire(out *wiring, from *worker.Restored) error {
 		newQueue: func(producer, consumer *worker.SubtaskConfig, width int) queue {
 			if producers[producer.ID] == nil {
 				producers[producer.ID] = &exchange.Producer{Waker: producer.Waker}
+				producer.Room = producers[producer.ID]
 			}
-			return exchange.New(producers[producer.ID], consumer.Waker, consumer.Intake, width, ctx.Done())
+			return exchange.New(producers[producer.ID], consumer.Intake, width, ctx.Done())
 		},
 	}.wire(ctx, r.Tasks, out)
 }

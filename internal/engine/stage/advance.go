@@ -102,7 +102,8 @@ func (t *Task) readAhead(now time.Time) (took bool, err error) {
 			return true, err
 		}
 	}
-	for i := range t.Inputs {
+	t.ready.collect(nil)
+	for i := range t.ready.round(0) {
 		urgent := t.interruptible != nil && t.barrierIsLate(i, now)
 		if t.blocked[i] || !urgent && t.wm != math.MaxInt64 {
 			continue
@@ -143,14 +144,21 @@ type keptElement struct {
 	ok      bool
 }
 
-// poll reads from an input, starting with its kept element. It keeps an element of the next epoch, which thereby
+// poll reads from a pending input, starting with its kept element. It keeps an element of the next epoch, which thereby
 // blocks the input.
 func (t *Task) poll(i int) (Element, bool) {
 	k := &t.kept[i]
 	if !k.ok {
+		if e, ok := t.ready.takeWaiting(i); ok {
+			return e, true
+		}
 		e, ok := t.Inputs[i].Poll()
-		if !ok || t.Epoch.Member.Admits(e.Epoch) {
-			return e, ok
+		if !ok {
+			t.ready.remove(i)
+			return Element{}, false
+		}
+		if t.Epoch.Member.Admits(e.Epoch) {
+			return e, true
 		}
 		*k = keptElement{e, true}
 	}

@@ -163,7 +163,8 @@ const readAheadLimit = 32
 // Records are read ahead no sooner than during an advance. An upstream task that is firing timers
 // therefore lets the barrier pass at the same time, and does not empty its state into the queue.
 func (t *Task) readForBarrier(now time.Time) (took bool, err error) {
-	for i := range t.Inputs {
+	t.ready.collect(nil)
+	for i := range t.ready.round(0) {
 		for n := 0; n < readAheadLimit && !t.blocked[i]; n++ {
 			e, ok := t.poll(i)
 			if !ok {

@@ -33,6 +33,8 @@ func (o *ticking) ProcessingTime(int64, int) (bool, error) {
 // queue is an input that holds elements.
 type queue []Element
 
+func (q *queue) Attach(s Signal) { s.Element() }
+
 func (q *queue) Poll() (Element, bool) {
 	if len(*q) == 0 {
 		return Element{}, false
@@ -99,12 +101,12 @@ func TestTaskSleepsWhileTimersCannotFire(t *testing.T) {
 	} {
 		task, _ := tickingTask([]Input{&queue{}}, &ticking{})
 		set(task)
-		if d := task.maxSleep(noInput); d != time.Hour {
+		if d := task.maxSleep(noInput); d != noLimit {
 			t.Errorf("%s: sleeps for %v", name, d)
 		}
 	}
 	task, _ := tickingTask([]Input{&queue{}}, &ticking{})
-	if d := task.maxSleep(full); d != time.Hour {
+	if d := task.maxSleep(full); d != noLimit {
 		t.Errorf("back-pressured: sleeps for %v", d)
 	}
 	if d := task.maxSleep(noInput); d != 0 {

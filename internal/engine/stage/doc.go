@@ -24,6 +24,8 @@
 //     exceeds the overdraft.
 //   - Records keep their order within a channel. A Writer flushes before it forwards a
 //     watermark or a barrier.
+//   - A task polls only the inputs that have signaled an element. Input does not wake it while an output is full.
+//   - A watermark waits without waking the task only while it cannot advance the task's event time.
 //   - A watermark is forwarded only after every operator has fired its timers up to it.
 //   - An Asynchronous operator holds back watermarks, the idle status and the end of the
 //     input until it has emitted the results of all earlier records. The rest of the chain
@@ -41,6 +43,7 @@
 //
 // pace.go and intake.go bound the work that is ahead of a barrier, mergebatches.go merges queued batches, and
 // flushpolicy.go decides when output is sent; docs/internals/flow-control.md explains them together.
+// readyset.go finds the inputs that have elements, and waitingwatermarks.go decides which watermarks wake the task.
 // advance.go lets a barrier pass while timers fire, and async.go lets a barrier pass while an operator is not ready.
 // assigner.go replaces the event time of the inputs with that of the first operator.
 // notices.go tells later tasks when a source falls idle or wakes up.

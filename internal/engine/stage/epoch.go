@@ -12,9 +12,8 @@ import (
 type EpochConfig struct {
 	*liveread.Epochs
 	Member *liveread.Member
-	// Outputs are the writers that lead to a served table, and Queues has their channels. Others are the remaining writers.
-	Outputs, Others []Writer
-	Queues          *EpochQueues
+	// Outputs are the writers that lead to a served table.
+	Outputs []Writer
 	// Feed is nil unless the task has a source, and Table unless its first operator serves a table.
 	Feed  *liveread.Feed
 	Table *liveread.Writer
@@ -87,7 +86,6 @@ func (t *Task) rest() error {
 	if t.Epoch.Member == nil || t.awaitsResults() || t.flushing.holdsResults() || t.source != nil && t.source.Pending() {
 		return nil
 	}
-	t.Epoch.Queues.forgetUsed()
 	if err := t.flushEpoch(); err != nil { // Even a step without work, or a message, may have emitted records.
 		return err
 	}

@@ -1,7 +1,6 @@
 package stage
 
 import (
-	"math"
 	"slices"
 	"time"
 )
@@ -15,30 +14,33 @@ func (t *Task) mergeQueued(first int, b *Rows, now time.Time) *Rows {
 	}
 	port := t.port(first)
 	limit := min(t.pacer.mergeLimit(), BatchLimit(b.Layout.Records))
-	// tried counts the inputs since the last one that had something to take.
-	for i, tried := first, 0; tried < len(t.Inputs) && b.Len() < limit; {
-		i = t.inputAfter(i)
-		tried++
-		if t.blocked[i] || t.port(i) != port {
-			continue
-		}
-		e, ok := t.poll(i)
-		if !ok {
-			continue
-		}
-		more, _ := e.Batch.(*Rows)
-		switch {
-		case t.mayDefer(i, e):
-			t.deferWatermark(i, e, now)
-			tried = 0
-		case more == nil:
-			t.kept[i] = keptElement{e, true}
-		case !t.mayMerge(b, more, limit):
-			t.kept[i] = keptElement{e, true}
-			return b
-		default:
-			b = t.takeRecords(b, i, e, limit)
-			tried = 0
+	for took := true; took; {
+		took = false
+		for i := range t.ready.round(t.inputAfter(first)) {
+			if b.Len() >= limit {
+				return b
+			}
+			if t.blocked[i] || t.port(i) != port {
+				continue
+			}
+			e, ok := t.poll(i)
+			if !ok {
+				continue
+			}
+			more, _ := e.Batch.(*Rows)
+			switch {
+			case t.mayDefer(i, e):
+				t.deferWatermark(i, e, now)
+				took = true
+			case more == nil:
+				t.kept[i] = keptElement{e, true}
+			case !t.mayMerge(b, more, limit):
+				t.kept[i] = keptElement{e, true}
+				return b
+			default:
+				b = t.takeRecords(b, i, e, limit)
+				took = true
+			}
 		}
 	}
 	return b
@@ -97,8 +99,11 @@ func (t *Task) inputAfter(i int) int {
 // mayDefer reports whether e is a watermark that may wait while the task takes further records. That needs a second
 // active producer on the same port, because a delay of that producer would have the same effect. Behind a single
 // producer, records and timers thus always keep their order.
-func (t *Task) mayDefer(input int, e Element) bool {
-	if e.Kind != Watermark || e.Time == math.MaxInt64 || t.async != nil || !t.mayDelay() {
+func (t *Task) mayDefer(input int, e Element) bool { return e.mayWait() && t.mayDeferFrom(input) }
+
+// mayDeferFrom is mayDefer for all watermarks of an input except the final one.
+func (t *Task) mayDeferFrom(input int) bool {
+	if t.async != nil || !t.mayDelay() {
 		return false
 	}
 	for i := t.inputAfter(input); i != input; i = t.inputAfter(i) {
@@ -113,6 +118,7 @@ func (t *Task) mayDefer(input int, e Element) bool {
 // not pass it, or after the buffer timeout.
 func (t *Task) deferWatermark(input int, e Element, now time.Time) {
 	t.rejoiners[input].observe(t.Inputs[input], e, t.combiner.Watermark())
+	t.inputTimeChanged = true
 	advanced := t.combiner.Advance(input, e.Time)
 	if advanced {
 		t.flushing.deferWatermark(now)

@@ -25,7 +25,7 @@ func (w *Worker) epochConfig(s *graph.Stage, c *SubtaskConfig) stage.EpochConfig
 		return w.disk.Ordered(fmt.Sprintf("%s-%d-sorted", s.ID, subtask), inMemory), nil
 	}
 	return stage.EpochConfig{
-		Epochs: c.Epochs, Member: c.Member, Queues: c.Queues,
+		Epochs: c.Epochs, Member: c.Member,
 		Feed: c.Epochs.NewFeed(s, subtask), Table: c.Epochs.NewWriter(s, subtask, newStore),
 	}
 }

@@ -24,9 +24,10 @@ type SubtaskConfig struct {
 	// From is the snapshot to restore, or nil to start from scratch.
 	From     *Restored
 	Reporter Reporter
-	// Inputs, Second, Waker, Intake and Utilization are as in stage.TaskConfig.
+	// Inputs, Second, Room, Waker, Intake and Utilization are as in stage.TaskConfig.
 	Inputs      []stage.Input
 	Second      []bool
+	Room        stage.Room
 	Waker       *stage.Waker
 	Intake      *stage.Intake
 	Utilization *stage.Utilization
@@ -45,9 +46,8 @@ type SubtaskConfig struct {
 	Replaces bool
 	// Epochs is nil unless the subtask's region serves a table.
 	Epochs *liveread.Epochs
-	// Member and Queues are nil unless the subtask leads to a served table.
+	// Member is nil unless the subtask leads to a served table.
 	Member *liveread.Member
-	Queues *stage.EpochQueues
 }
 
 // Peers connects a subtask with the subtasks of other processes.
@@ -102,7 +102,7 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		ID: c.ID, Inputs: c.Inputs, Second: c.Second, Waker: c.Waker, Intake: c.Intake, Host: taskHost{s}, Utilization: c.Utilization,
 		Settings: w.cfg.Plan.Settings, Batch: w.cfg.Batch, Now: w.cfg.Now,
 		Gate: c.Peers.Gate, Upstream: c.Peers.Upstream, Head: s.stage.Head(), Reads: reads, Epoch: w.epochConfig(s.stage, &c),
-		OnCaughtUp: w.cfg.OnCaughtUp,
+		OnCaughtUp: w.cfg.OnCaughtUp, Room: c.Room,
 	}
 	task.Topology = w.timeRoutes.topology(s.stage, c.Producers)
 	task.Origin = w.timeRoutes.origins[s.stage]
@@ -149,8 +149,6 @@ func (w *Worker) NewSubtask(ctx context.Context, c SubtaskConfig) (*Subtask, err
 		task.Outputs = append(task.Outputs, delayWatermarks(out.Writer, s.stage.Head().WatermarkDelay))
 		if c.Epochs.Includes(out.Edge.To) {
 			task.Epoch.Outputs = append(task.Epoch.Outputs, out.Writer)
-		} else if c.Member != nil {
-			task.Epoch.Others = append(task.Epoch.Others, out.Writer)
 		}
 	}
 	task.BeforeOpen = func() error { return s.restoreLists(c.From) }

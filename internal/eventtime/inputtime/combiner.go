@@ -19,7 +19,9 @@ type Combiner struct {
 	output   int64
 	// leading is the watermark of the current leader, or end without one. furthest is the highest of any leader so far.
 	leading, furthest int64
-	idle              bool
+	// tied is the number of counted channels whose watermark is leading.
+	tied int
+	idle bool
 	// moves counts the watermarks of all channels. The first of each does not count, because it may be a restored one.
 	moves int64
 	// awaitsEdges is the argument of AwaitEdges.
@@ -93,6 +95,19 @@ func (c *Combiner) Active(i int) bool { return c.channels[i].state <= behind }
 // ChannelIdle reports whether channel i is idle, even if it has delivered the final watermark.
 func (c *Combiner) ChannelIdle(i int) bool { return c.channels[i].isIdle() }
 
+// Holds reports whether the output cannot advance before channel i gets a watermark or some status changes.
+func (c *Combiner) Holds(i int) bool {
+	ch := &c.channels[i]
+	return ch.state == counted && ch.watermark <= c.output
+}
+
+// IsSteady reports whether the watermarks of channel i, except the final one, have no effect while another channel
+// Holds. The caller may then put them off and pass only the last, but must do so before any change of a status.
+func (c *Combiner) IsSteady(i int) bool {
+	ch := &c.channels[i]
+	return ch.state == counted && ch.watermark != none && c.output >= c.leading
+}
+
 // Advance records that channel i has reached a watermark, and reports whether the output has advanced. The watermark
 // splittime.End ends the channel.
 func (c *Combiner) Advance(i int, watermark int64) bool {
@@ -101,6 +116,11 @@ func (c *Combiner) Advance(i int, watermark int64) bool {
 		ch.state = ended
 	}
 	matters := ch.state != counted || ch.watermark <= c.leading
+	// Of 64 channels that advance from the same watermark, only the last needs a visit to all others.
+	if matters && c.tied > 1 && c.IsSteady(i) && watermark > ch.watermark {
+		c.tied--
+		matters = false
+	}
 	if ch.watermark != none && watermark > ch.watermark {
 		c.moves++
 		ch.movedAt = c.moves
@@ -127,6 +147,7 @@ func (c *Combiner) AwaitEdges(await bool) {
 func (c *Combiner) recompute() {
 	var lowest, highestIdle *channel
 	var in [ended + 1]int
+	c.tied = 0
 	for i := range c.channels {
 		ch := &c.channels[i]
 		if ch.state == counted {
@@ -137,6 +158,9 @@ func (c *Combiner) recompute() {
 		switch {
 		case ch.state == counted && (lowest == nil || ch.watermark < lowest.watermark):
 			lowest = ch
+			c.tied = 1
+		case ch.state == counted && ch.watermark == lowest.watermark:
+			c.tied++
 		case ch.state == idle && (highestIdle == nil || ch.watermark > highestIdle.watermark):
 			highestIdle = ch
 		}

@@ -8,6 +8,13 @@ import (
 	"github.com/weirstream/weir/internal/testutil/batchtest"
 )
 
+// newChannel is New for a consumer that does not run.
+func newChannel(producer *Producer, intake *stage.Intake, width int, abort <-chan struct{}) *Channel {
+	c := New(producer, intake, width, abort)
+	newConsumer(stage.NewWaker(), intake, []*Channel{c}, nil)
+	return c
+}
+
 // data is an element with the memory of a full batch.
 func data(n int64) stage.Element { return reserved[int](n, 1024) }
 
@@ -25,7 +32,7 @@ func TestRoomCountsRecords(t *testing.T) {
 		"large records": {reserved[[1024]byte](0, 8), Bound * 256 / 8},
 		"watermarks":    {stage.Element{Kind: stage.Watermark}, Bound},
 	} {
-		ch := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, nil)
+		ch := newChannel(&Producer{Waker: stage.NewWaker()}, &stage.Intake{}, 1, nil)
 		for ch.HasRoom() {
 			ch.Push(c.element)
 		}
@@ -40,7 +47,7 @@ func batch(n int64, records int) stage.Element {
 }
 
 func TestOrderAndRoom(t *testing.T) {
-	c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, nil)
+	c := newChannel(&Producer{Waker: stage.NewWaker()}, &stage.Intake{}, 1, nil)
 	for i := range int64(Bound) {
 		if !c.HasRoom() {
 			t.Fatalf("no room after %d of %d elements", i, Bound)
@@ -69,7 +76,8 @@ func TestOrderAndRoom(t *testing.T) {
 
 func TestWakeUps(t *testing.T) {
 	p, q := stage.NewWaker(), stage.NewWaker()
-	c := New(&Producer{Waker: p}, q, &stage.Intake{}, 1, nil)
+	c := New(&Producer{Waker: p}, &stage.Intake{}, 1, nil)
+	newConsumer(q, nil, []*Channel{c}, nil)
 	q.PrepareWait()
 	c.Push(data(0))
 	<-q.C
@@ -93,7 +101,7 @@ func TestWakeUps(t *testing.T) {
 func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		abort := make(chan struct{})
-		c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, abort)
+		c := newChannel(&Producer{Waker: stage.NewWaker()}, &stage.Intake{}, 1, abort)
 		for i := range int64(Bound + Overdraft) {
 			c.Push(data(i))
 		}
@@ -135,7 +143,8 @@ func TestDataBeyondTheOverdraftWaits(t *testing.T) {
 func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
 	var intake stage.Intake
 	producer := stage.NewWaker()
-	a, b := New(&Producer{Waker: producer}, stage.NewWaker(), &intake, 1, nil), New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &intake, 1, nil)
+	a := newChannel(&Producer{Waker: producer}, &intake, 1, nil)
+	b := newChannel(&Producer{Waker: stage.NewWaker()}, &intake, 1, nil)
 	b.Push(batch(0, 100))
 	if b.HasRoom() || !a.HasRoom() {
 		t.Fatalf("room in the channel that filled the intake: %t; in the empty channel: %t", b.HasRoom(), a.HasRoom())
@@ -149,9 +158,36 @@ func TestChannelsShareTheIntakeOfTheirConsumer(t *testing.T) {
 	<-producer.C
 }
 
+func TestAProducerChecksOnlyLoadedChannels(t *testing.T) {
+	var intake stage.Intake
+	p := &Producer{Waker: stage.NewWaker()}
+	a, b := newChannel(p, &intake, 1, nil), newChannel(p, &stage.Intake{}, 1, nil)
+	a.Push(batch(0, 1))
+	b.Push(stage.Element{Kind: stage.Watermark})
+	if !p.HasRoom() || len(p.watched) != 1 {
+		t.Fatalf("room is %t, after a check of %d channels", p.HasRoom(), len(p.watched))
+	}
+	newChannel(&Producer{}, &intake, 1, nil).Push(batch(0, 100))
+	p.Waker.PrepareWait()
+	if p.HasRoom() {
+		t.Fatal("room although another producer has filled the intake")
+	}
+	a.Poll()
+	<-p.Waker.C
+	if !p.HasRoom() || len(p.watched) != 0 {
+		t.Fatalf("without records, room is %t, after a check of %d channels", p.HasRoom(), len(p.watched))
+	}
+	for range Bound {
+		a.Push(stage.Element{Kind: stage.Watermark})
+	}
+	if p.HasRoom() {
+		t.Fatal("room in a channel that is full of watermarks")
+	}
+}
+
 func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // A Push that waits is a deadlock.
-		c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, 1, nil)
+		c := newChannel(&Producer{Waker: stage.NewWaker()}, &stage.Intake{}, 1, nil)
 		for i := range int64(1000) {
 			c.Push(batch(i, 1))
 		}
@@ -163,7 +199,7 @@ func TestSmallBatchesDoNotUseUpTheOverdraft(t *testing.T) {
 
 func TestAWideEdgeQueuesFewerBatches(t *testing.T) {
 	producer := stage.NewWaker()
-	c := New(&Producer{Waker: producer}, stage.NewWaker(), &stage.Intake{}, 64, nil)
+	c := newChannel(&Producer{Waker: producer}, &stage.Intake{}, 64, nil)
 	full := reserved[int](0, c.BatchCapacity(1024))
 	c.Push(full)
 	c.Push(stage.Element{Kind: stage.Watermark})
@@ -184,7 +220,7 @@ func TestAWideEdgeQueuesFewerBatches(t *testing.T) {
 
 func TestOverdraftEndsAtTheConsumersMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{Bytes: 1 << 10}, 1, t.Context().Done())
+		c := newChannel(&Producer{Waker: stage.NewWaker()}, &stage.Intake{Bytes: 1 << 10}, 1, t.Context().Done())
 		go func() {
 			for i := range int64(4 * Bound) {
 				c.Push(batch(i, 100))

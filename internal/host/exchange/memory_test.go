@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/weirstream/weir/internal/engine/graph"
@@ -14,7 +15,7 @@ type fastChannel struct{ *Channel }
 
 func (c fastChannel) BatchLimit() int { return 1 << 20 }
 
-func (c fastChannel) HasRoom() bool { return !c.filled.Load() }
+func isFilled(c stage.Channel) bool { return c.(fastChannel).filled.Load() }
 
 // allocatedRecords lets a producer write until it has no room, and returns the number of records
 // for which it has allocated batches.
@@ -22,7 +23,7 @@ func allocatedRecords(t *testing.T, edge stage.EdgeFactory, p graph.Partition, w
 	t.Helper()
 	targets := make([]stage.Channel, width)
 	for i := range targets {
-		targets[i] = fastChannel{New(&Producer{Waker: stage.NewWaker()}, stage.NewWaker(), &stage.Intake{}, width, nil)}
+		targets[i] = fastChannel{newChannel(&Producer{Waker: stage.NewWaker()}, &stage.Intake{}, width, nil)}
 	}
 	w, err := edge.NewWriter(p, targets, 0, 1024)
 	if err != nil {
@@ -30,7 +31,7 @@ func allocatedRecords(t *testing.T, edge stage.EdgeFactory, p graph.Partition, w
 	}
 	vals := make([]int, 16)
 	in := batchtest.Rows(vals, make([]int64, 16))
-	for next := 0; w.HasRoom(); {
+	for next := 0; !slices.ContainsFunc(targets, isFilled); {
 		for i := range vals {
 			vals[i] = next
 			next++

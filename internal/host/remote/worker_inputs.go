@@ -43,7 +43,6 @@ func (in *inlet) returnCredit(size int) {
 type inputs struct {
 	subtask *subtask
 	task    *worker.Subtask
-	waker   *stage.Waker
 	edges   map[uint32]inputEdge
 	// channels is the number of queues. It is 0 for a source.
 	channels int
@@ -74,7 +73,7 @@ type inputEdge struct {
 
 func newInputs(s *subtask, c *worker.SubtaskConfig) *inputs {
 	in := &inputs{
-		subtask: s, waker: c.Waker, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals(),
+		subtask: s, edges: map[uint32]inputEdge{}, barriers: newBarrierArrivals(),
 		inlet: &s.host.inlet, intake: c.Intake,
 	}
 	c.Intake.StepEnded = in.stepEnded
@@ -155,7 +154,7 @@ func (in *inputs) receive(h frame.Header, payload []byte, size int) (err error) 
 		return fmt.Errorf("input of stage %q: %w", in.subtask.stage.ID, err)
 	}
 	q.push(queued{e, size})
-	in.waker.Wake()
+	q.signal.Element()
 	return nil
 }
 
@@ -169,6 +168,7 @@ type queued struct {
 type queue struct {
 	inputs  *inputs
 	account account
+	signal  stage.Signal
 	// lastBarrier is the ID of the channel's newest barrier, and carrier its carrier until an element follows.
 	// They belong to the reader of the socket.
 	lastBarrier, carrier int64
@@ -202,10 +202,13 @@ func (q *queue) pushBatches(codec stage.BatchCodec, payload []byte, size int) er
 		q.inputs.waiting.Add(1)
 		q.push(queued{stage.Element{Kind: stage.Data, Batch: batch}, size - len(f.Rest())})
 	}
-	q.inputs.waker.Wake()
+	q.signal.Element()
 	notify(q.inputs.inlet.active)
 	return nil
 }
+
+// Attach implements stage.Input.
+func (q *queue) Attach(s stage.Signal) { q.signal = s }
 
 // Rejoin implements stage.RejoinInput. The next grant carries the value.
 func (q *queue) Rejoin(idles int64) {
