@@ -67,10 +67,10 @@ func selectRows(names, variants []string) ([]row, error) {
 		rows[i].subjects = slices.DeleteFunc(slices.Clone(r.subjects), unwanted)
 		rows[i].baselines = slices.DeleteFunc(slices.Clone(r.baselines), unwanted)
 	}
-	slices.Sort(known)
+	known = slices.Compact(slices.Sorted(slices.Values(known)))
 	for _, name := range variants {
 		if !slices.Contains(known, name) {
-			return nil, fmt.Errorf("unknown variant %q: the rows have %s", name, strings.Join(slices.Compact(known), ", "))
+			return nil, fmt.Errorf("unknown variant %q: the rows have %s", name, strings.Join(known, ", "))
 		}
 	}
 	return slices.DeleteFunc(rows, func(r row) bool { return len(r.variants()) == 0 }), nil

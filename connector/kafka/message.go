@@ -123,7 +123,8 @@ func MessageSink[K, V any](
 ) *TopicSink[Message[K, V]] {
 	s := &TopicSink[Message[K, V]]{keyOrder: jobcontext.KeyOrderMatters(true), config: newSinkConfig(topic, opts)}
 	if topic == "" || keys == nil || values == nil {
-		s.config.Err = invalid("kafka sink: kafka.MessageSink needs a topic, a codec for the keys and one for the values")
+		s.config.Err = invalid("kafka sink: kafka.MessageSink needs a topic, a codec for the keys " +
+			"and one for the values")
 	}
 	s.newFn = func(ctx context.Context) Encoder[Message[K, V]] {
 		keys, values := bindCodec(ctx, keys), bindCodec(ctx, values)

@@ -36,9 +36,11 @@ func TestMessageSource(t *testing.T) {
 		topic := c.topic(1)
 		id := []byte{0, 0, 0, 0, 1}
 		c.record(&kgo.Record{Topic: topic, Key: []byte{}, Value: []byte{}, Headers: []kgo.RecordHeader{
-			{Key: valueSchemaHeader, Value: id}, {Key: "a"}, {Key: keySchemaHeader, Value: id}, {Key: "a", Value: []byte{}},
+			{Key: valueSchemaHeader, Value: id}, {Key: "a"},
+			{Key: keySchemaHeader, Value: id}, {Key: "a", Value: []byte{}},
 		}})
-		c.record(&kgo.Record{Topic: topic, Key: []byte("k"), Headers: []kgo.RecordHeader{{Key: "b", Value: []byte("1")}}})
+		other := []kgo.RecordHeader{{Key: "b", Value: []byte("1")}}
+		c.record(&kgo.Record{Topic: topic, Key: []byte("k"), Headers: other})
 		c.record(&kgo.Record{Topic: topic, Value: []byte("v")})
 		want := []rawKeyed{
 			{Key: []byte{}, Headers: []Header{{"a", nil}, {keySchemaHeader, id}, {"a", []byte{}}}},
@@ -73,7 +75,8 @@ func TestMessageSink(t *testing.T) {
 	}))
 	var got []string
 	for _, r := range c.fetch(topic) {
-		got = append(got, fmt.Sprintf("%s nil=%v, %s nil=%v, %s", r.Key, r.Key == nil, r.Value, r.Value == nil, r.Headers))
+		line := fmt.Sprintf("%s nil=%v, %s nil=%v, %s", r.Key, r.Key == nil, r.Value, r.Value == nil, r.Headers)
+		got = append(got, line)
 	}
 	const want = `first nil=false, v nil=false, [{__key_schema_id k} {a }]
 given nil=false,  nil=true, []

@@ -89,13 +89,15 @@ func TestSchemaIDInAHeader(t *testing.T) {
 	}
 }
 
-// A message takes the ids of its key and value from headers, and the sink writes the ids of its own schemas before them.
+// A message takes the ids of its key and value from headers, and the sink writes its own ids before the data.
 func TestMessagesUseAndDropSchemaIDs(t *testing.T) {
 	const payload = "\x02a\x0e"
 	b, s, ctx := newBroker(t), newServer(t), limit(t)
 	s.SeedSchema("in-value", 1, 7, sr.Schema{Schema: orderSchema})
 	trace := kgo.RecordHeader{Key: "traceparent", Value: []byte("00-0af7-b7ad-01")}
-	headers := []kgo.RecordHeader{{Key: "__key_schema_id", Value: prefix(7)}, trace, {Key: "__value_schema_id", Value: prefix(7)}}
+	headers := []kgo.RecordHeader{
+		{Key: "__key_schema_id", Value: prefix(7)}, trace, {Key: "__value_schema_id", Value: prefix(7)},
+	}
 	in := &kgo.Record{Topic: "in", Key: []byte(payload), Value: []byte(payload), Headers: headers}
 	expect.NoError(t, b.client.ProduceSync(ctx, in).FirstErr())
 	keys := newAvro[order](t, s.client(), Subject("out-key"))
