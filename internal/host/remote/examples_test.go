@@ -37,7 +37,9 @@ var exampleFlags = map[string]string{
 	"sessions":      "--input $data/clicks.jsonl",
 }
 
-var examplesWithServers = []string{"ingest", "jetstream", "kafkaexactlyonce", "metering", "quickstart", "revenue"}
+var examplesWithServers = []string{
+	"ingest", "jetstream", "kafkaexactlyonce", "metering", "quickstart", "revenue", "webhooks",
+}
 
 func TestExamplesGiveTheirEmbeddedOutput(t *testing.T) {
 	if !*runExamples {
