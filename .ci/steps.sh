@@ -606,7 +606,7 @@ long_kafka_suite() {
 kill_with_state_in_memory() {
   whole_kill_matrix
   kill_matrix ConfirmedSend -seeds 5 -kills 30
-  kill_matrix LocalCopy
+  kill_matrix 'LocalCopy|AfterLatest'
   go test -count=1 -race ./internal/tests/killmatrix -run Random
 }
 

@@ -140,6 +140,7 @@ func prepare(name string, build func(*stream.Job), s settings) (*job, error) {
 	g.JSONForm = snapshot.JSONForm(j.text(snapshot.JSONFormKey))
 	g.CommitPace = j.text(config.CommitPace)
 	g.DiscardLabel = j.text(snapshot.DiscardEventTimeKey)
+	g.StateRequired = config.Get[bool](values, config.StateRequired) && !j.isDryRun()
 	g.LocalCopyDir = j.text(config.LocalCopyDir)
 	g.Reprocess.StartAt, g.Reprocess.PublishFrom = values.Millis(config.StartAt), values.Millis(config.PublishFrom)
 	j.plan, err = g.Plan(config.Get[int](values, config.Parallelism), config.Get[int](values, config.MaxParallelism))

@@ -42,9 +42,13 @@ func (c *innerContext) end(now bool) error {
 	return release()
 }
 
-// Context hides --start-at, because each member must begin where the previous member has ended.
+// Context hides --start-at, because each member must begin where the previous member has ended. What a
+// member has resolved applies again only if it begins at the same position.
 func (c *innerContext) Context() context.Context {
-	return jobcontext.With(c.ctx, func(v *jobcontext.Values) { v.StartTime = nil })
+	return jobcontext.With(c.ctx, func(v *jobcontext.Values) {
+		v.StartTime = nil
+		v.Resolved = v.Resolved.Within(fmt.Sprintf("member %d at %x", c.member, c.began))
+	})
 }
 
 func (c *innerContext) Logger() *slog.Logger       { return c.outer.Logger() }

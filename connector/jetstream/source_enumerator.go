@@ -21,6 +21,8 @@ type enumerator struct {
 	state  enumeration
 	// added holds the filters that have no split yet. No reader gets splits until it is empty.
 	added []string
+	// earlier is nil unless the source has no stored position, and an earlier attempt of this process has resolved one.
+	earlier *cursor
 }
 
 func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, restored *Enumeration) (connector.Enumerator[Split, Enumeration], error) {
@@ -42,6 +44,9 @@ func newEnumerator(ctx connector.EnumeratorContext[Split], c *sourceConfig, rest
 		}
 		e.start = Earliest() // The start position applies only to the job's first start.
 		e.reportChange()
+	} else {
+		e.earlier, _ = e.resolvedStart().Kept().(*cursor)
+		e.warnOfRereading()
 	}
 	return e, nil
 }
@@ -108,7 +113,7 @@ func (e *enumerator) firstCursor(ctx context.Context, c *connection) (first curs
 		return first, err
 	}
 	first = cursor{Stream: c.stream, Created: info.Created.UnixNano(), Time: lastTimeOf(info)}
-	if first.Next, err = e.start.resolve(ctx, c, info); err != nil {
+	if first.Next, err = e.resolveStart(ctx, c, info); err != nil {
 		return first, err
 	}
 	if first.Next > endOf(info) {
@@ -117,7 +122,9 @@ func (e *enumerator) firstCursor(ctx context.Context, c *connection) (first curs
 	if first.Next < firstOf(info) && !e.config.skipMissing {
 		return first, fatalf("the source cannot start at %v, because the stream %s has deleted its messages before sequence %d; correct jetstream.StartAt, or add jetstream.SkipMissing", e.start, c.stream, firstOf(info))
 	}
-	if stop := e.config.stop; stop != nil {
+	if e.earlier != nil && e.earlier.Created == first.Created {
+		first.Stop = e.earlier.Stop
+	} else if stop := e.config.stop; stop != nil {
 		if first.Stop, err = stop.resolve(ctx, c, info); err != nil {
 			return first, err
 		}
@@ -149,6 +156,9 @@ func (e *enumerator) located(result any, err error) error {
 		return err
 	}
 	first := result.(cursor)
+	if !e.state.started() {
+		e.keepStart(first)
+	}
 	e.state.Stream, e.state.Bounded = e.config.stream, e.config.stop != nil
 	e.state.Filters = slices.Sorted(slices.Values(slices.Concat(e.state.Filters, e.added)))
 	for _, first.Filter = range e.added {

@@ -26,6 +26,8 @@ type discovery struct {
 	found []Split
 	// truncated names the partitions that may have lost records after the start time.
 	truncated []string
+	// expired names the partitions that have lost the start offsets of an earlier attempt.
+	expired []string
 	// done reports a complete discovery to the engine. It is nil if a topic could not be described.
 	done func()
 }
@@ -36,6 +38,8 @@ type discoverer struct {
 	adm    *kadm.Client
 	// rounds is nil unless event time depends on discovery.
 	rounds *connector.Discovery
+	// first is nil unless an earlier attempt of this process has resolved the start position.
+	first firstSplits
 }
 
 // discoverAtStart repeats discover until all topics exist, up to the StartTimeout.
@@ -79,6 +83,9 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 		return int(a.number) - int(b.number)
 	})
 	found.found, err = d.splits(ctx, topics, parts, started)
+	if err == nil && !started && d.first != nil {
+		found.expired, err = d.reuseFirst(ctx, found.found)
+	}
 	if err == nil && !started && (d.config.start.kind == timestamp || d.config.table) {
 		found.truncated, err = resolver{adm: d.adm}.truncated(ctx, found.found)
 	}
@@ -89,7 +96,7 @@ func (d discoverer) discover(ctx context.Context, known map[partition]Identity, 
 func (d discoverer) splits(ctx context.Context, topics map[string]kadm.TopicDetail, parts []partition, started bool) ([]Split, error) {
 	r := resolver{d.adm, !d.config.readUncommitted}
 	from := d.config.start
-	if started {
+	if started || d.first != nil {
 		from = Earliest() // Otherwise records written before the discovery would be lost.
 	}
 	starts, err := r.resolve(ctx, from, parts)

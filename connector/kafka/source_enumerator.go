@@ -14,6 +14,7 @@ import (
 
 	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/kafka/internal/client"
+	"github.com/weirstream/weir/internal/base/health"
 )
 
 // enumerator discovers partitions and assigns them to readers. Each partition has one owner, which
@@ -81,6 +82,8 @@ func (e *enumerator) Start() error {
 		e.discoverer.rounds = connector.NewDiscovery(e.ctx.Context())
 	}
 	e.retry = e.config.NewRetrier(e.ctx.Context(), "discovering Kafka partitions")
+	e.discoverer.first, _ = e.config.resolvedStart(e.ctx.Context()).Kept().(firstSplits)
+	e.warnOfRereading()
 	e.ctx.CallAsync(e.discover, e.discovered, 0, period)
 	return nil
 }
@@ -117,8 +120,20 @@ func (e *enumerator) discovered(result any, err error) error {
 		return e.failed(err)
 	}
 	d := result.(*discovery)
+	allRecreated := e.allRecreated(d)
 	if err := e.checkTopics(d); err != nil {
 		return err
+	}
+	if allRecreated {
+		health.WarnOnce(e.ctx.Context(), otherClusterWarning)
+	}
+	if !e.started {
+		e.keepStart(d.found)
+	}
+	if len(d.expired) > 0 {
+		e.ctx.Logger().Warn("kafka has deleted the records at which the job started, so the restart begins at "+
+			"the oldest records; set --checkpoint-dir and --checkpoint-interval to resume where the job was",
+			"partitions", d.expired)
 	}
 	if len(d.truncated) > 0 && e.config.table {
 		e.ctx.Logger().Warn("kafka has deleted the oldest records of the table's topic, so the table may lack rows; set cleanup.policy=compact, and write all rows again",

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"slices"
@@ -501,7 +502,8 @@ type assignments struct {
 	splits      map[int]int // by subtask
 }
 
-func (a assignments) Parallelism() int { return a.parallelism }
+func (assignments) Context() context.Context { return context.Background() }
+func (a assignments) Parallelism() int       { return a.parallelism }
 func (a assignments) Assign(subtask int, splits ...Split) error {
 	a.splits[subtask] += len(splits)
 	return nil

@@ -5,6 +5,19 @@ import (
 	"time"
 )
 
+// SourceStart holds the values for an enumerator that begins without stored positions.
+type SourceStart struct {
+	// Resolved is the source's part of the memory of the run.
+	Resolved ResolvedStarts
+	// CheckpointStart requests an early checkpoint, which stores a start position that the enumerator has just
+	// resolved. It does nothing in a job without periodic checkpoints.
+	CheckpointStart func()
+	// EmptyStart is true if the job has restored no snapshot, and was not started with --fresh.
+	EmptyStart bool
+	// Forgetful is true if the job has no checkpoints, and if no table or initial load needs the source's old records.
+	Forgetful bool
+}
+
 // StartTime is the time of --start-at for one source, less the disorder of its records.
 type StartTime struct {
 	At   time.Time

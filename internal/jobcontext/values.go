@@ -68,6 +68,7 @@ type ForCommitter struct {
 
 // ForEnumerator holds the values that the engine sets for an enumerator.
 type ForEnumerator struct {
+	SourceStart
 	Load Load
 	// Reload names the tables whose rows the source must all deliver again before it is loaded.
 	Reload []string
@@ -111,6 +112,7 @@ var outsideJob = Values{
 	ForWriter:    ForWriter{SinkTime: &SinkTime{Watermark: math.MinInt64}},
 	ForCommitter: ForCommitter{DeclareSharedCommit: func() {}},
 	ForEnumerator: ForEnumerator{
+		SourceStart:            SourceStart{CheckpointStart: func() {}},
 		RequestCheckpoint:      func() {},
 		DeclareAcknowledgments: func() {},
 		LimitFailures:          func(*FailureLimit) {},

@@ -73,7 +73,7 @@ func newAttempt(j *Job, o Options, blobs storage.Blobs, after int64) *attempt {
 	}
 	a.reader = worker.NewReader(o.lsmConfig(), j.log)
 	a.master = master.New(master.Config{
-		Graph: j.graph, Plan: o.planOptions(), Checkpoint: o.Checkpoint, Reader: a.reader,
+		Graph: j.graph, Plan: o.planOptions(), Checkpoint: o.Checkpoint, Reader: a.reader, ResolvedStarts: j.starts,
 		Start:   j.startOptions(o, blobs, after, a.openPath),
 		Observe: a.progress.observe, OpenDir: a.openDir, OnEvent: a.coordinatorEvent, Count: j.m.count, Logger: j.log,
 		OnFailure: func(err error) { a.cancel(err) },
@@ -115,7 +115,7 @@ func (a *attempt) run(parent, starting context.Context) (err error) {
 	stop := context.AfterFunc(starting, func() { a.cancel(context.Cause(starting)) })
 	defer stop()
 	defer a.close()
-	err = a.master.CheckBackend(a.ctx)
+	err = a.master.CheckStart(a.ctx)
 	if err == nil {
 		err = a.job.probe(a.ctx, a.blobs)
 	}

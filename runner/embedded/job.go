@@ -51,6 +51,8 @@ type Job struct {
 	// process distinguishes this process's ledger claims from those of processes with the same host
 	// name and PID in other containers.
 	process string
+	// starts keeps the start positions of the sources across attempts.
+	starts jobcontext.ResolvedStarts
 	// now is the wall clock of the tasks in ms.
 	now func() int64
 	// probed is true once the storage at a URL has passed storage.Probe. Only the goroutine of run
@@ -130,6 +132,7 @@ func New(g *graph.Graph, o Options) (*Job, error) {
 	j := &Job{graph: g, opts: o, batch: batch, opener: opener, log: o.Logger.With("job", g.Job), process: cryptorand.Text(), now: wallMillis, phase: observe.Created, plan: plan, changed: time.Now()}
 	random := rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	j.restarter = coord.NewRestarter(o.Restart, random.Float64)
+	j.starts = jobcontext.NewResolvedStarts()
 	j.m = newMetrics(j)
 	j.health = health.NewMonitor(j.log)
 	j.recorder = observe.NewRecorder(time.Now)

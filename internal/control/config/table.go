@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/internal/engine/coord"
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/engine/settings"
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -41,6 +42,7 @@ const (
 	PreferCheckpoint      = "execution.checkpointing.prefer-checkpoint-for-recovery"
 	RestorePath           = "execution.state-recovery.path"
 	ClaimMode             = "execution.state-recovery.claim-mode"
+	StateRequired         = recovery.StateRequiredKey
 	AllowNonRestored      = "execution.state-recovery.ignore-unclaimed-state"
 
 	StateBackend = "state.backend.type"
@@ -181,6 +183,8 @@ var options = append([]*Option{
 		Help: "Who owns the restored snapshot. With no-claim you keep it, and the job's checkpoints soon stop depending on its files. With claim the job owns it and deletes it like its own checkpoints, so no other job may restore from it."},
 	{Key: AllowNonRestored, Kind: boolean(), Default: "false", Flag: "allow-non-restored-state", Short: "n", Old: []string{"execution.savepoint.ignore-unclaimed-state"},
 		Help: "Drop restored state that matches no operator of the job, or no state name of its operator, instead of refusing to start."},
+	{Key: StateRequired, VariableYields: true, Kind: boolean(), Default: "false",
+		Help: "Refuse to start if there is no snapshot to resume from, as when a volume is missing, unless --fresh is given."},
 	{Key: snapshot.DiscardEventTimeKey, VariableYields: true, Kind: text(), DefaultText: "event time is restored",
 		Help: "Discard all restored watermarks, as after a correction of timestamps. The value is any label, such as today's date. It applies once: snapshots record the label, and only another label discards again. Windows that have fired can fire again."},
 	{Key: StartAt, Kind: instant(), DefaultText: "the start position of each source", Flag: "start-at", FlagYields: true, Arg: "TIME",

@@ -128,6 +128,10 @@ func (c *Coordinator) Ended(t stage.TaskID) { c.post(func(d *driver) { d.step(En
 // the call has completed. The minimum pause still applies, and so does the pace of three or more outstanding commits.
 func (c *Coordinator) WantCheckpoint() { c.post(func(d *driver) { d.step(Wanted{}) }) }
 
+// WantEarlyCheckpoint adds one checkpoint as soon as all tasks are open, if the job takes periodic checkpoints. Its
+// failure is only logged.
+func (c *Coordinator) WantEarlyCheckpoint() { c.post(func(d *driver) { d.step(Wanted{Early: true}) }) }
+
 // Suspend ends the job with a final snapshot, from which a restart resumes. Run returns nil once
 // the snapshot's output is committed. Suspend may be called before Run, and more than once.
 func (c *Coordinator) Suspend() {

@@ -87,6 +87,8 @@ type Core struct {
 	// wanted is the lowest id of a checkpoint that satisfies the last Wanted, or 0. wantedAt delays the
 	// next try after such a checkpoint was aborted.
 	wanted, wantedAt int64
+	// early and earlyRetryAt are the same for a Wanted with Early.
+	early, earlyRetryAt int64
 	// queue holds tokens that wait for a checkpoint to be triggered.
 	queue []int64
 	// unmarked are published savepoints that await the commits of a later
@@ -118,6 +120,7 @@ type pending struct {
 	kind      snapshot.Kind
 	stop      bool
 	native    bool
+	early     bool
 	path      string
 	tokens    []int64
 	triggered int64
@@ -166,7 +169,7 @@ func (c *Core) handle(ev Event) {
 	case Requested:
 		c.onRequested(e)
 	case Wanted:
-		c.wanted = c.next
+		c.onWanted(e)
 	case Acked:
 		if p := c.find(e.ID); p != nil {
 			delete(p.waiting, e.Task)
@@ -276,6 +279,14 @@ func (c *Core) onRequested(r Requested) {
 		c.send(&pending{kind: r.Kind, native: r.Native, path: r.Path, tokens: []int64{r.Token}})
 	default:
 		c.queue = append(c.queue, r.Token)
+	}
+}
+
+func (c *Core) onWanted(e Wanted) {
+	if e.Early {
+		c.early = c.next
+	} else {
+		c.wanted = c.next
 	}
 }
 

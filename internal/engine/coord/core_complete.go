@@ -71,7 +71,7 @@ func (c *Core) retryWithNextID(p *pending) {
 	case p.stop || p.kind == snapshot.Final:
 		c.retryAt = c.now
 	case c.cancel == notCanceled && c.stop == nil && c.draining == nil && len(c.down) == 0:
-		c.send(&pending{kind: p.kind, native: p.native, path: p.path, tokens: tokens})
+		c.send(&pending{kind: p.kind, native: p.native, early: p.early, path: p.path, tokens: tokens})
 	default:
 		c.reply(tokens, 0, errIDTaken)
 	}

@@ -71,7 +71,10 @@ type (
 	// Wanted asks for a checkpoint that is triggered after this event. Unlike a Requested, it follows the
 	// rules of periodic checkpoints, with a looser pace of commits (see pacedWantedAt), and it stands until such a
 	// checkpoint has completed.
-	Wanted struct{}
+	Wanted struct {
+		// Early asks for an early checkpoint instead; see core_early.go.
+		Early bool
+	}
 	// Acked reports that a task has stored its part of a snapshot.
 	Acked struct {
 		Task stage.TaskID

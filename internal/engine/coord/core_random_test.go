@@ -187,7 +187,7 @@ func (s *simulation) published(id int64) Published {
 
 func (s *simulation) request() Event {
 	if s.rnd.IntN(4) == 0 {
-		return Wanted{}
+		return Wanted{Early: s.rnd.IntN(2) == 0}
 	}
 	s.tokens++
 	r := Requested{Token: s.tokens, Kind: snapshot.Checkpoint}

@@ -70,7 +70,7 @@ func (tr *trace) events(words []string) []Event {
 	case "tick":
 		return []Event{Tick{}}
 	case "wanted":
-		return []Event{Wanted{}}
+		return []Event{Wanted{Early: arg(1) == "early"}}
 	case "request": // KIND TOKEN [stop|drain] [PATH]
 		r := Requested{Kind: snapshot.Kind(words[1]), Token: tr.number(words[2]), Stop: arg(3) == "stop" || arg(3) == "drain", Drain: arg(3) == "drain"}
 		r.Path = arg(3)

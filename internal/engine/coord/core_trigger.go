@@ -32,6 +32,9 @@ func (c *Core) trigger() {
 		c.send(&pending{kind: snapshot.Checkpoint})
 		c.due = c.now + c.opt.Interval
 	}
+	if at, ok := c.earlyAt(); ok && c.now >= at {
+		c.send(&pending{kind: snapshot.Checkpoint, early: true})
+	}
 }
 
 // send triggers p under the next id.
@@ -121,6 +124,14 @@ func (c *Core) missing(p *pending) string {
 // failed aborts a failed snapshot, and fails the attempt if that exceeds the tolerated failures.
 // discard must be false if the snapshot's _metadata may exist.
 func (c *Core) failed(p *pending, reason error, discard bool) {
+	if p.early {
+		if c.coversEarly(p) {
+			c.early = 0
+		}
+		c.abort(p, fmt.Errorf("%w; the job continues, but a crash before its next checkpoint would resolve "+
+			"the start position again", reason), discard)
+		return
+	}
 	c.abort(p, reason, discard)
 	if p.plainSavepoint() || c.cancel != notCanceled {
 		return
@@ -150,6 +161,9 @@ func (c *Core) abort(p *pending, reason error, discard bool) {
 	if c.isWanted(p) && !errors.Is(reason, ErrSubsumed) {
 		c.wantedAt = c.now + retryPause
 	}
+	if c.coversEarly(p) && c.early > c.latest {
+		c.earlyRetryAt = c.now + retryPause
+	}
 	c.reply(p.tokens, 0, fmt.Errorf("%s %d: %w", p.kind, p.id, reason))
 	if s := c.stop; s != nil && s.snapshot == p {
 		s.snapshot, s.phase = nil, stopWanted
@@ -176,6 +190,9 @@ func (c *Core) setTimer() {
 			}
 		} else if c.draining == nil {
 			if t, ok := c.periodicAt(); ok {
+				earliest(t)
+			}
+			if t, ok := c.earlyAt(); ok {
 				earliest(t)
 			}
 			if c.followUpWanted() {

@@ -45,6 +45,7 @@ type enumerator struct {
 	// startTime is nil unless --start-at applies to the source.
 	startTime     *jobcontext.StartTime
 	startPosition jobcontext.StartPosition
+	sourceStart   jobcontext.SourceStart
 	load          jobcontext.Load
 	reload        []string
 
@@ -130,6 +131,7 @@ func (e *enumerator) run(ctx context.Context) (err error) {
 	defer e.running.Store(false)
 	ctx, cancel := context.WithCancel(frontier.NewContext(health.WithOperator(ctx, e.id), e.frontier))
 	e.ctx = jobcontext.With(ctx, func(v *jobcontext.Values) {
+		v.SourceStart = e.sourceStart
 		v.Load = e.load
 		v.Reload = e.reload
 		v.StartTime = e.startTime

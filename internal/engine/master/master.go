@@ -17,21 +17,24 @@ import (
 	"github.com/weirstream/weir/internal/engine/stage"
 	"github.com/weirstream/weir/internal/engine/worker"
 	"github.com/weirstream/weir/internal/eventtime/frontier"
+	"github.com/weirstream/weir/internal/jobcontext"
 	"github.com/weirstream/weir/internal/state/download"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/storage"
 )
 
-// Config describes an attempt. All fields but Reader, Dispatch and ExactSavepointPaths are required.
+// Config describes an attempt. All fields but Reader, ResolvedStarts, Dispatch and ExactSavepointPaths are required.
 type Config struct {
 	Graph      *graph.Graph
 	Plan       PlanOptions
 	Checkpoint checkpoint.Options
 	// Start holds the checkpoint storage, the user's restore request and the identity of
-	// the process. The master sets Job, ExactlyOnceSinks, Reprocess, Prepare and Describer.
+	// the process. The master sets Job, ExactlyOnceSinks, StateRequired, Reprocess, Prepare and Describer.
 	Start recovery.StartOptions
 	// Reader downloads the snapshot for the subtasks of this process. If it is set, it replaces Start.Verify.
 	Reader *download.Reader
+	// ResolvedStarts is the same for all attempts of one run in this process.
+	ResolvedStarts jobcontext.ResolvedStarts
 	// Observe wraps each storage through which snapshots are read or written, so that
 	// the host can measure progress.
 	Observe func(storage.Blobs) storage.Blobs
@@ -125,6 +128,7 @@ func (m *Master) Connect(links Links, sources map[string]Source) (err error) {
 		if factory, ok := n.Body.(stage.SourceFactory); ok {
 			m.enumerators[n.ID] = newEnumerator(n.ID, factory, sources[n.ID], links.of(s), m.restored.Operator(n.ID), m.cfg.Logger)
 			m.enumerators[n.ID].startTime, m.enumerators[n.ID].load = m.startTime(n), m.loadOf(s)
+			m.enumerators[n.ID].sourceStart = m.sourceStart(n, sources[n.ID], m.loadOf(s))
 			m.enumerators[n.ID].reload = m.restored.Reloads(n)
 			m.enumerators[n.ID].attempt = m.attempt
 			m.enumerators[n.ID].options = m.cfg.Checkpoint

@@ -35,10 +35,9 @@ func (m *Master) Preview(ctx context.Context) (*recovery.Outlook, error) {
 	return outlook, nil
 }
 
-// CheckBackend returns a fatal error if the job would restore lsm files, but the program lacks that backend. A host
-// calls it before it takes a lease or calls Recover, so that the refusal fences no running job and writes nothing.
+// checkBackend returns a fatal error if the job would restore lsm files, but the program lacks that backend.
 // Recover repeats the check, because a running job may complete another snapshot in between.
-func (m *Master) CheckBackend(ctx context.Context) error {
+func (m *Master) checkBackend(ctx context.Context) error {
 	if ondisk.Linked || m.cfg.Start.After > 0 { // At a restart, this process has claimed the job already.
 		return nil
 	}

@@ -25,6 +25,7 @@ func (m *Master) Recover(ctx context.Context) error {
 	o.Job = m.cfg.Graph.Job
 	o.ExactlyOnceSinks = hasExactlyOnceSink(m.cfg.Graph)
 	o.Describer = newDescriber(m.cfg.Graph)
+	o.StateRequired = m.cfg.Graph.StateRequired
 	o.Reprocess = m.cfg.Graph.Reprocess
 	if m.cfg.Reader != nil {
 		o.Verify = m.download

@@ -30,6 +30,22 @@ type Outlook struct {
 // A missing or corrupt checkpoint is no refusal. An attempt that still runs deletes checkpoints meanwhile, and its
 // stop writes a new one, so only the choice after the claim can report that. The same holds for uncommitted output.
 func Preview(ctx context.Context, o StartOptions) (*Outlook, error) {
+	s, err := scanWithoutClaim(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	outlook := &Outlook{Attempt: s.view.claimed, ledger: s.ledger}
+	for _, f := range s.view.found {
+		outlook.NewestID = max(outlook.NewestID, f.ref.ID)
+	}
+	outlook.Checkpointed = slices.ContainsFunc(s.view.found, func(f found) bool {
+		return f.meta != nil && f.ref.Attempt == outlook.Attempt && s.view.wrote(f.ref)
+	})
+	return outlook, s.predict(ctx, outlook)
+}
+
+// scanWithoutClaim returns a starter that is ready to choose, and that verifies no data files.
+func scanWithoutClaim(ctx context.Context, o StartOptions) (*starter, error) {
 	o.Logger = slog.New(slog.DiscardHandler)
 	o.ReadThrough = nil
 	s, err := newStarter(o)
@@ -43,14 +59,7 @@ func Preview(ctx context.Context, o StartOptions) (*Outlook, error) {
 	if err := s.scan(ctx); err != nil {
 		return nil, err
 	}
-	outlook := &Outlook{Attempt: s.view.claimed, ledger: s.ledger}
-	for _, f := range s.view.found {
-		outlook.NewestID = max(outlook.NewestID, f.ref.ID)
-	}
-	outlook.Checkpointed = slices.ContainsFunc(s.view.found, func(f found) bool {
-		return f.meta != nil && f.ref.Attempt == outlook.Attempt && s.view.wrote(f.ref)
-	})
-	return outlook, s.predict(ctx, outlook)
+	return s, nil
 }
 
 // predict sets Snapshot and Refusal.

@@ -36,6 +36,8 @@ type StartOptions struct {
 	// Rewind accepts that rolling back to RestorePath duplicates output. Fresh starts from scratch
 	// and excludes RestorePath.
 	Rewind, Fresh bool
+	// StateRequired refuses the first attempt of a process if it finds no snapshot, unless Fresh is set.
+	StateRequired bool
 	// Nth is the N of --rewind=N and --fresh=N, which repeats a request that was already applied. 0
 	// and 1 both mean no number.
 	Nth int

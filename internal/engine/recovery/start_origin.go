@@ -83,7 +83,7 @@ func (s *starter) resume(ctx context.Context) (origin, error) {
 	if r := s.view.receipt(); r.ID > 0 {
 		return origin{}, s.refuseReceipt(ctx, r)
 	}
-	return origin{}, nil
+	return s.emptyOrigin()
 }
 
 // startFresh applies --fresh, unless that could discard uncommitted output.

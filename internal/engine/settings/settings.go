@@ -32,6 +32,8 @@ type Settings struct {
 	// DiscardLabel is the value of snapshot.DiscardEventTimeKey. A restore discards event time if the label is neither
 	// empty nor that of the snapshot.
 	DiscardLabel string
+	// StateRequired is as in recovery.StartOptions.
+	StateRequired bool
 	// CommitPace is as in coord.Config.
 	CommitPace string
 	// LocalCopyDir is the directory in which each process keeps a copy of the newest checkpoint, or empty.

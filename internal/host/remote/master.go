@@ -146,7 +146,7 @@ func (m *masterAttempt) run() error {
 	m.running.Go(func() { storage.RemoveStale(m.ctx, blobs, m.job.Graph.Job, m.log) })
 	m.master = master.New(m.masterConfig(blobs))
 	defer m.master.Close()
-	if err := m.master.CheckBackend(m.ctx); err != nil {
+	if err := m.master.CheckStart(m.ctx); err != nil {
 		return err
 	}
 	err = m.master.Recover(m.ctx)

@@ -111,3 +111,10 @@ func TestBatchThatCannotBeEncodedFailsTheAttempt(t *testing.T) {
 	expect.Error(t, f.start().wait(), `the edge from "in"`, `to "count" cannot send a record`, "the record has no encoding")
 	f.wantRows(counts, nil)
 }
+
+func TestRequiredStateRefusesAnEmptyStart(t *testing.T) {
+	f := newFixture(t)
+	f.countAndSum(newFeed(10))
+	f.job.Graph.StateRequired = true
+	f.start().wantFailure(true, "there is no snapshot to resume from")
+}

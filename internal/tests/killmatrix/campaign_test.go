@@ -55,6 +55,13 @@ func newCampaign(t *testing.T, seed uint64, n int) *campaign {
 
 func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 	t.Helper()
+	c := newCampaignWithoutInput(t, seed, n)
+	c.feed(rate)
+	return c
+}
+
+func newCampaignWithoutInput(t *testing.T, seed uint64, n int) *campaign {
+	t.Helper()
 	c := &campaign{T: t, random: rand.New(rand.NewPCG(seed, 0x6b69_6c6c)), dir: t.TempDir(), interval: 100 * time.Millisecond}
 	c.checkpointDir, c.onDisk = filepath.Join(c.dir, "checkpoints"), *onDisk
 	c.address, c.names = startBroker(t)
@@ -64,12 +71,17 @@ func newCampaignAt(t *testing.T, seed uint64, n, rate int) *campaign {
 	}
 	c.output = kind.create(c)
 	c.readings = newReadings(n, c.random)
-	if s, ok := c.output.(*streams); ok {
-		c.feeder = feedWith(t, s.produce, c.readings, rate)
-	} else {
-		c.feeder = feed(t, c.address, c.names.in, c.readings, rate)
-	}
 	return c
+}
+
+// feed starts to write the input.
+func (c *campaign) feed(rate int) {
+	c.Helper()
+	if s, ok := c.output.(*streams); ok {
+		c.feeder = feedWith(c.T, s.produce, c.readings, rate)
+	} else {
+		c.feeder = feed(c.T, c.address, c.names.in, c.readings, rate)
+	}
 }
 
 // local returns the location of the state on local disk, if the job uses the disk.

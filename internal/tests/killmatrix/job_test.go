@@ -95,6 +95,8 @@ type job struct {
 	retain time.Duration
 	// records is the length of the input, or 0 for an unbounded input.
 	records int64
+	// latest starts the source at the end of its input.
+	latest bool
 	// atLeastOnce makes the sinks at-least-once instead of exactly-once.
 	atLeastOnce bool
 	// fail, once set, fails the running attempt.
@@ -122,6 +124,7 @@ func (j *job) define(f *flag.FlagSet) {
 	f.DurationVar(&j.transactionTimeout, "transaction-timeout", 0, "timeout of Kafka's transactions")
 	f.DurationVar(&j.retain, "retain", 0, "")
 	f.Int64Var(&j.records, "records", 0, "length of the input")
+	f.BoolVar(&j.latest, "latest", false, "start at the end of the input")
 	f.BoolVar(&j.atLeastOnce, "at-least-once", false, "deliver at least once")
 	f.DurationVar(&j.idle, "idle", 0, "idle timeout of partitions, 0 for none")
 	f.BoolVar(&j.awaitDiscovery, "await-discovery", false, "advance event time only as far as the last discovery allows")
@@ -137,6 +140,9 @@ func (j *job) build(s *stream.Job) {
 	source := []kafka.SourceOption{j.brokers()}
 	if j.records > 0 {
 		source = append(source, kafka.Until(kafka.Specific(j.ends())))
+	}
+	if j.latest {
+		source = append(source, kafka.StartAt(kafka.Latest()))
 	}
 	times := watermark.Bounded(disorder, reading.time)
 	if j.idle > 0 {
@@ -177,6 +183,9 @@ func (j *job) streamSource() *jetstream.StreamSource[reading] {
 	opts := []jetstream.SourceOption{jetstream.URL(j.target), jetstream.Until(jetstream.Sequence(uint64(j.records) + 1))}
 	for p := range partitions {
 		opts = append(opts, jetstream.Subjects(inSubject(p)))
+	}
+	if j.latest {
+		opts = append(opts, jetstream.StartAt(jetstream.Latest()))
 	}
 	return jetstream.Source(inStream, codec.JSON[reading](), opts...)
 }

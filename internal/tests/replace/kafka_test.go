@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/weirstream/weir/agg"
 	"github.com/weirstream/weir/codec"
+	"github.com/weirstream/weir/connector"
 	"github.com/weirstream/weir/connector/collect"
 	"github.com/weirstream/weir/connector/hybrid"
 	"github.com/weirstream/weir/connector/kafka"
@@ -53,6 +55,8 @@ type kafkaJob struct {
 	Sum bool
 	// A record before Oldest fails the job. The record KillAt kills the process, unless it is 0.
 	Oldest, KillAt int
+	// KillAtStart kills the process before its source is open, and so before its first checkpoint.
+	KillAtStart bool
 	// PerCheckpoint limits the records between two checkpoints.
 	PerCheckpoint int
 	start         kafka.Position
@@ -62,15 +66,29 @@ func (k *kafkaJob) source(opts ...kafka.SourceOption) *kafka.TopicSource[int] {
 	return kafka.Source(k.In, codec.JSON[int](), append(opts, kafka.Brokers(k.Broker), kafka.StartAt(k.start))...)
 }
 
+func kill() error {
+	self, _ := os.FindProcess(os.Getpid())
+	return self.Kill()
+}
+
+// killer is a source that kills the process instead of creating a reader.
+type killer struct{ *kafka.TopicSource[int] }
+
+func (killer) NewReader(connector.ReaderContext) (connector.Reader[int, kafka.Split], error) {
+	return nil, errors.Join(kill(), errors.New("the process is being killed"))
+}
+
 func (k *kafkaJob) build(j *stream.Job) {
 	source := ratelimit.Limit(k.source(kafka.Group(k.In)), ratelimit.PerCheckpoint(k.PerCheckpoint))
+	if k.KillAtStart {
+		source = ratelimit.Limit(killer{k.source()}, ratelimit.PerCheckpoint(k.PerCheckpoint))
+	}
 	in := stream.TryMap(stream.From(j, "in", source, watermark.Bounded(disorder, at)), func(minute int) (int, error) {
 		switch {
 		case minute < k.Oldest:
 			return 0, fmt.Errorf("minute %d is before the start", minute)
 		case minute == k.KillAt && minute != 0:
-			self, _ := os.FindProcess(os.Getpid())
-			return 0, self.Kill()
+			return 0, kill()
 		}
 		return minute, nil
 	})
@@ -200,9 +218,9 @@ func TestRebuiltJobTakesOver(t *testing.T) {
 		}
 
 		c.produce(210, 330)
-		c.Sum, c.Oldest, c.KillAt = true, 60, 70
-		c.launch("--fresh", "--start-at", text(60), "--publish-from", until, "-Dexecution.checkpointing.min-pause=5min").awaitKill(t, false)
-		c.KillAt, c.PerCheckpoint = 170, 2
+		c.Sum, c.Oldest, c.KillAtStart = true, 60, true
+		c.launch("--fresh", "--start-at", text(60), "--publish-from", until).awaitKill(t, false)
+		c.KillAtStart, c.KillAt, c.PerCheckpoint = false, 170, 2
 		c.launch().awaitKill(t, true)
 		c.KillAt, c.PerCheckpoint = 0, 1000
 		rebuilt := c.launch()

@@ -1,0 +1,50 @@
+package master
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weirstream/weir/internal/engine/graph"
+	"github.com/weirstream/weir/internal/engine/recovery"
+	"github.com/weirstream/weir/internal/jobcontext"
+)
+
+// CheckStart returns the refusals that need no claim. A host calls it before it takes a lease or calls Recover, so that
+// such a refusal fences no running job and writes nothing. Recover repeats the checks.
+func (m *Master) CheckStart(ctx context.Context) error {
+	o := m.cfg.Start
+	o.Job = m.cfg.Graph.Job
+	o.StateRequired = m.cfg.Graph.StateRequired
+	if err := recovery.CheckRequiredState(ctx, o); err != nil {
+		return err
+	}
+	return m.checkBackend(ctx)
+}
+
+// sourceStart returns what the enumerator of a source needs in order to begin without stored positions.
+func (m *Master) sourceStart(source *graph.Node, config Source, load jobcontext.Load) jobcontext.SourceStart {
+	checkpoints := m.cfg.Checkpoint.Enabled() || m.cfg.Checkpoint.Interval > 0
+	return jobcontext.SourceStart{
+		Resolved:   m.cfg.ResolvedStarts.Within(source.ID),
+		EmptyStart: m.attempt.UnrequestedEmptyState(),
+		Forgetful:  !checkpoints && load == jobcontext.LoadNotAwaited && !feedsTable(m.cfg.Graph, source),
+		CheckpointStart: func() {
+			// Batch mode has an interval even if the user sets none, and would publish a small first part of its output.
+			if !config.Config.Batch {
+				m.coordinator.WantEarlyCheckpoint()
+			}
+		},
+	}
+}
+
+// feedsTable reports whether the records of a source reach a table or state that is served.
+func feedsTable(g *graph.Graph, source *graph.Node) bool {
+	reached := map[*graph.Node]bool{}
+	for _, n := range g.Nodes { // Producers come first.
+		reached[n] = n == source || slices.ContainsFunc(n.Inputs, func(e graph.Edge) bool { return reached[e.From] })
+		if reached[n] && (n.Rows != graph.NoRows || n.Served) {
+			return true
+		}
+	}
+	return false
+}
