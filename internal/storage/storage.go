@@ -58,5 +58,6 @@ func Identity(b Blobs) string {
 }
 
 // IsDirectory reports whether b is a directory of a file system. Such a storage is named by its absolute path, and all
-// others by a URL. Unlike a type or an optional method, the name passes through every wrapper, because Identity needs it.
+// others by a URL. Unlike a type or an optional method, the name passes through every wrapper, because Identity
+// needs it.
 func IsDirectory(b Blobs) bool { return filepath.IsAbs(b.String()) }

@@ -7,9 +7,9 @@ import (
 	"github.com/weirstream/weir/internal/base/backoff"
 )
 
-// A snapshot may refer only to the files of a completed checkpoint. A final snapshot does not wait for its turn as other
-// checkpoints do, so it would upload all new tables of a checkpoint in progress again, and a standby would download them
-// twice. After a compaction, that can be hundreds of megabytes.
+// A snapshot may refer only to the files of a completed checkpoint. A final snapshot does not wait for its turn as
+// other checkpoints do, so it would upload all new tables of a checkpoint in progress again, and a standby would
+// download them twice. After a compaction, that can be hundreds of megabytes.
 const (
 	// minAwaitedBytes is the least that a subtask must have uploaded for a checkpoint to make a wait for it worthwhile.
 	// Uploading 1 MiB again takes less time than the requests that complete the checkpoint.
@@ -21,8 +21,8 @@ const (
 	uploadPoll = 10 * time.Millisecond
 )
 
-// awaitEarlierUploads waits until the large uploads of a subtask for checkpoints before id have completed or are aborted.
-// It returns sooner if id is aborted, if ctx ends, or if the uploads of this process make no progress.
+// awaitEarlierUploads waits until the large uploads of a subtask for checkpoints before id have completed or are
+// aborted. It returns sooner if id is aborted, if ctx ends, or if the uploads of this process make no progress.
 func (w *Worker) awaitEarlierUploads(ctx context.Context, files *taskFiles, id int64) {
 	var uploaded int64
 	progressed := time.Now()

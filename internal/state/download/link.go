@@ -10,8 +10,8 @@ import (
 	"github.com/weirstream/weir/internal/storage/localdisk"
 )
 
-// verifyBytes is the size of a read that verifies a link. It fits the processor's cache, in which the bytes are unmasked
-// and summed.
+// verifyBytes is the size of a read that verifies a link. It fits the processor's cache, in which the bytes are
+// unmasked and summed.
 const verifyBytes = 256 << 10
 
 // takeFromCopy makes a table available as a verified link to the local copy. If it reports false without an error, the

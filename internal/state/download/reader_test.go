@@ -158,7 +158,9 @@ func TestTheLocalDiskCostsOnlyTime(t *testing.T) {
 
 func TestALargeDownloadStaysOutOfMemory(t *testing.T) {
 	f := newFixture(t)
-	f.reader.spaceOf = func(string) (localdisk.Space, error) { return localdisk.Space{Free: f.free, InMemory: true}, nil }
+	f.reader.spaceOf = func(string) (localdisk.Space, error) {
+		return localdisk.Space{Free: f.free, InMemory: true}, nil
+	}
 	f.snapshot.Meta.Files[1].Size = maxInMemory
 	expect.ErrorIs(t, f.download(), snapshot.ErrTruncated)
 	if !strings.Contains(f.log.String(), "is in memory") {

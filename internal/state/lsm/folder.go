@@ -15,7 +15,8 @@ func claimFolder(root string, log *slog.Logger) (*localdisk.Folder, error) {
 	if err := os.MkdirAll(root, 0o777); err != nil {
 		return nil, err
 	}
-	f := localdisk.NewFolder(localdisk.Kind{Root: root, Name: folderPrefix + "*", Staging: "weir-lsm-temp-*", Perm: 0o700})
+	kind := localdisk.Kind{Root: root, Name: folderPrefix + "*", Staging: "weir-lsm-temp-*", Perm: 0o700}
+	f := localdisk.NewFolder(kind)
 	for _, old := range f.Abandoned() {
 		log.Info("removing local state left by an earlier process", "dir", old)
 		if err := f.RemoveSibling(old); err != nil {

@@ -37,11 +37,20 @@ func (c *campaign) copiedFiles() []string {
 // killAfterCheckpoints kills a process after three more checkpoints. No attempt may fail until then.
 func (c *campaign) killAfterCheckpoints(p *process) {
 	c.Helper()
-	for completed := 0; completed < 3; {
+	c.killAfterRecovery(p, 0)
+}
+
+// killAfterRecovery is like killAfterCheckpoints, but tolerates a number of failed attempts.
+func (c *campaign) killAfterRecovery(p *process, tolerated int) {
+	c.Helper()
+	for completed, failures := 0, 0; completed < 3; {
 		switch p.next(c.T).kind {
 		case "completed":
 			completed++
-		case "failed", "exited":
+		case "failed":
+			failures++
+		}
+		if p.exited || failures > tolerated {
 			c.Fatalf("the job has failed\n%s", p.tail())
 		}
 	}
@@ -73,7 +82,8 @@ func (c *campaign) flipBit(path string) error {
 	return os.WriteFile(path, data, 0o600)
 }
 
-// The copy is damaged between two processes, during a restore and during a checkpoint. No attempt may fail.
+// The copy is damaged between two processes, during a restore and during a checkpoint. No attempt may fail, except one
+// whose tables of lsm are links to files that are changed and not just removed.
 func TestLocalCopyIsDamaged(t *testing.T) {
 	var points []killCase
 	if killpoint.On {
@@ -83,7 +93,12 @@ func TestLocalCopyIsDamaged(t *testing.T) {
 		c := newCampaignWithCopy(t, seed)
 		removeAll := func(string) error { return os.RemoveAll(c.copyDir()) }
 		c.killAfterCheckpoints(c.start(""))
-		for _, damage := range []func(string) error{removeAll, os.Remove, halve, overwrite, c.flipBit} {
+		removals := []func(string) error{removeAll, os.Remove}
+		for i, damage := range append(removals, halve, overwrite, c.flipBit) {
+			tolerated := 0
+			if *onDisk && i >= len(removals) {
+				tolerated = 1
+			}
 			c.damageCopy(damage)
 			c.killAfterCheckpoints(c.start(""))
 			for _, point := range points {
@@ -93,7 +108,7 @@ func TestLocalCopyIsDamaged(t *testing.T) {
 				}
 				c.damageCopy(damage)
 				p.signal(syscall.SIGCONT)
-				c.killAfterCheckpoints(p)
+				c.killAfterRecovery(p, tolerated)
 			}
 		}
 		c.conclude()
