@@ -87,6 +87,15 @@ var tagReaders = map[string]string{
 	"connector/postgres/internal/logical": "lists the members of a JSON column that a struct takes",
 }
 
+// callInspectors has the reason of each package that may inspect the call stack or the names of functions.
+var callInspectors = map[string]string{
+	"internal/encoding/readback": "tells a codec behind a user's wrapper that it reads stored state",
+	"internal/engine/stage":      "decides whether a panic belongs to the job or to the engine",
+	"internal/gotype/marshaler":  "distinguishes promoted methods from declared methods",
+	"internal/operator/declare":  "gives the call site of a mistake in a job",
+	"watermark":                  "stores the name of the timestamp function with the watermarks",
+}
+
 func importsUnsafe(n ast.Node) bool {
 	spec, ok := n.(*ast.ImportSpec)
 	return ok && spec.Path.Value == `"unsafe"`
@@ -135,4 +144,10 @@ func TestOnlyListedPackagesBorrow(t *testing.T) {
 func TestOnlyListedPackagesReadStructTags(t *testing.T) {
 	wantListed(t, moduleSources(t).packagesWith(readsTag), withReason(tagReaders), "tagReaders",
 		"use connector/internal/columns instead of reading struct tags, or add the reason")
+}
+
+func TestOnlyListedPackagesInspectCalls(t *testing.T) {
+	inspects := func(n ast.Node) bool { return selects(n, "Callers", "CallersFrames", "FuncForPC") }
+	wantListed(t, moduleSources(t).packagesWith(inspects), withReason(callInspectors), "callInspectors",
+		"pass an argument instead; docs/internals/architecture.md lists the exceptions")
 }
