@@ -260,11 +260,11 @@ step_sinks_all() {
   real_tests ./examples/metering ^TestReal "WEIR_POSTGRES=$work/postgres"
   WEIR_POSTGRES=$work/postgres go test -count=1 -parallel=2 ./internal/tests/tables -seeds 20 -members 1000000
   go test -count=1 -parallel=2 ./internal/tests/operators -run TablesAtEveryCheckpoint -seeds 20
-  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused postgres-'{write-ahead,two-phase,upsert}
+  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused|LostLedger postgres-'{write-ahead,two-phase,upsert}
   for mode in write-ahead two-phase upsert; do
     sink_matrix ServerCrashes "postgres-$mode"
   done
-  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused files'{,-s3}
+  concurrently 'sink_matrix Random|EveryPoint|Stops|Paused|LostLedger files'{,-s3}
   sink_matrix StandbyOnS3 files-s3
   concurrently 'with_broker v2 19192 write_ahead_kafka_suite' 'with_broker v1 19292 write_ahead_kafka_suite'
   stop_servers
@@ -562,7 +562,7 @@ prepare_sinks() { # [BUILD_FUNCTION]
 sink_matrix() { kill_matrix "$1" -sink "$2" -postgres "$work/postgres" -s3 "$work/s3" "${@:3}"; } # TESTS SINK [FLAG...]
 
 write_ahead_kafka_suite() {
-  kill_matrix 'Random|EveryPoint|Stops|Paused|Outages' -sink kafka-write-ahead -servers "$WEIR_KAFKA"
+  kill_matrix 'Random|EveryPoint|Stops|Paused|Outages|LostLedger' -sink kafka-write-ahead -servers "$WEIR_KAFKA"
 }
 
 flink_quickstart() {
@@ -606,7 +606,7 @@ long_kafka_suite() {
 kill_with_state_in_memory() {
   whole_kill_matrix
   kill_matrix ConfirmedSend -seeds 5 -kills 30
-  kill_matrix 'LocalCopy|AfterLatest'
+  kill_matrix 'LocalCopy|AfterLatest|LostLedger'
   go test -count=1 -race ./internal/tests/killmatrix -run Random
 }
 

@@ -99,6 +99,9 @@ func (u *universe) checkEnd(p *proc) {
 	case err == nil && p.c.Status().Outcome == recovery.Finished, errors.Is(err, recovery.ErrFinished):
 		u.checkExact(p.root)
 	case err == nil, errors.Is(err, recovery.ErrFenced), errors.Is(err, errStorage), errors.Is(err, recovery.ErrRefused) && p.refusable && p.attempt == nil:
+	case u.losses > 0 && errors.Is(err, recovery.ErrLedgerGone):
+	case u.losses > 0 && p.refusable && errors.As(err, new(*recovery.LossError)):
+		// An attempt of the lost ledger has aborted the committables, and the user is told so.
 	default:
 		u.violated("process %d ends with: %v", p.number, err)
 	}
@@ -141,6 +144,7 @@ func (l *durableState) decode(data []byte) (*snapshot.Metadata, error) {
 func (u *universe) recorded(root string, r recovery.Record) {
 	n, copied := u.copied[root]
 	first := !slices.ContainsFunc(u.records[root][n:], func(r recovery.Record) bool { return r.Kind == recovery.RestoredRecord })
+	first = first && (u.losses == 0 || copied) // The output outlives a lost ledger.
 	u.records[root] = append(u.records[root], r)
 	var at string
 	if r.Snapshot != nil {
@@ -334,8 +338,29 @@ func (u *universe) checkShared(p *proc) {
 		}
 	}
 	for at := range u.blobs {
+		if lineage, _, _ := snapshot.SharedWriter(at); u.losses > 0 && lineage != p.attempt.Lineage {
+			continue // The files of another ledger are never deleted.
+		}
 		if path.Dir(at) == path.Join(p.root, snapshot.SharedDir("job")) && !listed[at] {
 			u.violated("%s belongs to no snapshot but was not deleted", at)
+		}
+	}
+}
+
+// checkWhole checks that an attempt that completed a checkpoint and ended left no checkpoint of its ledger with
+// missing files.
+func (u *universe) checkWhole(p *proc) {
+	if p.d == nil || !p.d.core.swept {
+		return
+	}
+	for at, m := range u.metas {
+		if !strings.HasPrefix(at, p.root+"/") || m.Ledger != p.attempt.LedgerID {
+			continue
+		}
+		for _, f := range m.Files {
+			if name := path.Join(path.Dir(at), f.Stored()); u.blobs[name] == nil {
+				u.violated("%s stays, and lacks %s", at, name)
+			}
 		}
 	}
 }
@@ -354,6 +379,7 @@ func (u *universe) checkFresh() {
 			v.checkExact(p.root)
 			v.checkEnded(p.attempt)
 			v.checkShared(p)
+			v.checkWhole(p)
 		}
 		v.close()
 		if v.violation != "" {

@@ -23,10 +23,12 @@ import (
 // command describes how a process is started and what its user then does.
 type command struct {
 	root string // "/weir" if empty
-	from string // -s
+	from string // -s, or newest
 	// copies is a root that is copied to this command's root, if that does not exist yet.
 	copies        string
 	rewind, fresh bool
+	// lost is true if the ledger of root is lost just before the process begins.
+	lost bool
 	// claim gives the engine ownership of the snapshot named by from.
 	claim bool
 	// script lists the user's actions: r reads a record in each subtask; c takes a checkpoint and
@@ -38,6 +40,9 @@ type command struct {
 	// after reports whether the process may begin. If it is nil, the process begins at once.
 	after func(*universe) bool
 }
+
+// newest is the command.from of a user who chooses the checkpoint with the largest id.
+const newest = "NEWEST"
 
 func (c command) String() string {
 	return strings.TrimSpace(recovery.RestoreRequest{Path: c.from, Rewind: c.rewind, Fresh: c.fresh}.String() + " " + c.script)
@@ -93,6 +98,14 @@ func (p *proc) main() {
 		// The copy is not expected to publish any record until it is started.
 		p.u.copyDirectory(p.copies, p.root, slices.Repeat([]int{p.u.sc.records}, p.u.sc.subtasks))
 	}
+	if p.from == newest {
+		p.from = p.u.newestCheckpoint(p.root)
+		p.u.learned(p.from)
+	}
+	if p.lost {
+		p.u.say("the ledger of %s is LOST", p.root)
+		p.u.loseLedger(p.root)
+	}
 	f := p.u.current
 	err := p.start()
 	if err == nil {
@@ -115,9 +128,11 @@ func (p *proc) main() {
 
 func (p *proc) start() (err error) {
 	ctx := context.Background()
+	began := int64(p.u.losses) // The records of two ledgers have different times.
 	o := recovery.StartOptions{
 		Job: "job", Blobs: blobsOf{p.u, p.root}, RestorePath: p.from, Rewind: p.rewind, Fresh: p.fresh, Claim: p.claim, ExactlyOnceSinks: true,
-		OpenPath: p.open, Host: "host", PID: p.number, Now: midnight, Logger: discard, Without: p.u.off.rules,
+		OpenPath: p.open, Host: "host", PID: p.number, Logger: discard, Without: p.u.off.rules,
+		Now: func() int64 { return began },
 		NewLineage: func() string {
 			p.u.lineages++
 			return "L" + strconv.Itoa(p.u.lineages)
@@ -181,6 +196,9 @@ func (p *proc) committer(a *recovery.Attempt) stage.Committer {
 // prepare creates the driver and the tasks.
 func (p *proc) prepare(committer stage.Committer) (err error) {
 	o := checkpoint.Options{Dir: p.root, Retained: p.u.sc.retained, MaxConcurrent: p.u.sc.concurrent, TolerableFailures: checkpoint.Unlimited}
+	if p.u.sc.losesLedger() {
+		o.TolerableFailures = 1 // Without its ledger, an attempt would try further checkpoints forever.
+	}
 	p.c, err = New(Config{
 		Attempt: p.attempt, Options: o, Job: "job", Blobs: blobsOf{p.u, p.root}, Host: p, Now: midnight, Logger: discard,
 		Committers: map[string]stage.Committer{"rows": committer},

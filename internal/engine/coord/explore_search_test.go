@@ -4,6 +4,7 @@ package coord
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -58,6 +59,11 @@ func (sc *scenario) ensureDefaults() {
 	if sc.finishers == nil {
 		sc.finishers = []command{{}}
 	}
+}
+
+// losesLedger reports whether the ledger can disappear while a process runs.
+func (sc *scenario) losesLedger() bool {
+	return slices.ContainsFunc(sc.commands, func(c command) bool { return c.lost })
 }
 
 // move is the explorer's action at a step.

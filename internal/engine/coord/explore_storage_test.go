@@ -33,6 +33,8 @@ type durableState struct {
 	outputs map[string]output
 	// copied counts the records that came with a copy, by root.
 	copied map[string]int
+	// losses counts the ledgers that were lost.
+	losses int
 	// decoded caches decoded metadata by its encoding. All clones share it.
 	decoded map[string]*snapshot.Metadata
 }
@@ -57,7 +59,7 @@ func (l *durableState) clone() *durableState {
 
 // sum returns a hash that distinguishes durable states.
 func (l *durableState) sum() uint64 {
-	sum := mix(l.blobsSum) + mix(uint64(l.lineages)) + l.brokers.sum()
+	sum := mix(l.blobsSum) + mix(uint64(l.losses)<<32^uint64(l.lineages)) + l.brokers.sum()
 	for root, o := range l.outputs {
 		sum += mix(hashOf(root) ^ o.sum)
 	}
@@ -100,6 +102,34 @@ func (l *durableState) copyDirectory(from, to string, base []int) {
 	l.records[to] = slices.Clone(l.records[from])
 	l.copied[to] = len(l.records[to])
 	l.outputs[to] = output{base: base}
+}
+
+// loseLedger atomically deletes the ledger of a directory.
+func (l *durableState) loseLedger(root string) {
+	for at := range l.blobs {
+		if strings.HasPrefix(at, root+"/job/ledger/") {
+			l.drop(at)
+		}
+	}
+	delete(l.records, root)
+	if _, copied := l.copied[root]; copied {
+		l.copied[root] = 0
+	}
+	l.losses++
+}
+
+// newestCheckpoint returns the directory of the checkpoint with the largest id in root, or "".
+func (l *durableState) newestCheckpoint(root string) string {
+	var id int64
+	for at, m := range l.metas {
+		if strings.HasPrefix(at, root+"/") {
+			id = max(id, m.ID)
+		}
+	}
+	if id == 0 {
+		return ""
+	}
+	return root + "/" + snapshot.CheckpointDir("job", id)
 }
 
 // blobsOf is the storage of one directory, as the running fiber sees it. An operation is a separate
@@ -162,7 +192,7 @@ func (b blobsOf) Delete(_ context.Context, name string) error {
 func (b blobsOf) Get(_ context.Context, name string) ([]byte, error) {
 	path := b.path(name)
 	_, there := b.u.blobs[path]
-	mayChange := !there || !isLedger(name)
+	mayChange := !there || !isLedger(name) || b.u.sc.losesLedger()
 	if strings.HasSuffix(name, "/ledger/"+recovery.SummaryName) {
 		mayChange = b.u.sc.summaries
 	}

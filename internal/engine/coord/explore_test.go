@@ -11,7 +11,19 @@ import (
 
 var explore = flag.Int("explore", 0, "how many more pauses, holds and faults an execution has, where the scenario has any")
 
-const chk1 = "/weir/job/chk-1"
+const (
+	chk1 = "/weir/job/chk-1"
+	chk2 = "/weir/job/chk-2"
+	chk3 = "/weir/job/chk-3"
+)
+
+// anyAfterLoss are the finishers of a user who loses the ledger and then tries any checkpoint without --rewind.
+var anyAfterLoss = []command{
+	{lost: true, from: chk1, refusable: true},
+	{lost: true, from: chk2, refusable: true},
+	{lost: true, from: chk3, refusable: true},
+	{lost: true, from: "/weir/job/chk-4", refusable: true},
+}
 
 // explorations are the scenarios that must show no violation.
 var explorations = []scenario{
@@ -99,6 +111,30 @@ var explorations = []scenario{
 		commands:  []command{{script: "rcr"}, {root: "/copy", script: "r"}},
 		finishers: []command{{}, {root: "/copy"}}, budget: budget{pauses: 1},
 	},
+	{
+		name: "lost ledger, the newest checkpoint is accepted", shared: true,
+		commands:  []command{{script: "rcrc"}, {script: "rx"}},
+		finishers: []command{{lost: true, from: newest}}, budget: budget{crashes: 1, faults: 1},
+	},
+	{
+		name: "lost ledger, an older checkpoint is accepted with --rewind", retained: 9, records: 6,
+		setup: []command{{script: "rcx"}}, commands: []command{{script: "rcrcrcrc"}},
+		finishers: []command{{lost: true, from: chk1, rewind: true}}, budget: budget{crashes: 1},
+	},
+	{
+		name: "lost ledger after a takeover", retained: 2, commands: []command{{script: "rcrc"}, {script: "rc"}},
+		finishers: anyAfterLoss, budget: budget{pauses: 1, crashes: 1},
+	},
+	{
+		name: "lost ledger under a running job", records: 3,
+		commands:  []command{{script: "rcrc"}, {lost: true, from: newest, script: "rx", after: there(chk1 + "/_metadata")}},
+		finishers: []command{{from: newest, refusable: true}}, budget: budget{pauses: 1, crashes: 1},
+	},
+	{
+		name: "lost ledger, by a supervisor", setup: []command{{script: "rcrck"}},
+		commands:  []command{{lost: true, from: chk2, script: "rc"}, {from: chk2, script: "r"}},
+		finishers: []command{{from: chk2}, {lost: true, from: newest, refusable: true}}, budget: budget{pauses: 1, crashes: 1},
+	},
 }
 
 // The explorer is a model checker. It runs the real recovery (recovery.Start and
@@ -128,14 +164,14 @@ var explorations = []scenario{
 // including shared files; commit markers and stopped records are truthful; and a process succeeds,
 // is fenced, or fails with its injected fault. In addition, after a power failure in any durable
 // state, one fault-free attempt finishes the job with exactly-once output and leaves no
-// unreferenced shared file.
+// unreferenced shared file and no checkpoint with missing files.
 //
 // TestExplorerFindsViolationWithout disables single rules (explore_rules_test.go).
 // TestExplorerWalks takes random walks (explore_walk_test.go).
 //
-// Not modeled: transaction timeouts, corrupt blobs, the loss of the ledger, --accept-loss, keyed
-// state and rescaling, restarts inside a process, more than one sink, and the local lock file. Two
-// goroutines of a process never run within one step.
+// Not modeled: transaction timeouts, corrupt blobs, the loss of only some records of the ledger,
+// --accept-loss, keyed state and rescaling, restarts inside a process, more than one sink, and the
+// local lock file. Two goroutines of a process never run within one step.
 func TestExplorer(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	for _, sc := range explorations {

@@ -161,26 +161,31 @@ func (d *driver) delete(ids []int64) {
 	ctx := d.ctx
 	d.deleter.do(func() {
 		for _, id := range ids {
-			t := d.stored(id)
-			killpoint.Reach("delete.begin")
-			remove := recovery.DeleteDirectory
-			if t.external {
-				remove = recovery.DeleteListed
-			}
-			if err := remove(ctx, t.blobs, t.dir); err != nil {
-				d.cfg.Logger.Warn("cannot delete a checkpoint", "directory", t.dir, "in", t.blobs, "error", err)
-				continue // the checkpoint may still exist and need its shared files
-			}
-			killpoint.Reach("delete.end")
-			if !t.external { // the shared files of an external snapshot belong to another directory
-				d.deleteSharedNow(ctx, d.shares.Drop(t.dir))
-			}
+			d.deleteNow(ctx, d.stored(id))
 		}
 	})
 }
 
+// deleteNow deletes one checkpoint. It runs on the deleter's goroutine.
+func (d *driver) deleteNow(ctx context.Context, t target) {
+	killpoint.Reach("delete.begin")
+	remove := recovery.DeleteDirectory
+	if t.external {
+		remove = recovery.DeleteListed
+	}
+	if err := remove(ctx, t.blobs, t.dir); err != nil {
+		d.cfg.Logger.Warn("cannot delete a checkpoint", "directory", t.dir, "in", t.blobs, "error", err)
+		return // the checkpoint may still exist and need its shared files
+	}
+	killpoint.Reach("delete.end")
+	if !t.external { // the shared files of an external snapshot belong to another directory
+		d.deleteSharedNow(ctx, d.shares.Drop(t.dir))
+	}
+}
+
 // sweep deletes the directories without _metadata and the unreferenced shared files that earlier
-// attempts left. Any snapshot that these attempts still publish is superseded.
+// attempts left. Any snapshot that these attempts still publish is superseded, and the sweep of a
+// later attempt deletes it if it lacks files.
 func (d *driver) sweep(a Sweep) {
 	ctx, before := d.ctx, d.cfg.Attempt.Number
 	if a.Own {
@@ -202,8 +207,22 @@ func (d *driver) sweep(a Sweep) {
 				d.cfg.Logger.Warn("cannot delete an abandoned checkpoint", "directory", dir, "error", err)
 			}
 		}
+		d.sweepLate(ctx, l)
 		if err := d.sweepShared(ctx, l, before); err != nil {
 			d.cfg.Logger.Warn("cannot delete the shared files that earlier attempts left; the next attempt tries again", "error", err)
 		}
 	})
+}
+
+// sweepLate deletes the checkpoints that fenced attempts published after a sweep had deleted their files.
+func (d *driver) sweepLate(ctx context.Context, l recovery.Listing) {
+	late, err := d.cfg.Attempt.BrokenLateCheckpoints(ctx, l)
+	if err != nil {
+		d.cfg.Logger.Warn("cannot look for the checkpoints of fenced attempts; the next attempt tries again", "error", err)
+	}
+	for _, r := range late {
+		d.cfg.Logger.Info("deleting an incomplete checkpoint that a fenced attempt wrote after the takeover",
+			"checkpoint", r.String())
+		d.deleteNow(ctx, target{blobs: d.cfg.Blobs, dir: r.Path})
+	}
 }

@@ -1,6 +1,7 @@
 package coord
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage"
 )
 
 // Once a minute a running attempt aborts the transactions that an earlier attempt opened after
@@ -75,5 +77,71 @@ func TestRule07SweptAtTheEnd(t *testing.T) {
 		if n := j.sink.sweeps(); n != 2 || j.sink.sweptWith != nil {
 			t.Errorf("%d sweeps, the ledger check returned %v", n, j.sink.sweptWith)
 		}
+	})
+}
+
+// pausedPublish delays the write of one _metadata until resume is closed.
+type pausedPublish struct {
+	storage.Blobs
+	name   string
+	resume chan struct{}
+}
+
+func (p pausedPublish) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+	if name == p.name {
+		<-p.resume
+	}
+	return p.Blobs.PutIfAbsent(ctx, name, data)
+}
+
+// The successor's sweep deletes the files of checkpoint 2 before the paused leader writes its _metadata.
+func TestPausedLeaderLeavesNoCorruptCheckpoint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		blobs := newStore()
+		paused := pausedPublish{blobs, "job/chk-2/_metadata", make(chan struct{})}
+		old := launch(t, paused, checkpoint.Options{})
+		old.checkpoint()
+		go func() { _, _ = old.trigger(Request{Kind: snapshot.Checkpoint}) }()
+		synctest.Wait()
+		next := launch(t, blobs, checkpoint.Options{})
+		next.checkpoint()
+		close(paused.resume)
+		if err := <-old.result; !errors.Is(err, recovery.ErrFenced) {
+			t.Fatalf("the paused leader ended with %v", err)
+		}
+		wantStrings(t, "the late checkpoint", files(t, blobs, "job/chk-2"), "_metadata")
+		next.crash()
+		for range 10 { // The ledger's summary then omits the successor.
+			launch(t, blobs, checkpoint.Options{}).crash()
+		}
+
+		later := launch(t, blobs, checkpoint.Options{})
+		later.checkpoint()
+		later.crash()
+		wantStrings(t, "the late checkpoint", files(t, blobs, "job/chk-2"))
+	})
+}
+
+// The user may still repair a checkpoint that was completed and has lost a file.
+func TestSweepKeepsACheckpointThatAFallbackHasSkipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		blobs := newStore()
+		first := launch(t, blobs, checkpoint.Options{Retained: 2})
+		first.checkpoint()
+		first.checkpoint()
+		first.crash()
+		if err := blobs.Delete(t.Context(), "job/chk-2/"+first.load("job/chk-2").Files[0].Name); err != nil {
+			t.Fatal(err)
+		}
+		left := files(t, blobs, "job/chk-2")
+		fallback, err := recovery.Start(t.Context(), recovery.StartOptions{Job: "job", Blobs: blobs})
+		if err != nil || fallback.Restored.ID != 1 {
+			t.Fatalf("the fallback: %+v, %v", fallback, err)
+		}
+
+		later := launch(t, blobs, checkpoint.Options{})
+		later.checkpoint()
+		later.crash()
+		wantStrings(t, "the skipped checkpoint", files(t, blobs, "job/chk-2"), left...)
 	})
 }

@@ -65,13 +65,15 @@ func TestFreshIsOfferedOnlyWhereItWorks(t *testing.T) {
 }
 
 // Without a ledger, a start without -s is also refused, and the message does not attribute the
-// snapshots in the job's own directory to another job.
+// snapshots in the job's own directory, which was moved, to another job.
 func TestAlternativesToASnapshotOfALostLedger(t *testing.T) {
 	j := newLossJob(t)
+	j.home = "/before"
 	j.publish(1, nil, "1.0")
 	j.emptyDirectory("job/ledger")
 	err := j.start(StartOptions{RestorePath: "memory:/job/chk-1"})
 	wantRefusal(t, err, "job/chk-1 (id 1, attempt 1) was written by an attempt that is not in this ledger, because the ledger was lost",
+		"move the job's directory back to /before/job",
 		"1 committable of sink rows (transaction 1.0)", "Without -s the start is also refused: the ledger job/ledger in memory: is missing or records no attempt")
 	for _, not := range []string{"another job", "start from scratch, which reads"} {
 		if strings.Contains(err.Error(), not) {

@@ -150,11 +150,18 @@ func (v *view) checkExplicit(s *found, rewind bool) (warning string, err error) 
 	}
 	open := v.unproven(s)
 	switch {
+	case v.isOfLostLedger(s) && len(open) > 0:
+		if later := v.laterAttempt(s); later != nil {
+			return "", refuse("%s may be superseded: its ledger was lost, and a later attempt wrote %s. "+
+				"It holds %s that may have been aborted: their output would be permanently lost",
+				s.ref, later.ref, v.opts.describe(open))
+		}
 	case !v.wrote(s.ref) && len(open) > 0 && !v.without.off(RefuseUnmarked):
 		return "", v.refuseUnmarked(s, open)
 	case v.wrote(s.ref) && !v.isLive(s.ref) && len(open) > 0 && !v.without.off(RefuseSuperseded):
 		return "", refuse("%s is superseded: %s. It holds %s that may have been aborted: their output would be permanently lost", s.ref, v.whySuperseded(s), v.opts.describe(open))
-	case !v.exactlyOnce:
+	}
+	if !v.exactlyOnce {
 		return "", nil
 	}
 	behind := v.rolledBackBy(s)
@@ -172,11 +179,11 @@ func (v *view) checkExplicit(s *found, rewind bool) (warning string, err error) 
 // its ancestors, and later snapshots that may be live.
 func (v *view) rolledBackBy(s *found) []Ref {
 	refs := slices.DeleteFunc(v.live(), func(r Ref) bool {
-		return r.Same(s.ref) || v.wrote(s.ref) && v.descends(s.ref.Attempt, s.ref.ID, r)
+		return r.Same(s.ref) || v.isAncestor(r, s.ref)
 	})
 	for _, f := range v.found {
 		unknown := f.meta == nil || v.running == 0
-		if unknown && (f.ref.ID > s.ref.ID || !v.wrote(s.ref) && s.ref.External) && !f.ref.Same(s.ref) {
+		if unknown && (v.isLater(&f, s) || !v.wrote(s.ref) && s.ref.External) && !f.ref.Same(s.ref) {
 			refs = append(refs, f.ref)
 		}
 	}
@@ -215,8 +222,8 @@ func (v *view) dropped(s Ref, op string, c snapshot.Committable) bool {
 		return false
 	}
 	return slices.ContainsFunc(v.found, func(f found) bool {
-		later := v.descends(f.ref.Attempt, f.ref.ID, s) || v.without.off(ProveByDescent) && f.ref.ID > s.ID
-		return f.meta != nil && v.wrote(f.ref) && later && !lists(f.meta, op, c)
+		later := v.isAncestor(s, f.ref) || v.without.off(ProveByDescent) && f.ref.ID > s.ID
+		return f.meta != nil && later && !lists(f.meta, op, c)
 	})
 }
 

@@ -36,7 +36,10 @@ func PutMarker(ctx context.Context, blobs storage.Blobs, dir string, s Ref, now 
 // marker, so a failure is only logged.
 func (a *Attempt) markRestored(ctx context.Context) {
 	v := a.view()
-	if len(a.open) == 0 || !v.wrote(a.from.ref) || v.hasAcceptedLoss(a.from.found) {
+	if len(a.open) == 0 || v.hasAcceptedLoss(a.from.found) {
+		return
+	}
+	if !v.wrote(a.from.ref) && !v.isOfLostLedger(a.from.found) {
 		return
 	}
 	if err := PutMarker(ctx, a.RestoredBlobs, a.RestoredDir, a.from.ref, a.now()); err != nil {

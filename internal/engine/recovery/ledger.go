@@ -42,6 +42,9 @@ type ledger struct {
 	base    summary  // covers the first records; zero if they were read themselves
 	records []Record // the records after base, without gaps
 	newest  Record   // the newest claim
+	// anchor is the newest record that is known to belong to this ledger. Later ones may belong to a ledger that
+	// has replaced it: an attempt that knows 2 records would take record 3 of the new ledger for its own.
+	anchor numberedRecord
 	// ignoredSummary is why load did not use the stored summary, nil if it did or
 	// if there is none.
 	ignoredSummary error
@@ -111,6 +114,7 @@ func (l *ledger) readToEndLocked(ctx context.Context) error {
 func (l *ledger) claim(ctx context.Context, fill func(h *history) (Record, error)) (Record, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.ensureAnchorLocked()
 	for {
 		if err := l.readToEndLocked(ctx); err != nil {
 			return Record{}, err
@@ -168,37 +172,64 @@ func (l *ledger) stillNewest(ctx context.Context, attempt int64) error {
 }
 
 func (l *ledger) stillNewestLocked(ctx context.Context, attempt int64) error {
+	l.ensureAnchorLocked()
 	if err := l.readToEndLocked(ctx); err != nil {
 		return err
 	}
 	if c := l.newest; c.Attempt > attempt {
 		return fencedBy(c, attempt)
 	}
-	return l.checkTailLocked(ctx)
+	if l.without.off(ConfirmKnownRecord) {
+		l.anchor = l.lastLocked()
+	}
+	if err := l.checkAnchor(ctx, l.anchor); err != nil {
+		return err
+	}
+	l.anchor = l.lastLocked()
+	return nil
 }
 
-// checkTailLocked checks that the last known record still exists unchanged. If the directory was
-// deleted, or another volume was mounted in its place, newer claims would go unnoticed.
-func (l *ledger) checkTailLocked(ctx context.Context) error {
-	if l.countLocked() == 0 {
+// numberedRecord is a record with its number, which is 0 if there is no record.
+type numberedRecord struct {
+	Record
+	number int
+}
+
+// lastLocked returns the last known record.
+func (l *ledger) lastLocked() numberedRecord {
+	if n := len(l.records); n > 0 {
+		return numberedRecord{l.records[n-1], l.countLocked()}
+	}
+	return numberedRecord{l.newest, l.countLocked()} // a summary ends with a claim
+}
+
+// ensureAnchorLocked makes the last known record the anchor, unless there is one.
+func (l *ledger) ensureAnchorLocked() {
+	if l.anchor.number == 0 {
+		l.anchor = l.lastLocked()
+	}
+}
+
+// checkAnchor checks that a record still exists unchanged. If the directory was deleted, or another volume
+// was mounted in its place, newer claims would go unnoticed.
+func (l *ledger) checkAnchor(ctx context.Context, known numberedRecord) error {
+	if known.number == 0 {
 		return nil
 	}
-	name, last := l.name(l.countLocked()), l.newest // a summary ends with a claim
-	if n := len(l.records); n > 0 {
-		last = l.records[n-1]
-	}
-	data, err := l.blobs.Get(ctx, name)
-	if errors.Is(err, storage.ErrNotFound) {
-		return fmt.Errorf("ledger record %s in %s is gone: %w", name, l.blobs, ErrLedgerGone)
-	}
+	data, found, err := l.get(ctx, known.number)
 	if err != nil {
-		return fmt.Errorf("read ledger record %s in %s: %w", name, l.blobs, err)
+		return err
+	}
+	name := l.name(known.number)
+	if !found {
+		return WithSuffix(fmt.Errorf("ledger record %s in %s is gone: %w", name, l.blobs, ErrLedgerGone),
+			fmt.Sprintf(". %s. Put the ledger back; or %s", expiryHint, l.replaceChoice()))
 	}
 	r, err := ParseRecord(data)
 	if err != nil {
 		return l.unreadable(name, err)
 	}
-	if r.Kind != last.Kind || r.Attempt != last.Attempt || r.Time != last.Time || r.Lineage != last.Lineage {
+	if r.Kind != known.Kind || r.Attempt != known.Attempt || r.Time != known.Time || r.Lineage != known.Lineage {
 		return fmt.Errorf("ledger record %s in %s has changed: %w", name, l.blobs, ErrLedgerGone)
 	}
 	return nil

@@ -30,3 +30,11 @@ func TestGoldenReprocessRecord(t *testing.T) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}
 }
+
+func TestGoldenFirstUnlistedRecord(t *testing.T) {
+	want := Record{Version: 1, Kind: "restored", Attempt: 2, FirstUnlisted: 7}
+	got, err := ParseRecord(golden.File(t, "testdata/golden/unlisted1", encodeRecord(t, want)))
+	if err != nil || !reflect.DeepEqual(*got, want) {
+		t.Errorf("got %+v, %v; want %+v", got, err, want)
+	}
+}

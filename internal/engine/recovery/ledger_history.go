@@ -145,6 +145,14 @@ func (h *history) descends(attempt, id int64, s Ref) bool {
 	}
 }
 
+// isAncestor reports whether s is known to descend from a. Within one attempt, that needs no ledger.
+func (h *history) isAncestor(a, s Ref) bool {
+	if a.sameAttempt(s) {
+		return a.ID < s.ID
+	}
+	return h.wrote(s) && h.descends(s.Attempt, s.ID, a)
+}
+
 // isLive reports whether recovery may resume from s without flags: the newest attempt with a
 // restored record wrote s or descends from it. All other snapshots are superseded.
 func (h *history) isLive(s Ref) bool {

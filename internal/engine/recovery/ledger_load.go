@@ -139,7 +139,8 @@ func (l *ledger) addThroughLocked(ctx context.Context, last int, fetched map[int
 			}
 		}
 		if !found {
-			return AsFatal(fmt.Errorf("ledger of %s: record %s is missing but later ones exist", l.blobs, l.name(n)))
+			return AsFatal(fmt.Errorf("ledger of %s: record %s is missing but later ones exist. %s",
+				l.blobs, l.name(n), expiryHint))
 		}
 		if err := l.parseNextLocked(data); err != nil {
 			return err

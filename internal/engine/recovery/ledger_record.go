@@ -85,6 +85,9 @@ type Record struct {
 	// NextID is set in the restored record of --fresh: all earlier snapshots have smaller ids. It
 	// is 0 in records written by earlier releases.
 	NextID int64 `json:"next_id,omitempty"`
+	// FirstUnlisted is set in a restored record: when the attempt listed the job's directory, no checkpoint with
+	// this or a larger id had its _metadata. It is 0 in records written by earlier releases.
+	FirstUnlisted int64 `json:"first_unlisted,omitempty"`
 	// Outcome is set in a stopped record.
 	Outcome Outcome `json:"outcome,omitempty"`
 	// Losses are the committables that an accepted-loss record abandons, and Note describes the
@@ -138,6 +141,11 @@ type Ref struct {
 // Same reports whether a and b are the same snapshot, regardless of location.
 func (a Ref) Same(b Ref) bool {
 	return a.Lineage == b.Lineage && a.Attempt == b.Attempt && a.ID == b.ID
+}
+
+// sameAttempt reports whether one attempt is known to have written both a and b.
+func (a Ref) sameAttempt(b Ref) bool {
+	return a.Lineage != "" && a.Lineage == b.Lineage && a.Attempt == b.Attempt
 }
 
 // String returns the path, id and attempt, for messages.

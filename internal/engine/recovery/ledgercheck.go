@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
@@ -45,23 +44,18 @@ func (s *starter) checkLedger(ctx context.Context) error {
 		if len(h.restored) > 0 {
 			return nil
 		}
-		return withScratchLoss(refuseOfferingScratch("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. Restore the ledger (no loss, no duplicates); %s",
-			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), withoutLedger), len(listed.receipts) > 0)
+		return withScratchLoss(refuseOfferingScratch("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. %s. Restore the ledger (no loss, no duplicates); or %s; %s",
+			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), expiryHint, restoreWithoutLedger, freshWithoutLedger), len(listed.receipts) > 0)
 	}
 	for _, u := range unknown {
 		r := u.ref
 		if h.lacksAttemptOf(u.meta) {
 			return refuseOfferingScratch("the ledger %s in %s has no record of attempt %d, which wrote %s: its last records are missing, for example because an older copy replaced it. "+
-				"Restore the current ledger (no loss, no duplicates); or delete it, and then %s", s.ledger.dir, s.Blobs, r.Attempt, r, strings.TrimPrefix(withoutLedger, "or "))
+				"Restore the current ledger (no loss, no duplicates); or %s; %s", s.ledger.dir, s.Blobs, r.Attempt, r, s.ledger.replaceChoice(), freshWithoutLedger)
 		}
 	}
 	return nil
 }
-
-// withoutLedger lists the user's choices if the ledger is lost.
-const withoutLedger = "or restore one of the snapshots with -s PATH (add --rewind unless it is the newest), as a copy of the job: its committables must be known to be committed (weir kafka-transactions commit " +
-	"commits those of Kafka sinks and writes the commit marker), and output committed after it is published again; or start from scratch with --fresh, " +
-	"which publishes all output again and never publishes the uncommitted output in these snapshots"
 
 func refsOf(fs []found) (refs []Ref) {
 	for _, f := range fs {
@@ -126,7 +120,7 @@ func (s *starter) refuseLedger(err error) error {
 	if errors.Is(err, snapshot.ErrNewer) {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	return scratchRefusal{fmt.Errorf("%w: %w. Restore the ledger from a backup (no loss, no duplicates); "+
+	return scratchRefusal{fmt.Errorf("%w: %w. Restore the ledger from a backup (no loss, no duplicates); or %s; "+
 		"or use a new checkpoint directory, which starts from scratch: all input is read again, all output is published "+
-		"again, and the uncommitted output in this directory's snapshots is never published", ErrRefused, err)}
+		"again, and the uncommitted output in this directory's snapshots is never published", ErrRefused, err, s.ledger.replaceChoice())}
 }

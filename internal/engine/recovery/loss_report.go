@@ -71,7 +71,7 @@ func (a *Attempt) report(ctx context.Context, losses []Loss) lossReport {
 func (s *starter) rollbackTarget(ctx context.Context, v *view, from *found, checkpoint int64) *found {
 	for i := len(v.found) - 1; i >= 0; i-- {
 		f := &v.found[i]
-		if f.meta == nil || f.ref.ID >= checkpoint || !v.wrote(from.ref) || !v.descends(from.ref.Attempt, from.ref.ID, f.ref) {
+		if f.meta == nil || f.ref.ID >= checkpoint || !v.isAncestor(f.ref, from.ref) {
 			continue
 		}
 		if _, err := v.checkExplicit(f, true); err != nil {
@@ -93,7 +93,7 @@ func (v *view) nothingPublishedSince(s *found, before Ref, lost map[lossKey]bool
 	}
 	between := []*found{s}
 	for i := range v.found {
-		if f := &v.found[i]; f.meta != nil && f.ref.ID > before.ID && v.descends(s.ref.Attempt, s.ref.ID, f.ref) {
+		if f := &v.found[i]; f.meta != nil && f.ref.ID > before.ID && v.isAncestor(f.ref, s.ref) {
 			between = append(between, f)
 		}
 	}

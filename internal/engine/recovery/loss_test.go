@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,6 +63,8 @@ type lossJob struct {
 	*testing.T
 	blobs storage.Blobs
 	a     *Attempt
+	// home, if set, replaces the storage's name in new snapshots.
+	home string
 }
 
 func newLossJob(t *testing.T) *lossJob {
@@ -106,6 +109,7 @@ func (j *lossJob) publish(id int64, deletes []int64, held ...string) {
 	}
 	source := snapshot.Operator{ID: "clicks", Subtasks: []snapshot.Subtask{{Splits: [][]byte{fmt.Appendf(nil, "orders-0@offset %d", 100*id), []byte("orders-1@offset 5")}}}}
 	m := &snapshot.Metadata{Job: "job", Lineage: j.a.Lineage, Attempt: j.a.Number, Ledger: j.a.LedgerID, ID: id, Kind: snapshot.Checkpoint, Operators: []snapshot.Operator{source, sink}}
+	m.Home = cmp.Or(j.home, j.blobs.String())
 	for _, d := range deletes {
 		m.Deletes = append(m.Deletes, snapshot.CheckpointDir("job", d))
 	}

@@ -109,6 +109,9 @@ func (a *Attempt) AbandonedFiles(ctx context.Context, blobs storage.Blobs, job s
 		return nil, err
 	}
 	h, left := ledger.history(), map[string]bool{}
+	if h.id() != a.LedgerID {
+		return nil, ErrLedgerGone // The attempt numbers of another ledger say nothing about which files are in use.
+	}
 	for _, name := range l.shared {
 		lineage, attempt, ok := snapshot.SharedWriter(name)
 		// Files written by the attempts of another ledger may still be in use.

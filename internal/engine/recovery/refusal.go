@@ -10,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/internal/base/humanize"
 	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/location"
 )
 
 // This file builds the messages of refused starts. Each names the obstacle, the user's choices, and
@@ -93,8 +94,13 @@ func (s *starter) refuseAll(ctx context.Context, tried []unusable) error {
 func (v *view) refuseUnmarked(s *found, open map[string][]snapshot.Committable) error {
 	const byHand = "commit them manually: for Kafka sinks, weir kafka-transactions commit does that and writes the commit marker"
 	if !s.ref.External {
+		home := ""
+		if s.meta.Home != "" {
+			home = fmt.Sprintf("or, if this is no copy, move the job's directory back to %s and use -s there; ",
+				location.Join(s.meta.Home, s.meta.Job))
+		}
 		return refuse("%s was written by an attempt that is not in this ledger, because the ledger was lost or replaced. It holds %s and has no %s marker: "+
-			"their output may be unpublished. Restore the ledger (no loss, no duplicates); or %s", s.ref, v.opts.describe(open), snapshot.MarkerName, byHand)
+			"their output may be unpublished. Restore the ledger (no loss, no duplicates); %sor %s", s.ref, v.opts.describe(open), snapshot.MarkerName, home, byHand)
 	}
 	return refuse("%s was written by another job or into another directory, holds %s and has no %s marker: "+
 		"their output may be unpublished, and the job that wrote the snapshot may still commit or abort them. "+

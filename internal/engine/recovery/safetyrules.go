@@ -37,6 +37,12 @@ const (
 	LeaveOthers
 	// CountReferences deletes a shared file only with the last snapshot that refers to it.
 	CountReferences
+	// OrderByAttempt orders the snapshots of a lost ledger by attempt before id.
+	OrderByAttempt
+	// RefuseAwayFromHome commits for a lost ledger only in the directory in which that ledger was.
+	RefuseAwayFromHome
+	// ConfirmKnownRecord detects a replaced ledger by a record that was known before the ledger was read again.
+	ConfirmKnownRecord
 )
 
 func (r Rules) off(rule Rules) bool { return r&rule != 0 }

@@ -125,6 +125,7 @@ func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	}
 	restored := Record{
 		Version: RecordVersion, Kind: RestoredRecord, Attempt: a.Number, Time: s.Now(), Explicit: from.explicit, Reprocess: a.Reprocess,
+		FirstUnlisted: s.view.firstUnlisted(),
 	}
 	if s.req != (RestoreRequest{}) {
 		restored.Request = s.req.stored()
@@ -143,6 +144,7 @@ func (s *starter) end(ctx context.Context) (*Attempt, error) {
 	a.SharedRefs = s.countSharedRefs(ctx)
 	a.Share = from.found != nil && !from.ref.External && s.ledger.history().engineOwns(from.ref)
 	s.Logger.Info("job started", "job", s.Job, "lineage", a.Lineage, "attempt", a.Number, "from", describeOrigin(from))
+	s.warnOfLostLedger(from)
 	s.reportLeftovers(from)
 	return a, nil
 }

@@ -23,8 +23,9 @@ func (s *starter) newClaim(h *history) (Record, error) {
 		return Record{}, fencedBy(c, s.After)
 	}
 	if !h.knows(Claimant{s.After, s.Process}) {
-		return Record{}, refuse("the ledger in %s has no record of attempt %d of this process: %v. Put the directory back; "+
-			"starting from scratch would duplicate output", s.Blobs, s.After, ErrLedgerGone)
+		return Record{}, refuse("the ledger in %s has no record of attempt %d of this process: %v. %s. Put the directory back; "+
+			"or %s; starting from scratch would duplicate output",
+			s.Blobs, s.After, ErrLedgerGone, expiryHint, s.ledger.replaceChoice())
 	}
 	if !h.knows(s.Expected) {
 		return Record{}, refuse("the cluster restores a checkpoint of attempt %d, but the ledger in %s has no such attempt. "+

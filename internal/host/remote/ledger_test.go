@@ -3,13 +3,19 @@
 package remote_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/internal/engine/recovery"
 	"github.com/weirstream/weir/internal/host/remote/frame"
+	"github.com/weirstream/weir/internal/state/snapshot"
+	"github.com/weirstream/weir/internal/storage/file"
+	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/internal/testutil/testhost"
 	"github.com/weirstream/weir/stream"
 )
@@ -51,6 +57,29 @@ func TestRestartWithoutTheLedgerIsRefused(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRestoreCommitsThePendingOutputOfALostLedger(t *testing.T) {
+	f, in := newFixture(t), newFeed(400).release(200)
+	f.countAndSum(in)
+	f.job.Checkpoint.Dir = t.TempDir()
+	f.job.Checkpoint.Interval = 0
+	e := f.start()
+	e.await("a committed row", func() bool {
+		e.checkpoint()
+		return len(f.out.labeled(counts)) > 0
+	})
+	f.must(os.RemoveAll(filepath.Join(f.job.Checkpoint.Dir, "test", "ledger")))
+	in.release(in.end) // The final snapshot holds the rest of the output, and cannot complete.
+	expect.Error(t, e.wait(), "lifecycle rule", "-s PATH")
+
+	listed, err := recovery.ListJob(t.Context(), file.New(f.job.Checkpoint.Dir), "test")
+	f.must(err)
+	newest := slices.Max(slices.Collect(maps.Keys(listed.Checkpoints)))
+	f.host.JobID = "second"
+	f.job.Restore.Path = filepath.Join(f.job.Checkpoint.Dir, snapshot.CheckpointDir("test", newest))
+	f.start().finish()
+	f.wantCountsAndSums(in.end)
 }
 
 func TestCheckpointOfAnotherJobNeedsItsLedger(t *testing.T) {

@@ -71,6 +71,8 @@ type victim struct {
 	local string
 	// localCopy is the directory of the local copy of checkpoints, or "".
 	localCopy string
+	// restore is the snapshot of -s, or "".
+	restore string
 	// send selects the job of buildWithSenders.
 	send bool
 }
@@ -81,6 +83,7 @@ func (v *victim) main(args []string) int {
 	f := flag.NewFlagSet("victim", flag.ExitOnError)
 	v.define(f)
 	f.StringVar(&v.dir, "dir", "", "checkpoint directory")
+	f.StringVar(&v.restore, "s", "", "snapshot to restore")
 	f.BoolVar(&v.shared, "shared", false, "do without the directory's lock, as on a storage without locks")
 	f.BoolVar(&v.standby, "standby", false, "wait for the process that runs the job; -dir may then be a URL on S3")
 	f.BoolVar(&v.send, "send", false, "run a job whose records come from senders in its process instead")
@@ -130,6 +133,7 @@ func (v *victim) make() (*embedded.Job, error) {
 	}
 	o := embedded.Options{
 		Parallelism: v.parallelism,
+		RestorePath: v.restore,
 		Checkpoint:  checkpoint.Options{Interval: v.interval, Dir: v.dir, SavepointDir: v.dir + "-savepoints"},
 		Restart:     checkpoint.FixedDelay{Attempts: checkpoint.Unlimited, Delay: 100 * time.Millisecond},
 		Logger:      slog.New(slog.NewTextHandler(os.Stderr, nil)).With("pid", os.Getpid()),

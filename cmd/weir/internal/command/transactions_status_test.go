@@ -143,6 +143,14 @@ func TestManualCommitWithoutLedger(t *testing.T) {
 	})
 }
 
+// The manual gives this command for the transactions that a lost ledger has left open.
+func TestAbortOfTheLineageOfALostLedger(t *testing.T) {
+	brokers(t, func(t *testing.T, b *broker) {
+		d, _, left := crashed(b)
+		b.run("", d, "abort", "--yes", "--lineage", d.attempt.Lineage, "--accept-loss").want(t, exitDone, left+": aborted")
+	})
+}
+
 // A manual commit of a lost transaction reports the loss.
 func TestManualCommitOfLostTransaction(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
