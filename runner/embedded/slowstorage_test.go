@@ -5,6 +5,7 @@ package embedded_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,7 +52,7 @@ func TestCheckpointsRestoresAndCleanupOverlapTheirRequests(t *testing.T) {
 					gates[i-1].Open()
 				}
 				r.reach(gate)
-				storagetest.WithinRounds(t, "a checkpoint", 5, func() error { r.checkpoint(); return nil })
+				storagetest.WithinRounds(t, "a checkpoint", 4, func() error { r.checkpoint(); return nil })
 			}
 			r.job.Suspend()
 			storagetest.WithinRounds(t, "the stop with its cleanup", 14, r.result)
@@ -70,6 +71,32 @@ func TestCheckpointsRestoresAndCleanupOverlapTheirRequests(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A commit waits for the data files, for _metadata, and for the ledger. Once a second, it also waits for the listing
+// of the shared files.
+func TestFrequentCheckpointsWaitForThreeRequests(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		input := script(records(numbered("key-", 500)...), hold(jobtest.NewGate()))
+		o := embedded.Options{Parallelism: 1, StateBackend: embedded.Heap, Storage: storagetest.Distant(mem.New())}
+		o.Checkpoint = checkpoint.Options{Interval: 250 * ms, Incremental: true}
+		r := launch(t, checkpoint.Memory, o, countJob(collect.NewExactlyOnce[string](), input))
+		for range 16 {
+			r.wait(embedded.CheckpointCompleted)
+		}
+		rounds := map[int]int{}
+		for _, s := range r.job.History().Snapshots {
+			if s.ID > 4 && s.ID <= 16 {
+				rounds[int(s.Ended.Sub(s.Triggered)/storagetest.RoundTrip)]++
+			}
+		}
+		r.kill()
+		// This state is idle, so the checkpoints write no data file.
+		if want := map[int]int{2: 9, 3: 3}; !maps.Equal(rounds, want) {
+			t.Errorf("the numbers of checkpoints by their rounds of requests are %v, want %v", rounds, want)
+		}
+	})
 }
 
 func TestSlowCommitsShowTheirLagAndKeepAStopAlive(t *testing.T) {

@@ -54,6 +54,11 @@ func Each[T any](ctx context.Context, limit int, items []T, fn func(context.Cont
 	return nil
 }
 
+// All calls the functions as Each does.
+func All(ctx context.Context, limit int, fns ...func(context.Context) error) error {
+	return Each(ctx, limit, fns, func(ctx context.Context, fn func(context.Context) error) error { return fn(ctx) })
+}
+
 // Window limits the items that InOrder has begun to fetch and has not finished using.
 type Window[T any] struct {
 	Items int

@@ -81,8 +81,10 @@ type Core struct {
 	swept    bool
 
 	due, pauseUntil, retryAt int64
-	failures                 int
-	timer                    int64
+	// listingDue is the time from which a periodic checkpoint checks the shared files again.
+	listingDue int64
+	failures   int
+	timer      int64
 
 	// wanted is the lowest id of a checkpoint that satisfies the last Wanted, or 0. wantedAt delays the
 	// next try after such a checkpoint was aborted.
@@ -130,6 +132,8 @@ type pending struct {
 	// checkpoint up to that id.
 	reusable int64
 	marking  bool
+	// skipsListing is true if the tasks need not check that the shared files still exist.
+	skipsListing bool
 }
 
 func (p *pending) plainSavepoint() bool { return p.kind == snapshot.Savepoint && !p.stop }

@@ -10,6 +10,11 @@ import (
 	"github.com/weirstream/weir/internal/state/snapshot"
 )
 
+// listingPause is the time in ms for which periodic checkpoints rely on one listing of the shared files. The listing
+// only finds files that someone else has deleted, and delays the commit by a request. At an interval of 100 ms, nine
+// of ten checkpoints save that request, and a deleted file is still written again within about a second.
+const listingPause = 1000
+
 // trigger sends the barriers that are due.
 func (c *Core) trigger() {
 	switch {
@@ -29,7 +34,7 @@ func (c *Core) trigger() {
 		c.queue = nil
 	}
 	if at, ok := c.periodicAt(); ok && c.now >= at {
-		c.send(&pending{kind: snapshot.Checkpoint})
+		c.send(&pending{kind: snapshot.Checkpoint, skipsListing: c.now < c.listingDue})
 		c.due = c.now + c.opt.Interval
 	}
 	if at, ok := c.earlyAt(); ok && c.now >= at {
@@ -46,8 +51,12 @@ func (c *Core) send(p *pending) {
 		p.waiting[t] = true
 	}
 	c.pending = append(c.pending, p)
+	if !p.skipsListing && p.kind != snapshot.Savepoint {
+		c.listingDue = c.now + listingPause
+	}
 	c.do(Trigger{Path: p.path, Barrier: &stage.Barrier{
 		ID: p.id, Kind: p.kind, Native: p.native, Stop: p.stop, AtLeastOnce: c.opt.AtLeastOnce, Triggered: c.now,
+		SharedFilesExist: p.skipsListing,
 	}})
 }
 

@@ -202,11 +202,11 @@ func (d *driver) perform(action Action) {
 		d.mark(a.ID)
 	case Commit:
 		d.commit(a.ID)
+		if time.Since(d.swept) >= sweepPause {
+			d.sweepSinks() // It shares a queue with the commit, which must not wait for it.
+		}
 	case NotifyComplete:
 		d.completed(a.ID, a.Oldest)
-		if time.Since(d.swept) >= sweepPause {
-			d.sweepSinks()
-		}
 	case NotifyCommitted:
 		d.cfg.Host.Committed(a.ID)
 		killpoint.Reach("complete.reusable")

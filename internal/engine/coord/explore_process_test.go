@@ -128,11 +128,10 @@ func (p *proc) main() {
 
 func (p *proc) start() (err error) {
 	ctx := context.Background()
-	began := int64(p.u.losses) // The records of two ledgers have different times.
 	o := recovery.StartOptions{
 		Job: "job", Blobs: blobsOf{p.u, p.root}, RestorePath: p.from, Rewind: p.rewind, Fresh: p.fresh, Claim: p.claim, ExactlyOnceSinks: true,
 		OpenPath: p.open, Host: "host", PID: p.number, Logger: discard, Without: p.u.off.rules,
-		Now: func() int64 { return began },
+		Now: p.now,
 		NewLineage: func() string {
 			p.u.lineages++
 			return "L" + strconv.Itoa(p.u.lineages)
@@ -154,6 +153,13 @@ func (p *proc) start() (err error) {
 		return err
 	}
 	return p.prepare(committer)
+}
+
+// now is the clock of recovery. Only the loss of a ledger takes time.
+func (p *proc) now() int64 {
+	now := int64(p.u.losses) * time.Minute.Milliseconds()
+	p.u.learnedNumber(uint64(now))
+	return now
 }
 
 // resolveEarly breaks a rule by committing before the restored record is in the ledger.

@@ -166,6 +166,14 @@ var neededRules = []needed{
 		commands:  []command{{script: "rcrc"}, {lost: true, from: newest, script: "rx", after: there(chk1 + "/_metadata")}},
 		finishers: []command{}, budget: budget{pauses: 1}, retained: 2,
 	}},
+	{"confirm that record again after a pause", []switches{{rules: recovery.ConfirmAfterPause}}, scenario{
+		commands: []command{
+			{script: "rcrCC"}, {script: "rx"},
+			{lost: true, from: newest, refusable: true, after: there(chk2 + "/_metadata")},
+		},
+		finishers: []command{}, budget: budget{pauses: 2, holds: 1}, retained: 3, concurrent: 2,
+		only: deviates(chk1+"/_metadata", "task", "store", "records"),
+	}},
 	{"keep what another snapshot refers to", []switches{{rules: recovery.CountReferences}}, scenario{
 		shared: true, commands: []command{{script: "rcrc"}}, budget: budget{crashes: 1},
 	}},

@@ -149,7 +149,8 @@ var (
 
 func (b blobsOf) String() string { return b.root }
 
-// MaxConcurrentRequests keeps all requests on the running fiber.
+// MaxConcurrentRequests keeps all requests on the running fiber. The two reads that check the ledger then come in
+// the less safe order: the known record first.
 func (blobsOf) MaxConcurrentRequests() int { return 1 }
 
 func (b blobsOf) path(name string) string { return b.root + "/" + name }

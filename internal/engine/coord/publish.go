@@ -53,11 +53,8 @@ func (d *driver) publish(a Publish) {
 func (d *driver) store(ctx context.Context, b *barrier, m *snapshot.Metadata, packed []snapshot.Packed) (PublishOutcome, error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.Options.Timeout)
 	defer cancel()
-	if err := snapshot.StorePacks(ctx, b.blobs, b.dir, packed); err != nil {
-		return PublishedFailed, err
-	}
 	killpoint.Reach("metadata.store")
-	err := snapshot.Store(ctx, b.blobs, b.dir, m)
+	err := snapshot.StoreWithPacks(ctx, b.blobs, b.dir, m, packed)
 	killpoint.Reach("metadata.stored")
 	taken := errors.Is(err, storage.ErrExists) && !d.ours(ctx, b)
 	if err != nil && !errors.Is(err, storage.ErrExists) {

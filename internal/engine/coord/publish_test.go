@@ -2,7 +2,12 @@ package coord
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/internal/engine/stage"
@@ -54,4 +59,46 @@ func (o *onGet) Get(ctx context.Context, name string) ([]byte, error) {
 		do()
 	}
 	return o.Blobs.Get(ctx, name)
+}
+
+// requestLog records when each read and each conditional write begins and ends.
+type requestLog struct {
+	storage.Blobs
+	mu    sync.Mutex
+	began time.Time
+	lines []string
+}
+
+func (r *requestLog) take(name string) {
+	from := time.Since(r.began)
+	<-time.After(10 * time.Millisecond)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lines = append(r.lines, fmt.Sprint(from, " to ", time.Since(r.began), ": ", name))
+}
+
+func (r *requestLog) PutIfAbsent(ctx context.Context, name string, data []byte) error {
+	r.take(name)
+	return r.Blobs.PutIfAbsent(ctx, name, data)
+}
+
+func (r *requestLog) Get(ctx context.Context, name string) ([]byte, error) {
+	r.take(name)
+	return r.Blobs.Get(ctx, name)
+}
+
+// The two reads of the ledger overlap each other, and never the write of _metadata. No checkpoint skips them.
+func TestLedgerIsReadInOneRoundAfterTheMetadata(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		requests := &requestLog{Blobs: newStore()}
+		j := launch(t, requests, checkpoint.Options{Retained: 3})
+		for id := 1; id <= 3; id++ {
+			requests.began, requests.lines = time.Now(), nil
+			j.checkpoint()
+			wantStrings(t, "requests", slices.Sorted(slices.Values(requests.lines)),
+				fmt.Sprintf("0s to 10ms: job/chk-%d/_metadata", id),
+				"10ms to 20ms: job/ledger/0000000002", "10ms to 20ms: job/ledger/0000000003")
+		}
+		j.crash()
+	})
 }

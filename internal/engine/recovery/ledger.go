@@ -8,7 +8,9 @@ import (
 	"path"
 	"strconv"
 	"sync"
+	"time"
 
+	"github.com/weirstream/weir/internal/base/concurrent"
 	"github.com/weirstream/weir/internal/base/killpoint"
 	"github.com/weirstream/weir/internal/storage"
 )
@@ -37,6 +39,8 @@ type ledger struct {
 	dir     string
 	tuning  ledgerTuning
 	without Rules
+	// now returns the time in ms since the epoch.
+	now func() int64
 
 	mu      sync.Mutex
 	base    summary  // covers the first records; zero if they were read themselves
@@ -51,7 +55,8 @@ type ledger struct {
 }
 
 func newLedger(blobs storage.Blobs, job string) *ledger {
-	return &ledger{blobs: blobs, dir: path.Join(job, LedgerName), tuning: defaultTuning}
+	now := func() int64 { return time.Now().UnixMilli() }
+	return &ledger{blobs: blobs, dir: path.Join(job, LedgerName), tuning: defaultTuning, now: now}
 }
 
 func (l *ledger) name(number int) string {
@@ -173,21 +178,36 @@ func (l *ledger) stillNewest(ctx context.Context, attempt int64) error {
 
 func (l *ledger) stillNewestLocked(ctx context.Context, attempt int64) error {
 	l.ensureAnchorLocked()
-	if err := l.readToEndLocked(ctx); err != nil {
+	began, known := l.now(), l.countLocked()
+	var replaced error
+	checkAnchor := func(ctx context.Context) error {
+		replaced = l.checkAnchor(ctx, l.anchor)
+		return nil // A newer claim takes precedence.
+	}
+	if err := concurrent.All(ctx, storage.Concurrency(l.blobs), checkAnchor, l.readToEndLocked); err != nil {
 		return err
 	}
 	if c := l.newest; c.Attempt > attempt {
 		return fencedBy(c, attempt)
 	}
+	paused := l.now()-began > maxOverlap && !l.without.off(ConfirmAfterPause)
 	if l.without.off(ConfirmKnownRecord) {
 		l.anchor = l.lastLocked()
 	}
-	if err := l.checkAnchor(ctx, l.anchor); err != nil {
-		return err
+	if paused || l.countLocked() > known {
+		replaced = l.checkAnchor(ctx, l.anchor)
+	}
+	if replaced != nil {
+		return replaced
 	}
 	l.anchor = l.lastLocked()
 	return nil
 }
+
+// maxOverlap is the time in ms within which the two reads of stillNewest count as simultaneous. A process that pauses
+// between them could find its anchor first, and then miss a newer claim because the ledger was lost meanwhile. An
+// object storage answers in about 50 ms, so the third read that excludes this is rare.
+const maxOverlap = 250
 
 // numberedRecord is a record with its number, which is 0 if there is no record.
 type numberedRecord struct {

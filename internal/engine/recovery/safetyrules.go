@@ -43,6 +43,8 @@ const (
 	RefuseAwayFromHome
 	// ConfirmKnownRecord detects a replaced ledger by a record that was known before the ledger was read again.
 	ConfirmKnownRecord
+	// ConfirmAfterPause reads that record once more if the read of the ledger was slow.
+	ConfirmAfterPause
 )
 
 func (r Rules) off(rule Rules) bool { return r&rule != 0 }

@@ -38,6 +38,7 @@ func newStarter(o StartOptions) (*starter, error) {
 	s := &starter{StartOptions: o, req: req, ledger: newLedger(o.Blobs, o.Job)}
 	s.verify = s.verifyForRestore
 	s.ledger.without = o.Without
+	s.ledger.now = o.Now
 	if o.SummaryEvery > 0 {
 		s.ledger.tuning.summaryEvery = o.SummaryEvery
 	}

@@ -17,7 +17,7 @@ const listingShare = 4
 func (m *masterAttempt) checkSharedFiles(b *stage.Barrier, proceed func()) {
 	refs := m.master.Attempt().SharedRefs
 	needed := refs.Referenced()
-	if b.Kind == snapshot.Savepoint || len(needed) == 0 {
+	if b.Kind == snapshot.Savepoint || b.SharedFilesExist || len(needed) == 0 {
 		proceed()
 		return
 	}

@@ -18,7 +18,7 @@ import (
 
 // A pack is the concatenation of small data files of one checkpoint, which saves requests to the
 // storage. A subtask does not store such a file. It gets a position in a pack from the Packer of its
-// process, and passes the bytes to the coordinator, which calls StorePacks before Store. So no subtask
+// process, and passes the bytes to the coordinator, which calls StoreWithPacks. So no subtask
 // waits for another, and a checkpoint that is aborted before that has stored no pack.
 
 const (

@@ -34,16 +34,23 @@ func Dir(name string) string {
 // splits and list items larger than 4 KiB are first written to a separate file in dir. The error
 // wraps storage.ErrExists if dir is already a snapshot. m is not modified.
 func Store(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) error {
+	return StoreWithPacks(ctx, blobs, dir, m, nil)
+}
+
+// StoreWithPacks is Store that also writes the packs, at the same time as that separate file.
+func StoreWithPacks(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata, packed []Packed) error {
 	m, blob := moveOut(m)
+	writes := []func(context.Context) error{func(ctx context.Context) error { return StorePacks(ctx, blobs, dir, packed) }}
 	if len(blob) > 0 {
-		name := path.Join(dir, m.Outside[0].File)
-		err := blobs.Put(ctx, name, func(w io.Writer) error {
-			_, err := w.Write(blob)
-			return err
+		writes = append(writes, func(ctx context.Context) error {
+			return blobs.Put(ctx, path.Join(dir, m.Outside[0].File), func(w io.Writer) error {
+				_, err := w.Write(blob)
+				return err
+			})
 		})
-		if err != nil {
-			return fmt.Errorf("store snapshot %s in %s: %w", dir, blobs, err)
-		}
+	}
+	if err := concurrent.All(ctx, storage.Concurrency(blobs), writes...); err != nil {
+		return fmt.Errorf("store snapshot %s in %s: %w", dir, blobs, err)
 	}
 	b, err := EncodeMetadata(m)
 	if err == nil {

@@ -128,9 +128,23 @@ func (b *Blobs) writeAndPublish(ctx context.Context, final string, write func(io
 	err = write(&writebackWriter{file: f})
 	killpoint.Tear("file.torn", final, f)
 	if err == nil {
-		err = b.sys.sync(f)
+		err = b.syncWithDir(f, filepath.Dir(final))
 	}
 	return b.closeAndPublish(ctx, f, err, final, publish)
+}
+
+// syncWithDir syncs a file, and meanwhile makes its directory durable. Each checkpoint has a new directory, so its
+// first blob would otherwise wait for three syncs in a row.
+func (b *Blobs) syncWithDir(f *os.File, dir string) error {
+	if _, ok := b.durable.Load(dir); ok {
+		return b.sys.sync(f)
+	}
+	var dirErr error
+	var syncing sync.WaitGroup
+	syncing.Go(func() { dirErr = b.makeDir(dir) })
+	err := b.sys.sync(f)
+	syncing.Wait()
+	return errors.Join(err, dirErr)
 }
 
 // closeAndPublish closes a synced temporary file and gives it its final name. err is the error from
@@ -150,11 +164,11 @@ func (b *Blobs) closeAndPublish(ctx context.Context, f *os.File, err error, fina
 	return b.sys.syncDir(filepath.Dir(final))
 }
 
-// makeTemp creates dir and a temporary file in it. It retries because a concurrent Delete may
-// remove the new directory while it is still empty.
+// makeTemp creates dir and a temporary file in it. dir may not be durable yet. It retries because a
+// concurrent Delete may remove the new directory while it is still empty.
 func (b *Blobs) makeTemp(dir string, create func(temp string) error) (string, error) {
 	for attempt := 0; ; attempt++ {
-		if err := b.makeDir(dir); err != nil {
+		if err := b.createDir(dir); err != nil {
 			return "", err
 		}
 		temp := filepath.Join(dir, fmt.Sprintf("%s%016x", ownTempPrefix, rand.Uint64()))
@@ -166,6 +180,19 @@ func (b *Blobs) makeTemp(dir string, create func(temp string) error) (string, er
 			return "", err
 		}
 	}
+}
+
+// createDir is makeDir, but leaves the sync of a new directory in a durable parent to a later call of makeDir.
+func (b *Blobs) createDir(dir string) error {
+	_, known := b.durable.Load(dir)
+	_, inDurable := b.durable.Load(filepath.Dir(dir))
+	if !known && inDurable {
+		err := os.Mkdir(dir, 0o777&^b.denied)
+		if err == nil || errors.Is(err, fs.ErrExist) {
+			return nil
+		}
+	}
+	return b.makeDir(dir)
 }
 
 // makeDir creates dir and its parents durably. It also syncs a directory that another writer has

@@ -8,7 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -72,13 +76,40 @@ func TestDirectoriesAreSyncedOnLinux(t *testing.T) {
 	root := t.TempDir()
 	b := New(filepath.Join(root, "new"))
 	var synced []string
-	b.sys.sync = func(f *os.File) error { synced = append(synced, f.Name()); return f.Sync() }
+	var mu sync.Mutex
+	b.sys.sync = func(f *os.File) error {
+		mu.Lock()
+		defer mu.Unlock()
+		synced = append(synced, f.Name())
+		return f.Sync()
+	}
 	writeInEveryWay(t, b)
 	for _, dir := range []string{"", "new", "new/job", "new/job/chk-1", "new/job/ledger"} {
 		if !slices.Contains(synced, filepath.Join(root, dir)) {
 			t.Errorf("directory %q was not synced; synced: %q", dir, synced)
 		}
 	}
+}
+
+// The three syncs are those of the file, of the new directory, and of its parent.
+func TestFirstBlobOfADirectoryWaitsForTwoOfThreeSyncs(t *testing.T) {
+	b := New(t.TempDir())
+	writeInEveryWay(t, b)
+	synctest.Test(t, func(t *testing.T) {
+		var syncs atomic.Int64
+		b.sys.sync = func(*os.File) error {
+			syncs.Add(1)
+			<-time.After(time.Second)
+			return nil
+		}
+		began := time.Now()
+		if err := b.PutIfAbsent(t.Context(), "job/chk-2/_metadata", nil); err != nil {
+			t.Fatal(err)
+		}
+		if rounds := time.Since(began) / time.Second; syncs.Load() != 3 || rounds != 2 {
+			t.Errorf("%d syncs in %d rounds, want 3 in 2", syncs.Load(), int(rounds))
+		}
+	})
 }
 
 func TestLocksFollowTheRulesOfNFS(t *testing.T) {
