@@ -152,18 +152,25 @@ var neededRules = []needed{
 		commands: []command{{script: "rcr"}, {root: "/copy", script: "r"}}, budget: budget{pauses: 1},
 	}},
 	{"prefer the later attempt of a lost ledger", []switches{{rules: recovery.OrderByAttempt}}, scenario{
-		concurrent: 2, retained: 3, setup: []command{{script: "rx"}}, commands: []command{{script: "rCC"}, {script: "rx"}},
-		finishers: anyAfterLoss, budget: budget{pauses: 1, holds: 1}, only: deviates(chk1+"/_metadata", "task", "store"),
+		concurrent: 2, retained: 3, setup: []command{{script: "rx"}},
+		commands:  []command{{script: "rCC"}, {script: "rx"}},
+		finishers: anyAfterLoss, budget: budget{pauses: 1, holds: 1},
+		only: deviates(chk1+"/_metadata", "task", "store"),
 	}},
 	{"commit for a lost ledger only at home", []switches{{rules: recovery.RefuseAwayFromHome}}, scenario{
 		commands: []command{
 			{script: "rcrc"}, {script: "r"},
-			{root: "/copy", copies: "/weir", lost: true, from: "/copy/job/chk-2", refusable: true, after: there(chk2 + "/_metadata")},
+			{
+				root: "/copy", copies: "/weir", lost: true, from: "/copy/job/chk-2", refusable: true,
+				after: there(chk2 + "/_metadata"),
+			},
 		},
 		finishers: []command{}, budget: budget{pauses: 2}, only: deviates(chk1+"/_metadata", "task"),
 	}},
 	{"confirm a record that was known before", []switches{{rules: recovery.ConfirmKnownRecord}}, scenario{
-		commands:  []command{{script: "rcrc"}, {lost: true, from: newest, script: "rx", after: there(chk1 + "/_metadata")}},
+		commands: []command{
+			{script: "rcrc"}, {lost: true, from: newest, script: "rx", after: there(chk1 + "/_metadata")},
+		},
 		finishers: []command{}, budget: budget{pauses: 1}, retained: 2,
 	}},
 	{"confirm that record again after a pause", []switches{{rules: recovery.ConfirmAfterPause}}, scenario{

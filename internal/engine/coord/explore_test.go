@@ -127,13 +127,16 @@ var explorations = []scenario{
 	},
 	{
 		name: "lost ledger under a running job", records: 3,
-		commands:  []command{{script: "rcrc"}, {lost: true, from: newest, script: "rx", after: there(chk1 + "/_metadata")}},
+		commands: []command{
+			{script: "rcrc"}, {lost: true, from: newest, script: "rx", after: there(chk1 + "/_metadata")},
+		},
 		finishers: []command{{from: newest, refusable: true}}, budget: budget{pauses: 1, crashes: 1},
 	},
 	{
 		name: "lost ledger, by a supervisor", setup: []command{{script: "rcrck"}},
 		commands:  []command{{lost: true, from: chk2, script: "rc"}, {from: chk2, script: "r"}},
-		finishers: []command{{from: chk2}, {lost: true, from: newest, refusable: true}}, budget: budget{pauses: 1, crashes: 1},
+		finishers: []command{{from: chk2}, {lost: true, from: newest, refusable: true}},
+		budget:    budget{pauses: 1, crashes: 1},
 	},
 }
 

@@ -215,7 +215,8 @@ func (d *driver) sweep(a Sweep) {
 func (d *driver) sweepLate(ctx context.Context, l recovery.Listing) {
 	late, err := d.cfg.Attempt.BrokenLateCheckpoints(ctx, l)
 	if err != nil {
-		d.cfg.Logger.Warn("cannot look for the checkpoints of fenced attempts; the next attempt tries again", "error", err)
+		d.cfg.Logger.Warn("cannot look for the checkpoints of fenced attempts; the next attempt tries again",
+			"error", err)
 	}
 	for _, r := range late {
 		d.cfg.Logger.Info("deleting an incomplete checkpoint that a fenced attempt wrote after the takeover",

@@ -194,7 +194,8 @@ func TestLedgerRestoredFromOlderBackup(t *testing.T) {
 			}
 			before := ledgerKinds(t, j.blobs)
 			for _, o := range []StartOptions{{}, {RestorePath: "memory:/job/chk-2"}, {RestorePath: "memory:/job/chk-1", Rewind: true}} {
-				wantRefusal(t, j.start(o), "has no record of attempt 2, which wrote job/chk-2 (id 2, attempt 2)", "Restore the current ledger (no loss, no duplicates)", "delete what remains of memory:/job/ledger, and keep the state: start with -s PATH")
+				wantRefusal(t, j.start(o), "has no record of attempt 2, which wrote job/chk-2 (id 2, attempt 2)", "Restore the current ledger (no loss, no duplicates)",
+					"delete what remains of memory:/job/ledger, and keep the state: start with -s PATH")
 			}
 			if got := ledgerKinds(t, j.blobs); got != before {
 				t.Errorf("refused starts wrote to the ledger: %s", got)

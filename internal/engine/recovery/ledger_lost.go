@@ -22,8 +22,9 @@ const (
 	expiryHint = "A lifecycle rule of the bucket or another cleanup of old files may have deleted records; " +
 		"exclude the job's directory from such rules"
 	// restoreWithoutLedger and freshWithoutLedger are the user's choices once the ledger is gone.
-	restoreWithoutLedger = "keep the state: start with -s PATH and the newest snapshot (weir checkpoints DIR lists them; " +
-		"if the job was last stopped with a savepoint, use that), which also commits its pending output"
+	restoreWithoutLedger = "keep the state: start with -s PATH and the newest snapshot " +
+		"(weir checkpoints DIR lists them; if the job was last stopped with a savepoint, use that), " +
+		"which also commits its pending output"
 	freshWithoutLedger = "or start from scratch with --fresh, " +
 		"which publishes all output again and never publishes the uncommitted output in these snapshots"
 )

@@ -25,7 +25,8 @@ func TestRestoreAfterALostLedgerCommitsInANewLineage(t *testing.T) {
 	j.publish(1, nil, "1.0")
 	j.publish(2, nil, "2.0", "2.1")
 	j.emptyDirectory("job/ledger")
-	expect.Error(t, old.StillNewest(t.Context()), "lifecycle rule", "delete what remains of memory:/job/ledger", "-s PATH")
+	expect.Error(t, old.StillNewest(t.Context()),
+		"lifecycle rule", "delete what remains of memory:/job/ledger", "-s PATH")
 	wantRefusal(t, j.start(StartOptions{}), "lifecycle rule", "-s PATH and the newest snapshot")
 	if s := j.inspect(false).Snapshots[1]; s.Restore != "-s memory:/job/chk-2" {
 		t.Errorf("the newest snapshot is offered by %q, and refused with %q", s.Restore, s.Refused)

@@ -44,14 +44,17 @@ func (s *starter) checkLedger(ctx context.Context) error {
 		if len(h.restored) > 0 {
 			return nil
 		}
-		return withScratchLoss(refuseOfferingScratch("the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. %s. Restore the ledger (no loss, no duplicates); or %s; %s",
-			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), expiryHint, restoreWithoutLedger, freshWithoutLedger), len(listed.receipts) > 0)
+		return withScratchLoss(refuseOfferingScratch("the ledger %s in %s is missing or records no attempt, "+
+			"but snapshots exist: %s. %s. Restore the ledger (no loss, no duplicates); or %s; %s",
+			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), expiryHint, restoreWithoutLedger, freshWithoutLedger),
+			len(listed.receipts) > 0)
 	}
 	for _, u := range unknown {
 		r := u.ref
 		if h.lacksAttemptOf(u.meta) {
 			return refuseOfferingScratch("the ledger %s in %s has no record of attempt %d, which wrote %s: its last records are missing, for example because an older copy replaced it. "+
-				"Restore the current ledger (no loss, no duplicates); or %s; %s", s.ledger.dir, s.Blobs, r.Attempt, r, s.ledger.replaceChoice(), freshWithoutLedger)
+				"Restore the current ledger (no loss, no duplicates); or %s; %s",
+				s.ledger.dir, s.Blobs, r.Attempt, r, s.ledger.replaceChoice(), freshWithoutLedger)
 		}
 	}
 	return nil
@@ -122,5 +125,6 @@ func (s *starter) refuseLedger(err error) error {
 	}
 	return scratchRefusal{fmt.Errorf("%w: %w. Restore the ledger from a backup (no loss, no duplicates); or %s; "+
 		"or use a new checkpoint directory, which starts from scratch: all input is read again, all output is published "+
-		"again, and the uncommitted output in this directory's snapshots is never published", ErrRefused, err, s.ledger.replaceChoice())}
+		"again, and the uncommitted output in this directory's snapshots is never published",
+		ErrRefused, err, s.ledger.replaceChoice())}
 }

@@ -100,7 +100,8 @@ func (v *view) refuseUnmarked(s *found, open map[string][]snapshot.Committable) 
 				location.Join(s.meta.Home, s.meta.Job))
 		}
 		return refuse("%s was written by an attempt that is not in this ledger, because the ledger was lost or replaced. It holds %s and has no %s marker: "+
-			"their output may be unpublished. Restore the ledger (no loss, no duplicates); %sor %s", s.ref, v.opts.describe(open), snapshot.MarkerName, home, byHand)
+			"their output may be unpublished. Restore the ledger (no loss, no duplicates); %sor %s",
+			s.ref, v.opts.describe(open), snapshot.MarkerName, home, byHand)
 	}
 	return refuse("%s was written by another job or into another directory, holds %s and has no %s marker: "+
 		"their output may be unpublished, and the job that wrote the snapshot may still commit or abort them. "+

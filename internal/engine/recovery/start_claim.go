@@ -23,8 +23,8 @@ func (s *starter) newClaim(h *history) (Record, error) {
 		return Record{}, fencedBy(c, s.After)
 	}
 	if !h.knows(Claimant{s.After, s.Process}) {
-		return Record{}, refuse("the ledger in %s has no record of attempt %d of this process: %v. %s. Put the directory back; "+
-			"or %s; starting from scratch would duplicate output",
+		return Record{}, refuse("the ledger in %s has no record of attempt %d of this process: %v. %s. "+
+			"Put the directory back; or %s; starting from scratch would duplicate output",
 			s.Blobs, s.After, ErrLedgerGone, expiryHint, s.ledger.replaceChoice())
 	}
 	if !h.knows(s.Expected) {

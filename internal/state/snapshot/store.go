@@ -40,7 +40,9 @@ func Store(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata) er
 // StoreWithPacks is Store that also writes the packs, at the same time as that separate file.
 func StoreWithPacks(ctx context.Context, blobs storage.Blobs, dir string, m *Metadata, packed []Packed) error {
 	m, blob := moveOut(m)
-	writes := []func(context.Context) error{func(ctx context.Context) error { return StorePacks(ctx, blobs, dir, packed) }}
+	writes := []func(context.Context) error{
+		func(ctx context.Context) error { return StorePacks(ctx, blobs, dir, packed) },
+	}
 	if len(blob) > 0 {
 		writes = append(writes, func(ctx context.Context) error {
 			return blobs.Put(ctx, path.Join(dir, m.Outside[0].File), func(w io.Writer) error {

@@ -64,7 +64,8 @@ func (c *campaign) loseLedger(whileRunning bool) {
 // offeredSnapshot returns the snapshot that "weir checkpoints" offers without --rewind.
 func (c *campaign) offeredSnapshot() recovery.TimelineSnapshot {
 	c.Helper()
-	line, err := recovery.Inspect(c.Context(), recovery.InspectOptions{Job: "killmatrix", Blobs: file.New(c.checkpointDir)})
+	o := recovery.InspectOptions{Job: "killmatrix", Blobs: file.New(c.checkpointDir)}
+	line, err := recovery.Inspect(c.Context(), o)
 	expect.NoError(c.T, err)
 	for _, s := range slices.Backward(line.Snapshots) {
 		if s.Restore != "" && !strings.Contains(s.Restore, "--rewind") {
@@ -90,7 +91,8 @@ func (c *campaign) abortLineage(lineage string) {
 			}
 		}
 	case tableOutput:
-		for _, id := range query(o, "SELECT gid FROM pg_prepared_xacts WHERE database = current_database()", pgx.RowTo[string]) {
+		const prepared = "SELECT gid FROM pg_prepared_xacts WHERE database = current_database()"
+		for _, id := range query(o, prepared, pgx.RowTo[string]) {
 			if strings.Contains(id, lineage) {
 				o.exec("ROLLBACK PREPARED '" + id + "'")
 			}

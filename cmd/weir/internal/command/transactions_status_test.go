@@ -147,7 +147,8 @@ func TestManualCommitWithoutLedger(t *testing.T) {
 func TestAbortOfTheLineageOfALostLedger(t *testing.T) {
 	brokers(t, func(t *testing.T, b *broker) {
 		d, _, left := crashed(b)
-		b.run("", d, "abort", "--yes", "--lineage", d.attempt.Lineage, "--accept-loss").want(t, exitDone, left+": aborted")
+		b.run("", d, "abort", "--yes", "--lineage", d.attempt.Lineage, "--accept-loss").
+			want(t, exitDone, left+": aborted")
 	})
 }
 
