@@ -73,9 +73,9 @@ func TestCheckpointsRestoresAndCleanupOverlapTheirRequests(t *testing.T) {
 	}
 }
 
-// A commit waits for the data files, for _metadata, and for the ledger. Once a second, it also waits for the listing
+// After its data files, a commit waits for _metadata and for the ledger. Once a second, it also waits for the listing
 // of the shared files.
-func TestFrequentCheckpointsWaitForThreeRequests(t *testing.T) {
+func TestFrequentCheckpointsWaitForTheListingOnceASecond(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		input := script(records(numbered("key-", 500)...), hold(jobtest.NewGate()))
