@@ -128,7 +128,9 @@ var explorations = []scenario{
 	{
 		name: "lost ledger under a running job", records: 3,
 		commands: []command{
-			{script: "rcrc"}, {lost: true, from: newest, script: "rx", after: there(chk1 + "/_metadata")},
+			{script: "rcrc"},
+			// The job may write another checkpoint after the user has chosen one.
+			{lost: true, from: newest, script: "rx", refusable: true, after: there(chk1 + "/_metadata")},
 		},
 		finishers: []command{{from: newest, refusable: true}}, budget: budget{pauses: 1, crashes: 1},
 	},
