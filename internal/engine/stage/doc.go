@@ -29,7 +29,8 @@
 //   - A watermark is forwarded only after every operator has fired its timers up to it.
 //   - An Asynchronous operator holds back watermarks, the idle status and the end of the
 //     input until it has emitted the results of all earlier records. The rest of the chain
-//     and the outputs see only what it has released. Barriers are not held back.
+//     and the outputs see only what it has released. Barriers are not held back. The waiting records of a
+//     Postponing operator hold back only the end of the input.
 //   - While that operator is not ready, it receives only records that are ahead of a late
 //     barrier. The upstream sources are then not polled until it is ready again; see Gate.
 //   - At a barrier, operators only freeze their state. The host encodes and stores the

@@ -56,6 +56,14 @@ type laterCalls struct {
 	moved int
 }
 
+// now returns the wall clock in milliseconds. In batch mode the clock of the context stands still, but retries must not.
+func (l *laterCalls) now() int64 {
+	if l.context.Batch && !l.stepped {
+		return time.Now().UnixMilli()
+	}
+	return l.context.Now()
+}
+
 // full reports whether so many records wait that the input must stop.
 func (l *laterCalls) full() bool { return l.backlog.records >= int64(l.options.MaxWaiting) }
 
@@ -124,7 +132,7 @@ func (l *laterCalls) store(c *call) error {
 
 // onTimer retries the first record of the current key, or fails it if its time is over.
 func (l *laterCalls) onTimer(key Key, at int64) error {
-	now := l.context.Now()
+	now := l.now()
 	l.backlog.setTimer(max(now, at) + recheckMillis)
 	if l.keys.last[key] != nil {
 		return nil
@@ -178,7 +186,7 @@ func (l *laterCalls) finish(c *call) {
 	}
 	_, _, at := c.record.(item).parts()
 	// A call has no attempt if it has timed out before its goroutine could run.
-	c.postponed = l.context.Now() < l.expiry(at.arrived) || o.Attempts == 0
+	c.postponed = l.now() < l.expiry(at.arrived) || o.Attempts == 0
 	if !c.postponed {
 		o.Err = l.expiredError(o.Err)
 	}
@@ -236,7 +244,7 @@ func (l *laterCalls) postpone(c *call) error {
 		c.successor, l.keys.last[c.key] = nil, c
 	}
 	_, _, at := c.record.(item).parts()
-	l.backlog.setTimer(min(l.context.Now()+l.delayAfter(c.outcome.Attempts), l.expiry(at.arrived)))
+	l.backlog.setTimer(min(l.now()+l.delayAfter(c.outcome.Attempts), l.expiry(at.arrived)))
 	return l.backlog.noteFailure(c.key, c.outcome.Attempts, c.outcome.Err)
 }
 
@@ -266,7 +274,7 @@ func (l *laterCalls) proceed(c *call) error {
 	case l.context.ScheduledRun: // The run waits only for the timers that were due at the end of its input.
 		l.backlog.setTimer(c.waiting.due)
 	default:
-		l.backlog.setTimer(l.context.Now())
+		l.backlog.setTimer(l.now())
 	}
 	return l.backlog.resetAttempts()
 }

@@ -24,6 +24,8 @@ type laterOp struct {
 	// delaysEnd is true once the input has ended before the backlog. nextPublish is a wall clock in ms.
 	delaysEnd   bool
 	nextPublish int64
+	// recheckedBy is the wall clock in ms by which the timers of the calls that the snapshot has interrupted are due.
+	recheckedBy int64
 }
 
 var _ interface {
@@ -46,7 +48,7 @@ func (o *laterOp) Open(c *stage.Context) error {
 	o.later = &laterCalls{Queue: o.Queue, options: *o.config.Later, backlog: &o.backlog, context: c}
 	// Otherwise the record would fail every attempt of the job, even after the service has recovered.
 	if !o.failures.Connected() && !c.Diverts() {
-		o.later.lastChanceBefore = c.Now() + 1
+		o.later.lastChanceBefore = o.later.now() + 1
 	}
 	if c.Restore != nil {
 		if err := o.restoreRecords(c.Restore); err != nil {
@@ -61,6 +63,9 @@ func (o *laterOp) restoreRecords(r *stage.Restore) error {
 	if err := o.backlog.countRestored(); err != nil {
 		return o.Fail(fmt.Errorf("counting the waiting records: %w", err))
 	}
+	if o.HasWaiting() {
+		o.recheckedBy = o.later.now() + recheckMillis
+	}
 	var arrivals []int64
 	return o.restore(r, func(rows *stage.Rows, i int) {
 		if i == 0 {
@@ -69,14 +74,14 @@ func (o *laterOp) restoreRecords(r *stage.Restore) error {
 		if i < len(arrivals) {
 			o.add(rows, i, arrivals[i])
 		} else {
-			o.add(rows, i, o.Context.Now())
+			o.add(rows, i, o.later.now())
 		}
 	})
 }
 
 func (o *laterOp) receive(rows *stage.Rows) error {
 	o.Count(rows, rows.Times)
-	now := o.Context.Now()
+	now := o.later.now()
 	for i := range rows.Len() {
 		o.add(rows, i, now)
 	}
@@ -106,10 +111,10 @@ func (o *laterOp) nextRetry() (at int64, ok bool) {
 // fireRetries fires as many due timers as retries can begin.
 func (o *laterOp) fireRetries() error {
 	at, ok := o.nextRetry()
-	if !ok || at > o.Context.Now() {
+	if !ok || at > o.later.now() {
 		return nil
 	}
-	_, err := o.FireProcessingTimers(o.Context.Now(), o.later.freeRetries())
+	_, err := o.FireProcessingTimers(o.later.now(), o.later.freeRetries())
 	return err
 }
 
@@ -142,7 +147,7 @@ func (o *laterOp) Due() (time.Duration, bool) {
 		}
 	}
 	if at, set := o.nextRetry(); set {
-		earlier(at - o.Context.Now())
+		earlier(at - o.later.now())
 	}
 	if o.backlog.changed {
 		earlier(o.untilPublish())
@@ -174,6 +179,7 @@ func (o *laterOp) AwaitWaiting() {
 
 // HasRetriesDue implements stage.Postponing.
 func (o *laterOp) HasRetriesDue(wall int64) bool {
+	wall = max(wall, o.recheckedBy)
 	at, ok := o.Keyed.NextProcessingTime()
 	return ok && at <= wall || o.later.hasCallsDue(wall)
 }
@@ -184,7 +190,7 @@ func (o *laterOp) untilPublish() int64 {
 	if !o.HasWaiting() || o.Context.Stepped {
 		return 0
 	}
-	return o.nextPublish - o.Context.Now()
+	return o.nextPublish - o.later.now()
 }
 
 // publish updates the metrics of the waiting records.
@@ -195,7 +201,7 @@ func (o *laterOp) publish() (err error) {
 		if w.Since, w.Cause, err = b.oldestFailure(); err != nil {
 			return o.Fail(err)
 		}
-		o.nextPublish = o.Context.Now() + publishMillis
+		o.nextPublish = o.later.now() + publishMillis
 	}
 	if w.Full {
 		o.monitor.full(w)
