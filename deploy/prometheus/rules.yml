@@ -161,6 +161,14 @@ groups:
           summary: The state of {{ $labels.weir_job }} uses {{ $value | humanizePercentage }} of its memory budget.
           description: '"weir status" names the largest operator and the time left. The job fails at 100%.'
 
+      # A failing key blocks nothing, so WeirJobBlocked does not see it.
+      - alert: WeirRecordsWaiting
+        expr: weir_source_value{name="asyncOldestWaitingMillis"} / 1000 >= 15 * 60
+        labels: {severity: warning}
+        annotations:
+          summary: A record of {{ $labels.weir_job }} has waited {{ $value | humanizeDuration }} for a retry in {{ $labels.operator }}.
+          description: '"weir status" names the error. The job stops reading at the limit of stream.AsyncRetryLater.'
+
       - alert: WeirRetainedWAL
         expr: |
           weir_source_value{name="retainedWALBytes"} >= ignoring (name) weir_source_value{name="retainedWALLimitBytes"} / 2

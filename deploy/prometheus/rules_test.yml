@@ -303,6 +303,19 @@ tests:
         eval_time: 10m
         exp_samples: [{labels: '{alertname="WeirStateNearBudget", weir_job="visits"}', value: 1}]
 
+  - name: a record waits for a retry
+    interval: 1m
+    input_series:
+      - {series: 'weir_job_state{state="running", job="pods", instance="a", weir_job="visits"}', values: 1x20}
+      - {series: 'weir_source_value{name="asyncOldestWaitingMillis", operator="call", job="pods", instance="a", weir_job="visits"}', values: 0+60000x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 14m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 15m
+        exp_samples: [{labels: '{alertname="WeirRecordsWaiting", weir_job="visits"}', value: 1}]
+
   - name: a database without a limit retains its log
     interval: 1m
     input_series:
