@@ -5,6 +5,8 @@ package age
 import (
 	"cmp"
 	"context"
+	"errors"
+	"math"
 	"time"
 
 	"github.com/weirstream/weir/agg"
@@ -120,6 +122,21 @@ func slowCall(ctx context.Context, r record) (record, error) {
 	}
 }
 
+// failsAlways makes each record wait until its time is over.
+func failsAlways(_ context.Context, r record) (record, error) {
+	return r, errors.New("service unavailable")
+}
+
+func retryLater(key func(record) string) query {
+	return func(in records) records {
+		failed := stream.NewTag[stream.AsyncFailure[record]]("failed")
+		results := stream.KeyedAsyncMap(stream.KeyBy(in, key), "op", failsAlways,
+			stream.AsyncRetryLater(life, math.MaxInt), stream.AsyncRetry{Delay: life / 2}, stream.AsyncFailuresTo(failed))
+		failures := stream.Map(stream.SideOutput(results, failed), func(f stream.AsyncFailure[record]) record { return f.Record })
+		return stream.Union(results, failures)
+	}
+}
+
 func otherFeatures() []feature {
 	start, forget := pattern.Begin("start", pattern.Any[record]), stream.TimeToLive(life)
 	limit := stream.AsyncLimit(int(lifeSteps * *perStep))
@@ -139,7 +156,9 @@ func otherFeatures() []feature {
 				return stream.KeyedAsyncMap(stream.KeyBy(in, byRecord), "op", slowCall, limit)
 			})
 		}},
+		operator("retries from state", retryLater(byPair)),
 	}, variations([]feature{
+		spilling("retries of spilled backlogs", retryLater(byShard)),
 		operator("reduce", func(in records) records {
 			return stream.Reduce(stream.KeyBy(in, byPair), "op", first, forget)
 		}),

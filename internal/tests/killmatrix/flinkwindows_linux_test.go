@@ -60,7 +60,7 @@ func TestFlinkWindows(t *testing.T) {
 // windowResults is the model of buildWindows for rows in the order of their times.
 func windowResults(rows []tableRow) map[string][]tableRow {
 	const second = 1000
-	results := map[string][]tableRow{"batched": rows}
+	results := map[string][]tableRow{"batched": rows, "retried": rows}
 	add := func(name string, r tableRow) { results[name] = append(results[name], r) }
 	byKey := map[int64][]tableRow{}
 	for _, r := range rows {

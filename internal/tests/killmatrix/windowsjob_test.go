@@ -3,6 +3,8 @@
 package killmatrix
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -19,8 +21,9 @@ import (
 // maxBatch is the size of a full batch in buildWindows.
 const maxBatch = 5
 
-// buildWindows builds a job with the options of windows. It reads the folder "in" of dir, and writes a folder for each
-// result. It reuses tableRow to save compilation: ID is the key, Ref a time in milliseconds, and Cents the result.
+// buildWindows builds a job with the options of windows, and with retries from state. It reads the folder "in" of dir,
+// and writes a folder for each result.
+// It reuses tableRow to save compilation: ID is the key, Ref a time in milliseconds, and Cents the result.
 func buildWindows(s *stream.Job, dir string) {
 	at := func(r tableRow) time.Time { return time.UnixMilli(r.Ref) }
 	result := func(key int64, w window.Span, n int64) tableRow { return tableRow{ID: key, Ref: w.Start, Cents: n} }
@@ -50,6 +53,17 @@ func buildWindows(s *stream.Job, dir string) {
 
 	write("batched", stream.Apply(byKey, "batched", window.Global(), emitBatch,
 		stream.Trigger(window.BatchTrigger(maxBatch, 200*time.Millisecond))))
+
+	write("retried", stream.KeyedAsyncMap(byKey, "retried", failsAtTimes, stream.AsyncRetryLater(time.Hour, 1_000_000),
+		stream.AsyncRetry{MaxDelay: 500 * time.Millisecond}))
+}
+
+// failsAtTimes fails for a tenth of the keys in four seconds out of five, so that records wait through kills and stops.
+func failsAtTimes(_ context.Context, r tableRow) (tableRow, error) {
+	if r.ID%10 == 0 && time.Now().Unix()%5 != 0 {
+		return r, errors.New("service unavailable")
+	}
+	return r, nil
 }
 
 func emitBatch(_ int64, _ window.Span, batch []tableRow, emit func(tableRow)) error {

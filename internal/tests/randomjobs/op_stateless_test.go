@@ -63,6 +63,9 @@ func drawUnion(*rand.Rand) operator {
 }
 
 func drawAsync(r *rand.Rand) operator {
+	if oneIn(r, 2) {
+		return drawRetryLater(r)
+	}
 	withKey, unordered, limit := oneIn(r, 2), oneIn(r, 2), pick(r, 4, 100)
 	opts := []stream.Option{stream.AsyncLimit(limit)}
 	if unordered {
