@@ -118,8 +118,9 @@ func startFanOutJob(c *cluster, servers ...string) *fanOutJob {
 // startJob starts a job with two subtasks that must not restart.
 func (c *cluster) startJob(interval time.Duration, build func(*stream.Job)) *runner.Handle {
 	c.Helper()
+	log := slog.New(slog.NewTextHandler(c.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	handle, err := runner.Start(c.Context(), fmt.Sprint("job", time.Now().UnixNano()), build,
-		runner.WithParallelism(2), runner.WithLogger(slog.New(slog.NewTextHandler(c.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))),
+		runner.WithParallelism(2), runner.WithLogger(log),
 		runner.WithOption("restart-strategy.type", "none"), runner.WithOption("execution.checkpointing.dir", c.TempDir()),
 		runner.WithOption("execution.checkpointing.interval", fmt.Sprint(interval.Milliseconds(), " ms")))
 	c.mustWrite(err)
@@ -157,7 +158,8 @@ func (j *fanOutJob) remove(node int32) {
 	j.silence(j.servers[node])
 }
 
-// wantPace waits for 10 checkpoints in a row during which no client has tried a silent address, and then checks the output.
+// wantPace waits for 10 checkpoints in a row during which no client has tried a silent address.
+// It then checks the output.
 func (j *fanOutJob) wantPace() {
 	j.Helper()
 	for rounds, clean := 0, 0; clean < 10; rounds++ {
@@ -303,7 +305,8 @@ func testSilentBroker(t *testing.T) {
 	// A busy machine may spoil one count. A client that keeps asking the silent broker spoils all.
 	for range 3 {
 		got := pace()
-		t.Logf("%d of %d checkpoints, in the 30 s until %v after the leaders have moved", got, usual, time.Since(moved).Round(time.Second))
+		t.Logf("%d of %d checkpoints, in the 30 s until %v after the leaders have moved",
+			got, usual, time.Since(moved).Round(time.Second))
 		if 10*got >= 9*usual {
 			return
 		}

@@ -43,6 +43,7 @@ type sinkConfig struct {
 	timeout  time.Duration
 	witness  bool
 	free     *freeChunks
+	written  *writtenPartitions
 	// skipUnwritable is also true with a deadLetterTopic.
 	skipUnwritable  bool
 	deadLetterTopic string
@@ -137,6 +138,7 @@ func (s *TopicSink[T]) TombstoneIf(deleted func(T) bool) *TopicSink[T] {
 
 func newSinkConfig(topic string, opts []SinkOption) sinkConfig {
 	c := sinkConfig{Config: client.NewConfig(), topic: topic, delivery: connector.AtLeastOnce, timeout: defaultTransactionTimeout, free: new(freeChunks)}
+	c.written = new(writtenPartitions)
 	for _, o := range opts {
 		o.sink(&c)
 	}

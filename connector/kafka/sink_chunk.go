@@ -40,6 +40,15 @@ func (c *chunk) add() *kgo.Record {
 	return &c.records[len(c.records)-1]
 }
 
+// bytes returns the memory that the records take.
+func (c *chunk) bytes() int {
+	size := len(c.records) * int(fetch.RecordOverhead)
+	for i := range c.records {
+		size += len(c.records[i].Key) + len(c.records[i].Value)
+	}
+	return size
+}
+
 // done is the produce callback of every record. The client calls the callbacks sequentially, on its
 // own goroutine.
 func (c *chunk) done(r *kgo.Record, err error) {
@@ -70,6 +79,8 @@ type chunkPool struct {
 	sent map[*chunk]time.Time
 	// inFlight is the sum of their sizes. limit bounds it, unless it is 0.
 	inFlight, limit int
+	// total is the sum of the sizes of all chunks that were ever sent.
+	total atomic.Int64
 	// returned is nil unless markSent is waiting. put closes it.
 	returned chan struct{}
 }
@@ -87,10 +98,7 @@ func inFlightLimit(subtasks, cpus int) int {
 // markSent notes that a chunk is in flight until it is put back. It first waits until the chunks in flight are below the
 // limit, or until ctx ends.
 func (h *chunkPool) markSent(ctx context.Context, c *chunk) {
-	size := len(c.records) * int(fetch.RecordOverhead)
-	for i := range c.records {
-		size += len(c.records[i].Key) + len(c.records[i].Value)
-	}
+	size := c.bytes()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for h.limit > 0 && h.inFlight >= h.limit && ctx.Err() == nil {
@@ -102,6 +110,7 @@ func (h *chunkPool) markSent(ctx context.Context, c *chunk) {
 	h.sent[c] = time.Now()
 	c.size = size
 	h.inFlight += size
+	h.total.Add(int64(size))
 }
 
 // awaitPutLocked releases the lock while it waits.

@@ -179,7 +179,10 @@ func (c *confirmingCommitter) Commit(ctx context.Context, committables []twophas
 	for i := range committables {
 		txns[i] = committables[i].Txn
 	}
-	written := c.hanging.partitions(ctx, txns...)
+	written, known := c.coordinator.config.written.of(txns)
+	if !known {
+		written = c.hanging.partitions(ctx, txns...)
+	}
 	c.coordinator.committed = nil
 	failed := c.Committer.Commit(ctx, committables)
 	_, err := c.hanging.confirm(ctx, written, kgo.TryCommit, c.coordinator.committed...)

@@ -60,7 +60,7 @@ func newOutput(ctx outputContext, c *sinkConfig) (*output, error) {
 	o.targets = targets{ctx: ctx, config: c, known: map[string]*target{}}
 	o.stalls.config, o.stalls.chunks = &c.Config, &o.chunks
 	// Options are opaque, so their values are read from a client that is never used.
-	cl, err := c.OpenWith(o.producerDefaults(), nil)
+	cl, err := c.OpenWith(o.producerDefaults(defaultLinger), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -96,10 +96,10 @@ func hasDefaultBuffer(cl *kgo.Client) bool {
 }
 
 // producerDefaults are the options of producing clients that kafka.Client may change.
-func (o *output) producerDefaults() []kgo.Opt {
+func (o *output) producerDefaults(linger time.Duration) []kgo.Opt {
 	return []kgo.Opt{
 		kgo.RecordPartitioner(newPartitioner()),
-		kgo.ProducerLinger(defaultLinger),
+		kgo.ProducerLinger(linger),
 		kgo.MaxBufferedRecords(defaultBufferedRecords),
 		kgo.ProducerBatchMaxBytesFn(o.targets.batchBytes),
 		kgo.WithLogger(&o.stalls),

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,6 +28,13 @@ type participant struct {
 	ctx     connector.SinkContext
 	encoder *encoder
 	current *openTxn // the transaction being written
+	linger  txnLinger
+	// closing owns the goroutines that close the clients of pre-committed transactions.
+	closing sync.WaitGroup
+	// endTxn is the version that ends new transactions, as read at endTxnRead. These fields and txnClient belong
+	// to the goroutine of the current txnStart until it is done.
+	endTxn     int16
+	endTxnRead time.Time
 }
 
 // txnOutput is an output whose producers write in transactions.
@@ -49,7 +57,9 @@ func (p *txnOutput) startTransactional(f feature) error {
 
 // openTxn is the transaction that a subtask is writing.
 type openTxn struct {
-	*producer // nil before the first record
+	// producer and start are nil before the first record.
+	*producer
+	start     *txnStart
 	opened    time.Time
 	topics    map[string]struct{}
 	lastTopic string // the topic most recently added to topics
@@ -65,6 +75,8 @@ func newParticipant(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*part
 	if err := p.check(); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
+	p.linger = txnLinger{interval: ctx.CheckpointInterval(), limit: o.chunks.limit}
+	p.endTxn, p.endTxnRead = o.targets.apis.endTxnVersion(), time.Now()
 	return p, nil
 }
 
@@ -144,14 +156,39 @@ func (p *participant) Begin(_ context.Context, name twophase.Name) (Transaction,
 	return Transaction{ID: id, Opened: p.current.opened, Timeout: p.config.timeout}, nil
 }
 
-// open begins the current transaction on the brokers.
-func (p *participant) open(id string) (err error) {
-	killpoint.Reach("kafka.open")
-	if p.current.producer, _, err = p.beginProducer(id); err != nil {
+// open creates the client of the current transaction, and begins the transaction in the background.
+func (p *participant) open(id string) error {
+	now := time.Now()
+	pr, err := p.openTxnProducer(id, p.linger.next(now, p.chunks.total.Load()))
+	if err != nil {
 		return err
 	}
-	p.current.opened = time.Now()
-	killpoint.Reach("kafka.opened")
+	pr.produced.partitions = partitionSet{}
+	p.current.producer, p.current.opened = pr, now
+	p.current.start = startTxn(pr, p.chunks.limit, func() error {
+		killpoint.Reach("kafka.open")
+		if _, err := p.begin(pr, id); err != nil {
+			return err
+		}
+		killpoint.Reach("kafka.opened")
+		return p.refreshEndTxn(pr.produced.ctx)
+	})
+	return nil
+}
+
+// endTxnMaxAge is how long a writer relies on the cluster's transaction.version, which changes only in an upgrade.
+// Either version of EndTxn ends any transaction, so the sink may follow an upgrade 10 s late.
+const endTxnMaxAge = 10 * time.Second
+
+func (p *participant) refreshEndTxn(ctx context.Context) error {
+	if time.Since(p.endTxnRead) < endTxnMaxAge {
+		return nil
+	}
+	version, err := p.txnClient.version(ctx)
+	if err != nil {
+		return fmt.Errorf("kafka sink: %w", err)
+	}
+	p.endTxn, p.endTxnRead = version, time.Now()
 	return nil
 }
 
@@ -187,7 +224,7 @@ func (p *participant) writeChunk(txn Transaction, c *chunk) error {
 			l.topics[t], l.lastTopic = struct{}{}, t
 		}
 	}
-	produce(l.client, c, &l.produced)
+	l.start.produce(c)
 	return nil
 }
 
@@ -204,6 +241,9 @@ func (p *participant) warnIfOld(txn Transaction) {
 func (p *participant) Flush(ctx context.Context, _ Transaction) error {
 	if p.current.producer == nil {
 		return p.failed
+	}
+	if err := p.current.start.wait(ctx); err != nil {
+		return p.explain(err)
 	}
 	return p.explain(flush(ctx, p.current.client, &p.current.produced))
 }
@@ -227,19 +267,19 @@ func (p *participant) PreCommit(ctx context.Context, txn Transaction) (Transacti
 	if now := (producerIdentity{id, epoch}); now != wrote {
 		return Transaction{}, false, errIdentity(wrote, now)
 	}
-	if txn.EndTxn, err = p.txnClient.version(ctx); err != nil {
-		return Transaction{}, false, fmt.Errorf("kafka sink: pre-commit: %w", err)
-	}
+	txn.EndTxn = p.endTxn
 	txn.ProducerID = id
 	txn.Epoch = epoch
-	txn.Opened = l.opened
+	txn.Opened = l.start.began
 	txn.Topics = slices.Sorted(maps.Keys(l.topics))
 	if p.config.witness {
 		if err := p.txnClient.writeCommitProof(ctx, txn); err != nil {
 			return Transaction{}, false, err
 		}
 	}
-	p.release()
+	p.config.written.store(txn.ID, writtenTxn{p, wrote, l.produced.partitions})
+	p.closing.Go(l.close)
+	p.current = nil
 	return txn, true, nil
 }
 
@@ -269,7 +309,7 @@ func (p *participant) Abort(ctx context.Context, txn Transaction) error {
 // writtenBy returns the producer id and epoch of the open transaction. If no record has been
 // acknowledged yet, it asks the client, because records may be in flight.
 func (p *participant) writtenBy(ctx context.Context) (wrote producerIdentity, known bool) {
-	if p.current.producer == nil {
+	if p.current.producer == nil || !p.current.start.interrupt() {
 		return wrote, false
 	}
 	if wrote, known = p.current.produced.producedBy(); known {
@@ -283,6 +323,7 @@ func (p *participant) writtenBy(ctx context.Context) (wrote producerIdentity, kn
 
 func (p *participant) release() {
 	if p.current.producer != nil {
+		p.current.start.interrupt()
 		p.current.close()
 	}
 	p.current = nil
@@ -292,6 +333,8 @@ func (p *participant) Close() error {
 	if p.current != nil {
 		p.release()
 	}
+	p.closing.Wait()
+	p.config.written.forget(p)
 	p.txnClient.close()
 	p.close()
 	return nil

@@ -28,6 +28,8 @@ type produceTracker struct {
 	identity producerIdentity
 	// offsets is nil unless the offsets of acknowledged records are needed.
 	offsets lastOffsets
+	// partitions is nil unless the partitions of acknowledged records are needed. It is complete after a flush.
+	partitions partitionSet
 }
 
 // producer is a client with the tracker of its records.
@@ -36,12 +38,12 @@ type producer struct {
 	produced produceTracker
 }
 
-// openProducer creates a producer. It does not connect.
-func (o *output) openProducer(opts ...kgo.Opt) (*producer, error) {
+// openProducer creates a producer. It does not connect. The user's options may change the linger.
+func (o *output) openProducer(linger time.Duration, opts ...kgo.Opt) (*producer, error) {
 	pr := &producer{}
 	pr.produced.ctx, pr.produced.stop = context.WithCancel(o.ctx.Context()) //nolint:fatcontext // It derives from the sink's context, not from itself.
 	var err error
-	pr.client, err = o.config.OpenWith(o.producerDefaults(), append(opts, o.config.OnRefusal(pr.produced.refused)))
+	pr.client, err = o.config.OpenWith(o.producerDefaults(linger), append(opts, o.config.OnRefusal(pr.produced.refused)))
 	if err != nil {
 		pr.produced.stop()
 		return nil, err
@@ -70,11 +72,14 @@ func (e *produceError) Error() string {
 func (e *produceError) Unwrap() error { return e.cause }
 
 // refused records that a broker permanently refuses connections, and cancels ctx.
-func (p *produceTracker) refused(err error) {
+func (p *produceTracker) refused(err error) { p.fail(fmt.Errorf("kafka sink: %w", err)) }
+
+// fail records a failure of the whole client, and cancels ctx.
+func (p *produceTracker) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.err == nil {
-		p.err = fmt.Errorf("kafka sink: %w", err)
+		p.err = err
 	}
 	p.stop()
 }
@@ -138,6 +143,9 @@ func (p *produceTracker) chunkDone(records []kgo.Record) {
 	if p.offsets != nil && p.err == nil {
 		p.offsets.add(records)
 	}
+	if p.partitions != nil && p.err == nil {
+		p.partitions.add(records)
+	}
 }
 
 // produce passes a chunk to the client, and blocks while too much is in flight. The caller
@@ -184,7 +192,7 @@ func newWriter(ctx connector.SinkContext, c *sinkConfig, e *encoder) (*writer, e
 	if err != nil {
 		return nil, err
 	}
-	pr, err := o.openProducer()
+	pr, err := o.openProducer(defaultLinger)
 	if err != nil {
 		return nil, err
 	}

@@ -232,7 +232,9 @@ func TestOldTransactionsAreLogged(t *testing.T) {
 	var log bytes.Buffer
 	ctx := j.context(0, 1)
 	ctx.Log = slog.New(slog.NewTextHandler(&log, nil))
-	p, err := newParticipant(ctx, &sinkConfig{Config: j.parts[0].config.Config, topic: j.topic, prefix: "weir.test", timeout: time.Minute}, j.parts[0].encoder)
+	config := *j.parts[0].config
+	config.timeout = time.Minute
+	p, err := newParticipant(ctx, &config, j.parts[0].encoder)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,33 +4,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// beginProducer creates a client, initializes the id and begins a transaction. The previous
-// transaction of the id is aborted if it is still open. The brokers learn of the new transaction
-// with its first record.
+// openTxnProducer creates the client of a transactional id. It does not connect.
+func (p *txnOutput) openTxnProducer(id string, linger time.Duration, opts ...kgo.Opt) (*producer, error) {
+	return p.openProducer(linger, append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout))...)
+}
+
+// beginProducer creates a client and begins its transaction.
 func (p *txnOutput) beginProducer(id string, opts ...kgo.Opt) (pr *producer, identity producerIdentity, err error) {
-	pr, err = p.openProducer(append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(p.config.timeout))...)
-	if err != nil {
+	if pr, err = p.openTxnProducer(id, defaultLinger, opts...); err != nil {
 		return nil, identity, err
 	}
+	if identity, err = p.begin(pr, id); err != nil {
+		pr.close()
+		return nil, identity, err
+	}
+	return pr, identity, nil
+}
+
+// begin initializes the id of a new client and begins a transaction. The previous transaction of the id is aborted if
+// it is still open. The brokers learn of the new transaction with its first record.
+func (p *txnOutput) begin(pr *producer, id string) (identity producerIdentity, err error) {
 	if identity, err = p.initialize(pr); err == nil {
 		err = pr.client.BeginTransaction()
 	}
-	if err != nil {
-		pr.close()
-		if errors.Is(err, kerr.InvalidTransactionTimeout) {
-			return nil, identity, &TransactionTimeoutError{Timeout: p.config.timeout}
-		}
-		if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
-			err = fmt.Errorf("%w; allow Write on the transactional ids with the prefix %q", err, p.config.prefix+".")
-		}
-		return nil, identity, fmt.Errorf("kafka sink: begin transaction %s: %w", id, p.config.Refused(err))
+	switch {
+	case err == nil:
+		return identity, nil
+	case errors.Is(err, kerr.InvalidTransactionTimeout):
+		return identity, &TransactionTimeoutError{Timeout: p.config.timeout}
+	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
+		err = fmt.Errorf("%w; allow Write on the transactional ids with the prefix %q", err, p.config.prefix+".")
 	}
-	return pr, identity, nil
+	return identity, fmt.Errorf("kafka sink: begin transaction %s: %w", id, p.config.Refused(err))
 }
 
 // initialize waits until a new client has its producer id and epoch. A client that has tried to end

@@ -3,6 +3,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -148,7 +149,7 @@ func TestTwoRefusedLoginsFailNoStep(t *testing.T) {
 	})
 	defer p.Close()
 	txn, _ := p.Begin(ctx.Ctx, twophase.Name{Lineage: "l", Operator: "out"})
-	step("begin", func() error { return p.open(txn.ID) })
+	step("begin", func() error { return cmp.Or(p.open(txn.ID), p.Flush(ctx.Ctx, txn)) })
 	c.mustWrite(p.Write(txn, eraseValues([]string{"a"}), []int64{now()}))
 	txn, _, err := p.PreCommit(ctx.Ctx, txn)
 	c.mustWrite(err)
