@@ -34,7 +34,8 @@ type Postponing interface {
 	HasWaiting() bool
 	// AwaitWaiting notifies the operator that the task would end but for the waiting records.
 	AwaitWaiting()
-	// HasRetriesDue reports whether a retry that was due at the wall clock, or a call that follows from it, has yet to end.
+	// HasRetriesDue reports whether a retry that was due at the wall clock, or a call that follows from it, has yet to
+	// end.
 	HasRetriesDue(wall int64) bool
 }
 

@@ -17,7 +17,8 @@ type WaitingRecords struct {
 	// Since is the wall clock in ms at which the oldest record has arrived. Cause is the last error of its key.
 	Since int64
 	Cause string
-	// Full is true if the operator takes no input because of the number of records, and DelaysEnd if its input has ended.
+	// Full is true if the operator takes no input because of the number of records, and DelaysEnd if its input has
+	// ended.
 	Full, DelaysEnd bool
 }
 

@@ -56,7 +56,8 @@ type laterCalls struct {
 	moved int
 }
 
-// now returns the wall clock in milliseconds. In batch mode the clock of the context stands still, but retries must not.
+// now returns the wall clock in milliseconds. In batch mode the clock of the context stands still, but retries must
+// not.
 func (l *laterCalls) now() int64 {
 	if l.context.Batch && !l.stepped {
 		return time.Now().UnixMilli()
@@ -84,7 +85,8 @@ func (l *laterCalls) nextToStart() (*call, error) {
 	return l.ready.pop(), nil
 }
 
-// nextOfInput returns the next call of a key without a backlog, or nil. It moves the records before it to their backlogs.
+// nextOfInput returns the next call of a key without a backlog, or nil. It moves the records before it to their
+// backlogs.
 func (l *laterCalls) nextOfInput() (*call, error) {
 	if c := l.keys.ready.pop(); c != nil {
 		return c, nil

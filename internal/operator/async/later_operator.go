@@ -155,7 +155,8 @@ func (o *laterOp) Due() (time.Duration, bool) {
 	return d, ok
 }
 
-// Released implements stage.Asynchronous. The final watermark promises that no record follows, so it waits for the backlog.
+// Released implements stage.Asynchronous. The final watermark promises that no record follows, so it waits for the
+// backlog.
 func (o *laterOp) Released() (wm int64, empty bool) {
 	wm, empty = o.Queue.Released()
 	if wm == math.MaxInt64 && o.HasWaiting() {
@@ -184,8 +185,8 @@ func (o *laterOp) HasRetriesDue(wall int64) bool {
 	return ok && at <= wall || o.later.hasCallsDue(wall)
 }
 
-// untilPublish returns the milliseconds until a change of the backlog is published. A task may end with its backlog, and
-// the clock of a stepped host must not be moved for metrics.
+// untilPublish returns the milliseconds until a change of the backlog is published. A task may end with its backlog,
+// and the clock of a stepped host must not be moved for metrics.
 func (o *laterOp) untilPublish() int64 {
 	if !o.HasWaiting() || o.Context.Stepped {
 		return 0
