@@ -89,7 +89,8 @@ func (e *enumerator) Start() error {
 		e.ready = true // a bounded source discovers its files only once
 		e.comparePaths()
 		if e.seen.first.paths != "" {
-			e.ctx.CallAsync(e.discover, e.relistedAtEnd, 0, 0)
+			// The engine regards a call without a delay as a part of the source's start, and would wait for it.
+			e.ctx.CallAsync(e.config.listForComparison, e.relistedAtEnd, time.Nanosecond, 0)
 		}
 		return e.serveQueue()
 	default:
@@ -98,27 +99,35 @@ func (e *enumerator) Start() error {
 	return nil
 }
 
-// discover lists the files that match the targets, sorted by path and without duplicates.
 func (e *enumerator) discover(ctx context.Context) (any, error) {
 	done := e.discovery.Begin()
+	found, err := e.config.list(ctx, e.storage)
+	if err != nil {
+		return nil, err
+	}
+	return listing{found, done}, nil
+}
+
+// list returns the files that match the targets, sorted by path and without duplicates.
+func (c *sourceConfig) list(ctx context.Context, s Storage) ([]Info, error) {
 	var found []Info
-	for _, t := range e.config.targets {
-		t, err := t.resolve(ctx, e.storage)
+	for _, t := range c.targets {
+		t, err := t.resolve(ctx, s)
 		if err != nil {
-			return nil, &discoveryError{e.config.withStorage(t.where), err}
+			return nil, &discoveryError{c.withStorage(t.where), err}
 		}
-		err = e.storage.List(ctx, t.dir, t.deep(), func(f Info) error {
-			if t.matches(f.Path) && !e.config.ignores(f.Path) {
+		err = s.List(ctx, t.dir, t.deep(), func(f Info) error {
+			if t.matches(f.Path) && !c.ignores(f.Path) {
 				found = append(found, f)
 			}
 			return nil
 		})
 		if err != nil {
-			return nil, &discoveryError{e.config.withStorage(t.where), err}
+			return nil, &discoveryError{c.withStorage(t.where), err}
 		}
 	}
 	slices.SortStableFunc(found, byPath)
-	return listing{slices.CompactFunc(found, func(a, b Info) bool { return a.Path == b.Path }), done}, nil
+	return slices.CompactFunc(found, func(a, b Info) bool { return a.Path == b.Path }), nil
 }
 
 func byPath(a, b Info) int { return strings.Compare(a.Path, b.Path) }
@@ -196,15 +205,6 @@ func (e *enumerator) relisted(result any, _ error) error {
 	}
 	e.ready, e.assigning = true, true
 	return e.serveQueue()
-}
-
-// relistedAtEnd handles the listing of a restored bounded source that has nothing to assign. Nothing waits for that listing,
-// and its failure does not matter.
-func (e *enumerator) relistedAtEnd(result any, _ error) error {
-	if l, ok := result.(listing); ok {
-		e.compareFiles(l)
-	}
-	return nil
 }
 
 // awaitAssignment makes l the pending listing, whose files must be assigned before it is reported.

@@ -1,6 +1,7 @@
 package file
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"math"
@@ -52,6 +53,36 @@ func (e *enumerator) comparePaths() {
 	if first != "" && first != now {
 		e.warnOfOtherInput("the paths have changed from " + first + " to " + now)
 	}
+}
+
+// listForComparison returns a listing, or nil if it fails. A source that has nothing left to assign needs no listing, so a
+// mount that hangs must not hold up the job's end. The listing therefore has its own goroutine and connection, which
+// outlive ctx if the storage ignores ctx.
+func (c *sourceConfig) listForComparison(ctx context.Context) (any, error) {
+	result := make(chan any, 1)
+	go func() {
+		defer close(result)
+		defer func() { _ = recover() }() // A panic is one more way for the listing to fail.
+		s, release := c.connect()
+		defer func() { _ = release() }()
+		if found, err := c.list(ctx, s); err == nil {
+			result <- listing{files: found}
+		}
+	}()
+	select {
+	case l := <-result:
+		return l, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// relistedAtEnd handles the result of listForComparison.
+func (e *enumerator) relistedAtEnd(result any, _ error) error {
+	if l, ok := result.(listing); ok {
+		e.compareFiles(l)
+	}
+	return nil
 }
 
 // compareFiles warns if the same targets have other files than at the first start.

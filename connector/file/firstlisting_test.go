@@ -3,6 +3,7 @@
 package file
 
 import (
+	"context"
 	"os"
 	"testing"
 	"testing/synctest"
@@ -39,6 +40,30 @@ func TestRestoredBoundedSourceWarnsOfOtherInput(t *testing.T) {
 			})
 		})
 	}
+}
+
+// hanging is a storage whose listing ignores its context until the channel is closed.
+type hanging struct {
+	Storage
+	returns chan struct{}
+}
+
+func (h hanging) List(context.Context, string, bool, func(Info) error) error {
+	<-h.returns
+	return nil
+}
+
+// If the source waited for the listing, synctest would report a deadlock.
+func TestHangingListingDoesNotDelayAFinishedSource(t *testing.T) {
+	watching(t, func(t *testing.T, w *watch) {
+		finished := w.readBounded()
+		storage := hanging{FS(files("in/a", "1\n")), make(chan struct{})}
+		defer close(storage.returns)
+		r := start(t, Source("in", Lines(), In(storage)), 1, finished, nil)
+		<-time.After(time.Second)
+		want(t, r.toEnd())
+		r.close()
+	})
 }
 
 // readBounded reads two files without Watch, and returns the final snapshot.
