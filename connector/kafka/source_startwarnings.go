@@ -2,12 +2,15 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/internal/base/backoff"
 	"github.com/weirstream/weir/internal/base/health"
 	"github.com/weirstream/weir/internal/jobcontext"
 )
@@ -50,7 +53,7 @@ func (c *sourceConfig) groupOffsets(ctx context.Context, own string) (found []st
 	defer cl.Close()
 	ctx, cancel := context.WithTimeout(ctx, groupLookupTimeout)
 	defer cancel()
-	offsets, err := kadm.NewClient(cl).FetchOffsets(ctx, c.group)
+	offsets, err := fetchGroupOffsets(ctx, kadm.NewClient(cl), c.group)
 	for _, o := range offsets.Sorted() {
 		if o.Err == nil && o.At >= 0 && o.Metadata != own && c.reads(o.Topic) {
 			found = append(found, fmt.Sprintf("%s=%d", partition{o.Topic, o.Partition}, o.At))
@@ -59,10 +62,24 @@ func (c *sourceConfig) groupOffsets(ctx context.Context, own string) (found []st
 	return found, err
 }
 
+// fetchGroupOffsets repeats the request until ctx ends, because the client gives up on a bootstrap server that is down.
+// It stops at a refusal, such as a missing permission.
+func fetchGroupOffsets(ctx context.Context, adm *kadm.Client, group string) (kadm.OffsetResponses, error) {
+	pause := backoff.New(10*time.Millisecond, time.Second)
+	for {
+		offsets, err := adm.FetchOffsets(ctx, group)
+		answer, answered := errors.AsType[*kerr.Error](err)
+		if err == nil || answered && !answer.Retriable || !pause.Wait(ctx) {
+			return offsets, err
+		}
+	}
+}
+
 // emptyStartWarning is logged with the group's offsets, because the job's first checkpoint overwrites them.
 const emptyStartWarning = "the job starts with empty state although its Kafka group has offsets, so it may repeat or " +
-	"skip the input of an earlier run, and it overwrites these offsets. If its checkpoints are missing, stop the " +
-	"job and correct the volume or --checkpoint-dir; execution.state-recovery.required=true refuses such a start. " +
+	"skip the input of an earlier run, and its checkpoints overwrite these offsets. " +
+	"If it should have resumed, stop the job and correct the volume or --checkpoint-dir; " +
+	"execution.state-recovery.required=true refuses such a start. " +
 	"If the start is intended, pass --fresh, or kafka.StartAt(kafka.Committed(GROUP)) to begin at a group's offsets"
 
 // warnOfGroupOffsets handles the result of groupOffsets. It never fails.

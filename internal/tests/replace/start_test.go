@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -284,6 +285,27 @@ func TestEmptyStartWithOffsetsOfTheGroupWarns(t *testing.T) {
 	run(0, 0, runner.WithOption("execution.dry-run.dir", filepath.Join(t.TempDir(), "dry")))
 	c.start = kafka.Committed("g")
 	run(0, 0, checkpointsIn(t.TempDir()))
+}
+
+func TestLookupOfTheGroupOutlastsFailedRequests(t *testing.T) {
+	t.Parallel()
+	fake, err := kfake.NewCluster(kfake.NumBrokers(1))
+	expect.NoError(t, err)
+	t.Cleanup(fake.Close)
+	c := newCluster(t, fake.ListenAddrs()[0])
+	var old kadm.Offsets
+	old.AddOffset(c.In, 0, 0, -1)
+	expect.NoError(t, c.admin.CommitAllOffsets(t.Context(), "g", old))
+	var requests atomic.Int64
+	fake.ControlKey(int16(kmsg.OffsetFetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		fake.KeepControl()
+		return nil, io.EOF, requests.Add(1) <= 2
+	})
+	source := c.source(kafka.Group("g"), kafka.Client(kgo.RequestRetries(0)))
+	j := newCopier(t).start(from("in", source), append(rarely(), checkpointsIn(c.dir))...)
+	j.awaitLog(lookedUp)
+	j.stop()
+	j.wantLog(startsEmpty, 1)
 }
 
 func TestSlowLookupOfTheGroupNeitherDelaysTheJobNorSeesItsOffsets(t *testing.T) {
