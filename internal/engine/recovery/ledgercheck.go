@@ -44,8 +44,9 @@ func (s *starter) checkLedger(ctx context.Context) error {
 		if len(h.restored) > 0 {
 			return nil
 		}
-		return withScratchLoss(refuseOfferingScratch("the ledger %s in %s is missing or records no attempt, "+
-			"but snapshots exist: %s. %s. Restore the ledger (no loss, no duplicates); or %s; %s",
+		return withScratchLoss(refuseOfferingScratch(
+			"the ledger %s in %s is missing or records no attempt, but snapshots exist: %s. %s. "+
+				"Restore the ledger (no loss, no duplicates); or %s; %s",
 			s.ledger.dir, s.Blobs, joinRefs(refsOf(unknown)), expiryHint, restoreWithoutLedger, freshWithoutLedger),
 			len(listed.receipts) > 0)
 	}
