@@ -38,9 +38,11 @@ type abilities = ability.Declaration
 // share a destination. An invalid argument fails the job when it starts.
 func New[T any](to Destination, format Format[T], opts ...Option) *Sink[T] {
 	s := &Sink[T]{config: newConfig(to, opts), format: format}
+	private := ability.Private{UsesWatermarks: s.marks}
 	if s.layout != "" && s.deadLetters == nil {
-		s.abilities = ability.Declare(s, ability.Private{Timestamps: timestamps.Required})
+		private.Timestamps = timestamps.Required
 	}
+	s.abilities = ability.Declare(s, private)
 	if format == nil {
 		s.invalid("the format is nil; pass filesink.JSONLines[T](), for example")
 		return s

@@ -141,8 +141,9 @@ func (w *endWait) describe(monitor *health.Monitor) string {
 	}
 	for _, id := range slices.Sorted(maps.Keys(w.retried)) {
 		r := w.retried[id]
-		parts = append(parts, fmt.Sprintf("operator %s has %s waiting for a retry, which a plain stop without a drain "+
-			"would keep for the next start; the error of the oldest: %s", id, humanize.Count(r.Records, "record"), r.Cause))
+		parts = append(parts, fmt.Sprintf("operator %s has %s waiting for a retry; start the job again, and end it "+
+			"with a plain stop, which keeps them; the error of the oldest: %s",
+			id, humanize.Count(r.Records, "record"), r.Cause))
 	}
 	for _, p := range monitor.Problems() {
 		text := p.Operation

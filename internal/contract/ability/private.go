@@ -11,6 +11,8 @@ import (
 type Private struct {
 	Timestamps     timestamps.Use
 	ReassignSplits bool
+	// UsesWatermarks is true for a sink that takes a watermark for the end of the records before it.
+	UsesWatermarks bool
 }
 
 // Declaration ties Private to the type of a connector, which embeds the Declaration through an unexported alias.
@@ -24,6 +26,9 @@ type Declaration struct {
 func Declare(connector any, p Private) Declaration { return Declaration{reflect.TypeOf(connector), p} }
 
 func (d Declaration) declaration() Declaration { return d }
+
+// UsesWatermarks returns Private.UsesWatermarks of a sink.
+func UsesWatermarks(sink any) bool { return privateOf(sink).UsesWatermarks }
 
 func privateOf(connector any) Private {
 	c, ok := connector.(interface{ declaration() Declaration })

@@ -15,3 +15,11 @@ func (n *Node) Abilities() ability.Set {
 	}
 	return ability.Of(nil)
 }
+
+// usesWatermarks reports whether a record behind the watermark is late for the node.
+func (n *Node) usesWatermarks() bool {
+	if f, ok := n.Body.(ConnectorFactory); ok {
+		return ability.UsesWatermarks(f.Connector())
+	}
+	return n.EventTime == UsesEventTime
+}

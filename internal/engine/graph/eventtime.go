@@ -95,7 +95,7 @@ func (v *validation) afterRetries(nodes []*Node) {
 		case n.Calls.RetriesLater:
 			postponed[n] = n
 		case call == nil, n.ReplacesEventTime() && n.AssignsTimestamps:
-		case n.EventTime == UsesEventTime:
+		case n.usesWatermarks():
 			v.at(n, "it needs event time, but the records that wait for a retry in operator %q (%s) do not hold back "+
 				"event time, so their results would be late; move it before that call, or give the results the time of "+
 				"the call with stream.AssignEventTime", call.Label(), site(call))

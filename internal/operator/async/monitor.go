@@ -101,7 +101,9 @@ func (m *monitor) abandoned(n int, more bool) {
 func (m *monitor) full(w stage.WaitingRecords) {
 	if now := m.now(); now >= m.nextFullWarning {
 		m.nextFullWarning = now + warnInterval
-		m.log.Warn("the subtask takes no input, because as many records wait for a retry as stream.AsyncRetryLater allows",
+		m.log.Warn("the subtask takes no input, because as many records wait for a retry as "+
+			"stream.AsyncRetryLater allows; a scheduled run cannot end meanwhile; "+
+			"repair the service, or stop the job and raise that number",
 			"records", w.Records, "keys", w.Keys, "cause", w.Cause)
 	}
 }

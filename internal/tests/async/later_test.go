@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connector"
+	"github.com/weirstream/weir/connector/filesink"
 	"github.com/weirstream/weir/internal/state/keygroup"
 	"github.com/weirstream/weir/internal/testutil/expect"
 	"github.com/weirstream/weir/state"
@@ -339,6 +340,12 @@ func TestMistakesWithAsyncRetryLater(t *testing.T) {
 		"the time of the call with stream.AssignEventTime": func(in int64s) int64s {
 			failures := stream.SideOutput(keyed(in, forAnHour, stream.AsyncFailuresTo(failed)), failed)
 			return timed(stream.Map(failures, func(f failure) int64 { return f.Record }))
+		},
+		"needs event time": func(in int64s) int64s {
+			sent := keyed(in, forAnHour)
+			stream.To(sent, "files", filesink.New(filesink.Local(t.TempDir()), filesink.JSONLines[int64](),
+				filesink.FolderByTime("2006-01-02"), filesink.SuccessMarkers()))
+			return sent
 		},
 	} {
 		expect.Error(t, errorOf(build), want)
