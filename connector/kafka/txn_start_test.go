@@ -25,10 +25,12 @@ func delayInits(c *cluster) (asked <-chan struct{}, release func()) {
 	c.fake.ControlKey(int16(kmsg.InitProducerID), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.fake.KeepControl()
 		noteRequest()
-		if released.Err() != nil {
+		select {
+		case <-released.Done():
 			return nil, nil, false
+		default:
+			return initProducerID(kerr.ConcurrentTransactions)(req), nil, true
 		}
-		return initProducerID(kerr.ConcurrentTransactions)(req), nil, true
 	})
 	return first, release
 }

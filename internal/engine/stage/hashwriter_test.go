@@ -12,7 +12,6 @@ import (
 
 // checkingChannel wants batches of random sizes, and compares them with the expected records.
 type checkingChannel struct {
-	recordingChannel
 	t      *testing.T
 	random *rand.Rand
 	limit  int

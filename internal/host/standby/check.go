@@ -171,7 +171,7 @@ func (c *Check) preview(ctx context.Context, newest int64) error {
 	c.complete = outlook.Checkpointed
 	if outlook.Refusal != nil {
 		c.refuse(outlook.Refusal, outlook.Attempt)
-		return nil
+		return nil //nolint:nilerr // A refusal is the result of the check, and not its failure.
 	}
 	if previous := c.verdict.Swap(&Verdict{}); previous.Refused {
 		c.cfg.Logger.Info("this standby no longer refuses the job's checkpoint", "leader_attempt", outlook.Attempt)

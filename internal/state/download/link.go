@@ -31,7 +31,7 @@ func (p *pass) takeFromCopy(ctx context.Context, name string, f *keptFile) (link
 	}
 	if err != nil {
 		p.noteFailedLink(err, isNew)
-		return false, nil //nolint:nilerr // The local disk causes no error.
+		return false, nil // The local disk causes no error.
 	}
 	if !p.verifyLink(ctx, f) {
 		return false, ctx.Err()
