@@ -45,13 +45,16 @@ func (s backloggedSource) NewReader(ctx connector.ReaderContext) (connector.Read
 	return s.Sequence.NewReader(ctx)
 }
 
-// lateJob counts timestamps, half of which are a minute late.
+// lateJob counts timestamps, half of which are a minute late. It also sends them to a service that is down.
 func lateJob(j *stream.Job) {
 	source := datagen.Source(-1, func(i int64) int64 { return time.Now().UnixMilli() - i%2*60_000 }, datagen.Rate(200))
 	times := stream.From(j, "times", backloggedSource{source}, watermark.Monotonous(time.UnixMilli))
 	keyed := stream.KeyBy(times, func(int64) int { return 0 })
 	counts := stream.Aggregate(keyed, "count", window.Tumbling(time.Second), agg.Count[int64](), func(_ int, _ window.Span, n int64) int64 { return n })
 	stream.To(counts, "out", connector.Discard[int64]())
+	send := func(context.Context, int64) (int64, error) { return 0, io.ErrClosedPipe }
+	sent := stream.KeyedAsyncMap(keyed, "send", send, stream.AsyncRetryLater(time.Hour, 1_000_000))
+	stream.To(sent, "sent", connector.Discard[int64]())
 }
 
 // process is a run of lateJob with the collectors that runner.Main registers.
