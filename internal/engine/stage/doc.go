@@ -42,15 +42,25 @@
 //   - A task outlives the end of its input, and keeps taking part in checkpoints until its
 //     context ends.
 //
-// pace.go and intake.go bound the work that is ahead of a barrier, mergebatches.go merges queued batches, and
-// flushpolicy.go decides when output is sent; docs/internals/flow-control.md explains them together.
-// readyset.go finds the inputs that have elements, and waitingwatermarks.go decides which watermarks wake the task.
-// advance.go lets a barrier pass while timers fire, and async.go lets a barrier pass while an operator is not ready.
-// assigner.go replaces the event time of the inputs with that of the first operator.
-// notices.go tells later tasks when a source falls idle or wakes up.
-// restoredtime.go withdraws the watermark that functions see after a restore.
-// loadtracker.go tracks the ends of the initial load and of the backlog; initialload.go and backlog.go act on them.
-// epoch.go aligns the barriers after which served tables show a new state.
-// badrecord.go names the record on which an operator fails, and divert.go sends it to an output.
-// preaggregate.go aggregates records before the shuffle.
+// # Files
+//
+// The prefix of a file names its subject.
+//
+//   - task: the loop of a subtask. task_barrieralign.go decides when a barrier has arrived, and task_epoch.go aligns
+//     the barriers after which served tables show a new state. task_async.go lets a barrier pass while an operator is
+//     not ready. task_readyset.go finds the inputs that have elements.
+//   - time: event time. time_advance.go lets a barrier pass while timers fire, and time_assigner.go replaces the event
+//     time of the inputs with that of the first operator. time_notices.go informs later tasks when a source falls idle
+//     or wakes up. time_restored.go withdraws the watermark that functions see after a restore.
+//     time_waitingwatermarks.go decides which watermarks wake the task.
+//   - flow: flow control, which docs/internals/flow-control.md explains. flow_pace.go and flow_intake.go bound the work
+//     that is ahead of a barrier, flow_mergebatches.go merges queued batches, and flow_flushpolicy.go decides when
+//     output is sent.
+//   - load: the ends of the initial load and of the backlog. load_tracker.go has the rules, and the others apply them.
+//   - edge: the writers between stages. edge_preaggregate.go aggregates records before the shuffle.
+//   - failure: errors and panics. failure_badrecord.go names the record on which an operator fails, and
+//     failure_divert.go sends it to an output.
+//   - operator, connector: what operators and connectors implement, and what they receive from a host.
+//   - rows: batches and their reuse.
+//   - metrics: counters, gauges, histograms and the taps for sampling.
 package stage

@@ -142,7 +142,7 @@ func inStandardLibrary(file string) bool {
 
 func standardRoot() string { return rootOf(path.Base, "path/path.go") }
 
-func moduleRoot() string { return rootOf(hasPrefix, "internal/engine/stage/panicsite.go") }
+func moduleRoot() string { return rootOf(hasPrefix, "internal/engine/stage/failure_panicsite.go") }
 
 // rootOf returns what precedes the relative name of a function's file in the names of this binary.
 func rootOf(function any, relative string) string {

@@ -71,7 +71,7 @@ func TestPanicOfALibraryUnderTheEngineIsNotRecovered(t *testing.T) {
 
 func TestPanicOfALibraryUnderTheUserIsAnError(t *testing.T) {
 	err := callUser(func() error { return fmt.Errorf("no panic: %v", slices.Repeat([]int{1}, -1)) }, false, true)
-	if err == nil || !strings.Contains(err.Error(), "(panicsite_test.go:") {
+	if err == nil || !strings.Contains(err.Error(), "(failure_panicsite_test.go:") {
 		t.Errorf("got %v, want an error with the user's line", err)
 	}
 }

@@ -18,7 +18,7 @@ import (
 //   - It sends all partial aggregates at each flush, and thus before each watermark and barrier.
 //   - It aggregates a record only if no window of the record can have fired at the consumer. The
 //     consumer's watermark is at most the writer's last watermark or a restored watermark, except
-//     after an idle status; see rejoin.go. All other records travel unchanged.
+//     after an idle status; see time_rejoin.go. All other records travel unchanged.
 //   - It keeps the order of the records of a key and slice, and begins new partial aggregates if a sum
 //     overflows. The consumer's sum therefore overflows only if it would also do so without the writer.
 //   - It works in rounds. After a round that was not worth its cost, it pauses.

@@ -34,7 +34,7 @@ const (
 	Withdrawn
 	// BacklogEnd follows the backlog of this start, and Loaded. End implies it, except after Drained.
 	BacklogEnd
-	// Notices carries changes in the status of the sources; see notices.go.
+	// Notices carries changes in the status of the sources; see time_notices.go.
 	Notices
 )
 

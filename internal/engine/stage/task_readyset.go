@@ -9,7 +9,7 @@ import (
 )
 
 // readySet records which inputs of a task may have an element, so that the task polls only those. It also decides
-// whether an element wakes the task; waitingwatermarks.go has the rule for watermarks.
+// whether an element wakes the task; time_waitingwatermarks.go has the rule for watermarks.
 //
 // No element is overlooked, and no wake-up is lost, because both sides keep an order:
 //

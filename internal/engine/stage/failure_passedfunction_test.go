@@ -47,7 +47,7 @@ func checkOwnCalls(t *testing.T, file, source string) {
 	}
 	asCall := strings.NewReplacer("[", "(", "bigEndian", "BigEndian")
 	for _, function := range unusedFunctions {
-		if path.Base(file) != "passedfunction.go" && strings.Contains(source, asCall.Replace(path.Base(function))) {
+		if path.Base(file) != "failure_passedfunction.go" && strings.Contains(source, asCall.Replace(path.Base(function))) {
 			t.Errorf("%s calls %s, whose panic would be taken for a bad record; avoid the call", file, function)
 		}
 	}
