@@ -59,7 +59,7 @@ func prefixed(operations ...kadm.ACLOperation) *kadm.ACLBuilder {
 	return kadm.NewACLs().ResourcePatternType(kadm.ACLPatternPrefixed).Operations(operations...)
 }
 
-// TestDocumentedACLs grants what the table in docs/connectors/kafka.md lists, and nothing else.
+// TestDocumentedACLs grants what the table in docs/reference/kafka.md lists, and nothing else.
 func TestDocumentedACLs(t *testing.T) {
 	parallel(t)
 	t.Run("real", func(t *testing.T) {

@@ -44,9 +44,9 @@ func SkipUnwritable() SinkOption {
 // not be compacted. The key bad-records.ID.topic sets or overrides this option.
 //
 // A dead letter has the key, value and headers of the record, the time of writing as its
-// timestamp, and the headers HeaderError, HeaderTopic and HeaderEventTime. If the element
-// could not be encoded, the value is a text with all data of the element. A dead letter
-// that exceeds the limit of the dead-letter topic is cut and has HeaderTruncated.
+// timestamp, and the headers weir.error, weir.topic and weir.event-time; see [HeaderError]. If the
+// element could not be encoded, the value is a text with all its data, such as {ID:7 Price:&NaN}. A
+// dead letter that exceeds the limit of the dead-letter topic is cut and has the header weir.truncated.
 func DeadLetterTopic(topic string) SinkOption {
 	return sinkOption(func(c *sinkConfig) {
 		c.skipUnwritable, c.deadLetterTopic = true, topic

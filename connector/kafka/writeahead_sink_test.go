@@ -232,7 +232,7 @@ func TestWriteAheadRejectsAnotherRecordFormat(t *testing.T) {
 	wantFatal(t, err, true)
 }
 
-// TestWriteAheadACLs grants what the table in docs/connectors/kafka.md lists, and nothing else.
+// TestWriteAheadACLs grants what the table in docs/reference/kafka.md lists, and nothing else.
 func TestWriteAheadACLs(t *testing.T) {
 	parallel(t)
 	t.Run("real", func(t *testing.T) {
