@@ -2,7 +2,8 @@ package connector
 
 // EventCodec is an optional interface of a [Source] whose enumerator or readers call SendEvent. It
 // carries the events of both directions when the job runs in several processes, as on Flink. There,
-// a source without it fails the job with its first event.
+// a source without it fails the job with its first event. The job's option --check-wire finds a missing
+// codec in one process, and package connectortest sends events through the codec if there is one.
 //
 // Both ends are the same program and events are never stored, so the encoding needs no version. The
 // methods must be safe for concurrent use and must not block. Any error fails the job without a
@@ -17,8 +18,8 @@ type EventCodec interface {
 
 // ProcessBound is an optional interface of a [Source] or a [Sink] that may work only if the whole job
 // runs in the process that has built it, for example because it keeps its records in memory for the
-// caller. A job with such a connector is refused where it would run in several processes. A
-// connector that wraps another one forwards the method.
+// caller, or reads a Go channel or standard input. A job with such a connector is refused where it
+// would run in several processes. A connector that wraps another one forwards the method.
 type ProcessBound interface {
 	// InProcess reports whether the connector is bound to its process. reason says why, as a clause
 	// such as "it keeps its records in memory".

@@ -167,6 +167,8 @@ type Committer[C any] interface {
 	// attempt. If a committable is lost or its outcome is unknown, Commit must still try the
 	// remaining committables. It then joins one [*CommitError] for each committable that was not
 	// committed, so that the user who decides about the loss can see which data was published.
+	//
+	// A long commit calls [ReportProgress] after each step, so that a stop waits for it.
 	Commit(ctx context.Context, committables []C) error
 	// Sweep aborts the transactions that earlier attempts of this lineage left open and that no
 	// snapshot needs. It must not touch transactions of the current attempt.

@@ -11,16 +11,31 @@
 // Enumerators and readers must not block. Package splitreader builds a Reader on top of a blocking
 // client, and package connectortest checks a source against the contracts in this package.
 //
+// If an acknowledgment deletes input, acknowledge only the position of the oldest retained
+// checkpoint; see [RetentionListener]. A source that must acknowledge at once calls
+// [DeclareAcknowledgments], and an enumerator that waits for a checkpoint calls [RequestCheckpoint].
+// A source that cannot replay its input must report that as a [Rewinder].
+//
+// On Flink, the enumerator and the readers run in different processes, so they must share nothing
+// but splits and events; see [EventCodec] and [ProcessBound]. A source that wraps another source
+// must forward the optional interfaces that docs/reference/connector-contracts.md lists.
+//
 // # Sinks
 //
 // A [Sink] has one [Writer] per subtask. An exactly-once sink uses a two-phase commit: at a barrier
 // each writer flushes and pre-commits its transaction and returns committables, which the
 // checkpoint stores. When the checkpoint is complete, the sink's single [Committer] publishes them.
 //
+// A writer may also be a [TimedFlusher], a [Finisher] or a [CompletionListener], a committer an
+// [Inspector], and a sink [ProcessBound]. [StorageContext] gives a sink its own directory in the
+// checkpoint storage.
+//
 // # Errors
 //
-// An attempt is one run of a job between restarts. When a connector fails with an error, the job's
-// restart strategy applies. Wrap the error with [Fatal] if a restart cannot fix it.
+// An attempt is one run of a job between restarts. A connector's error fails the attempt, or only
+// its failover region, and the job's restart strategy applies. The job then replays the records since
+// its last checkpoint, so never ignore a write error. Wrap the error with [Fatal] if a restart cannot
+// fix it, and report a retry loop with [NewRetry].
 package connector
 
 import (
@@ -39,7 +54,8 @@ const NoTimestamp int64 = -1 << 63
 const UnknownGauge int64 = -1 << 63
 
 // Split is a part of the input, such as a partition or a range of a file, together with the read
-// position in it. Implement it with a plain value type.
+// position in it. Implement it with a plain value type. The position must be absolute, such as
+// "offset 17", and never "latest", which would mean another record after a restore.
 type Split interface {
 	// SplitID returns an id that is unique within the source and stable across restarts.
 	SplitID() string
@@ -146,7 +162,8 @@ type EnumeratorContext[S Split] interface {
 	// NoMoreSplits notifies a reader that it will receive no more splits. Assigning a split to it
 	// afterwards is an error, because the reader may have ended.
 	NoMoreSplits(subtask int) error
-	// SendEvent delivers an event to the HandleEvent method of a reader.
+	// SendEvent delivers an event to the HandleEvent method of a reader. Events are not part of a
+	// checkpoint and can be lost in a restore.
 	SendEvent(subtask int, event any) error
 	// CallAsync waits for delay, runs call on a separate goroutine, and then runs handle with the
 	// result on the enumerator's goroutine. If period is positive, call runs again one period after
@@ -204,7 +221,8 @@ type ReaderContext interface {
 	// RequestSplit asks the enumerator for a split. It may be called from any goroutine.
 	RequestSplit()
 	// SendEvent delivers an event to Enumerator.HandleSourceEvent. It may be called from any
-	// goroutine.
+	// goroutine. Events can be lost in a restore, so a new reader must send again any information
+	// that the enumerator needs.
 	SendEvent(event any)
 	// Count adds n to a named counter of the source, for example "recordsSkipped". It may be called
 	// from any goroutine.

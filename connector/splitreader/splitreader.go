@@ -5,6 +5,7 @@
 // [New] wraps one SplitReader in a [Reader]; [NewWith] opens as many as a [Model] requires. The
 // Reader receives whole batches through a bounded queue, and handles split positions, pausing, the
 // end of the input and shutdown. Use [StatefulReader] if a split needs more state than a position.
+// To receive the enumerator's events, embed the Reader in a struct that has its own HandleEvent.
 package splitreader
 
 import (

@@ -7,7 +7,8 @@
 // [Participant], which receives Begin, Write, Flush and PreCommit for each transaction, in this
 // order. The job has one [Coordinator], which commits the transactions. During recovery, the
 // coordinator commits the transactions that the restored snapshot lists, and then aborts the other
-// transactions that earlier attempts have left open.
+// transactions that earlier attempts have left open, including attempts before a --fresh. The job
+// repeats that search while it runs; see Sweep of [connector.Committer].
 package twophase
 
 import (
@@ -19,7 +20,9 @@ import (
 )
 
 // Protocol describes a transactional sink with records of type T and handles of type C. A handle is
-// a plain value that holds everything another process needs to commit or abort the transaction.
+// a plain value that holds everything another process needs to commit or abort exactly that
+// transaction, even after a crash. Give it a String method, so that reports of lost transactions
+// are readable.
 type Protocol[T, C any] interface {
 	// HandleCodec returns the codec that stores handles in checkpoints.
 	HandleCodec() codec.Codec[C]
@@ -44,7 +47,8 @@ type Participant[T, C any] interface {
 	Flush(ctx context.Context, txn C) error
 	// PreCommit prepares the transaction. It is called after Flush. Afterwards the transaction must
 	// survive this process, and any process must be able to commit it with the returned handle. If
-	// the transaction turns out to be empty, PreCommit ends it and returns false.
+	// the transaction turns out to be empty, PreCommit ends it and returns false. Otherwise the
+	// participant must never end it, not even when it begins the next transaction.
 	PreCommit(ctx context.Context, txn C) (C, bool, error)
 	// Abort aborts a transaction that was not pre-committed. It is called when the sink closes. An
 	// error is only logged.
@@ -61,10 +65,12 @@ type Inspector[C any] interface {
 }
 
 // Coordinator commits and aborts transactions. Its methods run on one goroutine. They must retry
-// transient failures themselves, until ctx ends; any other error is fatal.
+// transient failures themselves, until ctx ends; any other error fails the attempt. Commit and
+// RecoverAndCommit must be idempotent, and may return nil only if the transaction is known to be
+// committed.
 type Coordinator[C any] interface {
 	// Commit commits a transaction that this attempt has pre-committed. It may be called again for
-	// the same transaction.
+	// the same transaction. Its errors are those of RecoverAndCommit.
 	Commit(ctx context.Context, txn C) error
 	// RecoverAndCommit commits a transaction that an earlier attempt has pre-committed, and may
 	// have committed already. It returns connector.ErrTransactionLost if the transaction was
