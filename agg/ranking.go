@@ -19,9 +19,9 @@ import (
 // Records whose score is NaN are skipped and counted. There is no result if no other record was
 // added.
 //
-// Records with equal scores are in ascending order of their contents, compared field by field, so
-// the result does not depend on the order of arrival. That comparison ignores maps; among records
-// that it cannot distinguish, the earlier record comes first.
+// Records with equal scores are in ascending order of their contents, compared field by field, so the result does not
+// depend on the order of arrival. That comparison ignores maps and the caches of Protobuf messages; among records that
+// it cannot distinguish, the earlier record comes first.
 //
 // The records are stored as state stores them; for another codec use TopN. A restore accepts another n,
 // converts the records of an older T as codec.Resolve describes, and keeps their scores. It refuses

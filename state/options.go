@@ -44,7 +44,7 @@ type ttlMode int
 const (
 	// OnCreateAndWrite counts the time to live from the last write. It is the default.
 	OnCreateAndWrite ttlMode = iota
-	// OnReadAndWrite counts it from the last read or write.
+	// OnReadAndWrite counts it from the last read or write. Len is not a read.
 	OnReadAndWrite
 	// NeverReturnExpired hides expired values even while they are still stored. It is the default.
 	NeverReturnExpired

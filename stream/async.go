@@ -17,9 +17,9 @@ import (
 // f must be safe for concurrent use, must not change v, and must return when ctx ends. ctx ends at
 // the timeout, when the attempt of the job ends, and after f has returned.
 //
-// Each record has exactly one outcome: a result or a failure. A failure is an error that is not
-// retried, or a timeout. It fails the attempt of the job unless AsyncFailuresTo is given. A panic
-// always fails the attempt.
+// Each record has exactly one outcome: a result or a failure. A failure is an error that is not retried, or a timeout.
+// It fails the attempt of the job unless AsyncFailuresTo is given. A panic fails the attempt even then. Only with the
+// key bad-records.ID.dir is it an error like any other.
 //
 // Snapshots do not wait for calls. They store the records whose outcomes have not been emitted, and
 // a restore calls f for them again. f can therefore run more than once for a record, and A must be

@@ -7,9 +7,16 @@ import (
 	"github.com/weirstream/weir/window"
 )
 
-// CoGroup is Apply for two streams with the same key type. When a window fires, the function
-// receives the key's records of both streams in that window. One of the two slices may be nil, so
-// the function can express outer joins.
+// CoGroup is Apply for two streams with the same key type. When a window fires, the function receives the key's records
+// of both streams in that window. One of the two slices may be nil, so the function can express outer joins:
+//
+//	stream.CoGroup(stream.Connect(ordersByID, paymentsByOrder), "unpaid", window.Tumbling(time.Hour),
+//		func(id string, w window.Span, orders []Order, payments []Payment, emit func(string)) error {
+//			if len(payments) == 0 {
+//				emit(id)
+//			}
+//			return nil
+//		})
 //
 // Windows follow the lower of the two watermarks. Sessions and count windows are formed from the
 // records of both streams together, and window.SessionBy needs streams of the same type. Use

@@ -23,8 +23,10 @@ import (
 // the partners that this watermark has removed, and its results are late for a window whose last
 // millisecond is the watermark.
 //
-// The options are ExclusiveLower, ExclusiveUpper, KeepFirstTime, LateFirstTo, LateSecondTo,
-// RecordCodec and MigrateRecords.
+// Each call of join gets its own copies of both records, and may change and keep their maps and slices.
+//
+// The options are ExclusiveLower, ExclusiveUpper, KeepFirstTime, LateFirstTo, LateSecondTo, RecordCodec and
+// MigrateRecords.
 func IntervalJoin[K comparable, A, B, Out any](c Connected[Keyed[K, A], Keyed[K, B]], id string, lower, upper time.Duration,
 	join func(a A, b B) Out, opts ...Option) Stream[Out] {
 	return Stream[Out](joins.Interval(begin(id, "interval-join", opts, c.first.input(), c.second.input()), lower, upper, joins.Inner(join)))

@@ -42,10 +42,10 @@ func Union[T any](s Stream[T], more ...Stream[T]) Stream[T] {
 	return Stream[T](out)
 }
 
-// KeyBy partitions a stream by the key that the function computes from each record. The function
-// must be deterministic and safe for concurrent use. K must be a number, a bool, a string, a
-// time.Time, a byte array or a flat struct of such types; any other type is a build error. A time is
-// compared as an instant, and functions receive it in UTC.
+// KeyBy partitions a stream by the key that the function computes from each record. The function must be deterministic
+// and safe for concurrent use. K must be a number, a bool, a string, a time.Time, a byte array or a flat struct of such
+// types; any other type is a build error. A time is compared as an instant, and functions receive it in UTC. Keys are
+// compared by their encoding: all NaN values are one key, and so are -0 and +0.
 func KeyBy[K comparable, T any](s Stream[T], key func(T) K) Keyed[K, T] {
 	return Keyed[K, T](declare.Typed[K, T](checkKeyBy(declare.KeyBy(declare.Stream(s), key), key != nil)))
 }

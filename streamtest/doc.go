@@ -17,9 +17,9 @@
 // the test's goroutine during a step, and when the step returns, every record that it caused is in
 // the outputs. Tests are therefore deterministic.
 //
-// The steps are Push, PushAt, Watermark, AdvanceClock, End, Snapshot, Restore and Rescale. Both
-// clocks are virtual and move only in a step. Watermark advances event time. AdvanceClock advances
-// the wall clock, which drives processing-time timers and state TTL.
+// The steps are Push, PushAt, Watermark, AdvanceClock, End, Snapshot, Restore and Rescale. Both clocks are virtual and
+// move only in a step. Watermark advances event time. AdvanceClock advances the wall clock, which drives
+// processing-time timers and state TTL. A call of stream.AsyncMap takes no time on that clock, unless it uses [Sleep].
 //
 // # Checking output and state
 //

@@ -11,9 +11,9 @@ import (
 // defaultTimeout is the default of Job.SetTimeout.
 const defaultTimeout = 30 * time.Second
 
-// Job is a job that runs on goroutines while the test feeds its sources. Call its methods only on
-// the test's goroutine. A method that waits fails the test if the job fails, or if the wait exceeds
-// the timeout; the message shows how far each operator has come.
+// Job is a job that runs on goroutines while the test feeds its sources. Call its methods only on the test's goroutine.
+// A method that waits fails the test if the job fails, or if the wait exceeds the timeout; the message lists the
+// records that have arrived, how much each source has read, and the watermark of each operator.
 type Job[T any] struct {
 	control *control
 	out     *jobOutput[T]

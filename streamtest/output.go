@@ -44,10 +44,10 @@ func (o *Output[T]) TakeRecords() []Record[T] {
 	return r
 }
 
-// Expect takes the emitted values, as Take does, and fails the test with t.Error unless they equal
-// want, in the same order. Values are compared as by reflect.DeepEqual, except that times are
-// compared as instants, regardless of their zones, and NaN equals NaN. Without arguments, Expect
-// checks that nothing was emitted.
+// Expect takes the emitted values, as Take does, and fails the test with t.Error unless they equal want, in the same
+// order. Values are compared as by reflect.DeepEqual, except that times are compared as instants, regardless of their
+// zones, Protobuf messages as by proto.Equal, and NaN equals NaN. Unexported fields count, and a nil slice differs from
+// an empty one. Without arguments, Expect checks that nothing was emitted.
 func (o *Output[T]) Expect(want ...T) {
 	o.t.Helper()
 	got := o.Take()

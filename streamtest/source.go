@@ -19,6 +19,9 @@ import (
 // data to which a record refers.
 //
 // The records that are pushed before the job starts are the initial load; see stream.LoadFirst.
+//
+// In a job that runner.Start runs, write the output to a sink of package connector/collect, and wait for it with the
+// sink's method Wait.
 type Source[T any] struct {
 	log sourceLog
 	// records has an element for each element of log.times, and is guarded by log.mu.

@@ -69,10 +69,10 @@ func Offset(d time.Duration) Option {
 	}
 }
 
-// ProcessingTime assigns each record by the wall clock at its arrival instead of by its event time.
-// A window fires when the clock reaches its end, and no record is late. Windows that are open when
-// the input ends do not fire, except in batch mode or with EmitPartialAtEnd. The option does not
-// apply to count windows.
+// ProcessingTime assigns each record by the wall clock at its arrival instead of by its event time. A window fires when
+// the clock reaches its end, and no record is late. Windows that are open when the input ends do not fire, except in
+// batch mode or with EmitPartialAtEnd. The job logs the windows that do not fire, and counts their timers in
+// processingTimersDropped. The option does not apply to count windows.
 func ProcessingTime() Option {
 	return func(a *shape) error {
 		a.spec.Processing = true

@@ -99,13 +99,14 @@ func sessionBy(gap func(any) time.Duration, given bool, records reflect.Type, op
 	})
 }
 
-// Count returns an assigner of windows of n consecutive records of a key, in order of arrival. n
-// must be positive. The records need no event time, and the span of each window is Forever. The
-// records of an incomplete window stay in state; see EmitPartialAtEnd.
+// Count returns an assigner of windows of n consecutive records of a key, in order of arrival. n must be positive. The
+// records need no event time, and the span of each window is Forever. The records of an incomplete window stay in
+// state; see EmitPartialAtEnd. Without that option, the job logs them as skipped at the end of the input, and counts
+// them in recordsNeverFired.
 func Count(n int, opts ...Option) Assigner { return SlidingCount(n, n, opts...) }
 
-// SlidingCount is like Count, but a window ends after every slide records of a key and holds the
-// last size records, or fewer at the beginning. Both must be positive.
+// SlidingCount is like Count, but a window ends after every slide records of a key and holds the last size records, or
+// fewer at the beginning. Both must be positive. The operator keeps up to size records for every key that it has seen.
 func SlidingCount(size, slide int, opts ...Option) Assigner {
 	return newOther(windowkind.Count, opts, func(a *shape) error {
 		if size <= 0 {

@@ -12,8 +12,8 @@ import (
 // it is a build error.
 func EventTimeTrigger() Trigger { return endTrigger{} }
 
-// ProcessingTimeTrigger returns the default trigger of processing-time windows. It fires when the
-// wall clock reaches the end of the window.
+// ProcessingTimeTrigger returns the default trigger of processing-time windows. It fires when the wall clock reaches
+// the end of the window. With the global window it is a build error.
 func ProcessingTimeTrigger() Trigger { return endTrigger{processing: true} }
 
 type endTrigger struct{ processing bool }
