@@ -109,7 +109,8 @@ func TimeZone(zone *time.Location) CSVOption { return func(c *csvConfig) { c.zon
 // hyphens and spaces. A field with csv:"-" is ignored, and the column of a field with
 // csv:"name,optional" or only json:"-" may be absent. Columns without a field are ignored. The
 // fields of an embedded struct are columns; an embedded value such as time.Time is one column.
-// Without a csv tag, that value stays zero, with a warning, if its column is absent or invalid.
+// Without a csv tag, that value stays zero, with a warning, if its column is absent, ambiguous or
+// invalid. Its column has the name of its type, unless another field matches that column.
 //
 // Fields may be strings, numbers, booleans, time.Time (RFC 3339, or as databases and spreadsheets
 // write it), types that unmarshal text, and pointers to these. A pointer is nil if the value is

@@ -48,8 +48,8 @@ const defaultBatchSize = 1000
 // visible after their checkpoint, in the order of each subtask. A message gets the time at which the server
 // stores it, not the record's event time.
 //
-// Each atomic batch ends with a marker: an empty message with the header Weir-Marker, which says how far the
-// sink has published. Its subject is made from a subject of the stream that has a wildcard, such as
+// Each atomic batch begins and ends with a marker: an empty message with the header Weir-Marker, which says how far
+// the sink has published. Its subject is made from a subject of the stream that has a wildcard, such as
 // out._weir.ID for out.>. A subject that begins with "_weir." is preferred, so adding _weir.STREAM.* to a stream
 // keeps the markers of new jobs away from all its other subjects.
 //

@@ -26,8 +26,8 @@ const batchMemory = 32 << 20
 // field. Null is read as the zero value. docs/reference/file-formats.md lists the conversions.
 //
 // Blocks may be compressed with deflate, snappy, zstandard, bzip2, xz or lz4. Large files are split
-// into ranges. A value that cannot be decoded always fails the job, because the later values of its
-// block cannot be located.
+// into ranges. A value that does not fit T is undecodable; see [file.SkipUndecodable]. A corrupt value
+// always fails the job, because the later values of its block cannot be located.
 func Format[T any]() file.Format[T] { return format[T]{} }
 
 type format[T any] struct{}

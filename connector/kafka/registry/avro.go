@@ -38,9 +38,10 @@ import (
 // only one that holds all its fields. If several do, it takes the first, with a warning.
 //
 // A schema that is not inferred may be less precise than T: a float or double column rounds numbers,
-// and a column of times or dates cuts a time.Time or time.Duration to its unit. The first value that
-// each column changes causes a warning in the job's log. A number beyond the range of its column is an
-// error, and so is a decimal with more places than its column.
+// and a column of times or dates cuts a time.Time, a time.Duration or a string in RFC 3339 to its unit.
+// The first value that each column changes causes a warning in the job's log. A number beyond the range
+// of its column is an error. So is a number that an int, long or decimal column cannot hold exactly, and a
+// codec.Timestamp or an epoch type of package codec that is more precise than its column.
 //
 // A record is undecodable if its bytes or its id are wrong, or if its schema is not Avro or is
 // incompatible with T. A failure of the registry returns an error that wraps codec.ErrUnavailable.
