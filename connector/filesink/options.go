@@ -128,7 +128,8 @@ func FolderByTime(layout string) Option {
 // The layout must have all elements from the year on, so that no folder recurs. A marker covers only the files of this
 // sink. The sink remembers unmarked folders in the destination, under the job's name and the sink's id, so two jobs
 // that share a destination must differ in one of these. A job that gains the option, another name or another sink id
-// marks the folders to which it writes from then on. It leaves the others alone, because they may belong to another job.
+// marks the folders to which it writes from then on. It leaves the others alone, because they may belong to another
+// job.
 func SuccessMarkers() Option { return func(c *config) { c.marks = true } }
 
 // DeadLetters writes bad records to another destination instead of failing the job. Each bad record
