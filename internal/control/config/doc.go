@@ -1,5 +1,5 @@
 // Package config defines the options of a job, under Flink's key names, and computes
-// their effective values. The help texts and the table in docs/reference/configuration.md are
+// their effective values. The help texts and the tables in docs/reference/configuration.md are
 // generated from [Options].
 //
 // Values come from layers. In increasing order of precedence, they are defaults, a file,
