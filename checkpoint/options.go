@@ -49,6 +49,7 @@ type Options struct {
 	// Interval is the time between the starts of two periodic checkpoints. A checkpoint that takes
 	// longer delays the next, and so can commits that keep taking longer. The first checkpoint starts
 	// after a random fraction of Interval, toward which the time of a restore counts.
+	// A source that resolves its start position, such as kafka.Latest, causes an extra checkpoint at once.
 	// Zero, the default, disables periodic checkpoints. Any other value requires Dir.
 	Interval time.Duration
 	// Mode defaults to ExactlyOnce.

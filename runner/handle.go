@@ -24,7 +24,7 @@ var ErrEnded = errors.New("the job is no longer running")
 //
 //   - Only Checkpoint needs a checkpoint directory. Without one, the job remembers nothing between
 //     starts, so pass the savepoint to [WithRestore].
-//   - While the job is starting, standing by or restarting, they wait until it runs.
+//   - While the job is starting, restoring, standing by or restarting, they wait until it runs.
 //   - If the job fails during the request, the error wraps that failure. The request is not
 //     repeated after the restart.
 //   - If the job has ended or is stopping, the error wraps [ErrEnded]. Of several concurrent stops
