@@ -10,7 +10,6 @@
 //   - debezium: the events of Debezium's embedded engine.
 //   - evolution: changed types in every place that stores a type of the user.
 //   - growth: the cost of every operator and state method as one key grows.
-//   - join: joins.
 //   - killmatrix: jobs that are killed and recovered.
 //   - largestate: the resident memory of jobs whose state exceeds their budget.
 //   - layout: the layers and the dependencies.

@@ -1,6 +1,4 @@
-//go:build long
-
-package join
+package join_test
 
 import (
 	"fmt"

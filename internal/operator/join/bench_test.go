@@ -1,6 +1,6 @@
 //go:build long
 
-package join
+package join_test
 
 import (
 	"testing"
