@@ -142,7 +142,7 @@ step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -timeout 20m \
     ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,tests/async,tests/operators,tests/tables}
   go test -tags disable_grpc_modules,long,invariants -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
-    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/pane,windows/general,timeline} ./internal/tests/{aggregates,bytime,windows}
+    ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/...,timeline} ./internal/tests/{aggregates,bytime}
 }
 
 step_install() { GOFLAGS=$user_goflags scripts/check-install.sh; }

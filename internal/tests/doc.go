@@ -26,5 +26,4 @@
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.
 //   - upgrade: jobs that a release begins and the checkout finishes.
-//   - windows: windows.
 package tests

@@ -15,7 +15,7 @@ import (
 
 // operatorSnapshots holds the checked-in snapshots of the built-in operators.
 var operatorSnapshots = map[string]string{
-	"windows":    "../../../../internal/tests/windows/testdata/golden/windows1",
+	"windows":    "../../../../internal/operator/windows/testdata/golden/windows1",
 	"joins":      "../../../../internal/operator/join/testdata/golden/joins1",
 	"patterns":   "../../../../internal/tests/patterns/testdata/golden/v1",
 	"aggregates": "../../../../internal/tests/aggregates/testdata/golden/batch1",

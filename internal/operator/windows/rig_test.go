@@ -1,6 +1,4 @@
-//go:build long
-
-package windows
+package windows_test
 
 import (
 	"flag"
@@ -90,5 +88,12 @@ func expectError(t *testing.T, err error, parts ...string) {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("error %v, want one that contains %q", err, part)
 		}
+	}
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

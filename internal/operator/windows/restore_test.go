@@ -1,6 +1,6 @@
 //go:build long
 
-package windows
+package windows_test
 
 import (
 	"errors"

@@ -1,6 +1,6 @@
 //go:build long
 
-package windows
+package windows_test
 
 import (
 	"encoding/binary"
@@ -32,13 +32,6 @@ type subtask struct {
 	inputs []*stage.Receiver
 	now    int64
 	out    []string
-}
-
-func check(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func newSubtask(t testing.TB, op operator, w window.Assigner, opts ...stream.Option) *subtask {

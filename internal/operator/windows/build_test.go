@@ -1,6 +1,4 @@
-//go:build long
-
-package windows
+package windows_test
 
 import (
 	"testing"

@@ -1,2 +1,0 @@
-// Package windows tests the window operators of package stream.
-package windows
