@@ -17,7 +17,6 @@
 //   - nolsm: the refusals of a build with the tag weir_nolsm, which these tests need.
 //   - operators: each family of operators against a model and through a crash, on both backends.
 //   - overload: slow functions, sinks and commits, on a simulated clock.
-//   - patterns: pattern matching.
 //   - promises: programs that work on a release.
 //   - randomjobs: random graphs of operators against their models, through random lives.
 //   - replace: the handover to a rebuilt job, and dry runs.

@@ -17,7 +17,7 @@ import (
 var operatorSnapshots = map[string]string{
 	"windows":    "../../../../internal/operator/windows/testdata/golden/windows1",
 	"joins":      "../../../../internal/operator/join/testdata/golden/joins1",
-	"patterns":   "../../../../internal/tests/patterns/testdata/golden/v1",
+	"patterns":   "../../../../internal/operator/patterns/testdata/golden/v1",
 	"aggregates": "../../../../internal/tests/aggregates/testdata/golden/batch1",
 	"async":      "../../../../internal/tests/async/testdata/queue1",
 	"encoded":    "../../../../internal/tests/evolution/testdata/golden/encoded1",

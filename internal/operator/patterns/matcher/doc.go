@@ -23,4 +23,10 @@
 //     skip strategy discards, are therefore a prefix of each.
 //   - The order of partial matches with the same first record has no meaning. Results are sorted when
 //     they arise (order.go).
+//
+// # Tests
+//
+// The tests of the operator cover this package:
+//
+//	go test -tags long ./internal/operator/patterns
 package matcher

@@ -3,7 +3,7 @@
 // With the race detector, Pebble checks its invariants at each read. This job reads all its state from Pebble, and
 // would take minutes.
 
-package patterns
+package patterns_test
 
 import (
 	"fmt"

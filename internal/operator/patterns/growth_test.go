@@ -1,6 +1,6 @@
 //go:build long
 
-package patterns
+package patterns_test
 
 import (
 	"fmt"

@@ -1,6 +1,4 @@
-//go:build long
-
-package patterns
+package patterns_test
 
 import (
 	"slices"

@@ -1,2 +1,0 @@
-// Package patterns tests stream.Match and package pattern.
-package patterns
