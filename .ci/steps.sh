@@ -140,7 +140,7 @@ step_each_dep() { scripts/check-service.sh each; }
 # internal/state/memory.
 step_invariants() {
   go test -tags disable_grpc_modules,long,invariants -timeout 20m \
-    ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,tests/async,tests/operators,tests/tables}
+    ./{agg,codec,stream,table} ./connector/{filesink,kafka,postgres,splitreader} ./internal/{engine/stage,gotype/erased,operator/async,tests/operators,tests/tables}
   go test -tags disable_grpc_modules,long,invariants -run 'Invariants|Model|Equals?TheStore|TestPartials|TestTimeline|UnderSnapshots|PendingSnapshot' \
     ./state ./internal/state/{heap,lsm,memory,sequence} ./internal/operator/{windows/...,timeline} ./internal/tests/{aggregates,bytime}
 }
@@ -162,7 +162,7 @@ step_race_short() {
 concurrent_packages=(
   ./connector/{collect,funcsink,funcsource,ratelimit,splitreader,twophase,writeahead}
   ./internal/engine/{coord,localcopy,master,recovery,stage,worker} ./internal/host/{exchange,lease}
-  ./internal/{server,server/sampling,state/download,state/memory,storage,tests/async}
+  ./internal/{server,server/sampling,state/download,state/memory,storage,operator/async}
   ./runner/...
 )
 backend_packages=(./internal/state/{heap,lsm})

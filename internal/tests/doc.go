@@ -3,7 +3,6 @@
 //
 //   - age: the cost of an old job against that of a young job, for every operator and connector.
 //   - aggregates: running aggregates, deduplication and partitioning.
-//   - async: asynchronous calls.
 //   - badrecords: failures of user functions, and panics that user code recovers.
 //   - bytime: state that joins, windows and patterns keep outside the store.
 //   - changes: restores into a job with other operators, parameters or types.

@@ -28,4 +28,12 @@
 //   - Outside the state, memory depends on Config.Limit, and not on the number of waiting records or keys.
 //
 // If the host is stepped, the goroutines run one at a time on a virtual clock; see virtual.go.
+//
+// # Tests
+//
+// The first command runs the tests beside the operator, and also the slow ones if you add -tags long. The second
+// compares the operator with a model, and restores it after a crash.
+//
+//	go test ./internal/operator/async
+//	go test ./internal/tests/operators -run Async
 package async

@@ -19,7 +19,7 @@ var operatorSnapshots = map[string]string{
 	"joins":      "../../../../internal/operator/join/testdata/golden/joins1",
 	"patterns":   "../../../../internal/operator/patterns/testdata/golden/v1",
 	"aggregates": "../../../../internal/tests/aggregates/testdata/golden/batch1",
-	"async":      "../../../../internal/tests/async/testdata/queue1",
+	"async":      "../../../../internal/operator/async/testdata/queue1",
 	"encoded":    "../../../../internal/tests/evolution/testdata/golden/encoded1",
 	"parts":      "../../../../internal/tests/evolution/testdata/golden/encoded-parts1",
 }

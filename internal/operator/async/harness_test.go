@@ -1,6 +1,4 @@
-//go:build long
-
-package async
+package async_test
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 //go:build long
 
-package async
+package async_test
 
 import (
 	"context"

@@ -1,2 +1,0 @@
-// Package async holds the tests of stream.AsyncMap.
-package async
