@@ -7,6 +7,7 @@
 //   - bytime: state that joins, windows and patterns keep outside the store.
 //   - changes: restores into a job with other operators, parameters or types.
 //   - debezium: the events of Debezium's embedded engine.
+//   - eventtime: idleness, assigned event time, and the watermarks that survive a restart.
 //   - evolution: changed types in every place that stores a type of the user.
 //   - growth: the cost of every operator and state method as one key grows.
 //   - killmatrix: jobs that are killed and recovered.
@@ -19,7 +20,6 @@
 //   - promises: programs that work on a release.
 //   - randomjobs: random graphs of operators against their models, through random lives.
 //   - replace: the handover to a rebuilt job, and dry runs.
-//   - restoredtime: the watermarks that survive a restart or a pause.
 //   - shortruns: the files of jobs that are restarted often, also with added states.
 //   - tables: tables.
 //   - thirdparty: a separate module for the tests that need libraries which Weir does not use.

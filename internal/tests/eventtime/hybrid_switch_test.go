@@ -1,6 +1,6 @@
 //go:build long
 
-package restoredtime
+package eventtime
 
 import (
 	"fmt"
