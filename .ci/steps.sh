@@ -78,7 +78,6 @@ step_test_quick() {
   packages=$(go list ./... | grep -v -e /weir/storage/ -e /cmd/weir/storages/ -e /deploy/example -e /internal/tests/killmatrix)
   # shellcheck disable=SC2086 # The variable is a list of words.
   go test -ldflags=-w $packages
-  go test -ldflags=-w -tags long -skip "$slow_tests" ./internal/tests/layout
 }
 
 # This is the test command of the README. It fails if a test without the tag long needs a

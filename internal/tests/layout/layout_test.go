@@ -1,5 +1,3 @@
-//go:build long
-
 // Package layout tests the architecture: which package may import which, which modules a user of
 // stream depends on, and which packages may import a heavy dependency.
 package layout
